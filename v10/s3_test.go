@@ -31,6 +31,7 @@ func s3Tests() []suite.Test {
 		{Name: "S3Multipart", Run: s3Multipart},
 		{Name: "S3ConditionalWrites", Run: s3ConditionalWrites},
 		{Name: "S3Maintenance", Run: s3Maintenance, Needs: suite.Exclusive},
+		{Name: "ScanRepairsPieces", Run: scanRepairsPieces, Needs: suite.Exclusive},
 	}
 }
 

@@ -55,6 +55,15 @@ func (c *Contents) Pieces(ctx context.Context, m es.Metadata) ([]Piece, error) {
 	return pieces, binary.Read(list, binary.BigEndian, pieces)
 }
 
+// StoredSize returns the size of the content that is stored under m.Hash. A version that was assembled from stored
+// pieces has the hash of their list, but the size of the whole object.
+func StoredSize(m es.Metadata) int64 {
+	if m.Hash == m.List {
+		return m.Pieces * entrySize
+	}
+	return m.Size
+}
+
 // pageSize is how many entries of a list are read at a time.
 const pageSize = 1000
 

@@ -1,0 +1,99 @@
+package chapter10_test
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter10/apiservice/objects"
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+)
+
+// scanRepairsPieces stores every kind of object that has pieces, and replaces three disks, one after the other. If
+// scans skip a piece or a list of pieces, the object is lost.
+func scanRepairsPieces(t *testing.T, s *suite.Store) {
+	s = s.Maintained(t, "SCAN_RATE=1000000000")
+	s.AwaitSix(t)
+	client, bucket := newClient(t, s, 0)
+	large := func() []byte { return suite.NewText(objects.MaxPiece + 1000) }
+	want := map[string][]byte{"put": large(), "copy": large(), "one part": suite.NewBody(10), "open": large()}
+
+	resumable := s.BeginUpload(t, large())
+	s.RequirePatch(t, s.API[0], resumable, 0, len(resumable.Body))
+	put(t, client, bucket, "put", want["put"])
+	put(t, client, bucket, "original", want["copy"])
+	move(t, client, bucket, "original", "copy")
+	putParts(t, client, bucket, "one part", want["one part"])()
+	first, second, third := large(), suite.NewBody(10), suite.NewBody(10)
+	putParts(t, client, bucket, "parts", first, second)()
+	putParts(t, client, bucket, "original", first, third)()
+	move(t, client, bucket, "original", "copy of parts")
+	want["parts"], want["copy of parts"] = slices.Concat(first, second), slices.Concat(first, third)
+	complete := putParts(t, client, bucket, "open", want["open"])
+
+	s.RestartMaintenance(t, "SCAN_INTERVAL=1s")
+	for _, p := range s.Cluster.Data[:3] {
+		replaceDisk(t, p)
+	}
+	complete()
+	s.RequireObject(t, resumable.Name, resumable.Body)
+	for key, body := range want {
+		requireS3Object(t, client, bucket, key, body)
+	}
+}
+
+// putParts begins a multipart upload and sends its parts.
+func putParts(t *testing.T, client *minio.Core, bucket, key string, parts ...[]byte) (complete func()) {
+	t.Helper()
+	id, err := client.NewMultipartUpload(t.Context(), bucket, key, minio.PutObjectOptions{})
+	require.NoError(t, err)
+	var sent []minio.CompletePart
+	for i, body := range parts {
+		part, err := client.PutObjectPart(t.Context(), bucket, key, id, i+1, bytes.NewReader(body), int64(len(body)),
+			minio.PutObjectPartOptions{})
+		require.NoError(t, err)
+		sent = append(sent, minio.CompletePart{PartNumber: i + 1, ETag: part.ETag})
+	}
+	return func() {
+		_, err := client.CompleteMultipartUpload(t.Context(), bucket, key, id, sent, minio.PutObjectOptions{})
+		require.NoError(t, err)
+	}
+}
+
+// move copies an object and deletes the original.
+func move(t *testing.T, client *minio.Core, bucket, from, to string) {
+	t.Helper()
+	_, err := client.Client.CopyObject(t.Context(), minio.CopyDestOptions{Bucket: bucket, Object: to},
+		minio.CopySrcOptions{Bucket: bucket, Object: from})
+	require.NoError(t, err)
+	require.NoError(t, client.RemoveObject(t.Context(), bucket, from, minio.RemoveObjectOptions{}))
+}
+
+// replaceDisk gives a data service an empty disk, and waits until it has a shard of each of its contents again.
+func replaceDisk(t *testing.T, p *cluster.Process) {
+	t.Helper()
+	dir := filepath.Join(p.Root, "objects")
+	require.NoError(t, p.Stop())
+	shards, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	require.NoError(t, os.RemoveAll(p.Root))
+	require.NoError(t, p.Start())
+	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+		for _, shard := range shards {
+			content, _, _ := strings.Cut(shard.Name(), ".")
+			if found, _ := fs.Glob(os.DirFS(dir), content+".*"); len(found) == 0 { // the pattern is valid
+				return fmt.Errorf("%s has no shard of %s", p.Name, content)
+			}
+		}
+		return nil
+	})
+}
