@@ -44,7 +44,7 @@ type Message struct {
 }
 
 // Client keeps a connection to a broker while Run is running. When the connection is lost, it reconnects and declares
-// everything again. It is safe for concurrent use, but call Subscribe before Run.
+// everything again. It is safe for concurrent use, but call Subscribe and Greet before Run.
 //
 // Messages are neither persistent nor confirmed: those in flight when a broker dies are lost. That is good enough
 // for heartbeats, which are repeated every second, and for requests, which have a deadline.
@@ -61,9 +61,11 @@ type Client struct {
 	reconnects    *metrics.Counter
 	wasConnected  bool // used by Run only
 	subscriptions []subscription
+	greeted       string // an exchange, or ""; see Greet
 
 	live    atomic.Pointer[session] // nil while there is no connection
-	waiting sync.Map                // channels for replies, by correlation ID
+	retried atomic.Bool
+	waiting sync.Map // channels for replies, by correlation ID
 
 	mu      sync.Mutex
 	ignored map[string]bool // see ofStore
@@ -97,6 +99,10 @@ func New(brokerURL, prefix string, secure *tls.Config, stats *metrics.Set, log *
 func (c *Client) Subscribe(exchange string, handle func(context.Context, Message)) {
 	c.subscriptions = append(c.subscriptions, subscription{c.prefix + exchange, handle})
 }
+
+// Greet makes the client broadcast an empty message on exchange whenever it connects. Its subscriptions are in place
+// by then. A client greets only one exchange.
+func (c *Client) Greet(exchange string) { c.greeted = c.prefix + exchange }
 
 // Broadcast sends body to all subscribers of exchange.
 func (c *Client) Broadcast(ctx context.Context, exchange string, body []byte) error {
@@ -163,6 +169,7 @@ func (c *Client) Run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		c.retried.Store(true)
 		if wasUp {
 			pause = firstPause
 		}
@@ -215,6 +222,9 @@ func (c *Client) Since() (time.Time, error) {
 	}
 	return s.state()
 }
+
+// Retried reports whether the client has ever lost its connection, or failed to connect.
+func (c *Client) Retried() bool { return c.retried.Load() }
 
 // Ready returns an error if the client cannot send messages.
 func (c *Client) Ready() error {

@@ -19,10 +19,7 @@ func (s *Store) restartAll(t *testing.T) {
 	for _, p := range s.Cluster.All() {
 		require.NoError(t, p.Stop()) // Stop accepts a process that has stopped
 	}
-	for _, p := range s.Cluster.All() {
-		require.NoError(t, p.Start())
-	}
-	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
+	require.NoError(t, s.Cluster.Resume(t.Context()))
 }
 
 func restart(t *testing.T, s *Store) {

@@ -68,9 +68,8 @@ func (s *Store) restartWith(t *testing.T, processes []*cluster.Process, setting 
 	for _, p := range processes {
 		require.NoError(t, p.Stop())
 		p.Env = append(p.Env, setting)
-		require.NoError(t, p.Start())
 	}
-	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
+	require.NoError(t, s.Cluster.Resume(t.Context()))
 }
 
 // putConcurrently sends n PUTs of one name at the same time, through the API services in turn. PUT i sends bodies[i].

@@ -142,6 +142,30 @@ func apiServiceKilledInMidPut(t *testing.T, s *Store) {
 	s.requireNothingOf(t, name, body[:prefixLen])
 }
 
+// apiServiceStartsQuickly restarts an API service. It must know all data services before a round of heartbeats is
+// over. Its best start counts, because a busy machine can slow down any of them.
+func apiServiceStartsQuickly(t *testing.T, s *Store) {
+	const round = time.Second
+	held, api := map[string][]byte{}, s.Cluster.API[0]
+	s.awaitPuts(t)
+	for range 20 {
+		name := NewName()
+		held[name] = NewBody(10)
+		s.Put(t, name, held[name])
+	}
+	Eventually(t, time.Minute, func() error {
+		require.NoError(t, api.Stop())
+		start := time.Now()
+		require.NoError(t, api.Start())
+		require.NoError(t, api.AwaitHealthy(t.Context()))
+		if took := time.Since(start); took >= round {
+			return fmt.Errorf("the start took %v", took)
+		}
+		return nil
+	})
+	require.NoError(t, s.GetAll(t, held))
+}
+
 // brokerRestart stops the broker for a while. Requests must fail meanwhile. Soon after the broker is back, they must
 // succeed without a restart of any service.
 func brokerRestart(t *testing.T, s *Store) {

@@ -131,14 +131,7 @@ func (s *Store) run(t testing.TB, cfg cluster.Config) {
 // withProcesses returns s for a test that stops, kills or freezes processes. After the test it resumes them and waits
 // until all are healthy.
 func (s *Store) withProcesses(t *testing.T) *Store {
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
-		defer cancel()
-		for _, p := range s.Cluster.All() {
-			require.NoError(t, p.Resume())
-		}
-		require.NoError(t, s.Cluster.AwaitHealthy(ctx))
-	})
+	t.Cleanup(func() { require.NoError(t, s.Cluster.Resume(context.Background())) })
 	return s
 }
 

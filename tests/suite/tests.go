@@ -280,6 +280,7 @@ func faultTests() []Test {
 		{"DataServiceLate", wholeObjects(), dataServiceLate, Exclusive},
 		{"AllDataServicesDown", recovery(), allDataServicesDown, Exclusive},
 		{"APIServiceKilledInMidPut", recovery(), apiServiceKilledInMidPut, Exclusive},
+		{"APIServiceStartsQuickly", recovery(), apiServiceStartsQuickly, Exclusive},
 		{"BrokerRestart", recovery(), brokerRestart, OwnServers},
 		{"BrokerAlarm", recovery(), brokerAlarm, OwnServers},
 		{"BrokerConnectionsDropped", recovery(), brokerConnectionsDropped, OwnServers},

@@ -209,19 +209,32 @@ func (c *Cluster) startAll(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, p := range c.All() {
-		if err := p.Start(); err != nil {
+	return c.Resume(ctx)
+}
+
+// Resume starts or thaws every service that is not running, and waits until all are healthy. Data services come first,
+// so that the others know all of them from the start.
+func (c *Cluster) Resume(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
+	defer cancel()
+	for _, group := range [][]*Process{c.Data, c.All()[len(c.Data):]} {
+		for _, p := range group {
+			if err := p.Resume(); err != nil {
+				return err
+			}
+		}
+		if err := awaitHealthy(ctx, group); err != nil {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
-	defer cancel()
-	return c.AwaitHealthy(ctx)
+	return nil
 }
 
 // AwaitHealthy waits until every service reports that it is ready.
-func (c *Cluster) AwaitHealthy(ctx context.Context) error {
-	for _, p := range c.All() {
+func (c *Cluster) AwaitHealthy(ctx context.Context) error { return awaitHealthy(ctx, c.All()) }
+
+func awaitHealthy(ctx context.Context, processes []*Process) error {
+	for _, p := range processes {
 		if err := p.AwaitHealthy(ctx); err != nil {
 			return err
 		}
@@ -250,7 +263,7 @@ func (c *Cluster) cleanServers() error {
 		return nil
 	}
 	urls := c.cfg.Servers.URLs()
-	err := stack.DeleteExchanges(urls.RabbitMQ, c.prefix+"apiServers", c.prefix+"dataServers")
+	err := stack.DeleteExchanges(urls.RabbitMQ, c.prefix+"apiServers", c.prefix+"dataServers", c.prefix+"rollCall")
 	if urls.Elasticsearch == "" || c.cfg.Index != "" {
 		return err
 	}

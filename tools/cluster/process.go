@@ -226,9 +226,9 @@ func (p *Process) runs() bool {
 // Thaw sends SIGCONT.
 func (p *Process) Thaw() error { return p.signal(syscall.SIGCONT) }
 
-// Resume makes the process run again after Stop, Kill or Freeze. If it is running, Resume does nothing.
+// Resume starts the process, or thaws it after Freeze. If it is running, Resume does nothing.
 func (p *Process) Resume() error {
-	if hasEnded(p.Exited()) {
+	if cmd, exited := p.latest(); cmd == nil || hasEnded(exited) {
 		return p.Start()
 	}
 	return p.Thaw()

@@ -54,6 +54,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		return err
 	}
 	uploads := temp.NewUploads(content)
+	asked := heartbeat.RollCalls(broker)
 	locate.Answer(broker, address, content, log)
 
 	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
@@ -62,7 +63,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	defer background.Wait()
 	defer served()
 	background.Go(func() { broker.Run(serving) })
-	background.Go(func() { heartbeat.Announce(ctx, broker, address, disk.Free) })
+	background.Go(func() { heartbeat.Announce(ctx, broker, address, disk.Free, asked) })
 	background.Go(func() { disk.Watch(ctx) })
 	background.Go(func() { disk.Follow(ctx, content.Refresh) })
 	background.Go(func() { uploads.Sweep(ctx, log) })

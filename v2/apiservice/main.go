@@ -35,6 +35,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		return err
 	}
 	dataServices := heartbeat.NewMonitor(broker)
+	dataServices.AskOnConnect()
 	streams := objectstream.NewClient(certs.Peers)
 	locator := locate.NewLocator(broker, dataServices.Live, streams.Client, stats.Locates(), log)
 

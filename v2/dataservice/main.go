@@ -39,6 +39,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	defer dir.Close() // ignore the error: the kernel releases the lock when the process exits
 	disk := files.NewWatched(dir)
 	stats.DiskFree(disk.Free)
+	asked := heartbeat.RollCalls(broker)
 	locate.Answer(broker, address, dir, log)
 
 	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
@@ -47,7 +48,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	defer background.Wait()
 	defer served()
 	background.Go(func() { broker.Run(serving) })
-	background.Go(func() { heartbeat.Announce(ctx, broker, address, disk.Free) })
+	background.Go(func() { heartbeat.Announce(ctx, broker, address, disk.Free, asked) })
 	background.Go(func() { disk.Watch(ctx) })
 
 	return httpd.Serve(ctx, listen, certs.Mutual(log), httpd.Routes{

@@ -42,6 +42,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	broker.Store = guard.Store
 	disk := files.NewWatched(dir)
 	stats.DiskFree(disk.Free)
+	asked := heartbeat.RollCalls(broker)
 	locate.Answer(broker, address, dir, log)
 
 	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
@@ -50,7 +51,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	defer background.Wait()
 	defer served()
 	background.Go(func() { broker.Run(serving) })
-	background.Go(func() { heartbeat.Announce(ctx, broker, address, disk.Free) })
+	background.Go(func() { heartbeat.Announce(ctx, broker, address, disk.Free, asked) })
 	background.Go(func() { disk.Watch(ctx) })
 
 	return httpd.Serve(ctx, listen, certs.Mutual(log), guard.Handler(httpd.Routes{

@@ -20,12 +20,17 @@ import (
 // exchange receives the heartbeats of data services. Each message is an address and the number of free bytes.
 const exchange = "apiServers"
 
+// rollCall reaches all data services. They respond to any message with a heartbeat.
+const rollCall = "rollCall"
+
 const (
 	// lifetime is how long a data service counts as alive after its last heartbeat.
 	lifetime = 5 * time.Second
-	// settling is how long it takes after connecting to hear from every data service. Each sends a heartbeat once a
+	// replyTime is how long data services may take to respond to a roll call.
+	replyTime = 250 * time.Millisecond
+	// roundTime is how long it takes to hear from every data service without one. Each sends a heartbeat once a
 	// second. After a restart of the broker it may take half a second longer to reconnect.
-	settling = 1500 * time.Millisecond
+	roundTime = 1500 * time.Millisecond
 	// maxServices limits the memory that forged heartbeats can take.
 	maxServices = 500
 	// maxMessage is the maximum length of a heartbeat, in bytes. A DNS name has at most 253 bytes, a number 19.
@@ -35,6 +40,7 @@ const (
 // Monitor listens to heartbeats. It is safe for concurrent use.
 type Monitor struct {
 	broker *rabbitmq.Client
+	asks   bool // see AskOnConnect
 
 	mu   sync.Mutex
 	last map[string]beat // by address
@@ -103,12 +109,28 @@ func (m *Monitor) Live() (addresses []string, incomplete error) {
 	switch {
 	case err != nil:
 		return addresses, err
-	case time.Since(since) < settling:
+	case time.Since(since) < m.settling():
 		return addresses, httpd.Unavailable("just connected to the message broker, the data services are not known yet")
 	case len(addresses) == 0:
 		return nil, httpd.Unavailable("no data service is alive")
 	}
 	return addresses, nil
+}
+
+// AskOnConnect makes the monitor send a roll call when it connects, so that it need not wait for the next heartbeats.
+// Call it before the broker runs.
+func (m *Monitor) AskOnConnect() {
+	m.broker.Greet(rollCall)
+	m.asks = true
+}
+
+// settling returns how long it takes after connecting to hear from every data service. If the broker was down, some of
+// them may reconnect after us and miss the roll call.
+func (m *Monitor) settling() time.Duration {
+	if m.asks && !m.broker.Retried() {
+		return replyTime
+	}
+	return roundTime
 }
 
 // Ready returns an error if Live may not know all data services.

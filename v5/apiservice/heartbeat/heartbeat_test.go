@@ -32,7 +32,7 @@ func TestHeartbeats(t *testing.T) {
 	var running sync.WaitGroup
 	running.Go(func() { client.Run(ctx) })
 	for address, free := range map[string]int64{"localhost:1": 10, "localhost:2": 1000} {
-		running.Go(func() { heartbeat.Announce(ctx, client, address, func() (int64, error) { return free, nil }) })
+		running.Go(func() { heartbeat.Announce(ctx, client, address, func() (int64, error) { return free, nil }, nil) })
 	}
 	defer func() { stop(); running.Wait(); require.NoError(t, server.Close()) }()
 	require.Eventually(t, func() bool {
@@ -45,6 +45,25 @@ func TestHeartbeats(t *testing.T) {
 	room, err := m.Choose(100, 1)
 	require.NoError(t, err)
 	require.Equal(t, []string{"localhost:2"}, room)
+}
+
+// TestRollCall checks that a monitor asks for heartbeats, and relies on that only until the broker fails.
+func TestRollCall(t *testing.T) {
+	server, err := broker.Listen("127.0.0.1:0")
+	require.NoError(t, err)
+	client, err := rabbitmq.New(server.URL(), "", nil, metrics.New(), slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	m, asked := NewMonitor(client), heartbeat.RollCalls(client)
+	require.Equal(t, roundTime, m.settling())
+	m.AskOnConnect()
+
+	var running sync.WaitGroup
+	running.Go(func() { client.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	require.Eventually(t, func() bool { return len(asked) > 0 }, 10*time.Second, 10*time.Millisecond)
+	require.Equal(t, replyTime, m.settling())
+	require.NoError(t, server.Close())
+	require.Eventually(t, func() bool { return m.settling() == roundTime }, 10*time.Second, 10*time.Millisecond)
 }
 
 func TestParse(t *testing.T) {

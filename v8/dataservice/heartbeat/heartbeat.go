@@ -12,6 +12,9 @@ import (
 // exchange reaches all API services. Each message is an address and the number of free bytes.
 const exchange = "apiServers"
 
+// rollCall receives a message from every API service that has just connected.
+const rollCall = "rollCall"
+
 const (
 	// interval is the time from one heartbeat to the next.
 	interval = time.Second
@@ -19,9 +22,10 @@ const (
 	retry = interval / 10
 )
 
-// Announce broadcasts the address of this data service and its free space every second, until ctx is done. While
-// free returns an error it sends nothing, so that API services use other data services.
-func Announce(ctx context.Context, broker *rabbitmq.Client, address string, free func() (int64, error)) {
+// Announce broadcasts the address of this data service and its free space every second, and when asked, until ctx is
+// done. While free returns an error it sends nothing, so that API services use other data services.
+func Announce(ctx context.Context, broker *rabbitmq.Client, address string, free func() (int64, error),
+	asked <-chan struct{}) {
 	for ctx.Err() == nil {
 		next := interval
 		if bytes, err := free(); err == nil &&
@@ -30,7 +34,21 @@ func Announce(ctx context.Context, broker *rabbitmq.Client, address string, free
 		}
 		select {
 		case <-ctx.Done():
+		case <-asked:
 		case <-time.After(next):
 		}
 	}
+}
+
+// RollCalls returns a channel that receives a value when an API service asks for a heartbeat. Call it before broker
+// runs.
+func RollCalls(broker *rabbitmq.Client) <-chan struct{} {
+	asked := make(chan struct{}, 1)
+	broker.Subscribe(rollCall, func(context.Context, rabbitmq.Message) {
+		select {
+		case asked <- struct{}{}:
+		default: // one heartbeat reaches all that have asked
+		}
+	})
+	return asked
 }
