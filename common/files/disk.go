@@ -13,6 +13,8 @@ import (
 const (
 	// reserve is how many bytes new files leave free, because directories grow too.
 	reserve = 1 << 20
+	// reserveInodes is how many inodes they leave free, for the quarantine and for Write.
+	reserveInodes = 16
 	// readOnly is ST_RDONLY on Linux and MNT_RDONLY on macOS.
 	readOnly = 1
 
@@ -28,11 +30,14 @@ const (
 	followShare = 50
 )
 
-// Free returns how many bytes new files can still use.
+// Free returns how many bytes new files can still use. That is 0 without free inodes, because each file needs one.
 func (d *Dir) Free() (int64, error) {
 	fs, err := d.statfs()
 	if err != nil {
 		return 0, err
+	}
+	if fs.Files > 0 && fs.Ffree <= reserveInodes { // a file system without a limit, such as btrfs, reports 0 of 0
+		return 0, nil
 	}
 	return max(int64(fs.Bavail)*int64(fs.Bsize)-reserve, 0), nil //nolint:unconvert // the types differ between systems
 }

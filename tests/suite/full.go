@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -99,4 +100,35 @@ func fullDisks(t *testing.T, s *Store) {
 	}
 	s.Put(t, NewName(), NewBody(1<<20))
 	s.RequireNoTemp(t)
+}
+
+// noFreeInodes uses up the inodes of a disk that has plenty of free bytes. Its data service must report no space until
+// there are inodes again, and PUTs must go to the others.
+func noFreeInodes(t *testing.T, s *Store) {
+	s = s.OnSmallDisks(t)
+	p := s.Cluster.Data[0]
+	ballast := filepath.Join(p.Root, "ballast")
+	require.NoError(t, exec.Command("mount", "-o", "remount,nr_inodes=100", p.Root).Run())
+	err := os.Mkdir(ballast, 0o755)
+	for err == nil {
+		err = os.WriteFile(filepath.Join(ballast, NewName()), nil, 0o600)
+	}
+	require.ErrorIs(t, err, syscall.ENOSPC)
+	awaitRoom(t, p, false)
+	for range 10 {
+		s.Put(t, NewName(), NewBody(1000))
+	}
+	require.NoError(t, os.RemoveAll(ballast))
+	awaitRoom(t, p, true)
+}
+
+// awaitRoom waits until a data service reports that it has room, or that it has none.
+func awaitRoom(t *testing.T, p *cluster.Process, want bool) {
+	t.Helper()
+	Eventually(t, countsTimeout, func() error {
+		if free := countsOf(t, []*cluster.Process{p})["gostore_disk_free_bytes"]; (free > 0) != want {
+			return fmt.Errorf("%s reports %.0f free bytes", p.Name, free)
+		}
+		return nil
+	})
 }

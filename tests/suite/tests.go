@@ -270,6 +270,7 @@ func faultTests() []Test {
 		{"KillInMidPut", durability(), killInMidPut, Exclusive},
 		{"StoreRootInUse", durability(), storeRootInUse, Exclusive},
 		{"FullDisks", fullness(), fullDisks, Exclusive},
+		{"NoFreeInodes", fullness(), noFreeInodes, Exclusive},
 		{"HungDisks", recovery(), hungDisks, Exclusive},
 		{"StoreRootMustExist", durability(), storeRootMustExist, Exclusive},
 		{"ReadOnlyDisk", durability(), readOnlyDisk, Exclusive},
