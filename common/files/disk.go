@@ -2,9 +2,9 @@ package files
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"sync"
 	"syscall"
 	"time"
@@ -15,8 +15,8 @@ const (
 	reserve = 1 << 20
 	// reserveInodes is how many inodes they leave free, for the quarantine and for Write.
 	reserveInodes = 16
-	// readOnly is ST_RDONLY on Linux and MNT_RDONLY on macOS.
-	readOnly = 1
+	// mayCreate is W_OK | X_OK of access(2): the permissions needed to create a file in a directory.
+	mayCreate = 2 | 1
 
 	// probeInterval is the time between two probes of the disk.
 	probeInterval = time.Second
@@ -32,9 +32,12 @@ const (
 
 // Free returns how many bytes new files can still use. That is 0 without free inodes, because each file needs one.
 func (d *Dir) Free() (int64, error) {
-	fs, err := d.statfs()
-	if err != nil {
+	if err := d.present(); err != nil {
 		return 0, err
+	}
+	var fs syscall.Statfs_t
+	if err := syscall.Statfs(d.objects, &fs); err != nil {
+		return 0, fmt.Errorf("statfs %s: %w", d.objects, err)
 	}
 	if fs.Files > 0 && fs.Ffree <= reserveInodes { // a file system without a limit, such as btrfs, reports 0 of 0
 		return 0, nil
@@ -42,24 +45,18 @@ func (d *Dir) Free() (int64, error) {
 	return max(int64(fs.Bavail)*int64(fs.Bsize)-reserve, 0), nil //nolint:unconvert // the types differ between systems
 }
 
-// Writable returns syscall.EROFS if the file system is read-only. The kernel remounts it that way when the disk
-// fails.
+// Writable returns an error if the process may not create files, or if the root is gone. It is syscall.EROFS if the
+// file system is read-only. The kernel remounts it that way when the disk fails.
 func (d *Dir) Writable() error {
-	fs, err := d.statfs()
-	if err == nil && fs.Flags&readOnly != 0 {
-		err = fmt.Errorf("the disk accepts no writes: %w", syscall.EROFS)
-	}
-	return err
-}
-
-func (d *Dir) statfs() (fs syscall.Statfs_t, err error) {
 	if err := d.present(); err != nil {
-		return fs, err
+		return err
 	}
-	if err := syscall.Statfs(d.objects, &fs); err != nil {
-		return fs, fmt.Errorf("statfs %s: %w", d.objects, err)
+	for _, dir := range []string{d.objects, d.temp} {
+		if err := syscall.Access(dir, mayCreate); err != nil {
+			return fmt.Errorf("cannot write to STORE_ROOT/%s: %w", filepath.Base(dir), err)
+		}
 	}
-	return fs, nil
+	return nil
 }
 
 // fits returns syscall.ENOSPC if there is no room for size bytes (−1: unknown).
@@ -76,16 +73,18 @@ func (d *Dir) fits(size int64) error {
 type Watched struct {
 	dir *Dir
 
-	mu       sync.Mutex // guards the result of the last probe
-	answered time.Time
-	free     int64
-	err      error
+	mu         sync.Mutex // guards the result of the last probe
+	answered   time.Time
+	free       int64
+	err        error // the disk is unusable
+	unwritable error // the disk only serves reads
 }
 
 // NewWatched returns a Watched for dir. It blocks if the disk hangs.
 func NewWatched(dir *Dir) *Watched {
-	free, err := dir.Free()
-	return &Watched{dir: dir, answered: time.Now(), free: free, err: err}
+	w := &Watched{dir: dir}
+	w.measure()
+	return w
 }
 
 // Free returns how many bytes were free at the last probe, or an error if the disk does not respond.
@@ -98,36 +97,44 @@ func (w *Watched) Free() (int64, error) {
 	return w.free, w.err
 }
 
-// Ready returns an error if the disk does not respond, is gone, or is read-only.
+// Ready returns an error if the disk does not respond, or was gone or not writable at the last probe.
 func (w *Watched) Ready() error {
 	if _, err := w.Free(); err != nil {
 		return err
 	}
-	return w.dir.Writable()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.unwritable
 }
 
 // Watch probes the disk every second until ctx is done.
 func (w *Watched) Watch(ctx context.Context) {
 	leavable(ctx, func() {
 		for ctx.Err() == nil {
-			free, err := w.dir.probe()
-			w.mu.Lock()
-			w.answered, w.free, w.err = time.Now(), free, err
-			w.mu.Unlock()
+			w.dir.probe()
+			w.measure()
 			sleep(ctx, probeInterval)
 		}
 	})
 }
 
-// probe writes a byte to the disk and returns the free space. It ignores write errors, because a full or read-only disk
+// probe writes a byte to the disk, and blocks if the disk hangs. It ignores errors, because a full or read-only disk
 // still serves reads.
-func (d *Dir) probe() (free int64, err error) {
+func (d *Dir) probe() {
 	_, _ = d.lock.WriteAt([]byte{0}, 0)
 	_ = d.lock.Sync()
-	if errors.Is(d.Writable(), syscall.EROFS) {
-		return 0, nil // keeps API services from choosing this disk
+}
+
+// measure records the state of the disk.
+func (w *Watched) measure() {
+	free, err := w.dir.Free()
+	unwritable := w.dir.Writable()
+	if unwritable != nil {
+		free = 0 // keeps API services from choosing this disk
 	}
-	return d.Free()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.answered, w.free, w.err, w.unwritable = time.Now(), free, err, unwritable
 }
 
 // Follow calls changed whenever files may have been added or removed, and when a missing root is back. If changed

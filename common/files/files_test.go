@@ -327,6 +327,22 @@ func requireGone(t *testing.T, d *Dir) {
 	require.ErrorIs(t, d.Writable(), ErrGone)
 }
 
+// TestReadyUsesTheLastProbe removes the root between two probes. If Ready notices that, it has asked the disk, and
+// would hang with it.
+func TestReadyUsesTheLastProbe(t *testing.T) {
+	root := t.TempDir()
+	d := open(t, root)
+	synctest.Test(t, func(t *testing.T) {
+		w := NewWatched(d)
+		go w.Watch(t.Context())
+		synctest.Wait()
+		require.NoError(t, os.Rename(root, root+".gone"))
+		require.NoError(t, w.Ready())
+		time.Sleep(2 * probeInterval)
+		require.ErrorIs(t, w.Ready(), ErrGone)
+	})
+}
+
 // TestFollow adds a file, removes the root and brings it back. Follow must report the first and the last, and nothing
 // else. The test runs on a fake clock, so it sets the directory's modification time itself.
 func TestFollow(t *testing.T) {

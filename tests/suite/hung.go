@@ -2,14 +2,11 @@ package suite
 
 import (
 	"errors"
-	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -47,7 +44,7 @@ func hungDisks(t *testing.T, s *Store) {
 		RequireFast(t, what, took, normal[what], 2*time.Second) // each hung disk would add five seconds
 	}
 	for _, p := range s.Cluster.Data[:2] {
-		Eventually(t, recoveryTimeout, func() error { return s.checkHung(t, p) })
+		Eventually(t, recoveryTimeout, func() error { return s.checkUnhealthy(t, p, "the disk has not responded") })
 	}
 	time.Sleep(time.Until(frozen.Add(3 * recoveryTimeout))) // API services have missed several heartbeats by then
 	for what, took := range s.TimeRequests(t, stored) {
@@ -101,16 +98,6 @@ func nineInTen(took []time.Duration) time.Duration {
 	return slices.Sorted(slices.Values(took))[len(took)-1-len(took)/10]
 }
 
-// checkHung returns nil if a data service reports that its disk hangs.
-func (s *Store) checkHung(t *testing.T, p *cluster.Process) error {
-	got, err := s.Do(t.Context(), http.MethodGet, p.URL()+"/healthz", nil)
-	if err == nil && (got.Status != http.StatusServiceUnavailable || !strings.Contains(string(got.Body),
-		"the disk has not responded")) {
-		err = fmt.Errorf("healthz: %d %s", got.Status, got.Body)
-	}
-	return err
-}
-
 // mountImage mounts a separate file system that can be frozen. It skips the test if that is impossible.
 func mountImage(t *testing.T, dir string) {
 	t.Helper()
@@ -120,7 +107,7 @@ func mountImage(t *testing.T, dir string) {
 	require.NoError(t, os.Mkdir(dir, 0o755))
 	for _, command := range [][]string{{"mkfs.ext4", "-q", image}, {"mount", "-o", "loop", image, dir}} {
 		if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
-			ci.Missing(t, "not tested: a hung disk needs %s, as root: %v: %s", command[0], err, out)
+			ci.Missing(t, "not tested: a separate disk needs %s, as root: %v: %s", command[0], err, out)
 		}
 	}
 	unmountAtEnd(t, dir)

@@ -47,7 +47,7 @@ func readOnlyDisk(t *testing.T, s *Store) {
 	require.NoError(t, p.Stop())
 	writableAgain := makeReadOnly(t, p.Root)
 	require.NoError(t, p.Start())
-	Eventually(t, 20*time.Second, func() error { return s.saysReadOnly(t, p) })
+	Eventually(t, 20*time.Second, func() error { return s.checkUnhealthy(t, p, "read-only") })
 	for name, body := range stored {
 		Eventually(t, 10*time.Second, func() error { return s.TryGet(t.Context(), s.API[0], name, body) })
 	}
@@ -70,9 +70,31 @@ func readOnlyDisk(t *testing.T, s *Store) {
 	s.Put(t, NewName(), NewBody(10))
 }
 
-func (s *Store) saysReadOnly(t *testing.T, p *cluster.Process) error {
+// objectsNotWritable forbids a data service to write to its objects directory. It must say so and report no space,
+// until it may write again.
+func objectsNotWritable(t *testing.T, s *Store) {
+	forbid, allow := []string{"chmod", "u-w"}, []string{"chmod", "u+w"}
+	if os.Geteuid() == 0 { // root ignores permissions, and not every file system has attributes
+		forbid, allow = []string{"chattr", "+i"}, []string{"chattr", "-i"}
+		s = s.Another(t, func(cfg *cluster.Config) { mountImage(t, filepath.Join(cfg.Dir, "1")) })
+	} else {
+		s = s.Another(t, func(*cluster.Config) {})
+	}
+	p := s.Cluster.Data[0]
+	held, dir := s.putOnAll(t), filepath.Join(p.Root, "objects")
+	require.NoError(t, exec.Command(forbid[0], forbid[1], dir).Run())
+	Eventually(t, countsTimeout, func() error { return s.checkUnhealthy(t, p, "cannot write to STORE_ROOT/objects") })
+	awaitRoom(t, p, false)
+	require.NoError(t, s.GetAll(t, held))
+	require.NoError(t, exec.Command(allow[0], allow[1], dir).Run())
+	awaitRoom(t, p, true)
+	require.NoError(t, p.AwaitHealthy(t.Context()))
+}
+
+// checkUnhealthy returns nil if the health check of a service fails for this reason.
+func (s *Store) checkUnhealthy(t *testing.T, p *cluster.Process, reason string) error {
 	got, err := s.Do(t.Context(), http.MethodGet, p.URL()+"/healthz", nil)
-	if err == nil && (got.Status != http.StatusServiceUnavailable || !strings.Contains(string(got.Body), "read-only")) {
+	if err == nil && (got.Status != http.StatusServiceUnavailable || !strings.Contains(string(got.Body), reason)) {
 		err = fmt.Errorf("healthz: %d %s", got.Status, got.Body)
 	}
 	return err

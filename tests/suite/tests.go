@@ -274,6 +274,7 @@ func faultTests() []Test {
 		{"HungDisks", recovery(), hungDisks, Exclusive},
 		{"StoreRootMustExist", durability(), storeRootMustExist, Exclusive},
 		{"ReadOnlyDisk", durability(), readOnlyDisk, Exclusive},
+		{"ObjectsNotWritable", fullness(), objectsNotWritable, Exclusive},
 		{"FileComesBack", wholeObjects(), fileComesBack, Shared},
 		{"StoreRootGone", spreading(), storeRootGone, Exclusive},
 		{"DataServiceKilled", wholeObjects(), dataServiceKilled, Exclusive},
