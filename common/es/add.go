@@ -7,13 +7,9 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/olivere/elastic/v7"
 )
-
-// addTimeout limits Create, which tries again after a rollover.
-const addTimeout = 20 * time.Second
 
 // Add adds the next version of an object and returns its number. It ignores m.Version. If it returns an error, the
 // version may have been added anyway.
@@ -21,6 +17,8 @@ const addTimeout = 20 * time.Second
 // It tries the number after the newest version it remembers. If that number is taken, it looks up the newest version
 // and tries again.
 func (c *Client) Add(ctx context.Context, m Metadata) (version int64, err error) {
+	ctx, cancel := WithAddTimeout(ctx)
+	defer cancel()
 	newest, _ := c.hints.Get(m.Name) // version 0 if this client does not know the object
 	for {
 		m.Version = newest.Version + 1
@@ -39,7 +37,7 @@ func (c *Client) Add(ctx context.Context, m Metadata) (version int64, err error)
 // Only the last index accepts documents (see series). So if the earlier indices do not have this version, nobody can
 // add it there any more, and within the last index the ID is unique.
 func (c *Client) Create(ctx context.Context, m Metadata) error {
-	ctx, cancel := context.WithTimeout(ctx, addTimeout)
+	ctx, cancel := WithAddTimeout(ctx)
 	defer cancel()
 	for {
 		known, err := c.series.indices(ctx)

@@ -22,6 +22,9 @@ var (
 // ErrExists is returned by Create if the version exists, and by AddRecord if the record exists.
 var ErrExists = errors.New("this number is taken")
 
+// errLate means that the deadline of WithAddTimeout has passed.
+var errLate = httpd.Unavailable("the version could not be added in time: try again")
+
 // errPartial means that versions may be missing from the response.
 var errPartial = httpd.Unavailable("Elasticsearch returned a partial result")
 

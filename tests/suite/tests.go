@@ -145,6 +145,7 @@ func versionTests() []Test {
 		{"ImpossibleSize", versioning(), impossibleSize, Shared},
 		{"DocumentsThatLie", versioning(), documentsThatLie, Shared},
 		{"ConcurrentVersions", versioning(), concurrentVersions, Shared},
+		{"WriterGivesUp", versioning(), writerGivesUp, Shared},
 		{"PutIfVersion", versioning(), putIfVersion, Shared},
 		{"PutIfAbsent", versioning(), putIfAbsent, Shared},
 		{"ConditionalWrites", versioning(), conditionalWrites, Shared},

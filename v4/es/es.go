@@ -13,6 +13,8 @@ import (
 // Add adds the next version of an object and returns its number. It ignores m.Version. If it returns an error, the
 // version may have been added anyway.
 func (c *Client) Add(ctx context.Context, m Metadata) (version int64, err error) {
+	ctx, cancel := WithAddTimeout(ctx)
+	defer cancel()
 	newest, err := c.Latest(ctx, m.Name)
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return 0, err

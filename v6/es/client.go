@@ -69,6 +69,12 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 	return c, nil
 }
 
+// WithAddTimeout returns the context for all attempts to add one version. Without a deadline, a writer that keeps
+// losing the next number to others would never return.
+func WithAddTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, 20*time.Second, errLate)
+}
+
 // Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 

@@ -17,6 +17,9 @@ var (
 	ErrExists      = errors.New("this version already exists")
 )
 
+// errLate means that the deadline of WithAddTimeout has passed.
+var errLate = httpd.Unavailable("the version could not be added in time: try again")
+
 // unusable returns the error for an index that can never be used. It has no Retry-After, so New fails.
 func unusable(format string, args ...any) error {
 	return httpd.Errorf(http.StatusServiceUnavailable, format, args...)
@@ -33,6 +36,8 @@ func explained(what string, err error) error {
 		return ErrNotFound
 	case elastic.IsConflict(err):
 		return ErrExists
+	case errors.Is(err, errLate):
+		return errLate
 	case errors.As(err, &refused):
 		return httpd.Unavailable("the metadata service refused to %s: %v", what, refused)
 	}

@@ -32,6 +32,8 @@ func (u *upload) finish(ctx context.Context) error {
 
 // create adds the version that next describes. See finish.
 func (u *upload) create(ctx context.Context, next es.Record) error {
+	ctx, cancel := es.WithAddTimeout(ctx)
+	defer cancel()
 	for {
 		m := *next.Object
 		if m.Version > 0 {

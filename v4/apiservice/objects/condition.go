@@ -30,6 +30,8 @@ func conditionOf(header http.Header) condition {
 // add adds a version. With a condition, it checks the newest version and then creates the version with the next
 // number. If another request takes that number first, it starts again.
 func (h *handler) add(ctx context.Context, m es.Metadata, allows condition) (version int64, err error) {
+	ctx, cancel := es.WithAddTimeout(ctx)
+	defer cancel()
 	if allows == nil {
 		return h.versions.Add(ctx, m)
 	}

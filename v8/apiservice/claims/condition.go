@@ -16,6 +16,8 @@ type Condition func(newest es.Metadata) error
 // With a condition, it checks the newest version and then creates the version with the next number. If another request
 // takes that number first, it starts again.
 func (c *Claims) Add(ctx context.Context, m es.Metadata, allows Condition) (version int64, err error) {
+	ctx, cancel := es.WithAddTimeout(ctx)
+	defer cancel()
 	if allows == nil {
 		return c.metadata.Add(ctx, m)
 	}

@@ -23,11 +23,13 @@ func (u *upload) finish(ctx context.Context) error {
 			return err
 		}
 	}
+	next, err := u.version(ctx)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := es.WithAddTimeout(ctx)
+	defer cancel()
 	for {
-		next, err := u.version(ctx)
-		if err != nil {
-			return err
-		}
 		m := *next.Object
 		if m.Version > 0 {
 			err := u.metadata.Create(ctx, m)
@@ -50,6 +52,7 @@ func (u *upload) finish(ctx context.Context) error {
 			var now *upload
 			if now, err = u.find(ctx, u.first.Upload); err == nil {
 				*u = *now
+				next, err = u.version(ctx)
 			}
 		}
 		if err != nil {
