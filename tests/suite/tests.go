@@ -49,6 +49,7 @@ func rollingOver() capability { return capability{since: 8} } // metadata contin
 func maintaining() capability { return capability{since: 8} } // orphans are removed, damage is found before a read
 
 func compressing() capability { return capability{since: 7} } // text takes less space
+func queueing() capability    { return capability{since: 9} } // writers of one name wait for each other
 
 // Test is one test of the suite.
 type Test struct {
@@ -146,6 +147,7 @@ func versionTests() []Test {
 		{"DocumentsThatLie", versioning(), documentsThatLie, Shared},
 		{"ConcurrentVersions", versioning(), concurrentVersions, Shared},
 		{"WriterGivesUp", versioning(), writerGivesUp, Shared},
+		{"WritersQueue", queueing(), writersQueue, Exclusive},
 		{"PutIfVersion", versioning(), putIfVersion, Shared},
 		{"PutIfAbsent", versioning(), putIfAbsent, Shared},
 		{"ConditionalWrites", versioning(), conditionalWrites, Shared},

@@ -1,13 +1,17 @@
 package suite
 
 import (
+	"errors"
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/gate"
 )
 
 // createsVersion reports whether a request to Elasticsearch creates a version of a name from NewName.
@@ -44,4 +48,25 @@ func writerGivesUp(t *testing.T, s *Store) {
 	}
 	set(nil)
 	s.Put(t, name, NewBody(10))
+}
+
+// writersQueue puts one name 40 times at once through one API service. No PUT may lose its number to another.
+func writersQueue(t *testing.T, s *Store) {
+	s, set := s.Interfere(t)
+	var attempts atomic.Int64
+	set(func(r *http.Request, _ string) (int, string) {
+		if createsVersion(r) && attempts.Add(1) == 1 {
+			return gate.Late, "" // the others catch up
+		}
+		return 0, ""
+	})
+	name, errs := NewName(), make([]error, 40)
+	var writing sync.WaitGroup
+	for i := range errs {
+		writing.Go(func() { errs[i] = s.TryPut(t.Context(), s.API[0], name, NewBody(10)) })
+	}
+	writing.Wait()
+	require.NoError(t, errors.Join(errs...))
+	require.Len(t, s.versionsOf(t, name), len(errs))
+	require.EqualValues(t, len(errs), attempts.Load())
 }

@@ -27,6 +27,8 @@ const attempts = 3
 
 // Claims claims content and adds the versions that name it. It is safe for concurrent use.
 type Claims struct {
+	Writers Writers
+
 	locator  *locate.Locator
 	streams  *objectstream.Client
 	metadata *es.Client
@@ -34,7 +36,7 @@ type Claims struct {
 
 // New returns a Claims.
 func New(locator *locate.Locator, streams *objectstream.Client, metadata *es.Client) *Claims {
-	return &Claims{locator, streams, metadata}
+	return &Claims{locator: locator, streams: streams, metadata: metadata}
 }
 
 // AddVersion claims stored content and adds a version that names it, if the condition allows that. The error is a 503

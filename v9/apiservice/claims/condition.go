@@ -18,6 +18,11 @@ type Condition func(newest es.Metadata) error
 func (c *Claims) Add(ctx context.Context, m es.Metadata, allows Condition) (version int64, err error) {
 	ctx, cancel := es.WithAddTimeout(ctx)
 	defer cancel()
+	unlock, err := c.Writers.Lock(ctx, m.Name)
+	if err != nil {
+		return 0, err
+	}
+	defer unlock()
 	if allows == nil {
 		return c.metadata.Add(ctx, m)
 	}
