@@ -30,6 +30,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -90,6 +91,8 @@ type Client struct {
 	es     *elastic.Client
 	series *series
 	hints  *lru.Cache[string, Metadata] // by name: the newest version this client knows
+
+	prepared sync.Once // see Ready
 }
 
 // New returns a client. It returns an error if the URL is invalid or the index can never be used, but not if
@@ -132,11 +135,12 @@ func WithAddTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 // Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Ready returns nil if Elasticsearch responds.
+// Ready returns nil if Elasticsearch responds. The first time, it creates the indices if necessary.
 func (c *Client) Ready(ctx context.Context) error {
 	if _, err := c.series.indices(ctx); err != nil {
 		return err
 	}
+	c.prepared.Do(func() { c.prepareUploads(ctx) })
 	_, err := c.es.PerformRequest(ctx, elastic.PerformRequestOptions{Method: http.MethodHead, Path: "/"})
 	return explained("ask Elasticsearch", err)
 }
@@ -145,4 +149,16 @@ func (c *Client) Ready(ctx context.Context) error {
 // other retries are up to the caller.
 func resurrect(_ context.Context, n int, _ *http.Request, _ *http.Response, err error) (time.Duration, bool, error) {
 	return 0, elastic.IsConnErr(err) && n <= 3, nil
+}
+
+// prepareUploads creates the index for uploads, so that the first one need not wait for it. A failure must not stop the
+// service, which can still read objects.
+func (c *Client) prepareUploads(ctx context.Context) {
+	err := c.series.ensure(ctx, c.uploads())
+	if err == nil {
+		err = c.series.awaitReadable(ctx, c.uploads()) // another process may still be creating it
+	}
+	if err != nil {
+		c.log.WarnContext(ctx, "cannot create the index for uploads: the first upload will try again", "error", err)
+	}
 }

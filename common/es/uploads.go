@@ -84,7 +84,7 @@ func (c *Client) Records(ctx context.Context, upload string, numbers ...int64) (
 					return nil, fmt.Errorf("document %q: %w", doc.Id, err)
 				}
 				found = append(found, r)
-			case doc.Error != nil && doc.Error.Type != errNoIndex: // the first upload creates it
+			case doc.Error != nil && doc.Error.Type != errNoIndex: // no index, no records
 				return nil, httpd.Unavailable("the metadata service refused to get %s: %s", doc.Id, doc.Error.Reason)
 			}
 		}
@@ -123,7 +123,7 @@ func (c *Client) FirstAndLast(ctx context.Context, upload string) (first, last R
 func (c *Client) refreshUploads(ctx context.Context) (int64, error) {
 	_, err := c.es.Refresh(c.uploads()).Do(ctx)
 	if elastic.IsNotFound(err) {
-		return 0, nil // no upload has begun yet
+		return 0, nil // no index, no records
 	}
 	if err != nil {
 		return 0, explained("refresh "+c.uploads(), err)

@@ -382,10 +382,12 @@ func elasticsearchSilent(t *testing.T, s *Store) {
 	s.RequireWorks(t, name, body)
 }
 
-// firstUploadWaits begins the first upload of a store while Elasticsearch is busy. Creating the index takes longer than
-// the store waits for a response.
-func firstUploadWaits(t *testing.T, s *Store) {
+// indexForUploads checks that a new store has this index before its first upload. Then it deletes the index. The next
+// upload must create it, even if that takes longer than the store waits for a response.
+func indexForUploads(t *testing.T, s *Store) {
 	s, set := s.Interfere(t)
+	deleted := s.Send(t, http.MethodDelete, s.Servers.URLs().Elasticsearch+"/"+s.Cluster.Index()+"-uploads", nil)
+	require.Equal(t, http.StatusOK, deleted.Status, "%s", deleted.Body)
 	busy := sync.OnceFunc(func() { time.Sleep(6 * time.Second) })
 	set(func(r *http.Request, _ string) (int, string) {
 		if r.Method == http.MethodPut && path.Dir(r.URL.Path) == "/" && strings.HasSuffix(r.URL.Path, "-uploads") {

@@ -224,7 +224,7 @@ func resumeTests() []Test {
 		{"DisksFillUpDuringUpload", resuming(), disksFillUpDuringUpload, Exclusive},
 		{"OtherOrigins", resuming(), otherOrigins, Exclusive},
 		{"UploadsExpire", resuming(), uploadsExpire, Exclusive},
-		{"FirstUploadWaits", resuming(), firstUploadWaits, Exclusive},
+		{"IndexForUploads", resuming(), indexForUploads, Exclusive},
 		{"UploadsOverRestarts", resuming(), uploadsOverRestarts, Exclusive},
 	}
 }

@@ -128,10 +128,10 @@ func DeleteExchanges(url string, names ...string) error {
 	return nil
 }
 
-// DeleteIndices deletes all indices of the Elasticsearch at url whose names begin with name, and their index template.
+// DeleteIndices deletes all indices of the Elasticsearch at url whose names begin with name, and their templates.
 // It ignores missing ones.
 func DeleteIndices(url, name string) error {
-	for _, path := range []string{"/" + name + "*", "/_index_template/" + name} {
+	for _, path := range []string{"/" + name + "*", "/_index_template/" + name, "/_index_template/" + name + "-uploads"} {
 		request, err := http.NewRequest(http.MethodDelete, url+path, nil)
 		if err != nil {
 			return fmt.Errorf("delete indices: %w", err)

@@ -54,12 +54,8 @@ func (c *Client) uploads() string { return c.index + "-uploads" }
 
 // BeginUpload creates record 0 of an upload, and the index if necessary.
 func (c *Client) BeginUpload(ctx context.Context, r Record) error {
-	exists, err := c.es.IndexExists(c.uploads()).Do(ctx)
-	if err == nil && !exists {
-		err = c.createIndex(ctx, c.uploads(), uploadsTemplate)
-	}
-	if err != nil {
-		return explained("create the index "+c.uploads(), err)
+	if err := c.ensureUploads(ctx); err != nil {
+		return err
 	}
 	return c.AddRecord(ctx, r)
 }
@@ -91,7 +87,7 @@ func (c *Client) Records(ctx context.Context, upload string, numbers ...int64) (
 				return nil, fmt.Errorf("document %q: %w", doc.Id, err)
 			}
 			found = append(found, r)
-		case doc.Error != nil && doc.Error.Type != "index_not_found_exception": // the first upload creates it
+		case doc.Error != nil && doc.Error.Type != "index_not_found_exception": // no index, no records
 			return nil, httpd.Unavailable("the metadata service refused to get %s: %s", doc.Id, doc.Error.Reason)
 		}
 	}
@@ -123,4 +119,21 @@ func (c *Client) FirstAndLast(ctx context.Context, upload string) (first, last R
 		return first, last, ErrNotFound
 	}
 	return first, last, nil
+}
+
+// prepareUploads creates the index, so that the first upload need not wait for it. A failure must not stop the service,
+// which can still read objects.
+func (c *Client) prepareUploads(ctx context.Context) {
+	if err := c.ensureUploads(ctx); err != nil {
+		c.log.WarnContext(ctx, "cannot create the index for uploads: the first upload will try again", "error", err)
+	}
+}
+
+// ensureUploads creates the index unless it exists.
+func (c *Client) ensureUploads(ctx context.Context) error {
+	exists, err := c.es.IndexExists(c.uploads()).Do(ctx)
+	if err == nil && !exists {
+		err = c.createIndex(ctx, c.uploads(), uploadsTemplate)
+	}
+	return explained("create the index "+c.uploads(), err)
 }

@@ -57,6 +57,9 @@ func (c *Client) Ready(ctx context.Context) error {
 	if index.Mappings.Properties["name"].Type != "keyword" {
 		return unusable("index %s stores names as analysed text, not as keywords: set ES_INDEX to another name", c.index)
 	}
+	if c.store.Load() == nil { // the service is starting
+		c.prepareUploads(ctx)
+	}
 	c.store.Store(fmt.Sprintf("%.200s/%s", c.index, index.Mappings.Meta.Store))
 	return nil
 }
