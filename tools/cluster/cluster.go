@@ -109,9 +109,12 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	return c, nil
 }
 
-// checkFree returns an error if a port is in use, before anything is started.
+// checkFree returns an error if a port is in use or wanted twice, before anything is started.
 func checkFree(addresses []string) error {
-	for _, address := range addresses {
+	for i, address := range addresses {
+		if slices.Contains(addresses[:i], address) { // one service would answer the health checks of both
+			return fmt.Errorf("two services would listen on %s: choose other ports", address)
+		}
 		if err := tryListen(address); err != nil {
 			return fmt.Errorf("cannot listen on %s: is another program running there? (%w)", address, err)
 		}

@@ -96,6 +96,23 @@ func TestStopLeavesNothing(t *testing.T) {
 	require.ErrorIs(t, syscall.Kill(p.PID(), 0), syscall.ESRCH)
 }
 
+func TestDirectoryIsNoPattern(t *testing.T) {
+	cfg := newConfig(t)
+	cfg.Dir = filepath.Join(cfg.Dir, "store [1]")
+	c, err := Start(t.Context(), cfg)
+	require.NoError(t, err)
+	require.NoError(t, c.API[0].Stop())
+	require.NoError(t, c.Resume(t.Context()))
+	require.NoError(t, c.Stop())
+}
+
+func TestOnePortForTwoServices(t *testing.T) {
+	cfg := newConfig(t)
+	cfg.DataServices = cfg.APIServices
+	_, err := Start(t.Context(), cfg)
+	require.ErrorContains(t, err, "two services would listen on "+cfg.APIServices[0])
+}
+
 func TestKilledTestLeavesNothing(t *testing.T) {
 	child := exec.Command(os.Args[0])
 	child.Env = append(os.Environ(), childDir+"="+t.TempDir())

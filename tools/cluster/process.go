@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"os/exec"
@@ -93,13 +94,14 @@ func (p *Process) Start() error {
 }
 
 // onlyMatch returns the single file that matches. If a chapter is one program, its name contains the chapter's
-// number, so the caller passes a pattern.
+// number, so the caller passes a pattern. The directory is taken literally.
 func onlyMatch(pattern string) (string, error) {
-	found, err := filepath.Glob(pattern)
+	dir := filepath.Dir(pattern)
+	found, err := fs.Glob(os.DirFS(dir), filepath.Base(pattern))
 	if err != nil || len(found) != 1 {
 		return "", fmt.Errorf("want one program at %s, have %d", pattern, len(found))
 	}
-	return found[0], nil
+	return filepath.Join(dir, found[0]), nil
 }
 
 // PID returns the process id of the latest run.

@@ -47,7 +47,7 @@ func parse(args []string) (options, error) {
 		"directory for objects, logs and programs, kept for the next start (default: a temporary one)")
 	flags.IntVar(&o.dataServices, "n", 6, "number of data services")
 	flags.IntVar(&o.apiServices, "a", 2, "number of API services")
-	flags.IntVar(&o.dataPort, "data-port", 12345, "port of the first data service")
+	flags.IntVar(&o.dataPort, "data-port", 12345, "port of the first data service; those of other services are skipped")
 	flags.IntVar(&o.apiPort, "api-port", 12351, "port of the first API service")
 	flags.IntVar(&o.maintenancePort, "maintenance-port", 12301, "port of the maintenance program, from chapter 8 on")
 	flags.IntVar(&o.s3Port, "s3-port", 9000, "port of the first API service for S3, from chapter 10 on")

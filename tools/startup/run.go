@@ -57,14 +57,10 @@ func run(ctx context.Context, o options) (err error) {
 	}
 	cfg := configOf(o, index, servers)
 	services := slices.Concat(cfg.DataServices, cfg.APIServices)
-	if cluster.HasMaintenance(o.chapter) {
-		cfg.Maintenance = addresses(o.maintenancePort, 1)[0]
+	if cfg.Maintenance != "" {
 		services = append(services, cfg.Maintenance)
 	}
-	if cluster.HasS3(o.chapter) {
-		cfg.S3 = addresses(o.s3Port, o.apiServices)
-	}
-	debug, err := reserveDebug(len(services), append(services, addresses(o.watchPort, 1)...))
+	debug, err := reserveDebug(len(services), slices.Concat(services, cfg.S3, addresses(o.watchPort, 1)))
 	if err != nil {
 		return err
 	}
@@ -126,16 +122,25 @@ func configOf(o options, index string, servers stack.Servers) cluster.Config {
 		APIServices: addresses(o.apiPort, o.apiServices)}
 	if cluster.Single(o.chapter) {
 		cfg.APIServices = cfg.APIServices[:1]
-	} else {
-		cfg.DataServices = addresses(o.dataPort, o.dataServices)
+		return cfg
 	}
+	if cluster.HasMaintenance(o.chapter) {
+		cfg.Maintenance = addresses(o.maintenancePort, 1)[0]
+	}
+	if cluster.HasS3(o.chapter) {
+		cfg.S3 = addresses(o.s3Port, o.apiServices)
+	}
+	taken := slices.Concat(cfg.APIServices, cfg.S3, []string{cfg.Maintenance}, addresses(o.watchPort, 1))
+	cfg.DataServices = addresses(o.dataPort, o.dataServices, taken...)
 	return cfg
 }
 
-func addresses(firstPort, n int) []string {
-	list := make([]string, n)
-	for i := range list {
-		list[i] = "localhost:" + strconv.Itoa(firstPort+i)
+// addresses returns n addresses with ascending ports. It skips those that are taken.
+func addresses(firstPort, n int, taken ...string) (list []string) {
+	for port := firstPort; len(list) < n; port++ {
+		if address := "localhost:" + strconv.Itoa(port); !slices.Contains(taken, address) {
+			list = append(list, address)
+		}
 	}
 	return list
 }

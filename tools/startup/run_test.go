@@ -63,6 +63,16 @@ func TestIndexOfTheBook(t *testing.T) {
 	requireRefused(t, "cannot listen on localhost:")
 }
 
+// TestNineDataServices checks that data services leave the ports of the API services alone.
+func TestNineDataServices(t *testing.T) {
+	o, err := parse([]string{"-chapter", "../../v10", "-n", "9"})
+	require.NoError(t, err)
+	cfg := configOf(o, "", nil)
+	require.Equal(t, []string{"localhost:12351", "localhost:12352"}, cfg.APIServices)
+	require.Equal(t, []string{"localhost:12350", "localhost:12353", "localhost:12354", "localhost:12355"},
+		cfg.DataServices[5:])
+}
+
 // useServers makes the next start use embedded servers, with a proxy in front of Elasticsearch.
 func useServers(t *testing.T) (url string, set func(gate.Fault)) {
 	servers, err := embedded.Start(t.Context(), embedded.Options{Dir: t.TempDir()})
