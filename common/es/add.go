@@ -37,6 +37,9 @@ func (c *Client) Add(ctx context.Context, m Metadata) (version int64, err error)
 // Only the last index accepts documents (see series). So if the earlier indices do not have this version, nobody can
 // add it there any more, and within the last index the ID is unique.
 func (c *Client) Create(ctx context.Context, m Metadata) error {
+	if err := m.CheckNumber(); err != nil {
+		return err
+	}
 	ctx, cancel := WithAddTimeout(ctx)
 	defer cancel()
 	for {

@@ -27,6 +27,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net/http"
 	"net/url"
 	"strings"
@@ -72,6 +73,17 @@ func (m Metadata) Content() (hash.Hash, error) {
 	return content, nil
 }
 
+// CheckNumber returns an error if m.Version has overflowed. No store gets that far by counting, so the document before
+// it was written by hand or is damaged.
+func (m Metadata) CheckNumber() error {
+	if m.Version >= 0 {
+		return nil
+	}
+	return httpd.Errorf(http.StatusInternalServerError,
+		"metadata document %q has the highest possible version number: delete it and restart the API services",
+		documentID(m.Name, math.MaxInt64))
+}
+
 // Config says where metadata is stored.
 type Config struct {
 	URL   string      // http://host:port, https://user:password@host:port, or host:port
@@ -109,6 +121,7 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 	}
 	client := &http.Client{Transport: newTransport(cfg.TLS, stats.Elasticsearch()), Timeout: 20 * time.Second}
 	es, err := elastic.NewSimpleClient(elastic.SetURL(address), elastic.SetHttpClient(client),
+		elastic.SetDecoder(&elastic.NumberDecoder{}), // a float64 would round the version at which a page ends
 		elastic.SetRetrier(elastic.RetrierFunc(resurrect)))
 	if err != nil {
 		return nil, fmt.Errorf("Elasticsearch at %s: %w", server.Redacted(), err)

@@ -2,6 +2,7 @@ package es
 
 import (
 	"context"
+	"encoding/json"
 	"strings"
 	"unicode/utf8"
 
@@ -62,8 +63,9 @@ func (c *Client) Page(ctx context.Context, prefix string, after Position, n int)
 	if hits := found.Hits.Hits; len(hits) == n {
 		last := hits[n-1].Sort
 		name, hasName := last[0].(string) // documents without a name are not ours, and sort last
-		if version, isNumber := last[1].(float64); hasName && isNumber {
-			next = &Position{name, int64(version)}
+		number, _ := last[1].(json.Number)
+		if version, err := number.Int64(); hasName && err == nil {
+			next = &Position{name, version}
 		}
 	}
 	versions, err = c.aboveFloors(ctx, versions)

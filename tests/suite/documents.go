@@ -3,6 +3,7 @@ package suite
 import (
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"strings"
 	"testing"
@@ -37,7 +38,7 @@ func documentsThatLie(t *testing.T, s *Store) {
 		hash string
 	}{{0, content}, {-1, content}, {10, empty}, {-1, empty}, {10, "rubbish"}} {
 		liar := fmt.Sprintf("%s-%d", name, i)
-		s.addDocument(t, liar, lie.size, lie.hash)
+		s.addDocument(t, liar, 1, lie.size, lie.hash)
 		for _, method := range []string{http.MethodGet, http.MethodHead} {
 			got := s.Send(t, method, ObjectURL(s.API[0], liar), nil)
 			require.Equal(t, http.StatusInternalServerError, got.Status, "%v", lie)
@@ -62,17 +63,42 @@ func (s *Store) requireWrongSizes(t *testing.T, name, content string) {
 	t.Helper()
 	for _, size := range []int64{1, 9, 11, 10_000_000, 1 << 62} {
 		liar := fmt.Sprintf("%s-of-%d", name, size)
-		s.addDocument(t, liar, size, content)
+		s.addDocument(t, liar, 1, size, content)
 		got, err := s.Do(t.Context(), http.MethodGet, ObjectURL(s.API[0], liar), nil)
 		require.True(t, err != nil || got.Status >= http.StatusInternalServerError, "%d: %d %v", size, got.Status, got.Header)
 	}
 }
 
-// addDocument adds version 1 of an object directly to Elasticsearch.
-func (s *Store) addDocument(t *testing.T, name string, size int64, hash string) {
+// highestVersion adds a document with the highest number there is. Every request that would add the next version must
+// fail and name that document. Reads and lists must work.
+func highestVersion(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
+	u := Upload{Name: NewName(), Body: NewBody(10)}
+	if resuming().has(s.chapter) {
+		u = s.BeginUpload(t, u.Body)
+	}
+	s.Put(t, NewName(), u.Body)
+	s.addDocument(t, u.Name, math.MaxInt64, int64(len(u.Body)), hash.Of(u.Body).String())
+	require.Len(t, s.versionsOf(t, u.Name), 1) // from now on searches find it
+	s.RequireObject(t, u.Name, u.Body)
+
+	url := ObjectURL(s.API[0], u.Name)
+	answers := []Answer{s.Send(t, http.MethodPut, url, u.Body), s.Send(t, http.MethodDelete, url, nil)}
+	if resuming().has(s.chapter) {
+		answers = append(answers, s.Patch(t, s.API[0], u, 0, len(u.Body)))
+	}
+	for _, got := range answers {
+		RequireError(t, http.StatusInternalServerError, got)
+		require.Contains(t, string(got.Body), u.Name+"_9223372036854775807")
+	}
+	require.Len(t, s.versionsOf(t, u.Name), 1)
+}
+
+// addDocument adds a version of an object directly to Elasticsearch.
+func (s *Store) addDocument(t *testing.T, name string, version, size int64, hash string) {
 	t.Helper()
-	url := fmt.Sprintf("%s/%s/_doc/%s_1", s.Servers.URLs().Elasticsearch, s.Cluster.Index(), name)
-	document := fmt.Appendf(nil, `{"name":%q,"version":1,"size":%d,"hash":%q}`, name, size, hash)
+	url := fmt.Sprintf("%s/%s/_doc/%s_%d", s.Servers.URLs().Elasticsearch, s.Cluster.Index(), name, version)
+	document := fmt.Appendf(nil, `{"name":%q,"version":%d,"size":%d,"hash":%q}`, name, version, size, hash)
 	require.Equal(t, http.StatusCreated, s.putJSON(t, url, document))
 }
 

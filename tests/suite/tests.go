@@ -145,6 +145,7 @@ func versionTests() []Test {
 		{"DeleteObject", versioning(), deleteObject, Shared},
 		{"ImpossibleSize", versioning(), impossibleSize, Shared},
 		{"DocumentsThatLie", versioning(), documentsThatLie, Shared},
+		{"HighestVersion", versioning(), highestVersion, Shared},
 		{"ConcurrentVersions", versioning(), concurrentVersions, Shared},
 		{"WriterGivesUp", versioning(), writerGivesUp, Shared},
 		{"WritersQueue", queueing(), writersQueue, Exclusive},

@@ -11,6 +11,9 @@ const pageSize = 250 // versions that Each keeps in memory
 
 // Create adds exactly version m.Version, or returns ErrExists. The previous version must exist.
 func (c *Client) Create(ctx context.Context, m Metadata) error {
+	if err := m.CheckNumber(); err != nil {
+		return err
+	}
 	_, err := c.es.Index().Index(c.index).Id(m.id()).OpType("create").BodyJson(m).Do(ctx)
 	return explained("create "+m.id(), err)
 }

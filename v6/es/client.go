@@ -58,6 +58,7 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		MaxIdleConnsPerHost:   32,
 	}}}
 	es, err := elastic.NewSimpleClient(elastic.SetURL(address), elastic.SetHttpClient(client),
+		elastic.SetDecoder(&elastic.NumberDecoder{}), // a float64 would round the version at which a page ends
 		elastic.SetRetrier(elastic.RetrierFunc(resurrect)))
 	if err != nil {
 		return nil, fmt.Errorf("Elasticsearch at %s: %w", server.Redacted(), err)

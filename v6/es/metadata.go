@@ -3,8 +3,11 @@ package es
 import (
 	"encoding/json"
 	"fmt"
+	"math"
+	"net/http"
 
 	"gostore/common/hash"
+	"gostore/common/httpd"
 )
 
 // Metadata is one version of an object.
@@ -32,6 +35,17 @@ func (m Metadata) Content() (hash.Hash, error) {
 		return content, fmt.Errorf("document %q: no content of %d bytes has the hash %q", m.id(), m.Size, m.Hash)
 	}
 	return content, nil
+}
+
+// CheckNumber returns an error if m.Version has overflowed. No store gets that far by counting, so the document before
+// it was written by hand or is damaged.
+func (m Metadata) CheckNumber() error {
+	if m.Version >= 0 {
+		return nil
+	}
+	return httpd.Errorf(http.StatusInternalServerError,
+		"metadata document %q has the highest possible version number: an operator must delete it",
+		Metadata{Name: m.Name, Version: math.MaxInt64}.id())
 }
 
 // decode returns the version in a document. It returns an error if the document is not a version or does not match its

@@ -62,6 +62,9 @@ func (u *upload) create(ctx context.Context, next es.Record) error {
 			return err
 		}
 		m.Version = last + 1
+		if err := m.CheckNumber(); err != nil {
+			return err
+		}
 		next.Object = &m
 		err = u.add(ctx, next)
 		if errors.Is(err, es.ErrExists) { // another request is finishing the upload too

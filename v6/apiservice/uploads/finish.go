@@ -46,6 +46,9 @@ func (u *upload) finish(ctx context.Context) error {
 			return err
 		}
 		m.Version = newest.Version + 1
+		if err := m.CheckNumber(); err != nil {
+			return err
+		}
 		next.Object = &m
 		err = u.add(ctx, next)
 		if errors.Is(err, es.ErrExists) { // another request is finishing the upload too
