@@ -2,6 +2,7 @@ package es
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -50,7 +51,7 @@ func explained(what string, err error) error {
 	case errors.As(err, &answer), errors.Is(err, context.Canceled):
 		return fmt.Errorf("%s: %w", what, err)
 	case errors.As(err, &refused):
-		return httpd.Unavailable("the metadata service refused to %s: %v", what, refused)
+		return withCause(httpd.Unavailable("the metadata service refused to %s: %v", what, refused), refused.Details)
 	}
 	return fmt.Errorf("%s: %w: %w", what, ErrUnreachable, err)
 }
@@ -67,4 +68,27 @@ func isWriteBlocked(err error) bool {
 	var answered *elastic.Error
 	return isError(err, errBlocked) && errors.As(err, &answered) &&
 		strings.Contains(answered.Details.Reason, "[FORBIDDEN/8/")
+}
+
+// withCause adds the root cause of a refusal to err, for the log. The reason of a refused search is only "all shards
+// failed".
+func withCause(err error, refusal *elastic.ErrorDetails) error {
+	if refusal == nil {
+		return err
+	}
+	for _, cause := range refusal.RootCause {
+		if cause != nil && cause.Reason != refusal.Reason {
+			return fmt.Errorf("%w: %s [type=%s]", err, cause.Reason, cause.Type)
+		}
+	}
+	return err
+}
+
+// failures returns errPartial, with Elasticsearch's reason, if only some indices of the series have refused a request.
+func failures(shards *elastic.ShardsInfo) error {
+	if shards == nil || shards.Failed == 0 {
+		return nil
+	}
+	reasons, _ := json.Marshal(shards.Failures) // they were JSON before
+	return fmt.Errorf("%w: %s", errPartial, reasons)
 }

@@ -100,8 +100,8 @@ func (c *Client) refresh(ctx context.Context) error {
 // Show makes all versions added so far visible to Page.
 func (c *Client) Show(ctx context.Context) error {
 	done, err := c.es.Refresh(c.cfg.Index).Do(ctx)
-	if err == nil && done.Shards != nil && done.Shards.Failed > 0 {
-		err = errPartial
+	if err == nil {
+		err = failures(done.Shards)
 	}
 	return explained("refresh", err)
 }
@@ -138,10 +138,10 @@ func (c *Client) eachPage(ctx context.Context, query elastic.Query,
 
 // whole returns an error if a search result is incomplete.
 func whole(found *elastic.SearchResult) error {
-	if found.TimedOut || found.Shards != nil && found.Shards.Failed > 0 {
+	if found.TimedOut {
 		return errPartial
 	}
-	return nil
+	return failures(found.Shards)
 }
 
 // eachHit calls do for each version in a page. It skips unreadable documents, but returns an error if one belongs to

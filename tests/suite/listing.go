@@ -149,3 +149,32 @@ func slowLists(t *testing.T, s *Store) {
 	t.Logf("an API service's peak memory: %d KiB", peak)
 	require.Less(t, peak, maxMemory)
 }
+
+// refusedSearch answers searches as Elasticsearch does if index.max_result_window is 100. The logs must have the
+// reason, which the response contains only as a root cause.
+func refusedSearch(t *testing.T, s *Store) {
+	const reason = "Result window is too large, from + size must be less than or equal to: [100] but was [250]."
+	s, set := s.Interfere(t)
+	s.Put(t, NewName(), NewBody(10))
+	set(func(_ *http.Request, query string) (int, string) {
+		if !strings.Contains(query, `"size":250`) {
+			return 0, ""
+		}
+		return http.StatusBadRequest, `{"error":{"root_cause":[{"type":"illegal_argument_exception","reason":"` + reason +
+			`"}],"type":"search_phase_execution_exception","reason":"all shards failed"},"status":400}`
+	})
+	RequireError(t, http.StatusServiceUnavailable, s.Send(t, http.MethodGet, s.API[0]+"/versions/", nil))
+	searchers := []*cluster.Process{s.Cluster.API[0]}
+	if maintaining().has(s.chapter) {
+		s.RestartMaintenance(t, "ORPHAN_AGE=1s")
+		searchers = append(searchers, s.Cluster.Maintenance)
+	}
+	for _, p := range searchers {
+		Eventually(t, MaintenanceTimeout, func() error {
+			if log := p.LogTail(); !strings.Contains(log, reason) {
+				return fmt.Errorf("%s does not log the reason: %s", p.Name, log)
+			}
+			return nil
+		})
+	}
+}

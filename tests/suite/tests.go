@@ -160,6 +160,7 @@ func versionTests() []Test {
 		{"ElasticsearchSilent", versioning(), elasticsearchSilent, Shared},
 		{"LinearizableVersions", versioning(), linearizableVersions, Shared},
 		{"HalfAList", versioning(), halfAList, Exclusive},
+		{"RefusedSearch", versioning(), refusedSearch, Exclusive},
 		{"SlowLists", versioning(), slowLists, Exclusive},
 		{"ManyVersions", versioning(), manyVersions, OwnServers},
 	}

@@ -39,7 +39,21 @@ func explained(what string, err error) error {
 	case errors.Is(err, errLate):
 		return errLate
 	case errors.As(err, &refused):
-		return httpd.Unavailable("the metadata service refused to %s: %v", what, refused)
+		return withCause(httpd.Unavailable("the metadata service refused to %s: %v", what, refused), refused.Details)
 	}
 	return fmt.Errorf("%s: %w: %w", what, ErrUnreachable, err)
+}
+
+// withCause adds the root cause of a refusal to err, for the log. The reason of a refused search is only "all shards
+// failed".
+func withCause(err error, refusal *elastic.ErrorDetails) error {
+	if refusal == nil {
+		return err
+	}
+	for _, cause := range refusal.RootCause {
+		if cause != nil && cause.Reason != refusal.Reason {
+			return fmt.Errorf("%w: %s [type=%s]", err, cause.Reason, cause.Type)
+		}
+	}
+	return err
 }
