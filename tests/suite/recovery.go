@@ -143,27 +143,31 @@ func apiServiceKilledInMidPut(t *testing.T, s *Store) {
 }
 
 // apiServiceStartsQuickly restarts an API service. It must know all data services before a round of heartbeats is
-// over. Its best start counts, because a busy machine can slow down any of them.
+// over. Three good starts in a row are enough: a busy machine can spoil any start, and luck can help only one.
 func apiServiceStartsQuickly(t *testing.T, s *Store) {
 	const round = time.Second
 	held, api := map[string][]byte{}, s.Cluster.API[0]
 	s.awaitPuts(t)
-	for range 20 {
+	for range 5 {
 		name := NewName()
 		held[name] = NewBody(10)
 		s.Put(t, name, held[name])
 	}
 	Eventually(t, time.Minute, func() error {
-		require.NoError(t, api.Stop())
-		start := time.Now()
-		require.NoError(t, api.Start())
-		require.NoError(t, api.AwaitHealthy(t.Context()))
-		if took := time.Since(start); took >= round {
-			return fmt.Errorf("the start took %v", took)
+		for range 3 {
+			require.NoError(t, api.Stop())
+			start := time.Now()
+			require.NoError(t, api.Start())
+			require.NoError(t, api.AwaitHealthy(t.Context()))
+			if err := s.GetAll(t, held); err != nil {
+				return err
+			}
+			if took := time.Since(start); took >= round {
+				return fmt.Errorf("the start and the GETs took %v", took)
+			}
 		}
 		return nil
 	})
-	require.NoError(t, s.GetAll(t, held))
 }
 
 // brokerRestart stops the broker for a while. Requests must fail meanwhile. Soon after the broker is back, they must

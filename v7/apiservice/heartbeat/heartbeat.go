@@ -40,7 +40,7 @@ const (
 // Monitor listens to heartbeats. It is safe for concurrent use.
 type Monitor struct {
 	broker *rabbitmq.Client
-	asks   bool // see AskOnConnect
+	asks   bool // see WithRollCall
 
 	mu   sync.Mutex
 	last map[string]beat // by address
@@ -117,11 +117,12 @@ func (m *Monitor) Live() (addresses []string, incomplete error) {
 	return addresses, nil
 }
 
-// AskOnConnect makes the monitor send a roll call when it connects, so that it need not wait for the next heartbeats.
+// WithRollCall makes m ask for heartbeats when it connects, so that it need not wait for the next ones. It returns m.
 // Call it before the broker runs.
-func (m *Monitor) AskOnConnect() {
+func (m *Monitor) WithRollCall() *Monitor {
 	m.broker.Greet(rollCall)
 	m.asks = true
+	return m
 }
 
 // settling returns how long it takes after connecting to hear from every data service. If the broker was down, some of

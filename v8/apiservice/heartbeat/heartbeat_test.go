@@ -55,7 +55,7 @@ func TestRollCall(t *testing.T) {
 	require.NoError(t, err)
 	m, asked := NewMonitor(client), heartbeat.RollCalls(client)
 	require.Equal(t, roundTime, m.settling())
-	m.AskOnConnect()
+	m = m.WithRollCall()
 
 	var running sync.WaitGroup
 	running.Go(func() { client.Run(t.Context()) })
