@@ -29,6 +29,7 @@ func s3Tests() []suite.Test {
 		{Name: "S3Listing", Run: s3Listing},
 		{Name: "S3Versions", Run: s3Versions},
 		{Name: "S3Multipart", Run: s3Multipart},
+		{Name: "S3EmptyMultipart", Run: s3EmptyMultipart},
 		{Name: "S3ConditionalWrites", Run: s3ConditionalWrites},
 		{Name: "S3Maintenance", Run: s3Maintenance, Needs: suite.Exclusive},
 		{Name: "ScanRepairsPieces", Run: scanRepairsPieces, Needs: suite.Exclusive},
@@ -286,6 +287,20 @@ func s3Multipart(t *testing.T, s *suite.Store) {
 	require.NoError(t, err)
 	require.NoError(t, client.RemoveObject(ctx, bucket, "key", minio.RemoveObjectOptions{}))
 	requireS3Object(t, client, bucket, "copy", whole)
+}
+
+// s3EmptyMultipart uploads one part without bytes, as clients do for an empty stream, and copies the object.
+func s3EmptyMultipart(t *testing.T, s *suite.Store) {
+	client, bucket := newClient(t, s, 0)
+	id, err := client.NewMultipartUpload(t.Context(), bucket, "key", minio.PutObjectOptions{})
+	require.NoError(t, err)
+	url := fmt.Sprintf("%s/%s/key?partNumber=1&uploadId=%s", client.EndpointURL(), bucket, id)
+	parts := []minio.CompletePart{{PartNumber: 1, ETag: putAnnounced(t, s, url, sha256.Sum256(nil), nil).Header.Get("ETag")}}
+	_, err = client.CompleteMultipartUpload(t.Context(), bucket, "key", id, parts, minio.PutObjectOptions{})
+	require.NoError(t, err)
+	s.RequireObject(t, bucket+"/key", nil)
+	move(t, client, bucket, "key", "copy")
+	requireS3Object(t, client, bucket, "copy", nil)
 }
 
 // s3Maintenance checks that maintenance frees the space of deleted objects and of PUTs that failed, but keeps the

@@ -44,7 +44,12 @@ func (u *upload) end(ctx context.Context) {
 // Assemble adds a version that consists of stored pieces. It copies no data. The hash of the whole object is unknown,
 // so the version gets the hash of the list of pieces.
 func (s *Service) Assemble(ctx context.Context, m es.Metadata, pieces []objects.Piece,
-	allows claims.Condition) (es.Metadata, error) {
+	allows claims.Condition) (_ es.Metadata, err error) {
+	if m.Size == 0 { // readers accept only one hash for an empty object
+		m.Hash = hash.Of(nil).String()
+		m.Version, err = s.claims.AddVersion(ctx, m, allows)
+		return m, err
+	}
 	u, err := s.begin(ctx, m, allows)
 	if err != nil {
 		return m, err
