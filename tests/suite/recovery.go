@@ -170,6 +170,17 @@ func apiServiceStartsQuickly(t *testing.T, s *Store) {
 	})
 }
 
+// rollCallIsMissed restarts an API service while a data service is frozen for a moment. The objects of that data
+// service must not look missing.
+func rollCallIsMissed(t *testing.T, s *Store) {
+	held, late, api := s.putSpread(t, 1), s.Cluster.Data[0], s.Cluster.API[0]
+	require.NoError(t, errors.Join(api.Stop(), late.Freeze(), api.Start()))
+	require.NoError(t, api.AwaitHealthy(t.Context()))
+	resumed := make(chan error)
+	time.AfterFunc(100*time.Millisecond, func() { resumed <- late.Resume() })
+	require.NoError(t, errors.Join(s.GetAll(t, held[late.Address]), <-resumed))
+}
+
 // brokerRestart stops the broker for a while. Requests must fail meanwhile. Soon after the broker is back, they must
 // succeed without a restart of any service.
 func brokerRestart(t *testing.T, s *Store) {

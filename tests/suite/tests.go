@@ -288,6 +288,7 @@ func faultTests() []Test {
 		{"AllDataServicesDown", recovery(), allDataServicesDown, Exclusive},
 		{"APIServiceKilledInMidPut", recovery(), apiServiceKilledInMidPut, Exclusive},
 		{"APIServiceStartsQuickly", recovery(), apiServiceStartsQuickly, Exclusive},
+		{"RollCallIsMissed", oneFileOfName(), rollCallIsMissed, Exclusive},
 		{"BrokerRestart", recovery(), brokerRestart, OwnServers},
 		{"BrokerAlarm", recovery(), brokerAlarm, OwnServers},
 		{"BrokerConnectionsDropped", recovery(), brokerConnectionsDropped, OwnServers},

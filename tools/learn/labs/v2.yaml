@@ -38,5 +38,5 @@ labs:
     hints:
       - en: A PUT goes to the data service that has the name already. Otherwise the old body stays there, and a later GET may find it.
         zh: 名字已经存在时，PUT 要交给持有它的数据服务。否则旧内容还留在那里，以后的 GET 可能读到它。
-      - en: If Find returns no address there are two cases. If it is sure, the object does not exist (404); if not, a silent data service may have it (503, httpd.Unavailable).
-        zh: Find 没有返回地址时有两种情况：确定的话，对象不存在（404）；不确定的话，没有回答的数据服务可能有它（503，httpd.Unavailable）。
+      - en: If h.holder returns no address there are two cases. If it is sure, the object does not exist (404); if not, a silent data service may have it (503, httpd.Unavailable).
+        zh: h.holder 没有返回地址时有两种情况：确定的话，对象不存在（404）；不确定的话，没有回答的数据服务可能有它（503，httpd.Unavailable）。

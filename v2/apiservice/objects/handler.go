@@ -6,6 +6,7 @@ package objects
 
 import (
 	"net/http"
+	"time"
 
 	"gostore/chapter2/apiservice/heartbeat"
 	"gostore/chapter2/apiservice/locate"
@@ -18,11 +19,12 @@ type handler struct {
 	locator      *locate.Locator
 	dataServices *heartbeat.Monitor
 	streams      *objectstream.Client
+	started      time.Time
 }
 
 // Handler serves /objects/NAME.
 func Handler(locator *locate.Locator, dataServices *heartbeat.Monitor, streams *objectstream.Client) http.Handler {
-	h := &handler{locator, dataServices, streams}
+	h := &handler{locator, dataServices, streams, time.Now()}
 	return httpd.Methods{http.MethodPut: h.put, http.MethodGet: h.get, http.MethodHead: h.head}
 }
 
