@@ -250,7 +250,8 @@ func (s *session) sendOne(p publication, declared map[string]bool) error {
 
 // publish hands a message to send. If it returns nil, the message is about to be sent, but may still be lost.
 func (s *session) publish(ctx context.Context, p publication) error {
-	if _, alarm := s.state(); alarm != nil {
+	// A reply goes out anyway: the broker has accepted the request, so we may be about to learn that the alarm is over.
+	if _, alarm := s.state(); alarm != nil && p.exchange != "" {
 		return alarm
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, publishTimeout, ErrUnreachable)

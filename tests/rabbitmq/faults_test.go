@@ -110,6 +110,19 @@ func TestAlarm(t *testing.T) {
 	require.NoError(t, asker.Ready())
 }
 
+// TestReplyAtTheEndOfAnAlarm asks a client that has not learned yet that the alarm is over. If it drops its reply, a
+// GET misses the object.
+func TestReplyAtTheEndOfAnAlarm(t *testing.T) {
+	b := startBroker(t, "127.0.0.1:0")
+	p := startProxy(t, b.URL(), b.Addr())
+	asker, asked := newClient(t, b.URL(), "", silent), newClient(t, p.url, "", echo(t, "a"))
+	awaitUp(t, asker, asked)
+	p.block(t, "low on memory")
+	require.Eventually(t, func() bool { return errors.Is(asked.Ready(), rabbitmq.ErrAlarm) }, timeout, time.Millisecond)
+	p.release()
+	awaitReply(t, asker)
+}
+
 func TestStopDuringAlarm(t *testing.T) {
 	b := startBroker(t, "127.0.0.1:0")
 	p := startProxy(t, b.URL(), b.Addr())
