@@ -295,7 +295,8 @@ func s3EmptyMultipart(t *testing.T, s *suite.Store) {
 	id, err := client.NewMultipartUpload(t.Context(), bucket, "key", minio.PutObjectOptions{})
 	require.NoError(t, err)
 	url := fmt.Sprintf("%s/%s/key?partNumber=1&uploadId=%s", client.EndpointURL(), bucket, id)
-	parts := []minio.CompletePart{{PartNumber: 1, ETag: putAnnounced(t, s, url, sha256.Sum256(nil), nil).Header.Get("ETag")}}
+	part := putAnnounced(t, s, url, sha256.Sum256(nil), nil)
+	parts := []minio.CompletePart{{PartNumber: 1, ETag: part.Header.Get("ETag")}}
 	_, err = client.CompleteMultipartUpload(t.Context(), bucket, "key", id, parts, minio.PutObjectOptions{})
 	require.NoError(t, err)
 	s.RequireObject(t, bucket+"/key", nil)
