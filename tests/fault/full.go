@@ -15,6 +15,7 @@ func repairAvoidsFullDisk(t *testing.T, s *suite.Store) {
 	s = s.OnSmallDisks(t)
 	s.AwaitSix(t)
 	suite.Fill(t, s.Cluster.Data[5])
+	restart(t, s.Cluster.Data[5]) // so that its next heartbeat does not report an earlier probe
 	for _, p := range s.Cluster.API {
 		restart(t, p) // so that it knows that the disk is full
 	}
