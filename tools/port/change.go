@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -38,7 +39,8 @@ const (
 	missing   result = "missing"
 )
 
-// changes returns the files that differ between base and the working tree, by path.
+// changes returns the files that differ between base and the working tree, by path. It fails if one of them
+// still has conflict markers.
 func (s source) changes(ctx context.Context) (changes []change, err error) {
 	dir := filepath.Join(s.root, s.chapter)
 	tracked, err := step.Git(ctx, dir, "diff", "--name-only", "--no-renames", "--relative", "-z", s.base, "--", ".")
@@ -61,6 +63,9 @@ func (s source) changes(ctx context.Context) (changes []change, err error) {
 		}
 		if c.new, err = read(filepath.Join(dir, path)); err != nil {
 			return nil, err
+		}
+		if c.new != nil && bytes.Contains(c.new.content, []byte("<<<<<<< this chapter")) {
+			return nil, fmt.Errorf("%w in %s/%s", errConflicts, s.chapter, path)
 		}
 		changes = append(changes, c)
 	}

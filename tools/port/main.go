@@ -1,12 +1,12 @@
-// Command port carries a fix from one chapter to others. Run it in the root, after the fix was made
+// Command port carries a fix from chapter to chapter. Run it in the root, after the fix was made
 // in the first chapter and before it is committed:
 //
 //	go run ./tools/port v2 v3 v4 v5
 //	go run ./tools/port -base HEAD~1 v2 v3 v4 v5   a fix that is the last commit
 //
 // Every file of v2 that differs from its version in HEAD, or in the revision that -base gives, is
-// merged three-way (git merge-file) into the file of the same path in each other chapter. Import
-// paths are those of the chapter that is written to. go.sum is left to go mod tidy.
+// merged three-way (git merge-file) into the file of the same path in v3. Then everything that differs
+// in v3 is merged into v4, and so on. Import paths are adjusted. go.sum is left to go mod tidy.
 //
 // For each file the command prints what it did:
 //
@@ -15,7 +15,8 @@
 //	conflict  both differ in the same place, which is marked in the file; or a deleted file differs
 //	missing   the chapter has no such file, or no such directory for a new file
 //
-// It exits with status 1 after a conflict.
+// It stops after the first chapter with a conflict, prints the command that continues from there, and
+// exits with status 1. Later chapters get the resolved version, so they do not repeat the conflict.
 package main
 
 import (
@@ -33,10 +34,10 @@ import (
 
 // errUsage is returned for an invalid command line.
 var errUsage = errors.New("usage: port [-base REVISION] CHAPTER CHAPTER…, " +
-	"like port v2 v3 v4 v5: from v2 to the others")
+	"like port v2 v3 v4 v5: from each to the next")
 
 // errConflicts is returned if a change could not be carried to every chapter.
-var errConflicts = errors.New("there are conflicts: resolve them by hand")
+var errConflicts = errors.New("resolve the conflicts")
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -71,31 +72,53 @@ func run(ctx context.Context, root string, args []string, w io.Writer) error {
 		}
 		chapters = append(chapters, chapter)
 	}
-	return port(ctx, source{root: root, chapter: chapters[0], base: *base}, chapters[1:], w)
+	return port(ctx, root, *base, chapters, w)
 }
 
-func port(ctx context.Context, from source, chapters []string, w io.Writer) error {
-	changes, err := from.changes(ctx)
-	if err != nil {
-		return err
+// port carries the changes of each chapter to the next one, until a chapter has a conflict.
+func port(ctx context.Context, root, base string, chapters []string, w io.Writer) error {
+	for i, to := range chapters[1:] {
+		changes, err := source{root: root, chapter: chapters[i], base: base}.changes(ctx)
+		if err != nil {
+			return err
+		}
+		if i == 0 && len(changes) == 0 {
+			return fmt.Errorf("%s has no change against %s", chapters[0], base)
+		}
+		err = applyAll(ctx, changes, root, to, w)
+		if rest := chapters[i+1:]; errors.Is(err, errConflicts) && len(rest) > 1 {
+			return fmt.Errorf("%w, then run: %s", err, command(base, rest))
+		}
+		if err != nil {
+			return err
+		}
 	}
-	if len(changes) == 0 {
-		return fmt.Errorf("%s has no change against %s", from.chapter, from.base)
-	}
+	return nil
+}
+
+// applyAll applies every change to a chapter, even after a conflict: the next run takes the whole fix from there.
+func applyAll(ctx context.Context, changes []change, root, chapter string, w io.Writer) error {
 	var conflicts error
 	for _, c := range changes {
-		for _, chapter := range chapters {
-			result, err := c.apply(ctx, from.root, chapter)
-			if err != nil {
-				return fmt.Errorf("port %s to %s: %w", c.path, chapter, err)
-			}
-			if result == conflict {
-				conflicts = errConflicts
-			}
-			if _, err := fmt.Fprintf(w, "%-9s %s/%s\n", result, chapter, c.path); err != nil {
-				return err
-			}
+		result, err := c.apply(ctx, root, chapter)
+		if err != nil {
+			return fmt.Errorf("port %s to %s: %w", c.path, chapter, err)
+		}
+		if result == conflict {
+			conflicts = fmt.Errorf("%w in %s", errConflicts, chapter)
+		}
+		if _, err := fmt.Fprintf(w, "%-9s %s/%s\n", result, chapter, c.path); err != nil {
+			return err
 		}
 	}
 	return conflicts
+}
+
+// command returns the command line that ports a fix through chapters.
+func command(base string, chapters []string) string {
+	line := "go run ./tools/port "
+	if base != "HEAD" {
+		line += "-base " + base + " "
+	}
+	return line + strings.Join(chapters, " ")
 }

@@ -103,6 +103,27 @@ func TestConflictIsMarked(t *testing.T) {
 	requireFile(t, root, "v3/objects/get.go", in("3", strings.ReplaceAll(get, "\treturn 1\n", marked)))
 }
 
+// TestConflictIsResolvedOnce checks that chapters after a conflict get its resolution instead of the same conflict.
+func TestConflictIsResolvedOnce(t *testing.T) {
+	root := repository(t)
+	later := strings.ReplaceAll(get, "return 1\n", "return 1 + 1\n")
+	write(t, root, map[string]string{"v4/objects/get.go": in("4", later)})
+	commit(t, root)
+	write(t, root, map[string]string{"v1/objects/get.go": fixed(get), "v1/objects/new.go": get})
+	_, err := ported(t, root, "-base", "@", "v1", "v2", "v3", "v4")
+	require.EqualError(t, err, "resolve the conflicts in v3, then run: go run ./tools/port -base @ v3 v4")
+	_, err = ported(t, root, "v3", "v4")
+	require.EqualError(t, err, "resolve the conflicts in v3/objects/get.go")
+	requireFile(t, root, "v4/objects/get.go", in("4", later))
+
+	resolved := strings.ReplaceAll(later, "1 + 1", "2 + 1")
+	write(t, root, map[string]string{"v3/objects/get.go": in("3", resolved)})
+	out, err := ported(t, root, "v3", "v4")
+	require.NoError(t, err)
+	require.Equal(t, "merged    v4/objects/get.go\nmerged    v4/objects/new.go\n", out)
+	requireFile(t, root, "v4/objects/get.go", in("4", resolved))
+}
+
 func TestFileThatAChapterDoesNotHave(t *testing.T) {
 	root := repository(t)
 	write(t, root, map[string]string{"v1/main.go": "package main // fixed\n"})
