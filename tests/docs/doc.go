@@ -5,7 +5,7 @@
 //	go test ./tests/docs -run .                 everything, from the root
 //	go test ./tests/docs                        all but the sessions and exercises
 //	go test ./tests/docs -run 'TestSessions/v3' one page's sessions
-//	go test ./tests/docs -run TestQuotes -update  updates quoted code and figures, in both languages
+//	go test ./tests/docs -run TestQuotes -update  updates quoted code, in both languages
 //
 // The info string of a fenced block says what the block quotes; readers do not see it:
 //
@@ -14,7 +14,6 @@
 //	console 1        the same in terminal 1, or 3, where a program keeps running: the test waits
 //	                 for its output. A block without a line that begins with "$ " is more of that
 //	                 output. ^C is Ctrl-C.
-//	console figures  runs in the root, without a store: the size of a step or of a file.
 //	go FILE NAME     a function, method (Type.Name), type or constant of the file
 //	text FILE        consecutive lines of a file, possibly in a comment
 //	sh               commands that readers may run elsewhere; not run here, but a lesson's have a button on the

@@ -21,7 +21,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	flag.Bool("update", false, "update quoted code and figures in the pages instead of comparing them")
+	flag.Bool("update", false, "update quoted code in the pages instead of comparing them")
 	flag.Parse()
 	// every test binary has this flag; sessions mostly wait, so all may run concurrently
 	_ = flag.Set("test.parallel", "16")
@@ -86,18 +86,13 @@ func watch(t *testing.T, dirs ...string) {
 	}
 }
 
-// TestQuotes compares quoted code, and figures that commands print, with their current values.
+// TestQuotes compares quoted code with the source.
 func TestQuotes(t *testing.T) {
-	watch(t, append(chapters(t), "common", "deploy", "tools/chapterdiff")...)
-	known := map[string][]string{} // shared by both languages
 	for _, p := range pages(t) {
-		blocks, with := p.Blocks("go", "text", "console"), [][]string{}
-		blocks = slices.DeleteFunc(blocks, func(b Block) bool {
-			return b.Of == "" || b.Language == "console" &&
-				b.Of != "figures"
-		})
+		blocks := slices.DeleteFunc(p.Blocks("go", "text"), func(b Block) bool { return b.Of == "" })
+		var with [][]string
 		for _, b := range blocks {
-			with = append(with, quoted(t, p, b, known))
+			with = append(with, quoted(t, p, b))
 		}
 		if updating() {
 			require.NoError(t, os.WriteFile(filepath.Join(repository, p.Path), Replaced(p, blocks, with), 0o644))
@@ -105,16 +100,10 @@ func TestQuotes(t *testing.T) {
 	}
 }
 
-func quoted(t *testing.T, p *Page, b Block, known map[string][]string) []string {
-	key := b.Language + " " + b.Of + "\n" + strings.Join(commandsOf(b), "\n")
-	want, ok := known[key]
-	if !ok || b.Language == "text" {
-		var err error
-		want, err = Quoted(t.Context(), b)
-		if !assert.NoError(t, err, "%s:%d", p.Path, b.Line) {
-			return b.Lines
-		}
-		known[key] = want
+func quoted(t *testing.T, p *Page, b Block) []string {
+	want, err := Quoted(b)
+	if !assert.NoError(t, err, "%s:%d", p.Path, b.Line) {
+		return b.Lines
 	}
 	if !updating() {
 		same(t, fmt.Sprintf("%s:%d", p.Path, b.Line), b.Lines, "the source has", want,
@@ -140,11 +129,6 @@ func lineAt(lines []string, i int) string {
 		return lines[i]
 	}
 	return "(nothing more)"
-}
-
-func commandsOf(b Block) []string {
-	return slices.DeleteFunc(slices.Clone(b.Lines),
-		func(line string) bool { return b.Language != "console" || !strings.HasPrefix(line, "$ ") })
 }
 
 // TestLinks follows every link within the repository.

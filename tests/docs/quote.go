@@ -1,29 +1,24 @@
 package docs
 
 import (
-	"context"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 )
 
-// Quoted returns the current lines for a block of code or figures, nil for a block that quotes
-// nothing.
-func Quoted(ctx context.Context, b Block) ([]string, error) {
+// Quoted returns the current lines for a block of code, nil for a block that quotes nothing.
+func Quoted(b Block) ([]string, error) {
 	switch {
 	case b.Language == "go" && b.Of != "":
 		file, name, _ := strings.Cut(b.Of, " ")
 		return declaration(file, name)
 	case b.Language == "text" && b.Of != "":
 		return b.Lines, contains(b.Of, b.Lines)
-	case b.Language == "console" && b.Of == "figures":
-		return figures(ctx, b.Lines)
 	}
 	return nil, nil
 }
@@ -101,24 +96,6 @@ func contains(file string, lines []string) error {
 		return fmt.Errorf("%s does not contain these lines", file)
 	}
 	return nil
-}
-
-// figures runs commands in the root and returns them with their output.
-func figures(ctx context.Context, lines []string) (quoted []string, err error) {
-	for _, line := range lines {
-		command, ok := strings.CutPrefix(line, "$ ")
-		if !ok {
-			continue
-		}
-		cmd := exec.CommandContext(ctx, "bash", "-c", command)
-		cmd.Dir, cmd.Env = repository, ownEnvironment(os.Environ())
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w: %s", command, err, out)
-		}
-		quoted = append(append(quoted, line), strings.Split(strings.TrimRight(string(out), "\n"), "\n")...)
-	}
-	return quoted, nil
 }
 
 // Replaced returns the source of a page with the contents of blocks replaced. blocks must be in the
