@@ -3,6 +3,8 @@ package docs
 import (
 	"path"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -30,4 +32,38 @@ func TestParts(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestSizes compares each step with its budget in CONTRIBUTING.md and with its approximate size in docs/README.md. The
+// latter may be off by a tenth or by 100 lines, so that an ordinary fix does not change the page.
+func TestSizes(t *testing.T) {
+	watch(t, append(chapters(t), "common")...)
+	steps, err := step.All(t.Context(), repository)
+	require.NoError(t, err)
+	for _, s := range steps {
+		name, size := s.From+" → "+s.To, step.Total(s.Files(), step.Code)
+		budget := rowOf(t, "CONTRIBUTING.md", name, 2)
+		assert.LessOrEqual(t, size.Added, budget[0], "%s adds more lines than CONTRIBUTING.md allows", name)
+		assert.LessOrEqual(t, size.Removed, budget[1], "%s removes more lines than CONTRIBUTING.md allows", name)
+
+		shown := rowOf(t, "docs/README.md", name, 3)
+		assert.Equal(t, shown, rowOf(t, "docs/zh/README.md", name, 3), "%s in docs/zh/README.md", name)
+		for i, lines := range []int{size.Added, step.Total(s.Common(), step.Code).Added, size.Removed} {
+			assert.InDelta(t, lines, shown[i], float64(max(lines/10, 100)), "update %s in docs/README.md and its twin", name)
+		}
+	}
+}
+
+// rowOf returns the n numbers in the table row whose first cell is name.
+func rowOf(t *testing.T, file, name string, n int) (numbers []int) {
+	t.Helper()
+	_, row, _ := strings.Cut(string(page(t, file).source), "| "+name+" |")
+	row, _, _ = strings.Cut(row, "\n")
+	for cell := range strings.FieldsSeq(strings.NewReplacer(",", "", "|", " ").Replace(row)) {
+		number, err := strconv.Atoi(cell)
+		require.NoError(t, err, "%s: the row %s", file, name)
+		numbers = append(numbers, number)
+	}
+	require.Len(t, numbers, n, "%s needs a row for %s", file, name)
+	return numbers
 }

@@ -100,6 +100,10 @@ func sizes(s *step.Step) string {
 	var b strings.Builder
 	files := s.Files()
 	fmt.Fprintf(&b, "%12s  %s → %s, Go without tests\n", plusMinus(step.Total(files, step.Code)), s.From, s.To)
+	if common := s.Common(); len(common) > 0 {
+		fmt.Fprintf(&b, "%12s  of these in packages of common that %s is the first to use\n",
+			plusMinus(step.Total(common, step.Code)), s.To)
+	}
 	fmt.Fprintf(&b, "%12s  tests\n", plusMinus(step.Total(files, step.Test)))
 	fmt.Fprintf(&b, "%12s  other files\n", plusMinus(step.Total(files, step.Other)))
 	fmt.Fprintf(&b, "%d of the %d files of %s are unchanged\n", s.Unchanged, s.Before, s.From)
@@ -122,8 +126,7 @@ func remark(f step.File) string {
 
 const row = "%-13s  %11s  %11s  %11s"
 
-// overview returns the table of all steps with their parts, and the packages of common that each chapter is the
-// first to use.
+// overview returns the table of all steps with their parts.
 func overview(ctx context.Context, root string) (string, error) {
 	steps, err := step.All(ctx, root)
 	if err != nil {
@@ -137,30 +140,10 @@ func overview(ctx context.Context, root string) (string, error) {
 			fmt.Fprintln(&b, totals("  "+part.Name, part.Files))
 		}
 	}
-	uses, err := firstUses(root)
-	return b.String() + uses, err
+	return b.String(), nil
 }
 
 func totals(name string, files []step.File) string {
 	return fmt.Sprintf(row, name, plusMinus(step.Total(files, step.Code)),
 		plusMinus(step.Total(files, step.Test)), plusMinus(step.Total(files, step.Other)))
-}
-
-// firstUses returns a line for each chapter that is the first to use packages of common.
-func firstUses(root string) (string, error) {
-	uses, err := step.FirstUses(root)
-	if err != nil || len(uses) == 0 {
-		return "", err
-	}
-	var b strings.Builder
-	b.WriteString("\nfirst to use of common, in lines of Go\n")
-	for len(uses) > 0 {
-		chapter, sum, names := uses[0].Chapter, 0, []string{}
-		for ; len(uses) > 0 && uses[0].Chapter == chapter; uses = uses[1:] {
-			sum += uses[0].Lines
-			names = append(names, fmt.Sprintf("%s %d", uses[0].Package, uses[0].Lines))
-		}
-		fmt.Fprintf(&b, "%-4s %6d  %s\n", chapter, sum, strings.Join(names, ", "))
-	}
-	return b.String(), nil
 }

@@ -15,24 +15,23 @@ const wantSizes = `Data services. They store.
        +0 −0  go run ./tools/chapterdiff v1 v2 data
 
 The rest. What follows from the parts above.
+       +1 −0  common/hash/hash.go (new)
        +0 −2  v1/old.go (gone)
        +1 −1  v2/a.go
        +1 −0  v2/new.go (new)
-       +2 −3  go run ./tools/chapterdiff v1 v2 rest
+       +3 −3  go run ./tools/chapterdiff v1 v2 rest
 
-       +2 −3  v1 → v2, Go without tests
+       +3 −3  v1 → v2, Go without tests
+       +1 −0  of these in packages of common that v2 is the first to use
        +2 −1  tests
        +3 −0  other files
 2 of the 5 files of v1 are unchanged
 `
 
 const wantTable = `step                    Go      test Go        other  unchanged files
-v1 → v2              +2 −3        +2 −1        +3 −0  2 of 5
+v1 → v2              +3 −3        +2 −1        +3 −0  2 of 5
   data               +0 −0        +0 −0        +0 −0
-  rest               +2 −3        +2 −1        +3 −0
-
-first to use of common, in lines of Go
-v2        1  hash 1
+  rest               +3 −3        +2 −1        +3 −0
 `
 
 func TestOutput(t *testing.T) {

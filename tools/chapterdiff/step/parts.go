@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 )
 
@@ -95,19 +93,5 @@ func (f File) path() string {
 	return inChapter(f.Name())
 }
 
-// Common reports whether the file is in common. A step has all files of a package of common if one of its parts names a
-// file there, because the chapter is the first to teach that package.
+// Common reports whether the file is in common.
 func (f File) Common() bool { return strings.HasPrefix(f.New, "common/") }
-
-// taught returns the packages of common that parts name, such as common/es.
-func taught(parts []Part) (packages []string) {
-	for _, part := range parts {
-		for _, name := range part.Paths {
-			if strings.HasPrefix(name, "common/") {
-				packages = append(packages, path.Dir(name))
-			}
-		}
-	}
-	slices.Sort(packages)
-	return slices.Compact(packages)
-}

@@ -3,6 +3,8 @@
 // Chapters are compared as git compares two commits, with rename detection. Import paths of the
 // chapter's own module (gostore/chapter1, gostore/chapter2) are normalised first, so a file that
 // differs in nothing else is unchanged. go.sum and ignored files are left out.
+//
+// A step includes the packages of common that the later chapter is the first to use.
 package step
 
 import (
@@ -75,12 +77,17 @@ type Step struct {
 	Before    int    // files of From
 }
 
-// Files returns the files of all parts, without those of common.
+// Files returns the files of all parts.
 func (s *Step) Files() (files []File) {
 	for _, part := range s.Parts {
 		files = append(files, part.Files...)
 	}
-	return slices.DeleteFunc(files, File.Common)
+	return files
+}
+
+// Common returns the files of the step that are in common.
+func (s *Step) Common() []File {
+	return slices.DeleteFunc(s.Files(), func(f File) bool { return !f.Common() })
 }
 
 // Part returns the part of that name.
@@ -117,8 +124,10 @@ func Between(ctx context.Context, root, from, to string) (s *Step, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
-	if err := os.Mkdir(filepath.Join(tmp, nothing), 0o755); err != nil {
-		return nil, err
+	for _, dir := range []string{nothing, "common"} {
+		if err := os.Mkdir(filepath.Join(tmp, dir), 0o755); err != nil {
+			return nil, err
+		}
 	}
 	for _, chapter := range []string{from, to} {
 		if err := Check(root, chapter); err != nil {
@@ -129,11 +138,15 @@ func Between(ctx context.Context, root, from, to string) (s *Step, err error) {
 	if err != nil {
 		return nil, err
 	}
+	packages, err := firstUsed(root, from, to)
+	if err != nil {
+		return nil, err
+	}
 	s = &Step{From: from, To: to}
 	if s.Before, err = copyFiles(ctx, root, from, tmp); err != nil {
 		return nil, err
 	}
-	for _, dir := range append(taught(parts), to) {
+	for _, dir := range append(packages, to) {
 		if _, err = copyFiles(ctx, root, dir, tmp); err != nil {
 			return nil, err
 		}
@@ -153,13 +166,11 @@ func (s *Step) compare(ctx context.Context, dir string, parts []Part) error {
 			s.Unchanged--
 		}
 	}
-	if len(taught(parts)) > 0 {
-		common, err := changes(ctx, dir, nothing, "common")
-		if err != nil {
-			return err
-		}
-		files = append(files, common...)
+	common, err := changes(ctx, dir, nothing, "common")
+	if err != nil {
+		return err
 	}
+	files = append(files, common...)
 	slices.SortFunc(files, func(a, b File) int { return strings.Compare(a.Name(), b.Name()) })
 	s.Parts = split(files, parts)
 	return nil

@@ -65,7 +65,7 @@ func TestParts(t *testing.T) {
 		"v1/es/es.go": "package es\n", "common/es/add.go": "package es\n", "common/es/add_test.go": "package es\n\n",
 		"common/es/es.go": "package es // another\n", "common/hash/hash.go": "package hash\n",
 		"v2/rs/code.go": "package rs\n", "v2/rs/code_test.go": "package rs\n", "v2/rs/doc.go": "package rs\n",
-		"v2/rsx.go": "package v2\n",
+		"v2/rsx.go": "package v2; import _ \"gostore/common/es\"\n",
 	}
 	s, err := Between(t.Context(), tree(t, files), "v1", "v2")
 	require.NoError(t, err)
@@ -81,7 +81,7 @@ func TestParts(t *testing.T) {
 		"index: It rolls over", "common/es/add.go", "common/es/add_test.go", "v1/es/es.go",
 		"rest: The rest", "common/es/es.go", "v2/api.go", "v2/rsx.go",
 	}, got)
-	require.Equal(t, Lines{4, 2}, Total(s.Files(), Code), "without common")
+	require.Equal(t, Lines{6, 2}, Total(s.Files(), Code), "with common/es")
 	require.Contains(t, s.Parts[1].Files[0].Diff, "\n+++ common/es/add.go\n")
 
 	_, err = s.Part("es")
@@ -91,17 +91,18 @@ func TestParts(t *testing.T) {
 	require.ErrorContains(t, err, "parts.txt: this is not a part")
 }
 
-func TestFirstUses(t *testing.T) {
-	uses, err := FirstUses(tree(t, map[string]string{
+func TestFirstUsedPackagesCount(t *testing.T) {
+	s, err := Between(t.Context(), tree(t, map[string]string{
 		"v1/main.go":                "package main\n\nimport _ \"gostore/common/service\"\n",
 		"v1/main_test.go":           "package main\n\nimport _ \"gostore/common/hash\"\n",
 		"common/service/run.go":     "package service\n\nimport _ \"gostore/common/metrics\"\n",
 		"common/metrics/metrics.go": "package metrics\n",
-		"v2/api/api.go":             "package api\n\nimport (\n\t_ \"gostore/common/hash\"\n\t_ \"gostore/common/service\"\n)\n",
-		"common/hash/hash.go":       "package hash\n",
-	}))
+		"v2/api/api.go":             "package api\n\nimport (\n\t_ \"gostore/common/hash\"\n\t_ \"gostore/common/metrics\"\n)\n",
+		"common/hash/hash.go":       "package hash\n\nimport _ \"gostore/common/names\"\n",
+		"common/names/names.go":     "package names\n",
+	}), "v1", "v2")
 	require.NoError(t, err)
-	require.Equal(t, []Use{{"v1", "metrics", 1}, {"v1", "service", 3}, {"v2", "hash", 1}}, uses)
+	require.Equal(t, Lines{4, 0}, Total(s.Common(), Code), "hash and names; v1 needs metrics through service")
 }
 
 func withoutDiff(s *Step) (files []File) {
