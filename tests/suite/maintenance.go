@@ -240,8 +240,11 @@ func orphansGo(t *testing.T, s *Store) {
 	require.GreaterOrEqual(t, m.OrphansRemoved, int64(2))
 	require.Positive(t, m.BytesFreed)
 	require.Empty(t, m.Stopped)
-	require.FileExists(t, corrupt)
+	Eventually(t, MaintenanceTimeout, func() error { // a data service sweeps its quarantine on its own schedule
+		return hasLine(s.Cluster.Data[0], "msg=removed", "name=corrupt.old")
+	})
 	require.NoFileExists(t, corrupt+".old")
+	require.FileExists(t, corrupt)
 	require.FileExists(t, filepath.Join(s.Cluster.Data[0].Root, "objects", "not-ours"))
 	for _, p := range []*cluster.Process{s.Cluster.Data[0], s.Cluster.Maintenance} {
 		require.NoError(t, hasLine(p, "msg=removed", `reason="no version names it"`))
