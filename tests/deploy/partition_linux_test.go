@@ -79,16 +79,20 @@ func (s *machines) linkIsCut(t *testing.T) {
 	})
 }
 
-// apiServiceIsCut unplugs an API service. The other one must continue.
+// apiServiceIsCut unplugs an API service. It must notice that, and the other one must continue.
 func (s *machines) apiServiceIsCut(t *testing.T) {
 	require.NoError(t, s.wires.cut("api-1"))
 	for range 5 {
 		s.requireService(t, s.apis[1])
 	}
 	require.True(t, os.IsTimeout(s.healthy(t, s.apis[0])), "it is cut")
-	// The service notices within six seconds that its connection to the broker is dead. If the test ended the cut before,
-	// the service would still look healthy, and lose the connection a moment later.
-	time.Sleep(8 * time.Second)
+	suite.Eventually(t, recovery, func() error { // no packet tells it that the connection is dead
+		log, err := os.ReadFile(filepath.Join(s.dir, "api-1.log"))
+		if err == nil && !bytes.Contains(log, []byte("no connection to the broker")) {
+			err = fmt.Errorf("api-1 has not noticed the cut")
+		}
+		return err
+	})
 	require.NoError(t, s.wires.heal("api-1"))
 	suite.Eventually(t, recovery, func() error { return s.healthy(t, s.apis[0]) })
 	s.requireService(t, s.apis...)

@@ -25,7 +25,7 @@ import (
 func MaintenanceTests() []suite.Test {
 	return []suite.Test{
 		{Name: "PutStallsOverAPass", Run: putStallsOverAPass, Needs: suite.Exclusive},
-		{Name: "FrozenBeforeItsVersion", Run: frozenBeforeItsVersion, Needs: suite.Exclusive},
+		{Name: "FrozenBeforeItsVersion", Run: frozenBeforeItsVersion, Needs: suite.Alone},
 		{Name: "ClaimedContentStays", Run: claimedContentStays, Needs: suite.Exclusive},
 		{Name: "UploadAwaitsItsVersion", Run: uploadAwaitsItsVersion, Needs: suite.Exclusive},
 		{Name: "DoubtRemovesNothing", Run: doubtRemovesNothing, Needs: suite.Exclusive},
@@ -70,39 +70,31 @@ func frozenBeforeItsVersion(t *testing.T, s *suite.Store) {
 		return s.TryPut(t.Context(), s.API[0], suite.NewName(), suite.NewBody(10))
 	})
 	s.BeginIndex(t, 2) // makes a PUT look into the first index before it adds the version
-	for attempt := 0; ; attempt++ {
-		require.Less(t, attempt, 10, "the machine is too slow")
-		api := s.Cluster.API[0]
-		name, body := suite.NewName(), suite.NewBody(1000)
-		frozen := make(chan struct{})
-		freeze := sync.OnceFunc(func() { _ = api.Freeze(); close(frozen) })
-		set(func(r *http.Request, query string) (int, string) {
-			if r.Method != http.MethodPut && strings.Contains(r.URL.Path+query, name) {
-				freeze()
-			}
-			return 0, ""
-		})
-		answered := make(chan error, 1)
-		go func() { answered <- s.TryPut(t.Context(), api.URL(), name, body) }()
-		select {
-		case <-frozen:
-		case err := <-answered:
-			require.Error(t, err, "the PUT has succeeded before it was frozen")
-			set(nil)
-			continue // it has timed out
+	api := s.Cluster.API[0]
+	name, body := suite.NewName(), suite.NewBody(1000)
+	frozen := make(chan struct{})
+	freeze := sync.OnceFunc(func() { _ = api.Freeze(); close(frozen) })
+	set(func(r *http.Request, query string) (int, string) {
+		if r.Method != http.MethodPut && strings.Contains(r.URL.Path+query, name) {
+			freeze()
 		}
-		start := time.Now()
-		s.RequireGone(t, body)
-		took := time.Since(start)
-		require.NoError(t, api.Resume())
-		require.Error(t, <-answered)
-		set(nil)
-		for _, url := range s.API {
-			suite.RequireError(t, http.StatusNotFound, s.Send(t, http.MethodGet, suite.ObjectURL(url, name), nil))
-		}
-		if took < 4*time.Second { // after four seconds, a timeout alone could have stopped the PUT
-			return
-		}
+		return 0, ""
+	})
+	answered := make(chan error, 1)
+	go func() { answered <- s.TryPut(t.Context(), api.URL(), name, body) }()
+	select {
+	case <-frozen:
+	case err := <-answered:
+		require.FailNow(t, "the PUT has ended before it was frozen", "%v", err)
+	}
+	start := time.Now()
+	s.RequireGone(t, body)
+	require.Less(t, time.Since(start), 4*time.Second, "so late, a timeout alone could stop the PUT")
+	require.NoError(t, api.Resume())
+	require.ErrorContains(t, <-answered, "could not be added in time")
+	set(nil)
+	for _, url := range s.API {
+		suite.RequireError(t, http.StatusNotFound, s.Send(t, http.MethodGet, suite.ObjectURL(url, name), nil))
 	}
 }
 

@@ -24,7 +24,7 @@ func rollingRestart(t *testing.T, s *suite.Store) {
 	balancer := gate.New(t, s.Cluster.API[0].Address, s.Cluster.API[1].Address)
 	s.HTTP.Transport.(*http.Transport).DisableKeepAlives = true // so clients reach a restarted API service at once
 	api := "http://" + balancer.Address
-	normal := useWhile(t, s, api, func() { time.Sleep(2 * time.Second) })
+	normal := useWhile(t, s, api, func() { time.Sleep(time.Second) })
 	restarted := useWhile(t, s, api, func() {
 		for _, p := range s.Cluster.All() {
 			require.NoError(t, p.Stop())
@@ -34,7 +34,7 @@ func rollingRestart(t *testing.T, s *suite.Store) {
 	})
 	requests, failed := 0, []error{}
 	for i, r := range restarted {
-		suite.RequireFast(t, "GET", r.took, normal[i].took, time.Second)
+		suite.RequireAsFast(t, "GET", r.took, normal[i].took)
 		require.Less(t, r.unavailable, time.Second, "failed: %v", r.failed)
 		requests, failed = requests+r.requests, append(failed, r.failed...)
 	}

@@ -22,7 +22,7 @@ import (
 // ResumeTests lists the tests for what chapter 6 adds.
 func ResumeTests() []suite.Test {
 	return []suite.Test{
-		{Name: "RangeNeedsItsStripes", Run: rangeNeedsItsStripes},
+		{Name: "RangeNeedsItsStripes", Run: rangeNeedsItsStripes, Needs: suite.Alone},
 		{Name: "APIServiceKilledInMidPatch", Run: apiServiceKilledInMidPatch, Needs: suite.Exclusive},
 		{Name: "DataServicesGoneInMidUpload", Run: dataServicesGoneInMidUpload, Needs: suite.Exclusive},
 		{Name: "FrozenAPIServiceWakesUp", Run: frozenAPIServiceWakesUp, Needs: suite.Exclusive},
@@ -48,8 +48,7 @@ func rangeNeedsItsStripes(t *testing.T, s *suite.Store) {
 	}
 	connections, bytes := traffic(gates)
 	require.Less(t, bytes-bytesBefore, int64(ranges*suite.Stripe*5/4))
-	// A canceled request closes its connection. On a slow machine a few time out.
-	require.Less(t, connections-connectionsBefore, ranges*suite.DataShards/2)
+	require.LessOrEqual(t, connections-connectionsBefore, 2*suite.Shards) // a canceled request would close its connection
 }
 
 func traffic(gates []*gate.Gate) (connections int, bytes int64) {

@@ -17,13 +17,13 @@ import (
 func silentDataServices(t *testing.T, s *suite.Store) {
 	s, gates := behindGates(t, s)
 	s.AwaitSix(t)
-	stored := suite.NewBody(size / 8)
+	stored := suite.NewBody(100_000)
 	normal := s.TimeRequests(t, stored)
 	for _, g := range gates[1:3] {
 		g.ShutAfter(0)
 	}
 	for what, took := range s.TimeRequests(t, stored) {
-		suite.RequireFast(t, what, took, normal[what], 2*time.Second)
+		suite.RequireAsFast(t, what, took, normal[what])
 	}
 	for _, g := range gates {
 		g.Open()

@@ -4,7 +4,7 @@
 //
 //	go test ./v5                       each test in its short form
 //	go test ./v5 -long -timeout 2h     each in its long form; needs 20 GB of disk
-//	go test ./v5 -run TestChapter/MixedLoad -long
+//	go test ./v5 -run TestChapter/alone/MixedLoad -long
 //
 // Faults are injected by package cluster (processes), package gate (networks), package stack (the
 // broker and Elasticsearch), and this package (files). To add a test, write a function of
@@ -28,7 +28,7 @@ func Tests() []suite.Test {
 		{Name: "CorruptionInDifferentStripes", Run: corruptionInDifferentStripes},
 		{Name: "Network", Run: network},
 		{Name: "HangingShards", Run: hangingShards},
-		{Name: "SilentDataServices", Run: silentDataServices},
+		{Name: "SilentDataServices", Run: silentDataServices, Needs: suite.Alone},
 		{Name: "ThreeShardsReturn", Run: threeShardsReturn, Needs: suite.Exclusive},
 		{Name: "TwoDataServicesDown", Run: twoDataServicesDown, Needs: suite.Exclusive},
 		{Name: "ThreeDataServicesDown", Run: threeDataServicesDown, Needs: suite.Exclusive},
@@ -36,7 +36,7 @@ func Tests() []suite.Test {
 		{Name: "DataServicesDownInMidGet", Run: dataServicesDownInMidGet, Needs: suite.Exclusive},
 		{Name: "LargeObject", Run: largeObject, Needs: suite.Exclusive},
 		{Name: "RepairAvoidsFullDisk", Run: repairAvoidsFullDisk, Needs: suite.Exclusive},
-		{Name: "RollingRestart", Run: rollingRestart, Needs: suite.Exclusive},
-		{Name: "MixedLoad", Run: mixedLoad, Needs: suite.OwnServers},
+		{Name: "RollingRestart", Run: rollingRestart, Needs: suite.Alone},
+		{Name: "MixedLoad", Run: mixedLoad, Needs: suite.Alone},
 	}
 }

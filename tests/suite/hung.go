@@ -39,14 +39,13 @@ func hungDisks(t *testing.T, s *Store) {
 	for _, dir := range dirs {
 		freeze(t, dir)
 	}
-	frozen := time.Now()
 	for what, took := range s.TimeRequests(t, stored) {
-		RequireFast(t, what, took, normal[what], 2*time.Second) // each hung disk would add five seconds
+		RequireAsFast(t, what, took, normal[what]) // each hung disk would add five seconds
 	}
 	for _, p := range s.Cluster.Data[:2] {
 		Eventually(t, recoveryTimeout, func() error { return s.checkUnhealthy(t, p, "the disk has not responded") })
 	}
-	time.Sleep(time.Until(frozen.Add(3 * recoveryTimeout))) // API services have missed several heartbeats by then
+	time.Sleep(recoveryTimeout) // then API services have forgotten the last heartbeat
 	for what, took := range s.TimeRequests(t, stored) {
 		require.Less(t, slices.Max(took), 5*time.Second, "%s: API services still use a hung disk: %v", what, took)
 	}
@@ -57,45 +56,6 @@ func hungDisks(t *testing.T, s *Store) {
 	if redundancy().has(s.chapter) {
 		s.AwaitSix(t)
 	}
-}
-
-// TimeRequests returns how long 40 requests of each kind took. None may fail.
-func (s *Store) TimeRequests(t *testing.T, stored []byte) map[string][]time.Duration {
-	t.Helper()
-	took := map[string][]time.Duration{}
-	measure := func(what string, do func() error) { took[what] = append(took[what], timeOf(t, do)) }
-	for range 40 {
-		name, body := NewName(), NewBody(100_000)
-		measure("PUT", func() error { return s.TryPut(t.Context(), s.API[0], name, body) })
-		measure("GET", func() error { return s.TryGet(t.Context(), s.API[0], name, body) })
-		measure("PUT of stored content", func() error { return s.TryPut(t.Context(), s.API[0], NewName(), stored) })
-	}
-	return took
-}
-
-// timeOf returns how long do took. do must not fail.
-func timeOf(t *testing.T, do func() error) time.Duration {
-	t.Helper()
-	start := time.Now()
-	require.NoError(t, do())
-	return time.Since(start)
-}
-
-// RequireFast checks that nine in ten requests took less than extra longer than twice the time of normal ones. normal
-// may be nil.
-func RequireFast(t *testing.T, what string, took, normal []time.Duration, extra time.Duration) {
-	t.Helper()
-	slices.Sort(took)
-	t.Logf("%s: median %v, slowest %v", what, took[len(took)/2], took[len(took)-1])
-	require.Less(t, nineInTen(took), 2*nineInTen(normal)+extra, "%s: %v", what, took)
-}
-
-// nineInTen returns the time within which at least nine in ten requests ended.
-func nineInTen(took []time.Duration) time.Duration {
-	if len(took) == 0 {
-		return 0
-	}
-	return slices.Sorted(slices.Values(took))[len(took)-1-len(took)/10]
 }
 
 // mountImage mounts a separate file system that can be frozen. It skips the test if that is impossible.

@@ -27,19 +27,13 @@ func dataServiceFrozen(t *testing.T, s *Store) {
 }
 
 // dataServiceLate freezes a data service for longer than the locate timeout. Its objects must stay readable, because
-// API services ask three times. A read may fail only if the service responds after the third timeout, as may happen on
-// a busy machine.
+// API services ask three times.
 func dataServiceLate(t *testing.T, s *Store) {
 	held, victim := s.putSpread(t, 1), s.Cluster.Data[0]
 	require.NoError(t, victim.Freeze())
-	resumed, start := make(chan error), time.Now()
+	resumed := make(chan error)
 	time.AfterFunc(1500*time.Millisecond, func() { resumed <- victim.Resume() })
-	err := s.GetAll(t, held[victim.Address])
-	require.NoError(t, <-resumed)
-	if time.Since(start) > 2900*time.Millisecond {
-		err = s.GetAll(t, held[victim.Address])
-	}
-	require.NoError(t, err)
+	require.NoError(t, errors.Join(s.GetAll(t, held[victim.Address]), <-resumed))
 }
 
 // lateShard corrupts two shards, and freezes the data service of a third until an API service has missed its reply. The
@@ -143,7 +137,7 @@ func apiServiceKilledInMidPut(t *testing.T, s *Store) {
 }
 
 // apiServiceStartsQuickly restarts an API service. It must know all data services before a round of heartbeats is
-// over. Three good starts in a row are enough: a busy machine can spoil any start, and luck can help only one.
+// over. It starts three times, because the heartbeats may happen to come early.
 func apiServiceStartsQuickly(t *testing.T, s *Store) {
 	const round = time.Second
 	held, api := map[string][]byte{}, s.Cluster.API[0]
@@ -153,21 +147,14 @@ func apiServiceStartsQuickly(t *testing.T, s *Store) {
 		held[name] = NewBody(10)
 		s.Put(t, name, held[name])
 	}
-	Eventually(t, time.Minute, func() error {
-		for range 3 {
-			require.NoError(t, api.Stop())
-			start := time.Now()
-			require.NoError(t, api.Start())
+	for range 3 {
+		require.NoError(t, api.Stop())
+		require.NoError(t, api.Start())
+		require.Less(t, timeOf(func() {
 			require.NoError(t, api.AwaitHealthy(t.Context()))
-			if err := s.GetAll(t, held); err != nil {
-				return err
-			}
-			if took := time.Since(start); took >= round {
-				return fmt.Errorf("the start and the GETs took %v", took)
-			}
-		}
-		return nil
-	})
+			require.NoError(t, s.GetAll(t, held))
+		}), round)
+	}
 }
 
 // rollCallIsMissed restarts an API service while a data service is frozen for a moment. The objects of that data

@@ -70,8 +70,11 @@ func isChanged(t *testing.T) bool {
 func skipLeftOut(t *testing.T, tests []Test) {
 	for _, test := range tests {
 		name := test.Name
-		if test.Needs == Shared {
+		switch test.Needs {
+		case Shared:
 			name = "shared/" + name
+		case Alone:
+			name = "alone/" + name
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Skipf("left to the newest chapter: go test ./%s -run %s", filepath.Base(workingDir(t)), t.Name())

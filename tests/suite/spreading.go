@@ -56,13 +56,17 @@ func locateUnknown(t *testing.T, s *Store) {
 	RequireError(t, http.StatusBadRequest, s.Send(t, http.MethodGet, s.API[0]+"/locate/..", nil))
 }
 
-// absenceIsKnownAtOnce puts new names one after the other. No PUT may wait a second for the locate timeout.
+// absenceIsKnownAtOnce locates objects that do not exist. All data services reply, so no request may wait for the
+// locate timeout.
 func absenceIsKnownAtOnce(t *testing.T, s *Store) {
-	var took []time.Duration
-	for range 20 {
-		took = append(took, timeOf(t, func() error { return s.TryPut(t.Context(), s.API[0], NewName(), NewBody(10)) }))
+	timeGets := func(url string, status int) (took []time.Duration) {
+		for range 20 {
+			took = append(took, timeOf(func() { require.Equal(t, status, s.Send(t, http.MethodGet, url, nil).Status) }))
+		}
+		return took
 	}
-	RequireFast(t, "PUT of a new name", took, nil, time.Second)
+	normal := timeGets(s.API[0]+"/healthz", http.StatusOK)
+	RequireAsFast(t, "locate", timeGets(s.locateURL(NewName(), NewBody(10)), http.StatusNotFound), normal)
 }
 
 // eitherAPIService puts through one API service and immediately reads through the other.

@@ -25,7 +25,6 @@ import (
 	"flag"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -33,8 +32,12 @@ import (
 	"gostore/tools/stack"
 )
 
-// maxParallel is the default of -test.parallel: tests wait more than they compute.
-const maxParallel = 8
+// How many tests of each isolation level run at a time. They wait more than they compute.
+const (
+	sharedLanes     = 8
+	exclusiveLanes  = 7
+	ownServersLanes = 2
+)
 
 // Main is the TestMain of a chapter. It adds the flags -all, -api, -long, -tls and -exercises.
 func Main(m *testing.M) {
@@ -43,9 +46,6 @@ func Main(m *testing.M) {
 	flag.Bool("long", false, "run the long form of tests that have one")
 	flag.Bool("tls", false, "run the services with certificates, and the tests over TLS")
 	flag.Bool("exercises", false, "run the exercises of the chapter's page instead of the tests; all of them fail until solved")
-	if err := flag.Set("test.parallel", strconv.Itoa(maxParallel)); err != nil {
-		panic(err) // every test binary has this flag
-	}
 	os.Exit(m.Run())
 }
 
@@ -59,21 +59,22 @@ func isSet(name string) bool {
 
 // Run builds the chapter in the working directory. It runs the suite's tests for this chapter and those in more, except
 // what selectTests leaves out. With -exercises it runs only the exercises. Tests are grouped by isolation. The groups
-// share no store and run concurrently. In the long form, groups and tests run one after the other, because they load
-// the whole machine and some of them measure time.
+// share no store and run concurrently; the tests that depend on timing follow, one at a time. In the long form all
+// tests run one at a time, because they load the whole machine.
 func Run(t *testing.T, number int, more ...Test) {
 	b := buildChapter(t, number)
 	if isSet("exercises") {
-		b.runOnStores(t, 4, forChapter(number, exercises()), sharedServers)
+		b.runOnStores(t, exclusiveLanes, forChapter(number, exercises()), sharedServers)
 		return
 	}
 	list, leftOut := b.selectTests(t, append(forChapter(number, tests()), more...))
 	skipLeftOut(t, leftOut)
 	runGroups(
 		func() { t.Run("shared", func(t *testing.T) { b.runShared(t, needing(list, Shared)) }) },
-		func() { b.runOnStores(t, 4, needing(list, Exclusive), sharedServers) },
-		func() { b.runOnStores(t, 2, needing(list, OwnServers), ownServers) },
+		func() { b.runOnStores(t, exclusiveLanes, needing(list, Exclusive), sharedServers) },
+		func() { b.runOnStores(t, ownServersLanes, needing(list, OwnServers), ownServers) },
 	)
+	t.Run("alone", func(t *testing.T) { b.runOnStores(t, 1, needing(list, Alone), ownServers) })
 	b.repairs.requireFew(t, "GETs until a repair")
 }
 
@@ -99,7 +100,19 @@ func needing(list []Test, needs Isolation) []Test {
 	return slices.DeleteFunc(slices.Clone(list), func(test Test) bool { return test.Needs != needs })
 }
 
+// waiting returns the tests that wait ten seconds or more for a timeout of the store.
+func waiting() []string {
+	return []string{
+		"ClientStalls", "ClientSendsSlowly", "ClientTakesSlowly", "WriterGivesUp", "ElasticsearchSilent", "Network",
+		"ScanRate", "DoubtRemovesNothing", "PutStallsOverAPass", "S3Maintenance", "NothingIsLeaked", "BrokerAlarm",
+	}
+}
+
+// queue returns the tests in the order in which they start. Those that wait come first, so that the others run meanwhile.
 func queue(list []Test) <-chan Test {
+	slices.SortStableFunc(list, func(a, b Test) int {
+		return slices.Index(waiting(), b.Name) - slices.Index(waiting(), a.Name)
+	})
 	tests := make(chan Test, len(list))
 	defer close(tests)
 	for _, test := range list {
@@ -111,20 +124,20 @@ func queue(list []Test) <-chan Test {
 func (b *build) runShared(t *testing.T, tests []Test) {
 	store := b.open(t)
 	t.Cleanup(func() { store.RequireNoTemp(t) })
-	for _, test := range tests {
-		t.Run(test.Name, func(t *testing.T) {
-			if !IsLong() {
-				t.Parallel()
-			}
-			test.Run(t, store)
-		})
-	}
+	left := queue(tests)
+	runLanes(sharedLanes, func() {
+		for test := range left {
+			t.Run(test.Name, func(t *testing.T) { test.Run(t, store) })
+		}
+	})
 }
+
+func runLanes(n int, lane func()) { runGroups(slices.Repeat([]func(){lane}, n)...) }
 
 // runOnStores spreads the tests over n stores, because most tests spend their time waiting.
 func (b *build) runOnStores(t *testing.T, n int, tests []Test, servers func(t testing.TB) stack.Servers) {
 	left := queue(tests)
-	runGroups(slices.Repeat([]func(){func() { b.runOneByOne(t, left, servers) }}, n)...)
+	runLanes(n, func() { b.runOneByOne(t, left, servers) })
 }
 
 // runOneByOne runs tests one after the other on one store. The first test that is not skipped starts the store.

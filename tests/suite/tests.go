@@ -71,6 +71,8 @@ const (
 	// OwnServers: like Exclusive, and no other test uses RabbitMQ and Elasticsearch. The test stops or floods them,
 	// changes their settings, or counts their connections.
 	OwnServers
+	// Alone: like OwnServers, and no other test runs at the same time, because the result depends on timing.
+	Alone
 )
 
 // tests lists all tests of the suite except exercises. TestEveryTestIsListed fails if a test function is not listed.
@@ -81,7 +83,7 @@ func tests() []Test {
 
 func objectTests() []Test {
 	return []Test{
-		{"NothingIsLeaked", objects(), nothingIsLeaked, OwnServers}, // first, because it takes longest
+		{"NothingIsLeaked", objects(), nothingIsLeaked, OwnServers},
 		{"PutThenGet", objects(), putThenGet, Shared},
 		{"Head", objects(), head, Shared},
 		{"UnknownObject", objects(), unknownObject, Shared},
@@ -117,7 +119,7 @@ func spreadTests() []Test {
 	return []Test{
 		{"Locate", wholeObjects(), locate, Shared},
 		{"LocateUnknown", locating(), locateUnknown, Shared},
-		{"AbsenceIsKnownAtOnce", locating(), absenceIsKnownAtOnce, Shared},
+		{"AbsenceIsKnownAtOnce", locating(), absenceIsKnownAtOnce, Alone},
 		{"EitherAPIService", spreading(), eitherAPIService, Shared},
 		{"AllDataServicesAreUsed", wholeObjects(), allDataServicesAreUsed, Shared},
 		{"OverwriteGoesToHolder", oneFileOfName(), overwriteGoesToHolder, Shared},
@@ -276,7 +278,7 @@ func faultTests() []Test {
 		{"StoreRootInUse", durability(), storeRootInUse, Exclusive},
 		{"FullDisks", fullness(), fullDisks, Exclusive},
 		{"NoFreeInodes", fullness(), noFreeInodes, Exclusive},
-		{"HungDisks", recovery(), hungDisks, Exclusive},
+		{"HungDisks", recovery(), hungDisks, Alone},
 		{"StoreRootMustExist", durability(), storeRootMustExist, Exclusive},
 		{"ReadOnlyDisk", durability(), readOnlyDisk, Exclusive},
 		{"ObjectsNotWritable", fullness(), objectsNotWritable, Exclusive},
@@ -284,11 +286,11 @@ func faultTests() []Test {
 		{"StoreRootGone", spreading(), storeRootGone, Exclusive},
 		{"DataServiceKilled", wholeObjects(), dataServiceKilled, Exclusive},
 		{"DataServiceFrozen", wholeObjects(), dataServiceFrozen, Exclusive},
-		{"DataServiceLate", wholeObjects(), dataServiceLate, Exclusive},
+		{"DataServiceLate", wholeObjects(), dataServiceLate, Alone},
 		{"AllDataServicesDown", recovery(), allDataServicesDown, Exclusive},
 		{"APIServiceKilledInMidPut", recovery(), apiServiceKilledInMidPut, Exclusive},
-		{"APIServiceStartsQuickly", recovery(), apiServiceStartsQuickly, Exclusive},
-		{"RollCallIsMissed", oneFileOfName(), rollCallIsMissed, Exclusive},
+		{"APIServiceStartsQuickly", recovery(), apiServiceStartsQuickly, Alone},
+		{"RollCallIsMissed", oneFileOfName(), rollCallIsMissed, Alone},
 		{"BrokerRestart", recovery(), brokerRestart, OwnServers},
 		{"BrokerAlarm", recovery(), brokerAlarm, OwnServers},
 		{"BrokerConnectionsDropped", recovery(), brokerConnectionsDropped, OwnServers},
