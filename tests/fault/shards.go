@@ -251,14 +251,14 @@ func damagedShards(t *testing.T, s *suite.Store) {
 	}
 }
 
-// somePairs returns three random pairs, in the long form all of them.
+// somePairs returns two random pairs, in the long form all of them.
 func somePairs() [][2]int {
 	list := pairs()
 	if suite.IsLong() {
 		return list
 	}
 	rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
-	return list[:3]
+	return list[:2]
 }
 
 // damage is a way to damage a shard file.

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -31,7 +32,7 @@ func (s *Store) filesWithPrefix(prefix []byte) (found []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, file := range files {
+		for _, file := range slices.DeleteFunc(files, isLaterShard) {
 			if matches, err := hasPrefix(file, prefix); err != nil {
 				return nil, err
 			} else if matches {
@@ -40,6 +41,12 @@ func (s *Store) filesWithPrefix(prefix []byte) (found []string, err error) {
 		}
 	}
 	return found, nil
+}
+
+// isLaterShard reports whether a file is one of the shards 1 to 5, which never hold the start of a body. Opening them
+// all takes a long time in a store that many tests share.
+func isLaterShard(file string) bool {
+	return slices.Contains([]string{".1", ".2", ".3", ".4", ".5"}, filepath.Ext(file))
 }
 
 // filesBelow lists the regular files below dir. Files may appear and disappear while it runs.

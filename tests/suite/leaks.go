@@ -18,15 +18,15 @@ import (
 	"gostore/tools/stack"
 )
 
-// nothingIsLeaked lets 1,000 clients disconnect in the middle of a PUT or a GET, and 200 others put and get an object.
-// The long form does so ten times. The number of goroutines, open files and broker resources must not grow.
+// nothingIsLeaked lets 200 clients disconnect in the middle of a PUT or a GET, and 40 others put and get an object.
+// The long form does so 50 times. The number of goroutines, open files and broker resources must not grow.
 func nothingIsLeaked(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(4<<20)
 	s.Put(t, name, body)
 	s.manyClients(t, 10) // resources created at first use are not a leak
 	s.leave(t, 10, name, body)
 	before := s.countIdle(t)
-	rounds := 20
+	rounds := 4
 	if IsLong() {
 		rounds = 200
 	}

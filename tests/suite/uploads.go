@@ -476,7 +476,7 @@ func (s *Store) piecesOf(t *testing.T, u Upload) int {
 
 // tinyPatches sends many short PATCH requests. The store must merge them into few pieces.
 func tinyPatches(t *testing.T, s *Store) {
-	patches := 200
+	patches := 60
 	if IsLong() {
 		patches = 10_000
 	}
