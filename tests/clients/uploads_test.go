@@ -44,13 +44,25 @@ func tryInstall(t *testing.T, program string, args ...string) ([]byte, error) {
 	return cmd.CombinedOutput()
 }
 
-func tuspy(t *testing.T) uploader {
+// pipInstall installs packages in a virtual environment with this name, and returns the directory of its programs. The
+// environment stays in the user's cache, so the next run has nothing to install.
+func pipInstall(t *testing.T, name string, packages ...string) (programs string) {
 	need(t, "python3")
-	dir := t.TempDir()
-	install(t, "python3", "-m", "venv", dir)
-	install(t, filepath.Join(dir, "bin", "pip"), "install", "--quiet", "--disable-pip-version-check", "tuspy==1.1.0")
+	cache, err := os.UserCacheDir()
+	require.NoError(t, err)
+	programs = filepath.Join(cache, "gostore", name, "bin")
+	pip := filepath.Join(programs, "pip")
+	if exec.Command(pip, "--version").Run() != nil { // also after an upgrade of Python
+		install(t, "python3", "-m", "venv", "--clear", filepath.Dir(programs))
+	}
+	install(t, pip, append([]string{"install", "--quiet", "--disable-pip-version-check"}, packages...)...)
+	return programs
+}
+
+func tuspy(t *testing.T) uploader {
+	programs := pipInstall(t, "tuspy", "tuspy==1.1.0")
 	return func(args ...string) *exec.Cmd {
-		return exec.Command(filepath.Join(dir, "bin", "python"), append([]string{"testdata/upload.py"}, args...)...)
+		return exec.Command(filepath.Join(programs, "python"), append([]string{"testdata/upload.py"}, args...)...)
 	}
 }
 
@@ -77,7 +89,7 @@ type upload struct {
 }
 
 func TestUploads(t *testing.T) {
-	ci.Only(t) // it installs clients
+	onlyFor(t, "uploads")
 	for _, script := range []string{"testdata/upload.py", "testdata/upload.js"} {
 		require.FileExists(t, script) // so that the go command's test cache depends on it
 	}

@@ -22,7 +22,7 @@ const versitygw = "github.com/versity/versitygw/tests/integration"
 // TestVersitygw runs the test suite of versitygw, another S3 server. The cases that fail must be exactly those in
 // testdata/versitygw.txt, which lists them by reason.
 func TestVersitygw(t *testing.T) {
-	ci.Only(t) // it installs the program
+	onlyFor(t, "s3", "signature", "accounts")
 	expected := readCases(t, "testdata/versitygw.txt")
 	program := buildVersitygw(t)
 	s := start(t, newest(t))
@@ -101,6 +101,6 @@ func buildVersitygw(t *testing.T) (program string) {
 	}
 	require.NoError(t, os.WriteFile(file, code, 0o644))
 	program = filepath.Join(dir, "program")
-	run("build", "-mod=vendor", "-o", program, ".")
+	run("build", "-mod=vendor", "-trimpath", "-ldflags=-w", "-o", program, ".") // without dir in it, the cache works
 	return program
 }

@@ -12,7 +12,6 @@ import (
 
 // TestBook types the commands that docs/book.md gives in place of those in the book. Each must succeed.
 func TestBook(t *testing.T) {
-	ci.Only(t)
 	t.Parallel()
 	skipOnDocker(t)
 	for _, s := range page(t, "docs/book.md").Sections {
@@ -20,11 +19,12 @@ func TestBook(t *testing.T) {
 			continue
 		}
 		t.Run(s.Heading, func(t *testing.T) {
+			chapter := "v" + strings.TrimPrefix(s.Heading, "Chapter ")
+			ci.Only(t, chapter, "docs/book.md")
 			t.Parallel()
 			session, err := OpenSession("docs/book.md")
 			require.NoError(t, err)
 			defer func() { require.NoError(t, session.Close()) }()
-			chapter := "v" + strings.TrimPrefix(s.Heading, "Chapter ")
 			rows := s.Tables[0].Rows[1:]
 			start := console.Step{Terminal: "1", Command: rows[0][1][0], Want: []string{chapter + " is running."}}
 			require.NoError(t, session.Do(start))

@@ -40,15 +40,15 @@ func TestBreakItCode(t *testing.T) {
 
 // TestBreakIt applies each exercise and expects the test that it names to fail.
 func TestBreakIt(t *testing.T) {
-	ci.Only(t)
 	t.Parallel()
 	skipOnDocker(t)
 	for _, chapter := range chapters(t)[oldShape:] {
 		t.Run(chapter, func(t *testing.T) {
-			t.Parallel()
 			watch(t, chapter, "common", "tests/suite", "tests/fault")
 			for _, b := range breakagesOf(t, chapter) {
 				t.Run(b.declaration, func(t *testing.T) {
+					ci.Only(t, b.file, "docs/"+chapter+".md")
+					t.Parallel()
 					out := b.runTest(t)
 					require.True(t, strings.Contains(out, "--- FAIL: "+b.test+" ("), "%s passed or did not run:\n%s", b.test, out)
 				})

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -17,6 +18,7 @@ import (
 
 	"gostore/tools/chapterdiff/step"
 	"gostore/tools/ci"
+	"gostore/tools/console"
 	"gostore/tools/stack"
 )
 
@@ -322,7 +324,6 @@ func skipOnDocker(t *testing.T) {
 
 // TestSessions runs the sessions of every page and compares the output.
 func TestSessions(t *testing.T) {
-	ci.Only(t)
 	t.Parallel()
 	skipOnDocker(t)
 	for _, tool := range []string{"bash", "curl", "openssl", "pgrep", "ps", "cmp"} {
@@ -333,15 +334,17 @@ func TestSessions(t *testing.T) {
 	watch(t, append(chapters(t), "common", "tools")...)
 	build := exec.CommandContext(t.Context(), "v1/script/startup.sh", "-h")
 	build.Dir, build.Env = repository, ownEnvironment(os.Environ())
-	out, err := build.CombinedOutput() // once here, so that not every startup.sh has to build it
-	require.NoError(t, err, "%s", out)
+	buildOnce := sync.OnceValues(build.CombinedOutput) // so that not every startup.sh has to build it
 	for _, p := range pages(t) {
 		steps := Steps(p)
 		if isChinese(p.Path) || len(steps) == 0 { // TestTwins compares the Chinese page
 			continue
 		}
 		t.Run(strings.ReplaceAll(strings.TrimSuffix(p.Path, ".md"), "/", "-"), func(t *testing.T) {
+			ci.Only(t, append(usedBy(steps), p.Path, "common", "tools/startup", "tools/cluster", "tools/console")...)
 			t.Parallel()
+			out, err := buildOnce()
+			require.NoError(t, err, "%s", out)
 			session, err := OpenSession(p.Path)
 			require.NoError(t, err)
 			defer func() { require.NoError(t, session.Close()) }()
@@ -352,4 +355,13 @@ func TestSessions(t *testing.T) {
 			}
 		})
 	}
+}
+
+// usedBy returns the chapters and tools that the commands of a session name.
+func usedBy(steps []console.Step) (dirs []string) {
+	dir := regexp.MustCompile(`\b(v\d+|tools/\w+)\b`)
+	for _, step := range steps {
+		dirs = append(dirs, dir.FindAllString(step.Command, -1)...)
+	}
+	return dirs
 }

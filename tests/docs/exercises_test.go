@@ -18,11 +18,11 @@ import (
 // TestExercises checks that each chapter fails exactly the exercises that its page names. They must fail in the
 // test's own check, not because the chapter did not start.
 func TestExercises(t *testing.T) {
-	ci.Only(t)
 	t.Parallel()
 	skipOnDocker(t)
 	for _, chapter := range chapters(t) {
 		t.Run(chapter, func(t *testing.T) {
+			ci.Only(t, chapter, "docs/"+chapter+".md", "tests/suite/exercises.go", "tests/suite/s3exercises.go")
 			t.Parallel()
 			failed := runExercises(t, chapter)
 			named := exercisesOf(page(t, "docs/"+chapter+".md"))

@@ -218,8 +218,8 @@ func (s *Session) failed(step console.Step, printed string, err error) error {
 func ownEnvironment(env []string) []string {
 	env = slices.DeleteFunc(env, func(setting string) bool {
 		name, _, _ := strings.Cut(setting, "=")
-		return slices.Contains([]string{"STACK", "RABBITMQ_SERVER", "ES_SERVER", "GOFLAGS", "GOWORK", "TLS_CERT", "TLS_KEY",
+		return slices.Contains([]string{"STACK", "RABBITMQ_SERVER", "ES_SERVER", "GOWORK", "TLS_CERT", "TLS_KEY",
 			"TLS_CA"}, name)
 	})
-	return append(env, "GOFLAGS=-ldflags=-w")
+	return append(env, "GOFLAGS=-ldflags=-w "+os.Getenv("GOFLAGS"))
 }

@@ -39,13 +39,14 @@ func hungDisks(t *testing.T, s *Store) {
 	for _, dir := range dirs {
 		freeze(t, dir)
 	}
+	forgotten := time.After(9 * time.Second) // heartbeats stop within three seconds, and the last one counts for five
 	for what, took := range s.TimeRequests(t, stored) {
 		RequireAsFast(t, what, took, normal[what]) // each hung disk would add five seconds
 	}
 	for _, p := range s.Cluster.Data[:2] {
 		Eventually(t, recoveryTimeout, func() error { return s.checkUnhealthy(t, p, "the disk has not responded") })
 	}
-	time.Sleep(recoveryTimeout) // then API services have forgotten the last heartbeat
+	<-forgotten
 	for what, took := range s.TimeRequests(t, stored) {
 		require.Less(t, slices.Max(took), 5*time.Second, "%s: API services still use a hung disk: %v", what, took)
 	}

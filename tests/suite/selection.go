@@ -1,12 +1,9 @@
 package suite
 
 import (
-	"cmp"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -14,10 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/chapterdiff/step"
+	"gostore/tools/ci"
 	"gostore/tools/stack"
 )
 
-// core returns the tests that every chapter always runs. They take about a minute.
+// core returns the tests that every chapter always runs.
 func core() []string {
 	return []string{
 		"PutThenGet", "Overwrite", "GoodNames", "BadNames", "BodyCutShort", // from chapter 1 on
@@ -35,10 +33,11 @@ func core() []string {
 // selectTests splits the tests of a chapter into those that run and those that are left out. The newest chapter and
 // changed chapters run all tests. So does any chapter with -all, -long, -api or -run. Otherwise a chapter runs the core
 // and the tests that no later chapter runs. With the real servers (STACK=docker), which keep two processors busy, the
-// newest chapter does the same.
+// newest and the changed chapters do the same.
 func (b *build) selectTests(t *testing.T, list []Test) (selected, leftOut []Test) {
-	if isSet("all") || IsLong() || isExternal() || flag.Lookup("test.run").Value.String() != "" || isChanged(t) ||
-		b.isNewest(t) && os.Getenv("STACK") != string(stack.Docker) {
+	asked := isSet("all") || IsLong() || isExternal() || flag.Lookup("test.run").Value.String() != ""
+	onDocker := os.Getenv("STACK") == string(stack.Docker)
+	if asked || !onDocker && (b.isNewest(t) || ci.Changed(fmt.Sprint("v", b.chapter))) {
 		return list, nil
 	}
 	for _, test := range list {
@@ -55,15 +54,6 @@ func (b *build) isNewest(t *testing.T) bool {
 	newest, err := step.Newest(filepath.Dir(workingDir(t)))
 	require.NoError(t, err)
 	return newest == fmt.Sprint("v", b.chapter)
-}
-
-// isChanged reports whether the chapter differs from the point where its branch left main, or from the commit in
-// CHANGED_SINCE. If git cannot compare them, as in an unpacked archive, the chapter counts as unchanged.
-func isChanged(t *testing.T) bool {
-	var exit *exec.ExitError
-	since := cmp.Or(os.Getenv("CHANGED_SINCE"), "main")
-	err := exec.CommandContext(t.Context(), "git", "diff", "--quiet", "--merge-base", since, "--", ".").Run()
-	return errors.As(err, &exit) && exit.ExitCode() == 1 // 0 means no difference, 128 an error
 }
 
 // skipLeftOut reports tests as skipped, each with the command that runs it.

@@ -1,9 +1,11 @@
-// Package ci skips tests that a reader does not need or cannot run. In continuous integration (CI=true) they must run.
+// Package ci decides which tests run: it skips those that a reader does not need or cannot run, and in continuous
+// integration (CI=true) the slow ones that a change cannot affect.
 package ci
 
 import (
 	"flag"
 	"os"
+	"os/exec"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -11,16 +13,39 @@ import (
 
 func running() bool { return os.Getenv("CI") == "true" }
 
-// Only skips a test that only maintainers need, unless CI=true or -run selects tests. With -short it always skips the
-// test.
-func Only(t *testing.T) {
+// Only skips a slow test that only maintainers need. The test runs if -run selects it, and in CI if its own directory
+// or one of the paths has Changed. With -short it never runs.
+func Only(t *testing.T, paths ...string) {
 	t.Helper()
-	if !testing.Short() && (running() || flag.Lookup("test.run").Value.String() != "") {
-		return
-	}
 	info, _ := debug.ReadBuildInfo() // test binaries have one
 	dir := strings.TrimPrefix(strings.TrimSuffix(info.Path, ".test"), "gostore/")
-	t.Skipf("for maintainers and CI: go test ./%s -run %s", dir, t.Name())
+	selected := flag.Lookup("test.run").Value.String() != ""
+	if wanted := selected || running() && Changed(append(paths, dir)...); !wanted || testing.Short() {
+		t.Skipf("for maintainers and CI: go test ./%s -run %s", dir, t.Name())
+	}
+}
+
+// Changed reports whether a file in one of the paths has changed. Paths are files or directories, relative to the root
+// of the repository.
+func Changed(paths ...string) bool {
+	for file := range strings.Lines(changedFiles()) {
+		for _, path := range paths {
+			if strings.HasPrefix(strings.TrimSpace(file)+"/", path+"/") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// changedFiles returns one file per line: those in CHANGED_FILES, which .ci/run sets, or else those that differ from
+// the point where the branch left main.
+func changedFiles() string {
+	if files, set := os.LookupEnv("CHANGED_FILES"); set {
+		return files
+	}
+	files, _ := exec.Command("git", "diff", "--name-only", "--merge-base", "main").Output() // none in an unpacked archive
+	return string(files)
 }
 
 // Missing skips a test because a tool or a permission is missing. In CI it fails the test, because nobody would

@@ -21,7 +21,6 @@ const repository = "testdata/repository"
 // TestLabs solves the labs of each chapter one by one, as a reader does. After each lab, the tests of all solved
 // labs must pass and those of the next one must fail. In the end all files must be the same as in the chapter.
 func TestLabs(t *testing.T) {
-	ci.Only(t)
 	t.Setenv("GOFLAGS", "-trimpath") // so that the copies share compiled packages
 	chapters, err := step.Chapters(repository)
 	require.NoError(t, err)
@@ -30,6 +29,7 @@ func TestLabs(t *testing.T) {
 			continue
 		}
 		t.Run(chapter, func(t *testing.T) {
+			ci.Only(t, chapter)
 			t.Parallel()
 			u := &user{root: repository, mine: t.TempDir(), language: "en", out: io.Discard}
 			require.NoError(t, u.start(t.Context(), chapter))

@@ -9,14 +9,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/ci"
 )
 
 // TestStreadwayIntegration runs the integration tests of github.com/streadway/amqp, except those that need
 // unsupported features of RabbitMQ.
 func TestStreadwayIntegration(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it builds and runs the tests of another module")
-	}
+	ci.Only(t) // it builds and runs the tests of another module
 	const tests = "^(TestIntegration(OpenClose|OpenCloseChannel|HighChannelChurnInTightLoop|OpenConfig|OpenConfigWithNetDial|LocalAddr|PassiveQueue|" +
 		"QueueDeclarePassiveOnMissingExchangeShouldError|ConnectionNegotiates(Max|ClientMax)Channels|ChannelIDsExhausted|ChannelClosing|" +
 		"MeaningfulChannelErrors|PublishFlow)|TestExchangePassiveOnMissingExchangeShouldError|TestQuickPublishOnly|" +
