@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs gofmt, go vet (for macOS too, which readers use), and golangci-lint with .golangci.yml in every
-# module of go.work. Exits with 1 after printing the findings.
+# Runs gofmt, go vet (in each module alone, and for macOS, which readers use), and golangci-lint with .golangci.yml.
+# Exits with 1 after printing the findings.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -26,14 +26,20 @@ for chapter in v[0-9]*; do
 		{ echo "$chapter is missing in go.work or .golangci.yml" >&2; failed+=("list of chapters"); }
 done
 
-go vet work || failed+=("go vet")
-go vet -tags docker work || failed+=("go vet -tags docker")
+# The chapters share their tests, so the chapter does not count.
+thrice=$(awk '/^[0-9]/ { sub(/^gostore\/chapter[0-9]+/, "", $2); if (++lines[$2] == 3) print $2 }' tests/unstable.txt)
+if [ -n "$thrice" ]; then
+	printf 'unstable three times; rewrite the test, then remove its lines:\n%s\n' "$thrice" >&2
+	failed+=(tests/unstable.txt)
+fi
+
 GOOS=darwin CGO_ENABLED=0 go vet work || failed+=("go vet for macOS")
 
 mapfile -t modules < <(go list -m -f '{{.Dir}}')
 for module in "${modules[@]}"; do
-	(cd "$module" && "$dir/golangci-lint" run ./...) || failed+=("golangci-lint in $(basename "$module")")
+	GOWORK=off go vet -C "$module" ./... || failed+=("go vet in $(basename "$module") alone")
 done
+"$dir/golangci-lint" run "${modules[@]/%//...}" || failed+=(golangci-lint)
 
 if [ ${#failed[@]} -gt 0 ]; then
 	(IFS=,; echo "error: lint found something: ${failed[*]}" >&2)

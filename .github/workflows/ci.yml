@@ -13,7 +13,7 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # All checks, with the embedded and the real servers. They install packages and may start a Docker
+  # The checks for a change, with the embedded and the real servers. They install packages and may start a Docker
   # daemon, so they run as root.
   linux:
     runs-on: ubuntu-latest

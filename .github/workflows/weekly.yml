@@ -9,8 +9,8 @@ permissions:
   contents: read
 
 jobs:
-  # Every test of every chapter, and those that have a long form in that form.
-  everything:
+  # The long forms, beside that night's run of everything else.
+  long:
     runs-on: ubuntu-latest
     timeout-minutes: 350
     steps:
@@ -19,8 +19,7 @@ jobs:
         with:
           go-version-file: go.work
           cache-dependency-path: "**/go.sum"
-      - run: docker pull debian:bookworm-slim
-      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run -all
+      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run -long
 
   # Readers who have Docker get the official images, not those that .ci/run builds.
   official-images:
