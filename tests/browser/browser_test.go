@@ -206,12 +206,7 @@ func (p *tab) follow(language string) {
 // waits waits for a condition in JavaScript.
 func (p *tab) waits(condition string) {
 	p.t.Helper()
-	p.waitsFor(timeout, condition)
-}
-
-func (p *tab) waitsFor(limit time.Duration, condition string) {
-	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, limit)
+	ctx, cancel := context.WithTimeout(p.ctx, timeout)
 	defer cancel()
 	_, err := chromedp.Run(ctx, chromedp.Poll[chromedp.Void](condition, chromedp.WithPollingInterval(20*time.Millisecond),
 		chromedp.WithPollingTimeout(0)))

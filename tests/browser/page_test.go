@@ -45,7 +45,6 @@ func visits() []visitOf {
 		{"SameContent", "dataservice/temp", sameContent},
 		{"KillTwo", "rs", killTwo},
 		{"CorruptShard", "rs", corruptShard},
-		{"Hand", "rs", hand},
 		{"Uploads", "apiservice/uploads", uploads},
 		{"Saving", "rs/table.go", saving},
 		{"Maintenance", "maintenance", maintenance},
@@ -230,26 +229,6 @@ func corruptShard(p *tab) {
 	p.click(`[data-key="get note"]`)
 	p.waits(strings.Replace(state("intact"), `"1"`, `"2"`, 1))
 	p.waits(`Number(document.getElementById("repairs").textContent) >= 2`)
-}
-
-// hand removes shards in the panel "Reed-Solomon by hand".
-func hand(p *tab) {
-	const limit = 5 * time.Minute // the first run compiles the standard library for WebAssembly
-	p.click("#hand summary")
-	p.waitsFor(limit, `document.querySelectorAll("#hand-table tbody tr").length === 6`)
-	require.Contains(p.t, p.text("#hand-table tbody tr:nth-child(5)"), "1b 1c 12 14",
-		"the matrix is that of docs/format.md")
-	require.Contains(p.t, p.text("#hand-table tbody tr:nth-child(1)"), "68 65 6c", "the first data shard is the text")
-	for _, shard := range []int{1, 3} {
-		p.click(chromedp.CSS(fmt.Sprintf(`#hand button[data-shard="%d"]`, shard)))
-	}
-	p.sees("#hand-back", "hello, world")
-	require.Contains(p.t, p.text("#hand-result"), "shards 0, 2, 4, 5")
-	p.click(`#hand button[data-shard="4"]`)
-	p.sees("#hand-result", "too many")
-	p.click(`#hand button[data-shard="1"]`)
-	p.sees("#hand-back", "hello, world")
-	p.click("#hand summary")
 }
 
 func languages(p *tab) {

@@ -19,8 +19,7 @@ func (p *Page) guard(next http.Handler) http.Handler {
 		}
 		header := w.Header()
 		header.Set("Content-Security-Policy",
-			"default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; img-src 'self' data:; "+
-				"base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
+			"default-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
 		header.Set("X-Content-Type-Options", "nosniff")
 		header.Set("Referrer-Policy", "no-referrer")
 		header.Set("Cache-Control", "no-store")

@@ -79,7 +79,6 @@ type Page struct {
 	cancel   context.CancelFunc // ends streams
 	served   chan error
 	checks   checks
-	wasm     wasm
 	shell    shell
 
 	mu      sync.Mutex
@@ -147,8 +146,6 @@ func (p *Page) routes() http.Handler {
 	mux.HandleFunc("GET /events", p.events)
 	mux.HandleFunc("GET /pieces", p.pieces)
 	mux.HandleFunc("GET /requests/{id}", p.follow)
-	mux.HandleFunc("GET /hand.wasm", p.handWASM)
-	mux.HandleFunc("GET /wasm_exec.js", p.wasmExec)
 	mux.Handle("POST /services/{service}/{action}", p.action(p.serviceAction))
 	mux.Handle("POST /servers/{server}/{action}", p.action(p.serverAction))
 	mux.Handle("POST /services/{service}/files/{file}/{action}", p.action(p.fileAction))

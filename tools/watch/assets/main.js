@@ -1,6 +1,5 @@
 // Receives server-sent events and passes them to the modules that show them.
 import {mayAct} from "./actions.js";
-import {start as startHand} from "./hand.js";
 import {labs} from "./labs.js";
 import "./lesson.js";
 import "./load.js";
@@ -18,7 +17,6 @@ let services = [];
 
 document.getElementById("readonly").hidden = mayAct;
 startObjects();
-if (setup.has.shards) startHand();
 
 const source = new EventSource("events");
 const on = (name, handle) => source.addEventListener(name, (event) => handle(JSON.parse(event.data)));
