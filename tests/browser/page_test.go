@@ -218,16 +218,16 @@ func corruptShard(p *tab) {
 		return fmt.Sprintf(`document.querySelector('#piece-list tr[data-shard="1"]')?.dataset.state === %q`, is)
 	}
 	p.put("note", 100_000)
-	p.waits(state("intact"))
+	p.waits(state("unverified"))
 	p.click(`#piece-list tr[data-shard="1"] [data-key^="dd "]`)
 	p.sees("#commands", "conv=notrunc")
 	p.waits(state("corrupt"))
 	p.click(`[data-key="get note"]`)
-	p.waits(state("intact"))
+	p.waits(state("unverified"))
 	p.click(`#piece-list tr[data-shard="2"] [data-key^="rm "]`)
 	p.sees("#commands", "$ rm ")
 	p.click(`[data-key="get note"]`)
-	p.waits(strings.Replace(state("intact"), `"1"`, `"2"`, 1))
+	p.waits(strings.Replace(state("unverified"), `"1"`, `"2"`, 1))
 	p.waits(`Number(document.getElementById("repairs").textContent) >= 2`)
 }
 

@@ -72,12 +72,11 @@ func (p *tab) tus(method, url string, content []byte, header map[string]string) 
 func saving(p *tab) {
 	p.putText("poem", strings.Repeat("a rose is ", 2_000))
 	p.sees("#chosen", "poem")
-	share := func(row string) string { return fmt.Sprintf(`Number(document.getElementById(%q).dataset.share)`, row) }
-	p.waits(share("saved-chosen") + " > 0.5")
-	p.waits(fmt.Sprintf("%s > 0 && %[1]s < %s", share("saved-all"), share("saved-chosen")))
+	const share = `Number(document.getElementById("saved-chosen").dataset.share)`
+	p.waits(share + " > 0.5")
 	require.Contains(p.t, p.text("#saved-chosen"), "29.") // KiB, 1.5 times the object
 	p.click(`[data-key="choose photo"]`)
-	p.waits(share("saved-chosen") + " <= 0") // random bytes cannot be compressed
+	p.waits(share + " === 0") // random bytes cannot be compressed
 }
 
 // maintenance waits until the page shows a pass of the maintenance program.

@@ -47,7 +47,7 @@ func TestRecording(t *testing.T) {
 	}
 
 	p.put("photo", 1_000_000)
-	p.waits(shard("intact"))
+	p.waits(shard("unverified"))
 	p.do(chromedp.EmulateViewport(1280, p.height()))
 	record()
 	p.act("dataservice-1", "kill")
@@ -59,12 +59,12 @@ func TestRecording(t *testing.T) {
 	record()
 	startTwo(p)
 	p.put("note", 100_000)
-	p.waits(shard("intact"))
+	p.waits(shard("unverified"))
 	p.click(`#piece-list tr[data-shard="1"] [data-key^="dd "]`)
 	p.waits(shard("corrupt"))
 	record()
 	read("note")
-	p.waits(shard("intact"))
+	p.waits(shard("unverified"))
 	record()
 
 	file, err := os.Create(filepath.Join(repository, "docs/pictures/watch.gif"))

@@ -18,57 +18,31 @@ type disk struct {
 	More  bool  `json:"more"`  // there may be more files than were counted
 	// Others counts the files in each other directory that is not empty, such as temp and quarantine.
 	Others map[string]int `json:"others,omitempty"`
-	saved  saving
 	at     time.Time
 }
 
-// disks caches the state of the disks.
-type disks struct {
-	known map[string]*disk // by STORE_ROOT
-	raws  raws             // nil without compression
-}
+// disks caches the state of the disks, by STORE_ROOT.
+type disks map[string]*disk
 
-func newDisks(compressed bool) *disks {
-	d := &disks{known: map[string]*disk{}}
-	if compressed {
-		d.raws = raws{}
+func (d disks) of(root string) *disk {
+	if known := d[root]; known == nil || time.Since(known.at) > diskInterval {
+		d[root] = measure(root)
 	}
-	return d
-}
-
-func (d *disks) of(root string) *disk {
-	if known := d.known[root]; known == nil || time.Since(known.at) > diskInterval {
-		d.known[root] = d.measure(root)
-	}
-	return d.known[root]
-}
-
-// saved returns how much compression has saved on all disks, or nil without compression.
-func (d *disks) saved() (all *saving) {
-	if d.raws == nil {
-		return nil
-	}
-	all = &saving{}
-	for _, disk := range d.known {
-		all.add(disk.saved.Raw, disk.saved.Stored)
-	}
-	return all
+	return d[root]
 }
 
 // measure counts files and bytes. Directories that cannot be read count as empty.
-func (d *disks) measure(root string) *disk {
+func measure(root string) *disk {
 	found := &disk{at: time.Now(), Others: map[string]int{}}
 	dirs, _ := list(root)
 	for _, dir := range dirs {
 		if !dir.IsDir() {
 			continue
 		}
-		path := filepath.Join(root, dir.Name())
-		files, more := list(path)
+		files, more := list(filepath.Join(root, dir.Name()))
 		switch {
 		case dir.Name() == "objects":
-			found.Files, found.More = len(files), more
-			d.measureFiles(found, path, files)
+			found.Files, found.Bytes, found.More = len(files), totalSize(files), more
 		case len(files) > 0:
 			found.Others[dir.Name()] = len(files)
 		}
@@ -76,17 +50,13 @@ func (d *disks) measure(root string) *disk {
 	return found
 }
 
-func (d *disks) measureFiles(found *disk, dir string, files []os.DirEntry) {
+func totalSize(files []os.DirEntry) (size int64) {
 	for _, file := range files {
-		info, err := file.Info()
-		if err != nil {
-			continue
-		}
-		found.Bytes += info.Size()
-		if d.raws != nil {
-			found.saved.add(d.raws.of(filepath.Join(dir, file.Name())), info.Size())
+		if info, err := file.Info(); err == nil {
+			size += info.Size()
 		}
 	}
+	return size
 }
 
 // list returns the first maxFiles files of a directory, and whether there may be more.

@@ -44,7 +44,7 @@ type features struct {
 	Shards   bool `json:"shards"`   // objects are stored as shards
 
 	Uploads     bool `json:"uploads"`     // an interrupted upload can be resumed
-	Compression bool `json:"compression"` // stripes are compressed, so a shard has a table
+	Compression bool `json:"compression"` // stripes are compressed
 	Maintenance bool `json:"maintenance"`
 	S3          bool `json:"s3"`
 }
@@ -78,7 +78,7 @@ type Page struct {
 	server   *http.Server
 	cancel   context.CancelFunc // ends streams
 	served   chan error
-	checks   checks
+	sums     sums
 	shell    shell
 
 	mu      sync.Mutex

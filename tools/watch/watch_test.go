@@ -1,13 +1,8 @@
 package watch
 
 import (
-	"bytes"
-	"crypto/sha256"
-	"encoding/binary"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"hash/crc32"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -21,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/hash"
 	"gostore/tools/cluster"
 )
 
@@ -87,61 +83,29 @@ func TestHeartbeat(t *testing.T) {
 	require.Equal(t, message{"apiServers", "localhost:12345"}, m.take().Items[0], "the page finds the sender by it")
 }
 
-// shardFile returns a shard file of two stripes, as described in docs/format.md. From version 3 on the first stripe
-// is compressed.
-func shardFile(version byte) (name string, file []byte) {
-	const size = 4*blockSize + 10 // the blocks of the second stripe have 3 bytes, in version 4 all 10
-	hash := sha256.Sum256([]byte("an object"))
-	file = append([]byte("gors"), version, 5, dataShards, 2)
-	file = binary.BigEndian.AppendUint32(file, blockSize)
-	file = binary.BigEndian.AppendUint64(file, size)
-	file = append(file, hash[:]...)
-	table := crc32.MakeTable(crc32.Castagnoli)
-	seed := crc32.Checksum(file, table)
-	file = binary.BigEndian.AppendUint32(file, seed)
-	blocks, entries := [][]byte{bytes.Repeat([]byte{7}, blockSize), {1, 2, 3}}, []byte(nil)
-	switch version {
-	case 3:
-		blocks[0] = blocks[0][:100]
-		entries = []byte{0, 0, 1, 0x8f, 9, 9, 9, 9, 0x80, 0, 0, 10, 9, 9, 9, 9}
-	case 4:
-		blocks = [][]byte{blocks[0][:399], {1, 2, 3, 4, 5, 6, 7, 8, 9, 10}}
-		entries = []byte{0, 0, 1, 0x8f, 9, 9, 9, 9, 9, 9, 9, 9, 0x80, 0, 0, 10, 9, 9, 9, 9, 9, 9, 9, 9}
+// TestStateOf checks that the page notices damage to a file, and does not mistake a replaced shard for a damaged one.
+func TestStateOf(t *testing.T) {
+	dir, modified := t.TempDir(), time.Now()
+	p := &Page{has: features{Versions: true}}
+	write := func(name, content string) (state string) {
+		path := filepath.Join(dir, name)
+		require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
+		modified = modified.Add(time.Second) // the file system's clock may be too coarse
+		require.NoError(t, os.Chtimes(path, modified, modified))
+		info, err := os.Stat(path)
+		require.NoError(t, err)
+		return p.stateOf(path, info)
 	}
-	for stripe, block := range blocks {
-		file = binary.BigEndian.AppendUint32(append(file, block...), crc32.Update(seed+uint32(stripe), table, block))
-	}
-	if entries != nil {
-		file = binary.BigEndian.AppendUint32(append(file, entries...), crc32.Update(seed+2, table, entries))
-	}
-	return hex.EncodeToString(hash[:]) + ".5", file
-}
+	object := hash.Of([]byte("right")).Hex()
+	require.Equal(t, corrupt, write(object, "wrong"))
+	require.Equal(t, intact, write(object, "right"))
 
-// TestCheckShard damages a shard file in every way that matters.
-func TestCheckShard(t *testing.T) {
-	for _, version := range []byte{2, 3, 4} {
-		checkEveryDamage(t, version)
-	}
-	name, file := shardFile(5)
-	require.Equal(t, unverified, checkShard(bytes.NewReader(file), name))
-}
-
-func checkEveryDamage(t *testing.T, version byte) {
-	name, file := shardFile(version)
-	require.Equal(t, intact, checkShard(bytes.NewReader(file), name))
-	for at := range file {
-		if at > 200 && at < len(file)-200 && at%1000 != 0 {
-			continue
-		}
-		damaged := bytes.Clone(file)
-		damaged[at] ^= 1
-		require.Equal(t, corrupt, checkShard(bytes.NewReader(damaged), name), at)
-	}
-	require.Equal(t, corrupt, checkShard(bytes.NewReader(file[:len(file)-1]), name))
-	require.Equal(t, corrupt, checkShard(bytes.NewReader(append(file, 0)), name))
-	require.Equal(t, corrupt, checkShard(bytes.NewReader(file), strings.Replace(name, ".5", ".4", 1)),
-		"another shard's name")
-	require.Equal(t, corrupt, checkShard(bytes.NewReader(nil), name))
+	p.has.Shards = true
+	require.Equal(t, unverified, write("shard", "right"))
+	require.Equal(t, corrupt, write("shard", "wrong"))
+	require.Equal(t, unverified, write("shard", "right"), "the damage was undone")
+	require.NoError(t, os.Rename(filepath.Join(dir, "shard"), filepath.Join(dir, "quarantined")))
+	require.Equal(t, unverified, write("shard", "other"), "it is a new file")
 }
 
 // TestCorruptByte runs the command that corruptByte returns in a shell. It must change the same byte.

@@ -7,7 +7,6 @@ import {counters, messages, requests} from "./logs.js";
 import {maintenance} from "./maintenance.js";
 import {list, refresh, start as startObjects, writes} from "./objects.js";
 import {show} from "./picture.js";
-import {total} from "./saving.js";
 import {s3} from "./s3.js";
 import {setup, t} from "./text.js";
 import {uploads} from "./uploads.js";
@@ -26,7 +25,6 @@ on("state", (state) => {
 	connection.className = "";
 	show(state);
 	counters(state.counters);
-	if (state.saved) total(state.saved);
 	refresh();
 });
 on("objects", list);

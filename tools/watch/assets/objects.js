@@ -1,7 +1,7 @@
 // Lists, puts, gets and deletes objects, and shows where the pieces of the chosen one are.
 import {act, ask, digest, mayAct, quote, requestID, tell, via} from "./actions.js";
 import {alive, chips} from "./picture.js";
-import {chosen as saved} from "./saving.js";
+import {saved} from "./saving.js";
 import {element, setup, size, t, tag} from "./text.js";
 
 const byID = (id) => document.getElementById(id);
@@ -92,7 +92,7 @@ export async function refresh() {
 	byID("pieces").hidden = false;
 	byID("pieces-note").hidden = true;
 	chips(pieces);
-	saved(pieces);
+	saved(v.list ? [] : pieces, v.size); // the shards of a list do not hold the object's bytes
 	if (JSON.stringify(pieces) === shown) return;
 	shown = JSON.stringify(pieces);
 	const focused = document.activeElement?.dataset?.key;

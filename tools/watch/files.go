@@ -1,0 +1,158 @@
+package watch
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+
+	"gostore/common/hash"
+	"gostore/common/names"
+)
+
+// shards is the number of shards of an object.
+const shards = 6
+
+// states of a piece.
+const (
+	intact     = "intact"
+	corrupt    = "corrupt"
+	missing    = "missing"
+	unverified = "unverified" // the name of the file is not the hash of its content
+)
+
+// piece is a file that stores an object or one of its shards.
+type piece struct {
+	Shard   int    `json:"shard"` // −1 for a whole object
+	Service string `json:"service,omitempty"`
+	File    string `json:"file"` // name in objects/
+	Size    int64  `json:"size"`
+	State   string `json:"state"`
+}
+
+// pieces serves GET /pieces?name=NAME&hash=BASE64: the pieces of an object, by shard number. Those that no data
+// service has are listed as missing.
+func (p *Page) pieces(w http.ResponseWriter, r *http.Request) {
+	files, err := p.filesOf(r.FormValue("name"), r.FormValue("hash"))
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	found := []piece{}
+	for i, file := range files {
+		shard := i
+		if !p.has.Shards {
+			shard = -1
+		}
+		held := p.holders(file, shard)
+		if len(held) == 0 {
+			held = []piece{{Shard: shard, File: file, State: missing}}
+		}
+		found = append(found, held...)
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(found) // an error means that the page was closed
+}
+
+// filesOf returns the names of an object's files in this chapter.
+func (p *Page) filesOf(name, base64 string) ([]string, error) {
+	if !p.has.Versions {
+		file, err := names.File(name)
+		return []string{file}, err
+	}
+	content, err := hash.Parse(base64)
+	if err != nil || !p.has.Shards {
+		return []string{content.Hex()}, err
+	}
+	var files []string
+	for shard := range shards {
+		files = append(files, content.Hex()+"."+strconv.Itoa(shard))
+	}
+	return files, nil
+}
+
+func (p *Page) holders(file string, shard int) (held []piece) {
+	for _, process := range p.cfg.Cluster.All() {
+		if process.Root == "" {
+			continue
+		}
+		path := filepath.Join(process.Root, "objects", file)
+		if info, err := os.Stat(path); err == nil {
+			state := p.stateOf(path, info)
+			held = append(held, piece{Shard: shard, Service: process.Name, File: file, Size: info.Size(), State: state})
+		}
+	}
+	return held
+}
+
+// stateOf judges a file without knowing the shard format. A data service replaces files but never writes into them, so
+// a shard is corrupt if its bytes have changed since the page first saw it. Earlier damage goes unnoticed.
+func (p *Page) stateOf(path string, info os.FileInfo) string {
+	if !p.has.Versions {
+		return unverified
+	}
+	sum, err := p.sums.of(path, info)
+	switch {
+	case err != nil:
+		return corrupt // clients cannot read it either
+	case p.has.Shards && sum.now == sum.first:
+		return unverified
+	case sum.now == info.Name():
+		return intact
+	}
+	return corrupt
+}
+
+// sums remembers the SHA-256 of files, by path.
+type sums struct {
+	mu    sync.Mutex
+	known map[string]fileSum
+}
+
+type fileSum struct {
+	info       os.FileInfo
+	first, now string // hexadecimal
+}
+
+// maxSums bounds the memory of sums.
+const maxSums = 1000
+
+// of reads the file only if it is new or was modified.
+func (s *sums) of(path string, info os.FileInfo) (fileSum, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	last := s.known[path]
+	same := os.SameFile(last.info, info)
+	if same && last.info.Size() == info.Size() && last.info.ModTime().Equal(info.ModTime()) {
+		return last, nil
+	}
+	now, err := hashFile(path)
+	if err != nil {
+		return fileSum{}, err
+	}
+	sum := fileSum{info: info, first: now, now: now}
+	if same {
+		sum.first = last.first
+	}
+	if len(s.known) >= maxSums || s.known == nil {
+		s.known = map[string]fileSum{}
+	}
+	s.known[path] = sum
+	return sum, nil
+}
+
+func hashFile(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close() // ignore the error: the file was only read
+	sum := sha256.New()
+	_, err = io.Copy(sum, f)
+	return hex.EncodeToString(sum.Sum(nil)), err
+}
