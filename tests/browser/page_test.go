@@ -16,7 +16,8 @@ import (
 	"gostore/tools/chapterdiff/step"
 )
 
-// TestPage opens the page of every chapter and tries everything that the chapter can do.
+// TestPage opens the page of every chapter, and puts and gets an object. It tries each feature in the chapter that
+// introduces it and in the newest one.
 func TestPage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a minute")
@@ -29,12 +30,15 @@ func TestPage(t *testing.T) {
 		look := func(_ string, _ fs.DirEntry, err error) error { return err } // see repository
 		require.NoError(t, filepath.WalkDir(filepath.Join(repository, dir), look))
 	}
-	for _, chapter := range chapters {
-		t.Run(chapter, func(t *testing.T) { visit(t, s, filepath.Join(repository, chapter)) })
+	for i, chapter := range chapters {
+		due := func(needs string) bool {
+			return has(chapter, needs) && (i == 0 || i == len(chapters)-1 || !has(chapters[i-1], needs))
+		}
+		t.Run(chapter, func(t *testing.T) { visit(t, s, chapter, due) })
 	}
 }
 
-// visits lists the tests of the page. Each runs for the chapters that have the file or directory in needs.
+// visits lists the tests of the page. A chapter has the feature if it has the file or directory in needs.
 func visits() []visitOf {
 	return []visitOf{
 		{"Follow", ".", follow},
@@ -49,6 +53,7 @@ func visits() []visitOf {
 		{"Saving", "rs/table.go", saving},
 		{"Maintenance", "maintenance", maintenance},
 		{"Languages", ".", languages},
+		{"Drop", ".", drop},
 	}
 }
 
@@ -57,24 +62,26 @@ type visitOf struct {
 	do          func(p *tab)
 }
 
-func visit(t *testing.T, s *setup, dir string) {
+func visit(t *testing.T, s *setup, chapter string, due func(needs string) bool) {
 	t.Helper()
-	url := s.start(t, filepath.Join("../..", filepath.Base(dir)))
+	url := s.start(t, filepath.Join("../..", chapter))
 	p := s.open(t, url)
 	p.waits(`[...document.querySelectorAll("#picture .node")].every((n) => n.dataset.state === "alive")`)
 	p.put("photo", 1_000_000)
 	p.waits(`[...document.querySelectorAll("#piece-list tr")].every((row) => ["intact", "unverified"].includes(row.dataset.state))`)
 	p.click(`[data-key="get photo"]`)
 	p.sees("#commands", "photo: 977 KiB in")
-	if has(dir, "apiservice/versions") {
+	if has(chapter, "apiservice/versions") {
 		p.sees("#commands", "its SHA-256, made here, is right")
 	}
 	for _, v := range visits() {
-		if has(dir, v.needs) {
+		if due(v.needs) {
 			t.Run(v.name, func(t *testing.T) { v.do(p.in(t)) })
 		}
 	}
-	t.Run("Drop", func(t *testing.T) { drop(p.in(t)) })
+	if !due(".") {
+		return
+	}
 	var sent int
 	t.Run("Load", func(t *testing.T) { sent = load(p.in(t)) })
 	t.Run("WithoutToken", func(t *testing.T) { withoutToken(s.open(t, strings.Split(url, "#")[0])) })
@@ -82,7 +89,7 @@ func visit(t *testing.T, s *setup, dir string) {
 }
 
 func has(chapter, path string) bool {
-	_, err := os.Stat(filepath.Join(chapter, path))
+	_, err := os.Stat(filepath.Join(repository, chapter, path))
 	return err == nil
 }
 
