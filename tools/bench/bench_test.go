@@ -157,7 +157,7 @@ func TestCompare(t *testing.T) {
 
 func TestUnsigned(t *testing.T) {
 	s3 := newFakeS3(t)
-	measure(t, optionsFor(t, "-unsigned", s3.URL))
+	measure(t, optionsFor(t, "-unsigned", "-cells", "1KiBx2", "-rounds", "1", s3.URL))
 	require.Positive(t, s3.puts)
 	require.Equal(t, s3.puts, s3.unsigned)
 }
