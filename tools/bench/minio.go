@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"debug/buildinfo"
 	"errors"
 	"fmt"
 	"net/url"
@@ -21,6 +20,9 @@ func startMinIO(ctx context.Context, dir string, o options) (*target, error) {
 		return nil, err
 	}
 	t, err := startDrives(ctx, p, dir, o)
+	if err == nil {
+		err = t.checkSync(ctx, dir)
+	}
 	if err != nil {
 		return nil, errors.Join(err, p.stop())
 	}
@@ -41,12 +43,8 @@ func startDrives(ctx context.Context, p *peer, dir string, o options) (*target, 
 			return nil, err
 		}
 	}
-	built, err := buildinfo.ReadFile(p.program)
-	if err != nil {
-		return nil, err
-	}
-	about := fmt.Sprintf("%d processes with a drive each, EC:%d, %s %s", dataServices, parityShards, built.Main.Path,
-		built.Main.Version)
+	about := fmt.Sprintf("%d processes with a drive each, EC:%d; %s", dataServices, parityShards,
+		versionOf(ctx, p.program, "--version"))
 	t := &target{name: "minio", about: about}
 	t.stoppable = drives[dataServices-stoppedServices:]
 	for _, drive := range drives {

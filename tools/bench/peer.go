@@ -1,10 +1,13 @@
 package main
 
 import (
+	"context"
+	"debug/buildinfo"
 	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"strings"
 
 	"gostore/tools/cluster"
 )
@@ -37,3 +40,17 @@ func newPeer(flag, name string) (*peer, error) {
 }
 
 func (p *peer) stop() error { return errors.Join(p.group.Stop(), p.ports.Release()) }
+
+// versionOf returns the module version of a program. Packaged programs often have none; then it runs the program with
+// arg and returns the first line of the output.
+func versionOf(ctx context.Context, program, arg string) string {
+	if built, err := buildinfo.ReadFile(program); err == nil && strings.HasPrefix(built.Main.Version, "v") {
+		return built.Main.Path + " " + built.Main.Version
+	}
+	out, err := exec.CommandContext(ctx, program, arg).Output()
+	if err != nil || len(out) == 0 {
+		return "unknown version"
+	}
+	first, _, _ := strings.Cut(string(out), "\n")
+	return first
+}

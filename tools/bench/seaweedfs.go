@@ -2,13 +2,14 @@ package main
 
 import (
 	"context"
-	"debug/buildinfo"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -17,7 +18,8 @@ import (
 	"gostore/tools/cluster"
 )
 
-// seaweedRules makes the filer keep three copies of each object, each on its own volume server, and fsync them.
+// seaweedRules asks the filer to keep three copies of each object, each on its own volume server, and to fsync them.
+// Some versions ignore the fsync rule for S3 requests; checkSync notices that.
 const seaweedRules = `{"locations": [{"locationPrefix": "/buckets/", "replication": "002", "fsync": true}]}`
 
 // startSeaweedFS starts a master, six volume servers, a filer and an S3 gateway.
@@ -26,8 +28,11 @@ func startSeaweedFS(ctx context.Context, dir string, o options) (*target, error)
 	if err != nil {
 		return nil, err
 	}
-	s := &seaweedFS{peer: p, dir: dir}
+	s := &seaweedFS{peer: p, dir: dir, user: rand.Text(), password: rand.Text()}
 	t, err := s.start(ctx, o)
+	if err == nil {
+		err = t.checkSync(ctx, dir)
+	}
 	if err != nil {
 		return nil, errors.Join(err, s.stop())
 	}
@@ -37,8 +42,9 @@ func startSeaweedFS(ctx context.Context, dir string, o options) (*target, error)
 
 type seaweedFS struct {
 	*peer
-	dir     string
-	servers []*cluster.Process
+	dir            string
+	user, password string // of the S3 account
+	servers        []*cluster.Process
 }
 
 // stop kills the servers: the filer does not stop without the others, and their data is removed anyway.
@@ -50,10 +56,6 @@ func (s *seaweedFS) stop() error {
 }
 
 func (s *seaweedFS) start(ctx context.Context, o options) (*target, error) {
-	built, err := buildinfo.ReadFile(s.program)
-	if err != nil {
-		return nil, err
-	}
 	_, master, err := s.server(ctx, "master", "master", "/cluster/healthz", "-ip=127.0.0.1", "-mdir="+s.dir,
 		"-volumeSizeLimitMB=1024")
 	if err != nil {
@@ -78,19 +80,28 @@ func (s *seaweedFS) start(ctx context.Context, o options) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	gateway, _, err := s.server(ctx, "s3", "s3", "/healthz", "-ip.bind=127.0.0.1", "-filer="+filer)
+	gateway, _, err := s.server(ctx, "s3", "s3", "/healthz", s.gatewayArgs(ctx, filer)...)
 	if err != nil {
 		return nil, err
 	}
 	t := &target{name: "seaweedfs", about: fmt.Sprintf(
-		"a master, %d volume servers, a filer, an S3 gateway; three copies, fsync; %s %s",
-		dataServices, built.Main.Path, built.Main.Version)}
+		"a master, %d volume servers, a filer, an S3 gateway; three copies; %s",
+		dataServices, versionOf(ctx, s.program, "version"))}
 	for _, p := range s.servers {
 		t.processes = append(t.processes, process{name: p.Name, pid: p.PID})
 	}
-	t.client, err = newS3Client(ctx, &url.URL{Scheme: "http", Host: gateway}, credentials.NewStaticV4("any", "any", ""),
-		o.unsigned)
+	keys := credentials.NewStaticV4(s.user, s.password, "")
+	t.client, err = newS3Client(ctx, &url.URL{Scheme: "http", Host: gateway}, keys, o.unsigned)
 	return t, err
+}
+
+func (s *seaweedFS) gatewayArgs(ctx context.Context, filer string) []string {
+	args := []string{"-ip.bind=127.0.0.1", "-filer=" + filer}
+	help, _ := exec.CommandContext(ctx, s.program, "s3", "-h").CombinedOutput() // only the text matters
+	if strings.Contains(string(help), "-port.iceberg") {
+		args = append(args, "-port.iceberg=0") // otherwise newer versions also need port 8181
+	}
+	return args
 }
 
 // server starts a server of a kind and waits until it is healthy. It returns the address, HOST:PORT, and the form that
@@ -103,8 +114,9 @@ func (s *seaweedFS) server(ctx context.Context, kind, name, health string,
 	}
 	p := s.group.Add(cluster.Program{
 		Name: name, Address: addresses[0], Path: s.program, Health: health,
-		Args: append([]string{kind, "-port=" + portOf(addresses[0]), "-port.grpc=" + portOf(addresses[1])}, args...),
-		Env:  []string{"HOME=" + s.dir}, LogFile: filepath.Join(s.dir, name+".log"),
+		Args:    append([]string{kind, "-port=" + portOf(addresses[0]), "-port.grpc=" + portOf(addresses[1])}, args...),
+		Env:     []string{"HOME=" + s.dir, "AWS_ACCESS_KEY_ID=" + s.user, "AWS_SECRET_ACCESS_KEY=" + s.password},
+		LogFile: filepath.Join(s.dir, name+".log"),
 	})
 	if err := p.Start(); err != nil {
 		return "", "", err

@@ -23,3 +23,17 @@ func spread(dir string) {
 		_ = unix.IoctlSetPointerInt(int(f.Fd()), unix.FS_IOC_SETFLAGS, int(flags|topDir)) // best effort
 	}
 }
+
+// dirtyBytes returns how much of a file has not reached the disk yet, or 0 if that is unknown. It needs Linux 6.5.
+func dirtyBytes(path string) int64 {
+	f, err := os.Open(path)
+	if err != nil {
+		return 0
+	}
+	defer f.Close() // ignore the error: nothing was written
+	var pages unix.Cachestat_t
+	if err := unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{}, &pages, 0); err != nil {
+		return 0
+	}
+	return int64(pages.Dirty+pages.Writeback) * int64(os.Getpagesize())
+}

@@ -1,0 +1,9 @@
+//go:build !linux
+
+package main
+
+// spread has no effect on systems other than Linux.
+func spread(string) {}
+
+// dirtyBytes returns 0: only Linux tells how much of a file has not reached the disk yet.
+func dirtyBytes(string) int64 { return 0 }
