@@ -19,13 +19,11 @@ import (
 // TestPage opens the page of every chapter, and puts and gets an object. It tries each feature in the chapter that
 // introduces it and in the newest one.
 func TestPage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a minute")
-	}
-	s := newSetup(t)
 	chapters, err := step.Chapters(repository)
 	require.NoError(t, err)
 	require.NotEmpty(t, chapters)
+	onlyFor(t, chapters...)
+	s := newSetup(t)
 	for _, dir := range append(chapters, "common", "tools") {
 		look := func(_ string, _ fs.DirEntry, err error) error { return err } // see repository
 		require.NoError(t, filepath.WalkDir(filepath.Join(repository, dir), look))
@@ -34,7 +32,10 @@ func TestPage(t *testing.T) {
 		due := func(needs string) bool {
 			return has(chapter, needs) && (i == 0 || i == len(chapters)-1 || !has(chapters[i-1], needs))
 		}
-		t.Run(chapter, func(t *testing.T) { visit(t, s, chapter, due) })
+		t.Run(chapter, func(t *testing.T) {
+			onlyFor(t, chapter)
+			visit(t, s, chapter, due)
+		})
 	}
 }
 
