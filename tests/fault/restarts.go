@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -34,11 +35,21 @@ func rollingRestart(t *testing.T, s *suite.Store) {
 	})
 	requests, failed := 0, []error{}
 	for i, r := range restarted {
-		suite.RequireAsFast(t, "GET", r.took, normal[i].took)
+		suite.RequireAsFast(t, "GET", withoutTimeouts(r.took, len(s.Cluster.Data)), normal[i].took)
 		require.Less(t, r.unavailable, time.Second, "failed: %v", r.failed)
 		requests, failed = requests+r.requests, append(failed, r.failed...)
 	}
 	require.LessOrEqual(t, len(failed), 1+requests/100, "of %d requests: %v", requests, failed)
+}
+
+// withoutTimeouts takes the locate timeout off the n slowest requests. A data service that has just stopped still
+// counts as alive, so each client may wait for it once.
+func withoutTimeouts(took []time.Duration, n int) []time.Duration {
+	took = slices.Sorted(slices.Values(took))
+	for i := max(0, len(took)-n); i < len(took); i++ {
+		took[i] = max(0, took[i]-time.Second)
+	}
+	return took
 }
 
 // useWhile puts objects of several sizes, and lets a client use each until do returns.
