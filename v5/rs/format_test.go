@@ -31,16 +31,28 @@ func reference(object []byte) (files [Shards][]byte) {
 		object = object[n:]
 		for i := range files {
 			block := make([]byte, length)
-			for k := range block {
-				for d := range 4 {
-					block[k] ^= slowMultiply(weights[i][d], data[d*length+k])
-				}
+			for d, weight := range weights[i] {
+				addMultiple(block, weight, data[d*length:])
 			}
 			files[i] = append(files[i], block...)
 			files[i] = binary.BigEndian.AppendUint32(files[i], slowCRC(seeds[i]+stripe, block))
 		}
 	}
 	return files
+}
+
+// addMultiple adds weight times data to block, byte by byte.
+func addMultiple(block []byte, weight byte, data []byte) {
+	if weight == 0 {
+		return
+	}
+	var products [256]byte
+	for x := range products {
+		products[x] = slowMultiply(weight, byte(x))
+	}
+	for k := range block {
+		block[k] ^= products[data[k]]
+	}
 }
 
 func slowMultiply(a, b byte) (product byte) {

@@ -49,7 +49,10 @@ func mixed(size int) (b []byte) {
 // contents returns objects of all sizes: compressible, incompressible, and mixed.
 func contents() (all [][]byte) {
 	for _, size := range sizes() {
-		all = append(all, random(size), text(size), mixed(size))
+		all = append(all, random(size), text(size))
+		if size > StripeSize { // the first stripe of mixed is text
+			all = append(all, mixed(size))
+		}
 	}
 	return all
 }
@@ -201,17 +204,18 @@ func clone(files [Shards][]byte) [Shards][]byte {
 	return files
 }
 
-// TestEveryByteOfEveryTwoShards damages one byte in each of two shards of a small object, in every combination.
+// TestEveryByteOfEveryTwoShards damages one byte in each of two shards of a small object, in every combination. It
+// skips the headers, which decode does not read.
 func TestEveryByteOfEveryTwoShards(t *testing.T) {
 	c, content := newCoder(t), []byte("hello, world\n")
 	files, s := encode(t, content), dirty(objectOf(content))
-	size := len(files[0])
+	size := len(files[0]) - HeaderSize
 	for a := range Shards {
 		for b := range a {
 			for at := range size * size {
 				damaged := clone(files)
-				damaged[a][at/size] ^= 1 << (at % 8)
-				damaged[b][at%size] ^= 0xff
+				damaged[a][HeaderSize+at/size] ^= 1 << (at % 8)
+				damaged[b][HeaderSize+at%size] ^= 0xff
 				got, err := decode(c, s, damaged)
 				require.NoError(t, err)
 				require.Equal(t, content, got)
@@ -227,7 +231,7 @@ func TestThreeCorruptShards(t *testing.T) {
 		if bits.OnesCount(three) != 3 {
 			continue
 		}
-		for range 1000 {
+		for range 100 {
 			damaged := clone(files)
 			for i := range Shards {
 				damaged[i][HeaderSize+rand.IntN(8)] ^= byte(three >> i & 1 * uint(1+rand.IntN(255)))

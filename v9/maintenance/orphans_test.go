@@ -54,7 +54,7 @@ func newStore(contents int) *store {
 func newCollector(s *store) *collector {
 	return &collector{
 		live: s.live, dataServices: s, metadata: s, journal: &journal{},
-		log: slog.New(slog.DiscardHandler), interval: time.Hour,
+		log: slog.New(slog.DiscardHandler), interval: time.Minute,
 	}
 }
 
@@ -144,7 +144,7 @@ func (s *store) Named(_ context.Context, hashes []string) (map[string]es.Metadat
 	return named, d.named
 }
 
-// TestDoubtRemovesNothing has an orphan, but for four hours some responses are wrong or missing. The collector must
+// TestDoubtRemovesNothing has an orphan, but for four minutes some responses are wrong or missing. The collector must
 // remove nothing, and the report must say why. Once the responses are right again, it must remove the orphan and
 // nothing else.
 func TestDoubtRemovesNothing(t *testing.T) {
@@ -175,12 +175,12 @@ func TestDoubtRemovesNothing(t *testing.T) {
 
 				s.set(test.doubt)
 				s.put(hash.Of([]byte("orphan")))
-				time.Sleep(4 * time.Hour)
+				time.Sleep(4 * time.Minute)
 				synctest.Wait()
 				require.Equal(t, rs.Shards*(contents+1), s.count())
 				require.NotContains(t, s.asked, "remove")
 				require.Contains(t, c.journal.get().Stopped, test.want)
-				require.GreaterOrEqual(t, time.Since(c.journal.get().LastPass), 4*time.Hour)
+				require.GreaterOrEqual(t, time.Since(c.journal.get().LastPass), 4*time.Minute)
 
 				s.set(doubt{})
 				time.Sleep(retryPause)

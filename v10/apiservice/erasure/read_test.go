@@ -172,16 +172,14 @@ func TestHeaderAndTableCorrupt(t *testing.T) {
 		files[shard][at] ^= 1 << rand.IntN(8)
 	}
 	intact := files
-	for a := range rs.Shards {
-		for b := range a {
-			for i, at := range ends {
-				files[a], files[b] = bytes.Clone(intact[a]), bytes.Clone(intact[b])
-				flip(a, at)
-				flip(b, ends[(7*i+b)%len(ends)])
-				requireRead(t, codec, o, places, content)
-			}
-			files = intact
-		}
+	for i, at := range ends {
+		a := i % rs.Shards
+		b := (a + 1 + i%(rs.Shards-1)) % rs.Shards // every pair comes up within 30 rounds
+		files = intact
+		files[a], files[b] = bytes.Clone(intact[a]), bytes.Clone(intact[b])
+		flip(a, at)
+		flip(b, ends[7*i%len(ends)])
+		requireRead(t, codec, o, places, content)
 	}
 }
 

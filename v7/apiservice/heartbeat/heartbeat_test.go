@@ -24,7 +24,7 @@ func TestHeartbeats(t *testing.T) {
 	require.NoError(t, err)
 	client, err := rabbitmq.New(server.URL(), "", nil, metrics.New(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	m := NewMonitor(client)
+	m := NewMonitor(client).WithRollCall()
 	_, err = m.Live()
 	require.Error(t, err, "not connected")
 

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"io"
 	"math/rand/v2"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -61,15 +62,18 @@ func TestSmallObjectsReuseMemory(t *testing.T) {
 	codec, content := newTestCodec(t), random(MaxSmall)
 	o := rs.NewObject(int64(len(content)), sha256.Sum256(content))
 	into := make([]byte, MaxSmall)
-	allocated := testing.Benchmark(func(b *testing.B) {
-		for b.Loop() {
-			memory := codec.files.Get(rs.Shards * int(o.MaxShardSize()))
-			files, err := codec.shardFiles(o, content, memory)
-			require.NoError(b, err)
-			require.NoError(b, codec.decode(o, files, into))
-			codec.files.Put(memory)
-		}
-	}).AllocedBytesPerOp()
+	const rounds = 50
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range rounds {
+		memory := codec.files.Get(rs.Shards * int(o.MaxShardSize()))
+		files, err := codec.shardFiles(o, content, memory)
+		require.NoError(t, err)
+		require.NoError(t, codec.decode(o, files, into))
+		codec.files.Put(memory)
+	}
+	runtime.ReadMemStats(&after)
+	allocated := (after.TotalAlloc - before.TotalAlloc) / rounds
 	require.Equal(t, content, into)
-	require.Less(t, allocated, int64(2<<20), "the race detector makes pools forget some")
+	require.Less(t, allocated, uint64(2<<20), "the race detector makes pools forget some")
 }
