@@ -28,16 +28,14 @@ func conditionOf(header http.Header) claims.Condition {
 func Precondition(header http.Header, m es.Metadata) error {
 	match, noneMatch, exists := header.Values("If-Match"), header.Values("If-None-Match"), m.Hash != ""
 	modified, _ := http.ParseTime(m.Headers["Last-Modified"]) // the zero value if unknown
-	after := func(name string) bool {
-		at, err := http.ParseTime(header.Get(name))
-		return err == nil && modified.After(at)
-	}
-	if len(match) > 0 && (!exists || !listed(match, etag(m))) || len(match) == 0 && after("If-Unmodified-Since") {
+	until, err := http.ParseTime(header.Get("If-Unmodified-Since"))
+	changed := len(match) == 0 && err == nil && modified.After(until)
+	if len(match) > 0 && (!exists || !listed(match, etag(m))) || changed {
 		return errOther
 	}
 	// W/ marks a weak ETag. If-None-Match treats weak and strong ETags alike.
-	since := header.Get("If-Modified-Since")
-	unchanged := len(noneMatch) == 0 && since != "" && !modified.IsZero() && !after("If-Modified-Since")
+	since, err := http.ParseTime(header.Get("If-Modified-Since"))
+	unchanged := len(noneMatch) == 0 && err == nil && !modified.IsZero() && !modified.After(since)
 	if exists && (listed(noneMatch, etag(m), "W/"+etag(m)) || unchanged) {
 		return errListed
 	}
