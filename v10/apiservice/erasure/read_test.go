@@ -108,6 +108,36 @@ func TestReadWithoutAnyTwoShards(t *testing.T) {
 	}
 }
 
+// TestGenuineLeavesOutForeignShard checks that a repair finds the shards that have the right content, if there are any.
+func TestGenuineLeavesOutForeignShard(t *testing.T) {
+	codec, o := newTestCodec(t), greetingObject()
+	own, foreign := serveShards(t, o, []byte(greeting)), serveShards(t, o, []byte(strings.ToUpper(greeting)))
+	require.Zero(t, codec.Genuine(t.Context(), o, foreign))
+	held := own
+	held[4] = foreign[4]
+	genuine := codec.Genuine(t.Context(), o, held)
+	require.Equal(t, rs.DataShards, genuine.Known())
+	require.Empty(t, genuine[4])
+}
+
+// TestRangeAcrossStripes checks that a range returns exactly its bytes, or an error if too few shards are left.
+func TestRangeAcrossStripes(t *testing.T) {
+	codec, content := newTestCodec(t), bytes.Repeat([]byte("0123456789"), rs.StripeSize/4)
+	o := rs.NewObject(int64(len(content)), sha256.Sum256(content))
+	const from, to = 2*rs.StripeSize - 3, 2*rs.StripeSize + 1
+	reader := codec.OpenRange(t.Context(), o, serveShards(t, o, content), from, to)
+	defer reader.Close()
+	var got bytes.Buffer
+	_, err := io.Copy(&got, reader)
+	require.NoError(t, err)
+	require.Equal(t, content[from:to], got.Bytes())
+
+	reader = codec.OpenRange(t.Context(), o, placement.Places{}, from, to)
+	defer reader.Close()
+	_, err = io.Copy(&got, reader)
+	require.ErrorIs(t, err, rs.ErrTooFewShards)
+}
+
 // TestLateShardsComeLast checks that a reader tries late shards last.
 func TestLateShardsComeLast(t *testing.T) {
 	reader := newTestCodec(t).Open(t.Context(), rs.Object{}, placement.Places{"a", "b", "", "d", "e", "f"})

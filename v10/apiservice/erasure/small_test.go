@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"io"
 	"math/rand/v2"
+	"net/http"
 	"runtime"
 	"testing"
 
@@ -55,6 +56,19 @@ func TestSmallObjectHasItsHash(t *testing.T) {
 		content[0] ^= 1
 		require.ErrorIs(t, codec.ReadSmall(t.Context(), o, serveShards(t, o, content), into), hash.ErrMismatch)
 	}
+}
+
+// TestReadSmallReportsDamage checks that ReadSmall fails unless it has filled the buffer. Otherwise a client would get
+// the object that used the buffer before.
+func TestReadSmallReportsDamage(t *testing.T) {
+	codec, o, into := newTestCodec(t), greetingObject(), make([]byte, len(greeting))
+	for _, at := range []int64{0, rs.HeaderSize, o.MaxShardSize() - 1} { // header, block, table
+		files := shardFiles(t, o, []byte(greeting))
+		files[0][at] ^= 1
+		require.ErrorIs(t, codec.ReadSmall(t.Context(), o, serveFiles(t, &files), into), rs.ErrCorrupt, "byte %d", at)
+	}
+	empty := serveSix(t, func(_ int, w http.ResponseWriter, r *http.Request) { http.NotFound(w, r) })
+	require.Error(t, codec.ReadSmall(t.Context(), o, empty, into))
 }
 
 // TestSmallObjectsReuseMemory encodes and decodes an object of 1 MiB. Without the pools, each round allocates 4 MiB.

@@ -86,6 +86,18 @@ func TestReadWithoutAnyTwoShards(t *testing.T) {
 	}
 }
 
+// TestGenuineLeavesOutForeignShard checks that a repair finds the shards that have the right content, if there are any.
+func TestGenuineLeavesOutForeignShard(t *testing.T) {
+	codec, o := newTestCodec(t), greetingObject()
+	own, foreign := serveShards(t, o, []byte(greeting)), serveShards(t, o, []byte(strings.ToUpper(greeting)))
+	require.Zero(t, codec.Genuine(t.Context(), o, foreign))
+	held := own
+	held[4] = foreign[4]
+	genuine := codec.Genuine(t.Context(), o, held)
+	require.Equal(t, rs.DataShards, genuine.Known())
+	require.Empty(t, genuine[4])
+}
+
 // TestLateShardsComeLast checks that a reader tries late shards last.
 func TestLateShardsComeLast(t *testing.T) {
 	reader := newTestCodec(t).Open(t.Context(), rs.Object{}, placement.Places{"a", "b", "", "d", "e", "f"})

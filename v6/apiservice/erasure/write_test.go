@@ -15,6 +15,7 @@ import (
 
 	"gostore/chapter6/apiservice/placement"
 	"gostore/chapter6/rs"
+	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 )
@@ -79,6 +80,20 @@ func TestRepairOfOneShard(t *testing.T) {
 	r := NewRepairer(newTestCodec(t), nil, nil, metrics.New().Repaired(), slog.New(slog.DiscardHandler))
 	require.NoError(t, r.repair(t.Context(), o, serveShards(t, o, content), to))
 	require.Equal(t, map[string]string{"3": "PUT"}, uploads.last)
+}
+
+// TestFailedRepairCommitsNothing checks that a repair does not replace a shard with one of other content.
+func TestFailedRepairCommitsNothing(t *testing.T) {
+	o := greetingObject()
+	from := serveShards(t, o, []byte(strings.ToUpper(greeting)))
+	to := serveSix(t, func(_ int, w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut {
+			t.Error("a shard was committed")
+		}
+		_, _ = io.WriteString(w, "id\n") // the writer notices if it is missing
+	})
+	r := NewRepairer(newTestCodec(t), nil, nil, metrics.New().Repaired(), slog.New(slog.DiscardHandler))
+	require.ErrorIs(t, r.repair(t.Context(), o, from, to), hash.ErrMismatch)
 }
 
 // TestQuorum checks that a PUT needs at least five shards on four data services.

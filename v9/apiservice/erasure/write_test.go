@@ -15,6 +15,7 @@ import (
 
 	"gostore/chapter9/apiservice/placement"
 	"gostore/chapter9/rs"
+	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 )
@@ -72,6 +73,20 @@ func TestWriteSomeShards(t *testing.T) {
 	}
 }
 
+// TestEncodedKeepsStoredEncoding checks that a second PUT yields blocks that can be decoded together with the stored
+// ones, although another encoder wrote those.
+func TestEncodedKeepsStoredEncoding(t *testing.T) {
+	content := bytes.Repeat([]byte(greeting), 1000)
+	o := rs.NewObject(int64(len(content)), sha256.Sum256(content))
+	raw := filesBy(t, o, content, (*rs.Coder).Protect)
+	table := rs.NewTable(o)
+	for stripe, err := range newTestCodec(t).Encoded(t.Context(), o, bytes.NewReader(content), serveFiles(t, &raw)) {
+		require.NoError(t, err)
+		table.Add(stripe)
+	}
+	require.True(t, bytes.HasSuffix(raw[0], table.Stored(0)), "another encoding")
+}
+
 // TestRepairOfOneShard checks that a repair can write a single shard, although a PUT has to write five.
 func TestRepairOfOneShard(t *testing.T) {
 	content := []byte("hello, world\n")
@@ -80,6 +95,20 @@ func TestRepairOfOneShard(t *testing.T) {
 	r := NewRepairer(newTestCodec(t), nil, nil, metrics.New().Repaired(), slog.New(slog.DiscardHandler))
 	require.NoError(t, r.repair(t.Context(), o, serveShards(t, o, content), to))
 	require.Equal(t, map[string]string{"3": "PUT"}, uploads.last)
+}
+
+// TestFailedRepairCommitsNothing checks that a repair does not replace a shard with one of other content.
+func TestFailedRepairCommitsNothing(t *testing.T) {
+	o := greetingObject()
+	from := serveShards(t, o, []byte(strings.ToUpper(greeting)))
+	to := serveSix(t, func(_ int, w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut {
+			t.Error("a shard was committed")
+		}
+		_, _ = io.WriteString(w, "id\n") // the writer notices if it is missing
+	})
+	r := NewRepairer(newTestCodec(t), nil, nil, metrics.New().Repaired(), slog.New(slog.DiscardHandler))
+	require.ErrorIs(t, r.repair(t.Context(), o, from, to), hash.ErrMismatch)
 }
 
 // TestQuorum checks that a PUT needs at least five shards on four data services.

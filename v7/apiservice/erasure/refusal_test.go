@@ -1,0 +1,87 @@
+package erasure
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/iotest"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter7/apiservice/placement"
+	"gostore/chapter7/rs"
+	"gostore/common/hash"
+)
+
+const greeting = "hello, world\n"
+
+func greetingObject() rs.Object { return rs.NewObject(int64(len(greeting)), hash.Of([]byte(greeting))) }
+
+// serveSix starts six data services. serve gets the number of the one that has received the request.
+func serveSix(t *testing.T, serve func(service int, w http.ResponseWriter, r *http.Request)) (to placement.Places) {
+	for service := range to {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body) // a broken upload is dropped
+			serve(service, w, r)
+		}))
+		t.Cleanup(server.Close)
+		to[service] = server.Listener.Addr().String()
+	}
+	return to
+}
+
+// writeGreeting writes to six data services, of which the first few refuse requests with the given method. It returns
+// how many shards they have committed.
+func writeGreeting(t *testing.T, body io.Reader, refusing int, method string) (int, error) {
+	var committed atomic.Int32
+	to := serveSix(t, func(service int, w http.ResponseWriter, r *http.Request) {
+		switch {
+		case service < refusing && r.Method == method:
+			w.WriteHeader(http.StatusInternalServerError)
+		case r.Method == http.MethodPost:
+			_, _ = io.WriteString(w, "id\n") // the writer notices if it is missing
+		case r.Method == http.MethodPut:
+			committed.Add(1)
+		}
+	})
+	codec, o := newTestCodec(t), greetingObject()
+	stripes := codec.Encoded(t.Context(), o, body, placement.Places{})
+	written, err := codec.Write(t.Context(), o, stripes, to, to[:], WriteQuorum)
+	require.EqualValues(t, committed.Load(), written)
+	return written, err
+}
+
+// TestWriteNeedsFiveCommits checks that a PUT is acknowledged only if five shards are durable, whichever step of the
+// upload fails.
+func TestWriteNeedsFiveCommits(t *testing.T) {
+	const begin, send, commit = http.MethodPost, http.MethodPatch, http.MethodPut
+	for _, test := range []struct {
+		step                string
+		refusing, committed int
+	}{
+		{begin, 2, 6}, // the other four take their shards
+		{begin, 3, 0},
+		{send, 1, 5},
+		{send, 2, 0},
+		{commit, 1, 5},
+		{commit, 2, 4},
+		{commit, 6, 0},
+	} {
+		t.Run(fmt.Sprint(test.refusing, " refuse ", test.step), func(t *testing.T) {
+			committed, err := writeGreeting(t, strings.NewReader(greeting), test.refusing, test.step)
+			require.Equal(t, test.committed, committed)
+			require.Equal(t, committed >= 5, err == nil, "error: %v", err)
+		})
+	}
+}
+
+// TestWrongBodyIsNotCommitted checks that a body with the wrong hash cannot replace the shards of the right one.
+func TestWrongBodyIsNotCommitted(t *testing.T) {
+	committed, err := writeGreeting(t, iotest.ErrReader(hash.ErrMismatch), 0, "")
+	require.ErrorIs(t, err, hash.ErrMismatch)
+	require.Zero(t, committed)
+}
