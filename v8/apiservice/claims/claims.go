@@ -27,14 +27,14 @@ const attempts = 3
 
 // Claims claims content and adds the versions that name it. It is safe for concurrent use.
 type Claims struct {
-	locator  *locate.Locator
+	locate   func(ctx context.Context, name string) (held placement.Places, sure bool, err error)
 	streams  *objectstream.Client
 	metadata *es.Client
 }
 
 // New returns a Claims.
 func New(locator *locate.Locator, streams *objectstream.Client, metadata *es.Client) *Claims {
-	return &Claims{locator, streams, metadata}
+	return &Claims{locator.Locate, streams, metadata}
 }
 
 // AddVersion claims stored content and adds a version that names it, if the condition allows that. The error is a 503
@@ -101,7 +101,7 @@ func (c *Claims) createUntil(ctx context.Context, content hash.Hash, until time.
 func (c *Claims) claim(ctx context.Context, content hash.Hash) (until time.Time, err error) {
 	for range attempts {
 		start := time.Now()
-		held, sure, err := c.locator.Locate(ctx, content.Hex())
+		held, sure, err := c.locate(ctx, content.Hex())
 		if err != nil {
 			return until, err
 		}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/common/es"
 )
 
 // TestWriters checks that a writer waits only for its own name and only until its deadline, and that no queue is left.
@@ -30,5 +32,17 @@ func TestWriters(t *testing.T) {
 		require.Equal(t, 3*time.Second, time.Since(start))
 		synctest.Wait()
 		require.Empty(t, w.queues)
+	})
+}
+
+// TestAddGivesUpInTheQueue checks that a version is not acknowledged if its writer never leaves the queue.
+func TestAddGivesUpInTheQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c Claims
+		unlock, err := c.Writers.Lock(t.Context(), "name")
+		require.NoError(t, err)
+		defer unlock()
+		_, err = c.Add(t.Context(), es.Metadata{Name: "name"}, nil)
+		requireUnavailable(t, err)
 	})
 }
