@@ -53,6 +53,26 @@ func TestKeep(t *testing.T) {
 	require.Empty(t, entries)
 }
 
+// TestFailedKeepIsReported checks that a shard is not acknowledged if any step of storing it fails.
+func TestFailedKeepIsReported(t *testing.T) {
+	root := t.TempDir()
+	s := open(t, root)
+	keep := func(body string) error {
+		name, content := shard(t, body)
+		_, err := s.Keep(name, []byte(content))
+		return err
+	}
+	name, _ := shard(t, "old")
+	commit(t, s, name, "corrupt")
+	require.NoError(t, os.WriteFile(filepath.Join(root, "quarantine"), nil, 0o600))
+	require.Error(t, keep("old"), "cannot replace")
+	require.NoError(t, os.RemoveAll(filepath.Join(root, "objects")))
+	require.Error(t, keep("old"), "cannot compare")
+	require.Error(t, keep("new"), "cannot rename")
+	require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
+	require.Error(t, keep("new"), "cannot create")
+}
+
 // TestKeepProtects checks that Keep protects a shard like a claim, even if the store already has it.
 func TestKeepProtects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

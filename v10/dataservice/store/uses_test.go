@@ -88,6 +88,20 @@ func TestOldDecisions(t *testing.T) {
 	})
 }
 
+// TestSweepKeepsUsesThatCount checks that the store remembers an expired claim while a decision from its time is valid.
+func TestSweepKeepsUsesThatCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir())
+		time.Sleep(2 * time.Hour)
+		commit(t, s, "name", "content")
+		time.Sleep(time.Hour - time.Second)
+		decided := s.Clock()
+		time.Sleep(maxPass - time.Second)
+		commit(t, s, "other", "content") // forgets old uses
+		requireInUse(t, s, "name", decided)
+	})
+}
+
 func TestList(t *testing.T) {
 	root := t.TempDir()
 	s := open(t, root)

@@ -107,6 +107,18 @@ func TestCorruptShardIsReplaced(t *testing.T) {
 	requireTempIsEmpty(t, root)
 }
 
+// TestFailedCommitIsReported checks that a shard is not acknowledged if its file cannot be moved into place.
+func TestFailedCommitIsReported(t *testing.T) {
+	root := t.TempDir()
+	s := open(t, root)
+	temp, err := s.Create(-1)
+	require.NoError(t, err)
+	require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
+	_, err = s.Commit(temp, "name")
+	require.Error(t, err)
+	requireHas(t, s, "name", false)
+}
+
 // TestLongShardIsCompared changes the last of many bytes.
 func TestLongShardIsCompared(t *testing.T) {
 	s := open(t, t.TempDir())
@@ -221,13 +233,17 @@ func requireForgotten(t *testing.T, s *Store, name string) {
 	requireHas(t, s, name, false)
 }
 
-// TestRootIsGone checks that a store forgets nothing while its root is gone.
+// TestRootIsGone checks that a store acknowledges nothing and forgets nothing while its root is gone.
 func TestRootIsGone(t *testing.T) {
 	root := t.TempDir()
 	s := open(t, root)
 	commit(t, s, "name", "content")
+	temp, err := s.Create(-1)
+	require.NoError(t, err)
 	require.NoError(t, os.Rename(root, root+".gone"))
-	_, _, err := s.Open("name")
+	_, err = s.Commit(temp, "name")
+	require.ErrorIs(t, err, files.ErrGone)
+	_, _, err = s.Open("name")
 	require.ErrorIs(t, err, files.ErrGone)
 	require.NoError(t, os.Rename(root+".gone", root))
 	requireHas(t, s, "name", true)

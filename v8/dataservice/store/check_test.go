@@ -23,3 +23,14 @@ func TestVerify(t *testing.T) {
 		require.Error(t, verifyText(corrupt), "%q", corrupt)
 	}
 }
+
+// TestVerifyChecksTheName checks that an intact shard does not pass for another one.
+func TestVerifyChecksTheName(t *testing.T) {
+	name, content := shard(t, "hello, world")
+	otherObject, _ := shard(t, "HELLO, WORLD")
+	otherShard := strings.TrimSuffix(name, "0") + "1"
+	for _, wrong := range []string{otherObject, otherShard, "no shard"} {
+		_, err := verify(strings.NewReader(content), int64(len(content)), wrong)
+		require.Error(t, err, wrong)
+	}
+}
