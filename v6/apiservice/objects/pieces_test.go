@@ -1,0 +1,134 @@
+package objects
+
+import (
+	"io"
+	"log/slog"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter6/apiservice/erasure"
+	"gostore/chapter6/apiservice/heartbeat"
+	"gostore/chapter6/apiservice/locate"
+	"gostore/chapter6/apiservice/objectstream"
+	"gostore/chapter6/apiservice/placement"
+	databeat "gostore/chapter6/dataservice/heartbeat"
+	datalocate "gostore/chapter6/dataservice/locate"
+	dataobjects "gostore/chapter6/dataservice/objects"
+	"gostore/chapter6/dataservice/store"
+	"gostore/chapter6/dataservice/temp"
+	"gostore/chapter6/es"
+	"gostore/chapter6/rs"
+	"gostore/common/files"
+	"gostore/common/hash"
+	"gostore/common/httpd"
+	"gostore/common/metrics"
+	"gostore/common/rabbitmq"
+	"gostore/tools/stack/broker"
+)
+
+// newContents starts a broker and four data services in this process. It also returns the root of one of them.
+func newContents(t *testing.T) (c *Contents, root string) {
+	log, stats := slog.New(slog.DiscardHandler), metrics.New()
+	server, err := broker.Listen("127.0.0.1:0")
+	require.NoError(t, err)
+	var running sync.WaitGroup
+	t.Cleanup(func() { running.Wait(); require.NoError(t, server.Close()) })
+	client, err := rabbitmq.New(server.URL(), "", nil, stats, log)
+	require.NoError(t, err)
+	monitor, streams := heartbeat.NewMonitor(client).WithRollCall(), objectstream.NewClient(nil)
+	for range 4 {
+		root = t.TempDir()
+		address, shards := serveStore(t, root)
+		datalocate.Answer(client, address, shards, log)
+		free := func() (int64, error) { return 1 << 30, nil }
+		running.Go(func() { databeat.Announce(t.Context(), client, address, free, nil) })
+	}
+	running.Go(func() { client.Run(t.Context()) })
+	require.Eventually(t, func() bool {
+		live, err := monitor.Live()
+		return err == nil && len(live) == 4
+	}, time.Minute, 10*time.Millisecond)
+
+	locator := locate.NewLocator(client, monitor.Live, streams.Client, stats.Locates(), log)
+	codec, err := erasure.NewCodec(streams)
+	require.NoError(t, err)
+	return NewContents(locator, monitor, codec, erasure.NewRepairer(codec, locator, monitor, stats.Repaired(), log)), root
+}
+
+func serveStore(t *testing.T, root string) (address string, shards *store.Store) {
+	dir, err := files.Open(root)
+	require.NoError(t, err)
+	shards, err = store.Open(dir, metrics.New())
+	require.NoError(t, err)
+	server := httptest.NewServer(httpd.Routes{
+		"objects": dataobjects.Handler(shards), "temp": temp.Handler(temp.NewUploads(shards)),
+	})
+	t.Cleanup(func() { server.Close(); require.NoError(t, dir.Close()) })
+	return server.Listener.Addr().String(), shards
+}
+
+// TestPieces stores an object whose list has two pages. Every piece has two bytes. Only the two pieces next to the page
+// break exist.
+func TestPieces(t *testing.T) {
+	c, root := newContents(t)
+	pieces := make([]Piece, pageSize+2)
+	for i := range pieces {
+		pieces[i] = Piece{Offset: 2 * int64(i), Size: 2, Hash: hash.Of([]byte("??"))}
+	}
+	for i, content := range []string{"ab", "cd"} {
+		sum, err := c.Put(t.Context(), []byte(content))
+		require.NoError(t, err)
+		pieces[pageSize-1+i].Hash = sum
+	}
+	list, _, err := c.PutList(t.Context(), pieces)
+	require.NoError(t, err)
+	m := es.Metadata{List: list, Pieces: int64(len(pieces))}
+	read := func(from, to int64) (string, error) {
+		r, err := c.openPieces(t.Context(), m, from, to)
+		if err != nil {
+			return "", err
+		}
+		defer r.Close() // never fails
+		got, err := io.ReadAll(r)
+		return string(got), err
+	}
+	const pageBreak = 2 * pageSize
+
+	t.Run("a range crosses the page break", func(t *testing.T) {
+		got, err := read(pageBreak-1, pageBreak+1)
+		require.NoError(t, err)
+		require.Equal(t, "bc", got)
+	})
+	t.Run("a lost piece is an error, not the end", func(t *testing.T) {
+		got, err := read(pageBreak-2, pageBreak+4)
+		require.True(t, httpd.IsUnavailable(err), "want a 503, got %v", err)
+		require.Equal(t, "abcd", got)
+	})
+	t.Run("the list is too short", func(t *testing.T) {
+		_, err := read(pageBreak+4, pageBreak+5)
+		require.ErrorIs(t, err, io.ErrUnexpectedEOF)
+	})
+	t.Run("three data services cannot store a list", func(t *testing.T) {
+		require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
+		_, _, err := c.PutList(t.Context(), pieces[:2])
+		require.ErrorContains(t, err, "need 5 on 4")
+	})
+}
+
+// TestNothingIsStoredWithoutBroker checks that content is not acknowledged while the data services are unknown.
+func TestNothingIsStoredWithoutBroker(t *testing.T) {
+	log, stats := slog.New(slog.DiscardHandler), metrics.New()
+	client, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
+	require.NoError(t, err)
+	monitor := heartbeat.NewMonitor(client)
+	c := NewContents(locate.NewLocator(client, monitor.Live, nil, stats.Locates(), log), monitor, nil, nil)
+	_, err = c.Put(t.Context(), []byte("content"))
+	require.Error(t, err)
+	require.Error(t, c.store(t.Context(), rs.Object{}, nil, placement.Places{}))
+}
