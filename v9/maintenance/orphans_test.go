@@ -43,8 +43,12 @@ type doubt struct {
 
 func newStore(contents int) *store {
 	s := &store{versions: map[string]es.Metadata{}, shards: map[string][]string{}}
-	for i := range contents {
-		content := hash.Of([]byte(fmt.Sprint("content ", i)))
+	hashes := make([]hash.Hash, contents)
+	for i := range hashes {
+		hashes[i] = hash.Of([]byte(fmt.Sprint("content ", i)))
+	}
+	slices.SortFunc(hashes, func(a, b hash.Hash) int { return slices.Compare(a[:], b[:]) }) // so that put only appends
+	for i, content := range hashes {
 		s.versions[content.String()] = es.Metadata{Name: fmt.Sprint(i), Version: 1, Hash: content.String()}
 		s.put(content)
 	}
@@ -119,7 +123,9 @@ func (s *store) Remove(_ context.Context, address, name, clock, _ string) (int64
 	if s.ask("remove").inUse || clock != "clock of "+address {
 		return 0, httpd.Errorf(http.StatusConflict, "in use")
 	}
-	s.shards[address] = slices.DeleteFunc(s.shards[address], func(other string) bool { return other == name })
+	if i, found := slices.BinarySearch(s.shards[address], name); found {
+		s.shards[address] = slices.Delete(s.shards[address], i, i+1)
+	}
 	return 1, nil
 }
 
