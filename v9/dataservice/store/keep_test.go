@@ -66,10 +66,11 @@ func TestFailedKeepIsReported(t *testing.T) {
 	commit(t, s, name, "corrupt")
 	require.NoError(t, os.WriteFile(filepath.Join(root, "quarantine"), nil, 0o600))
 	require.Error(t, keep("old"), "cannot replace")
+	name, _ = shard(t, "new")
+	require.NoError(t, os.Mkdir(filepath.Join(root, "objects", name), 0o755))
+	require.Error(t, keep("new"), "cannot rename")
 	require.NoError(t, os.RemoveAll(filepath.Join(root, "objects")))
 	require.Error(t, keep("old"), "cannot compare")
-	require.Error(t, keep("new"), "cannot rename")
-	require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
 	require.Error(t, keep("new"), "cannot create")
 }
 
