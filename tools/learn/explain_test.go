@@ -12,6 +12,7 @@ import (
 
 // TestWrongCode checks what a reader is told about a wrong result, a panic, and code that does not compile.
 func TestWrongCode(t *testing.T) {
+	t.Setenv("GOFLAGS", "") // as for a reader: with -trimpath a stack has no directories
 	var out bytes.Buffer
 	u := &user{root: smallRepository(t), language: "en", out: &out}
 	u.mine = filepath.Join(u.root, "mine")
