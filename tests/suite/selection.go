@@ -32,7 +32,7 @@ func core() []string {
 
 // selectTests splits the tests of a chapter into those that run and those that are left out. The newest chapter and
 // changed chapters run all tests. So does any chapter with -all, -long, -api or -run. Otherwise a chapter runs the core
-// and the tests that no later chapter runs. With the real servers (STACK=docker), which keep two processors busy, the
+// and the Shared tests that no later chapter runs. With the real servers (STACK=docker), which keep two processors busy, the
 // newest and the changed chapters do the same.
 func (b *build) selectTests(t *testing.T, list []Test) (selected, leftOut []Test) {
 	asked := isSet("all") || IsLong() || isExternal() || flag.Lookup("test.run").Value.String() != ""
@@ -41,7 +41,7 @@ func (b *build) selectTests(t *testing.T, list []Test) (selected, leftOut []Test
 		return list, nil
 	}
 	for _, test := range list {
-		if test.chapters.until == b.chapter || slices.Contains(core(), test.Name) {
+		if test.chapters.until == b.chapter && test.Needs == Shared || slices.Contains(core(), test.Name) {
 			selected = append(selected, test)
 		} else {
 			leftOut = append(leftOut, test)
