@@ -86,7 +86,9 @@ func visit(t *testing.T, s *setup, chapter string, due func(needs string) bool) 
 	var sent int
 	t.Run("Load", func(t *testing.T) { sent = load(p.in(t)) })
 	t.Run("WithoutToken", func(t *testing.T) { withoutToken(s.open(t, strings.Split(url, "#")[0])) })
-	require.LessOrEqual(t, requests(p.in(t)), sent, "the load has stopped")
+	if sent > 0 { // -run may leave out Load
+		require.LessOrEqual(t, requests(p.in(t)), sent, "the load has stopped")
+	}
 }
 
 func has(chapter, path string) bool {

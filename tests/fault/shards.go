@@ -241,7 +241,7 @@ func damagedShards(t *testing.T, s *suite.Store) {
 	name, files, contents := s.PutShards(t, body)
 	list := damages()
 	for i, first := range list {
-		for _, two := range somePairs() {
+		for _, two := range somePairs(i) {
 			second := list[(i+two[0])%len(list)]
 			t.Logf("shard %d: %s; shard %d: %s", two[0], first.name, two[1], second.name)
 			require.NoError(t, errors.Join(first.do(files[two[0]]), second.do(files[two[1]])))
@@ -251,14 +251,14 @@ func damagedShards(t *testing.T, s *suite.Store) {
 	}
 }
 
-// somePairs returns two random pairs, in the long form all of them.
-func somePairs() [][2]int {
+// somePairs returns the next two pairs in each round, in the long form all of them. They are not random, so that a
+// failure repeats.
+func somePairs(round int) [][2]int {
 	list := pairs()
 	if suite.IsLong() {
 		return list
 	}
-	rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
-	return list[:2]
+	return list[2*round%len(list):][:2]
 }
 
 // damage is a way to damage a shard file.

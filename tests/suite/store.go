@@ -117,10 +117,11 @@ func (s *Store) run(t testing.TB, cfg cluster.Config) {
 	c, err := cluster.Start(ctx, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() {
-		if t.Failed() {
+		err := c.Stop()
+		if t.Failed() || err != nil {
 			c.WriteLogs(os.Stderr)
 		}
-		require.NoError(t, c.Stop())
+		require.NoError(t, err)
 	})
 	s.Cluster = c
 	for _, p := range c.API {
