@@ -47,7 +47,7 @@ func TestBreakIt(t *testing.T) {
 			watch(t, chapter, "common", "tests/suite", "tests/fault")
 			for _, b := range breakagesOf(t, chapter) {
 				t.Run(b.declaration, func(t *testing.T) {
-					ci.Only(t, b.file, "docs/"+chapter+".md")
+					ci.Only(t, filepath.Dir(b.file), "tests/suite", "tests/fault", "docs/"+chapter+".md")
 					t.Parallel()
 					out := b.runTest(t)
 					require.True(t, strings.Contains(out, "--- FAIL: "+b.test+" ("), "%s passed or did not run:\n%s", b.test, out)

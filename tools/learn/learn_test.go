@@ -29,7 +29,7 @@ func TestLabs(t *testing.T) {
 			continue
 		}
 		t.Run(chapter, func(t *testing.T) {
-			ci.Only(t, chapter)
+			ci.Only(t, chapter, "tests/suite")
 			t.Parallel()
 			u := &user{root: repository, mine: t.TempDir(), language: "en", out: io.Discard}
 			require.NoError(t, u.start(t.Context(), chapter))
