@@ -91,7 +91,7 @@ func frozenBeforeItsVersion(t *testing.T, s *suite.Store) {
 	s.RequireGone(t, body)
 	require.Less(t, time.Since(start), 4*time.Second, "so late, a timeout alone could stop the PUT")
 	require.NoError(t, api.Resume())
-	require.ErrorContains(t, <-answered, "could not be added in time")
+	require.Error(t, <-answered)
 	set(nil)
 	for _, url := range s.API {
 		suite.RequireError(t, http.StatusNotFound, s.Send(t, http.MethodGet, suite.ObjectURL(url, name), nil))

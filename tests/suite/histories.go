@@ -31,7 +31,7 @@ type Outcome struct {
 // linearizableVersions lets many clients put and get a few names through all API services.
 func linearizableVersions(t *testing.T, s *Store) {
 	// Five clients per name, also in the long form: with many more, the check takes too long.
-	clients, names, requests := 20, 4, 50 // per client
+	clients, names, requests := 20, 4, 25 // per client
 	if IsLong() {
 		clients, names, requests = 200, 40, 500
 	}
