@@ -10,9 +10,11 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -29,6 +31,7 @@ func s3Tests() []suite.Test {
 		{Name: "S3Listing", Run: s3Listing},
 		{Name: "S3Versions", Run: s3Versions},
 		{Name: "S3Multipart", Run: s3Multipart},
+		{Name: "S3EmptyPutContinues", Run: s3EmptyPutContinues},
 		{Name: "S3EmptyMultipart", Run: s3EmptyMultipart},
 		{Name: "S3ConditionalWrites", Run: s3ConditionalWrites},
 		{Name: "S3Maintenance", Run: s3Maintenance, Needs: suite.Exclusive},
@@ -287,6 +290,20 @@ func s3Multipart(t *testing.T, s *suite.Store) {
 	require.NoError(t, err)
 	require.NoError(t, client.RemoveObject(ctx, bucket, "key", minio.RemoveObjectOptions{}))
 	requireS3Object(t, client, bucket, "copy", whole)
+}
+
+// s3EmptyPutContinues puts an empty object with "Expect: 100-continue". Without the 100, aws-cli hangs for a minute.
+func s3EmptyPutContinues(t *testing.T, s *suite.Store) {
+	client, bucket := newClient(t, s, 0)
+	url, err := client.PresignedPutObject(t.Context(), bucket, "key", time.Hour)
+	require.NoError(t, err)
+	continued := false
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{Got100Continue: func() { continued = true }})
+	got, err := s.DoWith(ctx, http.MethodPut, url.String(), http.Header{"Expect": {"100-continue"}}, nil)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
+	require.True(t, continued)
+	requireS3Object(t, client, bucket, "key", nil)
 }
 
 // s3EmptyMultipart uploads one part without bytes, as clients do for an empty stream, and copies the object.

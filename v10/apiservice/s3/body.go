@@ -10,6 +10,7 @@ import (
 	"hash"
 	"io"
 	"net/http"
+	"strings"
 
 	"gostore/chapter10/apiservice/signature"
 )
@@ -130,4 +131,12 @@ func checkMD5(header http.Header, content []byte) error {
 		return refuse("BadDigest", "Content-MD5 is not that of the body")
 	}
 	return nil
+}
+
+// continueEmpty answers "Expect: 100-continue" for an empty body, which net/http does not. Without it aws-cli and boto3
+// misread the next response on the connection, and wait a minute for its end.
+func continueEmpty(w http.ResponseWriter, r *http.Request) {
+	if r.ContentLength == 0 && r.ProtoAtLeast(1, 1) && strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
+		w.WriteHeader(http.StatusContinue)
+	}
 }

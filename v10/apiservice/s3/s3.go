@@ -124,6 +124,7 @@ func (s *Service) Handler() http.Handler {
 	s.handlers = s.operations()
 	s.buckets.documents = s.Metadata.Documents("buckets")
 	return httpd.Handler(func(w http.ResponseWriter, r *http.Request) error {
+		continueEmpty(w, r)
 		return inXML(r, s.serve(w, r))
 	})
 }
