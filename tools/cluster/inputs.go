@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 
 	// Packages that services are built from; see showInputs.
-	_ "gostore/common/es"
 	_ "gostore/common/files"
 	_ "gostore/common/hash"
 	_ "gostore/common/httpd"

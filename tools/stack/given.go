@@ -131,7 +131,8 @@ func DeleteExchanges(url string, names ...string) error {
 // DeleteIndices deletes all indices of the Elasticsearch at url whose names begin with name, and their templates.
 // It ignores missing ones.
 func DeleteIndices(url, name string) error {
-	for _, path := range []string{"/" + name + "*", "/_index_template/" + name, "/_index_template/" + name + "-uploads"} {
+	template := "/_index_template/" + name
+	for _, path := range []string{"/" + name + "*", template, template + "-uploads", template + "-maintenance"} {
 		request, err := http.NewRequest(http.MethodDelete, url+path, nil)
 		if err != nil {
 			return fmt.Errorf("delete indices: %w", err)

@@ -25,7 +25,7 @@ import (
 	"gostore/chapter10/apiservice/s3"
 	"gostore/chapter10/apiservice/uploads"
 	"gostore/chapter10/apiservice/versions"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -56,7 +56,6 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	brokerURL, prefix := env.Required("RABBITMQ_SERVER"), env.Optional("RABBITMQ_PREFIX")
 	metadataConfig := es.Config{
 		URL: env.Required("ES_SERVER"), TLS: certs.Servers, Index: env.OrElse("ES_INDEX", "metadata"),
-		MaxAge: env.OrElse("ES_MAX_AGE", "30d"), MaxSize: env.OrElse("ES_MAX_SIZE", "20gb"),
 	}
 	uploadAge, s3Listen := env.Duration("UPLOAD_AGE", 24*time.Hour), env.Optional("S3_ADDRESS")
 	known, err := accounts.Open(env.Optional("S3_ACCOUNTS"))
@@ -93,7 +92,6 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	defer background.Wait()
 	defer served()
 	background.Go(func() { broker.Run(serving) })
-	background.Go(func() { metadata.Run(serving) })
 	background.Go(func() { streams.Probe(serving) })
 	background.Go(func() { repairer.Run(serving) })
 

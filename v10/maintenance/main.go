@@ -19,7 +19,7 @@ import (
 	"gostore/chapter10/apiservice/locate"
 	"gostore/chapter10/apiservice/objectstream"
 	"gostore/chapter10/apiservice/s3"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/httpd"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
@@ -71,7 +71,7 @@ func run(ctx context.Context, env *service.Env, once bool, log *slog.Logger) err
 	background.Go(func() { broker.Run(working) })
 	background.Go(func() { streams.Probe(working) })
 	ready := func() error { return cmp.Or(metadata.Ready(ctx), dataServices.Ready()) }
-	journal := &journal{documents: metadata.Documents("maintenance"), log: log}
+	journal := &journal{document: metadata.Report(), log: log}
 	if !await(ctx, func() error { return cmp.Or(ready(), journal.load(ctx)) }, log) {
 		return nil
 	}
@@ -98,13 +98,10 @@ func run(ctx context.Context, env *service.Env, once bool, log *slog.Logger) err
 	}, stats, log)
 }
 
-// tidy removes versions that S3 clients can no longer see, and then drops them from listings.
+// tidy removes versions that S3 clients can no longer see.
 func tidy(ctx context.Context, metadata *es.Client, journal *journal, uploadAge time.Duration) error {
 	released, err := s3.Tidy(ctx, metadata, uploadAge)
 	journal.update(func(r *report) { r.Released += released })
-	if err == nil {
-		_, err = metadata.Compact(ctx)
-	}
 	return err
 }
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )

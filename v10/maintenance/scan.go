@@ -15,8 +15,8 @@ import (
 	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/apiservice/objectstream"
 	"gostore/chapter10/apiservice/placement"
+	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/peer"
 )

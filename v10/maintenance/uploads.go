@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"gostore/common/es"
+	"gostore/chapter10/es"
 )
 
 // The records of an upload name its pieces and the list of pieces. When the upload no longer needs one of them,
@@ -42,8 +42,7 @@ func (c *collector) release(ctx context.Context, upload string) error {
 		}
 		c.log.Info("released", "hash", r.Hash, "bytes", r.Size, "reason", "its upload no longer needs it")
 		c.journal.update(func(report *report) { report.Released++ })
-		r.Hash = ""
-		if err := c.metadata.ReplaceRecord(ctx, r); err != nil {
+		if err := c.metadata.Release(ctx, r); err != nil {
 			return err
 		}
 	}
@@ -63,7 +62,7 @@ func (c *collector) neededRecords(ctx context.Context, last es.Record, records [
 	}
 	if n > 0 {
 		version := records[n-1].Object
-		added, err := c.metadata.Added(ctx, version.Name, version.Version)
+		added, err := c.metadata.VersionOrStub(ctx, version.Name, version.Version)
 		if errors.Is(err, es.ErrNotFound) {
 			return nil, errInUse // an API service may be about to add it
 		}
@@ -71,7 +70,7 @@ func (c *collector) neededRecords(ctx context.Context, last es.Record, records [
 			return nil, err
 		}
 		if added.Upload == version.Upload {
-			return c.neededByVersion(ctx, added, n, records)
+			return neededByVersion(added, n, records), nil
 		}
 	}
 	if last.Ended {
@@ -89,11 +88,9 @@ func (c *collector) neededRecords(ctx context.Context, last es.Record, records [
 
 // neededByVersion returns the numbers of the records that version m needs, or nil if m was removed. They are record n,
 // which added m, and the records of its pieces. Each piece names the one before it.
-func (c *collector) neededByVersion(ctx context.Context, m es.Metadata, n int, records []es.Record) (
-	map[int64]bool, error) {
-	_, err := c.metadata.Version(ctx, m.Name, m.Version)
-	if errors.Is(err, es.ErrNotFound) {
-		return nil, nil
+func neededByVersion(m es.Metadata, n int, records []es.Record) map[int64]bool {
+	if m.Removed {
+		return nil
 	}
 	needed := map[int64]bool{int64(n): true}
 	for records[n-1].Piece == nil {
@@ -102,5 +99,5 @@ func (c *collector) neededByVersion(ctx context.Context, m es.Metadata, n int, r
 	for piece := int64(n); piece > 0; piece = records[piece-1].Before {
 		needed[piece] = true
 	}
-	return needed, err
+	return needed
 }

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,17 +25,18 @@ import (
 type Config struct {
 	URL   string      // http://host:port, https://user:password@host:port, or host:port
 	TLS   *tls.Config // for https; nil trusts the system's CAs
-	Index string
+	Index string      // an index, or an alias of one index
 }
 
 // Client stores metadata. It is safe for concurrent use. Its methods return ErrUnreachable if Elasticsearch does
 // not respond to a request within 5 seconds.
 type Client struct {
-	index string
-	log   *slog.Logger
-	http  *http.Client
-	es    *elastic.Client
-	store atomic.Value // a string, once it is known; see Store
+	index  string
+	log    *slog.Logger
+	http   *http.Client
+	es     *elastic.Client
+	store  atomic.Value // a string, once it is known; see Store
+	opened sync.Map     // has the names of the indices that this client has used
 }
 
 // New returns a client. It returns an error if the URL is invalid or the index can never be used, but not if

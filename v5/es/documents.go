@@ -7,7 +7,7 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-const pageSize = 250 // versions that Each keeps in memory
+const pageSize = 250 // documents per request
 
 // Create adds exactly version m.Version, or returns ErrExists. The previous version must exist.
 func (c *Client) Create(ctx context.Context, m Metadata) error {
@@ -30,10 +30,10 @@ func (c *Client) Version(ctx context.Context, name string, version int64) (Metad
 
 // search returns the newest version that is visible to searches, or the zero value.
 func (c *Client) search(ctx context.Context, name string) (Metadata, error) {
-	found, err := c.es.Search(c.index).Query(elastic.NewTermQuery("name", name)).
-		Sort("version", false).Size(1).TrackTotalHits(false).Do(ctx)
+	found, err := c.find(ctx, c.es.Search(c.index).Query(elastic.NewTermQuery("name", name)).
+		Sort("version", false).Size(1).TrackTotalHits(false))
 	if err != nil || len(found.Hits.Hits) == 0 {
-		return Metadata{}, explained("search "+name, err)
+		return Metadata{}, err
 	}
 	newest, err := decode(found.Hits.Hits[0].Id, found.Hits.Hits[0].Source)
 	if err != nil { // Latest then starts from version 1
@@ -48,8 +48,8 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 	if err := c.Ready(ctx); err != nil {
 		return err
 	}
-	if _, err := c.es.Refresh(c.index).Do(ctx); err != nil { // now searches see everything
-		return explained("refresh", err)
+	if err := c.refresh(ctx, c.index); err != nil {
+		return err
 	}
 	var after []any
 	for {
@@ -58,9 +58,9 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 		if name != "" {
 			search.Query(elastic.NewTermQuery("name", name))
 		}
-		found, err := search.Do(ctx)
+		found, err := c.find(ctx, search)
 		if err != nil {
-			return explained("list versions", err)
+			return err
 		}
 		for _, hit := range found.Hits.Hits {
 			after = hit.Sort
@@ -79,4 +79,25 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 			return nil
 		}
 	}
+}
+
+// refresh makes all earlier writes to an index visible to searches.
+func (c *Client) refresh(ctx context.Context, index string) error {
+	done, err := c.es.Refresh(index).Do(ctx)
+	if err == nil && done.Shards != nil && done.Shards.Failed > 0 {
+		return errPartial
+	}
+	return explained("refresh "+index, err)
+}
+
+// find runs a search. An incomplete result is an error.
+func (c *Client) find(ctx context.Context, search *elastic.SearchService) (*elastic.SearchResult, error) {
+	if _, err := c.Store(ctx); err != nil { // Elasticsearch may have been down when the service started
+		return nil, err
+	}
+	found, err := search.AllowPartialSearchResults(false).Do(ctx)
+	if err == nil && (found.TimedOut || found.Shards != nil && found.Shards.Failed > 0) {
+		return nil, errPartial
+	}
+	return found, explained("search", err)
 }

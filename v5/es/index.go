@@ -2,88 +2,39 @@ package es
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/olivere/elastic/v7"
 )
 
-// template describes the index. If somebody deletes the index, the next write creates it again from this template.
-// Names are keywords: if they were text, a search would match single words. Fields that are not listed here are stored,
-// but not indexed.
-const template = `{
-	"index_patterns": [%q],
-	"template": {
-		"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-1"},
-		"mappings": {
-			"_meta": {"store": %q},
-			"dynamic": false,
-			"properties": {
-				"name": {"type": "keyword"}, "version": {"type": "long"}, "size": {"type": "long"}, "hash": {"type": "keyword"}
-			}
-		}
-	}
+// versionFields are the fields that searches can use. Other fields are stored, but not indexed. Names are keywords: if
+// they were text, a search would match single words.
+const versionFields = `{
+	"name": {"type": "keyword"}, "version": {"type": "long"}, "size": {"type": "long"}, "hash": {"type": "keyword"}
 }`
 
-// mapping is the part of an index's mapping that Ready checks.
-type mapping struct {
+// index is what this package needs to know about an index.
+type index struct {
+	Aliases  map[string]any
 	Mappings struct {
 		Meta       struct{ Store string } `json:"_meta"`
 		Properties map[string]struct{ Type string }
 	}
 }
 
-// Ready returns nil if the index exists and has the right mapping. It creates the index if necessary.
+// Ready returns nil if the index exists and has the right mapping. It creates the index if the store is new.
 func (c *Client) Ready(ctx context.Context) error {
-	indices, err := c.mappings(ctx)
-	if elastic.IsNotFound(err) {
-		if err := c.createIndex(ctx); err != nil {
-			return explained("create the index "+c.index, err)
-		}
-		indices, err = c.mappings(ctx)
-	}
+	found, err := c.open(ctx, c.index, versionFields)
 	if err != nil {
-		return explained("show the index "+c.index, err)
+		return err
 	}
-	index, found := indices[c.index]
-	if !found { // c.index is an alias, and the response lists the indices behind it
-		return unusable("%s is an alias: this store belongs to chapter 8 or later", c.index)
-	}
-	if index.Mappings.Properties["name"].Type != "keyword" {
-		return unusable("index %s stores names as analysed text, not as keywords: set ES_INDEX to another name", c.index)
-	}
-	c.store.Store(fmt.Sprintf("%.200s/%s", c.index, index.Mappings.Meta.Store))
+	c.store.Store(fmt.Sprintf("%.200s/%s", c.index, found.Mappings.Meta.Store))
 	return nil
 }
 
-// mappings returns the mapping of the index or, if its name is an alias, of the indices behind it.
-func (c *Client) mappings(ctx context.Context) (indices map[string]mapping, err error) {
-	request := elastic.PerformRequestOptions{Method: http.MethodGet, Path: "/" + c.index + "/_mapping"}
-	answer, err := c.es.PerformRequest(ctx, request)
-	if err != nil {
-		return nil, err
-	}
-	return indices, json.Unmarshal(answer.Body, &indices)
-}
-
-// createIndex creates a template and its index, unless they exist. Several API services may call it at the same time.
-func (c *Client) createIndex(ctx context.Context) error {
-	exists := func(err error) bool { return err != nil && strings.Contains(err.Error(), "already exists") }
-	body := fmt.Sprintf(template, c.index, rand.Text())
-	_, err := c.es.IndexPutIndexTemplate(c.index).Create(true).BodyString(body).Do(ctx)
-	if err == nil || exists(err) {
-		_, err = c.es.CreateIndex(c.index).Do(ctx)
-	}
-	if exists(err) {
-		return nil
-	}
-	return err
-}
-
-// Store returns the identity of the store. createIndex generates it when it creates the template.
+// Store returns the identity of the store, which is created with the index. Until it is known, Store calls Ready.
 func (c *Client) Store(ctx context.Context) (string, error) {
 	if c.store.Load() == nil {
 		if err := c.Ready(ctx); err != nil {
@@ -91,4 +42,55 @@ func (c *Client) Store(ctx context.Context) (string, error) {
 		}
 	}
 	return c.store.Load().(string), nil
+}
+
+// open returns a usable index. It creates the index with these fields if it has never existed.
+func (c *Client) open(ctx context.Context, name, fields string) (index, error) {
+	_, seen := c.opened.Load(name)
+	indices, err := c.describe(ctx, name)
+	if elastic.IsNotFound(err) && !seen {
+		if err := c.createIfNew(ctx, name, fields); err != nil {
+			return index{}, explained("create the index "+name, err)
+		}
+		indices, err = c.describe(ctx, name)
+	}
+	if err != nil {
+		return index{}, explained("show the index "+name, err)
+	}
+	found, err := c.check(name, indices)
+	if err == nil && !seen {
+		c.prepare(ctx, name)
+		c.opened.Store(name, true)
+	}
+	return found, err
+}
+
+// describe returns the index with this name or, if the name is an alias, the indices behind it.
+func (c *Client) describe(ctx context.Context, name string) (indices map[string]index, err error) {
+	answer, err := c.es.PerformRequest(ctx, elastic.PerformRequestOptions{Method: http.MethodGet, Path: "/" + name})
+	if err != nil {
+		return nil, err
+	}
+	err = json.Unmarshal(answer.Body, &indices)
+	return indices, err
+}
+
+// check returns the only index behind a name, or an error if this chapter cannot use it.
+func (c *Client) check(name string, indices map[string]index) (found index, err error) {
+	for own, behind := range indices {
+		if found = behind; found.Aliases[own+"-write"] != nil && own != name {
+			return found, unusable("%s is a series of indices, written by an earlier version of go-store: "+
+				`see "Moving a store" in docs/v7.md`, name)
+		}
+	}
+	switch fields := found.Mappings.Properties; {
+	case len(indices) != 1: // IDs are unique only within one index
+		err = unusable("%s is an alias of %d indices: it must have exactly one", name, len(indices))
+	case name == c.index && fields["name"].Type != "keyword":
+		err = unusable("index %s stores names as analysed text, not as keywords: set ES_INDEX to another name", name)
+	case fields["removedHash"].Type != "":
+		err = unusable("index %s belongs to chapter 8 or later, whose maintenance could delete what this chapter stores",
+			name)
+	}
+	return found, err
 }

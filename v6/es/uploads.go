@@ -4,10 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-
-	"github.com/olivere/elastic/v7"
-
-	"gostore/common/httpd"
 )
 
 // Record is one step of an upload: its start, a piece, the version it tries to add, or its end. Records are numbered
@@ -35,26 +31,19 @@ type Piece struct {
 	Sum    []byte `json:"sum"`    // SHA-256 state of the object up to the end of the piece
 }
 
-// uploadsTemplate is the template for the records of uploads.
-const uploadsTemplate = `{
-	"index_patterns": [%q],
-	"template": {
-		"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-1"},
-		"mappings": {
-			"_meta": {"store": %q},
-			"dynamic": false,
-			"properties": {
-				"upload": {"type": "keyword"}, "number": {"type": "long"}, "time": {"type": "long"}, "hash": {"type": "keyword"}
-			}
-		}
-	}
+// recordFields are the fields of records that searches can use.
+const recordFields = `{
+	"upload": {"type": "keyword"}, "number": {"type": "long"}, "time": {"type": "long"}, "hash": {"type": "keyword"}
 }`
 
 func (c *Client) uploads() string { return c.index + "-uploads" }
 
 // BeginUpload creates record 0 of an upload, and the index if necessary.
 func (c *Client) BeginUpload(ctx context.Context, r Record) error {
-	if err := c.ensureUploads(ctx); err != nil {
+	if _, err := c.Store(ctx); err != nil { // the index of the versions comes first
+		return err
+	}
+	if err := c.openUploads(ctx); err != nil {
 		return err
 	}
 	return c.AddRecord(ctx, r)
@@ -71,27 +60,15 @@ func recordID(upload string, number int64) string { return fmt.Sprintf("%s_%d", 
 
 // Records returns the records with these numbers, in order, skipping those that do not exist.
 func (c *Client) Records(ctx context.Context, upload string, numbers ...int64) (found []Record, err error) {
-	request := c.es.Mget()
-	for _, number := range numbers {
-		request.Add(elastic.NewMultiGetItem().Index(c.uploads()).Id(recordID(upload, number)))
-	}
-	answer, err := request.Do(ctx)
-	if err != nil {
-		return nil, explained("get upload "+upload, err)
-	}
-	for _, doc := range answer.Docs {
-		switch {
-		case doc.Found:
-			var r Record
-			if err := json.Unmarshal(doc.Source, &r); err != nil {
-				return nil, fmt.Errorf("document %q: %w", doc.Id, err)
-			}
-			found = append(found, r)
-		case doc.Error != nil && doc.Error.Type != "index_not_found_exception": // no index, no records
-			return nil, httpd.Unavailable("the metadata service refused to get %s: %s", doc.Id, doc.Error.Reason)
+	docs, err := c.getAll(ctx, c.uploads(), numbers, func(number int64) string { return recordID(upload, number) })
+	for _, doc := range docs {
+		var r Record
+		if err := json.Unmarshal(doc.Source, &r); err != nil {
+			return nil, fmt.Errorf("document %q: %w", doc.Id, err)
 		}
+		found = append(found, r)
 	}
-	return found, nil
+	return found, err
 }
 
 // FirstAndLast returns the first and the last record of an upload, or ErrNotFound. Each request asks for the records 1,
@@ -124,16 +101,13 @@ func (c *Client) FirstAndLast(ctx context.Context, upload string) (first, last R
 // prepareUploads creates the index, so that the first upload need not wait for it. A failure must not stop the service,
 // which can still read objects.
 func (c *Client) prepareUploads(ctx context.Context) {
-	if err := c.ensureUploads(ctx); err != nil {
+	if err := c.openUploads(ctx); err != nil {
 		c.log.WarnContext(ctx, "cannot create the index for uploads: the first upload will try again", "error", err)
 	}
 }
 
-// ensureUploads creates the index unless it exists.
-func (c *Client) ensureUploads(ctx context.Context) error {
-	exists, err := c.es.IndexExists(c.uploads()).Do(ctx)
-	if err == nil && !exists {
-		err = c.createIndex(ctx, c.uploads(), uploadsTemplate)
-	}
-	return explained("create the index "+c.uploads(), err)
+// openUploads returns nil if the index for uploads can be used. It creates the index if it has never existed.
+func (c *Client) openUploads(ctx context.Context) error {
+	_, err := c.open(ctx, c.uploads(), recordFields)
+	return err
 }

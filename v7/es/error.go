@@ -20,6 +20,9 @@ var (
 // errLate means that the deadline of WithAddTimeout has passed.
 var errLate = httpd.Unavailable("the version could not be added in time: try again")
 
+// errPartial means that documents may be missing from a result, because a shard of the index has failed.
+var errPartial = httpd.Unavailable("Elasticsearch returned a partial result")
+
 // unusable returns the error for an index that can never be used. It has no Retry-After, so New fails.
 func unusable(format string, args ...any) error {
 	return httpd.Errorf(http.StatusServiceUnavailable, format, args...)
@@ -32,6 +35,9 @@ func explained(what string, err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.As(err, &refused) && refused.Details != nil && refused.Details.Type == "index_not_found_exception":
+		return httpd.Unavailable(`the metadata is missing (%s): restore it from a snapshot, see "A lost index" in `+
+			"docs/deploy.md", refused.Details.Reason)
 	case elastic.IsNotFound(err):
 		return ErrNotFound
 	case elastic.IsConflict(err):

@@ -16,7 +16,7 @@ import (
 	"gostore/chapter8/apiservice/objectstream"
 	"gostore/chapter8/apiservice/uploads"
 	"gostore/chapter8/apiservice/versions"
-	"gostore/common/es"
+	"gostore/chapter8/es"
 	"gostore/common/httpd"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
@@ -39,7 +39,6 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	brokerURL, prefix := env.Required("RABBITMQ_SERVER"), env.Optional("RABBITMQ_PREFIX")
 	metadataConfig := es.Config{
 		URL: env.Required("ES_SERVER"), TLS: certs.Servers, Index: env.OrElse("ES_INDEX", "metadata"),
-		MaxAge: env.OrElse("ES_MAX_AGE", "30d"), MaxSize: env.OrElse("ES_MAX_SIZE", "20gb"),
 	}
 	uploadAge := env.Duration("UPLOAD_AGE", 24*time.Hour)
 	if err := env.Err(); err != nil {
@@ -74,7 +73,6 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	defer background.Wait()
 	defer served()
 	background.Go(func() { broker.Run(serving) })
-	background.Go(func() { metadata.Run(serving) })
 	background.Go(func() { streams.Probe(serving) })
 	background.Go(func() { repairer.Run(serving) })
 

@@ -18,7 +18,7 @@ import (
 	"gostore/chapter8/apiservice/heartbeat"
 	"gostore/chapter8/apiservice/locate"
 	"gostore/chapter8/apiservice/objectstream"
-	"gostore/common/es"
+	"gostore/chapter8/es"
 	"gostore/common/httpd"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
@@ -70,7 +70,7 @@ func run(ctx context.Context, env *service.Env, once bool, log *slog.Logger) err
 	background.Go(func() { broker.Run(working) })
 	background.Go(func() { streams.Probe(working) })
 	ready := func() error { return cmp.Or(metadata.Ready(ctx), dataServices.Ready()) }
-	journal := &journal{documents: metadata.Documents("maintenance"), log: log}
+	journal := &journal{document: metadata.Report(), log: log}
 	if !await(ctx, func() error { return cmp.Or(ready(), journal.load(ctx)) }, log) {
 		return nil
 	}

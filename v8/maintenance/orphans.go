@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gostore/chapter8/apiservice/objectstream"
-	"gostore/common/es"
+	"gostore/chapter8/es"
 	"gostore/common/peer"
 )
 
@@ -35,6 +35,8 @@ import (
 const (
 	// maxOrphans limits the memory of a pass. The next pass removes the rest.
 	maxOrphans = 50_000
+	// batchSize is the number of versions that one request removes.
+	batchSize = 1000
 	// retryPause is the pause after a pass that stopped with an error.
 	retryPause = 10 * time.Second
 )
@@ -65,14 +67,13 @@ type metadata interface {
 	Refresh(ctx context.Context) (versions int64, err error)
 	Named(ctx context.Context, hashes []string) (map[string]es.Metadata, error)
 	Each(ctx context.Context, name string, do func(es.Metadata) error) error
-	Raise(ctx context.Context, name string, floor int64) (removed int64, err error)
+	RemoveVersions(ctx context.Context, versions ...es.Metadata) error
 
-	Added(ctx context.Context, name string, version int64) (es.Metadata, error)
-	Version(ctx context.Context, name string, version int64) (es.Metadata, error)
+	VersionOrStub(ctx context.Context, name string, version int64) (es.Metadata, error)
 	FirstAndLast(ctx context.Context, upload string) (first, last es.Record, err error)
 	Records(ctx context.Context, upload string, numbers ...int64) ([]es.Record, error)
 	AddRecord(ctx context.Context, r es.Record) error
-	ReplaceRecord(ctx context.Context, r es.Record) error
+	Release(ctx context.Context, r es.Record) error
 }
 
 // pass removes orphans, and releases content that uploads no longer need. If it cannot be sure what is an orphan, it
@@ -211,33 +212,33 @@ func (c *collector) removeVersions(ctx context.Context) error {
 	if c.keep == 0 {
 		return nil
 	}
-	var oldest, newest es.Metadata // of one name
+	var kept, old []es.Metadata // kept: the newest versions so far of the current name
 	err := c.metadata.Each(ctx, "", func(m es.Metadata) (err error) {
-		if m.Name != newest.Name {
-			err = c.keepNewest(ctx, oldest, newest)
-			oldest = m
+		if len(kept) > 0 && kept[0].Name != m.Name {
+			kept = nil
 		}
-		newest = m
+		if kept = append(kept, m); int64(len(kept)) > c.keep {
+			old, kept = append(old, kept[0]), kept[1:]
+		}
+		if len(old) == batchSize {
+			old, err = nil, c.removeOld(ctx, old)
+		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return c.keepNewest(ctx, oldest, newest)
+	return c.removeOld(ctx, old)
 }
 
-func (c *collector) keepNewest(ctx context.Context, oldest, newest es.Metadata) error {
-	floor := newest.Version - c.keep + 1
-	if floor <= oldest.Version {
-		return nil
-	}
-	removed, err := c.metadata.Raise(ctx, newest.Name, floor)
-	if err != nil {
+func (c *collector) removeOld(ctx context.Context, old []es.Metadata) error {
+	if err := c.metadata.RemoveVersions(ctx, old...); err != nil {
 		return err
 	}
-	reason := fmt.Sprintf("the %d newest are kept", c.keep)
-	c.log.Info("versions removed", "name", newest.Name, "below", floor, "reason", reason)
-	c.journal.update(func(r *report) { r.VersionsRemoved += removed })
+	for _, m := range old {
+		c.log.Info("version removed", "name", m.Name, "version", m.Version, "keep", c.keep)
+	}
+	c.journal.update(func(r *report) { r.VersionsRemoved += int64(len(old)) })
 	return nil
 }
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter8/es"
 	"gostore/chapter8/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )

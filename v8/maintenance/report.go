@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"gostore/common/es"
+	"gostore/chapter8/es"
 	"gostore/common/httpd"
 )
 
@@ -52,25 +52,15 @@ type lostVersion struct {
 // A journal keeps the report in memory and saves it in Elasticsearch, so that counts and scans continue after a
 // restart. It is safe for concurrent use.
 type journal struct {
-	documents *es.Documents
-	log       *slog.Logger
-	saved     es.Document // as last read or written
+	document *es.Document
+	log      *slog.Logger
 
 	mu      sync.Mutex
 	report  report
 	changed bool // since it was saved
 }
 
-const (
-	reportID     = "report"
-	saveInterval = 2 * time.Second
-)
-
-// document has the fields of the index's mapping.
-type document struct {
-	Name   string `json:"name"`
-	Report report `json:"meta"`
-}
+const saveInterval = 2 * time.Second
 
 // get returns the current report.
 func (j *journal) get() report {
@@ -95,20 +85,12 @@ func (j *journal) update(change func(r *report)) {
 
 // load reads the saved report, if there is one.
 func (j *journal) load(ctx context.Context) error {
-	found, err := j.documents.Get(ctx, reportID)
-	if err != nil {
-		return err
-	}
-	j.saved = found[reportID]
-	if j.saved.Source == nil {
-		return nil
-	}
-	var doc document
-	if err := json.Unmarshal(j.saved.Source, &doc); err != nil {
+	var saved *report
+	if err := j.document.Load(ctx, &saved); err != nil || saved == nil {
 		return err
 	}
 	j.update(func(r *report) {
-		*r = doc.Report
+		*r = *saved
 		for _, t := range []*time.Time{&r.LastPass, &r.ScanBegan, &r.ScanEnded} {
 			if now := time.Now(); t.After(now) {
 				*t = now // the clock was wrong; the next scan must not wait for that time
@@ -132,20 +114,18 @@ func (j *journal) run(ctx context.Context) {
 // one.
 func (j *journal) save(ctx context.Context) error {
 	j.mu.Lock()
-	doc, changed := document{reportID, j.report}, j.changed
+	current, changed := j.report, j.changed
 	j.changed = false
 	j.mu.Unlock()
 	if !changed {
 		return nil
 	}
-	saved, err := j.documents.Put(ctx, reportID, j.saved, doc)
+	err := j.document.Save(ctx, current)
 	switch {
-	case err == nil:
-		j.saved = saved
 	case errors.Is(err, es.ErrConflict):
-		j.log.Warn("another maintenance program is running")
+		j.log.Warn("another maintenance program is running, or the report was restored")
 		return j.load(ctx)
-	default:
+	case err != nil:
 		j.update(func(*report) {}) // try again
 	}
 	return err

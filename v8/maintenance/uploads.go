@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"gostore/common/es"
+	"gostore/chapter8/es"
 )
 
 // The records of an upload name its pieces and the list of pieces. When the upload no longer needs one of them,
@@ -41,8 +41,7 @@ func (c *collector) release(ctx context.Context, upload string) error {
 			continue
 		}
 		c.log.Info("released", "hash", r.Hash, "bytes", r.Size, "reason", "its upload no longer needs it")
-		r.Hash = ""
-		if err := c.metadata.ReplaceRecord(ctx, r); err != nil {
+		if err := c.metadata.Release(ctx, r); err != nil {
 			return err
 		}
 	}
@@ -62,7 +61,7 @@ func (c *collector) neededRecords(ctx context.Context, last es.Record, records [
 	}
 	if n > 0 {
 		version := records[n-1].Object
-		added, err := c.metadata.Added(ctx, version.Name, version.Version)
+		added, err := c.metadata.VersionOrStub(ctx, version.Name, version.Version)
 		if errors.Is(err, es.ErrNotFound) {
 			return nil, errInUse // an API service may be about to add it
 		}
@@ -70,7 +69,7 @@ func (c *collector) neededRecords(ctx context.Context, last es.Record, records [
 			return nil, err
 		}
 		if added.Upload == version.Upload {
-			return c.neededByVersion(ctx, added, n, records)
+			return neededByVersion(added, n, records), nil
 		}
 	}
 	if last.Ended {
@@ -88,11 +87,9 @@ func (c *collector) neededRecords(ctx context.Context, last es.Record, records [
 
 // neededByVersion returns the numbers of the records that version m needs, or nil if m was removed. They are record n,
 // which added m, and the records of its pieces. Each piece names the one before it.
-func (c *collector) neededByVersion(ctx context.Context, m es.Metadata, n int, records []es.Record) (
-	map[int64]bool, error) {
-	_, err := c.metadata.Version(ctx, m.Name, m.Version)
-	if errors.Is(err, es.ErrNotFound) {
-		return nil, nil
+func neededByVersion(m es.Metadata, n int, records []es.Record) map[int64]bool {
+	if m.Removed {
+		return nil
 	}
 	needed := map[int64]bool{int64(n): true}
 	for records[n-1].Piece == nil {
@@ -101,5 +98,5 @@ func (c *collector) neededByVersion(ctx context.Context, m es.Metadata, n int, r
 	for piece := int64(n); piece > 0; piece = records[piece-1].Before {
 		needed[piece] = true
 	}
-	return needed, err
+	return needed
 }

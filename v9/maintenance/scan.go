@@ -14,8 +14,8 @@ import (
 	"gostore/chapter9/apiservice/locate"
 	"gostore/chapter9/apiservice/objectstream"
 	"gostore/chapter9/apiservice/placement"
+	"gostore/chapter9/es"
 	"gostore/chapter9/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/peer"
 )

@@ -29,9 +29,10 @@ func (a alias) writes() bool { return a.IsWriteIndex != nil && *a.IsWriteIndex }
 
 // template applies to new indices whose names match one of its patterns.
 type template struct {
-	Patterns []string `json:"index_patterns"`
-	Template settings `json:"template"`
-	Priority int      `json:"priority,omitempty"`
+	Patterns   []string `json:"index_patterns"`
+	Template   settings `json:"template"`
+	AutoCreate *bool    `json:"allow_auto_create,omitempty"`
+	Priority   int      `json:"priority,omitempty"`
 }
 
 func (s *settings) check() error {
@@ -137,7 +138,7 @@ func (s *Server) listTemplates(c *call, pattern string) object {
 // describe returns templates, mappings, the aliases of indices, or the indices of an alias.
 func (s *Server) describe(c *call) (any, error) {
 	index, name, alias := c.PathValue("index"), c.PathValue("name"), ""
-	if index == "_index_template" && strings.HasSuffix(name, "*") {
+	if index == "_index_template" {
 		return s.listTemplates(c, name), nil
 	}
 	if index == "_alias" {
@@ -391,4 +392,12 @@ func (s *Server) dryRun(c *call) (any, error) {
 	}
 	return object{"acknowledged": false, "shards_acknowledged": false, "old_index": x.name, "rolled_over": false,
 		"dry_run": true, "conditions": met}, nil
+}
+
+// health responds at once, because an index can be read as soon as it exists.
+func (s *Server) health(c *call) (any, error) {
+	if c.PathValue("api") != "_cluster" {
+		return nil, unknown("GET %s", c.URL.EscapedPath())
+	}
+	return object{"status": "green", "timed_out": false}, nil
 }

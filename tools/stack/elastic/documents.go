@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"slices"
 )
 
 // primaryTerm never changes, because there is only one node.
@@ -47,6 +48,11 @@ func (s *store) findOrMake(op operation) (*index, error) {
 		return nil, noSuchIndex(op.index, " and [require_alias] request flag is [true] and ["+op.index+"] is not an alias")
 	}
 	if _, err := s.resolve(op.index); err != nil {
+		for _, t := range s.templates {
+			if t.AutoCreate != nil && !*t.AutoCreate && slices.Contains(t.Patterns, op.index) {
+				return nil, noSuchIndex("composable template ["+op.index+"] forbids index auto creation", "")
+			}
+		}
 		if s.explicit {
 			return nil, noSuchIndex(op.index, " and [action.auto_create_index] is [false]")
 		}

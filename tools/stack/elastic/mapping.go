@@ -19,10 +19,15 @@ type mapping struct {
 	Meta       object            `json:"_meta,omitempty"`
 }
 
-// with returns other. If other has no fields or no Meta, it gets those of m.
+// with returns m with the fields and options of other added.
 func (m mapping) with(other mapping) mapping {
-	if other.Properties == nil && other.Dynamic == nil {
-		other.Dynamic, other.Properties = m.Dynamic, m.Properties
+	if other.Dynamic == nil {
+		other.Dynamic = m.Dynamic
+	}
+	if m.Properties != nil {
+		fields := maps.Clone(m.Properties)
+		maps.Copy(fields, other.Properties)
+		other.Properties = fields
 	}
 	if other.Meta == nil {
 		other.Meta = m.Meta

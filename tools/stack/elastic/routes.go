@@ -26,6 +26,7 @@ func (s *Server) routes() http.Handler {
 		{"PUT /{index}/{name}", "create=true", s.putDefinition}, // /_index_template/NAME, /INDEX/_mapping
 		{"POST /_aliases", "", s.changeAliases},
 		{"GET /{index}", "", s.getIndex},
+		{"GET /{api}/health/{index}", "wait_for_active_shards=1", s.health},
 		{"PUT /_cluster/settings", "", s.putSettings},
 		{"PUT /{index}", "", s.createIndex},
 		{"DELETE /{index}", "", s.deleteIndices},

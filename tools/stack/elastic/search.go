@@ -14,6 +14,7 @@ import (
 type searchRequest struct {
 	Query struct {
 		MatchAll *struct{} `json:"match_all"`
+		Exists   *struct{ Field string }
 		Term     *struct{ Name string }
 		Terms    *struct{ Hash []string }
 		Range    *struct{ Name *between }
@@ -61,6 +62,8 @@ func (r *searchRequest) prepare() error {
 	case q.Range != nil && (q.Term != nil || q.Terms != nil || q.MatchAll != nil || q.Range.Name == nil ||
 		q.Range.Name.From == nil || !q.Range.Name.IncludeLower || q.Range.Name.To != nil && q.Range.Name.IncludeUpper):
 		return unknown("a range like this")
+	case q.Exists != nil && q.Exists.Field != "name":
+		return unknown("whether [%s] exists", q.Exists.Field)
 	case r.Size < 0:
 		return unknown("a size of %d", r.Size)
 	case r.Size > maxWindow:
@@ -72,6 +75,9 @@ func (r *searchRequest) prepare() error {
 				q.Terms.Hash), maxTerms)
 	case r.After == nil:
 		return nil
+	case r.desc && !r.Total && len(r.After) == 1:
+		r.after.name = q.Term.Name
+		return decode(r.After[0], &r.after.version)
 	case r.Total || r.desc || by == "" || len(r.After) != 2:
 		return unknown("search_after with a total, or without as many values as sort")
 	}
@@ -177,11 +183,18 @@ func (x *index) search(r *searchRequest) (hits []hit, err error) {
 		found = found[sort.Search(len(found), func(i int) bool { return keyAt(i).name >= term.Name }):]
 		found = found[:sort.Search(len(found), func(i int) bool { return keyAt(i).name > term.Name })]
 	}
+	if r.Query.Exists != nil {
+		found = found[:sort.Search(len(found), func(i int) bool { return keyAt(i).name == missing })]
+	}
+	if r.desc {
+		found = slices.Clone(found)
+		slices.Reverse(found)
+	}
 	if r.After != nil {
 		found = found[sort.Search(len(found), func(i int) bool { return r.compare(keyAt(i), r.after) > 0 }):]
 	}
 	for _, seq := range found {
-		if len(hits) == r.Size && !r.Total && !r.desc {
+		if len(hits) == r.Size && !r.Total {
 			break
 		}
 		is, err := x.matches(seq, r)

@@ -16,8 +16,8 @@ import (
 	"gostore/chapter10/apiservice/locate"
 	"gostore/chapter10/apiservice/objectstream"
 	"gostore/chapter10/apiservice/placement"
+	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )

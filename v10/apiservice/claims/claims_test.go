@@ -15,7 +15,7 @@ import (
 
 	"gostore/chapter10/apiservice/objectstream"
 	"gostore/chapter10/apiservice/placement"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"

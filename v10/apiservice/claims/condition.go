@@ -3,9 +3,8 @@ package claims
 import (
 	"context"
 	"errors"
-	"strconv"
 
-	"gostore/common/es"
+	"gostore/chapter10/es"
 )
 
 // Condition returns an error if the request must not add a version after the newest one. If the object has no version,
@@ -33,7 +32,7 @@ func (c *Claims) Add(ctx context.Context, m es.Metadata, allows Condition) (vers
 			return 0, err
 		}
 		m.Version = last + 1
-		if err = c.metadata.Create(ctx, m); !errors.Is(err, es.ErrExists) && !errors.Is(err, es.ErrNotFound) {
+		if err = c.metadata.Create(ctx, m); !errors.Is(err, es.ErrExists) {
 			return m.Version, err
 		}
 	}
@@ -45,30 +44,9 @@ func (c *Claims) Check(ctx context.Context, name string, allows Condition) (last
 	if allows == nil {
 		return 0, nil
 	}
-	newest, last, err := c.Newest(ctx, name)
+	newest, last, err := c.metadata.Newest(ctx, name)
 	if err == nil || errors.Is(err, es.ErrNotFound) {
 		err = allows(newest)
 	}
 	return last, err
-}
-
-// AgainHeader marks a version without content that makes an earlier version the newest again. It contains the number
-// of the earlier version.
-const AgainHeader = "X-Amz-Version-Again"
-
-// Newest returns the newest version of an object, and the highest version number in use. They differ if the last
-// version refers back to an earlier one.
-func (c *Claims) Newest(ctx context.Context, name string) (m es.Metadata, last int64, err error) {
-	m, err = c.metadata.Latest(ctx, name)
-	last = m.Version
-	if number := Again(m); err == nil && number > 0 {
-		m, err = c.metadata.Version(ctx, name, number)
-	}
-	return m, last, err
-}
-
-// Again returns the number of the version that m refers back to, or 0.
-func Again(m es.Metadata) int64 {
-	number, _ := strconv.ParseInt(m.Headers[AgainHeader], 10, 64) // 0 if there is none
-	return number
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gostore/chapter10/apiservice/claims"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/httpd"
 )
 

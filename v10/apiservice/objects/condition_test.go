@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/common/es"
+	"gostore/chapter10/es"
 )
 
 // TestDateConditions checks that a date counts only if it is valid, and if the request has no ETag to compare instead.

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"strconv"
 
+	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -97,7 +97,7 @@ func (h *Service) find(r *http.Request) (m es.Metadata, content hash.Hash, err e
 	if version > 0 {
 		m, err = h.versions.Version(r.Context(), name, version)
 	} else {
-		m, _, err = h.claims.Newest(r.Context(), name)
+		m, _, err = h.versions.Newest(r.Context(), name)
 	}
 	if err == nil && m.Hash == "" {
 		err = es.ErrNotFound

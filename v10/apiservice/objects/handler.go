@@ -14,7 +14,7 @@ import (
 	"gostore/chapter10/apiservice/erasure"
 	"gostore/chapter10/apiservice/placement"
 	"gostore/chapter10/buffers"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/httpd"
 )
 

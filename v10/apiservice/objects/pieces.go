@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 
+	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"gostore/chapter10/apiservice/claims"
 	"gostore/chapter10/apiservice/placement"
+	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -48,7 +48,7 @@ func (h *Service) Put(ctx context.Context, m es.Metadata, content hash.Hash, bod
 		return h.putRegular(ctx, m, content, body, allows)
 	}
 	ready := make(chan error, 1)
-	go func() { ready <- h.versions.Ready(ctx) }()
+	go func() { ready <- h.versions.Ping(ctx) }()
 	verified := hash.NewReader(body, content, m.Size)
 	if _, err := io.ReadFull(verified, object); err != nil {
 		return 0, err
@@ -122,7 +122,7 @@ func Described(r *http.Request) (m es.Metadata, err error) {
 // ask locates the content. At the same time it checks that Elasticsearch responds.
 func (h *Service) ask(ctx context.Context, content hash.Hash) (held placement.Places, err error) {
 	ready := make(chan error, 1)
-	go func() { ready <- h.versions.Ready(ctx) }()
+	go func() { ready <- h.versions.Ping(ctx) }()
 	held, _, err = h.locator.Locate(ctx, content.Hex())
 	return held, cmp.Or(<-ready, err)
 }

@@ -12,8 +12,8 @@ import (
 	"gostore/chapter10/apiservice/erasure"
 	"gostore/chapter10/apiservice/placement"
 	"gostore/chapter10/buffers"
+	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )

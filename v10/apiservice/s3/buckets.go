@@ -5,10 +5,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"encoding/xml"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -18,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/httpd"
 )
 
@@ -36,8 +34,8 @@ const bucketsAge = time.Second
 
 // buckets caches the document that contains all buckets. There are few of them, and each request needs one.
 type buckets struct {
-	documents *es.Documents
-	changing  sync.Mutex // one change at a time, because concurrent ones would fail and retry
+	metadata *es.Client
+	changing sync.Mutex // one change at a time, because concurrent ones would fail and retry
 
 	mu      sync.Mutex
 	known   map[string]bucket
@@ -45,27 +43,25 @@ type buckets struct {
 	changed time.Time // when this service last changed the document
 }
 
-const bucketsID = "buckets"
+// allBuckets is the content of the document.
+type allBuckets struct {
+	Buckets map[string]bucket `json:"buckets"`
+}
 
 // all reads the buckets from Elasticsearch.
-func (b *buckets) all(ctx context.Context) (map[string]bucket, es.Document, error) {
+func (b *buckets) all(ctx context.Context) (map[string]bucket, *es.Document, error) {
 	start := time.Now()
-	found, err := b.documents.Get(ctx, bucketsID)
-	if err != nil {
-		return nil, es.Document{}, err
-	}
-	var content struct{ Object map[string]bucket }
-	if source := found[bucketsID].Source; source != nil {
-		if err := json.Unmarshal(source, &content); err != nil {
-			return nil, es.Document{}, fmt.Errorf("buckets: %w", err)
-		}
+	var content allBuckets
+	document := b.metadata.Document("buckets")
+	if err := document.Load(ctx, &content); err != nil {
+		return nil, nil, err
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if start.After(b.changed) { // otherwise it may have read the state before the change
-		b.known, b.read = maps.Clone(content.Object), start
+		b.known, b.read = maps.Clone(content.Buckets), start
 	}
-	return content.Object, found[bucketsID], nil
+	return content.Buckets, document, nil
 }
 
 // get returns the settings of a bucket, up to bucketsAge old, or the zero value if there is no such bucket.
@@ -95,7 +91,7 @@ func (b *buckets) change(ctx context.Context, do func(map[string]bucket) error) 
 		if err := do(all); err != nil {
 			return err
 		}
-		_, err = b.documents.Put(ctx, bucketsID, document, map[string]any{"object": all})
+		err = document.Save(ctx, allBuckets{all})
 		if errors.Is(err, es.ErrConflict) {
 			continue
 		}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/minio/crc64nvme"
 
-	"gostore/common/es"
+	"gostore/chapter10/es"
 )
 
 // checksums that clients may send, by the last part of the header's name.

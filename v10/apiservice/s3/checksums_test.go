@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/common/es"
+	"gostore/chapter10/es"
 )
 
 // TestWholeOfParts compares the checksum combined from parts with the checksum of the whole. If they differ, clients

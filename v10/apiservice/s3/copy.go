@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"strings"
 
-	"gostore/common/es"
+	"gostore/chapter10/es"
 )
 
 // source returns the version to copy, and a request for that object.

@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"gostore/chapter10/apiservice/signature"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/httpd"
 	"gostore/common/requestid"
 )

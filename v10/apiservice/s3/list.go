@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/hash"
 )
 

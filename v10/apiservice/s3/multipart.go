@@ -15,7 +15,7 @@ import (
 
 	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/apiservice/signature"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 )
 
 // A multipart upload is stored as ordinary objects, outside all buckets:
@@ -69,7 +69,7 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 // upload returns the upload with the request's uploadId.
 func (s *Service) upload(r *request) (m es.Metadata, id string, err error) {
 	id = r.query.Get("uploadId")
-	m, _, err = s.newest(r.Context(), uploadName(r.bucket, r.key, id))
+	m, err = s.newest(r.Context(), uploadName(r.bucket, r.key, id))
 	if errors.Is(err, es.ErrNotFound) || id == "" {
 		err = refuse("NoSuchUpload", "there is no such upload: it may have been completed or aborted")
 	}

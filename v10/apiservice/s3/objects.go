@@ -14,7 +14,7 @@ import (
 
 	"gostore/chapter10/apiservice/claims"
 	"gostore/chapter10/apiservice/objects"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gostore/common/es"
+	"gostore/chapter10/es"
 )
 
 // formatSizes writes the sizes of parts with repeat counts, because nearly all are equal: 8388608x9999,17x1.

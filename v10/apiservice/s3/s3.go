@@ -17,7 +17,7 @@ import (
 	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/apiservice/signature"
 	"gostore/chapter10/apiservice/uploads"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/httpd"
 )
 
@@ -122,7 +122,7 @@ func (r *request) location() string {
 // Handler returns a handler for all paths of a server, because in S3 the first segment of each path is a bucket.
 func (s *Service) Handler() http.Handler {
 	s.handlers = s.operations()
-	s.buckets.documents = s.Metadata.Documents("buckets")
+	s.buckets.metadata = s.Metadata
 	return httpd.Handler(func(w http.ResponseWriter, r *http.Request) error {
 		continueEmpty(w, r)
 		return inXML(r, s.serve(w, r))

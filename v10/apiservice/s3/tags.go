@@ -1,16 +1,15 @@
 package s3
 
 import (
-	"encoding/json"
 	"encoding/xml"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/hash"
 )
 
@@ -22,13 +21,12 @@ type tagging struct {
 }
 
 const (
-	taggingHeader  = "X-Amz-Tagging"
-	maxObjectTags  = 10
-	maxBucketTags  = 50
-	maxTagKey      = 128
-	maxTagValue    = 256
-	allowedInATag  = " _.:/=+-@"
-	tagsOfVersions = "tags"
+	taggingHeader = "X-Amz-Tagging"
+	maxObjectTags = 10
+	maxBucketTags = 50
+	maxTagKey     = 128
+	maxTagValue   = 256
+	allowedInATag = " _.:/=+-@"
 )
 
 // readTags reads the tags in the body of a request.
@@ -94,22 +92,18 @@ func formatTags(tags []tag) string {
 	return values.Encode()
 }
 
-// The tags of a PUT are in the headers of its version. Tags that are set later are in a separate document, because
-// versions never change.
-
-func (s *Service) tagsOf(r *request, m es.Metadata) (string, es.Document, error) {
-	id := tagsID(m)
-	found, err := s.Metadata.Documents(tagsOfVersions).Get(r.Context(), id)
-	if err != nil || found[id].Source == nil {
-		return m.Headers[taggingHeader], found[id], err
-	}
-	var later struct{ Headers map[string]string }
-	err = json.Unmarshal(found[id].Source, &later)
-	return later.Headers[taggingHeader], found[id], err
+// laterTags is the document for tags that are set after the PUT. The tags of the PUT are in the headers of its version,
+// which never changes.
+type laterTags struct {
+	Tags string `json:"tags"`
 }
 
-func tagsID(m es.Metadata) string {
-	return hash.Of([]byte(m.Name)).Hex() + "_" + strconv.FormatInt(m.Version, 10)
+// tagsOf returns the current tags of a version, and the document to change them in.
+func (s *Service) tagsOf(r *request, m es.Metadata) (string, *es.Document, error) {
+	document := s.Metadata.Document(fmt.Sprintf("tags:%s:%d", hash.Of([]byte(m.Name)).Hex(), m.Version))
+	current := laterTags{m.Headers[taggingHeader]}
+	err := document.Load(r.Context(), &current)
+	return current.Tags, document, err
 }
 
 func (s *Service) getTags(w http.ResponseWriter, r *request) error {
@@ -149,12 +143,11 @@ func (s *Service) changeTags(w http.ResponseWriter, r *request, tags string) err
 	m, err := s.wanted(w, r)
 	r.showVersion(w, m)
 	for err == nil {
-		var was es.Document
-		if _, was, err = s.tagsOf(r, m); err != nil {
+		var document *es.Document
+		if _, document, err = s.tagsOf(r, m); err != nil {
 			return err
 		}
-		content := map[string]any{"headers": map[string]string{taggingHeader: tags}}
-		_, err = s.Metadata.Documents(tagsOfVersions).Put(r.Context(), tagsID(m), was, content)
+		err = document.Save(r.Context(), laterTags{tags})
 		if !errors.Is(err, es.ErrConflict) {
 			return err
 		}

@@ -3,11 +3,11 @@ package s3
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
-	"gostore/chapter10/apiservice/claims"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 )
 
 // Tidy removes versions that clients can no longer see: those that were replaced in a bucket without versioning, and
@@ -64,58 +64,55 @@ func (s *Service) uploadsIn(ctx context.Context, prefix string, uploadOf func(na
 
 // removeAll removes all versions of names with a prefix, and adds their number to contents.
 func (s *Service) removeAll(ctx context.Context, prefix string, contents *int64) error {
-	last := ""
+	var batch []es.Metadata
 	for m, err := range s.all(ctx, prefix, es.Position{}) {
+		if err == nil && len(batch) == pageSize {
+			batch, err = nil, s.Metadata.RemoveVersions(ctx, batch...)
+		}
 		if err != nil {
 			return err
 		}
-		if m.Name != last { // the newest
-			if _, err := s.Metadata.Raise(ctx, m.Name, m.Version+1); err != nil {
-				return err
-			}
-		}
+		batch = append(batch, m)
 		*contents++
-		last = m.Name
 	}
-	return nil
+	return s.Metadata.RemoveVersions(ctx, batch...)
 }
 
-// maxHidden bounds the memory for one name. The next pass removes the rest.
-const maxHidden = 1000
-
-// removeHidden removes hidden versions. If a name has no visible version, removeHidden removes all its versions.
+// removeHidden removes replaced versions "null", and adds their number to contents. It also removes the versions that
+// hide a deleted object, so that listings need not skip its name forever.
 func (s *Service) removeHidden(ctx context.Context, contents *int64) error {
-	var history History
-	var newest es.Metadata
-	var hidden []int64 // except the newest version
-	seen := false      // whether the name has a visible version
-	remove := func() error {
-		if newest.Name != "" && !seen {
-			_, err := s.Metadata.Raise(ctx, newest.Name, newest.Version+1)
-			return err
-		}
-		if len(hidden) == 0 {
-			return nil
-		}
-		return s.Metadata.Remove(ctx, newest.Name, hidden...)
+	if err := s.refreshed(ctx); err != nil {
+		return err
 	}
+	var history History
+	var replaced, hiding []es.Metadata
 	for m, err := range s.all(ctx, "", es.Position{}) {
-		if err == nil && m.Name != newest.Name {
-			err = remove()
-			newest, hidden, seen = m, nil, false
-		}
-		if err != nil {
-			return err
+		if err == nil && len(replaced)+len(hiding) == pageSize {
+			replaced, hiding, err = nil, nil, s.removeBatch(ctx, replaced, hiding)
 		}
 		switch {
-		case history.Shows(m):
-			seen = true
-		case claims.Again(m) > 0 && m.Version == newest.Version:
-			seen = true // keep it: it refers to the newest version
-		case m.Version != newest.Version && len(hidden) < maxHidden:
-			hidden = append(hidden, m.Version)
+		case err != nil:
+			return err
+		case history.replaces(m):
+			replaced = append(replaced, m)
 			*contents++
+		case !history.Shows(m):
+			hiding = append(hiding, m)
 		}
 	}
-	return remove()
+	return s.removeBatch(ctx, replaced, hiding)
+}
+
+// removeBatch removes the replaced versions, and then those in hiding that have nothing left to hide.
+func (s *Service) removeBatch(ctx context.Context, replaced, hiding []es.Metadata) error {
+	if err := s.Metadata.RemoveVersions(ctx, replaced...); err != nil {
+		return err
+	}
+	hiding = slices.DeleteFunc(hiding, func(m es.Metadata) bool {
+		for range s.Metadata.Before(ctx, m.Name, m.Version) { // by ID, because the listing may have missed a version
+			return true // also after an error: the next pass tries again
+		}
+		return false
+	})
+	return s.Metadata.RemoveVersions(ctx, hiding...)
 }

@@ -13,17 +13,13 @@ import (
 	"sync"
 	"unicode"
 
-	"gostore/chapter10/apiservice/claims"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 )
 
-// Versions never change. To hide, replace or restore an object, the store adds a version:
+// Versions never change, but they can be removed. To hide or replace an object, the store adds a version:
 //
-//   - A version without content is a delete marker if it has markerHeader or no headers. Otherwise it hides the
-//     object, or refers back to an earlier version.
+//   - A version without content is a delete marker if it has markerHeader or no headers. Otherwise it hides the object.
 //   - In a bucket without versioning, all versions have the ID "null". Only the newest of them is visible.
-//   - If the newest version is deleted for good, the one before it becomes the newest again. The store then adds a
-//     version without content that refers back to it.
 const (
 	versionHeader = "X-Amz-Version-Id"
 	markerHeader  = "X-Amz-Delete-Marker"
@@ -38,18 +34,20 @@ func idOf(m es.Metadata) string {
 	return strconv.FormatInt(m.Version, 10)
 }
 
+func isNull(m es.Metadata) bool { return idOf(m) == nullID }
+
 // isMarker reports whether a version is a delete marker. The native API adds delete markers without headers.
 func isMarker(m es.Metadata) bool {
 	return m.Hash == "" && (len(m.Headers) == 0 || m.Headers[markerHeader] != "")
 }
 
-// newest returns the newest visible version, which may be a delete marker, and the highest version number in use.
-func (s *Service) newest(ctx context.Context, name string) (m es.Metadata, last int64, err error) {
-	m, last, err = s.Claims.Newest(ctx, name)
+// newest returns the newest visible version, which may be a delete marker.
+func (s *Service) newest(ctx context.Context, name string) (es.Metadata, error) {
+	m, _, err := s.Metadata.Newest(ctx, name)
 	if err == nil && m.Hash == "" && !isMarker(m) {
 		err = es.ErrNotFound
 	}
-	return m, last, err
+	return m, err
 }
 
 // version returns the version with the given ID.
@@ -76,10 +74,7 @@ func (s *Service) version(ctx context.Context, name, id string) (es.Metadata, er
 
 // nullVersion returns the newest version with the ID "null".
 func (s *Service) nullVersion(ctx context.Context, name string) (es.Metadata, error) {
-	m, err := s.Metadata.Latest(ctx, name)
-	for err == nil && (idOf(m) != nullID || claims.Again(m) > 0) {
-		m, err = s.Metadata.Before(ctx, name, m.Version)
-	}
+	m, _, err := s.Metadata.NewestFunc(ctx, name, isNull)
 	if err == nil && m.Hash == "" && !isMarker(m) {
 		err = es.ErrNotFound
 	}
@@ -95,7 +90,7 @@ func (s *Service) wanted(w http.ResponseWriter, r *request) (m es.Metadata, err 
 	if id != "" {
 		m, err = s.version(r.Context(), r.name(), id)
 	} else {
-		m, _, err = s.newest(r.Context(), r.name())
+		m, err = s.newest(r.Context(), r.name())
 	}
 	if err != nil || !isMarker(m) {
 		return m, err
@@ -122,16 +117,16 @@ type History struct {
 func (h *History) Shows(m es.Metadata) bool {
 	if m.Name != h.name {
 		*h = History{name: m.Name, latest: m.Version}
-		if number := claims.Again(m); number > 0 {
-			h.latest = number
-		}
 	}
-	if claims.Again(m) > 0 || idOf(m) == nullID && h.hasNull {
+	if h.replaces(m) {
 		return false
 	}
-	h.hasNull = h.hasNull || idOf(m) == nullID
+	h.hasNull = h.hasNull || isNull(m)
 	return m.Hash != "" || isMarker(m)
 }
+
+// replaces reports whether m is a version "null", and Shows has seen a newer one.
+func (h *History) replaces(m es.Metadata) bool { return m.Name == h.name && h.hasNull && isNull(m) }
 
 // entry is a version in a list.
 type entry struct {
@@ -145,7 +140,7 @@ func (s *Service) versions(ctx context.Context, prefix string, after es.Position
 	return func(yield func(entry, error) bool) {
 		var h History
 		if after.Version > 0 && after.Version < math.MaxInt64 { // it starts between two versions of a name
-			newest, _, err := s.newest(ctx, after.Name)
+			newest, err := s.newest(ctx, after.Name)
 			if err != nil && !errors.Is(err, es.ErrNotFound) {
 				yield(entry{}, err)
 				return
@@ -231,7 +226,7 @@ func (s *Service) delete(r *request, key, id string) (deleted, error) {
 		marker.Headers[markerHeader], marker.Headers[versionHeader] = "true", nullID
 	default:
 		marker.Headers[versionHeader] = nullID
-		if _, _, err := s.newest(r.Context(), name); err != nil {
+		if _, err := s.newest(r.Context(), name); err != nil {
 			if errors.Is(err, es.ErrNotFound) {
 				err = nil // there is nothing to delete
 			}
@@ -251,7 +246,7 @@ func (s *Service) deleteVersion(ctx context.Context, name, key, id string) (dele
 	m, err := s.version(ctx, name, id)
 	var refused *Error
 	if errors.As(err, &refused) && refused.Code == "NoSuchVersion" {
-		return done, s.settle(ctx, name) // another request may have removed it but not settled yet
+		return done, nil
 	}
 	if err != nil {
 		return done, err
@@ -259,59 +254,30 @@ func (s *Service) deleteVersion(ctx context.Context, name, key, id string) (dele
 	if isMarker(m) {
 		done.DeleteMarker, done.DeleteMarkerVersionId = true, id
 	}
-	if err := s.Metadata.Remove(ctx, name, m.Version); err != nil {
-		return done, err
+	if isNull(m) {
+		if err := s.removeReplaced(ctx, m); err != nil {
+			return done, err
+		}
 	}
-	return done, s.settle(ctx, name)
+	return done, s.Metadata.RemoveVersions(ctx, m)
 }
 
-// settle makes an earlier version the newest again if the newest one was removed. Other requests may remove versions at
-// the same time, so it repeats until there is nothing left to do.
-func (s *Service) settle(ctx context.Context, name string) error {
-	for {
-		last, err := s.Metadata.Latest(ctx, name)
-		if err != nil {
-			return ignore(err, es.ErrNotFound)
+// removeReplaced removes the versions "null" that m has replaced. They must be gone before m is removed, or one of them
+// would reappear. One request for all would not do, because Elasticsearch may carry out only a part of it.
+func (s *Service) removeReplaced(ctx context.Context, m es.Metadata) error {
+	var replaced []es.Metadata
+	for older, err := range s.Metadata.Before(ctx, m.Name, m.Version) {
+		if err == nil && len(replaced) == pageSize {
+			replaced, err = nil, s.Metadata.RemoveVersions(ctx, replaced...)
 		}
-		number := cmp.Or(claims.Again(last), last.Version)
-		if _, err := s.Metadata.Version(ctx, name, number); !errors.Is(err, es.ErrNotFound) {
-			return err
-		}
-		removed, err := s.Metadata.Added(ctx, name, number)
 		if err != nil {
 			return err
 		}
-		next, err := s.before(ctx, removed)
-		if err != nil {
-			return err
-		}
-		next.Version = last.Version + 1
-		if err := s.Metadata.Create(ctx, next); ignore(err, es.ErrExists) != nil {
-			return err
+		if isNull(older) {
+			replaced = append(replaced, older)
 		}
 	}
-}
-
-// before returns a new version that refers back to the visible version before m. If there is none, the new version
-// hides the object.
-func (s *Service) before(ctx context.Context, m es.Metadata) (es.Metadata, error) {
-	before, err := s.Metadata.Before(ctx, m.Name, m.Version)
-	for err == nil && (before.Hash == "" && !isMarker(before) || idOf(before) == nullID && idOf(m) == nullID) {
-		before, err = s.Metadata.Before(ctx, m.Name, before.Version)
-	}
-	headers := map[string]string{claims.AgainHeader: strconv.FormatInt(before.Version, 10)}
-	if errors.Is(err, es.ErrNotFound) {
-		headers, err = map[string]string{versionHeader: nullID}, nil
-	}
-	return es.Metadata{Name: m.Name, Headers: headers}, err
-}
-
-// ignore returns err, or nil if it is the expected error.
-func ignore(err, expected error) error {
-	if errors.Is(err, expected) {
-		return nil
-	}
-	return err
+	return s.Metadata.RemoveVersions(ctx, replaced...)
 }
 
 const (

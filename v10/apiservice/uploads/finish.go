@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gostore/chapter10/apiservice/objects"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/hash"
 )
 
@@ -46,12 +46,12 @@ func (u *upload) create(ctx context.Context, next es.Record) error {
 			if !errors.Is(err, es.ErrExists) {
 				return err
 			}
-			found, err := u.metadata.Version(ctx, m.Name, m.Version)
+			found, err := u.metadata.VersionOrStub(ctx, m.Name, m.Version)
 			if err != nil || found.Upload == m.Upload {
 				return err
 			}
 		}
-		newest, last, err := u.claims.Newest(ctx, m.Name)
+		newest, last, err := u.metadata.Newest(ctx, m.Name)
 		if errors.Is(err, es.ErrNotFound) {
 			err = nil
 		}

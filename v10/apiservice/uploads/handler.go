@@ -25,8 +25,8 @@ import (
 	"gostore/chapter10/apiservice/claims"
 	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/buffers"
+	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
-	"gostore/common/es"
 	"gostore/common/httpd"
 	"gostore/common/names"
 )

@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"gostore/chapter10/apiservice/objects"
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/httpd"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"gostore/chapter10/apiservice/claims"
+	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )

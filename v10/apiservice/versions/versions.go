@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"gostore/common/es"
+	"gostore/chapter10/es"
 	"gostore/common/httpd"
 	"gostore/common/names"
 )

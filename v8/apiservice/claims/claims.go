@@ -16,8 +16,8 @@ import (
 	"gostore/chapter8/apiservice/locate"
 	"gostore/chapter8/apiservice/objectstream"
 	"gostore/chapter8/apiservice/placement"
+	"gostore/chapter8/es"
 	"gostore/chapter8/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )

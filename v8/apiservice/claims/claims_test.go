@@ -15,7 +15,7 @@ import (
 
 	"gostore/chapter8/apiservice/objectstream"
 	"gostore/chapter8/apiservice/placement"
-	"gostore/common/es"
+	"gostore/chapter8/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gostore/chapter8/apiservice/claims"
-	"gostore/common/es"
+	"gostore/chapter8/es"
 	"gostore/common/httpd"
 )
 

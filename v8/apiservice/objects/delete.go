@@ -3,7 +3,7 @@ package objects
 import (
 	"net/http"
 
-	"gostore/common/es"
+	"gostore/chapter8/es"
 	"gostore/common/names"
 )
 

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strconv"
 
+	"gostore/chapter8/es"
 	"gostore/chapter8/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -62,7 +62,7 @@ func (h *handler) find(r *http.Request) (m es.Metadata, content hash.Hash, err e
 	if version > 0 {
 		m, err = h.versions.Version(r.Context(), name, version)
 	} else {
-		m, err = h.versions.Latest(r.Context(), name)
+		m, _, err = h.versions.Newest(r.Context(), name)
 	}
 	if err == nil && m.Hash == "" {
 		err = es.ErrNotFound

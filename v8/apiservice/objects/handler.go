@@ -11,7 +11,7 @@ import (
 	"net/http"
 
 	"gostore/chapter8/apiservice/claims"
-	"gostore/common/es"
+	"gostore/chapter8/es"
 	"gostore/common/httpd"
 )
 

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 
+	"gostore/chapter8/es"
 	"gostore/chapter8/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"gostore/chapter8/apiservice/placement"
+	"gostore/chapter8/es"
 	"gostore/chapter8/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"

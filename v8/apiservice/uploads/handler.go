@@ -24,8 +24,8 @@ import (
 
 	"gostore/chapter8/apiservice/claims"
 	"gostore/chapter8/apiservice/objects"
+	"gostore/chapter8/es"
 	"gostore/chapter8/rs"
-	"gostore/common/es"
 	"gostore/common/httpd"
 	"gostore/common/names"
 )

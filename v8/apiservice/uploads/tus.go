@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"gostore/chapter8/apiservice/objects"
-	"gostore/common/es"
+	"gostore/chapter8/es"
 	"gostore/common/httpd"
 )
 

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"time"
 
+	"gostore/chapter8/es"
 	"gostore/chapter8/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )

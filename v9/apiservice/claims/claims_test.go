@@ -15,7 +15,7 @@ import (
 
 	"gostore/chapter9/apiservice/objectstream"
 	"gostore/chapter9/apiservice/placement"
-	"gostore/common/es"
+	"gostore/chapter9/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"gostore/common/es"
+	"gostore/chapter9/es"
 )
 
 // Condition returns an error if the request must not add a version after the newest one. If the object has no version,
@@ -27,26 +27,26 @@ func (c *Claims) Add(ctx context.Context, m es.Metadata, allows Condition) (vers
 		return c.metadata.Add(ctx, m)
 	}
 	for {
-		newest, err := c.Check(ctx, m.Name, allows)
+		last, err := c.Check(ctx, m.Name, allows)
 		if err != nil {
 			return 0, err
 		}
-		m.Version = newest.Version + 1
-		if err = c.metadata.Create(ctx, m); !errors.Is(err, es.ErrExists) && !errors.Is(err, es.ErrNotFound) {
+		m.Version = last + 1
+		if err = c.metadata.Create(ctx, m); !errors.Is(err, es.ErrExists) {
 			return m.Version, err
 		}
 	}
 }
 
-// Check returns the newest version of an object, or an error if the condition is not met. Without a condition it does
-// nothing.
-func (c *Claims) Check(ctx context.Context, name string, allows Condition) (newest es.Metadata, err error) {
+// Check returns the highest version number of an object, or an error if the condition is not met. Without a condition
+// it does nothing.
+func (c *Claims) Check(ctx context.Context, name string, allows Condition) (last int64, err error) {
 	if allows == nil {
-		return newest, nil
+		return 0, nil
 	}
-	newest, err = c.metadata.Latest(ctx, name)
+	newest, last, err := c.metadata.Newest(ctx, name)
 	if err == nil || errors.Is(err, es.ErrNotFound) {
 		err = allows(newest)
 	}
-	return newest, err
+	return last, err
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/common/es"
+	"gostore/chapter9/es"
 )
 
 // TestWriters checks that a writer waits only for its own name and only until its deadline, and that no queue is left.

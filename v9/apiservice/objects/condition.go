@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gostore/chapter9/apiservice/claims"
-	"gostore/common/es"
+	"gostore/chapter9/es"
 	"gostore/common/httpd"
 )
 

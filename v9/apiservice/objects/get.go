@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strconv"
 
+	"gostore/chapter9/es"
 	"gostore/chapter9/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -69,7 +69,7 @@ func (h *handler) find(r *http.Request) (m es.Metadata, content hash.Hash, err e
 	if version > 0 {
 		m, err = h.versions.Version(r.Context(), name, version)
 	} else {
-		m, err = h.versions.Latest(r.Context(), name)
+		m, _, err = h.versions.Newest(r.Context(), name)
 	}
 	if err == nil && m.Hash == "" {
 		err = es.ErrNotFound

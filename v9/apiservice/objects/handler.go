@@ -14,7 +14,7 @@ import (
 	"gostore/chapter9/apiservice/erasure"
 	"gostore/chapter9/apiservice/placement"
 	"gostore/chapter9/buffers"
-	"gostore/common/es"
+	"gostore/chapter9/es"
 	"gostore/common/httpd"
 )
 

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 
+	"gostore/chapter9/es"
 	"gostore/chapter9/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 )
 

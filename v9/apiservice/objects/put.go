@@ -9,8 +9,8 @@ import (
 	"strconv"
 
 	"gostore/chapter9/apiservice/placement"
+	"gostore/chapter9/es"
 	"gostore/chapter9/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -89,7 +89,7 @@ func Described(r *http.Request) (m es.Metadata, err error) {
 // ask locates the content. At the same time it checks that Elasticsearch responds.
 func (h *handler) ask(ctx context.Context, content hash.Hash) (held placement.Places, err error) {
 	ready := make(chan error, 1)
-	go func() { ready <- h.versions.Ready(ctx) }()
+	go func() { ready <- h.versions.Ping(ctx) }()
 	held, _, err = h.locator.Locate(ctx, content.Hex())
 	return held, cmp.Or(<-ready, err)
 }

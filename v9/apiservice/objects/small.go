@@ -12,8 +12,8 @@ import (
 	"gostore/chapter9/apiservice/erasure"
 	"gostore/chapter9/apiservice/placement"
 	"gostore/chapter9/buffers"
+	"gostore/chapter9/es"
 	"gostore/chapter9/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
@@ -62,7 +62,7 @@ func (h *handler) putSmall(w http.ResponseWriter, r *http.Request, m es.Metadata
 		return 0, errFallback
 	}
 	ready := make(chan error, 1)
-	go func() { ready <- h.versions.Ready(r.Context()) }()
+	go func() { ready <- h.versions.Ping(r.Context()) }()
 	if _, err := io.ReadFull(hash.NewReader(httpd.NewBody(w, r), content, m.Size), object); err != nil {
 		return 0, err
 	}

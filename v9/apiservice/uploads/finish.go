@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gostore/chapter9/apiservice/objects"
-	"gostore/common/es"
+	"gostore/chapter9/es"
 	"gostore/common/hash"
 )
 
@@ -41,7 +41,7 @@ func (u *upload) finish(ctx context.Context) error {
 			if !errors.Is(err, es.ErrExists) {
 				return err
 			}
-			found, err := u.metadata.Version(ctx, m.Name, m.Version)
+			found, err := u.metadata.VersionOrStub(ctx, m.Name, m.Version)
 			if err != nil || found.Upload == m.Upload {
 				return err
 			}

@@ -24,8 +24,8 @@ import (
 
 	"gostore/chapter9/apiservice/claims"
 	"gostore/chapter9/apiservice/objects"
+	"gostore/chapter9/es"
 	"gostore/chapter9/rs"
-	"gostore/common/es"
 	"gostore/common/httpd"
 	"gostore/common/names"
 )

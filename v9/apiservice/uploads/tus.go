@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"gostore/chapter9/apiservice/objects"
-	"gostore/common/es"
+	"gostore/chapter9/es"
 	"gostore/common/httpd"
 )
 

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"time"
 
+	"gostore/chapter9/es"
 	"gostore/chapter9/rs"
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )

@@ -1,0 +1,46 @@
+package es
+
+import (
+	"context"
+
+	"github.com/olivere/elastic/v7"
+)
+
+// stub replaces a removed version under the same ID. So no number is used twice, and Latest finds no gap. A stub has no
+// name and no hash, so searches skip it.
+type stub struct {
+	Version     int64  `json:"version"`
+	Removed     bool   `json:"removed"`
+	Upload      string `json:"upload,omitempty"`      // so that a retried upload does not add its version again
+	RemovedHash string `json:"removedHash,omitempty"` // explains why this content may be an orphan
+}
+
+// RemoveVersions removes versions for good, with one request and in any order. After an error, some may be gone.
+func (c *Client) RemoveVersions(ctx context.Context, versions ...Metadata) error {
+	if len(versions) == 0 {
+		return nil
+	}
+	bulk := c.es.Bulk().Index(c.index)
+	for _, m := range versions {
+		bulk.Add(elastic.NewBulkIndexRequest().Id(m.id()).Doc(stub{m.Version, true, m.Upload, m.Hash}))
+	}
+	answer, err := bulk.Do(ctx)
+	if err == nil && len(answer.Failed()) > 0 {
+		err = &elastic.Error{Status: answer.Failed()[0].Status, Details: answer.Failed()[0].Error}
+	}
+	return explained("remove versions", err)
+}
+
+// Release moves the hash of an upload's record to RemovedHash, so that the record no longer protects that content.
+func (c *Client) Release(ctx context.Context, r Record) error {
+	id := recordID(r.Upload, r.Number)
+	r.Hash, r.RemovedHash = "", r.Hash
+	_, err := c.es.Index().Index(c.uploads()).Id(id).BodyJson(r).Do(ctx)
+	return explained("release "+id, err)
+}
+
+// addRemovedHash makes removedHash searchable. Earlier chapters refuse an index that has this field.
+func (c *Client) addRemovedHash(ctx context.Context, index string) error {
+	_, err := c.es.PutMapping().Index(index).BodyString(`{"properties": {"removedHash": {"type": "keyword"}}}`).Do(ctx)
+	return explained("add removedHash to the mapping of "+index, err)
+}
