@@ -16,7 +16,8 @@ import (
 
 // breakageForm is how an exercise in "Break it" begins, with ~ for a backtick. It names its test either after -run or
 // after "fails in".
-const breakageForm = `^\d+\. In \[(\S+)\]\(\S+\), in ~(\S+)~, (?:replace|remove) (the last )?~([^~]+)~(?: by ~([^~]+)~)?\. ` +
+const breakageForm = `^\d+\. In \[(\S+)\]\(\S+\), in ~(\S+)~, ` +
+	`(?:replace|remove) (the last )?~([^~]+)~(?: by ~([^~]+)~)?\. ` +
 	`~go test (\S+)(?: -run '?([\w/]+)\$?'?~ fails|~ fails in ~([\w/]+)~)`
 
 // breakage is an exercise in "Break it": a change to one declaration, and the test that notices it.
