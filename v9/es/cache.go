@@ -23,6 +23,10 @@ func (c *Client) start(ctx context.Context, name string) (m Metadata, isLatest b
 		}
 	}
 	found, err := c.versions(ctx, name, number, number+1)
+	if cached && err == nil && len(found) == 0 { // the index was restored
+		c.numbers.Remove(name)
+		return c.start(ctx, name)
+	}
 	if len(found) > 0 {
 		m = found[len(found)-1]
 	}

@@ -68,7 +68,7 @@ func (u *upload) finish(ctx context.Context) error {
 // received bytes have the wrong hash, version ends the upload and returns an error.
 func (u *upload) version(ctx context.Context) (next es.Record, err error) {
 	if u.last.Object != nil {
-		return u.last, nil
+		return u.recorded(ctx)
 	}
 	m := *u.first.Object
 	if m.Hash != "" {
@@ -90,6 +90,20 @@ func (u *upload) version(ctx context.Context) (next es.Record, err error) {
 		m.List = next.Hash
 	}
 	return next, err
+}
+
+// recorded returns the version that an earlier request has recorded. If the versions were restored from an older
+// snapshot since then, its number may leave a gap, so it needs a new one.
+func (u *upload) recorded(ctx context.Context) (es.Record, error) {
+	next, m := u.last, *u.last.Object
+	latest, err := u.metadata.Latest(ctx, m.Name)
+	if err != nil && !errors.Is(err, es.ErrNotFound) {
+		return next, err
+	}
+	if m.Version-1 > latest.Version {
+		m.Version, next.Object = 0, &m
+	}
+	return next, nil
 }
 
 // pieces returns the pieces of the object in order. It starts from the last one, because each record has the number of
