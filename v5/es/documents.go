@@ -21,7 +21,7 @@ func (c *Client) Create(ctx context.Context, m Metadata) error {
 // Version returns one version of an object, or ErrNotFound.
 func (c *Client) Version(ctx context.Context, name string, version int64) (Metadata, error) {
 	id := Metadata{Name: name, Version: version}.id()
-	found, err := c.es.Get().Index(c.index).Id(id).Do(ctx)
+	found, err := retryRead(ctx, c.es.Get().Index(c.index).Id(id).Do)
 	if err != nil {
 		return Metadata{}, explained("get "+id, err)
 	}
@@ -95,7 +95,7 @@ func (c *Client) find(ctx context.Context, search *elastic.SearchService) (*elas
 	if _, err := c.Store(ctx); err != nil { // Elasticsearch may have been down when the service started
 		return nil, err
 	}
-	found, err := search.AllowPartialSearchResults(false).Do(ctx)
+	found, err := retryRead(ctx, search.AllowPartialSearchResults(false).Do)
 	if err == nil && (found.TimedOut || found.Shards != nil && found.Shards.Failed > 0) {
 		return nil, errPartial
 	}

@@ -29,7 +29,7 @@ func (d *Document) Load(ctx context.Context, v any) error {
 	if err := d.open(ctx); err != nil {
 		return err
 	}
-	found, err := d.client.es.Get().Index(d.index).Id(d.id).Do(ctx)
+	found, err := retryRead(ctx, d.client.es.Get().Index(d.index).Id(d.id).Do)
 	if err = explained("get "+d.id, err); errors.Is(err, ErrNotFound) {
 		d.seq, d.term = nil, nil
 		return nil

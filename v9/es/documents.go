@@ -37,7 +37,7 @@ func (c *Client) Version(ctx context.Context, name string, version int64) (Metad
 // VersionOrStub is like Version, but returns the stub of a removed version.
 func (c *Client) VersionOrStub(ctx context.Context, name string, version int64) (Metadata, error) {
 	id := Metadata{Name: name, Version: version}.id()
-	found, err := c.es.Get().Index(c.index).Id(id).Do(ctx)
+	found, err := retryRead(ctx, c.es.Get().Index(c.index).Id(id).Do)
 	if err != nil {
 		return Metadata{}, explained("get "+id, err)
 	}
@@ -108,7 +108,7 @@ func (c *Client) find(ctx context.Context, search *elastic.SearchService) (*elas
 	if _, err := c.Store(ctx); err != nil { // Elasticsearch may have been down when the service started
 		return nil, err
 	}
-	found, err := search.AllowPartialSearchResults(false).Do(ctx)
+	found, err := retryRead(ctx, search.AllowPartialSearchResults(false).Do)
 	if err == nil && (found.TimedOut || found.Shards != nil && found.Shards.Failed > 0) {
 		return nil, errPartial
 	}
@@ -123,18 +123,30 @@ func (c *Client) getAll(ctx context.Context, index string, numbers []int64, id f
 		for _, number := range some {
 			request.Add(elastic.NewMultiGetItem().Index(index).Id(id(number)))
 		}
-		answer, err := request.Do(ctx)
+		answer, err := retryRead(ctx, func(ctx context.Context) (*elastic.MgetResponse, error) {
+			return allOrError(request.Do(ctx))
+		})
 		if err != nil {
 			return nil, explained("get "+id(some[0]), err)
 		}
 		for _, doc := range answer.Docs {
-			if doc.Error != nil {
-				return nil, explained("get "+doc.Id, &elastic.Error{Status: http.StatusServiceUnavailable, Details: doc.Error})
-			}
 			if doc.Found {
 				found = append(found, doc)
 			}
 		}
 	}
 	return found, nil
+}
+
+// allOrError returns an error if any document could not be read. Elasticsearch responds with 200 even then.
+func allOrError(answer *elastic.MgetResponse, err error) (*elastic.MgetResponse, error) {
+	if err != nil {
+		return nil, err
+	}
+	for _, doc := range answer.Docs {
+		if doc.Error != nil {
+			return nil, &elastic.Error{Status: http.StatusServiceUnavailable, Details: doc.Error}
+		}
+	}
+	return answer, nil
 }
