@@ -14,6 +14,8 @@
 //	console 1        the same in terminal 1, or 3, where a program keeps running: the test waits
 //	                 for its output. A block without a line that begins with "$ " is more of that
 //	                 output. ^C is Ctrl-C.
+//	shellsession     like console, but it needs the real Elasticsearch: metadata_test.go runs it with
+//	                 STACK=docker
 //	go FILE NAME     a function, method (Type.Name), type or constant of the file
 //	text FILE        consecutive lines of a file, possibly in a comment
 //	sh               commands that readers may run elsewhere; not run here, but a lesson's have a button on the
