@@ -45,21 +45,18 @@ func (s *Service) source(w http.ResponseWriter, r *request) (*request, es.Metada
 	return from, m, err
 }
 
-// checkSource evaluates the conditions for the source of a copy.
+// checkSource evaluates the conditions for the source of a copy. Like a GET, it ignores malformed dates.
 func checkSource(header http.Header, m es.Metadata) error {
 	const prefix = "X-Amz-Copy-Source-If-"
 	tag := strings.Trim(etag(m), `"`)
-	since := func(name string) bool {
-		at, err := http.ParseTime(header.Get(prefix + name))
-		return err == nil && modified(m).After(at)
-	}
 	match, none := header.Get(prefix+"Match"), header.Get(prefix+"None-Match")
-	unmodified, changed := header.Get(prefix+"Unmodified-Since"), header.Get(prefix+"Modified-Since")
+	unmodified, errUnmodified := http.ParseTime(header.Get(prefix + "Unmodified-Since"))
+	changed, errChanged := http.ParseTime(header.Get(prefix + "Modified-Since"))
 	switch {
 	case match != "" && strings.Trim(match, `"`) != tag,
-		match == "" && unmodified != "" && since("Unmodified-Since"),
+		match == "" && errUnmodified == nil && modified(m).After(unmodified),
 		none != "" && strings.Trim(none, `"`) == tag,
-		none == "" && changed != "" && !since("Modified-Since"):
+		none == "" && errChanged == nil && !modified(m).After(changed):
 		return refuse("PreconditionFailed", "the source is not what the conditions ask for")
 	}
 	return nil
