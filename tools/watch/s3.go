@@ -69,7 +69,7 @@ func (t *traffic) operations() map[string]int {
 
 // buckets returns the names of all buckets. One document lists them.
 func (p *Page) buckets(ctx context.Context, client *http.Client) []string {
-	url := p.cfg.Servers.URLs().Elasticsearch + "/" + p.cfg.Cluster.Index() + "-buckets/_doc/buckets"
+	url := p.cfg.Servers.URLs().Elasticsearch + "/" + p.cfg.Cluster.Index() + "/_doc/buckets"
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil
@@ -80,10 +80,10 @@ func (p *Page) buckets(ctx context.Context, client *http.Client) []string {
 	}
 	defer response.Body.Close() // the rest is not needed
 	var found struct {
-		Source struct{ Object map[string]any } `json:"_source"`
+		Source struct{ Buckets map[string]any } `json:"_source"`
 	}
 	if json.NewDecoder(response.Body).Decode(&found) != nil {
 		return nil
 	}
-	return append([]string{}, slices.Sorted(maps.Keys(found.Source.Object))...)
+	return append([]string{}, slices.Sorted(maps.Keys(found.Source.Buckets))...)
 }
