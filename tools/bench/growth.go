@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +17,6 @@ import (
 	gopsprocess "github.com/shirou/gopsutil/v4/process"
 	"golang.org/x/sync/errgroup"
 
-	"gostore/common/es"
 	"gostore/common/hash"
 	"gostore/tools/cluster"
 )
@@ -144,12 +142,8 @@ func addVersions(ctx context.Context, t *target, from, to int) error {
 	for part := from; part < to; part += bulk {
 		var lines strings.Builder
 		for i := part; i < min(part+bulk, to); i++ {
-			name := fmt.Sprintf("grow-%d", i)
-			document, err := json.Marshal(es.Metadata{Name: name, Version: 1, Size: 1, Hash: content(i).String()})
-			if err != nil {
-				return err
-			}
-			fmt.Fprintf(&lines, "{\"create\":{\"_id\":%q}}\n%s\n", name+"_1", document)
+			fmt.Fprintf(&lines, `{"create":{"_id":"grow-%d_1"}}`+"\n", i)
+			fmt.Fprintf(&lines, `{"name":"grow-%d","version":1,"size":1,"hash":%q}`+"\n", i, content(i).String())
 		}
 		if err := post(ctx, t.metadata+"/_bulk", lines.String()); err != nil {
 			return err

@@ -3,10 +3,8 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,8 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"gostore/common/es"
-	"gostore/common/metrics"
 	"gostore/tools/cluster"
 	"gostore/tools/locale"
 	"gostore/tools/stack"
@@ -93,22 +89,6 @@ func serversFor(ctx context.Context, o options) (stack.Servers, error) {
 		BrokerOnly: cluster.BrokerOnly(o.chapter),
 		Log:        func(line string) { fmt.Println(line) },
 	})
-}
-
-// checkMetadata returns an error if Elasticsearch has the wrong version, requires a password, has a full disk, or
-// cannot be used for another reason. API services would wait until somebody repairs it. The check uses its own
-// index.
-func checkMetadata(ctx context.Context, servers stack.Servers) error {
-	if servers == nil || servers.URLs().Elasticsearch == "" {
-		return nil
-	}
-	url, name := servers.URLs().Elasticsearch, "gostore-"+strings.ToLower(rand.Text()[:8])
-	c, err := es.New(es.Config{URL: url, Index: name}, metrics.New(), slog.New(slog.DiscardHandler))
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	return cmp.Or(c.Ready(ctx), stack.DeleteIndices(url, name))
 }
 
 func closeServers(servers stack.Servers) error {

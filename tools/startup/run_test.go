@@ -33,9 +33,12 @@ func TestElasticsearchThatWillNotDo(t *testing.T) {
 			"existing templates [x]"},
 		"read-only": {refusing("/gostore-", 429, "cluster_block_exception", "disk usage exceeded flood-stage watermark"),
 			"flood-stage"},
+		"no response":          {refusing("/gostore-", gate.HangUp, "", ""), "Elasticsearch cannot be reached"},
+		"no room for an index": {version("7.17.28"), "its disk may be full"}, // no response has shards_acknowledged
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, set := useServers(t)
+			url, set := useServers(t)
+			t.Setenv("ES_SERVER", strings.Replace(url, "://", "://me:secret@", 1))
 			set(test.fault)
 			requireRefused(t, test.want)
 		})
@@ -112,6 +115,7 @@ func requireRefused(t *testing.T, want string) {
 	err = startChapter3(t, taken)
 	require.ErrorContains(t, err, want)
 	require.NotContains(t, err.Error(), "\n")
+	require.NotContains(t, err.Error(), "secret")
 	require.Less(t, time.Since(begin), 10*time.Second)
 }
 
