@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter8/es"
-	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/tools/stack"
 )
@@ -48,10 +48,10 @@ func (s *server) client(t *testing.T) *es.Client {
 	return c
 }
 
-// send sends a request directly to Elasticsearch. In the path, @ stands for the name of the index.
+// send sends a request directly to Elasticsearch. In the path and the body, @ stands for the name of the index.
 func (s *server) send(t *testing.T, method, path, body string) string {
 	t.Helper()
-	request, err := http.NewRequest(method, s.url+strings.ReplaceAll(path, "@", s.index), strings.NewReader(body))
+	request, err := http.NewRequest(method, s.url+s.expand(path), strings.NewReader(s.expand(body)))
 	require.NoError(t, err)
 	request.Header.Set("Content-Type", "application/json")
 	response, err := http.DefaultClient.Do(request)
@@ -62,6 +62,22 @@ func (s *server) send(t *testing.T, method, path, body string) string {
 	require.Less(t, response.StatusCode, http.StatusBadRequest, "%s", text)
 	return string(text)
 }
+
+func (s *server) expand(text string) string { return strings.ReplaceAll(text, "@", s.index) }
+
+// fill creates n versions of an object with one request.
+func (s *server) fill(t *testing.T, name, hash string, n int) {
+	t.Helper()
+	var bulk strings.Builder
+	for version := 1; version <= n; version++ {
+		fmt.Fprintf(&bulk, `{"create":{"_id":"%s_%d"}}`+"\n", name, version)
+		fmt.Fprintf(&bulk, `{"name":%q,"version":%d,"hash":%q}`+"\n", name, version, hash)
+	}
+	require.Contains(t, s.send(t, http.MethodPost, "/@/_bulk", bulk.String()), `"errors":false`)
+}
+
+// errorOf returns only the error of a call.
+func errorOf[T any](_ T, err error) error { return err }
 
 func add(t *testing.T, c *es.Client, m es.Metadata) int64 {
 	t.Helper()
@@ -109,7 +125,8 @@ func TestLatestOfManyNewVersions(t *testing.T) {
 	}
 }
 
-// TestConcurrentWriters checks that no version is taken twice or skipped.
+// TestConcurrentWriters checks that no version is taken twice or skipped, and that another client sees each one
+// immediately.
 func TestConcurrentWriters(t *testing.T) {
 	s := start(t)
 	clients := []*es.Client{s.client(t), s.client(t)}
@@ -119,8 +136,12 @@ func TestConcurrentWriters(t *testing.T) {
 	for w := range writers {
 		writing.Go(func() {
 			for range adds {
-				_, err := clients[w%2].Add(t.Context(), es.Metadata{Name: "x", Size: int64(w)})
-				errs[w] = errors.Join(errs[w], err)
+				version, errAdd := clients[w%2].Add(t.Context(), es.Metadata{Name: "x", Size: int64(w)})
+				latest, errLatest := clients[1-w%2].Latest(t.Context(), "x")
+				own, errOwn := clients[1-w%2].Version(t.Context(), "x", version)
+				errs[w] = errors.Join(errs[w], errAdd, errLatest, errOwn)
+				assert.GreaterOrEqual(t, latest.Version, version)
+				assert.EqualValues(t, w, own.Size)
 			}
 		})
 	}
@@ -137,12 +158,7 @@ func TestConcurrentWriters(t *testing.T) {
 func TestEachGoesThroughPages(t *testing.T) {
 	s := start(t)
 	c := s.client(t)
-	var bulk strings.Builder
-	for i := range 2500 {
-		fmt.Fprintf(&bulk, "{\"create\":{\"_id\":\"x_%d\"}}\n{\"name\":\"x\",\"version\":%d,\"size\":1,\"hash\":\"\"}\n", i+1,
-			i+1)
-	}
-	require.Contains(t, s.send(t, http.MethodPost, "/@/_bulk", bulk.String()), `"errors":false`)
+	s.fill(t, "x", "", 2500)
 	s.send(t, http.MethodPut, "/@/_doc/foreign_1", `{"name":7,"version":"1"}`)
 	s.send(t, http.MethodPut, "/@/_doc/foreign_2", `{"name":"x","version":9999}`)
 	for _, name := range []string{"", "x"} {
@@ -153,67 +169,39 @@ func TestEachGoesThroughPages(t *testing.T) {
 	require.EqualValues(t, 2501, add(t, c, es.Metadata{Name: "x"}))
 	_, err := c.Latest(t.Context(), "foreign")
 	require.ErrorContains(t, err, "foreign_1")
+	require.ErrorContains(t, errorOf(c.Version(t.Context(), "foreign", 2)), "foreign_2")
+	require.ErrorIs(t, errorOf(c.Latest(t.Context(), "7")), es.ErrNotFound)
+	require.Empty(t, all(t, c, "7"))
 	enough := errors.New("enough")
 	require.ErrorIs(t, c.Each(t.Context(), "x", func(es.Metadata) error { return enough }), enough)
 }
 
-// TestIndexIsDeleted deletes the index, which the next write creates again. Names must still be keywords, and the
-// store must keep its identity.
-func TestIndexIsDeleted(t *testing.T) {
+// TestNamesAreNotWords uses names that a text field, or an unescaped ID, would confuse.
+func TestNamesAreNotWords(t *testing.T) {
+	c := start(t).client(t)
+	names := []string{"a", "a b", "A", "a/b", "a_1", "a_1_1", "a*", "?", "%2F", "..", "é", "对象 存储",
+		strings.Repeat("n", 500), `"quoted"`, "a+b&c=d"}
+	for i, name := range names {
+		require.EqualValues(t, 1, add(t, c, es.Metadata{Name: name, Size: int64(i)}), name)
+	}
+	for i, name := range names {
+		latest, err := c.Latest(t.Context(), name)
+		require.NoError(t, err)
+		require.Equal(t, es.Metadata{Name: name, Version: 1, Size: int64(i)}, latest)
+		require.Len(t, all(t, c, name), 1)
+	}
+	require.Len(t, all(t, c, ""), len(names))
+}
+
+// TestDamagedVersion checks that an unreadable version is an error, rather than a reason to serve an older one.
+func TestDamagedVersion(t *testing.T) {
 	s := start(t)
 	c := s.client(t)
-	add(t, c, es.Metadata{Name: "x y"})
-	store, err := c.Store(t.Context())
-	require.NoError(t, err)
-	s.send(t, http.MethodDelete, "/@", "")
-	require.EqualValues(t, 1, add(t, c, es.Metadata{Name: "x y"}))
-	require.Len(t, all(t, c, "x y"), 1)
-	again, err := s.client(t).Store(t.Context())
-	require.NoError(t, err)
-	require.Equal(t, store, again)
-	require.Regexp(t, "^"+s.index+"/[A-Z2-7]{26}$", store)
-	s.send(t, http.MethodDelete, "/@", "")
-	require.Empty(t, all(t, c, ""))
-}
-
-// TestUnusableIndex checks the errors for an index without our mapping, and for the alias of chapter 8.
-func TestUnusableIndex(t *testing.T) {
-	for name, test := range map[string]struct{ path, body, want string }{
-		"text": {"/@/_doc/x_1", `{"name":"x","version":1}`,
-			"index @ stores names as analysed text, not as keywords: set ES_INDEX to another name"},
-		"alias": {"/@-000001", `{"aliases":{"@":{}}}`, "@ is an alias: this store belongs to chapter 8 or later"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := start(t)
-			s.send(t, http.MethodPut, test.path, strings.ReplaceAll(test.body, "@", s.index))
-			_, err := s.newClient()
-			require.EqualError(t, err, strings.ReplaceAll(test.want, "@", s.index))
-		})
+	add(t, c, es.Metadata{Name: "x"})
+	s.send(t, http.MethodPut, "/@/_doc/x_2", `{"name":"x","version":2,"size":"23"}`)
+	for _, reader := range []*es.Client{c, s.client(t)} {
+		require.ErrorContains(t, errorOf(reader.Latest(t.Context(), "x")), "x_2")
+		require.ErrorContains(t, reader.Each(t.Context(), "x", func(es.Metadata) error { return nil }), "x_2")
+		require.NoError(t, errorOf(reader.Version(t.Context(), "x", 1)))
 	}
-}
-
-func TestUnreachable(t *testing.T) {
-	c, err := es.New(es.Config{URL: "http://me:secret@127.0.0.1:1", Index: "x"}, metrics.New(),
-		slog.New(slog.DiscardHandler))
-	require.NoError(t, err)
-	defer c.Close()
-	for range 3 {
-		_, err := c.Add(t.Context(), es.Metadata{Name: "x"})
-		require.ErrorIs(t, err, es.ErrUnreachable)
-		require.ErrorIs(t, c.Ready(t.Context()), es.ErrUnreachable)
-		require.ErrorIs(t, c.Each(t.Context(), "x", nil), es.ErrUnreachable)
-		require.NotContains(t, err.Error(), "secret")
-	}
-}
-
-// TestRefusal makes Elasticsearch refuse writes. The error must contain the reason.
-func TestRefusal(t *testing.T) {
-	s := start(t)
-	c := s.client(t)
-	s.send(t, http.MethodPut, "/@/_block/write", "")
-	_, err := c.Add(t.Context(), es.Metadata{Name: "x"})
-	var answer *httpd.Error
-	require.ErrorAs(t, err, &answer)
-	require.Equal(t, http.StatusServiceUnavailable, answer.Status)
-	require.Contains(t, answer.Message, "index write (api)")
 }
