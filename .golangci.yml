@@ -38,7 +38,7 @@ linters:
             - pkg: github.com/streadway/amqp
               desc: only common/rabbitmq imports it
         elastic:
-          files: [$all, "!${base-path}/common/es/*.go", "!${base-path}/v[3-7]/es/*.go"]
+          files: [$all, "!${base-path}/v[0-9]*/es/*.go"]
           deny:
             - pkg: github.com/olivere/elastic
               desc: only the packages es import it

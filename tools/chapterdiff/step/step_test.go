@@ -60,12 +60,12 @@ func TestBetween(t *testing.T) {
 func TestParts(t *testing.T) {
 	files := map[string]string{
 		PartsFile: "# A comment.\n\nv1 v2 rs: The code\nIt is new.\nrs/doc.go rs/\n\n" +
-			"v1 v2 index: It rolls over\nThe chapter teaches it.\ncommon/es/add.go es/\n\nv2 v3 rs: Another step\nx\nrs/\n",
+			"v1 v2 index: It is shared\nThe chapter teaches it.\ncommon/db/add.go db/\n\nv2 v3 rs: Another step\nx\nrs/\n",
 		"v1/api.go": "package api\n\nconst length = 100\n", "v2/api.go": "package api\n\nconst length = 200\n",
-		"v1/es/es.go": "package es\n", "common/es/add.go": "package es\n", "common/es/add_test.go": "package es\n\n",
-		"common/es/es.go": "package es // another\n", "common/hash/hash.go": "package hash\n",
+		"v1/db/db.go": "package db\n", "common/db/add.go": "package db\n", "common/db/add_test.go": "package db\n\n",
+		"common/db/db.go": "package db // another\n", "common/hash/hash.go": "package hash\n",
 		"v2/rs/code.go": "package rs\n", "v2/rs/code_test.go": "package rs\n", "v2/rs/doc.go": "package rs\n",
-		"v2/rsx.go": "package v2; import _ \"gostore/common/es\"\n",
+		"v2/rsx.go": "package v2; import _ \"gostore/common/db\"\n",
 	}
 	s, err := Between(t.Context(), tree(t, files), "v1", "v2")
 	require.NoError(t, err)
@@ -78,14 +78,14 @@ func TestParts(t *testing.T) {
 	}
 	require.Equal(t, []string{
 		"rs: The code", "v2/rs/doc.go", "v2/rs/code.go", "v2/rs/code_test.go",
-		"index: It rolls over", "common/es/add.go", "common/es/add_test.go", "v1/es/es.go",
-		"rest: The rest", "common/es/es.go", "v2/api.go", "v2/rsx.go",
+		"index: It is shared", "common/db/add.go", "common/db/add_test.go", "v1/db/db.go",
+		"rest: The rest", "common/db/db.go", "v2/api.go", "v2/rsx.go",
 	}, got)
-	require.Equal(t, Lines{6, 2}, Total(s.Files(), Code), "with common/es")
-	require.Contains(t, s.Parts[1].Files[0].Diff, "\n+++ common/es/add.go\n")
+	require.Equal(t, Lines{6, 2}, Total(s.Files(), Code), "with common/db")
+	require.Contains(t, s.Parts[1].Files[0].Diff, "\n+++ common/db/add.go\n")
 
-	_, err = s.Part("es")
-	require.EqualError(t, err, `v1 → v2 has no part "es": there are rs, index, rest`)
+	_, err = s.Part("db")
+	require.EqualError(t, err, `v1 → v2 has no part "db": there are rs, index, rest`)
 	files[PartsFile] = "v1 v2 rs: The code\nrs/\n"
 	_, err = Between(t.Context(), tree(t, files), "v1", "v2")
 	require.ErrorContains(t, err, "parts.txt: this is not a part")
@@ -97,9 +97,10 @@ func TestFirstUsedPackagesCount(t *testing.T) {
 		"v1/main_test.go":           "package main\n\nimport _ \"gostore/common/hash\"\n",
 		"common/service/run.go":     "package service\n\nimport _ \"gostore/common/metrics\"\n",
 		"common/metrics/metrics.go": "package metrics\n",
-		"v2/api/api.go":             "package api\n\nimport (\n\t_ \"gostore/common/hash\"\n\t_ \"gostore/common/metrics\"\n)\n",
-		"common/hash/hash.go":       "package hash\n\nimport _ \"gostore/common/names\"\n",
-		"common/names/names.go":     "package names\n",
+		"v2/api/api.go": "package api\n\nimport (\n\t_ \"gostore/common/hash\"\n" +
+			"\t_ \"gostore/common/metrics\"\n)\n",
+		"common/hash/hash.go":   "package hash\n\nimport _ \"gostore/common/names\"\n",
+		"common/names/names.go": "package names\n",
 	}), "v1", "v2")
 	require.NoError(t, err)
 	require.Equal(t, Lines{4, 0}, Total(s.Common(), Code), "hash and names; v1 needs metrics through service")
@@ -128,7 +129,8 @@ func TestDiffIsOfNormalisedFilesUnderTheirOwnPaths(t *testing.T) {
 		require.Contains(t, f.Diff, f.Name())
 		diff += f.Diff
 	}
-	require.Contains(t, diff, "\n--- v1/main.go\n+++ v2/main.go\n@@ -1,3 +1,3 @@\n package main\n \n-func main() {}\n+func main() { println() }\n")
+	require.Contains(t, diff, "\n--- v1/main.go\n+++ v2/main.go\n@@ -1,3 +1,3 @@\n"+
+		" package main\n \n-func main() {}\n+func main() { println() }\n")
 	require.Contains(t, diff, "rename from v1/objects/get.go\nrename to v2/dataservice/objects/get.go\n")
 	require.Contains(t, diff, "diff --git v1/script/对象 with a space.txt v2/script/对象 with a space.txt\n")
 	for _, absent := range []string{"chapter1", "chapter2", "go.sum", "go.mod", os.TempDir()} {

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// firstUsed returns the packages of common, such as common/es, that chapter to needs and chapter from does not.
+// firstUsed returns the packages of common, such as common/hash, that chapter to needs and chapter from does not.
 func firstUsed(root, from, to string) ([]string, error) {
 	before, err := needs(root, from)
 	if err != nil {
