@@ -2,15 +2,14 @@ package conformance
 
 import (
 	"crypto/rand"
-
 	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -40,7 +39,6 @@ func TestElasticsearch(t *testing.T) {
 
 func testElasticsearch(t *testing.T, url string) {
 	t.Run("Answers", func(t *testing.T) { answers(t, newElasticsearch(t, url)) })
-	t.Run("BlockThenRollover", func(t *testing.T) { blockThenRollover(t, newElasticsearch(t, url)) })
 	t.Run("RefreshComesByItself", func(t *testing.T) { refreshComesByItself(t, newElasticsearch(t, url)) })
 }
 
@@ -117,9 +115,11 @@ func strip(value any) {
 			strip(inner)
 		}
 	case map[string]any:
+		if v["cluster_name"] != nil { // a health report, whose numbers depend on other tests
+			maps.DeleteFunc(v, func(name string, _ any) bool { return name != "status" && name != "timed_out" })
+		}
 		for _, name := range []string{"took", "_shards", "shards_acknowledged", "indices", "_score", "max_score", "uuid",
-			"index_uuid", "shard", "reason",
-			"caused_by", "resource.type", "resource.id", "new_index", "composed_of", "settings"} {
+			"index_uuid", "shard", "reason", "caused_by", "resource.type", "resource.id", "composed_of", "settings"} {
 			delete(v, name)
 		}
 		for _, inner := range v {
@@ -130,7 +130,8 @@ func strip(value any) {
 
 // refusesTheRest sends requests that only the real server supports. The embedded one must refuse them.
 func refusesTheRest(t *testing.T, e *elasticsearch) {
-	e.send(t, `PUT /@a {"mappings":{"properties":{"name":{"type":"keyword"},"version":{"type":"long"},"t":{"type":"text"}}}}`)
+	e.send(t, `PUT /@a {"mappings":{"properties":{"name":{"type":"keyword"},"version":{"type":"long"},`+
+		`"t":{"type":"text"}}}}`)
 	for _, line := range []string{
 		`GET /_cat/indices`, `PUT /@a/_settings {}`, `POST /@a/_pit`, `POST /@a/_count`,
 		`POST /@a/_search {"aggs":{}}`, `POST /@a/_search {"query":{"range":{"version":{"gt":1}}}}`,
@@ -138,79 +139,15 @@ func refusesTheRest(t *testing.T, e *elasticsearch) {
 		`POST /@a/_search {"from":1}`, `POST /@a/_search {"_source":false}`, `POST /@a/_search {"sort":[{"t":"asc"}]}`,
 		`POST /@a/_search?scroll=1m`, `PUT /@b {"mappings":{"properties":{"n":{"type":"double"}}}}`,
 		`PUT /@b {"settings":{"index.codec":"x"}}`, `PUT /@a/_doc/1?refresh=true {}`, `GET /@a/_stats`, `PUT /@a/_close`,
-		`POST /@a/_bulk {"update":{"_id":"1"}}\n{}\n`, `POST /@a/_update/1 {}`,
+		`POST /@a/_bulk {"update":{"_id":"1"}}\n{}\n`, `POST /@a/_update/1 {}`, `POST /_aliases {}`, `POST /@a/_split/@b`,
+		`POST /@a/_search {"query":{"exists":{"field":"t"}}}`, `GET /_cluster/health/@b`, `GET /_index_template/@*`,
+		`PUT /@b {"mappings":{"dynamic":"strict"}}`, `PUT /@a/_mapping {}`,
 	} {
 		status, answer := e.send(t, line)
 		require.Equal(t, http.StatusBadRequest, status, line)
 		require.Contains(t, answer, "the embedded Elasticsearch does not know", line)
 		require.Contains(t, answer, "see STACK=docker", line)
 	}
-}
-
-// concurrently runs do in n goroutines, and returns when all have ended.
-func concurrently(n int, do func(i int)) {
-	var all sync.WaitGroup
-	for i := range n {
-		all.Go(func() { do(i) })
-	}
-	all.Wait()
-}
-
-// blockThenRollover rolls an index over while clients write. Every acknowledged document must exist exactly once,
-// and the blocked index must not change. If several clients roll over at once, one succeeds.
-func blockThenRollover(t *testing.T, e *elasticsearch) {
-	e.send(t, `PUT /_index_template/@ {"index_patterns":["@-*"],"template":{"mappings":{"properties":{"name":{"type":"keyword"}}}}}`)
-	e.send(t, `PUT /@-000001 {"aliases":{"@":{"is_write_index":true}}}`)
-	const writers = 8
-	var acknowledged [writers]int
-	done := make(chan struct{})
-	var writing sync.WaitGroup
-	writing.Go(func() {
-		concurrently(writers, func(w int) {
-			for n := 0; ; {
-				select {
-				case <-done:
-					return
-				default:
-				}
-				if status, _ := e.send(t, fmt.Sprintf(`PUT /@/_doc/%d_%d?op_type=create&require_alias=true {"name":"a"}`, w,
-					n)); status == http.StatusCreated {
-					n++
-					acknowledged[w] = n
-				}
-			}
-		})
-	})
-	status, _ := e.send(t, "PUT /@-000001/_block/write")
-	require.Equal(t, http.StatusOK, status)
-	atBlock := e.count(t, "@-000001")
-	status, _ = e.send(t, `PUT /@-000001/_doc/late {"name":"a"}`)
-	require.Equal(t, http.StatusForbidden, status)
-	var statuses [4]int
-	concurrently(len(statuses), func(i int) { statuses[i], _ = e.send(t, "POST /@/_rollover/@-000002") })
-	require.ElementsMatch(t, []int{200, 400, 400, 400}, statuses)
-	require.Eventually(t, func() bool {
-		return e.count(t, "@-000002") != `{"hits":{"hits":[],"total":{"relation":"eq","value":0}},"timed_out":false}`
-	},
-		timeout, 20*time.Millisecond)
-	close(done)
-	writing.Wait()
-	require.Equal(t, atBlock, e.count(t, "@-000001"), "written after the block")
-	for w, n := range acknowledged {
-		for i := range n {
-			id := fmt.Sprintf("%d_%d", w, i)
-			_, answer := e.send(t, fmt.Sprintf(
-				`GET /_mget {"docs":[{"_index":"@-000001","_id":%q},{"_index":"@-000002","_id":%q}]}`, id, id))
-			require.Equal(t, 1, strings.Count(answer, `"found":true`), answer)
-		}
-	}
-}
-
-// count returns the response to a search that only counts the documents.
-func (e *elasticsearch) count(t *testing.T, index string) string {
-	e.send(t, "POST /"+index+"/_refresh")
-	_, answer := e.send(t, "POST /"+index+`/_search {"size":0}`)
-	return stable(t, answer)
 }
 
 func refreshComesByItself(t *testing.T, e *elasticsearch) {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
-	"slices"
 )
 
 // primaryTerm never changes, because there is only one node.
@@ -12,10 +11,9 @@ const primaryTerm = 1
 
 // operation is a write of one document.
 type operation struct {
-	index, id   string
-	source      []byte
-	onlyIf      string // required position of the last write, as returned by position; empty for any
-	mustBeAlias bool
+	index, id string
+	source    []byte
+	onlyIf    string // required position of the last write, as returned by position; empty for any
 }
 
 // nothing is the position of a document that does not exist.
@@ -44,25 +42,29 @@ func (s *store) findOrMake(op operation) (*index, error) {
 		return nil, badRequest("action_request_validation_exception",
 			"Validation Failed: 1: id [%s] is too long, must be no longer than %d bytes but was: %d;", op.id, maxID, len(op.id))
 	}
-	if op.mustBeAlias && len(s.behind(op.index)) == 0 {
-		return nil, noSuchIndex(op.index, " and [require_alias] request flag is [true] and ["+op.index+"] is not an alias")
-	}
 	if _, err := s.resolve(op.index); err != nil {
-		for _, t := range s.templates {
-			if t.AutoCreate != nil && !*t.AutoCreate && slices.Contains(t.Patterns, op.index) {
-				return nil, noSuchIndex("composable template ["+op.index+"] forbids index auto creation", "")
-			}
+		if err := s.autoCreate(op.index); err != nil {
+			return nil, err
 		}
-		if s.explicit {
-			return nil, noSuchIndex(op.index, " and [action.auto_create_index] is [false]")
-		}
-		made, err := s.define(op.index, settings{})
-		if err == nil {
-			err = s.change(made)
-		}
-		return s.indices[op.index], err
 	}
-	return s.one(op.index, true)
+	return s.one(op.index)
+}
+
+// autoCreate creates an index for a write, unless a template or the cluster's settings forbid it.
+func (s *store) autoCreate(name string) error {
+	for _, t := range s.templates {
+		if t.appliesTo(name) && t.AutoCreate != nil && !*t.AutoCreate {
+			return noSuchIndex(fmt.Sprintf("composable template %v forbids index auto creation", t.Patterns), "")
+		}
+	}
+	if s.explicit {
+		return noSuchIndex(name, " and [action.auto_create_index] is [false]")
+	}
+	made, err := s.define(name, settings{})
+	if err != nil {
+		return err
+	}
+	return s.change(made)
 }
 
 // do checks an operation, appends it to the log and returns the response.
@@ -91,8 +93,7 @@ func (x *index) do(op operation) (object, error) {
 }
 
 func (s *Server) putDoc(c *call) (any, error) {
-	op := operation{index: c.PathValue("index"), id: c.PathValue("id"), source: c.body,
-		mustBeAlias: c.query.Has("require_alias")}
+	op := operation{index: c.PathValue("index"), id: c.PathValue("id"), source: c.body}
 	switch {
 	case c.query.Has("op_type"):
 		op.onlyIf = nothing
@@ -167,7 +168,7 @@ func (s *Server) getDoc(c *call) (any, error) {
 func (s *store) document(name, id string) (object, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	x, err := s.one(name, false)
+	x, err := s.one(name)
 	if err != nil {
 		return nil, err
 	}

@@ -2,9 +2,7 @@ package elastic
 
 import (
 	"cmp"
-	"fmt"
 	"hash/crc32"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -17,41 +15,18 @@ type index struct {
 	definition
 	log     *log
 	writes  []write
-	bytes   int64            // of all writes in the log
 	last    map[string]int32 // the last write to each document, by id
 	visible int              // number of writes that searches see
 	due     time.Time        // time of the next refresh; zero if none is due
 	sorted  []int32          // the writes that the last search saw, by key
-	source  string           // UUID of the index that this one was cloned from
 }
 
 // definition is the part of an index that requests define or change.
 type definition struct {
-	Created time.Time
 	Mapping mapping
-	Aliases map[string]alias
-	Blocked bool   // writes are refused
-	Manual  bool   // refreshed only on request
-	Clone   string `json:",omitempty"` // name of the index that it was cloned from
-}
-
-// uuid returns a unique ID. No two indices are created at the same time.
-func (d definition) uuid() string { return fmt.Sprintf("%022d", d.Created.UnixNano()) }
-
-// copyFrom copies the documents of another index to a new one. It does nothing if other is nil. The other index
-// stays blocked.
-func (x *index) copyFrom(other *index) {
-	if other == nil {
-		return
-	}
-	x.writes, x.bytes, x.last, x.source = slices.Clone(other.writes), other.bytes, maps.Clone(other.last), other.uuid()
-	x.refresh()
-}
-
-// copy returns a copy that can be changed.
-func (d definition) copy() *definition {
-	d.Aliases = maps.Clone(d.Aliases)
-	return &d
+	Aliases map[string]struct{}
+	Blocked bool // writes are refused
+	Manual  bool // refreshed only on request
 }
 
 // write is a write to an index. Its sequence number is its position.
@@ -84,7 +59,6 @@ func (x *index) add(r record, at int64, size int) {
 	}
 	x.last[r.ID] = int32(len(x.writes))
 	x.writes = append(x.writes, w)
-	x.bytes += int64(size)
 	if x.due.IsZero() && !x.Manual {
 		x.due = now.Add(time.Second) // the default of index.refresh_interval
 	}

@@ -16,7 +16,7 @@ const (
 	maxBody   = 100 << 20
 )
 
-// searchFailed returns the response to a search that every index refuses.
+// searchFailed returns the response to a search that the index refuses.
 func searchFailed(format string, args ...any) *apiError {
 	return badRequest("search_phase_execution_exception", "all shards failed: %s", fmt.Sprintf(format, args...))
 }

@@ -2,6 +2,7 @@ package elastic
 
 import (
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -33,21 +34,18 @@ func (v *volatile) Sync() error {
 func TestAnswersAreOnDisk(t *testing.T) {
 	var disk []byte
 	for _, step := range strings.Split(strings.TrimSpace(`
-200 PUT /_index_template/m {"index_patterns":["m-*"],"template":{"mappings":{"dynamic":"strict","properties":{"name":{"type":"keyword"}}}}}
-200 PUT /m-000001 {"aliases":{"m":{"is_write_index":true}}}
+200 PUT /_index_template/i {"index_patterns":["i"],"allow_auto_create":false}
+200 PUT /i {"aliases":{"m":{}},"mappings":{"dynamic":false}}
 201 PUT /m/_doc/a?op_type=create {"name":"a"}
-200 POST /m-000001/_bulk {"create":{"_id":"b"}}\n{"name":"b"}\n
+200 POST /i/_bulk {"create":{"_id":"b"}}\n{"name":"b"}\n
 409 PUT /m/_doc/b?op_type=create {"name":"b"}
-200 GET /m/_doc/a
-200 PUT /m-000001/_block/write
+200 PUT /i/_doc/a?if_seq_no=0&if_primary_term=1 {"name":"c"}
+200 PUT /m/_mapping {"properties":{"size":{"type":"long"}}}
+400 PUT /m/_doc/d {"size":"d"}
+200 PUT /i/_block/write
 403 PUT /m/_doc/c {"name":"c"}
-200 POST /m-000001/_clone/clone
-200 GET /clone/_doc/a
-200 POST /m/_rollover/m-000002
-201 PUT /m/_doc/c {"name":"c"}
-200 PUT /m/_doc/c?if_seq_no=0&if_primary_term=1 {"name":"c"}
-400 PUT /m/_doc/d {"other":"d"}
-200 DELETE /m-000001
+200 DELETE /i
+404 PUT /i/_doc/c {"name":"c"}
 201 PUT /m/_doc/torn {"name":"torn"}
 404 GET /m/_doc/torn`), "\n") {
 		words := append(strings.SplitN(step, " ", 4), "")
@@ -63,4 +61,19 @@ func TestAnswersAreOnDisk(t *testing.T) {
 		require.Equal(t, words[0], answer.Result().Status[:3], step)
 		require.NoError(t, server.Close())
 	}
+}
+
+// TestLogWithSeries opens the log of an earlier version of this server, which cloned an index and rolled it over.
+// Services must see the write alias, so that they can explain why they refuse the store.
+func TestLogWithSeries(t *testing.T) {
+	disk, err := os.ReadFile("testdata/series.txt")
+	require.NoError(t, err)
+	f := &volatile{seen: disk}
+	server, err := listen("127.0.0.1:0", f)
+	require.NoError(t, err)
+	answer := httptest.NewRecorder()
+	server.http.Handler.ServeHTTP(answer, httptest.NewRequest("GET", "/m", nil))
+	require.NoError(t, server.Close())
+	require.Contains(t, answer.Body.String(), `"m-000002":{"aliases":{"m":{},"m-000002-write":{}}`)
+	require.Equal(t, disk, f.synced)
 }

@@ -19,27 +19,25 @@ type mapping struct {
 	Meta       object            `json:"_meta,omitempty"`
 }
 
-// with returns m with the fields and options of other added.
+// with returns a copy of m with the fields and options of other added.
 func (m mapping) with(other mapping) mapping {
-	if other.Dynamic == nil {
-		other.Dynamic = m.Dynamic
+	fields := map[string]object{}
+	maps.Copy(fields, m.Properties)
+	maps.Copy(fields, other.Properties)
+	m.Properties = fields
+	if other.Dynamic != nil {
+		m.Dynamic = fmt.Sprint(other.Dynamic) // the real server returns a string
 	}
-	if m.Properties != nil {
-		fields := maps.Clone(m.Properties)
-		maps.Copy(fields, other.Properties)
-		other.Properties = fields
+	if other.Meta != nil {
+		m.Meta = other.Meta
 	}
-	if other.Meta == nil {
-		other.Meta = m.Meta
-	}
-	return other
+	return m
 }
 
 // check refuses options that this server does not support.
 func (m *mapping) check() error {
-	known := strings.Fields(
-		"dynamic=<nil> dynamic=strict dynamic=true dynamic=false type=keyword type=long type=integer type=text type=object " +
-			"index=true index=false fielddata=true fielddata=false enabled=false")
+	known := strings.Fields("dynamic=<nil> dynamic=false type=keyword type=long " +
+		"type=integer type=text index=true fielddata=true") // the mapping in the book has these four
 	for _, field := range append(slices.Collect(maps.Values(m.Properties)), object{"dynamic": m.Dynamic}) {
 		for option, value := range field {
 			text := fmt.Sprint(option, "=", value) // the string "true" is allowed too
@@ -52,10 +50,7 @@ func (m *mapping) check() error {
 }
 
 // has reports whether a search can use a field.
-func (m *mapping) has(name, kind string) bool {
-	field := m.Properties[name]
-	return field["type"] == kind && fmt.Sprint(field["index"]) != "false"
-}
+func (m *mapping) has(name, kind string) bool { return m.Properties[name]["type"] == kind }
 
 // key holds the fields that documents are sorted by, in this order.
 type key struct {
@@ -110,10 +105,6 @@ func (m *mapping) accept(source []byte) error {
 	}
 	for name, value := range document {
 		kind := m.Properties[name]["type"]
-		if kind == nil && m.Dynamic == "strict" {
-			return badRequest("strict_dynamic_mapping_exception",
-				"mapping set to strict, dynamic introduction of [%s] within [_doc] is not allowed", name)
-		}
 		list, ok := texts(value)
 		for _, text := range list {
 			_, err := strconv.ParseInt(text, 10, 64)

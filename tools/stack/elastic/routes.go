@@ -22,19 +22,15 @@ func (s *Server) routes() http.Handler {
 	}{
 		{"GET /{$}", "", s.root}, // also for HEAD, like every GET
 		{"DELETE /_index_template/{name}", "", s.deleteTemplate},
-		{"GET /{index}/{name}", "", s.describe},                 // /_alias/NAME, /INDEX/_alias, /INDEX/_mapping
-		{"PUT /{index}/{name}", "create=true", s.putDefinition}, // /_index_template/NAME, /INDEX/_mapping
-		{"POST /_aliases", "", s.changeAliases},
+		{"GET /_index_template/{name}", "", s.getTemplate},
+		{"PUT /{index}/{name}", "", s.putDefinition}, // /_index_template/NAME, /INDEX/_mapping
 		{"GET /{index}", "", s.getIndex},
-		{"GET /{api}/health/{index}", "wait_for_active_shards=1", s.health},
+		{"GET /_cluster/health/{index}", "wait_for_active_shards=1", s.health},
 		{"PUT /_cluster/settings", "", s.putSettings},
 		{"PUT /{index}", "", s.createIndex},
 		{"DELETE /{index}", "", s.deleteIndices},
 		{"PUT /{index}/_block/write", "", s.block},
-		{"POST /{index}/_clone/{name}", "", s.clone},
-		{"POST /{index}/_rollover", "dry_run=true", s.dryRun},
-		{"POST /{index}/_rollover/{name}", "", s.rollover},
-		{"PUT /{index}/_doc/{id}", "op_type=create if_seq_no if_primary_term require_alias=true", s.putDoc},
+		{"PUT /{index}/_doc/{id}", "op_type=create if_seq_no if_primary_term", s.putDoc},
 		{"GET /{index}/_doc/{id}", "", s.getDoc},
 		{"POST /{index}/_bulk", "", s.bulk},
 		{"GET /_mget", "", s.mget},

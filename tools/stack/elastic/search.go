@@ -37,6 +37,15 @@ type between struct {
 	IncludeUpper bool `json:"include_upper"`
 }
 
+func (b *between) isSupported() bool {
+	return b != nil && b.From != nil && b.IncludeLower && (b.To == nil || !b.IncludeUpper)
+}
+
+// count returns how many conditions are true.
+func count(conditions ...bool) int {
+	return len(slices.DeleteFunc(conditions, func(is bool) bool { return !is }))
+}
+
 // prepare checks the request and sets the fields that are not in its body.
 func (r *searchRequest) prepare() error {
 	q := r.Query
@@ -55,12 +64,11 @@ func (r *searchRequest) prepare() error {
 	r.after.name = missing // stays that way if search_after contains null
 	r.desc, r.mixed = by == "version desc ", by == "name asc version desc "
 	switch {
-	case q.Term != nil && q.Terms != nil, q.MatchAll != nil && (q.Term != nil || q.Terms != nil):
+	case count(q.MatchAll != nil, q.Exists != nil, q.Term != nil, q.Terms != nil, q.Range != nil) > 1:
 		return unknown("a query with several parts")
 	case by != "" && by != "name asc version asc " && !r.desc && !r.mixed, r.desc && q.Term == nil:
 		return unknown("how to sort this by [%s]", by)
-	case q.Range != nil && (q.Term != nil || q.Terms != nil || q.MatchAll != nil || q.Range.Name == nil ||
-		q.Range.Name.From == nil || !q.Range.Name.IncludeLower || q.Range.Name.To != nil && q.Range.Name.IncludeUpper):
+	case q.Range != nil && !q.Range.Name.isSupported():
 		return unknown("a range like this")
 	case q.Exists != nil && q.Exists.Field != "name":
 		return unknown("whether [%s] exists", q.Exists.Field)
@@ -73,19 +81,25 @@ func (r *searchRequest) prepare() error {
 		return searchFailed(
 			"The number of terms [%d] used in the Terms Query request has exceeded the allowed maximum of [%d]", len(
 				q.Terms.Hash), maxTerms)
+	}
+	return r.prepareAfter()
+}
+
+// prepareAfter sets r.after from search_after, which has one value for each field of the sort.
+func (r *searchRequest) prepareAfter() error {
+	switch {
 	case r.After == nil:
 		return nil
-	case r.desc && !r.Total && len(r.After) == 1:
-		r.after.name = q.Term.Name
-		return decode(r.After[0], &r.after.version)
-	case r.Total || r.desc || by == "" || len(r.After) != 2:
+	case r.Total || len(r.After) == 0 || len(r.After) != len(r.Sort):
 		return unknown("search_after with a total, or without as many values as sort")
+	case r.desc:
+		r.after.name = r.Query.Term.Name
+	default:
+		if err := decode(r.After[0], &r.after.name); err != nil {
+			return err
+		}
 	}
-	if err := errors.Join(json.Unmarshal(r.After[0], &r.after.name),
-		json.Unmarshal(r.After[1], &r.after.version)); err != nil {
-		return unknown("search_after %s", r.After)
-	}
-	return nil
+	return decode(r.After[len(r.After)-1], &r.after.version)
 }
 
 // compare compares keys in the order of the search. Without a sort, the order is by name and version.
@@ -107,28 +121,23 @@ func (r *searchRequest) shown(k key) []any {
 	return []any{k.name, k.version}
 }
 
-type hit struct {
-	index *index
-	write
-}
-
-// search finds documents as of the last refresh of each index.
+// search finds documents as of the last refresh.
 func (s *Server) search(c *call) (any, error) {
 	r := &searchRequest{Size: 10, Total: true} // by default
 	if err := errors.Join(decode(c.body, r), r.prepare()); err != nil {
 		return nil, err
 	}
-	hits, shards, err := s.store.search(c.PathValue("index"), r)
+	index, hits, err := s.store.search(c.PathValue("index"), r)
 	if err != nil {
 		return nil, err
 	}
 	list := []any{}
 	for _, h := range hits[:min(len(hits), r.Size)] {
-		read, err := h.index.log.read(h.at, h.size)
+		read, err := s.store.log.read(h.at, h.size)
 		if err != nil {
 			return nil, err
 		}
-		shown := object{"_index": h.index.name, "_type": "_doc", "_id": read.ID, "_score": 1, "_source": read.Source}
+		shown := object{"_index": index, "_type": "_doc", "_id": read.ID, "_score": 1, "_source": read.Source}
 		if r.Sort != nil {
 			shown["_score"], shown["sort"] = nil, r.shown(h.key)
 		}
@@ -139,61 +148,31 @@ func (s *Server) search(c *call) (any, error) {
 		found["total"] = object{"value": len(hits), "relation": "eq"}
 	}
 	return object{"timed_out": false, "hits": found,
-		"_shards": object{"total": shards, "successful": shards, "skipped": 0, "failed": 0}}, nil
+		"_shards": object{"total": 1, "successful": 1, "skipped": 0, "failed": 0}}, nil
 }
 
-// search returns sorted hits, possibly more than the request wants, and the number of indices it has searched.
-func (s *store) search(name string, r *searchRequest) (hits []hit, shards int, err error) {
+// search searches an index or an alias. It also returns the name of the index.
+func (s *store) search(name string, r *searchRequest) (index string, hits []write, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	list, err := s.resolve(name)
-	for _, x := range list {
-		x.refreshIfDue(time.Now())
-		found, failed := x.search(r)
-		hits, err = append(hits, found...), errors.Join(err, failed)
+	x, err := s.one(name)
+	if err != nil {
+		return "", nil, err
 	}
-	slices.SortStableFunc(hits, func(a, b hit) int { return r.compare(a.key, b.key) })
-	return hits, len(list), err
+	x.refreshIfDue(time.Now())
+	hits, err = x.search(r)
+	return x.name, hits, err
 }
 
-// search returns the sorted hits of one index. It may stop when it has as many as the request wants.
-func (x *index) search(r *searchRequest) (hits []hit, err error) {
+// search returns sorted hits. If the request asks for their total, it returns all of them.
+func (x *index) search(r *searchRequest) (hits []write, err error) {
 	term := r.Query.Term
 	if !x.Mapping.has("name", "keyword") && (term != nil || r.Sort != nil) ||
 		!x.Mapping.has("version", "long") && r.Sort != nil ||
 		!x.Mapping.has("hash", "keyword") && r.hashes != nil {
 		return nil, unknown("a search in index [%s], without the fields", x.name)
 	}
-	found := x.sort()
-	if names := r.Query.Range; names != nil {
-		from := func(name string) int {
-			return sort.Search(len(found), func(i int) bool { return x.writes[found[i]].name >= name })
-		}
-		end := missing
-		if names.Name.To != nil {
-			end = *names.Name.To
-		}
-		found = found[from(*names.Name.From):max(from(end), from(*names.Name.From))]
-	}
-	if r.mixed {
-		found = x.newestFirst(found, r)
-	}
-	keyAt := func(i int) key { return x.writes[found[i]].key }
-	if term != nil {
-		found = found[sort.Search(len(found), func(i int) bool { return keyAt(i).name >= term.Name }):]
-		found = found[:sort.Search(len(found), func(i int) bool { return keyAt(i).name > term.Name })]
-	}
-	if r.Query.Exists != nil {
-		found = found[:sort.Search(len(found), func(i int) bool { return keyAt(i).name == missing })]
-	}
-	if r.desc {
-		found = slices.Clone(found)
-		slices.Reverse(found)
-	}
-	if r.After != nil {
-		found = found[sort.Search(len(found), func(i int) bool { return r.compare(keyAt(i), r.after) > 0 }):]
-	}
-	for _, seq := range found {
+	for _, seq := range x.candidates(r) {
 		if len(hits) == r.Size && !r.Total {
 			break
 		}
@@ -202,10 +181,39 @@ func (x *index) search(r *searchRequest) (hits []hit, err error) {
 			return nil, err
 		}
 		if is {
-			hits = append(hits, hit{x, x.writes[seq]})
+			hits = append(hits, x.writes[seq])
 		}
 	}
 	return hits, nil
+}
+
+// candidates returns the writes with the requested names, in the order of the search, from search_after onwards.
+func (x *index) candidates(r *searchRequest) []int32 {
+	found := x.sort()
+	keyAt := func(i int) key { return x.writes[found[i]].key }
+	from := func(name string) int {
+		return sort.Search(len(found), func(i int) bool { return keyAt(i).name >= name })
+	}
+	switch q := r.Query; {
+	case q.Exists != nil:
+		found = found[:from(missing)]
+	case q.Term != nil:
+		found = found[from(q.Term.Name):from(q.Term.Name+"\x00")]
+	case q.Range != nil:
+		found = found[from(*q.Range.Name.From):]
+		found = found[:from(*cmp.Or(q.Range.Name.To, new(missing)))]
+	}
+	switch {
+	case r.mixed:
+		found = x.newestFirst(found, r)
+	case r.desc:
+		found = slices.Clone(found)
+		slices.Reverse(found)
+	}
+	if r.After != nil {
+		found = found[sort.Search(len(found), func(i int) bool { return r.compare(keyAt(i), r.after) > 0 }):]
+	}
+	return found
 }
 
 // newestFirst returns the writes from the name in r.after onwards, with the newest version of each name first. It stops

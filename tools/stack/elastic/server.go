@@ -10,7 +10,7 @@
 // name, version and offset in the log.
 //
 // Reading order: routes.go, documents.go, store.go and log.go for a write; index.go and search.go for
-// a search; then aliases.go (indices, templates, rollovers) and mapping.go.
+// a search; then definitions.go (indices and templates) and mapping.go.
 package elastic
 
 import (

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 )
 
 // store is the state that the log describes. Every change is appended to the log first, so the state survives kill -9.
@@ -50,9 +49,7 @@ func (s *store) apply(c change) {
 		case d == nil:
 			delete(s.indices, name)
 		case x == nil:
-			x = &index{name: name, definition: *d, log: s.log, last: map[string]int32{}}
-			x.copyFrom(s.indices[d.Clone])
-			s.indices[name] = x
+			s.indices[name] = &index{name: name, definition: *d, log: s.log, last: map[string]int32{}}
 		default:
 			x.definition = *d
 		}
@@ -93,14 +90,14 @@ func (s *store) define(name string, own settings) (change, error) {
 	}
 	all := []settings{}
 	for _, t := range s.templates {
-		if slices.ContainsFunc(t.Patterns, func(pattern string) bool { return fits(pattern, name) }) {
+		if t.appliesTo(name) {
 			all = append(all, t.Template)
 		}
 	}
 	if len(all) > 1 {
 		return change{}, unknown("which of %d templates [%s] is made with", len(all), name)
 	}
-	d := &definition{Created: time.Now(), Aliases: map[string]alias{}}
+	d := &definition{Aliases: map[string]struct{}{}}
 	for _, from := range append(all, own) {
 		if from.Mapping != nil {
 			d.Mapping = d.Mapping.with(*from.Mapping)
@@ -108,14 +105,13 @@ func (s *store) define(name string, own settings) (change, error) {
 		d.Manual = d.Manual || from.Settings["refresh_interval"] == "-1"
 		maps.Copy(d.Aliases, from.Aliases)
 	}
-	return change{Indices: map[string]*definition{name: d}}, s.checkAliases(d.Aliases, nil)
+	return change{Indices: map[string]*definition{name: d}}, s.checkAliases(d.Aliases)
 }
 
-// checkAliases refuses an alias with the name of an index, unless the change removes that index.
-func (s *store) checkAliases(aliases map[string]alias, changed map[string]*definition) error {
+// checkAliases refuses an alias with the name of an index.
+func (s *store) checkAliases(aliases map[string]struct{}) error {
 	for name := range aliases {
-		d, is := changed[name]
-		if s.indices[name] != nil && (d != nil || !is) {
+		if s.indices[name] != nil {
 			return badRequest("invalid_alias_name_exception",
 				"Invalid alias name [%s]: an index or data stream exists with the same name as the alias", name)
 		}
@@ -138,7 +134,7 @@ func (s *store) behind(alias string) (list []*index) {
 	return list
 }
 
-// resolve returns the index with a name, the indices of an alias, or those that match a pattern such as metadata-*.
+// resolve returns the index with a name, the indices of an alias, or those that match a pattern such as metadata*.
 func (s *store) resolve(name string) ([]*index, error) {
 	list := s.behind(name)
 	for _, x := range s.indices {
@@ -160,17 +156,14 @@ func (s *store) matching(name string) ([]*index, error) {
 	return s.resolve(name)
 }
 
-// one returns the index with a name, or the only index of an alias. If the alias has several, one returns its write
-// index for a write, and an error for a read.
-func (s *store) one(name string, writes bool) (*index, error) {
+// one returns the index with a name, or the only index of an alias.
+func (s *store) one(name string) (*index, error) {
 	list, err := s.resolve(name)
-	for _, x := range list {
-		if len(list) == 1 || writes && x.Aliases[name].writes() {
-			return x, nil
-		}
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
-		err = illegalArgument("alias [%s] has more than one index associated with it, can't execute a single index op", name)
+	if len(list) != 1 {
+		return nil, unknown("how to use the %d indices of [%s] in one request", len(list), name)
 	}
-	return nil, err
+	return list[0], nil
 }
