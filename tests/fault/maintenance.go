@@ -66,16 +66,18 @@ func putStallsOverAPass(t *testing.T, s *suite.Store) {
 // after maintenance has removed the shards. No version may appear.
 func frozenBeforeItsVersion(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t, collecting()...)
-	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
-		return s.TryPut(t.Context(), s.API[0], suite.NewName(), suite.NewBody(10))
-	})
-	s.BeginIndex(t, 2) // makes a PUT look into the first index before it adds the version
 	api := s.Cluster.API[0]
 	name, body := suite.NewName(), suite.NewBody(1000)
+	// The name has been used before, so the PUT must read the newest version before it can add the next.
+	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+		return s.TryPut(t.Context(), api.URL(), name, suite.NewBody(10))
+	})
+	require.Equal(t, http.StatusNoContent, s.Send(t, http.MethodDelete, suite.ObjectURL(api.URL(), name), nil).Status)
 	frozen := make(chan struct{})
 	freeze := sync.OnceFunc(func() { _ = api.Freeze(); close(frozen) })
 	set(func(r *http.Request, query string) (int, string) {
-		if r.Method != http.MethodPut && strings.Contains(r.URL.Path+query, name) {
+		isWrite := r.Method == http.MethodPut || strings.HasSuffix(r.URL.Path, "/_bulk")
+		if !isWrite && strings.Contains(r.URL.Path+query, name) {
 			freeze()
 		}
 		return 0, ""
@@ -194,7 +196,9 @@ func doubtRemovesNothing(t *testing.T, s *suite.Store) {
 		s.RequireGone(t, orphan)
 		require.Equal(t, suite.Shards*len(bodies), countShards(t, s), doubt.cause)
 	}
-	s.DeleteIndex(t)
+	createEmpty := s.DeleteIndex(t)
+	s.AwaitMaintenance(t, stoppedBy("A lost index"))
+	createEmpty()
 	s.AwaitMaintenance(t, stoppedBy("there were "))
 	require.Equal(t, suite.Shards*len(bodies), countShards(t, s))
 	defer func() {
@@ -242,7 +246,7 @@ func writes(status int, answer string) gate.Fault {
 }
 
 // floodStage is Elasticsearch's response to changes of an index when its disk is nearly full.
-const floodStage = `{"error":{"type":"cluster_block_exception","reason":"index [metadata-000001] blocked by: ` +
+const floodStage = `{"error":{"type":"cluster_block_exception","reason":"index [metadata] blocked by: ` +
 	`[FORBIDDEN/12/disk usage exceeded flood-stage watermark, index has read-only-allow-delete block];"},"status":403}`
 
 func stoppedBy(cause string) func(m suite.Maintenance) error {

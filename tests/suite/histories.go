@@ -35,13 +35,6 @@ func linearizableVersions(t *testing.T, s *Store) {
 	if IsLong() {
 		clients, names, requests = 200, 40, 500
 	}
-	s.requireLinearizable(t, clients, names, requests)
-}
-
-// requireLinearizable lets many clients put and get a few new names, and checks that the history is linearizable. Each
-// client sends its requests one after the other.
-func (s *Store) requireLinearizable(t *testing.T, clients, names, requests int) {
-	t.Helper()
 	unique := NewName()
 	histories, errs := make([][]porcupine.Operation, clients), make([]error, clients)
 	var working sync.WaitGroup

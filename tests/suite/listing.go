@@ -46,16 +46,13 @@ func manyVersions(t *testing.T, s *Store) {
 // fill adds n objects with one version each directly to Elasticsearch. color becomes user-defined metadata.
 func (s *Store) fill(t *testing.T, n int, color string) {
 	const batchSize = 5000
-	url := fmt.Sprintf("%s/%s/_bulk", s.Servers.URLs().Elasticsearch, s.Cluster.Index())
 	for from := 0; from < n; from += batchSize {
 		var lines bytes.Buffer
 		for i := from; i < min(n, from+batchSize); i++ {
 			fmt.Fprintf(&lines, "{\"create\":{\"_id\":\"many-%07d_1\"}}\n", i)
 			fmt.Fprintf(&lines, "{\"name\":\"many-%07d\",\"version\":1,\"size\":0,\"hash\":\"47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=\",\"meta\":{\"Color\":%q}}\n", i, color)
 		}
-		got := s.SendWith(t, http.MethodPost, url, http.Header{"Content-Type": {"application/x-ndjson"}}, lines.Bytes())
-		require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
-		require.Contains(t, string(got.Body[:100]), `"errors":false`)
+		require.NoError(t, s.Bulk(t.Context(), lines.String()))
 	}
 }
 

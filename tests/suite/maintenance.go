@@ -145,8 +145,8 @@ func (s *Store) requireVersions(t *testing.T, name string, first, last int64) {
 	}
 }
 
-// keepVersions keeps the five newest versions of each name. Version numbers must continue after a deletion and a
-// rollover, even through an API service that last saw version 2.
+// keepVersions keeps the five newest versions of each name. Version numbers must continue after a deletion, even
+// through an API service that last saw version 2.
 func keepVersions(t *testing.T, s *Store) {
 	s = s.Collected(t, "KEEP_VERSIONS=5", "ORPHAN_AGE=15s")
 	name, few := NewName(), NewName()
@@ -160,7 +160,6 @@ func keepVersions(t *testing.T, s *Store) {
 	s.requireVersions(t, few, 1, 5)
 	require.NoError(t, s.TryPut(t.Context(), s.API[1], name, NewBody(100)))
 	s.requireVersions(t, name, 5, 9)
-	s.beginIndex(t, 2, false)
 	require.NoError(t, s.TryPut(t.Context(), s.API[1], name, NewBody(100)))
 	s.requireVersions(t, name, 6, 10)
 	for _, body := range bodies[:3] {
@@ -174,6 +173,7 @@ func keepVersions(t *testing.T, s *Store) {
 	got := s.Send(t, http.MethodPut, ObjectURL(s.API[1], name), NewBody(10))
 	require.Equal(t, http.StatusBadRequest, s.Send(t, http.MethodGet, ObjectURL(s.API[0], name)+"?version=0", nil).Status)
 	require.Equal(t, http.StatusOK, got.Status)
+	require.Equal(t, "12", got.Header.Get("X-Object-Version"))
 }
 
 func (s *Store) checkFirst(t *testing.T, name string, first int64) error {
@@ -198,19 +198,6 @@ func keepMoreVersions(t *testing.T, s *Store) {
 	s.requireVersions(t, name, 4, 6)
 	s.putVersions(t, name, 1)
 	s.requireVersions(t, name, 5, 7)
-}
-
-// versionsWhileTheyGo writes a few names while old versions are removed. The history must stay linearizable, and no two
-// PUTs of a name may get the same version.
-func versionsWhileTheyGo(t *testing.T, s *Store) {
-	s = s.Collected(t, "KEEP_VERSIONS=2", "ORPHAN_AGE=1m")
-	clients, requests := 20, 40
-	if IsLong() {
-		clients, requests = 200, 100
-	}
-	s.requireLinearizable(t, clients, 10, requests)
-	m := s.AwaitPasses(t, 1)
-	require.NotZero(t, m.VersionsRemoved)
 }
 
 // orphansGo checks that maintenance removes the shards that no version needs and files that have been in quarantine for
@@ -315,7 +302,7 @@ func maintenanceOnce(t *testing.T, s *Store) {
 	once := "KEEP_VERSIONS=2 SCAN_INTERVAL=1ms " + s.Cluster.Maintenance.Command() + " -once"
 	out, err := exec.CommandContext(t.Context(), "sh", "-c", once).CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), `reason="the 2 newest are kept"`)
+	require.Contains(t, string(out), `msg="version removed" name=`+name+" version=3 keep=2")
 	s.requireVersions(t, name, 4, 5)
 	s.RestartMaintenance(t, "SCAN_INTERVAL=1h")
 	m := s.AwaitMaintenance(t, scansAre(2))
@@ -369,7 +356,7 @@ func clockWasAhead(t *testing.T, s *Store) {
 	s = s.Maintained(t, "SCAN_INTERVAL=1s")
 	s.awaitScans(t, 1)
 	require.NoError(t, s.Cluster.Maintenance.Stop())
-	document := s.Servers.URLs().Elasticsearch + "/" + s.Cluster.Index() + "-maintenance/_doc/report"
+	document := s.IndexURL() + "-maintenance/_doc/report"
 	var saved struct {
 		Source json.RawMessage `json:"_source"`
 	}

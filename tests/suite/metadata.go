@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"path"
 	"strings"
 	"sync"
 	"testing"
@@ -313,41 +312,6 @@ func ownMetadataFitsClients(t *testing.T, s *Store) {
 	RequireError(t, http.StatusBadRequest, s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), header, body))
 }
 
-// versionsOverRollover puts versions of an object while its metadata rolls over to a new index, three times. The first
-// time, the store itself must finish the rollover.
-func versionsOverRollover(t *testing.T, s *Store) {
-	name, bodies := NewName(), [][]byte{}
-	for i := range 30 {
-		if i%10 == 5 {
-			s.beginIndex(t, i/10+2, i < 10)
-		}
-		body := NewBody(50)
-		require.NoError(t, s.TryPut(t.Context(), s.API[i%len(s.API)], name, body))
-		bodies = append(bodies, body)
-		require.NoError(t, s.TryGet(t.Context(), s.API[(i+1)%len(s.API)], name, body))
-	}
-	list := s.versionsOf(t, name)
-	require.Len(t, list, len(bodies))
-	for i, body := range bodies {
-		require.Equal(t, hash.Of(body).String(), list[i].Hash)
-		got := s.Send(t, http.MethodGet, fmt.Sprintf("%s?version=%d", ObjectURL(s.API[0], name), i+1), nil)
-		require.True(t, bytes.Equal(body, got.Body), "version %d: %d", i+1, got.Status)
-	}
-}
-
-// beginIndex makes the current index read-only and rolls over to the next one, which must have this number. With
-// diesHalfway it stops after the first step, as if an API service had died.
-func (s *Store) beginIndex(t *testing.T, number int, diesHalfway bool) {
-	t.Helper()
-	server, index := s.Servers.URLs().Elasticsearch, s.Cluster.Index()
-	got := s.Send(t, http.MethodPut, fmt.Sprintf("%s/%s-%06d/_block/write", server, index, number-1), nil)
-	require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
-	if !diesHalfway {
-		got = s.Send(t, http.MethodPost, fmt.Sprintf("%s/%s/_rollover/%s-%06d", server, index, index, number), nil)
-		require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
-	}
-}
-
 // elasticsearchRestart stops Elasticsearch for a while. Requests that need it must fail immediately and leave no file.
 // Soon after it is back, they must succeed.
 func elasticsearchRestart(t *testing.T, s *Store) {
@@ -380,22 +344,6 @@ func elasticsearchSilent(t *testing.T, s *Store) {
 	require.Less(t, time.Since(start), 30*time.Second, "each request within its deadline")
 	g.Open()
 	s.RequireWorks(t, name, body)
-}
-
-// indexForUploads checks that a new store has this index before its first upload. Then it deletes the index. The next
-// upload must create it, even if that takes longer than the store waits for a response.
-func indexForUploads(t *testing.T, s *Store) {
-	s, set := s.Interfere(t)
-	deleted := s.Send(t, http.MethodDelete, s.Servers.URLs().Elasticsearch+"/"+s.Cluster.Index()+"-uploads", nil)
-	require.Equal(t, http.StatusOK, deleted.Status, "%s", deleted.Body)
-	busy := sync.OnceFunc(func() { time.Sleep(6 * time.Second) })
-	set(func(r *http.Request, _ string) (int, string) {
-		if r.Method == http.MethodPut && path.Dir(r.URL.Path) == "/" && strings.HasSuffix(r.URL.Path, "-uploads") {
-			busy() // not while chapters 6 and 7 create the template
-		}
-		return 0, ""
-	})
-	s.BeginUpload(t, NewBody(10))
 }
 
 // gated are servers with a proxy in front of Elasticsearch.

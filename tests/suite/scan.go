@@ -52,16 +52,6 @@ func scanRepairs(t *testing.T, s *Store) {
 	Eventually(t, MaintenanceTimeout, func() error { return s.checkShardFiles(body, contents) })
 }
 
-// BeginIndex rolls the metadata over to the next index, which must have this number.
-func (s *Store) BeginIndex(t *testing.T, number int) { t.Helper(); s.beginIndex(t, number, false) }
-
-// DeleteIndex deletes the first index of the metadata.
-func (s *Store) DeleteIndex(t *testing.T) {
-	t.Helper()
-	url := fmt.Sprintf("%s/%s-000001", s.Servers.URLs().Elasticsearch, s.Cluster.Index())
-	require.Equal(t, http.StatusOK, s.Send(t, http.MethodDelete, url, nil).Status)
-}
-
 // awaitScans waits for n scans that start after the call.
 func (s *Store) awaitScans(t *testing.T, n int64) Maintenance {
 	t.Helper()

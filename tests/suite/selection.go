@@ -32,8 +32,8 @@ func core() []string {
 
 // selectTests splits the tests of a chapter into those that run and those that are left out. The newest chapter and
 // changed chapters run all tests. So does any chapter with -all, -long, -api or -run. Otherwise a chapter runs the core
-// and the Shared tests that no later chapter runs. With the real servers (STACK=docker), which keep two processors busy, the
-// newest and the changed chapters do the same.
+// and the Shared tests that no later chapter runs. With the real servers (STACK=docker), which keep two processors
+// busy, the newest and the changed chapters do the same.
 func (b *build) selectTests(t *testing.T, list []Test) (selected, leftOut []Test) {
 	asked := isSet("all") || IsLong() || isExternal() || flag.Lookup("test.run").Value.String() != ""
 	onDocker := os.Getenv("STACK") == string(stack.Docker)

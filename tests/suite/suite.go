@@ -45,7 +45,8 @@ func Main(m *testing.M) {
 	flag.String("api", "", "test the running server at `HOST:PORT[,HOST:PORT]` instead of a cluster started by the tests")
 	flag.Bool("long", false, "run the long form of tests that have one")
 	flag.Bool("tls", false, "run the services with certificates, and the tests over TLS")
-	flag.Bool("exercises", false, "run the exercises of the chapter's page instead of the tests; all of them fail until solved")
+	flag.Bool("exercises", false,
+		"run the exercises of the chapter's page instead of the tests; all of them fail until solved")
 	os.Exit(m.Run())
 }
 
@@ -108,7 +109,8 @@ func waiting() []string {
 	}
 }
 
-// queue returns the tests in the order in which they start. Those that wait come first, so that the others run meanwhile.
+// queue returns the tests in the order in which they start. Those that wait come first, so that the others run
+// meanwhile.
 func queue(list []Test) <-chan Test {
 	slices.SortStableFunc(list, func(a, b Test) int {
 		return slices.Index(waiting(), b.Name) - slices.Index(waiting(), a.Name)

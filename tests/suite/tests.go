@@ -44,9 +44,9 @@ func encryption() capability { return capability{since: 2} }           // TLS; s
 func redundancy() capability  { return capability{since: 5} }
 func ownMetadata() capability { return capability{since: 3} } // X-Object-Meta-*, Content-Type and the like
 
-func resuming() capability    { return capability{since: 6} } // ranges and resumable uploads
-func rollingOver() capability { return capability{since: 8} } // metadata continues in a new index
-func maintaining() capability { return capability{since: 8} } // orphans are removed, damage is found before a read
+func resuming() capability    { return capability{since: 6} }           // ranges and resumable uploads
+func takingOver() capability  { return capability{since: 8, until: 8} } // uses a store of chapter 7
+func maintaining() capability { return capability{since: 8} }           // orphans are removed, damage is found before a read
 
 func compressing() capability { return capability{since: 7} } // text takes less space
 func queueing() capability    { return capability{since: 9} } // writers of one name wait for each other
@@ -157,7 +157,7 @@ func versionTests() []Test {
 		{"ConditionBeforeBody", versioning(), conditionBeforeBody, Shared},
 		{"ConditionAfterBody", versioning(), conditionAfterBody, Shared},
 		{"NamesAreNoPatterns", versioning(), namesAreNoPatterns, Shared},
-		{"VersionsOverRollover", rollingOver(), versionsOverRollover, Exclusive},
+		{"LostIndex", versioning(), lostIndex, Exclusive},
 		{"ElasticsearchRestart", versioning(), elasticsearchRestart, OwnServers},
 		{"ElasticsearchSilent", versioning(), elasticsearchSilent, Shared},
 		{"LinearizableVersions", versioning(), linearizableVersions, Shared},
@@ -245,6 +245,9 @@ func maintenanceTests() []Test {
 		{"KeepVersions", maintaining(), keepVersions, Exclusive},
 		{"KeepMoreVersions", maintaining(), keepMoreVersions, Exclusive},
 		{"VersionsWhileTheyGo", maintaining(), versionsWhileTheyGo, Exclusive},
+		{"StubsRemember", maintaining(), stubsRemember, Exclusive},
+		{"UploadOfRemovedVersion", maintaining(), uploadOfRemovedVersion, Exclusive},
+		{"StoreOfChapter7", takingOver(), storeOfChapter7, Shared},
 		{"OrphansGo", maintaining(), orphansGo, Exclusive},
 		{"ScanRepairs", maintaining(), scanRepairs, Exclusive},
 		{"ScanReportsLost", maintaining(), scanReportsLost, Exclusive},

@@ -1,0 +1,213 @@
+package suite
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tools/cluster"
+)
+
+// lostAdvice is part of every error about a lost index.
+const lostAdvice = `see "A lost index" in docs/deploy.md`
+
+// lostIndex deletes the index of the versions. Services must say what to do, also after a restart. If they created an
+// empty index, clients would get 404 for their objects, and maintenance would take all content for orphans.
+func lostIndex(t *testing.T, s *Store) {
+	maintained := maintaining().has(s.chapter)
+	s = s.Maintained(t, "MAINTENANCE_FORCE=1000000")
+	name, body := NewName(), NewBody(1000)
+	s.Put(t, name, body)
+	files := s.contentFiles(t, body)
+	require.NotEmpty(t, files)
+	if maintained {
+		s.restartWith(t, s.Cluster.All(), "ORPHAN_AGE=100ms") // so that data services no longer protect the shards
+	}
+	s.DeleteIndex(t)
+	s.requireLost(t, name)
+	if maintained {
+		require.Contains(t, s.AwaitPasses(t, 3).Stopped, lostAdvice)
+	}
+
+	for _, p := range s.Cluster.All() {
+		p.Kill()
+	}
+	for _, p := range s.Cluster.All() {
+		require.NoError(t, p.Start())
+	}
+	for _, p := range s.Cluster.Data {
+		require.NoError(t, p.AwaitHealthy(t.Context()))
+	}
+	s.requireLost(t, name)
+	if maintained {
+		Eventually(t, MaintenanceTimeout, func() error {
+			return hasLine(s.Cluster.Maintenance, "msg=waiting", "A lost index")
+		})
+	}
+	require.Equal(t, http.StatusNotFound, s.Send(t, http.MethodGet, s.IndexURL(), nil).Status, "it was created again")
+	require.Equal(t, files, s.contentFiles(t, body))
+}
+
+// requireLost waits until the API services listen, and checks that they refuse requests because the index is lost.
+func (s *Store) requireLost(t *testing.T, name string) {
+	t.Helper()
+	for _, api := range s.API {
+		Eventually(t, 3*recoveryTimeout, func() error {
+			_, err := s.Do(t.Context(), http.MethodGet, api+"/", nil)
+			return err
+		})
+		for _, r := range []struct{ method, url string }{
+			{http.MethodPut, ObjectURL(api, NewName())}, {http.MethodPut, ObjectURL(api, name)},
+			{http.MethodGet, ObjectURL(api, name)}, {http.MethodGet, ObjectURL(api, name) + "?version=1"},
+			{http.MethodDelete, ObjectURL(api, name)},
+			{http.MethodGet, api + "/versions/"}, {http.MethodGet, api + "/healthz"},
+		} {
+			got := s.Send(t, r.method, r.url, nil)
+			require.Contains(t, string(got.Body), lostAdvice, "%v", r)
+			RequireError(t, http.StatusServiceUnavailable, got)
+		}
+	}
+}
+
+// indexForUploads checks that a new store has this index before its first upload, and that its loss stops only uploads.
+// Then a service cannot create the index when it starts. The next upload must create it, even if that takes longer than
+// the store waits for a response.
+func indexForUploads(t *testing.T, s *Store) {
+	s, set := s.Interfere(t)
+	index := "/" + s.Cluster.Index() + "-uploads"
+	s.deleteFromElasticsearch(t, index)
+	refused := s.SendWith(t, http.MethodPost, ObjectURL(s.API[0], NewName()), tus("Upload-Length", "10"), nil)
+	RequireError(t, http.StatusServiceUnavailable, refused)
+	require.Contains(t, string(refused.Body), lostAdvice)
+	s.Put(t, NewName(), NewBody(10))
+
+	api := s.Cluster.API[0]
+	require.NoError(t, api.Stop())
+	s.deleteFromElasticsearch(t, "/_index_template"+index) // as if the index had never existed
+	creates := func(r *http.Request) bool { return r.Method == http.MethodPut && r.URL.Path == index }
+	set(func(r *http.Request, _ string) (int, string) {
+		if creates(r) {
+			return http.StatusServiceUnavailable, "{}"
+		}
+		return 0, ""
+	})
+	require.NoError(t, s.Cluster.Resume(t.Context()))
+	require.NoError(t, hasLine(api, "cannot create the index for uploads"))
+	var first sync.Once
+	set(func(r *http.Request, _ string) (int, string) {
+		if creates(r) {
+			first.Do(func() { <-r.Context().Done() })
+		}
+		return 0, ""
+	})
+	s.BeginUpload(t, NewBody(10))
+}
+
+// storeOfChapter7 starts chapter 8 on the files and the index of chapter 7. Versions and uploads must continue. From
+// then on chapter 7 must refuse to start: it claims nothing, so maintenance could delete the content of its PUTs.
+func storeOfChapter7(t *testing.T, s *Store) {
+	if testing.Short() {
+		t.Skip("slow: it builds another chapter")
+	}
+	v7, dir := filepath.Join(workingDir(t), "..", "v7"), t.TempDir()
+	if _, err := os.Stat(v7); err != nil {
+		t.Skip("needs v7 next to this copy of the chapter")
+	}
+	old := s.Another(t, func(cfg *cluster.Config) {
+		cfg.Chapter, cfg.Dir = v7, dir
+		cfg.Programs, cfg.Maintenance, cfg.DebugAddresses = "", "", nil
+	})
+	name := NewName()
+	bodies := old.putVersions(t, name, 3)
+	u := old.BeginUpload(t, NewBody(1000))
+	old.RequirePatch(t, old.API[0], u, 0, 600)
+	for _, p := range old.Cluster.All() {
+		require.NoError(t, p.Stop())
+	}
+
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.Dir, cfg.Index = dir, old.Cluster.Index() })
+	ctx, cancel := context.WithTimeout(t.Context(), stopTimeout)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, "sh", "-c", "exec env "+old.Cluster.API[0].Command()).CombinedOutput()
+	require.EqualError(t, err, "exit status 1", "%s", out)
+	require.Contains(t, string(out), "belongs to chapter 8 or later")
+
+	s.RequireObject(t, name, bodies[2])
+	s.Put(t, name, NewBody(10))
+	s.requireVersions(t, name, 1, 4)
+	s.RequirePatch(t, s.API[1], u, 600, 1000)
+	s.RequireUploaded(t, u)
+	s.RestartMaintenance(t, "KEEP_VERSIONS=3")
+	s.requireVersions(t, name, 2, 4)
+	s.awaitRemovedHash(t, s.IndexURL(), bodies[0])
+}
+
+// IndexURL returns the URL of the index of the versions.
+func (s *Store) IndexURL() string { return s.Servers.URLs().Elasticsearch + "/" + s.Cluster.Index() }
+
+// DeleteIndex deletes the index of the versions. createEmpty brings it back without documents, like an old snapshot.
+func (s *Store) DeleteIndex(t *testing.T) (createEmpty func()) {
+	t.Helper()
+	var indices map[string]struct{ Mappings json.RawMessage }
+	require.NoError(t, json.Unmarshal(s.Send(t, http.MethodGet, s.IndexURL(), nil).Body, &indices))
+	s.deleteFromElasticsearch(t, "/"+s.Cluster.Index())
+	return func() {
+		definition := fmt.Appendf(nil, `{"mappings":%s}`, indices[s.Cluster.Index()].Mappings)
+		require.Equal(t, http.StatusOK, s.putJSON(t, s.IndexURL(), definition), "%s", definition)
+	}
+}
+
+func (s *Store) deleteFromElasticsearch(t *testing.T, path string) {
+	t.Helper()
+	got := s.Send(t, http.MethodDelete, s.Servers.URLs().Elasticsearch+path, nil)
+	require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
+}
+
+// Bulk writes directly to the index of the versions. Each document takes two lines: the action and the source.
+func (s *Store) Bulk(ctx context.Context, lines string) error {
+	header := http.Header{"Content-Type": {"application/x-ndjson"}}
+	got, err := s.DoWith(ctx, http.MethodPost, s.IndexURL()+"/_bulk", header, []byte(lines))
+	if err == nil && !bytes.Contains(got.Body, []byte(`"errors":false`)) {
+		err = fmt.Errorf("bulk: %d %.500s", got.Status, got.Body)
+	}
+	return err
+}
+
+// AwaitDocuments waits until exactly n documents have a field, and returns them. index is the URL of a small index.
+func (s *Store) AwaitDocuments(t *testing.T, index, field string, n int) (documents []map[string]any) {
+	t.Helper()
+	header, search := http.Header{"Content-Type": {"application/json"}}, []byte(`{"size":1000}`)
+	Eventually(t, MaintenanceTimeout, func() error {
+		require.Equal(t, http.StatusOK, s.Send(t, http.MethodPost, index+"/_refresh", nil).Status)
+		got := s.SendWith(t, http.MethodPost, index+"/_search", header, search)
+		require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
+		var found struct {
+			Hits struct {
+				Hits []struct {
+					Source map[string]any `json:"_source"`
+				}
+			}
+		}
+		require.NoError(t, json.Unmarshal(got.Body, &found))
+		documents = nil
+		for _, hit := range found.Hits.Hits {
+			if hit.Source[field] != nil {
+				documents = append(documents, hit.Source)
+			}
+		}
+		if len(documents) != n {
+			return fmt.Errorf("want %d documents with %s, have %v", n, field, documents)
+		}
+		return nil
+	})
+	return documents
+}

@@ -1,0 +1,206 @@
+package suite
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/hash"
+)
+
+// Request is a PUT, GET or DELETE in a history in which versions are removed.
+type Request struct {
+	Method, Name string
+	Version      int64  // the version to get or delete; 0: the object
+	Body         []byte // of a PUT
+}
+
+// Workload describes clients that use a few names while maintenance removes old versions.
+type Workload struct {
+	Clients, Names  int
+	Requests        int // per client, at least
+	Keep            int // KEEP_VERSIONS of the store
+	DeletesVersions bool
+	VersionHeader   string // the header of a response that has the version's number
+	// Send sends a request to one of the API services, without retries.
+	Send func(ctx context.Context, api int, r Request) (Answer, error)
+}
+
+// versionsWhileTheyGo puts, deletes and gets a few names while old versions are removed. The history must stay
+// linearizable, and no two PUTs of a name may get the same version.
+func versionsWhileTheyGo(t *testing.T, s *Store) {
+	s = s.Collected(t, "KEEP_VERSIONS=2", "ORPHAN_AGE=1m")
+	w := Workload{Clients: 20, Names: 10, Requests: 40, Keep: 2, VersionHeader: "X-Object-Version"}
+	if IsLong() {
+		w.Clients, w.Names, w.Requests = 200, 40, 100
+	}
+	w.Send = func(ctx context.Context, api int, r Request) (Answer, error) {
+		url := ObjectURL(s.API[api], r.Name)
+		if r.Version > 0 {
+			url += fmt.Sprint("?version=", r.Version)
+		}
+		return s.Do(ctx, r.Method, url, r.Body)
+	}
+	s.RequireLinearizable(t, w)
+}
+
+// RequireLinearizable runs a workload on a new store, and checks the history of each name. The clients go on until
+// maintenance has made three passes and removed versions.
+func (s *Store) RequireLinearizable(t *testing.T, w Workload) {
+	t.Helper()
+	before, err := s.Maintenance(t.Context())
+	require.NoError(t, err)
+	histories, errs := make([][]porcupine.Operation, w.Clients), make([]error, w.Clients)
+	var enough atomic.Bool
+	var working sync.WaitGroup
+	start := time.Now()
+	for c := range w.Clients {
+		working.Go(func() { histories[c], errs[c] = w.run(t.Context(), c, start, &enough) })
+	}
+	err = poll(MaintenanceTimeout, func() error {
+		m, err := s.Maintenance(t.Context())
+		if err == nil && (m.Passes < before.Passes+3 || m.VersionsRemoved < int64(w.Clients)) {
+			err = fmt.Errorf("maintenance has removed %d versions in %d passes", m.VersionsRemoved, m.Passes)
+		}
+		return err
+	})
+	enough.Store(true)
+	working.Wait()
+	require.NoError(t, errors.Join(append(errs, err)...))
+	ofName := make([][]porcupine.Operation, w.Names)
+	for c, history := range histories {
+		ofName[c%w.Names] = append(ofName[c%w.Names], history...)
+	}
+	t.Logf("%d requests", len(slices.Concat(histories...)))
+	for _, history := range ofName {
+		require.Equal(t, porcupine.Ok, porcupine.CheckOperationsTimeout(keeping(w.Keep), history, time.Minute))
+	}
+}
+
+// run sends the requests of one client, through the API services in turn.
+func (w Workload) run(ctx context.Context, client int, start time.Time, enough *atomic.Bool) (
+	history []porcupine.Operation, err error) {
+	var seen int64
+	for i := 0; i < w.Requests || !enough.Load(); i++ {
+		r := w.choose(seen)
+		r.Name = fmt.Sprint("object-", client%w.Names)
+		op := porcupine.Operation{ClientId: client, Input: r, Call: time.Since(start).Nanoseconds()}
+		got, err := w.Send(ctx, (client+i)%apiServices, r)
+		op.Return = time.Since(start).Nanoseconds()
+		if err != nil {
+			return nil, err
+		}
+		var out result
+		if got.Status/100 == 2 {
+			out = result{found: true, body: hash.Of(got.Body)}
+			out.version, _ = strconv.ParseInt(got.Header.Get(w.VersionHeader), 10, 64) // 0 if there is none
+		} else if got.Status != http.StatusNotFound && (got.Status != http.StatusMethodNotAllowed || r.Version == 0) {
+			return nil, fmt.Errorf("%s %s: %d %s", r.Method, r.Name, got.Status, got.Body) // 405: a delete marker of S3
+		}
+		if out.version > 0 {
+			seen = out.version
+		}
+		op.Output = out
+		history = append(history, op)
+	}
+	return history, nil
+}
+
+// choose returns a random request. seen is the version in the client's last response, which is often the newest.
+func (w Workload) choose(seen int64) Request {
+	switch n := rand.IntN(12); {
+	case n < 3:
+		return Request{Method: http.MethodGet}
+	case n < 5:
+		return Request{Method: http.MethodGet, Version: max(seen-rand.Int64N(4), 1)}
+	case n < 6:
+		return Request{Method: http.MethodDelete}
+	case n < 9 && w.DeletesVersions:
+		return Request{Method: http.MethodDelete, Version: seen}
+	}
+	return Request{Method: http.MethodPut, Body: NewBody(100)}
+}
+
+// result is the response to a Request.
+type result struct {
+	found   bool
+	version int64
+	body    hash.Hash
+}
+
+// object is the state of one name.
+type object struct {
+	versions []result // the response to a GET of each, oldest first; found is false for a delete marker
+	last     int64    // the highest number in use
+	old      int64    // maintenance may remove the versions up to this number
+}
+
+// keeping is the sequential specification of an object with KEEP_VERSIONS. Once a version has had keep newer ones at
+// the same time, it may vanish at any moment. The model removes it when a GET misses it, so it cannot come back.
+func keeping(keep int) porcupine.Model {
+	return porcupine.Model{
+		Init: func() any { return object{} },
+		Step: func(state, input, output any) (bool, any) {
+			o := state.(object)
+			o.versions = slices.Clone(o.versions)
+			possible := o.apply(input.(Request), output.(result))
+			if surplus := len(o.versions) - keep; surplus > 0 {
+				o.old = max(o.old, o.versions[surplus-1].version)
+			}
+			return possible, o
+		},
+		Equal: func(a, b any) bool {
+			x, y := a.(object), b.(object)
+			return x.last == y.last && x.old == y.old && slices.Equal(x.versions, y.versions)
+		},
+	}
+}
+
+// apply carries out a request and reports whether it can have this result.
+func (o *object) apply(r Request, got result) bool {
+	switch {
+	case r.Method == http.MethodPut:
+		o.last++
+		o.versions = append(o.versions, result{true, o.last, hash.Of(r.Body)})
+		return got.version == o.last
+	case r.Method == http.MethodGet:
+		return o.get(r.Version, got)
+	case r.Version > 0:
+		o.versions = slices.DeleteFunc(o.versions, func(v result) bool { return v.version == r.Version })
+		return got.found
+	case !got.found:
+		return o.get(0, got)
+	}
+	existed := len(o.versions) > 0 && o.versions[len(o.versions)-1].found
+	o.last++
+	o.versions = append(o.versions, result{version: o.last})
+	// S3 always adds a delete marker and returns its number. The native API adds one only if the object exists.
+	return got.version == o.last || got.version == 0 && existed
+}
+
+// get reports whether a GET of a version, or of the newest if version is 0, can have this result.
+func (o *object) get(version int64, got result) bool {
+	for i := len(o.versions) - 1; i >= 0; i-- {
+		switch v := o.versions[i]; {
+		case version > 0 && v.version != version:
+		case v == got || !v.found && !got.found:
+			return true
+		case v.version > o.old:
+			return false
+		default:
+			o.versions = slices.Delete(o.versions, i, i+1)
+		}
+	}
+	return !got.found
+}
