@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,7 +84,9 @@ func (s *Store) RequireLinearizable(t *testing.T, w Workload) {
 		ofName[c%w.Names] = append(ofName[c%w.Names], history...)
 	}
 	t.Logf("%d requests", len(slices.Concat(histories...)))
+	s.AwaitPasses(t, 1)
 	for _, history := range ofName {
+		history = append(history, w.readRest(t, history, start)...)
 		require.Equal(t, porcupine.Ok, porcupine.CheckOperationsTimeout(keeping(w.Keep), history, time.Minute))
 	}
 }
@@ -95,26 +98,45 @@ func (w Workload) run(ctx context.Context, client int, start time.Time, enough *
 	for i := 0; i < w.Requests || !enough.Load(); i++ {
 		r := w.choose(seen)
 		r.Name = fmt.Sprint("object-", client%w.Names)
-		op := porcupine.Operation{ClientId: client, Input: r, Call: time.Since(start).Nanoseconds()}
-		got, err := w.Send(ctx, (client+i)%apiServices, r)
-		op.Return = time.Since(start).Nanoseconds()
+		op, err := w.record(ctx, (client+i)%apiServices, r, start)
 		if err != nil {
 			return nil, err
 		}
-		var out result
-		if got.Status/100 == 2 {
-			out = result{found: true, body: hash.Of(got.Body)}
-			out.version, _ = strconv.ParseInt(got.Header.Get(w.VersionHeader), 10, 64) // 0 if there is none
-		} else if got.Status != http.StatusNotFound && (got.Status != http.StatusMethodNotAllowed || r.Version == 0) {
-			return nil, fmt.Errorf("%s %s: %d %s", r.Method, r.Name, got.Status, got.Body) // 405: a delete marker of S3
-		}
-		if out.version > 0 {
-			seen = out.version
-		}
-		op.Output = out
+		seen = cmp.Or(op.Output.(result).version, seen)
 		history = append(history, op)
 	}
 	return history, nil
+}
+
+// readRest gets the ten highest versions in the history of a name, to see what maintenance has left.
+func (w Workload) readRest(t *testing.T, history []porcupine.Operation, start time.Time) (gets []porcupine.Operation) {
+	r := Request{Method: http.MethodGet, Name: history[0].Input.(Request).Name}
+	for _, op := range history {
+		r.Version = max(r.Version, op.Output.(result).version)
+	}
+	for ; r.Version > 0 && len(gets) < 10; r.Version-- {
+		op, err := w.record(t.Context(), 0, r, start)
+		require.NoError(t, err)
+		gets = append(gets, op)
+	}
+	return gets
+}
+
+// record sends a request and returns it as an operation of the history.
+func (w Workload) record(ctx context.Context, api int, r Request, start time.Time) (porcupine.Operation, error) {
+	op := porcupine.Operation{Input: r, Output: result{}, Call: time.Since(start).Nanoseconds()}
+	got, err := w.Send(ctx, api, r)
+	op.Return = time.Since(start).Nanoseconds()
+	switch {
+	case err != nil, got.Status == http.StatusNotFound:
+	case got.Status == http.StatusMethodNotAllowed && r.Version > 0: // S3's response for a delete marker
+	case got.Status/100 == 2:
+		version, _ := strconv.ParseInt(got.Header.Get(w.VersionHeader), 10, 64) // 0 if there is none
+		op.Output = result{true, version, hash.Of(got.Body)}
+	default:
+		err = fmt.Errorf("%s %s: %d %s", r.Method, r.Name, got.Status, got.Body)
+	}
+	return op, err
 }
 
 // choose returns a random request. seen is the version in the client's last response, which is often the newest.
