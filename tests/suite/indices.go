@@ -29,6 +29,7 @@ func lostIndex(t *testing.T, s *Store) {
 	s.Put(t, name, body)
 	files := s.contentFiles(t, body)
 	require.NotEmpty(t, files)
+	require.Error(t, hasLine(s.Cluster.API[0], "cannot prepare the index", "Bad Request"))
 	if maintained {
 		s.restartWith(t, s.Cluster.All(), "ORPHAN_AGE=100ms") // so that data services no longer protect the shards
 	}

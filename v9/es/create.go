@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"strings"
 
 	"github.com/olivere/elastic/v7"
@@ -59,7 +60,8 @@ func (c *Client) hasExisted(ctx context.Context, name string) (bool, error) {
 func (c *Client) prepare(ctx context.Context, name string) {
 	_, err := c.es.IndexPutIndexTemplate(name).BodyString(fmt.Sprintf(template, name)).Do(ctx)
 	if err == nil {
-		_, err = c.es.ClusterHealth().Index(name).WaitForActiveShards(1).Do(ctx)
+		path := "/_cluster/health/" + name + "?wait_for_active_shards=1" // ClusterHealth garbles this parameter
+		_, err = c.es.PerformRequest(ctx, elastic.PerformRequestOptions{Method: http.MethodGet, Path: path})
 	}
 	if err != nil {
 		c.log.WarnContext(ctx, "cannot prepare the index: the next start will try again", "index", name, "error", err)
