@@ -113,6 +113,20 @@ func indexForUploads(t *testing.T, s *Store) {
 	s.BeginUpload(t, NewBody(10))
 }
 
+// uploadAfterRestore asks for a finished upload again after the versions have gone back to an older state. The number
+// in its record would now leave a gap, and a service that stops at the gap would never see the version.
+func uploadAfterRestore(t *testing.T, s *Store) {
+	s = s.Another(t, func(*cluster.Config) {})
+	u := s.BeginUpload(t, NewBody(1000))
+	s.putVersions(t, u.Name, 3)
+	s.RequirePatch(t, s.API[0], u, 0, 1000)
+	createEmpty := s.DeleteIndex(t)
+	createEmpty()
+	require.Equal(t, 1000, s.Offset(t, s.API[0], u))
+	s.RequireUploaded(t, u)
+	require.EqualValues(t, 1, s.versionsOf(t, u.Name)[0].Version)
+}
+
 // storeOfChapter7 starts chapter 8 on the files and the index of chapter 7. Versions and uploads must continue. From
 // then on chapter 7 must refuse to start: it claims nothing, so maintenance could delete the content of its PUTs.
 func storeOfChapter7(t *testing.T, s *Store) {

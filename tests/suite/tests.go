@@ -229,6 +229,7 @@ func resumeTests() []Test {
 		{"OtherOrigins", resuming(), otherOrigins, Exclusive},
 		{"UploadsExpire", resuming(), uploadsExpire, Exclusive},
 		{"IndexForUploads", resuming(), indexForUploads, Exclusive},
+		{"UploadAfterRestore", resuming(), uploadAfterRestore, Exclusive},
 		{"UploadsOverRestarts", resuming(), uploadsOverRestarts, Exclusive},
 	}
 }
