@@ -3,6 +3,7 @@ package es_test
 import (
 	"context"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -74,7 +75,9 @@ func TestManyStartAtOnce(t *testing.T) {
 		starting.Go(func() { assert.NoError(t, errorOf(c.Add(t.Context(), es.Metadata{Name: "x"}))) })
 	}
 	starting.Wait()
-	late := s.client(t)
+	var log strings.Builder
+	late := clientOf(t, es.Config{URL: s.url, Index: s.index}, &log)
+	require.Empty(t, log.String(), "a failure to wait for the index is only logged")
 	require.Len(t, all(t, late, "x"), len(clients))
 	require.Regexp(t, "^"+s.index+"/[A-Z2-7]{26}$", storeOf(t, late))
 	for _, c := range clients {
