@@ -44,9 +44,11 @@ func encryption() capability { return capability{since: 2} }           // TLS; s
 func redundancy() capability  { return capability{since: 5} }
 func ownMetadata() capability { return capability{since: 3} } // X-Object-Meta-*, Content-Type and the like
 
-func resuming() capability    { return capability{since: 6} }           // ranges and resumable uploads
-func takingOver() capability  { return capability{since: 8, until: 8} } // uses a store of chapter 7
-func maintaining() capability { return capability{since: 8} }           // orphans are removed, damage is found before a read
+func resuming() capability { return capability{since: 6} } // ranges and resumable uploads
+
+func takingOver() capability { return capability{since: 8, until: 8} } // uses a store of chapter 7
+
+func maintaining() capability { return capability{since: 8} } // orphans are removed, damage is found before a read
 
 func compressing() capability { return capability{since: 7} } // text takes less space
 func queueing() capability    { return capability{since: 9} } // writers of one name wait for each other
