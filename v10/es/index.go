@@ -12,7 +12,8 @@ import (
 // versionFields are the fields that searches can use. Other fields are stored, but not indexed. Names are keywords: if
 // they were text, a search would match single words.
 const versionFields = `{
-	"name": {"type": "keyword"}, "version": {"type": "long"}, "size": {"type": "long"}, "hash": {"type": "keyword"}
+	"name": {"type": "keyword"}, "version": {"type": "long"}, "size": {"type": "long"}, "hash": {"type": "keyword"},
+	"removedHash": {"type": "keyword"}
 }`
 
 // index is what this package needs to know about an index.

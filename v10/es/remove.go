@@ -39,7 +39,7 @@ func (c *Client) Release(ctx context.Context, r Record) error {
 	return explained("release "+id, err)
 }
 
-// addRemovedHash makes removedHash searchable. Earlier chapters refuse an index that has this field.
+// addRemovedHash makes removedHash searchable in the index of an earlier chapter, which refuses it from then on.
 func (c *Client) addRemovedHash(ctx context.Context, index string) error {
 	_, err := c.es.PutMapping().Index(index).BodyString(`{"properties": {"removedHash": {"type": "keyword"}}}`).Do(ctx)
 	return explained("add removedHash to the mapping of "+index, err)

@@ -35,7 +35,8 @@ type Piece struct {
 
 // recordFields are the fields of records that searches can use.
 const recordFields = `{
-	"upload": {"type": "keyword"}, "number": {"type": "long"}, "time": {"type": "long"}, "hash": {"type": "keyword"}
+	"upload": {"type": "keyword"}, "number": {"type": "long"}, "time": {"type": "long"}, "hash": {"type": "keyword"},
+	"removedHash": {"type": "keyword"}
 }`
 
 func (c *Client) uploads() string { return c.index + "-uploads" }
