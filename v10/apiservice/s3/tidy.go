@@ -3,7 +3,6 @@ package s3
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
@@ -108,11 +107,23 @@ func (s *Service) removeBatch(ctx context.Context, replaced, hiding []es.Metadat
 	if err := s.Metadata.RemoveVersions(ctx, replaced...); err != nil {
 		return err
 	}
-	hiding = slices.DeleteFunc(hiding, func(m es.Metadata) bool {
-		for range s.Metadata.Before(ctx, m.Name, m.Version) { // by ID, because the listing may have missed a version
-			return true // also after an error: the next pass tries again
+	var useless []es.Metadata
+	for _, m := range hiding {
+		hides, err := s.hasOlder(ctx, m)
+		if err != nil {
+			return err
 		}
-		return false
-	})
-	return s.Metadata.RemoveVersions(ctx, hiding...)
+		if !hides {
+			useless = append(useless, m)
+		}
+	}
+	return s.Metadata.RemoveVersions(ctx, useless...)
+}
+
+// hasOlder reports whether a version before m is left. It reads by ID, because a listing may miss a recent version.
+func (s *Service) hasOlder(ctx context.Context, m es.Metadata) (bool, error) {
+	for _, err := range s.Metadata.Before(ctx, m.Name, m.Version) {
+		return true, err
+	}
+	return false, nil
 }
