@@ -2,8 +2,10 @@ package es
 
 import (
 	"context"
-	"errors"
+	"net/http"
 	"time"
+
+	"github.com/olivere/elastic/v7"
 )
 
 // A search costs about as much as five reads by ID, so a client remembers the highest version numbers of the objects it
@@ -40,7 +42,7 @@ func (c *Client) addFirst(ctx context.Context, m Metadata) error {
 		return ErrExists
 	}
 	// If Elasticsearch has restarted with an empty disk, the template is gone too, and this write would create an index.
-	if last := c.pinged.Load(); last == nil || time.Since(*last) > time.Second {
+	if !c.sawIndex() {
 		if err := c.Ping(ctx); err != nil {
 			return err
 		}
@@ -49,14 +51,21 @@ func (c *Client) addFirst(ctx context.Context, m Metadata) error {
 	return c.Create(ctx, m)
 }
 
-// Ping returns nil if the index can be read. It is cheaper than Ready, because it checks the mapping only once.
+// Ping returns nil if Elasticsearch responds. It is cheaper than Ready, because it checks the index only once a second.
 func (c *Client) Ping(ctx context.Context) error {
-	if _, err := c.Store(ctx); err != nil {
-		return err
+	if c.sawIndex() {
+		_, err := c.es.PerformRequest(ctx, elastic.PerformRequestOptions{Method: http.MethodHead, Path: "/"})
+		return explained("respond", err)
 	}
-	if _, err := c.Version(ctx, "ping", 0); !errors.Is(err, ErrNotFound) { // no object has a version 0
-		return err
+	err := c.Ready(ctx)
+	if err == nil {
+		c.pinged.Store(new(time.Now()))
 	}
-	c.pinged.Store(new(time.Now()))
-	return nil
+	return err
+}
+
+// sawIndex reports whether Ping has checked the index within the last second.
+func (c *Client) sawIndex() bool {
+	last := c.pinged.Load()
+	return last != nil && time.Since(*last) < time.Second
 }

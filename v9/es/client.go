@@ -40,7 +40,7 @@ type Client struct {
 	opened sync.Map     // has the names of the indices that this client has used
 
 	numbers *lru.Cache[string, int64] // by name; see cache.go
-	pinged  atomic.Pointer[time.Time] // when Ping last succeeded
+	pinged  atomic.Pointer[time.Time] // when Ping last checked the index
 }
 
 // New returns a client. It returns an error if the URL is invalid or the index can never be used, but not if
