@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRetryRead checks that a read waits for a missing shard, but not for ever, and not for anything else.
+// TestRetryRead checks that a read waits for a missing shard, but not forever, and not for anything else.
 func TestRetryRead(t *testing.T) {
 	for refusal, want := range map[*elastic.Error]int{
 		{Status: 404}: 1,
