@@ -15,6 +15,7 @@ import (
 	_ "gostore/common/rabbitmq"
 	_ "gostore/common/requestid"
 	_ "gostore/common/service"
+	_ "gostore/common/twin"
 )
 
 // showInputs makes `go test` run again after a service was changed, instead of printing "(cached)". The go command

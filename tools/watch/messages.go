@@ -58,7 +58,10 @@ func (m *messages) hear(exchange, body string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if exchange == "apiServers" {
-		body, _, _ = strings.Cut(body, " ") // the address, perhaps followed by the free space
+		if strings.Contains(body, " starting ") {
+			return // not a heartbeat yet
+		}
+		body, _, _ = strings.Cut(body, " ") // the address, perhaps followed by the free space and an ID
 		m.beats[body] = time.Now()
 	}
 	if len(m.queued.Items) == maxMessages {

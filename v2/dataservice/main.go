@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 
@@ -14,6 +15,7 @@ import (
 	"gostore/common/httpd"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
+	"gostore/common/twin"
 )
 
 func main() {
@@ -39,21 +41,27 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	defer dir.Close() // ignore the error: the kernel releases the lock when the process exits
 	disk := files.NewWatched(dir)
 	stats.DiskFree(disk.Free)
-	asked := heartbeat.RollCalls(broker)
+	asked, twins := heartbeat.RollCalls(broker), twin.New(broker, address, root, dir, log)
 	locate.Answer(broker, address, dir, log)
 
 	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
 	serving, served := context.WithCancel(context.WithoutCancel(ctx))
+	ctx, stop := context.WithCancel(ctx)
 	var background sync.WaitGroup
 	defer background.Wait()
 	defer served()
+	defer stop()
 	background.Go(func() { broker.Run(serving) })
-	background.Go(func() { heartbeat.Announce(ctx, broker, address, disk.Free, asked) })
+	background.Go(func() {
+		twins.Await(ctx, stop)
+		heartbeat.Announce(ctx, broker, address, twins.ID, disk.Free, asked)
+	})
 	background.Go(func() { disk.Watch(ctx) })
 
-	return httpd.Serve(ctx, listen, certs.Mutual(log), httpd.Routes{
+	err = httpd.Serve(ctx, listen, certs.Mutual(log), httpd.Routes{
 		"objects": objects.Handler(dir),
 		"locate":  locate.Handler(address, dir),
-		"healthz": httpd.Health(disk.Ready, broker.Ready),
+		"healthz": httpd.Health(disk.Ready, broker.Ready, twins.Ready),
 	}, stats, log)
+	return errors.Join(err, twins.Err())
 }

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 
@@ -17,6 +18,7 @@ import (
 	"gostore/common/peer"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
+	"gostore/common/twin"
 )
 
 func main() {
@@ -49,24 +51,30 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		return err
 	}
 	uploads := temp.NewUploads(content)
-	asked := heartbeat.RollCalls(broker)
+	asked, twins := heartbeat.RollCalls(broker), twin.New(broker, address, root, dir, log)
 	locate.Answer(broker, address, content, log)
 
 	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
 	serving, served := context.WithCancel(context.WithoutCancel(ctx))
+	ctx, stop := context.WithCancel(ctx)
 	var background sync.WaitGroup
 	defer background.Wait()
 	defer served()
+	defer stop()
 	background.Go(func() { broker.Run(serving) })
-	background.Go(func() { heartbeat.Announce(ctx, broker, address, disk.Free, asked) })
+	background.Go(func() {
+		twins.Await(ctx, stop)
+		heartbeat.Announce(ctx, broker, address, twins.ID, disk.Free, asked)
+	})
 	background.Go(func() { disk.Watch(ctx) })
 	background.Go(func() { disk.Follow(ctx, content.Refresh) })
 	background.Go(func() { uploads.Sweep(ctx, log) })
 
-	return httpd.Serve(ctx, listen, certs.Mutual(log), guard.Handler(httpd.Routes{
+	err = httpd.Serve(ctx, listen, certs.Mutual(log), guard.Handler(httpd.Routes{
 		"objects": objects.Handler(content),
 		"temp":    temp.Handler(uploads),
 		"locate":  locate.Handler(address, content),
-		"healthz": httpd.Health(disk.Ready, broker.Ready),
+		"healthz": httpd.Health(disk.Ready, broker.Ready, twins.Ready),
 	}), stats, log)
+	return errors.Join(err, twins.Err())
 }

@@ -10,8 +10,8 @@ labs:
       dataservice/heartbeat: [TestAnnounceBeforeConnected, TestAnnounceWhenAsked]
       apiservice/heartbeat: [TestHeartbeats, TestLongestMessage]
     hints:
-      - en: A data service calls broker.Broadcast once a second with "HOST:PORT FREE". An API service notes in m.last when it heard that, and how much is free.
-        zh: 数据服务每秒调用一次 broker.Broadcast，内容是 "HOST:PORT 剩余字节数"。接口服务在 m.last 里记下听到的时间和剩余空间。
+      - en: A data service calls broker.Broadcast once a second with "HOST:PORT FREE ID". An API service notes in m.last when it heard that, and how much is free.
+        zh: 数据服务每秒调用一次 broker.Broadcast，内容是 "HOST:PORT 剩余字节数 ID"。接口服务在 m.last 里记下听到的时间和剩余空间。
       - en: If a heartbeat cannot be sent, try again after retry, not after interval. A value from asked ends the pause. Ignore a message that parse refuses, and a new address when m.last is full.
         zh: 发送失败时隔 retry 再试，而不是等 interval。从 asked 收到值就不再等。parse 不接受的消息要忽略；m.last 已满时，新地址也要忽略。
       - en: Right after connecting, Live has not heard everybody yet. Return what it knows and an error (httpd.Unavailable) until m.settling() has passed since broker.Since.

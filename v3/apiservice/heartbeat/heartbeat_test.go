@@ -32,7 +32,9 @@ func TestHeartbeats(t *testing.T) {
 	var running sync.WaitGroup
 	running.Go(func() { client.Run(ctx) })
 	for address, free := range map[string]int64{"localhost:1": 10, "localhost:2": 1000} {
-		running.Go(func() { heartbeat.Announce(ctx, client, address, func() (int64, error) { return free, nil }, nil) })
+		running.Go(func() {
+			heartbeat.Announce(ctx, client, address, "ID", func() (int64, error) { return free, nil }, nil)
+		})
 	}
 	defer func() { stop(); running.Wait(); require.NoError(t, server.Close()) }()
 	require.Eventually(t, func() bool {
@@ -72,10 +74,11 @@ func TestParse(t *testing.T) {
 		"localhost:12345 0":                   0,
 		"[::1]:12345 9223372036854775807":     math.MaxInt64,
 		"data-1.example:12345 1099511627776":  1 << 40,
+		"localhost:12345 1 ID":                1,
+		"localhost:12345 1 ID more":           1,
 		"localhost:12345 9223372036854775808": -1, // rejected
 		"localhost:12345 -1":                  -1,
-		"localhost:12345 1 ":                  -1,
-		"localhost:12345 1 2":                 -1,
+		"localhost:12345 starting ID":         -1,
 		"localhost:12345 ":                    -1,
 		"localhost:12345  1":                  -1,
 		"localhost:12345\t1":                  -1,
@@ -100,7 +103,7 @@ func TestLongestMessage(t *testing.T) {
 	m.hear([]byte("localhost:12345 " + strings.Repeat("0", maxMessage) + "1"))
 	require.Empty(t, m.last)
 	longest := strings.Repeat("a", 253) + ":65535"
-	m.hear([]byte(longest + " 9223372036854775807"))
+	m.hear([]byte(longest + " 9223372036854775807 " + strings.Repeat("A", 26)))
 	require.Contains(t, m.last, longest)
 }
 

@@ -9,7 +9,7 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// exchange reaches all API services. Each message is an address and the number of free bytes.
+// exchange reaches all API services. Each message is an address, the number of free bytes and the ID of a disk.
 const exchange = "apiServers"
 
 // rollCall receives a message from every API service that has just connected.
@@ -22,14 +22,14 @@ const (
 	retry = interval / 10
 )
 
-// Announce broadcasts the address of this data service and its free space every second, and when asked, until ctx is
-// done. While free returns an error it sends nothing, so that API services use other data services.
-func Announce(ctx context.Context, broker *rabbitmq.Client, address string, free func() (int64, error),
+// Announce broadcasts the address, free space and disk ID of this data service every second, and when asked, until ctx
+// is done. While free returns an error it sends nothing, so that API services use other data services.
+func Announce(ctx context.Context, broker *rabbitmq.Client, address, id string, free func() (int64, error),
 	asked <-chan struct{}) {
 	for ctx.Err() == nil {
 		next := interval
 		if bytes, err := free(); err == nil &&
-			broker.Broadcast(ctx, exchange, fmt.Appendf(nil, "%s %d", address, bytes)) != nil {
+			broker.Broadcast(ctx, exchange, fmt.Appendf(nil, "%s %d %s", address, bytes, id)) != nil {
 			next = retry
 		}
 		select {

@@ -21,7 +21,7 @@ func TestAnnounceBeforeConnected(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), interval-time.Nanosecond)
 		defer cancel()
 		tries := 0
-		Announce(ctx, broker, "localhost:12345", func() (int64, error) { tries++; return 0, nil }, nil)
+		Announce(ctx, broker, "localhost:12345", "ID", func() (int64, error) { tries++; return 0, nil }, nil)
 		require.EqualValues(t, interval/retry, tries)
 	})
 }
@@ -35,7 +35,7 @@ func TestAnnounceWhenAsked(t *testing.T) {
 		defer cancel()
 		tries, asked := 0, make(chan struct{}, 1)
 		time.AfterFunc(retry/4, func() { asked <- struct{}{} })
-		Announce(ctx, broker, "localhost:12345", func() (int64, error) { tries++; return 0, nil }, asked)
+		Announce(ctx, broker, "localhost:12345", "ID", func() (int64, error) { tries++; return 0, nil }, asked)
 		require.Equal(t, 2, tries)
 	})
 }

@@ -17,7 +17,7 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// exchange receives the heartbeats of data services. Each message is an address and the number of free bytes.
+// exchange receives the heartbeats of data services. Each begins with an address and the number of free bytes.
 const exchange = "apiServers"
 
 // rollCall reaches all data services. They respond to any message with a heartbeat.
@@ -33,8 +33,8 @@ const (
 	roundTime = 1500 * time.Millisecond
 	// maxServices limits the memory that forged heartbeats can take.
 	maxServices = 500
-	// maxMessage is the maximum length of a heartbeat, in bytes. A DNS name has at most 253 bytes, a number 19.
-	maxMessage = 280
+	// maxMessage is the maximum length of a heartbeat, in bytes. A DNS name has at most 253 bytes, a number 19, an ID 26.
+	maxMessage = 400
 )
 
 // Monitor listens to heartbeats. It is safe for concurrent use.
@@ -59,7 +59,7 @@ func NewMonitor(broker *rabbitmq.Client) *Monitor {
 	return m
 }
 
-// hear records a heartbeat. It ignores messages other than HOST:PORT and HOST:PORT FREE, because the API service sends
+// hear records a heartbeat. It ignores messages that do not begin with HOST:PORT, because the API service sends
 // requests to that address.
 func (m *Monitor) hear(body []byte) {
 	if len(body) > maxMessage {
@@ -78,12 +78,13 @@ func (m *Monitor) hear(body []byte) {
 }
 
 // parse returns the address and the free bytes in a heartbeat. If the number is missing, it assumes unlimited
-// space.
+// space. It ignores further fields.
 func parse(message string) (address string, free int64, ok bool) {
 	address, number, said := strings.Cut(message, " ")
 	if !said {
 		return address, math.MaxInt64, peer.IsAddress(address)
 	}
+	number, _, _ = strings.Cut(number, " ")
 	n, err := strconv.ParseUint(number, 10, 63)
 	return address, int64(n), err == nil && peer.IsAddress(address)
 }

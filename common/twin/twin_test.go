@@ -1,0 +1,65 @@
+package twin
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/files"
+	"gostore/common/metrics"
+	"gostore/common/rabbitmq"
+)
+
+// start returns the detector of a data service on root that cannot reach its broker.
+func start(t *testing.T, root string) *Detector {
+	t.Helper()
+	log := slog.New(slog.DiscardHandler)
+	broker, err := rabbitmq.New("amqp://localhost", "", nil, metrics.New(), log)
+	require.NoError(t, err)
+	dir, err := files.Open(root)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, dir.Close()) }()
+	return New(broker, "localhost:1", root, dir, log)
+}
+
+// TestID checks that a root keeps its ID, and that only the first start need not listen.
+func TestID(t *testing.T) {
+	root := t.TempDir()
+	first, second := start(t, root), start(t, root)
+	require.Equal(t, first.ID, second.ID)
+	require.NoError(t, first.Ready())
+	require.Error(t, second.Ready())
+}
+
+// TestCorruptID checks that two roots with the same damage do not become twins.
+func TestCorruptID(t *testing.T) {
+	for _, content := range []string{"", "ABC", string(make([]byte, 26))} {
+		a, b := t.TempDir(), t.TempDir()
+		for _, root := range []string{a, b} {
+			require.NoError(t, os.WriteFile(filepath.Join(root, "id"), []byte(content), 0o600))
+		}
+		id := start(t, a).ID
+		require.NotEqual(t, id, start(t, b).ID)
+		require.Equal(t, id, start(t, a).ID)
+	}
+}
+
+// TestAwaitWithoutBroker checks that time without a connection does not count, and that the service can still stop.
+func TestAwaitWithoutBroker(t *testing.T) {
+	root := t.TempDir()
+	start(t, root)
+	synctest.Test(t, func(t *testing.T) {
+		d := start(t, root)
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		defer stop()
+		d.Await(ctx, stop)
+		require.Error(t, d.Ready())
+		require.NoError(t, d.Err())
+	})
+}
