@@ -67,6 +67,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	background.Go(func() { broker.Run(serving) })
 	background.Go(func() { streams.Probe(serving) })
 	background.Go(func() { repairer.Run(serving) })
+	background.Go(func() { repairer.RunSpread(serving) })
 
 	httpd.AwaitReady(ctx, dataServices.Ready)
 	return httpd.Serve(ctx, listen, certs.Public, httpd.Routes{

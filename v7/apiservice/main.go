@@ -73,6 +73,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	background.Go(func() { broker.Run(serving) })
 	background.Go(func() { streams.Probe(serving) })
 	background.Go(func() { repairer.Run(serving) })
+	background.Go(func() { repairer.RunSpread(serving) })
 
 	bodies := httpd.Admit(maxBodies, httpd.Routes{
 		"objects": objects.Handler(contents, metadata, resumable.Creation()),

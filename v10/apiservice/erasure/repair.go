@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
 
 	"gostore/chapter10/apiservice/heartbeat"
 	"gostore/chapter10/apiservice/locate"
@@ -18,6 +22,9 @@ import (
 // read finds their damage again.
 const maxQueued = 10_000
 
+// maxRemembered is how many objects can wait for more data services. Further ones are not remembered.
+const maxRemembered = 10_000
+
 // errUnanswered means that some data services did not reply, so the repair has to wait: they may hold the
 // missing shards.
 var errUnanswered = errors.New("not all data services replied")
@@ -25,18 +32,21 @@ var errUnanswered = errors.New("not all data services replied")
 // Repairer restores missing and corrupt shards. After a GET has found damage, it repairs the object in the
 // background, one object at a time. Maintenance finds more damage and calls Repair itself.
 type Repairer struct {
-	codec        *Codec
-	locator      *locate.Locator
-	dataServices *heartbeat.Monitor
-	repaired     *metrics.Counter
-	log          *slog.Logger
-	queue        *queue.Queue[rs.Object]
+	codec      *Codec
+	locate     func(ctx context.Context, content string) (held placement.Places, sure bool, err error)
+	choose     func(size int64, n int) (room []string, err error)
+	repaired   *metrics.Counter
+	log        *slog.Logger
+	queue      *queue.Queue[rs.Object]
+	mu         sync.Mutex // guards the map; only RunSpread uses its values
+	remembered map[rs.Object]*degraded
 }
 
-// NewRepairer returns a repairer. Call Run to start it.
+// NewRepairer returns a repairer. Call Run and RunSpread to start it.
 func NewRepairer(codec *Codec, locator *locate.Locator, dataServices *heartbeat.Monitor,
 	repaired *metrics.Counter, log *slog.Logger) *Repairer {
-	return &Repairer{codec, locator, dataServices, repaired, log, queue.New[rs.Object](maxQueued)}
+	return &Repairer{codec: codec, locate: locator.Locate, choose: dataServices.Choose, repaired: repaired, log: log,
+		queue: queue.New[rs.Object](maxQueued), remembered: map[rs.Object]*degraded{}}
 }
 
 // repair reads an object and writes its shards again, in the same encoding. Each data service compares the new shard
@@ -44,7 +54,7 @@ func NewRepairer(codec *Codec, locator *locate.Locator, dataServices *heartbeat.
 func (r *Repairer) repair(ctx context.Context, o rs.Object, from, to placement.Places) error {
 	reader := r.codec.Open(ctx, o, from)
 	defer reader.Close()
-	written, err := r.codec.Write(ctx, o, reader.Stripes(), to, nil, 1) // one shard is enough
+	_, written, err := r.codec.Write(ctx, o, reader.Stripes(), to, nil, 1) // one shard is enough
 	if written > 0 {
 		r.repaired.Add(written)
 		r.log.InfoContext(ctx, "repaired", "hash", hash.Hash(o.Hash()).String(), "shards", written)
@@ -56,14 +66,14 @@ func (r *Repairer) repair(ctx context.Context, o rs.Object, from, to placement.P
 // data service a second shard, because the data service with the missing shard may come back.
 func (r *Repairer) Repair(ctx context.Context, o rs.Object) error {
 	content := hash.Hash(o.Hash()).Hex()
-	held, sure, err := r.locator.Locate(ctx, content)
+	held, sure, err := r.locate(ctx, content)
 	if err != nil {
 		return err
 	}
 	if !sure {
 		return errUnanswered
 	}
-	room, err := r.dataServices.Choose(o.MaxShardSize(), 1)
+	room, err := r.choose(o.MaxShardSize(), 1)
 	if err != nil {
 		return err
 	}
@@ -78,7 +88,7 @@ func (r *Repairer) Repair(ctx context.Context, o rs.Object) error {
 // Inspect queues an object for repair if the reader found damage, or if there is a better place for a shard. It
 // returns immediately.
 func (r *Repairer) Inspect(reader *Reader) {
-	room, err := r.dataServices.Choose(reader.object.MaxShardSize(), 1)
+	room, err := r.choose(reader.object.MaxShardSize(), 1)
 	if reader.Damaged() || err == nil && reader.held.Apart(room) != reader.held {
 		r.queue.Add(reader.ctx, reader.object)
 	}
@@ -93,4 +103,67 @@ func (r *Repairer) Run(ctx context.Context) {
 		}
 		return errors.Is(err, errUnanswered)
 	})
+}
+
+// degraded is the state of an object that is on fewer than six data services.
+type degraded struct {
+	held  placement.Places
+	tried time.Time
+	pause time.Duration // until the next attempt; doubles every time, up to an hour
+}
+
+// Remember hands an object to RunSpread if a PUT has stored it on fewer than six data services.
+func (r *Repairer) Remember(o rs.Object, stored placement.Places) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if stored.Holders() < rs.Shards && len(r.remembered) < maxRemembered {
+		r.remembered[o] = &degraded{held: stored}
+	}
+}
+
+// RunSpread repairs remembered objects, one at a time, until ctx is done.
+func (r *Repairer) RunSpread(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Second):
+		}
+		r.mu.Lock()
+		round := maps.Clone(r.remembered)
+		r.mu.Unlock()
+		for o, d := range round {
+			done := ctx.Err() == nil && r.spread(ctx, o, d)
+			r.mu.Lock()
+			if done && r.remembered[o] == d { // unless a PUT has just stored it again
+				delete(r.remembered, o)
+			}
+			r.mu.Unlock()
+		}
+	}
+}
+
+// spread repairs an object if there is a better place for a shard. The next call checks the result. done means that
+// the object is on six data services, or was removed.
+func (r *Repairer) spread(ctx context.Context, o rs.Object, d *degraded) (done bool) {
+	room, err := r.choose(o.MaxShardSize(), 0) // sends no request
+	if err != nil || d.held.Apart(room) == d.held || time.Since(d.tried) < d.pause {
+		return false
+	}
+	defer func() { d.tried, d.pause = time.Now(), min(max(2*d.pause, time.Second), time.Hour) }()
+	held, sure, err := r.locate(ctx, hash.Hash(o.Hash()).Hex())
+	if err != nil || !sure {
+		return false
+	}
+	if held.Known() < rs.DataShards { // removed, unless its data services are down
+		mayBeDown := func(address string) bool { return address != "" && !slices.Contains(room, address) }
+		return held.Known() == 0 && !slices.ContainsFunc(d.held[:], mayBeDown)
+	}
+	d.held = held
+	if held.Apart(room) == held {
+		d.pause = 0
+	} else if err := r.Repair(ctx, o); err != nil {
+		r.log.WarnContext(ctx, "repair failed", "hash", hash.Hash(o.Hash()).String(), "error", err)
+	}
+	return held.Holders() == rs.Shards
 }

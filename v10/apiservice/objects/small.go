@@ -81,7 +81,11 @@ func (h *Service) storeSmall(ctx context.Context, o rs.Object, object []byte,
 		return until, err
 	}
 	order := placement.Order(hash.Hash(o.Hash()).Hex(), room)
-	return h.codec.WriteSmall(ctx, o, object, homes.Spread(order), order)
+	stored, until, err := h.codec.WriteSmall(ctx, o, object, homes.Spread(order), order)
+	if err == nil {
+		h.repairer.Remember(o, stored)
+	}
+	return until, err
 }
 
 // sendSmall sends a small object, or returns errFallback before it has sent anything.

@@ -49,8 +49,9 @@ func writeGreeting(t *testing.T, body io.Reader, refusing int, method string) (i
 		}
 	})
 	codec, o := newTestCodec(t), greetingObject()
-	written, err := codec.Write(t.Context(), o, body, to, to[:], WriteQuorum)
+	stored, written, err := codec.Write(t.Context(), o, body, to, to[:], WriteQuorum)
 	require.EqualValues(t, committed.Load(), written)
+	require.EqualValues(t, committed.Load(), stored.Known())
 	return written, err
 }
 

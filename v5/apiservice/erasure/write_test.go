@@ -65,9 +65,10 @@ func TestWriteSomeShards(t *testing.T) {
 		{[]int{0, 5}, 2, 0, map[string]string{"0": "DELETE", "5": "DELETE"}},
 	} {
 		to, uploads := serveUploads(t, test.shards...)
-		written, err := codec.Write(t.Context(), o, bytes.NewReader(content), to, nil, test.quorum)
+		stored, written, err := codec.Write(t.Context(), o, bytes.NewReader(content), to, nil, test.quorum)
 		require.Equal(t, test.written < test.quorum, err != nil, err)
 		require.Equal(t, test.written, written)
+		require.Equal(t, test.written, stored.Known())
 		require.Equal(t, test.last, uploads.last)
 	}
 }

@@ -87,7 +87,10 @@ func (h *handler) store(w http.ResponseWriter, r *http.Request, content hash.Has
 		return err
 	}
 	order := placement.Order(content.Hex(), room)
-	_, err = h.codec.Write(r.Context(), o, body, held.Spread(order), order, erasure.WriteQuorum)
+	stored, _, err := h.codec.Write(r.Context(), o, body, held.Spread(order), order, erasure.WriteQuorum)
+	if err == nil {
+		h.repairer.Remember(o, stored)
+	}
 	if body.Err() != nil {
 		return body.Err() // the client's fault, not the data services'
 	}

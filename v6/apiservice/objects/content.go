@@ -52,7 +52,10 @@ func (c *Contents) store(ctx context.Context, o rs.Object, body io.Reader, held 
 		return err
 	}
 	order := placement.Order(hash.Hash(o.Hash()).Hex(), room)
-	_, err = c.codec.Write(ctx, o, body, held.Spread(order), order, erasure.WriteQuorum)
+	stored, _, err := c.codec.Write(ctx, o, body, held.Spread(order), order, erasure.WriteQuorum)
+	if err == nil {
+		c.repairer.Remember(o, stored)
+	}
 	return err
 }
 

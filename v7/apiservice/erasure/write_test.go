@@ -66,9 +66,10 @@ func TestWriteSomeShards(t *testing.T) {
 	} {
 		to, uploads := serveUploads(t, test.shards...)
 		stripes := codec.Encoded(t.Context(), o, bytes.NewReader(content), placement.Places{})
-		written, err := codec.Write(t.Context(), o, stripes, to, nil, test.quorum)
+		stored, written, err := codec.Write(t.Context(), o, stripes, to, nil, test.quorum)
 		require.Equal(t, test.written < test.quorum, err != nil, err)
 		require.Equal(t, test.written, written)
+		require.Equal(t, test.written, stored.Known())
 		require.Equal(t, test.last, uploads.last)
 	}
 }

@@ -18,7 +18,7 @@ func (c *Codec) Genuine(ctx context.Context, o rs.Object, held placement.Places)
 		for b := range a {
 			others := held
 			others[a], others[b] = "", ""
-			if c.verify(ctx, o, others) == nil {
+			if c.Verify(ctx, o, others) == nil {
 				return others
 			}
 		}
@@ -26,8 +26,8 @@ func (c *Codec) Genuine(ctx context.Context, o rs.Object, held placement.Places)
 	return placement.Places{}
 }
 
-// verify reads the whole object. The reader checks the hash at the end.
-func (c *Codec) verify(ctx context.Context, o rs.Object, held placement.Places) error {
+// Verify reads the whole object. The reader checks the hash at the end.
+func (c *Codec) Verify(ctx context.Context, o rs.Object, held placement.Places) error {
 	reader := c.Open(ctx, o, held)
 	defer reader.Close()
 	_, err := io.Copy(io.Discard, reader)

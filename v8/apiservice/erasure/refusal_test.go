@@ -50,8 +50,9 @@ func writeGreeting(t *testing.T, body io.Reader, refusing int, method string) (i
 	})
 	codec, o := newTestCodec(t), greetingObject()
 	stripes := codec.Encoded(t.Context(), o, body, placement.Places{})
-	written, err := codec.Write(t.Context(), o, stripes, to, to[:], WriteQuorum)
+	stored, written, err := codec.Write(t.Context(), o, stripes, to, to[:], WriteQuorum)
 	require.EqualValues(t, committed.Load(), written)
+	require.EqualValues(t, committed.Load(), stored.Known())
 	return written, err
 }
 

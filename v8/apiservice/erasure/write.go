@@ -59,10 +59,10 @@ func (c *Codec) encode(n int64, body io.Reader, stored *Reader) (*rs.Stripe, err
 // Write sends each shard to its place in to, and skips shards whose place is "". A data service that already has the
 // shard keeps its file. If a data service refuses a shard, another one from order gets it.
 //
-// Write succeeds if at least quorum shards are durable, on at least quorum−1 data services. written is how many of them
-// are new. If too few shards arrive in full, Write stores none of them.
+// Write succeeds if at least quorum shards are durable, on at least quorum−1 data services. stored is where they are,
+// and written is how many of them are new. If too few shards arrive in full, Write stores none of them.
 func (c *Codec) Write(ctx context.Context, o rs.Object, stripes Stripes, to placement.Places, order []string,
-	quorum int) (written int, err error) {
+	quorum int) (stored placement.Places, written int, err error) {
 	s, targets := &shardWriters{quorum: quorum}, placement.NewTargets(to, order)
 	for shard, address := range to {
 		if address != "" {
@@ -74,7 +74,7 @@ func (c *Codec) Write(ctx context.Context, o rs.Object, stripes Stripes, to plac
 	s.each(func(w *shardWriter) { w.end(ctx, err) })
 	if err = cmp.Or(err, s.check()); err != nil {
 		s.each(func(w *shardWriter) { w.upload.Drop(ctx) })
-		return 0, err
+		return stored, 0, err
 	}
 	s.each(func(w *shardWriter) { w.commit(ctx) })
 	for _, w := range s.writers {
@@ -82,7 +82,8 @@ func (c *Codec) Write(ctx context.Context, o rs.Object, stripes Stripes, to plac
 			written++
 		}
 	}
-	return written, s.check()
+	stored, _ = s.results()
+	return stored, written, s.check()
 }
 
 // send sends the headers, then one stripe at a time, then the tables. After each stripe it waits for the slowest data
@@ -124,11 +125,8 @@ func (s *shardWriters) each(do func(w *shardWriter)) {
 	working.Wait()
 }
 
-// check returns an error unless at least quorum shards are left, on at least quorum−1 data services. The error is a
-// 507 if all failures are due to full disks. Otherwise it is a 503 that asks the client to try again.
-func (s *shardWriters) check() error {
-	var stored placement.Places
-	var failed []error
+// results returns the places of the shards that have not failed, and the errors of the others.
+func (s *shardWriters) results() (stored placement.Places, failed []error) {
 	for _, w := range s.writers {
 		if w.err == nil {
 			stored[w.shard] = w.address
@@ -136,6 +134,13 @@ func (s *shardWriters) check() error {
 			failed = append(failed, w.err)
 		}
 	}
+	return stored, failed
+}
+
+// check returns an error unless at least quorum shards are left, on at least quorum−1 data services. The error is a
+// 507 if all failures are due to full disks. Otherwise it is a 503 that asks the client to try again.
+func (s *shardWriters) check() error {
+	stored, failed := s.results()
 	if stored.Known() >= s.quorum && stored.Holders() >= s.quorum-1 {
 		return nil
 	}

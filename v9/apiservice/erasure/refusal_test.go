@@ -51,8 +51,9 @@ func writeGreeting(t *testing.T, body io.Reader, refusing int, method string) (i
 	})
 	codec, o := newTestCodec(t), greetingObject()
 	stripes := codec.Encoded(t.Context(), o, body, placement.Places{})
-	written, err := codec.Write(t.Context(), o, stripes, to, to[:], WriteQuorum)
+	stored, written, err := codec.Write(t.Context(), o, stripes, to, to[:], WriteQuorum)
 	require.EqualValues(t, committed.Load(), written)
+	require.EqualValues(t, committed.Load(), stored.Known())
 	return written, err
 }
 
@@ -96,7 +97,8 @@ func writeSmallGreeting(t *testing.T, refusing, status int) (until time.Time, er
 		}
 		_, _ = fmt.Fprintf(w, "%dh", service+1) // the writer notices if it is missing
 	})
-	return newTestCodec(t).WriteSmall(t.Context(), greetingObject(), []byte(greeting), to, to[:])
+	_, until, err = newTestCodec(t).WriteSmall(t.Context(), greetingObject(), []byte(greeting), to, to[:])
+	return until, err
 }
 
 // TestWriteSmall checks that a small object needs four data services and one encoding, and that its claim ends when the

@@ -28,12 +28,12 @@ const MaxSmall = 1 << 20
 // After an error, some shards may already be stored, although no version refers to them. The error is
 // ErrOtherEncoding if a data service holds an intact shard in another encoding.
 func (c *Codec) WriteSmall(ctx context.Context, o rs.Object, content []byte, to placement.Places,
-	order []string) (until time.Time, err error) {
+	order []string) (stored placement.Places, until time.Time, err error) {
 	memory := c.files.Get(rs.Shards * int(o.MaxShardSize()))
 	defer c.files.Put(memory)
 	files, err := c.shardFiles(o, content, memory)
 	if err != nil {
-		return until, err
+		return stored, until, err
 	}
 	targets := placement.NewTargets(to, order)
 	s := &shardWriters{quorum: WriteQuorum}
@@ -46,13 +46,14 @@ func (c *Codec) WriteSmall(ctx context.Context, o rs.Object, content []byte, to 
 	age := time.Duration(1<<63 - 1)
 	for _, w := range s.writers {
 		if errors.Is(w.err, ErrOtherEncoding) {
-			return until, w.err
+			return stored, until, w.err
 		}
 		if w.err == nil {
 			age = min(age, ages[w.shard])
 		}
 	}
-	return start.Add(age), s.check()
+	stored, _ = s.results()
+	return stored, start.Add(age), s.check()
 }
 
 // shardFiles encodes an object and returns its shard files, which are slices of memory.

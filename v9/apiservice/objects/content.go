@@ -53,7 +53,10 @@ func (c *Contents) store(ctx context.Context, o rs.Object, body io.Reader, held 
 	}
 	order := placement.Order(hash.Hash(o.Hash()).Hex(), room)
 	stripes := c.codec.Encoded(ctx, o, body, held)
-	_, err = c.codec.Write(ctx, o, stripes, held.Spread(order), order, erasure.WriteQuorum)
+	stored, _, err := c.codec.Write(ctx, o, stripes, held.Spread(order), order, erasure.WriteQuorum)
+	if err == nil {
+		c.repairer.Remember(o, stored)
+	}
 	return err
 }
 
