@@ -166,20 +166,30 @@ func (s *Server) getDoc(c *call) (any, error) {
 
 // document returns the current source of a document, even if searches do not see it yet.
 func (s *store) document(name, id string) (object, error) {
+	body, w, err := s.lastWrite(name, id)
+	if w == nil {
+		return body, err
+	}
+	r, err := s.log.read(w.at, w.size) // without the lock, because a large document takes a while
+	body["_source"] = r.Source
+	return body, err
+}
+
+// lastWrite returns the response for a document without its source, and its last write if it exists.
+func (s *store) lastWrite(name, id string) (object, *write, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x, err := s.one(name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	seq, exists := x.last[id]
 	if !exists {
-		return object{"_index": x.name, "_type": "_doc", "_id": id, "found": false}, nil
+		return object{"_index": x.name, "_type": "_doc", "_id": id, "found": false}, nil, nil
 	}
 	w := x.writes[seq]
-	r, err := s.log.read(w.at, w.size)
-	return object{"_index": x.name, "_type": "_doc", "_id": id, "found": true, "_source": r.Source,
-		"_version": w.version, "_seq_no": seq, "_primary_term": primaryTerm}, err
+	return object{"_index": x.name, "_type": "_doc", "_id": id, "found": true,
+		"_version": w.version, "_seq_no": seq, "_primary_term": primaryTerm}, &w, nil
 }
 
 func (s *Server) mget(c *call) (any, error) {

@@ -2,7 +2,8 @@ package elastic
 
 import (
 	"cmp"
-	"hash/crc32"
+	"crypto/sha256"
+	"encoding/binary"
 	"math"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ type index struct {
 	log     *log
 	writes  []write
 	last    map[string]int32 // the last write to each document, by id
+	byTerm  map[term][]int32 // the writes with each value of hash and removedHash
 	visible int              // number of writes that searches see
 	due     time.Time        // time of the next refresh; zero if none is due
 	sorted  []int32          // the writes that the last search saw, by key
@@ -34,9 +36,8 @@ type write struct {
 	key
 	at       int64 // in the log
 	size     uint32
-	version  int32  // number of writes to the document, including this one
-	replaced int32  // number of the write that replaced it, or never
-	hash     uint32 // checksum of the field hash; 0 if it has no value or several
+	version  int32 // number of writes to the document, including this one
+	replaced int32 // number of the write that replaced it, or never
 }
 
 const never = math.MaxInt32
@@ -45,7 +46,7 @@ const never = math.MaxInt32
 func (x *index) add(r record, at int64, size int) {
 	now := time.Now()
 	x.refreshIfDue(now)
-	k, hashes := x.Mapping.read(r.Source)
+	k, terms := x.Mapping.read(r.Source)
 	w := write{key: k, at: at, size: uint32(size), version: 1, replaced: never}
 	if last, found := x.last[r.ID]; found {
 		w.version = x.writes[last].version + 1
@@ -54,8 +55,8 @@ func (x *index) add(r record, at int64, size int) {
 	if strings.HasPrefix(r.ID, w.name) {
 		w.name = r.ID[:len(w.name)] // shares memory with the ID
 	}
-	if len(hashes) == 1 {
-		w.hash = sum(hashes[0])
+	for _, t := range terms {
+		x.byTerm[t] = append(x.byTerm[t], int32(len(x.writes)))
 	}
 	x.last[r.ID] = int32(len(x.writes))
 	x.writes = append(x.writes, w)
@@ -96,4 +97,10 @@ func (x *index) byKey(a, b int32) int {
 	return cmp.Or(strings.Compare(v.name, w.name), cmp.Compare(v.key.version, w.key.version), cmp.Compare(a, b))
 }
 
-func sum(text string) uint32 { return crc32.ChecksumIEEE([]byte(text)) }
+// term is a digest of a field and its value. It takes less memory than the text, and is too long to collide by chance.
+type term uint64
+
+func termOf(field, value string) term {
+	sum := sha256.Sum256([]byte(field + "=" + value))
+	return term(binary.BigEndian.Uint64(sum[:]))
+}

@@ -60,9 +60,9 @@ type key struct {
 
 const missing = "\xff" // after all texts, which are UTF-8
 
-// read returns the key of an accepted document and the values of its field hash.
-func (m *mapping) read(source []byte) (k key, hashes []string) {
-	var d struct{ Name, Version, Hash json.RawMessage }
+// read returns the key of an accepted document and the terms of its fields hash and removedHash.
+func (m *mapping) read(source []byte) (k key, terms []term) {
+	var d struct{ Name, Version, Hash, RemovedHash json.RawMessage }
 	_ = json.Unmarshal(source, &d) // without a source all fields are missing
 	k = key{missing, math.MaxInt64}
 	if names, _ := texts(d.Name); m.has("name", "keyword") && len(names) > 0 {
@@ -71,8 +71,16 @@ func (m *mapping) read(source []byte) (k key, hashes []string) {
 	if versions, _ := texts(d.Version); m.has("version", "long") && len(versions) > 0 {
 		k.version, _ = strconv.ParseInt(versions[0], 10, 64) // it was accepted
 	}
-	hashes, _ = texts(d.Hash)
-	return k, hashes
+	for field, value := range map[string]json.RawMessage{"hash": d.Hash, "removedHash": d.RemovedHash} {
+		if value == nil || !m.has(field, "keyword") {
+			continue
+		}
+		hashes, _ := texts(value)
+		for _, hash := range hashes {
+			terms = append(terms, termOf(field, hash))
+		}
+	}
+	return k, terms
 }
 
 // texts converts a value to text. A list has one text per item, and null has none. ok is false for objects and nested
@@ -105,12 +113,15 @@ func (m *mapping) accept(source []byte) error {
 	}
 	for name, value := range document {
 		kind := m.Properties[name]["type"]
+		if kind != "keyword" && kind != "long" {
+			continue
+		}
 		list, ok := texts(value)
 		for _, text := range list {
 			_, err := strconv.ParseInt(text, 10, 64)
 			ok = ok && (kind != "long" || err == nil)
 		}
-		if !ok && (kind == "keyword" || kind == "long") {
+		if !ok {
 			return badRequest("mapper_parsing_exception", "failed to parse field [%s] of type [%v]: %.100s", name, kind, value)
 		}
 	}

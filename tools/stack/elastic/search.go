@@ -16,7 +16,7 @@ type searchRequest struct {
 		MatchAll *struct{} `json:"match_all"`
 		Exists   *struct{ Field string }
 		Term     *struct{ Name string }
-		Terms    *struct{ Hash []string }
+		Terms    map[string][]string // by field
 		Range    *struct{ Name *between }
 	}
 	Sort  []map[string]struct{ Order string }
@@ -24,10 +24,10 @@ type searchRequest struct {
 	Size  int
 	Total bool `json:"track_total_hits"`
 
-	hashes map[uint32]bool // checksums of the requested hashes; nil for all documents
-	desc   bool
-	mixed  bool // names ascend, and the versions of each name descend
-	after  key
+	field string // of a terms query
+	desc  bool
+	mixed bool // names ascend, and the versions of each name descend
+	after key
 }
 
 // between is a range of names. It must include its lower bound and exclude its upper one.
@@ -49,11 +49,8 @@ func count(conditions ...bool) int {
 // prepare checks the request and sets the fields that are not in its body.
 func (r *searchRequest) prepare() error {
 	q := r.Query
-	if q.Terms != nil {
-		r.hashes = map[uint32]bool{}
-		for _, hash := range q.Terms.Hash {
-			r.hashes[sum(hash)] = true
-		}
+	for field := range q.Terms {
+		r.field = field
 	}
 	by := ""
 	for _, item := range r.Sort {
@@ -77,10 +74,12 @@ func (r *searchRequest) prepare() error {
 	case r.Size > maxWindow:
 		return searchFailed("Result window is too large, from + size must be less than or equal to: [%d] but was [%d]",
 			maxWindow, r.Size)
-	case q.Terms != nil && len(q.Terms.Hash) > maxTerms:
+	case q.Terms != nil && (len(q.Terms) != 1 || r.field != "hash" && r.field != "removedHash"):
+		return unknown("terms of a field other than hash or removedHash")
+	case len(q.Terms[r.field]) > maxTerms:
 		return searchFailed(
-			"The number of terms [%d] used in the Terms Query request has exceeded the allowed maximum of [%d]", len(
-				q.Terms.Hash), maxTerms)
+			"The number of terms [%d] used in the Terms Query request has exceeded the allowed maximum of [%d]",
+			len(q.Terms[r.field]), maxTerms)
 	}
 	return r.prepareAfter()
 }
@@ -169,27 +168,28 @@ func (x *index) search(r *searchRequest) (hits []write, err error) {
 	term := r.Query.Term
 	if !x.Mapping.has("name", "keyword") && (term != nil || r.Sort != nil) ||
 		!x.Mapping.has("version", "long") && r.Sort != nil ||
-		!x.Mapping.has("hash", "keyword") && r.hashes != nil {
+		!x.Mapping.has(r.field, "keyword") && r.Query.Terms != nil {
 		return nil, unknown("a search in index [%s], without the fields", x.name)
 	}
 	for _, seq := range x.candidates(r) {
 		if len(hits) == r.Size && !r.Total {
 			break
 		}
-		is, err := x.matches(seq, r)
-		if err != nil {
-			return nil, err
-		}
-		if is {
+		if x.sees(seq) {
 			hits = append(hits, x.writes[seq])
 		}
 	}
 	return hits, nil
 }
 
-// candidates returns the writes with the requested names, in the order of the search, from search_after onwards.
+// candidates returns the writes that match the query, in the order of the search, from search_after onwards.
 func (x *index) candidates(r *searchRequest) []int32 {
-	found := x.sort()
+	var found []int32
+	if r.Query.Terms != nil {
+		found = x.withTerms(r.field, r.Query.Terms[r.field])
+	} else {
+		found = x.sort()
+	}
 	keyAt := func(i int) key { return x.writes[found[i]].key }
 	from := func(name string) int {
 		return sort.Search(len(found), func(i int) bool { return keyAt(i).name >= name })
@@ -234,14 +234,11 @@ func (x *index) newestFirst(sorted []int32, r *searchRequest) (found []int32) {
 	return found
 }
 
-// matches reports whether a search finds the document of a write. It reads the document only if checksums cannot
-// tell.
-func (x *index) matches(seq int32, r *searchRequest) (bool, error) {
-	w := x.writes[seq]
-	if !x.sees(seq) || r.hashes == nil || w.hash != 0 && !r.hashes[w.hash] {
-		return x.sees(seq) && r.hashes == nil, nil
+// withTerms returns the writes that have one of the values in a field, sorted by key.
+func (x *index) withTerms(field string, values []string) (found []int32) {
+	for _, value := range values {
+		found = append(found, x.byTerm[termOf(field, value)]...)
 	}
-	read, err := x.log.read(w.at, w.size)
-	_, hashes := x.Mapping.read(read.Source)
-	return slices.ContainsFunc(hashes, func(hash string) bool { return slices.Contains(r.Query.Terms.Hash, hash) }), err
+	slices.SortFunc(found, x.byKey)
+	return slices.Compact(found)
 }

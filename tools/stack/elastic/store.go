@@ -49,7 +49,8 @@ func (s *store) apply(c change) {
 		case d == nil:
 			delete(s.indices, name)
 		case x == nil:
-			s.indices[name] = &index{name: name, definition: *d, log: s.log, last: map[string]int32{}}
+			s.indices[name] = &index{name: name, definition: *d, log: s.log, last: map[string]int32{},
+				byTerm: map[term][]int32{}}
 		default:
 			x.definition = *d
 		}
