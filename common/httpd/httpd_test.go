@@ -169,7 +169,8 @@ func TestOneLogLineForEachRequest(t *testing.T) {
 // Health checks must not fill the log.
 func TestHealthChecksAreLoggedAtDebugLevel(t *testing.T) {
 	sick := func() error { return errors.New("the broker cannot be reached") }
-	s := start(t, Routes{"healthz": Health(sick)})
+	s := start(t, Routes{"healthz": Health(sick), "maintenance": says("x")})
+	s.do(t, "GET", "/maintenance/clock", nil)
 	for _, method := range []string{"GET", "HEAD"} {
 		s.do(t, method, "/healthz", nil)
 	}

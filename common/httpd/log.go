@@ -105,7 +105,7 @@ func (a *recorder) log(r *http.Request, log *slog.Logger, took time.Duration) {
 
 func (a *recorder) level(r *http.Request) (level slog.Level, message string) {
 	switch {
-	case isHealthCheck(r), isScrape(r) && a.status == http.StatusOK:
+	case isHealthCheck(r), (isScrape(r) || r.URL.Path == "/maintenance/clock") && a.status == http.StatusOK:
 		return slog.LevelDebug, "request" // these arrive every few seconds
 	case a.clientLeft():
 		return slog.LevelInfo, "client left"

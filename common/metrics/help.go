@@ -34,5 +34,9 @@ func helps() map[string]string {
 		"shards_written_total":         "Shards written to disk.",
 		"shards_read_total":            "Reads of a shard, or of a part of it, by API services.",
 		"shards_corrupt_total":         "Shards found corrupt or unreadable.",
+
+		"maintenance_redundant":         "1 if every shard of every object is on a data service of its own.",
+		"maintenance_degraded_contents": "Contents on five, four or fewer data services.",
+		"maintenance_repair_seconds":    "Estimated time to repair the degraded contents.",
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -31,17 +32,23 @@ type Gauge = metrics.Gauge
 type Histogram = metrics.PrometheusHistogram
 
 // Set holds the metrics of one service, and exports only those that the service uses. It is safe for concurrent use.
-type Set struct{ set *metrics.Set }
+type Set struct {
+	set    *metrics.Set
+	update atomic.Pointer[func()] // called before each scrape
+}
 
 // New returns an empty Set.
 func New() *Set {
 	metrics.ExposeMetadata(true) // adds the types; a global setting of the library
-	return &Set{metrics.NewSet()}
+	return &Set{set: metrics.NewSet()}
 }
 
 // ServeHTTP responds with all metrics.
 func (s *Set) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+	if update := s.update.Load(); update != nil {
+		(*update)()
+	}
 	var text strings.Builder
 	s.set.WritePrometheus(&text)
 	_, _ = io.WriteString(w, withHelp(text.String())) // an error means that the client left
@@ -70,17 +77,6 @@ func (s *Set) DiskFree(free func() (int64, error)) { s.gauge("disk_free_bytes", 
 // ObjectsKnown exports how many shards a data service has, or whole objects in chapter 4.
 func (s *Set) ObjectsKnown(count func() int) {
 	s.gauge("objects_known", func() (int64, error) { return int64(count()), nil })
-}
-
-// Maintenance exports the interval between passes, the time since the last complete pass, and the number of contents
-// that can no longer be read.
-func (s *Set) Maintenance(interval time.Duration, state func() (lastPass time.Time, lost int)) {
-	s.gauge("maintenance_interval_seconds", func() (int64, error) { return int64(interval.Seconds()), nil })
-	s.gauge("maintenance_pass_age_seconds", func() (int64, error) {
-		last, _ := state()
-		return int64(time.Since(last).Seconds()), nil
-	})
-	s.gauge("maintenance_lost_contents", func() (int64, error) { _, lost := state(); return int64(lost), nil })
 }
 
 // BrokerReconnects counts connections to the broker after the first.

@@ -34,7 +34,7 @@ func TestHelp(t *testing.T) {
 	s.ObjectsKnown(func() int { return 0 })
 	s.BrokerReconnects()
 	s.Repaired()
-	s.Maintenance(time.Hour, func() (time.Time, int) { return time.Now(), 0 })
+	s.Maintenance(time.Hour, func() Maintenance { return Maintenance{} })
 	s.Locates().Took.Update(1)
 	s.Shards()
 	s.Elasticsearch().Answered(200)
@@ -53,6 +53,20 @@ func TestGauges(t *testing.T) {
 	require.Contains(t, text(s), "\ngostore_objects_known 7\n")
 	sick = errors.New("the disk does not respond")
 	require.Contains(t, text(s), "\ngostore_disk_free_bytes NaN\n")
+}
+
+// Each scrape shows the current state, or an alert would never fire.
+func TestMaintenance(t *testing.T) {
+	s, state := New(), Maintenance{Redundant: true}
+	s.Maintenance(time.Hour, func() Maintenance { return state })
+	require.Contains(t, text(s), "\ngostore_maintenance_redundant 1\n")
+	state = Maintenance{Lost: 2, OnFewer: 3, OnFour: 4, OnFive: 5, RepairSeconds: 6}
+	for _, line := range []string{
+		"redundant 0", "lost_contents 2", `degraded_contents{holders="fewer"} 3`, `degraded_contents{holders="four"} 4`,
+		`degraded_contents{holders="five"} 5`, "repair_seconds 6", "interval_seconds 3600",
+	} {
+		require.Contains(t, text(s), "\ngostore_maintenance_"+line+"\n")
+	}
 }
 
 func TestAnswersOfElasticsearch(t *testing.T) {

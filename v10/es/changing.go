@@ -18,10 +18,10 @@ type Document struct {
 	seq, term *int64 // of the state that was last loaded or saved; nil if the document did not exist
 }
 
-// Report returns the document for the report of maintenance. The report says how many versions there were. It has an
-// index of its own, so it survives if the versions are lost.
-func (c *Client) Report() *Document {
-	return &Document{client: c, index: c.index + "-maintenance", id: "report"}
+// Maintenance returns a document of the maintenance program, such as its report. The report says how many versions
+// there were, so these documents have an index of their own, which survives if the versions are lost.
+func (c *Client) Maintenance(id string) *Document {
+	return &Document{client: c, index: c.index + "-maintenance", id: id}
 }
 
 // Document returns a document in the index of the versions, so that a snapshot restores them together. The ID must not

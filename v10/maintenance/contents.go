@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"gostore/chapter10/apiservice/placement"
 	"gostore/chapter10/rs"
 	"gostore/common/hash"
 )
@@ -30,14 +31,30 @@ type shard struct {
 	address string
 }
 
+// places chooses one copy of each shard.
+func (c content) places() (held placement.Places) {
+	for _, s := range c.shards {
+		held = held.Add(s.address, []int{s.number})
+	}
+	return held
+}
+
+// page is a part of the list of all contents.
+type page struct {
+	contents  []content
+	addresses []string // the data services that have responded
+}
+
 // contents lists the contents on all data services, a page at a time. They are sorted by hash, and start after the
 // given shard name. It skips data services that do not respond.
-func contents(ctx context.Context, from dataServices, addresses []string, after string) iter.Seq2[[]content, error] {
-	return func(yield func([]content, error) bool) {
+func contents(ctx context.Context, from dataServices, addresses []string, after string) iter.Seq2[page, error] {
+	return func(yield func(page, error) bool) {
 		for {
-			lists := listAll(ctx, from, addresses, after)
+			lists := askAll(addresses, func(address string) ([]string, error) {
+				return from.List(ctx, address, after, listSize)
+			})
 			if len(lists) == 0 {
-				yield(nil, errors.New("no data service lists its shards"))
+				yield(page{}, errors.New("no data service lists its shards"))
 				return
 			}
 			addresses = slices.Sorted(maps.Keys(lists))
@@ -50,24 +67,22 @@ func contents(ctx context.Context, from dataServices, addresses []string, after 
 	}
 }
 
-// listAll returns the next shard names of each data service that responds, by address.
-func listAll(ctx context.Context, from dataServices, addresses []string, after string) map[string][]string {
+// askAll asks data services concurrently, and returns the responses of those that succeed, by address.
+func askAll[T any](addresses []string, ask func(address string) (T, error)) map[string]T {
 	var mu sync.Mutex
-	lists := map[string][]string{}
-	var listing sync.WaitGroup
+	responses := map[string]T{}
+	var asking sync.WaitGroup
 	for _, address := range addresses {
-		listing.Go(func() {
-			names, err := from.List(ctx, address, after, listSize)
-			if err != nil {
-				return
+		asking.Go(func() {
+			if response, err := ask(address); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				responses[address] = response
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			lists[address] = names
 		})
 	}
-	listing.Wait()
-	return lists
+	asking.Wait()
+	return responses
 }
 
 // endOf returns the hash before which all lists are complete, or "" if there are no more shards.
@@ -85,31 +100,32 @@ func endOf(lists map[string][]string) (end string) {
 }
 
 // merge returns the contents before end.
-func merge(lists map[string][]string, end string) (page []content, err error) {
+func merge(lists map[string][]string, end string) (page, error) {
+	p := page{addresses: slices.Sorted(maps.Keys(lists))} // sorted, so that every pass keeps the same copies
 	shards := map[hash.Hash][]shard{}
-	for address, names := range lists {
-		for _, name := range names {
+	for _, address := range p.addresses {
+		for _, name := range lists[address] {
 			if end != "" && name >= end {
 				break
 			}
 			of, number, err := rs.ParseName(name)
 			if err != nil {
-				return nil, err
+				return p, err
 			}
-			shards[of] = append(shards[of], shard{name, number, address})
+			shards[of] = append(shards[of], shard{strings.Clone(name), number, address}) // name would pin the whole list
 		}
 	}
 	for of, held := range shards {
-		page = append(page, content{of, held})
+		p.contents = append(p.contents, content{of, held})
 	}
-	slices.SortFunc(page, func(a, b content) int { return bytes.Compare(a.hash[:], b.hash[:]) })
-	return page, nil
+	slices.SortFunc(p.contents, func(a, b content) int { return bytes.Compare(a.hash[:], b.hash[:]) })
+	return p, nil
 }
 
 // hashes returns the hashes of contents in the form that the metadata uses.
-func hashes(page []content) []string {
-	list := make([]string, len(page))
-	for i, c := range page {
+func hashes(contents []content) []string {
+	list := make([]string, len(contents))
+	for i, c := range contents {
 		list[i] = c.hash.String()
 	}
 	return list

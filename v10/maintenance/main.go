@@ -1,5 +1,5 @@
-// Command maintenance removes content that nothing refers to, and repairs damage before a client notices it. Run one
-// for each store. A second one does no harm, but repeats the work.
+// Command maintenance removes content that nothing refers to, restores redundancy, and repairs damage before a client
+// notices it. Run one for each store. A second one does no harm, but repeats the work.
 //
 // It serves a report at /report and metrics at /metrics. With -once it makes one pass, scans the store if that is
 // due, and exits.
@@ -11,6 +11,7 @@ import (
 	"errors"
 	"flag"
 	"log/slog"
+	"net/http"
 	"sync"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"gostore/chapter10/apiservice/s3"
 	"gostore/chapter10/es"
 	"gostore/common/httpd"
+	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
 )
@@ -34,13 +36,26 @@ func main() {
 	})
 }
 
+// settings are explained in docs/operations.md.
+type settings struct {
+	orphanAge, uploadAge, deadAge, scanInterval time.Duration
+	keep, force, repairRate, scanRate           int64
+}
+
+func readSettings(env *service.Env) settings {
+	return settings{
+		orphanAge: env.Duration("ORPHAN_AGE", time.Hour), uploadAge: env.Duration("UPLOAD_AGE", 24*time.Hour),
+		keep: env.Number("KEEP_VERSIONS", 0, 1), force: env.Number("MAINTENANCE_FORCE", 0, 1),
+		deadAge: env.Duration("DEAD_AGE", 15*time.Minute), repairRate: env.Number("REPAIR_RATE", 32<<20, 128<<10),
+		scanInterval: env.Duration("SCAN_INTERVAL", 30*24*time.Hour), scanRate: env.Number("SCAN_RATE", 8<<20, 1),
+	}
+}
+
 func run(ctx context.Context, env *service.Env, once bool, log *slog.Logger) error {
 	listen, certs, stats := env.Required("LISTEN_ADDRESS"), env.TLS(), env.Metrics()
 	brokerURL, prefix := env.Required("RABBITMQ_SERVER"), env.Optional("RABBITMQ_PREFIX")
 	metadataURL, index := env.Required("ES_SERVER"), env.OrElse("ES_INDEX", "metadata")
-	keepVersions, force := env.Number("KEEP_VERSIONS", 0, 1), env.Number("MAINTENANCE_FORCE", 0, 1)
-	orphanAge, uploadAge := env.Duration("ORPHAN_AGE", time.Hour), env.Duration("UPLOAD_AGE", 24*time.Hour)
-	scanInterval, scanRate := env.Duration("SCAN_INTERVAL", 30*24*time.Hour), env.Number("SCAN_RATE", 8<<20, 1)
+	set := readSettings(env)
 	if err := env.Err(); err != nil {
 		return err
 	}
@@ -71,38 +86,41 @@ func run(ctx context.Context, env *service.Env, once bool, log *slog.Logger) err
 	background.Go(func() { broker.Run(working) })
 	background.Go(func() { streams.Probe(working) })
 	ready := func() error { return cmp.Or(metadata.Ready(ctx), dataServices.Ready()) }
-	journal := &journal{document: metadata.Report(), log: log}
+	journal := &journal{document: metadata.Maintenance("report"), log: log}
 	if !await(ctx, func() error { return cmp.Or(ready(), journal.load(ctx)) }, log) {
 		return nil
 	}
 	background.Go(func() { journal.run(working) })
 
-	collector := &collector{
-		live: dataServices.Live, dataServices: streams, metadata: metadata, journal: journal, log: log,
-		interval: orphanAge, uploadAge: uploadAge, keep: keepVersions, force: force,
-	}
-	collector.tidy = func(ctx context.Context) error { return tidy(ctx, metadata, journal, uploadAge) }
+	collector := newCollector(set, dataServices.Live, streams, metadata, journal)
 	scanner := &scanner{
 		dataServices: dataServices, streams: streams, locator: locator, metadata: metadata, journal: journal, log: log,
 		repairer: erasure.NewRepairer(codec, locator, dataServices, stats.Repaired(), log),
-		interval: scanInterval, rate: scanRate,
+		codec:    codec, interval: set.scanInterval, rate: set.scanRate,
 	}
+	restorer := &restorer{scanner: *scanner, deadAge: set.deadAge, repaired: stats.Repaired()}
+	restorer.interval, restorer.rate = set.orphanAge, set.repairRate
 	if once {
-		return errors.Join(collector.runOnce(ctx), scanner.runOnce(ctx))
+		_, err := restorer.runOnce(ctx)
+		return errors.Join(err, collector.runOnce(ctx), scanner.runOnce(ctx))
 	}
+	background.Go(func() { restorer.run(ctx) })
 	background.Go(func() { collector.run(ctx) })
 	background.Go(func() { scanner.run(ctx) })
-	stats.Maintenance(orphanAge, journal.state)
+	stats.Maintenance(set.orphanAge, func() metrics.Maintenance { return restorer.report(ctx).metrics() })
 	return httpd.Serve(ctx, listen, certs.Public, httpd.Routes{
-		"report": journal, "metrics": stats, "healthz": httpd.Health(ready),
+		"report": httpd.Methods{http.MethodGet: restorer.serveReport}, "metrics": stats, "healthz": httpd.Health(ready),
 	}, stats, log)
 }
 
-// tidy removes versions that S3 clients can no longer see.
-func tidy(ctx context.Context, metadata *es.Client, journal *journal, uploadAge time.Duration) error {
-	released, err := s3.Tidy(ctx, metadata, uploadAge)
-	journal.update(func(r *report) { r.Released += released })
-	return err
+func newCollector(set settings, live func() ([]string, error), from dataServices, metadata *es.Client,
+	journal *journal) *collector {
+	return &collector{
+		live: live, dataServices: from, metadata: metadata, journal: journal, log: journal.log,
+		interval: set.orphanAge, uploadAge: set.uploadAge, keep: set.keep, force: set.force,
+		sightings: metadata.Maintenance("unexpected"),
+		tidy:      func(ctx context.Context) error { return s3.Tidy(ctx, metadata, set.uploadAge) },
+	}
 }
 
 // await waits until ready returns nil. It returns false if ctx is done first.

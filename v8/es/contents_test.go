@@ -40,7 +40,7 @@ func TestNamed(t *testing.T) {
 	require.Equal(t, "h69999", hashes[69_999], "the caller's list is unchanged")
 	require.Empty(t, named(t, c))
 	for _, n := range []int{280, 1000} {
-		versions, err := c.Naming(t.Context(), "h69990", n)
+		versions, _, err := c.Needing(t.Context(), "h69990", n)
 		require.NoError(t, err)
 		require.Len(t, versions, min(n, 300))
 	}

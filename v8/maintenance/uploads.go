@@ -12,27 +12,20 @@ import (
 // The records of an upload name its pieces and the list of pieces. When the upload no longer needs one of them,
 // maintenance removes the hash from its record. The next pass then finds that the content is an orphan.
 
-// maxUploads limits the memory of a pass.
-const maxUploads = 50_000
-
 // release removes hashes from the records of an upload that no longer needs their contents.
 func (c *collector) release(ctx context.Context, upload string) error {
 	_, last, err := c.metadata.FirstAndLast(ctx, upload)
 	if err != nil || !last.Ended && time.Since(time.UnixMilli(last.Time)) <= c.uploadAge {
 		return err // still in use
 	}
-	numbers := make([]int64, last.Number)
-	for i := range numbers {
-		numbers[i] = int64(i) + 1
-	}
-	records, err := c.metadata.Records(ctx, upload, numbers...)
-	if err == nil && len(records) < len(numbers) {
-		err = fmt.Errorf("upload %s: %d of its records are missing", upload, len(numbers)-len(records))
+	records, err := c.metadata.RecordsUpTo(ctx, upload, last.Number)
+	if missing := last.Number - int64(len(records)); err == nil && missing > 0 {
+		err = fmt.Errorf("upload %s: %d of its records are missing", upload, missing)
 	}
 	if err != nil {
 		return err
 	}
-	needed, err := c.neededRecords(ctx, last, records)
+	needed, isMissing, err := c.neededRecords(ctx, last, records)
 	if err != nil {
 		return err
 	}
@@ -41,6 +34,9 @@ func (c *collector) release(ctx context.Context, upload string) error {
 			continue
 		}
 		c.log.Info("released", "hash", r.Hash, "bytes", r.Size, "reason", "its upload no longer needs it")
+		if isMissing {
+			r.Hash = "" // Elasticsearch may have lost the version, so these orphans must be unexpected
+		}
 		if err := c.metadata.Release(ctx, r); err != nil {
 			return err
 		}
@@ -53,8 +49,9 @@ var errInUse = errors.New("the upload is in use")
 
 // neededRecords returns the numbers of the records whose contents are still needed after the upload has ended or
 // expired. Those are the records of the version that it added. If it has added none, neededRecords makes sure that it
-// never will.
-func (c *collector) neededRecords(ctx context.Context, last es.Record, records []es.Record) (map[int64]bool, error) {
+// never will. isMissing means that it has tried to add a version, of which there is no trace.
+func (c *collector) neededRecords(ctx context.Context, last es.Record, records []es.Record) (
+	needed map[int64]bool, isMissing bool, err error) {
 	n := len(records)
 	for n > 0 && records[n-1].Object == nil {
 		n--
@@ -63,26 +60,29 @@ func (c *collector) neededRecords(ctx context.Context, last es.Record, records [
 		version := records[n-1].Object
 		added, err := c.metadata.VersionOrStub(ctx, version.Name, version.Version)
 		if errors.Is(err, es.ErrNotFound) {
-			return nil, errInUse // an API service may be about to add it
+			if time.Since(time.UnixMilli(last.Time)) > c.uploadAge { // its API service has died, or given up
+				_ = c.metadata.AddStub(ctx, *version) // the next pass sees whether that worked
+			}
+			return nil, false, errInUse // an API service may be about to add it
 		}
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		if added.Upload == version.Upload {
-			return neededByVersion(added, n, records), nil
+			return neededByVersion(added, n, records), false, nil
 		}
 	}
 	if last.Ended {
-		return nil, nil
+		return nil, n > 0, nil
 	}
 	// The end is a record like any other, and only one record can have the next number. So either the upload ends here,
 	// or a client has just continued it.
 	end := es.Record{Upload: last.Upload, Number: last.Number + 1, Time: time.Now().UnixMilli(), Ended: true}
-	err := c.metadata.AddRecord(ctx, end)
+	err = c.metadata.AddRecord(ctx, end)
 	if errors.Is(err, es.ErrExists) {
 		err = errInUse
 	}
-	return nil, err
+	return nil, n > 0, err
 }
 
 // neededByVersion returns the numbers of the records that version m needs, or nil if m was removed. They are record n,

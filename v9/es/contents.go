@@ -10,18 +10,25 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-// maxTerms is the maximum number of hashes per query. Elasticsearch accepts up to 65,536 terms.
-const maxTerms = 10_000
-
 // Named finds out which of these hashes are in use. It returns a map from each of them to one version that refers to
 // it. If only an upload refers to a hash, the Metadata has just Hash, Size and Upload. Call Refresh first, because
 // Named searches, and a search misses recent writes.
 func (c *Client) Named(ctx context.Context, hashes []string) (map[string]Metadata, error) {
+	return c.lookUp(ctx, "hash", hashes, c.index, c.uploads())
+}
+
+// Removed is like Named, for the hashes that stubs and released records name as removedHash.
+func (c *Client) Removed(ctx context.Context, hashes []string) (map[string]Metadata, error) {
+	return c.lookUp(ctx, "removedHash", hashes, c.index, c.uploads())
+}
+
+func (c *Client) lookUp(ctx context.Context, field string, hashes []string, indices ...string) (
+	map[string]Metadata, error) {
 	named := map[string]Metadata{}
-	for rest := range slices.Chunk(slices.Clone(hashes), maxTerms) {
-		for _, index := range []string{c.index, c.uploads()} {
+	for rest := range slices.Chunk(slices.Clone(hashes), pageSize) {
+		for _, index := range indices {
 			for more := true; more && len(rest) > 0; {
-				page, err := c.naming(ctx, index, rest, pageSize)
+				page, err := c.naming(ctx, index, field, rest, pageSize)
 				if err != nil {
 					return nil, err
 				}
@@ -36,27 +43,28 @@ func (c *Client) Named(ctx context.Context, hashes []string) (map[string]Metadat
 	return named, nil
 }
 
-// Naming returns up to n versions whose content has this hash, in any order.
-func (c *Client) Naming(ctx context.Context, hash string, n int) ([]Metadata, error) {
-	return c.naming(ctx, c.index, []string{hash}, n)
-}
-
-// naming returns up to n versions or records that refer to one of the hashes.
-func (c *Client) naming(ctx context.Context, index string, hashes []string, n int) (page []Metadata, err error) {
-	query := elastic.NewTermsQueryFromStrings("hash", hashes...)
+// naming returns up to n versions, stubs or records that have one of the hashes in a field. It puts that hash in Hash.
+func (c *Client) naming(ctx context.Context, index, field string, hashes []string, n int) (page []Metadata, err error) {
+	query := elastic.NewTermsQueryFromStrings(field, hashes...)
 	found, err := c.find(ctx, c.es.Search(index).Query(query).Size(n).TrackTotalHits(false))
 	if err != nil {
 		return nil, err
 	}
 	for _, hit := range found.Hits.Hits {
-		var m Metadata
+		var m struct {
+			Metadata
+			RemovedHash string
+		}
 		if err := json.Unmarshal(hit.Source, &m); index == c.index && (err != nil || m.Version < 1) {
 			m.Name, m.Version = hit.Id, math.MaxInt64 // a damaged version still protects its content
+		}
+		if field == "removedHash" {
+			m.Hash = m.RemovedHash
 		}
 		if !slices.Contains(hashes, m.Hash) {
 			return nil, fmt.Errorf("document %q has an unreadable hash: %.200s", hit.Id, hit.Source)
 		}
-		page = append(page, m)
+		page = append(page, m.Metadata)
 	}
 	return page, nil
 }

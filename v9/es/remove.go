@@ -2,6 +2,7 @@ package es
 
 import (
 	"context"
+	"slices"
 
 	"github.com/olivere/elastic/v7"
 )
@@ -29,6 +30,29 @@ func (c *Client) RemoveVersions(ctx context.Context, versions ...Metadata) error
 		err = &elastic.Error{Status: answer.Failed()[0].Status, Details: answer.Failed()[0].Error}
 	}
 	return explained("remove versions", err)
+}
+
+// AddStub creates a stub in place of a version that does not exist yet, so that it never will. It returns ErrExists
+// if the number is taken, and ErrNotFound if the stub would leave a gap.
+func (c *Client) AddStub(ctx context.Context, m Metadata) error {
+	if m.Version > 1 {
+		if _, err := c.VersionOrStub(ctx, m.Name, m.Version-1); err != nil {
+			return err
+		}
+	}
+	never := stub{Version: m.Version, Removed: true}
+	_, err := c.es.Index().Index(c.index).Id(m.id()).OpType("create").BodyJson(never).Do(ctx)
+	return explained("create "+m.id(), err)
+}
+
+// Exist reports whether none of these versions of one name has been removed. There must be at least one.
+func (c *Client) Exist(ctx context.Context, versions []Metadata) (bool, error) {
+	var numbers []int64
+	for _, m := range versions {
+		numbers = append(numbers, m.Version)
+	}
+	found, err := c.versions(ctx, versions[0].Name, numbers...)
+	return len(found) == len(versions) && !slices.ContainsFunc(found, func(m Metadata) bool { return m.Removed }), err
 }
 
 // Release moves the hash of an upload's record to RemovedHash, so that the record no longer protects that content.

@@ -1,7 +1,9 @@
 package es_test
 
 import (
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -67,6 +69,42 @@ func TestMaintenanceOfLostIndex(t *testing.T) {
 	requireUnavailable(t, errorOf(c.Named(ctx, []string{"h"})), lost)
 	s.send(t, http.MethodDelete, "/@", "")
 	requireUnavailable(t, c.RemoveVersions(ctx, numbered("x", 1, 2)...), lost)
-	requireUnavailable(t, errorOf(c.Naming(ctx, "h", 1)), lost)
+	requireUnavailable(t, errorOf(c.Removed(ctx, []string{"h"})), lost)
+	requireUnavailable(t, errorOf(c.Exist(ctx, numbered("x", 1, 2))), lost)
+	_, _, err := c.Needing(ctx, "h", 1)
+	requireUnavailable(t, err, lost)
 	require.JSONEq(t, "{}", s.send(t, http.MethodGet, "/@*", ""))
+}
+
+// TestRemoved checks that stubs and released records explain an orphan, even behind more stubs than fit into one page.
+func TestRemoved(t *testing.T) {
+	s, ctx := start(t), t.Context()
+	c := s.client(t)
+	s.fill(t, "x", "often", 300)
+	s.fill(t, "y", "once", 1)
+	require.NoError(t, c.RemoveVersions(ctx, all(t, c, "")...))
+	s.fill(t, "z", "version", 1)
+	addRecords(t, c, "u", es.Record{Hash: "released"}, es.Record{Hash: "piece"})
+	require.NoError(t, c.Release(ctx, es.Record{Upload: "u", Number: 1, Hash: "released"}))
+	require.NoError(t, errorOf(c.Refresh(ctx)))
+	found, err := c.Removed(ctx, []string{"often", "once", "version", "released", "piece", "unknown"})
+	require.NoError(t, err)
+	require.Equal(t, []string{"often", "once", "released"}, slices.Sorted(maps.Keys(found)))
+}
+
+// TestExist checks that maintenance notices a removal by another process without a refresh.
+func TestExist(t *testing.T) {
+	s := start(t)
+	c := s.client(t)
+	s.fill(t, "x", "h", 300)
+	exist := func(first, last int64) bool {
+		found, err := c.Exist(t.Context(), numbered("x", first, last))
+		require.NoError(t, err)
+		return found
+	}
+	require.True(t, exist(1, 300))
+	require.False(t, exist(300, 301))
+	require.NoError(t, s.client(t).RemoveVersions(t.Context(), numbered("x", 299, 299)...))
+	require.False(t, exist(1, 300))
+	require.True(t, exist(1, 298))
 }

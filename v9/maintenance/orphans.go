@@ -1,11 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"time"
 
@@ -33,13 +33,14 @@ import (
 // claim of every shard. All API services must run chapter 8 or later, because earlier ones claim nothing.
 
 const (
-	// maxOrphans limits the memory of a pass. The next pass removes the rest.
-	maxOrphans = 50_000
-	// batchSize is the number of versions that one request removes.
-	batchSize = 1000
+	// maxFound limits the orphans and uploads that a pass keeps in memory. The next pass does the rest at once.
+	maxFound = 20_000
 	// retryPause is the pause after a pass that stopped with an error.
 	retryPause = 10 * time.Second
 )
+
+// errRemain means that a pass has reached its end, but has not removed everything.
+var errRemain = errors.New("some orphans remain")
 
 // collector removes orphans and old versions.
 type collector struct {
@@ -47,12 +48,15 @@ type collector struct {
 	dataServices dataServices
 	metadata     metadata
 	journal      *journal
+	sightings    document
 	log          *slog.Logger
 
 	interval  time.Duration // between two passes
 	uploadAge time.Duration // how long an unused upload is kept
 	keep      int64         // how many versions of a name are kept; 0: all
-	force     int64         // how many contents a pass may remove even if they are more than a tenth of all
+	force     int64         // how many unexpected orphans a pass may remove in any case
+
+	resume string // where the next pass continues: see findings.next
 }
 
 // dataServices is implemented by objectstream.Client.
@@ -66,54 +70,48 @@ type dataServices interface {
 type metadata interface {
 	Refresh(ctx context.Context) (versions int64, err error)
 	Named(ctx context.Context, hashes []string) (map[string]es.Metadata, error)
+	Removed(ctx context.Context, hashes []string) (map[string]es.Metadata, error)
+	Exist(ctx context.Context, versions []es.Metadata) (bool, error)
 	Each(ctx context.Context, name string, do func(es.Metadata) error) error
 	RemoveVersions(ctx context.Context, versions ...es.Metadata) error
 
 	VersionOrStub(ctx context.Context, name string, version int64) (es.Metadata, error)
 	FirstAndLast(ctx context.Context, upload string) (first, last es.Record, err error)
-	Records(ctx context.Context, upload string, numbers ...int64) ([]es.Record, error)
+	RecordsUpTo(ctx context.Context, upload string, last int64) ([]es.Record, error)
+	AddStub(ctx context.Context, m es.Metadata) error
 	AddRecord(ctx context.Context, r es.Record) error
 	Release(ctx context.Context, r es.Record) error
 }
 
 // pass removes orphans, and releases content that uploads no longer need. If it cannot be sure what is an orphan, it
-// returns an error and removes nothing.
+// returns an error and removes nothing. Other errors wrap errRemain.
 func (c *collector) pass(ctx context.Context) error {
-	clocks, err := c.clocks(ctx)
+	clocks, err := readClocks(ctx, c.live, c.dataServices)
 	if err != nil {
 		return err
 	}
 	if err := c.refresh(ctx); err != nil {
 		return err
 	}
-	orphans, uploads, err := c.findOrphans(ctx, slices.Sorted(maps.Keys(clocks)))
+	found, err := c.findOrphans(ctx, clocks.addresses())
 	if err != nil {
 		return err
 	}
-	if err := c.remove(ctx, orphans, clocks); err != nil {
-		return err
+	c.resume = found.next
+	failed := c.tooMany(found)
+	if failed != nil {
+		found.unexpected = nil
 	}
-	for upload := range uploads {
-		if err := c.release(ctx, upload); err != nil && !errors.Is(err, errInUse) {
-			return err
+	failed = cmp.Or(failed, c.remove(ctx, slices.Concat(found.expected, found.unexpected), clocks))
+	for upload := range found.uploads {
+		if err := c.release(ctx, upload); !errors.Is(err, errInUse) {
+			failed = cmp.Or(failed, err)
 		}
+	}
+	if failed = cmp.Or(failed, c.remember(ctx, found.sightings)); failed != nil {
+		return fmt.Errorf("%w: %w", errRemain, failed)
 	}
 	return nil
-}
-
-// clocks returns the time of each data service that responds, by address. Nothing is removed from the others.
-func (c *collector) clocks(ctx context.Context) (map[string]string, error) {
-	live, err := c.live()
-	if err != nil {
-		return nil, err
-	}
-	clocks := map[string]string{}
-	for _, address := range live {
-		if clock, err := c.dataServices.Clock(ctx, address); err == nil {
-			clocks[address] = clock
-		}
-	}
-	return clocks, nil
 }
 
 // refresh makes all versions visible to a search. It returns an error if there are fewer than before.
@@ -130,134 +128,126 @@ func (c *collector) refresh(ctx context.Context) error {
 	return nil
 }
 
-// findOrphans returns the contents that neither a version nor an upload names. It also returns the uploads with
-// contents that no version names.
-func (c *collector) findOrphans(ctx context.Context, addresses []string) (
-	orphans []content, uploads map[string]bool, err error) {
-	uploads = map[string]bool{}
-	var total, found int64
+// findings is what a pass has found. The counts cover the whole store, the lists only a part of a large one.
+type findings struct {
+	*sightings
+	total, unexplained   int64           // number of contents, and of unexpected orphans that are old enough
+	expected, unexpected []content       // orphans to remove; see unexpected.go
+	uploads              map[string]bool // uploads with contents that no version names
+	next                 string          // first hash, in hex, for which the lists had no room; or ""
+}
+
+// findOrphans finds the contents that neither a version nor an upload names.
+func (c *collector) findOrphans(ctx context.Context, addresses []string) (found findings, err error) {
+	found.uploads = map[string]bool{}
+	if found.sightings, err = c.recall(ctx); err != nil {
+		return found, err
+	}
 	for page, err := range contents(ctx, c.dataServices, addresses, "") {
 		if err != nil {
-			return nil, nil, err
+			return found, err
 		}
-		named, err := c.metadata.Named(ctx, hashes(page))
+		all := hashes(page.contents)
+		named, err := c.metadata.Named(ctx, all)
 		if err != nil {
-			return nil, nil, err
+			return found, err
 		}
-		for _, content := range page {
-			total++
-			if m, isNamed := named[content.hash.String()]; isNamed {
-				if m.Version == 0 && len(uploads) < maxUploads {
-					uploads[m.Upload] = true
-				}
-				continue
-			}
-			found++
-			if len(orphans) < maxOrphans {
-				orphans = append(orphans, content)
-			}
+		unnamed := slices.DeleteFunc(all, func(hash string) bool { return named[hash].Hash != "" })
+		removed, err := c.metadata.Removed(ctx, unnamed)
+		if err != nil {
+			return found, err
+		}
+		for _, content := range page.contents {
+			_, isExpected := removed[content.hash.String()]
+			c.classify(&found, content, named[content.hash.String()], isExpected)
 		}
 	}
-	c.journal.update(func(r *report) { r.Contents = total })
-	if found*10 > total && found > c.force {
-		return nil, nil, fmt.Errorf("%d of %d contents would be removed, more than a tenth: "+
-			"set MAINTENANCE_FORCE=%d if that is right", found, total, found)
+	c.journal.update(func(r *report) { r.Contents = found.total })
+	return found, nil
+}
+
+// classify adds content to the findings. m is what names it, if anything does.
+func (c *collector) classify(found *findings, content content, m es.Metadata, isExpected bool) {
+	found.total++
+	isOrphan := m.Hash == ""
+	if isOrphan && !isExpected {
+		counts, isOld := found.see(content.hash, c.interval)
+		if counts {
+			found.unexplained++
+		}
+		if !isOld {
+			return
+		}
 	}
-	return orphans, uploads, nil
+	switch {
+	case m.Version > 0, content.hash.Hex() < c.resume: // in use, or handled by the previous pass
+	case len(found.expected)+len(found.unexpected)+len(found.uploads) == maxFound:
+		found.next = cmp.Or(found.next, content.hash.Hex())
+	case !isOrphan:
+		found.uploads[m.Upload] = true
+	case isExpected:
+		found.expected = append(found.expected, content)
+	default:
+		found.unexpected = append(found.unexpected, content)
+	}
 }
 
 // remove removes orphans. It continues after an error, and returns the last one.
-func (c *collector) remove(ctx context.Context, orphans []content, clocks map[string]string) (failed error) {
+func (c *collector) remove(ctx context.Context, orphans []content, clocks clocks) (failed error) {
 	for _, orphan := range orphans {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		freed, err := c.removeShards(ctx, orphan, clocks)
+		c.journal.update(func(r *report) { r.BytesFreed += freed })
 		switch {
 		case objectstream.IsInUse(err): // a PUT needs it
 		case err != nil:
 			failed = fmt.Errorf("remove %s: %w", orphan.hash, err)
 		default:
-			c.journal.update(func(r *report) {
-				r.OrphansRemoved++
-				r.BytesFreed += freed
-			})
+			c.journal.update(func(r *report) { r.OrphansRemoved++ })
 		}
 	}
 	return failed
 }
 
-// removeShards removes an orphan's shards and returns the bytes freed. It stops at the first shard that it cannot
-// remove, because the content may be needed.
-func (c *collector) removeShards(ctx context.Context, orphan content, clocks map[string]string) (int64, error) {
+// removeShards removes an orphan's shards and returns the bytes freed. It stops at the first shard that is in use.
+func (c *collector) removeShards(ctx context.Context, orphan content, clocks clocks) (freed int64, failed error) {
 	const reason = "no version names it"
-	var freed int64
 	for _, s := range orphan.shards {
-		size, err := c.dataServices.Remove(ctx, s.address, s.name, clocks[s.address], reason)
-		if errors.Is(err, peer.ErrCorrupt) {
-			continue // already gone
-		}
-		if err != nil {
+		switch size, err := c.dataServices.Remove(ctx, s.address, s.name, clocks[s.address], reason); {
+		case objectstream.IsInUse(err):
 			return freed, err
+		case err == nil:
+			c.log.Info("removed", "name", s.name, "address", s.address, "bytes", size, "reason", reason)
+			freed += size
+		case !errors.Is(err, peer.ErrCorrupt): // otherwise it is already gone
+			failed = err
 		}
-		c.log.Info("removed", "name", s.name, "address", s.address, "bytes", size, "reason", reason)
-		freed += size
 	}
-	return freed, nil
-}
-
-// removeVersions removes all but the newest versions of each name. The next pass finds that their contents are
-// orphans.
-func (c *collector) removeVersions(ctx context.Context) error {
-	if c.keep == 0 {
-		return nil
-	}
-	var kept, old []es.Metadata // kept: the newest versions so far of the current name
-	err := c.metadata.Each(ctx, "", func(m es.Metadata) (err error) {
-		if len(kept) > 0 && kept[0].Name != m.Name {
-			kept = nil
-		}
-		if kept = append(kept, m); int64(len(kept)) > c.keep {
-			old, kept = append(old, kept[0]), kept[1:]
-		}
-		if len(old) == batchSize {
-			old, err = nil, c.removeOld(ctx, old)
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return c.removeOld(ctx, old)
-}
-
-func (c *collector) removeOld(ctx context.Context, old []es.Metadata) error {
-	if err := c.metadata.RemoveVersions(ctx, old...); err != nil {
-		return err
-	}
-	for _, m := range old {
-		c.log.Info("version removed", "name", m.Name, "version", m.Version, "keep", c.keep)
-	}
-	c.journal.update(func(r *report) { r.VersionsRemoved += int64(len(old)) })
-	return nil
+	return freed, failed
 }
 
 // run makes passes until ctx is done.
 func (c *collector) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		pause := c.interval
-		if c.runOnce(ctx) != nil {
+		if err := c.runOnce(ctx); err != nil && !errors.Is(err, errRemain) {
 			pause = min(pause, retryPause)
 		}
 		sleep(ctx, pause)
 	}
 }
 
-// runOnce makes a pass and reports it.
+// runOnce makes as many passes as the store needs, removes old versions, and reports all that as one pass.
 func (c *collector) runOnce(ctx context.Context) error {
 	err := c.pass(ctx)
-	if err == nil {
-		err = c.removeVersions(ctx)
+	mayContinue := func() bool { return err == nil || errors.Is(err, errRemain) }
+	for c.resume != "" && mayContinue() {
+		err = cmp.Or(c.pass(ctx), err)
+	}
+	if mayContinue() {
+		err = cmp.Or(c.removeVersions(ctx), err)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -10,11 +10,14 @@ import (
 	"time"
 
 	"gostore/chapter9/es"
-	"gostore/common/httpd"
+	"gostore/common/metrics"
 )
 
 // report is the response to GET /report. It counts all passes and scans so far.
 type report struct {
+	redundancy
+	DownSince map[string]*time.Time `json:"downSince"` // by the address of a data service; nil while it is up
+
 	Passes          int64     `json:"passes"`
 	LastPass        time.Time `json:"lastPass"` // end of the last complete pass
 	Stopped         string    `json:"stopped"`  // why the latest pass stopped early, or ""
@@ -34,14 +37,24 @@ type report struct {
 	Corrupt   int64     `json:"corrupt"`
 	Repaired  int64     `json:"repaired"`
 	Surplus   int64     `json:"surplus"`
-	Lost      []lost    `json:"lost"` // contents, as of the last scan
+	Lost      []lost    `json:"lost"`
+}
+
+// redundancy is what the latest repair pass has counted.
+type redundancy struct {
+	Redundant     bool      `json:"redundant"` // every shard is on a data service of its own: a disk may be replaced
+	OnFive        int64     `json:"onFive"`    // contents on five data services
+	OnFour        int64     `json:"onFour"`
+	OnFewer       int64     `json:"onFewer"`
+	RepairSeconds int64     `json:"repairSeconds"` // an estimate, without the wait for a disk
+	Counted       time.Time `json:"counted"`
+	up            clocks    // the data services at that time
 }
 
 // lost is content that can no longer be read, with some of the versions that name it.
 type lost struct {
 	Hash     string        `json:"hash"`
 	Versions []lostVersion `json:"versions"`
-	Scan     int64         `json:"scan"` // number of the scan that found it
 }
 
 type lostVersion struct {
@@ -69,13 +82,7 @@ func (j *journal) get() report {
 	return j.report
 }
 
-// state returns the parts of the report that metrics show.
-func (j *journal) state() (lastPass time.Time, lost int) {
-	r := j.get()
-	return r.LastPass, len(r.Lost)
-}
-
-// update changes the report. change must replace slices, not modify them.
+// update changes the report. change must replace slices and maps, not modify them.
 func (j *journal) update(change func(r *report)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -90,6 +97,7 @@ func (j *journal) load(ctx context.Context) error {
 		return err
 	}
 	j.update(func(r *report) {
+		saved.redundancy = r.redundancy // only our own count is known to be current
 		*r = *saved
 		for _, t := range []*time.Time{&r.LastPass, &r.ScanBegan, &r.ScanEnded} {
 			if now := time.Now(); t.After(now) {
@@ -131,12 +139,28 @@ func (j *journal) save(ctx context.Context) error {
 	return err
 }
 
-// ServeHTTP handles GET /report.
-func (j *journal) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	httpd.Methods{http.MethodGet: func(w http.ResponseWriter, _ *http.Request) error {
-		w.Header().Set("Content-Type", "application/json")
-		encoder := json.NewEncoder(w)
-		encoder.SetIndent("", "  ")
-		return encoder.Encode(j.get())
-	}}.ServeHTTP(w, r)
+// report returns the report for an operator, who may have replaced a disk a moment ago. So it calls the store redundant
+// only if the same data services still respond.
+func (r *restorer) report(ctx context.Context) report {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	now := r.journal.get()
+	now.Redundant = now.Redundant && len(now.Lost) == 0 && !r.changedSince(ctx, now.up)
+	return now
+}
+
+// serveReport handles GET /report.
+func (r *restorer) serveReport(w http.ResponseWriter, request *http.Request) error {
+	w.Header().Set("Content-Type", "application/json")
+	encoder := json.NewEncoder(w)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(r.report(request.Context()))
+}
+
+// metrics returns the parts of the report that metrics show.
+func (r report) metrics() metrics.Maintenance {
+	return metrics.Maintenance{
+		LastPass: r.LastPass, Lost: len(r.Lost), Redundant: r.Redundant,
+		OnFive: r.OnFive, OnFour: r.OnFour, OnFewer: r.OnFewer, RepairSeconds: r.RepairSeconds,
+	}
 }

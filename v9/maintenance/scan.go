@@ -1,10 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -20,18 +18,12 @@ import (
 	"gostore/common/peer"
 )
 
-const (
-	// maxLost limits the lost contents in the report, and the versions of each.
-	maxLost = 100
-	// locatePause limits the load on data services, because the last step of a scan locates the content of every version.
-	locatePause = 5 * time.Millisecond
-)
-
 // scanner reads every shard of the store from time to time, and repairs damage before a client notices it.
 type scanner struct {
 	dataServices *heartbeat.Monitor
 	streams      *objectstream.Client
 	locator      *locate.Locator
+	codec        *erasure.Codec
 	repairer     *erasure.Repairer
 	metadata     *es.Client
 	journal      *journal
@@ -69,10 +61,7 @@ func (s *scanner) runOnce(ctx context.Context) error {
 	if err := s.findLost(ctx); err != nil {
 		return err
 	}
-	s.journal.update(func(r *report) {
-		r.Scans, r.ScanEnded, r.Cursor = r.Scans+1, time.Now(), ""
-		r.Lost = slices.DeleteFunc(slices.Clone(r.Lost), func(l lost) bool { return l.Scan < r.Scans })
-	})
+	s.journal.update(func(r *report) { r.Scans, r.ScanEnded, r.Cursor = r.Scans+1, time.Now(), "" })
 	return nil
 }
 
@@ -86,11 +75,11 @@ func (s *scanner) readShards(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		named, err := s.metadata.Named(ctx, hashes(page))
+		named, err := s.metadata.Named(ctx, hashes(page.contents))
 		if err != nil {
 			return err
 		}
-		for _, c := range page {
+		for _, c := range page.contents {
 			if version, isNamed := named[c.hash.String()]; isNamed {
 				if err := s.check(ctx, rs.NewObject(version.Size, c.hash), c.shards); err != nil {
 					s.log.Warn("content could not be checked or repaired", "hash", c.hash.String(), "error", err)
@@ -112,12 +101,12 @@ func (s *scanner) check(ctx context.Context, o rs.Object, copies []shard) error 
 	if err != nil {
 		return err
 	}
-	room, err := s.dataServices.Choose(o.MaxShardSize(), 1)
+	live, err := s.dataServices.Live()
 	if err != nil {
 		return err
 	}
-	best := intact.Apart(placement.Order(hash.Hash(o.Hash()).Hex(), room))
-	if intact.Known() == held.Known() && intact == best {
+	mayStay := intact == s.bestPlaces(o, intact, live) || canWait(intact, s.journal.away(live))
+	if intact.Known() == held.Known() && mayStay {
 		if intact.Known() < rs.Shards {
 			return nil // a data service is down, and will bring back its shards
 		}
@@ -125,12 +114,19 @@ func (s *scanner) check(ctx context.Context, o rs.Object, copies []shard) error 
 	}
 	err = s.repairer.Repair(ctx, o)
 	if errors.Is(err, rs.ErrTooFewShards) && intact.Known() < rs.DataShards { // otherwise it is only unreadable for now
-		return errors.Join(err, s.reportLost(ctx, o.Hash()))
+		s.suspectLost(ctx, hash.Hash(o.Hash()).String())
 	}
 	if err == nil {
 		s.journal.update(func(r *report) { r.Repaired += int64(rs.Shards - intact.Known()) })
 	}
 	return err
+}
+
+// bestPlaces returns where the shards should be: on as many of the candidates with room as possible.
+func (s *scanner) bestPlaces(o rs.Object, held placement.Places, candidates []string) placement.Places {
+	room, _ := s.dataServices.Choose(o.MaxShardSize(), 0) // after an error, no better place is known
+	room = slices.DeleteFunc(room, func(address string) bool { return !slices.Contains(candidates, address) })
+	return held.Apart(placement.Order(hash.Hash(o.Hash()).Hex(), room))
 }
 
 // verify asks the data services to verify all copies. held has one copy of each shard. intact has only intact copies
@@ -181,7 +177,7 @@ func (s *scanner) removeSurplus(ctx context.Context, copies []shard, stay placem
 		}
 		size, err := s.streams.Remove(ctx, c.address, c.name, clock, reason)
 		if objectstream.IsInUse(err) {
-			continue // stored or claimed recently: a later scan removes it
+			continue // stored or claimed recently: a later pass removes it
 		}
 		if err != nil {
 			return err
@@ -189,43 +185,5 @@ func (s *scanner) removeSurplus(ctx context.Context, copies []shard, stay placem
 		s.log.Info("removed", "name", c.name, "address", c.address, "bytes", size, "reason", reason)
 		s.journal.update(func(r *report) { r.Surplus, r.BytesFreed = r.Surplus+1, r.BytesFreed+size })
 	}
-	return nil
-}
-
-// findLost looks for versions whose content has too few shards. It reads the versions, because data services cannot
-// list content that has lost all shards.
-func (s *scanner) findLost(ctx context.Context) error {
-	return s.metadata.Each(ctx, "", func(m es.Metadata) error {
-		content, err := m.Content()
-		if err != nil || m.Pieces > 0 {
-			return nil // this version deletes the object, its document is damaged, or it names a list of pieces
-		}
-		held, sure, err := s.locator.Locate(ctx, content.Hex())
-		if err == nil && sure && held.Known() < rs.DataShards {
-			err = s.reportLost(ctx, content)
-		}
-		sleep(ctx, locatePause)
-		return cmp.Or(err, ctx.Err())
-	})
-}
-
-// reportLost reports unreadable content and the versions that name it. Its shards stay where they are.
-func (s *scanner) reportLost(ctx context.Context, content hash.Hash) error {
-	versions, err := s.metadata.Naming(ctx, content.String(), maxLost)
-	if err != nil {
-		return err
-	}
-	found := lost{Hash: content.String()}
-	for _, m := range versions {
-		found.Versions = append(found.Versions, lostVersion{m.Name, m.Version})
-	}
-	s.log.Error("content is lost", "hash", found.Hash, "versions", fmt.Sprint(found.Versions))
-	s.journal.update(func(r *report) {
-		found.Scan = r.Scans + 1
-		r.Lost = slices.DeleteFunc(slices.Clone(r.Lost), func(l lost) bool { return l.Hash == found.Hash })
-		if len(r.Lost) < maxLost {
-			r.Lost = append(r.Lost, found)
-		}
-	})
 	return nil
 }

@@ -10,18 +10,17 @@ import (
 )
 
 // Tidy removes versions that clients can no longer see: those that were replaced in a bucket without versioning, and
-// the parts of ended uploads. It also ends uploads that have not been used for age. It returns how many contents become
-// orphans, at most.
-func Tidy(ctx context.Context, metadata *es.Client, age time.Duration) (contents int64, err error) {
+// the parts of ended uploads. It also ends uploads that have not been used for age.
+func Tidy(ctx context.Context, metadata *es.Client, age time.Duration) error {
 	s := &Service{Metadata: metadata}
 	parts, err := s.uploadsIn(ctx, partsPrefix, func(name string) string { return strings.Split(name, "/")[1] })
 	if err != nil {
-		return 0, err
+		return err
 	}
 	// An upload is stored before its parts. If it is missing now, it has ended.
 	uploads, err := s.uploadsIn(ctx, uploadsPrefix, func(name string) string { return name })
 	if err != nil {
-		return 0, err
+		return err
 	}
 	live := map[string]bool{}
 	for name, begun := range uploads {
@@ -31,16 +30,19 @@ func Tidy(ctx context.Context, metadata *es.Client, age time.Duration) (contents
 		}
 		ended := es.Metadata{Name: name, Headers: map[string]string{versionHeader: nullID}}
 		if _, err := metadata.Add(ctx, ended); err != nil {
-			return 0, err
+			return err
 		}
 	}
 	for id := range parts {
 		if !live[id] {
-			err = errors.Join(err, s.removeAll(ctx, partsPrefix+id+"/", &contents))
+			err = errors.Join(err, s.removeAll(ctx, partsPrefix+id+"/"))
 		}
 	}
-	return contents, errors.Join(err, s.removeHidden(ctx, &contents))
+	return errors.Join(err, s.removeHidden(ctx))
 }
+
+// Replaces reports whether a version replaces an older one of the same name.
+func Replaces(newer, older es.Metadata) bool { return isNull(newer) && isNull(older) }
 
 // uploadsIn returns when each upload was last changed. It reads the versions of all names with a prefix, and uploadOf
 // returns the upload that a name belongs to.
@@ -61,8 +63,8 @@ func (s *Service) uploadsIn(ctx context.Context, prefix string, uploadOf func(na
 	return last, nil
 }
 
-// removeAll removes all versions of names with a prefix, and adds their number to contents.
-func (s *Service) removeAll(ctx context.Context, prefix string, contents *int64) error {
+// removeAll removes all versions of names with a prefix.
+func (s *Service) removeAll(ctx context.Context, prefix string) error {
 	var batch []es.Metadata
 	for m, err := range s.all(ctx, prefix, es.Position{}) {
 		if err == nil && len(batch) == pageSize {
@@ -72,14 +74,13 @@ func (s *Service) removeAll(ctx context.Context, prefix string, contents *int64)
 			return err
 		}
 		batch = append(batch, m)
-		*contents++
 	}
 	return s.Metadata.RemoveVersions(ctx, batch...)
 }
 
-// removeHidden removes replaced versions "null", and adds their number to contents. It also removes the versions that
-// hide a deleted object, so that listings need not skip its name forever.
-func (s *Service) removeHidden(ctx context.Context, contents *int64) error {
+// removeHidden removes replaced versions "null". It also removes the versions that hide a deleted object, so that
+// listings need not skip its name forever.
+func (s *Service) removeHidden(ctx context.Context) error {
 	if err := s.refreshed(ctx); err != nil {
 		return err
 	}
@@ -94,7 +95,6 @@ func (s *Service) removeHidden(ctx context.Context, contents *int64) error {
 			return err
 		case history.replaces(m):
 			replaced = append(replaced, m)
-			*contents++
 		case !history.Shows(m):
 			hiding = append(hiding, m)
 		}

@@ -1,0 +1,78 @@
+package es_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter10/es"
+)
+
+// addRecords begins an upload whose ID is the object's name, and adds records from number 1 on.
+func addRecords(t *testing.T, c *es.Client, name string, records ...es.Record) {
+	t.Helper()
+	require.NoError(t, c.BeginUpload(t.Context(), es.Record{Upload: name, Object: &es.Metadata{Name: name}}))
+	for i, r := range records {
+		r.Upload, r.Number = name, int64(i)+1
+		require.NoError(t, c.AddRecord(t.Context(), r))
+	}
+}
+
+// inPieces returns a version of 13 bytes in the pieces a, b and a, and the records of its upload.
+func inPieces(name string) (es.Metadata, []es.Record) {
+	m := es.Metadata{Name: name, Version: 1, Size: 13, Hash: "whole", Upload: "hash of " + name, Pieces: 3, List: "list"}
+	return m, []es.Record{
+		{Hash: "a", Size: 5}, {Hash: "b", Size: 3}, {Hash: "a", Size: 5}, {Hash: "list", Size: 99, Object: &m},
+	}
+}
+
+func requireNeeding(t *testing.T, c *es.Client, hash string, size int64, want ...es.Metadata) {
+	t.Helper()
+	require.NoError(t, errorOf(c.Refresh(t.Context())))
+	versions, got, err := c.Needing(t.Context(), hash, 100)
+	require.NoError(t, err)
+	require.ElementsMatch(t, want, versions, hash)
+	require.Equal(t, size, got, hash)
+}
+
+// TestContents checks that a scan looks for the pieces of an object, because nothing is stored under its own hash.
+func TestContents(t *testing.T) {
+	c, ctx := start(t).client(t), t.Context()
+	m, records := inPieces("x")
+	addRecords(t, c, "x", records...)
+	require.NoError(t, errorOf(c.Refresh(ctx)))
+	hashes, err := c.Contents(ctx, m)
+	require.NoError(t, err)
+	require.Equal(t, []string{"a", "b", "a", "list"}, hashes)
+	hashes, err = c.Contents(ctx, es.Metadata{Hash: "h"})
+	require.NoError(t, err)
+	require.Equal(t, []string{"h"}, hashes)
+}
+
+// TestNeeding checks which objects the report names for lost content. A wrong size would make intact content look lost.
+func TestNeeding(t *testing.T) {
+	c, end := start(t).client(t), []es.Record{{Ended: true}}
+	plain := es.Metadata{Name: "plain", Version: 1, Size: 5, Hash: "a"}
+	add(t, c, plain)
+	requireNeeding(t, c, "a", 5, plain)
+
+	finished, records := inPieces("finished")
+	addRecords(t, c, "finished", records...)
+	add(t, c, finished)
+	ended, records := inPieces("ended")
+	addRecords(t, c, "ended", slices.Concat(records, end)...)
+	add(t, c, ended)
+	_, records = inPieces("overtaken")
+	addRecords(t, c, "overtaken", slices.Concat(records, end)...)
+	add(t, c, es.Metadata{Name: "overtaken", Hash: "other"}) // a PUT got the number
+	addRecords(t, c, "aborted", slices.Concat(records[:2], end)...)
+	addRecords(t, c, "running", records[0])
+
+	requireNeeding(t, c, "a", 5, plain, finished, ended, es.Metadata{Name: "running"})
+	requireNeeding(t, c, "b", 3, finished, ended)
+	requireNeeding(t, c, "list", 99, finished, ended)
+	requireNeeding(t, c, "whole", 0)
+	require.NoError(t, c.RemoveVersions(t.Context(), finished, ended))
+	requireNeeding(t, c, "b", 0)
+}
