@@ -24,8 +24,10 @@ type s3State struct {
 	Uploads    []string       `json:"uploads"` // BUCKET/KEY of each multipart upload in progress
 }
 
-// uploadsPrefix is the prefix of the names of multipart uploads, see docs/format.md.
-const uploadsPrefix = ".uploads/"
+// allMultipart finds the versions of multipart uploads, see docs/format.md. GET /versions/ leaves them out.
+const allMultipart = `{"size": 10000,
+	"query": {"range": {"name": {
+		"from": "\u0000uploads/", "include_lower": true, "to": "\u0000uploads0", "include_upper": false}}}}`
 
 // changed returns the state, or nil if it has not changed.
 func (c *s3) changed(ctx context.Context, s *stream) *s3State {
@@ -33,21 +35,36 @@ func (c *s3) changed(ctx context.Context, s *stream) *s3State {
 		return nil
 	}
 	c.at = time.Now()
-	now := &s3State{Operations: s.traffic.operations(), Buckets: s.page.buckets(ctx, s.client), Uploads: []string{}}
-	if s.objects.now != nil {
-		for _, o := range s.objects.now.Objects {
-			name, is := strings.CutPrefix(o.Name, uploadsPrefix)
-			if is && len(o.Versions) == 1 { // a second version ends the upload
-				name, _, _ = strings.Cut(name, "\x01")
-				now.Uploads = append(now.Uploads, name)
-			}
-		}
+	index := s.page.cfg.Servers.URLs().Elasticsearch + "/" + s.page.cfg.Cluster.Index()
+	now := &s3State{
+		Operations: s.traffic.operations(), Buckets: s.page.buckets(ctx, s.client), Uploads: multipart(ctx, s.client, index),
 	}
 	if reflect.DeepEqual(now, c.sent) {
 		return nil
 	}
 	c.sent = now
 	return now
+}
+
+// multipart returns BUCKET/KEY of each multipart upload in progress, sorted.
+func multipart(ctx context.Context, client *http.Client, index string) []string {
+	type document struct {
+		Name    string
+		Version int64
+	}
+	found, _ := search[document](ctx, client, index, allMultipart) // none while Elasticsearch is down
+	newest := map[string]int64{}
+	for _, d := range found {
+		newest[d.Name] = max(newest[d.Name], d.Version)
+	}
+	keys := []string{}
+	for _, name := range slices.Sorted(maps.Keys(newest)) {
+		if newest[name] == 1 { // a second version ends the upload
+			key, _, _ := strings.Cut(strings.TrimPrefix(name, "\x00uploads/"), "\x00")
+			keys = append(keys, key)
+		}
+	}
+	return keys
 }
 
 // operations returns the number of requests for each S3 operation.

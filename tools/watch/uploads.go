@@ -50,7 +50,7 @@ func (u *uploads) changed(ctx context.Context, s *stream) []upload {
 	}
 	u.at = time.Now()
 	index := s.page.cfg.Servers.URLs().Elasticsearch + "/" + s.page.cfg.Cluster.Index() + "-uploads"
-	records, err := search(ctx, s.client, index)
+	records, err := search[record](ctx, s.client, index, allRecords)
 	if err != nil {
 		return nil
 	}
@@ -62,9 +62,9 @@ func (u *uploads) changed(ctx context.Context, s *stream) []upload {
 	return now
 }
 
-// search returns the records of all uploads. There are none if the index does not exist yet.
-func search(ctx context.Context, client *http.Client, index string) (records []record, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, index+"/_search", strings.NewReader(allRecords))
+// search returns the documents that a query finds. There are none if the index does not exist yet.
+func search[T any](ctx context.Context, client *http.Client, index, query string) (documents []T, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, index+"/_search", strings.NewReader(query))
 	if err != nil {
 		return nil, err
 	}
@@ -77,15 +77,15 @@ func search(ctx context.Context, client *http.Client, index string) (records []r
 	var found struct {
 		Hits struct {
 			Hits []struct {
-				Source record `json:"_source"`
+				Source T `json:"_source"`
 			}
 		}
 	}
 	err = json.NewDecoder(response.Body).Decode(&found)
 	for _, hit := range found.Hits.Hits {
-		records = append(records, hit.Source)
+		documents = append(documents, hit.Source)
 	}
-	return records, err
+	return documents, err
 }
 
 // underWay returns the uploads that are not complete, sorted by ID.

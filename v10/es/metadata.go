@@ -33,13 +33,15 @@ type Metadata struct {
 func (m Metadata) id() string { return fmt.Sprintf("%s_%d", shorten(m.Name), m.Version) }
 
 // shorten makes room in an ID for the long keys of S3. It returns a name that the native API accepts unchanged. A
-// longer one gets exactly one byte more than those: its beginning, padding and its hash.
+// longer one gets exactly one byte more than those: its beginning, padding and its hash. So does a name with a NUL,
+// which proxies refuse in a URL.
 func shorten(name string) string {
-	if len(name) <= names.MaxBytes {
+	if len(name) <= names.MaxBytes && !strings.Contains(name, "\x00") {
 		return name
 	}
 	sum := hash.Of([]byte(name)).Hex()
-	start := strings.ToValidUTF8(name[:names.MaxBytes-len(sum)], "")
+	name = strings.ReplaceAll(name, "\x00", "~")
+	start := strings.ToValidUTF8(name[:min(len(name), names.MaxBytes-len(sum))], "")
 	return start + strings.Repeat("~", names.MaxBytes+1-len(start)-len(sum)) + sum
 }
 

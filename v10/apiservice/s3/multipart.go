@@ -20,14 +20,15 @@ import (
 
 // A multipart upload is stored as ordinary objects, outside all buckets:
 //
-//	.uploads/BUCKET/KEY␁ID   the upload: no content, and the headers of the future object
-//	.parts/ID/00001          a part
+//	␀uploads/BUCKET/KEY␀␀ID   the upload: no content, and the headers of the future object
+//	␀parts/ID/00001           a part
 //
 // So parts are as safe as any other object. Completing the upload adds a version that lists the pieces of all parts.
+// No client can use these names, because neither API accepts a NUL (␀) in a name, a bucket or a key.
 const (
-	uploadsPrefix = ".uploads/"
-	partsPrefix   = ".parts/"
-	idSeparator   = "\x01" // sorts uploads by key
+	uploadsPrefix = "\x00uploads/"
+	partsPrefix   = "\x00parts/"
+	idSeparator   = "\x00\x00" // sorts uploads by key, and occurs neither in a key nor in the prefix
 
 	maxParts    = 10_000
 	minPart     = 5 << 20 // bytes, except for the last one

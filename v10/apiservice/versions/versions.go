@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"gostore/chapter10/es"
 	"gostore/common/httpd"
@@ -49,6 +50,9 @@ func list(metadata *es.Client, w http.ResponseWriter, r *http.Request, name stri
 	encoder.SetEscapeHTML(false) // keep <, > and & in names readable
 	some := false
 	err := metadata.Each(r.Context(), name, func(m es.Metadata) error {
+		if strings.HasPrefix(m.Name, "\x00") { // belongs to a multipart upload, see s3/multipart.go
+			return nil
+		}
 		some, m.Headers, m.Upload = true, nil, "" // leave out the headers, which GET and HEAD return
 		return encoder.Encode(m)
 	})
