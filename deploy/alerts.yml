@@ -31,3 +31,13 @@ groups:
         expr: gostore_maintenance_lost_contents > 0
         annotations:
           summary: "{{ $value }} contents cannot be read any more: see /report of the maintenance program"
+      - alert: GostoreRedundancyIsReduced
+        expr: gostore_maintenance_redundant == 0
+        for: 20m # longer than DEAD_AGE, so that a reboot does not fire it
+        annotations:
+          summary: "the store is not fully redundant: do not replace a working disk"
+      - alert: GostoreContentIsAtRisk
+        expr: sum by (instance) (gostore_maintenance_degraded_contents{holders=~"four|fewer"}) > 0
+        for: 2m
+        annotations:
+          summary: "{{ $value }} contents are on four data services or fewer: one more fault may lose them"

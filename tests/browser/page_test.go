@@ -53,6 +53,7 @@ func visits() []visitOf {
 		{"Uploads", "apiservice/uploads", uploads},
 		{"Saving", "rs/table.go", saving},
 		{"Maintenance", "maintenance", maintenance},
+		{"Redundancy", "maintenance", redundancy},
 		{"Languages", ".", languages},
 		{"Drop", ".", drop},
 	}

@@ -81,9 +81,33 @@ func saving(p *tab) {
 
 // maintenance waits until the page shows a pass of the maintenance program.
 func maintenance(p *tab) {
-	value := func(term string) string {
-		return fmt.Sprintf(`Number(document.querySelector('[data-term=%q] dd')?.textContent)`, term)
-	}
-	p.waits(value("passes") + " >= 1")
-	p.waits(value("lost") + " === 0")
+	p.waits(reported("passes") + " >= 1")
+	p.waits(reported("lost") + " === 0")
+}
+
+// reported returns a JavaScript expression for a number in the panel "Maintenance".
+func reported(term string) string {
+	return fmt.Sprintf(`parseInt(document.querySelector('[data-term=%q] dd')?.textContent)`, term)
+}
+
+// redundancy checks that the page allows replacing a disk only while all data services and maintenance are running.
+func redundancy(p *tab) {
+	const yes = "You may replace a disk"
+	p.sees("#replace", yes)
+	p.act("dataservice-1", "kill")
+	p.waits(reported("five") + " > 0 && " + reported("estimate") + " > 0")
+	p.sees("#replace", "Full redundancy is not confirmed")
+	p.follow("zh")
+	p.act("dataservice-2", "kill")
+	p.waits(reported("four") + " > 0 && " + reported("five") + " === 0 && " + reported("fewer") + " === 0")
+	p.sees("#replace", "尚未确认冗余完整")
+	p.follow("en")
+	startTwo(p)
+	p.sees("#replace", yes)
+	p.waits(reported("four") + " === 0 && " + reported("estimate") + " === 0")
+
+	p.act("maintenance", "freeze")
+	p.sees("#replace", "There is no report")
+	p.act("maintenance", "thaw")
+	p.sees("#replace", yes)
 }

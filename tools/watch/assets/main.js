@@ -40,4 +40,5 @@ on("requests", (batch) => {
 source.addEventListener("error", () => {
 	connection.textContent = `✕ ${t("disconnected")}`;
 	connection.className = "bad";
+	if (setup.has.maintenance) maintenance(null);
 });

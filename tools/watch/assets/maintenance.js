@@ -17,12 +17,37 @@ const terms = [
 	["upkeep_surplus", (r) => r.surplus], ["upkeep_lost", (r) => r.lost?.length ?? 0],
 ];
 
-export function maintenance(report) {
-	byID("upkeep").replaceChildren(...terms.map(([name, value]) => {
+const duration = (s) => s < 120 ? t("upkeep_seconds", s) : t("upkeep_minutes", Math.ceil(s / 60));
+
+const redundancy = [
+	["upkeep_five", (r) => r.onFive], ["upkeep_four", (r) => r.onFour], ["upkeep_fewer", (r) => r.onFewer],
+	["upkeep_estimate", (r) => duration(r.repairSeconds)], ["upkeep_counted", (r) => when(r.counted)],
+];
+
+const answers = {yes: t("replace_yes"), no: t("replace_no"), unknown: t("replace_unknown")};
+
+// mayReplace says whether a disk may be replaced.
+function mayReplace(answer) {
+	const line = byID("replace");
+	if (line.dataset.answer === answer) return; // announced already
+	line.dataset.answer = answer;
+	line.textContent = answers[answer];
+}
+
+function showTerms(id, list, report) {
+	byID(id).replaceChildren(...list.map(([name, value]) => {
 		const term = element("div", {}, element("dt", {}, t(name)), element("dd", {}, `${value(report)}`));
 		term.dataset.term = name.slice("upkeep_".length);
 		return term;
 	}));
+}
+
+// maintenance shows a report. Without one the numbers stay, but an old "yes" must not.
+export function maintenance(report) {
+	if (!report) return mayReplace("unknown");
+	mayReplace(report.redundant ? "yes" : "no");
+	showTerms("redundancy", redundancy, report);
+	showTerms("upkeep", terms, report);
 	const texts = problems(report), list = byID("upkeep-problems");
 	if ([...list.children].map((li) => li.textContent).join() === texts.join()) return; // announced already
 	list.replaceChildren(...texts.map((text) => element("li", {}, text)));
