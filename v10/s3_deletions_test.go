@@ -30,6 +30,7 @@ func deletionTests() []suite.Test {
 		{Name: "S3NullStaysReplaced", Run: s3NullStaysReplaced, Needs: suite.Exclusive},
 		{Name: "S3DeletedNamesGo", Run: s3DeletedNamesGo, Needs: suite.Exclusive},
 		{Name: "S3ManyStubs", Run: s3ManyStubs, Needs: suite.Exclusive},
+		{Name: "S3KeepVersions", Run: s3KeepVersions, Needs: suite.Exclusive},
 		{Name: "S3Linearizable", Run: s3Linearizable, Needs: suite.Exclusive},
 	}
 }
@@ -295,4 +296,17 @@ func s3Linearizable(t *testing.T, s *suite.Store) {
 		w.Clients, w.Names, w.Requests = 40, 10, 500
 	}
 	s.RequireLinearizable(t, w)
+}
+
+// s3KeepVersions deletes two of eight versions. KEEP_VERSIONS=5 must leave five versions, not five numbers.
+func s3KeepVersions(t *testing.T, s *suite.Store) {
+	s = s.Collected(t, "ORPHAN_AGE=1m")
+	b := newVersionedBucket(t, s)
+	b.putVersions(t, "key", 8)
+	require.NoError(t, b.delete(t.Context(), "key", 6))
+	require.NoError(t, b.delete(t.Context(), "key", 8))
+	s.RestartMaintenance(t, "KEEP_VERSIONS=5")
+	s.AwaitDocuments(t, s.IndexURL(), "name", 5)
+	s.AwaitPasses(t, 1)
+	require.Equal(t, []string{"2", "3", "4", "5", "7"}, listVersions(t, b.clients[1], b.name))
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,7 +20,7 @@ import (
 )
 
 // scanRepairsPieces stores every kind of object that has pieces, and replaces three disks, one after the other. If
-// scans skip a piece or a list of pieces, the object is lost.
+// maintenance skips a piece or a list of pieces, the object is lost. Then it corrupts a fourth, which only a scan sees.
 func scanRepairsPieces(t *testing.T, s *suite.Store) {
 	s = s.Maintained(t, "SCAN_RATE=1000000000")
 	s.AwaitSix(t)
@@ -44,11 +45,34 @@ func scanRepairsPieces(t *testing.T, s *suite.Store) {
 	for _, p := range s.Cluster.Data[:3] {
 		replaceDisk(t, p)
 	}
+	corruptDisk(t, s.Cluster.Data[3])
 	complete()
 	s.RequireObject(t, resumable.Name, resumable.Body)
 	for key, body := range want {
 		requireS3Object(t, client, bucket, key, body)
 	}
+}
+
+// s3RecordsAreLost loses the index of uploads and the report, as when only the versions are moved to a new cluster.
+// The pieces of a multipart object then look like expected orphans, but must stay.
+func s3RecordsAreLost(t *testing.T, s *suite.Store) {
+	s = s.Collected(t)
+	client, bucket := newClient(t, s, 0)
+	body := suite.NewBody(1000)
+	putParts(t, client, bucket, "x", body)()
+	s.AwaitPasses(t, 1)
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	for _, index := range []string{s.Cluster.Index() + "-uploads", s.Cluster.Index() + "-maintenance"} {
+		for _, path := range []string{"/", "/_index_template/"} {
+			got := s.Send(t, http.MethodDelete, s.Servers.URLs().Elasticsearch+path+index, nil)
+			require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
+		}
+	}
+	require.NoError(t, s.Cluster.Maintenance.Start())
+	require.Contains(t, s.AwaitPasses(t, 1).Stopped, "has lost the records")
+	move(t, client, bucket, "x", "y")
+	require.Empty(t, s.AwaitPasses(t, 2).Stopped)
+	requireS3Object(t, client, bucket, "y", body)
 }
 
 // putParts begins a multipart upload and sends its parts.
@@ -96,4 +120,26 @@ func replaceDisk(t *testing.T, p *cluster.Process) {
 		}
 		return nil
 	})
+}
+
+// corruptDisk flips a bit in every shard of a data service, and waits until all are intact again.
+func corruptDisk(t *testing.T, p *cluster.Process) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(p.Root, "objects", "*"))
+	require.NoError(t, err)
+	intact := map[string][]byte{}
+	for _, file := range files {
+		intact[file], err = os.ReadFile(file)
+		require.NoError(t, err)
+		require.NoError(t, suite.Flip(file, len(intact[file])/2))
+	}
+	for file, want := range intact {
+		suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+			got, err := os.ReadFile(file)
+			if err == nil && !bytes.Equal(want, got) {
+				err = fmt.Errorf("%s is corrupt", file)
+			}
+			return err
+		})
+	}
 }

@@ -35,6 +35,9 @@ func s3Tests() []suite.Test {
 		{Name: "S3EmptyMultipart", Run: s3EmptyMultipart},
 		{Name: "S3ConditionalWrites", Run: s3ConditionalWrites},
 		{Name: "S3Maintenance", Run: s3Maintenance, Needs: suite.Exclusive},
+		{Name: "S3NamesOfClientsStay", Run: s3NamesOfClientsStay, Needs: suite.Exclusive},
+		{Name: "S3PartsAreUnreachable", Run: s3PartsAreUnreachable},
+		{Name: "S3RecordsAreLost", Run: s3RecordsAreLost, Needs: suite.Exclusive},
 		{Name: "ScanRepairsPieces", Run: scanRepairsPieces, Needs: suite.Exclusive},
 	}
 }

@@ -12,5 +12,5 @@ func TestMain(m *testing.M) { suite.Main(m) }
 
 func TestChapter(t *testing.T) {
 	suite.Run(t, 8, slices.Concat(fault.Tests(), fault.ResumeTests(), encodingTests(), scanTests(),
-		fault.MaintenanceTests())...)
+		fault.MaintenanceTests(), suite.RepairTests(suite.NativeWays))...)
 }

@@ -53,7 +53,7 @@ func TestSplit(t *testing.T) {
 			s.requireVersions(t, name, "1", "2", "3")
 		}
 		if s.Cluster.Maintenance != nil {
-			s.restart(t, s.Cluster.Maintenance, "KEEP_VERSIONS=1", "MAINTENANCE_FORCE=1000000")
+			s.restart(t, s.Cluster.Maintenance, "KEEP_VERSIONS=1")
 			s.AwaitPasses(t, 1)
 			for _, name := range names {
 				s.requireVersions(t, name, removed, removed, "3")
@@ -88,7 +88,39 @@ func TestRestore(t *testing.T) {
 		t.Log("a snapshot without the report")
 		name = s.goBack(t, without(backup, ",metadata-maintenance"), remove, slices.Concat(restore, forgetReport))
 		s.requireRecovery(t, name)
+
+		t.Log("Elasticsearch has lost everything")
+		s.loseEverything(t, backup, remove, restore)
 	})
+}
+
+// loseEverything loses the indices, their templates and the snapshot repository. An API service restarts and creates an
+// empty store before the operator restores the old one.
+func (s *store) loseEverything(t *testing.T, backup, remove, restore []console.Step) {
+	name := suite.NewName()
+	s.snapshot = strings.ToLower(suite.NewName())
+	s.restart(t, s.Cluster.Maintenance, "MAINTENANCE_FORCE=")
+	s.put(t, name, "saved")
+	s.run(t, backup)
+	s.put(t, name, "lost 2", "lost 3")
+	s.run(t, slices.Concat(remove, []console.Step{
+		{Command: `curl -fsS -o /dev/null -X DELETE "$ES_SERVER/_index_template/metadata*"`},
+		{Command: `curl -fsS -o /dev/null -X DELETE "$ES_SERVER/_snapshot/backup"`},
+	}))
+	suite.Eventually(t, time.Minute, func() error { return s.getStatus(t, name, http.StatusServiceUnavailable) })
+	require.NoError(t, s.Cluster.API[0].Stop())
+	require.NoError(t, s.Cluster.API[0].Start())
+	suite.Eventually(t, time.Minute, func() error { return s.getStatus(t, name, http.StatusNotFound) })
+	got := s.Send(t, http.MethodPut, suite.ObjectURL(s.API[0], name), content(name, "refused"))
+	require.Equal(t, http.StatusServiceUnavailable, got.Status, "%s", got.Body)
+	require.NotEmpty(t, s.AwaitPasses(t, 1).Stopped)
+
+	for _, p := range []*cluster.Process{s.Cluster.API[0], s.Cluster.API[1], s.Cluster.Maintenance} {
+		require.NoError(t, p.Stop())
+	}
+	s.run(t, slices.Concat(backup[:1], remove, restore))
+	require.NoError(t, s.Cluster.Resume(t.Context()))
+	s.requireRecovery(t, name)
 }
 
 // goBack saves version 1 of a new name, adds two more versions, and loses them in a restore. The first API service

@@ -49,6 +49,10 @@ func metricNames(t *testing.T) []string {
 	for _, found := range regexp.MustCompile("(?:counter|histogram|gauge)\\([\"`]([a-z_]+)|\"gostore_([a-z_]+)\"").FindAllStringSubmatch(read(t, "common/metrics/metrics.go"), -1) {
 		names["gostore_"+found[1]+found[2]] = true
 	}
+	set := regexp.MustCompile("\tset\\([\"`]([a-z_]+)")
+	for _, found := range set.FindAllStringSubmatch(read(t, "common/metrics/maintenance.go"), -1) {
+		names["gostore_maintenance_"+found[1]] = true
+	}
 	return slices.Sorted(maps.Keys(names))
 }
 

@@ -28,6 +28,7 @@ func MaintenanceTests() []suite.Test {
 		{Name: "FrozenBeforeItsVersion", Run: frozenBeforeItsVersion, Needs: suite.Alone},
 		{Name: "ClaimedContentStays", Run: claimedContentStays, Needs: suite.Exclusive},
 		{Name: "UploadAwaitsItsVersion", Run: uploadAwaitsItsVersion, Needs: suite.Exclusive},
+		{Name: "UploadNeverAddsItsVersion", Run: uploadNeverAddsItsVersion, Needs: suite.Exclusive},
 		{Name: "DoubtRemovesNothing", Run: doubtRemovesNothing, Needs: suite.Exclusive},
 		{Name: "OrphansGoInTheEnd", Run: orphansGoInTheEnd, Needs: suite.Exclusive},
 		{Name: "CollectorUnderLoad", Run: collectorUnderLoad, Needs: suite.Exclusive},
@@ -36,7 +37,7 @@ func MaintenanceTests() []suite.Test {
 
 // collecting returns settings that make maintenance remove orphans and old versions soon, and the settings in more.
 func collecting(more ...string) []string {
-	return append([]string{"ORPHAN_AGE=1s", "KEEP_VERSIONS=1", "MAINTENANCE_FORCE=1000000"}, more...)
+	return append([]string{"ORPHAN_AGE=1s", "KEEP_VERSIONS=1"}, more...)
 }
 
 // putStallsOverAPass starts a PUT of a body that is already stored. Before the PUT ends, no version names the body any
@@ -48,8 +49,13 @@ func putStallsOverAPass(t *testing.T, s *suite.Store) {
 		s.Put(t, old, body)
 		p := s.BeginPut(t, s.API[0], name, body, size/2)
 		s.Put(t, old, suite.NewBody(10))
-		s.RequireGone(t, body)
-		p.Write(t, body[size/2:])
+		sent := size / 2
+		suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+			p.Write(t, body[sent:sent+1]) // a silent client would time out if maintenance is slow
+			sent++
+			return s.CheckGone(t, body)
+		})
+		p.Write(t, body[sent:])
 		got, err := p.Answer(time.Minute)
 		require.NoError(t, err)
 		if got.Status == http.StatusOK {
@@ -153,6 +159,28 @@ func uploadAwaitsItsVersion(t *testing.T, s *suite.Store) {
 	s.RequireUploaded(t, u)
 }
 
+// uploadNeverAddsItsVersion fails just before it adds its version, and nobody retries. Its content must go when the
+// upload has expired, and the name must still work.
+func uploadNeverAddsItsVersion(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t, collecting("ORPHAN_AGE=6s")...)
+	u := s.BeginUpload(t, suite.NewBody(1000))
+	set(func(r *http.Request, _ string) (int, string) {
+		if strings.Contains(r.URL.Path, "/_doc/"+u.Name) && r.Method == http.MethodPut {
+			return http.StatusServiceUnavailable, "{}"
+		}
+		return 0, ""
+	})
+	suite.RequireError(t, http.StatusServiceUnavailable, s.Patch(t, s.API[0], u, 0, 1000))
+	set(nil)
+	s.RestartMaintenance(t, "ORPHAN_AGE=300ms") // the pause between two passes
+	s.RestartMaintenance(t, "UPLOAD_AGE=1ms")
+	s.RequireGone(t, u.Body)
+	suite.RequireError(t, http.StatusNotFound, s.Patch(t, s.API[1], u, 1000, 1000))
+	suite.RequireError(t, http.StatusNotFound, s.Get(t, u.Name))
+	s.Put(t, u.Name, u.Body)
+	s.RequireObject(t, u.Name, u.Body)
+}
+
 // awaitTwoPasses waits for two passes that start after the call.
 func awaitTwoPasses(ctx context.Context, s *suite.Store) {
 	first, err := s.Maintenance(ctx)
@@ -185,7 +213,7 @@ func doubtRemovesNothing(t *testing.T, s *suite.Store) {
 		{"returned a partial result", onSearch(`{"_shards":{"total":2,"successful":1,"failed":1},"hits":{"hits":[]}}`)},
 		{"returned a partial result",
 			onSearch(`{"timed_out":true,"_shards":{"total":2,"successful":2,"failed":0},"hits":{"hits":[]}}`)},
-		{"more than a tenth",
+		{"orphans that no deletion explains",
 			onSearch(`{"timed_out":false,"_shards":{"total":1,"successful":1,"failed":0},"hits":{"hits":[]}}`)},
 	} {
 		set(doubt.fault)
@@ -283,7 +311,7 @@ func countShards(t *testing.T, s *suite.Store) (n int) {
 // be left.
 func orphansGoInTheEnd(t *testing.T, s *suite.Store) {
 	other := s
-	s = s.Collected(t, "KEEP_VERSIONS=1")
+	s = s.Collected(t, "MAINTENANCE_FORCE=40") // no stub explains these orphans
 	s.Put(t, suite.NewName(), suite.NewBody(10))
 	var orphans [][]byte
 	for range 40 {

@@ -106,30 +106,41 @@ func checkRefused(t *testing.T, s *suite.Store, name string) error {
 }
 
 // dataServicesKilledInMidPut kills two data services during a PUT, which is one too many: the PUT must fail and leave
-// nothing. Then it kills only one, and the PUT must succeed. In the other order, a repair of that object would upload a
-// shard during the second PUT.
+// nothing. Then it kills only one, and the PUT must succeed. When that one is back, it must get the missing shard
+// without a GET.
 func dataServicesKilledInMidPut(t *testing.T, s *suite.Store) {
 	for _, n := range []int{2, 1} {
+		s := s.Quiet(t) // the uploads of repairs would be counted
 		s.AwaitSix(t)
 		before := uploads(t, s)
 		name, body := suite.NewName(), suite.NewBody(8<<20)
 		p := s.BeginPut(t, s.API[0], name, body, len(body)/2)
 		suite.Eventually(t, recoveryTimeout,
 			func() error { return checkUploads(nonEmpty(uploads(t, s)), before, suite.Shards) })
-		for _, p := range withOneUpload(t, s, before)[:n] {
+		killed := withOneUpload(t, s, before)[:n]
+		for _, p := range killed {
 			p.Kill()
 		}
 		p.Write(t, body[len(body)/2:])
 		got, err := p.Answer(time.Minute)
 		require.NoError(t, err)
+		for _, p := range killed {
+			require.NoError(t, p.Start())
+			require.NoError(t, p.AwaitHealthy(t.Context()))
+		}
 		if n == 1 {
 			require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
+			suite.Eventually(t, suite.RepairTimeout, func() error {
+				if files := s.ShardFiles(body); slices.Contains(files[:], "") {
+					return fmt.Errorf("a shard is missing: %q", files)
+				}
+				return nil
+			})
 			s.RequireObject(t, name, body)
 		} else {
 			suite.RequireError(t, http.StatusServiceUnavailable, got)
 			suite.RequireError(t, http.StatusNotFound, s.Get(t, name))
 		}
-		require.NoError(t, resumeAll(s))
 		suite.Eventually(t, recoveryTimeout, func() error { return checkUploads(uploads(t, s), before, 0) })
 	}
 }

@@ -27,6 +27,7 @@ func fsyncBeforeAnswer(t *testing.T, s *Store) {
 	if s.TLS != nil {
 		t.Skip("strace cannot read an answer over TLS")
 	}
+	s = s.Quiet(t)
 	traces := s.traceStorage(t)
 	s.Put(t, NewName(), NewBody(100<<10))
 	files := 1
@@ -42,6 +43,7 @@ func fsyncOfRepair(t *testing.T, s *Store) {
 	if s.TLS != nil {
 		t.Skip("strace cannot read an answer over TLS")
 	}
+	s = s.Quiet(t)
 	body := NewBody(100 << 10)
 	name, files, contents := s.PutShards(t, body)
 	traces := s.traceStorage(t)
@@ -55,6 +57,7 @@ func fsyncBeforeOffset(t *testing.T, s *Store) {
 	if s.TLS != nil {
 		t.Skip("strace cannot read an answer over TLS")
 	}
+	s = s.Quiet(t)
 	u := s.BeginUpload(t, NewBody(100<<10))
 	traces := s.traceStorage(t)
 	s.RequirePatch(t, s.API[0], u, 0, 60<<10)

@@ -33,6 +33,11 @@ type Maintenance struct {
 	LastPass, ScanBegan, ScanEnded      time.Time
 	Missing, Corrupt, Repaired, Surplus int64
 	Lost                                []Lost
+
+	Redundant                              bool
+	OnFive, OnFour, OnFewer, RepairSeconds int64
+	Counted                                time.Time
+	DownSince                              map[string]*time.Time
 }
 
 // Lost is a hash with too few intact shards, and the versions that can no longer be read because of it.
@@ -52,7 +57,7 @@ func (s *Store) Maintained(t *testing.T, settings ...string) *Store {
 // The maintenance program starts a pass every 300 ms.
 func (s *Store) Collected(t *testing.T, settings ...string) *Store {
 	t.Helper()
-	s = s.Maintained(t, append([]string{"ORPHAN_AGE=6s", "MAINTENANCE_FORCE=1000000"}, settings...)...)
+	s = s.Maintained(t, append([]string{"ORPHAN_AGE=6s"}, settings...)...)
 	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
 	return s
 }
@@ -105,12 +110,15 @@ func (s *Store) AwaitPasses(t *testing.T, n int64) Maintenance {
 // RequireGone waits until no data service has a shard of body.
 func (s *Store) RequireGone(t *testing.T, body []byte) {
 	t.Helper()
-	Eventually(t, MaintenanceTimeout, func() error {
-		if left := s.contentFiles(t, body); len(left) > 0 {
-			return fmt.Errorf("left: %v", left)
-		}
-		return nil
-	})
+	Eventually(t, MaintenanceTimeout, func() error { return s.CheckGone(t, body) })
+}
+
+// CheckGone returns an error if a data service has a shard of body.
+func (s *Store) CheckGone(t *testing.T, body []byte) error {
+	if left := s.contentFiles(t, body); len(left) > 0 {
+		return fmt.Errorf("left: %v", left)
+	}
+	return nil
 }
 
 // putVersions puts n versions of a name, through the API services in turn, and returns their bodies.
@@ -259,7 +267,7 @@ func (s *Store) PutOrphan(t *testing.T, other *Store) (body []byte) {
 func badMaintenanceSettings(t *testing.T, s *Store) {
 	for _, bad := range []string{
 		"KEEP_VERSIONS=0", "KEEP_VERSIONS=five", "ORPHAN_AGE=1", "SCAN_INTERVAL=-1h", "SCAN_RATE=fast",
-		"MAINTENANCE_FORCE=yes",
+		"MAINTENANCE_FORCE=yes", "DEAD_AGE=15", "REPAIR_RATE=1",
 	} {
 		out, err := exec.Command("sh", "-c", bad+" "+s.Cluster.Maintenance.Command()).CombinedOutput()
 		require.Error(t, err)
@@ -332,7 +340,7 @@ func indicesAreExplicit(t *testing.T, s *Store) {
 // fullDisksAreFreed fills all disks, so that no PUT succeeds. Removing old versions must make room again.
 func fullDisksAreFreed(t *testing.T, s *Store) {
 	s = s.Another(t, func(cfg *cluster.Config) {
-		cfg.Env = append(cfg.Env, "ORPHAN_AGE=6s", "MAINTENANCE_FORCE=1000000")
+		cfg.Env = append(cfg.Env, "ORPHAN_AGE=6s")
 		for i := range cfg.DataServices {
 			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)))
 		}

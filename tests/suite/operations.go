@@ -115,6 +115,7 @@ func metricsOfPutAndGet(t *testing.T, s *Store) {
 // metricsOfShards checks the metrics of data services for a PUT and a GET. From chapter 9 on, data services receive
 // small and large objects in different ways, and must count both.
 func metricsOfShards(t *testing.T, s *Store) {
+	s = s.Quiet(t)
 	for _, size := range []int{100_000, 1<<20 + 1} {
 		s.requireCounted(t, NewName(), NewBody(size))
 	}

@@ -35,7 +35,7 @@ func storeRootMustExist(t *testing.T, s *Store) {
 }
 
 // readOnlyDisk restarts a server on a disk that has become read-only. It must serve its objects and report the
-// problem.
+// problem, even if the disk has no ID yet.
 func readOnlyDisk(t *testing.T, s *Store) {
 	p, stored := s.storageProcesses()[0], map[string][]byte{}
 	for range 20 {
@@ -45,6 +45,7 @@ func readOnlyDisk(t *testing.T, s *Store) {
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(p.Root, "temp", "left"), nil, 0o600))
 	require.NoError(t, p.Stop())
+	require.NoError(t, os.RemoveAll(filepath.Join(p.Root, "id")))
 	writableAgain := makeReadOnly(t, p.Root)
 	require.NoError(t, p.Start())
 	Eventually(t, 20*time.Second, func() error { return s.checkUnhealthy(t, p, "read-only") })

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -91,14 +92,16 @@ func putRepairsCorruptShards(t *testing.T, s *Store) {
 	s.RequireObject(t, name, body)
 }
 
-// spreadAgain puts an object while two data services are down, so that others hold two shards each. When both are
-// back, a GET must spread the shards over all six.
+// spreadAgain puts an object while two data services are down, so that others hold two shards each. The API service
+// restarts and forgets the object. When both data services are back, a GET must spread the shards over all six.
 func spreadAgain(t *testing.T, s *Store) {
+	s = s.Quiet(t)
 	s.Cluster.Data[0].Kill()
 	s.Cluster.Data[1].Kill()
 	name, body := NewName(), NewBody(2<<20)
 	Eventually(t, 2*recoveryTimeout, func() error { return s.TryPut(t.Context(), s.API[0], name, body) })
 	s.RequireLocated(t, body, Shards)
+	s.restartFirstAPI(t)
 	require.NoError(t, s.Cluster.Data[0].Start())
 	require.NoError(t, s.Cluster.Data[1].Start())
 	s.AwaitSix(t)
@@ -117,4 +120,62 @@ func spreadAgain(t *testing.T, s *Store) {
 		}
 		return nil
 	})
+}
+
+// spreadUnread stores 24 objects while two data services are down. They come back one after the other. Without any
+// GET, the objects must be spread so that they survive the loss of two other data services.
+func spreadUnread(t *testing.T, s *Store) {
+	s = s.Quiet(t)
+	s.Cluster.Data[0].Kill()
+	s.Cluster.Data[1].Kill()
+	s.restartFirstAPI(t)
+	bodies := map[string][]byte{"first": NewBody(1000)} // refused until the API service knows all four
+	Eventually(t, recoveryTimeout, func() error { return s.TryPut(t.Context(), s.API[0], "first", bodies["first"]) })
+	if resuming().has(s.chapter) {
+		u := s.BeginUpload(t, NewBody(9<<20)) // two pieces and their list
+		s.RequirePatch(t, s.API[0], u, 0, len(u.Body))
+		bodies[u.Name] = u.Body
+	}
+	for len(bodies) < 24 {
+		name, body := NewName(), NewBody(1000+len(bodies)*50_000) // small and large ones for chapter 9
+		s.Put(t, name, body)
+		bodies[name] = body
+	}
+	want := len(hashesIn(t, s.Cluster.Data[2].Root))
+	for _, p := range s.Cluster.Data[:2] {
+		require.NoError(t, p.Start())
+		Eventually(t, RepairTimeout, func() error {
+			if have := len(hashesIn(t, p.Root)); have < want {
+				return fmt.Errorf("%s has shards of %d blobs, want %d", p.Name, have, want)
+			}
+			return nil
+		})
+	}
+	s.Cluster.Data[2].Kill()
+	s.Cluster.Data[3].Kill()
+	s.restartFirstAPI(t)
+	Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, bodies) })
+}
+
+// restartFirstAPI makes an API service forget the objects that it wanted to repair. It also forgets dead data
+// services, so requests do not wait for them.
+func (s *Store) restartFirstAPI(t *testing.T) {
+	t.Helper()
+	api := s.Cluster.API[0]
+	require.NoError(t, api.Stop())
+	require.NoError(t, api.Start())
+	require.NoError(t, api.AwaitHealthy(t.Context()))
+}
+
+// hashesIn returns the hashes of all blobs that have a shard in a STORE_ROOT.
+func hashesIn(t *testing.T, root string) map[string]bool {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(root, "objects", "*.[0-5]"))
+	require.NoError(t, err)
+	hashes := map[string]bool{}
+	for _, file := range files {
+		content, _, _ := strings.Cut(filepath.Base(file), ".")
+		hashes[content] = true
+	}
+	return hashes
 }

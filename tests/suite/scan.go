@@ -22,8 +22,10 @@ func scanRepairs(t *testing.T, s *Store) {
 	s = s.Maintained(t, "SCAN_INTERVAL=2s", "SCAN_RATE=100000000")
 	body := NewBody(Stripe + 1000)
 	_, files, contents := s.PutShards(t, body)
+	require.NoError(t, s.Cluster.Maintenance.Stop()) // a scan in progress could repair one fault without counting it
 	flip(t, files[5], 1000)
 	require.NoError(t, os.Remove(files[4]))
+	s.restartOnlyMaintenance(t)
 	s.RequireShards(t, body, contents)
 	m := s.AwaitMaintenance(t, func(m Maintenance) error {
 		if m.Corrupt < 1 || m.Missing < 1 || m.Repaired < 2 {

@@ -82,6 +82,17 @@ func (s *Store) Another(t *testing.T, change func(cfg *cluster.Config)) *Store {
 	return s.startOn(t, s.Servers, change)
 }
 
+// Quiet runs another store, in which nothing happens in the background: it has no objects of earlier tests to repair,
+// and its maintenance program is stopped.
+func (s *Store) Quiet(t *testing.T) *Store {
+	t.Helper()
+	s = s.Another(t, func(*cluster.Config) {})
+	if s.Cluster.Maintenance != nil {
+		require.NoError(t, s.Cluster.Maintenance.Stop())
+	}
+	return s
+}
+
 func (b *build) startOn(t testing.TB, servers stack.Servers, change func(cfg *cluster.Config)) *Store {
 	s := &Store{build: b, Servers: servers}
 	cfg := cluster.Config{Chapter: workingDir(t), Dir: t.TempDir(), Programs: b.programs, Servers: servers}

@@ -70,9 +70,13 @@ func Run(t *testing.T, number int, more ...Test) {
 	}
 	list, leftOut := b.selectTests(t, append(forChapter(number, tests()), more...))
 	skipLeftOut(t, leftOut)
+	lanes := exclusiveLanes
+	if os.Getenv("STACK") == string(stack.Docker) {
+		lanes = 3 // a real Elasticsearch creates one index at a time, and stalls if many stores start at once
+	}
 	runGroups(
 		func() { t.Run("shared", func(t *testing.T) { b.runShared(t, needing(list, Shared)) }) },
-		func() { b.runOnStores(t, exclusiveLanes, needing(list, Exclusive), sharedServers) },
+		func() { b.runOnStores(t, lanes, needing(list, Exclusive), sharedServers) },
 		func() { b.runOnStores(t, ownServersLanes, needing(list, OwnServers), ownServers) },
 	)
 	t.Run("alone", func(t *testing.T) { b.runOnStores(t, 1, needing(list, Alone), ownServers) })
@@ -106,6 +110,7 @@ func waiting() []string {
 	return []string{
 		"ClientStalls", "ClientSendsSlowly", "ClientTakesSlowly", "WriterGivesUp", "ElasticsearchSilent", "Network",
 		"ScanRate", "DoubtRemovesNothing", "PutStallsOverAPass", "S3Maintenance", "NothingIsLeaked", "BrokerAlarm",
+		"DeadAge", "ThreeDisksReplaced", "OneOfSevenNeverReturns",
 	}
 }
 

@@ -126,6 +126,9 @@ func spreadTests() []Test {
 		{"AllDataServicesAreUsed", wholeObjects(), allDataServicesAreUsed, Shared},
 		{"OverwriteGoesToHolder", oneFileOfName(), overwriteGoesToHolder, Shared},
 		{"TwoStoresOnOneBroker", versioning(), twoStoresOnOneBroker, Exclusive},
+		{"CopyOfDiskExits", spreading(), copyOfDiskExits, Exclusive},
+		{"TwinsStartTogether", spreading(), twinsStartTogether, OwnServers},
+		{"DiskMoves", spreading(), diskMoves, Exclusive},
 		{"StrangersAreRefused", encryption(), strangersAreRefused, Shared},
 		{"WrongCertificates", encryption(), wrongCertificates, Shared},
 	}
@@ -194,6 +197,7 @@ func redundancyTests() []Test {
 		{"PutRepairs", redundancy(), putRepairs, Shared},
 		{"PutRepairsCorruptShards", redundancy(), putRepairsCorruptShards, Shared},
 		{"SpreadAgain", redundancy(), spreadAgain, Exclusive},
+		{"SpreadUnread", redundancy(), spreadUnread, Exclusive},
 	}
 }
 
@@ -249,13 +253,24 @@ func maintenanceTests() []Test {
 		{"KeepMoreVersions", maintaining(), keepMoreVersions, Exclusive},
 		{"VersionsWhileTheyGo", maintaining(), versionsWhileTheyGo, Exclusive},
 		{"StubsRemember", maintaining(), stubsRemember, Exclusive},
+		{"DownloadOfRemovedVersion", maintaining(), downloadOfRemovedVersion, Exclusive},
 		{"UploadOfRemovedVersion", maintaining(), uploadOfRemovedVersion, Exclusive},
 		{"StoreOfChapter7", takingOver(), storeOfChapter7, Shared},
+		{"HalfIsDeleted", maintaining(), halfIsDeleted, Exclusive},
+		{"UnexpectedOrphansStay", maintaining(), unexpectedOrphansStay, Exclusive},
+		{"OrphansAgeBetweenRuns", maintaining(), orphansAgeBetweenRuns, Exclusive},
 		{"OrphansGo", maintaining(), orphansGo, Exclusive},
 		{"ScanRepairs", maintaining(), scanRepairs, Exclusive},
 		{"ScanReportsLost", maintaining(), scanReportsLost, Exclusive},
 		{"ScanRate", maintaining(), scanRate, Exclusive},
 		{"SurplusGoes", maintaining(), surplusGoes, Exclusive},
+		{"AllDisksAreEmpty", maintaining(), allDisksAreEmpty, Exclusive},
+		{"RepairAvoidsRefusal", maintaining(), repairAvoidsRefusal, Exclusive},
+		{"StoredWhileTwoWereDown", maintaining(), storedWhileTwoWereDown, Exclusive},
+		{"RepairMeetsCorruptShard", maintaining(), repairMeetsCorruptShard, Exclusive},
+		{"DeadAge", maintaining(), deadAge, Exclusive},
+		{"FewestFirst", maintaining(), fewestFirst, Exclusive},
+		{"RedundantDuringPuts", maintaining(), redundantDuringPuts, Exclusive},
 	}
 }
 

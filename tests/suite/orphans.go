@@ -1,0 +1,85 @@
+package suite
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// halfIsDeleted deletes half of the objects, and adds an orphan as a failed PUT does. Maintenance must remove all that
+// without MAINTENANCE_FORCE.
+func halfIsDeleted(t *testing.T, s *Store) {
+	other, s := s, s.Collected(t, "KEEP_VERSIONS=1")
+	require.NoError(t, s.Cluster.Maintenance.Stop()) // so that one pass sees all deletions
+	kept, gone := map[string][]byte{}, [][]byte{s.PutOrphan(t, other)}
+	for range 10 {
+		name, deleted := NewName(), NewName()
+		kept[name] = s.putVersions(t, name, 1)[0]
+		gone = append(gone, s.putVersions(t, deleted, 1)...)
+		s.delete(t, deleted)
+	}
+	require.NoError(t, s.Cluster.Maintenance.Start())
+	for _, body := range gone {
+		s.RequireGone(t, body)
+	}
+	require.Empty(t, s.AwaitPasses(t, 1).Stopped)
+	require.NoError(t, s.GetAll(t, kept))
+}
+
+// unexpectedOrphansStay has so many orphans without a stub that the metadata may be incomplete. They must stay until
+// the operator agrees. Meanwhile maintenance must still free the space of old versions.
+func unexpectedOrphansStay(t *testing.T, s *Store) {
+	other, s := s, s.Collected(t, "KEEP_VERSIONS=1")
+	require.NoError(t, s.Cluster.Maintenance.Stop()) // it would remove them one by one
+	var orphans [][]byte
+	for range 10 {
+		orphans = append(orphans, s.PutOrphan(t, other))
+	}
+	require.NoError(t, s.Cluster.Maintenance.Start())
+	s.AwaitMaintenance(t, func(m Maintenance) error {
+		if !strings.Contains(m.Stopped, "MAINTENANCE_FORCE=10 ") {
+			return fmt.Errorf("stopped: %q", m.Stopped)
+		}
+		return nil
+	})
+	s.RequireGone(t, s.putVersions(t, NewName(), 2)[0])
+	s.AwaitPasses(t, 1)
+	for _, body := range orphans {
+		require.Len(t, s.contentFiles(t, body), Shards)
+	}
+	s.RestartMaintenance(t, "MAINTENANCE_FORCE=10")
+	for _, body := range orphans {
+		s.RequireGone(t, body)
+	}
+}
+
+// orphansAgeBetweenRuns runs the program like a cron job. It must remove an unexpected orphan only if an earlier run
+// has seen it, at least ORPHAN_AGE before.
+func orphansAgeBetweenRuns(t *testing.T, s *Store) {
+	other, s := s, s.Maintained(t)
+	// A data service removes nothing before it has joined the store, or while it protects new shards.
+	s.PutShards(t, NewBody(10))
+	s.restartWith(t, s.Cluster.Data, "ORPHAN_AGE=100ms")
+	program := s.Cluster.Maintenance
+	require.NoError(t, program.Stop())
+	once := func(age string) {
+		program.Env = append(program.Env, "ORPHAN_AGE="+age)
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", program.Command()+" -once").CombinedOutput()
+		require.NoError(t, err, "%s", out)
+	}
+	orphan := s.PutOrphan(t, other)
+	once("1ms")
+	require.Len(t, s.contentFiles(t, orphan), Shards, "no earlier run has seen it")
+	once("1h")
+	require.Len(t, s.contentFiles(t, orphan), Shards, "it is too young")
+	Eventually(t, MaintenanceTimeout, func() error { // a run may miss the heartbeat of a data service
+		once("1ms")
+		if left := s.contentFiles(t, orphan); len(left) > 0 {
+			return fmt.Errorf("left: %v", left)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,465 @@
+package suite
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/hash"
+	"gostore/tools/cluster"
+	"gostore/tools/gate"
+)
+
+// RepairTests lists the tests of maintenance that need objects of every kind.
+func RepairTests(ways Ways) []Test {
+	return []Test{
+		{"ThreeDisksReplaced", maintaining(), ways.threeDisksReplaced, Exclusive},
+		{"OneOfSevenNeverReturns", maintaining(), ways.oneOfSevenNeverReturns, Exclusive},
+		{"LostPieces", maintaining(), ways.lostPieces, Exclusive},
+	}
+}
+
+// threeDisksReplaced replaces three disks while no client reads. If the report allows the next one too early, or if a
+// repair skips a piece or a list of pieces, objects are lost.
+func (ways Ways) threeDisksReplaced(t *testing.T, s *Store) {
+	s = s.Maintained(t)
+	stored := ways.storeThirty(t, s)
+	for _, p := range s.Cluster.Data[:3] {
+		s.replaceDisk(t, p)
+	}
+	require.NoError(t, s.GetAll(t, stored))
+}
+
+// oneOfSevenNeverReturns is threeDisksReplaced after the loss of a seventh data service. After DEAD_AGE the others must
+// get its shards.
+func (ways Ways) oneOfSevenNeverReturns(t *testing.T, s *Store) {
+	s = s.Another(t, func(cfg *cluster.Config) { addDataService(t, cfg, "DEAD_AGE=1s") })
+	stored := ways.storeThirty(t, s)
+	s.Cluster.Data[6].Kill()
+	require.NoError(t, os.RemoveAll(s.Cluster.Data[6].Root))
+	s.requireRedundant(t)
+	for _, p := range s.Cluster.Data[:3] {
+		s.replaceDisk(t, p)
+	}
+	require.NoError(t, s.GetAll(t, stored))
+}
+
+// storedWhileTwoWereDown checks that such objects later survive the loss of two other data services.
+func storedWhileTwoWereDown(t *testing.T, s *Store) {
+	s = s.Maintained(t)
+	s.awaitFirstPasses(t)
+	s.Cluster.Data[0].Kill()
+	s.Cluster.Data[1].Kill()
+	stored := s.putSmall(t, 24)
+	s.stopAPIServices(t)
+	require.NoError(t, s.Cluster.Resume(t.Context()))
+	s.requireRedundant(t)
+	s.AwaitSix(t)
+	s.Cluster.Data[2].Kill()
+	s.Cluster.Data[3].Kill()
+	Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, stored) })
+}
+
+// repairMeetsCorruptShard checks that a repair neither copies the damage nor leaves it for the next scan.
+func repairMeetsCorruptShard(t *testing.T, s *Store) {
+	s = s.Maintained(t)
+	s.awaitFirstPasses(t)
+	body := NewBody(Stripe + 1000)
+	_, files, contents := s.PutShards(t, body)
+	s.stopAPIServices(t)
+	flip(t, files[0], 1000)
+	s.replaceDisk(t, s.OwnerOf(t, files[5]))
+	require.NoError(t, s.checkShardFiles(body, contents))
+}
+
+// deadAge checks that the shards of a data service are not rebuilt while it may only be rebooting, and that a restart
+// of maintenance neither ends nor extends that time. If the data service returns later, the surplus copies must go
+// without a scan.
+func deadAge(t *testing.T, s *Store) {
+	s = s.Another(t, func(cfg *cluster.Config) { addDataService(t, cfg, "ORPHAN_AGE=6s") })
+	s.RestartMaintenance(t, "ORPHAN_AGE=300ms") // the pause between two passes
+	s.awaitFirstPasses(t)
+	body := NewBody(1000)
+	_, files, contents := s.PutShards(t, body)
+	s.stopAPIServices(t)
+	before, down := s.shardsOnDisk(t), s.OwnerOf(t, files[0])
+	down.Kill()
+	first := s.awaitCounts(t, 2)
+	require.NotNil(t, first.DownSince[down.Address])
+	s.restartOnlyMaintenance(t)
+	second := s.awaitCounts(t, 2)
+	require.Equal(t, first.DownSince[down.Address], second.DownSince[down.Address])
+	require.False(t, second.Redundant)
+	require.Positive(t, second.OnFive)
+	require.Equal(t, before, s.shardsOnDisk(t))
+
+	s.restartOnlyMaintenance(t, "DEAD_AGE="+time.Since(*first.DownSince[down.Address]).String())
+	s.requireRedundant(t)
+	require.Len(t, s.contentFiles(t, body), Shards+1)
+	require.NoError(t, down.Start())
+	Eventually(t, MaintenanceTimeout, func() error { return s.checkNoSurplus(t) })
+	require.EqualValues(t, 1, s.requireRedundant(t).Scans)
+	require.NoError(t, s.checkShardFiles(body, contents))
+}
+
+// fewestFirst checks the order and the rate of repairs, and what the report and the metrics say meanwhile.
+func fewestFirst(t *testing.T, s *Store) {
+	const onFive, onFour = 6, 5
+	s = s.Maintained(t)
+	s.awaitFirstPasses(t)
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	bodies := slices.Collect(maps.Values(s.putSmall(t, onFive+onFour)))
+	Eventually(t, RepairTimeout, func() error { return s.checkApart(t) })
+	s.stopAPIServices(t)
+	for i, body := range bodies {
+		require.NoError(t, os.Remove(s.ShardFiles(body)[0]))
+		if i < onFour {
+			require.NoError(t, os.Remove(s.ShardFiles(body)[5]))
+		}
+	}
+	s.restartOnlyMaintenance(t, fmt.Sprint("REPAIR_RATE=", Stripe/4)) // four seconds for each object
+	m := s.awaitReport(t, "a repair", func(m Maintenance) bool { return m.OnFour > 0 && m.Repaired > 0 })
+	require.False(t, m.Redundant)
+	require.Equal(t, []int64{onFive, onFour, 0, 44}, []int64{m.OnFive, m.OnFour, m.OnFewer, m.RepairSeconds})
+	s.requireMaintenanceMetrics(t, "redundant 0", "repair_seconds 44",
+		`degraded_contents{holders="five"} 6`, `degraded_contents{holders="four"} 5`)
+
+	s.awaitReport(t, "the second repair", func(later Maintenance) bool { return later.Repaired > m.Repaired })
+	require.GreaterOrEqual(t, time.Since(m.Counted), 4*time.Second)
+
+	s.restartOnlyMaintenance(t, "REPAIR_RATE=1000000000")
+	s.requireRedundant(t)
+	s.requireMaintenanceMetrics(t, "redundant 1", "repair_seconds 0", `degraded_contents{holders="four"} 0`)
+
+	log, err := os.ReadFile(s.Cluster.Maintenance.LogFile())
+	require.NoError(t, err)
+	var positions []int
+	for _, body := range bodies {
+		positions = append(positions, bytes.Index(log, []byte(hash.Of(body).String())))
+	}
+	require.Less(t, slices.Max(positions[:onFour]), slices.Min(positions[onFour:]))
+}
+
+// redundantDuringPuts stores an object in the middle of every listing, so that only some data services list it. If that
+// counted as missing shards, a busy store would never be redundant. But shards on a data service that
+// lists nothing must count as missing.
+func redundantDuringPuts(t *testing.T, s *Store) {
+	var set func(gate.Fault)
+	s = s.Another(t, func(cfg *cluster.Config) { set = gateFirstDataService(t, cfg) })
+	s.awaitFirstPasses(t)
+	s.RestartMaintenance(t, "ORPHAN_AGE=100ms") // the pause between two passes
+	s.requireRedundant(t)
+	var puts atomic.Int64
+	set(func(r *http.Request, _ string) (int, string) {
+		if r.URL.Path == "/maintenance/" && s.TryPut(r.Context(), s.API[0], NewName(), NewBody(1000)) == nil {
+			if _, err := s.Do(r.Context(), http.MethodPost, s.IndexURL()+"/_refresh", nil); err == nil {
+				puts.Add(1)
+			}
+		}
+		return 0, ""
+	})
+	defer set(nil)
+	for range 5 {
+		m := s.awaitCounts(t, 1)
+		require.Zero(t, m.OnFour+m.OnFewer, "%+v", m) // a PUT may really return before its sixth shard is stored
+		require.Empty(t, m.Lost)
+	}
+	s.awaitReport(t, "redundancy", func(m Maintenance) bool { return m.Redundant && puts.Load() >= 5 })
+
+	// A data service that is shutting down refuses requests, but still replies through the broker.
+	set(func(*http.Request, string) (int, string) { return http.StatusServiceUnavailable, "" })
+	m := s.awaitCounts(t, 2)
+	require.False(t, m.Redundant)
+	require.Positive(t, m.OnFive)
+}
+
+// repairAvoidsRefusal has a data service that sends heartbeats but accepts no shards. The spare one must get them.
+func repairAvoidsRefusal(t *testing.T, s *Store) {
+	var set func(gate.Fault)
+	s = s.Another(t, func(cfg *cluster.Config) {
+		addDataService(t, cfg)
+		set = gateFirstDataService(t, cfg)
+	})
+	s.awaitFirstPasses(t)
+	s.putSmall(t, 10)
+	Eventually(t, RepairTimeout, func() error { return s.checkApart(t) })
+	s.stopAPIServices(t)
+	set(func(r *http.Request, _ string) (int, string) {
+		if r.Method == http.MethodPost {
+			return http.StatusInternalServerError, "input/output error"
+		}
+		return 0, ""
+	})
+	s.replaceDisk(t, s.Cluster.Data[0])
+}
+
+// gateFirstDataService puts a proxy in front of the first data service.
+func gateFirstDataService(t *testing.T, cfg *cluster.Config) (set func(gate.Fault)) {
+	address, set := gate.HTTP(t, "http://"+cfg.DataServices[0])
+	cfg.TLS, cfg.Advertise = nil, slices.Clone(cfg.DataServices) // the proxy must see the requests
+	cfg.Advertise[0] = strings.TrimPrefix(address, "http://")
+	return set
+}
+
+// allDisksAreEmpty checks that a store does not count as redundant just because it lists no shards at all.
+func allDisksAreEmpty(t *testing.T, s *Store) {
+	s = s.Maintained(t)
+	s.awaitFirstPasses(t)
+	s.putSmall(t, 1)
+	s.stopAPIServices(t)
+	for _, files := range s.shardsOnDisk(t) {
+		s.takeAway(t, files)
+	}
+	s.restartOnlyMaintenance(t)
+	require.False(t, s.awaitReport(t, "the loss", func(m Maintenance) bool { return len(m.Lost) > 0 }).Redundant)
+}
+
+// lostPieces takes away three shards of every content, and later all six. The report must name the objects of each
+// piece and of each list, until the shards are back or the objects are removed.
+func (ways Ways) lostPieces(t *testing.T, s *Store) {
+	s = s.Maintained(t, "KEEP_VERSIONS=1")
+	s.awaitFirstPasses(t)
+	names, owners := ways.storeTwins(t, s)
+	var half, all []string
+	for content, files := range s.shardsOnDisk(t) {
+		if owners[content] != nil {
+			half, all = append(half, files[:3]...), append(all, files...)
+		}
+	}
+	putBack := s.takeAway(t, half)
+	s.RestartMaintenance(t, "ORPHAN_AGE=500ms") // the pause between two passes
+	require.False(t, s.awaitLost(t, owners).Redundant)
+	s.requireMaintenanceMetrics(t, fmt.Sprint("lost_contents ", len(owners)),
+		fmt.Sprint(`degraded_contents{holders="fewer"} `, len(owners)))
+	putBack()
+	s.awaitLost(t, nil)
+
+	s.takeAway(t, all)
+	s.RestartMaintenance(t, "SCAN_INTERVAL=1s") // only a scan finds content that has no shard left
+	require.False(t, s.awaitLost(t, owners).Redundant)
+	for _, name := range names {
+		s.delete(t, name)
+	}
+	s.awaitLost(t, nil)
+	s.requireRedundant(t)
+}
+
+// storeTwins stores two equal, large objects in each way. owners has their sorted names for each content, by hash in
+// hex.
+func (ways Ways) storeTwins(t *testing.T, s *Store) (names []string, owners map[string][]string) {
+	t.Helper()
+	owners = map[string][]string{}
+	for _, store := range ways(t, s) {
+		before, body := s.shardsOnDisk(t), newLargeBody()
+		one, err := store(t.Context(), body)
+		require.NoError(t, err)
+		other, err := store(t.Context(), body)
+		require.NoError(t, err)
+		names = append(names, one, other)
+		for content := range s.shardsOnDisk(t) {
+			if before[content] == nil {
+				owners[content] = []string{min(one, other), max(one, other)}
+			}
+		}
+	}
+	require.GreaterOrEqual(t, len(owners), 4, "a whole body, two pieces and their list")
+	Eventually(t, RepairTimeout, func() error { return s.checkApart(t) })
+	return names, owners
+}
+
+// takeAway stops maintenance, which might rebuild the first shard, and moves shard files out of the store.
+// putBack restarts the whole store, so that the data services find the files immediately.
+func (s *Store) takeAway(t *testing.T, files []string) (putBack func()) {
+	t.Helper()
+	outside := func(file string) string { return filepath.Join(file, "..", "..", filepath.Base(file)) }
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	for _, file := range files {
+		require.NoError(t, os.Rename(file, outside(file)))
+	}
+	return func() {
+		require.NoError(t, s.Cluster.Maintenance.Stop())
+		for _, file := range files {
+			require.NoError(t, os.Rename(outside(file), file))
+		}
+		s.restartAll(t)
+	}
+}
+
+// awaitLost waits until exactly these contents are lost. want has the sorted names of their objects, by hash in hex.
+func (s *Store) awaitLost(t *testing.T, want map[string][]string) Maintenance {
+	t.Helper()
+	return s.AwaitMaintenance(t, func(m Maintenance) error {
+		got := map[string][]string{}
+		for _, l := range m.Lost {
+			content, err := hash.Parse(l.Hash)
+			require.NoError(t, err)
+			var names []string
+			for _, v := range l.Versions {
+				names = append(names, v.Name)
+			}
+			got[content.Hex()] = slices.Sorted(slices.Values(names))
+		}
+		if !maps.EqualFunc(want, got, slices.Equal) {
+			return fmt.Errorf("lost: %v, want %v", got, want)
+		}
+		return nil
+	})
+}
+
+// storeThirty stores 30 objects, among them a large one in each way, and waits until they have all their shards.
+func (ways Ways) storeThirty(t *testing.T, s *Store) map[string][]byte {
+	t.Helper()
+	s.awaitFirstPasses(t)
+	list, stored := ways(t, s), map[string][]byte{}
+	for i := range 30 {
+		body := NewBody(1000 * i)
+		if i < len(list) {
+			body = newLargeBody()
+		}
+		name, err := list[i%len(list)](t.Context(), body)
+		require.NoError(t, err)
+		stored[name] = body
+	}
+	Eventually(t, RepairTimeout, func() error { return s.checkApart(t) })
+	return stored
+}
+
+// putSmall puts n small objects, even if a data service has just been killed.
+func (s *Store) putSmall(t *testing.T, n int) map[string][]byte {
+	t.Helper()
+	stored := map[string][]byte{}
+	for range n {
+		name, body := NewName(), NewBody(1000)
+		Eventually(t, recoveryTimeout, func() error { return s.TryPut(t.Context(), s.API[0], name, body) })
+		stored[name] = body
+	}
+	return stored
+}
+
+// addDataService adds a seventh data service and settings to a store.
+func addDataService(t *testing.T, cfg *cluster.Config, settings ...string) {
+	cfg.DataServices = slices.Concat(cfg.DataServices, takePorts(t, 1))
+	cfg.DebugAddresses, cfg.Env = nil, append(cfg.Env, settings...)
+}
+
+// stopAPIServices leaves all repairs to maintenance.
+func (s *Store) stopAPIServices(t *testing.T) {
+	t.Helper()
+	require.NoError(t, errors.Join(s.Cluster.API[0].Stop(), s.Cluster.API[1].Stop()))
+}
+
+// restartOnlyMaintenance is like RestartMaintenance, but services that are down stay down.
+func (s *Store) restartOnlyMaintenance(t *testing.T, settings ...string) {
+	t.Helper()
+	p := s.Cluster.Maintenance
+	require.NoError(t, p.Stop())
+	p.Env = append(p.Env, settings...)
+	require.NoError(t, p.Start())
+}
+
+// replaceDisk gives a data service an empty disk. It returns as soon as the report allows the next one.
+func (s *Store) replaceDisk(t *testing.T, p *cluster.Process) {
+	t.Helper()
+	require.NoError(t, p.Stop())
+	require.NoError(t, os.RemoveAll(p.Root))
+	require.NoError(t, p.Start())
+	s.requireRedundant(t)
+}
+
+// requireRedundant waits until the report calls the store redundant. The disks must agree immediately.
+func (s *Store) requireRedundant(t *testing.T) Maintenance {
+	t.Helper()
+	m := s.awaitReport(t, "redundancy", func(m Maintenance) bool { return m.Redundant })
+	require.NoError(t, s.checkApart(t), "%+v", m)
+	require.Zero(t, m.OnFive+m.OnFour+m.OnFewer+m.RepairSeconds, "%+v", m)
+	return m
+}
+
+// awaitFirstPasses waits until a new store is idle, so that its first scan cannot repair anything.
+func (s *Store) awaitFirstPasses(t *testing.T) {
+	t.Helper()
+	s.awaitReport(t, "the first scan", func(m Maintenance) bool { return m.Scans > 0 && m.Passes > 0 && m.Redundant })
+	s.AwaitSix(t)
+}
+
+// awaitCounts waits for the counts of n repair passes that start after the call.
+func (s *Store) awaitCounts(t *testing.T, n int) (m Maintenance) {
+	t.Helper()
+	for range n {
+		now := time.Now()
+		m = s.awaitReport(t, "a repair pass", func(m Maintenance) bool { return m.Counted.After(now) })
+	}
+	return m
+}
+
+func (s *Store) awaitReport(t *testing.T, what string, shows func(m Maintenance) bool) Maintenance {
+	t.Helper()
+	return s.AwaitMaintenance(t, func(m Maintenance) error {
+		if !shows(m) {
+			return fmt.Errorf("waiting for %s: %+v", what, m)
+		}
+		return nil
+	})
+}
+
+func (s *Store) requireMaintenanceMetrics(t *testing.T, lines ...string) {
+	t.Helper()
+	Eventually(t, MaintenanceTimeout, func() error {
+		page := string(s.Send(t, http.MethodGet, s.Cluster.Maintenance.URL()+"/metrics", nil).Body)
+		for _, line := range lines {
+			if !strings.Contains(page, "\ngostore_maintenance_"+line+"\n") {
+				return fmt.Errorf("no %s in:\n%s", line, page)
+			}
+		}
+		return nil
+	})
+}
+
+// shardsOnDisk returns the paths of all shard files, by hash in hex.
+func (s *Store) shardsOnDisk(t *testing.T) map[string][]string {
+	t.Helper()
+	shards := map[string][]string{}
+	for _, p := range s.Cluster.Data {
+		files, err := filesBelow(filepath.Join(p.Root, "objects"))
+		require.NoError(t, err)
+		for _, file := range files {
+			content, _, _ := strings.Cut(filepath.Base(file), ".")
+			shards[content] = append(shards[content], file)
+		}
+	}
+	return shards
+}
+
+// checkApart returns nil if every content on the disks has six different shards on six disks or more.
+func (s *Store) checkApart(t *testing.T) error {
+	for _, files := range s.shardsOnDisk(t) {
+		numbers, disks := map[string]bool{}, map[string]bool{}
+		for _, file := range files {
+			numbers[filepath.Ext(file)], disks[filepath.Dir(file)] = true, true
+		}
+		if len(numbers) < Shards || len(disks) < Shards {
+			return fmt.Errorf("%d shards on %d disks: %v", len(numbers), len(disks), files)
+		}
+	}
+	return nil
+}
+
+func (s *Store) checkNoSurplus(t *testing.T) error {
+	for _, files := range s.shardsOnDisk(t) {
+		if len(files) > Shards {
+			return fmt.Errorf("surplus copies among %v", files)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,220 @@
+package suite
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/hash"
+	"gostore/tools/cluster"
+)
+
+const (
+	stormTime    = 5 * time.Minute
+	stormClients = 10
+)
+
+// StormTests lists Storm, which runs only with -long.
+func StormTests(ways Ways) []Test { return []Test{{"Storm", maintaining(), ways.storm, Alone}} }
+
+// storm lets clients store objects in every way, and delete most of them. Meanwhile processes are killed and frozen,
+// disks fill up, bits flip, and the broker and Elasticsearch restart. Afterwards maintenance alone must restore every
+// shard, and remove every orphan. It needs MAINTENANCE_FORCE, because so many PUTs fail that their orphans may be more
+// than a tenth of this small store.
+func (ways Ways) storm(t *testing.T, s *Store) {
+	if !IsLong() {
+		t.Skip("takes six minutes: run it with -long")
+	}
+	s = s.Another(t, func(cfg *cluster.Config) {
+		addDataService(t, cfg, "ORPHAN_AGE=6s", "UPLOAD_AGE=15s", "DEAD_AGE=3s", "KEEP_VERSIONS=1",
+			"SCAN_INTERVAL=20s", "SCAN_RATE=1000000000", "MAINTENANCE_FORCE=1000000")
+		for i := range cfg.DataServices {
+			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)))
+		}
+	})
+	s.RestartMaintenance(t, "ORPHAN_AGE=2s") // the pause between two passes
+	w := &weather{Store: s, ways: ways(t, s), flipped: map[string]flipped{}, kept: map[string]hash.Hash{}}
+	w.keptBy = make([]int, len(w.ways))
+	w.rage(t)
+	t.Logf("objects kept in each way: %v; %d failed writes; %d flipped bits", w.keptBy, w.failed, len(w.flipped))
+	require.NotContains(t, w.keptBy, 0)
+
+	s.stopAPIServices(t) // they forget what they wanted to repair
+	require.NoError(t, s.Cluster.Resume(t.Context()))
+	Eventually(t, stormTime, func() error { return errors.Join(s.checkApart(t), s.checkNoSurplus(t), w.checkFlipped()) })
+	t.Logf("%+v", s.awaitReport(t, "calm", func(m Maintenance) bool { return m.Redundant && m.Stopped == "" }))
+	for name, want := range w.kept {
+		got := s.Get(t, name)
+		require.Equal(t, http.StatusOK, got.Status, name)
+		require.Equal(t, want, hash.Of(got.Body), name)
+	}
+	s.requireNoOrphans(t)
+}
+
+// weather is the state of a storm.
+type weather struct {
+	*Store
+	ways    []Way
+	flipped map[string]flipped // by hash in hex
+
+	mu     sync.Mutex
+	kept   map[string]hash.Hash // the acknowledged objects that no client deletes
+	keptBy []int                // their number for each way
+	failed int
+}
+
+// flipped is a shard file and its bytes after the damage.
+type flipped struct {
+	file    string
+	corrupt []byte
+}
+
+// rage runs the clients, and injects up to three faults at a time.
+func (w *weather) rage(t *testing.T) {
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	ctx, cancel := context.WithTimeout(t.Context(), stormTime)
+	defer cancel()
+	for range stormClients {
+		clients.Go(func() {
+			for ; ctx.Err() == nil; pauseUpTo(ctx, 400*time.Millisecond) {
+				if err := w.use(ctx); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	for round := 0; ctx.Err() == nil; round++ {
+		w.flipBits(t)
+		all := w.Cluster.All()
+		rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+		t.Logf("%s: kill %s, freeze %s", time.Now().Format(time.TimeOnly), all[0].Name, all[1].Name)
+		all[0].Kill()
+		pauseUpTo(ctx, time.Second)
+		end := w.thirdFault(t, round)
+		pauseUpTo(ctx, time.Second)
+		require.NoError(t, all[1].Freeze())
+		pauseUpTo(ctx, 8*time.Second) // sometimes longer than ORPHAN_AGE
+		end()
+		for _, p := range all[1:] {
+			require.NoError(t, p.Thaw(), "it has crashed")
+		}
+		require.NoError(t, w.Cluster.Resume(t.Context()))
+		pauseUpTo(ctx, 5*time.Second)
+	}
+}
+
+// thirdFault stops the broker or Elasticsearch, or fills some disks.
+func (w *weather) thirdFault(t *testing.T, round int) (end func()) {
+	switch round % 4 {
+	case 1:
+		Inject(t, w.Servers.StopBroker(t.Context()))
+		return func() { require.NoError(t, w.Servers.StartBroker(t.Context())) }
+	case 3:
+		Inject(t, w.Servers.StopElasticsearch(t.Context()))
+		return func() { require.NoError(t, w.Servers.StartElasticsearch(t.Context())) }
+	}
+	var frees []func()
+	for _, i := range rand.Perm(len(w.Cluster.Data))[:1+rand.IntN(3)] {
+		frees = append(frees, Fill(t, w.Cluster.Data[i]))
+	}
+	return func() {
+		for _, free := range frees {
+			free()
+		}
+	}
+}
+
+// use stores an object, and either keeps it, or reads and deletes it. A failed request is not an error.
+func (w *weather) use(ctx context.Context) error {
+	body, way, keep := NewBody(100+rand.IntN(3000)), rand.IntN(len(w.ways)), rand.IntN(5) == 0
+	if rand.IntN(40) == 0 {
+		body = newLargeBody()
+	}
+	name, err := w.ways[way](ctx, body)
+	w.mu.Lock()
+	if err != nil {
+		w.failed++
+	} else if keep {
+		w.kept[name] = hash.Of(body)
+		w.keptBy[way]++
+	}
+	w.mu.Unlock()
+	if err != nil || keep {
+		return nil
+	}
+	url := ObjectURL(w.API[rand.IntN(len(w.API))], name)
+	if got, err := w.Do(ctx, http.MethodGet, url, nil); err == nil && got.Status < 500 && !bytes.Equal(got.Body, body) {
+		return fmt.Errorf("GET %s: %d with %d bytes, not the %d that were put", name, got.Status, len(got.Body), len(body))
+	}
+	_, _ = w.Do(ctx, http.MethodDelete, url, nil) // if this fails, requireNoOrphans deletes the object
+	return nil
+}
+
+// flipBits damages one in twenty contents, but none twice, because a PUT promises only five shards.
+func (w *weather) flipBits(t *testing.T) {
+	for content, files := range w.shardsOnDisk(t) {
+		if _, done := w.flipped[content]; done || rand.IntN(20) > 0 {
+			continue
+		}
+		file := files[rand.IntN(len(files))]
+		shard, err := os.ReadFile(file)
+		if err == nil {
+			at := rand.IntN(len(shard))
+			shard[at] ^= 1
+			w.flipped[content], err = flipped{file, shard}, Flip(file, at)
+		}
+		if !errors.Is(err, fs.ErrNotExist) { // maintenance may just have removed it
+			require.NoError(t, err)
+		}
+	}
+}
+
+// checkFlipped returns nil if every damaged file has been replaced or removed.
+func (w *weather) checkFlipped() error {
+	for _, f := range w.flipped {
+		if now, err := os.ReadFile(f.file); err == nil && bytes.Equal(now, f.corrupt) {
+			return fmt.Errorf("%s is still corrupt", f.file)
+		}
+	}
+	return nil
+}
+
+// requireNoOrphans deletes all objects. Any shard that stays is an orphan, whatever maintenance believes.
+func (s *Store) requireNoOrphans(t *testing.T) {
+	t.Helper()
+	s.AwaitPasses(t, 1) // it refreshes the index
+	versions, err := s.Versions(t.Context(), s.API[0], "")
+	require.NoError(t, err)
+	for _, v := range versions {
+		if v.Hash != "" {
+			require.Less(t, s.Send(t, http.MethodDelete, ObjectURL(s.API[0], v.Name), nil).Status, 500)
+		}
+	}
+	s.AwaitMaintenance(t, func(m Maintenance) error {
+		if left := s.shardsOnDisk(t); len(left) > 0 {
+			return fmt.Errorf("%d orphans are left: %v; report: %+v", len(left), left, m)
+		}
+		return nil
+	})
+}
+
+// pauseUpTo waits for a random time between two faults or requests.
+func pauseUpTo(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(rand.N(d)):
+	}
+}
