@@ -96,6 +96,7 @@ func settingsOf(name string) (settings []string, chapter string) {
 
 func chapterTarget(name string, c *cluster.Cluster, cfg cluster.Config, stop func() error) *target {
 	t := &target{name: name, about: "one server", client: newStoreClient(c.API[0].URL()), stop: stop}
+	t.api, t.maintenance = c.API[0], c.Maintenance
 	for _, p := range c.All() {
 		t.processes = append(t.processes, process{name: p.Name, pid: p.PID})
 	}
@@ -125,6 +126,12 @@ func addresses(cfg *cluster.Config, ports *cluster.Ports, o options) (err error)
 	cfg.DataServices, cfg.APIServices = taken[:services-1], taken[services-1:services]
 	if o.profile != "" {
 		cfg.DebugAddresses = taken[services:]
+	} else if o.restore > 0 && cluster.HasMaintenance(cfg.Chapter) {
+		cfg.DebugAddresses = taken[services:] // for the metrics of the API service
+		if taken, err = ports.Take(1); err != nil {
+			return err
+		}
+		cfg.Maintenance = taken[0]
 	}
 	return nil
 }

@@ -177,6 +177,10 @@ func (g *growth) restart(ctx context.Context, data []*cluster.Process) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for i, p := range data {
+		// With its old ID, the service would spend two seconds listening for a copy of its disk.
+		if err := os.RemoveAll(filepath.Join(p.Root, "id")); err != nil {
+			return err
+		}
 		begin := time.Now()
 		if err := p.Start(); err != nil {
 			return err

@@ -8,6 +8,7 @@
 //	go run ./tools/bench -compare "SCAN_INTERVAL=1s v8" v8   settings of services, as in a shell
 //	go run ./tools/bench -grow 1000,100000 -plot growth.svg v9   with 1,000 and with 100,000 objects stored in advance
 //	go run ./tools/bench -list 100000 s3:v10 minio    a page of 1,000 keys in a bucket of 100,000
+//	go run ./tools/bench -restore 100000 v10      replace a disk in a store with 100,000 objects
 //	go run ./tools/bench http://localhost:9000    an S3 endpoint
 //
 // For an S3 endpoint, set the account in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
@@ -58,6 +59,7 @@ type options struct {
 	services int   // data services of a chapter
 	grow     []int // number of objects stored in advance
 	list     int   // number of objects in the bucket to list, or 0
+	restore  int   // number of objects on the disk to replace, or 0
 	plot     string
 	volume   int64 // bytes per round of a cell
 	dir      string
@@ -103,6 +105,7 @@ func parse(args []string) (o options, err error) {
 	flags.Func("grow", "`list` of numbers of objects that are there already, like 1000,100000: measure with each",
 		listOf(&o.grow, parseCount))
 	flags.IntVar(&o.list, "list", 0, "list a bucket with this `number` of objects instead")
+	flags.IntVar(&o.restore, "restore", 0, "replace a disk in a store with this `number` of objects instead")
 	flags.StringVar(&o.plot, "plot", "", "`file` for a plot of -grow, SVG")
 	flags.IntVar(&o.services, "services", dataServices, "data services of a chapter, six or more")
 	flags.StringVar(&o.dir, "dir", os.TempDir(), "`directory` on the disk to measure; a temporary one is created in it")
@@ -132,6 +135,8 @@ func (o options) check() error {
 		return errors.New("-plot: there is nothing to plot without -grow and two numbers")
 	case o.list != 0 && o.list <= pageKeys:
 		return fmt.Errorf("-list: more than %d objects", pageKeys)
+	case o.restore > 0 && (len(o.targets) != 1 || o.services != dataServices || o.profile != "" || o.json != ""):
+		return errors.New("-restore takes one target, and no -services, -profile or -json")
 	case o.rounds < 1:
 		return errors.New("-rounds: at least one")
 	case o.services < dataServices:
@@ -156,6 +161,8 @@ func run(ctx context.Context, o options, w io.Writer) (err error) {
 		err = r.grow(ctx, o, dir, w)
 	case o.list > 0:
 		err = r.measureListing(ctx, o, dir, w)
+	case o.restore > 0:
+		err = measureRestore(ctx, o, dir, w)
 	default:
 		err = r.measure(ctx, o, dir, w)
 	}

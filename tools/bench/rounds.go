@@ -152,11 +152,13 @@ func (b *bench) restartStopped(ctx context.Context, round int) error {
 	return settle(ctx)
 }
 
-func settle(ctx context.Context) error {
+func settle(ctx context.Context) error { return sleep(ctx, settleTime) }
+
+func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-time.After(settleTime):
+	case <-time.After(d):
 		return nil
 	}
 }

@@ -35,6 +35,8 @@ type target struct {
 	stoppable []*cluster.Process // stopped for degraded reads; none if the store does not support them
 	profiled  []*cluster.Process // services with /debug/pprof
 	stop      func() error
+
+	api, maintenance *cluster.Process // of a chapter; maintenance runs only for -restore
 }
 
 // openTarget starts a store or connects to a running one. name is the directory of a chapter, "minio", "seaweedfs", or

@@ -1,0 +1,206 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"gostore/tools/cluster"
+)
+
+const (
+	restoreSize = 4 << 10
+	getInterval = 100 * time.Millisecond
+	maxPhase    = 2000 * getInterval // enough GETs for a p99
+)
+
+// restore measures how long maintenance takes to refill an empty disk, and how much that slows down GETs.
+type restore struct {
+	*target
+	objects       int
+	progress      *progress
+	figures, gets table
+}
+
+func measureRestore(ctx context.Context, o options, dir string, w io.Writer) error {
+	return withTargets(ctx, o, dir, o.targets, func(progress *progress, targets []*target) error {
+		r := restore{target: targets[0], objects: o.restore, progress: progress}
+		if r.maintenance == nil {
+			return fmt.Errorf("-restore: %s has no maintenance program", r.name)
+		}
+		r.figures.add("restore", r.name)
+		r.gets.add("phase", "GETs", "errors", "p50 ms", "p99 ms")
+		err := r.run(ctx, dir) // a long run prints what it has, even if it fails
+		progress.done()
+		printTo(w, "**Restoring a disk** with %d objects of %s (%s)\n\n", r.objects, sizeText(restoreSize), r.about)
+		r.figures.write(w)
+		r.gets.write(w)
+		return err
+	})
+}
+
+func (r *restore) run(ctx context.Context, dir string) error {
+	r.progress.say("filling")
+	m := drive(ctx, fillers, r.objects, func(ctx context.Context, i int, _ []byte) (int64, error) {
+		return putOp(ctx, r.client, keyOf(i), newBodies(false).make(1, restoreSize)[0])
+	})
+	if err := errors.Join(m.firstErr, settle(ctx)); err != nil {
+		return fmt.Errorf("fill %s: %w", r.name, err)
+	}
+	if err := r.phase(ctx, "healthy, before", r.wait); err != nil {
+		return err
+	}
+	old := filepath.Join(dir, "first-disk")
+	if err := replaceDisk(ctx, r.data[0], old); err != nil {
+		return err
+	}
+	if err := r.phase(ctx, "during the restore", r.awaitRedundant); err != nil {
+		return err
+	}
+	if err := errors.Join(r.countRepairs(ctx), r.verify(old)); err != nil {
+		return err
+	}
+	if err := r.phase(ctx, "healthy, after", r.wait); err != nil {
+		return err
+	}
+	// This phase comes last, so that the repairs by its GETs do not shorten the restore.
+	old = filepath.Join(dir, "second-disk")
+	if err := errors.Join(r.maintenance.Stop(), replaceDisk(ctx, r.data[0], old), settle(ctx)); err != nil {
+		return err
+	}
+	return r.phase(ctx, "empty disk, no maintenance", r.wait)
+}
+
+// replaceDisk moves the files of a data service to old, and restarts it. Deleting them would slow down the file system.
+func replaceDisk(ctx context.Context, p *cluster.Process, old string) error {
+	if err := errors.Join(p.Stop(), os.Rename(p.Root, old), os.Mkdir(p.Root, 0o755), p.Start()); err != nil {
+		return err
+	}
+	return p.AwaitHealthy(ctx)
+}
+
+// phase gets random objects at a steady rate until wait returns. A slow GET does not delay the next one, or a stall
+// would count only once.
+func (r *restore) phase(ctx context.Context, name string, wait func(context.Context) error) error {
+	r.progress.say(name)
+	var running sync.WaitGroup
+	var mu sync.Mutex
+	latencies, failed := newHistogram(), 0
+	get := func() {
+		ctx, cancel := context.WithTimeout(ctx, opTimeout)
+		defer cancel()
+		began := time.Now()
+		_, err := getOp(ctx, r.client, keyOf(rand.IntN(r.objects)), restoreSize, nil, make([]byte, restoreSize))
+		mu.Lock()
+		defer mu.Unlock()
+		_ = latencies.RecordValue(time.Since(began).Microseconds()) // opTimeout is in range
+		if err != nil {
+			failed++
+		}
+	}
+	done := make(chan error)
+	running.Go(func() { done <- wait(ctx) })
+	for tick := time.Tick(getInterval); ; {
+		select {
+		case <-tick:
+			running.Go(get)
+		case err := <-done:
+			running.Wait()
+			millis := func(quantile float64) string { return number(float64(latencies.ValueAtQuantile(quantile)) / 1e3) }
+			r.gets.add(name, strconv.FormatInt(latencies.TotalCount(), 10), strconv.Itoa(failed), millis(50), millis(99))
+			return err
+		}
+	}
+}
+
+// wait lets a phase read at most a tenth of the objects, so that few GETs find one that an earlier GET has repaired.
+func (r *restore) wait(ctx context.Context) error {
+	return sleep(ctx, min(maxPhase, time.Duration(r.objects)*getInterval/10))
+}
+
+// awaitRedundant polls the report until it allows the operator to replace the next disk.
+func (r *restore) awaitRedundant(ctx context.Context) error {
+	began, estimate := time.Now(), 0
+	var report struct {
+		Redundant               bool
+		RepairSeconds, Repaired int
+	}
+	for !report.Redundant {
+		if err := sleep(ctx, time.Second); err != nil {
+			return err
+		}
+		text, err := fetchPage(ctx, r.maintenance.URL()+"/report")
+		if err := cmp.Or(err, json.Unmarshal(text, &report)); err != nil {
+			return fmt.Errorf("read the report: %w", err)
+		}
+		estimate = cmp.Or(estimate, report.RepairSeconds)
+		r.progress.say("maintenance has rebuilt", report.Repaired, "of", r.objects)
+	}
+	r.figures.add("seconds until the report says redundant", number(time.Since(began).Seconds()))
+	r.figures.add("the report's first estimate, seconds", strconv.Itoa(estimate))
+	return nil
+}
+
+// countRepairs reads from the metrics who has rebuilt the shards.
+func (r *restore) countRepairs(ctx context.Context) error {
+	for _, by := range []struct{ name, address string }{{"maintenance", r.maintenance.Address}, {"GETs", r.api.Debug}} {
+		text, err := fetchPage(ctx, "http://"+by.address+"/metrics")
+		if err != nil {
+			return err
+		}
+		_, rest, found := strings.Cut(string(text), "\ngostore_shards_repaired_total ")
+		if !found {
+			return fmt.Errorf("%s/metrics does not count repaired shards", by.address)
+		}
+		count, _, _ := strings.Cut(rest, "\n")
+		r.figures.add("shards rebuilt by "+by.name, count)
+	}
+	return nil
+}
+
+// verify checks that the new disk has every shard of the old one, byte for byte.
+func (r *restore) verify(old string) error {
+	shards, err := os.ReadDir(filepath.Join(old, "objects"))
+	if err != nil {
+		return err
+	}
+	for _, shard := range shards {
+		want, oldErr := os.ReadFile(filepath.Join(old, "objects", shard.Name()))
+		got, err := os.ReadFile(filepath.Join(r.data[0].Root, "objects", shard.Name()))
+		if err := errors.Join(oldErr, err); err != nil {
+			return fmt.Errorf("verify the new disk: %w", err)
+		}
+		if !bytes.Equal(got, want) {
+			return fmt.Errorf("verify the new disk: shard %s has changed", shard.Name())
+		}
+	}
+	r.figures.add("shards verified on the new disk", strconv.Itoa(len(shards)))
+	return nil
+}
+
+func fetchPage(ctx context.Context, url string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, opTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := (&storeClient{http: http.DefaultClient}).do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close() // ignore the error: ReadAll reads the whole body
+	return io.ReadAll(answer.Body)
+}
