@@ -172,7 +172,7 @@ const s3Steps = `
 The same objects over S3, with an account that has all permissions:
   export AWS_ACCESS_KEY_ID={key} AWS_SECRET_ACCESS_KEY={secret} AWS_ENDPOINT_URL=http://{s3} AWS_REGION=us-east-1
   aws s3 mb s3://photos && aws s3 cp FILE s3://photos/
-  rclone lsd :s3,provider=Other,env_auth,endpoint=http://{s3}:
+  rclone lsd ":s3,provider=Other,env_auth,endpoint='http://{s3}':"
   RESTIC_PASSWORD=secret restic -r s3:http://{s3}/backup init
 `
 
