@@ -38,6 +38,7 @@ type write struct {
 	size     uint32
 	version  int32 // number of writes to the document, including this one
 	replaced int32 // number of the write that replaced it, or never
+	hasHash  bool
 }
 
 const never = math.MaxInt32
@@ -46,8 +47,8 @@ const never = math.MaxInt32
 func (x *index) add(r record, at int64, size int) {
 	now := time.Now()
 	x.refreshIfDue(now)
-	k, terms := x.Mapping.read(r.Source)
-	w := write{key: k, at: at, size: uint32(size), version: 1, replaced: never}
+	k, terms, hasHash := x.Mapping.read(r.Source)
+	w := write{key: k, at: at, size: uint32(size), version: 1, replaced: never, hasHash: hasHash}
 	if last, found := x.last[r.ID]; found {
 		w.version = x.writes[last].version + 1
 		x.writes[last].replaced = int32(len(x.writes))

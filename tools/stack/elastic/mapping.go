@@ -52,7 +52,8 @@ func (m *mapping) check() error {
 // has reports whether a search can use a field.
 func (m *mapping) has(name, kind string) bool { return m.Properties[name]["type"] == kind }
 
-// key holds the fields that documents are sorted by, in this order.
+// key holds the fields that documents are sorted by, in this order. Records of uploads have their upload and number
+// in it.
 type key struct {
 	name    string // the constant missing if there is none
 	version int64  // math.MaxInt64 if there is none
@@ -60,15 +61,23 @@ type key struct {
 
 const missing = "\xff" // after all texts, which are UTF-8
 
+// isOfRecords reports whether the index has the records of uploads, and not versions.
+func (m *mapping) isOfRecords() bool {
+	return m.has("upload", "keyword") && m.has("number", "long") && !m.has("name", "keyword")
+}
+
 // read returns the key of an accepted document and the terms of its fields hash and removedHash.
-func (m *mapping) read(source []byte) (k key, terms []term) {
-	var d struct{ Name, Version, Hash, RemovedHash json.RawMessage }
+func (m *mapping) read(source []byte) (k key, terms []term, hasHash bool) {
+	var d struct{ Name, Version, Upload, Number, Hash, RemovedHash json.RawMessage }
 	_ = json.Unmarshal(source, &d) // without a source all fields are missing
 	k = key{missing, math.MaxInt64}
-	if names, _ := texts(d.Name); m.has("name", "keyword") && len(names) > 0 {
+	if m.isOfRecords() {
+		d.Name, d.Version = d.Upload, d.Number
+	}
+	if names, _ := texts(d.Name); len(names) > 0 && (m.has("name", "keyword") || m.isOfRecords()) {
 		k.name = names[0]
 	}
-	if versions, _ := texts(d.Version); m.has("version", "long") && len(versions) > 0 {
+	if versions, _ := texts(d.Version); len(versions) > 0 && (m.has("version", "long") || m.isOfRecords()) {
 		k.version, _ = strconv.ParseInt(versions[0], 10, 64) // it was accepted
 	}
 	for field, value := range map[string]json.RawMessage{"hash": d.Hash, "removedHash": d.RemovedHash} {
@@ -77,10 +86,10 @@ func (m *mapping) read(source []byte) (k key, terms []term) {
 		}
 		hashes, _ := texts(value)
 		for _, hash := range hashes {
-			terms = append(terms, termOf(field, hash))
+			terms, hasHash = append(terms, termOf(field, hash)), hasHash || field == "hash"
 		}
 	}
-	return k, terms
+	return k, terms, hasHash
 }
 
 // texts converts a value to text. A list has one text per item, and null has none. ok is false for objects and nested

@@ -24,10 +24,12 @@ type searchRequest struct {
 	Size  int
 	Total bool `json:"track_total_hits"`
 
-	field string // of a terms query
-	desc  bool
-	mixed bool // names ascend, and the versions of each name descend
-	after key
+	field    string // of a terms query
+	exists   string // the field of an exists query
+	desc     bool
+	mixed    bool // names ascend, and the versions of each name descend
+	byUpload bool // the order is by upload and number
+	after    key
 }
 
 // between is a range of names. It must include its lower bound and exclude its upper one.
@@ -52,6 +54,9 @@ func (r *searchRequest) prepare() error {
 	for field := range q.Terms {
 		r.field = field
 	}
+	if q.Exists != nil {
+		r.exists = q.Exists.Field
+	}
 	by := ""
 	for _, item := range r.Sort {
 		for field, how := range item {
@@ -59,16 +64,16 @@ func (r *searchRequest) prepare() error {
 		}
 	}
 	r.after.name = missing // stays that way if search_after contains null
-	r.desc, r.mixed = by == "version desc ", by == "name asc version desc "
+	r.desc, r.mixed, r.byUpload = by == "version desc ", by == "name asc version desc ", by == "upload asc number asc "
 	switch {
 	case count(q.MatchAll != nil, q.Exists != nil, q.Term != nil, q.Terms != nil, q.Range != nil) > 1:
 		return unknown("a query with several parts")
-	case by != "" && by != "name asc version asc " && !r.desc && !r.mixed, r.desc && q.Term == nil:
+	case by != "" && by != "name asc version asc " && !r.desc && !r.mixed && !r.byUpload, r.desc && q.Term == nil:
 		return unknown("how to sort this by [%s]", by)
 	case q.Range != nil && !q.Range.Name.isSupported():
 		return unknown("a range like this")
-	case q.Exists != nil && q.Exists.Field != "name":
-		return unknown("whether [%s] exists", q.Exists.Field)
+	case q.Exists != nil && r.exists != "name" && r.exists != "hash":
+		return unknown("whether [%s] exists", r.exists)
 	case r.Size < 0:
 		return unknown("a size of %d", r.Size)
 	case r.Size > maxWindow:
@@ -165,21 +170,32 @@ func (s *store) search(name string, r *searchRequest) (index string, hits []writ
 
 // search returns sorted hits. If the request asks for their total, it returns all of them.
 func (x *index) search(r *searchRequest) (hits []write, err error) {
-	term := r.Query.Term
-	if !x.Mapping.has("name", "keyword") && (term != nil || r.Sort != nil) ||
-		!x.Mapping.has("version", "long") && r.Sort != nil ||
-		!x.Mapping.has(r.field, "keyword") && r.Query.Terms != nil {
+	if !x.Mapping.supports(r) {
 		return nil, unknown("a search in index [%s], without the fields", x.name)
 	}
 	for _, seq := range x.candidates(r) {
 		if len(hits) == r.Size && !r.Total {
 			break
 		}
-		if x.sees(seq) {
+		if x.sees(seq) && (r.exists != "hash" || x.writes[seq].hasHash) {
 			hits = append(hits, x.writes[seq])
 		}
 	}
 	return hits, nil
+}
+
+// supports reports whether an index has the fields that a search uses.
+func (m *mapping) supports(r *searchRequest) bool {
+	q := r.Query
+	switch {
+	case q.Terms != nil && !m.has(r.field, "keyword"):
+		return false
+	case m.isOfRecords():
+		return q.Term == nil && q.Range == nil && r.exists != "name" && (r.Sort == nil || r.byUpload)
+	case r.Sort != nil:
+		return m.has("name", "keyword") && m.has("version", "long") && !r.byUpload
+	}
+	return q.Term == nil || m.has("name", "keyword")
 }
 
 // candidates returns the writes that match the query, in the order of the search, from search_after onwards.
@@ -195,7 +211,7 @@ func (x *index) candidates(r *searchRequest) []int32 {
 		return sort.Search(len(found), func(i int) bool { return keyAt(i).name >= name })
 	}
 	switch q := r.Query; {
-	case q.Exists != nil:
+	case r.exists == "name":
 		found = found[:from(missing)]
 	case q.Term != nil:
 		found = found[from(q.Term.Name):from(q.Term.Name+"\x00")]

@@ -3,7 +3,8 @@
 // compares the two.
 //
 // An index is a growing list of writes. The sequence number of a write is its position. A search sees the first n
-// writes, and a refresh raises n. Searches find documents by name, and sort by name and version.
+// writes, and a refresh raises n. Searches find documents by name or hash, and sort by name and version, or by upload
+// and number.
 //
 // There is one node and one shard. Everything is in one log. The server reads it at the start, and syncs it before
 // it responds to a write. Nothing is ever removed from it. Each write takes about 200 bytes of memory, for its ID,
