@@ -1,7 +1,10 @@
 package suite
 
 import (
+	"bytes"
 	"fmt"
+	"net/http"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -81,5 +84,26 @@ func orphansAgeBetweenRuns(t *testing.T, s *Store) {
 			return fmt.Errorf("left: %v", left)
 		}
 		return nil
+	})
+}
+
+// equalUploadsGoTogether has many aborted uploads of the same piece. One pass must release them all, so that the next
+// one can remove the piece.
+func equalUploadsGoTogether(t *testing.T, s *Store) {
+	s = s.Maintained(t)
+	s.awaitFirstPasses(t)
+	body := NewBody(2000)
+	for range 10 {
+		u := s.BeginUpload(t, body)
+		s.RequirePatch(t, s.API[0], u, 0, 1000)
+		require.Equal(t, http.StatusNoContent, s.SendWith(t, http.MethodDelete, s.API[0]+u.ID, tus(), nil).Status)
+	}
+	s.restartOnlyMaintenance(t) // the next pass is an hour away
+	Eventually(t, MaintenanceTimeout, func() error {
+		log, err := os.ReadFile(s.Cluster.Maintenance.LogFile())
+		if n := bytes.Count(log, []byte("msg=released")); err == nil && n != 10 {
+			err = fmt.Errorf("%d of 10 uploads are released", n)
+		}
+		return err
 	})
 }

@@ -225,6 +225,35 @@ func allDisksAreEmpty(t *testing.T, s *Store) {
 	require.False(t, s.awaitReport(t, "the loss", func(m Maintenance) bool { return len(m.Lost) > 0 }).Redundant)
 }
 
+// lostContentIsLeftAlone has content with one missing and two corrupt shards. Passes must not read it again and again,
+// but must notice when it is no longer needed.
+func lostContentIsLeftAlone(t *testing.T, s *Store) {
+	var set func(gate.Fault)
+	s = s.Another(t, func(cfg *cluster.Config) { set = gateFirstDataService(t, cfg) })
+	s.awaitFirstPasses(t)
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	name, files, _ := s.PutShards(t, NewBody(Stripe+1000))
+	others := slices.DeleteFunc(files[:], func(file string) bool { return s.OwnerOf(t, file) == s.Cluster.Data[0] })
+	flip(t, others[0], 1000)
+	flip(t, others[1], 1000)
+	require.NoError(t, os.Remove(others[2]))
+	s.restartOnlyMaintenance(t, "ORPHAN_AGE=100ms", "KEEP_VERSIONS=1", fmt.Sprint("REPAIR_RATE=", Stripe/4))
+	s.awaitReport(t, "the loss", func(m Maintenance) bool { return len(m.Lost) == 1 })
+
+	var reads atomic.Int64
+	set(func(r *http.Request, _ string) (int, string) {
+		if strings.Contains(r.URL.Path, ".") { // the name of a shard
+			reads.Add(1)
+		}
+		return 0, ""
+	})
+	defer set(nil)
+	require.Len(t, s.awaitCounts(t, 3).Lost, 1)
+	require.Zero(t, reads.Load())
+	s.delete(t, name)
+	s.awaitLost(t, nil)
+}
+
 // lostPieces takes away three shards of every content, and later all six. The report must name the objects of each
 // piece and of each list, until the shards are back or the objects are removed.
 func (ways Ways) lostPieces(t *testing.T, s *Store) {

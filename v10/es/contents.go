@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 
@@ -28,7 +29,7 @@ func (c *Client) lookUp(ctx context.Context, field string, hashes []string, indi
 	for rest := range slices.Chunk(slices.Clone(hashes), pageSize) {
 		for _, index := range indices {
 			for more := true; more && len(rest) > 0; {
-				page, err := c.naming(ctx, index, field, rest, pageSize)
+				page, err := c.naming(ctx, index, field, rest)
 				if err != nil {
 					return nil, err
 				}
@@ -43,10 +44,10 @@ func (c *Client) lookUp(ctx context.Context, field string, hashes []string, indi
 	return named, nil
 }
 
-// naming returns up to n versions, stubs or records that have one of the hashes in a field. It puts that hash in Hash.
-func (c *Client) naming(ctx context.Context, index, field string, hashes []string, n int) (page []Metadata, err error) {
+// naming returns a page of the documents that have one of the hashes in a field. It puts that hash in Hash.
+func (c *Client) naming(ctx context.Context, index, field string, hashes []string) (page []Metadata, err error) {
 	query := elastic.NewTermsQueryFromStrings(field, hashes...)
-	found, err := c.find(ctx, c.es.Search(index).Query(query).Size(n).TrackTotalHits(false))
+	found, err := c.find(ctx, c.es.Search(index).Query(query).Size(pageSize).TrackTotalHits(false))
 	if err != nil {
 		return nil, err
 	}
@@ -88,4 +89,51 @@ func (c *Client) Refresh(ctx context.Context) (documents int64, err error) {
 		documents += found.TotalHits()
 	}
 	return documents, nil
+}
+
+// EachUpload calls do for every upload that protects content which no version names, such as a piece.
+func (c *Client) EachUpload(ctx context.Context, do func(upload string)) error {
+	last := ""
+	for records, err := range c.pages(ctx, c.uploads(), elastic.NewExistsQuery("hash"), "upload", "number") {
+		if err != nil {
+			return err
+		}
+		var hashes []string
+		for _, r := range records {
+			hashes = append(hashes, r.Hash)
+		}
+		named, err := c.lookUp(ctx, "hash", hashes, c.index)
+		if err != nil {
+			return err
+		}
+		for _, r := range records {
+			if r.Upload != last && named[r.Hash].Hash == "" {
+				last = r.Upload
+				do(last)
+			}
+		}
+	}
+	return nil
+}
+
+// pages yields all versions or records that match a query, sorted by two fields. An error ends the sequence.
+func (c *Client) pages(ctx context.Context, index string, query elastic.Query,
+	by, thenBy string) iter.Seq2[[]Metadata, error] {
+	return func(yield func([]Metadata, error) bool) {
+		for after := []any(nil); ; {
+			found, err := c.find(ctx, c.es.Search(index).Query(query).Sort(by, true).Sort(thenBy, true).
+				SearchAfter(after...).Size(pageSize).TrackTotalHits(false))
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			page := make([]Metadata, len(found.Hits.Hits))
+			for i, hit := range found.Hits.Hits {
+				after, _ = hit.Sort, json.Unmarshal(hit.Source, &page[i]) // a damaged document must not hide the others
+			}
+			if !yield(page, nil) || len(page) < pageSize {
+				return
+			}
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package es_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -75,4 +76,26 @@ func TestNeeding(t *testing.T) {
 	requireNeeding(t, c, "whole", 0)
 	require.NoError(t, c.RemoveVersions(t.Context(), finished, ended))
 	requireNeeding(t, c, "b", 0)
+}
+
+// TestSharedPieces has more than a page of dead uploads, which share a piece with a live one. They must not hide it
+// from the report, and maintenance must find them all.
+func TestSharedPieces(t *testing.T) {
+	c, ctx := start(t).client(t), t.Context()
+	var want, got []string
+	for i := range 130 {
+		want = append(want, fmt.Sprintf("dead %03d", i))
+		addRecords(t, c, want[i], es.Record{Hash: "a", Size: 5}, es.Record{Hash: "a", Size: 5}, es.Record{Ended: true})
+	}
+	live, records := inPieces("live")
+	addRecords(t, c, "live", records...)
+	add(t, c, live)
+	requireNeeding(t, c, "a", 5, live)
+
+	addRecords(t, c, "released", es.Record{RemovedHash: "a"})
+	addRecords(t, c, "small", es.Record{Hash: "one piece"})
+	add(t, c, es.Metadata{Name: "small", Hash: "one piece"})
+	require.NoError(t, errorOf(c.Refresh(ctx)))
+	require.NoError(t, c.EachUpload(ctx, func(upload string) { got = append(got, upload) }))
+	require.Equal(t, append(want, "live"), got)
 }

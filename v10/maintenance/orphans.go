@@ -33,7 +33,7 @@ import (
 // claim of every shard. All API services must run chapter 8 or later, because earlier ones claim nothing.
 
 const (
-	// maxFound limits the orphans and uploads that a pass keeps in memory. The next pass does the rest at once.
+	// maxFound limits the orphans that a pass keeps in memory. The next pass starts immediately and does the rest.
 	maxFound = 20_000
 	// retryPause is the pause after a pass that stopped with an error.
 	retryPause = 10 * time.Second
@@ -42,7 +42,7 @@ const (
 // errRemain means that a pass has reached its end, but has not removed everything.
 var errRemain = errors.New("some orphans remain")
 
-// collector removes orphans and old versions.
+// collector removes orphans and old versions, and releases the content of uploads.
 type collector struct {
 	live         func() ([]string, error) // addresses of the data services
 	dataServices dataServices
@@ -78,6 +78,7 @@ type metadata interface {
 	Each(ctx context.Context, name string, do func(es.Metadata) error) error
 	RemoveVersions(ctx context.Context, versions ...es.Metadata) error
 
+	EachUpload(ctx context.Context, do func(upload string)) error
 	VersionOrStub(ctx context.Context, name string, version int64) (es.Metadata, error)
 	FirstAndLast(ctx context.Context, upload string) (first, last es.Record, err error)
 	RecordsUpTo(ctx context.Context, upload string, last int64) ([]es.Record, error)
@@ -86,8 +87,8 @@ type metadata interface {
 	Release(ctx context.Context, r es.Record) error
 }
 
-// pass removes orphans, and releases content that uploads no longer need. If it cannot be sure what is an orphan, it
-// returns an error and removes nothing. Other errors wrap errRemain.
+// pass removes orphans. If it cannot be sure what is an orphan, it returns an error and removes nothing. Other errors
+// wrap errRemain.
 func (c *collector) pass(ctx context.Context) error {
 	clocks, err := readClocks(ctx, c.live, c.dataServices)
 	if err != nil {
@@ -106,11 +107,6 @@ func (c *collector) pass(ctx context.Context) error {
 		found.unexpected = nil
 	}
 	failed = cmp.Or(failed, c.remove(ctx, slices.Concat(found.expected, found.unexpected), clocks))
-	for upload := range found.uploads {
-		if err := c.release(ctx, upload); !errors.Is(err, errInUse) {
-			failed = cmp.Or(failed, err)
-		}
-	}
 	if failed = cmp.Or(failed, c.remember(ctx, found.sightings)); failed != nil {
 		return fmt.Errorf("%w: %w", errRemain, failed)
 	}
@@ -134,15 +130,13 @@ func (c *collector) refresh(ctx context.Context) error {
 // findings is what a pass has found. The counts cover the whole store, the lists only a part of a large one.
 type findings struct {
 	*sightings
-	total, unexplained   int64           // number of contents, and of unexpected orphans that are old enough
-	expected, unexpected []content       // orphans to remove; see unexpected.go
-	uploads              map[string]bool // uploads with contents that no version names
-	next                 string          // first hash, in hex, for which the lists had no room; or ""
+	total, unexplained   int64     // number of contents, and of unexpected orphans that are old enough
+	expected, unexpected []content // orphans to remove; see unexpected.go
+	next                 string    // first hash, in hex, for which the lists had no room; or ""
 }
 
 // findOrphans finds the contents that neither a version nor an upload names.
 func (c *collector) findOrphans(ctx context.Context, addresses []string) (found findings, err error) {
-	found.uploads = map[string]bool{}
 	if found.sightings, err = c.recall(ctx); err != nil {
 		return found, err
 	}
@@ -163,21 +157,21 @@ func (c *collector) findOrphans(ctx context.Context, addresses []string) (found 
 		if err != nil {
 			return found, err
 		}
+		found.total += int64(len(page.contents))
 		for _, content := range page.contents {
-			_, isExpected := removed[content.hash.String()]
-			c.classify(&found, content, named[content.hash.String()], isExpected)
+			if hash := content.hash.String(); named[hash].Hash == "" {
+				c.classify(&found, content, removed[hash].Hash != "")
+			}
 		}
 	}
 	c.journal.update(func(r *report) { r.Contents = found.total })
 	return found, nil
 }
 
-// classify adds content to the findings. m is what names it, if anything does.
-func (c *collector) classify(found *findings, content content, m es.Metadata, isExpected bool) {
-	found.total++
-	isOrphan := m.Hash == ""
-	if isOrphan && !isExpected {
-		counts, isOld := found.see(content.hash, c.interval)
+// classify adds an orphan to the findings.
+func (c *collector) classify(found *findings, orphan content, isExpected bool) {
+	if !isExpected {
+		counts, isOld := found.see(orphan.hash, c.interval)
 		if counts {
 			found.unexplained++
 		}
@@ -186,15 +180,13 @@ func (c *collector) classify(found *findings, content content, m es.Metadata, is
 		}
 	}
 	switch {
-	case m.Version > 0, content.hash.Hex() < c.resume: // in use, or handled by the previous pass
-	case len(found.expected)+len(found.unexpected)+len(found.uploads) == maxFound:
-		found.next = cmp.Or(found.next, content.hash.Hex())
-	case !isOrphan:
-		found.uploads[m.Upload] = true
+	case orphan.hash.Hex() < c.resume: // handled by the previous pass
+	case len(found.expected)+len(found.unexpected) == maxFound:
+		found.next = cmp.Or(found.next, orphan.hash.Hex())
 	case isExpected:
-		found.expected = append(found.expected, content)
+		found.expected = append(found.expected, orphan)
 	default:
-		found.unexpected = append(found.unexpected, content)
+		found.unexpected = append(found.unexpected, orphan)
 	}
 }
 
@@ -245,7 +237,8 @@ func (c *collector) run(ctx context.Context) {
 	}
 }
 
-// runOnce makes as many passes as the store needs, removes old versions, and reports all that as one pass.
+// runOnce makes as many passes as the store needs, releases uploads, and removes old versions. It reports all that as
+// one pass.
 func (c *collector) runOnce(ctx context.Context) error {
 	err := c.pass(ctx)
 	mayContinue := func() bool { return err == nil || errors.Is(err, errRemain) }
@@ -254,6 +247,9 @@ func (c *collector) runOnce(ctx context.Context) error {
 	}
 	if mayContinue() && c.tidy != nil { // first, so that hidden versions do not count among those to keep
 		err = cmp.Or(c.tidy(ctx), err)
+	}
+	if mayContinue() {
+		err = cmp.Or(c.releaseUploads(ctx), err)
 	}
 	if mayContinue() {
 		err = cmp.Or(c.removeVersions(ctx), err)

@@ -55,6 +55,7 @@ type redundancy struct {
 type lost struct {
 	Hash     string        `json:"hash"`
 	Versions []lostVersion `json:"versions"`
+	nextRead time.Time     // see isUnreadable
 }
 
 type lostVersion struct {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+
+	"github.com/olivere/elastic/v7"
 )
 
 // Contents returns the hashes that a version is stored under: its own, or those of its pieces and their list. Some may
@@ -13,7 +15,7 @@ func (c *Client) Contents(ctx context.Context, m Metadata) (hashes []string, err
 	if m.Pieces == 0 {
 		return []string{m.Hash}, nil
 	}
-	lists, err := c.naming(ctx, c.uploads(), "hash", []string{m.List}, 1)
+	lists, err := c.naming(ctx, c.uploads(), "hash", []string{m.List})
 	if err != nil || len(lists) == 0 {
 		return nil, err
 	}
@@ -31,23 +33,37 @@ func (c *Client) Contents(ctx context.Context, m Metadata) (hashes []string, err
 // Needing returns up to n versions that need the content with this hash, as a whole, as a piece or as their list of
 // pieces. An upload in progress counts as version 0. size is the size of the content in bytes.
 func (c *Client) Needing(ctx context.Context, hash string, n int) (versions []Metadata, size int64, err error) {
-	if versions, err = c.naming(ctx, c.index, "hash", []string{hash}, n); err != nil {
-		return nil, 0, err
-	}
-	if versions = slices.DeleteFunc(versions, func(m Metadata) bool { return m.Pieces > 0 }); len(versions) > 0 {
-		size = versions[0].Size
-	}
-	records, err := c.naming(ctx, c.uploads(), "hash", []string{hash}, n-len(versions))
-	for _, r := range records {
-		m, err := c.versionOf(ctx, r.Upload)
-		if err != nil && !errors.Is(err, ErrNotFound) {
+	query := elastic.NewTermsQueryFromStrings("hash", hash)
+	for page, err := range c.pages(ctx, c.index, query, "name", "version") {
+		if err != nil {
 			return nil, 0, err
 		}
-		if err == nil && !slices.ContainsFunc(versions, func(known Metadata) bool { return known.id() == m.id() }) {
-			versions, size = append(versions, m), r.Size
+		versions = append(versions, slices.DeleteFunc(page, func(m Metadata) bool { return m.Pieces > 0 })...)
+		if len(versions) > 0 {
+			size = versions[0].Size
+		}
+		if len(versions) >= n {
+			return versions[:n], size, nil
 		}
 	}
-	return versions, size, err
+	for records, err := range c.pages(ctx, c.uploads(), query, "upload", "number") {
+		if err != nil {
+			return nil, 0, err
+		}
+		for _, r := range slices.CompactFunc(records, func(a, b Metadata) bool { return a.Upload == b.Upload }) {
+			m, err := c.versionOf(ctx, r.Upload)
+			if err != nil && !errors.Is(err, ErrNotFound) {
+				return nil, 0, err
+			}
+			if err == nil && !slices.ContainsFunc(versions, func(known Metadata) bool { return known.id() == m.id() }) {
+				versions, size = append(versions, m), r.Size
+			}
+			if len(versions) == n {
+				return versions, size, nil
+			}
+		}
+	}
+	return versions, size, nil
 }
 
 // versionOf returns the version that an upload has added or may still add, or ErrNotFound.

@@ -46,50 +46,62 @@ func (s *scanner) findLost(ctx context.Context) error {
 // suspectLost is checkLost while the report has room, and no data service may bring the content back.
 func (s *scanner) suspectLost(ctx context.Context, content string) {
 	if len(s.journal.get().Lost) < maxLost && !s.isWaiting() {
-		s.checkLost(ctx, content)
+		s.checkLost(ctx, lost{Hash: content})
 	}
 }
 
 // checkLost adds content to the report if versions need it and it cannot be read. Otherwise it takes the content out of
 // the report. If it cannot tell, it changes nothing. The shards stay where they are.
-func (s *scanner) checkLost(ctx context.Context, content string) {
-	versions, err := s.unreadable(ctx, content)
+func (s *scanner) checkLost(ctx context.Context, content lost) {
+	versions, size, err := s.metadata.Needing(ctx, content.Hash, maxLost)
 	if err != nil {
 		return
 	}
-	found := lost{Hash: content}
+	isLost := len(versions) > 0
+	if isLost {
+		if isLost, err = s.isUnreadable(ctx, &content, size); err != nil {
+			return
+		}
+	}
+	content.Versions = nil
 	for _, m := range versions {
-		found.Versions = append(found.Versions, lostVersion{m.Name, m.Version})
+		content.Versions = append(content.Versions, lostVersion{m.Name, m.Version})
 	}
 	s.journal.update(func(r *report) {
-		others := slices.DeleteFunc(slices.Clone(r.Lost), func(l lost) bool { return l.Hash == content })
-		if len(versions) > 0 && len(others) == len(r.Lost) {
-			s.log.Error("content is lost", "hash", content, "versions", fmt.Sprint(found.Versions))
+		if isLost && !r.hasLost(content.Hash) {
+			s.log.Error("content is lost", "hash", content.Hash, "versions", fmt.Sprint(content.Versions))
 		}
-		if r.Lost = others; len(versions) > 0 {
-			r.Lost = append(others, found)
+		r.Lost = slices.DeleteFunc(slices.Clone(r.Lost), func(l lost) bool { return l.Hash == content.Hash })
+		if isLost {
+			r.Lost = append(r.Lost, content)
 		}
 	})
 }
 
-// unreadable returns the versions that need this content, or none if it can be read.
-func (s *scanner) unreadable(ctx context.Context, text string) ([]es.Metadata, error) {
-	content, err := hash.Parse(text)
+func (r report) hasLost(content string) bool {
+	return slices.ContainsFunc(r.Lost, func(l lost) bool { return l.Hash == content })
+}
+
+// isUnreadable reports whether content has too few shards, or too many corrupt ones. The second case means reading it,
+// so it sets content.nextRead to keep all lost contents together below the rate.
+func (s *scanner) isUnreadable(ctx context.Context, content *lost, size int64) (bool, error) {
+	sum, err := hash.Parse(content.Hash)
 	if err != nil {
-		return nil, err
+		return false, err
 	}
-	versions, size, err := s.metadata.Needing(ctx, text, maxLost)
-	if err != nil || len(versions) == 0 {
-		return nil, err
+	held, sure, err := s.locator.Locate(ctx, sum.Hex())
+	switch {
+	case err != nil || !sure || s.isWaiting():
+		return false, errUnsure
+	case held.Known() < rs.DataShards:
+		content.nextRead = time.Time{}
+		return true, nil
+	case time.Now().Before(content.nextRead):
+		return true, nil
 	}
-	held, sure, err := s.locator.Locate(ctx, content.Hex())
-	if err != nil || !sure || s.isWaiting() {
-		return nil, errUnsure
-	}
-	if err := s.codec.Verify(ctx, rs.NewObject(size, content), held); held.Known() >= rs.DataShards && err == nil {
-		return nil, nil
-	}
-	return versions, ctx.Err()
+	err = s.codec.Verify(ctx, rs.NewObject(size, sum), held)
+	content.nextRead = time.Now().Add(min(time.Duration(size*maxLost/s.rate), 24*60*60) * time.Second)
+	return err != nil, ctx.Err()
 }
 
 func (s *scanner) isWaiting() bool {

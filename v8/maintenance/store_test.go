@@ -189,6 +189,15 @@ func pick(from map[string]es.Metadata, hashes []string) map[string]es.Metadata {
 	return found
 }
 
+func (s *store) EachUpload(_ context.Context, do func(upload string)) error {
+	for _, m := range s.named {
+		if m.Upload != "" {
+			do(m.Upload)
+		}
+	}
+	return nil
+}
+
 // FirstAndLast says that every upload was used just now.
 func (s *store) FirstAndLast(context.Context, string) (first, last es.Record, err error) {
 	defer s.mu.Unlock()

@@ -82,8 +82,8 @@ func TestOrphansOfManyPages(t *testing.T) {
 	require.EqualValues(t, contents+100, c.journal.get().Contents)
 }
 
-// TestCollectorKeepsUp has more work than fits into one pass. The collector must get to the end without a pause, and
-// then pause, even if it could remove nothing.
+// TestCollectorKeepsUp has more orphans than fit into one pass. The collector must get to the end without a pause, and
+// then pause, even if it could remove nothing. Live uploads must not cause extra passes.
 func TestCollectorKeepsUp(t *testing.T) {
 	const many = maxFound + 10
 	for name, test := range map[string]struct {
@@ -117,7 +117,7 @@ func TestCollectorKeepsUp(t *testing.T) {
 				require.Equal(t, test.uploads, s.asked["upload"])
 				time.Sleep(orphanAge - time.Second)
 				synctest.Wait()
-				require.Equal(t, 2, passes)
+				require.Equal(t, 1+test.removals/maxFound, passes)
 			})
 		})
 	}

@@ -55,7 +55,10 @@ func (r *restorer) pass(ctx context.Context, up clocks) error {
 
 	r.work(ctx, slices.Concat(found.jobs[:]...), up)
 	for _, l := range r.journal.get().Lost { // it may be back, or no longer needed
-		r.checkLost(ctx, l.Hash)
+		if r.changedSince(ctx, up) {
+			break // a new disk comes first
+		}
+		r.checkLost(ctx, l)
 	}
 	return ctx.Err()
 }
@@ -133,7 +136,9 @@ func (r *restorer) count(ctx context.Context, found *census, j job, away int) {
 	}
 	if held.Known() < rs.DataShards {
 		r.suspectLost(ctx, j.hash.String())
-		return
+	}
+	if held.Known() < rs.DataShards || r.journal.get().hasLost(j.hash.String()) {
+		return // no repair can succeed
 	}
 	if holders < rs.Shards {
 		found.stripes += max(j.object.Stripes(), 1)
@@ -153,7 +158,7 @@ func (r *restorer) isFalseAlarm(ctx context.Context, j job) bool {
 		isDown := func(address string) bool { return !slices.Contains(j.candidates, address) }
 		return now.Holders() == rs.Shards && !slices.ContainsFunc(now[:], isDown)
 	}
-	versions, _, err := r.metadata.Needing(ctx, j.hash.String(), maxLost)
+	versions, _, err := r.metadata.Needing(ctx, j.hash.String(), 1)
 	return err == nil && len(versions) == 0
 }
 

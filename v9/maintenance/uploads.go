@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,17 @@ import (
 
 // The records of an upload name its pieces and the list of pieces. When the upload no longer needs one of them,
 // maintenance removes the hash from its record. The next pass then finds that the content is an orphan.
+
+// releaseUploads calls release for each upload. If only some of them fail, the error wraps errRemain.
+func (c *collector) releaseUploads(ctx context.Context) error {
+	var failed error
+	err := c.metadata.EachUpload(ctx, func(upload string) {
+		if err := c.release(ctx, upload); err != nil && !errors.Is(err, errInUse) {
+			failed = fmt.Errorf("%w: %w", errRemain, err)
+		}
+	})
+	return cmp.Or(err, failed)
+}
 
 // release removes hashes from the records of an upload that no longer needs their contents.
 func (c *collector) release(ctx context.Context, upload string) error {
