@@ -21,7 +21,7 @@ func halfIsDeleted(t *testing.T, s *Store) {
 	for range 10 {
 		name, deleted := NewName(), NewName()
 		kept[name] = s.putVersions(t, name, 1)[0]
-		gone = append(gone, s.putVersions(t, deleted, 1)...)
+		gone = append(gone, s.putVersions(t, deleted, 2)...) // enough to stop a pass if they were unexpected
 		s.delete(t, deleted)
 	}
 	require.NoError(t, s.Cluster.Maintenance.Start())
