@@ -2,14 +2,14 @@ package chapter10_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/stretchr/testify/require"
@@ -20,7 +20,7 @@ import (
 )
 
 // scanRepairsPieces stores every kind of object that has pieces, and replaces three disks, one after the other. If
-// maintenance skips a piece or a list of pieces, the object is lost. Then it corrupts a fourth, which only a scan sees.
+// maintenance skips a piece or a list of pieces, the object is lost. Then it corrupts one, which only a scan sees.
 func scanRepairsPieces(t *testing.T, s *suite.Store) {
 	s = s.Maintained(t, "SCAN_RATE=1000000000")
 	s.AwaitSix(t)
@@ -41,11 +41,18 @@ func scanRepairsPieces(t *testing.T, s *suite.Store) {
 	want["parts"], want["copy of parts"] = slices.Concat(first, second), slices.Concat(first, third)
 	complete := putParts(t, client, bucket, "open", want["open"])
 
+	restarted := time.Now()
 	s.RestartMaintenance(t, "SCAN_INTERVAL=1s")
+	s.AwaitMaintenance(t, func(m suite.Maintenance) error { // this pass turns the lists of the parts into orphans
+		if m.LastPass.Before(restarted) {
+			return errors.New("no pass since the restart")
+		}
+		return nil
+	})
 	for _, p := range s.Cluster.Data[:3] {
-		replaceDisk(t, p)
+		s.ReplaceDisk(t, p)
 	}
-	corruptDisk(t, s.Cluster.Data[3])
+	corruptDisk(t, s.Cluster.Data[2]) // it is new, so it has no orphans, which a scan would skip
 	complete()
 	s.RequireObject(t, resumable.Name, resumable.Body)
 	for key, body := range want {
@@ -100,26 +107,6 @@ func move(t *testing.T, client *minio.Core, bucket, from, to string) {
 		minio.CopySrcOptions{Bucket: bucket, Object: from})
 	require.NoError(t, err)
 	require.NoError(t, client.RemoveObject(t.Context(), bucket, from, minio.RemoveObjectOptions{}))
-}
-
-// replaceDisk gives a data service an empty disk, and waits until it has a shard of each of its contents again.
-func replaceDisk(t *testing.T, p *cluster.Process) {
-	t.Helper()
-	dir := filepath.Join(p.Root, "objects")
-	require.NoError(t, p.Stop())
-	shards, err := os.ReadDir(dir)
-	require.NoError(t, err)
-	require.NoError(t, os.RemoveAll(p.Root))
-	require.NoError(t, p.Start())
-	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
-		for _, shard := range shards {
-			content, _, _ := strings.Cut(shard.Name(), ".")
-			if found, _ := fs.Glob(os.DirFS(dir), content+".*"); len(found) == 0 { // the pattern is valid
-				return fmt.Errorf("%s has no shard of %s", p.Name, content)
-			}
-		}
-		return nil
-	})
 }
 
 // corruptDisk flips a bit in every shard of a data service, and waits until all are intact again.

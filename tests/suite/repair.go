@@ -36,7 +36,7 @@ func (ways Ways) threeDisksReplaced(t *testing.T, s *Store) {
 	s = s.Maintained(t)
 	stored := ways.storeThirty(t, s)
 	for _, p := range s.Cluster.Data[:3] {
-		s.replaceDisk(t, p)
+		s.ReplaceDisk(t, p)
 	}
 	require.NoError(t, s.GetAll(t, stored))
 }
@@ -50,7 +50,7 @@ func (ways Ways) oneOfSevenNeverReturns(t *testing.T, s *Store) {
 	require.NoError(t, os.RemoveAll(s.Cluster.Data[6].Root))
 	s.requireRedundant(t)
 	for _, p := range s.Cluster.Data[:3] {
-		s.replaceDisk(t, p)
+		s.ReplaceDisk(t, p)
 	}
 	require.NoError(t, s.GetAll(t, stored))
 }
@@ -79,7 +79,7 @@ func repairMeetsCorruptShard(t *testing.T, s *Store) {
 	_, files, contents := s.PutShards(t, body)
 	s.stopAPIServices(t)
 	flip(t, files[0], 1000)
-	s.replaceDisk(t, s.OwnerOf(t, files[5]))
+	s.ReplaceDisk(t, s.OwnerOf(t, files[5]))
 	require.NoError(t, s.checkShardFiles(body, contents))
 }
 
@@ -201,7 +201,7 @@ func repairAvoidsRefusal(t *testing.T, s *Store) {
 		}
 		return 0, ""
 	})
-	s.replaceDisk(t, s.Cluster.Data[0])
+	s.ReplaceDisk(t, s.Cluster.Data[0])
 }
 
 // gateFirstDataService puts a proxy in front of the first data service.
@@ -397,8 +397,8 @@ func (s *Store) restartOnlyMaintenance(t *testing.T, settings ...string) {
 	require.NoError(t, p.Start())
 }
 
-// replaceDisk gives a data service an empty disk. It returns as soon as the report allows the next one.
-func (s *Store) replaceDisk(t *testing.T, p *cluster.Process) {
+// ReplaceDisk gives a data service an empty disk. It returns as soon as the report allows the next one.
+func (s *Store) ReplaceDisk(t *testing.T, p *cluster.Process) {
 	t.Helper()
 	require.NoError(t, p.Stop())
 	require.NoError(t, os.RemoveAll(p.Root))

@@ -245,11 +245,11 @@ func (c *collector) runOnce(ctx context.Context) error {
 	for c.resume != "" && mayContinue() {
 		err = cmp.Or(c.pass(ctx), err)
 	}
-	if mayContinue() && c.tidy != nil { // first, so that hidden versions do not count among those to keep
-		err = cmp.Or(c.tidy(ctx), err)
-	}
 	if mayContinue() {
 		err = cmp.Or(c.releaseUploads(ctx), err)
+	}
+	if mayContinue() && c.tidy != nil { // before removeVersions, which must not count hidden versions
+		err = cmp.Or(c.tidy(ctx), err)
 	}
 	if mayContinue() {
 		err = cmp.Or(c.removeVersions(ctx), err)
