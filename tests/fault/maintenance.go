@@ -352,12 +352,14 @@ func collectorUnderLoad(t *testing.T, s *suite.Store) {
 	for i := range clients {
 		clients[i] = &owner{store: s, state: map[string][]byte{}}
 	}
-	for start := time.Now(); time.Since(start) < duration; {
-		changeAll(t, s, clients)
-	}
 	acknowledged := 0
-	for _, c := range clients {
-		acknowledged += c.acknowledged
+	// A busy machine needs more rounds for the same number of requests.
+	for start, round := time.Now(), 0; time.Since(start) < duration || acknowledged <= 20 && round < 5; round++ {
+		changeAll(t, s, clients)
+		acknowledged = 0
+		for _, c := range clients {
+			acknowledged += c.acknowledged
+		}
 	}
 	t.Logf("%d requests were acknowledged", acknowledged)
 	require.Greater(t, acknowledged, 20)

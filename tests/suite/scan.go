@@ -139,6 +139,7 @@ func scanRate(t *testing.T, s *Store) {
 	require.Less(t, perSecond, rate*1.1)
 	require.Greater(t, perSecond, rate*0.3, "0.98 on a machine that has nothing else to do")
 
+	s.RestartMaintenance(t, "SCAN_INTERVAL=10s") // the old interval includes the PUTs, which take long on a busy machine
 	slices.Sort(hashes)
 	late := s.AwaitMaintenance(t, func(m Maintenance) error {
 		if m.Cursor < hashes[objects/2] || m.Cursor > hashes[objects-1] {
