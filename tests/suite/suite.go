@@ -70,15 +70,17 @@ func Run(t *testing.T, number int, more ...Test) {
 	}
 	list, leftOut := b.selectTests(t, append(forChapter(number, tests()), more...))
 	skipLeftOut(t, leftOut)
-	lanes := exclusiveLanes
+	shared := func() { t.Run("shared", func(t *testing.T) { b.runShared(t, needing(list, Shared)) }) }
+	exclusive := func(lanes int) { b.runOnStores(t, lanes, needing(list, Exclusive), sharedServers) }
+	withOwnServers := func() { b.runOnStores(t, ownServersLanes, needing(list, OwnServers), ownServers) }
 	if os.Getenv("STACK") == string(stack.Docker) {
-		lanes = 3 // a real Elasticsearch creates one index at a time, and stalls if many stores start at once
+		// A real Elasticsearch creates one index at a time, and stalls if many stores start at once. While another one
+		// boots, it takes all processors, and the broker of the other tests is late by seconds.
+		runGroups(shared, func() { exclusive(3) })
+		withOwnServers()
+	} else {
+		runGroups(shared, func() { exclusive(exclusiveLanes) }, withOwnServers)
 	}
-	runGroups(
-		func() { t.Run("shared", func(t *testing.T) { b.runShared(t, needing(list, Shared)) }) },
-		func() { b.runOnStores(t, lanes, needing(list, Exclusive), sharedServers) },
-		func() { b.runOnStores(t, ownServersLanes, needing(list, OwnServers), ownServers) },
-	)
 	t.Run("alone", func(t *testing.T) { b.runOnStores(t, 1, needing(list, Alone), ownServers) })
 	b.repairs.requireFew(t, "GETs until a repair")
 }
