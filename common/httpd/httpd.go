@@ -76,8 +76,16 @@ func untilAnswered(requests context.Context, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithCancel(requests)
 		defer cancel()
-		next.ServeHTTP(w, r.WithContext(ctx))
+		next.ServeHTTP(w, r.WithContext(context.WithValue(ctx, connectedKey{}, r.Context())))
 	})
+}
+
+type connectedKey struct{}
+
+// HasHungUp reports whether the client of a request without a body has closed the connection, or its half of it.
+func HasHungUp(r *http.Request) bool {
+	connected, known := r.Context().Value(connectedKey{}).(context.Context)
+	return known && connected.Err() != nil
 }
 
 // identified gives each request an ID, taken from its header if that is valid, and adds it to the response.

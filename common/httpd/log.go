@@ -22,6 +22,12 @@ func logged(next http.Handler, log *slog.Logger) http.Handler {
 	})
 }
 
+// Note adds a field to the log line of a request.
+func Note(w http.ResponseWriter, key, value string) {
+	answer := record(w)
+	answer.notes = append(answer.notes, slog.String(key, value))
+}
+
 // record wraps w in a recorder, unless it is one already.
 func record(w http.ResponseWriter) *recorder {
 	if answer, ok := w.(*recorder); ok {
@@ -35,7 +41,8 @@ type recorder struct {
 	http.ResponseWriter
 	waiting  *metrics.Gauge // requests that wait in Admit
 	handler  string         // name of the route, or ""
-	status   int            // 0 until the header has been written
+	notes    []slog.Attr
+	status   int // 0 until the header has been written
 	bytes    int64
 	received atomic.Int64 // bytes of the request's body
 	err      error        // returned by the handler
@@ -96,6 +103,7 @@ func (a *recorder) log(r *http.Request, log *slog.Logger, took time.Duration) {
 		slog.String("method", r.Method), slog.String("path", r.URL.EscapedPath()), slog.Int("status", a.status),
 		slog.Int64("bytes", a.bytes), slog.Duration("took", took), slog.String("from", r.RemoteAddr),
 	}
+	attrs = append(attrs, a.notes...)
 	if a.err != nil {
 		attrs = append(attrs, slog.String("error", a.err.Error()))
 	}
