@@ -68,7 +68,10 @@ func run(ctx context.Context, root string, args []string) (string, error) {
 		return show(s, part, !*stat), nil
 	}
 	var b strings.Builder
-	for _, part := range s.Parts {
+	for i, part := range s.Parts {
+		if part.Group != "" && (i == 0 || part.Group != s.Parts[i-1].Group) {
+			fmt.Fprintf(&b, "== %s (%s) ==\n\n", part.Group, plusMinus(step.Total(s.Group(part.Group), step.Code)))
+		}
 		b.WriteString(show(s, part, !*stat) + "\n")
 	}
 	return b.String() + sizes(s), nil

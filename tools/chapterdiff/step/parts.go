@@ -18,6 +18,7 @@ const Rest = "rest"
 // Part is a group of files of a step that are read together.
 type Part struct {
 	Name  string // as on the command line
+	Group string // title of the group that it belongs to; "" if the step has none
 	Title string
 	About string
 	Paths []string // of the chapter, or of common; a directory ends in /
@@ -31,6 +32,7 @@ func partsOf(root, from, to string) (parts []Part, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
+	group := ""
 	for block := range strings.SplitSeq(string(content), "\n\n") {
 		block = strings.TrimSpace(block)
 		if block == "" || strings.HasPrefix(block, "#") {
@@ -39,14 +41,32 @@ func partsOf(root, from, to string) (parts []Part, err error) {
 		lines := strings.SplitN(block, "\n", 3)
 		command, title, _ := strings.Cut(lines[0], ": ")
 		args := strings.Fields(command)
+		if len(lines) == 1 && len(args) == 2 && title != "" {
+			if args[0] == from && args[1] == to {
+				group = title
+			}
+			continue
+		}
 		if len(lines) < 3 || len(args) != 3 || title == "" {
 			return nil, fmt.Errorf("%s: this is not a part: %q", PartsFile, block)
 		}
 		if args[0] == from && args[1] == to {
-			parts = append(parts, Part{Name: args[2], Title: title, About: lines[1], Paths: strings.Fields(lines[2])})
+			parts = append(parts, Part{
+				Name: args[2], Group: group, Title: title, About: lines[1], Paths: strings.Fields(lines[2]),
+			})
 		}
 	}
 	return parts, err
+}
+
+// Group returns the files of all parts in a group.
+func (s *Step) Group(title string) (files []File) {
+	for _, part := range s.Parts {
+		if part.Group == title {
+			files = append(files, part.Files...)
+		}
+	}
+	return files
 }
 
 // split gives each file to the first part that names it, and all others to the part Rest.
