@@ -2,13 +2,11 @@ package clients
 
 import (
 	"bytes"
-	"context"
 	"crypto/rand"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,50 +15,11 @@ import (
 	"gostore/tools/ci"
 )
 
-const installTimeout = 5 * time.Minute
-
 // uploader returns a command that runs a client. Its arguments are FILE URL DIGEST STORAGE; see testdata.
 type uploader func(arguments ...string) *exec.Cmd
 
-// install runs an installer, up to three times, because a package index may hang. If all
-// attempts fail, it skips the test.
-func install(t *testing.T, program string, args ...string) {
-	t.Helper()
-	var out []byte
-	var err error
-	for range 3 {
-		if out, err = tryInstall(t, program, args...); err == nil {
-			return
-		}
-	}
-	ci.Missing(t, "%s %s: %v: %.300s", filepath.Base(program), strings.Join(args, " "), err, out)
-}
-
-func tryInstall(t *testing.T, program string, args ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(t.Context(), installTimeout)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.WaitDelay = time.Second // its children may hold the output open
-	return cmd.CombinedOutput()
-}
-
-// pipInstall installs packages in a virtual environment with this name, and returns the directory of its programs. The
-// environment stays in the user's cache, so the next run has nothing to install.
-func pipInstall(t *testing.T, name string, packages ...string) (programs string) {
-	need(t, "python3")
-	cache, err := os.UserCacheDir()
-	require.NoError(t, err)
-	programs = filepath.Join(cache, "gostore", name, "bin")
-	pip := filepath.Join(programs, "pip")
-	if exec.Command(pip, "--version").Run() != nil { // also after an upgrade of Python
-		install(t, "python3", "-m", "venv", "--clear", filepath.Dir(programs))
-	}
-	install(t, pip, append([]string{"install", "--quiet", "--disable-pip-version-check"}, packages...)...)
-	return programs
-}
-
 func tuspy(t *testing.T) uploader {
-	programs := pipInstall(t, "tuspy", "tuspy==1.1.0")
+	programs := ci.Pip(t, "tuspy", "tuspy==1.1.0")
 	return func(args ...string) *exec.Cmd {
 		return exec.Command(filepath.Join(programs, "python"), append([]string{"testdata/upload.py"}, args...)...)
 	}
@@ -70,7 +29,7 @@ func tusJSClient(t *testing.T) uploader {
 	need(t, "node")
 	need(t, "npm")
 	dir := t.TempDir()
-	install(t, "npm", "install", "--silent", "--no-fund", "--no-audit", "--prefer-offline", "--prefix", dir,
+	ci.Install(t, "npm", "install", "--silent", "--no-fund", "--no-audit", "--prefer-offline", "--prefix", dir,
 		"tus-js-client@4.3.1")
 	return func(args ...string) *exec.Cmd {
 		cmd := exec.Command("node", append([]string{"testdata/upload.js"}, args...)...)

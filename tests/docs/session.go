@@ -45,6 +45,8 @@ func Steps(p *Page) (steps []console.Step) {
 
 // Session runs a page's steps in terminals, like a reader.
 type Session struct {
+	Programs string // a directory that comes first in PATH, or ""
+
 	page      string
 	temp      string // replaces /tmp
 	port      int    // replaces firstPort; the following ports likewise
@@ -154,7 +156,8 @@ func (s *Session) terminal(name string) (*console.Terminal, error) {
 	if root, err = filepath.Abs(root); err != nil {
 		return nil, err
 	}
-	t, err := console.Open(root, append(ownEnvironment(os.Environ()), "TMPDIR="+s.temp, "LC_ALL=C.UTF-8"))
+	path := "PATH=" + strings.TrimPrefix(s.Programs+":"+os.Getenv("PATH"), ":")
+	t, err := console.Open(root, append(ownEnvironment(os.Environ()), path, "TMPDIR="+s.temp, "LC_ALL=C.UTF-8"))
 	if err == nil {
 		s.terminals[name] = t
 	}
@@ -219,7 +222,7 @@ func ownEnvironment(env []string) []string {
 	env = slices.DeleteFunc(env, func(setting string) bool {
 		name, _, _ := strings.Cut(setting, "=")
 		return slices.Contains([]string{"STACK", "RABBITMQ_SERVER", "ES_SERVER", "GOWORK", "TLS_CERT", "TLS_KEY",
-			"TLS_CA"}, name)
+			"TLS_CA"}, name) || strings.HasPrefix(name, "AWS_")
 	})
 	return append(env, "GOFLAGS=-ldflags=-w "+os.Getenv("GOFLAGS"))
 }
