@@ -77,7 +77,7 @@ func s3RecordsAreLost(t *testing.T, s *suite.Store) {
 	}
 	require.NoError(t, s.Cluster.Maintenance.Start())
 	require.Contains(t, s.AwaitPasses(t, 1).Stopped, "has lost the records")
-	move(t, client, bucket, "x", "y")
+	putParts(t, client, bucket, "y", body)()
 	require.Empty(t, s.AwaitPasses(t, 2).Stopped)
 	requireS3Object(t, client, bucket, "y", body)
 }

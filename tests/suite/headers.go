@@ -104,8 +104,12 @@ func (s *Store) accepting(t *testing.T, method, name, encoding string) (*http.Re
 // badHeaders sends headers that the store must refuse before it reads the body. net/http itself refuses \x01 and \x7f.
 func badHeaders(t *testing.T, s *Store) {
 	name := NewName()
+	values := []string{strings.Repeat("x", 513), "a\x7fb", "a\x01b", "a\xc2\x85b", "a\xff"}
+	if s.chapter < 10 { // S3 allows tabs
+		values = append(values, "a\tb")
+	}
 	for _, header := range slices.Sorted(maps.Keys(describing())) {
-		for _, value := range []string{strings.Repeat("x", 513), "a\tb", "a\x7fb", "a\x01b", "a\xc2\x85b", "a\xff"} {
+		for _, value := range values {
 			got := s.rawRequest(t, fmt.Sprintf(
 				"PUT /objects/%s HTTP/1.1\r\nHost: store\r\nContent-Length: 1000000\r\nDigest: %s\r\n%s: %s\r\n\r\n",
 				name, digest(NewBody(1)), header, value))

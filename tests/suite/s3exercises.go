@@ -99,8 +99,8 @@ func uploadFromForm(t *testing.T, s *Store) {
 	require.Equal(t, http.StatusForbidden, send("admin/avatar.png", policy), "the policy does not allow that key")
 }
 
-// objectsExpire gives a bucket an expiration rule. Maintenance must delete the objects that the rule matches, and no
-// others.
+// objectsExpire gives a bucket an expiration rule with a date. Maintenance must delete the objects that the rule
+// matches, and no others.
 func objectsExpire(t *testing.T, s *Store) {
 	s = s.Collected(t)
 	bucket := s.newS3Bucket(t)

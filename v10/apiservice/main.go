@@ -81,7 +81,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		return err
 	}
 	repairer := erasure.NewRepairer(codec, locator, dataServices, stats.Repaired(), log)
-	claimed := claims.New(locator, streams, metadata)
+	claimed := claims.New(locator, dataServices.Live, streams, metadata)
 	contents := objects.NewContents(locator, dataServices, codec, repairer)
 	native := objects.New(contents, metadata, claimed, placement.NewHomes(dataServices.Live))
 	resumable := uploads.New(contents, metadata, claimed, uploadAge)

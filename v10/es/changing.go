@@ -65,6 +65,15 @@ func (d *Document) Save(ctx context.Context, v any) error {
 	return explained("save "+d.id, err)
 }
 
+// Overwrite writes v, whatever the document contains.
+func (d *Document) Overwrite(ctx context.Context, v any) error {
+	if err := d.open(ctx); err != nil {
+		return err
+	}
+	_, err := d.client.es.Index().Index(d.index).Id(d.id).BodyJson(v).Do(ctx)
+	return explained("save "+d.id, err)
+}
+
 func (d *Document) open(ctx context.Context) error {
 	_, err := d.client.Store(ctx)
 	if err == nil && d.index != d.client.index {

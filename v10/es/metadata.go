@@ -20,6 +20,7 @@ type Metadata struct {
 	Hash    string            `json:"hash"`              // base64 of SHA-256; empty if this version deletes the object
 	Meta    map[string]string `json:"meta,omitempty"`    // set by the user
 	Headers map[string]string `json:"headers,omitempty"` // sent with the PUT, such as Content-Type
+	Time    int64             `json:"time,omitempty"`    // when it was added, in milliseconds since 1970; 0 if unknown
 
 	// Set only if an upload added this version.
 	Upload string `json:"upload,omitempty"` // the SHA-256 of the upload's ID, which is a secret
@@ -52,6 +53,21 @@ func (m Metadata) Content() (hash.Hash, error) {
 		return content, fmt.Errorf("document %q: no content of %d bytes has the hash %q", m.id(), m.Size, m.Hash)
 	}
 	return content, nil
+}
+
+// ListEntrySize is the size of a piece's offset, size and hash, in bytes.
+const ListEntrySize = 8 + 8 + 32
+
+// ListSize returns the size of the list of pieces, in bytes.
+func (m Metadata) ListSize() int64 { return m.Pieces * ListEntrySize }
+
+// StoredSize returns the size of the content that is stored under m.Hash. A version that was assembled from parts, or
+// copied, has the hash of its list of pieces, but the size of the whole object.
+func (m Metadata) StoredSize() int64 {
+	if m.Hash == m.List {
+		return m.ListSize()
+	}
+	return m.Size
 }
 
 // CheckNumber returns an error if m.Version has overflowed. No store gets that far by counting, so the document before

@@ -78,6 +78,26 @@ func TestNeeding(t *testing.T) {
 	requireNeeding(t, c, "b", 0)
 }
 
+// TestCopy removes the original of a copy. Scans and the report must still find the copy's pieces.
+func TestCopy(t *testing.T) {
+	c, ctx := start(t).client(t), t.Context()
+	original, records := inPieces("x")
+	addRecords(t, c, "x", records...)
+	add(t, c, original)
+	copied := es.Metadata{Name: "copy", Version: 1, Size: 13, Hash: "list", Pieces: 3, List: "list"}
+	add(t, c, copied)
+	requireNeeding(t, c, "b", 3, original, copied)
+
+	require.NoError(t, c.RemoveVersions(ctx, original))
+	require.NoError(t, c.Release(ctx, es.Record{Upload: "x", Number: 4, Hash: "list", Object: &original}))
+	requireNeeding(t, c, "b", 3, copied)
+	requireNeeding(t, c, "list", copied.ListSize(), copied)
+	hashes, err := c.Contents(ctx, copied)
+	require.NoError(t, err)
+	require.Equal(t, []string{"a", "b", "a", "list"}, hashes)
+	require.NoError(t, c.CheckRecords(ctx, map[string]es.Metadata{"list": copied}))
+}
+
 // TestSharedPieces has more than a page of dead uploads, which share a piece with a live one. They must not hide it
 // from the report, and maintenance must find them all.
 func TestSharedPieces(t *testing.T) {

@@ -25,11 +25,15 @@ func (c *Client) RemoveVersions(ctx context.Context, versions ...Metadata) error
 	for _, m := range versions {
 		bulk.Add(elastic.NewBulkIndexRequest().Id(m.id()).Doc(stub{m.Version, true, m.Upload, m.Hash}))
 	}
-	answer, err := bulk.Do(ctx)
+	return explained("remove versions", firstFailure(bulk.Do(ctx)))
+}
+
+// firstFailure returns an error if any part of a bulk request has failed.
+func firstFailure(answer *elastic.BulkResponse, err error) error {
 	if err == nil && len(answer.Failed()) > 0 {
 		err = &elastic.Error{Status: answer.Failed()[0].Status, Details: answer.Failed()[0].Error}
 	}
-	return explained("remove versions", err)
+	return err
 }
 
 // AddStub creates a stub in place of a version that does not exist yet, so that it never will. It returns ErrExists

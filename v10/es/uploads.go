@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+
+	"github.com/olivere/elastic/v7"
 )
 
 // Record is one step of an upload: its start, a piece, the version it tries to add, or its end. Records are numbered
@@ -23,6 +25,7 @@ type Record struct {
 	*Piece
 	Object   *Metadata `json:"object,omitempty"`   // record 0: as described by the client; later: the version to add
 	Metadata string    `json:"metadata,omitempty"` // record 0: as sent by the client
+	Reserved int64     `json:"reserved,omitempty"` // record 0: the records up to this number are created together
 	Ended    bool      `json:"ended,omitempty"`    // no more records can follow
 }
 
@@ -59,6 +62,16 @@ func (c *Client) AddRecord(ctx context.Context, r Record) error {
 	return explained("create "+id, err)
 }
 
+// AddRecords creates records with one request and in any order. After an error, some may exist, with gaps between them.
+// So record 0 must reserve their numbers: see FirstAndLast.
+func (c *Client) AddRecords(ctx context.Context, records []Record) error {
+	bulk := c.es.Bulk().Index(c.uploads())
+	for _, r := range records {
+		bulk.Add(elastic.NewBulkIndexRequest().OpType("create").Id(recordID(r.Upload, r.Number)).Doc(r))
+	}
+	return explained("create records", firstFailure(bulk.Do(ctx)))
+}
+
 func recordID(upload string, number int64) string { return fmt.Sprintf("%s_%d", upload, number) }
 
 // Records returns the records with these numbers, in order, skipping those that do not exist.
@@ -75,7 +88,8 @@ func (c *Client) Records(ctx context.Context, upload string, numbers ...int64) (
 }
 
 // FirstAndLast returns the first and the last record of an upload, or ErrNotFound. Each request asks for the records 1,
-// 2, 4, 8, … places after the last known one. If none of them exists, the last known one is the last.
+// 2, 4, 8, … places after the last known one. If none of them exists, the last known one is the last. Reserved
+// records count even if they are missing.
 func (c *Client) FirstAndLast(ctx context.Context, upload string) (first, last Record, err error) {
 	last.Number = -1
 	for {
@@ -93,7 +107,9 @@ func (c *Client) FirstAndLast(ctx context.Context, upload string) (first, last R
 		if last.Number < 0 {
 			first = found[0]
 		}
-		last = found[len(found)-1]
+		if last = found[len(found)-1]; last.Number < first.Reserved {
+			last = Record{Upload: upload, Number: first.Reserved, Time: first.Time}
+		}
 	}
 	if last.Number < 0 {
 		return first, last, ErrNotFound

@@ -40,6 +40,7 @@ func main() {
 type settings struct {
 	orphanAge, uploadAge, deadAge, scanInterval time.Duration
 	keep, force, repairRate, scanRate           int64
+	day                                         time.Duration // of lifecycle rules
 }
 
 func readSettings(env *service.Env) settings {
@@ -48,6 +49,7 @@ func readSettings(env *service.Env) settings {
 		keep: env.Number("KEEP_VERSIONS", 0, 1), force: env.Number("MAINTENANCE_FORCE", 0, 1),
 		deadAge: env.Duration("DEAD_AGE", 15*time.Minute), repairRate: env.Number("REPAIR_RATE", 32<<20, 128<<10),
 		scanInterval: env.Duration("SCAN_INTERVAL", 30*24*time.Hour), scanRate: env.Number("SCAN_RATE", 8<<20, 1),
+		day: env.Duration("LIFECYCLE_DAY", 24*time.Hour),
 	}
 }
 
@@ -98,6 +100,7 @@ func run(ctx context.Context, env *service.Env, once bool, log *slog.Logger) err
 		repairer: erasure.NewRepairer(codec, locator, dataServices, stats.Repaired(), log),
 		codec:    codec, interval: set.scanInterval, rate: set.scanRate,
 	}
+	collector.isGone = scanner.isGone
 	restorer := &restorer{scanner: *scanner, deadAge: set.deadAge, repaired: stats.Repaired()}
 	restorer.interval, restorer.rate = set.orphanAge, set.repairRate
 	if once {
@@ -119,7 +122,7 @@ func newCollector(set settings, live func() ([]string, error), from dataServices
 		live: live, dataServices: from, metadata: metadata, journal: journal, log: journal.log,
 		interval: set.orphanAge, uploadAge: set.uploadAge, keep: set.keep, force: set.force,
 		sightings: metadata.Maintenance("unexpected"),
-		tidy:      func(ctx context.Context) error { return s3.Tidy(ctx, metadata, set.uploadAge) },
+		tidy:      s3.NewJanitor(metadata, set.uploadAge, set.day, journal.log).Tidy,
 	}
 }
 

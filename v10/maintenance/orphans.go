@@ -11,6 +11,7 @@ import (
 
 	"gostore/chapter10/apiservice/objectstream"
 	"gostore/chapter10/es"
+	"gostore/common/hash"
 	"gostore/common/peer"
 )
 
@@ -51,7 +52,8 @@ type collector struct {
 	sightings    document
 	log          *slog.Logger
 
-	tidy func(context.Context) error // removes versions that S3 clients can no longer see
+	tidy   func(context.Context) error           // applies lifecycle rules, and removes what S3 clients cannot see
+	isGone func(context.Context, hash.Hash) bool // see copies.go
 
 	interval  time.Duration // between two passes
 	uploadAge time.Duration // how long an unused upload is kept

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"gostore/chapter10/apiservice/erasure"
-	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/apiservice/placement"
 	"gostore/chapter10/rs"
 	"gostore/common/metrics"
@@ -107,7 +106,7 @@ func (r *restorer) census(ctx context.Context, addresses []string) (found census
 		away := r.journal.away(page.addresses)
 		for _, c := range page.contents {
 			if version, isNamed := named[c.hash.String()]; isNamed {
-				r.count(ctx, &found, job{c, rs.NewObject(objects.StoredSize(version), c.hash), page.addresses}, away)
+				r.count(ctx, &found, job{c, rs.NewObject(version.StoredSize(), c.hash), page.addresses}, away)
 			}
 		}
 	}

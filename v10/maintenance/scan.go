@@ -10,7 +10,6 @@ import (
 	"gostore/chapter10/apiservice/erasure"
 	"gostore/chapter10/apiservice/heartbeat"
 	"gostore/chapter10/apiservice/locate"
-	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/apiservice/objectstream"
 	"gostore/chapter10/apiservice/placement"
 	"gostore/chapter10/es"
@@ -82,7 +81,7 @@ func (s *scanner) readShards(ctx context.Context) error {
 		}
 		for _, c := range page.contents {
 			if version, isNamed := named[c.hash.String()]; isNamed {
-				if err := s.check(ctx, rs.NewObject(objects.StoredSize(version), c.hash), c.shards); err != nil {
+				if err := s.check(ctx, rs.NewObject(version.StoredSize(), c.hash), c.shards); err != nil {
 					s.log.Warn("content could not be checked or repaired", "hash", c.hash.String(), "error", err)
 				}
 			}

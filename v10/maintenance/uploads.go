@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"gostore/chapter10/es"
@@ -26,12 +27,13 @@ func (c *collector) releaseUploads(ctx context.Context) error {
 
 // release removes hashes from the records of an upload that no longer needs their contents.
 func (c *collector) release(ctx context.Context, upload string) error {
-	_, last, err := c.metadata.FirstAndLast(ctx, upload)
+	first, last, err := c.metadata.FirstAndLast(ctx, upload)
 	if err != nil || !last.Ended && time.Since(time.UnixMilli(last.Time)) <= c.uploadAge {
 		return err // still in use
 	}
 	records, err := c.metadata.RecordsUpTo(ctx, upload, last.Number)
-	if missing := last.Number - int64(len(records)); err == nil && missing > 0 {
+	mayHaveGaps := first.Reserved > 0 && !slices.ContainsFunc(records, func(r es.Record) bool { return r.Object != nil })
+	if missing := last.Number - int64(len(records)); err == nil && missing > 0 && !mayHaveGaps {
 		err = fmt.Errorf("upload %s: %d of its records are missing", upload, missing)
 	}
 	if err != nil {
@@ -81,7 +83,11 @@ func (c *collector) neededRecords(ctx context.Context, last es.Record, records [
 			return nil, false, err
 		}
 		if added.Upload == version.Upload {
-			return neededByVersion(added, n, records), false, nil
+			if added.Removed {
+				needed, err = c.neededByCopies(ctx, n, records)
+				return needed, false, err
+			}
+			return neededByVersion(n, records), false, nil
 		}
 	}
 	if last.Ended {
@@ -97,12 +103,9 @@ func (c *collector) neededRecords(ctx context.Context, last es.Record, records [
 	return nil, n > 0, err
 }
 
-// neededByVersion returns the numbers of the records that version m needs, or nil if m was removed. They are record n,
-// which added m, and the records of its pieces. Each piece names the one before it.
-func neededByVersion(m es.Metadata, n int, records []es.Record) map[int64]bool {
-	if m.Removed {
-		return nil
-	}
+// neededByVersion returns the numbers of the records that a version needs. They are record n, which added it, and the
+// records of its pieces. Each piece names the one before it.
+func neededByVersion(n int, records []es.Record) map[int64]bool {
 	needed := map[int64]bool{int64(n): true}
 	for records[n-1].Piece == nil {
 		n--

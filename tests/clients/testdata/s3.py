@@ -41,6 +41,14 @@ except s3.exceptions.ClientError as e:
 url = s3.generate_presigned_url("get_object", Params={"Bucket": bucket, "Key": "large"})
 assert urllib.request.urlopen(url).read() == large
 
+for operation in "list_objects", "list_objects_v2":  # these URLs end with /bucket, and the signature with /bucket/
+    url = s3.generate_presigned_url(operation, Params={"Bucket": bucket})
+    assert b"<Key>large</Key>" in urllib.request.urlopen(url).read()
+url = s3.generate_presigned_url("put_object", Params={"Bucket": bucket, "Key": "copy", "Metadata": {"a": "b"}, "ContentType": "text/x"})
+urllib.request.urlopen(urllib.request.Request(url, b"body", {"Content-Type": "text/x"}, method="PUT"))
+assert s3.head_object(Bucket=bucket, Key="copy")["Metadata"] == {"a": "b"}
+s3.put_object(Bucket=bucket, Key="copy", Body=b"body", Metadata={"a": "b\tc"}, ContentDisposition="d\u00a0e")
+
 deleted = s3.delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": key} for key in keys]})
 assert len(deleted["Deleted"]) == 3, deleted
 s3.delete_bucket(Bucket=bucket)

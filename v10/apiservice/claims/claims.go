@@ -30,13 +30,15 @@ type Claims struct {
 	Writers Writers
 
 	locate   func(ctx context.Context, name string) (held placement.Places, sure bool, err error)
+	live     func() (addresses []string, incomplete error)
 	streams  *objectstream.Client
 	metadata *es.Client
 }
 
 // New returns a Claims.
-func New(locator *locate.Locator, streams *objectstream.Client, metadata *es.Client) *Claims {
-	return &Claims{locate: locator.Locate, streams: streams, metadata: metadata}
+func New(locator *locate.Locator, live func() ([]string, error), streams *objectstream.Client,
+	metadata *es.Client) *Claims {
+	return &Claims{locate: locator.Locate, live: live, streams: streams, metadata: metadata}
 }
 
 // AddVersion claims stored content and adds a version that names it, if the condition allows that. The error is a 503

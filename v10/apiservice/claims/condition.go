@@ -3,6 +3,7 @@ package claims
 import (
 	"context"
 	"errors"
+	"time"
 
 	"gostore/chapter10/es"
 )
@@ -10,6 +11,16 @@ import (
 // Condition returns an error if the request must not add a version after the newest one. If the object has no version,
 // newest is the zero value. A nil Condition allows everything.
 type Condition func(newest es.Metadata) error
+
+// And returns a condition that allows only what both c and other allow. other must not be nil.
+func (c Condition) And(other Condition) Condition {
+	return func(newest es.Metadata) error {
+		if err := other(newest); err != nil || c == nil {
+			return err
+		}
+		return c(newest)
+	}
+}
 
 // Add adds a version that needs no claim, because it has no content or the content is already protected.
 //
@@ -23,6 +34,7 @@ func (c *Claims) Add(ctx context.Context, m es.Metadata, allows Condition) (vers
 		return 0, err
 	}
 	defer unlock()
+	m.Time = time.Now().UnixMilli()
 	if allows == nil {
 		return c.metadata.Add(ctx, m)
 	}

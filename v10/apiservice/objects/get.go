@@ -120,7 +120,9 @@ func describe(w http.ResponseWriter, m es.Metadata, content hash.Hash) {
 	header.Set("Accept-Ranges", "bytes")
 	header.Set("ETag", etag(m))
 	header.Set("X-Object-Version", strconv.FormatInt(m.Version, 10))
-	hash.SetHeader(header, content)
+	if m.Hash != m.List { // otherwise the hash of the whole object is unknown
+		hash.SetHeader(header, content)
+	}
 	for name, value := range m.Headers {
 		header.Set(name, value)
 	}

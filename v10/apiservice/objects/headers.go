@@ -24,7 +24,7 @@ func Describing(header http.Header) (map[string]string, error) {
 		case len(value) > maxHeader:
 			return nil, httpd.Errorf(http.StatusBadRequest, "header %s: it has %d bytes, at most %d are stored", name,
 				len(value), maxHeader)
-		case !utf8.ValidString(value), strings.ContainsFunc(value, unicode.IsControl):
+		case !utf8.ValidString(value), strings.ContainsFunc(value, IsControl):
 			return nil, httpd.Errorf(http.StatusBadRequest, "header %s: it must be UTF-8 without control characters", name)
 		case value != "":
 			headers[name] = value
@@ -32,3 +32,6 @@ func Describing(header http.Header) (map[string]string, error) {
 	}
 	return headers, nil
 }
+
+// IsControl reports whether a header must not contain a character. S3 allows tabs.
+func IsControl(c rune) bool { return unicode.IsControl(c) && c != '\t' }

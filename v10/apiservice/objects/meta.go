@@ -15,8 +15,8 @@ const MetaPrefix = "X-Object-Meta-"
 // maxMeta is the maximum size in bytes of an object's user metadata: names (without the prefix) and values.
 const maxMeta = 2 << 10
 
-// maxMetaHeaders leaves room for other headers: Python's HTTP client accepts no response with more than 100.
-const maxMetaHeaders = 70
+// MaxMetaHeaders leaves room for other headers: Python's HTTP client accepts no response with more than 100.
+const MaxMetaHeaders = 70
 
 // userMeta returns the user metadata by header name, without MetaPrefix. Several headers with the same name are joined
 // (RFC 9110, section 5.3).
@@ -39,10 +39,10 @@ func userMeta(header http.Header) (map[string]string, error) {
 		meta[key] = value
 		size += len(key) + len(value)
 	}
-	if size > maxMeta || len(meta) > maxMetaHeaders {
+	if size > maxMeta || len(meta) > MaxMetaHeaders {
 		return nil, httpd.Errorf(http.StatusBadRequest,
 			"%d headers %s* with %d bytes: at most %d headers with %d bytes are allowed",
-			len(meta), MetaPrefix, size, maxMetaHeaders, maxMeta)
+			len(meta), MetaPrefix, size, MaxMetaHeaders, maxMeta)
 	}
 	return meta, nil
 }

@@ -1,12 +1,15 @@
 package objects
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 
+	"gostore/chapter10/apiservice/erasure"
+	"gostore/chapter10/apiservice/placement"
 	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
 	"gostore/common/hash"
@@ -23,7 +26,7 @@ type Piece struct {
 }
 
 // entrySize is the size of a Piece in the stored list, in bytes. The numbers are big-endian.
-const entrySize = 8 + 8 + 32
+const entrySize = es.ListEntrySize
 
 // PutList stores the ordered list of an object's pieces like any other content. It returns the list's hash, in the
 // form that the metadata uses, and its size.
@@ -46,22 +49,17 @@ func (c *Contents) Pieces(ctx context.Context, m es.Metadata) ([]Piece, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := c.Open(ctx, rs.NewObject(m.Pieces*entrySize, sum), 0, m.Pieces*entrySize)
+	o, list, pieces := rs.NewObject(m.ListSize(), sum), make([]byte, m.ListSize()), make([]Piece, m.Pieces)
+	homes, unknown := placement.NewHomes(c.dataServices.Live).Of(sum.Hex())
+	if unknown == nil && o.Size() <= erasure.MaxSmall && c.codec.ReadSmall(ctx, o, homes, list) == nil {
+		return pieces, binary.Read(bytes.NewReader(list), binary.BigEndian, pieces)
+	}
+	stream, err := c.Open(ctx, o, 0, o.Size())
 	if err != nil {
 		return nil, err
 	}
-	defer list.Close() // never fails
-	pieces := make([]Piece, m.Pieces)
-	return pieces, binary.Read(list, binary.BigEndian, pieces)
-}
-
-// StoredSize returns the size of the content that is stored under m.Hash. A version that was assembled from stored
-// pieces has the hash of their list, but the size of the whole object.
-func StoredSize(m es.Metadata) int64 {
-	if m.Hash == m.List {
-		return m.Pieces * entrySize
-	}
-	return m.Size
+	defer stream.Close() // never fails
+	return pieces, binary.Read(stream, binary.BigEndian, pieces)
 }
 
 // pageSize is how many entries of a list are read at a time.

@@ -1,6 +1,7 @@
 package objectstream
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/peer"
 )
@@ -51,6 +53,28 @@ func (c *Client) Claim(ctx context.Context, address, name string) (time.Duration
 		return 0, err
 	}
 	return time.ParseDuration(age)
+}
+
+// ClaimAll protects all shards that a data service holds of up to 1,000 contents. It returns their names, and for how
+// long they are protected.
+func (c *Client) ClaimAll(ctx context.Context, address string, contents []hash.Hash) ([]string, time.Duration, error) {
+	var body []byte
+	for _, content := range contents {
+		body = append(body, content[:]...)
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/maintenance/",
+		bytes.NewReader(body))
+	if err != nil {
+		return nil, 0, err
+	}
+	response, err := c.Do(request, peer.StallTimeout)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer response.Body.Close() // ignore the error: the body has been read by then
+	names, err := io.ReadAll(io.LimitReader(response.Body, maxNames))
+	age, malformed := time.ParseDuration(response.Header.Get("Claimed"))
+	return strings.Fields(string(names)), age, errors.Join(err, malformed)
 }
 
 // Remove deletes a shard permanently and returns how many bytes that frees. clock is the time, from Clock, when the

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/xml"
 	"errors"
@@ -22,12 +23,20 @@ import (
 
 // bucket has the settings of a bucket. The objects in it are those whose names begin with BUCKET/.
 type bucket struct {
+	ID         string // distinguishes it from earlier and later buckets with the same name
 	Created    time.Time
 	Owner      string
 	Versioning string // "Enabled", "Suspended", or "" if it was never enabled
 	Public     bool   // readable without an account
 	Tags       []tag
+	Retagged   time.Time `json:",omitzero"`  // when the tags of an object were first changed; see showTagCount
+	Deleting   string    `json:",omitempty"` // see deleteBucket
 }
+
+func (b bucket) exists() bool { return !b.Created.IsZero() }
+
+// is reports whether b exists and is a state of the same bucket as other.
+func (b bucket) is(other bucket) bool { return b.exists() && b.ID == other.ID }
 
 // bucketsAge is how long an API service caches the buckets. Other API services see a change within this time.
 const bucketsAge = time.Second
@@ -36,6 +45,7 @@ const bucketsAge = time.Second
 type buckets struct {
 	metadata *es.Client
 	changing sync.Mutex // one change at a time, because concurrent ones would fail and retry
+	reading  shared[map[string]bucket]
 
 	mu      sync.Mutex
 	known   map[string]bucket
@@ -64,16 +74,24 @@ func (b *buckets) all(ctx context.Context) (map[string]bucket, *es.Document, err
 	return content.Buckets, document, nil
 }
 
-// get returns the settings of a bucket, up to bucketsAge old, or the zero value if there is no such bucket.
-func (b *buckets) get(ctx context.Context, name string) (bucket, error) {
+// current returns the settings of a bucket, or the zero value if there is no such bucket.
+func (b *buckets) current(ctx context.Context, name string) (bucket, error) {
+	all, err := b.reading.do(func() (all map[string]bucket, err error) {
+		all, _, err = b.all(context.WithoutCancel(ctx))
+		return all, err
+	})
+	return all[name], err
+}
+
+// cached is like current, but the settings may be up to bucketsAge old.
+func (b *buckets) cached(ctx context.Context, name string) (bucket, error) {
 	b.mu.Lock()
 	found, fresh := b.known[name], time.Since(b.read) < bucketsAge
 	b.mu.Unlock()
-	if fresh && !found.Created.IsZero() {
+	if fresh && found.exists() {
 		return found, nil
 	}
-	all, _, err := b.all(ctx)
-	return all[name], err
+	return b.current(ctx, name)
 }
 
 // change applies do to the buckets and stores them. If another API service has changed them meanwhile, change retries.
@@ -105,8 +123,8 @@ func (b *buckets) change(ctx context.Context, do func(map[string]bucket) error) 
 // set changes the settings of the request's bucket.
 func (s *Service) set(r *request, do func(*bucket)) error {
 	return s.buckets.change(r.Context(), func(all map[string]bucket) error {
-		b, exists := all[r.bucket]
-		if !exists {
+		b := all[r.bucket]
+		if !b.is(r.settings) {
 			return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
 		}
 		do(&b)
@@ -127,7 +145,8 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 		return refuse("NotImplemented", "objects cannot be locked")
 	}
 	var wanted struct {
-		Tags []tag `xml:"Tags>Tag"`
+		LocationConstraint string
+		Tags               []tag `xml:"Tags>Tag"`
 	}
 	if r.ContentLength != 0 {
 		if err := cmp.Or(r.decode(&wanted), checkTags(wanted.Tags, maxBucketTags)); err != nil {
@@ -135,16 +154,19 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 		}
 	}
 	err := s.buckets.change(r.Context(), func(all map[string]bucket) error {
-		switch old, exists := all[r.bucket]; {
-		case exists && old.Owner == r.account.Key:
-			return refuse("BucketAlreadyOwnedByYou", "bucket %s exists", r.bucket)
-		case exists:
+		b, exists := all[r.bucket]
+		switch {
+		case !exists:
+			b = bucket{ID: rand.Text(), Created: time.Now().UTC(), Owner: r.account.Key, Tags: wanted.Tags}
+		case b.Owner != r.account.Key:
 			return refuse("BucketAlreadyExists", "bucket %s exists, and is of another account", r.bucket)
+		case cmp.Or(wanted.LocationConstraint, region) != region: // only in this region does S3 return 200
+			return refuse("BucketAlreadyOwnedByYou", "bucket %s exists", r.bucket)
 		}
-		public := r.Header.Get("X-Amz-Acl") == "public-read"
-		all[r.bucket] = bucket{
-			Created: time.Now().UTC().Truncate(time.Millisecond), Owner: r.account.Key, Public: public, Tags: wanted.Tags,
+		if acl := r.Header.Get("X-Amz-Acl"); acl != "" {
+			b.Public = acl == "public-read"
 		}
+		all[r.bucket] = b
 		return nil
 	})
 	w.Header().Set("Location", "/"+r.bucket)
@@ -158,24 +180,48 @@ func (s *Service) headBucket(w http.ResponseWriter, _ *request) error {
 	return nil
 }
 
+// deleteBucket deletes an empty bucket. A PUT may add a version at the same time, so each of them writes first and then
+// looks for the other. deleteBucket marks the bucket, and then lists it. A PUT adds its version, and then reads the
+// bucket in confirm. So either the listing has the version, or the PUT sees the mark and cancels the deletion.
 func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
-	if err := s.refreshed(r.Context()); err != nil {
+	var mark string
+	err := s.set(r, func(b *bucket) { mark = cmp.Or(b.Deleting, rand.Text()); b.Deleting = mark })
+	if err := cmp.Or(err, s.refreshed(r.Context())); err != nil {
 		return err
 	}
-	for _, err := range s.versions(r.Context(), r.bucket+"/", es.Position{}) {
-		if err != nil {
-			return err
-		}
-		return refuse("BucketNotEmpty", "bucket %s has objects, or versions of deleted ones", r.bucket)
+	notEmpty := refuse("BucketNotEmpty", "bucket %s has objects, or versions of deleted ones", r.bucket)
+	for _, err := range s.versions(r.Context(), r.bucket+"/", &es.Position{}) {
+		return cmp.Or(err, notEmpty)
 	}
-	err := s.buckets.change(r.Context(), func(all map[string]bucket) error {
+	err = s.buckets.change(r.Context(), func(all map[string]bucket) error {
+		if all[r.bucket].exists() && all[r.bucket].Deleting != mark {
+			return notEmpty
+		}
 		delete(all, r.bucket)
 		return nil
 	})
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
+	return noContent(w, err)
+}
+
+// confirm checks that the bucket still exists after the request has added version m. If not, it removes the version.
+// Otherwise nobody would find it, or it would belong to whoever creates a bucket with the same name.
+func (s *Service) confirm(r *request, m es.Metadata) error {
+	now, err := s.buckets.current(r.Context(), r.bucket)
+	if err == nil && now.is(r.settings) && now.Deleting != "" {
+		if err = s.set(r, func(b *bucket) { b.Deleting = "" }); hasCode(err, "NoSuchBucket") {
+			now, err = bucket{}, nil
+		}
 	}
-	return err
+	if err != nil || now.is(r.settings) {
+		return err
+	}
+	if err := s.Metadata.RemoveVersions(r.Context(), m); err != nil {
+		return err
+	}
+	if now.exists() && now.Created.Before(r.began) { // the client means the new one, but the cache had the old one
+		return httpd.Unavailable("bucket %s has just been created again: try again", r.bucket)
+	}
+	return refuse("NoSuchBucket", "bucket %s was deleted during the request", r.bucket)
 }
 
 // timeFormat is the format of times in XML.
@@ -195,6 +241,9 @@ func (s *Service) listBuckets(w http.ResponseWriter, r *request) error {
 	limit, err := r.number("max-buckets", 10_000)
 	if err != nil {
 		return err
+	}
+	if limit == 0 {
+		return refuse("InvalidArgument", "max-buckets must be at least 1")
 	}
 	all, _, err := s.buckets.all(r.Context())
 	if err != nil {
@@ -223,26 +272,6 @@ func (s *Service) getLocation(w http.ResponseWriter, _ *request) error {
 	return send(w, struct {
 		XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ LocationConstraint"`
 	}{})
-}
-
-type versioning struct {
-	XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ VersioningConfiguration"`
-	Status  string   `xml:",omitempty"`
-}
-
-func (s *Service) getVersioning(w http.ResponseWriter, r *request) error {
-	return send(w, versioning{Status: r.settings.Versioning})
-}
-
-func (s *Service) putVersioning(_ http.ResponseWriter, r *request) error {
-	var wanted struct{ Status string }
-	if err := r.decode(&wanted); err != nil {
-		return err
-	}
-	if wanted.Status != "Enabled" && wanted.Status != "Suspended" {
-		return refuse("MalformedXML", "the status must be Enabled or Suspended")
-	}
-	return s.set(r, func(b *bucket) { b.Versioning = wanted.Status })
 }
 
 // maxXML is the largest XML body, in bytes. It has room for 10,000 parts with checksums.

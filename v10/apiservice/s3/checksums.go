@@ -1,19 +1,27 @@
 package s3
 
 import (
+	"cmp"
+	"context"
 	"crypto/md5"
 	"crypto/sha1"
 	"crypto/sha256"
+	"crypto/sha512"
 	"encoding/base64"
-	"encoding/hex"
-	"fmt"
+	"encoding/binary"
+	"encoding/xml"
 	"hash"
 	"hash/crc32"
+	"io"
+	"math/big"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/minio/crc64nvme"
+	"github.com/zeebo/xxh3"
 
 	"gostore/chapter10/es"
 )
@@ -25,8 +33,13 @@ var checksums = map[string]func() hash.Hash{
 	"Crc32":     func() hash.Hash { return crc32.NewIEEE() },
 	"Crc32c":    func() hash.Hash { return crc32.New(crc32.MakeTable(crc32.Castagnoli)) },
 	"Crc64nvme": func() hash.Hash { return crc64nvme.New() },
+	"Md5":       md5.New,
 	"Sha1":      sha1.New,
 	"Sha256":    sha256.New,
+	"Sha512":    sha512.New,
+	"Xxhash64":  func() hash.Hash { return xxhash.New() },
+	"Xxhash3":   func() hash.Hash { return xxh3.New() },
+	"Xxhash128": func() hash.Hash { return xxh3.New128() },
 }
 
 const (
@@ -121,71 +134,95 @@ func checkWhole(header http.Header, headers map[string]string) error {
 	return nil
 }
 
-// checksumOf returns the algorithm and type of a version's checksum, or "".
-func checksumOf(m es.Metadata) (algorithm, kind string) {
+// algorithmOf returns the algorithm and type of a version's checksum, or "".
+func algorithmOf(m es.Metadata) (algorithm, kind string) {
 	for name := range checksums {
 		if m.Headers[checksumHeader+name] != "" {
-			return strings.ToUpper(name), m.Headers[checksumTypeHeader]
+			return name, m.Headers[checksumTypeHeader]
 		}
 	}
 	return "", ""
 }
 
-// sumParts sets the ETag, the checksum and the sizes of the parts in the headers of a multipart object. The ETag is the
-// MD5 of the MD5s of all parts.
+// wholeHeader has the CRC of an object whose checksum is COMPOSITE, for its copies.
+const wholeHeader = "X-Amz-Mp-Whole"
+
+// sumParts sets the checksum and the sizes of the parts in the headers of a multipart object.
 func sumParts(headers map[string]string, parts []es.Metadata) error {
-	sums := md5.New()
-	var sizes []int64
-	for _, p := range parts {
-		sum, err := hex.DecodeString(strings.Trim(etag(p), `"`))
-		if err != nil {
-			return err
-		}
-		sums.Write(sum)
-		sizes = append(sizes, p.Size)
-	}
-	headers["Etag"] = fmt.Sprintf(`"%x-%d"`, sums.Sum(nil), len(parts))
-	headers[partsHeader] = formatSizes(sizes)
-	algorithm := headers["X-Amz-Checksum-Algorithm"]
+	headers[partsHeader] = formatSizes(parts)
+	name := http.CanonicalHeaderKey(headers["X-Amz-Checksum-Algorithm"])
 	delete(headers, "X-Amz-Checksum-Algorithm")
-	if algorithm == "" {
-		algorithm, headers[checksumTypeHeader] = defaultChecksum, "FULL_OBJECT"
+	if headers[partSumsHeader] = name; name == "" {
+		name, headers[checksumTypeHeader] = defaultChecksum, "FULL_OBJECT"
 	}
-	name := http.CanonicalHeaderKey(algorithm)
-	value, err := sumChecksums(name, headers[checksumTypeHeader] == "FULL_OBJECT", parts)
+	isFull := headers[checksumTypeHeader] == "FULL_OBJECT"
+	value, err := sumChecksums(name, isFull, parts)
 	if value == "" {
 		delete(headers, checksumTypeHeader)
 		return err
 	}
-	headers[checksumHeader+name] = value
+	if headers[checksumHeader+name] = value; !isFull && polynomials[name] != 0 {
+		headers[wholeHeader], err = sumChecksums(name, true, parts)
+	}
 	return err
 }
 
 // sumChecksums returns the checksum of the whole object if full is set, otherwise the checksum of the parts' checksums.
 // It returns "" if a part has none.
 func sumChecksums(name string, full bool, parts []es.Metadata) (string, error) {
+	sums, err := joinChecksums(name, parts)
 	all := checksums[name]()
-	var whole uint64
-	for _, p := range parts {
-		sum, err := base64.StdEncoding.DecodeString(p.Headers[checksumHeader+name])
-		if err != nil || len(sum) == 0 {
-			return "", err
-		}
-		all.Write(sum)
-		var number uint64
-		for _, b := range sum {
-			number = number<<8 | uint64(b)
-		}
-		whole = combine(polynomials[name], whole, number, p.Size)
+	if err != nil || len(sums) != len(parts)*all.Size() {
+		return "", err
 	}
 	if !full {
+		all.Write(sums)
 		return base64.StdEncoding.EncodeToString(all.Sum(nil)) + "-" + strconv.Itoa(len(parts)), nil
 	}
-	sum := make([]byte, 8)
-	for i := range sum {
-		sum[i] = byte(whole >> (56 - 8*i))
+	var whole uint64
+	for i, p := range parts {
+		crc := new(big.Int).SetBytes(sums[i*all.Size():][:all.Size()])
+		whole = combine(polynomials[name], whole, crc.Uint64(), p.Size)
 	}
-	return base64.StdEncoding.EncodeToString(sum[8-all.Size():]), nil
+	return base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint64(nil, whole)[8-all.Size():]), nil
+}
+
+// joinChecksums concatenates the checksums of parts. It skips parts that have none with this algorithm.
+func joinChecksums(name string, parts []es.Metadata) (sums []byte, err error) {
+	for _, p := range parts {
+		if sums, err = base64.StdEncoding.AppendDecode(sums, []byte(p.Headers[checksumHeader+name])); err != nil {
+			return nil, err
+		}
+	}
+	return sums, nil
+}
+
+// maxRehashed is the size of the largest object that a copy reads although its client has not asked for a checksum.
+const maxRehashed = 256 << 20
+
+// sumCopy gives a copy the checksum of the whole object, as S3 does. It reads the content only if the client asks for
+// another algorithm, or if the source has just a hash of its parts' hashes.
+func (s *Service) sumCopy(ctx context.Context, algorithm string, source es.Metadata, headers map[string]string) error {
+	own, kind := algorithmOf(source)
+	name, value := cmp.Or(http.CanonicalHeaderKey(algorithm), own), source.Headers[wholeHeader]
+	if name == own && kind != "COMPOSITE" || algorithm == "" && value == "" && source.Size > maxRehashed {
+		return nil
+	}
+	if name != own || value == "" {
+		content, err := s.Objects.Read(ctx, source, 0, source.Size)
+		if err != nil {
+			return err
+		}
+		defer content.Close() // never fails
+		sum := checksums[name]()
+		if _, err := io.Copy(sum, content); err != nil {
+			return err
+		}
+		value = base64.StdEncoding.EncodeToString(sum.Sum(nil))
+	}
+	delete(headers, checksumHeader+own)
+	headers[checksumHeader+name], headers[checksumTypeHeader] = value, "FULL_OBJECT"
+	return nil
 }
 
 // polynomials of the CRCs, in reversed notation.
@@ -223,26 +260,34 @@ func combine(polynomial, first, second uint64, length int64) uint64 {
 	return first ^ second
 }
 
-// completedChecksums has the checksums of a version, as S3's XML contains them.
-type completedChecksums struct {
-	ChecksumCRC32     string `xml:",omitempty"`
-	ChecksumCRC32C    string `xml:",omitempty"`
-	ChecksumCRC64NVME string `xml:",omitempty"`
-	ChecksumSHA1      string `xml:",omitempty"`
-	ChecksumSHA256    string `xml:",omitempty"`
-	ChecksumType      string `xml:",omitempty"`
+// checksum is the checksum of a version in XML. The element is named after the algorithm, such as ChecksumCRC32.
+type checksum struct {
+	Sum          []element `xml:",any"`
+	ChecksumType string    `xml:",omitempty"`
 }
 
-func checksumsOf(m es.Metadata) completedChecksums {
-	h := m.Headers
-	return completedChecksums{h[checksumHeader+"Crc32"], h[checksumHeader+"Crc32c"], h[checksumHeader+"Crc64nvme"],
-		h[checksumHeader+"Sha1"], h[checksumHeader+"Sha256"], h[checksumTypeHeader]}
+// element is an XML element with any name.
+type element struct {
+	XMLName xml.Name
+	Value   string `xml:",chardata"`
 }
 
-// agreesWith reports whether the checksums that a client sent for a part match the stored ones.
-func (c completedChecksums) agreesWith(part completedChecksums) bool {
-	agree := func(named, stored string) bool { return named == "" || named == stored }
-	return agree(c.ChecksumCRC32, part.ChecksumCRC32) && agree(c.ChecksumCRC32C, part.ChecksumCRC32C) &&
-		agree(c.ChecksumCRC64NVME, part.ChecksumCRC64NVME) && agree(c.ChecksumSHA1, part.ChecksumSHA1) &&
-		agree(c.ChecksumSHA256, part.ChecksumSHA256)
+func newChecksum(algorithm, value string) checksum {
+	return checksum{Sum: []element{{xml.Name{Space: namespace, Local: "Checksum" + strings.ToUpper(algorithm)}, value}}}
+}
+
+func checksumOf(m es.Metadata) (c checksum) {
+	if algorithm, kind := algorithmOf(m); algorithm != "" {
+		c = newChecksum(algorithm, m.Headers[checksumHeader+algorithm])
+		c.ChecksumType = kind
+	}
+	return c
+}
+
+// agreesWith reports whether the checksums that a client sent for a part match the stored one.
+func (c checksum) agreesWith(part es.Metadata) bool {
+	return !slices.ContainsFunc(c.Sum, func(sum element) bool {
+		algorithm, is := strings.CutPrefix(sum.XMLName.Local, "Checksum")
+		return is && sum.Value != "" && sum.Value != part.Headers[checksumHeader+http.CanonicalHeaderKey(algorithm)]
+	})
 }

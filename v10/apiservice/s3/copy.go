@@ -1,16 +1,14 @@
 package s3
 
 import (
-	"context"
-	"encoding/base64"
+	"cmp"
 	"encoding/xml"
-	"io"
-	"maps"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"gostore/chapter10/es"
+	"gostore/common/httpd"
 )
 
 // source returns the version to copy, and a request for that object.
@@ -22,14 +20,14 @@ func (s *Service) source(w http.ResponseWriter, r *request) (*request, es.Metada
 	if err != nil || err2 != nil || key == "" {
 		return nil, es.Metadata{}, refuse("InvalidArgument", "X-Amz-Copy-Source must be BUCKET/KEY, escaped like a URL")
 	}
-	from := &request{Request: r.Request, query: values, bucket: bucket, key: key}
-	if from.settings, err = s.buckets.get(r.Context(), bucket); err != nil {
+	from := &request{Request: r.Request, query: values, bucket: bucket, key: key, account: r.account}
+	if from.settings, err = s.buckets.cached(r.Context(), bucket); err != nil {
 		return nil, es.Metadata{}, err
 	}
 	switch {
-	case !r.account.MayRead(bucket) && !from.settings.Public:
+	case !r.account.MayRead(bucket) && !from.isPublic():
 		return nil, es.Metadata{}, refuse("AccessDenied", "account %s may not read bucket %s", r.account.Key, bucket)
-	case from.settings.Created.IsZero():
+	case !from.settings.exists():
 		return nil, es.Metadata{}, refuse("NoSuchBucket", "there is no bucket %s", bucket)
 	}
 	if err := checkOwner(r.Header, "X-Amz-Source-Expected-Bucket-Owner", from.settings); err != nil {
@@ -62,7 +60,8 @@ func checkSource(header http.Header, m es.Metadata) error {
 	return nil
 }
 
-// copyObject adds a version that refers to the content of another one. It copies no data.
+// copyObject adds a version that refers to the content of another one, or to its list of pieces. So it takes the same
+// time for any size. maintenance/copies.go explains why the pieces stay.
 func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
 	algorithm, _, err := uploadChecksum(r.Header)
 	if err != nil {
@@ -72,95 +71,74 @@ func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
+	m, err := r.describedCopy(from, source)
+	if err != nil {
+		return err
+	}
+	if err := s.copyTags(from, source, m.Headers); err != nil {
+		return err
+	}
+	if err := s.sumCopy(r.Context(), algorithm, source, m.Headers); err != nil {
+		return err
+	}
+	m.Size, m.Hash, m.List, m.Pieces = source.Size, cmp.Or(source.List, source.Hash), source.List, source.Pieces
+	m.Version, err = s.Claims.AddVersion(r.Context(), m, s.condition(r).And(func(es.Metadata) error {
+		if httpd.HasHungUp(r.Request) { // the client will try again, and may write something newer first
+			return refuse("RequestTimeout", "the client has closed the connection")
+		}
+		return nil
+	}))
+	if err != nil {
+		return err
+	}
+	if err := s.confirm(r, m); err != nil {
+		return err
+	}
+	r.showAdded(w, m)
+	return send(w, copied("CopyObjectResult", m))
+}
+
+// describedCopy is described for a copy. The metadata is that of the source, unless the request replaces it.
+func (r *request) describedCopy(from *request, source es.Metadata) (es.Metadata, error) {
 	m, err := r.described()
-	if err != nil {
-		return err
-	}
-	replace, err := r.replaces("X-Amz-Metadata-Directive")
-	if err != nil {
-		return err
-	}
-	replaceTags, err := r.replaces("X-Amz-Tagging-Directive")
-	if err != nil {
-		return err
+	replace := r.Header.Get(metadataDirective) == "REPLACE"
+	if err := cmp.Or(err, checkDirectives(r.Header)); err != nil {
+		return m, err
 	}
 	if from.name() == r.name() && !replace && from.query.Get("versionId") == "" {
-		return refuse("InvalidRequest", "an object can be copied to itself only with other metadata")
+		return m, refuse("InvalidRequest", "an object can be copied to itself only with other metadata")
 	}
 	if !replace {
 		m.Meta = source.Meta
 	}
 	for name, value := range source.Headers {
-		isContent := name == "Etag" || strings.HasPrefix(name, checksumHeader) || name == partsHeader
-		isOwn := name == versionHeader || name == "Last-Modified"
-		switch {
-		case isContent, name == taggingHeader && !replaceTags, !replace && !isOwn && name != taggingHeader:
+		isOfContent := strings.HasPrefix(name, checksumHeader) || name == partsHeader || name == partSumsHeader
+		if isOfContent || !replace && !strings.HasPrefix(name, "X-Amz-") && name != "Last-Modified" {
 			m.Headers[name] = value
 		}
 	}
-	if m.Headers["Etag"] == "" {
-		m.Headers["Etag"] = etag(source)
-	}
-	m.Size, m.Hash = source.Size, source.Hash
-	if err := s.sumCopy(r.Context(), algorithm, source, m.Headers); err != nil {
-		return err
-	}
-	if source.Pieces == 0 {
-		m.Version, err = s.Claims.AddVersion(r.Context(), m, s.condition(r))
-	} else {
-		pieces, failed := s.Objects.Pieces(r.Context(), source)
-		if failed != nil {
-			return failed
+	m.Headers["Etag"] = etag(source)
+	return m, nil
+}
+
+// These headers say whether a copy gets the metadata and the tags of its source. That is the default.
+const metadataDirective, taggingDirective = "X-Amz-Metadata-Directive", "X-Amz-Tagging-Directive"
+
+func checkDirectives(header http.Header) error {
+	for _, name := range []string{metadataDirective, taggingDirective} {
+		if value := header.Get(name); value != "" && value != "COPY" && value != "REPLACE" {
+			return refuse("InvalidArgument", "%s must be COPY or REPLACE", name)
 		}
-		m, err = s.Uploads.Assemble(r.Context(), m, pieces, s.condition(r))
 	}
-	if err != nil {
-		return err
-	}
-	if r.settings.Versioning == "Enabled" {
-		w.Header().Set(versionHeader, idOf(m))
-	}
-	return send(w, copied("CopyObjectResult", m))
-}
-
-// sumCopy replaces the checksum in headers if the client asks for another algorithm. Only then does it read the
-// content.
-func (s *Service) sumCopy(ctx context.Context, algorithm string, source es.Metadata, headers map[string]string) error {
-	name := checksumHeader + http.CanonicalHeaderKey(algorithm)
-	if algorithm == "" || headers[name] != "" && headers[checksumTypeHeader] == "FULL_OBJECT" {
-		return nil
-	}
-	content, err := s.Objects.Read(ctx, source, 0, source.Size)
-	if err != nil {
-		return err
-	}
-	defer content.Close() // never fails
-	sum := checksums[http.CanonicalHeaderKey(algorithm)]()
-	if _, err := io.Copy(sum, content); err != nil {
-		return err
-	}
-	maps.DeleteFunc(headers, func(name, _ string) bool { return strings.HasPrefix(name, checksumHeader) })
-	headers[name], headers[checksumTypeHeader] = base64.StdEncoding.EncodeToString(sum.Sum(nil)), "FULL_OBJECT"
 	return nil
-}
-
-// replaces reports whether a header says REPLACE rather than COPY, which is the default.
-func (r *request) replaces(header string) (bool, error) {
-	switch r.Header.Get(header) {
-	case "", "COPY":
-		return false, nil
-	case "REPLACE":
-		return true, nil
-	}
-	return false, refuse("InvalidArgument", "%s must be COPY or REPLACE", header)
 }
 
 type copyResult struct {
 	XMLName            xml.Name
 	ETag, LastModified string
-	completedChecksums
+	checksum
 }
 
 func copied(name string, m es.Metadata) copyResult {
-	return copyResult{xml.Name{Space: namespace, Local: name}, etag(m), modified(m).Format(timeFormat), checksumsOf(m)}
+	return copyResult{xml.Name{Space: namespace, Local: name}, etag(m), modified(m).Format(timeFormat), checksumOf(m)}
 }

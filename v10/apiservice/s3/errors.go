@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"strings"
 
 	"gostore/chapter10/apiservice/signature"
 	"gostore/chapter10/es"
@@ -26,37 +27,36 @@ func refuse(code, format string, args ...any) error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
+func hasCode(err error, code string) bool {
+	refused, is := errors.AsType[*Error](err)
+	return is && refused.Code == code
+}
+
 func errOtherHash() error {
 	return refuse("XAmzContentSHA256Mismatch", "the content has another hash than X-Amz-Content-Sha256 says")
 }
 
-// statuses by error code. All other codes have the status 400.
+// statuses by error code. Other codes have the status 404 if they say that something is missing, and otherwise 400.
 //
 //nolint:gochecknoglobals // never changes
 var statuses = map[string]int{
-	"AccessDenied":                   http.StatusForbidden,
-	"BucketAlreadyExists":            http.StatusConflict,
-	"BucketAlreadyOwnedByYou":        http.StatusConflict,
-	"BucketNotEmpty":                 http.StatusConflict,
-	"InsufficientStorage":            http.StatusInsufficientStorage,
-	"InternalError":                  http.StatusInternalServerError,
-	"InvalidAccessKeyId":             http.StatusForbidden,
-	"InvalidPartNumber":              http.StatusRequestedRangeNotSatisfiable,
-	"InvalidRange":                   http.StatusRequestedRangeNotSatisfiable,
-	"MethodNotAllowed":               http.StatusMethodNotAllowed,
-	"MissingContentLength":           http.StatusLengthRequired,
-	"NoSuchBucket":                   http.StatusNotFound,
-	"NoSuchKey":                      http.StatusNotFound,
-	"NoSuchTagSet":                   http.StatusNotFound,
-	"NoSuchUpload":                   http.StatusNotFound,
-	"NoSuchVersion":                  http.StatusNotFound,
-	"NotImplemented":                 http.StatusNotImplemented,
-	"PreconditionFailed":             http.StatusPreconditionFailed,
-	"RequestTimeTooSkewed":           http.StatusForbidden,
-	"ServiceUnavailable":             http.StatusServiceUnavailable,
-	"SignatureDoesNotMatch":          http.StatusForbidden,
-	"ConditionalRequestConflict":     http.StatusConflict,
-	"ServerSideEncryptionNotAllowed": http.StatusNotImplemented,
+	"AccessDenied":               http.StatusForbidden,
+	"BucketAlreadyExists":        http.StatusConflict,
+	"BucketAlreadyOwnedByYou":    http.StatusConflict,
+	"BucketNotEmpty":             http.StatusConflict,
+	"InsufficientStorage":        http.StatusInsufficientStorage,
+	"InternalError":              http.StatusInternalServerError,
+	"InvalidAccessKeyId":         http.StatusForbidden,
+	"InvalidPartNumber":          http.StatusRequestedRangeNotSatisfiable,
+	"InvalidRange":               http.StatusRequestedRangeNotSatisfiable,
+	"MethodNotAllowed":           http.StatusMethodNotAllowed,
+	"MissingContentLength":       http.StatusLengthRequired,
+	"NotImplemented":             http.StatusNotImplemented,
+	"PreconditionFailed":         http.StatusPreconditionFailed,
+	"RequestTimeTooSkewed":       http.StatusForbidden,
+	"ServiceUnavailable":         http.StatusServiceUnavailable,
+	"SignatureDoesNotMatch":      http.StatusForbidden,
+	"ConditionalRequestConflict": http.StatusConflict,
 }
 
 // codes by status, for errors of other packages.
@@ -93,6 +93,9 @@ func asError(err error) (refused *Error, status int) {
 	if status, known := statuses[refused.Code]; known {
 		return refused, status
 	}
+	if strings.HasPrefix(refused.Code, "NoSuch") || strings.HasSuffix(refused.Code, "NotFoundError") {
+		return refused, http.StatusNotFound
+	}
 	return refused, http.StatusBadRequest
 }
 
@@ -128,6 +131,14 @@ func document(v any) string {
 		panic(err) // a mistake in a type of this package
 	}
 	return xml.Header + string(text)
+}
+
+// noContent responds with 204 unless there is an error.
+func noContent(w http.ResponseWriter, err error) error {
+	if err == nil {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return err
 }
 
 func send(w http.ResponseWriter, v any) error {

@@ -3,7 +3,7 @@ package s3
 import (
 	"context"
 	"encoding/xml"
-	"errors"
+	"iter"
 	"math"
 	"net/http"
 	"net/url"
@@ -18,32 +18,30 @@ import (
 // maxKeys is the largest number of keys in one response.
 const maxKeys = 1000
 
-// refresher lets concurrent listings share one refresh of the index.
-type refresher struct {
+// shared lets concurrent requests share one call to Elasticsearch, such as a refresh of the index.
+type shared[T any] struct {
 	mu   sync.Mutex
-	next *refresh
+	next func() (T, error)
+
+	running sync.Mutex
 }
 
-type refresh struct {
-	once sync.Once
-	err  error
-}
-
-// do waits for a refresh that begins after the call.
-func (f *refresher) do(ctx context.Context, metadata *es.Client) error {
-	f.mu.Lock()
-	if f.next == nil {
-		f.next = &refresh{}
+// do returns the result of a call of f, or of another request's f, that begins after do was called.
+func (s *shared[T]) do(f func() (T, error)) (T, error) {
+	s.mu.Lock()
+	if s.next == nil {
+		s.next = sync.OnceValues(func() (T, error) {
+			s.running.Lock() // meanwhile other requests join this call
+			defer s.running.Unlock()
+			s.mu.Lock()
+			s.next = nil // later requests need another one
+			s.mu.Unlock()
+			return f()
+		})
 	}
-	mine := f.next
-	f.mu.Unlock()
-	mine.once.Do(func() {
-		f.mu.Lock()
-		f.next = nil // later calls need another refresh
-		f.mu.Unlock()
-		mine.err = metadata.Show(context.WithoutCancel(ctx))
-	})
-	return mine.err
+	call := s.next
+	s.mu.Unlock()
+	return call()
 }
 
 // listing has the parameters that all lists of keys have in common. Keys are sorted by their bytes in UTF-8.
@@ -55,6 +53,9 @@ type listing struct {
 
 func (r *request) listing(limitName string) (l listing, err error) {
 	l = listing{bucket: r.bucket, prefix: r.query.Get("prefix"), delimiter: r.query.Get("delimiter")}
+	if !isText(l.prefix) || !isText(l.delimiter) {
+		return l, refuse("InvalidArgument", "the prefix or the delimiter is not UTF-8, or has a NUL character")
+	}
 	switch r.query.Get("encoding-type") {
 	case "":
 	case "url":
@@ -108,28 +109,54 @@ func (s *Service) list(ctx context.Context, l listing, after es.Position, all bo
 	if l.limit == 0 {
 		return nil, false, nil
 	}
-	for {
-		again := false // query again from another position
-		for v, err := range s.versions(ctx, l.bucket+"/"+l.prefix, after) {
-			if err != nil {
-				return nil, false, err
-			}
-			if !all && (!v.isLatest || isMarker(v.Metadata)) {
-				continue
-			}
-			key := strings.TrimPrefix(v.Name, l.bucket+"/")
-			folder := l.folder(key)
-			if len(items) == l.limit {
-				return items, true, nil
-			}
-			items = append(items, item{v, folder})
-			if folder != "" {
-				after, again = l.after(folder, true), true
-				break
-			}
+	for v, err := range s.versions(ctx, l.bucket+"/"+l.prefix, &after) {
+		if err != nil {
+			return nil, false, err
 		}
-		if !again {
-			return items, false, nil
+		if !all && (!v.isLatest || isMarker(v.Metadata)) {
+			continue
+		}
+		if len(items) == l.limit {
+			return items, true, nil
+		}
+		key, _, _ := strings.Cut(v.key(l.bucket), idSeparator) // the ID of an upload has no folders
+		folder := l.folder(key)
+		if items = append(items, item{v, folder}); folder != "" {
+			after = l.after(folder, true)
+		}
+	}
+	return items, false, nil
+}
+
+// pageSize is the number of versions per request to Elasticsearch.
+const pageSize = 500
+
+// all returns the versions of all names with a prefix, including hidden ones. They are sorted by name, and the newest
+// version of a name comes first. all starts after a position, and the caller may move that position to a later name at
+// any time. all then skips ahead within the page that it has read, and asks again only at the end of the page.
+func (s *Service) all(ctx context.Context, prefix string, after *es.Position) iter.Seq2[es.Metadata, error] {
+	return func(yield func(es.Metadata, error) bool) {
+		after.Name = strings.ToValidUTF8(after.Name, "\uFFFD") // as in JSON, or Elasticsearch would disagree about the order
+		if after.Name < prefix {
+			*after = es.Position{Name: prefix, Version: math.MaxInt64}
+		}
+		for {
+			page, end, err := s.Metadata.Page(ctx, prefix, *after, pageSize)
+			if err != nil {
+				yield(es.Metadata{}, err)
+				return
+			}
+			for _, m := range page {
+				if m.Name >= after.Name && !yield(m, nil) {
+					return
+				}
+			}
+			if end == nil {
+				return
+			}
+			if end.Name >= after.Name {
+				*after = *end
+			}
 		}
 	}
 }
@@ -164,7 +191,7 @@ type objectList struct {
 
 	KeyCount              *int   // only in ListObjectsV2
 	StartAfter            string `xml:",omitempty"`
-	ContinuationToken     string `xml:",omitempty"`
+	ContinuationToken     *string
 	NextContinuationToken string `xml:",omitempty"`
 }
 
@@ -184,11 +211,11 @@ func (s *Service) listObjects(w http.ResponseWriter, r *request) error {
 		result.StartAfter = l.show(marker)
 		if token := r.query.Get("continuation-token"); r.query.Has("continuation-token") {
 			last, err := url.QueryUnescape(token)
-			if err != nil || token == "" {
+			if err != nil {
 				return refuse("InvalidArgument", "the continuation token is not one of ours")
 			}
 			marker = max(marker, last)
-			result.ContinuationToken = token
+			result.ContinuationToken = &token
 		}
 	}
 	if err := s.refreshed(r.Context()); err != nil {
@@ -243,10 +270,10 @@ func (e entry) key(bucket string) string { return strings.TrimPrefix(e.Name, buc
 func (r *request) owner() *owner { return &owner{r.settings.Owner, r.settings.Owner} }
 
 func (r *request) content(l listing, e entry) content {
-	algorithm, kind := checksumOf(e.Metadata)
+	algorithm, kind := algorithmOf(e.Metadata)
 	return content{
 		Key: l.show(e.key(r.bucket)), LastModified: modified(e.Metadata).Format(timeFormat), ETag: etag(e.Metadata),
-		Size: e.Size, StorageClass: "STANDARD", ChecksumAlgorithm: algorithm, ChecksumType: kind,
+		Size: e.Size, StorageClass: "STANDARD", ChecksumAlgorithm: strings.ToUpper(algorithm), ChecksumType: kind,
 	}
 }
 
@@ -263,99 +290,18 @@ func etag(m es.Metadata) string {
 	return `"` + sum.Hex()[:32] + `-1"`
 }
 
-type version struct {
-	XMLName   xml.Name
-	VersionId string
-	IsLatest  bool
-	content
-}
-
-type marker struct {
-	XMLName      xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ DeleteMarker"`
-	Key          string
-	VersionId    string
-	IsLatest     bool
-	LastModified string
-	Owner        *owner
-}
-
-// version returns the XML element for a version or a delete marker in a list.
-func (r *request) version(l listing, e entry) any {
-	if isMarker(e.Metadata) {
-		return marker{
-			Key: l.show(e.key(r.bucket)), VersionId: idOf(e.Metadata), IsLatest: e.isLatest, Owner: r.owner(),
-			LastModified: modified(e.Metadata).Format(timeFormat),
-		}
-	}
-	c := r.content(l, e)
-	c.Owner = r.owner()
-	name := xml.Name{Space: namespace, Local: "Version"}
-	return version{XMLName: name, VersionId: idOf(e.Metadata), IsLatest: e.isLatest, content: c}
-}
-
-func (s *Service) listVersions(w http.ResponseWriter, r *request) error {
-	var result struct {
-		XMLName             xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListVersionsResult"`
-		Name                string
-		Prefix              string
-		KeyMarker           string
-		VersionIdMarker     string
-		NextKeyMarker       string `xml:",omitempty"`
-		NextVersionIdMarker string `xml:",omitempty"`
-		Delimiter           string `xml:",omitempty"`
-		EncodingType        string `xml:",omitempty"`
-		MaxKeys             int
-		IsTruncated         bool
-		Versions            []any
-		CommonPrefixes      []folder
-	}
-	l, err := r.listing("max-keys")
-	if err != nil {
-		return err
-	}
-	keyMarker, idMarker := r.query.Get("key-marker"), r.query.Get("version-id-marker")
-	start := l.start(keyMarker)
-	if idMarker != "" {
-		m, err := s.version(r.Context(), r.bucket+"/"+keyMarker, idMarker)
-		var refused *Error
-		if err != nil && !errors.As(err, &refused) {
-			return err
-		}
-		start.Version = m.Version
-	}
-	if err := s.refreshed(r.Context()); err != nil {
-		return err
-	}
-	items, more, err := s.list(r.Context(), l, start, true)
-	if err != nil {
-		return err
-	}
-	result.Name, result.Prefix, result.Delimiter = r.bucket, l.show(l.prefix), l.show(l.delimiter)
-	result.KeyMarker, result.VersionIdMarker = l.show(keyMarker), idMarker
-	result.EncodingType, result.MaxKeys, result.IsTruncated = r.query.Get("encoding-type"), l.limit, more
-	for _, i := range items {
-		result.NextKeyMarker, result.NextVersionIdMarker = l.show(i.folder), ""
-		if i.folder != "" {
-			result.CommonPrefixes = append(result.CommonPrefixes, folder{l.show(i.folder)})
-			continue
-		}
-		result.Versions = append(result.Versions, r.version(l, i.entry))
-		result.NextKeyMarker, result.NextVersionIdMarker = l.show(i.key(r.bucket)), idOf(i.Metadata)
-	}
-	if !more {
-		result.NextKeyMarker, result.NextVersionIdMarker = "", ""
-	}
-	return send(w, result)
-}
-
 // number returns a numeric query parameter. limit is both the maximum and the default.
 func (r *request) number(name string, limit int) (int, error) {
-	if !r.query.Has(name) || r.query.Get(name) == "" {
+	return number(name, r.query.Get(name), limit)
+}
+
+func number(name, text string, limit int) (int, error) {
+	if text == "" {
 		return limit, nil
 	}
-	n, err := strconv.ParseUint(r.query.Get(name), 10, 31)
+	n, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
-		return 0, refuse("InvalidArgument", "%s=%.40s is not a number from 0 to 2147483647", name, r.query.Get(name))
+		return 0, refuse("InvalidArgument", "%s=%.40s is not a number from 0 to 2147483647", name, text)
 	}
 	return min(int(n), limit), nil
 }

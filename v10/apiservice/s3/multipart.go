@@ -6,14 +6,12 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
-	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/apiservice/signature"
 	"gostore/chapter10/es"
 )
@@ -22,6 +20,8 @@ import (
 //
 //	␀uploads/BUCKET/KEY␀␀ID   the upload: no content, and the headers of the future object
 //	␀parts/ID/00001           a part
+//
+// BUCKET is the bucket's name followed by its ID, so an upload does not survive its bucket.
 //
 // So parts are as safe as any other object. Completing the upload adds a version that lists the pieces of all parts.
 // No client can use these names, because neither API accepts a NUL (␀) in a name, a bucket or a key.
@@ -33,10 +33,13 @@ const (
 	maxParts    = 10_000
 	minPart     = 5 << 20 // bytes, except for the last one
 	partsHeader = "X-Amz-Mp-Parts"
+	idHeader    = "X-Amz-Mp-Id" // of the upload that has added a version
 )
 
-func uploadName(bucket, key, id string) string {
-	return uploadsPrefix + bucket + "/" + key + idSeparator + id
+func uploadsOf(name string, b bucket) string { return uploadsPrefix + name + b.ID }
+
+func (r *request) uploadName(id string) string {
+	return uploadsOf(r.bucket, r.settings) + "/" + r.key + idSeparator + id
 }
 
 func partName(id string, number int) string { return fmt.Sprintf("%s%s/%05d", partsPrefix, id, number) }
@@ -55,8 +58,13 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 		w.Header().Set("X-Amz-Checksum-Algorithm", algorithm)
 		w.Header().Set(checksumTypeHeader, kind)
 	}
-	id := fmt.Sprintf("%016x%s", time.Now().UnixNano(), strings.ToLower(rand.Text())) // sorts by time of creation
-	m.Name = uploadName(r.bucket, r.key, id)
+	latest, err := s.Metadata.Latest(r.Context(), r.name())
+	if err != nil && !errors.Is(err, es.ErrNotFound) {
+		return err
+	}
+	// IDs sort by the time of creation. The version number at the end is for result.
+	id := fmt.Sprintf("%016x%s.%d", time.Now().UnixNano(), strings.ToLower(rand.Text()), latest.Version)
+	m.Name = r.uploadName(id)
 	m.Headers[versionHeader], m.Headers[markerHeader] = nullID, "true"
 	if _, err := s.Metadata.Add(r.Context(), m); err != nil {
 		return err
@@ -70,7 +78,7 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 // upload returns the upload with the request's uploadId.
 func (s *Service) upload(r *request) (m es.Metadata, id string, err error) {
 	id = r.query.Get("uploadId")
-	m, err = s.newest(r.Context(), uploadName(r.bucket, r.key, id))
+	m, err = s.newest(r.Context(), r.uploadName(id))
 	if errors.Is(err, es.ErrNotFound) || id == "" {
 		err = refuse("NoSuchUpload", "there is no such upload: it may have been completed or aborted")
 	}
@@ -148,7 +156,7 @@ func (s *Service) parts(ctx context.Context, id string) (map[int]es.Metadata, er
 	}
 	parts := map[int]es.Metadata{}
 	prefix := partsPrefix + id + "/"
-	for v, err := range s.versions(ctx, prefix, es.Position{}) {
+	for v, err := range s.versions(ctx, prefix, &es.Position{}) {
 		if err != nil {
 			return nil, err
 		}
@@ -161,161 +169,18 @@ func (s *Service) parts(ctx context.Context, id string) (map[int]es.Metadata, er
 	return parts, nil
 }
 
-// completed is a part in the client's request to complete an upload.
-type completed struct {
-	PartNumber int
-	ETag       string
-	completedChecksums
-}
-
-func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
-	var body struct {
-		Parts []completed `xml:"Part"`
-	}
-	if err := r.decode(&body); err != nil {
-		return err
-	}
-	if _, _, err := checksumIn(r.Header); err != nil {
-		return err
-	}
-	upload, id, err := s.upload(r)
-	if err != nil {
-		if m, unknown := s.result(r); unknown == nil { // the client did not get the first response
-			return r.sendCompleted(w, m)
-		}
-		return err
-	}
-	stored, err := s.parts(r.Context(), id)
-	if err != nil {
-		return err
-	}
-	parts, err := selectParts(body.Parts, stored)
-	if err != nil {
-		return err
-	}
-	m := es.Metadata{Name: r.name(), Headers: maps.Clone(upload.Headers), Meta: upload.Meta}
-	delete(m.Headers, markerHeader)
-	if r.settings.Versioning == "Enabled" {
-		delete(m.Headers, versionHeader)
-	}
-	if err := sumParts(m.Headers, parts); err != nil {
-		return err
-	}
-	if err := checkWhole(r.Header, m.Headers); err != nil {
-		return err
-	}
-	if want := r.Header.Get("X-Amz-Mp-Object-Size"); want != "" && want != strconv.FormatInt(sizeOf(parts), 10) {
-		return refuse("InvalidRequest", "the parts have %d bytes, not %s", sizeOf(parts), want)
-	}
-	pieces, err := s.concatenate(r.Context(), parts)
-	if err != nil {
-		return err
-	}
-	m.Size = sizeOf(parts)
-	if m, err = s.Uploads.Assemble(r.Context(), m, pieces, s.condition(r)); err != nil {
-		return err
-	}
-	if err := s.endUpload(r, id, m.Version); err != nil {
-		return err
-	}
-	return r.sendCompleted(w, m)
-}
-
-func (r *request) sendCompleted(w http.ResponseWriter, m es.Metadata) error {
-	if r.settings.Versioning == "Enabled" {
-		w.Header().Set(versionHeader, idOf(m))
-	}
-	return send(w, struct {
-		XMLName                     xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ CompleteMultipartUploadResult"`
-		Location, Bucket, Key, ETag string
-		completedChecksums
-	}{Location: r.location(), Bucket: r.bucket, Key: r.key, ETag: etag(m), completedChecksums: checksumsOf(m)})
-}
-
-// selectParts returns the stored parts that a client has listed.
-func selectParts(named []completed, stored map[int]es.Metadata) (parts []es.Metadata, err error) {
-	if len(named) == 0 {
-		return nil, refuse("MalformedXML", "there is no part")
-	}
-	for i, p := range named {
-		m, found := stored[p.PartNumber]
-		switch {
-		case p.PartNumber == 0 || p.ETag == "":
-			return nil, refuse("MalformedXML", "every part needs a PartNumber and an ETag")
-		case p.PartNumber < 0 || p.PartNumber > maxParts:
-			return nil, refuse("InvalidArgument", "PartNumber %d is not from 1 to %d", p.PartNumber, maxParts)
-		case i > 0 && p.PartNumber <= named[i-1].PartNumber:
-			return nil, refuse("InvalidPartOrder", "part %d comes after part %d", p.PartNumber, named[i-1].PartNumber)
-		case !found, strings.Trim(p.ETag, `"`) != strings.Trim(etag(m), `"`):
-			return nil, refuse("InvalidPart", "there is no part %d with the ETag %.80s", p.PartNumber, p.ETag)
-		case !p.agreesWith(checksumsOf(m)):
-			return nil, refuse("InvalidPart", "part %d has another checksum", p.PartNumber)
-		case i < len(named)-1 && m.Size < minPart:
-			return nil, refuse("EntityTooSmall", "part %d has %d bytes: all but the last need %d", p.PartNumber, m.Size, minPart)
-		}
-		parts = append(parts, m)
-	}
-	return parts, nil
-}
-
-func sizeOf(parts []es.Metadata) (size int64) {
-	for _, p := range parts {
-		size += p.Size
-	}
-	return size
-}
-
-// concatenate returns the pieces of all parts, in order.
-func (s *Service) concatenate(ctx context.Context, parts []es.Metadata) (pieces []objects.Piece, err error) {
-	var offset int64
-	for _, part := range parts {
-		list, err := s.Objects.Pieces(ctx, part)
-		if err != nil {
-			return nil, err
-		}
-		for _, p := range list {
-			p.Offset += offset
-			pieces = append(pieces, p)
-		}
-		offset += part.Size
-	}
-	return pieces, nil
-}
-
-// resultHeader contains the version number of a completed upload.
-const resultHeader = "X-Amz-Result"
-
-// endUpload ends an upload and records its version, or 0 if it was aborted. Maintenance removes the parts later.
-func (s *Service) endUpload(r *request, id string, version int64) error {
-	_, err := s.Metadata.Add(r.Context(), es.Metadata{
-		Name:    uploadName(r.bucket, r.key, id),
-		Headers: map[string]string{versionHeader: nullID, resultHeader: strconv.FormatInt(version, 10)},
-	})
+// endUpload ends the upload with this name. Maintenance removes the parts later.
+func (s *Service) endUpload(ctx context.Context, name string) error {
+	_, err := s.Metadata.Add(ctx, es.Metadata{Name: name, Headers: map[string]string{versionHeader: nullID}})
 	return err
-}
-
-// result returns the version that a completed upload has added.
-func (s *Service) result(r *request) (es.Metadata, error) {
-	ended, err := s.Metadata.Latest(r.Context(), uploadName(r.bucket, r.key, r.query.Get("uploadId")))
-	if err != nil {
-		return ended, err
-	}
-	number, err := strconv.ParseInt(ended.Headers[resultHeader], 10, 64)
-	if err != nil || number == 0 {
-		return ended, es.ErrNotFound
-	}
-	return s.Metadata.Version(r.Context(), r.name(), number)
 }
 
 func (s *Service) abortUpload(w http.ResponseWriter, r *request) error {
-	_, id, err := s.upload(r)
+	upload, _, err := s.upload(r)
 	if err == nil {
-		err = s.endUpload(r, id, 0)
+		err = s.endUpload(r.Context(), upload.Name)
 	}
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return err
+	return noContent(w, err)
 }
 
 func (s *Service) listParts(w http.ResponseWriter, r *request) error {
@@ -323,7 +188,7 @@ func (s *Service) listParts(w http.ResponseWriter, r *request) error {
 		PartNumber         int
 		LastModified, ETag string
 		Size               int64
-		completedChecksums
+		checksum
 	}
 	var result struct {
 		XMLName               xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListPartsResult"`
@@ -372,7 +237,7 @@ func (s *Service) listParts(w http.ResponseWriter, r *request) error {
 		}
 		result.NextPartNumberMarker = number
 		result.Parts = append(result.Parts,
-			part{number, modified(m).Format(timeFormat), etag(m), m.Size, checksumsOf(m)})
+			part{number, modified(m).Format(timeFormat), etag(m), m.Size, checksumOf(m)})
 	}
 	return send(w, result)
 }
@@ -402,7 +267,7 @@ func (s *Service) listUploads(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	l.bucket = uploadsPrefix + r.bucket
+	l.bucket = uploadsOf(r.bucket, r.settings)
 	key, id := r.query.Get("key-marker"), r.query.Get("upload-id-marker")
 	start := l.start(key)
 	switch {

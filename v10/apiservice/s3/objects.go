@@ -1,12 +1,13 @@
 package s3
 
 import (
+	"cmp"
 	"context"
-	"encoding/xml"
 	"errors"
 	"io"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,25 +27,40 @@ func now() string { return time.Now().UTC().Format(http.TimeFormat) }
 // modified returns when a version was stored, or the start of 1970 if that is unknown.
 func modified(m es.Metadata) time.Time {
 	at, err := http.ParseTime(m.Headers["Last-Modified"])
-	if err != nil {
-		return time.Unix(0, 0).UTC()
+	if err != nil { // stored through the native API
+		at = time.UnixMilli(m.Time).Truncate(time.Second)
 	}
 	return at.UTC()
+}
+
+// storageClass matches the classes of S3. The store treats all of them like STANDARD.
+var storageClass = regexp.MustCompile(
+	`^(STANDARD(_IA)?|REDUCED_REDUNDANCY|ONEZONE_IA|INTELLIGENT_TIERING|GLACIER(_IR)?|DEEP_ARCHIVE|)$`)
+
+// checkPromises refuses headers that ask for more than the store does. If it ignored them, the client would rely on a
+// protection that its object does not have.
+func checkPromises(header http.Header) error {
+	for name := range header {
+		switch {
+		case strings.HasPrefix(name, "X-Amz-Server-Side-Encryption"):
+			return refuse("NotImplemented", "objects are not encrypted: %s is not supported", name)
+		case strings.HasPrefix(name, "X-Amz-Object-Lock-") && header.Get(name) != "OFF":
+			return refuse("InvalidRequest", "the bucket has no object lock: %s is not supported", name)
+		case name == "X-Amz-Storage-Class" && !storageClass.MatchString(header.Get(name)):
+			return refuse("InvalidStorageClass", "there is no storage class %.80q", header.Get(name))
+		}
+	}
+	return nil
 }
 
 // described returns the version that a request adds, without its size, hash and number.
 func (r *request) described() (m es.Metadata, err error) {
 	m.Name = r.name()
-	for _, name := range []string{"X-Amz-Server-Side-Encryption", "X-Amz-Server-Side-Encryption-Customer-Algorithm"} {
-		if r.Header.Get(name) != "" {
-			return m, refuse("NotImplemented", "objects are not encrypted: %s is not supported", name)
-		}
+	if err := checkPromises(r.Header); err != nil {
+		return m, err
 	}
 	if m.Headers, err = objects.Describing(r.Header); err != nil {
 		return m, err
-	}
-	if m.Headers == nil {
-		m.Headers = map[string]string{}
 	}
 	encodings := strings.FieldsFunc(m.Headers["Content-Encoding"], func(c rune) bool { return c == ',' || c == ' ' })
 	encodings = slices.DeleteFunc(encodings, func(e string) bool { return e == "aws-chunked" }) // of the body only
@@ -77,9 +93,9 @@ func userMeta(header http.Header) (map[string]string, error) {
 			size += len(key) + len(meta[key])
 		}
 	}
-	if size > maxMeta {
-		return nil, refuse("MetadataTooLarge", "the object's own metadata has %d bytes, at most %d are allowed", size,
-			maxMeta)
+	if size > maxMeta || len(meta) > objects.MaxMetaHeaders {
+		return nil, refuse("MetadataTooLarge", "%d headers %s* with %d bytes: at most %d headers with %d bytes are allowed",
+			len(meta), metaPrefix, size, objects.MaxMetaHeaders, maxMeta)
 	}
 	return meta, nil
 }
@@ -98,6 +114,9 @@ func (s *Service) putObject(w http.ResponseWriter, r *request) error {
 	}
 	m, err = s.store(w, r, m, allows)
 	if err != nil {
+		return err
+	}
+	if err := s.confirm(r, m); err != nil {
 		return err
 	}
 	r.showStored(w, m)
@@ -163,13 +182,18 @@ func (r *request) showVersion(w http.ResponseWriter, m es.Metadata) {
 	}
 }
 
+// showAdded is showVersion for a version that the request has added.
+func (r *request) showAdded(w http.ResponseWriter, m es.Metadata) {
+	if r.settings.Versioning == "Enabled" {
+		w.Header().Set(versionHeader, idOf(m))
+	}
+}
+
 // showStored sets the headers of the response to a PUT.
 func (r *request) showStored(w http.ResponseWriter, m es.Metadata) {
 	w.Header().Set("ETag", etag(m))
 	w.Header().Set("X-Amz-Object-Size", strconv.FormatInt(m.Size, 10))
-	if r.settings.Versioning == "Enabled" {
-		w.Header().Set(versionHeader, idOf(m))
-	}
+	r.showAdded(w, m)
 	showChecksum(w, m)
 }
 
@@ -207,21 +231,11 @@ func (s *Service) getObject(w http.ResponseWriter, r *request) (err error) {
 	header.Set("Last-Modified", modified(m).Format(http.TimeFormat))
 	header.Set("ETag", etag(m))
 	r.showVersion(w, m)
-	if tags := m.Headers[taggingHeader]; tags != "" {
-		header.Set("X-Amz-Tagging-Count", strconv.Itoa(strings.Count(tags, "&")+1))
-	}
-	isAll := part == 0 || m.Headers[partsHeader] == ""
-	isWhole := isAll && r.Header.Get("Range") == "" && objects.Precondition(r.Header, withETag(m)) == nil
-	if r.Header.Get("X-Amz-Checksum-Mode") == "ENABLED" && isWhole { // clients compare it with the body
-		showChecksum(w, m)
-	}
-	if err := r.replaceHeaders(header); err != nil {
+	if err := cmp.Or(r.replaceHeaders(header), s.showTagCount(w, r, m), r.selectPart(w, m, part)); err != nil {
 		return err
 	}
-	if part > 0 {
-		if err := r.selectPart(w, m, part); err != nil {
-			return err
-		}
+	if err := s.showChecksumOfBody(w, r, m, part); err != nil {
+		return err
 	}
 	if r.Method == http.MethodHead {
 		return objects.Head(w, r.Request, withETag(m))
@@ -261,74 +275,10 @@ func (s *Service) condition(r *request) claims.Condition {
 	if len(r.Header.Values("If-Match"))+len(r.Header.Values("If-None-Match")) == 0 {
 		return nil
 	}
-	match, noneMatch := r.Header.Get("If-Match"), r.Header.Get("If-None-Match")
 	return func(newest es.Metadata) error {
-		switch {
-		case noneMatch != "" && (noneMatch != "*" || match != ""):
-			return refuse("NotImplemented", "a write can have the condition If-Match or If-None-Match: *, no other")
-		case newest.Hash == "" && match != "":
+		if newest.Hash == "" && r.Header.Get("If-Match") != "" {
 			return es.ErrNotFound
 		}
 		return objects.Precondition(r.Header, withETag(newest))
 	}
-}
-
-// attributes returns the names of the attributes that a request asks for.
-func (r *request) attributes() (wanted []string, err error) {
-	known := []string{"ETag", "Checksum", "ObjectParts", "StorageClass", "ObjectSize"}
-	for name := range strings.SplitSeq(strings.Join(r.Header.Values("X-Amz-Object-Attributes"), ","), ",") {
-		name = strings.TrimSpace(name)
-		switch {
-		case name == "":
-			return nil, refuse("InvalidRequest", "the header X-Amz-Object-Attributes must name the attributes")
-		case !slices.Contains(known, name):
-			return nil, refuse("InvalidArgument", "%.80q is not the name of an attribute", name)
-		}
-		wanted = append(wanted, name)
-	}
-	return wanted, nil
-}
-
-// getAttributes returns the ETag, checksum, parts and size of an object.
-func (s *Service) getAttributes(w http.ResponseWriter, r *request) error {
-	wanted, err := r.attributes()
-	if err != nil {
-		return err
-	}
-	m, err := s.wanted(w, r)
-	if err != nil {
-		return err
-	}
-	type parts struct{ PartsCount int }
-	var result struct {
-		XMLName      xml.Name            `xml:"http://s3.amazonaws.com/doc/2006-03-01/ GetObjectAttributesResponse"`
-		ETag         string              `xml:",omitempty"`
-		Checksum     *completedChecksums `xml:",omitempty"`
-		ObjectParts  *parts              `xml:",omitempty"`
-		StorageClass string              `xml:",omitempty"`
-		ObjectSize   *int64              `xml:",omitempty"`
-	}
-	for _, name := range wanted {
-		switch name {
-		case "ETag":
-			result.ETag = strings.Trim(etag(m), `"`)
-		case "Checksum":
-			if sums := checksumsOf(m); sums.ChecksumType != "" {
-				result.Checksum = &sums
-			}
-		case "ObjectParts":
-			_, count, isMultipart := strings.Cut(strings.Trim(etag(m), `"`), "-")
-			if isMultipart && m.Headers[partsHeader] != "" {
-				n, _ := strconv.Atoi(count) // written by sumParts
-				result.ObjectParts = &parts{n}
-			}
-		case "StorageClass":
-			result.StorageClass = "STANDARD"
-		case "ObjectSize":
-			result.ObjectSize = &m.Size
-		}
-	}
-	r.showVersion(w, m)
-	w.Header().Set("Last-Modified", modified(m).Format(http.TimeFormat))
-	return send(w, result)
 }

@@ -6,11 +6,14 @@
 package s3
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"gostore/chapter10/apiservice/accounts"
 	"gostore/chapter10/apiservice/claims"
@@ -30,7 +33,7 @@ type Service struct {
 	Accounts *accounts.File
 
 	buckets  buckets
-	refresh  refresher
+	refresh  shared[struct{}]
 	handlers map[string]operation
 }
 
@@ -45,6 +48,7 @@ type access int
 
 const (
 	read   access = iota // reads a bucket
+	public               // like read, but needs no account if the bucket is public and the request has no versionId
 	write                // changes a bucket
 	anyone               // needs an account, but no bucket
 )
@@ -55,7 +59,7 @@ func (s *Service) operations() map[string]operation {
 		"GET /": {"ListBuckets", anyone, s.listBuckets},
 
 		"PUT /bucket":            {"CreateBucket", write, s.createBucket},
-		"HEAD /bucket":           {"HeadBucket", read, s.headBucket},
+		"HEAD /bucket":           {"HeadBucket", public, s.headBucket},
 		"DELETE /bucket":         {"DeleteBucket", write, s.deleteBucket},
 		"GET /bucket?location":   {"GetBucketLocation", read, s.getLocation},
 		"GET /bucket?versioning": {"GetBucketVersioning", read, s.getVersioning},
@@ -64,13 +68,21 @@ func (s *Service) operations() map[string]operation {
 		"PUT /bucket?tagging":    {"PutBucketTagging", write, s.putBucketTags},
 		"DELETE /bucket?tagging": {"DeleteBucketTagging", write, s.deleteBucketTags},
 
-		"GET /bucket":          {"ListObjects", read, s.listObjects},
+		"GET /bucket?lifecycle":    {"GetBucketLifecycleConfiguration", read, s.getLifecycle},
+		"PUT /bucket?lifecycle":    {"PutBucketLifecycleConfiguration", write, s.putLifecycle},
+		"DELETE /bucket?lifecycle": {"DeleteBucketLifecycle", write, s.deleteLifecycle},
+		"GET /bucket?acl":          {"GetBucketAcl", read, s.getACL},
+		"PUT /bucket?acl":          {"PutBucketAcl", write, s.putACL},
+		"GET /bucket/key?acl":      {"GetObjectAcl", read, s.getACL},
+		"PUT /bucket/key?acl":      {"PutObjectAcl", write, s.putACL},
+
+		"GET /bucket":          {"ListObjects", public, s.listObjects},
 		"GET /bucket?versions": {"ListObjectVersions", read, s.listVersions},
 		"POST /bucket?delete":  {"DeleteObjects", write, s.deleteObjects},
 
 		"PUT /bucket/key":            {"PutObject", write, s.putObject},
-		"GET /bucket/key":            {"GetObject", read, s.getObject},
-		"HEAD /bucket/key":           {"HeadObject", read, s.getObject},
+		"GET /bucket/key":            {"GetObject", public, s.getObject},
+		"HEAD /bucket/key":           {"HeadObject", public, s.getObject},
 		"GET /bucket/key?attributes": {"GetObjectAttributes", read, s.getAttributes},
 		"DELETE /bucket/key":         {"DeleteObject", write, s.deleteObject},
 		"GET /bucket/key?tagging":    {"GetObjectTagging", read, s.getTags},
@@ -97,11 +109,12 @@ var selecting = []string{
 	"tagging", "torrent", "uploadId", "uploads", "versioning", "versions", "website",
 }
 
-// request is a parsed request. authorize sets settings, account and signature.
+// request is a parsed request. authenticate sets account and signature, and authorize sets settings.
 type request struct {
 	*http.Request
 	query       url.Values
 	bucket, key string
+	began       time.Time
 	settings    bucket // of the bucket, or the zero value if it does not exist
 	account     accounts.Account
 	signature   signature.Signature
@@ -122,6 +135,7 @@ func (r *request) location() string {
 // Handler returns a handler for all paths of a server, because in S3 the first segment of each path is a bucket.
 func (s *Service) Handler() http.Handler {
 	s.handlers = s.operations()
+	maps.Copy(s.handlers, unconfigured())
 	s.buckets.metadata = s.Metadata
 	return httpd.Handler(func(w http.ResponseWriter, r *http.Request) error {
 		continueEmpty(w, r)
@@ -131,7 +145,9 @@ func (s *Service) Handler() http.Handler {
 
 func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 	request, err := parse(r)
-	if err != nil {
+	unsigned := s.authenticate(request)
+	httpd.Note(w, "account", cmp.Or(request.account.Key, "-"))
+	if err := cmp.Or(err, unsigned); err != nil {
 		return err
 	}
 	operation, err := s.operation(request)
@@ -156,11 +172,11 @@ func quoteTags(header http.Header) {
 	}
 }
 
-// parse splits a path /BUCKET/KEY. Keys may contain slashes and segments such as "..".
+// parse splits a path /BUCKET/KEY. Keys may contain slashes and segments such as "..". The request is never nil.
 func parse(r *http.Request) (*request, error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return nil, refuse("InvalidArgument", "the query of the URL is malformed: %v", err)
+		return &request{Request: r}, refuse("InvalidArgument", "the query of the URL is malformed: %v", err)
 	}
 	escaped, escapedKey, _ := strings.Cut(strings.TrimPrefix(r.URL.EscapedPath(), "/"), "/")
 	bucket, _ := url.PathUnescape(escaped)
@@ -168,7 +184,7 @@ func parse(r *http.Request) (*request, error) {
 	if err == nil && key != "" {
 		err = checkKey(key)
 	}
-	return &request{Request: r, query: query, bucket: bucket, key: key}, err
+	return &request{Request: r, query: query, bucket: bucket, key: key, began: time.Now()}, err
 }
 
 // operation returns the operation that a request asks for.
@@ -221,44 +237,6 @@ func checkRequest(r *request) error {
 	return nil
 }
 
-// authorize verifies the signature, and checks whether the account may use the bucket.
-func (s *Service) authorize(r *request, o operation) (err error) {
-	secret := func(key string) (string, bool) {
-		account, known := s.Accounts.Find(key)
-		r.account = account
-		return account.Secret, known
-	}
-	if r.signature, err = signature.Verify(r.Request, secret, time.Now()); err != nil {
-		return err
-	}
-	if r.bucket != "" {
-		if r.settings, err = s.buckets.get(r.Context(), r.bucket); err != nil {
-			return err
-		}
-	}
-	isAnonymous := r.signature.AccessKey == ""
-	switch {
-	case o.access != anyone && r.settings.Created.IsZero() && o.name != "CreateBucket":
-		return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
-	case isAnonymous && (o.access != read || !r.settings.Public):
-		return refuse("AccessDenied", "the request is not signed")
-	case o.access == read && !isAnonymous && !r.account.MayRead(r.bucket):
-		return refuse("AccessDenied", "account %s may not read bucket %s", r.account.Key, r.bucket)
-	case o.access == write && !r.account.MayWrite(r.bucket):
-		return refuse("AccessDenied", "account %s may not write to bucket %s", r.account.Key, r.bucket)
-	}
-	return checkOwner(r.Header, "X-Amz-Expected-Bucket-Owner", r.settings)
-}
-
-// checkOwner returns an error if the header with this name is set and does not name the bucket's owner. Somebody else
-// may have created a bucket with the name that the client expects.
-func checkOwner(header http.Header, name string, b bucket) error {
-	if want := header.Get(name); want != "" && want != b.Owner && !b.Created.IsZero() {
-		return refuse("AccessDenied", "the bucket is not of %.80q, as %s says", want, name)
-	}
-	return nil
-}
-
 // maxKey is the longest key, in bytes.
 const maxKey = 1024
 
@@ -266,11 +244,16 @@ func checkKey(key string) error {
 	switch {
 	case len(key) > maxKey:
 		return refuse("KeyTooLongError", "the key has %d bytes, at most %d are allowed", len(key), maxKey)
-	case strings.ToValidUTF8(key, "") != key || strings.ContainsRune(key, 0):
+	case !isText(key):
 		return refuse("InvalidURI", "the key is not UTF-8, or has a NUL character")
 	}
 	return nil
 }
 
+func isText(s string) bool { return utf8.ValidString(s) && !strings.ContainsRune(s, 0) }
+
 // refreshed makes all versions added so far visible to listings.
-func (s *Service) refreshed(ctx context.Context) error { return s.refresh.do(ctx, s.Metadata) }
+func (s *Service) refreshed(ctx context.Context) error {
+	_, err := s.refresh.do(func() (struct{}, error) { return struct{}{}, s.Metadata.Show(context.WithoutCancel(ctx)) })
+	return err
+}

@@ -1,13 +1,15 @@
 package s3
 
 import (
+	"cmp"
 	"encoding/xml"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"gostore/chapter10/es"
 	"gostore/common/hash"
@@ -98,12 +100,50 @@ type laterTags struct {
 	Tags string `json:"tags"`
 }
 
-// tagsOf returns the current tags of a version, and the document to change them in.
-func (s *Service) tagsOf(r *request, m es.Metadata) (string, *es.Document, error) {
-	document := s.Metadata.Document(fmt.Sprintf("tags:%s:%d", hash.Of([]byte(m.Name)).Hex(), m.Version))
+func (s *Service) tagDocument(m es.Metadata) *es.Document {
+	return s.Metadata.Document(fmt.Sprintf("tags:%s:%d", hash.Of([]byte(m.Name)).Hex(), m.Version))
+}
+
+// tagsOf returns the current tags of a version.
+func (s *Service) tagsOf(r *request, m es.Metadata) (string, error) {
 	current := laterTags{m.Headers[taggingHeader]}
-	err := document.Load(r.Context(), &current)
-	return current.Tags, document, err
+	err := s.tagDocument(m).Load(r.Context(), &current)
+	return current.Tags, err
+}
+
+// showTagCount sets the number of a version's current tags, unless the reader has no right to see them. It saves the
+// request for later tags in buckets that have none.
+func (s *Service) showTagCount(w http.ResponseWriter, r *request, m es.Metadata) (err error) {
+	tags := m.Headers[taggingHeader]
+	if !r.settings.Retagged.IsZero() {
+		tags, err = s.tagsOf(r, m)
+	}
+	if tags != "" && r.account.MayRead(r.bucket) {
+		w.Header().Set("X-Amz-Tagging-Count", strconv.Itoa(strings.Count(tags, "&")+1))
+	}
+	return err
+}
+
+// copyTags gives a copy the current tags of its source, unless the request replaces them or has no right to see them.
+func (s *Service) copyTags(from *request, source es.Metadata, headers map[string]string) error {
+	if from.Header.Get(taggingDirective) == "REPLACE" || !from.account.MayRead(from.bucket) {
+		return nil
+	}
+	tags, err := s.tagsOf(from, source)
+	if headers[taggingHeader] = tags; tags == "" {
+		delete(headers, taggingHeader)
+	}
+	return err
+}
+
+// announceLaterTags notes that the bucket has later tags. The first time, it waits until all API services know.
+func (s *Service) announceLaterTags(r *request) (err error) {
+	since := r.settings.Retagged
+	if since.IsZero() {
+		err = s.set(r, func(b *bucket) { since = cmp.Or(b.Retagged, time.Now()); b.Retagged = since })
+	}
+	time.Sleep(min(time.Until(since.Add(bucketsAge)), bucketsAge))
+	return err
 }
 
 func (s *Service) getTags(w http.ResponseWriter, r *request) error {
@@ -112,7 +152,7 @@ func (s *Service) getTags(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	r.showVersion(w, m)
-	text, _, err := s.tagsOf(r, m)
+	text, err := s.tagsOf(r, m)
 	if err != nil {
 		return err
 	}
@@ -132,28 +172,19 @@ func (s *Service) putTags(w http.ResponseWriter, r *request) error {
 }
 
 func (s *Service) deleteTags(w http.ResponseWriter, r *request) error {
-	err := s.changeTags(w, r, "")
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return err
+	return noContent(w, s.changeTags(w, r, ""))
 }
 
 func (s *Service) changeTags(w http.ResponseWriter, r *request, tags string) error {
 	m, err := s.wanted(w, r)
 	r.showVersion(w, m)
-	for err == nil {
-		var document *es.Document
-		if _, document, err = s.tagsOf(r, m); err != nil {
-			return err
-		}
-		err = document.Save(r.Context(), laterTags{tags})
-		if !errors.Is(err, es.ErrConflict) {
-			return err
-		}
-		err = nil
+	if err == nil {
+		err = s.announceLaterTags(r)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return s.tagDocument(m).Overwrite(r.Context(), laterTags{tags})
 }
 
 func (s *Service) getBucketTags(w http.ResponseWriter, r *request) error {
@@ -168,16 +199,9 @@ func (s *Service) putBucketTags(w http.ResponseWriter, r *request) error {
 	if err == nil {
 		err = s.set(r, func(b *bucket) { b.Tags = tags })
 	}
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return err
+	return noContent(w, err)
 }
 
 func (s *Service) deleteBucketTags(w http.ResponseWriter, r *request) error {
-	err := s.set(r, func(b *bucket) { b.Tags = nil })
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return err
+	return noContent(w, s.set(r, func(b *bucket) { b.Tags = nil }))
 }

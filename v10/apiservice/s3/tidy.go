@@ -1,44 +1,89 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"strings"
 	"time"
 
 	"gostore/chapter10/es"
 )
 
-// Tidy removes versions that clients can no longer see: those that were replaced in a bucket without versioning, and
-// the parts of ended uploads. It also ends uploads that have not been used for age.
-func Tidy(ctx context.Context, metadata *es.Client, age time.Duration) error {
-	s := &Service{Metadata: metadata}
-	parts, err := s.uploadsIn(ctx, partsPrefix, func(name string) string { return strings.Split(name, "/")[1] })
+// Janitor does the maintenance that only S3 needs.
+type Janitor struct {
+	s              *Service
+	uploadAge, day time.Duration
+	log            *slog.Logger
+}
+
+// NewJanitor returns a Janitor that ends uploads after they have not been used for uploadAge. day is the length of a
+// day in lifecycle rules.
+func NewJanitor(metadata *es.Client, uploadAge, day time.Duration, log *slog.Logger) *Janitor {
+	return &Janitor{&Service{Metadata: metadata, buckets: buckets{metadata: metadata}}, uploadAge, day, log}
+}
+
+// Tidy applies lifecycle rules and ends old uploads. It then removes versions that clients can no longer see: the parts
+// of ended uploads, and those that were replaced in a bucket without versioning.
+func (j *Janitor) Tidy(ctx context.Context) error {
+	all, _, err := j.s.buckets.all(ctx)
+	if err != nil {
+		return err
+	}
+	var failed error
+	forUploads := map[string]rules{}
+	for name, b := range all {
+		var l lifecycle
+		document := j.s.lifecycleOf(name, b)
+		if err := document.Load(ctx, &l); err != nil {
+			return err // without its rules, the bucket's uploads might end too early
+		}
+		forUploads[uploadsOf(name, b)] = l.Rules
+		if len(l.Rules) > 0 && time.Since(l.Applied).Abs() >= j.day {
+			failed = cmp.Or(failed, j.apply(ctx, name, b, l, document))
+		}
+	}
+	return errors.Join(failed, j.endUploads(ctx, forUploads), j.s.removeHidden(ctx))
+}
+
+// endUploads ends old uploads, and removes the parts of all that have ended. byBucket has the rules by uploadsOf.
+func (j *Janitor) endUploads(ctx context.Context, byBucket map[string]rules) error {
+	parts, err := j.s.uploadsIn(ctx, partsPrefix, func(name string) string { return strings.Split(name, "/")[1] })
 	if err != nil {
 		return err
 	}
 	// An upload is stored before its parts. If it is missing now, it has ended.
-	uploads, err := s.uploadsIn(ctx, uploadsPrefix, func(name string) string { return name })
+	uploads, err := j.s.uploadsIn(ctx, uploadsPrefix, func(name string) string { return name })
 	if err != nil {
 		return err
 	}
 	live := map[string]bool{}
 	for name, begun := range uploads {
-		_, id, _ := strings.Cut(name, idSeparator)
-		if live[id] = time.Since(begun) < age || time.Since(parts[id]) < age; live[id] {
+		object, id, _ := strings.Cut(name, idSeparator)
+		bucket, key, _ := strings.Cut(strings.TrimPrefix(object, uploadsPrefix), "/")
+		r := byBucket[uploadsPrefix+bucket].forUpload(key)
+		if r != nil {
+			live[id] = !j.isOlder(begun, &r.Upload.DaysAfterInitiation)
+		} else {
+			live[id] = time.Since(begun) < j.uploadAge || time.Since(parts[id]) < j.uploadAge
+		}
+		if live[id] {
 			continue
 		}
-		ended := es.Metadata{Name: name, Headers: map[string]string{versionHeader: nullID}}
-		if _, err := metadata.Add(ctx, ended); err != nil {
+		if err := j.s.endUpload(ctx, name); err != nil {
 			return err
+		}
+		if r != nil {
+			j.log.Info("lifecycle: upload aborted", "rule", r.ID, "key", key, "upload", id)
 		}
 	}
 	for id := range parts {
 		if !live[id] {
-			err = errors.Join(err, s.removeAll(ctx, partsPrefix+id+"/"))
+			err = errors.Join(err, j.s.removeEach(ctx, j.s.all(ctx, partsPrefix+id+"/", &es.Position{}), isNull))
 		}
 	}
-	return errors.Join(err, s.removeHidden(ctx))
+	return err
 }
 
 // Replaces reports whether a version replaces an older one of the same name.
@@ -52,7 +97,7 @@ func (s *Service) uploadsIn(ctx context.Context, prefix string, uploadOf func(na
 		return nil, err
 	}
 	last := map[string]time.Time{}
-	for v, err := range s.versions(ctx, prefix, es.Position{}) {
+	for v, err := range s.versions(ctx, prefix, &es.Position{}) {
 		if err != nil {
 			return nil, err
 		}
@@ -63,21 +108,6 @@ func (s *Service) uploadsIn(ctx context.Context, prefix string, uploadOf func(na
 	return last, nil
 }
 
-// removeAll removes all versions of names with a prefix.
-func (s *Service) removeAll(ctx context.Context, prefix string) error {
-	var batch []es.Metadata
-	for m, err := range s.all(ctx, prefix, es.Position{}) {
-		if err == nil && len(batch) == pageSize {
-			batch, err = nil, s.Metadata.RemoveVersions(ctx, batch...)
-		}
-		if err != nil {
-			return err
-		}
-		batch = append(batch, m)
-	}
-	return s.Metadata.RemoveVersions(ctx, batch...)
-}
-
 // removeHidden removes replaced versions "null". It also removes the versions that hide a deleted object, so that
 // listings need not skip its name forever.
 func (s *Service) removeHidden(ctx context.Context) error {
@@ -86,7 +116,7 @@ func (s *Service) removeHidden(ctx context.Context) error {
 	}
 	var history History
 	var replaced, hiding []es.Metadata
-	for m, err := range s.all(ctx, "", es.Position{}) {
+	for m, err := range s.all(ctx, "", &es.Position{}) {
 		if err == nil && len(replaced)+len(hiding) == pageSize {
 			replaced, hiding, err = nil, nil, s.removeBatch(ctx, replaced, hiding)
 		}

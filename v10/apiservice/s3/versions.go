@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"sync"
 	"unicode"
 
 	"gostore/chapter10/es"
@@ -55,7 +54,7 @@ func (s *Service) version(ctx context.Context, name, id string) (es.Metadata, er
 	if id == nullID {
 		return s.nullVersion(ctx, name)
 	}
-	if strings.ContainsFunc(id, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) }) {
+	if strings.ContainsFunc(id, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) && c != '-' }) {
 		return es.Metadata{}, refuse("InvalidArgument", "%.80q is not the ID of a version", id)
 	}
 	number, _ := strconv.ParseInt(id, 10, 64) // 0 if malformed: no version has that number
@@ -134,9 +133,8 @@ type entry struct {
 	isLatest bool
 }
 
-// versions returns the visible versions of all names with a prefix, starting after a position. They are sorted by
-// name, and the newest version of a name comes first.
-func (s *Service) versions(ctx context.Context, prefix string, after es.Position) iter.Seq2[entry, error] {
+// versions is like all, but returns only the visible versions.
+func (s *Service) versions(ctx context.Context, prefix string, after *es.Position) iter.Seq2[entry, error] {
 	return func(yield func(entry, error) bool) {
 		var h History
 		if after.Version > 0 && after.Version < math.MaxInt64 { // it starts between two versions of a name
@@ -156,31 +154,6 @@ func (s *Service) versions(ctx context.Context, prefix string, after es.Position
 			if h.Shows(m) && !yield(entry{m, m.Version == h.latest}, nil) {
 				return
 			}
-		}
-	}
-}
-
-// pageSize is the number of versions per request to Elasticsearch.
-const pageSize = 500
-
-// all returns all versions of all names with a prefix, including hidden ones. See versions for the order.
-func (s *Service) all(ctx context.Context, prefix string, after es.Position) iter.Seq2[es.Metadata, error] {
-	return func(yield func(es.Metadata, error) bool) {
-		if after.Name < prefix {
-			after = es.Position{Name: prefix, Version: math.MaxInt64}
-		}
-		for next := &after; next != nil; {
-			page, end, err := s.Metadata.Page(ctx, prefix, *next, pageSize)
-			if err != nil {
-				yield(es.Metadata{}, err)
-				return
-			}
-			for _, m := range page {
-				if !yield(m, nil) {
-					return
-				}
-			}
-			next = end
 		}
 	}
 }
@@ -217,35 +190,52 @@ func (s *Service) delete(r *request, key, id string) (deleted, error) {
 	if id != "" {
 		return s.deleteVersion(r.Context(), name, key, id)
 	}
-	done := deleted{Key: key}
-	marker := es.Metadata{Name: name, Headers: map[string]string{"Last-Modified": now()}}
-	switch r.settings.Versioning {
-	case "Enabled":
-		marker.Headers[markerHeader] = "true"
-	case "Suspended":
-		marker.Headers[markerHeader], marker.Headers[versionHeader] = "true", nullID
-	default:
-		marker.Headers[versionHeader] = nullID
-		if _, err := s.newest(r.Context(), name); err != nil {
-			if errors.Is(err, es.ErrNotFound) {
-				err = nil // there is nothing to delete
-			}
-			return done, err
-		}
+	done, marker := deleted{Key: key}, newMarker(name, r.settings)
+	if !isMarker(marker) {
+		return done, s.hide(r, marker)
 	}
-	version, err := s.Claims.Add(r.Context(), marker, s.condition(r))
-	if marker.Headers[markerHeader] != "" {
-		marker.Version = version
-		done.DeleteMarker, done.DeleteMarkerVersionId = true, idOf(marker)
+	var err error
+	if marker.Version, err = s.Claims.Add(r.Context(), marker, s.condition(r)); err != nil {
+		return done, err
 	}
-	return done, err
+	done.DeleteMarker, done.DeleteMarkerVersionId = true, idOf(marker)
+	return done, s.confirm(r, marker)
 }
+
+// newMarker returns the version that deletes an object. In a bucket without versioning it is not visible.
+func newMarker(name string, b bucket) es.Metadata {
+	m := es.Metadata{Name: name, Headers: map[string]string{"Last-Modified": now()}}
+	if b.Versioning != "" {
+		m.Headers[markerHeader] = "true"
+	}
+	if b.Versioning != "Enabled" {
+		m.Headers[versionHeader] = nullID
+	}
+	return m
+}
+
+// hide deletes an object in a bucket without versioning.
+func (s *Service) hide(r *request, marker es.Metadata) error {
+	newest, err := s.newest(r.Context(), marker.Name)
+	switch {
+	case err == nil:
+		marker.Version, err = s.Claims.Add(r.Context(), marker, s.condition(r))
+	case errors.Is(err, es.ErrNotFound): // an earlier request may have failed before the last step
+		marker.Version, err = newest.Version, nil
+	}
+	if err != nil {
+		return err
+	}
+	return s.removeOlder(r.Context(), marker, isNative)
+}
+
+// isNative reports whether the native API has added a version. It has a number as its ID, so nothing replaces it.
+func isNative(m es.Metadata) bool { return m.Headers["Last-Modified"] == "" && !isNull(m) }
 
 func (s *Service) deleteVersion(ctx context.Context, name, key, id string) (deleted, error) {
 	done := deleted{Key: key, VersionId: id}
 	m, err := s.version(ctx, name, id)
-	var refused *Error
-	if errors.As(err, &refused) && refused.Code == "NoSuchVersion" {
+	if hasCode(err, "NoSuchVersion") {
 		return done, nil
 	}
 	if err != nil {
@@ -254,36 +244,43 @@ func (s *Service) deleteVersion(ctx context.Context, name, key, id string) (dele
 	if isMarker(m) {
 		done.DeleteMarker, done.DeleteMarkerVersionId = true, id
 	}
-	if isNull(m) {
-		if err := s.removeReplaced(ctx, m); err != nil {
-			return done, err
-		}
-	}
-	return done, s.Metadata.RemoveVersions(ctx, m)
+	return done, s.remove(ctx, m)
 }
 
-// removeReplaced removes the versions "null" that m has replaced. They must be gone before m is removed, or one of them
-// would reappear. One request for all would not do, because Elasticsearch may carry out only a part of it.
-func (s *Service) removeReplaced(ctx context.Context, m es.Metadata) error {
-	var replaced []es.Metadata
-	for older, err := range s.Metadata.Before(ctx, m.Name, m.Version) {
-		if err == nil && len(replaced) == pageSize {
-			replaced, err = nil, s.Metadata.RemoveVersions(ctx, replaced...)
+// remove removes a version for good. The versions "null" that it has replaced must be gone first, or one of them would
+// reappear. One request for all would not do, because Elasticsearch may carry out only a part of it.
+func (s *Service) remove(ctx context.Context, m es.Metadata) error {
+	if isNull(m) {
+		if err := s.removeOlder(ctx, m, isNull); err != nil {
+			return err
+		}
+	}
+	return s.Metadata.RemoveVersions(ctx, m)
+}
+
+// removeOlder removes the matching versions before m.
+func (s *Service) removeOlder(ctx context.Context, m es.Metadata, match func(es.Metadata) bool) error {
+	return s.removeEach(ctx, s.Metadata.Before(ctx, m.Name, m.Version), match)
+}
+
+func (s *Service) removeEach(ctx context.Context, all iter.Seq2[es.Metadata, error],
+	match func(es.Metadata) bool) error {
+	var batch []es.Metadata
+	for m, err := range all {
+		if err == nil && len(batch) == pageSize {
+			batch, err = nil, s.Metadata.RemoveVersions(ctx, batch...)
 		}
 		if err != nil {
 			return err
 		}
-		if isNull(older) {
-			replaced = append(replaced, older)
+		if match(m) {
+			batch = append(batch, m)
 		}
 	}
-	return s.Metadata.RemoveVersions(ctx, replaced...)
+	return s.Metadata.RemoveVersions(ctx, batch...)
 }
 
-const (
-	maxDeleted    = 1000 // objects in one request
-	deletesAtOnce = 16
-)
+const maxDeleted = 1000 // objects in one request
 
 func (s *Service) deleteObjects(w http.ResponseWriter, r *request) error {
 	var body struct {
@@ -303,16 +300,7 @@ func (s *Service) deleteObjects(w http.ResponseWriter, r *request) error {
 		Errors  []failure `xml:"Error"`
 	}
 	all, errs := make([]deleted, len(body.Objects)), make([]error, len(body.Objects))
-	var deleting sync.WaitGroup
-	next := make(chan struct{}, deletesAtOnce)
-	for i, o := range body.Objects {
-		next <- struct{}{}
-		deleting.Go(func() {
-			defer func() { <-next }()
-			all[i], errs[i] = s.delete(r, o.Key, o.VersionId)
-		})
-	}
-	deleting.Wait()
+	concurrently(len(all), func(i int) { all[i], errs[i] = s.delete(r, body.Objects[i].Key, body.Objects[i].VersionId) })
 	for i, o := range body.Objects {
 		switch {
 		case errs[i] != nil:

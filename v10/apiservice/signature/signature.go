@@ -48,7 +48,8 @@ type Signature struct {
 	key   []byte // derived from the secret, for this scope
 }
 
-// Verify checks the signature of a request. It does not read the body, which Payload verifies.
+// Verify checks the signature of a request. It does not read the body, which Payload verifies. The signature covers all
+// headers and query parameters that begin with x-amz-.
 func Verify(r *http.Request, secrets Secrets, now time.Time) (Signature, error) {
 	query := r.URL.Query()
 	switch {
@@ -161,7 +162,7 @@ func newClaim(credential, headers, signature string) (claim, error) {
 // verify computes the signature of the request and compares it with the client's.
 func (c claim) verify(r *http.Request, query url.Values, payload string, secrets Secrets) (Signature, error) {
 	date, _, _ := strings.Cut(c.scope, "/")
-	if !strings.HasPrefix(c.time, date) {
+	if !strings.HasPrefix(c.time, date+"T") { // the key for a date such as 2026 would be valid all year
 		return Signature{}, refuse("AuthorizationHeaderMalformed",
 			"the credential is for %s, but the request has the time %s", date, c.time)
 	}
@@ -172,14 +173,28 @@ func (c claim) verify(r *http.Request, query url.Values, payload string, secrets
 	if !known {
 		return Signature{}, refuse("InvalidAccessKeyId", "there is no access key %.64q", c.accessKey)
 	}
-	request := sha256.Sum256([]byte(canonical(r, query, c.headers, payload)))
 	key := signingKey(secret, c.scope)
-	want := sign(key, algorithm, c.time, c.scope, hex.EncodeToString(request[:]))
-	if !hmac.Equal([]byte(want), []byte(c.signature)) {
+	matches := func(r *http.Request) bool {
+		request := sha256.Sum256([]byte(canonical(r, query, c.headers, payload)))
+		return hmac.Equal([]byte(sign(key, algorithm, c.time, c.scope, hex.EncodeToString(request[:]))), []byte(c.signature))
+	}
+	if !matches(r) && !matches(withPlainSpaces(r)) {
 		return Signature{}, refuse("SignatureDoesNotMatch", "the signature is wrong: check the secret key, "+
 			"and whether a proxy has changed the request. It arrived for host %q", r.Host)
 	}
-	return Signature{AccessKey: c.accessKey, value: want, time: c.time, scope: c.scope, key: key}, nil
+	return Signature{AccessKey: c.accessKey, value: c.signature, time: c.time, scope: c.scope, key: key}, nil
+}
+
+// withPlainSpaces returns a request as aws-cli and mc sign it: they treat tabs and Unicode spaces in headers as
+// ordinary spaces. rclone and the Go SDK do not.
+func withPlainSpaces(r *http.Request) *http.Request {
+	r = r.Clone(r.Context())
+	for _, values := range r.Header {
+		for i, value := range values {
+			values[i] = strings.Join(strings.Fields(value), " ")
+		}
+	}
+	return r
 }
 
 // checkSigned refuses unsigned x-amz- headers. They change what a request does, and a proxy could have added them.
@@ -228,7 +243,8 @@ func headerValue(r *http.Request, name string) string {
 	}
 	var values []string
 	for _, value := range r.Header.Values(name) {
-		values = append(values, strings.Join(strings.Fields(value), " "))
+		words := strings.FieldsFunc(strings.TrimSpace(value), func(c rune) bool { return c == ' ' })
+		values = append(values, strings.Join(words, " "))
 	}
 	return strings.Join(values, ",")
 }

@@ -26,24 +26,30 @@ func verifyV2(r *http.Request, query url.Values, secrets Secrets, now time.Time)
 		return Signature{}, refuse("InvalidAccessKeyId", "there is no access key %.64q", accessKey)
 	}
 	lines := []string{r.Method, r.Header.Get("Content-MD5"), r.Header.Get("Content-Type"), expires}
-	lines = append(lines, amzHeaders(r.Header)...)
-	h := hmac.New(sha1.New, []byte(secret))
-	h.Write([]byte(strings.Join(append(lines, resource(r.URL.Path, query)), "\n")))
-	want := base64.StdEncoding.EncodeToString(h.Sum(nil))
-	if !hmac.Equal([]byte(want), []byte(query.Get("Signature"))) {
+	lines = append(lines, amzHeaders(r.Header, query)...)
+	matches := func(path string) bool {
+		h := hmac.New(sha1.New, []byte(secret))
+		h.Write([]byte(strings.Join(append(lines, resource(path, query)), "\n")))
+		return hmac.Equal([]byte(base64.StdEncoding.EncodeToString(h.Sum(nil))), []byte(query.Get("Signature")))
+	}
+	isBucket := strings.Count(r.URL.Path, "/") == 1 // boto3 sends /bucket, but signs /bucket/
+	if !matches(r.URL.Path) && (!isBucket || !matches(r.URL.Path+"/")) {
 		return Signature{}, refuse("SignatureDoesNotMatch", "the signature of the URL is wrong")
 	}
 	return Signature{AccessKey: accessKey}, nil
 }
 
-func amzHeaders(header http.Header) (lines []string) {
-	for name, values := range header {
-		if name = strings.ToLower(name); strings.HasPrefix(name, "x-amz-") {
-			lines = append(lines, name+":"+strings.Join(values, ","))
+// amzHeaders returns the headers x-amz-*, including those that the client has moved to the query.
+func amzHeaders(header http.Header, query url.Values) (lines []string) {
+	for _, fields := range []map[string][]string{header, query} {
+		for name, values := range fields {
+			if name = strings.ToLower(name); strings.HasPrefix(name, "x-amz-") {
+				lines = append(lines, name+":"+strings.Join(values, ","))
+			}
 		}
 	}
 	slices.Sort(lines)
-	return lines
+	return slices.Compact(lines)
 }
 
 // resource returns the path with the query parameters that the signature covers.
@@ -52,7 +58,8 @@ func resource(path string, query url.Values) string {
 	for name, values := range query {
 		switch name {
 		case "AWSAccessKeyId", "Expires", "Signature":
-		case "acl", "delete", "location", "tagging", "uploads", "versioning", "versions":
+		case "acl", "cors", "delete", "lifecycle", "location", "object-lock", "policy", "replication", "tagging", "uploads",
+			"versioning", "versions", "website":
 			selecting = append(selecting, name)
 		default:
 			if strings.HasPrefix(name, "response-") || name == "partNumber" || name == "uploadId" || name == "versionId" {

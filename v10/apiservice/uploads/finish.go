@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/es"
@@ -61,7 +62,7 @@ func (u *upload) create(ctx context.Context, next es.Record) error {
 		if err != nil {
 			return err
 		}
-		m.Version = last + 1
+		m.Version, m.Time = last+1, time.Now().UnixMilli()
 		if err := m.CheckNumber(); err != nil {
 			return err
 		}

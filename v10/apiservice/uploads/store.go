@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"io"
+	"slices"
 	"time"
 
 	"gostore/chapter10/apiservice/claims"
@@ -21,7 +22,7 @@ func (s *Service) Store(ctx context.Context, m es.Metadata, body io.Reader,
 	if err := s.contents.CheckRoom(m.Size); err != nil {
 		return m, err
 	}
-	u, err := s.begin(ctx, m, allows)
+	u, err := s.begin(ctx, es.Record{Object: &m}, allows)
 	if err != nil {
 		return m, err
 	}
@@ -50,16 +51,13 @@ func (s *Service) Assemble(ctx context.Context, m es.Metadata, pieces []objects.
 		m.Version, err = s.claims.AddVersion(ctx, m, allows)
 		return m, err
 	}
-	u, err := s.begin(ctx, m, allows)
+	u, err := s.begin(ctx, es.Record{Object: &m, Reserved: int64(len(pieces))}, allows)
 	if err != nil {
 		return m, err
 	}
 	defer u.end(ctx)
-	for _, p := range pieces {
-		where := &es.Piece{Offset: p.Offset, Before: u.last.Number}
-		if err := u.add(ctx, es.Record{Hash: p.Hash.String(), Size: p.Size, Piece: where}); err != nil {
-			return m, err
-		}
+	if err := u.addStored(ctx, pieces); err != nil {
+		return m, err
 	}
 	list, size, err := s.contents.PutList(ctx, pieces)
 	if err != nil {
@@ -73,10 +71,28 @@ func (s *Service) Assemble(ctx context.Context, m es.Metadata, pieces []objects.
 	return *u.last.Object, nil
 }
 
+// addStored records pieces that are already stored, under the numbers that record 0 has reserved.
+func (u *upload) addStored(ctx context.Context, pieces []objects.Piece) error {
+	records := make([]es.Record, len(pieces))
+	for i, p := range pieces {
+		records[i] = es.Record{
+			Upload: u.first.Upload, Number: int64(i) + 1, Time: u.first.Time,
+			Hash: p.Hash.String(), Size: p.Size, Piece: &es.Piece{Offset: p.Offset, Before: int64(i)},
+		}
+	}
+	u.last = records[len(records)-1]
+	for some := range slices.Chunk(records, claims.MaxRecords) {
+		if err := u.claims.AddRecords(ctx, some); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // begin creates the first record of an upload.
-func (s *Service) begin(ctx context.Context, m es.Metadata, allows claims.Condition) (*upload, error) {
+func (s *Service) begin(ctx context.Context, first es.Record, allows claims.Condition) (*upload, error) {
 	var id [32]byte
 	_, _ = rand.Read(id[:]) // never fails
-	first := es.Record{Upload: hex.EncodeToString(id[:]), Time: time.Now().UnixMilli(), Object: &m}
+	first.Upload, first.Time = hex.EncodeToString(id[:]), time.Now().UnixMilli()
 	return &upload{s, first, first, sha256.New(), allows}, s.metadata.BeginUpload(ctx, first)
 }

@@ -5,13 +5,17 @@
 //	GET    /maintenance/?after=NAME&n=N                  lists N shards after NAME, one name per line
 //	GET    /maintenance/NAME?rate=R                      verifies a shard, reading R bytes per second
 //	POST   /maintenance/NAME                             claims a shard, and returns for how long
+//	POST   /maintenance/                                 claims all shards of the hashes in the body, and lists them
 //	DELETE /maintenance/NAME?decided=CLOCK&reason=TEXT   removes a shard, or returns 409 if it was in use then
 //
-// The header Bytes is the number of bytes read or removed. The header Encoding is missing if a shard is corrupt.
+// The header Bytes is the number of bytes read or removed. The header Encoding is missing if a shard is corrupt. The
+// header Claimed says for how long the listed shards are claimed.
 package maintenance
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"io"
 	"io/fs"
@@ -23,6 +27,7 @@ import (
 
 	"gostore/chapter10/dataservice/objects"
 	"gostore/chapter10/dataservice/store"
+	"gostore/common/hash"
 	"gostore/common/httpd"
 )
 
@@ -98,6 +103,9 @@ func orNotFound(err error) error {
 }
 
 func (h *handler) claim(w http.ResponseWriter, r *http.Request) error {
+	if r.URL.Path == "/maintenance/" {
+		return h.claimAll(w, r)
+	}
 	name, err := objects.NameOf(r)
 	if err != nil {
 		return err
@@ -107,6 +115,22 @@ func (h *handler) claim(w http.ResponseWriter, r *http.Request) error {
 		return orNotFound(err)
 	}
 	_, err = io.WriteString(w, age.String())
+	return err
+}
+
+// claimAll reads hashes of 32 bytes each.
+func (h *handler) claimAll(w http.ResponseWriter, r *http.Request) error {
+	count := r.ContentLength / sha256.Size
+	if count < 1 || count > maxList || r.ContentLength%sha256.Size != 0 {
+		return httpd.Errorf(http.StatusBadRequest, "the body must be 1 to %d hashes of %d bytes", maxList, sha256.Size)
+	}
+	contents := make([]hash.Hash, count)
+	if err := binary.Read(httpd.NewBody(w, r), binary.BigEndian, contents); err != nil {
+		return err
+	}
+	names, age := h.content.ClaimAll(contents)
+	w.Header().Set("Claimed", age.String())
+	_, err := io.WriteString(w, strings.Join(names, "\n"))
 	return err
 }
 

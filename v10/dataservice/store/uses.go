@@ -105,6 +105,20 @@ func (s *Store) Claim(name string) (time.Duration, error) {
 	return s.uses.age / 2, err
 }
 
+// ClaimAll is Claim for all shards of some contents. It returns the names of those that it could claim.
+func (s *Store) ClaimAll(contents []hash.Hash) (names []string, age time.Duration) {
+	for _, content := range contents {
+		for shard := range rs.Shards {
+			if name := rs.Name(content, shard); s.indexed(name) {
+				if _, err := s.Claim(name); err == nil {
+					names = append(names, name)
+				}
+			}
+		}
+	}
+	return names, s.uses.age / 2
+}
+
 // Remove deletes a shard and returns its size. clock is what Clock returned when the removal was decided. If the shard
 // was in use at that time, the error wraps ErrInUse.
 func (s *Store) Remove(name, clock string) (size int64, err error) {
