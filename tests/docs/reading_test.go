@@ -45,6 +45,12 @@ func TestSizes(t *testing.T) {
 		budget := rowOf(t, "CONTRIBUTING.md", name, 2)
 		assert.LessOrEqual(t, size.Added, budget[0], "%s adds more lines than CONTRIBUTING.md allows", name)
 		assert.LessOrEqual(t, size.Removed, budget[1], "%s removes more lines than CONTRIBUTING.md allows", name)
+		for _, part := range s.Parts {
+			if part.Group != "" {
+				assert.LessOrEqual(t, step.Total(s.Group(part.Group), step.Code).Added,
+					rowOf(t, "CONTRIBUTING.md", part.Group, 1)[0], "%q adds more lines than CONTRIBUTING.md allows", part.Group)
+			}
+		}
 
 		shown := rowOf(t, "docs/README.md", name, 3)
 		assert.Equal(t, shown, rowOf(t, "docs/zh/README.md", name, 3), "%s in docs/zh/README.md", name)

@@ -40,13 +40,3 @@ labs:
         zh: 一个文件夹里可能有一百万个键，而列表里只占一行。排在它们全部之后的第一个名字是什么？
       - en: Increment the last character of the folder. "2026/" ends before "20260", since "0" comes after "/". That name itself has not been listed, so begin before its newest version, math.MaxInt64.
         zh: 把文件夹的最后一个字符加一："/" 的下一个字符是 "0"，所以 "2026/" 里的名字都排在 "20260" 之前。这个名字本身还没有列出，所以要从它最新的版本之前（math.MaxInt64）开始。
-  - title: {en: the checksum of a whole from those of its parts, zh: 由各部分的校验和得到整体的校验和}
-    write: {apiservice/s3: [combine]}
-    test: {apiservice/s3: [TestWholeOfParts]}
-    hints:
-      - en: An object of 5 TiB arrives in parts, perhaps out of order. The client wants the CRC of the whole, and nobody wants to read it all again.
-        zh: 5 TiB 的对象分成许多部分到达，顺序也不一定。客户端要的是整体的 CRC，而谁也不想把全部内容再读一遍。
-      - en: A CRC is linear. The CRC of first and second is that of first followed by as many zeros as second is long, XOR the CRC of second.
-        zh: CRC 是线性的：两段内容合起来的 CRC，等于第一段后面接上与第二段等长的零的 CRC，再与第二段的 CRC 异或。
-      - en: One zero bit shifts the CRC right by one, and XORs the polynomial if a 1 fell out. Write that as the images of the 64 single bits. Applied to itself, the map is that of two zeros, then four, eight, and so on, so 64 steps are enough for any length.
-        zh: 一个零比特使 CRC 右移一位；移出的是 1，就再异或多项式。把这个映射写成 64 个单独比特的像。映射作用于自身，就得到两个零、四个零、八个零……的映射，所以任何长度 64 步就够了。
