@@ -20,7 +20,7 @@ type Metadata struct {
 	Hash    string            `json:"hash"`              // base64 of SHA-256; empty if this version deletes the object
 	Meta    map[string]string `json:"meta,omitempty"`    // set by the user
 	Headers map[string]string `json:"headers,omitempty"` // sent with the PUT, such as Content-Type
-	Time    int64             `json:"time,omitempty"`    // when it was added, in milliseconds since 1970; 0 if unknown
+	Added   int64             `json:"added,omitempty"`   // when, in milliseconds since 1970; 0 if unknown
 
 	// Set only if an upload added this version.
 	Upload string `json:"upload,omitempty"` // the SHA-256 of the upload's ID, which is a secret

@@ -34,7 +34,7 @@ func (c *Claims) Add(ctx context.Context, m es.Metadata, allows Condition) (vers
 		return 0, err
 	}
 	defer unlock()
-	m.Time = time.Now().UnixMilli()
+	m.Added = time.Now().UnixMilli()
 	if allows == nil {
 		return c.metadata.Add(ctx, m)
 	}

@@ -83,8 +83,8 @@ func (j *Janitor) applyTo(ctx context.Context, b bucket, all rules, v entry, new
 
 // added returns when a version was added, or the zero value if an earlier chapter has added it.
 func added(m es.Metadata) time.Time {
-	if m.Time != 0 {
-		return time.UnixMilli(m.Time)
+	if m.Added != 0 {
+		return time.UnixMilli(m.Added)
 	}
 	at, _ := http.ParseTime(m.Headers["Last-Modified"])
 	return at
@@ -113,7 +113,7 @@ func (j *Janitor) expire(ctx context.Context, b bucket, m es.Metadata) (bool, er
 		return false, err
 	}
 	marker := newMarker(m.Name, b)
-	marker.Version, marker.Time = last+1, time.Now().UnixMilli()
+	marker.Version, marker.Added = last+1, time.Now().UnixMilli()
 	switch err = j.s.Metadata.Create(ctx, marker); {
 	case errors.Is(err, es.ErrExists):
 		return false, nil

@@ -28,7 +28,7 @@ func now() string { return time.Now().UTC().Format(http.TimeFormat) }
 func modified(m es.Metadata) time.Time {
 	at, err := http.ParseTime(m.Headers["Last-Modified"])
 	if err != nil { // stored through the native API
-		at = time.UnixMilli(m.Time).Truncate(time.Second)
+		at = time.UnixMilli(m.Added).Truncate(time.Second)
 	}
 	return at.UTC()
 }

@@ -62,7 +62,7 @@ func (u *upload) create(ctx context.Context, next es.Record) error {
 		if err != nil {
 			return err
 		}
-		m.Version, m.Time = last+1, time.Now().UnixMilli()
+		m.Version, m.Added = last+1, time.Now().UnixMilli()
 		if err := m.CheckNumber(); err != nil {
 			return err
 		}

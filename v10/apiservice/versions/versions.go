@@ -53,7 +53,7 @@ func list(metadata *es.Client, w http.ResponseWriter, r *http.Request, name stri
 		if strings.HasPrefix(m.Name, "\x00") { // belongs to a multipart upload, see s3/multipart.go
 			return nil
 		}
-		some, m.Headers, m.Upload, m.Time = true, nil, "", 0 // leave out the headers, which GET and HEAD return
+		some, m.Headers, m.Upload, m.Added = true, nil, "", 0 // leave out the headers, which GET and HEAD return
 		return encoder.Encode(m)
 	})
 	if err == nil && !some && name != "" {
