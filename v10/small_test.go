@@ -93,22 +93,23 @@ func requests(t *testing.T, s *suite.Store, body []byte) map[string]int {
 	return counts
 }
 
-// smallObjectTakesOneRequestAShard counts requests. A PUT takes six, even if the object is stored already. A GET takes
-// one for each data shard with a part of the object. Only an object of more than 1 MiB is located over the broker.
+// smallObjectTakesOneRequestAShard counts requests. A GET takes one for each data shard with a part of the object. A PUT
+// takes two more, even if the object is stored already. Only an object of more than 1 MiB is located over the broker.
 func smallObjectTakesOneRequestAShard(t *testing.T, s *suite.Store) {
 	s = s.Another(t, func(*cluster.Config) {}) // so that its logs are short
 	asked := listen(t, s)
 	for size, gets := range map[int]int{1: 1, 4 << 10: 1, 4<<10 + 1: 2, 10_000: 3, 20_000: 4, suite.Stripe + 1: 4,
 		1 << 20: 4} {
 		suite.Eventually(t, suite.RepairTimeout, func() error { // if a data service is late, other requests are necessary
-			name, body := suite.NewName(), suite.NewBody(max(size, 8))
+			name, body, puts := suite.NewName(), suite.NewBody(max(size, 8)), gets+2
 			for _, step := range []struct {
 				do   func()
 				want map[string]int
 			}{
-				{func() { s.Put(t, name, body) }, map[string]int{"PUT path=/objects": 6}},
-				{func() { s.Put(t, name, body) }, map[string]int{"PUT path=/objects": 12}},
-				{func() { s.RequireObject(t, name, body) }, map[string]int{"PUT path=/objects": 12, "GET path=/objects": gets}},
+				{func() { s.Put(t, name, body) }, map[string]int{"PUT path=/objects": puts}},
+				{func() { s.Put(t, name, body) }, map[string]int{"PUT path=/objects": 2 * puts}},
+				{func() { s.RequireObject(t, name, body) },
+					map[string]int{"PUT path=/objects": 2 * puts, "GET path=/objects": gets}},
 			} {
 				step.do()
 				if err := within(time.Second, func() error { return equal(step.want, requests(t, s, body)) }); err != nil {
@@ -205,6 +206,6 @@ func smallObjectsElsewhere(t *testing.T, s *suite.Store) {
 			require.NoError(t, s.TryPut(t.Context(), api, name, body))
 			require.NoError(t, s.TryGet(t.Context(), api, name, body))
 		}
-		s.RequireLocated(t, body, suite.Shards)
+		s.RequireLocated(t, body, s.ShardCount(body))
 	}
 }

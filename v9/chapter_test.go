@@ -12,6 +12,6 @@ func TestMain(m *testing.M) { suite.Main(m) }
 
 func TestChapter(t *testing.T) {
 	suite.Run(t, 9, slices.Concat(fault.Tests(), fault.ResumeTests(), encodingTests(), scanTests(), smallTests(),
-		largeTests(), fault.MaintenanceTests(), suite.RepairTests(suite.NativeWays),
+		tinyTests(), largeTests(), fault.MaintenanceTests(), suite.RepairTests(suite.NativeWays),
 		suite.StormTests(suite.NativeWays))...)
 }

@@ -4,15 +4,17 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math/bits"
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"slices"
 	"time"
 
 	"gostore/tests/suite"
 )
 
-// corrupt repeatedly picks a random version with six intact shards, damages two of them, and waits until they are
+// corrupt repeatedly picks a random version whose shards are intact, damages two of them, and waits until they are
 // repaired.
 func (l *load) corrupt(ctx context.Context) error {
 	for ctx.Err() == nil {
@@ -42,11 +44,15 @@ func (l *load) randomVersion() (version acked, found bool) {
 	return l.acked[rand.IntN(len(l.acked))], true
 }
 
-// damage damages two shards of a version with six intact ones, and remembers the contents of all six.
+// damage damages two shards of an intact version, and remembers the contents of all.
 func (l *load) damage(version acked) error {
 	files := l.store.ShardFiles(l.body(version))
+	isPadding := func(shard int) bool { return l.store.IsPadding(len(l.body(version)), shard) }
 	var originals [suite.Shards][]byte
 	for i, file := range files {
+		if isPadding(i) {
+			continue
+		}
 		content, err := os.ReadFile(file)
 		if err != nil {
 			return err
@@ -56,8 +62,8 @@ func (l *load) damage(version acked) error {
 	l.mu.Lock()
 	l.originals[version.Hash] = originals
 	l.mu.Unlock()
-	two := pairs()[rand.IntN(len(pairs()))]
-	for _, shard := range two {
+	stored := slices.DeleteFunc(pairs(), func(two [2]int) bool { return slices.ContainsFunc(two[:], isPadding) })
+	for _, shard := range stored[rand.IntN(len(stored))] {
 		list := damages()
 		if err := list[rand.IntN(len(list))].do(files[shard]); err != nil {
 			return err
@@ -93,7 +99,7 @@ func (l *load) checkShards(version acked) error {
 		}
 	}
 	for _, there := range sizes {
-		if there == 1<<suite.Shards-1 {
+		if bits.OnesCount(uint(there)) == l.store.ShardCount(body) {
 			return nil
 		}
 	}

@@ -119,7 +119,7 @@ func (l *load) now() int64 { return time.Since(l.start).Nanoseconds() }
 // put puts a random body and reports whether the store acknowledged it. It is not canceled when the load ends, because
 // its outcome would be unknown.
 func (l *load) put(op porcupine.Operation, api, name string) (acknowledged bool) {
-	body := suite.NewBody(smallest + rand.IntN(largest))
+	body := suite.NewBody(smallest + rand.IntN([]int{largest, largest, suite.Wide}[rand.IntN(3)]))
 	sum := hash.Of(body).String()
 	l.remember(sum, body)
 	got, err := l.store.Do(context.Background(), http.MethodPut, suite.ObjectURL(api, name), body)

@@ -197,7 +197,7 @@ func doubtRemovesNothing(t *testing.T, s *suite.Store) {
 	s.RestartMaintenance(t, "ORPHAN_AGE=300ms") // the pause between two passes
 	bodies := map[string][]byte{}
 	for range 30 {
-		name, body := suite.NewName(), suite.NewBody(1000)
+		name, body := suite.NewName(), suite.NewBody(suite.Wide)
 		s.Put(t, name, body)
 		bodies[name] = body
 	}
@@ -312,7 +312,7 @@ func countShards(t *testing.T, s *suite.Store) (n int) {
 func orphansGoInTheEnd(t *testing.T, s *suite.Store) {
 	other := s
 	s = s.Collected(t, "MAINTENANCE_FORCE=40") // no stub explains these orphans
-	s.Put(t, suite.NewName(), suite.NewBody(10))
+	s.Put(t, suite.NewName(), suite.NewBody(suite.Wide))
 	var orphans [][]byte
 	for range 40 {
 		orphans = append(orphans, s.PutOrphan(t, other))

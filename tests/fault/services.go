@@ -93,7 +93,7 @@ func threeDataServicesDown(t *testing.T, s *suite.Store) {
 func checkRefused(t *testing.T, s *suite.Store, name string) error {
 	t.Helper()
 	start := time.Now()
-	got, err := s.Do(t.Context(), http.MethodPut, suite.ObjectURL(s.API[0], name), suite.NewBody(1000))
+	got, err := s.Do(t.Context(), http.MethodPut, suite.ObjectURL(s.API[0], name), suite.NewBody(suite.Wide))
 	if err != nil {
 		return err
 	}

@@ -161,6 +161,9 @@ func everyByteOfEveryTwoShards(t *testing.T, s *suite.Store) {
 	var working sync.WaitGroup
 	for i, two := range pairs() {
 		o := &small{store: s, two: two, body: suite.NewBody(8)} // shorter random bodies might be equal
+		if s.IsPadding(len(o.body), two[0]) || s.IsPadding(len(o.body), two[1]) {
+			continue
+		}
 		o.name, o.files, o.contents = s.PutShards(t, o.body)
 		working.Go(func() { took[i], errs[i] = o.flipAll(t.Context()) })
 	}
@@ -220,13 +223,7 @@ func (o *small) flipTwo(ctx context.Context, first, second int) (took time.Durat
 		return 0, fmt.Errorf("%s: %w", what, err)
 	}
 	start := time.Now()
-	if versionOf(o.contents[0]) >= 4 && o.two[0] > 0 { // a GET needs only shard 0, a PUT compares all
-		err = o.store.TryPut(ctx, o.store.API[0], o.name, o.body)
-	}
-	if err == nil {
-		err = o.store.AwaitRepair(ctx, o.name, o.body, o.contents)
-	}
-	if err != nil {
+	if err := o.store.AwaitRepair(ctx, o.name, o.body, o.contents); err != nil {
 		return 0, fmt.Errorf("%s: %w", what, err)
 	}
 	o.files = o.store.ShardFiles(o.body)

@@ -97,9 +97,20 @@ func highestVersion(t *testing.T, s *Store) {
 // addDocument adds a version of an object directly to Elasticsearch.
 func (s *Store) addDocument(t *testing.T, name string, version, size int64, hash string) {
 	t.Helper()
+	require.Equal(t, http.StatusCreated, s.putDocument(t, name, version, size, hash))
+}
+
+// SetSize changes the size in the first version of an object.
+func (s *Store) SetSize(t *testing.T, name string, body []byte, size int) {
+	t.Helper()
+	require.Equal(t, http.StatusOK, s.putDocument(t, name, 1, int64(size), hash.Of(body).String()))
+}
+
+func (s *Store) putDocument(t *testing.T, name string, version, size int64, hash string) (status int) {
+	t.Helper()
 	url := fmt.Sprintf("%s/%s/_doc/%s_%d", s.Servers.URLs().Elasticsearch, s.Cluster.Index(), name, version)
 	document := fmt.Appendf(nil, `{"name":%q,"version":%d,"size":%d,"hash":%q}`, name, version, size, hash)
-	require.Equal(t, http.StatusCreated, s.putJSON(t, url, document))
+	return s.putJSON(t, url, document)
 }
 
 // putJSON sends JSON to Elasticsearch and returns the status.

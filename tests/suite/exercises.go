@@ -285,7 +285,7 @@ func onlyMissingShardIsSent(t *testing.T, s *Store) {
 func missingShardIsFoundUnread(t *testing.T, s *Store) {
 	s.restartWith(t, s.Cluster.API, scanInterval)
 	s.AwaitSix(t)
-	body := NewBody(1000)
+	body := NewBody(Wide)
 	_, files, contents := s.PutShards(t, body)
 	require.NoError(t, os.Remove(files[3]))
 	Eventually(t, 10*time.Second, func() error { _, err := os.Stat(files[3]); return err })
@@ -459,7 +459,7 @@ func keepVersionsByAge(t *testing.T, s *Store) {
 // maintenance program to empty it.
 func trashIsEmptiedByHand(t *testing.T, s *Store) {
 	other, s := s, s.Collected(t)
-	s.Put(t, NewName(), NewBody(10))
+	s.Put(t, NewName(), NewBody(Wide))
 	orphan := s.PutOrphan(t, other)
 	s.RequireGone(t, orphan)
 	require.Len(t, s.trash(t), Shards)

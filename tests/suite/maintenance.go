@@ -245,7 +245,7 @@ func orphansGo(t *testing.T, s *Store) {
 		require.NoError(t, hasLine(p, "msg=removed", `reason="no version names it"`))
 	}
 	s.RequireObject(t, second, shared)
-	require.Len(t, s.contentFiles(t, shared), Shards)
+	require.Len(t, s.contentFiles(t, shared), s.ShardCount(shared))
 	s.RequirePatch(t, s.API[1], u, 600_000, 1_000_000)
 	s.AwaitPasses(t, 2)
 	require.Len(t, s.contentFiles(t, u.Body), Shards)
@@ -254,7 +254,7 @@ func orphansGo(t *testing.T, s *Store) {
 // PutOrphan copies the shards of a new object from another store, so that no version names them.
 func (s *Store) PutOrphan(t *testing.T, other *Store) (body []byte) {
 	t.Helper()
-	body = NewBody(1000)
+	body = NewBody(Wide)
 	_, files, contents := other.PutShards(t, body)
 	for i, file := range files {
 		require.NoError(t, os.WriteFile(filepath.Join(s.Cluster.Data[i].Root, "objects", filepath.Base(file)), contents[i],
@@ -362,7 +362,7 @@ func fullDisksAreFreed(t *testing.T, s *Store) {
 // still start in time.
 func clockWasAhead(t *testing.T, s *Store) {
 	s = s.Maintained(t, "SCAN_INTERVAL=1s")
-	s.awaitScans(t, 1)
+	s.AwaitScans(t, 1)
 	require.NoError(t, s.Cluster.Maintenance.Stop())
 	document := s.IndexURL() + "-maintenance/_doc/report"
 	var saved struct {
@@ -375,7 +375,7 @@ func clockWasAhead(t *testing.T, s *Store) {
 	require.Equal(t, http.StatusOK, s.putJSON(t, document, later))
 	require.NoError(t, s.Cluster.Maintenance.Start())
 	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
-	m := s.awaitScans(t, 1)
+	m := s.AwaitScans(t, 1)
 	require.WithinDuration(t, time.Now(), m.ScanBegan, time.Hour)
 }
 
@@ -395,11 +395,11 @@ func uploadsAreFreed(t *testing.T, s *Store) {
 	for _, piece := range [][]byte{ended.Body[:600_000], expired.Body[:600_000], u.Body[:1000]} {
 		s.RequireGone(t, piece)
 	}
-	require.Len(t, s.contentFiles(t, u.Body[:3000]), Shards)
+	require.Len(t, s.contentFiles(t, u.Body[:3000]), s.shardCount(3000))
 	s.AwaitPasses(t, 2)
 	s.RequireObject(t, u.Name, u.Body)
 
-	s.Put(t, u.Name, NewBody(10))
+	s.Put(t, u.Name, NewBody(Wide))
 	Eventually(t, MaintenanceTimeout, func() error {
 		files, err := filepath.Glob(filepath.Join(filepath.Dir(s.Cluster.Data[0].Root), "*", "objects", "*"))
 		if err == nil && len(files) != Shards {

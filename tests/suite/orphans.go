@@ -17,6 +17,7 @@ import (
 func halfIsDeleted(t *testing.T, s *Store) {
 	other, s := s, s.Collected(t, "KEEP_VERSIONS=1")
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // so that one pass sees all deletions
+	s.PutShards(t, NewBody(Wide))                    // every data service joins the store, or it removes nothing
 	kept, gone := map[string][]byte{}, [][]byte{s.PutOrphan(t, other)}
 	for range 10 {
 		name, deleted := NewName(), NewName()
@@ -37,6 +38,7 @@ func halfIsDeleted(t *testing.T, s *Store) {
 func unexpectedOrphansStay(t *testing.T, s *Store) {
 	other, s := s, s.Collected(t, "KEEP_VERSIONS=1")
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // it would remove them one by one
+	s.PutShards(t, NewBody(Wide))                    // every data service joins the store, or it removes nothing
 	var orphans [][]byte
 	for range 10 {
 		orphans = append(orphans, s.PutOrphan(t, other))
@@ -64,7 +66,7 @@ func unexpectedOrphansStay(t *testing.T, s *Store) {
 func orphansAgeBetweenRuns(t *testing.T, s *Store) {
 	other, s := s, s.Maintained(t)
 	// A data service removes nothing before it has joined the store, or while it protects new shards.
-	s.PutShards(t, NewBody(10))
+	s.PutShards(t, NewBody(Wide))
 	s.restartWith(t, s.Cluster.Data, "ORPHAN_AGE=100ms")
 	program := s.Cluster.Maintenance
 	require.NoError(t, program.Stop())

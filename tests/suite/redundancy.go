@@ -80,7 +80,7 @@ func putRepairs(t *testing.T, s *Store) {
 // any GET notices.
 func putRepairsCorruptShards(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	body := NewBody(1000)
+	body := NewBody(Wide)
 	name, files, contents := s.PutShards(t, body)
 	for _, i := range []int{0, 1, 4} {
 		flip(t, files[i], 100)
@@ -141,11 +141,11 @@ func spreadUnread(t *testing.T, s *Store) {
 		s.Put(t, name, body)
 		bodies[name] = body
 	}
-	want := len(hashesIn(t, s.Cluster.Data[2].Root))
+	want := len(s.hashesIn(t, s.Cluster.Data[2].Root))
 	for _, p := range s.Cluster.Data[:2] {
 		require.NoError(t, p.Start())
 		Eventually(t, RepairTimeout, func() error {
-			if have := len(hashesIn(t, p.Root)); have < want {
+			if have := len(s.hashesIn(t, p.Root)); have < want {
 				return fmt.Errorf("%s has shards of %d blobs, want %d", p.Name, have, want)
 			}
 			return nil
@@ -167,15 +167,17 @@ func (s *Store) restartFirstAPI(t *testing.T) {
 	require.NoError(t, api.AwaitHealthy(t.Context()))
 }
 
-// hashesIn returns the hashes of all blobs that have a shard in a STORE_ROOT.
-func hashesIn(t *testing.T, root string) map[string]bool {
+// hashesIn returns the hashes of all blobs with six shards that have one in a STORE_ROOT.
+func (s *Store) hashesIn(t *testing.T, root string) map[string]bool {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(root, "objects", "*.[0-5]"))
 	require.NoError(t, err)
 	hashes := map[string]bool{}
 	for _, file := range files {
 		content, _, _ := strings.Cut(filepath.Base(file), ".")
-		hashes[content] = true
+		if size, err := objectSize(file); err == nil && s.shardCount(size) == Shards {
+			hashes[content] = true
+		}
 	}
 	return hashes
 }

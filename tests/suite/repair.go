@@ -2,6 +2,7 @@ package suite
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -106,7 +107,7 @@ func deadAge(t *testing.T, s *Store) {
 
 	s.restartOnlyMaintenance(t, "DEAD_AGE="+time.Since(*first.DownSince[down.Address]).String())
 	s.requireRedundant(t)
-	require.Len(t, s.contentFiles(t, body), Shards+1)
+	require.Len(t, s.contentFiles(t, body), s.ShardCount(body)+1)
 	require.NoError(t, down.Start())
 	Eventually(t, MaintenanceTimeout, func() error { return s.checkNoSurplus(t) })
 	require.EqualValues(t, 1, s.requireRedundant(t).Scans)
@@ -120,7 +121,7 @@ func fewestFirst(t *testing.T, s *Store) {
 	s.awaitFirstPasses(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop())
 	bodies := slices.Collect(maps.Values(s.putSmall(t, onFive+onFour)))
-	Eventually(t, RepairTimeout, func() error { return s.checkApart(t) })
+	s.RequireApart(t)
 	s.stopAPIServices(t)
 	for i, body := range bodies {
 		require.NoError(t, os.Remove(s.ShardFiles(body)[0]))
@@ -193,7 +194,7 @@ func repairAvoidsRefusal(t *testing.T, s *Store) {
 	})
 	s.awaitFirstPasses(t)
 	s.putSmall(t, 10)
-	Eventually(t, RepairTimeout, func() error { return s.checkApart(t) })
+	s.RequireApart(t)
 	s.stopAPIServices(t)
 	set(func(r *http.Request, _ string) (int, string) {
 		if r.Method == http.MethodPost {
@@ -261,16 +262,20 @@ func (ways Ways) lostPieces(t *testing.T, s *Store) {
 	s.awaitFirstPasses(t)
 	names, owners := ways.storeTwins(t, s)
 	var half, all []string
+	halved := map[string][]string{}
 	for content, files := range s.shardsOnDisk(t) {
 		if owners[content] != nil {
-			half, all = append(half, files[:3]...), append(all, files...)
+			all = append(all, files...)
+		}
+		if owners[content] != nil && len(files) > 3 { // one of three copies would be enough
+			half, halved[content] = append(half, files[:3]...), owners[content]
 		}
 	}
 	putBack := s.takeAway(t, half)
 	s.RestartMaintenance(t, "ORPHAN_AGE=500ms") // the pause between two passes
-	require.False(t, s.awaitLost(t, owners).Redundant)
-	s.requireMaintenanceMetrics(t, fmt.Sprint("lost_contents ", len(owners)),
-		fmt.Sprint(`degraded_contents{holders="fewer"} `, len(owners)))
+	require.False(t, s.awaitLost(t, halved).Redundant)
+	s.requireMaintenanceMetrics(t, fmt.Sprint("lost_contents ", len(halved)),
+		fmt.Sprint(`degraded_contents{holders="fewer"} `, len(halved)))
 	putBack()
 	s.awaitLost(t, nil)
 
@@ -303,7 +308,7 @@ func (ways Ways) storeTwins(t *testing.T, s *Store) (names []string, owners map[
 		}
 	}
 	require.GreaterOrEqual(t, len(owners), 4, "a whole body, two pieces and their list")
-	Eventually(t, RepairTimeout, func() error { return s.checkApart(t) })
+	s.RequireApart(t)
 	return names, owners
 }
 
@@ -360,16 +365,16 @@ func (ways Ways) storeThirty(t *testing.T, s *Store) map[string][]byte {
 		require.NoError(t, err)
 		stored[name] = body
 	}
-	Eventually(t, RepairTimeout, func() error { return s.checkApart(t) })
+	s.RequireApart(t)
 	return stored
 }
 
-// putSmall puts n small objects, even if a data service has just been killed.
+// putSmall puts n small objects of different sizes, even if a data service has just been killed.
 func (s *Store) putSmall(t *testing.T, n int) map[string][]byte {
 	t.Helper()
 	stored := map[string][]byte{}
-	for range n {
-		name, body := NewName(), NewBody(1000)
+	for i := range n {
+		name, body := NewName(), NewBody(Wide-i%4*4096)
 		Eventually(t, recoveryTimeout, func() error { return s.TryPut(t.Context(), s.API[0], name, body) })
 		stored[name] = body
 	}
@@ -470,14 +475,25 @@ func (s *Store) shardsOnDisk(t *testing.T) map[string][]string {
 	return shards
 }
 
-// checkApart returns nil if every content on the disks has six different shards on six disks or more.
+// RequireApart waits until every content on the disks has all its shards, each on a disk of its own.
+func (s *Store) RequireApart(t *testing.T) {
+	t.Helper()
+	Eventually(t, RepairTimeout, func() error { return s.checkApart(t) })
+}
+
 func (s *Store) checkApart(t *testing.T) error {
 	for _, files := range s.shardsOnDisk(t) {
-		numbers, disks := map[string]bool{}, map[string]bool{}
-		for _, file := range files {
-			numbers[filepath.Ext(file)], disks[filepath.Dir(file)] = true, true
+		size, err := objectSize(files[0])
+		if err != nil {
+			return err
 		}
-		if len(numbers) < Shards || len(disks) < Shards {
+		numbers, disks := map[int]bool{}, map[string]bool{}
+		for _, file := range files {
+			if shard := int(file[len(file)-1] - '0'); !s.IsPadding(size, shard) {
+				numbers[shard], disks[filepath.Dir(file)] = true, true
+			}
+		}
+		if n := s.shardCount(size); len(numbers) < n || len(disks) < n {
 			return fmt.Errorf("%d shards on %d disks: %v", len(numbers), len(disks), files)
 		}
 	}
@@ -486,9 +502,25 @@ func (s *Store) checkApart(t *testing.T) error {
 
 func (s *Store) checkNoSurplus(t *testing.T) error {
 	for _, files := range s.shardsOnDisk(t) {
-		if len(files) > Shards {
+		size, err := objectSize(files[0])
+		if err != nil {
+			return err
+		}
+		if len(files) > s.shardCount(size) {
 			return fmt.Errorf("surplus copies among %v", files)
 		}
 	}
 	return nil
+}
+
+// objectSize returns the size in the header of a shard file.
+func objectSize(shard string) (int, error) {
+	f, err := os.Open(shard)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close() // ignore the error: the file was only read
+	var size [8]byte
+	_, err = f.ReadAt(size[:], 12)
+	return int(binary.BigEndian.Uint64(size[:])), err
 }

@@ -44,7 +44,7 @@ func scanRepairs(t *testing.T, s *Store) {
 	frozen := s.Cluster.Data[3]
 	require.NoError(t, frozen.Freeze())
 	before := s.contentFiles(t, body)
-	s.awaitScans(t, 2)
+	s.AwaitScans(t, 2)
 	require.ElementsMatch(t, before, s.contentFiles(t, body))
 	require.NoError(t, frozen.Resume())
 
@@ -54,8 +54,8 @@ func scanRepairs(t *testing.T, s *Store) {
 	Eventually(t, MaintenanceTimeout, func() error { return s.checkShardFiles(body, contents) })
 }
 
-// awaitScans waits for n scans that start after the call.
-func (s *Store) awaitScans(t *testing.T, n int64) Maintenance {
+// AwaitScans waits for n scans that start after the call.
+func (s *Store) AwaitScans(t *testing.T, n int64) Maintenance {
 	t.Helper()
 	begun := int64(-1)
 	return s.AwaitMaintenance(t, func(m Maintenance) error {
@@ -95,7 +95,7 @@ func scanReportsLost(t *testing.T, s *Store) {
 		}
 		m := s.AwaitMaintenance(t, isLost)
 		require.ElementsMatch(t, []Version{{Name: name, Version: 1}, {Name: second, Version: 2}}, m.Lost[0].Versions)
-		require.NoError(t, isLost(s.awaitScans(t, 2)))
+		require.NoError(t, isLost(s.AwaitScans(t, 2)))
 		require.Len(t, s.contentFiles(t, body), Shards-n)
 		for _, file := range files[:n] {
 			require.NoError(t, os.Rename(filepath.Join(filepath.Dir(filepath.Dir(file)), filepath.Base(file)), file))

@@ -23,7 +23,25 @@ const (
 	Shards     = 6
 	DataShards = 4
 	Stripe     = 512 << 10 // bytes of an object
+	Wide       = 16 << 10  // an object of this size has six shards in every chapter
 )
+
+// IsPadding reports whether a shard of an object of size bytes is not stored, because it contains only padding.
+func (s *Store) IsPadding(size, shard int) bool {
+	return skipsPadding().has(s.chapter) && 0 < shard && shard < DataShards && size <= shard*4096
+}
+
+// ShardCount returns how many shards an object has.
+func (s *Store) ShardCount(body []byte) int { return s.shardCount(len(body)) }
+
+func (s *Store) shardCount(size int) (n int) {
+	for shard := range Shards {
+		if !s.IsPadding(size, shard) {
+			n++
+		}
+	}
+	return n
+}
 
 // RepairTimeout is how long a repair may take on a busy machine. Shards that a GET did not need are checked in the
 // background.
@@ -53,7 +71,7 @@ func (s *Store) CheckShards(ctx context.Context, body []byte, want [Shards][]byt
 		return err
 	}
 	places, err := s.Located(ctx, body)
-	if err == nil && len(places) < Shards {
+	if err == nil && len(places) < s.ShardCount(body) {
 		err = fmt.Errorf("%d shards are located", len(places))
 	}
 	return err
@@ -62,6 +80,9 @@ func (s *Store) CheckShards(ctx context.Context, body []byte, want [Shards][]byt
 // checkShardFiles is like CheckShards, but does not locate the shards.
 func (s *Store) checkShardFiles(body []byte, want [Shards][]byte) error {
 	for i, file := range s.ShardFiles(body) {
+		if s.IsPadding(len(body), i) {
+			continue
+		}
 		if file == "" {
 			return fmt.Errorf("shard %d is missing", i)
 		}
@@ -130,9 +151,21 @@ func (s *Store) PutSix(t *testing.T, name string, body []byte) {
 func (s *Store) PutShards(t *testing.T, body []byte) (name string, files [Shards]string, contents [Shards][]byte) {
 	t.Helper()
 	name = NewName()
-	s.PutSix(t, name, body)
+	s.Put(t, name, body)
+	Eventually(t, recoveryTimeout, func() error { // a PUT may return before its last shard is stored
+		places, err := s.Located(t.Context(), body)
+		for shard := range Shards {
+			if err == nil && places[fmt.Sprint(shard)] == "" && !s.IsPadding(len(body), shard) {
+				err = fmt.Errorf("shard %d is not located: %v", shard, places)
+			}
+		}
+		return err
+	})
 	files = s.ShardFiles(body)
 	for i, file := range files {
+		if s.IsPadding(len(body), i) {
+			continue
+		}
 		require.NotEmpty(t, file, "shard %d", i)
 		content, err := os.ReadFile(file)
 		require.NoError(t, err)
@@ -170,7 +203,7 @@ func (s *Store) RequireLocated(t *testing.T, body []byte, n int) (places map[str
 func (s *Store) AwaitSix(t *testing.T) {
 	t.Helper()
 	Eventually(t, 2*recoveryTimeout, func() error {
-		body, holders := NewBody(10), map[string]bool{}
+		body, holders := NewBody(Wide), map[string]bool{}
 		if err := s.TryPut(t.Context(), s.API[0], NewName(), body); err != nil {
 			return err
 		}

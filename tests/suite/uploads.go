@@ -171,7 +171,7 @@ func uploadInPieces(t *testing.T, s *Store) {
 			s.RequirePatch(t, api, u, from, min(from+piece, size))
 		}
 		s.RequireUploaded(t, u)
-		s.RequireLocated(t, u.Body, Shards)
+		s.RequireLocated(t, u.Body, s.ShardCount(u.Body))
 	}
 }
 

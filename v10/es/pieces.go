@@ -9,11 +9,11 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-// Contents returns the hashes that a version is stored under: its own, or those of its pieces and their list. Some may
-// be empty. Only the records of an upload name pieces.
-func (c *Client) Contents(ctx context.Context, m Metadata) (hashes []string, err error) {
+// Contents returns the hashes and sizes that a version is stored under: its own, or those of its pieces and their list.
+// Some hashes may be empty. Only the records of an upload name pieces.
+func (c *Client) Contents(ctx context.Context, m Metadata) ([]Record, error) {
 	if m.Pieces == 0 {
-		return []string{m.Hash}, nil
+		return []Record{{Hash: m.Hash, Size: m.Size}}, nil
 	}
 	for _, field := range []string{"hash", "removedHash"} { // the original of a copy may have been removed
 		lists, err := c.naming(ctx, c.uploads(), field, []string{m.List})
@@ -21,27 +21,22 @@ func (c *Client) Contents(ctx context.Context, m Metadata) (hashes []string, err
 			return nil, err
 		}
 		for _, list := range lists {
-			if hashes, err := c.piecesOf(ctx, list.Upload); err != nil || len(hashes) > 0 {
-				return append(hashes, m.List), err
+			if pieces, err := c.piecesOf(ctx, list.Upload); err != nil || len(pieces) > 0 {
+				return append(pieces, Record{Hash: m.List, Size: m.ListSize()}), err
 			}
 		}
 	}
 	return nil, nil
 }
 
-// piecesOf returns the hashes of the pieces that an upload still protects.
-func (c *Client) piecesOf(ctx context.Context, upload string) (hashes []string, err error) {
+// piecesOf returns the records of the pieces that an upload still protects.
+func (c *Client) piecesOf(ctx context.Context, upload string) ([]Record, error) {
 	_, last, err := c.FirstAndLast(ctx, upload)
 	if err != nil {
 		return nil, err
 	}
 	records, err := c.RecordsUpTo(ctx, last.Upload, last.Number)
-	for _, r := range records {
-		if r.Hash != "" && r.Object == nil {
-			hashes = append(hashes, r.Hash)
-		}
-	}
-	return hashes, err
+	return slices.DeleteFunc(records, func(r Record) bool { return r.Hash == "" || r.Object != nil }), err
 }
 
 // Needing returns up to n versions that need the content with this hash, as a whole, as a piece or as their list of

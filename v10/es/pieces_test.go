@@ -43,12 +43,23 @@ func TestContents(t *testing.T) {
 	m, records := inPieces("x")
 	addRecords(t, c, "x", records...)
 	require.NoError(t, errorOf(c.Refresh(ctx)))
-	hashes, err := c.Contents(ctx, m)
+	requireContents(t, c, m, "a", "b", "a", "list")
+	contents, err := c.Contents(ctx, es.Metadata{Hash: "h", Size: 7})
 	require.NoError(t, err)
-	require.Equal(t, []string{"a", "b", "a", "list"}, hashes)
-	hashes, err = c.Contents(ctx, es.Metadata{Hash: "h"})
+	require.Equal(t, []es.Record{{Hash: "h", Size: 7}}, contents)
+}
+
+// requireContents checks the hashes that a version is stored under, and that each has a size.
+func requireContents(t *testing.T, c *es.Client, m es.Metadata, want ...string) {
+	t.Helper()
+	contents, err := c.Contents(t.Context(), m)
 	require.NoError(t, err)
-	require.Equal(t, []string{"h"}, hashes)
+	var hashes []string
+	for _, r := range contents {
+		hashes = append(hashes, r.Hash)
+		require.Positive(t, r.Size, r.Hash)
+	}
+	require.Equal(t, want, hashes)
 }
 
 // TestNeeding checks which objects the report names for lost content. A wrong size would make intact content look lost.
@@ -92,9 +103,7 @@ func TestCopy(t *testing.T) {
 	require.NoError(t, c.Release(ctx, es.Record{Upload: "x", Number: 4, Hash: "list", Object: &original}))
 	requireNeeding(t, c, "b", 3, copied)
 	requireNeeding(t, c, "list", copied.ListSize(), copied)
-	hashes, err := c.Contents(ctx, copied)
-	require.NoError(t, err)
-	require.Equal(t, []string{"a", "b", "a", "list"}, hashes)
+	requireContents(t, c, copied, "a", "b", "a", "list")
 	require.NoError(t, c.CheckRecords(ctx, map[string]es.Metadata{"list": copied}))
 }
 

@@ -24,7 +24,7 @@ func (c *collector) neededByCopies(ctx context.Context, n int, records []es.Reco
 		return nil, err
 	}
 	named, err := c.metadata.Named(ctx, []string{list})
-	if err != nil || named[list].Hash == "" && c.isGone(ctx, content) {
+	if err != nil || named[list].Hash == "" && c.isGone(ctx, rs.NewObject(records[n-1].Object.ListSize(), content)) {
 		return nil, err
 	}
 	needed := neededByVersion(n, records)
@@ -33,7 +33,7 @@ func (c *collector) neededByCopies(ctx context.Context, n int, records []es.Reco
 }
 
 // isGone reports whether content can be neither read nor claimed. A data service that is down may still have it.
-func (s *scanner) isGone(ctx context.Context, content hash.Hash) bool {
-	held, sure, err := s.locator.Locate(ctx, content.Hex())
-	return err == nil && sure && !s.isWaiting() && held.Known() < rs.DataShards
+func (s *scanner) isGone(ctx context.Context, content rs.Object) bool {
+	held, sure, err := s.locator.Locate(ctx, content)
+	return err == nil && sure && !s.isWaiting() && held.Known() < content.Needed()
 }

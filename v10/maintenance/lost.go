@@ -24,18 +24,19 @@ const (
 // list content that has lost all shards.
 func (s *scanner) findLost(ctx context.Context) error {
 	return s.metadata.Each(ctx, "", func(m es.Metadata) error {
-		hashes, err := s.metadata.Contents(ctx, m)
-		for _, text := range hashes {
-			content, err := hash.Parse(text)
+		records, err := s.metadata.Contents(ctx, m)
+		for _, r := range records {
+			content, err := hash.Parse(r.Hash)
 			if err != nil {
 				continue // this version deletes the object, or its document is damaged
 			}
-			held, _, err := s.locator.Locate(ctx, content.Hex())
+			o := rs.NewObject(r.Size, content)
+			held, _, err := s.locator.Locate(ctx, o)
 			if err := cmp.Or(err, ctx.Err()); err != nil {
 				return err
 			}
-			if held.Known() < rs.DataShards {
-				s.suspectLost(ctx, text)
+			if held.Known() < o.Needed() {
+				s.suspectLost(ctx, r.Hash)
 			}
 			sleep(ctx, locatePause)
 		}
@@ -89,17 +90,18 @@ func (s *scanner) isUnreadable(ctx context.Context, content *lost, size int64) (
 	if err != nil {
 		return false, err
 	}
-	held, sure, err := s.locator.Locate(ctx, sum.Hex())
+	o := rs.NewObject(size, sum)
+	held, sure, err := s.locator.Locate(ctx, o)
 	switch {
 	case err != nil || !sure || s.isWaiting():
 		return false, errUnsure
-	case held.Known() < rs.DataShards:
+	case held.Known() < o.Needed():
 		content.nextRead = time.Time{}
 		return true, nil
 	case time.Now().Before(content.nextRead):
 		return true, nil
 	}
-	err = s.codec.Verify(ctx, rs.NewObject(size, sum), held)
+	err = s.codec.Verify(ctx, o, held)
 	content.nextRead = time.Now().Add(min(time.Duration(size*maxLost/s.rate), 24*60*60) * time.Second)
 	return err != nil, ctx.Err()
 }

@@ -11,7 +11,7 @@ import (
 
 	"gostore/chapter10/apiservice/objectstream"
 	"gostore/chapter10/es"
-	"gostore/common/hash"
+	"gostore/chapter10/rs"
 	"gostore/common/peer"
 )
 
@@ -53,7 +53,7 @@ type collector struct {
 	log          *slog.Logger
 
 	tidy   func(context.Context) error           // applies lifecycle rules, and removes what S3 clients cannot see
-	isGone func(context.Context, hash.Hash) bool // see copies.go
+	isGone func(context.Context, rs.Object) bool // see copies.go
 
 	interval  time.Duration // between two passes
 	uploadAge time.Duration // how long an unused upload is kept

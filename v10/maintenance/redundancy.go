@@ -31,7 +31,7 @@ type restorer struct {
 // census is what a repair pass has found.
 type census struct {
 	redundancy
-	stripes int64                // of the contents on fewer than six data services
+	stripes int64                // of the contents on too few data services
 	jobs    [rs.Shards + 1][]job // by the number of data services that hold the content
 }
 
@@ -106,7 +106,9 @@ func (r *restorer) census(ctx context.Context, addresses []string) (found census
 		away := r.journal.away(page.addresses)
 		for _, c := range page.contents {
 			if version, isNamed := named[c.hash.String()]; isNamed {
-				r.count(ctx, &found, job{c, rs.NewObject(version.StoredSize(), c.hash), page.addresses}, away)
+				o := rs.NewObject(version.StoredSize(), c.hash)
+				c.shards, _ = splitPadding(o, c.shards)
+				r.count(ctx, &found, job{c, o, page.addresses}, away)
 			}
 		}
 	}
@@ -120,11 +122,11 @@ func (r *restorer) census(ctx context.Context, addresses []string) (found census
 
 // count adds content to a census, while away data services may still come back.
 func (r *restorer) count(ctx context.Context, found *census, j job, away int) {
-	held := j.places()
-	if found.Redundant && len(j.shards) < rs.Shards && r.isFalseAlarm(ctx, j) {
+	o, held := j.object, j.places()
+	if found.Redundant && len(j.shards) < o.Stored() && r.isFalseAlarm(ctx, j) {
 		return
 	}
-	holders := held.Holders()
+	holders := held.Holders() + rs.Shards - o.Stored() // padding cannot be lost: two copies are as good as five shards
 	found.Redundant = found.Redundant && holders == rs.Shards
 	switch {
 	case holders == rs.Shards-1:
@@ -134,17 +136,17 @@ func (r *restorer) count(ctx context.Context, found *census, j job, away int) {
 	case holders < rs.DataShards:
 		found.OnFewer++
 	}
-	if held.Known() < rs.DataShards {
+	if held.Known() < o.Needed() {
 		r.suspectLost(ctx, j.hash.String())
 	}
-	if held.Known() < rs.DataShards || r.journal.get().hasLost(j.hash.String()) {
+	if held.Known() < o.Needed() || r.journal.get().hasLost(j.hash.String()) {
 		return // no repair can succeed
 	}
 	if holders < rs.Shards {
 		found.stripes += max(j.object.Stripes(), 1)
 	}
-	isDue := r.bestPlaces(j.object, held, j.candidates) != held && !canWait(held, away)
-	hasSurplus := held.Known() == rs.Shards && len(j.shards) > rs.Shards
+	isDue := r.bestPlaces(j.object, held, j.candidates) != held && !canWait(o, held, away)
+	hasSurplus := held.Known() == o.Stored() && len(j.shards) > o.Stored()
 	if (isDue || hasSurplus) && len(found.jobs[holders]) < maxJobs {
 		found.jobs[holders] = append(found.jobs[holders], j)
 	}
@@ -153,18 +155,18 @@ func (r *restorer) count(ctx context.Context, found *census, j job, away int) {
 // isFalseAlarm reports whether a PUT was still writing the shards when they were listed, or whether they are the
 // remains of a removed object that only its upload still names.
 func (r *restorer) isFalseAlarm(ctx context.Context, j job) bool {
-	if now, _, _ := r.locator.Locate(ctx, j.hash.Hex()); now.Known() >= rs.DataShards {
+	if now, _, _ := r.locator.Locate(ctx, j.object); now.Known() >= j.object.Needed() {
 		// A data service that is shutting down lists nothing, but still replies through the broker.
-		isDown := func(address string) bool { return !slices.Contains(j.candidates, address) }
-		return now.Holders() == rs.Shards && !slices.ContainsFunc(now[:], isDown)
+		isDown := func(address string) bool { return address != "" && !slices.Contains(j.candidates, address) }
+		return now.Holders() == j.object.Stored() && !slices.ContainsFunc(now[:], isDown)
 	}
 	versions, _, err := r.metadata.Needing(ctx, j.hash.String(), 1)
 	return err == nil && len(versions) == 0
 }
 
 // canWait reports whether the data services that are away may bring back all that is missing.
-func canWait(held placement.Places, away int) bool {
-	return held.Holders()+min(rs.Shards-held.Known(), away) == rs.Shards
+func canWait(o rs.Object, held placement.Places, away int) bool {
+	return held.Holders()+min(o.Stored()-held.Known(), away) == o.Stored()
 }
 
 // restore sends a shard to each data service that should have one and has none. If there is more to do than that, it

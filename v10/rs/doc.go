@@ -19,7 +19,7 @@
 // Each block is a quarter of the encoded stripe, rounded up, and zeros pad the data. Blocks of a raw stripe have 128
 // KiB, except in the last stripe, which can be shorter. To save requests, a block has at least 4 KiB, or the whole
 // stripe if that is shorter. So a short stripe fills only the first data blocks, and the others are zeros. An empty
-// object has no stripes.
+// object has no stripes. Shards that are all zeros because the object is so short are not stored; see IsPadding.
 //
 // # The shard file, version 4
 //

@@ -1,6 +1,6 @@
 package rs
 
-// An object is stored as six shards. Any four of them are enough to reconstruct it.
+// An object is stored as six shards. Any four of them are enough to reconstruct it. A tiny object has fewer.
 const (
 	DataShards   = 4
 	ParityShards = 2
@@ -54,11 +54,15 @@ func blockLen(stripe int) int { return max((stripe+DataShards-1)/DataShards, min
 // dataBlocks returns how many data blocks contain more than padding.
 func dataBlocks(stripe int) int { return (stripe + blockLen(stripe) - 1) / blockLen(stripe) }
 
-// Reads reports whether a reader may need a shard. If an object has a single short stripe, some data shards contain
-// only padding, and no reader needs those.
-func (l Layout) Reads(shard int) bool {
-	return l.Stripes() != 1 || shard >= DataShards || shard < dataBlocks(l.StripeLen(0))
-}
+// Needed returns how many shards a read needs. That is four, unless the object has at most 12 KiB: then some data
+// shards contain only padding, and a reader knows them without reading. An empty object counts as one of 1 byte.
+func (l Layout) Needed() int { return dataBlocks(max(l.StripeLen(0), 1)) }
+
+// IsPadding reports whether a shard contains only padding. Such a shard is neither stored nor read.
+func (l Layout) IsPadding(shard int) bool { return l.Needed() <= shard && shard < DataShards }
+
+// Stored returns how many shards are stored: two more than a read needs.
+func (l Layout) Stored() int { return l.Needed() + ParityShards }
 
 // TableSize returns the size in bytes of the table at the end of each shard file.
 func (l Layout) TableSize() int64 { return l.Stripes()*entrySize + ChecksumSize }

@@ -9,11 +9,11 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-// Contents returns the hashes that a version is stored under: its own, or those of its pieces and their list. Some may
-// be empty. Only the records of an upload name pieces.
-func (c *Client) Contents(ctx context.Context, m Metadata) (hashes []string, err error) {
+// Contents returns the hashes and sizes that a version is stored under: its own, or those of its pieces and their list.
+// Some hashes may be empty. Only the records of an upload name pieces.
+func (c *Client) Contents(ctx context.Context, m Metadata) ([]Record, error) {
 	if m.Pieces == 0 {
-		return []string{m.Hash}, nil
+		return []Record{{Hash: m.Hash, Size: m.Size}}, nil
 	}
 	lists, err := c.naming(ctx, c.uploads(), "hash", []string{m.List})
 	if err != nil || len(lists) == 0 {
@@ -23,11 +23,7 @@ func (c *Client) Contents(ctx context.Context, m Metadata) (hashes []string, err
 	if err != nil {
 		return nil, err
 	}
-	records, err := c.RecordsUpTo(ctx, last.Upload, last.Number)
-	for _, r := range records {
-		hashes = append(hashes, r.Hash)
-	}
-	return hashes, err
+	return c.RecordsUpTo(ctx, last.Upload, last.Number)
 }
 
 // Needing returns up to n versions that need the content with this hash, as a whole, as a piece or as their list of

@@ -39,6 +39,18 @@ func (c content) places() (held placement.Places) {
 	return held
 }
 
+// splitPadding separates the shards that count from those that contain only padding, which earlier releases stored.
+func splitPadding(o rs.Object, all []shard) (counting, padding []shard) {
+	for _, s := range all {
+		if o.IsPadding(s.number) {
+			padding = append(padding, s)
+		} else {
+			counting = append(counting, s)
+		}
+	}
+	return counting, padding
+}
+
 // page is a part of the list of all contents.
 type page struct {
 	contents  []content

@@ -43,7 +43,7 @@ type report struct {
 // redundancy is what the latest repair pass has counted.
 type redundancy struct {
 	Redundant     bool      `json:"redundant"` // every shard is on a data service of its own: a disk may be replaced
-	OnFive        int64     `json:"onFive"`    // contents on five data services
+	OnFive        int64     `json:"onFive"`    // contents on five data services; see restorer.count for tiny ones
 	OnFour        int64     `json:"onFour"`
 	OnFewer       int64     `json:"onFewer"`
 	RepairSeconds int64     `json:"repairSeconds"` // an estimate, without the wait for a disk

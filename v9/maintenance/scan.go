@@ -95,8 +95,9 @@ func (s *scanner) readShards(ctx context.Context) error {
 }
 
 // check verifies all copies of an object's shards. It repairs the object if a shard is corrupt, or if a repair would
-// spread the shards over more data services. If every shard is in place, it removes surplus copies.
+// spread the shards over more data services. If every shard is in place, it removes surplus copies and padding.
 func (s *scanner) check(ctx context.Context, o rs.Object, copies []shard) error {
+	copies, padding := splitPadding(o, copies)
 	held, intact, err := s.verify(ctx, o, copies)
 	if err != nil {
 		return err
@@ -105,19 +106,19 @@ func (s *scanner) check(ctx context.Context, o rs.Object, copies []shard) error 
 	if err != nil {
 		return err
 	}
-	mayStay := intact == s.bestPlaces(o, intact, live) || canWait(intact, s.journal.away(live))
+	mayStay := intact == s.bestPlaces(o, intact, live) || canWait(o, intact, s.journal.away(live))
 	if intact.Known() == held.Known() && mayStay {
-		if intact.Known() < rs.Shards {
+		if intact.Known() < o.Stored() {
 			return nil // a data service is down, and will bring back its shards
 		}
-		return s.removeSurplus(ctx, copies, intact)
+		return errors.Join(s.removeSurplus(ctx, copies, intact), s.removePadding(ctx, o, padding, intact))
 	}
 	err = s.repairer.Repair(ctx, o)
-	if errors.Is(err, rs.ErrTooFewShards) && intact.Known() < rs.DataShards { // otherwise it is only unreadable for now
+	if errors.Is(err, rs.ErrTooFewShards) && intact.Known() < o.Needed() { // otherwise it is only unreadable for now
 		s.suspectLost(ctx, hash.Hash(o.Hash()).String())
 	}
 	if err == nil {
-		s.journal.update(func(r *report) { r.Repaired += int64(rs.Shards - intact.Known()) })
+		s.journal.update(func(r *report) { r.Repaired += int64(o.Stored() - intact.Known()) })
 	}
 	return err
 }
@@ -126,7 +127,7 @@ func (s *scanner) check(ctx context.Context, o rs.Object, copies []shard) error 
 func (s *scanner) bestPlaces(o rs.Object, held placement.Places, candidates []string) placement.Places {
 	room, _ := s.dataServices.Choose(o.MaxShardSize(), 0) // after an error, no better place is known
 	room = slices.DeleteFunc(room, func(address string) bool { return !slices.Contains(candidates, address) })
-	return held.Apart(placement.Order(hash.Hash(o.Hash()).Hex(), room))
+	return held.Apart(o.Layout, placement.Order(hash.Hash(o.Hash()).Hex(), room))
 }
 
 // verify asks the data services to verify all copies. held has one copy of each shard. intact has only intact copies
@@ -154,7 +155,7 @@ func (s *scanner) verify(ctx context.Context, o rs.Object, copies []shard) (held
 	}
 	s.journal.update(func(r *report) {
 		r.Corrupt += int64(corrupt)
-		r.Missing += int64(rs.Shards - held.Known())
+		r.Missing += int64(o.Stored() - held.Known())
 	})
 	return held, intact, nil
 }
@@ -163,7 +164,6 @@ func (s *scanner) verify(ctx context.Context, o rs.Object, copies []shard) (held
 // then claims the copy that stays. So if two programs run at once and want to keep different copies, a data service
 // refuses at least one removal.
 func (s *scanner) removeSurplus(ctx context.Context, copies []shard, stay placement.Places) error {
-	const reason = "another data service has it"
 	for _, c := range copies {
 		if c.address == stay[c.number] {
 			continue
@@ -175,15 +175,43 @@ func (s *scanner) removeSurplus(ctx context.Context, copies []shard, stay placem
 		if _, err := s.streams.Claim(ctx, stay[c.number], c.name); err != nil {
 			return err
 		}
-		size, err := s.streams.Remove(ctx, c.address, c.name, clock, reason)
-		if objectstream.IsInUse(err) {
-			continue // stored or claimed recently: a later pass removes it
+		if err := s.remove(ctx, c, clock, "another data service has it"); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// removePadding removes the shards that contain only padding. It first reads the object without them, because only the
+// metadata says that they are padding, and its size might be wrong.
+func (s *scanner) removePadding(ctx context.Context, o rs.Object, padding []shard, intact placement.Places) error {
+	if len(padding) == 0 {
+		return nil
+	}
+	if err := s.codec.Verify(ctx, o, intact); err != nil {
+		return err
+	}
+	for _, c := range padding {
+		clock, err := s.streams.Clock(ctx, c.address)
 		if err != nil {
 			return err
 		}
-		s.log.Info("removed", "name", c.name, "address", c.address, "bytes", size, "reason", reason)
-		s.journal.update(func(r *report) { r.Surplus, r.BytesFreed = r.Surplus+1, r.BytesFreed+size })
+		if err := s.remove(ctx, c, clock, "it contains only padding"); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+func (s *scanner) remove(ctx context.Context, c shard, clock, reason string) error {
+	size, err := s.streams.Remove(ctx, c.address, c.name, clock, reason)
+	if objectstream.IsInUse(err) {
+		return nil // stored or claimed recently: a later pass removes it
+	}
+	if err != nil {
+		return err
+	}
+	s.log.Info("removed", "name", c.name, "address", c.address, "bytes", size, "reason", reason)
+	s.journal.update(func(r *report) { r.Surplus, r.BytesFreed = r.Surplus+1, r.BytesFreed+size })
 	return nil
 }

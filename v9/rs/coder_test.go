@@ -181,7 +181,7 @@ func TestEverySetOfLostShards(t *testing.T) {
 			got, err := decode(c, s, without(files, lost))
 			missing := 0
 			for shard := range Shards {
-				if lost>>shard&1 == 1 && o.Reads(shard) {
+				if lost>>shard&1 == 1 && !o.IsPadding(shard) {
 					missing++
 				}
 			}

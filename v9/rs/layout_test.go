@@ -35,13 +35,14 @@ func TestLayout(t *testing.T) {
 	require.Equal(t, NewLayout(0), NewLayout(-1))
 }
 
-// TestReads checks that a reader needs only the data shards that contain object bytes, and the parity.
-func TestReads(t *testing.T) {
-	for size, want := range map[int64]int{0: 4, 1: 1, 4096: 1, 4097: 2, 8192: 2, 8193: 3, 12288: 3, 12289: 4,
+// TestPadding checks that a reader needs only the data shards that contain object bytes, and the parity.
+func TestPadding(t *testing.T) {
+	for size, want := range map[int64]int{0: 1, 1: 1, 4096: 1, 4097: 2, 8192: 2, 8193: 3, 12288: 3, 12289: 4,
 		StripeSize + 1: 4} {
+		l := NewLayout(size)
+		require.Equal(t, []int{want, want + 2}, []int{l.Needed(), l.Stored()}, "%d bytes", size)
 		for shard := range Shards {
-			require.Equal(t, shard < want || shard >= DataShards, NewLayout(size).Reads(shard), "shard %d of %d bytes", shard,
-				size)
+			require.Equal(t, shard >= want && shard < DataShards, l.IsPadding(shard), "shard %d of %d bytes", shard, size)
 		}
 	}
 }

@@ -24,10 +24,10 @@ labs:
     write: {apiservice/erasure: [Codec.ReadSmall]}
     test: {apiservice/erasure: [TestSmallObjectHasItsHash]}
     hints:
-      - en: Choose four shards whose places are known and not late, request all four files at the same time (wholeFiles), and decode them.
-        zh: 选四个知道位置、而且不慢的分片，同时请求四个文件（wholeFiles），然后解码。
-      - en: A very short object has nothing in some shards (o.Reads). They need no request.
-        zh: 很短的对象在有些分片里没有内容（o.Reads），不用请求它们。
+      - en: Choose shards whose places are known and not late, request their files at the same time (wholeFiles), and decode them.
+        zh: 选出知道位置、而且不慢的分片，同时请求这些文件（wholeFiles），然后解码。
+      - en: o.Needed says how many shards are enough. For a tiny object that is fewer than four.
+        zh: o.Needed 给出需要几个分片。极小的对象用不了四个。
       - en: If anything is wrong, return an error. The regular path then takes over.
         zh: 有任何不对，就返回错误，由常规路径去处理。
   - title: {en: use memory again, zh: 重复使用内存}

@@ -19,15 +19,16 @@ const MaxRecords = 1000
 // AddRecords is AddRecord for many records with content. It takes one request to each data service, and one to
 // Elasticsearch. After an error, any of the records may exist.
 func (c *Claims) AddRecords(ctx context.Context, records []es.Record) (err error) {
-	contents := make([]hash.Hash, len(records))
+	contents, layouts := make([]hash.Hash, len(records)), map[hash.Hash]rs.Layout{}
 	for i, r := range records {
 		if contents[i], err = hash.Parse(r.Hash); err != nil {
 			return err
 		}
+		layouts[contents[i]] = rs.NewLayout(r.Size)
 	}
-	claimed, until := c.claimAll(ctx, contents)
+	claimed, until := c.claimAll(ctx, contents, layouts)
 	for _, content := range contents {
-		if held := claimed[content]; held.Known() < erasure.WriteQuorum || held.Holders() < rs.DataShards {
+		if !erasure.Reaches(claimed[content], erasure.WriteQuorum(layouts[content])) {
 			return httpd.Unavailable("too few shards of %s are left: try again", content)
 		}
 	}
@@ -41,7 +42,7 @@ func (c *Claims) AddRecords(ctx context.Context, records []es.Record) (err error
 
 // claimAll tells all data services to claim the shards that they hold of some contents, so it need not locate them. It
 // returns the claimed shards, and when the first of them loses its protection.
-func (c *Claims) claimAll(ctx context.Context, contents []hash.Hash) (
+func (c *Claims) claimAll(ctx context.Context, contents []hash.Hash, layouts map[hash.Hash]rs.Layout) (
 	claimed map[hash.Hash]placement.Places, until time.Time) {
 	claimed, start := map[hash.Hash]placement.Places{}, time.Now()
 	live, _ := c.live() // if too many are unknown, too few shards are claimed
@@ -59,7 +60,7 @@ func (c *Claims) claimAll(ctx context.Context, contents []hash.Hash) (
 				until = start.Add(age)
 			}
 			for _, name := range names {
-				if content, shard, err := rs.ParseName(name); err == nil {
+				if content, shard, err := rs.ParseName(name); err == nil && !layouts[content].IsPadding(shard) {
 					claimed[content] = claimed[content].Add(address, []int{shard})
 				}
 			}

@@ -6,12 +6,13 @@ import (
 
 	"gostore/chapter10/apiservice/placement"
 	"gostore/chapter10/rs"
+	"gostore/common/hash"
 )
 
 // A foreign shard has valid checksums, but contains the data of another object. Disk errors do not cause that, people
 // do. The object's hash reveals that there is a foreign shard, but not which one it is.
 
-// Genuine returns four shards that decode to an object with the right hash, or none. It reads the object up to
+// Genuine returns up to four shards that decode to an object with the right hash, or none. It reads the object up to
 // fifteen times, leaving out a different pair of shards each time.
 func (c *Codec) Genuine(ctx context.Context, o rs.Object, held placement.Places) placement.Places {
 	for a := range held {
@@ -30,6 +31,8 @@ func (c *Codec) Genuine(ctx context.Context, o rs.Object, held placement.Places)
 func (c *Codec) Verify(ctx context.Context, o rs.Object, held placement.Places) error {
 	reader := c.Open(ctx, o, held)
 	defer reader.Close()
-	_, err := io.Copy(io.Discard, reader)
-	return err
+	if _, err := io.Copy(io.Discard, reader); err != nil {
+		return err
+	}
+	return hash.Check(reader.sum, o.Hash()) // an empty object has no last stripe
 }

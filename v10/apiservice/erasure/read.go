@@ -73,6 +73,9 @@ func (c *Codec) OpenRange(ctx context.Context, o rs.Object, places placement.Pla
 		ctx: ctx, codec: c, object: o, stripe: c.newStripe(o),
 		from: from, to: to, next: from / rs.StripeSize, end: (to + rs.StripeSize - 1) / rs.StripeSize,
 	}
+	if o.Needed() < rs.DataShards { // too few shards to vouch for each other
+		r.sum = sha256.New()
+	}
 	r.add(places)
 	return r
 }
@@ -103,7 +106,7 @@ func (r *Reader) Close() {
 	r.codec.recycle(r.stripe)
 }
 
-// Read implements io.Reader. The error wraps rs.ErrTooFewShards if a stripe has fewer than four usable blocks, and
+// Read implements io.Reader. The error wraps rs.ErrTooFewShards if a stripe has too few usable blocks, and
 // hash.ErrMismatch if the blocks decode to the wrong bytes.
 func (r *Reader) Read(p []byte) (int, error) {
 	if err := r.fill(); err != nil {
@@ -176,7 +179,7 @@ func (r *Reader) load() error {
 	return err
 }
 
-// loadFromHeld reads four intact blocks of the next stripe and computes the missing data blocks.
+// loadFromHeld reads enough intact blocks of the next stripe and computes the missing data blocks.
 func (r *Reader) loadFromHeld() error {
 	if err := r.findTable(); err != nil {
 		return err
@@ -185,7 +188,7 @@ func (r *Reader) loadFromHeld() error {
 	for i := range r.sources {
 		r.sources[i].tried = false
 	}
-	for missing := rs.DataShards; missing > 0; {
+	for missing := r.object.Needed(); missing > 0; {
 		some := r.untried(missing)
 		if len(some) == 0 {
 			break

@@ -51,7 +51,7 @@ func writeGreeting(t *testing.T, body io.Reader, refusing int, method string) (i
 	})
 	codec, o := newTestCodec(t), greetingObject()
 	stripes := codec.Encoded(t.Context(), o, body, placement.Places{})
-	stored, written, err := codec.Write(t.Context(), o, stripes, to, to[:], WriteQuorum)
+	stored, written, err := codec.Write(t.Context(), o, stripes, to, to[:], WriteQuorum(wideObject().Layout))
 	require.EqualValues(t, committed.Load(), written)
 	require.EqualValues(t, committed.Load(), stored.Known())
 	return written, err
@@ -88,16 +88,16 @@ func TestWrongBodyIsNotCommitted(t *testing.T) {
 	require.Zero(t, committed)
 }
 
-// writeSmallGreeting writes to six data services, of which the first few refuse with the given status. Data service n
+// writeSmall writes to six data services, of which the first few refuse with the given status. Data service n
 // protects its shards for n+1 hours.
-func writeSmallGreeting(t *testing.T, refusing, status int) (until time.Time, err error) {
+func writeSmall(t *testing.T, refusing, status int) (until time.Time, err error) {
 	to := serveSix(t, func(service int, w http.ResponseWriter, _ *http.Request) {
 		if service < refusing {
 			w.WriteHeader(status)
 		}
 		_, _ = fmt.Fprintf(w, "%dh", service+1) // the writer notices if it is missing
 	})
-	_, until, err = newTestCodec(t).WriteSmall(t.Context(), greetingObject(), []byte(greeting), to, to[:])
+	_, until, err = newTestCodec(t).WriteSmall(t.Context(), wideObject(), make([]byte, wideObject().Size()), to, to[:])
 	return until, err
 }
 
@@ -105,13 +105,13 @@ func writeSmallGreeting(t *testing.T, refusing, status int) (until time.Time, er
 // first shard loses its protection.
 func TestWriteSmall(t *testing.T) {
 	start := time.Now()
-	until, err := writeSmallGreeting(t, 2, http.StatusInternalServerError)
+	until, err := writeSmall(t, 2, http.StatusInternalServerError)
 	require.NoError(t, err)
 	require.WithinRange(t, until.Add(-3*time.Hour), start, time.Now())
 
-	_, err = writeSmallGreeting(t, 3, http.StatusInternalServerError)
+	_, err = writeSmall(t, 3, http.StatusInternalServerError)
 	require.ErrorContains(t, err, "on 3 data services")
 
-	_, err = writeSmallGreeting(t, 1, http.StatusConflict)
+	_, err = writeSmall(t, 1, http.StatusConflict)
 	require.ErrorIs(t, err, ErrOtherEncoding)
 }

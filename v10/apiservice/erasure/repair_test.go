@@ -23,6 +23,9 @@ type situation struct {
 	during func() // runs during each locate; may be nil
 }
 
+// wideObject returns an object with six shards.
+func wideObject() rs.Object { return rs.NewObject(rs.StripeSize, [32]byte{}) }
+
 func placesOf(letters string) (p placement.Places) {
 	for shard, letter := range letters {
 		p[shard] = string(letter)
@@ -33,13 +36,13 @@ func placesOf(letters string) (p placement.Places) {
 // remembering returns a repairer after a PUT that has stored the shards of an object on the given data services.
 func remembering(stored string) *Repairer {
 	r := NewRepairer(nil, nil, nil, nil, slog.New(slog.DiscardHandler))
-	r.Remember(greetingObject(), placesOf(stored))
+	r.Remember(wideObject(), placesOf(stored))
 	return r
 }
 
 // run runs RunSpread for a while, in a synctest bubble. Repairs fail before they read a shard.
 func (s situation) run(t *testing.T, r *Repairer, while time.Duration) (locates, repairs int) {
-	r.locate = func(context.Context, string) (placement.Places, bool, error) {
+	r.locate = func(context.Context, rs.Object) (placement.Places, bool, error) {
 		locates++
 		if s.during != nil {
 			s.during()
@@ -108,7 +111,7 @@ func TestSpreadForgets(t *testing.T) {
 		}
 
 		r := remembering("abcdab")
-		putAgain := func() { r.Remember(greetingObject(), placesOf("abcde")) }
+		putAgain := func() { r.Remember(wideObject(), placesOf("abcde")) }
 		situation{live: "abcdef", during: putAgain}.run(t, r, time.Second)
 		require.Len(t, r.remembered, 1, "removed, and stored again")
 	})
@@ -119,7 +122,7 @@ func TestRememberIsBounded(t *testing.T) {
 	r := remembering("abcdef")
 	require.Empty(t, r.remembered)
 	for size := range int64(maxRemembered + 1) {
-		r.Remember(rs.NewObject(size, greetingObject().Hash()), placesOf("abcde"))
+		r.Remember(rs.NewObject(rs.StripeSize+size, wideObject().Hash()), placesOf("abcde"))
 	}
 	require.Len(t, r.remembered, maxRemembered)
 }

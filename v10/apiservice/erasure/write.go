@@ -16,9 +16,15 @@ import (
 	"gostore/common/peer"
 )
 
-// WriteQuorum is how many shards must be durable before a PUT is acknowledged: one more than a read needs. They must
-// be on at least four data services.
-const WriteQuorum = rs.DataShards + 1
+// WriteQuorum returns how many shards must be durable before a PUT is acknowledged: one more than a read needs. That is
+// five of six shards, or two of the three copies of a tiny object.
+func WriteQuorum(l rs.Layout) int { return l.Needed() + 1 }
+
+// Reaches reports whether stored has a quorum of shards, on as many data services. Four data services are always
+// enough, so that a PUT works while two of six are down.
+func Reaches(stored placement.Places, quorum int) bool {
+	return stored.Known() >= quorum && stored.Holders() >= min(quorum, rs.DataShards)
+}
 
 // Stripes iterates over the encoded stripes of an object, in order. The caller must stop at the first error.
 type Stripes = iter.Seq2[*rs.Stripe, error]
@@ -59,8 +65,8 @@ func (c *Codec) encode(n int64, body io.Reader, stored *Reader) (*rs.Stripe, err
 // Write sends each shard to its place in to, and skips shards whose place is "". A data service that already has the
 // shard keeps its file. If a data service refuses a shard, another one from order gets it.
 //
-// Write succeeds if at least quorum shards are durable, on at least quorum−1 data services. stored is where they are,
-// and written is how many of them are new. If too few shards arrive in full, Write stores none of them.
+// Write succeeds if the durable shards reach the quorum. stored is where they are, and written is how many of them are
+// new. If too few shards arrive in full, Write stores none of them.
 func (c *Codec) Write(ctx context.Context, o rs.Object, stripes Stripes, to placement.Places, order []string,
 	quorum int) (stored placement.Places, written int, err error) {
 	s, targets := &shardWriters{quorum: quorum}, placement.NewTargets(to, order)
@@ -137,18 +143,18 @@ func (s *shardWriters) results() (stored placement.Places, failed []error) {
 	return stored, failed
 }
 
-// check returns an error unless at least quorum shards are left, on at least quorum−1 data services. The error is a
-// 507 if all failures are due to full disks. Otherwise it is a 503 that asks the client to try again.
+// check returns an error unless the shards that are left reach the quorum. The error is a 507 if all failures are due
+// to full disks. Otherwise it is a 503 that asks the client to try again.
 func (s *shardWriters) check() error {
 	stored, failed := s.results()
-	if stored.Known() >= s.quorum && stored.Holders() >= s.quorum-1 {
+	if Reaches(stored, s.quorum) {
 		return nil
 	}
 	if refused := peer.Refusal(failed); peer.IsFull(refused) {
 		return refused
 	}
 	refusal := httpd.Unavailable("stored %d of %d shards on %d data services, need %d on %d: try again",
-		stored.Known(), rs.Shards, stored.Holders(), s.quorum, s.quorum-1)
+		stored.Known(), len(s.writers), stored.Holders(), s.quorum, min(s.quorum, rs.DataShards))
 	return errors.Join(append([]error{refusal}, failed...)...)
 }
 

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"gostore/chapter10/apiservice/placement"
+	"gostore/chapter10/rs"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -23,7 +24,7 @@ func Handler(l *Locator) http.Handler {
 		if err != nil {
 			return err
 		}
-		places, sure, err := l.Locate(r.Context(), content.Hex())
+		places, sure, err := l.Locate(r.Context(), rs.NewObject(rs.StripeSize, content)) // any shard counts
 		switch {
 		case err != nil:
 			return err

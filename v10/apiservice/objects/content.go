@@ -36,28 +36,38 @@ func NewContents(
 // Put stores content and returns its hash.
 func (c *Contents) Put(ctx context.Context, content []byte) (hash.Hash, error) {
 	sum := hash.Of(content)
-	held, _, err := c.locator.Locate(ctx, sum.Hex())
+	o := rs.NewObject(int64(len(content)), sum)
+	held, _, err := c.locator.Locate(ctx, o)
 	if err != nil {
 		return sum, err
 	}
-	return sum, c.store(ctx, rs.NewObject(int64(len(content)), sum), bytes.NewReader(content), held)
+	return sum, c.store(ctx, o, bytes.NewReader(content), held)
 }
 
 // store reads the whole body even if the content is already stored, because the body returns an error if its hash is
 // wrong. Otherwise a client could send the hash of somebody else's content and then read that content. Equal content is
 // stored once: each shard goes to the data service that already holds it, which then keeps its old file.
 func (c *Contents) store(ctx context.Context, o rs.Object, body io.Reader, held placement.Places) error {
-	room, err := c.dataServices.Choose(o.MaxShardSize(), rs.DataShards)
+	order, err := c.order(o)
 	if err != nil {
 		return err
 	}
-	order := placement.Order(hash.Hash(o.Hash()).Hex(), room)
 	stripes := c.codec.Encoded(ctx, o, body, held)
-	stored, _, err := c.codec.Write(ctx, o, stripes, held.Spread(order), order, erasure.WriteQuorum)
+	stored, _, err := c.codec.Write(ctx, o, stripes, held.Spread(o.Layout, order), order, erasure.WriteQuorum(o.Layout))
 	if err == nil {
 		c.repairer.Remember(o, stored)
 	}
 	return err
+}
+
+// order returns the data services that may store an object, best first. Even a tiny object needs four live ones, so
+// that a store accepts either every size or none.
+func (c *Contents) order(o rs.Object) ([]string, error) {
+	room, err := c.dataServices.Choose(o.MaxShardSize(), rs.DataShards)
+	if err == nil && len(room) < rs.DataShards {
+		err = httpd.Unavailable("%d data services are alive, need %d: try again", len(room), rs.DataShards)
+	}
+	return placement.Order(hash.Hash(o.Hash()).Hex(), room), err
 }
 
 // CheckRoom returns an error if the disks have no room for an object of size bytes. A large object has many pieces,
@@ -78,7 +88,7 @@ func (c *Contents) CheckRoom(size int64) error {
 // Open returns a reader for the byte range [from, to) of o. It reads the first stripe at once, so most errors occur
 // before the response starts. The caller must close the reader.
 func (c *Contents) Open(ctx context.Context, o rs.Object, from, to int64) (io.ReadCloser, error) {
-	search := c.locator.Search(hash.Hash(o.Hash()).Hex())
+	search := c.locator.Search(o)
 	held, err := search(ctx)
 	if err != nil {
 		return nil, err

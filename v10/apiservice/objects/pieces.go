@@ -50,7 +50,7 @@ func (c *Contents) Pieces(ctx context.Context, m es.Metadata) ([]Piece, error) {
 		return nil, err
 	}
 	o, list, pieces := rs.NewObject(m.ListSize(), sum), make([]byte, m.ListSize()), make([]Piece, m.Pieces)
-	homes, unknown := placement.NewHomes(c.dataServices.Live).Of(sum.Hex())
+	homes, unknown := placement.NewHomes(c.dataServices.Live).Of(o)
 	if unknown == nil && o.Size() <= erasure.MaxSmall && c.codec.ReadSmall(ctx, o, homes, list) == nil {
 		return pieces, binary.Read(bytes.NewReader(list), binary.BigEndian, pieces)
 	}

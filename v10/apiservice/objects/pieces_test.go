@@ -123,7 +123,7 @@ func TestPieces(t *testing.T) {
 	})
 	t.Run("three data services cannot store a list", func(t *testing.T) {
 		require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
-		_, _, err := c.PutList(t.Context(), pieces[:2])
+		_, _, err := c.PutList(t.Context(), pieces[1:])
 		require.ErrorContains(t, err, "need 5 on 4")
 	})
 }

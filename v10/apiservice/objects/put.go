@@ -74,7 +74,7 @@ func (h *Service) PutBytes(ctx context.Context, m es.Metadata, content hash.Hash
 
 func (h *Service) putRegular(ctx context.Context, m es.Metadata, content hash.Hash, from io.Reader,
 	allows claims.Condition) (int64, error) {
-	held, err := h.ask(ctx, content)
+	held, err := h.ask(ctx, rs.NewObject(m.Size, content))
 	if err != nil {
 		return 0, err
 	}
@@ -120,9 +120,9 @@ func Described(r *http.Request) (m es.Metadata, err error) {
 }
 
 // ask locates the content. At the same time it checks that Elasticsearch responds.
-func (h *Service) ask(ctx context.Context, content hash.Hash) (held placement.Places, err error) {
+func (h *Service) ask(ctx context.Context, o rs.Object) (held placement.Places, err error) {
 	ready := make(chan error, 1)
 	go func() { ready <- h.versions.Ping(ctx) }()
-	held, _, err = h.locator.Locate(ctx, content.Hex())
+	held, _, err = h.locator.Locate(ctx, o)
 	return held, cmp.Or(<-ready, err)
 }

@@ -61,27 +61,27 @@ func (h *Service) Buffer(size int64) (b []byte, giveBack func()) { return h.memo
 // unknown, or if too few shards can be stored.
 func (h *Service) putSmall(ctx context.Context, m es.Metadata, content hash.Hash, object []byte,
 	allows claims.Condition) (int64, error) {
-	homes, unknown := h.homes.Of(content.Hex())
+	o := rs.NewObject(m.Size, content)
+	homes, unknown := h.homes.Of(o)
 	if unknown != nil || m.Size > erasure.MaxSmall {
 		return 0, errFallback
 	}
-	until, err := h.storeSmall(ctx, rs.NewObject(m.Size, content), object, homes)
+	until, err := h.storeSmall(ctx, o, object, homes)
 	if err != nil {
 		return 0, errFallback
 	}
-	return h.claims.AddUntil(ctx, m, content, until, allows)
+	return h.claims.AddUntil(ctx, m, o, until, allows)
 }
 
 // storeSmall stores an object at its homes. If one refuses a shard, another data service gets it. The shards are
 // claimed until the returned time.
 func (h *Service) storeSmall(ctx context.Context, o rs.Object, object []byte,
 	homes placement.Places) (until time.Time, err error) {
-	room, err := h.dataServices.Choose(o.MaxShardSize(), rs.DataShards)
+	order, err := h.order(o)
 	if err != nil {
 		return until, err
 	}
-	order := placement.Order(hash.Hash(o.Hash()).Hex(), room)
-	stored, until, err := h.codec.WriteSmall(ctx, o, object, homes.Spread(order), order)
+	stored, until, err := h.codec.WriteSmall(ctx, o, object, homes.Spread(o.Layout, order), order)
 	if err == nil {
 		h.repairer.Remember(o, stored)
 	}
@@ -90,7 +90,7 @@ func (h *Service) storeSmall(ctx context.Context, o rs.Object, object []byte,
 
 // sendSmall sends a small object, or returns errFallback before it has sent anything.
 func (h *Service) sendSmall(w http.ResponseWriter, r *http.Request, o rs.Object, p part) error {
-	homes, unknown := h.homes.Of(hash.Hash(o.Hash()).Hex())
+	homes, unknown := h.homes.Of(o)
 	object, giveBack := h.memory.take(o.Size())
 	defer giveBack()
 	if object == nil || unknown != nil {

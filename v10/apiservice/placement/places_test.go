@@ -11,13 +11,15 @@ import (
 
 func six() Places { return Places{"a", "b", "c", "d", "e", "f"} }
 
+func large() rs.Layout { return rs.NewLayout(rs.StripeSize) }
+
 func order(p Places) []string { return p[:] }
 
 func TestOneShardAService(t *testing.T) {
-	require.Equal(t, six(), Places{}.Spread(order(six())))
-	four := Places{}.Spread([]string{"a", "b", "c", "d"})
+	require.Equal(t, six(), Places{}.Spread(large(), order(six())))
+	four := Places{}.Spread(large(), []string{"a", "b", "c", "d"})
 	require.Equal(t, Places{"a", "b", "c", "d", "a", "b"}, four)
-	two := Places{"a", "", "b", "c", "d", ""}.Spread([]string{"a", "b", "c", "d"})
+	two := Places{"a", "", "b", "c", "d", ""}.Spread(large(), []string{"a", "b", "c", "d"})
 	require.Equal(t, Places{"a", "b", "b", "c", "d", "c"}, two, "each search begins at the shard's position")
 }
 
@@ -30,19 +32,33 @@ func TestConcurrentSpreadsAgree(t *testing.T) {
 				held[shard] = ""
 			}
 		}
-		require.Equal(t, six(), held.Spread(order(six())), "%06b", stored)
+		require.Equal(t, six(), held.Spread(large(), order(six())), "%06b", stored)
 	}
 }
 
 func TestApart(t *testing.T) {
 	four := Places{"a", "b", "c", "d"}
-	require.Equal(t, six(), four.Apart(order(six())))
-	require.Equal(t, Places{"a", "b", "c", "d", "e"}, four.Apart([]string{"a", "b", "c", "d", "e"}))
-	require.Equal(t, four, four.Apart([]string{"d", "c", "b", "a"}), "no two in one place")
-	require.Equal(t, Places{"e", "f", "c", "d", "a", "b"}, Places{"a", "b", "c", "d", "a", "b"}.Apart(order(six())))
-	require.Equal(t, Places{"d", "a", "b", "b", "c", "c"}, Places{"a", "a", "b", "b", "c", "c"}.Apart([]string{"c", "d"}))
-	require.Equal(t, Places{"a", "b", "c", "d", "e", "a"}, Places{"a", "", "c", "d", "e", "a"}.Apart(order(six())[:5]),
-		"a missing one first")
+	require.Equal(t, six(), four.Apart(large(), order(six())))
+	require.Equal(t, Places{"a", "b", "c", "d", "e"}, four.Apart(large(), []string{"a", "b", "c", "d", "e"}))
+	require.Equal(t, four, four.Apart(large(), []string{"d", "c", "b", "a"}), "no two in one place")
+	require.Equal(t, Places{"e", "f", "c", "d", "a", "b"},
+		Places{"a", "b", "c", "d", "a", "b"}.Apart(large(), order(six())))
+	require.Equal(t, Places{"d", "a", "b", "b", "c", "c"},
+		Places{"a", "a", "b", "b", "c", "c"}.Apart(large(), []string{"c", "d"}))
+	require.Equal(t, Places{"a", "b", "c", "d", "e", "a"},
+		Places{"a", "", "c", "d", "e", "a"}.Apart(large(), order(six())[:5]), "a missing one first")
+}
+
+// TestPaddingHasNoPlace checks that the other shards go where those of a large object would, and that a replacement is
+// a data service without a copy.
+func TestPaddingHasNoPlace(t *testing.T) {
+	one, three := rs.NewLayout(1), rs.NewLayout(10<<10)
+	require.Equal(t, Places{0: "a", 4: "e", 5: "f"}, Places{}.Spread(one, order(six())))
+	require.Equal(t, Places{"a", "b", "c", "", "e", "f"}, Places{}.Spread(three, order(six())))
+	require.Equal(t, Places{0: "a", 4: "b", 5: "c"}, Places{}.Spread(one, []string{"a", "b", "c", "d"}))
+	require.Equal(t, Places{"a", "b", "c", "", "d", "b"}, Places{}.Spread(three, []string{"a", "b", "c", "d"}))
+	require.Equal(t, Places{0: "b", 4: "e", 5: "f"}, Places{4: "e", 5: "f"}.Apart(one, order(six())[1:]))
+	require.Equal(t, Places{0: "e", 4: "a", 5: "b"}, Places{0: "a", 4: "a", 5: "b"}.Apart(one, order(six())))
 }
 
 // TestSurplusCopiesSpread checks that duplicate shards do not crowd an object onto fewer than four data services,

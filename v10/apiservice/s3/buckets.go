@@ -204,7 +204,7 @@ func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
 }
 
 // confirm checks that the bucket still exists after the request has added version m. If not, it removes the version.
-// Otherwise nobody would find it, or it would belong to whoever creates a bucket with the same name.
+// Otherwise nobody would find it, or it would belong to the next bucket with the same name.
 func (s *Service) confirm(r *request, m es.Metadata) error {
 	now, err := s.buckets.current(r.Context(), r.bucket)
 	if err == nil && now.is(r.settings) && now.Deleting != "" {

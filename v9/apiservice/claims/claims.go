@@ -29,7 +29,7 @@ const attempts = 3
 type Claims struct {
 	Writers Writers
 
-	locate   func(ctx context.Context, name string) (held placement.Places, sure bool, err error)
+	locate   func(ctx context.Context, o rs.Object) (held placement.Places, sure bool, err error)
 	streams  *objectstream.Client
 	metadata *es.Client
 }
@@ -46,19 +46,20 @@ func (c *Claims) AddVersion(ctx context.Context, m es.Metadata, allows Condition
 	if err != nil {
 		return 0, err
 	}
-	until, err := c.claim(ctx, content)
+	o := rs.NewObject(m.Size, content)
+	until, err := c.claim(ctx, o)
 	if err != nil {
 		return 0, err
 	}
-	return c.AddUntil(ctx, m, content, until, allows)
+	return c.AddUntil(ctx, m, o, until, allows)
 }
 
 // AddUntil is AddVersion for content that is already claimed until the given time. The PUT of a small object needs no
 // separate claims: a data service that receives a whole shard in one request also protects it, and says for how long.
-func (c *Claims) AddUntil(ctx context.Context, m es.Metadata, content hash.Hash, until time.Time,
+func (c *Claims) AddUntil(ctx context.Context, m es.Metadata, o rs.Object, until time.Time,
 	allows Condition) (int64, error) {
 	var version int64
-	err := c.createUntil(ctx, content, until, func(ctx context.Context) (err error) {
+	err := c.createUntil(ctx, o, until, func(ctx context.Context) (err error) {
 		version, err = c.Add(ctx, m, allows)
 		return err
 	})
@@ -76,16 +77,17 @@ func (c *Claims) AddRecord(ctx context.Context, r es.Record) error {
 	if err != nil {
 		return err
 	}
-	until, err := c.claim(ctx, content)
+	o := rs.NewObject(r.Size, content)
+	until, err := c.claim(ctx, o)
 	if err != nil {
 		return err
 	}
-	return c.createUntil(ctx, content, until, create)
+	return c.createUntil(ctx, o, until, create)
 }
 
 // createUntil calls create to add a document that names content. This must succeed before the claim on the content
 // ends.
-func (c *Claims) createUntil(ctx context.Context, content hash.Hash, until time.Time,
+func (c *Claims) createUntil(ctx context.Context, content rs.Object, until time.Time,
 	create func(context.Context) error) error {
 	claimed, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
@@ -101,15 +103,15 @@ func (c *Claims) createUntil(ctx context.Context, content hash.Hash, until time.
 }
 
 // claim protects at least as many shards as a PUT needs, and returns when the protection ends.
-func (c *Claims) claim(ctx context.Context, content hash.Hash) (until time.Time, err error) {
+func (c *Claims) claim(ctx context.Context, o rs.Object) (until time.Time, err error) {
 	for range attempts {
 		start := time.Now()
-		held, sure, err := c.locate(ctx, content.Hex())
+		held, sure, err := c.locate(ctx, o)
 		if err != nil {
 			return until, err
 		}
-		claimed, age := c.claimShards(ctx, content, held)
-		if claimed.Known() >= erasure.WriteQuorum && claimed.Holders() >= rs.DataShards {
+		claimed, age := c.claimShards(ctx, o.Hash(), held)
+		if erasure.Reaches(claimed, erasure.WriteQuorum(o.Layout)) {
 			return start.Add(age), nil
 		}
 		if sure {

@@ -16,6 +16,7 @@ import (
 	"gostore/chapter9/apiservice/objectstream"
 	"gostore/chapter9/apiservice/placement"
 	"gostore/chapter9/es"
+	"gostore/chapter9/rs"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
@@ -26,6 +27,8 @@ const (
 	fiveShards = "1h 2h 3h 4h 5h gone"
 	fourShards = "1h 2h 3h 4h gone gone"
 )
+
+func large() rs.Object { return rs.NewObject(rs.StripeSize, hash.Hash{}) }
 
 // newClaims returns a Claims without metadata. replies has a word for each shard: how long its data service protects
 // it, or "gone". Shards with the same word are on the same data service.
@@ -45,7 +48,7 @@ func newClaims(t *testing.T, replies string) *Claims {
 		}
 		held[shard] = addresses[reply]
 	}
-	locate := func(context.Context, string) (placement.Places, bool, error) { return held, true, nil }
+	locate := func(context.Context, rs.Object) (placement.Places, bool, error) { return held, true, nil }
 	return &Claims{locate: locate, streams: objectstream.NewClient(nil)}
 }
 
@@ -69,13 +72,27 @@ func requireUnavailable(t *testing.T, err error) {
 func TestClaimQuorum(t *testing.T) {
 	for _, replies := range []string{fiveShards, "4h 4h 1h 2h 3h"} {
 		start := time.Now()
-		until, err := newClaims(t, replies).claim(t.Context(), hash.Hash{})
+		until, err := newClaims(t, replies).claim(t.Context(), large())
 		require.NoError(t, err, replies)
 		require.WithinRange(t, until.Add(-time.Hour), start, time.Now(), replies)
 	}
 	for _, replies := range []string{"", fourShards, "1h 1h 2h 2h 3h 3h"} {
-		_, err := newClaims(t, replies).claim(t.Context(), hash.Hash{})
+		_, err := newClaims(t, replies).claim(t.Context(), large())
 		requireUnavailable(t, err)
+	}
+}
+
+// TestClaimOfCopies checks that the size in a version or a record decides how many shards a claim needs.
+func TestClaimOfCopies(t *testing.T) {
+	ctx, metadata := t.Context(), newMetadata(t)
+	m := es.Metadata{Name: "name", Size: 1, Hash: hash.Of([]byte("x")).String()}
+	for replies, isEnough := range map[string]bool{"1h 2h gone": true, "1h 1h gone": false, "1h gone gone": false} {
+		c := newClaims(t, replies)
+		c.metadata = metadata
+		_, err := c.AddVersion(ctx, m, nil)
+		require.Equal(t, isEnough, err == nil, "%s: %v", replies, err)
+		err = c.AddRecord(ctx, es.Record{Upload: "id", Number: 1, Size: m.Size, Hash: m.Hash})
+		require.Equal(t, isEnough, err == nil, "%s: %v", replies, err)
 	}
 }
 
@@ -85,7 +102,7 @@ func TestNothingNamesLostContent(t *testing.T) {
 	lost, stored := newClaims(t, fourShards), newClaims(t, fiveShards)
 	lost.metadata, stored.metadata = metadata, metadata
 
-	m := es.Metadata{Name: "name", Size: 1, Hash: hash.Of([]byte("x")).String()}
+	m := es.Metadata{Name: "name", Size: rs.StripeSize, Hash: hash.Of([]byte("x")).String()}
 	_, err := lost.AddVersion(ctx, m, nil)
 	requireUnavailable(t, err)
 	version, err := stored.AddVersion(ctx, m, nil)
@@ -105,16 +122,16 @@ func TestClaimEnds(t *testing.T) {
 	lost, stored := newClaims(t, fourShards), newClaims(t, fiveShards)
 	canceled := func(ctx context.Context) error { return ctx.Err() }
 	late := func(context.Context) error { return nil }
-	requireUnavailable(t, stored.createUntil(ctx, hash.Hash{}, ended, canceled))
-	requireUnavailable(t, lost.createUntil(ctx, hash.Hash{}, ended, late))
-	require.NoError(t, stored.createUntil(ctx, hash.Hash{}, ended, late))
+	requireUnavailable(t, stored.createUntil(ctx, large(), ended, canceled))
+	requireUnavailable(t, lost.createUntil(ctx, large(), ended, late))
+	require.NoError(t, stored.createUntil(ctx, large(), ended, late))
 }
 
 // TestConditionIsCheckedAgain lets another writer take the number between the check and the write.
 func TestConditionIsCheckedAgain(t *testing.T) {
 	c, errTaken := newClaims(t, fiveShards), errors.New("taken")
 	c.metadata = newMetadata(t)
-	m := es.Metadata{Name: "name", Size: 1, Hash: hash.Of([]byte("x")).String()}
+	m := es.Metadata{Name: "name", Size: rs.StripeSize, Hash: hash.Of([]byte("x")).String()}
 	_, err := c.AddVersion(t.Context(), m, func(newest es.Metadata) error {
 		if newest.Version > 0 {
 			return errTaken

@@ -110,8 +110,9 @@ func TestReadWithoutAnyTwoShards(t *testing.T) {
 
 // TestGenuineLeavesOutForeignShard checks that a repair finds the shards that have the right content, if there are any.
 func TestGenuineLeavesOutForeignShard(t *testing.T) {
-	codec, o := newTestCodec(t), greetingObject()
-	own, foreign := serveShards(t, o, []byte(greeting)), serveShards(t, o, []byte(strings.ToUpper(greeting)))
+	codec, content := newTestCodec(t), random(20_000)
+	o := rs.NewObject(int64(len(content)), sha256.Sum256(content))
+	own, foreign := serveShards(t, o, content), serveShards(t, o, random(len(content)))
 	require.Zero(t, codec.Genuine(t.Context(), o, foreign))
 	held := own
 	held[4] = foreign[4]

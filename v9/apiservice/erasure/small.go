@@ -22,7 +22,7 @@ const MaxSmall = 1 << 20
 
 // WriteSmall stores a small object whose hash is already verified. Therefore each data service publishes its shard
 // immediately, without a separate commit. A data service that already has the shard keeps its file. If a data service
-// fails, another one from order gets its shard. WriteSmall needs WriteQuorum shards on at least four data services.
+// fails, another one from order gets its shard. WriteSmall needs the write quorum.
 // Until the returned time, maintenance does not remove the shards; see package claims.
 //
 // After an error, some shards may already be stored, although no version refers to them. The error is
@@ -36,9 +36,11 @@ func (c *Codec) WriteSmall(ctx context.Context, o rs.Object, content []byte, to 
 		return stored, until, err
 	}
 	targets := placement.NewTargets(to, order)
-	s := &shardWriters{quorum: WriteQuorum}
+	s := &shardWriters{quorum: WriteQuorum(o.Layout)}
 	for shard, address := range to {
-		s.writers = append(s.writers, &shardWriter{shard: shard, address: address})
+		if address != "" {
+			s.writers = append(s.writers, &shardWriter{shard: shard, address: address})
+		}
 	}
 	start := time.Now()
 	var ages [rs.Shards]time.Duration
@@ -103,20 +105,16 @@ func (w *shardWriter) put(ctx context.Context, streams *objectstream.Client, o r
 	}
 }
 
-// ReadSmall reads the object at places into a buffer that has exactly the object's size. It requests four shards, or
-// fewer if some contain only padding. It does not retry: after an error, use a Reader.
+// ReadSmall reads the object at places into a buffer that has exactly the object's size. It requests as many shards as
+// a read needs. It does not retry: after an error, use a Reader.
 func (c *Codec) ReadSmall(ctx context.Context, o rs.Object, places placement.Places, into []byte) error {
-	chosen, missing := placement.Places{}, rs.DataShards
+	var chosen placement.Places
 	for shard, address := range places {
-		switch {
-		case !o.Reads(shard):
-			missing--
-		case address != "" && missing > 0 && !c.streams.Late(address):
+		if address != "" && chosen.Known() < o.Needed() && !c.streams.Late(address) {
 			chosen[shard] = address
-			missing--
 		}
 	}
-	if missing > 0 {
+	if chosen.Known() < o.Needed() {
 		return rs.ErrTooFewShards
 	}
 	memory := c.files.Get(rs.Shards * int(o.MaxShardSize()))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter9/apiservice/placement"
 	"gostore/chapter9/rs"
 	"gostore/common/hash"
 )
@@ -41,6 +42,17 @@ func TestReadersOfRangesRelyOnStripes(t *testing.T) {
 	defer reader.Close()
 	_, err = io.ReadAll(reader)
 	require.ErrorIs(t, err, hash.ErrMismatch)
+}
+
+// TestRangeOfCopyHasItsHash reads a forged copy. There may be no other shard to contradict it.
+func TestRangeOfCopyHasItsHash(t *testing.T) {
+	o := rs.NewObject(4, sha256.Sum256([]byte("real")))
+	only := placement.Places{0: serveShards(t, o, []byte("fake"))[0]}
+	reader := newTestCodec(t).OpenRange(t.Context(), o, only, 0, 2)
+	defer reader.Close()
+	got, err := io.ReadAll(reader)
+	require.ErrorIs(t, err, hash.ErrMismatch)
+	require.Empty(t, got)
 }
 
 // TestSmallObjectHasItsHash checks that ReadSmall returns an error if the object has the wrong hash.

@@ -21,7 +21,7 @@ func (r *Reader) findTable() error {
 	var most int
 	for _, late := range []bool{false, true} {
 		r.readTables(late)
-		if most = r.chooseTable(); most >= rs.DataShards {
+		if most = r.chooseTable(); most >= r.object.Needed() {
 			return nil
 		}
 	}
@@ -64,14 +64,14 @@ func (r *Reader) readTable(s *source) error {
 	return err
 }
 
-// chooseTable selects the table that most shards share, if at least four do. It returns how many share it.
+// chooseTable selects the table that most shards share, if they are enough for a read. It returns how many share it.
 func (r *Reader) chooseTable() int {
 	var encodings [rs.Shards]string
 	for i := range r.sources {
 		encodings[i] = r.sources[i].encoding()
 	}
 	encoding, most := mostOf(encodings)
-	if most < rs.DataShards {
+	if most < r.object.Needed() {
 		return most
 	}
 	for i := range r.sources {

@@ -60,7 +60,7 @@ func TestWriteSomeShards(t *testing.T) {
 		quorum, written int
 		last            map[string]string
 	}{
-		{[]int{0, 2}, 2, 2, map[string]string{"0": "PUT", "2": "PUT"}},
+		{[]int{0, 2}, 1, 2, map[string]string{"0": "PUT", "2": "PUT"}},
 		{[]int{0, 5}, 1, 1, map[string]string{"0": "PUT", "5": "DELETE"}},
 		{[]int{0, 5}, 2, 0, map[string]string{"0": "DELETE", "5": "DELETE"}},
 	} {
@@ -115,7 +115,7 @@ func TestFailedRepairCommitsNothing(t *testing.T) {
 // TestQuorum checks that a PUT needs at least five shards on four data services.
 func TestQuorum(t *testing.T) {
 	check := func(stored placement.Places, failed ...error) error {
-		s := &shardWriters{quorum: WriteQuorum}
+		s := &shardWriters{quorum: WriteQuorum(rs.NewLayout(rs.StripeSize))}
 		for shard, address := range stored {
 			if address != "" {
 				s.writers = append(s.writers, &shardWriter{shard: shard, address: address})
@@ -137,4 +137,16 @@ func TestQuorum(t *testing.T) {
 	four := placement.Places{"a", "b", "c", "d"}
 	require.Equal(t, http.StatusInsufficientStorage, httpd.AsError(check(four, full, full)).Status)
 	require.Equal(t, http.StatusServiceUnavailable, httpd.AsError(check(four, full, down)).Status)
+}
+
+// TestQuorumOfTinyObjects checks that a PUT needs one shard more than a read, each on a data service of its own.
+func TestQuorumOfTinyObjects(t *testing.T) {
+	for size, want := range map[int64]int{0: 2, 1: 2, 4 << 10: 2, 5 << 10: 3, 10 << 10: 4} {
+		quorum := WriteQuorum(rs.NewLayout(size))
+		var stored placement.Places
+		copy(stored[:], []string{"a", "b", "c", "d"}[:want])
+		require.True(t, Reaches(stored, quorum), "%d bytes on %q", size, stored)
+		stored[0] = "b"
+		require.False(t, Reaches(stored, quorum), "%d bytes on %q", size, stored)
+	}
 }

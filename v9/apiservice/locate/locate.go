@@ -6,10 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"gostore/chapter9/apiservice/placement"
 	"gostore/chapter9/rs"
+	"gostore/common/hash"
 	"gostore/common/metrics"
 	"gostore/common/peer"
 	"gostore/common/rabbitmq"
@@ -53,27 +55,27 @@ func NewLocator(broker *rabbitmq.Client, live func() ([]string, error), peers *p
 // known and have replied, which normally takes about a millisecond. If one has just died or is overloaded, Locate waits
 // for the whole timeout. sure is false then, because that data service may hold the missing shards. The error can be
 // returned to the client.
-func (l *Locator) Locate(ctx context.Context, name string) (found placement.Places, sure bool, err error) {
-	return l.locate(ctx, name, timeout)
+func (l *Locator) Locate(ctx context.Context, o rs.Object) (found placement.Places, sure bool, err error) {
+	return l.locate(ctx, o, timeout)
 }
 
-func (l *Locator) locate(ctx context.Context, name string, wait time.Duration) (found placement.Places, sure bool,
+func (l *Locator) locate(ctx context.Context, o rs.Object, wait time.Duration) (found placement.Places, sure bool,
 	err error) {
 	defer l.counts.Took.UpdateDuration(time.Now())
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	live, incomplete := l.live()
-	replies, err := l.request(ctx, name, live)
+	replies, err := l.request(ctx, hash.Hash(o.Hash()).Hex(), live)
 	if err != nil {
 		return found, false, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait) // starts when the request has been sent
 	defer cancel()
-	found, late, sure := l.holders(ctx, replies, live)
+	found, late, sure := l.holders(ctx, o.Layout, replies, live)
 	for _, a := range late {
 		found = found.Fill(a.Address, a.Shards)
 	}
-	if found.Known() < rs.DataShards {
+	if found.Known() < o.Needed() {
 		err = incomplete // unknown data services may hold more
 	}
 	return found, sure && incomplete == nil, err
@@ -82,7 +84,7 @@ func (l *Locator) locate(ctx context.Context, name string, wait time.Duration) (
 // holders reads replies until all data services in live have replied, or ctx is done. It ignores malformed replies. It
 // also ignores replies from addresses without heartbeats, because requests to those would go to a stranger. late
 // contains the replies of data services that were slow recently, perhaps because a disk hangs.
-func (l *Locator) holders(ctx context.Context, replies <-chan rabbitmq.Message,
+func (l *Locator) holders(ctx context.Context, layout rs.Layout, replies <-chan rabbitmq.Message,
 	live []string) (found placement.Places, late []answer, sure bool) {
 	silent := map[string]bool{}
 	for _, address := range live {
@@ -99,6 +101,7 @@ func (l *Locator) holders(ctx context.Context, replies <-chan rabbitmq.Message,
 				l.log.WarnContext(ctx, "malformed reply from a data service", "error", err)
 				continue
 			}
+			a.Shards = slices.DeleteFunc(a.Shards, layout.IsPadding) // earlier releases stored them
 			switch {
 			case !silent[a.Address]:
 			case l.peers.Late(a.Address):
@@ -115,13 +118,13 @@ func (l *Locator) holders(ctx context.Context, replies <-chan rabbitmq.Message,
 // Search returns a function that locates an object for a reader. The reader can call it again if it finds too few
 // shards. After the third call, or once all data services have replied, the function returns rs.ErrTooFewShards. The
 // first call waits only half as long: if one data service has just stopped, the others usually have enough shards.
-func (l *Locator) Search(name string) func(context.Context) (placement.Places, error) {
+func (l *Locator) Search(o rs.Object) func(context.Context) (placement.Places, error) {
 	waits := []time.Duration{timeout / 2, timeout, timeout}
 	return func(ctx context.Context) (found placement.Places, err error) {
 		if len(waits) == 0 {
 			return found, rs.ErrTooFewShards
 		}
-		found, sure, err := l.locate(ctx, name, waits[0])
+		found, sure, err := l.locate(ctx, o, waits[0])
 		if waits = waits[1:]; sure {
 			waits = nil
 		}

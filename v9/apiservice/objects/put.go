@@ -41,7 +41,7 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 
 func (h *handler) putRegular(w http.ResponseWriter, r *http.Request, m es.Metadata,
 	content hash.Hash) (version int64, err error) {
-	held, err := h.ask(r.Context(), content)
+	held, err := h.ask(r.Context(), rs.NewObject(m.Size, content))
 	if err != nil {
 		return 0, err
 	}
@@ -87,9 +87,9 @@ func Described(r *http.Request) (m es.Metadata, err error) {
 }
 
 // ask locates the content. At the same time it checks that Elasticsearch responds.
-func (h *handler) ask(ctx context.Context, content hash.Hash) (held placement.Places, err error) {
+func (h *handler) ask(ctx context.Context, o rs.Object) (held placement.Places, err error) {
 	ready := make(chan error, 1)
 	go func() { ready <- h.versions.Ping(ctx) }()
-	held, _, err = h.locator.Locate(ctx, content.Hex())
+	held, _, err = h.locator.Locate(ctx, o)
 	return held, cmp.Or(<-ready, err)
 }

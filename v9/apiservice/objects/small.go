@@ -57,7 +57,8 @@ func (m *memory) take(size int64) (object []byte, giveBack func()) {
 // read the body again after errFallback.
 func (h *handler) putSmall(w http.ResponseWriter, r *http.Request, m es.Metadata, content hash.Hash,
 	object []byte) (version int64, err error) {
-	homes, unknown := h.homes.Of(content.Hex())
+	o := rs.NewObject(m.Size, content)
+	homes, unknown := h.homes.Of(o)
 	if object == nil || unknown != nil {
 		return 0, errFallback
 	}
@@ -69,24 +70,23 @@ func (h *handler) putSmall(w http.ResponseWriter, r *http.Request, m es.Metadata
 	if err := <-ready; err != nil { // nothing is stored
 		return 0, err
 	}
-	until, err := h.storeSmall(r.Context(), rs.NewObject(m.Size, content), object, homes)
+	until, err := h.storeSmall(r.Context(), o, object, homes)
 	if err != nil {
 		r.Body = io.NopCloser(bytes.NewReader(object))
 		return 0, errFallback
 	}
-	return h.claims.AddUntil(r.Context(), m, content, until, conditionOf(r.Header))
+	return h.claims.AddUntil(r.Context(), m, o, until, conditionOf(r.Header))
 }
 
 // storeSmall stores an object at its homes. If one refuses a shard, another data service gets it. The shards are
 // claimed until the returned time.
 func (h *handler) storeSmall(ctx context.Context, o rs.Object, object []byte,
 	homes placement.Places) (until time.Time, err error) {
-	room, err := h.dataServices.Choose(o.MaxShardSize(), rs.DataShards)
+	order, err := h.order(o)
 	if err != nil {
 		return until, err
 	}
-	order := placement.Order(hash.Hash(o.Hash()).Hex(), room)
-	stored, until, err := h.codec.WriteSmall(ctx, o, object, homes.Spread(order), order)
+	stored, until, err := h.codec.WriteSmall(ctx, o, object, homes.Spread(o.Layout, order), order)
 	if err == nil {
 		h.repairer.Remember(o, stored)
 	}
@@ -95,7 +95,7 @@ func (h *handler) storeSmall(ctx context.Context, o rs.Object, object []byte,
 
 // sendSmall sends a small object, or returns errFallback before it has sent anything.
 func (h *handler) sendSmall(w http.ResponseWriter, r *http.Request, o rs.Object, p part) error {
-	homes, unknown := h.homes.Of(hash.Hash(o.Hash()).Hex())
+	homes, unknown := h.homes.Of(o)
 	object, giveBack := h.memory.take(o.Size())
 	defer giveBack()
 	if object == nil || unknown != nil {

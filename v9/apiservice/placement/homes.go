@@ -4,6 +4,9 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"gostore/chapter9/rs"
+	"gostore/common/hash"
 )
 
 // maxSeen limits the memory for the addresses of data services that never come back.
@@ -26,13 +29,13 @@ func NewHomes(known func() ([]string, error)) *Homes {
 
 // Of returns the homes of an object's shards, with "" for data services that are down. An error means that some data
 // services are still unknown, so the homes may be wrong.
-func (h *Homes) Of(content string) (Places, error) {
+func (h *Homes) Of(o rs.Object) (Places, error) {
 	live, err := h.known()
 	places := Places{}
 	if len(live) == 0 {
 		return places, err
 	}
-	places = places.Spread(Order(content, h.all(live)))
+	places = places.Spread(o.Layout, Order(hash.Hash(o.Hash()).Hex(), h.all(live)))
 	for shard, address := range places {
 		if !slices.Contains(live, address) {
 			places[shard] = ""

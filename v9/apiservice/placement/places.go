@@ -7,18 +7,19 @@ import (
 )
 
 // Places maps each shard of an object to the data service that holds it or should get it, or to "" if there is none.
+// Shards that contain only padding have no place.
 type Places [rs.Shards]string
 
 // Apart assigns shards to the data services that have none yet, in the given order. Each gets at most one: first the
 // missing shards, then shards that share a data service with another one, because both would be lost together.
-func (p Places) Apart(order []string) Places {
-	for _, address := range order {
+func (p Places) Apart(l rs.Layout, order []string) Places {
+	for _, address := range paddingLast(l, order) {
 		if p.Held(address) > 0 {
 			continue
 		}
-		shard := slices.Index(p[:], "")
+		shard := p.missing(l)
 		if shard < 0 {
-			shard = slices.IndexFunc(p[:], func(holder string) bool { return p.Held(holder) > 1 })
+			shard = slices.IndexFunc(p[:], func(holder string) bool { return holder != "" && p.Held(holder) > 1 })
 		}
 		if shard >= 0 {
 			p[shard] = address
@@ -31,15 +32,32 @@ func (p Places) Apart(order []string) Places {
 // fewest shards. If several have equally few, shard i takes the first of them from position i in order, wrapping
 // around at the end. So API services that store the same object at the same time choose the same places. order must
 // not be empty.
-func (p Places) Spread(order []string) Places {
-	p = p.Apart(order)
+func (p Places) Spread(l rs.Layout, order []string) Places {
+	p = p.Apart(l, order)
 	for shard, address := range p {
-		if address == "" {
+		if address == "" && !l.IsPadding(shard) {
 			first := shard % len(order)
 			p[shard] = p.least(slices.Concat(order[first:], order[:first]))
 		}
 	}
 	return p
+}
+
+// paddingLast moves the data services that would get padding to the end of order. So the parity shards of a tiny
+// object have the same homes as before padding was left out.
+func paddingLast(l rs.Layout, order []string) []string {
+	from, to := min(l.Needed(), len(order)), min(rs.DataShards, len(order))
+	return slices.Concat(order[:from], order[to:], order[from:to])
+}
+
+// missing returns the first shard that needs a place, or −1.
+func (p Places) missing(l rs.Layout) int {
+	for shard, address := range p {
+		if address == "" && !l.IsPadding(shard) {
+			return shard
+		}
+	}
+	return -1
 }
 
 // least returns the address with the fewest shards. If there are several, it returns the first.
