@@ -68,6 +68,6 @@
 // flipped bits, damage within 32 bits, and a block of another stripe or shard. It misses one in 2^32 of all other
 // errors. The strong checksum of the stripe, which every GET verifies, misses one in 2^64 of those. Neither protects
 // against somebody who writes four shard files with valid checksums. The SHA-256 does. PUTs, repairs, and GETs of
-// objects up to 1 MiB verify it, and the client gets it too. MinIO puts 32 bytes of HighwayHash before each block.
+// objects up to 12 KiB verify it, and the client gets it too. MinIO puts 32 bytes of HighwayHash before each block.
 // Ceph's BlueStore keeps 4 bytes of CRC-32C for each 4 KiB in its metadata.
 package rs

@@ -144,8 +144,8 @@ func (c *Codec) wholeFiles(ctx context.Context, o rs.Object, places placement.Pl
 	return files, errors.Join(errs[:]...)
 }
 
-// decode reconstructs an object from its shard files, which must be intact and have the same encoding. It verifies
-// the object's hash, because a small object may have been read from a single shard, with no other to compare it with.
+// decode reconstructs an object from its shard files, which must be intact and have the same encoding. Four
+// shards vouch for each other. If the object needs fewer, decode also verifies its hash.
 func (c *Codec) decode(o rs.Object, files [rs.Shards][]byte, into []byte) error {
 	var table *rs.Table
 	for shard, file := range files {
@@ -169,6 +169,9 @@ func (c *Codec) decode(o rs.Object, files [rs.Shards][]byte, into []byte) error 
 			return err
 		}
 		rest = rest[copy(rest, stripe.Data()):]
+	}
+	if o.Needed() == rs.DataShards {
+		return nil
 	}
 	if sum := hash.Of(into); sum != hash.Hash(o.Hash()) {
 		return fmt.Errorf("%w: the content has %s", hash.ErrMismatch, sum)

@@ -55,10 +55,10 @@ func TestRangeOfCopyHasItsHash(t *testing.T) {
 	require.Empty(t, got)
 }
 
-// TestSmallObjectHasItsHash checks that ReadSmall returns an error if the object has the wrong hash.
+// TestSmallObjectHasItsHash checks that ReadSmall verifies the hash of an object with fewer than four data shards.
 func TestSmallObjectHasItsHash(t *testing.T) {
 	codec := newTestCodec(t)
-	for _, size := range []int{10, 5000, MaxSmall} {
+	for _, size := range []int{10, 5000, 12 << 10} {
 		content := random(size)
 		sum := sha256.Sum256(content)
 		into := make([]byte, size)
