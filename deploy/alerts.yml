@@ -40,4 +40,4 @@ groups:
         expr: sum by (instance) (gostore_maintenance_degraded_contents{holders=~"four|fewer"}) > 0
         for: 2m
         annotations:
-          summary: "{{ $value }} contents are on four data services or fewer: one more fault may lose them"
+          summary: "{{ $value }} contents lack two data services or more: one more fault may lose them"

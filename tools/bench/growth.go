@@ -96,7 +96,7 @@ func (g *growth) fill(ctx context.Context, t *target, from int) error {
 
 // putOne stores an object, which creates the index and a shard to link to.
 func putOne(ctx context.Context, t *target) error {
-	_, err := putOp(ctx, t.client, "grow", newBodies(false).make(1, 1)[0])
+	_, err := putOp(ctx, t.client, "grow", newBodies(false).make(1, sixShards)[0])
 	return err
 }
 
@@ -143,7 +143,7 @@ func addVersions(ctx context.Context, t *target, from, to int) error {
 		var lines strings.Builder
 		for i := part; i < min(part+bulk, to); i++ {
 			fmt.Fprintf(&lines, `{"create":{"_id":"grow-%d_1"}}`+"\n", i)
-			fmt.Fprintf(&lines, `{"name":"grow-%d","version":1,"size":1,"hash":%q}`+"\n", i, content(i).String())
+			fmt.Fprintf(&lines, `{"name":"grow-%d","version":1,"size":%d,"hash":%q}`+"\n", i, sixShards, content(i).String())
 		}
 		if err := post(ctx, t.metadata+"/_bulk", lines.String()); err != nil {
 			return err

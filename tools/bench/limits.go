@@ -227,7 +227,7 @@ func (l *limits) of(c cell) *limit {
 }
 
 // bound returns the maximum number of operations per second for a store like chapter 5 on this machine.
-// docs/performance.md explains it. It is the smaller of two:
+// It is the smaller of two:
 //
 //   - what all processors can do, if an operation needs no more processor time than its parts;
 //   - what that many clients can do, if each only waits for a chain of two HTTP exchanges and the

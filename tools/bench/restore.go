@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	restoreSize = 4 << 10
+	sixShards   = 16 << 10 // an object of this size has a shard on every data service
 	getInterval = 100 * time.Millisecond
 	maxPhase    = 2000 * getInterval // enough GETs for a p99
 )
@@ -44,7 +44,7 @@ func measureRestore(ctx context.Context, o options, dir string, w io.Writer) err
 		r.gets.add("phase", "GETs", "errors", "p50 ms", "p99 ms")
 		err := r.run(ctx, dir) // a long run prints what it has, even if it fails
 		progress.done()
-		printTo(w, "**Restoring a disk** with %d objects of %s (%s)\n\n", r.objects, sizeText(restoreSize), r.about)
+		printTo(w, "**Restoring a disk** with %d objects of %s (%s)\n\n", r.objects, sizeText(sixShards), r.about)
 		r.figures.write(w)
 		r.gets.write(w)
 		return err
@@ -54,7 +54,7 @@ func measureRestore(ctx context.Context, o options, dir string, w io.Writer) err
 func (r *restore) run(ctx context.Context, dir string) error {
 	r.progress.say("filling")
 	m := drive(ctx, fillers, r.objects, func(ctx context.Context, i int, _ []byte) (int64, error) {
-		return putOp(ctx, r.client, keyOf(i), newBodies(false).make(1, restoreSize)[0])
+		return putOp(ctx, r.client, keyOf(i), newBodies(false).make(1, sixShards)[0])
 	})
 	if err := errors.Join(m.firstErr, settle(ctx)); err != nil {
 		return fmt.Errorf("fill %s: %w", r.name, err)
@@ -102,7 +102,7 @@ func (r *restore) phase(ctx context.Context, name string, wait func(context.Cont
 		ctx, cancel := context.WithTimeout(ctx, opTimeout)
 		defer cancel()
 		began := time.Now()
-		_, err := getOp(ctx, r.client, keyOf(rand.IntN(r.objects)), restoreSize, nil, make([]byte, restoreSize))
+		_, err := getOp(ctx, r.client, keyOf(rand.IntN(r.objects)), sixShards, nil, make([]byte, sixShards))
 		mu.Lock()
 		defer mu.Unlock()
 		_ = latencies.RecordValue(time.Since(began).Microseconds()) // opTimeout is in range

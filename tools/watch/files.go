@@ -15,14 +15,19 @@ import (
 	"gostore/common/names"
 )
 
-// shards is the number of shards of an object.
-const shards = 6
+// The layout of an object.
+const (
+	shards     = 6
+	dataShards = 4
+	minBlock   = 4 << 10 // bytes
+)
 
 // states of a piece.
 const (
 	intact     = "intact"
 	corrupt    = "corrupt"
 	missing    = "missing"
+	padding    = "padding"    // not stored, because the object is too short to fill this shard
 	unverified = "unverified" // the name of the file is not the hash of its content
 )
 
@@ -35,8 +40,8 @@ type piece struct {
 	State   string `json:"state"`
 }
 
-// pieces serves GET /pieces?name=NAME&hash=BASE64: the pieces of an object, by shard number. Those that no data
-// service has are listed as missing.
+// pieces serves GET /pieces?name=NAME&hash=BASE64&size=BYTES: the pieces of an object, by shard number. Those that no
+// data service has are listed as missing, or as padding.
 func (p *Page) pieces(w http.ResponseWriter, r *http.Request) {
 	files, err := p.filesOf(r.FormValue("name"), r.FormValue("hash"))
 	if err != nil {
@@ -51,12 +56,21 @@ func (p *Page) pieces(w http.ResponseWriter, r *http.Request) {
 		}
 		held := p.holders(file, shard)
 		if len(held) == 0 {
-			held = []piece{{Shard: shard, File: file, State: missing}}
+			held = []piece{{Shard: shard, File: file, State: p.absent(shard, r.FormValue("size"))}}
 		}
 		found = append(found, held...)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(found) // an error means that the page was closed
+}
+
+// absent returns the state of a shard that no data service has. rs.Layout.IsPadding has the rule.
+func (p *Page) absent(shard int, size string) string {
+	n, err := strconv.Atoi(size)
+	if err == nil && p.has.Copies && 0 < shard && shard < dataShards && n <= shard*minBlock {
+		return padding
+	}
+	return missing
 }
 
 // filesOf returns the names of an object's files in this chapter.

@@ -35,6 +35,7 @@ type version struct {
 	Size    int64  `json:"size"`
 	Hash    string `json:"hash"`           // base64; empty for a delete marker
 	List    string `json:"list,omitempty"` // hash of its list of pieces; the page shows the shards of that list
+	Pieces  int64  `json:"pieces,omitempty"`
 }
 
 // listing is the event sent to the page.

@@ -46,6 +46,7 @@ type features struct {
 	Uploads     bool `json:"uploads"`     // an interrupted upload can be resumed
 	Compression bool `json:"compression"` // stripes are compressed
 	Maintenance bool `json:"maintenance"`
+	Copies      bool `json:"copies"` // shards that contain only padding are not stored
 	S3          bool `json:"s3"`
 }
 
@@ -59,6 +60,7 @@ func featuresOf(chapter string) features {
 		Uploads:     has(chapter, "apiservice/uploads"),
 		Compression: has(chapter, "rs/table.go"),
 		Maintenance: cluster.HasMaintenance(chapter),
+		Copies:      has(chapter, "apiservice/placement/homes.go"),
 		S3:          cluster.HasS3(chapter),
 	}
 }

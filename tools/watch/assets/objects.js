@@ -84,7 +84,8 @@ export async function refresh() {
 		shown = "";
 		return;
 	}
-	const answer = await fetch(`pieces?${new URLSearchParams({name: object.name, hash: v.list || v.hash})}`);
+	const stored = v.list ? {hash: v.list, size: 48 * v.pieces} : {hash: v.hash, size: v.size}; // 48 bytes for each piece
+	const answer = await fetch(`pieces?${new URLSearchParams({name: object.name, ...stored})}`);
 	if (!answer.ok) return;
 	const pieces = (await answer.json()).map(repairing);
 	if (current().title !== title) return; // the reader has chosen another one meanwhile

@@ -25,7 +25,7 @@ export function element(tag, properties = {}, ...children) {
 // sign has a symbol for each state, so that nobody depends on colours.
 export const sign = {
 	alive: "●", frozen: "‖", dead: "✕", starting: "◔", unready: "◌",
-	intact: "✓", corrupt: "✕", missing: "–", unverified: "●", repairing: "↻",
+	intact: "✓", corrupt: "✕", missing: "–", padding: "○", unverified: "●", repairing: "↻",
 };
 
 // tag shows a state as a symbol, a word and a colour.
