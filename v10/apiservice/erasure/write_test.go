@@ -39,12 +39,12 @@ func (u *uploads) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, shard+"\n") // the writer notices if it is missing
 }
 
-// serveUploads starts a data service and returns places that put the given shards on it.
+// serveUploads starts a data service for each of the given shards. They all record their requests in u.
 func serveUploads(t *testing.T, shards ...int) (to placement.Places, u *uploads) {
 	u = &uploads{last: map[string]string{}}
-	server := httptest.NewServer(u)
-	t.Cleanup(server.Close)
 	for _, shard := range shards {
+		server := httptest.NewServer(u)
+		t.Cleanup(server.Close)
 		to[shard] = strings.TrimPrefix(server.URL, "http://")
 	}
 	return to, u
@@ -60,7 +60,7 @@ func TestWriteSomeShards(t *testing.T) {
 		quorum, written int
 		last            map[string]string
 	}{
-		{[]int{0, 2}, 1, 2, map[string]string{"0": "PUT", "2": "PUT"}},
+		{[]int{0, 2}, 2, 2, map[string]string{"0": "PUT", "2": "PUT"}},
 		{[]int{0, 5}, 1, 1, map[string]string{"0": "PUT", "5": "DELETE"}},
 		{[]int{0, 5}, 2, 0, map[string]string{"0": "DELETE", "5": "DELETE"}},
 	} {
