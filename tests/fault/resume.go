@@ -162,6 +162,7 @@ func oneVersionWhoeverFreezes(t *testing.T, s *suite.Store) {
 	if suite.IsLong() {
 		rounds = 50
 	}
+	s.AwaitSix(t) // the test before may have restarted the API service
 	for range rounds {
 		u := s.BeginUpload(t, s.NewBody(1000))
 		put := func() {
