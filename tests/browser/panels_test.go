@@ -97,9 +97,10 @@ func redundancy(p *tab) {
 	p.act("dataservice-1", "kill")
 	p.waits(reported("five") + " > 0 && " + reported("estimate") + " > 0")
 	p.sees("#replace", "Full redundancy is not confirmed")
-	p.follow("zh")
 	p.act("dataservice-2", "kill")
-	p.waits(reported("four") + " > 0 && " + reported("five") + " === 0 && " + reported("fewer") + " === 0")
+	// "five" may have any value: a tiny object has three copies, of which these two services may hold just one.
+	p.waits(reported("four") + " > 0 && " + reported("fewer") + " === 0")
+	p.follow("zh")
 	p.sees("#replace", "尚未确认冗余完整")
 	p.follow("en")
 	startTwo(p)
