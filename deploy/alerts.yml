@@ -30,7 +30,7 @@ groups:
       - alert: GostoreContentIsLost
         expr: gostore_maintenance_lost_contents > 0
         annotations:
-          summary: "{{ $value }} contents cannot be read any more: see /report of the maintenance program"
+          summary: "{{ $value }} blobs cannot be read any more: see /report of the maintenance program"
       - alert: GostoreRedundancyIsReduced
         expr: gostore_maintenance_redundant == 0
         for: 20m # longer than DEAD_AGE, so that a reboot does not fire it
@@ -40,4 +40,4 @@ groups:
         expr: sum by (instance) (gostore_maintenance_degraded_contents{holders=~"four|fewer"}) > 0
         for: 2m
         annotations:
-          summary: "{{ $value }} contents lack two data services or more: one more fault may lose them"
+          summary: "{{ $value }} blobs lack two data services or more: one more fault may lose them"

@@ -70,10 +70,10 @@ func handmade(t *testing.T, object []byte,
 	return files
 }
 
-func write(t *testing.T, files [suite.Shards]string, contents [suite.Shards][]byte, shards ...int) {
+func write(t *testing.T, files [suite.Shards]string, blobs [suite.Shards][]byte, shards ...int) {
 	t.Helper()
 	for _, i := range shards {
-		require.NoError(t, os.WriteFile(files[i], contents[i], 0o644))
+		require.NoError(t, os.WriteFile(files[i], blobs[i], 0o644))
 	}
 }
 
@@ -128,15 +128,15 @@ func bomb(t *testing.T, s *suite.Store) {
 func tablesCorrupt(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	body := suite.NewText(4*suite.Stripe + 1)
-	name, files, contents := s.PutShards(t, body)
+	name, files, blobs := s.PutShards(t, body)
 	for _, two := range [][2]int{{0, 1}, {2, 5}, {3, 4}} {
 		for _, back := range []int{1, 4, 5, 8, 9, 20, 5*8 + 4} {
 			for _, i := range two {
-				corrupt := slices.Clone(contents[i])
+				corrupt := slices.Clone(blobs[i])
 				corrupt[len(corrupt)-back] ^= 0x80
 				require.NoError(t, os.WriteFile(files[i], corrupt, 0o644))
 			}
-			s.RequireRepaired(t, name, body, contents)
+			s.RequireRepaired(t, name, body, blobs)
 		}
 	}
 }
@@ -146,13 +146,13 @@ func tablesCorrupt(t *testing.T, s *suite.Store) {
 func rangeOfForeignBlock(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	body := suite.NewBody(3 * suite.Stripe)
-	name, files, contents := s.PutShards(t, body)
-	require.NoError(t, os.WriteFile(files[0], fault.Forge(contents[0]), 0o644))
+	name, files, blobs := s.PutShards(t, body)
+	require.NoError(t, os.WriteFile(files[0], fault.Forge(blobs[0]), 0o644))
 	header := http.Header{"Range": {"bytes=0-9"}}
 	got, err := s.DoWith(t.Context(), http.MethodGet, suite.ObjectURL(s.API[0], name), header, nil)
 	require.NoError(t, err)
 	suite.RequireError(t, http.StatusServiceUnavailable, got)
-	s.RequireShards(t, body, contents)
+	s.RequireShards(t, body, blobs)
 	got, err = s.DoWith(t.Context(), http.MethodGet, suite.ObjectURL(s.API[0], name), header, nil)
 	require.NoError(t, err)
 	require.Equal(t, body[:10], got.Body)

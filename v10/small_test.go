@@ -173,12 +173,12 @@ func smallObjectOfOtherEncoding(t *testing.T, s *suite.Store) {
 func smallObjectForged(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	body := suite.NewBody(10_000)
-	name, files, contents := s.PutShards(t, body)
-	require.NoError(t, os.WriteFile(files[5], fault.Forge(contents[5]), 0o644))
+	name, files, blobs := s.PutShards(t, body)
+	require.NoError(t, os.WriteFile(files[5], fault.Forge(blobs[5]), 0o644))
 	s.Put(t, suite.NewName(), body)
-	s.RequireShards(t, body, contents)
-	require.NoError(t, os.WriteFile(files[0], fault.Forge(contents[0]), 0o644))
-	s.RequireRepaired(t, name, body, contents)
+	s.RequireShards(t, body, blobs)
+	require.NoError(t, os.WriteFile(files[0], fault.Forge(blobs[0]), 0o644))
+	s.RequireRepaired(t, name, body, blobs)
 }
 
 // smallObjectsElsewhere puts objects while a data service is down. One API service still knows that data service. The

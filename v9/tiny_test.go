@@ -49,8 +49,8 @@ func pad(t *testing.T, s *suite.Store, body []byte) (files []string) {
 		return err != nil || len(held) > 0
 	}
 	free := slices.DeleteFunc(slices.Clone(s.Cluster.Data), holds)
-	contents := handmade(t, body, func(stripe []byte) ([]byte, uint32) { return stripe, 1<<31 | uint32(len(stripe)) })
-	for shard, content := range contents {
+	blobs := handmade(t, body, func(stripe []byte) ([]byte, uint32) { return stripe, 1<<31 | uint32(len(stripe)) })
+	for shard, content := range blobs {
 		if s.IsPadding(len(body), shard) && len(free) > 0 {
 			file := suite.ShardFile(free[0].Root, body, shard)
 			got := s.Send(t, http.MethodPut, free[0].URL()+"/objects/"+filepath.Base(file), content)
@@ -113,10 +113,10 @@ func tinyObjectsTwoCorrupt(t *testing.T, s *suite.Store) {
 	s = s.Quiet(t)
 	withOldAndNew(t, s, func(bodies map[string][]byte) {
 		for name, body := range bodies {
-			_, files, contents := s.PutShards(t, body)
+			_, files, blobs := s.PutShards(t, body)
 			offsets := []int{56}
 			if suite.IsLong() {
-				offsets = append(offsets, 0, 19, len(contents[0])-1)
+				offsets = append(offsets, 0, 19, len(blobs[0])-1)
 			}
 			for _, two := range pairsOf(suite.Shards) {
 				if s.IsPadding(len(body), two[0]) || s.IsPadding(len(body), two[1]) {
@@ -126,7 +126,7 @@ func tinyObjectsTwoCorrupt(t *testing.T, s *suite.Store) {
 					require.NoError(t, errors.Join(suite.Flip(files[two[0]], at), suite.Flip(files[two[1]], at)))
 					require.NoError(t, s.TryGet(t.Context(), s.API[0], name, body), "byte %d of shards %v", at, two)
 					s.Put(t, suite.NewName(), body)
-					s.RequireShards(t, body, contents)
+					s.RequireShards(t, body, blobs)
 				}
 			}
 		}
@@ -162,10 +162,10 @@ func paddingIsNoCopy(t *testing.T, s *suite.Store) {
 	s = s.Quiet(t)
 	s.AwaitSix(t)
 	body := suite.NewBody(1000)
-	name, files, contents := s.PutShards(t, body)
+	name, files, blobs := s.PutShards(t, body)
 	pad(t, s, body)
 	require.NoError(t, errors.Join(os.Remove(files[0]), os.Remove(files[4])))
-	s.RequireRepaired(t, name, body, contents)
+	s.RequireRepaired(t, name, body, blobs)
 
 	files = s.ShardFiles(body)
 	require.NoError(t, errors.Join(os.Remove(files[0]), os.Remove(files[4]), os.Remove(files[5])))

@@ -28,15 +28,15 @@ func helps() map[string]string {
 		"shards_repaired_total":        "Rebuilt shards.",
 		"maintenance_interval_seconds": "Time from one pass of maintenance to the next.",
 		"maintenance_pass_age_seconds": "Time since the last complete pass.",
-		"maintenance_lost_contents":    "Contents that can no longer be read.",
+		"maintenance_lost_contents":    "Blobs that can no longer be read.",
 		"disk_free_bytes":              "Free bytes for new files; NaN if the disk does not respond.",
-		"objects_known":                "Shards on this data service; whole contents in chapter 4.",
+		"objects_known":                "Shards on this data service; whole blobs in chapter 4.",
 		"shards_written_total":         "Shards written to disk.",
 		"shards_read_total":            "Reads of a shard, or of a part of it, by API services.",
 		"shards_corrupt_total":         "Shards found corrupt or unreadable.",
 
 		"maintenance_redundant":         "1 if every shard of every object is on a data service of its own.",
-		"maintenance_degraded_contents": "Contents on five, four or fewer data services.",
-		"maintenance_repair_seconds":    "Estimated time to repair the degraded contents.",
+		"maintenance_degraded_contents": "Blobs on five, four or fewer data services.",
+		"maintenance_repair_seconds":    "Estimated time to repair the degraded blobs.",
 	}
 }

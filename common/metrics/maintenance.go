@@ -5,9 +5,9 @@ import "time"
 // Maintenance is the state of the store according to the maintenance program.
 type Maintenance struct {
 	LastPass                time.Time // end of the last complete pass
-	Lost                    int       // contents that can no longer be read
+	Lost                    int       // blobs that can no longer be read
 	Redundant               bool      // every shard is on a data service of its own
-	OnFive, OnFour, OnFewer int64     // contents on that many data services
+	OnFive, OnFour, OnFewer int64     // blobs on that many data services
 	RepairSeconds           int64
 }
 

@@ -24,7 +24,7 @@ tests:
       - alertname: GostoreContentIsAtRisk
         eval_time: 12m
         exp_alerts:
-          - exp_annotations: {summary: "7 contents lack two data services or more: one more fault may lose them"}
+          - exp_annotations: {summary: "7 blobs lack two data services or more: one more fault may lose them"}
       - {alertname: GostoreContentIsAtRisk, eval_time: 20m}
 
   - name: without maintenance nothing counts the shards, so its absence is an alert

@@ -158,7 +158,7 @@ func (s *store) goBack(t *testing.T, backup, remove, restore []console.Step) (na
 	return name
 }
 
-// requireRecovery uses the numbers again that goBack has lost. Maintenance must remove the lost contents and keep the
+// requireRecovery uses the numbers again that goBack has lost. Maintenance must remove the lost blobs and keep the
 // new ones.
 func (s *store) requireRecovery(t *testing.T, name string) {
 	s.put(t, name, "2", "3")

@@ -333,7 +333,7 @@ func orphansGoInTheEnd(t *testing.T, s *suite.Store) {
 	require.Equal(t, suite.Shards, countShards(t, s))
 }
 
-// collectorUnderLoad puts, deletes and gets a few bodies under many names. Meanwhile the collector runs as fast as it
+// collectorUnderLoad puts, deletes and gets a few blobs under many names. Meanwhile the collector runs as fast as it
 // can, its searches return outdated results, and services are killed. No acknowledged object may be lost or wrong.
 func collectorUnderLoad(t *testing.T, s *suite.Store) {
 	duration := 10 * time.Second
@@ -373,15 +373,15 @@ func collectorUnderLoad(t *testing.T, s *suite.Store) {
 
 // changeAll lets clients work for a while, kills a service in the meantime, and checks the clients' objects.
 func changeAll(t *testing.T, s *suite.Store, clients []*owner) {
-	var contents [][]byte // more bodies than names
+	var bodies [][]byte // more bodies than names
 	for _, size := range []int{1000, 70_000, suite.Stripe + 1} {
-		contents = append(contents, suite.NewBody(size), suite.NewBody(size+1), suite.NewBody(size+2), suite.NewBody(size+3))
+		bodies = append(bodies, suite.NewBody(size), suite.NewBody(size+1), suite.NewBody(size+2), suite.NewBody(size+3))
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	var working sync.WaitGroup
 	for _, c := range clients {
-		c.contents = contents
+		c.bodies = bodies
 		working.Go(func() { c.work(ctx) })
 	}
 	pause(ctx, time.Duration(rand.Int64N(int64(time.Second))))
@@ -399,7 +399,7 @@ func changeAll(t *testing.T, s *suite.Store, clients []*owner) {
 // owner is a client with names that nobody else changes, one for each run of work.
 type owner struct {
 	store        *suite.Store
-	contents     [][]byte
+	bodies       [][]byte
 	state        map[string][]byte // by name: last acknowledged body, nil if deleted; missing if unknown
 	acknowledged int
 	wrong        error // set if a GET has returned the wrong body or status
@@ -414,7 +414,7 @@ func (o *owner) work(ctx context.Context) {
 		case 1:
 			o.wrong = o.check(ctx, api, name)
 		default:
-			o.change(ctx, http.MethodPut, api, name, o.contents[rand.IntN(len(o.contents))])
+			o.change(ctx, http.MethodPut, api, name, o.bodies[rand.IntN(len(o.bodies))])
 		}
 		pause(ctx, 50*time.Millisecond)
 	}

@@ -355,7 +355,7 @@ func concatenation(t *testing.T, s *Store) {
 			nil)
 	}
 	RequireError(t, http.StatusBadRequest, finish("final;"+second.ID+" "+first.ID))
-	require.Equal(t, http.StatusNotFound, s.Get(t, name).Status, "that is another content")
+	require.Equal(t, http.StatusNotFound, s.Get(t, name).Status, "that is another blob")
 	require.Equal(t, http.StatusCreated, finish("final;"+first.ID+" "+second.ID).Status)
 	s.RequireObject(t, name, body)
 	require.Equal(t, http.StatusNotFound, s.Get(t, first.Name).Status, "a partial upload is no object")

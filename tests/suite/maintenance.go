@@ -27,7 +27,8 @@ const MaintenanceTimeout = time.Minute
 // Maintenance is the report of the maintenance program.
 type Maintenance struct {
 	Stopped, Cursor                     string
-	Passes, Contents, VersionsRemoved   int64
+	Passes, VersionsRemoved             int64
+	Blobs                               int64 `json:"contents"`
 	OrphansRemoved, BytesFreed          int64
 	Scans, Shards, Bytes                int64
 	LastPass, ScanBegan, ScanEnded      time.Time

@@ -255,7 +255,7 @@ func lostContentIsLeftAlone(t *testing.T, s *Store) {
 	s.awaitLost(t, nil)
 }
 
-// lostPieces takes away three shards of every content, and later all six. The report must name the objects of each
+// lostPieces takes away three shards of every blob, and later all six. The report must name the objects of each
 // piece and of each list, until the shards are back or the objects are removed.
 func (ways Ways) lostPieces(t *testing.T, s *Store) {
 	s = s.Maintained(t, "KEEP_VERSIONS=1")
@@ -289,7 +289,7 @@ func (ways Ways) lostPieces(t *testing.T, s *Store) {
 	s.requireRedundant(t)
 }
 
-// storeTwins stores two equal, large objects in each way. owners has their sorted names for each content, by hash in
+// storeTwins stores two equal, large objects in each way. owners has their sorted names for each blob, by hash in
 // hex.
 func (ways Ways) storeTwins(t *testing.T, s *Store) (names []string, owners map[string][]string) {
 	t.Helper()
@@ -330,7 +330,7 @@ func (s *Store) takeAway(t *testing.T, files []string) (putBack func()) {
 	}
 }
 
-// awaitLost waits until exactly these contents are lost. want has the sorted names of their objects, by hash in hex.
+// awaitLost waits until exactly these blobs are lost. want has the sorted names of their objects, by hash in hex.
 func (s *Store) awaitLost(t *testing.T, want map[string][]string) Maintenance {
 	t.Helper()
 	return s.AwaitMaintenance(t, func(m Maintenance) error {
@@ -475,7 +475,7 @@ func (s *Store) shardsOnDisk(t *testing.T) map[string][]string {
 	return shards
 }
 
-// RequireApart waits until every content on the disks has all its shards, each on a disk of its own.
+// RequireApart waits until every blob on the disks has all its shards, each on a disk of its own.
 func (s *Store) RequireApart(t *testing.T) {
 	t.Helper()
 	Eventually(t, RepairTimeout, func() error { return s.checkApart(t) })

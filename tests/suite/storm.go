@@ -163,7 +163,7 @@ func (w *weather) use(ctx context.Context) error {
 	return nil
 }
 
-// flipBits damages one in twenty contents, but none twice, because a PUT promises only five shards.
+// flipBits damages one in twenty blobs, but none twice, because a PUT promises only five shards.
 func (w *weather) flipBits(t *testing.T) {
 	for content, files := range w.shardsOnDisk(t) {
 		if _, done := w.flipped[content]; done || rand.IntN(20) > 0 {

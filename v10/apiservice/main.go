@@ -82,9 +82,9 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	}
 	repairer := erasure.NewRepairer(codec, locator, dataServices, stats.Repaired(), log)
 	claimed := claims.New(locator, dataServices.Live, streams, metadata)
-	contents := objects.NewContents(locator, dataServices, codec, repairer)
-	native := objects.New(contents, metadata, claimed, placement.NewHomes(dataServices.Live))
-	resumable := uploads.New(contents, metadata, claimed, uploadAge)
+	blobs := objects.NewBlobs(locator, dataServices, codec, repairer)
+	native := objects.New(blobs, metadata, claimed, placement.NewHomes(dataServices.Live))
+	resumable := uploads.New(blobs, metadata, claimed, uploadAge)
 
 	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
 	serving, served := context.WithCancel(context.WithoutCancel(ctx))

@@ -46,13 +46,13 @@ func shorten(name string) string {
 	return start + strings.Repeat("~", names.MaxBytes+1-len(start)-len(sum)) + sum
 }
 
-// Content returns the hash of the object's content, or an error if Hash is invalid or contradicts Size.
-func (m Metadata) Content() (hash.Hash, error) {
-	content, err := hash.Parse(m.Hash)
-	if err != nil || m.Size < 0 || (m.Size == 0) != (content == hash.Of(nil)) {
-		return content, fmt.Errorf("document %q: no content of %d bytes has the hash %q", m.id(), m.Size, m.Hash)
+// Blob returns the hash of the object's content, or an error if Hash is invalid or contradicts Size.
+func (m Metadata) Blob() (hash.Hash, error) {
+	blob, err := hash.Parse(m.Hash)
+	if err != nil || m.Size < 0 || (m.Size == 0) != (blob == hash.Of(nil)) {
+		return blob, fmt.Errorf("document %q: no content of %d bytes has the hash %q", m.id(), m.Size, m.Hash)
 	}
-	return content, nil
+	return blob, nil
 }
 
 // ListEntrySize is the size of a piece's offset, size and hash, in bytes.
@@ -61,7 +61,7 @@ const ListEntrySize = 8 + 8 + 32
 // ListSize returns the size of the list of pieces, in bytes.
 func (m Metadata) ListSize() int64 { return m.Pieces * ListEntrySize }
 
-// StoredSize returns the size of the content that is stored under m.Hash. A version that was assembled from parts, or
+// StoredSize returns the size of the blob that is stored under m.Hash. A version that was assembled from parts, or
 // copied, has the hash of its list of pieces, but the size of the whole object.
 func (m Metadata) StoredSize() int64 {
 	if m.Hash == m.List {

@@ -19,12 +19,12 @@ func (c *collector) neededByCopies(ctx context.Context, n int, records []es.Reco
 	if list == "" {
 		return nil, nil // a copy names the only piece itself
 	}
-	content, err := hash.Parse(list)
+	blob, err := hash.Parse(list)
 	if err != nil {
 		return nil, err
 	}
 	named, err := c.metadata.Named(ctx, []string{list})
-	if err != nil || named[list].Hash == "" && c.isGone(ctx, rs.NewObject(records[n-1].Object.ListSize(), content)) {
+	if err != nil || named[list].Hash == "" && c.isGone(ctx, rs.NewObject(records[n-1].Object.ListSize(), blob)) {
 		return nil, err
 	}
 	needed := neededByVersion(n, records)
@@ -32,8 +32,8 @@ func (c *collector) neededByCopies(ctx context.Context, n int, records []es.Reco
 	return needed, nil
 }
 
-// isGone reports whether content can be neither read nor claimed. A data service that is down may still have it.
-func (s *scanner) isGone(ctx context.Context, content rs.Object) bool {
-	held, sure, err := s.locator.Locate(ctx, content)
-	return err == nil && sure && !s.isWaiting() && held.Known() < content.Needed()
+// isGone reports whether a blob can be neither read nor claimed. A data service that is down may still have it.
+func (s *scanner) isGone(ctx context.Context, blob rs.Object) bool {
+	held, sure, err := s.locator.Locate(ctx, blob)
+	return err == nil && sure && !s.isWaiting() && held.Known() < blob.Needed()
 }

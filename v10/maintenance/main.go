@@ -1,4 +1,4 @@
-// Command maintenance removes content that nothing refers to, restores redundancy, and repairs damage before a client
+// Command maintenance removes blobs that nothing refers to, restores redundancy, and repairs damage before a client
 // notices it. Run one for each store. A second one does no harm, but repeats the work.
 //
 // It serves a report at /report and metrics at /metrics. With -once it makes one pass, scans the store if that is

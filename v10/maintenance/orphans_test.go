@@ -15,7 +15,7 @@ import (
 // remove nothing, and the report must say why. Once the responses are right again, it must remove the orphan and
 // nothing else.
 func TestDoubtRemovesNothing(t *testing.T) {
-	const contents = 30
+	const blobs = 30
 	failure := errors.New("failure")
 	for name, test := range map[string]struct {
 		doubt doubt
@@ -31,18 +31,18 @@ func TestDoubtRemovesNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newStore(contents)
+				s := newStore(blobs)
 				c := s.collector()
 				go c.run(t.Context())
 				synctest.Wait()
-				require.EqualValues(t, contents, c.journal.get().KnownVersions)
+				require.EqualValues(t, blobs, c.journal.get().KnownVersions)
 				require.Empty(t, c.journal.get().Stopped)
 
 				s.set(test.doubt)
 				s.add(1, expected)
 				time.Sleep(4 * time.Minute)
 				synctest.Wait()
-				require.Equal(t, rs.Shards*(contents+1), s.count())
+				require.Equal(t, rs.Shards*(blobs+1), s.count())
 				require.NotContains(t, s.asked, "remove")
 				require.Contains(t, c.journal.get().Stopped, test.want)
 				require.GreaterOrEqual(t, time.Since(c.journal.get().LastPass), 4*time.Minute)
@@ -50,7 +50,7 @@ func TestDoubtRemovesNothing(t *testing.T) {
 				s.set(doubt{})
 				time.Sleep(retryPause)
 				synctest.Wait()
-				require.Equal(t, rs.Shards*contents, s.count())
+				require.Equal(t, rs.Shards*blobs, s.count())
 				require.Empty(t, c.journal.get().Stopped)
 				require.Zero(t, time.Since(c.journal.get().LastPass))
 			})
@@ -58,28 +58,28 @@ func TestDoubtRemovesNothing(t *testing.T) {
 	}
 }
 
-// TestOrphansOfManyPages has more contents than a data service lists at once. If a later search fails, the collector
+// TestOrphansOfManyPages has more blobs than a data service lists at once. If a later search fails, the collector
 // must keep the orphans that it found earlier. It must also keep those that data services protect. Then it must remove
 // all of them.
 func TestOrphansOfManyPages(t *testing.T) {
-	const contents = listSize + 1000
+	const blobs = listSize + 1000
 	s := newStore(0)
 	c := s.collector()
 	for range 100 {
-		s.add(contents/100, ofVersion)
+		s.add(blobs/100, ofVersion)
 		s.add(1, expected)
 	}
 	s.set(doubt{secondSearch: errors.New("the second search fails")})
 	require.ErrorContains(t, c.pass(t.Context()), "the second search")
-	require.Equal(t, rs.Shards*(contents+100), s.count())
+	require.Equal(t, rs.Shards*(blobs+100), s.count())
 	s.set(doubt{inUse: true})
 	require.NoError(t, c.pass(t.Context()))
-	require.Equal(t, rs.Shards*(contents+100), s.count())
+	require.Equal(t, rs.Shards*(blobs+100), s.count())
 	s.set(doubt{})
 	require.NoError(t, c.pass(t.Context()))
-	require.Equal(t, rs.Shards*contents, s.count())
+	require.Equal(t, rs.Shards*blobs, s.count())
 	require.EqualValues(t, 100, c.journal.get().OrphansRemoved)
-	require.EqualValues(t, contents+100, c.journal.get().Contents)
+	require.EqualValues(t, blobs+100, c.journal.get().Blobs)
 }
 
 // TestCollectorKeepsUp has more orphans than fit into one pass. The collector must get to the end without a pause, and
@@ -87,7 +87,7 @@ func TestOrphansOfManyPages(t *testing.T) {
 func TestCollectorKeepsUp(t *testing.T) {
 	const many = maxFound + 10
 	for name, test := range map[string]struct {
-		first                   kind // of many contents; one more orphan follows
+		first                   kind // of many blobs; one more orphan follows
 		doubt                   doubt
 		removals, uploads, left int
 	}{

@@ -22,7 +22,7 @@ type report struct {
 	LastPass        time.Time `json:"lastPass"` // end of the last complete pass
 	Stopped         string    `json:"stopped"`  // why the latest pass stopped early, or ""
 	KnownVersions   int64     `json:"knownVersions"`
-	Contents        int64     `json:"contents"`
+	Blobs           int64     `json:"contents"`
 	VersionsRemoved int64     `json:"versionsRemoved"`
 	OrphansRemoved  int64     `json:"orphansRemoved"`
 	BytesFreed      int64     `json:"bytesFreed"`
@@ -43,7 +43,7 @@ type report struct {
 // redundancy is what the latest repair pass has counted.
 type redundancy struct {
 	Redundant     bool      `json:"redundant"` // every shard is on a data service of its own: a disk may be replaced
-	OnFive        int64     `json:"onFive"`    // contents on five data services; see restorer.count for tiny ones
+	OnFive        int64     `json:"onFive"`    // blobs on five data services; see restorer.count for tiny ones
 	OnFour        int64     `json:"onFour"`
 	OnFewer       int64     `json:"onFewer"`
 	RepairSeconds int64     `json:"repairSeconds"` // an estimate, without the wait for a disk
@@ -51,7 +51,7 @@ type redundancy struct {
 	up            clocks    // the data services at that time
 }
 
-// lost is content that can no longer be read, with some of the versions that name it.
+// lost is a blob that can no longer be read, with some of the versions that name it.
 type lost struct {
 	Hash     string        `json:"hash"`
 	Versions []lostVersion `json:"versions"`

@@ -65,24 +65,24 @@ func (s *scanner) runOnce(ctx context.Context) error {
 	return nil
 }
 
-// readShards checks all contents that a version or an upload names, starting at the cursor.
+// readShards checks all blobs that a version or an upload names, starting at the cursor.
 func (s *scanner) readShards(ctx context.Context) error {
 	live, err := s.dataServices.Live()
 	if err != nil {
 		return err
 	}
-	for page, err := range contents(ctx, s.streams, live, s.journal.get().Cursor) {
+	for page, err := range blobs(ctx, s.streams, live, s.journal.get().Cursor) {
 		if err != nil {
 			return err
 		}
-		named, err := s.metadata.Named(ctx, hashes(page.contents))
+		named, err := s.metadata.Named(ctx, hashes(page.blobs))
 		if err != nil {
 			return err
 		}
-		for _, c := range page.contents {
+		for _, c := range page.blobs {
 			if version, isNamed := named[c.hash.String()]; isNamed {
 				if err := s.check(ctx, rs.NewObject(version.StoredSize(), c.hash), c.shards); err != nil {
-					s.log.Warn("content could not be checked or repaired", "hash", c.hash.String(), "error", err)
+					s.log.Warn("blob could not be checked or repaired", "hash", c.hash.String(), "error", err)
 				}
 			}
 			if ctx.Err() != nil {

@@ -46,8 +46,8 @@ func mixed(size int) (b []byte) {
 	return b
 }
 
-// contents returns objects of all sizes: compressible, incompressible, and mixed.
-func contents() (all [][]byte) {
+// blobs returns objects of all sizes: compressible, incompressible, and mixed.
+func blobs() (all [][]byte) {
 	for _, size := range sizes() {
 		all = append(all, random(size), text(size))
 		if size > StripeSize { // the first stripe of mixed is text
@@ -174,7 +174,7 @@ func TestHalfReadBlockIsNotUsed(t *testing.T) {
 
 func TestEverySetOfLostShards(t *testing.T) {
 	c := newCoder(t)
-	for _, content := range contents() {
+	for _, content := range blobs() {
 		size, o := len(content), objectOf(content)
 		files, s := encode(t, content), dirty(o)
 		for lost := range uint(1 << Shards) {

@@ -32,7 +32,7 @@ func FuzzDocument(f *testing.F) {
 		}
 		require.Positive(t, version.Version)
 		require.Equal(t, id, version.id())
-		content, err := version.Content()
+		content, err := version.Blob()
 		if err != nil {
 			require.Contains(t, err.Error(), "document")
 			return

@@ -62,8 +62,8 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		return err
 	}
 	repairer := erasure.NewRepairer(codec, locator, dataServices, stats.Repaired(), log)
-	contents := objects.NewContents(locator, dataServices, codec, repairer)
-	resumable := uploads.New(contents, metadata, uploadAge)
+	blobs := objects.NewBlobs(locator, dataServices, codec, repairer)
+	resumable := uploads.New(blobs, metadata, uploadAge)
 
 	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
 	serving, served := context.WithCancel(context.WithoutCancel(ctx))
@@ -76,7 +76,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	background.Go(func() { repairer.RunSpread(serving) })
 
 	bodies := httpd.Admit(maxBodies, httpd.Routes{
-		"objects": objects.Handler(contents, metadata, resumable.Creation()),
+		"objects": objects.Handler(blobs, metadata, resumable.Creation()),
 		"uploads": resumable.Handler(),
 	}, log)
 	httpd.AwaitReady(ctx, dataServices.Ready)

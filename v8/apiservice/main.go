@@ -64,8 +64,8 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	}
 	repairer := erasure.NewRepairer(codec, locator, dataServices, stats.Repaired(), log)
 	claimed := claims.New(locator, streams, metadata)
-	contents := objects.NewContents(locator, dataServices, codec, repairer)
-	resumable := uploads.New(contents, metadata, claimed, uploadAge)
+	blobs := objects.NewBlobs(locator, dataServices, codec, repairer)
+	resumable := uploads.New(blobs, metadata, claimed, uploadAge)
 
 	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
 	serving, served := context.WithCancel(context.WithoutCancel(ctx))
@@ -78,7 +78,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	background.Go(func() { repairer.RunSpread(serving) })
 
 	bodies := httpd.Admit(maxBodies, httpd.Routes{
-		"objects": objects.Handler(contents, metadata, claimed, resumable.Creation()),
+		"objects": objects.Handler(blobs, metadata, claimed, resumable.Creation()),
 		"uploads": resumable.Handler(),
 	}, log)
 	httpd.AwaitReady(ctx, dataServices.Ready)

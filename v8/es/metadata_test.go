@@ -34,7 +34,7 @@ func FuzzDocument(f *testing.F) {
 		}
 		require.Positive(t, version.Version)
 		require.True(t, id == version.id() || version.Removed && strings.HasSuffix(id, version.id()))
-		content, err := version.Content()
+		content, err := version.Blob()
 		if err != nil {
 			require.Contains(t, err.Error(), "document")
 			return

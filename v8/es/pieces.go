@@ -9,9 +9,9 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-// Contents returns the hashes that a version is stored under: its own, or those of its pieces and their list. Some may
+// Blobs returns the hashes that a version is stored under: its own, or those of its pieces and their list. Some may
 // be empty. Only the records of an upload name pieces.
-func (c *Client) Contents(ctx context.Context, m Metadata) (hashes []string, err error) {
+func (c *Client) Blobs(ctx context.Context, m Metadata) (hashes []string, err error) {
 	if m.Pieces == 0 {
 		return []string{m.Hash}, nil
 	}
@@ -30,8 +30,8 @@ func (c *Client) Contents(ctx context.Context, m Metadata) (hashes []string, err
 	return hashes, err
 }
 
-// Needing returns up to n versions that need the content with this hash, as a whole, as a piece or as their list of
-// pieces. An upload in progress counts as version 0. size is the size of the content in bytes.
+// Needing returns up to n versions that need the blob with this hash, as a whole, as a piece or as their list of
+// pieces. An upload in progress counts as version 0. size is the size of the blob in bytes.
 func (c *Client) Needing(ctx context.Context, hash string, n int) (versions []Metadata, size int64, err error) {
 	query := elastic.NewTermsQueryFromStrings("hash", hash)
 	for page, err := range c.pages(ctx, c.index, query, "name", "version") {

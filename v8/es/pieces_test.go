@@ -37,16 +37,16 @@ func requireNeeding(t *testing.T, c *es.Client, hash string, size int64, want ..
 	require.Equal(t, size, got, hash)
 }
 
-// TestContents checks that a scan looks for the pieces of an object, because nothing is stored under its own hash.
-func TestContents(t *testing.T) {
+// TestBlobs checks that a scan looks for the pieces of an object, because nothing is stored under its own hash.
+func TestBlobs(t *testing.T) {
 	c, ctx := start(t).client(t), t.Context()
 	m, records := inPieces("x")
 	addRecords(t, c, "x", records...)
 	require.NoError(t, errorOf(c.Refresh(ctx)))
-	hashes, err := c.Contents(ctx, m)
+	hashes, err := c.Blobs(ctx, m)
 	require.NoError(t, err)
 	require.Equal(t, []string{"a", "b", "a", "list"}, hashes)
-	hashes, err = c.Contents(ctx, es.Metadata{Hash: "h"})
+	hashes, err = c.Blobs(ctx, es.Metadata{Hash: "h"})
 	require.NoError(t, err)
 	require.Equal(t, []string{"h"}, hashes)
 }

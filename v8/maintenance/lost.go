@@ -14,23 +14,23 @@ import (
 )
 
 const (
-	// maxLost limits the lost contents in the report, and the versions of each.
+	// maxLost limits the lost blobs in the report, and the versions of each.
 	maxLost = 100
-	// locatePause limits the load on data services, because the last step of a scan locates the content of every version.
+	// locatePause limits the load on data services, because the last step of a scan locates the blobs of every version.
 	locatePause = 5 * time.Millisecond
 )
 
-// findLost looks for versions whose content has too few shards. It reads the versions, because data services cannot
-// list content that has lost all shards.
+// findLost looks for versions whose blob has too few shards. It reads the versions, because data services cannot
+// list a blob that has lost all shards.
 func (s *scanner) findLost(ctx context.Context) error {
 	return s.metadata.Each(ctx, "", func(m es.Metadata) error {
-		hashes, err := s.metadata.Contents(ctx, m)
+		hashes, err := s.metadata.Blobs(ctx, m)
 		for _, text := range hashes {
-			content, err := hash.Parse(text)
+			blob, err := hash.Parse(text)
 			if err != nil {
 				continue // this version deletes the object, or its document is damaged
 			}
-			held, _, err := s.locator.Locate(ctx, content.Hex())
+			held, _, err := s.locator.Locate(ctx, blob.Hex())
 			if err := cmp.Or(err, ctx.Err()); err != nil {
 				return err
 			}
@@ -43,49 +43,49 @@ func (s *scanner) findLost(ctx context.Context) error {
 	})
 }
 
-// suspectLost is checkLost while the report has room, and no data service may bring the content back.
-func (s *scanner) suspectLost(ctx context.Context, content string) {
+// suspectLost is checkLost while the report has room, and no data service may bring the blob back.
+func (s *scanner) suspectLost(ctx context.Context, blob string) {
 	if len(s.journal.get().Lost) < maxLost && !s.isWaiting() {
-		s.checkLost(ctx, lost{Hash: content})
+		s.checkLost(ctx, lost{Hash: blob})
 	}
 }
 
-// checkLost adds content to the report if versions need it and it cannot be read. Otherwise it takes the content out of
+// checkLost adds a blob to the report if versions need it and it cannot be read. Otherwise it takes the blob out of
 // the report. If it cannot tell, it changes nothing. The shards stay where they are.
-func (s *scanner) checkLost(ctx context.Context, content lost) {
-	versions, size, err := s.metadata.Needing(ctx, content.Hash, maxLost)
+func (s *scanner) checkLost(ctx context.Context, blob lost) {
+	versions, size, err := s.metadata.Needing(ctx, blob.Hash, maxLost)
 	if err != nil {
 		return
 	}
 	isLost := len(versions) > 0
 	if isLost {
-		if isLost, err = s.isUnreadable(ctx, &content, size); err != nil {
+		if isLost, err = s.isUnreadable(ctx, &blob, size); err != nil {
 			return
 		}
 	}
-	content.Versions = nil
+	blob.Versions = nil
 	for _, m := range versions {
-		content.Versions = append(content.Versions, lostVersion{m.Name, m.Version})
+		blob.Versions = append(blob.Versions, lostVersion{m.Name, m.Version})
 	}
 	s.journal.update(func(r *report) {
-		if isLost && !r.hasLost(content.Hash) {
-			s.log.Error("content is lost", "hash", content.Hash, "versions", fmt.Sprint(content.Versions))
+		if isLost && !r.hasLost(blob.Hash) {
+			s.log.Error("blob is lost", "hash", blob.Hash, "versions", fmt.Sprint(blob.Versions))
 		}
-		r.Lost = slices.DeleteFunc(slices.Clone(r.Lost), func(l lost) bool { return l.Hash == content.Hash })
+		r.Lost = slices.DeleteFunc(slices.Clone(r.Lost), func(l lost) bool { return l.Hash == blob.Hash })
 		if isLost {
-			r.Lost = append(r.Lost, content)
+			r.Lost = append(r.Lost, blob)
 		}
 	})
 }
 
-func (r report) hasLost(content string) bool {
-	return slices.ContainsFunc(r.Lost, func(l lost) bool { return l.Hash == content })
+func (r report) hasLost(blob string) bool {
+	return slices.ContainsFunc(r.Lost, func(l lost) bool { return l.Hash == blob })
 }
 
-// isUnreadable reports whether content has too few shards, or too many corrupt ones. The second case means reading it,
-// so it sets content.nextRead to keep all lost contents together below the rate.
-func (s *scanner) isUnreadable(ctx context.Context, content *lost, size int64) (bool, error) {
-	sum, err := hash.Parse(content.Hash)
+// isUnreadable reports whether a blob has too few shards, or too many corrupt ones. The second case means reading it,
+// so it sets blob.nextRead to keep all lost blobs together below the rate.
+func (s *scanner) isUnreadable(ctx context.Context, blob *lost, size int64) (bool, error) {
+	sum, err := hash.Parse(blob.Hash)
 	if err != nil {
 		return false, err
 	}
@@ -94,13 +94,13 @@ func (s *scanner) isUnreadable(ctx context.Context, content *lost, size int64) (
 	case err != nil || !sure || s.isWaiting():
 		return false, errUnsure
 	case held.Known() < rs.DataShards:
-		content.nextRead = time.Time{}
+		blob.nextRead = time.Time{}
 		return true, nil
-	case time.Now().Before(content.nextRead):
+	case time.Now().Before(blob.nextRead):
 		return true, nil
 	}
 	err = s.codec.Verify(ctx, rs.NewObject(size, sum), held)
-	content.nextRead = time.Now().Add(min(time.Duration(size*maxLost/s.rate), 24*60*60) * time.Second)
+	blob.nextRead = time.Now().Add(min(time.Duration(size*maxLost/s.rate), 24*60*60) * time.Second)
 	return err != nil, ctx.Err()
 }
 

@@ -14,10 +14,10 @@ import (
 	"gostore/common/peer"
 )
 
-// An orphan is content that no version names. Until a PUT adds its version, its content looks like an orphan too. If
+// An orphan is a blob that no version names. Until a PUT adds its version, its blob looks like an orphan too. If
 // maintenance removed it, the client would get 200 for an object that cannot be read. Two rules prevent that:
 //
-//   - A PUT claims its content before it adds the version, and data services note the time of the claim. A claim is
+//   - A PUT claims its blob before it adds the version, and data services note the time of the claim. A claim is
 //     valid for half of ORPHAN_AGE: the PUT sends the version to Elasticsearch within that time, or never.
 //   - A pass of the collector first asks each data service for its time, then refreshes Elasticsearch, and only then
 //     looks for orphans. Each removal request contains that time. The data service refuses the request if the shard
@@ -25,8 +25,8 @@ import (
 //
 // So the last claim of a removed shard was made at least ORPHAN_AGE before the pass. If a PUT had added a version, it
 // would have sent it in the first half of that time. Elasticsearch would have stored it in the second half, and the
-// refresh would have made it visible. So the pass would have found the version, and kept the content. A PUT that
-// claims content after its removal finds too few shards, and returns 503.
+// refresh would have made it visible. So the pass would have found the version, and kept the blob. A PUT that
+// claims a blob after its removal finds too few shards, and returns 503.
 //
 // Correctness does not depend on anything else. A data service compares only times from its own clock. A collector may
 // be frozen for a day, and several may run at once. Data services forget claims when they stop, so a start counts as a
@@ -42,7 +42,7 @@ const (
 // errRemain means that a pass has reached its end, but has not removed everything.
 var errRemain = errors.New("some orphans remain")
 
-// collector removes orphans and old versions, and releases the content of uploads.
+// collector removes orphans and old versions, and releases the blobs of uploads.
 type collector struct {
 	live         func() ([]string, error) // addresses of the data services
 	dataServices dataServices
@@ -127,21 +127,21 @@ func (c *collector) refresh(ctx context.Context) error {
 // findings is what a pass has found. The counts cover the whole store, the lists only a part of a large one.
 type findings struct {
 	*sightings
-	total, unexplained   int64     // number of contents, and of unexpected orphans that are old enough
-	expected, unexpected []content // orphans to remove; see unexpected.go
-	next                 string    // first hash, in hex, for which the lists had no room; or ""
+	total, unexplained   int64  // number of blobs, and of unexpected orphans that are old enough
+	expected, unexpected []blob // orphans to remove; see unexpected.go
+	next                 string // first hash, in hex, for which the lists had no room; or ""
 }
 
-// findOrphans finds the contents that neither a version nor an upload names.
+// findOrphans finds the blobs that neither a version nor an upload names.
 func (c *collector) findOrphans(ctx context.Context, addresses []string) (found findings, err error) {
 	if found.sightings, err = c.recall(ctx); err != nil {
 		return found, err
 	}
-	for page, err := range contents(ctx, c.dataServices, addresses, "") {
+	for page, err := range blobs(ctx, c.dataServices, addresses, "") {
 		if err != nil {
 			return found, err
 		}
-		all := hashes(page.contents)
+		all := hashes(page.blobs)
 		named, err := c.metadata.Named(ctx, all)
 		if err != nil {
 			return found, err
@@ -151,19 +151,19 @@ func (c *collector) findOrphans(ctx context.Context, addresses []string) (found 
 		if err != nil {
 			return found, err
 		}
-		found.total += int64(len(page.contents))
-		for _, content := range page.contents {
-			if hash := content.hash.String(); named[hash].Hash == "" {
-				c.classify(&found, content, removed[hash].Hash != "")
+		found.total += int64(len(page.blobs))
+		for _, blob := range page.blobs {
+			if hash := blob.hash.String(); named[hash].Hash == "" {
+				c.classify(&found, blob, removed[hash].Hash != "")
 			}
 		}
 	}
-	c.journal.update(func(r *report) { r.Contents = found.total })
+	c.journal.update(func(r *report) { r.Blobs = found.total })
 	return found, nil
 }
 
 // classify adds an orphan to the findings.
-func (c *collector) classify(found *findings, orphan content, isExpected bool) {
+func (c *collector) classify(found *findings, orphan blob, isExpected bool) {
 	if !isExpected {
 		counts, isOld := found.see(orphan.hash, c.interval)
 		if counts {
@@ -185,7 +185,7 @@ func (c *collector) classify(found *findings, orphan content, isExpected bool) {
 }
 
 // remove removes orphans. It continues after an error, and returns the last one.
-func (c *collector) remove(ctx context.Context, orphans []content, clocks clocks) (failed error) {
+func (c *collector) remove(ctx context.Context, orphans []blob, clocks clocks) (failed error) {
 	for _, orphan := range orphans {
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -204,7 +204,7 @@ func (c *collector) remove(ctx context.Context, orphans []content, clocks clocks
 }
 
 // removeShards removes an orphan's shards and returns the bytes freed. It stops at the first shard that is in use.
-func (c *collector) removeShards(ctx context.Context, orphan content, clocks clocks) (freed int64, failed error) {
+func (c *collector) removeShards(ctx context.Context, orphan blob, clocks clocks) (freed int64, failed error) {
 	const reason = "no version names it"
 	for _, s := range orphan.shards {
 		switch size, err := c.dataServices.Remove(ctx, s.address, s.name, clocks[s.address], reason); {

@@ -15,7 +15,7 @@ import (
 // maxJobs limits the memory of a repair pass. The next pass does the rest.
 const maxJobs = 20_000
 
-// restorer restores redundancy before the next disk fails. The names of the shards tell it which contents are on too
+// restorer restores redundancy before the next disk fails. The names of the shards tell it which blobs are on too
 // few data services, so unlike a scan it reads only what it repairs. It makes passes of its own, because a repair must
 // not wait until the collector has removed a million orphans.
 type restorer struct {
@@ -31,18 +31,18 @@ type restorer struct {
 // census is what a repair pass has found.
 type census struct {
 	redundancy
-	stripes int64                // of the contents on fewer than six data services
-	jobs    [rs.Shards + 1][]job // by the number of data services that hold the content
+	stripes int64                // of the blobs on fewer than six data services
+	jobs    [rs.Shards + 1][]job // by the number of data services that hold the blob
 }
 
-// job is content that needs a repair, or that has surplus copies.
+// job is a blob that needs a repair, or that has surplus copies.
 type job struct {
-	content
+	blob
 	object     rs.Object
 	candidates []string // data services that may get a shard
 }
 
-// pass reports how redundant the store is, and then repairs contents, starting with those on the fewest data services.
+// pass reports how redundant the store is, and then repairs blobs, starting with those on the fewest data services.
 func (r *restorer) pass(ctx context.Context, up clocks) error {
 	began := time.Now()
 	found, err := r.census(ctx, up.addresses())
@@ -83,28 +83,28 @@ func (r *restorer) work(ctx context.Context, jobs []job, up clocks) {
 	}
 }
 
-// census counts the data services that hold each named content.
+// census counts the data services that hold each named blob.
 func (r *restorer) census(ctx context.Context, addresses []string) (found census, err error) {
 	found.Redundant = true
 	if _, err := r.metadata.Refresh(ctx); err != nil {
 		return found, err
 	}
 	isEmpty := true
-	for page, err := range contents(ctx, r.streams, addresses, "") {
+	for page, err := range blobs(ctx, r.streams, addresses, "") {
 		if err != nil {
 			return found, err
 		}
 		r.journal.noteUp(page.addresses, r.deadAge)
-		isEmpty = isEmpty && len(page.contents) == 0
-		page.contents = slices.DeleteFunc(page.contents, func(c content) bool {
+		isEmpty = isEmpty && len(page.blobs) == 0
+		page.blobs = slices.DeleteFunc(page.blobs, func(c blob) bool {
 			return len(c.shards) == rs.Shards && c.places().Holders() == rs.Shards
 		})
-		named, err := r.metadata.Named(ctx, hashes(page.contents))
+		named, err := r.metadata.Named(ctx, hashes(page.blobs))
 		if err != nil {
 			return found, err
 		}
 		away := r.journal.away(page.addresses)
-		for _, c := range page.contents {
+		for _, c := range page.blobs {
 			if version, isNamed := named[c.hash.String()]; isNamed {
 				r.count(ctx, &found, job{c, rs.NewObject(version.Size, c.hash), page.addresses}, away)
 			}
@@ -118,7 +118,7 @@ func (r *restorer) census(ctx context.Context, addresses []string) (found census
 	return found, nil
 }
 
-// count adds content to a census, while away data services may still come back.
+// count adds a blob to a census, while away data services may still come back.
 func (r *restorer) count(ctx context.Context, found *census, j job, away int) {
 	held := j.places()
 	if found.Redundant && len(j.shards) < rs.Shards && r.isFalseAlarm(ctx, j) {
@@ -168,7 +168,7 @@ func canWait(held placement.Places, away int) bool {
 }
 
 // restore sends a shard to each data service that should have one and has none. If there is more to do than that, it
-// checks the content as a scan does.
+// checks the blob as a scan does.
 func (r *restorer) restore(ctx context.Context, j job) error {
 	r.rested = time.Now()
 	defer r.rest(ctx)

@@ -26,7 +26,7 @@ type store struct {
 	metadata // nil: the collector calls no other methods
 
 	mu             sync.Mutex
-	contents       uint64                 // added so far
+	blobs          uint64                 // added so far
 	named, removed map[string]es.Metadata // by hash
 	shards         map[string][]string    // sorted names by address
 	asked          map[string]int         // requests by kind
@@ -71,15 +71,15 @@ func (s *store) collector() *collector {
 	}
 }
 
-// add stores n contents. Their hashes come after all earlier ones.
+// add stores n blobs. Their hashes come after all earlier ones.
 func (s *store) add(n int, k kind) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	addresses := slices.Sorted(maps.Keys(s.shards))
 	for range n {
 		var content hash.Hash
-		s.contents++
-		binary.BigEndian.PutUint64(content[:], s.contents)
+		s.blobs++
+		binary.BigEndian.PutUint64(content[:], s.blobs)
 		for shard, address := range addresses {
 			s.shards[address] = append(s.shards[address], rs.Name(content, shard))
 		}

@@ -23,7 +23,7 @@ const maxSightings = 200_000
 func (c *collector) tooMany(found findings) error {
 	n, total := found.unexplained, found.total
 	if n > c.force && (n*10 > total && n >= 100 || n*2 > total && n >= 10) {
-		return fmt.Errorf("%d of %d contents are orphans that no deletion explains: "+
+		return fmt.Errorf("%d of %d blobs are orphans that no deletion explains: "+
 			"restore the metadata, or set MAINTENANCE_FORCE=%d if that is right", n, total, n)
 	}
 	return nil

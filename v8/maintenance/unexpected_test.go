@@ -70,7 +70,7 @@ func TestUnexpectedMustAge(t *testing.T) {
 		require.Equal(t, rs.Shards*200, s.count(), "only the first is old enough")
 
 		time.Sleep(orphanAge)
-		require.ErrorContains(t, s.collector().pass(t.Context()), "200 of 200 contents")
+		require.ErrorContains(t, s.collector().pass(t.Context()), "200 of 200 blobs")
 		require.Equal(t, rs.Shards*200, s.count())
 	})
 }

@@ -46,8 +46,8 @@ func mixed(size int) (b []byte) {
 	return b
 }
 
-// contents returns objects of all sizes: compressible, incompressible, and mixed.
-func contents() (all [][]byte) {
+// blobs returns objects of all sizes: compressible, incompressible, and mixed.
+func blobs() (all [][]byte) {
 	for _, size := range sizes() {
 		all = append(all, random(size), text(size))
 		if size > StripeSize { // the first stripe of mixed is text
@@ -162,7 +162,7 @@ func without(files [Shards][]byte, lost uint) [Shards][]byte {
 
 func TestEverySetOfLostShards(t *testing.T) {
 	c := newCoder(t)
-	for _, content := range contents() {
+	for _, content := range blobs() {
 		size := len(content)
 		files, s := encode(t, content), dirty(objectOf(content))
 		for lost := range uint(1 << Shards) {

@@ -9,22 +9,22 @@ import (
 )
 
 // Name returns the name of a shard's file: the object's hash in hexadecimal, a dot, and the shard's number.
-func Name(content hash.Hash, shard int) string {
-	return content.Hex() + "." + strconv.Itoa(shard)
+func Name(blob hash.Hash, shard int) string {
+	return blob.Hex() + "." + strconv.Itoa(shard)
 }
 
 // ParseName parses a name that Name returned. It rejects anything else.
-func ParseName(name string) (content hash.Hash, shard int, err error) {
+func ParseName(name string) (blob hash.Hash, shard int, err error) {
 	sum, number, _ := strings.Cut(name, ".")
-	content, err = hash.ParseHex(sum)
+	blob, err = hash.ParseHex(sum)
 	if err != nil {
-		return content, 0, fmt.Errorf("shard name: %w", err)
+		return blob, 0, fmt.Errorf("shard name: %w", err)
 	}
 	for shard := range Shards {
 		if number == strconv.Itoa(shard) {
-			return content, shard, nil
+			return blob, shard, nil
 		}
 	}
-	return content, 0, fmt.Errorf("%w: shard name: %.20q is not a number from 0 to %d", hash.ErrInvalid, number,
+	return blob, 0, fmt.Errorf("%w: shard name: %.20q is not a number from 0 to %d", hash.ErrInvalid, number,
 		Shards-1)
 }

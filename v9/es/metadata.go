@@ -31,13 +31,13 @@ type Metadata struct {
 // id returns the ID of the document, at most 512 bytes, which is Elasticsearch's limit.
 func (m Metadata) id() string { return fmt.Sprintf("%s_%d", m.Name, m.Version) }
 
-// Content returns the hash of the object's content, or an error if Hash is invalid or contradicts Size.
-func (m Metadata) Content() (hash.Hash, error) {
-	content, err := hash.Parse(m.Hash)
-	if err != nil || m.Size < 0 || (m.Size == 0) != (content == hash.Of(nil)) {
-		return content, fmt.Errorf("document %q: no content of %d bytes has the hash %q", m.id(), m.Size, m.Hash)
+// Blob returns the hash of the object's content, or an error if Hash is invalid or contradicts Size.
+func (m Metadata) Blob() (hash.Hash, error) {
+	blob, err := hash.Parse(m.Hash)
+	if err != nil || m.Size < 0 || (m.Size == 0) != (blob == hash.Of(nil)) {
+		return blob, fmt.Errorf("document %q: no content of %d bytes has the hash %q", m.id(), m.Size, m.Hash)
 	}
-	return content, nil
+	return blob, nil
 }
 
 // CheckNumber returns an error if m.Version has overflowed. No store gets that far by counting, so the document before

@@ -37,25 +37,25 @@ func requireNeeding(t *testing.T, c *es.Client, hash string, size int64, want ..
 	require.Equal(t, size, got, hash)
 }
 
-// TestContents checks that a scan looks for the pieces of an object, because nothing is stored under its own hash.
-func TestContents(t *testing.T) {
+// TestBlobs checks that a scan looks for the pieces of an object, because nothing is stored under its own hash.
+func TestBlobs(t *testing.T) {
 	c, ctx := start(t).client(t), t.Context()
 	m, records := inPieces("x")
 	addRecords(t, c, "x", records...)
 	require.NoError(t, errorOf(c.Refresh(ctx)))
-	requireContents(t, c, m, "a", "b", "a", "list")
-	contents, err := c.Contents(ctx, es.Metadata{Hash: "h", Size: 7})
+	requireBlobs(t, c, m, "a", "b", "a", "list")
+	blobs, err := c.Blobs(ctx, es.Metadata{Hash: "h", Size: 7})
 	require.NoError(t, err)
-	require.Equal(t, []es.Record{{Hash: "h", Size: 7}}, contents)
+	require.Equal(t, []es.Record{{Hash: "h", Size: 7}}, blobs)
 }
 
-// requireContents checks the hashes that a version is stored under, and that each has a size.
-func requireContents(t *testing.T, c *es.Client, m es.Metadata, want ...string) {
+// requireBlobs checks the hashes that a version is stored under, and that each has a size.
+func requireBlobs(t *testing.T, c *es.Client, m es.Metadata, want ...string) {
 	t.Helper()
-	contents, err := c.Contents(t.Context(), m)
+	blobs, err := c.Blobs(t.Context(), m)
 	require.NoError(t, err)
 	var hashes []string
-	for _, r := range contents {
+	for _, r := range blobs {
 		hashes = append(hashes, r.Hash)
 		require.Positive(t, r.Size, r.Hash)
 	}

@@ -13,7 +13,7 @@ type stub struct {
 	Version     int64  `json:"version"`
 	Removed     bool   `json:"removed"`
 	Upload      string `json:"upload,omitempty"`      // so that a retried upload does not add its version again
-	RemovedHash string `json:"removedHash,omitempty"` // explains why this content may be an orphan
+	RemovedHash string `json:"removedHash,omitempty"` // explains why this blob may be an orphan
 }
 
 // RemoveVersions removes versions for good, with one request and in any order. After an error, some may be gone.
@@ -55,7 +55,7 @@ func (c *Client) Exist(ctx context.Context, versions []Metadata) (bool, error) {
 	return len(found) == len(versions) && !slices.ContainsFunc(found, func(m Metadata) bool { return m.Removed }), err
 }
 
-// Release moves the hash of an upload's record to RemovedHash, so that the record no longer protects that content.
+// Release moves the hash of an upload's record to RemovedHash, so that the record no longer protects that blob.
 func (c *Client) Release(ctx context.Context, r Record) error {
 	id := recordID(r.Upload, r.Number)
 	r.Hash, r.RemovedHash = "", r.Hash

@@ -11,7 +11,7 @@ import (
 )
 
 // The records of an upload name its pieces and the list of pieces. When the upload no longer needs one of them,
-// maintenance removes the hash from its record. The next pass then finds that the content is an orphan.
+// maintenance removes the hash from its record. The next pass then finds that the blob is an orphan.
 
 // releaseUploads calls release for each upload. If only some of them fail, the error wraps errRemain.
 func (c *collector) releaseUploads(ctx context.Context) error {
@@ -24,7 +24,7 @@ func (c *collector) releaseUploads(ctx context.Context) error {
 	return cmp.Or(err, failed)
 }
 
-// release removes hashes from the records of an upload that no longer needs their contents.
+// release removes hashes from the records of an upload that no longer needs their blobs.
 func (c *collector) release(ctx context.Context, upload string) error {
 	_, last, err := c.metadata.FirstAndLast(ctx, upload)
 	if err != nil || !last.Ended && time.Since(time.UnixMilli(last.Time)) <= c.uploadAge {
@@ -59,7 +59,7 @@ func (c *collector) release(ctx context.Context, upload string) error {
 // errInUse means that the upload may still add a version.
 var errInUse = errors.New("the upload is in use")
 
-// neededRecords returns the numbers of the records whose contents are still needed after the upload has ended or
+// neededRecords returns the numbers of the records whose blobs are still needed after the upload has ended or
 // expired. Those are the records of the version that it added. If it has added none, neededRecords makes sure that it
 // never will. isMissing means that it has tried to add a version, of which there is no trace.
 func (c *collector) neededRecords(ctx context.Context, last es.Record, records []es.Record) (

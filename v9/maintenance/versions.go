@@ -9,7 +9,7 @@ import (
 // batchSize is the number of versions that one request removes.
 const batchSize = 1000
 
-// removeVersions removes all but the newest versions of each name. The next pass finds that their contents are
+// removeVersions removes all but the newest versions of each name. The next pass finds that their blobs are
 // orphans.
 func (c *collector) removeVersions(ctx context.Context) error {
 	if c.keep == 0 {

@@ -97,7 +97,7 @@ func slowCRC(crc uint32, b []byte) uint32 {
 func TestFilesAreAsTheDocSays(t *testing.T) {
 	c := newCoder(t)
 	compress := func(b []byte) []byte { return c.compress.EncodeAll(b, nil) }
-	for _, object := range contents() {
+	for _, object := range blobs() {
 		want := reference(object, compress)
 		for i, file := range encodeWith(t, c, object) {
 			require.True(t, bytes.Equal(want[i], file), "shard %d of %d bytes", i, len(object))

@@ -18,8 +18,8 @@ labs:
     hints:
       - en: "append: fill the buffer from the body and store the result as a piece, until the object is complete or the body ends. If the connection breaks, store the shorter piece too."
         zh: append：从请求体填满缓冲区，把收到的存成一个片段，直到对象完整或者请求体结束。连接中断时，把较短的片段也存下来。
-      - en: "addPiece: first store the content (u.contents.Put), then create the record (u.add). In the other order the client might hear of an offset whose bytes are not on disk."
-        zh: addPiece：先存内容（u.contents.Put），再创建记录（u.add）。反过来的话，告诉客户端的偏移量可能还没有落盘。
+      - en: "addPiece: first store the content (u.blobs.Put), then create the record (u.add). In the other order the client might hear of an offset whose bytes are not on disk."
+        zh: addPiece：先存内容（u.blobs.Put），再创建记录（u.add）。反过来的话，告诉客户端的偏移量可能还没有落盘。
       - en: es.ErrExists means that another request has created this record. The client gets u.conflict and asks again where to resume.
         zh: es.ErrExists 说明别的请求已经创建了这条记录。给客户端返回 u.conflict，它会重新询问从哪里继续。
   - title: {en: exactly one version, zh: 恰好一个版本}

@@ -26,8 +26,8 @@ labs:
     hints:
       - en: An orphan is content that data services hold, but no version refers to. The order matters. First ask for the time, then refresh the index, and only then look.
         zh: 孤儿数据是数据服务持有、却没有任何版本引用的内容。顺序很重要：先问时间，再刷新索引，然后才查找。
-      - en: Start the findings with c.recall. contents yields page after page. Named returns the hashes that versions or uploads refer to. The others are orphans. Ask Removed about them, and pass each to c.classify. Count all contents in found.total, and report that as Contents.
-        zh: 先用 c.recall 初始化 findings。contents 一页一页地给出内容。Named 返回被版本或上传引用的散列值，其余的就是孤儿数据：用 Removed 查一遍，再逐个交给 c.classify。把内容总数记在 found.total 里，最后写入报告的 Contents。
+      - en: Start the findings with c.recall. blobs yields page after page. Named returns the hashes that versions or uploads refer to. The others are orphans. Ask Removed about them, and pass each to c.classify. Count all blobs in found.total, and report that as Contents.
+        zh: 先用 c.recall 初始化 findings。blobs 一页一页地给出内容。Named 返回被版本或上传引用的散列值，其余的就是孤儿数据：用 Removed 查一遍，再逐个交给 c.classify。把内容总数记在 found.total 里，最后写入报告的 Contents。
       - en: When in doubt remove nothing. Any error up to here ends the pass. If c.tooMany returns an error, keep the unexpected orphans, but still remove the expected ones.
         zh: 有疑问就什么都不删。到这一步为止，任何错误都要结束这一轮。如果 c.tooMany 返回错误，就保留预期外的孤儿数据，但预期内的照常删除。
       - en: The next pass needs c.remember, and found.next in c.resume. Do both even if c.tooMany or c.remove returns an error, and wrap that error with errRemain.

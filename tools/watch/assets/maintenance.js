@@ -10,7 +10,7 @@ const scanning = (report) => report.cursor ? t("upkeep_scanning", report.cursor.
 
 // terms lists the keys of texts, each with a function that returns its value from a report.
 const terms = [
-	["upkeep_passes", (r) => r.passes], ["upkeep_last", (r) => when(r.lastPass)], ["upkeep_contents", (r) => r.contents],
+	["upkeep_passes", (r) => r.passes], ["upkeep_last", (r) => when(r.lastPass)], ["upkeep_blobs", (r) => r.contents],
 	["upkeep_versions", (r) => r.versionsRemoved], ["upkeep_orphans", (r) => r.orphansRemoved], ["upkeep_freed", (r) => size(r.bytesFreed)],
 	["upkeep_scans", (r) => r.scans], ["upkeep_scanned", scanning], ["upkeep_checked", (r) => r.shards],
 	["upkeep_missing", (r) => r.missing], ["upkeep_corrupt", (r) => r.corrupt], ["upkeep_repaired", (r) => r.repaired],
@@ -53,7 +53,7 @@ export function maintenance(report) {
 	list.replaceChildren(...texts.map((text) => element("li", {}, text)));
 }
 
-// problems returns why the last pass stopped, and which contents are lost.
+// problems returns why the last pass stopped, and which blobs are lost.
 function problems(report) {
 	const lost = (report.lost ?? []).map(({hash, versions}) => {
 		const names = (versions ?? []).map((v) => `${v.name} (${t("version")} ${v.version})`);

@@ -18,7 +18,7 @@ function versionOf(object) {
 
 export function list({objects: found, more}) {
 	objects = found;
-	const first = new Map(); // the first name of each content
+	const first = new Map(); // the first name of each blob
 	for (const o of objects) if (newest(o).hash && !first.has(newest(o).hash)) first.set(newest(o).hash, o.name);
 	const focused = document.activeElement?.dataset?.key;
 	byID("object-list").replaceChildren(...objects.map((o) => objectRow(o, first.get(newest(o).hash))));

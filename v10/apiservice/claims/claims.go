@@ -1,7 +1,7 @@
-// Package claims protects the content of a PUT until a version names it.
+// Package claims protects the blob of a PUT until a version names it.
 //
-// A PUT stores its content first and adds the version later. In between nothing refers to the content, and
-// maintenance would take it for an orphan. So the PUT claims the content: data services protect its shards for a
+// A PUT stores its blob first and adds the version later. In between nothing refers to the blob, and
+// maintenance would take it for an orphan. So the PUT claims the blob: data services protect its shards for a
 // while, and the PUT adds the version within that time, or not at all. maintenance/orphans.go explains why that is
 // enough.
 package claims
@@ -25,7 +25,7 @@ import (
 // attempts is the maximum number of tries for a claim. A try may fail because a data service replies late.
 const attempts = 3
 
-// Claims claims content and adds the versions that name it. It is safe for concurrent use.
+// Claims claims a blob and adds the versions that name it. It is safe for concurrent use.
 type Claims struct {
 	Writers Writers
 
@@ -41,17 +41,17 @@ func New(locator *locate.Locator, live func() ([]string, error), streams *object
 	return &Claims{locate: locator.Locate, live: live, streams: streams, metadata: metadata}
 }
 
-// AddVersion claims stored content and adds a version that names it, if the condition allows that. The error is a 503
-// if the content is gone.
+// AddVersion claims a stored blob and adds a version that names it, if the condition allows that. The error is a 503
+// if the blob is gone.
 func (c *Claims) AddVersion(ctx context.Context, m es.Metadata, allows Condition) (version int64, err error) {
-	content, err := hash.Parse(m.Hash)
+	blob, err := hash.Parse(m.Hash)
 	if err != nil {
 		return 0, err
 	}
 	if live, _ := c.live(); len(live) < rs.DataShards { // a copy stores nothing, so nobody has checked that yet
 		return 0, httpd.Unavailable("%d data services are alive, need %d: try again", len(live), rs.DataShards)
 	}
-	o := rs.NewObject(m.StoredSize(), content)
+	o := rs.NewObject(m.StoredSize(), blob)
 	until, err := c.claim(ctx, o)
 	if err != nil {
 		return 0, err
@@ -59,7 +59,7 @@ func (c *Claims) AddVersion(ctx context.Context, m es.Metadata, allows Condition
 	return c.AddUntil(ctx, m, o, until, allows)
 }
 
-// AddUntil is AddVersion for content that is already claimed until the given time. The PUT of a small object needs no
+// AddUntil is AddVersion for a blob that is already claimed until the given time. The PUT of a small object needs no
 // separate claims: a data service that receives a whole shard in one request also protects it, and says for how long.
 func (c *Claims) AddUntil(ctx context.Context, m es.Metadata, o rs.Object, until time.Time,
 	allows Condition) (int64, error) {
@@ -71,18 +71,18 @@ func (c *Claims) AddUntil(ctx context.Context, m es.Metadata, o rs.Object, until
 	return version, err
 }
 
-// AddRecord claims the content that an upload's record names, and creates the record. From then on the record protects
-// the content.
+// AddRecord claims the blob that an upload's record names, and creates the record. From then on the record protects
+// the blob.
 func (c *Claims) AddRecord(ctx context.Context, r es.Record) error {
 	create := func(ctx context.Context) error { return c.metadata.AddRecord(ctx, r) }
 	if r.Hash == "" {
 		return create(ctx)
 	}
-	content, err := hash.Parse(r.Hash)
+	blob, err := hash.Parse(r.Hash)
 	if err != nil {
 		return err
 	}
-	o := rs.NewObject(r.Size, content)
+	o := rs.NewObject(r.Size, blob)
 	until, err := c.claim(ctx, o)
 	if err != nil {
 		return err
@@ -90,9 +90,9 @@ func (c *Claims) AddRecord(ctx context.Context, r es.Record) error {
 	return c.createUntil(ctx, o, until, create)
 }
 
-// createUntil calls create to add a document that names content. This must succeed before the claim on the content
+// createUntil calls create to add a document that names a blob. This must succeed before the claim on the blob
 // ends.
-func (c *Claims) createUntil(ctx context.Context, content rs.Object, until time.Time,
+func (c *Claims) createUntil(ctx context.Context, blob rs.Object, until time.Time,
 	create func(context.Context) error) error {
 	claimed, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
@@ -103,7 +103,7 @@ func (c *Claims) createUntil(ctx context.Context, content rs.Object, until time.
 	if err != nil {
 		return fmt.Errorf("%w: %w", httpd.Unavailable("the version could not be added in time: try again"), err)
 	}
-	_, err = c.claim(ctx, content) // added in time, but the response was late: is the content still there?
+	_, err = c.claim(ctx, blob) // added in time, but the response was late: is the blob still there?
 	return err
 }
 
@@ -127,7 +127,7 @@ func (c *Claims) claim(ctx context.Context, o rs.Object) (until time.Time, err e
 }
 
 // claimShards claims the shards in held. It returns those that it could claim, and how long all of them are protected.
-func (c *Claims) claimShards(ctx context.Context, content hash.Hash, held placement.Places) (
+func (c *Claims) claimShards(ctx context.Context, blob hash.Hash, held placement.Places) (
 	claimed placement.Places, age time.Duration) {
 	var mu sync.Mutex
 	var claiming sync.WaitGroup
@@ -136,7 +136,7 @@ func (c *Claims) claimShards(ctx context.Context, content hash.Hash, held placem
 			continue
 		}
 		claiming.Go(func() {
-			granted, err := c.streams.Claim(ctx, address, rs.Name(content, shard))
+			granted, err := c.streams.Claim(ctx, address, rs.Name(blob, shard))
 			if err != nil {
 				return // this shard is not claimed
 			}

@@ -22,7 +22,7 @@ func (c Condition) And(other Condition) Condition {
 	}
 }
 
-// Add adds a version that needs no claim, because it has no content or the content is already protected.
+// Add adds a version that needs no claim, because it has no blob or its blob is already protected.
 //
 // With a condition, it checks the newest version and then creates the version with the next number. If another request
 // takes that number first, it starts again.

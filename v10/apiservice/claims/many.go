@@ -16,20 +16,20 @@ import (
 // MaxRecords is the largest number of records for AddRecords.
 const MaxRecords = 1000
 
-// AddRecords is AddRecord for many records with content. It takes one request to each data service, and one to
+// AddRecords is AddRecord for many records with blobs. It takes one request to each data service, and one to
 // Elasticsearch. After an error, any of the records may exist.
 func (c *Claims) AddRecords(ctx context.Context, records []es.Record) (err error) {
-	contents, layouts := make([]hash.Hash, len(records)), map[hash.Hash]rs.Layout{}
+	blobs, layouts := make([]hash.Hash, len(records)), map[hash.Hash]rs.Layout{}
 	for i, r := range records {
-		if contents[i], err = hash.Parse(r.Hash); err != nil {
+		if blobs[i], err = hash.Parse(r.Hash); err != nil {
 			return err
 		}
-		layouts[contents[i]] = rs.NewLayout(r.Size)
+		layouts[blobs[i]] = rs.NewLayout(r.Size)
 	}
-	claimed, until := c.claimAll(ctx, contents, layouts)
-	for _, content := range contents {
-		if !erasure.Reaches(claimed[content], erasure.WriteQuorum(layouts[content])) {
-			return httpd.Unavailable("too few shards of %s are left: try again", content)
+	claimed, until := c.claimAll(ctx, blobs, layouts)
+	for _, blob := range blobs {
+		if !erasure.Reaches(claimed[blob], erasure.WriteQuorum(layouts[blob])) {
+			return httpd.Unavailable("too few shards of %s are left: try again", blob)
 		}
 	}
 	ctx, cancel := context.WithDeadline(ctx, until)
@@ -40,9 +40,9 @@ func (c *Claims) AddRecords(ctx context.Context, records []es.Record) (err error
 	return err
 }
 
-// claimAll tells all data services to claim the shards that they hold of some contents, so it need not locate them. It
+// claimAll tells all data services to claim the shards that they hold of some blobs, so it need not locate them. It
 // returns the claimed shards, and when the first of them loses its protection.
-func (c *Claims) claimAll(ctx context.Context, contents []hash.Hash, layouts map[hash.Hash]rs.Layout) (
+func (c *Claims) claimAll(ctx context.Context, blobs []hash.Hash, layouts map[hash.Hash]rs.Layout) (
 	claimed map[hash.Hash]placement.Places, until time.Time) {
 	claimed, start := map[hash.Hash]placement.Places{}, time.Now()
 	live, _ := c.live() // if too many are unknown, too few shards are claimed
@@ -50,7 +50,7 @@ func (c *Claims) claimAll(ctx context.Context, contents []hash.Hash, layouts map
 	var claiming sync.WaitGroup
 	for _, address := range live {
 		claiming.Go(func() {
-			names, age, err := c.streams.ClaimAll(ctx, address, contents)
+			names, age, err := c.streams.ClaimAll(ctx, address, blobs)
 			if err != nil || len(names) == 0 {
 				return // its shards are not claimed
 			}
@@ -60,8 +60,8 @@ func (c *Claims) claimAll(ctx context.Context, contents []hash.Hash, layouts map
 				until = start.Add(age)
 			}
 			for _, name := range names {
-				if content, shard, err := rs.ParseName(name); err == nil && !layouts[content].IsPadding(shard) {
-					claimed[content] = claimed[content].Add(address, []int{shard})
+				if blob, shard, err := rs.ParseName(name); err == nil && !layouts[blob].IsPadding(shard) {
+					claimed[blob] = claimed[blob].Add(address, []int{shard})
 				}
 			}
 		})

@@ -20,11 +20,11 @@ func Handler(l *Locator) http.Handler {
 		if err != nil {
 			return err
 		}
-		content, err := hash.Parse(name)
+		blob, err := hash.Parse(name)
 		if err != nil {
 			return err
 		}
-		places, sure, err := l.Locate(r.Context(), rs.NewObject(rs.StripeSize, content)) // any shard counts
+		places, sure, err := l.Locate(r.Context(), rs.NewObject(rs.StripeSize, blob)) // any shard counts
 		switch {
 		case err != nil:
 			return err

@@ -17,11 +17,11 @@ import (
 
 // get handles GET and HEAD. HEAD reads only the metadata. Conditions and ranges follow RFC 9110.
 func (h *Service) get(w http.ResponseWriter, r *http.Request) error {
-	m, content, err := h.find(r)
+	m, blob, err := h.find(r)
 	if err != nil {
 		return err
 	}
-	describe(w, m, content)
+	describe(w, m, blob)
 	return h.Serve(w, r, m)
 }
 
@@ -38,12 +38,12 @@ func (h *Service) Serve(w http.ResponseWriter, r *http.Request, m es.Metadata) e
 	if err != nil {
 		return err
 	}
-	content, err := m.Content()
+	blob, err := m.Blob()
 	if err != nil {
 		return err
 	}
 	if m.Pieces == 0 {
-		if err := h.sendSmall(w, r, rs.NewObject(m.Size, content), p); !errors.Is(err, errFallback) {
+		if err := h.sendSmall(w, r, rs.NewObject(m.Size, blob), p); !errors.Is(err, errFallback) {
 			return err
 		}
 	}
@@ -76,23 +76,23 @@ func (h *Service) Read(ctx context.Context, m es.Metadata, from, to int64) (io.R
 	if m.Pieces > 0 {
 		return h.openPieces(ctx, m, from, to)
 	}
-	content, err := m.Content()
+	blob, err := m.Blob()
 	if err != nil {
 		return nil, err
 	}
-	return h.Open(ctx, rs.NewObject(m.Size, content), from, to)
+	return h.Open(ctx, rs.NewObject(m.Size, blob), from, to)
 }
 
-// find returns the requested version and the hash of its content. If that version marks the object as deleted, the
+// find returns the requested version and the hash of its blob. If that version marks the object as deleted, the
 // error is es.ErrNotFound.
-func (h *Service) find(r *http.Request) (m es.Metadata, content hash.Hash, err error) {
+func (h *Service) find(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
 	name, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
-		return m, content, err
+		return m, blob, err
 	}
 	version, err := versionOf(r)
 	if err != nil {
-		return m, content, err
+		return m, blob, err
 	}
 	if version > 0 {
 		m, err = h.versions.Version(r.Context(), name, version)
@@ -103,17 +103,17 @@ func (h *Service) find(r *http.Request) (m es.Metadata, content hash.Hash, err e
 		err = es.ErrNotFound
 	}
 	if err != nil {
-		return m, content, err
+		return m, blob, err
 	}
-	content, err = m.Content()
-	return m, content, err
+	blob, err = m.Blob()
+	return m, blob, err
 }
 
 // etag returns the ETag of a version. A version stored over S3 has it in its headers, because S3 clients expect the
 // MD5. For all others it is the hash.
 func etag(m es.Metadata) string { return cmp.Or(m.Headers["Etag"], `"`+m.Hash+`"`) }
 
-func describe(w http.ResponseWriter, m es.Metadata, content hash.Hash) {
+func describe(w http.ResponseWriter, m es.Metadata, blob hash.Hash) {
 	header := w.Header()
 	header.Set("Content-Type", "application/octet-stream") // unless m.Headers has another
 	header.Set("Content-Length", strconv.FormatInt(m.Size, 10))
@@ -121,7 +121,7 @@ func describe(w http.ResponseWriter, m es.Metadata, content hash.Hash) {
 	header.Set("ETag", etag(m))
 	header.Set("X-Object-Version", strconv.FormatInt(m.Version, 10))
 	if m.Hash != m.List { // otherwise the hash of the whole object is unknown
-		hash.SetHeader(header, content)
+		hash.SetHeader(header, blob)
 	}
 	for name, value := range m.Headers {
 		header.Set(name, value)

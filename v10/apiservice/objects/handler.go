@@ -20,7 +20,7 @@ import (
 
 // Service stores and serves objects. It is safe for concurrent use.
 type Service struct {
-	*Contents
+	*Blobs
 	versions *es.Client
 	claims   *claims.Claims
 	homes    *placement.Homes
@@ -28,8 +28,8 @@ type Service struct {
 }
 
 // New returns a service.
-func New(contents *Contents, versions *es.Client, claims *claims.Claims, homes *placement.Homes) *Service {
-	h := &Service{Contents: contents, versions: versions, claims: claims, homes: homes}
+func New(blobs *Blobs, versions *es.Client, claims *claims.Claims, homes *placement.Homes) *Service {
+	h := &Service{Blobs: blobs, versions: versions, claims: claims, homes: homes}
 	h.memory.objects = buffers.New(erasure.MaxSmall)
 	return h
 }

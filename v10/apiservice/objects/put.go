@@ -20,9 +20,9 @@ import (
 )
 
 // put stores the body, checks that it has the announced hash, and then adds a version to the metadata. So every
-// visible version has its content. If put cannot add the version, maintenance removes the content later.
+// visible version has its blob. If put cannot add the version, maintenance removes the blob later.
 func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
-	m, content, err := Announced(r)
+	m, blob, err := Announced(r)
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
 	if _, err := h.claims.Check(r.Context(), m.Name, allows); err != nil {
 		return err // so the client need not send the body
 	}
-	version, err := h.Put(r.Context(), m, content, httpd.NewBody(w, r), allows)
+	version, err := h.Put(r.Context(), m, blob, httpd.NewBody(w, r), allows)
 	if err != nil {
 		return err
 	}
@@ -40,16 +40,16 @@ func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
 
 // Put stores a body whose hash and size are known, adds version m, and returns its number. The caller may add to
 // m.Headers until the last byte of the body has been read.
-func (h *Service) Put(ctx context.Context, m es.Metadata, content hash.Hash, body io.Reader,
+func (h *Service) Put(ctx context.Context, m es.Metadata, blob hash.Hash, body io.Reader,
 	allows claims.Condition) (version int64, err error) {
 	object, giveBack := h.memory.take(m.Size)
 	defer giveBack()
 	if object == nil {
-		return h.putRegular(ctx, m, content, body, allows)
+		return h.putRegular(ctx, m, blob, body, allows)
 	}
 	ready := make(chan error, 1)
 	go func() { ready <- h.versions.Ping(ctx) }()
-	verified := hash.NewReader(body, content, m.Size)
+	verified := hash.NewReader(body, blob, m.Size)
 	if _, err := io.ReadFull(verified, object); err != nil {
 		return 0, err
 	}
@@ -59,45 +59,45 @@ func (h *Service) Put(ctx context.Context, m es.Metadata, content hash.Hash, bod
 	if err := <-ready; err != nil { // nothing is stored
 		return 0, err
 	}
-	return h.PutBytes(ctx, m, content, object, allows)
+	return h.PutBytes(ctx, m, blob, object, allows)
 }
 
-// PutBytes is Put for a body in memory. The caller must have checked that content is its hash.
-func (h *Service) PutBytes(ctx context.Context, m es.Metadata, content hash.Hash, body []byte,
+// PutBytes is Put for a body in memory. The caller must have checked that blob is its hash.
+func (h *Service) PutBytes(ctx context.Context, m es.Metadata, blob hash.Hash, body []byte,
 	allows claims.Condition) (int64, error) {
-	version, err := h.putSmall(ctx, m, content, body, allows)
+	version, err := h.putSmall(ctx, m, blob, body, allows)
 	if errors.Is(err, errFallback) {
-		version, err = h.putRegular(ctx, m, content, bytes.NewReader(body), allows)
+		version, err = h.putRegular(ctx, m, blob, bytes.NewReader(body), allows)
 	}
 	return version, err
 }
 
-func (h *Service) putRegular(ctx context.Context, m es.Metadata, content hash.Hash, from io.Reader,
+func (h *Service) putRegular(ctx context.Context, m es.Metadata, blob hash.Hash, from io.Reader,
 	allows claims.Condition) (int64, error) {
-	held, err := h.ask(ctx, rs.NewObject(m.Size, content))
+	held, err := h.ask(ctx, rs.NewObject(m.Size, blob))
 	if err != nil {
 		return 0, err
 	}
-	body := hash.NewReader(from, content, m.Size)
-	if err := h.store(ctx, rs.NewObject(m.Size, content), body, held); err != nil {
+	body := hash.NewReader(from, blob, m.Size)
+	if err := h.store(ctx, rs.NewObject(m.Size, blob), body, held); err != nil {
 		return 0, cmp.Or(body.Err(), err) // if the client's body failed, return that error
 	}
 	return h.claims.AddVersion(ctx, m, allows)
 }
 
 // Announced returns the version and the hash that a request's headers announce. It does not read the body.
-func Announced(r *http.Request) (m es.Metadata, content hash.Hash, err error) {
+func Announced(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
 	if m, err = Described(r); err != nil {
-		return m, content, err
+		return m, blob, err
 	}
-	if content, err = hash.FromHeader(r.Header); err != nil {
-		return m, content, err
+	if blob, err = hash.FromHeader(r.Header); err != nil {
+		return m, blob, err
 	}
-	if (m.Size == 0) != (content == hash.Of(nil)) {
-		return m, content, fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, m.Size, content)
+	if (m.Size == 0) != (blob == hash.Of(nil)) {
+		return m, blob, fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, m.Size, blob)
 	}
-	m.Hash = content.String()
-	return m, content, nil
+	m.Hash = blob.String()
+	return m, blob, nil
 }
 
 // Described returns the version that a request adds, without its number and hash.
@@ -119,7 +119,7 @@ func Described(r *http.Request) (m es.Metadata, err error) {
 	return m, err
 }
 
-// ask locates the content. At the same time it checks that Elasticsearch responds.
+// ask locates the blob. At the same time it checks that Elasticsearch responds.
 func (h *Service) ask(ctx context.Context, o rs.Object) (held placement.Places, err error) {
 	ready := make(chan error, 1)
 	go func() { ready <- h.versions.Ping(ctx) }()

@@ -59,9 +59,9 @@ func (h *Service) Buffer(size int64) (b []byte, giveBack func()) { return h.memo
 
 // putSmall stores a small object and adds a version. It returns errFallback if the object is large, if its homes are
 // unknown, or if too few shards can be stored.
-func (h *Service) putSmall(ctx context.Context, m es.Metadata, content hash.Hash, object []byte,
+func (h *Service) putSmall(ctx context.Context, m es.Metadata, blob hash.Hash, object []byte,
 	allows claims.Condition) (int64, error) {
-	o := rs.NewObject(m.Size, content)
+	o := rs.NewObject(m.Size, blob)
 	homes, unknown := h.homes.Of(o)
 	if unknown != nil || m.Size > erasure.MaxSmall {
 		return 0, errFallback

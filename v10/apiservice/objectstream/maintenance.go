@@ -55,12 +55,12 @@ func (c *Client) Claim(ctx context.Context, address, name string) (time.Duration
 	return time.ParseDuration(age)
 }
 
-// ClaimAll protects all shards that a data service holds of up to 1,000 contents. It returns their names, and for how
+// ClaimAll protects all shards that a data service holds of up to 1,000 blobs. It returns their names, and for how
 // long they are protected.
-func (c *Client) ClaimAll(ctx context.Context, address string, contents []hash.Hash) ([]string, time.Duration, error) {
+func (c *Client) ClaimAll(ctx context.Context, address string, blobs []hash.Hash) ([]string, time.Duration, error) {
 	var body []byte
-	for _, content := range contents {
-		body = append(body, content[:]...)
+	for _, blob := range blobs {
+		body = append(body, blob[:]...)
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/maintenance/",
 		bytes.NewReader(body))

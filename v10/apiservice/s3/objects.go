@@ -151,10 +151,10 @@ func (s *Service) storeBody(ctx context.Context, m es.Metadata, b *body, allows 
 	if _, err := io.ReadFull(b, buffer); err != nil {
 		return m, err
 	}
-	content := hash.Of(buffer)
-	m.Hash = content.String()
+	blob := hash.Of(buffer)
+	m.Hash = blob.String()
 	var err error
-	m.Version, err = s.Objects.PutBytes(ctx, m, content, buffer, allows)
+	m.Version, err = s.Objects.PutBytes(ctx, m, blob, buffer, allows)
 	return m, err
 }
 
@@ -162,12 +162,12 @@ func (s *Service) storeBody(ctx context.Context, m es.Metadata, b *body, allows 
 // because the pieces of an object have at most objects.MaxPiece bytes.
 func (s *Service) storeAnnounced(ctx context.Context, m es.Metadata, b *body, allows claims.Condition) (
 	stored es.Metadata, err error) {
-	content := hash.Hash(b.SHA256)
-	m.Hash = content.String()
+	blob := hash.Hash(b.SHA256)
+	m.Hash = blob.String()
 	if strings.HasPrefix(m.Name, partsPrefix) && m.Size > objects.MaxPiece {
 		m, err = s.Uploads.Store(ctx, m, b, allows)
 	} else {
-		m.Version, err = s.Objects.Put(ctx, m, content, b, allows)
+		m.Version, err = s.Objects.Put(ctx, m, blob, b, allows)
 	}
 	if errors.Is(err, hash.ErrMismatch) {
 		err = errOtherHash()

@@ -97,7 +97,7 @@ func (s *Service) addPartSums(ctx context.Context, m es.Metadata, parts []es.Met
 	if err != nil {
 		return nil, err
 	}
-	stored, err := s.Objects.Contents.Put(ctx, sums)
+	stored, err := s.Objects.Blobs.Put(ctx, sums)
 	return append(pieces, objects.Piece{Offset: m.Size, Size: int64(len(sums)), Hash: stored}), err
 }
 

@@ -19,7 +19,7 @@ import (
 // the hash need not be known in advance. The caller may add to m.Headers until the last byte of the body has been read.
 func (s *Service) Store(ctx context.Context, m es.Metadata, body io.Reader,
 	allows claims.Condition) (es.Metadata, error) {
-	if err := s.contents.CheckRoom(m.Size); err != nil {
+	if err := s.blobs.CheckRoom(m.Size); err != nil {
 		return m, err
 	}
 	u, err := s.begin(ctx, es.Record{Object: &m}, allows)
@@ -59,7 +59,7 @@ func (s *Service) Assemble(ctx context.Context, m es.Metadata, pieces []objects.
 	if err := u.addStored(ctx, pieces); err != nil {
 		return m, err
 	}
-	list, size, err := s.contents.PutList(ctx, pieces)
+	list, size, err := s.blobs.PutList(ctx, pieces)
 	if err != nil {
 		return m, err
 	}

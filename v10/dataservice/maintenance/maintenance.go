@@ -124,11 +124,11 @@ func (h *handler) claimAll(w http.ResponseWriter, r *http.Request) error {
 	if count < 1 || count > maxList || r.ContentLength%sha256.Size != 0 {
 		return httpd.Errorf(http.StatusBadRequest, "the body must be 1 to %d hashes of %d bytes", maxList, sha256.Size)
 	}
-	contents := make([]hash.Hash, count)
-	if err := binary.Read(httpd.NewBody(w, r), binary.BigEndian, contents); err != nil {
+	blobs := make([]hash.Hash, count)
+	if err := binary.Read(httpd.NewBody(w, r), binary.BigEndian, blobs); err != nil {
 		return err
 	}
-	names, age := h.content.ClaimAll(contents)
+	names, age := h.content.ClaimAll(blobs)
 	w.Header().Set("Claimed", age.String())
 	_, err := io.WriteString(w, strings.Join(names, "\n"))
 	return err

@@ -105,11 +105,11 @@ func (s *Store) Claim(name string) (time.Duration, error) {
 	return s.uses.age / 2, err
 }
 
-// ClaimAll is Claim for all shards of some contents. It returns the names of those that it could claim.
-func (s *Store) ClaimAll(contents []hash.Hash) (names []string, age time.Duration) {
-	for _, content := range contents {
+// ClaimAll is Claim for all shards of some blobs. It returns the names of those that it could claim.
+func (s *Store) ClaimAll(blobs []hash.Hash) (names []string, age time.Duration) {
+	for _, blob := range blobs {
 		for shard := range rs.Shards {
-			if name := rs.Name(content, shard); s.indexed(name) {
+			if name := rs.Name(blob, shard); s.indexed(name) {
 				if _, err := s.Claim(name); err == nil {
 					names = append(names, name)
 				}

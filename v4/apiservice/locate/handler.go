@@ -17,11 +17,11 @@ func Handler(l *Locator) http.Handler {
 		if err != nil {
 			return err
 		}
-		content, err := hash.Parse(name)
+		blob, err := hash.Parse(name)
 		if err != nil {
 			return err
 		}
-		address, sure, err := l.Locate(r.Context(), content.Hex())
+		address, sure, err := l.Locate(r.Context(), blob.Hex())
 		switch {
 		case err != nil:
 			return err

@@ -15,59 +15,59 @@ import (
 
 // get handles GET and HEAD. HEAD reads only the metadata.
 func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
-	m, content, err := h.find(r)
+	m, blob, err := h.find(r)
 	if err != nil {
 		return err
 	}
-	describe(w, m, content)
+	describe(w, m, blob)
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	return h.send(w, r, m, content)
+	return h.send(w, r, m, blob)
 }
 
-// send verifies the content while it sends it. If the hash is wrong, the client does not get the last bytes, and the
+// send verifies the blob while it sends it. If the hash is wrong, the client does not get the last bytes, and the
 // data service checks and quarantines its copy.
-func (h *handler) send(w http.ResponseWriter, r *http.Request, m es.Metadata, content hash.Hash) error {
-	address, err := h.holder(r.Context(), content)
+func (h *handler) send(w http.ResponseWriter, r *http.Request, m es.Metadata, blob hash.Hash) error {
+	address, err := h.holder(r.Context(), blob)
 	if err != nil {
 		return err
 	}
-	body, err := h.streams.Get(r.Context(), address, content.Hex())
+	body, err := h.streams.Get(r.Context(), address, blob.Hex())
 	if err != nil {
 		return err
 	}
 	defer body.Close() // ignore the error: nobody needs the rest of the body
 	if body.Size == m.Size {
-		err = httpd.Send(w, hash.NewReader(body, content, m.Size), m.Size)
+		err = httpd.Send(w, hash.NewReader(body, blob, m.Size), m.Size)
 	}
 	if body.Size != m.Size || errors.Is(err, hash.ErrMismatch) {
-		err = h.streams.Check(r.Context(), address, content.Hex(), m.Size)
+		err = h.streams.Check(r.Context(), address, blob.Hex(), m.Size)
 		err = fmt.Errorf("%w: %v", httpd.Unavailable("the content on %s is corrupt: try again", address), err)
 	}
 	return err
 }
 
-// holder returns the data service that holds the content. The metadata says that the content exists, so if no data
+// holder returns the data service that holds the blob. The metadata says that the blob exists, so if no data
 // service reports it, the one that holds it is probably down.
-func (h *handler) holder(ctx context.Context, content hash.Hash) (address string, err error) {
-	address, _, err = h.locator.Find(ctx, content.Hex())
+func (h *handler) holder(ctx context.Context, blob hash.Hash) (address string, err error) {
+	address, _, err = h.locator.Find(ctx, blob.Hex())
 	if err == nil && address == "" {
 		err = httpd.Unavailable("no data service that replied holds the content of this object: try again")
 	}
 	return address, err
 }
 
-// find returns the requested version and the hash of its content. If that version marks the object as deleted, the
+// find returns the requested version and the hash of its blob. If that version marks the object as deleted, the
 // error is es.ErrNotFound.
-func (h *handler) find(r *http.Request) (m es.Metadata, content hash.Hash, err error) {
+func (h *handler) find(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
 	name, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
-		return m, content, err
+		return m, blob, err
 	}
 	version, err := versionOf(r)
 	if err != nil {
-		return m, content, err
+		return m, blob, err
 	}
 	if version > 0 {
 		m, err = h.versions.Version(r.Context(), name, version)
@@ -78,22 +78,22 @@ func (h *handler) find(r *http.Request) (m es.Metadata, content hash.Hash, err e
 		err = es.ErrNotFound
 	}
 	if err != nil {
-		return m, content, err
+		return m, blob, err
 	}
-	content, err = m.Content()
-	return m, content, err
+	blob, err = m.Blob()
+	return m, blob, err
 }
 
 // etag returns the ETag of a version. Versions with the same bytes have the same ETag.
 func etag(m es.Metadata) string { return `"` + m.Hash + `"` }
 
-func describe(w http.ResponseWriter, m es.Metadata, content hash.Hash) {
+func describe(w http.ResponseWriter, m es.Metadata, blob hash.Hash) {
 	header := w.Header()
 	header.Set("Content-Type", "application/octet-stream") // unless m.Headers has another
 	header.Set("Content-Length", strconv.FormatInt(m.Size, 10))
 	header.Set("ETag", etag(m))
 	header.Set("X-Object-Version", strconv.FormatInt(m.Version, 10))
-	hash.SetHeader(header, content)
+	hash.SetHeader(header, blob)
 	for name, value := range m.Headers {
 		header.Set(name, value)
 	}

@@ -8,7 +8,7 @@ import (
 	"gostore/common/hash"
 )
 
-// Check reads content from end to end. If it is corrupt, Check quarantines it, and the error wraps
+// Check reads a blob from end to end. If it is corrupt, Check quarantines it, and the error wraps
 // hash.ErrMismatch. If it is missing, the error is fs.ErrNotExist.
 func (s *Store) Check(name string) error {
 	defer s.lock(name)()

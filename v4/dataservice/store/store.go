@@ -13,7 +13,7 @@ import (
 	"gostore/common/metrics"
 )
 
-// Store holds content. API services often ask whether it has a file, so it answers from an index in memory. It is safe
+// Store holds blobs. API services often ask whether it has a file, so it answers from an index in memory. It is safe
 // for concurrent use.
 type Store struct {
 	dir    *files.Dir
@@ -54,7 +54,7 @@ func (s *Store) known() int {
 	return len(s.index)
 }
 
-// Has reports whether the store has this content. It never fails.
+// Has reports whether the store has this blob. It never fails.
 func (s *Store) Has(name string) (bool, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -33,7 +33,7 @@ var errUnanswered = errors.New("not all data services replied")
 // a client reads or stores the object.
 type Repairer struct {
 	codec      *Codec
-	locate     func(ctx context.Context, content string) (held placement.Places, sure bool, err error)
+	locate     func(ctx context.Context, blob string) (held placement.Places, sure bool, err error)
 	choose     func(size int64, n int) (room []string, err error)
 	repaired   *metrics.Counter
 	log        *slog.Logger
@@ -65,8 +65,8 @@ func (r *Repairer) repair(ctx context.Context, o rs.Object, from, to placement.P
 // Repair restores the missing and corrupt shards of an object, on as many data services as possible. It never gives a
 // data service a second shard, because the data service with the missing shard may come back.
 func (r *Repairer) Repair(ctx context.Context, o rs.Object) error {
-	content := hash.Hash(o.Hash()).Hex()
-	held, sure, err := r.locate(ctx, content)
+	blob := hash.Hash(o.Hash()).Hex()
+	held, sure, err := r.locate(ctx, blob)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (r *Repairer) Repair(ctx context.Context, o rs.Object) error {
 	if err != nil {
 		return err
 	}
-	to := held.Apart(placement.Order(content, room))
+	to := held.Apart(placement.Order(blob, room))
 	err = r.repair(ctx, o, held, to)
 	if errors.Is(err, hash.ErrMismatch) {
 		err = r.repair(ctx, o, r.codec.Genuine(ctx, o, held), to)

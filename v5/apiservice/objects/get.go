@@ -13,15 +13,15 @@ import (
 
 // get handles GET and HEAD. HEAD reads only the metadata.
 func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
-	m, content, err := h.find(r)
+	m, blob, err := h.find(r)
 	if err != nil {
 		return err
 	}
-	describe(w, m, content)
+	describe(w, m, blob)
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	body, err := h.open(r.Context(), rs.NewObject(m.Size, content))
+	body, err := h.open(r.Context(), rs.NewObject(m.Size, blob))
 	if err != nil {
 		return err
 	}
@@ -29,16 +29,16 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 	return httpd.Send(w, body, m.Size)
 }
 
-// find returns the requested version and the hash of its content. If that version marks the object as deleted, the
+// find returns the requested version and the hash of its blob. If that version marks the object as deleted, the
 // error is es.ErrNotFound.
-func (h *handler) find(r *http.Request) (m es.Metadata, content hash.Hash, err error) {
+func (h *handler) find(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
 	name, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
-		return m, content, err
+		return m, blob, err
 	}
 	version, err := versionOf(r)
 	if err != nil {
-		return m, content, err
+		return m, blob, err
 	}
 	if version > 0 {
 		m, err = h.versions.Version(r.Context(), name, version)
@@ -49,22 +49,22 @@ func (h *handler) find(r *http.Request) (m es.Metadata, content hash.Hash, err e
 		err = es.ErrNotFound
 	}
 	if err != nil {
-		return m, content, err
+		return m, blob, err
 	}
-	content, err = m.Content()
-	return m, content, err
+	blob, err = m.Blob()
+	return m, blob, err
 }
 
 // etag returns the ETag of a version. Versions with the same bytes have the same ETag.
 func etag(m es.Metadata) string { return `"` + m.Hash + `"` }
 
-func describe(w http.ResponseWriter, m es.Metadata, content hash.Hash) {
+func describe(w http.ResponseWriter, m es.Metadata, blob hash.Hash) {
 	header := w.Header()
 	header.Set("Content-Type", "application/octet-stream") // unless m.Headers has another
 	header.Set("Content-Length", strconv.FormatInt(m.Size, 10))
 	header.Set("ETag", etag(m))
 	header.Set("X-Object-Version", strconv.FormatInt(m.Version, 10))
-	hash.SetHeader(header, content)
+	hash.SetHeader(header, blob)
 	for name, value := range m.Headers {
 		header.Set(name, value)
 	}

@@ -17,21 +17,21 @@ import (
 )
 
 // put stores the body, checks that it has the announced hash, and then adds a version to the metadata. So every
-// visible version has its content. If put cannot add the version, the content stays on disk until chapter 8 removes
+// visible version has its blob. If put cannot add the version, the blob stays on disk until chapter 8 removes
 // it.
 func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
-	m, content, err := announced(r)
+	m, blob, err := announced(r)
 	if err != nil {
 		return err
 	}
 	if _, err := h.check(r.Context(), m.Name, conditionOf(r.Header)); err != nil {
 		return err // so the client need not send the body
 	}
-	held, err := h.ask(r.Context(), content)
+	held, err := h.ask(r.Context(), blob)
 	if err != nil {
 		return err
 	}
-	if err := h.store(w, r, content, held); err != nil {
+	if err := h.store(w, r, blob, held); err != nil {
 		return err
 	}
 	version, err := h.add(r.Context(), m, conditionOf(r.Header))
@@ -43,50 +43,50 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 }
 
 // announced returns the version and the hash that a request's headers announce. It does not read the body.
-func announced(r *http.Request) (m es.Metadata, content hash.Hash, err error) {
+func announced(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
 	if m.Name, err = names.FromPath(r.URL.EscapedPath()); err != nil {
-		return m, content, err
+		return m, blob, err
 	}
 	if err := cmp.Or(noVersion(r), httpd.NoPartialPut(r)); err != nil {
-		return m, content, err
+		return m, blob, err
 	}
-	if content, err = hash.FromHeader(r.Header); err != nil {
-		return m, content, err
+	if blob, err = hash.FromHeader(r.Header); err != nil {
+		return m, blob, err
 	}
 	if r.ContentLength < 0 {
-		return m, content, httpd.Errorf(http.StatusLengthRequired,
+		return m, blob, httpd.Errorf(http.StatusLengthRequired,
 			"send a Content-Length: the length of the body must be known in advance")
 	}
-	if (r.ContentLength == 0) != (content == hash.Of(nil)) {
-		return m, content, fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, r.ContentLength, content)
+	if (r.ContentLength == 0) != (blob == hash.Of(nil)) {
+		return m, blob, fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, r.ContentLength, blob)
 	}
-	m.Size, m.Hash = r.ContentLength, content.String()
+	m.Size, m.Hash = r.ContentLength, blob.String()
 	if m.Headers, err = describing(r.Header); err != nil {
-		return m, content, err
+		return m, blob, err
 	}
 	m.Meta, err = userMeta(r.Header)
-	return m, content, err
+	return m, blob, err
 }
 
-// ask locates the content. At the same time it checks that Elasticsearch responds.
-func (h *handler) ask(ctx context.Context, content hash.Hash) (held placement.Places, err error) {
+// ask locates the blob. At the same time it checks that Elasticsearch responds.
+func (h *handler) ask(ctx context.Context, blob hash.Hash) (held placement.Places, err error) {
 	ready := make(chan error, 1)
 	go func() { ready <- h.versions.Ready(ctx) }()
-	held, _, err = h.locator.Locate(ctx, content.Hex())
+	held, _, err = h.locator.Locate(ctx, blob.Hex())
 	return held, cmp.Or(<-ready, err)
 }
 
 // store always checks that the body has the announced hash. Otherwise a client could send the hash of somebody else's
-// content and then read that content. Equal content is stored once: each shard goes to the data service that already
+// content and then read it. Equal content is stored once: each shard goes to the data service that already
 // holds it, which then keeps its old file.
-func (h *handler) store(w http.ResponseWriter, r *http.Request, content hash.Hash, held placement.Places) error {
-	o := rs.NewObject(r.ContentLength, content)
-	body := hash.NewReader(httpd.NewBody(w, r), content, r.ContentLength)
+func (h *handler) store(w http.ResponseWriter, r *http.Request, blob hash.Hash, held placement.Places) error {
+	o := rs.NewObject(r.ContentLength, blob)
+	body := hash.NewReader(httpd.NewBody(w, r), blob, r.ContentLength)
 	room, err := h.dataServices.Choose(o.ShardSize(), rs.DataShards)
 	if err != nil {
 		return err
 	}
-	order := placement.Order(content.Hex(), room)
+	order := placement.Order(blob.Hex(), room)
 	stored, _, err := h.codec.Write(r.Context(), o, body, held.Spread(order), order, erasure.WriteQuorum)
 	if err == nil {
 		h.repairer.Remember(o, stored)

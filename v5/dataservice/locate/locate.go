@@ -65,13 +65,13 @@ func Handler(address string, holder Holder) http.Handler {
 }
 
 func answerFor(address, name string, holder Holder) ([]byte, error) {
-	content, err := hash.ParseHex(name)
+	blob, err := hash.ParseHex(name)
 	if err != nil {
 		return nil, err
 	}
 	shards := []int{}
 	for shard := range rs.Shards {
-		found, err := holder.Has(rs.Name(content, shard))
+		found, err := holder.Has(rs.Name(blob, shard))
 		if err != nil {
 			return nil, err
 		}

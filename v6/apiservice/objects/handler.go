@@ -15,13 +15,13 @@ import (
 )
 
 type handler struct {
-	*Contents
+	*Blobs
 	versions *es.Client
 }
 
 // Handler serves /objects/NAME. more has the methods that start resumable uploads.
-func Handler(contents *Contents, versions *es.Client, more httpd.Methods) http.Handler {
-	h := &handler{contents, versions}
+func Handler(blobs *Blobs, versions *es.Client, more httpd.Methods) http.Handler {
+	h := &handler{blobs, versions}
 	methods := httpd.Methods{http.MethodPut: h.put, http.MethodGet: h.get, http.MethodDelete: h.delete}
 	maps.Copy(methods, more)
 	return methods

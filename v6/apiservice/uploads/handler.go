@@ -40,7 +40,7 @@ const (
 
 // Service handles uploads. It is safe for concurrent use.
 type Service struct {
-	contents *objects.Contents
+	blobs    *objects.Blobs
 	metadata *es.Client
 	age      time.Duration
 	patching sync.Map      // by ID: a channel that is closed when the PATCH ends
@@ -48,8 +48,8 @@ type Service struct {
 }
 
 // New returns a Service. An upload expires if it receives nothing for age.
-func New(contents *objects.Contents, metadata *es.Client, age time.Duration) *Service {
-	return &Service{contents: contents, metadata: metadata, age: age, buffers: make(chan struct{}, maxBuffers)}
+func New(blobs *objects.Blobs, metadata *es.Client, age time.Duration) *Service {
+	return &Service{blobs: blobs, metadata: metadata, age: age, buffers: make(chan struct{}, maxBuffers)}
 }
 
 // buffer returns a buffer for a piece, and the func that releases it. If all large buffers are in use, it returns a
@@ -82,7 +82,7 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := s.contents.CheckRoom(first.Object.Size); err != nil {
+	if err := s.blobs.CheckRoom(first.Object.Size); err != nil {
 		return err
 	}
 	var id [32]byte

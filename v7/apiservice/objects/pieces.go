@@ -25,9 +25,9 @@ type Piece struct {
 // entrySize is the size of a Piece in the stored list, in bytes. The numbers are big-endian.
 const entrySize = 8 + 8 + 32
 
-// PutList stores the ordered list of an object's pieces like any other content. It returns the list's hash, in the
+// PutList stores the ordered list of an object's pieces like any other blob. It returns the list's hash, in the
 // form that the metadata uses, and its size.
-func (c *Contents) PutList(ctx context.Context, pieces []Piece) (content string, size int64, err error) {
+func (c *Blobs) PutList(ctx context.Context, pieces []Piece) (blob string, size int64, err error) {
 	list, err := binary.Append(nil, binary.BigEndian, pieces)
 	if err != nil {
 		return "", 0, err
@@ -42,7 +42,7 @@ const pageSize = 1000
 // pieceReader reads an object piece by piece.
 type pieceReader struct {
 	ctx      context.Context
-	contents *Contents
+	blobs    *Blobs
 	list     rs.Object
 	read     int64   // number of pieces read from the list
 	pieces   []Piece // read from the list, but not opened yet
@@ -52,13 +52,13 @@ type pieceReader struct {
 
 // openPieces is Open for an object with a list of pieces. No piece is longer than MaxPiece, so byte N of the object is
 // in piece N / MaxPiece or a later one. So the reader starts at entry N / MaxPiece of the list.
-func (c *Contents) openPieces(ctx context.Context, m es.Metadata, from, to int64) (io.ReadCloser, error) {
+func (c *Blobs) openPieces(ctx context.Context, m es.Metadata, from, to int64) (io.ReadCloser, error) {
 	sum, err := hash.Parse(m.List)
 	if err != nil {
 		return nil, fmt.Errorf("list of pieces of version %d of %q: %v", m.Version, m.Name, err)
 	}
 	list := rs.NewObject(m.Pieces*entrySize, sum)
-	r := &pieceReader{ctx: ctx, contents: c, list: list, read: from / MaxPiece, next: from, to: to}
+	r := &pieceReader{ctx: ctx, blobs: c, list: list, read: from / MaxPiece, next: from, to: to}
 	return r, r.openNext()
 }
 
@@ -89,7 +89,7 @@ func (r *pieceReader) openNext() error {
 		p, r.pieces = r.pieces[0], r.pieces[1:]
 	}
 	to := min(r.to-p.Offset, p.Size)
-	piece, err := r.contents.Open(r.ctx, rs.NewObject(p.Size, p.Hash), r.next-p.Offset, to)
+	piece, err := r.blobs.Open(r.ctx, rs.NewObject(p.Size, p.Hash), r.next-p.Offset, to)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (r *pieceReader) readList() error {
 	if r.read >= end {
 		return io.ErrUnexpectedEOF
 	}
-	page, err := r.contents.Open(r.ctx, r.list, r.read*entrySize, end*entrySize)
+	page, err := r.blobs.Open(r.ctx, r.list, r.read*entrySize, end*entrySize)
 	if err != nil {
 		return err
 	}

@@ -32,8 +32,8 @@ import (
 	"gostore/tools/stack/broker"
 )
 
-// newContents starts a broker and four data services in this process. It also returns the root of one of them.
-func newContents(t *testing.T) (c *Contents, root string) {
+// newBlobs starts a broker and four data services in this process. It also returns the root of one of them.
+func newBlobs(t *testing.T) (c *Blobs, root string) {
 	log, stats := slog.New(slog.DiscardHandler), metrics.New()
 	server, err := broker.Listen("127.0.0.1:0")
 	require.NoError(t, err)
@@ -58,7 +58,7 @@ func newContents(t *testing.T) (c *Contents, root string) {
 	locator := locate.NewLocator(client, monitor.Live, streams.Client, stats.Locates(), log)
 	codec, err := erasure.NewCodec(streams)
 	require.NoError(t, err)
-	return NewContents(locator, monitor, codec, erasure.NewRepairer(codec, locator, monitor, stats.Repaired(), log)), root
+	return NewBlobs(locator, monitor, codec, erasure.NewRepairer(codec, locator, monitor, stats.Repaired(), log)), root
 }
 
 func serveStore(t *testing.T, root string) (address string, shards *store.Store) {
@@ -76,7 +76,7 @@ func serveStore(t *testing.T, root string) (address string, shards *store.Store)
 // TestPieces stores an object whose list has two pages. Every piece has two bytes. Only the two pieces next to the page
 // break exist.
 func TestPieces(t *testing.T) {
-	c, root := newContents(t)
+	c, root := newBlobs(t)
 	pieces := make([]Piece, pageSize+2)
 	for i := range pieces {
 		pieces[i] = Piece{Offset: 2 * int64(i), Size: 2, Hash: hash.Of([]byte("??"))}
@@ -127,7 +127,7 @@ func TestNothingIsStoredWithoutBroker(t *testing.T) {
 	client, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
 	require.NoError(t, err)
 	monitor := heartbeat.NewMonitor(client)
-	c := NewContents(locate.NewLocator(client, monitor.Live, nil, stats.Locates(), log), monitor, nil, nil)
+	c := NewBlobs(locate.NewLocator(client, monitor.Live, nil, stats.Locates(), log), monitor, nil, nil)
 	_, err = c.Put(t.Context(), []byte("content"))
 	require.Error(t, err)
 	require.Error(t, c.store(t.Context(), rs.Object{}, nil, placement.Places{}))

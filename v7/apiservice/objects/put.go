@@ -16,22 +16,22 @@ import (
 )
 
 // put stores the body, checks that it has the announced hash, and then adds a version to the metadata. So every
-// visible version has its content. If put cannot add the version, the content stays on disk until chapter 8 removes
+// visible version has its blob. If put cannot add the version, the blob stays on disk until chapter 8 removes
 // it.
 func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
-	m, content, err := Announced(r)
+	m, blob, err := Announced(r)
 	if err != nil {
 		return err
 	}
 	if _, err := h.check(r.Context(), m.Name, conditionOf(r.Header)); err != nil {
 		return err // so the client need not send the body
 	}
-	held, err := h.ask(r.Context(), content)
+	held, err := h.ask(r.Context(), blob)
 	if err != nil {
 		return err
 	}
-	body := hash.NewReader(httpd.NewBody(w, r), content, m.Size)
-	if err := h.store(r.Context(), rs.NewObject(m.Size, content), body, held); err != nil {
+	body := hash.NewReader(httpd.NewBody(w, r), blob, m.Size)
+	if err := h.store(r.Context(), rs.NewObject(m.Size, blob), body, held); err != nil {
 		return cmp.Or(body.Err(), err) // if the client's body failed, return that error
 	}
 	version, err := h.add(r.Context(), m, conditionOf(r.Header))
@@ -43,18 +43,18 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 }
 
 // Announced returns the version and the hash that a request's headers announce. It does not read the body.
-func Announced(r *http.Request) (m es.Metadata, content hash.Hash, err error) {
+func Announced(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
 	if m, err = Described(r); err != nil {
-		return m, content, err
+		return m, blob, err
 	}
-	if content, err = hash.FromHeader(r.Header); err != nil {
-		return m, content, err
+	if blob, err = hash.FromHeader(r.Header); err != nil {
+		return m, blob, err
 	}
-	if (m.Size == 0) != (content == hash.Of(nil)) {
-		return m, content, fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, m.Size, content)
+	if (m.Size == 0) != (blob == hash.Of(nil)) {
+		return m, blob, fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, m.Size, blob)
 	}
-	m.Hash = content.String()
-	return m, content, nil
+	m.Hash = blob.String()
+	return m, blob, nil
 }
 
 // Described returns the version that a request adds, without its number and hash.
@@ -76,10 +76,10 @@ func Described(r *http.Request) (m es.Metadata, err error) {
 	return m, err
 }
 
-// ask locates the content. At the same time it checks that Elasticsearch responds.
-func (h *handler) ask(ctx context.Context, content hash.Hash) (held placement.Places, err error) {
+// ask locates the blob. At the same time it checks that Elasticsearch responds.
+func (h *handler) ask(ctx context.Context, blob hash.Hash) (held placement.Places, err error) {
 	ready := make(chan error, 1)
 	go func() { ready <- h.versions.Ready(ctx) }()
-	held, _, err = h.locator.Locate(ctx, content.Hex())
+	held, _, err = h.locator.Locate(ctx, blob.Hex())
 	return held, cmp.Or(<-ready, err)
 }

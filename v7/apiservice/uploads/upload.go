@@ -109,7 +109,7 @@ func (u *upload) addPiece(ctx context.Context, buffer []byte, n int) error {
 	u.sum.Write(buffer[:n]) // never fails
 	next := es.Record{Size: int64(n), Piece: &es.Piece{Offset: u.offset(), Before: u.last.Number}}
 	u.absorb(ctx, buffer, &next)
-	stored, err := u.contents.Put(ctx, buffer[:next.Size])
+	stored, err := u.blobs.Put(ctx, buffer[:next.Size])
 	if err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (u *upload) read(ctx context.Context, p es.Record, buffer []byte) error {
 	if err != nil {
 		return err
 	}
-	content, err := u.contents.Open(ctx, rs.NewObject(p.Size, sum), 0, p.Size)
+	content, err := u.blobs.Open(ctx, rs.NewObject(p.Size, sum), 0, p.Size)
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 	"gostore/common/metrics"
 )
 
-// Store holds content. API services often ask whether it has a file, so it answers from an index in memory. It is safe
+// Store holds blobs. API services often ask whether it has a file, so it answers from an index in memory. It is safe
 // for concurrent use.
 type Store struct {
 	dir    *files.Dir

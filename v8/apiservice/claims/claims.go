@@ -1,7 +1,7 @@
-// Package claims protects the content of a PUT until a version names it.
+// Package claims protects the blob of a PUT until a version names it.
 //
-// A PUT stores its content first and adds the version later. In between nothing refers to the content, and
-// maintenance would take it for an orphan. So the PUT claims the content: data services protect its shards for a
+// A PUT stores its blob first and adds the version later. In between nothing refers to the blob, and
+// maintenance would take it for an orphan. So the PUT claims the blob: data services protect its shards for a
 // while, and the PUT adds the version within that time, or not at all. maintenance/orphans.go explains why that is
 // enough.
 package claims
@@ -25,7 +25,7 @@ import (
 // attempts is the maximum number of tries for a claim. A try may fail because a data service replies late.
 const attempts = 3
 
-// Claims claims content and adds the versions that name it. It is safe for concurrent use.
+// Claims claims a blob and adds the versions that name it. It is safe for concurrent use.
 type Claims struct {
 	locate   func(ctx context.Context, name string) (held placement.Places, sure bool, err error)
 	streams  *objectstream.Client
@@ -37,52 +37,52 @@ func New(locator *locate.Locator, streams *objectstream.Client, metadata *es.Cli
 	return &Claims{locator.Locate, streams, metadata}
 }
 
-// AddVersion claims stored content and adds a version that names it, if the condition allows that. The error is a 503
-// if the content is gone.
+// AddVersion claims a stored blob and adds a version that names it, if the condition allows that. The error is a 503
+// if the blob is gone.
 func (c *Claims) AddVersion(ctx context.Context, m es.Metadata, allows Condition) (version int64, err error) {
-	content, err := hash.Parse(m.Hash)
+	blob, err := hash.Parse(m.Hash)
 	if err != nil {
 		return 0, err
 	}
-	until, err := c.claim(ctx, content)
+	until, err := c.claim(ctx, blob)
 	if err != nil {
 		return 0, err
 	}
-	return c.addUntil(ctx, m, content, until, allows)
+	return c.addUntil(ctx, m, blob, until, allows)
 }
 
-// addUntil adds a version whose content is claimed until the given time.
-func (c *Claims) addUntil(ctx context.Context, m es.Metadata, content hash.Hash, until time.Time,
+// addUntil adds a version whose blob is claimed until the given time.
+func (c *Claims) addUntil(ctx context.Context, m es.Metadata, blob hash.Hash, until time.Time,
 	allows Condition) (int64, error) {
 	var version int64
-	err := c.createUntil(ctx, content, until, func(ctx context.Context) (err error) {
+	err := c.createUntil(ctx, blob, until, func(ctx context.Context) (err error) {
 		version, err = c.Add(ctx, m, allows)
 		return err
 	})
 	return version, err
 }
 
-// AddRecord claims the content that an upload's record names, and creates the record. From then on the record protects
-// the content.
+// AddRecord claims the blob that an upload's record names, and creates the record. From then on the record protects
+// the blob.
 func (c *Claims) AddRecord(ctx context.Context, r es.Record) error {
 	create := func(ctx context.Context) error { return c.metadata.AddRecord(ctx, r) }
 	if r.Hash == "" {
 		return create(ctx)
 	}
-	content, err := hash.Parse(r.Hash)
+	blob, err := hash.Parse(r.Hash)
 	if err != nil {
 		return err
 	}
-	until, err := c.claim(ctx, content)
+	until, err := c.claim(ctx, blob)
 	if err != nil {
 		return err
 	}
-	return c.createUntil(ctx, content, until, create)
+	return c.createUntil(ctx, blob, until, create)
 }
 
-// createUntil calls create to add a document that names content. This must succeed before the claim on the content
+// createUntil calls create to add a document that names a blob. This must succeed before the claim on the blob
 // ends.
-func (c *Claims) createUntil(ctx context.Context, content hash.Hash, until time.Time,
+func (c *Claims) createUntil(ctx context.Context, blob hash.Hash, until time.Time,
 	create func(context.Context) error) error {
 	claimed, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
@@ -93,19 +93,19 @@ func (c *Claims) createUntil(ctx context.Context, content hash.Hash, until time.
 	if err != nil {
 		return fmt.Errorf("%w: %w", httpd.Unavailable("the version could not be added in time: try again"), err)
 	}
-	_, err = c.claim(ctx, content) // added in time, but the response was late: is the content still there?
+	_, err = c.claim(ctx, blob) // added in time, but the response was late: is the blob still there?
 	return err
 }
 
 // claim protects at least as many shards as a PUT needs, and returns when the protection ends.
-func (c *Claims) claim(ctx context.Context, content hash.Hash) (until time.Time, err error) {
+func (c *Claims) claim(ctx context.Context, blob hash.Hash) (until time.Time, err error) {
 	for range attempts {
 		start := time.Now()
-		held, sure, err := c.locate(ctx, content.Hex())
+		held, sure, err := c.locate(ctx, blob.Hex())
 		if err != nil {
 			return until, err
 		}
-		claimed, age := c.claimShards(ctx, content, held)
+		claimed, age := c.claimShards(ctx, blob, held)
 		if claimed.Known() >= erasure.WriteQuorum && claimed.Holders() >= rs.DataShards {
 			return start.Add(age), nil
 		}
@@ -117,7 +117,7 @@ func (c *Claims) claim(ctx context.Context, content hash.Hash) (until time.Time,
 }
 
 // claimShards claims the shards in held. It returns those that it could claim, and how long all of them are protected.
-func (c *Claims) claimShards(ctx context.Context, content hash.Hash, held placement.Places) (
+func (c *Claims) claimShards(ctx context.Context, blob hash.Hash, held placement.Places) (
 	claimed placement.Places, age time.Duration) {
 	var mu sync.Mutex
 	var claiming sync.WaitGroup
@@ -126,7 +126,7 @@ func (c *Claims) claimShards(ctx context.Context, content hash.Hash, held placem
 			continue
 		}
 		claiming.Go(func() {
-			granted, err := c.streams.Claim(ctx, address, rs.Name(content, shard))
+			granted, err := c.streams.Claim(ctx, address, rs.Name(blob, shard))
 			if err != nil {
 				return // this shard is not claimed
 			}

@@ -11,7 +11,7 @@ import (
 // newest is the zero value. A nil Condition allows everything.
 type Condition func(newest es.Metadata) error
 
-// Add adds a version that needs no claim, because it has no content or the content is already protected.
+// Add adds a version that needs no claim, because it has no blob or its blob is already protected.
 //
 // With a condition, it checks the newest version and then creates the version with the next number. If another request
 // takes that number first, it starts again.

@@ -19,11 +19,11 @@ func Handler(l *Locator) http.Handler {
 		if err != nil {
 			return err
 		}
-		content, err := hash.Parse(name)
+		blob, err := hash.Parse(name)
 		if err != nil {
 			return err
 		}
-		places, sure, err := l.Locate(r.Context(), content.Hex())
+		places, sure, err := l.Locate(r.Context(), blob.Hex())
 		switch {
 		case err != nil:
 			return err

@@ -16,14 +16,14 @@ import (
 )
 
 type handler struct {
-	*Contents
+	*Blobs
 	versions *es.Client
 	claims   *claims.Claims
 }
 
 // Handler serves /objects/NAME. more has the methods that start resumable uploads.
-func Handler(contents *Contents, versions *es.Client, claims *claims.Claims, more httpd.Methods) http.Handler {
-	h := &handler{contents, versions, claims}
+func Handler(blobs *Blobs, versions *es.Client, claims *claims.Claims, more httpd.Methods) http.Handler {
+	h := &handler{blobs, versions, claims}
 	methods := httpd.Methods{http.MethodPut: h.put, http.MethodGet: h.get, http.MethodDelete: h.delete}
 	maps.Copy(methods, more)
 	return methods

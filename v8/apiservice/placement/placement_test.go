@@ -39,13 +39,13 @@ func TestOrderOfTheOthersStays(t *testing.T) {
 
 // TestContentSpreads checks that each of six data services comes first for about a sixth of all objects.
 func TestContentSpreads(t *testing.T) {
-	const contents = 6000
+	const blobs = 6000
 	first := map[string]int{}
-	for i := range contents {
+	for i := range blobs {
 		first[Order(fmt.Sprint(i), addresses(6))[0]]++
 	}
 	require.Len(t, first, 6)
 	for address, n := range first {
-		require.InDelta(t, contents/6, n, contents/6/5, address)
+		require.InDelta(t, blobs/6, n, blobs/6/5, address)
 	}
 }

@@ -86,7 +86,7 @@ func (u *upload) version(ctx context.Context) (next es.Record, err error) {
 	pieces, err := u.pieces(ctx)
 	if err == nil && len(pieces) > 1 {
 		m.Pieces = int64(len(pieces))
-		next.Hash, next.Size, err = u.contents.PutList(ctx, pieces)
+		next.Hash, next.Size, err = u.blobs.PutList(ctx, pieces)
 		m.List = next.Hash
 	}
 	return next, err

@@ -12,7 +12,7 @@ import (
 // verify reads a whole shard file and returns the hash that identifies its encoding. It returns an error if a byte has
 // changed, or if the file is not the shard called name.
 func verify(f io.ReaderAt, size int64, name string) (encoding hash.Hash, err error) {
-	content, shard, err := rs.ParseName(name)
+	blob, shard, err := rs.ParseName(name)
 	if err != nil {
 		return encoding, err
 	}
@@ -20,7 +20,7 @@ func verify(f io.ReaderAt, size int64, name string) (encoding hash.Hash, err err
 	if err != nil {
 		return encoding, err
 	}
-	if o.Hash() != content || number != shard || table.ShardSize() != size {
+	if o.Hash() != blob || number != shard || table.ShardSize() != size {
 		return encoding, fmt.Errorf("%w: it belongs to another file", rs.ErrHeader)
 	}
 	return table.Encoding(), verifyBlocks(io.NewSectionReader(f, rs.HeaderSize, size), o, shard, table)

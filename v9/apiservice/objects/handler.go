@@ -19,7 +19,7 @@ import (
 )
 
 type handler struct {
-	*Contents
+	*Blobs
 	versions *es.Client
 	claims   *claims.Claims
 	homes    *placement.Homes
@@ -27,9 +27,9 @@ type handler struct {
 }
 
 // Handler serves /objects/NAME. more has the methods that start resumable uploads.
-func Handler(contents *Contents, versions *es.Client, claims *claims.Claims, homes *placement.Homes,
+func Handler(blobs *Blobs, versions *es.Client, claims *claims.Claims, homes *placement.Homes,
 	more httpd.Methods) http.Handler {
-	h := &handler{Contents: contents, versions: versions, claims: claims, homes: homes}
+	h := &handler{Blobs: blobs, versions: versions, claims: claims, homes: homes}
 	h.memory.objects = buffers.New(erasure.MaxSmall)
 	methods := httpd.Methods{http.MethodPut: h.put, http.MethodGet: h.get, http.MethodDelete: h.delete}
 	maps.Copy(methods, more)

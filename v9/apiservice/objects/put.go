@@ -17,9 +17,9 @@ import (
 )
 
 // put stores the body, checks that it has the announced hash, and then adds a version to the metadata. So every
-// visible version has its content. If put cannot add the version, maintenance removes the content later.
+// visible version has its blob. If put cannot add the version, maintenance removes the blob later.
 func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
-	m, content, err := Announced(r)
+	m, blob, err := Announced(r)
 	if err != nil {
 		return err
 	}
@@ -28,9 +28,9 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 	}
 	object, giveBack := h.memory.take(m.Size)
 	defer giveBack()
-	version, err := h.putSmall(w, r, m, content, object)
+	version, err := h.putSmall(w, r, m, blob, object)
 	if errors.Is(err, errFallback) {
-		version, err = h.putRegular(w, r, m, content)
+		version, err = h.putRegular(w, r, m, blob)
 	}
 	if err != nil {
 		return err
@@ -40,31 +40,31 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *handler) putRegular(w http.ResponseWriter, r *http.Request, m es.Metadata,
-	content hash.Hash) (version int64, err error) {
-	held, err := h.ask(r.Context(), rs.NewObject(m.Size, content))
+	blob hash.Hash) (version int64, err error) {
+	held, err := h.ask(r.Context(), rs.NewObject(m.Size, blob))
 	if err != nil {
 		return 0, err
 	}
-	body := hash.NewReader(httpd.NewBody(w, r), content, m.Size)
-	if err := h.store(r.Context(), rs.NewObject(m.Size, content), body, held); err != nil {
+	body := hash.NewReader(httpd.NewBody(w, r), blob, m.Size)
+	if err := h.store(r.Context(), rs.NewObject(m.Size, blob), body, held); err != nil {
 		return 0, cmp.Or(body.Err(), err) // if the client's body failed, return that error
 	}
 	return h.claims.AddVersion(r.Context(), m, conditionOf(r.Header))
 }
 
 // Announced returns the version and the hash that a request's headers announce. It does not read the body.
-func Announced(r *http.Request) (m es.Metadata, content hash.Hash, err error) {
+func Announced(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
 	if m, err = Described(r); err != nil {
-		return m, content, err
+		return m, blob, err
 	}
-	if content, err = hash.FromHeader(r.Header); err != nil {
-		return m, content, err
+	if blob, err = hash.FromHeader(r.Header); err != nil {
+		return m, blob, err
 	}
-	if (m.Size == 0) != (content == hash.Of(nil)) {
-		return m, content, fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, m.Size, content)
+	if (m.Size == 0) != (blob == hash.Of(nil)) {
+		return m, blob, fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, m.Size, blob)
 	}
-	m.Hash = content.String()
-	return m, content, nil
+	m.Hash = blob.String()
+	return m, blob, nil
 }
 
 // Described returns the version that a request adds, without its number and hash.
@@ -86,7 +86,7 @@ func Described(r *http.Request) (m es.Metadata, err error) {
 	return m, err
 }
 
-// ask locates the content. At the same time it checks that Elasticsearch responds.
+// ask locates the blob. At the same time it checks that Elasticsearch responds.
 func (h *handler) ask(ctx context.Context, o rs.Object) (held placement.Places, err error) {
 	ready := make(chan error, 1)
 	go func() { ready <- h.versions.Ping(ctx) }()

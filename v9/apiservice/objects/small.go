@@ -55,16 +55,16 @@ func (m *memory) take(size int64) (object []byte, giveBack func()) {
 
 // putSmall stores a small object and adds a version. It first reads the whole body into object, so that the caller can
 // read the body again after errFallback.
-func (h *handler) putSmall(w http.ResponseWriter, r *http.Request, m es.Metadata, content hash.Hash,
+func (h *handler) putSmall(w http.ResponseWriter, r *http.Request, m es.Metadata, blob hash.Hash,
 	object []byte) (version int64, err error) {
-	o := rs.NewObject(m.Size, content)
+	o := rs.NewObject(m.Size, blob)
 	homes, unknown := h.homes.Of(o)
 	if object == nil || unknown != nil {
 		return 0, errFallback
 	}
 	ready := make(chan error, 1)
 	go func() { ready <- h.versions.Ping(r.Context()) }()
-	if _, err := io.ReadFull(hash.NewReader(httpd.NewBody(w, r), content, m.Size), object); err != nil {
+	if _, err := io.ReadFull(hash.NewReader(httpd.NewBody(w, r), blob, m.Size), object); err != nil {
 		return 0, err
 	}
 	if err := <-ready; err != nil { // nothing is stored

@@ -41,7 +41,7 @@ const (
 
 // Service handles uploads. It is safe for concurrent use.
 type Service struct {
-	contents *objects.Contents
+	blobs    *objects.Blobs
 	metadata *es.Client
 	claims   *claims.Claims
 	age      time.Duration
@@ -50,9 +50,9 @@ type Service struct {
 }
 
 // New returns a Service. An upload expires if it receives nothing for age.
-func New(contents *objects.Contents, metadata *es.Client, claims *claims.Claims, age time.Duration) *Service {
+func New(blobs *objects.Blobs, metadata *es.Client, claims *claims.Claims, age time.Duration) *Service {
 	return &Service{
-		contents: contents, metadata: metadata, claims: claims, age: age, buffers: make(chan struct{}, maxBuffers),
+		blobs: blobs, metadata: metadata, claims: claims, age: age, buffers: make(chan struct{}, maxBuffers),
 	}
 }
 
@@ -86,7 +86,7 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := s.contents.CheckRoom(first.Object.Size); err != nil {
+	if err := s.blobs.CheckRoom(first.Object.Size); err != nil {
 		return err
 	}
 	var id [32]byte

@@ -10,16 +10,16 @@ import (
 	"strings"
 	"sync"
 
-	"gostore/chapter9/apiservice/placement"
-	"gostore/chapter9/rs"
+	"gostore/chapter10/apiservice/placement"
+	"gostore/chapter10/rs"
 	"gostore/common/hash"
 )
 
 // listSize is how many shards a data service lists per request. For each request it reads its whole directory.
 const listSize = 10_000
 
-// content has a hash and all shards that data services hold for it.
-type content struct {
+// blob is content that is stored under its hash, with all shards that data services hold for it.
+type blob struct {
 	hash   hash.Hash
 	shards []shard
 }
@@ -32,7 +32,7 @@ type shard struct {
 }
 
 // places chooses one copy of each shard.
-func (c content) places() (held placement.Places) {
+func (c blob) places() (held placement.Places) {
 	for _, s := range c.shards {
 		held = held.Add(s.address, []int{s.number})
 	}
@@ -51,15 +51,15 @@ func splitPadding(o rs.Object, all []shard) (counting, padding []shard) {
 	return counting, padding
 }
 
-// page is a part of the list of all contents.
+// page is a part of the list of all blobs.
 type page struct {
-	contents  []content
+	blobs     []blob
 	addresses []string // the data services that have responded
 }
 
-// contents lists the contents on all data services, a page at a time. They are sorted by hash, and start after the
+// blobs lists the blobs on all data services, a page at a time. They are sorted by hash, and start after the
 // given shard name. It skips data services that do not respond.
-func contents(ctx context.Context, from dataServices, addresses []string, after string) iter.Seq2[page, error] {
+func blobs(ctx context.Context, from dataServices, addresses []string, after string) iter.Seq2[page, error] {
 	return func(yield func(page, error) bool) {
 		for {
 			lists := askAll(addresses, func(address string) ([]string, error) {
@@ -111,7 +111,7 @@ func endOf(lists map[string][]string) (end string) {
 	return end
 }
 
-// merge returns the contents before end.
+// merge returns the blobs before end.
 func merge(lists map[string][]string, end string) (page, error) {
 	p := page{addresses: slices.Sorted(maps.Keys(lists))} // sorted, so that every pass keeps the same copies
 	shards := map[hash.Hash][]shard{}
@@ -128,16 +128,16 @@ func merge(lists map[string][]string, end string) (page, error) {
 		}
 	}
 	for of, held := range shards {
-		p.contents = append(p.contents, content{of, held})
+		p.blobs = append(p.blobs, blob{of, held})
 	}
-	slices.SortFunc(p.contents, func(a, b content) int { return bytes.Compare(a.hash[:], b.hash[:]) })
+	slices.SortFunc(p.blobs, func(a, b blob) int { return bytes.Compare(a.hash[:], b.hash[:]) })
 	return p, nil
 }
 
-// hashes returns the hashes of contents in the form that the metadata uses.
-func hashes(contents []content) []string {
-	list := make([]string, len(contents))
-	for i, c := range contents {
+// hashes returns the hashes of blobs in the form that the metadata uses.
+func hashes(blobs []blob) []string {
+	list := make([]string, len(blobs))
+	for i, c := range blobs {
 		list[i] = c.hash.String()
 	}
 	return list

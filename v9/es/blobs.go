@@ -57,7 +57,7 @@ func (c *Client) naming(ctx context.Context, index, field string, hashes []strin
 			RemovedHash string
 		}
 		if err := json.Unmarshal(hit.Source, &m); index == c.index && (err != nil || m.Version < 1) {
-			m.Name, m.Version = hit.Id, math.MaxInt64 // a damaged version still protects its content
+			m.Name, m.Version = hit.Id, math.MaxInt64 // a damaged version still protects its blob
 		}
 		if field == "removedHash" {
 			m.Hash = m.RemovedHash
@@ -91,7 +91,7 @@ func (c *Client) Refresh(ctx context.Context) (documents int64, err error) {
 	return documents, nil
 }
 
-// EachUpload calls do for every upload that protects content which no version names, such as a piece.
+// EachUpload calls do for every upload that protects a blob that no version names, such as a piece.
 func (c *Client) EachUpload(ctx context.Context, do func(upload string)) error {
 	last := ""
 	for records, err := range c.pages(ctx, c.uploads(), elastic.NewExistsQuery("hash"), "upload", "number") {

@@ -41,7 +41,7 @@ type inspected struct {
 	repairer *erasure.Repairer
 }
 
-// Read returns a 503 if it can read too few shards. The metadata says that the content exists, so some data services
+// Read returns a 503 if it can read too few shards. The metadata says that the blob exists, so some data services
 // are probably down.
 func (r *inspected) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)

@@ -8,33 +8,33 @@ import (
 	"io"
 	"net/http"
 
-	"gostore/chapter8/apiservice/erasure"
-	"gostore/chapter8/apiservice/heartbeat"
-	"gostore/chapter8/apiservice/locate"
-	"gostore/chapter8/apiservice/placement"
-	"gostore/chapter8/rs"
+	"gostore/chapter7/apiservice/erasure"
+	"gostore/chapter7/apiservice/heartbeat"
+	"gostore/chapter7/apiservice/locate"
+	"gostore/chapter7/apiservice/placement"
+	"gostore/chapter7/rs"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
 
-// Contents stores content on the data services and reads it by its hash. It does not know names and versions. It is
+// Blobs stores blobs on the data services and reads them by hash. It does not know names and versions. It is
 // safe for concurrent use.
-type Contents struct {
+type Blobs struct {
 	locator      *locate.Locator
 	dataServices *heartbeat.Monitor
 	codec        *erasure.Codec
 	repairer     *erasure.Repairer
 }
 
-// NewContents returns a Contents that uses the data services known to dataServices.
-func NewContents(
+// NewBlobs returns the blobs on the data services known to dataServices.
+func NewBlobs(
 	locator *locate.Locator, dataServices *heartbeat.Monitor, codec *erasure.Codec, repairer *erasure.Repairer,
-) *Contents {
-	return &Contents{locator, dataServices, codec, repairer}
+) *Blobs {
+	return &Blobs{locator, dataServices, codec, repairer}
 }
 
-// Put stores content and returns its hash.
-func (c *Contents) Put(ctx context.Context, content []byte) (hash.Hash, error) {
+// Put stores content as a blob and returns its hash.
+func (c *Blobs) Put(ctx context.Context, content []byte) (hash.Hash, error) {
 	sum := hash.Of(content)
 	held, _, err := c.locator.Locate(ctx, sum.Hex())
 	if err != nil {
@@ -43,10 +43,10 @@ func (c *Contents) Put(ctx context.Context, content []byte) (hash.Hash, error) {
 	return sum, c.store(ctx, rs.NewObject(int64(len(content)), sum), bytes.NewReader(content), held)
 }
 
-// store reads the whole body even if the content is already stored, because the body returns an error if its hash is
-// wrong. Otherwise a client could send the hash of somebody else's content and then read that content. Equal content is
+// store reads the whole body even if the blob is already stored, because the body returns an error if its hash is
+// wrong. Otherwise a client could send the hash of somebody else's blob and then read it. Equal content is
 // stored once: each shard goes to the data service that already holds it, which then keeps its old file.
-func (c *Contents) store(ctx context.Context, o rs.Object, body io.Reader, held placement.Places) error {
+func (c *Blobs) store(ctx context.Context, o rs.Object, body io.Reader, held placement.Places) error {
 	room, err := c.dataServices.Choose(o.MaxShardSize(), rs.DataShards)
 	if err != nil {
 		return err
@@ -62,7 +62,7 @@ func (c *Contents) store(ctx context.Context, o rs.Object, body io.Reader, held 
 
 // CheckRoom returns an error if the disks have no room for an object of size bytes. A large object has many pieces,
 // spread over all n data services. So each data service stores about 6/n times the size of a shard.
-func (c *Contents) CheckRoom(size int64) error {
+func (c *Blobs) CheckRoom(size int64) error {
 	live, err := c.dataServices.Live()
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (c *Contents) CheckRoom(size int64) error {
 
 // Open returns a reader for the byte range [from, to) of o. It reads the first stripe at once, so most errors occur
 // before the response starts. The caller must close the reader.
-func (c *Contents) Open(ctx context.Context, o rs.Object, from, to int64) (io.ReadCloser, error) {
+func (c *Blobs) Open(ctx context.Context, o rs.Object, from, to int64) (io.ReadCloser, error) {
 	search := c.locator.Search(hash.Hash(o.Hash()).Hex())
 	held, err := search(ctx)
 	if err != nil {
@@ -104,7 +104,7 @@ type inspected struct {
 	repairer *erasure.Repairer
 }
 
-// Read returns a 503 if it can read too few shards. The metadata says that the content exists, so some data services
+// Read returns a 503 if it can read too few shards. The metadata says that the blob exists, so some data services
 // are probably down.
 func (r *inspected) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)

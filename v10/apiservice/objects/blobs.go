@@ -8,33 +8,33 @@ import (
 	"io"
 	"net/http"
 
-	"gostore/chapter9/apiservice/erasure"
-	"gostore/chapter9/apiservice/heartbeat"
-	"gostore/chapter9/apiservice/locate"
-	"gostore/chapter9/apiservice/placement"
-	"gostore/chapter9/rs"
+	"gostore/chapter10/apiservice/erasure"
+	"gostore/chapter10/apiservice/heartbeat"
+	"gostore/chapter10/apiservice/locate"
+	"gostore/chapter10/apiservice/placement"
+	"gostore/chapter10/rs"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
 
-// Contents stores content on the data services and reads it by its hash. It does not know names and versions. It is
+// Blobs stores blobs on the data services and reads them by hash. It does not know names and versions. It is
 // safe for concurrent use.
-type Contents struct {
+type Blobs struct {
 	locator      *locate.Locator
 	dataServices *heartbeat.Monitor
 	codec        *erasure.Codec
 	repairer     *erasure.Repairer
 }
 
-// NewContents returns a Contents that uses the data services known to dataServices.
-func NewContents(
+// NewBlobs returns the blobs on the data services known to dataServices.
+func NewBlobs(
 	locator *locate.Locator, dataServices *heartbeat.Monitor, codec *erasure.Codec, repairer *erasure.Repairer,
-) *Contents {
-	return &Contents{locator, dataServices, codec, repairer}
+) *Blobs {
+	return &Blobs{locator, dataServices, codec, repairer}
 }
 
-// Put stores content and returns its hash.
-func (c *Contents) Put(ctx context.Context, content []byte) (hash.Hash, error) {
+// Put stores content as a blob and returns its hash.
+func (c *Blobs) Put(ctx context.Context, content []byte) (hash.Hash, error) {
 	sum := hash.Of(content)
 	o := rs.NewObject(int64(len(content)), sum)
 	held, _, err := c.locator.Locate(ctx, o)
@@ -44,10 +44,10 @@ func (c *Contents) Put(ctx context.Context, content []byte) (hash.Hash, error) {
 	return sum, c.store(ctx, o, bytes.NewReader(content), held)
 }
 
-// store reads the whole body even if the content is already stored, because the body returns an error if its hash is
-// wrong. Otherwise a client could send the hash of somebody else's content and then read that content. Equal content is
+// store reads the whole body even if the blob is already stored, because the body returns an error if its hash is
+// wrong. Otherwise a client could send the hash of somebody else's blob and then read it. Equal content is
 // stored once: each shard goes to the data service that already holds it, which then keeps its old file.
-func (c *Contents) store(ctx context.Context, o rs.Object, body io.Reader, held placement.Places) error {
+func (c *Blobs) store(ctx context.Context, o rs.Object, body io.Reader, held placement.Places) error {
 	order, err := c.order(o)
 	if err != nil {
 		return err
@@ -62,7 +62,7 @@ func (c *Contents) store(ctx context.Context, o rs.Object, body io.Reader, held 
 
 // order returns the data services that may store an object, best first. Even a tiny object needs four live ones, so
 // that a store accepts either every size or none.
-func (c *Contents) order(o rs.Object) ([]string, error) {
+func (c *Blobs) order(o rs.Object) ([]string, error) {
 	room, err := c.dataServices.Choose(o.MaxShardSize(), rs.DataShards)
 	if err == nil && len(room) < rs.DataShards {
 		err = httpd.Unavailable("%d data services are alive, need %d: try again", len(room), rs.DataShards)
@@ -72,7 +72,7 @@ func (c *Contents) order(o rs.Object) ([]string, error) {
 
 // CheckRoom returns an error if the disks have no room for an object of size bytes. A large object has many pieces,
 // spread over all n data services. So each data service stores about 6/n times the size of a shard.
-func (c *Contents) CheckRoom(size int64) error {
+func (c *Blobs) CheckRoom(size int64) error {
 	live, err := c.dataServices.Live()
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (c *Contents) CheckRoom(size int64) error {
 
 // Open returns a reader for the byte range [from, to) of o. It reads the first stripe at once, so most errors occur
 // before the response starts. The caller must close the reader.
-func (c *Contents) Open(ctx context.Context, o rs.Object, from, to int64) (io.ReadCloser, error) {
+func (c *Blobs) Open(ctx context.Context, o rs.Object, from, to int64) (io.ReadCloser, error) {
 	search := c.locator.Search(o)
 	held, err := search(ctx)
 	if err != nil {
@@ -114,7 +114,7 @@ type inspected struct {
 	repairer *erasure.Repairer
 }
 
-// Read returns a 503 if it can read too few shards. The metadata says that the content exists, so some data services
+// Read returns a 503 if it can read too few shards. The metadata says that the blob exists, so some data services
 // are probably down.
 func (r *inspected) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
