@@ -26,6 +26,7 @@ import (
 
 func s3Tests() []suite.Test {
 	return []suite.Test{
+		{Name: "S3Put", Run: s3Put},
 		{Name: "S3Objects", Run: s3Objects},
 		{Name: "S3AnnouncedHash", Run: s3AnnouncedHash},
 		{Name: "S3Listing", Run: s3Listing},
@@ -72,6 +73,19 @@ func requireS3Object(t *testing.T, client *minio.Core, bucket, key string, want 
 	got, err := io.ReadAll(object)
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(want, got))
+}
+
+// s3Put stores an object with minio-go, and then tries to replace it with If-None-Match: *.
+func s3Put(t *testing.T, s *suite.Store) {
+	client, bucket := newClient(t, s, 0)
+	body := suite.NewBody(100_000)
+	info := put(t, client, bucket, "cat.jpg", body)
+	require.Equal(t, fmt.Sprintf("%x", md5.Sum(body)), info.ETag, "the response to a PUT does not have the ETag")
+	var ifNew minio.PutObjectOptions
+	ifNew.SetMatchETagExcept("*")
+	_, err := client.Client.PutObject(t.Context(), bucket, "cat.jpg", strings.NewReader("dog"), 3, ifNew)
+	require.Equal(t, "PreconditionFailed", minio.ToErrorResponse(err).Code, "If-None-Match: * does not protect an object")
+	requireS3Object(t, client, bucket, "cat.jpg", body)
 }
 
 // s3Objects checks that each API reads what the other has stored, whatever the key.

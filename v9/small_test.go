@@ -94,7 +94,7 @@ func requests(t *testing.T, s *suite.Store, body []byte) map[string]int {
 }
 
 // smallObjectTakesOneRequestAShard counts requests. A GET takes one for each data shard with a part of the object. A
-// PUT takes two more, even if the object is stored already. Only objects of over 1 MiB are located over the broker.
+// PUT takes two more, even if the object is already stored. Only objects of over 1 MiB are located over the broker.
 func smallObjectTakesOneRequestAShard(t *testing.T, s *suite.Store) {
 	s = s.Another(t, func(*cluster.Config) {}) // so that its logs are short
 	asked := listen(t, s)

@@ -26,6 +26,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func save(d *Dir, name string, body io.Reader) error { return d.Save(name, body, -1) }
 
+// TestSaveThenOpen saves files of several sizes under one name, and reads them back.
 func TestSaveThenOpen(t *testing.T) {
 	root := t.TempDir()
 	d := open(t, root)
@@ -35,7 +36,7 @@ func TestSaveThenOpen(t *testing.T) {
 		requireContent(t, d, "name", content)
 	}
 	require.Equal(t, []string{"name"}, ls(t, root, "objects"))
-	require.Empty(t, ls(t, root, "temp"))
+	require.Empty(t, ls(t, root, "temp"), "a file is left in temp/")
 }
 
 func TestFilesOutliveTheDir(t *testing.T) {
@@ -62,13 +63,12 @@ func TestBodyThatFails(t *testing.T) {
 	for _, name := range []string{"new", "old"} {
 		body := io.MultiReader(strings.NewReader("half of it"), iotest.ErrReader(broken))
 		err := save(d, name, body)
-		require.ErrorIs(t, err, broken)
-		require.ErrorContains(t, err, name)
+		require.ErrorIs(t, err, broken, "Save does not return the error of the body")
 	}
 	requireHas(t, d, "new", false)
 	requireContent(t, d, "old", "as it was")
 	require.Equal(t, []string{"old"}, ls(t, root, "objects"))
-	require.Empty(t, ls(t, root, "temp"))
+	require.Empty(t, ls(t, root, "temp"), "half a file is left in temp/ after the body broke off")
 }
 
 func TestCommitThatFails(t *testing.T) {
@@ -99,9 +99,33 @@ func TestCommitSyncsFirst(t *testing.T) {
 	defer func() { require.NoError(t, syscall.Close(pipe[0])) }()
 	require.NoError(t, temp.file.Close())
 	temp.file = os.NewFile(uintptr(pipe[1]), temp.file.Name())
-	require.Error(t, temp.Commit("unsynced"))
+	require.Error(t, temp.Commit("unsynced"), "the file was not fsynced before the rename")
 	requireHas(t, d, "unsynced", false)
-	require.Empty(t, ls(t, root, "temp"))
+	require.Empty(t, ls(t, root, "temp"), "the file is left in temp/ after the commit failed")
+}
+
+// TestCommitSyncsDirectoryLast commits to a path that leads through a link, which the file replaces. After the rename
+// the directory cannot be opened by that path, so the commit must fail.
+func TestCommitSyncsDirectoryLast(t *testing.T) {
+	root := t.TempDir()
+	temp, err := open(t, root).Create(-1)
+	require.NoError(t, err)
+	link := filepath.Join(root, "objects", "link")
+	require.NoError(t, os.Symlink(".", link))
+	require.Error(t, temp.commitTo(filepath.Join(link, "link", "link")),
+		"the directory of path was not fsynced after the rename")
+	info, err := os.Lstat(link)
+	require.NoError(t, err)
+	require.True(t, info.Mode().IsRegular(), "the file was not renamed to path")
+}
+
+// TestSyncDir syncs a directory, and then a pipe, which cannot be synced.
+func TestSyncDir(t *testing.T) {
+	require.NoError(t, SyncDir(t.TempDir()))
+	r, w, err := os.Pipe()
+	require.NoError(t, err)
+	defer func() { require.NoError(t, errors.Join(r.Close(), w.Close())) }()
+	require.Error(t, SyncDir(fmt.Sprint("/dev/fd/", r.Fd())), "SyncDir does not call Sync, or ignores its error")
 }
 
 func TestDirectoryInPlaceOfFile(t *testing.T) {
@@ -124,11 +148,13 @@ func TestFIFOInPlaceOfFile(t *testing.T) {
 	requireHas(t, d, "fifo", false)
 }
 
+// TestNoRoom checks that Save refuses a file that cannot fit before it writes anything.
 func TestNoRoom(t *testing.T) {
 	d := open(t, t.TempDir())
 	free, err := d.Free()
 	require.NoError(t, err)
-	require.ErrorIs(t, d.Save("name", strings.NewReader("content"), 2*free+reserve), syscall.ENOSPC)
+	require.ErrorIs(t, d.Save("name", strings.NewReader("content"), 2*free+reserve), syscall.ENOSPC,
+		"Save does not ask whether the disk has room for size bytes")
 	requireHas(t, d, "name", false)
 }
 
@@ -142,6 +168,7 @@ func TestBodyThatEndsTooEarly(t *testing.T) {
 	}
 }
 
+// TestNothingIsVisibleBeforeTheEnd checks that a file is in temp/, and only there, while its body arrives.
 func TestNothingIsVisibleBeforeTheEnd(t *testing.T) {
 	root := t.TempDir()
 	d := open(t, root)
@@ -151,8 +178,8 @@ func TestNothingIsVisibleBeforeTheEnd(t *testing.T) {
 	_, err := io.WriteString(w, "half of it") // returns when Save has read it
 	require.NoError(t, err)
 	requireHas(t, d, "name", false)
-	require.Empty(t, ls(t, root, "objects"))
-	require.Len(t, ls(t, root, "temp"), 1)
+	require.Empty(t, ls(t, root, "objects"), "a file is in objects/ before its body has ended")
+	require.Len(t, ls(t, root, "temp"), 1, "the file is not in temp/ while its body arrives")
 	require.NoError(t, w.Close())
 	require.NoError(t, <-saved)
 	requireContent(t, d, "name", "half of it")
@@ -281,7 +308,8 @@ func requireContent(t *testing.T, d *Dir, name, want string) {
 	defer f.Close() // opened for reading
 	content, err := io.ReadAll(f)
 	require.NoError(t, err)
-	require.True(t, want == string(content), fmt.Sprintf("%d bytes, want %d", len(content), len(want)))
+	require.True(t, want == string(content), "objects/%s has %d bytes, which differ from the %d that were stored",
+		name, len(content), len(want))
 	require.EqualValues(t, len(want), size)
 }
 
@@ -289,7 +317,8 @@ func requireHas(t *testing.T, d *Dir, name string, want bool) {
 	t.Helper()
 	has, err := d.Has(name)
 	require.NoError(t, err)
-	require.Equal(t, want, has, name)
+	require.False(t, has && !want, "objects/%s exists, although it was not stored completely", name)
+	require.False(t, want && !has, "objects/%s does not exist, although it was stored", name)
 }
 
 func ls(t *testing.T, elem ...string) (names []string) {

@@ -97,37 +97,45 @@ func read(content []byte, want Hash, size int64) ([]byte, error) {
 	return io.ReadAll(NewReader(iotest.OneByteReader(bytes.NewReader(content)), want, size))
 }
 
+// TestReader reads content that has the right hash. All bytes must arrive.
 func TestReader(t *testing.T) {
 	for _, content := range [][]byte{nil, {1}, bytes.Repeat([]byte("abc"), 100_000)} {
 		got, err := io.ReadAll(NewReader(bytes.NewReader(content), Of(content), int64(len(content))))
 		require.NoError(t, err)
-		require.True(t, bytes.Equal(content, got))
+		require.True(t, bytes.Equal(content, got),
+			"%d bytes arrive, which differ from the %d of the source", len(got), len(content))
 	}
 }
 
+// TestReaderHoldsBackTheLastBytesOfWrongContent checks that content with a wrong hash never arrives in full, and that
+// empty content is checked too.
 func TestReaderHoldsBackTheLastBytesOfWrongContent(t *testing.T) {
 	content := []byte("0123456789")
 	got, err := read(content, Of(nil), 10)
-	require.ErrorIs(t, err, ErrMismatch)
-	require.Less(t, len(got), 10)
+	require.ErrorIs(t, err, ErrMismatch, "a wrong hash is not reported as ErrMismatch")
+	require.Less(t, len(got), 10, "Read returns the last bytes although the hash is wrong")
 	_, err = read(nil, Of(content), 0)
-	require.ErrorIs(t, err, ErrMismatch)
+	require.ErrorIs(t, err, ErrMismatch, "the hash of empty content is not checked")
 }
 
+// TestReaderOfWrongLength reads content that is shorter than announced, and content that is longer.
 func TestReaderOfWrongLength(t *testing.T) {
 	content := []byte("0123456789")
 	_, err := read(content, Of(content), 11)
-	require.ErrorIs(t, err, io.ErrUnexpectedEOF)
+	require.ErrorIs(t, err, io.ErrUnexpectedEOF, "a source that ends too early is not reported as io.ErrUnexpectedEOF")
 	_, err = read(content, Of(content), 9)
-	require.ErrorIs(t, err, ErrMismatch)
+	require.ErrorIs(t, err, ErrMismatch, "the hash is not checked after size bytes")
+	got, _ := io.ReadAll(NewReader(bytes.NewReader(content), Of(content[:9]), 9)) // only the length matters
+	require.Len(t, got, 9, "Read does not stop after size bytes")
 }
 
+// TestReaderErr checks that an error of the source is returned and remembered, but io.EOF is not.
 func TestReaderErr(t *testing.T) {
 	r := NewReader(iotest.ErrReader(io.ErrClosedPipe), Of(nil), 1)
 	require.NoError(t, r.Err())
 	_, err := io.ReadAll(r)
-	require.ErrorIs(t, err, io.ErrClosedPipe)
-	require.ErrorIs(t, r.Err(), io.ErrClosedPipe)
+	require.ErrorIs(t, err, io.ErrClosedPipe, "Read does not return the error of its source")
+	require.ErrorIs(t, r.Err(), io.ErrClosedPipe, "the error of the source is not kept in r.err")
 	r = NewReader(strings.NewReader(""), Of(nil), 0)
 	_, err = io.ReadAll(r)
 	require.NoError(t, err)

@@ -90,7 +90,7 @@ func findBrowser() string {
 	return ""
 }
 
-// start starts a chapter like a reader would, and returns the page's address, which startup prints.
+// start starts a chapter the way a reader does, and returns the page's address, which startup prints.
 func (s *setup) start(t *testing.T, chapter string) (url string) {
 	t.Helper()
 	first := reserve(t)

@@ -170,7 +170,7 @@ func frozenAPIService(p *tab) {
 	p.waits(shows("apiservice-1", "alive"))
 }
 
-// sameContent puts a text twice. The second must be shown as stored already.
+// sameContent puts a text twice. The page must mark the second one as already stored.
 func sameContent(p *tab) {
 	p.putText("greeting", "hello, world")
 	p.putText("hello", "hello, world")

@@ -91,7 +91,7 @@ func (w *wires) ip(first string, rest ...string) error {
 	return err
 }
 
-// on runs do on a machine. Sockets that do opens stay on that machine, whoever uses them later.
+// on runs do on a machine. Sockets that do opens stay on that machine, no matter who uses them later.
 func (w *wires) on(name string, do func() error) error {
 	runtime.LockOSThread()
 	own, err := os.Open("/proc/thread-self/ns/net")

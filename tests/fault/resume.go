@@ -25,6 +25,7 @@ func ResumeTests() []suite.Test {
 		{Name: "RangeNeedsItsStripes", Run: rangeNeedsItsStripes, Needs: suite.Alone},
 		{Name: "APIServiceKilledInMidPatch", Run: apiServiceKilledInMidPatch, Needs: suite.Exclusive},
 		{Name: "DataServicesGoneInMidUpload", Run: dataServicesGoneInMidUpload, Needs: suite.Exclusive},
+		{Name: "OffsetNeedsShards", Run: offsetNeedsShards, Needs: suite.Exclusive},
 		{Name: "FrozenAPIServiceWakesUp", Run: frozenAPIServiceWakesUp, Needs: suite.Exclusive},
 		{Name: "OneVersionWhoeverFreezes", Run: oneVersionWhoeverFreezes, Needs: suite.Exclusive},
 		{Name: "LargeUpload", Run: largeUpload, Needs: suite.Exclusive},
@@ -104,6 +105,18 @@ func apiServiceKilledInMidPatch(t *testing.T, s *suite.Store) {
 	}
 	s.RequirePatch(t, s.API[0], u, s.Offset(t, s.API[0], u), len(u.Body))
 	s.RequireUploaded(t, u)
+}
+
+// offsetNeedsShards sends a PATCH while three data services are down. Its bytes cannot be stored, so the offset must
+// not move: the client would not send them again.
+func offsetNeedsShards(t *testing.T, s *suite.Store) {
+	s.AwaitSix(t)
+	u := s.BeginUpload(t, s.NewBody(200_000))
+	for _, p := range s.Cluster.Data[:3] {
+		p.Kill()
+	}
+	suite.RequireError(t, http.StatusServiceUnavailable, s.Patch(t, s.API[0], u, 0, 100_000))
+	require.Zero(t, s.Offset(t, s.API[1], u), "the offset has moved, although the piece could not be stored")
 }
 
 // dataServicesGoneInMidUpload kills one data service, and then another. The upload must continue, and end with as

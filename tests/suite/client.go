@@ -3,6 +3,7 @@ package suite
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -119,10 +120,12 @@ func (s *Store) RequireObject(t *testing.T, name string, want []byte) {
 }
 
 // RequireError checks that a response has this status and one short line of plain text.
-func RequireError(t *testing.T, status int, got Answer) {
+// request says what was sent, for the message of a failure; it may be left out.
+func RequireError(t *testing.T, status int, got Answer, request ...string) {
 	t.Helper()
 	line := string(got.Body[:min(len(got.Body), 1000)]) // the body may be a whole object
-	require.Equal(t, status, got.Status, "%q", line)
+	require.Equal(t, status, got.Status, "%s gets %d instead of %d: %.200s",
+		cmp.Or(strings.Join(request, " "), "the request"), got.Status, status, line)
 	require.Equal(t, "text/plain; charset=utf-8", got.Header.Get("Content-Type"))
 	require.Equal(t, 1, strings.Count(line, "\n"), "one line: %q", line)
 	require.True(t, strings.HasSuffix(line, "\n") && len(line) > 10, "a line that says what was wrong: %q", line)

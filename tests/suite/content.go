@@ -25,7 +25,8 @@ func wrongBody(t *testing.T, s *Store) {
 		other := bytes.Clone(body)
 		other[len(other)-1]++
 		RequireError(t, http.StatusBadRequest,
-			s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), http.Header{"Digest": {digest(other)}}, body))
+			s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), http.Header{"Digest": {digest(other)}}, body),
+			"a PUT with the wrong hash")
 		s.requireNothingOf(t, name, body[:prefixLen])
 	}
 	name := NewName()
@@ -41,7 +42,8 @@ func wrongBodyOfStoredContent(t *testing.T, s *Store) {
 	s.Put(t, name, body)
 	header := http.Header{"Digest": {digest(body)}}
 	for _, wrong := range [][]byte{nil, []byte("x"), make([]byte, 1000), append(bytes.Clone(body), 0)} {
-		RequireError(t, http.StatusBadRequest, s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], stolen), header, wrong))
+		RequireError(t, http.StatusBadRequest, s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], stolen), header, wrong),
+			"a PUT with the hash of a stored blob and another body")
 	}
 	RequireError(t, http.StatusNotFound, s.Get(t, stolen))
 	s.RequireObject(t, name, body)
@@ -57,9 +59,10 @@ func storedContentMustBeSentAgain(t *testing.T, s *Store) {
 	got := s.rawRequest(t, fmt.Sprintf(
 		"PUT %s HTTP/1.1\r\nHost: store\r\nExpect: 100-continue\r\nContent-Length: %d\r\nDigest: %s\r\n\r\n",
 		request.URL.Path, len(body), digest(body)))
-	require.Equal(t, http.StatusContinue, got.Status)
+	require.Equal(t, http.StatusContinue, got.Status, "the server does not read the body if it knows the digest")
 }
 
+// equalContentIsStoredOnce stores one body under six names. It must be on disk once.
 func equalContentIsStoredOnce(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	body := NewBody(10_000)
@@ -143,7 +146,8 @@ func putRepairsCorruptFile(t *testing.T, s *Store) {
 	s.Put(t, name, body)
 	flip(t, s.RequireFiles(t, 1, body[:prefixLen])[0], 500)
 	s.Put(t, again, body)
-	s.RequireObject(t, again, body)
+	require.NoError(t, s.TryGet(t.Context(), s.API[0], again, body),
+		"a PUT has relied on a corrupt file: it got 200, but its object cannot be read")
 	s.RequireObject(t, name, body)
 }
 
@@ -201,26 +205,34 @@ func uploadInTwoPhases(t *testing.T, s *Store) {
 	}
 	RequireError(t, http.StatusBadRequest, s.SendWith(t, http.MethodPost, temp+"x", http.Header{"Size": {"1"}}, nil))
 	for _, method := range []string{http.MethodPatch, http.MethodPut, http.MethodDelete} {
-		RequireError(t, http.StatusNotFound, s.SendWith(t, method, temp+"unknown", nil, nil))
+		RequireError(t, http.StatusNotFound, s.SendWith(t, method, temp+"unknown", nil, nil), "a", method,
+			"of an unknown upload")
 	}
 
 	short := begun()
-	require.Equal(t, http.StatusOK, s.Send(t, http.MethodPatch, short, body[:999]).Status)
-	RequireError(t, http.StatusBadRequest, s.SendWith(t, http.MethodPut, short, nil, nil))
-	RequireError(t, http.StatusBadRequest, s.Send(t, http.MethodPatch, begun(), append(bytes.Clone(body), 0)))
+	require.Equal(t, http.StatusOK, s.Send(t, http.MethodPatch, short, body[:999]).Status,
+		"the PATCH of a new upload does not return 200")
+	RequireError(t, http.StatusBadRequest, s.SendWith(t, http.MethodPut, short, nil, nil),
+		"the commit of 999 of 1000 bytes")
+	RequireError(t, http.StatusBadRequest, s.Send(t, http.MethodPatch, begun(), append(bytes.Clone(body), 0)),
+		"a PATCH with too many bytes")
 	dropped := begun()
 	require.Equal(t, http.StatusOK, s.Send(t, http.MethodPatch, dropped, body).Status)
 	require.Equal(t, http.StatusNoContent, s.SendWith(t, http.MethodDelete, dropped, nil, nil).Status)
-	RequireError(t, http.StatusNotFound, s.SendWith(t, http.MethodPut, dropped, nil, nil))
+	RequireError(t, http.StatusNotFound, s.SendWith(t, http.MethodPut, dropped, nil, nil),
+		"the commit of a dropped upload")
 	s.RequireFiles(t, 0, body[:prefixLen])
 
 	committed := begun()
 	require.Equal(t, http.StatusOK, s.Send(t, http.MethodPatch, committed, body[:600]).Status)
-	require.Equal(t, http.StatusOK, s.Send(t, http.MethodPatch, committed, body[600:]).Status)
+	require.Equal(t, http.StatusOK, s.Send(t, http.MethodPatch, committed, body[600:]).Status,
+		"an upload does not accept a second PATCH")
 	where := s.API[0] + "/locate/" + url.PathEscape(hash.Of(body).String())
 	require.Equal(t, http.StatusNotFound, s.Send(t, http.MethodGet, where, nil).Status, "not before it is committed")
-	require.Equal(t, http.StatusOK, s.SendWith(t, http.MethodPut, committed, nil, nil).Status)
-	require.Equal(t, http.StatusOK, s.Send(t, http.MethodGet, where, nil).Status)
+	require.Equal(t, http.StatusOK, s.SendWith(t, http.MethodPut, committed, nil, nil).Status,
+		"the commit of a complete upload does not return 200")
+	require.Equal(t, http.StatusOK, s.Send(t, http.MethodGet, where, nil).Status,
+		"the blob cannot be located after its commit")
 	s.RequireFiles(t, 1, body[:prefixLen])
 	require.Equal(t, body, s.Send(t, http.MethodGet, s.Cluster.Data[0].URL()+"/objects/"+hash.Of(body).Hex(), nil).Body)
 }

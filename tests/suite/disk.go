@@ -95,7 +95,7 @@ func (s *Store) RequireFiles(t *testing.T, n int, prefix []byte) []string {
 	var found []string
 	Eventually(t, 5*time.Second, func() (err error) {
 		if found, err = s.filesWithPrefix(prefix); err == nil && len(found) != n {
-			err = fmt.Errorf("%d files, not %d: %v", len(found), n, found)
+			err = fmt.Errorf("%d files on the disks have these bytes, instead of %d: %v", len(found), n, found)
 		}
 		return err
 	})

@@ -64,7 +64,7 @@ func (s *Store) versionsOf(t *testing.T, name string) []Version {
 func (s *Store) delete(t *testing.T, name string) {
 	t.Helper()
 	got := s.Send(t, http.MethodDelete, ObjectURL(s.API[0], name), nil)
-	require.Equal(t, http.StatusNoContent, got.Status, "%s", got.Body)
+	require.Equal(t, http.StatusNoContent, got.Status, "DELETE returns %d instead of 204: %s", got.Status, got.Body)
 	require.Empty(t, got.Body)
 }
 
@@ -93,6 +93,7 @@ func versions(t *testing.T, s *Store) {
 	require.Equal(t, 4, strings.Count(string(everything.Body), `{"name":"`+name+`",`))
 }
 
+// oldVersions checks that all versions of a deleted object can still be read by their numbers.
 func oldVersions(t *testing.T, s *Store) {
 	name, bodies := NewName(), [][]byte{NewBody(10), NewBody(0), NewBody(100_000)}
 	for i, body := range bodies {
@@ -131,19 +132,22 @@ func badQueries(t *testing.T, s *Store) {
 	}
 	for _, method := range []string{http.MethodPut, http.MethodDelete} {
 		for _, query := range []string{"version=1", "version=", "version=%zz"} {
-			RequireError(t, http.StatusBadRequest, s.Send(t, method, ObjectURL(s.API[0], name)+"?"+query, body))
+			RequireError(t, http.StatusBadRequest, s.Send(t, method, ObjectURL(s.API[0], name)+"?"+query, body), "a", method,
+				"with the query", query)
 		}
 	}
 	require.Len(t, s.versionsOf(t, name), 1)
 	s.RequireObject(t, name, body)
 }
 
+// deleteObject deletes an object and stores it again. While it does not exist, GET and DELETE must return 404.
 func deleteObject(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(10)
 	requireMissing := func() {
 		t.Helper()
-		RequireError(t, http.StatusNotFound, s.Get(t, name))
-		RequireError(t, http.StatusNotFound, s.Send(t, http.MethodDelete, ObjectURL(s.API[0], name), nil))
+		RequireError(t, http.StatusNotFound, s.Get(t, name), "the GET of an object that does not exist")
+		RequireError(t, http.StatusNotFound, s.Send(t, http.MethodDelete, ObjectURL(s.API[0], name), nil),
+			"the DELETE of an object that does not exist")
 	}
 	requireMissing()
 	s.Put(t, name, body)

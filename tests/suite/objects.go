@@ -16,32 +16,36 @@ import (
 	"gostore/common/names"
 )
 
+// putThenGet stores objects from 0 bytes to 40 MiB, and reads them back.
 func putThenGet(t *testing.T, s *Store) {
 	for _, size := range []int{0, 1, 4 << 10, 1<<20 + 1, 40 << 20} {
 		name, body := NewName(), NewBody(size)
 		s.Put(t, name, body)
 		got := s.Get(t, name)
-		require.Equal(t, http.StatusOK, got.Status)
-		require.Equal(t, strconv.Itoa(size), got.Header.Get("Content-Length"))
+		require.Equal(t, http.StatusOK, got.Status, "the GET of a stored object returns %d: %.100q", got.Status, got.Body)
+		require.Equal(t, strconv.Itoa(size), got.Header.Get("Content-Length"), "Content-Length is not the size of the object")
 		require.True(t, bytes.Equal(body, got.Body), "%d bytes, different from the %d that were put", len(got.Body), size)
 	}
 }
 
+// head checks that HEAD returns the length of an object without its bytes, and 404 for an unknown one.
 func head(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(1000)
 	s.Put(t, name, body)
 	got := s.Send(t, http.MethodHead, ObjectURL(s.API[0], name), nil)
-	require.Equal(t, http.StatusOK, got.Status)
-	require.Equal(t, "1000", got.Header.Get("Content-Length"))
+	require.Equal(t, http.StatusOK, got.Status, "the HEAD of a stored object does not return 200")
+	require.Equal(t, "1000", got.Header.Get("Content-Length"), "HEAD does not send the size as Content-Length")
 	require.Empty(t, got.Body)
 	got = s.Send(t, http.MethodHead, ObjectURL(s.API[0], NewName()), nil)
-	require.Equal(t, http.StatusNotFound, got.Status)
+	require.Equal(t, http.StatusNotFound, got.Status, "the HEAD of an unknown object does not return 404")
 }
 
+// unknownObject checks that the GET of an object that was never stored returns 404.
 func unknownObject(t *testing.T, s *Store) {
-	RequireError(t, http.StatusNotFound, s.Get(t, NewName()))
+	RequireError(t, http.StatusNotFound, s.Get(t, NewName()), "the GET of an unknown object")
 }
 
+// overwrite stores four bodies under one name. Each GET must return the newest.
 func overwrite(t *testing.T, s *Store) {
 	name := NewName()
 	for _, size := range []int{1000, 10, 0, 100_000} {
@@ -122,7 +126,8 @@ func fileOnDisk(t *testing.T, s *Store) {
 	file := s.RequireFiles(t, 1, body[:prefixLen])[0]
 	want, err := names.File(name)
 	require.NoError(t, err)
-	require.Equal(t, s.OwnerOf(t, file).Root+"/objects/"+want, file)
+	require.Equal(t, s.OwnerOf(t, file).Root+"/objects/"+want, file,
+		"the file does not have the name that names.File returns")
 	got, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(body, got))

@@ -41,12 +41,13 @@ func ranges(t *testing.T, s *Store) {
 		t.Run(c.asked, func(t *testing.T) {
 			got := s.getRange(t, name, http.Header{"Range": {c.asked}})
 			if c.status == http.StatusRequestedRangeNotSatisfiable {
-				RequireError(t, c.status, got)
+				RequireError(t, c.status, got, "Range:", c.asked)
 				require.Equal(t, "bytes */1000000", got.Header.Get("Content-Range"))
 				return
 			}
-			require.Equal(t, c.status, got.Status)
-			require.True(t, bytes.Equal(body[c.from:c.to], got.Body))
+			require.Equal(t, c.status, got.Status, "Range: %s gets %d instead of %d", c.asked, got.Status, c.status)
+			require.True(t, bytes.Equal(body[c.from:c.to], got.Body),
+				"Range: %s does not get the bytes from %d to %d", c.asked, c.from, c.to-1)
 			require.Equal(t, fmt.Sprint(c.to-c.from), got.Header.Get("Content-Length"))
 			require.Equal(t, "bytes", got.Header.Get("Accept-Ranges"))
 			want := ""
@@ -70,12 +71,13 @@ func (s *Store) sendWith(t *testing.T, method, name string, header http.Header) 
 	return got
 }
 
+// rangeOfNothing requests ranges of an empty object.
 func rangeOfNothing(t *testing.T, s *Store) {
 	name := NewName()
 	s.Put(t, name, nil)
 	for _, asked := range []string{"bytes=0-", "bytes=-0", "bytes=0-0"} {
 		got := s.getRange(t, name, http.Header{"Range": {asked}})
-		RequireError(t, http.StatusRequestedRangeNotSatisfiable, got)
+		RequireError(t, http.StatusRequestedRangeNotSatisfiable, got, "the range", asked, "of an empty object")
 		require.Equal(t, "bytes */0", got.Header.Get("Content-Range"))
 	}
 	got := s.getRange(t, name, http.Header{"Range": {"bytes=-5"}}) // the last 5 bytes, or all if there are fewer
@@ -108,12 +110,12 @@ func conditions(t *testing.T, s *Store) {
 		{http.Header{"If-Match": {`"another"`}, "If-None-Match": {etag}}, 412, -1},
 	} {
 		got := s.getRange(t, name, c.header)
-		require.Equal(t, c.status, got.Status, c.header)
+		require.Equal(t, c.status, got.Status, "a GET with %v gets %d instead of %d", c.header, got.Status, c.status)
 		if c.size < 0 {
 			RequireError(t, c.status, got)
 			continue
 		}
-		require.Len(t, got.Body, c.size, c.header)
+		require.Len(t, got.Body, c.size, "a GET with %v gets %d bytes instead of %d", c.header, len(got.Body), c.size)
 		require.Equal(t, etag, got.Header.Get("ETag"), c.header)
 		head := s.sendWith(t, http.MethodHead, name, c.header)
 		require.Equal(t, map[bool]int{true: 304, false: 200}[c.status == 304], head.Status, c.header)

@@ -51,6 +51,7 @@ func (s *Store) requireStoredOnce(t *testing.T) {
 // equalContentMeetsAsShards puts the same body ten times concurrently. Only six shard files may remain.
 func equalContentMeetsAsShards(t *testing.T, s *Store) { requireEqualContentMeets(t, s, Shards) }
 
+// sizesAroundStripes stores and reads objects that end just before, at and just after the end of a block or a stripe.
 func sizesAroundStripes(t *testing.T, s *Store) {
 	for _, size := range []int{0, 1, 2, 3, 4, 5, Stripe/4 - 1, Stripe / 4, Stripe/4 + 1, Stripe - 1, Stripe, Stripe + 1,
 		3*Stripe + 17} {

@@ -95,6 +95,21 @@ func partialPut(t *testing.T, s *Store) {
 	s.RequireObject(t, name, old)
 }
 
+// refusedPutKeepsFile sends a part of an object, and a body that breaks off. Both must get 400 and leave the file as
+// it was. It needs no GET, so it can test a PUT that a reader has written.
+func refusedPutKeepsFile(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
+	name, old := NewName(), NewBody(1000)
+	s.Put(t, name, old)
+	header := http.Header{"Content-Range": {"bytes 7-16/1000"}}
+	got := s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), header, NewBody(10))
+	require.Equal(t, http.StatusBadRequest, got.Status, "a PUT with Content-Range gets %d instead of 400", got.Status)
+	got = s.rawRequest(t, fmt.Sprintf(
+		"PUT /objects/%s HTTP/1.1\r\nHost: store\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\nxyz\r\n", name))
+	require.Equal(t, http.StatusBadRequest, got.Status, "a PUT whose body breaks off gets %d instead of 400", got.Status)
+	s.RequireFiles(t, 1, old[:prefixLen])
+}
+
 func bodyOfBadChunks(t *testing.T, s *Store) {
 	name := NewName()
 	got := s.rawRequest(t, fmt.Sprintf(
@@ -150,7 +165,7 @@ func clientTakesSlowly(t *testing.T, s *Store) {
 // requireNothingOf checks that a PUT left neither an object nor a file, not even a temporary one.
 func (s *Store) requireNothingOf(t *testing.T, name string, body []byte) {
 	t.Helper()
-	RequireError(t, http.StatusNotFound, s.Get(t, name))
+	RequireError(t, http.StatusNotFound, s.Get(t, name), "the GET of an object whose PUT has failed")
 	if s.Cluster != nil {
 		s.RequireFiles(t, 0, body)
 	}

@@ -99,7 +99,8 @@ func overwriteGoesToHolder(t *testing.T, s *Store) {
 	for i := range 20 {
 		body := append(mark[:prefixLen:prefixLen], byte(i))
 		require.NoError(t, s.TryPut(t.Context(), s.API[i%len(s.API)], name, body))
-		require.NoError(t, s.TryGet(t.Context(), s.API[(i+1)%len(s.API)], name, body))
+		require.NoError(t, s.TryGet(t.Context(), s.API[(i+1)%len(s.API)], name, body),
+			"a GET does not return the newest body of its name")
 	}
 	s.RequireFiles(t, 1, mark)
 }

@@ -111,6 +111,7 @@ func requestTests() []Test {
 		{"BodyCutShort", badRequests(), bodyCutShort, Shared},
 		{"BodyCutShortKeepsOld", badRequests(), bodyCutShortKeepsOld, Shared},
 		{"PartialPut", badRequests(), partialPut, Shared},
+		{"RefusedPutKeepsFile", namedFiles(), refusedPutKeepsFile, Shared},
 		{"HalfClosedConnection", objects(), halfClosedConnection, Shared},
 		{"ClientStalls", badRequests(), clientStalls, Shared},
 		{"ClientSendsSlowly", objects(), clientSendsSlowly, Shared},

@@ -124,8 +124,9 @@ func (s *Store) RequirePatch(t *testing.T, api string, u Upload, from, to int) {
 	t.Helper()
 	var got Answer
 	s.eventuallyFree(t, func() Answer { got = s.Patch(t, api, u, from, to); return got })
-	require.Equal(t, http.StatusNoContent, got.Status, "%s", got.Body)
-	require.Equal(t, strconv.Itoa(to), got.Header.Get("Upload-Offset"))
+	require.Equal(t, http.StatusNoContent, got.Status, "PATCH returns %d instead of 204: %s", got.Status, got.Body)
+	require.Equal(t, strconv.Itoa(to), got.Header.Get("Upload-Offset"),
+		"the offset after a PATCH is not the end of its body")
 }
 
 // RequireUploaded checks that the object has the uploaded body and one version.
@@ -161,6 +162,7 @@ func (s *Store) AwaitOffset(t *testing.T, api string, u Upload, least int) {
 	})
 }
 
+// uploadInPieces sends objects in several PATCH requests, through both API services in turn.
 func uploadInPieces(t *testing.T, s *Store) {
 	for _, size := range []int{1, 999, Stripe, Stripe + 1, 3*Stripe + 12_345} {
 		u := s.BeginUpload(t, s.NewBody(size))
@@ -193,7 +195,7 @@ func uploadBreaksOff(t *testing.T, s *Store) {
 	at := 0
 	for _, to := range []int{1_300_000, 1_300_001, 3 * Stripe, 4_999_999} {
 		s.BreakOff(t, s.API[0], u, at, to)
-		require.Equal(t, to, s.Offset(t, s.API[1], u))
+		require.Equal(t, to, s.Offset(t, s.API[1], u), "the bytes that arrived before the connection broke were not kept")
 		at = to
 	}
 	s.RequirePatch(t, s.API[1], u, at, len(u.Body))
@@ -385,7 +387,7 @@ func twoPatchesAtOnce(t *testing.T, s *Store) {
 		winner := slices.IndexFunc(answers, func(got Answer) bool { return got.Status == http.StatusNoContent })
 		require.GreaterOrEqual(t, winner, 0)
 		loser := answers[1-winner]
-		RequireError(t, http.StatusConflict, loser)
+		RequireError(t, http.StatusConflict, loser, "the second of two PATCH requests at the same offset")
 		require.NotEmpty(t, loser.Header.Get("Upload-Offset"))
 		s.RequireUploaded(t, uploads[winner])
 	}

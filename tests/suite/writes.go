@@ -122,7 +122,7 @@ func conditionBeforeBody(t *testing.T, s *Store) {
 		p := s.putIfNew(t, name, NewBody(size))
 		got, err := p.Answer(time.Minute)
 		require.NoError(t, err)
-		RequireError(t, http.StatusPreconditionFailed, got)
+		RequireError(t, http.StatusPreconditionFailed, got, "a PUT whose condition does not hold")
 	}
 }
 
@@ -136,7 +136,7 @@ func conditionAfterBody(t *testing.T, s *Store) {
 		p.Write(t, body)
 		got, err := p.Answer(time.Minute)
 		require.NoError(t, err)
-		RequireError(t, http.StatusPreconditionFailed, got)
+		RequireError(t, http.StatusPreconditionFailed, got, "a PUT whose condition stops holding while its body arrives")
 		s.RequireObject(t, name, other)
 	}
 }

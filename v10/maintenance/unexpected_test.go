@@ -40,14 +40,15 @@ func TestTooManyUnexpected(t *testing.T) {
 				time.Sleep(orphanAge)
 				s.add(test.expected, expected)
 				if err := c.pass(t.Context()); test.stay {
-					require.ErrorIs(t, err, errRemain)
+					require.ErrorIs(t, err, errRemain, "the error for too many orphans does not wrap errRemain")
 					require.ErrorContains(t, err, fmt.Sprintf("MAINTENANCE_FORCE=%d ", test.unexpected))
-					require.ErrorIs(t, c.pass(t.Context()), errRemain, "the next pass")
+					require.ErrorIs(t, c.pass(t.Context()), errRemain, "the unexpected orphans are gone in the next pass")
 					left += test.unexpected
 				} else {
 					require.NoError(t, err)
 				}
-				require.Equal(t, rs.Shards*left, s.count())
+				require.Equal(t, rs.Shards*left, s.count(),
+					"the pass does not keep exactly the unexpected orphans if they are too many")
 			})
 		})
 	}

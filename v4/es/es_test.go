@@ -82,7 +82,7 @@ func errorOf[T any](_ T, err error) error { return err }
 func add(t *testing.T, c *es.Client, m es.Metadata) int64 {
 	t.Helper()
 	version, err := c.Add(t.Context(), m)
-	require.NoError(t, err)
+	require.NoError(t, err, "Add fails, although no other writer is there")
 	return version
 }
 
@@ -92,6 +92,7 @@ func all(t *testing.T, c *es.Client, name string) (list []es.Metadata) {
 	return list
 }
 
+// TestAddAndRead adds two versions through two clients, and reads them back.
 func TestAddAndRead(t *testing.T) {
 	s := start(t)
 	one, other := s.client(t), s.client(t)
@@ -117,11 +118,13 @@ func TestAddAndRead(t *testing.T) {
 // in every possible way.
 func TestLatestOfManyNewVersions(t *testing.T) {
 	c := start(t).client(t)
+	_, err := c.Latest(t.Context(), "x")
+	require.ErrorIs(t, err, es.ErrNotFound, "Latest does not return ErrNotFound for an object without versions")
 	for version := int64(1); version <= 33; version++ {
 		require.NoError(t, c.Create(t.Context(), es.Metadata{Name: "x", Version: version}))
 		latest, err := c.Latest(t.Context(), "x")
-		require.NoError(t, err)
-		require.Equal(t, version, latest.Version)
+		require.NoError(t, err, "Latest misses a version that no search has seen yet")
+		require.Equal(t, version, latest.Version, "Latest returns version %d, but %d exists", latest.Version, version)
 	}
 }
 
@@ -140,15 +143,15 @@ func TestConcurrentWriters(t *testing.T) {
 				latest, errLatest := clients[1-w%2].Latest(t.Context(), "x")
 				own, errOwn := clients[1-w%2].Version(t.Context(), "x", version)
 				errs[w] = errors.Join(errs[w], errAdd, errLatest, errOwn)
-				assert.GreaterOrEqual(t, latest.Version, version)
-				assert.EqualValues(t, w, own.Size)
+				assert.GreaterOrEqual(t, latest.Version, version, "Add returns the number of a version that does not exist")
+				assert.EqualValues(t, w, own.Size, "Add returns the number of a version that another writer has created")
 			}
 		})
 	}
 	writing.Wait()
-	require.NoError(t, errors.Join(errs...))
+	require.NoError(t, errors.Join(errs...), "writers fail when they add versions at the same time")
 	list := all(t, clients[0], "x")
-	require.Len(t, list, writers*adds)
+	require.Len(t, list, writers*adds, "the number of versions is not the number of calls of Add")
 	for i, m := range list {
 		require.EqualValues(t, i+1, m.Version)
 	}

@@ -78,12 +78,14 @@ func slowCRC(crc uint32, b []byte) uint32 {
 	return ^crc
 }
 
+// TestFilesAreAsTheDocSays compares the shard files with those of a second encoder, written from doc.go.
 func TestFilesAreAsTheDocSays(t *testing.T) {
 	for _, size := range sizes() {
 		object := random(size)
 		want := reference(object)
 		for i, file := range encode(t, object) {
-			require.True(t, bytes.Equal(want[i], file), "shard %d of %d bytes", i, size)
+			require.True(t, bytes.Equal(want[i], file),
+				"shard %d of an object of %d bytes differs from the format in doc.go", i, size)
 			require.EqualValues(t, len(file), NewLayout(int64(size)).ShardSize())
 		}
 	}

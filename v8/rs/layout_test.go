@@ -34,24 +34,25 @@ func TestLayout(t *testing.T) {
 	require.Equal(t, NewLayout(0), NewLayout(-1))
 }
 
+// TestTableLeavesNoGap checks that each stripe of a shard file begins where the one before it ends.
 func TestTableLeavesNoGap(t *testing.T) {
 	for range 2000 {
 		o := NewObject(rand.Int64N(5*StripeSize), [32]byte{})
 		offset, object, table := int64(HeaderSize), int64(0), NewTable(o)
 		for n := range o.Stripes() {
-			require.Equal(t, offset, table.ShardSize(), "of stripes before %d", n)
+			require.Equal(t, offset, table.ShardSize(), "ShardSize is wrong for an incomplete table of %d stripes", n)
 			e := entry{length: o.StripeLen(n), raw: true}
 			if rand.IntN(2) == 0 {
 				e = entry{length: 1 + rand.IntN(e.length)}
 			}
 			require.Less(t, DataShards*e.blockLen()-e.length, DataShards, "padding: %v", e)
 			table.entries = append(table.entries, e)
-			require.Equal(t, offset, table.Offset(n))
+			require.Equal(t, offset, table.Offset(n), "the offset of stripe %d is wrong", n)
 			offset += int64(e.blockLen()) + ChecksumSize
 			object += int64(o.StripeLen(n))
 		}
 		require.Equal(t, o.Size(), object)
-		require.Equal(t, offset+o.TableSize(), table.ShardSize())
+		require.Equal(t, offset+o.TableSize(), table.ShardSize(), "ShardSize is wrong for a complete table")
 		require.LessOrEqual(t, table.ShardSize(), o.MaxShardSize())
 	}
 }

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,15 +44,15 @@ func TestDoubtRemovesNothing(t *testing.T) {
 				s.add(1, expected)
 				time.Sleep(4 * time.Minute)
 				synctest.Wait()
-				require.Equal(t, rs.Shards*(blobs+1), s.count())
+				require.Equal(t, rs.Shards*(blobs+1), s.count(), "shards are removed although %s", name)
 				require.NotContains(t, s.asked, "remove")
-				require.Contains(t, c.journal.get().Stopped, test.want)
+				require.Contains(t, c.journal.get().Stopped, test.want, "the pass does not return the error that stopped it")
 				require.GreaterOrEqual(t, time.Since(c.journal.get().LastPass), 4*time.Minute)
 
 				s.set(doubt{})
 				time.Sleep(retryPause)
 				synctest.Wait()
-				require.Equal(t, rs.Shards*blobs, s.count())
+				require.Equal(t, rs.Shards*blobs, s.count(), "the pass does not remove exactly the orphan")
 				require.Empty(t, c.journal.get().Stopped)
 				require.Zero(t, time.Since(c.journal.get().LastPass))
 			})
@@ -70,8 +72,8 @@ func TestOrphansOfManyPages(t *testing.T) {
 		s.add(1, expected)
 	}
 	s.set(doubt{secondSearch: errors.New("the second search fails")})
-	require.ErrorContains(t, c.pass(t.Context()), "the second search")
-	require.Equal(t, rs.Shards*(blobs+100), s.count())
+	require.ErrorContains(t, c.pass(t.Context()), "the second search", "the error of a search is not returned")
+	require.Equal(t, rs.Shards*(blobs+100), s.count(), "orphans are removed although a search has failed")
 	s.set(doubt{inUse: true})
 	require.NoError(t, c.pass(t.Context()))
 	require.Equal(t, rs.Shards*(blobs+100), s.count())
@@ -140,4 +142,31 @@ func TestOneCannotRemove(t *testing.T) {
 	require.Zero(t, s.count())
 	require.EqualValues(t, 10, c.journal.get().OrphansRemoved)
 	require.EqualValues(t, 10*rs.Shards, c.journal.get().BytesFreed)
+}
+
+// lateClocks notices if the collector asks for the time after it has refreshed the index.
+type lateClocks struct {
+	*store
+	refreshed, late atomic.Bool
+}
+
+func (s *lateClocks) Refresh(ctx context.Context) (int64, error) {
+	s.refreshed.Store(true)
+	return s.store.Refresh(ctx)
+}
+
+func (s *lateClocks) Clock(ctx context.Context, address string) (string, error) {
+	s.late.Store(s.refreshed.Load())
+	return s.store.Clock(ctx, address)
+}
+
+// TestClocksComeFirst checks the order of a pass. If it were frozen between the refresh and the clocks, it would miss
+// new versions, and their claims would look old.
+func TestClocksComeFirst(t *testing.T) {
+	s := &lateClocks{store: newStore(1)}
+	c := s.collector()
+	c.dataServices, c.metadata = s, s
+	require.NoError(t, c.pass(t.Context()))
+	require.True(t, s.refreshed.Load(), "the pass does not refresh the index")
+	require.False(t, s.late.Load(), "the pass asks for the time after the refresh")
 }

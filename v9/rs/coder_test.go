@@ -172,6 +172,7 @@ func TestHalfReadBlockIsNotUsed(t *testing.T) {
 	require.Equal(t, content, s.Data())
 }
 
+// TestEverySetOfLostShards decodes objects without every set of shards. Four shards must be enough, and three must not.
 func TestEverySetOfLostShards(t *testing.T) {
 	c := newCoder(t)
 	for _, content := range blobs() {
@@ -186,12 +187,12 @@ func TestEverySetOfLostShards(t *testing.T) {
 				}
 			}
 			if missing > ParityShards && err != nil { // a compressed stripe may need fewer
-				require.ErrorIs(t, err, ErrTooFewShards)
+				require.ErrorIs(t, err, ErrTooFewShards, "the error for fewer than four blocks does not wrap ErrTooFewShards")
 				require.Empty(t, got)
 				continue
 			}
 			require.NoError(t, err)
-			require.True(t, bytes.Equal(content, got), "%d bytes without %06b", size, lost)
+			require.True(t, bytes.Equal(content, got), "%d bytes come back wrong without the shards %06b", size, lost)
 		}
 	}
 }
@@ -242,6 +243,7 @@ func TestEveryByteOfEveryTwoShards(t *testing.T) {
 	}
 }
 
+// TestThreeCorruptShards flips bits in three shards. The result must be ErrTooFewShards, never wrong bytes.
 func TestThreeCorruptShards(t *testing.T) {
 	c, content := newCoder(t), []byte("hello, world\n")
 	files, s := encode(t, content), dirty(objectOf(content))
@@ -255,7 +257,7 @@ func TestThreeCorruptShards(t *testing.T) {
 				damaged[i][HeaderSize+rand.IntN(8)] ^= byte(three >> i & 1 * uint(1+rand.IntN(255)))
 			}
 			got, err := decode(c, s, damaged)
-			require.ErrorIs(t, err, ErrTooFewShards)
+			require.ErrorIs(t, err, ErrTooFewShards, "corrupt blocks count as intact")
 			require.Empty(t, got)
 		}
 	}
@@ -273,7 +275,8 @@ func TestBlockInTheWrongPlace(t *testing.T) {
 					s.Expect(m, table)
 					block, sum := s.Stored(j)
 					copy(sum, files[i][int(table.Offset(n))+copy(block, files[i][table.Offset(n):]):])
-					require.Equal(t, i == j && n == m, s.Verify(j) == nil, "block of %d/%d in %d/%d", i, n, j, m)
+					require.Equal(t, i == j && n == m, s.Verify(j) == nil,
+						"Verify is wrong about block %d of stripe %d in the place of block %d of stripe %d", i, n, j, m)
 				}
 			}
 		}

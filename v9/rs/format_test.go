@@ -94,13 +94,15 @@ func slowCRC(crc uint32, b []byte) uint32 {
 	return ^crc
 }
 
+// TestFilesAreAsTheDocSays compares the shard files with those of a second encoder, written from doc.go.
 func TestFilesAreAsTheDocSays(t *testing.T) {
 	c := newCoder(t)
 	compress := func(b []byte) []byte { return c.compress.EncodeAll(b, nil) }
 	for _, object := range blobs() {
 		want := reference(object, compress)
 		for i, file := range encodeWith(t, c, object) {
-			require.True(t, bytes.Equal(want[i], file), "shard %d of %d bytes", i, len(object))
+			require.True(t, bytes.Equal(want[i], file),
+				"shard %d of an object of %d bytes differs from the format in doc.go", i, len(object))
 			require.LessOrEqual(t, int64(len(file)), NewLayout(int64(len(object))).MaxShardSize())
 			table := tableOf(objectOf(object), want)
 			require.EqualValues(t, len(file), table.ShardSize())
@@ -252,7 +254,8 @@ func TestBomb(t *testing.T) {
 		for i := range Shards {
 			require.NoError(t, s.Verify(i))
 		}
-		require.ErrorIs(t, c.ReconstructData(s), ErrForeign, size)
+		require.ErrorIs(t, c.ReconstructData(s), ErrForeign,
+			"a frame of %d bytes is not refused with ErrForeign for a stripe of %d", size, StripeSize)
 	}
 }
 
@@ -272,4 +275,26 @@ func FuzzParseHeader(f *testing.F) {
 		require.GreaterOrEqual(t, o.Size(), int64(0))
 		require.GreaterOrEqual(t, o.MaxShardSize(), int64(HeaderSize))
 	})
+}
+
+// TestStripeHasItsChecksum decodes intact blocks that are not those of the table, as after two encodings were mixed.
+func TestStripeHasItsChecksum(t *testing.T) {
+	c, content := newCoder(t), random(1000)
+	s := dirty(objectOf(content))
+	s.Reset(0)
+	copy(s.Data(), content)
+	require.NoError(t, c.Encode(s))
+	require.NoError(t, c.unpack(s))
+	s.entry.sum++
+	require.ErrorIs(t, c.unpack(s), ErrForeign, "a stripe with the wrong checksum is not refused with ErrForeign")
+}
+
+// TestSmallGainIsIgnored encodes a stripe that shrinks by less than an eighth. ParseTable would refuse its entry.
+func TestSmallGainIsIgnored(t *testing.T) {
+	content := append(random(9000), make([]byte, 1000)...)
+	s := dirty(objectOf(content))
+	s.Reset(0)
+	copy(s.Data(), content)
+	require.NoError(t, newCoder(t).Encode(s))
+	require.True(t, s.entry.raw, "a stripe is compressed, although that saves less than an eighth")
 }

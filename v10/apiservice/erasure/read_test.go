@@ -2,6 +2,7 @@ package erasure
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"io"
 	"math/bits"
@@ -96,14 +97,14 @@ func TestReadWithoutAnyTwoShards(t *testing.T) {
 			reader := codec.Open(t.Context(), o, held)
 			got, err := io.ReadAll(reader)
 			reader.Close()
-			require.NoError(t, err)
-			require.True(t, bytes.Equal(content, got), "without shards %d and %d", a, b)
+			require.NoError(t, err, "the object cannot be read without shards %d and %d", a, b)
+			require.True(t, bytes.Equal(content, got), "the bytes are wrong without shards %d and %d", a, b)
 
 			held[(a+1)%rs.Shards], held[(b+1)%rs.Shards] = "", ""
 			reader = codec.Open(t.Context(), o, held)
 			_, err = io.ReadAll(reader)
 			reader.Close()
-			require.ErrorIs(t, err, rs.ErrTooFewShards)
+			require.ErrorIs(t, err, rs.ErrTooFewShards, "the error for too few shards does not wrap rs.ErrTooFewShards")
 		}
 	}
 }
@@ -148,7 +149,7 @@ func TestLateShardsComeLast(t *testing.T) {
 		for _, s := range reader.untried(n) {
 			got = append(got, s.shard)
 		}
-		require.Equal(t, want, got)
+		require.Equal(t, want, got, "untried(%d) returns the shards %v instead of %v", n, got, want)
 	}
 }
 
@@ -169,15 +170,16 @@ func TestLastStripeOfWrongContentIsHeldBack(t *testing.T) {
 			o := rs.NewObject(int64(size), sum)
 			reader := codec.Open(t.Context(), o, serveShards(t, o, content))
 			got, err := io.ReadAll(reader)
-			require.Equal(t, !right, reader.Damaged())
+			require.Equal(t, !right, reader.Damaged(), "r.damaged is not set exactly if the hash of the object is wrong")
 			reader.Close()
 			if right {
 				require.NoError(t, err)
 				require.True(t, bytes.Equal(content, got), size)
 				continue
 			}
-			require.ErrorIs(t, err, hash.ErrMismatch)
-			require.True(t, bytes.Equal(content[:(o.Stripes()-1)*rs.StripeSize], got), size)
+			require.ErrorIs(t, err, hash.ErrMismatch, "an object with the wrong hash is read without hash.ErrMismatch")
+			require.True(t, bytes.Equal(content[:(o.Stripes()-1)*rs.StripeSize], got),
+				"the last stripe is handed out although the hash is wrong")
 		}
 	}
 }
@@ -233,7 +235,7 @@ func TestEncodingsAreNotMixed(t *testing.T) {
 			reader := codec.Open(t.Context(), o, places)
 			_, err := io.ReadAll(reader)
 			reader.Close()
-			require.ErrorIs(t, err, rs.ErrTooFewShards)
+			require.ErrorIs(t, err, rs.ErrTooFewShards, "three shards of each encoding are decoded together")
 		}
 	}
 }
@@ -243,6 +245,44 @@ func requireRead(t *testing.T, codec *Codec, o rs.Object, places placement.Place
 	reader := codec.Open(t.Context(), o, places)
 	defer reader.Close()
 	got, err := io.ReadAll(reader)
-	require.NoError(t, err)
+	require.NoError(t, err, "the object cannot be read, although four shards are usable")
 	require.True(t, bytes.Equal(content, got))
+}
+
+// TestReaderSearchesAgain starts with two shards. Each search finds one more, as if data services were late. The reader
+// must go on searching until it has enough, or until Search fails.
+func TestReaderSearchesAgain(t *testing.T) {
+	codec, content := newTestCodec(t), bytes.Repeat([]byte("0123456789"), 10_000)
+	o := rs.NewObject(int64(len(content)), sha256.Sum256(content))
+	all := serveShards(t, o, content)
+	read := func(reachable int) error {
+		found := placement.Places{all[0], all[1]}
+		reader := codec.Open(t.Context(), o, found)
+		defer reader.Close()
+		reader.Search = func(context.Context) (placement.Places, error) {
+			next := found.Known()
+			if next == reachable {
+				return placement.Places{}, rs.ErrTooFewShards
+			}
+			found[next] = all[next]
+			return found, nil
+		}
+		_, err := io.ReadAll(reader)
+		return err
+	}
+	require.NoError(t, read(4), "the reader gives up although Search would find more shards")
+	require.ErrorIs(t, read(3), rs.ErrTooFewShards, "the error is not rs.ErrTooFewShards after Search has failed")
+}
+
+// TestOtherEncodingIsGivenUp checks that a reader does not even try a shard of another encoding. If its blocks happened
+// to have the same length, they would pass their checksums.
+func TestOtherEncodingIsGivenUp(t *testing.T) {
+	content := bytes.Repeat([]byte("hello, world\n"), 10_000)
+	o := rs.NewObject(int64(len(content)), sha256.Sum256(content))
+	files := shardFiles(t, o, content)
+	files[0] = filesBy(t, o, content, (*rs.Coder).Protect)[0]
+	reader := newTestCodec(t).Open(t.Context(), o, serveFiles(t, &files))
+	defer reader.Close()
+	require.NoError(t, reader.findTable())
+	require.Empty(t, reader.sources[0].address, "a shard of another encoding is not given up")
 }

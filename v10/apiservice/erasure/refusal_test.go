@@ -52,8 +52,8 @@ func writeGreeting(t *testing.T, body io.Reader, refusing int, method string) (i
 	codec, o := newTestCodec(t), greetingObject()
 	stripes := codec.Encoded(t.Context(), o, body, placement.Places{})
 	stored, written, err := codec.Write(t.Context(), o, stripes, to, to[:], WriteQuorum(wideObject().Layout))
-	require.EqualValues(t, committed.Load(), written)
-	require.EqualValues(t, committed.Load(), stored.Known())
+	require.EqualValues(t, committed.Load(), written, "written is not the number of new shards")
+	require.EqualValues(t, committed.Load(), stored.Known(), "stored does not have the places of the committed shards")
 	return written, err
 }
 
@@ -75,8 +75,10 @@ func TestWriteNeedsFiveCommits(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(test.refusing, " refuse ", test.step), func(t *testing.T) {
 			committed, err := writeGreeting(t, strings.NewReader(greeting), test.refusing, test.step)
-			require.Equal(t, test.committed, committed)
-			require.Equal(t, committed >= 5, err == nil, "error: %v", err)
+			require.Equal(t, test.committed, committed, "%d shards are committed instead of %d, if %d data services refuse %s",
+				committed, test.committed, test.refusing, test.step)
+			require.Equal(t, committed >= 5, err == nil,
+				"Write returns the error %v after %d shards were committed", err, committed)
 		})
 	}
 }
@@ -84,8 +86,8 @@ func TestWriteNeedsFiveCommits(t *testing.T) {
 // TestWrongBodyIsNotCommitted checks that a body with the wrong hash cannot replace the shards of the right one.
 func TestWrongBodyIsNotCommitted(t *testing.T) {
 	committed, err := writeGreeting(t, iotest.ErrReader(hash.ErrMismatch), 0, "")
-	require.ErrorIs(t, err, hash.ErrMismatch)
-	require.Zero(t, committed)
+	require.ErrorIs(t, err, hash.ErrMismatch, "Write does not return the error of the body")
+	require.Zero(t, committed, "shards of a wrong body are committed")
 }
 
 // writeSmall writes to six data services, of which the first few refuse with the given status. Data service n

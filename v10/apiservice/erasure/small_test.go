@@ -66,7 +66,8 @@ func TestSmallObjectHasItsHash(t *testing.T) {
 		require.NoError(t, codec.ReadSmall(t.Context(), o, serveShards(t, o, content), into))
 		require.Equal(t, content, into)
 		content[0] ^= 1
-		require.ErrorIs(t, codec.ReadSmall(t.Context(), o, serveShards(t, o, content), into), hash.ErrMismatch)
+		require.ErrorIs(t, codec.ReadSmall(t.Context(), o, serveShards(t, o, content), into), hash.ErrMismatch,
+			"ReadSmall does not return the error of decode")
 	}
 }
 
@@ -95,11 +96,24 @@ func TestSmallObjectsReuseMemory(t *testing.T) {
 		memory := codec.files.Get(rs.Shards * int(o.MaxShardSize()))
 		files, err := codec.shardFiles(o, content, memory)
 		require.NoError(t, err)
-		require.NoError(t, codec.decode(o, files, into))
+		require.Same(t, &memory[0], &files[0][0], "the files are not in the memory that the caller has passed")
+		require.NoError(t, codec.decode(o, files, into), "the files cannot be decoded again")
 		codec.files.Put(memory)
 	}
 	runtime.ReadMemStats(&after)
 	allocated := (after.TotalAlloc - before.TotalAlloc) / rounds
 	require.Equal(t, content, into)
 	require.Less(t, allocated, uint64(2<<20), "the race detector makes pools forget some")
+}
+
+// TestReadSmallAsksFewShards reads a tiny object, whose other shards are on a data service that refuses connections,
+// or have no place.
+func TestReadSmallAsksFewShards(t *testing.T) {
+	codec, o, into := newTestCodec(t), greetingObject(), make([]byte, len(greeting))
+	places := placement.Places{0: serveShards(t, o, []byte(greeting))[0]}
+	require.NoError(t, codec.ReadSmall(t.Context(), o, places, into), "one shard is not enough for a tiny object")
+	places[5] = "127.0.0.1:1"
+	require.NoError(t, codec.ReadSmall(t.Context(), o, places, into), "ReadSmall requests more shards than it needs")
+	require.ErrorIs(t, codec.ReadSmall(t.Context(), o, placement.Places{}, into), rs.ErrTooFewShards,
+		"the error without any shard is not rs.ErrTooFewShards")
 }

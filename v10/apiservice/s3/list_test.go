@@ -32,11 +32,21 @@ func TestFolders(t *testing.T) {
 			}
 			got = append(got, folder)
 			next := l.after(folder, true)
-			require.EqualValues(t, math.MaxInt64, next.Version, "before all versions of that name")
+			require.EqualValues(t, math.MaxInt64, next.Version, "the position after a folder skips versions of the next name")
 			i, _ = slices.BinarySearch(keys, next.Name[len("photos/"):])
 			i--
 		}
-		require.Equal(t, want, got, "prefix %q", prefix)
+		require.Equal(t, want, got, "the listing of the prefix %q has the wrong keys or folders", prefix)
 	}
 	require.Empty(t, listing{}.folder("a/1"), "without a delimiter there are no folders")
+}
+
+// TestDelimiterOfSeveralBytes checks the position after folders whose last character has several bytes. Elasticsearch
+// gets the position as JSON, so it must be valid UTF-8.
+func TestDelimiterOfSeveralBytes(t *testing.T) {
+	for delimiter, want := range map[string]string{"é": "photos/aê", "ÿ": "photos/aĀ"} {
+		l := listing{bucket: "photos", delimiter: delimiter}
+		got := l.after(l.folder("a"+delimiter+"1"), true).Name
+		require.Equal(t, want, got, "after the folder a%s the listing continues at %q instead of %q", delimiter, got, want)
+	}
 }

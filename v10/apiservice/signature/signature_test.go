@@ -105,7 +105,7 @@ func TestPayload(t *testing.T) {
 		for name, sent := range signedRequests(t, content) {
 			t.Run(name, func(t *testing.T) {
 				got, payload, err := read(t, received(t, sent))
-				require.NoError(t, err)
+				require.NoError(t, err, "a body that minio-go has signed is refused")
 				require.True(t, got == content)
 				require.EqualValues(t, size, payload.Size)
 				require.Equal(t, name == "Announced", payload.SHA256 != nil)
@@ -161,7 +161,7 @@ func requireRefusedOrEqual(t *testing.T, original, changed []byte) {
 	require.Equal(t, want.URL.Path, r.URL.Path)
 	require.Equal(t, want.Method, r.Method)
 	require.Equal(t, want.Host, r.Host)
-	require.Equal(t, strings.Repeat("content ", 20), string(content), "%s", changed)
+	require.Equal(t, strings.Repeat("content ", 20), string(content), "a changed body is accepted:\n%s", changed)
 }
 
 // TestTime sends requests whose time is too far from the server's. If they are accepted, anyone who copied a request

@@ -14,6 +14,7 @@ import (
 	"gostore/common/httpd"
 )
 
+// TestKeep stores a shard twice, refuses every damaged form of it, and replaces a damaged file.
 func TestKeep(t *testing.T) {
 	root := t.TempDir()
 	s := open(t, root)
@@ -31,21 +32,21 @@ func TestKeep(t *testing.T) {
 	keep()
 	second, err := os.Stat(file)
 	require.NoError(t, err)
-	require.True(t, os.SameFile(first, second), "the same shard is not written again")
+	require.True(t, os.SameFile(first, second), "a shard that the store already has is written again")
 
 	for at := range content {
 		wrong := []byte(content)
 		wrong[at] ^= 1
 		_, err := s.Keep(name, wrong)
 		var e *httpd.Error
-		require.ErrorAs(t, err, &e)
+		require.ErrorAs(t, err, &e, "a damaged shard is not refused with a 400")
 		require.Equal(t, http.StatusBadRequest, e.Status)
 
 		require.NoError(t, os.WriteFile(file, wrong, 0o600))
 		keep()
 		now, err := os.ReadFile(file)
 		require.NoError(t, err)
-		require.Equal(t, content, string(now))
+		require.Equal(t, content, string(now), "a corrupt file is not replaced")
 		require.FileExists(t, filepath.Join(root, "quarantine", name))
 	}
 	entries, err := os.ReadDir(filepath.Join(root, "temp"))
@@ -83,7 +84,7 @@ func TestKeepProtects(t *testing.T) {
 			time.Sleep(2 * time.Hour)
 			age, err := s.Keep(name, []byte(content))
 			require.NoError(t, err)
-			require.Equal(t, 30*time.Minute, age)
+			require.Equal(t, 30*time.Minute, age, "Keep does not return half of the age, as Claim does")
 			time.Sleep(time.Hour - time.Second)
 			requireInUse(t, s, name, s.Clock())
 		}
@@ -102,7 +103,7 @@ func TestKeepMixesNoEncodings(t *testing.T) {
 	_, err := s.Keep(name, []byte(raw))
 	require.NoError(t, err)
 	_, err = s.Keep(name, []byte(packed))
-	require.ErrorIs(t, err, ErrOtherEncoding)
+	require.ErrorIs(t, err, ErrOtherEncoding, "an intact shard of another encoding is replaced")
 	file := filepath.Join(root, "objects", name)
 	now, err := os.ReadFile(file)
 	require.NoError(t, err)

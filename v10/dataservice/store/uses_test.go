@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"fmt"
 	"io/fs"
 	"os"
@@ -18,7 +19,7 @@ import (
 func requireRemoved(t *testing.T, s *Store, name, clock string) {
 	t.Helper()
 	size, err := s.Remove(name, clock)
-	require.NoError(t, err)
+	require.NoError(t, err, "a shard that nobody has used for long enough is not removed")
 	require.Positive(t, size)
 	requireHas(t, s, name, false)
 }
@@ -26,7 +27,7 @@ func requireRemoved(t *testing.T, s *Store, name, clock string) {
 func requireInUse(t *testing.T, s *Store, name, clock string) {
 	t.Helper()
 	_, err := s.Remove(name, clock)
-	require.ErrorIs(t, err, ErrInUse)
+	require.ErrorIs(t, err, ErrInUse, "the removal of a shard that may be in use is not refused with ErrInUse")
 	requireHas(t, s, name, true)
 }
 
@@ -58,7 +59,7 @@ func TestProtection(t *testing.T) {
 			requireInUse(t, s, name, during)
 		}
 		after := s.Clock()
-		requireInUse(t, s, name, "another run "+after)
+		requireInUse(t, s, name, "another-"+after) // of another run
 		requireInUse(t, s, name, "")
 		requireRemoved(t, s, name, after)
 		_, err := s.Remove(name, s.Clock())
@@ -84,7 +85,7 @@ func TestOldDecisions(t *testing.T) {
 			commit(t, s, other, content)
 			requireInUse(t, s, name, decided)
 		}
-		require.LessOrEqual(t, len(s.uses.last), 16, "old uses are forgotten")
+		require.LessOrEqual(t, len(s.uses.last), 16, "note does not forget old uses")
 	})
 }
 
@@ -102,6 +103,7 @@ func TestSweepKeepsUsesThatCount(t *testing.T) {
 	})
 }
 
+// TestList lists shards in pages. Other files must be left out, and a missing disk must not look empty.
 func TestList(t *testing.T) {
 	root := t.TempDir()
 	s := open(t, root)
@@ -120,19 +122,20 @@ func TestList(t *testing.T) {
 
 	require.NoError(t, os.Rename(root, root+".gone"))
 	_, err := s.List("", 100)
-	require.ErrorIs(t, err, files.ErrGone)
+	require.ErrorIs(t, err, files.ErrGone, "List does not return the error of Names")
 	require.NoError(t, os.MkdirAll(filepath.Join(root, "objects"), 0o755)) // the empty mount point of a missing disk
 	_, err = s.List("", 100)
-	require.ErrorIs(t, err, files.ErrGone)
+	require.ErrorIs(t, err, files.ErrGone, "List does not return the error of Names")
 }
 
 func requireList(t *testing.T, s *Store, want []string, after string, n int) {
 	t.Helper()
 	list, err := s.List(after, n)
 	require.NoError(t, err)
-	require.Equal(t, want, list)
+	require.Equal(t, want, list, "List does not return the first %d shards after %q, sorted", n, after)
 }
 
+// TestScrub verifies a missing, an intact and a corrupt shard, no faster than the rate allows.
 func TestScrub(t *testing.T) {
 	root := t.TempDir()
 	s := open(t, root)
@@ -147,7 +150,7 @@ func TestScrub(t *testing.T) {
 	want, err := verify(strings.NewReader(content), int64(len(content)), name)
 	require.NoError(t, err)
 	require.Equal(t, want, encoding)
-	require.GreaterOrEqual(t, time.Since(start), 240*time.Millisecond)
+	require.GreaterOrEqual(t, time.Since(start), 240*time.Millisecond, "the shard is read faster than the rate allows")
 	file := filepath.Join(root, "objects", name)
 	require.NoError(t, os.WriteFile(file, []byte(content[:len(content)-1]+"x"), 0o600))
 	_, _, err = s.Scrub(t.Context(), name, 1e6)
@@ -168,5 +171,21 @@ func TestStartProtects(t *testing.T) {
 		requireInUse(t, s, name, s.Clock())
 		time.Sleep(2 * time.Second)
 		requireRemoved(t, s, name, s.Clock())
+	})
+}
+
+// TestSlowReader reads three times 100 bytes at 100 bytes per second, and is canceled during a fourth read.
+func TestSlowReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 3500*time.Millisecond)
+		defer cancel()
+		r := &slowReader{ReaderAt: strings.NewReader(strings.Repeat("x", 1000)), ctx: ctx, rate: 100, start: time.Now()}
+		for range 3 {
+			time.Sleep(time.Second / 2)           // the caller's own work counts too
+			_, _ = r.ReadAt(make([]byte, 100), 0) // the time shows what went wrong
+		}
+		require.Equal(t, 3*time.Second, time.Since(r.start), "300 bytes at 100 a second do not take 3 seconds")
+		_, err := r.ReadAt(make([]byte, 100), 0)
+		require.ErrorIs(t, err, context.DeadlineExceeded, "ReadAt goes on waiting after ctx is done")
 	})
 }

@@ -1,9 +1,11 @@
 package locate
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -27,8 +29,8 @@ func TestAnswersOfStrangersAreIgnored(t *testing.T) {
 	replies <- message(`{"address":"localhost:2","found":false}`)
 	replies <- message(`{"address":"localhost:3","found":true}`)
 	address, sure := newTestLocator().firstHolder(t.Context(), replies, []string{"localhost:2", "localhost:3"})
-	require.True(t, sure)
-	require.Equal(t, "localhost:3", address)
+	require.True(t, sure, "the result is not sure, although a live data service has said yes")
+	require.Equal(t, "localhost:3", address, "the result is not the live data service that has said yes")
 }
 
 // FuzzAnswer sends an arbitrary reply. The result must still be empty or a live data service.
@@ -67,4 +69,20 @@ func BenchmarkFirstHolder(b *testing.B) {
 		require.True(b, sure)
 		require.Empty(b, address)
 	}
+}
+
+// TestSilenceIsNotNo checks that an object counts as missing only after all live data services have said so.
+func TestSilenceIsNotNo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, live := range [][]string{{"localhost:2"}, {"localhost:2", "localhost:3"}} {
+			replies := make(chan rabbitmq.Message, 2)
+			replies <- message(`{"address":"localhost:2","found":false}`)
+			replies <- message(`{"address":"localhost:2","found":false}`)
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			address, sure := newTestLocator().firstHolder(ctx, replies, live)
+			cancel()
+			require.Empty(t, address, "there is a result, although nobody has said yes")
+			require.Equal(t, len(live) == 1, sure, "sure is %t after 1 of %d data services has said no", sure, len(live))
+		}
+	})
 }

@@ -3,6 +3,7 @@ package locate
 import (
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,7 +18,8 @@ func TestAnswer(t *testing.T) {
 	for name, found := range map[string]bool{"a/b": true, "a": false, "..": false} {
 		body, err := answerFor("localhost:12345", name, holds{"a%2Fb": true})
 		require.NoError(t, err)
-		require.Equal(t, fmt.Sprintf(`{"address":"localhost:12345","found":%t}`, found), string(body))
+		require.Equal(t, fmt.Sprintf(`{"address":"localhost:12345","found":%t}`, found), string(body),
+			"the answer for the name %q is wrong", name)
 	}
 }
 
@@ -32,4 +34,14 @@ func BenchmarkAnswer(b *testing.B) {
 		_, err := answerFor("localhost:12345", name, holdsAll{})
 		require.NoError(b, err)
 	}
+}
+
+type brokenDisk struct{}
+
+func (brokenDisk) Has(string) (bool, error) { return false, syscall.EIO }
+
+// TestAnswerOfBrokenDisk checks that a data service does not say no if it cannot tell. The client would get a 404.
+func TestAnswerOfBrokenDisk(t *testing.T) {
+	_, err := answerFor("localhost:12345", "a", brokenDisk{})
+	require.ErrorIs(t, err, syscall.EIO, "the data service answers although it cannot read its disk")
 }

@@ -22,7 +22,7 @@ func TestAnnounceBeforeConnected(t *testing.T) {
 		defer cancel()
 		tries := 0
 		Announce(ctx, broker, "localhost:12345", "ID", func() (int64, error) { tries++; return 0, nil }, nil)
-		require.EqualValues(t, interval/retry, tries)
+		require.EqualValues(t, interval/retry, tries, "a heartbeat that could not be sent is not tried again after retry")
 	})
 }
 
@@ -36,6 +36,6 @@ func TestAnnounceWhenAsked(t *testing.T) {
 		tries, asked := 0, make(chan struct{}, 1)
 		time.AfterFunc(retry/4, func() { asked <- struct{}{} })
 		Announce(ctx, broker, "localhost:12345", "ID", func() (int64, error) { tries++; return 0, nil }, asked)
-		require.Equal(t, 2, tries)
+		require.Equal(t, 2, tries, "a value from asked does not end the pause")
 	})
 }

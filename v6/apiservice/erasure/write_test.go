@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/iotest"
 
 	"github.com/stretchr/testify/require"
 
@@ -66,10 +67,10 @@ func TestWriteSomeShards(t *testing.T) {
 	} {
 		to, uploads := serveUploads(t, test.shards...)
 		stored, written, err := codec.Write(t.Context(), o, bytes.NewReader(content), to, nil, test.quorum)
-		require.Equal(t, test.written < test.quorum, err != nil, err)
+		require.Equal(t, test.written < test.quorum, err != nil, "the error does not match the quorum: %v", err)
 		require.Equal(t, test.written, written)
 		require.Equal(t, test.written, stored.Known())
-		require.Equal(t, test.last, uploads.last)
+		require.Equal(t, test.last, uploads.last, "not every upload ends with a commit (PUT) or a drop (DELETE)")
 	}
 }
 
@@ -79,8 +80,9 @@ func TestRepairOfOneShard(t *testing.T) {
 	o := rs.NewObject(int64(len(content)), sha256.Sum256(content))
 	to, uploads := serveUploads(t, 3)
 	r := NewRepairer(newTestCodec(t), nil, nil, metrics.New().Repaired(), slog.New(slog.DiscardHandler))
-	require.NoError(t, r.repair(t.Context(), o, serveShards(t, o, content), to))
-	require.Equal(t, map[string]string{"3": "PUT"}, uploads.last)
+	require.NoError(t, r.repair(t.Context(), o, serveShards(t, o, content), to), "a repair of a single shard fails")
+	require.Equal(t, map[string]string{"3": "PUT"}, uploads.last,
+		"the repair does not commit exactly the shard that has a place in to")
 }
 
 // TestFailedRepairCommitsNothing checks that a repair does not replace a shard with one of other content.
@@ -94,7 +96,8 @@ func TestFailedRepairCommitsNothing(t *testing.T) {
 		_, _ = io.WriteString(w, "id\n") // the writer notices if it is missing
 	})
 	r := NewRepairer(newTestCodec(t), nil, nil, metrics.New().Repaired(), slog.New(slog.DiscardHandler))
-	require.ErrorIs(t, r.repair(t.Context(), o, from, to), hash.ErrMismatch)
+	require.ErrorIs(t, r.repair(t.Context(), o, from, to), hash.ErrMismatch,
+		"the repair does not return the error of Write")
 }
 
 // TestQuorum checks that a PUT needs at least five shards on four data services.
@@ -113,13 +116,34 @@ func TestQuorum(t *testing.T) {
 	}
 	for _, stored := range []placement.Places{{"a", "b", "c", "d", "e"}, {"a", "a", "b", "c", "", "d"},
 		{"a", "b", "c", "d", "a", "b"}} {
-		require.NoError(t, check(stored))
+		require.NoError(t, check(stored), "the shards on %q are refused, although they are enough", stored)
 	}
 	for _, stored := range []placement.Places{{}, {"a", "b", "c", "d"}, {"a", "a", "b", "b", "c", "c"}} {
-		require.ErrorContains(t, check(stored), "try again")
+		require.True(t, httpd.IsUnavailable(check(stored)), "the shards on %q are too few, but get no 503", stored)
 	}
 	full, down := httpd.Errorf(http.StatusInsufficientStorage, "full"), httpd.Errorf(http.StatusBadGateway, "down")
 	four := placement.Places{"a", "b", "c", "d"}
-	require.Equal(t, http.StatusInsufficientStorage, httpd.AsError(check(four, full, full)).Status)
-	require.Equal(t, http.StatusServiceUnavailable, httpd.AsError(check(four, full, down)).Status)
+	require.Equal(t, http.StatusInsufficientStorage, httpd.AsError(check(four, full, full)).Status,
+		"the status is not 507, although all failures are due to full disks")
+	require.Equal(t, http.StatusServiceUnavailable, httpd.AsError(check(four, full, down)).Status,
+		"the status is not 503, although only one of two failures is due to a full disk")
+}
+
+// TestWriteEncodesTheBody writes one shard of two stripes, from a body that arrives in small parts.
+func TestWriteEncodesTheBody(t *testing.T) {
+	content := bytes.Repeat([]byte("0123456789"), rs.StripeSize/8)
+	o := rs.NewObject(int64(len(content)), sha256.Sum256(content))
+	sent := make(chan []byte, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); r.Method == http.MethodPatch { // the comparison shows missing bytes
+			sent <- body
+		}
+		_, _ = io.WriteString(w, "id\n") // the writer notices if it is missing
+	}))
+	defer server.Close()
+	to := placement.Places{4: server.Listener.Addr().String()}
+	_, _, err := newTestCodec(t).Write(t.Context(), o, iotest.HalfReader(bytes.NewReader(content)), to, nil, 1)
+	require.NoError(t, err, "Write fails, although its only data service accepts everything")
+	require.True(t, bytes.Equal(shardFiles(t, o, content)[4], <-sent),
+		"the shard is not its header and the blocks of full stripes, if the body arrives in small parts")
 }

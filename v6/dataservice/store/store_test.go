@@ -40,7 +40,7 @@ func requireHas(t *testing.T, s *Store, name string, want bool) {
 	t.Helper()
 	has, err := s.Has(name)
 	require.NoError(t, err)
-	require.Equal(t, want, has)
+	require.Equal(t, want, has, "the index says %t for the blob, instead of %t", has, want)
 	f, _, err := s.Open(name)
 	require.Equal(t, want, err == nil, "the file is there if the index says so: %v", err)
 	if err == nil {
@@ -66,8 +66,8 @@ func shard(t *testing.T, body string) (name, content string) {
 func requireFile(t *testing.T, want string, elem ...string) {
 	t.Helper()
 	content, err := os.ReadFile(filepath.Join(elem...))
-	require.NoError(t, err)
-	require.Equal(t, want, string(content))
+	require.NoError(t, err, "the file is missing in %s/", elem[1])
+	require.Equal(t, want, string(content), "the file in %s/ has %q instead of %q", elem[1], content, want)
 }
 
 func TestSameShardStays(t *testing.T) {
@@ -145,7 +145,7 @@ func requireTempIsEmpty(t *testing.T, root string) {
 	t.Helper()
 	left, err := os.ReadDir(filepath.Join(root, "temp"))
 	require.NoError(t, err)
-	require.Empty(t, left)
+	require.Empty(t, left, "a file is left in temp/")
 }
 
 // TestRemovedFileIsForgotten deletes a file outside the store. The store must notice, and accept the file again.

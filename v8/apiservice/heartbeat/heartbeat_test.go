@@ -26,7 +26,7 @@ func TestHeartbeats(t *testing.T) {
 	require.NoError(t, err)
 	m := NewMonitor(client).WithRollCall()
 	_, err = m.Live()
-	require.Error(t, err, "not connected")
+	require.Error(t, err, "Live returns no error although the broker is not connected")
 
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -40,13 +40,13 @@ func TestHeartbeats(t *testing.T) {
 	require.Eventually(t, func() bool {
 		live, err := m.Live()
 		return err == nil && len(live) == 2
-	}, 10*time.Second, 10*time.Millisecond)
+	}, 10*time.Second, 10*time.Millisecond, "Live does not return both data services that send heartbeats")
 	live, err := m.Live()
 	require.NoError(t, err)
-	require.Equal(t, []string{"localhost:1", "localhost:2"}, live)
+	require.Equal(t, []string{"localhost:1", "localhost:2"}, live, "the addresses of Live are not sorted")
 	room, err := m.Choose(100, 1)
 	require.NoError(t, err)
-	require.Equal(t, []string{"localhost:2"}, room)
+	require.Equal(t, []string{"localhost:2"}, room, "the free space in a heartbeat is not recorded")
 }
 
 // TestRollCall checks that a monitor asks for heartbeats, and relies on that only until the broker fails.
@@ -101,10 +101,10 @@ func TestLongestMessage(t *testing.T) {
 	require.NoError(t, err)
 	m := NewMonitor(broker)
 	m.hear([]byte("localhost:12345 " + strings.Repeat("0", maxMessage) + "1"))
-	require.Empty(t, m.last)
+	require.Empty(t, m.last, "a message longer than maxMessage was recorded")
 	longest := strings.Repeat("a", 253) + ":65535"
 	m.hear([]byte(longest + " 9223372036854775807 " + strings.Repeat("A", 26)))
-	require.Contains(t, m.last, longest)
+	require.Contains(t, m.last, longest, "a valid heartbeat was not recorded")
 }
 
 // FuzzParse parses arbitrary heartbeats. An accepted address must be HOST:PORT and nothing else.
@@ -117,4 +117,21 @@ func FuzzParse(f *testing.F) {
 			require.GreaterOrEqual(t, free, int64(0))
 		}
 	})
+}
+
+// TestSilentServiceIsForgotten hears one heartbeat and no more. After its lifetime the data service must count as dead.
+func TestSilentServiceIsForgotten(t *testing.T) {
+	server, err := broker.Listen("127.0.0.1:0")
+	require.NoError(t, err)
+	client, err := rabbitmq.New(server.URL(), "", nil, metrics.New(), slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	m := NewMonitor(client)
+	m.hear([]byte("localhost:1 10 ID"))
+	var running sync.WaitGroup
+	running.Go(func() { client.Run(t.Context()) })
+	t.Cleanup(func() { running.Wait(); require.NoError(t, server.Close()) })
+	require.Eventually(t, func() bool {
+		live, err := m.Live()
+		return len(live) == 0 && err != nil
+	}, 3*lifetime, 10*time.Millisecond, "Live still returns a data service that is silent, or no error if none is left")
 }

@@ -103,16 +103,16 @@ func TestPieces(t *testing.T) {
 	t.Run("a range crosses the page break", func(t *testing.T) {
 		got, err := read(pageBreak-1, pageBreak+1)
 		require.NoError(t, err)
-		require.Equal(t, "bc", got)
+		require.Equal(t, "bc", got, "a range of two pieces returns %q instead of bc", got)
 	})
 	t.Run("a lost piece is an error, not the end", func(t *testing.T) {
 		got, err := read(pageBreak-2, pageBreak+4)
-		require.True(t, httpd.IsUnavailable(err), "want a 503, got %v", err)
-		require.Equal(t, "abcd", got)
+		require.True(t, httpd.IsUnavailable(err), "the error for a lost piece is %v instead of a 503", err)
+		require.Equal(t, "abcd", got, "the pieces before a lost one are not returned")
 	})
 	t.Run("the list is too short", func(t *testing.T) {
 		_, err := read(pageBreak+4, pageBreak+5)
-		require.ErrorIs(t, err, io.ErrUnexpectedEOF)
+		require.ErrorIs(t, err, io.ErrUnexpectedEOF, "the error of readList is not returned")
 	})
 	t.Run("three data services cannot store a list", func(t *testing.T) {
 		require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))

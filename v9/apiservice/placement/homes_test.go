@@ -19,14 +19,16 @@ func TestHomesStayWhenServicesAreDown(t *testing.T) {
 		homes := NewHomes(func() ([]string, error) { return live, nil })
 		before, err := homes.Of(o)
 		require.NoError(t, err)
-		require.Equal(t, Places{}.Spread(o.Layout, Order(content.Hex(), live)), before)
+		require.Equal(t, Places{}.Spread(o.Layout, Order(content.Hex(), live)), before,
+			"the homes are not those that Spread and Order choose")
 		down := []string{before[1], before[4]}
 		live = slices.DeleteFunc(slices.Clone(live), func(a string) bool { return slices.Contains(down, a) })
 		after, err := homes.Of(o)
 		require.NoError(t, err)
 		want := before
 		want[1], want[4] = "", ""
-		require.Equal(t, want, after)
+		require.Equal(t, want, after,
+			"the homes are not the same as before, with \"\" for the two data services that are down")
 		live = addresses(n)
 		again, err := homes.Of(o)
 		require.NoError(t, err)

@@ -16,13 +16,16 @@ func addresses(n int) (list []string) {
 	return list
 }
 
+// TestOrderDoesNotDependOnTheListsOrder checks that API services agree, however their lists of data services are
+// sorted.
 func TestOrderDoesNotDependOnTheListsOrder(t *testing.T) {
 	list := addresses(6)
 	want := Order("content", list)
-	require.ElementsMatch(t, list, want)
+	require.Equal(t, addresses(6), list, "Order changes the slice of its caller")
+	require.ElementsMatch(t, list, want, "Order does not return every address exactly once")
 	for range 20 {
 		rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
-		require.Equal(t, want, Order("content", list))
+		require.Equal(t, want, Order("content", list), "the result depends on the order of the addresses")
 	}
 }
 
@@ -33,7 +36,7 @@ func TestOrderOfTheOthersStays(t *testing.T) {
 	for i := range list {
 		without := slices.Delete(slices.Clone(list), i, i+1)
 		want := slices.DeleteFunc(slices.Clone(all), func(a string) bool { return a == list[i] })
-		require.Equal(t, want, Order("content", without))
+		require.Equal(t, want, Order("content", without), "the others change their order when a data service leaves")
 	}
 }
 
@@ -44,8 +47,8 @@ func TestContentSpreads(t *testing.T) {
 	for i := range blobs {
 		first[Order(fmt.Sprint(i), addresses(6))[0]]++
 	}
-	require.Len(t, first, 6)
+	require.Len(t, first, 6, "some data services come first for no blob")
 	for address, n := range first {
-		require.InDelta(t, blobs/6, n, blobs/6/5, address)
+		require.InDelta(t, blobs/6, n, blobs/6/5, "%s comes first for %d of %d blobs", address, n, blobs)
 	}
 }

@@ -15,12 +15,16 @@ func large() rs.Layout { return rs.NewLayout(rs.StripeSize) }
 
 func order(p Places) []string { return p[:] }
 
+// TestOneShardAService checks that Spread gives six data services a shard each, and four at most two each.
 func TestOneShardAService(t *testing.T) {
-	require.Equal(t, six(), Places{}.Spread(large(), order(six())))
+	require.Equal(t, six(), Places{}.Spread(large(), order(six())),
+		"the six shards are not on the six data services, in their order")
 	four := Places{}.Spread(large(), []string{"a", "b", "c", "d"})
-	require.Equal(t, Places{"a", "b", "c", "d", "a", "b"}, four)
+	require.Equal(t, Places{"a", "b", "c", "d", "a", "b"}, four,
+		"the shards that are left over are not on the data services with the fewest")
 	two := Places{"a", "", "b", "c", "d", ""}.Spread(large(), []string{"a", "b", "c", "d"})
-	require.Equal(t, Places{"a", "b", "b", "c", "d", "c"}, two, "each search begins at the shard's position")
+	require.Equal(t, Places{"a", "b", "b", "c", "d", "c"}, two,
+		"the search for shard i does not begin at position i of the order")
 }
 
 // TestConcurrentSpreadsAgree checks that every shard gets the same place, no matter which shards are already stored.
@@ -32,21 +36,24 @@ func TestConcurrentSpreadsAgree(t *testing.T) {
 				held[shard] = ""
 			}
 		}
-		require.Equal(t, six(), held.Spread(large(), order(six())), "%06b", stored)
+		require.Equal(t, six(), held.Spread(large(), order(six())),
+			"the place of a shard depends on which others are stored already")
 	}
 }
 
+// TestApart checks that Apart places missing shards first, then separates those that share a data service.
 func TestApart(t *testing.T) {
 	four := Places{"a", "b", "c", "d"}
-	require.Equal(t, six(), four.Apart(large(), order(six())))
-	require.Equal(t, Places{"a", "b", "c", "d", "e"}, four.Apart(large(), []string{"a", "b", "c", "d", "e"}))
-	require.Equal(t, four, four.Apart(large(), []string{"d", "c", "b", "a"}), "no two in one place")
+	require.Equal(t, six(), four.Apart(large(), order(six())), "missing shards do not go to the data services without one")
+	require.Equal(t, Places{"a", "b", "c", "d", "e"}, four.Apart(large(), []string{"a", "b", "c", "d", "e"}),
+		"a missing shard does not go to the data service without one")
+	require.Equal(t, four, four.Apart(large(), []string{"d", "c", "b", "a"}), "a data service gets a second shard")
 	require.Equal(t, Places{"e", "f", "c", "d", "a", "b"},
 		Places{"a", "b", "c", "d", "a", "b"}.Apart(large(), order(six())))
 	require.Equal(t, Places{"d", "a", "b", "b", "c", "c"},
 		Places{"a", "a", "b", "b", "c", "c"}.Apart(large(), []string{"c", "d"}))
 	require.Equal(t, Places{"a", "b", "c", "d", "e", "a"},
-		Places{"a", "", "c", "d", "e", "a"}.Apart(large(), order(six())[:5]), "a missing one first")
+		Places{"a", "", "c", "d", "e", "a"}.Apart(large(), order(six())[:5]), "a missing shard does not come before one that shares a data service")
 }
 
 // TestPaddingHasNoPlace checks that the other shards go where those of a large object would, and that a replacement is
@@ -76,8 +83,7 @@ func TestSurplusCopiesSpread(t *testing.T) {
 	}
 }
 
-// TestFillSpreads checks that Fill takes a shard that another data service has only if that spreads the object over
-// four.
+// TestFillSpreads checks that Fill takes over a shard of another data service only while fewer than four hold any.
 func TestFillSpreads(t *testing.T) {
 	three := Places{"a", "a", "a", "b", "a", "c"}
 	require.Equal(t, Places{"d", "d", "a", "b", "a", "c"}, three.Fill("d", []int{0, 1}))
@@ -94,7 +100,7 @@ func TestTwoOfSixAreReplaced(t *testing.T) {
 	for _, address := range targets.places {
 		require.LessOrEqual(t, targets.places.Held(address), 2, "spread over those that are left")
 	}
-	require.Empty(t, targets.Replace(1, "b"), "a third is one too many")
+	require.Empty(t, targets.Replace(1, "b"), "only two may be replaced")
 }
 
 func TestNothingReplacesATargetOfARepair(t *testing.T) {
