@@ -70,6 +70,8 @@ func (t *Temp) Append(from io.Reader) (int64, error) { return io.Copy(t.file, fr
 // either missing or complete.
 func (t *Temp) Commit(name string) error { return t.commitTo(filepath.Join(t.dir.objects, name)) }
 
+// commitTo closes the file and makes it durable as path. If it fails before the file has that name, it removes the
+// file.
 func (t *Temp) commitTo(path string) error {
 	err := errors.Join(t.file.Sync(), t.file.Close())
 	if err == nil {

@@ -24,6 +24,8 @@ func NewReader(from io.Reader, want Hash, size int64) *Reader {
 	return &Reader{from: from, sum: sha256.New(), want: want, left: size}
 }
 
+// Read implements io.Reader. The error wraps ErrMismatch if the hash is wrong, and io.ErrUnexpectedEOF if bytes are
+// missing. After an error, Read returns it again.
 func (r *Reader) Read(p []byte) (int, error) {
 	if r.err != nil {
 		return 0, r.err

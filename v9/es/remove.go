@@ -16,7 +16,7 @@ type stub struct {
 	RemovedHash string `json:"removedHash,omitempty"` // explains why this blob may be an orphan
 }
 
-// RemoveVersions removes versions for good, with one request and in any order. After an error, some may be gone.
+// RemoveVersions removes versions permanently, with one request and in any order. After an error, some may be gone.
 func (c *Client) RemoveVersions(ctx context.Context, versions ...Metadata) error {
 	if len(versions) == 0 {
 		return nil

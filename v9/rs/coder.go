@@ -19,9 +19,9 @@ var ErrForeign = errors.New("blocks of different stripes")
 
 // Coder encodes and decodes stripes. It is safe for concurrent use, if every goroutine has its own stripe.
 type Coder struct {
-	code     reedsolomon.Encoder
-	compress *zstd.Encoder
-	extract  *zstd.Decoder
+	code       reedsolomon.Encoder
+	compress   *zstd.Encoder
+	decompress *zstd.Decoder
 }
 
 // NewCoder returns a coder. A process needs only one.
@@ -38,12 +38,12 @@ func NewCoder() (*Coder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("zstd: %w", err)
 	}
-	extract, err := zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderConcurrency(0),
+	decompress, err := zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderConcurrency(0),
 		zstd.WithDecoderMaxWindow(StripeSize))
 	if err != nil {
 		return nil, fmt.Errorf("zstd: %w", err)
 	}
-	return &Coder{code, compress, extract}, nil
+	return &Coder{code, compress, decompress}, nil
 }
 
 // Encode compresses the stripe in Data if that saves enough, and computes the parity and all checksums.
@@ -58,8 +58,8 @@ func (c *Coder) Encode(s *Stripe) error {
 	return c.Protect(s)
 }
 
-// sample reports whether a stripe looks worth compressing. It compresses 16 KiB from four places, because trying a
-// whole stripe in vain would take a tenth of the CPU time of a PUT. (Btrfs samples too.)
+// sample reports whether a stripe looks worth compressing. It compresses 16 KiB from four places, because a failed
+// attempt on a whole stripe would take a tenth of the CPU time of a PUT. (Btrfs samples too.)
 func (c *Coder) sample(s *Stripe) bool {
 	const pieces, size = 4, 4 << 10
 	data := s.Data()
@@ -116,7 +116,7 @@ func (c *Coder) unpack(s *Stripe) error {
 		return nil
 	}
 	want := len(s.Data())
-	plain, err := c.extract.DecodeAll(s.encoded(), s.memory[:0:want])
+	plain, err := c.decompress.DecodeAll(s.encoded(), s.memory[:0:want])
 	if err == nil && len(plain) < want {
 		err = io.ErrUnexpectedEOF
 	}

@@ -84,8 +84,8 @@ func (r *Repairer) Repair(ctx context.Context, o rs.Object) error {
 	return err
 }
 
-// Inspect queues an object for repair if the reader found damage, or if there is a better place for a shard. It
-// returns immediately.
+// Inspect queues an object for repair if the reader found damage, or if a data service without a shard could take one
+// that is missing or shares a disk with another. It returns immediately.
 func (r *Repairer) Inspect(reader *Reader) {
 	room, err := r.choose(reader.object.MaxShardSize(), 1)
 	if reader.Damaged() || err == nil && reader.held.Apart(reader.object.Layout, room) != reader.held {

@@ -181,7 +181,7 @@ type deleted struct {
 	DeleteMarkerVersionId string `xml:",omitempty"`
 }
 
-// delete removes the version with the given ID for good. Without an ID, it adds a version that hides the others.
+// delete removes the version with the given ID permanently. Without an ID, it adds a version that hides the others.
 func (s *Service) delete(r *request, key, id string) (deleted, error) {
 	if err := checkKey(key); err != nil {
 		return deleted{}, err
@@ -247,7 +247,7 @@ func (s *Service) deleteVersion(ctx context.Context, name, key, id string) (dele
 	return done, s.remove(ctx, m)
 }
 
-// remove removes a version for good. The versions "null" that it has replaced must be gone first, or one of them would
+// remove removes a version permanently. The versions "null" that it has replaced must be gone first, or one of them would
 // reappear. One request for all would not do, because Elasticsearch may carry out only a part of it.
 func (s *Service) remove(ctx context.Context, m es.Metadata) error {
 	if isNull(m) {

@@ -10,6 +10,7 @@ import (
 	"gostore/common/httpd"
 )
 
+// get handles GET and HEAD. The error is a 404 if there is no such object.
 func get(dir *files.Dir, w http.ResponseWriter, r *http.Request) error {
 	file, err := fileOf(r)
 	if err != nil {

@@ -72,8 +72,8 @@ func (l *Locator) Locate(ctx context.Context, name string) (address string, sure
 }
 
 // firstHolder reads replies until a data service in live has the object, all have replied, or ctx is done. It ignores
-// malformed replies. It also ignores replies from addresses without heartbeats, because requests to those would go to
-// a stranger.
+// malformed replies. It also ignores replies from addresses without heartbeats, because nothing vouches for such an
+// address.
 func (l *Locator) firstHolder(ctx context.Context, replies <-chan rabbitmq.Message,
 	live []string) (holder string, sure bool) {
 	silent := map[string]bool{}

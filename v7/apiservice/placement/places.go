@@ -28,9 +28,8 @@ func (p Places) Apart(order []string) Places {
 }
 
 // Spread works like Apart, but gives every shard a place. Shards that are left over go to the data services with the
-// fewest shards. If several have equally few, shard i takes the first of them from position i in order, wrapping
-// around at the end. So API services that store the same object at the same time choose the same places. order must
-// not be empty.
+// fewest shards. Ties are broken by position: shard i starts its search at order[i] and wraps around. So API services
+// that store the same object at the same time choose the same places. order must not be empty.
 func (p Places) Spread(order []string) Places {
 	p = p.Apart(order)
 	for shard, address := range p {
@@ -82,7 +81,8 @@ func (p Places) Add(address string, shards []int) Places {
 	return p
 }
 
-// Fill is Add for a slow data service: while four others have shards, it gets only those that nobody else has.
+// Fill is like Add, but if four others already hold shards, it adds only those that no other data service has. Use it
+// for slow data services.
 func (p Places) Fill(address string, shards []int) Places {
 	if p.Holders() < rs.DataShards {
 		return p.Add(address, shards)

@@ -30,7 +30,7 @@ func NewCodec(streams *objectstream.Client) (*Codec, error) {
 	return &Codec{streams: streams, coder: coder, files: buffers.New(rs.Shards * int(largest.MaxShardSize()))}, nil
 }
 
-// newStripe returns a stripe for an object. It reuses a recycled one if there is one.
+// newStripe returns a stripe for an object. It reuses a recycled one if possible.
 func (c *Codec) newStripe(o rs.Object) *rs.Stripe {
 	if s, ok := c.stripes.Get().(*rs.Stripe); ok {
 		s.Renew(o)

@@ -29,7 +29,7 @@ const blockTimeout = 500 * time.Millisecond
 // concurrent use.
 type Reader struct {
 	// Search locates the shards again. The reader calls it if a stripe has too few intact blocks: a data service may
-	// have been too slow to reply the first time. May be nil.
+	// have been too slow to reply the first time. It returns an error when it is no use to search again. May be nil.
 	Search func(context.Context) (placement.Places, error)
 
 	ctx      context.Context

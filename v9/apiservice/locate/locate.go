@@ -82,7 +82,7 @@ func (l *Locator) locate(ctx context.Context, o rs.Object, wait time.Duration) (
 }
 
 // holders reads replies until all data services in live have replied, or ctx is done. It ignores malformed replies. It
-// also ignores replies from addresses without heartbeats, because requests to those would go to a stranger. late
+// also ignores replies from addresses without heartbeats, because nothing vouches for such an address. late
 // contains the replies of data services that were slow recently, perhaps because a disk hangs.
 func (l *Locator) holders(ctx context.Context, layout rs.Layout, replies <-chan rabbitmq.Message,
 	live []string) (found placement.Places, late []answer, sure bool) {
