@@ -17,12 +17,22 @@ func running() bool { return os.Getenv("CI") == "true" }
 // or one of the paths has Changed. With -short it never runs.
 func Only(t *testing.T, paths ...string) {
 	t.Helper()
-	info, _ := debug.ReadBuildInfo() // test binaries have one
-	dir := strings.TrimPrefix(strings.TrimSuffix(info.Path, ".test"), "gostore/")
+	OnlyFor(t, append(paths, ownDir())...)
+}
+
+// OnlyFor is like Only, but a change in the test's own directory does not count.
+func OnlyFor(t *testing.T, paths ...string) {
+	t.Helper()
 	selected := flag.Lookup("test.run").Value.String() != ""
-	if wanted := selected || running() && Changed(append(paths, dir)...); !wanted || testing.Short() {
-		t.Skipf("for maintainers and CI: go test ./%s -run %s", dir, t.Name())
+	if wanted := selected || running() && Changed(paths...); !wanted || testing.Short() {
+		t.Skipf("for maintainers and CI: go test ./%s -run %s", ownDir(), t.Name())
 	}
+}
+
+// ownDir returns the directory of the running test, relative to the root of the repository.
+func ownDir() string {
+	info, _ := debug.ReadBuildInfo() // test binaries have one
+	return strings.TrimPrefix(strings.TrimSuffix(info.Path, ".test"), "gostore/")
 }
 
 // Changed reports whether a file in one of the paths has changed. Paths are files or directories, relative to the root

@@ -21,6 +21,7 @@ func (u *user) list() error {
 	if err != nil {
 		return err
 	}
+	green, all := 0, 0
 	for _, chapter := range chapters {
 		mine, err := openCopy(u.dirOf(chapter))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -33,18 +34,24 @@ func (u *user) list() error {
 		if err != nil {
 			return err
 		}
-		u.print(chapter, "  ", mine.Title.in(u.language), "\n")
-		for i, l := range mine.Labs {
-			mark := " "
-			if i < mine.Green {
-				mark = "✓"
-			}
-			u.print(fmt.Sprintf("    %s %d %s\n", mark, i+1, l.Title.in(u.language)))
-		}
+		u.listLabs(mine)
+		green, all = green+mine.Green, all+len(mine.Labs)
 	}
-	u.print(u.say("\nBegin a chapter with `go run ./tools/learn start v1`.\n",
-		"\n用 `go run ./tools/learn start v1` 开始一章。\n"))
+	u.print(u.say("\nYou have finished %d of %d labs. Begin a chapter with `go run ./tools/learn start v1`.\n",
+		"\n已完成 %d 个实验，共 %d 个。用 `go run ./tools/learn start v1` 开始一章。\n", green, all))
 	return nil
+}
+
+func (u *user) listLabs(mine *workCopy) {
+	u.print(u.say("%s  %s (%d of %d)\n", "%s  %s（%d/%d）\n",
+		mine.chapter, mine.Title.in(u.language), mine.Green, len(mine.Labs)))
+	for i, l := range mine.Labs {
+		mark := " "
+		if i < mine.Green {
+			mark = "✓"
+		}
+		u.print(u.say("    %s %d %s, %d minutes\n", "    %s %d %s，%d 分钟\n", mark, i+1, l.Title.in(u.language), l.Minutes))
+	}
 }
 
 func (u *user) begin(ctx context.Context, chapter string) error {
@@ -58,6 +65,7 @@ func (u *user) begin(ctx context.Context, chapter string) error {
 	u.print(u.say("mine/%s is chapter %s without the functions that you are going to write. Open it in your editor.\n",
 		"mine/%s 是第 %s 章，其中要由你来写的函数是空的。用编辑器打开它。\n", chapter, strings.TrimPrefix(chapter, "v")))
 	u.task(mine, 0)
+	u.listReadings(mine, 0)
 	u.print(u.say("Then: go run ./tools/learn test\nIt works in mine/%s too. Run all other go commands there.\n",
 		"写好以后运行：go run ./tools/learn test\n在 mine/%s 里也可以运行它，其他 go 命令都要在那里运行。\n", chapter))
 	return mine.save()
@@ -99,14 +107,61 @@ func (c *workCopy) choose(number int) int {
 
 // task lists the functions to write in a lab.
 func (u *user) task(mine *workCopy, lab int) {
-	u.print(u.say("Lab %d, %s: write\n", "实验 %d，%s。请写：\n", lab+1, mine.Labs[lab].Title.in(u.language)))
-	files, err := mine.Labs[lab].files(mine.dir)
+	l := mine.Labs[lab]
+	u.print(u.say("Lab %d, %s (%d minutes). Write:\n", "实验 %d，%s（%d 分钟）。请写：\n",
+		lab+1, l.Title.in(u.language), l.Minutes))
+	files, err := l.files(mine.dir)
 	if err != nil { // the user renamed a function
 		u.print("    ", err.Error(), "\n")
 	}
 	for _, file := range sortedKeys(files) {
 		u.print("    mine/", mine.chapter, "/", file, ": ", strings.Join(files[file], ", "), "\n")
 	}
+}
+
+// listReadings lists the files to read before a lab.
+func (u *user) listReadings(mine *workCopy, lab int) {
+	u.print(u.say("Read first (`go run ./tools/learn read` prints the parts that you need):\n",
+		"先读这些（`go run ./tools/learn read` 只显示用得到的部分）：\n"))
+	for _, r := range mine.Labs[lab].Read {
+		u.print("    ", u.shown(u.pathOf(mine, r)), ": ", r.Why.in(u.language), "\n")
+	}
+}
+
+// pathOf returns the path of a file to read.
+func (u *user) pathOf(mine *workCopy, r reading) string {
+	if strings.HasPrefix(r.File, "common/") {
+		return filepath.Join(u.root, r.File)
+	}
+	return filepath.Join(mine.dir, r.File)
+}
+
+// shown returns a path as the user sees it, from the root of go-store.
+func (u *user) shown(path string) string { return strings.TrimPrefix(path, u.root+"/") }
+
+// read prints the declarations to read before a lab.
+func (u *user) read(mine *workCopy, lab int) error {
+	for _, r := range mine.Labs[lab].Read {
+		file := u.pathOf(mine, r)
+		content, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		s, err := parseSource(content)
+		if err != nil {
+			return fmt.Errorf("%s:%w", u.shown(file), err)
+		}
+		u.print("=== ", u.shown(file), ": ", r.Why.in(u.language), "\n\n")
+		for _, name := range r.Names {
+			code := s.declaration(name)
+			if code == "" {
+				return fmt.Errorf("%s does not declare %s", u.shown(file), name)
+			}
+			u.print(code, "\n\n")
+		}
+	}
+	u.task(mine, lab)
+	return nil
 }
 
 // hint prints one more hint for a lab, after those that were shown before.

@@ -1,14 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
+	"go/format"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -25,9 +25,6 @@ const (
 
 	solutions = notes + "/solutions" // the original files of the functions to write
 )
-
-// modules returns the modules that a chapter needs to be built and tested.
-func modules() []string { return []string{"common", "tests", "tools"} }
 
 // workCopy is the reader's copy of a chapter, in mine/vN.
 type workCopy struct {
@@ -85,58 +82,68 @@ func (u *user) start(ctx context.Context, chapter string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(temp)) }()
-	if err := u.copyTree(ctx, chapter, temp); err != nil {
+	c, err := readCourse(filepath.Join(u.root, labsDir, chapter+".yaml"))
+	if err != nil {
 		return err
 	}
-	if err := u.emptyLabs(temp); err != nil {
+	if err := u.copyChapter(ctx, chapter, c.Common, temp); err != nil {
+		return err
+	}
+	if err := u.emptyLabs(c, temp); err != nil {
 		return err
 	}
 	return errors.Join(os.Chmod(temp, 0o755), os.Rename(temp, dir))
 }
 
-// copyTree copies a chapter to dir, and the modules it needs into subdirectories. dir gets its own workspace.
-func (u *user) copyTree(ctx context.Context, chapter, dir string) error {
-	work := "go 1.26.0\n\nuse (\n\t.\n"
-	if err := copyFiles(ctx, filepath.Join(u.root, chapter), dir); err != nil {
-		return err
-	}
-	for _, module := range modules() {
-		work += "\t./" + module + "\n"
-		if err := copyFiles(ctx, filepath.Join(u.root, module), filepath.Join(dir, module)); err != nil {
-			return err
-		}
-	}
-	sums, err := os.ReadFile(filepath.Join(u.root, "go.work.sum"))
+// copyChapter copies a chapter to dir, with a workspace that uses the other modules where they are. If common is not
+// empty, the copy gets that package of the module common too, and imports it instead of the original.
+func (u *user) copyChapter(ctx context.Context, chapter, common, dir string) error {
+	root, err := relative(dir, u.root)
 	if err != nil {
 		return err
 	}
+	changes := []string{"=> ../", "=> " + root + "/", "$chapter/..", "$chapter/" + root} // go.mod and startup.sh
+	if common != "" {
+		module := "gostore/chapter" + strings.TrimPrefix(chapter, "v")
+		changes = append(changes, `"gostore/common/`+common+`"`, `"`+module+"/"+common+`"`)
+	}
+	change := strings.NewReplacer(changes...)
+	err = copyFiles(ctx, filepath.Join(u.root, chapter), dir, change)
+	if err == nil && common != "" {
+		err = copyFiles(ctx, filepath.Join(u.root, "common", common), filepath.Join(dir, common), change)
+	}
+	if err != nil {
+		return err
+	}
+	work := fmt.Appendf(nil, "go 1.26.0\n\nuse (\n\t.\n\t%[1]s/common\n\t%[1]s/tests\n\t%[1]s/tools\n)\n", root)
 	return errors.Join(
 		copyFile(filepath.Join(u.root, labsDir, chapter+".yaml"), filepath.Join(dir, labsFile)),
-		os.WriteFile(filepath.Join(dir, stateFile), []byte("{}\n"), 0o644),
-		os.WriteFile(filepath.Join(dir, "go.work"), []byte(work+")\n"), 0o644),
-		os.WriteFile(filepath.Join(dir, "go.work.sum"), sums, 0o644),
-		// The modules were beside the chapter, and are below it now.
-		rewrite(filepath.Join(dir, "go.mod"), "../", "./"),
-		rewrite(filepath.Join(dir, "script/startup.sh"), "$chapter/..", "$chapter"))
+		copyFile(filepath.Join(u.root, "go.work.sum"), filepath.Join(dir, "go.work.sum")),
+		os.WriteFile(filepath.Join(dir, "go.work"), work, 0o644),
+		os.WriteFile(filepath.Join(dir, stateFile), []byte("{}\n"), 0o644))
 }
 
-// copyFiles copies the files of a module, but no symbolic links and no nested modules.
-func copyFiles(ctx context.Context, from, to string) error {
+// relative returns the path from one existing directory to another.
+func relative(from, to string) (string, error) {
+	from, errFrom := filepath.EvalSymlinks(from)
+	to, errTo := filepath.EvalSymlinks(to)
+	if err := cmp.Or(errFrom, errTo); err != nil {
+		return "", err
+	}
+	return filepath.Rel(from, to)
+}
+
+// copyFiles copies the files of a directory, and applies change to them.
+func copyFiles(ctx context.Context, from, to string, change *strings.Replacer) error {
 	files, err := step.List(ctx, from)
 	if err != nil {
 		return err
 	}
-	var nested []string
 	for _, file := range files {
-		if dir, name := filepath.Split(file); name == "go.mod" && dir != "" {
-			nested = append(nested, dir)
-		}
-	}
-	for _, file := range files {
-		if slices.ContainsFunc(nested, func(dir string) bool { return strings.HasPrefix(file, dir) }) {
-			continue
-		}
 		if err := copyFile(filepath.Join(from, file), filepath.Join(to, file)); err != nil {
+			return err
+		}
+		if err := rewrite(filepath.Join(to, file), change); err != nil {
 			return err
 		}
 	}
@@ -144,8 +151,8 @@ func copyFiles(ctx context.Context, from, to string) error {
 }
 
 func copyFile(from, to string) error {
-	info, err := os.Lstat(from)
-	if err != nil || info.Mode().Type() == fs.ModeSymlink {
+	info, err := os.Stat(from)
+	if err != nil {
 		return err
 	}
 	content, err := os.ReadFile(from)
@@ -155,22 +162,22 @@ func copyFile(from, to string) error {
 	return errors.Join(os.MkdirAll(filepath.Dir(to), 0o755), os.WriteFile(to, content, info.Mode()))
 }
 
-func rewrite(file, old, replacement string) error {
+func rewrite(file string, change *strings.Replacer) error {
 	content, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(file, []byte(strings.ReplaceAll(string(content), old, replacement)), 0o755)
+	content = []byte(change.Replace(string(content)))
+	if formatted, err := format.Source(content); err == nil && strings.HasSuffix(file, ".go") {
+		content = formatted // sorts the imports
+	}
+	return os.WriteFile(file, content, 0o644)
 }
 
 // emptyLabs copies the files with functions to write to the solutions, and then removes the bodies of these
 // functions.
-func (u *user) emptyLabs(dir string) error {
+func (u *user) emptyLabs(c course, dir string) error {
 	messages := map[string]map[string]string{} // by file and function
-	c, err := readCourse(filepath.Join(dir, labsFile))
-	if err != nil {
-		return err
-	}
 	for i, l := range c.Labs {
 		files, err := l.files(dir)
 		if err != nil {

@@ -1,35 +1,66 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
-	"path"
+	"path/filepath"
 	"regexp"
 	"strings"
 )
 
 // maxLines limits the output of a failed test.
-const maxLines = 12
+const maxLines = 8
 
-// explain says which test of a lab failed, where and why, and how to run only that test.
+// explain says in one sentence why a lab is red. Then it says which test failed and where, what that test has printed,
+// and how to run only that test.
 func (u *user) explain(mine *workCopy, l lab, output string) string {
 	dir, test := l.failed(output)
 	printed := outputOf(test, output)
-	reason, place := essence(printed), mine.placeOfFailure(dir, printed)
-	if message, stack := findPanic(output); message != "" {
-		reason, place = "    panic: "+message+"\n"+reason, mine.firstPlace(stack)
+	sentence, place := sentenceOf(printed), u.placeOfFailure(filepath.Join(mine.dir, dir), printed)
+	message, stack := findPanic(output)
+	if compiler := regexp.MustCompile(`(?m)^\s*(\S+\.go:\d+):\d+: (.*)`).FindStringSubmatch(printed); compiler != nil {
+		sentence = u.say("the code does not compile: %s", "编译不通过：%s", compiler[2])
+		place = filepath.Join(mine.dir, compiler[1])
+	} else if strings.HasPrefix(message, "test timed out") {
+		sentence = u.say("the test did not end in a minute: does your code loop, or wait forever?",
+			"测试一分钟还没有结束：代码是不是死循环了，或者一直在等？")
+	} else if message != "" {
+		sentence, place = "panic: "+message, mine.firstPlace(stack)
+	} else if sentence == "" {
+		_, comment := findTest(u.root, filepath.Join(mine.dir, dir), test)
+		sentence = u.say("this test fails: %s", "这个测试没有通过：%s", cmp.Or(comment, test))
 	}
 	if place != "" {
-		place = ", mine/" + mine.chapter + "/" + place
+		place = ", " + u.shown(place)
 	}
 	alone := fmt.Sprintf("cd mine/%s && go test %s -run %s -v", mine.chapter, strings.TrimSuffix("./"+dir, "/."), test)
-	return fmt.Sprintf("    %s%s\n%s    %s%s\n", test, place, reason, u.say("Only this test: ", "单独运行："), alone)
+	return fmt.Sprintf("    %s\n    %s%s\n%s    %s%s\n", sentence, test, place, essence(printed, sentence),
+		u.say("Only this test: ", "单独运行："), alone)
 }
+
+// sentenceOf returns what the first check that failed says about the failure, or "" if it says nothing that can be read
+// by itself, such as "expected: 100, actual: 200".
+func sentenceOf(printed string) string {
+	patterns := []string{`(?m)^ +\S+\.go:\d+: (.+)`} // of t.Error
+	if checks := strings.Split(printed, "\tError Trace:"); len(checks) > 1 {
+		printed, patterns = checks[1], []string{`\tMessages: +\t(.+)`, `Received unexpected error:\s+(.+)`} // of testify
+	}
+	for _, pattern := range patterns {
+		if found := regexp.MustCompile(pattern).FindStringSubmatch(printed); found != nil && isSentence(found[1]) {
+			return found[1]
+		}
+	}
+	return ""
+}
+
+// isSentence reports whether a message has at least four words. Shorter ones only name the case that has failed.
+func isSentence(message string) bool { return len(strings.Fields(message)) >= 4 }
 
 // failed returns the first test that failed. If the process ended early, it returns a test that was still running, or
 // else the first one.
 func (l lab) failed(output string) (dir, test string) {
 	best := -1
-	for _, d := range sortedKeys(l.Test) {
+	for _, d := range l.testDirs() {
 		for _, name := range l.Test[d] {
 			suspicion := 0
 			switch {
@@ -76,34 +107,23 @@ func findPanic(output string) (message, stack string) {
 
 // firstPlace returns the first FILE:LINE of a stack that is in the copy.
 func (c *workCopy) firstPlace(stack string) string {
-	found := regexp.MustCompile(regexp.QuoteMeta(c.dir) + `/(\S+\.go:\d+)`).FindStringSubmatch(stack)
-	if found == nil {
-		return ""
-	}
-	return found[1]
+	return regexp.MustCompile(regexp.QuoteMeta(c.dir) + `/\S+\.go:\d+`).FindString(stack)
 }
 
-// placeOfFailure returns the FILE:LINE of the compiler's first error, or else of the check that failed. dir contains
-// the test.
-func (c *workCopy) placeOfFailure(dir, printed string) string {
-	if compiler := regexp.MustCompile(`(?m)^\s*(\S+\.go:\d+):\d+: `).FindStringSubmatch(printed); compiler != nil {
-		return path.Clean(compiler[1])
-	}
+// placeOfFailure returns the FILE:LINE of the check that failed. dir contains the test.
+func (u *user) placeOfFailure(dir, printed string) string {
 	// testify prints the place on its own line. A place with a message after it may also come from a log.
 	for _, pattern := range []string{`(?m)^ +(\S+\.go:\d+): *$`, `(?m)^ +(\S+\.go:\d+): `} {
 		if check := regexp.MustCompile(pattern).FindStringSubmatch(printed); check != nil {
-			full := regexp.MustCompile(regexp.QuoteMeta(c.dir) + `/(\S+/` + regexp.QuoteMeta(check[1]) + `)\s`)
-			if trace := full.FindStringSubmatch(printed); trace != nil {
-				return trace[1]
-			}
-			return path.Join(dir, check[1])
+			trace := regexp.MustCompile(regexp.QuoteMeta(u.root) + `/\S+/` + regexp.QuoteMeta(check[1]) + `\b`)
+			return cmp.Or(trace.FindString(printed), filepath.Join(dir, check[1]))
 		}
 	}
 	return ""
 }
 
-// essence returns the first useful lines of a failed test's output.
-func essence(output string) string {
+// essence returns the first useful lines of a failed test's output, except those that repeat the sentence.
+func essence(output, sentence string) string {
 	noise := regexp.MustCompile(`^\s*$|^=== |^\s*--- |^(ok|PASS|FAIL|exit status|\?)\b|^\s+(Error Trace|Test):|` +
 		`^\s+\S+\.(go|s):\d+:?\s*$|^#|^panic: |^\[signal |^time=.*(level=INFO|panic serving)`)
 	var lines []string
@@ -111,7 +131,8 @@ func essence(output string) string {
 		if strings.HasPrefix(line, "goroutine ") || len(lines) == maxLines {
 			break
 		}
-		if !noise.MatchString(line) {
+		_, said, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		if !noise.MatchString(line) && (said == "" || !strings.HasSuffix(sentence, strings.TrimSpace(said))) {
 			lines = append(lines, "    "+line)
 		}
 	}

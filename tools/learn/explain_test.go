@@ -19,15 +19,15 @@ func TestWrongCode(t *testing.T) {
 	require.NoError(t, u.begin(t.Context(), "v1"))
 	mine, err := u.open("v1")
 	require.NoError(t, err)
-	for _, test := range []struct{ code, place, reason string }{
-		{"return 2", "some_test.go:7", "        some_test.go:7: it is not 1\n"},
-		{`panic("three")`, "numbers.go:3", "    panic: three\n"},
-		{"return x", "numbers.go:3", "    numbers/numbers.go:3:25: undefined: x\n"},
+	for _, test := range []struct{ code, sentence, place string }{
+		{"return 2", "it is not 1", "some_test.go:7"},
+		{`panic("three")`, "panic: three", "numbers.go:3"},
+		{"return x", "the code does not compile: undefined: x", "numbers.go:3"},
 	} {
 		code := "package numbers\n\nfunc One() int { " + test.code + " }\nfunc Two() int { return 2 }\n"
 		require.NoError(t, os.WriteFile(filepath.Join(mine.dir, "numbers/numbers.go"), []byte(code), 0o644))
 		require.ErrorIs(t, u.test(t.Context(), mine), errRed)
-		require.Equal(t, "    TestOne, mine/v1/numbers/"+test.place+"\n"+test.reason+
+		require.Equal(t, "    "+test.sentence+"\n    TestOne, mine/v1/numbers/"+test.place+"\n"+
 			"    Only this test: cd mine/v1 && go test ./numbers -run TestOne -v\n", mine.Output)
 	}
 }
@@ -38,8 +38,8 @@ const logOfPanic = `=== RUN   TestChapter
     store.go:183: stack: embedded
 === RUN   TestChapter/shared/SixShards
     redundancy.go:18: 
-        	Error Trace:	/store/mine/v5/tests/suite/client.go:108
-        	            				/store/mine/v5/tests/suite/redundancy.go:18
+        	Error Trace:	/store/tests/suite/client.go:108
+        	            				/store/tests/suite/redundancy.go:18
         	Error:      	EOF
         	Test:       	TestChapter/shared/SixShards
 --- dataservice-1 (127.0.0.1:20000)
@@ -56,10 +56,28 @@ func TestPanicOfAService(t *testing.T) {
 	mine := &workCopy{dir: "/store/mine/v5", chapter: "v5"}
 	l := lab{Test: map[string][]string{".": {"TestChapter/shared/WrongBody", "TestChapter/shared/SixShards"}}}
 	alone := "    Only this test: cd mine/v5 && go test . -run TestChapter/shared/SixShards -v\n"
-	u := &user{language: "en"}
-	require.Equal(t, "    TestChapter/shared/SixShards, mine/v5/rs/stripe.go:31\n    panic: nil\n"+
+	u := &user{root: "/store", language: "en"}
+	require.Equal(t, "    panic: nil\n    TestChapter/shared/SixShards, mine/v5/rs/stripe.go:31\n"+
 		"            \tError:      \tEOF\n"+alone, u.explain(mine, l, logOfPanic))
 
 	withoutPanic := strings.Replace(logOfPanic, "panic serving", "served", 1)
-	require.Contains(t, u.explain(mine, l, withoutPanic), "SixShards, mine/v5/tests/suite/redundancy.go:18\n")
+	require.Contains(t, u.explain(mine, l, withoutPanic), "SixShards, tests/suite/redundancy.go:18\n")
+}
+
+// TestSentence checks what a reader is told first: the message of the check, or else what the test is about.
+func TestSentence(t *testing.T) {
+	u := &user{root: rootOfRepository(t), language: "en"}
+	mine := &workCopy{dir: filepath.Join(u.root, "v5"), chapter: "v5"}
+	l := lab{Test: map[string][]string{".": {"TestChapter/shared/SixShards"}}}
+	const comment = "this test fails: sixShards checks that a PUT leaves one shard on each data service"
+	for said, want := range map[string]string{
+		"EOF\n        \tMessages:   \tshard 3 is missing":               "shard 3 is missing\n",
+		"Received unexpected error:\n   \t  \tPUT photo: 503 try again": "PUT photo: 503 try again\n",
+		"EOF\n        \tMessages:   \tshard 3":                          comment,
+		"Not equal:":                                                    comment,
+	} {
+		output := strings.NewReplacer("panic serving", "served", "EOF", said).Replace(logOfPanic)
+		got := u.explain(mine, l, output)
+		require.True(t, strings.HasPrefix(got, "    "+want), got)
+	}
 }

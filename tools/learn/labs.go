@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
-	"maps"
+	"go/ast"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,24 +23,45 @@ func (t text) in(language string) string {
 	return t.En
 }
 
-// course is the content of labs/vN.yaml: the labs of a chapter.
+// course is the content of labs/vN.yaml: the labs of a chapter. Its paths are relative to the reader's copy. Only those
+// that begin with common/ are relative to go-store.
 type course struct {
-	Title text
-	Labs  []lab
+	Title  text
+	Common string // a package of common that the chapter teaches; the copy has it in a directory of that name
+	Labs   []lab
+	Finish text // what to try when all labs are green; may be empty
 }
 
 // lab is a few functions that the reader writes until their tests pass. The tests do not need later labs.
 type lab struct {
-	Title text
-	Write map[string][]string // functions by directory; a method is Type.Name
-	Test  map[string][]string // names of tests by directory
-	Hints []text
+	Title   text
+	Minutes int                 // that it takes
+	Write   map[string][]string // functions by directory; a method is Type.Name
+	Read    []reading
+	Hints   []text
+	Test    map[string][]string // names of tests by directory
+	Wrong   []mistake
+}
+
+// reading is what the reader has to know of a file before a lab.
+type reading struct {
+	File  string
+	Names []string // of declarations; "package" stands for the package comment
+	Why   text
+}
+
+// mistake is a wrong solution, which the tests of its lab must reject.
+type mistake struct {
+	Name    string
+	Replace []string // pairs of old and new text; the old one occurs once in the functions of the lab
 }
 
 func readCourse(file string) (c course, err error) {
 	content, err := os.ReadFile(file)
 	if err == nil {
-		err = yaml.Unmarshal(content, &c)
+		decoder := yaml.NewDecoder(bytes.NewReader(content))
+		decoder.KnownFields(true) // a comma in {en: a, b} cuts the text off, and makes b a field
+		err = decoder.Decode(&c)
 	}
 	if err != nil {
 		err = fmt.Errorf("%s: %w", file, err)
@@ -63,19 +86,7 @@ func (l lab) files(root string) (map[string][]string, error) {
 
 // fileOf returns the file that contains a function, relative to root.
 func fileOf(root, dir, function string) (string, error) {
-	files, err := filepath.Glob(filepath.Join(root, dir, "*.go"))
-	if err != nil {
-		return "", err
-	}
-	for _, file := range files {
-		content, err := os.ReadFile(file)
-		if err != nil {
-			return "", err
-		}
-		s, err := parseSource(content)
-		if err != nil {
-			return "", err
-		}
+	for file, s := range sources(filepath.Join(root, dir)) {
 		if !strings.HasSuffix(file, "_test.go") && s.function(function) != nil {
 			return filepath.Rel(root, file)
 		}
@@ -83,17 +94,29 @@ func fileOf(root, dir, function string) (string, error) {
 	return "", fmt.Errorf("%s: there is no function %s", dir, function)
 }
 
-// testArgs returns the arguments of go test for labs, and the names of their tests.
-func testArgs(labs []lab) (args, names []string) {
-	dirs, patterns := map[string]bool{}, []string{}
-	for _, l := range labs {
-		for dir, tests := range l.Test {
-			dirs["./"+dir] = true
-			names = append(names, tests...)
+// findTest returns the file and the comment of a test, or empty strings. dir is the directory in which it runs. A test
+// of the suite, such as TestChapter/shared/Head, is a function head in that directory or in the module tests.
+func findTest(root, dir, test string) (file, comment string) {
+	dirs := []string{dir}
+	if strings.Contains(test, "/") {
+		dirs = append(dirs, filepath.Join(root, "tests/suite"), filepath.Join(root, "tests/fault"))
+	}
+	for _, dir := range dirs {
+		for file, s := range sources(dir) {
+			for _, decl := range s.file.Decls {
+				if f, ok := decl.(*ast.FuncDecl); ok && strings.EqualFold(nameOf(f), path.Base(test)) {
+					return file, strings.Join(strings.Fields(f.Doc.Text()), " ")
+				}
+			}
 		}
 	}
-	for _, name := range names {
-		patterns = append(patterns, "^"+strings.ReplaceAll(name, "/", "$/^")+"$")
-	}
-	return append([]string{"-run", strings.Join(patterns, "|")}, slices.Sorted(maps.Keys(dirs))...), names
+	return "", ""
+}
+
+// testDirs returns the directories with the tests of a lab. The chapter's own directory comes last: its tests start a
+// whole store, so they take longer and say less about the cause.
+func (l lab) testDirs() []string {
+	dirs := sortedKeys(l.Test)
+	slices.Reverse(dirs)
+	return dirs
 }

@@ -2,7 +2,9 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
@@ -18,43 +20,68 @@ import (
 // a chapter has changed.
 const repository = "testdata/repository"
 
-// TestLabs solves the labs of each chapter one by one, as a reader does. After each lab, the tests of all solved
-// labs must pass and those of the next one must fail. In the end all files must be the same as in the chapter.
-func TestLabs(t *testing.T) {
-	t.Setenv("GOFLAGS", "-trimpath") // so that the copies share compiled packages
+func rootOfRepository(t *testing.T) string {
+	root, err := filepath.Abs(repository)
+	require.NoError(t, err)
+	root, err = filepath.EvalSymlinks(root)
+	require.NoError(t, err)
+	return root
+}
+
+// eachCourse runs a test for each chapter that has labs.
+func eachCourse(t *testing.T, test func(t *testing.T, chapter string, c course)) {
 	chapters, err := step.Chapters(repository)
 	require.NoError(t, err)
 	for _, chapter := range chapters {
-		if _, err := os.Stat(filepath.Join(repository, labsDir, chapter+".yaml")); err != nil {
-			continue
-		}
-		t.Run(chapter, func(t *testing.T) {
-			ci.Only(t, chapter, "tests/suite")
-			t.Parallel()
-			u := &user{root: repository, mine: t.TempDir(), language: "en", out: io.Discard}
-			require.NoError(t, u.start(t.Context(), chapter))
-			mine, err := openCopy(u.dirOf(chapter))
+		c, err := readCourse(filepath.Join(repository, labsDir, chapter+".yaml"))
+		if !errors.Is(err, fs.ErrNotExist) {
 			require.NoError(t, err)
-			for k, next := range mine.Labs {
-				t.Log("lab", k+1)
-				requireRun(t, mine, true, mine.Labs[:k]...)
-				requireRun(t, mine, false, next)
-				require.NoError(t, mine.solve(next))
-			}
-			requireRun(t, mine, true, mine.Labs...)
-			requireSolved(t, mine)
-		})
+			t.Run(chapter, func(t *testing.T) { test(t, chapter, c) })
+		}
 	}
 }
 
-func requireRun(t *testing.T, mine *workCopy, want bool, labs ...lab) {
-	t.Helper()
-	if len(labs) == 0 {
-		return
-	}
-	passed, out, err := mine.run(t.Context(), labs...)
+// startCopy starts a chapter as a reader does, but in a temporary directory.
+func startCopy(t *testing.T, chapter string) (*user, *workCopy) {
+	u := &user{root: rootOfRepository(t), mine: t.TempDir(), language: "en", out: io.Discard}
+	require.NoError(t, u.start(t.Context(), chapter))
+	mine, err := openCopy(u.dirOf(chapter))
 	require.NoError(t, err)
-	require.Equal(t, want, passed, "labs up to %q: %s", labs[len(labs)-1].Title.En, out)
+	return u, mine
+}
+
+// TestLabs solves the labs of each chapter one by one, as a reader does. The tests of each lab must fail before it is
+// solved, and pass afterwards, while the later ones are still empty. In the end all files must be the same as in the
+// chapter.
+func TestLabs(t *testing.T) {
+	t.Setenv("GOFLAGS", "-trimpath") // so that the copies share compiled packages
+	eachCourse(t, func(t *testing.T, chapter string, c course) {
+		ci.OnlyFor(t, append(sourcesOfLearn(t), chapter, "tests/suite", "common/"+c.Common, yamlOf(chapter))...)
+		t.Parallel()
+		_, mine := startCopy(t, chapter)
+		for _, l := range mine.Labs {
+			requireRun(t, mine, l, false)
+			require.NoError(t, mine.solve(l))
+			requireRun(t, mine, l, true)
+		}
+		requireSolved(t, mine)
+	})
+}
+
+func yamlOf(chapter string) string { return labsDir + "/" + chapter + ".yaml" }
+
+// sourcesOfLearn returns the Go files of this command, from the root.
+func sourcesOfLearn(t *testing.T) []string {
+	files, err := fs.Glob(os.DirFS(repository), "tools/learn/*.go")
+	require.NoError(t, err)
+	return files
+}
+
+func requireRun(t *testing.T, mine *workCopy, l lab, want bool) {
+	t.Helper()
+	passed, out, err := mine.run(t.Context(), l)
+	require.NoError(t, err)
+	require.Equal(t, want, passed, "lab %q: %s", l.Title.En, out)
 }
 
 func requireSolved(t *testing.T, mine *workCopy) {

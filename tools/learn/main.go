@@ -2,6 +2,7 @@
 //
 //	go run ./tools/learn              lists the labs of all chapters and your progress
 //	go run ./tools/learn start v5     creates mine/v5: chapter 5 without these functions
+//	go run ./tools/learn read         prints the code that you need to know for the next lab
 //	go run ./tools/learn test         tests the labs in order until one fails; -watch repeats it after each change
 //	go run ./tools/learn hint         prints one more hint for that lab
 //	go run ./tools/learn diff         compares your code with ours
@@ -10,8 +11,8 @@
 // A command uses the chapter that you tested last. `learn test v5` selects another one, and `learn diff v5 2` its
 // second lab. Texts are in the language of the locale; -lang en or -lang zh selects one.
 //
-// labs/vN.yaml lists the labs of a chapter. mine/vN is a copy of the chapter and of everything it needs to be built
-// and tested.
+// labs/vN.yaml lists the labs of a chapter. mine/vN is a copy of the chapter. It uses the modules common, tests and
+// tools of go-store.
 package main
 
 import (
@@ -31,6 +32,7 @@ import (
 
 const usage = `go run ./tools/learn            list the labs of all chapters and your progress
 go run ./tools/learn start v5   create mine/v5: chapter 5 without the functions that you write
+go run ./tools/learn read       print the code that you need to know for the next lab
 go run ./tools/learn test       test the labs until one fails; -watch repeats it after each change
 go run ./tools/learn hint       print one more hint
 go run ./tools/learn diff       compare your code with ours
@@ -42,6 +44,7 @@ chapter 5. -lang en and -lang zh select the language.
 
 const usageZh = `go run ./tools/learn            列出各章的实验和你的进度
 go run ./tools/learn start v5   生成 mine/v5：第 5 章的代码，其中要由你来写的函数是空的
+go run ./tools/learn read       显示做下一个实验之前要读的代码
 go run ./tools/learn test       依次测试各个实验，到第一个失败为止；加 -watch 则每次修改后重新测试
 go run ./tools/learn hint       再给一条提示
 go run ./tools/learn diff       比较你的代码和我们的代码
@@ -69,7 +72,7 @@ func main() {
 
 // user is the reader who runs learn.
 type user struct {
-	root     string // of go-store
+	root     string // of go-store; absolute
 	mine     string // contains the user's copies of chapters
 	language string // en or zh
 	out      io.Writer
@@ -174,6 +177,8 @@ func (u *user) do(ctx context.Context, c command) error {
 			return u.watch(ctx, mine)
 		}
 		return u.test(ctx, mine)
+	case "read":
+		return u.read(mine, mine.choose(c.lab))
 	case "hint":
 		return u.hint(mine, mine.choose(c.lab))
 	case "diff":
@@ -181,6 +186,6 @@ func (u *user) do(ctx context.Context, c command) error {
 	case "solve":
 		return u.solve(mine, mine.choose(c.lab), c.all)
 	}
-	return errors.New(u.say("unknown command %q: use start, test, hint, diff or solve",
-		"未知命令 %q，可用的命令有 start、test、hint、diff 和 solve", c.name))
+	return errors.New(u.say("unknown command %q: use start, read, test, hint, diff or solve",
+		"未知命令 %q，可用的命令有 start、read、test、hint、diff 和 solve", c.name))
 }

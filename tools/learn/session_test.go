@@ -10,29 +10,41 @@ import (
 )
 
 const session = `$ learn
-v1  A chapter
-      1 one
-      2 two
+v1  A chapter (0 of 2)
+      1 one, 5 minutes
+      2 two, 10 minutes
 
-Begin a chapter with ` + "`go run ./tools/learn start v1`" + `.
+You have finished 0 of 2 labs. Begin a chapter with ` + "`go run ./tools/learn start v1`" + `.
 $ learn start v1
 mine/v1 is chapter 1 without the functions that you are going to write. Open it in your editor.
-Lab 1, one: write
+Lab 1, one (5 minutes). Write:
     mine/v1/numbers/numbers.go: One
+Read first (` + "`go run ./tools/learn read`" + ` prints the parts that you need):
+    common/digits/digits.go: where counting starts
 Then: go run ./tools/learn test
 It works in mine/v1 too. Run all other go commands there.
 $ learn test
 v1  0 of 2  ✗ one
     it is still to be written
-Lab 1, one: write
+Lab 1, one (5 minutes). Write:
     mine/v1/numbers/numbers.go: One
+Read first (` + "`go run ./tools/learn read`" + ` prints the parts that you need):
+    common/digits/digits.go: where counting starts
 error: a lab is red
+$ learn read
+=== common/digits/digits.go: where counting starts
+
+// Zero comes before one.
+const Zero = 0
+
+Lab 1, one (5 minutes). Write:
+    mine/v1/numbers/numbers.go: One
 $ learn hint
-Lab 1, one: write
+Lab 1, one (5 minutes). Write:
     mine/v1/numbers/numbers.go: One
 1/2  It is less than two.
 $ learn hint
-Lab 1, one: write
+Lab 1, one (5 minutes). Write:
     mine/v1/numbers/numbers.go: One
 1/2  It is less than two.
 2/2  Return 1.
@@ -41,8 +53,10 @@ solved: one
 $ learn -lang zh test v1
 v1  1/2  ✓ 一  ✗ 二
     还没有写
-实验 2，二。请写：
+实验 2，二（10 分钟）。请写：
     mine/v1/numbers/numbers.go: Two
+先读这些（` + "`go run ./tools/learn read`" + ` 只显示用得到的部分）：
+    mine/v1/numbers/numbers.go: 你写的函数
 error: a lab is red
 $ learn diff 2
 --- yours/numbers/numbers.go
@@ -58,6 +72,13 @@ solved: two
 $ learn test
 v1  2 of 2  ✓ one  ✓ two
 All labs are green. mine/v1/script/startup.sh runs your own store.
+Count to three.
+$ learn
+v1  A chapter (2 of 2)
+    ✓ 1 one, 5 minutes
+    ✓ 2 two, 10 minutes
+
+You have finished 2 of 2 labs. Begin a chapter with ` + "`go run ./tools/learn start v1`" + `.
 $ learn diff 3
 error: v1 has 2 labs
 $ learn start v1
@@ -71,8 +92,8 @@ func TestSession(t *testing.T) {
 	var got bytes.Buffer
 	u.out = &got
 	for _, args := range [][]string{
-		nil, {"start", "v1"}, {"test"}, {"hint"}, {"hint"}, {"solve"}, {"-lang", "zh", "test", "v1"}, {"diff", "2"},
-		{"solve", "--all"}, {"test"}, {"diff", "3"}, {"start", "v1"},
+		nil, {"start", "v1"}, {"test"}, {"read"}, {"hint"}, {"hint"}, {"solve"}, {"-lang", "zh", "test", "v1"},
+		{"diff", "2"}, {"solve", "--all"}, {"test"}, nil, {"diff", "3"}, {"start", "v1"},
 	} {
 		got.WriteString("$ learn")
 		for _, arg := range args {
@@ -99,18 +120,24 @@ func smallRepository(t *testing.T) string {
 		"v1/numbers/numbers.go":   "package numbers\n\nfunc One() int { return 1 }\n\nfunc Two() int {\n\treturn One() + 1\n}\n",
 		"v1/numbers/some_test.go": testsOfNumbers,
 		"common/go.mod":           "module gostore/common\n\ngo 1.26.0\n",
+		"common/digits/digits.go": "package digits\n\n// Zero comes before one.\nconst Zero = 0\n\nconst Nine = 9\n",
 		"tools/go.mod":            "module gostore/tools\n\ngo 1.26.0\n",
 		"tests/go.mod":            "module gostore/tests\n\ngo 1.26.0\n",
 		"go.work.sum":             "",
 		"tools/learn/labs/v1.yaml": `
 title: {en: A chapter, zh: 一章}
+finish: {en: "Count to three.\n"}
 labs:
   - title: {en: one, zh: 一}
+    minutes: 5
     write: {numbers: [One]}
+    read: [{file: common/digits/digits.go, names: [Zero], why: {en: where counting starts}}]
     test: {numbers: [TestOne]}
     hints: [{en: It is less than two., zh: 比二小。}, {en: Return 1., zh: 返回 1。}]
   - title: {en: two, zh: 二}
+    minutes: 10
     write: {numbers: [Two]}
+    read: [{file: numbers/numbers.go, names: [One], why: {zh: 你写的函数}}]
     test: {numbers: [TestTwo]}
 `,
 	} {

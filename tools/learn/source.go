@@ -8,10 +8,14 @@ import (
 	"go/format"
 	"go/parser"
 	"go/token"
+	"iter"
+	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // source is a parsed Go file. Edits replace pieces of its text, so the rest keeps its formatting.
@@ -29,6 +33,24 @@ type edit struct {
 func parseSource(text []byte) (*source, error) {
 	file, err := parser.ParseFile(token.NewFileSet(), "", text, parser.ParseComments)
 	return &source{text: text, file: file}, err
+}
+
+// sources returns the Go files in a directory by path. It skips those that it cannot read. After a syntax error it
+// returns what the parser has understood, because the reader may be in the middle of a function.
+func sources(dir string) iter.Seq2[string, *source] {
+	return func(yield func(string, *source) bool) {
+		entries, _ := os.ReadDir(dir)
+		for _, entry := range entries {
+			file := filepath.Join(dir, entry.Name())
+			text, err := os.ReadFile(file)
+			if err != nil || !strings.HasSuffix(file, ".go") {
+				continue
+			}
+			if s, _ := parseSource(text); !yield(file, s) {
+				return
+			}
+		}
+	}
 }
 
 // at converts a position into an offset. This works because each file is parsed with its own FileSet.
@@ -80,6 +102,43 @@ func (s *source) code(name string) string {
 		return ""
 	}
 	return string(s.text[at(f.Pos()):at(f.End())])
+}
+
+// declaration returns a function, type, variable or group of constants with its comment, or "" if there is none with
+// this name. The name "package" stands for the package comment.
+func (s *source) declaration(name string) string {
+	var found ast.Node
+	var comment *ast.CommentGroup
+	if f := s.function(name); f != nil {
+		found, comment = f, f.Doc
+	} else if name == "package" {
+		found, comment = s.file.Name, s.file.Doc
+	}
+	for _, decl := range s.file.Decls {
+		if d, ok := decl.(*ast.GenDecl); ok && declares(d, name) {
+			found, comment = d, d.Doc
+		}
+	}
+	if found == nil {
+		return ""
+	}
+	from := at(found.Pos())
+	if comment != nil {
+		from = at(comment.Pos())
+	}
+	return string(s.text[from:at(found.End())])
+}
+
+func declares(d *ast.GenDecl, name string) bool {
+	return slices.ContainsFunc(d.Specs, func(spec ast.Spec) bool {
+		switch spec := spec.(type) {
+		case *ast.TypeSpec:
+			return spec.Name.Name == name
+		case *ast.ValueSpec:
+			return spec.Names[0].Name == name
+		}
+		return false
+	})
 }
 
 // empty replaces the body of each function with a panic that has its message.

@@ -42,10 +42,13 @@ func (u *user) test(ctx context.Context, mine *workCopy) error {
 	if mine.Green < len(mine.Labs) {
 		u.print(mine.Output)
 		u.task(mine, mine.Green)
+		if !mine.written(mine.Green) {
+			u.listReadings(mine, mine.Green)
+		}
 		return errRed
 	}
 	u.print(u.say("All labs are green. mine/%s/script/startup.sh runs your own store.\n",
-		"全部通过。mine/%s/script/startup.sh 运行你自己的存储系统。\n", mine.chapter))
+		"全部通过。mine/%s/script/startup.sh 运行你自己的存储系统。\n", mine.chapter), mine.Finish.in(u.language))
 	return nil
 }
 
@@ -64,11 +67,22 @@ func (c *workCopy) written(lab int) bool {
 	return true
 }
 
-// run runs the tests of labs and returns their output. passed means that all of them passed.
-func (c *workCopy) run(ctx context.Context, labs ...lab) (passed bool, output string, err error) {
-	args, names := testArgs(labs)
-	timeout := fmt.Sprintf("-timeout=%dm", len(labs)) // a minute per lab, in case the code does not return
-	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-v", "-vet=off", timeout}, args...)...)
+// run runs the tests of a lab, one directory after the other, and returns their output. It stops after a directory
+// whose tests have failed.
+func (c *workCopy) run(ctx context.Context, l lab) (passed bool, output string, err error) {
+	for _, dir := range l.testDirs() {
+		passed, out, err := c.runTests(ctx, dir, l.Test[dir])
+		if output += out; !passed {
+			return false, output, err
+		}
+	}
+	return true, output, nil
+}
+
+func (c *workCopy) runTests(ctx context.Context, dir string, names []string) (passed bool, output string, err error) {
+	const timeout = "-timeout=1m" // in case the code does not return
+	pattern := "^" + strings.ReplaceAll(strings.Join(names, "$|^"), "/", "$/^") + "$"
+	cmd := exec.CommandContext(ctx, "go", "test", "-v", "-vet=off", timeout, "-run", pattern, "./"+dir)
 	cmd.Dir = c.dir
 	if os.Getenv("STACK") == "" {
 		cmd.Env = append(os.Environ(), "STACK=embedded") // starts much faster than containers

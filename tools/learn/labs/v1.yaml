@@ -1,40 +1,113 @@
 title:
   en: An object is a name and bytes
   zh: 对象就是名字加字节
+common: files
 labs:
   - title: {en: the durable file, zh: 落盘}
-    write: {common/files: [Temp.commitTo, SyncDir]}
-    test: {common/files: [TestCommitSyncsFirst]}
+    minutes: 10
+    write: {files: [Temp.commitTo, SyncDir]}
+    read:
+      - file: files/files.go
+        names: [package, Dir, Temp, Dir.Create, Dir.create, Temp.Commit]
+        why: {en: "where a temporary file comes from, and who commits it", zh: 临时文件从哪里来，由谁提交}
     hints:
       - en: os.Rename is atomic, so a reader sees the old file or the new one. But after a power cut the rename may be on disk and the bytes not.
         zh: os.Rename 是原子的，读到的不是旧文件就是新文件。但是断电以后，可能改名已经落盘，内容却没有。
-      - en: "In this order: sync the file, close it, rename it, sync the directory that has its new name. If one of the first three fails, remove the temporary file."
-        zh: 依次是：同步文件，关闭文件，改名，再同步新名字所在的目录。前三步有一步失败，就删除临时文件。
+      - en: "In this order: sync the file, close it, rename it to path, and call SyncDir for the directory of path. If one of the first three fails, remove the temporary file. Its name is t.file.Name()."
+        zh: 依次是：同步文件，关闭文件，改名为 path，再对 path 所在的目录调用 SyncDir。前三步有一步失败，就删除临时文件，它的名字是 t.file.Name()。
       - en: A directory is synced like a file. os.Open it, call Sync, close it.
         zh: 目录和文件一样同步：用 os.Open 打开，调用 Sync，然后关闭。
+    test: {files: [TestCommitSyncsFirst, TestSyncDir, TestCommitSyncsDirectoryLast]}
+    wrong:
+      - name: no fsync of the directory
+        replace: ["return SyncDir(filepath.Dir(path))", "return nil"]
+      - name: fsync of the directory before the rename
+        replace:
+          - "t.file.Close())"
+          - "t.file.Close(), SyncDir(filepath.Dir(path)))"
+          - "return SyncDir(filepath.Dir(path))"
+          - "return nil"
+      - name: no fsync of the file
+        replace: ["errors.Join(t.file.Sync(), t.file.Close())", "t.file.Close()"]
+      - name: the directory is only opened
+        replace: ["errors.Join(dir.Sync(), dir.Close())", "dir.Close()"]
+      - name: the temporary file stays after an error
+        replace: [", os.Remove(t.file.Name()))", ")"]
+
   - title: {en: all or nothing, zh: 要么全部，要么没有}
-    write: {common/files: [Dir.Save]}
-    test: {common/files: [TestSaveThenOpen, TestBodyThatFails, TestNothingIsVisibleBeforeTheEnd]}
+    minutes: 5
+    write: {files: [Dir.Save]}
+    read:
+      - file: files/files.go
+        names: [Temp, Dir.Create, Temp.Append, Temp.Commit, Temp.Drop]
+        why: {en: the life of a temporary file, zh: 临时文件的一生}
     hints:
       - en: Do not write to the object's own file. Create returns a temporary one, which nobody can see.
         zh: 不要直接写对象自己的文件。Create 返回一个临时文件，别人看不到它。
-      - en: If the body breaks off, Drop the temporary file and return the body's error, with the name. Otherwise Commit it.
-        zh: 数据中断时用 Drop 丢弃临时文件，返回带名字的错误；否则用 Commit 提交。
+      - en: Append copies the body. If that fails, Drop the temporary file and return the error. Otherwise Commit it.
+        zh: 用 Append 写入内容。失败了就用 Drop 丢弃临时文件，并返回错误；否则用 Commit 提交。
+    test: {files: [TestSaveThenOpen, TestBodyThatFails, TestNothingIsVisibleBeforeTheEnd, TestNoRoom]}
+    wrong:
+      - name: half a body is committed
+        replace: ["t.Drop())", "t.Commit(name))"]
+      - name: half a body stays in temp
+        replace: [", t.Drop())", ")"]
+      - name: the size is ignored
+        replace: ["d.Create(size)", "d.Create(-1)"]
+
   - title: {en: PUT, zh: PUT}
+    minutes: 10
     write: {objects: [put]}
-    test: {.: [TestChapter/shared/FileOnDisk, TestChapter/FsyncBeforeAnswer]}
+    read:
+      - file: objects/handler.go
+        names: [package, Handler, fileOf]
+        why: {en: "who calls put, and the name of the file", zh: 谁调用 put，文件叫什么}
+      - file: common/httpd/body.go
+        names: [Body, NewBody, NoPartialPut]
+        why: {en: "the body of a request, and what to refuse", zh: 请求体怎么读，什么请求要拒绝}
     hints:
-      - en: fileOf returns the name of the file for a request. What you wrote in lab 2 does the rest.
-        zh: fileOf 返回请求对应的文件名，剩下的事实验 2 里已经写好了。
-      - en: httpd.NewBody reads the request's body and gives up a client that stalls. An error that you return becomes the response; without one the client gets 200.
-        zh: httpd.NewBody 读取请求体，客户端长时间不发数据时会放弃。返回的错误会变成响应；没有错误时客户端得到 200。
+      - en: fileOf returns the name of the file for a request. Save, from lab 2, does the rest. Its size is r.ContentLength.
+        zh: fileOf 返回请求对应的文件名，剩下的交给实验 2 的 Save，大小是 r.ContentLength。
+      - en: "Read from httpd.NewBody, not from r.Body: it gives up on a client that stalls. An error that you return becomes the response; without one the client gets 200."
+        zh: 要从 httpd.NewBody 读，不要直接读 r.Body：客户端长时间不发数据时它会放弃。返回的错误会变成响应；没有错误时客户端得到 200。
       - en: httpd.NoPartialPut refuses a request that sends a part of an object. Call it before you take the body.
         zh: httpd.NoPartialPut 拒绝只上传一部分的请求，要在读取请求体之前调用。
+    test: {.: [TestChapter/shared/FileOnDisk, TestChapter/shared/RefusedPutKeepsFile, TestChapter/FsyncBeforeAnswer]}
+    wrong:
+      - name: a partial request is accepted
+        replace: ["httpd.NoPartialPut(r)", "error(nil)"]
+      - name: the body is read without a timeout
+        replace: ["httpd.NewBody(w, r)", "r.Body"]
+      - name: the error of Save is ignored
+        replace:
+          - "return dir.Save(file, httpd.NewBody(w, r), r.ContentLength)"
+          - "_ = dir.Save(file, httpd.NewBody(w, r), r.ContentLength); return nil"
+
   - title: {en: GET, zh: GET}
+    minutes: 10
     write: {objects: [get]}
-    test: {.: [TestChapter/shared/PutThenGet, TestChapter/shared/Head, TestChapter/shared/UnknownObject]}
+    read:
+      - file: files/files.go
+        names: [Dir.Open]
+        why: {en: "the file of an object, and its size", zh: 对象的文件和大小}
+      - file: common/httpd/error.go
+        names: [Errorf]
+        why: {en: an error that becomes a response, zh: 会变成响应的错误}
+      - file: common/httpd/body.go
+        names: [Send]
+        why: {en: how to send a body, zh: 怎样发送响应体}
     hints:
-      - en: Dir.Open returns the file and its size. Its error is fs.ErrNotExist if there is no object, which httpd.Errorf turns into a 404.
-        zh: Dir.Open 返回文件和它的大小。对象不存在时错误是 fs.ErrNotExist，用 httpd.Errorf 返回 404。
+      - en: "Dir.Open returns the file and its size. If its error is fs.ErrNotExist, there is no such object: return a 404, with httpd.Errorf."
+        zh: Dir.Open 返回文件和它的大小。错误是 fs.ErrNotExist 说明对象不存在，用 httpd.Errorf 返回 404。
       - en: Send Content-Type (application/octet-stream) and Content-Length first, so that a client notices if bytes are missing. HEAD ends there; for GET, httpd.Send streams the file.
         zh: 先设置 Content-Type（application/octet-stream）和 Content-Length，这样客户端能发现数据不完整。HEAD 到此为止；GET 再用 httpd.Send 发送文件。
+    test: {.: [TestChapter/shared/PutThenGet, TestChapter/shared/Head, TestChapter/shared/UnknownObject]}
+    wrong:
+      - name: no Content-Length
+        replace: ['w.Header().Set("Content-Length", strconv.FormatInt(size, 10))', ""]
+      - name: a missing object is an internal error
+        replace: ['httpd.Errorf(http.StatusNotFound, "there is no such object")', "err"]
+      - name: HEAD does not look at the disk
+        replace:
+          - "f, size, err := dir.Open(file)"
+          - "if r.Method == http.MethodHead { return nil }; f, size, err := dir.Open(file)"

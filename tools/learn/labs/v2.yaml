@@ -3,40 +3,109 @@ title:
   zh: 接口服务在前，数据服务在后
 labs:
   - title: {en: heartbeats, zh: 心跳}
+    minutes: 25
     write:
       dataservice/heartbeat: [Announce]
       apiservice/heartbeat: [Monitor.hear, Monitor.Live]
-    test:
-      dataservice/heartbeat: [TestAnnounceBeforeConnected, TestAnnounceWhenAsked]
-      apiservice/heartbeat: [TestHeartbeats, TestLongestMessage]
+    read:
+      - file: dataservice/heartbeat/heartbeat.go
+        names: [exchange, interval]
+        why: {en: "where heartbeats go, and how often", zh: 心跳发到哪里，多久一次}
+      - file: apiservice/heartbeat/heartbeat.go
+        names: [lifetime, Monitor, beat, parse, Monitor.forgetDead, Monitor.settling]
+        why: {en: the list of live data services, zh: 存活的数据服务名单}
+      - file: common/rabbitmq/rabbitmq.go
+        names: [Client.Broadcast, Client.Since]
+        why: {en: what you need of the broker, zh: 要用到的消息队列功能}
     hints:
       - en: A data service calls broker.Broadcast once a second with "HOST:PORT FREE ID". An API service notes in m.last when it heard that, and how much is free.
         zh: 数据服务每秒调用一次 broker.Broadcast，内容是 "HOST:PORT 剩余字节数 ID"。接口服务在 m.last 里记下听到的时间和剩余空间。
-      - en: If a heartbeat cannot be sent, try again after retry, not after interval. A value from asked ends the pause. Ignore a message that parse refuses, and a new address when m.last is full.
-        zh: 发送失败时隔 retry 再试，而不是等 interval。从 asked 收到值就不再等。parse 不接受的消息要忽略；m.last 已满时，新地址也要忽略。
-      - en: Right after connecting, Live has not heard everybody yet. Return what it knows and an error (httpd.Unavailable) until m.settling() has passed since broker.Since.
-        zh: 刚连上时还没有听到所有的数据服务。从 broker.Since 起不到 m.settling() 时，Live 返回已知的地址，同时返回错误（httpd.Unavailable）。
+      - en: If a heartbeat cannot be sent, try again after retry, not after interval. A value from asked ends the pause. hear ignores a message that is too long or that parse refuses, and a new address when m.last is full.
+        zh: 发送失败时隔 retry 再试，而不是等 interval。从 asked 收到值就不再等。hear 要忽略太长的消息和 parse 不接受的消息；m.last 已满时，新地址也要忽略。
+      - en: "Live calls forgetDead first. It returns an error if broker.Since does, and a 503 (httpd.Unavailable) if the list is empty, or if m.settling() has not passed since then: it may not have heard everybody yet."
+        zh: Live 先调用 forgetDead。broker.Since 出错就返回那个错误；名单是空的，或者从那时起还不到 m.settling()，就返回 503（httpd.Unavailable），因为可能还没有听到所有的数据服务。
+    test:
+      dataservice/heartbeat: [TestAnnounceBeforeConnected, TestAnnounceWhenAsked]
+      apiservice/heartbeat: [TestHeartbeats, TestLongestMessage, TestSilentServiceIsForgotten]
+    wrong:
+      - name: no quick retry
+        replace: ["next = retry", "next = interval"]
+      - name: roll calls are ignored
+        replace: ["case <-asked:", ""]
+      - name: the dead stay on the list
+        replace: ["m.forgetDead()\n\taddresses =", "addresses ="]
+
   - title: {en: here it is, zh: 在我这里}
+    minutes: 5
     write: {dataservice/locate: [answerFor]}
-    test: {dataservice/locate: [TestAnswer]}
+    read:
+      - file: dataservice/locate/locate.go
+        names: [answer, Holder, Answer]
+        why: {en: "the reply, and who sends it", zh: 回答的格式，以及由谁发送}
+      - file: common/names/names.go
+        names: [File]
+        why: {en: the file name of an object, zh: 对象的文件名}
     hints:
-      - en: Always reply, even if the answer is no. Then the API service knows after a millisecond that an object does not exist.
-        zh: 没有也要回答。这样接口服务一毫秒后就知道对象不存在，不用等到超时。
+      - en: Return an answer as JSON, even if it is no. Then the API service knows after a millisecond that an object does not exist.
+        zh: 把 answer 编码成 JSON 返回，没有也要回答。这样接口服务一毫秒后就知道对象不存在，不用等到超时。
       - en: names.File turns the name of an object into that of its file. If it cannot, no such file exists.
         zh: names.File 把对象名变成文件名。如果变不了，就不会有这个文件。
+      - en: If the disk returns an error, you do not know. Return the error instead of a no.
+        zh: 磁盘出错时，你并不知道有没有。要返回错误，不能回答“没有”。
+    test: {dataservice/locate: [TestAnswer, TestAnswerOfBrokenDisk]}
+    wrong:
+      - name: the name is taken for a file name
+        replace: ["file, err :=", "_, err :=", "holder.Has(file)", "holder.Has(name)"]
+      - name: an error of the disk counts as no
+        replace: ["return nil, err", "found = false"]
+
   - title: {en: who has it, zh: 谁有它}
+    minutes: 15
     write: {apiservice/locate: [Locator.firstHolder]}
-    test: {apiservice/locate: [TestAnswersOfStrangersAreIgnored, FuzzAnswer]}
+    read:
+      - file: apiservice/locate/locate.go
+        names: [answer, Locator, Locator.Locate]
+        why: {en: "the replies, and what the caller does with your result", zh: 收到的回答，以及调用者怎样使用你的结果}
+      - file: common/rabbitmq/rabbitmq.go
+        names: [Message]
+        why: {en: a message from the broker, zh: 消息队列送来的消息}
     hints:
       - en: The search ends when one live data service says yes, when all have said no, or when ctx is done. Only the first two results are certain.
         zh: 有三种结局：一个存活的数据服务说有；全部说没有；ctx 结束。只有前两种是确定的。
       - en: Keep a set of the live services that are still silent. An answer from an address that is not in it comes from a stranger.
         zh: 用一个集合记录还没有回答的存活服务。地址不在集合里的回答来自陌生人，要忽略。
+    test: {apiservice/locate: [TestAnswersOfStrangersAreIgnored, TestSilenceIsNotNo, FuzzAnswer]}
+    wrong:
+      - name: strangers are believed
+        replace: ["a.Found && silent[a.Address]", "a.Found"]
+      - name: silence counts as no
+        replace: ['return "", false', 'return "", true']
+      - name: the first no ends the search
+        replace: ["delete(silent, a.Address)", 'return "", true']
+
   - title: {en: to the right data service, zh: 交给正确的数据服务}
+    minutes: 15
     write: {apiservice/objects: [handler.targets, handler.find]}
-    test: {.: [TestChapter/shared/PutThenGet, TestChapter/shared/OverwriteGoesToHolder, TestChapter/shared/UnknownObject]}
+    read:
+      - file: apiservice/objects/holder.go
+        names: [handler.holder]
+        why: {en: the search for an object, zh: 查找对象}
+      - file: apiservice/objects/handler.go
+        names: [handler, nameOf]
+        why: {en: "what a handler has, and the name in a request", zh: handler 有什么，请求里的名字怎么取}
+      - file: apiservice/heartbeat/heartbeat.go
+        names: [Monitor.Choose]
+        why: {en: data services for a new object, zh: 给新对象挑选数据服务}
     hints:
-      - en: A PUT goes to the data service that has the name already. Otherwise the old body stays there, and a later GET may find it.
-        zh: 名字已经存在时，PUT 要交给持有它的数据服务。否则旧内容还留在那里，以后的 GET 可能读到它。
+      - en: targets returns the data services that may get a PUT. If one has the name already, it is the only target. Otherwise the old body stays there, and a later GET may find it. For a new name, Choose at least one.
+        zh: targets 返回可以接收 PUT 的数据服务。名字已经存在时，只能交给持有它的那一个，否则旧内容还留在那里，以后的 GET 可能读到它。新名字用 Choose 挑选，至少一个。
       - en: If h.holder returns no address there are two cases. If it is sure, the object does not exist (404); if not, a silent data service may have it (503, httpd.Unavailable).
         zh: h.holder 没有返回地址时有两种情况：确定的话，对象不存在（404）；不确定的话，没有回答的数据服务可能有它（503，httpd.Unavailable）。
+    test:
+      .: [TestChapter/shared/PutThenGet, TestChapter/shared/OverwriteGoesToHolder, TestChapter/shared/UnknownObject]
+      apiservice/objects: [TestSilentHolder]
+    wrong:
+      - name: an overwrite goes anywhere
+        replace: ["return []string{holder}, nil", "return h.dataServices.Choose(size, 1)"]
+      - name: silence gives a 404
+        replace: ['address == "" && !sure', '!sure && address != ""']

@@ -3,38 +3,117 @@ title:
   zh: 名字和版本存进 Elasticsearch，内容以散列值命名
 labs:
   - title: {en: the newest version, zh: 最新版本}
+    minutes: 15
     write: {es: [Client.Latest]}
-    test: {es: [TestLatestOfManyNewVersions]}
+    read:
+      - file: es/documents.go
+        names: [Client.search, Client.Version]
+        why: {en: two ways to read a version, zh: 读取版本的两种办法}
+      - file: es/metadata.go
+        names: [Metadata]
+        why: {en: a version, zh: 一个版本}
     hints:
       - en: A search misses what was written in the last second. A read by ID (Version) does not, but it needs the number.
         zh: 搜索看不到最近一秒写入的文档。按 ID 读取（Version）看得到，但是要先知道版本号。
       - en: Start from the version that search returns and read later ones until the next one is ErrNotFound. One by one is correct, and slow if there are thousands.
         zh: 从 search 返回的版本开始，往后读，直到下一个版本是 ErrNotFound。一个一个读是对的，但是有几千个新版本时会很慢。
-      - en: Double the step while versions exist, and halve it when one is missing. When even the very next version is missing, you have the newest.
-        zh: 版本存在时步长加倍，不存在时减半。连紧接着的那个版本都不存在时，手里的就是最新版本。
+      - en: Double the step while versions exist, and halve it when one is missing. When even the very next version is missing, you have the newest. If that is version 0, return ErrNotFound.
+        zh: 版本存在时步长加倍，不存在时减半。连紧接着的那个版本都不存在时，手里的就是最新版本。如果它的版本号是 0，就返回 ErrNotFound。
+    test: {es: [TestLatestOfManyNewVersions]}
+    wrong:
+      - name: the search is believed
+        replace: ["step := int64(1)", "step := int64(0)"]
+      - name: the first missing version ends it
+        replace: ["step /= 2", "step = 0"]
+      - name: version 0 exists
+        replace: ["return newest, ErrNotFound", "return newest, nil"]
+
   - title: {en: the next version number, zh: 下一个版本号}
+    minutes: 10
     write: {es: [Client.Add]}
-    test: {es: [TestAddAndRead, TestConcurrentWriters]}
+    read:
+      - file: es/documents.go
+        names: [Client.Create]
+        why: {en: what only one writer can do, zh: 只有一个写入方能做成的事}
+      - file: es/client.go
+        names: [WithAddTimeout]
+        why: {en: when to give up, zh: 什么时候放弃}
     hints:
       - en: Latest + 1 is only a guess. Another API service may take that number before you do.
         zh: Latest 加一只是猜测，别的接口服务可能抢先用掉这个版本号。
-      - en: Create fails with ErrExists if the version exists already, so you need no lock. Try the next number.
-        zh: 版本已经存在时，Create 返回 ErrExists，所以不需要锁，换下一个版本号再试就行。
-  - title: {en: content first, zh: 先存内容}
-    write: {apiservice/objects: [handler.put, handler.find]}
-    test: {.: [TestChapter/shared/PutThenGet, TestChapter/shared/Overwrite, TestChapter/shared/BadVersions]}
+      - en: Create fails with ErrExists if the version exists already, so you need no lock. Try the next number. For a new object, Latest returns ErrNotFound.
+        zh: 版本已经存在时，Create 返回 ErrExists，所以不需要锁，换下一个版本号再试就行。对象还不存在时，Latest 返回 ErrNotFound。
+    test: {es: [TestAddAndRead, TestConcurrentWriters]}
+    wrong:
+      - name: the loser gives up
+        replace: ["!errors.Is(err, ErrExists)", "true"]
+      - name: the loser takes it for a success
+        replace:
+          - "err = c.Create(ctx, m)"
+          - "if err = c.Create(ctx, m); errors.Is(err, ErrExists) { return m.Version, nil }"
+      - name: a new object is an error
+        replace: ["err != nil && !errors.Is(err, ErrNotFound)", "err != nil"]
+
+  - title: {en: the blob first, zh: 先存内容}
+    minutes: 15
+    write: {apiservice/objects: [handler.put]}
+    read:
+      - file: apiservice/objects/put.go
+        names: [announced, handler.ask, handler.store]
+        why: {en: the steps that store a blob, zh: 保存内容的几个步骤}
+      - file: apiservice/objects/condition.go
+        names: [condition, conditionOf, handler.add, handler.check]
+        why: {en: "how a version is added, with or without a condition", zh: 怎样添加版本，带条件或者不带}
     hints:
-      - en: Add the version when its content is stored, not before. Then no reader finds a name without content.
+      - en: Add the version after its blob is stored, not before. Then no reader finds a name without bytes.
         zh: 内容存好以后再添加版本，不能反过来。这样就不会有只有名字、没有内容的对象。
-      - en: "put: announced says what the client wants, ask finds a data service that has the content, store sends it there, versions.Add names it. Return the number in the header X-Object-Version."
-        zh: put 的步骤：announced 读出客户端的要求，ask 找到已有这份内容的数据服务，store 把内容发过去，versions.Add 给它名字。版本号放在响应头 X-Object-Version 里。
-      - en: "find: versionOf returns the version that the client asks for, 0 for the newest. A version without a hash marks the object as deleted."
-        zh: find：versionOf 返回客户端要的版本，0 表示最新版本。没有散列值的版本表示对象已删除。
+      - en: announced says what the client wants, ask finds a data service that has the blob, store sends it there, add gives it a name. Return the number in the header X-Object-Version.
+        zh: announced 读出客户端的要求，ask 找到已有这份内容的数据服务，store 把内容发过去，add 给它名字。版本号放在响应头 X-Object-Version 里。
+      - en: A request may have a condition (conditionOf). Call check before you store anything, so that the client need not send its body in vain. add needs the condition too, because the object may change meanwhile.
+        zh: 请求可能带有条件（conditionOf）。保存之前先调用 check，免得客户端白传一遍。add 也需要这个条件，因为对象在此期间可能变了。
+    test:
+      .:
+        - TestChapter/shared/PutThenGet
+        - TestChapter/shared/Overwrite
+        - TestChapter/shared/BodyCutShort
+        - TestChapter/shared/ConditionBeforeBody
+        - TestChapter/shared/ConditionAfterBody
+        - TestChapter/shared/ConcurrentVersions
+    wrong:
+      - name: the version comes first
+        replace:
+          - "h.store(w, r, blob, address)"
+          - "error(nil)"
+          - "10))\n\treturn nil"
+          - "10))\n\treturn h.store(w, r, blob, address)"
+      - name: the condition is checked only before the body
+        replace: ["m, conditionOf(r.Header))", "m, nil)"]
+
   - title: {en: a deletion is a version, zh: 删除也是一个版本}
+    minutes: 10
     write: {apiservice/objects: [handler.delete]}
-    test: {.: [TestChapter/shared/DeleteObject, TestChapter/shared/OldVersions]}
+    read:
+      - file: apiservice/objects/condition.go
+        names: [condition, handler.add, precondition]
+        why: {en: how a version is added under a condition, zh: 怎样按条件添加版本}
+      - file: apiservice/objects/version.go
+        names: [noVersion]
+        why: {en: a request that must be refused, zh: 必须拒绝的请求}
+      - file: common/names/names.go
+        names: [FromPath]
+        why: {en: the name in a request, zh: 请求里的名字}
     hints:
       - en: Nothing is removed. Add a version that has only the name.
         zh: 什么也不删除，只添加一个只有名字的版本。
-      - en: If the object does not exist, or is deleted already, return es.ErrNotFound. Otherwise respond with 204 and no body.
-        zh: 对象不存在或者已经删除时，返回 es.ErrNotFound。成功时返回 204，没有响应体。
+      - en: "Pass h.add a condition. It checks precondition, and returns es.ErrNotFound if the newest version has no hash: the object does not exist, or is deleted already. After a success respond with 204."
+        zh: 给 h.add 传一个条件：先检查 precondition；最新版本没有散列值，说明对象不存在或者已经删除，就返回 es.ErrNotFound。成功时返回 204。
+      - en: DELETE ?version=1 looks as if it removed one version, but would delete the object. noVersion refuses it.
+        zh: DELETE ?version=1 看起来只删一个版本，实际上会删掉整个对象。用 noVersion 拒绝它。
+    test: {.: [TestChapter/shared/DeleteObject, TestChapter/shared/OldVersions, TestChapter/shared/BadQueries]}
+    wrong:
+      - name: a deleted object can be deleted again
+        replace: ['newest.Hash == ""', "newest.Version == 0"]
+      - name: a version in the query is ignored
+        replace: ["noVersion(r)", "error(nil)"]
+      - name: the status is 200
+        replace: ["w.WriteHeader(http.StatusNoContent)", ""]

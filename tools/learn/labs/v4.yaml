@@ -1,50 +1,156 @@
 title:
   en: Verify before storing, and store equal content once
   zh: 先校验再保存，相同内容只存一份
+common: hash
 labs:
   - title: {en: hold back the last bytes, zh: 扣住最后几个字节}
-    write: {common/hash: [Reader.Read]}
-    test: {common/hash: [TestReader, TestReaderHoldsBackTheLastBytesOfWrongContent, TestReaderOfWrongLength, TestReaderErr]}
+    minutes: 15
+    write: {hash: [Reader.Read]}
+    read:
+      - file: hash/reader.go
+        names: [Reader, NewReader, Reader.check, Check, Reader.Err]
+        why: {en: "the state of a reader, and the check at the end", zh: 读取器的状态，以及最后的核对}
     hints:
       - en: Pass on what r.from returns and add it to r.sum. Only the Read that returns the last byte is special.
         zh: 把 r.from 读到的字节传下去，同时加进 r.sum。只有返回最后一个字节的那次 Read 不一样。
-      - en: When r.left reaches 0, call check before you return anything. If the hash is wrong, return 0 bytes and the error; whoever expects all bytes then notices that some are missing.
+      - en: When r.left reaches 0, call check before you return anything. If the hash is wrong, return 0 bytes and the error. A caller that expects all bytes then notices that some are missing.
         zh: r.left 变成 0 时，先调用 check 再返回。散列值不对就返回 0 个字节和错误，等着收全部字节的一方就会发现少了。
       - en: Never read beyond r.left bytes. A body that ends earlier is io.ErrUnexpectedEOF. Keep the error in r.err and return it from then on.
         zh: 最多读 r.left 个字节。提前结束是 io.ErrUnexpectedEOF。把错误记在 r.err 里，以后每次都返回它。
+    test: {hash: [TestReader, TestReaderHoldsBackTheLastBytesOfWrongContent, TestReaderOfWrongLength, TestReaderErr]}
+    wrong:
+      - name: the last bytes come with the error
+        replace: ["return 0, r.err\n\t}\n\treturn n", "return n, r.err\n\t}\n\treturn n"]
+      - name: an early end counts as the end
+        replace: ['fmt.Errorf("%d bytes are missing: %w", r.left, io.ErrUnexpectedEOF)', "err"]
+      - name: empty content is not checked
+        replace: ["r.err = r.check()\n\t\treturn", "r.err = io.EOF\n\t\treturn"]
+      - name: it reads beyond the size
+        replace: ["p[:min(int64(len(p)), r.left)]", "p"]
+
   - title: {en: where equal content meets, zh: 相同内容在哪里相遇}
+    minutes: 5
     write: {apiservice/placement: [Order]}
+    read:
+      - file: apiservice/placement/placement.go
+        names: [weight]
+        why: {en: a number for each pair of blob and data service, zh: 每一对内容和数据服务都有一个权重}
+      - file: apiservice/objects/put.go
+        names: [handler.begin]
+        why: {en: what the order is for, zh: 这个顺序用来做什么}
+    hints:
+      - en: hash(blob) mod n does not work. When a data service comes or goes, almost every blob would belong elsewhere.
+        zh: hash(blob) mod n 不行：多一个或少一个数据服务，几乎所有内容都会换位置。
+      - en: The weight of an address depends only on the blob and on that address. Sort a copy of the addresses by it, the highest first (bytes.Compare).
+        zh: 一个地址的权重只取决于内容和这个地址。把地址复制一份，按权重从高到低排序（bytes.Compare）。
     test: {apiservice/placement: [TestOrderDoesNotDependOnTheListsOrder, TestOrderOfTheOthersStays, TestContentSpreads]}
-    hints:
-      - en: hash(content) mod n does not work. When a data service comes or goes, almost all content would belong elsewhere.
-        zh: hash(content) mod n 不行：多一个或少一个数据服务，几乎所有内容都会换位置。
-      - en: Give each address a weight that depends only on the content and on that address, and sort by it.
-        zh: 给每个地址算一个权重，只取决于内容和这个地址，然后按权重排序。
+    wrong:
+      - name: hash mod n
+        replace:
+          - "return slices.SortedFunc("
+          - "sorted := slices.Sorted(slices.Values(addresses))\nfirst := int(weight(blob, \"\")[0]) % len(sorted)\nreturn slices.Concat(sorted[first:], sorted[:first])\nreturn slices.SortedFunc("
+      - name: the weight does not depend on the blob
+        replace: ["weight(blob, b), weight(blob, a)", 'weight("", b), weight("", a)']
+      - name: the caller's slice is sorted
+        replace:
+          - "return slices.SortedFunc(slices.Values(addresses), "
+          - "slices.SortFunc(addresses, "
+          - "\t})"
+          - "\t})\n\treturn addresses"
+
   - title: {en: store it once, zh: 只存一份}
+    minutes: 20
     write: {dataservice/store: [Store.Commit, Store.verify]}
+    read:
+      - file: dataservice/store/store.go
+        names: [Store, Store.Has, Store.add, Store.lock]
+        why: {en: the index and the locks, zh: 索引和锁}
+      - file: common/files/files.go
+        names: [Temp.Commit, Temp.Drop, Dir.Open]
+        why: {en: what chapter 1 can do with a file, zh: 第 1 章对文件的操作}
+      - file: common/files/quarantine.go
+        names: [Temp.Replace]
+        why: {en: a commit that quarantines the old file, zh: 提交新文件，同时隔离旧文件}
+    hints:
+      - en: A file's name is the hash of its content, and hash.ParseHex parses it. So verify opens the file (s.dir.Open) and reads it to the end through the Reader of lab 1.
+        zh: 文件名就是内容的散列值，用 hash.ParseHex 解析。所以 verify 只要打开文件（s.dir.Open），通过实验 1 的 Reader 读到结尾。
+      - en: If the store has the blob and it is intact, Drop the new file. If it is damaged, use Replace. If there is none, Commit. Then add the name to the index.
+        zh: 已经有完好的内容就用 Drop 丢弃新文件。已有的坏了就用 Replace；没有就用 Commit。最后把名字加进索引。
+      - en: Two uploads of the same blob may end at the same moment. With defer s.lock(name)() one waits for the other.
+        zh: 同一内容的两个上传可能同时结束。用 defer s.lock(name)() 让其中一个等另一个。
     test: {dataservice/store: [TestIntactContentStays, TestDamagedContentIsReplaced]}
-    hints:
-      - en: A file's name is the hash of its content. So verify needs no more than the name, the file, and the Reader of lab 1.
-        zh: 文件名就是内容的散列值，所以 verify 只需要名字、文件和实验 1 的 Reader。
-      - en: If the store has the content and it is intact, Drop the new file. If it is damaged, use Replace, which quarantines the old file. If there is none, Commit. Then add the name to the index.
-        zh: 已经有完好的内容就用 Drop 丢弃新文件。已有的坏了就用 Replace，它会隔离旧文件；没有就用 Commit。最后把名字加进索引。
-      - en: Two uploads of the same content may end at the same moment. s.lock makes one wait for the other.
-        zh: 同一内容的两个上传可能同时结束。s.lock 让其中一个等另一个。
+    wrong:
+      - name: a file that exists counts as intact
+        replace: ["s.verify(name)", "error(nil)"]
+      - name: verify does not compare the hash
+        replace: ["want, err :=", "_, err :=", "hash.NewReader(f, want, size)", "io.LimitReader(f, size)"]
+      - name: the corrupt file is not quarantined
+        replace: ["commit = t.Replace", ""]
+      - name: the index is not updated
+        replace: ["s.add(name)", ""]
+
   - title: {en: two phases, zh: 两个阶段}
+    minutes: 15
     write: {dataservice/temp: [Uploads.patch, Uploads.commit]}
-    test: {.: [TestChapter/shared/UploadInTwoPhases]}
+    read:
+      - file: dataservice/temp/temp.go
+        names: [package, lifetime, Uploads, upload, Uploads.put]
+        why: {en: "the protocol, and the state of an upload", zh: 协议，以及一次上传的状态}
+      - file: dataservice/temp/handler.go
+        names: [Uploads.taken, Uploads.delete]
+        why: {en: a handler to learn from, zh: 一个可以参考的处理函数}
+      - file: common/httpd/body.go
+        names: [NewBody, NewBodyWithin]
+        why: {en: two timeouts for a body, zh: 请求体的两种超时}
     hints:
-      - en: taken removes the upload from the list, so no other request can use it. After patch, put it back; after commit it is over.
-        zh: taken 把上传从列表里取出来，别的请求就用不了它。patch 之后用 put 放回去；commit 之后就结束了。
-      - en: Compare the bytes received (u.written) with those announced (u.size). patch checks for too many, commit for any difference. After any error, Drop the file.
-        zh: 比较收到的字节数（u.written）和声明的字节数（u.size）：patch 检查是否太多，commit 检查是否相等。出了任何错都要用 Drop 丢弃文件。
-  - title: {en: verify, then commit, zh: 先校验，再提交}
+      - en: taken removes the upload from the list, so no other request can use it. patch appends the body (u.file.Append) and puts the upload back. commit hands the file to us.store.Commit.
+        zh: taken 把上传从列表里取出来，别的请求就用不了它。patch 追加内容（u.file.Append），再用 put 放回去。commit 把文件交给 us.store.Commit。
+      - en: Compare the bytes received (u.written) with those announced (u.size). patch checks for too many, commit for any difference. That is a 400 (httpd.Errorf). After such an error, or if the body breaks off, Drop the file.
+        zh: 比较收到的字节数（u.written）和声明的字节数（u.size）：patch 检查是否太多，commit 检查是否相等，不对就返回 400（httpd.Errorf）。出了这种错，或者请求体中断，都要用 Drop 丢弃文件。
+      - en: The API service passes bytes on as its own client sends them, so it may pause for a long time. Wait as long as an unused upload lives.
+        zh: 接口服务收到客户端的数据才转发，中间可能停很久。闲置的上传能保留多久，就等多久。
+    test:
+      .: [TestChapter/shared/UploadInTwoPhases]
+      dataservice/temp: [TestPatchWaitsLong]
+    wrong:
+      - name: a timeout of 15 seconds
+        replace: ["httpd.NewBodyWithin(w, r, lifetime)", "httpd.NewBody(w, r)"]
+      - name: an incomplete upload is committed
+        replace: ["u.written != u.size", "u.written > u.size"]
+      - name: only the last PATCH counts
+        replace: ["u.written += n", "u.written = n"]
+
+  - title: {en: "verify, then commit", zh: 先校验，再提交}
+    minutes: 20
     write: {apiservice/objects: [handler.store, send]}
-    test: {.: [TestChapter/shared/WrongBody, TestChapter/shared/StoredContentMustBeSentAgain, TestChapter/shared/EqualContentIsStoredOnce]}
+    read:
+      - file: apiservice/objects/put.go
+        names: [handler.put, handler.begin]
+        why: {en: "who calls store, and how an upload begins", zh: 谁调用 store，上传怎样开始}
+      - file: apiservice/objectstream/upload.go
+        names: [Upload.Send, Upload.Commit, Upload.Drop]
+        why: {en: "the two phases, seen from the API service", zh: 从接口服务看这两个阶段}
+      - file: apiservice/objectstream/objectstream.go
+        names: [Client.Check]
+        why: {en: a data service verifies its file, zh: 让数据服务核对它的文件}
     hints:
-      - en: The Reader of lab 1 does the checking. Send through it, and Commit only if Send had no error; otherwise Drop.
-        zh: 校验交给实验 1 的 Reader：通过它发送，Send 没有错误才 Commit，否则 Drop。
-      - en: If a data service has the content already (Check), nothing needs to be sent. Read the body to its end anyway. A client that knows only the hash must not get the object.
-        zh: 数据服务已经有这份内容时（Check），什么也不用发。但是仍然要把请求体读完并校验，否则只知道散列值的人也能得到别人的内容。
+      - en: "The Reader of lab 1 does the checking: wrap httpd.NewBody in it. send calls Send, and Commit only if Send had no error; otherwise Drop."
+        zh: 校验交给实验 1 的 Reader：用它包住 httpd.NewBody。send 先调用 Send，没有错误才 Commit，否则 Drop。
+      - en: 'address is a data service that has the blob, or "". Its file may be corrupt, so ask it: h.streams.Check, with blob.Hex() as the name. If the file is intact, send nothing, but read the body to its end anyway. A client that knows only the hash must not get the object.'
+        zh: address 是已有这份内容的数据服务，没有就是 ""。它的文件可能坏了，所以要先问一下：h.streams.Check，名字是 blob.Hex()。文件完好就什么也不用发，但是仍然要把请求体读完，否则只知道散列值的人也能得到别人的内容。
       - en: body.Err tells whether it was the client's fault. Return that error first.
         zh: body.Err 说明是不是客户端的错。是的话，先返回它。
+    test:
+      .:
+        - TestChapter/shared/WrongBody
+        - TestChapter/shared/WrongBodyOfStoredContent
+        - TestChapter/shared/StoredContentMustBeSentAgain
+        - TestChapter/shared/EqualContentIsStoredOnce
+        - TestChapter/shared/PutRepairsCorruptFile
+    wrong:
+      - name: a copy that exists is never checked
+        replace: [" && h.streams.Check(r.Context(), address, blob.Hex(), r.ContentLength) == nil", ""]
+      - name: the body of a stored blob is not verified
+        replace: ["io.Copy(io.Discard, body)", "io.Copy(io.Discard, r.Body)"]
+      - name: the client's fault is reported as the data service's
+        replace: ["return body.Err()", "return err"]

@@ -3,72 +3,213 @@ title:
   zh: 六个分片，任意四个就够
 labs:
   - title: {en: encode, zh: 编码}
+    minutes: 15
     write: {rs: [Coder.Encode]}
-    test: {rs: [TestFilesAreAsTheDocSays]}
+    read:
+      - file: rs/doc.go
+        names: [package]
+        why: {en: "stripes, blocks, padding and checksums", zh: 条带、块、填充和校验和}
+      - file: rs/stripe.go
+        names: [Stripe, Stripe.Reset, Stripe.Data, Stripe.Stored]
+        why: {en: a stripe in memory, zh: 内存里的条带}
+      - file: rs/object.go
+        names: [Object.sum]
+        why: {en: the checksum of a block, zh: 一个块的校验和}
     hints:
-      - en: The library computes the parity. c.code.Encode takes the six blocks, of which four are filled.
-        zh: 校验块由库来计算：c.code.Encode 接收六个块，其中四个已经填好。
-      - en: The last stripe may not fill its blocks. Its memory was used before, so set the bytes after Data to zero first.
-        zh: 最后一个条带可能填不满。这块内存以前用过，所以先把 Data 后面的字节清零。
+      - en: The library computes the parity. c.code.Encode takes all six blocks as a slice. The first four are filled, because they share their memory with Data.
+        zh: 校验块由库来计算：c.code.Encode 接收六个块组成的切片。前四个已经填好了，因为它们和 Data 共用内存。
+      - en: The last stripe may not fill its four data blocks. Its memory was used before, so first set the bytes between the end of Data and the end of block 3 to zero.
+        zh: 最后一个条带可能填不满四个数据块。这块内存以前用过，所以先把从 Data 末尾到第 3 块末尾的字节清零。
       - en: s.object.sum computes the checksum of a block. Write it to s.sums, big-endian, for all six.
         zh: s.object.sum 计算一个块的校验和。六个块的校验和都以大端序写进 s.sums。
+    test: {rs: [TestFilesAreAsTheDocSays]}
+    wrong:
+      - name: the padding is not cleared
+        replace: ["clear(s.memory[len(s.Data()) : DataShards*len(s.blocks[0])])", ""]
+      - name: parity blocks get no checksum
+        replace: ["range s.blocks", "range s.blocks[:DataShards]"]
+      - name: little-endian
+        replace: ["BigEndian", "LittleEndian"]
+
   - title: {en: reconstruct, zh: 重建}
+    minutes: 15
     write: {rs: [Coder.ReconstructData, Stripe.Verify]}
-    test: {rs: [TestEverySetOfLostShards, TestThreeCorruptShards, TestBlockInTheWrongPlace]}
+    read:
+      - file: rs/stripe.go
+        names: [Stripe, Stripe.Reset, Stripe.Data, Stripe.Stored]
+        why: {en: a stripe in memory, zh: 内存里的条带}
+      - file: rs/coder.go
+        names: [ErrTooFewShards, Coder]
+        why: {en: "the library, and the error to return", zh: 纠删码库，以及要返回的错误}
     hints:
-      - en: Reed-Solomon cannot tell which blocks are wrong. Verify can, with the checksum, and notes it in s.intact.
-        zh: Reed-Solomon 不知道哪些块是错的。Verify 用校验和判断，并记在 s.intact 里。
-      - en: For the library, a block of length 0 is missing. Keep its memory (blocks[i][:0]), so that the result is written there.
-        zh: 长度为 0 的块在库看来就是缺失的。保留它的内存（blocks[i][:0]），结果就会写到原来的位置。
+      - en: "Reed-Solomon cannot tell which blocks are wrong. Verify can: it compares the checksum, as you wrote it in lab 1, and notes the result in s.intact."
+        zh: Reed-Solomon 不知道哪些块是错的。Verify 知道：它核对你在实验 1 里写下的校验和，并把结果记在 s.intact 里。
+      - en: c.code.ReconstructData fills in the blocks of length 0. Keep their memory (block[:0]), so that the result is written into Data. Work on a copy of the array s.blocks.
+        zh: c.code.ReconstructData 会补上长度为 0 的块。保留它们的内存（block[:0]），结果就会写进 Data。要在数组 s.blocks 的副本上操作。
       - en: With fewer than four intact blocks, return an error that wraps ErrTooFewShards.
         zh: 完好的块不足四个时，返回包装了 ErrTooFewShards 的错误。
+    test: {rs: [TestEverySetOfLostShards, TestThreeCorruptShards, TestBlockInTheWrongPlace]}
+    wrong:
+      - name: missing blocks lose their memory
+        replace: ["blocks[i][:0]", "nil"]
+      - name: a corrupt block counts as intact
+        replace:
+          - 'return fmt.Errorf("%w: shard %d, stripe %d"'
+          - 's.intact[i] = true; return fmt.Errorf("%w: shard %d, stripe %d"'
+      - name: three blocks are left to the library
+        replace: ["intact < DataShards", "intact == 0"]
+
   - title: {en: a place for each shard, zh: 每个分片的位置}
+    minutes: 20
     write: {apiservice/placement: [Places.Apart, Places.Spread]}
-    test: {apiservice/placement: [TestOneShardAService, TestConcurrentSpreadsAgree, TestApart, TestSurplusCopiesSpread]}
+    read:
+      - file: apiservice/placement/places.go
+        names: [Places, Places.Held, Places.least]
+        why: {en: where the six shards are, zh: 六个分片在哪里}
+      - file: apiservice/placement/placement.go
+        names: [Order]
+        why: {en: "the order of chapter 4, which the caller passes", zh: 调用者传入的顺序，来自第 4 章}
     hints:
-      - en: Apart goes through the data services in order. A service without a shard gets a missing one. If none is missing, it gets one of two shards that share a service.
-        zh: Apart 按顺序看每个数据服务：还没有分片的，先给它一个缺失的分片；没有缺失的，就给它一个和别人挤在一起的分片。
-      - en: With fewer than six data services some must take two shards. Spread gives each remaining shard to the one that holds the fewest (least).
-        zh: 数据服务不足六个时，有的要放两个分片。Spread 把剩下的分片交给持有最少的那个（least）。
-      - en: If several hold equally few, start the search for shard i at position i of the order. Then two API services that do this at the same time choose the same places.
-        zh: 一样少时，分片 i 从顺序中的第 i 个开始找。这样两个接口服务同时计算，结果也一样。
-  - title: {en: the write quorum, zh: 写入的法定数}
+      - en: Apart goes through the data services in order. A service without a shard gets the first missing one. If none is missing, it gets the first shard that shares a service with another.
+        zh: Apart 按顺序看每个数据服务：还没有分片的，先给它第一个缺失的分片；没有缺失的，就给它第一个和别的分片挤在一起的分片。
+      - en: With fewer than six data services some must take two shards. Spread calls Apart, and gives each remaining shard to the service that holds the fewest (least).
+        zh: 数据服务不足六个时，有的要放两个分片。Spread 先调用 Apart，再把剩下的分片逐个交给持有最少的那个（least）。
+      - en: For shard i, pass least the order rotated by i modulo its length. Then two API services that do this at the same time choose the same places.
+        zh: 处理分片 i 时，把顺序轮转 i 位（对长度取余）再传给 least。这样两个接口服务同时计算，结果也一样。
+    test: {apiservice/placement: [TestOneShardAService, TestConcurrentSpreadsAgree, TestApart]}
+    wrong:
+      - name: a data service gets a second shard
+        replace: ["p.Held(address) > 0", "p.Held(address) > 1"]
+      - name: shards that share a data service stay
+        replace: ["p.Held(holder) > 1", "false"]
+      - name: every search starts at the beginning
+        replace: ["shard % len(order)", "0"]
+
+  - title: {en: the write quorum, zh: 写入的法定人数}
+    minutes: 10
     write: {apiservice/erasure: [shardWriters.check]}
-    test: {apiservice/erasure: [TestQuorum]}
+    read:
+      - file: apiservice/erasure/write.go
+        names: [WriteQuorum, shardWriters, shardWriters.results]
+        why: {en: which shards are left, zh: 还剩哪些分片}
+      - file: apiservice/placement/places.go
+        names: [Places.Known, Places.Holders]
+        why: {en: how to count shards and data services, zh: 怎样数分片和数据服务}
+      - file: common/peer/peer.go
+        names: [Refusal, IsFull]
+        why: {en: whether all disks are full, zh: 磁盘是不是都满了}
     hints:
       - en: Count the shards of writers without an error, and the data services that they are on. Places has methods for both.
         zh: 数一数没有出错的分片，以及它们在几个数据服务上。Places 有现成的方法。
-      - en: Five shards on three data services are not enough, because losing one service may cost two or three shards. The number of services may be at most one smaller than the number of shards.
-        zh: 五个分片放在三个数据服务上是不够的：坏掉一个服务，可能一下丢两三个分片。服务数最多只能比分片数少一。
+      - en: Five shards on three data services are not enough, because losing one service may cost two or three shards. So there must be s.quorum shards, on one data service fewer at least.
+        zh: 五个分片放在三个数据服务上是不够的：坏掉一个服务，可能一下丢两三个分片。所以分片至少要有 s.quorum 个，数据服务最多只能比它少一个。
+      - en: If peer.Refusal of the errors is full, return it. Otherwise return httpd.Unavailable, with a message that says how many shards there are.
+        zh: 把错误交给 peer.Refusal，结果是磁盘已满就返回它。否则返回 httpd.Unavailable，并在消息里写明有几个分片。
+    test: {apiservice/erasure: [TestQuorum]}
+    wrong:
+      - name: data services are not counted
+        replace: [" && stored.Holders() >= s.quorum-1", ""]
+      - name: four shards are enough
+        replace: ["stored.Known() >= s.quorum", "stored.Known() >= rs.DataShards"]
+      - name: full disks ask for a retry
+        replace: ["peer.IsFull(refused)", "false"]
+
   - title: {en: read with two shards missing, zh: 缺两个分片也能读}
-    write: {apiservice/erasure: [Reader.load, Reader.untried]}
-    test: {apiservice/erasure: [TestReadWithoutAnyTwoShards, TestLastStripeOfWrongContentIsHeldBack, TestLateShardsComeLast]}
+    minutes: 30
+    write: {apiservice/erasure: [Reader.untried, Reader.loadFromHeld, Reader.load]}
+    read:
+      - file: apiservice/erasure/read.go
+        names: [Reader, source, Reader.add, Reader.Read, Reader.readBlocks]
+        why: {en: "the state of a reader, who calls load, and how blocks are read", zh: 读取器的状态，谁调用 load，块怎样读取}
+      - file: common/hash/reader.go
+        names: [Check]
+        why: {en: the hash of the whole object, zh: 核对整个对象的散列值}
     hints:
-      - en: Reset the stripe, then read blocks until four are intact. readBlocks reads several at a time and returns how many of them are intact.
-        zh: 先 Reset 条带，然后读块，直到有四个完好的。readBlocks 一次读几个，返回其中完好的个数。
-      - en: Read as many shards as you still need, and none of them twice in a stripe. Data shards come first, because they need no decoding. Late shards come last.
-        zh: 还缺几个就读几个，同一个条带里不要重复读同一个分片。先读数据分片，这样不用计算；慢的放在最后。
-      - en: Add each stripe to r.sum. Before you hand out the last one, compare the hash of the whole object, as in chapter 4.
-        zh: 每个条带都加进 r.sum。交出最后一个条带之前，先核对整个对象的散列值，和第 4 章一样。
+      - en: untried returns sources that have an address and were not tried. Data shards come first, because they need no decoding, so go by their numbers. Late ones come after all others.
+        zh: untried 返回有地址、还没有试过的分片。数据分片不用计算，排在前面，所以按编号来就行。慢的排在所有其他分片之后。
+      - en: loadFromHeld resets the stripe to r.next, and forgets what was tried. It reads as many untried blocks as it still needs, until four are intact or none is left. Then r.codec.coder.ReconstructData decodes them, or says that there are too few.
+        zh: loadFromHeld 先把条带 Reset 到 r.next，并清除 tried。还缺几个就读几个，直到有四个完好的，或者没有可试的了。然后交给 r.codec.coder.ReconstructData，块不够时它会报错。
+      - en: Add the stripe's Data to r.sum, count r.next up, and set r.rest. But before you hand out the last stripe, compare r.sum with r.object.Hash(), as in chapter 4. If it is wrong, set r.damaged too.
+        zh: 把条带的 Data 加进 r.sum，r.next 加一，再设置 r.rest。不过交出最后一个条带之前，要像第 4 章那样先核对 r.sum 和 r.object.Hash()。不一致时还要设置 r.damaged。
+      - en: load calls loadFromHeld. As long as that finds too few shards, it calls r.Search, adds the result, and tries again. It stops when Search fails.
+        zh: load 调用 loadFromHeld。只要分片不够，就调用 r.Search，用 add 加入结果，再试一次，直到 Search 失败为止。
+    test:
+      apiservice/erasure:
+        - TestLateShardsComeLast
+        - TestReadWithoutAnyTwoShards
+        - TestLastStripeOfWrongContentIsHeldBack
+        - TestReaderSearchesAgain
+    wrong:
+      - name: it never searches again
+        replace: ["r.Search != nil && errors.Is(err, rs.ErrTooFewShards)", "false"]
+      - name: it searches only once
+        replace:
+          - "for r.Search != nil"
+          - "for once := true; once && r.Search != nil"
+          - "rs.ErrTooFewShards) {"
+          - "rs.ErrTooFewShards); once = false {"
+      - name: the hash is not checked
+        replace: ["hash.Check(r.sum, r.object.Hash())", "error(nil)"]
+      - name: a shard is tried only for the first stripe
+        replace: ["r.sources[i].tried = false", "_ = i"]
+      - name: late shards come first
+        replace: ["[]bool{false, true}", "[]bool{true, false}"]
+
   - title: {en: write six shards, zh: 写六个分片}
+    minutes: 30
     write: {apiservice/erasure: [Codec.Write, Codec.encode]}
-    test:
-      apiservice/erasure: [TestWriteSomeShards]
-      .: [TestChapter/shared/SixShards, TestChapter/shared/SizesAroundStripes, TestChapter/shared/WrongBody]
+    read:
+      - file: apiservice/erasure/write.go
+        names: [shardWriters, shardWriters.each, shardWriters.results, shardWriter, shardWriter.begin, shardWriter.write, shardWriter.end, shardWriter.commit]
+        why: {en: "the steps of one upload, and how to run them for all", zh: 一次上传的各个步骤，以及怎样对所有分片执行}
+      - file: rs/stripe.go
+        names: [NewStripe, Stripe.Reset, Stripe.Data, Stripe.Stored]
+        why: {en: the stripe that you reuse, zh: 重复使用的条带}
+      - file: apiservice/placement/targets.go
+        names: [NewTargets]
+        why: {en: replacements for data services that refuse, zh: 数据服务拒绝时由谁代替}
     hints:
-      - en: "encode: headers first, then stripe after stripe. Fill its Data from the body, Encode it, and write to each shard what Stored returns. Only one stripe is in memory."
-        zh: encode：先写文件头，然后逐个条带：从请求体填满 Data，调用 Encode，再把 Stored 返回的内容写给每个分片。内存里只有一个条带。
-      - en: "Write has the two phases of chapter 4, for six shards at a time: begin, encode, end, check, commit, check. The method each runs a step for all shards that have not failed."
-        zh: Write 就是第 4 章的两个阶段，只是六个分片同时进行：begin，encode，end，check，commit，check。each 对所有没有失败的分片执行一步。
-      - en: If the body was wrong, or too few shards arrived, Drop all uploads. After the first commit there is no way back.
-        zh: 内容不对，或者到达的分片太少，就用 Drop 丢弃所有上传。第一个 commit 之后就不能反悔了。
-  - title: {en: repair, zh: 即时修复}
-    write: {apiservice/erasure: [Repairer.repair]}
+      - en: "encode: write o.Header to each shard. Then, for each of o.Stripes(): Reset the stripe, fill its Data from the body, call c.coder.Encode, and write to each shard what Stored returns."
+        zh: encode：先给每个分片写 o.Header。然后对 o.Stripes() 个条带逐个处理：Reset，从请求体填满 Data，调用 c.coder.Encode，再把 Stored 返回的内容写给每个分片。
+      - en: "Write makes a shardWriter for each shard that has a place. Then come the two phases of chapter 4, for six shards at a time: begin (with c.streams), encode, end, check, commit, check. A commit can fail too."
+        zh: Write 给每个有位置的分片建一个 shardWriter。接下来就是第 4 章的两个阶段，只是六个分片同时进行：begin（用 c.streams），encode，end，check，commit，check。提交也可能失败。
+      - en: Pass the error of encode to end. If there is one, or if too few shards have arrived, drop all uploads (w.upload.Drop) and return it. After the first commit there is no way back.
+        zh: 把 encode 的错误传给 end。如果有错，或者到达的分片太少，就丢弃所有上传（w.upload.Drop）并返回错误。第一个 commit 之后就不能反悔了。
     test:
-      apiservice/erasure: [TestRepairOfOneShard]
-      .: [TestChapter/shared/TwoShardsMissing]
+      apiservice/erasure: [TestWriteEncodesTheBody, TestWriteSomeShards, TestWriteNeedsFiveCommits, TestWrongBodyIsNotCommitted]
+      .: [TestChapter/shared/SixShards, TestChapter/shared/SizesAroundStripes, TestChapter/shared/WrongBody]
+    wrong:
+      - name: failed commits are acknowledged
+        replace: ["return stored, written, s.check()", "return stored, written, nil"]
+      - name: too few shards are committed
+        replace: ["cmp.Or(err, s.check())", "err"]
+      - name: uploads are left behind
+        replace: ["w.upload.Drop(ctx)", ""]
+      - name: one Read fills a stripe
+        replace: ["io.ReadFull(body, stripe.Data())", "body.Read(stripe.Data())"]
+
+  - title: {en: repair, zh: 即时修复}
+    minutes: 10
+    write: {apiservice/erasure: [Repairer.repair]}
+    read:
+      - file: apiservice/erasure/repair.go
+        names: [Repairer, Repairer.Repair]
+        why: {en: where from and to come from, zh: from 和 to 是怎么来的}
+      - file: apiservice/erasure/read.go
+        names: [Codec.Open]
+        why: {en: a reader of shards, zh: 打开一个读取器}
     hints:
       - en: A repair is a GET whose bytes are PUT again. You have written both.
         zh: 修复就是把 GET 读到的字节再 PUT 一次。这两部分你都写好了。
-      - en: Open a reader of the shards in from and Write its bytes to the places in to. If a data service refuses, do not look for another one. A single new shard is a success.
-        zh: 用 from 里的分片打开一个 Reader，把它的字节用 Write 写到 to 的位置。有服务拒绝时不找别的服务代替；写成一个新分片就算成功。
+      - en: "Open a reader of the shards in from, and Write its bytes to the places in to. If a data service refuses, do not look for another one: the order is nil. A single shard is a success. Add the new shards to r.repaired."
+        zh: 用 from 里的分片打开一个 Reader，把它的字节用 Write 写到 to 的位置。有服务拒绝时不找别的服务代替，所以 order 是 nil。写成一个分片就算成功。把新分片的个数加到 r.repaired 上。
+    test:
+      apiservice/erasure: [TestRepairOfOneShard, TestFailedRepairCommitsNothing]
+      .: [TestChapter/shared/TwoShardsMissing]
+    wrong:
+      - name: it needs the quorum of a PUT
+        replace: ["nil, 1)", "nil, WriteQuorum)"]
+      - name: it writes where it has read
+        replace: ["reader, to,", "reader, from,"]
+      - name: an error is only logged
+        replace: ["return err", "_ = err; return nil"]

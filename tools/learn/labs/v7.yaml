@@ -3,16 +3,42 @@ title:
   zh: 先压缩每个条带，再编码
 labs:
   - title: {en: where a stripe begins, zh: 条带从哪里开始}
+    minutes: 10
     write: {rs: [Table.Offset, Table.ShardSize]}
-    test: {rs: [TestTableLeavesNoGap]}
+    read:
+      - file: rs/table.go
+        names: [entry, entry.blockLen, Table, Table.Stripes, Table.Complete]
+        why: {en: what the table knows, zh: 表里有什么}
+      - file: rs/doc.go
+        names: [package]
+        why: {en: the layout of a shard file, zh: 分片文件的格式}
     hints:
       - en: Compressed stripes have different lengths, so a stripe's place no longer follows from its number. Add up the blocks before it.
         zh: 压缩以后条带长短不一，光凭编号算不出位置，要把前面的块加起来。
-      - en: A shard file has its header, then for each stripe a block and a checksum, and at the end the table, once that is complete.
-        zh: 分片文件依次是文件头，每个条带的块和校验和，最后是完整的表。
+      - en: A shard file has its header (HeaderSize), then for each stripe a block and a checksum (ChecksumSize), and at the end the table (t.object.TableSize), once that is complete.
+        zh: 分片文件依次是文件头（HeaderSize），每个条带的块和校验和（ChecksumSize），最后是完整的表（t.object.TableSize）。
+    test: {rs: [TestTableLeavesNoGap]}
+    wrong:
+      - name: checksums take no room
+        replace: [" + ChecksumSize", ""]
+      - name: a block is as long as its stripe
+        replace: ["e.blockLen()", "e.length"]
+      - name: the table takes no room
+        replace: ["t.Complete()", "false"]
+
   - title: {en: compress, zh: 压缩}
+    minutes: 15
     write: {rs: [Coder.Encode]}
-    test: {rs: [TestFilesAreAsTheDocSays, TestEncoderIsTheSame]}
+    read:
+      - file: rs/stripe.go
+        names: [Stripe, Stripe.Reset, Stripe.divide, Stripe.pack, Stripe.Data]
+        why: {en: the two buffers of a stripe, zh: 条带的两块内存}
+      - file: rs/coder.go
+        names: [Coder, Coder.sample, Coder.Protect]
+        why: {en: the steps before and after, zh: 前后的两个步骤}
+      - file: rs/table.go
+        names: [entry, worthwhile]
+        why: {en: when compression pays, zh: 什么时候值得压缩}
     hints:
       - en: Parity of text is not text, so it hardly shrinks. Compress first, and compute the parity from the result.
         zh: 文本的校验块不是文本，几乎压不动。所以先压缩，再由结果计算校验块。
@@ -20,21 +46,62 @@ labs:
         zh: sample 判断值不值得试，worthwhile 判断结果够不够短。不够短就不压缩。
       - en: Compress into s.pack()[:0], call divide with the new length, zero the padding, and let Protect do the rest.
         zh: 压缩到 s.pack()[:0]，用新的长度调用 divide，把填充清零，剩下的交给 Protect。
+    test: {rs: [TestSmallGainIsIgnored, TestFilesAreAsTheDocSays, TestEncoderIsTheSame]}
+    wrong:
+      - name: the padding is not cleared
+        replace: ["clear(s.blocks[0][s.entry.length : DataShards*len(s.blocks[0])])", ""]
+      - name: the compressed bytes are not used
+        replace: ["s.divide(entry{length: len(packed)})", ""]
+      - name: any gain counts
+        replace: ["worthwhile(len(packed), len(s.Data()))", "len(packed) < len(s.Data())"]
+
   - title: {en: decompress, zh: 解压}
+    minutes: 10
     write: {rs: [Coder.unpack]}
-    test: {rs: [TestEverySetOfLostShards, TestBomb]}
+    read:
+      - file: rs/coder.go
+        names: [ErrForeign, Coder, Coder.Protect, Coder.ReconstructData]
+        why: {en: "who sets the checksum, and who calls unpack", zh: 校验和是谁算的，谁调用 unpack}
+      - file: rs/stripe.go
+        names: [Stripe, Stripe.encoded, Stripe.Data]
+        why: {en: "where the bytes are, and where they belong", zh: 字节在哪里，应该放到哪里}
+      - file: rs/table.go
+        names: [entry]
+        why: {en: how a stripe is encoded, zh: 条带是怎样编码的}
     hints:
-      - en: Check the stripe's checksum first. Intact blocks of two different encodings decode to garbage.
-        zh: 先核对条带的校验和。两种编码的块各自都完好，混在一起却是乱码。
-      - en: A damaged frame may claim to hold gigabytes. DecodeAll writes no more than the capacity of the slice that you pass.
-        zh: 损坏的数据可能声称解压后有几个 GB。DecodeAll 写入的字节不会超过传入切片的容量。
-      - en: If the result is too short, that is an error too. Wrap ErrForeign in both cases.
-        zh: 解压出来的字节太少也是错误。两种情况都包装 ErrForeign。
+      - en: Check the stripe's checksum first. Intact blocks of two different encodings decode to garbage. A raw stripe needs nothing more.
+        zh: 先核对条带的校验和。两种编码的块各自都完好，混在一起却是乱码。没有压缩的条带到这里就结束了。
+      - en: A damaged frame may claim to hold gigabytes. c.decompress.DecodeAll appends to the slice that you pass, and no more than its capacity.
+        zh: 损坏的数据可能声称解压后有几个 GB。c.decompress.DecodeAll 把结果追加到传入的切片上，不会超过它的容量。
+      - en: If the result is too short, that is an error too. All errors wrap ErrForeign.
+        zh: 解压出来的字节太少也是错误。所有错误都要包装 ErrForeign。
+    test: {rs: [TestEverySetOfLostShards, TestStripeHasItsChecksum, TestBomb]}
+    wrong:
+      - name: the checksum is not compared
+        replace: ["checksum(0, s.encoded()) != s.entry.sum", "false"]
+      - name: a frame may be too long
+        replace: ["s.memory[:0:want]", "s.memory[:0]"]
+      - name: a frame may be too short
+        replace: ["len(plain) < want", "len(plain) == 0"]
+
   - title: {en: never mix two encodings, zh: 不混用两种编码}
+    minutes: 15
     write: {apiservice/erasure: [Reader.chooseTable]}
-    test: {apiservice/erasure: [TestEncodingsAreNotMixed]}
+    read:
+      - file: apiservice/erasure/table.go
+        names: [ErrOtherEncoding, Reader.findTable, source.encoding, mostOf]
+        why: {en: "who calls chooseTable, and two helpers", zh: 谁调用 chooseTable，以及两个辅助函数}
+      - file: apiservice/erasure/read.go
+        names: [Reader, source, Reader.note]
+        why: {en: how a shard is given up, zh: 怎样放弃一个分片}
     hints:
       - en: Four intact shards are only enough if they have the same table. mostOf returns the most common encoding.
         zh: 四个完好的分片，表也相同才够用。mostOf 返回最多分片所用的编码。
       - en: Use the table of those shards, and give up the others with note and ErrOtherEncoding. Do not give up a late one, whose encoding is not known yet.
         zh: 采用这些分片的表，其他分片用 note 和 ErrOtherEncoding 放弃。慢的分片还不知道是什么编码，不要放弃。
+    test: {apiservice/erasure: [TestEncodingsAreNotMixed, TestOtherEncodingIsGivenUp]}
+    wrong:
+      - name: the other shards are read too
+        replace: ["r.note(s, ErrOtherEncoding)", ""]
+      - name: any table will do
+        replace: ["encodings[i] == encoding", 'encodings[i] != "" && encoding != ""']

@@ -3,16 +3,38 @@ title:
   zh: 清理没人引用的数据，在用户之前发现损坏
 labs:
   - title: {en: what is there, zh: 有哪些分片}
+    minutes: 15
     write: {dataservice/store: [Store.List]}
-    test: {dataservice/store: [TestList]}
+    read:
+      - file: common/files/files.go
+        names: [Dir.Names]
+        why: {en: the names in a directory, zh: 目录里的名字}
+      - file: dataservice/store/uses.go
+        names: [isShard]
+        why: {en: which of them are ours, zh: 其中哪些是分片}
     hints:
       - en: A directory has millions of names, in no order, and does not fit into memory. You need the first n after one name, sorted.
         zh: 目录里有几百万个名字，没有顺序，也不能全部放进内存。需要的是某个名字之后的前 n 个，按顺序排列。
       - en: Collect names, and when you have 2n sort them and keep the first n. From then on, ignore names after the last of those.
         zh: 收集名字，到 2n 个时排序，只留前 n 个。此后，比其中最后一个还大的名字就不用看了。
+      - en: "Return an empty slice, not nil, if there are none. But return the error of Names: a disk that is gone must not look empty."
+        zh: 一个都没有时返回空切片，不要返回 nil。Names 的错误则一定要返回：磁盘不见了，不能当作它是空的。
+    test: {dataservice/store: [TestList]}
+    wrong:
+      - name: a page repeats the last name
+        replace: ["name <= after", "name < after"]
+      - name: other people's files are listed
+        replace: [" || !isShard(name)", ""]
+      - name: a missing disk looks empty
+        replace: ["err := s.dir.Names", "_ = s.dir.Names", "len(list))], err", "len(list))], nil"]
+
   - title: {en: may it be in use, zh: 可能正在使用吗}
+    minutes: 25
     write: {dataservice/store: [uses.note, uses.check]}
-    test: {dataservice/store: [TestProtection, TestOldDecisions]}
+    read:
+      - file: dataservice/store/uses.go
+        names: [ErrInUse, maxPass, uses, Store.Clock, Store.Claim, Store.Remove]
+        why: {en: "the clock, and who calls note and check", zh: 时钟，以及谁调用 note 和 check}
     hints:
       - en: A PUT may have stored a shard whose version does not exist yet. So a shard is safe to remove only if, when that was decided, nobody had used it for u.age.
         zh: PUT 可能已经存好分片，但版本还没有添加。所以在作出删除决定之前，分片必须至少有 u.age 没被使用过，才可以删除。
@@ -20,23 +42,76 @@ labs:
         zh: 要看作出决定的时间，而不是删除的时间。它在 clock 里，由本次运行的标识和纳秒数组成。
       - en: A data service forgets all uses when it stops. So its start counts as a use of every shard, a clock of another run is refused, and so is a decision older than maxPass.
         zh: 数据服务停止后会忘记所有使用记录，所以启动时刻算作每个分片都用了一次。别的运行的 clock 和早于 maxPass 的决定都要拒绝。
-  - title: {en: what is an orphan, zh: 什么是孤儿数据}
-    write: {maintenance: [collector.pass, collector.findOrphans]}
-    test: {maintenance: [TestDoubtRemovesNothing, TestOrphansOfManyPages, TestTooManyUnexpected, TestUnexpectedMustAge, TestCollectorKeepsUp]}
+      - en: The key in u.last is maphash.String(u.seed, name). From time to time note forgets the uses that are older than u.age + maxPass, because no valid decision can depend on them.
+        zh: u.last 的键是 maphash.String(u.seed, name)。note 要不时删掉早于 u.age + maxPass 的使用记录，因为有效的决定都不会再用到它们。
+    test: {dataservice/store: [TestProtection, TestStartProtects, TestOldDecisions]}
+    wrong:
+      - name: the time of the removal counts
+        replace: ["decided-last", "time.Since(u.start)-last"]
+      - name: a clock of another run is accepted
+        replace: ["run != u.run", 'run == ""']
+      - name: the start is no use
+        replace: ["sinceStart <= u.age", "sinceStart < 0"]
+      - name: a decision never expires
+        replace: ["sinceDecision > maxPass", "sinceDecision < 0"]
+
+  - title: {en: "when in doubt, remove nothing", zh: 有疑问就不删}
+    minutes: 20
+    write: {maintenance: [collector.pass]}
+    read:
+      - file: maintenance/orphans.go
+        names: [errRemain, collector, collector.refresh, findings, collector.findOrphans, collector.remove]
+        why: {en: the steps of a pass, zh: 一轮回收的各个步骤}
+      - file: maintenance/clocks.go
+        names: [clocks, readClocks, clocks.addresses]
+        why: {en: the time of each data service, zh: 各个数据服务的时间}
+      - file: maintenance/unexpected.go
+        names: [collector.tooMany, collector.remember]
+        why: {en: orphans that nobody expected, zh: 预期之外的孤儿}
     hints:
-      - en: An orphan is content that data services hold, but no version refers to. The order matters. First ask for the time, then refresh the index, and only then look.
-        zh: 孤儿数据是数据服务持有、却没有任何版本引用的内容。顺序很重要：先问时间，再刷新索引，然后才查找。
-      - en: Start the findings with c.recall. blobs yields page after page. Named returns the hashes that versions or uploads refer to. The others are orphans. Ask Removed about them, and pass each to c.classify. Count all blobs in found.total, and report that as Contents.
-        zh: 先用 c.recall 初始化 findings。blobs 一页一页地给出内容。Named 返回被版本或上传引用的散列值，其余的就是孤儿数据：用 Removed 查一遍，再逐个交给 c.classify。把内容总数记在 found.total 里，最后写入报告的 Contents。
+      - en: The order matters. First ask for the time, then refresh the index, and only then look for orphans. A version that the refresh has missed was claimed just before that time, or after it, so the data service refuses.
+        zh: 顺序很重要：先问时间，再刷新索引，然后才查找孤儿。刷新时漏掉的版本，一定是在那个时间前不久或者之后认领的，所以数据服务会拒绝删除。
       - en: When in doubt remove nothing. Any error up to here ends the pass. If c.tooMany returns an error, keep the unexpected orphans, but still remove the expected ones.
         zh: 有疑问就什么都不删。到这一步为止，任何错误都要结束这一轮。如果 c.tooMany 返回错误，就保留预期外的孤儿数据，但预期内的照常删除。
       - en: The next pass needs c.remember, and found.next in c.resume. Do both even if c.tooMany or c.remove returns an error, and wrap that error with errRemain.
         zh: 还要为下一轮调用 c.remember，并把 found.next 存入 c.resume。即使 c.tooMany 或 c.remove 返回错误，这两步也要做，再用 errRemain 包装错误。
+    test:
+      maintenance:
+        - TestClocksComeFirst
+        - TestDoubtRemovesNothing
+        - TestOrphansOfManyPages
+        - TestTooManyUnexpected
+        - TestUnexpectedMustAge
+        - TestCollectorKeepsUp
+    wrong:
+      - name: the refresh comes before the clocks
+        replace:
+          - "clocks, err :="
+          - "if err := c.refresh(ctx); err != nil { return err }; clocks, err :="
+          - "err := c.refresh(ctx);"
+          - "err := error(nil);"
+      - name: a failed refresh is ignored
+        replace: ["err := c.refresh(ctx); err != nil", "c.refresh(ctx); false"]
+      - name: too many orphans are only reported
+        replace: ["found.unexpected = nil", ""]
+
   - title: {en: read slowly, zh: 慢慢地读}
+    minutes: 10
     write: {dataservice/store: [slowReader.ReadAt]}
-    test: {dataservice/store: [TestScrub]}
+    read:
+      - file: dataservice/store/uses.go
+        names: [slowReader, Store.Scrub]
+        why: {en: "the state of the reader, and what it is for", zh: 读取器的状态和用途}
     hints:
       - en: Reading all shards must not slow down clients. After each read, compute when that many bytes are due at the given rate, and wait until then.
         zh: 检查所有分片时不能拖慢客户端。每次读完，按给定的速率算出这么多字节应该在什么时候读完，然后等到那时。
       - en: Count from the start, not from the last read, so that errors do not add up. Return immediately when ctx is done.
         zh: 从开始时算起，而不是从上一次读取算起，误差才不会累积。ctx 结束时立即返回。
+    test: {dataservice/store: [TestSlowReader, TestScrub]}
+    wrong:
+      - name: it does not wait
+        replace: ["due - time.Since(r.start)", "0 * due"]
+      - name: each pause makes up for all bytes
+        replace: ["due - time.Since(r.start)", "due"]
+      - name: it cannot be canceled
+        replace: ["case <-r.ctx.Done():\n\t\treturn n, r.ctx.Err()", ""]

@@ -3,38 +3,111 @@ title:
   zh: 怎样跑得比 MinIO 快
 labs:
   - title: {en: where shards live, zh: 分片的家}
+    minutes: 10
     write: {apiservice/placement: [Homes.Of]}
-    test: {apiservice/placement: [TestHomesStayWhenServicesAreDown]}
+    read:
+      - file: apiservice/placement/homes.go
+        names: [Homes, Homes.all]
+        why: {en: the data services that count, zh: 哪些数据服务算数}
+      - file: apiservice/placement/places.go
+        names: [Places, Places.Spread]
+        why: {en: a place for each shard, zh: 每个分片的位置}
+      - file: apiservice/placement/placement.go
+        names: [Order]
+        why: {en: the rendezvous hash of chapter 4, zh: 第 4 章的会合散列}
     hints:
-      - en: A GET of a small object spends most of its time asking where it is. But the placement of chapter 5 can be computed, so nobody needs to be asked.
-        zh: 读小对象时，大部分时间花在询问位置上。其实第 5 章的位置是可以算出来的，不用问任何人。
+      - en: "A GET of a small object spends most of its time asking where it is. But anybody can compute the placement of chapter 5: Spread, in the Order for hash.Hash(o.Hash()).Hex()."
+        zh: 读小对象时，大部分时间花在询问位置上。其实第 5 章的位置谁都算得出来：按 hash.Hash(o.Hash()).Hex() 的 Order 调用 Spread。
       - en: Compute it from all data services that were ever alive, not only from those that are now. Otherwise shards move when one goes down.
         zh: 用所有曾经存活的数据服务来算，而不只是现在存活的。否则一个服务停了，分片的位置就会变。
+    test: {apiservice/placement: [TestHomesStayWhenServicesAreDown]}
+    wrong:
+      - name: only live data services count
+        replace: ["h.all(live)", "live"]
+      - name: a data service that is down is asked
+        replace: ['places[shard] = ""', "_ = shard"]
+
   - title: {en: store it in one request, zh: 一个请求就存好}
+    minutes: 20
     write: {dataservice/store: [Store.Keep]}
-    test: {dataservice/store: [TestKeep, TestKeepProtects, TestKeepMixesNoEncodings]}
+    read:
+      - file: dataservice/store/keep.go
+        names: [ErrOtherEncoding, Store.compareWhole, Store.write]
+        why: {en: comparing and writing a whole file, zh: 比较和写入整个文件}
+      - file: dataservice/store/check.go
+        names: [verify]
+        why: {en: whether a file is the shard of that name, zh: 文件是不是这个名字的分片}
+      - file: dataservice/store/uses.go
+        names: [Store.Claim]
+        why: {en: the protection of chapter 8, zh: 第 8 章的保护}
     hints:
       - en: The whole shard is in memory and verified before anything is written, so there is nothing to take back. One phase is enough.
         zh: 整个分片都在内存里，写入之前已经校验过，没有什么需要撤销，所以一个阶段就够了。
-      - en: If the same bytes are there already (compareWhole), write nothing. An intact shard of another encoding is ErrOtherEncoding. Replace anything else.
-        zh: 已有的字节完全相同（compareWhole），就什么也不写。已有完好但编码不同的分片，返回 ErrOtherEncoding。其他情况都要替换。
+      - en: s.indexed says whether the store has a file. If it has the same bytes (compareWhole), write nothing. An intact shard of another encoding is ErrOtherEncoding. Replace anything else, and s.add the name.
+        zh: s.indexed 判断有没有这个文件。已有的字节完全相同（compareWhole），就什么也不写。已有完好但编码不同的分片，返回 ErrOtherEncoding。其他情况都要替换，再用 s.add 加进索引。
       - en: Note the use in any case, as chapter 8's Claim does, and return for how long the caller may rely on it.
         zh: 无论如何都要像第 8 章的 Claim 那样记下使用，并返回调用者可以依赖多久。
+    test: {dataservice/store: [TestKeep, TestKeepProtects, TestKeepMixesNoEncodings]}
+    wrong:
+      - name: the use is not noted
+        replace: ["s.uses.note(name)", ""]
+      - name: the same bytes are written again
+        replace: ["if same {", "if same && false {", "held != encoding", "held != encoding && !same"]
+      - name: another encoding is replaced
+        replace: ["return 0, ErrOtherEncoding", ""]
+
   - title: {en: read it in one request, zh: 一个请求就读到}
+    minutes: 15
     write: {apiservice/erasure: [Codec.ReadSmall]}
-    test: {apiservice/erasure: [TestSmallObjectHasItsHash]}
+    read:
+      - file: apiservice/erasure/small.go
+        names: [Codec.wholeFiles, Codec.decode]
+        why: {en: the two steps, zh: 两个步骤}
+      - file: apiservice/erasure/codec.go
+        names: [Codec]
+        why: {en: "the client, and the pool of memory", zh: 客户端和内存池}
+      - file: rs/layout.go
+        names: [Layout.Needed]
+        why: {en: how many shards are enough, zh: 需要几个分片}
     hints:
-      - en: Choose shards whose places are known and not late, request their files at the same time (wholeFiles), and decode them.
-        zh: 选出知道位置、而且不慢的分片，同时请求这些文件（wholeFiles），然后解码。
-      - en: o.Needed says how many shards are enough. For a tiny object that is fewer than four.
-        zh: o.Needed 给出需要几个分片。极小的对象用不了四个。
+      - en: Choose the first o.Needed() shards that have a place and whose data service is not late (c.streams.Late). For a tiny object that is fewer than four. If there are not enough, return rs.ErrTooFewShards.
+        zh: 选出前 o.Needed() 个知道位置、而且数据服务不慢（c.streams.Late）的分片。极小的对象用不了四个。不够就返回 rs.ErrTooFewShards。
+      - en: wholeFiles needs memory for six files of o.MaxShardSize(). Get it from c.files, and Put it back after decode.
+        zh: wholeFiles 需要六个 o.MaxShardSize() 大小的内存。从 c.files 里 Get，decode 之后再 Put 回去。
       - en: If anything is wrong, return an error. The regular path then takes over.
         zh: 有任何不对，就返回错误，由常规路径去处理。
+    test: {apiservice/erasure: [TestReadSmallAsksFewShards, TestSmallObjectHasItsHash, TestReadSmallReportsDamage]}
+    wrong:
+      - name: it asks all data services
+        replace: [" && chosen.Known() < o.Needed()", ""]
+      - name: it always needs four shards
+        replace: ["if chosen.Known() < o.Needed() {", "if chosen.Known() < rs.DataShards {"]
+      - name: a damaged shard goes unnoticed
+        replace: ["return c.decode(o, files, into)", "_ = c.decode(o, files, into); return nil"]
+
   - title: {en: use memory again, zh: 重复使用内存}
+    minutes: 15
     write: {apiservice/erasure: [Codec.shardFiles]}
-    test: {apiservice/erasure: [TestSmallObjectsReuseMemory]}
+    read:
+      - file: apiservice/erasure/codec.go
+        names: [Codec.newStripe, Codec.recycle]
+        why: {en: stripes that are used again, zh: 重复使用的条带}
+      - file: rs/stripe.go
+        names: [Stripe.Reset, Stripe.Data, Stripe.Stored]
+        why: {en: one stripe, zh: 一个条带}
+      - file: rs/table.go
+        names: [NewTable, Table.Add, Table.Stored]
+        why: {en: the table at the end of each file, zh: 每个文件末尾的表}
     hints:
       - en: Write all six files into memory, which the caller passes. Begin file i at i times MaxShardSize with length 0, and append its header.
         zh: 六个文件都写进调用者给的 memory。第 i 个文件从 i 乘 MaxShardSize 开始，长度为 0，然后追加文件头。
       - en: "For each stripe: fill Data, Encode, add it to the table, append what Stored returns. The table comes last. Recycle the stripe when you are done."
         zh: 对每个条带：填好 Data，Encode，加进表里，追加 Stored 返回的内容。最后是表。用完后回收条带。
+    test: {apiservice/erasure: [TestSmallObjectsReuseMemory]}
+    wrong:
+      - name: the files get new memory
+        replace: ["memory[shard*size:shard*size:(shard+1)*size]", "make([]byte, 0, size)"]
+      - name: the files overlap
+        replace: ["memory[shard*size:shard*size:(shard+1)*size]", "memory[:0:size]"]
+      - name: the table is missing
+        replace: ["table.Stored(shard)...", "[]byte{}..."]

@@ -1,0 +1,182 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/tools/ci"
+)
+
+// What a lab may ask the reader to read first.
+const (
+	maxFiles     = 3
+	maxLinesRead = 160
+)
+
+// TestWrongSolutions makes each mistake that a lab lists, and expects its tests to fail and to say why. If a wrong
+// solution passes, a test is missing.
+func TestWrongSolutions(t *testing.T) {
+	t.Setenv("GOFLAGS", "-trimpath") // so that the copies share compiled packages
+	eachCourse(t, func(t *testing.T, chapter string, c course) {
+		t.Parallel()
+		for _, l := range c.Labs {
+			t.Run(l.Title.En, func(t *testing.T) {
+				ci.OnlyFor(t, append(originsOf(t, chapter, c, l), yamlOf(chapter))...)
+				u, mine := startCopy(t, chapter)
+				for _, other := range mine.Labs {
+					require.NoError(t, mine.solve(other))
+				}
+				for _, m := range l.Wrong {
+					t.Run(m.Name, func(t *testing.T) { requireRejected(t, u, mine, l, m) })
+				}
+			})
+		}
+	})
+}
+
+func requireRejected(t *testing.T, u *user, mine *workCopy, l lab, m mistake) {
+	defer func() { require.NoError(t, mine.solve(l)) }()
+	makeMistake(t, mine, l, m)
+	passed, out, err := mine.run(t.Context(), l)
+	require.NoError(t, err)
+	require.False(t, passed, "the tests accept this wrong solution")
+	explained := u.explain(mine, l, out)
+	sentence, _, _ := strings.Cut(explained, "\n")
+	t.Log(sentence)
+	require.NotRegexp(t, `^ +(this test fails|the request gets|the code does not compile|the test did not end|panic)`, sentence,
+		"the check that fails needs a message that says what is wrong:\n%s", explained)
+}
+
+// makeMistake changes the solved functions of a lab.
+func makeMistake(t *testing.T, mine *workCopy, l lab, m mistake) {
+	files, err := l.files(mine.dir)
+	require.NoError(t, err)
+	require.Zero(t, len(m.Replace)%2, "%s: replace has pairs", m.Name)
+	found := map[string]int{}
+	for file, names := range files {
+		right, err := os.ReadFile(filepath.Join(mine.dir, file))
+		require.NoError(t, err)
+		s, err := parseSource(right)
+		require.NoError(t, err)
+		for _, name := range names {
+			f, code := s.function(name), s.code(name)
+			for pair := range slices.Chunk(m.Replace, 2) {
+				found[pair[0]] += strings.Count(code, pair[0])
+			}
+			s.replace(f.Pos(), f.End(), strings.NewReplacer(m.Replace...).Replace(code))
+		}
+		wrong, err := adjustImports(s.changed(), right)
+		require.NoError(t, err, m.Name)
+		require.NoError(t, os.WriteFile(filepath.Join(mine.dir, file), wrong, 0o644))
+	}
+	for old, n := range found {
+		assert.Equal(t, 1, n, "%s: %q must occur once in the functions of the lab", m.Name, old)
+	}
+}
+
+// origin returns the directory of go-store from which a directory of the copy comes.
+func origin(chapter string, c course, dir string) string {
+	if dir == c.Common {
+		return "common/" + dir
+	}
+	return path.Join(chapter, dir)
+}
+
+// functionsOf returns the functions of a lab as lessons name them: the file from the root of go-store, and the name.
+func functionsOf(t *testing.T, chapter string, c course, l lab) (functions [][2]string) {
+	for dir, names := range l.Write {
+		for _, name := range names {
+			file, err := fileOf(repository, origin(chapter, c, dir), name)
+			require.NoError(t, err)
+			functions = append(functions, [2]string{file, name})
+		}
+	}
+	return functions
+}
+
+// originsOf returns the files of go-store that have the functions and the tests of a lab.
+func originsOf(t *testing.T, chapter string, c course, l lab) (files []string) {
+	for _, function := range functionsOf(t, chapter, c, l) {
+		files = append(files, function[0])
+	}
+	for dir, tests := range l.Test {
+		for _, test := range tests {
+			file, comment := findTest(repository, filepath.Join(repository, origin(chapter, c, dir)), test)
+			assert.NotEmpty(t, comment, "%s needs a comment: readers see it if a check without a message fails", test)
+			files = append(files, strings.TrimPrefix(file, repository+"/"))
+		}
+	}
+	return files
+}
+
+// TestLessonsKeepAnswers checks that no lesson quotes a function that a lab asks for.
+func TestLessonsKeepAnswers(t *testing.T) {
+	files, err := filepath.Glob(filepath.Join(repository, "docs/lesson*.md"))
+	require.NoError(t, err)
+	quoted := map[[2]string]string{} // lessons, by file and name; TestTwins checks the Chinese ones
+	for _, file := range files {
+		lesson, err := os.ReadFile(file)
+		require.NoError(t, err)
+		for _, quote := range regexp.MustCompile("(?m)^```go (\\S+) (\\S+)$").FindAllSubmatch(lesson, -1) {
+			quoted[[2]string{string(quote[1]), string(quote[2])}] = filepath.Base(file)
+		}
+	}
+	require.NotEmpty(t, quoted)
+	eachCourse(t, func(t *testing.T, chapter string, c course) {
+		for _, l := range c.Labs {
+			for _, function := range functionsOf(t, chapter, c, l) {
+				assert.Empty(t, quoted[function], "this lesson quotes %s, the answer to a lab", function[1])
+			}
+		}
+	})
+}
+
+// TestLabsAreComplete checks what can be checked without running a lab: it has all its texts, there is little to read,
+// and its wrong solutions still fit the code.
+func TestLabsAreComplete(t *testing.T) {
+	eachCourse(t, func(t *testing.T, chapter string, c course) {
+		u, mine := startCopy(t, chapter)
+		require.NoDirExists(t, filepath.Join(mine.dir, "tests"))
+		for i, l := range c.Labs {
+			t.Run(l.Title.En, func(t *testing.T) {
+				requireTexts(t, l)
+				originsOf(t, chapter, c, l)
+				var out bytes.Buffer
+				u.out = &out
+				require.NoError(t, u.read(mine, i))
+				assert.NotContains(t, out.String(), `panic("lab `, "a function to read is not written yet")
+				lines := len(regexp.MustCompile(`(?m)^.+$`).FindAllString(out.String(), -1))
+				assert.LessOrEqual(t, lines, maxLinesRead, "lines to read")
+				for _, m := range l.Wrong {
+					require.NoError(t, mine.solve(l))
+					makeMistake(t, mine, l, m)
+				}
+				require.NoError(t, mine.solve(l))
+			})
+		}
+	})
+}
+
+func requireTexts(t *testing.T, l lab) {
+	assert.Positive(t, l.Minutes)
+	assert.NotEmpty(t, l.Hints)
+	assert.NotEmpty(t, l.Read)
+	assert.LessOrEqual(t, len(l.Read), maxFiles)
+	assert.GreaterOrEqual(t, len(l.Wrong), 2, "wrong solutions")
+	texts := append([]text{l.Title}, l.Hints...)
+	for _, r := range l.Read {
+		texts = append(texts, r.Why)
+	}
+	for _, text := range texts {
+		assert.True(t, text.En != "" && text.Zh != "", "a language is missing: %v", text)
+	}
+}
