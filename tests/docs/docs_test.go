@@ -236,10 +236,10 @@ func laterParts() map[string][]string {
 	return map[string][]string{
 		"docs": {"What you will be able to do", "The idea", "A toy first", "The picture", "Invariants", "Before you run it",
 			"A session", "Follow a PUT", "Follow a GET", "What changed", "What can go wrong", "Break it",
-			"In the book, and where we leave it", "What production does", "Exercises"},
+			"Differences from the book", "What production does", "Exercises"},
 		"docs/zh": {"学完能做什么", "想法", "先用纸笔算一遍", "架构图", "不变式", "动手之前",
-			"动手", "跟随一次 PUT", "跟随一次 GET", "改动", "会出什么错", "改坏它",
-			"书中的位置，以及与书的不同", "生产系统怎么做", "练习"},
+			"动手", "一次 PUT 经过哪些代码", "一次 GET 经过哪些代码", "改动", "会出什么错", "动手弄坏它",
+			"与书的不同", "生产系统怎么做", "练习"},
 	}
 }
 

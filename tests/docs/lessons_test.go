@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -40,5 +41,24 @@ func TestLessons(t *testing.T) {
 		}
 		assert.True(t, i+1 == len(chapters(t)) || strings.Contains(string(content), "]("+next+")"), "%s does not link to %s",
 			name, next)
+	}
+}
+
+// TestCaptions checks that the text says what GitHub hides: the file of a quoted function, and the terminal for a
+// command whenever it changes.
+func TestCaptions(t *testing.T) {
+	for _, p := range pages(t) {
+		lines, end, terminal := strings.Split(string(p.source), "\n"), 0, ""
+		for _, b := range p.Blocks("go", "console") {
+			text := strings.ToLower(strings.Join(lines[end:b.Line-2], " "))
+			end = b.Line + len(b.Lines)
+			if file, _, _ := strings.Cut(b.Of, " "); b.Language == "go" {
+				assert.True(t, strings.Contains(text, file), "%s:%d: the text does not name %s", p.Path, b.Line, file)
+			} else if next := cmp.Or(b.Of, "2"); next != terminal {
+				terminal = next
+				assert.True(t, strings.Contains(text, "terminal "+next) || strings.Contains(text, "终端 "+next),
+					"%s:%d: the text does not name terminal %s", p.Path, b.Line, next)
+			}
+		}
 	}
 }

@@ -43,7 +43,7 @@ func Steps(p *Page) (steps []console.Step) {
 	return steps
 }
 
-// Session runs a page's steps in terminals, like a reader.
+// Session runs a page's steps in terminals, the way a reader does.
 type Session struct {
 	Programs string // a directory that comes first in PATH, or ""
 
