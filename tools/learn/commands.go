@@ -64,10 +64,11 @@ func (u *user) begin(ctx context.Context, chapter string) error {
 	}
 	u.print(u.say("mine/%s is chapter %s without the functions that you are going to write. Open it in your editor.\n",
 		"mine/%s 是第 %s 章，其中要由你来写的函数是空的。用编辑器打开它。\n", chapter, strings.TrimPrefix(chapter, "v")))
+	u.listLabs(mine)
 	u.task(mine, 0)
 	u.listReadings(mine, 0)
-	u.print(u.say("Then: go run ./tools/learn test\nIt works in mine/%s too. Run all other go commands there.\n",
-		"写好以后运行：go run ./tools/learn test\n在 mine/%s 里也可以运行它，其他 go 命令都要在那里运行。\n", chapter))
+	u.print(u.say("Then: go run ./tools/learn test\nTo run `go test` or `go build` yourself, change to mine/%s first.\n",
+		"写好以后运行：go run ./tools/learn test\n要自己运行 `go test` 或 `go build`，先进入 mine/%s。\n", chapter))
 	return mine.save()
 }
 
@@ -143,13 +144,9 @@ func (u *user) shown(path string) string { return strings.TrimPrefix(path, u.roo
 func (u *user) read(mine *workCopy, lab int) error {
 	for _, r := range mine.Labs[lab].Read {
 		file := u.pathOf(mine, r)
-		content, err := os.ReadFile(file)
+		s, err := readSource(file)
 		if err != nil {
 			return err
-		}
-		s, err := parseSource(content)
-		if err != nil {
-			return fmt.Errorf("%s:%w", u.shown(file), err)
 		}
 		u.print("=== ", u.shown(file), ": ", r.Why.in(u.language), "\n\n")
 		for _, name := range r.Names {
@@ -161,6 +158,26 @@ func (u *user) read(mine *workCopy, lab int) error {
 		}
 	}
 	u.task(mine, lab)
+	return u.printContracts(mine, lab)
+}
+
+// printContracts prints the comments and the signatures of the functions to write.
+func (u *user) printContracts(mine *workCopy, lab int) error {
+	write := mine.Labs[lab].Write
+	for _, dir := range sortedKeys(write) {
+		for _, name := range write[dir] {
+			file, err := fileOf(mine.dir, dir, name)
+			if err != nil {
+				return err
+			}
+			s, err := readSource(filepath.Join(mine.dir, file))
+			if err != nil {
+				return err
+			}
+			contract, _, _ := strings.Cut(s.declaration(name), " {\n")
+			u.print("\n", contract, "\n")
+		}
+	}
 	return nil
 }
 
@@ -174,6 +191,10 @@ func (u *user) hint(mine *workCopy, lab int) error {
 	u.task(mine, lab)
 	for i, hint := range hints[:mine.Hints[lab]] {
 		u.print(fmt.Sprintf("%d/%d  %s\n", i+1, len(hints), strings.TrimSpace(hint.in(u.language))))
+	}
+	if mine.Hints[lab] == len(hints) {
+		u.print(u.say("That was the last hint. `go run ./tools/learn diff` shows our code.\n",
+			"提示只有这些。`go run ./tools/learn diff` 可以显示我们的代码。\n"))
 	}
 	return mine.save()
 }
@@ -206,13 +227,9 @@ func (u *user) diff(ctx context.Context, mine *workCopy, lab int) (err error) {
 
 // writeFunctions copies functions from one file to another.
 func writeFunctions(from string, names []string, to string) error {
-	content, err := os.ReadFile(from)
+	s, err := readSource(from)
 	if err != nil {
 		return err
-	}
-	s, err := parseSource(content)
-	if err != nil {
-		return fmt.Errorf("%s:%w", from, err)
 	}
 	var code string
 	for _, name := range names {

@@ -125,7 +125,8 @@ func (u *user) placeOfFailure(dir, printed string) string {
 // essence returns the first useful lines of a failed test's output, except those that repeat the sentence.
 func essence(output, sentence string) string {
 	noise := regexp.MustCompile(`^\s*$|^=== |^\s*--- |^(ok|PASS|FAIL|exit status|\?)\b|^\s+(Error Trace|Test):|` +
-		`^\s+\S+\.(go|s):\d+:?\s*$|^#|^panic: |^\[signal |^time=.*(level=INFO|panic serving)`)
+		`^\s+\S+\.(go|s):\d+:?\s*$|^#|^panic: |^\[signal |^time=.*(level=INFO|panic serving)|` +
+		`\tShould be (true|false)\s*$`)
 	var lines []string
 	for line := range strings.Lines(output) {
 		if strings.HasPrefix(line, "goroutine ") || len(lines) == maxLines {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
 	"os"
@@ -59,9 +58,7 @@ type mistake struct {
 func readCourse(file string) (c course, err error) {
 	content, err := os.ReadFile(file)
 	if err == nil {
-		decoder := yaml.NewDecoder(bytes.NewReader(content))
-		decoder.KnownFields(true) // a comma in {en: a, b} cuts the text off, and makes b a field
-		err = decoder.Decode(&c)
+		err = yaml.Unmarshal(content, &c)
 	}
 	if err != nil {
 		err = fmt.Errorf("%s: %w", file, err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
 
 	"gostore/tools/ci"
 )
@@ -144,6 +145,7 @@ func TestLessonsKeepAnswers(t *testing.T) {
 // and its wrong solutions still fit the code.
 func TestLabsAreComplete(t *testing.T) {
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
+		requireKnownFields(t, chapter)
 		u, mine := startCopy(t, chapter)
 		require.NoDirExists(t, filepath.Join(mine.dir, "tests"))
 		for i, l := range c.Labs {
@@ -154,7 +156,9 @@ func TestLabsAreComplete(t *testing.T) {
 				u.out = &out
 				require.NoError(t, u.read(mine, i))
 				assert.NotContains(t, out.String(), `panic("lab `, "a function to read is not written yet")
-				lines := len(regexp.MustCompile(`(?m)^.+$`).FindAllString(out.String(), -1))
+				toRead, _, _ := strings.Cut(out.String(), "\nLab ")
+				lines := len(regexp.MustCompile(`(?m)^.+$`).FindAllString(toRead, -1))
+				t.Log(lines, "lines to read")
 				assert.LessOrEqual(t, lines, maxLinesRead, "lines to read")
 				for _, m := range l.Wrong {
 					require.NoError(t, mine.solve(l))
@@ -179,4 +183,13 @@ func requireTexts(t *testing.T, l lab) {
 	for _, text := range texts {
 		assert.True(t, text.En != "" && text.Zh != "", "a language is missing: %v", text)
 	}
+}
+
+// requireKnownFields finds texts that a comma has cut off: in {en: a, b}, b is a field.
+func requireKnownFields(t *testing.T, chapter string) {
+	content, err := os.ReadFile(filepath.Join(repository, yamlOf(chapter)))
+	require.NoError(t, err)
+	decoder := yaml.NewDecoder(bytes.NewReader(content))
+	decoder.KnownFields(true)
+	require.NoError(t, decoder.Decode(new(course)))
 }

@@ -117,8 +117,8 @@ const toWrite = `package a
 
 import (
 	"errors"
-	_ "fmt" // for your code: remove the _
-	_ "os"  // for your code: remove the _
+	_ "fmt" // our solution uses it: remove the _
+	_ "os"  // our solution uses it: remove the _
 )
 
 // F has a contract.
@@ -140,7 +140,7 @@ func TestEmptyAndRestore(t *testing.T) {
 
 	got, err = restore(got, []byte(solution), []string{"F"})
 	require.NoError(t, err)
-	require.Contains(t, string(got), "\t_ \"fmt\" // for your code: remove the _\n\t\"os\"\n")
+	require.Contains(t, string(got), "\t_ \"fmt\" // our solution uses it: remove the _\n\t\"os\"\n")
 	got, err = restore(got, []byte(solution), []string{"T.M"})
 	require.NoError(t, err)
 	require.Equal(t, solution, string(got))

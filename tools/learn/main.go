@@ -2,7 +2,7 @@
 //
 //	go run ./tools/learn              lists the labs of all chapters and your progress
 //	go run ./tools/learn start v5     creates mine/v5: chapter 5 without these functions
-//	go run ./tools/learn read         prints the code that you need to know for the next lab
+//	go run ./tools/learn read         prints what you need to know for the next lab
 //	go run ./tools/learn test         tests the labs in order until one fails; -watch repeats it after each change
 //	go run ./tools/learn hint         prints one more hint for that lab
 //	go run ./tools/learn diff         compares your code with ours

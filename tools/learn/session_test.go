@@ -17,12 +17,15 @@ v1  A chapter (0 of 2)
 You have finished 0 of 2 labs. Begin a chapter with ` + "`go run ./tools/learn start v1`" + `.
 $ learn start v1
 mine/v1 is chapter 1 without the functions that you are going to write. Open it in your editor.
+v1  A chapter (0 of 2)
+      1 one, 5 minutes
+      2 two, 10 minutes
 Lab 1, one (5 minutes). Write:
     mine/v1/numbers/numbers.go: One
 Read first (` + "`go run ./tools/learn read`" + ` prints the parts that you need):
     common/digits/digits.go: where counting starts
 Then: go run ./tools/learn test
-It works in mine/v1 too. Run all other go commands there.
+To run ` + "`go test` or `go build`" + ` yourself, change to mine/v1 first.
 $ learn test
 v1  0 of 2  ✗ one
     it is still to be written
@@ -39,6 +42,8 @@ const Zero = 0
 
 Lab 1, one (5 minutes). Write:
     mine/v1/numbers/numbers.go: One
+
+func One() int
 $ learn hint
 Lab 1, one (5 minutes). Write:
     mine/v1/numbers/numbers.go: One
@@ -48,6 +53,7 @@ Lab 1, one (5 minutes). Write:
     mine/v1/numbers/numbers.go: One
 1/2  It is less than two.
 2/2  Return 1.
+That was the last hint. ` + "`go run ./tools/learn diff`" + ` shows our code.
 $ learn solve
 solved: one
 $ learn -lang zh test v1

@@ -35,6 +35,18 @@ func parseSource(text []byte) (*source, error) {
 	return &source{text: text, file: file}, err
 }
 
+func readSource(file string) (*source, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	s, err := parseSource(text)
+	if err != nil {
+		err = fmt.Errorf("%s:%w", file, err)
+	}
+	return s, err
+}
+
 // sources returns the Go files in a directory by path. It skips those that it cannot read. After a syntax error it
 // returns what the parser has understood, because the reader may be in the middle of a function.
 func sources(dir string) iter.Seq2[string, *source] {
@@ -42,11 +54,10 @@ func sources(dir string) iter.Seq2[string, *source] {
 		entries, _ := os.ReadDir(dir)
 		for _, entry := range entries {
 			file := filepath.Join(dir, entry.Name())
-			text, err := os.ReadFile(file)
-			if err != nil || !strings.HasSuffix(file, ".go") {
+			if !strings.HasSuffix(file, ".go") {
 				continue
 			}
-			if s, _ := parseSource(text); !yield(file, s) {
+			if s, _ := readSource(file); s != nil && !yield(file, s) {
 				return
 			}
 		}
@@ -178,7 +189,7 @@ func restore(text, original []byte, names []string) ([]byte, error) {
 }
 
 // unusedImport tells the reader what to do with the imports that adjustImports keeps.
-const unusedImport = "// for your code: remove the _"
+const unusedImport = "// our solution uses it: remove the _"
 
 // adjustImports makes the code compile. An unused import becomes `_ "os"`, so the reader still sees which packages
 // the solution needs. Imports that the code needs are taken from the original.

@@ -85,7 +85,8 @@ func TestFilesAreAsTheDocSays(t *testing.T) {
 		want := reference(object)
 		for i, file := range encode(t, object) {
 			require.True(t, bytes.Equal(want[i], file),
-				"shard %d of an object of %d bytes differs from the format in doc.go", i, size)
+				"shard %d of an object of %d bytes differs from the format in doc.go, first at byte %d of %d",
+				i, size, firstDifference(want[i], file), len(file))
 			require.EqualValues(t, len(file), NewLayout(int64(size)).ShardSize())
 		}
 	}
@@ -153,4 +154,11 @@ func FuzzParseHeader(f *testing.F) {
 		require.GreaterOrEqual(t, o.Size(), int64(0))
 		require.GreaterOrEqual(t, o.ShardSize(), int64(HeaderSize))
 	})
+}
+
+func firstDifference(a, b []byte) (at int) {
+	for at < min(len(a), len(b)) && a[at] == b[at] {
+		at++
+	}
+	return at
 }

@@ -119,7 +119,8 @@ func TestEverySetOfLostShards(t *testing.T) {
 				continue
 			}
 			require.NoError(t, err)
-			require.True(t, bytes.Equal(content, got), "%d bytes come back wrong without the shards %06b", size, lost)
+			require.True(t, bytes.Equal(content, got),
+				"an object of %d bytes comes back wrong without the shards %v", size, numbers(lost))
 		}
 	}
 }
@@ -293,4 +294,14 @@ func benchmark(b *testing.B, run func(*Coder, *Stripe, [Shards][]byte) error) {
 	for b.Loop() {
 		require.NoError(b, run(c, s, files))
 	}
+}
+
+// numbers returns the shards in a set that has one bit for each.
+func numbers(set uint) (shards []int) {
+	for shard := range Shards {
+		if set>>shard&1 == 1 {
+			shards = append(shards, shard)
+		}
+	}
+	return shards
 }

@@ -101,7 +101,8 @@ func TestFilesAreAsTheDocSays(t *testing.T) {
 		want := reference(object, compress)
 		for i, file := range encodeWith(t, c, object) {
 			require.True(t, bytes.Equal(want[i], file),
-				"shard %d of an object of %d bytes differs from the format in doc.go", i, len(object))
+				"shard %d of an object of %d bytes differs from the format in doc.go, first at byte %d of %d",
+				i, len(object), firstDifference(want[i], file), len(file))
 			require.LessOrEqual(t, int64(len(file)), NewLayout(int64(len(object))).MaxShardSize())
 			table := tableOf(objectOf(object), want)
 			require.EqualValues(t, len(file), table.ShardSize())
@@ -296,4 +297,11 @@ func TestSmallGainIsIgnored(t *testing.T) {
 	copy(s.Data(), content)
 	require.NoError(t, newCoder(t).Encode(s))
 	require.True(t, s.entry.raw, "a stripe is compressed, although that saves less than an eighth")
+}
+
+func firstDifference(a, b []byte) (at int) {
+	for at < min(len(a), len(b)) && a[at] == b[at] {
+		at++
+	}
+	return at
 }

@@ -97,8 +97,8 @@ labs:
         names: [Send]
         why: {en: how to send a body, zh: 怎样发送响应体}
     hints:
-      - en: "Dir.Open returns the file and its size. If its error is fs.ErrNotExist, there is no such object: return a 404, with httpd.Errorf."
-        zh: Dir.Open 返回文件和它的大小。错误是 fs.ErrNotExist 说明对象不存在，用 httpd.Errorf 返回 404。
+      - en: "fileOf names the file, as in lab 3. Dir.Open returns it and its size. If its error is fs.ErrNotExist, there is no such object: return a 404, with httpd.Errorf."
+        zh: 和实验 3 一样，用 fileOf 得到文件名。Dir.Open 返回文件和它的大小。错误是 fs.ErrNotExist 说明对象不存在，用 httpd.Errorf 返回 404。
       - en: Send Content-Type (application/octet-stream) and Content-Length first, so that a client notices if bytes are missing. HEAD ends there; for GET, httpd.Send streams the file.
         zh: 先设置 Content-Type（application/octet-stream）和 Content-Length，这样客户端能发现数据不完整。HEAD 到此为止；GET 再用 httpd.Send 发送文件。
     test: {.: [TestChapter/shared/PutThenGet, TestChapter/shared/Head, TestChapter/shared/UnknownObject]}

@@ -72,14 +72,18 @@ labs:
         names: [Temp.Replace]
         why: {en: a commit that quarantines the old file, zh: 提交新文件，同时隔离旧文件}
     hints:
-      - en: A file's name is the hash of its content, and hash.ParseHex parses it. So verify opens the file (s.dir.Open) and reads it to the end through the Reader of lab 1.
-        zh: 文件名就是内容的散列值，用 hash.ParseHex 解析。所以 verify 只要打开文件（s.dir.Open），通过实验 1 的 Reader 读到结尾。
+      - en: A file's name is the hash of its content, and hash.ParseHex(name) returns that hash or an error. So verify opens the file (s.dir.Open) and reads it to the end through the Reader of lab 1.
+        zh: 文件名就是内容的散列值，hash.ParseHex(name) 返回这个散列值或者错误。所以 verify 只要打开文件（s.dir.Open），通过实验 1 的 Reader 读到结尾。
       - en: If the store has the blob and it is intact, Drop the new file. If it is damaged, use Replace. If there is none, Commit. Then add the name to the index.
         zh: 已经有完好的内容就用 Drop 丢弃新文件。已有的坏了就用 Replace；没有就用 Commit。最后把名字加进索引。
       - en: Two uploads of the same blob may end at the same moment. With defer s.lock(name)() one waits for the other.
         zh: 同一内容的两个上传可能同时结束。用 defer s.lock(name)() 让其中一个等另一个。
-    test: {dataservice/store: [TestIntactContentStays, TestDamagedContentIsReplaced]}
+      - en: An error of verify does not always mean damage. If httpd.IsUnavailable(err), the process may just be out of file descriptors. Then keep the old file, Drop the new one, and return the error.
+        zh: verify 出错不一定是文件坏了。如果 httpd.IsUnavailable(err)，可能只是进程的文件描述符用完了。这时保留旧文件，用 Drop 丢弃新文件，并返回错误。
+    test: {dataservice/store: [TestIntactContentStays, TestDamagedContentIsReplaced, TestDoubtReplacesNothing]}
     wrong:
+      - name: any error counts as damage
+        replace: [" || httpd.IsUnavailable(err)", ""]
       - name: a file that exists counts as intact
         replace: ["s.verify(name)", "error(nil)"]
       - name: verify does not compare the hash
@@ -134,10 +138,10 @@ labs:
         names: [Client.Check]
         why: {en: a data service verifies its file, zh: 让数据服务核对它的文件}
     hints:
-      - en: "The Reader of lab 1 does the checking: wrap httpd.NewBody in it. send calls Send, and Commit only if Send had no error; otherwise Drop."
-        zh: 校验交给实验 1 的 Reader：用它包住 httpd.NewBody。send 先调用 Send，没有错误才 Commit，否则 Drop。
-      - en: 'address is a data service that has the blob, or "". Its file may be corrupt, so ask it: h.streams.Check, with blob.Hex() as the name. If the file is intact, send nothing, but read the body to its end anyway. A client that knows only the hash must not get the object.'
-        zh: address 是已有这份内容的数据服务，没有就是 ""。它的文件可能坏了，所以要先问一下：h.streams.Check，名字是 blob.Hex()。文件完好就什么也不用发，但是仍然要把请求体读完，否则只知道散列值的人也能得到别人的内容。
+      - en: "The Reader of lab 1 does the checking: wrap httpd.NewBody in it, with the size r.ContentLength. Its error for a wrong hash becomes a 400 by itself. send calls Send, and Commit only if Send had no error; otherwise Drop."
+        zh: 校验交给实验 1 的 Reader：用它包住 httpd.NewBody，大小是 r.ContentLength。散列值不对时，它的错误会自动变成 400。send 先调用 Send，没有错误才 Commit，否则 Drop。
+      - en: 'address is a data service that has the blob, or "". Its file may be corrupt, so ask it: h.streams.Check, with blob.Hex() as the name. If the file is intact, send nothing, but read the body to its end anyway. A client that knows only the hash must not get the object. After any error of Check, upload the body.'
+        zh: address 是已有这份内容的数据服务，没有就是 ""。它的文件可能坏了，所以要先问一下：h.streams.Check，名字是 blob.Hex()。文件完好就什么也不用发，但是仍然要把请求体读完，否则只知道散列值的人也能得到别人的内容。Check 不管出什么错，都要重新上传。
       - en: body.Err tells whether it was the client's fault. Return that error first.
         zh: body.Err 说明是不是客户端的错。是的话，先返回它。
     test:

@@ -103,8 +103,8 @@ labs:
         zh: 数一数没有出错的分片，以及它们在几个数据服务上。Places 有现成的方法。
       - en: Five shards on three data services are not enough, because losing one service may cost two or three shards. So there must be s.quorum shards, on one data service fewer at least.
         zh: 五个分片放在三个数据服务上是不够的：坏掉一个服务，可能一下丢两三个分片。所以分片至少要有 s.quorum 个，数据服务最多只能比它少一个。
-      - en: If peer.Refusal of the errors is full, return it. Otherwise return httpd.Unavailable, with a message that says how many shards there are.
-        zh: 把错误交给 peer.Refusal，结果是磁盘已满就返回它。否则返回 httpd.Unavailable，并在消息里写明有几个分片。
+      - en: If peer.Refusal of the errors is full, return it. Otherwise return a 503 that says how many shards there are. httpd.Unavailable makes one, and works like fmt.Errorf.
+        zh: 把错误交给 peer.Refusal，结果是磁盘已满就返回它。否则返回 503，并写明有几个分片。用 httpd.Unavailable，它的用法和 fmt.Errorf 一样。
     test: {apiservice/erasure: [TestQuorum]}
     wrong:
       - name: data services are not counted
@@ -131,8 +131,8 @@ labs:
         zh: loadFromHeld 先把条带 Reset 到 r.next，并清除 tried。还缺几个就读几个，直到有四个完好的，或者没有可试的了。然后交给 r.codec.coder.ReconstructData，块不够时它会报错。
       - en: Add the stripe's Data to r.sum, count r.next up, and set r.rest. But before you hand out the last stripe, compare r.sum with r.object.Hash(), as in chapter 4. If it is wrong, set r.damaged too.
         zh: 把条带的 Data 加进 r.sum，r.next 加一，再设置 r.rest。不过交出最后一个条带之前，要像第 4 章那样先核对 r.sum 和 r.object.Hash()。不一致时还要设置 r.damaged。
-      - en: load calls loadFromHeld. As long as that finds too few shards, it calls r.Search, adds the result, and tries again. It stops when Search fails.
-        zh: load 调用 loadFromHeld。只要分片不够，就调用 r.Search，用 add 加入结果，再试一次，直到 Search 失败为止。
+      - en: load calls loadFromHeld. As long as that finds too few shards, it calls r.Search (unless that is nil), adds the result, and tries again. It stops when Search fails.
+        zh: load 调用 loadFromHeld。只要分片不够，就调用 r.Search（如果不是 nil），用 add 加入结果，再试一次，直到 Search 失败为止。
     test:
       apiservice/erasure:
         - TestLateShardsComeLast
@@ -169,8 +169,8 @@ labs:
         names: [NewTargets]
         why: {en: replacements for data services that refuse, zh: 数据服务拒绝时由谁代替}
     hints:
-      - en: "encode: write o.Header to each shard. Then, for each of o.Stripes(): Reset the stripe, fill its Data from the body, call c.coder.Encode, and write to each shard what Stored returns."
-        zh: encode：先给每个分片写 o.Header。然后对 o.Stripes() 个条带逐个处理：Reset，从请求体填满 Data，调用 c.coder.Encode，再把 Stored 返回的内容写给每个分片。
+      - en: "encode: write to each shard the bytes of o.Header(w.shard). Then, for each of o.Stripes(): Reset the stripe, fill its Data from the body, call c.coder.Encode, and write to each shard what Stored returns."
+        zh: encode：先给每个分片写 o.Header(w.shard) 返回的字节。然后对 o.Stripes() 个条带逐个处理：Reset，从请求体填满 Data，调用 c.coder.Encode，再把 Stored 返回的内容写给每个分片。
       - en: "Write makes a shardWriter for each shard that has a place. Then come the two phases of chapter 4, for six shards at a time: begin (with c.streams), encode, end, check, commit, check. A commit can fail too."
         zh: Write 给每个有位置的分片建一个 shardWriter。接下来就是第 4 章的两个阶段，只是六个分片同时进行：begin（用 c.streams），encode，end，check，commit，check。提交也可能失败。
       - en: Pass the error of encode to end. If there is one, or if too few shards have arrived, drop all uploads (w.upload.Drop) and return it. After the first commit there is no way back.
@@ -196,13 +196,13 @@ labs:
         names: [Repairer, Repairer.Repair]
         why: {en: where from and to come from, zh: from 和 to 是怎么来的}
       - file: apiservice/erasure/read.go
-        names: [Codec.Open]
+        names: [Codec.Open, Reader.Close]
         why: {en: a reader of shards, zh: 打开一个读取器}
     hints:
       - en: A repair is a GET whose bytes are PUT again. You have written both.
         zh: 修复就是把 GET 读到的字节再 PUT 一次。这两部分你都写好了。
-      - en: "Open a reader of the shards in from, and Write its bytes to the places in to. If a data service refuses, do not look for another one: the order is nil. A single shard is a success. Add the new shards to r.repaired."
-        zh: 用 from 里的分片打开一个 Reader，把它的字节用 Write 写到 to 的位置。有服务拒绝时不找别的服务代替，所以 order 是 nil。写成一个分片就算成功。把新分片的个数加到 r.repaired 上。
+      - en: "Open a reader of the shards in from, and Write its bytes to the places in to. If a data service refuses, do not look for another one: the order is nil. A single shard is a success. Count the new shards with r.repaired.Add, and close the reader."
+        zh: 用 from 里的分片打开一个 Reader，把它的字节用 Write 写到 to 的位置。有服务拒绝时不找别的服务代替，所以 order 是 nil。写成一个分片就算成功。用 r.repaired.Add 记下新分片的个数，最后关闭 Reader。
     test:
       apiservice/erasure: [TestRepairOfOneShard, TestFailedRepairCommitsNothing]
       .: [TestChapter/shared/TwoShardsMissing]

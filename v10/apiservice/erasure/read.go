@@ -165,7 +165,8 @@ func (r *Reader) Stripe() (*rs.Stripe, error) {
 	return r.stripe, r.codec.coder.Protect(r.stripe)
 }
 
-// load reads the next stripe. It searches for more shards if there are too few.
+// load reads the next stripe. It searches for more shards if there are too few. If that fails, the error still
+// wraps rs.ErrTooFewShards.
 func (r *Reader) load() error {
 	err := r.loadFromHeld()
 	for r.Search != nil && errors.Is(err, rs.ErrTooFewShards) {

@@ -247,8 +247,8 @@ func (s *Service) deleteVersion(ctx context.Context, name, key, id string) (dele
 	return done, s.remove(ctx, m)
 }
 
-// remove removes a version permanently. The versions "null" that it has replaced must be gone first, or one of them would
-// reappear. One request for all would not do, because Elasticsearch may carry out only a part of it.
+// remove removes a version permanently. The versions "null" that it has replaced must be gone first, or one of them
+// would reappear. One request for all would not do, because Elasticsearch may carry out only a part of it.
 func (s *Service) remove(ctx context.Context, m es.Metadata) error {
 	if isNull(m) {
 		if err := s.removeOlder(ctx, m, isNull); err != nil {

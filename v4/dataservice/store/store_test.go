@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -211,4 +212,23 @@ func TestRootIsGone(t *testing.T) {
 	require.ErrorIs(t, err, files.ErrGone)
 	require.NoError(t, os.Rename(root+".gone", root))
 	requireHas(t, s, "name", true)
+}
+
+// TestDoubtReplacesNothing commits a stored blob while the process cannot open any more files. The old file cannot be
+// verified, but that does not make it corrupt.
+func TestDoubtReplacesNothing(t *testing.T) {
+	root, name := t.TempDir(), nameOf("content")
+	s := open(t, root)
+	commit(t, s, name, "content")
+	temp, err := s.Create(-1)
+	require.NoError(t, err)
+	var limit syscall.Rlimit
+	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
+	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Max: limit.Max}))
+	err = s.Commit(temp, name)
+	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit))
+	require.NoFileExists(t, filepath.Join(root, "quarantine", name),
+		"an intact file is quarantined because the process is out of file descriptors")
+	require.ErrorIs(t, err, syscall.EMFILE, "Commit succeeds, although it could not verify the file")
+	requireTempIsEmpty(t, root)
 }

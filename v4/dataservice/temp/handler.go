@@ -70,6 +70,7 @@ func (us *Uploads) patch(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// commit stores an upload under its name and returns 200. If bytes are missing, it drops the upload.
 func (us *Uploads) commit(_ http.ResponseWriter, r *http.Request) error {
 	_, u, err := us.taken(r)
 	if err != nil {

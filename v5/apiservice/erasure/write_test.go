@@ -68,8 +68,9 @@ func TestWriteSomeShards(t *testing.T) {
 		to, uploads := serveUploads(t, test.shards...)
 		stored, written, err := codec.Write(t.Context(), o, bytes.NewReader(content), to, nil, test.quorum)
 		require.Equal(t, test.written < test.quorum, err != nil, "the error does not match the quorum: %v", err)
-		require.Equal(t, test.written, written)
-		require.Equal(t, test.written, stored.Known())
+		require.Equal(t, test.written, written,
+			"%d shards are written instead of %d, with a quorum of %d", written, test.written, test.quorum)
+		require.Equal(t, test.written, stored.Known(), "stored does not have the places of the committed shards")
 		require.Equal(t, test.last, uploads.last, "not every upload ends with a commit (PUT) or a drop (DELETE)")
 	}
 }

@@ -71,6 +71,7 @@ func (us *Uploads) patch(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// commit stores an upload under its name and returns 200, or 204 if the store already has that file.
 func (us *Uploads) commit(w http.ResponseWriter, r *http.Request) error {
 	_, u, err := us.taken(r)
 	if err != nil {
