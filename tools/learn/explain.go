@@ -133,7 +133,7 @@ func essence(output, sentence string) string {
 			break
 		}
 		_, said, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		if !noise.MatchString(line) && (said == "" || !strings.HasSuffix(sentence, strings.TrimSpace(said))) {
+		if !noise.MatchString(line) && !strings.HasSuffix(": "+sentence, ": "+strings.TrimSpace(said)) {
 			lines = append(lines, "    "+line)
 		}
 	}

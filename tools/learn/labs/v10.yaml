@@ -146,9 +146,11 @@ finish:
         aws s3 cp cat.jpg s3://photos/
         aws s3 presign s3://photos/cat.jpg
     Open that link in a browser. Your code has stored the photo, and your code lets the browser in.
+    (With version 1 of aws, first run: aws configure set default.s3.signature_version s3v4)
   zh: |
     启动它，把它打印的那行 export 复制到另一个终端，然后运行：
         aws s3 mb s3://photos
         aws s3 cp cat.jpg s3://photos/
         aws s3 presign s3://photos/cat.jpg
-    用浏览器打开这个链接。照片是你的代码存下的，放浏览器进来的也是你的代码。
+    用浏览器打开这个链接。照片是你的代码存下的，让浏览器通过验证的也是你的代码。
+    （如果用的是 aws 的第 1 版，先运行：aws configure set default.s3.signature_version s3v4）
