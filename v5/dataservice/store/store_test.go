@@ -65,9 +65,11 @@ func shard(t *testing.T, body string) (name, content string) {
 
 func requireFile(t *testing.T, want string, elem ...string) {
 	t.Helper()
-	content, err := os.ReadFile(filepath.Join(elem...))
-	require.NoError(t, err, "the file is missing in %s/", elem[1])
-	require.Equal(t, want, string(content), "the file in %s/ has %q instead of %q", elem[1], content, want)
+	path := filepath.Join(elem...)
+	dir := filepath.Base(filepath.Dir(path))
+	content, err := os.ReadFile(path)
+	require.NoError(t, err, "the file is missing in %s/", dir)
+	require.Equal(t, want, string(content), "the file in %s/ has %q instead of %q", dir, content, want)
 }
 
 func TestSameShardStays(t *testing.T) {
