@@ -59,7 +59,7 @@ func TestRewriteAndRestore(t *testing.T) {
 
 func TestDeclarationsAreFound(t *testing.T) {
 	for name, first := range map[string]string{
-		"Dir.Save": "// Save stores", "Temp": "// Temp is", "Temp.commitTo": "func (t *Temp) commitTo",
+		"Dir.Save": "// Save stores", "Temp": "// Temp is", "Dir.create": "func (d *Dir) create",
 		"errNotFile": "// errNotFile",
 	} {
 		lines, err := declaration("common/files/files.go", name)

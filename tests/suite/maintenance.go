@@ -383,7 +383,7 @@ func clockWasAhead(t *testing.T, s *Store) {
 // uploadsAreFreed deletes an upload, lets one expire, and completes one. Only the pieces that the completed object
 // needs may stay, and only until another version replaces it.
 func uploadsAreFreed(t *testing.T, s *Store) {
-	s = s.Collected(t, "UPLOAD_AGE=5s", "KEEP_VERSIONS=1")
+	s = s.Collected(t, "KEEP_VERSIONS=1")
 	ended, expired := s.BeginUpload(t, NewBody(1_000_000)), s.BeginUpload(t, NewBody(1_000_000))
 	for _, u := range []Upload{ended, expired} {
 		s.RequirePatch(t, s.API[0], u, 0, 600_000)
@@ -393,6 +393,7 @@ func uploadsAreFreed(t *testing.T, s *Store) {
 	s.RequirePatch(t, s.API[0], u, 0, 1000)
 	s.RequirePatch(t, s.API[1], u, 1000, 3000) // this piece replaces the first one, which was short
 	s.RequirePatch(t, s.API[0], u, 3000, len(u.Body))
+	s.RestartMaintenance(t, "UPLOAD_AGE=1s") // only now, or an upload could expire between two of its pieces
 	for _, piece := range [][]byte{ended.Body[:600_000], expired.Body[:600_000], u.Body[:1000]} {
 		s.RequireGone(t, piece)
 	}
