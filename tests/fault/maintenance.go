@@ -79,17 +79,27 @@ func frozenBeforeItsVersion(t *testing.T, s *suite.Store) {
 		return s.TryPut(t.Context(), api.URL(), name, suite.NewBody(10))
 	})
 	require.Equal(t, http.StatusNoContent, s.Send(t, http.MethodDelete, suite.ObjectURL(api.URL(), name), nil).Status)
+	const requestID = "frozen"
 	frozen := make(chan struct{})
 	freeze := sync.OnceFunc(func() { _ = api.Freeze(); close(frozen) })
 	set(func(r *http.Request, query string) (int, string) {
 		isWrite := r.Method == http.MethodPut || strings.HasSuffix(r.URL.Path, "/_bulk")
-		if !isWrite && strings.Contains(r.URL.Path+query, name) {
+		isOfPut := r.Header.Get("X-Opaque-Id") == requestID // maintenance reads the versions of that name too
+		if isOfPut && !isWrite && strings.Contains(r.URL.Path+query, name) {
 			freeze()
 		}
 		return 0, ""
 	})
 	answered := make(chan error, 1)
-	go func() { answered <- s.TryPut(t.Context(), api.URL(), name, body) }()
+	go func() {
+		header := http.Header{"X-Request-Id": {requestID}}
+		hash.SetHeader(header, hash.Of(body))
+		got, err := s.DoWith(t.Context(), http.MethodPut, suite.ObjectURL(api.URL(), name), header, body)
+		if err == nil && got.Status != http.StatusOK {
+			err = fmt.Errorf("%d %s", got.Status, got.Body)
+		}
+		answered <- err
+	}()
 	select {
 	case <-frozen:
 	case err := <-answered:
