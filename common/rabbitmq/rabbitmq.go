@@ -65,7 +65,7 @@ type Client struct {
 
 	live    atomic.Pointer[session] // nil while there is no connection
 	retried atomic.Bool
-	waiting sync.Map // channels for replies, by correlation ID
+	waiting sync.Map // functions that receive replies, by correlation ID
 
 	mu      sync.Mutex
 	ignored map[string]bool // see ofStore
@@ -110,8 +110,8 @@ func (c *Client) Broadcast(ctx context.Context, exchange string, body []byte) er
 }
 
 // Request broadcasts body on exchange and returns a channel for the replies, which is never closed. Replies arrive
-// until ctx is done, and the caller must cancel ctx. If 64 replies are waiting in the channel, further ones are
-// dropped.
+// until ctx is done, and the caller must cancel ctx when it stops reading them. None is dropped, however many there
+// are: while the channel is full, the replies to all other requests wait too.
 func (c *Client) Request(ctx context.Context, exchange string, body []byte) (<-chan Message, error) {
 	s, err := c.current()
 	if err != nil {
@@ -119,7 +119,12 @@ func (c *Client) Request(ctx context.Context, exchange string, body []byte) (<-c
 	}
 	id := strconv.FormatUint(c.lastID.Add(1), 36)
 	replies := make(chan Message, 64)
-	c.waiting.Store(id, replies)
+	c.waiting.Store(id, func(reply Message) {
+		select {
+		case replies <- reply:
+		case <-ctx.Done():
+		}
+	})
 	context.AfterFunc(ctx, func() { c.waiting.Delete(id) })
 	message := amqp.Publishing{Body: body, ReplyTo: s.replyTo, CorrelationId: id}
 	return replies, c.publish(ctx, publication{exchange: c.prefix + exchange, message: message})
@@ -150,13 +155,8 @@ func (c *Client) publish(ctx context.Context, p publication) error {
 
 // deliver passes a reply to the request that waits for it. It drops late replies.
 func (c *Client) deliver(_ context.Context, reply Message) {
-	replies, waits := c.waiting.Load(reply.correlationID)
-	if !waits {
-		return
-	}
-	select {
-	case replies.(chan Message) <- reply:
-	default:
+	if receive, waits := c.waiting.Load(reply.correlationID); waits {
+		receive.(func(Message))(reply)
 	}
 }
 

@@ -100,6 +100,37 @@ func TestRequestIsAnsweredByAll(t *testing.T) {
 	require.ElementsMatch(t, []string{"x from a", "x from b"}, replies(t, asker, "x", 2))
 }
 
+// TestThousandReplies checks that a caller gets the replies of 1,000 data services, although it reads none until all
+// have been sent. Replies that nobody reads must not hold up the next request.
+func TestThousandReplies(t *testing.T) {
+	const n = 1000
+	url, sent := startBroker(t, "127.0.0.1:0").URL(), make(chan struct{}, 3)
+	asker := newClient(t, url, "", silent)
+	awaitUp(t, asker, newClient(t, url, "", func(c *rabbitmq.Client) {
+		c.Subscribe("ask", func(_ context.Context, request rabbitmq.Message) {
+			for range n {
+				_ = c.Reply(t.Context(), request, request.Body) // the asker would time out
+			}
+			sent <- struct{}{}
+		})
+	}))
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	answers, err := asker.Request(ctx, "ask", nil)
+	require.NoError(t, err)
+	<-sent
+	require.Eventually(t, func() bool { return len(answers) == cap(answers) }, timeout, time.Millisecond)
+	for i := range n {
+		select {
+		case <-answers:
+		case <-ctx.Done():
+			require.Fail(t, "replies were dropped", "%d of %d came", i, n)
+		}
+	}
+	require.Equal(t, []string{"x"}, replies(t, asker, "x", 1))
+	require.Equal(t, []string{"y"}, replies(t, asker, "y", 1))
+}
+
 func TestConcurrentRequestsGetTheirOwnReplies(t *testing.T) {
 	url := startBroker(t, "127.0.0.1:0").URL()
 	asker := newClient(t, url, "", silent)
