@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	exchange   = "apiServers"           // has the heartbeats: ADDRESS FREE ID
-	listenTime = 2 * time.Second        // two rounds of heartbeats
+	prefix     = "disk-"                // of an exchange for each ID: on a shared one, all would hear all
+	listenTime = 2 * time.Second        // enough for a busy twin to respond
 	staleTime  = 250 * time.Millisecond // after an alarm, the broker may deliver messages of processes that have ended
 	maxTwins   = 10                     // limits the memory that forged messages can take
 )
@@ -52,15 +52,15 @@ func New(broker *rabbitmq.Client, address, root string, dir *files.Dir, log *slo
 			log.Warn("cannot store an ID: copies of STORE_ROOT will not be detected", "error", err)
 		}
 	}
-	broker.Subscribe(exchange, d.hear)
+	broker.Subscribe(prefix+d.ID, d.hear)
 	return d
 }
 
 // Await listens for two seconds on a working broker, unless the ID is new. If it hears a twin, it calls stop, which
-// must cancel ctx. Meanwhile it sends "ADDRESS starting ID", which twins notice and API services ignore.
+// must cancel ctx. Meanwhile it sends "ADDRESS starting". A twin that is past that responds with "ADDRESS running".
 func (d *Detector) Await(ctx context.Context, stop context.CancelFunc) {
 	for !d.admitted.Load() && ctx.Err() == nil {
-		_ = d.broker.Broadcast(ctx, exchange, []byte(d.address+" starting "+d.ID)) // the loop retries
+		_ = d.broker.Broadcast(ctx, prefix+d.ID, []byte(d.address+" starting")) // the loop retries
 		select {
 		case err := <-d.verdict:
 			if d.admitted.Store(err == nil); err != nil {
@@ -73,13 +73,16 @@ func (d *Detector) Await(ctx context.Context, stop context.CancelFunc) {
 }
 
 // hear logs each twin once, and ends Await. A timer must not do that: only a message proves that the broker works.
-func (d *Detector) hear(_ context.Context, m rabbitmq.Message) {
-	fields := strings.Fields(string(m.Body))
+func (d *Detector) hear(ctx context.Context, m rabbitmq.Message) {
+	from, state, _ := strings.Cut(string(m.Body), " ")
 	since, err := d.broker.Since()
-	if err != nil || time.Since(since) < staleTime || len(fields) < 3 || fields[2] != d.ID {
+	if err != nil || time.Since(since) < staleTime {
 		return
 	}
-	if from := fields[0]; from != d.address && !slices.Contains(d.twins, from) && len(d.twins) < maxTwins {
+	if state == "starting" && from != d.address && d.admitted.Load() {
+		_ = d.broker.Broadcast(ctx, prefix+d.ID, []byte(d.address+" running")) // the twin asks again
+	}
+	if from != d.address && !slices.Contains(d.twins, from) && len(d.twins) < maxTwins {
 		d.twins = append(d.twins, from)
 		d.log.Warn("another data service has the ID of this STORE_ROOT: stop the one on the copy", "address", from)
 	}
