@@ -50,19 +50,21 @@ type Config struct {
 	Index string
 	// Programs is the directory with the programs from Build. If empty, Start builds them.
 	Programs string
-	Env      []string // more settings, NAME=VALUE; they override those of the cluster
+	Env      []string   // more settings, NAME=VALUE; they override those of the cluster
+	DataEnv  [][]string // still more for the first data services, in their order
 	// TLS holds the certificates of the services and of the health checks; nil for plain HTTP.
 	TLS *certs.Files
 }
 
 // Cluster is a running chapter. Its methods may be called concurrently.
 type Cluster struct {
-	API, Data   []*Process
-	Maintenance *Process // nil if none runs
+	API, Data   []*Process // while AddData may run, use DataServices instead of Data
+	Maintenance *Process   // nil if none runs
 	cfg         Config
 	prefix      string      // of the cluster's exchanges and index
 	secure      *tls.Config // for clients of the services; nil for plain HTTP
 	leash       *leash
+	growing     sync.Mutex // guards Data
 }
 
 // Single reports whether a chapter is one program, without API and data services. It needs no servers.
@@ -73,6 +75,9 @@ func BrokerOnly(chapter string) bool { return !has(chapter, "apiservice/versions
 
 // HasMaintenance reports whether a chapter has a program that maintains the store.
 func HasMaintenance(chapter string) bool { return has(chapter, "maintenance") }
+
+// Grows reports whether a chapter moves shards to new data services.
+func Grows(chapter string) bool { return has(chapter, "apiservice/members") }
 
 func has(chapter, dir string) bool {
 	_, err := os.Stat(filepath.Join(chapter, dir))
@@ -158,11 +163,12 @@ func (c *Cluster) plan() (err error) {
 
 func (c *Cluster) planServices() {
 	for i, address := range c.cfg.DataServices {
-		n := strconv.Itoa(i + 1)
-		p := c.process("dataservice-"+n, "dataservice", address)
-		p.setRoot(filepath.Join(c.cfg.Dir, n))
+		p := c.dataService(i+1, address)
 		if len(c.cfg.Advertise) > 0 {
 			p.Env = append(p.Env, "ADVERTISE_ADDRESS="+c.cfg.Advertise[i])
+		}
+		if i < len(c.cfg.DataEnv) {
+			p.Env = append(p.Env, c.cfg.DataEnv[i]...)
 		}
 		c.Data = append(c.Data, p)
 	}
@@ -177,6 +183,42 @@ func (c *Cluster) planServices() {
 	if c.cfg.Maintenance != "" {
 		c.Maintenance = c.process("maintenance", "maintenance", c.cfg.Maintenance)
 	}
+}
+
+func (c *Cluster) dataService(n int, address string) *Process {
+	p := c.process("dataservice-"+strconv.Itoa(n), "dataservice", address)
+	p.setRoot(filepath.Join(c.cfg.Dir, strconv.Itoa(n)))
+	return p
+}
+
+// AddData starts one more data service, with more settings. It does not wait until the service is healthy.
+func (c *Cluster) AddData(address string, env ...string) (*Process, error) {
+	c.growing.Lock()
+	defer c.growing.Unlock()
+	if err := checkFree([]string{address}); err != nil {
+		return nil, err
+	}
+	n := len(c.Data) + 1
+	for has(c.cfg.Dir, strconv.Itoa(n)) { // somebody may have started a data service by hand
+		n++
+	}
+	p := c.dataService(n, address)
+	if err := os.Mkdir(p.Root, 0o755); err != nil { // so that the next call sees it
+		return nil, err
+	}
+	p.Env = append(p.Env, env...)
+	if err := p.Start(); err != nil {
+		return nil, err
+	}
+	c.Data = append(c.Data, p)
+	return p, nil
+}
+
+// DataServices returns the data services.
+func (c *Cluster) DataServices() []*Process {
+	c.growing.Lock()
+	defer c.growing.Unlock()
+	return slices.Clone(c.Data)
 }
 
 // Index returns the name of the metadata index.
@@ -247,7 +289,7 @@ func awaitHealthy(ctx context.Context, processes []*Process) error {
 
 // All returns all processes: data services, API services, and the maintenance program.
 func (c *Cluster) All() []*Process {
-	all := slices.Concat(c.Data, c.API)
+	all := slices.Concat(c.DataServices(), c.API)
 	if c.Maintenance != nil {
 		all = append(all, c.Maintenance)
 	}
@@ -266,7 +308,13 @@ func (c *Cluster) cleanServers() error {
 		return nil
 	}
 	urls := c.cfg.Servers.URLs()
-	err := stack.DeleteExchanges(urls.RabbitMQ, c.prefix+"apiServers", c.prefix+"dataServers", c.prefix+"rollCall")
+	exchanges := []string{c.prefix + "apiServers", c.prefix + "dataServers", c.prefix + "rollCall"}
+	for _, p := range c.Data {
+		if id, err := os.ReadFile(filepath.Join(p.Root, "id")); err == nil { // a test may have removed the root
+			exchanges = append(exchanges, c.prefix+"disk-"+strings.Trim(string(id), "\n"))
+		}
+	}
+	err := stack.DeleteExchanges(urls.RabbitMQ, exchanges...)
 	if urls.Elasticsearch == "" || c.cfg.Index != "" {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -55,6 +56,15 @@ type Process struct {
 func (p *Process) setRoot(dir string) {
 	p.Root = dir
 	p.Env = append(p.Env, "STORE_ROOT="+dir)
+}
+
+// Twin returns another process of the same program, with the same settings, for another address. The caller starts it,
+// and stops it before the cluster.
+func (p *Process) Twin(address string) *Process {
+	return &Process{
+		Name: p.Name + "-twin", Address: address, Env: append(slices.Clone(p.Env), "LISTEN_ADDRESS="+address),
+		program: p.program, health: p.health, logFile: p.logFile + ".twin", leash: p.leash, secure: p.secure,
+	}
 }
 
 // URL returns the base URL of the service.
