@@ -77,6 +77,7 @@ linters:
         chapter8: {list-mode: lax, files: ["${base-path}/v8/**.go"], allow: [gostore/chapter8], deny: *chapters}
         chapter9: {list-mode: lax, files: ["${base-path}/v9/**.go"], allow: [gostore/chapter9], deny: *chapters}
         chapter10: {list-mode: lax, files: ["${base-path}/v10/**.go"], allow: [gostore/chapter10], deny: *chapters}
+        chapter11: {list-mode: lax, files: ["${base-path}/v11/**.go"], allow: [gostore/chapter11], deny: *chapters}
   exclusions:
     rules:
       # The code says beside each why nothing can come of it.

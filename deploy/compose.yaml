@@ -6,12 +6,12 @@
 version: "3.8"
 
 x-service: &service
-  image: gostore/${CHAPTER:-v10}
+  image: gostore/${CHAPTER:-v11}
   build:
     context: .
     dockerfile: Containerfile
     args:
-      CHAPTER: ${CHAPTER:-v10}
+      CHAPTER: ${CHAPTER:-v11}
   restart: unless-stopped
   read_only: true
   # What is left is a root that owns its volume and may do nothing else.

@@ -5,6 +5,7 @@ import (
 	"crypto/sha1"
 	"encoding/base64"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -53,6 +54,8 @@ func exercises() []Test {
 		{"HedgedRead", only(9), hedgedRead, Exclusive},
 		{"UploadFromForm", only(10), uploadFromForm, Exclusive},
 		{"ObjectsExpire", only(10), objectsExpire, Exclusive},
+		{"HomesAreShown", only(11), homesAreShown, Exclusive},
+		{"MovesAreMeasured", only(11), movesAreMeasured, Exclusive},
 	}
 }
 
@@ -556,4 +559,29 @@ func hedgedRead(t *testing.T, s *Store) {
 	start := time.Now()
 	s.RequireObject(t, name, body)
 	require.Less(t, time.Since(start), 200*time.Millisecond)
+}
+
+// homesAreShown asks for the homes of a blob before it is stored. Its shards must then go there.
+func homesAreShown(t *testing.T, s *Store) {
+	body := NewBody(Wide)
+	got := s.Send(t, http.MethodGet, strings.Replace(s.locateURL("", body), "/locate/", "/homes/", 1), nil)
+	require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
+	var homes map[string]string
+	require.NoError(t, json.Unmarshal(got.Body, &homes))
+	s.PutSix(t, NewName(), body)
+	require.Equal(t, homes, s.RequireLocated(t, body, Shards))
+}
+
+// movesAreMeasured retires one of six data services, so that one shard of an object has no home.
+func movesAreMeasured(t *testing.T, s *Store) {
+	s = s.Maintained(t)
+	s.PutSix(t, NewName(), NewBody(Wide))
+	s.restartWith(t, s.Cluster.Data[:1], "WEIGHT=0")
+	require.NoError(t, poll(recoveryTimeout, func() error {
+		got := s.Send(t, http.MethodGet, s.Cluster.Maintenance.URL()+"/metrics", nil)
+		if !strings.Contains(string(got.Body), "gostore_maintenance_moving_contents 1\n") {
+			return errors.New("the metrics do not say that one blob is not at home")
+		}
+		return nil
+	}))
 }

@@ -294,6 +294,9 @@ func requestIDInMessages(t *testing.T, s *Store) {
 	id, body := NewName(), NewBody(1<<20+1) // from chapter 9 on, smaller objects are not located
 	header := http.Header{"Digest": {digest(body)}, "X-Request-Id": {id}}
 	require.Equal(t, http.StatusOK, s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], NewName()), header, body).Status)
+	if growing().has(s.chapter) { // only a search that finds nothing at the homes uses the broker
+		s.SendWith(t, http.MethodGet, s.locateURL("", NewBody(10)), header, nil)
+	}
 	Eventually(t, countsTimeout, func() error {
 		if _, found := heard.Load(id); !found {
 			return errors.New("no question had the ID")

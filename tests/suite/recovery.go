@@ -168,13 +168,23 @@ func rollCallIsMissed(t *testing.T, s *Store) {
 	require.NoError(t, errors.Join(s.GetAll(t, held[late.Address]), <-resumed))
 }
 
-// brokerRestart stops the broker for a while. Requests must fail meanwhile. Soon after the broker is back, they must
-// succeed without a restart of any service.
+// brokerRestart stops the broker for a while. Requests that need it must fail meanwhile. Soon after the broker is
+// back, they must succeed without a restart of any service.
 func brokerRestart(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(1000)
 	s.Put(t, name, body)
 	Inject(t, s.Servers.StopBroker(t.Context()))
-	Eventually(t, recoveryTimeout, func() error { return s.CheckUnavailable(t, name) })
+	if growing().has(s.chapter) { // a GET asks the homes of the shards, and needs no broker
+		Eventually(t, recoveryTimeout, func() error {
+			if got := s.Send(t, http.MethodPut, ObjectURL(s.API[0], NewName()), body); got.Status != http.StatusServiceUnavailable {
+				return fmt.Errorf("PUT: %d %s", got.Status, got.Body)
+			}
+			return nil
+		})
+		s.RequireObject(t, name, body)
+	} else {
+		Eventually(t, recoveryTimeout, func() error { return s.CheckUnavailable(t, name) })
+	}
 	require.NoError(t, s.Servers.StartBroker(t.Context()))
 	s.RequireWorks(t, name, body)
 }

@@ -1,0 +1,168 @@
+package claims
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter11/apiservice/objectstream"
+	"gostore/chapter11/apiservice/placement"
+	"gostore/chapter11/es"
+	"gostore/chapter11/rs"
+	"gostore/common/hash"
+	"gostore/common/httpd"
+	"gostore/common/metrics"
+	"gostore/tools/stack/elastic"
+)
+
+const (
+	fiveShards = "1h 2h 3h 4h 5h gone"
+	fourShards = "1h 2h 3h 4h gone gone"
+)
+
+func large() rs.Object { return rs.NewObject(rs.StripeSize, hash.Hash{}) }
+
+// newClaims returns a Claims without metadata. replies has a word for each shard: how long its data service protects
+// it, or "gone". Shards with the same word are on the same data service.
+func newClaims(t *testing.T, replies string) *Claims {
+	var held placement.Places
+	addresses := map[string]string{}
+	for shard, reply := range strings.Fields(replies) {
+		if addresses[reply] == "" {
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				if reply == "gone" {
+					w.WriteHeader(http.StatusNotFound)
+				}
+				_, _ = io.WriteString(w, reply) // the client notices if it is missing
+			}))
+			t.Cleanup(server.Close)
+			addresses[reply] = server.Listener.Addr().String()
+		}
+		held[shard] = addresses[reply]
+	}
+	locate := func(context.Context, rs.Object) (placement.Places, bool, error) { return held, true, nil }
+	live := func() ([]string, error) { return held[:], nil }
+	return &Claims{locate: locate, live: live, streams: objectstream.NewClient(nil)}
+}
+
+func newMetadata(t *testing.T) *es.Client {
+	server, err := elastic.Listen("127.0.0.1:0", t.TempDir())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, server.Close()) })
+	metadata, err := es.New(es.Config{URL: server.URL(), Index: "metadata"}, metrics.New(), slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	t.Cleanup(metadata.Close)
+	return metadata
+}
+
+func requireUnavailable(t *testing.T, err error) {
+	t.Helper()
+	require.True(t, httpd.IsUnavailable(err), "want a 503, got %v", err)
+}
+
+// TestClaimQuorum checks that a claim needs five shards on four data services, and ends when the first shard loses its
+// protection.
+func TestClaimQuorum(t *testing.T) {
+	for _, replies := range []string{fiveShards, "4h 4h 1h 2h 3h"} {
+		start := time.Now()
+		until, err := newClaims(t, replies).claim(t.Context(), large())
+		require.NoError(t, err, replies)
+		require.WithinRange(t, until.Add(-time.Hour), start, time.Now(), replies)
+	}
+	for _, replies := range []string{"", fourShards, "1h 1h 2h 2h 3h 3h"} {
+		_, err := newClaims(t, replies).claim(t.Context(), large())
+		requireUnavailable(t, err)
+	}
+}
+
+// TestClaimOfCopies checks that the size in a version or a record decides how many shards a claim needs.
+func TestClaimOfCopies(t *testing.T) {
+	ctx, metadata := t.Context(), newMetadata(t)
+	m := es.Metadata{Name: "name", Size: 1, Hash: hash.Of([]byte("x")).String()}
+	for replies, isEnough := range map[string]bool{"1h 2h gone": true, "1h 1h gone": false, "1h gone gone": false} {
+		c := newClaims(t, replies)
+		c.metadata = metadata
+		_, err := c.AddVersion(ctx, m, nil)
+		require.Equal(t, isEnough, err == nil, "%s: %v", replies, err)
+		err = c.AddRecord(ctx, es.Record{Upload: "id", Number: 1, Size: m.Size, Hash: m.Hash})
+		require.Equal(t, isEnough, err == nil, "%s: %v", replies, err)
+	}
+}
+
+// TestNothingNamesLostContent checks that a version or a record is added only if its content could be claimed.
+func TestNothingNamesLostContent(t *testing.T) {
+	ctx, metadata := t.Context(), newMetadata(t)
+	lost, stored := newClaims(t, fourShards), newClaims(t, fiveShards)
+	lost.metadata, stored.metadata = metadata, metadata
+
+	m := es.Metadata{Name: "name", Size: rs.StripeSize, Hash: hash.Of([]byte("x")).String()}
+	_, err := lost.AddVersion(ctx, m, nil)
+	requireUnavailable(t, err)
+	version, err := stored.AddVersion(ctx, m, nil)
+	require.NoError(t, err)
+	require.EqualValues(t, 1, version)
+
+	record := es.Record{Upload: "id", Number: 1, Size: m.Size, Hash: m.Hash}
+	requireUnavailable(t, lost.AddRecord(ctx, record))
+	require.NoError(t, stored.AddRecord(ctx, record))
+	require.ErrorIs(t, stored.AddRecord(ctx, record), es.ErrExists)
+}
+
+// TestClaimEnds checks that the end of a claim cancels the request to Elasticsearch. If the request succeeds anyway,
+// the PUT is acknowledged only if its content is still there.
+func TestClaimEnds(t *testing.T) {
+	ctx, ended := t.Context(), time.Now().Add(-time.Second)
+	lost, stored := newClaims(t, fourShards), newClaims(t, fiveShards)
+	canceled := func(ctx context.Context) error { return ctx.Err() }
+	late := func(context.Context) error { return nil }
+	requireUnavailable(t, stored.createUntil(ctx, large(), ended, canceled))
+	requireUnavailable(t, lost.createUntil(ctx, large(), ended, late))
+	require.NoError(t, stored.createUntil(ctx, large(), ended, late))
+}
+
+// TestConditionIsCheckedAgain lets another writer take the number between the check and the write.
+func TestConditionIsCheckedAgain(t *testing.T) {
+	c, errTaken := newClaims(t, fiveShards), errors.New("taken")
+	c.metadata = newMetadata(t)
+	m := es.Metadata{Name: "name", Size: rs.StripeSize, Hash: hash.Of([]byte("x")).String()}
+	_, err := c.AddVersion(t.Context(), m, func(newest es.Metadata) error {
+		if newest.Version > 0 {
+			return errTaken
+		}
+		_, err := c.metadata.Add(t.Context(), m)
+		return err
+	})
+	require.ErrorIs(t, err, errTaken)
+	version, err := c.AddVersion(t.Context(), m, func(es.Metadata) error { return nil })
+	require.NoError(t, err)
+	require.EqualValues(t, 2, version)
+}
+
+// TestFailedAddIsReported cancels a request between the check and the write. After that the check fails too, which must
+// not look like an object without versions.
+func TestFailedAddIsReported(t *testing.T) {
+	c := &Claims{metadata: newMetadata(t)}
+	ctx, cancel := context.WithCancel(t.Context())
+	allows := func(es.Metadata) error { cancel(); return nil }
+	_, err := c.Add(ctx, es.Metadata{Name: "name"}, allows)
+	require.Error(t, err)
+	_, err = c.Check(ctx, "name", allows)
+	require.Error(t, err)
+}
+
+// TestCopyNeedsFourDataServices checks that a version is refused as a PUT would be, even if its list can be claimed.
+func TestCopyNeedsFourDataServices(t *testing.T) {
+	c := newClaims(t, "1h 2h 3h")
+	c.metadata, c.live = newMetadata(t), func() ([]string, error) { return []string{"a", "b", "c"}, nil }
+	list := hash.Of([]byte("list")).String()
+	_, err := c.AddVersion(t.Context(), es.Metadata{Name: "copy", Size: 1 << 30, Hash: list, List: list, Pieces: 2}, nil)
+	requireUnavailable(t, err)
+}

@@ -1,0 +1,128 @@
+package erasure
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter11/apiservice/placement"
+	"gostore/chapter11/rs"
+)
+
+// situation is what a repairer can learn about one object. Data services are letters.
+type situation struct {
+	live   string
+	held   string // by shard
+	unsure bool
+	during func() // runs during each locate; may be nil
+}
+
+// wideObject returns an object with six shards.
+func wideObject() rs.Object { return rs.NewObject(rs.StripeSize, [32]byte{}) }
+
+func placesOf(letters string) (p placement.Places) {
+	for shard, letter := range letters {
+		p[shard] = string(letter)
+	}
+	return p
+}
+
+// remembering returns a repairer after a PUT that has stored the shards of an object on the given data services.
+func remembering(stored string) *Repairer {
+	r := NewRepairer(nil, nil, nil, nil, slog.New(slog.DiscardHandler))
+	r.Remember(wideObject(), placesOf(stored))
+	return r
+}
+
+// run runs RunSpread for a while, in a synctest bubble. Repairs fail before they read a shard.
+func (s situation) run(t *testing.T, r *Repairer, while time.Duration) (locates, repairs int) {
+	r.locate = func(context.Context, rs.Object) (placement.Places, bool, error) {
+		locates++
+		if s.during != nil {
+			s.during()
+		}
+		return placesOf(s.held), !s.unsure, nil
+	}
+	r.choose = func(_ rs.Object, n int) (placement.Order, error) {
+		if n > 0 { // only Repair needs a data service
+			repairs++
+			return placement.Order{}, errors.New("no repair in this test")
+		}
+		return orderOf(strings.Split(s.live, "")), nil
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), while+time.Millisecond)
+	defer cancel()
+	r.RunSpread(ctx)
+	return locates, repairs
+}
+
+// TestSpreadStepByStep checks that an object is repaired whenever a data service comes back, and causes no requests
+// in between.
+func TestSpreadStepByStep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := remembering("abcdab")
+		locates, _ := situation{live: "abcd", held: "abcdab"}.run(t, r, time.Hour)
+		require.Zero(t, locates)
+		_, repairs := situation{live: "abcde", held: "abcdab"}.run(t, r, time.Second)
+		require.Equal(t, 1, repairs)
+		locates, _ = situation{live: "abcde", held: "ebcdab"}.run(t, r, time.Hour)
+		require.Equal(t, 1, locates)
+		_, repairs = situation{live: "abcdef", held: "ebcdab"}.run(t, r, 3*time.Second)
+		require.Equal(t, 2, repairs, "the pauses are short again")
+		situation{live: "abcdef", held: "efcdab"}.run(t, r, time.Minute)
+		require.Empty(t, r.remembered)
+	})
+}
+
+// TestSpreadBacksOff checks that a repair that keeps failing is neither given up nor repeated all the time.
+func TestSpreadBacksOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, oneShardFailed := remembering("abcde"), situation{live: "abcdef", held: "abcde"}
+		_, repairs := oneShardFailed.run(t, r, time.Hour)
+		require.Equal(t, 12, repairs)
+		_, repairs = oneShardFailed.run(t, r, 5*time.Hour)
+		require.Equal(t, 5, repairs)
+	})
+}
+
+// TestSpreadForgets checks that an object is forgotten if it needs no repair, but not if it is only unreachable.
+func TestSpreadForgets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for name, test := range map[string]struct {
+			situation
+			left int
+		}{
+			"repaired by others": {situation{live: "abcdef", held: "efcdab"}, 0},
+			"removed":            {situation{live: "abcdef"}, 0},
+			"holders are down":   {situation{live: "ef"}, 1},
+			"no replies":         {situation{live: "abcdef", unsure: true}, 1},
+			"three shards":       {situation{live: "abcdef", held: "abc"}, 1},
+		} {
+			r := remembering("abcdab")
+			_, repairs := test.run(t, r, time.Minute)
+			require.Zero(t, repairs, name)
+			require.Len(t, r.remembered, test.left, name)
+		}
+
+		r := remembering("abcdab")
+		putAgain := func() { r.Remember(wideObject(), placesOf("abcde")) }
+		situation{live: "abcdef", during: putAgain}.run(t, r, time.Second)
+		require.Len(t, r.remembered, 1, "removed, and stored again")
+	})
+}
+
+// TestRememberIsBounded checks that a long outage cannot use up the memory.
+func TestRememberIsBounded(t *testing.T) {
+	r := remembering("abcdef")
+	require.Empty(t, r.remembered)
+	for size := range int64(maxRemembered + 1) {
+		r.Remember(rs.NewObject(rs.StripeSize+size, wideObject().Hash()), placesOf("abcde"))
+	}
+	require.Len(t, r.remembered, maxRemembered)
+}

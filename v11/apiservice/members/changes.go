@@ -1,0 +1,81 @@
+package members
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"gostore/chapter11/apiservice/heartbeat"
+	"gostore/chapter11/apiservice/placement"
+	"gostore/chapter11/rs"
+)
+
+// update returns the changes in the map, followed by those that the heartbeats call for.
+func (m *Members) update(ctx context.Context, live []string) []placement.Change {
+	beats := map[string]heartbeat.Beat{} // by ID
+	for _, address := range live {
+		// A disk that has just moved is still alive at its old address too.
+		if b := m.Last(address); b.ID != "" && b.Heard.After(beats[b.ID].Heard) {
+			beats[b.ID] = b
+		}
+	}
+	changes, joins := slices.Clone(m.Map().Changes), m.invited(ctx, beats)
+	for i, c := range changes {
+		if b, isUp := beats[c.ID]; isUp {
+			changes[i].Address = b.Address // homes do not depend on it
+		}
+	}
+	var down []placement.Change
+	for _, member := range m.Map().Members() {
+		switch b, isUp := beats[member.ID]; {
+		case !isUp:
+			down = append(down, member)
+		case b.Differs(member):
+			changes = append(changes, b.Change)
+		}
+	}
+	return slices.Concat(changes, m.gone(down, joins), joins)
+}
+
+// invited returns the new data services that have agreed to join. If two stores share a broker, both hear a new data
+// service. It belongs to the first one that invites it, and refuses the other.
+func (m *Members) invited(ctx context.Context, beats map[string]heartbeat.Beat) (joins []placement.Change) {
+	var mu sync.Mutex
+	var inviting sync.WaitGroup
+	for _, b := range beats {
+		if b.Weight == 0 || m.Map().Member(b.ID).Weight > 0 {
+			continue
+		}
+		inviting.Go(func() {
+			if id, err := m.invite(ctx, b.Address); err == nil && id == b.ID {
+				mu.Lock()
+				defer mu.Unlock()
+				joins = append(joins, b.Change)
+			}
+		})
+	}
+	inviting.Wait()
+	return joins
+}
+
+// gone returns a change for each member that will not come back: a new disk joins at its address, or it has been down
+// for DeadAge. The second rule applies only while most members are up. Otherwise the network has probably failed.
+func (m *Members) gone(down, joins []placement.Change) (changes []placement.Change) {
+	up, downSince := len(m.Map().Members())-len(down), map[string]time.Time{}
+	mayDie := m.DeadAge > 0 && up >= rs.Shards && up > len(down)
+	for _, c := range down {
+		since, wasDown := m.downSince[c.ID]
+		if !wasDown {
+			since = time.Now()
+		}
+		downSince[c.ID] = since
+		isReplaced := slices.ContainsFunc(joins, func(other placement.Change) bool { return other.Address == c.Address })
+		if isReplaced || mayDie && time.Since(since) >= m.DeadAge {
+			c.Weight = 0
+			changes = append(changes, c)
+		}
+	}
+	m.downSince = downSince
+	return changes
+}

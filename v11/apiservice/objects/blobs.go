@@ -1,0 +1,133 @@
+package objects
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"gostore/chapter11/apiservice/erasure"
+	"gostore/chapter11/apiservice/locate"
+	"gostore/chapter11/apiservice/members"
+	"gostore/chapter11/apiservice/placement"
+	"gostore/chapter11/rs"
+	"gostore/common/hash"
+	"gostore/common/httpd"
+)
+
+// Blobs stores blobs on the data services and reads them by hash. It does not know names and versions. It is
+// safe for concurrent use.
+type Blobs struct {
+	locator      *locate.Locator
+	dataServices *members.Members
+	codec        *erasure.Codec
+	repairer     *erasure.Repairer
+}
+
+// NewBlobs returns the blobs on the data services known to dataServices.
+func NewBlobs(
+	locator *locate.Locator, dataServices *members.Members, codec *erasure.Codec, repairer *erasure.Repairer,
+) *Blobs {
+	return &Blobs{locator, dataServices, codec, repairer}
+}
+
+// Put stores content as a blob and returns its hash.
+func (c *Blobs) Put(ctx context.Context, content []byte) (hash.Hash, error) {
+	sum := hash.Of(content)
+	o := rs.NewObject(int64(len(content)), sum)
+	held, err := c.locator.Stored(ctx, o)
+	if err != nil {
+		return sum, err
+	}
+	return sum, c.store(ctx, o, bytes.NewReader(content), held)
+}
+
+// store reads the whole body even if the blob is already stored, because the body returns an error if its hash is
+// wrong. Otherwise a client could send the hash of somebody else's blob and then read it. Equal content is
+// stored once: each shard goes to its home, which keeps its old file if it has one.
+func (c *Blobs) store(ctx context.Context, o rs.Object, body io.Reader, held placement.Places) error {
+	order, err := c.order(o)
+	if err != nil {
+		return err
+	}
+	stripes, to := c.codec.Encoded(ctx, o, body, held), placement.Places{}.Spread(o.Layout, order)
+	stored, _, err := c.codec.Write(ctx, o, stripes, to, order, erasure.WriteQuorum(o.Layout))
+	if err == nil {
+		c.repairer.Remember(o, stored)
+	}
+	return err
+}
+
+// order returns the data services that may store an object, best first. Even a tiny object needs four live ones, so
+// that a store accepts either every size or none.
+func (c *Blobs) order(o rs.Object) (placement.Order, error) {
+	room, err := c.dataServices.Order(o, rs.DataShards)
+	if err == nil && len(room.Addresses) < rs.DataShards {
+		err = httpd.Unavailable("%d data services are alive, need %d: try again", len(room.Addresses), rs.DataShards)
+	}
+	return room, err
+}
+
+// CheckRoom returns an error if the disks have no room for an object of size bytes. A large object has many pieces,
+// spread over all n data services. So each data service stores about 6/n times the size of a shard.
+func (c *Blobs) CheckRoom(size int64) error {
+	live, err := c.dataServices.Live()
+	if err != nil {
+		return err
+	}
+	share := rs.NewLayout(size).MaxShardSize() / int64(max(len(live), rs.Shards)) * rs.Shards
+	room, err := c.dataServices.Choose(share, 0)
+	if err == nil && len(room) < rs.DataShards {
+		err = httpd.Errorf(http.StatusInsufficientStorage, "the disks have no room for %d bytes", size)
+	}
+	return err
+}
+
+// Open returns a reader for the byte range [from, to) of o. It reads the first stripe at once, so most errors occur
+// before the response starts. The caller must close the reader.
+func (c *Blobs) Open(ctx context.Context, o rs.Object, from, to int64) (io.ReadCloser, error) {
+	search := c.locator.Search(o)
+	held, err := search(ctx)
+	if err != nil {
+		return nil, err
+	}
+	reader := &inspected{c.codec.OpenRange(ctx, o, held, from, to), c.repairer}
+	reader.Search = search
+	_, err = reader.Read(nil)
+	if errors.Is(err, hash.ErrMismatch) && o.Stripes() == 1 { // a shard has other content
+		_ = reader.Close() // never fails
+		reader = &inspected{c.codec.OpenRange(ctx, o, c.codec.Genuine(ctx, o, reader.Held()), from, to), c.repairer}
+		_, err = reader.Read(nil)
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		_ = reader.Close() // never fails
+		return nil, err
+	}
+	return reader, nil
+}
+
+// inspected is a Reader that queues the object for repair if it finds damage.
+type inspected struct {
+	*erasure.Reader
+	repairer *erasure.Repairer
+}
+
+// Read returns a 503 if it can read too few shards. The metadata says that the blob exists, so some data services
+// are probably down.
+func (r *inspected) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if errors.Is(err, rs.ErrTooFewShards) || errors.Is(err, hash.ErrMismatch) {
+		unreadable := httpd.Unavailable("too few shards of this object can be read: try again")
+		err = fmt.Errorf("%w: %w", unreadable, err)
+	}
+	return n, err
+}
+
+// Close never fails.
+func (r *inspected) Close() error {
+	r.repairer.Inspect(r.Reader)
+	r.Reader.Close()
+	return nil
+}

@@ -1,0 +1,31 @@
+package objects
+
+import (
+	"net/http"
+
+	"gostore/chapter11/es"
+	"gostore/common/names"
+)
+
+// delete adds a version that marks the object as deleted. Earlier versions can still be read by their number.
+func (h *Service) delete(w http.ResponseWriter, r *http.Request) error {
+	name, err := names.FromPath(r.URL.EscapedPath())
+	if err != nil {
+		return err
+	}
+	if err := noVersion(r); err != nil {
+		return err
+	}
+	_, err = h.claims.Add(r.Context(), es.Metadata{Name: name}, func(newest es.Metadata) error {
+		err := Precondition(r.Header, newest)
+		if err == nil && newest.Hash == "" {
+			err = es.ErrNotFound // already deleted
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}

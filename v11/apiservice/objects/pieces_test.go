@@ -1,0 +1,143 @@
+package objects
+
+import (
+	"io"
+	"log/slog"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter11/apiservice/erasure"
+	"gostore/chapter11/apiservice/heartbeat"
+	"gostore/chapter11/apiservice/locate"
+	"gostore/chapter11/apiservice/members"
+	"gostore/chapter11/apiservice/objectstream"
+	"gostore/chapter11/apiservice/placement"
+	databeat "gostore/chapter11/dataservice/heartbeat"
+	datalocate "gostore/chapter11/dataservice/locate"
+	dataobjects "gostore/chapter11/dataservice/objects"
+	"gostore/chapter11/dataservice/store"
+	"gostore/chapter11/dataservice/temp"
+	"gostore/chapter11/es"
+	"gostore/chapter11/rs"
+	"gostore/common/files"
+	"gostore/common/hash"
+	"gostore/common/httpd"
+	"gostore/common/metrics"
+	"gostore/common/rabbitmq"
+	"gostore/tools/stack/broker"
+)
+
+// newBlobs starts a broker and four data services in this process. It also returns the root of one of them.
+func newBlobs(t *testing.T) (c *Blobs, root string) {
+	log, stats := slog.New(slog.DiscardHandler), metrics.New()
+	server, err := broker.Listen("127.0.0.1:0")
+	require.NoError(t, err)
+	var running sync.WaitGroup
+	t.Cleanup(func() { running.Wait(); require.NoError(t, server.Close()) })
+	client, err := rabbitmq.New(server.URL(), "", nil, stats, log)
+	require.NoError(t, err)
+	monitor, streams := heartbeat.NewMonitor(client).WithRollCall(), objectstream.NewClient(nil)
+	for range 4 {
+		root = t.TempDir()
+		address, shards := serveStore(t, root)
+		datalocate.Answer(client, address, shards, log)
+		free := func() (int64, error) { return 1 << 30, nil }
+		running.Go(func() { databeat.Announce(t.Context(), client, address, "disk", free, nil) })
+	}
+	running.Go(func() { client.Run(t.Context()) })
+	require.Eventually(t, func() bool {
+		live, err := monitor.Live()
+		return err == nil && len(live) == 4
+	}, time.Minute, 10*time.Millisecond)
+
+	all := members.New(monitor, nil, nil, log) // without a map
+	locator := locate.NewLocator(client, all, streams.Client, stats.Locates(), log)
+	codec, err := erasure.NewCodec(streams)
+	require.NoError(t, err)
+	return NewBlobs(locator, all, codec, erasure.NewRepairer(codec, locator, all, stats.Repaired(), log)), root
+}
+
+func serveStore(t *testing.T, root string) (address string, shards *store.Store) {
+	dir, err := files.Open(root)
+	require.NoError(t, err)
+	shards, err = store.Open(dir, time.Hour, metrics.New())
+	require.NoError(t, err)
+	server := httptest.NewServer(httpd.Routes{
+		"objects": dataobjects.Handler(shards), "temp": temp.Handler(temp.NewUploads(shards)),
+	})
+	t.Cleanup(func() { server.Close(); require.NoError(t, dir.Close()) })
+	return server.Listener.Addr().String(), shards
+}
+
+// TestPieces stores an object whose list has two pages. Every piece has two bytes. Only the two pieces next to the page
+// break exist.
+func TestPieces(t *testing.T) {
+	c, root := newBlobs(t)
+	pieces := make([]Piece, pageSize+2)
+	for i := range pieces {
+		pieces[i] = Piece{Offset: 2 * int64(i), Size: 2, Hash: hash.Of([]byte("??"))}
+	}
+	for i, content := range []string{"ab", "cd"} {
+		sum, err := c.Put(t.Context(), []byte(content))
+		require.NoError(t, err)
+		pieces[pageSize-1+i].Hash = sum
+	}
+	list, _, err := c.PutList(t.Context(), pieces)
+	require.NoError(t, err)
+	m := es.Metadata{List: list, Pieces: int64(len(pieces))}
+	read := func(from, to int64) (string, error) {
+		r, err := c.openPieces(t.Context(), m, from, to)
+		if err != nil {
+			return "", err
+		}
+		defer r.Close() // never fails
+		got, err := io.ReadAll(r)
+		return string(got), err
+	}
+	const pageBreak = 2 * pageSize
+
+	t.Run("a range crosses the page break", func(t *testing.T) {
+		got, err := read(pageBreak-1, pageBreak+1)
+		require.NoError(t, err)
+		require.Equal(t, "bc", got, "a range of two pieces returns %q instead of bc", got)
+	})
+	t.Run("a lost piece is an error, not the end", func(t *testing.T) {
+		got, err := read(pageBreak-2, pageBreak+4)
+		require.True(t, httpd.IsUnavailable(err), "the error for a lost piece is %v instead of a 503", err)
+		require.Equal(t, "abcd", got, "the pieces before a lost one are not returned")
+	})
+	t.Run("the list is too short", func(t *testing.T) {
+		_, err := read(pageBreak+4, pageBreak+5)
+		require.ErrorIs(t, err, io.ErrUnexpectedEOF, "the error of readList is not returned")
+	})
+	t.Run("a lost list is an error, not an empty list", func(t *testing.T) {
+		got, err := c.Pieces(t.Context(), m)
+		require.NoError(t, err)
+		require.Equal(t, pieces, got)
+		_, err = c.Pieces(t.Context(), es.Metadata{List: hash.Of([]byte("lost")).String(), Pieces: 2})
+		require.Error(t, err)
+	})
+	t.Run("three data services cannot store a list", func(t *testing.T) {
+		require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
+		_, _, err := c.PutList(t.Context(), pieces[1:])
+		require.ErrorContains(t, err, "need 5 on 4")
+	})
+}
+
+// TestNothingIsStoredWithoutBroker checks that content is not acknowledged while the data services are unknown.
+func TestNothingIsStoredWithoutBroker(t *testing.T) {
+	log, stats := slog.New(slog.DiscardHandler), metrics.New()
+	client, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
+	require.NoError(t, err)
+	monitor := members.New(heartbeat.NewMonitor(client), nil, nil, log)
+	c := NewBlobs(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil)
+	_, err = c.Put(t.Context(), []byte("content"))
+	require.Error(t, err)
+	require.Error(t, c.store(t.Context(), rs.Object{}, nil, placement.Places{}))
+}

@@ -1,0 +1,139 @@
+package objectstream
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"gostore/common/hash"
+	"gostore/common/httpd"
+	"gostore/common/peer"
+)
+
+// maxNames limits the length of a reply, in bytes. A list of 10,000 shard names fits.
+const maxNames = 1 << 20
+
+// Clock returns the current time of a data service. Pass it to Remove.
+func (c *Client) Clock(ctx context.Context, address string) (string, error) {
+	clock, _, err := c.maintain(ctx, http.MethodGet, address, "clock", peer.StallTimeout)
+	return clock, err
+}
+
+// List returns up to n shard names of a data service, sorted, starting after the given one.
+func (c *Client) List(ctx context.Context, address, after string, n int) ([]string, error) {
+	query := fmt.Sprintf("?after=%s&n=%d", after, n)
+	names, _, err := c.maintain(ctx, http.MethodGet, address, query, peer.StallTimeout)
+	return strings.Fields(names), err
+}
+
+// Scrub tells a data service to verify a shard of about size bytes, at rate bytes per second. It returns how many
+// bytes were read, and the shard's encoding, or "" if the shard is corrupt. The error wraps peer.ErrCorrupt if there
+// is no such shard.
+func (c *Client) Scrub(ctx context.Context, address, name string, size, rate int64) (int64, string, error) {
+	timeout := peer.TimeoutOf(size) + time.Duration(float64(size)/float64(rate)*float64(time.Second))
+	_, header, err := c.maintain(ctx, http.MethodGet, address, fmt.Sprintf("%s?rate=%d", name, rate), timeout)
+	if err != nil {
+		return 0, "", err
+	}
+	read, err := strconv.ParseInt(header.Get("Bytes"), 10, 64)
+	return read, header.Get("Encoding"), err
+}
+
+// Claim protects a shard from removal and returns for how long.
+func (c *Client) Claim(ctx context.Context, address, name string) (time.Duration, error) {
+	age, _, err := c.maintain(ctx, http.MethodPost, address, name, peer.StallTimeout)
+	if err != nil {
+		return 0, err
+	}
+	return time.ParseDuration(age)
+}
+
+// ClaimAll protects all shards that a data service holds of up to 1,000 blobs. It returns their names, and for how
+// long they are protected.
+func (c *Client) ClaimAll(ctx context.Context, address string, blobs []hash.Hash) ([]string, time.Duration, error) {
+	var body []byte
+	for _, blob := range blobs {
+		body = append(body, blob[:]...)
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/maintenance/",
+		bytes.NewReader(body))
+	if err != nil {
+		return nil, 0, err
+	}
+	response, err := c.Do(request, peer.StallTimeout)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer response.Body.Close() // ignore the error: the body has been read by then
+	names, err := io.ReadAll(io.LimitReader(response.Body, maxNames))
+	age, malformed := time.ParseDuration(response.Header.Get("Claimed"))
+	return strings.Fields(string(names)), age, errors.Join(err, malformed)
+}
+
+// Remove deletes a shard permanently and returns how many bytes that frees. clock is the time, from Clock, when the
+// caller decided to remove the shard. If the shard was in use then, the data service refuses; see IsInUse.
+func (c *Client) Remove(ctx context.Context, address, name, clock, reason string) (int64, error) {
+	query := url.Values{"decided": {clock}, "reason": {reason}}
+	_, header, err := c.maintain(ctx, http.MethodDelete, address, name+"?"+query.Encode(), peer.StallTimeout)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(header.Get("Bytes"), 10, 64)
+}
+
+// IsInUse reports whether err means that a data service refused to remove a shard because it may be in use.
+func IsInUse(err error) bool {
+	var refusal *httpd.Error
+	return errors.As(err, &refusal) && refusal.Status == http.StatusConflict
+}
+
+// maintain sends a request and returns the body and the header of the response.
+func (c *Client) maintain(ctx context.Context, method, address, path string, timeout time.Duration) (
+	string, http.Header, error) {
+	response, err := c.Ask(ctx, method, address, "maintenance/"+path, timeout)
+	if err != nil {
+		return "", nil, err
+	}
+	defer response.Body.Close() // ignore the error: the body has been read by then
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxNames))
+	return string(text), response.Header, err
+}
+
+// Invite binds a data service to this store, unless it belongs to another one. It returns the ID of its STORE_ROOT.
+func (c *Client) Invite(ctx context.Context, address string) (string, error) {
+	response, err := c.Ask(ctx, http.MethodPost, address, "join/", peer.StallTimeout)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close() // ignore the error: the body has been read by then
+	id, err := io.ReadAll(io.LimitReader(response.Body, peer.MaxAnswer))
+	return string(id), err
+}
+
+// Copy sends a shard file of size bytes to a data service. It stores the file if that is intact, and if it has no file
+// with that name.
+func (c *Client) Copy(ctx context.Context, address, name string, file io.Reader, size int64) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+address+"/maintenance/"+name, file)
+	if err != nil {
+		return err
+	}
+	request.ContentLength = size
+	response, err := c.Do(request, peer.TimeoutOf(2*size)) // it reads the file again before it syncs it
+	if err != nil {
+		return err
+	}
+	return response.Body.Close()
+}
+
+// MayRemove returns nil if Remove would remove a shard.
+func (c *Client) MayRemove(ctx context.Context, address, name, clock string) error {
+	_, _, err := c.maintain(ctx, http.MethodGet, address, name+"?decided="+url.QueryEscape(clock), peer.StallTimeout)
+	return err
+}

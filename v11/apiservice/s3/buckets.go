@@ -1,0 +1,303 @@
+package s3
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/xml"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gostore/chapter11/es"
+	"gostore/common/httpd"
+)
+
+// bucket has the settings of a bucket. The objects in it are those whose names begin with BUCKET/.
+type bucket struct {
+	ID         string // distinguishes it from earlier and later buckets with the same name
+	Created    time.Time
+	Owner      string
+	Versioning string // "Enabled", "Suspended", or "" if it was never enabled
+	Public     bool   // readable without an account
+	Tags       []tag
+	Retagged   time.Time `json:",omitzero"`  // when the tags of an object were first changed; see showTagCount
+	Deleting   string    `json:",omitempty"` // see deleteBucket
+}
+
+func (b bucket) exists() bool { return !b.Created.IsZero() }
+
+// is reports whether b exists and is a state of the same bucket as other.
+func (b bucket) is(other bucket) bool { return b.exists() && b.ID == other.ID }
+
+// bucketsAge is how long an API service caches the buckets. Other API services see a change within this time.
+const bucketsAge = time.Second
+
+// buckets caches the document that contains all buckets. There are few of them, and each request needs one.
+type buckets struct {
+	metadata *es.Client
+	changing sync.Mutex // one change at a time, because concurrent ones would fail and retry
+	reading  shared[map[string]bucket]
+
+	mu      sync.Mutex
+	known   map[string]bucket
+	read    time.Time
+	changed time.Time // when this service last changed the document
+}
+
+// allBuckets is the content of the document.
+type allBuckets struct {
+	Buckets map[string]bucket `json:"buckets"`
+}
+
+// all reads the buckets from Elasticsearch.
+func (b *buckets) all(ctx context.Context) (map[string]bucket, *es.Document, error) {
+	start := time.Now()
+	var content allBuckets
+	document := b.metadata.Document("buckets")
+	if err := document.Load(ctx, &content); err != nil {
+		return nil, nil, err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if start.After(b.changed) { // otherwise it may have read the state before the change
+		b.known, b.read = maps.Clone(content.Buckets), start
+	}
+	return content.Buckets, document, nil
+}
+
+// current returns the settings of a bucket, or the zero value if there is no such bucket.
+func (b *buckets) current(ctx context.Context, name string) (bucket, error) {
+	all, err := b.reading.do(func() (all map[string]bucket, err error) {
+		all, _, err = b.all(context.WithoutCancel(ctx))
+		return all, err
+	})
+	return all[name], err
+}
+
+// cached is like current, but the settings may be up to bucketsAge old.
+func (b *buckets) cached(ctx context.Context, name string) (bucket, error) {
+	b.mu.Lock()
+	found, fresh := b.known[name], time.Since(b.read) < bucketsAge
+	b.mu.Unlock()
+	if fresh && found.exists() {
+		return found, nil
+	}
+	return b.current(ctx, name)
+}
+
+// change applies do to the buckets and stores them. If another API service has changed them meanwhile, change retries.
+func (b *buckets) change(ctx context.Context, do func(map[string]bucket) error) error {
+	b.changing.Lock()
+	defer b.changing.Unlock()
+	for {
+		all, document, err := b.all(ctx)
+		if err != nil {
+			return err
+		}
+		if all == nil {
+			all = map[string]bucket{}
+		}
+		if err := do(all); err != nil {
+			return err
+		}
+		err = document.Save(ctx, allBuckets{all})
+		if errors.Is(err, es.ErrConflict) {
+			continue
+		}
+		b.mu.Lock()
+		b.read, b.changed = time.Time{}, time.Now()
+		b.mu.Unlock()
+		return err
+	}
+}
+
+// set changes the settings of the request's bucket.
+func (s *Service) set(r *request, do func(*bucket)) error {
+	return s.buckets.change(r.Context(), func(all map[string]bucket) error {
+		b := all[r.bucket]
+		if !b.is(r.settings) {
+			return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
+		}
+		do(&b)
+		all[r.bucket] = b
+		return nil
+	})
+}
+
+// bucketName matches valid names of buckets. They are valid host names too.
+var bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
+
+func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
+	if !bucketName.MatchString(r.bucket) || strings.Contains(r.bucket, "..") {
+		return refuse("InvalidBucketName",
+			"%.80q is not the name of a bucket: use 3 to 63 lower-case letters, digits, dots and hyphens", r.bucket)
+	}
+	if strings.EqualFold(r.Header.Get("X-Amz-Bucket-Object-Lock-Enabled"), "true") {
+		return refuse("NotImplemented", "objects cannot be locked")
+	}
+	var wanted struct {
+		LocationConstraint string
+		Tags               []tag `xml:"Tags>Tag"`
+	}
+	if r.ContentLength != 0 {
+		if err := cmp.Or(r.decode(&wanted), checkTags(wanted.Tags, maxBucketTags)); err != nil {
+			return err
+		}
+	}
+	err := s.buckets.change(r.Context(), func(all map[string]bucket) error {
+		b, exists := all[r.bucket]
+		switch {
+		case !exists:
+			b = bucket{ID: rand.Text(), Created: time.Now().UTC(), Owner: r.account.Key, Tags: wanted.Tags}
+		case b.Owner != r.account.Key:
+			return refuse("BucketAlreadyExists", "bucket %s exists, and is of another account", r.bucket)
+		case cmp.Or(wanted.LocationConstraint, region) != region: // only in this region does S3 return 200
+			return refuse("BucketAlreadyOwnedByYou", "bucket %s exists", r.bucket)
+		}
+		if acl := r.Header.Get("X-Amz-Acl"); acl != "" {
+			b.Public = acl == "public-read"
+		}
+		all[r.bucket] = b
+		return nil
+	})
+	w.Header().Set("Location", "/"+r.bucket)
+	w.Header().Set("X-Amz-Bucket-Arn", "arn:aws:s3:::"+r.bucket)
+	return err
+}
+
+// headBucket has nothing to do: authorize has checked that the bucket exists.
+func (s *Service) headBucket(w http.ResponseWriter, _ *request) error {
+	w.Header().Set("X-Amz-Bucket-Region", region)
+	return nil
+}
+
+// deleteBucket deletes an empty bucket. A PUT may add a version at the same time, so each of them writes first and then
+// looks for the other. deleteBucket marks the bucket, and then lists it. A PUT adds its version, and then reads the
+// bucket in confirm. So either the listing has the version, or the PUT sees the mark and cancels the deletion.
+func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
+	var mark string
+	err := s.set(r, func(b *bucket) { mark = cmp.Or(b.Deleting, rand.Text()); b.Deleting = mark })
+	if err := cmp.Or(err, s.refreshed(r.Context())); err != nil {
+		return err
+	}
+	notEmpty := refuse("BucketNotEmpty", "bucket %s has objects, or versions of deleted ones", r.bucket)
+	for _, err := range s.versions(r.Context(), r.bucket+"/", &es.Position{}) {
+		return cmp.Or(err, notEmpty)
+	}
+	err = s.buckets.change(r.Context(), func(all map[string]bucket) error {
+		if all[r.bucket].exists() && all[r.bucket].Deleting != mark {
+			return notEmpty
+		}
+		delete(all, r.bucket)
+		return nil
+	})
+	return noContent(w, err)
+}
+
+// confirm checks that the bucket still exists after the request has added version m. If not, it removes the version.
+// Otherwise nobody would find it, or it would belong to the next bucket with the same name.
+func (s *Service) confirm(r *request, m es.Metadata) error {
+	now, err := s.buckets.current(r.Context(), r.bucket)
+	if err == nil && now.is(r.settings) && now.Deleting != "" {
+		if err = s.set(r, func(b *bucket) { b.Deleting = "" }); hasCode(err, "NoSuchBucket") {
+			now, err = bucket{}, nil
+		}
+	}
+	if err != nil || now.is(r.settings) {
+		return err
+	}
+	if err := s.Metadata.RemoveVersions(r.Context(), m); err != nil {
+		return err
+	}
+	if now.exists() && now.Created.Before(r.began) { // the client means the new one, but the cache had the old one
+		return httpd.Unavailable("bucket %s has just been created again: try again", r.bucket)
+	}
+	return refuse("NoSuchBucket", "bucket %s was deleted during the request", r.bucket)
+}
+
+// timeFormat is the format of times in XML.
+const timeFormat = "2006-01-02T15:04:05.000Z"
+
+type owner struct{ ID, DisplayName string }
+
+func (s *Service) listBuckets(w http.ResponseWriter, r *request) error {
+	type item struct{ Name, CreationDate, BucketRegion string }
+	var result struct {
+		XMLName           xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListAllMyBucketsResult"`
+		Owner             owner
+		Buckets           []item `xml:"Buckets>Bucket"`
+		ContinuationToken string `xml:",omitempty"`
+		Prefix            string `xml:",omitempty"`
+	}
+	limit, err := r.number("max-buckets", 10_000)
+	if err != nil {
+		return err
+	}
+	if limit == 0 {
+		return refuse("InvalidArgument", "max-buckets must be at least 1")
+	}
+	all, _, err := s.buckets.all(r.Context())
+	if err != nil {
+		return err
+	}
+	result.Owner = owner{r.account.Key, r.account.Key}
+	result.Prefix = r.query.Get("prefix")
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if !r.account.MayRead(name) || !strings.HasPrefix(name, result.Prefix) ||
+			name <= r.query.Get("continuation-token") {
+			continue
+		}
+		if len(result.Buckets) == limit {
+			result.ContinuationToken = result.Buckets[limit-1].Name
+			break
+		}
+		result.Buckets = append(result.Buckets, item{name, all[name].Created.Format(timeFormat), region})
+	}
+	return send(w, result)
+}
+
+// region is the only region. It is the default of S3 clients.
+const region = "us-east-1"
+
+func (s *Service) getLocation(w http.ResponseWriter, _ *request) error {
+	return send(w, struct {
+		XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ LocationConstraint"`
+	}{})
+}
+
+// maxXML is the largest XML body, in bytes. It has room for 10,000 parts with checksums.
+const maxXML = 4 << 20
+
+// decode verifies the body of a request and decodes its XML into v.
+func (r *request) decode(v any) error {
+	payload, err := r.payload(r.Body)
+	if err != nil {
+		return err
+	}
+	body, err := io.ReadAll(io.LimitReader(payload, maxXML+1))
+	if err != nil {
+		return err
+	}
+	if sum := sha256.Sum256(body); payload.SHA256 != nil && !bytes.Equal(sum[:], payload.SHA256) {
+		return errOtherHash()
+	}
+	if err := checkMD5(r.Header, body); err != nil {
+		return err
+	}
+	if len(body) > maxXML {
+		return httpd.Errorf(http.StatusBadRequest, "the body is longer than %d bytes", maxXML)
+	}
+	if err := xml.Unmarshal(body, v); err != nil {
+		return refuse("MalformedXML", "the body is not the XML that is expected: %v", err)
+	}
+	return nil
+}

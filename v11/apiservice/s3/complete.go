@@ -1,0 +1,205 @@
+package s3
+
+import (
+	"cmp"
+	"context"
+	"crypto/md5"
+	"encoding/hex"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+
+	"gostore/chapter11/apiservice/objects"
+	"gostore/chapter11/es"
+)
+
+// completed is a part in the client's request to complete an upload.
+type completed struct {
+	PartNumber int
+	ETag       string
+	checksum
+}
+
+// completeUpload adds the version of an upload. A client that gets no response in time repeats the request, perhaps
+// while the first one is still running. It gets the first result, as long as that version exists.
+func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
+	var body struct {
+		Parts []completed `xml:"Part"`
+	}
+	if err := r.decode(&body); err != nil {
+		return err
+	}
+	if _, _, err := checksumIn(r.Header); err != nil {
+		return err
+	}
+	var m es.Metadata
+	upload, _, err := s.upload(r)
+	isOpen := err == nil
+	if isOpen {
+		m, err = s.assemble(r, upload, body.Parts)
+	}
+	if err != nil {
+		first, unknown := s.result(r)
+		if errors.Is(unknown, es.ErrNotFound) || unknown == nil && etag(first) != etagOfParts(body.Parts) {
+			return err
+		}
+		m, err = first, unknown
+	}
+	if err == nil && isOpen {
+		if err = s.confirm(r, m); err == nil {
+			err = s.endUpload(r.Context(), upload.Name)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return r.sendCompleted(w, m)
+}
+
+// assemble adds a version that lists the pieces of the named parts, unless the upload has already added one.
+func (s *Service) assemble(r *request, upload es.Metadata, named []completed) (m es.Metadata, err error) {
+	ctx, id := r.Context(), r.query.Get("uploadId")
+	stored, err := s.parts(ctx, id)
+	if err != nil {
+		return m, err
+	}
+	parts, err := selectParts(named, stored)
+	if err != nil {
+		return m, err
+	}
+	m = es.Metadata{Name: r.name(), Size: sizeOf(parts), Headers: maps.Clone(upload.Headers), Meta: upload.Meta}
+	m.Headers[idHeader] = id
+	delete(m.Headers, markerHeader)
+	if r.settings.Versioning == "Enabled" {
+		delete(m.Headers, versionHeader)
+	}
+	m.Headers["Etag"] = etagOfParts(named)
+	if err := cmp.Or(sumParts(m.Headers, parts), checkWhole(r.Header, m.Headers)); err != nil {
+		return m, err
+	}
+	if want := r.Header.Get("X-Amz-Mp-Object-Size"); want != "" && want != strconv.FormatInt(m.Size, 10) {
+		return m, refuse("InvalidRequest", "the parts have %d bytes, not %s", m.Size, want)
+	}
+	pieces, err := s.concatenate(ctx, parts)
+	if err == nil {
+		pieces, err = s.addPartSums(ctx, m, parts, pieces)
+	}
+	if err != nil {
+		return m, err
+	}
+	return s.Uploads.Assemble(ctx, m, pieces, s.condition(r).And(func(es.Metadata) error {
+		if _, err := s.result(r); !errors.Is(err, es.ErrNotFound) {
+			return cmp.Or(err, refuse("NoSuchUpload", "another request has completed the upload"))
+		}
+		return nil
+	}))
+}
+
+// result returns the version that the request's upload has added, or es.ErrNotFound. It reads only the versions that
+// were added since the upload began.
+func (s *Service) result(r *request) (es.Metadata, error) {
+	id := r.query.Get("uploadId")
+	_, number, _ := strings.Cut(id, ".")
+	before, _ := strconv.ParseInt(number, 10, 64) // if it is malformed, read all versions
+	isResult := func(m es.Metadata) bool { return id != "" && m.Headers[idHeader] == id }
+	m, _, err := s.Metadata.NewestFunc(r.Context(), r.name(), func(m es.Metadata) bool {
+		return isResult(m) || m.Version <= before
+	})
+	if err == nil && !isResult(m) {
+		err = es.ErrNotFound
+	}
+	return m, err
+}
+
+func (r *request) sendCompleted(w http.ResponseWriter, m es.Metadata) error {
+	r.showAdded(w, m)
+	return send(w, struct {
+		XMLName                     xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ CompleteMultipartUploadResult"`
+		Location, Bucket, Key, ETag string
+		checksum
+	}{Location: r.location(), Bucket: r.bucket, Key: r.key, ETag: etag(m), checksum: checksumOf(m)})
+}
+
+// selectParts returns the stored parts that a client has listed.
+func selectParts(named []completed, stored map[int]es.Metadata) (parts []es.Metadata, err error) {
+	if len(named) == 0 {
+		return nil, refuse("MalformedXML", "there is no part")
+	}
+	for i, p := range named {
+		m, found := stored[p.PartNumber]
+		switch {
+		case p.PartNumber == 0 || p.ETag == "":
+			return nil, refuse("MalformedXML", "every part needs a PartNumber and an ETag")
+		case p.PartNumber < 0 || p.PartNumber > maxParts:
+			return nil, refuse("InvalidArgument", "PartNumber %d is not from 1 to %d", p.PartNumber, maxParts)
+		case i > 0 && p.PartNumber <= named[i-1].PartNumber:
+			return nil, refuse("InvalidPartOrder", "part %d comes after part %d", p.PartNumber, named[i-1].PartNumber)
+		case !found, strings.Trim(p.ETag, `"`) != strings.Trim(etag(m), `"`):
+			return nil, refuse("InvalidPart", "there is no part %d with the ETag %.80s", p.PartNumber, p.ETag)
+		case !p.agreesWith(m):
+			return nil, refuse("InvalidPart", "part %d has another checksum", p.PartNumber)
+		case i < len(named)-1 && m.Size < minPart:
+			return nil, refuse("EntityTooSmall", "part %d has %d bytes: all but the last need %d", p.PartNumber, m.Size, minPart)
+		}
+		parts = append(parts, m)
+	}
+	return parts, nil
+}
+
+// etagOfParts returns the MD5 of the parts' MD5s, followed by their number.
+func etagOfParts(parts []completed) string {
+	sums := md5.New()
+	for _, p := range parts {
+		sum, _ := hex.DecodeString(strings.Trim(p.ETag, `"`)) // if it is malformed, the result matches nothing
+		sums.Write(sum)
+	}
+	return fmt.Sprintf(`"%x-%d"`, sums.Sum(nil), len(parts))
+}
+
+func sizeOf(parts []es.Metadata) (size int64) {
+	for _, p := range parts {
+		size += p.Size
+	}
+	return size
+}
+
+// concatenate returns the pieces of all parts, in order.
+func (s *Service) concatenate(ctx context.Context, parts []es.Metadata) (pieces []objects.Piece, err error) {
+	lists := make([][]objects.Piece, len(parts))
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	concurrently(len(parts), func(i int) {
+		var err error
+		if lists[i], err = s.Objects.Pieces(ctx, parts[i]); err != nil {
+			cancel(err)
+		}
+	})
+	var offset int64
+	for i, list := range lists {
+		for _, p := range list {
+			p.Offset += offset
+			pieces = append(pieces, p)
+		}
+		offset += parts[i].Size
+	}
+	return pieces, context.Cause(ctx)
+}
+
+// concurrently calls do for 0 to n-1, 16 at a time, and waits for all calls.
+func concurrently(n int, do func(i int)) {
+	var working sync.WaitGroup
+	slots := make(chan struct{}, 16)
+	for i := range n {
+		slots <- struct{}{}
+		working.Go(func() {
+			defer func() { <-slots }()
+			do(i)
+		})
+	}
+	working.Wait()
+}

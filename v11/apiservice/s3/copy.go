@@ -1,0 +1,144 @@
+package s3
+
+import (
+	"cmp"
+	"encoding/xml"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"gostore/chapter11/es"
+	"gostore/common/httpd"
+)
+
+// source returns the version to copy, and a request for that object.
+func (s *Service) source(w http.ResponseWriter, r *request) (*request, es.Metadata, error) {
+	path, query, _ := strings.Cut(r.Header.Get("X-Amz-Copy-Source"), "?")
+	path, err := url.PathUnescape(path)
+	bucket, key, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	values, err2 := url.ParseQuery(query)
+	if err != nil || err2 != nil || key == "" {
+		return nil, es.Metadata{}, refuse("InvalidArgument", "X-Amz-Copy-Source must be BUCKET/KEY, escaped like a URL")
+	}
+	from := &request{Request: r.Request, query: values, bucket: bucket, key: key, account: r.account}
+	if from.settings, err = s.buckets.cached(r.Context(), bucket); err != nil {
+		return nil, es.Metadata{}, err
+	}
+	switch {
+	case !r.account.MayRead(bucket) && !from.isPublic():
+		return nil, es.Metadata{}, refuse("AccessDenied", "account %s may not read bucket %s", r.account.Key, bucket)
+	case !from.settings.exists():
+		return nil, es.Metadata{}, refuse("NoSuchBucket", "there is no bucket %s", bucket)
+	}
+	if err := checkOwner(r.Header, "X-Amz-Source-Expected-Bucket-Owner", from.settings); err != nil {
+		return nil, es.Metadata{}, err
+	}
+	m, err := s.wanted(w, from)
+	if err == nil {
+		err = checkSource(r.Header, m)
+	}
+	if from.settings.Versioning != "" {
+		w.Header().Set("X-Amz-Copy-Source-Version-Id", idOf(m))
+	}
+	return from, m, err
+}
+
+// checkSource evaluates the conditions for the source of a copy. Like a GET, it ignores malformed dates.
+func checkSource(header http.Header, m es.Metadata) error {
+	const prefix = "X-Amz-Copy-Source-If-"
+	tag := strings.Trim(etag(m), `"`)
+	match, none := header.Get(prefix+"Match"), header.Get(prefix+"None-Match")
+	unmodified, errUnmodified := http.ParseTime(header.Get(prefix + "Unmodified-Since"))
+	changed, errChanged := http.ParseTime(header.Get(prefix + "Modified-Since"))
+	switch {
+	case match != "" && strings.Trim(match, `"`) != tag,
+		match == "" && errUnmodified == nil && modified(m).After(unmodified),
+		none != "" && strings.Trim(none, `"`) == tag,
+		none == "" && errChanged == nil && !modified(m).After(changed):
+		return refuse("PreconditionFailed", "the source is not what the conditions ask for")
+	}
+	return nil
+}
+
+// copyObject adds a version that refers to the content of another one, or to its list of pieces. So it takes the same
+// time for any size. maintenance/copies.go explains why the pieces stay.
+func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
+	algorithm, _, err := uploadChecksum(r.Header)
+	if err != nil {
+		return err
+	}
+	from, source, err := s.source(w, r)
+	if err != nil {
+		return err
+	}
+	m, err := r.describedCopy(from, source)
+	if err != nil {
+		return err
+	}
+	if err := s.copyTags(from, source, m.Headers); err != nil {
+		return err
+	}
+	if err := s.sumCopy(r.Context(), algorithm, source, m.Headers); err != nil {
+		return err
+	}
+	m.Size, m.Hash, m.List, m.Pieces = source.Size, cmp.Or(source.List, source.Hash), source.List, source.Pieces
+	m.Version, err = s.Claims.AddVersion(r.Context(), m, s.condition(r).And(func(es.Metadata) error {
+		if httpd.HasHungUp(r.Request) { // the client will try again, and may write something newer first
+			return refuse("RequestTimeout", "the client has closed the connection")
+		}
+		return nil
+	}))
+	if err != nil {
+		return err
+	}
+	if err := s.confirm(r, m); err != nil {
+		return err
+	}
+	r.showAdded(w, m)
+	return send(w, copied("CopyObjectResult", m))
+}
+
+// describedCopy is described for a copy. The metadata is that of the source, unless the request replaces it.
+func (r *request) describedCopy(from *request, source es.Metadata) (es.Metadata, error) {
+	m, err := r.described()
+	replace := r.Header.Get(metadataDirective) == "REPLACE"
+	if err := cmp.Or(err, checkDirectives(r.Header)); err != nil {
+		return m, err
+	}
+	if from.name() == r.name() && !replace && from.query.Get("versionId") == "" {
+		return m, refuse("InvalidRequest", "an object can be copied to itself only with other metadata")
+	}
+	if !replace {
+		m.Meta = source.Meta
+	}
+	for name, value := range source.Headers {
+		isOfContent := strings.HasPrefix(name, checksumHeader) || name == partsHeader || name == partSumsHeader
+		if isOfContent || !replace && !strings.HasPrefix(name, "X-Amz-") && name != "Last-Modified" {
+			m.Headers[name] = value
+		}
+	}
+	m.Headers["Etag"] = etag(source)
+	return m, nil
+}
+
+// These headers say whether a copy gets the metadata and the tags of its source. That is the default.
+const metadataDirective, taggingDirective = "X-Amz-Metadata-Directive", "X-Amz-Tagging-Directive"
+
+func checkDirectives(header http.Header) error {
+	for _, name := range []string{metadataDirective, taggingDirective} {
+		if value := header.Get(name); value != "" && value != "COPY" && value != "REPLACE" {
+			return refuse("InvalidArgument", "%s must be COPY or REPLACE", name)
+		}
+	}
+	return nil
+}
+
+type copyResult struct {
+	XMLName            xml.Name
+	ETag, LastModified string
+	checksum
+}
+
+func copied(name string, m es.Metadata) copyResult {
+	return copyResult{xml.Name{Space: namespace, Local: name}, etag(m), modified(m).Format(timeFormat), checksumOf(m)}
+}

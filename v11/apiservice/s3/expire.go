@@ -1,0 +1,140 @@
+package s3
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"reflect"
+	"strings"
+	"time"
+
+	"gostore/chapter11/es"
+)
+
+// apply applies the rules to all versions in a bucket, and notes the time. That may take hours, so it stops if a client
+// changes the rules or deletes the bucket.
+func (j *Janitor) apply(ctx context.Context, name string, b bucket, l lifecycle, document *es.Document) error {
+	l.Applied = time.Now()
+	if err := j.s.refreshed(ctx); err != nil {
+		return err
+	}
+	var checked time.Time
+	var newer []es.Metadata // the newest versions of the current name, and the one right after v
+	for v, err := range j.s.versions(ctx, name+"/", &es.Position{}) {
+		if err != nil {
+			return err
+		}
+		if time.Since(checked) > bucketsAge {
+			var now lifecycle
+			current, err := j.s.buckets.current(ctx, name)
+			if err = cmp.Or(err, j.s.lifecycleOf(name, current).Load(ctx, &now)); err != nil || !current.is(b) ||
+				!reflect.DeepEqual(now.Rules, l.Rules) {
+				return err
+			}
+			b, checked = current, time.Now()
+		}
+		if len(newer) > 0 && newer[0].Name != v.Name {
+			newer = nil
+		}
+		removed, err := j.applyTo(ctx, b, l.Rules, v, newer)
+		if err != nil {
+			return err
+		}
+		if !removed || v.isLatest {
+			newer = append(newer[:min(len(newer), maxKept+1)], v.Metadata)
+		}
+	}
+	if err := document.Save(ctx, l); !errors.Is(err, es.ErrConflict) { // the next pass applies new rules
+		return err
+	}
+	return nil
+}
+
+// applyTo applies the first rule that removes a version, and reports whether there is one.
+func (j *Janitor) applyTo(ctx context.Context, b bucket, all rules, v entry, newer []es.Metadata) (
+	removed bool, err error) {
+	_, key, _ := strings.Cut(v.Name, "/")
+	since := added(v.Metadata)
+	for _, r := range all {
+		var what string
+		switch e := r.Expiration; {
+		case !r.covers(key):
+		case len(newer) > 0 && r.Old != nil && len(newer) > r.kept() && j.isOld(r, newer[len(newer)-1]):
+			what = "old version removed"
+			removed, err = j.removeOld(ctx, v.Metadata, newer)
+		case !v.isLatest || e == nil:
+		case isMarker(v.Metadata) && (*cmp.Or(e.ExpiredObjectDeleteMarker, new(false)) || j.isOlder(since, e.Days)):
+			what = "delete marker removed"
+			removed, err = j.removeMarker(ctx, v.Metadata)
+		case !isMarker(v.Metadata) && j.isOlder(since, e.Days):
+			what = "object expired"
+			removed, err = j.expire(ctx, b, v.Metadata)
+		}
+		if removed && err == nil {
+			j.log.Info("lifecycle: "+what, "rule", r.ID, "name", v.Name, "version", v.Version)
+		}
+		if what != "" {
+			break
+		}
+	}
+	return removed, err
+}
+
+// added returns when a version was added, or the zero value if an earlier chapter has added it.
+func added(m es.Metadata) time.Time {
+	if m.Added != 0 {
+		return time.UnixMilli(m.Added)
+	}
+	at, _ := http.ParseTime(m.Headers["Last-Modified"])
+	return at
+}
+
+// isOlder reports whether a number of days has passed since a time. Both must be known.
+func (j *Janitor) isOlder(since time.Time, days *int) bool {
+	return days != nil && !since.IsZero() && int64(time.Since(since)/j.day) >= int64(*days)
+}
+
+// isOld reports whether successor has replaced its predecessor long enough ago.
+func (j *Janitor) isOld(r rule, successor es.Metadata) bool {
+	if r.Old.NoncurrentDays == nil {
+		return r.kept() > 0
+	}
+	return j.isOlder(added(successor), r.Old.NoncurrentDays)
+}
+
+// expire deletes an object if m is still its newest version. A PUT would take the next number first.
+func (j *Janitor) expire(ctx context.Context, b bucket, m es.Metadata) (bool, error) {
+	newest, last, err := j.s.Metadata.Newest(ctx, m.Name)
+	if errors.Is(err, es.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil || newest.Version != m.Version {
+		return false, err
+	}
+	marker := newMarker(m.Name, b)
+	marker.Version, marker.Added = last+1, time.Now().UnixMilli()
+	switch err = j.s.Metadata.Create(ctx, marker); {
+	case errors.Is(err, es.ErrExists):
+		return false, nil
+	case err == nil && !isMarker(marker):
+		err = j.s.removeOlder(ctx, marker, isNative)
+	}
+	return true, err
+}
+
+// removeOld removes an old version, unless a client has just deleted a newer one, perhaps to bring this one back.
+func (j *Janitor) removeOld(ctx context.Context, m es.Metadata, newer []es.Metadata) (bool, error) {
+	if exist, err := j.s.Metadata.Exist(ctx, newer); err != nil || !exist {
+		return false, err
+	}
+	return true, j.s.remove(ctx, m)
+}
+
+// removeMarker removes a delete marker that has nothing left to hide.
+func (j *Janitor) removeMarker(ctx context.Context, m es.Metadata) (bool, error) {
+	if hides, err := j.s.hasOlder(ctx, m); err != nil || hides {
+		return false, err
+	}
+	return true, j.s.Metadata.RemoveVersions(ctx, m)
+}

@@ -1,0 +1,92 @@
+package s3
+
+import (
+	"encoding/xml"
+	"errors"
+	"net/http"
+)
+
+type version struct {
+	XMLName   xml.Name
+	VersionId string
+	IsLatest  bool
+	content
+}
+
+type marker struct {
+	XMLName      xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ DeleteMarker"`
+	Key          string
+	VersionId    string
+	IsLatest     bool
+	LastModified string
+	Owner        *owner
+}
+
+// version returns the XML element for a version or a delete marker in a list.
+func (r *request) version(l listing, e entry) any {
+	if isMarker(e.Metadata) {
+		return marker{
+			Key: l.show(e.key(r.bucket)), VersionId: idOf(e.Metadata), IsLatest: e.isLatest, Owner: r.owner(),
+			LastModified: modified(e.Metadata).Format(timeFormat),
+		}
+	}
+	c := r.content(l, e)
+	c.Owner = r.owner()
+	name := xml.Name{Space: namespace, Local: "Version"}
+	return version{XMLName: name, VersionId: idOf(e.Metadata), IsLatest: e.isLatest, content: c}
+}
+
+func (s *Service) listVersions(w http.ResponseWriter, r *request) error {
+	var result struct {
+		XMLName             xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListVersionsResult"`
+		Name                string
+		Prefix              string
+		KeyMarker           string
+		VersionIdMarker     string
+		NextKeyMarker       string `xml:",omitempty"`
+		NextVersionIdMarker string `xml:",omitempty"`
+		Delimiter           string `xml:",omitempty"`
+		EncodingType        string `xml:",omitempty"`
+		MaxKeys             int
+		IsTruncated         bool
+		Versions            []any
+		CommonPrefixes      []folder
+	}
+	l, err := r.listing("max-keys")
+	if err != nil {
+		return err
+	}
+	keyMarker, idMarker := r.query.Get("key-marker"), r.query.Get("version-id-marker")
+	start := l.start(keyMarker)
+	if idMarker != "" {
+		m, err := s.version(r.Context(), r.bucket+"/"+keyMarker, idMarker)
+		var refused *Error
+		if err != nil && !errors.As(err, &refused) {
+			return err
+		}
+		start.Version = m.Version
+	}
+	if err := s.refreshed(r.Context()); err != nil {
+		return err
+	}
+	items, more, err := s.list(r.Context(), l, start, true)
+	if err != nil {
+		return err
+	}
+	result.Name, result.Prefix, result.Delimiter = r.bucket, l.show(l.prefix), l.show(l.delimiter)
+	result.KeyMarker, result.VersionIdMarker = l.show(keyMarker), idMarker
+	result.EncodingType, result.MaxKeys, result.IsTruncated = r.query.Get("encoding-type"), l.limit, more
+	for _, i := range items {
+		result.NextKeyMarker, result.NextVersionIdMarker = l.show(i.folder), ""
+		if i.folder != "" {
+			result.CommonPrefixes = append(result.CommonPrefixes, folder{l.show(i.folder)})
+			continue
+		}
+		result.Versions = append(result.Versions, r.version(l, i.entry))
+		result.NextKeyMarker, result.NextVersionIdMarker = l.show(i.key(r.bucket)), idOf(i.Metadata)
+	}
+	if !more {
+		result.NextKeyMarker, result.NextVersionIdMarker = "", ""
+	}
+	return send(w, result)
+}

@@ -1,0 +1,191 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/files"
+)
+
+func requireRemoved(t *testing.T, s *Store, name, clock string) {
+	t.Helper()
+	size, err := s.Remove(name, clock)
+	require.NoError(t, err, "a shard that nobody has used for long enough is not removed")
+	require.Positive(t, size)
+	requireHas(t, s, name, false)
+}
+
+func requireInUse(t *testing.T, s *Store, name, clock string) {
+	t.Helper()
+	_, err := s.Remove(name, clock)
+	require.ErrorIs(t, err, ErrInUse, "the removal of a shard that may be in use is not refused with ErrInUse")
+	requireHas(t, s, name, true)
+}
+
+// TestProtection checks that a shard is protected for age after the start, after it is stored (even if it already
+// was), and after a claim. The time of the decision counts, not the time of the removal.
+func TestProtection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const age = time.Hour
+		s := open(t, t.TempDir())
+		name, content := shard(t, "hello, world")
+		commit(t, s, name, content)
+		for _, use := range []func(){
+			func() {},
+			func() { commit(t, s, name, content) },
+			func() {
+				good, err := s.Claim(name)
+				require.NoError(t, err)
+				require.Equal(t, age/2, good)
+			},
+		} {
+			before := s.Clock()
+			use()
+			requireInUse(t, s, name, before)
+			requireInUse(t, s, name, s.Clock())
+			time.Sleep(age - time.Second)
+			during := s.Clock()
+			requireInUse(t, s, name, during)
+			time.Sleep(2 * time.Second)
+			requireInUse(t, s, name, during)
+		}
+		after := s.Clock()
+		requireInUse(t, s, name, "another-"+after) // of another run
+		requireInUse(t, s, name, "")
+		requireRemoved(t, s, name, after)
+		_, err := s.Remove(name, s.Clock())
+		require.ErrorIs(t, err, fs.ErrNotExist)
+		_, err = s.Claim(name)
+		require.ErrorIs(t, err, fs.ErrNotExist)
+	})
+}
+
+// TestOldDecisions checks that the store refuses a decision that is so old that later claims may be forgotten.
+func TestOldDecisions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir())
+		name, content := shard(t, "hello, world")
+		commit(t, s, name, content)
+		time.Sleep(time.Hour + time.Second)
+		decided := s.Clock()
+		_, err := s.Claim(name)
+		require.NoError(t, err)
+		for range 20 {
+			time.Sleep(maxPass)
+			other, content := shard(t, fmt.Sprint("another", time.Now()))
+			commit(t, s, other, content)
+			requireInUse(t, s, name, decided)
+		}
+		require.LessOrEqual(t, len(s.uses.last), 16, "note does not forget old uses")
+	})
+}
+
+// TestSweepKeepsUsesThatCount checks that the store remembers an expired claim while a decision from its time is valid.
+func TestSweepKeepsUsesThatCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir())
+		time.Sleep(2 * time.Hour)
+		commit(t, s, "name", "content")
+		time.Sleep(time.Hour - time.Second)
+		decided := s.Clock()
+		time.Sleep(maxPass - time.Second)
+		commit(t, s, "other", "content") // forgets old uses
+		requireInUse(t, s, "name", decided)
+	})
+}
+
+// TestList lists shards in pages. Other files must be left out, and a missing disk must not look empty.
+func TestList(t *testing.T) {
+	root := t.TempDir()
+	s := open(t, root)
+	var names []string
+	for i := range 50 {
+		names = append(names, fmt.Sprintf("%064x.%d", i, i%6))
+		require.NoError(t, os.WriteFile(filepath.Join(root, "objects", names[i]), nil, 0o600))
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(root, "objects", "not-ours"), nil, 0o600))
+	require.NoError(t, s.Refresh())
+	requireList(t, s, names, "", 100)
+	requireList(t, s, names, "", 50)
+	requireList(t, s, names[:7], "", 7)
+	requireList(t, s, names[8:11], names[7], 3)
+	requireList(t, s, []string{}, names[49], 3)
+
+	require.NoError(t, os.Rename(root, root+".gone"))
+	_, err := s.List("", 100)
+	require.ErrorIs(t, err, files.ErrGone, "List does not return the error of Names")
+	require.NoError(t, os.MkdirAll(filepath.Join(root, "objects"), 0o755)) // the empty mount point of a missing disk
+	_, err = s.List("", 100)
+	require.ErrorIs(t, err, files.ErrGone, "List does not return the error of Names")
+}
+
+func requireList(t *testing.T, s *Store, want []string, after string, n int) {
+	t.Helper()
+	list, err := s.List(after, n)
+	require.NoError(t, err)
+	require.Equal(t, want, list, "List does not return the first %d shards after %q, sorted", n, after)
+}
+
+// TestScrub verifies a missing, an intact and a corrupt shard, no faster than the rate allows.
+func TestScrub(t *testing.T) {
+	root := t.TempDir()
+	s := open(t, root)
+	name, content := shard(t, "hello, world")
+	_, _, err := s.Scrub(t.Context(), name, 1000)
+	require.ErrorIs(t, err, fs.ErrNotExist)
+	commit(t, s, name, content)
+	start := time.Now()
+	read, encoding, err := s.Scrub(t.Context(), name, int64(4*len(content)))
+	require.NoError(t, err)
+	require.EqualValues(t, len(content), read)
+	want, err := verify(strings.NewReader(content), int64(len(content)), name)
+	require.NoError(t, err)
+	require.Equal(t, want, encoding)
+	require.GreaterOrEqual(t, time.Since(start), 240*time.Millisecond, "the shard is read faster than the rate allows")
+	file := filepath.Join(root, "objects", name)
+	require.NoError(t, os.WriteFile(file, []byte(content[:len(content)-1]+"x"), 0o600))
+	_, _, err = s.Scrub(t.Context(), name, 1e6)
+	require.Error(t, err)
+	requireHas(t, s, name, true)
+}
+
+// TestStartProtects checks that a start counts as a claim of every shard, because the store has forgotten earlier
+// claims.
+func TestStartProtects(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		root := t.TempDir()
+		name, content := shard(t, "hello, world")
+		require.NoError(t, os.MkdirAll(filepath.Join(root, "objects"), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(root, "objects", name), []byte(content), 0o600))
+		s := open(t, root)
+		time.Sleep(time.Hour - time.Second)
+		requireInUse(t, s, name, s.Clock())
+		time.Sleep(2 * time.Second)
+		requireRemoved(t, s, name, s.Clock())
+	})
+}
+
+// TestSlowReader reads three times 100 bytes at 100 bytes per second, and is canceled during a fourth read.
+func TestSlowReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 3500*time.Millisecond)
+		defer cancel()
+		r := &slowReader{ReaderAt: strings.NewReader(strings.Repeat("x", 1000)), ctx: ctx, rate: 100, start: time.Now()}
+		for range 3 {
+			time.Sleep(time.Second / 2)           // the caller's own work counts too
+			_, _ = r.ReadAt(make([]byte, 100), 0) // the time shows what went wrong
+		}
+		require.Equal(t, 3*time.Second, time.Since(r.start), "300 bytes at 100 a second do not take 3 seconds")
+		_, err := r.ReadAt(make([]byte, 100), 0)
+		require.ErrorIs(t, err, context.DeadlineExceeded, "ReadAt goes on waiting after ctx is done")
+	})
+}

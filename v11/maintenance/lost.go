@@ -1,0 +1,114 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gostore/chapter11/es"
+	"gostore/chapter11/rs"
+	"gostore/common/hash"
+)
+
+const (
+	// maxLost limits the lost blobs in the report, and the versions of each.
+	maxLost = 100
+	// locatePause limits the load on data services, because the last step of a scan locates the blobs of every version.
+	locatePause = 5 * time.Millisecond
+)
+
+// findLost looks for versions whose blob has too few shards. It reads the versions, because data services cannot
+// list a blob that has lost all shards.
+func (s *scanner) findLost(ctx context.Context) error {
+	return s.metadata.Each(ctx, "", func(m es.Metadata) error {
+		records, err := s.metadata.Blobs(ctx, m)
+		for _, r := range records {
+			blob, err := hash.Parse(r.Hash)
+			if err != nil {
+				continue // this version deletes the object, or its document is damaged
+			}
+			o := rs.NewObject(r.Size, blob)
+			held, _, err := s.locator.Locate(ctx, o)
+			if err := cmp.Or(err, ctx.Err()); err != nil {
+				return err
+			}
+			if held.Known() < o.Needed() {
+				s.suspectLost(ctx, r.Hash)
+			}
+			sleep(ctx, locatePause)
+		}
+		return err
+	})
+}
+
+// suspectLost is checkLost while the report has room, and no data service may bring the blob back.
+func (s *scanner) suspectLost(ctx context.Context, blob string) {
+	if len(s.journal.get().Lost) < maxLost && !s.isWaiting() {
+		s.checkLost(ctx, lost{Hash: blob})
+	}
+}
+
+// checkLost adds a blob to the report if versions need it and it cannot be read. Otherwise it takes the blob out of
+// the report. If it cannot tell, it changes nothing. The shards stay where they are.
+func (s *scanner) checkLost(ctx context.Context, blob lost) {
+	versions, size, err := s.metadata.Needing(ctx, blob.Hash, maxLost)
+	if err != nil {
+		return
+	}
+	isLost := len(versions) > 0
+	if isLost {
+		if isLost, err = s.isUnreadable(ctx, &blob, size); err != nil {
+			return
+		}
+	}
+	blob.Versions = nil
+	for _, m := range versions {
+		blob.Versions = append(blob.Versions, lostVersion{m.Name, m.Version})
+	}
+	s.journal.update(func(r *report) {
+		if isLost && !r.hasLost(blob.Hash) {
+			s.log.Error("blob is lost", "hash", blob.Hash, "versions", fmt.Sprint(blob.Versions))
+		}
+		r.Lost = slices.DeleteFunc(slices.Clone(r.Lost), func(l lost) bool { return l.Hash == blob.Hash })
+		if isLost {
+			r.Lost = append(r.Lost, blob)
+		}
+	})
+}
+
+func (r report) hasLost(blob string) bool {
+	return slices.ContainsFunc(r.Lost, func(l lost) bool { return l.Hash == blob })
+}
+
+// isUnreadable reports whether a blob has too few shards, or too many corrupt ones. The second case means reading it,
+// so it sets blob.nextRead to keep all lost blobs together below the rate.
+func (s *scanner) isUnreadable(ctx context.Context, blob *lost, size int64) (bool, error) {
+	sum, err := hash.Parse(blob.Hash)
+	if err != nil {
+		return false, err
+	}
+	o := rs.NewObject(size, sum)
+	held, sure, err := s.locator.Locate(ctx, o)
+	switch {
+	case err != nil || !sure || s.isWaiting():
+		return false, errUnsure
+	case held.Known() < o.Needed():
+		blob.nextRead = time.Time{}
+		return true, nil
+	case time.Now().Before(blob.nextRead):
+		return true, nil
+	}
+	err = s.codec.Verify(ctx, o, held)
+	blob.nextRead = time.Now().Add(min(time.Duration(size*maxLost/s.rate), 24*60*60) * time.Second)
+	return err != nil, ctx.Err()
+}
+
+func (s *scanner) isWaiting() bool {
+	live, err := s.dataServices.Live()
+	return err != nil || s.journal.away(live) > 0
+}
+
+var errUnsure = errors.New("a data service that may hold the content does not respond")

@@ -1,0 +1,290 @@
+package main
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"gostore/chapter11/apiservice/erasure"
+	"gostore/chapter11/apiservice/placement"
+	"gostore/chapter11/rs"
+	"gostore/common/metrics"
+)
+
+// maxJobs limits the memory of a repair pass. The next pass does the rest.
+const maxJobs = 20_000
+
+// restorer restores redundancy before the next disk fails. The names of the shards tell it which blobs are on too
+// few data services, so unlike a scan it reads only what it repairs. It makes passes of its own, because a repair must
+// not wait until the collector has removed a million orphans.
+type restorer struct {
+	scanner                // with the interval and the rate of repairs
+	deadAge  time.Duration // how long to wait for a data service that is down
+	repaired *metrics.Counter
+	mover    mover
+
+	took      time.Duration // by the last census
+	rested    time.Time     // end of the last rest
+	perStripe time.Duration // moving average of the time to repair a stripe, including the rest
+}
+
+// census is what a repair pass has found.
+type census struct {
+	redundancy
+	stripes int64                // of the blobs on too few data services
+	jobs    [rs.Shards + 1][]job // by the number of data services that hold the blob
+
+	copies, removals []job    // the two steps of moves
+	moveBytes        int64    // to be copied and verified
+	listed           []string // data services that have listed all their shards
+}
+
+// job is a blob that needs a repair, or that has shards away from home.
+type job struct {
+	blob
+	object     rs.Object
+	candidates []string // data services that may get a shard
+	homes      placement.Places
+}
+
+// pass reports how redundant the store is, and then repairs blobs, starting with those on the fewest data services.
+// If there is nothing to repair, it moves shards to their homes.
+func (r *restorer) pass(ctx context.Context, up clocks) error {
+	_ = r.dataServices.Sync(ctx) // so that a new data service is in the map; Run reports errors
+	began, repaired := time.Now(), r.repaired.Get()
+	found, err := r.census(ctx, up)
+	if err != nil {
+		return err
+	}
+	found.RepairSeconds = int64(math.Ceil(float64(found.stripes) * max(r.perStripe, r.stripeTime()).Seconds()))
+	found.conclude(r.mover.rate * moveWorkers)
+	found.Counted, found.up, r.took = began, up, time.Since(began)
+	r.journal.update(func(report *report) { report.redundancy = found.redundancy })
+
+	r.work(ctx, slices.Concat(found.jobs[:]...), up)
+	for _, l := range r.journal.get().Lost { // it may be back, or no longer needed
+		if r.changedSince(ctx, up) {
+			break // a new disk comes first
+		}
+		r.checkLost(ctx, l)
+	}
+	if r.repaired.Get() == repaired {
+		r.move(ctx, found)
+	}
+	return ctx.Err()
+}
+
+// work does jobs until it is time for a new census, or until the data services change. It works at least as long as
+// the census took, so a data service that keeps restarting cannot stop all repairs.
+func (r *restorer) work(ctx context.Context, jobs []job, up clocks) {
+	left, nextCheck := max(time.Minute, 10*r.took), time.Now().Add(r.took)
+	for _, j := range jobs {
+		began := time.Now()
+		if err := r.restore(ctx, j); err != nil {
+			r.log.Warn("repair failed", "hash", j.hash.String(), "error", err)
+		} else {
+			left -= time.Since(began) // failures do not count, or they could use up every pass
+		}
+		if began.After(nextCheck) || ctx.Err() != nil {
+			if left < 0 || r.changedSince(ctx, up) {
+				return
+			}
+			nextCheck = time.Now().Add(time.Second)
+		}
+	}
+}
+
+// census counts the data services that hold each named blob.
+func (r *restorer) census(ctx context.Context, up clocks) (found census, err error) {
+	addresses := up.addresses()
+	found.Redundant, found.balance = true, r.newBalance(up)
+	if _, err := r.metadata.Refresh(ctx); err != nil {
+		return found, err
+	}
+	isEmpty := true
+	for page, err := range blobs(ctx, r.streams, addresses, "") {
+		if err != nil {
+			return found, err
+		}
+		r.journal.noteUp(page.addresses, r.deadAge)
+		isEmpty = isEmpty && len(page.blobs) == 0
+		found.listed = page.addresses
+		page.blobs = slices.DeleteFunc(page.blobs, func(c blob) bool {
+			for _, s := range c.shards {
+				found.DataServices[s.address].Shards++
+			}
+			return r.newJob(c, rs.NewObject(rs.StripeSize, c.hash), nil).isAtHome() // unless it is tiny
+		})
+		named, err := r.metadata.Named(ctx, hashes(page.blobs))
+		if err != nil {
+			return found, err
+		}
+		away := r.journal.away(page.addresses)
+		for _, c := range page.blobs {
+			if version, isNamed := named[c.hash.String()]; isNamed {
+				o := rs.NewObject(version.StoredSize(), c.hash)
+				c.shards, _ = splitPadding(o, c.shards)
+				if j := r.newJob(c, o, page.addresses); !j.isAtHome() {
+					r.count(ctx, &found, j, away)
+				}
+			}
+		}
+	}
+	if isEmpty { // a new store, or one that has lost all disks
+		if found.Redundant = r.journal.away(addresses) == 0; found.Redundant {
+			return found, r.findLost(ctx)
+		}
+	}
+	return found, nil
+}
+
+// count adds a blob to a census, while away data services may still come back.
+func (r *restorer) count(ctx context.Context, found *census, j job, away int) {
+	o, held := j.object, j.places()
+	if found.Redundant && len(j.shards) < o.Stored() && r.isFalseAlarm(ctx, j) {
+		return
+	}
+	holders := held.Holders() + rs.Shards - o.Stored() // padding cannot be lost: two copies are as good as five shards
+	found.Redundant = found.Redundant && holders == rs.Shards
+	switch {
+	case holders == rs.Shards-1:
+		found.OnFive++
+	case holders == rs.DataShards:
+		found.OnFour++
+	case holders < rs.DataShards:
+		found.OnFewer++
+	}
+	if held.Known() < o.Needed() {
+		r.suspectLost(ctx, j.hash.String())
+	}
+	if held.Known() < o.Needed() || r.journal.get().hasLost(j.hash.String()) {
+		return // no repair can succeed
+	}
+	if holders < rs.Shards {
+		found.stripes += max(j.object.Stripes(), 1)
+	}
+	isDue := r.bestPlaces(j.object, held, j.candidates) != held && !canWait(o, held, away)
+	if !isDue {
+		found.plan(j)
+	} else if len(found.jobs[holders]) < maxJobs {
+		found.jobs[holders] = append(found.jobs[holders], j)
+	}
+}
+
+// isFalseAlarm reports whether a PUT was still writing the shards when they were listed, or whether they are the
+// remains of a removed object that only its upload still names.
+func (r *restorer) isFalseAlarm(ctx context.Context, j job) bool {
+	if now, _, _ := r.locator.Locate(ctx, j.object); now.Known() >= j.object.Needed() {
+		// A data service that is shutting down lists nothing, but still replies through the broker.
+		isDown := func(address string) bool { return address != "" && !slices.Contains(j.candidates, address) }
+		return now.Holders() == j.object.Stored() && !slices.ContainsFunc(now[:], isDown)
+	}
+	versions, _, err := r.metadata.Needing(ctx, j.hash.String(), 1)
+	return err == nil && len(versions) == 0
+}
+
+// canWait reports whether the data services that are away may bring back all that is missing.
+func canWait(o rs.Object, held placement.Places, away int) bool {
+	return held.Holders()+min(o.Stored()-held.Known(), away) == o.Stored()
+}
+
+// restore sends a shard to each data service that should have one and has none. If there is more to do than that, it
+// checks the blob as a scan does.
+func (r *restorer) restore(ctx context.Context, j job) error {
+	r.rested = time.Now()
+	defer r.rest(ctx)
+	held := j.places()
+	to := r.bestPlaces(j.object, held, j.candidates)
+	if to == held {
+		return r.check(ctx, j.object, j.shards)
+	}
+	for shard := range to {
+		if to[shard] == held[shard] {
+			to[shard] = ""
+		}
+	}
+	reader := r.codec.Open(ctx, j.object, held)
+	defer reader.Close()
+	_, written, err := r.codec.Write(ctx, j.object, r.slowly(ctx, reader.Stripes()), to, placement.Order{}, 1)
+	r.journal.update(func(report *report) {
+		report.Missing += int64(written)
+		report.Repaired += int64(written)
+	})
+	r.repaired.Add(written)
+	if written > 0 {
+		r.log.Info("repaired", "hash", j.hash.String(), "shards", written)
+	}
+	if reader.Damaged() {
+		return r.check(ctx, j.object, j.shards)
+	}
+	j.candidates = slices.DeleteFunc(slices.Clone(j.candidates), func(address string) bool { return to.Held(address) > 0 })
+	if err != nil && r.bestPlaces(j.object, held, j.candidates) != held {
+		return r.restore(ctx, j) // a data service that refuses shards must not block the repair
+	}
+	return err
+}
+
+// slowly rests between two stripes.
+func (r *restorer) slowly(ctx context.Context, stripes erasure.Stripes) erasure.Stripes {
+	return func(yield func(*rs.Stripe, error) bool) {
+		first := true
+		for stripe, err := range stripes {
+			if !first {
+				r.rest(ctx)
+			}
+			if first = false; !yield(stripe, err) {
+				return
+			}
+		}
+	}
+}
+
+// rest pauses after a stripe, to keep to the rate. Whatever the rate, it pauses twice as long as the stripe took, up to
+// a second. So when clients keep the data services busy, the repair backs off.
+func (r *restorer) rest(ctx context.Context) {
+	worked := time.Since(r.rested)
+	sleep(ctx, max(r.stripeTime()-worked, min(2*worked, time.Second)))
+	r.perStripe += (time.Since(r.rested) - r.perStripe) / 100
+	r.rested = time.Now()
+}
+
+// stripeTime is the shortest time for a stripe. A small object counts as a whole one, because it costs as many seeks.
+func (r *restorer) stripeTime() time.Duration {
+	return rs.StripeSize * time.Second / time.Duration(r.rate)
+}
+
+// run makes passes until ctx is done: every few minutes, and at once when a data service comes, goes or restarts,
+// or the map changes.
+func (r *restorer) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		seen := r.dataServices.Map()
+		up, err := r.runOnce(ctx)
+		if err != nil && ctx.Err() == nil {
+			r.log.Warn("repair pass stopped", "error", err)
+			r.journal.update(func(report *report) { report.Redundant, report.AtHome = false, false })
+		}
+		pause := min(r.interval, max(retryPause, 10*r.took)) // a disk may get room, or DEAD_AGE may end
+		if last := r.journal.get(); last.AtHome && len(last.Lost) == 0 {
+			pause = min(r.interval, 12*pause)
+		}
+		for due := time.Now().Add(pause); ctx.Err() == nil && time.Now().Before(due) && !r.changedSince(ctx, up) &&
+			seen == r.dataServices.Map(); {
+			sleep(ctx, min(pause, time.Second))
+		}
+	}
+}
+
+// runOnce makes passes until one changes nothing. It returns the data services of the last one.
+func (r *restorer) runOnce(ctx context.Context) (up clocks, err error) {
+	for {
+		repaired, before := r.repaired.Get(), r.journal.get()
+		if up, err = readClocks(ctx, r.dataServices.Live, r.streams); err == nil {
+			err = r.pass(ctx, up)
+		}
+		after := r.journal.get()
+		if err != nil || r.repaired.Get() == repaired && after.Surplus+after.Moved == before.Surplus+before.Moved {
+			return up, err
+		}
+	}
+}

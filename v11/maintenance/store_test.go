@@ -1,0 +1,218 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"gostore/chapter11/es"
+	"gostore/chapter11/rs"
+	"gostore/common/hash"
+	"gostore/common/httpd"
+)
+
+const orphanAge = time.Minute
+
+// store is a store in memory: six data services, and metadata that may fail.
+type store struct {
+	metadata // nil: the collector calls no other methods
+
+	mu             sync.Mutex
+	blobs          uint64                 // added so far
+	named, removed map[string]es.Metadata // by hash
+	shards         map[string][]string    // sorted names by address
+	asked          map[string]int         // requests by kind
+	doubt          doubt
+	sightings      savedDocument
+}
+
+// doubt says what is wrong with the responses.
+type doubt struct {
+	live, refresh, named, removed error
+	secondSearch                  error
+	missing                       int    // versions that Refresh does not count
+	clocks, lists, inUse          bool   // no data service responds, or all refuse removals
+	readOnly                      string // a data service that cannot remove
+}
+
+// kind says what the metadata knows about content.
+type kind int
+
+const (
+	ofVersion kind = iota
+	ofUpload
+	expected
+	unexpected
+)
+
+// newStore returns a store with this many versions.
+func newStore(versions int) *store {
+	s := &store{
+		named: map[string]es.Metadata{}, removed: map[string]es.Metadata{}, asked: map[string]int{},
+		shards:    map[string][]string{"0": nil, "1": nil, "2": nil, "3": nil, "4": nil, "5": nil},
+		sightings: savedDocument("{}"),
+	}
+	s.add(versions, ofVersion)
+	return s
+}
+
+func (s *store) collector() *collector {
+	return &collector{
+		live: s.live, dataServices: s, metadata: s, sightings: &s.sightings, journal: &journal{},
+		log: slog.New(slog.DiscardHandler), interval: orphanAge, uploadAge: time.Hour,
+	}
+}
+
+// add stores n blobs. Their hashes come after all earlier ones.
+func (s *store) add(n int, k kind) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	addresses := slices.Sorted(maps.Keys(s.shards))
+	for range n {
+		var content hash.Hash
+		s.blobs++
+		binary.BigEndian.PutUint64(content[:], s.blobs)
+		for shard, address := range addresses {
+			s.shards[address] = append(s.shards[address], rs.Name(content, shard))
+		}
+		switch h := content.String(); k {
+		case ofVersion:
+			s.named[h] = es.Metadata{Name: h, Version: 1, Hash: h}
+		case ofUpload:
+			s.named[h] = es.Metadata{Hash: h, Upload: h}
+		case expected:
+			s.removed[h] = es.Metadata{Version: 1, Hash: h, Removed: true}
+		case unexpected:
+		}
+	}
+}
+
+// count returns the number of shards.
+func (s *store) count() (n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, names := range s.shards {
+		n += len(names)
+	}
+	return n
+}
+
+func (s *store) set(d doubt) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.doubt = d
+}
+
+// ask records a request, and returns what is wrong with its response. It locks s.mu, and the caller must unlock it.
+func (s *store) ask(what string) doubt {
+	s.mu.Lock()
+	s.asked[what]++
+	return s.doubt
+}
+
+func (s *store) live() ([]string, error) {
+	defer s.mu.Unlock()
+	d := s.ask("live")
+	return slices.Sorted(maps.Keys(s.shards)), d.live
+}
+
+func (s *store) Clock(_ context.Context, address string) (string, error) {
+	defer s.mu.Unlock()
+	if s.ask("clock").clocks {
+		return "", errors.New("no clock")
+	}
+	return "clock of " + address, nil
+}
+
+func (s *store) List(_ context.Context, address, after string, n int) ([]string, error) {
+	defer s.mu.Unlock()
+	if s.ask("list").lists {
+		return nil, errors.New("no list")
+	}
+	names := s.shards[address]
+	first, _ := slices.BinarySearch(names, after)
+	return slices.Clone(names[first:min(len(names), first+n)]), nil
+}
+
+func (s *store) Remove(_ context.Context, address, name, clock, _ string) (int64, error) {
+	defer s.mu.Unlock()
+	switch d := s.ask("remove"); {
+	case d.inUse, clock != "clock of "+address:
+		return 0, httpd.Errorf(http.StatusConflict, "in use")
+	case d.readOnly == address:
+		return 0, errors.New("read-only file system")
+	}
+	names := s.shards[address]
+	if i, found := slices.BinarySearch(names, name); found {
+		copy(names[1:], names[:i]) // faster than slices.Delete, because the collector starts at the front
+		s.shards[address] = names[1:]
+	}
+	return 1, nil
+}
+
+func (s *store) Refresh(context.Context) (int64, error) {
+	defer s.mu.Unlock()
+	d := s.ask("refresh")
+	return int64(len(s.named) - d.missing), d.refresh
+}
+
+func (s *store) Named(_ context.Context, hashes []string) (map[string]es.Metadata, error) {
+	defer s.mu.Unlock()
+	d := s.ask("named")
+	if s.asked["named"] > 1 {
+		d.named = cmp.Or(d.named, d.secondSearch)
+	}
+	return pick(s.named, hashes), d.named
+}
+
+func (s *store) Removed(_ context.Context, hashes []string) (map[string]es.Metadata, error) {
+	defer s.mu.Unlock()
+	d := s.ask("removed")
+	return pick(s.removed, hashes), d.removed
+}
+
+func pick(from map[string]es.Metadata, hashes []string) map[string]es.Metadata {
+	found := map[string]es.Metadata{}
+	for _, h := range hashes {
+		if m, is := from[h]; is {
+			found[h] = m
+		}
+	}
+	return found
+}
+
+func (s *store) EachUpload(_ context.Context, do func(upload string)) error {
+	for _, m := range s.named {
+		if m.Upload != "" {
+			do(m.Upload)
+		}
+	}
+	return nil
+}
+
+// FirstAndLast says that every upload was used just now.
+func (s *store) FirstAndLast(context.Context, string) (first, last es.Record, err error) {
+	defer s.mu.Unlock()
+	s.ask("upload")
+	return first, es.Record{Time: time.Now().UnixMilli()}, nil
+}
+
+// savedDocument is a document as JSON.
+type savedDocument []byte
+
+func (d *savedDocument) Load(_ context.Context, v any) error { return json.Unmarshal(*d, v) }
+
+func (d *savedDocument) Save(_ context.Context, v any) (err error) {
+	*d, err = json.Marshal(v)
+	return err
+}
+
+func (s *store) CheckRecords(context.Context, map[string]es.Metadata) error { return nil }

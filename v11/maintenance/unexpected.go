@@ -1,0 +1,74 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"gostore/chapter11/es"
+	"gostore/common/hash"
+)
+
+// An orphan is expected if a stub or a record names it as removedHash: somebody has removed it on purpose. An
+// unexpected one belongs to a PUT that has failed or is still running, or Elasticsearch has lost its version. So the
+// collector waits until it has seen such an orphan for ORPHAN_AGE, and keeps them all if there are too many.
+
+// maxSightings limits the document with the unexpected orphans to 7 MB.
+const maxSightings = 200_000
+
+// tooMany returns an error if failed PUTs are an unlikely reason for so many unexpected orphans.
+func (c *collector) tooMany(found findings) error {
+	n, total := found.unexplained, found.total
+	if n > c.force && (n*10 > total && n >= 100 || n*2 > total && n >= 10) {
+		return fmt.Errorf("%d of %d blobs are orphans that no deletion explains: "+
+			"restore the metadata, or set MAINTENANCE_FORCE=%d if that is right", n, total, n)
+	}
+	return nil
+}
+
+// sightings says when each unexpected orphan was first seen, in milliseconds since 1970, by the start of its hash. They
+// are kept in Elasticsearch, because with -once every pass is a new process.
+type sightings struct {
+	First  map[string]int64 `json:"first"` // according to this pass
+	before map[string]int64 // according to the previous one
+	now    int64
+}
+
+// see notes an unexpected orphan, and reports whether it was first seen at least age ago. One for which there is no
+// room counts anyway, or a large store could never have too many.
+func (s *sightings) see(orphan hash.Hash, age time.Duration) (counts, isOld bool) {
+	if len(s.First) == maxSightings {
+		return true, false
+	}
+	key := orphan.Hex()[:16]
+	s.First[key] = min(cmp.Or(s.before[key], s.now), s.now)
+	isOld = s.now-s.First[key] >= age.Milliseconds()
+	return isOld, isOld
+}
+
+// document is implemented by es.Document.
+type document interface {
+	Load(ctx context.Context, v any) error
+	Save(ctx context.Context, v any) error
+}
+
+// recall starts the sightings of a pass.
+func (c *collector) recall(ctx context.Context) (*sightings, error) {
+	var saved sightings
+	err := c.sightings.Load(ctx, &saved)
+	return &sightings{map[string]int64{}, saved.First, time.Now().UnixMilli()}, err
+}
+
+// remember saves the sightings for the next pass, unless another maintenance program has just saved its own.
+func (c *collector) remember(ctx context.Context, s *sightings) error {
+	if maps.Equal(s.First, s.before) {
+		return nil
+	}
+	if err := c.sightings.Save(ctx, s); !errors.Is(err, es.ErrConflict) {
+		return err
+	}
+	return nil
+}

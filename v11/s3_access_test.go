@@ -1,0 +1,272 @@
+package chapter11_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/signer"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter11/apiservice/accounts"
+	"gostore/tests/suite"
+	"gostore/tools/gate"
+)
+
+func accessTests() []suite.Test {
+	return []suite.Test{
+		{Name: "S3PublicBucket", Run: s3PublicBucket, Needs: suite.Exclusive},
+		{Name: "S3UploadEndsWithBucket", Run: s3UploadEndsWithBucket},
+		{Name: "S3BucketDeletedInMidPut", Run: s3BucketDeletedInMidPut},
+		{Name: "S3PutInMidBucketDeletion", Run: s3PutInMidBucketDeletion, Needs: suite.Exclusive},
+	}
+}
+
+// user sends requests for a bucket to one API service, and never retries them. Without a key it does not sign them.
+type user struct {
+	store       *suite.Store
+	url         string // of the bucket
+	key, secret string
+}
+
+// owner returns the account that has created the bucket.
+func (b *testBucket) owner(t *testing.T, api int) user {
+	account, err := b.store.Cluster.Account()
+	require.NoError(t, err)
+	return user{b.store, b.clients[api].EndpointURL().String() + "/" + b.name, account.Key, account.Secret}
+}
+
+// request returns a request for a path such as "/key?tagging". header has names and values in turn.
+func (u user) request(ctx context.Context, method, path string, body io.Reader, header ...string) *http.Request {
+	r, err := http.NewRequestWithContext(ctx, method, u.url+path, body)
+	if err != nil {
+		panic(err) // a mistake in the test
+	}
+	for field := range slices.Chunk(header, 2) {
+		r.Header.Set(field[0], field[1])
+	}
+	r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
+	return signer.SignV4(*r, u.key, u.secret, "", "us-east-1")
+}
+
+func (u user) do(ctx context.Context, method, path, body string, header ...string) (suite.Answer, error) {
+	r := u.request(ctx, method, path, nil, header...)
+	return u.store.DoWith(ctx, method, r.URL.String(), r.Header, []byte(body))
+}
+
+// want sends a request such as "GET /key". The outcome must be "200" or "404 NoSuchKey", for example.
+func (u user) want(t *testing.T, want, request, body string, header ...string) suite.Answer {
+	t.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	got, err := u.do(t.Context(), method, path, body, header...)
+	require.NoError(t, err)
+	require.Equal(t, want, outcome(got), "%s %v: %.500s", request, header, got.Body)
+	return got
+}
+
+func outcome(got suite.Answer) string {
+	return strings.TrimSpace(fmt.Sprint(got.Status, " ", field(got, "Code")))
+}
+
+// field returns the text of the first XML element with a name.
+func field(got suite.Answer, name string) string {
+	if found := regexp.MustCompile("<" + name + "(?: [^>]*)?>([^<]*)").FindSubmatch(got.Body); found != nil {
+		return string(found[1])
+	}
+	return ""
+}
+
+// hold delays the requests to Elasticsearch that match. It returns funcs that wait for the first, and let all go on.
+func hold(t *testing.T, set func(gate.Fault), match func(r *http.Request, body string) bool) (await, release func()) {
+	arrived, released := make(chan struct{}), make(chan struct{})
+	arrive, release := sync.OnceFunc(func() { close(arrived) }), sync.OnceFunc(func() { close(released) })
+	t.Cleanup(release)
+	set(func(r *http.Request, body string) (int, string) {
+		if match(r, body) {
+			arrive()
+			<-released
+		}
+		return 0, ""
+	})
+	return func() {
+		select {
+		case <-arrived:
+		case <-time.After(time.Minute):
+			require.FailNow(t, "the request to Elasticsearch has not arrived")
+		}
+	}, release
+}
+
+// addStranger adds an account that may use only the bucket "strangers".
+func addStranger(t *testing.T, owner user) (stranger user) {
+	env := owner.store.Cluster.API[0].Env
+	_, file, _ := strings.Cut(env[slices.IndexFunc(env, func(s string) bool { return strings.HasPrefix(s, "S3_ACCOUNTS=") })], "=")
+	all, err := accounts.Read(file)
+	require.NoError(t, err)
+	all = append(all, accounts.Account{Key: "stranger", Secret: "secret", Write: []string{"strangers"}})
+	require.NoError(t, accounts.Write(file, all))
+	stranger = user{owner.store, owner.url[:strings.LastIndex(owner.url, "/")] + "/strangers", "stranger", "secret"}
+	suite.Eventually(t, time.Minute, func() error {
+		got, err := stranger.do(t.Context(), http.MethodPut, "", "")
+		if err == nil && got.Status != http.StatusOK {
+			err = fmt.Errorf("%s", got.Body)
+		}
+		return err
+	})
+	return stranger
+}
+
+// s3PublicBucket checks that a public bucket shows only its newest versions, and only until it is private again.
+func s3PublicBucket(t *testing.T, s *suite.Store) {
+	b := newVersionedBucket(t, s.Maintained(t))
+	owner := b.owner(t, 0)
+	nobody, stranger := user{store: b.store, url: owner.url}, addStranger(t, owner)
+	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	require.Contains(t, string(owner.want(t, "200", "GET ?acl", "").Body), "AllUsers")
+	owner.want(t, "200", "PUT /key", "secret")
+	owner.want(t, "200", "PUT /key", "public", "X-Amz-Tagging", "a=secret")
+	id := field(owner.want(t, "200", "POST /key?uploads", ""), "UploadId")
+
+	visitor := stranger
+	visitor.url = owner.url
+	for _, u := range []user{nobody, visitor} {
+		got := u.want(t, "200", "GET /key", "")
+		require.Equal(t, "public", string(got.Body))
+		require.Empty(t, got.Header.Get("X-Amz-Tagging-Count"))
+		u.want(t, "200", "HEAD /key", "")
+		require.Equal(t, "key", field(u.want(t, "200", "GET ?list-type=2", ""), "Key"))
+		for _, path := range []string{
+			"?versions", "?uploads", "?tagging", "?acl", "?lifecycle", "?versioning",
+			"/key?versionId=1", "/key?tagging", "/key?attributes", "/key?uploadId=" + id,
+		} {
+			u.want(t, "403 AccessDenied", "GET "+path, "")
+		}
+		u.want(t, "403", "HEAD /key?versionId=1", "")
+		u.want(t, "403 AccessDenied", "PUT ?acl", "", "X-Amz-Acl", "private")
+	}
+	stranger.want(t, "403 AccessDenied", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key?versionId=1")
+	stranger.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key")
+	require.Empty(t, field(stranger.want(t, "200", "GET /copy?tagging", ""), "Value"))
+
+	owner.want(t, "501 NotImplemented", "PUT ?acl", "", "X-Amz-Acl", "public-read-write")
+	owner.want(t, "501 NotImplemented", "PUT /key?acl", "", "X-Amz-Acl", "private")
+	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
+	nobody.want(t, "403 AccessDenied", "GET /key", "")
+	require.Equal(t, "public", string(owner.want(t, "200", "GET /key", "").Body))
+
+	forger := owner
+	forger.secret = "guess"
+	forger.want(t, "403 SignatureDoesNotMatch", "GET /forged", "")
+	for _, line := range []string{
+		"/key status=200 .* account=" + owner.key, "/key status=200 .* account=stranger", "/key status=200 .* account=-",
+		"/forged status=403 .* account=-",
+	} {
+		awaitLine(t, b.store.Cluster.API[0].LogFile(), line)
+	}
+}
+
+// awaitLine waits until a line of a log matches a regular expression.
+func awaitLine(t *testing.T, file, line string) {
+	t.Helper()
+	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+		log, err := os.ReadFile(file)
+		if err == nil && !regexp.MustCompile(line).Match(log) {
+			err = fmt.Errorf("%s has no line %q", file, line)
+		}
+		return err
+	})
+}
+
+// s3UploadEndsWithBucket deletes a bucket with an upload, and creates it again. The upload must not be in the new one.
+func s3UploadEndsWithBucket(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	first, second := b.owner(t, 0), b.owner(t, 1)
+	upload, parts := beginUpload(t, second, "/key", "secret")
+	first.want(t, "204", "DELETE ", "")
+	first.want(t, "200", "PUT ", "")
+	for _, u := range []user{second, first} {
+		u.want(t, "404 NoSuchUpload", "POST "+upload, parts)
+		u.want(t, "404 NoSuchUpload", "GET "+upload, "")
+		require.Empty(t, field(u.want(t, "200", "GET ?uploads", ""), "Key"))
+	}
+}
+
+// beginUpload starts an upload and sends its parts. It returns the path and the body of the request to complete it.
+func beginUpload(t *testing.T, u user, path string, parts ...string) (upload, complete string) {
+	t.Helper()
+	upload = path + "?uploadId=" + field(u.want(t, "200", "POST "+path+"?uploads", ""), "UploadId")
+	for i, body := range parts {
+		got := u.want(t, "200", fmt.Sprintf("PUT %s&partNumber=%d", upload, i+1), body)
+		complete += fmt.Sprintf("<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", i+1, got.Header.Get("ETag"))
+	}
+	return upload, "<CompleteMultipartUpload>" + complete + "</CompleteMultipartUpload>"
+}
+
+// s3BucketDeletedInMidPut deletes a bucket while a PUT waits for its body. The PUT must fail and leave no version, even
+// if the bucket is created again.
+func s3BucketDeletedInMidPut(t *testing.T, s *suite.Store) {
+	for api := range 2 {
+		for _, again := range []bool{false, true} {
+			b := newBucket(t, s)
+			owner, reading := b.owner(t, 0), make(chan struct{})
+			ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{Got100Continue: func() { close(reading) }})
+			body, pipe := io.Pipe()
+			r := b.owner(t, api).request(ctx, http.MethodPut, "/key", body, "Expect", "100-continue")
+			r.ContentLength = 6
+			var putting sync.WaitGroup
+			putting.Go(func() {
+				response, err := s.HTTP.Do(r)
+				if assert.NoError(t, err) {
+					defer response.Body.Close() // ignore the error: ReadAll reads the whole body
+					text, _ := io.ReadAll(response.Body)
+					assert.Contains(t, string(text), "NoSuchBucket")
+				}
+			})
+			<-reading
+			owner.want(t, "204", "DELETE ", "")
+			if again {
+				owner.want(t, "200", "PUT ", "")
+			}
+			_, err := io.Copy(pipe, bytes.NewReader([]byte("secret")))
+			require.NoError(t, err)
+			require.NoError(t, pipe.Close())
+			putting.Wait()
+			suite.RequireError(t, http.StatusNotFound, s.Get(t, b.name+"/key"))
+		}
+	}
+}
+
+// s3PutInMidBucketDeletion puts an object after a deletion has found the bucket empty. The bucket must stay.
+func s3PutInMidBucketDeletion(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	b := newBucket(t, s)
+	await, release := hold(t, set, func(r *http.Request, body string) bool {
+		return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/buckets") && !strings.Contains(body, b.name)
+	})
+	first, second := b.owner(t, 0), b.owner(t, 1)
+	var deleting sync.WaitGroup
+	defer deleting.Wait()
+	defer release()
+	deleting.Go(func() {
+		got, err := first.do(t.Context(), http.MethodDelete, "", "")
+		assert.NoError(t, err)
+		assert.Contains(t, []string{"409 BucketNotEmpty", "503 ServiceUnavailable"}, outcome(got)) // 503: held too long
+	})
+	await()
+	second.want(t, "200", "PUT /key", "kept")
+	release()
+	deleting.Wait()
+	second.want(t, "200", "HEAD ", "")
+	b.requireBody(t, "key", "kept")
+}
