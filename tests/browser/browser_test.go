@@ -43,7 +43,7 @@ type setup struct {
 }
 
 func TestMain(m *testing.M) {
-	flag.Bool("update", false, "record docs/pictures/watch.gif")
+	flag.Bool("update", false, "record the films in docs/pictures")
 	os.Exit(m.Run())
 }
 
@@ -125,10 +125,10 @@ func (s *setup) start(t *testing.T, chapter string) (url string) {
 	return url
 }
 
-// reserve returns the first of twelve consecutive ports.
+// reserve returns the first of fifteen consecutive ports.
 func reserve(t *testing.T) int {
 	t.Helper()
-	const n = 12
+	const n = 15
 	for {
 		ports, err := cluster.ReservePorts()
 		require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,7 +27,7 @@ const forgotten = 6 * time.Second
 // be read. Then a shard is corrupted, and the next read repairs it.
 func TestRecording(t *testing.T) {
 	if !updating() {
-		t.Skip("go test ./tests/browser -run TestRecording -update records docs/pictures/watch.gif")
+		t.Skip("go test ./tests/browser -run 'TestRecording$' -update records docs/pictures/watch.gif")
 	}
 	s := newSetup(t)
 	p := s.open(t, s.start(t, "../../v5"))
@@ -67,9 +68,46 @@ func TestRecording(t *testing.T) {
 	p.waits(shard("unverified"))
 	record()
 
-	file, err := os.Create(filepath.Join(repository, "docs/pictures/watch.gif"))
+	save(t, &film, "watch.gif")
+}
+
+// TestRecordingOfGrowth records docs/pictures/grow.gif, if requested: a store grows from six data services to nine.
+func TestRecordingOfGrowth(t *testing.T) {
+	if !updating() {
+		t.Skip("go test ./tests/browser -run TestRecordingOfGrowth -update records docs/pictures/grow.gif")
+	}
+	t.Setenv("ORPHAN_AGE", "8s")
+	t.Setenv("MOVE_RATE", "1300000")
+	s := newSetup(t)
+	p := s.open(t, s.start(t, "../../v11"))
+	p.do(chromedp.Evaluate[chromedp.Void](`void document.getElementById("lesson")?.removeAttribute("open")`))
+	p.do(chromedp.EmulateViewport(1180, 900))
+	film := gif.GIF{}
+	record := func(pause int) { // hundredths of a second
+		film.Image = append(film.Image, reduce(t, get(p, chromedp.CaptureScreenshot())))
+		film.Delay = append(film.Delay, pause)
+	}
+	p.putSixty()
+	time.Sleep(10 * time.Second) // until the shards are older than ORPHAN_AGE
+	record(200)
+	for n := 7; n <= 9; n++ {
+		p.click("#add")
+	}
+	p.waits(shows("dataservice-9", "alive"))
+	for !strings.Contains(p.text("#moves"), "✓") || len(film.Image) < 4 {
+		record(80)
+		time.Sleep(2 * time.Second)
+	}
+	time.Sleep(3 * time.Second)
+	record(400)
+	save(t, &film, "grow.gif")
+}
+
+func save(t *testing.T, film *gif.GIF, name string) {
+	t.Helper()
+	file, err := os.Create(filepath.Join(repository, "docs/pictures", name))
 	require.NoError(t, err)
-	require.NoError(t, gif.EncodeAll(file, &film))
+	require.NoError(t, gif.EncodeAll(file, film))
 	require.NoError(t, file.Close())
 }
 

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 )
@@ -45,15 +46,25 @@ func parse(args []string) (options, error) {
 	flags.StringVar(&o.chapter, "chapter", "", "directory of the chapter (set by startup.sh)")
 	flags.StringVar(&o.dir, "d", "",
 		"directory for objects, logs and programs, kept for the next start (default: a temporary one)")
-	flags.IntVar(&o.dataServices, "n", 6, "number of data services")
+	flags.IntVar(&o.dataServices, "n", 6, "number of data services; by default more if the directory of -d has more")
 	flags.IntVar(&o.apiServices, "a", 2, "number of API services")
 	flags.IntVar(&o.dataPort, "data-port", 12345, "port of the first data service; those of other services are skipped")
 	flags.IntVar(&o.apiPort, "api-port", 12351, "port of the first API service")
 	flags.IntVar(&o.maintenancePort, "maintenance-port", 12301, "port of the maintenance program, from chapter 8 on")
 	flags.IntVar(&o.s3Port, "s3-port", 9000, "port of the first API service for S3, from chapter 10 on")
 	flags.IntVar(&o.watchPort, "watch-port", 12300, "port of the page that shows the store, on loopback (0: no page)")
+	flags.Usage = func() {
+		fmt.Fprintln(flags.Output(), "Usage of startup.sh:") //nolint:errcheck // nowhere to report it
+		flags.PrintDefaults()
+		fmt.Fprint(flags.Output(), growing) //nolint:errcheck // nowhere to report it
+	}
 	if err := flags.Parse(args); err != nil {
 		return o, err
+	}
+	chosen := false
+	flags.Visit(func(f *flag.Flag) { chosen = chosen || f.Name == "n" })
+	for !chosen && o.hasRoot(o.dataServices+1) { // a store that has grown needs all its disks
+		o.dataServices++
 	}
 	if flags.NArg() > 0 || o.chapter == "" {
 		return o, fmt.Errorf("unexpected arguments: %q: see -h", flags.Args())
@@ -62,6 +73,19 @@ func parse(args []string) (options, error) {
 		return o, errors.New("at least one data service and one API service are needed")
 	}
 	return o, o.makeAbsolute()
+}
+
+// growing ends the output of -h.
+const growing = `
+To add a data service to chapter 11, press the button on the page. Or start one in another terminal, where DIR is the
+directory of the store. Shards move to it within seconds:
+  . DIR/settings; LISTEN_ADDRESS=localhost:12353 STORE_ROOT=DIR/7 DIR/bin/dataservice
+`
+
+// hasRoot reports whether the directory has the STORE_ROOT of data service n.
+func (o *options) hasRoot(n int) bool {
+	_, err := os.Stat(filepath.Join(o.dir, strconv.Itoa(n), "objects"))
+	return o.dir != "" && err == nil
 }
 
 func (o *options) makeAbsolute() (err error) {

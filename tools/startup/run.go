@@ -67,6 +67,9 @@ func run(ctx context.Context, o options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Stop()) }()
+	if err := writeSettings(o, c); err != nil {
+		return err
+	}
 	for _, p := range c.All() {
 		report(ctx, p)
 	}
@@ -110,9 +113,47 @@ func configOf(o options, index string, servers stack.Servers) cluster.Config {
 	if cluster.HasS3(o.chapter) {
 		cfg.S3 = addresses(o.s3Port, o.apiServices)
 	}
-	taken := slices.Concat(cfg.APIServices, cfg.S3, []string{cfg.Maintenance}, addresses(o.watchPort, 1))
-	cfg.DataServices = addresses(o.dataPort, o.dataServices, taken...)
+	if index == "" && cluster.Grows(o.chapter) && os.Getenv("ORPHAN_AGE") == "" {
+		cfg.Env = []string{"ORPHAN_AGE=20s"} // in a temporary store, let readers see the old copies of shards go
+	}
+	cfg.DataServices = dataAddresses(o, o.dataServices)
 	return cfg
+}
+
+// dataAddresses returns the addresses of n data services. It skips the ports of everything else.
+func dataAddresses(o options, n int) []string {
+	taken := slices.Concat(addresses(o.apiPort, o.apiServices), addresses(o.watchPort, 1))
+	if cluster.HasMaintenance(o.chapter) {
+		taken = append(taken, addresses(o.maintenancePort, 1)...)
+	}
+	if cluster.HasS3(o.chapter) {
+		taken = append(taken, addresses(o.s3Port, o.apiServices)...)
+	}
+	return addresses(o.dataPort, n, taken...)
+}
+
+// spare returns the addresses for data services that the page may add.
+func spare(o options) []string {
+	if !cluster.Grows(o.chapter) {
+		return nil
+	}
+	return dataAddresses(o, o.dataServices+6)[o.dataServices:]
+}
+
+// writeSettings writes a file for the shell, with the variables that one more data service needs. They may contain
+// the broker's password.
+func writeSettings(o options, c *cluster.Cluster) error {
+	if !cluster.Grows(o.chapter) {
+		return nil
+	}
+	var text strings.Builder
+	for _, setting := range append(slices.Clone(c.Data[0].Env), "ORPHAN_AGE="+os.Getenv("ORPHAN_AGE")) {
+		name, value, _ := strings.Cut(setting, "=")
+		if value != "" && (strings.HasPrefix(name, "RABBITMQ_") || name == "ORPHAN_AGE") {
+			fmt.Fprintf(&text, "export %s=%s\n", name, cluster.Quote(value))
+		}
+	}
+	return os.WriteFile(filepath.Join(o.dir, "settings"), []byte(text.String()), 0o600)
 }
 
 // addresses returns n addresses with ascending ports. It skips those that are taken.
@@ -135,7 +176,7 @@ func openPage(ctx context.Context, o options, c *cluster.Cluster,
 	}
 	page, err := watch.Open(watch.Config{
 		Chapter: o.chapter, Logs: filepath.Join(o.dir, "log"), Port: o.watchPort, Cluster: c, Servers: servers,
-		Started: func(p *cluster.Process) { report(ctx, p) },
+		Spare: spare(o), Started: func(p *cluster.Process) { report(ctx, p) },
 	})
 	if err != nil {
 		return locale.Say("Cannot serve the page: %v. Use -watch-port to select another port.",

@@ -76,6 +76,21 @@ func TestNineDataServices(t *testing.T) {
 		cfg.DataServices[5:])
 }
 
+// TestGrownStoreStartsWhole checks that a store that has grown gets all its data services at the next start.
+func TestGrownStoreStartsWhole(t *testing.T) {
+	dir := t.TempDir()
+	for _, root := range []string{"7", "8"} {
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, root, "objects"), 0o755))
+	}
+	o, err := parse([]string{"-chapter", "../../v11", "-d", dir})
+	require.NoError(t, err)
+	require.Equal(t, 8, o.dataServices)
+	require.Equal(t, "localhost:12355", spare(o)[0])
+	o, err = parse([]string{"-chapter", "../../v11", "-d", dir, "-n", "6"})
+	require.NoError(t, err)
+	require.Equal(t, 6, o.dataServices)
+}
+
 // useServers makes the next start use embedded servers, with a proxy in front of Elasticsearch.
 func useServers(t *testing.T) (url string, set func(gate.Fault)) {
 	servers, err := embedded.Start(t.Context(), embedded.Options{Dir: t.TempDir()})

@@ -23,6 +23,7 @@ var (
 	errUnknown = errors.New("not found")
 	errEnded   = errors.New("it is not running, or was started by hand")
 	errRuns    = errors.New("it is already running")
+	errNoSpare = errors.New("the page cannot add more data services: startup.sh -n starts any number")
 	errOthers  = errors.New("startup.sh did not start this server, so others may be using it")
 )
 
@@ -89,6 +90,21 @@ func (p *Page) start(process *cluster.Process) error {
 	}
 	p.cfg.Started(process)
 	return nil
+}
+
+// add starts one more data service, at the first spare address that is free. A reader may have used some by hand.
+func (p *Page) add(*http.Request) (command string, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for len(p.cfg.Spare) > 0 {
+		address := p.cfg.Spare[0]
+		p.cfg.Spare = p.cfg.Spare[1:]
+		if process, err := p.cfg.Cluster.AddData(address); err == nil {
+			p.cfg.Started(process)
+			return process.Command(), nil
+		}
+	}
+	return "", errNoSpare
 }
 
 // serverAction stops, starts or restarts a server. There is no equivalent command, because another process runs

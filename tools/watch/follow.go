@@ -11,7 +11,7 @@ import (
 // the end of long logs.
 func (p *Page) follow(w http.ResponseWriter, r *http.Request) {
 	var found []string
-	for _, log := range p.openLogs() {
+	for _, log := range p.openLogs(nil) {
 		log.offset = 0
 		for text := range strings.Lines(log.read()) {
 			if attrs, _ := fields(strings.TrimSuffix(text, "\n")); attrs["request_id"] == r.PathValue("id") {

@@ -48,16 +48,13 @@ func (p *Page) index(w http.ResponseWriter, r *http.Request) {
 
 // setup returns what the scripts need to know about the chapter.
 func (p *Page) setup() map[string]any {
-	var names, data []string
+	var names []string
 	urls := map[string]string{}
 	for _, api := range p.cfg.Cluster.API {
 		names = append(names, api.Name)
 		urls[api.Name] = api.URL()
 	}
-	for _, service := range p.cfg.Cluster.Data {
-		data = append(data, service.Name)
-	}
-	return map[string]any{"has": p.has, "ours": p.ours(), "api": names, "data": data, "urls": urls, "logs": p.cfg.Logs}
+	return map[string]any{"has": p.has, "ours": p.ours(), "api": names, "urls": urls, "logs": p.cfg.Logs}
 }
 
 func languageOf(r *http.Request) string {

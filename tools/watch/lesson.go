@@ -97,7 +97,9 @@ func (p *Page) asHere(text string) string {
 		"/tmp/gostore" + number, cluster.Quote(filepath.Dir(p.cfg.Logs)),
 		"localhost:8888", p.cfg.Cluster.API[0].Address, // of chapter 1
 	}
-	for first, services := range map[int][]*cluster.Process{firstData: p.cfg.Cluster.Data, firstAPI: p.cfg.Cluster.API} {
+	data := p.cfg.Cluster.DataServices()
+	data = data[:min(len(data), firstAPI-firstData)] // the ports of further ones follow those of the API services
+	for first, services := range map[int][]*cluster.Process{firstData: data, firstAPI: p.cfg.Cluster.API} {
 		for i, service := range services {
 			_, port, _ := strings.Cut(service.Address, ":")
 			here = append(here, strconv.Itoa(first+i), port)

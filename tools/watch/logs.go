@@ -37,8 +37,12 @@ type logFile struct {
 	offset        int64
 }
 
-func (p *Page) openLogs() (logs []*logFile) {
+// openLogs returns logs, and those of the services that it does not have yet.
+func (p *Page) openLogs(logs []*logFile) []*logFile {
 	for _, process := range p.cfg.Cluster.All() {
+		if slices.ContainsFunc(logs, func(log *logFile) bool { return log.service == process.Name }) {
+			continue
+		}
 		log := &logFile{service: process.Name, path: filepath.Join(p.cfg.Logs, process.Name+".log")}
 		if info, err := os.Stat(log.path); err == nil {
 			log.offset = max(0, info.Size()-history)
@@ -50,6 +54,7 @@ func (p *Page) openLogs() (logs []*logFile) {
 
 // readLogs returns the new lines of all logs, sorted by time, and the number of lines it left out.
 func (s *stream) readLogs() (lines []line, skipped int) {
+	s.logs = s.page.openLogs(s.logs)
 	for _, log := range s.logs {
 		for text := range strings.Lines(log.read()) {
 			if l := parse(strings.TrimSuffix(text, "\n")); l.isShown() {

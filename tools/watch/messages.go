@@ -58,9 +58,6 @@ func (m *messages) hear(exchange, body string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if exchange == "apiServers" {
-		if strings.Contains(body, " starting ") {
-			return // not a heartbeat yet
-		}
 		body, _, _ = strings.Cut(body, " ") // the address, perhaps followed by the free space and an ID
 		m.beats[body] = time.Now()
 	}

@@ -33,7 +33,7 @@ type stream struct {
 func (p *Page) events(w http.ResponseWriter, r *http.Request) {
 	client := &http.Client{Transport: &http.Transport{}, Timeout: time.Second}
 	defer client.CloseIdleConnections()
-	s := &stream{page: p, w: w, client: client, logs: p.openLogs(), disks: disks{}}
+	s := &stream{page: p, w: w, client: client, disks: disks{}}
 	var background sync.WaitGroup
 	defer background.Wait()
 	ctx, cancel := context.WithCancel(r.Context())

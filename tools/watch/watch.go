@@ -1,6 +1,6 @@
 // Package watch serves a page that shows a running chapter: its services, objects, shards, requests and messages.
-// With the token in the printed address, a reader can also kill, freeze and start services, damage shards, and run
-// the commands of the chapter's lesson.
+// With the token in the printed address, a reader can also kill, freeze, start and add services, damage shards, and
+// run the commands of the chapter's lesson.
 //
 // Chapters have no code for this page. It reads their API, metrics, STORE_ROOTs, processes and logs, and listens to
 // the broker. It does so only while a browser has the page open.
@@ -32,7 +32,8 @@ type Config struct {
 	Port    int    // of the page, on loopback
 	Cluster *cluster.Cluster
 	Servers stack.Servers // nil for a chapter that needs none
-	// Started is called with each process that the page has restarted.
+	Spare   []string      // addresses for data services that the page adds
+	// Started is called with each process that the page has added or restarted.
 	Started func(*cluster.Process)
 }
 
@@ -48,6 +49,7 @@ type features struct {
 	Maintenance bool `json:"maintenance"`
 	Copies      bool `json:"copies"` // shards that contain only padding are not stored
 	S3          bool `json:"s3"`
+	Growth      bool `json:"growth"` // shards move to new data services
 }
 
 func featuresOf(chapter string) features {
@@ -62,6 +64,7 @@ func featuresOf(chapter string) features {
 		Maintenance: cluster.HasMaintenance(chapter),
 		Copies:      has(chapter, "apiservice/placement/homes.go"),
 		S3:          cluster.HasS3(chapter),
+		Growth:      cluster.Grows(chapter),
 	}
 }
 
@@ -148,6 +151,7 @@ func (p *Page) routes() http.Handler {
 	mux.HandleFunc("GET /events", p.events)
 	mux.HandleFunc("GET /pieces", p.pieces)
 	mux.HandleFunc("GET /requests/{id}", p.follow)
+	mux.Handle("POST /services", p.action(p.add))
 	mux.Handle("POST /services/{service}/{action}", p.action(p.serviceAction))
 	mux.Handle("POST /servers/{server}/{action}", p.action(p.serverAction))
 	mux.Handle("POST /services/{service}/files/{file}/{action}", p.action(p.fileAction))

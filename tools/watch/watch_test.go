@@ -75,7 +75,6 @@ func TestParse(t *testing.T) {
 func TestHeartbeat(t *testing.T) {
 	m := &messages{opened: time.Now(), beats: map[string]time.Time{}}
 	m.hear("apiServers", "localhost:12345 1099511627776 ID")
-	m.hear("apiServers", "localhost:12347 starting ID")
 	m.hear("apiServers", "localhost:12346")
 	for _, address := range []string{"localhost:12345", "localhost:12346"} {
 		require.False(t, m.age(address).Silent, address)

@@ -68,7 +68,7 @@ function decode(path) {
 // messages shows messages. It finds the sender of a heartbeat by its address in services, the latest state.
 export function messages({items}, services) {
 	for (const m of items ?? []) {
-		const data = services.filter((s) => setup.data.includes(s.name));
+		const data = services.filter((s) => s.disk);
 		const isBeat = m.exchange === "apiServers";
 		const sender = data.find((s) => s.address === m.body);
 		const wires = isBeat ? [`${sender?.name} broker`] : [...data.map((s) => `${s.name} broker`), ...setup.api.map((name) => `broker ${name}`)];

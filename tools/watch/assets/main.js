@@ -1,5 +1,6 @@
 // Receives server-sent events and passes them to the modules that show them.
 import {mayAct} from "./actions.js";
+import {moves} from "./growth.js";
 import {labs} from "./labs.js";
 import "./lesson.js";
 import "./load.js";
@@ -31,6 +32,7 @@ on("objects", list);
 on("labs", labs);
 on("uploads", uploads);
 on("maintenance", maintenance);
+on("maintenance", moves);
 on("s3", s3);
 on("messages", (batch) => messages(batch, services));
 on("requests", (batch) => {

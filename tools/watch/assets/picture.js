@@ -26,7 +26,8 @@ function wire(name, from, to, dashed) {
 
 function node(name, x, y, w, h, title) {
 	const g = shape("g", {class: "node", tabindex: 0, role: "button", "aria-pressed": "false", "data-name": name}, svg);
-	shape("rect", {class: "box", x, y, width: w, height: h, rx: 8}, g);
+	const box = shape("g", {}, g);
+	shape("rect", {class: "box", x, y, width: w, height: h, rx: 8}, box);
 	nodes[name] = {
 		g, x, y, w, h,
 		sign: shape("text", {class: "sign", x: x + 14, y: y + 23}, g),
@@ -34,6 +35,7 @@ function node(name, x, y, w, h, title) {
 		note: shape("text", {class: "muted", x: x + 34, y: y + 43}, g),
 		more: shape("text", {class: "muted", x: x + 34, y: y + 58}, g),
 		chips: shape("g", {}, g),
+		fill: shape("rect", {class: "fill", x: x + 1, y: y + 1, width: 0, height: h - 2, rx: 7}, box),
 	};
 	shape("text", {x: x + 34, y: y + 23}, g, title);
 	g.addEventListener("click", () => select(name));
@@ -45,9 +47,10 @@ function node(name, x, y, w, h, title) {
 	});
 }
 
-// draw is called once, with the first state.
+// draw is called with the first state, and when a data service has been added.
 function draw(state) {
-	const data = state.services.filter((s) => setup.data?.includes(s.name));
+	svg.replaceChildren();
+	const data = state.services.filter((s) => setup.has.broker && s.disk);
 	const api = state.services.filter((s) => !data.includes(s)); // and the maintenance program
 	const height = Math.max(data.length * (row + gap) - gap, setup.has.broker ? 330 : 96) + 4;
 	svg.setAttribute("viewBox", `0 0 ${width} ${height}`);
@@ -80,7 +83,8 @@ function draw(state) {
 
 // show updates the picture.
 export function show(state) {
-	if (svg.childElementCount === 0) draw(state);
+	if (state.services.some((s) => !nodes[s.name])) draw(state);
+	if (setup.has.growth) fill(state.services.filter((s) => s.disk));
 	for (const s of state.services) {
 		const beat = s.beat ? t("beat", (s.beat.silent ? "> " : "") + s.beat.age.toFixed(1)) : "";
 		const port = s.address.slice(s.address.lastIndexOf(":"));
@@ -92,6 +96,13 @@ export function show(state) {
 	if (changed.length > 0) byID("said").textContent = changed.map((s) => `${s.name}: ${t(s.state)}`).join(", ");
 	latest = Object.fromEntries(all.map((s) => [s.name, s]));
 	if (selected) offer();
+}
+
+// fill shades each data service by its number of shards. A full box stands for the most that any has had.
+let full = 1;
+function fill(data) {
+	full = Math.max(full, ...data.map((s) => s.disk.files));
+	for (const s of data) nodes[s.name].fill.style.width = `${(nodes[s.name].w - 2) * s.disk.files / full}px`;
 }
 
 function diskText(disk) {
