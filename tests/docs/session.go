@@ -23,7 +23,7 @@ var errSlow = fmt.Errorf("it took more than %v", commandTimeout)
 
 const (
 	firstPort  = 12345 // of the first data service in the pages
-	services   = 8     // data services and API services
+	services   = 11    // data services and API services, and three data services that a page may add
 	singlePort = 8888  // of a chapter that is one program
 )
 
@@ -166,7 +166,7 @@ func (s *Session) terminal(name string) (*console.Terminal, error) {
 
 // rewrite returns a page's command with the session's ports and directory.
 func (s *Session) rewrite(command string) string {
-	ports := regexp.MustCompile(`\b(1234[5-9]|1235[0-2]|8888|1230[01]|900[01])\b`)
+	ports := regexp.MustCompile(`\b(1234[5-9]|1235[0-5]|8888|1230[01]|900[01])\b`)
 	command = ports.ReplaceAllStringFunc(command, func(port string) string {
 		n, _ := strconv.Atoi(port) // never fails: ports matches only numbers
 		if n == singlePort {
