@@ -107,11 +107,11 @@ labs:
         names: [blob, shard, blob.places]
         why: {en: "a job is a blob, and its rs.Object in j.object", zh: job 就是一个 blob，外加 j.object 里的 rs.Object}
       - file: maintenance/balance.go
-        names: [job.isSurplus]
+        names: [restorer.newJob, job.isSurplus]
         why: {en: which copies are old, zh: 哪些是旧副本}
       - file: maintenance/scan.go
         names: [scanner.check, scanner.verify, scanner.removeSurplus]
-        why: {en: "chapter 8's tools, which a mover has too", zh: 第 8 章的工具，mover 也有}
+        why: {en: "chapter 8's tools; a mover embeds a scanner", zh: 第 8 章的工具；mover 内嵌了 scanner}
     hints:
       - en: The list of names says that all shards are at home. It does not say that they are intact, and the old copy may be the only good one. So verify first.
         zh: 名字的清单只说明分片都在归属位置，不能说明它们完好，而旧副本也许是唯一的好副本。所以要先校验。

@@ -59,8 +59,9 @@ func (m *Members) invited(ctx context.Context, beats map[string]heartbeat.Beat) 
 	return joins
 }
 
-// gone returns a change for each member that will not come back: a new disk joins at its address, or it has been down
-// for DeadAge. The second rule applies only while most members are up. Otherwise the network has probably failed.
+// gone returns a change for each member in down that will not come back: a new disk joins at its address, or it has
+// been down for DeadAge. That needs at least six members up, and more than half, or the network has probably failed.
+// gone records in m.downSince when it first saw each member in down, and forgets those that are back.
 func (m *Members) gone(down, joins []placement.Change) (changes []placement.Change) {
 	up, downSince := len(m.Map().Members())-len(down), map[string]time.Time{}
 	mayDie := m.DeadAge > 0 && up >= rs.Shards && up > len(down)

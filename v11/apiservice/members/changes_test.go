@@ -30,12 +30,14 @@ func TestDeadAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, test := range []struct{ members, down, gone int }{{7, 1, 1}, {6, 1, 0}, {13, 6, 6}, {12, 6, 0}} {
 			m, all := withMembers(test.members)
-			require.Empty(t, m.gone(all[:test.down], nil))
+			require.Empty(t, m.gone(all[:test.down], nil),
+				"a member leaves when it is first seen down: gone has to note that time in downSince")
 			time.Sleep(time.Hour - time.Second)
 			require.Empty(t, m.gone(all[:test.down], nil), "a member leaves before DeadAge")
 			time.Sleep(time.Second)
 			gone := m.gone(all[:test.down], nil)
-			require.Len(t, gone, test.gone, "%d of %d are down, and %d leave", test.down, test.members, len(gone))
+			require.Len(t, gone, test.gone, "%d of %d members are down, and %d leave instead of %d: six have to be up, and more than half",
+				test.down, test.members, len(gone), test.gone)
 			require.Len(t, placement.NewMap(append(all, gone...)).Members(), test.members-test.gone,
 				"a change does not make its data service leave")
 		}
