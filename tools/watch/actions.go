@@ -96,15 +96,16 @@ func (p *Page) start(process *cluster.Process) error {
 func (p *Page) add(*http.Request) (command string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for len(p.cfg.Spare) > 0 {
-		address := p.cfg.Spare[0]
-		p.cfg.Spare = p.cfg.Spare[1:]
-		if process, err := p.cfg.Cluster.AddData(address); err == nil {
+	err = errNoSpare
+	for i, address := range p.cfg.Spare {
+		var process *cluster.Process
+		if process, err = p.cfg.Cluster.AddData(address); err == nil {
+			p.cfg.Spare = slices.Delete(p.cfg.Spare, i, i+1)
 			p.cfg.Started(process)
 			return process.Command(), nil
 		}
 	}
-	return "", errNoSpare
+	return "", err
 }
 
 // serverAction stops, starts or restarts a server. There is no equivalent command, because another process runs
