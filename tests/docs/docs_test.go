@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"crypto/sha256"
 	"flag"
 	"fmt"
 	"os"
@@ -169,6 +170,21 @@ func follow(p *Page, to string) error {
 	return nil
 }
 
+// TestDiagrams checks that each picture with a source in Mermaid was drawn from the current source.
+func TestDiagrams(t *testing.T) {
+	sources, err := filepath.Glob(filepath.Join(repository, "docs/pictures/*.mmd"))
+	require.NoError(t, err)
+	require.NotEmpty(t, sources)
+	for _, file := range sources {
+		source, err := os.ReadFile(file)
+		require.NoError(t, err)
+		picture, err := os.ReadFile(strings.TrimSuffix(file, ".mmd") + ".svg")
+		require.NoError(t, err)
+		assert.True(t, strings.Contains(string(picture), fmt.Sprintf("%x", sha256.Sum256(source))),
+			"%s has changed: run docs/pictures/draw.sh", filepath.Base(file))
+	}
+}
+
 // TestTwins compares each English page with its Chinese twin: headings, code, and figures.
 func TestTwins(t *testing.T) {
 	for _, p := range pages(t) {
@@ -207,10 +223,6 @@ func compare(t *testing.T, p *Page, s *Section, other *Page, theirs *Section) {
 	}
 	for i, b := range s.Blocks {
 		where := fmt.Sprintf("%s:%d and %s:%d", p.Path, b.Line, other.Path, theirs.Blocks[i].Line)
-		if b.Language == "mermaid" { // labels are translated
-			assert.Len(t, theirs.Blocks[i].Lines, len(b.Lines), where)
-			continue
-		}
 		assert.Equal(t, b.Language+" "+b.Of, theirs.Blocks[i].Language+" "+theirs.Blocks[i].Of, where)
 		same(t, where, code(b), other.Path+" has", code(theirs.Blocks[i]), "correct the one that is wrong")
 	}
