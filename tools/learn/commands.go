@@ -44,13 +44,13 @@ func (u *user) list() error {
 
 func (u *user) listLabs(mine *workCopy) {
 	u.print(u.say("%s  %s (%d of %d)\n", "%s  %s（%d/%d）\n",
-		mine.chapter, mine.Title.in(u.language), mine.Green, len(mine.Labs)))
+		mine.chapter, mine.Title.In(u.language), mine.Green, len(mine.Labs)))
 	for i, l := range mine.Labs {
 		mark := " "
 		if i < mine.Green {
 			mark = "✓"
 		}
-		u.print(u.say("    %s %d %s, %d minutes\n", "    %s %d %s，%d 分钟\n", mark, i+1, l.Title.in(u.language), l.Minutes))
+		u.print(u.say("    %s %d %s, %d minutes\n", "    %s %d %s，%d 分钟\n", mark, i+1, l.Title.In(u.language), l.Minutes))
 	}
 }
 
@@ -110,7 +110,7 @@ func (c *workCopy) choose(number int) int {
 func (u *user) task(mine *workCopy, lab int) {
 	l := mine.Labs[lab]
 	u.print(u.say("Lab %d, %s (%d minutes). Write:\n", "实验 %d，%s（%d 分钟）。请写：\n",
-		lab+1, l.Title.in(u.language), l.Minutes))
+		lab+1, l.Title.In(u.language), l.Minutes))
 	files, err := l.files(mine.dir)
 	if err != nil { // the user renamed a function
 		u.print("    ", err.Error(), "\n")
@@ -125,7 +125,7 @@ func (u *user) listReadings(mine *workCopy, lab int) {
 	u.print(u.say("Read first (`go run ./tools/learn read` prints the parts that you need):\n",
 		"先读这些（`go run ./tools/learn read` 只显示用得到的部分）：\n"))
 	for _, r := range mine.Labs[lab].Read {
-		u.print("    ", u.shown(u.pathOf(mine, r)), ": ", r.Why.in(u.language), "\n")
+		u.print("    ", u.shown(u.pathOf(mine, r)), ": ", r.Why.In(u.language), "\n")
 	}
 }
 
@@ -148,7 +148,7 @@ func (u *user) read(mine *workCopy, lab int) error {
 		if err != nil {
 			return err
 		}
-		u.print("=== ", u.shown(file), ": ", r.Why.in(u.language), "\n\n")
+		u.print("=== ", u.shown(file), ": ", r.Why.In(u.language), "\n\n")
 		for _, name := range r.Names {
 			code := s.declaration(name)
 			if code == "" {
@@ -190,7 +190,7 @@ func (u *user) hint(mine *workCopy, lab int) error {
 	mine.Hints[lab] = min(mine.Hints[lab]+1, len(hints))
 	u.task(mine, lab)
 	for i, hint := range hints[:mine.Hints[lab]] {
-		u.print(fmt.Sprintf("%d/%d  %s\n", i+1, len(hints), strings.TrimSpace(hint.in(u.language))))
+		u.print(fmt.Sprintf("%d/%d  %s\n", i+1, len(hints), strings.TrimSpace(hint.In(u.language))))
 	}
 	if mine.Hints[lab] == len(hints) {
 		u.print(u.say("That was the last hint. `go run ./tools/learn diff` shows our code.\n",
@@ -248,7 +248,7 @@ func (u *user) solve(mine *workCopy, lab int, all bool) error {
 		if err := mine.solve(l); err != nil {
 			return err
 		}
-		u.print(u.say("solved: %s\n", "已写好：%s\n", l.Title.in(u.language)))
+		u.print(u.say("solved: %s\n", "已写好：%s\n", l.Title.In(u.language)))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"gostore/tools/chapterdiff/step"
+	"gostore/tools/locale"
 )
 
 // notes is a directory in each copy. It holds the reader's progress, and the labs and solutions as they were when
@@ -35,10 +36,10 @@ type workCopy struct {
 
 // state is the reader's progress. The page that startup.sh serves shows it too.
 type state struct {
-	Titles []text      // of the labs
-	Green  int         // number of labs that passed in the last run
-	Output string      // of the lab that failed; empty if none did
-	Hints  map[int]int // number of hints shown, by index of the lab
+	Titles []locale.Text // of the labs
+	Green  int           // number of labs that passed in the last run
+	Output string        // of the lab that failed; empty if none did
+	Hints  map[int]int   // number of hints shown, by index of the lab
 }
 
 // openCopy returns the copy in dir.
@@ -188,7 +189,7 @@ func (u *user) emptyLabs(c course, dir string) error {
 				messages[file] = map[string]string{}
 			}
 			for _, name := range names {
-				messages[file][name] = "lab " + strconv.Itoa(i+1) + ": " + l.Title.in(u.language)
+				messages[file][name] = "lab " + strconv.Itoa(i+1) + ": " + l.Title.In(u.language)
 			}
 		}
 	}

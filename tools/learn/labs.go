@@ -10,34 +10,26 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"gostore/tools/locale"
 )
-
-// text is a text in English and Chinese.
-type text struct{ En, Zh string }
-
-func (t text) in(language string) string {
-	if language == "zh" {
-		return t.Zh
-	}
-	return t.En
-}
 
 // course is the content of labs/vN.yaml: the labs of a chapter. Its paths are relative to the reader's copy. Only those
 // that begin with common/ are relative to go-store.
 type course struct {
-	Title  text
+	Title  locale.Text
 	Common string // a package of common that the chapter teaches; the copy has it in a directory of that name
 	Labs   []lab
-	Finish text // what to try when all labs are green; may be empty
+	Finish locale.Text // what to try when all labs are green; may be empty
 }
 
 // lab is a few functions that the reader writes until their tests pass. The tests do not need later labs.
 type lab struct {
-	Title   text
+	Title   locale.Text
 	Minutes int                 // that it takes
 	Write   map[string][]string // functions by directory; a method is Type.Name
 	Read    []reading
-	Hints   []text
+	Hints   []locale.Text
 	Test    map[string][]string // names of tests by directory
 	Wrong   []mistake
 }
@@ -46,7 +38,7 @@ type lab struct {
 type reading struct {
 	File  string
 	Names []string // of declarations; "package" stands for the package comment
-	Why   text
+	Why   locale.Text
 }
 
 // mistake is a wrong solution, which the tests of its lab must reject.

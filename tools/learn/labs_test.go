@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"gostore/tools/ci"
+	"gostore/tools/locale"
 )
 
 // What a lab may ask the reader to read first.
@@ -176,7 +177,7 @@ func requireTexts(t *testing.T, l lab) {
 	assert.NotEmpty(t, l.Read)
 	assert.LessOrEqual(t, len(l.Read), maxFiles)
 	assert.GreaterOrEqual(t, len(l.Wrong), 2, "wrong solutions")
-	texts := append([]text{l.Title}, l.Hints...)
+	texts := append([]locale.Text{l.Title}, l.Hints...)
 	for _, r := range l.Read {
 		texts = append(texts, r.Why)
 	}

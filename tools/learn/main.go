@@ -80,7 +80,7 @@ type user struct {
 
 // say returns the text in the user's language.
 func (u *user) say(en, zh string, args ...any) string {
-	return fmt.Sprintf(text{en, zh}.in(u.language), args...)
+	return fmt.Sprintf(locale.Text{En: en, Zh: zh}.In(u.language), args...)
 }
 
 func (u *user) print(texts ...string) {

@@ -25,14 +25,14 @@ func (u *user) test(ctx context.Context, mine *workCopy) error {
 			return err
 		}
 		if !passed {
-			line += "  ✗ " + l.Title.in(u.language)
+			line += "  ✗ " + l.Title.In(u.language)
 			mine.Output = u.explain(mine, l, out)
 			if !mine.written(mine.Green) {
 				mine.Output = u.say("    it is still to be written\n", "    还没有写\n")
 			}
 			break
 		}
-		line += "  ✓ " + l.Title.in(u.language)
+		line += "  ✓ " + l.Title.In(u.language)
 		mine.Green++
 	}
 	u.print(u.say("%s  %d of %d", "%s  %d/%d", mine.chapter, mine.Green, len(mine.Labs)), line, "\n")
@@ -48,7 +48,7 @@ func (u *user) test(ctx context.Context, mine *workCopy) error {
 		return errRed
 	}
 	u.print(u.say("All labs are green. mine/%s/script/startup.sh runs your own store.\n",
-		"全部通过。mine/%s/script/startup.sh 运行你自己的存储系统。\n", mine.chapter), mine.Finish.in(u.language))
+		"全部通过。mine/%s/script/startup.sh 运行你自己的存储系统。\n", mine.chapter), mine.Finish.In(u.language))
 	return nil
 }
 

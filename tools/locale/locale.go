@@ -3,6 +3,7 @@ package locale
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"os"
 	"strings"
@@ -18,8 +19,29 @@ func Language() string {
 
 // Say formats the text that is in the reader's language.
 func Say(en, zh string, args ...any) string {
-	if Language() == "zh" {
-		return fmt.Sprintf(zh, args...)
+	return fmt.Sprintf(Text{en, zh}.In(Language()), args...)
+}
+
+// Text is a text in English and Chinese.
+type Text struct{ En, Zh string }
+
+// In returns the text in a language: zh, or else English.
+func (t Text) In(language string) string {
+	if language == "zh" {
+		return t.Zh
 	}
-	return fmt.Sprintf(en, args...)
+	return t.En
+}
+
+// Texts decodes a JSON object whose values are of type [Text], and returns them in one language.
+func Texts(file []byte, language string) (map[string]string, error) {
+	var both map[string]Text
+	if err := json.Unmarshal(file, &both); err != nil {
+		return nil, err
+	}
+	texts := map[string]string{}
+	for key, text := range both {
+		texts[key] = text.In(language)
+	}
+	return texts, nil
 }
