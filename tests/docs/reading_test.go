@@ -22,7 +22,9 @@ func TestParts(t *testing.T) {
 	watch(t, append(chapters(t), "common", path.Dir(step.PartsFile))...)
 	steps, err := step.All(t.Context(), repository)
 	require.NoError(t, err)
-	for _, s := range steps {
+	first, err := step.Between(t.Context(), repository, step.Nothing, "v1")
+	require.NoError(t, err)
+	for _, s := range append(steps, first) {
 		for _, part := range s.Parts {
 			added := step.Total(part.Files, step.Code).Added
 			assert.LessOrEqual(t, added, maxPart, "%s → %s: split the part %s in %s", s.From, s.To, part.Name, step.PartsFile)
@@ -46,9 +48,9 @@ func TestSizes(t *testing.T) {
 		assert.LessOrEqual(t, size.Added, budget[0], "%s adds more lines than CONTRIBUTING.md allows", name)
 		assert.LessOrEqual(t, size.Removed, budget[1], "%s removes more lines than CONTRIBUTING.md allows", name)
 		for _, part := range s.Parts {
-			if part.Group != "" {
+			if part.Group.En != "" {
 				assert.LessOrEqual(t, step.Total(s.Group(part.Group), step.Code).Added,
-					rowOf(t, "CONTRIBUTING.md", part.Group, 1)[0], "%q adds more lines than CONTRIBUTING.md allows", part.Group)
+					rowOf(t, "CONTRIBUTING.md", part.Group.En, 1)[0], "%q adds more lines than CONTRIBUTING.md allows", part.Group.En)
 			}
 		}
 

@@ -3,6 +3,7 @@
 //	go run ./tools/chapterdiff v4 v5         the step, part by part in reading order
 //	go run ./tools/chapterdiff v4 v5 rs      one part
 //	go run ./tools/chapterdiff -stat v4 v5   only the parts and the sizes of their files
+//	go run ./tools/chapterdiff v0 v1         all of chapter 1
 //	go run ./tools/chapterdiff               the sizes of all steps
 //
 // parts.txt says what the parts are. Module paths are normalised and go.sum is left out: see package step.
@@ -69,8 +70,8 @@ func run(ctx context.Context, root string, args []string) (string, error) {
 	}
 	var b strings.Builder
 	for i, part := range s.Parts {
-		if part.Group != "" && (i == 0 || part.Group != s.Parts[i-1].Group) {
-			fmt.Fprintf(&b, "== %s (%s) ==\n\n", part.Group, plusMinus(step.Total(s.Group(part.Group), step.Code)))
+		if part.Group.En != "" && (i == 0 || part.Group != s.Parts[i-1].Group) {
+			fmt.Fprintf(&b, "== %s (%s) ==\n\n", part.Group.En, plusMinus(step.Total(s.Group(part.Group), step.Code)))
 		}
 		b.WriteString(show(s, part, !*stat) + "\n")
 	}
@@ -83,7 +84,7 @@ func chapter(arg string) string { return strings.TrimSuffix(arg, "/") }
 // show describes a part: its files, the command that prints only this part and, if diff is set, the changes.
 func show(s *step.Step, part step.Part, diff bool) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s. %s\n", part.Title, part.About)
+	fmt.Fprintf(&b, "%s. %s\n", part.Title.En, part.About.En)
 	for _, f := range part.Files {
 		if f.Kind() == step.Code {
 			fmt.Fprintf(&b, "%12s  %s%s\n", plusMinus(f.Lines), f.Name(), remark(f))

@@ -16,9 +16,9 @@ const wantSizes = `Data services. They store.
 
 The rest. What follows from the parts above.
        +1 −0  common/hash/hash.go (new)
-       +0 −2  v1/old.go (gone)
-       +1 −1  v2/a.go
        +1 −0  v2/new.go (new)
+       +1 −1  v2/a.go
+       +0 −2  v1/old.go (gone)
        +3 −3  go run ./tools/chapterdiff v1 v2 rest
 
        +3 −3  v1 → v2, Go without tests
@@ -43,7 +43,7 @@ func TestOutput(t *testing.T) {
 	}
 	out, err := run(t.Context(), root, []string{"v1", "v2"})
 	require.NoError(t, err)
-	require.Regexp(t, `(?s)^Data services.*\ndiff --git .*\nThe rest.*\n-// removed\n.*\n\+package v2.* are unchanged\n$`,
+	require.Regexp(t, `(?s)^Data services.*\ndiff --git .*\nThe rest.*\n\+package v2.*\n-// removed\n.* are unchanged\n$`,
 		out)
 	out, err = run(t.Context(), root, []string{"v1", "v2", "data"})
 	require.NoError(t, err)
@@ -73,7 +73,7 @@ func chapters(t *testing.T) string {
 		"v1/moved.go": "package moved\n\nconst length = 100\n", "v2/data/moved.go": "package moved\n\nconst length = 100\n",
 		"v1/old.go": "package old\n// removed\n", "v2/new.go": "package v2; import _ \"gostore/common/hash\"\n",
 		"common/hash/hash.go": "package hash\n",
-		step.PartsFile:        "v1 v2 data: Data services\nThey store.\ndata/\n",
+		step.PartsFile:        "v1 v2 data: Data services | 数据服务\nThey store.\n它们负责存储。\ndata/\n",
 		"v1/a_test.go":        "package a\n", "v2/a_test.go": "package b\n\n", "v2/start.sh": "one\ntwo\nthree\n",
 		"v1/go.mod": "module gostore/chapter1\n", "v2/go.mod": "module gostore/chapter2\n",
 	} {

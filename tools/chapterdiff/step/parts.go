@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"gostore/tools/locale"
 )
 
 // PartsFile lists the parts of all steps, in reading order. It explains its own format.
@@ -17,10 +19,10 @@ const Rest = "rest"
 
 // Part is a group of files of a step that are read together.
 type Part struct {
-	Name  string // as on the command line
-	Group string // title of the group that it belongs to; "" if the step has none
-	Title string
-	About string
+	Name  string      // as on the command line
+	Group locale.Text // title of the group that it belongs to; empty if the step has none
+	Title locale.Text
+	About locale.Text
 	Paths []string // of the chapter, or of common; a directory ends in /
 	Files []File   // in the order of Paths
 }
@@ -32,35 +34,36 @@ func partsOf(root, from, to string) (parts []Part, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	group := ""
+	var group locale.Text
 	for block := range strings.SplitSeq(string(content), "\n\n") {
 		block = strings.TrimSpace(block)
 		if block == "" || strings.HasPrefix(block, "#") {
 			continue
 		}
-		lines := strings.SplitN(block, "\n", 3)
-		command, title, _ := strings.Cut(lines[0], ": ")
+		lines := strings.SplitN(block, "\n", 4)
+		command, titles, _ := strings.Cut(lines[0], ": ")
+		var title locale.Text
+		title.En, title.Zh, _ = strings.Cut(titles, " | ")
 		args := strings.Fields(command)
-		if len(lines) == 1 && len(args) == 2 && title != "" {
+		if len(lines) == 1 && len(args) == 2 && title.Zh != "" {
 			if args[0] == from && args[1] == to {
 				group = title
 			}
 			continue
 		}
-		if len(lines) < 3 || len(args) != 3 || title == "" {
+		if len(lines) < 4 || len(args) != 3 || title.Zh == "" {
 			return nil, fmt.Errorf("%s: this is not a part: %q", PartsFile, block)
 		}
 		if args[0] == from && args[1] == to {
-			parts = append(parts, Part{
-				Name: args[2], Group: group, Title: title, About: lines[1], Paths: strings.Fields(lines[2]),
-			})
+			about := locale.Text{En: lines[1], Zh: lines[2]}
+			parts = append(parts, Part{Name: args[2], Group: group, Title: title, About: about, Paths: strings.Fields(lines[3])})
 		}
 	}
 	return parts, err
 }
 
 // Group returns the files of all parts in a group.
-func (s *Step) Group(title string) (files []File) {
+func (s *Step) Group(title locale.Text) (files []File) {
 	for _, part := range s.Parts {
 		if part.Group == title {
 			files = append(files, part.Files...)
@@ -81,7 +84,12 @@ func split(files []File, parts []Part) []Part {
 	if len(files) == 0 {
 		return parts
 	}
-	return append(parts, Part{Name: Rest, Title: "The rest", About: "What follows from the parts above.", Files: files})
+	return append(parts, Part{
+		Name:  Rest,
+		Title: locale.Text{En: "The rest", Zh: "其余改动"},
+		About: locale.Text{En: "What follows from the parts above.", Zh: "由上面各部分带来的改动。"},
+		Files: files,
+	})
 }
 
 // cut separates the files that a path names from the others.

@@ -8,6 +8,7 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,6 +51,17 @@ func (f File) Name() string {
 // Moved reports whether the file is in both chapters with different paths.
 func (f File) Moved() bool {
 	return f.Old != "" && f.New != "" && inChapter(f.Old) != inChapter(f.New)
+}
+
+// rank is for the reading order. New files have the idea, so they come first, and removed ones last.
+func (f File) rank() int {
+	switch {
+	case f.Old == "":
+		return 0
+	case f.New != "":
+		return 1
+	}
+	return 2
 }
 
 // inChapter returns a path relative to its chapter.
@@ -113,26 +125,27 @@ func Total(files []File, kind Kind) (sum Lines) {
 	return sum
 }
 
-// nothing is an empty directory, which packages of common are compared with.
-const nothing = "nothing"
+// Nothing is the empty chapter before the first. Packages of common are compared with it too.
+const Nothing = "v0"
 
-// Between measures the step between two chapters, which are directories of root. It runs git. If
-// root is no repository, no file is ignored.
+// Between measures the step between two chapters, which are directories of root; from may be [Nothing].
+// It runs git. If root is no repository, no file is ignored.
 func Between(ctx context.Context, root, from, to string) (s *Step, err error) {
 	tmp, err := os.MkdirTemp("", "chapterdiff-")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
-	for _, dir := range []string{nothing, "common"} {
+	for _, dir := range []string{Nothing, "common"} {
 		if err := os.Mkdir(filepath.Join(tmp, dir), 0o755); err != nil {
 			return nil, err
 		}
 	}
-	for _, chapter := range []string{from, to} {
-		if err := Check(root, chapter); err != nil {
-			return nil, err
-		}
+	if err := Check(root, from); err != nil && from != Nothing {
+		return nil, err
+	}
+	if err := Check(root, to); err != nil {
+		return nil, err
 	}
 	parts, err := partsOf(root, from, to)
 	if err != nil {
@@ -166,12 +179,14 @@ func (s *Step) compare(ctx context.Context, dir string, parts []Part) error {
 			s.Unchanged--
 		}
 	}
-	common, err := changes(ctx, dir, nothing, "common")
+	common, err := changes(ctx, dir, Nothing, "common")
 	if err != nil {
 		return err
 	}
 	files = append(files, common...)
-	slices.SortFunc(files, func(a, b File) int { return strings.Compare(a.Name(), b.Name()) })
+	slices.SortFunc(files, func(a, b File) int {
+		return cmp.Or(cmp.Compare(a.rank(), b.rank()), strings.Compare(a.Name(), b.Name()))
+	})
 	s.Parts = split(files, parts)
 	return nil
 }
@@ -254,6 +269,9 @@ func All(ctx context.Context, root string) ([]*Step, error) {
 // copyFiles copies the files below a directory of root, with normalised import paths, to the same place
 // in dst. It returns their number.
 func copyFiles(ctx context.Context, root, dir, dst string) (files int, err error) {
+	if dir == Nothing {
+		return 0, nil
+	}
 	src := filepath.Join(root, dir)
 	paths, err := List(ctx, src)
 	if err != nil {

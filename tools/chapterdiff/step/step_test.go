@@ -42,13 +42,13 @@ func TestBetween(t *testing.T) {
 	s, err := Between(t.Context(), tree(t, twoChapters()), "v1", "v2")
 	require.NoError(t, err)
 	require.Equal(t, []File{
-		{Old: "v1/old.go", Lines: Lines{0, 3}},
-		{Old: "v1/objects/get.go", New: "v2/dataservice/objects/get.go"},
 		{New: "v2/dataservice/temp/temp.go", Lines: Lines{3, 0}},
+		{Old: "v1/objects/get.go", New: "v2/dataservice/objects/get.go"},
 		{Old: "v1/main.go", New: "v2/main.go", Lines: Lines{1, 1}},
 		{Old: "v1/main_test.go", New: "v2/main_test.go", Lines: Lines{2, 0}},
 		{Old: "v1/script/对象 with a space.txt", New: "v2/script/对象 with a space.txt", Lines: Lines{1, 0}},
 		{Old: "v1/start.sh", New: "v2/start.sh", Lines: Lines{1, 0}},
+		{Old: "v1/old.go", Lines: Lines{0, 3}},
 	}, withoutDiff(s))
 	require.Equal(t, Lines{4, 4}, Total(s.Files(), Code))
 	require.Equal(t, Lines{2, 0}, Total(s.Files(), Test))
@@ -59,8 +59,8 @@ func TestBetween(t *testing.T) {
 
 func TestParts(t *testing.T) {
 	files := map[string]string{
-		PartsFile: "# A comment.\n\nv1 v2 rs: The code\nIt is new.\nrs/doc.go rs/\n\n" +
-			"v1 v2 index: It is shared\nThe chapter teaches it.\ncommon/db/add.go db/\n\nv2 v3 rs: Another step\nx\nrs/\n",
+		PartsFile: "# A comment.\n\nv1 v2 rs: The code | 编码\nIt is new.\n新的。\nrs/doc.go rs/\n\n" +
+			"v1 v2 index: It is shared | 共用\nThe chapter teaches it.\n本章的内容。\ncommon/db/add.go db/\n\nv2 v3 rs: Another step | 下一步\nx\nx\nrs/\n",
 		"v1/api.go": "package api\n\nconst length = 100\n", "v2/api.go": "package api\n\nconst length = 200\n",
 		"v1/db/db.go": "package db\n", "common/db/add.go": "package db\n", "common/db/add_test.go": "package db\n\n",
 		"common/db/db.go": "package db // another\n", "common/hash/hash.go": "package hash\n",
@@ -71,7 +71,7 @@ func TestParts(t *testing.T) {
 	require.NoError(t, err)
 	var got []string
 	for _, part := range s.Parts {
-		got = append(got, part.Name+": "+part.Title)
+		got = append(got, part.Name+": "+part.Title.En)
 		for _, f := range part.Files {
 			got = append(got, f.Name())
 		}
@@ -79,14 +79,16 @@ func TestParts(t *testing.T) {
 	require.Equal(t, []string{
 		"rs: The code", "v2/rs/doc.go", "v2/rs/code.go", "v2/rs/code_test.go",
 		"index: It is shared", "common/db/add.go", "common/db/add_test.go", "v1/db/db.go",
-		"rest: The rest", "common/db/db.go", "v2/api.go", "v2/rsx.go",
+		"rest: The rest", "common/db/db.go", "v2/rsx.go", "v2/api.go",
 	}, got)
 	require.Equal(t, Lines{6, 2}, Total(s.Files(), Code), "with common/db")
 	require.Contains(t, s.Parts[1].Files[0].Diff, "\n+++ common/db/add.go\n")
 
+	require.Equal(t, []string{"编码", "新的。"}, []string{s.Parts[0].Title.Zh, s.Parts[0].About.Zh})
+
 	_, err = s.Part("db")
 	require.EqualError(t, err, `v1 → v2 has no part "db": there are rs, index, rest`)
-	files[PartsFile] = "v1 v2 rs: The code\nrs/\n"
+	files[PartsFile] = "v1 v2 rs: The code\nIt is in English only.\nrs/\n"
 	_, err = Between(t.Context(), tree(t, files), "v1", "v2")
 	require.ErrorContains(t, err, "parts.txt: this is not a part")
 }

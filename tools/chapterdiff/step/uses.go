@@ -19,6 +19,9 @@ func firstUsed(root, from, to string) ([]string, error) {
 
 // needs returns the packages of common that a chapter imports, directly or through another package of common.
 func needs(root, chapter string) ([]string, error) {
+	if chapter == Nothing {
+		return nil, nil
+	}
 	dirs := []string{chapter}
 	for i := 0; i < len(dirs); i++ { // dirs grows
 		packages, err := importsCommon(filepath.Join(root, dirs[i]))
