@@ -1,7 +1,7 @@
 # Shortcuts. README.md and CONTRIBUTING.md say what the commands do.
 newest := $(shell ls -d v[0-9]* | sort -V | tail -n 1)
 
-.PHONY: help test lint bench docs step run
+.PHONY: help test lint bench docs site step run
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-6s %s\n", $$1, $$2 }' Makefile
 
@@ -16,6 +16,9 @@ bench: ## measure the newest chapter
 
 docs: ## check the pages against the code
 	go test ./tests/docs -run .
+
+site: ## build the website in site/
+	go run ./tools/site -o site
 
 step: ## print the size of the step between chapters
 	go run ./tools/chapterdiff

@@ -1,0 +1,258 @@
+package course
+
+import (
+	"encoding/json"
+	"html"
+	"io/fs"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/tools/chapterdiff/step"
+	"gostore/tools/locale"
+)
+
+const (
+	storeBefore = `package store
+
+import "errors"
+
+// Get reads.
+func Get() error {
+	if true {
+		return errors.New("old")
+	}
+	return nil
+}
+
+func same() {}
+
+func gone() {
+	if true {
+		return
+	}
+}
+`
+	storeAfter = `package store
+
+import (
+	"errors"
+
+	"gostore/chapter2/rs"
+)
+
+func same() {}
+
+// Get reads.
+func Get() error {
+	if true {
+		return errors.New("<new>")
+	}
+	return nil
+}
+
+func Put(c rs.Coder) { c.Encode(); same() }
+`
+	coder = `// Package rs encodes.
+package rs
+
+// Coder has no state.
+type Coder struct{}
+
+// Encode computes "parity".
+func (Coder) Encode() {}
+`
+	lesson2 = "# Lesson 2: shards\n\n[中文](zh/lesson2.md) · 20 minutes\n\n## Put it\n\nIt is\n**new**.\n\n" +
+		"```go v2/store/store.go Put\nfunc Put(c rs.Coder) { c.Encode(); same() }\n```\n\n" +
+		"```console 1\n$ kill <pid of x>\nkilled\n```\n\n```console\n$ ls\n```\n\n" +
+		"```sh\ngit clone URL go-store   # URL: the address\n```\n"
+)
+
+// twoChapters returns a repository with the files that the site needs, and with more.
+func twoChapters(t *testing.T, more map[string]string) string {
+	t.Helper()
+	readme := "# go-store\n\n| [1](docs/lesson1.md) | files |\n| [2](docs/lesson2.md) | parity |\n"
+	files := map[string]string{
+		"go.work":   "go 1.26.0\nuse (\n./v1\n./v2\n./common\n)\n",
+		"v1/go.mod": "module gostore/chapter1\n", "v1/store/store.go": storeBefore,
+		"v2/go.mod": "module gostore/chapter2\n", "v2/store/store.go": storeAfter,
+		"v2/rs/coder.go": coder, "v2/rs/coder_test.go": "package rs\n\nfunc check() { Coder{}.Encode() }\n",
+		"common/go.mod": "module gostore/common\n", "common/doc.go": "package common\n",
+		step.PartsFile: "v1 v2 rs: Parity | 校验\nIt is new.\n这是新的。\nrs/\n",
+		"README.md":    readme, "README.zh.md": readme,
+		"docs/lesson1.md": "# Lesson 1: files\n\n[中文](zh/lesson1.md) · 5 minutes\n", "docs/lesson2.md": lesson2,
+		"docs/zh/lesson1.md": "# 第 1 课：文件\n\n[English](../lesson1.md) · 5 分钟\n",
+		"docs/zh/lesson2.md": "# 第 2 课：分片\n\n[English](../lesson2.md) · 20 分钟\n\n## 存进去\n\n先写，\n再读。\n",
+	}
+	for _, name := range []string{"README", "v1", "v2"} {
+		files["docs/"+name+".md"], files["docs/zh/"+name+".md"] = "# "+name+"\n", "# "+name+"\n"
+	}
+	maps.Copy(files, more)
+	root := t.TempDir()
+	for file, content := range files {
+		require.NoError(t, os.MkdirAll(filepath.Join(root, filepath.Dir(file)), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(root, file), []byte(content), 0o644))
+	}
+	return root
+}
+
+func serve(s *Site, address string) *httptest.ResponseRecorder {
+	answer := httptest.NewRecorder()
+	s.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/"+address, nil))
+	return answer
+}
+
+func get(t *testing.T, s *Site, address string) string {
+	t.Helper()
+	answer := serve(s, address)
+	require.Equal(t, http.StatusOK, answer.Code, "%s: %s", address, answer.Body)
+	return answer.Body.String()
+}
+
+// plain returns the text of HTML, with the signs and brackets that stand for what the style sheet shows.
+func plain(markup string) string {
+	markup = strings.NewReplacer("<ins>", "+", "<del>", "-", "<summary>", "[", "</summary>", "]\n").Replace(markup)
+	return html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(markup, ""))
+}
+
+// TestStep checks the order of a step, and that declarations are compared by name although they have moved.
+func TestStep(t *testing.T) {
+	s := New(t.Context(), twoChapters(t, nil))
+	text := plain(get(t, s, "step2.html"))
+	require.Contains(t, text, "Parity 中文\nIt is new.\n\nv2/rs/coder.go\n+ new file\n"+coder)
+	require.Contains(t, text, `v2/store/store.go
+changed
+[Unchanged same]
+func same() {}
+// Get reads.
+func Get() error {
+	if true {
+-		return errors.New("old")
++		return errors.New("<new>")
+	}
+	return nil
+}
+
++func Put(c rs.Coder) { c.Encode(); same() }
+[Removed gone]
+-func gone() {
+`)
+	require.NotContains(t, text, "gostore/chapter")
+	require.NotContains(t, text, "func check")
+	require.Contains(t, plain(get(t, s, "step2-tests.html")), "func check")
+	require.Contains(t, plain(get(t, s, "zh/step2.html")), "校验 English\n这是新的。")
+	require.Contains(t, plain(get(t, s, "step1.html")), "func gone")
+}
+
+// TestNames checks that a name leads to its definition in the same chapter, and shows its doc comment.
+func TestNames(t *testing.T) {
+	s := New(t.Context(), twoChapters(t, nil))
+	for _, test := range []struct{ page, name, href, tip string }{
+		{"step2.html", "Encode", "#v2/rs/coder.go:Coder.Encode", `func (Coder).Encode()\00000A\00000AEncode computes \"parity\"."`},
+		{"step2.html", "New", "https://pkg.go.dev/errors#New", "New returns an error"},
+		{"step2-tests.html", "Coder", "code/v2/rs/coder.go.html#Coder", "Coder has no state."},
+		{"lesson2.html", "same", "code/v2/store/store.go.html#same", "func same()"},
+		{"zh/code/v2/store/store.go.html", "Coder", "../rs/coder.go.html#Coder", "Coder has no state."},
+	} {
+		page := get(t, s, test.page)
+		link := regexp.MustCompile(`<a href="([^"]*)" class="(\w+)">` + test.name + `</a>`).FindStringSubmatch(page)
+		require.NotNil(t, link, test)
+		require.Equal(t, test.href, link[1])
+		require.Contains(t, page, `tips/v2.css"`)
+		require.Regexp(t, `(?m)^\.`+link[2]+`\{.*`+regexp.QuoteMeta(test.tip), get(t, s, "tips/v2.css"))
+	}
+}
+
+func TestLesson(t *testing.T) {
+	s := New(t.Context(), twoChapters(t, nil))
+	s.Repository = "https://example.com/go-store"
+	page := get(t, s, "lesson2.html")
+	require.Contains(t, page, `<a href="step2.html#v2/store/store.go:Put">v2/store/store.go</a>`)
+	require.Contains(t, page, `<a rel="next" href="step2.html">`)
+	require.Contains(t, page, `<a rel="prev" href="step1.html">`)
+	require.Contains(t, plain(page), "Terminal 1kill <pid of x>killed\nTerminal 2ls\n")
+	require.Contains(t, plain(page), "git clone https://example.com/go-store go-store\n")
+	require.Contains(t, page, `<h2 id="put-it">`)
+	require.Contains(t, plain(page), "shards\n20 minutes\nPut it 中文\nIt is\nnew.")
+	require.Contains(t, get(t, s, "zh/lesson2.html"), "先写，再读。")
+	require.Contains(t, get(t, s, "zh/lesson2.html"), `<h2 id="put-it"><span id="存进去">`)
+}
+
+// TestBrokenCode checks that the site still shows a chapter that a reader is editing.
+func TestBrokenCode(t *testing.T) {
+	s := New(t.Context(), twoChapters(t, map[string]string{
+		"v2/rs/broken.go": "package rs\n\nfunc () {{ </pre>", "v2/rs/empty.go": "",
+		"v2/rs/wrong.go": "package rs\n\nimport \"no/such\"\n\nfunc () f() { such.G(); Coder{}.Encode() }\n",
+	}))
+	_, err := s.Write(t.TempDir())
+	require.NoError(t, err)
+	require.Contains(t, plain(get(t, s, "step2.html")), "func () {{ </pre>")
+}
+
+// TestOnlyTheRepositoryIsPublished checks that the site has no files that are ignored, untracked or elsewhere.
+func TestOnlyTheRepositoryIsPublished(t *testing.T) {
+	root := twoChapters(t, map[string]string{".gitignore": "/mine/\n", "mine/v1/my.go": "package my\n"})
+	require.NoError(t, os.Symlink("/etc/passwd", filepath.Join(root, "link.go")))
+	for _, args := range [][]string{{"init"}, {"add", "."}} {
+		_, err := step.Git(t.Context(), root, args...)
+		require.NoError(t, err)
+	}
+	for _, file := range []string{"key.pem", "v2/key.pem", "v2/rs/new.go"} {
+		require.NoError(t, os.WriteFile(filepath.Join(root, file), []byte("package rs // "+file+"\n"), 0o644))
+	}
+	s := New(t.Context(), root)
+	for _, address := range []string{
+		"code/key.pem.html", "code/mine/v1/my.go.html", "code/link.go.html", "code/../go.work", "go.work", "assets/page.html",
+	} {
+		require.Equal(t, http.StatusNotFound, serve(s, address).Code, address)
+	}
+	require.NotContains(t, get(t, s, "step2.html"), "key.pem")
+	get(t, s, "code/v2/rs/new.go.html")
+	get(t, s, "code/dot-gitignore.html")
+}
+
+func TestErrors(t *testing.T) {
+	_, err := New(t.Context(), t.TempDir()).Write(t.TempDir())
+	require.ErrorContains(t, err, "run this in the root")
+	root := twoChapters(t, map[string]string{"docs/lesson2.md": "# Lesson 2: no time\n"})
+	_, err = New(t.Context(), root).Write(t.TempDir())
+	require.ErrorContains(t, err, "chapter 2 needs a title and a reading time in docs/lesson2.md")
+	root = twoChapters(t, nil)
+	_, err = New(t.Context(), root).Write(filepath.Join(root, "go.work"))
+	require.ErrorContains(t, err, "not a directory")
+}
+
+// TestTexts checks that each text is in both languages, with the same placeholders, and that each key exists.
+func TestTexts(t *testing.T) {
+	file, err := assets.ReadFile("assets/text.json")
+	require.NoError(t, err)
+	var texts map[string]locale.Text
+	require.NoError(t, json.Unmarshal(file, &texts))
+	var source string
+	for _, pattern := range []string{"*.go", "assets/*.html"} {
+		files, err := fs.Glob(os.DirFS("."), pattern)
+		require.NoError(t, err)
+		for _, file := range files {
+			content, err := os.ReadFile(file)
+			require.NoError(t, err)
+			source += string(content)
+		}
+	}
+	values := regexp.MustCompile(`\{\d\}`)
+	for key, text := range texts {
+		assert.True(t, text.En != "" && text.Zh != "", key)
+		assert.ElementsMatch(t, values.FindAllString(text.En, -1), values.FindAllString(text.Zh, -1), key)
+		assert.True(t, strings.Contains(source, `"`+key+`"`), "nothing uses %s", key)
+	}
+	for _, found := range regexp.MustCompile(`\.T[ (]"(\w+)"`).FindAllStringSubmatch(source, -1) {
+		assert.NotEmpty(t, texts[found[1]], "there is no text %s", found[1])
+	}
+}

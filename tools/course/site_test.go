@@ -1,0 +1,113 @@
+package course
+
+import (
+	"html"
+	"io/fs"
+	"net/url"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/tools/chapterdiff/step"
+	"gostore/tools/ci"
+)
+
+const (
+	repository = "../.."
+	maxPage    = 1_000_000 // bytes
+)
+
+// TestSite builds the site of this repository and checks every file of it.
+func TestSite(t *testing.T) {
+	chapters, err := step.Chapters(repository)
+	require.NoError(t, err)
+	ci.Only(t, append(chapters, "docs", "README.md", "README.zh.md", "CONTRIBUTING.md", "CHANGELOG.md", "common", "tools")...)
+	s, dir := New(t.Context(), repository), t.TempDir()
+	_, err = s.Write(dir)
+	require.NoError(t, err)
+	files := map[string]string{}
+	require.NoError(t, fs.WalkDir(os.DirFS(dir), ".", func(address string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := fs.ReadFile(os.DirFS(dir), address)
+		files[address] = string(content)
+		return err
+	}))
+
+	t.Run("Sizes", func(t *testing.T) {
+		for address, content := range files {
+			assert.True(t, len(content) <= maxPage || path.Dir(address) == "pictures", "%s has %d bytes", address, len(content))
+		}
+	})
+	t.Run("Links", func(t *testing.T) { checkLinks(t, files) })
+	t.Run("StepsAreComplete", func(t *testing.T) {
+		for i := range chapters {
+			changed, err := s.step(i + 1)
+			require.NoError(t, err)
+			for _, f := range changed.Files() {
+				checkShown(t, f, files[stepPage(i+1, f.Kind() == step.Test)])
+			}
+		}
+	})
+	t.Run("QuotesLeadToSteps", func(t *testing.T) {
+		for address, content := range files {
+			if strings.HasPrefix(path.Base(address), "lesson") && path.Ext(address) == ".html" && !strings.Contains(address, "code/") {
+				assert.True(t, regexp.MustCompile(`<figcaption><a href="step\d+\.html#`).MatchString(content), address)
+			}
+		}
+	})
+}
+
+// checkLinks follows every link. A page may link to another server, but must load nothing from it.
+func checkLinks(t *testing.T, files map[string]string) {
+	ids, pattern := map[string]bool{}, regexp.MustCompile(`<\w+ [^<>]*?\bid="([^"]*)"`)
+	for address, content := range files {
+		for _, found := range pattern.FindAllStringSubmatch(content, -1) {
+			id := address + "#" + html.UnescapeString(found[1])
+			assert.False(t, ids[id] && path.Ext(address) == ".html", "%s exists twice", id)
+			ids[id] = true
+		}
+	}
+	pattern = regexp.MustCompile(`<(\w+) [^<>]*?\b(?:href|src)="([^"]*)"`)
+	for address, content := range files {
+		if path.Ext(address) != ".html" {
+			continue
+		}
+		for _, found := range pattern.FindAllStringSubmatch(content, -1) {
+			to, err := url.Parse(html.UnescapeString(found[2]))
+			require.NoError(t, err, address)
+			if to.IsAbs() {
+				require.Equal(t, "a", found[1], "%s loads %s", address, to)
+				continue
+			}
+			target := address
+			if to.Path != "" {
+				target = path.Join(path.Dir(address), to.Path)
+			}
+			if _, exists := files[target]; !exists || to.Fragment != "" && !ids[target+"#"+to.Fragment] {
+				t.Errorf("%s: the link %s leads nowhere", address, found[2])
+			}
+		}
+	}
+}
+
+// checkShown checks that a page has each line that git says a step adds to a file or removes from it, except imports.
+func checkShown(t *testing.T, f step.File, page string) {
+	_, shown, found := strings.Cut(page, ` id="`+f.Name()+`"`)
+	require.True(t, found, f.Name())
+	shown, _, _ = strings.Cut(shown, "</div>")
+	shown = string(step.WithModule([]byte(plain(shown)), "N"))
+	isImport := regexp.MustCompile(`^(import .*|\t(\w+ )?"[\w./-]+"( //.*)?|\))?\n`)
+	_, hunks, _ := strings.Cut(f.Diff, "\n@@")
+	for line := range strings.Lines(hunks) {
+		if (line[0] == '+' || line[0] == '-') && !isImport.MatchString(line[1:]) {
+			assert.True(t, strings.Contains(shown, line[1:]), "%s: the page lacks %q", f.Name(), line)
+		}
+	}
+}

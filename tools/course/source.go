@@ -1,0 +1,146 @@
+package course
+
+import (
+	"go/ast"
+	"go/doc"
+	"go/parser"
+	gotoken "go/token"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// source is a text file of the repository.
+type source struct {
+	file  string // slash-separated, from the root
+	text  string
+	lines []string // each with its newline
+	decls []decl   // every line is in exactly one
+}
+
+// decl is a top-level declaration with the comments and empty lines before it. The package clause is one too, and so is
+// a whole file that is not Go.
+type decl struct {
+	name     string   // of its first symbol; "" if it has none
+	symbols  []symbol // what it declares
+	imports  bool
+	from, to int // lines[from:to]
+}
+
+// symbol is a declared name.
+type symbol struct {
+	name     string // Type.Name for a method
+	synopsis string // the first sentence of its doc comment
+	at       position
+}
+
+// position is where a name begins. Both count from 0, and the column counts bytes.
+type position struct{ line, column int }
+
+func positionOf(set *gotoken.FileSet, name *ast.Ident) position {
+	at := set.PositionFor(name.Pos(), false)
+	return position{at.Line - 1, at.Column - 1}
+}
+
+func (s *Site) readSource(file string) (*source, error) {
+	content, err := os.ReadFile(filepath.Join(s.root, file))
+	if err != nil {
+		return nil, err
+	}
+	return newSource(file, string(content)), nil
+}
+
+func newSource(file, text string) *source {
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		text += "\n"
+	}
+	s := &source{file: file, text: text, lines: slices.Collect(strings.Lines(text))}
+	s.decls = []decl{{}}
+	if path.Ext(file) == ".go" {
+		s.parse()
+	}
+	s.decls[len(s.decls)-1].to = len(s.lines)
+	return s
+}
+
+// parse finds the declarations. A file with a syntax error stays in one piece: a reader may be editing it.
+func (s *source) parse() {
+	set := gotoken.NewFileSet()
+	parsed, err := parser.ParseFile(set, s.file, s.text, parser.ParseComments|parser.SkipObjectResolution)
+	if err != nil {
+		return
+	}
+	s.decls[0].to = set.PositionFor(parsed.Name.End(), false).Line
+	for _, node := range parsed.Decls {
+		from, to := s.decls[len(s.decls)-1].to, set.PositionFor(node.End(), false).Line
+		d := decl{symbols: symbolsOf(set, node), from: from, to: to}
+		if len(d.symbols) > 0 {
+			d.name = d.symbols[0].name
+		}
+		if general, ok := node.(*ast.GenDecl); ok {
+			d.imports = general.Tok == gotoken.IMPORT
+		}
+		s.decls = append(s.decls, d)
+	}
+}
+
+func symbolsOf(set *gotoken.FileSet, node ast.Decl) (symbols []symbol) {
+	add := func(prefix string, name *ast.Ident, comment *ast.CommentGroup) {
+		if name.Name != "_" {
+			synopsis := new(doc.Package).Synopsis(comment.Text())
+			symbols = append(symbols, symbol{prefix + name.Name, synopsis, positionOf(set, name)})
+		}
+	}
+	switch node := node.(type) {
+	case *ast.FuncDecl:
+		add(receiver(node), node.Name, node.Doc)
+	case *ast.GenDecl:
+		for _, spec := range node.Specs {
+			switch spec := spec.(type) {
+			case *ast.TypeSpec:
+				add("", spec.Name, firstComment(spec.Doc, spec.Comment, node.Doc))
+			case *ast.ValueSpec:
+				add("", spec.Names[0], firstComment(spec.Doc, spec.Comment, node.Doc))
+			}
+		}
+	}
+	return symbols
+}
+
+// receiver returns "Type." for a method, and "" for a function.
+func receiver(f *ast.FuncDecl) string {
+	if f.Recv.NumFields() > 0 {
+		for node := range ast.Preorder(f.Recv.List[0].Type) {
+			if name, ok := node.(*ast.Ident); ok {
+				return name.Name + "."
+			}
+		}
+	}
+	return ""
+}
+
+func firstComment(comments ...*ast.CommentGroup) *ast.CommentGroup {
+	for _, comment := range comments {
+		if comment != nil {
+			return comment
+		}
+	}
+	return nil
+}
+
+// declares reports whether the name of a symbol is at a position.
+func (d decl) declares(at position) bool {
+	return slices.ContainsFunc(d.symbols, func(s symbol) bool { return s.at == at })
+}
+
+// declAt returns the declaration that has a line, counted from 0.
+func (s *source) declAt(line int) decl {
+	for _, d := range s.decls {
+		if line < d.to {
+			return d
+		}
+	}
+	return decl{}
+}
