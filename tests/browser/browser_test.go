@@ -1,5 +1,5 @@
-// Package browser tests the page of package watch in Chromium. It is a separate module, so that no other module depends
-// on the library that controls the browser.
+// Package browser tests the page of package watch and the website in Chromium. It is a separate module, so that no
+// other module depends on the library that controls the browser.
 package browser
 
 import (
@@ -157,9 +157,17 @@ type tab struct {
 	ctx context.Context
 }
 
-// open opens an address in a new tab. An error in a script fails the test.
+// open opens the page of a store in a new tab.
 func (s *setup) open(t *testing.T, url string) *tab {
 	t.Helper()
+	p := s.newTab(t)
+	p.do(chromedp.Navigate(url))
+	p.sees("#connection", "live", "已连接")
+	return p
+}
+
+// newTab opens an empty tab. An error in a script fails the test.
+func (s *setup) newTab(t *testing.T) *tab {
 	ctx, cancel := chromedp.NewContext(s.browser)
 	p := &tab{t, ctx}
 	var listening sync.WaitGroup
@@ -172,8 +180,6 @@ func (s *setup) open(t *testing.T, url string) *tab {
 		}
 	})
 	t.Cleanup(func() { cancel(); listening.Wait() })
-	p.do(chromedp.Navigate(url))
-	p.sees("#connection", "live", "已连接")
 	return p
 }
 

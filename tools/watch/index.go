@@ -3,13 +3,15 @@ package watch
 import (
 	"cmp"
 	"embed"
-	"encoding/json"
 	"errors"
 	"html/template"
 	"io/fs"
 	"net/http"
 	"path/filepath"
 	"strings"
+
+	"gostore/tools/course"
+	"gostore/tools/locale"
 )
 
 //go:embed assets
@@ -43,6 +45,7 @@ func (p *Page) index(w http.ResponseWriter, r *http.Request) {
 		"Setup":    p.setup(),
 		"Lesson":   lesson, // nil if there is no such page
 		"Page":     shown,
+		"Step":     "course/" + course.StepAddress(language, p.cfg.Chapter),
 	})
 }
 
@@ -74,16 +77,5 @@ func textsIn(language string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var both map[string]struct{ EN, ZH string }
-	if err := json.Unmarshal(file, &both); err != nil {
-		return nil, err
-	}
-	texts := map[string]string{}
-	for key, text := range both {
-		texts[key] = text.EN
-		if language == "zh" {
-			texts[key] = text.ZH
-		}
-	}
-	return texts, nil
+	return locale.Texts(file, language)
 }

@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -12,23 +11,17 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/extension"
-	"github.com/yuin/goldmark/renderer"
-	"github.com/yuin/goldmark/util"
-
 	"gostore/tools/cluster"
 	"gostore/tools/console"
+	"gostore/tools/course"
 )
 
-// lesson is a page of docs/ as the browser shows it. Its methods render code blocks and links.
+// lesson is a page of docs/ as the browser shows it.
 type lesson struct {
 	HTML template.HTML
 	Hash string // of HTML
 
-	dir      string             // docs or docs/zh
-	block    *template.Template // for code
+	block    *template.Template // for commands
 	texts    map[string]string
 	runs     bool // this is the lesson of the running chapter, so its commands have buttons
 	commands []command
@@ -66,8 +59,8 @@ func rootOf(chapter string) string {
 
 // lesson returns a page of docs/ in a language. Its commands use the addresses and the directory of this store.
 func (p *Page) lesson(language, page string) (*lesson, error) {
-	l := &lesson{dir: docsIn(language), runs: page == lessonOf(p.cfg.Chapter)}
-	source, err := os.ReadFile(filepath.Join(p.root, l.dir, filepath.Base(page)))
+	l, file := &lesson{runs: page == lessonOf(p.cfg.Chapter)}, path.Join(docsIn(language), path.Base(page))
+	source, err := os.ReadFile(filepath.Join(p.root, file))
 	if err != nil {
 		return nil, err
 	}
@@ -77,16 +70,25 @@ func (p *Page) lesson(language, page string) (*lesson, error) {
 	if l.block, err = template.ParseFS(assets, "assets/block.html"); err != nil {
 		return nil, err
 	}
-	tables := extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))
-	markdown := goldmark.New(goldmark.WithExtensions(tables),
-		goldmark.WithRendererOptions(renderer.WithNodeRenderers(util.Prioritized(l, 0))))
-	var html bytes.Buffer
-	if err := markdown.Convert([]byte(p.asHere(string(source))), &html); err != nil {
+	l.HTML, err = p.course.Embed(file, p.asHere(string(source)), course.Host{Link: p.link, Block: l.renderBlock})
+	if err != nil {
 		return nil, err
 	}
-	hash := sha256.Sum256(html.Bytes())
-	l.HTML, l.Hash = template.HTML(html.String()), hex.EncodeToString(hash[:])
+	hash := sha256.Sum256([]byte(l.HTML))
+	l.Hash = hex.EncodeToString(hash[:])
 	return l, nil
+}
+
+// link returns the link to an address of the course. Other pages of docs/ open in place of the lesson.
+func (p *Page) link(address string) string {
+	file := path.Join("docs", strings.TrimSuffix(address, ".html")+".md")
+	if !has(p.root, file) {
+		return "course/" + address
+	}
+	if path.Dir(file) == docsIn("zh") {
+		return "?lang=zh&page=" + path.Base(file)
+	}
+	return "?lang=en&page=" + path.Base(file)
 }
 
 // asHere replaces the directory and the ports in lessons with those of this store.
@@ -113,26 +115,19 @@ func (p *Page) asHere(text string) string {
 	return strings.NewReplacer(here...).Replace(text)
 }
 
-// RegisterFuncs implements [renderer.NodeRenderer].
-func (l *lesson) RegisterFuncs(r renderer.NodeRendererFuncRegisterer) {
-	r.Register(ast.KindFencedCodeBlock, l.renderBlock)
-	r.Register(ast.KindLink, l.renderLink)
-}
-
-func (l *lesson) renderBlock(w util.BufWriter, source []byte, n ast.Node, entering bool) (ast.WalkStatus, error) {
-	if !entering {
-		return ast.WalkContinue, nil
+// renderBlock renders the commands of the running chapter's lesson with buttons. It returns "" for other blocks.
+func (l *lesson) renderBlock(info, code string) (template.HTML, error) {
+	if !l.runs {
+		return "", nil
 	}
-	code, info := string(n.Lines().Value(source)), n.(*ast.FencedCodeBlock).Info
-	var commands []command
-	if l.runs && info != nil {
-		commands = commandsIn(string(info.Value(source)), code)
-	}
+	commands := commandsIn(info, code)
 	for i := range commands {
 		commands[i].Number = len(l.commands) + i
 	}
 	l.commands = append(l.commands, commands...)
-	return ast.WalkContinue, l.block.Execute(w, map[string]any{"Code": code, "Commands": commands, "T": l.texts})
+	var html strings.Builder
+	err := l.block.Execute(&html, map[string]any{"Commands": commands, "T": l.texts})
+	return template.HTML(html.String()), err
 }
 
 // commandsIn returns the commands in a code block. tests/docs/doc.go describes info.
@@ -149,24 +144,4 @@ func commandsIn(info, code string) (commands []command) {
 		}
 	}
 	return commands
-}
-
-// renderLink makes links to other pages of docs/ open in place of the lesson. It turns links to source files into plain
-// text.
-func (l *lesson) renderLink(w util.BufWriter, _ []byte, n ast.Node, entering bool) (ast.WalkStatus, error) {
-	to := string(n.(*ast.Link).Destination)
-	if !strings.Contains(to, "://") {
-		file, _, _ := strings.Cut(path.Join(l.dir, to), "#")
-		language, ok := map[string]string{"docs": "en", "docs/zh": "zh"}[path.Dir(file)]
-		if !ok || path.Ext(file) != ".md" {
-			return ast.WalkContinue, nil
-		}
-		to = "?lang=" + language + "&page=" + path.Base(file)
-	}
-	tag := "</a>"
-	if entering {
-		tag = fmt.Sprintf(`<a href="%s">`, template.HTMLEscapeString(to))
-	}
-	_, err := w.WriteString(tag)
-	return ast.WalkContinue, err
 }

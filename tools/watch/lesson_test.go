@@ -19,7 +19,14 @@ import (
 
 	"gostore/tools/cluster"
 	"gostore/tools/console"
+	"gostore/tools/course"
 )
+
+// withoutStore returns a page that can render lessons, although nothing runs.
+func withoutStore(t *testing.T, chapter string, api ...*cluster.Process) *Page {
+	cfg := Config{Chapter: chapter, Logs: "/var/x/log", Cluster: &cluster.Cluster{API: api}}
+	return &Page{root: "../..", course: course.New(t.Context(), "../.."), cfg: cfg}
+}
 
 // TestLessons renders each lesson in both languages, for a store whose addresses differ from those in the lesson.
 func TestLessons(t *testing.T) {
@@ -30,7 +37,7 @@ func TestLessons(t *testing.T) {
 		{Address: "localhost:20001", S3: "localhost:20003"}, {Address: "localhost:20002", S3: "localhost:20004"},
 	}
 	for _, chapter := range chapters {
-		p := &Page{root: "../..", cfg: Config{Chapter: chapter, Logs: "/var/x/log", Cluster: &cluster.Cluster{API: api}}}
+		p := withoutStore(t, chapter, api...)
 		english, err := p.lesson("en", lessonOf(chapter))
 		if os.IsNotExist(err) {
 			continue // a chapter without a lesson
@@ -50,11 +57,13 @@ func TestLessons(t *testing.T) {
 	}
 }
 
-// TestLinks checks that other pages of docs/ open in place of the lesson, without buttons.
+// TestLinks checks that other pages of docs/ open in place of the lesson, without buttons, and that quoted code
+// leads to its step.
 func TestLinks(t *testing.T) {
-	p := &Page{root: "../..", cfg: Config{Chapter: "v5", Cluster: &cluster.Cluster{API: []*cluster.Process{{}}}}}
+	p := withoutStore(t, "v5", &cluster.Process{})
 	l, err := p.lesson("zh", "lesson5.md")
 	require.NoError(t, err)
+	require.Contains(t, l.HTML, `<a href="course/zh/step5.html#v5/apiservice/erasure/repair.go:Repairer.Inspect">`)
 	require.Contains(t, l.HTML, `<a href="?lang=en&amp;page=lesson5.md">English</a>`)
 	require.Contains(t, l.HTML, `<a href="?lang=zh&amp;page=v5.md">`)
 	l, err = p.lesson("en", "v5.md")
@@ -68,7 +77,7 @@ func TestLinks(t *testing.T) {
 
 // TestPictures checks that the page serves the pictures of lessons, and that browsers may apply their inline styles.
 func TestPictures(t *testing.T) {
-	p := &Page{root: "../..", cfg: Config{Chapter: "v5", Cluster: &cluster.Cluster{API: []*cluster.Process{{}}}}}
+	p := withoutStore(t, "v5", &cluster.Process{})
 	for _, language := range []string{"en", "zh"} {
 		l, err := p.lesson(language, "lesson5.md")
 		require.NoError(t, err)

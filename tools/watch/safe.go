@@ -4,8 +4,7 @@ import (
 	"crypto/subtle"
 	"net"
 	"net/http"
-	"os"
-	"path/filepath"
+	"path"
 )
 
 // guard refuses requests whose Host is not a loopback address. Otherwise another site could read this page by pointing
@@ -27,11 +26,15 @@ func (p *Page) guard(next http.Handler) http.Handler {
 	})
 }
 
-// pictures serves the pictures of lessons. They have inline styles, which the policy of guard forbids: Firefox would
-// show them in black.
-func (p *Page) pictures(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'")
-	http.FileServerFS(os.DirFS(filepath.Join(p.root, "docs"))).ServeHTTP(w, r)
+// serveCourse serves the website. The policy of guard would forbid its search form, and the inline styles of its
+// pictures, which Firefox would then show in black.
+func (p *Page) serveCourse(w http.ResponseWriter, r *http.Request) {
+	policy := "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+	if path.Ext(r.URL.Path) == ".svg" {
+		policy = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"
+	}
+	w.Header().Set("Content-Security-Policy", policy)
+	http.StripPrefix("/course", p.course).ServeHTTP(w, r)
 }
 
 // withToken refuses requests without the token. A page of another origin cannot send this header: the browser would ask

@@ -1,6 +1,6 @@
 // Package watch serves a page that shows a running chapter: its services, objects, shards, requests and messages.
 // With the token in the printed address, a reader can also kill, freeze, start and add services, damage shards, and
-// run the commands of the chapter's lesson.
+// run the commands of the chapter's lesson. The whole course, with the code of each step, is below /course/.
 //
 // Chapters have no code for this page. It reads their API, metrics, STORE_ROOTs, processes and logs, and listens to
 // the broker. It does so only while a browser has the page open.
@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"gostore/tools/cluster"
+	"gostore/tools/course"
 	"gostore/tools/stack"
 )
 
@@ -78,6 +79,7 @@ type Page struct {
 	cfg      Config
 	has      features
 	root     string // of go-store
+	course   *course.Site
 	token    string
 	listener net.Listener
 	server   *http.Server
@@ -103,6 +105,7 @@ func Open(cfg Config) (*Page, error) {
 		listener: listener, cancel: cancel, served: make(chan error, 1),
 		healthy: map[string]int{}, stopped: map[string]bool{},
 	}
+	p.course = course.New(ctx, p.root)
 	for _, service := range cfg.Cluster.All() {
 		p.healthy[service.Name] = service.PID() // the cluster has started
 	}
@@ -146,7 +149,7 @@ func (p *Page) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", p.index)
 	mux.Handle("GET /assets/", http.FileServerFS(assets))
-	mux.HandleFunc("GET /pictures/", p.pictures)
+	mux.HandleFunc("GET /course/", p.serveCourse)
 	mux.Handle("POST /lesson/{lesson}/{number}", p.withToken(http.HandlerFunc(p.run)))
 	mux.HandleFunc("GET /events", p.events)
 	mux.HandleFunc("GET /pieces", p.pieces)

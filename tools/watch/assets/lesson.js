@@ -5,6 +5,9 @@ import {t} from "./text.js";
 const buttons = [...document.querySelectorAll("[data-command]")];
 let running = null; // an AbortController
 
+// Leaving this page would lose the output of the commands.
+for (const link of document.querySelectorAll('a[href^="course/"]')) link.target = "_blank";
+
 for (const button of buttons) {
 	button.disabled = !mayAct;
 	button.addEventListener("click", () => running ? running.abort() : run(button));
