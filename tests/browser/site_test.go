@@ -273,7 +273,9 @@ func (s *site) copies() {
 
 func (s *site) search() {
 	s.visit("lesson1.html")
-	s.do(chromedp.KeyEvent("/reconstruct" + kb.Enter))
+	s.do(chromedp.KeyEvent("/"))
+	s.run(`document.activeElement.select()`) // unlike a keyboard, chromedp types the slash although the page has used it
+	s.do(chromedp.KeyEvent("reconstruct" + kb.Enter))
 	s.arrives("search.html?q=reconstruct")
 	s.do(chromedp.KeyEvent("data"))
 	s.arrives("search.html?q=reconstructdata")

@@ -28,7 +28,10 @@ func (d *document) codeBlock(node ast.Node) (template.HTML, error) {
 		return p.session(cmp.Or(of, "2"), code)
 	case of != "":
 		file, _, _ := strings.Cut(of, " ")
-		return p.quote(file, newSource(language, code))
+		// A host shows the lesson even if the reader has removed that file, or has no git. The code is then not linked.
+		if html, err := p.quote(file, newSource(language, code)); err == nil || p.host == nil {
+			return html, err
+		}
 	case language == "sh" && p.site.Repository != "":
 		code = regexp.MustCompile(`git clone URL (.*?) *#.*`).ReplaceAllString(code, "git clone "+p.site.Repository+" $1")
 	}

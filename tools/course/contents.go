@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"gostore/tools/chapterdiff/step"
 )
 
 // contents is the table of contents in one language.
@@ -53,7 +51,7 @@ func (s *Site) readContents(language string) (*contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	dirs, err := step.Chapters(s.root)
+	dirs, err := s.chapters()
 	if err != nil {
 		return nil, err
 	}

@@ -19,7 +19,6 @@ import (
 	"embed"
 	"fmt"
 	"html/template"
-	"io/fs"
 	"maps"
 	"mime"
 	"net/http"
@@ -64,9 +63,9 @@ type route func() ([]byte, error)
 // New returns the site of the checkout in root. Canceling ctx stops the git and go commands that the site runs.
 func New(ctx context.Context, root string) *Site {
 	s := &Site{root: root, templates: template.Must(template.ParseFS(assets, "assets/*.html"))}
-	s.files = sync.OnceValues(func() ([]string, error) { return published(ctx, root) })
-	s.routes = sync.OnceValues(s.allRoutes)
-	s.names = sync.OnceValues(func() (*names, error) { return s.loadNames(ctx) })
+	s.files = once(func() ([]string, error) { return published(ctx, root) })
+	s.routes = once(s.allRoutes)
+	s.names = once(func() (*names, error) { return s.loadNames(ctx) })
 	s.step = cached(func(chapter int) (*step.Step, error) { return s.readStep(ctx, chapter) })
 	s.source = cached(s.readSource)
 	s.tokens = cached(tokenize)
@@ -128,11 +127,11 @@ func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // allRoutes lists every address of the site.
 func (s *Site) allRoutes() (map[string]route, error) {
-	chapters, err := step.Chapters(s.root)
+	files, err := s.files()
 	if err != nil {
 		return nil, err
 	}
-	files, err := s.files()
+	chapters, err := s.chapters()
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +139,7 @@ func (s *Site) allRoutes() (map[string]route, error) {
 	for _, name := range []string{"site.css", "code.css", "site.js", "search.js", "icon.svg"} {
 		routes["assets/"+name] = func() ([]byte, error) { return assets.ReadFile("assets/" + name) }
 	}
-	for _, dir := range append(chapters, "common", "tests", "tools") {
+	for _, dir := range append(chapters, "common", "tests", "tools") { // the chapters' tests import the last two
 		routes[tipsOf(dir)] = func() ([]byte, error) { return s.tips(dir) }
 	}
 	for _, language := range []string{"en", "zh"} {
@@ -168,23 +167,34 @@ func (s *Site) allRoutes() (map[string]route, error) {
 	return routes, nil
 }
 
-// published returns the files that the site shows. Of those that git does not track it takes only Go, Markdown and
-// pictures: others may be somebody's keys, or the site itself.
+// published returns the files that the site shows. A file that git does not track may be somebody's key, or the site
+// itself, so it is shown only if it is Go, Markdown or a picture. In an unpacked archive no file is tracked.
 func published(ctx context.Context, root string) ([]string, error) {
 	files, err := step.List(ctx, root)
 	if err != nil {
 		return nil, err
 	}
-	others, _ := step.Git(ctx, root, "ls-files", "-z", "--others", "--exclude-standard") // none in an unpacked archive
-	untracked := strings.Split(others, "\x00")
+	list, _ := step.Git(ctx, root, "ls-files", "-z") // fails in an archive
+	tracked := strings.Split(list, "\x00")
 	slices.Sort(files)
 	return slices.DeleteFunc(files, func(file string) bool {
 		info, err := os.Lstat(filepath.Join(root, file))
-		if err != nil || !info.Mode().IsRegular() || path.Ext(file) == ".sum" || strings.HasPrefix(file, ".build/") {
+		if err != nil || !info.Mode().IsRegular() || path.Ext(file) == ".sum" || strings.HasPrefix(file, "mine/") {
 			return true
 		}
-		return slices.Contains(untracked, file) && path.Ext(file) != ".go" && path.Ext(file) != ".md" && !isPicture(file)
+		return path.Ext(file) != ".go" && path.Ext(file) != ".md" && !isPicture(file) && !slices.Contains(tracked, file)
 	}), nil
+}
+
+// chapters returns the directories of the chapters, up to the first that has no lesson yet.
+func (s *Site) chapters() ([]string, error) {
+	dirs, err := step.Chapters(s.root)
+	for i := range dirs {
+		if !s.publishes(fmt.Sprintf("docs/lesson%d.md", i+1)) {
+			return dirs[:i], nil
+		}
+	}
+	return dirs, err
 }
 
 // publishes reports whether the site shows a file.
@@ -195,18 +205,31 @@ func (s *Site) publishes(file string) bool {
 }
 
 func textsIn(language string) (map[string]string, error) {
-	file, err := fs.ReadFile(assets, "assets/text.json")
+	file, err := assets.ReadFile("assets/text.json")
 	if err != nil {
 		return nil, err
 	}
 	return locale.Texts(file, language)
 }
 
-// cached returns a function that calls f once for each key. It is safe for concurrent use.
+// cached returns a function that calls f once for each key, and again only after an error. It is safe for concurrent
+// use.
 func cached[K comparable, V any](f func(K) (V, error)) func(K) (V, error) {
 	var calls sync.Map
 	return func(key K) (V, error) {
-		call, _ := calls.LoadOrStore(key, sync.OnceValues(func() (V, error) { return f(key) }))
+		call, _ := calls.LoadOrStore(key, sync.OnceValues(func() (V, error) {
+			value, err := f(key)
+			if err != nil {
+				calls.Delete(key)
+			}
+			return value, err
+		}))
 		return call.(func() (V, error))()
 	}
+}
+
+// once is like cached, for a function without a key.
+func once[V any](f func() (V, error)) func() (V, error) {
+	call := cached(func(struct{}) (V, error) { return f() })
+	return func() (V, error) { return call(struct{}{}) }
 }

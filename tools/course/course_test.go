@@ -3,6 +3,7 @@ package course
 import (
 	"encoding/json"
 	"html"
+	"html/template"
 	"io/fs"
 	"maps"
 	"net/http"
@@ -70,6 +71,25 @@ type Coder struct{}
 // Encode computes "parity".
 func (Coder) Encode() {}
 `
+	libraries = `package rs
+
+import (
+	"io"
+	"sync"
+	"testing"
+	"time"
+)
+
+const wait = 2 * time.Minute
+
+func check(t *testing.T, body io.ReadCloser, pool *sync.Pool) {
+	Coder{}.Encode()
+	t.Helper()
+	body.Close()
+	pool.Put(pool.New)
+	time.Sleep(wait)
+}
+`
 	lesson2 = "# Lesson 2: shards\n\n[中文](zh/lesson2.md) · 20 minutes\n\n## Put it\n\nIt is\n**new**.\n\n" +
 		"```go v2/store/store.go Put\nfunc Put(c rs.Coder) { c.Encode(); same() }\n```\n\n" +
 		"```console 1\n$ kill <pid of x>\nkilled\n```\n\n```console\n$ ls\n```\n\n" +
@@ -84,7 +104,7 @@ func twoChapters(t *testing.T, more map[string]string) string {
 		"go.work":   "go 1.26.0\nuse (\n./v1\n./v2\n./common\n)\n",
 		"v1/go.mod": "module gostore/chapter1\n", "v1/store/store.go": storeBefore,
 		"v2/go.mod": "module gostore/chapter2\n", "v2/store/store.go": storeAfter,
-		"v2/rs/coder.go": coder, "v2/rs/coder_test.go": "package rs\n\nfunc check() { Coder{}.Encode() }\n",
+		"v2/rs/coder.go": coder, "v2/rs/coder_test.go": libraries,
 		"common/go.mod": "module gostore/common\n", "common/doc.go": "package common\n",
 		step.PartsFile: "v1 v2 rs: Parity | 校验\nIt is new.\n这是新的。\nrs/\n",
 		"README.md":    readme, "README.zh.md": readme,
@@ -159,6 +179,11 @@ func TestNames(t *testing.T) {
 		{"step2.html", "Encode", "#v2/rs/coder.go:Coder.Encode", `func (Coder).Encode()\00000A\00000AEncode computes \"parity\"."`},
 		{"step2.html", "New", "https://pkg.go.dev/errors#New", "New returns an error"},
 		{"step2-tests.html", "Coder", "code/v2/rs/coder.go.html#Coder", "Coder has no state."},
+		{"step2-tests.html", "wait", "#v2/rs/coder_test.go:wait", "const wait = 2m0s"},
+		{"step2-tests.html", "Put", "https://pkg.go.dev/sync#Pool.Put", "Put adds"},
+		{"step2-tests.html", "New", "https://pkg.go.dev/sync#Pool.New", "New optionally"},
+		{"step2-tests.html", "Helper", "https://pkg.go.dev/testing#T.Helper", "Helper marks"},
+		{"step2-tests.html", "Close", "https://pkg.go.dev/io#Closer.Close", "Close() error"},
 		{"lesson2.html", "same", "code/v2/store/store.go.html#same", "func same()"},
 		{"zh/code/v2/store/store.go.html", "Coder", "../rs/coder.go.html#Coder", "Coder has no state."},
 	} {
@@ -190,17 +215,47 @@ func TestLesson(t *testing.T) {
 func TestBrokenCode(t *testing.T) {
 	s := New(t.Context(), twoChapters(t, map[string]string{
 		"v2/rs/broken.go": "package rs\n\nfunc () {{ </pre>", "v2/rs/empty.go": "",
+		"v2/store/store.go": storeAfter + "func half(", "v3/go.mod": "module gostore/chapter3\n",
 		"v2/rs/wrong.go": "package rs\n\nimport \"no/such\"\n\nfunc () f() { such.G(); Coder{}.Encode() }\n",
 	}))
 	_, err := s.Write(t.TempDir())
 	require.NoError(t, err)
 	require.Contains(t, plain(get(t, s, "step2.html")), "func () {{ </pre>")
+	require.NotContains(t, plain(get(t, s, "step2.html")), "[Removed")
+}
+
+// TestEmbedNeedsNothingButThePage checks that a lesson is shown without git, and without the files that it quotes.
+func TestEmbedNeedsNothingButThePage(t *testing.T) {
+	root := twoChapters(t, nil)
+	s := New(t.Context(), root)
+	embed := func() string {
+		html, err := s.Embed("docs/lesson2.md", lesson2, Host{
+			Link:  func(address string) string { return address },
+			Block: func(string, string) (template.HTML, error) { return "", nil },
+		})
+		require.NoError(t, err)
+		require.Contains(t, plain(string(html)), "func Put(")
+		return string(html)
+	}
+	quoted, path := filepath.Join(root, "v2/store/store.go"), os.Getenv("PATH")
+	t.Setenv("PATH", "")
+	require.NoError(t, os.Rename(quoted, quoted+".away"))
+	embed()
+	require.NoError(t, os.Rename(quoted+".away", quoted))
+	embed()
+	get(t, s, "assets/code.css")
+	t.Setenv("PATH", path)
+	require.Contains(t, embed(), "step2.html#", "an error was cached")
 }
 
 // TestOnlyTheRepositoryIsPublished checks that the site has no files that are ignored, untracked or elsewhere.
 func TestOnlyTheRepositoryIsPublished(t *testing.T) {
 	root := twoChapters(t, map[string]string{".gitignore": "/mine/\n", "mine/v1/my.go": "package my\n"})
 	require.NoError(t, os.Symlink("/etc/passwd", filepath.Join(root, "link.go")))
+	require.NoError(t, os.WriteFile(filepath.Join(root, ".env"), []byte("KEY=secret\n"), 0o644))
+	for _, address := range []string{"code/dot-env.html", "code/mine/v1/my.go.html"} {
+		require.Equal(t, http.StatusNotFound, serve(New(t.Context(), root), address).Code, "%s in an archive", address)
+	}
 	for _, args := range [][]string{{"init"}, {"add", "."}} {
 		_, err := step.Git(t.Context(), root, args...)
 		require.NoError(t, err)

@@ -12,7 +12,7 @@ import (
 
 // block is a declaration in a diff.
 type block struct {
-	name  string
+	label string
 	html  string
 	state string // shown, unchanged or removed; the last two are folded
 }
@@ -31,9 +31,12 @@ func (p *page) diff(f step.File, where func(*definition) string) (template.HTML,
 	if err != nil {
 		return "", err
 	}
+	if len(after) > 0 && after[0].broken { // a reader is editing it, and there are no declarations to compare
+		f.Old, before = "", nil
+	}
 	var blocks []block
 	for _, now := range after {
-		b := block{now.name, strings.Join(now.html, ""), "shown"}
+		b := block{now.label(), strings.Join(now.html, ""), "shown"}
 		if i := slices.IndexFunc(before, now.succeeds); i >= 0 {
 			b = compare(before[i], now)
 			before = slices.Delete(before, i, i+1)
@@ -48,7 +51,7 @@ func (p *page) diff(f step.File, where func(*definition) string) (template.HTML,
 		}
 	}
 	for _, old := range before {
-		blocks = append(blocks, block{old.name, marked("del", old.html), "removed"})
+		blocks = append(blocks, block{old.label(), marked("del", old.html), "removed"})
 	}
 	return p.execute("diff", runsOf(blocks))
 }
@@ -85,6 +88,14 @@ func (p *page) pieces(file string, where func(*definition) string) (pieces []pie
 	return pieces, nil
 }
 
+// label returns what a fold calls the declaration: its name, or the package clause.
+func (p piece) label() string {
+	if n := len(p.text); n > 0 && strings.HasPrefix(p.text[n-1], "package ") {
+		return strings.TrimSpace(p.text[n-1])
+	}
+	return p.name
+}
+
 // succeeds reports whether p is a later version of old: they declare a common name, or both declare none.
 func (p piece) succeeds(old piece) bool {
 	return p.name == old.name || slices.ContainsFunc(p.symbols, func(s symbol) bool {
@@ -94,7 +105,7 @@ func (p piece) succeeds(old piece) bool {
 
 // compare returns now with its new lines marked, and with the lines that only old has.
 func compare(old, now piece) block {
-	b, done := block{name: now.name, state: "unchanged"}, 0
+	b, done := block{label: now.label(), state: "unchanged"}, 0
 	for _, d := range lcs.DiffLines(old.text, now.text) {
 		b.html += strings.Join(now.html[done:d.ReplStart], "")
 		b.html += marked("del", old.html[d.Start:d.End]) + marked("ins", now.html[d.ReplStart:d.ReplEnd])
@@ -127,8 +138,8 @@ func runsOf(blocks []block) (runs []run) {
 		}
 		last := &runs[len(runs)-1]
 		last.Code += template.HTML(b.html)
-		if b.name != "" {
-			last.Names = append(last.Names, b.name)
+		if b.label != "" {
+			last.Names = append(last.Names, b.label)
 		}
 	}
 	return runs

@@ -6,6 +6,7 @@ import (
 	"encoding/base32"
 	"fmt"
 	"go/ast"
+	"go/constant"
 	"go/doc/comment"
 	"go/parser"
 	gotoken "go/token"
@@ -15,10 +16,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/tools/go/packages"
-
-	"gostore/tools/chapterdiff/step"
 )
 
 // names says what the names in the code stand for.
@@ -113,7 +113,7 @@ func (l *loader) load(ctx context.Context) (loaded []*packages.Package, err erro
 	if l.root, err = filepath.EvalSymlinks(l.root); err != nil {
 		return nil, err
 	}
-	dirs, err := step.Chapters(l.root)
+	dirs, err := l.site.chapters()
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func (l *loader) definition(object types.Object) (*definition, error) {
 		}
 		d.file, d.decl = file, src.declAt(at.Line-1).name
 	} else {
-		d.url = "https://pkg.go.dev/" + object.Pkg().Path() + "#" + receiverOf(object) + object.Name()
+		d.url = "https://pkg.go.dev/" + object.Pkg().Path() + anchorOnline(object)
 		text, _, _ = strings.Cut(text, "\n\n") // some go on for pages
 	}
 	printer := comment.Printer{TextWidth: -1}
@@ -191,20 +191,34 @@ func (l *loader) definition(object types.Object) (*definition, error) {
 	return d, nil
 }
 
-// receiverOf returns "Type." for a method of a named type, and otherwise "".
-func receiverOf(object types.Object) string {
-	f, ok := object.(*types.Func)
-	if !ok || f.Signature().Recv() == nil {
-		return ""
+// anchorOnline returns the anchor of an object on the page of its package on pkg.go.dev, or "" if it has none. A method
+// or field is listed there with an exported type: its own, or else one that embeds it.
+func anchorOnline(object types.Object) (anchor string) {
+	scope := object.Pkg().Scope()
+	if object.Parent() == scope {
+		return "#" + object.Name()
 	}
-	t := f.Signature().Recv().Type()
-	if pointer, ok := t.(*types.Pointer); ok {
-		t = pointer.Elem()
+	for _, name := range scope.Names() {
+		owner, ok := scope.Lookup(name).(*types.TypeName)
+		if !ok || !owner.Exported() || owner.IsAlias() {
+			continue
+		}
+		found, depth, _ := types.LookupFieldOrMethod(owner.Type(), true, object.Pkg(), object.Name())
+		if found == nil || found.Pos() != object.Pos() {
+			continue
+		}
+		anchor = "#" + name + "." + object.Name()
+		if len(depth) == 1 && (!types.IsInterface(owner.Type()) || declaresMethod(owner, object)) {
+			break
+		}
 	}
-	if named, ok := t.(*types.Named); ok {
-		return named.Obj().Name() + "."
-	}
-	return ""
+	return anchor
+}
+
+// declaresMethod reports whether an interface declares a method itself.
+func declaresMethod(owner *types.TypeName, method types.Object) bool {
+	methods := slices.Collect(owner.Type().Underlying().(*types.Interface).ExplicitMethods())
+	return slices.ContainsFunc(methods, func(f *types.Func) bool { return f.Pos() == method.Pos() })
 }
 
 // signature returns the first line of a declaration, as a reader of its package would write it.
@@ -219,7 +233,11 @@ func signature(object types.Object) string {
 	case *types.TypeName:
 		text, _, _ = strings.Cut(text, "{")
 	case *types.Const:
-		text = fmt.Sprintf("const %s = %s", object.Name(), object.Val())
+		var value any = object.Val()
+		if n, ok := constant.Val(object.Val()).(int64); ok && object.Type().String() == "time.Duration" {
+			value = time.Duration(n)
+		}
+		text = fmt.Sprintf("const %s = %s", object.Name(), value)
 	}
 	return text
 }

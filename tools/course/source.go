@@ -26,7 +26,8 @@ type decl struct {
 	name     string   // of its first symbol; "" if it has none
 	symbols  []symbol // what it declares
 	imports  bool
-	from, to int // lines[from:to]
+	broken   bool // it is a whole file with a syntax error
+	from, to int  // lines[from:to]
 }
 
 // symbol is a declared name.
@@ -70,6 +71,7 @@ func (s *source) parse() {
 	set := gotoken.NewFileSet()
 	parsed, err := parser.ParseFile(set, s.file, s.text, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil {
+		s.decls[0].broken = true
 		return
 	}
 	s.decls[0].to = set.PositionFor(parsed.Name.End(), false).Line

@@ -120,7 +120,7 @@ func idInStep(file, name string) string { return strings.TrimSuffix(file+":"+nam
 func (s *Site) place(file, decl string) (name, id string, err error) {
 	first, last := chapterOf(file), chapterOf(file)
 	if strings.HasPrefix(file, "common/") {
-		chapters, err := step.Chapters(s.root)
+		chapters, err := s.chapters()
 		if err != nil {
 			return "", "", err
 		}

@@ -46,11 +46,12 @@ func gitEnv(ctx context.Context, dir string, env []string, args ...string) (stri
 	return stdout.String(), nil
 }
 
-// List returns the files below dir that git does not ignore, as paths relative to dir.
+// List returns the files below dir that git does not ignore, as paths relative to dir. Without git or a
+// repository, it returns all.
 func List(ctx context.Context, dir string) ([]string, error) {
 	out, err := Git(ctx, dir, "ls-files", "-z", "--cached", "--others", "--exclude-standard")
 	paths := strings.FieldsFunc(out, func(r rune) bool { return r == 0 })
-	if err != nil && strings.Contains(err.Error(), "not a git repository") {
+	if errors.Is(err, exec.ErrNotFound) || err != nil && strings.Contains(err.Error(), "not a git repository") {
 		paths, err = walk(dir)
 	}
 	if err != nil {
