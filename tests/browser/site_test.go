@@ -30,7 +30,7 @@ type site struct {
 
 // TestSite tests the website on a phone and on a desktop.
 func TestSite(t *testing.T) {
-	ci.Only(t, "tools/course", "tools/site", "tools/chapterdiff", "docs")
+	ci.Only(t, "tools/course", "tools/site", "tools/chapterdiff")
 	setup, dir := newSetup(t), t.TempDir()
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", dir, "gostore/tools/site")
 	write := exec.CommandContext(t.Context(), filepath.Join(dir, "site"), "-o", dir)
