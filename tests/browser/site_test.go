@@ -67,6 +67,7 @@ func TestSite(t *testing.T) {
 func (s *site) visit(address string) {
 	s.t.Helper()
 	s.do(chromedp.Navigate("about:blank"), chromedp.Navigate("file://"+s.dir+"/"+address))
+	s.waits(`location.protocol === "file:" && document.readyState === "complete"`)
 }
 
 func (s *site) run(script string) {
@@ -74,14 +75,30 @@ func (s *site) run(script string) {
 	s.do(chromedp.Evaluate[chromedp.Void]("{" + script + "}; void 0"))
 }
 
-// arrives waits until a page has loaded whose address ends like this. A check during the load fails, and is repeated.
+// waits waits for a condition in JavaScript. Unlike that of tab, it works while a page is replaced, and without scripts.
+func (s *site) waits(condition string) {
+	s.t.Helper()
+	require.Eventually(s.t, func() bool {
+		yes, err := chromedp.Run(s.ctx, chromedp.Evaluate[bool](condition))
+		return err == nil && yes
+	}, timeout, 20*time.Millisecond, condition)
+}
+
+func (s *site) sees(selector, text string) {
+	s.t.Helper()
+	s.waits(fmt.Sprintf("document.querySelector(%q).textContent.includes(%q)", selector, text))
+}
+
+// arrives waits until a page has loaded whose address ends like this.
 func (s *site) arrives(address string) {
 	s.t.Helper()
-	there := chromedp.Evaluate[bool](fmt.Sprintf(`location.href.endsWith(%q) && document.readyState === "complete"`, address))
-	require.Eventually(s.t, func() bool {
-		yes, err := chromedp.Run(s.ctx, there)
-		return err == nil && yes
-	}, timeout, 20*time.Millisecond, address)
+	s.waits(fmt.Sprintf(`location.href.endsWith(%q) && document.readyState === "complete"`, address))
+}
+
+// clicks clicks an element with the mouse.
+func (s *site) clicks(selector string) {
+	s.t.Helper()
+	s.do(chromedp.MouseClickXY(s.reveal(selector)))
 }
 
 // inView returns a JavaScript condition: the top of an element is in the window, below the header.
@@ -224,7 +241,8 @@ func (s *site) names() {
 	const link = `[id="v5/apiservice/objects/get.go"] [href="#v5/apiservice/objects/get.go:handler.find"]`
 	s.visit("step5.html")
 	require.Equal(s.t, "none", get(s.tab, chromedp.Evaluate[string](tip(link))))
-	s.do(chromedp.KeyEvent(kb.Tab), chromedp.Focus(chromedp.CSS(link)))
+	s.do(chromedp.KeyEvent(kb.Tab))
+	s.run(fmt.Sprintf("document.querySelector(%q).focus()", link))
 	s.waits(tip(link) + `.includes("find returns")`)
 	s.do(chromedp.KeyEvent(kb.Escape))
 	s.waits(tip(link) + ` === "none"`)
@@ -240,7 +258,7 @@ func (s *site) names() {
 	s.arrives(":handler.find")
 
 	s.visit("lesson5.html")
-	s.do(chromedp.Click(chromedp.CSS(`figcaption a`)))
+	s.clicks(`figcaption a`)
 	s.arrives("step5.html#v5/apiservice/erasure/repair.go:Repairer.Inspect")
 	s.waits(inView(`document.querySelector(":target")`))
 }
@@ -252,7 +270,7 @@ func (s *site) language() {
 		s.run(byID(heading) + ".scrollIntoView()")
 		s.waits(`document.querySelector(".twin").hash !== ""`)
 		for _, next := range []string{"/zh/", filepath.Base(s.dir) + "/"} {
-			s.click(".twin")
+			s.run(`document.querySelector(".twin").click()`)
 			s.arrives(next + address + "#" + heading)
 			s.waits(inView(byID(heading)) + " && " + `document.querySelector(".twin").hash !== ""`)
 		}
@@ -267,8 +285,9 @@ func (s *site) copies() {
 	s.visit("lesson5.html")
 	s.sees(".terminal", "Terminal 1")
 	s.run("navigator.clipboard.writeText('')")
-	s.do(chromedp.Click(chromedp.CSS(".terminal button")))
-	s.waits(`navigator.clipboard.readText().then((text) => text === "./v5/script/startup.sh -d /tmp/gostore5")`)
+	s.clicks(".terminal button")
+	s.waits(`navigator.clipboard.readText().then((text) => window.pasted = text),
+		window.pasted === "./v5/script/startup.sh -d /tmp/gostore5"`)
 }
 
 func (s *site) search() {
@@ -280,7 +299,7 @@ func (s *site) search() {
 	s.do(chromedp.KeyEvent("data"))
 	s.arrives("search.html?q=reconstructdata")
 	s.sees("#names a", "rs.Coder.ReconstructData")
-	s.do(chromedp.Click(chromedp.CSS("#names a")))
+	s.clicks("#names a")
 	s.arrives("code/v5/rs/coder.go.html#Coder.ReconstructData")
 
 	s.visit("search.html?q=" + url.QueryEscape("four numbers"))
@@ -303,27 +322,23 @@ func (s *site) search() {
 func (s *site) withoutScripts() {
 	_, err := chromedp.Call(s.ctx, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
 	require.NoError(s.t, err)
-	holds := func(condition string) { // waits needs timers, which do not run
-		require.Eventually(s.t, func() bool { return get(s.tab, chromedp.Evaluate[bool](condition)) }, timeout,
-			20*time.Millisecond, condition)
-	}
 	s.visit("lesson5.html")
-	holds(`document.querySelectorAll("main button").length === 0`)
-	s.do(chromedp.Click(chromedp.CSS("#repair a")))
+	s.waits(`document.querySelectorAll("main button").length === 0`)
+	s.clicks("#repair a")
 	s.arrives("zh/lesson5.html#repair")
 
 	const link = `pre [href$="#Places.Apart"]`
 	x, y := s.reveal(link)
 	s.do(chromedp.MouseEvent("mouseMoved", x, y))
-	holds(tip(link) + `.includes("Apart assigns")`)
+	s.waits(tip(link) + `.includes("Apart assigns")`)
 
 	if get(s.tab, chromedp.Evaluate[bool](`document.querySelector("header button").checkVisibility()`)) {
-		s.do(chromedp.Click(chromedp.CSS("header button")))
+		s.clicks("header button")
 	}
-	s.do(chromedp.Click(chromedp.CSS(`.contents [href="step5.html"]`)))
+	s.clicks(`.contents [href="step5.html"]`)
 	s.arrives("zh/step5.html")
-	s.do(chromedp.Click(chromedp.CSS("summary")))
-	holds(`document.querySelector("details pre").checkVisibility()`)
+	s.clicks("summary")
+	s.waits(`document.querySelector("details pre").checkVisibility()`)
 }
 
 // TestStepBesideTheStore checks that the page of startup.sh has the steps, and that its policy lets them work.
@@ -333,7 +348,9 @@ func TestStepBesideTheStore(t *testing.T) {
 	s := &site{tab: setup.open(t, setup.start(t, "../../v5"))}
 	s.sees("#lesson figcaption", "v5/apiservice/erasure/repair.go")
 	s.do(chromedp.Navigate(get(s.tab, chromedp.Evaluate[string](byID("step")+".href"))))
+	s.arrives("course/step5.html")
 	s.sees("h1", "4 → 5")
-	s.do(chromedp.KeyEvent("n"), chromedp.Focus(chromedp.CSS("pre a")))
+	s.do(chromedp.KeyEvent("n"))
+	s.run(`document.querySelector("pre a").focus()`)
 	s.waits(`location.hash === "#rs" && ` + tip("pre a") + ` !== "none"`)
 }
