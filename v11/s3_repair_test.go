@@ -52,7 +52,7 @@ func scanRepairsPieces(t *testing.T, s *suite.Store) {
 	for _, p := range s.Cluster.Data[:3] {
 		s.ReplaceDisk(t, p)
 	}
-	corruptDisk(t, s.Cluster.Data[2]) // it is new, so it has no orphans, which a scan would skip
+	corruptDisk(t, s, s.Cluster.Data[2]) // it is new, so it has no orphans, which a scan would skip
 	complete()
 	s.RequireObject(t, resumable.Name, resumable.Body)
 	for key, body := range want {
@@ -109,8 +109,9 @@ func move(t *testing.T, client *minio.Core, bucket, from, to string) {
 	require.NoError(t, client.RemoveObject(t.Context(), bucket, from, minio.RemoveObjectOptions{}))
 }
 
-// corruptDisk flips a bit in every shard of a data service, and waits until all are intact again.
-func corruptDisk(t *testing.T, p *cluster.Process) {
+// corruptDisk flips a bit in every shard of a data service, and waits until each has an intact copy again. That
+// may be on another one: a shard that moves has two copies until ORPHAN_AGE has passed, and one intact copy is enough.
+func corruptDisk(t *testing.T, s *suite.Store, p *cluster.Process) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(p.Root, "objects", "*"))
 	require.NoError(t, err)
@@ -122,11 +123,13 @@ func corruptDisk(t *testing.T, p *cluster.Process) {
 	}
 	for file, want := range intact {
 		suite.Eventually(t, suite.MaintenanceTimeout, func() error {
-			got, err := os.ReadFile(file)
-			if err == nil && !bytes.Equal(want, got) {
-				err = fmt.Errorf("%s is corrupt", file)
+			for _, holder := range s.Cluster.Data {
+				got, _ := os.ReadFile(filepath.Join(holder.Root, "objects", filepath.Base(file))) // most have none
+				if bytes.Equal(want, got) {
+					return nil
+				}
 			}
-			return err
+			return fmt.Errorf("%s is corrupt, and no data service has an intact copy", file)
 		})
 	}
 }
