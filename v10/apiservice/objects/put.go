@@ -42,6 +42,9 @@ func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
 // m.Headers until the last byte of the body has been read.
 func (h *Service) Put(ctx context.Context, m es.Metadata, blob hash.Hash, body io.Reader,
 	allows claims.Condition) (version int64, err error) {
+	if m.Size == 0 && blob != hash.Of(nil) { // no path reads an empty body, so none would compare its hash
+		return 0, fmt.Errorf("%w: no body of 0 bytes has %s", hash.ErrMismatch, blob)
+	}
 	object, giveBack := h.memory.take(m.Size)
 	defer giveBack()
 	if object == nil {
@@ -49,11 +52,7 @@ func (h *Service) Put(ctx context.Context, m es.Metadata, blob hash.Hash, body i
 	}
 	ready := make(chan error, 1)
 	go func() { ready <- h.versions.Ping(ctx) }()
-	verified := hash.NewReader(body, blob, m.Size)
-	if _, err := io.ReadFull(verified, object); err != nil {
-		return 0, err
-	}
-	if _, err := verified.Read(nil); !errors.Is(err, io.EOF) { // ReadFull does not read an empty body
+	if _, err := io.ReadFull(hash.NewReader(body, blob, m.Size), object); err != nil {
 		return 0, err
 	}
 	if err := <-ready; err != nil { // nothing is stored
