@@ -1,7 +1,6 @@
 package httpd
 
 import (
-	"context"
 	"log/slog"
 	"net/http"
 	"time"
@@ -17,34 +16,42 @@ func Admit(n int, next http.Handler, log *slog.Logger) http.Handler {
 	log.Info("memory is bounded", "MB", 256, "requests at a time", n, "others wait", admitTimeout)
 	admitted := make(chan struct{}, n) // a channel serves its senders in order
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.Method {
-		case http.MethodHead, http.MethodDelete, http.MethodOptions:
-			next.ServeHTTP(w, r)
-			return
-		}
-		waiting := record(w).waiting
-		waiting.Inc()
-		err := enter(r.Context(), admitted)
-		waiting.Dec()
+		leave, err := Enter(w, r, admitted)
 		if err != nil {
-			err.write(w)
+			AsError(err).write(w)
 			return
 		}
-		defer func() { <-admitted }()
+		defer leave()
 		next.ServeHTTP(w, r)
 	})
 }
 
-func enter(ctx context.Context, admitted chan<- struct{}) *Error {
-	timer := time.NewTimer(admitTimeout)
-	defer timer.Stop()
-	select {
-	case admitted <- struct{}{}:
-		return nil
-	case <-ctx.Done(): // see untilAnswered
-		return Unavailable("this server is shutting down: try another one, or try again")
-	case <-timer.C:
-		return Unavailable("%d requests are in progress, and this one has waited for %v: try again", cap(admitted),
-			admitTimeout)
+// Enter waits as Admit does, until the request has a place in each semaphore. leave frees the places.
+func Enter(w http.ResponseWriter, r *http.Request, semaphores ...chan struct{}) (leave func(), err error) {
+	var entered []chan struct{}
+	leave = func() {
+		for _, semaphore := range entered {
+			<-semaphore
+		}
 	}
+	if r.Method == http.MethodHead || r.Method == http.MethodDelete || r.Method == http.MethodOptions {
+		return leave, nil
+	}
+	waiting, timeout := record(w).waiting, time.After(admitTimeout)
+	waiting.Inc()
+	defer waiting.Dec()
+	for _, semaphore := range semaphores {
+		select {
+		case semaphore <- struct{}{}:
+			entered = append(entered, semaphore)
+		case <-r.Context().Done(): // see untilAnswered
+			leave()
+			return nil, Unavailable("this server is shutting down: try another one, or try again")
+		case <-timeout:
+			leave()
+			return nil, Unavailable("%d requests are in progress, and this one has waited for %v: try again",
+				cap(semaphore), admitTimeout)
+		}
+	}
+	return leave, nil
 }

@@ -62,6 +62,8 @@ func (b *Body) explain(err error) error {
 	switch {
 	case errors.Is(err, io.EOF):
 		return io.EOF
+	case errors.As(err, new(*Error)): // from a handler that has wrapped the body
+		return err
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return Errorf(http.StatusRequestTimeout, "the body stalled for %v, after %d bytes", b.timeout, b.read)
 	case errors.Is(err, io.ErrUnexpectedEOF) && b.r.ContentLength >= 0:
