@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/http"
 	"strings"
+	"time"
 
 	"gostore/common/hash"
 	"gostore/common/httpd"
@@ -53,6 +54,15 @@ func (m Metadata) Blob() (hash.Hash, error) {
 		return blob, fmt.Errorf("document %q: no content of %d bytes has the hash %q", m.id(), m.Size, m.Hash)
 	}
 	return blob, nil
+}
+
+// Modified returns when the version was stored, in whole seconds, or the zero value if an earlier chapter stored it.
+func (m Metadata) Modified() time.Time {
+	at, err := http.ParseTime(m.Headers["Last-Modified"])
+	if err != nil && m.Added != 0 { // stored through the native API
+		at = time.UnixMilli(m.Added).Truncate(time.Second)
+	}
+	return at.UTC()
 }
 
 // ListEntrySize is the size of a piece's offset, size and hash, in bytes.

@@ -21,7 +21,7 @@ func TestDateConditions(t *testing.T) {
 		{http.Header{"If-Modified-Since": {modified}}, errListed},
 		{http.Header{"If-Modified-Since": {"yesterday"}}, nil},
 		{http.Header{"If-Modified-Since": {modified}, "If-None-Match": {`"other"`}}, nil},
-		{http.Header{"If-Unmodified-Since": {before}}, errOther},
+		{http.Header{"If-Unmodified-Since": {before}}, errNewer},
 		{http.Header{"If-Unmodified-Since": {modified}}, nil},
 		{http.Header{"If-Unmodified-Since": {"yesterday"}}, nil},
 		{http.Header{"If-Unmodified-Since": {before}, "If-Match": {`"hash"`}}, nil},

@@ -70,7 +70,9 @@ func explained(method string, err error) error {
 // announced returns the first record of an upload. A tus client sends Upload-Length and Upload-Metadata instead of the
 // headers of a PUT. It may also send the digest of the object, in the same header as a PUT.
 func announced(r *http.Request) (first es.Record, err error) {
-	for _, header := range []string{"Upload-Defer-Length", "Upload-Concat", "If-Match", "If-None-Match"} {
+	for _, header := range []string{
+		"Upload-Defer-Length", "Upload-Concat", "If-Match", "If-None-Match", "If-Unmodified-Since",
+	} {
 		if r.Header.Get(header) != "" {
 			return first, httpd.Errorf(http.StatusBadRequest, "header %s is not supported for uploads", header)
 		}
