@@ -13,5 +13,6 @@ func TestMain(m *testing.M) { suite.Main(m) }
 func TestChapter(t *testing.T) {
 	suite.Run(t, 11, slices.Concat(fault.Tests(), fault.ResumeTests(), encodingTests(), scanTests(), smallTests(),
 		tinyTests(), largeTests(), s3Tests(), deletionTests(), accessTests(), requestTests(), partTests(),
-		lifecycleTests(), growthTests(), fault.MaintenanceTests(), suite.RepairTests(allWays), suite.StormTests(allWays))...)
+		refusalTests(), permissionTests(), lifecycleTests(), growthTests(),
+		fault.MaintenanceTests(), suite.RepairTests(allWays), suite.StormTests(allWays))...)
 }

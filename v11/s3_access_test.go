@@ -1,17 +1,20 @@
 package chapter11_test
 
 import (
-	"bytes"
+	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptrace"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -56,7 +59,7 @@ func (u user) request(ctx context.Context, method, path string, body io.Reader, 
 	for field := range slices.Chunk(header, 2) {
 		r.Header.Set(field[0], field[1])
 	}
-	r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
+	r.Header.Set("X-Amz-Content-Sha256", cmp.Or(r.Header.Get("X-Amz-Content-Sha256"), "UNSIGNED-PAYLOAD"))
 	return signer.SignV4(*r, u.key, u.secret, "", "us-east-1")
 }
 
@@ -73,6 +76,39 @@ func (u user) want(t *testing.T, want, request, body string, header ...string) s
 	require.NoError(t, err)
 	require.Equal(t, want, outcome(got), "%s %v: %.500s", request, header, got.Body)
 	return got
+}
+
+// begin sends a request without its body, and returns when the store asks for that. finish sends it.
+func (u user) begin(t *testing.T, request, body string, header ...string) (finish func() suite.Answer) {
+	method, path, _ := strings.Cut(request, " ")
+	asked, answered := make(chan struct{}), make(chan suite.Answer, 1)
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{Got100Continue: func() { close(asked) }})
+	from, pipe := io.Pipe()
+	t.Cleanup(func() { _ = pipe.Close() }) // never fails
+	r := u.request(ctx, method, path, from, append(header, "Expect", "100-continue")...)
+	r.ContentLength = int64(len(body))
+	go func() { answered <- answerTo(u.store, r) }()
+	select {
+	case <-asked:
+	case got := <-answered:
+		require.FailNow(t, "the store has not asked for the body", "%s: %d %s", request, got.Status, got.Body)
+	}
+	return func() suite.Answer {
+		_, _ = io.WriteString(pipe, body) // the response says what went wrong
+		_ = pipe.Close()
+		return <-answered
+	}
+}
+
+// answerTo sends a request. After an error, the status is 0 and the body has the message.
+func answerTo(s *suite.Store, r *http.Request) suite.Answer {
+	response, err := s.HTTP.Do(r)
+	if err != nil {
+		return suite.Answer{Body: []byte(err.Error())}
+	}
+	defer response.Body.Close()          // ignore the error: ReadAll reads the whole body
+	body, _ := io.ReadAll(response.Body) // the test compares it
+	return suite.Answer{Status: response.StatusCode, Header: response.Header, Body: body}
 }
 
 func outcome(got suite.Answer) string {
@@ -110,21 +146,55 @@ func hold(t *testing.T, set func(gate.Fault), match func(r *http.Request, body s
 
 // addStranger adds an account that may use only the bucket "strangers".
 func addStranger(t *testing.T, owner user) (stranger user) {
-	env := owner.store.Cluster.API[0].Env
-	_, file, _ := strings.Cut(env[slices.IndexFunc(env, func(s string) bool { return strings.HasPrefix(s, "S3_ACCOUNTS=") })], "=")
-	all, err := accounts.Read(file)
+	stranger = addAccount(t, owner, accounts.Account{Key: "stranger", Write: []string{"strangers"}})
+	stranger.url = owner.url[:strings.LastIndex(owner.url, "/")] + "/strangers"
+	stranger.want(t, "200", "PUT ", "")
+	return stranger
+}
+
+// addAccount adds an account with the permissions of a, and returns it as a user of the same bucket as u.
+func addAccount(t *testing.T, u user, a accounts.Account) user {
+	a.Key, a.Secret = cmp.Or(a.Key, rand.Text()), rand.Text()
+	changeAccounts(t, u.store, func(all []accounts.Account) []accounts.Account { return append(all, a) })
+	u.key, u.secret = a.Key, a.Secret
+	u.awaitOutcome(t, "200")
+	return u
+}
+
+// removeAccount removes the account of u.
+func removeAccount(t *testing.T, u user) {
+	changeAccounts(t, u.store, func(all []accounts.Account) []accounts.Account {
+		return slices.DeleteFunc(all, func(a accounts.Account) bool { return a.Key == u.key })
+	})
+	u.awaitOutcome(t, "403 InvalidAccessKeyId")
+}
+
+func changeAccounts(t *testing.T, s *suite.Store, change func([]accounts.Account) []accounts.Account) {
+	lock, err := os.Open(filepath.Dir(accountsFile(s)))
 	require.NoError(t, err)
-	all = append(all, accounts.Account{Key: "stranger", Secret: "secret", Write: []string{"strangers"}})
-	require.NoError(t, accounts.Write(file, all))
-	stranger = user{owner.store, owner.url[:strings.LastIndex(owner.url, "/")] + "/strangers", "stranger", "secret"}
+	defer lock.Close() // that unlocks it
+	require.NoError(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX), "tests share the file")
+	all, err := accounts.Read(accountsFile(s))
+	require.NoError(t, err)
+	require.NoError(t, accounts.Write(accountsFile(s), change(all)))
+}
+
+func accountsFile(s *suite.Store) string {
+	env := s.Cluster.API[0].Env
+	_, file, _ := strings.Cut(env[slices.IndexFunc(env, func(s string) bool { return strings.HasPrefix(s, "S3_ACCOUNTS=") })], "=")
+	return file
+}
+
+// awaitOutcome waits until ListBuckets has an outcome.
+func (u user) awaitOutcome(t *testing.T, want string) {
+	u.url = u.url[:strings.LastIndex(u.url, "/")]
 	suite.Eventually(t, time.Minute, func() error {
-		got, err := stranger.do(t.Context(), http.MethodPut, "", "")
-		if err == nil && got.Status != http.StatusOK {
+		got, err := u.do(t.Context(), http.MethodGet, "/", "")
+		if err == nil && outcome(got) != want {
 			err = fmt.Errorf("%s", got.Body)
 		}
 		return err
 	})
-	return stranger
 }
 
 // s3PublicBucket checks that a public bucket shows only its newest versions, and only until it is private again.
@@ -219,29 +289,13 @@ func s3BucketDeletedInMidPut(t *testing.T, s *suite.Store) {
 	for api := range 2 {
 		for _, again := range []bool{false, true} {
 			b := newBucket(t, s)
-			owner, reading := b.owner(t, 0), make(chan struct{})
-			ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{Got100Continue: func() { close(reading) }})
-			body, pipe := io.Pipe()
-			r := b.owner(t, api).request(ctx, http.MethodPut, "/key", body, "Expect", "100-continue")
-			r.ContentLength = 6
-			var putting sync.WaitGroup
-			putting.Go(func() {
-				response, err := s.HTTP.Do(r)
-				if assert.NoError(t, err) {
-					defer response.Body.Close() // ignore the error: ReadAll reads the whole body
-					text, _ := io.ReadAll(response.Body)
-					assert.Contains(t, string(text), "NoSuchBucket")
-				}
-			})
-			<-reading
+			owner := b.owner(t, 0)
+			finish := b.owner(t, api).begin(t, "PUT /key", "secret")
 			owner.want(t, "204", "DELETE ", "")
 			if again {
 				owner.want(t, "200", "PUT ", "")
 			}
-			_, err := io.Copy(pipe, bytes.NewReader([]byte("secret")))
-			require.NoError(t, err)
-			require.NoError(t, pipe.Close())
-			putting.Wait()
+			require.Equal(t, "404 NoSuchBucket", outcome(finish()))
 			suite.RequireError(t, http.StatusNotFound, s.Get(t, b.name+"/key"))
 		}
 	}

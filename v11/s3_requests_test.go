@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter11/apiservice/accounts"
 	"gostore/tests/suite"
 )
 
@@ -105,20 +106,23 @@ func s3HeadersInQuery(t *testing.T, s *suite.Store) {
 	require.Equal(t, []string{"blue", "2"}, []string{got.Get("X-Amz-Meta-Color"), got.Get("X-Amz-Tagging-Count")})
 }
 
-// s3CreateBucketAgain checks that a bucket keeps its objects and settings when its owner creates it again.
+// s3CreateBucketAgain checks that a bucket keeps its objects and settings when an account creates it again, as rclone
+// does before an upload.
 func s3CreateBucketAgain(t *testing.T, s *suite.Store) {
 	b := newVersionedBucket(t, s)
 	u := b.owner(t, 0)
 	u.want(t, "200", "PUT /key", "body")
-	u.want(t, "200", "PUT ", "")
-	u.want(t, "409 BucketAlreadyOwnedByYou", "PUT ",
-		"<CreateBucketConfiguration><LocationConstraint>eu-west-1</LocationConstraint></CreateBucketConfiguration>")
+	for _, u := range []user{u, addAccount(t, u, accounts.Account{Write: []string{b.name}})} {
+		u.want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
+		u.want(t, "200", "PUT ",
+			"<CreateBucketConfiguration><LocationConstraint>eu-west-1</LocationConstraint></CreateBucketConfiguration>")
+	}
+	addAccount(t, u, accounts.Account{Read: []string{b.name}}).want(t, "403 AccessDenied", "PUT ", "")
 	b.requireBody(t, "key", "body")
 	require.Equal(t, "Enabled", field(u.want(t, "200", "GET ?versioning", ""), "Status"))
-	u.want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
-	require.Contains(t, string(u.want(t, "200", "GET ?acl", "").Body), "AllUsers")
-	u.want(t, "200", "PUT ", "", "X-Amz-Acl", "private")
-	require.NotContains(t, string(u.want(t, "200", "GET ?acl", "").Body), "AllUsers")
+	acl := u.want(t, "200", "GET ?acl", "")
+	require.NotContains(t, string(acl.Body), "AllUsers")
+	require.Equal(t, u.key, field(acl, "ID"))
 }
 
 // s3OddListings sends listings that once made an API service loop, panic, or hide an upload.

@@ -26,6 +26,7 @@ func helps() map[string]string {
 		"elasticsearch_requests_total": "Requests to Elasticsearch by status; 0 means no response.",
 		"elasticsearch_errors_total":   "Failed requests to Elasticsearch, without 404 and 409.",
 		"shards_repaired_total":        "Rebuilt shards.",
+		"accounts_invalid":             "1 while the file with the accounts has an error, and the old ones stay valid.",
 		"maintenance_interval_seconds": "Time from one pass of maintenance to the next.",
 		"maintenance_pass_age_seconds": "Time since the last complete pass.",
 		"maintenance_lost_contents":    "Blobs that can no longer be read.",

@@ -79,6 +79,16 @@ func (s *Set) ObjectsKnown(count func() int) {
 	s.gauge("objects_known", func() (int64, error) { return int64(count()), nil })
 }
 
+// AccountsInvalid exports 1 while check says that the file with the accounts cannot be used, and otherwise 0.
+func (s *Set) AccountsInvalid(check func() error) {
+	s.gauge("accounts_invalid", func() (int64, error) {
+		if check() != nil {
+			return 1, nil
+		}
+		return 0, nil
+	})
+}
+
 // BrokerReconnects counts connections to the broker after the first.
 func (s *Set) BrokerReconnects() *Counter { return s.counter("broker_reconnects_total") }
 

@@ -176,7 +176,8 @@ func (c *Cluster) planServices() {
 		p := c.process("apiservice-"+strconv.Itoa(i+1), "apiservice", address)
 		if len(c.cfg.S3) > 0 {
 			p.S3 = c.cfg.S3[i]
-			p.Env = append(p.Env, "S3_ADDRESS="+p.S3, "S3_ACCOUNTS="+c.accountsFile())
+			p.Env = slices.Concat([]string{"NATIVE_API=open"}, p.Env, // Config.Env may close it
+				[]string{"S3_ADDRESS=" + p.S3, "S3_ACCOUNTS=" + c.accountsFile()})
 		}
 		c.API = append(c.API, p)
 	}

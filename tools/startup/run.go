@@ -215,6 +215,7 @@ The same objects over S3, with an account that has all permissions:
   aws s3 mb s3://photos && aws s3 cp FILE s3://photos/
   rclone lsd ":s3,provider=Other,env_auth,endpoint='http://{s3}':"
   RESTIC_PASSWORD=secret restic -r s3:http://{s3}/backup init
+The native API asks for no key, because this script sets NATIVE_API=open.
 `
 
 // withAddresses replaces {api1} and {api2} with the addresses of API services. If there is only one, both get its

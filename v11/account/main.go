@@ -45,14 +45,20 @@ func run(file string, args []string) error {
 			fmt.Printf("%s\treads %s\twrites %s\n", a.Key, strings.Join(a.Read, " "), strings.Join(a.Write, " "))
 		}
 		return nil
-	case args[0] == "set" && len(args) > 2:
+	case args[0] == "set" && len(args) > 2 && args[1] != "" && !slices.ContainsFunc(args[2:], isMalformed):
 		return accounts.Write(file, set(list, args[1], args[2:]))
 	case args[0] == "remove" && len(args) == 2:
 		left := slices.DeleteFunc(list, func(a accounts.Account) bool { return a.Key == args[1] })
+		if len(left) == len(list) {
+			return fmt.Errorf("there is no account %q in %s", args[1], file)
+		}
 		return accounts.Write(file, left)
 	}
 	return errUsage
 }
+
+// isMalformed reports whether an argument is neither BUCKET nor BUCKET:read.
+func isMalformed(arg string) bool { return strings.Contains(strings.TrimSuffix(arg, ":read"), ":") }
 
 // set replaces the list of buckets that an account may use. It creates the account if there is none.
 func set(list []accounts.Account, key string, buckets []string) []accounts.Account {

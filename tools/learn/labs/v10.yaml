@@ -105,8 +105,8 @@ labs:
         names: [Service.confirm]
         why: {en: a bucket that is deleted meanwhile, zh: 桶在此期间被删除怎么办}
     hints:
-      - en: "The signature has been verified. What is left is the PUT of chapter 3: describe the version, store the body, and answer. A request with the header X-Amz-Copy-Source has no body; leave it to s.copyObject."
-        zh: 签名已经核对过了，剩下的就是第 3 章的 PUT：描述版本，保存内容，返回响应。带有 X-Amz-Copy-Source 的请求没有请求体，交给 s.copyObject。
+      - en: "The signature has been verified. What is left is the PUT of chapter 3: describe the version, store the body, and answer."
+        zh: 签名已经核对过了，剩下的就是第 3 章的 PUT：描述版本，保存内容，返回响应。
       - en: Check the condition first (s.Claims.Check), so that the client need not send its body in vain, and pass it to store too. After store, confirm. showStored sets the ETag, which clients compare with their own MD5.
         zh: 先检查条件（s.Claims.Check），免得客户端白传一遍，再把它传给 store。store 之后调用 confirm。showStored 设置 ETag，客户端会拿它和自己算的 MD5 比较。
     test: {.: [TestChapter/shared/S3Put, TestChapter/shared/S3ConditionalWrites]}

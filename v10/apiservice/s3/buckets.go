@@ -1,14 +1,11 @@
 package s3
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
 	"encoding/xml"
 	"errors"
-	"io"
 	"maps"
 	"net/http"
 	"regexp"
@@ -68,7 +65,7 @@ func (b *buckets) all(ctx context.Context) (map[string]bucket, *es.Document, err
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if start.After(b.changed) { // otherwise it may have read the state before the change
+	if start.After(b.changed) && start.After(b.read) { // otherwise the cache may know a later state
 		b.known, b.read = maps.Clone(content.Buckets), start
 	}
 	return content.Buckets, document, nil
@@ -136,6 +133,8 @@ func (s *Service) set(r *request, do func(*bucket)) error {
 // bucketName matches valid names of buckets. They are valid host names too.
 var bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
 
+// createBucket never changes a bucket that exists. rclone sends this request before it uploads a file, with the ACL
+// that is meant for the file.
 func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 	if !bucketName.MatchString(r.bucket) || strings.Contains(r.bucket, "..") {
 		return refuse("InvalidBucketName",
@@ -145,33 +144,32 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 		return refuse("NotImplemented", "objects cannot be locked")
 	}
 	var wanted struct {
-		LocationConstraint string
-		Tags               []tag `xml:"Tags>Tag"`
+		LocationConstraint string // any region will do
+		Tags               []tag  `xml:"Tags>Tag"`
+		unknown
 	}
 	if r.ContentLength != 0 {
-		if err := cmp.Or(r.decode(&wanted), checkTags(wanted.Tags, maxBucketTags)); err != nil {
+		if err := cmp.Or(s.decode(w, r, &wanted), checkTags(wanted.Tags, maxBucketTags)); err != nil {
 			return err
 		}
 	}
-	err := s.buckets.change(r.Context(), func(all map[string]bucket) error {
-		b, exists := all[r.bucket]
-		switch {
-		case !exists:
-			b = bucket{ID: rand.Text(), Created: time.Now().UTC(), Owner: r.account.Key, Tags: wanted.Tags}
-		case b.Owner != r.account.Key:
-			return refuse("BucketAlreadyExists", "bucket %s exists, and is of another account", r.bucket)
-		case cmp.Or(wanted.LocationConstraint, region) != region: // only in this region does S3 return 200
-			return refuse("BucketAlreadyOwnedByYou", "bucket %s exists", r.bucket)
-		}
-		if acl := r.Header.Get("X-Amz-Acl"); acl != "" {
-			b.Public = acl == "public-read"
-		}
-		all[r.bucket] = b
-		return nil
-	})
 	w.Header().Set("Location", "/"+r.bucket)
 	w.Header().Set("X-Amz-Bucket-Arn", "arn:aws:s3:::"+r.bucket)
-	return err
+	if r.settings.exists() {
+		return nil
+	}
+	acl, err := aclIn(r.Header, r.account.Key)
+	if err != nil {
+		return err
+	}
+	return s.buckets.change(r.Context(), func(all map[string]bucket) error {
+		if !all[r.bucket].exists() {
+			all[r.bucket] = bucket{
+				ID: rand.Text(), Created: time.Now().UTC(), Owner: r.account.Key, Public: acl == publicRead, Tags: wanted.Tags,
+			}
+		}
+		return nil
+	})
 }
 
 // headBucket has nothing to do: authorize has checked that the bucket exists.
@@ -218,6 +216,11 @@ func (s *Service) confirm(r *request, m es.Metadata) error {
 	if err := s.Metadata.RemoveVersions(r.Context(), m); err != nil {
 		return err
 	}
+	return r.errDeleted(now)
+}
+
+// errDeleted returns the error for a request whose bucket is gone. now is the bucket that has its name now, if any.
+func (r *request) errDeleted(now bucket) error {
 	if now.exists() && now.Created.Before(r.began) { // the client means the new one, but the cache had the old one
 		return httpd.Unavailable("bucket %s has just been created again: try again", r.bucket)
 	}
@@ -272,32 +275,4 @@ func (s *Service) getLocation(w http.ResponseWriter, _ *request) error {
 	return send(w, struct {
 		XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ LocationConstraint"`
 	}{})
-}
-
-// maxXML is the largest XML body, in bytes. It has room for 10,000 parts with checksums.
-const maxXML = 4 << 20
-
-// decode verifies the body of a request and decodes its XML into v.
-func (r *request) decode(v any) error {
-	payload, err := r.payload(r.Body)
-	if err != nil {
-		return err
-	}
-	body, err := io.ReadAll(io.LimitReader(payload, maxXML+1))
-	if err != nil {
-		return err
-	}
-	if sum := sha256.Sum256(body); payload.SHA256 != nil && !bytes.Equal(sum[:], payload.SHA256) {
-		return errOtherHash()
-	}
-	if err := checkMD5(r.Header, body); err != nil {
-		return err
-	}
-	if len(body) > maxXML {
-		return httpd.Errorf(http.StatusBadRequest, "the body is longer than %d bytes", maxXML)
-	}
-	if err := xml.Unmarshal(body, v); err != nil {
-		return refuse("MalformedXML", "the body is not the XML that is expected: %v", err)
-	}
-	return nil
 }

@@ -30,11 +30,9 @@ type completed struct {
 func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
 	var body struct {
 		Parts []completed `xml:"Part"`
+		unknown
 	}
-	if err := r.decode(&body); err != nil {
-		return err
-	}
-	if _, _, err := checksumIn(r.Header); err != nil {
+	if err := s.decode(w, r, &body); err != nil {
 		return err
 	}
 	var m es.Metadata
@@ -75,8 +73,12 @@ func (s *Service) assemble(r *request, upload es.Metadata, named []completed) (m
 	m = es.Metadata{Name: r.name(), Size: sizeOf(parts), Headers: maps.Clone(upload.Headers), Meta: upload.Meta}
 	m.Headers[idHeader] = id
 	delete(m.Headers, markerHeader)
-	if r.settings.Versioning == "Enabled" {
-		delete(m.Headers, versionHeader)
+	delete(m.Headers, versionHeader)
+	for name, value := range m.Headers {
+		if strings.HasPrefix(name, "If-") { // see createUpload
+			r.Header.Set(name, cmp.Or(r.Header.Get(name), value))
+			delete(m.Headers, name)
+		}
 	}
 	m.Headers["Etag"] = etagOfParts(named)
 	if err := cmp.Or(sumParts(m.Headers, parts), checkWhole(r.Header, m.Headers)); err != nil {
@@ -88,6 +90,9 @@ func (s *Service) assemble(r *request, upload es.Metadata, named []completed) (m
 	pieces, err := s.concatenate(ctx, parts)
 	if err == nil {
 		pieces, err = s.addPartSums(ctx, m, parts, pieces)
+	}
+	if err == nil {
+		err = s.beforeAdding(r, m)
 	}
 	if err != nil {
 		return m, err

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 
+	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/es"
 	"gostore/common/httpd"
 )
@@ -19,6 +20,11 @@ func (s *Service) source(w http.ResponseWriter, r *request) (*request, es.Metada
 	values, err2 := url.ParseQuery(query)
 	if err != nil || err2 != nil || key == "" {
 		return nil, es.Metadata{}, refuse("InvalidArgument", "X-Amz-Copy-Source must be BUCKET/KEY, escaped like a URL")
+	}
+	for name := range values {
+		if name != "versionId" {
+			return nil, es.Metadata{}, refuse("NotImplemented", "X-Amz-Copy-Source cannot have the parameter %.80q", name)
+		}
 	}
 	from := &request{Request: r.Request, query: values, bucket: bucket, key: key, account: r.account}
 	if from.settings, err = s.buckets.cached(r.Context(), bucket); err != nil {
@@ -43,18 +49,16 @@ func (s *Service) source(w http.ResponseWriter, r *request) (*request, es.Metada
 	return from, m, err
 }
 
-// checkSource evaluates the conditions for the source of a copy. Like a GET, it ignores malformed dates.
+// checkSource evaluates the conditions for the source of a copy, as a GET would.
 func checkSource(header http.Header, m es.Metadata) error {
-	const prefix = "X-Amz-Copy-Source-If-"
-	tag := strings.Trim(etag(m), `"`)
-	match, none := header.Get(prefix+"Match"), header.Get(prefix+"None-Match")
-	unmodified, errUnmodified := http.ParseTime(header.Get(prefix + "Unmodified-Since"))
-	changed, errChanged := http.ParseTime(header.Get(prefix + "Modified-Since"))
-	switch {
-	case match != "" && strings.Trim(match, `"`) != tag,
-		match == "" && errUnmodified == nil && modified(m).After(unmodified),
-		none != "" && strings.Trim(none, `"`) == tag,
-		none == "" && errChanged == nil && !modified(m).After(changed):
+	conditions := http.Header{}
+	for name, values := range header {
+		if condition, is := strings.CutPrefix(name, "X-Amz-Copy-Source-"); is && values[0] != "" {
+			conditions[condition] = values
+		}
+	}
+	quoteTags(conditions)
+	if objects.Precondition(conditions, withETag(m)) != nil {
 		return refuse("PreconditionFailed", "the source is not what the conditions ask for")
 	}
 	return nil
@@ -79,6 +83,9 @@ func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if err := s.sumCopy(r.Context(), algorithm, source, m.Headers); err != nil {
+		return err
+	}
+	if err := s.beforeAdding(r, m); err != nil {
 		return err
 	}
 	m.Size, m.Hash, m.List, m.Pieces = source.Size, cmp.Or(source.List, source.Hash), source.List, source.Pieces

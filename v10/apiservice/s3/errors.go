@@ -41,8 +41,6 @@ func errOtherHash() error {
 //nolint:gochecknoglobals // never changes
 var statuses = map[string]int{
 	"AccessDenied":               http.StatusForbidden,
-	"BucketAlreadyExists":        http.StatusConflict,
-	"BucketAlreadyOwnedByYou":    http.StatusConflict,
 	"BucketNotEmpty":             http.StatusConflict,
 	"InsufficientStorage":        http.StatusInsufficientStorage,
 	"InternalError":              http.StatusInternalServerError,

@@ -58,6 +58,14 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 		w.Header().Set("X-Amz-Checksum-Algorithm", algorithm)
 		w.Header().Set(checksumTypeHeader, kind)
 	}
+	if _, err := s.Claims.Check(r.Context(), m.Name, s.condition(r)); err != nil {
+		return err
+	}
+	for name := range r.Header {
+		if strings.HasPrefix(name, "If-") { // minio-go sends the condition only now, so assemble needs it
+			m.Headers[name] = strings.Join(r.Header[name], ",")
+		}
+	}
 	latest, err := s.Metadata.Latest(r.Context(), r.name())
 	if err != nil && !errors.Is(err, es.ErrNotFound) {
 		return err
@@ -108,7 +116,7 @@ func (s *Service) uploadPart(w http.ResponseWriter, r *request) error {
 	if wanted != "" {
 		r.Header.Set("X-Amz-Sdk-Checksum-Algorithm", wanted) // compute it even if the client does not send it
 	}
-	if r.Header.Get("X-Amz-Copy-Source") != "" {
+	if r.isCopy() {
 		return s.copyPart(w, r, part)
 	}
 	if part, err = s.store(w, r, part, nil); err != nil {
@@ -143,7 +151,7 @@ func (s *Service) copyPart(w http.ResponseWriter, r *request, part es.Metadata) 
 	if err := b.begin(r.Header); err != nil {
 		return err
 	}
-	if part, err = s.storeBody(r.Context(), part, b, nil); err != nil {
+	if part, err = s.storeBody(r, part, b, nil); err != nil {
 		return err
 	}
 	return send(w, copied("CopyPartResult", part))

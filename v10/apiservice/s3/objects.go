@@ -26,11 +26,7 @@ func now() string { return time.Now().UTC().Format(http.TimeFormat) }
 
 // modified returns when a version was stored, or the start of 1970 if that is unknown.
 func modified(m es.Metadata) time.Time {
-	at, err := http.ParseTime(m.Headers["Last-Modified"])
-	if err != nil { // stored through the native API
-		at = time.UnixMilli(m.Added).Truncate(time.Second)
-	}
-	return at.UTC()
+	return cmp.Or(m.Modified(), time.Unix(0, 0).UTC())
 }
 
 // storageClass matches the classes of S3. The store treats all of them like STANDARD.
@@ -42,8 +38,6 @@ var storageClass = regexp.MustCompile(
 func checkPromises(header http.Header) error {
 	for name := range header {
 		switch {
-		case strings.HasPrefix(name, "X-Amz-Server-Side-Encryption"):
-			return refuse("NotImplemented", "objects are not encrypted: %s is not supported", name)
 		case strings.HasPrefix(name, "X-Amz-Object-Lock-") && header.Get(name) != "OFF":
 			return refuse("InvalidRequest", "the bucket has no object lock: %s is not supported", name)
 		case name == "X-Amz-Storage-Class" && !storageClass.MatchString(header.Get(name)):
@@ -74,11 +68,18 @@ func (r *request) described() (m es.Metadata, err error) {
 		m.Headers[taggingHeader] = tags
 	}
 	m.Headers["Last-Modified"] = now()
+	m.Meta, err = userMeta(r.Header)
+	return m, err
+}
+
+// beforeAdding authorizes a request again, and gives its version the kind of ID that the bucket has now. With old
+// settings, the version might replace one that the bucket is meant to keep.
+func (s *Service) beforeAdding(r *request, m es.Metadata) error {
+	err := s.reauthorize(r)
 	if r.settings.Versioning != "Enabled" {
 		m.Headers[versionHeader] = nullID
 	}
-	m.Meta, err = userMeta(r.Header)
-	return m, err
+	return err
 }
 
 // maxMeta is the largest size of an object's user metadata, names and values, in bytes.
@@ -101,9 +102,6 @@ func userMeta(header http.Header) (map[string]string, error) {
 }
 
 func (s *Service) putObject(w http.ResponseWriter, r *request) error {
-	if r.Header.Get("X-Amz-Copy-Source") != "" {
-		return s.copyObject(w, r)
-	}
 	m, err := r.described()
 	if err != nil {
 		return err
@@ -130,11 +128,12 @@ func (s *Service) store(w http.ResponseWriter, r *request, m es.Metadata,
 	if err != nil {
 		return m, err
 	}
-	return s.storeBody(r.Context(), m, b, allows)
+	return s.storeBody(r, m, b, allows)
 }
 
-func (s *Service) storeBody(ctx context.Context, m es.Metadata, b *body, allows claims.Condition) (es.Metadata, error) {
-	m.Size = b.Size
+func (s *Service) storeBody(r *request, m es.Metadata, b *body, allows claims.Condition) (es.Metadata, error) {
+	ctx := r.Context()
+	m.Size, b.atEnd = b.Size, func() error { return s.beforeAdding(r, m) }
 	if m.Size == 0 { // the functions below do not read an empty body, so verify it here
 		if _, err := b.Read(nil); !errors.Is(err, io.EOF) {
 			return m, err
@@ -272,7 +271,7 @@ func withETag(m es.Metadata) es.Metadata {
 // condition returns the request's condition for the version that it replaces, or nil. It is evaluated when the new
 // version gets its number, so only one of several concurrent requests succeeds.
 func (s *Service) condition(r *request) claims.Condition {
-	if len(r.Header.Values("If-Match"))+len(r.Header.Values("If-None-Match")) == 0 {
+	if !objects.IsConditional(r.Header) {
 		return nil
 	}
 	return func(newest es.Metadata) error {

@@ -10,7 +10,9 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -31,10 +33,14 @@ type Service struct {
 	Metadata *es.Client
 	Claims   *claims.Claims
 	Accounts *accounts.File
+	Domains  []string // in lower case; BUCKET.DOMAIN is the host name of a bucket
 
+	places   chan struct{} // a semaphore for all requests
+	shares   *accounts.Shares
 	buckets  buckets
 	refresh  shared[struct{}]
 	handlers map[string]operation
+	accepted map[string]inputs
 }
 
 // operation is an operation of the S3 API.
@@ -53,7 +59,8 @@ const (
 	anyone               // needs an account, but no bucket
 )
 
-// operations returns all operations by method, path and the query parameter that selects them.
+// operations returns all operations by method, path and the query parameter that selects them. accepted.go lists their
+// other parameters.
 func (s *Service) operations() map[string]operation {
 	return map[string]operation{
 		"GET /": {"ListBuckets", anyone, s.listBuckets},
@@ -81,6 +88,7 @@ func (s *Service) operations() map[string]operation {
 		"POST /bucket?delete":  {"DeleteObjects", write, s.deleteObjects},
 
 		"PUT /bucket/key":            {"PutObject", write, s.putObject},
+		"PUT /bucket/key, copy":      {"CopyObject", write, s.copyObject},
 		"GET /bucket/key":            {"GetObject", public, s.getObject},
 		"HEAD /bucket/key":           {"HeadObject", public, s.getObject},
 		"GET /bucket/key?attributes": {"GetObjectAttributes", read, s.getAttributes},
@@ -89,24 +97,14 @@ func (s *Service) operations() map[string]operation {
 		"PUT /bucket/key?tagging":    {"PutObjectTagging", write, s.putTags},
 		"DELETE /bucket/key?tagging": {"DeleteObjectTagging", write, s.deleteTags},
 
-		"GET /bucket?uploads":         {"ListMultipartUploads", read, s.listUploads},
-		"POST /bucket/key?uploads":    {"CreateMultipartUpload", write, s.createUpload},
-		"PUT /bucket/key?uploadId":    {"UploadPart", write, s.uploadPart},
-		"GET /bucket/key?uploadId":    {"ListParts", read, s.listParts},
-		"POST /bucket/key?uploadId":   {"CompleteMultipartUpload", write, s.completeUpload},
-		"DELETE /bucket/key?uploadId": {"AbortMultipartUpload", write, s.abortUpload},
+		"GET /bucket?uploads":            {"ListMultipartUploads", read, s.listUploads},
+		"POST /bucket/key?uploads":       {"CreateMultipartUpload", write, s.createUpload},
+		"PUT /bucket/key?uploadId":       {"UploadPart", write, s.uploadPart},
+		"PUT /bucket/key?uploadId, copy": {"UploadPartCopy", write, s.uploadPart},
+		"GET /bucket/key?uploadId":       {"ListParts", read, s.listParts},
+		"POST /bucket/key?uploadId":      {"CompleteMultipartUpload", write, s.completeUpload},
+		"DELETE /bucket/key?uploadId":    {"AbortMultipartUpload", write, s.abortUpload},
 	}
-}
-
-// selecting lists the query parameters that select an operation in S3. The server refuses those that it does not
-// support. If it ignored them, PUT /bucket/key?acl would overwrite the object.
-//
-//nolint:gochecknoglobals // never changes
-var selecting = []string{
-	"accelerate", "acl", "analytics", "attributes", "cors", "delete", "encryption", "inventory", "intelligent-tiering",
-	"legal-hold", "lifecycle", "location", "logging", "metrics", "notification", "object-lock", "ownershipControls",
-	"policy", "policyStatus", "publicAccessBlock", "replication", "requestPayment", "restore", "retention", "select",
-	"tagging", "torrent", "uploadId", "uploads", "versioning", "versions", "website",
 }
 
 // request is a parsed request. authenticate sets account and signature, and authorize sets settings.
@@ -114,6 +112,7 @@ type request struct {
 	*http.Request
 	query       url.Values
 	bucket, key string
+	operation   operation
 	began       time.Time
 	settings    bucket // of the bucket, or the zero value if it does not exist
 	account     accounts.Account
@@ -125,16 +124,18 @@ func (r *request) name() string { return r.bucket + "/" + r.key }
 
 // location returns the URL of the object.
 func (r *request) location() string {
-	at := url.URL{Scheme: "http", Host: r.Host, Path: "/" + r.name()}
+	at := url.URL{Scheme: "http", Host: r.Host, Path: r.URL.Path}
 	if r.TLS != nil {
 		at.Scheme = "https"
 	}
 	return at.String()
 }
 
-// Handler returns a handler for all paths of a server, because in S3 the first segment of each path is a bucket.
-func (s *Service) Handler() http.Handler {
-	s.handlers = s.operations()
+// Handler returns a handler for all paths of a server. It runs a limited number of requests at a time, like
+// httpd.Admit.
+func (s *Service) Handler(places int) http.Handler {
+	s.places, s.shares = make(chan struct{}, places), accounts.NewShares(places)
+	s.handlers, s.accepted = s.operations(), accepted()
 	maps.Copy(s.handlers, unconfigured())
 	s.buckets.metadata = s.Metadata
 	return httpd.Handler(func(w http.ResponseWriter, r *http.Request) error {
@@ -144,23 +145,29 @@ func (s *Service) Handler() http.Handler {
 }
 
 func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
-	request, err := parse(r)
-	unsigned := s.authenticate(request)
-	httpd.Note(w, "account", cmp.Or(request.account.Key, "-"))
-	if err := cmp.Or(err, unsigned); err != nil {
-		return err
+	request, err := s.parse(r)
+	if err == nil {
+		err = s.authenticate(request)
 	}
-	operation, err := s.operation(request)
+	httpd.Note(w, "account", cmp.Or(request.account.Key, "-"))
 	if err != nil {
 		return err
 	}
-	httpd.Name(w, operation.name)
+	if request.operation, err = s.operation(request); err != nil {
+		return err
+	}
+	httpd.Name(w, request.operation.name)
 	w.Header().Set("X-Amz-Request-Id", w.Header().Get("X-Request-Id"))
-	if err := s.authorize(request, operation); err != nil {
+	leave, err := httpd.Enter(w, r, s.shares.Of(request.account.Key), s.places)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	if err := s.authorize(request); err != nil {
 		return err
 	}
 	quoteTags(r.Header)
-	return operation.do(w, request)
+	return request.operation.do(w, request)
 }
 
 // quoteTags adds the quotation marks around ETags that many clients omit.
@@ -172,19 +179,39 @@ func quoteTags(header http.Header) {
 	}
 }
 
-// parse splits a path /BUCKET/KEY. Keys may contain slashes and segments such as "..". The request is never nil.
-func parse(r *http.Request) (*request, error) {
-	query, err := url.ParseQuery(r.URL.RawQuery)
+// parse finds the bucket and the key, in HOST/BUCKET/KEY or in BUCKET.HOST/KEY. Keys may contain slashes and segments
+// such as "..". The request is never nil.
+func (s *Service) parse(r *http.Request) (parsed *request, err error) {
+	parsed = &request{Request: r, began: time.Now()}
+	if parsed.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
+		return parsed, refuse("InvalidArgument", "the query of the URL is malformed: %v", err)
+	}
+	bucket, err := s.bucketIn(r.Host)
 	if err != nil {
-		return &request{Request: r}, refuse("InvalidArgument", "the query of the URL is malformed: %v", err)
+		return parsed, err
 	}
-	escaped, escapedKey, _ := strings.Cut(strings.TrimPrefix(r.URL.EscapedPath(), "/"), "/")
-	bucket, _ := url.PathUnescape(escaped)
-	key, err := url.PathUnescape(escapedKey)
-	if err == nil && key != "" {
-		err = checkKey(key)
+	key := strings.TrimPrefix(r.URL.EscapedPath(), "/")
+	if bucket == "" {
+		bucket, key, _ = strings.Cut(key, "/")
 	}
-	return &request{Request: r, query: query, bucket: bucket, key: key, began: time.Now()}, err
+	parsed.bucket, _ = url.PathUnescape(bucket) // never fails for the result of EscapedPath
+	parsed.key, _ = url.PathUnescape(key)
+	return parsed, checkKey(parsed.key)
+}
+
+// bucketIn returns the bucket in a host name, or "" if the bucket is in the path. It refuses a host that might be
+// either, because a wrong guess would put the object into another bucket.
+func (s *Service) bucketIn(host string) (string, error) {
+	host = strings.TrimSuffix(strings.ToLower((&url.URL{Host: host}).Hostname()), ".")
+	if _, err := netip.ParseAddr(host); err == nil || !strings.Contains(host, ".") || slices.Contains(s.Domains, host) {
+		return "", nil
+	}
+	for i, c := range host { // a bucket may contain dots, so try the longest domain first
+		if domain := host[i+1:]; c == '.' && i > 0 && (domain == "localhost" || slices.Contains(s.Domains, domain)) {
+			return host[:i], nil
+		}
+	}
+	return "", refuse("InvalidRequest", "the host %.255q is not known: add the store's domain to S3_DOMAIN", host)
 }
 
 // operation returns the operation that a request asks for.
@@ -199,43 +226,25 @@ func (s *Service) operation(r *request) (operation, error) {
 	case r.bucket != "":
 		path += "bucket"
 	}
-	for _, name := range selecting {
-		if r.query.Has(name) {
-			path += "?" + name
-			break
-		}
+	if selector := r.selector(); selector != "" {
+		path += "?" + selector
+	}
+	if r.isCopy() {
+		path += ", copy"
 	}
 	if o, known := s.handlers[path]; known {
-		return o, nil
+		return o, s.accepted[o.name].check(r, o.name)
 	}
 	if _, forBucket := s.handlers[strings.Replace(path, "/key", "", 1)]; forBucket {
 		return operation{}, refuse("InvalidRequest", "there is no operation %s, only one for the whole bucket", path)
 	}
-	if strings.Contains(path, "?") {
+	if len(r.query) > 0 || r.isCopy() || path == "POST /bucket" {
 		return operation{}, refuse("NotImplemented", "%s is not supported", path)
 	}
 	return operation{}, refuse("MethodNotAllowed", "there is no operation %s", path)
 }
 
-// checkRequest refuses requests that ask for something else than the operation would do. For example, a part without an
-// uploadId would overwrite the object.
-func checkRequest(r *request) error {
-	for name := range r.Header {
-		if strings.HasPrefix(name, "X-Amz-If-Match-") {
-			return refuse("NotImplemented", "the condition %s is not supported", name)
-		}
-	}
-	hasUpload, hasNumber := r.query.Has("uploadId"), r.query.Has("partNumber")
-	switch isPut := r.Method == http.MethodPut; {
-	case isPut && hasNumber && !hasUpload:
-		return refuse("InvalidArgument", "a part needs an uploadId")
-	case isPut && hasUpload && !hasNumber:
-		return refuse("MethodNotAllowed", "a part needs a partNumber")
-	case !isPut && r.Header.Get("X-Amz-Copy-Source") != "":
-		return refuse("InvalidArgument", "only a PUT can copy, but a %s has the header X-Amz-Copy-Source", r.Method)
-	}
-	return nil
-}
+func (r *request) isCopy() bool { return r.Header["X-Amz-Copy-Source"] != nil }
 
 // maxKey is the longest key, in bytes.
 const maxKey = 1024

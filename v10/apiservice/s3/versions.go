@@ -12,6 +12,7 @@ import (
 	"strings"
 	"unicode"
 
+	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/es"
 )
 
@@ -138,13 +139,11 @@ func (s *Service) versions(ctx context.Context, prefix string, after *es.Positio
 	return func(yield func(entry, error) bool) {
 		var h History
 		if after.Version > 0 && after.Version < math.MaxInt64 { // it starts between two versions of a name
-			newest, err := s.newest(ctx, after.Name)
-			if err != nil && !errors.Is(err, es.ErrNotFound) {
+			var err error
+			if h, err = s.historyUpTo(ctx, *after); err != nil {
 				yield(entry{}, err)
 				return
 			}
-			null, _ := s.nullVersion(ctx, after.Name)
-			h = History{after.Name, newest.Version, null.Version >= after.Version}
 		}
 		for m, err := range s.all(ctx, prefix, after) {
 			if err != nil {
@@ -158,8 +157,21 @@ func (s *Service) versions(ctx context.Context, prefix string, after *es.Positio
 	}
 }
 
+// historyUpTo returns a History that has seen the versions of a name down to a position.
+func (s *Service) historyUpTo(ctx context.Context, p es.Position) (History, error) {
+	newest, err := s.newest(ctx, p.Name)
+	if err != nil && !errors.Is(err, es.ErrNotFound) {
+		return History{}, err
+	}
+	null, err := s.nullVersion(ctx, p.Name)
+	if hasCode(err, "NoSuchVersion") {
+		err = nil
+	}
+	return History{p.Name, newest.Version, null.Version >= p.Version}, err
+}
+
 func (s *Service) deleteObject(w http.ResponseWriter, r *request) error {
-	deleted, err := s.delete(r, r.key, r.query.Get("versionId"))
+	deleted, err := s.delete(r, r.query.Get("versionId"))
 	if err != nil {
 		return err
 	}
@@ -182,15 +194,11 @@ type deleted struct {
 }
 
 // delete removes the version with the given ID permanently. Without an ID, it adds a version that hides the others.
-func (s *Service) delete(r *request, key, id string) (deleted, error) {
-	if err := checkKey(key); err != nil {
-		return deleted{}, err
-	}
-	name := r.bucket + "/" + key
+func (s *Service) delete(r *request, id string) (deleted, error) {
 	if id != "" {
-		return s.deleteVersion(r.Context(), name, key, id)
+		return s.deleteVersion(r, id)
 	}
-	done, marker := deleted{Key: key}, newMarker(name, r.settings)
+	done, marker := deleted{Key: r.key}, newMarker(r.name(), r.settings)
 	if !isMarker(marker) {
 		return done, s.hide(r, marker)
 	}
@@ -232,11 +240,14 @@ func (s *Service) hide(r *request, marker es.Metadata) error {
 // isNative reports whether the native API has added a version. It has a number as its ID, so nothing replaces it.
 func isNative(m es.Metadata) bool { return m.Headers["Last-Modified"] == "" && !isNull(m) }
 
-func (s *Service) deleteVersion(ctx context.Context, name, key, id string) (deleted, error) {
-	done := deleted{Key: key, VersionId: id}
-	m, err := s.version(ctx, name, id)
+func (s *Service) deleteVersion(r *request, id string) (deleted, error) {
+	done := deleted{Key: r.key, VersionId: id}
+	m, err := s.version(r.Context(), r.name(), id)
 	if hasCode(err, "NoSuchVersion") {
 		return done, nil
+	}
+	if err == nil && objects.IsConditional(r.Header) {
+		err = objects.Precondition(r.Header, withETag(m))
 	}
 	if err != nil {
 		return done, err
@@ -244,7 +255,7 @@ func (s *Service) deleteVersion(ctx context.Context, name, key, id string) (dele
 	if isMarker(m) {
 		done.DeleteMarker, done.DeleteMarkerVersionId = true, id
 	}
-	return done, s.remove(ctx, m)
+	return done, s.remove(r.Context(), m)
 }
 
 // remove removes a version permanently. The versions "null" that it has replaced must be gone first, or one of them
@@ -282,16 +293,28 @@ func (s *Service) removeEach(ctx context.Context, all iter.Seq2[es.Metadata, err
 
 const maxDeleted = 1000 // objects in one request
 
+// toDelete is an object in the body of DeleteObjects. If it has an ETag, that must match.
+type toDelete struct {
+	Key, VersionId, ETag string
+	unknown
+}
+
 func (s *Service) deleteObjects(w http.ResponseWriter, r *request) error {
 	var body struct {
 		Quiet   bool
-		Objects []struct{ Key, VersionId string } `xml:"Object"`
+		Objects []toDelete `xml:"Object"`
+		unknown
 	}
-	if err := r.decode(&body); err != nil {
+	if err := s.decode(w, r, &body); err != nil {
 		return err
 	}
 	if len(body.Objects) > maxDeleted || len(body.Objects) == 0 {
 		return refuse("MalformedXML", "there are %d objects to delete: it must be 1 to %d", len(body.Objects), maxDeleted)
+	}
+	for _, o := range body.Objects {
+		if err := o.check(); err != nil {
+			return err
+		}
 	}
 	type failure struct{ Key, VersionId, Code, Message string }
 	var result struct {
@@ -300,7 +323,7 @@ func (s *Service) deleteObjects(w http.ResponseWriter, r *request) error {
 		Errors  []failure `xml:"Error"`
 	}
 	all, errs := make([]deleted, len(body.Objects)), make([]error, len(body.Objects))
-	concurrently(len(all), func(i int) { all[i], errs[i] = s.delete(r, body.Objects[i].Key, body.Objects[i].VersionId) })
+	concurrently(len(all), func(i int) { all[i], errs[i] = s.deleteListed(*r, body.Objects[i]) })
 	for i, o := range body.Objects {
 		switch {
 		case errs[i] != nil:
@@ -311,4 +334,20 @@ func (s *Service) deleteObjects(w http.ResponseWriter, r *request) error {
 		}
 	}
 	return send(w, result)
+}
+
+// deleteListed does what a DELETE of one object would do. r is a copy of the request for all of them.
+func (s *Service) deleteListed(r request, o toDelete) (deleted, error) {
+	if o.Key == "" {
+		return deleted{}, refuse("InvalidArgument", "the key is empty")
+	}
+	r.key, r.Request = o.Key, r.Clone(r.Context())
+	if o.ETag != "" {
+		r.Header.Set("If-Match", o.ETag)
+		quoteTags(r.Header)
+	}
+	if err := cmp.Or(checkKey(o.Key), s.reauthorize(&r)); err != nil {
+		return deleted{}, err
+	}
+	return s.delete(&r, o.VersionId)
 }

@@ -51,9 +51,9 @@ func TestIncompleteDate(t *testing.T) {
 // TestV2 checks what an old presigned URL covers. Nobody may add a header or an operation to it.
 func TestV2(t *testing.T) {
 	for _, test := range []struct{ signed, sent, want string }{
-		{"/photos/", "/photos?", ""}, // boto3
+		{"/photos/", "/photos/?prefix=a&", "AccessDenied"},
 		{"/photos/a/", "/photos/a?", "SignatureDoesNotMatch"},
-		{"/photos/", "/photos?lifecycle&", "SignatureDoesNotMatch"},
+		{"/photos/a", "/photos/a?tagging&", "SignatureDoesNotMatch"},
 		{"x-amz-meta-a:b\n/photos/a", "/photos/a?x-amz-meta-a=b&", ""},
 		{"/photos/a", "/photos/a?x-amz-copy-source=secret/a&", "SignatureDoesNotMatch"},
 	} {
@@ -63,7 +63,7 @@ func TestV2(t *testing.T) {
 			"AWSAccessKeyId": {accessKey}, "Expires": {"9999999999"},
 			"Signature": {base64.StdEncoding.EncodeToString(h.Sum(nil))},
 		}
-		_, err := Verify(httptest.NewRequest(http.MethodPut, test.sent+query.Encode(), nil), secrets, time.Now())
+		_, err := verifyV2(httptest.NewRequest(http.MethodPut, test.sent+query.Encode(), nil), secrets, time.Unix(9999999000, 0))
 		require.Equal(t, test.want, code(err), test.sent)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -48,16 +49,14 @@ type Signature struct {
 	key   []byte // derived from the secret, for this scope
 }
 
-// Verify checks the signature of a request. It does not read the body, which Payload verifies. The signature covers all
-// headers and query parameters that begin with x-amz-.
+// Verify checks the signature of a request. It does not read the body, which Payload verifies. The signature covers the
+// query, and all headers that begin with x-amz-.
 func Verify(r *http.Request, secrets Secrets, now time.Time) (Signature, error) {
 	query := r.URL.Query()
 	switch {
 	case query.Has("X-Amz-Signature"), query.Has("X-Amz-Algorithm"), query.Has("X-Amz-Credential"):
 		signature, err := verifyURL(r, query, secrets, now)
 		return signature, aboutQuery(err)
-	case query.Has("Signature") && query.Has("AWSAccessKeyId"):
-		return verifyV2(r, query, secrets, now)
 	case strings.HasPrefix(r.Header.Get("Authorization"), "AWS "):
 		return Signature{}, refuse("InvalidRequest", "only URLs can have a Signature Version 2: set the client to Version 4")
 	case r.Header.Get("Authorization") != "":
@@ -145,6 +144,9 @@ func parseAuthorization(header string) (claim, error) {
 func newClaim(credential, headers, signature string) (claim, error) {
 	// An access key may contain slashes. A scope always has three.
 	parts := strings.Split(credential, "/")
+	if len(parts) >= 5 && slices.Contains([]string{"s3express", "s3-object-lambda"}, parts[len(parts)-2]) {
+		return claim{}, refuse("NotImplemented", "the service %s is not supported", parts[len(parts)-2])
+	}
 	if len(parts) < 5 || !strings.HasSuffix(credential, "/s3/aws4_request") {
 		return claim{}, refuse("AuthorizationHeaderMalformed", "the credential must be KEY/DATE/REGION/s3/aws4_request")
 	}
@@ -174,15 +176,22 @@ func (c claim) verify(r *http.Request, query url.Values, payload string, secrets
 		return Signature{}, refuse("InvalidAccessKeyId", "there is no access key %.64q", c.accessKey)
 	}
 	key := signingKey(secret, c.scope)
-	matches := func(r *http.Request) bool {
-		request := sha256.Sum256([]byte(canonical(r, query, c.headers, payload)))
-		return hmac.Equal([]byte(sign(key, algorithm, c.time, c.scope, hex.EncodeToString(request[:]))), []byte(c.signature))
+	matches := func(request string) bool {
+		sum := sha256.Sum256([]byte(request))
+		return hmac.Equal([]byte(sign(key, algorithm, c.time, c.scope, hex.EncodeToString(sum[:]))), []byte(c.signature))
 	}
-	if !matches(r) && !matches(withPlainSpaces(r)) {
+	request := canonical(r, query, c.headers, payload)
+	if !matches(request) && !matches(withPathAsSent(request, r)) &&
+		!matches(canonical(withPlainSpaces(r), query, c.headers, payload)) {
 		return Signature{}, refuse("SignatureDoesNotMatch", "the signature is wrong: check the secret key, "+
 			"and whether a proxy has changed the request. It arrived for host %q", r.Host)
 	}
 	return Signature{AccessKey: c.accessKey, value: c.signature, time: c.time, scope: c.scope, key: key}, nil
+}
+
+// withPathAsSent returns a canonical request as curl signs it. The difference is a %2F, which curl does not decode.
+func withPathAsSent(request string, r *http.Request) string {
+	return strings.Replace(request, escape(r.URL.Path, "/"), r.URL.EscapedPath(), 1)
 }
 
 // withPlainSpaces returns a request as aws-cli and mc sign it: they treat tabs and Unicode spaces in headers as
@@ -219,14 +228,20 @@ func canonical(r *http.Request, query url.Values, headers []string, payload stri
 	return b.String()
 }
 
+// canonicalQuery sorts by name first. In a sorted list of NAME=VALUE, "a-b=1" would come before "a=1".
 func canonicalQuery(query url.Values) string {
-	var pairs []string
+	escaped := url.Values{}
 	for name, values := range query {
 		for _, value := range values {
-			pairs = append(pairs, escape(name, "")+"="+escape(value, ""))
+			escaped.Add(escape(name, ""), escape(value, ""))
 		}
 	}
-	slices.Sort(pairs)
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(escaped)) {
+		for _, value := range slices.Sorted(slices.Values(escaped[name])) {
+			pairs = append(pairs, name+"="+value)
+		}
+	}
 	return strings.Join(pairs, "&")
 }
 

@@ -172,20 +172,40 @@ func TestTime(t *testing.T) {
 		_, err := Verify(r, secrets, time.Now().Add(skew))
 		require.Equal(t, "RequestTimeTooSkewed", code(err))
 	}
-	for _, sent := range []*http.Request{
-		signer.PreSignV4(*newRequest(t, http.MethodGet, ""), accessKey, secretKey, "", region, 60),
-		signer.PreSignV2(*newRequest(t, http.MethodGet, ""), accessKey, secretKey, 60, false),
+	for sent, verify := range map[*http.Request]func(*http.Request, Secrets, time.Time) (Signature, error){
+		signer.PreSignV4(*newRequest(t, http.MethodGet, ""), accessKey, secretKey, "", region, 60): Verify,
+		signer.PreSignV2(*newRequest(t, http.MethodGet, ""), accessKey, secretKey, 60, false):      verifyV2,
 	} {
 		r := received(t, sent)
-		s, err := Verify(r, secrets, time.Now().Add(50*time.Second))
+		s, err := verify(r, secrets, time.Now().Add(50*time.Second))
 		require.NoError(t, err)
 		require.Equal(t, accessKey, s.AccessKey)
-		_, err = Verify(r, secrets, time.Now().Add(61*time.Second))
+		_, err = verify(r, secrets, time.Now().Add(61*time.Second))
 		require.Equal(t, "AccessDenied", code(err))
+		_, err = verify(r, secrets, time.Now().Add(-maxExpiry))
+		require.Equal(t, "AccessDenied", code(err), "the URL is valid for more than seven days")
 		r.Method = http.MethodDelete
-		_, err = Verify(r, secrets, time.Now())
+		_, err = verify(r, secrets, time.Now())
 		require.Equal(t, "SignatureDoesNotMatch", code(err))
 	}
+}
+
+func verifyV2(r *http.Request, secrets Secrets, now time.Time) (Signature, error) {
+	bucket, key, _ := strings.Cut(r.URL.Path[1:], "/")
+	return VerifyV2(r, bucket, key, secrets, now)
+}
+
+// TestOrderOfNames signs names of which one begins with the other. Both versions sort by name, not by the whole line.
+func TestOrderOfNames(t *testing.T) {
+	r := newRequest(t, http.MethodPut, "")
+	r.URL.RawQuery = "x-amz-meta-user-id=1&x-amz-meta-user=alice"
+	_, err := Verify(received(t, signer.PreSignV4(*r, accessKey, secretKey, "", region, 60)), secrets, time.Now())
+	require.NoError(t, err)
+
+	r = newRequest(t, http.MethodPut, "")
+	r.Header = http.Header{"X-Amz-Meta-User-Id": {"1"}, "X-Amz-Meta-User": {"alice"}}
+	_, err = verifyV2(received(t, signer.PreSignV2(*r, accessKey, secretKey, 60, false)), secrets, time.Now())
+	require.NoError(t, err)
 }
 
 // TestRefused sends requests with a wrong key, a wrong secret, an unsigned header and malformed signatures.

@@ -1,11 +1,15 @@
-// Package accounts reads and writes the file that says who may use the S3 API.
+// Package accounts says who may use the store, and how much of it.
 package accounts
 
 import (
+	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,7 +20,7 @@ import (
 // All stands for every bucket.
 const All = "*"
 
-// Account is a user of the S3 API.
+// Account is a user of the store.
 type Account struct {
 	Key    string   `json:"key"`
 	Secret string   `json:"secret"`
@@ -39,32 +43,28 @@ func has(buckets []string, bucket string) bool {
 	return slices.Contains(buckets, bucket) || slices.Contains(buckets, All)
 }
 
-// checkPause is the minimum time between two checks for a change of the file.
-const checkPause = time.Second
+// checkPause is the time between two reads of the file.
+const checkPause = 250 * time.Millisecond
 
-// File is a file with accounts. It notices changes within checkPause. It is safe for concurrent use.
+// File is a file with accounts. It is safe for concurrent use.
 type File struct {
 	path string
 
 	mu       sync.Mutex
-	checked  time.Time
-	modified time.Time
 	accounts []Account
+	err      error // of the last read
 }
 
 // Open reads the accounts in a file. If the file does not exist, there are none.
 func Open(path string) (*File, error) {
-	f := &File{path: path}
-	return f, f.reload()
+	accounts, err := Read(path)
+	return &File{path: path, accounts: accounts}, err
 }
 
 // Find returns the account with this key.
 func (f *File) Find(key string) (Account, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if time.Since(f.checked) > checkPause {
-		_ = f.reload() // after an error, the last known accounts stay valid
-	}
 	i := slices.IndexFunc(f.accounts, func(a Account) bool { return a.Key == key })
 	if i < 0 {
 		return Account{}, false
@@ -72,22 +72,39 @@ func (f *File) Find(key string) (Account, bool) {
 	return f.accounts[i], true
 }
 
-// reload reads the file if it has changed.
-func (f *File) reload() error {
-	f.checked = time.Now()
-	info, err := os.Stat(f.path)
-	if errors.Is(err, fs.ErrNotExist) {
-		f.accounts, f.modified = nil, time.Time{}
-		return nil
+// Current returns an account with the permissions that it has now. It has none if it was removed or got a new secret.
+func (f *File) Current(a Account) Account {
+	if now, known := f.Find(a.Key); known && now.Secret == a.Secret {
+		return now
 	}
-	if err != nil || info.ModTime().Equal(f.modified) {
-		return err
+	return Account{Key: a.Key}
+}
+
+// Watch follows changes of the file until ctx is done. While the file has an error, the old accounts stay valid: a typo
+// should not lock everybody out.
+func (f *File) Watch(ctx context.Context, log *slog.Logger) {
+	for ctx.Err() == nil {
+		accounts, err := Read(f.path)
+		if err != nil && err.Error() != fmt.Sprint(f.Err()) {
+			log.Error("cannot read the accounts: the old ones stay valid, even if you have removed them", "error", err)
+		}
+		f.mu.Lock()
+		if f.err = err; err == nil {
+			f.accounts = accounts
+		}
+		f.mu.Unlock()
+		select {
+		case <-ctx.Done():
+		case <-time.After(checkPause):
+		}
 	}
-	accounts, err := Read(f.path)
-	if err == nil {
-		f.accounts, f.modified = accounts, info.ModTime()
-	}
-	return err
+}
+
+// Err returns the error that keeps Watch from using the file, or nil.
+func (f *File) Err() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.err
 }
 
 // Read returns the accounts in a file, or none if it does not exist.
@@ -97,7 +114,15 @@ func Read(path string) (accounts []Account, err error) {
 		return nil, nil
 	}
 	if err == nil {
-		err = json.Unmarshal(content, &accounts)
+		strict := json.NewDecoder(bytes.NewReader(content))
+		strict.DisallowUnknownFields()                                            // such as "disabled"
+		err = cmp.Or(json.Unmarshal(content, new(any)), strict.Decode(&accounts)) // Decode ignores text after the list
+	}
+	for i, a := range accounts {
+		isRepeated := slices.ContainsFunc(accounts[:i], func(earlier Account) bool { return earlier.Key == a.Key })
+		if a.Key == "" || a.Secret == "" || isRepeated {
+			err = cmp.Or(err, fmt.Errorf("account %d needs a secret, and a key of its own", i+1))
+		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("accounts in %s: %w", path, err)

@@ -1,29 +1,37 @@
 package s3
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 	"time"
 
+	"gostore/chapter11/apiservice/accounts"
 	"gostore/chapter11/apiservice/objects"
 	"gostore/chapter11/apiservice/signature"
 )
 
 // authenticate verifies the signature. If there is none, the request has no account.
 func (s *Service) authenticate(r *request) (err error) {
-	secret := func(key string) (string, bool) {
-		account, known := s.Accounts.Find(key)
+	var account accounts.Account
+	secret := func(key string) (secret string, known bool) {
+		account, known = s.Accounts.Find(key)
 		return account.Secret, known
 	}
-	if r.signature, err = signature.Verify(r.Request, secret, time.Now()); err != nil || r.signature.AccessKey == "" {
+	if signature.IsV2(r.query) {
+		r.signature, err = signature.VerifyV2(r.Request, r.bucket, r.key, secret, time.Now())
+	} else {
+		r.signature, err = signature.Verify(r.Request, secret, time.Now())
+	}
+	if err != nil || r.signature.AccessKey == "" {
 		return err
 	}
-	r.account, _ = s.Accounts.Find(r.signature.AccessKey) // if it has just been removed, it may do nothing
+	r.account = account
 	return r.adoptHeaders()
 }
 
 // authorize checks whether the account may do the operation in this bucket.
-func (s *Service) authorize(r *request, o operation) (err error) {
+func (s *Service) authorize(r *request) (err error) {
 	if r.bucket != "" {
 		get := s.buckets.current
 		if r.key != "" && !r.query.Has("uploads") && !r.query.Has("uploadId") { // most requests
@@ -33,7 +41,8 @@ func (s *Service) authorize(r *request, o operation) (err error) {
 			return err
 		}
 	}
-	switch {
+	r.account = s.Accounts.Current(r.account)
+	switch o := r.operation; {
 	case o.access != anyone && !r.settings.exists() && o.name != "CreateBucket":
 		return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
 	case o.access == public && r.isPublic():
@@ -44,7 +53,17 @@ func (s *Service) authorize(r *request, o operation) (err error) {
 	case o.access != anyone && !r.account.MayRead(r.bucket):
 		return refuse("AccessDenied", "account %s may not read bucket %s", r.account.Key, r.bucket)
 	}
-	return checkOwner(r.Header, "X-Amz-Expected-Bucket-Owner", r.settings)
+	return cmp.Or(checkOwner(r.Header, "X-Amz-Expected-Bucket-Owner", r.settings), r.checkACL())
+}
+
+// reauthorize repeats authorize before a request changes something, because a client can take hours to send its body.
+// By then the account may be gone, or the bucket may have other settings or another owner.
+func (s *Service) reauthorize(r *request) error {
+	before := r.settings
+	if err := s.authorize(r); err != nil || r.settings.is(before) || r.operation.name == "CreateBucket" {
+		return err
+	}
+	return r.errDeleted(r.settings)
 }
 
 // isPublic reports whether everybody may read what the request names. Only the newest versions are public, so deleting

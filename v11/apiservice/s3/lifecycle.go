@@ -38,25 +38,11 @@ type rule struct {
 		NoncurrentDays, NewerNoncurrentVersions *int
 		unknown
 	} `xml:"NoncurrentVersionExpiration"`
-	Upload *struct{ DaysAfterInitiation int } `xml:"AbortIncompleteMultipartUpload"`
+	Upload *struct {
+		DaysAfterInitiation int
+		unknown
+	} `xml:"AbortIncompleteMultipartUpload"`
 	unknown
-}
-
-// unknown collects the rest of an XML element. A rule that ignored it might remove too much.
-type unknown struct {
-	Other []element `xml:",any" json:"-"`
-	Text  string    `xml:",chardata" json:"-"`
-}
-
-func (u unknown) check() error {
-	if len(u.Other) > 0 {
-		return refuse("NotImplemented", "%.80s is not supported: a rule can only select a prefix, and remove "+
-			"after a number of days or versions", u.Other[0].XMLName.Local)
-	}
-	if text := strings.TrimSpace(u.Text); text != "" {
-		return refuse("MalformedXML", "%.80q is not inside an element such as Prefix or Days", text)
-	}
-	return nil
 }
 
 const (
@@ -78,7 +64,7 @@ func (r rule) check() error {
 		err, numbers = cmp.Or(err, r.Old.check()), append(numbers, r.Old.NoncurrentDays, r.Old.NewerNoncurrentVersions)
 	}
 	if r.Upload != nil {
-		numbers = append(numbers, &r.Upload.DaysAfterInitiation)
+		err, numbers = cmp.Or(err, r.Upload.check()), append(numbers, &r.Upload.DaysAfterInitiation)
 	}
 	numbers = slices.DeleteFunc(numbers, func(n *int) bool { return n == nil })
 	switch {
@@ -141,9 +127,12 @@ func (s *Service) getLifecycle(w http.ResponseWriter, r *request) error {
 	}{Rule: l.Rules})
 }
 
-func (s *Service) putLifecycle(_ http.ResponseWriter, r *request) error {
-	var body struct{ Rule rules }
-	if err := r.decode(&body); err != nil {
+func (s *Service) putLifecycle(w http.ResponseWriter, r *request) error {
+	var body struct {
+		Rule rules
+		unknown
+	}
+	if err := s.decode(w, r, &body); err != nil {
 		return err
 	}
 	if len(body.Rule) == 0 || len(body.Rule) > maxRules {

@@ -2,8 +2,9 @@ package s3
 
 import (
 	"encoding/xml"
-	"errors"
+	"math"
 	"net/http"
+	"strconv"
 )
 
 type version struct {
@@ -59,12 +60,9 @@ func (s *Service) listVersions(w http.ResponseWriter, r *request) error {
 	keyMarker, idMarker := r.query.Get("key-marker"), r.query.Get("version-id-marker")
 	start := l.start(keyMarker)
 	if idMarker != "" {
-		m, err := s.version(r.Context(), r.bucket+"/"+keyMarker, idMarker)
-		var refused *Error
-		if err != nil && !errors.As(err, &refused) {
+		if start.Version, err = s.markerNumber(r, keyMarker, idMarker); err != nil {
 			return err
 		}
-		start.Version = m.Version
 	}
 	if err := s.refreshed(r.Context()); err != nil {
 		return err
@@ -83,10 +81,28 @@ func (s *Service) listVersions(w http.ResponseWriter, r *request) error {
 			continue
 		}
 		result.Versions = append(result.Versions, r.version(l, i.entry))
-		result.NextKeyMarker, result.NextVersionIdMarker = l.show(i.key(r.bucket)), idOf(i.Metadata)
+		result.NextKeyMarker, result.NextVersionIdMarker = l.show(i.key(r.bucket)), strconv.FormatInt(i.Version, 10)
 	}
 	if !more {
 		result.NextKeyMarker, result.NextVersionIdMarker = "", ""
 	}
 	return send(w, result)
+}
+
+// markerNumber returns the number of the version after which a list continues. That version may have been deleted since
+// the last page, so our markers are numbers, even for the version "null". If a client sends "null" and there is no such
+// version, the list repeats the key rather than skip a part of it.
+func (s *Service) markerNumber(r *request, key, id string) (int64, error) {
+	if id == nullID {
+		m, err := s.nullVersion(r.Context(), r.bucket+"/"+key)
+		if hasCode(err, "NoSuchVersion") {
+			return math.MaxInt64, nil
+		}
+		return m.Version, err
+	}
+	number, err := strconv.ParseUint(id, 10, 63)
+	if err != nil {
+		return 0, refuse("InvalidArgument", "version-id-marker=%.80q is not the ID of a version", id)
+	}
+	return int64(number), nil
 }

@@ -1,8 +1,10 @@
 package s3
 
 import (
+	"cmp"
 	"encoding/xml"
 	"net/http"
+	"strings"
 )
 
 // unconfigured returns the operations that read settings which this store does not have. Many tools ask for them before
@@ -45,7 +47,7 @@ func (s *Service) getACL(w http.ResponseWriter, r *request) error {
 			return err
 		}
 	}
-	const xsi, everybody = "http://www.w3.org/2001/XMLSchema-instance", "http://acs.amazonaws.com/groups/global/AllUsers"
+	const xsi = "http://www.w3.org/2001/XMLSchema-instance"
 	grants := []grant{{grantee{xsi, "CanonicalUser", r.settings.Owner, r.settings.Owner, ""}, "FULL_CONTROL"}}
 	if r.settings.Public {
 		grants = append(grants, grant{grantee{XSI: xsi, Type: "Group", URI: everybody}, "READ"})
@@ -57,12 +59,62 @@ func (s *Service) getACL(w http.ResponseWriter, r *request) error {
 	}{Owner: r.owner(), Grants: grants})
 }
 
-func (s *Service) putACL(_ http.ResponseWriter, r *request) error {
-	acl := r.Header.Get("X-Amz-Acl")
-	if r.key != "" || acl != "private" && acl != "public-read" {
-		return refuse("NotImplemented", "only a bucket has an ACL: private or public-read, in the header X-Amz-Acl")
+// putACL sets the ACL of a bucket. For an object, checkACL has found that there is nothing to change.
+func (s *Service) putACL(w http.ResponseWriter, r *request) error {
+	acl, err := aclIn(r.Header, r.settings.Owner)
+	switch {
+	case err != nil:
+	case acl == "" || r.ContentLength != 0:
+		err = refuse("NotImplemented", "an ACL must be in the header X-Amz-Acl")
+	case r.key != "":
+		_, err = s.wanted(w, r)
+	default:
+		err = s.set(r, func(b *bucket) { b.Public = acl == publicRead })
 	}
-	return s.set(r, func(b *bucket) { b.Public = acl == "public-read" })
+	return err
+}
+
+const (
+	private, publicRead = "private", "public-read"
+	ownerControls       = "bucket-owner-full-control" // true of every object here
+	everybody           = "http://acs.amazonaws.com/groups/global/AllUsers"
+)
+
+// aclIn returns the ACL that a request names or spells out as grants, or "".
+func aclIn(header http.Header, owner string) (acl string, err error) {
+	acl = strings.Join(header["X-Amz-Acl"], ",")
+	for name, values := range header {
+		if !strings.HasPrefix(name, "X-Amz-Grant-") {
+			continue
+		}
+		switch grant := name + ": " + strings.ReplaceAll(strings.Join(values, ","), `"`, ""); {
+		case header.Get("X-Amz-Acl") != "":
+			return "", refuse("InvalidRequest", "a request can have an ACL or grants, not both")
+		case grant == "X-Amz-Grant-Read: uri="+everybody:
+			acl = publicRead
+		case grant == "X-Amz-Grant-Full-Control: id="+owner:
+			acl = cmp.Or(acl, private)
+		default:
+			return "", refuse("NotImplemented", "%.200s is not supported: give the account the bucket instead", grant)
+		}
+	}
+	if acl != "" && acl != private && acl != publicRead && acl != ownerControls {
+		return "", refuse("NotImplemented", "the ACL %.80q is not supported: use private or public-read", acl)
+	}
+	return acl, nil
+}
+
+// checkACL refuses an ACL for an object unless its bucket has the same one. Otherwise a private file would be public,
+// or a public one private, and the client would not know.
+func (r *request) checkACL() error {
+	if r.key == "" {
+		return nil
+	}
+	acl, err := aclIn(r.Header, r.settings.Owner)
+	if acl == private && r.settings.Public || acl == publicRead && !r.settings.Public {
+		err = refuse("NotImplemented", "an object cannot be %s in bucket %s: it has the ACL of its bucket", acl, r.bucket)
+	}
+	return err
 }
 
 type versioning struct {
@@ -74,10 +126,16 @@ func (s *Service) getVersioning(w http.ResponseWriter, r *request) error {
 	return send(w, versioning{Status: r.settings.Versioning})
 }
 
-func (s *Service) putVersioning(_ http.ResponseWriter, r *request) error {
-	var wanted struct{ Status string }
-	if err := r.decode(&wanted); err != nil {
+func (s *Service) putVersioning(w http.ResponseWriter, r *request) error {
+	var wanted struct {
+		Status, MfaDelete string
+		unknown
+	}
+	if err := s.decode(w, r, &wanted); err != nil {
 		return err
+	}
+	if wanted.MfaDelete != "" && wanted.MfaDelete != "Disabled" {
+		return refuse("NotImplemented", "MfaDelete is not supported: a deletion needs no second factor")
 	}
 	if wanted.Status != "Enabled" && wanted.Status != "Suspended" {
 		return refuse("MalformedXML", "the status must be Enabled or Suspended")

@@ -32,11 +32,12 @@ const (
 )
 
 // readTags reads the tags in the body of a request.
-func (r *request) readTags(limit int) ([]tag, error) {
+func (s *Service) readTags(w http.ResponseWriter, r *request, limit int) ([]tag, error) {
 	var body struct {
 		Tags []tag `xml:"TagSet>Tag"`
+		unknown
 	}
-	if err := r.decode(&body); err != nil {
+	if err := s.decode(w, r, &body); err != nil {
 		return nil, err
 	}
 	return body.Tags, checkTags(body.Tags, limit)
@@ -164,7 +165,7 @@ func (s *Service) getTags(w http.ResponseWriter, r *request) error {
 }
 
 func (s *Service) putTags(w http.ResponseWriter, r *request) error {
-	tags, err := r.readTags(maxObjectTags)
+	tags, err := s.readTags(w, r, maxObjectTags)
 	if err != nil {
 		return err
 	}
@@ -195,7 +196,7 @@ func (s *Service) getBucketTags(w http.ResponseWriter, r *request) error {
 }
 
 func (s *Service) putBucketTags(w http.ResponseWriter, r *request) error {
-	tags, err := r.readTags(maxBucketTags)
+	tags, err := s.readTags(w, r, maxBucketTags)
 	if err == nil {
 		err = s.set(r, func(b *bucket) { b.Tags = tags })
 	}

@@ -1,6 +1,7 @@
 package signature
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha1"
 	"encoding/base64"
@@ -12,14 +13,24 @@ import (
 	"time"
 )
 
-// verifyV2 verifies a URL presigned with Signature Version 2. That version is obsolete, but boto3 and the AWS CLI still
-// use it in region us-east-1 if the server is not Amazon's.
+// IsV2 reports whether a URL is presigned with Signature Version 2. That version is obsolete, but boto3 and the AWS CLI
+// still use it in region us-east-1 if the server is not Amazon's.
 // https://docs.aws.amazon.com/AmazonS3/latest/API/RESTAuthentication.html
-func verifyV2(r *http.Request, query url.Values, secrets Secrets, now time.Time) (Signature, error) {
+func IsV2(query url.Values) bool { return query.Has("Signature") && query.Has("AWSAccessKeyId") }
+
+// VerifyV2 is Verify for such a URL. It accepts only URLs of objects: the signature does not cover the parameter
+// prefix, so the URL for a folder would list the whole bucket.
+func VerifyV2(r *http.Request, bucket, key string, secrets Secrets, now time.Time) (Signature, error) {
+	query := r.URL.Query()
 	accessKey, expires := query.Get("AWSAccessKeyId"), query.Get("Expires")
 	seconds, err := strconv.ParseInt(expires, 10, 64)
-	if err != nil || now.After(time.Unix(seconds, 0)) {
+	switch {
+	case err != nil || seconds < now.Unix():
 		return Signature{}, refuse("AccessDenied", "the URL has expired")
+	case seconds > now.Add(maxExpiry).Unix():
+		return Signature{}, refuse("AccessDenied", "a URL may be valid for at most seven days")
+	case key == "":
+		return Signature{}, refuse("AccessDenied", "Signature Version 2 is only for objects: set the client to Version 4")
 	}
 	secret, known := secrets(accessKey)
 	if !known {
@@ -27,19 +38,15 @@ func verifyV2(r *http.Request, query url.Values, secrets Secrets, now time.Time)
 	}
 	lines := []string{r.Method, r.Header.Get("Content-MD5"), r.Header.Get("Content-Type"), expires}
 	lines = append(lines, amzHeaders(r.Header, query)...)
-	matches := func(path string) bool {
-		h := hmac.New(sha1.New, []byte(secret))
-		h.Write([]byte(strings.Join(append(lines, resource(path, query)), "\n")))
-		return hmac.Equal([]byte(base64.StdEncoding.EncodeToString(h.Sum(nil))), []byte(query.Get("Signature")))
-	}
-	isBucket := strings.Count(r.URL.Path, "/") == 1 // boto3 sends /bucket, but signs /bucket/
-	if !matches(r.URL.Path) && (!isBucket || !matches(r.URL.Path+"/")) {
+	h := hmac.New(sha1.New, []byte(secret))
+	h.Write([]byte(strings.Join(append(lines, resource("/"+bucket+"/"+key, query)), "\n")))
+	if !hmac.Equal([]byte(base64.StdEncoding.EncodeToString(h.Sum(nil))), []byte(query.Get("Signature"))) {
 		return Signature{}, refuse("SignatureDoesNotMatch", "the signature of the URL is wrong")
 	}
 	return Signature{AccessKey: accessKey}, nil
 }
 
-// amzHeaders returns the headers x-amz-*, including those that the client has moved to the query.
+// amzHeaders returns the headers x-amz-*, sorted by name, including those that the client has moved to the query.
 func amzHeaders(header http.Header, query url.Values) (lines []string) {
 	for _, fields := range []map[string][]string{header, query} {
 		for name, values := range fields {
@@ -48,7 +55,8 @@ func amzHeaders(header http.Header, query url.Values) (lines []string) {
 			}
 		}
 	}
-	slices.Sort(lines)
+	name := func(line string) string { return line[:strings.IndexByte(line, ':')] }
+	slices.SortFunc(lines, func(a, b string) int { return cmp.Or(cmp.Compare(name(a), name(b)), cmp.Compare(a, b)) })
 	return slices.Compact(lines)
 }
 

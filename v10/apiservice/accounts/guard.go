@@ -1,0 +1,105 @@
+package accounts
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"gostore/chapter10/apiservice/signature"
+	"gostore/common/hash"
+	"gostore/common/httpd"
+)
+
+// Guard protects the native API, which reaches the objects of all buckets. A request needs the signature of an account
+// that may write to all buckets, or for GET and HEAD read them. places is the number of requests that next admits.
+func (f *File) Guard(places int, next http.Handler) http.Handler {
+	shares := NewShares(places)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.EscapedPath() == "/healthz" || r.Method == http.MethodOptions {
+			next.ServeHTTP(w, r)
+			return
+		}
+		leave, err := f.enter(w, r, shares)
+		if err != nil {
+			httpd.Handler(func(http.ResponseWriter, *http.Request) error { return err }).ServeHTTP(w, r)
+			return
+		}
+		defer leave()
+		next.ServeHTTP(w, r)
+	})
+}
+
+func (f *File) enter(w http.ResponseWriter, r *http.Request, shares *Shares) (leave func(), err error) {
+	if strings.HasPrefix(r.URL.EscapedPath(), "/uploads/") { // the ID is a secret, so it needs no signature
+		return httpd.Enter(w, r, shares.Of("/uploads/"))
+	}
+	account, body, err := f.authenticate(r)
+	if err != nil {
+		return nil, err
+	}
+	httpd.Note(w, "account", account.Key)
+	allowed := func() error { return authorize(f.Current(account), r.Method) }
+	if err := allowed(); err != nil {
+		return nil, err
+	}
+	r.Body = &guardedBody{body, r.Body, allowed}
+	return httpd.Enter(w, r, shares.Of(account.Key))
+}
+
+// authenticate returns the account that has signed a request, and a body that fails unless it is the signed one.
+//
+// It accepts no presigned URLs. An application that signs them for names of its users' choice would open the whole
+// store: in a URL for S3, /objects/NAME is just a key.
+func (f *File) authenticate(r *http.Request) (account Account, body io.Reader, err error) {
+	if r.Header.Get("Authorization") == "" || r.URL.Query().Has("X-Amz-Signature") {
+		return account, nil, httpd.Errorf(http.StatusForbidden,
+			"sign the request in its headers: curl --aws-sigv4 aws:amz:us-east-1:s3 --user KEY:SECRET")
+	}
+	digest, err := hash.FromHeader(r.Header)
+	if err == nil && r.ContentLength > 0 && r.Header.Get("X-Amz-Content-Sha256") == "" {
+		r.Header.Set("X-Amz-Content-Sha256", digest.Hex()) // curl 7 signs the hash, but does not send this header
+	}
+	signed, err := signature.Verify(r, func(key string) (secret string, known bool) {
+		account, known = f.Find(key)
+		return account.Secret, known
+	}, time.Now())
+	if err != nil {
+		return account, nil, httpd.Errorf(http.StatusForbidden, "%v", err)
+	}
+	payload, err := signed.Payload(r, r.Body)
+	switch {
+	case err != nil || payload.Trailer != nil || payload.SHA256 != nil && r.ContentLength < 0:
+		return account, nil, httpd.Errorf(http.StatusBadRequest,
+			"X-Amz-Content-Sha256 must be UNSIGNED-PAYLOAD, or the hash of a body with a Content-Length")
+	case payload.SHA256 == nil, r.Method == http.MethodPut && hash.Hash(payload.SHA256) == digest: // a PUT checks that
+		return account, r.Body, nil
+	}
+	verified := hash.NewReader(r.Body, hash.Hash(payload.SHA256), r.ContentLength)
+	if r.ContentLength == 0 { // no handler would read it
+		_, _ = verified.Read(nil)
+	}
+	return account, verified, verified.Err()
+}
+
+func authorize(a Account, method string) error {
+	if a.MayWrite(All) || a.MayRead(All) && (method == http.MethodGet || method == http.MethodHead) {
+		return nil
+	}
+	return httpd.Errorf(http.StatusForbidden, "account %s may not %s the objects of all buckets: use S3", a.Key, method)
+}
+
+// guardedBody is a body that fails as soon as its account loses the permission.
+type guardedBody struct {
+	from io.Reader
+	io.Closer
+	allowed func() error
+}
+
+func (b *guardedBody) Read(p []byte) (int, error) {
+	n, err := b.from.Read(p)
+	if err := b.allowed(); err != nil {
+		return 0, err
+	}
+	return n, err
+}
