@@ -35,7 +35,7 @@ type s3User struct {
 // TestS3 runs S3 clients over http and https, because nearly all of them encode bodies differently over each.
 func TestS3(t *testing.T) {
 	onlyFor(t, "s3", "signature", "accounts")
-	for _, script := range []string{"testdata/s3.py", "testdata/parquet.py"} {
+	for _, script := range []string{"testdata/s3.py", "testdata/operations.py", "testdata/parquet.py"} {
 		require.FileExists(t, script) // so that the go command's test cache depends on it
 	}
 	need(t, "restic")
@@ -45,6 +45,7 @@ func TestS3(t *testing.T) {
 		t.Run(scheme, func(t *testing.T) {
 			for name, test := range map[string]func(*testing.T, *s3User){
 				"aws-cli": awsCLI, "boto3": boto3, "rclone": rclone, "restic": restic, "pyarrow": pyarrow, "Faults": faults,
+				"EveryOperation": everyOperation,
 			} {
 				t.Run(name, func(t *testing.T) { test(t, running.newS3User(t, scheme, programs)) })
 			}
@@ -181,6 +182,10 @@ func (u *s3User) client(t *testing.T) *http.Client {
 
 func boto3(t *testing.T, u *s3User) { u.run(t, "python", "testdata/s3.py", newBucket()) }
 
+func everyOperation(t *testing.T, u *s3User) {
+	u.run(t, "python", "testdata/operations.py", newBucket())
+}
+
 func pyarrow(t *testing.T, u *s3User) { u.run(t, "python", "testdata/parquet.py", newBucket()) }
 
 func rclone(t *testing.T, u *s3User) {
@@ -191,6 +196,9 @@ func rclone(t *testing.T, u *s3User) {
 	require.NoError(t, os.WriteFile(filepath.Join(files, "empty"), []byte("no longer"), 0o644))
 	u.run(t, "rclone", "sync", files, remote)
 	u.run(t, "rclone", "check", "--download", files, remote)
+	out, err := u.command("rclone", "copyto", "--s3-acl", "public-read", filepath.Join(files, "empty"), remote+"/logo.png").CombinedOutput()
+	require.Error(t, err, "%s", out)
+	require.NotContains(t, u.run(t, "aws", "s3api", "get-bucket-acl", "--bucket", strings.TrimPrefix(remote, "store:")), "AllUsers")
 	u.run(t, "rclone", "purge", remote)
 }
 

@@ -3,9 +3,11 @@
 import io
 import os
 import sys
+import urllib.error
 import urllib.request
 
 import boto3
+from botocore.config import Config
 
 bucket = sys.argv[1]
 s3 = boto3.client("s3")
@@ -41,12 +43,19 @@ except s3.exceptions.ClientError as e:
 url = s3.generate_presigned_url("get_object", Params={"Bucket": bucket, "Key": "large"})
 assert urllib.request.urlopen(url).read() == large
 
-for operation in "list_objects", "list_objects_v2":  # these URLs end with /bucket, and the signature with /bucket/
-    url = s3.generate_presigned_url(operation, Params={"Bucket": bucket})
-    assert b"<Key>large</Key>" in urllib.request.urlopen(url).read()
-url = s3.generate_presigned_url("put_object", Params={"Bucket": bucket, "Key": "copy", "Metadata": {"a": "b"}, "ContentType": "text/x"})
+url = s3.generate_presigned_url("list_objects_v2", Params={"Bucket": bucket, "Prefix": "folder/"})
+try:
+    urllib.request.urlopen(url)
+    raise AssertionError("Version 2 does not sign the prefix, so this URL can list the whole bucket")
+except urllib.error.HTTPError as e:
+    assert e.code == 403, e
+v4 = boto3.client("s3", config=Config(signature_version="s3v4"))
+url = v4.generate_presigned_url("list_objects_v2", Params={"Bucket": bucket})
+assert b"<Key>large</Key>" in urllib.request.urlopen(url).read()
+metadata = {"user": "a", "user-id": "b"}
+url = s3.generate_presigned_url("put_object", Params={"Bucket": bucket, "Key": "copy", "Metadata": metadata, "ContentType": "text/x"})
 urllib.request.urlopen(urllib.request.Request(url, b"body", {"Content-Type": "text/x"}, method="PUT"))
-assert s3.head_object(Bucket=bucket, Key="copy")["Metadata"] == {"a": "b"}
+assert s3.head_object(Bucket=bucket, Key="copy")["Metadata"] == metadata
 s3.put_object(Bucket=bucket, Key="copy", Body=b"body", Metadata={"a": "b\tc"}, ContentDisposition="d\u00a0e")
 
 deleted = s3.delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": key} for key in keys]})
