@@ -41,3 +41,8 @@ groups:
         for: 2m
         annotations:
           summary: "{{ $value }} blobs lack two data services or more: one more fault may lose them"
+      - alert: GostoreAccountsAreInvalid # from chapter 10 on
+        expr: gostore_accounts_invalid > 0
+        for: 1m
+        annotations:
+          summary: "{{ $labels.instance }} cannot read its accounts: removed keys may still work"

@@ -41,7 +41,7 @@ x-broker: &broker
 x-metadata: &metadata
   <<: *broker
   ES_SERVER: "http://elasticsearch:9200"
-  S3_ACCOUNTS: /accounts/accounts.json # from chapter 10 on
+  S3_ACCOUNTS: /accounts/accounts.json # from chapter 10 on; both APIs then need an account
 
 services:
   rabbitmq: # without a volume: no message outlives a request

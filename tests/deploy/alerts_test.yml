@@ -34,3 +34,15 @@ tests:
         eval_time: 5m
         exp_alerts:
           - exp_annotations: {summary: "maintenance has completed no pass for three intervals, or is not running"}
+
+  - name: a broken file of accounts is an alert until it is fixed
+    interval: 1m
+    input_series:
+      - {series: 'gostore_accounts_invalid{instance="api"}', values: 0 1x4 0x4}
+    alert_rule_test:
+      - alertname: GostoreAccountsAreInvalid
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {instance: api}
+            exp_annotations: {summary: "api cannot read its accounts: removed keys may still work"}
+      - {alertname: GostoreAccountsAreInvalid, eval_time: 7m}

@@ -42,18 +42,35 @@ func TestCompose(t *testing.T) {
 	body := make([]byte, 3<<20)
 	_, _ = rand.Read(body) // never fails
 	_, err := send(t, http.DefaultClient, http.MethodPut, c.urls[0], body)
+	require.ErrorContains(t, err, "403", "the native API is open")
+	secret := strings.Fields(c.run(t, "exec", "-T", "api-1", "/account", "set", "admin", "*"))
+	user := "admin:" + secret[len(secret)-1]
+	for _, url := range c.urls {
+		require.Eventually(t, func() bool { // until the API service has read the new account
+			_, err := signed(user, nil, strings.TrimSuffix(url, "objects/x")+"versions/")
+			return err == nil
+		}, timeout, 200*time.Millisecond)
+	}
+	_, err = signed(user, body, "-X", "PUT", "--data-binary", "@-", "-H", "Digest: SHA-256="+hash.Of(body).String(), c.urls[0])
 	require.NoError(t, err)
 
 	c.run(t, "stop", "data-2", "data-5")
-	got, err := send(t, http.DefaultClient, http.MethodGet, c.urls[1], nil)
+	got, err := signed(user, nil, c.urls[1])
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(body, got))
 
 	c.run(t, "up", "-d", "--force-recreate", "data-1", "data-3")
 	require.Eventually(t, func() bool { // until the two are back, there are too few
-		got, err := send(t, http.DefaultClient, http.MethodGet, c.urls[0], nil)
+		got, err := signed(user, nil, c.urls[0])
 		return err == nil && bytes.Equal(body, got)
 	}, timeout, 200*time.Millisecond)
+}
+
+// signed runs curl as the page does, and returns the response body. user is KEY:SECRET.
+func signed(user string, input []byte, args ...string) ([]byte, error) {
+	cmd := exec.Command("curl", append([]string{"-fsS", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", user}, args...)...)
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), os.Stderr
+	return cmd.Output()
 }
 
 // newest returns the name of the newest chapter.
