@@ -98,10 +98,13 @@ func aclIn(header http.Header, owner string) (acl string, err error) {
 			return "", refuse("NotImplemented", "%.200s is not supported: give the account the bucket instead", grant)
 		}
 	}
-	if acl != "" && acl != private && acl != publicRead && acl != ownerControls {
-		return "", refuse("NotImplemented", "the ACL %.80q is not supported: use private or public-read", acl)
+	switch acl {
+	case "", private, publicRead, ownerControls:
+		return acl, nil
+	case "public-read-write", "authenticated-read", "aws-exec-read", "bucket-owner-read", "log-delivery-write":
+		return "", refuse("NotImplemented", "the ACL %s is not supported: use private or public-read", acl)
 	}
-	return acl, nil
+	return "", refuse("InvalidArgument", "%.80q is not an ACL: use private or public-read", acl)
 }
 
 // checkACL refuses an ACL for an object unless its bucket has the same one. Otherwise a private file would be public,
