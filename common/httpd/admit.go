@@ -34,7 +34,8 @@ func Enter(w http.ResponseWriter, r *http.Request, semaphores ...chan struct{}) 
 			<-semaphore
 		}
 	}
-	if r.Method == http.MethodHead || r.Method == http.MethodDelete || r.Method == http.MethodOptions {
+	isLight := r.Method == http.MethodHead || r.Method == http.MethodDelete || r.Method == http.MethodOptions
+	if isLight && r.ContentLength == 0 { // with a body, it may be a PATCH in disguise: see X-HTTP-Method-Override
 		return leave, nil
 	}
 	waiting, timeout := record(w).waiting, time.After(admitTimeout)

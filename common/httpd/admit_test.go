@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,6 +51,16 @@ func TestAdmit(t *testing.T) {
 			require.Equal(t, http.StatusServiceUnavailable, answer.Code)
 			require.Equal(t, "1", answer.Header().Get("Retry-After"))
 		}
+	})
+}
+
+// TestAdmitCountsBodies sends a DELETE with a body, which X-HTTP-Method-Override can turn into a PATCH. It must wait.
+func TestAdmitCountsBodies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		answer := httptest.NewRecorder()
+		handler := Admit(0, http.NotFoundHandler(), slog.New(slog.DiscardHandler))
+		handler.ServeHTTP(answer, httptest.NewRequest(http.MethodDelete, "/", strings.NewReader("body")))
+		require.Equal(t, http.StatusServiceUnavailable, answer.Code)
 	})
 }
 
