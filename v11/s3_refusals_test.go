@@ -35,8 +35,9 @@ func s3UnknownInputs(t *testing.T, s *suite.Store) {
 	b := newBucket(t, s)
 	u := b.owner(t, 0)
 	u.want(t, "200", "PUT /key?x-id=PutObject", "body", "X-Amz-User-Agent", "sdk", "Amz-Sdk-Request", "attempt=1")
-	u.want(t, "200", "PUT /other", "other")
-	for _, request := range [][]string{ // the request, its body, and headers
+	u.want(t, "200", "PUT /other", "other", "X-Amz-Grant-Read", "", "X-Amz-Website-Redirect-Location", "")
+	u.want(t, "200", "POST /other?uploads", "", "X-Amz-Metadata-Directive", "COPY") // s3cmd
+	for _, request := range [][]string{                                             // the request, its body, and headers
 		{"PUT /key?annotation&annotationName=a", "note"}, {"DELETE /key?annotation", ""}, {"GET /key?annotation", ""},
 		{"PUT /key?invented", ""}, {"DELETE /key?versionid=7", ""}, {"PUT /key?versionId=null", ""},
 		{"DELETE ?invented", ""}, {"GET ?invented", ""}, {"POST /key?invented", ""}, {"PUT /key?tagging&acl", ""},
@@ -47,6 +48,7 @@ func s3UnknownInputs(t *testing.T, s *suite.Store) {
 		{"PUT /key", "", "X-Amz-Copy-Source", b.name + "/other?partNumber=1"},
 		{"POST ?delete", deleteKey, "If-Match", "*"}, {"DELETE /key?tagging", "", "If-Match", `"0"`},
 		{"POST ?delete", "<Delete><Object><Key>key</Key><Size>7</Size></Object></Delete>"},
+		{"PUT /key?tagging", "<Tagging><TagSet><tag/></TagSet></Tagging>"},
 		{"PUT ?versioning", "<V><Status>Enabled</Status><MfaDelete>Enabled</MfaDelete></V>"},
 		{"PUT ?versioning", "<V><Status>Enabled</Status><ExcludeFolders>true</ExcludeFolders></V>"},
 	} {
@@ -148,6 +150,7 @@ func s3ConditionalDeletes(t *testing.T, s *suite.Store) {
 				"<Delete><Object><Key>key</Key><VersionId>%s</VersionId><ETag>%s</ETag></Object></Delete>", id, etag))
 		}
 		deleteIf("200 PreconditionFailed", "other", "")
+		deleteIf("200 PreconditionFailed", "", "")
 		deleteIf("200 PreconditionFailed", "other", version)
 		u.want(t, "412 PreconditionFailed", "DELETE /key?versionId="+version, "", "If-Match", "other")
 		b.requireBody(t, "key", "body")
@@ -172,6 +175,7 @@ func s3DateConditions(t *testing.T, s *suite.Store) {
 			u.want(t, "412 PreconditionFailed", method+" "+key, "", "If-Unmodified-Since", past)
 		}
 		u.want(t, "412 PreconditionFailed", "PUT /copy", "", "X-Amz-Copy-Source", b.name+key, "X-Amz-Copy-Source-If-None-Match", "*")
+		u.want(t, "400 InvalidRequest", "DELETE "+key, "", "If-Unmodified-Since", "2006-01-02")
 		native := s.API[0] + "/objects/" + url.PathEscape(b.name+key)
 		suite.RequireError(t, http.StatusPreconditionFailed,
 			s.SendWith(t, http.MethodDelete, native, http.Header{"If-Unmodified-Since": {past}}, nil))

@@ -43,6 +43,8 @@ func s3NoObjectLock(t *testing.T, s *suite.Store) {
 		u.want(t, "400 InvalidRequest", "PUT /key", "body", name, value)
 		u.want(t, "400 InvalidRequest", "PUT /key", "", name, value, "X-Amz-Copy-Source", b.name+"/source")
 		u.want(t, "400 InvalidRequest", "POST /key?uploads", "", name, value)
+		upload, parts := beginUpload(t, u, "/key", "part")
+		u.want(t, "400 InvalidRequest", "POST "+upload, parts, name, value)
 	}
 	b.requireBody(t, "key", "")
 }

@@ -68,7 +68,10 @@ func TestCompose(t *testing.T) {
 
 // signed runs curl as the page does, and returns the response body. user is KEY:SECRET.
 func signed(user string, input []byte, args ...string) ([]byte, error) {
-	cmd := exec.Command("curl", append([]string{"-fsS", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", user}, args...)...)
+	cmd := exec.Command("curl", append([]string{
+		"-fsS", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", user,
+		"-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD",
+	}, args...)...)
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), os.Stderr
 	return cmd.Output()
 }

@@ -28,7 +28,9 @@ func readAccess(env *service.Env) (a access, err error) {
 		return a, fmt.Errorf("S3_DOMAIN=%.80q is not a list of domains, such as s3.example.com: omit the port", domains)
 	}
 	a.isOpen, a.origins = file == "" || native == "open", env.Optional("ALLOWED_ORIGINS")
-	a.domains = strings.Fields(strings.ReplaceAll(strings.ToLower(domains), ",", " "))
+	for domain := range strings.FieldsSeq(strings.ReplaceAll(domains, ",", " ")) {
+		a.domains = append(a.domains, strings.Trim(strings.ToLower(domain), "."))
+	}
 	if a.accounts, err = accounts.Open(file); err == nil {
 		env.Metrics().AccountsInvalid(a.accounts.Err)
 	}

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -12,7 +13,7 @@ import (
 )
 
 // Guard protects the native API, which reaches the objects of all buckets. A request needs the signature of an account
-// that may write to all buckets, or for GET and HEAD read them. places is the number of requests that next admits.
+// that may write to all buckets, or for GET and HEAD read them. next runs up to places requests at a time.
 func (f *File) Guard(places int, next http.Handler) http.Handler {
 	shares := NewShares(places)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -34,52 +35,61 @@ func (f *File) enter(w http.ResponseWriter, r *http.Request, shares *Shares) (le
 	if strings.HasPrefix(r.URL.EscapedPath(), "/uploads/") { // the ID is a secret, so it needs no signature
 		return httpd.Enter(w, r, shares.Of("/uploads/"))
 	}
-	account, body, err := f.authenticate(r)
+	account, signed, err := f.authenticate(r)
 	if err != nil {
-		return nil, err
+		return nil, httpd.Errorf(http.StatusForbidden, "%v. Try: curl --aws-sigv4 aws:amz:us-east-1:s3 --user KEY:SECRET "+
+			"-H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'", err)
 	}
 	httpd.Note(w, "account", account.Key)
 	allowed := func() error { return authorize(f.Current(account), r.Method) }
 	if err := allowed(); err != nil {
 		return nil, err
 	}
+	body, err := signedBody(r, signed)
+	if err != nil {
+		return nil, err
+	}
 	r.Body = &guardedBody{body, r.Body, allowed}
 	return httpd.Enter(w, r, shares.Of(account.Key))
 }
 
-// authenticate returns the account that has signed a request, and a body that fails unless it is the signed one.
+// authenticate returns the account that has signed a request.
 //
 // It accepts no presigned URLs. An application that signs them for names of its users' choice would open the whole
 // store: in a URL for S3, /objects/NAME is just a key.
-func (f *File) authenticate(r *http.Request) (account Account, body io.Reader, err error) {
+func (f *File) authenticate(r *http.Request) (account Account, signed signature.Signature, err error) {
 	if r.Header.Get("Authorization") == "" || r.URL.Query().Has("X-Amz-Signature") {
-		return account, nil, httpd.Errorf(http.StatusForbidden,
-			"sign the request in its headers: curl --aws-sigv4 aws:amz:us-east-1:s3 --user KEY:SECRET")
+		return account, signed, errors.New("the request needs a signature in its headers")
 	}
 	digest, err := hash.FromHeader(r.Header)
 	if err == nil && r.ContentLength > 0 && r.Header.Get("X-Amz-Content-Sha256") == "" {
 		r.Header.Set("X-Amz-Content-Sha256", digest.Hex()) // curl 7 signs the hash, but does not send this header
 	}
-	signed, err := signature.Verify(r, func(key string) (secret string, known bool) {
+	signed, err = signature.Verify(r, func(key string) (secret string, known bool) {
 		account, known = f.Find(key)
 		return account.Secret, known
 	}, time.Now())
-	if err != nil {
-		return account, nil, httpd.Errorf(http.StatusForbidden, "%v", err)
-	}
+	return account, signed, err
+}
+
+// signedBody returns a body that fails unless it has the hash that the client has signed, if any.
+func signedBody(r *http.Request, signed signature.Signature) (io.Reader, error) {
 	payload, err := signed.Payload(r, r.Body)
-	switch {
-	case err != nil || payload.Trailer != nil || payload.SHA256 != nil && r.ContentLength < 0:
-		return account, nil, httpd.Errorf(http.StatusBadRequest,
+	if err != nil || payload.Trailer != nil || payload.SHA256 != nil && r.ContentLength < 0 {
+		return nil, httpd.Errorf(http.StatusBadRequest,
 			"X-Amz-Content-Sha256 must be UNSIGNED-PAYLOAD, or the hash of a body with a Content-Length")
-	case payload.SHA256 == nil, r.Method == http.MethodPut && hash.Hash(payload.SHA256) == digest: // a PUT checks that
-		return account, r.Body, nil
+	}
+	if payload.SHA256 == nil {
+		return r.Body, nil
+	}
+	if digest, _ := hash.FromHeader(r.Header); r.Method == http.MethodPut && digest == hash.Hash(payload.SHA256) {
+		return r.Body, nil // the PUT compares the body with its Digest anyway
 	}
 	verified := hash.NewReader(r.Body, hash.Hash(payload.SHA256), r.ContentLength)
 	if r.ContentLength == 0 { // no handler would read it
 		_, _ = verified.Read(nil)
 	}
-	return account, verified, verified.Err()
+	return verified, verified.Err()
 }
 
 func authorize(a Account, method string) error {

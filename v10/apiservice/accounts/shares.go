@@ -9,7 +9,7 @@ type Shares struct {
 	byKey  sync.Map
 }
 
-// NewShares returns the shares in a number of places.
+// NewShares divides a number of places.
 func NewShares(places int) *Shares { return &Shares{places: places} }
 
 // Of returns the semaphore for the requests of an account, or for anonymous ones if key is empty.

@@ -16,17 +16,19 @@ var (
 	errListed = httpd.Errorf(http.StatusPreconditionFailed, "If-None-Match: the object already exists")
 )
 
-// IsConditional reports whether a write has a condition.
-func IsConditional(header http.Header) bool {
-	return len(header["If-Match"])+len(header["If-None-Match"])+len(header["If-Unmodified-Since"]) > 0
-}
-
-// conditionOf returns the condition of a write, or nil if it has none.
-func conditionOf(header http.Header) claims.Condition {
-	if !IsConditional(header) {
+// ConditionOf returns the condition of a write, or nil if it has none. A read may ignore a malformed date, but a write
+// fails: it would replace what the client wants to protect.
+func ConditionOf(header http.Header) claims.Condition {
+	date, hasDate := header["If-Unmodified-Since"]
+	if len(header.Values("If-Match"))+len(header.Values("If-None-Match")) == 0 && !hasDate {
 		return nil
 	}
-	return func(newest es.Metadata) error { return Precondition(header, newest) }
+	return func(newest es.Metadata) error {
+		if _, err := http.ParseTime(strings.Join(date, ",")); hasDate && err != nil {
+			return httpd.Errorf(http.StatusBadRequest, "If-Unmodified-Since must be a date such as %s", http.TimeFormat)
+		}
+		return Precondition(header, newest)
+	}
 }
 
 // Precondition checks the conditional headers of a request against m, in the order of RFC 9110, section 13.2.2. If a

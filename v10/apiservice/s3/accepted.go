@@ -26,17 +26,19 @@ const (
 		"X-Amz-Cf-Id"
 )
 
-// accepted returns what each operation accepts beyond that.
+// accepted returns the other inputs of each operation, by its name.
 func accepted() map[string]inputs {
 	const (
 		acl        = "X-Amz-Acl X-Amz-Grant-* "
 		conditions = "If-Match If-None-Match If-Unmodified-Since "
-		described  = acl + conditions + "X-Amz-Meta-* X-Amz-Tagging X-Amz-Storage-Class X-Amz-Object-Lock-* "
-		source     = "X-Amz-Copy-Source X-Amz-Copy-Source-If-Match X-Amz-Copy-Source-If-None-Match " +
+		// s3cmd sends the directives and the number of tags also where they mean nothing.
+		directives = "X-Amz-Metadata-Directive X-Amz-Tagging-Directive X-Amz-Object-Annotation-Directive " +
+			"X-Amz-Annotation-Directive X-Amz-Tagging-Count "
+		described = acl + conditions + directives + "X-Amz-Meta-* X-Amz-Tagging X-Amz-Storage-Class X-Amz-Object-Lock-* "
+		source    = "X-Amz-Copy-Source X-Amz-Copy-Source-If-Match X-Amz-Copy-Source-If-None-Match " +
 			"X-Amz-Copy-Source-If-Modified-Since X-Amz-Copy-Source-If-Unmodified-Since X-Amz-Source-Expected-Bucket-Owner "
-		directives = "X-Amz-Metadata-Directive X-Amz-Tagging-Directive X-Amz-Object-Annotation-Directive"
-		listing    = "prefix delimiter encoding-type metadata unsorted " // the last two are hints for MinIO
-		listingV2  = "list-type start-after continuation-token fetch-owner"
+		listing   = "prefix delimiter encoding-type metadata unsorted allow-unordered " // ends with hints for MinIO and Ceph
+		listingV2 = "list-type start-after continuation-token fetch-owner"
 		// These change nothing in a store without archives and locks.
 		archives, locks = "X-Amz-Optional-Object-Attributes", "X-Amz-Bypass-Governance-Retention"
 	)
@@ -53,7 +55,7 @@ func accepted() map[string]inputs {
 		"DeleteObjects":      {"", locks},
 
 		"PutObject":           {"", described},
-		"CopyObject":          {"", described + source + directives},
+		"CopyObject":          {"", described + source},
 		"GetObject":           {"", conditions},
 		"HeadObject":          {"", conditions},
 		"GetObjectAttributes": {"", "X-Amz-Object-Attributes X-Amz-Max-Parts X-Amz-Part-Number-Marker"},
@@ -93,16 +95,19 @@ func (in inputs) check(r *request, operation string) error {
 			return refuse("NotImplemented", "%s does not support the parameter %.80q", operation, name)
 		}
 	}
-	for name := range r.Header {
-		// A read may ignore the conditions that only save a transfer.
+	for name, values := range r.Header {
+		// A read may ignore If-None-Match and If-Modified-Since, which only save a transfer.
 		matters := strings.HasPrefix(name, "X-Amz-") || name == "If-Match" || name == "If-Unmodified-Since" ||
 			!isRead && strings.HasPrefix(name, "If-")
-		if matters && !has(in.headers, name) && !has(anyHeaders, name) {
+		if matters && !isEmpty(values) && !has(in.headers, name) && !has(anyHeaders, name) {
 			return refuse("NotImplemented", "%s does not support the header %.80s", operation, name)
 		}
 	}
 	return nil
 }
+
+// isEmpty reports whether a header has no value. Some SDKs send such headers for options that are not set.
+func isEmpty(values []string) bool { return strings.Join(values, "") == "" }
 
 // selector returns the query parameter that selects the operation, or "".
 func (r *request) selector() string {
@@ -150,7 +155,7 @@ func (u unknown) check() error {
 		return refuse("NotImplemented", "the element %.80s is not supported", u.Other[0].XMLName.Local)
 	}
 	if text := strings.TrimSpace(u.Text); text != "" {
-		return refuse("MalformedXML", "%.80q is not inside the element for such a value", text)
+		return refuse("MalformedXML", "%.80q is not inside an element such as Prefix or Status", text)
 	}
 	return nil
 }

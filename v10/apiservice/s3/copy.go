@@ -85,7 +85,7 @@ func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
 	if err := s.sumCopy(r.Context(), algorithm, source, m.Headers); err != nil {
 		return err
 	}
-	if err := s.beforeAdding(r, m); err != nil {
+	if err := s.beforeAdding(r, m.Headers); err != nil {
 		return err
 	}
 	m.Size, m.Hash, m.List, m.Pieces = source.Size, cmp.Or(source.List, source.Hash), source.List, source.Pieces

@@ -34,13 +34,16 @@ const (
 // readTags reads the tags in the body of a request.
 func (s *Service) readTags(w http.ResponseWriter, r *request, limit int) ([]tag, error) {
 	var body struct {
-		Tags []tag `xml:"TagSet>Tag"`
+		TagSet *struct {
+			Tag []tag
+			unknown
+		}
 		unknown
 	}
-	if err := s.decode(w, r, &body); err != nil {
-		return nil, err
+	if err := s.decode(w, r, &body); err != nil || body.TagSet == nil {
+		return nil, cmp.Or(err, refuse("MalformedXML", "there is no TagSet"))
 	}
-	return body.Tags, checkTags(body.Tags, limit)
+	return body.TagSet.Tag, cmp.Or(body.TagSet.check(), checkTags(body.TagSet.Tag, limit))
 }
 
 func checkTags(tags []tag, limit int) error {

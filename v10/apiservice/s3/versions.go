@@ -246,8 +246,8 @@ func (s *Service) deleteVersion(r *request, id string) (deleted, error) {
 	if hasCode(err, "NoSuchVersion") {
 		return done, nil
 	}
-	if err == nil && objects.IsConditional(r.Header) {
-		err = objects.Precondition(r.Header, withETag(m))
+	if allows := objects.ConditionOf(r.Header); err == nil && allows != nil {
+		err = allows(withETag(m))
 	}
 	if err != nil {
 		return done, err
@@ -295,7 +295,8 @@ const maxDeleted = 1000 // objects in one request
 
 // toDelete is an object in the body of DeleteObjects. If it has an ETag, that must match.
 type toDelete struct {
-	Key, VersionId, ETag string
+	Key, VersionId string
+	ETag           *string
 	unknown
 }
 
@@ -342,8 +343,8 @@ func (s *Service) deleteListed(r request, o toDelete) (deleted, error) {
 		return deleted{}, refuse("InvalidArgument", "the key is empty")
 	}
 	r.key, r.Request = o.Key, r.Clone(r.Context())
-	if o.ETag != "" {
-		r.Header.Set("If-Match", o.ETag)
+	if o.ETag != nil {
+		r.Header.Set("If-Match", *o.ETag)
 		quoteTags(r.Header)
 	}
 	if err := cmp.Or(checkKey(o.Key), s.reauthorize(&r)); err != nil {

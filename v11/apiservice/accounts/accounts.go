@@ -15,6 +15,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"gostore/common/files"
 )
 
 // All stands for every bucket.
@@ -121,7 +123,7 @@ func Read(path string) (accounts []Account, err error) {
 	for i, a := range accounts {
 		isRepeated := slices.ContainsFunc(accounts[:i], func(earlier Account) bool { return earlier.Key == a.Key })
 		if a.Key == "" || a.Secret == "" || isRepeated {
-			err = cmp.Or(err, fmt.Errorf("account %d needs a secret, and a key of its own", i+1))
+			err = cmp.Or(err, fmt.Errorf("account %d has no key, no secret, or the key of another account", i+1))
 		}
 	}
 	if err != nil {
@@ -147,5 +149,5 @@ func Write(path string, accounts []Account) error {
 	if err != nil {
 		return errors.Join(err, os.Remove(temp.Name()))
 	}
-	return nil
+	return files.SyncDir(filepath.Dir(path)) // or a power cut could bring back a removed key
 }

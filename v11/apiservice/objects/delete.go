@@ -16,8 +16,11 @@ func (h *Service) delete(w http.ResponseWriter, r *http.Request) error {
 	if err := noVersion(r); err != nil {
 		return err
 	}
-	_, err = h.claims.Add(r.Context(), es.Metadata{Name: name}, func(newest es.Metadata) error {
-		err := Precondition(r.Header, newest)
+	allows := ConditionOf(r.Header)
+	_, err = h.claims.Add(r.Context(), es.Metadata{Name: name}, func(newest es.Metadata) (err error) {
+		if allows != nil {
+			err = allows(newest)
+		}
 		if err == nil && newest.Hash == "" {
 			err = es.ErrNotFound // already deleted
 		}

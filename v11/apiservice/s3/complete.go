@@ -32,7 +32,7 @@ func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
 		Parts []completed `xml:"Part"`
 		unknown
 	}
-	if err := s.decode(w, r, &body); err != nil {
+	if err := cmp.Or(s.decode(w, r, &body), checkPromises(r.Header)); err != nil {
 		return err
 	}
 	var m es.Metadata
@@ -92,7 +92,7 @@ func (s *Service) assemble(r *request, upload es.Metadata, named []completed) (m
 		pieces, err = s.addPartSums(ctx, m, parts, pieces)
 	}
 	if err == nil {
-		err = s.beforeAdding(r, m)
+		err = s.beforeAdding(r, m.Headers)
 	}
 	if err != nil {
 		return m, err

@@ -72,14 +72,16 @@ func (r *request) described() (m es.Metadata, err error) {
 	return m, err
 }
 
-// beforeAdding authorizes a request again, and gives its version the kind of ID that the bucket has now. With old
-// settings, the version might replace one that the bucket is meant to keep.
-func (s *Service) beforeAdding(r *request, m es.Metadata) error {
-	err := s.reauthorize(r)
-	if r.settings.Versioning != "Enabled" {
-		m.Headers[versionHeader] = nullID
+// beforeAdding authorizes a request again, and marks its version as "null" unless versioning is enabled by now. With
+// the old setting, the version might replace one that the bucket is meant to keep.
+func (s *Service) beforeAdding(r *request, headers map[string]string) error {
+	if err := s.reauthorize(r); err != nil {
+		return err
 	}
-	return err
+	if r.settings.Versioning != "Enabled" {
+		headers[versionHeader] = nullID
+	}
+	return nil
 }
 
 // maxMeta is the largest size of an object's user metadata, names and values, in bytes.
@@ -133,7 +135,7 @@ func (s *Service) store(w http.ResponseWriter, r *request, m es.Metadata,
 
 func (s *Service) storeBody(r *request, m es.Metadata, b *body, allows claims.Condition) (es.Metadata, error) {
 	ctx := r.Context()
-	m.Size, b.atEnd = b.Size, func() error { return s.beforeAdding(r, m) }
+	m.Size, b.atEnd = b.Size, func() error { return s.beforeAdding(r, m.Headers) }
 	if m.Size == 0 { // the functions below do not read an empty body, so verify it here
 		if _, err := b.Read(nil); !errors.Is(err, io.EOF) {
 			return m, err
@@ -271,13 +273,14 @@ func withETag(m es.Metadata) es.Metadata {
 // condition returns the request's condition for the version that it replaces, or nil. It is evaluated when the new
 // version gets its number, so only one of several concurrent requests succeeds.
 func (s *Service) condition(r *request) claims.Condition {
-	if !objects.IsConditional(r.Header) {
+	allows := objects.ConditionOf(r.Header)
+	if allows == nil {
 		return nil
 	}
 	return func(newest es.Metadata) error {
 		if newest.Hash == "" && r.Header.Get("If-Match") != "" {
 			return es.ErrNotFound
 		}
-		return objects.Precondition(r.Header, withETag(newest))
+		return allows(withETag(newest))
 	}
 }

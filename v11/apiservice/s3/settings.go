@@ -68,7 +68,7 @@ func (s *Service) putACL(w http.ResponseWriter, r *request) error {
 		err = refuse("NotImplemented", "an ACL must be in the header X-Amz-Acl")
 	case r.key != "":
 		_, err = s.wanted(w, r)
-	default:
+	case acl != ownerControls:
 		err = s.set(r, func(b *bucket) { b.Public = acl == publicRead })
 	}
 	return err
@@ -84,7 +84,7 @@ const (
 func aclIn(header http.Header, owner string) (acl string, err error) {
 	acl = strings.Join(header["X-Amz-Acl"], ",")
 	for name, values := range header {
-		if !strings.HasPrefix(name, "X-Amz-Grant-") {
+		if !strings.HasPrefix(name, "X-Amz-Grant-") || isEmpty(values) {
 			continue
 		}
 		switch grant := name + ": " + strings.ReplaceAll(strings.Join(values, ","), `"`, ""); {
