@@ -7,6 +7,7 @@ package main
 import (
 	"context"
 	"log/slog"
+	"sync"
 
 	"gostore/chapter1/objects"
 	"gostore/common/files"
@@ -31,9 +32,17 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		return err
 	}
 	defer dir.Close() // ignore the error: the kernel releases the lock when the process exits
-	env.Metrics().DiskFree(dir.Free)
+	disk := files.NewWatched(dir)
+	env.Metrics().DiskFree(disk.Free)
+
+	ctx, stop := context.WithCancel(ctx)
+	var background sync.WaitGroup
+	defer background.Wait()
+	defer stop()
+	background.Go(func() { disk.Watch(ctx, log) })
+
 	return httpd.Serve(ctx, listen, certs.Public, httpd.Routes{
 		"objects": httpd.Admit(maxBodies, objects.Handler(dir), log),
-		"healthz": httpd.Health(dir.Writable),
+		"healthz": httpd.Health(disk.Ready),
 	}, env.Metrics(), log)
 }

@@ -1,8 +1,10 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"sync"
@@ -97,38 +99,39 @@ func (w *Watched) Free() (int64, error) {
 	return w.free, w.err
 }
 
-// Ready returns an error if the disk does not respond, or was gone or not writable at the last probe.
+// Ready returns an error if the disk does not respond or has failed, or was gone or not writable at the last probe.
 func (w *Watched) Ready() error {
 	if _, err := w.Free(); err != nil {
 		return err
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.unwritable
+	return cmp.Or(w.unwritable, w.dir.Failure())
 }
 
-// Watch probes the disk every second until ctx is done.
-func (w *Watched) Watch(ctx context.Context) {
+// Watch probes the disk every second until ctx is done. It logs when the disk fails and when it recovers.
+func (w *Watched) Watch(ctx context.Context, log *slog.Logger) {
 	leavable(ctx, func() {
+		var before error
 		for ctx.Err() == nil {
 			w.dir.probe()
 			w.measure()
+			now := w.dir.Failure()
+			if now != nil && before == nil {
+				log.Error("the disk has failed: check the kernel's log, and replace the disk", "error", now)
+			} else if now == nil && before != nil {
+				log.Info("the disk works again")
+			}
+			before = now
 			sleep(ctx, probeInterval)
 		}
 	})
 }
 
-// probe writes a byte to the disk, and blocks if the disk hangs. It ignores errors, because a full or read-only disk
-// still serves reads.
-func (d *Dir) probe() {
-	_, _ = d.lock.WriteAt([]byte{0}, 0)
-	_ = d.lock.Sync()
-}
-
 // measure records the state of the disk.
 func (w *Watched) measure() {
 	free, err := w.dir.Free()
-	unwritable := w.dir.Writable()
+	unwritable := cmp.Or(w.dir.Writable(), w.dir.Failure())
 	if unwritable != nil {
 		free = 0 // keeps API services from choosing this disk
 	}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -24,6 +25,7 @@ type Dir struct {
 	quarantine string // corrupt files
 	lock       *os.File
 	moving     sync.Mutex // held by Quarantine
+	failed     atomic.Pointer[failure]
 }
 
 // Save stores body, up to EOF, in a file called name. If it returns nil, the file is durable. After an error, either
@@ -55,6 +57,9 @@ func (d *Dir) Create(size int64) (*Temp, error) {
 }
 
 func (d *Dir) create() (*Temp, error) {
+	if err := d.Failure(); err != nil {
+		return nil, err
+	}
 	f, err := os.CreateTemp(d.temp, "*")
 	if err != nil {
 		return nil, err
@@ -68,7 +73,9 @@ func (t *Temp) Append(from io.Reader) (int64, error) { return io.Copy(t.file, fr
 
 // Commit makes the file durable and then visible as name. It replaces an older file. After an error the new file is
 // either missing or complete.
-func (t *Temp) Commit(name string) error { return t.commitTo(filepath.Join(t.dir.objects, name)) }
+func (t *Temp) Commit(name string) error {
+	return t.dir.noteFailure(t.commitTo(filepath.Join(t.dir.objects, name)))
+}
 
 // commitTo closes the file and makes it durable as path. If it fails before the file has that name, it removes the
 // file.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -363,7 +364,7 @@ func TestReadyUsesTheLastProbe(t *testing.T) {
 	d := open(t, root)
 	synctest.Test(t, func(t *testing.T) {
 		w := NewWatched(d)
-		go w.Watch(t.Context())
+		go w.Watch(t.Context(), slog.New(slog.DiscardHandler))
 		synctest.Wait()
 		require.NoError(t, os.Rename(root, root+".gone"))
 		require.NoError(t, w.Ready())

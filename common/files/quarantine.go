@@ -19,21 +19,28 @@ func (d *Dir) Quarantine(name string) error {
 	} else if err != nil {
 		return fmt.Errorf("quarantine: %w", err)
 	}
-	return SyncDir(d.objects)
+	return d.noteFailure(SyncDir(d.objects))
 }
 
-// Replace is Commit for a name whose current file is corrupt or unreadable. It adds the old file to quarantine/, but
-// the file also stays in place until the new one replaces it, because parts of it may be the only good copies. A
+// Replace is CommitOrUndo for a name whose current file is corrupt or unreadable. It adds the old file to quarantine/,
+// but the file also stays in place until the new one replaces it, because parts of it may be the only good copies. A
 // directory cannot have two names, so Replace moves it first.
 func (t *Temp) Replace(name string) error {
 	err := t.dir.quarantineBy(os.Link, name)
 	if err != nil && !errors.Is(err, os.ErrNotExist) && !httpd.IsUnavailable(err) {
 		err = t.dir.quarantineBy(os.Rename, name)
 	}
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	if errors.Is(err, os.ErrNotExist) {
+		return t.CommitOrUndo(name)
+	}
+	if err != nil {
 		return errors.Join(fmt.Errorf("quarantine %s: %w", name, err), t.Drop())
 	}
-	return t.Commit(name)
+	if err = t.CommitOrUndo(name); err != nil {
+		// Put the old file back. This fails if it is still in place.
+		_ = os.Link(filepath.Join(t.dir.quarantine, name), filepath.Join(t.dir.objects, name))
+	}
+	return err
 }
 
 // quarantineBy moves a file to quarantine/, or links it there. move is os.Rename or os.Link.
@@ -52,7 +59,7 @@ func (d *Dir) quarantineBy(move func(from, to string) error, name string) error 
 		return err
 	}
 	now := time.Now() // the time of the quarantine, for SweepQuarantine
-	return errors.Join(os.Chtimes(to, now, now), SyncDir(d.quarantine))
+	return errors.Join(os.Chtimes(to, now, now), d.noteFailure(SyncDir(d.quarantine)))
 }
 
 // SweepQuarantine deletes the files that were quarantined before the given time, and returns their names.

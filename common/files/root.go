@@ -50,7 +50,11 @@ func (d *Dir) open(root string) (err error) {
 	if errors.Is(err, syscall.EROFS) {
 		err = nil
 	}
-	if err := errors.Join(err, SyncDir(root)); err != nil {
+	// A process that crashed may have renamed a file without syncing objects/. A disk that has failed still serves reads.
+	if unsynced := d.noteFailure(d.syncDirs()); d.Failure() == nil {
+		err = errors.Join(err, unsynced)
+	}
+	if err != nil {
 		return errors.Join(err, d.Close())
 	}
 	return nil

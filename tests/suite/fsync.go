@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -94,31 +95,31 @@ func (s *Store) traceStorage(t *testing.T) map[string]string {
 	traces, dir := map[string]string{}, t.TempDir()
 	for _, p := range s.storageProcesses() {
 		traces[p.Name] = filepath.Join(dir, p.Name)
-		attachStrace(t, p.PID(), traces[p.Name])
+		attachStrace(t, p.PID(), "-tt", "-y", "-s", "64", "-o", traces[p.Name], "-e",
+			"trace=openat,write,writev,pwrite64,sendto,fsync,fdatasync,sync_file_range,sendfile,rename,renameat,renameat2,close")
 	}
 	return traces
 }
 
-// attachStrace attaches strace to all threads of a process. strace may miss a thread that starts meanwhile, so
-// attachStrace tries again until every thread is traced.
-func attachStrace(t *testing.T, pid int, trace string) {
+// attachStrace attaches strace to all threads of a process, until detach is called or the test ends. strace may miss a
+// thread that starts meanwhile, so attachStrace tries again until every thread is traced.
+func attachStrace(t *testing.T, pid int, options ...string) (detach func()) {
 	t.Helper()
 	for range 10 {
-		detach := startStrace(t, pid, trace)
+		detach = sync.OnceFunc(startStrace(t, pid, options))
 		if threadsAreTraced(t, pid) {
 			t.Cleanup(detach)
-			return
+			return detach
 		}
 		detach()
 	}
 	require.FailNow(t, "strace does not see all threads")
+	return nil
 }
 
-func startStrace(t *testing.T, pid int, trace string) (detach func()) {
+func startStrace(t *testing.T, pid int, options []string) (detach func()) {
 	t.Helper()
-	cmd := exec.Command("strace", "-f", "-tt", "-y", "-s", "64", "-e",
-		"trace=openat,write,writev,pwrite64,sendto,fsync,fdatasync,sync_file_range,sendfile,rename,renameat,renameat2,close",
-		"-p", strconv.Itoa(pid), "-o", trace)
+	cmd := exec.Command("strace", append([]string{"-f", "-p", strconv.Itoa(pid)}, options...)...)
 	stderr, err := cmd.StderrPipe()
 	require.NoError(t, err)
 	if err := cmd.Start(); err != nil {

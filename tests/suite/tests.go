@@ -300,6 +300,8 @@ func faultTests() []Test {
 		{"FsyncBeforeAnswer", durability(), fsyncBeforeAnswer, Exclusive},
 		{"FsyncOfRepair", redundancy(), fsyncOfRepair, Exclusive},
 		{"FsyncBeforeOffset", resuming(), fsyncBeforeOffset, Exclusive},
+		{"FailingFsync", durability(), failingFsync, Exclusive},
+		{"FailingFsyncOfDirectory", verifying(), failingFsyncOfDirectory, Exclusive},
 		{"KillInMidPut", durability(), killInMidPut, Exclusive},
 		{"StoreRootInUse", durability(), storeRootInUse, Exclusive},
 		{"FullDisks", fullness(), fullDisks, Exclusive},

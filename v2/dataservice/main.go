@@ -56,7 +56,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		twins.Await(ctx, stop)
 		heartbeat.Announce(ctx, broker, address, twins.ID, disk.Free, asked)
 	})
-	background.Go(func() { disk.Watch(ctx) })
+	background.Go(func() { disk.Watch(ctx, log) })
 
 	err = httpd.Serve(ctx, listen, certs.Mutual(log), httpd.Routes{
 		"objects": objects.Handler(dir),

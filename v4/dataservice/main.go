@@ -66,7 +66,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		twins.Await(ctx, stop)
 		heartbeat.Announce(ctx, broker, address, twins.ID, disk.Free, asked)
 	})
-	background.Go(func() { disk.Watch(ctx) })
+	background.Go(func() { disk.Watch(ctx, log) })
 	background.Go(func() { disk.Follow(ctx, content.Refresh) })
 	background.Go(func() { uploads.Sweep(ctx, log) })
 

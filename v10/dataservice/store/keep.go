@@ -29,7 +29,7 @@ func (s *Store) Keep(name string, file []byte) (time.Duration, error) {
 	if there {
 		same, held, err := s.compareWhole(name, file)
 		if same {
-			return s.uses.age / 2, nil
+			return s.uses.age / 2, s.dir.Failure()
 		}
 		if err == nil && held != encoding {
 			return 0, ErrOtherEncoding
@@ -75,5 +75,5 @@ func (s *Store) write(name string, file []byte, replaced bool) error {
 	if replaced {
 		return t.Replace(name)
 	}
-	return t.Commit(name)
+	return t.CommitOrUndo(name)
 }

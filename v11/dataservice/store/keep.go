@@ -29,7 +29,7 @@ func (s *Store) Keep(name string, file []byte) (time.Duration, error) {
 	if there {
 		same, held, err := s.compareWhole(name, file)
 		if same {
-			return s.uses.age / 2, nil
+			return s.uses.age / 2, s.dir.Failure()
 		}
 		if err == nil && held != encoding {
 			return 0, ErrOtherEncoding
@@ -75,7 +75,7 @@ func (s *Store) write(name string, file []byte, replaced bool) error {
 	if replaced {
 		return t.Replace(name)
 	}
-	return t.Commit(name)
+	return t.CommitOrUndo(name)
 }
 
 // Receive durably stores a shard file that comes from another data service. It never replaces a file, because that one
@@ -97,10 +97,10 @@ func (s *Store) Receive(name string, file io.Reader, size int64) error {
 	}
 	defer s.lock(name)()
 	if there, err := s.dir.Has(name); there || err != nil {
-		return errors.Join(err, t.Drop())
+		return errors.Join(err, s.dir.Failure(), t.Drop())
 	}
 	s.uses.note(name)
-	if err := t.Commit(name); err != nil {
+	if err := t.CommitOrUndo(name); err != nil {
 		return err
 	}
 	s.counts.Written.Inc()

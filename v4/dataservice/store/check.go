@@ -14,6 +14,8 @@ func (s *Store) Check(name string) error {
 	defer s.lock(name)()
 	err := s.verify(name)
 	switch {
+	case err == nil:
+		return s.dir.Failure() // a PUT must not rely on a disk that has failed
 	case errors.Is(err, fs.ErrNotExist):
 		s.forget(name)
 	case errors.Is(err, hash.ErrMismatch):

@@ -91,10 +91,10 @@ func (s *Store) Create(size int64) (*files.Temp, error) { return s.dir.Create(si
 // intact, Commit keeps the old file. If the old file is corrupt or unreadable, Commit quarantines and replaces it.
 func (s *Store) Commit(t *files.Temp, name string) error {
 	defer s.lock(name)()
-	commit := t.Commit
+	commit := t.CommitOrUndo
 	if there, _ := s.Has(name); there { // never fails
 		if err := s.verify(name); err == nil || httpd.IsUnavailable(err) { // it may be intact
-			return errors.Join(err, t.Drop())
+			return errors.Join(err, s.dir.Failure(), t.Drop())
 		}
 		commit = t.Replace
 	}

@@ -123,12 +123,12 @@ func (s *Store) Commit(t *files.Temp, name string) (isNew bool, err error) {
 	same, err := s.compare(name, t)
 	if same {
 		s.add(name)
-		return false, t.Drop()
+		return false, errors.Join(s.dir.Failure(), t.Drop())
 	}
 	if httpd.IsUnavailable(err) { // the old file cannot be read now, but it may be intact
 		return false, errors.Join(err, t.Drop())
 	}
-	commit := t.Commit
+	commit := t.CommitOrUndo
 	if !errors.Is(err, fs.ErrNotExist) {
 		s.counts.Corrupt.Inc()
 		commit = t.Replace
