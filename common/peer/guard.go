@@ -18,6 +18,9 @@ import (
 // storeHeader carries the identity of the store that sends a request.
 const storeHeader = "Gostore-Store"
 
+// NamesStore reports whether a request carries the identity of a store, as those from chapter 3 on do.
+func NamesStore(r *http.Request) bool { return r.Header.Get(storeHeader) != "" }
+
 // Guard protects a data service from other stores. A STORE_ROOT belongs to the first store that writes to it. The
 // file "store" records the identity of that store.
 type Guard struct {

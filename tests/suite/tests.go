@@ -179,6 +179,8 @@ func versionTests() []Test {
 func contentTests() []Test {
 	return []Test{
 		{"WrongBody", verifying(), wrongBody, Shared},
+		{"FilesOfOtherChapters", spreading(), filesOfOtherChapters, Shared},
+		{"ShardOfAnotherSize", redundancy(), shardOfAnotherSize, Exclusive},
 		{"WrongBodyOfStoredContent", verifying(), wrongBodyOfStoredContent, Shared},
 		{"StoredContentMustBeSentAgain", verifying(), storedContentMustBeSentAgain, Shared},
 		{"EqualContentIsStoredOnce", storedOnce(), equalContentIsStoredOnce, Shared},

@@ -133,7 +133,7 @@ func TestParseHeaderRefusesImpossibleFields(t *testing.T) {
 		_, _, err := ParseHeader(b)
 		require.ErrorIs(t, err, ErrHeader, "byte %d", at)
 		if at == 4 {
-			require.ErrorContains(t, err, "it has version 1")
+			require.ErrorContains(t, err, "another version, 1")
 		}
 	}
 }

@@ -13,6 +13,9 @@ import (
 // corrupt.
 var ErrHeader = errors.New("not the header of a shard file")
 
+// ErrVersion means that a header is intact but has another version. The error also wraps ErrHeader.
+var ErrVersion = errors.New("another version")
+
 // ErrCorrupt means that a block is damaged or in the wrong place.
 var ErrCorrupt = errors.New("corrupt block")
 
@@ -59,8 +62,8 @@ func ParseHeader(b []byte) (o Object, shard int, err error) {
 	if len(b) != HeaderSize || string(b[:4]) != magic {
 		return o, 0, fmt.Errorf("%w: not %d bytes that begin with %q", ErrHeader, HeaderSize, magic)
 	}
-	if b[4] != version {
-		return o, 0, fmt.Errorf("%w of version %d: it has version %d", ErrHeader, version, b[4])
+	if end := HeaderSize - ChecksumSize; b[4] != version && checksum(0, b[:end]) == binary.BigEndian.Uint32(b[end:]) {
+		return o, 0, fmt.Errorf("%w of version %d: %w, %d", ErrHeader, version, ErrVersion, b[4])
 	}
 	shard = int(b[5])
 	if shard >= Shards {

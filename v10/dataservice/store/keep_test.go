@@ -63,8 +63,8 @@ func TestFailedKeepIsReported(t *testing.T) {
 		_, err := s.Keep(name, []byte(content))
 		return err
 	}
-	name, _ := shard(t, "old")
-	commit(t, s, name, "corrupt")
+	name, content := shard(t, "old")
+	commit(t, s, name, content+"corrupt")
 	require.NoError(t, os.WriteFile(filepath.Join(root, "quarantine"), nil, 0o600))
 	require.Error(t, keep("old"), "cannot replace")
 	name, _ = shard(t, "new")

@@ -63,8 +63,11 @@ func (s *Store) compareWhole(name string, file []byte) (same bool, encoding hash
 	return false, encoding, err
 }
 
-// write durably stores a file as name. If replaced is set, it quarantines the old file of that name.
+// write durably stores a file as name, if it passes admit. If replaced is set, it quarantines the old file.
 func (s *Store) write(name string, file []byte, replaced bool) error {
+	if err := s.admit(name, bytes.NewReader(file)); err != nil {
+		return err
+	}
 	t, err := s.Create(int64(len(file)))
 	if err != nil {
 		return err

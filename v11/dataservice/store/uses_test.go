@@ -94,12 +94,14 @@ func TestSweepKeepsUsesThatCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, t.TempDir())
 		time.Sleep(2 * time.Hour)
-		commit(t, s, "name", "content")
+		name, content := shard(t, "hello, world")
+		commit(t, s, name, content)
 		time.Sleep(time.Hour - time.Second)
 		decided := s.Clock()
 		time.Sleep(maxPass - time.Second)
-		commit(t, s, "other", "content") // forgets old uses
-		requireInUse(t, s, "name", decided)
+		other, content := shard(t, "other")
+		commit(t, s, other, content) // forgets old uses
+		requireInUse(t, s, name, decided)
 	})
 }
 

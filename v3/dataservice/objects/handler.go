@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gostore/common/files"
+	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
 )
@@ -29,8 +30,8 @@ func Handler(dir *files.Dir) http.Handler {
 // fileOf returns the file name of the object in a request's path.
 func fileOf(r *http.Request) (string, error) {
 	name, err := names.FromPath(r.URL.EscapedPath())
-	if err != nil {
-		return "", err
+	if err == nil {
+		_, err = hash.ParseHex(name)
 	}
-	return names.File(name)
+	return name, err
 }

@@ -29,11 +29,18 @@ type Store struct {
 	changes [64]sync.Mutex // each guards changes to some of the names
 }
 
-// Open returns the store in dir.
+// Open returns the store in dir. The error wraps rs.ErrVersion if the directory has shards in another chapter's format.
 func Open(dir *files.Dir, stats *metrics.Set) (*Store, error) {
 	s := &Store{dir: dir, counts: stats.Shards(), index: map[string]struct{}{}, seed: maphash.MakeSeed()}
 	stats.ObjectsKnown(s.known)
-	return s, dir.Names(func(name string) error { s.index[name] = struct{}{}; return nil })
+	ours := false
+	return s, dir.Names(func(name string) (err error) {
+		s.add(name)
+		if !ours {
+			ours, err = s.checkVersion(name)
+		}
+		return err
+	})
 }
 
 // Refresh indexes files that something other than the store has created.
@@ -93,9 +100,17 @@ func (s *Store) Create(size int64) (*files.Temp, error) { return s.dir.Create(si
 // Commit durably stores t as name and reports whether it is new. The caller must not use t afterwards. If name already
 // exists with the same bytes, Commit keeps the old file. If the bytes differ, the old file must be corrupt, because the
 // API service has verified the new one. Then Commit quarantines and replaces it.
+// It refuses files that do not pass admit.
 func (s *Store) Commit(t *files.Temp, name string) (isNew bool, err error) {
 	defer s.lock(name)()
-	same, err := s.compare(name, t)
+	written, size, err := t.Written()
+	if err == nil {
+		err = s.admit(name, written)
+	}
+	if err != nil {
+		return false, errors.Join(err, t.Drop())
+	}
+	same, err := s.compare(name, io.NewSectionReader(written, 0, size))
 	if same {
 		s.add(name)
 		return false, errors.Join(s.dir.Failure(), t.Drop())
@@ -116,20 +131,16 @@ func (s *Store) Commit(t *files.Temp, name string) (isNew bool, err error) {
 	return true, nil
 }
 
-// compare reports whether the file called name has the same bytes as t.
-func (s *Store) compare(name string, t *files.Temp) (same bool, err error) {
+// compare reports whether the file called name has the same bytes as written.
+func (s *Store) compare(name string, written io.Reader) (same bool, err error) {
 	there, _, err := s.dir.Open(name)
 	if err != nil {
 		return false, err
 	}
 	defer there.Close() // opened for reading
-	written, size, err := t.Written()
-	if err != nil {
-		return false, err
-	}
 	old, now := sha256.New(), sha256.New()
 	_, err1 := io.Copy(old, there)
-	_, err2 := io.Copy(now, io.NewSectionReader(written, 0, size))
+	_, err2 := io.Copy(now, written)
 	err = errors.Join(err1, err2)
 	return err == nil && bytes.Equal(old.Sum(nil), now.Sum(nil)), err
 }

@@ -2,6 +2,7 @@ package store
 
 import (
 	"encoding/binary"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -25,13 +26,18 @@ func open(t *testing.T, root string) *Store {
 	return s
 }
 
-// commit stores content as name and reports whether it is new.
-func commit(t *testing.T, s *Store, name, content string) (isNew bool) {
+// written returns a temporary file with this content.
+func written(t *testing.T, s *Store, content string) *files.Temp {
 	temp, err := s.Create(-1)
 	require.NoError(t, err)
 	_, err = temp.Append(strings.NewReader(content))
 	require.NoError(t, err)
-	isNew, err = s.Commit(temp, name)
+	return temp
+}
+
+// commit stores content as name and reports whether it is new.
+func commit(t *testing.T, s *Store, name, content string) (isNew bool) {
+	isNew, err := s.Commit(written(t, s, content), name)
 	require.NoError(t, err)
 	return isNew
 }
@@ -113,21 +119,22 @@ func TestCorruptShardIsReplaced(t *testing.T) {
 func TestFailedCommitIsReported(t *testing.T) {
 	root := t.TempDir()
 	s := open(t, root)
-	temp, err := s.Create(-1)
-	require.NoError(t, err)
+	name, content := shard(t, "hello, world")
+	temp := written(t, s, content)
 	require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
-	_, err = s.Commit(temp, "name")
-	require.Error(t, err)
-	requireHas(t, s, "name", false)
+	_, err := s.Commit(temp, name)
+	require.ErrorIs(t, err, fs.ErrNotExist)
+	requireHas(t, s, name, false)
 }
 
 // TestLongShardIsCompared changes the last of many bytes.
 func TestLongShardIsCompared(t *testing.T) {
 	s := open(t, t.TempDir())
-	long := strings.Repeat("hello, world", 10_000)
-	require.True(t, commit(t, s, "name", long))
-	require.False(t, commit(t, s, "name", long))
-	require.True(t, commit(t, s, "name", long[:len(long)-1]+"!"))
+	name, content := shard(t, "hello, world")
+	long := content + strings.Repeat("hello, world", 10_000)
+	require.True(t, commit(t, s, name, long))
+	require.False(t, commit(t, s, name, long))
+	require.True(t, commit(t, s, name, long[:len(long)-1]+"!"))
 }
 
 // TestUnreadableShardIsReplaced replaces a shard with a directory.
@@ -141,6 +148,33 @@ func TestUnreadableShardIsReplaced(t *testing.T) {
 	require.True(t, commit(t, s, name, content))
 	requireFile(t, content, root, "objects", name)
 	require.DirExists(t, filepath.Join(root, "quarantine", name))
+}
+
+// TestOtherVersionIsRefused opens a store that has a shard of chapter 7 among broken ones. Nothing may change.
+func TestOtherVersionIsRefused(t *testing.T) {
+	root := t.TempDir()
+	s := open(t, root)
+	name, content := shard(t, "hello, world")
+	commit(t, s, name, content)
+	dir := s.dir
+	_, err := Open(dir, metrics.New())
+	require.NoError(t, err)
+
+	old := []byte(content)
+	old[4] = 3
+	binary.BigEndian.PutUint32(old[52:], crc32.Checksum(old[:52], crc32.MakeTable(crc32.Castagnoli)))
+	objects := filepath.Join(root, "objects")
+	require.NoError(t, os.WriteFile(filepath.Join(objects, name), []byte("broken"), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(objects, "old"), old, 0o644))
+	_, err = Open(dir, metrics.New())
+	require.ErrorIs(t, err, rs.ErrVersion)
+	require.ErrorContains(t, err, "of version 2: another version, 3")
+	requireFile(t, string(old), objects, "old")
+
+	old[4] = 2 // now its checksum is wrong
+	require.NoError(t, os.WriteFile(filepath.Join(objects, "old"), old, 0o644))
+	_, err = Open(dir, metrics.New())
+	require.NoError(t, err)
 }
 
 func requireTempIsEmpty(t *testing.T, root string) {
@@ -216,8 +250,9 @@ func BenchmarkOpen(b *testing.B) {
 func TestWhatComesBackIsFound(t *testing.T) {
 	root := t.TempDir()
 	s := open(t, root)
-	old, restored := "old", "restored"
-	commit(t, s, old, "old")
+	old, content := shard(t, "old")
+	restored := "restored"
+	commit(t, s, old, content)
 	objects := filepath.Join(root, "objects")
 	require.NoError(t, os.Rename(filepath.Join(objects, old), filepath.Join(root, old)))
 	requireForgotten(t, s, old)
@@ -239,14 +274,14 @@ func requireForgotten(t *testing.T, s *Store, name string) {
 func TestRootIsGone(t *testing.T) {
 	root := t.TempDir()
 	s := open(t, root)
-	commit(t, s, "name", "content")
-	temp, err := s.Create(-1)
-	require.NoError(t, err)
+	name, content := shard(t, "hello, world")
+	commit(t, s, name, content)
+	temp := written(t, s, content)
 	require.NoError(t, os.Rename(root, root+".gone"))
-	_, err = s.Commit(temp, "name")
+	_, err := s.Commit(temp, name)
 	require.ErrorIs(t, err, files.ErrGone)
-	_, _, err = s.Open("name")
+	_, _, err = s.Open(name)
 	require.ErrorIs(t, err, files.ErrGone)
 	require.NoError(t, os.Rename(root+".gone", root))
-	requireHas(t, s, "name", true)
+	requireHas(t, s, name, true)
 }

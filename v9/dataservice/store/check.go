@@ -13,34 +13,31 @@ import (
 // verify reads a whole shard file and returns the hash that identifies its encoding. It returns an error if a byte has
 // changed, or if the file is not the shard called name.
 func verify(f io.ReaderAt, size int64, name string) (encoding hash.Hash, err error) {
-	blob, shard, err := rs.ParseName(name)
+	o, shard, err := headerOf(f, name)
 	if err != nil {
 		return encoding, err
 	}
-	o, number, table, err := readTable(f, size)
+	table, err := readTable(f, size, o, shard)
 	if err != nil {
 		return encoding, err
-	}
-	if o.Hash() != blob || number != shard || table.ShardSize() != size {
-		return encoding, fmt.Errorf("%w: it belongs to another file", rs.ErrHeader)
 	}
 	return table.Encoding(), verifyBlocks(io.NewSectionReader(f, rs.HeaderSize, size), o, shard, table)
 }
 
-// readTable reads the header and the table of a shard file.
-func readTable(f io.ReaderAt, size int64) (o rs.Object, shard int, table *rs.Table, err error) {
-	if o, shard, err = ReadHeader(f); err != nil {
-		return o, 0, nil, err
-	}
+// readTable reads the table of a shard file, and checks the size of the file against it.
+func readTable(f io.ReaderAt, size int64, o rs.Object, shard int) (*rs.Table, error) {
 	if size < rs.HeaderSize+o.TableSize() {
-		return o, 0, nil, fmt.Errorf("%w: %d bytes are too few", rs.ErrCorrupt, size)
+		return nil, fmt.Errorf("%w: %d bytes are too few", rs.ErrCorrupt, size)
 	}
 	stored := make([]byte, o.TableSize())
-	if _, err = f.ReadAt(stored, size-o.TableSize()); err != nil {
-		return o, 0, nil, err
+	if _, err := f.ReadAt(stored, size-o.TableSize()); err != nil {
+		return nil, err
 	}
-	table, err = rs.ParseTable(o, shard, stored)
-	return o, shard, table, err
+	table, err := rs.ParseTable(o, shard, stored)
+	if err == nil && size != table.ShardSize() {
+		err = fmt.Errorf("%w: %d bytes instead of %d", rs.ErrCorrupt, size, table.ShardSize())
+	}
+	return table, err
 }
 
 func verifyBlocks(f io.Reader, o rs.Object, shard int, table *rs.Table) error {

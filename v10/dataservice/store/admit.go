@@ -1,0 +1,55 @@
+package store
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+
+	"gostore/chapter10/rs"
+	"gostore/common/hash"
+	"gostore/common/httpd"
+)
+
+// admit protects the store from an API service that has a bug or belongs to another chapter. It returns a 400 if file
+// lacks the header of the shard called name, in this chapter's format. It returns a 409 if an intact shard of that name
+// gives another size, because one hash has only one size. The caller holds the lock of the name.
+func (s *Store) admit(name string, file io.ReaderAt) error {
+	o, _, err := headerOf(file, name)
+	if err != nil {
+		return httpd.Errorf(http.StatusBadRequest, "not what %.80q names: %v", name, err)
+	}
+	other, err := s.hasOtherSize(name, o)
+	if other {
+		return httpd.Errorf(http.StatusConflict, "%s is an intact shard, and its object does not have %d bytes",
+			name, o.Size())
+	}
+	if httpd.IsUnavailable(err) { // the old file cannot be read now, but it may be intact
+		return err
+	}
+	return nil
+}
+
+// hasOtherSize reports whether the file called name is an intact shard of an object whose size differs from that of o.
+func (s *Store) hasOtherSize(name string, o rs.Object) (bool, error) {
+	f, size, err := s.dir.Open(name)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close() // opened for reading
+	held, _, err := headerOf(f, name)
+	if err != nil || held.Size() == o.Size() {
+		return false, err
+	}
+	_, err = verify(f, size, name)
+	return err == nil, err
+}
+
+// headerOf reads the header of a file, and returns an error unless it belongs to the shard called name. An empty object
+// has a known hash, so a header that gives size 0 for any other hash is wrong.
+func headerOf(f io.ReaderAt, name string) (o rs.Object, shard int, err error) {
+	o, shard, err = ReadHeader(f)
+	if err == nil && (rs.Name(o.Hash(), shard) != name || o.Size() == 0 && o.Hash() != hash.Of(nil)) {
+		err = fmt.Errorf("%w: it belongs to another file", rs.ErrHeader)
+	}
+	return o, shard, err
+}

@@ -1,0 +1,36 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+
+	"gostore/chapter6/rs"
+)
+
+// verify reads a whole shard file. It returns an error if a byte has changed, or if the file is not the shard called
+// name.
+func verify(f io.ReaderAt, size int64, name string) error {
+	o, shard, err := headerOf(f, name)
+	if err != nil {
+		return err
+	}
+	if size != o.ShardSize() {
+		return fmt.Errorf("%w: %d bytes instead of %d", rs.ErrCorrupt, size, o.ShardSize())
+	}
+	return verifyBlocks(io.NewSectionReader(f, rs.HeaderSize, size), o, shard)
+}
+
+func verifyBlocks(f io.Reader, o rs.Object, shard int) error {
+	stripe := rs.NewStripe(o)
+	for n := range o.Stripes() {
+		stripe.Reset(n)
+		block, sum := stripe.Stored(shard)
+		_, err1 := io.ReadFull(f, block)
+		_, err2 := io.ReadFull(f, sum)
+		if err := cmp.Or(err1, err2, stripe.Verify(shard)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,53 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+
+	"gostore/chapter7/rs"
+)
+
+// verify reads a whole shard file. It returns an error if a byte has changed, or if the file is not the shard called
+// name.
+func verify(f io.ReaderAt, size int64, name string) error {
+	o, shard, err := headerOf(f, name)
+	if err != nil {
+		return err
+	}
+	table, err := readTable(f, size, o, shard)
+	if err != nil {
+		return err
+	}
+	return verifyBlocks(io.NewSectionReader(f, rs.HeaderSize, size), o, shard, table)
+}
+
+// readTable reads the table of a shard file, and checks the size of the file against it.
+func readTable(f io.ReaderAt, size int64, o rs.Object, shard int) (*rs.Table, error) {
+	if size < rs.HeaderSize+o.TableSize() {
+		return nil, fmt.Errorf("%w: %d bytes are too few", rs.ErrCorrupt, size)
+	}
+	stored := make([]byte, o.TableSize())
+	if _, err := f.ReadAt(stored, size-o.TableSize()); err != nil {
+		return nil, err
+	}
+	table, err := rs.ParseTable(o, shard, stored)
+	if err == nil && size != table.ShardSize() {
+		err = fmt.Errorf("%w: %d bytes instead of %d", rs.ErrCorrupt, size, table.ShardSize())
+	}
+	return table, err
+}
+
+func verifyBlocks(f io.Reader, o rs.Object, shard int, table *rs.Table) error {
+	stripe := rs.NewStripe(o)
+	for n := range o.Stripes() {
+		stripe.Expect(n, table)
+		block, sum := stripe.Stored(shard)
+		_, err1 := io.ReadFull(f, block)
+		_, err2 := io.ReadFull(f, sum)
+		if err := cmp.Or(err1, err2, stripe.Verify(shard)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
