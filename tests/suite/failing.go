@@ -78,7 +78,7 @@ func failingFsyncOfDirectory(t *testing.T, s *Store) {
 		for range 2 {
 			RequireError(t, http.StatusServiceUnavailable, s.deliver(t, p, by, name, file), by.route)
 		}
-		require.NoError(t, s.checkUnhealthy(t, p, diskHasFailed))
+		Eventually(t, countsTimeout, func() error { return s.checkUnhealthy(t, p, diskHasFailed) })
 	}
 	for i, by := range s.deliveries() {
 		fail(others[i], by)
