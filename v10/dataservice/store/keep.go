@@ -63,10 +63,12 @@ func (s *Store) compareWhole(name string, file []byte) (same bool, encoding hash
 	return false, encoding, err
 }
 
-// write durably stores a file as name, if it passes admit. If replaced is set, it quarantines the old file.
+// write durably stores a file as name. If replaced is set, it quarantines the old file, unless admit refuses.
 func (s *Store) write(name string, file []byte, replaced bool) error {
-	if err := s.admit(name, bytes.NewReader(file)); err != nil {
-		return err
+	if replaced {
+		if err := s.admit(name, bytes.NewReader(file)); err != nil {
+			return err
+		}
 	}
 	t, err := s.dir.Create(int64(len(file)))
 	if err != nil {
