@@ -19,6 +19,7 @@ func lifecycleTests() []suite.Test {
 		{Name: "S3ObjectsExpire", Run: s3ObjectsExpire, Needs: suite.Exclusive},
 		{Name: "S3VersionsExpire", Run: s3VersionsExpire, Needs: suite.Exclusive},
 		{Name: "S3UploadsExpire", Run: s3UploadsExpire, Needs: suite.Exclusive},
+		{Name: "S3WrongClock", Run: s3WrongClock, Needs: suite.Exclusive},
 		{Name: "S3OverwrittenStays", Run: s3OverwrittenStays, Needs: suite.Exclusive},
 	}
 }
@@ -161,6 +162,34 @@ func s3UploadsExpire(t *testing.T, s *suite.Store) {
 	u.want(t, "404 NoSuchUpload", "GET "+plain, "")
 	s.RestartMaintenance(t, "UPLOAD_AGE=1h")
 	u.want(t, "200", "POST "+long, parts)
+}
+
+// s3WrongClock checks that neither objects nor uploads expire while the clock of maintenance is wrong. A rule without
+// days must still apply, and the others must apply as soon as the clock is right.
+func s3WrongClock(t *testing.T, s *suite.Store) {
+	s, setClocks := s.WithClocks(t, "LIFECYCLE_DAY=1ms")
+	setClocks(6, -suite.Year)
+	b := newVersionedBucket(t, s)
+	u := b.owner(t, 0)
+	for _, key := range []string{"expired", "days", "number"} {
+		b.putVersions(t, key, 3)
+	}
+	plain, _ := beginUpload(t, u, "/plain", "body")
+	short, _ := beginUpload(t, u, "/short", "body")
+	u.want(t, "200", "PUT ?lifecycle", configuration(rule("expired", afterADay),
+		rule("days", "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>"),
+		rule("number", "<NoncurrentVersionExpiration><NewerNoncurrentVersions>1</NewerNoncurrentVersions></NoncurrentVersionExpiration>"),
+		rule("short", "<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload>")))
+	s.Cluster.Maintenance.Env = append(s.Cluster.Maintenance.Env, "UPLOAD_AGE=1ms")
+	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
+	awaitVersions(t, b, "expired 1", "expired 2", "expired 3", "days 1", "days 2", "days 3", "number 2", "number 3")
+	u.want(t, "200", "GET "+plain, "")
+	u.want(t, "200", "GET "+short, "")
+
+	setClocks(0, 0)
+	awaitVersions(t, b, "expired 1", "expired 2", "expired 3", "expired 4 marker", "days 3", "number 2", "number 3")
+	u.want(t, "404 NoSuchUpload", "GET "+plain, "")
+	u.want(t, "404 NoSuchUpload", "GET "+short, "")
 }
 
 // s3OverwrittenStays overwrites an object after maintenance has decided that it has expired. The new one must stay.

@@ -26,7 +26,7 @@ const MaintenanceTimeout = time.Minute
 
 // Maintenance is the report of the maintenance program.
 type Maintenance struct {
-	Stopped, Cursor                     string
+	Stopped, ExpiryPaused, Cursor       string
 	Passes, VersionsRemoved             int64
 	Blobs                               int64 `json:"contents"`
 	OrphansRemoved, BytesFreed          int64

@@ -252,6 +252,7 @@ func maintenanceTests() []Test {
 		{"IndicesAreExplicit", maintaining(), indicesAreExplicit, OwnServers},
 		{"FullDisksAreFreed", maintaining(), fullDisksAreFreed, Exclusive},
 		{"ClockWasAhead", maintaining(), clockWasAhead, Exclusive},
+		{"WrongClock", maintaining(), wrongClock, Exclusive},
 		{"UploadsAreFreed", maintaining(), uploadsAreFreed, Exclusive},
 		{"BadMaintenanceSettings", maintaining(), badMaintenanceSettings, Exclusive},
 		{"KeepVersions", maintaining(), keepVersions, Exclusive},

@@ -19,8 +19,9 @@ type report struct {
 	DownSince map[string]*time.Time `json:"downSince"` // by the address of a data service; nil while it is up
 
 	Passes          int64     `json:"passes"`
-	LastPass        time.Time `json:"lastPass"` // end of the last complete pass
-	Stopped         string    `json:"stopped"`  // why the latest pass stopped early, or ""
+	LastPass        time.Time `json:"lastPass"`     // end of the last complete pass
+	Stopped         string    `json:"stopped"`      // why the latest pass stopped early, or ""
+	ExpiryPaused    string    `json:"expiryPaused"` // why nothing expires by age, or ""
 	KnownVersions   int64     `json:"knownVersions"`
 	Blobs           int64     `json:"contents"`
 	VersionsRemoved int64     `json:"versionsRemoved"`

@@ -34,18 +34,21 @@ func (c *collector) tooMany(found findings) error {
 type sightings struct {
 	First  map[string]int64 `json:"first"` // according to this pass
 	before map[string]int64 // according to the previous one
-	now    int64
+	now    time.Time        // zero if the clock is wrong
 }
 
 // see notes an unexpected orphan, and reports whether it was first seen at least age ago. One for which there is no
 // room counts anyway, or a large store could never have too many.
 func (s *sightings) see(orphan hash.Hash, age time.Duration) (counts, isOld bool) {
+	if s.now.IsZero() {
+		return false, false
+	}
 	if len(s.First) == maxSightings {
 		return true, false
 	}
-	key := orphan.Hex()[:16]
-	s.First[key] = min(cmp.Or(s.before[key], s.now), s.now)
-	isOld = s.now-s.First[key] >= age.Milliseconds()
+	key, now := orphan.Hex()[:16], s.now.UnixMilli()
+	s.First[key] = min(cmp.Or(s.before[key], now), now)
+	isOld = now-s.First[key] >= age.Milliseconds()
 	return isOld, isOld
 }
 
@@ -59,12 +62,12 @@ type document interface {
 func (c *collector) recall(ctx context.Context) (*sightings, error) {
 	var saved sightings
 	err := c.sightings.Load(ctx, &saved)
-	return &sightings{map[string]int64{}, saved.First, time.Now().UnixMilli()}, err
+	return &sightings{map[string]int64{}, saved.First, c.clock.now()}, err
 }
 
 // remember saves the sightings for the next pass, unless another maintenance program has just saved its own.
 func (c *collector) remember(ctx context.Context, s *sightings) error {
-	if maps.Equal(s.First, s.before) {
+	if s.now.IsZero() || maps.Equal(s.First, s.before) {
 		return nil
 	}
 	if err := c.sightings.Save(ctx, s); !errors.Is(err, es.ErrConflict) {

@@ -49,6 +49,7 @@ type collector struct {
 	metadata     metadata
 	journal      *journal
 	sightings    document
+	clock        *wallClock
 	log          *slog.Logger
 
 	interval  time.Duration // between two passes
@@ -234,6 +235,7 @@ func (c *collector) run(ctx context.Context) {
 // runOnce makes as many passes as the store needs, releases uploads, and removes old versions. It reports all that as
 // one pass.
 func (c *collector) runOnce(ctx context.Context) error {
+	wrongClock := c.checkClock(ctx)
 	err := c.pass(ctx)
 	mayContinue := func() bool { return err == nil || errors.Is(err, errRemain) }
 	for c.resume != "" && mayContinue() {
@@ -248,11 +250,11 @@ func (c *collector) runOnce(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err != nil {
+	if err = cmp.Or(err, wrongClock); err != nil {
 		c.log.Warn("maintenance pass stopped", "error", err)
 		c.journal.update(func(r *report) { r.Passes, r.Stopped = r.Passes+1, err.Error() })
 		return err
 	}
-	c.journal.update(func(r *report) { r.Passes, r.Stopped, r.LastPass = r.Passes+1, "", time.Now() })
+	c.journal.update(func(r *report) { r.Passes, r.Stopped, r.LastPass = r.Passes+1, "", c.clock.now() })
 	return nil
 }

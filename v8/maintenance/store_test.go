@@ -68,6 +68,7 @@ func (s *store) collector() *collector {
 	return &collector{
 		live: s.live, dataServices: s, metadata: s, sightings: &s.sightings, journal: &journal{},
 		log: slog.New(slog.DiscardHandler), interval: orphanAge, uploadAge: time.Hour,
+		clock: clockAmong(0, 0, 0),
 	}
 }
 

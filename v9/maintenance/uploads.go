@@ -27,7 +27,7 @@ func (c *collector) releaseUploads(ctx context.Context) error {
 // release removes hashes from the records of an upload that no longer needs their blobs.
 func (c *collector) release(ctx context.Context, upload string) error {
 	_, last, err := c.metadata.FirstAndLast(ctx, upload)
-	if err != nil || !last.Ended && time.Since(time.UnixMilli(last.Time)) <= c.uploadAge {
+	if err != nil || !last.Ended && !c.hasExpired(last) {
 		return err // still in use
 	}
 	records, err := c.metadata.RecordsUpTo(ctx, upload, last.Number)
@@ -56,6 +56,11 @@ func (c *collector) release(ctx context.Context, upload string) error {
 	return nil
 }
 
+// hasExpired reports whether the last record of an upload is older than UPLOAD_AGE.
+func (c *collector) hasExpired(last es.Record) bool {
+	return c.clock.now().Sub(time.UnixMilli(last.Time)) > c.uploadAge
+}
+
 // errInUse means that the upload may still add a version.
 var errInUse = errors.New("the upload is in use")
 
@@ -72,7 +77,7 @@ func (c *collector) neededRecords(ctx context.Context, last es.Record, records [
 		version := records[n-1].Object
 		added, err := c.metadata.VersionOrStub(ctx, version.Name, version.Version)
 		if errors.Is(err, es.ErrNotFound) {
-			if time.Since(time.UnixMilli(last.Time)) > c.uploadAge { // its API service has died, or given up
+			if c.hasExpired(last) { // its API service has died, or given up
 				_ = c.metadata.AddStub(ctx, *version) // the next pass sees whether that worked
 			}
 			return nil, false, errInUse // an API service may be about to add it
@@ -89,7 +94,7 @@ func (c *collector) neededRecords(ctx context.Context, last es.Record, records [
 	}
 	// The end is a record like any other, and only one record can have the next number. So either the upload ends here,
 	// or a client has just continued it.
-	end := es.Record{Upload: last.Upload, Number: last.Number + 1, Time: time.Now().UnixMilli(), Ended: true}
+	end := es.Record{Upload: last.Upload, Number: last.Number + 1, Time: c.clock.now().UnixMilli(), Ended: true}
 	err = c.metadata.AddRecord(ctx, end)
 	if errors.Is(err, es.ErrExists) {
 		err = errInUse

@@ -15,7 +15,7 @@ import (
 // apply applies the rules to all versions in a bucket, and notes the time. That may take hours, so it stops if a client
 // changes the rules or deletes the bucket.
 func (j *Janitor) apply(ctx context.Context, name string, b bucket, l lifecycle, document *es.Document) error {
-	l.Applied = time.Now()
+	l.Applied = j.now()
 	if err := j.s.refreshed(ctx); err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func added(m es.Metadata) time.Time {
 
 // isOlder reports whether a number of days has passed since a time. Both must be known.
 func (j *Janitor) isOlder(since time.Time, days *int) bool {
-	return days != nil && !since.IsZero() && int64(time.Since(since)/j.day) >= int64(*days)
+	return days != nil && !since.IsZero() && int64(j.now().Sub(since)/j.day) >= int64(*days)
 }
 
 // isOld reports whether successor has replaced its predecessor long enough ago.
@@ -113,7 +113,8 @@ func (j *Janitor) expire(ctx context.Context, b bucket, m es.Metadata) (bool, er
 		return false, err
 	}
 	marker := newMarker(m.Name, b)
-	marker.Version, marker.Added = last+1, time.Now().UnixMilli()
+	marker.Version, marker.Added = last+1, j.now().UnixMilli()
+	marker.Headers["Last-Modified"] = j.now().UTC().Format(http.TimeFormat)
 	switch err = j.s.Metadata.Create(ctx, marker); {
 	case errors.Is(err, es.ErrExists):
 		return false, nil

@@ -14,14 +14,15 @@ import (
 // Janitor does the maintenance that only S3 needs.
 type Janitor struct {
 	s              *Service
+	now            func() time.Time
 	uploadAge, day time.Duration
 	log            *slog.Logger
 }
 
 // NewJanitor returns a Janitor that ends uploads after they have not been used for uploadAge. day is the length of a
-// day in lifecycle rules.
-func NewJanitor(metadata *es.Client, uploadAge, day time.Duration, log *slog.Logger) *Janitor {
-	return &Janitor{&Service{Metadata: metadata, buckets: buckets{metadata: metadata}}, uploadAge, day, log}
+// day in lifecycle rules. While now returns the zero time, nothing is old, and only rules without days apply.
+func NewJanitor(metadata *es.Client, now func() time.Time, uploadAge, day time.Duration, log *slog.Logger) *Janitor {
+	return &Janitor{&Service{Metadata: metadata, buckets: buckets{metadata: metadata}}, now, uploadAge, day, log}
 }
 
 // Tidy applies lifecycle rules and ends old uploads. It then removes versions that clients can no longer see: the parts
@@ -40,7 +41,7 @@ func (j *Janitor) Tidy(ctx context.Context) error {
 			return err // without its rules, the bucket's uploads might end too early
 		}
 		forUploads[uploadsOf(name, b)] = l.Rules
-		if len(l.Rules) > 0 && time.Since(l.Applied).Abs() >= j.day {
+		if len(l.Rules) > 0 && (l.Applied.IsZero() || j.now().Sub(l.Applied).Abs() >= j.day) {
 			failed = cmp.Or(failed, j.apply(ctx, name, b, l, document))
 		}
 	}
@@ -66,7 +67,7 @@ func (j *Janitor) endUploads(ctx context.Context, byBucket map[string]rules) err
 		if r != nil {
 			live[id] = !j.isOlder(begun, &r.Upload.DaysAfterInitiation)
 		} else {
-			live[id] = time.Since(begun) < j.uploadAge || time.Since(parts[id]) < j.uploadAge
+			live[id] = j.now().Sub(begun) < j.uploadAge || j.now().Sub(parts[id]) < j.uploadAge
 		}
 		if live[id] {
 			continue

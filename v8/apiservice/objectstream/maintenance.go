@@ -24,6 +24,15 @@ func (c *Client) Clock(ctx context.Context, address string) (string, error) {
 	return clock, err
 }
 
+// Date returns what the wall clock of a data service says. net/http puts that into every response.
+func (c *Client) Date(ctx context.Context, address string) (time.Time, error) {
+	_, header, err := c.maintain(ctx, http.MethodGet, address, "clock", peer.StallTimeout)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return http.ParseTime(header.Get("Date"))
+}
+
 // List returns up to n shard names of a data service, sorted, starting after the given one.
 func (c *Client) List(ctx context.Context, address, after string, n int) ([]string, error) {
 	query := fmt.Sprintf("?after=%s&n=%d", after, n)
