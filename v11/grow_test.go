@@ -38,6 +38,8 @@ func growthTests() []suite.Test {
 		{Name: "OldCopyHidesNoLoss", Run: oldCopyHidesNoLoss, Needs: suite.Exclusive},
 		{Name: "PutsWhileTheMapIsOld", Run: putsWhileTheMapIsOld, Needs: suite.Exclusive},
 		{Name: "SurplusGoesWithoutHomes", Run: surplusGoesWithoutHomes, Needs: suite.Exclusive},
+		{Name: "EmptyDisksWait", Run: emptyDisksWait, Needs: suite.Exclusive},
+		{Name: "DiskOfAnotherStore", Run: diskOfAnotherStore, Needs: suite.Exclusive},
 		{Name: "BadGrowthSettings", Run: badGrowthSettings, Needs: suite.Exclusive},
 	}
 }
@@ -51,7 +53,8 @@ type report struct {
 	Moving, MoveSeconds, Moved, Surplus int64
 	Repaired, OnFive                    int64
 	Redundant                           bool
-	Blocked                             string
+	Blocked, StoreID                    string
+	Waiting                             []string
 	DataServices                        map[string]struct {
 		State          string
 		Weight, Shards int64

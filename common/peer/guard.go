@@ -15,8 +15,8 @@ import (
 	"gostore/common/httpd"
 )
 
-// storeHeader carries the identity of the store that sends a request.
-const storeHeader = "Gostore-Store"
+// StoreHeader carries the identity of the store that sends a request.
+const StoreHeader = "Gostore-Store"
 
 // NamesStore reports whether a request carries the identity of a store, as those from chapter 3 on do.
 func NamesStore(r *http.Request) bool { return r.Header.Get(storeHeader) != "" }
@@ -58,7 +58,7 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 }
 
 func (g *Guard) admit(r *http.Request) error {
-	sender := r.Header.Get(storeHeader)
+	sender := r.Header.Get(StoreHeader)
 	if sender != "" && (r.Method == http.MethodPost || r.Method == http.MethodPut) {
 		if err := g.adopt(sender); err != nil {
 			return err

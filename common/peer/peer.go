@@ -106,7 +106,7 @@ func (c *Client) do(request *http.Request, timeout time.Duration) (*http.Respons
 		if err != nil {
 			return nil, unsent(request, err)
 		}
-		request.Header.Set(storeHeader, store)
+		request.Header.Set(StoreHeader, store)
 	}
 	address := request.URL.Host
 	w := c.watch(request.Context(), address, timeout)

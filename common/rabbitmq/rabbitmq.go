@@ -38,9 +38,9 @@ const (
 // Message is a received message.
 type Message struct {
 	Body          []byte
+	Store         string // of the sender, or ""
 	replyTo       string
 	correlationID string
-	store         string // of the sender
 }
 
 // Client keeps a connection to a broker while Run is running. When the connection is lost, it reconnects and declares

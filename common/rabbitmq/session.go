@@ -167,7 +167,7 @@ func (s *session) consume(handle func(context.Context, Message)) (queue string, 
 	}
 	s.workers.Go(func() {
 		for d := range deliveries { // closed with the connection, or when the broker cancels it
-			handle(contextOf(d), Message{Body: d.Body, replyTo: d.ReplyTo, correlationID: d.CorrelationId, store: d.AppId})
+			handle(contextOf(d), Message{Body: d.Body, replyTo: d.ReplyTo, correlationID: d.CorrelationId, Store: d.AppId})
 		}
 		select {
 		case s.ended <- struct{}{}:

@@ -19,13 +19,13 @@ func (c *Client) ownStore(ctx context.Context) (string, error) {
 func (c *Client) ofStore(handle func(context.Context, Message)) func(context.Context, Message) {
 	return func(ctx context.Context, m Message) {
 		own, err := c.ownStore(ctx)
-		if err == nil && (own == "" || m.store == "" || m.store == own) {
+		if err == nil && (own == "" || m.Store == "" || m.Store == own) {
 			handle(ctx, m)
 			return
 		}
 		// Only heartbeats are logged. They start with an address.
 		if address, _, _ := strings.Cut(string(m.Body), " "); m.replyTo == "" && c.ignore(address) {
-			c.log.Warn("ignoring a data service of another store", "address", address, "store", m.store, "ours", own)
+			c.log.Warn("ignoring a data service of another store", "address", address, "store", m.Store, "ours", own)
 		}
 	}
 }

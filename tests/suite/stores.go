@@ -22,13 +22,8 @@ func twoStoresOnOneBroker(t *testing.T, s *Store) {
 		first = s.Collected(t)
 	}
 	held := first.putOnAll(t)
-	if growing().has(s.chapter) { // a new data service joins the store that hears it first, even without a PUT
-		first.stopAPIServices(t)
-		require.NoError(t, first.Cluster.Maintenance.Stop())
-	}
 	second := s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, prefixOf(first)) })
 	theirs := second.putOnAll(t)
-	require.NoError(t, first.Cluster.Resume(t.Context()))
 	Eventually(t, 2*recoveryTimeout, func() error { return first.checkServices(t, second) })
 	files := second.allFiles(t)
 	for range 10 {

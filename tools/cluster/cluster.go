@@ -192,7 +192,8 @@ func (c *Cluster) dataService(n int, address string) *Process {
 	return p
 }
 
-// AddData starts one more data service, with more settings. It does not wait until the service is healthy.
+// AddData starts one more data service of this store, with more settings. It does not wait until the service is
+// healthy.
 func (c *Cluster) AddData(address string, env ...string) (*Process, error) {
 	c.growing.Lock()
 	defer c.growing.Unlock()
@@ -207,7 +208,7 @@ func (c *Cluster) AddData(address string, env ...string) (*Process, error) {
 	if err := os.Mkdir(p.Root, 0o755); err != nil { // so that the next call sees it
 		return nil, err
 	}
-	p.Env = append(p.Env, env...)
+	p.Env = slices.Concat(p.Env, c.joining(), env)
 	if err := p.Start(); err != nil {
 		return nil, err
 	}
@@ -254,6 +255,9 @@ func (c *Cluster) startAll(ctx context.Context) error {
 		if _, err := c.Account(); err != nil {
 			return err
 		}
+	}
+	if err := c.nameStore(ctx); err != nil {
+		return err
 	}
 	return c.Resume(ctx)
 }

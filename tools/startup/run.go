@@ -29,6 +29,9 @@ func run(ctx context.Context, o options) (err error) {
 	if err := os.Chdir(o.chapter); err != nil { // the go command finds all modules from there
 		return err
 	}
+	if err := os.Unsetenv("STORE_ID"); err != nil { // the shell may have read the settings of another store
+		return err
+	}
 	index := cmp.Or(os.Getenv("ES_INDEX"), "metadata") // so that the next start with the same -d finds it
 	if o.dir == "" {
 		index = ""
@@ -147,6 +150,7 @@ func writeSettings(o options, c *cluster.Cluster) error {
 		return nil
 	}
 	var text strings.Builder
+	fmt.Fprintf(&text, "export STORE_ID=%s\n", cluster.Quote(c.StoreID()))
 	for _, setting := range append(slices.Clone(c.Data[0].Env), "ORPHAN_AGE="+os.Getenv("ORPHAN_AGE")) {
 		name, value, _ := strings.Cut(setting, "=")
 		if value != "" && (strings.HasPrefix(name, "RABBITMQ_") || name == "ORPHAN_AGE") {

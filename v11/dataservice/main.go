@@ -14,6 +14,7 @@ import (
 	"gostore/chapter11/dataservice/locate"
 	"gostore/chapter11/dataservice/maintenance"
 	"gostore/chapter11/dataservice/objects"
+	"gostore/chapter11/dataservice/owner"
 	"gostore/chapter11/dataservice/store"
 	"gostore/chapter11/dataservice/temp"
 	"gostore/common/files"
@@ -48,7 +49,10 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		return err
 	}
 	defer dir.Close() // ignore the error: the kernel releases the lock when the process exits
-	guard := peer.NewGuard(root, dir)
+	guard, err := owner.Reserve(ctx, peer.NewGuard(root, dir), env.Optional("STORE_ID"))
+	if err != nil {
+		return err
+	}
 	broker.Store = guard.Store
 	disk := files.NewWatched(dir)
 	stats.DiskFree(disk.Free)

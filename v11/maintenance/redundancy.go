@@ -51,7 +51,6 @@ type job struct {
 // pass reports how redundant the store is, and then repairs blobs, starting with those on the fewest data services.
 // If there is nothing to repair, it moves shards to their homes.
 func (r *restorer) pass(ctx context.Context, up clocks) error {
-	_ = r.dataServices.Sync(ctx) // so that a new data service is in the map; Run reports errors
 	began, repaired := time.Now(), r.repaired.Get()
 	found, err := r.census(ctx, up)
 	if err != nil {
@@ -278,6 +277,7 @@ func (r *restorer) run(ctx context.Context) {
 // runOnce makes passes until one changes nothing. It returns the data services of the last one.
 func (r *restorer) runOnce(ctx context.Context) (up clocks, err error) {
 	for {
+		_ = r.dataServices.Sync(ctx) // so that a new data service is in the map; Run reports errors
 		repaired, before := r.repaired.Get(), r.journal.get()
 		if up, err = readClocks(ctx, r.dataServices.Live, r.streams); err == nil {
 			err = r.pass(ctx, up)

@@ -42,6 +42,9 @@ type report struct {
 
 	Moved      int64 `json:"moved"` // shards copied to their homes
 	BytesMoved int64 `json:"bytesMoved"`
+
+	StoreID string   `json:"storeID"` // for STORE_ID
+	Waiting []string `json:"waiting"` // addresses of empty disks that need it to join
 }
 
 // redundancy is what the latest repair pass has counted.
@@ -153,6 +156,8 @@ func (r *restorer) report(ctx context.Context) report {
 	now := r.journal.get()
 	now.Redundant = now.Redundant && len(now.Lost) == 0 && !r.changedSince(ctx, now.up)
 	now.AtHome = now.AtHome && now.Redundant && now.ofMap == r.dataServices.Map()
+	now.StoreID, _ = r.metadata.Store(ctx) // known since the start
+	now.Waiting = r.dataServices.Waiting()
 	return now
 }
 

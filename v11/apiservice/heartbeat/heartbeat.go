@@ -41,6 +41,9 @@ const (
 
 // Monitor listens to heartbeats. It is safe for concurrent use.
 type Monitor struct {
+	// IsMember reports whether the map has an ID. If it is nil, no data service waits. Set it before the broker runs.
+	IsMember func(id string) bool
+
 	broker *rabbitmq.Client
 	asks   bool // see WithRollCall
 
@@ -53,6 +56,7 @@ type Beat struct {
 	placement.Change // what the map should say about it
 	Heard            time.Time
 	Free             int64 // bytes
+	IsOurs           bool  // the disk is bound to this store, or STORE_ID names it
 }
 
 // IsRetiring reports whether the operator has set the weight to 0. Such a data service accepts nothing new.
@@ -68,13 +72,13 @@ func (b Beat) Differs(member placement.Change) bool {
 // NewMonitor returns a monitor that listens while broker runs.
 func NewMonitor(broker *rabbitmq.Client) *Monitor {
 	m := &Monitor{broker: broker, last: map[string]Beat{}}
-	broker.Subscribe(exchange, func(_ context.Context, beat rabbitmq.Message) { m.hear(beat.Body) })
+	broker.Subscribe(exchange, func(_ context.Context, beat rabbitmq.Message) { m.hear(beat.Body, beat.Store != "") })
 	return m
 }
 
 // hear records a heartbeat. It ignores messages that do not begin with HOST:PORT, because the API service sends
 // requests to that address.
-func (m *Monitor) hear(body []byte) {
+func (m *Monitor) hear(body []byte, isOurs bool) {
 	if len(body) > maxMessage {
 		return
 	}
@@ -86,7 +90,7 @@ func (m *Monitor) hear(body []byte) {
 	defer m.mu.Unlock()
 	m.forgetDead()
 	if _, known := m.last[address]; known || len(m.last) < maxServices {
-		m.last[address] = Beat{parseChange(address, string(body)), time.Now(), free}
+		m.last[address] = Beat{parseChange(address, string(body)), time.Now(), free, isOurs}
 	}
 }
 
@@ -135,6 +139,30 @@ func (m *Monitor) forgetDead() {
 // Live returns the addresses of the live data services, sorted. If there may be others, incomplete is an error to send
 // to the client, because an object on one of the others would look missing.
 func (m *Monitor) Live() (addresses []string, incomplete error) {
+	addresses, incomplete = m.Heard()
+	if addresses = slices.DeleteFunc(addresses, m.isWaiting); len(addresses) == 0 && incomplete == nil {
+		return nil, httpd.Unavailable("no data service is alive")
+	}
+	return addresses, incomplete
+}
+
+// Waiting returns the addresses of the empty disks that have not joined, sorted. They must get no request except an
+// invitation, because any write would bind them to this store.
+func (m *Monitor) Waiting() []string {
+	addresses, _ := m.Heard()
+	return slices.DeleteFunc(addresses, func(address string) bool { return !m.isWaiting(address) })
+}
+
+func (m *Monitor) isWaiting(address string) bool {
+	b := m.Last(address)
+	return !b.IsOurs && m.IsMember != nil && !m.IsMember(b.ID)
+}
+
+// Store returns the identity of the store.
+func (m *Monitor) Store(ctx context.Context) (string, error) { return m.broker.Store(ctx) }
+
+// Heard is like Live, but includes the disks that are waiting.
+func (m *Monitor) Heard() (addresses []string, incomplete error) {
 	since, err := m.broker.Since()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -145,8 +173,6 @@ func (m *Monitor) Live() (addresses []string, incomplete error) {
 		return addresses, err
 	case time.Since(since) < m.settling():
 		return addresses, httpd.Unavailable("just connected to the message broker, the data services are not known yet")
-	case len(addresses) == 0:
-		return nil, httpd.Unavailable("no data service is alive")
 	}
 	return addresses, nil
 }

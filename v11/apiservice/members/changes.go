@@ -12,15 +12,15 @@ import (
 )
 
 // update returns the changes in the map, followed by those that the heartbeats call for.
-func (m *Members) update(ctx context.Context, live []string) []placement.Change {
+func (m *Members) update(ctx context.Context, heard []string) []placement.Change {
 	beats := map[string]heartbeat.Beat{} // by ID
-	for _, address := range live {
+	for _, address := range heard {
 		// A disk that has just moved is still alive at its old address too.
 		if b := m.Last(address); b.ID != "" && b.Heard.After(beats[b.ID].Heard) {
 			beats[b.ID] = b
 		}
 	}
-	changes, joins := slices.Clone(m.Map().Changes), m.invited(ctx, beats)
+	changes := slices.Clone(m.Map().Changes)
 	for i, c := range changes {
 		if b, isUp := beats[c.ID]; isUp {
 			changes[i].Address = b.Address // homes do not depend on it
@@ -35,23 +35,21 @@ func (m *Members) update(ctx context.Context, live []string) []placement.Change 
 			changes = append(changes, b.Change)
 		}
 	}
+	joins := m.invited(ctx, m.admitted(beats, down))
 	return slices.Concat(changes, m.gone(down, joins), joins)
 }
 
 // invited returns the new data services that have agreed to join. If two stores share a broker, both hear a new data
 // service. It belongs to the first one that invites it, and refuses the other.
-func (m *Members) invited(ctx context.Context, beats map[string]heartbeat.Beat) (joins []placement.Change) {
+func (m *Members) invited(ctx context.Context, admitted []placement.Change) (joins []placement.Change) {
 	var mu sync.Mutex
 	var inviting sync.WaitGroup
-	for _, b := range beats {
-		if b.Weight == 0 || m.Map().Member(b.ID).Weight > 0 {
-			continue
-		}
+	for _, c := range admitted {
 		inviting.Go(func() {
-			if id, err := m.invite(ctx, b.Address); err == nil && id == b.ID {
+			if id, err := m.invite(ctx, c.Address); err == nil && id == c.ID {
 				mu.Lock()
 				defer mu.Unlock()
-				joins = append(joins, b.Change)
+				joins = append(joins, c)
 			}
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,7 +20,7 @@ func withMembers(n int) (*Members, []placement.Change) {
 	for i := range n {
 		all = append(all, placement.Change{ID: fmt.Sprint("disk", i), Address: fmt.Sprint("host:", i), Weight: 1})
 	}
-	m := New(nil, nil, nil, nil)
+	m := New(&heartbeat.Monitor{}, nil, nil, nil)
 	m.use(all)
 	m.DeadAge = time.Hour
 	return m, all
@@ -79,5 +80,40 @@ func TestOnlyInvitedJoin(t *testing.T) {
 	for _, id := range []string{"ours", "theirs", "forged"} {
 		beats[id] = heartbeat.Beat{Change: placement.Change{ID: id, Address: id, Weight: 1}}
 	}
-	require.Equal(t, []placement.Change{beats["ours"].Change}, m.invited(t.Context(), beats))
+	require.Equal(t, []placement.Change{beats["ours"].Change}, m.invited(t.Context(), m.admitted(beats, nil)))
+}
+
+// TestAdmitted checks which of several new disks a store invites. In their IDs, "ours" means that they name the store.
+func TestAdmitted(t *testing.T) {
+	for name, test := range map[string]struct {
+		members, left, down int
+		heard, want         string
+	}{
+		"a new store takes six":        {0, 0, 0, "h g f e d c b a", "a b c d e f"},
+		"its own disks come first":     {3, 0, 0, "a b ours1 ours2", "ours1 ours2 a"},
+		"its own disks have no limit":  {5, 0, 0, "a ours1 ours2", "ours1 ours2"},
+		"six members are enough":       {6, 0, 0, "a ours", "ours"},
+		"they were enough":             {6, 2, 0, "a ours", "ours"},
+		"a replacement":                {6, 0, 1, "a host:0", "host:0"},
+		"the member is up elsewhere":   {6, 0, 0, "host:0", ""},
+		"the member has already left":  {7, 1, 0, "host:0", ""},
+		"a member returns after death": {7, 1, 0, "ours", "ours"},
+	} {
+		m, all := withMembers(test.members)
+		for _, c := range all[:test.left] {
+			all = append(all, placement.Change{ID: c.ID, Address: c.Address})
+		}
+		m.use(all)
+		beats := map[string]heartbeat.Beat{}
+		for id := range strings.FieldsSeq(test.heard) {
+			beats[id] = heartbeat.Beat{
+				Change: placement.Change{ID: id, Address: id, Weight: 1}, IsOurs: strings.HasPrefix(id, "ours"),
+			}
+		}
+		var got []string
+		for _, c := range m.admitted(beats, all[:test.down]) {
+			got = append(got, c.ID)
+		}
+		require.Equal(t, test.want, strings.Join(got, " "), name)
+	}
 }

@@ -41,6 +41,7 @@ type Members struct {
 	mu        sync.Mutex // held by Sync
 	document  *es.Document
 	downSince map[string]time.Time // by ID
+	logged    []string             // see logWaiting
 }
 
 // New returns members with an empty map. invite binds a data service to this store and returns its ID.
@@ -48,6 +49,7 @@ func New(dataServices *heartbeat.Monitor, shared *es.Document, invite func(conte
 	log *slog.Logger) *Members {
 	m := &Members{Monitor: dataServices, document: shared, invite: invite, log: log}
 	m.current.Store(placement.NewMap(nil))
+	dataServices.IsMember = m.isMember
 	return m
 }
 
@@ -104,9 +106,11 @@ func (m *Members) Run(ctx context.Context) {
 func (m *Members) Sync(ctx context.Context) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	live, err := m.Live()
-	if err != nil {
-		m.downSince = nil // nobody can be heard, so nobody is known to be down
+	if m.Ready() != nil {
+		m.downSince = nil // no member can be heard, so none is known to be down
+	}
+	heard, err := m.Heard()
+	if err != nil || len(heard) == 0 {
 		return errUnheard
 	}
 	var saved struct {
@@ -118,7 +122,7 @@ func (m *Members) Sync(ctx context.Context) error {
 	if len(saved.Changes) >= len(m.Map().Changes) { // otherwise an old snapshot was restored, and ours is newer
 		m.use(saved.Changes)
 	}
-	changes := m.update(ctx, live)
+	changes := m.update(ctx, heard)
 	if !slices.Equal(changes, saved.Changes) {
 		if err := m.document.Save(ctx, map[string]any{"changes": changes}); err != nil {
 			return err
@@ -128,6 +132,7 @@ func (m *Members) Sync(ctx context.Context) error {
 		}
 		m.use(changes)
 	}
+	m.logWaiting(ctx)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"net/http/httptest"
@@ -42,6 +43,7 @@ func newBlobs(t *testing.T) (c *Blobs, root string) {
 	t.Cleanup(func() { running.Wait(); require.NoError(t, server.Close()) })
 	client, err := rabbitmq.New(server.URL(), "", nil, stats, log)
 	require.NoError(t, err)
+	client.Store = func(context.Context) (string, error) { return "ours", nil } // or the data services would wait
 	monitor, streams := heartbeat.NewMonitor(client).WithRollCall(), objectstream.NewClient(nil)
 	for range 4 {
 		root = t.TempDir()

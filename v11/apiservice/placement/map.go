@@ -20,6 +20,7 @@ type Change struct {
 // each other. A Map is immutable.
 type Map struct {
 	Changes []Change
+	Peak    int // the most members that the store has ever had
 
 	events  []event
 	members map[string]*member // by ID; those that have not left
@@ -60,6 +61,7 @@ func NewMap(changes []Change) *Map {
 		}
 		if c.Weight > 0 {
 			m.members[c.ID] = newMember(&changes[i])
+			m.Peak = max(m.Peak, len(m.members))
 			others = append(others, m.members[c.ID])
 			m.events = append(m.events, event{member: m.members[c.ID]})
 		}

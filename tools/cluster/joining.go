@@ -1,0 +1,60 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// founders is how many empty disks a store that Grows accepts without STORE_ID.
+const founders = 6
+
+// StoreID returns the identity of the store, or "" while no data service is bound to it. Do not call it during AddData.
+func (c *Cluster) StoreID() string {
+	for _, p := range c.Data {
+		if line, err := os.ReadFile(filepath.Join(p.Root, "store")); err == nil {
+			return strings.TrimSpace(string(line))
+		}
+	}
+	return ""
+}
+
+// joining returns the setting with which an empty disk joins the store.
+func (c *Cluster) joining() []string { return []string{"STORE_ID=" + c.StoreID()} }
+
+// nameStore gives STORE_ID to the data services, if there are too many to join without it.
+func (c *Cluster) nameStore(ctx context.Context) error {
+	if !Grows(c.cfg.Chapter) || len(c.Data) <= founders {
+		return nil
+	}
+	if c.StoreID() == "" {
+		if err := c.found(ctx); err != nil {
+			return err
+		}
+	}
+	for _, p := range c.Data {
+		p.Env = append(p.Env, c.joining()...)
+	}
+	return nil
+}
+
+// found creates the store with one data service and one API service. It stops the latter, which would miss the others.
+func (c *Cluster) found(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
+	defer cancel()
+	for _, p := range []*Process{c.Data[0], c.API[0]} {
+		if err := p.Start(); err != nil {
+			return err
+		}
+		if err := p.AwaitHealthy(ctx); err != nil {
+			return err
+		}
+	}
+	var unbound error
+	if c.StoreID() == "" { // an API service is healthy only once a data service has joined
+		unbound = errors.New("the first data service has not joined the store")
+	}
+	return errors.Join(unbound, c.API[0].Stop())
+}

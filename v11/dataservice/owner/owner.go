@@ -1,0 +1,48 @@
+// Package owner reserves an empty disk for the store that STORE_ID names. Its heartbeats name that store, so all others
+// ignore it. Nothing is written until the store accepts the disk, so the operator can still correct a typo.
+package owner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+
+	"gostore/common/httpd"
+	"gostore/common/peer"
+)
+
+// Guard is a peer.Guard that knows its store in advance.
+type Guard struct {
+	bound *peer.Guard
+	named string
+}
+
+// Reserve returns a guard for the named store, or for the first one that writes if named is "".
+func Reserve(ctx context.Context, bound *peer.Guard, named string) (*Guard, error) {
+	if owner, _ := bound.Store(ctx); owner != "" && named != "" && owner != named { // the broker reports the error
+		return nil, fmt.Errorf("STORE_ID=%.250q, but STORE_ROOT belongs to store %q: see docs/operations.md", named, owner)
+	}
+	return &Guard{bound, named}, nil
+}
+
+// Store returns the store that the disk belongs to or is reserved for, or "".
+func (g *Guard) Store(ctx context.Context) (string, error) {
+	owner, err := g.bound.Store(ctx)
+	return cmp.Or(owner, g.named), err
+}
+
+// Handler returns 409 to other stores, before they can bind the disk. One may still know this address from an old disk.
+func (g *Guard) Handler(next http.Handler) http.Handler {
+	next = g.bound.Handler(next)
+	refuse := httpd.Handler(func(http.ResponseWriter, *http.Request) error {
+		return httpd.Errorf(http.StatusConflict, "data service is reserved for store %q", g.named)
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if sender := r.Header.Get(peer.StoreHeader); sender != "" && g.named != "" && sender != g.named {
+			refuse.ServeHTTP(w, r)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
