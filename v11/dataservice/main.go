@@ -19,7 +19,6 @@ import (
 	"gostore/chapter11/dataservice/temp"
 	"gostore/common/files"
 	"gostore/common/httpd"
-	"gostore/common/peer"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
 	"gostore/common/twin"
@@ -44,15 +43,11 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	dir, err := files.Open(root)
+	dir, guard, err := owner.Open(ctx, root, env.Optional("STORE_ID"))
 	if err != nil {
 		return err
 	}
 	defer dir.Close() // ignore the error: the kernel releases the lock when the process exits
-	guard, err := owner.Reserve(ctx, peer.NewGuard(root, dir), env.Optional("STORE_ID"))
-	if err != nil {
-		return err
-	}
 	broker.Store = guard.Store
 	disk := files.NewWatched(dir)
 	stats.DiskFree(disk.Free)

@@ -5,9 +5,11 @@ package owner
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 
+	"gostore/common/files"
 	"gostore/common/httpd"
 	"gostore/common/peer"
 )
@@ -18,12 +20,19 @@ type Guard struct {
 	named string
 }
 
-// Reserve returns a guard for the named store, or for the first one that writes if named is "".
-func Reserve(ctx context.Context, bound *peer.Guard, named string) (*Guard, error) {
-	if owner, _ := bound.Store(ctx); owner != "" && named != "" && owner != named { // the broker reports the error
-		return nil, fmt.Errorf("STORE_ID=%.250q, but STORE_ROOT belongs to store %q: see docs/operations.md", named, owner)
+// Open opens a root, and guards it for the named store, or for the first one that writes if named is "". The caller
+// closes the directory.
+func Open(ctx context.Context, root, named string) (*files.Dir, *Guard, error) {
+	dir, err := files.Open(root)
+	if err != nil {
+		return nil, nil, err
 	}
-	return &Guard{bound, named}, nil
+	bound := peer.NewGuard(root, dir)
+	if owner, _ := bound.Store(ctx); owner != "" && named != "" && owner != named { // the broker reports the error
+		err := fmt.Errorf("STORE_ID=%.250q, but STORE_ROOT belongs to store %q: see docs/operations.md", named, owner)
+		return nil, nil, errors.Join(err, dir.Close())
+	}
+	return dir, &Guard{bound, named}, nil
 }
 
 // Store returns the store that the disk belongs to or is reserved for, or "".
