@@ -19,7 +19,7 @@ import (
 const StoreHeader = "Gostore-Store"
 
 // NamesStore reports whether a request carries the identity of a store, as those from chapter 3 on do.
-func NamesStore(r *http.Request) bool { return r.Header.Get(storeHeader) != "" }
+func NamesStore(r *http.Request) bool { return r.Header.Get(StoreHeader) != "" }
 
 // Guard protects a data service from other stores. A STORE_ROOT belongs to the first store that writes to it. The
 // file "store" records the identity of that store.
