@@ -180,18 +180,19 @@ func (c claim) verify(r *http.Request, query url.Values, payload string, secrets
 		sum := sha256.Sum256([]byte(request))
 		return hmac.Equal([]byte(sign(key, algorithm, c.time, c.scope, hex.EncodeToString(sum[:]))), []byte(c.signature))
 	}
-	request := canonical(r, query, c.headers, payload)
-	if !matches(request) && !matches(withPathAsSent(request, r)) &&
-		!matches(canonical(withPlainSpaces(r), query, c.headers, payload)) {
+	if !matches(canonical(r, query, c.headers, payload)) && !slices.ContainsFunc(c.variants(r, query, payload), matches) {
 		return Signature{}, refuse("SignatureDoesNotMatch", "the signature is wrong: check the secret key, "+
 			"and whether a proxy has changed the request. It arrived for host %q", r.Host)
 	}
 	return Signature{AccessKey: c.accessKey, value: c.signature, time: c.time, scope: c.scope, key: key}, nil
 }
 
-// withPathAsSent returns a canonical request as curl signs it. The difference is a %2F, which curl does not decode.
-func withPathAsSent(request string, r *http.Request) string {
-	return strings.Replace(request, escape(r.URL.Path, "/"), r.URL.EscapedPath(), 1)
+// variants returns the canonical request as some clients write it. curl does not decode a %2F in the path.
+func (c claim) variants(r *http.Request, query url.Values, payload string) []string {
+	return []string{
+		strings.Replace(canonical(r, query, c.headers, payload), escape(r.URL.Path, "/"), r.URL.EscapedPath(), 1),
+		canonical(withPlainSpaces(r), query, c.headers, payload),
+	}
 }
 
 // withPlainSpaces returns a request as aws-cli and mc sign it: they treat tabs and Unicode spaces in headers as
