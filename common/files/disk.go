@@ -85,7 +85,7 @@ type Watched struct {
 // NewWatched returns a Watched for dir. It blocks if the disk hangs.
 func NewWatched(dir *Dir) *Watched {
 	w := &Watched{dir: dir}
-	w.measure()
+	w.measure(nil)
 	return w
 }
 
@@ -114,8 +114,7 @@ func (w *Watched) Watch(ctx context.Context, log *slog.Logger) {
 	leavable(ctx, func() {
 		var before error
 		for ctx.Err() == nil {
-			w.dir.probe()
-			w.measure()
+			w.measure(w.dir.probe())
 			now := w.dir.Failure()
 			if now != nil && before == nil {
 				log.Error("the disk has failed: check the kernel's log, and replace the disk", "error", now)
@@ -128,10 +127,11 @@ func (w *Watched) Watch(ctx context.Context, log *slog.Logger) {
 	})
 }
 
-// measure records the state of the disk.
-func (w *Watched) measure() {
+// measure records the state of the disk. unsynced is the result of the probe: some disks say only in an fsync that
+// they are full or read-only.
+func (w *Watched) measure(unsynced error) {
 	free, err := w.dir.Free()
-	unwritable := cmp.Or(w.dir.Writable(), w.dir.Failure())
+	unwritable := cmp.Or(w.dir.Writable(), w.dir.Failure(), unsynced)
 	if unwritable != nil {
 		free = 0 // keeps API services from choosing this disk
 	}

@@ -13,8 +13,12 @@ import (
 // Linux reports a failed write to only one fsync. The next one may succeed although the data is lost. So Dir remembers
 // the failure, and commits nothing until the disk has worked again for a while.
 
-// recoveryTime is how long a disk must pass all probes after a failure.
-const recoveryTime = 5 * time.Second
+const (
+	// recoveryTime is how long a disk must pass all probes after its first failure. The time doubles with each further
+	// one, up to maxDoublings times, because a disk may pass the probes and still fail real commits.
+	recoveryTime = 5 * time.Second
+	maxDoublings = 6
+)
 
 // failure is the last I/O error of a disk.
 type failure struct {
@@ -44,20 +48,23 @@ func (d *Dir) noteFailure(err error) error {
 	return errors.Join(d.Failure(), err)
 }
 
-// probe writes a byte to the disk, and blocks if the disk hangs. After a failure it also tries what a commit needs,
-// because the disk may fail only for new files or for directories.
-func (d *Dir) probe() {
+// probe writes a byte to the disk, and returns the error of its fsync. It blocks if the disk hangs. After a failure it
+// also tries what a commit needs, because the disk may fail only for new files or for directories.
+func (d *Dir) probe() (unsynced error) {
 	_, err := d.lock.WriteAt([]byte{0}, 0)
-	_ = d.noteFailure(errors.Join(d.lock.Sync(), err)) // measure finds out whether the disk is full or read-only
+	unsynced = d.lock.Sync()
+	_ = d.noteFailure(errors.Join(unsynced, err)) // measure finds out whether the disk is full or read-only
 	last := d.failed.Load()
 	if last == nil {
-		return
+		return unsynced
 	}
 	if err := errors.Join(d.syncNewFile(), d.syncDirs()); err != nil {
 		_ = d.noteFailure(err)
-	} else if time.Since(last.time) >= recoveryTime {
+	} else if time.Since(last.time) >= recoveryTime<<min(d.recoveries, maxDoublings) {
+		d.recoveries++
 		d.failed.CompareAndSwap(last, nil) // unless a commit has just failed
 	}
+	return unsynced
 }
 
 // syncNewFile writes and fsyncs a temporary file, and removes it.

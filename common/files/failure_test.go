@@ -34,6 +34,12 @@ func TestFailureOutlastsTheNextFsync(t *testing.T) {
 		require.NoError(t, w.Ready())
 		require.NoError(t, save(d, "name", strings.NewReader("content")))
 		require.Empty(t, ls(t, root, "temp"))
+
+		require.Error(t, d.noteFailure(failedFsync(syscall.EIO)))
+		time.Sleep(2*recoveryTime - probeInterval)
+		require.Error(t, w.Ready(), "a disk that fails again has to wait longer")
+		time.Sleep(3 * probeInterval)
+		require.NoError(t, w.Ready())
 	})
 }
 
@@ -46,4 +52,14 @@ func TestWhatCountsAsFailure(t *testing.T) {
 		require.ErrorIs(t, d.noteFailure(failedFsync(cause)), cause)
 		require.Equal(t, fails, d.Failure() != nil, cause)
 	}
+}
+
+// TestFullOnlyInFsync checks that a disk gets no new files if only its fsync says that it is full, as on NFS.
+func TestFullOnlyInFsync(t *testing.T) {
+	w := NewWatched(open(t, t.TempDir()))
+	w.measure(failedFsync(syscall.ENOSPC))
+	free, err := w.Free()
+	require.NoError(t, err)
+	require.Zero(t, free)
+	require.ErrorIs(t, w.Ready(), syscall.ENOSPC)
 }

@@ -26,6 +26,7 @@ type Dir struct {
 	lock       *os.File
 	moving     sync.Mutex // held by Quarantine
 	failed     atomic.Pointer[failure]
+	recoveries int // used by probe only
 }
 
 // Save stores body, up to EOF, in a file called name. If it returns nil, the file is durable. After an error, either
@@ -62,14 +63,20 @@ func (d *Dir) create() (*Temp, error) {
 	}
 	f, err := os.CreateTemp(d.temp, "*")
 	if err != nil {
-		return nil, err
+		return nil, d.noteFailure(err)
 	}
 	return &Temp{d, f}, nil
 }
 
 // Append copies a body into the file until io.EOF, and returns the number of bytes. An error that only wraps io.EOF
 // means that the body broke off, so Append returns it.
-func (t *Temp) Append(from io.Reader) (int64, error) { return io.Copy(t.file, from) }
+func (t *Temp) Append(from io.Reader) (int64, error) {
+	n, err := io.Copy(t.file, from)
+	if errors.Is(err, syscall.EIO) {
+		err = t.dir.noteFailure(err)
+	}
+	return n, err
+}
 
 // Commit makes the file durable and then visible as name. It replaces an older file. After an error the new file is
 // either missing or complete.
