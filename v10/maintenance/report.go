@@ -134,6 +134,7 @@ func (j *journal) save(ctx context.Context) error {
 	switch {
 	case errors.Is(err, es.ErrConflict):
 		j.log.Warn("another maintenance program is running, or the report was restored")
+		defer j.update(func(r *report) { r.ExpiryPaused = current.ExpiryPaused }) // that is about our own clock
 		return j.load(ctx)
 	case err != nil:
 		j.update(func(*report) {}) // try again
