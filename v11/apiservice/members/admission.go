@@ -28,7 +28,7 @@ func (m *Members) admitted(beats map[string]heartbeat.Beat, down []placement.Cha
 			others = append(others, b.Change)
 		}
 	}
-	if m.Map().Peak >= rs.Shards {
+	if _, isUpgrading := beats[""]; isUpgrading || m.Map().Peak >= rs.Shards {
 		return wanted
 	}
 	lacking := max(rs.Shards-len(m.Map().Members())-len(wanted), 0)

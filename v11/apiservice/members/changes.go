@@ -13,10 +13,10 @@ import (
 
 // update returns the changes in the map, followed by those that the heartbeats call for.
 func (m *Members) update(ctx context.Context, heard []string) []placement.Change {
-	beats := map[string]heartbeat.Beat{} // by ID
+	beats := map[string]heartbeat.Beat{} // by ID, which is "" for our data services of an earlier chapter
 	for _, address := range heard {
 		// A disk that has just moved is still alive at its old address too.
-		if b := m.Last(address); b.ID != "" && b.Heard.After(beats[b.ID].Heard) {
+		if b := m.Last(address); (b.ID != "" || b.IsOurs) && b.Heard.After(beats[b.ID].Heard) {
 			beats[b.ID] = b
 		}
 	}

@@ -28,8 +28,13 @@ func Open(ctx context.Context, root, named string) (*files.Dir, *Guard, error) {
 		return nil, nil, err
 	}
 	bound := peer.NewGuard(root, dir)
-	if owner, _ := bound.Store(ctx); owner != "" && named != "" && owner != named { // the broker reports the error
-		err := fmt.Errorf("STORE_ID=%.250q, but STORE_ROOT belongs to store %q: see docs/operations.md", named, owner)
+	switch owner, _ := bound.Store(ctx); { // the broker reports the error
+	case owner == "": // it has nothing to serve, and must not join before it can store its ID
+		err = dir.Failure()
+	case named != "" && owner != named:
+		err = fmt.Errorf("STORE_ID=%.250q, but STORE_ROOT belongs to store %q: see docs/operations.md", named, owner)
+	}
+	if err != nil {
 		return nil, nil, errors.Join(err, dir.Close())
 	}
 	return dir, &Guard{bound, named}, nil
