@@ -32,6 +32,7 @@ func TestHelp(t *testing.T) {
 	s := New()
 	s.DiskFree(func() (int64, error) { return 0, nil })
 	s.ObjectsKnown(func() int { return 0 })
+	s.AccountsInvalid(func() error { return nil })
 	s.BrokerReconnects()
 	s.Repaired()
 	s.Maintenance(time.Hour, func() Maintenance { return Maintenance{} })
