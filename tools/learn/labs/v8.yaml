@@ -44,10 +44,12 @@ labs:
         zh: 数据服务停止后会忘记所有使用记录，所以启动时刻算作每个分片都用了一次。别的运行的 clock 和早于 maxPass 的决定都要拒绝。
       - en: The key in u.last is maphash.String(u.seed, name). From time to time note forgets the uses that are older than u.age + maxPass, because no valid decision can depend on them.
         zh: u.last 的键是 maphash.String(u.seed, name)。note 要不时删掉早于 u.age + maxPass 的使用记录，因为有效的决定都不会再用到它们。
-    test: {dataservice/store: [TestProtection, TestStartProtects, TestOldDecisions]}
+    test: {dataservice/store: [TestProtection, TestUseAfterDecision, TestStartProtects, TestOldDecisions]}
     wrong:
       - name: the time of the removal counts
         replace: ["decided-last", "time.Since(u.start)-last"]
+      - name: a claim after the decision is ignored
+        replace: ["used && sinceUse <= u.age", "used && sinceUse >= 0 && sinceUse <= u.age"]
       - name: a clock of another run is accepted
         replace: ["run != u.run", 'run == ""']
       - name: the start is no use

@@ -69,6 +69,31 @@ func TestProtection(t *testing.T) {
 	})
 }
 
+// TestUseAfterDecision checks the race between maintenance and a PUT: maintenance decides to remove an old shard, a PUT
+// stores or claims it, and only then does the removal arrive.
+func TestUseAfterDecision(t *testing.T) {
+	for _, delay := range []time.Duration{0, time.Nanosecond, maxPass / 2} {
+		synctest.Test(t, func(t *testing.T) {
+			s := open(t, t.TempDir())
+			claimed, content := shard(t, "claimed")
+			commit(t, s, claimed, content)
+			stored, content := shard(t, "stored")
+			commit(t, s, stored, content)
+			time.Sleep(2 * time.Hour)
+			decided := s.Clock()
+			time.Sleep(delay)
+			_, err := s.Claim(claimed)
+			require.NoError(t, err)
+			commit(t, s, stored, content)
+			time.Sleep(time.Second)
+			for _, name := range []string{claimed, stored} {
+				_, err = s.Remove(name, decided)
+				require.ErrorIs(t, err, ErrInUse, "a shard is removed although it was used %v after the decision", delay)
+			}
+		})
+	}
+}
+
 // TestOldDecisions checks that the store refuses a decision that is so old that later claims may be forgotten.
 func TestOldDecisions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
