@@ -176,7 +176,12 @@ labs:
       - en: Pass the error of encode to end. If there is one, or if too few shards have arrived, drop all uploads (w.upload.Drop) and return it. After the first commit there is no way back.
         zh: 把 encode 的错误传给 end。如果有错，或者到达的分片太少，就丢弃所有上传（w.upload.Drop）并返回错误。第一个 commit 之后就不能反悔了。
     test:
-      apiservice/erasure: [TestWriteEncodesTheBody, TestWriteSomeShards, TestWriteNeedsFiveCommits, TestWrongBodyIsNotCommitted]
+      apiservice/erasure:
+        - TestWriteEncodesTheBody
+        - TestWriteSomeShards
+        - TestWriteNeedsFiveCommits
+        - TestWrongBodyIsNotCommitted
+        - TestShortBodyIsNotCommitted
       .: [TestChapter/shared/SixShards, TestChapter/shared/SizesAroundStripes, TestChapter/shared/WrongBody]
     wrong:
       - name: failed commits are acknowledged
@@ -187,6 +192,8 @@ labs:
         replace: ["w.upload.Drop(ctx)", ""]
       - name: one Read fills a stripe
         replace: ["io.ReadFull(body, stripe.Data())", "body.Read(stripe.Data())"]
+      - name: a body that ends early is accepted
+        replace: ["stripe.Data()); err != nil", "stripe.Data()); err != nil && err != io.ErrUnexpectedEOF"]
 
   - title: {en: repair, zh: 即时修复}
     minutes: 10

@@ -90,6 +90,15 @@ func TestWrongBodyIsNotCommitted(t *testing.T) {
 	require.Zero(t, committed, "shards of a wrong body are committed")
 }
 
+// TestShortBodyIsNotCommitted checks that Write does not take a body that ends early for a short last stripe.
+func TestShortBodyIsNotCommitted(t *testing.T) {
+	for _, size := range []int{0, len(greeting) / 2, len(greeting) - 1} {
+		committed, err := writeGreeting(t, strings.NewReader(greeting[:size]), 0, "")
+		require.Zero(t, committed, "shards are committed although the body has only %d of %d bytes", size, len(greeting))
+		require.Error(t, err, "Write returns no error for a body that ends early")
+	}
+}
+
 // writeSmall writes to six data services, of which the first few refuse with the given status. Data service n
 // protects its shards for n+1 hours.
 func writeSmall(t *testing.T, refusing, status int) (until time.Time, err error) {
@@ -116,4 +125,16 @@ func TestWriteSmall(t *testing.T) {
 
 	_, err = writeSmall(t, 1, http.StatusConflict)
 	require.ErrorIs(t, err, ErrOtherEncoding)
+}
+
+// TestSmallClaimCountsFromTheRequest checks that the wait for a response does not extend the claim of a small object.
+func TestSmallClaimCountsFromTheRequest(t *testing.T) {
+	o, arrived := wideObject(), make(chan time.Time, rs.Shards)
+	to := serveSix(t, func(_ int, w http.ResponseWriter, _ *http.Request) {
+		arrived <- time.Now()
+		_, _ = io.WriteString(w, "1h") // the writer notices if it is missing
+	})
+	_, until, err := newTestCodec(t).WriteSmall(t.Context(), o, make([]byte, o.Size()), to, to[:])
+	require.NoError(t, err)
+	require.False(t, until.After((<-arrived).Add(time.Hour)), "the claim ends after the protection of a shard")
 }

@@ -97,6 +97,27 @@ func TestClaimOfCopies(t *testing.T) {
 	}
 }
 
+// TestClaimCountsFromTheRequest checks that the wait for a response does not extend a claim. The data services count
+// from the time of the request, so a PUT would rely on a protection that has ended.
+func TestClaimCountsFromTheRequest(t *testing.T) {
+	var held placement.Places
+	arrived := make(chan time.Time, len(held))
+	for shard := range held {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			arrived <- time.Now()
+			_, _ = io.WriteString(w, "1h") // the client notices if it is missing
+		}))
+		t.Cleanup(server.Close)
+		held[shard] = server.Listener.Addr().String()
+	}
+	c := newClaims(t, "")
+	c.locate = func(context.Context, rs.Object) (placement.Places, bool, error) { return held, true, nil }
+	c.live = func() ([]string, error) { return held[:], nil }
+	until, err := c.claim(t.Context(), large())
+	require.NoError(t, err)
+	require.False(t, until.After((<-arrived).Add(time.Hour)), "the claim ends after the protection of a shard")
+}
+
 // TestNothingNamesLostContent checks that a version or a record is added only if its content could be claimed.
 func TestNothingNamesLostContent(t *testing.T) {
 	ctx, metadata := t.Context(), newMetadata(t)
@@ -165,4 +186,23 @@ func TestCopyNeedsFourDataServices(t *testing.T) {
 	list := hash.Of([]byte("list")).String()
 	_, err := c.AddVersion(t.Context(), es.Metadata{Name: "copy", Size: 1 << 30, Hash: list, List: list, Pieces: 2}, nil)
 	requireUnavailable(t, err)
+}
+
+// TestClaimOfManyCountsFromTheRequest is TestClaimCountsFromTheRequest for claimAll. The shortest protection counts.
+func TestClaimOfManyCountsFromTheRequest(t *testing.T) {
+	var live []string
+	blob, arrived := hash.Hash{}, make(chan time.Time, 3)
+	for shard, age := range []string{"2h", "1h", "3h"} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			arrived <- time.Now()
+			w.Header().Set("Claimed", age)
+			_, _ = io.WriteString(w, rs.Name(blob, shard)) // the client notices if it is missing
+		}))
+		t.Cleanup(server.Close)
+		live = append(live, server.Listener.Addr().String())
+	}
+	c, start := newClaims(t, ""), time.Now()
+	c.live = func() ([]string, error) { return live, nil }
+	_, until := c.claimAll(t.Context(), []hash.Hash{blob}, map[hash.Hash]rs.Layout{blob: large().Layout})
+	require.WithinRange(t, until.Add(-time.Hour), start, <-arrived)
 }

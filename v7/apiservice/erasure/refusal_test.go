@@ -88,3 +88,12 @@ func TestWrongBodyIsNotCommitted(t *testing.T) {
 	require.ErrorIs(t, err, hash.ErrMismatch, "Write does not return the error of the body")
 	require.Zero(t, committed, "shards of a wrong body are committed")
 }
+
+// TestShortBodyIsNotCommitted checks that Write does not take a body that ends early for a short last stripe.
+func TestShortBodyIsNotCommitted(t *testing.T) {
+	for _, size := range []int{0, len(greeting) / 2, len(greeting) - 1} {
+		committed, err := writeGreeting(t, strings.NewReader(greeting[:size]), 0, "")
+		require.Zero(t, committed, "shards are committed although the body has only %d of %d bytes", size, len(greeting))
+		require.Error(t, err, "Write returns no error for a body that ends early")
+	}
+}

@@ -96,6 +96,26 @@ func TestClaimOfCopies(t *testing.T) {
 	}
 }
 
+// TestClaimCountsFromTheRequest checks that the wait for a response does not extend a claim. The data services count
+// from the time of the request, so a PUT would rely on a protection that has ended.
+func TestClaimCountsFromTheRequest(t *testing.T) {
+	var held placement.Places
+	arrived := make(chan time.Time, len(held))
+	for shard := range held {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			arrived <- time.Now()
+			_, _ = io.WriteString(w, "1h") // the client notices if it is missing
+		}))
+		t.Cleanup(server.Close)
+		held[shard] = server.Listener.Addr().String()
+	}
+	c := newClaims(t, "")
+	c.locate = func(context.Context, rs.Object) (placement.Places, bool, error) { return held, true, nil }
+	until, err := c.claim(t.Context(), large())
+	require.NoError(t, err)
+	require.False(t, until.After((<-arrived).Add(time.Hour)), "the claim ends after the protection of a shard")
+}
+
 // TestNothingNamesLostContent checks that a version or a record is added only if its content could be claimed.
 func TestNothingNamesLostContent(t *testing.T) {
 	ctx, metadata := t.Context(), newMetadata(t)
