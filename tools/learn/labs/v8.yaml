@@ -44,7 +44,13 @@ labs:
         zh: 数据服务停止后会忘记所有使用记录，所以启动时刻算作每个分片都用了一次。别的运行的 clock 和早于 maxPass 的决定都要拒绝。
       - en: The key in u.last is maphash.String(u.seed, name). From time to time note forgets the uses that are older than u.age + maxPass, because no valid decision can depend on them.
         zh: u.last 的键是 maphash.String(u.seed, name)。note 要不时删掉早于 u.age + maxPass 的使用记录，因为有效的决定都不会再用到它们。
-    test: {dataservice/store: [TestProtection, TestUseAfterDecision, TestStartProtects, TestOldDecisions]}
+    test:
+      dataservice/store:
+        - TestProtection
+        - TestUseAfterDecision
+        - TestStartProtects
+        - TestDecisionSoonAfterStart
+        - TestOldDecisions
     wrong:
       - name: the time of the removal counts
         replace: ["decided-last", "time.Since(u.start)-last"]
@@ -54,6 +60,8 @@ labs:
         replace: ["run != u.run", 'run == ""']
       - name: the start is no use
         replace: ["sinceStart <= u.age", "sinceStart < 0"]
+      - name: the start protects only until the removal
+        replace: ["-decided, decided,", "-decided, time.Since(u.start),"]
       - name: a decision never expires
         replace: ["sinceDecision > maxPass", "sinceDecision < 0"]
 

@@ -94,6 +94,20 @@ func TestUseAfterDecision(t *testing.T) {
 	}
 }
 
+// TestDecisionSoonAfterStart checks that waiting does not make an early decision valid. The shard may have been claimed
+// just before the start.
+func TestDecisionSoonAfterStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir())
+		name, _ := shard(t, "not used since the start")
+		time.Sleep(time.Hour - time.Second)
+		decided := s.Clock()
+		time.Sleep(2 * time.Second)
+		require.ErrorIs(t, s.uses.check(name, decided), ErrInUse, "a decision from soon after the start is accepted later")
+		require.NoError(t, s.uses.check(name, s.Clock()), "a shard that nobody has used since the start is still protected")
+	})
+}
+
 // TestOldDecisions checks that the store refuses a decision that is so old that later claims may be forgotten.
 func TestOldDecisions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
