@@ -13,6 +13,16 @@ import (
 
 func running() bool { return os.Getenv("CI") == "true" }
 
+func selected() bool { return flag.Lookup("test.run").Value.String() != "" }
+
+// Size returns the size of a simulation or of its input: large in CI and if -run selects the test, otherwise small.
+func Size(small, large int) int {
+	if running() || selected() {
+		return large
+	}
+	return small
+}
+
 // Only skips a slow test that only maintainers need. The test runs if -run selects it, and in CI if its own directory
 // or one of the paths has Changed. With -short it never runs.
 func Only(t *testing.T, paths ...string) {
@@ -23,8 +33,7 @@ func Only(t *testing.T, paths ...string) {
 // OnlyFor is like Only, but a change in the test's own directory does not count.
 func OnlyFor(t *testing.T, paths ...string) {
 	t.Helper()
-	selected := flag.Lookup("test.run").Value.String() != ""
-	if wanted := selected || running() && Changed(paths...); !wanted || testing.Short() {
+	if wanted := selected() || running() && Changed(paths...); !wanted || testing.Short() {
 		t.Skipf("for maintainers and CI: go test ./%s -run %s", ownDir(), t.Name())
 	}
 }

@@ -14,3 +14,8 @@ func TestChanged(t *testing.T) {
 	t.Setenv("CHANGED_FILES", "")
 	require.False(t, Changed("v10"))
 }
+
+func TestSizeIsLargeInCI(t *testing.T) {
+	t.Setenv("CI", "true")
+	require.Equal(t, 1000, Size(1, 1000))
+}

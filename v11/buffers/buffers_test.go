@@ -1,6 +1,7 @@
 package buffers
 
 import (
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,10 +20,12 @@ func TestPool(t *testing.T) {
 // TestReuse fails without the pool. (The race detector makes pools forget at random.)
 func TestReuse(t *testing.T) {
 	p := New(1 << 20)
-	allocated := testing.Benchmark(func(b *testing.B) {
-		for b.Loop() {
-			p.Put(p.Get(1 << 20))
-		}
-	}).AllocedBytesPerOp()
-	require.Less(t, allocated, int64(1<<19))
+	const rounds = 200
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range rounds {
+		p.Put(p.Get(1 << 20))
+	}
+	runtime.ReadMemStats(&after)
+	require.Less(t, (after.TotalAlloc-before.TotalAlloc)/rounds, uint64(1<<19))
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/ci"
 )
 
 func sizes() []int {
@@ -179,6 +181,9 @@ func TestEverySetOfLostShards(t *testing.T) {
 		size, o := len(content), objectOf(content)
 		files, s := encode(t, content), dirty(o)
 		for lost := range uint(1 << Shards) {
+			if size >= StripeSize-1 && lost%uint(ci.Size(5, 1)) != 0 {
+				continue // large objects are slow, so they get every set only in the full form
+			}
 			got, err := decode(c, s, without(files, lost))
 			missing := 0
 			for shard := range Shards {

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/ci"
 )
 
 func sizes() []int {
@@ -167,6 +169,9 @@ func TestEverySetOfLostShards(t *testing.T) {
 		size := len(content)
 		files, s := encode(t, content), dirty(objectOf(content))
 		for lost := range uint(1 << Shards) {
+			if size >= StripeSize-1 && lost%uint(ci.Size(5, 1)) != 0 {
+				continue // large objects are slow, so they get every set only in the full form
+			}
 			got, err := decode(c, s, without(files, lost))
 			if bits.OnesCount(lost) > ParityShards && size > 0 {
 				require.ErrorIs(t, err, ErrTooFewShards, "the error for fewer than four blocks does not wrap ErrTooFewShards")

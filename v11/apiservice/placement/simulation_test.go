@@ -11,9 +11,10 @@ import (
 
 	"gostore/chapter11/rs"
 	"gostore/common/hash"
+	"gostore/tools/ci"
 )
 
-// simulated is the number of objects in a simulation.
+// simulated is the number of objects in a full simulation.
 const simulated = 20_000
 
 // placer chooses the data services of a blob after a history.
@@ -45,9 +46,9 @@ func bySeats(history []Change) func(hash.Hash) Places {
 }
 
 // moved returns the percentage of all shards that one more change moves.
-func moved(place placer, history []Change, change Change) float64 {
+func moved(place placer, history []Change, change Change, objects int) float64 {
 	before, after, n := place(history), place(append(slices.Clone(history), change)), 0
-	for i := range simulated {
+	for i := range objects {
 		old, now := before(blob(i)), after(blob(i))
 		for shard := range old {
 			if old[shard] != now[shard] {
@@ -55,7 +56,7 @@ func moved(place placer, history []Change, change Change) float64 {
 			}
 		}
 	}
-	return 100 * float64(n) / (simulated * rs.Shards)
+	return 100 * float64(n) / float64(objects*rs.Shards)
 }
 
 // TestSimulation prints how many shards move when one more data service joins n equal ones, and when one of these
@@ -64,16 +65,17 @@ func moved(place placer, history []Change, change Change) float64 {
 //	go test ./v11/apiservice/placement -run Simulation -v
 func TestSimulation(t *testing.T) {
 	fmt.Println("services   change    ideal   hash % n   by rank    seats")
-	for _, n := range []int{10, 100, 1000} {
+	objects := ci.Size(3000, simulated)
+	for n := 10; n <= ci.Size(100, 1000); n *= 10 {
 		history := equalDisks(n)
 		for _, change := range []Change{disk(n, n, 100), leaving(history[n/2])} {
 			name, ideal := "joins", 100/float64(n+1)
 			if change.Weight == 0 {
 				name, ideal = "leaves", 100/float64(n)
 			}
-			seats := moved(bySeats, history, change)
-			fmt.Printf("%8d   %-6s %6.2f %% %8.2f %% %7.2f %% %6.2f %%\n",
-				n, name, ideal, moved(byModulo, history, change), moved(byRank, history, change), seats)
+			seats := moved(bySeats, history, change, objects)
+			fmt.Printf("%8d   %-6s %6.2f %% %8.2f %% %7.2f %% %6.2f %%\n", n, name, ideal,
+				moved(byModulo, history, change, objects), moved(byRank, history, change, objects), seats)
 			require.InEpsilon(t, ideal, seats, 0.2)
 		}
 	}

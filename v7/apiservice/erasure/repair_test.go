@@ -13,6 +13,7 @@ import (
 
 	"gostore/chapter7/apiservice/placement"
 	"gostore/chapter7/rs"
+	"gostore/tools/ci"
 )
 
 // situation is what a repairer can learn about one object. Data services are letters.
@@ -83,8 +84,9 @@ func TestSpreadBacksOff(t *testing.T) {
 		r, oneShardFailed := remembering("abcde"), situation{live: "abcdef", held: "abcde"}
 		_, repairs := oneShardFailed.run(t, r, time.Hour)
 		require.Equal(t, 12, repairs)
-		_, repairs = oneShardFailed.run(t, r, 5*time.Hour)
-		require.Equal(t, 5, repairs)
+		hours := ci.Size(2, 5) // the repairer wakes up every second
+		_, repairs = oneShardFailed.run(t, r, time.Duration(hours)*time.Hour)
+		require.Equal(t, hours, repairs)
 	})
 }
 
