@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter11/es"
+	"gostore/tools/ci"
 )
 
 // startStale returns a server whose searches see changes only after an explicit refresh.
@@ -84,21 +85,27 @@ func TestNewestChecksAgain(t *testing.T) {
 	}
 }
 
-// TestManyStubs puts 10,000 stubs above a version that no search has seen yet. Newest must not read them all.
+// TestManyStubs puts many stubs above a version that no search has seen yet. Newest must not read them all.
 func TestManyStubs(t *testing.T) {
-	const last = 10_001
+	last := int64(ci.Size(1001, 10_001))
 	s, set := startStale(t).behindProxy(t)
 	c := s.client(t)
 	s.fill(t, "x", "", 1)
 	for stubs := range slices.Chunk(numbered("x", 2, last), 500) {
 		require.NoError(t, c.RemoveVersions(t.Context(), stubs...))
 	}
-	var requests atomic.Int64
-	set(func(*http.Request, string) (int, string) { requests.Add(1); return 0, "" })
+	var requests, ids atomic.Int64
+	set(func(_ *http.Request, body string) (int, string) {
+		requests.Add(1)
+		ids.Add(int64(strings.Count(body, `"x_`)))
+		return 0, ""
+	})
 	for _, remaining := range []int64{1, 0} {
 		requests.Store(0)
+		ids.Store(0)
 		requireNewest(t, c, "x", remaining, last)
-		require.Less(t, requests.Load(), int64(60), "Latest needs about 40, and reading all stubs 40 more")
+		require.Less(t, requests.Load(), int64(60), "Latest needs about 40 for 10,000 stubs, and reading all 40 more")
+		require.Less(t, ids.Load(), last*3/4, "Newest reads most of the stubs")
 		require.NoError(t, c.RemoveVersions(t.Context(), numbered("x", 1, 1)...))
 	}
 	require.EqualValues(t, last+1, add(t, c, es.Metadata{Name: "x"}))

@@ -1,8 +1,11 @@
 package es_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -110,15 +113,23 @@ func TestCopy(t *testing.T) {
 // TestSharedPieces has more than a page of dead uploads, which share a piece with a live one. They must not hide it
 // from the report, and maintenance must find them all.
 func TestSharedPieces(t *testing.T) {
-	c, ctx := start(t).client(t), t.Context()
-	var want, got []string
-	for i := range 130 {
-		want = append(want, fmt.Sprintf("dead %03d", i))
-		addRecords(t, c, want[i], es.Record{Hash: "a", Size: 5}, es.Record{Hash: "a", Size: 5}, es.Record{Ended: true})
-	}
+	s, ctx := start(t), t.Context()
+	c := s.client(t)
 	live, records := inPieces("live")
 	addRecords(t, c, "live", records...)
 	add(t, c, live)
+	var want, got []string
+	var bulk strings.Builder // one request, because each waits for the disk
+	for i := range 130 {
+		name, piece := fmt.Sprintf("dead %03d", i), es.Record{Hash: "a", Size: 5}
+		want = append(want, name)
+		for number, r := range []es.Record{{Object: &es.Metadata{Name: name}}, piece, piece, {Ended: true}} {
+			r.Upload, r.Number = name, int64(number)
+			fmt.Fprintf(&bulk, `{"create":{"_id":"%s_%d"}}`+"\n", name, number)
+			require.NoError(t, json.NewEncoder(&bulk).Encode(r))
+		}
+	}
+	require.Contains(t, s.send(t, http.MethodPost, "/@-uploads/_bulk", bulk.String()), `"errors":false`)
 	requireNeeding(t, c, "a", 5, live)
 
 	addRecords(t, c, "released", es.Record{RemovedHash: "a"})

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter8/es"
+	"gostore/tools/ci"
 )
 
 func named(t *testing.T, c *es.Client, hashes ...string) map[string]es.Metadata {
@@ -24,23 +25,24 @@ func named(t *testing.T, c *es.Client, hashes ...string) map[string]es.Metadata 
 func TestNamed(t *testing.T) {
 	s := start(t)
 	c := s.client(t)
-	s.fill(t, "x", "h69990", 300)
-	s.fill(t, "y", "h69999", 300)
+	hashes := make([]string, ci.Size(1000, 70_000)) // Elasticsearch refuses a query with more than 65,536 terms
+	for i := range hashes {
+		hashes[i] = fmt.Sprint("h", i)
+	}
+	x, y := hashes[len(hashes)-10], hashes[len(hashes)-1]
+	s.fill(t, "x", x, 300)
+	s.fill(t, "y", y, 300)
 	s.fill(t, "z", "other", 1)
 	documents, err := c.Refresh(t.Context())
 	require.NoError(t, err)
 	require.EqualValues(t, 601, documents)
-	hashes := make([]string, 70_000)
-	for i := range hashes {
-		hashes[i] = fmt.Sprint("h", i)
-	}
 	found := named(t, c, hashes...)
 	require.Len(t, found, 2)
-	require.Equal(t, "y", found["h69999"].Name)
-	require.Equal(t, "h69999", hashes[69_999], "the caller's list is unchanged")
+	require.Equal(t, "y", found[y].Name)
+	require.Equal(t, y, hashes[len(hashes)-1], "the caller's list is unchanged")
 	require.Empty(t, named(t, c))
 	for _, n := range []int{280, 1000} {
-		versions, _, err := c.Needing(t.Context(), "h69990", n)
+		versions, _, err := c.Needing(t.Context(), x, n)
 		require.NoError(t, err)
 		require.Len(t, versions, min(n, 300))
 	}

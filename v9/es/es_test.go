@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -18,22 +19,39 @@ import (
 
 	"gostore/chapter9/es"
 	"gostore/common/metrics"
+	"gostore/tools/ci"
 	"gostore/tools/stack"
 )
+
+// urlVariable is the environment variable in which TestMain passes the URL of Elasticsearch to the tests.
+const urlVariable = "TEST_ES_SERVER"
+
+// TestMain acquires the servers once, because that takes longer than most tests.
+func TestMain(m *testing.M) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	servers, err := stack.Acquire(ctx, stack.Request{Ways: stack.ForTests(), Log: func(s string) { fmt.Println(s) }})
+	cancel()
+	if err == nil {
+		err = os.Setenv(urlVariable, servers.URLs().Elasticsearch)
+	}
+	if err == nil {
+		m.Run()
+		err = servers.Close(context.Background())
+	}
+	if err != nil {
+		fmt.Println(err)
+		os.Exit(1)
+	}
+}
 
 // server is an Elasticsearch server with an index for one test.
 type server struct{ url, index string }
 
+// start gives a test an index of its own, and lets it run in parallel with the others.
 func start(t *testing.T) *server {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	servers, err := stack.Acquire(ctx, stack.Request{Ways: stack.ForTests(), Log: func(line string) { t.Log(line) }})
-	require.NoError(t, err)
-	s := &server{servers.URLs().Elasticsearch, "test-" + strings.ToLower(rand.Text()[:10])}
-	t.Cleanup(func() {
-		require.NoError(t, stack.DeleteIndices(s.url, s.index))
-		require.NoError(t, servers.Close(context.Background()))
-	})
+	t.Parallel()
+	s := &server{os.Getenv(urlVariable), "test-" + strings.ToLower(rand.Text()[:10])}
+	t.Cleanup(func() { require.NoError(t, stack.DeleteIndices(s.url, s.index)) })
 	return s
 }
 
@@ -161,15 +179,16 @@ func TestConcurrentWriters(t *testing.T) {
 func TestEachGoesThroughPages(t *testing.T) {
 	s := start(t)
 	c := s.client(t)
-	s.fill(t, "x", "", 2500)
+	n := ci.Size(600, 2500)
+	s.fill(t, "x", "", n)
 	s.send(t, http.MethodPut, "/@/_doc/foreign_1", `{"name":7,"version":"1"}`)
 	s.send(t, http.MethodPut, "/@/_doc/foreign_2", `{"name":"x","version":9999}`)
 	for _, name := range []string{"", "x"} {
 		list := all(t, c, name)
-		require.Len(t, list, 2500)
-		require.EqualValues(t, 2500, list[2499].Version)
+		require.Len(t, list, n)
+		require.EqualValues(t, n, list[n-1].Version)
 	}
-	require.EqualValues(t, 2501, add(t, c, es.Metadata{Name: "x"}))
+	require.EqualValues(t, n+1, add(t, c, es.Metadata{Name: "x"}))
 	_, err := c.Latest(t.Context(), "foreign")
 	require.ErrorContains(t, err, "foreign_1")
 	require.ErrorContains(t, errorOf(c.Version(t.Context(), "foreign", 2)), "foreign_2")
