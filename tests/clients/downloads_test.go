@@ -14,6 +14,7 @@ import (
 )
 
 func TestDownloads(t *testing.T) {
+	onlyFor(t)
 	running := start(t, newest(t))
 	for _, c := range []struct {
 		command string

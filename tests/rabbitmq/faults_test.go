@@ -12,6 +12,7 @@ import (
 
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
+	"gostore/tools/ci"
 	"gostore/tools/stack"
 )
 
@@ -56,6 +57,7 @@ func TestSubscriptionThatTheBrokerEnds(t *testing.T) {
 
 // An operator deletes the exchange, and the broker does not tell its subscribers.
 func TestExchangeIsDeleted(t *testing.T) {
+	ci.Only(t, "common", "tools/stack", "tests/go.mod") // it waits for real timers
 	b := startBroker(t, "127.0.0.1:0")
 	asker, answerer := newClient(t, b.URL(), "", silent), newClient(t, b.URL(), "", echo(t, "a"))
 	awaitUp(t, asker, answerer)
@@ -124,6 +126,7 @@ func TestReplyAtTheEndOfAnAlarm(t *testing.T) {
 }
 
 func TestStopDuringAlarm(t *testing.T) {
+	ci.Only(t, "common", "tools/stack", "tests/go.mod") // it waits for real timers
 	b := startBroker(t, "127.0.0.1:0")
 	p := startProxy(t, b.URL(), b.Addr())
 	c, err := rabbitmq.New(p.url, "", nil, metrics.New(), slog.New(slog.DiscardHandler))

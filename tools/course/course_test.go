@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/chapterdiff/step"
+	"gostore/tools/ci"
 	"gostore/tools/locale"
 )
 
@@ -145,6 +146,7 @@ func plain(markup string) string {
 
 // TestStep checks the order of a step, and that declarations are compared by name although they have moved.
 func TestStep(t *testing.T) {
+	ci.Only(t, "tools") // it type-checks a part of the standard library
 	s := New(t.Context(), twoChapters(t, nil))
 	text := plain(get(t, s, "step2.html"))
 	require.Contains(t, text, "Parity 中文\nIt is new.\n\nv2/rs/coder.go\n+ new file\n"+coder)
@@ -174,6 +176,7 @@ func Get() error {
 
 // TestNames checks that a name leads to its definition in the same chapter, and shows its doc comment.
 func TestNames(t *testing.T) {
+	ci.Only(t, "tools") // it type-checks a part of the standard library
 	s := New(t.Context(), twoChapters(t, nil))
 	for _, test := range []struct{ page, name, href, tip string }{
 		{"step2.html", "Encode", "#v2/rs/coder.go:Coder.Encode", `func (Coder).Encode()\00000A\00000AEncode computes \"parity\"."`},
@@ -197,6 +200,7 @@ func TestNames(t *testing.T) {
 }
 
 func TestLesson(t *testing.T) {
+	ci.Only(t, "tools") // it type-checks a part of the standard library
 	s := New(t.Context(), twoChapters(t, nil))
 	s.Repository = "https://example.com/go-store"
 	page := get(t, s, "lesson2.html")
@@ -213,6 +217,7 @@ func TestLesson(t *testing.T) {
 
 // TestBrokenCode checks that the site still shows a chapter that a reader is editing.
 func TestBrokenCode(t *testing.T) {
+	ci.Only(t, "tools") // it type-checks a part of the standard library
 	s := New(t.Context(), twoChapters(t, map[string]string{
 		"v2/rs/broken.go": "package rs\n\nfunc () {{ </pre>", "v2/rs/empty.go": "",
 		"v2/store/store.go": storeAfter + "func half(", "v3/go.mod": "module gostore/chapter3\n",
@@ -250,6 +255,7 @@ func TestEmbedNeedsNothingButThePage(t *testing.T) {
 
 // TestOnlyTheRepositoryIsPublished checks that the site has no files that are ignored, untracked or elsewhere.
 func TestOnlyTheRepositoryIsPublished(t *testing.T) {
+	ci.Only(t, "tools") // it type-checks a part of the standard library
 	root := twoChapters(t, map[string]string{".gitignore": "/mine/\n", "mine/v1/my.go": "package my\n"})
 	require.NoError(t, os.Symlink("/etc/passwd", filepath.Join(root, "link.go")))
 	require.NoError(t, os.WriteFile(filepath.Join(root, ".env"), []byte("KEY=secret\n"), 0o644))

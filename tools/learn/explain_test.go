@@ -8,10 +8,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/ci"
 )
 
 // TestWrongCode checks what a reader is told about a wrong result, a panic, and code that does not compile.
 func TestWrongCode(t *testing.T) {
+	ci.Only(t, "tools")     // it runs the go command many times
 	t.Setenv("GOFLAGS", "") // as for a reader: with -trimpath a stack has no directories
 	var out bytes.Buffer
 	u := &user{root: smallRepository(t), language: "en", out: &out}

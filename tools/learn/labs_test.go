@@ -29,6 +29,7 @@ const (
 func TestWrongSolutions(t *testing.T) {
 	t.Setenv("GOFLAGS", "-trimpath") // so that the copies share compiled packages
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
+		ci.OnlyFor(t, chapter, "common", "tests", yamlOf(chapter)) // originsOf is too slow to call just for a skip
 		t.Parallel()
 		for _, l := range c.Labs {
 			t.Run(l.Title.En, func(t *testing.T) {
@@ -146,6 +147,7 @@ func TestLessonsKeepAnswers(t *testing.T) {
 // and its wrong solutions still fit the code.
 func TestLabsAreComplete(t *testing.T) {
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
+		ci.Only(t, chapter, "common", "tests", "tools")
 		requireKnownFields(t, chapter)
 		u, mine := startCopy(t, chapter)
 		require.NoDirExists(t, filepath.Join(mine.dir, "tests"))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/tools/ci"
 	"gostore/tools/stack"
 )
 
@@ -44,7 +45,11 @@ func embeddedIn(dir string, log func(string)) stack.Request {
 	return stack.Request{Ways: []stack.Way{stack.Embedded}, Dir: dir, BrokerOnly: true, Log: log}
 }
 
+// needsKeeper leaves a test to maintainers and CI, because it builds and starts a keeper of its own.
+func needsKeeper(t *testing.T) { ci.Only(t, "common", "tools") }
+
 func acquire(t *testing.T, dir string) stack.Servers {
+	needsKeeper(t)
 	t.Setenv("STACK", "embedded")
 	servers, err := stack.Acquire(t.Context(), embeddedIn(dir, func(line string) { t.Log(line) }))
 	require.NoError(t, err)
@@ -92,6 +97,7 @@ func TestEachDirHasAPair(t *testing.T) {
 }
 
 func TestKilledHolderLeavesNothing(t *testing.T) {
+	needsKeeper(t)
 	child := exec.Command(os.Args[0])
 	child.Env = append(os.Environ(), "STACK=embedded", childDir+"="+t.TempDir())
 	out, err := child.StdoutPipe()
@@ -120,6 +126,7 @@ func TestBrokerKeepsItsURL(t *testing.T) {
 }
 
 func TestElasticsearchKeepsItsURLAndData(t *testing.T) {
+	needsKeeper(t)
 	t.Setenv("STACK", "embedded")
 	dir := t.TempDir()
 	want := embeddedIn(dir, func(line string) { t.Log(line) })
@@ -195,6 +202,7 @@ func TestForcedWayHasNoFallback(t *testing.T) {
 // TestSkippedWayIsNamed sets only one of the two variables that name running servers. The log must say why they are not
 // used.
 func TestSkippedWayIsNamed(t *testing.T) {
+	needsKeeper(t)
 	t.Setenv("STACK", "")
 	t.Setenv("RABBITMQ_SERVER", "")
 	t.Setenv("ES_SERVER", "localhost:9200")
@@ -210,6 +218,7 @@ func TestSkippedWayIsNamed(t *testing.T) {
 }
 
 func TestExclusive(t *testing.T) {
+	needsKeeper(t)
 	t.Setenv("STACK", "embedded")
 	t.Setenv("RABBITMQ_IMAGE", "none") // gives this test pairs that suites running concurrently do not use
 	exclusive := stack.Request{Exclusive: true, Log: func(line string) { t.Log(line) }}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/tools/ci"
 	"gostore/tools/cluster"
 	"gostore/tools/console"
 	"gostore/tools/course"
@@ -30,6 +31,7 @@ func withoutStore(t *testing.T, chapter string, api ...*cluster.Process) *Page {
 
 // TestLessons renders each lesson in both languages, for a store whose addresses differ from those in the lesson.
 func TestLessons(t *testing.T) {
+	ci.Only(t, "docs", "tools")
 	chapters, err := filepath.Glob("../../v[0-9]*")
 	require.NoError(t, err)
 	require.NotEmpty(t, chapters)

@@ -14,12 +14,14 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"gostore/tools/ci"
 	"gostore/tools/cluster"
 	"gostore/tools/stack"
 )
 
 // openPage serves a page for chapter 1, the simplest.
 func openPage(t *testing.T, servers stack.Servers) (*Page, *cluster.Cluster) {
+	ci.Only(t, "v1", "common", "tools", "docs/lesson1.md") // it builds and starts a store
 	t.Helper()
 	ports, err := cluster.ReservePorts()
 	require.NoError(t, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"gostore/tools/ci"
 	"gostore/tools/stack"
 	"gostore/tools/stack/elastic"
 )
@@ -151,6 +152,7 @@ func refusesTheRest(t *testing.T, e *elasticsearch) {
 }
 
 func refreshComesByItself(t *testing.T, e *elasticsearch) {
+	ci.Only(t, "tools") // it waits in real time
 	e.send(t, `PUT /@a {"mappings":{"properties":{"name":{"type":"keyword"}}}}`)
 	e.send(t, `PUT /@a/_doc/1 {"name":"a"}`)
 	require.Eventually(t, func() bool {

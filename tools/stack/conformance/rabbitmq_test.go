@@ -14,6 +14,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
+	"gostore/tools/ci"
 	"gostore/tools/stack/broker"
 )
 
@@ -266,6 +267,7 @@ func (b rabbitMQ) logins(t *testing.T) {
 
 // heartbeats checks that an idle connection survives for longer than either side waits for the other.
 func (b rabbitMQ) heartbeats(t *testing.T) {
+	ci.Only(t, "tools") // it waits in real time
 	conn, _ := b.connect(t, time.Second)
 	select {
 	case reason := <-conn.NotifyClose(make(chan *amqp.Error, 1)):
