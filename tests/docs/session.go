@@ -224,5 +224,5 @@ func ownEnvironment(env []string) []string {
 		return slices.Contains([]string{"STACK", "RABBITMQ_SERVER", "ES_SERVER", "GOWORK", "TLS_CERT", "TLS_KEY",
 			"TLS_CA"}, name) || strings.HasPrefix(name, "AWS_")
 	})
-	return append(env, "GOFLAGS=-ldflags=-w "+os.Getenv("GOFLAGS"))
+	return append(env, "GOFLAGS=-ldflags=-w "+os.Getenv("GOFLAGS"), "no_proxy=localhost,127.0.0.1,"+os.Getenv("no_proxy"))
 }

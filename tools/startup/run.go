@@ -76,12 +76,20 @@ func run(ctx context.Context, o options) (err error) {
 	for _, p := range c.All() {
 		report(ctx, p)
 	}
+	return show(ctx, o, c, servers)
+}
+
+// show tells the reader about a running store, and serves its page until ctx is done.
+func show(ctx context.Context, o options, c *cluster.Cluster, servers stack.Servers) error {
+	advice, err := bypassProxy()
+	if err != nil {
+		return err
+	}
 	page, closePage := openPage(ctx, o, c, servers)
-	defer func() { err = errors.Join(err, closePage()) }()
-	announce(o, c, page)
+	announce(o, c, page, advice)
 	<-ctx.Done()
 	fmt.Println(locale.Say("\nStopping.", "\n正在停止。"))
-	return nil
+	return closePage()
 }
 
 // serversFor returns nil for a chapter that is a single program: it needs no servers.
@@ -191,7 +199,7 @@ func openPage(ctx context.Context, o options, c *cluster.Cluster,
 }
 
 // announce prints everything in one write. A program that waits for the first line can then read the rest at once.
-func announce(o options, c *cluster.Cluster, page string) {
+func announce(o options, c *cluster.Cluster, notes ...string) {
 	var text strings.Builder
 	fmt.Fprintln(&text, locale.Say("\n%s is running.", "\n%s 正在运行。", filepath.Base(o.chapter)))
 	for _, p := range c.All() {
@@ -205,8 +213,10 @@ func announce(o options, c *cluster.Cluster, page string) {
 		values := strings.NewReplacer("{s3}", c.API[0].S3, "{key}", account.Key, "{secret}", account.Secret)
 		text.WriteString(values.Replace(s3Steps))
 	}
-	if page != "" {
-		fmt.Fprintf(&text, "\n%s\n", page)
+	for _, note := range notes {
+		if note != "" {
+			fmt.Fprintf(&text, "\n%s\n", note)
+		}
 	}
 	fmt.Fprintln(&text, locale.Say("\nCtrl-C stops it.", "\n按 Ctrl-C 停止。"))
 	fmt.Print(text.String())
