@@ -140,6 +140,30 @@ func TestRangeAcrossStripes(t *testing.T) {
 	require.ErrorIs(t, err, rs.ErrTooFewShards)
 }
 
+// TestRangeReadsOnlyItsStripes destroys the first and the last of three compressed stripes in every shard.
+func TestRangeReadsOnlyItsStripes(t *testing.T) {
+	var content []byte
+	for i := 0; len(content) < 3*rs.StripeSize; i++ {
+		content = append(content, "line "+strconv.Itoa(i)+"\n"...)
+	}
+	content = content[:3*rs.StripeSize]
+	o := rs.NewObject(int64(len(content)), sha256.Sum256(content))
+	files := shardFiles(t, o, content)
+	for _, file := range files {
+		require.Less(t, len(file), len(content)/rs.DataShards/2, "the stripes are not compressed")
+		file[len(o.Header(0))] ^= 1
+		file[len(file)-1000] ^= 1
+	}
+	const from, to = rs.StripeSize, 2 * rs.StripeSize
+	reader := newTestCodec(t).OpenRange(t.Context(), o, serveFiles(t, &files), from, to)
+	defer reader.Close()
+	var got bytes.Buffer
+	_, err := io.Copy(&got, reader)
+	require.NoError(t, err)
+	require.True(t, bytes.Equal(content[from:to], got.Bytes()))
+	require.False(t, reader.Damaged())
+}
+
 // TestLateShardsComeLast checks that a reader tries late shards last.
 func TestLateShardsComeLast(t *testing.T) {
 	reader := newTestCodec(t).Open(t.Context(), rs.Object{}, placement.Places{"a", "b", "", "d", "e", "f"})
