@@ -151,7 +151,7 @@ func TestLatestOfManyNewVersions(t *testing.T) {
 func TestConcurrentWriters(t *testing.T) {
 	s := start(t)
 	clients := []*es.Client{s.client(t), s.client(t)}
-	const writers, adds = 8, 10
+	writers, adds := 8, ci.Size(3, 10)
 	errs := make([]error, writers)
 	var writing sync.WaitGroup
 	for w := range writers {
