@@ -5,7 +5,6 @@ package ci
 import (
 	"flag"
 	"os"
-	"os/exec"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -45,9 +44,9 @@ func ownDir() string {
 }
 
 // Changed reports whether a file in one of the paths has changed. Paths are files or directories, relative to the root
-// of the repository.
+// of the repository. .ci/run lists the changed files in CHANGED_FILES, one per line.
 func Changed(paths ...string) bool {
-	for file := range strings.Lines(changedFiles()) {
+	for file := range strings.Lines(os.Getenv("CHANGED_FILES")) {
 		for _, path := range paths {
 			if strings.HasPrefix(strings.TrimSpace(file)+"/", path+"/") {
 				return true
@@ -55,16 +54,6 @@ func Changed(paths ...string) bool {
 		}
 	}
 	return false
-}
-
-// changedFiles returns one file per line: those in CHANGED_FILES, which .ci/run sets, or else those that differ from
-// the point where the branch left main.
-func changedFiles() string {
-	if files, set := os.LookupEnv("CHANGED_FILES"); set {
-		return files
-	}
-	files, _ := exec.Command("git", "diff", "--name-only", "--merge-base", "main").Output() // none in an unpacked archive
-	return string(files)
 }
 
 // Missing skips a test because a tool or a permission is missing. In CI it fails the test, because nobody would
