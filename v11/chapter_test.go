@@ -1,18 +1,19 @@
 package chapter11_test
 
 import (
-	"slices"
 	"testing"
 
+	"gostore/tests/encoding"
 	"gostore/tests/fault"
+	"gostore/tests/growth"
+	"gostore/tests/s3"
+	"gostore/tests/speed"
 	"gostore/tests/suite"
 )
 
 func TestMain(m *testing.M) { suite.Main(m) }
 
 func TestChapter(t *testing.T) {
-	suite.Run(t, 11, slices.Concat(fault.Tests(), fault.ResumeTests(), encodingTests(), scanTests(), smallTests(),
-		tinyTests(), largeTests(), s3Tests(), deletionTests(), accessTests(), requestTests(), partTests(),
-		refusalTests(), permissionTests(), lifecycleTests(), growthTests(),
-		fault.MaintenanceTests(), suite.RepairTests(allWays), suite.StormTests(allWays))...)
+	suite.Run(t, 11, suite.RepairTests(s3.AllWays), fault.Tests(), encoding.Tests(), speed.Tests(), s3.Tests(),
+		growth.Tests())
 }

@@ -9,4 +9,4 @@ import (
 
 func TestMain(m *testing.M) { suite.Main(m) }
 
-func TestChapter(t *testing.T) { suite.Run(t, 5, fault.Tests()...) }
+func TestChapter(t *testing.T) { suite.Run(t, 5, fault.Tests()) }

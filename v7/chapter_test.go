@@ -1,15 +1,13 @@
 package chapter7_test
 
 import (
-	"slices"
 	"testing"
 
+	"gostore/tests/encoding"
 	"gostore/tests/fault"
 	"gostore/tests/suite"
 )
 
 func TestMain(m *testing.M) { suite.Main(m) }
 
-func TestChapter(t *testing.T) {
-	suite.Run(t, 7, slices.Concat(fault.Tests(), fault.ResumeTests(), encodingTests())...)
-}
+func TestChapter(t *testing.T) { suite.Run(t, 7, fault.Tests(), encoding.Tests()) }

@@ -1,9 +1,9 @@
 package chapter8_test
 
 import (
-	"slices"
 	"testing"
 
+	"gostore/tests/encoding"
 	"gostore/tests/fault"
 	"gostore/tests/suite"
 )
@@ -11,6 +11,5 @@ import (
 func TestMain(m *testing.M) { suite.Main(m) }
 
 func TestChapter(t *testing.T) {
-	suite.Run(t, 8, slices.Concat(fault.Tests(), fault.ResumeTests(), encodingTests(), scanTests(),
-		fault.MaintenanceTests(), suite.RepairTests(suite.NativeWays))...)
+	suite.Run(t, 8, suite.RepairTests(suite.NativeWays), fault.Tests(), encoding.Tests())
 }

@@ -1,17 +1,16 @@
 package chapter9_test
 
 import (
-	"slices"
 	"testing"
 
+	"gostore/tests/encoding"
 	"gostore/tests/fault"
+	"gostore/tests/speed"
 	"gostore/tests/suite"
 )
 
 func TestMain(m *testing.M) { suite.Main(m) }
 
 func TestChapter(t *testing.T) {
-	suite.Run(t, 9, slices.Concat(fault.Tests(), fault.ResumeTests(), encodingTests(), scanTests(), smallTests(),
-		tinyTests(), largeTests(), fault.MaintenanceTests(), suite.RepairTests(suite.NativeWays),
-		suite.StormTests(suite.NativeWays))...)
+	suite.Run(t, 9, suite.RepairTests(suite.NativeWays), fault.Tests(), encoding.Tests(), speed.Tests())
 }

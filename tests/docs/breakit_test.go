@@ -43,12 +43,13 @@ func TestBreakItCode(t *testing.T) {
 func TestBreakIt(t *testing.T) {
 	t.Parallel()
 	skipOnDocker(t)
+	suites := []string{"tests/suite", "tests/fault", "tests/encoding", "tests/speed", "tests/s3", "tests/growth"}
 	for _, chapter := range chapters(t)[oldShape:] {
 		t.Run(chapter, func(t *testing.T) {
-			watch(t, chapter, "common", "tests/suite", "tests/fault")
+			watch(t, append(suites, chapter, "common")...)
 			for _, b := range breakagesOf(t, chapter) {
 				t.Run(b.declaration, func(t *testing.T) {
-					ci.Only(t, filepath.Dir(b.file), "tests/suite", "tests/fault", "docs/"+chapter+".md")
+					ci.Only(t, append(suites, filepath.Dir(b.file), "docs/"+chapter+".md")...)
 					t.Parallel()
 					out := b.runTest(t)
 					require.True(t, strings.Contains(out, "--- FAIL: "+b.test+" ("), "%s passed or did not run:\n%s", b.test, out)

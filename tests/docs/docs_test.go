@@ -305,14 +305,12 @@ func TestNamedTests(t *testing.T) {
 	}
 }
 
-// allTests returns the names of the suite's tests and exercises, of package fault's tests, and of
-// all test functions.
+// allTests returns the names of the black-box tests and exercises, and of all test functions.
 func allTests(t *testing.T) map[string]bool {
 	t.Helper()
 	names := map[string]bool{}
 	declared := regexp.MustCompile(`(?m)^func (Test\w+)\(|(?:^\t\t|\{)\{(?:Name: )?"(\w+)", `)
-	for _, pattern := range []string{"tests/suite/*.go", "tests/fault/*.go", "*/*_test.go", "*/*/*_test.go",
-		"*/*/*/*_test.go"} {
+	for _, pattern := range []string{"tests/*/*.go", "*/*_test.go", "*/*/*_test.go", "*/*/*/*_test.go"} {
 		files, err := filepath.Glob(filepath.Join(repository, pattern))
 		require.NoError(t, err)
 		for _, file := range files {

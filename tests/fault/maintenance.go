@@ -21,8 +21,8 @@ import (
 	"gostore/tools/stack"
 )
 
-// MaintenanceTests lists the tests for what chapter 8 adds.
-func MaintenanceTests() []suite.Test {
+// maintenanceTests lists the tests for what chapter 8 adds.
+func maintenanceTests() []suite.Test {
 	return []suite.Test{
 		{Name: "PutStallsOverAPass", Run: putStallsOverAPass, Needs: suite.Exclusive},
 		{Name: "FrozenBeforeItsVersion", Run: frozenBeforeItsVersion, Needs: suite.Alone},

@@ -19,8 +19,8 @@ import (
 	"gostore/tools/gate"
 )
 
-// ResumeTests lists the tests for what chapter 6 adds.
-func ResumeTests() []suite.Test {
+// resumeTests lists the tests for what chapter 6 adds.
+func resumeTests() []suite.Test {
 	return []suite.Test{
 		{Name: "RangeNeedsItsStripes", Run: rangeNeedsItsStripes, Needs: suite.Alone},
 		{Name: "APIServiceKilledInMidPatch", Run: apiServiceKilledInMidPatch, Needs: suite.Exclusive},
@@ -60,9 +60,6 @@ func traffic(gates []*gate.Gate) (connections int, bytes int64) {
 	return connections, bytes
 }
 
-// maxPiece is how many bytes of a PATCH an API service stores at a time.
-const maxPiece = 8 << 20
-
 // beginPatch starts a PATCH for the rest of an upload, but sends only the byte range [from, to). It waits until all but
 // the last piece of that range are stored. end cancels the request.
 func beginPatch(t *testing.T, s *suite.Store, u suite.Upload, from, to int) (end func()) {
@@ -82,7 +79,7 @@ func beginPatch(t *testing.T, s *suite.Store, u suite.Upload, from, to int) (end
 	}()
 	_, err = writer.Write(u.Body[from:to])
 	require.NoError(t, err)
-	s.AwaitOffset(t, s.API[1], u, to-(to-from)%maxPiece)
+	s.AwaitOffset(t, s.API[1], u, to-(to-from)%suite.MaxPiece)
 	return func() { cancel(); _ = writer.Close(); <-ended }
 }
 
@@ -98,7 +95,7 @@ func apiServiceKilledInMidPatch(t *testing.T, s *suite.Store) {
 		end()
 		offset := s.Offset(t, s.API[1], u)
 		require.GreaterOrEqual(t, offset, before, "a reported offset stays")
-		require.Greater(t, offset, sent-maxPiece)
+		require.Greater(t, offset, sent-suite.MaxPiece)
 		require.LessOrEqual(t, offset, sent)
 		require.NoError(t, s.Cluster.API[0].Resume())
 		require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))

@@ -2,7 +2,7 @@
 // shards, slow, cut and silent networks, restarts of the broker and Elasticsearch, all of that under load, and
 // objects much larger than memory. A chapter runs these tests with the suite:
 //
-//	go test ./v5                       each test in its short form
+//	go test ./v5 -all -timeout 1h      each test in its short form
 //	go test ./v5 -long -timeout 2h     each in its long form; needs 20 GB of disk
 //	go test ./v5 -run TestChapter/alone/MixedLoad -long
 //
@@ -11,10 +11,19 @@
 // (*testing.T, *suite.Store) and list it in this file.
 package fault
 
-import "gostore/tests/suite"
+import (
+	"slices"
 
-// Tests lists the tests for chapter 5 and later ones. TestEveryTestIsListed fails if a test function is not listed.
+	"gostore/tests/suite"
+)
+
+// Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
 func Tests() []suite.Test {
+	return slices.Concat(suite.Since(5, shardTests()), suite.Since(6, resumeTests()), suite.Since(8, maintenanceTests()))
+}
+
+// shardTests lists the tests for what chapter 5 adds.
+func shardTests() []suite.Test {
 	return []suite.Test{
 		{Name: "TwoShardsMissing", Run: twoShardsMissing},
 		{Name: "ThreeShardsMissing", Run: threeShardsMissing},

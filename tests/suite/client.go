@@ -12,6 +12,8 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -162,6 +164,18 @@ func poll(timeout time.Duration, check func() error) error {
 		}
 		time.Sleep(pause)
 	}
+}
+
+// AwaitLine waits until a line of a log matches a regular expression.
+func AwaitLine(t *testing.T, file, line string) {
+	t.Helper()
+	Eventually(t, MaintenanceTimeout, func() error {
+		log, err := os.ReadFile(file)
+		if err == nil && !regexp.MustCompile(line).Match(log) {
+			err = fmt.Errorf("%s has no line %q", file, line)
+		}
+		return err
+	})
 }
 
 // SlowPut is a PUT whose body the test sends piece by piece.

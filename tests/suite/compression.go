@@ -37,13 +37,13 @@ func NewText(n int) []byte {
 
 // textTakesAQuarter checks how much disk space text, random bytes and a repeated letter need.
 func textTakesAQuarter(t *testing.T, s *Store) {
-	const size = 10 << 20
+	size := Size(2<<20, 10<<20)
 	for _, c := range []struct {
 		body []byte
-		most int64 // maximum size of all six shard files together
+		most int // maximum size of all six shard files together
 	}{
-		{NewText(size), 4 << 20},
-		{NewBody(size), 15 << 20 * 101 / 100},
+		{NewText(size), size * 4 / 10},
+		{NewBody(size), size * 3 / 2 * 101 / 100},
 		{bytes.Repeat([]byte("a"), size), size / 100},
 	} {
 		_, files, _ := s.PutShards(t, c.body)
@@ -53,7 +53,7 @@ func textTakesAQuarter(t *testing.T, s *Store) {
 			require.NoError(t, err)
 			sum += info.Size()
 		}
-		require.LessOrEqual(t, sum, c.most)
+		require.LessOrEqual(t, sum, int64(c.most))
 	}
 }
 

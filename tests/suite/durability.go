@@ -24,7 +24,7 @@ func (s *Store) restartAll(t *testing.T) {
 
 func restart(t *testing.T, s *Store) {
 	stored := map[string][]byte{}
-	for range 20 {
+	for range Size(6, 20) {
 		name, body := NewName(), NewBody(5000)
 		s.Put(t, name, body)
 		stored[name] = body

@@ -162,7 +162,7 @@ func deleteObject(t *testing.T, s *Store) {
 // concurrentVersions writes one name through all API services concurrently. Each PUT must get its own version, without
 // gaps, and every API service must see it immediately.
 func concurrentVersions(t *testing.T, s *Store) {
-	const writers, puts = 8, 10
+	writers, puts := 8, Size(3, 10)
 	name := NewName()
 	errs := make([]error, writers)
 	var writing sync.WaitGroup

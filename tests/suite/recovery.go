@@ -73,9 +73,9 @@ func (s *Store) checkDataServiceLoss(t *testing.T, lose func(p *cluster.Process)
 		maps.Copy(others, objects)
 	}
 	lose(victim)
-	for start := time.Now(); time.Since(start) < recoveryTimeout; {
+	for start := time.Now(); time.Since(start) < time.Duration(Size(7, 10))*time.Second; { // it is dead after five
 		require.NoError(t, s.GetAll(t, others))
-		time.Sleep(20 * time.Millisecond) // without the pause, other tests would starve
+		time.Sleep(time.Duration(Size(200, 20)) * time.Millisecond) // without the pause, other tests would starve
 	}
 	for range 30 {
 		name, body := NewName(), NewBody(100)

@@ -36,7 +36,7 @@ func sixShards(t *testing.T, s *Store) {
 func (s *Store) requireStoredOnce(t *testing.T) {
 	t.Helper()
 	moved := 0
-	for range 10 {
+	for range Size(3, 10) {
 		body := NewBody(Stripe)
 		_, files, _ := s.PutShards(t, body)
 		s.Put(t, NewName(), body)

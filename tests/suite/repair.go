@@ -28,6 +28,7 @@ func RepairTests(ways Ways) []Test {
 		{"ThreeDisksReplaced", maintaining(), ways.threeDisksReplaced, Exclusive},
 		{"OneOfSevenNeverReturns", maintaining(), ways.oneOfSevenNeverReturns, Exclusive},
 		{"LostPieces", maintaining(), ways.lostPieces, Exclusive},
+		{"Storm", maintaining(), ways.storm, Alone},
 	}
 }
 
@@ -35,7 +36,7 @@ func RepairTests(ways Ways) []Test {
 // repair skips a piece or a list of pieces, objects are lost.
 func (ways Ways) threeDisksReplaced(t *testing.T, s *Store) {
 	s = s.Maintained(t)
-	stored := ways.storeThirty(t, s)
+	stored := ways.storeMany(t, s)
 	for _, p := range s.Cluster.Data[:3] {
 		s.ReplaceDisk(t, p)
 	}
@@ -46,7 +47,7 @@ func (ways Ways) threeDisksReplaced(t *testing.T, s *Store) {
 // get its shards.
 func (ways Ways) oneOfSevenNeverReturns(t *testing.T, s *Store) {
 	s = s.Another(t, func(cfg *cluster.Config) { addDataService(t, cfg, "DEAD_AGE=1s") })
-	stored := ways.storeThirty(t, s)
+	stored := ways.storeMany(t, s)
 	s.Cluster.Data[6].Kill()
 	require.NoError(t, os.RemoveAll(s.Cluster.Data[6].Root))
 	s.requireRedundant(t)
@@ -351,12 +352,12 @@ func (s *Store) awaitLost(t *testing.T, want map[string][]string) Maintenance {
 	})
 }
 
-// storeThirty stores 30 objects, among them a large one in each way, and waits until they have all their shards.
-func (ways Ways) storeThirty(t *testing.T, s *Store) map[string][]byte {
+// storeMany stores up to 30 objects, among them a large one in each way, and waits until they have all their shards.
+func (ways Ways) storeMany(t *testing.T, s *Store) map[string][]byte {
 	t.Helper()
 	s.awaitFirstPasses(t)
 	list, stored := ways(t, s), map[string][]byte{}
-	for i := range 30 {
+	for i := range Size(6, 30) {
 		body := NewBody(1000 * i)
 		if i < len(list) {
 			body = newLargeBody()

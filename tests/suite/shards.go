@@ -24,6 +24,7 @@ const (
 	DataShards = 4
 	Stripe     = 512 << 10 // bytes of an object
 	Wide       = 16 << 10  // an object of this size has six shards in every chapter
+	MaxPiece   = 8 << 20   // bytes of a piece, from chapter 6 on
 )
 
 // IsPadding reports whether a shard of an object of size bytes is not stored, because it contains only padding.
@@ -49,14 +50,19 @@ const RepairTimeout = time.Minute
 
 // ShardFile returns the path of a shard of an object below a STORE_ROOT, whether or not it exists.
 func ShardFile(root string, body []byte, shard int) string {
-	return filepath.Join(root, "objects", fmt.Sprintf("%s.%d", hash.Of(body).Hex(), shard))
+	return shardFile(root, hash.Of(body), shard)
+}
+
+func shardFile(root string, blob hash.Hash, shard int) string {
+	return filepath.Join(root, "objects", fmt.Sprintf("%s.%d", blob.Hex(), shard))
 }
 
 // ShardFiles returns the path of each shard of an object by number, or "" if it is missing.
 func (s *Store) ShardFiles(body []byte) (files [Shards]string) {
+	blob := hash.Of(body)
 	for _, p := range s.Cluster.Data {
 		for i := range files {
-			file := ShardFile(p.Root, body, i)
+			file := shardFile(p.Root, blob, i)
 			if _, err := os.Stat(file); err == nil {
 				files[i] = file // or the last copy, if two API services have repaired it in different places
 			}

@@ -71,7 +71,7 @@ func absenceIsKnownAtOnce(t *testing.T, s *Store) {
 
 // eitherAPIService puts through one API service and immediately reads through the other.
 func eitherAPIService(t *testing.T, s *Store) {
-	for i := range 20 {
+	for i := range Size(4, 20) {
 		name, body := NewName(), NewBody(1000)
 		require.NoError(t, s.TryPut(t.Context(), s.API[i%len(s.API)], name, body))
 		require.NoError(t, s.TryGet(t.Context(), s.API[(i+1)%len(s.API)], name, body))
@@ -110,13 +110,15 @@ func (s *Store) putSpread(t *testing.T, n int) map[string]map[string][]byte {
 	t.Helper()
 	held := map[string]map[string][]byte{}
 	Eventually(t, 30*time.Second, func() error {
-		name, body := NewName(), NewBody(1000)
-		s.Put(t, name, body)
-		address := s.holderOf(t, name, body)
-		if held[address] == nil {
-			held[address] = map[string][]byte{}
+		for range s.Cluster.Data {
+			name, body := NewName(), NewBody(1000)
+			s.Put(t, name, body)
+			address := s.holderOf(t, name, body)
+			if held[address] == nil {
+				held[address] = map[string][]byte{}
+			}
+			held[address][name] = body
 		}
-		held[address][name] = body
 		for _, p := range s.Cluster.Data {
 			if len(held[p.Address]) < n {
 				return fmt.Errorf("%s holds %d objects", p.Name, len(held[p.Address]))

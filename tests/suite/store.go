@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -27,12 +28,22 @@ type build struct {
 	chapter  int    // its number
 	programs string // directory of its programs; empty with -api
 
+	onReal   bool                          // its servers are a real RabbitMQ and Elasticsearch
+	shared   func() (stack.Servers, error) // acquires the servers that all concurrent test binaries share, once
+	starting chan struct{}                 // limits how many stores start at a time
+
 	repairs tally // counted by AwaitRepair
 }
 
 // buildChapter builds the chapter in the working directory, unless -api names a running server.
 func buildChapter(t *testing.T, number int) *build {
-	b := &build{chapter: number}
+	want := wanted(t)
+	b := &build{chapter: number, onReal: stack.Expected(t.Context(), want) != stack.Embedded}
+	b.shared = sync.OnceValues(func() (stack.Servers, error) { return acquire(t, want) })
+	b.starting = make(chan struct{}, 8)
+	if b.onReal { // Elasticsearch creates one index at a time, and the last of many stores would miss its deadline
+		b.starting = make(chan struct{}, 2)
+	}
 	if !isExternal() {
 		b.programs = t.TempDir()
 		ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
@@ -41,6 +52,9 @@ func buildChapter(t *testing.T, number int) *build {
 	}
 	return b
 }
+
+// Chapter returns the number of the chapter under test.
+func (b *build) Chapter() int { return b.chapter }
 
 // Store is a running store under test.
 type Store struct {
@@ -57,7 +71,7 @@ type Store struct {
 // open starts a store, or connects to the one that -api names.
 func (b *build) open(t *testing.T) *Store {
 	if !isExternal() {
-		return b.start(t, sharedServers)
+		return b.start(t, b.sharedServers)
 	}
 	s := &Store{build: b, HTTP: newHTTP(t, nil)}
 	for _, address := range externalAddresses() {
@@ -123,6 +137,8 @@ func (b *build) startOn(t testing.TB, servers stack.Servers, change func(cfg *cl
 }
 
 func (s *Store) run(t testing.TB, cfg cluster.Config) {
+	s.starting <- struct{}{}
+	defer func() { <-s.starting }()
 	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
 	c, err := cluster.Start(ctx, cfg)
@@ -170,15 +186,19 @@ func takePorts(t testing.TB, n int) []string {
 }
 
 // sharedServers returns servers that all concurrent test binaries share.
-func sharedServers(t testing.TB) stack.Servers {
-	return acquire(t, wanted(t))
+func (b *build) sharedServers(t testing.TB) stack.Servers {
+	servers, err := b.shared()
+	require.NoError(t, err)
+	return servers
 }
 
 // ownServers returns servers for this test binary only, until the end of the test.
 func ownServers(t testing.TB) stack.Servers {
 	want := wanted(t)
 	want.Exclusive = true
-	return acquire(t, want)
+	servers, err := acquire(t, want)
+	require.NoError(t, err)
+	return servers
 }
 
 // wanted returns the request for the servers that the chapter in the working directory needs.
@@ -188,17 +208,20 @@ func wanted(t testing.TB) stack.Request {
 	}
 }
 
-func acquire(t testing.TB, want stack.Request) stack.Servers {
+// acquire returns servers until the end of the test.
+func acquire(t testing.TB, want stack.Request) (stack.Servers, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
 	servers, err := stack.Acquire(ctx, want)
-	require.NoError(t, err)
+	if err != nil {
+		return nil, err
+	}
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 		defer cancel()
 		require.NoError(t, servers.Close(ctx))
 	})
-	return servers
+	return servers, nil
 }
 
 // newHTTP returns a client that keeps up to 1,000 idle connections to each server until the end of the test.

@@ -26,9 +26,6 @@ const (
 	stormClients = 10
 )
 
-// StormTests lists Storm, which runs only with -long.
-func StormTests(ways Ways) []Test { return []Test{{"Storm", maintaining(), ways.storm, Alone}} }
-
 // storm lets clients store objects in every way, and delete most of them. Meanwhile processes are killed and frozen,
 // disks fill up, bits flip, and the broker and Elasticsearch restart. Afterwards maintenance alone must restore every
 // shard, and remove every orphan. It needs MAINTENANCE_FORCE, because so many PUTs fail that their orphans may be more

@@ -13,9 +13,9 @@
 //
 //	go test ./v2 -tls
 //
-// An unchanged older chapter runs only a part of its tests (selection.go). This runs all of them:
+// Without flags, a chapter runs the core tests and those of its own idea (selection.go). This runs all of them:
 //
-//	go test ./v2 -all
+//	go test ./v2 -all -timeout 1h
 //
 // To add a test, write a function with the parameters (*testing.T, *Store) and list it in tests.go.
 package suite
@@ -41,7 +41,7 @@ const (
 
 // Main is the TestMain of a chapter. It adds the flags -all, -api, -long, -tls and -exercises.
 func Main(m *testing.M) {
-	flag.Bool("all", false, "run all tests of a chapter that is neither the newest nor changed")
+	flag.Bool("all", false, "run all tests, not only the core tests and those of the chapter's own idea; needs -timeout 1h")
 	flag.String("api", "", "test the running server at `HOST:PORT[,HOST:PORT]` instead of a cluster started by the tests")
 	flag.Bool("long", false, "run the long form of tests that have one")
 	flag.Bool("tls", false, "run the services with certificates, and the tests over TLS")
@@ -62,18 +62,18 @@ func isSet(name string) bool {
 // what selectTests leaves out. With -exercises it runs only the exercises. Tests are grouped by isolation. The groups
 // share no store and run concurrently; the tests that depend on timing follow, one at a time. In the long form all
 // tests run one at a time, because they load the whole machine.
-func Run(t *testing.T, number int, more ...Test) {
+func Run(t *testing.T, number int, more ...[]Test) {
 	b := buildChapter(t, number)
 	if isSet("exercises") {
-		b.runOnStores(t, exclusiveLanes, forChapter(number, exercises()), sharedServers)
+		b.runOnStores(t, exclusiveLanes, forChapter(number, exercises()), b.sharedServers)
 		return
 	}
-	list, leftOut := b.selectTests(t, append(forChapter(number, tests()), more...))
+	list, leftOut := selectTests(number, forChapter(number, slices.Concat(append(more, tests())...)))
 	skipLeftOut(t, leftOut)
 	shared := func() { t.Run("shared", func(t *testing.T) { b.runShared(t, needing(list, Shared)) }) }
-	exclusive := func(lanes int) { b.runOnStores(t, lanes, needing(list, Exclusive), sharedServers) }
+	exclusive := func(lanes int) { b.runOnStores(t, lanes, needing(list, Exclusive), b.sharedServers) }
 	withOwnServers := func() { b.runOnStores(t, ownServersLanes, needing(list, OwnServers), ownServers) }
-	if os.Getenv("STACK") == string(stack.Docker) {
+	if b.onReal {
 		// A real Elasticsearch creates one index at a time, and stalls if many stores start at once. While another one
 		// boots, it takes all processors, and the broker of the other tests is late by seconds.
 		runGroups(shared, func() { exclusive(3) })
@@ -112,7 +112,8 @@ func waiting() []string {
 	return []string{
 		"ClientStalls", "ClientSendsSlowly", "ClientTakesSlowly", "WriterGivesUp", "ElasticsearchSilent", "Network",
 		"ScanRate", "DoubtRemovesNothing", "PutStallsOverAPass", "S3Maintenance", "NothingIsLeaked", "BrokerAlarm",
-		"DeadAge", "ThreeDisksReplaced", "OneOfSevenNeverReturns",
+		"OrphansGo", "ClaimedContentStays", "ScanRepairs", "TinyObjectsTwoDown", "DataServiceKilled", "TwoDataServicesDown",
+		"CorruptShardsMove", "OnlyWhatMustMoves", "DeadAge", "ThreeDisksReplaced", "OneOfSevenNeverReturns",
 	}
 }
 
@@ -143,10 +144,11 @@ func (b *build) runShared(t *testing.T, tests []Test) {
 
 func runLanes(n int, lane func()) { runGroups(slices.Repeat([]func(){lane}, n)...) }
 
-// runOnStores spreads the tests over n stores, because most tests spend their time waiting.
+// runOnStores spreads the tests over up to n stores, because most tests spend their time waiting. A store is not worth
+// starting for a single test.
 func (b *build) runOnStores(t *testing.T, n int, tests []Test, servers func(t testing.TB) stack.Servers) {
 	left := queue(tests)
-	runLanes(n, func() { b.runOneByOne(t, left, servers) })
+	runLanes(min(n, (len(tests)+1)/2), func() { b.runOneByOne(t, left, servers) })
 }
 
 // runOneByOne runs tests one after the other on one store. The first test that is not skipped starts the store.

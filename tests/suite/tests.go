@@ -63,6 +63,14 @@ type Test struct {
 	Needs    Isolation
 }
 
+// Since returns the tests of another package as those of a chapter and all later ones.
+func Since(chapter int, tests []Test) []Test {
+	for i := range tests {
+		tests[i].chapters = capability{since: chapter}
+	}
+	return tests
+}
+
 // Isolation says what else may use the store during a test.
 type Isolation int
 

@@ -415,7 +415,7 @@ func oldConnectionLoses(t *testing.T, s *Store) {
 	require.NoError(t, err)
 	s.AwaitOffset(t, s.API[1], u, 1)
 	at := s.Offset(t, s.API[1], u)
-	require.GreaterOrEqual(t, at, 12_000_000-maxPiece)
+	require.GreaterOrEqual(t, at, 12_000_000-MaxPiece)
 	s.RequirePatch(t, s.API[1], u, at, at+1000)
 	_, _ = writer.Write(u.Body[12_000_000:]) // fails if the response came first
 	_ = writer.Close()
@@ -451,7 +451,7 @@ func uploadOfSeveralPieces(t *testing.T, s *Store) {
 	pieces := s.piecesOf(t, u)
 	require.GreaterOrEqual(t, pieces, 4)
 	s.Put(t, u.Name, s.NewBody(10))
-	borders := append(ends, 0, 1, maxPiece-1, maxPiece, maxPiece+1, 5_000_000+maxPiece, 2*maxPiece, len(u.Body)-1)
+	borders := append(ends, 0, 1, MaxPiece-1, MaxPiece, MaxPiece+1, 5_000_000+MaxPiece, 2*MaxPiece, len(u.Body)-1)
 	slices.Sort(borders)
 	for i, from := range borders {
 		for _, to := range borders[i+1 : min(i+4, len(borders))] {
@@ -466,9 +466,6 @@ func uploadOfSeveralPieces(t *testing.T, s *Store) {
 		}
 	}
 }
-
-// maxPiece is the maximum size of a piece, in bytes.
-const maxPiece = 8 << 20
 
 // piecesOf returns how many pieces the first version of an object has.
 func (s *Store) piecesOf(t *testing.T, u Upload) int {

@@ -17,7 +17,8 @@ func HasS3(chapter string) bool { return has(chapter, "apiservice/s3") }
 type Account struct {
 	Key    string   `json:"key"`
 	Secret string   `json:"secret"`
-	Write  []string `json:"write"`
+	Read   []string `json:"read,omitempty"` // buckets
+	Write  []string `json:"write,omitempty"`
 }
 
 // Account returns an account with all permissions. The first start in a directory creates it, and later ones keep

@@ -88,7 +88,9 @@ func fileOf(root, dir, function string) (string, error) {
 func findTest(root, dir, test string) (file, comment string) {
 	dirs := []string{dir}
 	if strings.Contains(test, "/") {
-		dirs = append(dirs, filepath.Join(root, "tests/suite"), filepath.Join(root, "tests/fault"))
+		for _, name := range []string{"suite", "fault", "encoding", "speed", "s3", "growth"} {
+			dirs = append(dirs, filepath.Join(root, "tests", name))
+		}
 	}
 	for _, dir := range dirs {
 		for file, s := range sources(dir) {

@@ -44,6 +44,17 @@ func Acquire(ctx context.Context, want Request) (Servers, error) {
 	return nil, errors.Join(reasons...)
 }
 
+// Expected returns the way that Acquire will try first, or "" if none is available.
+func Expected(ctx context.Context, want Request) Way {
+	ways, _ := chosen(want.Ways) // Acquire reports the error
+	for _, way := range ways {
+		if checkAvailable(ctx, way, want) == nil {
+			return way
+		}
+	}
+	return ""
+}
+
 func acquire(ctx context.Context, way Way, want Request) (Servers, error) {
 	if err := checkAvailable(ctx, way, want); err != nil {
 		return nil, err

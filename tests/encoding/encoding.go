@@ -1,0 +1,113 @@
+package encoding
+
+import (
+	"net/http"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/klauspost/compress/zstd"
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/fault"
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+)
+
+// otherEncoding mixes shards of two encodings. A GET must use those of one encoding, if there are enough, and a
+// repair or a PUT must leave only one.
+func otherEncoding(t *testing.T, s *suite.Store) {
+	s.NeedProcesses(t)
+	body := suite.NewText(2*suite.Stripe + 1000)
+	raw := Uncompressed(t, s, body)
+	name, files, ours := s.PutShards(t, body)
+
+	Write(t, files, raw, 1, 4)
+	s.RequireRepaired(t, name, body, ours)
+
+	Write(t, files, raw, 0, 2, 3, 5)
+	s.RequireRepaired(t, name, body, raw)
+
+	require.NoError(t, os.Remove(files[0]))
+	require.NoError(t, os.Remove(files[1]))
+	s.Put(t, suite.NewName(), body)
+	s.RequireShards(t, body, raw)
+
+	Write(t, files, ours, 0, 1, 2)
+	suite.RequireError(t, http.StatusServiceUnavailable, s.Get(t, name))
+	s.Put(t, suite.NewName(), body)
+	s.RequireRepaired(t, name, body, ours)
+}
+
+// bomb stores a frame that decodes to much more than its stripe, with valid checksums. A GET must fail and need little
+// memory.
+func bomb(t *testing.T, s *suite.Store) {
+	s = s.Another(t, func(*cluster.Config) {}) // so that other tests do not add to its memory
+	encoder, err := zstd.NewWriter(nil)
+	require.NoError(t, err)
+	frame := encoder.EncodeAll(make([]byte, 256<<20), nil)
+	body := suite.NewText(2 * suite.Stripe)
+	name, files, ours := s.PutShards(t, body)
+	bombs := handmade(t, s, body, func([]byte) ([]byte, uint32) { return frame, uint32(len(frame)) })
+	Write(t, files, bombs, 0, 1, 2, 3, 4, 5)
+	for range 3 {
+		suite.RequireError(t, http.StatusServiceUnavailable, s.Get(t, name))
+	}
+	for _, p := range s.Cluster.All() {
+		require.LessOrEqual(t, suite.PeakMemory(t, p), 64<<10, p.Name)
+	}
+	Write(t, files, ours, 0, 1, 2, 3)
+	if s.Chapter() >= 9 {
+		s.Put(t, name, body) // a GET reads only these four
+	}
+	s.RequireRepaired(t, name, body, ours)
+}
+
+// tablesCorrupt corrupts a byte in the tables of two shards at a time.
+func tablesCorrupt(t *testing.T, s *suite.Store) {
+	s.NeedProcesses(t)
+	body := suite.NewText(4*suite.Stripe + 1)
+	name, files, blobs := s.PutShards(t, body)
+	for _, two := range [][2]int{{0, 1}, {2, 5}, {3, 4}} {
+		for _, back := range []int{1, 4, 5, 8, 9, 20, 5*8 + 4} {
+			for _, i := range two {
+				corrupt := slices.Clone(blobs[i])
+				corrupt[len(corrupt)-back] ^= 0x80
+				require.NoError(t, os.WriteFile(files[i], corrupt, 0o644))
+			}
+			s.RequireRepaired(t, name, body, blobs)
+		}
+	}
+}
+
+// rangeOfForeignBlock stores a forged block with a valid checksum. The hash of the object cannot verify a range, but
+// the table can. No GET may return a wrong byte.
+func rangeOfForeignBlock(t *testing.T, s *suite.Store) {
+	s.NeedProcesses(t)
+	body := suite.NewBody(3 * suite.Stripe)
+	name, files, blobs := s.PutShards(t, body)
+	require.NoError(t, os.WriteFile(files[0], fault.Forge(blobs[0]), 0o644))
+	header := http.Header{"Range": {"bytes=0-9"}}
+	got, err := s.DoWith(t.Context(), http.MethodGet, suite.ObjectURL(s.API[0], name), header, nil)
+	require.NoError(t, err)
+	suite.RequireError(t, http.StatusServiceUnavailable, got)
+	s.RequireShards(t, body, blobs)
+	got, err = s.DoWith(t.Context(), http.MethodGet, suite.ObjectURL(s.API[0], name), header, nil)
+	require.NoError(t, err)
+	require.Equal(t, body[:10], got.Body)
+}
+
+// framesOfTheClient puts objects that are zstd frames themselves. They must come back unchanged.
+func framesOfTheClient(t *testing.T, s *suite.Store) {
+	encoder, err := zstd.NewWriter(nil)
+	require.NoError(t, err)
+	for _, body := range [][]byte{
+		encoder.EncodeAll(suite.NewText(3*suite.Stripe), nil),
+		encoder.EncodeAll(make([]byte, 256<<20), nil),
+		encoder.EncodeAll(nil, nil),
+	} {
+		name := suite.NewName() + ".zst"
+		s.Put(t, name, body)
+		s.RequireObject(t, name, body)
+	}
+}

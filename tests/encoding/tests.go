@@ -1,0 +1,18 @@
+// Package encoding tests chapter 7 and later ones with shard files that another encoder might have written. A chapter
+// runs these tests with the suite.
+package encoding
+
+import "gostore/tests/suite"
+
+// Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
+func Tests() []suite.Test {
+	return append(suite.Since(7, []suite.Test{
+		{Name: "OtherEncoding", Run: otherEncoding},
+		{Name: "Bomb", Run: bomb},
+		{Name: "TablesCorrupt", Run: tablesCorrupt},
+		{Name: "RangeOfForeignBlock", Run: rangeOfForeignBlock},
+		{Name: "FramesOfTheClient", Run: framesOfTheClient},
+	}), suite.Since(8, []suite.Test{
+		{Name: "ScanMakesOneEncoding", Run: scanMakesOneEncoding},
+	})...)
+}

@@ -1,0 +1,26 @@
+// Package growth tests chapter 11 and later ones: it adds data services to a store, and takes them away. A chapter runs
+// these tests with the suite.
+package growth
+
+import "gostore/tests/suite"
+
+// Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
+func Tests() []suite.Test {
+	return suite.Since(11, []suite.Test{
+		{Name: "StoreGrows", Run: storeGrows, Needs: suite.Alone},
+		{Name: "StoreGrowsInChaos", Run: storeGrowsInChaos, Needs: suite.Alone},
+		{Name: "OnlyWhatMustMoves", Run: onlyWhatMustMoves, Needs: suite.Exclusive},
+		{Name: "CorruptShardsMove", Run: corruptShardsMove, Needs: suite.Exclusive},
+		{Name: "RetiringIsCanceled", Run: retiringIsCanceled, Needs: suite.Exclusive},
+		{Name: "DiskKeepsItsSeats", Run: diskKeepsItsSeats, Needs: suite.Exclusive},
+		{Name: "RacksAreNamed", Run: racksAreNamed, Needs: suite.Exclusive},
+		{Name: "MoveRate", Run: moveRate, Needs: suite.Exclusive},
+		{Name: "DownloadDuringMove", Run: downloadDuringMove, Needs: suite.Exclusive},
+		{Name: "OldCopyHidesNoLoss", Run: oldCopyHidesNoLoss, Needs: suite.Exclusive},
+		{Name: "PutsWhileTheMapIsOld", Run: putsWhileTheMapIsOld, Needs: suite.Exclusive},
+		{Name: "SurplusGoesWithoutHomes", Run: surplusGoesWithoutHomes, Needs: suite.Exclusive},
+		{Name: "EmptyDisksWait", Run: emptyDisksWait, Needs: suite.Exclusive},
+		{Name: "DiskOfAnotherStore", Run: diskOfAnotherStore, Needs: suite.Exclusive},
+		{Name: "BadGrowthSettings", Run: badGrowthSettings, Needs: suite.Exclusive},
+	})
+}

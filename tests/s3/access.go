@@ -1,0 +1,322 @@
+package s3
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/signer"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+	"gostore/tools/gate"
+)
+
+func accessTests() []suite.Test {
+	return []suite.Test{
+		{Name: "S3PublicBucket", Run: s3PublicBucket, Needs: suite.Exclusive},
+		{Name: "S3UploadEndsWithBucket", Run: s3UploadEndsWithBucket},
+		{Name: "S3BucketDeletedInMidPut", Run: s3BucketDeletedInMidPut},
+		{Name: "S3PutInMidBucketDeletion", Run: s3PutInMidBucketDeletion, Needs: suite.Exclusive},
+	}
+}
+
+// user sends requests for a bucket to one API service, and never retries them. Without a key it does not sign them.
+type user struct {
+	store       *suite.Store
+	url         string // of the bucket
+	key, secret string
+}
+
+// owner returns the account that has created the bucket.
+func (b *testBucket) owner(t *testing.T, api int) user {
+	account, err := b.store.Cluster.Account()
+	require.NoError(t, err)
+	return user{b.store, b.clients[api].EndpointURL().String() + "/" + b.name, account.Key, account.Secret}
+}
+
+// request returns a request for a path such as "/key?tagging". header has names and values in turn.
+func (u user) request(ctx context.Context, method, path string, body io.Reader, header ...string) *http.Request {
+	r, err := http.NewRequestWithContext(ctx, method, u.url+path, body)
+	if err != nil {
+		panic(err) // a mistake in the test
+	}
+	for field := range slices.Chunk(header, 2) {
+		r.Header.Set(field[0], field[1])
+	}
+	r.Header.Set("X-Amz-Content-Sha256", cmp.Or(r.Header.Get("X-Amz-Content-Sha256"), "UNSIGNED-PAYLOAD"))
+	return signer.SignV4(*r, u.key, u.secret, "", "us-east-1")
+}
+
+func (u user) do(ctx context.Context, method, path, body string, header ...string) (suite.Answer, error) {
+	r := u.request(ctx, method, path, nil, header...)
+	return u.store.DoWith(ctx, method, r.URL.String(), r.Header, []byte(body))
+}
+
+// want sends a request such as "GET /key". The outcome must be "200" or "404 NoSuchKey", for example.
+func (u user) want(t *testing.T, want, request, body string, header ...string) suite.Answer {
+	t.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	got, err := u.do(t.Context(), method, path, body, header...)
+	require.NoError(t, err)
+	require.Equal(t, want, outcome(got), "%s %v: %.500s", request, header, got.Body)
+	return got
+}
+
+// begin sends a request without its body, and returns when the store asks for that. finish sends it.
+func (u user) begin(t *testing.T, request, body string, header ...string) (finish func() suite.Answer) {
+	method, path, _ := strings.Cut(request, " ")
+	asked, answered := make(chan struct{}), make(chan suite.Answer, 1)
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{Got100Continue: func() { close(asked) }})
+	from, pipe := io.Pipe()
+	t.Cleanup(func() { _ = pipe.Close() }) // never fails
+	r := u.request(ctx, method, path, from, append(header, "Expect", "100-continue")...)
+	r.ContentLength = int64(len(body))
+	go func() { answered <- answerTo(u.store, r) }()
+	select {
+	case <-asked:
+	case got := <-answered:
+		require.FailNow(t, "the store has not asked for the body", "%s: %d %s", request, got.Status, got.Body)
+	}
+	return func() suite.Answer {
+		_, _ = io.WriteString(pipe, body) // the response says what went wrong
+		_ = pipe.Close()
+		return <-answered
+	}
+}
+
+// answerTo sends a request. After an error, the status is 0 and the body has the message.
+func answerTo(s *suite.Store, r *http.Request) suite.Answer {
+	response, err := s.HTTP.Do(r)
+	if err != nil {
+		return suite.Answer{Body: []byte(err.Error())}
+	}
+	defer response.Body.Close()          // ignore the error: ReadAll reads the whole body
+	body, _ := io.ReadAll(response.Body) // the test compares it
+	return suite.Answer{Status: response.StatusCode, Header: response.Header, Body: body}
+}
+
+func outcome(got suite.Answer) string {
+	return strings.TrimSpace(fmt.Sprint(got.Status, " ", field(got, "Code")))
+}
+
+// field returns the text of the first XML element with a name.
+func field(got suite.Answer, name string) string {
+	if found := regexp.MustCompile("<" + name + "(?: [^>]*)?>([^<]*)").FindSubmatch(got.Body); found != nil {
+		return string(found[1])
+	}
+	return ""
+}
+
+// hold delays the requests to Elasticsearch that match. It returns funcs that wait for the first, and let all go on.
+func hold(t *testing.T, set func(gate.Fault), match func(r *http.Request, body string) bool) (await, release func()) {
+	arrived, released := make(chan struct{}), make(chan struct{})
+	arrive, release := sync.OnceFunc(func() { close(arrived) }), sync.OnceFunc(func() { close(released) })
+	t.Cleanup(release)
+	set(func(r *http.Request, body string) (int, string) {
+		if match(r, body) {
+			arrive()
+			<-released
+		}
+		return 0, ""
+	})
+	return func() {
+		select {
+		case <-arrived:
+		case <-time.After(time.Minute):
+			require.FailNow(t, "the request to Elasticsearch has not arrived")
+		}
+	}, release
+}
+
+const allBuckets = "*"
+
+// addStranger adds an account that may use only the bucket "strangers".
+func addStranger(t *testing.T, owner user) (stranger user) {
+	stranger = addAccount(t, owner, cluster.Account{Key: "stranger", Write: []string{"strangers"}})
+	stranger.url = owner.url[:strings.LastIndex(owner.url, "/")] + "/strangers"
+	stranger.want(t, "200", "PUT ", "")
+	return stranger
+}
+
+// addAccount adds an account with the permissions of a, and returns it as a user of the same bucket as u.
+func addAccount(t *testing.T, u user, a cluster.Account) user {
+	a.Key, a.Secret = cmp.Or(a.Key, rand.Text()), rand.Text()
+	changeAccounts(t, u.store, func(all []cluster.Account) []cluster.Account { return append(all, a) })
+	u.key, u.secret = a.Key, a.Secret
+	u.awaitOutcome(t, "200")
+	return u
+}
+
+// removeAccount removes the account of u.
+func removeAccount(t *testing.T, u user) {
+	changeAccounts(t, u.store, func(all []cluster.Account) []cluster.Account {
+		return slices.DeleteFunc(all, func(a cluster.Account) bool { return a.Key == u.key })
+	})
+	u.awaitOutcome(t, "403 InvalidAccessKeyId")
+}
+
+func changeAccounts(t *testing.T, s *suite.Store, change func([]cluster.Account) []cluster.Account) {
+	lock, err := os.Open(filepath.Dir(accountsFile(s)))
+	require.NoError(t, err)
+	defer lock.Close() // that unlocks it
+	require.NoError(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX), "tests share the file")
+	content, err := os.ReadFile(accountsFile(s))
+	require.NoError(t, err)
+	var all []cluster.Account
+	require.NoError(t, json.Unmarshal(content, &all))
+	content, err = json.Marshal(change(all))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(accountsFile(s)+".new", content, 0o600))
+	require.NoError(t, os.Rename(accountsFile(s)+".new", accountsFile(s)))
+}
+
+func accountsFile(s *suite.Store) string {
+	env := s.Cluster.API[0].Env
+	_, file, _ := strings.Cut(env[slices.IndexFunc(env, func(s string) bool { return strings.HasPrefix(s, "S3_ACCOUNTS=") })], "=")
+	return file
+}
+
+// awaitOutcome waits until ListBuckets has an outcome.
+func (u user) awaitOutcome(t *testing.T, want string) {
+	u.url = u.url[:strings.LastIndex(u.url, "/")]
+	suite.Eventually(t, time.Minute, func() error {
+		got, err := u.do(t.Context(), http.MethodGet, "/", "")
+		if err == nil && outcome(got) != want {
+			err = fmt.Errorf("%s", got.Body)
+		}
+		return err
+	})
+}
+
+// s3PublicBucket checks that a public bucket shows only its newest versions, and only until it is private again.
+func s3PublicBucket(t *testing.T, s *suite.Store) {
+	b := newVersionedBucket(t, s.Maintained(t))
+	owner := b.owner(t, 0)
+	nobody, stranger := user{store: b.store, url: owner.url}, addStranger(t, owner)
+	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	require.Contains(t, string(owner.want(t, "200", "GET ?acl", "").Body), "AllUsers")
+	owner.want(t, "200", "PUT /key", "secret")
+	owner.want(t, "200", "PUT /key", "public", "X-Amz-Tagging", "a=secret")
+	id := field(owner.want(t, "200", "POST /key?uploads", ""), "UploadId")
+
+	visitor := stranger
+	visitor.url = owner.url
+	for _, u := range []user{nobody, visitor} {
+		got := u.want(t, "200", "GET /key", "")
+		require.Equal(t, "public", string(got.Body))
+		require.Empty(t, got.Header.Get("X-Amz-Tagging-Count"))
+		u.want(t, "200", "HEAD /key", "")
+		require.Equal(t, "key", field(u.want(t, "200", "GET ?list-type=2", ""), "Key"))
+		for _, path := range []string{
+			"?versions", "?uploads", "?tagging", "?acl", "?lifecycle", "?versioning",
+			"/key?versionId=1", "/key?tagging", "/key?attributes", "/key?uploadId=" + id,
+		} {
+			u.want(t, "403 AccessDenied", "GET "+path, "")
+		}
+		u.want(t, "403", "HEAD /key?versionId=1", "")
+		u.want(t, "403 AccessDenied", "PUT ?acl", "", "X-Amz-Acl", "private")
+	}
+	stranger.want(t, "403 AccessDenied", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key?versionId=1")
+	stranger.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key")
+	require.Empty(t, field(stranger.want(t, "200", "GET /copy?tagging", ""), "Value"))
+
+	owner.want(t, "501 NotImplemented", "PUT ?acl", "", "X-Amz-Acl", "public-read-write")
+	owner.want(t, "501 NotImplemented", "PUT /key?acl", "", "X-Amz-Acl", "private")
+	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
+	nobody.want(t, "403 AccessDenied", "GET /key", "")
+	require.Equal(t, "public", string(owner.want(t, "200", "GET /key", "").Body))
+
+	forger := owner
+	forger.secret = "guess"
+	forger.want(t, "403 SignatureDoesNotMatch", "GET /forged", "")
+	for _, line := range []string{
+		"/key status=200 .* account=" + owner.key, "/key status=200 .* account=stranger", "/key status=200 .* account=-",
+		"/forged status=403 .* account=-",
+	} {
+		suite.AwaitLine(t, b.store.Cluster.API[0].LogFile(), line)
+	}
+}
+
+// s3UploadEndsWithBucket deletes a bucket with an upload, and creates it again. The upload must not be in the new one.
+func s3UploadEndsWithBucket(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	first, second := b.owner(t, 0), b.owner(t, 1)
+	upload, parts := beginUpload(t, second, "/key", "secret")
+	first.want(t, "204", "DELETE ", "")
+	first.want(t, "200", "PUT ", "")
+	for _, u := range []user{second, first} {
+		u.want(t, "404 NoSuchUpload", "POST "+upload, parts)
+		u.want(t, "404 NoSuchUpload", "GET "+upload, "")
+		require.Empty(t, field(u.want(t, "200", "GET ?uploads", ""), "Key"))
+	}
+}
+
+// beginUpload starts an upload and sends its parts. It returns the path and the body of the request to complete it.
+func beginUpload(t *testing.T, u user, path string, parts ...string) (upload, complete string) {
+	t.Helper()
+	upload = path + "?uploadId=" + field(u.want(t, "200", "POST "+path+"?uploads", ""), "UploadId")
+	for i, body := range parts {
+		got := u.want(t, "200", fmt.Sprintf("PUT %s&partNumber=%d", upload, i+1), body)
+		complete += fmt.Sprintf("<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", i+1, got.Header.Get("ETag"))
+	}
+	return upload, "<CompleteMultipartUpload>" + complete + "</CompleteMultipartUpload>"
+}
+
+// s3BucketDeletedInMidPut deletes a bucket while a PUT waits for its body. The PUT must fail and leave no version, even
+// if the bucket is created again.
+func s3BucketDeletedInMidPut(t *testing.T, s *suite.Store) {
+	for api := range 2 {
+		for _, again := range []bool{false, true} {
+			b := newBucket(t, s)
+			owner := b.owner(t, 0)
+			finish := b.owner(t, api).begin(t, "PUT /key", "secret")
+			owner.want(t, "204", "DELETE ", "")
+			if again {
+				owner.want(t, "200", "PUT ", "")
+			}
+			require.Equal(t, "404 NoSuchBucket", outcome(finish()))
+			suite.RequireError(t, http.StatusNotFound, s.Get(t, b.name+"/key"))
+		}
+	}
+}
+
+// s3PutInMidBucketDeletion puts an object after a deletion has found the bucket empty. The bucket must stay.
+func s3PutInMidBucketDeletion(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	b := newBucket(t, s)
+	await, release := hold(t, set, func(r *http.Request, body string) bool {
+		return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/buckets") && !strings.Contains(body, b.name)
+	})
+	first, second := b.owner(t, 0), b.owner(t, 1)
+	var deleting sync.WaitGroup
+	defer deleting.Wait()
+	defer release()
+	deleting.Go(func() {
+		got, err := first.do(t.Context(), http.MethodDelete, "", "")
+		assert.NoError(t, err)
+		assert.Contains(t, []string{"409 BucketNotEmpty", "503 ServiceUnavailable"}, outcome(got)) // 503: held too long
+	})
+	await()
+	second.want(t, "200", "PUT /key", "kept")
+	release()
+	deleting.Wait()
+	second.want(t, "200", "HEAD ", "")
+	b.requireBody(t, "key", "kept")
+}

@@ -1,0 +1,312 @@
+package s3
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+	"gostore/tools/gate"
+)
+
+func deletionTests() []suite.Test {
+	return []suite.Test{
+		{Name: "S3GetsDuringDeletions", Run: s3GetsDuringDeletions},
+		{Name: "S3KilledInMidDeletion", Run: s3KilledInMidDeletion, Needs: suite.Exclusive},
+		{Name: "S3NullStaysReplaced", Run: s3NullStaysReplaced, Needs: suite.Exclusive},
+		{Name: "S3DeletedNamesGo", Run: s3DeletedNamesGo, Needs: suite.Exclusive},
+		{Name: "S3ManyStubs", Run: s3ManyStubs, Needs: suite.Exclusive},
+		{Name: "S3KeepVersions", Run: s3KeepVersions, Needs: suite.Exclusive},
+		{Name: "S3Linearizable", Run: s3Linearizable, Needs: suite.Exclusive},
+	}
+}
+
+// testBucket is a bucket with a client for each API service. Unlike minio-go, its methods never retry a request.
+type testBucket struct {
+	store   *suite.Store
+	name    string
+	clients [2]*minio.Core
+}
+
+func newBucket(t *testing.T, s *suite.Store) *testBucket {
+	b := &testBucket{store: s}
+	for api := range b.clients {
+		b.clients[api], b.name = newClient(t, s, api)
+	}
+	return b
+}
+
+func newVersionedBucket(t *testing.T, s *suite.Store) *testBucket {
+	b := newBucket(t, s)
+	for _, client := range b.clients { // each API service caches the setting
+		require.NoError(t, client.EnableVersioning(t.Context(), b.name))
+	}
+	return b
+}
+
+// null stands for the version "null" in a request.
+const null = -1
+
+func (b *testBucket) send(ctx context.Context, api int, r suite.Request) (suite.Answer, error) {
+	query := url.Values{}
+	if r.Version == null {
+		query.Set("versionId", "null")
+	} else if r.Version > 0 {
+		query.Set("versionId", fmt.Sprint(r.Version))
+	}
+	signed, err := b.clients[api].Presign(ctx, r.Method, b.name, r.Name, time.Hour, query)
+	if err != nil {
+		return suite.Answer{}, err
+	}
+	return b.store.DoWith(ctx, r.Method, signed.String(), http.Header{}, r.Body)
+}
+
+// putVersions puts a key n times, with the bodies "1", "2" and so on.
+func (b *testBucket) putVersions(t *testing.T, key string, n int) {
+	t.Helper()
+	for i := 1; i <= n; i++ {
+		got, err := b.send(t.Context(), i%2, suite.Request{Method: http.MethodPut, Name: key, Body: fmt.Append(nil, i)})
+		require.NoError(t, err)
+		require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
+	}
+}
+
+// delete deletes a version, or the object if version is 0, through the first API service.
+func (b *testBucket) delete(ctx context.Context, key string, version int64) error {
+	got, err := b.send(ctx, 0, suite.Request{Method: http.MethodDelete, Name: key, Version: version})
+	if err == nil && got.Status != http.StatusNoContent {
+		err = fmt.Errorf("DELETE %s: %d %s", key, got.Status, got.Body)
+	}
+	return err
+}
+
+// requireBody gets a key through both API services. If want is empty, the object must not exist.
+func (b *testBucket) requireBody(t *testing.T, key, want string) {
+	t.Helper()
+	for api := range b.clients {
+		got, err := b.send(t.Context(), api, suite.Request{Method: http.MethodGet, Name: key})
+		require.NoError(t, err)
+		if want == "" {
+			require.Contains(t, string(got.Body), "NoSuchKey", key)
+		} else {
+			require.Equal(t, want, string(got.Body), key)
+		}
+	}
+}
+
+// s3GetsDuringDeletions deletes versions one by one, the newest first. Each GET must return a version that was the
+// newest at some time during the request.
+func s3GetsDuringDeletions(t *testing.T, s *suite.Store) {
+	const versions = 60
+	b := newVersionedBucket(t, s)
+	b.putVersions(t, "key", versions)
+	for newest := versions; newest > 1 && !t.Failed(); newest-- {
+		var deleted atomic.Bool
+		var reading sync.WaitGroup
+		for reader := range 4 {
+			reading.Go(func() {
+				for allowed := []string{strconv.Itoa(newest - 1), strconv.Itoa(newest)}; len(allowed) > 1; {
+					if deleted.Load() {
+						allowed = allowed[:1]
+					}
+					got, err := b.send(t.Context(), reader%2, suite.Request{Method: http.MethodGet, Name: "key"})
+					assert.NoError(t, err)
+					assert.Contains(t, allowed, string(got.Body))
+				}
+			})
+		}
+		assert.NoError(t, b.delete(t.Context(), "key", int64(newest)))
+		deleted.Store(true)
+		reading.Wait()
+	}
+}
+
+// interruption says how a deletion ends early.
+type interruption struct {
+	request int64 // the bulk request at which it ends, from 1
+	written []int // the stubs of that request that Elasticsearch writes, by version
+	killed  bool  // the API service is killed; otherwise Elasticsearch reports that the other stubs have failed
+}
+
+func (i interruption) fault(t *testing.T, s *suite.Store) gate.Fault {
+	var requests atomic.Int64
+	return func(r *http.Request, body string) (int, string) {
+		if !strings.HasSuffix(r.URL.Path, "/_bulk") || requests.Add(1) != i.request {
+			return 0, ""
+		}
+		var items []string
+		for lines := range slices.Chunk(slices.Collect(strings.Lines(body)), 2) {
+			item := `{"index":{"status":429,"error":{"type":"es_rejected_execution_exception"}}}`
+			if slices.ContainsFunc(i.written, func(v int) bool { return strings.Contains(lines[0], fmt.Sprintf(`_%d"`, v)) }) {
+				assert.NoError(t, s.Bulk(t.Context(), lines[0]+lines[1]))
+				item = `{"index":{"status":200}}`
+			}
+			items = append(items, item)
+		}
+		if i.killed {
+			s.Cluster.API[0].Kill()
+			return gate.HangUp, ""
+		}
+		return http.StatusOK, `{"errors":true,"items":[` + strings.Join(items, ",") + `]}`
+	}
+}
+
+// restart kills a service if it is still running, and starts it again.
+func restart(t *testing.T, p *cluster.Process) {
+	t.Helper()
+	p.Kill()
+	require.NoError(t, p.Start())
+	require.NoError(t, p.AwaitHealthy(t.Context()))
+	suite.Eventually(t, time.Minute, func() error { // the health check uses the other port
+		conn, err := net.Dial("tcp", p.S3)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
+}
+
+// s3KilledInMidDeletion kills an API service as soon as it has written the stub of the newest version. The deletion
+// must be complete: GETs return the version before it, and its number stays in use.
+func s3KilledInMidDeletion(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	b := newVersionedBucket(t, s)
+	b.putVersions(t, "key", 3)
+	b.requireBody(t, "key", "3")
+	set(interruption{request: 1, written: []int{3}, killed: true}.fault(t, s))
+	require.Error(t, b.delete(t.Context(), "key", 3))
+	restart(t, s.Cluster.API[0])
+	b.requireBody(t, "key", "2")
+	require.Equal(t, []string{"1", "2"}, listVersions(t, b.clients[1], b.name))
+	require.NoError(t, b.delete(t.Context(), "key", 3), "the client tries again")
+	b.requireBody(t, "key", "2")
+	require.Equal(t, "4", put(t, b.clients[0], b.name, "key", nil).VersionID)
+}
+
+// s3NullStaysReplaced interrupts the deletion of a version "null" that has replaced two others. Neither may reappear.
+func s3NullStaysReplaced(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	require.NoError(t, s.Cluster.Maintenance.Stop()) // it would remove the replaced versions
+	b := newBucket(t, s)
+	for _, test := range []struct {
+		key string
+		interruption
+		want string
+	}{
+		{"the oldest stub fails", interruption{request: 1, written: []int{2, 3}}, "3"},
+		{"the second stub fails", interruption{request: 1, written: []int{1, 3}}, "3"},
+		{"the last stub fails", interruption{request: 2}, "3"},
+		{"killed between the requests", interruption{request: 2, killed: true}, "3"},
+		{"killed after the last stub", interruption{request: 2, written: []int{3}, killed: true}, ""},
+	} {
+		b.putVersions(t, test.key, 3)
+		set(test.fault(t, s))
+		require.Error(t, b.delete(t.Context(), test.key, null), test.key)
+		set(nil)
+		if test.killed {
+			restart(t, s.Cluster.API[0])
+		}
+		b.requireBody(t, test.key, test.want)
+		require.NoError(t, b.delete(t.Context(), test.key, null), "the client tries again")
+		b.requireBody(t, test.key, "")
+		require.Empty(t, listVersions(t, b.clients[1], b.name), test.key)
+	}
+}
+
+// s3DeletedNamesGo deletes objects and aborts an upload. After maintenance no document may have their names, because
+// listings would have to skip it forever.
+func s3DeletedNamesGo(t *testing.T, s *suite.Store) {
+	s = s.Collected(t, "ORPHAN_AGE=1m")
+	b := newBucket(t, s)
+	b.putVersions(t, "kept", 2)
+	for i, key := range []string{"a", "b/c", "z"} {
+		b.putVersions(t, key, i+1)
+		require.NoError(t, b.delete(t.Context(), key, 0))
+	}
+	client := b.clients[0]
+	id, err := client.NewMultipartUpload(t.Context(), b.name, "parts", minio.PutObjectOptions{})
+	require.NoError(t, err)
+	_, err = client.PutObjectPart(t.Context(), b.name, "parts", id, 1, strings.NewReader("x"), 1,
+		minio.PutObjectPartOptions{})
+	require.NoError(t, err)
+	require.NoError(t, client.AbortMultipartUpload(t.Context(), b.name, "parts", id))
+
+	named := s.AwaitDocuments(t, s.IndexURL(), "name", 1)
+	require.Equal(t, b.name+"/kept", named[0]["name"])
+	b.requireBody(t, "kept", "2")
+	b.requireBody(t, "z", "")
+	b.putVersions(t, "z", 1)
+	b.requireBody(t, "z", "1")
+	require.Equal(t, "5", s.Get(t, b.name+"/z").Header.Get("X-Object-Version"))
+}
+
+// s3ManyStubs adds 10,000 stubs after the only version of a key. GETs, listings and PUTs must get past them with few
+// requests to Elasticsearch.
+func s3ManyStubs(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	require.NoError(t, s.Cluster.Maintenance.Stop()) // its requests would be counted
+	b := newVersionedBucket(t, s)
+	b.putVersions(t, "key", 1)
+	var stubs strings.Builder
+	for version := 2; version <= 10_001; version++ {
+		fmt.Fprintf(&stubs, `{"create":{"_id":"%s/key_%d"}}`+"\n"+`{"version":%[2]d,"removed":true}`+"\n", b.name, version)
+	}
+	require.NoError(t, s.Bulk(t.Context(), stubs.String()))
+	var requests atomic.Int64
+	set(func(*http.Request, string) (int, string) { requests.Add(1); return 0, "" })
+
+	b.requireBody(t, "key", "1")
+	require.Equal(t, []string{"key"}, pages(t, b.clients[0], b.name, "", "", 10))
+	require.Equal(t, []string{"1"}, listVersions(t, b.clients[1], b.name))
+	require.NoError(t, b.delete(t.Context(), "key", 1))
+	b.requireBody(t, "key", "")
+	require.Empty(t, pages(t, b.clients[0], b.name, "", "", 10))
+
+	restart(t, s.Cluster.API[0]) // now neither its cache nor a search knows a number
+	require.Equal(t, "10002", put(t, b.clients[0], b.name, "key", []byte("new")).VersionID)
+	b.requireBody(t, "key", "new")
+	t.Logf("%d requests to Elasticsearch", requests.Load())
+	require.Less(t, requests.Load(), int64(250))
+}
+
+// s3Linearizable puts, gets and deletes objects and their versions through both API services, while maintenance removes
+// old versions.
+func s3Linearizable(t *testing.T, s *suite.Store) {
+	s = s.Collected(t, "KEEP_VERSIONS=2", "ORPHAN_AGE=1m")
+	s.RestartMaintenance(t, "ORPHAN_AGE=50ms") // the pause between two passes
+	w := suite.Workload{
+		Clients: 12, Names: 3, Requests: 100, Keep: 2, DeletesVersions: true,
+		VersionHeader: "X-Amz-Version-Id", Send: newVersionedBucket(t, s).send,
+	}
+	if suite.IsLong() {
+		w.Clients, w.Names, w.Requests = 40, 10, 500
+	}
+	s.RequireLinearizable(t, w)
+}
+
+// s3KeepVersions deletes two of eight versions. KEEP_VERSIONS=5 must leave five versions, not five numbers.
+func s3KeepVersions(t *testing.T, s *suite.Store) {
+	s = s.Collected(t, "ORPHAN_AGE=1m")
+	b := newVersionedBucket(t, s)
+	b.putVersions(t, "key", 8)
+	require.NoError(t, b.delete(t.Context(), "key", 6))
+	require.NoError(t, b.delete(t.Context(), "key", 8))
+	s.RestartMaintenance(t, "KEEP_VERSIONS=5")
+	s.AwaitDocuments(t, s.IndexURL(), "name", 5)
+	s.AwaitPasses(t, 1)
+	require.Equal(t, []string{"2", "3", "4", "5", "7"}, listVersions(t, b.clients[1], b.name))
+}

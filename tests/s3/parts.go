@@ -1,0 +1,271 @@
+package s3
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/hash"
+	"gostore/common/names"
+	"gostore/tests/suite"
+)
+
+func partTests() []suite.Test {
+	return []suite.Test{
+		{Name: "S3PartChecksums", Run: s3PartChecksums},
+		{Name: "S3CompleteAgain", Run: s3CompleteAgain, Needs: suite.Exclusive},
+		{Name: "S3ManyParts", Run: s3ManyParts, Needs: suite.Exclusive},
+		{Name: "S3RecordsWithGaps", Run: s3RecordsWithGaps, Needs: suite.Exclusive},
+		{Name: "S3CopyOutlivesOriginal", Run: s3CopyOutlivesOriginal, Needs: suite.Exclusive},
+		{Name: "S3CopyWaits", Run: s3CopyWaits, Needs: suite.Exclusive},
+		{Name: "S3CopyWithoutClient", Run: s3CopyWithoutClient, Needs: suite.Exclusive},
+	}
+}
+
+// s3PartChecksums asks for the parts of an object and of its copy. The native API does not know the hash of either.
+func s3PartChecksums(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	u, parts := b.owner(t, 0), [][]byte{suite.NewText(5 << 20), suite.NewBody(10)}
+	id := field(u.want(t, "200", "POST /key?uploads", "", "X-Amz-Checksum-Algorithm", "MD5"), "UploadId")
+	var sums []string
+	var sent []minio.CompletePart
+	for i, body := range parts {
+		sum := md5.Sum(body)
+		sums = append(sums, base64.StdEncoding.EncodeToString(sum[:]))
+		got := u.want(t, "200", fmt.Sprintf("PUT /key?uploadId=%s&partNumber=%d", id, i+1), string(body), "X-Amz-Checksum-Md5", sums[i])
+		sent = append(sent, minio.CompletePart{PartNumber: i + 1, ETag: got.Header.Get("ETag"), ChecksumMD5: sums[i]})
+	}
+	_, err := b.clients[0].CompleteMultipartUpload(t.Context(), b.name, "key", id, sent, minio.PutObjectOptions{})
+	require.NoError(t, err)
+	u.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key")
+	whole := md5.Sum(slices.Concat(parts...))
+	require.Equal(t, base64.StdEncoding.EncodeToString(whole[:]),
+		u.want(t, "200", "HEAD /copy", "", "X-Amz-Checksum-Mode", "ENABLED").Header.Get("X-Amz-Checksum-Md5"))
+	for _, key := range []string{"key", "copy"} {
+		for i, body := range parts {
+			for _, method := range []string{"GET", "HEAD"} {
+				got := u.want(t, "206", fmt.Sprintf("%s /%s?partNumber=%d", method, key, i+1), "", "X-Amz-Checksum-Mode", "ENABLED")
+				require.Equal(t, sums[i], got.Header.Get("X-Amz-Checksum-Md5"))
+				require.True(t, method == "HEAD" || bytes.Equal(body, got.Body))
+			}
+			got, err := b.clients[1].GetObjectAttributes(t.Context(), b.name, key, minio.ObjectAttributesOptions{PartNumberMarker: i, MaxParts: 1})
+			require.NoError(t, err)
+			require.Equal(t, []*minio.ObjectAttributePart{{PartNumber: i + 1, Size: len(body), ChecksumMD5: sums[i]}}, got.ObjectParts.Parts)
+			require.Equal(t, i == 0, got.ObjectParts.IsTruncated)
+		}
+		got := s.Get(t, b.name+"/"+key)
+		require.True(t, bytes.Equal(slices.Concat(parts...), got.Body))
+		require.Empty(t, got.Header.Get("Digest")+got.Header.Get("Repr-Digest"))
+	}
+}
+
+// s3CompleteAgain completes an upload many times at once, and again after maintenance has removed all traces of the
+// upload. There must be one version, and all requests must return it.
+func s3CompleteAgain(t *testing.T, s *suite.Store) {
+	s = s.Collected(t, "ORPHAN_AGE=1m")
+	b := newVersionedBucket(t, s)
+	users := []user{b.owner(t, 0), b.owner(t, 1)}
+	b.putVersions(t, "key", 1)
+	upload, parts := beginUpload(t, users[0], "/key", "uploaded")
+	var completing sync.WaitGroup
+	for i := range 6 {
+		completing.Go(func() {
+			got, err := users[i%2].do(t.Context(), http.MethodPost, upload, parts)
+			assert.NoError(t, err)
+			assert.Equal(t, "2", got.Header.Get("X-Amz-Version-Id"), "%s", got.Body)
+		})
+	}
+	completing.Wait()
+	users[0].want(t, "200", "PUT /key", "", "X-Amz-Copy-Source", b.name+"/key?versionId=2")
+	s.AwaitDocuments(t, s.IndexURL(), "name", 3)
+	require.Equal(t, "2", users[1].want(t, "200", "POST "+upload, parts).Header.Get("X-Amz-Version-Id"))
+	users[1].want(t, "404 NoSuchUpload", "POST "+upload, strings.Replace(parts, `<ETag>"`, `<ETag>"00`, 1))
+	require.Equal(t, []string{"1", "2", "3"}, listVersions(t, b.clients[0], b.name))
+	require.NoError(t, b.delete(t.Context(), "key", 2))
+	users[1].want(t, "404 NoSuchUpload", "POST "+upload, parts)
+}
+
+// s3ManyParts completes an upload of 1,000 parts, or of 10,000 in the long form. That must take few requests. Sending
+// so many parts would take minutes, so the test sends two and repeats their documents.
+func s3ManyParts(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	require.NoError(t, s.Cluster.Maintenance.Stop()) // its requests would be counted
+	count := 1000
+	if suite.IsLong() {
+		count = 10_000
+	}
+	u, parts := newBucket(t, s).owner(t, 0), []string{string(suite.NewText(5 << 20)), string(suite.NewText(9 << 20))}
+	upload, _ := beginUpload(t, u, "/key", parts...)
+	complete := repeatParts(t, s, strings.TrimPrefix(upload, "/key?uploadId="), count)
+	var requests atomic.Int64
+	set(func(*http.Request, string) (int, string) { requests.Add(1); return 0, "" })
+	claims, began := countClaims(t, s), time.Now()
+	u.want(t, "200", "POST "+upload, complete)
+	t.Logf("%d parts: %v, %d requests to Elasticsearch", count, time.Since(began), requests.Load())
+	require.Less(t, requests.Load(), int64(30+count/250))
+	require.Less(t, countClaims(t, s)-claims, 5+count/500, "claims at one data service")
+
+	both := parts[0] + parts[1]
+	for _, number := range []int{0, count / 4, count/2 - 1} {
+		got := u.want(t, "206", "GET /key", "", "Range", fmt.Sprintf("bytes=%d-%d", number*len(both), (number+1)*len(both)-1))
+		require.True(t, both == string(got.Body))
+	}
+	requests.Store(0)
+	began = time.Now()
+	u.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", u.url[strings.LastIndex(u.url, "/"):]+"/key")
+	t.Logf("a copy: %v", time.Since(began))
+	require.Less(t, requests.Load(), int64(15))
+	require.Equal(t, both[len(both)-10:], string(u.want(t, "206", "GET /copy", "", "Range", "bytes=-10").Body))
+}
+
+// repeatParts repeats the two parts of an upload. It returns the body of the request to complete it.
+func repeatParts(t *testing.T, s *suite.Store, id string, count int) string {
+	var parts [2]struct {
+		Source map[string]any `json:"_source"`
+	}
+	var body, lines strings.Builder
+	for i := range count {
+		name, part := fmt.Sprintf("\x00parts/%s/%05d", id, i+1), &parts[i%2]
+		if i < len(parts) {
+			got := s.Send(t, http.MethodGet, s.IndexURL()+"/_doc/"+url.PathEscape(idOfPart(name)), nil)
+			require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
+			require.NoError(t, json.Unmarshal(got.Body, part))
+		} else {
+			part.Source["name"] = name
+			document, err := json.Marshal(part.Source)
+			require.NoError(t, err)
+			fmt.Fprintf(&lines, `{"create":{"_id":%q}}`+"\n%s\n", idOfPart(name), document)
+		}
+		etag := part.Source["headers"].(map[string]any)["Etag"]
+		fmt.Fprintf(&body, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", i+1, etag)
+	}
+	require.NoError(t, s.Bulk(t.Context(), lines.String()))
+	return "<CompleteMultipartUpload>" + body.String() + "</CompleteMultipartUpload>"
+}
+
+// idOfPart returns the ID of the first version of a part, as the package es makes it.
+func idOfPart(name string) string {
+	start, sum := strings.ReplaceAll(name, "\x00", "~"), hash.Of([]byte(name)).Hex()
+	return start + strings.Repeat("~", names.MaxBytes+1-len(start)-len(sum)) + sum + "_1"
+}
+
+func countClaims(t *testing.T, s *suite.Store) int {
+	log, err := os.ReadFile(s.Cluster.Data[0].LogFile())
+	require.NoError(t, err)
+	return strings.Count(string(log), "method=POST path=/maintenance/")
+}
+
+// s3RecordsWithGaps lets Elasticsearch record only the last piece of an upload. Maintenance must still free it.
+func s3RecordsWithGaps(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t, "ORPHAN_AGE=6s")
+	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
+	u, first, last := newBucket(t, s).owner(t, 0), string(suite.NewText(5<<20)), suite.NewBody(10)
+	upload, parts := beginUpload(t, u, "/key", first, first, first, first, string(last))
+	set(func(r *http.Request, body string) (int, string) {
+		if !strings.HasSuffix(r.URL.Path, "-uploads/_bulk") {
+			return 0, ""
+		}
+		lines := slices.Collect(strings.Lines(body))
+		got, err := s.DoWith(t.Context(), http.MethodPost, s.IndexURL()+"-uploads/_bulk",
+			http.Header{"Content-Type": {"application/x-ndjson"}}, []byte(lines[8]+lines[9]))
+		assert.NoError(t, err)
+		assert.Contains(t, string(got.Body), `"created"`)
+		return http.StatusOK, `{"errors":true,"items":[{"create":{"status":429,"error":{"type":"rejected"}}}]}`
+	})
+	u.want(t, "503 ServiceUnavailable", "POST "+upload, parts)
+	u.want(t, "204", "DELETE "+upload, "")
+	s.RequireGone(t, last)
+}
+
+// s3CopyOutlivesOriginal deletes the original of a copy. The pieces must stay as long as the copy, and no longer.
+func s3CopyOutlivesOriginal(t *testing.T, s *suite.Store) {
+	s = s.Collected(t)
+	b := newBucket(t, s)
+	body := suite.NewText(suite.MaxPiece + 1000)
+	put(t, b.clients[0], b.name, "original", body)
+	putParts(t, b.clients[0], b.name, "parts", body[1:5<<20])()
+	move(t, b.clients[1], b.name, "original", "copy")
+	move(t, b.clients[1], b.name, "parts", "copy of parts")
+	awaitCollection(t, b)
+	awaitCollection(t, b)
+	requireS3Object(t, b.clients[0], b.name, "copy", body)
+	requireS3Object(t, b.clients[0], b.name, "copy of parts", body[1:5<<20])
+	require.NoError(t, errors.Join(b.delete(t.Context(), "copy", 0), b.delete(t.Context(), "copy of parts", 0)))
+	s.RequireGone(t, body[suite.MaxPiece:])
+	s.RequireGone(t, body[1:5<<20])
+}
+
+// awaitCollection waits until maintenance has removed the orphans that exist now.
+func awaitCollection(t *testing.T, b *testBucket) {
+	body := suite.NewBody(100)
+	put(t, b.clients[0], b.name, "orphan", body)
+	require.NoError(t, b.delete(t.Context(), "orphan", 0))
+	b.store.RequireGone(t, body)
+	b.store.AwaitPasses(t, 1)
+}
+
+// s3CopyWaits holds a copy after it has claimed the list of pieces. Meanwhile the original is deleted, and maintenance
+// makes two passes. It must not release the pieces, although no version names their list.
+func s3CopyWaits(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	b := newVersionedBucket(t, s)
+	u, body := b.owner(t, 0), suite.NewText(suite.MaxPiece+1000)
+	put(t, b.clients[0], b.name, "original", body)
+	s.RestartMaintenance(t, "ORPHAN_AGE=50ms") // the pause between two passes
+	await, release := hold(t, set, func(r *http.Request, _ string) bool {
+		return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/copy_1")
+	})
+	var copying sync.WaitGroup
+	defer copying.Wait()
+	defer release()
+	copying.Go(func() { // on a busy machine it may time out, but Elasticsearch still gets the version
+		_, err := u.do(t.Context(), http.MethodPut, "/copy", "", "X-Amz-Copy-Source", b.name+"/original")
+		assert.NoError(t, err)
+	})
+	await()
+	require.NoError(t, b.delete(t.Context(), "original", 1))
+	s.AwaitDocuments(t, s.IndexURL()+"-uploads", "removedHash", 1) // the list
+	s.AwaitPasses(t, 2)
+	s.AwaitDocuments(t, s.IndexURL()+"-uploads", "hash", 2) // the pieces
+	release()
+	s.AwaitDocuments(t, s.IndexURL(), "name", 1)
+	requireS3Object(t, b.clients[1], b.name, "copy", body)
+}
+
+// s3CopyWithoutClient closes the connection while a copy reads its source. The copy must add no version.
+func s3CopyWithoutClient(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	b := newBucket(t, s)
+	u := b.owner(t, 0)
+	u.want(t, "200", "PUT /original", "body")
+	await, release := hold(t, set, func(r *http.Request, body string) bool {
+		return strings.HasSuffix(r.URL.Path, "/_mget") && strings.Contains(body, "/original_1")
+	})
+	ctx, hangUp := context.WithCancel(t.Context())
+	var copying sync.WaitGroup
+	copying.Go(func() { _, _ = u.do(ctx, http.MethodPut, "/copy", "", "X-Amz-Copy-Source", b.name+"/original") })
+	await()
+	hangUp()
+	copying.Wait()
+	release()
+	suite.AwaitLine(t, s.Cluster.API[0].LogFile(), "/copy status=")
+	b.requireBody(t, "copy", "")
+}

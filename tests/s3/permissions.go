@@ -1,0 +1,216 @@
+package s3
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/signer"
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/hash"
+	"gostore/tests/suite"
+	"gostore/tools/ci"
+	"gostore/tools/cluster"
+)
+
+func permissionTests() []suite.Test {
+	return []suite.Test{
+		{Name: "S3NextOwner", Run: s3NextOwner},
+		{Name: "S3AccountRemovedInMidBody", Run: s3AccountRemovedInMidBody},
+		{Name: "S3SettingsChangeInMidPut", Run: s3SettingsChangeInMidPut},
+		{Name: "NativeAPINeedsAccount", Run: nativeAPINeedsAccount, Needs: suite.Exclusive},
+		{Name: "AccountsFileIsBroken", Run: accountsFileIsBroken, Needs: suite.Exclusive},
+		{Name: "S3SlowReaders", Run: s3SlowReaders, Needs: suite.Exclusive},
+	}
+}
+
+// changes returns requests with a body that change the object "key" or its bucket.
+func changes() map[string]string {
+	return map[string]string{
+		"POST ?delete": deleteKey, "PUT /key": "replaced",
+		"PUT /key?tagging": "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>",
+		"PUT ?lifecycle":   "<L><Rule><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule></L>",
+	}
+}
+
+// requireUnchanged requires that none of the changes has happened.
+func requireUnchanged(t *testing.T, u user) {
+	t.Helper()
+	require.Equal(t, "body", string(u.want(t, "200", "GET /key", "").Body))
+	require.Empty(t, field(u.want(t, "200", "GET /key?tagging", ""), "Value"))
+	u.want(t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
+}
+
+// s3NextOwner holds back the bodies of requests until another account has created a bucket with the same name.
+func s3NextOwner(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	first := b.owner(t, 0)
+	next := addAccount(t, first, cluster.Account{Write: []string{b.name}})
+	finish := map[string]func() suite.Answer{}
+	for request, body := range changes() {
+		finish[request] = first.begin(t, request, body)
+	}
+	first.want(t, "204", "DELETE ", "")
+	next.want(t, "200", "PUT ", "")
+	next.want(t, "200", "PUT /key", "body")
+	for request := range finish {
+		require.Equal(t, "404 NoSuchBucket", outcome(finish[request]()), request)
+	}
+	requireUnchanged(t, next)
+}
+
+// s3AccountRemovedInMidBody holds back the bodies of requests until their account is removed.
+func s3AccountRemovedInMidBody(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	owner := b.owner(t, 0)
+	owner.want(t, "200", "PUT /key", "body")
+	requests := changes()
+	upload, parts := beginUpload(t, owner, "/key", "part")
+	requests["POST "+upload], requests["PUT "+upload+"&partNumber=2"] = parts, strings.Repeat("x", 2<<20)
+	leaving, finish := addAccount(t, owner, cluster.Account{Write: []string{b.name}}), map[string]func() suite.Answer{}
+	for request, body := range requests {
+		finish[request] = leaving.begin(t, request, body)
+	}
+	removeAccount(t, leaving)
+	for request := range finish {
+		require.Equal(t, "403 AccessDenied", outcome(finish[request]()), request)
+	}
+	requireUnchanged(t, owner)
+}
+
+// s3SettingsChangeInMidPut checks that a PUT obeys the settings that its bucket has at the end of the body.
+func s3SettingsChangeInMidPut(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	u := b.owner(t, 0)
+	u.want(t, "200", "PUT /key", "kept")
+	small, large := u.begin(t, "PUT /key", "small"), u.begin(t, "PUT /key", strings.Repeat("x", 2<<20))
+	secret := u.begin(t, "PUT /secret", "body", "X-Amz-Acl", "private")
+	u.want(t, "200", "PUT ?versioning", "<V><Status>Enabled</Status></V>")
+	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	require.Equal(t, "2", small().Header.Get("X-Amz-Version-Id"))
+	require.Equal(t, "3", large().Header.Get("X-Amz-Version-Id"))
+	require.Equal(t, "kept", string(u.want(t, "200", "GET /key?versionId=null", "").Body))
+	require.Equal(t, "501 NotImplemented", outcome(secret()))
+	b.requireBody(t, "secret", "")
+}
+
+// nativeAPINeedsAccount runs a store without NATIVE_API=open. Its native API must not be a way around the accounts.
+func nativeAPINeedsAccount(t *testing.T, s *suite.Store) {
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "NATIVE_API=", "ALLOWED_ORIGINS=*") })
+	b := newBucket(t, s)
+	owner := b.owner(t, 0)
+	owner.want(t, "200", "PUT /key", "body")
+	native := func(u user) user { u.url = s.API[0]; return u }
+	admin, nobody := native(owner), native(user{store: s})
+	reader := native(addAccount(t, owner, cluster.Account{Read: []string{allBuckets}}))
+	tenant := native(addAccount(t, owner, cluster.Account{Write: []string{b.name}}))
+	forger := native(user{store: s, key: owner.key, secret: "guess"})
+
+	object, sum := "/objects/"+b.name+"%2Fkey", hash.Of([]byte("new"))
+	put := []string{"Digest", "SHA-256=" + sum.String(), "Tus-Resumable", "1.0.0", "Upload-Length", "3"}
+	for _, u := range []user{nobody, forger, tenant, reader} {
+		for _, method := range []string{"PUT", "POST", "DELETE"} {
+			u.want(t, "403", method+" "+object, "new", put...)
+		}
+		for _, read := range []string{"GET " + object, "HEAD " + object, "GET /versions/"} {
+			u.want(t, map[bool]string{true: "200", false: "403"}[u == reader], read, "")
+		}
+	}
+	nobody.want(t, "403", "GET /locate/"+sum.Hex(), "")
+	nobody.want(t, "200", "GET /healthz", "")
+	nobody.want(t, "204", "OPTIONS "+object, "")
+	r := nobody.request(t.Context(), http.MethodGet, object, nil)
+	require.Equal(t, "403", outcome(answerTo(s, signer.PreSignV4(*r, admin.key, admin.secret, "", "us-east-1", 60))))
+	for _, body := range []string{"new", ""} { // somebody has replaced the body, and its Digest
+		admin.want(t, "400", "PUT "+object, body, "Digest", "SHA-256="+hash.Of([]byte(body)).String(),
+			"X-Amz-Content-Sha256", hash.Of([]byte("old")).Hex())
+	}
+	leaving := addAccount(t, owner, cluster.Account{Write: []string{allBuckets}})
+	finish := native(leaving).begin(t, "PUT "+object, "new", put...)
+	removeAccount(t, leaving)
+	require.Equal(t, "403", outcome(finish()))
+	b.requireBody(t, "key", "body")
+
+	upload := admin.want(t, "201", "POST "+object, "", put...).Header.Get("Location")
+	nobody.want(t, "204", "PATCH "+upload, "new", "Tus-Resumable", "1.0.0", "Upload-Offset", "0",
+		"Content-Type", "application/offset+octet-stream")
+	b.requireBody(t, "key", "new")
+
+	if help, _ := exec.Command("curl", "--help", "all").Output(); !bytes.Contains(help, []byte("--aws-sigv4")) {
+		ci.Missing(t, "there is no curl that can sign")
+	}
+	out, err := exec.CommandContext(t.Context(), "curl", "-sSk", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3",
+		"--user", admin.key+":"+admin.secret, "-X", "PUT", "--data-binary", "curl",
+		"-H", "Digest: SHA-256="+hash.Of([]byte("curl")).String(), admin.url+object).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Empty(t, string(out))
+	b.requireBody(t, "key", "curl")
+}
+
+// accountsFileIsBroken removes a key and leaves a syntax error. The key still works, so the operator has to be told.
+func accountsFileIsBroken(t *testing.T, s *suite.Store) {
+	u, api := newBucket(t, s).owner(t, 0), s.Cluster.API[0]
+	awaitMetric := func(line string) {
+		suite.Eventually(t, time.Minute, func() error {
+			return hasText(s, "http://"+api.Debug+"/metrics", "\ngostore_accounts_invalid "+line+"\n")
+		})
+	}
+	intact, err := os.ReadFile(accountsFile(s))
+	require.NoError(t, err)
+	awaitMetric("0")
+	func() {
+		defer func() { require.NoError(t, os.WriteFile(accountsFile(s), intact, 0o600)) }()
+		require.NoError(t, os.WriteFile(accountsFile(s), []byte("[,]"), 0o600))
+		awaitMetric("1")
+		suite.AwaitLine(t, api.LogFile(), "level=ERROR .*accounts.json: invalid character")
+		u.want(t, "200", "HEAD ", "")
+	}()
+	awaitMetric("0")
+}
+
+// hasText returns an error unless a page contains a text.
+func hasText(s *suite.Store, url, text string) error {
+	got, err := s.Do(context.Background(), http.MethodGet, url, nil)
+	if err == nil && !strings.Contains(string(got.Body), text) {
+		err = fmt.Errorf("%s has no %q: %.200s", url, text, got.Body)
+	}
+	return err
+}
+
+// s3SlowReaders opens a large object 64 times and reads nothing. Other accounts must still be served.
+func s3SlowReaders(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	owner := b.owner(t, 0)
+	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	owner.want(t, "200", "PUT /large", string(slices.Repeat([]byte("large"), 4<<20)))
+	nobody, greedy := user{store: s, url: owner.url}, addAccount(t, owner, cluster.Account{})
+	for u, places := range map[user]int{nobody: 16, greedy: 48} {
+		ctx, cancel := context.WithCancel(t.Context())
+		var reading sync.WaitGroup
+		for range 64 {
+			reading.Go(func() {
+				if response, err := s.HTTP.Do(u.request(ctx, http.MethodGet, "/large", nil)); err == nil {
+					<-ctx.Done()
+					_ = response.Body.Close() // it has been cut off
+				}
+			})
+		}
+		awaitHealth := func(text string) {
+			suite.Eventually(t, time.Minute, func() error { return hasText(s, s.API[0]+"/healthz", text) })
+		}
+		awaitHealth(fmt.Sprintf("but %d requests are waiting", 64-places))
+		owner.want(t, "200", "PUT /small", "body")
+		cancel()
+		reading.Wait()
+		awaitHealth("ok\n")
+	}
+}

@@ -1,0 +1,206 @@
+package s3
+
+import (
+	"encoding/base64"
+	"fmt"
+	"hash/crc32"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+)
+
+func requestTests() []suite.Test {
+	return []suite.Test{
+		{Name: "S3NoObjectLock", Run: s3NoObjectLock},
+		{Name: "S3CurrentTags", Run: s3CurrentTags},
+		{Name: "S3Headers", Run: s3Headers},
+		{Name: "S3HeadersInQuery", Run: s3HeadersInQuery},
+		{Name: "S3CreateBucketAgain", Run: s3CreateBucketAgain},
+		{Name: "S3Unconfigured", Run: s3Unconfigured},
+		{Name: "S3OddListings", Run: s3OddListings},
+		{Name: "S3DeletesNativeObjects", Run: s3DeletesNativeObjects, Needs: suite.Exclusive},
+		{Name: "S3ManyFolders", Run: s3ManyFolders, Needs: suite.Exclusive},
+	}
+}
+
+// s3NoObjectLock asks for locks. If the store accepted them, the client would believe that nobody can delete its object.
+func s3NoObjectLock(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	u := b.owner(t, 0)
+	u.want(t, "200", "PUT /source", "body", "X-Amz-Object-Lock-Legal-Hold", "OFF")
+	for name, value := range map[string]string{
+		"X-Amz-Object-Lock-Mode": "COMPLIANCE", "X-Amz-Object-Lock-Retain-Until-Date": "2100-01-01T00:00:00Z",
+		"X-Amz-Object-Lock-Legal-Hold": "ON",
+	} {
+		u.want(t, "400 InvalidRequest", "PUT /key", "body", name, value)
+		u.want(t, "400 InvalidRequest", "PUT /key", "", name, value, "X-Amz-Copy-Source", b.name+"/source")
+		u.want(t, "400 InvalidRequest", "POST /key?uploads", "", name, value)
+		upload, parts := beginUpload(t, u, "/key", "part")
+		u.want(t, "400 InvalidRequest", "POST "+upload, parts, name, value)
+	}
+	b.requireBody(t, "key", "")
+}
+
+// s3CurrentTags changes the tags of an object through one API service, and counts and copies them through the other.
+func s3CurrentTags(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	first, second := b.owner(t, 0), b.owner(t, 1)
+	count := func(path string) string {
+		return second.want(t, "200", "HEAD "+path, "").Header.Get("X-Amz-Tagging-Count")
+	}
+	first.want(t, "200", "PUT /key", "body", "X-Amz-Tagging", "a=old&b=old")
+	require.Equal(t, "2", count("/key"))
+	first.want(t, "200", "PUT /key?tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>new</Value></Tag></TagSet></Tagging>")
+	require.Equal(t, "1", count("/key"))
+	second.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key")
+	require.Equal(t, "new", field(second.want(t, "200", "GET /copy?tagging", ""), "Value"))
+	first.want(t, "204", "DELETE /key?tagging", "")
+	second.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key")
+	require.Empty(t, count("/key")+count("/copy"))
+}
+
+// s3Headers sends as many headers as Python clients can read, one more, and headers with unusual spaces.
+func s3Headers(t *testing.T, s *suite.Store) {
+	u := newBucket(t, s).owner(t, 0)
+	var header []string
+	for i := range 71 {
+		header = append(header, fmt.Sprint("X-Amz-Meta-", i), "x")
+	}
+	u.want(t, "400 MetadataTooLarge", "PUT /key", "body", header...)
+	u.want(t, "200", "PUT /key", "body", header[2:]...)
+	require.Less(t, len(u.want(t, "200", "GET /key", "", "X-Amz-Checksum-Mode", "ENABLED").Header), 100)
+
+	const value = "a\tb\u00a0c"
+	u.want(t, "200", "PUT /key", "body", "X-Amz-Meta-A", value, "Content-Disposition", value)
+	got := u.want(t, "200", "HEAD /key", "").Header
+	require.Equal(t, []string{value, value}, []string{got.Get("X-Amz-Meta-A"), got.Get("Content-Disposition")})
+}
+
+// s3HeadersInQuery presigns PUTs as the JavaScript SDK does.
+func s3HeadersInQuery(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	put := func(query url.Values) string {
+		signed, err := b.clients[0].Presign(t.Context(), http.MethodPut, b.name, "key", time.Hour, query)
+		require.NoError(t, err)
+		return outcome(s.SendWith(t, http.MethodPut, signed.String(), http.Header{}, []byte("body")))
+	}
+	crc := crc32.NewIEEE()
+	crc.Write([]byte("body"))
+	require.Equal(t, "400 BadDigest", put(url.Values{"x-amz-checksum-crc32": {"AAAAAA=="}}))
+	require.Equal(t, "400 InvalidRequest", put(url.Values{"x-amz-object-lock-legal-hold": {"ON"}}))
+	require.Equal(t, "400 InvalidArgument", put(url.Values{"x-amz-meta-a": {"b\x00"}}))
+	require.Equal(t, "400 InvalidArgument", put(url.Values{"x-amz-chec\u212asum-crc32": {"AAAAAA=="}}), "a Kelvin sign")
+	b.requireBody(t, "key", "")
+	require.Equal(t, "200", put(url.Values{"x-amz-checksum-crc32": {"AAAAAA=="}, "x-amz-sdk-checksum-algorithm": {"CRC32"}}))
+	require.Equal(t, "200", put(url.Values{
+		"x-amz-checksum-crc32": {base64.StdEncoding.EncodeToString(crc.Sum(nil))},
+		"x-amz-meta-color":     {"blue"}, "x-amz-tagging": {"a=1&b=2"},
+	}))
+	got := b.owner(t, 1).want(t, "200", "HEAD /key", "").Header
+	require.Equal(t, []string{"blue", "2"}, []string{got.Get("X-Amz-Meta-Color"), got.Get("X-Amz-Tagging-Count")})
+}
+
+// s3CreateBucketAgain checks that a bucket keeps its objects and settings when an account creates it again, as rclone
+// does before an upload.
+func s3CreateBucketAgain(t *testing.T, s *suite.Store) {
+	b := newVersionedBucket(t, s)
+	u := b.owner(t, 0)
+	u.want(t, "200", "PUT /key", "body")
+	for _, u := range []user{u, addAccount(t, u, cluster.Account{Write: []string{b.name}})} {
+		u.want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
+		u.want(t, "200", "PUT ",
+			"<CreateBucketConfiguration><LocationConstraint>eu-west-1</LocationConstraint></CreateBucketConfiguration>")
+	}
+	addAccount(t, u, cluster.Account{Read: []string{b.name}}).want(t, "403 AccessDenied", "PUT ", "")
+	b.requireBody(t, "key", "body")
+	require.Equal(t, "Enabled", field(u.want(t, "200", "GET ?versioning", ""), "Status"))
+	acl := u.want(t, "200", "GET ?acl", "")
+	require.NotContains(t, string(acl.Body), "AllUsers")
+	require.Equal(t, u.key, field(acl, "ID"))
+}
+
+// s3OddListings sends listings that once made an API service loop, panic, or hide an upload.
+func s3OddListings(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	u := b.owner(t, 0)
+	var documents strings.Builder
+	for i := range 600 {
+		fmt.Fprintf(&documents, `{"create":{"_id":"%s/🐈%d_1"}}`+"\n"+`{"name":"%[1]s/🐈%[2]d","version":1}`+"\n", b.name, i)
+	}
+	require.NoError(t, s.Bulk(t.Context(), documents.String()))
+	u.want(t, "200", "GET ?marker=%FF", "")
+	u.want(t, "400 InvalidArgument", "GET ?prefix=%FF", "")
+	beginUpload(t, u, "/key")
+	require.Equal(t, "key", field(u.want(t, "200", "GET ?uploads&delimiter=.", ""), "Key"))
+	u.url = strings.TrimSuffix(u.url, b.name)
+	u.want(t, "400 InvalidArgument", "GET ?max-buckets=0", "")
+}
+
+// s3Unconfigured asks for settings as tools do before they start. A 501 would stop them.
+func s3Unconfigured(t *testing.T, s *suite.Store) {
+	u := newBucket(t, s).owner(t, 0)
+	for setting, code := range map[string]string{
+		"policy": "NoSuchBucketPolicy", "lifecycle": "NoSuchLifecycleConfiguration", "cors": "NoSuchCORSConfiguration",
+		"encryption": "ServerSideEncryptionConfigurationNotFoundError", "object-lock": "ObjectLockConfigurationNotFoundError",
+	} {
+		u.want(t, "404 "+code, "GET ?"+setting, "")
+	}
+	u.want(t, "404 NoSuchKey", "GET /key?acl", "")
+	u.want(t, "200", "PUT /key", "body")
+	for _, path := range []string{"?acl", "/key?acl"} {
+		got := u.want(t, "200", "GET "+path, "")
+		require.Equal(t, []string{u.key, "FULL_CONTROL"}, []string{field(got, "ID"), field(got, "Permission")})
+		require.NotContains(t, string(got.Body), "AllUsers")
+	}
+}
+
+// s3DeletesNativeObjects stores objects natively in a bucket without versioning. An S3 DELETE must free all versions.
+func s3DeletesNativeObjects(t *testing.T, s *suite.Store) {
+	s = s.Collected(t)
+	b := newBucket(t, s)
+	u, bodies := b.owner(t, 0), [][]byte{suite.NewBody(100), suite.NewBody(100), suite.NewBody(100)}
+	s.Put(t, b.name+"/twice", bodies[0])
+	s.Put(t, b.name+"/twice", bodies[1])
+	s.Put(t, b.name+"/replaced", bodies[2])
+	u.want(t, "200", "PUT /replaced", "body")
+	u.want(t, "204", "DELETE /twice", "")
+	u.want(t, "204", "DELETE /replaced", "")
+	u.want(t, "204", "DELETE ", "")
+	for _, body := range bodies {
+		s.RequireGone(t, body)
+	}
+}
+
+// s3ManyFolders lists 150 small folders and a large one. That must take a search for each page, not for each folder,
+// and must not read all of the large one.
+func s3ManyFolders(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	require.NoError(t, s.Cluster.Maintenance.Stop()) // its requests would be counted
+	b := newBucket(t, s)
+	var documents strings.Builder
+	keys := map[string]bool{"z": true}
+	for i := range 3000 {
+		keys[fmt.Sprint("075/", i)], keys[fmt.Sprintf("%03d/%d", i%150, i/150%2)] = true, true
+	}
+	for key := range keys {
+		fmt.Fprintf(&documents, `{"create":{"_id":"%s/%s_1"}}`+"\n"+`{"name":"%[1]s/%[2]s","version":1,"hash":"x"}`+"\n", b.name, key)
+	}
+	require.NoError(t, s.Bulk(t.Context(), documents.String()))
+	var searches atomic.Int64
+	set(func(r *http.Request, _ string) (int, string) {
+		if strings.HasSuffix(r.URL.Path, "/_search") {
+			searches.Add(1)
+		}
+		return 0, ""
+	})
+	require.Equal(t, list(keys, "", "/"), pages(t, b.clients[0], b.name, "", "/", 1000))
+	require.EqualValues(t, 2, searches.Load())
+}

@@ -1,0 +1,19 @@
+// Package s3 tests the S3 API of chapter 10 and later ones, with minio-go and with requests that it signs itself. A
+// chapter runs these tests with the suite:
+//
+//	go test ./v10 -run TestChapter/shared/S3Put
+//
+// To add a test, write a function of (*testing.T, *suite.Store), and list it at the top of its file.
+package s3
+
+import (
+	"slices"
+
+	"gostore/tests/suite"
+)
+
+// Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
+func Tests() []suite.Test {
+	return suite.Since(10, slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
+		refusalTests(), permissionTests(), lifecycleTests()))
+}

@@ -1,5 +1,0 @@
-package suite
-
-import "testing"
-
-func TestEveryTestIsListed(t *testing.T) { RequireListed(t, append(tests(), exercises()...)) }
