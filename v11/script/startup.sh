@@ -8,6 +8,9 @@ cd "$chapter/.."
 
 say() { case "${LC_ALL:-${LC_MESSAGES:-${LANG:-}}}" in zh*) echo "$2" ;; *) echo "$1" ;; esac }
 
+[ -x .build/startup ] || say "The first start downloads and builds everything, which takes a minute or two." \
+	"第一次启动要下载依赖并编译，大约一两分钟。"
+
 export GO111MODULE=on GOWORK=auto # whatever other projects need
 have=$(go version 2>&1 || true)   # from 1.21 on, Go fetches the version that go.work asks for
 if ! grep -qE 'go version .*go1\.(2[6-9]|[3-9][0-9])' <<<"$have"; then
@@ -18,8 +21,6 @@ if ! grep -qE 'go version .*go1\.(2[6-9]|[3-9][0-9])' <<<"$have"; then
 fi
 GOFLAGS="$(go env GOFLAGS) -mod=readonly" && export GOFLAGS # a workspace refuses -mod=mod
 
-[ -x .build/startup ] || say "The first start downloads and builds everything, which takes a minute or two." \
-	"第一次启动要下载依赖并编译，大约一两分钟。"
 # Several chapters may start at once, so each builds a file of its own. go build keeps a copy that is up to date.
 cp .build/startup ".build/startup.$$" 2>/dev/null || true
 go build -o ".build/startup.$$" ./tools/startup
