@@ -299,6 +299,19 @@ func TestSmallGainIsIgnored(t *testing.T) {
 	require.True(t, s.entry.raw, "a stripe is compressed, although that saves less than an eighth")
 }
 
+// TestSampleDecides has a stripe of zeros, except for the four places that the coder looks at.
+func TestSampleDecides(t *testing.T) {
+	content, noise := make([]byte, StripeSize), random(16<<10)
+	for i := range 4 {
+		copy(content[i*StripeSize/4:], noise[i*4<<10:][:4<<10])
+	}
+	s := dirty(objectOf(content))
+	s.Reset(0)
+	copy(s.Data(), content)
+	require.NoError(t, newCoder(t).Encode(s))
+	require.True(t, s.entry.raw, "a stripe is compressed, although its sample does not shrink")
+}
+
 func firstDifference(a, b []byte) (at int) {
 	for at < min(len(a), len(b)) && a[at] == b[at] {
 		at++
