@@ -14,7 +14,7 @@ import (
 )
 
 func TestDownloads(t *testing.T) {
-	onlyFor(t)
+	onlyFor(t, "erasure", "objectstream")
 	running := start(t, newest(t))
 	for _, c := range []struct {
 		command string

@@ -56,7 +56,8 @@ func startCopy(t *testing.T, chapter string) (*user, *workCopy) {
 func TestLabs(t *testing.T) {
 	t.Setenv("GOFLAGS", "-trimpath") // so that the copies share compiled packages
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
-		ci.OnlyFor(t, append(sourcesOfLearn(t), chapter, "tests/suite", "common/"+c.Common, yamlOf(chapter))...)
+		ci.OnlyFor(t, append(sourcesOfLearn(t), chapter, "tests/suite", "tests/fault", "tests/s3", "tests/growth",
+			"common/"+c.Common, yamlOf(chapter))...)
 		t.Parallel()
 		_, mine := startCopy(t, chapter)
 		for _, l := range mine.Labs {
