@@ -33,7 +33,10 @@ func twoShardsMissing(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	body := suite.NewBody(2*suite.Stripe + 1000)
 	name, files, contents := s.PutShards(t, body)
-	for _, two := range pairs()[:suite.Size(4, 15)] { // TestReadWithoutAnyTwoShards has all pairs
+	for i, two := range pairs() {
+		if i%suite.Size(4, 1) != 0 {
+			continue
+		}
 		remove(t, files[two[0]])
 		remove(t, files[two[1]])
 		s.RequireRepaired(t, name, body, contents)

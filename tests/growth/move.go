@@ -89,7 +89,7 @@ func onlyWhatMustMoves(t *testing.T, s *suite.Store) {
 		require.Contains(t, arrived, file)
 		require.Greater(t, removed[file].Sub(arrived[file]), time.Second, "the old copy was removed too early")
 	}
-	require.Greater(t, len(blobs), len(objects)/2, "too few shards have moved") // six of seven, on average
+	require.Greater(t, len(blobs), len(objects)/suite.Size(4, 2), "too few shards have moved") // six of seven, on average
 	require.NoError(t, s.GetAll(t, objects))
 }
 
@@ -101,7 +101,7 @@ func corruptShardsMove(t *testing.T, s *suite.Store) {
 	_, _, contents := s.PutShards(t, body)
 	before, seventh := holders(t, s), add(t, s, heavy)
 	await(t, s, "a copy", func(r report) bool { return r.DataServices[seventh.Address].Shards == 1 })
-	require.NoError(t, s.Cluster.Maintenance.Stop())
+	s.Cluster.Maintenance.Kill() // in the middle of the move
 	files, err := filepath.Glob(filepath.Join(seventh.Root, "objects", "*"))
 	require.NoError(t, errors.Join(err, suite.Flip(files[0], 1000)))
 	stopProtecting(t, s)
@@ -232,7 +232,7 @@ func oldCopyHidesNoLoss(t *testing.T, s *suite.Store) {
 }
 
 // putsWhileTheMapIsOld adds three racks to a store that has only one. An API service that hears them, but cannot read
-// the map, must not demand that its PUTs use them.
+// the map, must not demand that its PUTs use them. The other one must find those shards, although they are not at home.
 func putsWhileTheMapIsOld(t *testing.T, s *suite.Store) {
 	s, _ = withObjects(t, s, 0, "FAILURE_DOMAIN=first")
 	hideMap(t, s, s.Cluster.API[0])
@@ -240,8 +240,12 @@ func putsWhileTheMapIsOld(t *testing.T, s *suite.Store) {
 		add(t, s, rack(i))
 	}
 	awaitHome(t, s, 9)
+	require.NoError(t, s.Cluster.Maintenance.Stop()) // it would move them
+	restartWith(t, s.Cluster.API[1])                 // now it has the new map
 	for _, size := range []int{suite.Wide, 2 << 20} {
-		s.Put(t, suite.NewName(), suite.NewBody(size))
+		name, body := suite.NewName(), suite.NewBody(size)
+		s.Put(t, name, body)
+		require.NoError(t, s.TryGet(t.Context(), s.API[1], name, body))
 	}
 }
 

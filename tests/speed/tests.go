@@ -1,6 +1,6 @@
 // Package speed tests the shortcuts of chapter 9 and later ones: the fast path for objects of up to 1 MiB, tiny objects
-// with fewer than six shards, and the system calls for large ones. It counts requests and never measures time. A chapter
-// runs these tests with the suite.
+// with fewer than six shards, and the system calls for large ones. It counts requests and never measures time. A
+// chapter runs these tests with the suite.
 package speed
 
 import "gostore/tests/suite"

@@ -16,7 +16,7 @@ import (
 	"gostore/common/names"
 )
 
-// putThenGet stores objects from 0 bytes to 40 MiB, and reads them back.
+// putThenGet stores objects from 0 bytes to many MiB, and reads them back.
 func putThenGet(t *testing.T, s *Store) {
 	for _, size := range []int{0, 1, 4 << 10, 1<<20 + 1, Size(2<<20, 40<<20)} {
 		name, body := NewName(), NewBody(size)

@@ -73,7 +73,7 @@ func (s *Store) checkDataServiceLoss(t *testing.T, lose func(p *cluster.Process)
 		maps.Copy(others, objects)
 	}
 	lose(victim)
-	for start := time.Now(); time.Since(start) < time.Duration(Size(7, 10))*time.Second; { // it is dead after five
+	for start := time.Now(); time.Since(start) < recoveryTimeout; {
 		require.NoError(t, s.GetAll(t, others))
 		time.Sleep(time.Duration(Size(200, 20)) * time.Millisecond) // without the pause, other tests would starve
 	}

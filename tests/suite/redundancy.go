@@ -31,7 +31,7 @@ func sixShards(t *testing.T, s *Store) {
 	s.requireStoredOnce(t)
 }
 
-// requireStoredOnce puts ten bodies twice each. The second PUT must not add shard files, except for one body at most:
+// requireStoredOnce puts some bodies twice each. The second PUT must not add shard files, except for one body at most:
 // if a data service replies too late to a locate request, another one may get a copy of its shard.
 func (s *Store) requireStoredOnce(t *testing.T) {
 	t.Helper()

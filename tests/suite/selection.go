@@ -23,7 +23,7 @@ func selectTests(chapter int, list []Test) (selected, leftOut []Test) {
 
 // isAsked reports whether a flag asks for more than the core tests and those of the chapter's own idea.
 func isAsked() bool {
-	return isSet("all") || IsLong() || isExternal() || flag.Lookup("test.run").Value.String() != ""
+	return isSet("all") || isSet("tls") || IsLong() || isExternal() || flag.Lookup("test.run").Value.String() != ""
 }
 
 // isOwnOf reports whether the test belongs to a chapter's own idea: it checks a promise of the lesson, or it is a
@@ -81,7 +81,7 @@ func promises() map[int][]string {
 			"BodyCutShort", "ElasticsearchRestart", // first the bytes, then the metadata
 		},
 		4: {
-			"WrongBody", "UploadInTwoPhases", // nothing is stored before it is verified
+			"WrongBody", "UploadInTwoPhases", "APIServiceKilledInMidPut", // nothing is stored before it is verified
 			"EqualContentIsStoredOnce", "EqualContentMeets", // equal content is stored once
 			"WrongBodyOfStoredContent", "StoredContentMustBeSentAgain", // but a hash alone gets nobody the bytes
 			"CorruptFile", // a corrupt file gives an error or an incomplete download
@@ -100,7 +100,7 @@ func promises() map[int][]string {
 			"FsyncBeforeOffset", "OffsetNeedsShards", // an offset is never taken back
 		},
 		7: {
-			"TextTakesAQuarter", "CompressionIsInvisible", // text shrinks, and photos do not grow
+			"TextTakesAQuarter", "CompressionIsInvisible", // text shrinks, and photos do not grow; TestSampleDecides
 			"Ranges",        // ranges still work; TestRangeReadsOnlyItsStripes
 			"OtherEncoding", // a stored object keeps its encoding
 		},
@@ -118,14 +118,15 @@ func promises() map[int][]string {
 		},
 		10: {
 			"S3Objects", "NativeAPINeedsAccount", // requests are signed; TestChangedByte, TestTime
-			"S3Listing", "S3ManyFolders", // a listing shows every write, and a folder takes one step
+			"S3Listing", "S3ManyFolders", // a listing shows every write, and a folder takes one step; TestSharedCall
 			"S3Multipart",                  // parts come in any order
 			"S3Put", "S3ConditionalWrites", // If-None-Match is a lock
 		},
 		11: {
-			"OnlyWhatMustMoves",    // shards move only to a new data service; TestSimulation
-			"CorruptShardsMove",    // copy first, remove later; a retired data service becomes empty
-			"PutsWhileTheMapIsOld", // an old map is harmless; TestLeaving has racks, TestDeadAge reboots
+			"SmallObjectTakesOneRequestAShard", // a request asks only the homes, whatever the size
+			"OnlyWhatMustMoves",                // shards move only to a new data service; TestSimulation
+			"CorruptShardsMove",                // copy first, remove later; a retired data service becomes empty
+			"PutsWhileTheMapIsOld",             // an old map is harmless; TestLeaving has racks, TestDeadAge reboots
 		},
 	}
 }
@@ -134,7 +135,7 @@ func promises() map[int][]string {
 func slow() []string {
 	return append(waiting(), "StrangersAreRefused", "ConditionalWrites", "LinearizableVersions",
 		"EveryByteOfEveryTwoShards", "CorruptionInDifferentStripes", "RangesAroundStripes", "TinyPatches",
-		"UploadInTinyPieces", "UploadOfSeveralPieces", "TablesCorrupt", "StoreOfChapter7", "ScanMakesOneEncoding",
+		"UploadInTinyPieces", "UploadOfSeveralPieces", "TablesCorrupt", "ScanMakesOneEncoding",
 		"S3GetsDuringDeletions")
 }
 

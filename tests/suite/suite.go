@@ -9,9 +9,9 @@
 //
 //	go test ./v2 -api localhost:12351
 //
-// With -tls, all connections between services use certificates (docs/deploy.md), and so do the tests:
+// With -tls, all tests run. All connections between services use certificates (docs/deploy.md), and so do theirs:
 //
-//	go test ./v2 -tls
+//	go test ./v2 -tls -timeout 1h
 //
 // Without flags, a chapter runs the core tests and those of its own idea (selection.go). This runs all of them:
 //
@@ -41,7 +41,7 @@ const (
 
 // Main is the TestMain of a chapter. It adds the flags -all, -api, -long, -tls and -exercises.
 func Main(m *testing.M) {
-	flag.Bool("all", false, "run all tests, not only the core tests and those of the chapter's own idea; needs -timeout 1h")
+	flag.Bool("all", false, "run the whole suite, not only the core tests and the chapter's own; add -timeout 1h")
 	flag.String("api", "", "test the running server at `HOST:PORT[,HOST:PORT]` instead of a cluster started by the tests")
 	flag.Bool("long", false, "run the long form of tests that have one")
 	flag.Bool("tls", false, "run the services with certificates, and the tests over TLS")
