@@ -65,68 +65,104 @@ func core() []string {
 func promises() map[int][]string {
 	return map[int][]string{
 		1: {
-			"OverwriteWhileReading", "BodyCutShortKeepsOld", // a reader sees the old object or the new one
-			"KillInMidPut", "Restart", "StopFinishesRequests", // an acknowledged object survives the process
-			"FsyncBeforeAnswer", // and a power cut
+			// A reader sees the old object or the new one.
+			"OverwriteWhileReading", "BodyCutShortKeepsOld",
+			// An acknowledged object survives the process, and a power cut.
+			"KillInMidPut", "Restart", "StopFinishesRequests", "FsyncBeforeAnswer",
 		},
 		2: {
-			"Locate", "LocateUnknown", "EitherAPIService", // any API service finds the holder by asking
-			"AllDataServicesAreUsed", // a data service needs no introduction
-			"DataServiceKilled",      // 404 once it counts as dead; TestSilentHolder has the 503 before that
-			"BrokerRestart",          // everybody needs only the broker's address
+			// Any API service finds the holder by asking.
+			"Locate", "LocateUnknown", "EitherAPIService",
+			// A data service needs no introduction.
+			"AllDataServicesAreUsed",
+			// A dead one's objects get a 404. TestSilentHolder has the 503 before it counts as dead.
+			"DataServiceKilled",
+			// Every service needs only the broker's address.
+			"BrokerRestart",
 		},
 		3: {
-			"Versions", "OldVersions", "DeleteObject", // each PUT and DELETE is a version, and old ones stay
-			"ConcurrentVersions", "PutIfVersion", // of two writers, one gets the number
-			"BodyCutShort", "ElasticsearchRestart", // first the bytes, then the metadata
+			// Each PUT and DELETE is a version, and old ones stay.
+			"Versions", "OldVersions", "DeleteObject",
+			// Of two writers, one gets the number.
+			"ConcurrentVersions", "PutIfVersion",
+			// First the bytes, then the metadata.
+			"BodyCutShort", "ElasticsearchRestart",
 		},
 		4: {
-			"WrongBody", "UploadInTwoPhases", "APIServiceKilledInMidPut", // nothing is stored before it is verified
-			"EqualContentIsStoredOnce", "EqualContentMeets", // equal content is stored once
-			"WrongBodyOfStoredContent", "StoredContentMustBeSentAgain", // but a hash alone gets nobody the bytes
-			"CorruptFile", // a corrupt file gives an error or an incomplete download
+			// Nothing is stored before it is verified.
+			"WrongBody", "UploadInTwoPhases", "APIServiceKilledInMidPut",
+			// Equal content is stored once.
+			"EqualContentIsStoredOnce", "EqualContentMeets",
+			// A hash alone does not get a client the bytes.
+			"WrongBodyOfStoredContent", "StoredContentMustBeSentAgain",
+			// A corrupt file gives an error or an incomplete download.
+			"CorruptFile",
 		},
 		5: {
-			"SixShards", "SizesAroundStripes", // six shards on six data services, in one and a half times the space
-			"TwoDataServicesDown", "ThreeDataServicesDown", // any two may be down, but not three
-			"DataServicesKilledInMidPut",                       // a PUT needs five shards, and the sixth is repaired later
-			"TwoShardsMissing", "DamagedShards", "SpreadAgain", // a GET repairs what it runs into
+			// Six shards on six data services take one and a half times the space.
+			"SixShards", "SizesAroundStripes",
+			// Any two may be down, but not three.
+			"TwoDataServicesDown", "ThreeDataServicesDown",
+			// A PUT needs five shards, and the sixth is repaired later.
+			"DataServicesKilledInMidPut",
+			// A GET repairs what it runs into.
+			"TwoShardsMissing", "DamagedShards", "SpreadAgain",
 		},
 		6: {
-			"Ranges",                            // a client reads the rest of a file
-			"UploadInPieces", "UploadBreaksOff", // an upload continues where it broke off
-			"APIServiceKilledInMidPatch",             // through any API service
-			"TwoPatchesAtOnce", "OldConnectionLoses", // of two writers, one wins
-			"FsyncBeforeOffset", "OffsetNeedsShards", // an offset is never taken back
+			// A client reads the rest of a file.
+			"Ranges",
+			// An upload continues where it broke off, through any API service.
+			"UploadInPieces", "UploadBreaksOff", "APIServiceKilledInMidPatch",
+			// Of two writers, one wins.
+			"TwoPatchesAtOnce", "OldConnectionLoses",
+			// An offset is never taken back.
+			"FsyncBeforeOffset", "OffsetNeedsShards",
 		},
 		7: {
-			"TextTakesAQuarter", "CompressionIsInvisible", // text shrinks, and photos do not grow; TestSampleDecides
-			"Ranges",        // ranges still work; TestRangeReadsOnlyItsStripes
-			"OtherEncoding", // a stored object keeps its encoding
+			// Text shrinks, and photos do not grow. Also TestSampleDecides.
+			"TextTakesAQuarter", "CompressionIsInvisible",
+			// Ranges still work. Also TestRangeReadsOnlyItsStripes.
+			"Ranges",
+			// A stored object keeps its encoding.
+			"OtherEncoding",
 		},
 		8: {
-			"OrphansGo",                         // only what no name refers to is removed
-			"ClaimedContentStays",               // a claim wins; TestUseAfterDecision, TestClaimEnds, TestClocksComeFirst
-			"StubsRemember",                     // a stub explains an orphan; TestTooManyUnexpected, TestDoubtRemovesNothing
-			"ThreeDisksReplaced", "ScanRepairs", // damage is found before a reader finds it
+			// Only what no name refers to is removed.
+			"OrphansGo",
+			// A claim wins. Also TestUseAfterDecision, TestClaimEnds and TestClocksComeFirst.
+			"ClaimedContentStays",
+			// A stub explains an orphan. Also TestTooManyUnexpected and TestDoubtRemovesNothing.
+			"StubsRemember",
+			// Damage is found before a reader finds it.
+			"ThreeDisksReplaced", "ScanRepairs",
 		},
 		9: {
-			"SmallObjectTakesOneRequestAShard",           // an API service guesses the homes
-			"SmallObjectsElsewhere", "SmallObjectForged", // and falls back if the guess is wrong
-			"TinyObjectsTwoDown",      // a tiny object has three copies
-			"FilesGoThroughTheKernel", // large objects are not copied
+			// An API service guesses the homes, and falls back if the guess is wrong.
+			"SmallObjectTakesOneRequestAShard", "SmallObjectsElsewhere", "SmallObjectForged",
+			// A tiny object has three copies.
+			"TinyObjectsTwoDown",
+			// Large objects are not copied.
+			"FilesGoThroughTheKernel",
 		},
 		10: {
-			"S3Objects", "NativeAPINeedsAccount", // requests are signed; TestChangedByte, TestTime
-			"S3Listing", "S3ManyFolders", // a listing shows every write, and a folder takes one step; TestSharedCall
-			"S3Multipart",                  // parts come in any order
-			"S3Put", "S3ConditionalWrites", // If-None-Match is a lock
+			// Requests are signed. Also TestChangedByte and TestTime.
+			"S3Objects", "NativeAPINeedsAccount",
+			// A listing shows every write, and a folder takes one step. Also TestSharedCall.
+			"S3Listing", "S3ManyFolders",
+			// Parts come in any order.
+			"S3Multipart",
+			// If-None-Match is a lock.
+			"S3Put", "S3ConditionalWrites",
 		},
 		11: {
-			"SmallObjectTakesOneRequestAShard", // a request asks only the homes, whatever the size
-			"OnlyWhatMustMoves",                // shards move only to a new data service; TestSimulation
-			"CorruptShardsMove",                // copy first, remove later; a retired data service becomes empty
-			"PutsWhileTheMapIsOld",             // an old map is harmless; TestLeaving has racks, TestDeadAge reboots
+			// A request asks only the homes, whatever the size.
+			"SmallObjectTakesOneRequestAShard",
+			// Shards move only to a new data service. Also TestSimulation.
+			"OnlyWhatMustMoves",
+			// Copy first, remove later. A retired data service becomes empty.
+			"CorruptShardsMove",
+			// An old map is harmless. TestLeaving has the racks, and TestDeadAge the reboots.
+			"PutsWhileTheMapIsOld",
 		},
 	}
 }
