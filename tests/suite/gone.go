@@ -41,13 +41,13 @@ func storeRootGone(t *testing.T, s *Store) {
 		got := s.Get(t, name)
 		require.Contains(t, []int{http.StatusOK, http.StatusServiceUnavailable}, got.Status, "%s", got.Body)
 	}
-	Eventually(t, recoveryTimeout, func() error { return checkGone(p) })
+	Eventually(t, recoveryTimeout, func() error { return s.checkRootGone(t, p) })
 	for _, dir := range []string{"objects", "temp"} {
 		require.NoError(t, os.MkdirAll(filepath.Join(p.Root, dir), 0o755))
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(p.Root, "lock"), nil, 0o600))
 	Eventually(t, 2*recoveryTimeout, func() error { return s.checkUnused(t, p) })
-	require.NoError(t, checkGone(p))
+	require.NoError(t, s.checkRootGone(t, p))
 	require.NoError(t, os.RemoveAll(p.Root))
 	require.NoError(t, os.Rename(gone, p.Root))
 	Eventually(t, 2*recoveryTimeout, func() error { return s.GetAll(t, held) })
@@ -71,13 +71,9 @@ func (s *Store) putOnEach(t *testing.T) (held map[string][]byte, p *cluster.Proc
 	return held, p
 }
 
-// checkGone returns nil if a data service reports that its root is gone.
-func checkGone(p *cluster.Process) error {
-	response, err := http.Get(p.URL() + "/healthz")
-	if err != nil {
-		return err
-	}
-	got, err := read(response)
+// checkRootGone returns nil if a data service reports that its root is gone.
+func (s *Store) checkRootGone(t *testing.T, p *cluster.Process) error {
+	got, err := s.Do(t.Context(), http.MethodGet, p.URL()+"/healthz", nil)
 	if err == nil && (got.Status != http.StatusServiceUnavailable || !strings.Contains(string(got.Body),
 		"the store root is gone")) {
 		err = fmt.Errorf("healthz: %d %s", got.Status, got.Body)
