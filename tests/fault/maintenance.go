@@ -117,12 +117,13 @@ func frozenBeforeItsVersion(t *testing.T, s *suite.Store) {
 }
 
 // claimedContentStays puts a body whose shards are orphans. A proxy in front of Elasticsearch holds the new version
-// back until maintenance has made two passes. The shards must stay.
+// back until maintenance has made two passes. The shards must stay. On a busy machine the passes take longer than the
+// claim lasts: then the PUT may fail, but it must not leave an object without shards.
 func claimedContentStays(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t, collecting("ORPHAN_AGE=6s")...)
 	s.RestartMaintenance(t, "ORPHAN_AGE=200ms") // the pause between two passes
 	for attempt := 0; ; attempt++ {
-		require.Less(t, attempt, 10, "the machine is too slow")
+		require.Less(t, attempt, 10, "the PUT fails although its claim has not expired")
 		old, name, body := suite.NewName(), suite.NewName(), suite.NewBody(1000)
 		s.Put(t, old, body)
 		s.Put(t, old, suite.NewBody(10))
@@ -134,14 +135,17 @@ func claimedContentStays(t *testing.T, s *suite.Store) {
 			return 0, ""
 		})
 		pause(t.Context(), 5900*time.Millisecond-time.Since(stored)) // the shards are about to be removed
+		began := time.Now()
 		got, err := s.Do(t.Context(), http.MethodPut, suite.ObjectURL(s.API[0], name), body)
 		require.NoError(t, err)
 		set(nil)
-		if got.Status != http.StatusOK {
-			continue // the shards were gone already, or the passes took too long
+		if got.Status != http.StatusOK && time.Since(began) < 3*time.Second { // a claim lasts half of ORPHAN_AGE
+			continue // the shards were gone already
 		}
 		s.AwaitPasses(t, 2)
-		s.RequireObject(t, name, body)
+		if got.Status == http.StatusOK || s.Get(t, name).Status != http.StatusNotFound {
+			s.RequireObject(t, name, body)
+		}
 		return
 	}
 }

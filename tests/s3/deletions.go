@@ -266,8 +266,7 @@ func s3ManyStubs(t *testing.T, s *suite.Store) {
 		fmt.Fprintf(&stubs, `{"create":{"_id":"%s/key_%d"}}`+"\n"+`{"version":%[2]d,"removed":true}`+"\n", b.name, version)
 	}
 	require.NoError(t, s.Bulk(t.Context(), stubs.String()))
-	var requests atomic.Int64
-	set(func(*http.Request, string) (int, string) { requests.Add(1); return 0, "" })
+	requests := countRequests(set)
 
 	b.requireBody(t, "key", "1")
 	require.Equal(t, []string{"key"}, pages(t, b.clients[0], b.name, "", "", 10))

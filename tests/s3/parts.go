@@ -25,6 +25,7 @@ import (
 	"gostore/common/hash"
 	"gostore/common/names"
 	"gostore/tests/suite"
+	"gostore/tools/gate"
 )
 
 func partTests() []suite.Test {
@@ -114,8 +115,7 @@ func s3ManyParts(t *testing.T, s *suite.Store) {
 	u, parts := newBucket(t, s).owner(t, 0), []string{string(suite.NewText(5 << 20)), string(suite.NewText(9 << 20))}
 	upload, _ := beginUpload(t, u, "/key", parts...)
 	complete := repeatParts(t, s, strings.TrimPrefix(upload, "/key?uploadId="), count)
-	var requests atomic.Int64
-	set(func(*http.Request, string) (int, string) { requests.Add(1); return 0, "" })
+	requests := countRequests(set)
 	claims, began := countClaims(t, s), time.Now()
 	u.want(t, "200", "POST "+upload, complete)
 	t.Logf("%d parts: %v, %d requests to Elasticsearch", count, time.Since(began), requests.Load())
@@ -164,6 +164,19 @@ func repeatParts(t *testing.T, s *suite.Store, id string, count int) string {
 func idOfPart(name string) string {
 	start, sum := strings.ReplaceAll(name, "\x00", "~"), hash.Of([]byte(name)).Hex()
 	return start + strings.Repeat("~", names.MaxBytes+1-len(start)-len(sum)) + sum + "_1"
+}
+
+// countRequests counts the requests to Elasticsearch that are made for a client, and so carry its request ID. The
+// services also poll Elasticsearch, and a slow machine would see more of those requests.
+func countRequests(set func(gate.Fault)) *atomic.Int64 {
+	var requests atomic.Int64
+	set(func(r *http.Request, _ string) (int, string) {
+		if r.Header.Get("X-Opaque-Id") != "" {
+			requests.Add(1)
+		}
+		return 0, ""
+	})
+	return &requests
 }
 
 func countClaims(t *testing.T, s *suite.Store) int {
