@@ -70,7 +70,7 @@ func killInMidPut(t *testing.T, s *Store) {
 	victim := s.OwnerOf(t, s.RequireFiles(t, 1, body[:prefixLen])[0])
 	victim.Kill()
 	s.RequireFiles(t, 1, body[:prefixLen]) // without a half-written file this test proves nothing
-	_ = p.conn.Close() // with TLS this fails if the victim was the other end
+	_ = p.conn.Close()                     // with TLS this fails if the victim was the other end
 	require.NoError(t, victim.Start())
 	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
 	s.RequireNoTemp(t)

@@ -73,12 +73,10 @@ func promises() map[int][]string {
 		2: {
 			// Any API service finds the holder by asking.
 			"Locate", "LocateUnknown", "EitherAPIService",
-			// A data service needs no introduction.
-			"AllDataServicesAreUsed",
+			// A service needs only the broker's address, and no introduction.
+			"AllDataServicesAreUsed", "BrokerRestart",
 			// A dead one's objects get a 404. TestSilentHolder has the 503 before it counts as dead.
 			"DataServiceKilled",
-			// Every service needs only the broker's address.
-			"BrokerRestart",
 		},
 		3: {
 			// Each PUT and DELETE is a version, and old ones stay.
@@ -91,10 +89,8 @@ func promises() map[int][]string {
 		4: {
 			// Nothing is stored before it is verified.
 			"WrongBody", "UploadInTwoPhases", "APIServiceKilledInMidPut",
-			// Equal content is stored once.
-			"EqualContentIsStoredOnce", "EqualContentMeets",
-			// A hash alone does not get a client the bytes.
-			"WrongBodyOfStoredContent", "StoredContentMustBeSentAgain",
+			// Equal content is stored once, but a hash alone does not get a client the bytes.
+			"EqualContentIsStoredOnce", "EqualContentMeets", "WrongBodyOfStoredContent", "StoredContentMustBeSentAgain",
 			// A corrupt file gives an error or an incomplete download.
 			"CorruptFile",
 		},
@@ -121,10 +117,8 @@ func promises() map[int][]string {
 		7: {
 			// Text shrinks, and photos do not grow. Also TestSampleDecides.
 			"TextTakesAQuarter", "CompressionIsInvisible",
-			// Ranges still work. Also TestRangeReadsOnlyItsStripes.
-			"Ranges",
-			// A stored object keeps its encoding.
-			"OtherEncoding",
+			// Ranges still work, and a stored object keeps its encoding. Also TestRangeReadsOnlyItsStripes.
+			"Ranges", "OtherEncoding",
 		},
 		8: {
 			// Only what no name refers to is removed.
@@ -149,10 +143,8 @@ func promises() map[int][]string {
 			"S3Objects", "NativeAPINeedsAccount",
 			// A listing shows every write, and a folder takes one step. Also TestSharedCall.
 			"S3Listing", "S3ManyFolders",
-			// Parts come in any order.
-			"S3Multipart",
-			// If-None-Match is a lock.
-			"S3Put", "S3ConditionalWrites",
+			// Parts come in any order, and If-None-Match is a lock.
+			"S3Multipart", "S3Put", "S3ConditionalWrites",
 		},
 		11: {
 			// A request asks only the homes, whatever the size.

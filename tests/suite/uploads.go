@@ -147,7 +147,7 @@ func (s *Store) BreakOff(t *testing.T, api string, u Upload, from, to int) {
 	require.NoError(t, err)
 	closeWrite(t, conn)
 	_, _ = io.Copy(io.Discard, conn) // the server sends an error or resets the connection
-	_ = conn.Close() // with TLS this fails after a reset
+	_ = conn.Close()                 // with TLS this fails after a reset
 }
 
 // AwaitOffset waits until an API service reports at least this offset.
