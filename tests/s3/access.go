@@ -125,6 +125,7 @@ func field(got suite.Answer, name string) string {
 }
 
 // hold delays the requests to Elasticsearch that match. It returns funcs that wait for the first, and let all go on.
+// Elasticsearch gets them even if their sender no longer waits.
 func hold(t *testing.T, set func(gate.Fault), match func(r *http.Request, body string) bool) (await, release func()) {
 	arrived, released := make(chan struct{}), make(chan struct{})
 	arrive, release := sync.OnceFunc(func() { close(arrived) }), sync.OnceFunc(func() { close(released) })
@@ -133,6 +134,7 @@ func hold(t *testing.T, set func(gate.Fault), match func(r *http.Request, body s
 		if match(r, body) {
 			arrive()
 			<-released
+			*r = *r.WithContext(t.Context())
 		}
 		return 0, ""
 	})
