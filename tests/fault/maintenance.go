@@ -366,23 +366,29 @@ func collectorUnderLoad(t *testing.T, s *suite.Store) {
 	for i := range clients {
 		clients[i] = &owner{store: s, state: map[string][]byte{}}
 	}
-	acknowledged := 0
 	// A busy machine needs more rounds for the same number of requests.
-	for start, round := time.Now(), 0; time.Since(start) < duration || acknowledged <= 20 && round < 5; round++ {
+	for start, fruitless := time.Now(), 0; time.Since(start) < duration || acknowledgedTo(clients) <= 20; {
+		before := acknowledgedTo(clients)
 		changeAll(t, s, clients)
-		acknowledged = 0
-		for _, c := range clients {
-			acknowledged += c.acknowledged
+		if acknowledgedTo(clients) == before {
+			fruitless++
 		}
+		require.Less(t, fruitless, 5, "rounds without an acknowledged request")
 	}
-	t.Logf("%d requests were acknowledged", acknowledged)
-	require.Greater(t, acknowledged, 20)
+	t.Logf("%d requests were acknowledged", acknowledgedTo(clients))
 	s.AwaitMaintenance(t, func(m suite.Maintenance) error {
 		if m.OrphansRemoved == 0 {
 			return errors.New("no orphan was removed")
 		}
 		return nil
 	})
+}
+
+func acknowledgedTo(clients []*owner) (requests int) {
+	for _, c := range clients {
+		requests += c.acknowledged
+	}
+	return requests
 }
 
 // changeAll lets clients work for a while, kills a service in the meantime, and checks the clients' objects.

@@ -2,6 +2,7 @@ package suite
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -150,16 +151,19 @@ func (s *Store) BreakOff(t *testing.T, api string, u Upload, from, to int) {
 	_ = conn.Close()                 // with TLS this fails after a reset
 }
 
-// AwaitOffset waits until an API service reports at least this offset.
+// AwaitOffset waits until an API service reports at least this offset. The test fails if the offset stops growing.
 func (s *Store) AwaitOffset(t *testing.T, api string, u Upload, least int) {
 	t.Helper()
-	Eventually(t, 2*recoveryTimeout, func() error {
-		at, err := s.TryOffset(t, api, u)
-		if err == nil && at < least {
-			err = fmt.Errorf("offset %d", at)
-		}
-		return err
-	})
+	for reached := -1; reached < least; {
+		Eventually(t, 2*recoveryTimeout, func() error {
+			at, err := s.TryOffset(t, api, u)
+			if err != nil || at <= reached {
+				return cmp.Or(err, fmt.Errorf("offset %d, want %d", at, least))
+			}
+			reached = at
+			return nil
+		})
+	}
 }
 
 // uploadInPieces sends objects in several PATCH requests, through both API services in turn.
