@@ -29,6 +29,7 @@ import (
 	"sync"
 	"testing"
 
+	"gostore/tools/cluster"
 	"gostore/tools/stack"
 )
 
@@ -73,12 +74,18 @@ func Run(t *testing.T, number int, more ...[]Test) {
 	shared := func() { t.Run("shared", func(t *testing.T) { b.runShared(t, needing(list, Shared)) }) }
 	exclusive := func(lanes int) { b.runOnStores(t, lanes, needing(list, Exclusive), b.sharedServers) }
 	withOwnServers := func() { b.runOnStores(t, ownServersLanes, needing(list, OwnServers), ownServers) }
-	if b.onReal {
+	switch {
+	case cluster.RaceEnabled:
+		// The programs need several times the processor time, and their timeouts stay the same.
+		shared()
+		exclusive(3)
+		withOwnServers()
+	case b.onReal:
 		// A real Elasticsearch creates one index at a time, and stalls if many stores start at once. While another one
 		// boots, it takes all processors, and the broker of the other tests is late by seconds.
 		runGroups(shared, func() { exclusive(3) })
 		withOwnServers()
-	} else {
+	default:
 		runGroups(shared, func() { exclusive(exclusiveLanes) }, withOwnServers)
 	}
 	t.Run("alone", func(t *testing.T) { b.runOnStores(t, 1, needing(list, Alone), ownServers) })
