@@ -22,8 +22,8 @@ const (
 	maxPage    = 1_000_000 // bytes
 )
 
-// TestSite builds the site of this repository and checks every file of it.
-func TestSite(t *testing.T) {
+// TestWholeSite builds the site of this repository and checks every file of it.
+func TestWholeSite(t *testing.T) {
 	chapters, err := step.Chapters(repository)
 	require.NoError(t, err)
 	ci.Only(t, append(chapters, "docs", "README.md", "README.zh.md", "CONTRIBUTING.md", "CHANGELOG.md", "common", "tools")...)
