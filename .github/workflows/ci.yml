@@ -17,7 +17,7 @@ jobs:
   # daemon, so they run as root.
   linux:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120 # a change in all chapters takes more than an hour
     steps:
       - uses: actions/checkout@v6
         with:
