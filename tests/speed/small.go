@@ -2,6 +2,7 @@ package speed
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -115,12 +116,16 @@ func smallObjectTakesOneRequestAShard(t *testing.T, s *suite.Store) {
 		name, body := suite.NewName(), suite.NewBody(1<<20+1)
 		s.Put(t, name, body)
 		s.RequireObject(t, name, body)
-		err := asked.check(body, 0)
-		if s.Chapter() < 11 {
-			require.Error(t, err)
-			return nil
+		if s.Chapter() >= 11 {
+			return asked.check(body, 0)
 		}
-		return err
+		suite.Eventually(t, suite.RepairTimeout, func() error { // the listener may hear it after the data services
+			if asked.check(body, 0) == nil {
+				return errors.New("a large object was located without the broker")
+			}
+			return nil
+		})
+		return nil
 	})
 }
 
