@@ -137,12 +137,15 @@ func refusesTheRest(t *testing.T, e *elasticsearch) {
 		`GET /_cat/indices`, `PUT /@a/_settings {}`, `POST /@a/_pit`, `POST /@a/_count`,
 		`POST /@a/_search {"aggs":{}}`, `POST /@a/_search {"query":{"range":{"version":{"gt":1}}}}`,
 		`POST /@a/_search {"query":{"term":{"t":"x"}}}`,
-		`POST /@a/_search {"from":1}`, `POST /@a/_search {"_source":false}`, `POST /@a/_search {"sort":[{"t":"asc"}]}`,
+		`POST /@a/_search {"from":1}`, `POST /@a/_search {"_source":["t"]}`, `POST /@a/_search {"sort":[{"t":"asc"}]}`,
 		`POST /@a/_search?scroll=1m`, `PUT /@b {"mappings":{"properties":{"n":{"type":"double"}}}}`,
 		`PUT /@b {"settings":{"index.codec":"x"}}`, `PUT /@a/_doc/1?refresh=true {}`, `GET /@a/_stats`, `PUT /@a/_close`,
 		`POST /@a/_bulk {"update":{"_id":"1"}}\n{}\n`, `POST /@a/_update/1 {}`, `POST /_aliases {}`, `POST /@a/_split/@b`,
 		`POST /@a/_search {"query":{"exists":{"field":"t"}}}`, `GET /_cluster/health/@b`, `GET /_index_template/@*`,
 		`PUT /@b {"mappings":{"dynamic":"strict"}}`, `PUT /@a/_mapping {}`,
+		`POST /@a/_search {"query":{"terms":{"hash":["h"]}}}`, `POST /@a/_search {"docvalue_fields":["name"]}`,
+		`POST /@a/_search {"query":{"bool":{"must_not":{"exists":{"field":"name"}}}}}`,
+		`POST /@a/_search {"size":0,"aggregations":{"blobs":{"composite":{"size":1}}}}`,
 	} {
 		status, answer := e.send(t, line)
 		require.Equal(t, http.StatusBadRequest, status, line)

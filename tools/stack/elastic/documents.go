@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"strings"
 )
 
 // primaryTerm never changes, because there is only one node.
@@ -12,6 +13,7 @@ const primaryTerm = 1
 // operation is a write of one document.
 type operation struct {
 	index, id string
+	action    string // of a bulk request: create, index or delete
 	source    []byte
 	onlyIf    string // required position of the last write, as returned by position; empty for any
 }
@@ -42,7 +44,7 @@ func (s *store) findOrMake(op operation) (*index, error) {
 		return nil, badRequest("action_request_validation_exception",
 			"Validation Failed: 1: id [%s] is too long, must be no longer than %d bytes but was: %d;", op.id, maxID, len(op.id))
 	}
-	if _, err := s.resolve(op.index); err != nil {
+	if _, err := s.resolve(op.index); err != nil && op.action != "delete" {
 		if err := s.autoCreate(op.index); err != nil {
 			return nil, err
 		}
@@ -69,12 +71,20 @@ func (s *store) autoCreate(name string) error {
 
 // do checks an operation, appends it to the log and returns the response.
 func (x *index) do(op operation) (object, error) {
-	if err := x.Mapping.accept(op.source); err != nil {
-		return nil, err
-	}
 	now, status, result := nothing, http.StatusCreated, "created"
-	if last, exists := x.last[op.id]; exists {
+	last, exists := x.current(op.id)
+	if exists {
 		now, status, result = position(last, primaryTerm), http.StatusOK, "updated"
+	}
+	switch {
+	case op.action != "delete":
+		if err := x.Mapping.accept(op.source); err != nil {
+			return nil, err
+		}
+	case exists:
+		result = "deleted"
+	default: // it takes a sequence number all the same
+		status, result = http.StatusNotFound, "not_found"
 	}
 	if op.onlyIf != "" && op.onlyIf != now {
 		reason := fmt.Sprintf("[%s]: version conflict, required %s, there is %s", op.id, op.onlyIf, now)
@@ -109,7 +119,7 @@ func (s *Server) putDoc(c *call) (any, error) {
 	return answer, s.store.log.sync()
 }
 
-// bulk creates or replaces documents. Each one can fail on its own.
+// bulk creates, replaces or deletes documents. Each one can fail on its own.
 func (s *Server) bulk(c *call) (any, error) {
 	ops, err := c.operations()
 	if err != nil {
@@ -123,41 +133,54 @@ func (s *Server) bulk(c *call) (any, error) {
 			failed, item = true, object{"_index": op.index, "_type": "_doc", "_id": op.id, "status": e.status,
 				"error": e.object()}
 		}
-		action := "index"
-		if op.onlyIf == nothing {
-			action = "create"
-		}
-		items[i] = object{action: item}
+		items[i] = object{op.action: item}
 	}
 	return object{"errors": failed, "items": items}, s.store.log.sync()
 }
 
-// operations parses the body of a bulk request. Each document has a line with the action and one with the source.
+// operations parses the body of a bulk request. Each action has a line. Except for delete, the source follows.
 func (c *call) operations() (ops []operation, err error) {
 	lines := bytes.Split(c.body, []byte("\n"))
-	for i := 0; i+1 < len(lines); i += 2 {
-		var action struct {
-			Create, Index struct {
-				ID string `json:"_id"`
-			}
-		}
-		if err := decode(lines[i], &action); err != nil {
+	for i := 0; i+1 < len(lines); i++ {
+		op, err := parseAction(lines[i])
+		if err != nil {
 			return nil, err
 		}
-		op := operation{index: c.PathValue("index"), id: action.Create.ID, source: lines[i+1], onlyIf: nothing}
-		if action.Index.ID != "" {
-			op.id, op.onlyIf = action.Index.ID, ""
-		}
-		if op.id == "" {
-			return nil, unknown("what to do for %.200s", lines[i])
+		if op.index = c.PathValue("index"); op.action != "delete" {
+			i++
+			op.source = lines[i]
 		}
 		ops = append(ops, op)
 	}
 	return ops, nil
 }
 
+func parseAction(line []byte) (op operation, err error) {
+	var actions map[string]struct {
+		ID   string `json:"_id"`
+		Seq  *int64 `json:"if_seq_no"`
+		Term int64  `json:"if_primary_term"`
+	}
+	if err := decode(line, &actions); err != nil {
+		return op, err
+	}
+	for action, a := range actions {
+		op = operation{action: action, id: a.ID}
+		if action == "create" {
+			op.onlyIf = nothing
+		} else if a.Seq != nil {
+			op.onlyIf = position(*a.Seq, a.Term)
+		}
+	}
+	if len(actions) != 1 || op.id == "" || op.action != "create" && op.action != "index" && op.action != "delete" {
+		return op, unknown("what to do for %.200s", line)
+	}
+	return op, nil
+}
+
 func (s *Server) getDoc(c *call) (any, error) {
-	body, err := s.store.document(c.PathValue("index"), c.PathValue("id"))
+	excludes := strings.FieldsFunc(c.query.Get("_source_excludes"), func(r rune) bool { return r == ',' })
+	body, err := s.store.document(c.PathValue("index"), c.PathValue("id"), sourceFilter{Excludes: excludes})
 	if body["found"] == false {
 		c.status = http.StatusNotFound
 	}
@@ -165,14 +188,12 @@ func (s *Server) getDoc(c *call) (any, error) {
 }
 
 // document returns the current source of a document, even if searches do not see it yet.
-func (s *store) document(name, id string) (object, error) {
+func (s *store) document(name, id string, f sourceFilter) (object, error) {
 	body, w, err := s.lastWrite(name, id)
 	if w == nil {
 		return body, err
 	}
-	r, err := s.log.read(w.at, w.size) // without the lock, because a large document takes a while
-	body["_source"] = r.Source
-	return body, err
+	return body, s.show(body, w, f)
 }
 
 // lastWrite returns the response for a document without its source, and its last write if it exists.
@@ -183,7 +204,7 @@ func (s *store) lastWrite(name, id string) (object, *write, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	seq, exists := x.last[id]
+	seq, exists := x.current(id)
 	if !exists {
 		return object{"_index": x.name, "_type": "_doc", "_id": id, "found": false}, nil, nil
 	}
@@ -195,8 +216,9 @@ func (s *store) lastWrite(name, id string) (object, *write, error) {
 func (s *Server) mget(c *call) (any, error) {
 	var wanted struct {
 		Docs []struct {
-			Index string `json:"_index"`
-			ID    string `json:"_id"`
+			Index  string       `json:"_index"`
+			ID     string       `json:"_id"`
+			Source sourceFilter `json:"_source"`
 		} `json:"docs"`
 	}
 	if err := decode(c.body, &wanted); err != nil {
@@ -204,7 +226,7 @@ func (s *Server) mget(c *call) (any, error) {
 	}
 	docs := make([]any, len(wanted.Docs))
 	for i, w := range wanted.Docs {
-		body, err := s.store.document(w.Index, w.ID)
+		body, err := s.store.document(w.Index, w.ID, w.Source)
 		if err != nil {
 			body = object{"_index": w.Index, "_type": nil, "_id": w.ID, "error": refusal(err).withCause()}
 		}

@@ -2,10 +2,9 @@ package elastic
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -17,10 +16,20 @@ type index struct {
 	log     *log
 	writes  []write
 	last    map[string]int32 // the last write to each document, by id
-	byTerm  map[term][]int32 // the writes with each value of hash and removedHash
 	visible int              // number of writes that searches see
 	due     time.Time        // time of the next refresh; zero if none is due
-	sorted  []int32          // the writes that the last search saw, by key
+
+	all        sortedList[int32]             // by key
+	summarized sortedList[int32]             // the writes with a summary, by key
+	summaries  map[int32]string              // by write
+	entries    map[string]*sortedList[entry] // by field
+	removals   []removal
+}
+
+// removal is the removedAt of a write.
+type removal struct {
+	at  int64
+	seq int32
 }
 
 // definition is the part of an index that requests define or change.
@@ -34,11 +43,12 @@ type definition struct {
 // write is a write to an index. Its sequence number is its position.
 type write struct {
 	key
+	id       string
 	at       int64 // in the log
 	size     uint32
 	version  int32 // number of writes to the document, including this one
 	replaced int32 // number of the write that replaced it, or never
-	hasHash  bool
+	deletes  bool
 }
 
 const never = math.MaxInt32
@@ -47,23 +57,50 @@ const never = math.MaxInt32
 func (x *index) add(r record, at int64, size int) {
 	now := time.Now()
 	x.refreshIfDue(now)
-	k, terms, hasHash := x.Mapping.read(r.Source)
-	w := write{key: k, at: at, size: uint32(size), version: 1, replaced: never, hasHash: hasHash}
+	d, seq := x.Mapping.read(r.Source), int32(len(x.writes))
+	w := write{key: d.key, id: r.ID, at: at, size: uint32(size), version: 1, replaced: never, deletes: r.Source == nil}
 	if last, found := x.last[r.ID]; found {
 		w.version = x.writes[last].version + 1
-		x.writes[last].replaced = int32(len(x.writes))
+		x.writes[last].replaced = seq
 	}
 	if strings.HasPrefix(r.ID, w.name) {
 		w.name = r.ID[:len(w.name)] // shares memory with the ID
 	}
-	for _, t := range terms {
-		x.byTerm[t] = append(x.byTerm[t], int32(len(x.writes)))
+	if !w.deletes {
+		x.addValues(d, seq)
 	}
-	x.last[r.ID] = int32(len(x.writes))
+	x.last[r.ID] = seq
 	x.writes = append(x.writes, w)
 	if x.due.IsZero() && !x.Manual {
 		x.due = now.Add(time.Second) // the default of index.refresh_interval
 	}
+}
+
+// addValues lets searches find a write.
+func (x *index) addValues(d indexed, seq int32) {
+	x.all.add(seq)
+	if len(d.summary) > 0 {
+		x.summarized.add(seq)
+		x.summaries[seq] = d.summary[0]
+	}
+	if len(d.removedAt) > 0 {
+		at, _ := strconv.ParseInt(d.removedAt[0], 10, 64) // it was accepted
+		x.removals = append(x.removals, removal{at, seq})
+	}
+	for field, list := range d.entries {
+		if x.entries[field] == nil {
+			x.entries[field] = &sortedList[entry]{}
+		}
+		for _, text := range list {
+			x.entries[field].add(entry{text, seq})
+		}
+	}
+}
+
+// current returns the last write to a document, if the document exists.
+func (x *index) current(id string) (seq int32, exists bool) {
+	seq, exists = x.last[id]
+	return seq, exists && !x.writes[seq].deletes
 }
 
 func (x *index) refresh() { x.visible, x.due = len(x.writes), time.Time{} }
@@ -80,28 +117,35 @@ func (x *index) sees(seq int32) bool {
 	return int(seq) < x.visible && int(w.replaced) >= x.visible
 }
 
-// sort returns all visible writes, sorted by key. It only has to insert those that are new since the last call.
-func (x *index) sort() []int32 {
-	done := len(x.sorted)
-	for seq := done; seq < x.visible; seq++ {
-		x.sorted = append(x.sorted, int32(seq))
-	}
-	if done < x.visible {
-		slices.SortFunc(x.sorted[done:], x.byKey)
-		slices.SortStableFunc(x.sorted, x.byKey) // fast, because most of it is in order
-	}
-	return x.sorted
-}
-
 func (x *index) byKey(a, b int32) int {
 	v, w := &x.writes[a], &x.writes[b]
 	return cmp.Or(strings.Compare(v.name, w.name), cmp.Compare(v.key.version, w.key.version), cmp.Compare(a, b))
 }
 
-// term is a digest of a field and its value. It takes less memory than the text, and is too long to collide by chance.
-type term uint64
+// sortedList holds items that belong to writes. It sorts them only when a search needs them.
+type sortedList[T any] struct {
+	sorted []T // the items that the last search saw
+	recent []T // the items of later writes, in the order of the writes
+	asOf   int // index.visible at that search
+}
 
-func termOf(field, value string) term {
-	sum := sha256.Sum256([]byte(field + "=" + value))
-	return term(binary.BigEndian.Uint64(sum[:]))
+func (l *sortedList[T]) add(item T) { l.recent = append(l.recent, item) }
+
+// visible returns the items of visible writes, sorted. It frees those of replaced writes.
+func (l *sortedList[T]) visible(x *index, seqOf func(T) int32, compare func(a, b T) int) []T {
+	if l.asOf == x.visible {
+		return l.sorted
+	}
+	n, _ := slices.BinarySearchFunc(l.recent, x.visible, func(item T, seq int) int { return int(seqOf(item)) - seq })
+	fresh, old := l.recent[:n], len(l.sorted)
+	slices.SortFunc(fresh, compare)
+	l.sorted = append(l.sorted, fresh...)
+	for ; n > 0; n-- { // merge from the end, so that each item moves once
+		at, _ := slices.BinarySearchFunc(l.sorted[:old], fresh[n-1], compare)
+		copy(l.sorted[at+n:], l.sorted[at:old])
+		l.sorted[at+n-1], old = fresh[n-1], at
+	}
+	l.sorted = slices.DeleteFunc(l.sorted, func(item T) bool { return !x.sees(seqOf(item)) })
+	l.recent, l.asOf = append([]T(nil), l.recent[len(fresh):]...), x.visible
+	return l.sorted
 }

@@ -23,7 +23,7 @@ const (
 	spare   = 1 << 20 // a full file grows by this much at once, because growing slows down the next sync
 )
 
-// record is a line of the log, in JSON: a write, or a change.
+// record is a line of the log, in JSON: a write, or a change. A write without a source deletes.
 type record struct {
 	Index  string          `json:"i,omitempty"`
 	ID     string          `json:"id,omitempty"`

@@ -39,6 +39,9 @@ func TestAnswersAreOnDisk(t *testing.T) {
 200 POST /i/_bulk {"create":{"_id":"b"}}\n{"name":"b"}\n
 409 PUT /m/_doc/b?op_type=create {"name":"b"}
 200 PUT /i/_doc/a?if_seq_no=0&if_primary_term=1 {"name":"c"}
+200 POST /i/_bulk {"delete":{"_id":"b"}}\n
+404 GET /m/_doc/b
+201 PUT /m/_doc/b?op_type=create {"name":"b"}
 200 PUT /m/_mapping {"properties":{"size":{"type":"long"}}}
 400 PUT /m/_doc/d {"size":"d"}
 200 PUT /i/_block/write

@@ -36,7 +36,7 @@ func (m mapping) with(other mapping) mapping {
 
 // check refuses options that this server does not support.
 func (m *mapping) check() error {
-	known := strings.Fields("dynamic=<nil> dynamic=false type=keyword type=long " +
+	known := strings.Fields("dynamic=<nil> dynamic=false type=keyword type=long type=binary doc_values=true " +
 		"type=integer type=text index=true fielddata=true") // the mapping in the book has these four
 	for _, field := range append(slices.Collect(maps.Values(m.Properties)), object{"dynamic": m.Dynamic}) {
 		for option, value := range field {
@@ -61,35 +61,49 @@ type key struct {
 
 const missing = "\xff" // after all texts, which are UTF-8
 
-// isOfRecords reports whether the index has the records of uploads, and not versions.
-func (m *mapping) isOfRecords() bool {
-	return m.has("upload", "keyword") && m.has("number", "long") && !m.has("name", "keyword")
+// keyFields returns the fields of the key. They depend on whether the index has versions or the records of uploads.
+func (m *mapping) keyFields() (name, version string) {
+	if m.has("upload", "keyword") && !m.has("name", "keyword") {
+		return "upload", "number"
+	}
+	return "name", "version"
 }
 
-// read returns the key of an accepted document and the terms of its fields hash and removedHash.
-func (m *mapping) read(source []byte) (k key, terms []term, hasHash bool) {
-	var d struct{ Name, Version, Upload, Number, Hash, RemovedHash json.RawMessage }
-	_ = json.Unmarshal(source, &d) // without a source all fields are missing
-	k = key{missing, math.MaxInt64}
-	if m.isOfRecords() {
-		d.Name, d.Version = d.Upload, d.Number
-	}
-	if names, _ := texts(d.Name); len(names) > 0 && (m.has("name", "keyword") || m.isOfRecords()) {
-		k.name = names[0]
-	}
-	if versions, _ := texts(d.Version); len(versions) > 0 && (m.has("version", "long") || m.isOfRecords()) {
-		k.version, _ = strconv.ParseInt(versions[0], 10, 64) // it was accepted
-	}
-	for field, value := range map[string]json.RawMessage{"hash": d.Hash, "removedHash": d.RemovedHash} {
-		if value == nil || !m.has(field, "keyword") {
-			continue
+// indexed holds the values of a document that searches use.
+type indexed struct {
+	key
+	entries   map[string][]string // by field
+	summary   []string            // at most one value, like removedAt
+	removedAt []string
+}
+
+// read returns the values of an accepted document. It ignores fields that are not mapped yet.
+func (m *mapping) read(source []byte) indexed {
+	var document map[string]json.RawMessage
+	_ = json.Unmarshal(source, &document) // without a source all fields are missing
+	values := func(field, kind string) (list []string) {
+		if document[field] != nil && m.has(field, kind) {
+			list, _ = texts(document[field])
 		}
-		hashes, _ := texts(value)
-		for _, hash := range hashes {
-			terms, hasHash = append(terms, termOf(field, hash)), hasHash || field == "hash"
+		return list
+	}
+	d := indexed{key{missing, math.MaxInt64}, map[string][]string{}, values("summary", "binary"),
+		values("removedAt", "long")}
+	name, version := m.keyFields()
+	if names := values(name, "keyword"); len(names) > 0 {
+		d.name = names[0]
+	}
+	if versions := values(version, "long"); len(versions) > 0 {
+		d.version, _ = strconv.ParseInt(versions[0], 10, 64) // it was accepted
+	}
+	for field := range document {
+		if hasEntries(field) {
+			list := values(field, "keyword")
+			slices.Sort(list)
+			d.entries[field] = slices.Compact(list)
 		}
 	}
-	return k, terms, hasHash
+	return d
 }
 
 // texts converts a value to text. A list has one text per item, and null has none. ok is false for objects and nested
@@ -127,8 +141,10 @@ func (m *mapping) accept(source []byte) error {
 		}
 		list, ok := texts(value)
 		for _, text := range list {
-			_, err := strconv.ParseInt(text, 10, 64)
-			ok = ok && (kind != "long" || err == nil)
+			if kind == "long" {
+				_, err := strconv.ParseInt(text, 10, 64)
+				ok = ok && err == nil
+			}
 		}
 		if !ok {
 			return badRequest("mapper_parsing_exception", "failed to parse field [%s] of type [%v]: %.100s", name, kind, value)

@@ -31,11 +31,11 @@ func (s *Server) routes() http.Handler {
 		{"DELETE /{index}", "", s.deleteIndices},
 		{"PUT /{index}/_block/write", "", s.block},
 		{"PUT /{index}/_doc/{id}", "op_type=create if_seq_no if_primary_term", s.putDoc},
-		{"GET /{index}/_doc/{id}", "", s.getDoc},
+		{"GET /{index}/_doc/{id}", "_source_excludes", s.getDoc},
 		{"POST /{index}/_bulk", "", s.bulk},
 		{"GET /_mget", "", s.mget},
 		{"POST /{index}/_refresh", "", s.refresh},
-		{"POST /{index}/_search", "allow_partial_search_results", s.search},
+		{"POST /{index}/_search", "allow_partial_search_results seq_no_primary_term=true", s.search},
 		{"/", "", func(c *call) (any, error) { return nil, unknown("%s %s", c.Method, c.URL.EscapedPath()) }},
 	} {
 		mux.Handle(r.pattern, route{strings.Fields(r.params), r.handle})

@@ -3,15 +3,15 @@
 // compares the two.
 //
 // An index is a growing list of writes. The sequence number of a write is its position. A search sees the first n
-// writes, and a refresh raises n. Searches find documents by name or hash, and sort by name and version, or by upload
-// and number.
+// writes, and a refresh raises n. Searches find documents by name, by the blobs that they name, or by the time of
+// their removal. They sort by name and version, or by upload and number.
 //
 // There is one node and one shard. Everything is in one log. The server reads it at the start, and syncs it before
 // it responds to a write. Nothing is ever removed from it. Each write takes about 200 bytes of memory, for its ID,
-// name, version and offset in the log.
+// name, version and offset in the log, and about 100 more for each blob that it names.
 //
-// Reading order: routes.go, documents.go, store.go and log.go for a write; index.go and search.go for
-// a search; then definitions.go (indices and templates) and mapping.go.
+// Reading order: routes.go, documents.go, store.go and log.go for a write; index.go, query.go, search.go and entries.go
+// for a search; then source.go, definitions.go (indices and templates) and mapping.go.
 package elastic
 
 import (

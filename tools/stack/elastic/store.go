@@ -50,7 +50,7 @@ func (s *store) apply(c change) {
 			delete(s.indices, name)
 		case x == nil:
 			s.indices[name] = &index{name: name, definition: *d, log: s.log, last: map[string]int32{},
-				byTerm: map[term][]int32{}}
+				entries: map[string]*sortedList[entry]{}, summaries: map[int32]string{}}
 		default:
 			x.definition = *d
 		}

@@ -1,0 +1,117 @@
+package elastic
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+)
+
+// query is the query of a search, or a clause of a bool query. The maps are by field.
+type query struct {
+	MatchAll *struct{} `json:"match_all"`
+	Exists   *struct{ Field string }
+	Term     *struct{ Name string }
+	Terms    map[string][]string
+	Range    map[string]between
+	Bool     *struct {
+		Filter  clauses
+		MustNot clauses `json:"must_not"`
+	}
+}
+
+// clauses is one query or a list of them.
+type clauses []query
+
+func (c *clauses) UnmarshalJSON(text []byte) error {
+	if !bytes.HasPrefix(text, []byte("[")) {
+		text = slices.Concat([]byte("["), text, []byte("]"))
+	}
+	return decode(text, (*[]query)(c))
+}
+
+// between is a range. It must include its lower bound and exclude its upper one.
+type between struct {
+	From         *string
+	To           json.RawMessage // a text, a number or null
+	IncludeLower bool            `json:"include_lower"`
+	IncludeUpper bool            `json:"include_upper"`
+}
+
+// conditions is a query in the form that an index uses.
+type conditions struct {
+	field    string   // of the range, or "" for all documents
+	from, to string   // the range of a keyword
+	before   int64    // the end of the range of removedAt
+	exists   string   // a field that hits must have
+	lacks    string   // a field that hits must not have
+	except   []string // entries of removedBlobs that hits must not have
+}
+
+// add adds a query to the conditions. It returns the form of the query, in words, so that the caller can refuse
+// combinations that the conditions do not express.
+func (c *conditions) add(q query) (form string) {
+	if q.MatchAll != nil {
+		form += "all;"
+	}
+	if q.Exists != nil {
+		form, c.exists = form+"exists "+q.Exists.Field+";", q.Exists.Field
+	}
+	if q.Term != nil {
+		form, c.field, c.from, c.to = form+"term name;", "name", q.Term.Name, q.Term.Name+"\x00"
+	}
+	for field, values := range q.Terms {
+		form, c.except = form+"terms "+field+";", values
+	}
+	for field, b := range q.Range {
+		if !c.addRange(field, b) {
+			form += "other "
+		}
+		form += "range " + field + ";"
+	}
+	if q.Bool == nil {
+		return form
+	}
+	form += "bool "
+	for _, inner := range q.Bool.Filter {
+		form += c.add(inner)
+	}
+	for _, inner := range q.Bool.MustNot {
+		var not conditions
+		form += "not " + not.add(inner)
+		c.lacks, c.except = not.exists, not.except
+	}
+	return form
+}
+
+// addRange reports whether the range is supported.
+func (c *conditions) addRange(field string, b between) bool {
+	c.field, c.to = field, missing
+	isOpen := b.To == nil || string(b.To) == "null"
+	if field == "removedAt" {
+		return b.From == nil && !isOpen && !b.IncludeUpper && decode(b.To, &c.before) == nil
+	}
+	if b.From == nil || !b.IncludeLower {
+		return false
+	}
+	c.from = *b.From
+	return isOpen || !b.IncludeUpper && decode(b.To, &c.to) == nil
+}
+
+// parse sets the conditions, or refuses the query.
+func (c *conditions) parse(q query) error {
+	switch form := c.add(q); form {
+	case "exists name;":
+		c.field, c.to = "name", missing
+	case "", "all;", "term name;", "range name;", "range blobs;", "range removedBlobs;", "range blob;",
+		"range removedBlob;", "bool range name;exists summary;", "bool range name;not exists summary;",
+		"bool range removedAt;not terms removedBlobs;":
+	default:
+		return unknown("a query of the form [%s]", form)
+	}
+	if len(c.except) > maxTerms {
+		return searchFailed(
+			"The number of terms [%d] used in the Terms Query request has exceeded the allowed maximum of [%d]",
+			len(c.except), maxTerms)
+	}
+	return nil
+}
