@@ -227,8 +227,9 @@ func doubtRemovesNothing(t *testing.T, s *suite.Store) {
 		{"returned a partial result", onSearch(`{"_shards":{"total":2,"successful":1,"failed":1},"hits":{"hits":[]}}`)},
 		{"returned a partial result",
 			onSearch(`{"timed_out":true,"_shards":{"total":2,"successful":2,"failed":0},"hits":{"hits":[]}}`)},
-		{"orphans that no deletion explains",
+		{"returned a partial result",
 			onSearch(`{"timed_out":false,"_shards":{"total":1,"successful":1,"failed":0},"hits":{"hits":[]}}`)},
+		{"orphans that no deletion explains", onSearch(`{"hits":{"hits":[]},"aggregations":{"blobs":{"buckets":[]}}}`)},
 	} {
 		set(doubt.fault)
 		orphan := s.PutOrphan(t, other)
@@ -259,10 +260,10 @@ func doubtRemovesNothing(t *testing.T, s *suite.Store) {
 	require.Equal(t, suite.Shards*len(bodies), countShards(t, s))
 }
 
-// onSearch responds to the searches for versions by hash.
+// onSearch responds to the searches for the blobs that documents name.
 func onSearch(answer string) gate.Fault {
 	return func(r *http.Request, query string) (int, string) {
-		if strings.HasSuffix(r.URL.Path, "/_search") && strings.Contains(query, `"terms"`) {
+		if strings.HasSuffix(r.URL.Path, "/_search") && strings.Contains(query, `"composite"`) {
 			return http.StatusOK, answer
 		}
 		return 0, ""
@@ -357,7 +358,7 @@ func collectorUnderLoad(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t, collecting()...)
 	s.RestartMaintenance(t, "ORPHAN_AGE=100ms") // the pause between two passes
 	set(func(r *http.Request, query string) (int, string) {
-		if strings.Contains(query, `"terms"`) {
+		if strings.Contains(query, `"composite"`) {
 			return gate.Slow, ""
 		}
 		return 0, ""

@@ -38,7 +38,6 @@ func objectTests() []suite.Test {
 		{Name: "S3Maintenance", Run: s3Maintenance, Needs: suite.Exclusive},
 		{Name: "S3NamesOfClientsStay", Run: s3NamesOfClientsStay, Needs: suite.Exclusive},
 		{Name: "S3PartsAreUnreachable", Run: s3PartsAreUnreachable},
-		{Name: "S3RecordsAreLost", Run: s3RecordsAreLost, Needs: suite.Exclusive},
 		{Name: "ScanRepairsPieces", Run: scanRepairsPieces, Needs: suite.Exclusive},
 	}
 }

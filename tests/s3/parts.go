@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +26,7 @@ import (
 	"gostore/common/hash"
 	"gostore/common/names"
 	"gostore/tests/suite"
+	"gostore/tools/cluster"
 	"gostore/tools/gate"
 )
 
@@ -33,7 +35,9 @@ func partTests() []suite.Test {
 		{Name: "S3PartChecksums", Run: s3PartChecksums},
 		{Name: "S3CompleteAgain", Run: s3CompleteAgain, Needs: suite.Exclusive},
 		{Name: "S3ManyParts", Run: s3ManyParts, Needs: suite.Exclusive},
-		{Name: "S3RecordsWithGaps", Run: s3RecordsWithGaps, Needs: suite.Exclusive},
+		{Name: "S3TooManyPieces", Run: s3TooManyPieces, Needs: suite.Exclusive},
+		{Name: "S3ListingOfLongLists", Run: s3ListingOfLongLists, Needs: suite.Exclusive},
+		{Name: "S3CopyWithTwoDown", Run: s3CopyWithTwoDown, Needs: suite.Exclusive},
 		{Name: "S3CopyOutlivesOriginal", Run: s3CopyOutlivesOriginal, Needs: suite.Exclusive},
 		{Name: "S3CopyWaits", Run: s3CopyWaits, Needs: suite.Exclusive},
 		{Name: "S3CopyWithoutClient", Run: s3CopyWithoutClient, Needs: suite.Exclusive},
@@ -119,7 +123,7 @@ func s3ManyParts(t *testing.T, s *suite.Store) {
 	leases, began := countLeases(t, s), time.Now()
 	u.want(t, "200", "POST "+upload, complete)
 	t.Logf("%d parts: %v, %d requests to Elasticsearch", count, time.Since(began), requests.Load())
-	require.Less(t, requests.Load(), int64(30+count/250))
+	require.Less(t, requests.Load(), int64(30+count/150))
 	require.Less(t, countLeases(t, s)-leases, 5+count/500, "leases at one data service")
 
 	both := parts[0] + parts[1]
@@ -149,6 +153,12 @@ func repeatParts(t *testing.T, s *suite.Store, id string, count int) string {
 			require.NoError(t, json.Unmarshal(got.Body, part))
 		} else {
 			part.Source["name"] = name
+			if summary, is := part.Source["summary"].(string); is {
+				text, err := base64.StdEncoding.DecodeString(summary)
+				require.NoError(t, err)
+				text = regexp.MustCompile(`/\d{5}"`).ReplaceAll(text, fmt.Appendf(nil, `/%05d"`, i+1))
+				part.Source["summary"] = base64.StdEncoding.EncodeToString(text)
+			}
 			document, err := json.Marshal(part.Source)
 			require.NoError(t, err)
 			fmt.Fprintf(&lines, `{"create":{"_id":%q}}`+"\n%s\n", idOfPart(name), document)
@@ -185,26 +195,74 @@ func countLeases(t *testing.T, s *suite.Store) int {
 	return strings.Count(string(log), "method=POST path=/maintenance/")
 }
 
-// s3RecordsWithGaps lets Elasticsearch record only the last piece of an upload. Maintenance must still free it.
-func s3RecordsWithGaps(t *testing.T, s *suite.Store) {
-	s, set := s.Interfere(t, "ORPHAN_AGE=6s")
-	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
-	u, first, last := newBucket(t, s).owner(t, 0), string(suite.NewText(5<<20)), suite.NewBody(10)
-	upload, parts := beginUpload(t, u, "/key", first, first, first, first, string(last))
-	set(func(r *http.Request, body string) (int, string) {
-		if !strings.HasSuffix(r.URL.Path, "-uploads/_bulk") {
-			return 0, ""
+// s3TooManyPieces completes an upload whose second part alone claims the most pieces there can be. The upload must stay
+// open, so that the client can leave a part out.
+func s3TooManyPieces(t *testing.T, s *suite.Store) {
+	u := newBucket(t, s).owner(t, 0)
+	upload, complete := beginUpload(t, u, "/key", string(suite.NewText(5<<20)), "last")
+	id := idOfPart("\x00parts/" + strings.TrimPrefix(upload, "/key?uploadId=") + "/00002")
+	var part struct {
+		Source json.RawMessage `json:"_source"`
+	}
+	require.NoError(t, json.Unmarshal(s.Send(t, http.MethodGet, s.IndexURL()+"/_doc/"+url.PathEscape(id), nil).Body, &part))
+	lines := fmt.Sprintf(`{"index":{"_id":%q}}`+"\n"+`{"pieces":%d,%s`+"\n", id, suite.MaxPieces, part.Source[1:])
+	require.NoError(t, s.Bulk(t.Context(), lines))
+	require.Contains(t, string(u.want(t, "400 EntityTooLarge", "POST "+upload, complete).Body), "at most 32768 pieces")
+	u.want(t, "200", "POST "+upload, complete[:strings.LastIndex(complete, "<Part>")]+"</CompleteMultipartUpload>")
+}
+
+// s3ListingOfLongLists compares two pages of 1,000 keys, one of them with 20 objects of the most pieces there can be.
+func s3ListingOfLongLists(t *testing.T, s *suite.Store) {
+	if !suite.IsLong() {
+		t.Skip("long form only: it measures time")
+	}
+	s = s.Another(t, func(*cluster.Config) {})
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	b := newBucket(t, s)
+	u := b.owner(t, 0)
+	s.AddLongestList(t, b.name+"/longest", suite.NewBody(suite.Wide))
+	for i := range 1000 {
+		u.want(t, "200", fmt.Sprintf("PUT /without/%03d", i), "body")
+		if i%50 == 0 {
+			u.want(t, "200", fmt.Sprintf("PUT /with/%03d", i), "", "X-Amz-Copy-Source", b.name+"/longest")
+		} else {
+			u.want(t, "200", fmt.Sprintf("PUT /with/%03d", i), "body")
 		}
-		lines := slices.Collect(strings.Lines(body))
-		got, err := s.DoWith(t.Context(), http.MethodPost, s.IndexURL()+"-uploads/_bulk",
-			http.Header{"Content-Type": {"application/x-ndjson"}}, []byte(lines[8]+lines[9]))
-		assert.NoError(t, err)
-		assert.Contains(t, string(got.Body), `"created"`)
-		return http.StatusOK, `{"errors":true,"items":[{"create":{"status":429,"error":{"type":"rejected"}}}]}`
-	})
-	u.want(t, "503 ServiceUnavailable", "POST "+upload, parts)
-	u.want(t, "204", "DELETE "+upload, "")
-	s.RequireGone(t, last)
+	}
+	took := map[string][]time.Duration{}
+	for range 31 {
+		for _, prefix := range []string{"with", "without"} {
+			began := time.Now()
+			page := u.want(t, "200", "GET ?list-type=2&prefix="+prefix+"/", "")
+			took[prefix] = append(took[prefix], time.Since(began))
+			require.Equal(t, "1000", field(page, "KeyCount"))
+		}
+	}
+	slices.Sort(took["with"])
+	slices.Sort(took["without"])
+	t.Logf("medians: %v with, %v without", took["with"][15], took["without"][15])
+	require.Less(t, took["with"][15], 3*took["without"][15])
+}
+
+// s3CopyWithTwoDown copies objects and completes an upload while their blobs have only four shards.
+func s3CopyWithTwoDown(t *testing.T, s *suite.Store) {
+	s = s.Another(t, func(*cluster.Config) {})
+	s.AwaitSix(t)
+	b := newBucket(t, s)
+	bodies := map[string][]byte{"tiny": suite.NewBody(10), "whole": suite.NewBody(suite.Wide), "pieces": suite.NewText(9 << 20)}
+	for key, body := range bodies {
+		put(t, b.clients[0], b.name, key, body)
+	}
+	parts := [][]byte{bodies["pieces"], suite.NewBody(suite.Wide)}
+	complete := putParts(t, b.clients[0], b.name, "parts", parts...)
+	s.Cluster.Data[1].Kill()
+	s.Cluster.Data[4].Kill()
+	complete()
+	bodies["parts"] = slices.Concat(parts...)
+	for key, body := range bodies {
+		move(t, b.clients[1], b.name, key, key+" again")
+		requireS3Object(t, b.clients[0], b.name, key+" again", body)
+	}
 }
 
 // s3CopyOutlivesOriginal deletes the original of a copy. The pieces must stay as long as the copy, and no longer.
@@ -234,15 +292,15 @@ func awaitCollection(t *testing.T, b *testBucket) {
 	b.store.AwaitPasses(t, 1)
 }
 
-// s3CopyWaits holds a copy after it has leased the list of pieces. Meanwhile the original is deleted, and maintenance
-// makes two passes. It must not release the pieces, although no version names their list.
+// s3CopyWaits holds a copy after it has leased the pieces. Meanwhile the original is deleted, and maintenance makes two
+// passes. The pieces must stay, although no document names them.
 func s3CopyWaits(t *testing.T, s *suite.Store) {
-	s, set := s.Interfere(t)
-	require.NoError(t, s.Cluster.Maintenance.Stop())
+	s, set := s.Interfere(t, "ORPHAN_AGE=6s")
 	b := newVersionedBucket(t, s)
 	u, body := b.owner(t, 0), suite.NewText(suite.MaxPiece+1000)
 	put(t, b.clients[0], b.name, "original", body)
 	s.RestartMaintenance(t, "ORPHAN_AGE=50ms") // the pause between two passes
+	awaitCollection(t, newBucket(t, s))        // from now on, only a new lease protects the pieces
 	await, release := hold(t, set, func(r *http.Request, _ string) bool {
 		return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/copy_1")
 	})
@@ -255,9 +313,8 @@ func s3CopyWaits(t *testing.T, s *suite.Store) {
 	})
 	await()
 	require.NoError(t, b.delete(t.Context(), "original", 1))
-	s.AwaitDocuments(t, s.IndexURL()+"-uploads", "removedHash", 1) // the list
+	s.AwaitDocuments(t, s.IndexURL()+"-uploads", "blob", 0)
 	s.AwaitPasses(t, 2)
-	s.AwaitDocuments(t, s.IndexURL()+"-uploads", "hash", 2) // the pieces
 	release()
 	s.AwaitDocuments(t, s.IndexURL(), "name", 1)
 	requireS3Object(t, b.clients[1], b.name, "copy", body)

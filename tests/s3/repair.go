@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,7 +18,7 @@ import (
 )
 
 // scanRepairsPieces stores every kind of object that has pieces, and replaces three disks, one after the other. If
-// maintenance skips a piece or a list of pieces, the object is lost. Then it corrupts one, which only a scan sees.
+// maintenance skips a piece, the object is lost. Then it corrupts one, which only a scan sees.
 func scanRepairsPieces(t *testing.T, s *suite.Store) {
 	s = s.Maintained(t, "SCAN_RATE=1000000000")
 	s.AwaitSix(t)
@@ -57,28 +56,6 @@ func scanRepairsPieces(t *testing.T, s *suite.Store) {
 	for key, body := range want {
 		requireS3Object(t, client, bucket, key, body)
 	}
-}
-
-// s3RecordsAreLost loses the index of uploads and the report, as when only the versions are moved to a new cluster.
-// The pieces of a multipart object then look like expected orphans, but must stay.
-func s3RecordsAreLost(t *testing.T, s *suite.Store) {
-	s = s.Collected(t)
-	client, bucket := newClient(t, s, 0)
-	body := suite.NewBody(1000)
-	putParts(t, client, bucket, "x", body)()
-	s.AwaitPasses(t, 1)
-	require.NoError(t, s.Cluster.Maintenance.Stop())
-	for _, index := range []string{s.Cluster.Index() + "-uploads", s.Cluster.Index() + "-maintenance"} {
-		for _, path := range []string{"/", "/_index_template/"} {
-			got := s.Send(t, http.MethodDelete, s.Servers.URLs().Elasticsearch+path+index, nil)
-			require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
-		}
-	}
-	require.NoError(t, s.Cluster.Maintenance.Start())
-	require.Contains(t, s.AwaitPasses(t, 1).Stopped, "has lost the records")
-	putParts(t, client, bucket, "y", body)()
-	require.Empty(t, s.AwaitPasses(t, 2).Stopped)
-	requireS3Object(t, client, bucket, "y", body)
 }
 
 // putParts begins a multipart upload and sends its parts.

@@ -202,5 +202,5 @@ func s3ManyFolders(t *testing.T, s *suite.Store) {
 		return 0, ""
 	})
 	require.Equal(t, list(keys, "", "/"), pages(t, b.clients[0], b.name, "", "/", 1000))
-	require.EqualValues(t, 2, searches.Load())
+	require.EqualValues(t, 4, searches.Load(), "two pages, each of versions with and without pieces")
 }

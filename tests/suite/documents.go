@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/common/hash"
+	"gostore/common/names"
 )
 
 // impossibleSize sends an empty body with the digest of ten bytes, and ten bytes with the digest of an empty body.
@@ -97,20 +98,21 @@ func highestVersion(t *testing.T, s *Store) {
 // addDocument adds a version of an object directly to Elasticsearch.
 func (s *Store) addDocument(t *testing.T, name string, version, size int64, hash string) {
 	t.Helper()
-	require.Equal(t, http.StatusCreated, s.putDocument(t, name, version, size, hash))
+	require.Equal(t, http.StatusCreated, s.putDocument(t, name, version, fmt.Sprintf(`"size":%d,"hash":%q`, size, hash)))
 }
 
 // SetSize changes the size in the first version of an object.
 func (s *Store) SetSize(t *testing.T, name string, body []byte, size int) {
 	t.Helper()
-	require.Equal(t, http.StatusOK, s.putDocument(t, name, 1, int64(size), hash.Of(body).String()))
+	fields := fmt.Sprintf(`"size":%d,"hash":%q,"blobs":["%s:%[1]d"]`, size, hash.Of(body), hash.Of(body).Hex())
+	require.Equal(t, http.StatusOK, s.putDocument(t, name, 1, fields))
 }
 
-func (s *Store) putDocument(t *testing.T, name string, version, size int64, hash string) (status int) {
+// putDocument writes a version with more fields, in JSON.
+func (s *Store) putDocument(t *testing.T, name string, version int64, fields string) (status int) {
 	t.Helper()
-	url := fmt.Sprintf("%s/%s/_doc/%s_%d", s.Servers.URLs().Elasticsearch, s.Cluster.Index(), name, version)
-	document := fmt.Appendf(nil, `{"name":%q,"version":%d,"size":%d,"hash":%q}`, name, version, size, hash)
-	return s.putJSON(t, url, document)
+	url := fmt.Sprintf("%s/_doc/%s_%d", s.IndexURL(), names.Segment(name), version)
+	return s.putJSON(t, url, fmt.Appendf(nil, `{"name":%q,"version":%d,%s}`, name, version, fields))
 }
 
 // putJSON sends JSON to Elasticsearch and returns the status.

@@ -130,17 +130,7 @@ func uploadAfterRestore(t *testing.T, s *Store) {
 // storeOfChapter7 starts chapter 8 on the files and the index of chapter 7. Versions and uploads must continue. From
 // then on chapter 7 must refuse to start: it leases nothing, so maintenance could delete the content of its PUTs.
 func storeOfChapter7(t *testing.T, s *Store) {
-	if testing.Short() {
-		t.Skip("slow: it builds another chapter")
-	}
-	v7, dir := filepath.Join(workingDir(t), "..", "v7"), t.TempDir()
-	if _, err := os.Stat(v7); err != nil {
-		t.Skip("needs v7 next to this copy of the chapter")
-	}
-	old := s.Another(t, func(cfg *cluster.Config) {
-		cfg.Chapter, cfg.Dir = v7, dir
-		cfg.Programs, cfg.Maintenance, cfg.DebugAddresses = "", "", nil
-	})
+	old, dir := s.previousChapter(t)
 	name := NewName()
 	bodies := old.putVersions(t, name, 3)
 	u := old.BeginUpload(t, NewBody(1000))
@@ -163,7 +153,63 @@ func storeOfChapter7(t *testing.T, s *Store) {
 	s.RequireUploaded(t, u)
 	s.RestartMaintenance(t, "KEEP_VERSIONS=3")
 	s.requireVersions(t, name, 2, 4)
-	s.awaitRemovedHash(t, s.IndexURL(), bodies[0])
+	s.awaitRemovedBlobs(t, bodies[0])
+}
+
+// storeOfChapter5 starts chapter 6 on the files and the index of chapter 5, whose versions list no blobs.
+func storeOfChapter5(t *testing.T, s *Store) {
+	old, dir := s.previousChapter(t)
+	name, body := NewName(), NewBody(Wide)
+	old.Put(t, name, body)
+	for _, p := range old.Cluster.All() {
+		require.NoError(t, p.Stop())
+	}
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.Dir, cfg.Index = dir, old.Cluster.Index() })
+	require.Contains(t, string(s.Send(t, http.MethodGet, s.IndexURL(), nil).Body), `"blobs":{"type":"keyword"}`)
+	s.RequireObject(t, name, body)
+	u := s.BeginUpload(t, newLargeBody())
+	s.RequirePatch(t, s.API[0], u, 0, len(u.Body))
+	s.RequireUploaded(t, u)
+}
+
+// previousChapter starts a store of the chapter before this one, and returns its directory too.
+func (s *Store) previousChapter(t *testing.T) (old *Store, dir string) {
+	if testing.Short() {
+		t.Skip("slow: it builds another chapter")
+	}
+	chapter, dir := filepath.Join(workingDir(t), "..", fmt.Sprint("v", s.chapter-1)), t.TempDir()
+	if _, err := os.Stat(chapter); err != nil {
+		t.Skip("needs the previous chapter next to this copy")
+	}
+	return s.Another(t, func(cfg *cluster.Config) {
+		cfg.Chapter, cfg.Dir = chapter, dir
+		cfg.Programs, cfg.Maintenance, cfg.DebugAddresses = "", "", nil
+	}), dir
+}
+
+// indexOfUploadsIsLost deletes that index and its template, and restarts the store. Maintenance must go on removing
+// orphans, and no finished object may suffer.
+func (ways Ways) indexOfUploadsIsLost(t *testing.T, s *Store) {
+	s = s.Collected(t, "KEEP_VERSIONS=1")
+	bodies := map[string][]byte{}
+	for _, store := range ways(t, s) {
+		body := newLargeBody()
+		name, err := store(t.Context(), body)
+		require.NoError(t, err)
+		bodies[name] = body
+	}
+	unfinished := s.BeginUpload(t, NewBody(1000))
+	s.RequirePatch(t, s.API[0], unfinished, 0, 600)
+	s.AwaitPasses(t, 1)
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	s.deleteFromElasticsearch(t, "/"+s.Cluster.Index()+"-uploads")
+	s.deleteFromElasticsearch(t, "/_index_template/"+s.Cluster.Index()+"-uploads")
+	s.restartAll(t)
+	s.RequireGone(t, unfinished.Body[:600])
+	require.Empty(t, s.AwaitPasses(t, 2).Stopped)
+	for name, body := range bodies {
+		s.RequireObject(t, name, body)
+	}
 }
 
 // IndexURL returns the URL of the index of the versions.

@@ -133,7 +133,7 @@ func spreadUnread(t *testing.T, s *Store) {
 	bodies := map[string][]byte{"first": NewBody(1000)} // refused until the API service knows all four
 	Eventually(t, recoveryTimeout, func() error { return s.TryPut(t.Context(), s.API[0], "first", bodies["first"]) })
 	if resuming().has(s.chapter) {
-		u := s.BeginUpload(t, NewBody(9<<20)) // two pieces and their list
+		u := s.BeginUpload(t, NewBody(9<<20)) // two pieces
 		s.RequirePatch(t, s.API[0], u, 0, len(u.Body))
 		bodies[u.Name] = u.Body
 	}

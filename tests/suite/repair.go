@@ -28,12 +28,13 @@ func RepairTests(ways Ways) []Test {
 		{"ThreeDisksReplaced", maintaining(), ways.threeDisksReplaced, Exclusive},
 		{"OneOfSevenNeverReturns", maintaining(), ways.oneOfSevenNeverReturns, Exclusive},
 		{"LostPieces", maintaining(), ways.lostPieces, Exclusive},
+		{"IndexOfUploadsIsLost", maintaining(), ways.indexOfUploadsIsLost, Exclusive},
 		{"Storm", maintaining(), ways.storm, Alone},
 	}
 }
 
 // threeDisksReplaced replaces three disks while no client reads. If the report allows the next one too early, or if a
-// repair skips a piece or a list of pieces, objects are lost.
+// repair skips a piece, objects are lost.
 func (ways Ways) threeDisksReplaced(t *testing.T, s *Store) {
 	s = s.Maintained(t)
 	stored := ways.storeMany(t, s)
@@ -164,7 +165,8 @@ func redundantDuringPuts(t *testing.T, s *Store) {
 	s.requireRedundant(t)
 	var puts atomic.Int64
 	set(func(r *http.Request, _ string) (int, string) {
-		if r.URL.Path == "/maintenance/" && s.TryPut(r.Context(), s.API[0], NewName(), NewBody(1000)) == nil {
+		isList := r.Method == http.MethodGet && r.URL.Path == "/maintenance/"
+		if isList && s.TryPut(r.Context(), s.API[0], NewName(), NewBody(1000)) == nil {
 			if _, err := s.Do(r.Context(), http.MethodPost, s.IndexURL()+"/_refresh", nil); err == nil {
 				puts.Add(1)
 			}
@@ -257,7 +259,7 @@ func lostContentIsLeftAlone(t *testing.T, s *Store) {
 }
 
 // lostPieces takes away three shards of every blob, and later all six. The report must name the objects of each
-// piece and of each list, until the shards are back or the objects are removed.
+// piece, until the shards are back or the objects are removed.
 func (ways Ways) lostPieces(t *testing.T, s *Store) {
 	s = s.Maintained(t, "KEEP_VERSIONS=1")
 	s.awaitFirstPasses(t)
@@ -308,7 +310,7 @@ func (ways Ways) storeDuplicates(t *testing.T, s *Store) (names []string, owners
 			}
 		}
 	}
-	require.GreaterOrEqual(t, len(owners), 4, "a whole body, two pieces and their list")
+	require.GreaterOrEqual(t, len(owners), 3, "a whole body and two pieces")
 	s.RequireApart(t)
 	return names, owners
 }

@@ -25,6 +25,7 @@ const (
 	Stripe     = 512 << 10 // bytes of an object
 	Wide       = 16 << 10  // an object of this size has six shards in every chapter
 	MaxPiece   = 8 << 20   // bytes of a piece, from chapter 6 on
+	MaxPieces  = 32 << 10  // pieces of an object
 )
 
 // IsPadding reports whether a shard of an object of size bytes is not stored, because it contains only padding.

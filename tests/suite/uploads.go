@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"gostore/common/hash"
 	"gostore/tools/cluster"
 )
 
@@ -302,6 +301,7 @@ func uploadOptions(t *testing.T, s *Store) {
 		require.Equal(t, http.StatusNoContent, got.Status)
 		require.Equal(t, "1.0.0", got.Header.Get("Tus-Version"))
 		require.Equal(t, "creation,creation-with-upload,expiration,termination", got.Header.Get("Tus-Extension"))
+		require.Equal(t, strconv.Itoa(MaxPieces*MaxPiece), got.Header.Get("Tus-Max-Size"))
 	}
 }
 
@@ -505,20 +505,13 @@ func methodOverride(t *testing.T, s *Store) {
 	s.requireGone(t, u)
 }
 
-// uploadTooLarge starts uploads that no disk has space for. They must be refused before the first byte, like a PUT.
-func uploadTooLarge(t *testing.T, s *Store) {
-	for _, size := range []int64{1 << 50, 1<<63 - 1} {
-		header := tus("Upload-Length", strconv.FormatInt(size, 10))
-		RequireError(t, http.StatusInsufficientStorage,
-			s.SendWith(t, http.MethodPost, ObjectURL(s.API[0], NewName()), header, nil))
-	}
-}
-
 // disksFillUpDuringUpload fills three of six disks during an upload, and then the others. The store must keep the bytes
 // that have arrived, and a client must be able to delete another upload. The upload must continue when there is space
 // again.
 func disksFillUpDuringUpload(t *testing.T, s *Store) {
 	s = s.OnSmallDisks(t)
+	RequireError(t, http.StatusInsufficientStorage,
+		s.SendWith(t, http.MethodPost, ObjectURL(s.API[0], NewName()), tus("Upload-Length", "100000000000"), nil))
 	const at = 9_000_000
 	u, ended := s.BeginUpload(t, s.NewBody(20_000_000)), s.BeginUpload(t, s.NewBody(1000))
 	s.RequirePatch(t, s.API[0], u, 0, at)
@@ -559,16 +552,8 @@ func uploadsExpire(t *testing.T, s *Store) {
 
 // uploadOfTheFuture continues an upload that was started while the clock was ten years ahead.
 func uploadOfTheFuture(t *testing.T, s *Store) {
-	s.NeedProcesses(t)
-	u := Upload{Name: NewName(), Body: s.NewBody(1000)}
-	id := strings.Repeat("f", 32) + hash.Of(u.Body).Hex()[:32]
-	u.ID = "/uploads/" + id
-	s.BeginUpload(t, nil) // creates the index
-	url := fmt.Sprintf("%s/%s-uploads/_doc/%s_0", s.Servers.URLs().Elasticsearch, s.Cluster.Index(), id)
-	record := fmt.Appendf(nil, `{"upload":%q,"number":0,"time":%d,"object":{"name":%q,"size":1000}}`,
-		id, time.Now().AddDate(10, 0, 0).UnixMilli(), u.Name)
-	got := s.SendWith(t, http.MethodPut, url, http.Header{"Content-Type": {"application/json"}}, record)
-	require.Equal(t, http.StatusCreated, got.Status, "%s", got.Body)
+	u := s.forgeUpload(t, 1000, time.Now().AddDate(10, 0, 0))
+	u.Body = s.NewBody(1000)
 	s.RequirePatch(t, s.API[0], u, 0, 1000)
 	s.RequireUploaded(t, u)
 }

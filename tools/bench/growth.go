@@ -143,7 +143,8 @@ func addVersions(ctx context.Context, t *target, from, to int) error {
 		var lines strings.Builder
 		for i := part; i < min(part+bulk, to); i++ {
 			fmt.Fprintf(&lines, `{"create":{"_id":"grow-%d_1"}}`+"\n", i)
-			fmt.Fprintf(&lines, `{"name":"grow-%d","version":1,"size":%d,"hash":%q}`+"\n", i, sixShards, content(i).String())
+			fmt.Fprintf(&lines, `{"name":"grow-%d","version":1,"size":%d,"hash":%q,"blobs":["%s:%[2]d"]}`+"\n",
+				i, sixShards, content(i).String(), content(i).Hex())
 		}
 		if err := post(ctx, t.metadata+"/_bulk", lines.String()); err != nil {
 			return err

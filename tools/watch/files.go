@@ -1,14 +1,18 @@
 package watch
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 
 	"gostore/common/hash"
@@ -41,12 +45,20 @@ type piece struct {
 }
 
 // pieces serves GET /pieces?name=NAME&hash=BASE64&size=BYTES: the pieces of an object, by shard number. Those that no
-// data service has are listed as missing, or as padding.
+// data service has are listed as missing, or as padding. With &first=VERSION, it serves those of the first blob of
+// that version.
 func (p *Page) pieces(w http.ResponseWriter, r *http.Request) {
 	files, err := p.filesOf(r.FormValue("name"), r.FormValue("hash"))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
+	}
+	size := r.FormValue("size")
+	if version, err := strconv.ParseInt(r.FormValue("first"), 10, 64); err == nil {
+		if files, size, err = p.firstBlob(r.Context(), r.FormValue("name"), version); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
 	}
 	found := []piece{}
 	for i, file := range files {
@@ -56,7 +68,7 @@ func (p *Page) pieces(w http.ResponseWriter, r *http.Request) {
 		}
 		held := p.holders(file, shard)
 		if len(held) == 0 {
-			held = []piece{{Shard: shard, File: file, State: p.absent(shard, r.FormValue("size"))}}
+			held = []piece{{Shard: shard, File: file, State: p.absent(shard, size)}}
 		}
 		found = append(found, held...)
 	}
@@ -83,11 +95,33 @@ func (p *Page) filesOf(name, base64 string) ([]string, error) {
 	if err != nil || !p.has.Shards {
 		return []string{content.Hex()}, err
 	}
-	var files []string
+	return shardFiles(content.Hex()), nil
+}
+
+func shardFiles(hex string) (files []string) {
 	for shard := range shards {
-		files = append(files, content.Hex()+"."+strconv.Itoa(shard))
+		files = append(files, hex+"."+strconv.Itoa(shard))
 	}
-	return files, nil
+	return files
+}
+
+// firstBlob returns the files and the size of a version's first blob, which only Elasticsearch knows. It searches,
+// because the ID of a document does not hold all of a long name.
+func (p *Page) firstBlob(ctx context.Context, name string, version int64) (files []string, size string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	quoted, _ := json.Marshal(name) // a string cannot fail
+	query := fmt.Sprintf(`{"query": {"term": {"name": %s}}, "sort": [{"version": {"order": "desc"}}],
+		"search_after": [%d], "size": 1, "track_total_hits": false}`, quoted, version+1)
+	found, err := search[struct {
+		Version int64
+		Blobs   []string
+	}](ctx, http.DefaultClient, p.cfg.Servers.URLs().Elasticsearch+"/"+p.cfg.Cluster.Index(), query)
+	if len(found) == 0 || found[0].Version != version || len(found[0].Blobs) == 0 {
+		return nil, "", errors.Join(fmt.Errorf("found no blobs of version %d", version), err)
+	}
+	hex, size, _ := strings.Cut(found[0].Blobs[0], ":")
+	return shardFiles(hex), size, nil
 }
 
 func (p *Page) holders(file string, shard int) (held []piece) {

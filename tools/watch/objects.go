@@ -33,8 +33,7 @@ type version struct {
 	Name    string `json:"-"`
 	Version int64  `json:"version"`
 	Size    int64  `json:"size"`
-	Hash    string `json:"hash"`           // base64; empty for a delete marker
-	List    string `json:"list,omitempty"` // hash of its list of pieces; the page shows the shards of that list
+	Hash    string `json:"hash"` // base64; empty for a delete marker
 	Pieces  int64  `json:"pieces,omitempty"`
 }
 

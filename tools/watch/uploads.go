@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -27,11 +28,12 @@ type upload struct {
 
 // record is one step of an upload, see docs/format.md.
 type record struct {
-	Upload       string
-	Number       int64
-	Offset, Size int64 // of a piece
-	Ended        bool
-	Object       *struct { // in the first record, and in the one before the version is added
+	Upload string
+	Number int64
+	Offset int64  // of a piece
+	Blob   string // of a piece, as HEX:SIZE
+	Ended  bool
+	Object *struct { // in the first record, and in the one before the version is added
 		Name string
 		Size int64
 	}
@@ -103,7 +105,9 @@ func underWay(records []record) []upload {
 	for id, r := range last {
 		first, known := begun[id]
 		if known && !r.Ended && (r.Number == 0 || r.Object == nil) {
-			found = append(found, upload{id, first.Object.Name, first.Object.Size, r.Offset + r.Size})
+			_, digits, _ := strings.Cut(r.Blob, ":")
+			size, _ := strconv.ParseInt(digits, 10, 64) // 0 in the first record
+			found = append(found, upload{id, first.Object.Name, first.Object.Size, r.Offset + size})
 		}
 	}
 	slices.SortFunc(found, func(a, b upload) int { return cmp.Compare(a.ID, b.ID) })

@@ -1,68 +1,129 @@
 package es_test
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
-	"math"
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter10/es"
-	"gostore/tools/ci"
+	"gostore/common/hash"
 )
 
-func named(t *testing.T, c *es.Client, hashes ...string) map[string]es.Metadata {
-	t.Helper()
-	require.NoError(t, errorOf(c.Refresh(t.Context())))
-	found, err := c.Referenced(t.Context(), hashes)
-	require.NoError(t, err)
-	return found
+// hashesOf returns the sorted hashes of some blobs.
+func hashesOf(contents ...string) (sorted []hash.Hash) {
+	for _, content := range contents {
+		sorted = append(sorted, blobOf(content).Hash)
+	}
+	slices.SortFunc(sorted, func(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) })
+	return sorted
 }
 
-// TestReferenced asks for more hashes than fit into one query. Two of them have more versions than fit into one page.
-func TestReferenced(t *testing.T) {
-	s := start(t)
-	c := s.client(t)
-	hashes := make([]string, ci.Size(1000, 70_000)) // Elasticsearch refuses a query with more than 65,536 terms
-	for i := range hashes {
-		hashes[i] = fmt.Sprint("h", i)
+func sizesOf(contents ...string) map[hash.Hash]int64 {
+	sizes := map[hash.Hash]int64{}
+	for _, content := range contents {
+		sizes[blobOf(content).Hash] = int64(len(content))
 	}
-	x, y := hashes[len(hashes)-10], hashes[len(hashes)-1]
-	s.fill(t, "x", x, 300)
-	s.fill(t, "y", y, 300)
-	s.fill(t, "z", "other", 1)
-	documents, err := c.Refresh(t.Context())
+	return sizes
+}
+
+func named(t *testing.T, c *es.Client, contents ...string) map[hash.Hash]int64 {
+	t.Helper()
+	require.NoError(t, errorOf(c.Refresh(t.Context())))
+	found, err := c.Referenced(t.Context(), hashesOf(contents...))
 	require.NoError(t, err)
-	require.EqualValues(t, 601, documents)
-	found := named(t, c, hashes...)
-	require.Len(t, found, 2)
-	require.Equal(t, "y", found[y].Name)
-	require.Equal(t, y, hashes[len(hashes)-1], "the caller's list is unchanged")
-	require.Empty(t, named(t, c))
-	for _, n := range []int{280, 1000} {
-		versions, _, err := c.Referrers(t.Context(), x, n)
-		require.NoError(t, err)
-		require.Len(t, versions, min(n, 300))
+	return sizesIn(found)
+}
+
+func sizesIn(found es.References) map[hash.Hash]int64 {
+	sizes := map[hash.Hash]int64{}
+	for blob, r := range found {
+		sizes[blob] = r.Size
 	}
+	return sizes
+}
+
+// addRecords begins an upload whose ID is the object's name, and adds records from number 1 on.
+func addRecords(t *testing.T, c *es.Client, name string, records ...es.Record) {
+	t.Helper()
+	require.NoError(t, c.BeginUpload(t.Context(), es.Record{Upload: name, Object: &es.Metadata{Name: name}}))
+	for i, r := range records {
+		r.Upload, r.Number = name, int64(i)+1
+		require.NoError(t, c.AddRecord(t.Context(), r))
+	}
+}
+
+// TestReferenced has more blobs than fit into one response, nearly all in one version.
+func TestReferenced(t *testing.T) {
+	c, pieces := start(t).client(t), make([]string, 10_100)
+	for i := range pieces {
+		pieces[i] = fmt.Sprint(i)
+	}
+	add(t, c, inPieces("large", pieces...))
+	add(t, c, whole("small", "small"))
+	addRecords(t, c, "upload", es.Record{Blob: blobOf("piece")})
+	want := append(pieces, "small", "piece")
+	require.Equal(t, sizesOf(want...), named(t, c, append(want, "orphan")...))
+	require.Equal(t, sizesOf("7", "77"), named(t, c, "7", "77", "orphan"))
+	require.Empty(t, named(t, c))
+
+	var each []hash.Hash
+	require.NoError(t, c.EachBlob(t.Context(), func(b es.Blob) error { each = append(each, b.Hash); return nil }))
+	require.Equal(t, hashesOf(want[:len(want)-1]...), each)
+	versions, err := c.Refresh(t.Context())
+	require.NoError(t, err)
+	require.EqualValues(t, 2, versions, "records do not count, because they are removed")
 }
 
 // TestReferencedByDamagedDocuments checks that a damaged version still protects its content.
 func TestReferencedByDamagedDocuments(t *testing.T) {
 	s := start(t)
 	c := s.client(t)
-	s.send(t, http.MethodPut, "/@/_doc/wrong", `{"name":"x","version":1,"hash":"g"}`)
-	s.send(t, http.MethodPut, "/@/_doc/y_1", `{"name":"y","version":"1","hash":"h"}`)
-	s.send(t, http.MethodPut, "/@/_doc/z_1", `{"name":"z","version":1,"hash":["i"]}`)
-	require.Contains(t, named(t, c, "g"), "g")
-	require.Equal(t, es.Metadata{Name: "y_1", Version: math.MaxInt64, Hash: "h"}, named(t, c, "h")["h"])
-	require.ErrorContains(t, errorOf(c.Referenced(t.Context(), []string{"i"})), "z_1")
+	s.send(t, http.MethodPut, "/@/_doc/wrong", `{"version":"1","blobs":"`+blobOf("g").Hash.Hex()+`:1"}`)
+	s.send(t, http.MethodPut, "/@/_doc/y_1", `{"name":"y","version":1,"blobs":["9","`+blobOf("").Hash.Hex()+`:x"]}`)
+	require.Equal(t, sizesOf("g", ""), named(t, c, "g", "", "a", "b"))
 }
 
 // TestPartialNamed checks that content does not look like an orphan because a shard of the index has failed.
 func TestPartialNamed(t *testing.T) {
 	requireNoPartialResult(t, func(c *es.Client) error {
-		return cmp.Or(errorOf(c.Refresh(t.Context())), errorOf(c.Referenced(t.Context(), []string{"h"})))
+		return cmp.Or(errorOf(c.Refresh(t.Context())), errorOf(c.Referenced(t.Context(), hashesOf("h"))))
 	})
+}
+
+// TestReferrers checks which objects the report names for lost content. More than a page of dead uploads share a piece
+// with a live one, and must not hide it.
+func TestReferrers(t *testing.T) {
+	s, piece := start(t), es.Record{Blob: blobOf("a")}
+	c := s.client(t)
+	add(t, c, whole("plain", "a"))
+	add(t, c, inPieces("large", "b", "a", "a"))
+	add(t, c, whole("other", "b"))
+	addRecords(t, c, "finished", piece, es.Record{Object: &es.Metadata{Name: "large"}})
+	addRecords(t, c, "running", piece, piece)
+	var bulk strings.Builder // one request, because each waits for the disk
+	for i := range 130 {
+		for number, r := range []es.Record{{Object: &es.Metadata{Name: "dead"}}, piece, piece, {Ended: true}} {
+			r.Upload, r.Number = fmt.Sprint("dead ", i), int64(number)
+			fmt.Fprintf(&bulk, `{"create":{"_id":"%s_%d"}}`+"\n", r.Upload, number)
+			require.NoError(t, json.NewEncoder(&bulk).Encode(r))
+		}
+	}
+	require.Contains(t, s.send(t, http.MethodPost, "/@-uploads/_bulk", bulk.String()), `"errors":false`)
+	require.NoError(t, errorOf(c.Refresh(t.Context())))
+	for n, want := range map[int]string{100: "large 1, plain 1, running 0, ", 1: "large 1, "} {
+		versions, err := c.Referrers(t.Context(), piece.Blob.Hash, n)
+		require.NoError(t, err)
+		got := ""
+		for _, m := range versions {
+			got += fmt.Sprintf("%s %d, ", m.Name, m.Version)
+		}
+		require.Equal(t, want, got)
+	}
 }

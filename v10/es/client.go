@@ -39,6 +39,9 @@ type Client struct {
 	store  atomic.Value // a string, once it is known; see Store
 	opened sync.Map     // has the names of the indices that this client has used
 
+	readingList chan struct{} // a semaphore: decoding the longest list of pieces takes 15 MB
+	writingList chan struct{} // another one: see admitLists
+
 	numbers *lru.Cache[string, int64] // by name; see cache.go
 	pinged  atomic.Pointer[time.Time] // when Ping last checked the index
 }
@@ -69,7 +72,8 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("Elasticsearch at %s: %w", server.Redacted(), err)
 	}
-	c := &Client{index: cfg.Index, log: log, http: client, es: es}
+	c := &Client{index: cfg.Index, log: log, http: client, es: es, readingList: make(chan struct{}, 4)}
+	c.writingList = make(chan struct{}, 2)
 	if c.numbers, err = lru.New[string, int64](cacheSize); err != nil {
 		return nil, err
 	}

@@ -20,6 +20,9 @@ var (
 // errAddTimeout means that the deadline of WithAddTimeout has passed.
 var errAddTimeout = httpd.Unavailable("the version could not be added in time: try again")
 
+// errRemoved means that a version, and its list of pieces, have been removed since the caller has read the version.
+var errRemoved = httpd.Unavailable("the version has been removed meanwhile: try again")
+
 // errPartial means that documents may be missing from a result, because a shard of the index has failed.
 var errPartial = httpd.Unavailable("Elasticsearch returned a partial result")
 

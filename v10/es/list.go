@@ -1,8 +1,12 @@
 package es
 
 import (
+	"cmp"
 	"context"
+	"encoding/base64"
 	"encoding/json"
+	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/olivere/elastic/v7"
@@ -18,18 +22,38 @@ type Position struct {
 // Page reads the next n versions after a position, of names that begin with prefix. after.Name must not sort before
 // prefix. It also returns the position for the next call, or nil at the end. It may miss changes after the last
 // RefreshVersions.
+//
+// To return any part of a document, Elasticsearch unpacks all of it, including a list of 32,768 pieces. But it can
+// return a doc value alone. So a version with pieces has a summary in a doc value, and a second search reads those.
 func (c *Client) Page(ctx context.Context, prefix string, after Position, n int) (
 	versions []Metadata, next *Position, err error) {
-	names := elastic.NewRangeQuery("name").Gte(after.Name)
+	names, hasSummary := elastic.NewRangeQuery("name").Gte(after.Name), elastic.NewExistsQuery("summary")
 	if prefix != "" {
 		names.Lt(Following(prefix))
 	}
-	found, err := c.find(ctx, c.es.Search(c.index).Query(names).Sort("name", true).Sort("version", false).
-		SearchAfter(after.Name, after.Version).Size(n).TrackTotalHits(false))
-	if err != nil {
-		return nil, nil, err
+	var hits []*elastic.SearchHit
+	for _, search := range []*elastic.SearchService{
+		c.es.Search().Query(elastic.NewBoolQuery().Filter(names).MustNot(hasSummary)).FetchSourceContext(withoutList()),
+		c.es.Search().Query(elastic.NewBoolQuery().Filter(names, hasSummary)).FetchSource(false).DocvalueField("summary"),
+	} {
+		found, err := c.find(ctx, search.Index(c.index).Sort("name", true).Sort("version", false).
+			SearchAfter(after.Name, after.Version).Size(n).TrackTotalHits(false))
+		if err != nil {
+			return nil, nil, err
+		}
+		hits = append(hits, found.Hits.Hits...)
 	}
-	for _, hit := range found.Hits.Hits {
+	slices.SortFunc(hits, func(a, b *elastic.SearchHit) int {
+		p, q := positionOf(a), positionOf(b)
+		return cmp.Or(strings.Compare(p.Name, q.Name), cmp.Compare(q.Version, p.Version))
+	})
+	if len(hits) >= n {
+		hits, next = hits[:n], new(positionOf(hits[n-1]))
+	}
+	for _, hit := range hits {
+		if summary, _ := hit.Fields.Strings("summary"); len(summary) > 0 {
+			hit.Source, _ = base64.StdEncoding.DecodeString(summary[0]) // if it is damaged, decode fails
+		}
 		version, err := decode(hit.Id, hit.Source)
 		if err != nil {
 			c.log.WarnContext(ctx, "the list skips a document that is not a version", "error", err)
@@ -37,15 +61,17 @@ func (c *Client) Page(ctx context.Context, prefix string, after Position, n int)
 		}
 		versions = append(versions, version)
 	}
-	if hits := found.Hits.Hits; len(hits) == n {
-		last := hits[n-1].Sort
-		name, hasName := last[0].(string)
-		number, _ := last[1].(json.Number)
-		if version, err := number.Int64(); hasName && err == nil {
-			next = &Position{name, version}
-		}
-	}
 	return versions, next, nil
+}
+
+// positionOf returns the position of a hit of Page.
+func positionOf(hit *elastic.SearchHit) (p Position) {
+	if len(hit.Sort) == 2 {
+		number, _ := hit.Sort[1].(json.Number)
+		p.Name, _ = hit.Sort[0].(string)
+		p.Version, _ = number.Int64() // the field is a long
+	}
+	return p
 }
 
 // Following returns the first name that sorts after all names with a prefix: the prefix with its last character

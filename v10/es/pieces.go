@@ -1,151 +1,126 @@
 package es
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/olivere/elastic/v7"
+
+	"gostore/common/hash"
 )
 
-// Blobs returns the hashes and sizes that a version is stored under: its own, or those of its pieces and their list.
-// Some hashes may be empty. Only the records of an upload name pieces.
-func (c *Client) Blobs(ctx context.Context, m Metadata) ([]Record, error) {
+// Blob names a blob that a document needs. In JSON it is "HEX:SIZE", which searches can find by its hash.
+type Blob struct {
+	Hash hash.Hash
+	Size int64 // bytes
+}
+
+// MarshalText implements encoding.TextMarshaler.
+func (b Blob) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "%x:%d", b.Hash[:], b.Size), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (b *Blob) UnmarshalText(text []byte) error {
+	digits, size, _ := strings.Cut(string(text), ":")
+	sum, badHash := hash.ParseHex(digits)
+	n, badSize := strconv.ParseUint(size, 10, 63)
+	*b = Blob{sum, int64(n)}
+	return cmp.Or(badHash, badSize)
+}
+
+// document is a version as Elasticsearch stores it.
+type document struct {
+	Metadata
+	List []Blob `json:"blobs,omitempty"` // every blob that the version needs, in order
+
+	Summary []byte `json:"summary,omitempty"` // of a version with pieces: its Metadata in JSON. See Page
+}
+
+// newDocument returns the document of a version. An ordinary object lists one blob, and a delete marker none.
+func newDocument(m Metadata) document {
+	if sum, err := hash.Parse(m.Hash); err == nil && m.Pieces == 0 {
+		return document{Metadata: m, List: []Blob{{sum, m.Size}}}
+	}
+	d := document{Metadata: m, List: m.Blobs}
+	if m.Pieces > 0 {
+		d.Summary, _ = json.Marshal(m) // never fails
+	}
+	return d
+}
+
+// withoutList leaves the list out of a response, because it may have 2.5 MB.
+func withoutList() *elastic.FetchSourceContext {
+	return elastic.NewFetchSourceContext(true).Exclude("blobs", "removedBlobs", "summary")
+}
+
+// Blobs returns the blobs of a version, in order. A version without pieces is one blob, even if chapter 5 added it.
+func (c *Client) Blobs(ctx context.Context, m Metadata) ([]Blob, error) {
 	if m.Pieces == 0 {
-		return []Record{{Hash: m.Hash, Size: m.Size}}, nil
+		return newDocument(m).List, nil
 	}
-	for _, field := range []string{"hash", "removedHash"} { // the original of a copy may have been removed
-		lists, err := c.findReferences(ctx, c.uploads(), field, []string{m.List})
-		if err != nil {
-			return nil, err
-		}
-		for _, list := range lists {
-			if pieces, err := c.piecesOf(ctx, list.Upload); err != nil || len(pieces) > 0 {
-				return append(pieces, Record{Hash: m.List, Size: m.ListSize()}), err
-			}
-		}
-	}
-	return nil, nil
-}
-
-// piecesOf returns the records of the pieces that an upload still protects.
-func (c *Client) piecesOf(ctx context.Context, upload string) ([]Record, error) {
-	_, last, err := c.FirstAndLast(ctx, upload)
+	c.readingList <- struct{}{}
+	defer func() { <-c.readingList }()
+	found, err := retryRead(ctx, c.es.Get().Index(c.index).Id(m.id()).Do)
 	if err != nil {
-		return nil, err
+		return nil, convertError("get "+m.id(), err)
 	}
-	records, err := c.RecordsUpTo(ctx, last.Upload, last.Number)
-	return slices.DeleteFunc(records, func(r Record) bool { return r.Hash == "" || r.Object != nil }), err
+	return decodeList(m, found.Source)
 }
 
-// Referrers returns up to n versions that need the blob with this hash, as a whole, as a piece or as their list of
-// pieces. An upload in progress counts as version 0. size is the size of the blob in bytes.
-func (c *Client) Referrers(ctx context.Context, hash string, n int) (versions []Metadata, size int64, err error) {
-	if versions, err = c.directReferrers(ctx, hash, n); err != nil {
-		return nil, 0, err
-	}
-	if len(versions) > 0 {
-		size = versions[0].StoredSize()
-	}
-	query := elastic.NewTermsQueryFromStrings("hash", hash)
-	for records, err := range c.pages(ctx, c.uploads(), query, "upload", "number") {
-		if err != nil {
-			return nil, 0, err
+// JoinBlobs returns the blobs of many versions, one after the other. It reads many lists per request, so the caller
+// must limit their total length.
+func (c *Client) JoinBlobs(ctx context.Context, versions []Metadata) (blobs []Blob, err error) {
+	c.readingList <- struct{}{}
+	defer func() { <-c.readingList }()
+	var items []*elastic.MultiGetItem
+	for _, m := range versions {
+		if m.Pieces > 0 {
+			items = append(items, elastic.NewMultiGetItem().Index(c.index).Id(m.id()))
 		}
-		for _, r := range slices.CompactFunc(records, func(a, b Metadata) bool { return a.Upload == b.Upload }) {
-			if len(versions) >= n {
-				return versions[:n], size, nil
+	}
+	docs, err := c.multiGet(ctx, items)
+	if err != nil || len(docs) < len(items) {
+		return nil, cmp.Or(err, error(errRemoved))
+	}
+	for _, m := range versions {
+		list := newDocument(m).List
+		if m.Pieces > 0 {
+			if list, err = decodeList(m, docs[0].Source); err != nil {
+				return nil, err
 			}
-			found, err := c.versionsOf(ctx, r.Upload, n)
-			if err != nil && !errors.Is(err, ErrNotFound) {
-				return nil, 0, err
-			}
-			for _, m := range found {
-				if !slices.ContainsFunc(versions, func(known Metadata) bool { return known.id() == m.id() }) {
-					versions, size = append(versions, m), r.Size
-				}
-			}
+			docs = docs[1:]
 		}
+		blobs = append(blobs, list...)
 	}
-	return versions[:min(n, len(versions))], size, nil
+	return blobs, nil
 }
 
-// directReferrers returns up to n versions that have this hash and are stored under it: as a whole, or as a list of
-// pieces.
-func (c *Client) directReferrers(ctx context.Context, hash string, n int) (versions []Metadata, err error) {
-	for page, err := range c.pages(ctx, c.index, elastic.NewTermsQueryFromStrings("hash", hash), "name", "version") {
-		page = slices.DeleteFunc(page, func(m Metadata) bool { return m.Pieces > 0 && m.List != hash })
-		if versions = append(versions, page...); err != nil || len(versions) >= n {
-			return versions[:min(n, len(versions))], err
-		}
+// admitLists limits the memory for writing the lists of these versions. Call leave when they are written.
+func (c *Client) admitLists(versions ...Metadata) (leave func()) {
+	if !slices.ContainsFunc(versions, func(m Metadata) bool { return m.Pieces > 1000 }) {
+		return func() {}
 	}
-	return versions, nil
+	c.writingList <- struct{}{}
+	return func() { <-c.writingList }
 }
 
-// versionsOf returns the version that an upload has added or may still add, and up to n copies of it.
-func (c *Client) versionsOf(ctx context.Context, upload string, n int) (versions []Metadata, err error) {
-	first, last, err := c.FirstAndLast(ctx, upload)
-	if err != nil {
-		return nil, err
+// decodeList returns the list in the document of version m. If m has just been removed, its tombstone has the list.
+func decodeList(m Metadata, source json.RawMessage) ([]Blob, error) {
+	var d struct {
+		document
+		RemovedBlobs []Blob
 	}
-	if !last.Ended && last.Object == nil && first.Object != nil {
-		return []Metadata{*first.Object}, nil
+	switch err := json.Unmarshal(source, &d); {
+	case d.Removed && len(d.RemovedBlobs) == m.Pieces:
+		return d.RemovedBlobs, err
+	case d.Removed:
+		return nil, errRemoved
+	case err != nil || d.Hash != m.Hash || len(d.List) != m.Pieces:
+		return nil, fmt.Errorf("document %q has no valid list of pieces", m.id())
 	}
-	final, err := c.Records(ctx, upload, last.Number, last.Number-1) // the version comes last, or before the end
-	i := slices.IndexFunc(final, func(r Record) bool { return r.Object != nil })
-	if i < 0 {
-		return nil, err
-	}
-	tried := final[i].Object
-	m, err := c.VersionOrTombstone(ctx, tried.Name, tried.Version)
-	if err != nil || m.Upload != tried.Upload {
-		return nil, err
-	}
-	if tried.List != "" {
-		versions, err = c.directReferrers(ctx, tried.List, n)
-	}
-	if !m.Removed {
-		versions = append(versions, m)
-	}
-	return versions, err
-}
-
-// RecordsUpTo returns the records of an upload from 1 to last. It skips those that do not exist.
-func (c *Client) RecordsUpTo(ctx context.Context, upload string, last int64) ([]Record, error) {
-	numbers := make([]int64, last)
-	for i := range numbers {
-		numbers[i] = int64(i) + 1
-	}
-	return c.Records(ctx, upload, numbers...)
-}
-
-// CheckRecords returns an error if a version in the result of Referenced was assembled from parts or copied, but no
-// record names its list. Then nothing protects its pieces, and the tombstones of the parts say that they were removed
-// on purpose.
-func (c *Client) CheckRecords(ctx context.Context, named map[string]Metadata) error {
-	var lists []string
-	for hash, m := range named {
-		if m.List == hash {
-			lists = append(lists, hash)
-		}
-	}
-	if len(lists) == 0 {
-		return nil
-	}
-	if err := c.refresh(ctx, c.uploads()); err != nil { // the record is older than the version
-		return err
-	}
-	recorded, err := c.lookUp(ctx, "hash", lists, c.uploads())
-	if err == nil {
-		lists = slices.DeleteFunc(lists, func(list string) bool { return recorded[list].Hash != "" })
-		recorded, err = c.lookUp(ctx, "removedHash", lists, c.uploads())
-	}
-	for _, list := range lists {
-		if m := named[list]; err == nil && recorded[list].Hash == "" {
-			err = fmt.Errorf("index %s has lost the records of version %d of %q: restore it, or upload the object again",
-				c.uploads(), m.Version, m.Name)
-		}
-	}
-	return err
+	return d.List, nil
 }

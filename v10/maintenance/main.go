@@ -101,7 +101,6 @@ func run(ctx context.Context, env *service.Env, once bool, log *slog.Logger) err
 		repairer: erasure.NewRepairer(shards, locator, dataServices, stats.Repaired(), log),
 		shards:   shards, interval: set.scanInterval, rate: set.scanRate,
 	}
-	collector.isGone = scanner.isGone
 	repairer := &repairer{scanner: *scanner, deadAge: set.deadAge, repaired: stats.Repaired()}
 	repairer.interval, repairer.rate = set.orphanAge, set.repairRate
 	if once {

@@ -18,7 +18,8 @@ func (c *Client) Create(ctx context.Context, m Metadata) error {
 	if err := m.CheckNumber(); err != nil {
 		return err
 	}
-	_, err := c.es.Index().Index(c.index).Id(m.id()).OpType("create").BodyJson(m).Do(ctx)
+	defer c.admitLists(m)()
+	_, err := c.es.Index().Index(c.index).Id(m.id()).OpType("create").BodyJson(newDocument(m)).Do(ctx)
 	if err == nil {
 		c.numbers.Add(m.Name, m.Version)
 	}
@@ -37,7 +38,7 @@ func (c *Client) Version(ctx context.Context, name string, version int64) (Metad
 // VersionOrTombstone returns one version of an object, its tombstone if it was removed, or ErrNotFound.
 func (c *Client) VersionOrTombstone(ctx context.Context, name string, version int64) (Metadata, error) {
 	id := Metadata{Name: name, Version: version}.id()
-	found, err := retryRead(ctx, c.es.Get().Index(c.index).Id(id).Do)
+	found, err := retryRead(ctx, c.es.Get().Index(c.index).Id(id).FetchSourceContext(withoutList()).Do)
 	if err != nil {
 		return Metadata{}, convertError("get "+id, err)
 	}
@@ -47,7 +48,7 @@ func (c *Client) VersionOrTombstone(ctx context.Context, name string, version in
 // search returns the highest version number that is visible to searches, or 0. below is an optional upper limit.
 func (c *Client) search(ctx context.Context, name string, below ...any) (int64, error) {
 	found, err := c.find(ctx, c.es.Search(c.index).Query(elastic.NewTermQuery("name", name)).
-		Sort("version", false).SearchAfter(below...).Size(1).TrackTotalHits(false))
+		Sort("version", false).SearchAfter(below...).Size(1).TrackTotalHits(false).FetchSource(false))
 	if err != nil || len(found.Hits.Hits) == 0 {
 		return 0, err
 	}
@@ -67,7 +68,7 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 	var after []any
 	for {
 		search := c.es.Search(c.index).Sort("name", true).Sort("version", true).SearchAfter(after...).Size(pageSize).
-			TrackTotalHits(false).Query(elastic.NewExistsQuery("name")) // skips tombstones
+			TrackTotalHits(false).FetchSourceContext(withoutList()).Query(elastic.NewExistsQuery("name")) // skips tombstones
 		if name != "" {
 			search.Query(elastic.NewTermQuery("name", name))
 		}
@@ -118,16 +119,22 @@ func (c *Client) find(ctx context.Context, search *elastic.SearchService) (*elas
 // getAll reads numbered documents by ID, many per request. It returns those that exist, in order.
 func (c *Client) getAll(ctx context.Context, index string, numbers []int64, id func(int64) string) (
 	found []*elastic.GetResult, err error) {
-	for some := range slices.Chunk(numbers, pageSize) {
-		request := c.es.Mget()
-		for _, number := range some {
-			request.Add(elastic.NewMultiGetItem().Index(index).Id(id(number)))
-		}
+	items := make([]*elastic.MultiGetItem, len(numbers))
+	for i, number := range numbers {
+		items[i] = elastic.NewMultiGetItem().Index(index).Id(id(number)).FetchSource(withoutList())
+	}
+	return c.multiGet(ctx, items)
+}
+
+// multiGet reads documents, many per request. It returns those that exist, in order.
+func (c *Client) multiGet(ctx context.Context, items []*elastic.MultiGetItem) (found []*elastic.GetResult, err error) {
+	for some := range slices.Chunk(items, pageSize) {
+		request := c.es.Mget().Add(some...)
 		answer, err := retryRead(ctx, func(ctx context.Context) (*elastic.MgetResponse, error) {
 			return allOrError(request.Do(ctx))
 		})
 		if err != nil {
-			return nil, convertError("get "+id(some[0]), err)
+			return nil, convertError("get documents", err)
 		}
 		for _, doc := range answer.Docs {
 			if doc.Found {

@@ -25,8 +25,10 @@ type Metadata struct {
 
 	// Set only if an upload added this version.
 	Upload string `json:"upload,omitempty"` // the SHA-256 of the upload's ID, which is a secret
-	Pieces int64  `json:"pieces,omitempty"` // number of pieces; 0 if the object was stored as a whole
-	List   string `json:"list,omitempty"`   // base64 of the SHA-256 of the list of pieces
+	Pieces int    `json:"pieces,omitempty"` // number of pieces; 0 if the object is a single blob
+	Blobs  []Blob `json:"-"`                // the pieces, for Create. Reads leave them out: see Client.Blobs
+
+	Assembled bool `json:"assembled,omitempty"` // from parts: Hash is not that of the content, which is unknown
 
 	Removed bool `json:"removed,omitempty"` // this is a tombstone: only Version and Upload are set
 }
@@ -63,21 +65,6 @@ func (m Metadata) Modified() time.Time {
 		at = time.UnixMilli(m.Added).Truncate(time.Second)
 	}
 	return at.UTC()
-}
-
-// ListEntrySize is the size of a piece's offset, size and hash, in bytes.
-const ListEntrySize = 8 + 8 + 32
-
-// ListSize returns the size of the list of pieces, in bytes.
-func (m Metadata) ListSize() int64 { return m.Pieces * ListEntrySize }
-
-// StoredSize returns the size of the blob that is stored under m.Hash. A version that was assembled from parts, or
-// copied, has the hash of its list of pieces, but the size of the whole object.
-func (m Metadata) StoredSize() int64 {
-	if m.Hash == m.List {
-		return m.ListSize()
-	}
-	return m.Size
 }
 
 // CheckNumber returns an error if m.Version has overflowed. No store gets that far by counting, so the document before

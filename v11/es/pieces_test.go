@@ -1,7 +1,7 @@
 package es_test
 
 import (
-	"encoding/json"
+	"encoding/base64"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,132 +11,89 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter11/es"
+	"gostore/common/hash"
 )
 
-// addRecords begins an upload whose ID is the object's name, and adds records from number 1 on.
-func addRecords(t *testing.T, c *es.Client, name string, records ...es.Record) {
-	t.Helper()
-	require.NoError(t, c.BeginUpload(t.Context(), es.Record{Upload: name, Object: &es.Metadata{Name: name}}))
-	for i, r := range records {
-		r.Upload, r.Number = name, int64(i)+1
-		require.NoError(t, c.AddRecord(t.Context(), r))
-	}
+// blobOf returns the blob with this content.
+func blobOf(content string) es.Blob {
+	return es.Blob{Hash: hash.Of([]byte(content)), Size: int64(len(content))}
 }
 
-// inPieces returns a version of 13 bytes in the pieces a, b and a, and the records of its upload.
-func inPieces(name string) (es.Metadata, []es.Record) {
-	m := es.Metadata{Name: name, Version: 1, Size: 13, Hash: "whole", Upload: "hash of " + name, Pieces: 3, List: "list"}
-	return m, []es.Record{
-		{Hash: "a", Size: 5}, {Hash: "b", Size: 3}, {Hash: "a", Size: 5}, {Hash: "list", Size: 99, Object: &m},
-	}
+// whole returns the first version of an ordinary object.
+func whole(name, content string) es.Metadata {
+	return es.Metadata{Name: name, Version: 1, Size: int64(len(content)), Hash: blobOf(content).Hash.String()}
 }
 
-func requireNeeding(t *testing.T, c *es.Client, hash string, size int64, want ...es.Metadata) {
+// inPieces returns the first version of an object with pieces.
+func inPieces(name string, pieces ...string) es.Metadata {
+	m := whole(name, strings.Join(pieces, ""))
+	for _, content := range pieces {
+		m.Pieces, m.Blobs = m.Pieces+1, append(m.Blobs, blobOf(content))
+	}
+	return m
+}
+
+func requireBlobs(t *testing.T, c *es.Client, m es.Metadata, want ...es.Blob) {
 	t.Helper()
-	require.NoError(t, errorOf(c.Refresh(t.Context())))
-	versions, got, err := c.Referrers(t.Context(), hash, 100)
+	got, err := c.Blobs(t.Context(), m)
 	require.NoError(t, err)
-	require.ElementsMatch(t, want, versions, hash)
-	require.Equal(t, size, got, hash)
+	require.Equal(t, want, got)
 }
 
-// TestBlobs checks that a scan looks for the pieces of an object, because nothing is stored under its own hash.
+// TestBlobs checks that every version lists its blobs, in order, and that only Blobs reads that list.
 func TestBlobs(t *testing.T) {
+	s := start(t)
+	c, large := s.client(t), inPieces("large", "b", "aa", "b")
+	add(t, c, large)
+	add(t, c, whole("small", "b"))
+	add(t, c, es.Metadata{Name: "deleted"})
+	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/small_1", ""), `"blobs":["`+blobOf("b").Hash.Hex()+`:1"]`)
+	require.NotContains(t, s.send(t, http.MethodGet, "/@/_doc/deleted_1", ""), "blobs")
+	versions := all(t, c, "")
+	requireBlobs(t, c, versions[0])
+	requireBlobs(t, c, versions[1], large.Blobs...)
+	requireBlobs(t, c, versions[2], blobOf("b"))
+
+	s.send(t, http.MethodPut, "/@/_doc/large_1", `{"name":"large","version":1,"pieces":3,"blobs":["rubbish"]}`)
+	require.Len(t, all(t, c, "large"), 1)
+	require.ErrorContains(t, errorOf(c.Blobs(t.Context(), large)), "large_1")
+}
+
+// TestPageOfBothKinds pages through versions with and without pieces, which come from two searches.
+func TestPageOfBothKinds(t *testing.T) {
 	c, ctx := start(t).client(t), t.Context()
-	m, records := inPieces("x")
-	addRecords(t, c, "x", records...)
-	require.NoError(t, errorOf(c.Refresh(ctx)))
-	requireBlobs(t, c, m, "a", "b", "a", "list")
-	blobs, err := c.Blobs(ctx, es.Metadata{Hash: "h", Size: 7})
-	require.NoError(t, err)
-	require.Equal(t, []es.Record{{Hash: "h", Size: 7}}, blobs)
-}
-
-// requireBlobs checks the hashes that a version is stored under, and that each has a size.
-func requireBlobs(t *testing.T, c *es.Client, m es.Metadata, want ...string) {
-	t.Helper()
-	blobs, err := c.Blobs(t.Context(), m)
-	require.NoError(t, err)
-	var hashes []string
-	for _, r := range blobs {
-		hashes = append(hashes, r.Hash)
-		require.Positive(t, r.Size, r.Hash)
-	}
-	require.Equal(t, want, hashes)
-}
-
-// TestReferrers checks which objects the report names for lost content. A wrong size would make intact content look
-// lost.
-func TestReferrers(t *testing.T) {
-	c, end := start(t).client(t), []es.Record{{Ended: true}}
-	plain := es.Metadata{Name: "plain", Version: 1, Size: 5, Hash: "a"}
-	add(t, c, plain)
-	requireNeeding(t, c, "a", 5, plain)
-
-	finished, records := inPieces("finished")
-	addRecords(t, c, "finished", records...)
-	add(t, c, finished)
-	ended, records := inPieces("ended")
-	addRecords(t, c, "ended", slices.Concat(records, end)...)
-	add(t, c, ended)
-	_, records = inPieces("overtaken")
-	addRecords(t, c, "overtaken", slices.Concat(records, end)...)
-	add(t, c, es.Metadata{Name: "overtaken", Hash: "other"}) // a PUT got the number
-	addRecords(t, c, "aborted", slices.Concat(records[:2], end)...)
-	addRecords(t, c, "running", records[0])
-
-	requireNeeding(t, c, "a", 5, plain, finished, ended, es.Metadata{Name: "running"})
-	requireNeeding(t, c, "b", 3, finished, ended)
-	requireNeeding(t, c, "list", 99, finished, ended)
-	requireNeeding(t, c, "whole", 0)
-	require.NoError(t, c.RemoveVersions(t.Context(), finished, ended))
-	requireNeeding(t, c, "b", 0)
-}
-
-// TestCopy removes the original of a copy. Scans and the report must still find the copy's pieces.
-func TestCopy(t *testing.T) {
-	c, ctx := start(t).client(t), t.Context()
-	original, records := inPieces("x")
-	addRecords(t, c, "x", records...)
-	add(t, c, original)
-	copied := es.Metadata{Name: "copy", Version: 1, Size: 13, Hash: "list", Pieces: 3, List: "list"}
-	add(t, c, copied)
-	requireNeeding(t, c, "b", 3, original, copied)
-
-	require.NoError(t, c.RemoveVersions(ctx, original))
-	require.NoError(t, c.Release(ctx, es.Record{Upload: "x", Number: 4, Hash: "list", Object: &original}))
-	requireNeeding(t, c, "b", 3, copied)
-	requireNeeding(t, c, "list", copied.ListSize(), copied)
-	requireBlobs(t, c, copied, "a", "b", "a", "list")
-	require.NoError(t, c.CheckRecords(ctx, map[string]es.Metadata{"list": copied}))
-}
-
-// TestSharedPieces has more than a page of dead uploads, which share a piece with a live one. They must not hide it
-// from the report, and maintenance must find them all.
-func TestSharedPieces(t *testing.T) {
-	s, ctx := start(t), t.Context()
-	c := s.client(t)
-	live, records := inPieces("live")
-	addRecords(t, c, "live", records...)
-	add(t, c, live)
-	var want, got []string
-	var bulk strings.Builder // one request, because each waits for the disk
-	for i := range 130 {
-		name, piece := fmt.Sprintf("dead %03d", i), es.Record{Hash: "a", Size: 5}
-		want = append(want, name)
-		for number, r := range []es.Record{{Object: &es.Metadata{Name: name}}, piece, piece, {Ended: true}} {
-			r.Upload, r.Number = name, int64(number)
-			fmt.Fprintf(&bulk, `{"create":{"_id":"%s_%d"}}`+"\n", name, number)
-			require.NoError(t, json.NewEncoder(&bulk).Encode(r))
+	var want, got []es.Metadata
+	for i, kind := range "LLLsLssssLs" {
+		m := whole(fmt.Sprint("name ", i/2), "ab")
+		if kind == 'L' {
+			m = inPieces(m.Name, "a", "b")
 		}
+		m.Headers = map[string]string{"Etag": fmt.Sprint(i)}
+		m.Version = add(t, c, m)
+		m.Blobs = nil
+		want = slices.Insert(want, i-i%2, m)
 	}
-	require.Contains(t, s.send(t, http.MethodPost, "/@-uploads/_bulk", bulk.String()), `"errors":false`)
-	requireNeeding(t, c, "a", 5, live)
+	require.NoError(t, c.RefreshVersions(ctx))
+	for after := new(es.Position); after != nil; {
+		page, next, err := c.Page(ctx, "", *after, 3)
+		require.NoError(t, err)
+		got, after = append(got, page...), next
+	}
+	require.Equal(t, want, got)
+	blobs, err := c.JoinBlobs(ctx, want[1:4])
+	require.NoError(t, err)
+	require.Equal(t, []es.Blob{blobOf("a"), blobOf("b"), blobOf("ab"), blobOf("a"), blobOf("b")}, blobs)
+}
 
-	addRecords(t, c, "released", es.Record{RemovedHash: "a"})
-	addRecords(t, c, "small", es.Record{Hash: "one piece"})
-	add(t, c, es.Metadata{Name: "small", Hash: "one piece"})
-	require.NoError(t, errorOf(c.Refresh(ctx)))
-	require.NoError(t, c.EachUpload(ctx, func(upload string) { got = append(got, upload) }))
-	require.Equal(t, append(want, "live"), got)
+// TestPageReadsSummaries has a document that differs from its summary. A listing must not look at it.
+func TestPageReadsSummaries(t *testing.T) {
+	s := start(t)
+	c, summary := s.client(t), base64.StdEncoding.EncodeToString([]byte(`{"name":"x","version":1,"size":7}`))
+	s.send(t, http.MethodPut, "/@/_doc/x_1", `{"name":"x","version":1,"summary":"`+summary+`"}`)
+	add(t, c, inPieces("y", "a", "b"))
+	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/y_1", ""), `"summary":`)
+	require.NoError(t, c.RefreshVersions(t.Context()))
+	page, _, err := c.Page(t.Context(), "x", es.Position{Name: "x", Version: 2}, 1)
+	require.NoError(t, err)
+	require.Equal(t, []es.Metadata{{Name: "x", Version: 1, Size: 7}}, page)
 }

@@ -1,15 +1,15 @@
 package es_test
 
 import (
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter11/es"
+	"gostore/common/hash"
 )
 
 // numbered returns the versions from first to last of an object.
@@ -25,13 +25,13 @@ func TestTombstone(t *testing.T) {
 	s, ctx := start(t), t.Context()
 	var log strings.Builder
 	c, other := clientOf(t, es.Config{URL: s.url, Index: s.index}, &log), s.client(t)
-	m := es.Metadata{Name: "x", Version: 1, Size: 3, Hash: "h", Upload: "u", Meta: map[string]string{"Color": "red"}}
+	m := es.Metadata{Name: "x", Version: 1, Size: 1, Hash: whole("x", "h").Hash, Upload: "u", Meta: map[string]string{"Color": "red"}}
 	add(t, c, m)
 	add(t, c, es.Metadata{Name: "x"})
 	require.NoError(t, other.RemoveVersions(ctx))
 	require.NoError(t, other.RemoveVersions(ctx, all(t, c, "x")...))
 	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/x_1", ""),
-		`"_source":{"version":1,"removed":true,"upload":"u","removedHash":"h"}`)
+		`"_source":{"version":1,"removed":true,"upload":"u","removedBlobs":["`+blobOf("h").Hash.Hex()+`:1"],"removedAt":`)
 	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/x_2", ""), `"_source":{"version":2,"removed":true}`)
 	tombstone, err := c.VersionOrTombstone(ctx, "x", 1)
 	require.NoError(t, err)
@@ -45,17 +45,31 @@ func TestTombstone(t *testing.T) {
 	require.Len(t, named(t, c, "h"), 1)
 }
 
-// TestRelease checks that a released record keeps all its data, but no longer protects its content.
+// TestRelease checks that a released record explains its blob instead of protecting it, until it is removed.
 func TestRelease(t *testing.T) {
-	s := start(t)
-	c := s.client(t)
-	r := es.Record{Upload: "u", Number: 1, Time: 7, Hash: "h", Size: 3, Piece: &es.Piece{Offset: 5, Sum: []byte{0}}}
-	require.NoError(t, c.AddRecord(t.Context(), r))
-	require.Equal(t, map[string]es.Metadata{"h": {Hash: "h", Size: 3, Upload: "u"}}, named(t, c, "h"))
-	require.NoError(t, c.Release(t.Context(), r))
-	require.Contains(t, s.send(t, http.MethodGet, "/@-uploads/_doc/u_1", ""),
-		`"_source":{"upload":"u","number":1,"time":7,"size":3,"removedHash":"h","offset":5,"before":0,"sum":"AA=="}`)
-	require.Empty(t, named(t, c, "h"))
+	c, ctx := start(t).client(t), t.Context()
+	addRecords(t, c, "u", es.Record{Blob: blobOf("a")}, es.Record{Blob: blobOf("b")})
+	require.Equal(t, sizesOf("a", "b"), named(t, c, "a", "b"))
+	var records []es.Record
+	require.NoError(t, c.EachRecord(ctx, func(page []es.Record) error { records = page; return nil }))
+	require.NoError(t, c.Release(ctx, records[:1]))
+	require.Equal(t, sizesOf("a"), named(t, c, "a", "b"))
+	require.Equal(t, sizesOf("b"), removed(t, c, "a", "b"))
+
+	require.NoError(t, c.RemoveRecords(ctx, records[2:]))
+	_, _, err := c.FirstAndLast(ctx, "u")
+	require.ErrorIs(t, err, es.ErrNotFound, "an upload without record 0")
+	require.NoError(t, c.RemoveRecords(ctx, records))
+	require.Empty(t, named(t, c, "a", "b"))
+	require.Empty(t, removed(t, c, "a", "b"))
+}
+
+func removed(t *testing.T, c *es.Client, contents ...string) map[hash.Hash]int64 {
+	t.Helper()
+	require.NoError(t, errorOf(c.Refresh(t.Context())))
+	found, err := c.Removed(t.Context(), hashesOf(contents...))
+	require.NoError(t, err)
+	return sizesIn(found)
 }
 
 // TestMaintenanceOfLostIndex loses one index after the other. If a lost index looked empty, maintenance would take all
@@ -64,33 +78,40 @@ func TestMaintenanceOfLostIndex(t *testing.T) {
 	s, ctx := start(t), t.Context()
 	c := s.client(t)
 	s.send(t, http.MethodDelete, "/@-uploads", "")
-	requireUnavailable(t, c.Release(ctx, es.Record{Upload: "u"}), lost)
+	requireUnavailable(t, c.Release(ctx, []es.Record{{Upload: "u"}}), lost)
 	requireUnavailable(t, errorOf(c.Refresh(ctx)), lost)
-	requireUnavailable(t, errorOf(c.Referenced(ctx, []string{"h"})), lost)
+	requireUnavailable(t, errorOf(c.Referenced(ctx, hashesOf("h"))), lost)
 	s.send(t, http.MethodDelete, "/@", "")
 	requireUnavailable(t, c.RemoveVersions(ctx, numbered("x", 1, 2)...), lost)
-	requireUnavailable(t, errorOf(c.Removed(ctx, []string{"h"})), lost)
+	requireUnavailable(t, errorOf(c.Removed(ctx, hashesOf("h"))), lost)
 	requireUnavailable(t, errorOf(c.Exist(ctx, numbered("x", 1, 2))), lost)
-	_, _, err := c.Referrers(ctx, "h", 1)
-	requireUnavailable(t, err, lost)
+	requireUnavailable(t, errorOf(c.Referrers(ctx, hash.Hash{}, 1)), lost)
 	require.JSONEq(t, "{}", s.send(t, http.MethodGet, "/@*", ""))
 }
 
-// TestRemoved checks that tombstones and released records explain an orphan, even behind more tombstones than fit into
-// one page.
-func TestRemoved(t *testing.T) {
+// TestDropLists checks that a tombstone explains the blobs of its version, until it is old and none of them is left.
+func TestDropLists(t *testing.T) {
 	s, ctx := start(t), t.Context()
-	c := s.client(t)
-	s.fill(t, "x", "often", 300)
-	s.fill(t, "y", "once", 1)
-	require.NoError(t, c.RemoveVersions(ctx, all(t, c, "")...))
-	s.fill(t, "z", "version", 1)
-	addRecords(t, c, "u", es.Record{Hash: "released"}, es.Record{Hash: "piece"})
-	require.NoError(t, c.Release(ctx, es.Record{Upload: "u", Number: 1, Hash: "released"}))
+	c, large := s.client(t), inPieces("large", "a", "b")
+	large.Upload = "u"
+	add(t, c, large)
+	s.fill(t, "x", whole("x", "").Hash, 300)
+	versions := all(t, c, "")
+	require.NoError(t, c.RemoveVersions(ctx, versions...))
+	require.NoError(t, c.RemoveVersions(ctx, versions[0]), "once more")
+	requireBlobs(t, c, versions[0], large.Blobs...) // for a GET that has just found the version
+
+	later := time.Now().Add(time.Hour)
 	require.NoError(t, errorOf(c.Refresh(ctx)))
-	found, err := c.Removed(ctx, []string{"often", "once", "version", "released", "piece", "unknown"})
-	require.NoError(t, err)
-	require.Equal(t, []string{"often", "once", "released"}, slices.Sorted(maps.Keys(found)))
+	require.NoError(t, c.DropLists(ctx, time.Now().Add(-time.Hour), nil))
+	require.Equal(t, sizesOf("a", "b", ""), removed(t, c, "a", "b", "", "unknown"))
+	require.NoError(t, c.DropLists(ctx, later, []es.Blob{blobOf("b")}))
+	require.Equal(t, sizesOf("a", "b"), removed(t, c, "a", "b", ""))
+	require.NoError(t, c.DropLists(ctx, later, nil))
+	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/large_1", ""),
+		`"_source":{"version":1,"removed":true,"upload":"u"}`)
+	requireUnavailable(t, errorOf(c.Blobs(ctx, versions[0])), "removed meanwhile")
+	require.NoError(t, c.RemoveVersions(ctx, versions[0]), "without a list")
 }
 
 // TestExist checks that maintenance notices a removal by another process without a refresh.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-
-	"github.com/olivere/elastic/v7"
 )
 
 // Record is one step of an upload: its start, a piece, the version it tries to add, or its end. Records are numbered
@@ -16,16 +14,13 @@ type Record struct {
 	Number int64  `json:"number"`
 	Time   int64  `json:"time"` // milliseconds since 1970
 
-	// What this step has stored: a piece, the whole object, or the list of its pieces.
-	Hash string `json:"hash,omitempty"` // base64 of SHA-256
-	Size int64  `json:"size,omitempty"`
+	Blob Blob `json:"blob,omitzero"` // of a piece
 
-	RemovedHash string `json:"removedHash,omitempty"` // see Release
+	RemovedBlob Blob `json:"removedBlob,omitzero"` // see Release
 
 	*Piece
 	Object   *Metadata `json:"object,omitempty"`   // record 0: as described by the client; later: the version to add
 	Metadata string    `json:"metadata,omitempty"` // record 0: as sent by the client
-	Reserved int64     `json:"reserved,omitempty"` // record 0: the records up to this number are created together
 	Ended    bool      `json:"ended,omitempty"`    // no more records can follow
 }
 
@@ -33,13 +28,14 @@ type Record struct {
 type Piece struct {
 	Offset int64  `json:"offset"` // of the first byte
 	Before int64  `json:"before"` // number of the previous piece's record, or 0
+	Count  int    `json:"count"`  // of the pieces up to this one
 	Sum    []byte `json:"sum"`    // SHA-256 state of the object up to the end of the piece
 }
 
 // recordFields are the fields of records that searches can use.
 const recordFields = `{
-	"upload": {"type": "keyword"}, "number": {"type": "long"}, "time": {"type": "long"}, "hash": {"type": "keyword"},
-	"removedHash": {"type": "keyword"}
+	"upload": {"type": "keyword"}, "number": {"type": "long"}, "time": {"type": "long"}, "blob": {"type": "keyword"},
+	"removedBlob": {"type": "keyword"}
 }`
 
 func (c *Client) uploads() string { return c.index + "-uploads" }
@@ -62,16 +58,6 @@ func (c *Client) AddRecord(ctx context.Context, r Record) error {
 	return convertError("create "+id, err)
 }
 
-// AddRecords creates records with one request and in any order. After an error, some may exist, with gaps between them.
-// So record 0 must reserve their numbers: see FirstAndLast.
-func (c *Client) AddRecords(ctx context.Context, records []Record) error {
-	bulk := c.es.Bulk().Index(c.uploads())
-	for _, r := range records {
-		bulk.Add(elastic.NewBulkIndexRequest().OpType("create").Id(recordID(r.Upload, r.Number)).Doc(r))
-	}
-	return convertError("create records", firstFailure(bulk.Do(ctx)))
-}
-
 func recordID(upload string, number int64) string { return fmt.Sprintf("%s_%d", upload, number) }
 
 // Records returns the records with these numbers, in order, skipping those that do not exist.
@@ -88,8 +74,7 @@ func (c *Client) Records(ctx context.Context, upload string, numbers ...int64) (
 }
 
 // FirstAndLast returns the first and the last record of an upload, or ErrNotFound. Each request asks for the records 1,
-// 2, 4, 8, … places after the last known one. If none of them exists, the last known one is the last. Reserved
-// records count even if they are missing.
+// 2, 4, 8, … places after the last known one. If none of them exists, the last known one is the last.
 func (c *Client) FirstAndLast(ctx context.Context, upload string) (first, last Record, err error) {
 	last.Number = -1
 	for {
@@ -107,11 +92,9 @@ func (c *Client) FirstAndLast(ctx context.Context, upload string) (first, last R
 		if last.Number < 0 {
 			first = found[0]
 		}
-		if last = found[len(found)-1]; last.Number < first.Reserved {
-			last = Record{Upload: upload, Number: first.Reserved, Time: first.Time}
-		}
+		last = found[len(found)-1]
 	}
-	if last.Number < 0 {
+	if last.Number < 0 || first.Number > 0 { // or maintenance has begun to remove the records
 		return first, last, ErrNotFound
 	}
 	return first, last, nil

@@ -20,27 +20,17 @@ const (
 	locatePause = 5 * time.Millisecond
 )
 
-// findLost looks for versions whose blob has too few shards. It reads the versions, because data services cannot
-// list a blob that has lost all shards.
+// findLost looks for blobs that versions name, but that have too few shards. It asks the metadata, because data
+// services cannot list a blob that has lost all shards.
 func (s *scanner) findLost(ctx context.Context) error {
-	return s.metadata.Each(ctx, "", func(m es.Metadata) error {
-		records, err := s.metadata.Blobs(ctx, m)
-		for _, r := range records {
-			blob, err := hash.Parse(r.Hash)
-			if err != nil {
-				continue // this version deletes the object, or its document is damaged
-			}
-			b := rs.NewBlob(r.Size, blob)
-			located, _, err := s.locator.Locate(ctx, b)
-			if err := cmp.Or(err, ctx.Err()); err != nil {
-				return err
-			}
-			if located.NumShards() < b.Needed() {
-				s.suspectLost(ctx, r.Hash)
-			}
-			sleep(ctx, locatePause)
+	return s.metadata.EachBlob(ctx, func(blob es.Blob) error {
+		b := rs.NewBlob(blob.Size, blob.Hash)
+		located, _, err := s.locator.Locate(ctx, b)
+		if err == nil && located.NumShards() < b.Needed() {
+			s.suspectLost(ctx, blob.Hash.String())
 		}
-		return err
+		sleep(ctx, locatePause)
+		return cmp.Or(err, ctx.Err())
 	})
 }
 
@@ -55,13 +45,14 @@ func (s *scanner) suspectLost(ctx context.Context, blob string) {
 // checkLost adds a blob to the report if versions need it and it cannot be read. Otherwise it takes the blob out of
 // the report. If it cannot tell, it changes nothing. The shards stay where they are.
 func (s *scanner) checkLost(ctx context.Context, blob lost) {
-	versions, size, err := s.metadata.Referrers(ctx, blob.Hash, maxLost)
+	sum, _ := hash.Parse(blob.Hash) // if the report is damaged, no version needs that blob
+	versions, err := s.metadata.Referrers(ctx, sum, maxLost)
 	if err != nil {
 		return
 	}
 	isLost := len(versions) > 0
 	if isLost {
-		if isLost, err = s.isUnreadable(ctx, &blob, size); err != nil {
+		if isLost, err = s.isUnreadable(ctx, &blob, sum); err != nil {
 			return
 		}
 	}
@@ -86,11 +77,12 @@ func (r report) hasLost(blob string) bool {
 
 // isUnreadable reports whether a blob has too few shards, or too many corrupt ones. The second case means reading it,
 // so it sets blob.nextRead to keep all lost blobs together below the rate.
-func (s *scanner) isUnreadable(ctx context.Context, blob *lost, size int64) (bool, error) {
-	sum, err := hash.Parse(blob.Hash)
-	if err != nil {
+func (s *scanner) isUnreadable(ctx context.Context, blob *lost, sum hash.Hash) (bool, error) {
+	named, err := s.metadata.Referenced(ctx, []hash.Hash{sum})
+	if !named.Has(sum) {
 		return false, err
 	}
+	size := named[sum].Size
 	b := rs.NewBlob(size, sum)
 	located, complete, err := s.locator.Locate(ctx, b)
 	switch {

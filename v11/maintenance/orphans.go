@@ -11,7 +11,7 @@ import (
 
 	"gostore/chapter11/apiservice/objectstream"
 	"gostore/chapter11/es"
-	"gostore/chapter11/rs"
+	"gostore/common/hash"
 	"gostore/common/peer"
 )
 
@@ -53,15 +53,15 @@ type collector struct {
 	clock      *wallClock
 	log        *slog.Logger
 
-	sweep  func(context.Context) error         // applies lifecycle rules, and removes what S3 clients cannot see
-	isGone func(context.Context, rs.Blob) bool // see copies.go
+	sweep func(context.Context) error // applies lifecycle rules, and removes what S3 clients cannot see
 
 	interval  time.Duration // between two passes
 	uploadAge time.Duration // how long an unused upload is kept
 	keep      int64         // how many versions of a name are kept; 0: all
 	force     int64         // how many unexpected orphans a pass may remove in any case
 
-	resume string // where the next pass continues: see findings.next
+	resume    string    // where the next pass continues: see findings.next
+	leftovers leftovers // of the last pass
 }
 
 // dataClient is implemented by objectstream.Client.
@@ -74,20 +74,17 @@ type dataClient interface {
 // metadata is implemented by es.Client.
 type metadata interface {
 	Refresh(ctx context.Context) (versions int64, err error)
-	Referenced(ctx context.Context, hashes []string) (map[string]es.Metadata, error)
-	CheckRecords(ctx context.Context, named map[string]es.Metadata) error
-	Removed(ctx context.Context, hashes []string) (map[string]es.Metadata, error)
+	Referenced(ctx context.Context, sorted []hash.Hash) (es.References, error)
+	Removed(ctx context.Context, sorted []hash.Hash) (es.References, error)
 	Exist(ctx context.Context, versions []es.Metadata) (bool, error)
 	Each(ctx context.Context, name string, do func(es.Metadata) error) error
 	RemoveVersions(ctx context.Context, versions ...es.Metadata) error
+	DropLists(ctx context.Context, before time.Time, keep []es.Blob) error
 
-	EachUpload(ctx context.Context, do func(upload string)) error
-	VersionOrTombstone(ctx context.Context, name string, version int64) (es.Metadata, error)
-	FirstAndLast(ctx context.Context, upload string) (first, last es.Record, err error)
-	RecordsUpTo(ctx context.Context, upload string, last int64) ([]es.Record, error)
-	AddTombstone(ctx context.Context, m es.Metadata) error
+	EachRecord(ctx context.Context, do func([]es.Record) error) error
 	AddRecord(ctx context.Context, r es.Record) error
-	Release(ctx context.Context, r es.Record) error
+	Release(ctx context.Context, records []es.Record) error
+	RemoveRecords(ctx context.Context, records []es.Record) error
 }
 
 // pass removes orphans. If it cannot be sure what is an orphan, it returns an error and removes nothing. Other errors
@@ -143,29 +140,27 @@ func (c *collector) findOrphans(ctx context.Context, addresses []string) (found 
 	if found.firstSeen, err = c.recall(ctx); err != nil {
 		return found, err
 	}
+	c.leftovers = leftovers{searched: found.now}
 	for page, err := range blobs(ctx, c.dataClient, addresses, "") {
 		if err != nil {
 			return found, err
 		}
 		all := hashes(page.blobs)
 		named, err := c.metadata.Referenced(ctx, all)
-		if err == nil {
-			err = c.metadata.CheckRecords(ctx, named)
-		}
 		if err != nil {
 			return found, err
 		}
-		unnamed := slices.DeleteFunc(all, func(hash string) bool { return named[hash].Hash != "" })
-		removed, err := c.metadata.Removed(ctx, unnamed)
+		removed, err := c.metadata.Removed(ctx, all)
 		if err != nil {
 			return found, err
 		}
 		found.total += int64(len(page.blobs))
 		for _, blob := range page.blobs {
-			if hash := blob.hash.String(); named[hash].Hash == "" {
-				c.classify(&found, blob, removed[hash].Hash != "")
+			if !named.Has(blob.hash) {
+				c.classify(&found, blob, removed.Has(blob.hash))
 			}
 		}
+		c.leftovers.add(removed, named, c.state.numDown(page.addresses) == 0)
 	}
 	c.state.update(func(r *report) { r.Blobs = found.total })
 	return found, nil
@@ -240,8 +235,8 @@ func (c *collector) run(ctx context.Context) {
 	}
 }
 
-// runOnce makes as many passes as the store needs, releases uploads, and removes old versions. It reports all that as
-// one pass.
+// runOnce makes as many passes as the store needs, cleans up after them and after uploads, and removes old versions.
+// It reports all that as one pass.
 func (c *collector) runOnce(ctx context.Context) error {
 	wrongClock := c.checkClock(ctx)
 	err := c.pass(ctx)
@@ -250,7 +245,7 @@ func (c *collector) runOnce(ctx context.Context) error {
 		err = cmp.Or(c.pass(ctx), err)
 	}
 	if mayContinue() {
-		err = cmp.Or(c.releaseUploads(ctx), err)
+		err = cmp.Or(c.dropLists(ctx), c.cleanUploads(ctx), err)
 	}
 	if mayContinue() && c.sweep != nil { // before removeVersions, which must not count hidden versions
 		err = cmp.Or(c.sweep(ctx), err)

@@ -84,7 +84,7 @@ func (c *Client) check(name string, indices map[string]index) (found index, err 
 		err = unusable("%s is an alias of %d indices: it must have exactly one", name, len(indices))
 	case name == c.index && fields["name"].Type != "keyword":
 		err = unusable("index %s stores names as analysed text, not as keywords: set ES_INDEX to another name", name)
-	case fields["removedHash"].Type != "":
+	case fields["removedBlobs"].Type != "":
 		err = unusable("index %s belongs to chapter 8 or later, whose maintenance could delete what this chapter stores",
 			name)
 	}

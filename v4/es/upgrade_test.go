@@ -9,6 +9,6 @@ import (
 func TestIndexOfChapter8(t *testing.T) {
 	s := start(t)
 	s.send(t, http.MethodPut, "/@", "{"+mappings+"}")
-	s.send(t, http.MethodPut, "/@/_mapping", `{"properties":{"removedHash":{"type":"keyword"}}}`)
+	s.send(t, http.MethodPut, "/@/_mapping", `{"properties":{"removedBlobs":{"type":"keyword"}}}`)
 	s.requireRefused(t, "index @ belongs to chapter 8 or later")
 }

@@ -14,9 +14,7 @@ type Record struct {
 	Number int64  `json:"number"`
 	Time   int64  `json:"time"` // milliseconds since 1970
 
-	// What this step has stored: a piece, the whole object, or the list of its pieces.
-	Hash string `json:"hash,omitempty"` // base64 of SHA-256
-	Size int64  `json:"size,omitempty"`
+	Blob Blob `json:"blob,omitzero"` // of a piece
 
 	*Piece
 	Object   *Metadata `json:"object,omitempty"`   // record 0: as described by the client; later: the version to add
@@ -28,12 +26,13 @@ type Record struct {
 type Piece struct {
 	Offset int64  `json:"offset"` // of the first byte
 	Before int64  `json:"before"` // number of the previous piece's record, or 0
+	Count  int    `json:"count"`  // of the pieces up to this one
 	Sum    []byte `json:"sum"`    // SHA-256 state of the object up to the end of the piece
 }
 
 // recordFields are the fields of records that searches can use.
 const recordFields = `{
-	"upload": {"type": "keyword"}, "number": {"type": "long"}, "time": {"type": "long"}, "hash": {"type": "keyword"}
+	"upload": {"type": "keyword"}, "number": {"type": "long"}, "time": {"type": "long"}, "blob": {"type": "keyword"}
 }`
 
 func (c *Client) uploads() string { return c.index + "-uploads" }

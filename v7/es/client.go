@@ -37,6 +37,8 @@ type Client struct {
 	es     *elastic.Client
 	store  atomic.Value // a string, once it is known; see Store
 	opened sync.Map     // has the names of the indices that this client has used
+
+	readingList chan struct{} // a semaphore: decoding the longest list of pieces takes 15 MB
 }
 
 // New returns a client. It returns an error if the URL is invalid or the index can never be used, but not if
@@ -65,7 +67,7 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("Elasticsearch at %s: %w", server.Redacted(), err)
 	}
-	c := &Client{index: cfg.Index, log: log, http: client, es: es}
+	c := &Client{index: cfg.Index, log: log, http: client, es: es, readingList: make(chan struct{}, 4)}
 	if final, is := errors.AsType[*httpd.Error](c.Ready(context.Background())); is && final.RetryAfter == 0 {
 		return nil, final
 	}

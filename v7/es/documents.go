@@ -16,14 +16,14 @@ func (c *Client) Create(ctx context.Context, m Metadata) error {
 	if err := m.CheckNumber(); err != nil {
 		return err
 	}
-	_, err := c.es.Index().Index(c.index).Id(m.id()).OpType("create").BodyJson(m).Do(ctx)
+	_, err := c.es.Index().Index(c.index).Id(m.id()).OpType("create").BodyJson(newDocument(m)).Do(ctx)
 	return convertError("create "+m.id(), err)
 }
 
 // Version returns one version of an object, or ErrNotFound.
 func (c *Client) Version(ctx context.Context, name string, version int64) (Metadata, error) {
 	id := Metadata{Name: name, Version: version}.id()
-	found, err := retryRead(ctx, c.es.Get().Index(c.index).Id(id).Do)
+	found, err := retryRead(ctx, c.es.Get().Index(c.index).Id(id).FetchSourceContext(withoutList()).Do)
 	if err != nil {
 		return Metadata{}, convertError("get "+id, err)
 	}
@@ -33,7 +33,7 @@ func (c *Client) Version(ctx context.Context, name string, version int64) (Metad
 // search returns the newest version that is visible to searches, or the zero value.
 func (c *Client) search(ctx context.Context, name string) (Metadata, error) {
 	found, err := c.find(ctx, c.es.Search(c.index).Query(elastic.NewTermQuery("name", name)).
-		Sort("version", false).Size(1).TrackTotalHits(false))
+		Sort("version", false).Size(1).TrackTotalHits(false).FetchSourceContext(withoutList()))
 	if err != nil || len(found.Hits.Hits) == 0 {
 		return Metadata{}, err
 	}
@@ -56,7 +56,7 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 	var after []any
 	for {
 		search := c.es.Search(c.index).Sort("name", true).Sort("version", true).SearchAfter(after...).Size(pageSize).
-			TrackTotalHits(false)
+			TrackTotalHits(false).FetchSourceContext(withoutList())
 		if name != "" {
 			search.Query(elastic.NewTermQuery("name", name))
 		}

@@ -2,6 +2,7 @@ package es_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 )
 
@@ -9,6 +10,13 @@ import (
 func TestIndexOfChapter8(t *testing.T) {
 	s := start(t)
 	s.send(t, http.MethodPut, "/@", "{"+mappings+"}")
-	s.send(t, http.MethodPut, "/@/_mapping", `{"properties":{"removedHash":{"type":"keyword"}}}`)
+	s.send(t, http.MethodPut, "/@/_mapping", `{"properties":{"removedBlobs":{"type":"keyword"}}}`)
 	s.requireRefused(t, "index @ belongs to chapter 8 or later")
+}
+
+// TestIndexOfChapter5 checks that an index is refused if its versions do not list their blobs.
+func TestIndexOfChapter5(t *testing.T) {
+	s := start(t)
+	s.send(t, http.MethodPut, "/@", "{"+strings.Replace(mappings, "blobs", "other", 1)+"}")
+	s.requireRefused(t, "index @ belongs to chapter 5 or earlier")
 }

@@ -63,7 +63,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		return err
 	}
 	repairer := erasure.NewRepairer(shards, locator, dataServices, stats.Repaired(), log)
-	leased := leases.New(locator, dataClient, metadata)
+	leased := leases.New(locator, dataServices.Live, dataClient, metadata)
 	blobs := objects.NewBlobs(locator, dataServices, shards, repairer)
 	resumable := uploads.New(blobs, metadata, leased, uploadAge)
 

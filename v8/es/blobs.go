@@ -1,141 +1,183 @@
 package es
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
-	"iter"
-	"math"
+	"errors"
 	"slices"
 
 	"github.com/olivere/elastic/v7"
+
+	"gostore/common/hash"
 )
 
-// Referenced finds out which of these hashes are in use. It returns a map from each of them to one version that refers
-// to it. If only an upload refers to a hash, the Metadata has just Hash, Size and Upload. Call Refresh first, because
-// Referenced searches, and a search misses recent writes.
-func (c *Client) Referenced(ctx context.Context, hashes []string) (map[string]Metadata, error) {
-	return c.lookUp(ctx, "hash", hashes, c.index, c.uploads())
+// maxEntries is the number of blobs per request.
+const maxEntries = 10_000
+
+// Reference says how documents name a blob.
+type Reference struct {
+	Size      int64 // of the blob, in bytes
+	ByVersion bool  // by a version or its tombstone, and not just by a record of an upload
 }
 
-// Removed returns, for each of these hashes that was removed on purpose, one tombstone or released record that names it
-// as removedHash.
-func (c *Client) Removed(ctx context.Context, hashes []string) (map[string]Metadata, error) {
-	return c.lookUp(ctx, "removedHash", hashes, c.index, c.uploads())
+// References has the blobs that documents name, by hash.
+type References map[hash.Hash]Reference
+
+// Has reports whether a document names a blob.
+func (r References) Has(blob hash.Hash) bool { _, has := r[blob]; return has }
+
+// Referenced returns those of some sorted hashes that a version or a record of an upload names. Call Refresh first,
+// because Referenced searches, and a search misses recent writes.
+func (c *Client) Referenced(ctx context.Context, sorted []hash.Hash) (References, error) {
+	return c.lookUp(ctx, sorted, "blobs", "blob")
 }
 
-func (c *Client) lookUp(ctx context.Context, field string, hashes []string, indices ...string) (
-	map[string]Metadata, error) {
-	named := map[string]Metadata{}
-	for rest := range slices.Chunk(slices.Clone(hashes), pageSize) {
-		for _, index := range indices {
-			for more := true; more && len(rest) > 0; {
-				page, err := c.findReferences(ctx, index, field, rest)
-				if err != nil {
-					return nil, err
-				}
-				for _, m := range page {
-					named[m.Hash] = m
-				}
-				rest = slices.DeleteFunc(rest, func(hash string) bool { return named[hash].Hash != "" })
-				more = len(page) > 0
+// Removed returns those of some sorted hashes that were removed on purpose, according to a tombstone or a record.
+func (c *Client) Removed(ctx context.Context, sorted []hash.Hash) (References, error) {
+	return c.lookUp(ctx, sorted, "removedBlobs", "removedBlob")
+}
+
+// lookUp returns those of some sorted hashes that are in a field of a version, or in another field of a record.
+func (c *Client) lookUp(ctx context.Context, sorted []hash.Hash, ofVersions, ofRecords string) (References, error) {
+	found := References{}
+	if len(sorted) == 0 {
+		return found, nil
+	}
+	for index, field := range map[string]string{c.index: ofVersions, c.uploads(): ofRecords} {
+		err := c.eachBlob(ctx, index, field, between(sorted[0], sorted[len(sorted)-1]), func(b Blob) error {
+			if _, is := slices.BinarySearchFunc(sorted, b.Hash, compareHashes); is {
+				found[b.Hash] = Reference{max(b.Size, found[b.Hash].Size), index == c.index || found[b.Hash].ByVersion}
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}
+
+func compareHashes(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) }
+
+// EachBlob calls do for every blob that a version names, sorted by hash. It stops at the first error and returns it.
+func (c *Client) EachBlob(ctx context.Context, do func(Blob) error) error {
+	if err := c.refresh(ctx, c.index); err != nil {
+		return err
+	}
+	return c.eachBlob(ctx, c.index, "blobs", span{"0", "g"}, do)
+}
+
+// span is a range of the entries "HEX:SIZE" in a field: from ≤ entry < to.
+type span struct{ from, to string }
+
+// between returns the span of the hashes from first to last. ";" comes right after ":".
+func between(first, last hash.Hash) span { return span{first.Hex(), last.Hex() + ";"} }
+
+func (s span) query(field string) elastic.Query {
+	return elastic.NewRangeQuery(field).Gte(s.from).Lt(s.to)
+}
+
+// eachBlob calls do for the entries of a field that lie in a span, in order. A composite aggregation returns them
+// without reading the documents. A sorted search would not do, because it returns only one entry of each document.
+func (c *Client) eachBlob(ctx context.Context, index, field string, s span, do func(Blob) error) error {
+	for {
+		entries := elastic.NewCompositeAggregation().Size(maxEntries).AggregateAfter(map[string]any{"blob": s.from}).
+			Sources(elastic.NewCompositeAggregationTermsValuesSource("blob").Field(field))
+		found, err := c.find(ctx, c.es.Search(index).Query(s.query(field)).Size(0).TrackTotalHits(false).
+			Aggregation("blobs", entries))
+		if err != nil {
+			return err
+		}
+		var page struct {
+			Buckets []struct{ Key struct{ Blob string } }
+		}
+		if json.Unmarshal(found.Aggregations["blobs"], &page) != nil || page.Buckets == nil {
+			return errPartial
+		}
+		for _, bucket := range page.Buckets {
+			if s.from = bucket.Key.Blob; s.from >= s.to { // the query selects documents, with all their entries
+				return nil
+			}
+			var b Blob
+			if b.UnmarshalText([]byte(s.from)) != nil && b.Hash == (hash.Hash{}) {
+				continue // but an entry whose size is damaged still protects its blob
+			}
+			if err := do(b); err != nil {
+				return err
 			}
 		}
+		if len(page.Buckets) < maxEntries {
+			return nil
+		}
 	}
-	return named, nil
 }
 
-// findReferences returns a page of the documents that have one of the hashes in a field. It puts that hash in Hash.
-func (c *Client) findReferences(ctx context.Context, index, field string, hashes []string) (
-	page []Metadata, err error) {
-	query := elastic.NewTermsQueryFromStrings(field, hashes...)
-	found, err := c.find(ctx, c.es.Search(index).Query(query).Size(pageSize).TrackTotalHits(false))
-	if err != nil {
-		return nil, err
-	}
-	for _, hit := range found.Hits.Hits {
-		var m struct {
-			Metadata
-			RemovedHash string
-		}
-		if err := json.Unmarshal(hit.Source, &m); index == c.index && (err != nil || m.Version < 1) {
-			m.Name, m.Version = hit.Id, math.MaxInt64 // a damaged version still protects its blob
-		}
-		if field == "removedHash" {
-			m.Hash = m.RemovedHash
-		}
-		if !slices.Contains(hashes, m.Hash) {
-			return nil, fmt.Errorf("document %q has an unreadable hash: %.200s", hit.Id, hit.Source)
-		}
-		page = append(page, m.Metadata)
-	}
-	return page, nil
-}
-
-// Refresh makes all earlier writes visible to Referenced. It returns the number of documents, which never decreases.
-func (c *Client) Refresh(ctx context.Context) (documents int64, err error) {
+// Refresh makes all earlier writes visible to Referenced. It returns the number of versions and tombstones, which never
+// decreases.
+func (c *Client) Refresh(ctx context.Context) (versions int64, err error) {
 	if err := c.Ready(ctx); err != nil {
 		return 0, err
 	}
-	if err := c.openUploads(ctx); err != nil {
+	if err := cmp.Or(c.openUploads(ctx), c.refresh(ctx, c.uploads()), c.refresh(ctx, c.index)); err != nil {
 		return 0, err
 	}
-	for _, index := range []string{c.index, c.uploads()} {
-		if err := c.refresh(ctx, index); err != nil {
-			return 0, err
-		}
-		found, err := c.find(ctx, c.es.Search(index).Size(0).TrackTotalHits(true))
-		if err != nil {
-			return 0, err
-		}
-		documents += found.TotalHits()
+	found, err := c.find(ctx, c.es.Search(c.index).Size(0).TrackTotalHits(true))
+	if err != nil {
+		return 0, err
 	}
-	return documents, nil
+	return found.TotalHits(), nil
 }
 
-// EachUpload calls do for every upload that protects a blob that no version names, such as a piece.
-func (c *Client) EachUpload(ctx context.Context, do func(upload string)) error {
-	last := ""
-	for records, err := range c.pages(ctx, c.uploads(), elastic.NewExistsQuery("hash"), "upload", "number") {
+// EachRecord calls do for pages of the records of all uploads. The last record of an upload comes first.
+func (c *Client) EachRecord(ctx context.Context, do func([]Record) error) error {
+	return c.eachRecord(ctx, elastic.NewMatchAllQuery(), do)
+}
+
+func (c *Client) eachRecord(ctx context.Context, query elastic.Query, do func([]Record) error) error {
+	for after := []any(nil); ; {
+		found, err := c.find(ctx, c.es.Search(c.uploads()).Query(query).Sort("upload", true).Sort("number", false).
+			SearchAfter(after...).Size(pageSize).TrackTotalHits(false))
 		if err != nil {
 			return err
 		}
-		var hashes []string
-		for _, r := range records {
-			hashes = append(hashes, r.Hash)
+		page := make([]Record, len(found.Hits.Hits))
+		for i, hit := range found.Hits.Hits {
+			after, _ = hit.Sort, json.Unmarshal(hit.Source, &page[i]) // a damaged document must not hide the others
 		}
-		named, err := c.lookUp(ctx, "hash", hashes, c.index)
-		if err != nil {
+		if err := do(page); err != nil || len(page) < pageSize {
 			return err
 		}
-		for _, r := range records {
-			if r.Upload != last && named[r.Hash].Hash == "" {
-				last = r.Upload
-				do(last)
-			}
-		}
 	}
-	return nil
 }
 
-// pages yields all versions or records that match a query, sorted by two fields. An error ends the sequence.
-func (c *Client) pages(ctx context.Context, index string, query elastic.Query,
-	by, thenBy string) iter.Seq2[[]Metadata, error] {
-	return func(yield func([]Metadata, error) bool) {
-		for after := []any(nil); ; {
-			found, err := c.find(ctx, c.es.Search(index).Query(query).Sort(by, true).Sort(thenBy, true).
-				SearchAfter(after...).Size(pageSize).TrackTotalHits(false))
-			if err != nil {
-				yield(nil, err)
-				return
+// Referrers returns up to n versions that need a blob. An upload in progress counts as version 0.
+func (c *Client) Referrers(ctx context.Context, blob hash.Hash, n int) (versions []Metadata, err error) {
+	found, err := c.find(ctx, c.es.Search(c.index).Query(between(blob, blob).query("blobs")).
+		Sort("name", true).Sort("version", true).Size(n).TrackTotalHits(false).FetchSourceContext(withoutList()))
+	if err != nil {
+		return nil, err
+	}
+	versions = make([]Metadata, len(found.Hits.Hits))
+	for i, hit := range found.Hits.Hits {
+		_ = json.Unmarshal(hit.Source, &versions[i]) // a damaged version needs its blob too
+	}
+	seen := ""
+	err = c.eachRecord(ctx, between(blob, blob).query("blob"), func(records []Record) error {
+		for _, r := range records {
+			if r.Upload == seen || len(versions) == n {
+				continue
 			}
-			page := make([]Metadata, len(found.Hits.Hits))
-			for i, hit := range found.Hits.Hits {
-				after, _ = hit.Sort, json.Unmarshal(hit.Source, &page[i]) // a damaged document must not hide the others
-			}
-			if !yield(page, nil) || len(page) < pageSize {
-				return
+			seen = r.Upload
+			switch first, last, err := c.FirstAndLast(ctx, r.Upload); {
+			case err != nil && !errors.Is(err, ErrNotFound):
+				return err
+			case err == nil && first.Object != nil && last.Object == nil && !last.Ended:
+				versions = append(versions, *first.Object)
 			}
 		}
-	}
+		return nil
+	})
+	return versions, err
 }

@@ -18,7 +18,8 @@ import (
 
 // mappings describes an index of versions. Its store has the identity "first".
 const mappings = `"mappings": {"_meta": {"store": "first"}, "dynamic": false, "properties": {
-	"name": {"type": "keyword"}, "version": {"type": "long"}, "size": {"type": "long"}, "hash": {"type": "keyword"}
+	"name": {"type": "keyword"}, "version": {"type": "long"}, "size": {"type": "long"}, "hash": {"type": "keyword"},
+	"blobs": {"type": "keyword"}
 }}`
 
 const lost = `see "A lost index" in docs/deploy.md`

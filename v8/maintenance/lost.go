@@ -20,26 +20,16 @@ const (
 	locatePause = 5 * time.Millisecond
 )
 
-// findLost looks for versions whose blob has too few shards. It reads the versions, because data services cannot
-// list a blob that has lost all shards.
+// findLost looks for blobs that versions name, but that have too few shards. It asks the metadata, because data
+// services cannot list a blob that has lost all shards.
 func (s *scanner) findLost(ctx context.Context) error {
-	return s.metadata.Each(ctx, "", func(m es.Metadata) error {
-		hashes, err := s.metadata.Blobs(ctx, m)
-		for _, text := range hashes {
-			blob, err := hash.Parse(text)
-			if err != nil {
-				continue // this version deletes the object, or its document is damaged
-			}
-			located, _, err := s.locator.Locate(ctx, blob.Hex())
-			if err := cmp.Or(err, ctx.Err()); err != nil {
-				return err
-			}
-			if located.NumShards() < rs.DataShards {
-				s.suspectLost(ctx, text)
-			}
-			sleep(ctx, locatePause)
+	return s.metadata.EachBlob(ctx, func(blob es.Blob) error {
+		located, _, err := s.locator.Locate(ctx, blob.Hash.Hex())
+		if err == nil && located.NumShards() < rs.DataShards {
+			s.suspectLost(ctx, blob.Hash.String())
 		}
-		return err
+		sleep(ctx, locatePause)
+		return cmp.Or(err, ctx.Err())
 	})
 }
 
@@ -54,13 +44,14 @@ func (s *scanner) suspectLost(ctx context.Context, blob string) {
 // checkLost adds a blob to the report if versions need it and it cannot be read. Otherwise it takes the blob out of
 // the report. If it cannot tell, it changes nothing. The shards stay where they are.
 func (s *scanner) checkLost(ctx context.Context, blob lost) {
-	versions, size, err := s.metadata.Referrers(ctx, blob.Hash, maxLost)
+	sum, _ := hash.Parse(blob.Hash) // if the report is damaged, no version needs that blob
+	versions, err := s.metadata.Referrers(ctx, sum, maxLost)
 	if err != nil {
 		return
 	}
 	isLost := len(versions) > 0
 	if isLost {
-		if isLost, err = s.isUnreadable(ctx, &blob, size); err != nil {
+		if isLost, err = s.isUnreadable(ctx, &blob, sum); err != nil {
 			return
 		}
 	}
@@ -85,11 +76,12 @@ func (r report) hasLost(blob string) bool {
 
 // isUnreadable reports whether a blob has too few shards, or too many corrupt ones. The second case means reading it,
 // so it sets blob.nextRead to keep all lost blobs together below the rate.
-func (s *scanner) isUnreadable(ctx context.Context, blob *lost, size int64) (bool, error) {
-	sum, err := hash.Parse(blob.Hash)
-	if err != nil {
+func (s *scanner) isUnreadable(ctx context.Context, blob *lost, sum hash.Hash) (bool, error) {
+	named, err := s.metadata.Referenced(ctx, []hash.Hash{sum})
+	if !named.Has(sum) {
 		return false, err
 	}
+	size := named[sum].Size
 	located, complete, err := s.locator.Locate(ctx, sum.Hex())
 	switch {
 	case err != nil || !complete || s.isWaiting():

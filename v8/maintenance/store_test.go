@@ -26,10 +26,12 @@ type store struct {
 	metadata // nil: the collector calls no other methods
 
 	mu             sync.Mutex
-	blobs          uint64                 // added so far
-	named, removed map[string]es.Metadata // by hash
-	shards         map[string][]string    // sorted names by address
-	asked          map[string]int         // requests by kind
+	blobs          uint64 // added so far
+	named, removed es.References
+	records        []es.Record
+	kept           []es.Blob           // by the last DropLists
+	shards         map[string][]string // sorted names by address
+	asked          map[string]int      // requests by kind
 	doubt          doubt
 	firstSeen      savedDocument
 }
@@ -56,7 +58,7 @@ const (
 // newStore returns a store with this many versions.
 func newStore(versions int) *store {
 	s := &store{
-		named: map[string]es.Metadata{}, removed: map[string]es.Metadata{}, asked: map[string]int{},
+		named: es.References{}, removed: es.References{}, asked: map[string]int{},
 		shards:    map[string][]string{"0": nil, "1": nil, "2": nil, "3": nil, "4": nil, "5": nil},
 		firstSeen: savedDocument("{}"),
 	}
@@ -84,13 +86,15 @@ func (s *store) add(n int, k kind) {
 		for shard, address := range addresses {
 			s.shards[address] = append(s.shards[address], rs.Name(content, shard))
 		}
-		switch h := content.String(); k {
+		switch k {
 		case ofVersion:
-			s.named[h] = es.Metadata{Name: h, Version: 1, Hash: h}
+			s.named[content] = es.Reference{ByVersion: true}
 		case ofUpload:
-			s.named[h] = es.Metadata{Hash: h, Upload: h}
+			s.named[content] = es.Reference{}
+			piece := es.Record{Upload: content.Hex(), Time: time.Now().UnixMilli(), Blob: es.Blob{Hash: content, Size: 1}}
+			s.records = append(s.records, piece)
 		case expected:
-			s.removed[h] = es.Metadata{Version: 1, Hash: h, Removed: true}
+			s.removed[content] = es.Reference{ByVersion: true}
 		case unexpected:
 		}
 	}
@@ -165,7 +169,7 @@ func (s *store) Refresh(context.Context) (int64, error) {
 	return int64(len(s.named) - d.missing), d.refresh
 }
 
-func (s *store) Referenced(_ context.Context, hashes []string) (map[string]es.Metadata, error) {
+func (s *store) Referenced(_ context.Context, hashes []hash.Hash) (es.References, error) {
 	defer s.mu.Unlock()
 	d := s.ask("named")
 	if s.asked["named"] > 1 {
@@ -174,37 +178,35 @@ func (s *store) Referenced(_ context.Context, hashes []string) (map[string]es.Me
 	return pick(s.named, hashes), d.named
 }
 
-func (s *store) Removed(_ context.Context, hashes []string) (map[string]es.Metadata, error) {
+func (s *store) Removed(_ context.Context, hashes []hash.Hash) (es.References, error) {
 	defer s.mu.Unlock()
 	d := s.ask("removed")
 	return pick(s.removed, hashes), d.removed
 }
 
-func pick(from map[string]es.Metadata, hashes []string) map[string]es.Metadata {
-	found := map[string]es.Metadata{}
+func pick(from es.References, hashes []hash.Hash) es.References {
+	found := es.References{}
 	for _, h := range hashes {
-		if m, is := from[h]; is {
-			found[h] = m
+		if from.Has(h) {
+			found[h] = from[h]
 		}
 	}
 	return found
 }
 
-func (s *store) EachUpload(_ context.Context, do func(upload string)) error {
-	for _, m := range s.named {
-		if m.Upload != "" {
-			do(m.Upload)
-		}
-	}
+func (s *store) DropLists(_ context.Context, _ time.Time, keep []es.Blob) error {
+	defer s.mu.Unlock()
+	s.ask("drop")
+	s.kept = keep
 	return nil
 }
 
-// FirstAndLast says that every upload was used just now.
-func (s *store) FirstAndLast(context.Context, string) (first, last es.Record, err error) {
-	defer s.mu.Unlock()
-	s.ask("upload")
-	return first, es.Record{Time: time.Now().UnixMilli()}, nil
+func (s *store) EachRecord(_ context.Context, do func([]es.Record) error) error {
+	return do(s.records)
 }
+
+func (s *store) Release(context.Context, []es.Record) error       { return nil }
+func (s *store) RemoveRecords(context.Context, []es.Record) error { return nil }
 
 // savedDocument is a document as JSON.
 type savedDocument []byte

@@ -75,3 +75,17 @@ func TestUnexpectedMustAge(t *testing.T) {
 		require.Equal(t, rs.Shards*200, s.count())
 	})
 }
+
+// TestListsAreDropped checks that tombstones lose their lists only if the collector knows all orphans that are left.
+func TestListsAreDropped(t *testing.T) {
+	s := newStore(10)
+	s.add(3, expected)
+	c := s.collector()
+	require.NoError(t, c.runOnce(t.Context()))
+	require.Len(t, s.kept, 3)
+	require.NoError(t, c.runOnce(t.Context()))
+	require.Empty(t, s.kept)
+	c.state.noteUp([]string{"a data service that goes down"}, time.Hour)
+	require.NoError(t, c.runOnce(t.Context()))
+	require.Equal(t, 2, s.asked["drop"])
+}

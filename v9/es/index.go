@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 
 	"github.com/olivere/elastic/v7"
@@ -13,7 +14,7 @@ import (
 // they were text, a search would match single words.
 const versionFields = `{
 	"name": {"type": "keyword"}, "version": {"type": "long"}, "size": {"type": "long"}, "hash": {"type": "keyword"},
-	"removedHash": {"type": "keyword"}
+	"blobs": {"type": "keyword"}, "removedBlobs": {"type": "keyword"}, "removedAt": {"type": "long"}
 }`
 
 // index is what this package needs to know about an index.
@@ -61,14 +62,25 @@ func (c *Client) open(ctx context.Context, name, fields string) (index, error) {
 		return index{}, convertError("show the index "+name, err)
 	}
 	found, err := c.check(name, indices)
-	if err == nil && found.Mappings.Properties["hash"].Type != "" && found.Mappings.Properties["removedHash"].Type == "" {
-		err = c.addRemovedHash(ctx, name)
+	if err == nil {
+		err = c.addFields(ctx, name, fields, found)
 	}
 	if err == nil && !seen {
 		c.prepare(ctx, name)
 		c.opened.Store(name, true)
 	}
 	return found, err
+}
+
+// addFields makes those fields searchable that the index of an earlier chapter lacks.
+func (c *Client) addFields(ctx context.Context, name, fields string, found index) error {
+	var missing map[string]any
+	err := json.Unmarshal([]byte(fields), &missing)
+	maps.DeleteFunc(missing, func(field string, _ any) bool { return found.Mappings.Properties[field].Type != "" })
+	if len(missing) > 0 {
+		_, err = c.es.PutMapping().Index(name).BodyJson(map[string]any{"properties": missing}).Do(ctx)
+	}
+	return convertError("add fields to the mapping of "+name, err)
 }
 
 // describe returns the index with this name or, if the name is an alias, the indices behind it.
@@ -91,6 +103,8 @@ func (c *Client) check(name string, indices map[string]index) (found index, err 
 		err = unusable("%s is an alias of %d indices: it must have exactly one", name, len(indices))
 	case name == c.index && fields["name"].Type != "keyword":
 		err = unusable("index %s stores names as analysed text, not as keywords: set ES_INDEX to another name", name)
+	case name == c.index && fields["blobs"].Type == "": // from chapter 8 on, its blobs would look like orphans
+		err = unusable("index %s belongs to chapter 5 or earlier: its versions do not list their blobs", name)
 	}
 	return found, err
 }

@@ -22,8 +22,8 @@ type Metadata struct {
 
 	// Set only if an upload added this version.
 	Upload string `json:"upload,omitempty"` // the SHA-256 of the upload's ID, which is a secret
-	Pieces int64  `json:"pieces,omitempty"` // number of pieces; 0 if the object was stored as a whole
-	List   string `json:"list,omitempty"`   // base64 of the SHA-256 of the list of pieces
+	Pieces int    `json:"pieces,omitempty"` // number of pieces; 0 if the object is a single blob
+	Blobs  []Blob `json:"-"`                // the pieces, for Create. Reads leave them out: see Client.Blobs
 
 	Removed bool `json:"removed,omitempty"` // this is a tombstone: only Version and Upload are set
 }

@@ -3,90 +3,80 @@ package es
 import (
 	"cmp"
 	"context"
-	"errors"
-	"slices"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
 
 	"github.com/olivere/elastic/v7"
+
+	"gostore/common/hash"
 )
 
-// Blobs returns the hashes and sizes that a version is stored under: its own, or those of its pieces and their list.
-// Some hashes may be empty. Only the records of an upload name pieces.
-func (c *Client) Blobs(ctx context.Context, m Metadata) ([]Record, error) {
+// Blob names a blob that a document needs. In JSON it is "HEX:SIZE", which searches can find by its hash.
+type Blob struct {
+	Hash hash.Hash
+	Size int64 // bytes
+}
+
+// MarshalText implements encoding.TextMarshaler.
+func (b Blob) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "%x:%d", b.Hash[:], b.Size), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (b *Blob) UnmarshalText(text []byte) error {
+	digits, size, _ := strings.Cut(string(text), ":")
+	sum, badHash := hash.ParseHex(digits)
+	n, badSize := strconv.ParseUint(size, 10, 63)
+	*b = Blob{sum, int64(n)}
+	return cmp.Or(badHash, badSize)
+}
+
+// document is a version as Elasticsearch stores it.
+type document struct {
+	Metadata
+	List []Blob `json:"blobs,omitempty"` // every blob that the version needs, in order
+}
+
+// newDocument returns the document of a version. An ordinary object lists one blob, and a delete marker none.
+func newDocument(m Metadata) document {
+	if sum, err := hash.Parse(m.Hash); err == nil && m.Pieces == 0 {
+		return document{Metadata: m, List: []Blob{{sum, m.Size}}}
+	}
+	return document{Metadata: m, List: m.Blobs}
+}
+
+// withoutList leaves the list out of a response, because it may have 2.5 MB.
+func withoutList() *elastic.FetchSourceContext {
+	return elastic.NewFetchSourceContext(true).Exclude("blobs", "removedBlobs")
+}
+
+// Blobs returns the blobs of a version, in order. A version without pieces is one blob, even if chapter 5 added it.
+func (c *Client) Blobs(ctx context.Context, m Metadata) ([]Blob, error) {
 	if m.Pieces == 0 {
-		return []Record{{Hash: m.Hash, Size: m.Size}}, nil
+		return newDocument(m).List, nil
 	}
-	lists, err := c.findReferences(ctx, c.uploads(), "hash", []string{m.List})
-	if err != nil || len(lists) == 0 {
-		return nil, err
-	}
-	_, last, err := c.FirstAndLast(ctx, lists[0].Upload)
+	c.readingList <- struct{}{}
+	defer func() { <-c.readingList }()
+	found, err := retryRead(ctx, c.es.Get().Index(c.index).Id(m.id()).Do)
 	if err != nil {
-		return nil, err
+		return nil, convertError("get "+m.id(), err)
 	}
-	return c.RecordsUpTo(ctx, last.Upload, last.Number)
+	return decodeList(m, found.Source)
 }
 
-// Referrers returns up to n versions that need the blob with this hash, as a whole, as a piece or as their list of
-// pieces. An upload in progress counts as version 0. size is the size of the blob in bytes.
-func (c *Client) Referrers(ctx context.Context, hash string, n int) (versions []Metadata, size int64, err error) {
-	query := elastic.NewTermsQueryFromStrings("hash", hash)
-	for page, err := range c.pages(ctx, c.index, query, "name", "version") {
-		if err != nil {
-			return nil, 0, err
-		}
-		versions = append(versions, slices.DeleteFunc(page, func(m Metadata) bool { return m.Pieces > 0 })...)
-		if len(versions) > 0 {
-			size = versions[0].Size
-		}
-		if len(versions) >= n {
-			return versions[:n], size, nil
-		}
+// decodeList returns the list in the document of version m. If m has just been removed, its tombstone has the list.
+func decodeList(m Metadata, source json.RawMessage) ([]Blob, error) {
+	var d struct {
+		document
+		RemovedBlobs []Blob
 	}
-	for records, err := range c.pages(ctx, c.uploads(), query, "upload", "number") {
-		if err != nil {
-			return nil, 0, err
-		}
-		for _, r := range slices.CompactFunc(records, func(a, b Metadata) bool { return a.Upload == b.Upload }) {
-			m, err := c.versionOf(ctx, r.Upload)
-			if err != nil && !errors.Is(err, ErrNotFound) {
-				return nil, 0, err
-			}
-			if err == nil && !slices.ContainsFunc(versions, func(known Metadata) bool { return known.id() == m.id() }) {
-				versions, size = append(versions, m), r.Size
-			}
-			if len(versions) == n {
-				return versions, size, nil
-			}
-		}
+	switch err := json.Unmarshal(source, &d); {
+	case d.Removed && len(d.RemovedBlobs) == m.Pieces:
+		return d.RemovedBlobs, err
+	case d.Removed:
+		return nil, errRemoved
+	case err != nil || d.Hash != m.Hash || len(d.List) != m.Pieces:
+		return nil, fmt.Errorf("document %q has no valid list of pieces", m.id())
 	}
-	return versions, size, nil
-}
-
-// versionOf returns the version that an upload has added or may still add, or ErrNotFound.
-func (c *Client) versionOf(ctx context.Context, upload string) (Metadata, error) {
-	first, last, err := c.FirstAndLast(ctx, upload)
-	if err != nil {
-		return Metadata{}, err
-	}
-	if !last.Ended && last.Object == nil && first.Object != nil {
-		return *first.Object, nil
-	}
-	final, err := c.Records(ctx, upload, last.Number, last.Number-1) // the version comes last, or before the end
-	for _, r := range final {
-		if r.Object != nil {
-			if m, err := c.Version(ctx, r.Object.Name, r.Object.Version); err != nil || m.Upload == r.Object.Upload {
-				return m, err
-			}
-		}
-	}
-	return Metadata{}, cmp.Or[error](err, ErrNotFound)
-}
-
-// RecordsUpTo returns the records of an upload from 1 to last. It skips those that do not exist.
-func (c *Client) RecordsUpTo(ctx context.Context, upload string, last int64) ([]Record, error) {
-	numbers := make([]int64, last)
-	for i := range numbers {
-		numbers[i] = int64(i) + 1
-	}
-	return c.Records(ctx, upload, numbers...)
+	return d.List, nil
 }

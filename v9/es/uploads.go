@@ -14,11 +14,9 @@ type Record struct {
 	Number int64  `json:"number"`
 	Time   int64  `json:"time"` // milliseconds since 1970
 
-	// What this step has stored: a piece, the whole object, or the list of its pieces.
-	Hash string `json:"hash,omitempty"` // base64 of SHA-256
-	Size int64  `json:"size,omitempty"`
+	Blob Blob `json:"blob,omitzero"` // of a piece
 
-	RemovedHash string `json:"removedHash,omitempty"` // see Release
+	RemovedBlob Blob `json:"removedBlob,omitzero"` // see Release
 
 	*Piece
 	Object   *Metadata `json:"object,omitempty"`   // record 0: as described by the client; later: the version to add
@@ -30,13 +28,14 @@ type Record struct {
 type Piece struct {
 	Offset int64  `json:"offset"` // of the first byte
 	Before int64  `json:"before"` // number of the previous piece's record, or 0
+	Count  int    `json:"count"`  // of the pieces up to this one
 	Sum    []byte `json:"sum"`    // SHA-256 state of the object up to the end of the piece
 }
 
 // recordFields are the fields of records that searches can use.
 const recordFields = `{
-	"upload": {"type": "keyword"}, "number": {"type": "long"}, "time": {"type": "long"}, "hash": {"type": "keyword"},
-	"removedHash": {"type": "keyword"}
+	"upload": {"type": "keyword"}, "number": {"type": "long"}, "time": {"type": "long"}, "blob": {"type": "keyword"},
+	"removedBlob": {"type": "keyword"}
 }`
 
 func (c *Client) uploads() string { return c.index + "-uploads" }
@@ -95,7 +94,7 @@ func (c *Client) FirstAndLast(ctx context.Context, upload string) (first, last R
 		}
 		last = found[len(found)-1]
 	}
-	if last.Number < 0 {
+	if last.Number < 0 || first.Number > 0 { // or maintenance has begun to remove the records
 		return first, last, ErrNotFound
 	}
 	return first, last, nil

@@ -127,11 +127,10 @@ func merge(lists map[string][]string, end string) (page, error) {
 	return p, nil
 }
 
-// hashes returns the hashes of blobs in the form that the metadata uses.
-func hashes(blobs []blob) []string {
-	list := make([]string, len(blobs))
+func hashes(blobs []blob) []hash.Hash {
+	list := make([]hash.Hash, len(blobs))
 	for i, c := range blobs {
-		list[i] = c.hash.String()
+		list[i] = c.hash
 	}
 	return list
 }

@@ -89,12 +89,12 @@ func TestOrphansOfManyPages(t *testing.T) {
 func TestCollectorKeepsUp(t *testing.T) {
 	const many = maxFound + 10
 	for name, test := range map[string]struct {
-		first                   kind // of many blobs; one more orphan follows
-		doubt                   doubt
-		removals, uploads, left int
+		first          kind // of many blobs; one more orphan follows
+		doubt          doubt
+		removals, left int
 	}{
 		"orphans":           {first: expected, removals: many + 1},
-		"live uploads":      {first: ofUpload, removals: 1, uploads: many, left: many},
+		"live uploads":      {first: ofUpload, removals: 1, left: many},
 		"all are refused":   {first: expected, doubt: doubt{inUse: true}, removals: many + 1, left: many + 1},
 		"all removals fail": {first: expected, doubt: doubt{readOnly: "0"}, removals: many + 1, left: many + 1},
 	} {
@@ -116,7 +116,6 @@ func TestCollectorKeepsUp(t *testing.T) {
 				synctest.Wait()
 				require.Equal(t, test.left, s.count())
 				require.Equal(t, test.removals, s.asked["remove"])
-				require.Equal(t, test.uploads, s.asked["upload"])
 				time.Sleep(orphanAge - time.Second)
 				synctest.Wait()
 				require.Equal(t, 1+test.removals/maxFound, passes)

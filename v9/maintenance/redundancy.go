@@ -105,8 +105,8 @@ func (r *repairer) inventory(ctx context.Context, addresses []string) (found inv
 		}
 		numDown := r.state.numDown(page.addresses)
 		for _, c := range page.blobs {
-			if version, isNamed := named[c.hash.String()]; isNamed {
-				b := rs.NewBlob(version.Size, c.hash)
+			if ref, isNamed := named[c.hash]; isNamed {
+				b := rs.NewBlob(ref.Size, c.hash)
 				c.shards = withoutPadding(b, c.shards)
 				r.count(ctx, &found, job{c, b, page.addresses}, numDown)
 			}
@@ -160,7 +160,7 @@ func (r *repairer) isFalseAlarm(ctx context.Context, j job) bool {
 		isDown := func(address string) bool { return address != "" && !slices.Contains(j.candidates, address) }
 		return now.NumNodes() == j.object.Stored() && !slices.ContainsFunc(now[:], isDown)
 	}
-	versions, _, err := r.metadata.Referrers(ctx, j.hash.String(), 1)
+	versions, err := r.metadata.Referrers(ctx, j.hash, 1)
 	return err == nil && len(versions) == 0
 }
 

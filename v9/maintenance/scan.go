@@ -80,8 +80,8 @@ func (s *scanner) readShards(ctx context.Context) error {
 			return err
 		}
 		for _, c := range page.blobs {
-			if version, isNamed := named[c.hash.String()]; isNamed {
-				if err := s.check(ctx, rs.NewBlob(version.Size, c.hash), c.shards); err != nil {
+			if ref, isNamed := named[c.hash]; isNamed {
+				if err := s.check(ctx, rs.NewBlob(ref.Size, c.hash), c.shards); err != nil {
 					s.log.Warn("blob could not be checked or repaired", "hash", c.hash.String(), "error", err)
 				}
 			}
@@ -174,7 +174,7 @@ func (s *scanner) removeSurplus(ctx context.Context, copies []shard, stay placem
 		if err != nil {
 			return err
 		}
-		if _, err := s.dataClient.Lease(ctx, stay[c.number], c.name); err != nil {
+		if _, _, err := s.dataClient.Lease(ctx, stay[c.number], c.name); err != nil {
 			return err
 		}
 		size, err := s.dataClient.Remove(ctx, c.address, c.name, clock, reason)

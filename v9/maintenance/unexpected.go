@@ -12,7 +12,7 @@ import (
 	"gostore/common/hash"
 )
 
-// An orphan is expected if a tombstone or a record names it as removedHash: somebody has removed it on purpose. An
+// An orphan is expected if a tombstone or a record lists it as removed: somebody has removed it on purpose. An
 // unexpected one belongs to a PUT that has failed or is still running, or Elasticsearch has lost its version. So the
 // collector waits until it has seen such an orphan for ORPHAN_AGE, and keeps them all if there are too many.
 
@@ -72,6 +72,37 @@ func (c *collector) remember(ctx context.Context, s *firstSeen) error {
 	}
 	if err := c.firstSeen.Save(ctx, s); !errors.Is(err, es.ErrConflict) {
 		return err
+	}
+	return nil
+}
+
+// leftovers are the blobs that a pass has found in tombstones and on disk, but in no version. Only they still need an
+// explanation.
+type leftovers struct {
+	blobs    []es.Blob
+	searched time.Time // when the pass began; zero if there may be more
+}
+
+// add adds the leftovers of a page. isComplete is false if a data service that may have more is down.
+func (l *leftovers) add(removed, named es.References, isComplete bool) {
+	for blob, r := range removed {
+		if r.ByVersion && !named[blob].ByVersion {
+			l.blobs = append(l.blobs, es.Blob{Hash: blob, Size: r.Size})
+		}
+	}
+	if !isComplete || len(l.blobs) > 3*maxFound {
+		*l = leftovers{}
+	}
+}
+
+// dropLists drops the lists of those tombstones that explain no leftover. It spares recent ones, because the last pass
+// may still have seen their versions.
+func (c *collector) dropLists(ctx context.Context) error {
+	if c.leftovers.searched.IsZero() {
+		return nil
+	}
+	if err := c.metadata.DropLists(ctx, c.leftovers.searched.Add(-c.interval), c.leftovers.blobs); err != nil {
+		return fmt.Errorf("%w: %w", errRemain, err)
 	}
 	return nil
 }

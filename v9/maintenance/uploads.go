@@ -10,110 +10,64 @@ import (
 	"gostore/chapter9/es"
 )
 
-// The records of an upload name its pieces and the list of pieces. When the upload no longer needs one of them,
-// maintenance removes the hash from its record. The next pass then finds that the blob is an orphan.
+// The records of an upload protect its pieces only until it ends. Then maintenance releases them: the pieces that the
+// upload's version lists stay, and the next pass finds that the others are orphans. UPLOAD_AGE after the end, the
+// records are removed.
 
-// releaseUploads calls release for each upload. If only some of them fail, the error wraps errRemain.
-func (c *collector) releaseUploads(ctx context.Context) error {
+// cleanUploads ends expired uploads, and releases or removes the records of those that have ended. If only some of that
+// fails, the error wraps errRemain.
+func (c *collector) cleanUploads(ctx context.Context) error {
+	var last es.Record // of the current upload
+	var listed int64   // number of the next record whose piece is in the upload's version
 	var failed error
-	err := c.metadata.EachUpload(ctx, func(upload string) {
-		if err := c.release(ctx, upload); err != nil && !errors.Is(err, errInUse) {
-			failed = fmt.Errorf("%w: %w", errRemain, err)
+	err := c.metadata.EachRecord(ctx, func(records []es.Record) (err error) {
+		var released, old []es.Record
+		for _, r := range records {
+			if r.Upload != last.Upload {
+				last, err = c.endIfExpired(ctx, r)
+				failed, listed = cmp.Or(failed, err), 0
+			}
+			switch {
+			case !last.Ended:
+			case r.Blob != es.Blob{}:
+				c.log.Info("released", "hash", r.Blob.Hash.String(), "bytes", r.Blob.Size, "reason", "its upload has ended")
+				if r.Number == listed && r.Piece != nil { // if Elasticsearch loses the version, that must be unexpected
+					listed, r.Blob = r.Before, es.Blob{}
+				}
+				released = append(released, r)
+			case c.hasExpired(last) && !c.leftovers.searched.IsZero(): // or a data service may still have its orphans
+				old = append(old, r)
+			}
+			if r.Object != nil {
+				listed = r.Number - 1
+			}
 		}
+		failed = cmp.Or(failed, c.metadata.Release(ctx, released), c.metadata.RemoveRecords(ctx, old))
+		return nil
 	})
-	return cmp.Or(err, failed)
+	if err == nil && failed != nil {
+		err = fmt.Errorf("%w: %w", errRemain, failed)
+	}
+	return err
 }
 
-// release removes hashes from the records of an upload that no longer needs their blobs.
-func (c *collector) release(ctx context.Context, upload string) error {
-	_, last, err := c.metadata.FirstAndLast(ctx, upload)
-	if err != nil || !last.Ended && !c.hasExpired(last) {
-		return err // still in use
+// endIfExpired ends an upload if it has expired, and returns its last record. The end is a record like any other, and
+// only one record can have the next number. So either the upload ends here, or a client has just continued it.
+func (c *collector) endIfExpired(ctx context.Context, last es.Record) (es.Record, error) {
+	if last.Ended || !c.hasExpired(last) {
+		return last, nil
 	}
-	records, err := c.metadata.RecordsUpTo(ctx, upload, last.Number)
-	if missing := last.Number - int64(len(records)); err == nil && missing > 0 {
-		err = fmt.Errorf("upload %s: %d of its records are missing", upload, missing)
+	end := es.Record{Upload: last.Upload, Number: last.Number + 1, Time: c.clock.now().UnixMilli(), Ended: true}
+	switch err := c.metadata.AddRecord(ctx, end); {
+	case errors.Is(err, es.ErrExists):
+		return last, nil
+	case err != nil:
+		return last, err
 	}
-	if err != nil {
-		return err
-	}
-	needed, isMissing, err := c.neededRecords(ctx, last, records)
-	if err != nil {
-		return err
-	}
-	for _, r := range records {
-		if r.Hash == "" || needed[r.Number] {
-			continue
-		}
-		c.log.Info("released", "hash", r.Hash, "bytes", r.Size, "reason", "its upload no longer needs it")
-		if isMissing {
-			r.Hash = "" // Elasticsearch may have lost the version, so these orphans must be unexpected
-		}
-		if err := c.metadata.Release(ctx, r); err != nil {
-			return err
-		}
-	}
-	return nil
+	return end, nil
 }
 
 // hasExpired reports whether the last record of an upload is older than UPLOAD_AGE.
 func (c *collector) hasExpired(last es.Record) bool {
 	return c.clock.now().Sub(time.UnixMilli(last.Time)) > c.uploadAge
-}
-
-// errInUse means that the upload may still add a version.
-var errInUse = errors.New("the upload is in use")
-
-// neededRecords returns the numbers of the records whose blobs are still needed after the upload has ended or
-// expired. Those are the records of the version that it added. If it has added none, neededRecords makes sure that it
-// never will. isMissing means that it has tried to add a version, of which there is no trace.
-func (c *collector) neededRecords(ctx context.Context, last es.Record, records []es.Record) (
-	needed map[int64]bool, isMissing bool, err error) {
-	n := len(records)
-	for n > 0 && records[n-1].Object == nil {
-		n--
-	}
-	if n > 0 {
-		version := records[n-1].Object
-		added, err := c.metadata.VersionOrTombstone(ctx, version.Name, version.Version)
-		if errors.Is(err, es.ErrNotFound) {
-			if c.hasExpired(last) { // its API service has died, or given up
-				_ = c.metadata.AddTombstone(ctx, *version) // the next pass sees whether that worked
-			}
-			return nil, false, errInUse // an API service may be about to add it
-		}
-		if err != nil {
-			return nil, false, err
-		}
-		if added.Upload == version.Upload {
-			return neededByVersion(added, n, records), false, nil
-		}
-	}
-	if last.Ended {
-		return nil, n > 0, nil
-	}
-	// The end is a record like any other, and only one record can have the next number. So either the upload ends here,
-	// or a client has just continued it.
-	end := es.Record{Upload: last.Upload, Number: last.Number + 1, Time: c.clock.now().UnixMilli(), Ended: true}
-	err = c.metadata.AddRecord(ctx, end)
-	if errors.Is(err, es.ErrExists) {
-		err = errInUse
-	}
-	return nil, n > 0, err
-}
-
-// neededByVersion returns the numbers of the records that version m needs, or nil if m was removed. They are record n,
-// which added m, and the records of its pieces. Each piece names the one before it.
-func neededByVersion(m es.Metadata, n int, records []es.Record) map[int64]bool {
-	if m.Removed {
-		return nil
-	}
-	needed := map[int64]bool{int64(n): true}
-	for records[n-1].Piece == nil {
-		n--
-	}
-	for piece := int64(n); piece > 0; piece = records[piece-1].Before {
-		needed[piece] = true
-	}
-	return needed
 }

@@ -30,7 +30,7 @@ labs:
     write: {apiservice/objects: [pieceReader.Read, pieceReader.openNext]}
     read:
       - file: apiservice/objects/pieces.go
-        names: [Piece, pieceReader, Blobs.openPieces, pieceReader.readList, pieceReader.Close]
+        names: [pieceReader, handler.openPieces, pieceReader.readList, pieceReader.Close]
         why: {en: "the list of pieces, and the state of a reader", zh: 段列表，以及读取器的状态}
       - file: apiservice/objects/blobs.go
         names: [Blobs.Open]
@@ -38,8 +38,8 @@ labs:
     hints:
       - en: "Read from the open piece until its io.EOF, and then open the next one. The reader ends where the range does: when r.next is r.to."
         zh: 从打开的段里读，遇到 io.EOF 就打开下一个。r.next 等于 r.to 时，范围就读完了。
-      - en: openNext skips pieces that end before r.next. When r.pieces is empty, readList reads more of the list.
-        zh: openNext 跳过在 r.next 之前结束的段。r.pieces 用完时，readList 继续读列表。
+      - en: openNext opens r.pieces[0], and then moves r.next, r.pieces and r.offset past it. When r.pieces is empty, readList fills it first.
+        zh: openNext 打开 r.pieces[0]，再把 r.next、r.pieces 和 r.offset 移到它后面。r.pieces 为空时，先调用 readList。
       - en: A piece is the object rs.NewBlob(p.Size, p.Hash). Open counts from the start of the piece; r.next and r.to count from the start of the whole object.
         zh: 一个段就是对象 rs.NewBlob(p.Size, p.Hash)。Open 的位置从段的开头算起，r.next 和 r.to 从整个对象的开头算起。
     test: {apiservice/objects: [TestPieces]}
@@ -47,7 +47,7 @@ labs:
       - name: it ends after the first piece
         replace: ["r.next == r.to", "true"]
       - name: a piece is read from its start
-        replace: ["r.next-p.Offset, to)", "0, to)"]
+        replace: ["r.next-r.offset, to)", "0, to)"]
       - name: a lost piece looks like the end
         replace: ["return 0, err", "return 0, io.EOF"]
 
@@ -61,16 +61,16 @@ labs:
       - file: es/uploads.go
         names: [Record, Piece]
         why: {en: what a record says about a piece, zh: 记录里怎样描述一个段}
-      - file: apiservice/uploads/handler.go
-        names: [Service.buffer]
-        why: {en: memory for one piece, zh: 一个段所用的内存}
+      - file: apiservice/uploads/cut.go
+        names: [cutter.cut]
+        why: {en: from a body to pieces, zh: 把请求体切成段}
     hints:
-      - en: append fills the buffer from the body and stores the result as a piece, until the object is complete or the body ends. If the connection breaks, store the shorter piece too. A complete object needs u.finish. A body that is too long gets a 400.
-        zh: append 从请求体填满缓冲区，把收到的存成一个段，直到对象完整或者请求体结束。连接中断时，较短的段也要存下来。对象完整后调用 u.finish。请求体太长要返回 400。
+      - en: append lets u.cutter.cut read as many bytes as are missing, and stores each piece with addPiece. A complete object needs u.finish. A body that is too long gets a 400.
+        zh: append 让 u.cutter.cut 读取还缺的那么多字节，每一段交给 addPiece。对象完整后调用 u.finish。请求体太长要返回 400。
       - en: addPiece first stores the bytes (u.blobs.Put), and then creates the record (u.add). In the other order the client might hear of an offset whose bytes are not on disk.
         zh: addPiece 先存内容（u.blobs.Put），再创建记录（u.add）。反过来的话，告诉客户端的偏移量可能还没有落盘。
-      - en: "The record needs the state of the SHA-256, so that another API service can continue: write the bytes to u.sum and marshal it. find does the reverse. You may leave out absorb, which merges short pieces."
-        zh: 记录里要有 SHA-256 的中间状态，别的接口服务才能接着算：把字节写进 u.sum，再序列化；find 做的正好相反。absorb 用来合并较短的段，可以不调用。
+      - en: "The record needs the state of the SHA-256, so that another API service can continue: write the bytes to u.sum and marshal it. find does the reverse. You may leave out absorb, which merges short pieces, and checkLimit."
+        zh: 记录里要有 SHA-256 的中间状态，别的接口服务才能接着算：把字节写进 u.sum，再序列化；find 做的正好相反。absorb 用来合并较短的段，它和 checkLimit 都可以不调用。
       - en: es.ErrExists means that another request has created this record. The client gets u.conflict and asks again where to resume.
         zh: es.ErrExists 说明别的请求已经创建了这条记录。给客户端返回 u.conflict，它会重新询问从哪里继续。
     test:
@@ -83,13 +83,11 @@ labs:
     wrong:
       - name: the record comes first
         replace:
-          - "stored, err := u.blobs.Put(ctx, buffer[:next.Size])"
-          - "stored, err := hash.Of(buffer[:next.Size]), error(nil)"
-          - "err = u.add(ctx, next)"
-          - "if err = u.add(ctx, next); err == nil { _, err = u.blobs.Put(ctx, buffer[:next.Size]) }"
-      - name: bytes before a break are dropped
-        replace:
-          - "if n > 0 {\n\t\t\tif"
-          - "if n > 0 && (ended == nil || errors.Is(ended, io.ErrUnexpectedEOF)) {\n\t\t\tif"
+          - "stored, err := u.blobs.Put(ctx, piece)"
+          - "stored, err := sha256.Sum256(piece), error(nil)"
+          - "if errors.Is(err, es.ErrExists) {"
+          - "if err == nil { _, err = u.blobs.Put(ctx, piece) }; if errors.Is(err, es.ErrExists) {"
+      - name: the body may be longer than the object
+        replace: ["io.LimitReader(body, rest)", "body"]
       - name: the loser is told that it has won
         replace: ["return u.conflict(ctx)", "return nil"]

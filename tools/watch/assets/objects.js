@@ -84,16 +84,17 @@ export async function refresh() {
 		shown = "";
 		return;
 	}
-	const stored = v.list ? {hash: v.list, size: 48 * v.pieces} : {hash: v.hash, size: v.size}; // 48 bytes for each piece
+	const stored = {hash: v.hash, size: v.size, ...(v.pieces > 1 && {first: v.version})};
 	const answer = await fetch(`pieces?${new URLSearchParams({name: object.name, ...stored})}`);
 	if (!answer.ok) return;
 	const pieces = (await answer.json()).map(repairing);
 	if (current().title !== title) return; // the reader has chosen another one meanwhile
 	byID("chosen").textContent = title;
 	byID("pieces").hidden = false;
-	byID("pieces-note").hidden = true;
+	byID("pieces-note").hidden = !stored.first;
+	if (stored.first) byID("pieces-note").textContent = t("chosen_first", v.pieces);
 	chips(pieces);
-	saved(v.list ? [] : pieces, v.size); // the shards of a list do not hold the object's bytes
+	saved(stored.first ? [] : pieces, v.size); // the first piece holds only a part of the object's bytes
 	if (JSON.stringify(pieces) === shown) return;
 	shown = JSON.stringify(pieces);
 	const focused = document.activeElement?.dataset?.key;

@@ -3,10 +3,13 @@ package leases
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,20 +31,26 @@ const (
 	fourShards = "1h 2h 3h 4h gone gone"
 )
 
-func large() rs.Blob { return rs.NewBlob(rs.StripeSize, hash.Hash{}) }
+// large returns a blob with six shards.
+func large() []es.Blob { return []es.Blob{{Hash: hash.Of([]byte("x")), Size: rs.StripeSize}} }
 
 // newClient returns a Client without metadata. replies has a word for each shard: how long its data service protects
-// it, or "gone". Shards with the same word are on the same data service.
+// it, or "gone". Shards with the same word are on the same data service. No data service has a blob with the hash 0.
 func newClient(t *testing.T, replies string) *Client {
 	var located placement.Locations
 	addresses := map[string]string{}
 	for shard, reply := range strings.Fields(replies) {
 		if addresses[reply] == "" {
-			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-				if reply == "gone" {
-					w.WriteHeader(http.StatusNotFound)
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				w.Header().Set("Leased", reply)
+				body, _ := io.ReadAll(r.Body) // the client notices if something is missing
+				for blob := range strings.FieldsSeq(string(body)) {
+					for shard, word := range strings.Fields(replies) {
+						if word == reply && blob != (hash.Hash{}).Hex() {
+							_, _ = fmt.Fprintf(w, "%s.%d\n", blob, shard)
+						}
+					}
 				}
-				_, _ = io.WriteString(w, reply) // the client notices if it is missing
 			}))
 			t.Cleanup(server.Close)
 			addresses[reply] = server.Listener.Addr().String()
@@ -49,7 +58,7 @@ func newClient(t *testing.T, replies string) *Client {
 		located[shard] = addresses[reply]
 	}
 	locate := func(context.Context, rs.Blob) (placement.Locations, bool, error) { return located, true, nil }
-	live := func() ([]string, error) { return located[:], nil }
+	live := func() ([]string, error) { return slices.Collect(maps.Values(addresses)), nil }
 	return &Client{locate: locate, live: live, dataClient: objectstream.NewClient(nil)}
 }
 
@@ -73,12 +82,12 @@ func requireUnavailable(t *testing.T, err error) {
 func TestLeaseQuorum(t *testing.T) {
 	for _, replies := range []string{fiveShards, "4h 4h 1h 2h 3h"} {
 		start := time.Now()
-		until, err := newClient(t, replies).lease(t.Context(), large())
+		until, err := newClient(t, replies).lease(t.Context(), large(), writeQuorum)
 		require.NoError(t, err, replies)
 		require.WithinRange(t, until.Add(-time.Hour), start, time.Now(), replies)
 	}
 	for _, replies := range []string{"", fourShards, "1h 1h 2h 2h 3h 3h"} {
-		_, err := newClient(t, replies).lease(t.Context(), large())
+		_, err := newClient(t, replies).lease(t.Context(), large(), writeQuorum)
 		requireUnavailable(t, err)
 	}
 }
@@ -92,28 +101,36 @@ func TestLeaseOfCopies(t *testing.T) {
 		c.metadata = metadata
 		_, err := c.AddVersion(ctx, m, nil)
 		require.Equal(t, isEnough, err == nil, "%s: %v", replies, err)
-		err = c.AddRecord(ctx, es.Record{Upload: "id", Number: 1, Size: m.Size, Hash: m.Hash})
+		err = c.AddRecord(ctx, es.Record{Upload: "id", Blob: es.Blob{Hash: large()[0].Hash, Size: 1}, Piece: &es.Piece{}})
 		require.Equal(t, isEnough, err == nil, "%s: %v", replies, err)
 	}
 }
 
-// TestLeaseCountsFromTheRequest checks that the wait for a response does not extend a lease. The data services count
-// from the time of the request, so a PUT would rely on a protection that has ended.
-func TestLeaseCountsFromTheRequest(t *testing.T) {
-	var located placement.Locations
-	arrived := make(chan time.Time, len(located))
-	for shard := range located {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			arrived <- time.Now()
-			_, _ = io.WriteString(w, "1h") // the client notices if it is missing
-		}))
-		t.Cleanup(server.Close)
-		located[shard] = server.Listener.Addr().String()
+// TestReuse checks that blobs that are already named need four shards, wherever they are. Each blob of each batch counts.
+func TestReuse(t *testing.T) {
+	many, add := slices.Repeat(large(), batchSize+1), func(context.Context) error { return nil }
+	for _, blobs := range [][]es.Blob{large(), many} {
+		require.NoError(t, newClient(t, "1h 1h 2h 2h").Reuse(t.Context(), blobs, add))
+		requireUnavailable(t, newClient(t, "1h 2h 3h gone").Reuse(t.Context(), blobs, add))
 	}
+	requireUnavailable(t, newClient(t, fiveShards).Reuse(t.Context(), append(many, es.Blob{}), add))
+}
+
+// TestLeaseCountsFromTheRequest checks that the wait for a response does not extend a lease, and that the first batch
+// decides when it ends. Otherwise a request would rely on a protection that has ended.
+func TestLeaseCountsFromTheRequest(t *testing.T) {
+	arrived := make(chan time.Time, 2)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		arrived <- time.Now()
+		w.Header().Set("Leased", "1h")
+		for shard := range rs.Shards {
+			_, _ = fmt.Fprintln(w, rs.Name(large()[0].Hash, shard)) // the client notices if it is missing
+		}
+	}))
+	t.Cleanup(server.Close)
 	c := newClient(t, "")
-	c.locate = func(context.Context, rs.Blob) (placement.Locations, bool, error) { return located, true, nil }
-	c.live = func() ([]string, error) { return located[:], nil }
-	until, err := c.lease(t.Context(), large())
+	c.live = func() ([]string, error) { return []string{server.Listener.Addr().String()}, nil }
+	until, err := c.lease(t.Context(), slices.Repeat(large(), batchSize+2), readQuorum)
 	require.NoError(t, err)
 	require.False(t, until.After((<-arrived).Add(time.Hour)), "the lease ends after the protection of a shard")
 }
@@ -131,7 +148,7 @@ func TestNothingNamesLostContent(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 1, version)
 
-	record := es.Record{Upload: "id", Number: 1, Size: m.Size, Hash: m.Hash}
+	record := es.Record{Upload: "id", Number: 1, Blob: large()[0], Piece: &es.Piece{}}
 	requireUnavailable(t, lost.AddRecord(ctx, record))
 	require.NoError(t, stored.AddRecord(ctx, record))
 	require.ErrorIs(t, stored.AddRecord(ctx, record), es.ErrExists)
@@ -140,13 +157,13 @@ func TestNothingNamesLostContent(t *testing.T) {
 // TestLeaseEnds checks that the end of a lease cancels the request to Elasticsearch. If the request succeeds anyway,
 // the PUT is acknowledged only if its content is still there.
 func TestLeaseEnds(t *testing.T) {
-	ctx, ended := t.Context(), time.Now().Add(-time.Second)
-	lost, stored := newClient(t, fourShards), newClient(t, fiveShards)
+	ctx, c := t.Context(), newClient(t, "1ns 2ns 3ns 4ns 5ns")
 	canceled := func(ctx context.Context) error { return ctx.Err() }
 	late := func(context.Context) error { return nil }
-	requireUnavailable(t, stored.createUntil(ctx, large(), ended, canceled))
-	requireUnavailable(t, lost.createUntil(ctx, large(), ended, late))
-	require.NoError(t, stored.createUntil(ctx, large(), ended, late))
+	lost := func(context.Context) error { c.locate = newClient(t, fourShards).locate; return nil }
+	requireUnavailable(t, c.create(ctx, large(), writeQuorum, time.Time{}, canceled))
+	require.NoError(t, c.create(ctx, large(), writeQuorum, time.Time{}, late))
+	requireUnavailable(t, c.create(ctx, large(), writeQuorum, time.Time{}, lost))
 }
 
 // TestConditionIsCheckedAgain lets another writer take the number between the check and the write.
@@ -179,31 +196,8 @@ func TestFailedAddIsReported(t *testing.T) {
 	require.Error(t, err)
 }
 
-// TestCopyNeedsFourDataServices checks that a version is refused as a PUT would be, even if its list can be leased.
+// TestCopyNeedsFourDataServices checks that a copy is refused as a PUT would be, even if its blob can be leased.
 func TestCopyNeedsFourDataServices(t *testing.T) {
-	c := newClient(t, "1h 2h 3h")
-	c.metadata, c.live = newMetadata(t), func() ([]string, error) { return []string{"a", "b", "c"}, nil }
-	list := hash.Of([]byte("list")).String()
-	_, err := c.AddVersion(t.Context(), es.Metadata{Name: "copy", Size: 1 << 30, Hash: list, List: list, Pieces: 2}, nil)
+	_, err := newClient(t, "1h 1h 2h 2h 3h 3h").AddCopy(t.Context(), es.Metadata{Name: "copy", Blobs: large()}, nil)
 	requireUnavailable(t, err)
-}
-
-// TestLeaseOfManyCountsFromTheRequest checks that the wait for responses does not extend the lease of leaseAll. The
-// shortest protection counts.
-func TestLeaseOfManyCountsFromTheRequest(t *testing.T) {
-	var live []string
-	blob, arrived := hash.Hash{}, make(chan time.Time, 3)
-	for shard, age := range []string{"2h", "1h", "3h"} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			arrived <- time.Now()
-			w.Header().Set("Leased", age)
-			_, _ = io.WriteString(w, rs.Name(blob, shard)) // the client notices if it is missing
-		}))
-		t.Cleanup(server.Close)
-		live = append(live, server.Listener.Addr().String())
-	}
-	c, start := newClient(t, ""), time.Now()
-	c.live = func() ([]string, error) { return live, nil }
-	_, until := c.leaseAll(t.Context(), []hash.Hash{blob})
-	require.WithinRange(t, until.Add(-time.Hour), start, <-arrived)
 }

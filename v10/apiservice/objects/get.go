@@ -120,7 +120,7 @@ func setHeaders(w http.ResponseWriter, m es.Metadata, blob hash.Hash) {
 	header.Set("Accept-Ranges", "bytes")
 	header.Set("ETag", etag(m))
 	header.Set("X-Object-Version", strconv.FormatInt(m.Version, 10))
-	if m.Hash != m.List { // otherwise the hash of the whole object is unknown
+	if !m.Assembled {
 		hash.SetHeader(header, blob)
 	}
 	for name, value := range m.Headers {

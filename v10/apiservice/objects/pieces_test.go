@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -73,57 +74,47 @@ func serveStore(t *testing.T, root string) (address string, shards *store.Store)
 	return server.Listener.Addr().String(), shards
 }
 
-// TestPieces stores an object whose list has two pages. Every piece has two bytes. Only the two pieces next to the page
-// break exist.
+// TestPieces reads an object with more pieces than a reader remembers. The last piece is lost.
 func TestPieces(t *testing.T) {
 	c, root := newBlobs(t)
-	pieces := make([]Piece, pageSize+2)
-	for i := range pieces {
-		pieces[i] = Piece{Offset: 2 * int64(i), Size: 2, Hash: hash.Of([]byte("??"))}
-	}
-	for i, content := range []string{"ab", "cd"} {
+	var pieces []es.Blob
+	for _, content := range []string{"abc", "de"} {
 		sum, err := c.Put(t.Context(), []byte(content))
 		require.NoError(t, err)
-		pieces[pageSize-1+i].Hash = sum
+		pieces = append(pieces, es.Blob{Hash: sum, Size: int64(len(content))})
 	}
-	list, _, err := c.PutList(t.Context(), pieces)
-	require.NoError(t, err)
-	m := es.Metadata{List: list, Pieces: int64(len(pieces))}
+	pieces = append(slices.Repeat(pieces, window), es.Blob{Hash: hash.Of([]byte("??")), Size: 2})
+	const lost = 5 * window // offset of the last piece
 	read := func(from, to int64) (string, error) {
-		r, err := c.openPieces(t.Context(), m, from, to)
-		if err != nil {
+		r := &pieceReader{ctx: t.Context(), blobs: c, next: from, to: to}
+		r.list = func() ([]es.Blob, error) { return pieces, nil }
+		if err := r.openNext(); err != nil {
 			return "", err
 		}
 		defer r.Close() // never fails
+		require.Less(t, len(r.pieces), window, "the reader remembers too many pieces")
+		r.pieces = r.pieces[:min(1, len(r.pieces))] // so that it must read the list again soon
 		got, err := io.ReadAll(r)
 		return string(got), err
 	}
-	const pageBreak = 2 * pageSize
 
-	t.Run("a range crosses the page break", func(t *testing.T) {
-		got, err := read(pageBreak-1, pageBreak+1)
+	t.Run("a range has several pieces", func(t *testing.T) {
+		got, err := read(6, 14)
 		require.NoError(t, err)
-		require.Equal(t, "bc", got, "a range of two pieces returns %q instead of bc", got)
+		require.Equal(t, "bcdeabcd", got, "a range of four pieces returns %q instead of bcdeabcd", got)
 	})
 	t.Run("a lost piece is an error, not the end", func(t *testing.T) {
-		got, err := read(pageBreak-2, pageBreak+4)
+		got, err := read(lost-5, lost+2)
 		require.True(t, httpd.IsUnavailable(err), "the error for a lost piece is %v instead of a 503", err)
-		require.Equal(t, "abcd", got, "the pieces before a lost one are not returned")
+		require.Equal(t, "abcde", got, "the pieces before a lost one are not returned")
 	})
 	t.Run("the list is too short", func(t *testing.T) {
-		_, err := read(pageBreak+4, pageBreak+5)
+		_, err := read(lost+2, lost+3)
 		require.ErrorIs(t, err, io.ErrUnexpectedEOF, "the error of readList is not returned")
 	})
-	t.Run("a lost list is an error, not an empty list", func(t *testing.T) {
-		got, err := c.Pieces(t.Context(), m)
-		require.NoError(t, err)
-		require.Equal(t, pieces, got)
-		_, err = c.Pieces(t.Context(), es.Metadata{List: hash.Of([]byte("lost")).String(), Pieces: 2})
-		require.Error(t, err)
-	})
-	t.Run("three data services cannot store a list", func(t *testing.T) {
+	t.Run("three data services cannot store a piece", func(t *testing.T) {
 		require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
-		_, _, err := c.PutList(t.Context(), pieces[1:])
+		_, err := c.Put(t.Context(), make([]byte, rs.StripeSize))
 		require.ErrorContains(t, err, "need 5 on 4")
 	})
 }

@@ -70,7 +70,7 @@ func (h *Service) putSmall(ctx context.Context, m es.Metadata, blob hash.Hash, o
 	if err != nil {
 		return 0, errFallback
 	}
-	return h.leases.AddUntil(ctx, m, b, until, allows)
+	return h.leases.AddUntil(ctx, m, until, allows)
 }
 
 // storeSmall stores an object at its homes. If one refuses a shard, another data service gets it. The shards are

@@ -1,7 +1,7 @@
 package objectstream
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/peer"
 )
@@ -55,35 +54,20 @@ func (c *Client) Scrub(ctx context.Context, address, name string, size, rate int
 	return read, header.Get("Encoding"), err
 }
 
-// Lease protects a shard from removal and returns for how long.
-func (c *Client) Lease(ctx context.Context, address, name string) (time.Duration, error) {
-	age, _, err := c.maintain(ctx, http.MethodPost, address, name, peer.StallTimeout)
-	if err != nil {
-		return 0, err
-	}
-	return time.ParseDuration(age)
-}
-
-// LeaseAll protects all shards that a data service holds of up to 1,000 blobs. It returns their names, and for how
-// long they are protected.
-func (c *Client) LeaseAll(ctx context.Context, address string, blobs []hash.Hash) ([]string, time.Duration, error) {
-	var body []byte
-	for _, blob := range blobs {
-		body = append(body, blob[:]...)
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/maintenance/",
-		bytes.NewReader(body))
+// Lease protects up to 1,000 shards from removal. A hash in hex stands for all shards of that blob. Lease returns the
+// names of those that the data service holds, and for how long they are protected, or an error if it holds none.
+func (c *Client) Lease(ctx context.Context, address string, wanted ...string) ([]string, time.Duration, error) {
+	body := strings.NewReader(strings.Join(wanted, "\n"))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/maintenance/", body)
 	if err != nil {
 		return nil, 0, err
 	}
-	response, err := c.Do(request, peer.StallTimeout)
-	if err != nil {
-		return nil, 0, err
+	names, header, err := readAll(c.Do(request, peer.StallTimeout))
+	age, malformed := time.ParseDuration(header.Get("Leased"))
+	if err != nil || malformed != nil || names == "" {
+		return nil, 0, cmp.Or(err, malformed, error(peer.ErrNotFound))
 	}
-	defer response.Body.Close() // ignore the error: the body has been read by then
-	names, err := io.ReadAll(io.LimitReader(response.Body, maxNames))
-	age, malformed := time.ParseDuration(response.Header.Get("Leased"))
-	return strings.Fields(string(names)), age, errors.Join(err, malformed)
+	return strings.Fields(names), age, nil
 }
 
 // Remove deletes a shard permanently and returns how many bytes that frees. clock is the time, from Clock, when the
@@ -106,7 +90,10 @@ func IsInUse(err error) bool {
 // maintain sends a request and returns the body and the header of the response.
 func (c *Client) maintain(ctx context.Context, method, address, path string, timeout time.Duration) (
 	string, http.Header, error) {
-	response, err := c.Ask(ctx, method, address, "maintenance/"+path, timeout)
+	return readAll(c.Ask(ctx, method, address, "maintenance/"+path, timeout))
+}
+
+func readAll(response *http.Response, err error) (string, http.Header, error) {
 	if err != nil {
 		return "", nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/hex"
+	"encoding/json"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -13,10 +14,9 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
 	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/es"
+	"gostore/common/hash"
 )
 
 // completed is a part in the client's request to complete an upload.
@@ -88,22 +88,46 @@ func (s *Service) assemble(r *request, upload es.Metadata, named []completed) (m
 	if want := r.Header.Get("X-Amz-Mp-Object-Size"); want != "" && want != strconv.FormatInt(m.Size, 10) {
 		return m, refuse("InvalidRequest", "the parts have %d bytes, not %s", m.Size, want)
 	}
-	pieces, err := s.concatenate(ctx, parts)
-	if err == nil {
-		pieces, err = s.addPartSums(ctx, m, parts, pieces)
-	}
-	if err == nil {
-		err = s.beforeAdding(r, m.Headers)
-	}
-	if err != nil {
+	if err := s.listPieces(ctx, &m, parts); err != nil {
 		return m, err
 	}
-	return s.Uploads.Assemble(ctx, m, pieces, s.condition(r).And(func(es.Metadata) error {
+	if err := s.beforeAdding(r, m.Headers); err != nil {
+		return m, err
+	}
+	m.Version, err = s.Leases.AddCopy(ctx, m, s.condition(r).And(func(es.Metadata) error {
 		if _, err := s.result(r); !errors.Is(err, es.ErrNotFound) {
 			return cmp.Or(err, refuse("NoSuchUpload", "another request has completed the upload"))
 		}
 		return nil
 	}))
+	return m, err
+}
+
+// listPieces gives m the pieces of all parts, in order. The hash of the whole object is unknown, so m gets the hash of
+// that list, unless there is only one piece.
+func (s *Service) listPieces(ctx context.Context, m *es.Metadata, parts []es.Metadata) (err error) {
+	n := 0
+	for _, p := range parts {
+		if _, err := p.Blob(); err != nil { // it would be missing from the list
+			return err
+		}
+		n += max(p.Pieces, 1)
+	}
+	if m.Headers[partSumsHeader] != "" {
+		n++
+	}
+	if n > objects.MaxPieces {
+		return refuse("EntityTooLarge", "an object has at most %d pieces, but this one would have %d: "+
+			"each part takes one for every 8 MiB or less, and their checksums another", objects.MaxPieces, n)
+	}
+	if m.Blobs, err = s.Metadata.JoinBlobs(ctx, parts); err == nil {
+		m.Blobs, err = s.addPartSums(ctx, *m, parts, m.Blobs)
+	}
+	if m.Hash = parts[0].Hash; len(m.Blobs) > 1 {
+		list, _ := json.Marshal(m.Blobs) // never fails
+		m.Hash, m.Pieces, m.Assembled = hash.Of(list).String(), len(m.Blobs), true
+	}
+	return err
 }
 
 // result returns the version that the request's upload has added, or es.ErrNotFound. It reads only the versions that
@@ -172,32 +196,4 @@ func sizeOf(parts []es.Metadata) (size int64) {
 		size += p.Size
 	}
 	return size
-}
-
-// maxConcurrent is how many parts or keys one request works on at a time.
-const maxConcurrent = 16
-
-// concatenate returns the pieces of all parts, in order.
-func (s *Service) concatenate(ctx context.Context, parts []es.Metadata) (pieces []objects.Piece, err error) {
-	lists := make([][]objects.Piece, len(parts))
-	reading, ctx := errgroup.WithContext(ctx)
-	reading.SetLimit(maxConcurrent)
-	for i := range parts {
-		reading.Go(func() (err error) {
-			lists[i], err = s.Objects.Pieces(ctx, parts[i])
-			return err
-		})
-	}
-	if err := reading.Wait(); err != nil {
-		return nil, err
-	}
-	var offset int64
-	for i, list := range lists {
-		for _, p := range list {
-			p.Offset += offset
-			pieces = append(pieces, p)
-		}
-		offset += parts[i].Size
-	}
-	return pieces, nil
 }

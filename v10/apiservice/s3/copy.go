@@ -41,7 +41,8 @@ func (s *Service) source(w http.ResponseWriter, r *request) (*request, es.Metada
 	}
 	m, err := s.findVersion(w, from)
 	if err == nil {
-		err = checkSource(r.Header, m)
+		_, damaged := m.Blob()
+		err = cmp.Or(damaged, checkSource(r.Header, m))
 	}
 	if from.settings.Versioning != "" {
 		w.Header().Set("X-Amz-Copy-Source-Version-Id", idOf(m))
@@ -64,8 +65,7 @@ func checkSource(header http.Header, m es.Metadata) error {
 	return nil
 }
 
-// copyObject adds a version that refers to the content of another one, or to its list of pieces. So it takes the same
-// time for any size. maintenance/copies.go explains why the pieces stay.
+// copyObject adds a version that lists the same blobs as another one. It moves no data.
 func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
 	algorithm, _, err := uploadChecksum(r.Header)
 	if err != nil {
@@ -88,8 +88,11 @@ func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
 	if err := s.beforeAdding(r, m.Headers); err != nil {
 		return err
 	}
-	m.Size, m.Hash, m.List, m.Pieces = source.Size, cmp.Or(source.List, source.Hash), source.List, source.Pieces
-	m.Version, err = s.Leases.AddVersion(r.Context(), m, s.condition(r).And(func(es.Metadata) error {
+	m.Size, m.Hash, m.Pieces, m.Assembled = source.Size, source.Hash, source.Pieces, source.Assembled
+	if m.Blobs, err = s.Metadata.Blobs(r.Context(), source); err != nil {
+		return err
+	}
+	m.Version, err = s.Leases.AddCopy(r.Context(), m, s.condition(r).And(func(es.Metadata) error {
 		if httpd.HasHungUp(r.Request) { // the client will try again, and may write something newer first
 			return refuse("RequestTimeout", "the client has closed the connection")
 		}

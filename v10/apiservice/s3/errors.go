@@ -66,6 +66,7 @@ var codes = map[int]string{
 	http.StatusNotFound:                     "NoSuchKey",
 	http.StatusConflict:                     "ConditionalRequestConflict",
 	http.StatusPreconditionFailed:           "PreconditionFailed",
+	http.StatusRequestEntityTooLarge:        "EntityTooLarge",
 	http.StatusRequestedRangeNotSatisfiable: "InvalidRange",
 	http.StatusInsufficientStorage:          "InsufficientStorage",
 	http.StatusServiceUnavailable:           "ServiceUnavailable",

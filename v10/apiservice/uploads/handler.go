@@ -14,8 +14,6 @@
 package uploads
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"net/http"
 	"strconv"
@@ -26,7 +24,6 @@ import (
 	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/buffers"
 	"gostore/chapter10/es"
-	"gostore/chapter10/rs"
 	"gostore/common/httpd"
 	"gostore/common/names"
 )
@@ -35,10 +32,6 @@ const (
 	contentType = "application/offset+octet-stream"
 	// patchTimeout is how long HEAD waits for a running PATCH. If the client of the PATCH is gone, the PATCH ends sooner.
 	patchTimeout = 20 * time.Second
-	// maxBuffers is how many requests can buffer pieces of objects.MaxPiece at the same time. The others wait for
-	// bufferTimeout, and then store shorter pieces. So 64 uploads take at most 64 MiB.
-	maxBuffers    = 4
-	bufferTimeout = time.Second
 )
 
 // Service handles uploads. It is safe for concurrent use.
@@ -47,29 +40,15 @@ type Service struct {
 	metadata *es.Client
 	leases   *leases.Client
 	age      time.Duration
-	patching sync.Map      // by ID: a channel that is closed when the PATCH ends
-	buffers  chan struct{} // a semaphore
-	memory   *buffers.Pool
+	patching sync.Map // by ID: a channel that is closed when the PATCH ends
+	cutter   *cutter
 }
 
 // New returns a Service. An upload expires if it receives nothing for age.
 func New(blobs *objects.Blobs, metadata *es.Client, leases *leases.Client, age time.Duration) *Service {
-	return &Service{
-		blobs: blobs, metadata: metadata, leases: leases, age: age, buffers: make(chan struct{}, maxBuffers),
-		memory: buffers.New(objects.MaxPiece),
-	}
-}
-
-// buffer returns a buffer for a piece, and the func that releases it. If all large buffers are in use, it returns a
-// small one.
-func (s *Service) buffer() (b []byte, release func()) {
-	select {
-	case s.buffers <- struct{}{}:
-		b = s.memory.Get(objects.MaxPiece)
-		return b, func() { s.memory.Put(b); <-s.buffers }
-	case <-time.After(bufferTimeout):
-		return make([]byte, rs.StripeSize), func() {}
-	}
+	c := &cutter{buffers: make(chan struct{}, maxBuffers), slow: make(chan struct{}, 1)}
+	c.memory = buffers.New(objects.MaxPiece)
+	return &Service{blobs: blobs, metadata: metadata, leases: leases, age: age, cutter: c}
 }
 
 // Creation returns the methods of /objects/NAME that start uploads.
@@ -91,21 +70,12 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := s.blobs.CheckSpace(first.Object.Size); err != nil {
-		return err
-	}
-	var id [32]byte
-	_, _ = rand.Read(id[:]) // never fails
-	first.Upload, first.Time = hex.EncodeToString(id[:]), time.Now().UnixMilli()
-	if err := s.metadata.BeginUpload(r.Context(), first); err != nil {
-		return err
-	}
-	u, err := s.find(r.Context(), first.Upload)
+	u, err := s.begin(r.Context(), first)
 	if err != nil {
 		return err
 	}
 	// The URL is relative, so that no header of the client or a proxy can make it point to another server.
-	w.Header().Set("Location", "/uploads/"+first.Upload)
+	w.Header().Set("Location", "/uploads/"+u.first.Upload)
 	if r.Header.Get("Content-Type") == contentType {
 		err = u.append(r.Context(), httpd.NewBody(w, r), r.ContentLength)
 	} else if u.size() == 0 {

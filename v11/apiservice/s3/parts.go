@@ -86,8 +86,8 @@ func (r *request) selectPart(w http.ResponseWriter, m es.Metadata, number int) e
 const partSumsHeader = "X-Amz-Mp-Checksums"
 
 // addPartSums stores the checksums of the parts of m, if the client has chosen an algorithm, and appends that piece.
-func (s *Service) addPartSums(ctx context.Context, m es.Metadata, parts []es.Metadata, pieces []objects.Piece) (
-	[]objects.Piece, error) {
+func (s *Service) addPartSums(ctx context.Context, m es.Metadata, parts []es.Metadata, pieces []es.Blob) (
+	[]es.Blob, error) {
 	algorithm := m.Headers[partSumsHeader]
 	if algorithm == "" || m.Size == 0 {
 		delete(m.Headers, partSumsHeader)
@@ -98,7 +98,7 @@ func (s *Service) addPartSums(ctx context.Context, m es.Metadata, parts []es.Met
 		return nil, err
 	}
 	stored, err := s.Objects.Blobs.Put(ctx, sums)
-	return append(pieces, objects.Piece{Offset: m.Size, Size: int64(len(sums)), Hash: stored}), err
+	return append(pieces, es.Blob{Hash: stored, Size: int64(len(sums))}), err
 }
 
 // partSums returns the checksums of n parts, after skipping some. They are empty if they were not stored.

@@ -327,7 +327,7 @@ func (s *Service) deleteObjects(w http.ResponseWriter, r *request) error {
 	}
 	all, errs := make([]deleted, len(body.Objects)), make([]error, len(body.Objects))
 	var deleting errgroup.Group
-	deleting.SetLimit(maxConcurrent)
+	deleting.SetLimit(16) // keys at a time
 	for i, b := range body.Objects {
 		deleting.Go(func() error { all[i], errs[i] = s.deleteListed(*r, b); return nil })
 	}

@@ -1,9 +1,12 @@
 package uploads
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	stdhash "hash"
@@ -13,9 +16,9 @@ import (
 	"time"
 
 	"gostore/chapter11/apiservice/leases"
+	"gostore/chapter11/apiservice/objects"
 	"gostore/chapter11/es"
 	"gostore/chapter11/rs"
-	"gostore/common/hash"
 	"gostore/common/httpd"
 )
 
@@ -25,6 +28,17 @@ type upload struct {
 	first, last es.Record
 	sum         stdhash.Hash // of the bytes received
 	allows      leases.Condition
+}
+
+// begin starts an upload with a new ID. It refuses one that cannot fit.
+func (s *Service) begin(ctx context.Context, first es.Record) (*upload, error) {
+	if err := cmp.Or(checkLimit(0, first.Object.Size), s.blobs.CheckSpace(first.Object.Size)); err != nil {
+		return nil, err
+	}
+	var id [32]byte
+	_, _ = rand.Read(id[:]) // never fails
+	first.Upload, first.Time = hex.EncodeToString(id[:]), time.Now().UnixMilli()
+	return &upload{Service: s, first: first, last: first, sum: sha256.New()}, s.metadata.BeginUpload(ctx, first)
 }
 
 // find returns the state of an upload that has neither ended nor expired.
@@ -51,7 +65,7 @@ func (u *upload) size() int64 { return u.first.Object.Size }
 func (u *upload) offset() int64 {
 	switch {
 	case u.last.Piece != nil:
-		return u.last.Offset + u.last.Size
+		return u.last.Offset + u.last.Blob.Size
 	case u.last.Number == 0:
 		return 0
 	}
@@ -76,24 +90,9 @@ func (u *upload) append(ctx context.Context, body io.Reader, length int64) error
 		return httpd.Errorf(http.StatusBadRequest,
 			"the body has %d bytes, but only %d are missing: nothing was stored", length, rest)
 	}
-	buffer, release := u.buffer()
-	defer release()
-	for u.offset() < u.size() {
-		n, ended := io.ReadFull(body, buffer[:min(int64(len(buffer)), u.size()-u.offset())])
-		if n > 0 {
-			if err := u.addPiece(ctx, buffer, n); err != nil {
-				return errors.Join(err, ended)
-			}
-		}
-		if errors.Is(ended, io.EOF) || errors.Is(ended, io.ErrUnexpectedEOF) {
-			break
-		}
-		if ended != nil {
-			return ended
-		}
-	}
-	if u.offset() < u.size() {
-		return nil
+	err := u.cutter.cut(io.LimitReader(body, rest), func(piece []byte) error { return u.addPiece(ctx, piece) })
+	if err != nil || u.offset() < u.size() {
+		return err
 	}
 	if err := u.finish(ctx); err != nil {
 		return err
@@ -105,23 +104,38 @@ func (u *upload) append(ctx context.Context, body io.Reader, length int64) error
 	return nil
 }
 
-// addPiece stores the first n bytes of buffer as the next piece, and only then records it. So an offset that a
-// client has seen is durable.
-func (u *upload) addPiece(ctx context.Context, buffer []byte, n int) error {
-	u.sum.Write(buffer[:n]) // never fails
-	next := es.Record{Size: int64(n), Piece: &es.Piece{Offset: u.offset(), Before: u.last.Number}}
-	u.absorb(ctx, buffer, &next)
-	stored, err := u.blobs.Put(ctx, buffer[:next.Size])
+// addPiece stores the next piece, and only then records it. So an offset that a client has seen is durable.
+func (u *upload) addPiece(ctx context.Context, piece []byte) error {
+	u.sum.Write(piece) // never fails
+	next := es.Piece{Offset: u.offset(), Before: u.last.Number, Count: 1}
+	next.Sum, _ = u.sum.(encoding.BinaryMarshaler).MarshalBinary() // never fails for SHA-256
+	if u.last.Piece != nil {
+		next.Count += u.last.Count
+	}
+	piece = u.absorb(ctx, piece, &next)
+	size := int64(len(piece))
+	if err := checkLimit(next.Count, u.size()-next.Offset-size); err != nil {
+		return err
+	}
+	stored, err := u.blobs.Put(ctx, piece)
 	if err != nil {
 		return err
 	}
-	next.Hash = stored.String()
-	next.Sum, _ = u.sum.(encoding.BinaryMarshaler).MarshalBinary() // never fails for SHA-256
-	err = u.add(ctx, next)
+	err = u.add(ctx, es.Record{Blob: es.Blob{Hash: stored, Size: size}, Piece: &next})
 	if errors.Is(err, es.ErrExists) {
 		return u.conflict(ctx)
 	}
 	return err
+}
+
+// checkLimit returns a 413 if the rest of an object, in bytes, cannot fit after so many pieces.
+func checkLimit(pieces int, rest int64) error {
+	if rest <= int64(objects.MaxPieces-pieces)*objects.MaxPiece {
+		return nil
+	}
+	return httpd.Errorf(http.StatusRequestEntityTooLarge, "an object has at most %d pieces of 8 MiB, which is 256 GiB, "+
+		"but %d bytes would be left after %d pieces: short or slow requests make shorter pieces",
+		objects.MaxPieces, rest, pieces)
 }
 
 // conflict returns the error for a client that appends at the wrong offset.
@@ -135,38 +149,36 @@ func (u *upload) conflict(ctx context.Context) error {
 	return answer
 }
 
-// absorb merges earlier pieces into the new one, which is at the start of the buffer. It continues while the previous
-// piece is less than twice as long as the new one, and both fit into the buffer. So few short pieces remain, and no
-// byte is written more than about 20 times, however short the requests are. The last piece absorbs everything that
-// fits into the buffer, so a small object is stored in one piece, as after a PUT.
-func (u *upload) absorb(ctx context.Context, buffer []byte, next *es.Record) {
-	isLast := next.Offset+next.Size == u.size()
+// absorb merges earlier pieces into the new one, and returns the result. It continues while the previous piece is less
+// than twice as long as the new one, and both fit into its capacity. So few short pieces remain, and no byte is written
+// more than about 20 times, however short the requests are. The last piece absorbs everything that fits, so a small
+// object is stored in one piece, as after a PUT.
+func (u *upload) absorb(ctx context.Context, piece []byte, next *es.Piece) []byte {
+	isLast := next.Offset+int64(len(piece)) == u.size()
 	for before := u.last; before.Piece != nil; {
-		size := before.Size + next.Size
-		if size > int64(len(buffer)) || before.Size >= 2*next.Size && !isLast {
-			return
+		n := int(before.Blob.Size)
+		if n+len(piece) > cap(piece) || n >= 2*len(piece) && !isLast {
+			break
 		}
-		copy(buffer[before.Size:size], buffer[:next.Size])
-		if u.read(ctx, before, buffer[:before.Size]) != nil {
-			copy(buffer, buffer[before.Size:size])
-			return // the earlier piece stays separate
+		both := piece[:n+len(piece)]
+		copy(both[n:], piece)
+		if u.read(ctx, before.Blob, both[:n]) != nil {
+			copy(piece, both[n:])
+			break // the earlier piece stays separate
 		}
-		next.Offset, next.Size, next.Before = before.Offset, size, before.Before
+		piece, next.Offset, next.Before, next.Count = both, before.Offset, before.Before, before.Count
 		records, err := u.metadata.Records(ctx, u.first.Upload, before.Before)
 		if err != nil || len(records) == 0 {
-			return
+			break
 		}
 		before = records[0]
 	}
+	return piece
 }
 
 // read reads a whole piece into buffer.
-func (u *upload) read(ctx context.Context, p es.Record, buffer []byte) error {
-	sum, err := hash.Parse(p.Hash)
-	if err != nil {
-		return err
-	}
-	content, err := u.blobs.Open(ctx, rs.NewBlob(p.Size, sum), 0, p.Size)
+func (u *upload) read(ctx context.Context, p es.Blob, buffer []byte) error {
+	content, err := u.blobs.Open(ctx, rs.NewBlob(p.Size, p.Hash), 0, p.Size)
 	if err != nil {
 		return err
 	}

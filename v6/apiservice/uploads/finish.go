@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"gostore/chapter6/apiservice/objects"
 	"gostore/chapter6/es"
 	"gostore/common/hash"
 )
@@ -14,101 +13,94 @@ import (
 // pageSize is the number of records per request.
 const pageSize = 1000
 
-// finish adds the version of a complete upload exactly once, even if several API services call it. It first records
-// the number that the version will get, and then creates the version. If the number is taken, the version there says
-// whether this upload created it. If not, finish records the next number.
+// finish adds the version of a complete upload, which lists its pieces. If the received bytes have the wrong hash,
+// finish ends the upload instead and returns an error.
 func (u *upload) finish(ctx context.Context) error {
 	if u.last.Number == 0 { // an empty object has a piece too
-		if err := u.addPiece(ctx, nil, 0); err != nil {
+		if err := u.addPiece(ctx, nil); err != nil {
 			return err
 		}
 	}
-	next, err := u.version(ctx)
-	if err != nil {
+	if added, err := u.hasAdded(ctx); added || err != nil {
 		return err
 	}
+	m, err := u.version()
+	if err != nil {
+		return errors.Join(err, u.add(ctx, es.Record{Ended: true}))
+	}
+	if m.Blobs, err = u.pieces(ctx); err != nil {
+		return err
+	}
+	if len(m.Blobs) > 1 {
+		m.Pieces = len(m.Blobs)
+	}
+	return u.create(ctx, m)
+}
+
+// create adds version m exactly once, even if several API services call it. It first records the number that the
+// version will get, and then creates the version. If the number is taken, the version there says whether this upload
+// created it. If not, create records the next number.
+func (u *upload) create(ctx context.Context, m es.Metadata) error {
 	ctx, cancel := es.WithAddTimeout(ctx)
 	defer cancel()
 	for {
-		m := *next.Object
-		if m.Version > 0 {
-			err := u.metadata.Create(ctx, m)
-			if !errors.Is(err, es.ErrExists) {
-				return err
-			}
-			found, err := u.metadata.Version(ctx, m.Name, m.Version)
-			if err != nil || found.Upload == m.Upload {
-				return err
-			}
+		now, err := u.find(ctx, u.first.Upload) // another request may be finishing the upload too
+		if err != nil {
+			return err
 		}
+		u.last = now.last
 		newest, err := u.metadata.Latest(ctx, m.Name)
 		if err != nil && !errors.Is(err, es.ErrNotFound) {
 			return err
 		}
-		m.Version = newest.Version + 1
-		if err := m.CheckNumber(); err != nil {
+		if added, err := u.hasAdded(ctx); added || err != nil {
 			return err
 		}
-		next.Object = &m
-		err = u.add(ctx, next)
-		if errors.Is(err, es.ErrExists) { // another request is finishing the upload too
-			var now *upload
-			if now, err = u.find(ctx, u.first.Upload); err == nil {
-				*u = *now
-				next, err = u.version(ctx)
-			}
+		m.Version = newest.Version + 1
+		err = m.CheckNumber()
+		if err == nil && (u.last.Object == nil || u.last.Object.Version != m.Version) {
+			err = u.add(ctx, es.Record{Object: new(m)})
 		}
-		if err != nil {
+		if err == nil {
+			err = u.metadata.Create(ctx, m)
+		}
+		if !errors.Is(err, es.ErrExists) {
 			return err
 		}
 	}
 }
 
-// version returns the record of the version to add. The version's number is 0 if none has been recorded yet. If the
-// received bytes have the wrong hash, version ends the upload and returns an error.
-func (u *upload) version(ctx context.Context) (next es.Record, err error) {
-	if u.last.Object != nil {
-		return u.recorded(ctx)
+// hasAdded reports whether the version in the last record exists, and belongs to this upload.
+func (u *upload) hasAdded(ctx context.Context) (bool, error) {
+	m := u.last.Object
+	if m == nil {
+		return false, nil
+	}
+	found, err := u.metadata.Version(ctx, m.Name, m.Version)
+	if errors.Is(err, es.ErrNotFound) {
+		return false, nil
+	}
+	return found.Upload == m.Upload, err
+}
+
+// version returns the version to add, or an error if the received bytes do not have the announced hash.
+func (u *upload) version() (es.Metadata, error) {
+	if u.last.Object != nil { // an earlier request has got that far
+		return *u.last.Object, nil
 	}
 	m := *u.first.Object
-	if m.Hash != "" {
-		announced, err := hash.Parse(m.Hash)
-		if err == nil {
-			err = hash.Check(u.sum, announced)
-		}
-		if err != nil {
-			return next, errors.Join(err, u.add(ctx, es.Record{Ended: true}))
+	if announced, err := hash.Parse(m.Hash); err == nil { // the client need not announce one
+		if err := hash.Check(u.sum, announced); err != nil {
+			return m, err
 		}
 	}
-	m.Hash = hash.Hash(u.sum.Sum(nil)).String()
-	m.Upload = hash.Of([]byte(u.first.Upload)).Hex()
-	next = es.Record{Hash: m.Hash, Size: m.Size, Object: &m}
-	pieces, err := u.pieces(ctx)
-	if err == nil && len(pieces) > 1 {
-		m.Pieces = int64(len(pieces))
-		next.Hash, next.Size, err = u.blobs.PutList(ctx, pieces)
-		m.List = next.Hash
-	}
-	return next, err
-}
-
-// recorded returns the version that an earlier request has recorded. If the versions were restored from an older
-// snapshot since then, its number may leave a gap, so it needs a new one.
-func (u *upload) recorded(ctx context.Context) (es.Record, error) {
-	next, m := u.last, *u.last.Object
-	latest, err := u.metadata.Latest(ctx, m.Name)
-	if err != nil && !errors.Is(err, es.ErrNotFound) {
-		return next, err
-	}
-	if m.Version-1 > latest.Version {
-		m.Version, next.Object = 0, &m
-	}
-	return next, nil
+	m.Hash, m.Upload = hash.Hash(u.sum.Sum(nil)).String(), hash.Of([]byte(u.first.Upload)).Hex()
+	return m, nil
 }
 
 // pieces returns the pieces of the object in order. It starts from the last one, because each record has the number of
 // the piece before it. So it skips pieces that were merged into later ones.
-func (u *upload) pieces(ctx context.Context) (list []objects.Piece, err error) {
+func (u *upload) pieces(ctx context.Context) (list []es.Blob, err error) {
 	for next := u.last.Number; next > 0; {
 		var numbers []int64
 		for n := max(next-pageSize, 0) + 1; n <= next; n++ {
@@ -122,13 +114,10 @@ func (u *upload) pieces(ctx context.Context) (list []objects.Piece, err error) {
 			return nil, fmt.Errorf("upload %s: %d of its records are missing", u.first.Upload, len(numbers)-len(page))
 		}
 		for next >= numbers[0] {
-			p := page[next-numbers[0]]
-			sum, err := hash.Parse(p.Hash)
-			if err != nil {
-				return nil, err
+			r := page[next-numbers[0]]
+			if next--; r.Piece != nil {
+				list, next = append(list, r.Blob), min(r.Before, next)
 			}
-			list = append(list, objects.Piece{Offset: p.Offset, Size: p.Size, Hash: sum})
-			next = p.Before
 		}
 	}
 	slices.Reverse(list)

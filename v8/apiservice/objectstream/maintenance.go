@@ -1,6 +1,7 @@
 package objectstream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,13 +54,20 @@ func (c *Client) Scrub(ctx context.Context, address, name string, size, rate int
 	return read, header.Get("Encoding"), err
 }
 
-// Lease protects a shard from removal and returns for how long.
-func (c *Client) Lease(ctx context.Context, address, name string) (time.Duration, error) {
-	age, _, err := c.maintain(ctx, http.MethodPost, address, name, peer.StallTimeout)
+// Lease protects up to 1,000 shards from removal. A hash in hex stands for all shards of that blob. Lease returns the
+// names of those that the data service holds, and for how long they are protected, or an error if it holds none.
+func (c *Client) Lease(ctx context.Context, address string, wanted ...string) ([]string, time.Duration, error) {
+	body := strings.NewReader(strings.Join(wanted, "\n"))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/maintenance/", body)
 	if err != nil {
-		return 0, err
+		return nil, 0, err
 	}
-	return time.ParseDuration(age)
+	names, header, err := readAll(c.Do(request, peer.StallTimeout))
+	age, malformed := time.ParseDuration(header.Get("Leased"))
+	if err != nil || malformed != nil || names == "" {
+		return nil, 0, cmp.Or(err, malformed, error(peer.ErrNotFound))
+	}
+	return strings.Fields(names), age, nil
 }
 
 // Remove deletes a shard permanently and returns how many bytes that frees. clock is the time, from Clock, when the
@@ -82,7 +90,10 @@ func IsInUse(err error) bool {
 // maintain sends a request and returns the body and the header of the response.
 func (c *Client) maintain(ctx context.Context, method, address, path string, timeout time.Duration) (
 	string, http.Header, error) {
-	response, err := c.Ask(ctx, method, address, "maintenance/"+path, timeout)
+	return readAll(c.Ask(ctx, method, address, "maintenance/"+path, timeout))
+}
+
+func readAll(response *http.Response, err error) (string, http.Header, error) {
 	if err != nil {
 		return "", nil, err
 	}

@@ -19,6 +19,7 @@ const version = "1.0.0"
 func options(w http.ResponseWriter, _ *http.Request) error {
 	w.Header().Set("Tus-Resumable", version)
 	w.Header().Set("Tus-Version", version)
+	w.Header().Set("Tus-Max-Size", strconv.FormatInt(objects.MaxPieces*objects.MaxPiece, 10))
 	w.Header().Set("Tus-Extension", "creation,creation-with-upload,expiration,termination")
 	w.WriteHeader(http.StatusNoContent)
 	return nil

@@ -105,6 +105,22 @@ func (s *Store) Lease(name string) (time.Duration, error) {
 	return s.uses.age / 2, err
 }
 
+// LeaseAll protects shards, and returns the names of those that it has, and for how long. A hash in hex stands for all
+// shards of that blob.
+func (s *Store) LeaseAll(wanted []string) (names []string, age time.Duration) {
+	for _, prefix := range wanted {
+		for shard := range rs.Shards {
+			name := fmt.Sprintf("%.64s.%d", prefix, shard)
+			if strings.HasPrefix(name, prefix) && s.indexed(name) {
+				if _, err := s.Lease(name); err == nil {
+					names = append(names, name)
+				}
+			}
+		}
+	}
+	return names, s.uses.age / 2
+}
+
 // Remove deletes a shard and returns its size. clock is what Clock returned when the removal was decided. If the shard
 // was in use at that time, the error wraps ErrInUse.
 func (s *Store) Remove(name, clock string) (size int64, err error) {

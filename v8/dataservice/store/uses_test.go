@@ -47,6 +47,10 @@ func TestProtection(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, age/2, good)
 			},
+			func() {
+				names, _ := s.LeaseAll([]string{name[:64], name, name[:65] + "9", "", "../x"})
+				require.Equal(t, []string{name, name}, names)
+			},
 		} {
 			before := s.Clock()
 			use()

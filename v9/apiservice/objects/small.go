@@ -75,7 +75,7 @@ func (h *handler) putSmall(w http.ResponseWriter, r *http.Request, m es.Metadata
 		r.Body = io.NopCloser(bytes.NewReader(object))
 		return 0, errFallback
 	}
-	return h.leases.AddUntil(r.Context(), m, b, until, conditionOf(r.Header))
+	return h.leases.AddUntil(r.Context(), m, until, conditionOf(r.Header))
 }
 
 // storeSmall stores an object at its homes. If one refuses a shard, another data service gets it. The shards are

@@ -4,10 +4,11 @@
 //	GET    /maintenance/clock                            returns the time
 //	GET    /maintenance/?after=NAME&n=N                  lists N shards after NAME, one name per line
 //	GET    /maintenance/NAME?rate=R                      verifies a shard, reading R bytes per second
-//	POST   /maintenance/NAME                             leases a shard, and returns for how long
+//	POST   /maintenance/                                 leases the shards or hashes in the body, and lists the shards
 //	DELETE /maintenance/NAME?decided=CLOCK&reason=TEXT   removes a shard, or returns 409 if it was in use then
 //
-// The header Bytes is the number of bytes read or removed. The header Encoding is missing if a shard is corrupt.
+// The header Bytes is the number of bytes read or removed. The header Encoding is missing if a shard is corrupt. The
+// header Leased says for how long the listed shards are leased.
 package maintenance
 
 import (
@@ -98,15 +99,13 @@ func orNotFound(err error) error {
 }
 
 func (h *handler) lease(w http.ResponseWriter, r *http.Request) error {
-	name, err := objects.NameOf(r)
+	body, err := io.ReadAll(io.LimitReader(httpd.NewBody(w, r), 1<<20)) // enough for maxList names
 	if err != nil {
 		return err
 	}
-	age, err := h.content.Lease(name)
-	if err != nil {
-		return orNotFound(err)
-	}
-	_, err = io.WriteString(w, age.String())
+	names, age := h.content.LeaseAll(strings.Fields(string(body)))
+	w.Header().Set("Leased", age.String())
+	_, err = io.WriteString(w, strings.Join(names, "\n"))
 	return err
 }
 
