@@ -184,7 +184,7 @@ func (s *store) search(name string, r *searchRequest) (result, error) {
 func (m *mapping) supports(r *searchRequest) bool {
 	name, version := m.keyFields()
 	switch {
-	case r.Sort != nil && !(m.has(name, "keyword") && m.has(version, "long") && strings.Contains(r.by, version)):
+	case r.Sort != nil && (!m.has(name, "keyword") || !m.has(version, "long") || !strings.Contains(r.by, version)):
 		return false
 	case r.field == "name":
 		return m.has("name", "keyword") || name == "name" && r.Query.Term == nil
