@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// TestDownloads interrupts curl, wget and aria2c, and overwrites the object before they resume. They must get the
+// version that they asked for.
 func TestDownloads(t *testing.T) {
 	onlyFor(t, "erasure", "objectstream")
 	running := start(t, newest(t))

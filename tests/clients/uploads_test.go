@@ -47,6 +47,8 @@ type upload struct {
 	run    func() *exec.Cmd
 }
 
+// TestUploads runs tuspy and tus-js-client, and kills the client, the connection or the API service in the middle.
+// There must be exactly one version, and the client must not resend what the store has confirmed.
 func TestUploads(t *testing.T) {
 	onlyFor(t, "uploads")
 	for _, script := range []string{"testdata/upload.py", "testdata/upload.js"} {

@@ -63,7 +63,8 @@ func bomb(t *testing.T, s *suite.Store) {
 	s.RequireRepaired(t, name, body, ours)
 }
 
-// tablesCorrupt corrupts a byte in the tables of two shards at a time.
+// tablesCorrupt corrupts a byte in the tables of two shards at a time. A GET must return the object, and a repair must
+// restore both shards exactly.
 func tablesCorrupt(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	body := suite.NewText(4*suite.Stripe + 1)

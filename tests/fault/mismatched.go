@@ -61,7 +61,7 @@ func mismatchedShard(t *testing.T, s *suite.Store) {
 		}
 		suite.Eventually(t, suite.RepairTimeout, func() error { // a GET that reads other shards misses the damage
 			if size <= suite.Stripe {
-				require.Equal(t, body, s.Get(t, name).Body)
+				require.True(t, bytes.Equal(body, s.Get(t, name).Body), "a GET does not return the bytes that were stored")
 			}
 			return s.CheckShards(t.Context(), body, contents)
 		})

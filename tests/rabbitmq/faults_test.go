@@ -35,7 +35,7 @@ func awaitReply(t *testing.T, asker *rabbitmq.Client) {
 	}, timeout, time.Millisecond)
 }
 
-// Whatever ends a subscription, the client must subscribe again.
+// TestSubscriptionThatTheBrokerEnds cancels a consumer, or closes its channel. The client must subscribe again.
 func TestSubscriptionThatTheBrokerEnds(t *testing.T) {
 	for name, end := range map[string]func(*proxy, *testing.T){
 		"cancel":  (*proxy).cancelConsumer,
@@ -55,7 +55,8 @@ func TestSubscriptionThatTheBrokerEnds(t *testing.T) {
 	}
 }
 
-// An operator deletes the exchange, and the broker does not tell its subscribers.
+// TestExchangeIsDeleted deletes the exchange, and the broker does not tell its subscribers. Requests must soon get
+// replies again.
 func TestExchangeIsDeleted(t *testing.T) {
 	ci.Only(t, "common", "tools/stack", "tests/go.mod") // it waits for real timers
 	b := startBroker(t, "127.0.0.1:0")
@@ -89,7 +90,8 @@ func TestExchangeThatIsDurable(t *testing.T) {
 	require.Equal(t, up, still, "one connection served all")
 }
 
-// A broker with a memory or disk alarm reads nothing from publishers.
+// TestAlarm raises a memory alarm, in which a broker reads nothing from publishers. Calls must fail with the reason,
+// and work again afterwards.
 func TestAlarm(t *testing.T) {
 	b := startBroker(t, "127.0.0.1:0")
 	p := startProxy(t, b.URL(), b.Addr())

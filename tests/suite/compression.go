@@ -35,7 +35,8 @@ func NewText(n int) []byte {
 	return b.Bytes()[:n]
 }
 
-// textTakesAQuarter checks how much disk space text, random bytes and a repeated letter need.
+// textTakesAQuarter checks that the six shards of text take at most 40% of its size, and those of a repeated letter 1%.
+// Random bytes may take 1% more than without compression.
 func textTakesAQuarter(t *testing.T, s *Store) {
 	size := Size(2<<20, 10<<20)
 	for _, c := range []struct {
@@ -57,7 +58,8 @@ func textTakesAQuarter(t *testing.T, s *Store) {
 	}
 }
 
-// compressionIsInvisible checks that clients cannot tell that the store compresses.
+// compressionIsInvisible sends various Accept-Encoding headers. The client must get the original bytes, size and ETag,
+// and no Content-Encoding.
 func compressionIsInvisible(t *testing.T, s *Store) {
 	for _, body := range [][]byte{NewText(100), s.NewBody(Stripe + 1), s.NewBody(3*Stripe + 1)} {
 		name := NewName()
@@ -77,6 +79,7 @@ func compressionIsInvisible(t *testing.T, s *Store) {
 }
 
 // lastStripeOfAByte reads ranges around the start of a last stripe that has only one byte, also with missing shards.
+// Each must return the right bytes.
 func lastStripeOfAByte(t *testing.T, s *Store) {
 	for _, body := range [][]byte{s.NewBody(2*Stripe + 1), s.NewBody(3*Stripe + 1)} {
 		name, files, _ := s.PutShards(t, body)

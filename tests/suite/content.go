@@ -183,7 +183,8 @@ func (s *Store) damage(t *testing.T, what string, body []byte, damage func(conte
 	s.RequireObject(t, name, body)
 }
 
-// uploadInTwoPhases tests the requests that an API service sends to a data service during a PUT.
+// uploadInTwoPhases sends a data service uploads that are too short, too long, dropped or unknown. None of them may be
+// stored. A complete upload must become visible with its commit, and not before.
 func uploadInTwoPhases(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	temp := s.Cluster.Data[0].URL() + "/temp/"

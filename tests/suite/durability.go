@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"gostore/tools/cluster"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -22,6 +24,7 @@ func (s *Store) restartAll(t *testing.T) {
 	require.NoError(t, s.Cluster.Resume(t.Context()))
 }
 
+// restart stops and starts every service. All objects must still be there.
 func restart(t *testing.T, s *Store) {
 	stored := map[string][]byte{}
 	for range Size(6, 20) {
@@ -83,4 +86,14 @@ func storeRootInUse(t *testing.T, s *Store) {
 	require.Error(t, err)
 	require.Contains(t, string(out), "in use by another process")
 	require.Equal(t, 1, strings.Count(string(out), "\n"), "%s", out)
+}
+
+// restartWith restarts processes with an additional environment variable.
+func (s *Store) restartWith(t *testing.T, processes []*cluster.Process, setting string) {
+	t.Helper()
+	for _, p := range processes {
+		require.NoError(t, p.Stop())
+		p.Env = append(p.Env, setting)
+	}
+	require.NoError(t, s.Cluster.Resume(t.Context()))
 }

@@ -29,7 +29,8 @@ type Outcome struct {
 	Hash    string
 }
 
-// linearizableVersions lets many clients put and get a few names through all API services.
+// linearizableVersions lets many clients put and get a few names through all API services. The results must be the
+// same as if the requests had run one after the other.
 func linearizableVersions(t *testing.T, s *Store) {
 	// Five clients per name, also in the long form: with many more, the check takes too long.
 	clients, names, requests := 20, 4, 25 // per client

@@ -81,8 +81,8 @@ func takesStore(f *ast.FuncDecl) bool {
 	return ok && name.Name == "Store"
 }
 
-// OwnTests returns the tests and exercises of this package.
-func OwnTests() []Test { return append(tests(), exercises()...) }
+// OwnTests returns the tests of this package.
+func OwnTests() []Test { return tests() }
 
 // CheckSelection returns the mistakes in the lists of selection.go. all are the tests of all packages.
 func CheckSelection(all []Test) (mistakes []string) {

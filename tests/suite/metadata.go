@@ -110,6 +110,8 @@ func oldVersions(t *testing.T, s *Store) {
 	RequireError(t, http.StatusNotFound, s.Send(t, http.MethodGet, ObjectURL(s.API[0], name)+"?version=4", nil))
 }
 
+// badVersions asks for versions that are not numbers from 1 to 2^63-1, which must get 400. A valid number
+// that does not exist must get 404.
 func badVersions(t *testing.T, s *Store) {
 	name := NewName()
 	s.Put(t, name, NewBody(10))
@@ -207,7 +209,7 @@ func notBefore(a, b Answer) bool {
 	return errX == nil && errY == nil && x >= y
 }
 
-// namesAreNoPatterns uses names that a full-text or wildcard search would confuse.
+// namesAreNoPatterns uses names that a full-text or wildcard search would confuse. Each must have its own versions.
 func namesAreNoPatterns(t *testing.T, s *Store) {
 	unique := NewName()
 	list := []string{unique, unique + " b", unique + "*", strings.ToLower(unique), unique + "_1", unique + "?",
@@ -221,6 +223,8 @@ func namesAreNoPatterns(t *testing.T, s *Store) {
 	}
 }
 
+// digestIsNeeded sends PUTs with no SHA-256, a malformed one, or two different ones. Each must get 400 and store
+// nothing.
 func digestIsNeeded(t *testing.T, s *Store) {
 	body := NewBody(1000)
 	right := hash.Of(body).String()
@@ -251,6 +255,7 @@ func digestInEitherForm(t *testing.T, s *Store) {
 	}
 }
 
+// lengthIsNeeded sends a PUT without Content-Length. It must get 411 and store nothing.
 func lengthIsNeeded(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(1000)
 	request, err := http.NewRequest(http.MethodPut, ObjectURL(s.API[0], name), io.MultiReader(bytes.NewReader(body)))
@@ -263,6 +268,7 @@ func lengthIsNeeded(t *testing.T, s *Store) {
 	s.requireNothingOf(t, name, body[:prefixLen])
 }
 
+// ownMetadataIsKept checks that user metadata comes back with its own version, and not with the next one.
 func ownMetadataIsKept(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(10)
 	header := http.Header{"Digest": {digest(body)}, "X-Object-Meta-Color": {"red"}, "X-Object-Meta-A.b": {"ü 对象"},
@@ -280,6 +286,7 @@ func ownMetadataIsKept(t *testing.T, s *Store) {
 	require.Empty(t, list[1].Meta)
 }
 
+// ownMetadataTooLarge checks that 2 KiB of user metadata are accepted. More, or invalid UTF-8, must get 400.
 func ownMetadataTooLarge(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(1000)
 	header := http.Header{"Digest": {digest(body)}, "X-Object-Meta-A": {strings.Repeat("a", 2047)}}
@@ -331,7 +338,8 @@ func elasticsearchRestart(t *testing.T, s *Store) {
 	require.Len(t, s.versionsOf(t, name), 1)
 }
 
-// elasticsearchSilent uses an Elasticsearch that accepts requests and never responds.
+// elasticsearchSilent uses an Elasticsearch that accepts requests and never responds. Clients must get 503 within
+// half a minute, and the store must work again when it responds.
 func elasticsearchSilent(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	u, err := url.Parse(s.Servers.URLs().Elasticsearch)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// ranges requests byte ranges in all forms of RFC 9110.
+// ranges requests byte ranges in all forms of RFC 9110. Each must get 206, 416 or the whole object, as the RFC says.
 func ranges(t *testing.T, s *Store) {
 	name, body := NewName(), s.NewBody(1_000_000)
 	s.Put(t, name, body)
@@ -71,7 +71,7 @@ func (s *Store) sendWith(t *testing.T, method, name string, header http.Header) 
 	return got
 }
 
-// rangeOfNothing requests ranges of an empty object.
+// rangeOfNothing requests ranges of an empty object. The response must be 416 or the empty object.
 func rangeOfNothing(t *testing.T, s *Store) {
 	name := NewName()
 	s.Put(t, name, nil)
@@ -86,6 +86,7 @@ func rangeOfNothing(t *testing.T, s *Store) {
 }
 
 // conditions sends conditional requests (RFC 9110, section 13). Clients use them for caching and to resume downloads.
+// If a condition fails, If-Range must get the whole object, If-Match 412, and If-None-Match 304.
 func conditions(t *testing.T, s *Store) {
 	name, body := NewName(), s.NewBody(1000)
 	s.Put(t, name, body)
@@ -124,7 +125,7 @@ func conditions(t *testing.T, s *Store) {
 }
 
 // rangesAroundStripes requests ranges of an old version that start or end at the borders of blocks and stripes, with
-// all shards and with two missing.
+// all shards and with two missing. Each must return exactly its bytes.
 func rangesAroundStripes(t *testing.T, s *Store) {
 	body := s.NewBody(3*Stripe + 777)
 	name, files, _ := s.PutShards(t, body)

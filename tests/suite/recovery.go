@@ -17,11 +17,14 @@ import (
 // recoveryTimeout is how long the store may take to notice a fault, or to recover after its end.
 const recoveryTimeout = 5 * time.Second
 
+// dataServiceKilled kills (-9) a data service. Objects on the others must stay readable, new ones must go to the others
+// after recoveryTimeout, and its own must be readable again after its return.
 func dataServiceKilled(t *testing.T, s *Store) {
 	s.checkDataServiceLoss(t, func(p *cluster.Process) { p.Kill() })
 }
 
-// dataServiceFrozen freezes a data service. Its port accepts connections, but nobody responds.
+// dataServiceFrozen freezes a data service. Its port accepts connections, but nobody responds. The store must
+// cope as in dataServiceKilled.
 func dataServiceFrozen(t *testing.T, s *Store) {
 	s.checkDataServiceLoss(t, func(p *cluster.Process) { require.NoError(t, p.Freeze()) })
 }
@@ -195,7 +198,8 @@ func brokerRestart(t *testing.T, s *Store) {
 	s.RequireWorks(t, name, body)
 }
 
-// brokerConnectionsDropped cuts every connection to the broker, which keeps running.
+// brokerConnectionsDropped cuts every connection to the broker, which keeps running. The store must work again
+// soon, without a restart of any service.
 func brokerConnectionsDropped(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(1000)
 	s.Put(t, name, body)

@@ -75,6 +75,7 @@ func halfClosedConnection(t *testing.T, s *Store) {
 	}
 }
 
+// bodyCutShortKeepsOld disconnects halfway through a PUT. The earlier object of that name must be unchanged.
 func bodyCutShortKeepsOld(t *testing.T, s *Store) {
 	name, old, body := NewName(), NewBody(1000), NewBody(2<<20)
 	s.Put(t, name, old)
@@ -110,6 +111,7 @@ func refusedPutKeepsFile(t *testing.T, s *Store) {
 	s.RequireFiles(t, 1, old[:prefixLen])
 }
 
+// bodyOfBadChunks sends a chunked body with an invalid chunk. It must get 400, and nothing may be stored.
 func bodyOfBadChunks(t *testing.T, s *Store) {
 	name := NewName()
 	got := s.rawRequest(t, fmt.Sprintf(
@@ -133,7 +135,7 @@ func clientStalls(t *testing.T, s *Store) {
 const slowness = 20 * time.Second
 
 // clientSendsSlowly sends a piece of the body every second. Each pause is shorter than the timeout for the next byte,
-// but the whole body takes longer.
+// but the whole body takes longer. The PUT must succeed.
 func clientSendsSlowly(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(2<<20)
 	sent := len(body) / 2
@@ -150,6 +152,7 @@ func clientSendsSlowly(t *testing.T, s *Store) {
 }
 
 // clientTakesSlowly waits before it reads a response that is larger than all kernel buffers on the way.
+// It must still get the whole object.
 func clientTakesSlowly(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(64<<20)
 	s.Put(t, name, body)

@@ -51,6 +51,7 @@ func locate(t *testing.T, s *Store) {
 	}
 }
 
+// locateUnknown locates an object that no data service has. That must be a 404, and an invalid name a 400.
 func locateUnknown(t *testing.T, s *Store) {
 	RequireError(t, http.StatusNotFound, s.Send(t, http.MethodGet, s.locateURL(NewName(), NewBody(10)), nil))
 	RequireError(t, http.StatusBadRequest, s.Send(t, http.MethodGet, s.API[0]+"/locate/..", nil))
@@ -69,7 +70,7 @@ func absenceIsKnownAtOnce(t *testing.T, s *Store) {
 	RequireAsFast(t, "locate", timeGets(s.locateURL(NewName(), NewBody(10)), http.StatusNotFound), normal)
 }
 
-// eitherAPIService puts through one API service and immediately reads through the other.
+// eitherAPIService puts through one API service and immediately reads through the other, which must find the object.
 func eitherAPIService(t *testing.T, s *Store) {
 	for i := range Size(4, 20) {
 		name, body := NewName(), NewBody(1000)

@@ -40,14 +40,12 @@ const (
 	ownServersLanes = 2
 )
 
-// Main is the TestMain of a chapter. It adds the flags -all, -api, -long, -tls and -exercises.
+// Main is the TestMain of a chapter. It adds the flags -all, -api, -long and -tls.
 func Main(m *testing.M) {
 	flag.Bool("all", false, "run the whole suite, not only the core tests and the chapter's own; add -timeout 1h")
 	flag.String("api", "", "test the running server at `HOST:PORT[,HOST:PORT]` instead of a cluster started by the tests")
 	flag.Bool("long", false, "run the long form of tests that have one")
 	flag.Bool("tls", false, "run the services with certificates, and the tests over TLS")
-	flag.Bool("exercises", false,
-		"run the exercises of the chapter's page instead of the tests; all of them fail until solved")
 	os.Exit(m.Run())
 }
 
@@ -60,15 +58,11 @@ func isSet(name string) bool {
 }
 
 // Run builds the chapter in the working directory. It runs the suite's tests for this chapter and those in more, except
-// what selectTests leaves out. With -exercises it runs only the exercises. Tests are grouped by isolation. The groups
-// share no store and run concurrently; the tests that depend on timing follow, one at a time. In the long form all
-// tests run one at a time, because they load the whole machine.
+// what selectTests leaves out. Tests are grouped by isolation. The groups share no store and run concurrently; the
+// tests that depend on timing follow, one at a time. In the long form all tests run one at a time, because they load
+// the whole machine.
 func Run(t *testing.T, number int, more ...[]Test) {
 	b := buildChapter(t, number)
-	if isSet("exercises") {
-		b.runOnStores(t, exclusiveLanes, forChapter(number, exercises()), b.sharedServers)
-		return
-	}
 	list, leftOut := selectTests(number, forChapter(number, slices.Concat(append(more, tests())...)))
 	skipLeftOut(t, leftOut)
 	shared := func() { t.Run("shared", func(t *testing.T) { b.runShared(t, needing(list, Shared)) }) }

@@ -90,7 +90,7 @@ const (
 	Alone
 )
 
-// tests lists all tests of the suite except exercises. TestEveryTestIsListed fails if a test function is not listed.
+// tests lists all tests of the suite. TestEveryTestIsListed fails if a test function is not listed.
 func tests() []Test {
 	return slices.Concat(objectTests(), requestTests(), spreadTests(), versionTests(), contentTests(), redundancyTests(),
 		resumeTests(), maintenanceTests(), operationTests(), faultTests())

@@ -132,7 +132,8 @@ func (s *Store) RequirePatch(t *testing.T, api string, u Upload, from, to int) {
 func (s *Store) RequireUploaded(t *testing.T, u Upload) {
 	t.Helper()
 	s.RequireObject(t, u.Name, u.Body)
-	require.Len(t, s.versionsOf(t, u.Name), 1)
+	versions := s.versionsOf(t, u.Name)
+	require.Len(t, versions, 1, "one upload has added %d versions", len(versions))
 	require.Equal(t, len(u.Body), s.Offset(t, s.API[0], u), "the last answer may be asked for again")
 }
 
@@ -179,7 +180,7 @@ func uploadInPieces(t *testing.T, s *Store) {
 	}
 }
 
-// uploadInTinyPieces sends pieces much smaller than a stripe.
+// uploadInTinyPieces sends requests of 1,000 bytes, and then of 1 byte. The upload must complete.
 func uploadInTinyPieces(t *testing.T, s *Store) {
 	u := s.BeginUpload(t, s.NewBody(20_010))
 	for from := 0; from < 20_000; from += 1000 {
@@ -204,11 +205,12 @@ func uploadBreaksOff(t *testing.T, s *Store) {
 	s.RequireUploaded(t, u)
 }
 
+// uploadOfNothing starts an upload of 0 bytes. The POST alone must add the version.
 func uploadOfNothing(t *testing.T, s *Store) {
 	s.RequireUploaded(t, s.BeginUpload(t, nil))
 }
 
-// uploadInOneRequest tests the tus extension creation-with-upload.
+// uploadInOneRequest sends bytes with the POST (creation-with-upload). If they are all, the object must be readable.
 func uploadInOneRequest(t *testing.T, s *Store) {
 	name, body := NewName(), s.NewBody(1_000_000)
 	for _, sent := range []int{1_000_000, 400_000} {
@@ -305,7 +307,8 @@ func uploadOptions(t *testing.T, s *Store) {
 	}
 }
 
-// uploadWithoutAnswer closes the connection before the last response arrives. The upload must still complete.
+// uploadWithoutAnswer closes the connection before the last response arrives. HEAD must report that the
+// upload is complete, and a repeated PATCH must not add a second version.
 func uploadWithoutAnswer(t *testing.T, s *Store) {
 	for _, size := range []int{1000, 2_000_000} {
 		u := s.BeginUpload(t, s.NewBody(size), "X-Forwarded-Host", "evil.example", "X-Forwarded-Proto", "gopher")
@@ -348,6 +351,7 @@ func (s *Store) requireGone(t *testing.T, u Upload) {
 	require.Equal(t, http.StatusNotFound, head.Status)
 }
 
+// uploadTerminated deletes an unfinished upload. HEAD and PATCH must then return 404.
 func uploadTerminated(t *testing.T, s *Store) {
 	u := s.BeginUpload(t, s.NewBody(700_000))
 	s.RequirePatch(t, s.API[0], u, 0, 600_000)
@@ -421,7 +425,8 @@ func oldConnectionLoses(t *testing.T, s *Store) {
 	s.RequirePatch(t, s.API[1], u, at, at+1000)
 	_, _ = writer.Write(u.Body[12_000_000:]) // fails if the response came first
 	_ = writer.Close()
-	require.Contains(t, []int{0, http.StatusConflict}, <-status)
+	require.Contains(t, []int{0, http.StatusConflict}, <-status,
+		"the old connection was allowed to append after a new one had continued the upload")
 	s.RequirePatch(t, s.API[0], u, at+1000, len(u.Body))
 	s.RequireUploaded(t, u)
 }
@@ -535,7 +540,7 @@ func disksFillUpDuringUpload(t *testing.T, s *Store) {
 	s.RequireUploaded(t, u)
 }
 
-// uploadsExpire abandons an upload. The store must remove it.
+// uploadsExpire abandons an upload. After UPLOAD_AGE, HEAD and PATCH must return 404.
 func uploadsExpire(t *testing.T, s *Store) {
 	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = []string{"UPLOAD_AGE=3s"} })
 	u := s.BeginUpload(t, s.NewBody(1000))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"gostore/common/hash"
 )
@@ -158,4 +159,34 @@ func (p *SlowPut) awaitContinue(t *testing.T) {
 	_, err := io.ReadFull(p.conn, got)
 	require.NoError(t, err)
 	require.Equal(t, want, string(got))
+}
+
+// putConcurrently sends n PUTs of one name at the same time, through the API services in turn. PUT i sends bodies[i].
+// The result maps each status to the PUTs that got it.
+func (s *Store) putConcurrently(t *testing.T, n int, name string, header http.Header,
+	bodies [][]byte) (statuses map[int][]int) {
+	t.Helper()
+	answers := make([]Answer, n)
+	var sending errgroup.Group
+	for i := range n {
+		sending.Go(func() (err error) {
+			own := header.Clone()
+			own.Set("Digest", digest(bodies[i]))
+			answers[i], err = s.DoWith(t.Context(), http.MethodPut, ObjectURL(s.API[i%len(s.API)], name), own, bodies[i])
+			return err
+		})
+	}
+	require.NoError(t, sending.Wait())
+	statuses = map[int][]int{}
+	for i := range n {
+		statuses[answers[i].Status] = append(statuses[answers[i].Status], i)
+	}
+	return statuses
+}
+
+func newBodies(n int) (bodies [][]byte) {
+	for range n {
+		bodies = append(bodies, NewBody(1000))
+	}
+	return bodies
 }
