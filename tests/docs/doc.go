@@ -3,7 +3,7 @@
 // or outdated:
 //
 //	go test ./tests/docs -run .                 everything, from the root
-//	go test ./tests/docs                        all but the sessions and exercises
+//	go test ./tests/docs                        all but the sessions and bugs
 //	go test ./tests/docs -run 'TestSessions/v3' one page's sessions
 //	go test ./tests/docs -run TestQuotes -update  updates quoted code, in both languages
 //
@@ -17,6 +17,11 @@
 //	shellsession     like console, but it needs the real Elasticsearch: metadata_test.go runs it with
 //	                 STACK=docker
 //	go FILE NAME     a function, method (Type.Name), type or constant of the file
+//	go FILE in NAME  an excerpt of it. Its comments are the page's own, and one that begins with "// …"
+//	                 stands for omitted code
+//	diff FILE in NAME
+//	                 a bug: the line after "-" becomes the line after "+". Other lines are context
+//	console broken   a go test command that fails with the bug before it, and what it prints
 //	text FILE        consecutive lines of a file, possibly in a comment
 //	sh               commands that readers may run elsewhere; not run here, but a lesson's have a button on the
 //	                 page that startup.sh serves

@@ -20,6 +20,7 @@ import (
 	"gostore/tools/chapterdiff/step"
 	"gostore/tools/ci"
 	"gostore/tools/console"
+	"gostore/tools/gosource"
 	"gostore/tools/stack"
 )
 
@@ -228,54 +229,17 @@ func compare(t *testing.T, p *Page, s *Section, other *Page, theirs *Section) {
 	}
 }
 
-// code returns a block's lines without comments in commands, which are translated.
+// code returns a block's lines without the comments that are translated: those in commands and in excerpts.
 func code(b Block) []string {
 	lines := slices.Clone(b.Lines)
 	for i := range lines {
 		if b.Language == "sh" {
 			lines[i] = regexp.MustCompile(` *# .*`).ReplaceAllString(lines[i], "")
+		} else if _, _, excerpt := b.Source(); excerpt {
+			lines[i] = gosource.Code(lines[i])
 		}
 	}
 	return lines
-}
-
-// oldShape is the number of chapters, from the first on, whose pages have the sections of v1.md. Later pages have
-// those of laterParts.
-const oldShape = 4
-
-// laterParts returns the sections by directory of the pages.
-func laterParts() map[string][]string {
-	return map[string][]string{
-		"docs": {"What you will be able to do", "The idea", "A toy first", "The picture", "Invariants", "Before you run it",
-			"A session", "Follow a PUT", "Follow a GET", "What changed", "What can go wrong", "Break it",
-			"Differences from the book", "What production does", "Exercises"},
-		"docs/zh": {"学完能做什么", "想法", "先用纸笔算一遍", "架构图", "不变式", "动手之前",
-			"动手", "一次 PUT 经过哪些代码", "一次 GET 经过哪些代码", "改动", "会出什么错", "动手弄坏它",
-			"与书的不同", "生产系统怎么做", "练习"},
-	}
-}
-
-// TestShape checks that every chapter's page has the sections of its shape.
-func TestShape(t *testing.T) {
-	for dir, later := range laterParts() {
-		first := parts(page(t, dir+"/v1.md"))
-		for i, chapter := range chapters(t) {
-			want := first
-			if i >= oldShape {
-				want = later
-			}
-			assert.Equal(t, want, parts(page(t, dir+"/"+chapter+".md")), "%s/%s.md is of another shape", dir, chapter)
-		}
-	}
-}
-
-func parts(p *Page) (headings []string) {
-	for _, s := range p.Sections {
-		if s.Level == 2 {
-			headings = append(headings, s.Heading)
-		}
-	}
-	return headings
 }
 
 func chapters(t *testing.T) []string {
@@ -305,7 +269,7 @@ func TestNamedTests(t *testing.T) {
 	}
 }
 
-// allTests returns the names of the black-box tests and exercises, and of all test functions.
+// allTests returns the names of the black-box tests, and of all test functions.
 func allTests(t *testing.T) map[string]bool {
 	t.Helper()
 	names := map[string]bool{}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/console"
 )
 
 const (
@@ -44,17 +46,18 @@ func TestLessons(t *testing.T) {
 	}
 }
 
-// TestCaptions checks that the text says what GitHub hides: the file of a quoted function, and the terminal for a
-// command whenever it changes.
+// TestCaptions checks that the text says what GitHub hides, whenever it changes: the file of quoted code, and the
+// terminal for a command.
 func TestCaptions(t *testing.T) {
 	for _, p := range pages(t) {
-		lines, end, terminal := strings.Split(string(p.source), "\n"), 0, ""
-		for _, b := range p.Blocks("go", "console") {
+		lines, end, file, terminal := strings.Split(string(p.source), "\n"), 0, "", ""
+		for _, b := range p.Blocks("go", "diff", "console") {
 			text := strings.ToLower(strings.Join(lines[end:b.Line-2], " "))
 			end = b.Line + len(b.Lines)
-			if file, _, _ := strings.Cut(b.Of, " "); b.Language == "go" {
-				assert.True(t, strings.Contains(text, file), "%s:%d: the text does not name %s", p.Path, b.Line, file)
-			} else if next := cmp.Or(b.Of, "2"); next != terminal {
+			if next, _, _ := b.Source(); b.Language != "console" {
+				assert.True(t, next == file || strings.Contains(text, next), "%s:%d: the text does not name %s", p.Path, b.Line, next)
+				file = next
+			} else if next := cmp.Or(b.Of, "2"); next != terminal && next != console.Broken {
 				terminal = next
 				assert.True(t, strings.Contains(text, "terminal "+next) || strings.Contains(text, "终端 "+next),
 					"%s:%d: the text does not name terminal %s", p.Path, b.Line, next)

@@ -12,11 +12,24 @@ import (
 	"gostore/tools/gosource"
 )
 
-// Quoted returns the current lines for a block of code, nil for a block that quotes nothing.
+// Source returns the file and the declaration that a block quotes, and whether it shows only some of its lines.
+func (b Block) Source() (file, name string, excerpt bool) {
+	file, name, _ = strings.Cut(b.Of, " ")
+	name, excerpt = strings.CutPrefix(name, "in ")
+	return file, name, excerpt
+}
+
+// Quoted returns the current lines for a block of code, nil for a block that quotes nothing. An excerpt cannot be
+// updated, so an outdated one is an error.
 func Quoted(b Block) ([]string, error) {
-	switch {
+	switch file, name, excerpt := b.Source(); {
+	case b.Language == "go" && excerpt:
+		lines, err := declaration(file, name)
+		if err == nil {
+			_, err = gosource.Locate(lines, b.Lines)
+		}
+		return b.Lines, err
 	case b.Language == "go" && b.Of != "":
-		file, name, _ := strings.Cut(b.Of, " ")
 		return declaration(file, name)
 	case b.Language == "text" && b.Of != "":
 		return b.Lines, contains(b.Of, b.Lines)

@@ -34,7 +34,9 @@ func otherPorts() []int { return []int{12300, 12301, 9000, 9001} }
 // Steps returns a page's steps in order, except that the step that starts the store comes first, because all need it.
 func Steps(p *Page) (steps []console.Step) {
 	for _, b := range p.Blocks("console") {
-		steps = append(steps, console.Steps(b.Of, b.Line, b.Lines)...)
+		if b.Of != console.Broken {
+			steps = append(steps, console.Steps(b.Of, b.Line, b.Lines)...)
+		}
 	}
 	if start := slices.IndexFunc(steps, func(s console.Step) bool { return s.Terminal == "1" }); start > 0 {
 		first := steps[start]

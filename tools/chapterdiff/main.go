@@ -1,7 +1,7 @@
 // Command chapterdiff shows what a chapter adds to its predecessor. Run it in the root:
 //
 //	go run ./tools/chapterdiff v4 v5         the step, part by part in reading order
-//	go run ./tools/chapterdiff v4 v5 rs      one part
+//	go run ./tools/chapterdiff v4 v5 write   one part
 //	go run ./tools/chapterdiff -stat v4 v5   only the parts and the sizes of their files
 //	go run ./tools/chapterdiff v0 v1         all of chapter 1
 //	go run ./tools/chapterdiff               the sizes of all steps
@@ -18,6 +18,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -63,14 +64,15 @@ func run(ctx context.Context, root string, args []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	var b strings.Builder
+	b.WriteString(walkthrough(root, s))
 	if flags.NArg() == 3 {
 		part, err := s.Part(flags.Arg(2))
 		if err != nil {
 			return "", err
 		}
-		return show(s, part, !*stat), nil
+		return b.String() + show(s, part, !*stat), nil
 	}
-	var b strings.Builder
 	for i, part := range s.Parts {
 		if part.Group.En != "" && (i == 0 || part.Group != s.Parts[i-1].Group) {
 			fmt.Fprintf(&b, "== %s (%s) ==\n\n", part.Group.En, plusMinus(step.Total(s.Group(part.Group), step.Code)))
@@ -78,6 +80,16 @@ func run(ctx context.Context, root string, args []string) (string, error) {
 		b.WriteString(show(s, part, !*stat) + "\n")
 	}
 	return b.String() + sizes(s), nil
+}
+
+// walkthrough names the pages that explain a step. It returns "" if there are none.
+func walkthrough(root string, s *step.Step) string {
+	page := step.Walkthrough(s.To)
+	listed, _ := step.Listed(root, s.From, s.To) // Between has reported an error
+	if _, err := os.Stat(filepath.Join(root, page)); err != nil || len(listed) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Read the walkthrough first: %s (中文: docs/zh/%s)\n\n", page, filepath.Base(page))
 }
 
 // chapter removes the slash that a shell adds when it completes the name of a directory.

@@ -7,6 +7,9 @@ import "strings"
 // Interrupt is the command for Ctrl-C.
 const Interrupt = "^C"
 
+// Broken takes the place of the terminal in a block that shows a test failing after a reader has changed the code.
+const Broken = "broken"
+
 // Step is a command on a page and its expected output.
 type Step struct {
 	Terminal string // "1" or "3", where a program keeps running; "" is terminal 2

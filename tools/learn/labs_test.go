@@ -120,26 +120,38 @@ func originsOf(t *testing.T, chapter string, c course, l lab) (files []string) {
 	return files
 }
 
-// TestLessonsKeepAnswers checks that no lesson quotes a function that a lab asks for.
+// TestLessonsKeepAnswers checks that a lesson shows at most two thirds of a function that a lab asks for. TestTwins
+// checks that the Chinese lessons show the same.
 func TestLessonsKeepAnswers(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(repository, "docs/lesson*.md"))
 	require.NoError(t, err)
-	quoted := map[[2]string]string{} // lessons, by file and name; TestTwins checks the Chinese ones
+	shown := map[[2]string]int{} // lines, by file and name
 	for _, file := range files {
 		lesson, err := os.ReadFile(file)
 		require.NoError(t, err)
-		for _, quote := range regexp.MustCompile("(?m)^```go (\\S+) (\\S+)$").FindAllSubmatch(lesson, -1) {
-			quoted[[2]string{string(quote[1]), string(quote[2])}] = filepath.Base(file)
+		quote := regexp.MustCompile("(?ms)^```go (\\S+) (?:in )?(\\S+)$(.*?)^```")
+		for _, found := range quote.FindAllStringSubmatch(string(lesson), -1) {
+			shown[[2]string{found[1], found[2]}] += statements(found[3])
 		}
 	}
-	require.NotEmpty(t, quoted)
+	require.NotEmpty(t, shown)
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
 		for _, l := range c.Labs {
 			for _, function := range functionsOf(t, chapter, c, l) {
-				assert.Empty(t, quoted[function], "this lesson quotes %s, the answer to a lab", function[1])
+				content, err := os.ReadFile(filepath.Join(repository, function[0]))
+				require.NoError(t, err)
+				s, err := parseSource(content)
+				require.NoError(t, err)
+				assert.LessOrEqual(t, shown[function], statements(s.code(function[1]))*2/3,
+					"a lesson shows too much of %s, the answer to a lab", function[1])
 			}
 		}
 	})
+}
+
+// statements counts the indented lines of code that are more than a closing brace.
+func statements(code string) int {
+	return len(regexp.MustCompile(`(?m)^\t+[^\t\n/}]`).FindAllString(code, -1))
 }
 
 // TestLabsAreComplete checks what can be checked without running a lab: it has all its texts, there is little to read,

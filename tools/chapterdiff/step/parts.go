@@ -31,6 +31,17 @@ type Part struct {
 	Files []File   // in the order of Paths
 }
 
+// Walkthrough returns the English page that explains the step to a chapter, part by part. It may not exist yet.
+func Walkthrough(chapter string) string {
+	return "docs/walkthrough" + strings.TrimPrefix(chapter, "v") + ".md"
+}
+
+// Listed returns the parts that [PartsFile] lists for a step, without their files.
+func Listed(root, from, to string) ([]Part, error) {
+	parts, _, err := partsOf(root, from, to)
+	return parts, err
+}
+
 // partsOf returns the parts that PartsFile lists for a step, still without files, and the paths that it lists for
 // later steps. A tree without that file has none.
 func partsOf(root, from, to string) (parts []Part, later []string, err error) {
