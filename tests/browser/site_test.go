@@ -111,7 +111,7 @@ func byID(id string) string { return fmt.Sprintf("document.getElementById(%q)", 
 // kinds returns a page of each kind, in both languages.
 func kinds() (addresses []string) {
 	for _, name := range []string{
-		"index.html", "lesson5.html", "step7.html", "step6-tests.html", "v5.html", "api.html", "search.html?q=shard",
+		"index.html", "lesson5.html", "step7.html", "step11.html", "step6-tests.html", "v5.html", "api.html", "search.html?q=shard",
 		"code/v5/index.html", "code/v5/apiservice/erasure/read.go.html",
 	} {
 		addresses = append(addresses, name, "zh/"+name)
@@ -188,20 +188,20 @@ func (s *site) keyboard() {
 	s.do(chromedp.KeyEvent("n"))
 	s.arrives("step5.html")
 	parts := get(s.tab, chromedp.Evaluate[[]string](`[...document.querySelectorAll(".part > h2")].map((h) => h.id)`))
-	require.Equal(s.t, []string{"rs", "locations", "write", "read", "repair", "data", "rest"}, parts)
+	require.Equal(s.t, []string{"encode", "write", "read", "repair", "rest"}, parts)
 	at := func(part string) { s.waits("document.activeElement === " + byID(part) + " && " + inView(byID(part))) }
 	for _, part := range parts {
 		s.do(chromedp.KeyEvent("n"))
 		at(part)
 	}
 	isRead := func(part string) string { return fmt.Sprintf(`document.querySelector('[name$="#%s"]').checked`, part) }
-	require.False(s.t, get(s.tab, chromedp.Evaluate[bool](isRead("rs"))), "a part that was skipped counts as read")
+	require.False(s.t, get(s.tab, chromedp.Evaluate[bool](isRead("encode"))), "a part that was skipped counts as read")
 	for i := len(parts) - 2; i >= 0; i-- {
 		s.do(chromedp.KeyEvent("p"))
 		at(parts[i])
 	}
 	s.do(chromedp.KeyEvent(kb.Tab))
-	s.sees(":focus", "v5/rs/doc.go")
+	s.sees(":focus", "Decide, then look")
 
 	// Page down to the end. Each part is marked as read on the way.
 	const atEnd = "scrollY + innerHeight >= document.documentElement.scrollHeight - 1"
@@ -239,7 +239,8 @@ func (s *site) reveal(selector string) (x, y float64) {
 // names follows a name with the keyboard, to a definition that is folded.
 func (s *site) names() {
 	const link = `[id="v5/apiservice/objects/get.go"] [href="#v5/apiservice/objects/get.go:handler.find"]`
-	s.visit("step5.html")
+	const file = "step5.html#v5/apiservice/objects/get.go" // the link unfolds the diff of its part
+	s.visit(file)
 	require.Equal(s.t, "none", get(s.tab, chromedp.Evaluate[string](tip(link))))
 	s.do(chromedp.KeyEvent(kb.Tab))
 	s.run(fmt.Sprintf("document.querySelector(%q).focus()", link))
@@ -250,22 +251,22 @@ func (s *site) names() {
 	s.waits(inView(byID("v5/apiservice/objects/get.go:handler.find")) + " && " + byID("v5/apiservice/objects/get.go:handler.find") + ".checkVisibility()")
 
 	// A finger cannot hover, so the first tap shows the tip, and the second follows the link.
-	s.visit("step5.html")
+	s.visit(file)
 	x, y := s.reveal(link)
 	s.do(chromedp.TapXY(x, y))
-	s.waits(tip(link) + `.includes("find returns") && location.hash === ""`)
+	s.waits(tip(link) + `.includes("find returns") && location.hash.endsWith("get.go")`)
 	s.do(chromedp.TapXY(x, y))
 	s.arrives(":handler.find")
 
 	s.visit("lesson5.html")
 	s.clicks(`figcaption a`)
-	s.arrives("step5.html#v5/apiservice/erasure/repair.go:Repairer.Inspect")
+	s.arrives("step5.html#v5/rs/coder.go:Coder.Encode")
 	s.waits(inView(`document.querySelector(":target")`))
 }
 
 // language switches the language in the middle of a page, and back.
 func (s *site) language() {
-	for address, heading := range map[string]string{"v5.html": "follow-a-get", "step5.html": "repair"} {
+	for address, heading := range map[string]string{"v5.html": "guarantees-and-limits", "step5.html": "repair"} {
 		s.visit(address)
 		s.run(byID(heading) + ".scrollIntoView()")
 		s.waits(`document.querySelector(".twin").hash !== ""`)
@@ -327,17 +328,17 @@ func (s *site) withoutScripts() {
 	s.clicks("#repair a")
 	s.arrives("zh/lesson5.html#repair")
 
-	const link = `pre [href$="#Locations.PlanRepair"]`
+	const link = `pre [href$="#Blob.sum"]`
 	x, y := s.reveal(link)
 	s.do(chromedp.MouseEvent("mouseMoved", x, y))
-	s.waits(tip(link) + `.includes("PlanRepair assigns")`)
+	s.waits(tip(link) + `.includes("sum returns")`)
 
 	if get(s.tab, chromedp.Evaluate[bool](`document.querySelector("header button").checkVisibility()`)) {
 		s.clicks("header button")
 	}
 	s.clicks(`.contents [href="step5.html"]`)
 	s.arrives("zh/step5.html")
-	s.clicks("summary")
+	s.clicks(".files summary")
 	s.waits(`document.querySelector("details pre").checkVisibility()`)
 }
 
@@ -346,11 +347,11 @@ func TestStepBesideTheStore(t *testing.T) {
 	onlyFor(t, "tools/course")
 	setup := newSetup(t)
 	s := &site{tab: setup.open(t, setup.start(t, "../../v5"))}
-	s.sees("#lesson figcaption", "v5/apiservice/erasure/repair.go")
+	s.sees("#lesson figcaption", "v5/rs/coder.go")
 	s.do(chromedp.Navigate(get(s.tab, chromedp.Evaluate[string](byID("step")+".href"))))
 	s.arrives("course/step5.html")
-	s.sees("h1", "4 → 5")
+	s.sees("h1", "Walkthrough 5")
 	s.do(chromedp.KeyEvent("n"))
 	s.run(`document.querySelector("pre a").focus()`)
-	s.waits(`location.hash === "#rs" && ` + tip("pre a") + ` !== "none"`)
+	s.waits(`location.hash === "#encode" && ` + tip("pre a") + ` !== "none"`)
 }

@@ -29,8 +29,8 @@ func nameOf(file string) string {
 		return strings.TrimPrefix(file, "docs/")
 	case path.Dir(file) == "." && languageOf(file) != "":
 		return "about.html"
-	case languageOf(file) != "":
-		return strings.TrimSuffix(path.Base(file), ".md") + ".html"
+	case languageOf(file) != "": // a walkthrough is shown on the page of its step
+		return strings.Replace(strings.TrimSuffix(path.Base(file), ".md"), "walkthrough", "step", 1) + ".html"
 	}
 	return belowCode(file) + ".html"
 }

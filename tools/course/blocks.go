@@ -9,6 +9,7 @@ import (
 	"github.com/yuin/goldmark/ast"
 
 	"gostore/tools/console"
+	"gostore/tools/gosource"
 )
 
 // codeBlock renders a fenced block. tests/docs/doc.go describes the info strings.
@@ -27,9 +28,8 @@ func (d *document) codeBlock(node ast.Node) (template.HTML, error) {
 	case language == "console" || language == "shellsession":
 		return p.session(cmp.Or(of, "2"), code)
 	case of != "":
-		file, _, _ := strings.Cut(of, " ")
 		// A host shows the lesson even if the reader has removed that file, or has no git. The code is then not linked.
-		if html, err := p.quote(file, newSource(language, code)); err == nil || p.host == nil {
+		if html, err := p.quote(of, newSource(language, code)); err == nil || p.host == nil {
 			return html, err
 		}
 	case language == "sh" && p.site.Repository != "":
@@ -56,33 +56,56 @@ func (p *page) session(terminal, code string) (template.HTML, error) {
 	for _, s := range console.Steps(terminal, 0, strings.Split(strings.TrimSuffix(code, "\n"), "\n")) {
 		steps = append(steps, step{mark(s.Command), mark(strings.Join(s.Want, "\n")), s.Command == console.Interrupt})
 	}
-	return p.execute("session", map[string]any{"Terminal": terminal, "Steps": steps})
+	caption := p.T("terminal", terminal)
+	if terminal == console.Broken {
+		caption = p.T("terminal_broken")
+	}
+	return p.execute("session", map[string]any{"Caption": caption, "Steps": steps})
 }
 
-// quote renders lines of a file, with a link to their place in the step.
-func (p *page) quote(file string, quoted *source) (template.HTML, error) {
-	src, err := p.site.source(file)
+// quote renders a block that quotes "FILE", "FILE NAME" or "FILE in NAME", with a link to that place in the step.
+func (p *page) quote(of string, quoted *source) (template.HTML, error) {
+	words := strings.Fields(of)
+	src, err := p.site.source(words[0])
 	if err != nil {
 		return "", err
 	}
-	// The lines are not found if they were taken out of a comment.
-	shown, first, decl := quoted, 0, ""
-	if before, _, found := strings.Cut("\n"+src.text, "\n"+quoted.text); found {
-		shown, first = src, strings.Count(before, "\n")
-		decl = src.declAt(first + len(quoted.lines) - 1).name
-	}
-	name, id, err := p.site.place(file, decl)
+	d := src.declOf(words[len(words)-1])
+	name, id, err := p.site.place(src.file, d.name)
 	if err != nil {
 		return "", err
 	}
-	lines, err := p.highlight(shown, p.definitionIn(""))
+	lines, err := p.highlight(quoted, nil)
 	if err != nil {
 		return "", err
+	}
+	// Lines that are found in the source get its links. They are not found if a reader has changed them.
+	if at, err := gosource.Locate(src.lines[d.from:d.to], quoted.lines); err == nil && quoted.file == "go" {
+		linked, err := p.highlight(src, p.definitionIn(""))
+		if err != nil {
+			return "", err
+		}
+		for i, line := range at {
+			if line >= 0 {
+				lines[i] = withComment(linked[d.from+line], quoted.lines[i])
+			}
+		}
 	}
 	to := p.To(name)
 	if id != "" {
 		to += "#" + id
 	}
-	code := strings.Join(lines[first:first+len(quoted.lines)], "")
-	return p.execute("quote", map[string]any{"File": file, "To": to, "Go": shown == src, "Code": template.HTML(code)})
+	return p.execute("quote", map[string]any{
+		"File": src.file, "To": to, "Go": d.name != "", "Code": template.HTML(strings.Join(lines, "")),
+	})
+}
+
+// withComment replaces the comment in a highlighted line of the source by the one that a page gives the line.
+func withComment(highlighted, quoted string) string {
+	code, _, _ := strings.Cut(highlighted, "<i>//")
+	code = strings.TrimRight(code, " \t\n")
+	if comment := strings.TrimSuffix(strings.TrimPrefix(quoted, gosource.Code(quoted)), "\n"); comment != "" {
+		code += "<i>" + escape(comment) + "</i>"
+	}
+	return code + "\n"
 }

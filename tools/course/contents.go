@@ -5,13 +5,18 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
+// weekend is the number of chapters that the start page offers for a weekend. The others are optional.
+const weekend = 5
+
 // contents is the table of contents in one language.
 type contents struct {
-	Chapters  []*chapter
-	Reference []link // pages that belong to no chapter
+	Chapters []*chapter
+	Help     []link // pages for readers of the course that belong to no chapter
+	Manual   []link // pages for operators
 
 	// There are three reading orders.
 	course []link // each lesson, and then its code
@@ -21,11 +26,34 @@ type contents struct {
 
 // chapter has what the lesson and the README say about a chapter.
 type chapter struct {
-	Number  int
-	Title   string // of the lesson, without its number
-	Idea    string
-	Minutes string // for the lesson
-	Pages   []link // lesson, code, tests, reference
+	Number      int
+	Title       string // of the lesson, without its number
+	Idea        string
+	Minutes     int     // for the lesson
+	Lab         int     // minutes for the first lab
+	Walkthrough *source // nil if there is none
+	Pages       []link  // lesson, code, tests, reference
+}
+
+// Weekend returns the chapters of the weekend.
+func (c *contents) Weekend() []*chapter { return c.Chapters[:min(weekend, len(c.Chapters))] }
+
+// Optional returns the chapters after the weekend.
+func (c *contents) Optional() []*chapter { return c.Chapters[len(c.Weekend()):] }
+
+// weekendMinutes returns the time for the lessons and walkthroughs of the weekend, with one lab each.
+func (c *contents) weekendMinutes() (sum int) {
+	for _, chapter := range c.Weekend() {
+		sum += chapter.Minutes + chapter.Lab + chapter.walkthroughMinutes()
+	}
+	return sum
+}
+
+func (c *chapter) walkthroughMinutes() int {
+	if c.Walkthrough == nil {
+		return 0
+	}
+	return minutesIn(c.Walkthrough.text)
 }
 
 // chapter returns the chapter with a number, or nil.
@@ -61,25 +89,31 @@ func (s *Site) readContents(language string) (*contents, error) {
 			return nil, err
 		}
 	}
-	// The guide names the other pages, in the best order.
+	// The guide lists the other pages: in its first section those of the course, and after that the manual.
 	guide, err := s.source(twin("docs/README.md", language))
 	if err != nil {
 		return nil, err
 	}
-	c.Reference = []link{{guide.title(), nameOf(guide.file)}}
-	for _, found := range regexp.MustCompile(`(?m)^\| \[(.+?)\]\((\w+\.md)\) \|`).FindAllStringSubmatch(guide.text, -1) {
-		if name := nameOf(path.Join("docs", found[2])); c.chapterWith(name) == nil {
-			c.Reference = append(c.Reference, link{found[1], name})
-		}
-	}
-	c.lookup = append(c.lookup, c.Reference...)
+	_, sections, _ := strings.Cut(guide.text, "\n## ")
+	course, manual, _ := strings.Cut(sections, "\n## ")
+	c.Help = append([]link{{guide.title(), nameOf(guide.file)}}, pagesIn(course)...)
+	c.Manual = pagesIn(manual)
+	c.lookup = slices.Concat(c.lookup, c.Help, c.Manual)
 	return c, nil
 }
 
-func (c *contents) addChapter(p *page, n int) error {
+// pagesIn returns the pages of docs/ that are alone in the first cell of a table's row.
+func pagesIn(markdown string) (pages []link) {
+	row := regexp.MustCompile(`(?m)^\| \[([^]]+)\]\((\w+\.md)\) \|`)
+	for _, found := range row.FindAllStringSubmatch(markdown, -1) {
+		pages = append(pages, link{found[1], nameOf(path.Join("docs", found[2]))})
+	}
+	return pages
+}
+
+func (c *contents) addChapter(p *page, n int) (err error) {
 	var pages [3]*source
 	for i, file := range []string{"README.md", fmt.Sprintf("docs/lesson%d.md", n), fmt.Sprintf("docs/v%d.md", n)} {
-		var err error
 		if pages[i], err = p.site.source(twin(file, p.Language)); err != nil {
 			return err
 		}
@@ -89,17 +123,27 @@ func (c *contents) addChapter(p *page, n int) error {
 		Number:  n,
 		Title:   capitalized(lesson.find(`^# .*?(?:: |：)(.*)`)),
 		Idea:    capitalized(readme.find(fmt.Sprintf(`(?m)^\| \[%d\]\(.*?\) \| (.*) \|$`, n))),
-		Minutes: lesson.find(` · (\d+) (?:minutes|分钟)`),
+		Minutes: minutesIn(lesson.find(` · (.*)`)),
 		Pages: []link{
 			{p.T("lesson"), nameOf(lesson.file)}, {p.T("code"), stepPage(n, false)},
 			{p.T("tests"), stepPage(n, true)}, {p.T("reference"), nameOf(reference.file)},
 		},
 	}
-	if chapter.Title == "" || chapter.Idea == "" || chapter.Minutes == "" {
+	if chapter.Title == "" || chapter.Idea == "" || chapter.Minutes == 0 {
 		return fmt.Errorf("chapter %d needs a title and a reading time in %s, and a row in %s", n, lesson.file, readme.file)
 	}
+	if labs, err := p.site.source(fmt.Sprintf("tools/learn/labs/v%d.yaml", n)); err == nil { // it may have none yet
+		chapter.Lab, _ = strconv.Atoi(labs.find(`minutes: (\d+)`))
+	}
+	if chapter.Walkthrough, err = p.site.walkthrough(n, p.Language); err != nil {
+		return err
+	}
+	code := link{p.stepTitle(n, false), stepPage(n, false)}
+	if chapter.Walkthrough != nil {
+		code.Title, chapter.Pages[1].Title = chapter.Walkthrough.title(), p.T("walkthrough")
+	}
 	c.Chapters = append(c.Chapters, chapter)
-	c.course = append(c.course, link{lesson.title(), nameOf(lesson.file)}, link{p.stepTitle(n, false), stepPage(n, false)})
+	c.course = append(c.course, link{lesson.title(), nameOf(lesson.file)}, code)
 	c.tests = append(c.tests, link{p.stepTitle(n, true), stepPage(n, true)})
 	c.lookup = append(c.lookup, link{reference.title(), nameOf(reference.file)})
 	return nil

@@ -5,7 +5,7 @@
 //
 //	index.html         the start page
 //	lesson5.html       docs/lesson5.md, and so on for all of docs/
-//	step5.html         what chapter 5 adds to chapter 4
+//	step5.html         docs/walkthrough5.md, and all that chapter 5 adds to chapter 4
 //	step5-tests.html   the tests of that step
 //	code/v5/index.html a directory
 //	code/v5/rs/doc.go.html
@@ -149,16 +149,16 @@ func (s *Site) allRoutes() (map[string]route, error) {
 		}
 		add("index.html", (*page).start)
 		add("search.html", (*page).search)
-		for i := range chapters {
-			add(stepPage(i+1, false), func(p *page) error { return p.step(i+1, false) })
-			add(stepPage(i+1, true), func(p *page) error { return p.step(i+1, true) })
-		}
 		for _, file := range files {
 			if isPicture(file) {
 				routes[nameOf(file)] = func() ([]byte, error) { return os.ReadFile(filepath.Join(s.root, file)) }
 			} else if languageOf(file) != other(language) {
 				add(nameOf(file), func(p *page) error { return p.file(file) })
 			}
+		}
+		for i := range chapters { // replaces the pages of the walkthroughs alone
+			add(stepPage(i+1, false), func(p *page) error { return p.step(i+1, false) })
+			add(stepPage(i+1, true), func(p *page) error { return p.step(i+1, true) })
 		}
 		for _, dir := range directories(files) {
 			add(directoryPage(dir), func(p *page) error { return p.directory(dir) })

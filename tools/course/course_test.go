@@ -225,6 +225,29 @@ func TestLesson(t *testing.T) {
 	require.Contains(t, get(t, s, "zh/lesson2.html"), `<h2 id="put-it"><span id="存进去">`)
 }
 
+// TestWalkthrough checks that each section comes before the folded diff of its part, and that an excerpt has the
+// page's comments and the source's links.
+func TestWalkthrough(t *testing.T) {
+	ci.Only(t, "tools") // it type-checks a part of the standard library
+	const blocks = "```go v2/store/store.go in Get\n\t// …\n\t\treturn errors.New(\"<new>\") // 总是\n```\n\n" +
+		"```diff v2/store/store.go in Get\n-\tif true {\n+\tif false {\n```\n\n```console broken\n$ go test\n```\n"
+	s := New(t.Context(), twoChapters(t, map[string]string{
+		"docs/walkthrough2.md": "# Walkthrough 2\n\n[中文](zh/walkthrough2.md) · 70 minutes\n\n## Parity\n\n9 minutes\n",
+		"docs/zh/walkthrough2.md": "# 导读 2\n\n[English](../walkthrough2.md) · 70 分钟\n\n## 校验\n\n9 分钟\n\n" +
+			blocks,
+		"docs/v2.md":               "# v2\n\n[there](walkthrough2.md#parity)\n",
+		"tools/learn/labs/v2.yaml": "labs:\n  - minutes: 30\n  - minutes: 45\n",
+	}))
+	page := get(t, s, "zh/step2.html")
+	require.Contains(t, page, `<h2 id="rs" tabindex="-1"><span id="parity"></span><span id="校验"></span>校验`)
+	require.Regexp(t, `errors#New"[^\n]*\)<i> // 总是</i>\n`, page)
+	require.Regexp(t, `(?s)9 分钟.*\+\tif false.*改坏之后.*\[这一部分的完整改动.*package rs.*其余改动`, plain(page))
+	require.NotContains(t, page, "<details open")
+	require.Contains(t, get(t, s, "v2.html"), `href="step2.html#parity">there`)
+	require.Contains(t, get(t, s, "search/en.js"), `"to":"step2.html#parity"`)
+	require.Contains(t, get(t, s, "index.html"), "in about 3 hours", "5 + 20 + 30 + 70 minutes")
+}
+
 // TestBrokenCode checks that the site still shows a chapter that a reader is editing.
 func TestBrokenCode(t *testing.T) {
 	ci.Only(t, "tools") // it type-checks a part of the standard library

@@ -51,6 +51,10 @@ func tagsOf(t chroma.TokenType) (open, close string) {
 		return "<b>", "</b>"
 	case t.InSubCategory(chroma.LiteralString) || t.InSubCategory(chroma.LiteralNumber):
 		return `<span class="s">`, "</span>"
+	case t == chroma.GenericInserted:
+		return `<span class="plus">`, "</span>"
+	case t == chroma.GenericDeleted:
+		return `<span class="minus">`, "</span>"
 	}
 	return "", ""
 }

@@ -120,6 +120,11 @@ func (d *document) goldmark() goldmark.Markdown {
 }
 
 func (d *document) render(p *page) (template.HTML, error) {
+	d.prepareFor(p)
+	return d.html(d.tree)
+}
+
+func (d *document) prepareFor(p *page) {
 	d.page = p
 	_ = ast.Walk(d.tree, func(node ast.Node, entering bool) (ast.WalkStatus, error) {
 		if entering {
@@ -127,8 +132,12 @@ func (d *document) render(p *page) (template.HTML, error) {
 		}
 		return ast.WalkContinue, nil // never fails
 	})
+}
+
+// html renders a node, after prepareFor.
+func (d *document) html(node ast.Node) (template.HTML, error) {
 	var out strings.Builder
-	err := d.goldmark().Renderer().Render(&out, d.markdown, d.tree)
+	err := d.goldmark().Renderer().Render(&out, d.markdown, node)
 	return template.HTML(strings.ReplaceAll(out.String(), "<th></th>", "<td></td>")), err // an empty cell is no header
 }
 

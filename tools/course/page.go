@@ -52,10 +52,10 @@ func (s *Site) render(language, name string, fill func(*page) error) ([]byte, er
 	return out.Bytes(), err
 }
 
-// execute runs a template, which gets the page as .P and data as .D.
+// execute runs a template on data.
 func (p *page) execute(name string, data any) (template.HTML, error) {
 	var out strings.Builder
-	err := p.site.templates.ExecuteTemplate(&out, name, map[string]any{"P": p, "D": data})
+	err := p.site.templates.ExecuteTemplate(&out, name, p.With(data))
 	return template.HTML(out.String()), err
 }
 
@@ -105,18 +105,32 @@ func (p *page) Neighbor(offset int) *link {
 
 func (p *page) start() error {
 	p.Kind, p.Title = "start", p.T("start_title")
-	var durations []string
+	type row struct {
+		*chapter
+		Duration string // for its code
+	}
+	var rows []row
 	for _, c := range p.Contents.Chapters {
-		s, err := p.site.step(c.Number)
-		if err != nil {
-			return err
+		duration := p.T("minutes", c.walkthroughMinutes())
+		if c.Walkthrough == nil {
+			s, err := p.site.step(c.Number)
+			if err != nil {
+				return err
+			}
+			duration = p.duration(s, false)
 		}
-		durations = append(durations, p.duration(s, false))
+		rows = append(rows, row{c, duration})
 	}
 	var err error
-	p.Body, err = p.execute("start", map[string]any{"Durations": durations, "Repository": p.site.Repository})
+	p.Body, err = p.execute("start", map[string]any{
+		"Weekend": rows[:len(p.Contents.Weekend())], "Optional": rows[len(p.Contents.Weekend()):],
+		"Hours": (p.Contents.weekendMinutes() + 59) / 60, "Repository": p.site.Repository,
+	})
 	return err
 }
+
+// With returns the argument of a template: the page as .P and data as .D.
+func (p *page) With(data any) map[string]any { return map[string]any{"P": p, "D": data} }
 
 // file shows a file of the repository.
 func (p *page) file(file string) error {

@@ -49,7 +49,7 @@ func (s *Site) pageIndex(language string) ([]byte, error) {
 	var sections []section
 	for _, page := range slices.Concat(c.course[1:], c.lookup) {
 		find := s.sectionsOf
-		if strings.HasPrefix(page.To, "step") {
+		if strings.HasPrefix(page.To, "step") && c.chapterWith(page.To).Walkthrough == nil {
 			find = s.partsOf
 		}
 		found, err := find(page, language)
@@ -62,7 +62,8 @@ func (s *Site) pageIndex(language string) ([]byte, error) {
 }
 
 func (s *Site) sectionsOf(page link, language string) (sections []section, err error) {
-	src, err := s.source(twin("docs/"+strings.TrimSuffix(page.To, ".html")+".md", language))
+	name := strings.Replace(strings.TrimSuffix(page.To, ".html"), "step", "walkthrough", 1)
+	src, err := s.source(twin("docs/"+name+".md", language))
 	if err != nil {
 		return nil, err
 	}

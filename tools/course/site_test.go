@@ -46,6 +46,14 @@ func TestWholeSite(t *testing.T) {
 		}
 	})
 	t.Run("Links", func(t *testing.T) { checkLinks(t, files) })
+	t.Run("Weekend", func(t *testing.T) {
+		c, err := s.contents("en")
+		require.NoError(t, err)
+		assert.LessOrEqual(t, c.weekendMinutes(), 10*60)
+		for _, chapter := range c.Weekend() {
+			assert.True(t, chapter.Lab > 0 && chapter.walkthroughMinutes() > 0, "chapter %d", chapter.Number)
+		}
+	})
 	t.Run("StepsAreComplete", func(t *testing.T) {
 		for i := range chapters {
 			changed, err := s.step(i + 1)

@@ -102,6 +102,16 @@ func (d decl) declares(at position) bool {
 	return slices.ContainsFunc(d.symbols, func(s symbol) bool { return s.at == at })
 }
 
+// declOf returns the declaration of a name, or an empty one.
+func (s *source) declOf(name string) decl {
+	for _, d := range s.decls {
+		if slices.ContainsFunc(d.symbols, func(s symbol) bool { return s.name == name }) {
+			return d
+		}
+	}
+	return decl{}
+}
+
 // declAt returns the declaration that has a line, counted from 0.
 func (s *source) declAt(line int) decl {
 	for _, d := range s.decls {

@@ -20,7 +20,9 @@ type part struct {
 	Number, Minutes    int
 	Lines              step.Lines
 	Files              []change
-	Elsewhere          bool // the other page of the step, code or tests, has this part too
+	Elsewhere          bool          // the other page of the step, code or tests, has this part too
+	Text               template.HTML // its section of the walkthrough, if there is one
+	Anchors            []string      // of that section's heading
 }
 
 // change is a file in a step.
@@ -57,8 +59,15 @@ func (p *page) step(chapter int, tests bool) error {
 		}
 		parts, p.Sections = append(parts, next), append(p.Sections, link{next.Title, "#" + next.Name})
 	}
+	var intro template.HTML
+	if src := p.Chapter.Walkthrough; src != nil && !tests {
+		p.Title = src.title()
+		if intro, err = p.explain(src, parts); err != nil {
+			return err
+		}
+	}
 	p.Body, err = p.execute("step", map[string]any{
-		"Parts": parts, "Tests": tests, "Other": stepPage(chapter, !tests), "All": directoryPage(s.To),
+		"Intro": intro, "Parts": parts, "Tests": tests, "Other": stepPage(chapter, !tests), "All": directoryPage(s.To),
 		"Reference": nameOf("docs/" + s.To + ".md"),
 		"Lines":     total(filesOf(s.Taught(), tests)), "Used": total(filesOf(s.Used(), tests)).Added,
 		"Duration": p.duration(s, tests),

@@ -8,12 +8,13 @@ const headings = all("article :is(h2, h3, .code, pre > code > span, pre > span)[
 
 for (const hint of all(".keys, .scripted, .end label")) hint.hidden = false;
 
+const atEnd = () => scrollY > 0 && scrollY + innerHeight >= document.documentElement.scrollHeight - 2;
+
 // current returns the last of the elements that has reached the top of the window.
 function current(elements) {
 	const top = parseFloat(getComputedStyle(document.documentElement).scrollPaddingTop) + 20;
 	const target = elements.find((e) => e.id === decodeURIComponent(location.hash.slice(1)));
-	const atEnd = scrollY > 0 && scrollY + innerHeight >= document.documentElement.scrollHeight - 2;
-	if (atEnd && target?.getBoundingClientRect().top >= 0) return target; // it cannot scroll any higher
+	if (atEnd() && target?.getBoundingClientRect().top >= 0) return target; // it cannot scroll any higher
 	return elements.findLast((e) => e.getBoundingClientRect().top <= top);
 }
 
@@ -31,7 +32,7 @@ addEventListener("hashchange", follow);
 function unfold() {
 	const target = document.querySelector("details:not([open]) :target");
 	if (!target) return;
-	target.closest("details").open = true;
+	for (const fold of all("details:has(:target)")) fold.open = true;
 	target.scrollIntoView();
 }
 addEventListener("hashchange", unfold);
@@ -41,10 +42,10 @@ const contents = document.querySelector(".contents");
 contents.addEventListener("click", (event) => event.target.closest("a") && contents.togglePopover(false));
 contents.scrollTop = (contents.querySelector("[aria-current]")?.offsetTop ?? 0) - innerHeight / 3;
 
-// move goes to the next or the previous part. After the last one, and on a page without parts, it turns the page.
+// move goes to the next or the previous part. At the end of the page, and on one without parts, it turns the page.
 function move(by) {
 	const parts = all(".part > h2"), to = parts.indexOf(current(parts)) + by;
-	if (parts[to]) {
+	if (parts[to] && !(by > 0 && atEnd())) {
 		location.replace(`#${parts[to].id}`);
 		parts[to].scrollIntoView();
 		parts[to].focus();
@@ -119,7 +120,7 @@ function show() {
 	for (const link of all("[data-read]").filter(isRead)) {
 		link.append(Object.assign(document.createElement("span"), {className: "tick", textContent: "✓", role: "img", ariaLabel: done}));
 	}
-	const begin = document.querySelector(".button"), course = all(".times a");
+	const begin = document.querySelector(".button"), course = all(".times [data-read]");
 	const next = course[course.findLastIndex(isRead) + 1];
 	if (next && next !== course[0]) Object.assign(begin, {href: next.href, textContent: begin.dataset.resume});
 }
