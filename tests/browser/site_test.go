@@ -111,8 +111,8 @@ func byID(id string) string { return fmt.Sprintf("document.getElementById(%q)", 
 // kinds returns a page of each kind, in both languages.
 func kinds() (addresses []string) {
 	for _, name := range []string{
-		"index.html", "lesson5.html", "step7.html", "step11.html", "step6-tests.html", "v5.html", "api.html", "search.html?q=shard",
-		"code/v5/index.html", "code/v5/apiservice/erasure/read.go.html",
+		"index.html", "lesson5.html", "step7.html", "step11.html", "step6-tests.html", "v5.html", "api.html",
+		"search.html?q=shard", "code/v5/index.html", "code/v5/apiservice/erasure/read.go.html",
 	} {
 		addresses = append(addresses, name, "zh/"+name)
 	}

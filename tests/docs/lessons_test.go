@@ -55,7 +55,8 @@ func TestCaptions(t *testing.T) {
 			text := strings.ToLower(strings.Join(lines[end:b.Line-2], " "))
 			end = b.Line + len(b.Lines)
 			if next, _, _ := b.Source(); b.Language != "console" {
-				assert.True(t, next == file || strings.Contains(text, next), "%s:%d: the text does not name %s", p.Path, b.Line, next)
+				assert.True(t, next == file || strings.Contains(text, next),
+					"%s:%d: the text does not name %s", p.Path, b.Line, next)
 				file = next
 			} else if next := cmp.Or(b.Of, "2"); next != terminal && next != console.Broken {
 				terminal = next
