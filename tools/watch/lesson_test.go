@@ -65,7 +65,7 @@ func TestLinks(t *testing.T) {
 	p := withoutStore(t, "v5", &cluster.Process{})
 	l, err := p.lesson("zh", "lesson5.md")
 	require.NoError(t, err)
-	require.Contains(t, l.HTML, `<a href="course/zh/step5.html#v5/apiservice/erasure/repair.go:Repairer.Inspect">`)
+	require.Contains(t, l.HTML, `<a href="course/zh/step5.html#v5/rs/coder.go:Coder.Encode">`)
 	require.Contains(t, l.HTML, `<a href="?lang=en&amp;page=lesson5.md">English</a>`)
 	require.Contains(t, l.HTML, `<a href="?lang=zh&amp;page=v5.md">`)
 	l, err = p.lesson("en", "v5.md")
