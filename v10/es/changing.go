@@ -18,8 +18,8 @@ type Document struct {
 	seq, term *int64 // of the state that was last loaded or saved; nil if the document did not exist
 }
 
-// Maintenance returns a document of the maintenance program, such as its report. The report says how many versions
-// there were, so these documents have an index of their own, which survives if the versions are lost.
+// Maintenance returns a document of the maintenance program, such as its report. These documents have an index of
+// their own, which survives if the versions are lost.
 func (c *Client) Maintenance(id string) *Document {
 	return &Document{client: c, index: c.index + "-maintenance", id: id}
 }

@@ -66,7 +66,7 @@ func TestRelease(t *testing.T) {
 
 func removed(t *testing.T, c *es.Client, contents ...string) map[hash.Hash]int64 {
 	t.Helper()
-	require.NoError(t, errorOf(c.Refresh(t.Context())))
+	require.NoError(t, c.Refresh(t.Context()))
 	found, err := c.Removed(t.Context(), hashesOf(contents...))
 	require.NoError(t, err)
 	return sizesIn(found)
@@ -79,7 +79,7 @@ func TestMaintenanceOfLostIndex(t *testing.T) {
 	c := s.client(t)
 	s.send(t, http.MethodDelete, "/@-uploads", "")
 	requireUnavailable(t, c.Release(ctx, []es.Record{{Upload: "u"}}), lost)
-	requireUnavailable(t, errorOf(c.Refresh(ctx)), lost)
+	requireUnavailable(t, c.Refresh(ctx), lost)
 	requireUnavailable(t, errorOf(c.Referenced(ctx, hashesOf("h"))), lost)
 	s.send(t, http.MethodDelete, "/@", "")
 	requireUnavailable(t, c.RemoveVersions(ctx, numbered("x", 1, 2)...), lost)
@@ -102,7 +102,7 @@ func TestDropLists(t *testing.T) {
 	requireBlobs(t, c, versions[0], large.Blobs...) // for a GET that has just found the version
 
 	later := time.Now().Add(time.Hour)
-	require.NoError(t, errorOf(c.Refresh(ctx)))
+	require.NoError(t, c.Refresh(ctx))
 	require.NoError(t, c.DropLists(ctx, time.Now().Add(-time.Hour), nil))
 	require.Equal(t, sizesOf("a", "b", ""), removed(t, c, "a", "b", "", "unknown"))
 	require.NoError(t, c.DropLists(ctx, later, []es.Blob{blobOf("b")}))

@@ -22,32 +22,38 @@ func readClocks(ctx context.Context, live func() ([]string, error), from dataCli
 
 func (c clocks) addresses() []string { return slices.Sorted(maps.Keys(c)) }
 
-// changedSince reports whether a data service has come, gone or restarted. Heartbeats would miss a quick restart with
-// an empty disk, but a clock starts with an ID of the process.
-func (r *repairer) changedSince(ctx context.Context, before clocks) bool {
-	now, _ := readClocks(ctx, r.dataServices.Live, r.dataClient) // after an error, nobody is known to be up
-	return !maps.EqualFunc(before, now, func(a, b string) bool {
-		process, _, _ := strings.Cut(a, " ")
-		return strings.HasPrefix(b, process)
-	})
+// stopped returns how many of the data services have gone down or restarted by a later time. Heartbeats would miss a
+// quick restart with an empty disk, but a clock starts with an ID of the process.
+func (c clocks) stopped(later clocks) (n int) {
+	for address, clock := range c {
+		if process, _, _ := strings.Cut(clock, " "); !strings.HasPrefix(later[address], process) {
+			n++
+		}
+	}
+	return n
+}
+
+// expected returns the data services that are up, or have been down for less than deadAge.
+func (r report) expected(deadAge time.Duration) map[string]*time.Time {
+	now, known := time.Now(), map[string]*time.Time{}
+	for address, since := range r.DownSince {
+		if since == nil || since.After(now) {
+			since = &now
+		}
+		if now.Sub(*since) < deadAge {
+			known[address] = since
+		}
+	}
+	return known
 }
 
 // noteUp records which data services are up. It forgets those that have been down for deadAge.
 func (j *state) noteUp(addresses []string, deadAge time.Duration) {
 	j.update(func(r *report) {
-		now, known := time.Now(), map[string]*time.Time{}
-		for address, since := range r.DownSince {
-			if since == nil || since.After(now) {
-				since = &now
-			}
-			if now.Sub(*since) < deadAge {
-				known[address] = since
-			}
-		}
+		r.DownSince = r.expected(deadAge)
 		for _, address := range addresses {
-			known[address] = nil
+			r.DownSince[address] = nil
 		}
-		r.DownSince = known
 	})
 }
 

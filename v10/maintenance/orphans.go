@@ -11,6 +11,7 @@ import (
 
 	"gostore/chapter10/apiservice/objectstream"
 	"gostore/chapter10/es"
+	"gostore/chapter10/rs"
 	"gostore/common/hash"
 	"gostore/common/peer"
 )
@@ -51,6 +52,7 @@ type collector struct {
 	state      *state
 	firstSeen  document
 	clock      *wallClock
+	counter *counter
 	log        *slog.Logger
 
 	sweep func(context.Context) error // applies lifecycle rules, and removes what S3 clients cannot see
@@ -67,13 +69,15 @@ type collector struct {
 // dataClient is implemented by objectstream.Client.
 type dataClient interface {
 	Clock(ctx context.Context, address string) (string, error)
-	List(ctx context.Context, address, after string, n int) ([]string, error)
+	List(ctx context.Context, address, after string) (io.ReadCloser, error)
 	Remove(ctx context.Context, address, name, clock, reason string) (freed int64, err error)
+	Counter(ctx context.Context, address string) (int64, error)
+	SetCounter(ctx context.Context, address string, n int64) error
 }
 
 // metadata is implemented by es.Client.
 type metadata interface {
-	Refresh(ctx context.Context) (versions int64, err error)
+	Refresh(ctx context.Context) error
 	Referenced(ctx context.Context, sorted []hash.Hash) (es.References, error)
 	Removed(ctx context.Context, sorted []hash.Hash) (es.References, error)
 	Exist(ctx context.Context, versions []es.Metadata) (bool, error)
@@ -113,18 +117,12 @@ func (c *collector) pass(ctx context.Context) error {
 	return nil
 }
 
-// refresh makes all versions visible to a search. It returns an error if there are fewer than before.
+// refresh makes all versions visible to a search. It returns an error if the metadata has gone back in time.
 func (c *collector) refresh(ctx context.Context) error {
-	versions, err := c.metadata.Refresh(ctx)
-	if err != nil {
+	if err := c.metadata.Refresh(ctx); err != nil {
 		return err
 	}
-	if before := c.state.get().KnownVersions; versions < before && c.force == 0 {
-		return fmt.Errorf("there were %d versions, now there are %d: "+
-			"set MAINTENANCE_FORCE if that is right", before, versions)
-	}
-	c.state.update(func(r *report) { r.KnownVersions = versions })
-	return nil
+	return c.counter.raise(ctx)
 }
 
 // findings is what a pass has found. The counts cover the whole store, the lists only a part of a large one.
@@ -141,7 +139,7 @@ func (c *collector) findOrphans(ctx context.Context, addresses []string) (found 
 		return found, err
 	}
 	c.leftovers = leftovers{searched: found.now}
-	for page, err := range blobs(ctx, c.dataClient, addresses, "") {
+	for page, err := range blobs(ctx, c.dataClient, addresses, "0") {
 		if err != nil {
 			return found, err
 		}
@@ -169,7 +167,7 @@ func (c *collector) findOrphans(ctx context.Context, addresses []string) (found 
 // classify adds an orphan to the findings.
 func (c *collector) classify(found *findings, orphan blob, isExpected bool) {
 	if !isExpected {
-		counts, isOld := found.see(orphan.hash, c.interval)
+		counts, isOld := found.see(orphan.hash, c.interval, c.uploadAge)
 		if counts {
 			found.unexplained++
 		}
@@ -190,9 +188,10 @@ func (c *collector) classify(found *findings, orphan blob, isExpected bool) {
 
 // remove removes orphans. It continues after an error, and returns the last one.
 func (c *collector) remove(ctx context.Context, orphans []blob, clocks clocks) (failed error) {
+	mayRemove := c.counter.perPartition()
 	for _, orphan := range orphans {
-		if ctx.Err() != nil {
-			return ctx.Err()
+		if err := cmp.Or(ctx.Err(), mayRemove(ctx, orphan.hash)); err != nil {
+			return err
 		}
 		freed, err := c.removeShards(ctx, orphan, clocks)
 		c.state.update(func(r *report) { r.BytesFreed += freed })
@@ -211,11 +210,12 @@ func (c *collector) remove(ctx context.Context, orphans []blob, clocks clocks) (
 func (c *collector) removeShards(ctx context.Context, orphan blob, clocks clocks) (freed int64, failed error) {
 	const reason = "no version names it"
 	for _, s := range orphan.shards {
-		switch size, err := c.dataClient.Remove(ctx, s.address, s.name, clocks[s.address], reason); {
+		name := rs.Name(orphan.hash, s.number)
+		switch size, err := c.dataClient.Remove(ctx, s.address, name, clocks[s.address], reason); {
 		case objectstream.IsInUse(err):
 			return freed, err
 		case err == nil:
-			c.log.Info("removed", "name", s.name, "address", s.address, "bytes", size, "reason", reason)
+			c.log.Info("removed", "name", name, "address", s.address, "bytes", size, "reason", reason)
 			freed += size
 		case !errors.Is(err, peer.ErrNotFound): // otherwise it is already gone
 			failed = err
@@ -244,14 +244,14 @@ func (c *collector) runOnce(ctx context.Context) error {
 	for c.resume != "" && mayContinue() {
 		err = cmp.Or(c.pass(ctx), err)
 	}
-	if mayContinue() {
-		err = cmp.Or(c.dropLists(ctx), c.cleanUploads(ctx), err)
-	}
-	if mayContinue() && c.sweep != nil { // before removeVersions, which must not count hidden versions
-		err = cmp.Or(c.sweep(ctx), err)
-	}
-	if mayContinue() {
-		err = cmp.Or(c.removeVersions(ctx), err)
+	// The sweep comes before removeVersions, which must not count hidden versions.
+	for _, clean := range []func(context.Context) error{c.dropLists, c.cleanUploads, c.sweep, c.removeVersions} {
+		if mayContinue() {
+			err = cmp.Or(c.counter.check(ctx), err)
+		}
+		if mayContinue() {
+			err = cmp.Or(clean(ctx), err)
+		}
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -14,7 +14,7 @@ import (
 
 // An orphan is expected if a tombstone or a record lists it as removed: somebody has removed it on purpose. An
 // unexpected one belongs to a PUT that has failed or is still running, or Elasticsearch has lost its version. So the
-// collector waits until it has seen such an orphan for ORPHAN_AGE, and keeps them all if there are too many.
+// collector waits until it has seen such an orphan for UPLOAD_AGE, and keeps them all if there are too many.
 
 // maxFirstSeen limits the document with the unexpected orphans to 7 MB.
 const maxFirstSeen = 200_000
@@ -37,9 +37,9 @@ type firstSeen struct {
 	now    time.Time        // zero if the clock is wrong
 }
 
-// see notes an unexpected orphan, and reports whether it was first seen at least age ago. If the table is full, the
-// orphan is not recorded but still counts toward the safety limit.
-func (s *firstSeen) see(orphan hash.Hash, age time.Duration) (counts, isOld bool) {
+// see notes an unexpected orphan. It counts toward the safety limit once it was first seen orphanAge ago, or if the
+// table is full. It is old enough to be removed after uploadAge too.
+func (s *firstSeen) see(orphan hash.Hash, orphanAge, uploadAge time.Duration) (counts, isOld bool) {
 	if s.now.IsZero() {
 		return false, false
 	}
@@ -48,8 +48,8 @@ func (s *firstSeen) see(orphan hash.Hash, age time.Duration) (counts, isOld bool
 	}
 	key, now := orphan.Hex()[:16], s.now.UnixMilli()
 	s.First[key] = min(cmp.Or(s.before[key], now), now)
-	isOld = now-s.First[key] >= age.Milliseconds()
-	return isOld, isOld
+	age := time.Duration(now-s.First[key]) * time.Millisecond
+	return age >= orphanAge, age >= max(orphanAge, uploadAge)
 }
 
 // document is implemented by es.Document.

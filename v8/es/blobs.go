@@ -61,12 +61,13 @@ func (c *Client) lookUp(ctx context.Context, sorted []hash.Hash, ofVersions, ofR
 
 func compareHashes(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) }
 
-// EachBlob calls do for every blob that a version names, sorted by hash. It stops at the first error and returns it.
-func (c *Client) EachBlob(ctx context.Context, do func(Blob) error) error {
-	if err := c.refresh(ctx, c.index); err != nil {
+// EachBlob calls do for every blob with from ≤ hash < to, in hex, that a version or a record of an upload names: once
+// for each of the two. It stops at the first error and returns it. Call Refresh first.
+func (c *Client) EachBlob(ctx context.Context, from, to string, do func(Blob) error) error {
+	if err := c.eachBlob(ctx, c.index, "blobs", span{from, to}, do); err != nil {
 		return err
 	}
-	return c.eachBlob(ctx, c.index, "blobs", span{"0", "g"}, do)
+	return c.eachBlob(ctx, c.uploads(), "blob", span{from, to}, do)
 }
 
 // span is a range of the entries "HEX:SIZE" in a field: from ≤ entry < to.
@@ -114,20 +115,12 @@ func (c *Client) eachBlob(ctx context.Context, index, field string, s span, do f
 	}
 }
 
-// Refresh makes all earlier writes visible to Referenced. It returns the number of versions and tombstones, which never
-// decreases.
-func (c *Client) Refresh(ctx context.Context) (versions int64, err error) {
+// Refresh makes all earlier writes visible to Referenced. It returns an error if an index is missing.
+func (c *Client) Refresh(ctx context.Context) error {
 	if err := c.Ready(ctx); err != nil {
-		return 0, err
+		return err
 	}
-	if err := cmp.Or(c.openUploads(ctx), c.refresh(ctx, c.uploads()), c.refresh(ctx, c.index)); err != nil {
-		return 0, err
-	}
-	found, err := c.find(ctx, c.es.Search(c.index).Size(0).TrackTotalHits(true))
-	if err != nil {
-		return 0, err
-	}
-	return found.TotalHits(), nil
+	return cmp.Or(c.openUploads(ctx), c.refresh(ctx, c.uploads()), c.refresh(ctx, c.index))
 }
 
 // EachRecord calls do for pages of the records of all uploads. The last record of an upload comes first.

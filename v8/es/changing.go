@@ -18,11 +18,15 @@ type Document struct {
 	seq, term *int64 // of the state that was last loaded or saved; nil if the document did not exist
 }
 
-// Maintenance returns a document of the maintenance program, such as its report. The report says how many versions
-// there were, so these documents have an index of their own, which survives if the versions are lost.
+// Maintenance returns a document of the maintenance program, such as its report. These documents have an index of
+// their own, which survives if the versions are lost.
 func (c *Client) Maintenance(id string) *Document {
 	return &Document{client: c, index: c.index + "-maintenance", id: id}
 }
+
+// Document returns a document in the index of the versions, so that a snapshot restores them together. The ID must not
+// contain "_", and the document must have none of the versionFields. Then nobody takes it for a version.
+func (c *Client) Document(id string) *Document { return &Document{client: c, index: c.index, id: id} }
 
 // Load decodes the document into v. If the document does not exist, v stays unchanged.
 func (d *Document) Load(ctx context.Context, v any) error {

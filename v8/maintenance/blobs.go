@@ -1,24 +1,25 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
-	"gostore/chapter8/apiservice/placement"
 	"gostore/chapter8/rs"
 	"gostore/common/hash"
 )
 
-// listSize is how many shards a data service lists per request. For each request it reads its whole directory.
-const listSize = 10_000
+// pageSize is how many blobs a pass keeps in memory while it reads their references.
+const pageSize = 10_000
 
-// blob is content that is stored under its hash, with all shards that data services hold for it.
+// blob is a hash, with the shards that data services hold for it.
 type blob struct {
 	hash   hash.Hash
 	shards []shard
@@ -26,106 +27,114 @@ type blob struct {
 
 // shard is a shard on a data service. Others may hold copies of it.
 type shard struct {
-	name    string
 	number  int
 	address string
 }
 
-// locations chooses one copy of each shard.
-func (c blob) locations() (located placement.Locations) {
-	for _, s := range c.shards {
-		located = located.Merge(s.address, []int{s.number})
-	}
-	return located
-}
-
-// page is a part of the list of all blobs.
+// page has the blobs with from ≤ hash < to, in hex, sorted.
 type page struct {
+	from, to  string
 	blobs     []blob
-	addresses []string // the data services that have responded
+	addresses []string // the data services whose lists are complete so far
 }
 
-// blobs lists the blobs on all data services, a page at a time. They are sorted by hash, and start after the
-// given shard name. It skips data services that do not respond.
-func blobs(ctx context.Context, from dataClient, addresses []string, after string) iter.Seq2[page, error] {
+// blobs merges the sorted lists of the data services, which go through the 256 partitions in order. It starts at a
+// hash in hex, or at "0". It skips a data service from the moment that it does not respond.
+func blobs(ctx context.Context, from dataClient, addresses []string, start string) iter.Seq2[page, error] {
 	return func(yield func(page, error) bool) {
-		for {
-			lists := askAll(addresses, func(address string) ([]string, error) {
-				return from.List(ctx, address, after, listSize)
-			})
-			if len(lists) == 0 {
-				yield(page{}, errors.New("no data service lists its shards"))
+		bodies := askAll(addresses, func(address string) (io.ReadCloser, error) { return from.List(ctx, address, start) })
+		var lists []*list
+		for _, address := range slices.Sorted(maps.Keys(bodies)) { // sorted, so that every pass keeps the same copies
+			defer bodies[address].Close() // ignore the error: the body is only read
+			lists = append(lists, &list{address: address, names: bufio.NewScanner(bodies[address])})
+			lists[len(lists)-1].advance()
+		}
+		for p := (page{to: start}); p.to != "g"; {
+			if p = merge(lists, p.to); len(p.addresses) == 0 {
+				yield(p, errors.New("no data service lists its shards"))
 				return
 			}
-			addresses = slices.Sorted(maps.Keys(lists))
-			end := endOf(lists)
-			if !yield(merge(lists, end)) || end == "" {
+			if !yield(p, nil) {
 				return
 			}
-			after = end
 		}
 	}
 }
 
-// askAll asks data services concurrently, and returns the responses of those that succeed, by address.
-func askAll[T any](addresses []string, ask func(address string) (T, error)) map[string]T {
+// list is a position in the list of one data service.
+type list struct {
+	address string
+	names   *bufio.Scanner
+	hash    hash.Hash
+	number  int
+	err     error // io.EOF after the last shard
+}
+
+func (l *list) advance() {
+	if l.names.Scan() {
+		l.hash, l.number, l.err = rs.ParseName(l.names.Text())
+	} else {
+		l.err = cmp.Or(l.names.Err(), io.EOF)
+	}
+}
+
+// merge takes the next page from the lists. The last page ends at "g", which sorts after every hash.
+func merge(lists []*list, from string) page {
+	p := page{from: from, to: "g"}
+	for {
+		var first *list
+		for _, l := range lists {
+			if l.err == nil && (first == nil || compare(l.hash, first.hash) < 0) {
+				first = l
+			}
+		}
+		if first == nil {
+			break
+		}
+		if len(p.blobs) == pageSize {
+			p.to = first.hash.Hex()
+			break
+		}
+		b := blob{hash: first.hash}
+		for _, l := range lists {
+			for ; l.err == nil && l.hash == b.hash; l.advance() {
+				b.shards = append(b.shards, shard{l.number, l.address})
+			}
+		}
+		p.blobs = append(p.blobs, b)
+	}
+	for _, l := range lists {
+		if l.err == nil || l.err == io.EOF { //nolint:errorlint // an error that wraps io.EOF is a broken connection
+			p.addresses = append(p.addresses, l.address)
+		}
+	}
+	return p
+}
+
+func compare(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) }
+
+func hashes(blobs []blob) []hash.Hash {
+	list := make([]hash.Hash, len(blobs))
+	for i, b := range blobs {
+		list[i] = b.hash
+	}
+	return list
+}
+
+// askAll asks concurrently, and returns the responses of those that succeed.
+func askAll[K comparable, V any](all []K, ask func(K) (V, error)) map[K]V {
 	var mu sync.Mutex
-	responses := map[string]T{}
+	responses := map[K]V{}
 	var asking sync.WaitGroup
-	for _, address := range addresses {
+	for _, one := range all {
 		asking.Go(func() {
-			if response, err := ask(address); err == nil {
+			if response, err := ask(one); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
-				responses[address] = response
+				responses[one] = response
 			}
 		})
 	}
 	asking.Wait()
 	return responses
-}
-
-// endOf returns the hash before which all lists are complete, or "" if there are no more shards.
-func endOf(lists map[string][]string) (end string) {
-	for _, names := range lists {
-		if len(names) < listSize {
-			continue
-		}
-		last, _, _ := strings.Cut(names[len(names)-1], ".")
-		if end == "" || last < end {
-			end = last
-		}
-	}
-	return end
-}
-
-// merge returns the blobs before end.
-func merge(lists map[string][]string, end string) (page, error) {
-	p := page{addresses: slices.Sorted(maps.Keys(lists))} // sorted, so that every pass keeps the same copies
-	shards := map[hash.Hash][]shard{}
-	for _, address := range p.addresses {
-		for _, name := range lists[address] {
-			if end != "" && name >= end {
-				break
-			}
-			of, number, err := rs.ParseName(name)
-			if err != nil {
-				return p, err
-			}
-			shards[of] = append(shards[of], shard{strings.Clone(name), number, address}) // name would pin the whole list
-		}
-	}
-	for of, located := range shards {
-		p.blobs = append(p.blobs, blob{of, located})
-	}
-	slices.SortFunc(p.blobs, func(a, b blob) int { return bytes.Compare(a.hash[:], b.hash[:]) })
-	return p, nil
-}
-
-func hashes(blobs []blob) []hash.Hash {
-	list := make([]hash.Hash, len(blobs))
-	for i, c := range blobs {
-		list[i] = c.hash
-	}
-	return list
 }

@@ -27,7 +27,6 @@ func TestDoubtRemovesNothing(t *testing.T) {
 		"no data service tells the time":   {doubt{clocks: true}, "no data service"},
 		"no data service lists its shards": {doubt{lists: true}, "no data service"},
 		"versions may be invisible":        {doubt{refresh: failure}, "failure"},
-		"versions are missing":             {doubt{missing: 1}, "there were 30 versions, now there are 29"},
 		"a search fails":                   {doubt{named: failure}, "failure"},
 		"a search for tombstones fails":    {doubt{removed: failure}, "failure"},
 	} {
@@ -37,7 +36,6 @@ func TestDoubtRemovesNothing(t *testing.T) {
 				c := s.collector()
 				go c.run(t.Context())
 				synctest.Wait()
-				require.EqualValues(t, blobs, c.state.get().KnownVersions)
 				require.Empty(t, c.state.get().Stopped)
 
 				s.set(test.doubt)
@@ -60,11 +58,11 @@ func TestDoubtRemovesNothing(t *testing.T) {
 	}
 }
 
-// TestOrphansOfManyPages has more blobs than a data service lists at once. If a later search fails, the collector
+// TestOrphansOfManyPages has more blobs than fit on a page. If a later search fails, the collector
 // must keep the orphans that it found earlier. It must also keep those that data services protect. Then it must remove
 // all of them.
 func TestOrphansOfManyPages(t *testing.T) {
-	const blobs = listSize + 1000
+	const blobs = pageSize + 1000
 	s := newStore(0)
 	c := s.collector()
 	for range 100 {
@@ -149,7 +147,7 @@ type lateClocks struct {
 	refreshed, late atomic.Bool
 }
 
-func (s *lateClocks) Refresh(ctx context.Context) (int64, error) {
+func (s *lateClocks) Refresh(ctx context.Context) error {
 	s.refreshed.Store(true)
 	return s.store.Refresh(ctx)
 }

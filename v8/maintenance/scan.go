@@ -3,44 +3,32 @@ package main
 import (
 	"context"
 	"errors"
-	"log/slog"
-	"slices"
 	"time"
 
-	"gostore/chapter8/apiservice/erasure"
-	"gostore/chapter8/apiservice/heartbeat"
-	"gostore/chapter8/apiservice/locate"
-	"gostore/chapter8/apiservice/objectstream"
-	"gostore/chapter8/apiservice/placement"
-	"gostore/chapter8/es"
-	"gostore/chapter8/rs"
-	"gostore/common/hash"
-	"gostore/common/peer"
+	"golang.org/x/sync/errgroup"
 )
 
-// scanner reads every shard of the store from time to time, and repairs damage before a client notices it.
-type scanner struct {
-	dataServices *heartbeat.Monitor
-	dataClient   *objectstream.Client
-	locator      *locate.Locator
-	shards       *erasure.Client
-	repairer     *erasure.Repairer
-	metadata     *es.Client
-	state        *state
-	log          *slog.Logger
+// maxDamaged limits the blobs with corrupt files that are saved with the report, to about 3 MB.
+const maxDamaged = 20_000
 
-	interval time.Duration // from the start of one scan to the start of the next
-	rate     int64         // bytes read per second
+var errDamaged = errors.New("too many corrupt files are not repaired: see problems in the report")
+
+// scanner has every shard read from time to time, to find corrupt files before a client does. It only notes them. The
+// next repair pass does the rest.
+type scanner struct {
+	*executor
+	reads *throttle
 }
 
 // run scans the store whenever a scan is due, until ctx is done.
 func (s *scanner) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := s.runOnce(ctx)
-		pause := s.interval - time.Since(s.state.get().ScanBegan)
+		pause := s.scanInterval - time.Since(s.state.get().ScanBegan)
 		if err != nil && ctx.Err() == nil {
 			s.log.Warn("scan interrupted", "error", err)
-			pause = time.Second
+			s.state.update(func(r *report) { r.ScanStopped = err.Error() })
+			pause = min(s.scanInterval, retryPause)
 		}
 		sleep(ctx, pause)
 	}
@@ -48,143 +36,61 @@ func (s *scanner) run(ctx context.Context) {
 
 // runOnce continues an interrupted scan, or starts one if that is due.
 func (s *scanner) runOnce(ctx context.Context) error {
-	last := s.state.get()
-	if last.Cursor == "" {
-		if time.Since(last.ScanBegan) < s.interval {
+	if last := s.state.get(); last.Cursor == "" {
+		if time.Since(last.ScanBegan) < s.scanInterval {
 			return nil
 		}
 		s.state.update(func(r *report) { r.ScanBegan, r.Cursor = time.Now(), "0" })
 	}
-	if err := s.readShards(ctx); err != nil {
-		return err
+	for next := s.state.get().Cursor; next != "g"; {
+		var err error
+		if next, err = s.scanPage(ctx, next); err != nil {
+			return err
+		}
 	}
-	if err := s.findLost(ctx); err != nil {
-		return err
-	}
-	s.state.update(func(r *report) { r.Scans, r.ScanEnded, r.Cursor = r.Scans+1, time.Now(), "" })
+	s.state.update(func(r *report) { r.Scans, r.ScanEnded, r.Cursor, r.ScanStopped = r.Scans+1, time.Now(), "", "" })
 	return nil
 }
 
-// readShards checks all blobs that a version or an upload names, starting at the cursor.
-func (s *scanner) readShards(ctx context.Context) error {
-	live, err := s.dataServices.Live()
+// scanPage verifies the named blobs of one page, and returns where the next one starts. A page takes minutes, so each
+// has new lists. Blobs are spread evenly, so all disks read at the same time.
+func (s *scanner) scanPage(ctx context.Context, from string) (next string, err error) {
+	known, err := s.survey(ctx)
 	if err != nil {
-		return err
+		return "", err
 	}
-	for page, err := range blobs(ctx, s.dataClient, live, s.state.get().Cursor) {
-		if err != nil {
-			return err
+	var p page
+	for p, err = range blobs(ctx, s.dataClient, known.up.addresses(), from) {
+		break
+	}
+	if err != nil {
+		return "", err
+	}
+	named, err := s.metadata.Referenced(ctx, hashes(p.blobs))
+	if err != nil {
+		return "", err
+	}
+	var workers errgroup.Group
+	workers.SetLimit(len(p.addresses))
+	defer workers.Wait() //nolint:errcheck // they return no errors
+	for i, b := range p.blobs {
+		if len(s.state.get().Damaged) >= maxDamaged {
+			return "", errDamaged
 		}
-		named, err := s.metadata.Referenced(ctx, hashes(page.blobs))
-		if err != nil {
-			return err
-		}
-		for _, c := range page.blobs {
-			if ref, isNamed := named[c.hash]; isNamed {
-				if err := s.check(ctx, rs.NewBlob(ref.Size, c.hash), c.shards); err != nil {
-					s.log.Warn("blob could not be checked or repaired", "hash", c.hash.String(), "error", err)
+		workers.Go(func() error {
+			if named.Has(b.hash) {
+				j := known.facts(b, named[b.hash].Size)
+				if _, err := s.verify(ctx, j, j.Files, s.reads); err != nil && ctx.Err() == nil {
+					s.log.Warn("blob could not be checked", "hash", b.hash.String(), "error", err)
 				}
 			}
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			s.state.update(func(r *report) { r.Cursor = c.hash.Hex() + "/" }) // after its shards
+			return nil
+		})
+		if ctx.Err() != nil {
+			return "", ctx.Err()
 		}
+		inProgress := p.blobs[max(i+1-len(p.addresses), 0)] // unless an earlier one is much larger
+		s.state.update(func(r *report) { r.Cursor, r.ScanStopped = inProgress.hash.Hex(), "" })
 	}
-	return nil
-}
-
-// check verifies all copies of an object's shards. It repairs the object if a shard is corrupt, or if a repair would
-// spread the shards over more data services. If every shard is in place, it removes surplus copies.
-func (s *scanner) check(ctx context.Context, b rs.Blob, copies []shard) error {
-	located, intact, err := s.verify(ctx, b, copies)
-	if err != nil {
-		return err
-	}
-	live, err := s.dataServices.Live()
-	if err != nil {
-		return err
-	}
-	mayStay := intact == s.bestLocations(b, intact, live) || canWait(intact, s.state.numDown(live))
-	if intact.NumShards() == located.NumShards() && mayStay {
-		if intact.NumShards() < rs.Shards {
-			return nil // a data service is down, and will bring back its shards
-		}
-		return s.removeSurplus(ctx, copies, intact)
-	}
-	err = s.repairer.Repair(ctx, b)
-	if errors.Is(err, rs.ErrTooFewShards) && intact.NumShards() < rs.DataShards { // or else it is only unreadable for now
-		s.suspectLost(ctx, hash.Hash(b.Hash()).String())
-	}
-	if err == nil {
-		s.state.update(func(r *report) { r.Repaired += int64(rs.Shards - intact.NumShards()) })
-	}
-	return err
-}
-
-// bestLocations returns where the shards should be: on as many of the candidates with space as possible.
-func (s *scanner) bestLocations(b rs.Blob, located placement.Locations, candidates []string) placement.Locations {
-	usable, _ := s.dataServices.Choose(b.MaxShardSize(), 0) // after an error, no better location is known
-	usable = slices.DeleteFunc(usable, func(address string) bool { return !slices.Contains(candidates, address) })
-	return located.PlanRepair(placement.Order(hash.Hash(b.Hash()).Hex(), usable))
-}
-
-// verify asks the data services to verify all copies. located has one copy of each shard. intact has only intact copies
-// with the same encoding.
-func (s *scanner) verify(ctx context.Context, b rs.Blob, copies []shard) (
-	located, intact placement.Locations, err error) {
-	byEncoding, corrupt := map[string]placement.Locations{}, 0
-	for _, c := range copies {
-		read, encoding, err := s.dataClient.Scrub(ctx, c.address, c.name, b.MaxShardSize(), s.rate)
-		if errors.Is(err, peer.ErrNotFound) {
-			continue // it is gone
-		}
-		if err != nil {
-			return located, intact, err
-		}
-		s.state.update(func(r *report) { r.Shards, r.Bytes = r.Shards+1, r.Bytes+read })
-		located = located.Merge(c.address, []int{c.number})
-		if encoding == "" {
-			corrupt++
-			continue
-		}
-		byEncoding[encoding] = byEncoding[encoding].Merge(c.address, []int{c.number})
-		if byEncoding[encoding].NumShards() >= intact.NumShards() {
-			intact = byEncoding[encoding]
-		}
-	}
-	s.state.update(func(r *report) {
-		r.Corrupt += int64(corrupt)
-		r.Missing += int64(rs.Shards - located.NumShards())
-	})
-	return located, intact, nil
-}
-
-// removeSurplus removes all copies except those that stay. Before each removal it reads the data service's clock, and
-// then leases the copy that stays. So if two programs run at once and want to keep different copies, a data service
-// refuses at least one removal.
-func (s *scanner) removeSurplus(ctx context.Context, copies []shard, stay placement.Locations) error {
-	const reason = "another data service has it"
-	for _, c := range copies {
-		if c.address == stay[c.number] {
-			continue
-		}
-		clock, err := s.dataClient.Clock(ctx, c.address)
-		if err != nil {
-			return err
-		}
-		if _, _, err := s.dataClient.Lease(ctx, stay[c.number], c.name); err != nil {
-			return err
-		}
-		size, err := s.dataClient.Remove(ctx, c.address, c.name, clock, reason)
-		if objectstream.IsInUse(err) {
-			continue // stored or leased recently: a later pass removes it
-		}
-		if err != nil {
-			return err
-		}
-		s.log.Info("removed", "name", c.name, "address", c.address, "bytes", size, "reason", reason)
-		s.state.update(func(r *report) { r.Surplus, r.BytesFreed = r.Surplus+1, r.BytesFreed+size })
-	}
-	return nil
+	return p.to, ctx.Err()
 }

@@ -35,7 +35,7 @@ func sizesOf(contents ...string) map[hash.Hash]int64 {
 
 func named(t *testing.T, c *es.Client, contents ...string) map[hash.Hash]int64 {
 	t.Helper()
-	require.NoError(t, errorOf(c.Refresh(t.Context())))
+	require.NoError(t, c.Refresh(t.Context()))
 	found, err := c.Referenced(t.Context(), hashesOf(contents...))
 	require.NoError(t, err)
 	return sizesIn(found)
@@ -74,11 +74,11 @@ func TestReferenced(t *testing.T) {
 	require.Empty(t, named(t, c))
 
 	var each []hash.Hash
-	require.NoError(t, c.EachBlob(t.Context(), func(b es.Blob) error { each = append(each, b.Hash); return nil }))
-	require.Equal(t, hashesOf(want[:len(want)-1]...), each)
-	versions, err := c.Refresh(t.Context())
-	require.NoError(t, err)
-	require.EqualValues(t, 2, versions, "records do not count, because they are removed")
+	add := func(b es.Blob) error { each = append(each, b.Hash); return nil }
+	middle := blobOf("small").Hash.Hex()
+	require.NoError(t, cmp.Or(c.EachBlob(t.Context(), "0", middle, add), c.EachBlob(t.Context(), middle, "g", add)))
+	slices.SortFunc(each, func(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) })
+	require.True(t, slices.Equal(hashesOf(want...), each), "two ranges do not list each blob once")
 }
 
 // TestReferencedByDamagedDocuments checks that a damaged version still protects its content.
@@ -93,7 +93,7 @@ func TestReferencedByDamagedDocuments(t *testing.T) {
 // TestPartialNamed checks that content does not look like an orphan because a shard of the index has failed.
 func TestPartialNamed(t *testing.T) {
 	requireNoPartialResult(t, func(c *es.Client) error {
-		return cmp.Or(errorOf(c.Refresh(t.Context())), errorOf(c.Referenced(t.Context(), hashesOf("h"))))
+		return cmp.Or(c.Refresh(t.Context()), errorOf(c.Referenced(t.Context(), hashesOf("h"))))
 	})
 }
 
@@ -116,7 +116,7 @@ func TestReferrers(t *testing.T) {
 		}
 	}
 	require.Contains(t, s.send(t, http.MethodPost, "/@-uploads/_bulk", bulk.String()), `"errors":false`)
-	require.NoError(t, errorOf(c.Refresh(t.Context())))
+	require.NoError(t, c.Refresh(t.Context()))
 	for n, want := range map[int]string{100: "large 1, plain 1, running 0, ", 1: "large 1, "} {
 		versions, err := c.Referrers(t.Context(), piece.Blob.Hash, n)
 		require.NoError(t, err)

@@ -34,13 +34,14 @@ type store struct {
 	asked          map[string]int      // requests by kind
 	doubt          doubt
 	firstSeen      savedDocument
+	counter savedDocument // in the index
+	highest int64 // counter of the data services
 }
 
 // doubt says what is wrong with the responses.
 type doubt struct {
 	live, refresh, named, removed error
 	secondSearch                  error
-	missing                       int    // versions that Refresh does not count
 	clocks, lists, inUse          bool   // no data service responds, or all refuse removals
 	readOnly                      string // a data service that cannot remove
 }
@@ -60,17 +61,18 @@ func newStore(versions int) *store {
 	s := &store{
 		named: es.References{}, removed: es.References{}, asked: map[string]int{},
 		shards:    map[string][]string{"0": nil, "1": nil, "2": nil, "3": nil, "4": nil, "5": nil},
-		firstSeen: savedDocument("{}"),
+		firstSeen: savedDocument("{}"), counter: savedDocument("{}"),
 	}
 	s.add(versions, ofVersion)
 	return s
 }
 
 func (s *store) collector() *collector {
+	state := &state{}
 	return &collector{
-		live: s.live, dataClient: s, metadata: s, firstSeen: &s.firstSeen, state: &state{},
-		log: slog.New(slog.DiscardHandler), interval: orphanAge, uploadAge: time.Hour,
-		clock: clockAmong(0, 0, 0),
+		live: s.live, dataClient: s, metadata: s, firstSeen: &s.firstSeen, state: state,
+		log: slog.New(slog.DiscardHandler), interval: orphanAge, uploadAge: orphanAge,
+		clock: clockAmong(0, 0, 0), counter: &counter{live: s.live, dataClient: s, state: state, document: &s.counter},
 	}
 }
 
@@ -137,14 +139,26 @@ func (s *store) Clock(_ context.Context, address string) (string, error) {
 	return "clock of " + address, nil
 }
 
-func (s *store) List(_ context.Context, address, after string, n int) ([]string, error) {
+func (s *store) List(_ context.Context, address, after string) (io.ReadCloser, error) {
 	defer s.mu.Unlock()
 	if s.ask("list").lists {
 		return nil, errors.New("no list")
 	}
-	names := s.shards[address]
-	first, _ := slices.BinarySearch(names, after)
-	return slices.Clone(names[first:min(len(names), first+n)]), nil
+	first, _ := slices.BinarySearch(s.shards[address], after)
+	return io.NopCloser(strings.NewReader(strings.Join(s.shards[address][first:], "\n"))), nil
+}
+
+func (s *store) Counter(context.Context, string) (int64, error) {
+	defer s.mu.Unlock()
+	s.ask("counter")
+	return s.highest, nil
+}
+
+func (s *store) SetCounter(_ context.Context, _ string, n int64) error {
+	defer s.mu.Unlock()
+	s.ask("set counter")
+	s.highest = max(s.highest, n)
+	return nil
 }
 
 func (s *store) Remove(_ context.Context, address, name, clock, _ string) (int64, error) {
@@ -163,10 +177,9 @@ func (s *store) Remove(_ context.Context, address, name, clock, _ string) (int64
 	return 1, nil
 }
 
-func (s *store) Refresh(context.Context) (int64, error) {
+func (s *store) Refresh(context.Context) error {
 	defer s.mu.Unlock()
-	d := s.ask("refresh")
-	return int64(len(s.named) - d.missing), d.refresh
+	return s.ask("refresh").refresh
 }
 
 func (s *store) Referenced(_ context.Context, hashes []hash.Hash) (es.References, error) {

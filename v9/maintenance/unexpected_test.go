@@ -76,6 +76,23 @@ func TestUnexpectedMustAge(t *testing.T) {
 	})
 }
 
+// TestUnexpectedStayForUploadAge gives an operator time to notice that the metadata has lost a few versions.
+func TestUnexpectedStayForUploadAge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(10)
+		s.add(1, unexpected)
+		c := s.collector()
+		c.uploadAge = 24 * time.Hour
+		for _, pause := range []time.Duration{c.uploadAge - time.Second, time.Second} {
+			require.NoError(t, c.pass(t.Context()))
+			require.Equal(t, rs.Shards*11, s.count(), "an unexpected orphan is removed before UPLOAD_AGE")
+			time.Sleep(pause)
+		}
+		require.NoError(t, c.pass(t.Context()))
+		require.Equal(t, rs.Shards*10, s.count())
+	})
+}
+
 // TestListsAreDropped checks that tombstones lose their lists only if the collector knows all orphans that are left.
 func TestListsAreDropped(t *testing.T) {
 	s := newStore(10)

@@ -196,6 +196,13 @@ func (m *Monitor) Ready() error {
 	return incomplete
 }
 
+// Free returns how many bytes a data service has free, according to its last heartbeat.
+func (m *Monitor) Free(address string) int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.last[address].Free
+}
+
 // Choose returns the data services with space for size bytes of new content (−1: unknown), in random order. If there
 // are fewer than n, it returns all live ones. A data service without space refuses the content.
 func (m *Monitor) Choose(size int64, n int) ([]string, error) {

@@ -12,12 +12,18 @@ import (
 	"strings"
 	"time"
 
+	"gostore/chapter9/rs"
+	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/peer"
 )
 
-// maxNames limits the length of a reply, in bytes. A list of 10,000 shard names fits.
-const maxNames = 1 << 20
+const (
+	// maxNames limits the length of a reply, in bytes. The shard names of 1,000 blobs fit.
+	maxNames = 1 << 20
+	// listTimeout is how long a data service may take to read one partition.
+	listTimeout = 20 * time.Second
+)
 
 // Clock returns the current time of a data service. Pass it to Remove.
 func (c *Client) Clock(ctx context.Context, address string) (string, error) {
@@ -34,11 +40,22 @@ func (c *Client) Date(ctx context.Context, address string) (time.Time, error) {
 	return http.ParseTime(header.Get("Date"))
 }
 
-// List returns up to n shard names of a data service, sorted, starting after the given one.
-func (c *Client) List(ctx context.Context, address, after string, n int) ([]string, error) {
-	query := fmt.Sprintf("?after=%s&n=%d", after, n)
-	names, _, err := c.maintain(ctx, http.MethodGet, address, query, peer.StallTimeout)
-	return strings.Fields(names), err
+// List returns the names of a data service's shards that sort after the given text, one per line, sorted. If the list
+// is incomplete, reading it ends with an error. The caller must close it.
+func (c *Client) List(ctx context.Context, address, after string) (io.ReadCloser, error) {
+	response, err := c.Ask(ctx, http.MethodGet, address, "maintenance/?after="+after, listTimeout)
+	if err != nil {
+		return nil, err
+	}
+	return response.Body, nil
+}
+
+// Shards returns the numbers of the shards that a data service holds of a blob.
+func (c *Client) Shards(ctx context.Context, address string, blob hash.Hash) ([]int, error) {
+	var answer struct{ Shards []int }
+	body, err := c.Locate(ctx, address, blob.Hex())
+	err = cmp.Or(err, json.Unmarshal(body, &answer))
+	return slices.DeleteFunc(answer.Shards, func(n int) bool { return n < 0 || n >= rs.Shards }), err
 }
 
 // Scrub tells a data service to verify a shard of about size bytes, at rate bytes per second. It returns how many
@@ -79,6 +96,25 @@ func (c *Client) Remove(ctx context.Context, address, name, clock, reason string
 		return 0, err
 	}
 	return strconv.ParseInt(header.Get("Bytes"), 10, 64)
+}
+
+// MayRemove returns nil if the data service would remove a shard now: it is not in use, and the disk is writable.
+func (c *Client) MayRemove(ctx context.Context, address, name string) error {
+	_, _, err := c.maintain(ctx, http.MethodGet, address, name+"?removable", peer.StallTimeout)
+	return err
+}
+
+// Counter returns the highest number that SetCounter has stored on a data service, or 0.
+func (c *Client) Counter(ctx context.Context, address string) (int64, error) {
+	text, _, err := readAll(c.Ask(ctx, http.MethodGet, address, "counter/", peer.StallTimeout))
+	n, malformed := strconv.ParseInt(text, 10, 64)
+	return n, cmp.Or(err, malformed)
+}
+
+// SetCounter stores a number durably on a data service, unless that has a higher one.
+func (c *Client) SetCounter(ctx context.Context, address string, n int64) error {
+	_, _, err := readAll(c.Ask(ctx, http.MethodPatch, address, fmt.Sprint("counter/?n=", n), peer.TimeoutOf(0)))
+	return err
 }
 
 // IsInUse reports whether err means that a data service refused to remove a shard because it may be in use.

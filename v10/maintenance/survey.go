@@ -1,0 +1,90 @@
+package main
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"gostore/chapter10/apiservice/placement"
+	"gostore/chapter10/maintenance/plan"
+	"gostore/chapter10/rs"
+	"gostore/common/hash"
+)
+
+// survey is what a pass knows about the data services. The plan and the report both start from it.
+type survey struct {
+	up        clocks // when the pass began
+	services  []*plan.Service
+	byAddress map[string]*plan.Service
+	expected  map[string]*time.Time // those that the plan waits for if they are down
+	damaged   damaged
+}
+
+// survey asks the data services about their state.
+func (e *executor) survey(ctx context.Context) (s *survey, err error) {
+	last := e.state.get()
+	s = &survey{byAddress: map[string]*plan.Service{}, expected: last.expected(e.deadAge), damaged: last.Damaged}
+	if s.up, err = readClocks(ctx, e.dataServices.Live, e.dataClient); err != nil {
+		return s, err
+	}
+	all := slices.AppendSeq(s.up.addresses(), maps.Keys(s.expected))
+	slices.Sort(all)
+	canDelete := askAll(s.up.addresses(), func(address string) (bool, error) {
+		return true, e.dataClient.MayRemove(ctx, address, "unused")
+	})
+	for _, address := range slices.Compact(all) {
+		d := &plan.Service{Address: address, Free: e.dataServices.Free(address)}
+		d.CanDelete = canDelete[address] && last.RolledBack == ""
+		s.services, s.byAddress[address] = append(s.services, d), d
+	}
+	return s, nil
+}
+
+// keep marks all data services as down except those that have responded. It drops those that are down for good.
+func (s *survey) keep(responding []string) {
+	s.services = slices.DeleteFunc(s.services, func(d *plan.Service) bool {
+		d.Down = d.Down || !slices.Contains(responding, d.Address)
+		return s.isGone(d)
+	})
+}
+
+func (s *survey) isGone(d *plan.Service) bool { return d.Down && s.expected[d.Address] == nil }
+
+// responding returns the addresses of the data services that are not down.
+func (s *survey) responding() (addresses []string) {
+	for _, d := range s.services {
+		if !d.Down {
+			addresses = append(addresses, d.Address)
+		}
+	}
+	return addresses
+}
+
+// ordered returns the data services in the order in which a PUT would choose them for a blob.
+func (s *survey) ordered(blob hash.Hash) (services []*plan.Service) {
+	var all []string
+	for _, d := range s.services {
+		all = append(all, d.Address)
+	}
+	for _, address := range placement.Order(blob.Hex(), all) {
+		services = append(services, s.byAddress[address])
+	}
+	return services
+}
+
+// facts returns what the plan needs to know about a blob of size bytes.
+func (s *survey) facts(b blob, size int64) *job {
+	j := &job{hash: b.hash, Blob: plan.Blob{Layout: rs.NewLayout(size), Files: make([]plan.File, 0, len(b.shards))}}
+	corrupt := s.damaged[b.hash.Hex()]
+	for _, f := range b.shards {
+		if on := s.byAddress[f.address]; !on.Down && !j.IsPadding(f.number) { // padding: the metadata has a wrong size
+			isCorrupt := slices.Contains(corrupt, damagedFile{f.number, f.address})
+			j.Files = append(j.Files, plan.File{Shard: f.number, On: on, Corrupt: isCorrupt})
+		}
+	}
+	return j
+}
+
+// differs reports whether the data services are not the same as in the survey.
+func (s *survey) differs(now clocks) bool { return len(now) != len(s.up) || s.up.stopped(now) > 0 }
