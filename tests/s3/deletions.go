@@ -26,6 +26,7 @@ import (
 func deletionTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3GetsDuringDeletions", Run: s3GetsDuringDeletions},
+		{Name: "S3NativeDeleteOfNull", Run: s3NativeDeleteOfNull},
 		{Name: "S3KilledInMidDeletion", Run: s3KilledInMidDeletion, Needs: suite.Exclusive},
 		{Name: "S3NullStaysReplaced", Run: s3NullStaysReplaced, Needs: suite.Exclusive},
 		{Name: "S3DeletedNamesGo", Run: s3DeletedNamesGo, Needs: suite.Exclusive},
@@ -106,6 +107,29 @@ func (b *testBucket) requireBody(t *testing.T, key, want string) {
 			require.Equal(t, want, string(got.Body), key)
 		}
 	}
+}
+
+// s3NativeDeleteOfNull removes the newest version through the native API. The versions that it has replaced must not
+// reappear, also if it hides a deleted object. With versioning, the previous version must.
+func s3NativeDeleteOfNull(t *testing.T, s *suite.Store) {
+	remove := func(b *testBucket, key string) {
+		got := s.Send(t, http.MethodDelete, suite.ObjectURL(s.API[0], b.name+"/"+key)+"?version=3", nil)
+		if key != "deleted" || got.Status != http.StatusNotFound { // maintenance may have been faster
+			require.Equal(t, http.StatusNoContent, got.Status, "%s", got.Body)
+		}
+	}
+	b := newBucket(t, s)
+	b.putVersions(t, "replaced", 3)
+	b.putVersions(t, "deleted", 2)
+	require.NoError(t, b.delete(t.Context(), "deleted", 0))
+	for _, key := range []string{"replaced", "deleted"} {
+		remove(b, key)
+		b.requireBody(t, key, "")
+	}
+	b = newVersionedBucket(t, s)
+	b.putVersions(t, "kept", 3)
+	remove(b, "kept")
+	b.requireBody(t, "kept", "2")
 }
 
 // s3GetsDuringDeletions deletes versions one by one, the newest first. Each GET must return a version that was the

@@ -121,6 +121,7 @@ func nativeAPINeedsAccount(t *testing.T, s *suite.Store) {
 		for _, method := range []string{"PUT", "POST", "DELETE"} {
 			u.want(t, "403", method+" "+object, "new", put...)
 		}
+		u.want(t, "403", "DELETE "+object+"?version=1", "")
 		for _, read := range []string{"GET " + object, "HEAD " + object, "GET /versions/"} {
 			u.want(t, map[bool]string{true: "200", false: "403"}[u == reader], read, "")
 		}

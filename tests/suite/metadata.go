@@ -133,7 +133,10 @@ func badQueries(t *testing.T, s *Store) {
 		RequireError(t, http.StatusBadRequest, s.Send(t, http.MethodGet, ObjectURL(s.API[0], name)+"?"+query, nil))
 	}
 	for _, method := range []string{http.MethodPut, http.MethodDelete} {
-		for _, query := range []string{"version=1", "version=", "version=%zz"} {
+		for _, query := range []string{"version=1", "version=", "version=%zz", "version=0", "version=-1"} {
+			if method == http.MethodDelete && query == "version=1" && maintaining().has(s.chapter) {
+				continue // see deleteVersion
+			}
 			RequireError(t, http.StatusBadRequest, s.Send(t, method, ObjectURL(s.API[0], name)+"?"+query, body), "a", method,
 				"with the query", query)
 		}

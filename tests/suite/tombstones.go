@@ -3,6 +3,7 @@ package suite
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -72,4 +73,87 @@ func uploadOfRemovedVersion(t *testing.T, s *Store) {
 		s.RequireObject(t, u.Name, newer)
 	}
 	s.requireVersions(t, u.Name, 2, 2)
+}
+
+// removeVersion sends a DELETE for one version through the second API service, and returns the status.
+func (s *Store) removeVersion(t *testing.T, name string, version int, condition http.Header) int {
+	t.Helper()
+	url := fmt.Sprint(ObjectURL(s.API[1], name), "?version=", version)
+	return s.SendWith(t, http.MethodDelete, url, condition, nil).Status
+}
+
+// deleteVersion removes a delete marker, an old version, the newest and the last one. No number is used again.
+func deleteVersion(t *testing.T, s *Store) {
+	name, bodies := NewName(), [][]byte{NewBody(10), NewBody(10), NewBody(10)}
+	require.Equal(t, http.StatusNotFound, s.removeVersion(t, name, 1, nil))
+	for _, body := range bodies {
+		s.Put(t, name, body)
+	}
+	s.delete(t, name)
+	for _, step := range []struct{ remove, newest int }{{4, 3}, {2, 3}, {3, 1}} {
+		require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, step.remove, nil))
+		require.Equal(t, http.StatusNotFound, s.removeVersion(t, name, step.remove, nil))
+		for _, api := range s.API {
+			require.NoError(t, s.TryGet(t.Context(), api, name, bodies[step.newest-1]), "%+v", step)
+		}
+	}
+	require.Equal(t, http.StatusNotFound, s.removeVersion(t, name, 5, nil))
+	require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, 1, nil))
+	RequireError(t, http.StatusNotFound, s.Get(t, name))
+	RequireError(t, http.StatusNotFound, s.Send(t, http.MethodDelete, ObjectURL(s.API[0], name), nil))
+	s.Put(t, name, bodies[0])
+	left := s.versionsOf(t, name)
+	require.Len(t, left, 1)
+	require.EqualValues(t, 5, left[0].Version)
+}
+
+// deleteVersionIf checks that a condition applies to the version in the request, not to the newest one.
+func deleteVersionIf(t *testing.T, s *Store) {
+	name := NewName()
+	var etags []string
+	for range 2 {
+		s.Put(t, name, NewBody(10))
+		etags = append(etags, s.Get(t, name).Header.Get("Etag"))
+	}
+	conditions := []http.Header{{"If-Match": etags[1:]}, {"If-None-Match": etags[:1]}, {"If-None-Match": {"*"}}}
+	for _, unmet := range conditions {
+		require.Equal(t, http.StatusPreconditionFailed, s.removeVersion(t, name, 1, unmet), "%v", unmet)
+	}
+	require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, 1, http.Header{"If-Match": etags[:1]}))
+}
+
+// writesAfterTombstone removes the newest version before each write. A condition must see the version before the
+// tombstone, and the write must get the number after it.
+func writesAfterTombstone(t *testing.T, s *Store) {
+	u := s.BeginUpload(t, NewBody(1000))
+	s.Put(t, u.Name, NewBody(10))
+	first := http.Header{"If-Match": {s.Get(t, u.Name).Header.Get("Etag")}}
+	s.Put(t, u.Name, NewBody(10))
+	for i, method := range []string{http.MethodPut, http.MethodDelete} {
+		require.Equal(t, http.StatusNoContent, s.removeVersion(t, u.Name, 2+i, nil))
+		s.requireWrite(t, method, u.Name, http.Header{"If-None-Match": {"*"}}, false)
+		s.requireWrite(t, method, u.Name, first, true)
+	}
+	require.Equal(t, http.StatusNoContent, s.removeVersion(t, u.Name, 4, nil))
+	s.RequirePatch(t, s.API[0], u, 0, len(u.Body))
+	s.RequireObject(t, u.Name, u.Body)
+	require.Equal(t, http.StatusNoContent, s.removeVersion(t, u.Name, 5, nil))
+	require.Equal(t, len(u.Body), s.Offset(t, s.API[0], u))
+	require.Len(t, s.versionsOf(t, u.Name), 1, "the upload has added its version again")
+}
+
+// deleteLostVersion gives up a version whose pieces have no shard left. Its tombstone must list them.
+func deleteLostVersion(t *testing.T, s *Store) {
+	s = s.Quiet(t)
+	u := s.BeginUpload(t, newLargeBody())
+	s.RequirePatch(t, s.API[0], u, 0, len(u.Body))
+	for _, files := range s.shardsOnDisk(t) {
+		for _, file := range files {
+			require.NoError(t, os.Remove(file))
+		}
+	}
+	RequireError(t, http.StatusServiceUnavailable, s.Get(t, u.Name))
+	require.Equal(t, http.StatusNoContent, s.removeVersion(t, u.Name, 1, nil))
+	RequireError(t, http.StatusNotFound, s.Get(t, u.Name))
+	s.awaitRemovedBlobs(t, u.Body[:MaxPiece], u.Body[MaxPiece:])
 }

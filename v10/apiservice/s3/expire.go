@@ -129,7 +129,7 @@ func (sw *Sweeper) removeOld(ctx context.Context, m es.Metadata, newer []es.Meta
 	if exist, err := sw.s.Metadata.Exist(ctx, newer); err != nil || !exist {
 		return false, err
 	}
-	return true, sw.s.remove(ctx, m)
+	return true, sw.s.Remove(ctx, m)
 }
 
 // removeMarker removes a delete marker that has nothing left to hide.

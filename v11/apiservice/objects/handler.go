@@ -4,9 +4,11 @@
 //	PUT      /objects/NAME               stores the body as the newest version of NAME
 //	GET/HEAD /objects/NAME[?version=N]   returns the newest version, or version N
 //	DELETE   /objects/NAME               adds a version that marks the object as deleted
+//	DELETE   /objects/NAME?version=N     removes version N permanently
 package objects
 
 import (
+	"context"
 	"maps"
 	"net/http"
 
@@ -19,6 +21,9 @@ import (
 
 // Service stores and serves objects. It is safe for concurrent use.
 type Service struct {
+	// Remove removes a version, and first the versions that it has replaced over S3. Set it before the first request.
+	Remove func(context.Context, es.Metadata) error
+
 	*Blobs
 	versions *es.Client
 	leases   *leases.Client

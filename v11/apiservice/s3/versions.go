@@ -257,12 +257,12 @@ func (s *Service) deleteVersion(r *request, id string) (deleted, error) {
 	if isMarker(m) {
 		done.DeleteMarker, done.DeleteMarkerVersionId = true, id
 	}
-	return done, s.remove(r.Context(), m)
+	return done, s.Remove(r.Context(), m)
 }
 
-// remove removes a version permanently. The versions "null" that it has replaced must be gone first, or one of them
+// Remove removes a version permanently. The versions "null" that it has replaced must be gone first, or one of them
 // would reappear. One request for all would not do, because Elasticsearch may carry out only a part of it.
-func (s *Service) remove(ctx context.Context, m es.Metadata) error {
+func (s *Service) Remove(ctx context.Context, m es.Metadata) error {
 	if isNull(m) {
 		if err := s.removeOlder(ctx, m, isNull); err != nil {
 			return err

@@ -4,6 +4,7 @@
 //	PUT      /objects/NAME               stores the body as the newest version of NAME
 //	GET/HEAD /objects/NAME[?version=N]   returns the newest version, or version N
 //	DELETE   /objects/NAME               adds a version that marks the object as deleted
+//	DELETE   /objects/NAME?version=N     removes version N permanently
 package objects
 
 import (

@@ -13,8 +13,11 @@ func (h *handler) delete(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := noVersion(r); err != nil {
+	switch version, err := versionOf(r); {
+	case err != nil:
 		return err
+	case version > 0:
+		return h.deleteVersion(w, r, name, version)
 	}
 	_, err = h.leases.Add(r.Context(), es.Metadata{Name: name}, func(newest es.Metadata) error {
 		err := precondition(r.Header, newest)
@@ -28,4 +31,20 @@ func (h *handler) delete(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
+}
+
+// deleteVersion removes a version permanently, if that version meets the request's condition. It needs no data service,
+// so it also works for a lost object.
+func (h *handler) deleteVersion(w http.ResponseWriter, r *http.Request, name string, version int64) error {
+	m, err := h.versions.Version(r.Context(), name, version)
+	if err == nil {
+		err = precondition(r.Header, m)
+	}
+	if err == nil {
+		err = h.versions.RemoveVersions(r.Context(), m)
+	}
+	if err == nil {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return err
 }
