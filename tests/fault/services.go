@@ -130,6 +130,9 @@ func dataServicesKilledInMidPut(t *testing.T, s *suite.Store) {
 		}
 		if n == 1 {
 			require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
+			if s.Cluster.Maintenance != nil { // from chapter 8 on, the API service leaves the sixth shard to it
+				require.NoError(t, s.Cluster.Maintenance.Start())
+			}
 			suite.Eventually(t, suite.RepairTimeout, func() error {
 				if files := s.ShardFiles(body); slices.Contains(files[:], "") {
 					return fmt.Errorf("a shard is missing: %q", files)

@@ -47,7 +47,10 @@ func tinyObjectsTwoDown(t *testing.T, s *suite.Store) {
 		pairs = [][2]int{pairs[0], pairs[len(pairs)-1]}
 	}
 	for _, two := range pairs {
+		require.NoError(t, s.Cluster.Maintenance.Start()) // it spreads what was put while a pair was down
+		require.NoError(t, s.Cluster.Maintenance.AwaitHealthy(t.Context()))
 		s.RequireApart(t)
+		require.NoError(t, s.Cluster.Maintenance.Stop())
 		s.Cluster.Data[two[0]].Kill()
 		s.Cluster.Data[two[1]].Kill()
 		require.NoError(t, errors.Join(s.GetAll(t, bodies), s.GetAll(t, meanwhile)), "without %v", two)

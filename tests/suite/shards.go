@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -150,24 +151,34 @@ func (c *tally) requireFew(t *testing.T, what string) {
 // PutSix puts an object and waits until it has six shards, because a PUT returns after five.
 func (s *Store) PutSix(t *testing.T, name string, body []byte) {
 	t.Helper()
+	s.putUntilLocated(t, name, body, func(int) bool { return true })
+}
+
+// putUntilLocated puts an object and waits until the needed shards are located. From chapter 8 on, an API service does
+// not add a shard that a busy data service has missed, so after a while the object is put again.
+func (s *Store) putUntilLocated(t *testing.T, name string, body []byte, isNeeded func(shard int) bool) {
+	t.Helper()
 	s.Put(t, name, body)
-	s.RequireLocated(t, body, Shards)
+	put := time.Now()
+	Eventually(t, RepairTimeout, func() error {
+		locations, err := s.Located(t.Context(), body)
+		for shard := range Shards {
+			if err == nil && locations[fmt.Sprint(shard)] == "" && isNeeded(shard) {
+				err = fmt.Errorf("shard %d is not located: %v", shard, locations)
+			}
+		}
+		if err != nil && !remembering().has(s.chapter) && time.Since(put) > 5*time.Second {
+			err, put = errors.Join(err, s.TryPut(t.Context(), s.API[0], name, body)), time.Now()
+		}
+		return err
+	})
 }
 
 // PutShards puts body under a new name. It returns the name, and the paths and contents of all shards.
 func (s *Store) PutShards(t *testing.T, body []byte) (name string, files [Shards]string, contents [Shards][]byte) {
 	t.Helper()
 	name = NewName()
-	s.Put(t, name, body)
-	Eventually(t, recoveryTimeout, func() error { // a PUT may return before its last shard is stored
-		locations, err := s.Located(t.Context(), body)
-		for shard := range Shards {
-			if err == nil && locations[fmt.Sprint(shard)] == "" && !s.IsPadding(len(body), shard) {
-				err = fmt.Errorf("shard %d is not located: %v", shard, locations)
-			}
-		}
-		return err
-	})
+	s.putUntilLocated(t, name, body, func(shard int) bool { return !s.IsPadding(len(body), shard) })
 	files = s.ShardFiles(body)
 	for i, file := range files {
 		if s.IsPadding(len(body), i) {

@@ -48,7 +48,7 @@ func (ways Ways) storm(t *testing.T, s *Store) {
 	t.Logf("objects kept in each way: %v; %d failed writes; %d flipped bits", w.keptBy, w.failed, len(w.flipped))
 	require.NotContains(t, w.keptBy, 0)
 
-	s.stopAPIServices(t) // they forget what they wanted to repair
+	s.stopAPIServices(t) // only maintenance repairs
 	require.NoError(t, s.Cluster.Resume(t.Context()))
 	Eventually(t, stormTime, func() error { return errors.Join(s.checkApart(t), s.checkNoSurplus(t), w.checkFlipped()) })
 	t.Logf("%+v", s.awaitReport(t, "calm", func(m Maintenance) bool { return m.Redundant && m.Stopped == "" }))

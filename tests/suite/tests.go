@@ -46,6 +46,9 @@ func ownMetadata() capability { return capability{since: 3} } // X-Object-Meta-*
 
 func resuming() capability { return capability{since: 6} } // ranges and resumable uploads
 
+// an API service spreads what its PUTs could not; from chapter 8 on, maintenance does that
+func remembering() capability { return capability{since: 5, until: 7} }
+
 func takingOver() capability { return capability{since: 8, until: 8} } // uses a store of chapter 7
 
 func maintaining() capability { return capability{since: 8} } // orphans are removed, damage is found before a read
@@ -213,7 +216,7 @@ func redundancyTests() []Test {
 		{"PutRepairs", redundancy(), putRepairs, Shared},
 		{"PutRepairsCorruptShards", redundancy(), putRepairsCorruptShards, Shared},
 		{"SpreadAgain", redundancy(), spreadAgain, Exclusive},
-		{"SpreadUnread", redundancy(), spreadUnread, Exclusive},
+		{"SpreadUnread", remembering(), spreadUnread, Exclusive},
 	}
 }
 

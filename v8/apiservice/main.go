@@ -75,7 +75,6 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	background.Go(func() { broker.Run(serving) })
 	background.Go(func() { dataClient.Probe(serving) })
 	background.Go(func() { repairer.Run(serving) })
-	background.Go(func() { repairer.RunSpread(serving) })
 
 	bodies := httpd.Admit(maxBodies, httpd.Routes{
 		"objects": objects.Handler(blobs, metadata, leased, resumable.Creation()),

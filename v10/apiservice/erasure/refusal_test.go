@@ -18,6 +18,9 @@ import (
 	"gostore/common/hash"
 )
 
+// wideBlob returns a blob that has all six shards.
+func wideBlob() rs.Blob { return rs.NewBlob(rs.StripeSize, [32]byte{}) }
+
 const greeting = "hello, world\n"
 
 func greetingBlob() rs.Blob { return rs.NewBlob(int64(len(greeting)), hash.Of([]byte(greeting))) }

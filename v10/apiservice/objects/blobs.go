@@ -54,10 +54,7 @@ func (c *Blobs) store(ctx context.Context, b rs.Blob, body io.Reader, located pl
 	}
 	stripes := c.shards.Encoded(ctx, b, body, located)
 	to := located.PlanWrite(b.Layout, order)
-	stored, _, err := c.shards.Write(ctx, b, stripes, to, order, erasure.WriteQuorum(b.Layout))
-	if err == nil {
-		c.repairer.Remember(b, stored)
-	}
+	_, _, err = c.shards.Write(ctx, b, stripes, to, order, erasure.WriteQuorum(b.Layout))
 	return err
 }
 

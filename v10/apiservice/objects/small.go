@@ -81,10 +81,7 @@ func (h *Service) storeSmall(ctx context.Context, b rs.Blob, object []byte,
 	if err != nil {
 		return until, err
 	}
-	stored, until, err := h.shards.WriteSmall(ctx, b, object, homes.PlanWrite(b.Layout, order), order)
-	if err == nil {
-		h.repairer.Remember(b, stored)
-	}
+	_, until, err = h.shards.WriteSmall(ctx, b, object, homes.PlanWrite(b.Layout, order), order)
 	return until, err
 }
 

@@ -79,10 +79,7 @@ func (h *Service) storeSmall(ctx context.Context, b rs.Blob, object []byte) (unt
 	if err != nil {
 		return until, err
 	}
-	stored, until, err := h.shards.WriteSmall(ctx, b, object, placement.Locations{}.PlanWrite(b.Layout, order), order)
-	if err == nil {
-		h.repairer.Remember(b, stored)
-	}
+	_, until, err = h.shards.WriteSmall(ctx, b, object, placement.Locations{}.PlanWrite(b.Layout, order), order)
 	return until, err
 }
 

@@ -53,10 +53,7 @@ func (c *Blobs) store(ctx context.Context, b rs.Blob, body io.Reader, located pl
 	}
 	order := placement.Order(hash.Hash(b.Hash()).Hex(), candidates)
 	stripes := c.shards.Encoded(ctx, b, body, located)
-	stored, _, err := c.shards.Write(ctx, b, stripes, located.PlanWrite(order), order, erasure.WriteQuorum)
-	if err == nil {
-		c.repairer.Remember(b, stored)
-	}
+	_, _, err = c.shards.Write(ctx, b, stripes, located.PlanWrite(order), order, erasure.WriteQuorum)
 	return err
 }
 
