@@ -112,7 +112,9 @@ func declares(t *testing.T, file, name string) bool {
 		}
 	}
 	return name == parsed.Name.Name || name == path.Base(file) ||
-		slices.ContainsFunc(names, func(n string) bool { return strings.HasSuffix("."+parsed.Name.Name+"."+n, "."+name) })
+		slices.ContainsFunc(names, func(n string) bool {
+			return strings.HasSuffix("."+parsed.Name.Name+"."+n, "."+name)
+		})
 }
 
 // goFiles returns the Go files below some directories of the repository.

@@ -87,7 +87,8 @@ func (b bug) apply() (string, error) {
 		return "", err
 	}
 	before, after := b.side("+"), b.side("-")
-	if changed := strings.Join(b.change.Lines, "\n"); strings.Count("\n"+changed, "\n-") != 1 || len(after) > len(before) {
+	changed := strings.Join(b.change.Lines, "\n")
+	if strings.Count("\n"+changed, "\n-") != 1 || len(after) > len(before) {
 		return "", fmt.Errorf("a bug changes or removes one line, not\n%s", changed)
 	}
 	var found []int
@@ -97,7 +98,8 @@ func (b bug) apply() (string, error) {
 		}
 	}
 	if len(found) != 1 {
-		return "", fmt.Errorf("%s in %s has these lines %d times:\n%s", name, file, len(found), strings.Join(before, "\n"))
+		return "", fmt.Errorf("%s in %s has these lines %d times:\n%s", name, file, len(found),
+			strings.Join(before, "\n"))
 	}
 	source, err := os.ReadFile(filepath.Join(repository, file))
 	broken := slices.Concat(lines[:found[0]], after, lines[found[0]+len(before):])

@@ -55,7 +55,8 @@ func TestWalkthroughs(t *testing.T) {
 			for i, part := range listed {
 				p := parse(file, []byte("## "+parts[i+1]))
 				assert.Equal(t, part.Title.In(language), p.Sections[1].Heading, "the title in %s", step.PartsFile)
-				assert.Contains(t, p.Sections[1].Spans, fmt.Sprint("go run ./tools/chapterdiff ", from, " ", to, " ", part.Name))
+				assert.Contains(t, p.Sections[1].Spans,
+					fmt.Sprint("go run ./tools/chapterdiff ", from, " ", to, " ", part.Name))
 				checkPart(t, p)
 				total += minutesIn(p.Sections[1].Prose)
 			}
@@ -117,7 +118,8 @@ func TestReferences(t *testing.T) {
 	walkthroughs(t, func(t *testing.T, chapter int, _ string) {
 		file := fmt.Sprintf("docs/v%d.md", chapter)
 		assert.LessOrEqual(t, len(strings.Fields(string(page(t, file).source))), maxReference, "words of %s", file)
-		assert.Equal(t, []string{"Requests", "Settings", "Guarantees and limits", "What production does", "Open questions"},
+		assert.Equal(t,
+			[]string{"Requests", "Settings", "Guarantees and limits", "What production does", "Open questions"},
 			headings(page(t, file), 2))
 		assert.Equal(t, []string{"请求", "配置", "保证与限制", "生产系统怎么做", "留给你的问题"}, headings(page(t, twin(file)), 2))
 	})

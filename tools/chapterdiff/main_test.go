@@ -50,8 +50,8 @@ func TestOutput(t *testing.T) {
 	}
 	out, err := run(t.Context(), root, []string{"v1", "v2"})
 	require.NoError(t, err)
-	require.Regexp(t, `(?s)\nData services.*\ndiff --git .*\nThe rest.*\n\+package v2.*\n-// removed\n.* are unchanged\n$`,
-		out)
+	require.Regexp(t,
+		`(?s)\nData services.*\ndiff --git .*\nThe rest.*\n\+package v2.*\n-// removed\n.* are unchanged\n$`, out)
 	out, err = run(t.Context(), root, []string{"v1", "v2", "data"})
 	require.NoError(t, err)
 	require.Contains(t, out, "\nrename to v2/data/moved.go\n")
@@ -77,8 +77,9 @@ func chapters(t *testing.T) string {
 	root := t.TempDir()
 	for path, content := range map[string]string{
 		"v1/a.go": "package a\n", "v2/a.go": "package b\n",
-		"v1/moved.go": "package moved\n\nconst length = 100\n", "v2/data/moved.go": "package moved\n\nconst length = 100\n",
-		"v1/old.go": "package old\n// removed\n", "v2/new.go": "package v2; import _ \"gostore/common/hash\"\n",
+		"v1/moved.go":      "package moved\n\nconst length = 100\n",
+		"v2/data/moved.go": "package moved\n\nconst length = 100\n",
+		"v1/old.go":        "package old\n// removed\n", "v2/new.go": "package v2; import _ \"gostore/common/hash\"\n",
 		"common/hash/hash.go": "package hash\n", "docs/walkthrough2.md": "",
 		step.PartsFile: "v1 v2 data: Data services | 数据服务\nThey store.\n它们负责存储。\ndata/\n",
 		"v1/a_test.go": "package a\n", "v2/a_test.go": "package b\n\n", "v2/start.sh": "one\ntwo\nthree\n",

@@ -83,7 +83,7 @@ func (x *index) do(op operation) (object, error) {
 		}
 	case exists:
 		result = "deleted"
-	default: // it takes a sequence number all the same
+	default: // it still takes a sequence number
 		status, result = http.StatusNotFound, "not_found"
 	}
 	if op.onlyIf != "" && op.onlyIf != now {
