@@ -60,6 +60,14 @@ linters:
               desc: a chapter imports it in _test.go files only
             - pkg: gostore/tools
               desc: a chapter imports it in _test.go files only
+        # What maintenance and the S3 API both need is in package buckets, which must not lead back to the API.
+        maintenance:
+          files: ["${base-path}/v1[01]/**.go", "!${base-path}/v1[01]/apiservice/*.go"]
+          deny:
+            - pkg: gostore/chapter10/apiservice/s3
+              desc: only the API service's package main imports it; use package buckets
+            - pkg: gostore/chapter11/apiservice/s3
+              desc: only the API service's package main imports it; use package buckets
         # A chapter stands alone: it has its own copy of what it took from the one before.
         chapter1:
           list-mode: lax

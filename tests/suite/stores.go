@@ -19,7 +19,7 @@ import (
 func twoStoresOnOneBroker(t *testing.T, s *Store) {
 	first := s.Another(t, func(*cluster.Config) {})
 	if maintaining().has(s.chapter) {
-		first = s.Collected(t)
+		first = s.Collected(t, "UPLOAD_AGE=1ms")
 	}
 	held := first.putOnAll(t)
 	second := s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, prefixOf(first)) })

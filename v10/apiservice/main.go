@@ -99,7 +99,6 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		"objects": native.Handler(resumable.Creation()), "uploads": resumable.Handler(),
 	}, log)
 	buckets := &s3.Service{Objects: native, Uploads: resumable, Metadata: metadata, Leases: leased}
-	native.Remove = buckets.Remove
 	httpd.AwaitReady(ctx, dataServices.Ready)
 	return serveAll(ctx, map[string]http.Handler{
 		listen: access.native(httpd.Routes{

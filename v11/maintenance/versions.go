@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"gostore/chapter11/apiservice/s3"
+	"gostore/chapter11/buckets"
 	"gostore/chapter11/es"
 )
 
@@ -24,7 +24,7 @@ func (c *collector) removeVersions(ctx context.Context) error {
 		} else if len(old) == batchSize {
 			old, err = nil, c.removeOld(ctx, old, kept)
 		}
-		if i := slices.IndexFunc(kept, func(older es.Metadata) bool { return s3.Replaces(m, older) }); i >= 0 {
+		if i := slices.IndexFunc(kept, func(older es.Metadata) bool { return buckets.Replaces(m, older) }); i >= 0 {
 			old = append(old, kept[i]) // no client can see it, so it must not count
 			kept = slices.Delete(kept, i, i+1)
 		}

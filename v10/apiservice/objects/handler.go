@@ -8,7 +8,6 @@
 package objects
 
 import (
-	"context"
 	"maps"
 	"net/http"
 
@@ -22,9 +21,6 @@ import (
 
 // Service stores and serves objects. It is safe for concurrent use.
 type Service struct {
-	// Remove removes a version, and first the versions that it has replaced over S3. Set it before the first request.
-	Remove func(context.Context, es.Metadata) error
-
 	*Blobs
 	versions *es.Client
 	leases   *leases.Client

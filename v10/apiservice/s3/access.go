@@ -9,6 +9,7 @@ import (
 	"gostore/chapter10/apiservice/accounts"
 	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/apiservice/signature"
+	"gostore/chapter10/buckets"
 )
 
 // authenticate verifies the signature. If there is none, the request has no account.
@@ -33,9 +34,9 @@ func (s *Service) authenticate(r *request) (err error) {
 // authorize checks whether the account may do the operation in this bucket.
 func (s *Service) authorize(r *request) (err error) {
 	if r.bucket != "" {
-		get := s.buckets.current
+		get := s.buckets.Current
 		if r.key != "" && !r.query.Has("uploads") && !r.query.Has("uploadId") { // most requests
-			get = s.buckets.cached
+			get = s.buckets.Cached
 		}
 		if r.settings, err = get(r.Context(), r.bucket); err != nil {
 			return err
@@ -43,7 +44,7 @@ func (s *Service) authorize(r *request) (err error) {
 	}
 	r.account = s.Accounts.Current(r.account)
 	switch b := r.operation; {
-	case b.access != anyone && !r.settings.exists() && b.name != "CreateBucket":
+	case b.access != anyone && !r.settings.Exists() && b.name != "CreateBucket":
 		return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
 	case b.access == public && r.isPublic():
 	case r.account.Key == "":
@@ -60,7 +61,7 @@ func (s *Service) authorize(r *request) (err error) {
 // By then the account may be gone, or the bucket may have other settings or another owner.
 func (s *Service) reauthorize(r *request) error {
 	before := r.settings
-	if err := s.authorize(r); err != nil || r.settings.is(before) || r.operation.name == "CreateBucket" {
+	if err := s.authorize(r); err != nil || r.settings.Is(before) || r.operation.name == "CreateBucket" {
 		return err
 	}
 	return r.errDeleted(r.settings)
@@ -72,8 +73,8 @@ func (r *request) isPublic() bool { return r.settings.Public && !r.query.Has("ve
 
 // checkOwner returns an error if the header with this name is set and does not name the bucket's owner. Somebody else
 // may have created a bucket with the name that the client expects.
-func checkOwner(header http.Header, name string, b bucket) error {
-	if want := header.Get(name); want != "" && want != b.Owner && b.exists() {
+func checkOwner(header http.Header, name string, b buckets.Bucket) error {
+	if want := header.Get(name); want != "" && want != b.Owner && b.Exists() {
 		return refuse("AccessDenied", "the bucket is not of %.80q, as %s says", want, name)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gostore/chapter10/apiservice/objects"
+	"gostore/chapter10/buckets"
 	"gostore/chapter10/es"
 	"gostore/common/httpd"
 )
@@ -27,13 +28,13 @@ func (s *Service) source(w http.ResponseWriter, r *request) (*request, es.Metada
 		}
 	}
 	from := &request{Request: r.Request, query: values, bucket: bucket, key: key, account: r.account}
-	if from.settings, err = s.buckets.cached(r.Context(), bucket); err != nil {
+	if from.settings, err = s.buckets.Cached(r.Context(), bucket); err != nil {
 		return nil, es.Metadata{}, err
 	}
 	switch {
 	case !r.account.MayRead(bucket) && !from.isPublic():
 		return nil, es.Metadata{}, refuse("AccessDenied", "account %s may not read bucket %s", r.account.Key, bucket)
-	case !from.settings.exists():
+	case !from.settings.Exists():
 		return nil, es.Metadata{}, refuse("NoSuchBucket", "there is no bucket %s", bucket)
 	}
 	if err := checkOwner(r.Header, "X-Amz-Source-Expected-Bucket-Owner", from.settings); err != nil {
@@ -45,7 +46,7 @@ func (s *Service) source(w http.ResponseWriter, r *request) (*request, es.Metada
 		err = cmp.Or(damaged, checkSource(r.Header, m))
 	}
 	if from.settings.Versioning != "" {
-		w.Header().Set("X-Amz-Copy-Source-Version-Id", idOf(m))
+		w.Header().Set("X-Amz-Copy-Source-Version-Id", buckets.IDOf(m))
 	}
 	return from, m, err
 }
@@ -151,5 +152,6 @@ type copyResult struct {
 }
 
 func copied(name string, m es.Metadata) copyResult {
-	return copyResult{xml.Name{Space: namespace, Local: name}, etag(m), modified(m).Format(timeFormat), checksumOf(m)}
+	modified := buckets.Modified(m).Format(timeFormat)
+	return copyResult{xml.Name{Space: namespace, Local: name}, etag(m), modified, checksumOf(m)}
 }

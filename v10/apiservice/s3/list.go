@@ -3,46 +3,19 @@ package s3
 import (
 	"context"
 	"encoding/xml"
-	"iter"
 	"math"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
-	"sync"
 
+	"gostore/chapter10/buckets"
 	"gostore/chapter10/es"
 	"gostore/common/hash"
 )
 
 // maxKeys is the largest number of keys in one response.
 const maxKeys = 1000
-
-// shared lets concurrent requests share one call to Elasticsearch, such as a refresh of the index.
-type shared[T any] struct {
-	mu   sync.Mutex
-	next func() (T, error)
-
-	running sync.Mutex
-}
-
-// do returns the result of a call of f, or of another request's f, that begins after do was called.
-func (s *shared[T]) do(f func() (T, error)) (T, error) {
-	s.mu.Lock()
-	if s.next == nil {
-		s.next = sync.OnceValues(func() (T, error) {
-			s.running.Lock() // meanwhile other requests join this call
-			defer s.running.Unlock()
-			s.mu.Lock()
-			s.next = nil // later requests need another one
-			s.mu.Unlock()
-			return f()
-		})
-	}
-	call := s.next
-	s.mu.Unlock()
-	return call()
-}
 
 // listing has the parameters that all lists of keys have in common. Keys are sorted by their bytes in UTF-8.
 type listing struct {
@@ -98,7 +71,7 @@ func (l listing) after(key string, isFolder bool) es.Position {
 
 // item is a version or a folder.
 type item struct {
-	entry
+	buckets.Entry
 	folder string
 }
 
@@ -109,56 +82,23 @@ func (s *Service) list(ctx context.Context, l listing, after es.Position, all bo
 	if l.limit == 0 {
 		return nil, false, nil
 	}
-	for v, err := range s.versions(ctx, l.bucket+"/"+l.prefix, &after) {
+	for v, err := range s.buckets.Versions(ctx, l.bucket+"/"+l.prefix, &after) {
 		if err != nil {
 			return nil, false, err
 		}
-		if !all && (!v.isLatest || isMarker(v.Metadata)) {
+		if !all && (!v.IsLatest || buckets.IsMarker(v.Metadata)) {
 			continue
 		}
 		if len(items) == l.limit {
 			return items, true, nil
 		}
-		key, _, _ := strings.Cut(v.key(l.bucket), idSeparator) // the ID of an upload has no folders
+		key, _, _ := strings.Cut(v.Key(l.bucket), buckets.IDSeparator) // the ID of an upload has no folders
 		folder := l.folder(key)
 		if items = append(items, item{v, folder}); folder != "" {
 			after = l.after(folder, true)
 		}
 	}
 	return items, false, nil
-}
-
-// pageSize is the number of versions per request to Elasticsearch.
-const pageSize = 500
-
-// all returns the versions of all names with a prefix, including hidden ones. They are sorted by name, and the newest
-// version of a name comes first. all starts after a position, and the caller may move that position to a later name at
-// any time. all then skips ahead within the page that it has read, and asks again only at the end of the page.
-func (s *Service) all(ctx context.Context, prefix string, after *es.Position) iter.Seq2[es.Metadata, error] {
-	return func(yield func(es.Metadata, error) bool) {
-		after.Name = strings.ToValidUTF8(after.Name, "\uFFFD") // as in JSON, or Elasticsearch would disagree about the order
-		if after.Name < prefix {
-			*after = es.Position{Name: prefix, Version: math.MaxInt64}
-		}
-		for {
-			page, end, err := s.Metadata.Page(ctx, prefix, *after, pageSize)
-			if err != nil {
-				yield(es.Metadata{}, err)
-				return
-			}
-			for _, m := range page {
-				if m.Name >= after.Name && !yield(m, nil) {
-					return
-				}
-			}
-			if end == nil {
-				return
-			}
-			if end.Name >= after.Name {
-				*after = *end
-			}
-		}
-	}
 }
 
 type content struct {
@@ -219,7 +159,7 @@ func (s *Service) listObjects(w http.ResponseWriter, r *request) error {
 			result.ContinuationToken = &token
 		}
 	}
-	if err := s.refreshListings(r.Context()); err != nil {
+	if err := s.buckets.RefreshListings(r.Context()); err != nil {
 		return err
 	}
 	items, more, err := s.list(r.Context(), l, l.start(marker), false)
@@ -231,7 +171,7 @@ func (s *Service) listObjects(w http.ResponseWriter, r *request) error {
 			result.CommonPrefixes = append(result.CommonPrefixes, folder{l.encodeKey(i.folder)})
 			continue
 		}
-		c := r.content(l, i.entry)
+		c := r.content(l, i.Entry)
 		if !second || r.query.Get("fetch-owner") == "true" {
 			c.Owner = r.owner()
 		}
@@ -242,7 +182,7 @@ func (s *Service) listObjects(w http.ResponseWriter, r *request) error {
 	if more {
 		last = items[len(items)-1].folder
 		if last == "" {
-			last = items[len(items)-1].key(r.bucket)
+			last = items[len(items)-1].Key(r.bucket)
 		}
 	}
 	if second {
@@ -266,15 +206,14 @@ func (l listing) start(marker string) es.Position {
 	return l.after(marker, false)
 }
 
-func (e entry) key(bucket string) string { return strings.TrimPrefix(e.Name, bucket+"/") }
-
 func (r *request) owner() *owner { return &owner{r.settings.Owner, r.settings.Owner} }
 
-func (r *request) content(l listing, e entry) content {
+func (r *request) content(l listing, e buckets.Entry) content {
 	algorithm, kind := algorithmOf(e.Metadata)
 	return content{
-		Key: l.encodeKey(e.key(r.bucket)), LastModified: modified(e.Metadata).Format(timeFormat), ETag: etag(e.Metadata),
-		Size: e.Size, StorageClass: "STANDARD", ChecksumAlgorithm: strings.ToUpper(algorithm), ChecksumType: kind,
+		Key: l.encodeKey(e.Key(r.bucket)), LastModified: buckets.Modified(e.Metadata).Format(timeFormat),
+		ETag: etag(e.Metadata), Size: e.Size, StorageClass: "STANDARD",
+		ChecksumAlgorithm: strings.ToUpper(algorithm), ChecksumType: kind,
 	}
 }
 

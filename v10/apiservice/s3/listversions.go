@@ -2,9 +2,13 @@ package s3
 
 import (
 	"encoding/xml"
+	"errors"
 	"math"
 	"net/http"
 	"strconv"
+
+	"gostore/chapter10/buckets"
+	"gostore/chapter10/es"
 )
 
 type version struct {
@@ -24,17 +28,17 @@ type marker struct {
 }
 
 // version returns the XML element for a version or a delete marker in a list.
-func (r *request) version(l listing, e entry) any {
-	if isMarker(e.Metadata) {
+func (r *request) version(l listing, e buckets.Entry) any {
+	if buckets.IsMarker(e.Metadata) {
 		return marker{
-			Key: l.encodeKey(e.key(r.bucket)), VersionId: idOf(e.Metadata), IsLatest: e.isLatest, Owner: r.owner(),
-			LastModified: modified(e.Metadata).Format(timeFormat),
+			Key: l.encodeKey(e.Key(r.bucket)), VersionId: buckets.IDOf(e.Metadata), IsLatest: e.IsLatest, Owner: r.owner(),
+			LastModified: buckets.Modified(e.Metadata).Format(timeFormat),
 		}
 	}
 	c := r.content(l, e)
 	c.Owner = r.owner()
 	name := xml.Name{Space: namespace, Local: "Version"}
-	return version{XMLName: name, VersionId: idOf(e.Metadata), IsLatest: e.isLatest, content: c}
+	return version{XMLName: name, VersionId: buckets.IDOf(e.Metadata), IsLatest: e.IsLatest, content: c}
 }
 
 func (s *Service) listVersions(w http.ResponseWriter, r *request) error {
@@ -64,7 +68,7 @@ func (s *Service) listVersions(w http.ResponseWriter, r *request) error {
 			return err
 		}
 	}
-	if err := s.refreshListings(r.Context()); err != nil {
+	if err := s.buckets.RefreshListings(r.Context()); err != nil {
 		return err
 	}
 	items, more, err := s.list(r.Context(), l, start, true)
@@ -80,8 +84,8 @@ func (s *Service) listVersions(w http.ResponseWriter, r *request) error {
 			result.CommonPrefixes = append(result.CommonPrefixes, folder{l.encodeKey(i.folder)})
 			continue
 		}
-		result.Versions = append(result.Versions, r.version(l, i.entry))
-		result.NextKeyMarker, result.NextVersionIdMarker = l.encodeKey(i.key(r.bucket)), strconv.FormatInt(i.Version, 10)
+		result.Versions = append(result.Versions, r.version(l, i.Entry))
+		result.NextKeyMarker, result.NextVersionIdMarker = l.encodeKey(i.Key(r.bucket)), strconv.FormatInt(i.Version, 10)
 	}
 	if !more {
 		result.NextKeyMarker, result.NextVersionIdMarker = "", ""
@@ -93,9 +97,9 @@ func (s *Service) listVersions(w http.ResponseWriter, r *request) error {
 // the last page, so our markers are numbers, even for the version "null". If a client sends "null" and there is no such
 // version, the list repeats the key rather than skip a part of it.
 func (s *Service) markerNumber(r *request, key, id string) (int64, error) {
-	if id == nullID {
-		m, err := s.nullVersion(r.Context(), r.bucket+"/"+key)
-		if hasCode(err, "NoSuchVersion") {
+	if id == buckets.NullID {
+		m, err := s.buckets.NullVersion(r.Context(), r.bucket+"/"+key)
+		if errors.Is(err, es.ErrNotFound) {
 			return math.MaxInt64, nil
 		}
 		return m.Version, err

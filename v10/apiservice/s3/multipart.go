@@ -13,36 +13,20 @@ import (
 	"time"
 
 	"gostore/chapter10/apiservice/signature"
+	"gostore/chapter10/buckets"
 	"gostore/chapter10/es"
 )
 
-// A multipart upload is stored as ordinary objects, outside all buckets:
-//
-//	␀uploads/BUCKET/KEY␀␀ID   the upload: no content, and the headers of the future object
-//	␀parts/ID/00001           a part
-//
-// BUCKET is the bucket's name followed by its ID, so an upload does not survive its bucket.
-//
-// So parts are as safe as any other object. Completing the upload adds a version that lists the pieces of all parts.
-// No client can use these names, because neither API accepts a NUL (␀) in a name, a bucket or a key.
 const (
-	uploadsPrefix = "\x00uploads/"
-	partsPrefix   = "\x00parts/"
-	idSeparator   = "\x00\x00" // sorts uploads by key, and occurs neither in a key nor in the prefix
-
 	maxParts    = 10_000
 	minPart     = 5 << 20 // bytes, except for the last one
 	partsHeader = "X-Amz-Mp-Parts"
 	idHeader    = "X-Amz-Mp-Id" // of the upload that has added a version
 )
 
-func uploadsOf(name string, b bucket) string { return uploadsPrefix + name + b.ID }
-
 func (r *request) uploadName(id string) string {
-	return uploadsOf(r.bucket, r.settings) + "/" + r.key + idSeparator + id
+	return buckets.UploadsOf(r.bucket, r.settings) + "/" + r.key + buckets.IDSeparator + id
 }
-
-func partName(id string, number int) string { return fmt.Sprintf("%s%s/%05d", partsPrefix, id, number) }
 
 func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 	m, err := r.parseMetadata()
@@ -73,7 +57,7 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 	// IDs sort by the time of creation. The version number at the end is for result.
 	id := fmt.Sprintf("%016x%s.%d", time.Now().UnixNano(), strings.ToLower(rand.Text()), latest.Version)
 	m.Name = r.uploadName(id)
-	m.Headers[versionHeader], m.Headers[markerHeader] = nullID, "true"
+	m.Headers[buckets.VersionHeader], m.Headers[buckets.MarkerHeader] = buckets.NullID, "true"
 	if _, err := s.Metadata.Add(r.Context(), m); err != nil {
 		return err
 	}
@@ -86,7 +70,7 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 // upload returns the upload with the request's uploadId.
 func (s *Service) upload(r *request) (m es.Metadata, id string, err error) {
 	id = r.query.Get("uploadId")
-	m, err = s.newest(r.Context(), r.uploadName(id))
+	m, err = s.buckets.Newest(r.Context(), r.uploadName(id))
 	if errors.Is(err, es.ErrNotFound) || id == "" {
 		err = refuse("NoSuchUpload", "there is no such upload: it may have been completed or aborted")
 	}
@@ -103,7 +87,8 @@ func (s *Service) uploadPart(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	part := es.Metadata{
-		Name: partName(id, number), Headers: map[string]string{versionHeader: nullID, "Last-Modified": now()},
+		Name:    buckets.PartName(id, number),
+		Headers: map[string]string{buckets.VersionHeader: buckets.NullID, "Last-Modified": buckets.Now()},
 	}
 	algorithm, _, err := checksumIn(r.Header)
 	if err != nil {
@@ -159,12 +144,12 @@ func (s *Service) copyPart(w http.ResponseWriter, r *request, part es.Metadata) 
 
 // parts returns the stored parts of an upload, by number.
 func (s *Service) parts(ctx context.Context, id string) (map[int]es.Metadata, error) {
-	if err := s.refreshListings(ctx); err != nil {
+	if err := s.buckets.RefreshListings(ctx); err != nil {
 		return nil, err
 	}
 	parts := map[int]es.Metadata{}
-	prefix := partsPrefix + id + "/"
-	for v, err := range s.versions(ctx, prefix, &es.Position{}) {
+	prefix := buckets.PartsPrefix + id + "/"
+	for v, err := range s.buckets.Versions(ctx, prefix, &es.Position{}) {
 		if err != nil {
 			return nil, err
 		}
@@ -177,16 +162,10 @@ func (s *Service) parts(ctx context.Context, id string) (map[int]es.Metadata, er
 	return parts, nil
 }
 
-// endUpload ends the upload with this name. Maintenance removes the parts later.
-func (s *Service) endUpload(ctx context.Context, name string) error {
-	_, err := s.Metadata.Add(ctx, es.Metadata{Name: name, Headers: map[string]string{versionHeader: nullID}})
-	return err
-}
-
 func (s *Service) abortUpload(w http.ResponseWriter, r *request) error {
 	upload, _, err := s.upload(r)
 	if err == nil {
-		err = s.endUpload(r.Context(), upload.Name)
+		err = s.buckets.EndUpload(r.Context(), upload.Name)
 	}
 	return noContent(w, err)
 }
@@ -245,7 +224,7 @@ func (s *Service) listParts(w http.ResponseWriter, r *request) error {
 		}
 		result.NextPartNumberMarker = number
 		result.Parts = append(result.Parts,
-			part{number, modified(m).Format(timeFormat), etag(m), m.Size, checksumOf(m)})
+			part{number, buckets.Modified(m).Format(timeFormat), etag(m), m.Size, checksumOf(m)})
 	}
 	return send(w, result)
 }
@@ -275,16 +254,16 @@ func (s *Service) listUploads(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	l.bucket = uploadsOf(r.bucket, r.settings)
+	l.bucket = buckets.UploadsOf(r.bucket, r.settings)
 	key, id := r.query.Get("key-marker"), r.query.Get("upload-id-marker")
 	start := l.start(key)
 	switch {
 	case key != "" && id != "":
-		start = l.after(key+idSeparator+id, false)
+		start = l.after(key+buckets.IDSeparator+id, false)
 	case key != "" && start.Version == 0: // after all uploads of that key
-		start = l.after(key+idSeparator, true)
+		start = l.after(key+buckets.IDSeparator, true)
 	}
-	if err := s.refreshListings(r.Context()); err != nil {
+	if err := s.buckets.RefreshListings(r.Context()); err != nil {
 		return err
 	}
 	items, more, err := s.list(r.Context(), l, start, true)
@@ -300,10 +279,10 @@ func (s *Service) listUploads(w http.ResponseWriter, r *request) error {
 			result.NextKeyMarker, result.NextUploadIdMarker = l.encodeKey(i.folder), ""
 			continue
 		}
-		key, id, _ := strings.Cut(i.key(l.bucket), idSeparator)
+		key, id, _ := strings.Cut(i.Key(l.bucket), buckets.IDSeparator)
 		result.Uploads = append(result.Uploads, upload{
-			Key: l.encodeKey(key), UploadId: id, StorageClass: "STANDARD", Initiated: modified(i.Metadata).Format(timeFormat),
-			Initiator: r.owner(), Owner: r.owner(),
+			Key: l.encodeKey(key), UploadId: id, StorageClass: "STANDARD", Initiator: r.owner(), Owner: r.owner(),
+			Initiated:         buckets.Modified(i.Metadata).Format(timeFormat),
 			ChecksumAlgorithm: i.Headers["X-Amz-Checksum-Algorithm"], ChecksumType: i.Headers[checksumTypeHeader],
 		})
 		result.NextKeyMarker, result.NextUploadIdMarker = l.encodeKey(key), id

@@ -5,6 +5,8 @@ import (
 	"encoding/xml"
 	"net/http"
 	"strings"
+
+	"gostore/chapter10/buckets"
 )
 
 // unconfigured returns the operations that read settings which this store does not have. Many tools ask for them before
@@ -69,7 +71,7 @@ func (s *Service) putACL(w http.ResponseWriter, r *request) error {
 	case r.key != "":
 		_, err = s.findVersion(w, r)
 	case acl != ownerControls:
-		err = s.set(r, func(b *bucket) { b.Public = acl == publicRead })
+		err = s.set(r, func(b *buckets.Bucket) { b.Public = acl == publicRead })
 	}
 	return err
 }
@@ -143,5 +145,5 @@ func (s *Service) putVersioning(w http.ResponseWriter, r *request) error {
 	if wanted.Status != "Enabled" && wanted.Status != "Suspended" {
 		return refuse("MalformedXML", "the status must be Enabled or Suspended")
 	}
-	return s.set(r, func(b *bucket) { b.Versioning = wanted.Status })
+	return s.set(r, func(b *buckets.Bucket) { b.Versioning = wanted.Status })
 }

@@ -5,8 +5,6 @@ import (
 	"context"
 	"encoding/xml"
 	"errors"
-	"iter"
-	"math"
 	"net/http"
 	"strconv"
 	"strings"
@@ -15,47 +13,18 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gostore/chapter10/apiservice/objects"
+	"gostore/chapter10/buckets"
 	"gostore/chapter10/es"
 )
 
-// Versions never change, but they can be removed. To hide or replace an object, the store adds a version:
-//
-//   - A version without content is a delete marker if it has markerHeader or no headers. Otherwise it hides the object.
-//   - In a bucket without versioning, all versions have the ID "null". Only the newest of them is visible.
-const (
-	versionHeader = "X-Amz-Version-Id"
-	markerHeader  = "X-Amz-Delete-Marker"
-	nullID        = "null"
-)
-
-// idOf returns the version ID for clients: the number, or "null".
-func idOf(m es.Metadata) string {
-	if id := m.Headers[versionHeader]; id != "" {
-		return id
-	}
-	return strconv.FormatInt(m.Version, 10)
-}
-
-func isNull(m es.Metadata) bool { return idOf(m) == nullID }
-
-// isMarker reports whether a version is a delete marker. The native API adds delete markers without headers.
-func isMarker(m es.Metadata) bool {
-	return m.Hash == "" && (len(m.Headers) == 0 || m.Headers[markerHeader] != "")
-}
-
-// newest returns the newest visible version, which may be a delete marker.
-func (s *Service) newest(ctx context.Context, name string) (es.Metadata, error) {
-	m, _, err := s.Metadata.Newest(ctx, name)
-	if err == nil && m.Hash == "" && !isMarker(m) {
-		err = es.ErrNotFound
-	}
-	return m, err
-}
-
 // version returns the version with the given ID.
 func (s *Service) version(ctx context.Context, name, id string) (es.Metadata, error) {
-	if id == nullID {
-		return s.nullVersion(ctx, name)
+	if id == buckets.NullID {
+		m, err := s.buckets.NullVersion(ctx, name)
+		if errors.Is(err, es.ErrNotFound) {
+			err = refuse("NoSuchVersion", "the object has no version null")
+		}
+		return m, err
 	}
 	if strings.ContainsFunc(id, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) && c != '-' }) {
 		return es.Metadata{}, refuse("InvalidArgument", "%.80q is not the ID of a version", id)
@@ -65,23 +34,11 @@ func (s *Service) version(ctx context.Context, name, id string) (es.Metadata, er
 	if number > 0 {
 		m, err = s.Metadata.Version(ctx, name, number)
 	}
-	if err == nil && (idOf(m) != id || m.Hash == "" && !isMarker(m)) {
+	if err == nil && (buckets.IDOf(m) != id || m.Hash == "" && !buckets.IsMarker(m)) {
 		err = es.ErrNotFound
 	}
 	if errors.Is(err, es.ErrNotFound) {
 		err = refuse("NoSuchVersion", "the object has no version %s", id)
-	}
-	return m, err
-}
-
-// nullVersion returns the newest version with the ID "null".
-func (s *Service) nullVersion(ctx context.Context, name string) (es.Metadata, error) {
-	m, _, err := s.Metadata.NewestFunc(ctx, name, isNull)
-	if err == nil && m.Hash == "" && !isMarker(m) {
-		err = es.ErrNotFound
-	}
-	if errors.Is(err, es.ErrNotFound) {
-		err = refuse("NoSuchVersion", "the object has no version null")
 	}
 	return m, err
 }
@@ -92,84 +49,20 @@ func (s *Service) findVersion(w http.ResponseWriter, r *request) (m es.Metadata,
 	if id != "" {
 		m, err = s.version(r.Context(), r.name(), id)
 	} else {
-		m, err = s.newest(r.Context(), r.name())
+		m, err = s.buckets.Newest(r.Context(), r.name())
 	}
-	if err != nil || !isMarker(m) {
+	if err != nil || !buckets.IsMarker(m) {
 		return m, err
 	}
 	refused := &Error{Code: "NoSuchKey", Message: "the object is deleted", Header: http.Header{}}
 	if id != "" {
 		refused.Code = "MethodNotAllowed"
 		refused.Message = "this version marks the object as deleted: it can only be deleted itself"
-		refused.Header.Set("Last-Modified", modified(m).Format(http.TimeFormat))
+		refused.Header.Set("Last-Modified", buckets.Modified(m).Format(http.TimeFormat))
 	}
-	refused.Header.Set(markerHeader, "true")
-	refused.Header.Set(versionHeader, idOf(m))
+	refused.Header.Set(buckets.MarkerHeader, "true")
+	refused.Header.Set(buckets.VersionHeader, buckets.IDOf(m))
 	return m, refused
-}
-
-// History determines which versions of a name are visible. The zero value is ready to use.
-type History struct {
-	name    string
-	latest  int64 // number of the newest visible version
-	hasNull bool
-}
-
-// IsVisible reports whether a version is visible. Call it for all versions, sorted by name, the newest first.
-func (h *History) IsVisible(m es.Metadata) bool {
-	if m.Name != h.name {
-		*h = History{name: m.Name, latest: m.Version}
-	}
-	if h.replaces(m) {
-		return false
-	}
-	h.hasNull = h.hasNull || isNull(m)
-	return m.Hash != "" || isMarker(m)
-}
-
-// replaces reports whether m is a version "null", and IsVisible has seen a newer one.
-func (h *History) replaces(m es.Metadata) bool { return m.Name == h.name && h.hasNull && isNull(m) }
-
-// entry is a version in a list.
-type entry struct {
-	es.Metadata
-	isLatest bool
-}
-
-// versions returns the visible versions of the keys that begin with prefix, from the position after on.
-func (s *Service) versions(ctx context.Context, prefix string, after *es.Position) iter.Seq2[entry, error] {
-	return func(yield func(entry, error) bool) {
-		var h History
-		if after.Version > 0 && after.Version < math.MaxInt64 { // it starts between two versions of a name
-			var err error
-			if h, err = s.historyUpTo(ctx, *after); err != nil {
-				yield(entry{}, err)
-				return
-			}
-		}
-		for m, err := range s.all(ctx, prefix, after) {
-			if err != nil {
-				yield(entry{}, err)
-				return
-			}
-			if h.IsVisible(m) && !yield(entry{m, m.Version == h.latest}, nil) {
-				return
-			}
-		}
-	}
-}
-
-// historyUpTo returns a History that has seen the versions of a name down to a position.
-func (s *Service) historyUpTo(ctx context.Context, p es.Position) (History, error) {
-	newest, err := s.newest(ctx, p.Name)
-	if err != nil && !errors.Is(err, es.ErrNotFound) {
-		return History{}, err
-	}
-	null, err := s.nullVersion(ctx, p.Name)
-	if hasCode(err, "NoSuchVersion") {
-		err = nil
-	}
-	return History{p.Name, newest.Version, null.Version >= p.Version}, err
 }
 
 func (s *Service) deleteObject(w http.ResponseWriter, r *request) error {
@@ -178,10 +71,10 @@ func (s *Service) deleteObject(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if deleted.DeleteMarker {
-		w.Header().Set(markerHeader, "true")
+		w.Header().Set(buckets.MarkerHeader, "true")
 	}
 	if id := cmp.Or(deleted.VersionId, deleted.DeleteMarkerVersionId); id != "" {
-		w.Header().Set(versionHeader, id)
+		w.Header().Set(buckets.VersionHeader, id)
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
@@ -200,33 +93,21 @@ func (s *Service) delete(r *request, id string) (deleted, error) {
 	if id != "" {
 		return s.deleteVersion(r, id)
 	}
-	done, marker := deleted{Key: r.key}, newMarker(r.name(), r.settings)
-	if !isMarker(marker) {
+	done, marker := deleted{Key: r.key}, buckets.NewMarker(r.name(), r.settings)
+	if !buckets.IsMarker(marker) {
 		return done, s.hide(r, marker)
 	}
 	var err error
 	if marker.Version, err = s.Leases.Add(r.Context(), marker, s.condition(r)); err != nil {
 		return done, err
 	}
-	done.DeleteMarker, done.DeleteMarkerVersionId = true, idOf(marker)
+	done.DeleteMarker, done.DeleteMarkerVersionId = true, buckets.IDOf(marker)
 	return done, s.confirm(r, marker)
-}
-
-// newMarker returns the version that deletes an object. In a bucket without versioning it is not visible.
-func newMarker(name string, b bucket) es.Metadata {
-	m := es.Metadata{Name: name, Headers: map[string]string{"Last-Modified": now()}}
-	if b.Versioning != "" {
-		m.Headers[markerHeader] = "true"
-	}
-	if b.Versioning != "Enabled" {
-		m.Headers[versionHeader] = nullID
-	}
-	return m
 }
 
 // hide deletes an object in a bucket without versioning.
 func (s *Service) hide(r *request, marker es.Metadata) error {
-	newest, err := s.newest(r.Context(), marker.Name)
+	newest, err := s.buckets.Newest(r.Context(), marker.Name)
 	switch {
 	case err == nil:
 		marker.Version, err = s.Leases.Add(r.Context(), marker, s.condition(r))
@@ -236,11 +117,8 @@ func (s *Service) hide(r *request, marker es.Metadata) error {
 	if err != nil {
 		return err
 	}
-	return s.removeOlder(r.Context(), marker, isNative)
+	return s.buckets.RemoveOlder(r.Context(), marker, buckets.IsNative)
 }
-
-// isNative reports whether the native API has added a version. It has a number as its ID, so nothing replaces it.
-func isNative(m es.Metadata) bool { return m.Headers["Last-Modified"] == "" && !isNull(m) }
 
 func (s *Service) deleteVersion(r *request, id string) (deleted, error) {
 	done := deleted{Key: r.key, VersionId: id}
@@ -254,43 +132,10 @@ func (s *Service) deleteVersion(r *request, id string) (deleted, error) {
 	if err != nil {
 		return done, err
 	}
-	if isMarker(m) {
+	if buckets.IsMarker(m) {
 		done.DeleteMarker, done.DeleteMarkerVersionId = true, id
 	}
-	return done, s.Remove(r.Context(), m)
-}
-
-// Remove removes a version permanently. The versions "null" that it has replaced must be gone first, or one of them
-// would reappear. One request for all would not do, because Elasticsearch may carry out only a part of it.
-func (s *Service) Remove(ctx context.Context, m es.Metadata) error {
-	if isNull(m) {
-		if err := s.removeOlder(ctx, m, isNull); err != nil {
-			return err
-		}
-	}
-	return s.Metadata.RemoveVersions(ctx, m)
-}
-
-// removeOlder removes the matching versions before m.
-func (s *Service) removeOlder(ctx context.Context, m es.Metadata, match func(es.Metadata) bool) error {
-	return s.removeEach(ctx, s.Metadata.Before(ctx, m.Name, m.Version), match)
-}
-
-func (s *Service) removeEach(ctx context.Context, all iter.Seq2[es.Metadata, error],
-	match func(es.Metadata) bool) error {
-	var batch []es.Metadata
-	for m, err := range all {
-		if err == nil && len(batch) == pageSize {
-			batch, err = nil, s.Metadata.RemoveVersions(ctx, batch...)
-		}
-		if err != nil {
-			return err
-		}
-		if match(m) {
-			batch = append(batch, m)
-		}
-	}
-	return s.Metadata.RemoveVersions(ctx, batch...)
+	return done, s.buckets.Remove(r.Context(), m)
 }
 
 const maxDeleted = 1000 // objects in one request

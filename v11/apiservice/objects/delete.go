@@ -3,6 +3,7 @@ package objects
 import (
 	"net/http"
 
+	"gostore/chapter11/buckets"
 	"gostore/chapter11/es"
 	"gostore/common/names"
 )
@@ -44,7 +45,7 @@ func (h *Service) deleteVersion(w http.ResponseWriter, r *http.Request, name str
 		err = allows(m)
 	}
 	if err == nil {
-		err = h.Remove(r.Context(), m)
+		err = (&buckets.Store{Metadata: h.versions}).Remove(r.Context(), m) // with the versions that S3 hides behind it
 	}
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"gostore/chapter11/buckets"
 	"gostore/common/httpd"
 )
 
@@ -144,11 +145,8 @@ func checkRequest(r *request) error {
 	return httpd.NoPartialPut(r.Request)
 }
 
-// unknown collects the rest of an XML element. The store would otherwise ignore a filter or a condition in it.
-type unknown struct {
-	Other []element `xml:",any" json:"-"`
-	Text  string    `xml:",chardata" json:"-"`
-}
+// unknown collects the rest of an XML element, so that check can refuse it.
+type unknown buckets.Unknown
 
 func (u unknown) check() error {
 	if len(u.Other) > 0 {

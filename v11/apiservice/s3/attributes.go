@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"gostore/chapter11/buckets"
 	"gostore/chapter11/es"
 )
 
@@ -49,7 +50,7 @@ func (s *Service) getAttributes(w http.ResponseWriter, r *request) error {
 		return missing
 	}
 	r.setVersionHeader(w, m)
-	w.Header().Set("Last-Modified", modified(m).Format(http.TimeFormat))
+	w.Header().Set("Last-Modified", buckets.Modified(m).Format(http.TimeFormat))
 	return send(w, result)
 }
 

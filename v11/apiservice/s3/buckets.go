@@ -2,126 +2,25 @@ package s3
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"encoding/xml"
-	"errors"
 	"maps"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"gostore/chapter11/buckets"
 	"gostore/chapter11/es"
 	"gostore/common/httpd"
 )
 
-// bucket has the settings of a bucket. The objects in it are those whose names begin with BUCKET/.
-type bucket struct {
-	ID         string // distinguishes it from earlier and later buckets with the same name
-	Created    time.Time
-	Owner      string
-	Versioning string // "Enabled", "Suspended", or "" if it was never enabled
-	Public     bool   // readable without an account
-	Tags       []tag
-	Retagged   time.Time `json:",omitzero"`  // when the tags of an object were first changed; see setTagCount
-	Deleting   string    `json:",omitempty"` // see deleteBucket
-}
-
-func (b bucket) exists() bool { return !b.Created.IsZero() }
-
-// is reports whether b exists and is a state of the same bucket as other.
-func (b bucket) is(other bucket) bool { return b.exists() && b.ID == other.ID }
-
-// bucketsAge is how long an API service caches the buckets. Other API services see a change within this time.
-const bucketsAge = time.Second
-
-// buckets caches the document that contains all buckets. There are few of them, and each request needs one.
-type buckets struct {
-	metadata *es.Client
-	changing sync.Mutex // one change at a time, because concurrent ones would fail and retry
-	reading  shared[map[string]bucket]
-
-	mu      sync.Mutex
-	known   map[string]bucket
-	read    time.Time
-	changed time.Time // when this service last changed the document
-}
-
-// allBuckets is the content of the document.
-type allBuckets struct {
-	Buckets map[string]bucket `json:"buckets"`
-}
-
-// all reads the buckets from Elasticsearch.
-func (b *buckets) all(ctx context.Context) (map[string]bucket, *es.Document, error) {
-	start := time.Now()
-	var content allBuckets
-	document := b.metadata.Document("buckets")
-	if err := document.Load(ctx, &content); err != nil {
-		return nil, nil, err
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if start.After(b.changed) && start.After(b.read) { // otherwise the cache may know a later state
-		b.known, b.read = maps.Clone(content.Buckets), start
-	}
-	return content.Buckets, document, nil
-}
-
-// current returns the settings of a bucket, or the zero value if there is no such bucket.
-func (b *buckets) current(ctx context.Context, name string) (bucket, error) {
-	all, err := b.reading.do(func() (all map[string]bucket, err error) {
-		all, _, err = b.all(context.WithoutCancel(ctx))
-		return all, err
-	})
-	return all[name], err
-}
-
-// cached returns the settings of a bucket, which may be up to bucketsAge old.
-func (b *buckets) cached(ctx context.Context, name string) (bucket, error) {
-	b.mu.Lock()
-	found, fresh := b.known[name], time.Since(b.read) < bucketsAge
-	b.mu.Unlock()
-	if fresh && found.exists() {
-		return found, nil
-	}
-	return b.current(ctx, name)
-}
-
-// change applies do to the buckets and stores them. If another API service has changed them meanwhile, change retries.
-func (b *buckets) change(ctx context.Context, do func(map[string]bucket) error) error {
-	b.changing.Lock()
-	defer b.changing.Unlock()
-	for {
-		all, document, err := b.all(ctx)
-		if err != nil {
-			return err
-		}
-		if all == nil {
-			all = map[string]bucket{}
-		}
-		if err := do(all); err != nil {
-			return err
-		}
-		err = document.Save(ctx, allBuckets{all})
-		if errors.Is(err, es.ErrConflict) {
-			continue
-		}
-		b.mu.Lock()
-		b.read, b.changed = time.Time{}, time.Now()
-		b.mu.Unlock()
-		return err
-	}
-}
-
 // set changes the settings of the request's bucket.
-func (s *Service) set(r *request, do func(*bucket)) error {
-	return s.buckets.change(r.Context(), func(all map[string]bucket) error {
+func (s *Service) set(r *request, do func(*buckets.Bucket)) error {
+	return s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
 		b := all[r.bucket]
-		if !b.is(r.settings) {
+		if !b.Is(r.settings) {
 			return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
 		}
 		do(&b)
@@ -144,8 +43,8 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 		return refuse("NotImplemented", "objects cannot be locked")
 	}
 	var wanted struct {
-		LocationConstraint string // any region will do
-		Tags               []tag  `xml:"Tags>Tag"`
+		LocationConstraint string        // any region will do
+		Tags               []buckets.Tag `xml:"Tags>Tag"`
 		unknown
 	}
 	if r.ContentLength != 0 {
@@ -155,16 +54,16 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 	}
 	w.Header().Set("Location", "/"+r.bucket)
 	w.Header().Set("X-Amz-Bucket-Arn", "arn:aws:s3:::"+r.bucket)
-	if r.settings.exists() {
+	if r.settings.Exists() {
 		return nil
 	}
 	acl, err := aclIn(r.Header, r.account.Key)
 	if err != nil {
 		return err
 	}
-	return s.buckets.change(r.Context(), func(all map[string]bucket) error {
-		if !all[r.bucket].exists() {
-			all[r.bucket] = bucket{
+	return s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
+		if !all[r.bucket].Exists() {
+			all[r.bucket] = buckets.Bucket{
 				ID: rand.Text(), Created: time.Now().UTC(), Owner: r.account.Key, Public: acl == publicRead, Tags: wanted.Tags,
 			}
 		}
@@ -183,16 +82,16 @@ func (s *Service) headBucket(w http.ResponseWriter, _ *request) error {
 // bucket in confirm. So either the listing has the version, or the PUT sees the mark and cancels the deletion.
 func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
 	var mark string
-	err := s.set(r, func(b *bucket) { mark = cmp.Or(b.Deleting, rand.Text()); b.Deleting = mark })
-	if err := cmp.Or(err, s.refreshListings(r.Context())); err != nil {
+	err := s.set(r, func(b *buckets.Bucket) { mark = cmp.Or(b.Deleting, rand.Text()); b.Deleting = mark })
+	if err := cmp.Or(err, s.buckets.RefreshListings(r.Context())); err != nil {
 		return err
 	}
 	notEmpty := refuse("BucketNotEmpty", "bucket %s has objects, or versions of deleted ones", r.bucket)
-	for _, err := range s.versions(r.Context(), r.bucket+"/", &es.Position{}) {
+	for _, err := range s.buckets.Versions(r.Context(), r.bucket+"/", &es.Position{}) {
 		return cmp.Or(err, notEmpty)
 	}
-	err = s.buckets.change(r.Context(), func(all map[string]bucket) error {
-		if all[r.bucket].exists() && all[r.bucket].Deleting != mark {
+	err = s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
+		if all[r.bucket].Exists() && all[r.bucket].Deleting != mark {
 			return notEmpty
 		}
 		delete(all, r.bucket)
@@ -204,13 +103,13 @@ func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
 // confirm checks that the bucket still exists after the request has added version m. If not, it removes the version.
 // Otherwise nobody would find it, or it would belong to the next bucket with the same name.
 func (s *Service) confirm(r *request, m es.Metadata) error {
-	now, err := s.buckets.current(r.Context(), r.bucket)
-	if err == nil && now.is(r.settings) && now.Deleting != "" {
-		if err = s.set(r, func(b *bucket) { b.Deleting = "" }); hasCode(err, "NoSuchBucket") {
-			now, err = bucket{}, nil
+	now, err := s.buckets.Current(r.Context(), r.bucket)
+	if err == nil && now.Is(r.settings) && now.Deleting != "" {
+		if err = s.set(r, func(b *buckets.Bucket) { b.Deleting = "" }); hasCode(err, "NoSuchBucket") {
+			now, err = buckets.Bucket{}, nil
 		}
 	}
-	if err != nil || now.is(r.settings) {
+	if err != nil || now.Is(r.settings) {
 		return err
 	}
 	if err := s.Metadata.RemoveVersions(r.Context(), m); err != nil {
@@ -220,8 +119,8 @@ func (s *Service) confirm(r *request, m es.Metadata) error {
 }
 
 // errDeleted returns the error for a request whose bucket is gone. now is the bucket that has its name now, if any.
-func (r *request) errDeleted(now bucket) error {
-	if now.exists() && now.Created.Before(r.began) { // the client means the new one, but the cache had the old one
+func (r *request) errDeleted(now buckets.Bucket) error {
+	if now.Exists() && now.Created.Before(r.began) { // the client means the new one, but the cache had the old one
 		return httpd.Unavailable("bucket %s has just been created again: try again", r.bucket)
 	}
 	return refuse("NoSuchBucket", "bucket %s was deleted during the request", r.bucket)
@@ -248,7 +147,7 @@ func (s *Service) listBuckets(w http.ResponseWriter, r *request) error {
 	if limit == 0 {
 		return refuse("InvalidArgument", "max-buckets must be at least 1")
 	}
-	all, _, err := s.buckets.all(r.Context())
+	all, _, err := s.buckets.All(r.Context())
 	if err != nil {
 		return err
 	}

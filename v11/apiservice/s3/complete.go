@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"gostore/chapter11/apiservice/objects"
+	"gostore/chapter11/buckets"
 	"gostore/chapter11/es"
 	"gostore/common/hash"
 )
@@ -51,7 +52,7 @@ func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
 	}
 	if err == nil && isOpen {
 		if err = s.confirm(r, m); err == nil {
-			err = s.endUpload(r.Context(), upload.Name)
+			err = s.buckets.EndUpload(r.Context(), upload.Name)
 		}
 	}
 	if err != nil {
@@ -73,8 +74,8 @@ func (s *Service) assemble(r *request, upload es.Metadata, named []completed) (m
 	}
 	m = es.Metadata{Name: r.name(), Size: sizeOf(parts), Headers: maps.Clone(upload.Headers), Meta: upload.Meta}
 	m.Headers[idHeader] = id
-	delete(m.Headers, markerHeader)
-	delete(m.Headers, versionHeader)
+	delete(m.Headers, buckets.MarkerHeader)
+	delete(m.Headers, buckets.VersionHeader)
 	for name, value := range m.Headers {
 		if strings.HasPrefix(name, "If-") { // see createUpload
 			r.Header.Set(name, cmp.Or(r.Header.Get(name), value))

@@ -6,65 +6,30 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
-	"time"
 
-	"gostore/chapter11/es"
+	"gostore/chapter11/buckets"
 )
-
-// lifecycle has the rules of a bucket. It is a document of its own, because every PUT reads the buckets.
-// https://docs.aws.amazon.com/AmazonS3/latest/userguide/intro-lifecycle-rules.html
-type lifecycle struct {
-	Rules   rules
-	Applied time.Time // when maintenance last began to apply them
-}
-
-type rules []rule
-
-// rule says when maintenance removes objects with a prefix.
-type rule struct {
-	ID, Status string
-	Prefix     *string // the old form of Filter
-	Filter     *struct {
-		Prefix string
-		unknown
-	}
-	Expiration *struct {
-		Days                      *int
-		ExpiredObjectDeleteMarker *bool
-		unknown
-	}
-	Old *struct {
-		NoncurrentDays, NewerNoncurrentVersions *int
-		unknown
-	} `xml:"NoncurrentVersionExpiration"`
-	Upload *struct {
-		DaysAfterInitiation int
-		unknown
-	} `xml:"AbortIncompleteMultipartUpload"`
-	unknown
-}
 
 const (
 	maxRules  = 1000
 	maxRuleID = 255 // bytes
-	maxKept   = 100 // old versions
 )
 
-// check returns an error unless the store can do all that the rule says.
-func (r rule) check() error {
-	err, numbers := r.unknown.check(), []*int{}
+// checkRule returns an error unless the store can do all that the rule says.
+func checkRule(r buckets.Rule) error {
+	err, numbers := unknown(r.Unknown).check(), []*int{}
 	if r.Filter != nil {
-		err = cmp.Or(err, r.Filter.check())
+		err = cmp.Or(err, unknown(r.Filter.Unknown).check())
 	}
 	if r.Expiration != nil {
-		err, numbers = cmp.Or(err, r.Expiration.check()), append(numbers, r.Expiration.Days)
+		err, numbers = cmp.Or(err, unknown(r.Expiration.Unknown).check()), append(numbers, r.Expiration.Days)
 	}
 	if r.Old != nil {
-		err, numbers = cmp.Or(err, r.Old.check()), append(numbers, r.Old.NoncurrentDays, r.Old.NewerNoncurrentVersions)
+		err = cmp.Or(err, unknown(r.Old.Unknown).check())
+		numbers = append(numbers, r.Old.NoncurrentDays, r.Old.NewerNoncurrentVersions)
 	}
 	if r.Upload != nil {
-		err, numbers = cmp.Or(err, r.Upload.check()), append(numbers, &r.Upload.DaysAfterInitiation)
+		err, numbers = cmp.Or(err, unknown(r.Upload.Unknown).check()), append(numbers, &r.Upload.DaysAfterInitiation)
 	}
 	numbers = slices.DeleteFunc(numbers, func(n *int) bool { return n == nil })
 	switch {
@@ -74,62 +39,29 @@ func (r rule) check() error {
 		return refuse("MalformedXML", "rule %.80q needs the status Enabled or Disabled, and at most one prefix", r.ID)
 	case len(numbers) == 0 && (r.Expiration == nil || r.Expiration.ExpiredObjectDeleteMarker == nil):
 		return refuse("InvalidRequest", "rule %.80q does nothing", r.ID)
-	case slices.ContainsFunc(numbers, func(n *int) bool { return *n < 1 }), r.kept() > maxKept, len(r.ID) > maxRuleID:
+	case slices.ContainsFunc(numbers, func(n *int) bool { return *n < 1 }),
+		r.Kept() > buckets.MaxKept, len(r.ID) > maxRuleID:
 		return refuse("InvalidArgument", "rule %.80q: days must be positive, versions 1 to %d, and the ID at most %d bytes",
-			r.ID, maxKept, maxRuleID)
+			r.ID, buckets.MaxKept, maxRuleID)
 	}
 	return nil
 }
 
-// kept returns how many old versions the rule keeps in any case.
-func (r rule) kept() int {
-	if r.Old == nil || r.Old.NewerNoncurrentVersions == nil {
-		return 0
-	}
-	return *r.Old.NewerNoncurrentVersions
-}
-
-// covers reports whether the rule is enabled and applies to a key.
-func (r rule) covers(key string) bool {
-	prefix := cmp.Or(r.Prefix, new(""))
-	if r.Filter != nil {
-		prefix = &r.Filter.Prefix
-	}
-	return r.Status == "Enabled" && strings.HasPrefix(key, *prefix)
-}
-
-// forUpload returns the first rule to end an upload of a key, or nil.
-func (all rules) forUpload(key string) (first *rule) {
-	for _, r := range all {
-		if r.Upload == nil || !r.covers(key) {
-			continue
-		}
-		if first == nil || r.Upload.DaysAfterInitiation < first.Upload.DaysAfterInitiation {
-			first = &r
-		}
-	}
-	return first
-}
-
-func (s *Service) lifecycleOf(name string, b bucket) *es.Document {
-	return s.Metadata.Document("lifecycle:" + name + ":" + b.ID)
-}
-
 func (s *Service) getLifecycle(w http.ResponseWriter, r *request) error {
-	var l lifecycle
-	err := s.lifecycleOf(r.bucket, r.settings).Load(r.Context(), &l)
+	var l buckets.Lifecycle
+	err := s.buckets.LifecycleOf(r.bucket, r.settings).Load(r.Context(), &l)
 	if err != nil || len(l.Rules) == 0 {
 		return cmp.Or(err, refuse("NoSuchLifecycleConfiguration", "the bucket has no lifecycle rules"))
 	}
 	return send(w, struct {
 		XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ LifecycleConfiguration"`
-		Rule    rules
+		Rule    buckets.Rules
 	}{Rule: l.Rules})
 }
 
 func (s *Service) putLifecycle(w http.ResponseWriter, r *request) error {
 	var body struct {
-		Rule rules
+		Rule buckets.Rules
 		unknown
 	}
 	if err := s.decode(w, r, &body); err != nil {
@@ -139,18 +71,18 @@ func (s *Service) putLifecycle(w http.ResponseWriter, r *request) error {
 		return refuse("MalformedXML", "there are %d rules: it must be 1 to %d", len(body.Rule), maxRules)
 	}
 	for i, one := range body.Rule {
-		if err := one.check(); err != nil {
+		if err := checkRule(one); err != nil {
 			return err
 		}
 		id := cmp.Or(one.ID, "rule-"+strconv.Itoa(i+1)) // for the log
-		if slices.ContainsFunc(body.Rule[:i], func(earlier rule) bool { return earlier.ID == id }) {
+		if slices.ContainsFunc(body.Rule[:i], func(earlier buckets.Rule) bool { return earlier.ID == id }) {
 			return refuse("InvalidArgument", "there are two rules with the ID %q", id)
 		}
 		body.Rule[i].ID = id
 	}
-	return s.lifecycleOf(r.bucket, r.settings).Overwrite(r.Context(), lifecycle{Rules: body.Rule})
+	return s.buckets.LifecycleOf(r.bucket, r.settings).Overwrite(r.Context(), buckets.Lifecycle{Rules: body.Rule})
 }
 
 func (s *Service) deleteLifecycle(w http.ResponseWriter, r *request) error {
-	return noContent(w, s.lifecycleOf(r.bucket, r.settings).Overwrite(r.Context(), lifecycle{}))
+	return noContent(w, s.buckets.LifecycleOf(r.bucket, r.settings).Overwrite(r.Context(), buckets.Lifecycle{}))
 }

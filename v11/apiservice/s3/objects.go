@@ -11,23 +11,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"gostore/chapter11/apiservice/leases"
 	"gostore/chapter11/apiservice/objects"
+	"gostore/chapter11/buckets"
 	"gostore/chapter11/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
 
 const metaPrefix = "X-Amz-Meta-"
-
-func now() string { return time.Now().UTC().Format(http.TimeFormat) }
-
-// modified returns when a version was stored, or the start of 1970 if that is unknown.
-func modified(m es.Metadata) time.Time {
-	return cmp.Or(m.Modified(), time.Unix(0, 0).UTC())
-}
 
 // storageClass matches the classes of S3. The store treats all of them like STANDARD.
 var storageClass = regexp.MustCompile(
@@ -67,7 +60,7 @@ func (r *request) parseMetadata() (m es.Metadata, err error) {
 		}
 		m.Headers[taggingHeader] = tags
 	}
-	m.Headers["Last-Modified"] = now()
+	m.Headers["Last-Modified"] = buckets.Now()
 	m.Meta, err = userMeta(r.Header)
 	return m, err
 }
@@ -79,7 +72,7 @@ func (s *Service) beforeAdding(r *request, headers map[string]string) error {
 		return err
 	}
 	if r.settings.Versioning != "Enabled" {
-		headers[versionHeader] = nullID
+		headers[buckets.VersionHeader] = buckets.NullID
 	}
 	return nil
 }
@@ -165,7 +158,7 @@ func (s *Service) storeAnnounced(ctx context.Context, m es.Metadata, b *body, al
 	stored es.Metadata, err error) {
 	blob := hash.Hash(b.SHA256)
 	m.Hash = blob.String()
-	if strings.HasPrefix(m.Name, partsPrefix) && m.Size > objects.MaxPiece {
+	if strings.HasPrefix(m.Name, buckets.PartsPrefix) && m.Size > objects.MaxPiece {
 		m, err = s.Uploads.Store(ctx, m, b, allows)
 	} else {
 		m.Version, err = s.Objects.Put(ctx, m, blob, b, allows)
@@ -179,7 +172,7 @@ func (s *Service) storeAnnounced(ctx context.Context, m es.Metadata, b *body, al
 // setVersionHeader sets the header with the ID of the returned version.
 func (r *request) setVersionHeader(w http.ResponseWriter, m es.Metadata) {
 	if r.settings.Versioning != "" {
-		w.Header().Set(versionHeader, idOf(m))
+		w.Header().Set(buckets.VersionHeader, buckets.IDOf(m))
 	}
 }
 
@@ -187,7 +180,7 @@ func (r *request) setVersionHeader(w http.ResponseWriter, m es.Metadata) {
 // enabled.
 func (r *request) setAddedHeader(w http.ResponseWriter, m es.Metadata) {
 	if r.settings.Versioning == "Enabled" {
-		w.Header().Set(versionHeader, idOf(m))
+		w.Header().Set(buckets.VersionHeader, buckets.IDOf(m))
 	}
 }
 
@@ -230,7 +223,7 @@ func (s *Service) getObject(w http.ResponseWriter, r *request) (err error) {
 	for key, value := range m.Meta {
 		header[strings.ToLower(metaPrefix+key)] = []string{value} // lower case, because boto3 keeps the case
 	}
-	header.Set("Last-Modified", modified(m).Format(http.TimeFormat))
+	header.Set("Last-Modified", buckets.Modified(m).Format(http.TimeFormat))
 	header.Set("ETag", etag(m))
 	r.setVersionHeader(w, m)
 	if err := cmp.Or(r.replaceHeaders(header), s.setTagCount(w, r, m), r.selectPart(w, m, part)); err != nil {

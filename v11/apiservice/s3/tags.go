@@ -3,7 +3,6 @@ package s3
 import (
 	"cmp"
 	"encoding/xml"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -11,15 +10,13 @@ import (
 	"strings"
 	"time"
 
+	"gostore/chapter11/buckets"
 	"gostore/chapter11/es"
-	"gostore/common/hash"
 )
 
-type tag struct{ Key, Value string }
-
 type tagging struct {
-	XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ Tagging"`
-	Tags    []tag    `xml:"TagSet>Tag"`
+	XMLName xml.Name      `xml:"http://s3.amazonaws.com/doc/2006-03-01/ Tagging"`
+	Tags    []buckets.Tag `xml:"TagSet>Tag"`
 }
 
 const (
@@ -32,10 +29,10 @@ const (
 )
 
 // readTags reads the tags in the body of a request.
-func (s *Service) readTags(w http.ResponseWriter, r *request, limit int) ([]tag, error) {
+func (s *Service) readTags(w http.ResponseWriter, r *request, limit int) ([]buckets.Tag, error) {
 	var body struct {
 		TagSet *struct {
-			Tag []tag
+			Tag []buckets.Tag
 			unknown
 		}
 		unknown
@@ -46,7 +43,7 @@ func (s *Service) readTags(w http.ResponseWriter, r *request, limit int) ([]tag,
 	return body.TagSet.Tag, cmp.Or(body.TagSet.check(), checkTags(body.TagSet.Tag, limit))
 }
 
-func checkTags(tags []tag, limit int) error {
+func checkTags(tags []buckets.Tag, limit int) error {
 	if len(tags) > limit {
 		return refuse("BadRequest", "there are %d tags, at most %d are allowed", len(tags), limit)
 	}
@@ -74,23 +71,23 @@ func isTag(text string) bool {
 }
 
 // parseTags reads tags from a header, where they are encoded like a query.
-func parseTags(header string) ([]tag, error) {
+func parseTags(header string) ([]buckets.Tag, error) {
 	values, err := url.ParseQuery(header)
 	if err != nil {
 		return nil, refuse("InvalidArgument", "header %s: %v", taggingHeader, err)
 	}
-	var tags []tag
+	var tags []buckets.Tag
 	for key, all := range values {
 		if key == "" || len(all) > 1 {
 			return nil, refuse("InvalidArgument", "header %s: the key %.200q is empty, or not the only one", taggingHeader, key)
 		}
-		tags = append(tags, tag{key, all[0]})
+		tags = append(tags, buckets.Tag{Key: key, Value: all[0]})
 	}
-	slices.SortFunc(tags, func(a, b tag) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(tags, func(a, b buckets.Tag) int { return strings.Compare(a.Key, b.Key) })
 	return tags, checkTags(tags, maxObjectTags)
 }
 
-func formatTags(tags []tag) string {
+func formatTags(tags []buckets.Tag) string {
 	values := url.Values{}
 	for _, t := range tags {
 		values.Add(t.Key, t.Value)
@@ -104,14 +101,10 @@ type laterTags struct {
 	Tags string `json:"tags"`
 }
 
-func (s *Service) tagDocument(m es.Metadata) *es.Document {
-	return s.Metadata.Document(fmt.Sprintf("tags:%s:%d", hash.Of([]byte(m.Name)).Hex(), m.Version))
-}
-
 // tagsOf returns the current tags of a version.
 func (s *Service) tagsOf(r *request, m es.Metadata) (string, error) {
 	current := laterTags{m.Headers[taggingHeader]}
-	err := s.tagDocument(m).Load(r.Context(), &current)
+	err := s.buckets.TagDocument(m).Load(r.Context(), &current)
 	return current.Tags, err
 }
 
@@ -144,9 +137,9 @@ func (s *Service) copyTags(from *request, source es.Metadata, headers map[string
 func (s *Service) announceLaterTags(r *request) (err error) {
 	since := r.settings.Retagged
 	if since.IsZero() {
-		err = s.set(r, func(b *bucket) { since = cmp.Or(b.Retagged, time.Now()); b.Retagged = since })
+		err = s.set(r, func(b *buckets.Bucket) { since = cmp.Or(b.Retagged, time.Now()); b.Retagged = since })
 	}
-	time.Sleep(min(time.Until(since.Add(bucketsAge)), bucketsAge))
+	time.Sleep(min(time.Until(since.Add(buckets.MaxAge)), buckets.MaxAge))
 	return err
 }
 
@@ -188,7 +181,7 @@ func (s *Service) changeTags(w http.ResponseWriter, r *request, tags string) err
 	if err != nil {
 		return err
 	}
-	return s.tagDocument(m).Overwrite(r.Context(), laterTags{tags})
+	return s.buckets.TagDocument(m).Overwrite(r.Context(), laterTags{tags})
 }
 
 func (s *Service) getBucketTags(w http.ResponseWriter, r *request) error {
@@ -201,11 +194,11 @@ func (s *Service) getBucketTags(w http.ResponseWriter, r *request) error {
 func (s *Service) putBucketTags(w http.ResponseWriter, r *request) error {
 	tags, err := s.readTags(w, r, maxBucketTags)
 	if err == nil {
-		err = s.set(r, func(b *bucket) { b.Tags = tags })
+		err = s.set(r, func(b *buckets.Bucket) { b.Tags = tags })
 	}
 	return noContent(w, err)
 }
 
 func (s *Service) deleteBucketTags(w http.ResponseWriter, r *request) error {
-	return noContent(w, s.set(r, func(b *bucket) { b.Tags = nil }))
+	return noContent(w, s.set(r, func(b *buckets.Bucket) { b.Tags = nil }))
 }

@@ -1,4 +1,4 @@
-package s3
+package lifecycle
 
 import (
 	"cmp"
@@ -9,26 +9,28 @@ import (
 	"strings"
 	"time"
 
-	"gostore/chapter10/es"
+	"gostore/chapter11/buckets"
+	"gostore/chapter11/es"
 )
 
 // apply applies the rules to all versions in a bucket, and notes the time. That may take hours, so it stops if a client
 // changes the rules or deletes the bucket.
-func (sw *Sweeper) apply(ctx context.Context, name string, b bucket, l lifecycle, document *es.Document) error {
+func (sw *Sweeper) apply(ctx context.Context, name string, b buckets.Bucket, l buckets.Lifecycle,
+	document *es.Document) error {
 	l.Applied = sw.now()
-	if err := sw.s.refreshListings(ctx); err != nil {
+	if err := sw.store.RefreshListings(ctx); err != nil {
 		return err
 	}
 	var checked time.Time
 	var newer []es.Metadata // the newest versions of the current name, and the one right after v
-	for v, err := range sw.s.versions(ctx, name+"/", &es.Position{}) {
+	for v, err := range sw.store.Versions(ctx, name+"/", &es.Position{}) {
 		if err != nil {
 			return err
 		}
-		if time.Since(checked) > bucketsAge {
-			var now lifecycle
-			current, err := sw.s.buckets.current(ctx, name)
-			if err = cmp.Or(err, sw.s.lifecycleOf(name, current).Load(ctx, &now)); err != nil || !current.is(b) ||
+		if time.Since(checked) > buckets.MaxAge {
+			var now buckets.Lifecycle
+			current, err := sw.store.Current(ctx, name)
+			if err = cmp.Or(err, sw.store.LifecycleOf(name, current).Load(ctx, &now)); err != nil || !current.Is(b) ||
 				!reflect.DeepEqual(now.Rules, l.Rules) {
 				return err
 			}
@@ -41,8 +43,8 @@ func (sw *Sweeper) apply(ctx context.Context, name string, b bucket, l lifecycle
 		if err != nil {
 			return err
 		}
-		if !removed || v.isLatest {
-			newer = append(newer[:min(len(newer), maxKept+1)], v.Metadata)
+		if !removed || v.IsLatest {
+			newer = append(newer[:min(len(newer), buckets.MaxKept+1)], v.Metadata)
 		}
 	}
 	if err := document.Save(ctx, l); !errors.Is(err, es.ErrConflict) { // the next pass applies new rules
@@ -52,22 +54,22 @@ func (sw *Sweeper) apply(ctx context.Context, name string, b bucket, l lifecycle
 }
 
 // applyTo applies the first rule that removes a version, and reports whether there is one.
-func (sw *Sweeper) applyTo(ctx context.Context, b bucket, all rules, v entry, newer []es.Metadata) (
-	removed bool, err error) {
+func (sw *Sweeper) applyTo(ctx context.Context, b buckets.Bucket, all buckets.Rules, v buckets.Entry,
+	newer []es.Metadata) (removed bool, err error) {
 	_, key, _ := strings.Cut(v.Name, "/")
 	since := added(v.Metadata)
 	for _, r := range all {
 		var what string
 		switch e := r.Expiration; {
-		case !r.covers(key):
-		case len(newer) > 0 && r.Old != nil && len(newer) > r.kept() && sw.isOld(r, newer[len(newer)-1]):
+		case !r.Covers(key):
+		case len(newer) > 0 && r.Old != nil && len(newer) > r.Kept() && sw.isOld(r, newer[len(newer)-1]):
 			what = "old version removed"
 			removed, err = sw.removeOld(ctx, v.Metadata, newer)
-		case !v.isLatest || e == nil:
-		case isMarker(v.Metadata) && (*cmp.Or(e.ExpiredObjectDeleteMarker, new(false)) || sw.isOlder(since, e.Days)):
+		case !v.IsLatest || e == nil:
+		case buckets.IsMarker(v.Metadata) && (*cmp.Or(e.ExpiredObjectDeleteMarker, new(false)) || sw.isOlder(since, e.Days)):
 			what = "delete marker removed"
 			removed, err = sw.removeMarker(ctx, v.Metadata)
-		case !isMarker(v.Metadata) && sw.isOlder(since, e.Days):
+		case !buckets.IsMarker(v.Metadata) && sw.isOlder(since, e.Days):
 			what = "object expired"
 			removed, err = sw.expire(ctx, b, v.Metadata)
 		}
@@ -96,46 +98,46 @@ func (sw *Sweeper) isOlder(since time.Time, days *int) bool {
 }
 
 // isOld reports whether successor has replaced its predecessor long enough ago.
-func (sw *Sweeper) isOld(r rule, successor es.Metadata) bool {
+func (sw *Sweeper) isOld(r buckets.Rule, successor es.Metadata) bool {
 	if r.Old.NoncurrentDays == nil {
-		return r.kept() > 0
+		return r.Kept() > 0
 	}
 	return sw.isOlder(added(successor), r.Old.NoncurrentDays)
 }
 
 // expire deletes an object if m is still its newest version. A PUT would take the next number first.
-func (sw *Sweeper) expire(ctx context.Context, b bucket, m es.Metadata) (bool, error) {
-	newest, last, err := sw.s.Metadata.Newest(ctx, m.Name)
+func (sw *Sweeper) expire(ctx context.Context, b buckets.Bucket, m es.Metadata) (bool, error) {
+	newest, last, err := sw.store.Metadata.Newest(ctx, m.Name)
 	if errors.Is(err, es.ErrNotFound) {
 		return false, nil
 	}
 	if err != nil || newest.Version != m.Version {
 		return false, err
 	}
-	marker := newMarker(m.Name, b)
+	marker := buckets.NewMarker(m.Name, b)
 	marker.Version, marker.Added = last+1, sw.now().UnixMilli()
 	marker.Headers["Last-Modified"] = sw.now().UTC().Format(http.TimeFormat)
-	switch err = sw.s.Metadata.Create(ctx, marker); {
+	switch err = sw.store.Metadata.Create(ctx, marker); {
 	case errors.Is(err, es.ErrExists):
 		return false, nil
-	case err == nil && !isMarker(marker):
-		err = sw.s.removeOlder(ctx, marker, isNative)
+	case err == nil && !buckets.IsMarker(marker):
+		err = sw.store.RemoveOlder(ctx, marker, buckets.IsNative)
 	}
 	return true, err
 }
 
 // removeOld removes an old version, unless a client has just deleted a newer one, perhaps to bring this one back.
 func (sw *Sweeper) removeOld(ctx context.Context, m es.Metadata, newer []es.Metadata) (bool, error) {
-	if exist, err := sw.s.Metadata.Exist(ctx, newer); err != nil || !exist {
+	if exist, err := sw.store.Metadata.Exist(ctx, newer); err != nil || !exist {
 		return false, err
 	}
-	return true, sw.s.Remove(ctx, m)
+	return true, sw.store.Remove(ctx, m)
 }
 
 // removeMarker removes a delete marker that has nothing left to hide.
 func (sw *Sweeper) removeMarker(ctx context.Context, m es.Metadata) (bool, error) {
-	if hides, err := sw.s.hasOlder(ctx, m); err != nil || hides {
+	if hides, err := sw.hasOlder(ctx, m); err != nil || hides {
 		return false, err
 	}
-	return true, sw.s.Metadata.RemoveVersions(ctx, m)
+	return true, sw.store.Metadata.RemoveVersions(ctx, m)
 }
