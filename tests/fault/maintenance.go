@@ -207,7 +207,7 @@ func awaitTwoPasses(ctx context.Context, s *suite.Store) {
 // nothing and log the reason. Afterwards it must remove the orphans.
 func doubtRemovesNothing(t *testing.T, s *suite.Store) {
 	other := s
-	s, set := s.Interfere(t, "ORPHAN_AGE=6s", "KEEP_VERSIONS=1")
+	s, set := s.Interfere(t, "ORPHAN_AGE=6s", "KEEP_VERSIONS=1", "UPLOAD_AGE=1ms")
 	s.RestartMaintenance(t, "ORPHAN_AGE=300ms") // the pause between two passes
 	bodies := map[string][]byte{}
 	for range 30 {
@@ -242,7 +242,7 @@ func doubtRemovesNothing(t *testing.T, s *suite.Store) {
 	createEmpty := s.DeleteIndex(t)
 	s.AwaitMaintenance(t, stoppedBy("A lost index"))
 	createEmpty()
-	s.AwaitMaintenance(t, stoppedBy("there were "))
+	s.AwaitMaintenance(t, stoppedBy("gone back in time"))
 	require.Equal(t, suite.Shards*len(bodies), countShards(t, s))
 	defer func() {
 		require.NoError(t, stack.DeleteIndices(s.Servers.URLs().Elasticsearch, "other-"+s.Cluster.Index()))
@@ -326,7 +326,7 @@ func countShards(t *testing.T, s *suite.Store) (n int) {
 // be left.
 func orphansGoInTheEnd(t *testing.T, s *suite.Store) {
 	other := s
-	s = s.Collected(t, "MAINTENANCE_FORCE=40") // no tombstone explains these orphans
+	s = s.Collected(t, "MAINTENANCE_FORCE=40", "UPLOAD_AGE=1ms") // no tombstone explains these orphans
 	s.Put(t, suite.NewName(), suite.NewBody(suite.Wide))
 	var orphans [][]byte
 	for range 40 {

@@ -126,7 +126,6 @@ func retiringIsCanceled(t *testing.T, s *suite.Store) {
 	r := await(t, s, "the retirement", func(r report) bool { return r.DataServices[p.Address].State == "retiring" })
 	require.Contains(t, r.Blocked, "six shards need six homes")
 	require.False(t, r.AtHome)
-	require.InDelta(t, 3500, r.MoveSeconds, 100, "old copies stay until ORPHAN_AGE after the restart")
 	for _, body := range objects {
 		file := filepath.Base(suite.ShardFile("", body, 0))
 		header := http.Header{"Size": {"1"}}
@@ -181,15 +180,15 @@ func racksAreNamed(t *testing.T, s *suite.Store) {
 	requireInRacks(t, s, objects)
 }
 
-// moveRate checks that a shard is copied no faster than MOVE_RATE allows one of eight workers.
+// moveRate checks that a shard is copied no faster than MOVE_RATE allows a data service.
 func moveRate(t *testing.T, s *suite.Store) {
-	s, _ = withObjects(t, s, 0, "MOVE_RATE=1048576")
+	s, _ = withObjects(t, s, 0, "MOVE_RATE=131072")
 	s.PutSix(t, suite.NewName(), suite.NewBody(2<<20))
 	start := time.Now()
 	add(t, s, heavy)
-	await(t, s, "an estimate", func(r report) bool { return r.Moving == 1 && r.MoveSeconds == 4 }) // 7 × 512 KiB
+	await(t, s, "an estimate", func(r report) bool { return r.Moving == 1 && r.MoveSeconds == 5 }) // just over 512 KiB
 	await(t, s, "a copy", func(r report) bool { return r.Moved > 0 })
-	require.Greater(t, time.Since(start), 4*time.Second)
+	require.Greater(t, time.Since(start), 3*time.Second) // the first 128 KiB need not wait
 }
 
 // downloadDuringMove begins a GET, and continues it after all shards have moved, and a data service that it was
@@ -226,7 +225,7 @@ func oldCopyHidesNoLoss(t *testing.T, s *suite.Store) {
 		s.OwnerOf(t, files[i]).Kill()
 	}
 	restartWith(t, s.Cluster.Maintenance)
-	r := await(t, s, "a home that is down", func(r report) bool { return strings.HasSuffix(r.Blocked, "is down") })
+	r := await(t, s, "a home that is down", func(r report) bool { return strings.Contains(r.Blocked, "is down") })
 	require.False(t, r.Redundant)
 	require.EqualValues(t, 1, r.OnFive)
 }

@@ -212,13 +212,12 @@ func keepMoreVersions(t *testing.T, s *Store) {
 // orphansGo checks that maintenance removes the shards that no version needs and files that have been in quarantine for
 // more than a day, and nothing else.
 func orphansGo(t *testing.T, s *Store) {
-	other, s := s, s.Collected(t, "KEEP_VERSIONS=1")
+	s = s.Collected(t, "KEEP_VERSIONS=1")
 	shared, name, second := NewBody(100_000), NewName(), NewName()
 	s.Put(t, name, shared)
 	s.Put(t, second, shared)
 	s.Put(t, name, NewBody(10)) // the second object still needs the shards of shared
-	gone := s.putVersions(t, NewName(), 2)[0]
-	orphan := s.PutOrphan(t, other)
+	gone := s.putVersions(t, NewName(), 3)
 	u := s.BeginUpload(t, NewBody(1_000_000))
 	s.RequirePatch(t, s.API[0], u, 0, 600_000)
 	corrupt := filepath.Join(s.Cluster.Data[0].Root, "quarantine", "corrupt")
@@ -230,8 +229,8 @@ func orphansGo(t *testing.T, s *Store) {
 	twoDaysAgo := time.Now().Add(-48 * time.Hour)
 	require.NoError(t, os.Chtimes(corrupt+".old", twoDaysAgo, twoDaysAgo))
 
-	s.RequireGone(t, gone)
-	s.RequireGone(t, orphan)
+	s.RequireGone(t, gone[0])
+	s.RequireGone(t, gone[1])
 	m := s.AwaitPasses(t, 2)
 	require.GreaterOrEqual(t, m.OrphansRemoved, int64(2))
 	require.Positive(t, m.BytesFreed)
@@ -252,7 +251,8 @@ func orphansGo(t *testing.T, s *Store) {
 	require.Len(t, s.contentFiles(t, u.Body), Shards)
 }
 
-// PutOrphan copies the shards of a new object from another store, so that no version names them.
+// PutOrphan copies the shards of a new object from another store, so that no version names them. Such an orphan
+// stays for UPLOAD_AGE.
 func (s *Store) PutOrphan(t *testing.T, other *Store) (body []byte) {
 	t.Helper()
 	body = NewBody(Wide)
@@ -268,7 +268,7 @@ func (s *Store) PutOrphan(t *testing.T, other *Store) (body []byte) {
 func badMaintenanceSettings(t *testing.T, s *Store) {
 	for _, bad := range []string{
 		"KEEP_VERSIONS=0", "KEEP_VERSIONS=five", "ORPHAN_AGE=1", "SCAN_INTERVAL=-1h", "SCAN_RATE=fast",
-		"MAINTENANCE_FORCE=yes", "DEAD_AGE=15", "REPAIR_RATE=1",
+		"MAINTENANCE_FORCE=yes", "DEAD_AGE=15", "REPAIR_RATE=1", "ACCEPT_ROLLBACK=yes",
 	} {
 		out, err := exec.Command("sh", "-c", bad+" "+s.Cluster.Maintenance.Command()).CombinedOutput()
 		require.Error(t, err)

@@ -118,7 +118,7 @@ func deadAge(t *testing.T, s *Store) {
 
 // fewestFirst checks the order and the rate of repairs, and what the report and the metrics say meanwhile.
 func fewestFirst(t *testing.T, s *Store) {
-	const onFive, onFour = 6, 5
+	const onFive, onFour, workers = 6, 11, 6
 	s = s.Maintained(t)
 	s.awaitFirstPasses(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop())
@@ -131,15 +131,16 @@ func fewestFirst(t *testing.T, s *Store) {
 			require.NoError(t, os.Remove(s.ShardFiles(body)[5]))
 		}
 	}
-	s.restartOnlyMaintenance(t, fmt.Sprint("REPAIR_RATE=", Stripe/4)) // four seconds for each object
+	s.restartOnlyMaintenance(t, fmt.Sprint("REPAIR_RATE=", Stripe/4)) // one shard a second for each data service
 	m := s.awaitReport(t, "a repair", func(m Maintenance) bool { return m.OnFour > 0 && m.Repaired > 0 })
 	require.False(t, m.Redundant)
-	require.Equal(t, []int64{onFive, onFour, 0, 44}, []int64{m.OnFive, m.OnFour, m.OnFewer, m.RepairSeconds})
-	s.requireMaintenanceMetrics(t, "redundant 0", "repair_seconds 44",
-		`degraded_contents{holders="five"} 6`, `degraded_contents{holders="four"} 5`)
+	require.Equal(t, []int64{onFive, onFour, 0}, []int64{m.OnFive, m.OnFour, m.OnFewer})
+	require.InDelta(t, onFive+onFour, m.RepairSeconds, 1, "the busiest data service takes part in nearly all repairs")
+	s.requireMaintenanceMetrics(t, "redundant 0", fmt.Sprint("repair_seconds ", m.RepairSeconds),
+		`degraded_contents{holders="five"} 6`, `degraded_contents{holders="four"} 11`)
 
-	s.awaitReport(t, "the second repair", func(later Maintenance) bool { return later.Repaired > m.Repaired })
-	require.GreaterOrEqual(t, time.Since(m.Counted), 4*time.Second)
+	s.awaitReport(t, "nine repairs", func(m Maintenance) bool { return m.Repaired >= 2*(workers+3) })
+	require.GreaterOrEqual(t, time.Since(m.Counted), 2*time.Second, "the third worker has not waited for the rate")
 
 	s.restartOnlyMaintenance(t, "REPAIR_RATE=1000000000")
 	s.requireRedundant(t)
@@ -151,7 +152,8 @@ func fewestFirst(t *testing.T, s *Store) {
 	for _, body := range bodies {
 		positions = append(positions, bytes.Index(log, []byte(hash.Of(body).String())))
 	}
-	require.Less(t, slices.Max(positions[:onFour]), slices.Min(positions[onFour:]))
+	slices.Sort(positions[:onFour])
+	require.Less(t, positions[onFour-workers], slices.Min(positions[onFour:])) // the other workers may still be busy
 }
 
 // redundantDuringPuts stores an object in the middle of every listing, so that only some data services list it. If that
@@ -283,7 +285,7 @@ func (ways Ways) lostPieces(t *testing.T, s *Store) {
 	s.awaitLost(t, nil)
 
 	s.takeAway(t, all)
-	s.RestartMaintenance(t, "SCAN_INTERVAL=1s") // only a scan finds content that has no shard left
+	s.restartOnlyMaintenance(t)
 	require.False(t, s.awaitLost(t, owners).Redundant)
 	for _, name := range names {
 		s.delete(t, name)

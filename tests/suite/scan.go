@@ -110,10 +110,10 @@ func scanReportsLost(t *testing.T, s *Store) {
 	}
 }
 
-// scanRate checks that a scan reads each shard once, at SCAN_RATE. After the program is killed and restarted, the scan
-// must resume close to where it stopped.
+// scanRate checks that a scan reads each shard once, at SCAN_RATE on each data service. After the program is killed
+// and restarted, the scan must resume close to where it stopped.
 func scanRate(t *testing.T, s *Store) {
-	const rate, objects, size = 2_000_000, 6, 1 << 20
+	const rate, objects, size = 1_000_000, 18, 1 << 20
 	s = s.Maintained(t, "SCAN_INTERVAL=1h", fmt.Sprint("SCAN_RATE=", rate), "KEEP_VERSIONS=5")
 	total, hashes := 0, []string{}
 	for range objects {
@@ -133,7 +133,7 @@ func scanRate(t *testing.T, s *Store) {
 	require.GreaterOrEqual(t, last.ScanBegan.Sub(before.ScanBegan), interval.Round(time.Second),
 		"a restart begins no scan")
 	took := last.ScanEnded.Sub(last.ScanBegan).Seconds()
-	perSecond := float64(total) / took
+	perSecond := float64(total) / Shards / took
 	t.Logf("%d bytes in %.1f s: %.0f bytes a second", total, took, perSecond)
 	require.EqualValues(t, total, last.Bytes-before.Bytes)
 	require.Less(t, perSecond, rate*1.1)
@@ -148,9 +148,9 @@ func scanRate(t *testing.T, s *Store) {
 		return nil
 	})
 	s.Cluster.Maintenance.Kill()
-	require.NoError(t, s.Cluster.Maintenance.Start())
+	s.restartOnlyMaintenance(t, "SCAN_INTERVAL=1h")
 	next := s.AwaitMaintenance(t, scansAre(late.Scans+1))
-	require.Less(t, float64(next.Bytes-late.Bytes), 0.9*float64(total), "with two seconds of the next scan")
+	require.Less(t, float64(next.Bytes-late.Bytes), 0.9*float64(total), "the scan has not resumed")
 }
 
 func scansAre(n int64) func(m Maintenance) error {
