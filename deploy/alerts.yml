@@ -37,10 +37,21 @@ groups:
         annotations:
           summary: "the store is not fully redundant: do not replace a working disk"
       - alert: GostoreContentIsAtRisk
-        expr: sum by (instance) (gostore_maintenance_degraded_contents{holders=~"four|fewer"}) > 0
+        expr: |
+          sum by (instance) (gostore_maintenance_degraded_contents{holders=~"four|fewer"}) > 0
+            or min by (instance) (gostore_maintenance_may_fail) < 1
         for: 2m
         annotations:
-          summary: "{{ $value }} blobs lack two data services or more: one more fault may lose them"
+          summary: "one more fault may lose blobs: see /report of the maintenance program"
+      - alert: GostoreDomainMustNotFail # from chapter 11 on
+        expr: gostore_maintenance_domain_may_fail == 0
+        for: 20m
+        annotations:
+          summary: "some blobs are unreadable if one failure domain fails"
+      - alert: GostoreMetadataHasGoneBack
+        expr: gostore_maintenance_rolled_back > 0
+        annotations:
+          summary: "the metadata has gone back in time, so maintenance removes nothing: see its /report"
       - alert: GostoreAccountsAreInvalid # from chapter 10 on
         expr: gostore_accounts_invalid > 0
         for: 1m

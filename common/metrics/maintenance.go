@@ -1,6 +1,12 @@
 package metrics
 
-import "time"
+import (
+	"io"
+	"strings"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+)
 
 // Maintenance is the state of the store according to the maintenance program.
 type Maintenance struct {
@@ -9,27 +15,72 @@ type Maintenance struct {
 	Redundant               bool      // every shard is on a data service of its own
 	OnFive, OnFour, OnFewer int64     // blobs on that many data services
 	RepairSeconds           int64
+	RolledBack              bool // the metadata has gone back in time
+
+	Counted               time.Time         // end of the last count; while zero, the fields below are not exported
+	MayFail               int               // how many more data services may fail; -1 if a blob is unreadable now
+	DomainMayFail         *bool             // any one failure domain may fail; nil with fewer than three domains
+	Problems              map[string]int64  // blobs by reason
+	DataServices, Domains map[string]Switch // by address and by name
 }
 
-// Maintenance exports the interval between passes, and the state, which it reads once for each scrape. Call it at most
-// once.
+// Switch says whether an operator may switch off a data service or a failure domain. Each answer assumes that
+// everything else stays as it is, so switch off one at a time.
+type Switch struct {
+	CanStop   bool `json:"canStop"`   // for now: every blob stays readable
+	CanRemove bool `json:"canRemove"` // for good: no blob is less safe without it
+}
+
+// Maintenance exports the interval between passes, and the state, which it reads once for each scrape. Scrapes may
+// call state concurrently, and read its maps after it has returned. Call Maintenance at most once.
 func (s *Set) Maintenance(interval time.Duration, state func() Maintenance) {
+	write := func(w io.Writer) { state().gauges(interval).WritePrometheus(w) }
+	s.maintenance.Store(&write)
+}
+
+// gauges returns a new set, so that series disappear when they no longer apply.
+func (m Maintenance) gauges(interval time.Duration) *metrics.Set {
+	gauges := metrics.NewSet()
 	set := func(name string, value int64) {
-		s.set.GetOrCreateGauge("gostore_maintenance_"+name, nil).Set(float64(value))
+		gauges.GetOrCreateGauge("gostore_maintenance_"+name, nil).Set(float64(value))
 	}
-	update := func() {
-		m, redundant := state(), int64(0)
-		if m.Redundant {
-			redundant = 1
+	set("interval_seconds", int64(interval.Seconds()))
+	set("pass_age_seconds", int64(time.Since(m.LastPass).Seconds()))
+	set("lost_contents", int64(m.Lost))
+	set("redundant", bit(m.Redundant))
+	set(`degraded_contents{holders="five"}`, m.OnFive)
+	set(`degraded_contents{holders="four"}`, m.OnFour)
+	set(`degraded_contents{holders="fewer"}`, m.OnFewer)
+	set("repair_seconds", m.RepairSeconds)
+	set("rolled_back", bit(m.RolledBack))
+	if m.Counted.IsZero() {
+		return gauges
+	}
+	set("may_fail", int64(m.MayFail))
+	if m.DomainMayFail != nil {
+		set("domain_may_fail", bit(*m.DomainMayFail))
+	}
+	for reason, blobs := range m.Problems {
+		set("problem_contents"+label("reason", reason), blobs)
+	}
+	for kind, switches := range map[string]map[string]Switch{"address": m.DataServices, "domain": m.Domains} {
+		for name, answers := range switches {
+			set("can_stop"+label(kind, name), bit(answers.CanStop))
+			set("can_remove"+label(kind, name), bit(answers.CanRemove))
 		}
-		set("interval_seconds", int64(interval.Seconds()))
-		set("pass_age_seconds", int64(time.Since(m.LastPass).Seconds()))
-		set("lost_contents", int64(m.Lost))
-		set("redundant", redundant)
-		set(`degraded_contents{holders="five"}`, m.OnFive)
-		set(`degraded_contents{holders="four"}`, m.OnFour)
-		set(`degraded_contents{holders="fewer"}`, m.OnFewer)
-		set("repair_seconds", m.RepairSeconds)
 	}
-	s.update.Store(&update)
+	return gauges
+}
+
+// label returns {name="value"}. The value may be any string.
+func label(name, value string) string {
+	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
+	return "{" + name + `="` + escape.Replace(strings.ToValidUTF8(value, "?")) + `"}`
+}
+
+func bit(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
 }

@@ -33,8 +33,8 @@ type Histogram = metrics.PrometheusHistogram
 
 // Set holds the metrics of one service, and exports only those that the service uses. It is safe for concurrent use.
 type Set struct {
-	set    *metrics.Set
-	update atomic.Pointer[func()] // called before each scrape
+	set         *metrics.Set
+	maintenance atomic.Pointer[func(io.Writer)] // writes the gauges of maintenance
 }
 
 // New returns an empty Set.
@@ -46,11 +46,11 @@ func New() *Set {
 // ServeHTTP responds with all metrics.
 func (s *Set) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-	if update := s.update.Load(); update != nil {
-		(*update)()
-	}
 	var text strings.Builder
 	s.set.WritePrometheus(&text)
+	if write := s.maintenance.Load(); write != nil {
+		(*write)(&text)
+	}
 	_, _ = io.WriteString(w, withHelp(text.String())) // an error means that the client left
 }
 

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -35,7 +36,7 @@ func TestHelp(t *testing.T) {
 	s.AccountsInvalid(func() error { return nil })
 	s.BrokerReconnects()
 	s.Repaired()
-	s.Maintenance(time.Hour, func() Maintenance { return Maintenance{} })
+	s.Maintenance(time.Hour, func() Maintenance { return counted("a") })
 	s.Locates().Took.Update(1)
 	s.Shards()
 	s.Elasticsearch().Answered(200)
@@ -67,6 +68,50 @@ func TestMaintenance(t *testing.T) {
 		`degraded_contents{holders="five"} 5`, "repair_seconds 6", "interval_seconds 3600",
 	} {
 		require.Contains(t, text(s), "\ngostore_maintenance_"+line+"\n")
+	}
+}
+
+// counted returns a state in which every gauge applies, and every label has the value name.
+func counted(name string) Maintenance {
+	return Maintenance{
+		Counted: time.Now(), MayFail: -1, DomainMayFail: new(bool), RolledBack: true, Problems: map[string]int64{name: 7},
+		DataServices: map[string]Switch{name: {CanStop: true}}, Domains: map[string]Switch{name: {CanRemove: true}},
+	}
+}
+
+// A stale series would tell an operator to switch off a data service that is needed.
+func TestSeriesOfMaintenanceDisappear(t *testing.T) {
+	s, state := New(), counted("a")
+	s.Maintenance(time.Hour, func() Maintenance { return state })
+	for _, line := range []string{
+		"may_fail -1", "domain_may_fail 0", "rolled_back 1", `problem_contents{reason="a"} 7`,
+		`can_stop{address="a"} 1`, `can_remove{address="a"} 0`, `can_stop{domain="a"} 0`, `can_remove{domain="a"} 1`,
+	} {
+		require.Contains(t, text(s), "\ngostore_maintenance_"+line+"\n")
+	}
+	state = counted("b")
+	state.DomainMayFail = nil
+	require.NotRegexp(t, `"a"|domain_may_fail`, text(s))
+	state.Counted = time.Time{}
+	require.NotRegexp(t, `"b"|may_fail`, text(s))
+	require.Contains(t, text(s), "\ngostore_maintenance_rolled_back 1\n")
+}
+
+// No name may break a scrape, and concurrent scrapes must not disturb each other.
+func TestLabelsAreEscaped(t *testing.T) {
+	for name, want := range map[string]string{
+		"": "", `a\`: `a\\`, `\"`: `\\\"`, "\"} 1\n": `\"} 1\n`, "{a=b, %d": "{a=b, %d", "机架\xff": "机架?",
+	} {
+		s, scrapes := New(), make([]string, 4)
+		s.Maintenance(time.Hour, func() Maintenance { return counted(name) })
+		var group sync.WaitGroup
+		for i := range scrapes {
+			group.Go(func() { scrapes[i] = text(s) })
+		}
+		group.Wait()
+		for _, got := range scrapes {
+			require.Contains(t, got, `gostore_maintenance_can_remove{domain="`+want+"\"} 1\n")
+		}
 	}
 }
 

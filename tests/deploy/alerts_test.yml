@@ -24,8 +24,44 @@ tests:
       - alertname: GostoreContentIsAtRisk
         eval_time: 12m
         exp_alerts:
-          - exp_annotations: {summary: "7 blobs lack two data services or more: one more fault may lose them"}
+          - exp_annotations: {summary: "one more fault may lose blobs: see /report of the maintenance program"}
       - {alertname: GostoreContentIsAtRisk, eval_time: 20m}
+
+  - name: content is at risk when no data service may fail, whatever the counts say
+    interval: 1m
+    input_series:
+      - {series: 'gostore_maintenance_degraded_contents{holders="four"}', values: 0x30}
+      - {series: gostore_maintenance_may_fail, values: 1x9 0x9 2x9}
+    alert_rule_test:
+      - {alertname: GostoreContentIsAtRisk, eval_time: 11m}
+      - alertname: GostoreContentIsAtRisk
+        eval_time: 12m
+        exp_alerts:
+          - exp_annotations: {summary: "one more fault may lose blobs: see /report of the maintenance program"}
+      - {alertname: GostoreContentIsAtRisk, eval_time: 20m}
+
+  - name: a failure domain that must not fail is an alert, but not during a reboot
+    interval: 1m
+    input_series:
+      - {series: gostore_maintenance_domain_may_fail, values: 0x14 1x4 0x29}
+    alert_rule_test:
+      - {alertname: GostoreDomainMustNotFail, eval_time: 14m}
+      - alertname: GostoreDomainMustNotFail
+        eval_time: 40m
+        exp_alerts:
+          - exp_annotations: {summary: "some blobs are unreadable if one failure domain fails"}
+
+  - name: metadata that has gone back is an alert immediately
+    interval: 1m
+    input_series:
+      - {series: gostore_maintenance_rolled_back, values: 0 1 0}
+    alert_rule_test:
+      - alertname: GostoreMetadataHasGoneBack
+        eval_time: 1m
+        exp_alerts:
+          - exp_annotations:
+              summary: "the metadata has gone back in time, so maintenance removes nothing: see its /report"
+      - {alertname: GostoreMetadataHasGoneBack, eval_time: 2m}
 
   - name: without maintenance nothing counts the shards, so its absence is an alert
     interval: 1m
