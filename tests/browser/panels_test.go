@@ -94,12 +94,16 @@ func reported(term string) string {
 func redundancy(p *tab) {
 	const yes = "You may replace a disk"
 	p.sees("#replace", yes)
+	p.sees("#may-fail", "may still fail: 2")
+	p.sees("#switch-list td:nth-child(3)", "yes")
 	p.act("dataservice-1", "kill")
 	p.waits(reported("five") + " > 0 && " + reported("estimate") + " > 0")
 	p.sees("#replace", "Full redundancy is not confirmed")
 	p.act("dataservice-2", "kill")
 	// "five" may have any value: a tiny object has three copies, of which these two services may hold just one.
 	p.waits(reported("four") + " > 0 && " + reported("fewer") + " === 0")
+	p.sees("#may-fail", "may still fail: 0")
+	p.sees("#switch-list", "up✕ no") // a data service that is up must stay up
 	p.follow("zh")
 	p.sees("#replace", "尚未确认冗余完整")
 	p.follow("en")
@@ -109,6 +113,7 @@ func redundancy(p *tab) {
 
 	p.act("maintenance", "freeze")
 	p.sees("#replace", "There is no report")
+	p.waits(`document.getElementById("switches").hidden`)
 	p.act("maintenance", "thaw")
 	p.sees("#replace", yes)
 }

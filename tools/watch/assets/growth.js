@@ -1,5 +1,6 @@
 // Adds data services, and says whether shards are moving.
 import {act, mayAct, quote, tell, via} from "./actions.js";
+import {reason} from "./maintenance.js";
 import {put, putMade, random} from "./objects.js";
 import {alive} from "./picture.js";
 import {setup, t} from "./text.js";
@@ -25,7 +26,7 @@ export function moves(report) {
 	if (!line) return;
 	let text = "";
 	if (report?.atHome) text = t("moves_done", report.moved);
-	else if (report?.blocked) text = t("moves_blocked", report.blocked);
+	else if (report?.blocked) text = t("moves_blocked", reason(report.blocked));
 	else if (report?.moving) text = t("moves_on", report.moving);
 	if (line.textContent !== text) line.textContent = text; // announce it once
 }
