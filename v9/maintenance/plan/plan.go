@@ -1,0 +1,93 @@
+// Package plan decides what to do next with the shards of one blob. It does no I/O and remembers nothing: the caller
+// does the step, notes what it has learned about the files, and asks again.
+package plan
+
+import (
+	"slices"
+
+	"gostore/chapter9/rs"
+)
+
+// Next returns the step of the first rule that applies. Among equally good data services it chooses the first.
+func Next(b Blob, services []*Service) Step {
+	b = b.Without(func(f File) bool { return f.On.Down })
+	if b.isSpread() {
+		return Step{Action: Nothing}
+	}
+	p := newPlanner(b, services)
+	target, limit := p.target()
+	unwritten := where(target, func(f File) bool { return !slices.Contains(b.Files, f) })
+	if len(unwritten) > 0 {
+		return Step{Rebuild, b.sources(), unwritten, []Reason{{Why: NeedsRebuild}}}
+	}
+	staying, surplus := p.surplus(target)
+	if files := where(surplus, func(f File) bool { return f.On.CanDelete }); len(files) > 0 {
+		return Step{Remove, where(staying, isIntact), files, []Reason{{Why: HasSurplus}}}
+	}
+	if p.isLost() {
+		return Step{Action: Lost, Reasons: []Reason{{Why: IsLost}}}
+	}
+	return Step{Action: Wait, Reasons: unique(p.shortage(target, limit), p.stuck(surplus))}
+}
+
+// isSpread reports whether the blob has one intact file per shard, each on its own data service, and no other file.
+func (b Blob) isSpread() bool {
+	return len(b.Files) == b.Stored() && b.shards(isIntact) == b.Stored() && b.mayFail() == rs.ParityShards
+}
+
+// sources returns one file per shard, the intact ones first. A corrupt file may still have intact stripes.
+func (b Blob) sources() (files []File) {
+	for _, f := range append(where(b.Files, isIntact), b.Files...) {
+		if !slices.ContainsFunc(files, isShard(f.Shard)) {
+			files = append(files, f)
+		}
+	}
+	return files
+}
+
+// surplus splits the files. One is surplus if it is not in the target, its shard has another intact file, and the
+// blob is as safe without it.
+func (p *planner) surplus(target []File) (staying, surplus []File) {
+	b := p.Blob
+	for _, f := range p.Files {
+		rest := b.Without(func(other File) bool { return other == f })
+		if !slices.Contains(target, f) && rest.hasIntact(f.Shard) && rest.mayFail() == b.mayFail() {
+			b, surplus = rest, append(surplus, f)
+		}
+	}
+	return b.Files, surplus
+}
+
+// shortage explains a target that is less safe than it should be.
+func (p *planner) shortage(target []File, l limit) (reasons []Reason) {
+	if p.canRebuild && len(target) == p.Stored() && l.perService == 1 {
+		return nil
+	}
+	if len(p.down) == 0 {
+		return []Reason{{Why: TooFewServices}}
+	}
+	for _, s := range p.down {
+		reasons = append(reasons, Reason{IsDown, s.Address})
+	}
+	return reasons
+}
+
+// stuck explains the files that should be removed, but stay.
+func (p *planner) stuck(surplus []File) (reasons []Reason) {
+	for _, f := range p.Files {
+		if slices.Contains(surplus, f) {
+			reasons = append(reasons, Reason{CannotDelete, f.On.Address})
+		}
+	}
+	return unique(reasons)
+}
+
+// unique joins lists of reasons without repeating one, so that the report counts a blob once under each.
+func unique(lists ...[]Reason) (reasons []Reason) {
+	for _, r := range slices.Concat(lists...) {
+		if !slices.Contains(reasons, r) {
+			reasons = append(reasons, r)
+		}
+	}
+	return reasons
+}
