@@ -58,7 +58,7 @@ func (d *Dir) Writable() error {
 			return fmt.Errorf("cannot write to STORE_ROOT/%s: %w", filepath.Base(dir), err)
 		}
 	}
-	return nil
+	return d.partitionsWritable()
 }
 
 // fits returns syscall.ENOSPC if there is no space for size bytes (−1: unknown).

@@ -79,7 +79,7 @@ func (d *Dir) syncNewFile() error {
 
 // syncDirs makes the names in the root and in objects/ durable.
 func (d *Dir) syncDirs() error {
-	return errors.Join(SyncDir(filepath.Dir(d.objects)), SyncDir(d.objects))
+	return errors.Join(SyncDir(filepath.Dir(d.objects)), SyncDir(d.objects), d.syncPartitions())
 }
 
 // CommitOrUndo makes the file durable and then visible as name. If that fails after the rename, it removes the file.
@@ -93,7 +93,7 @@ func (t *Temp) CommitOrUndo(name string) error {
 	if err = t.Commit(name); err == nil {
 		return nil
 	}
-	path := filepath.Join(t.dir.objects, name)
+	path := t.dir.path(name)
 	if now, missing := os.Lstat(path); missing == nil && os.SameFile(written, now) {
 		err = errors.Join(err, os.Remove(path))
 	}

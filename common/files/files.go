@@ -27,6 +27,9 @@ type Dir struct {
 	moving     sync.Mutex // held by Quarantine
 	failed     atomic.Pointer[failure]
 	recoveries int // used by probe only
+
+	partitioned bool // from chapter 8 on: see partitions.go
+	partitions  [partitionCount]partition
 }
 
 // Save stores body, up to EOF, in a file called name. If it returns nil, the file is durable. After an error, either
@@ -81,7 +84,10 @@ func (t *Temp) Append(from io.Reader) (int64, error) {
 // Commit makes the file durable and then visible as name. It replaces an older file. After an error the new file is
 // either missing or complete.
 func (t *Temp) Commit(name string) error {
-	return t.dir.noteFailure(t.commitTo(filepath.Join(t.dir.objects, name)))
+	if err := t.dir.prepare(name); err != nil {
+		return t.dir.noteFailure(errors.Join(err, t.Drop()))
+	}
+	return t.dir.noteFailure(t.commitTo(t.dir.path(name)))
 }
 
 // commitTo closes the file and makes it durable as path. If it fails before the file has that name, it removes the
@@ -125,7 +131,7 @@ func (t *Temp) Written() (io.ReaderAt, int64, error) {
 // affect the open file. The error is fs.ErrNotExist if there is no such file, and ErrGone if the whole root is gone.
 func (d *Dir) Open(name string) (*os.File, int64, error) {
 	// Without O_NONBLOCK, opening a FIFO would wait for a writer.
-	f, err := os.OpenFile(filepath.Join(d.objects, name), os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	f, err := os.OpenFile(d.path(name), os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, 0, d.orGone(err)
 	}
@@ -142,7 +148,7 @@ func (d *Dir) Open(name string) (*os.File, int64, error) {
 
 // Has reports whether there is a file, or even a directory, with this name.
 func (d *Dir) Has(name string) (bool, error) {
-	_, err := os.Stat(filepath.Join(d.objects, name))
+	_, err := os.Stat(d.path(name))
 	err = d.orGone(err)
 	if errors.Is(err, os.ErrNotExist) {
 		return false, nil
@@ -153,7 +159,11 @@ func (d *Dir) Has(name string) (bool, error) {
 // Names calls do with the name of every file, in no particular order, until do returns an error. It returns ErrGone
 // if the root is gone, because it may have missed some names.
 func (d *Dir) Names(do func(name string) error) error {
-	dir, err := os.Open(d.objects)
+	return d.namesIn(d.objects, d.refusingPartitions(do))
+}
+
+func (d *Dir) namesIn(path string, do func(name string) error) error {
+	dir, err := os.Open(path)
 	if err != nil {
 		return d.orGone(err)
 	}
@@ -176,7 +186,7 @@ func (d *Dir) Names(do func(name string) error) error {
 
 // Remove deletes a file and returns its size in bytes.
 func (d *Dir) Remove(name string) (size int64, err error) {
-	path := filepath.Join(d.objects, name)
+	path := d.path(name)
 	info, err := os.Lstat(path)
 	if err != nil {
 		return 0, d.orGone(err)

@@ -19,7 +19,7 @@ func (d *Dir) Quarantine(name string) error {
 	} else if err != nil {
 		return fmt.Errorf("quarantine: %w", err)
 	}
-	return d.noteFailure(SyncDir(d.objects))
+	return d.noteFailure(SyncDir(filepath.Dir(d.path(name))))
 }
 
 // Replace commits the file in place of a corrupt or unreadable one. It leaves no new file after an
@@ -38,7 +38,7 @@ func (t *Temp) Replace(name string) error {
 	}
 	if err = t.CommitOrUndo(name); err != nil {
 		// Put the old file back. This fails if it is still in place.
-		_ = os.Link(filepath.Join(t.dir.quarantine, name), filepath.Join(t.dir.objects, name))
+		_ = os.Link(filepath.Join(t.dir.quarantine, name), t.dir.path(name))
 	}
 	return err
 }
@@ -47,7 +47,7 @@ func (t *Temp) Replace(name string) error {
 func (d *Dir) quarantineBy(move func(from, to string) error, name string) error {
 	d.moving.Lock()
 	defer d.moving.Unlock()
-	from, to := filepath.Join(d.objects, name), filepath.Join(d.quarantine, name)
+	from, to := d.path(name), filepath.Join(d.quarantine, name)
 	if _, err := os.Lstat(from); err != nil {
 		return err // an earlier file in quarantine/ stays
 	}

@@ -268,7 +268,7 @@ func (s *machines) healthy(t *testing.T, api string) error {
 
 // shards returns how many shards a data service has.
 func (s *machines) shards(t *testing.T, name string) int {
-	files, err := os.ReadDir(filepath.Join(s.dir, name, "objects"))
+	files, err := filepath.Glob(filepath.Join(s.dir, name, "objects", "??", "*"))
 	require.NoError(t, err)
 	return len(files)
 }

@@ -92,7 +92,7 @@ func (l *load) checkShards(version acked) error {
 	sizes := map[int64]int{} // set of shards, by size
 	for _, p := range l.store.Cluster.Data {
 		for i := range suite.Shards {
-			content, err := os.ReadFile(suite.ShardFile(p.Root, body, i))
+			content, err := os.ReadFile(l.store.ShardFile(p.Root, body, i))
 			if err == nil && (!known || bytes.Equal(content, originals[i])) {
 				sizes[int64(len(content))] |= 1 << i
 			}

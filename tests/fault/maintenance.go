@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -315,7 +314,7 @@ func awaitWarning(t *testing.T, s *suite.Store, cause string) {
 func countShards(t *testing.T, s *suite.Store) (n int) {
 	t.Helper()
 	for _, p := range s.Cluster.Data {
-		files, err := filepath.Glob(filepath.Join(p.Root, "objects", "*"))
+		files, err := suite.StoredFiles(p.Root)
 		require.NoError(t, err)
 		n += len(files)
 	}

@@ -94,7 +94,7 @@ func holders(t *testing.T, s *suite.Store) map[string][]int {
 	t.Helper()
 	held := map[string][]int{}
 	for i, p := range s.Cluster.Data {
-		files, err := filepath.Glob(filepath.Join(p.Root, "objects", "*"))
+		files, err := suite.StoredFiles(p.Root)
 		require.NoError(t, err)
 		for _, file := range files {
 			held[filepath.Base(file)] = append(held[filepath.Base(file)], i)
@@ -110,7 +110,7 @@ func requireInRacks(t *testing.T, s *suite.Store, objects map[string][]byte) {
 	for name, body := range objects {
 		var racks [3]int
 		for shard := range suite.Shards {
-			for _, i := range held[filepath.Base(suite.ShardFile("", body, shard))] {
+			for _, i := range held[filepath.Base(s.ShardFile("", body, shard))] {
 				racks[i%3]++
 			}
 		}
@@ -242,7 +242,7 @@ func shrink(t *testing.T, s *suite.Store, l *load, meanwhile func()) {
 	restartWith(t, retired, "WEIGHT=0")
 	meanwhile()
 	await(t, s, "an empty disk", func(r report) bool { return r.DataServices[retired.Address].State == "empty" })
-	files, err := os.ReadDir(filepath.Join(retired.Root, "objects"))
+	files, err := suite.StoredFiles(retired.Root)
 	require.NoError(t, errors.Join(err, retired.Stop()))
 	require.Empty(t, files)
 	dead.Kill()

@@ -17,7 +17,7 @@ import (
 func requireUntouched(t *testing.T, p *cluster.Process) {
 	t.Helper()
 	require.NoFileExists(t, filepath.Join(p.Root, "store"))
-	files, err := os.ReadDir(filepath.Join(p.Root, "objects"))
+	files, err := suite.StoredFiles(p.Root)
 	require.NoError(t, err)
 	require.Empty(t, files)
 }

@@ -102,7 +102,7 @@ func corruptShardsMove(t *testing.T, s *suite.Store) {
 	before, seventh := holders(t, s), add(t, s, heavy)
 	await(t, s, "a copy", func(r report) bool { return r.DataServices[seventh.Address].Shards == 1 })
 	s.Cluster.Maintenance.Kill() // in the middle of the move
-	files, err := filepath.Glob(filepath.Join(seventh.Root, "objects", "*"))
+	files, err := suite.StoredFiles(seventh.Root)
 	require.NoError(t, errors.Join(err, suite.Flip(files[0], 1000)))
 	stopProtecting(t, s)
 	awaitHome(t, s, 7)
@@ -127,7 +127,7 @@ func retiringIsCanceled(t *testing.T, s *suite.Store) {
 	require.Contains(t, r.Blocked, "six shards need six homes")
 	require.False(t, r.AtHome)
 	for _, body := range objects {
-		file := filepath.Base(suite.ShardFile("", body, 0))
+		file := filepath.Base(s.ShardFile("", body, 0))
 		header := http.Header{"Size": {"1"}}
 		suite.RequireError(t, http.StatusInsufficientStorage, s.SendWith(t, http.MethodPost, p.URL()+"/temp/"+file, header, nil))
 	}

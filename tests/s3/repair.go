@@ -89,7 +89,7 @@ func move(t *testing.T, client *minio.Core, bucket, from, to string) {
 // may be on another one: a shard that moves has two copies until ORPHAN_AGE has passed, and one intact copy is enough.
 func corruptDisk(t *testing.T, s *suite.Store, p *cluster.Process) {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(p.Root, "objects", "*"))
+	files, err := suite.StoredFiles(p.Root)
 	require.NoError(t, err)
 	intact := map[string][]byte{}
 	for _, file := range files {
@@ -100,7 +100,7 @@ func corruptDisk(t *testing.T, s *suite.Store, p *cluster.Process) {
 	for file, want := range intact {
 		suite.Eventually(t, suite.MaintenanceTimeout, func() error {
 			for _, holder := range s.Cluster.Data {
-				got, _ := os.ReadFile(filepath.Join(holder.Root, "objects", filepath.Base(file))) // most have none
+				got, _ := os.ReadFile(s.PathOf(holder.Root, filepath.Base(file))) // most have none
 				if bytes.Equal(want, got) {
 					return nil
 				}

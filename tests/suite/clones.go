@@ -3,7 +3,6 @@ package suite
 import (
 	"errors"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -20,7 +19,7 @@ func copyOfDiskExits(t *testing.T, s *Store) {
 	s.RequireNoTemp(t)
 	original, clone := s.Cluster.Data[0], s.Cluster.Data[1]
 	copyRoot(t, original, clone)
-	before, err := filesBelow(filepath.Join(clone.Root, "objects"))
+	before, err := StoredFiles(clone.Root)
 	require.NoError(t, err)
 	require.NoError(t, errors.Join(s.Cluster.API[0].Stop(), clone.Start(), s.Cluster.API[0].Start()))
 	require.NoError(t, s.Cluster.API[0].AwaitHealthy(t.Context()))
@@ -29,7 +28,7 @@ func copyOfDiskExits(t *testing.T, s *Store) {
 	}
 	require.ErrorContains(t, clone.AwaitHealthy(t.Context()), "error: STORE_ROOT has the same ID as that of "+
 		original.Address)
-	after, err := filesBelow(filepath.Join(clone.Root, "objects"))
+	after, err := StoredFiles(clone.Root)
 	require.NoError(t, err)
 	require.Equal(t, before, after)
 

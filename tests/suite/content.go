@@ -129,7 +129,7 @@ func unreadableFiles(t *testing.T, s *Store) {
 func (s *Store) contentFiles(t *testing.T, body []byte) (files []string) {
 	t.Helper()
 	for _, p := range s.Cluster.Data {
-		found, err := filepath.Glob(filepath.Join(p.Root, "objects", hash.Of(body).Hex()+"*"))
+		found, err := filepath.Glob(s.PathOf(p.Root, hash.Of(body).Hex()+"*"))
 		require.NoError(t, err)
 		files = append(files, found...)
 	}

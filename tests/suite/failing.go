@@ -74,7 +74,7 @@ func failingFsyncOfDirectory(t *testing.T, s *Store) {
 		}
 	}
 	fail := func(p *cluster.Process, by delivery) {
-		failFsync(t, p, "-P", filepath.Join(p.Root, "objects"))
+		failFsync(t, p, "-P", filepath.Dir(s.PathOf(p.Root, name)))
 		for range 2 {
 			RequireError(t, http.StatusServiceUnavailable, s.deliver(t, p, by, name, file), by.route)
 		}
@@ -82,7 +82,7 @@ func failingFsyncOfDirectory(t *testing.T, s *Store) {
 	}
 	for i, by := range s.deliveries() {
 		fail(others[i], by)
-		require.NoFileExists(t, filepath.Join(others[i].Root, "objects", name), by.route)
+		require.NoFileExists(t, s.PathOf(others[i].Root, name), by.route)
 	}
 	require.NoError(t, os.WriteFile(original, file[1:], 0o644))
 	fail(holder, s.deliveries()[0])

@@ -96,7 +96,8 @@ func (s *Store) traceStorage(t *testing.T) map[string]string {
 	for _, p := range s.storageProcesses() {
 		traces[p.Name] = filepath.Join(dir, p.Name)
 		attachStrace(t, p.PID(), "-tt", "-y", "-s", "64", "-o", traces[p.Name], "-e",
-			"trace=openat,write,writev,pwrite64,sendto,fsync,fdatasync,sync_file_range,sendfile,rename,renameat,renameat2,close")
+			"trace=openat,write,writev,pwrite64,sendto,fsync,fdatasync,sync_file_range,sendfile,"+
+				"rename,renameat,renameat2,mkdirat,close")
 	}
 	return traces
 }
@@ -253,13 +254,20 @@ func durableBeforeAnswer(calls []call, temp string) error {
 	if synced == nil {
 		return errors.New("it was not fsynced between its last write and its rename")
 	}
-	renamed := firstAfter(calls, synced.end, `^rename(at|at2)?\(.*`+file+`", .*/objects/[^/]*\) += 0$`)
+	renamed := firstAfter(calls, synced.end, `^rename(at|at2)?\(.*`+file+`", .*/objects/(\w\w/)?[^/]*\) += 0$`)
 	if renamed == nil {
 		return errors.New("it was not renamed into objects/ after its fsync")
 	}
-	dirSynced := firstAfter(calls, renamed.end, `^fsync\(\d+<[^>]*/objects>\) += 0$`)
+	dir := regexp.MustCompile(`.*(/objects(/\w\w)?)/`).FindStringSubmatch(renamed.text)[1]
+	dirSynced := firstAfter(calls, renamed.end, `^fsync\(\d+<[^>]*`+dir+`>\) += 0$`)
 	if dirSynced == nil {
 		return errors.New("objects/ was not fsynced after the rename")
+	}
+	if made := last(calls, `^mkdirat\(.*`+dir+`", .* = 0$`); made != nil {
+		parent := firstAfter(calls, made.end, `^fsync\(\d+<[^>]*/objects>\) += 0$`)
+		if parent == nil || parent.end > dirSynced.end {
+			return errors.New("objects/ was not fsynced after the partition was created")
+		}
 	}
 	// Responses before the fsync belong to the POST and PATCH of a two-phase upload.
 	answered := firstAfter(calls, synced.begin, answer)

@@ -147,6 +147,7 @@ func storeOfChapter7(t *testing.T, s *Store) {
 	require.Contains(t, string(out), "belongs to chapter 8 or later")
 
 	s.RequireObject(t, name, bodies[2])
+	require.NotEmpty(t, s.contentFiles(t, bodies[2]), "the shards have not moved into partitions")
 	s.Put(t, name, NewBody(10))
 	s.requireVersions(t, name, 1, 4)
 	s.RequirePatch(t, s.API[1], u, 600, 1000)

@@ -258,8 +258,7 @@ func (s *Store) PutOrphan(t *testing.T, other *Store) (body []byte) {
 	body = NewBody(Wide)
 	_, files, contents := other.PutShards(t, body)
 	for i, file := range files {
-		require.NoError(t, os.WriteFile(filepath.Join(s.Cluster.Data[i].Root, "objects", filepath.Base(file)), contents[i],
-			0o600))
+		Plant(t, s.PathOf(s.Cluster.Data[i].Root, filepath.Base(file)), contents[i])
 	}
 	return body
 }
@@ -403,7 +402,7 @@ func uploadsAreFreed(t *testing.T, s *Store) {
 
 	s.Put(t, u.Name, NewBody(Wide))
 	Eventually(t, MaintenanceTimeout, func() error {
-		files, err := filepath.Glob(filepath.Join(filepath.Dir(s.Cluster.Data[0].Root), "*", "objects", "*"))
+		files, err := filepath.Glob(filepath.Join(filepath.Dir(s.Cluster.Data[0].Root), "*", "objects", "??", "*"))
 		if err == nil && len(files) != Shards {
 			err = fmt.Errorf("%d files, want %d", len(files), Shards)
 		}

@@ -171,7 +171,7 @@ func (s *Store) restartFirstAPI(t *testing.T) {
 // hashesIn returns the hashes of all blobs with six shards that have one in a STORE_ROOT.
 func (s *Store) hashesIn(t *testing.T, root string) map[string]bool {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(root, "objects", "*.[0-5]"))
+	files, err := StoredFiles(root)
 	require.NoError(t, err)
 	hashes := map[string]bool{}
 	for _, file := range files {

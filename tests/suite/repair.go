@@ -317,19 +317,23 @@ func (ways Ways) storeDuplicates(t *testing.T, s *Store) (names []string, owners
 	return names, owners
 }
 
+// outside returns a path for a stored file that is on the same disk, but not in objects/.
+func (s *Store) outside(t *testing.T, file string) string {
+	return filepath.Join(s.OwnerOf(t, file).Root, filepath.Base(file))
+}
+
 // takeAway stops maintenance, which might rebuild the first shard, and moves shard files out of the store.
 // putBack restarts the whole store, so that the data services find the files immediately.
 func (s *Store) takeAway(t *testing.T, files []string) (putBack func()) {
 	t.Helper()
-	outside := func(file string) string { return filepath.Join(file, "..", "..", filepath.Base(file)) }
 	require.NoError(t, s.Cluster.Maintenance.Stop())
 	for _, file := range files {
-		require.NoError(t, os.Rename(file, outside(file)))
+		require.NoError(t, os.Rename(file, s.outside(t, file)))
 	}
 	return func() {
 		require.NoError(t, s.Cluster.Maintenance.Stop())
 		for _, file := range files {
-			require.NoError(t, os.Rename(outside(file), file))
+			require.NoError(t, os.Rename(s.outside(t, file), file))
 		}
 		s.restartAll(t)
 	}
@@ -470,7 +474,7 @@ func (s *Store) shardsOnDisk(t *testing.T) map[string][]string {
 	t.Helper()
 	shards := map[string][]string{}
 	for _, p := range s.Cluster.Data {
-		files, err := filesBelow(filepath.Join(p.Root, "objects"))
+		files, err := StoredFiles(p.Root)
 		require.NoError(t, err)
 		for _, file := range files {
 			content, _, _ := strings.Cut(filepath.Base(file), ".")
@@ -495,7 +499,7 @@ func (s *Store) checkApart(t *testing.T) error {
 		numbers, disks := map[int]bool{}, map[string]bool{}
 		for _, file := range files {
 			if shard := int(file[len(file)-1] - '0'); !s.IsPadding(size, shard) {
-				numbers[shard], disks[filepath.Dir(file)] = true, true
+				numbers[shard], disks[s.OwnerOf(t, file).Root] = true, true
 			}
 		}
 		if n := s.shardCount(size); len(numbers) < n || len(disks) < n {

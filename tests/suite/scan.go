@@ -83,7 +83,7 @@ func scanReportsLost(t *testing.T, s *Store) {
 		s.Put(t, second, NewBody(10))
 		s.Put(t, second, body)
 		for _, file := range files[:n] {
-			require.NoError(t, os.Rename(file, filepath.Join(filepath.Dir(filepath.Dir(file)), filepath.Base(file))))
+			require.NoError(t, os.Rename(file, s.outside(t, file)))
 		}
 		isLost := func(m Maintenance) error {
 			for _, l := range m.Lost {
@@ -98,7 +98,7 @@ func scanReportsLost(t *testing.T, s *Store) {
 		require.NoError(t, isLost(s.AwaitScans(t, 2)))
 		require.Len(t, s.contentFiles(t, body), Shards-n)
 		for _, file := range files[:n] {
-			require.NoError(t, os.Rename(filepath.Join(filepath.Dir(filepath.Dir(file)), filepath.Base(file)), file))
+			require.NoError(t, os.Rename(s.outside(t, file), file))
 		}
 		s.AwaitMaintenance(t, func(m Maintenance) error {
 			if len(m.Lost) > 0 {

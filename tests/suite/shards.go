@@ -51,12 +51,26 @@ func (s *Store) shardCount(size int) (n int) {
 const RepairTimeout = time.Minute
 
 // ShardFile returns the path of a shard of an object below a STORE_ROOT, whether or not it exists.
-func ShardFile(root string, body []byte, shard int) string {
-	return shardFile(root, hash.Of(body), shard)
+func (s *Store) ShardFile(root string, body []byte, shard int) string {
+	return s.PathOf(root, fmt.Sprintf("%s.%d", hash.Of(body).Hex(), shard))
 }
 
-func shardFile(root string, blob hash.Hash, shard int) string {
-	return filepath.Join(root, "objects", fmt.Sprintf("%s.%d", blob.Hex(), shard))
+// PathOf returns where this chapter keeps the file called name below a STORE_ROOT. Its directory may not exist.
+func (s *Store) PathOf(root, name string) string {
+	if partitioned().has(s.chapter) {
+		return filepath.Join(root, "objects", name[:2], name)
+	}
+	return filepath.Join(root, "objects", name)
+}
+
+// StoredFiles returns the paths of the regular files in objects/ of a STORE_ROOT, and in its partitions.
+func StoredFiles(root string) ([]string, error) { return filesBelow(filepath.Join(root, "objects")) }
+
+// Plant writes a file behind the back of its data service, and creates its directory if necessary.
+func Plant(t *testing.T, path string, content []byte) {
+	t.Helper()
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(t, os.WriteFile(path, content, 0o600))
 }
 
 // ShardFiles returns the path of each shard of an object by number, or "" if it is missing.
@@ -64,7 +78,7 @@ func (s *Store) ShardFiles(body []byte) (files [Shards]string) {
 	blob := hash.Of(body)
 	for _, p := range s.Cluster.Data {
 		for i := range files {
-			file := shardFile(p.Root, blob, i)
+			file := s.PathOf(p.Root, fmt.Sprintf("%s.%d", blob.Hex(), i))
 			if _, err := os.Stat(file); err == nil {
 				files[i] = file // or the last copy, if two API services have repaired it in different places
 			}

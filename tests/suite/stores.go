@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -57,7 +56,7 @@ func (s *Store) putOnAll(t *testing.T) map[string][]byte {
 	held := map[string][]byte{}
 	for _, p := range s.Cluster.Data {
 		for {
-			files, err := filesBelow(filepath.Join(p.Root, "objects"))
+			files, err := StoredFiles(p.Root)
 			require.NoError(t, err)
 			if len(files) > 0 {
 				break

@@ -57,6 +57,7 @@ func locatesOverHTTP() capability { return capability{since: 8} } // while the b
 
 func compressing() capability  { return capability{since: 7} }  // text takes less space
 func queueing() capability     { return capability{since: 9} }  // writers of one name wait for each other
+func partitioned() capability  { return capability{since: 8} }  // a shard is in objects/ab/
 func skipsPadding() capability { return capability{since: 9} }  // tiny objects have fewer than six shards
 func rollCall() capability     { return capability{since: 9} }  // a new API service asks for heartbeats
 func growing() capability      { return capability{since: 11} } // data services join a map, and shards move

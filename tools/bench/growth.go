@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -105,13 +106,25 @@ func content(i int) hash.Hash { return sha256.Sum256([]byte(strconv.Itoa(i))) }
 
 // link creates the shards of one data service as hard links.
 func link(ctx context.Context, objects string, shard, from, to int) error {
-	shardFile, err := readFirst(objects)
+	first, err := shardsIn(objects, 1)
+	if len(first) == 0 {
+		return errors.Join(fmt.Errorf("no shard to link to in %s", objects), err)
+	}
+	partitioned := filepath.Dir(first[0]) != "." // from chapter 8 on
+	shardFile, err := os.ReadFile(filepath.Join(objects, first[0]))
 	if err != nil {
 		return err
 	}
 	source := ""
 	for i := from; i < to && ctx.Err() == nil; i++ {
-		name := filepath.Join(objects, fmt.Sprintf("%s.%d", content(i).Hex(), shard%dataServices))
+		dir, hex := objects, content(i).Hex()
+		if partitioned {
+			dir = filepath.Join(objects, hex[:2])
+			if err := os.MkdirAll(dir, 0o755); err != nil {
+				return err
+			}
+		}
+		name := filepath.Join(dir, fmt.Sprintf("%s.%d", hex, shard%dataServices))
 		if (i-from)%linksMost == 0 {
 			if err := os.WriteFile(name, shardFile, 0o644); err != nil {
 				return err
@@ -124,17 +137,18 @@ func link(ctx context.Context, objects string, shard, from, to int) error {
 	return ctx.Err()
 }
 
-func readFirst(dir string) ([]byte, error) {
-	f, err := os.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close() // ignore the error: the directory was only read
-	names, err := f.Readdirnames(1)
-	if err != nil {
-		return nil, fmt.Errorf("no shard to link to in %s: %w", dir, err)
-	}
-	return os.ReadFile(filepath.Join(dir, names[0]))
+// shardsIn returns the paths of the first n files below objects/, relative to it.
+func shardsIn(objects string, n int) (paths []string, err error) {
+	err = fs.WalkDir(os.DirFS(objects), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		if paths = append(paths, path); len(paths) == n {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return paths, err
 }
 
 // addVersions adds the first version of each object, thousands in a request.

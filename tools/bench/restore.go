@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -179,18 +180,18 @@ func (r *restore) countRepairs(ctx context.Context) error {
 
 // verify checks that the new disk has every shard of the old one, byte for byte.
 func (r *restore) verify(old string) error {
-	shards, err := os.ReadDir(filepath.Join(old, "objects"))
+	shards, err := shardsIn(filepath.Join(old, "objects"), math.MaxInt)
 	if err != nil {
 		return err
 	}
 	for _, shard := range shards {
-		want, oldErr := os.ReadFile(filepath.Join(old, "objects", shard.Name()))
-		got, err := os.ReadFile(filepath.Join(r.data[0].Root, "objects", shard.Name()))
+		want, oldErr := os.ReadFile(filepath.Join(old, "objects", shard))
+		got, err := os.ReadFile(filepath.Join(r.data[0].Root, "objects", shard))
 		if err := errors.Join(oldErr, err); err != nil {
 			return fmt.Errorf("verify the new disk: %w", err)
 		}
 		if !bytes.Equal(got, want) {
-			return fmt.Errorf("verify the new disk: shard %s has changed", shard.Name())
+			return fmt.Errorf("verify the new disk: shard %s has changed", shard)
 		}
 	}
 	r.figures.add("shards verified on the new disk", strconv.Itoa(len(shards)))

@@ -178,7 +178,7 @@ func (p *Page) fileAction(r *http.Request) (command string, err error) {
 	if process.Root == "" || filepath.Base(file) != file || !filepath.IsLocal(file) {
 		return "", fmt.Errorf("%w: file %q of %s", errUnknown, file, process.Name)
 	}
-	path := filepath.Join(process.Root, "objects", file)
+	path := pathOf(process.Root, file)
 	switch r.PathValue("action") {
 	case "delete":
 		return "rm " + cluster.Quote(path), os.Remove(path)

@@ -42,12 +42,27 @@ func measure(root string) *disk {
 		files, more := list(filepath.Join(root, dir.Name()))
 		switch {
 		case dir.Name() == "objects":
-			found.Files, found.Bytes, found.More = len(files), totalSize(files), more
+			files = inPartitions(filepath.Join(root, "objects"), files)
+			found.Files, found.Bytes, found.More = len(files), totalSize(files), more || len(files) == maxFiles
 		case len(files) > 0:
 			found.Others[dir.Name()] = len(files)
 		}
 	}
 	return found
+}
+
+// inPartitions replaces the directories among the entries of objects/ with their files. It returns at most maxFiles.
+func inPartitions(objects string, entries []os.DirEntry) (files []os.DirEntry) {
+	for _, entry := range entries {
+		found := []os.DirEntry{entry}
+		if entry.IsDir() {
+			found, _ = list(filepath.Join(objects, entry.Name()))
+		}
+		if files = append(files, found...); len(files) >= maxFiles {
+			return files[:maxFiles]
+		}
+	}
+	return files
 }
 
 func totalSize(files []os.DirEntry) (size int64) {

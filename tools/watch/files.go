@@ -124,12 +124,21 @@ func (p *Page) firstBlob(ctx context.Context, name string, version int64) (files
 	return shardFiles(hex), size, nil
 }
 
+// pathOf returns the path of a stored file. From chapter 8 on, it is in the partition of its first two digits.
+func pathOf(root, file string) string {
+	partition := filepath.Join(root, "objects", file[:min(2, len(file))])
+	if info, err := os.Stat(partition); err == nil && info.IsDir() {
+		return filepath.Join(partition, file)
+	}
+	return filepath.Join(root, "objects", file)
+}
+
 func (p *Page) holders(file string, shard int) (held []piece) {
 	for _, process := range p.cfg.Cluster.All() {
 		if process.Root == "" {
 			continue
 		}
-		path := filepath.Join(process.Root, "objects", file)
+		path := pathOf(process.Root, file)
 		if info, err := os.Stat(path); err == nil {
 			state := p.stateOf(path, info)
 			held = append(held, piece{Shard: shard, Service: process.Name, File: file, Size: info.Size(), State: state})

@@ -67,7 +67,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	// Await returns the disk's ID, after it has checked that no copy of the disk is running.
 	background.Go(func() { heartbeat.Announce(ctx, broker, address, guarded.Await(ctx), disk.Free, asked) })
 	background.Go(func() { disk.Watch(ctx, log) })
-	background.Go(func() { disk.Follow(ctx, content.Refresh) })
+	background.Go(func() { disk.FollowPartitions(ctx, content.Refresh) })
 	background.Go(func() { uploads.Sweep(ctx, log) })
 	background.Go(func() { maintenance.SweepQuarantine(ctx, content, orphanAge, log) })
 

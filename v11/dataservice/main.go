@@ -76,7 +76,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		heartbeat.Announce(ctx, broker, address, identity, disk.Free, asked)
 	})
 	background.Go(func() { disk.Watch(ctx, log) })
-	background.Go(func() { disk.Follow(ctx, content.Refresh) })
+	background.Go(func() { disk.FollowPartitions(ctx, content.Refresh) })
 	background.Go(func() { uploads.Sweep(ctx, log) })
 	background.Go(func() { maintenance.SweepQuarantine(ctx, content, orphanAge, log) })
 

@@ -6,27 +6,29 @@ labs:
     minutes: 15
     write: {dataservice/store: [Store.List]}
     read:
-      - file: common/files/files.go
-        names: [Dir.Names]
-        why: {en: the names in a directory, zh: 目录里的名字}
+      - file: common/files/partitions.go
+        names: [Dir.Partitions, Dir.NamesIn]
+        why: {en: "the partitions, and the names in one", zh: 有哪些分区，一个分区里有哪些名字}
       - file: dataservice/store/uses.go
         names: [isShard]
         why: {en: which of them are ours, zh: 其中哪些是分片}
     hints:
-      - en: A directory has millions of names, in no order, and does not fit into memory. You need the first n after one name, sorted.
-        zh: 目录里有几百万个名字，没有顺序，也不能全部放进内存。需要的是某个名字之后的前 n 个，按顺序排列。
-      - en: Collect names, and when you have 2n sort them and keep the first n. From then on, ignore names after the last of those.
-        zh: 收集名字，到 2n 个时排序，只留前 n 个。此后，比其中最后一个还大的名字就不用看了。
-      - en: "Return an empty slice, not nil, if there are none. But return the error of Names: a disk that is gone must not look empty."
-        zh: 一个都没有时返回空切片，不要返回 nil。Names 的错误则一定要返回：磁盘不见了，不能当作它是空的。
+      - en: A disk has millions of names, too many to sort at once. But the partitions are sorted, and each has the names that begin with its two digits.
+        zh: 一块盘上有几百万个名字，没法一次排序。不过分区是有序的，每个分区里的名字都以它的两位数字开头。
+      - en: Collect the shards of one partition, sort them, and call do. Skip the partitions before that of after, which may be empty.
+        zh: 收集一个分区里的分片，排好序，再逐个调用 do。after 所在分区之前的分区直接跳过，注意 after 可能是空串。
+      - en: "Return the errors of Partitions, NamesIn and do: a disk that is gone must not look empty."
+        zh: Partitions、NamesIn 和 do 的错误都要返回：磁盘不见了，不能当作它是空的。
     test: {dataservice/store: [TestList]}
     wrong:
-      - name: a page repeats the last name
-        replace: ["name <= after", "name < after"]
+      - name: the name after is listed again
+        replace: ["name > after", "name >= after"]
+      - name: the rest of a partition is skipped
+        replace: ["partition < after[:min(2, len(after))]", "partition < after"]
       - name: other people's files are listed
-        replace: [" || !isShard(name)", ""]
+        replace: [" && isShard(name)", ""]
       - name: a missing disk looks empty
-        replace: ["err := s.dir.Names", "_ = s.dir.Names", "len(list))], err", "len(list))], nil"]
+        replace: ["err := s.dir.NamesIn", "_ = s.dir.NamesIn"]
 
   - title: {en: may it be in use, zh: 可能正在使用吗}
     minutes: 25

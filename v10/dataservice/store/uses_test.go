@@ -148,36 +148,41 @@ func TestSweepKeepsUsesThatCount(t *testing.T) {
 	})
 }
 
-// TestList lists shards in pages. Other files must be left out, and a missing disk must not look empty.
+// TestList lists the shards after a name. Other files must be left out, and a missing disk must not look empty.
 func TestList(t *testing.T) {
 	root := t.TempDir()
 	s := open(t, root)
 	var names []string
 	for i := range 50 {
-		names = append(names, fmt.Sprintf("%064x.%d", i, i%6))
-		require.NoError(t, os.WriteFile(filepath.Join(root, "objects", names[i]), nil, 0o600))
+		names = append(names, fmt.Sprintf("%02x%062x.%d", i/10*60, i, i%6))
 	}
-	require.NoError(t, os.WriteFile(filepath.Join(root, "objects", "not-ours"), nil, 0o600))
-	require.NoError(t, s.Refresh())
-	requireList(t, s, names, "", 100)
-	requireList(t, s, names, "", 50)
-	requireList(t, s, names[:7], "", 7)
-	requireList(t, s, names[8:11], names[7], 3)
-	requireList(t, s, []string{}, names[49], 3)
+	for i := range names {
+		plant(t, pathOf(root, names[i*7%50]), "") // not in order
+	}
+	for _, other := range []string{"not-ours", "ff", "00/00-not-ours", "00/" + names[49], "other/" + names[0]} {
+		plant(t, filepath.Join(root, "objects", other), "")
+	}
+	requireList(t, s, names, "")
+	requireList(t, s, names[10:], "3")
+	for i, after := range names {
+		requireList(t, s, names[i+1:], after)
+	}
+	calls := 0
+	require.ErrorIs(t, s.List("", func(string) error { calls++; return fs.SkipAll }), fs.SkipAll)
+	require.Equal(t, 1, calls, "List goes on after do has returned an error")
 
-	require.NoError(t, os.Rename(root, root+".gone"))
-	_, err := s.List("", 100)
-	require.ErrorIs(t, err, files.ErrGone, "List does not return the error of Names")
+	unplug := func(string) error { _ = os.Rename(root, root+".gone"); return nil } // only the first call renames
+	require.ErrorIs(t, s.List("", unplug), files.ErrGone, "List does not return the error of NamesIn")
 	require.NoError(t, os.MkdirAll(filepath.Join(root, "objects"), 0o755)) // the empty mount point of a missing disk
-	_, err = s.List("", 100)
-	require.ErrorIs(t, err, files.ErrGone, "List does not return the error of Names")
+	err := s.List("", func(string) error { return nil })
+	require.ErrorIs(t, err, files.ErrGone, "List does not return the error of Partitions")
 }
 
-func requireList(t *testing.T, s *Store, want []string, after string, n int) {
+func requireList(t *testing.T, s *Store, want []string, after string) {
 	t.Helper()
-	list, err := s.List(after, n)
-	require.NoError(t, err)
-	require.Equal(t, want, list, "List does not return the first %d shards after %q, sorted", n, after)
+	list := []string{}
+	require.NoError(t, s.List(after, func(name string) error { list = append(list, name); return nil }))
+	require.Equal(t, want, list, "List does not return the shards after %q, sorted", after)
 }
 
 // TestScrub verifies a missing, an intact and a corrupt shard, no faster than the rate allows.
@@ -196,7 +201,7 @@ func TestScrub(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, want, encoding)
 	require.GreaterOrEqual(t, time.Since(start), 240*time.Millisecond, "the shard is read faster than the rate allows")
-	file := filepath.Join(root, "objects", name)
+	file := pathOf(root, name)
 	require.NoError(t, os.WriteFile(file, []byte(content[:len(content)-1]+"x"), 0o600))
 	_, _, err = s.Scrub(t.Context(), name, 1e6)
 	require.Error(t, err)
@@ -209,8 +214,7 @@ func TestStartProtects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		root := t.TempDir()
 		name, content := shard(t, "hello, world")
-		require.NoError(t, os.MkdirAll(filepath.Join(root, "objects"), 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(root, "objects", name), []byte(content), 0o600))
+		plant(t, pathOf(root, name), content)
 		s := open(t, root)
 		time.Sleep(time.Hour - time.Second)
 		requireInUse(t, s, name, s.Clock())

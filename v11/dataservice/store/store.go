@@ -41,23 +41,39 @@ type Store struct {
 }
 
 // Open returns the store in dir. A shard is not removed for at least age after it was stored or leased. The error
-// wraps rs.ErrVersion if the directory has shards in another chapter's format.
+// wraps rs.ErrVersion if the directory has shards in another chapter's format. Otherwise Open moves shards that
+// are not in a partition into theirs.
 func Open(dir *files.Dir, age time.Duration, stats *metrics.Set) (*Store, error) {
 	s := &Store{dir: dir, counts: stats.Shards(), index: map[sum]struct{}{}, uses: newUses(age), seed: maphash.MakeSeed()}
 	stats.ObjectsKnown(s.known)
+	if err := dir.UsePartitions(s.versionCheck(), isShard); err != nil {
+		return nil, err
+	}
+	partitions, err := dir.Partitions()
+	check := s.versionCheck()
+	for i := 0; i < len(partitions) && err == nil; i++ {
+		err = dir.NamesIn(partitions[i], func(name string) error {
+			s.add(name)
+			return check(name)
+		})
+	}
+	return s, err
+}
+
+// versionCheck returns a func that calls checkVersion, until a file is a shard of this chapter.
+func (s *Store) versionCheck() func(name string) error {
 	ours := false
-	return s, dir.Names(func(name string) (err error) {
-		s.add(name)
+	return func(name string) (err error) {
 		if !ours {
 			ours, err = s.checkVersion(name)
 		}
 		return err
-	})
+	}
 }
 
-// Refresh indexes files that something other than the store has created.
-func (s *Store) Refresh() error {
-	return s.dir.Names(func(name string) error {
+// Refresh indexes the files in a partition that something other than the store has created.
+func (s *Store) Refresh(partition string) error {
+	return s.dir.NamesIn(partition, func(name string) error {
 		if s.indexed(name) {
 			return nil
 		}

@@ -61,8 +61,14 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	names, err := h.content.List(r.URL.Query().Get("after"), int(n))
-	if err != nil {
+	var names []string
+	err = h.content.List(r.URL.Query().Get("after"), func(name string) error {
+		if names = append(names, name); len(names) == int(n) {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, fs.SkipAll) {
 		return err
 	}
 	_, err = io.WriteString(w, strings.Join(names, "\n"))

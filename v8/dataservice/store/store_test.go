@@ -29,6 +29,14 @@ func open(t *testing.T, root string) *Store {
 	return s
 }
 
+func pathOf(root, name string) string { return filepath.Join(root, "objects", name[:2], name) }
+
+// plant writes a file without the store.
+func plant(t *testing.T, path, content string) {
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o644))
+}
+
 // written returns a temporary file with this content.
 func written(t *testing.T, s *Store, content string) *files.Temp {
 	temp, err := s.Create(-1)
@@ -99,10 +107,10 @@ func TestSameShardStays(t *testing.T) {
 	requireHas(t, s, name, false)
 	require.True(t, commit(t, s, name, content))
 	requireHas(t, s, name, true)
-	before, err := os.Stat(filepath.Join(root, "objects", name))
+	before, err := os.Stat(pathOf(root, name))
 	require.NoError(t, err)
 	require.False(t, commit(t, s, name, content))
-	after, err := os.Stat(filepath.Join(root, "objects", name))
+	after, err := os.Stat(pathOf(root, name))
 	require.NoError(t, err)
 	require.True(t, os.SameFile(before, after))
 	require.NoDirExists(t, filepath.Join(root, "quarantine"))
@@ -120,10 +128,10 @@ func TestCorruptShardIsReplaced(t *testing.T) {
 		damages = append(damages, content[:at]+string(content[at]^1)+content[at+1:])
 	}
 	for _, corrupt := range damages {
-		require.NoError(t, os.WriteFile(filepath.Join(root, "objects", name), []byte(corrupt), 0o644))
+		require.NoError(t, os.WriteFile(pathOf(root, name), []byte(corrupt), 0o644))
 		requireHas(t, s, name, true)
 		require.True(t, commit(t, s, name, content))
-		requireFile(t, content, root, "objects", name)
+		requireFile(t, content, pathOf(root, name))
 		requireFile(t, corrupt, root, "quarantine", name)
 	}
 	requireTempIsEmpty(t, root)
@@ -157,10 +165,10 @@ func TestUnreadableShardIsReplaced(t *testing.T) {
 	s := open(t, root)
 	name, content := shard(t, "hello, world")
 	commit(t, s, name, content)
-	require.NoError(t, os.Remove(filepath.Join(root, "objects", name)))
-	require.NoError(t, os.Mkdir(filepath.Join(root, "objects", name), 0o755))
+	require.NoError(t, os.Remove(pathOf(root, name)))
+	require.NoError(t, os.Mkdir(pathOf(root, name), 0o755))
 	require.True(t, commit(t, s, name, content))
-	requireFile(t, content, root, "objects", name)
+	requireFile(t, content, pathOf(root, name))
 	require.DirExists(t, filepath.Join(root, "quarantine", name))
 }
 
@@ -173,7 +181,7 @@ func TestShardOfAnotherEncodingIsReplaced(t *testing.T) {
 	_, raw := rawShard(t, body)
 	commit(t, s, name, raw)
 	require.True(t, commit(t, s, name, packed))
-	requireFile(t, packed, root, "objects", name)
+	requireFile(t, packed, pathOf(root, name))
 	requireFile(t, raw, root, "quarantine", name)
 }
 
@@ -191,15 +199,19 @@ func TestOtherVersionIsRefused(t *testing.T) {
 	old[4] = 2
 	binary.BigEndian.PutUint32(old[52:], crc32.Checksum(old[:52], crc32.MakeTable(crc32.Castagnoli)))
 	objects := filepath.Join(root, "objects")
-	require.NoError(t, os.WriteFile(filepath.Join(objects, name), []byte("broken"), 0o644))
-	require.NoError(t, os.WriteFile(filepath.Join(objects, "old"), old, 0o644))
+	other, _ := shard(t, "other")
+	plant(t, pathOf(root, name), "broken")
+	plant(t, pathOf(root, other), string(old))
+	_, err = Open(dir, time.Hour, metrics.New())
+	require.ErrorIs(t, err, rs.ErrVersion, "in a partition")
+	require.NoError(t, os.Rename(pathOf(root, other), filepath.Join(objects, other)))
 	_, err = Open(dir, time.Hour, metrics.New())
 	require.ErrorIs(t, err, rs.ErrVersion)
 	require.ErrorContains(t, err, "of version 3: another version, 2")
-	requireFile(t, string(old), objects, "old")
+	requireFile(t, string(old), objects, other)
 
 	old[4] = 3 // now its checksum is wrong
-	require.NoError(t, os.WriteFile(filepath.Join(objects, "old"), old, 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(objects, other), old, 0o644))
 	_, err = Open(dir, time.Hour, metrics.New())
 	require.NoError(t, err)
 }
@@ -217,7 +229,7 @@ func TestRemovedFileIsForgotten(t *testing.T) {
 	s := open(t, root)
 	name, content := shard(t, "hello, world")
 	commit(t, s, name, content)
-	file := filepath.Join(root, "objects", name)
+	file := pathOf(root, name)
 	require.NoError(t, os.Remove(file))
 	there, err := s.Has(name)
 	require.NoError(t, err)
@@ -232,11 +244,16 @@ func TestRemovedFileIsForgotten(t *testing.T) {
 
 func TestOpenFindsWhatIsThere(t *testing.T) {
 	root := t.TempDir()
-	require.NoError(t, os.MkdirAll(filepath.Join(root, "objects"), 0o755))
-	require.NoError(t, os.WriteFile(filepath.Join(root, "objects", "a"), nil, 0o644))
+	name, content := shard(t, "in a partition")
+	plant(t, pathOf(root, name), content)
+	flat, content := shard(t, "not in a partition")
+	plant(t, filepath.Join(root, "objects", flat), content)
+	missing, _ := shard(t, "missing")
 	s := open(t, root)
-	requireHas(t, s, "a", true)
-	requireHas(t, s, "b", false)
+	requireHas(t, s, name, true)
+	requireHas(t, s, flat, true)
+	requireFile(t, content, pathOf(root, flat))
+	requireHas(t, s, missing, false)
 }
 
 func TestOpenReportsWhatStopsTheList(t *testing.T) {
@@ -253,12 +270,11 @@ func TestOpenReportsWhatStopsTheList(t *testing.T) {
 func BenchmarkOpen(b *testing.B) {
 	const n, linksMost = 1_000_000, 60_000 // some file systems allow only 65,000 links to a file
 	root := b.TempDir()
-	objects := filepath.Join(root, "objects")
-	require.NoError(b, os.MkdirAll(objects, 0o755))
 	first := ""
 	_, content := shard(b, "hello, world")
 	for i := range n {
-		name := filepath.Join(objects, rs.Name(hash.Of(binary.AppendVarint(nil, int64(i))), 0))
+		name := pathOf(root, rs.Name(hash.Of(binary.AppendVarint(nil, int64(i))), 0))
+		require.NoError(b, os.MkdirAll(filepath.Dir(name), 0o755))
 		if i%linksMost == 0 {
 			first = name
 			require.NoError(b, os.WriteFile(name, []byte(content), 0o644))
@@ -288,14 +304,14 @@ func TestWhatComesBackIsFound(t *testing.T) {
 	root := t.TempDir()
 	s := open(t, root)
 	old, content := shard(t, "old")
-	restored := "restored"
+	restored, _ := shard(t, "restored")
 	commit(t, s, old, content)
-	objects := filepath.Join(root, "objects")
-	require.NoError(t, os.Rename(filepath.Join(objects, old), filepath.Join(root, old)))
+	require.NoError(t, os.Rename(pathOf(root, old), filepath.Join(root, old)))
 	requireForgotten(t, s, old)
-	require.NoError(t, os.Rename(filepath.Join(root, old), filepath.Join(objects, old)))
-	require.NoError(t, os.WriteFile(filepath.Join(objects, restored), []byte("restored"), 0o600))
-	require.NoError(t, s.Refresh())
+	require.NoError(t, os.Rename(filepath.Join(root, old), pathOf(root, old)))
+	plant(t, pathOf(root, restored), "restored")
+	require.NoError(t, s.Refresh(old[:2]))
+	require.NoError(t, s.Refresh(restored[:2]))
 	requireHas(t, s, old, true)
 	requireHas(t, s, restored, true)
 }

@@ -137,22 +137,33 @@ func (s *Store) SweepQuarantine(before time.Time) ([]string, error) {
 	return s.dir.SweepQuarantine(before)
 }
 
-// List returns the first n shards after a name, sorted. It reads the whole directory, but keeps only 2n names in
-// memory.
-func (s *Store) List(after string, n int) ([]string, error) {
-	list, last := []string{}, ""
-	err := s.dir.Names(func(name string) error {
-		if name <= after || last != "" && name > last || !isShard(name) {
+// List calls do with the name of every shard after a name, sorted, until do returns an error. It keeps only one
+// partition in memory. It returns an error if it may have missed a shard, so a disk that is gone does not look empty.
+func (s *Store) List(after string, do func(name string) error) error {
+	partitions, err := s.dir.Partitions()
+	if err != nil {
+		return err
+	}
+	for _, partition := range partitions {
+		if partition < after[:min(2, len(after))] {
+			continue
+		}
+		var names []string
+		err := s.dir.NamesIn(partition, func(name string) error {
+			if name > after && isShard(name) {
+				names = append(names, name)
+			}
 			return nil
+		})
+		slices.Sort(names)
+		for i := 0; i < len(names) && err == nil; i++ {
+			err = do(names[i])
 		}
-		if list = append(list, name); len(list) == 2*n {
-			slices.Sort(list)
-			list, last = list[:n], list[n-1]
+		if err != nil {
+			return err
 		}
-		return nil
-	})
-	slices.Sort(list)
-	return list[:min(n, len(list))], err
+	}
+	return nil
 }
 
 func isShard(name string) bool {
