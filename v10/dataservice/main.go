@@ -78,6 +78,6 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		"healthz": httpd.Health(disk.Ready, broker.Ready, guarded.Ready),
 
 		"maintenance": maintenance.Handler(content, log),
-		"counter": maintenance.Counter(root, dir),
+		"counter":     maintenance.Counter(root, dir),
 	}, stats)
 }

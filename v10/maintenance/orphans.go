@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"slices"
 	"time"
@@ -52,7 +53,7 @@ type collector struct {
 	state      *state
 	firstSeen  document
 	clock      *wallClock
-	counter *counter
+	counter    *counter
 	log        *slog.Logger
 
 	sweep func(context.Context) error // applies lifecycle rules, and removes what S3 clients cannot see

@@ -45,8 +45,8 @@ type executor struct {
 	log          *slog.Logger
 
 	repairs, moves *throttle
-	failures failures
-	changes  atomic.Int64 // to files, or to what is known about them
+	failures       failures
+	changes        atomic.Int64 // to files, or to what is known about them
 }
 
 // job is a blob, with what is known about it.

@@ -21,7 +21,7 @@ type survey struct {
 	damaged   damaged
 	ofMap     *placement.Map
 	members   map[string]placement.Change // by address; from the heartbeat, or else from the map
-	isMapOld bool
+	isMapOld  bool
 }
 
 // survey asks the data services about their state.

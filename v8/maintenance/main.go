@@ -38,7 +38,7 @@ func main() {
 type settings struct {
 	orphanAge, uploadAge, deadAge, scanInterval time.Duration
 	keep, force, acceptRollback                 int64
-	repairRate, scanRate int64
+	repairRate, scanRate                        int64
 }
 
 func readSettings(env *service.Env) settings {
@@ -46,7 +46,7 @@ func readSettings(env *service.Env) settings {
 		orphanAge: env.Duration("ORPHAN_AGE", time.Hour), uploadAge: env.Duration("UPLOAD_AGE", 24*time.Hour),
 		keep: env.Number("KEEP_VERSIONS", 0, 1), force: env.Number("MAINTENANCE_FORCE", 0, 1),
 		acceptRollback: env.Number("ACCEPT_ROLLBACK", 0, 1),
-		deadAge: env.Duration("DEAD_AGE", 15*time.Minute), repairRate: env.Number("REPAIR_RATE", 32<<20, 128<<10),
+		deadAge:        env.Duration("DEAD_AGE", 15*time.Minute), repairRate: env.Number("REPAIR_RATE", 32<<20, 128<<10),
 		scanInterval: env.Duration("SCAN_INTERVAL", 30*24*time.Hour), scanRate: env.Number("SCAN_RATE", 8<<20, 1),
 	}
 }

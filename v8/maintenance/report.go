@@ -42,18 +42,18 @@ type report struct {
 
 // census is what the latest repair pass has counted.
 type census struct {
-	Redundant     bool      `json:"redundant"` // every blob is as safe as promised: a disk may be replaced
-	MayFail       int       `json:"mayFail"`   // data services; −1 if a blob is unreadable already
-	OnFive        int64     `json:"onFive"`    // blobs on five data services
-	OnFour        int64     `json:"onFour"`
-	OnFewer       int64     `json:"onFewer"`
-	RepairSeconds int64     `json:"repairSeconds"` // for the rebuilds that need not wait, at REPAIR_RATE
-	Counted       time.Time `json:"counted"`
-	CountStopped  string    `json:"countStopped"` // why a later pass has stopped, or ""
-	DataServices map[string]usage `json:"dataServices"` // by address
-	Problems     []*problem       `json:"problems"`
-	Lost         []lost           `json:"lost"`
-	of           *survey          // nil before the first count
+	Redundant     bool             `json:"redundant"` // every blob is as safe as promised: a disk may be replaced
+	MayFail       int              `json:"mayFail"`   // data services; −1 if a blob is unreadable already
+	OnFive        int64            `json:"onFive"`    // blobs on five data services
+	OnFour        int64            `json:"onFour"`
+	OnFewer       int64            `json:"onFewer"`
+	RepairSeconds int64            `json:"repairSeconds"` // for the rebuilds that need not wait, at REPAIR_RATE
+	Counted       time.Time        `json:"counted"`
+	CountStopped  string           `json:"countStopped"` // why a later pass has stopped, or ""
+	DataServices  map[string]usage `json:"dataServices"` // by address
+	Problems      []*problem       `json:"problems"`
+	Lost          []lost           `json:"lost"`
+	of            *survey          // nil before the first count
 }
 
 // usage describes a data service.

@@ -6,10 +6,12 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"io"
 	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -34,8 +36,8 @@ type store struct {
 	asked          map[string]int      // requests by kind
 	doubt          doubt
 	firstSeen      savedDocument
-	counter savedDocument // in the index
-	highest int64 // counter of the data services
+	counter        savedDocument // in the index
+	highest        int64         // counter of the data services
 }
 
 // doubt says what is wrong with the responses.

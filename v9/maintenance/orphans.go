@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"slices"
 	"time"
@@ -52,7 +53,7 @@ type collector struct {
 	state      *state
 	firstSeen  document
 	clock      *wallClock
-	counter *counter
+	counter    *counter
 	log        *slog.Logger
 
 	interval  time.Duration // between two passes

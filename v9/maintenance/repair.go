@@ -16,8 +16,8 @@ import (
 // passes of its own, because a repair must not wait until a million orphans are removed.
 type repairer struct {
 	*executor
-	latest *survey // of the last pass
-	took time.Duration // by the last count
+	latest *survey       // of the last pass
+	took   time.Duration // by the last count
 }
 
 // pass counts, reports, and works.

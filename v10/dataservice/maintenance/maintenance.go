@@ -2,8 +2,9 @@
 // that the program has found, unless they have been used since. API services also lease shards here.
 //
 //	GET    /maintenance/clock                            returns the time
-//	GET    /maintenance/?after=NAME&n=N                  lists N shards after NAME, one name per line
+//	GET    /maintenance/?after=TEXT                      lists all shards after TEXT, sorted, one name per line
 //	GET    /maintenance/NAME?rate=R                      verifies a shard, reading R bytes per second
+//	GET    /maintenance/NAME?removable                   returns an error if a DELETE would be refused now
 //	POST   /maintenance/                                 leases the shards or hashes in the body, and lists the shards
 //	DELETE /maintenance/NAME?decided=CLOCK&reason=TEXT   removes a shard, or returns 409 if it was in use then
 //
@@ -12,12 +13,14 @@
 package maintenance
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"io"
 	"io/fs"
 	"log/slog"
 	"net/http"
+	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -27,12 +30,8 @@ import (
 	"gostore/common/httpd"
 )
 
-const (
-	// maxList is the maximum number of names in a list.
-	maxList = 10_000
-	// quarantineAge is how long a quarantined file is kept, so that an operator can look at it.
-	quarantineAge = 24 * time.Hour
-)
+// quarantineAge is how long a quarantined file is kept, so that an operator can look at it.
+const quarantineAge = 24 * time.Hour
 
 type handler struct {
 	content *store.Store
@@ -53,26 +52,23 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 	case "/maintenance/":
 		return h.list(w, r)
 	}
+	if r.URL.Query().Has("removable") {
+		return orConflict(h.content.MayRemove(path.Base(r.URL.Path)))
+	}
 	return h.scrub(w, r)
 }
 
+// list streams the names. After an error the response breaks off, so that it is not taken for a complete list.
 func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
-	n, err := httpd.Number(r, "n", 1, maxList)
+	lines := bufio.NewWriterSize(httpd.Stream(w, r), 32<<10)
+	err := h.content.List(r.URL.Query().Get("after"), func(name string) error {
+		_, err := lines.WriteString(name + "\n")
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	var names []string
-	err = h.content.List(r.URL.Query().Get("after"), func(name string) error {
-		if names = append(names, name); len(names) == int(n) {
-			return fs.SkipAll
-		}
-		return nil
-	})
-	if err != nil && !errors.Is(err, fs.SkipAll) {
-		return err
-	}
-	_, err = io.WriteString(w, strings.Join(names, "\n"))
-	return err
+	return lines.Flush()
 }
 
 func (h *handler) scrub(w http.ResponseWriter, r *http.Request) error {
@@ -104,8 +100,15 @@ func orNotFound(err error) error {
 	return err
 }
 
+func orConflict(err error) error {
+	if errors.Is(err, store.ErrInUse) {
+		return httpd.Errorf(http.StatusConflict, "%v", err)
+	}
+	return err
+}
+
 func (h *handler) lease(w http.ResponseWriter, r *http.Request) error {
-	body, err := io.ReadAll(io.LimitReader(httpd.NewBody(w, r), 1<<20)) // enough for maxList names
+	body, err := io.ReadAll(io.LimitReader(httpd.NewBody(w, r), 1<<20)) // enough for 10,000 names
 	if err != nil {
 		return err
 	}
@@ -122,11 +125,8 @@ func (h *handler) remove(w http.ResponseWriter, r *http.Request) error {
 	}
 	query := r.URL.Query()
 	size, err := h.content.Remove(name, query.Get("decided"))
-	if errors.Is(err, store.ErrInUse) {
-		return httpd.Errorf(http.StatusConflict, "%v", err)
-	}
 	if err != nil {
-		return orNotFound(err)
+		return orConflict(orNotFound(err))
 	}
 	reason := strings.ToValidUTF8(query.Get("reason"), "?")
 	h.log.InfoContext(r.Context(), "removed", "name", name, "bytes", size, "reason", reason)

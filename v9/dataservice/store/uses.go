@@ -132,6 +132,14 @@ func (s *Store) Remove(name, clock string) (size int64, err error) {
 	return s.dir.Remove(name)
 }
 
+// MayRemove returns an error if a shard cannot be removed now. It wraps ErrInUse, also if the disk is read-only.
+func (s *Store) MayRemove(name string) error {
+	if err := s.dir.Writable(); err != nil {
+		return fmt.Errorf("%w: %w", ErrInUse, err)
+	}
+	return s.uses.check(name, s.Clock())
+}
+
 // SweepQuarantine removes files that were quarantined before the given time, and returns their names.
 func (s *Store) SweepQuarantine(before time.Time) ([]string, error) {
 	return s.dir.SweepQuarantine(before)
