@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -77,12 +78,6 @@ func TestRestore(t *testing.T) {
 		t.Log("only the versions, from a snapshot of the split index")
 		s.run(t, slices.Concat(split...))
 		name = s.goBack(t, backup, without(remove, ",metadata-uploads,metadata-maintenance"), restore)
-		s.AwaitMaintenance(t, func(m suite.Maintenance) error {
-			if !strings.HasPrefix(m.Stopped, "there were ") {
-				return fmt.Errorf("maintenance has not noticed the lost versions: %q", m.Stopped)
-			}
-			return nil
-		})
 		s.requireRecovery(t, name)
 
 		t.Log("a snapshot without the report")
@@ -103,6 +98,7 @@ func (s *store) loseEverything(t *testing.T, backup, remove, restore []console.S
 	s.put(t, name, "saved")
 	s.run(t, backup)
 	s.put(t, name, "lost 2", "lost 3")
+	s.AwaitPasses(t, 1) // so that the counter is higher than in the snapshot
 	s.run(t, slices.Concat(remove, []console.Step{
 		{Command: `curl -fsS -o /dev/null -X DELETE "$ES_SERVER/_index_template/metadata*"`},
 		{Command: `curl -fsS -o /dev/null -X DELETE "$ES_SERVER/_snapshot/backup"`},
@@ -136,7 +132,7 @@ func (s *store) goBack(t *testing.T, backup, remove, restore []console.Step) (na
 		s.put(t, name, "lost 2", "lost 3")
 		s.requireVersions(t, name, "saved", "lost 2", "lost 3")
 	}
-	s.AwaitPasses(t, 1)
+	s.AwaitPasses(t, 1) // so that the counter is higher than in the snapshot
 
 	s.run(t, remove)
 	require.NoError(t, s.Cluster.API[0].Stop())
@@ -158,14 +154,21 @@ func (s *store) goBack(t *testing.T, backup, remove, restore []console.Step) (na
 	return name
 }
 
-// requireRecovery uses the numbers again that goBack has lost. Maintenance must remove the lost blobs and keep the
-// new ones.
+// requireRecovery uses the numbers again that goBack has lost. Maintenance must notice the restore. Once that is
+// accepted, it must remove the lost blobs and keep the new ones.
 func (s *store) requireRecovery(t *testing.T, name string) {
 	s.put(t, name, "2", "3")
 	s.requireVersions(t, name, "saved", "2", "3")
 	s.put(t, name, "4")
 	s.put(t, name+"-last", "1", "2", "3", "4")
-	s.restart(t, s.Cluster.Maintenance, "MAINTENANCE_FORCE=1000")
+	var accept string
+	s.AwaitMaintenance(t, func(m suite.Maintenance) error {
+		if accept = regexp.MustCompile(`ACCEPT_ROLLBACK=\d+`).FindString(m.Stopped); accept == "" {
+			return fmt.Errorf("maintenance has not noticed the restore: %q", m.Stopped)
+		}
+		return nil
+	})
+	s.restart(t, s.Cluster.Maintenance, accept, "MAINTENANCE_FORCE=1000", "UPLOAD_AGE=1s")
 	s.RequireGone(t, content(name, "lost 2"))
 	s.RequireGone(t, content(name, "lost 3"))
 	s.RequireGone(t, content(name+"-last", "1")) // so earlier PUTs are old enough to be removed by mistake
