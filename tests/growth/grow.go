@@ -34,10 +34,13 @@ type report struct {
 	Redundant                           bool
 	Blocked, StoreID                    string
 	Waiting                             []string
-	DataServices                        map[string]struct {
-		State          string
-		Weight, Shards int64
-	}
+	DataServices                        map[string]suite.Usage
+
+	MayFail       int
+	DomainMayFail bool
+	Domains       map[string]suite.Switch
+	Problems      []suite.Problem
+	Lost          []suite.Lost
 }
 
 // await waits until the report is as wanted.

@@ -39,6 +39,11 @@ type Maintenance struct {
 	OnFive, OnFour, OnFewer, RepairSeconds int64
 	Counted                                time.Time
 	DownSince                              map[string]*time.Time
+
+	MayFail                               int
+	DataServices                          map[string]Usage
+	Problems                              []Problem
+	RolledBack, CountStopped, ScanStopped string
 }
 
 // Lost is a hash with too few intact shards, and the versions that can no longer be read because of it.

@@ -301,6 +301,11 @@ func maintenanceTests() []Test {
 		{"DeadAge", maintaining(), deadAge, Exclusive},
 		{"FewestFirst", maintaining(), fewestFirst, Exclusive},
 		{"RedundantDuringPuts", maintaining(), redundantDuringPuts, Exclusive},
+		{"CorruptOnReadOnlyDisk", maintaining(), corruptOnReadOnlyDisk, Exclusive},
+		{"LossNeedsNoScan", maintaining(), lossNeedsNoScan, Exclusive},
+		{"CorruptCopiesAreNoLoss", maintaining(), corruptCopiesAreNoLoss, Exclusive},
+		{"LostObjectIsGivenUp", maintaining(), lostObjectIsGivenUp, Exclusive},
+		{"RollbackRemovesNothing", maintaining(), rollbackRemovesNothing, Exclusive},
 	}
 }
 

@@ -1,0 +1,282 @@
+package suite
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/hash"
+	"gostore/tools/cluster"
+)
+
+// The tests in this file compare the report of maintenance with the files on the disks, and with what clients can read.
+
+// Switch says whether a data service or a failure domain may be switched off for now, and for good.
+type Switch struct{ CanStop, CanRemove bool }
+
+// Usage is what the report says about a data service.
+type Usage struct {
+	Switch
+	State                   string
+	Weight, Shards, Orphans int64
+}
+
+// Problem counts the blobs that are not as they should be, for one reason.
+type Problem struct {
+	Reason, Address string
+	Blobs           int64
+	Objects         []string
+}
+
+// RequireProblem checks that the report and the metrics count exactly these objects, three at most, under a reason that
+// contains words. address is the data service that the problem is about, or "".
+func (s *Store) RequireProblem(t *testing.T, problems []Problem, words, address string, objects ...string) {
+	t.Helper()
+	i := slices.IndexFunc(problems, func(p Problem) bool {
+		return strings.Contains(p.Reason, words) && p.Address == address
+	})
+	require.NotEqual(t, -1, i, "no problem %q at %q in %+v", words, address, problems)
+	require.ElementsMatch(t, objects, problems[i].Objects)
+	require.EqualValues(t, len(objects), problems[i].Blobs)
+	s.RequireGauges(t, fmt.Sprintf("problem_contents{reason=%q} %d", problems[i].Reason, len(objects)))
+}
+
+// RequireGauges waits until the metrics of maintenance have these lines, after "gostore_maintenance_".
+func (s *Store) RequireGauges(t *testing.T, lines ...string) {
+	t.Helper()
+	s.requireMaintenanceMetrics(t, lines...)
+}
+
+// RequireNeverLost checks that maintenance has not called any blob lost, even for a moment.
+func (s *Store) RequireNeverLost(t *testing.T) {
+	t.Helper()
+	log, err := os.ReadFile(s.Cluster.Maintenance.LogFile())
+	require.NoError(t, err)
+	require.NotContains(t, string(log), " is lost")
+}
+
+// RestartReadOnly restarts a data service with more settings, on a disk that has become read-only.
+func RestartReadOnly(t *testing.T, p *cluster.Process, settings ...string) {
+	t.Helper()
+	require.NoError(t, p.Stop())
+	makeReadOnly(t, p.Root)
+	p.Env = append(p.Env, settings...)
+	require.NoError(t, p.Start())
+}
+
+// PlantShard writes a shard file of body directly to the disk of a data service, and returns its path.
+func (s *Store) PlantShard(t *testing.T, p *cluster.Process, body []byte, shard int, content []byte) string {
+	t.Helper()
+	file := s.ShardFile(p.Root, body, shard)
+	Plant(t, file, content)
+	return file
+}
+
+// paused starts another store, and stops its maintenance after the first scan. So nothing repairs what a test damages,
+// and the next scan is a month away.
+func (s *Store) paused(t *testing.T) *Store {
+	t.Helper()
+	s = s.Maintained(t)
+	s.awaitReport(t, "the first scan", func(m Maintenance) bool { return m.Scans > 0 && m.Passes > 0 && m.Redundant })
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	return s
+}
+
+// hurry restarts the data services and maintenance, so that passes are frequent and no file is protected. A PUT may
+// fail from then on, because its lease is too short.
+func (s *Store) hurry(t *testing.T) {
+	t.Helper()
+	s.restartWith(t, append([]*cluster.Process{s.Cluster.Maintenance}, s.Cluster.Data...), "ORPHAN_AGE=200ms")
+}
+
+// corruptOnReadOnlyDisk corrupts shards on a disk that can neither replace nor quarantine them. They must not count,
+// even after a restart of maintenance, and must not be repaired again and again. A seventh disk restores redundancy.
+func corruptOnReadOnlyDisk(t *testing.T, s *Store) {
+	s = s.paused(t)
+	readOnly, other, objects := s.Cluster.Data[0], s.Cluster.Data[1], map[string][]byte{}
+	for range 3 {
+		body := NewBody(Wide)
+		name, files, _ := s.PutShards(t, body)
+		objects[name] = body
+		flip(t, files[slices.IndexFunc(files[:], func(file string) bool { return s.OwnerOf(t, file) == readOnly })], 100)
+	}
+	RestartReadOnly(t, readOnly)
+	s.restartOnlyMaintenance(t, "ORPHAN_AGE=200ms", "SCAN_INTERVAL=200ms")
+	s.awaitReport(t, "the corrupt files", func(m Maintenance) bool { return m.Corrupt >= 3 })
+	requireTruth := func() {
+		m := s.awaitCounts(t, 2)
+		require.False(t, m.Redundant)
+		require.Equal(t, 1, m.MayFail)
+		require.EqualValues(t, 3, m.Corrupt)
+		require.LessOrEqual(t, m.Repaired, int64(3))
+		require.Equal(t, Switch{CanStop: true, CanRemove: true}, m.DataServices[readOnly.Address].Switch)
+		require.Equal(t, Switch{CanStop: true}, m.DataServices[other.Address].Switch)
+		s.RequireProblem(t, m.Problems, "cannot delete", readOnly.Address, slices.Collect(maps.Keys(objects))...)
+		s.RequireGauges(t, "redundant 0", "may_fail 1", fmt.Sprintf("can_remove{address=%q} 0", other.Address))
+	}
+	s.AwaitScans(t, 1)
+	requireTruth()
+	s.restartOnlyMaintenance(t, "SCAN_INTERVAL=1h") // no scan finds the files again
+	requireTruth()
+
+	seventh, err := s.Cluster.AddData(takePorts(t, 1)[0])
+	require.NoError(t, err)
+	t.Cleanup(seventh.Kill) // before its port is released
+	require.Equal(t, 2, s.awaitReport(t, "redundancy", func(m Maintenance) bool { return m.Redundant }).MayFail)
+	require.Len(t, s.hashesIn(t, seventh.Root), len(objects))
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	other.Kill()
+	s.Cluster.Data[2].Kill()
+	Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, objects) })
+}
+
+// lossNeedsNoScan removes all shards of one object. The next pass must report it, although no data service lists it.
+func lossNeedsNoScan(t *testing.T, s *Store) {
+	s = s.paused(t)
+	intact, body := NewBody(Wide), NewBody(Wide)
+	kept, _, _ := s.PutShards(t, intact)
+	name, files, _ := s.PutShards(t, body)
+	for _, file := range files {
+		require.NoError(t, os.Remove(file))
+	}
+	s.restartOnlyMaintenance(t, "ORPHAN_AGE=200ms")
+	m := s.awaitLost(t, map[string][]string{hash.Of(body).Hex(): {name}})
+	require.EqualValues(t, 1, m.Scans)
+	require.False(t, m.Redundant)
+	require.Equal(t, -1, m.MayFail)
+	s.RequireProblem(t, m.Problems, "too few shards", "", name)
+	s.RequireGauges(t, "redundant 0", "may_fail -1", "lost_contents 1")
+	RequireError(t, http.StatusServiceUnavailable, s.Get(t, name))
+	s.RequireObject(t, kept, intact)
+}
+
+// corruptCopiesAreNoLoss adds a corrupt copy of every shard, on the disk of another one. Whichever copies maintenance
+// tries first, it must not call a blob lost, and must end with six intact files.
+func corruptCopiesAreNoLoss(t *testing.T, s *Store) {
+	s = s.paused(t)
+	objects, intact := map[string][]byte{}, map[string][Shards][]byte{}
+	for _, distance := range []int{1, 3, 5} {
+		body := NewBody(Wide)
+		name, files, contents := s.PutShards(t, body)
+		objects[name], intact[name] = body, contents
+		for shard, content := range contents {
+			flip(t, s.PlantShard(t, s.OwnerOf(t, files[(shard+distance)%Shards]), body, shard, content), 100)
+		}
+	}
+	s.hurry(t)
+	m := s.awaitReport(t, "the end of all repairs", func(m Maintenance) bool { return m.Redundant && len(m.Problems) == 0 })
+	require.Equal(t, 2, m.MayFail)
+	s.RequireNeverLost(t)
+	require.NoError(t, s.checkApart(t))
+	require.NoError(t, s.checkNoSurplus(t))
+	for name, body := range objects {
+		require.NoError(t, s.checkShardFiles(body, intact[name]))
+	}
+	Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, objects) })
+}
+
+// lostObjectIsGivenUp has a version with three shards left. They must stay until a client removes the version. Then the
+// store must be redundant again, and the version before it readable.
+func lostObjectIsGivenUp(t *testing.T, s *Store) {
+	s = s.paused(t)
+	older, body := NewBody(Wide), NewBody(Wide)
+	name, _, _ := s.PutShards(t, older)
+	s.PutSix(t, name, body)
+	files := s.ShardFiles(body)
+	for _, file := range files[:3] {
+		require.NoError(t, os.Remove(file))
+	}
+	s.hurry(t)
+	m := s.awaitLost(t, map[string][]string{hash.Of(body).Hex(): {name}})
+	require.Equal(t, []Version{{Name: name, Version: 2}}, m.Lost[0].Versions)
+	require.False(t, m.Redundant)
+	require.Equal(t, -1, m.MayFail)
+	s.RequireProblem(t, m.Problems, "too few shards", "", name)
+	s.AwaitPasses(t, 1)
+	require.ElementsMatch(t, files[3:], s.contentFiles(t, body))
+	RequireError(t, http.StatusServiceUnavailable, s.Get(t, name))
+
+	require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, 2, nil))
+	s.RequireGone(t, body)
+	m = s.requireRedundant(t)
+	require.Equal(t, 2, m.MayFail)
+	require.Empty(t, m.Lost)
+	require.Empty(t, m.Problems)
+	s.RequireGauges(t, "redundant 1", "may_fail 2", "lost_contents 0")
+	Eventually(t, recoveryTimeout, func() error { return s.TryGet(t.Context(), s.API[0], name, older) })
+}
+
+// rollbackRemovesNothing takes the index back to an earlier state, as a snapshot does. No orphan, version or surplus
+// copy may go until the operator agrees, in spite of new PUTs and restarts.
+func rollbackRemovesNothing(t *testing.T, s *Store) {
+	s = s.paused(t)
+	name, bodies := NewName(), [][]byte{NewBody(Wide), NewBody(Wide), NewBody(Wide)}
+	for _, body := range bodies {
+		s.PutSix(t, name, body)
+	}
+	require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, 1, nil)) // an orphan that a deletion explains
+	forgotten := s.rollBack(t)
+	for range 3 { // now there are more versions than ever
+		s.PutShards(t, NewBody(Wide))
+	}
+	files := s.ShardFiles(bodies[2])
+	content, err := os.ReadFile(files[0])
+	require.NoError(t, err)
+	s.PlantShard(t, s.OwnerOf(t, files[1]), bodies[2], 0, content)
+	before, program := s.shardsOnDisk(t), s.Cluster.Maintenance
+
+	requireAllStays := func() (setting string) {
+		s.awaitReport(t, "the rollback", func(m Maintenance) bool { return m.RolledBack != "" })
+		s.AwaitPasses(t, 2)
+		m := s.awaitCounts(t, 2)
+		require.Equal(t, before, s.shardsOnDisk(t))
+		require.Len(t, s.versionsOf(t, name), 2)
+		require.Zero(t, m.OrphansRemoved+m.VersionsRemoved+m.Surplus+m.BytesFreed)
+		s.RequireGauges(t, "rolled_back 1")
+		setting = regexp.MustCompile(`ACCEPT_ROLLBACK=\d+`).FindString(m.RolledBack)
+		require.NotEmpty(t, setting, m.RolledBack)
+		return setting
+	}
+	program.Env = append(program.Env, "KEEP_VERSIONS=1", "UPLOAD_AGE=1ms", "MAINTENANCE_FORCE=100")
+	s.hurry(t)
+	accept := requireAllStays()
+	s.restartOnlyMaintenance(t, accept+"0") // a wrong number
+	require.Equal(t, accept, requireAllStays())
+
+	s.restartOnlyMaintenance(t, accept)
+	for _, body := range [][]byte{forgotten, bodies[0], bodies[1]} {
+		s.RequireGone(t, body)
+	}
+	s.requireVersions(t, name, 3, 3)
+	Eventually(t, MaintenanceTimeout, func() error { return s.checkNoSurplus(t) })
+	require.Empty(t, s.requireRedundant(t).RolledBack)
+	s.RequireGauges(t, "rolled_back 0")
+	s.RequireObject(t, name, bodies[2])
+}
+
+// rollBack lets the stopped maintenance make a pass, and puts an object. Then it undoes both in the index of the
+// versions, and returns the body that the index has forgotten.
+func (s *Store) rollBack(t *testing.T) (forgotten []byte) {
+	t.Helper()
+	counter := s.IndexURL() + "/_doc/counter"
+	var snapshot struct {
+		Source json.RawMessage `json:"_source"`
+	}
+	require.NoError(t, json.Unmarshal(s.Send(t, http.MethodGet, counter, nil).Body, &snapshot))
+	s.restartOnlyMaintenance(t, "ORPHAN_AGE=200ms")
+	require.Empty(t, s.AwaitPasses(t, 1).Stopped)
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	forgotten = NewBody(Wide)
+	name, _, _ := s.PutShards(t, forgotten)
+	require.NoError(t, s.Bulk(t.Context(), fmt.Sprintf(`{"delete":{"_id":"%s_1"}}`+"\n", name)))
+	require.Equal(t, http.StatusOK, s.putJSON(t, counter, snapshot.Source))
+	return forgotten
+}
