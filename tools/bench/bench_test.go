@@ -308,3 +308,14 @@ func TestSettings(t *testing.T) {
 		require.Equal(t, want, append(settings, chapter))
 	}
 }
+
+// TestPass checks that maintenance takes the links for shards that are named and at home.
+func TestPass(t *testing.T) {
+	ci.Only(t, "tools/cluster")
+	t.Setenv("STACK", "embedded")
+	o, err := parse([]string{"-dir", t.TempDir(), "-pass", "600", "../../v11"})
+	require.NoError(t, err)
+	var printed strings.Builder
+	require.NoError(t, run(t.Context(), o, &printed))
+	require.Regexp(t, `\| 600 +\| +[\d.]+ \|`, printed.String())
+}

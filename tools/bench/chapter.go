@@ -126,7 +126,7 @@ func addresses(cfg *cluster.Config, ports *cluster.Ports, o options) (err error)
 	cfg.DataServices, cfg.APIServices = taken[:services-1], taken[services-1:services]
 	if o.profile != "" {
 		cfg.DebugAddresses = taken[services:]
-	} else if o.restore > 0 && cluster.HasMaintenance(cfg.Chapter) {
+	} else if o.withMaintenance() > 0 && cluster.HasMaintenance(cfg.Chapter) {
 		cfg.DebugAddresses = taken[services:] // for the metrics of the API service
 		if taken, err = ports.Take(1); err != nil {
 			return err

@@ -85,7 +85,7 @@ func (g *growth) fill(ctx context.Context, t *target, from int) error {
 		return err
 	}
 	filling, inTime := errgroup.WithContext(ctx)
-	filling.Go(func() error { return addVersions(inTime, t, from, g.Objects) })
+	filling.Go(func() error { return addVersions(inTime, t, from, g.Objects, content) })
 	for i, p := range t.data {
 		if err := p.Stop(); err != nil {
 			return errors.Join(err, filling.Wait())
@@ -152,7 +152,7 @@ func shardsIn(objects string, n int) (paths []string, err error) {
 }
 
 // addVersions adds the first version of each object, thousands in a request.
-func addVersions(ctx context.Context, t *target, from, to int) error {
+func addVersions(ctx context.Context, t *target, from, to int, content func(int) hash.Hash) error {
 	for part := from; part < to; part += bulk {
 		var lines strings.Builder
 		for i := part; i < min(part+bulk, to); i++ {

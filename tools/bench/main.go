@@ -9,6 +9,9 @@
 //	go run ./tools/bench -grow 1000,100000 -plot growth.svg v9   with 1,000 and with 100,000 objects stored in advance
 //	go run ./tools/bench -list 100000 s3:v10 minio    a page of 1,000 keys in a bucket of 100,000
 //	go run ./tools/bench -restore 100000 v10      replace a disk in a store with 100,000 objects
+//	go run ./tools/bench -pass 100,100000 v11     time and memory of a pass over 100 and over 100,000 objects
+//	go run ./tools/bench -shards 10000000 v11     one data service with ten million shards
+//	go run ./tools/bench -dead 400 -services 24 "DEAD_AGE=1s v11"   rebuild the 400 shards of a dead data service
 //	go run ./tools/bench http://localhost:9000    an S3 endpoint
 //
 // For an S3 endpoint, set the account in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
@@ -60,6 +63,9 @@ type options struct {
 	grow     []int // number of objects stored in advance
 	list     int   // number of objects in the bucket to list, or 0
 	restore  int   // number of objects on the disk to replace, or 0
+	pass     []int // numbers of objects for a pass of maintenance
+	shards   int   // number of shards on one data service, or 0
+	dead     int   // number of shards on the data service to kill, and on each of the others, or 0
 	plot     string
 	volume   int64 // bytes per round of a cell
 	dir      string
@@ -106,6 +112,10 @@ func parse(args []string) (o options, err error) {
 		listOf(&o.grow, parseCount))
 	flags.IntVar(&o.list, "list", 0, "list a bucket with this `number` of objects instead")
 	flags.IntVar(&o.restore, "restore", 0, "replace a disk in a store with this `number` of objects instead")
+	flags.Func("pass", "measure a pass of maintenance instead, for a `list` of numbers of objects",
+		listOf(&o.pass, parseCount))
+	flags.IntVar(&o.shards, "shards", 0, "start, use and list one data service with this `number` of shards instead")
+	flags.IntVar(&o.dead, "dead", 0, "kill one of the data services, each with this `number` of shards, instead")
 	flags.StringVar(&o.plot, "plot", "", "`file` for a plot of -grow, SVG")
 	flags.IntVar(&o.services, "services", dataServices, "data services of a chapter, six or more")
 	flags.StringVar(&o.dir, "dir", os.TempDir(), "`directory` on the disk to measure; a temporary one is created in it")
@@ -129,20 +139,36 @@ func (o options) check() error {
 		return errors.New("-compare takes two targets")
 	case len(o.grow) > 0 && len(o.targets) != 1:
 		return errors.New("-grow takes one target")
-	case !ascending(o.grow):
-		return errors.New("-grow: more objects each time")
+	case !ascending(o.grow) || !ascending(o.pass):
+		return errors.New("-pass or -grow: more objects each time")
 	case o.plot != "" && len(o.grow) < 2:
 		return errors.New("-plot: there is nothing to plot without -grow and two numbers")
 	case o.list != 0 && o.list <= pageKeys:
 		return fmt.Errorf("-list: more than %d objects", pageKeys)
-	case o.restore > 0 && (len(o.targets) != 1 || o.services != dataServices || o.profile != "" || o.json != ""):
-		return errors.New("-restore takes one target, and no -services, -profile or -json")
+	case o.withMaintenance() > 1:
+		return errors.New("only one of -restore, -pass, -shards and -dead")
+	case o.withMaintenance() > 0 && (len(o.targets) != 1 || o.profile != "" || o.json != ""):
+		return errors.New("-restore, -pass, -shards and -dead take one target, and no -profile or -json")
+	case (o.restore > 0 || o.shards > 0) && o.services != dataServices:
+		return errors.New("-restore and -shards take no -services")
+	case o.dead > 0 && o.services == dataServices:
+		return fmt.Errorf("-dead: more than %d -services", dataServices)
 	case o.rounds < 1:
 		return errors.New("-rounds: at least one")
 	case o.services < dataServices:
 		return fmt.Errorf("-services: at least %d", dataServices)
 	}
 	return nil
+}
+
+// withMaintenance returns how many of the measurements that need a maintenance program are asked for.
+func (o options) withMaintenance() (n int) {
+	for _, size := range []int{o.restore, len(o.pass), o.shards, o.dead} {
+		if size > 0 {
+			n++
+		}
+	}
+	return n
 }
 
 // run measures and writes the results to w. When it returns, nothing is left but the files that
@@ -163,6 +189,8 @@ func run(ctx context.Context, o options, w io.Writer) (err error) {
 		err = r.measureListing(ctx, o, dir, w)
 	case o.restore > 0:
 		err = measureRestore(ctx, o, dir, w)
+	case o.withMaintenance() > 0:
+		err = measureScale(ctx, o, dir, w)
 	default:
 		err = r.measure(ctx, o, dir, w)
 	}

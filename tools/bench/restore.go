@@ -57,11 +57,8 @@ func measureRestore(ctx context.Context, o options, dir string, w io.Writer) err
 
 func (r *restore) run(ctx context.Context, dir string) error {
 	r.progress.say("filling")
-	m := drive(ctx, fillers, r.objects, func(ctx context.Context, i int, _ []byte) (int64, error) {
-		return putOp(ctx, r.client, keyOf(i), newBodies(false).make(1, sixShards)[0])
-	})
-	if err := errors.Join(m.firstErr, settle(ctx)); err != nil {
-		return fmt.Errorf("fill %s: %w", r.name, err)
+	if err := fillStore(ctx, r.target, r.objects); err != nil {
+		return err
 	}
 	if err := r.phase(ctx, "healthy, before", r.wait); err != nil {
 		return err
@@ -85,6 +82,17 @@ func (r *restore) run(ctx context.Context, dir string) error {
 		return err
 	}
 	return r.phase(ctx, "empty disk, no maintenance", r.wait)
+}
+
+// fillStore stores n objects, with many clients so that they share the waits for the disk.
+func fillStore(ctx context.Context, t *target, n int) error {
+	m := drive(ctx, 4*fillers, n, func(ctx context.Context, i int, _ []byte) (int64, error) {
+		return putOp(ctx, t.client, keyOf(i), newBodies(false).make(1, sixShards)[0])
+	})
+	if err := errors.Join(m.firstErr, settle(ctx)); err != nil {
+		return fmt.Errorf("fill %s: %w", t.name, err)
+	}
+	return nil
 }
 
 // replaceDisk moves the files of a data service to old, and restarts it. Deleting them would slow down the file system.

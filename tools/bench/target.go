@@ -36,7 +36,7 @@ type target struct {
 	profiled  []*cluster.Process // services with /debug/pprof
 	stop      func() error
 
-	api, maintenance *cluster.Process // of a chapter; maintenance runs only for -restore
+	api, maintenance *cluster.Process // of a chapter; maintenance runs only where it is measured
 }
 
 // openTarget starts a store or connects to a running one. name is the directory of a chapter, "minio", "seaweedfs", or
