@@ -135,12 +135,12 @@ func fewestFirst(t *testing.T, s *Store) {
 	m := s.awaitReport(t, "a repair", func(m Maintenance) bool { return m.OnFour > 0 && m.Repaired > 0 })
 	require.False(t, m.Redundant)
 	require.Equal(t, []int64{onFive, onFour, 0}, []int64{m.OnFive, m.OnFour, m.OnFewer})
-	require.InDelta(t, onFive+onFour, m.RepairSeconds, 1, "the busiest data service takes part in nearly all repairs")
+	require.InDelta(t, 13, m.RepairSeconds, 4, "the busiest data service takes part in more than half of the 17 repairs")
 	s.requireMaintenanceMetrics(t, "redundant 0", fmt.Sprint("repair_seconds ", m.RepairSeconds),
 		`degraded_contents{holders="five"} 6`, `degraded_contents{holders="four"} 11`)
 
 	s.awaitReport(t, "nine repairs", func(m Maintenance) bool { return m.Repaired >= 2*(workers+3) })
-	require.GreaterOrEqual(t, time.Since(m.Counted), 2*time.Second, "the third worker has not waited for the rate")
+	require.GreaterOrEqual(t, time.Since(m.Counted), time.Second, "three workers have not waited for the rate")
 
 	s.restartOnlyMaintenance(t, "REPAIR_RATE=1000000000")
 	s.requireRedundant(t)

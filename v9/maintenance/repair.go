@@ -73,7 +73,8 @@ func (r *repairer) add(ctx context.Context, t *tally, b blob, size int64) (err e
 	var versions []es.Metadata
 	if t.isBadNews(j) { // a PUT or the collector may have been at work while the lists were read, so look again
 		j = r.failures.mark(t.facts(r.locate(ctx, t.survey, b.hash), size))
-		if versions, err = r.metadata.Referrers(ctx, b.hash, maxLost); len(versions) == 0 {
+		versions, err = r.metadata.Referrers(ctx, b.hash, maxLost)
+		if err != nil || len(versions) == 0 && j.Safety().Services < 0 { // the remains of a removed object
 			return err
 		}
 	}
