@@ -99,32 +99,37 @@ labs:
       - name: an earlier outage counts
         replace: ["m.downSince = downSince", "if len(down) > 0 { m.downSince = downSince }"]
 
-  - title: {en: remove the old copy, zh: 删除旧副本}
+  - title: {en: where a shard may go, zh: 分片可以放在哪里}
     minutes: 15
-    write: {maintenance: [mover.removeOld]}
+    write: {maintenance/plan: [planner.options, planner.cost]}
     read:
-      - file: maintenance/blobs.go
-        names: [blob, shard, blob.locations]
-        why: {en: "a job is a blob, and its rs.Blob in j.object", zh: job 就是一个 blob，外加 j.object 里的 rs.Blob}
-      - file: maintenance/balance.go
-        names: [repairer.newJob, job.isSurplus]
-        why: {en: which copies are old, zh: 哪些是旧副本}
-      - file: maintenance/scan.go
-        names: [scanner.check, scanner.verify, scanner.removeSurplus]
-        why: {en: "chapter 8's tools; a mover embeds a scanner", zh: 第 8 章的工具；mover 内嵌了 scanner}
+      - file: maintenance/plan/blob.go
+        names: [Service, File, Blob, isShard, where]
+        why: {en: the files and the homes, zh: 文件和归属位置}
+      - file: maintenance/plan/target.go
+        names: [planner, planner.canWrite, planner.allOptions, search.try, retiringCost]
+        why: {en: the search that uses the options and their costs, zh: 搜索怎样使用这些选项和代价}
     hints:
-      - en: The list of names says that all shards are at home. It does not say that they are intact, and the old copy may be the only good one. So verify first.
-        zh: 名字的清单只说明分片都在归属位置，不能说明它们完好，而旧副本也许是唯一的好副本。所以要先校验。
-      - en: j.shards has all copies. Verify only those that stay, and do not modify j.shards. Remove the others only if the intact ones are exactly j.locations().
-        zh: j.shards 里是全部副本。只校验要保留的那些，不要改动 j.shards。完好的副本恰好是 j.locations() 时，才删除其余的。
-      - en: Otherwise give the copies that stay to m.check, which repairs them. A later pass tries again.
-        zh: 否则把要保留的副本交给 m.check 去修复，之后的某一轮会再试。
-    test: {.: [TestChapter/CorruptShardsMove]}
+      - en: The search takes one option for each shard, and finds the cheapest combination. A shard can go to its home, stay where it is, or go to a spare. List the options in this order, each only once.
+        zh: 搜索为每个分片选一个选项，找出总代价最低的组合。分片可以搬到归属位置、留在原处，或者搬到备用的数据服务。按这个顺序列出选项，不要重复。
+      - en: An option never has Corrupt set. Unless it is an intact file of p.Files, it needs p.canWrite. A home may be nil. If any of p.spares can get the shard, add one file on nil for all of them.
+        zh: 选项的 Corrupt 总是 false。只要不是 p.Files 里的完好文件，就必须满足 p.canWrite。归属位置可能是 nil。如果 p.spares 里有数据服务能接收这个分片，就加一个 On 为 nil 的文件来代表它们。
+      - en: Add retiringCost for a file on a retiring data service, awayCost if its shard has a home elsewhere, and writeCost if it does not exist yet. The search adds sharingCost itself.
+        zh: 文件在正在退役的数据服务上，加 retiringCost；分片的归属位置在别处，加 awayCost；文件还不存在，加 writeCost。sharingCost 由搜索自己来加。
+    test:
+      maintenance/plan:
+        - TestOnlyWhatMustMoveMoves
+        - TestRetiringDiskIsEmptied
+        - TestRetiringDiskSaysWhyNot
+        - TestCorruptShardOnReadOnlyDisk
+        - TestThreeShardsInOneRack
     wrong:
-      - name: the new copy is trusted
-        replace: ["intact != j.locations()", "intact.NumShards() < 0", "j.shards, intact)", "j.shards, j.locations())"]
-      - name: four intact shards are enough
-        replace: ["intact != j.locations()", "intact.NumShards() < j.object.Needed()", "j.shards, intact)", "j.shards, j.locations())"]
+      - name: a full home gets the shard
+        replace: [" && p.canWrite(atHome)", ""]
+      - name: a shard does not go home
+        replace: ["cost += awayCost", "cost += 0"]
+      - name: a shard stays on a retiring disk if its home is down
+        replace: ["cost += retiringCost", "cost += 0"]
 
 finish:
   en: |

@@ -107,6 +107,45 @@ labs:
       - name: too many orphans are only reported
         replace: ["found.unexpected = nil", ""]
 
+  - title: {en: the next step, zh: 下一步做什么}
+    minutes: 20
+    write: {maintenance/plan: [Next]}
+    read:
+      - file: maintenance/plan/blob.go
+        names: [Service, File, Blob, Step, Reason, Blob.Without, isIntact, where]
+        why: {en: the facts and the answer, zh: 已知的事实和要给出的答案}
+      - file: maintenance/plan/plan.go
+        names: [Blob.isSpread, Blob.sources, planner.surplus, planner.shortage, planner.stuck, unique]
+        why: {en: the parts of the rules, zh: 各条规则要用的函数}
+      - file: maintenance/plan/target.go
+        names: [planner.target, newPlanner, planner.isLost]
+        why: {en: where the shards should be, zh: 分片应该放在哪里}
+    hints:
+      - en: The first rule that applies wins. Their actions are Nothing, Rebuild, Remove, Lost and Wait, in this order, so a blob gains files before it loses any. First drop the files on data services that are down.
+        zh: 采用第一条适用的规则。它们的动作依次是 Nothing、Rebuild、Remove、Lost 和 Wait，这样总是先写新文件，后删旧文件。开始之前，先去掉宕机的数据服务上的文件。
+      - en: Most blobs are spread, so check that before you make a planner. Otherwise rebuild the files of the target that are not in b.Files, from b.sources(), with the reason NeedsRebuild.
+        zh: 绝大多数内容的分片已经分散存放，所以先检查这一点，再创建 planner。否则，目标里有而 b.Files 里没有的文件，要从 b.sources() 重建，原因是 NeedsRebuild。
+      - en: Remove a surplus file only if its data service can delete, with the reason HasSurplus. Put the intact files that stay into Read, because the executor must verify them first.
+        zh: 数据服务能删除时，才删除多余的文件，原因是 HasSurplus。把要保留的完好文件放进 Read，因为执行者必须先校验它们。
+      - en: A lost blob has the reason IsLost. Any other blob waits, with the reasons from p.shortage and p.stuck.
+        zh: 内容丢失时，原因是 IsLost。其余情况都是等待，原因来自 p.shortage 和 p.stuck。
+    test:
+      maintenance/plan:
+        - TestHealthyBlobCostsNothing
+        - TestMissingShardIsRebuilt
+        - TestCorruptShards
+        - TestCorruptShardOnReadOnlyDisk
+        - TestCorruptCopiesDoNotMakeABlobLost
+        - TestTwoShardsOnOneDataService
+        - TestWaitsForDataServicesThatAreDown
+    wrong:
+      - name: the files that stay are not verified
+        replace: ["where(staying, isIntact)", "staying[:0]"]
+      - name: a read-only disk is asked to delete
+        replace: ["f.On.CanDelete", "true"]
+      - name: a blob is lost while data services are down
+        replace: ["p.isLost()", "!p.canRebuild"]
+
   - title: {en: read slowly, zh: 慢慢地读}
     minutes: 10
     write: {dataservice/store: [slowReader.ReadAt]}

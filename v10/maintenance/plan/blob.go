@@ -72,6 +72,9 @@ func (b Blob) Safety() Safety { return Safety{b.mayFail()} }
 
 // mayFail tries the failure of every data service that has a file, and of every pair.
 func (b Blob) mayFail() int {
+	if b.isSpread() {
+		return rs.ParityShards
+	}
 	needed := b.Needed()
 	survives := func(x, y *Service) bool {
 		return b.shards(func(f File) bool { return isIntact(f) && f.On != x && f.On != y }) >= needed
@@ -79,7 +82,7 @@ func (b Blob) mayFail() int {
 	if b.Undecodable || !survives(nil, nil) {
 		return -1
 	}
-	failures := 2
+	failures := rs.ParityShards
 	for i, f := range b.Files {
 		if !survives(f.On, nil) {
 			return 0

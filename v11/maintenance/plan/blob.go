@@ -82,11 +82,14 @@ type Safety struct {
 
 // Safety counts only the intact files on data services that are up.
 func (b Blob) Safety() Safety {
-	isFatal := func(f File) bool {
-		return b.shards(func(g File) bool { return isIntact(g) && !sameDomain(f.On, g.On) }) < b.Needed()
+	safety, needed := Safety{Services: b.mayFail()}, b.Needed()
+	for _, f := range b.Files {
+		if b.shards(func(g File) bool { return isIntact(g) && !sameDomain(f.On, g.On) }) < needed {
+			return safety
+		}
 	}
-	services := b.mayFail()
-	return Safety{services, services > 0 && !slices.ContainsFunc(b.Files, isFatal)}
+	safety.Domain = safety.Services > 0
+	return safety
 }
 
 // HasDomains reports whether there are three failure domains or more. With fewer, six shards cannot survive one.
@@ -108,6 +111,9 @@ func sameDomain(a, b *Service) bool { return a == b || a.Domain != "" && a.Domai
 
 // mayFail tries the failure of every data service that has a file, and of every pair.
 func (b Blob) mayFail() int {
+	if b.isSpread() {
+		return rs.ParityShards
+	}
 	needed := b.Needed()
 	survives := func(x, y *Service) bool {
 		return b.shards(func(f File) bool { return isIntact(f) && f.On != x && f.On != y }) >= needed
@@ -115,7 +121,7 @@ func (b Blob) mayFail() int {
 	if b.Undecodable || !survives(nil, nil) {
 		return -1
 	}
-	failures := 2
+	failures := rs.ParityShards
 	for i, f := range b.Files {
 		if !survives(f.On, nil) {
 			return 0

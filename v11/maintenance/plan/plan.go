@@ -28,14 +28,20 @@ func Next(b Blob, services []*Service) Step {
 		return Step{Remove, where(staying, isIntact), files, []Reason{{Why: HasSurplus}}}
 	}
 	if p.isLost() {
-		return Step{Action: Lost, Reasons: append([]Reason{{Why: IsLost}}, p.stuck(surplus)...)}
+		return Step{Action: Lost, Reasons: unique([]Reason{{Why: IsLost}}, p.stuck(surplus))}
 	}
 	return Step{Action: Wait, Reasons: unique(p.shortage(target, limit), p.stuck(surplus), p.awayFromHome(target))}
 }
 
 // isSpread reports whether the blob has one intact file per shard, each on its own data service, and no other file.
 func (b Blob) isSpread() bool {
-	return len(b.Files) == b.Stored() && b.shards(isIntact) == b.Stored() && b.mayFail() == rs.ParityShards
+	for i, f := range b.Files {
+		clashes := func(g File) bool { return g.Shard == f.Shard || g.On == f.On }
+		if !isIntact(f) || slices.ContainsFunc(b.Files[:i], clashes) {
+			return false
+		}
+	}
+	return len(b.Files) == b.Stored() && !b.Undecodable
 }
 
 func (b Blob) isAtHome() bool {
@@ -106,7 +112,7 @@ func (p *planner) stuck(surplus []File) (reasons []Reason) {
 			reasons = append(reasons, Reason{StillNeeded, f.On.Address})
 		}
 	}
-	return unique(reasons)
+	return reasons
 }
 
 // awayFromHome explains each shard that has no intact file at its home, or will not keep it.

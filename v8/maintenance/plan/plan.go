@@ -32,7 +32,13 @@ func Next(b Blob, services []*Service) Step {
 
 // isSpread reports whether the blob has one intact file per shard, each on its own data service, and no other file.
 func (b Blob) isSpread() bool {
-	return len(b.Files) == rs.Shards && b.shards(isIntact) == rs.Shards && b.mayFail() == rs.ParityShards
+	for i, f := range b.Files {
+		clashes := func(g File) bool { return g.Shard == f.Shard || g.On == f.On }
+		if !isIntact(f) || slices.ContainsFunc(b.Files[:i], clashes) {
+			return false
+		}
+	}
+	return len(b.Files) == rs.Shards && !b.Undecodable
 }
 
 // sources returns one file per shard, the intact ones first. A corrupt file may still have intact stripes.
@@ -79,7 +85,7 @@ func (p *planner) stuck(surplus []File) (reasons []Reason) {
 			reasons = append(reasons, Reason{CannotDelete, f.On.Address})
 		}
 	}
-	return unique(reasons)
+	return reasons
 }
 
 // unique joins lists of reasons without repeating one, so that the report counts a blob once under each.

@@ -4,8 +4,6 @@ package plan
 
 import (
 	"slices"
-
-	"gostore/chapter9/rs"
 )
 
 // Next returns the step of the first rule that applies. Among equally good data services it chooses the first.
@@ -32,7 +30,13 @@ func Next(b Blob, services []*Service) Step {
 
 // isSpread reports whether the blob has one intact file per shard, each on its own data service, and no other file.
 func (b Blob) isSpread() bool {
-	return len(b.Files) == b.Stored() && b.shards(isIntact) == b.Stored() && b.mayFail() == rs.ParityShards
+	for i, f := range b.Files {
+		clashes := func(g File) bool { return g.Shard == f.Shard || g.On == f.On }
+		if !isIntact(f) || slices.ContainsFunc(b.Files[:i], clashes) {
+			return false
+		}
+	}
+	return len(b.Files) == b.Stored() && !b.Undecodable
 }
 
 // sources returns one file per shard, the intact ones first. A corrupt file may still have intact stripes.
@@ -79,7 +83,7 @@ func (p *planner) stuck(surplus []File) (reasons []Reason) {
 			reasons = append(reasons, Reason{CannotDelete, f.On.Address})
 		}
 	}
-	return unique(reasons)
+	return reasons
 }
 
 // unique joins lists of reasons without repeating one, so that the report counts a blob once under each.
