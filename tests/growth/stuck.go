@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -184,6 +185,11 @@ func otherShardsMoveOn(t *testing.T, s *suite.Store) {
 	body := suite.NewBody(suite.Wide)
 	name, _, contents := s.PutShards(t, body)
 	retiring := []*cluster.Process{add(t, s, "WEIGHT=0"), add(t, s, "WEIGHT=0"), add(t, s, "WEIGHT=0")}
+	store, err := os.ReadFile(filepath.Join(s.Cluster.Data[0].Root, "store"))
+	require.NoError(t, err)
+	for _, p := range retiring { // a disk is bound to the store by its first shard, but these get none by request
+		suite.Plant(t, filepath.Join(p.Root, "store"), store)
+	}
 	stopProtecting(t, s)
 	awaitHome(t, s, 9)
 	require.NoError(t, s.Cluster.Maintenance.Stop())
@@ -198,7 +204,8 @@ func otherShardsMoveOn(t *testing.T, s *suite.Store) {
 	for _, p := range append(retiring, full, s.OwnerOf(t, files[2]), s.Cluster.Maintenance) {
 		restartWith(t, p)
 	}
-	r := await(t, s, "one empty disk", func(r report) bool { return r.DataServices[retiring[2].Address].State == "empty" })
+	last := retiring[2].Address
+	r := await(t, s, "one empty disk", func(r report) bool { return r.DataServices[last].State == "empty" })
 	require.FileExists(t, files[2])
 	require.Equal(t, 2, r.MayFail)
 	for i, p := range retiring {

@@ -172,7 +172,7 @@ func corruptCopiesAreNoLoss(t *testing.T, s *Store) {
 		}
 	}
 	s.hurry(t)
-	m := s.awaitReport(t, "the end of all repairs", func(m Maintenance) bool { return m.Redundant && len(m.Problems) == 0 })
+	m := s.awaitReport(t, "all repairs", func(m Maintenance) bool { return m.Redundant && len(m.Problems) == 0 })
 	require.Equal(t, 2, m.MayFail)
 	s.RequireNeverLost(t)
 	require.NoError(t, s.checkApart(t))
