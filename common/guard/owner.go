@@ -52,7 +52,7 @@ func (o *Owner) admit(r *http.Request) error {
 		}
 	}
 	owner, err := o.Store(r.Context())
-	removes := r.Method == http.MethodDelete && !strings.HasPrefix(r.URL.Path, "/temp/")
+	removes := r.Method == http.MethodDelete && !strings.HasPrefix(r.URL.Path, "/temp/") || r.URL.Query().Has("removable")
 	unknown := sender == "" || owner == ""
 	if err == nil && (unknown && removes || !unknown && sender != owner) {
 		err = httpd.Errorf(http.StatusConflict, "data service belongs to store %q, but the request is from %q", owner, sender)

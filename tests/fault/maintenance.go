@@ -71,6 +71,7 @@ func putStallsOverAPass(t *testing.T, s *suite.Store) {
 // after maintenance has removed the shards. No version may appear.
 func frozenBeforeItsVersion(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t, collecting()...)
+	s.RestartMaintenance(t, "UPLOAD_AGE=1ms") // no tombstone explains these orphans
 	api := s.Cluster.API[0]
 	name, body := suite.NewName(), suite.NewBody(1000)
 	// The name has been used before, so the PUT must read the newest version before it can add the next.

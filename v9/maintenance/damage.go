@@ -100,12 +100,12 @@ func (e *executor) verify(ctx context.Context, j *job, files []plan.File, t *thr
 
 // examine finds out why a blob could not be decoded from some of its files.
 func (e *executor) examine(ctx context.Context, j *job, read []plan.File, cause error) error {
-	wasLastResort := j.Safety().Services < 0
+	wasLastResort, intact := j.Safety().Services < 0, len(j.Without(isCorrupt).Files)
 	if _, err := e.verify(ctx, j, j.Files, e.repairs); err != nil {
 		return err
 	}
-	j.Undecodable = wasLastResort && j.Safety().Services < 0
-	if errors.Is(cause, hash.ErrMismatch) && !wasLastResort { // a shard has valid checksums, but other content
+	j.Undecodable = wasLastResort && len(j.Without(isCorrupt).Files) == intact // or else other files get a try
+	if errors.Is(cause, hash.ErrMismatch) && !wasLastResort {                  // a shard has valid checksums, but other content
 		valid := e.shards.FindValid(ctx, rs.NewBlob(j.Size(), j.hash), locations(read))
 		j.Undecodable = valid.NumShards() == 0
 		for _, f := range read {

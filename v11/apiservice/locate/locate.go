@@ -57,16 +57,22 @@ func NewLocator(broker *rabbitmq.Client, dataServices *members.Members, peers *p
 // services. If one has just died or is overloaded, Locate waits for the whole timeout. complete is false then, because
 // that data service may hold the missing shards. The error can be returned to the client.
 func (l *Locator) Locate(ctx context.Context, b rs.Blob) (found placement.Locations, complete bool, err error) {
-	return l.locate(ctx, b, timeout)
+	return l.locate(ctx, b, placement.Locations{}, timeout)
 }
 
-func (l *Locator) locate(ctx context.Context, b rs.Blob, wait time.Duration) (
+func (l *Locator) locate(ctx context.Context, b rs.Blob, except placement.Locations, wait time.Duration) (
 	found placement.Locations, complete bool, err error) {
 	defer l.counts.Took.UpdateDuration(time.Now())
-	if found, _ = l.askHomes(ctx, b); found.NumShards() == b.Stored() {
+	found, _ = l.askHomes(ctx, b)
+	for shard := range found {
+		if found[shard] == except[shard] {
+			found[shard] = ""
+		}
+	}
+	if found.NumShards() == b.Stored() {
 		return found, true, nil
 	}
-	return l.askEverybody(ctx, b, found, wait)
+	return l.askEverybody(ctx, b, found, except, wait)
 }
 
 // LocateForWrite returns where the shards of a blob are, before a PUT. If no home has a shard, the blob is most likely
@@ -77,7 +83,7 @@ func (l *Locator) LocateForWrite(ctx context.Context, b rs.Blob) (placement.Loca
 	if found.NumShards() == b.Stored() || found.NumShards() == 0 && replied {
 		return found, nil
 	}
-	found, _, err := l.askEverybody(ctx, b, found, timeout)
+	found, _, err := l.askEverybody(ctx, b, found, placement.Locations{}, timeout)
 	return found, err
 }
 
@@ -104,7 +110,7 @@ func (l *Locator) askHomes(ctx context.Context, b rs.Blob) (found placement.Loca
 }
 
 // askEverybody adds the shards that all live data services hold to those at home.
-func (l *Locator) askEverybody(ctx context.Context, b rs.Blob, atHome placement.Locations, wait time.Duration) (
+func (l *Locator) askEverybody(ctx context.Context, b rs.Blob, atHome, except placement.Locations, wait time.Duration) (
 	found placement.Locations, complete bool, err error) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
@@ -115,7 +121,7 @@ func (l *Locator) askEverybody(ctx context.Context, b rs.Blob, atHome placement.
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait) // starts when the request has been sent
 	defer cancel()
-	found, slow, complete := l.holders(ctx, replies, live, atHome)
+	found, slow, complete := l.holders(ctx, replies, live, atHome, except)
 	for _, a := range slow {
 		found = found.MergeMissing(a.Address, a.Shards)
 	}
@@ -129,7 +135,7 @@ func (l *Locator) askEverybody(ctx context.Context, b rs.Blob, atHome placement.
 // also ignores replies from addresses without heartbeats, because nothing vouches for such an address. slow
 // contains the replies of data services that were slow recently, perhaps because a disk hangs.
 func (l *Locator) holders(ctx context.Context, replies <-chan rabbitmq.Message,
-	live []string, atHome placement.Locations) (found placement.Locations, slow []answer, complete bool) {
+	live []string, atHome, except placement.Locations) (found placement.Locations, slow []answer, complete bool) {
 	found, silent := atHome, map[string]bool{}
 	for _, address := range live {
 		silent[address] = true
@@ -145,6 +151,7 @@ func (l *Locator) holders(ctx context.Context, replies <-chan rabbitmq.Message,
 				l.log.WarnContext(ctx, "malformed reply from a data service", "error", err)
 				continue
 			}
+			a.Shards = slices.DeleteFunc(a.Shards, func(n int) bool { return n >= 0 && n < rs.Shards && except[n] == a.Address })
 			switch {
 			case !silent[a.Address]:
 			case l.peers.IsSlow(a.Address):
@@ -158,16 +165,16 @@ func (l *Locator) holders(ctx context.Context, replies <-chan rabbitmq.Message,
 	return found, slow, true
 }
 
-// Retrying returns a function that locates an object for a reader. The reader can call it again if it finds too few
-// shards: they may have moved. After the third call, or two equal results, the function returns rs.ErrTooFewShards. The
-// first call waits only half as long: if one data service has just stopped, the others usually have enough shards.
-func (l *Locator) Retrying(b rs.Blob) func(context.Context) (placement.Locations, error) {
+// Retrying returns a function that locates an object for a reader, without the copies in except. The reader can call it
+// again if it finds too few intact shards. After the third call, or two equal results, it returns rs.ErrTooFewShards.
+// The first call waits only half as long: if one data service has just stopped, the others usually have enough shards.
+func (l *Locator) Retrying(b rs.Blob) func(context.Context, placement.Locations) (placement.Locations, error) {
 	waits, last := []time.Duration{timeout / 2, timeout, timeout}, placement.Locations{}
-	return func(ctx context.Context) (found placement.Locations, err error) {
+	return func(ctx context.Context, except placement.Locations) (found placement.Locations, err error) {
 		if len(waits) == 0 {
 			return found, rs.ErrTooFewShards
 		}
-		found, complete, err := l.locate(ctx, b, waits[0])
+		found, complete, err := l.locate(ctx, b, except, waits[0])
 		if waits = waits[1:]; complete && found == last {
 			waits = nil
 		}

@@ -29,13 +29,15 @@ const blockTimeout = 500 * time.Millisecond
 // is not safe for concurrent use.
 type Reader struct {
 	// Search locates the shards again. The reader calls it if a stripe has too few intact blocks: a data service may
-	// have been too slow to reply the first time. It returns an error when it is no use to search again. May be nil.
-	Search func(context.Context) (placement.Locations, error)
+	// have been too slow to reply the first time, or have another copy of a shard that has failed. It returns an error
+	// when it is no use to search again. May be nil.
+	Search func(ctx context.Context, failed placement.Locations) (placement.Locations, error)
 
 	ctx      context.Context
 	client   *Client
 	blob     rs.Blob
 	located  placement.Locations
+	failed   placement.Locations
 	sources  [rs.Shards]source
 	table    *rs.Table // the one that most shards share
 	stripe   *rs.Stripe
@@ -136,10 +138,11 @@ func (r *Reader) Stripe() (*rs.Stripe, error) {
 func (r *Reader) load() error {
 	err := r.loadFromLocated()
 	for r.Search != nil && errors.Is(err, rs.ErrTooFewShards) {
-		locations, searchErr := r.Search(r.ctx)
+		locations, searchErr := r.Search(r.ctx, r.failed)
 		if searchErr != nil {
 			break
 		}
+		r.add(r.failed) // unless there is another copy
 		r.add(locations)
 		err = r.loadFromLocated()
 	}
@@ -275,6 +278,7 @@ func (r *Reader) get(s *source, from, to int64) (*objectstream.Download, error) 
 // note skips a shard for the current stripe if its block is corrupt, and for the rest of the blob if it cannot be
 // read. A slow shard gets a second chance if too few others are intact.
 func (r *Reader) note(s *source, err error) {
+	r.failed[s.shard] = r.located[s.shard]
 	switch {
 	case r.ctx.Err() != nil: // canceled: the shard may be fine
 	case errors.Is(err, rs.ErrCorrupt):

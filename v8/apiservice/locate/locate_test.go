@@ -29,7 +29,8 @@ func TestAnswersOfStrangersAreIgnored(t *testing.T) {
 	replies <- message(`{"address":"localhost:2","shards":[-1,6,1000000]}`)
 	replies <- message(`{"address":"localhost:3","shards":[4]}`)
 	replies <- message(`{"address":"localhost:3","shards":[5]}`)
-	locations, _, complete := newTestLocator().holders(t.Context(), replies, []string{"localhost:2", "localhost:3"})
+	locations, _, complete := newTestLocator().holders(t.Context(), replies, []string{"localhost:2", "localhost:3"},
+		placement.Locations{})
 	require.True(t, complete)
 	require.Equal(t, placement.Locations{4: "localhost:3"}, locations)
 }
@@ -43,7 +44,8 @@ func FuzzAnswer(f *testing.F) {
 		replies := make(chan rabbitmq.Message, 2)
 		replies <- message(body)
 		replies <- message(`{"address":"localhost:2","shards":null}`)
-		locations, _, complete := newTestLocator().holders(t.Context(), replies, []string{"localhost:2"})
+		locations, _, complete := newTestLocator().holders(t.Context(), replies, []string{"localhost:2"},
+			placement.Locations{})
 		require.True(t, complete)
 		for _, address := range locations {
 			require.Contains(t, []string{"", "localhost:2"}, address)
@@ -67,7 +69,7 @@ func BenchmarkHolders(b *testing.B) {
 		for _, a := range answers {
 			replies <- a
 		}
-		locations, _, complete := l.holders(b.Context(), replies, live)
+		locations, _, complete := l.holders(b.Context(), replies, live, placement.Locations{})
 		require.True(b, complete)
 		require.Equal(b, services, locations.NumShards())
 	}

@@ -76,7 +76,7 @@ func (c *Blobs) CheckSpace(size int64) error {
 // before the response starts. The caller must close the reader.
 func (c *Blobs) Open(ctx context.Context, b rs.Blob, from, to int64) (io.ReadCloser, error) {
 	search := c.locator.Retrying(hash.Hash(b.Hash()).Hex())
-	located, err := search(ctx)
+	located, err := search(ctx, placement.Locations{})
 	if err != nil {
 		return nil, err
 	}

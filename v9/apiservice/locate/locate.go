@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"gostore/chapter9/apiservice/placement"
@@ -55,10 +56,10 @@ func NewLocator(broker *rabbitmq.Client, live func() ([]string, error), peers *p
 // waits for the whole timeout. complete is false then, because that data service may hold the missing shards. The error
 // can be returned to the client.
 func (l *Locator) Locate(ctx context.Context, b rs.Blob) (found placement.Locations, complete bool, err error) {
-	return l.locate(ctx, b, timeout)
+	return l.locate(ctx, b, placement.Locations{}, timeout)
 }
 
-func (l *Locator) locate(ctx context.Context, b rs.Blob, wait time.Duration) (
+func (l *Locator) locate(ctx context.Context, b rs.Blob, except placement.Locations, wait time.Duration) (
 	found placement.Locations, complete bool, err error) {
 	defer l.counts.Took.UpdateDuration(time.Now())
 	ctx, end := context.WithCancel(ctx)
@@ -70,7 +71,7 @@ func (l *Locator) locate(ctx context.Context, b rs.Blob, wait time.Duration) (
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait) // starts when the request has been sent
 	defer cancel()
-	found, slow, complete := l.holders(ctx, replies, live)
+	found, slow, complete := l.holders(ctx, replies, live, except)
 	for _, a := range slow {
 		found = found.MergeMissing(a.Address, a.Shards)
 	}
@@ -84,7 +85,7 @@ func (l *Locator) locate(ctx context.Context, b rs.Blob, wait time.Duration) (
 // also ignores replies from addresses without heartbeats, because nothing vouches for such an address. slow
 // contains the replies of data services that were slow recently, perhaps because a disk hangs.
 func (l *Locator) holders(ctx context.Context, replies <-chan rabbitmq.Message,
-	live []string) (found placement.Locations, slow []answer, complete bool) {
+	live []string, except placement.Locations) (found placement.Locations, slow []answer, complete bool) {
 	silent := map[string]bool{}
 	for _, address := range live {
 		silent[address] = true
@@ -100,6 +101,7 @@ func (l *Locator) holders(ctx context.Context, replies <-chan rabbitmq.Message,
 				l.log.WarnContext(ctx, "malformed reply from a data service", "error", err)
 				continue
 			}
+			a.Shards = slices.DeleteFunc(a.Shards, func(n int) bool { return n >= 0 && n < rs.Shards && except[n] == a.Address })
 			switch {
 			case !silent[a.Address]:
 			case l.peers.IsSlow(a.Address):
@@ -113,19 +115,20 @@ func (l *Locator) holders(ctx context.Context, replies <-chan rabbitmq.Message,
 	return found, slow, true
 }
 
-// Retrying returns a function that locates an object for a reader. The reader can call it again if it finds too few
-// shards. After the third call, or once all data services have replied, the function returns rs.ErrTooFewShards. The
-// first call waits only half as long: if one data service has just stopped, the others usually have enough shards.
-func (l *Locator) Retrying(b rs.Blob) func(context.Context) (placement.Locations, error) {
-	waits := []time.Duration{timeout / 2, timeout, timeout}
-	return func(ctx context.Context) (found placement.Locations, err error) {
+// Retrying returns a function that locates an object for a reader, without the copies in except. The reader can call it
+// again if it finds too few intact shards. After the third call, or two equal results, it returns rs.ErrTooFewShards.
+// The first call waits only half as long: if one data service has just stopped, the others usually have enough shards.
+func (l *Locator) Retrying(b rs.Blob) func(context.Context, placement.Locations) (placement.Locations, error) {
+	waits, last := []time.Duration{timeout / 2, timeout, timeout}, placement.Locations{}
+	return func(ctx context.Context, except placement.Locations) (found placement.Locations, err error) {
 		if len(waits) == 0 {
 			return found, rs.ErrTooFewShards
 		}
-		found, complete, err := l.locate(ctx, b, waits[0])
-		if waits = waits[1:]; complete {
+		found, complete, err := l.locate(ctx, b, except, waits[0])
+		if waits = waits[1:]; complete && found == last {
 			waits = nil
 		}
+		last = found
 		return found, err
 	}
 }
