@@ -125,16 +125,23 @@ type failures struct{ sync.Map }
 
 type failure struct {
 	when        time.Time
-	files       int // with more or fewer, a new attempt may succeed
+	files       int    // with more or fewer, a new attempt may succeed
+	refusedBy   string // address, or ""
 	undecodable bool
 }
 
-func (f *failures) add(j *job) { f.Store(j.hash, failure{time.Now(), len(j.Files), j.Undecodable}) }
+func (f *failures) add(j *job) {
+	last := &failure{when: time.Now(), files: len(j.Files), undecodable: j.Undecodable}
+	if len(j.Refused) > 0 {
+		last.refusedBy = j.Refused[0].Address
+	}
+	f.Store(j.hash, last)
+}
 
 // mark tells a job how the last one for its blob has ended, and returns it.
 func (f *failures) mark(j *job) *job {
-	if last, ok := f.Load(j.hash); ok && last.(failure).files == len(j.Files) {
-		j.hasFailed, j.Undecodable = true, last.(failure).undecodable
+	if last, ok := f.Load(j.hash); ok && last.(*failure).files == len(j.Files) {
+		j.failure, j.Undecodable = last.(*failure), last.(*failure).undecodable
 	}
 	return j
 }
@@ -142,7 +149,7 @@ func (f *failures) mark(j *job) *job {
 // expire forgets the failures that a pass has counted. An undecodable blob is read again only after an hour.
 func (f *failures) expire() {
 	for blob, last := range f.Range {
-		if last := last.(failure); !last.undecodable || time.Since(last.when) > time.Hour {
+		if last := last.(*failure); !last.undecodable || time.Since(last.when) > time.Hour {
 			f.Delete(blob)
 		}
 	}
@@ -150,8 +157,11 @@ func (f *failures) expire() {
 
 // reasons returns why a blob is not as it should be.
 func (j *job) reasons(step plan.Step) []plan.Reason {
-	if j.hasFailed && len(step.Files) > 0 {
-		return []plan.Reason{{Why: "the last attempt has failed: see the log"}}
+	if j.failure != nil && len(step.Files) > 0 {
+		step.Reasons = []plan.Reason{{Why: "the last attempt has failed: see the log", Address: j.failure.refusedBy}}
+	}
+	if j.isLost && step.Action != plan.Lost {
+		return append(step.Reasons, plan.Reason{Why: plan.IsLost})
 	}
 	return step.Reasons
 }

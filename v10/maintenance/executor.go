@@ -53,9 +53,10 @@ type executor struct {
 type job struct {
 	hash hash.Hash
 	plan.Blob
-	safety    plan.Safety // when it was counted
-	action    plan.Action
-	hasFailed bool // in the previous pass
+	safety  plan.Safety // when it was counted
+	action  plan.Action
+	isLost  bool
+	failure *failure // of the previous pass, or nil
 }
 
 // work does jobs, several at a time, until it is time for a new count or the data services change. It works at least
@@ -64,7 +65,11 @@ func (e *executor) work(ctx context.Context, s *survey, jobs []*job, took time.D
 	var workers errgroup.Group
 	workers.SetLimit(min(len(s.services), maxWorkers))
 	defer workers.Wait() //nolint:errcheck // they return no errors
-	counted, mayRemove := time.Now(), e.counter.perPartition()
+	counted, checkIndex := time.Now(), e.counter.perPartition()
+	mayRemove := func(j *job) bool {
+		sleep(ctx, time.Until(counted.Add(removalDelay)))
+		return checkIndex(ctx, j.hash) == nil
+	}
 	end, nextCheck := counted.Add(max(time.Minute, 10*took)), counted.Add(took)
 	for _, j := range jobs {
 		if now := time.Now(); now.After(nextCheck) || ctx.Err() != nil {
@@ -76,14 +81,8 @@ func (e *executor) work(ctx context.Context, s *survey, jobs []*job, took time.D
 			}
 			nextCheck = time.Now().Add(time.Second)
 		}
-		if j.action == plan.Remove && mayRemove(ctx, j.hash) != nil {
-			continue
-		}
 		workers.Go(func() error {
-			if j.action == plan.Remove {
-				sleep(ctx, time.Until(counted.Add(removalDelay)))
-			}
-			if err := e.do(ctx, j, s.ordered(j.hash)); err != nil && ctx.Err() == nil {
+			if err := e.do(ctx, j, s.ordered(j.hash), mayRemove); err != nil && ctx.Err() == nil {
 				e.log.Warn("repair failed", "hash", j.hash.String(), "error", err)
 				e.failures.add(j)
 			}
@@ -92,14 +91,15 @@ func (e *executor) work(ctx context.Context, s *survey, jobs []*job, took time.D
 	}
 }
 
-// do does the steps for one blob. A removal after another step is left to the next pass, because of removalDelay.
-func (e *executor) do(ctx context.Context, j *job, services []*plan.Service) (err error) {
+// do does the steps for one blob. Because of removalDelay, it removes only while the files are those of the count.
+func (e *executor) do(ctx context.Context, j *job, services []*plan.Service, mayRemove func(*job) bool) (err error) {
+	counted := j.Files
 	for n := 0; n < maxSteps && ctx.Err() == nil; n++ {
 		switch step := plan.Next(j.Blob, services); {
 		case step.Action == plan.Rebuild:
 			err = e.rebuild(ctx, j, step)
-		case step.Action == plan.Remove && j.action == plan.Remove && n == 0:
-			err = e.remove(ctx, j, step)
+		case step.Action == plan.Remove && slices.Equal(j.Files, counted) && mayRemove(j):
+			counted, err = nil, errors.Join(err, e.remove(ctx, j, step))
 		default:
 			return err
 		}
@@ -165,7 +165,11 @@ func (e *executor) remove(ctx context.Context, j *job, step plan.Step) error {
 	if len(surplus) == 0 {
 		return nil
 	}
-	if intact, err := e.verify(ctx, j, step.Read, e.repairs); !intact {
+	check := step.Read
+	if j.Safety().Services < 0 { // too few files stay to prove that their encoding is the right one
+		check = slices.Concat(check, surplus)
+	}
+	if intact, err := e.verify(ctx, j, check, e.repairs); !intact {
 		return err
 	}
 	var failed error
@@ -196,12 +200,6 @@ func (e *executor) removeFile(ctx context.Context, j *job, f plan.File, staying 
 		e.state.update(func(r *report) { r.Surplus, r.BytesFreed = r.Surplus+1, r.BytesFreed+size })
 	}
 	return err
-}
-
-// hasChanged reports whether a data service has come, gone or restarted since a survey.
-func (e *executor) hasChanged(ctx context.Context, s *survey) bool {
-	now, _ := readClocks(ctx, e.dataServices.Live, e.dataClient) // after an error, none is known to be up
-	return s.differs(now)
 }
 
 // busy returns the files that a step really reads or writes. A rebuild reads no more shards than it needs.

@@ -46,6 +46,9 @@ func (j *state) load(ctx context.Context) error {
 	}
 	j.update(func(r *report) {
 		saved.census = r.census // only our own count is known to be current
+		if r.of != nil {
+			saved.Damaged, saved.RolledBack = r.Damaged, r.RolledBack
+		}
 		*r = *saved
 		for _, t := range []*time.Time{&r.LastPass, &r.ScanBegan, &r.ScanEnded} {
 			if now := time.Now(); t.After(now) {

@@ -17,7 +17,10 @@ import (
 func (s *survey) addMap(from *members.Members) {
 	s.ofMap, s.members = from.Map(), map[string]placement.Change{}
 	for _, m := range s.ofMap.Members() {
-		s.members[m.Address] = m
+		if s.members[m.Address] = m; s.byAddress[m.Address] == nil && m.Weight > 0 { // silent, but not given up
+			s.byAddress[m.Address] = &plan.Service{Address: m.Address}
+			s.services = append(s.services, s.byAddress[m.Address])
+		}
 	}
 	for _, d := range s.services {
 		if beat := from.Last(d.Address); beat.ID != "" || s.members[d.Address].ID == "" {
@@ -85,7 +88,9 @@ func (t *tally) concludeBalance(rate int64) {
 		case d.Retiring && u.Shards == 0:
 			u.State = "empty"
 		case d.Retiring:
-			u.State = "retiring"
+			if u.State = "retiring"; u.Shards == u.Orphans {
+				blocked = append(blocked, address+" has only orphans left, and waits for the collector")
+			}
 		}
 		u.Domain, u.Weight, u.Usable = m.Domain, m.Weight, usable[m.ID]
 		if t.DataServices[address] = u; !u.CanRemove && m.Domain != m.ID {

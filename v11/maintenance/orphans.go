@@ -40,6 +40,8 @@ const (
 	maxFound = 20_000
 	// retryPause is the pause after a pass that stopped with an error.
 	retryPause = 10 * time.Second
+	// maxPass is how long a data service accepts a reading of its clock.
+	maxPass = time.Hour
 )
 
 // errRemain means that a pass has reached its end, but has not removed everything.
@@ -95,6 +97,7 @@ type metadata interface {
 // pass removes orphans. If it cannot be sure what is an orphan, it returns an error and removes nothing. Other errors
 // wrap errRemain.
 func (c *collector) pass(ctx context.Context) error {
+	began := time.Now()
 	clocks, err := readClocks(ctx, c.live, c.dataClient)
 	if err != nil {
 		return err
@@ -112,6 +115,9 @@ func (c *collector) pass(ctx context.Context) error {
 		found.unexpected = nil
 	}
 	failed = cmp.Or(failed, c.remove(ctx, slices.Concat(found.expected, found.unexpected), clocks))
+	if time.Since(began) > maxPass {
+		failed = fmt.Errorf("the pass took more than %v, and data services refuse removals after that", maxPass)
+	}
 	if failed = cmp.Or(failed, c.remember(ctx, found.firstSeen)); failed != nil {
 		return fmt.Errorf("%w: %w", errRemain, failed)
 	}

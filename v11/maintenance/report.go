@@ -33,6 +33,7 @@ type report struct {
 	Cursor      string    `json:"cursor"`      // position of the scan in progress, or ""
 	Shards      int64     `json:"shards"`      // read
 	Bytes       int64     `json:"bytes"`       // read
+	Unchecked   int64     `json:"unchecked"`   // blobs with a file that a scan could not read
 	Missing     int64     `json:"missing"`     // shards, like the next three
 	Corrupt     int64     `json:"corrupt"`
 	Repaired    int64     `json:"repaired"`
@@ -96,24 +97,25 @@ type lostVersion struct {
 }
 
 // report returns the report for an operator, who may have replaced a disk a moment ago. So it allows nothing unless the
-// same data services still respond.
+// count is still valid. After a rollback it is not, because it leaves out the blobs that the metadata has lost.
 func (r *repairer) report(ctx context.Context) report {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	now := r.state.get()
 	now.Damaged = nil
-	up, _ := readClocks(ctx, r.dataServices.Live, r.dataClient) // after an error, none is known to be up
-	if now.of != nil && (now.CountStopped != "" || now.of.differs(up, r.dataServices.Map())) {
-		now.doubt(now.of.up.stopped(up))
+	if now.of != nil {
+		if failures, changed := r.since(ctx, now.of); changed || now.CountStopped != "" || now.RolledBack != "" {
+			now.doubt(failures)
+		}
 	}
 	now.StoreID, _ = r.metadata.Store(ctx) // known since the start
 	now.Waiting = r.dataServices.Waiting()
 	return now
 }
 
-// doubt takes back what an outdated census has promised. Each data service that has stopped since counts as a failure.
-func (c *census) doubt(stopped int) {
-	c.Redundant, c.MayFail = false, max(c.MayFail-stopped, min(c.MayFail, 0))
+// doubt takes back what an outdated census has promised.
+func (c *census) doubt(failures int) {
+	c.Redundant, c.MayFail = false, max(c.MayFail-failures, min(c.MayFail, 0))
 	c.DataServices = maps.Clone(c.DataServices)
 	for address, u := range c.DataServices {
 		u.Switch = metrics.Switch{}

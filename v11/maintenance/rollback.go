@@ -89,10 +89,13 @@ func (c *counter) read(ctx context.Context) (n int64, addresses []string, err er
 }
 
 // perPartition returns a function to call before each removal. It checks the index again if the blob is in another
-// partition than the one before.
+// partition than the one before. It is safe for concurrent use.
 func (c *counter) perPartition() func(context.Context, hash.Hash) error {
+	var mu sync.Mutex
 	partition, err := -1, error(nil)
 	return func(ctx context.Context, blob hash.Hash) error {
+		mu.Lock()
+		defer mu.Unlock()
 		if int(blob[0]) != partition {
 			partition, err = int(blob[0]), c.check(ctx)
 		}

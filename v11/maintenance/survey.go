@@ -19,6 +19,7 @@ type survey struct {
 	byAddress map[string]*plan.Service
 	expected  map[string]*time.Time // those that the plan waits for if they are down
 	damaged   damaged
+	corrupt   int64 // files found so far
 	ofMap     *placement.Map
 	members   map[string]placement.Change // by address; from the heartbeat, or else from the map
 	isMapOld  bool
@@ -27,7 +28,8 @@ type survey struct {
 // survey asks the data services about their state.
 func (e *executor) survey(ctx context.Context) (s *survey, err error) {
 	last := e.state.get()
-	s = &survey{byAddress: map[string]*plan.Service{}, expected: last.expected(e.deadAge), damaged: last.Damaged}
+	s = &survey{byAddress: map[string]*plan.Service{}, expected: last.expected(e.deadAge)}
+	s.damaged, s.corrupt = last.Damaged, last.Corrupt
 	if s.up, err = readClocks(ctx, e.dataServices.Live, e.dataClient); err != nil {
 		return s, err
 	}
@@ -42,6 +44,7 @@ func (e *executor) survey(ctx context.Context) (s *survey, err error) {
 		s.services, s.byAddress[address] = append(s.services, d), d
 	}
 	s.addMap(e.dataServices)
+	s.keep(s.up.addresses())
 	return s, nil
 }
 
@@ -49,7 +52,7 @@ func (e *executor) survey(ctx context.Context) (s *survey, err error) {
 func (s *survey) keep(responding []string) {
 	s.services = slices.DeleteFunc(s.services, func(d *plan.Service) bool {
 		d.Down = d.Down || !slices.Contains(responding, d.Address)
-		return s.isGone(d)
+		return s.isGone(d) && s.ofMap.Member(s.members[d.Address].ID).Weight == 0
 	})
 }
 
@@ -91,7 +94,15 @@ func (s *survey) facts(b blob, size int64) *job {
 	return j
 }
 
-// differs reports whether the data services or the map are not the same as in the survey.
-func (s *survey) differs(now clocks, ofMap *placement.Map) bool {
-	return len(now) != len(s.up) || s.up.stopped(now) > 0 || len(now) > 0 && ofMap != s.ofMap
+// since reports whether anything has changed since a survey, and how much of that may be a failure: data services that
+// have stopped or restarted, and files that were found corrupt.
+func (e *executor) since(ctx context.Context, s *survey) (failures int, changed bool) {
+	now, _ := readClocks(ctx, e.dataServices.Live, e.dataClient) // after an error, none is known to be up
+	failures = s.up.stopped(now) + int(max(e.state.get().Corrupt-s.corrupt, 0))
+	return failures, failures > 0 || len(now) != len(s.up) || len(now) > 0 && e.dataServices.Map() != s.ofMap
+}
+
+func (e *executor) hasChanged(ctx context.Context, s *survey) bool {
+	_, changed := e.since(ctx, s)
+	return changed
 }

@@ -70,15 +70,17 @@ func (t *tally) needsNames(j *job, step plan.Step) bool {
 
 // add counts a blob. versions are some that name it, if the pass has looked for them.
 func (t *tally) add(j *job, step plan.Step, versions []es.Metadata) {
-	if step.Action == plan.Lost && !t.addLost(j, versions) {
+	j.safety, j.action = j.Safety(), step.Action
+	mayRecover := step.Action == plan.Rebuild || step.Action == plan.Wait // a lost blob can still be moved
+	j.isLost = j.safety.Services < 0 && !mayRecover && len(t.responding()) == len(t.services)
+	if j.isLost && !t.addLost(j, versions) {
 		return
 	}
-	j.safety, j.action = j.Safety(), step.Action
 	t.addSafety(j)
 	for _, why := range j.reasons(step) {
 		if t.problems[why] == nil {
 			t.problems[why] = &problem{Reason: why.Why, Address: why.Address, Objects: []string{}}
-			t.problems[why].isStuck = len(step.Files) == 0 || j.hasFailed
+			t.problems[why].isStuck = len(step.Files) == 0 || j.failure != nil
 			t.Problems = append(t.Problems, t.problems[why])
 		}
 		p := t.problems[why]
@@ -141,7 +143,7 @@ func (t *tally) addSafety(j *job) {
 // restrict returns what is still allowed for the owners of some files of the blob. isSafe says that the blob is
 // known to be readable without them.
 func (j *job) restrict(s metrics.Switch, isSafe bool, owned func(plan.File) bool) metrics.Switch {
-	s.CanStop = s.CanStop && (isSafe || j.safety.Services < 0 || j.Without(owned).Safety().Services >= 0)
+	s.CanStop = s.CanStop && (isSafe || j.isLost || j.Without(owned).Safety().Services >= 0)
 	s.CanRemove = s.CanRemove && !j.Needs(owned)
 	return s
 }
@@ -159,7 +161,7 @@ func (j *job) holders() int {
 // that have just failed come last, or they could fill every pass.
 func (t *tally) leastSafe() []*job {
 	slices.SortStableFunc(t.jobs, func(a, b *job) int {
-		return cmp.Or(trueLast(a.hasFailed, b.hasFailed), cmp.Compare(a.safety.Services, b.safety.Services),
+		return cmp.Or(trueLast(a.failure != nil, b.failure != nil), cmp.Compare(a.safety.Services, b.safety.Services),
 			trueLast(a.safety.Domain, b.safety.Domain), trueLast(a.action != plan.Remove, b.action != plan.Remove))
 	})
 	return t.jobs[:min(len(t.jobs), maxJobs)]
@@ -180,12 +182,6 @@ func (t *tally) conclude(set settings) {
 	t.Redundant = t.MayFail == rs.ParityShards
 	t.Redundant = t.Redundant && (t.DomainMayFail || !plan.HasDomains(t.services))
 	t.RepairSeconds = t.seconds(plan.Rebuild, set.repairRate)
-	for address, u := range t.DataServices {
-		if t.byAddress[address].Down { // its files are unknown, but a store that is redundant without them needs none
-			u.State, u.CanRemove = "down", t.Redundant
-		}
-		t.DataServices[address] = u
-	}
 	t.concludeBalance(set.moveRate)
 }
 

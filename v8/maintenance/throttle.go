@@ -27,15 +27,16 @@ type throttle struct {
 func (t *throttle) pace(ctx context.Context, files ...plan.File) func(bytes int64) {
 	began := time.Now()
 	return func(bytes int64) {
-		now := time.Now()
-		pause := min(2*now.Sub(began), time.Second)
-		for _, f := range files {
-			limiter, _ := t.limiters.LoadOrStore(f.On.Address, rate.NewLimiter(rate.Limit(t.rate), minCost))
-			for left := bytes; left > 0; left -= minCost { // a limiter grants no more than its burst at a time
-				pause = max(pause, limiter.(*rate.Limiter).ReserveN(now, int(min(left, minCost))).DelayFrom(now))
+		rested := time.Now().Add(min(2*time.Since(began), time.Second))
+		for left := bytes; left > 0; left -= minCost { // a little at a time, or other workers would wait for all of it
+			var pause time.Duration
+			for _, f := range files {
+				limiter, _ := t.limiters.LoadOrStore(f.On.Address, rate.NewLimiter(rate.Limit(t.rate), minCost))
+				pause = max(pause, limiter.(*rate.Limiter).ReserveN(time.Now(), int(min(left, minCost))).Delay())
 			}
+			sleep(ctx, pause)
 		}
-		sleep(ctx, pause)
+		sleep(ctx, time.Until(rested))
 		began = time.Now()
 	}
 }

@@ -26,9 +26,12 @@ func (r *repairer) pass(ctx context.Context) (err error) {
 	if r.latest, err = r.survey(ctx); err != nil {
 		return err
 	}
-	t := newTally(r.latest, began)
-	if err := r.count(ctx, t); err != nil {
-		return err
+	var t *tally
+	for up := -1; up != len(r.latest.responding()); { // if one fails halfway, count again without its files
+		t, up = newTally(r.latest, began), len(r.latest.responding())
+		if err := r.count(ctx, t); err != nil {
+			return err
+		}
 	}
 	r.took = time.Since(began)
 	r.publish(t)
@@ -41,7 +44,7 @@ func (r *repairer) count(ctx context.Context, t *tally) error {
 	if err := r.metadata.Refresh(ctx); err != nil {
 		return err
 	}
-	for page, err := range blobs(ctx, r.dataClient, t.up.addresses(), "0") {
+	for page, err := range blobs(ctx, r.dataClient, t.responding(), "0") {
 		if err != nil {
 			return err
 		}
@@ -122,16 +125,15 @@ func (r *repairer) publish(t *tally) {
 
 // run makes passes until ctx is done: every few minutes, and immediately after a change or a scan.
 func (r *repairer) run(ctx context.Context) {
-	scanned := func() int64 { now := r.state.get(); return now.Scans + now.Corrupt }
 	for ctx.Err() == nil {
-		before := scanned()
+		scans := r.state.get().Scans
 		err := r.runOnce(ctx)
 		pause := max(retryPause, 10*r.took) // a disk may get space, or DEAD_AGE may end
 		if last := r.state.get(); err == nil && len(last.Problems) == 0 {
 			pause *= 12
 		}
 		for due := time.Now().Add(min(pause, r.orphanAge)); ctx.Err() == nil && time.Now().Before(due); {
-			if sleep(ctx, min(r.orphanAge, time.Second)); scanned() != before || r.hasChanged(ctx, r.latest) {
+			if sleep(ctx, min(r.orphanAge, time.Second)); r.state.get().Scans != scans || r.hasChanged(ctx, r.latest) {
 				break
 			}
 		}

@@ -82,6 +82,7 @@ func (s *scanner) scanPage(ctx context.Context, from string) (next string, err e
 				j := known.facts(b, named[b.hash].Size)
 				if _, err := s.verify(ctx, j, j.Files, s.reads); err != nil && ctx.Err() == nil {
 					s.log.Warn("blob could not be checked", "hash", b.hash.String(), "error", err)
+					s.state.update(func(r *report) { r.Unchecked++ })
 				}
 			}
 			return nil

@@ -19,12 +19,14 @@ type survey struct {
 	byAddress map[string]*plan.Service
 	expected  map[string]*time.Time // those that the plan waits for if they are down
 	damaged   damaged
+	corrupt   int64 // files found so far
 }
 
 // survey asks the data services about their state.
 func (e *executor) survey(ctx context.Context) (s *survey, err error) {
 	last := e.state.get()
-	s = &survey{byAddress: map[string]*plan.Service{}, expected: last.expected(e.deadAge), damaged: last.Damaged}
+	s = &survey{byAddress: map[string]*plan.Service{}, expected: last.expected(e.deadAge)}
+	s.damaged, s.corrupt = last.Damaged, last.Corrupt
 	if s.up, err = readClocks(ctx, e.dataServices.Live, e.dataClient); err != nil {
 		return s, err
 	}
@@ -38,6 +40,7 @@ func (e *executor) survey(ctx context.Context) (s *survey, err error) {
 		d.CanDelete = canDelete[address] && last.RolledBack == ""
 		s.services, s.byAddress[address] = append(s.services, d), d
 	}
+	s.keep(s.up.addresses())
 	return s, nil
 }
 
@@ -86,5 +89,15 @@ func (s *survey) facts(b blob, size int64) *job {
 	return j
 }
 
-// differs reports whether the data services are not the same as in the survey.
-func (s *survey) differs(now clocks) bool { return len(now) != len(s.up) || s.up.stopped(now) > 0 }
+// since reports whether anything has changed since a survey, and how much of that may be a failure: data services that
+// have stopped or restarted, and files that were found corrupt.
+func (e *executor) since(ctx context.Context, s *survey) (failures int, changed bool) {
+	now, _ := readClocks(ctx, e.dataServices.Live, e.dataClient) // after an error, none is known to be up
+	failures = s.up.stopped(now) + int(max(e.state.get().Corrupt-s.corrupt, 0))
+	return failures, failures > 0 || len(now) != len(s.up)
+}
+
+func (e *executor) hasChanged(ctx context.Context, s *survey) bool {
+	_, changed := e.since(ctx, s)
+	return changed
+}

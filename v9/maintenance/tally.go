@@ -69,10 +69,12 @@ func (t *tally) needsNames(j *job, step plan.Step) bool {
 
 // add counts a blob. versions are some that name it, if the pass has looked for them.
 func (t *tally) add(j *job, step plan.Step, versions []es.Metadata) {
-	if step.Action == plan.Lost && !t.addLost(j, versions) {
+	j.safety, j.action = j.Safety(), step.Action
+	mayRecover := step.Action == plan.Rebuild || step.Action == plan.Wait // a lost blob can still be moved
+	j.isLost = j.safety.Services < 0 && !mayRecover && len(t.responding()) == len(t.services)
+	if j.isLost && !t.addLost(j, versions) {
 		return
 	}
-	j.safety, j.action = j.Safety(), step.Action
 	t.addSafety(j)
 	for _, why := range j.reasons(step) {
 		if t.problems[why] == nil {
@@ -138,7 +140,7 @@ func (t *tally) addSafety(j *job) {
 // restrict returns what is still allowed for the owners of some files of the blob. isSafe says that the blob is
 // known to be readable without them.
 func (j *job) restrict(s metrics.Switch, isSafe bool, owned func(plan.File) bool) metrics.Switch {
-	s.CanStop = s.CanStop && (isSafe || j.safety.Services < 0 || j.Without(owned).Safety().Services >= 0)
+	s.CanStop = s.CanStop && (isSafe || j.isLost || j.Without(owned).Safety().Services >= 0)
 	s.CanRemove = s.CanRemove && !j.Needs(owned)
 	return s
 }
@@ -156,7 +158,7 @@ func (j *job) holders() int {
 // that have just failed come last, or they could fill every pass.
 func (t *tally) leastSafe() []*job {
 	slices.SortStableFunc(t.jobs, func(a, b *job) int {
-		return cmp.Or(trueLast(a.hasFailed, b.hasFailed), cmp.Compare(a.safety.Services, b.safety.Services),
+		return cmp.Or(trueLast(a.failure != nil, b.failure != nil), cmp.Compare(a.safety.Services, b.safety.Services),
 			trueLast(a.action != plan.Remove, b.action != plan.Remove))
 	})
 	return t.jobs[:min(len(t.jobs), maxJobs)]

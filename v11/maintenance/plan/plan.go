@@ -73,10 +73,13 @@ func (b Blob) sources() (files []File) {
 }
 
 // surplus splits the files. One is surplus if it is not in the target, its shard has another intact file, and the
-// blob is as safe without it.
+// blob is as safe without it. An unreadable blob keeps its corrupt files: they may only be of another encoding.
 func (p *planner) surplus(target []File) (staying, surplus []File) {
 	b := p.Blob
 	for _, f := range p.Files {
+		if f.Corrupt && b.mayFail() < 0 {
+			continue
+		}
 		rest := b.Without(func(other File) bool { return other == f })
 		keepsDomain := !p.hasDomains || rest.Safety().Domain || !b.Safety().Domain
 		if !slices.Contains(target, f) && rest.hasIntact(f.Shard) && rest.mayFail() == b.mayFail() && keepsDomain {
