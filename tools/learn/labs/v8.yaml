@@ -126,7 +126,7 @@ labs:
       - en: Most blobs are spread, so check that before you make a planner. Otherwise rebuild the files of the target that are not in b.Files, from b.sources(), with the reason NeedsRebuild.
         zh: 绝大多数内容的分片已经分散存放，所以先检查这一点，再创建 planner。否则，目标里有而 b.Files 里没有的文件，要从 b.sources() 重建，原因是 NeedsRebuild。
       - en: Remove a surplus file only if its data service can delete, with the reason HasSurplus. Put the intact files that stay into Read, because the executor must verify them first.
-        zh: 数据服务能删除时，才删除多余的文件，原因是 HasSurplus。把要保留的完好文件放进 Read，因为执行者必须先校验它们。
+        zh: 数据服务能删除时，才删除多余的文件，原因是 HasSurplus。把要保留的完好文件放进 Read，因为执行器必须先校验它们。
       - en: A lost blob has the reason IsLost. Any other blob waits, with the reasons from p.shortage and p.stuck.
         zh: 内容丢失时，原因是 IsLost。其余情况都是等待，原因来自 p.shortage 和 p.stuck。
     test:
