@@ -15,9 +15,9 @@ import (
 	"gostore/common/hash"
 )
 
-// scanRepairs damages shards that no GET reads, and replaces a data service with an empty one. A scan must find and
-// repair everything, and resume after the maintenance program is killed. It must not duplicate the shards of a frozen
-// data service.
+// scanRepairs damages shards that no GET reads, and replaces a data service with an empty one. Maintenance must find
+// and repair everything, and resume its scan after it is killed. It must not duplicate the shards of a frozen data
+// service.
 func scanRepairs(t *testing.T, s *Store) {
 	s = s.Maintained(t, "SCAN_INTERVAL=2s", "SCAN_RATE=100000000")
 	body := NewBody(Stripe + 1000)
@@ -69,8 +69,8 @@ func (s *Store) AwaitScans(t *testing.T, n int64) Maintenance {
 	})
 }
 
-// scanReportsLost removes four shards of an object, and then all six of another. Scans must report each object with all
-// its versions until the shards are back, and must not delete anything.
+// scanReportsLost removes four shards of an object, and then all six of another. The report must list each object with
+// all its versions until the shards are back, and must not delete anything.
 func scanReportsLost(t *testing.T, s *Store) {
 	s = s.Collected(t, "SCAN_INTERVAL=1s", "SCAN_RATE=100000000", "KEEP_VERSIONS=5")
 	for i := range 10 {
@@ -163,7 +163,7 @@ func scansAre(n int64) func(m Maintenance) error {
 }
 
 // surplusGoes adds a second copy of one shard, adds a corrupt copy of another, and moves a third to a data service that
-// already has one. Scans must leave one intact copy of each shard, each on its own data service.
+// already has one. Maintenance must leave one intact copy of each shard, each on its own data service.
 func surplusGoes(t *testing.T, s *Store) {
 	s = s.Collected(t, "SCAN_INTERVAL=1s", "SCAN_RATE=100000000")
 	s.AwaitSix(t)
