@@ -34,7 +34,8 @@ func (s *survey) addMap(from *members.Members) {
 // homes returns the homes of a blob's shards. A disk that was replaced, or is down for good, is not a home.
 func (s *survey) homes(j *job) (homes [rs.Shards]*plan.Service) {
 	for shard, home := range s.ofMap.Homes(j.hash) {
-		if d := s.byAddress[home.Address]; d != nil && s.members[d.Address].ID == home.ID && !s.isGone(d) && !j.IsPadding(shard) {
+		d := s.byAddress[home.Address]
+		if d != nil && s.members[d.Address].ID == home.ID && !s.isGone(d) && !j.IsPadding(shard) {
 			homes[shard] = d
 		}
 	}
@@ -44,7 +45,7 @@ func (s *survey) homes(j *job) (homes [rs.Shards]*plan.Service) {
 // balance is what the latest pass has counted about homes and failure domains.
 type balance struct {
 	DomainMayFail bool                      `json:"domainMayFail"` // any one, and all blobs stay readable
-	AtHome        bool                      `json:"atHome"`        // redundant, and every shard is at home and nowhere else
+	AtHome        bool                      `json:"atHome"`        // redundant, and every shard is only at home
 	Moving        int64                     `json:"moving"`        // blobs of which that is not true
 	MoveSeconds   int64                     `json:"moveSeconds"`   // for the next step of each, at MOVE_RATE
 	Blocked       string                    `json:"blocked"`       // why some cannot move, or ""

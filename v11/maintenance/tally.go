@@ -58,7 +58,8 @@ func (t *tally) addShards(b blob, isNamed bool) {
 // isBadNews reports whether a blob is less safe than all before it, or one of the first that cannot be read.
 func (t *tally) isBadNews(j *job) bool {
 	safety := j.Safety()
-	return safety.Services < t.MayFail || safety.Services < 0 && t.unreadable < maxLost || t.DomainMayFail && !safety.Domain
+	return safety.Services < t.MayFail || safety.Services < 0 && t.unreadable < maxLost ||
+		t.DomainMayFail && !safety.Domain
 }
 
 // needsNames reports whether a blob will be an example of a problem.

@@ -104,8 +104,9 @@ func (e *executor) examine(ctx context.Context, j *job, read []plan.File, cause 
 	if _, err := e.verify(ctx, j, j.Files, e.repairs); err != nil {
 		return err
 	}
-	j.Undecodable = wasLastResort && len(j.Without(isCorrupt).Files) == intact // or else other files get a try
-	if errors.Is(cause, hash.ErrMismatch) && !wasLastResort {                  // a shard has valid checksums, but other content
+	// If another file has turned out to be corrupt, a copy of it gets a try.
+	j.Undecodable = wasLastResort && len(j.Without(isCorrupt).Files) == intact
+	if errors.Is(cause, hash.ErrMismatch) && !wasLastResort { // a shard has valid checksums, but other content
 		valid := e.shards.FindValid(ctx, rs.NewBlob(j.Size(), j.hash), locations(read))
 		j.Undecodable = valid.NumShards() == 0
 		for _, f := range read {
