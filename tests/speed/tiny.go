@@ -134,7 +134,7 @@ func tinyObjectLosesCopies(t *testing.T, s *suite.Store) {
 // wrongSizeRemovesNothing gives objects with six shards the size of a tiny one in the metadata. Three of their shards
 // then look like padding. Maintenance must leave all six alone.
 func wrongSizeRemovesNothing(t *testing.T, s *suite.Store) {
-	s = s.Collected(t, "SCAN_INTERVAL=1s")
+	s = s.Collected(t, "SCAN_INTERVAL=1s", "UPLOAD_AGE=1ms")
 	s.AwaitSix(t)
 	var staying []string
 	for _, wrongSize := range []int{0, 1000} {

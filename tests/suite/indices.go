@@ -206,6 +206,7 @@ func (ways Ways) indexOfUploadsIsLost(t *testing.T, s *Store) {
 	s.deleteFromElasticsearch(t, "/"+s.Cluster.Index()+"-uploads")
 	s.deleteFromElasticsearch(t, "/_index_template/"+s.Cluster.Index()+"-uploads")
 	s.restartAll(t)
+	s.RestartMaintenance(t, "UPLOAD_AGE=1ms") // no deletion explains the orphans of the unfinished upload
 	s.RequireGone(t, unfinished.Body[:600])
 	require.Empty(t, s.AwaitPasses(t, 2).Stopped)
 	for name, body := range bodies {
