@@ -18,7 +18,8 @@ import (
 func twoStoresOnOneBroker(t *testing.T, s *Store) {
 	first := s.Another(t, func(*cluster.Config) {})
 	if maintaining().has(s.chapter) {
-		first = s.Collected(t, "UPLOAD_AGE=1ms")
+		// Until they are bound, the second store's empty disks look like our own. Then they seem to be down.
+		first = s.Collected(t, "UPLOAD_AGE=1ms", "DEAD_AGE=2s")
 	}
 	held := first.putOnAll(t)
 	second := s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, prefixOf(first)) })

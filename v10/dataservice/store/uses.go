@@ -165,6 +165,7 @@ func (s *Store) List(after string, do func(name string) error) error {
 		})
 		slices.Sort(names)
 		for i := 0; i < len(names) && err == nil; i++ {
+			s.adopt(names[i])
 			err = do(names[i])
 		}
 		if err != nil {
@@ -172,6 +173,17 @@ func (s *Store) List(after string, do func(name string) error) error {
 		}
 	}
 	return nil
+}
+
+// adopt indexes a file that was put back outside the store. Maintenance counts it, so readers must find it too.
+func (s *Store) adopt(name string) {
+	if s.indexed(name) {
+		return
+	}
+	defer s.lock(name)()
+	if there, _ := s.dir.Has(name); there { // it may have been removed since
+		s.add(name)
+	}
 }
 
 func isShard(name string) bool {
