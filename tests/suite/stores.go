@@ -25,13 +25,16 @@ func twoStoresOnOneBroker(t *testing.T, s *Store) {
 	second := s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, prefixOf(first)) })
 	theirs := second.putOnAll(t)
 	Eventually(t, 2*recoveryTimeout, func() error { return first.checkServices(t, second) })
-	files := second.allFiles(t)
+	stored := func() []string { // its own maintenance writes the counter at any time
+		return slices.DeleteFunc(second.allFiles(t), func(path string) bool { return !strings.Contains(path, "/objects/") })
+	}
+	files := stored()
 	for range 10 {
 		name := NewName()
 		held[name] = NewBody(1000)
 		first.Put(t, name, held[name])
 	}
-	require.Equal(t, files, second.allFiles(t))
+	require.Equal(t, files, stored())
 	if maintaining().has(s.chapter) {
 		first.RequireGone(t, first.PutOrphan(t, s)) // files removed by mistake would be gone by now
 	}
