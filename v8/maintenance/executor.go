@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// maxWorkers limits the memory for stripes. Up to this number, there is one worker for each data service.
-	maxWorkers = 64
+	// A worker rests two thirds of the time, so there are three for each data service. maxWorkers limits their memory.
+	workersEach, maxWorkers = 3, 64
 	// maxSteps ends a job that gets nowhere. The next pass tries again.
 	maxSteps = 6
 	// removalDelay is the time from seeing a shard to removing another copy of it. A search takes the replies of one
@@ -63,7 +63,7 @@ type job struct {
 // as long as the count took, so a data service that keeps restarting cannot stop all repairs.
 func (e *executor) work(ctx context.Context, s *survey, jobs []*job, took time.Duration) {
 	var workers errgroup.Group
-	workers.SetLimit(min(len(s.services), maxWorkers))
+	workers.SetLimit(min(workersEach*len(s.services), maxWorkers))
 	defer workers.Wait() //nolint:errcheck // they return no errors
 	counted, checkIndex := time.Now(), e.counter.perPartition()
 	mayRemove := func(j *job) bool {
