@@ -168,6 +168,7 @@ func uploadAwaitsItsVersion(t *testing.T, s *suite.Store) {
 	s.Put(t, old, stored)
 	s.Put(t, old, suite.NewBody(10))
 	s.RequireGone(t, stored) // they are newer than the upload's, which would be gone too
+	s.RequireNoUnexpected(t)
 	set(nil)
 	s.RequirePatch(t, s.API[1], u, 100_000, 100_000)
 	s.RequireUploaded(t, u)

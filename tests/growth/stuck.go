@@ -178,6 +178,29 @@ func lostBlobOnRetiringDisk(t *testing.T, s *suite.Store) {
 	requireReadable(t, s, objects)
 }
 
+// silentMembersAreNoLoss has three of six data services down for longer than DEAD_AGE. The map keeps them, because the
+// network has probably failed. So the report must say that they are down, and not that a blob is lost.
+func silentMembersAreNoLoss(t *testing.T, s *suite.Store) {
+	s, _ = withObjects(t, s, 1)
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	for _, p := range s.Cluster.Data[:3] {
+		p.Kill()
+	}
+	restartWith(t, s.Cluster.Maintenance, "DEAD_AGE=1ms", "ORPHAN_AGE=200ms")
+	s.AwaitMaintenance(t, func(m suite.Maintenance) error {
+		if len(m.DownSince) != 3 || m.MayFail != -1 {
+			return fmt.Errorf("waiting for DEAD_AGE: %+v", m)
+		}
+		return nil
+	})
+	s.AwaitPasses(t, 2)
+	r := await(t, s, "a count", func(r report) bool { return len(r.Problems) > 0 })
+	for _, p := range s.Cluster.Data[:3] {
+		require.Contains(t, r.Blocked, p.Address+" is down")
+	}
+	s.RequireNeverLost(t)
+}
+
 // otherShardsMoveOn has three shards of an object on retiring disks. The home of the first is down, and that of the
 // second is full. The third must move anyway, and the report must name both obstacles.
 func otherShardsMoveOn(t *testing.T, s *suite.Store) {

@@ -23,6 +23,7 @@ func Tests() []suite.Test {
 		{Name: "InterruptedMovesEnd", Run: interruptedMovesEnd, Needs: suite.Exclusive},
 		{Name: "ReadOnlyDiskRetires", Run: readOnlyDiskRetires, Needs: suite.Exclusive},
 		{Name: "LostBlobOnRetiringDisk", Run: lostBlobOnRetiringDisk, Needs: suite.Exclusive},
+		{Name: "SilentMembersAreNoLoss", Run: silentMembersAreNoLoss, Needs: suite.Exclusive},
 		{Name: "OtherShardsMoveOn", Run: otherShardsMoveOn, Needs: suite.Exclusive},
 		{Name: "CorruptNewCopies", Run: corruptNewCopies, Needs: suite.Exclusive},
 		{Name: "EmptyDisksWait", Run: emptyDisksWait, Needs: suite.Exclusive},

@@ -222,7 +222,9 @@ func orphansGo(t *testing.T, s *Store) {
 	s.Put(t, name, shared)
 	s.Put(t, second, shared)
 	s.Put(t, name, NewBody(10)) // the second object still needs the shards of shared
-	gone := s.putVersions(t, NewName(), 3)
+	old := NewBody(Wide)        // every data service has a shard of it
+	s.PutSix(t, name, old)
+	tiny := s.putVersions(t, name, 2)[0]
 	u := s.BeginUpload(t, NewBody(1_000_000))
 	s.RequirePatch(t, s.API[0], u, 0, 600_000)
 	corrupt := filepath.Join(s.Cluster.Data[0].Root, "quarantine", "corrupt")
@@ -234,8 +236,9 @@ func orphansGo(t *testing.T, s *Store) {
 	twoDaysAgo := time.Now().Add(-48 * time.Hour)
 	require.NoError(t, os.Chtimes(corrupt+".old", twoDaysAgo, twoDaysAgo))
 
-	s.RequireGone(t, gone[0])
-	s.RequireGone(t, gone[1])
+	s.RequireGone(t, old)
+	s.RequireGone(t, tiny)
+	s.RequireNoUnexpected(t)
 	m := s.AwaitPasses(t, 2)
 	require.GreaterOrEqual(t, m.OrphansRemoved, int64(2))
 	require.Positive(t, m.BytesFreed)

@@ -2,6 +2,7 @@ package suite
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -11,6 +12,23 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
+
+// RequireNoUnexpected waits until the collector knows no orphan that it cannot explain. Such an orphan stays for
+// UPLOAD_AGE, so files that are still on the disk do not prove that it has found their references.
+func (s *Store) RequireNoUnexpected(t *testing.T) {
+	t.Helper()
+	s.AwaitPasses(t, 1)
+	Eventually(t, MaintenanceTimeout, func() error {
+		var saved struct {
+			Source struct{ First map[string]int64 } `json:"_source"`
+		}
+		got := s.Send(t, http.MethodGet, s.IndexURL()+"-maintenance/_doc/unexpected", nil)
+		if err := json.Unmarshal(got.Body, &saved); err != nil || len(saved.Source.First) > 0 {
+			return fmt.Errorf("unexpected orphans: %s", got.Body)
+		}
+		return nil
+	})
+}
 
 // halfIsDeleted deletes half of the objects, and adds an orphan as a failed PUT does. Maintenance must remove all that
 // without MAINTENANCE_FORCE.

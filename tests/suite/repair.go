@@ -118,33 +118,40 @@ func deadAge(t *testing.T, s *Store) {
 
 // fewestFirst checks the order and the rate of repairs, and what the report and the metrics say meanwhile.
 func fewestFirst(t *testing.T, s *Store) {
-	const onFive, onFour, workers = 6, 11, 6
+	const onFive, onFour, workers = 3, 23, 18
 	s = s.Maintained(t)
 	s.awaitFirstPasses(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop())
-	bodies := slices.Collect(maps.Values(s.putSmall(t, onFive+onFour)))
-	s.RequireApart(t)
-	s.stopAPIServices(t)
-	for i, body := range bodies {
-		require.NoError(t, os.Remove(s.ShardFiles(body)[0]))
+	var bodies [][]byte
+	repairs := map[*cluster.Process]int64{} // in which each data service takes part
+	for i := range onFive + onFour {
+		bodies = append(bodies, NewBody(Wide))
+		_, files, _ := s.PutShards(t, bodies[i])
+		busy := files[:5] // a repair reads the first four shards that it has
+		require.NoError(t, os.Remove(files[0]))
 		if i < onFour {
-			require.NoError(t, os.Remove(s.ShardFiles(body)[5]))
+			busy = files[:]
+			require.NoError(t, os.Remove(files[5]))
+		}
+		for _, file := range busy {
+			repairs[s.OwnerOf(t, file)]++
 		}
 	}
+	s.stopAPIServices(t)
 	s.restartOnlyMaintenance(t, fmt.Sprint("REPAIR_RATE=", Stripe/4)) // one shard a second for each data service
 	m := s.awaitReport(t, "a repair", func(m Maintenance) bool { return m.OnFour > 0 && m.Repaired > 0 })
 	require.False(t, m.Redundant)
 	require.Equal(t, []int64{onFive, onFour, 0}, []int64{m.OnFive, m.OnFour, m.OnFewer})
-	require.InDelta(t, 13, m.RepairSeconds, 4, "the busiest data service takes part in more than half of the 17 repairs")
-	s.requireMaintenanceMetrics(t, "redundant 0", fmt.Sprint("repair_seconds ", m.RepairSeconds),
-		`degraded_contents{holders="five"} 6`, `degraded_contents{holders="four"} 11`)
+	require.Equal(t, slices.Max(slices.Collect(maps.Values(repairs))), m.RepairSeconds)
+	s.RequireGauges(t, "redundant 0", fmt.Sprint("repair_seconds ", m.RepairSeconds),
+		`degraded_contents{holders="five"} 3`, `degraded_contents{holders="four"} 23`)
 
-	s.awaitReport(t, "nine repairs", func(m Maintenance) bool { return m.Repaired >= 2*(workers+3) })
-	require.GreaterOrEqual(t, time.Since(m.Counted), time.Second, "three workers have not waited for the rate")
+	s.awaitReport(t, "three more repairs than workers", func(m Maintenance) bool { return m.Repaired >= 2*(workers+3) })
+	require.GreaterOrEqual(t, time.Since(m.Counted), 2*time.Second, "three workers have not waited for the rate")
 
 	s.restartOnlyMaintenance(t, "REPAIR_RATE=1000000000")
 	s.requireRedundant(t)
-	s.requireMaintenanceMetrics(t, "redundant 1", "repair_seconds 0", `degraded_contents{holders="four"} 0`)
+	s.RequireGauges(t, "redundant 1", "repair_seconds 0", `degraded_contents{holders="four"} 0`)
 
 	log, err := os.ReadFile(s.Cluster.Maintenance.LogFile())
 	require.NoError(t, err)
@@ -201,13 +208,16 @@ func repairAvoidsRefusal(t *testing.T, s *Store) {
 	s.putSmall(t, 10)
 	s.RequireApart(t)
 	s.stopAPIServices(t)
-	set(func(r *http.Request, _ string) (int, string) {
-		if r.Method == http.MethodPost {
-			return http.StatusInternalServerError, "input/output error"
-		}
-		return 0, ""
-	})
+	set(refuseShards)
 	s.ReplaceDisk(t, s.Cluster.Data[0])
+}
+
+// refuseShards is the fault of a disk that has space, but cannot write.
+func refuseShards(r *http.Request, _ string) (int, string) {
+	if (r.Method == http.MethodPost || r.Method == http.MethodPut) && strings.Contains(r.URL.Path, ".") {
+		return http.StatusInternalServerError, "input/output error"
+	}
+	return 0, ""
 }
 
 // gateFirstDataService puts a proxy in front of the first data service.
@@ -279,7 +289,7 @@ func (ways Ways) lostPieces(t *testing.T, s *Store) {
 	putBack := s.takeAway(t, half)
 	s.RestartMaintenance(t, "ORPHAN_AGE=500ms") // the pause between two passes
 	require.False(t, s.awaitLost(t, halved).Redundant)
-	s.requireMaintenanceMetrics(t, fmt.Sprint("lost_contents ", len(halved)),
+	s.RequireGauges(t, fmt.Sprint("lost_contents ", len(halved)),
 		fmt.Sprint(`degraded_contents{holders="fewer"} `, len(halved)))
 	putBack()
 	s.awaitLost(t, nil)
@@ -456,7 +466,8 @@ func (s *Store) awaitReport(t *testing.T, what string, shows func(m Maintenance)
 	})
 }
 
-func (s *Store) requireMaintenanceMetrics(t *testing.T, lines ...string) {
+// RequireGauges waits until the metrics of maintenance have these lines, after "gostore_maintenance_".
+func (s *Store) RequireGauges(t *testing.T, lines ...string) {
 	t.Helper()
 	Eventually(t, MaintenanceTimeout, func() error {
 		page := string(s.Send(t, http.MethodGet, s.Cluster.Maintenance.URL()+"/metrics", nil).Body)

@@ -302,6 +302,8 @@ func maintenanceTests() []Test {
 		{"FewestFirst", maintaining(), fewestFirst, Exclusive},
 		{"RedundantDuringPuts", maintaining(), redundantDuringPuts, Exclusive},
 		{"CorruptOnReadOnlyDisk", maintaining(), corruptOnReadOnlyDisk, Exclusive},
+		{"RefusalIsReported", maintaining(), refusalIsReported, Exclusive},
+		{"CorruptionEndsPromises", maintaining(), corruptionEndsPromises, Exclusive},
 		{"LossNeedsNoScan", maintaining(), lossNeedsNoScan, Exclusive},
 		{"CorruptCopiesAreNoLoss", maintaining(), corruptCopiesAreNoLoss, Exclusive},
 		{"LostObjectIsGivenUp", maintaining(), lostObjectIsGivenUp, Exclusive},

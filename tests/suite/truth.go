@@ -15,6 +15,7 @@ import (
 
 	"gostore/common/hash"
 	"gostore/tools/cluster"
+	"gostore/tools/gate"
 )
 
 // The tests in this file compare the report of maintenance with the files on the disks, and with what clients can read.
@@ -47,12 +48,6 @@ func (s *Store) RequireProblem(t *testing.T, problems []Problem, words, address 
 	require.ElementsMatch(t, objects, problems[i].Objects)
 	require.EqualValues(t, len(objects), problems[i].Blobs)
 	s.RequireGauges(t, fmt.Sprintf("problem_contents{reason=%q} %d", problems[i].Reason, len(objects)))
-}
-
-// RequireGauges waits until the metrics of maintenance have these lines, after "gostore_maintenance_".
-func (s *Store) RequireGauges(t *testing.T, lines ...string) {
-	t.Helper()
-	s.requireMaintenanceMetrics(t, lines...)
 }
 
 // RequireNeverLost checks that maintenance has not called any blob lost, even for a moment.
@@ -106,7 +101,7 @@ func corruptOnReadOnlyDisk(t *testing.T, s *Store) {
 		body := NewBody(Wide)
 		name, files, _ := s.PutShards(t, body)
 		objects[name] = body
-		flip(t, files[slices.IndexFunc(files[:], func(file string) bool { return s.OwnerOf(t, file) == readOnly })], 100)
+		flip(t, s.fileOn(t, readOnly, files), 100)
 	}
 	RestartReadOnly(t, readOnly)
 	s.restartOnlyMaintenance(t, "ORPHAN_AGE=200ms", "SCAN_INTERVAL=200ms")
@@ -136,6 +131,53 @@ func corruptOnReadOnlyDisk(t *testing.T, s *Store) {
 	other.Kill()
 	s.Cluster.Data[2].Kill()
 	Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, objects) })
+}
+
+// refusalIsReported takes a shard from one of six data services, which then refuses to store it again. The report must
+// name that data service, and must not promise redundancy until it works again.
+func refusalIsReported(t *testing.T, s *Store) {
+	var set func(gate.Fault)
+	var address string
+	s = s.Another(t, func(cfg *cluster.Config) {
+		set = gateFirstDataService(t, cfg)
+		address = cfg.Advertise[0]
+	})
+	s.awaitFirstPasses(t)
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	body := NewBody(Wide)
+	name, files, contents := s.PutShards(t, body)
+	s.stopAPIServices(t)
+	require.NoError(t, os.Remove(s.fileOn(t, s.Cluster.Data[0], files)))
+	set(refuseShards)
+	s.restartOnlyMaintenance(t, "ORPHAN_AGE=200ms")
+	m := s.awaitReport(t, "the refusal", func(m Maintenance) bool {
+		return m.Repaired > 0 && len(m.Problems) == 1 && m.Problems[0].Address != ""
+	})
+	require.False(t, m.Redundant)
+	s.RequireProblem(t, m.Problems, "has failed", address, name)
+	set(nil)
+	s.requireRedundant(t)
+	require.NoError(t, s.checkShardFiles(body, contents))
+}
+
+// fileOn returns the first of the files that a data service has.
+func (s *Store) fileOn(t *testing.T, p *cluster.Process, files [Shards]string) string {
+	return files[slices.IndexFunc(files[:], func(file string) bool { return s.OwnerOf(t, file) == p })]
+}
+
+// corruptionEndsPromises lets a scan find a corrupt file. From that moment the latest count is wrong, so the report
+// must allow nothing, even before the next one.
+func corruptionEndsPromises(t *testing.T, s *Store) {
+	s = s.paused(t)
+	_, files, _ := s.PutShards(t, NewBody(Wide))
+	s.restartOnlyMaintenance(t, "SCAN_INTERVAL=300ms")
+	s.requireRedundant(t)
+	flip(t, files[0], 100)
+	m := s.awaitReport(t, "the corrupt file", func(m Maintenance) bool { return m.Corrupt > 0 })
+	if m.Repaired == 0 {
+		require.False(t, m.Redundant)
+		require.Less(t, m.MayFail, 2)
+	}
 }
 
 // lossNeedsNoScan removes all shards of one object. The next pass must report it, although no data service lists it.
@@ -240,6 +282,8 @@ func rollbackRemovesNothing(t *testing.T, s *Store) {
 		require.Equal(t, before, s.shardsOnDisk(t))
 		require.Len(t, s.versionsOf(t, name), 2)
 		require.Zero(t, m.OrphansRemoved+m.VersionsRemoved+m.Surplus+m.BytesFreed)
+		require.False(t, m.Redundant, "the count leaves out the forgotten blob")
+		require.Zero(t, m.DataServices[s.Cluster.Data[0].Address].Switch)
 		s.RequireGauges(t, "rolled_back 1")
 		setting = regexp.MustCompile(`ACCEPT_ROLLBACK=\d+`).FindString(m.RolledBack)
 		require.NotEmpty(t, setting, m.RolledBack)
