@@ -195,12 +195,15 @@ func restartWith(t *testing.T, p *cluster.Process, files *certs.Files) {
 	require.NoError(t, p.Start())
 }
 
-// allFiles lists all files and directories of the data services.
+// allFiles lists all files and directories of the data services, except the counter, which maintenance writes at any
+// time.
 func (s *Store) allFiles(t *testing.T) (files []string) {
 	t.Helper()
 	for _, p := range s.Cluster.Data {
 		require.NoError(t, filepath.WalkDir(p.Root, func(path string, _ fs.DirEntry, err error) error {
-			files = append(files, path)
+			if !strings.HasPrefix(filepath.Base(path), "counter") {
+				files = append(files, path)
+			}
 			return err
 		}))
 	}
