@@ -127,11 +127,9 @@ func (d *Dir) makePartition(name string) error {
 	return err
 }
 
-// Partitions returns the partitions that exist, sorted, or ErrGone if the root is gone. It does not read objects/,
-// because a directory that once had millions of names stays slow to read.
+// Partitions returns the partitions that exist, sorted, or ErrGone if the root is gone.
 func (d *Dir) Partitions() (partitions []string, err error) {
-	for n := range partitionCount {
-		name := fmt.Sprintf("%02x", n)
+	for _, name := range d.possiblePartitions() {
 		info, err := os.Stat(filepath.Join(d.objects, name))
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, err
@@ -141,6 +139,25 @@ func (d *Dir) Partitions() (partitions []string, err error) {
 		}
 	}
 	return partitions, d.present()
+}
+
+// possiblePartitions returns the sorted names to try. It reads objects/ only if that is small, because a directory
+// that once had millions of names stays slow to read.
+func (d *Dir) possiblePartitions() (names []string) {
+	if info, err := os.Stat(d.objects); err == nil && info.Size() <= 16<<10 {
+		if entries, err := os.ReadDir(d.objects); err == nil {
+			for _, entry := range entries {
+				if _, ok := partitionOf(entry.Name()); ok && len(entry.Name()) == 2 {
+					names = append(names, entry.Name())
+				}
+			}
+			return names
+		}
+	}
+	for n := range partitionCount {
+		names = append(names, fmt.Sprintf("%02x", n))
+	}
+	return names
 }
 
 // NamesIn calls do with the name of every file in a partition, in no particular order, until do returns an error. It
