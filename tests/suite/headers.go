@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -50,7 +51,9 @@ func (s *Store) requireDescribed(t *testing.T, url string, want map[string]strin
 func headersAreKept(t *testing.T, s *Store) {
 	name, other, body := NewName(), NewName(), NewBody(10)
 	plain := map[string]string{"Content-Type": "application/octet-stream"}
-	some := map[string]string{"Content-Type": "image/png", "Cache-Control": strings.Repeat("x", 512)}
+	longest := url.PathEscape(strings.Repeat("名", 85)) // a file name of 255 bytes
+	some := map[string]string{"Content-Type": "image/png", "Cache-Control": strings.Repeat("x", 512),
+		"Content-Disposition": `attachment; filename="` + longest + `"; filename*=UTF-8''` + longest}
 	s.putDescribed(t, name, describing(), body)
 	s.putDescribed(t, name, some, body)
 	s.delete(t, name)
@@ -104,7 +107,7 @@ func (s *Store) accepting(t *testing.T, method, name, encoding string) (*http.Re
 // badHeaders sends headers that the store must refuse before it reads the body. net/http itself refuses \x01 and \x7f.
 func badHeaders(t *testing.T, s *Store) {
 	name := NewName()
-	values := []string{strings.Repeat("x", 513), "a\x7fb", "a\x01b", "a\xc2\x85b", "a\xff"}
+	values := []string{strings.Repeat("x", 2049), "a\x7fb", "a\x01b", "a\xc2\x85b", "a\xff"}
 	if s.chapter < 10 { // S3 allows tabs
 		values = append(values, "a\tb")
 	}

@@ -303,15 +303,15 @@ func ownMetadataTooLarge(t *testing.T, s *Store) {
 }
 
 // ownMetadataFitsClients puts an object with as much metadata as the store allows. The response must stay within the
-// limits of clients: fewer than 100 headers for Python's HTTP client, and 8 KiB for nginx with the settings of
+// limits of clients: fewer than 100 headers for Python's HTTP client, and 12 KiB for nginx with the settings of
 // docs/deploy.md.
 func ownMetadataFitsClients(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(1000)
 	header := http.Header{"Digest": {digest(body)}}
-	for _, describing := range []string{"Content-Type", "Content-Encoding", "Content-Language", "Content-Disposition",
-		"Cache-Control", "Expires"} {
+	for _, describing := range []string{"Content-Type", "Content-Encoding", "Content-Language", "Cache-Control", "Expires"} {
 		header.Set(describing, strings.Repeat("x", 512))
 	}
+	header.Set("Content-Disposition", strings.Repeat("x", 2048))
 	for i := range 70 {
 		header.Set(fmt.Sprintf("X-Object-Meta-%02d", i), strings.Repeat("y", 27))
 	}
@@ -319,7 +319,7 @@ func ownMetadataFitsClients(t *testing.T, s *Store) {
 	got, sent := s.Get(t, name).Header, bytes.Buffer{}
 	require.NoError(t, got.Write(&sent))
 	require.Less(t, strings.Count(sent.String(), "\n"), 90)
-	require.Less(t, sent.Len(), 8000)
+	require.Less(t, sent.Len(), 10_000)
 	header.Set("X-Object-Meta-One-More", "")
 	RequireError(t, http.StatusBadRequest, s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), header, body))
 }
