@@ -21,6 +21,7 @@ type Fault func(r *http.Request, body string) (status int, answer string)
 const (
 	HangUp = -1 // closes the connection
 	Slow   = -2 // delays the server's response by delay
+	Lost   = -3 // lets the server do the request, and closes the connection instead of passing on its response
 )
 
 const delay = 300 * time.Millisecond
@@ -63,6 +64,9 @@ func (p *httpProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case 0:
 		p.next.ServeHTTP(w, r)
 		return
+	case Lost:
+		p.next.ServeHTTP(httptest.NewRecorder(), r)
+		fallthrough
 	case HangUp:
 		panic(http.ErrAbortHandler)
 	case Slow:

@@ -2,6 +2,8 @@ package es
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -19,11 +21,29 @@ func (c *Client) Create(ctx context.Context, m Metadata) error {
 		return err
 	}
 	defer c.admitLists(m)()
-	_, err := c.es.Index().Index(c.index).Id(m.id()).OpType("create").BodyJson(newDocument(m)).Do(ctx)
+	d := newDocument(m)
+	d.Writer = rand.Text()
+	create := c.es.Index().Index(c.index).Id(m.id()).OpType("create").BodyJson(d)
+	_, err := create.Do(ctx)
+	// The response may be lost, and then the retry of a conditional PUT would fail because of its own version. The
+	// request may also be late, so repeat it before reading the version back. At most one of the two creates it.
+	if err != nil && !elastic.IsConflict(err) {
+		if _, again := create.Do(ctx); again == nil || c.hasWritten(ctx, d) {
+			err = nil
+		}
+	}
 	if err == nil {
 		c.numbers.Add(m.Name, m.Version)
 	}
 	return convertError("create "+m.id(), err)
+}
+
+// hasWritten reports whether a document is known to be in the index. It cannot go by the content: two clients that
+// compete for a lock may send the same.
+func (c *Client) hasWritten(ctx context.Context, d document) bool {
+	var stored document
+	found, err := c.es.Get().Index(c.index).Id(d.id()).FetchSourceContext(withoutList()).Do(ctx)
+	return err == nil && json.Unmarshal(found.Source, &stored) == nil && stored.Writer == d.Writer
 }
 
 // Version returns one version of an object, or ErrNotFound.

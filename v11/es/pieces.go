@@ -38,6 +38,7 @@ type document struct {
 	List []Blob `json:"blobs,omitempty"` // every blob that the version needs, in order
 
 	Summary []byte `json:"summary,omitempty"` // of a version with pieces: its Metadata in JSON. See Page
+	Writer  string `json:"writer,omitempty"`  // random, and unique to one call of Create
 }
 
 // newDocument returns the document of a version. An ordinary object lists one blob, and a delete marker none.
