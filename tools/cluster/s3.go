@@ -15,10 +15,12 @@ func HasS3(chapter string) bool { return has(chapter, "apiservice/s3") }
 
 // Account is an account for S3 requests.
 type Account struct {
-	Key    string   `json:"key"`
-	Secret string   `json:"secret"`
-	Read   []string `json:"read,omitempty"` // buckets
-	Write  []string `json:"write,omitempty"`
+	Key       string   `json:"key"`
+	Secret    string   `json:"secret"`
+	OldSecret string   `json:"oldSecret,omitempty"`
+	Read      []string `json:"read,omitempty"` // buckets
+	Write     []string `json:"write,omitempty"`
+	Admin     []string `json:"admin,omitempty"`
 }
 
 // Account returns an account with all permissions. The first start in a directory creates it, and later ones keep
@@ -27,7 +29,7 @@ func (c *Cluster) Account() (Account, error) {
 	file := c.accountsFile()
 	content, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		all := []Account{{Key: "gostore", Secret: strings.ToLower(rand.Text()), Write: []string{"*"}}}
+		all := []Account{{Key: "gostore", Secret: strings.ToLower(rand.Text()), Admin: []string{"*"}}}
 		if content, err = json.Marshal(all); err == nil {
 			err = os.WriteFile(file, content, 0o600)
 		}

@@ -20,6 +20,7 @@ type Bucket struct {
 	Owner      string
 	Versioning string // "Enabled", "Suspended", or "" if it was never enabled
 	Public     bool   // readable without an account
+	Policy     string `json:",omitempty"` // in JSON; makes parts of the bucket public
 	Tags       []Tag
 	Retagged   time.Time `json:",omitzero"`  // when the tags of an object were first changed; see s3.setTagCount
 	Deleting   string    `json:",omitempty"` // see s3.deleteBucket

@@ -13,6 +13,7 @@ import (
 // https://docs.aws.amazon.com/AmazonS3/latest/userguide/intro-lifecycle-rules.html
 type Lifecycle struct {
 	Rules   Rules
+	Minimum string    `json:",omitempty"` // see s3.minimumHeader
 	Applied time.Time // when maintenance last began to apply them
 }
 

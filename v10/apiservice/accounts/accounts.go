@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter10/apiservice/signature"
 	"gostore/common/files"
 )
 
@@ -24,10 +25,12 @@ const All = "*"
 
 // Account is a user of the store.
 type Account struct {
-	Key    string   `json:"key"`
-	Secret string   `json:"secret"`
-	Read   []string `json:"read,omitempty"`  // buckets
-	Write  []string `json:"write,omitempty"` // buckets that the account may also create and read
+	Key       string   `json:"key"`
+	Secret    string   `json:"secret"`
+	OldSecret string   `json:"oldSecret,omitempty"` // also valid, until clients have the new one
+	Read      []string `json:"read,omitempty"`      // buckets
+	Write     []string `json:"write,omitempty"`     // buckets that the account may also create and read
+	Admin     []string `json:"admin,omitempty"`     // buckets that it may also write: see MayAdminister
 }
 
 // String omits the secret, to keep it out of logs.
@@ -39,7 +42,10 @@ func (a Account) MayRead(bucket string) bool {
 }
 
 // MayWrite reports whether the account may change a bucket.
-func (a Account) MayWrite(bucket string) bool { return has(a.Write, bucket) }
+func (a Account) MayWrite(bucket string) bool { return has(a.Write, bucket) || a.MayAdminister(bucket) }
+
+// MayAdminister reports whether the account may publish a bucket or destroy its old versions.
+func (a Account) MayAdminister(bucket string) bool { return has(a.Admin, bucket) }
 
 func has(buckets []string, bucket string) bool {
 	return slices.Contains(buckets, bucket) || slices.Contains(buckets, All)
@@ -63,8 +69,7 @@ func Open(path string) (*File, error) {
 	return &File{path: path, accounts: accounts}, err
 }
 
-// Find returns the account with this key.
-func (f *File) Find(key string) (Account, bool) {
+func (f *File) find(key string) (Account, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	i := slices.IndexFunc(f.accounts, func(a Account) bool { return a.Key == key })
@@ -74,9 +79,28 @@ func (f *File) Find(key string) (Account, bool) {
 	return f.accounts[i], true
 }
 
-// Current returns an account with the permissions that it has now. It has none if it was removed or got a new secret.
+// Authenticate returns the account that has signed a request, if any. It calls verify for each secret of that account.
+// The result has the matching one as its Secret.
+func (f *File) Authenticate(verify func(signature.Secrets) (signature.Signature, error)) (
+	a Account, signed signature.Signature, err error) {
+	signed, err = verify(func(key string) (_ string, known bool) {
+		a, known = f.find(key)
+		return a.Secret, known
+	})
+	if err != nil && a.OldSecret != "" {
+		a.Secret = a.OldSecret
+		signed, err = verify(func(string) (string, bool) { return a.Secret, true })
+	}
+	if err != nil {
+		return Account{}, signed, err
+	}
+	return a, signed, nil
+}
+
+// Current returns an account with the permissions that it has now. It has none if its secret is no longer valid.
 func (f *File) Current(a Account) Account {
-	if now, known := f.Find(a.Key); known && now.Secret == a.Secret {
+	if now, _ := f.find(a.Key); a.Secret != "" && (a.Secret == now.Secret || a.Secret == now.OldSecret) {
+		now.Secret = a.Secret
 		return now
 	}
 	return Account{Key: a.Key}

@@ -41,7 +41,7 @@ func (f *File) enter(w http.ResponseWriter, r *http.Request, shares *Shares) (le
 			"-H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'", err)
 	}
 	httpd.Note(w, "account", account.Key)
-	allowed := func() error { return authorize(f.Current(account), r.Method) }
+	allowed := func() error { return authorize(f.Current(account), r) }
 	if err := allowed(); err != nil {
 		return nil, err
 	}
@@ -65,11 +65,9 @@ func (f *File) authenticate(r *http.Request) (account Account, signed signature.
 	if err == nil && r.ContentLength > 0 && r.Header.Get("X-Amz-Content-Sha256") == "" {
 		r.Header.Set("X-Amz-Content-Sha256", digest.Hex()) // curl 7 signs the hash, but does not send this header
 	}
-	signed, err = signature.Verify(r, func(key string) (secret string, known bool) {
-		account, known = f.Find(key)
-		return account.Secret, known
-	}, time.Now())
-	return account, signed, err
+	return f.Authenticate(func(secrets signature.Secrets) (signature.Signature, error) {
+		return signature.Verify(r, secrets, time.Now())
+	})
 }
 
 // signedBody returns a body that fails unless it has the hash that the client has signed, if any.
@@ -92,11 +90,15 @@ func signedBody(r *http.Request, signed signature.Signature) (io.Reader, error) 
 	return verified, verified.Err()
 }
 
-func authorize(a Account, method string) error {
-	if a.MayWrite(All) || a.MayRead(All) && (method == http.MethodGet || method == http.MethodHead) {
-		return nil
+func authorize(a Account, r *http.Request) error {
+	bucket, _, isInBucket := strings.Cut(strings.TrimPrefix(r.URL.Path, "/objects/"), "/")
+	switch isRead := r.Method == http.MethodGet || r.Method == http.MethodHead; {
+	case !a.MayWrite(All) && (!isRead || !a.MayRead(All)):
+		return httpd.Errorf(http.StatusForbidden, "account %s may not %s the objects of all buckets: use S3", a.Key, r.Method)
+	case !isRead && r.URL.Query().Has("version") && !a.MayAdminister(All) && (!isInBucket || !a.MayAdminister(bucket)):
+		return httpd.Errorf(http.StatusForbidden, "account %s needs the right admin to delete a version", a.Key)
 	}
-	return httpd.Errorf(http.StatusForbidden, "account %s may not %s the objects of all buckets: use S3", a.Key, method)
+	return nil
 }
 
 // guardedBody is a body that fails as soon as its account loses the permission.

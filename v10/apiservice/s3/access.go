@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"strings"
-	"time"
 
-	"gostore/chapter10/apiservice/accounts"
 	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/apiservice/signature"
 	"gostore/chapter10/buckets"
@@ -14,20 +12,21 @@ import (
 
 // authenticate verifies the signature. If there is none, the request has no account.
 func (s *Service) authenticate(r *request) (err error) {
-	var account accounts.Account
-	secret := func(key string) (secret string, known bool) {
-		account, known = s.Accounts.Find(key)
-		return account.Secret, known
-	}
-	if signature.IsV2(r.query) {
-		r.signature, err = signature.VerifyV2(r.Request, r.bucket, r.key, secret, time.Now())
-	} else {
-		r.signature, err = signature.Verify(r.Request, secret, time.Now())
-	}
-	if err != nil || r.signature.AccessKey == "" {
+	r.account, r.signature, err = s.Accounts.Authenticate(func(secrets signature.Secrets) (signature.Signature, error) {
+		switch {
+		case r.form != nil:
+			return signature.VerifyForm(r.form.fields, r.form.expires, secrets, r.began)
+		case signature.IsV2(r.query):
+			return signature.VerifyV2(r.Request, r.bucket, r.key, secrets, r.began)
+		}
+		return signature.Verify(r.Request, secrets, r.began)
+	})
+	switch {
+	case err != nil || r.account.Key == "":
 		return err
+	case r.form != nil:
+		return r.adoptFields()
 	}
-	r.account = account
 	return r.adoptHeaders()
 }
 
@@ -46,9 +45,11 @@ func (s *Service) authorize(r *request) (err error) {
 	switch b := r.operation; {
 	case b.access != anyone && !r.settings.Exists() && b.name != "CreateBucket":
 		return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
-	case b.access == public && r.isPublic():
+	case b.access == public && (r.account.MayRead(r.bucket) || r.isPublic()):
 	case r.account.Key == "":
 		return refuse("AccessDenied", "the request is not signed")
+	case b.access == admin && !r.account.MayAdminister(r.bucket):
+		return r.needAdmin("use " + b.name)
 	case b.access == write && !r.account.MayWrite(r.bucket):
 		return refuse("AccessDenied", "account %s may not write to bucket %s", r.account.Key, r.bucket)
 	case b.access != anyone && !r.account.MayRead(r.bucket):
@@ -67,9 +68,20 @@ func (s *Service) reauthorize(r *request) error {
 	return r.errDeleted(r.settings)
 }
 
+// needAdmin returns an error unless the account administers the bucket. Without that right, a stolen key can neither
+// publish a bucket nor remove a version from one with versioning.
+func (r *request) needAdmin(to string) error {
+	if r.account.MayAdminister(r.bucket) {
+		return nil
+	}
+	return refuse("AccessDenied", "account %s needs the right admin for bucket %s to %s", r.account.Key, r.bucket, to)
+}
+
 // isPublic reports whether everybody may read what the request names. Only the newest versions are public, so deleting
 // an object takes it back.
-func (r *request) isPublic() bool { return r.settings.Public && !r.query.Has("versionId") }
+func (r *request) isPublic() bool {
+	return !r.query.Has("versionId") && (r.settings.Public && !r.query.Has("location") || r.policyAllows())
+}
 
 // checkOwner returns an error if the header with this name is set and does not name the bucket's owner. Somebody else
 // may have created a bucket with the name that the client expects.

@@ -53,11 +53,14 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 		}
 	}
 	w.Header().Set("Location", "/"+r.bucket)
-	w.Header().Set("X-Amz-Bucket-Arn", "arn:aws:s3:::"+r.bucket)
+	w.Header().Set("X-Amz-Bucket-Arn", arnPrefix+r.bucket)
 	if r.settings.Exists() {
 		return nil
 	}
 	acl, err := aclIn(r.Header, r.account.Key)
+	if acl == publicRead {
+		err = r.needAdmin("publish it")
+	}
 	if err != nil {
 		return err
 	}
@@ -81,6 +84,11 @@ func (s *Service) headBucket(w http.ResponseWriter, _ *request) error {
 // looks for the other. deleteBucket marks the bucket, and then lists it. A PUT adds its version, and then reads the
 // bucket in confirm. So either the listing has the version, or the PUT sees the mark and cancels the deletion.
 func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
+	if r.settings.Versioning != "" { // the next bucket with this name would have none
+		if err := r.needAdmin("delete it, because it has versioning"); err != nil {
+			return err
+		}
+	}
 	var mark string
 	err := s.set(r, func(b *buckets.Bucket) { mark = cmp.Or(b.Deleting, rand.Text()); b.Deleting = mark })
 	if err := cmp.Or(err, s.buckets.RefreshListings(r.Context())); err != nil {
@@ -104,6 +112,9 @@ func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
 // Otherwise nobody would find it, or it would belong to the next bucket with the same name.
 func (s *Service) confirm(r *request, m es.Metadata) error {
 	now, err := s.buckets.Current(r.Context(), r.bucket)
+	if err != nil { // the version exists, so one lost response should not fail the request
+		now, err = s.buckets.Current(r.Context(), r.bucket)
+	}
 	if err == nil && now.Is(r.settings) && now.Deleting != "" {
 		if err = s.set(r, func(b *buckets.Bucket) { b.Deleting = "" }); hasCode(err, "NoSuchBucket") {
 			now, err = buckets.Bucket{}, nil

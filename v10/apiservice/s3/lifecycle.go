@@ -13,6 +13,9 @@ import (
 const (
 	maxRules  = 1000
 	maxRuleID = 255 // bytes
+
+	// minimumHeader changes nothing in a store without transitions, but Terraform waits until it gets its value back.
+	minimumHeader, defaultMinimum = "X-Amz-Transition-Default-Minimum-Object-Size", "all_storage_classes_128K"
 )
 
 // checkRule returns an error unless the store can do all that the rule says.
@@ -53,6 +56,7 @@ func (s *Service) getLifecycle(w http.ResponseWriter, r *request) error {
 	if err != nil || len(l.Rules) == 0 {
 		return cmp.Or(err, refuse("NoSuchLifecycleConfiguration", "the bucket has no lifecycle rules"))
 	}
+	w.Header().Set(minimumHeader, cmp.Or(l.Minimum, defaultMinimum))
 	return send(w, struct {
 		XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ LifecycleConfiguration"`
 		Rule    buckets.Rules
@@ -80,7 +84,12 @@ func (s *Service) putLifecycle(w http.ResponseWriter, r *request) error {
 		}
 		body.Rule[i].ID = id
 	}
-	return s.buckets.LifecycleOf(r.bucket, r.settings).Overwrite(r.Context(), buckets.Lifecycle{Rules: body.Rule})
+	l := buckets.Lifecycle{Rules: body.Rule, Minimum: cmp.Or(r.Header.Get(minimumHeader), defaultMinimum)}
+	if l.Minimum != defaultMinimum && l.Minimum != "varies_by_storage_class" {
+		return refuse("InvalidArgument", "%s cannot be %.80q", minimumHeader, l.Minimum)
+	}
+	w.Header().Set(minimumHeader, l.Minimum)
+	return s.buckets.LifecycleOf(r.bucket, r.settings).Overwrite(r.Context(), l)
 }
 
 func (s *Service) deleteLifecycle(w http.ResponseWriter, r *request) error {

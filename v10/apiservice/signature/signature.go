@@ -184,10 +184,20 @@ func (a authorization) verify(r *http.Request, query url.Values, payload string,
 		return hmac.Equal([]byte(sign(key, algorithm, a.time, a.scope, hex.EncodeToString(sum[:]))), []byte(a.signature))
 	}
 	if !matches(canonical(r, query, a.headers, payload)) && !slices.ContainsFunc(a.variants(r, query, payload), matches) {
-		return Signature{}, refuse("SignatureDoesNotMatch", "the signature is wrong: check the secret key, "+
-			"and whether a proxy has changed the request. It arrived for host %q", r.Host)
+		return Signature{}, a.errWrong(r)
 	}
 	return Signature{AccessKey: a.accessKey, value: a.signature, time: a.time, scope: a.scope, key: key}, nil
+}
+
+// errWrong returns the error for a wrong signature, with its likely cause.
+func (a authorization) errWrong(r *http.Request) error {
+	for _, name := range a.headers {
+		if headerValue(r, name) == "" && r.Header.Values(name) == nil {
+			return refuse("SignatureDoesNotMatch", "the signed header %.80q did not arrive: has a proxy dropped it?", name)
+		}
+	}
+	return refuse("SignatureDoesNotMatch", "the signature is wrong: check the secret key, "+
+		"and whether a proxy has changed the request. It arrived for host %q", r.Host)
 }
 
 // variants returns the canonical request as some clients write it. curl does not decode a %2F in the path.

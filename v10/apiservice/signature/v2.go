@@ -38,12 +38,17 @@ func VerifyV2(r *http.Request, bucket, key string, secrets Secrets, now time.Tim
 	}
 	lines := []string{r.Method, r.Header.Get("Content-MD5"), r.Header.Get("Content-Type"), expires}
 	lines = append(lines, amzHeaders(r.Header, query)...)
-	h := hmac.New(sha1.New, []byte(secret))
-	h.Write([]byte(strings.Join(append(lines, resource("/"+bucket+"/"+key, query)), "\n")))
-	if !hmac.Equal([]byte(base64.StdEncoding.EncodeToString(h.Sum(nil))), []byte(query.Get("Signature"))) {
+	lines = append(lines, resource("/"+bucket+"/"+key, query))
+	if !hmac.Equal([]byte(signV2(secret, strings.Join(lines, "\n"))), []byte(query.Get("Signature"))) {
 		return Signature{}, refuse("SignatureDoesNotMatch", "the signature of the URL is wrong")
 	}
 	return Signature{AccessKey: accessKey}, nil
+}
+
+func signV2(secret, text string) string {
+	h := hmac.New(sha1.New, []byte(secret))
+	h.Write([]byte(text))
+	return base64.StdEncoding.EncodeToString(h.Sum(nil))
 }
 
 // amzHeaders returns the headers x-amz-*, sorted by name, including those that the client has moved to the query.

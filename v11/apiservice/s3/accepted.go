@@ -48,7 +48,9 @@ func accepted() map[string]inputs {
 		"CreateBucket": {"", acl + "X-Amz-Bucket-Object-Lock-Enabled X-Amz-Object-Ownership"},
 		"PutBucketAcl": {"", acl},
 
-		"PutBucketLifecycleConfiguration": {"", "X-Amz-Transition-Default-Minimum-Object-Size"},
+		"PutBucketPolicy": {"", "X-Amz-Confirm-Remove-Self-Bucket-Access"}, // no policy takes a right away here
+
+		"PutBucketLifecycleConfiguration": {"", minimumHeader},
 		"GetBucketLifecycleConfiguration": {"withUpdatedAt", ""}, // from minio-go
 
 		"ListObjects":        {listing + "max-keys marker " + listingV2, archives},
@@ -56,6 +58,7 @@ func accepted() map[string]inputs {
 		"DeleteObjects":      {"", locks},
 
 		"PutObject":           {"", described},
+		"PostObject":          {"", described},
 		"CopyObject":          {"", described + source},
 		"GetObject":           {"", conditions},
 		"HeadObject":          {"", conditions},
@@ -119,14 +122,7 @@ func (r *request) selector() string {
 }
 
 // has reports whether a list of inputs has a name.
-func has(list, name string) bool {
-	for listed := range strings.FieldsSeq(list) {
-		if prefix, isOpen := strings.CutSuffix(listed, "*"); name == listed || isOpen && strings.HasPrefix(name, prefix) {
-			return true
-		}
-	}
-	return false
-}
+func has(list, name string) bool { return matches(strings.Fields(list), name) }
 
 // checkRequest refuses the malformed requests for which S3 has an error of its own. For example, a part without an
 // uploadId would overwrite the object.

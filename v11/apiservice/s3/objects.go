@@ -127,6 +127,7 @@ func (s *Service) store(w http.ResponseWriter, r *request, m es.Metadata,
 }
 
 func (s *Service) storeBody(r *request, m es.Metadata, b *body, allows leases.Condition) (es.Metadata, error) {
+	defer b.summing.Wait()
 	ctx := r.Context()
 	m.Size, b.atEnd = b.Size, func() error { return s.beforeAdding(r, m.Headers) }
 	if m.Size == 0 { // the functions below do not read an empty body, so verify it here
@@ -142,13 +143,13 @@ func (s *Service) storeBody(r *request, m es.Metadata, b *body, allows leases.Co
 	if buffer == nil {
 		return s.Uploads.Store(ctx, m, b, allows)
 	}
-	if _, err := io.ReadFull(b, buffer); err != nil {
+	n, err := io.ReadFull(b, buffer)
+	if !b.isVerified() {
 		return m, err
 	}
-	blob := hash.Of(buffer)
-	m.Hash = blob.String()
-	var err error
-	m.Version, err = s.Objects.PutBytes(ctx, m, blob, buffer, allows)
+	blob := hash.Of(buffer[:n])
+	m.Hash, m.Size = blob.String(), int64(n)
+	m.Version, err = s.Objects.PutBytes(ctx, m, blob, buffer[:n], allows)
 	return m, err
 }
 

@@ -17,7 +17,6 @@ func unconfigured() map[string]operation {
 		"cors":              "NoSuchCORSConfiguration",
 		"encryption":        "ServerSideEncryptionConfigurationNotFoundError",
 		"object-lock":       "ObjectLockConfigurationNotFoundError",
-		"policy":            "NoSuchBucketPolicy",
 		"publicAccessBlock": "NoSuchPublicAccessBlockConfiguration",
 		"replication":       "ReplicationConfigurationNotFoundError",
 		"website":           "NoSuchWebsiteConfiguration",
@@ -70,7 +69,10 @@ func (s *Service) putACL(w http.ResponseWriter, r *request) error {
 		err = refuse("NotImplemented", "an ACL must be in the header X-Amz-Acl")
 	case r.key != "":
 		_, err = s.findVersion(w, r)
-	case acl != ownerControls:
+	case acl == ownerControls || (acl == publicRead) == r.settings.Public: // no change
+	case !r.account.MayAdminister(r.bucket):
+		err = r.needAdmin("change its ACL")
+	default:
 		err = s.set(r, func(b *buckets.Bucket) { b.Public = acl == publicRead })
 	}
 	return err
@@ -110,13 +112,13 @@ func aclIn(header http.Header, owner string) (acl string, err error) {
 }
 
 // checkACL refuses an ACL for an object unless its bucket has the same one. Otherwise a private file would be public,
-// or a public one private, and the client would not know.
+// or a public one private, and the client would not know. A policy overrides the ACL private, as in S3.
 func (r *request) checkACL() error {
 	if r.key == "" {
 		return nil
 	}
 	acl, err := aclIn(r.Header, r.settings.Owner)
-	if acl == private && r.settings.Public || acl == publicRead && !r.settings.Public {
+	if acl == private && r.settings.Public || acl == publicRead && !r.settings.Public && !r.policyAllows() {
 		err = refuse("NotImplemented", "an object cannot be %s in bucket %s: it has the ACL of its bucket", acl, r.bucket)
 	}
 	return err
@@ -144,6 +146,9 @@ func (s *Service) putVersioning(w http.ResponseWriter, r *request) error {
 	}
 	if wanted.Status != "Enabled" && wanted.Status != "Suspended" {
 		return refuse("MalformedXML", "the status must be Enabled or Suspended")
+	}
+	if err := r.needAdmin("suspend versioning"); err != nil && wanted.Status == "Suspended" {
+		return err
 	}
 	return s.set(r, func(b *buckets.Bucket) { b.Versioning = wanted.Status })
 }

@@ -28,15 +28,18 @@ const (
 	allowedInATag = " _.:/=+-@"
 )
 
-// readTags reads the tags in the body of a request.
-func (s *Service) readTags(w http.ResponseWriter, r *request, limit int) ([]buckets.Tag, error) {
-	var body struct {
-		TagSet *struct {
-			Tag []buckets.Tag
-			unknown
-		}
+// tagBody has the tags that a client sends.
+type tagBody struct {
+	TagSet *struct {
+		Tag []buckets.Tag
 		unknown
 	}
+	unknown
+}
+
+// readTags reads the tags in the body of a request.
+func (s *Service) readTags(w http.ResponseWriter, r *request, limit int) ([]buckets.Tag, error) {
+	var body tagBody
 	if err := s.decode(w, r, &body); err != nil || body.TagSet == nil {
 		return nil, cmp.Or(err, refuse("MalformedXML", "there is no TagSet"))
 	}

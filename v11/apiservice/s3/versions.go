@@ -122,6 +122,11 @@ func (s *Service) hide(r *request, marker es.Metadata) error {
 
 func (s *Service) deleteVersion(r *request, id string) (deleted, error) {
 	done := deleted{Key: r.key, VersionId: id}
+	if r.settings.Versioning != "" || id != buckets.NullID { // otherwise a plain DELETE would do the same
+		if err := r.needAdmin("delete a version"); err != nil {
+			return done, err
+		}
+	}
 	m, err := s.version(r.Context(), r.name(), id)
 	if hasCode(err, "NoSuchVersion") {
 		return done, nil

@@ -2,14 +2,15 @@ package uploads
 
 import (
 	"context"
+	"errors"
 	"io"
 
 	"gostore/chapter11/apiservice/leases"
 	"gostore/chapter11/es"
 )
 
-// Store stores a body of m.Size bytes and returns the version that it adds. It works like an upload in one request, so
-// the hash need not be known in advance. The caller may add to m.Headers until the last byte of the body has been read.
+// Store stores a body of at most m.Size bytes and returns the version that it adds. It works like an upload in one
+// request, so the hash need not be known in advance. The caller may add to m.Headers until the body has ended.
 func (s *Service) Store(ctx context.Context, m es.Metadata, body io.Reader,
 	allows leases.Condition) (es.Metadata, error) {
 	u, err := s.begin(ctx, es.Record{Object: &m})
@@ -22,7 +23,13 @@ func (s *Service) Store(ctx context.Context, m es.Metadata, body io.Reader,
 		return m, err
 	}
 	if u.offset() < m.Size {
-		return m, io.ErrUnexpectedEOF
+		if _, err := body.Read(nil); !errors.Is(err, io.EOF) { // append also accepts a body that has broken off
+			return m, io.ErrUnexpectedEOF
+		}
+		m.Size = u.offset()
+		if err := u.finish(ctx); err != nil {
+			return m, err
+		}
 	}
 	return *u.last.Object, nil
 }
