@@ -38,7 +38,7 @@ func changes() map[string]string {
 	return map[string]string{
 		"POST ?delete": deleteKey, "PUT /key": "replaced",
 		"PUT /key?tagging": "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>",
-		"PUT ?lifecycle":   "<L><Rule><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule></L>",
+		"PUT ?lifecycle":   expiry,
 	}
 }
 
@@ -76,7 +76,8 @@ func s3AccountRemovedInMidBody(t *testing.T, s *suite.Store) {
 	requests := changes()
 	upload, parts := beginUpload(t, owner, "/key", "part")
 	requests["POST "+upload], requests["PUT "+upload+"&partNumber=2"] = parts, strings.Repeat("x", 2<<20)
-	leaving, finish := addAccount(t, owner, cluster.Account{Write: []string{b.name}}), map[string]func() suite.Answer{}
+	requests["PUT ?policy"] = policyOf(b.allow("GetObject", "/*", ""))
+	leaving, finish := addAccount(t, owner, cluster.Account{Admin: []string{b.name}}), map[string]func() suite.Answer{}
 	for request, body := range requests {
 		finish[request] = leaving.begin(t, request, body)
 	}
@@ -136,6 +137,10 @@ func nativeAPINeedsAccount(t *testing.T, s *suite.Store) {
 			"X-Amz-Content-Sha256", hash.Of([]byte("old")).Hex())
 	}
 	leaving := addAccount(t, owner, cluster.Account{Write: []string{allBuckets}})
+	native(leaving).want(t, "403", "DELETE "+object+"?version=1", "")
+	tenantAdmin := native(addAccount(t, owner, cluster.Account{Write: []string{allBuckets}, Admin: []string{b.name}}))
+	tenantAdmin.want(t, "404", "DELETE "+object+"?version=9", "")
+	tenantAdmin.want(t, "403", "DELETE /objects/"+b.name+"?version=9", "")
 	finish := native(leaving).begin(t, "PUT "+object, "new", put...)
 	removeAccount(t, leaving)
 	require.Equal(t, "403", outcome(finish()))

@@ -15,5 +15,5 @@ import (
 // Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
 func Tests() []suite.Test {
 	return suite.Since(10, slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
-		refusalTests(), permissionTests(), lifecycleTests()))
+		refusalTests(), permissionTests(), lifecycleTests(), formTests(), policyTests()))
 }

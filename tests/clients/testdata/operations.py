@@ -17,11 +17,11 @@ SUPPORTED = """
     DeleteBucketLifecycle ListObjects ListObjectsV2 ListObjectVersions PutObject CopyObject GetObject HeadObject
     GetObjectAttributes DeleteObject DeleteObjects GetObjectTagging PutObjectTagging DeleteObjectTagging
     ListMultipartUploads CreateMultipartUpload UploadPart UploadPartCopy ListParts CompleteMultipartUpload
-    AbortMultipartUpload
+    AbortMultipartUpload GetBucketPolicy PutBucketPolicy DeleteBucketPolicy
 """.split()
 ABSENT = """
-    GetBucketCors GetBucketEncryption GetObjectLockConfiguration GetBucketPolicy GetPublicAccessBlock
-    GetBucketReplication GetBucketWebsite
+    GetBucketCors GetBucketEncryption GetObjectLockConfiguration GetPublicAccessBlock GetBucketReplication
+    GetBucketWebsite
 """.split()
 
 s3 = boto3.client("s3", config=Config(inject_host_prefix=False, retries={"total_max_attempts": 1}))

@@ -7,6 +7,7 @@ import urllib.error
 import urllib.request
 
 import boto3
+import urllib3
 from botocore.config import Config
 
 bucket = sys.argv[1]
@@ -57,6 +58,14 @@ url = s3.generate_presigned_url("put_object", Params={"Bucket": bucket, "Key": "
 urllib.request.urlopen(urllib.request.Request(url, b"body", {"Content-Type": "text/x"}, method="PUT"))
 assert s3.head_object(Bucket=bucket, Key="copy")["Metadata"] == metadata
 s3.put_object(Bucket=bucket, Key="copy", Body=b"body", Metadata={"a": "b\tc"}, ContentDisposition="d\u00a0e")
+
+for client in s3, v4:  # the first one signs with Version 2
+    form = client.generate_presigned_post(bucket, "folder/${filename}", Conditions=[["content-length-range", 1, 20]])
+    body = os.urandom(20)
+    for file, status in (body, 204), (body + b"x", 400):
+        response = urllib3.request("POST", form["url"], fields=form["fields"] | {"file": ("small", file)})
+        assert response.status == status, response.data
+    assert s3.get_object(Bucket=bucket, Key="folder/small")["Body"].read() == body
 
 deleted = s3.delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": key} for key in keys]})
 assert len(deleted["Deleted"]) == 3, deleted

@@ -1,0 +1,234 @@
+package s3
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/hash"
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+	"gostore/tools/gate"
+)
+
+func policyTests() []suite.Test {
+	return []suite.Test{
+		{Name: "S3PublicFiles", Run: s3PublicFiles},
+		{Name: "S3OtherPolicies", Run: s3OtherPolicies},
+		{Name: "S3BackupKey", Run: s3BackupKey},
+		{Name: "S3TwoSecrets", Run: s3TwoSecrets},
+		{Name: "S3BehindProxy", Run: s3BehindProxy},
+		{Name: "S3LostResponse", Run: s3LostResponse, Needs: suite.Exclusive},
+	}
+}
+
+// allow returns a statement for everybody. resource follows the bucket's name, and more begins with a comma.
+func (b *testBucket) allow(action, resource, more string) string {
+	return fmt.Sprintf(`{"Effect": "Allow", "Principal": "*", "Action": "s3:%s", "Resource": "arn:aws:s3:::%s%s" %s}`,
+		action, b.name, resource, more)
+}
+
+func policyOf(statements ...string) string {
+	return `{"Version": "2012-10-17", "Statement": [` + strings.Join(statements, ",") + `]}`
+}
+
+// s3PublicFiles publishes one folder. Everything else must stay private: other keys, old versions, and the list.
+func s3PublicFiles(t *testing.T, s *suite.Store) {
+	b := newVersionedBucket(t, s)
+	owner := b.owner(t, 0)
+	nobody, files := user{store: s, url: owner.url}, b.allow("GetObject", "/pub/*", "")
+	for _, key := range []string{"/pub/key", "/pub/key", "/private", "/pub"} {
+		owner.want(t, "200", "PUT "+key, "body")
+	}
+	owner.want(t, "204", "PUT ?policy", policyOf(files))
+	require.Equal(t, policyOf(files), string(owner.want(t, "200", "GET ?policy", "").Body))
+	require.Equal(t, "body", string(nobody.want(t, "200", "GET /pub/key", "").Body))
+	private := []string{
+		"/private", "/pub", "/private?prefix=pub/", "/pub/key?versionId=1", "/pub/key?versionId=2", "/pub/key?tagging",
+		"/pub/key?attributes", "", "?prefix=pu", "?prefix=&prefix=pub/", "?versions&prefix=pub/", "?uploads&prefix=pub/", "?policy",
+	}
+	for _, path := range append(private, "?prefix=pub/", "?location") {
+		nobody.want(t, "403 AccessDenied", "GET "+path, "")
+	}
+	nobody.want(t, "404 NoSuchKey", "GET /pub/../private", "")
+	nobody.want(t, "403 AccessDenied", "PUT /pub/key", "other")
+	owner.want(t, "200", "PUT /pub/new", "body", "X-Amz-Acl", "public-read")
+	owner.want(t, "501 NotImplemented", "PUT /private", "body", "X-Amz-Acl", "public-read")
+
+	own := newBucket(t, s)
+	stranger := addAccount(t, own.owner(t, 0), cluster.Account{Write: []string{own.name}})
+	for key, want := range map[string]string{
+		"/pub/key": "200", "/pub/key?versionId=1": "403 AccessDenied", "/private": "403 AccessDenied",
+	} {
+		stranger.want(t, want, "PUT /copy", "", "X-Amz-Copy-Source", b.name+key)
+	}
+
+	for _, condition := range []string{`"StringEquals": {"s3:prefix": ["pub/"]}`, `"StringLike": {"s3:prefix": "pub/*"}`} {
+		owner.want(t, "204", "PUT ?policy",
+			policyOf(files, b.allow("GetBucketLocation", "", ""), b.allow("ListBucket", "", `, "Condition": {`+condition+`}`)))
+		nobody.want(t, "200", "GET ?location", "")
+		require.Equal(t, "pub/key", field(nobody.want(t, "200", "GET ?prefix=pub/&marker=a", ""), "Key"))
+		for _, path := range private {
+			nobody.want(t, "403 AccessDenied", "GET "+path, "")
+		}
+	}
+	owner.want(t, "204", "DELETE /pub/key", "")
+	nobody.want(t, "404 NoSuchKey", "GET /pub/key", "")
+	owner.want(t, "204", "DELETE ?policy", "")
+	owner.want(t, "404 NoSuchBucketPolicy", "GET ?policy", "")
+	nobody.want(t, "403 AccessDenied", "GET /pub/new", "")
+}
+
+// s3OtherPolicies sends policies that the store cannot enforce. If it applied only the part that it understands, it
+// would publish too much.
+func s3OtherPolicies(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	u, files := b.owner(t, 0), b.allow("GetObject", "/*", "")
+	u.want(t, "200", "PUT /key", "body")
+	for _, statement := range []string{
+		strings.Replace(files, "Allow", "Deny", 1), strings.Replace(files, `"*"`, `{"AWS": "alice"}`, 1),
+		strings.Replace(files, "Resource", "NotResource", 1), strings.Replace(files, "{", `{"Sid": "\u003a", "effect": "Deny",`, 1),
+		b.allow("*", "/*", ""), b.allow("PutObject", "/*", ""), b.allow("GetObjectVersion", "/*", ""),
+		b.allow("GetObject", "-other/*", ""), b.allow("GetObject", "*", ""), b.allow("GetObject", "/*.jpg", ""),
+		b.allow("GetObject", "/${aws:username}/*", ""), b.allow("GetObject", "", ""),
+		b.allow("GetObject", "/*", `, "Condition": {"StringLike": {"s3:prefix": "a*"}}`),
+		b.allow("ListBucket", "", `, "Condition": {"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}}`),
+		b.allow("ListBucket", "", `, "Condition": {"StringLike": {"s3:prefix": "*", "aws:Referer": "x"}}`),
+		b.allow("ListBucket", "", `, "Condition": {"StringLike": {"s3:prefix": "*"}, "StringNotLike": {"s3:prefix": "a"}}`),
+		"{}", "null", "]",
+	} {
+		got := u.want(t, "400 MalformedPolicy", "PUT ?policy", policyOf(files, statement))
+		require.Contains(t, field(got, "Message"), "can only allow everybody")
+	}
+	u.want(t, "400 MalformedPolicy", "PUT ?policy", "{}")
+	user{store: s, url: u.url}.want(t, "403 AccessDenied", "GET /key", "")
+}
+
+const (
+	enable = "<V><Status>Enabled</Status></V>"
+	expiry = "<L><Rule><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule></L>"
+)
+
+// s3BackupKey steals a key that may write, and has even created the bucket. It must destroy and publish nothing.
+func s3BackupKey(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	admin := b.owner(t, 0)
+	thief := addAccount(t, admin, cluster.Account{Write: []string{b.name}, Admin: []string{"another-bucket"}})
+	thief.want(t, "200", "PUT /key", "body")
+	thief.want(t, "204", "DELETE /key?versionId=null", "") // that is how tools empty a bucket
+	thief.want(t, "204", "DELETE ", "")
+	thief.want(t, "403 AccessDenied", "PUT ", "", "X-Amz-Acl", "public-read")
+	thief.want(t, "200", "PUT ", "")
+	thief.want(t, "200", "PUT /key", "first")
+	thief.want(t, "200", "PUT ?versioning", enable)
+	second := thief.want(t, "200", "PUT /key", "second").Header.Get("X-Amz-Version-Id")
+	thief.want(t, "204", "DELETE /key", "")
+	for request, body := range map[string]string{
+		"PUT ?versioning": "<V><Status>Suspended</Status></V>", "PUT ?lifecycle": expiry, "DELETE ?lifecycle": "",
+		"PUT ?policy": policyOf(b.allow("GetObject", "/*", "")), "DELETE ?policy": "",
+		"DELETE /key?versionId=null": "", "DELETE /key?versionId=" + second: "", "DELETE ": "",
+	} {
+		require.Contains(t, field(thief.want(t, "403 AccessDenied", request, body), "Message"), "the right admin")
+	}
+	thief.want(t, "403 AccessDenied", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	thief.want(t, "403 AccessDenied", "PUT ?acl", "", "X-Amz-Grant-Read", "uri=http://acs.amazonaws.com/groups/global/AllUsers")
+	thief.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
+	thief.want(t, "200 AccessDenied", "POST ?delete",
+		"<Delete><Object><Key>key</Key><VersionId>"+second+"</VersionId></Object></Delete>")
+	for id, want := range map[string]string{"null": "first", second: "second"} {
+		require.Equal(t, want, string(admin.want(t, "200", "GET /key?versionId="+id, "").Body))
+	}
+
+	admin = addAccount(t, admin, cluster.Account{Admin: []string{b.name}})
+	admin.want(t, "204", "DELETE /key?versionId="+second, "")
+	const minimum = "X-Amz-Transition-Default-Minimum-Object-Size" // Terraform waits for it
+	for sent, want := range map[string]string{"": "all_storage_classes_128K", "varies_by_storage_class": "varies_by_storage_class"} {
+		admin.want(t, "200", "PUT ?lifecycle", expiry, minimum, sent)
+		require.Equal(t, want, thief.want(t, "200", "GET ?lifecycle", "").Header.Get(minimum))
+	}
+}
+
+// s3TwoSecrets gives an account a second secret, and revokes the first one while a request uses it.
+func s3TwoSecrets(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	old := addAccount(t, b.owner(t, 0), cluster.Account{Write: []string{b.name}})
+	rotated := old
+	rotated.secret = rand.Text()
+	setOld := func(secret string) {
+		changeAccounts(t, s, func(all []cluster.Account) []cluster.Account {
+			a := &all[slices.IndexFunc(all, func(a cluster.Account) bool { return a.Key == old.key })]
+			a.Secret, a.OldSecret = rotated.secret, secret
+			return all
+		})
+	}
+	before := old.begin(t, "PUT /key", "before")
+	setOld(old.secret)
+	rotated.awaitOutcome(t, "200")
+	require.Equal(t, "200", outcome(before()))
+	old.post(t, "204", old.newForm("").encode("body"))
+	stolen, kept := old.begin(t, "PUT /key", "stolen"), rotated.begin(t, "PUT /key", "kept")
+	setOld("")
+	old.awaitOutcome(t, "403 SignatureDoesNotMatch")
+	require.Equal(t, "200", outcome(kept()))
+	require.Equal(t, "403 AccessDenied", outcome(stolen()))
+	old.secret = ""
+	old.post(t, "403 SignatureDoesNotMatch", old.newForm("").encode("body"))
+	b.requireBody(t, "key", "kept")
+}
+
+// s3BehindProxy sends requests as they arrive through nginx.
+func s3BehindProxy(t *testing.T, s *suite.Store) {
+	u := newBucket(t, s).owner(t, 0)
+	upload, parts := beginUpload(t, u, "/key", "part")
+	require.Regexp(t, "^https://", field(u.want(t, "200", "POST "+upload, parts, "X-Forwarded-Proto", "https"), "Location"))
+	r := u.request(t.Context(), http.MethodPut, "/key", nil, "X-Amz-Meta-File_name", "a")
+	r.Header.Del("X-Amz-Meta-File_name")
+	require.Regexp(t, "x-amz-meta-file_name.* did not arrive", field(answerTo(s, r), "Message"))
+}
+
+// s3LostResponse loses one response of Elasticsearch to a conditional PUT. If the PUT then failed although it has
+// added its version, its retry would get 412, and a lock would have no owner.
+func s3LostResponse(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	require.NoError(t, s.Cluster.Maintenance.Stop()) // its requests would be counted
+	b := newVersionedBucket(t, s)
+	u, rival := b.owner(t, 0), b.owner(t, 1)
+	isCreate := func(r *http.Request) bool { return strings.Contains(r.URL.Path, b.name) && r.Method == http.MethodPut }
+	for i, body := range []string{"small", string(suite.NewBody(2 << 20))} {
+		for _, sum := range []string{"", hash.Of([]byte(body)).Hex()} {
+			var creates, reads atomic.Int64
+			set(func(r *http.Request, _ string) (int, string) {
+				switch {
+				case isCreate(r) && creates.Add(1) == 1:
+					return gate.Lost, ""
+				case creates.Load() > 0 && strings.HasSuffix(r.URL.Path, "/buckets") && reads.Add(1) == 1:
+					return http.StatusBadGateway, ""
+				}
+				return 0, ""
+			})
+			key := fmt.Sprint("/lock", i, sum)
+			got := u.want(t, "200", "PUT "+key, body, "If-None-Match", "*", "X-Amz-Content-Sha256", sum)
+			require.Positive(t, creates.Load())
+			require.Equal(t, "1", got.Header.Get("X-Amz-Version-Id"))
+			u.want(t, "404 NoSuchVersion", "GET "+key+"?versionId=2", "")
+		}
+	}
+
+	var creates atomic.Int64
+	won := make(chan string, 1)
+	set(func(r *http.Request, _ string) (int, string) { // the request is lost, and a rival sends the same content
+		if !isCreate(r) || creates.Add(1) > 1 {
+			return 0, ""
+		}
+		won <- outcome(answerTo(s, rival.request(t.Context(), http.MethodPut, "/lock", strings.NewReader("same"), "If-None-Match", "*")))
+		return gate.HangUp, ""
+	})
+	u.want(t, "503 ServiceUnavailable", "PUT /lock", "same", "If-None-Match", "*")
+	require.Equal(t, "200", <-won)
+}
