@@ -24,7 +24,7 @@ type formPolicy struct {
 type fieldCondition struct{ operator, field, value string }
 
 // needNoCondition are the fields that a policy need not mention. A checksum can only make an upload fail.
-const needNoCondition = "Policy X-Amz-Signature Signature Awsaccesskeyid X-Ignore-* X-Amz-Checksum-*"
+const needNoCondition = "Policy X-Amz-Signature Signature Awsaccesskeyid X-Amz-Checksum-*"
 
 // check returns an error unless the fields meet all conditions. A field without a condition is an error too: otherwise
 // a visitor could add one, and upload a web page instead of an image.

@@ -98,7 +98,9 @@ func (f *form) readFields() error {
 		if err != nil {
 			return err
 		}
-		f.fields.Add(part.FormName(), string(value))
+		if name := part.FormName(); !strings.HasPrefix(strings.ToLower(name), "x-ignore-") {
+			f.fields.Add(name, string(value))
+		}
 	}
 }
 
@@ -145,7 +147,7 @@ func (r *request) adoptFields() error {
 }
 
 // notHeaders are the fields that do not become headers. A file has no framing.
-const notHeaders = "Policy Tagging X-Ignore-* X-Amz-Content-Sha256"
+const notHeaders = "Policy Tagging X-Amz-Content-Sha256"
 
 var fieldName = regexp.MustCompile(`^[\w.-]+$`)
 
