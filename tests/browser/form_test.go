@@ -66,7 +66,7 @@ func TestForm(t *testing.T) {
 	signature := hmac.New(sha1.New, []byte(secret))
 	signature.Write([]byte(policy))
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, formPage, bucket, policy, base64.StdEncoding.EncodeToString(signature.Sum(nil)))
+		_, _ = fmt.Fprintf(w, formPage, bucket, policy, base64.StdEncoding.EncodeToString(signature.Sum(nil))) // the tab may be closed
 	}))
 	defer app.Close()
 
