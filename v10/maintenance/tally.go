@@ -87,6 +87,11 @@ func (t *tally) add(j *job, step plan.Step, versions []es.Metadata) {
 		}
 	}
 	if len(step.Files) == 0 {
+		if j.safety.Services >= 0 && j.safety.Services < rs.ParityShards { // its rebuild waits, but will read these files
+			for _, f := range j.busy(plan.Step{Action: plan.Rebuild, Read: j.Files}) {
+				t.load[plan.Rebuild][f.On.Address] += max(j.MaxShardSize(), minCost)
+			}
+		}
 		return
 	}
 	for _, f := range j.busy(step) {

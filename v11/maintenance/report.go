@@ -54,7 +54,7 @@ type census struct {
 	OnFive        int64     `json:"onFive"`    // blobs on five data services
 	OnFour        int64     `json:"onFour"`
 	OnFewer       int64     `json:"onFewer"`
-	RepairSeconds int64     `json:"repairSeconds"` // for the rebuilds that need not wait, at REPAIR_RATE
+	RepairSeconds int64     `json:"repairSeconds"` // for all rebuilds at REPAIR_RATE, without any wait
 	Counted       time.Time `json:"counted"`
 	CountStopped  string    `json:"countStopped"` // why a later pass has stopped, or ""
 	balance
