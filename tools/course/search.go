@@ -118,7 +118,7 @@ func (s *Site) nameIndex() ([]byte, error) {
 			return nil, err
 		}
 		for _, d := range declaredIn(src) {
-			key := d.Name + " " + d.File
+			key := d.Name + " " + d.File + " " + d.Decl // a group of constants may begin with another one later
 			d.Chapters = append(index[key].Chapters, d.Chapters...)
 			index[key] = d
 		}
