@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -221,9 +222,9 @@ func startStore(t *testing.T, chapter string, servers stack.Servers) *store {
 	terminal, err := console.Open(cfg.Dir, append(os.Environ(), "ES_SERVER="+servers.URLs().Elasticsearch))
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, terminal.Close()) })
-	s := &store{terminal: terminal, Store: &suite.Store{
-		API: []string{c.API[0].URL(), c.API[1].URL()}, HTTP: &http.Client{Timeout: time.Minute}, Cluster: c,
-	}}
+	number, err := strconv.Atoi(strings.TrimPrefix(chapter, "v"))
+	require.NoError(t, err)
+	s := &store{terminal: terminal, Store: suite.Attach(number, c)}
 	if c.Maintenance != nil {
 		s.restart(t, c.Maintenance, "ORPHAN_AGE=300ms") // the pause between passes
 	}

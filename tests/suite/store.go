@@ -68,6 +68,15 @@ type Store struct {
 	Servers stack.Servers // nil for a chapter that needs none
 }
 
+// Attach returns the store of a cluster that the caller has started, and will stop.
+func Attach(chapter int, c *cluster.Cluster) *Store {
+	s := &Store{build: &build{chapter: chapter}, HTTP: &http.Client{Timeout: time.Minute}, Cluster: c}
+	for _, api := range c.API {
+		s.API = append(s.API, api.URL())
+	}
+	return s
+}
+
 // open starts a store, or connects to the one that -api names.
 func (b *build) open(t *testing.T) *Store {
 	if !isExternal() {
