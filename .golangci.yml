@@ -62,11 +62,13 @@ linters:
               desc: a chapter imports it in _test.go files only
         # What maintenance and the S3 API both need is in package buckets, which must not lead back to the API.
         maintenance:
-          files: ["${base-path}/v1[01]/**.go", "!${base-path}/v1[01]/apiservice/*.go"]
+          files: ["${base-path}/v1[012]/**.go", "!${base-path}/v1[012]/apiservice/*.go"]
           deny:
             - pkg: gostore/chapter10/apiservice/s3
               desc: only the API service's package main imports it; use package buckets
             - pkg: gostore/chapter11/apiservice/s3
+              desc: only the API service's package main imports it; use package buckets
+            - pkg: gostore/chapter12/apiservice/s3
               desc: only the API service's package main imports it; use package buckets
         # A chapter stands alone: it has its own copy of what it took from the one before.
         chapter1:
@@ -86,6 +88,7 @@ linters:
         chapter9: {list-mode: lax, files: ["${base-path}/v9/**.go"], allow: [gostore/chapter9], deny: *chapters}
         chapter10: {list-mode: lax, files: ["${base-path}/v10/**.go"], allow: [gostore/chapter10], deny: *chapters}
         chapter11: {list-mode: lax, files: ["${base-path}/v11/**.go"], allow: [gostore/chapter11], deny: *chapters}
+        chapter12: {list-mode: lax, files: ["${base-path}/v12/**.go"], allow: [gostore/chapter12], deny: *chapters}
   exclusions:
     rules:
       # The code says beside each why nothing can come of it.

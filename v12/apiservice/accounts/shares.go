@@ -1,0 +1,23 @@
+package accounts
+
+import "sync"
+
+// Shares divides the permits for requests, so that slow clients cannot take them all. Anonymous clients together get at
+// most a quarter, and an account three quarters. It is safe for concurrent use.
+type Shares struct {
+	permits int
+	byKey   sync.Map
+}
+
+// NewShares divides a number of permits.
+func NewShares(permits int) *Shares { return &Shares{permits: permits} }
+
+// Of returns the semaphore for the requests of an account, or for anonymous ones if key is empty.
+func (s *Shares) Of(key string) chan struct{} {
+	permits := s.permits * 3 / 4
+	if key == "" {
+		permits = s.permits / 4
+	}
+	share, _ := s.byKey.LoadOrStore(key, make(chan struct{}, permits))
+	return share.(chan struct{})
+}

@@ -1,0 +1,136 @@
+package objects
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/apiservice/erasure"
+	"gostore/chapter12/apiservice/heartbeat"
+	"gostore/chapter12/apiservice/locate"
+	"gostore/chapter12/apiservice/members"
+	"gostore/chapter12/apiservice/objectstream"
+	"gostore/chapter12/apiservice/placement"
+	databeat "gostore/chapter12/dataservice/heartbeat"
+	datalocate "gostore/chapter12/dataservice/locate"
+	dataobjects "gostore/chapter12/dataservice/objects"
+	"gostore/chapter12/dataservice/store"
+	"gostore/chapter12/dataservice/temp"
+	"gostore/chapter12/es"
+	"gostore/chapter12/rs"
+	"gostore/common/files"
+	"gostore/common/hash"
+	"gostore/common/httpd"
+	"gostore/common/metrics"
+	"gostore/common/rabbitmq"
+	"gostore/tools/stack/broker"
+)
+
+// newBlobs starts a broker and four data services in this process. It also returns the root of one of them.
+func newBlobs(t *testing.T) (c *Blobs, root string) {
+	log, stats := slog.New(slog.DiscardHandler), metrics.New()
+	server, err := broker.Listen("127.0.0.1:0")
+	require.NoError(t, err)
+	var running sync.WaitGroup
+	t.Cleanup(func() { running.Wait(); require.NoError(t, server.Close()) })
+	client, err := rabbitmq.New(server.URL(), "", nil, stats, log)
+	require.NoError(t, err)
+	client.Store = func(context.Context) (string, error) { return "ours", nil } // or the data services would wait
+	monitor, dataClient := heartbeat.NewMonitor(client).WithRollCall(), objectstream.NewClient(nil)
+	for range 4 {
+		root = t.TempDir()
+		address, shards := serveStore(t, root)
+		datalocate.Answer(client, address, shards, log)
+		free := func() (int64, error) { return 1 << 30, nil }
+		running.Go(func() { databeat.Announce(t.Context(), client, address, "disk", free, nil) })
+	}
+	running.Go(func() { client.Run(t.Context()) })
+	require.Eventually(t, func() bool {
+		live, err := monitor.Live()
+		return err == nil && len(live) == 4
+	}, time.Minute, 10*time.Millisecond)
+
+	all := members.New(monitor, nil, nil, log) // without a map
+	locator := locate.NewLocator(client, all, dataClient.Client, stats.Locates(), log)
+	shards, err := erasure.NewClient(dataClient)
+	require.NoError(t, err)
+	return NewBlobs(locator, all, shards, erasure.NewRepairer(shards, locator, all, stats.Repaired(), log)), root
+}
+
+func serveStore(t *testing.T, root string) (address string, shards *store.Store) {
+	dir, err := files.Open(root)
+	require.NoError(t, err)
+	shards, err = store.Open(dir, time.Hour, metrics.New())
+	require.NoError(t, err)
+	server := httptest.NewServer(httpd.Routes{
+		"objects": dataobjects.Handler(shards), "temp": temp.Handler(temp.NewUploads(shards)),
+	})
+	t.Cleanup(func() { server.Close(); require.NoError(t, dir.Close()) })
+	return server.Listener.Addr().String(), shards
+}
+
+// TestPieces reads an object with more pieces than a reader remembers. The last piece is lost.
+func TestPieces(t *testing.T) {
+	c, root := newBlobs(t)
+	var pieces []es.Blob
+	for _, content := range []string{"abc", "de"} {
+		sum, err := c.Put(t.Context(), []byte(content))
+		require.NoError(t, err)
+		pieces = append(pieces, es.Blob{Hash: sum, Size: int64(len(content))})
+	}
+	pieces = append(slices.Repeat(pieces, window), es.Blob{Hash: hash.Of([]byte("??")), Size: 2})
+	const lost = 5 * window // offset of the last piece
+	read := func(from, to int64) (string, error) {
+		r := &pieceReader{ctx: t.Context(), blobs: c, next: from, to: to}
+		r.list = func() ([]es.Blob, error) { return pieces, nil }
+		if err := r.openNext(); err != nil {
+			return "", err
+		}
+		defer r.Close() // never fails
+		require.Less(t, len(r.pieces), window, "the reader remembers too many pieces")
+		r.pieces = r.pieces[:min(1, len(r.pieces))] // so that it must read the list again soon
+		got, err := io.ReadAll(r)
+		return string(got), err
+	}
+
+	t.Run("a range has several pieces", func(t *testing.T) {
+		got, err := read(6, 14)
+		require.NoError(t, err)
+		require.Equal(t, "bcdeabcd", got, "a range of four pieces returns %q instead of bcdeabcd", got)
+	})
+	t.Run("a lost piece is an error, not the end", func(t *testing.T) {
+		got, err := read(lost-5, lost+2)
+		require.True(t, httpd.IsUnavailable(err), "the error for a lost piece is %v instead of a 503", err)
+		require.Equal(t, "abcde", got, "the pieces before a lost one are not returned")
+	})
+	t.Run("the list is too short", func(t *testing.T) {
+		_, err := read(lost+2, lost+3)
+		require.ErrorIs(t, err, io.ErrUnexpectedEOF, "the error of readList is not returned")
+	})
+	t.Run("three data services cannot store a piece", func(t *testing.T) {
+		require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
+		_, err := c.Put(t.Context(), make([]byte, rs.StripeSize))
+		require.ErrorContains(t, err, "need 5 on 4")
+	})
+}
+
+// TestNothingIsStoredWithoutBroker checks that content is not acknowledged while the data services are unknown.
+func TestNothingIsStoredWithoutBroker(t *testing.T) {
+	log, stats := slog.New(slog.DiscardHandler), metrics.New()
+	client, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
+	require.NoError(t, err)
+	monitor := members.New(heartbeat.NewMonitor(client), nil, nil, log)
+	c := NewBlobs(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil)
+	_, err = c.Put(t.Context(), []byte("content"))
+	require.Error(t, err)
+	require.Error(t, c.store(t.Context(), rs.Blob{}, nil, placement.Locations{}))
+}

@@ -1,0 +1,168 @@
+package placement
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/rs"
+	"gostore/common/hash"
+	"gostore/tools/ci"
+)
+
+func blob(i int) hash.Hash { return hash.Of(fmt.Append(nil, i)) }
+
+func disk(i int, domain any, weight int64) Change {
+	return Change{ID: fmt.Sprint("disk", i), Address: fmt.Sprint("host:", i), Domain: fmt.Sprint(domain), Weight: weight}
+}
+
+func leaving(c Change) Change {
+	c.Weight = 0
+	return c
+}
+
+// equalDisks returns n data services, each in a failure domain of its own.
+func equalDisks(n int) (changes []Change) {
+	for i := range n {
+		changes = append(changes, disk(i, i, 100))
+	}
+	return changes
+}
+
+func threeRacks(n int) (changes []Change) {
+	for i := range n {
+		changes = append(changes, disk(i, i%3, 100))
+	}
+	return changes
+}
+
+func addresses(homes [rs.Shards]Change) (p Locations) {
+	for shard, home := range homes {
+		p[shard] = home.Address
+	}
+	return p
+}
+
+// best returns the six members that should have the slots of a blob, whatever the history: those with the highest
+// scores, but a third of a domain only if there are no others.
+func best(m *Map, b hash.Hash) (want []string) {
+	ranked, scores := m.Members(), map[string]float64{}
+	for _, c := range ranked {
+		scores[c.ID] = newMember(&c).score(binary.BigEndian.Uint64(b[:]))
+	}
+	slices.SortFunc(ranked, func(a, b Change) int { return cmp.Compare(scores[b.ID], scores[a.ID]) })
+	var rest []string
+	taken := map[string]int{}
+	for _, c := range ranked {
+		if taken[c.Domain]++; taken[c.Domain] <= MaxPerDomain {
+			want = append(want, c.Address)
+		} else {
+			rest = append(rest, c.Address)
+		}
+	}
+	return slices.Concat(want, rest, make([]string, rs.Shards))[:rs.Shards]
+}
+
+// requireSteps checks the homes of many blobs after each change of a history.
+func requireSteps(t *testing.T, history []Change) {
+	before := NewMap(nil)
+	for n, change := range history {
+		after, event := NewMap(history[:n+1]), change.Address+" joins"
+		if change.Weight == 0 {
+			event = change.Address + " leaves"
+		}
+		for i := range ci.Size(6, 30) {
+			old, now := addresses(before.Homes(blob(i))), addresses(after.Homes(blob(i)))
+			require.ElementsMatch(t, best(after, blob(i)), now[:],
+				"after %s the slots are not those of the highest scores, with two for each domain if possible", event)
+			for shard := range now {
+				require.True(t, old[shard] == now[shard] || old[shard] == change.Address || now[shard] == change.Address,
+					"after %s, another slot changes hands too: from %q to %q. Does each event see the members of its own time?",
+					event, old[shard], now[shard])
+			}
+		}
+		before = after
+	}
+}
+
+// TestJoining adds data services of several sizes, rack by rack and in random racks.
+func TestJoining(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	for _, rackOf := range []func(i int) int{
+		func(i int) int { return i }, func(i int) int { return i / 7 }, func(int) int { return random.IntN(4) },
+	} {
+		var history []Change
+		for i := range 30 {
+			history = append(history, disk(i, rackOf(i), 1+random.Int64N(9)))
+		}
+		requireSteps(t, history)
+	}
+}
+
+// TestLeaving lets data services come and go at random, in one to six racks.
+func TestLeaving(t *testing.T) {
+	random := rand.New(rand.NewPCG(2, 2))
+	for racks := 1; racks <= 6; racks++ {
+		var history []Change
+		for range 150 {
+			c := disk(random.IntN(18), random.IntN(racks), 1+random.Int64N(9))
+			if NewMap(history).Member(c.ID).Weight > 0 {
+				c = leaving(c)
+			}
+			history = append(history, c)
+		}
+		requireSteps(t, history)
+	}
+}
+
+// TestComingBack checks that a canceled retirement restores all homes, and that a new weight moves shards only to or
+// from that data service.
+func TestComingBack(t *testing.T) {
+	all := threeRacks(9)
+	before, after := NewMap(all), NewMap(append(slices.Clone(all), leaving(all[4]), all[4]))
+	for i := range 1000 {
+		require.Equal(t, before.Homes(blob(i)), after.Homes(blob(i)))
+	}
+	requireSteps(t, append(slices.Clone(all), disk(4, 1, 300), disk(5, 2, 10)))
+}
+
+// TestNonsense checks that a map that somebody has edited causes no panic.
+func TestNonsense(t *testing.T) {
+	m := NewMap([]Change{{}, {ID: "a", Weight: -1}, {Weight: 1<<63 - 1}, {ID: "b", Weight: 1}, {ID: "b"}, {ID: "b"}})
+	require.Len(t, m.Members(), 1)
+	require.NotPanics(t, func() { m.Homes(blob(0)) })
+}
+
+// aged returns the history of 1,000 data services in some racks, of which so many were replaced over the years.
+func aged(racks, replaced int) *Map {
+	random := rand.New(rand.NewPCG(3, 3))
+	var history, present []Change
+	for i := range 1000 + replaced {
+		c := disk(i, i%racks, 4000<<random.IntN(3))
+		if i < 1000 {
+			present = append(present, c)
+		} else {
+			old := &present[random.IntN(1000)]
+			history, *old = append(history, leaving(*old)), c
+		}
+		history = append(history, c)
+	}
+	return NewMap(history)
+}
+
+// BenchmarkHomes computes homes on 1,000 data services: new ones, and after they were all replaced up to four times.
+func BenchmarkHomes(b *testing.B) {
+	for _, c := range [][2]int{{25, 0}, {25, 1000}, {25, 2000}, {25, 4000}, {3, 1000}, {2, 1000}} {
+		m := aged(c[0], c[1])
+		b.Run(fmt.Sprintf("racks=%d/changes=%d", c[0], len(m.Changes)), func(b *testing.B) {
+			for i := 0; b.Loop(); i++ {
+				m.Homes(blob(i))
+			}
+		})
+	}
+}

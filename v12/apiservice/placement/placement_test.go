@@ -1,0 +1,50 @@
+package placement
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestOrderDoesNotDependOnTheListsOrder checks that API services agree, however their lists of data services are
+// sorted.
+func TestOrderDoesNotDependOnTheListsOrder(t *testing.T) {
+	list := equalDisks(6)
+	want := NewOrder(blob(0), Locations{}, list).Addresses
+	require.Equal(t, equalDisks(6), list, "NewOrder changes the slice of its caller")
+	require.Len(t, want, 6)
+	for range 20 {
+		rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+		require.Equal(t, want, NewOrder(blob(0), Locations{}, list).Addresses, "the result depends on the order of the list")
+	}
+}
+
+// TestHandoffNodeIsTheNextHome checks that a shard need not move again if it is on a handoff node and its home leaves.
+func TestHandoffNodeIsTheNextHome(t *testing.T) {
+	all := threeRacks(9)
+	before, after := NewMap(all), NewMap(append(slices.Clone(all), leaving(all[0])))
+	for i := range 1000 {
+		order := NewOrder(blob(i), addresses(before.Homes(blob(i))), all[1:])
+		require.Equal(t, addresses(after.Homes(blob(i))), Locations{}.PlanWrite(large(), order))
+	}
+}
+
+// TestScoreFollowsWeight checks that a data service has the highest score for a share of all blobs that is proportional
+// to its weight.
+func TestScoreFollowsWeight(t *testing.T) {
+	const blobs = 30_000
+	disks, first := equalDisks(4), map[string]float64{}
+	for i := range disks {
+		disks[i].Weight = int64(i + 1)
+	}
+	for i := range blobs {
+		first[NewOrder(blob(i), Locations{}, disks).Addresses[0]]++
+	}
+	for _, d := range disks {
+		require.InDelta(t, float64(d.Weight)/10, first[d.Address]/blobs, 0.01,
+			"a data service with %d of 10 parts of the weight has the highest score for %.0f %% of the blobs",
+			d.Weight, 100*first[d.Address]/blobs)
+	}
+}

@@ -1,0 +1,59 @@
+package placement
+
+import (
+	"slices"
+	"sync"
+
+	"gostore/chapter12/rs"
+)
+
+// Targets records which data service gets each shard of a blob. If a data service refuses a shard, perhaps because
+// it has just died, another one replaces it. Targets is safe for concurrent use.
+type Targets struct {
+	mu        sync.Mutex
+	locations Locations
+	order     Order    // data services that can replace others
+	refused   []string // addresses
+}
+
+// NewTargets returns targets that start with locations. Replacements come from order.
+func NewTargets(locations Locations, order Order) *Targets {
+	return &Targets{locations: locations, order: order}
+}
+
+// Replace returns the data service that gets a shard after another one has refused it. It returns "" if fewer than
+// four data services are left, because a PUT needs four.
+func (t *Targets) Replace(shard int, refused string) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.locations[shard], t.refused = "", append(t.refused, refused)
+	t.order = t.order.Without(func(address string) bool { return address == refused })
+	if domain := t.order.domains[refused]; t.order.inDomain(t.refused, domain) > MaxPerDomain {
+		// The whole rack seems to be down, and each of its data services could cost a timeout.
+		others := t.order.Without(func(address string) bool { return t.order.domains[address] == domain })
+		if len(others.Addresses) >= rs.Shards {
+			t.order = others
+		}
+	}
+	if len(t.order.Addresses) < rs.DataShards {
+		return ""
+	}
+	t.locations[shard] = t.order.least(t.locations, 0)
+	return t.locations[shard]
+}
+
+// ViolatesDomains reports whether a write has reached its quorum only by putting more than MaxPerDomain shards in one
+// failure domain. It returns false if the data services that have not failed are in too few domains to do better.
+func (t *Targets) ViolatesDomains(stored Locations, quorum int) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	holders := slices.DeleteFunc(slices.Clone(stored[:]), func(address string) bool { return address == "" })
+	if t.order.count(holders) >= quorum {
+		return false
+	}
+	left := t.order.Without(func(address string) bool {
+		return t.locations.ShardsOn(address) > stored.ShardsOn(address) ||
+			t.order.domains[address] == "" // not in the map yet
+	})
+	return left.count(left.Addresses) >= quorum
+}

@@ -1,0 +1,52 @@
+package s3
+
+import (
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestFolders lists a bucket and one of its folders. A listing may read only one key of each folder, because a folder
+// may have millions.
+func TestFolders(t *testing.T) {
+	keys := []string{"a", "a/1", "a/2", "a/b/3", "a0", "b/", "b/1", "c", "猫/1", "猫/2", "🐈"}
+	require.True(t, slices.IsSorted(keys))
+	for prefix, want := range map[string][]string{
+		"":   {"a", "a/", "a0", "b/", "c", "猫/", "🐈"},
+		"a":  {"a", "a/", "a0"},
+		"a/": {"a/1", "a/2", "a/b/"},
+		"b/": {"b/", "b/1"},
+	} {
+		l := listing{bucket: "photos", prefix: prefix, delimiter: "/"}
+		var got []string
+		for i := 0; i < len(keys); i++ {
+			if len(keys[i]) < len(prefix) || keys[i][:len(prefix)] != prefix {
+				continue
+			}
+			folder := l.folder(keys[i])
+			if folder == "" {
+				got = append(got, keys[i])
+				continue
+			}
+			got = append(got, folder)
+			next := l.after(folder, true)
+			require.EqualValues(t, math.MaxInt64, next.Version, "the position after a folder skips versions of the next name")
+			i, _ = slices.BinarySearch(keys, next.Name[len("photos/"):])
+			i--
+		}
+		require.Equal(t, want, got, "the listing of the prefix %q has the wrong keys or folders", prefix)
+	}
+	require.Empty(t, listing{}.folder("a/1"), "without a delimiter there are no folders")
+}
+
+// TestDelimiterOfSeveralBytes checks the position after folders whose last character has several bytes. Elasticsearch
+// gets the position as JSON, so it must be valid UTF-8.
+func TestDelimiterOfSeveralBytes(t *testing.T) {
+	for delimiter, want := range map[string]string{"é": "photos/aê", "ÿ": "photos/aĀ"} {
+		l := listing{bucket: "photos", delimiter: delimiter}
+		got := l.after(l.folder("a"+delimiter+"1"), true).Name
+		require.Equal(t, want, got, "after the folder a%s the listing continues at %q instead of %q", delimiter, got, want)
+	}
+}

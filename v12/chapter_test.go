@@ -1,0 +1,19 @@
+package chapter12_test
+
+import (
+	"testing"
+
+	"gostore/tests/encoding"
+	"gostore/tests/fault"
+	"gostore/tests/growth"
+	"gostore/tests/s3"
+	"gostore/tests/speed"
+	"gostore/tests/suite"
+)
+
+func TestMain(m *testing.M) { suite.Main(m) }
+
+func TestChapter(t *testing.T) {
+	suite.Run(t, 12, suite.RepairTests(s3.AllWays), fault.Tests(), encoding.Tests(), speed.Tests(), s3.Tests(),
+		growth.Tests())
+}

@@ -1,0 +1,117 @@
+package store
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/httpd"
+)
+
+// TestPut stores a shard twice, refuses every damaged form of it, and replaces a damaged file.
+func TestPut(t *testing.T) {
+	root := t.TempDir()
+	s := open(t, root)
+	name, content := shard(t, "hello, world")
+	file := pathOf(root, name)
+	keep := func() {
+		t.Helper()
+		_, err := s.Put(name, []byte(content))
+		require.NoError(t, err)
+		requireHas(t, s, name, true)
+	}
+	keep()
+	first, err := os.Stat(file)
+	require.NoError(t, err)
+	keep()
+	second, err := os.Stat(file)
+	require.NoError(t, err)
+	require.True(t, os.SameFile(first, second), "a shard that the store already has is written again")
+
+	for at := range content {
+		wrong := []byte(content)
+		wrong[at] ^= 1
+		_, err := s.Put(name, wrong)
+		var e *httpd.Error
+		require.ErrorAs(t, err, &e, "a damaged shard is not refused with a 400")
+		require.Equal(t, http.StatusBadRequest, e.Status)
+
+		require.NoError(t, os.WriteFile(file, wrong, 0o600))
+		keep()
+		now, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.Equal(t, content, string(now), "a corrupt file is not replaced")
+		require.FileExists(t, filepath.Join(root, "quarantine", name))
+	}
+	entries, err := os.ReadDir(filepath.Join(root, "temp"))
+	require.NoError(t, err)
+	require.Empty(t, entries)
+}
+
+// TestFailedKeepIsReported checks that a shard is not acknowledged if any step of storing it fails.
+func TestFailedKeepIsReported(t *testing.T) {
+	root := t.TempDir()
+	s := open(t, root)
+	keep := func(body string) error {
+		name, content := shard(t, body)
+		_, err := s.Put(name, []byte(content))
+		return err
+	}
+	name, content := shard(t, "old")
+	commit(t, s, name, content+"corrupt")
+	require.NoError(t, os.WriteFile(filepath.Join(root, "quarantine"), nil, 0o600))
+	require.Error(t, keep("old"), "cannot replace")
+	name, _ = shard(t, "new")
+	require.NoError(t, os.MkdirAll(pathOf(root, name), 0o755))
+	require.Error(t, keep("new"), "cannot rename")
+	require.NoError(t, os.RemoveAll(filepath.Join(root, "objects")))
+	require.Error(t, keep("old"), "cannot compare")
+	require.Error(t, keep("new"), "cannot create")
+}
+
+// TestPutProtects checks that Put protects a shard like a lease, even if the store already has it.
+func TestPutProtects(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir())
+		name, content := shard(t, "hello, world")
+		for range 2 {
+			time.Sleep(2 * time.Hour)
+			age, err := s.Put(name, []byte(content))
+			require.NoError(t, err)
+			require.Equal(t, 30*time.Minute, age, "Put does not return half of the age, as Lease does")
+			time.Sleep(time.Hour - time.Second)
+			requireInUse(t, s, name, s.Clock())
+		}
+		time.Sleep(2 * time.Second)
+		requireRemoved(t, s, name, s.Clock())
+	})
+}
+
+// TestPutMixesNoEncodings checks that Put replaces a corrupt shard of another encoding, but not an intact one.
+func TestPutMixesNoEncodings(t *testing.T) {
+	root := t.TempDir()
+	s := open(t, root)
+	text := strings.Repeat("hello, world", 100)
+	name, packed := shard(t, text)
+	_, raw := rawShard(t, text)
+	_, err := s.Put(name, []byte(raw))
+	require.NoError(t, err)
+	_, err = s.Put(name, []byte(packed))
+	require.ErrorIs(t, err, ErrOtherEncoding, "an intact shard of another encoding is replaced")
+	file := pathOf(root, name)
+	now, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Equal(t, raw, string(now))
+	require.NoError(t, os.WriteFile(file, []byte(raw[:len(raw)-1]+"x"), 0o600))
+	_, err = s.Put(name, []byte(packed))
+	require.NoError(t, err)
+	now, err = os.ReadFile(file)
+	require.NoError(t, err)
+	require.Equal(t, packed, string(now))
+}

@@ -1,0 +1,42 @@
+package es_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/es"
+)
+
+type report struct{ Pass int }
+
+// TestDocumentChangesOnlyFromWhatWasRead checks that no process overwrites a change that it has not seen.
+func TestDocumentChangesOnlyFromWhatWasRead(t *testing.T) {
+	c, ctx := start(t).client(t), t.Context()
+	one, other := c.Maintenance("report"), c.Maintenance("report")
+	var got report
+	require.NoError(t, one.Load(ctx, &got))
+	require.NoError(t, one.Save(ctx, report{1}))
+	require.ErrorIs(t, other.Save(ctx, report{2}), es.ErrConflict)
+	require.NoError(t, other.Load(ctx, &got))
+	require.NoError(t, one.Save(ctx, report{3}))
+	require.ErrorIs(t, other.Save(ctx, report{4}), es.ErrConflict)
+	require.NoError(t, other.Load(ctx, &got))
+	require.Equal(t, report{3}, got)
+	require.NoError(t, other.Save(ctx, report{5}))
+	require.NoError(t, c.Maintenance("another").Save(ctx, report{6}))
+}
+
+// TestReportIsDeleted checks that a lost report is not taken for a store that has never had maintenance.
+func TestReportIsDeleted(t *testing.T) {
+	s := start(t)
+	running := s.client(t)
+	require.NoError(t, running.Maintenance("report").Save(t.Context(), report{1}))
+	s.send(t, http.MethodDelete, "/@-maintenance", "")
+	for _, c := range []*es.Client{running, s.client(t)} {
+		requireUnavailable(t, c.Maintenance("report").Load(t.Context(), &report{}), lost)
+		requireUnavailable(t, c.Maintenance("report").Save(t.Context(), report{2}), lost)
+	}
+	s.requireMissing(t, "/@-maintenance")
+}

@@ -1,0 +1,62 @@
+// Package es stores the metadata of objects in Elasticsearch. Each version of an object is a document
+// of its own: version 3 of the object x has the ID x_3.
+//
+// Documents are created and never overwritten, so if two writers want the same version, one of them fails and takes
+// the next. Version 3 is only created after version 2, so there are no gaps.
+//
+// There is one exception: RemoveVersions replaces a version with a tombstone, which keeps its number in use.
+package es
+
+import (
+	"context"
+	"errors"
+)
+
+// Add adds the next version of an object and returns its number. It ignores m.Version. If it returns an error, the
+// version may have been added anyway.
+func (c *Client) Add(ctx context.Context, m Metadata) (version int64, err error) {
+	ctx, cancel := WithAddTimeout(ctx)
+	defer cancel()
+	if err := c.addFirst(ctx, m); !errors.Is(err, ErrExists) {
+		return 1, err
+	}
+	newest, err := c.Latest(ctx, m.Name)
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		return 0, err
+	}
+	for m.Version = newest.Version + 1; ; m.Version++ {
+		err = c.Create(ctx, m)
+		if !errors.Is(err, ErrExists) {
+			return m.Version, err
+		}
+	}
+}
+
+// Latest returns the newest version of an object, even if that version deletes it, or ErrNotFound. If that version was
+// removed, Latest returns its tombstone; Newest skips tombstones.
+//
+// A search may miss versions that were added in the last second, but a read by ID does not. So the search only tells
+// Latest where to start. From there it reads later versions by ID: it doubles the step while they exist, and halves it
+// when one is missing, until the very next version does not exist.
+func (c *Client) Latest(ctx context.Context, name string) (newest Metadata, err error) {
+	newest, isLatest, err := c.start(ctx, name)
+	if err != nil {
+		return newest, err
+	}
+	for step := int64(1); step > 0 && !isLatest; {
+		later, err := c.VersionOrTombstone(ctx, name, newest.Version+step)
+		switch {
+		case err == nil:
+			newest, step = later, step*2
+		case errors.Is(err, ErrNotFound):
+			step /= 2
+		default:
+			return Metadata{}, err
+		}
+	}
+	if newest.Version == 0 {
+		return newest, ErrNotFound
+	}
+	c.numbers.Add(name, newest.Version)
+	return newest, nil
+}

@@ -1,0 +1,132 @@
+package es_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/es"
+	"gostore/common/hash"
+)
+
+// numbered returns the versions from first to last of an object.
+func numbered(name string, first, last int64) (list []es.Metadata) {
+	for version := first; version <= last; version++ {
+		list = append(list, es.Metadata{Name: name, Version: version})
+	}
+	return list
+}
+
+// TestTombstone checks what remains of a removed version. Its number must stay in use.
+func TestTombstone(t *testing.T) {
+	s, ctx := start(t), t.Context()
+	var log strings.Builder
+	c, other := clientOf(t, es.Config{URL: s.url, Index: s.index}, &log), s.client(t)
+	m := es.Metadata{Name: "x", Version: 1, Size: 1, Hash: whole("x", "h").Hash, Upload: "u", Meta: map[string]string{"Color": "red"}}
+	add(t, c, m)
+	add(t, c, es.Metadata{Name: "x"})
+	require.NoError(t, other.RemoveVersions(ctx))
+	require.NoError(t, other.RemoveVersions(ctx, all(t, c, "x")...))
+	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/x_1", ""),
+		`"_source":{"version":1,"removed":true,"upload":"u","removedBlobs":["`+blobOf("h").Hash.Hex()+`:1"],"removedAt":`)
+	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/x_2", ""), `"_source":{"version":2,"removed":true}`)
+	tombstone, err := c.VersionOrTombstone(ctx, "x", 1)
+	require.NoError(t, err)
+	require.Equal(t, es.Metadata{Version: 1, Removed: true, Upload: "u"}, tombstone)
+	require.ErrorIs(t, errorOf(c.Version(ctx, "x", 1)), es.ErrNotFound)
+	require.Empty(t, all(t, c, ""))
+	require.NotContains(t, log.String(), "not a version")
+	require.Empty(t, named(t, c, "h"))
+	require.ErrorIs(t, c.Create(ctx, m), es.ErrExists)
+	require.EqualValues(t, 3, add(t, other, m))
+	require.Len(t, named(t, c, "h"), 1)
+}
+
+// TestRelease checks that a released record explains its blob instead of protecting it, until it is removed.
+func TestRelease(t *testing.T) {
+	c, ctx := start(t).client(t), t.Context()
+	addRecords(t, c, "u", es.Record{Blob: blobOf("a")}, es.Record{Blob: blobOf("b")})
+	require.Equal(t, sizesOf("a", "b"), named(t, c, "a", "b"))
+	var records []es.Record
+	require.NoError(t, c.EachRecord(ctx, func(page []es.Record) error { records = page; return nil }))
+	require.NoError(t, c.Release(ctx, records[:1]))
+	require.Equal(t, sizesOf("a"), named(t, c, "a", "b"))
+	require.Equal(t, sizesOf("b"), removed(t, c, "a", "b"))
+
+	require.NoError(t, c.RemoveRecords(ctx, records[2:]))
+	_, _, err := c.FirstAndLast(ctx, "u")
+	require.ErrorIs(t, err, es.ErrNotFound, "an upload without record 0")
+	require.NoError(t, c.RemoveRecords(ctx, records))
+	require.Empty(t, named(t, c, "a", "b"))
+	require.Empty(t, removed(t, c, "a", "b"))
+}
+
+func removed(t *testing.T, c *es.Client, contents ...string) map[hash.Hash]int64 {
+	t.Helper()
+	require.NoError(t, c.Refresh(t.Context()))
+	found, err := c.Removed(t.Context(), hashesOf(contents...))
+	require.NoError(t, err)
+	return sizesIn(found)
+}
+
+// TestMaintenanceOfLostIndex loses one index after the other. If a lost index looked empty, maintenance would take all
+// content for orphans.
+func TestMaintenanceOfLostIndex(t *testing.T) {
+	s, ctx := start(t), t.Context()
+	c := s.client(t)
+	s.send(t, http.MethodDelete, "/@-uploads", "")
+	requireUnavailable(t, c.Release(ctx, []es.Record{{Upload: "u"}}), lost)
+	requireUnavailable(t, c.Refresh(ctx), lost)
+	requireUnavailable(t, errorOf(c.Referenced(ctx, hashesOf("h"))), lost)
+	s.send(t, http.MethodDelete, "/@", "")
+	requireUnavailable(t, c.RemoveVersions(ctx, numbered("x", 1, 2)...), lost)
+	requireUnavailable(t, errorOf(c.Removed(ctx, hashesOf("h"))), lost)
+	requireUnavailable(t, errorOf(c.Exist(ctx, numbered("x", 1, 2))), lost)
+	requireUnavailable(t, errorOf(c.Referrers(ctx, hash.Hash{}, 1)), lost)
+	require.JSONEq(t, "{}", s.send(t, http.MethodGet, "/@*", ""))
+}
+
+// TestDropLists checks that a tombstone explains the blobs of its version, until it is old and none of them is left.
+func TestDropLists(t *testing.T) {
+	s, ctx := start(t), t.Context()
+	c, large := s.client(t), inPieces("large", "a", "b")
+	large.Upload = "u"
+	add(t, c, large)
+	s.fill(t, "x", whole("x", "").Hash, 300)
+	versions := all(t, c, "")
+	require.NoError(t, c.RemoveVersions(ctx, versions...))
+	require.NoError(t, c.RemoveVersions(ctx, versions[0]), "once more")
+	requireBlobs(t, c, versions[0], large.Blobs...) // for a GET that has just found the version
+
+	later := time.Now().Add(time.Hour)
+	require.NoError(t, c.Refresh(ctx))
+	require.NoError(t, c.DropLists(ctx, time.Now().Add(-time.Hour), nil))
+	require.Equal(t, sizesOf("a", "b", ""), removed(t, c, "a", "b", "", "unknown"))
+	require.NoError(t, c.DropLists(ctx, later, []es.Blob{blobOf("b")}))
+	require.Equal(t, sizesOf("a", "b"), removed(t, c, "a", "b", ""))
+	require.NoError(t, c.DropLists(ctx, later, nil))
+	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/large_1", ""),
+		`"_source":{"version":1,"removed":true,"upload":"u"}`)
+	requireUnavailable(t, errorOf(c.Blobs(ctx, versions[0])), "removed meanwhile")
+	require.NoError(t, c.RemoveVersions(ctx, versions[0]), "without a list")
+}
+
+// TestExist checks that maintenance notices a removal by another process without a refresh.
+func TestExist(t *testing.T) {
+	s := start(t)
+	c := s.client(t)
+	s.fill(t, "x", "h", 300)
+	exist := func(first, last int64) bool {
+		found, err := c.Exist(t.Context(), numbered("x", first, last))
+		require.NoError(t, err)
+		return found
+	}
+	require.True(t, exist(1, 300))
+	require.False(t, exist(300, 301))
+	require.NoError(t, s.client(t).RemoveVersions(t.Context(), numbered("x", 299, 299)...))
+	require.False(t, exist(1, 300))
+	require.True(t, exist(1, 298))
+}

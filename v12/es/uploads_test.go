@@ -1,0 +1,33 @@
+package es_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/es"
+)
+
+// TestUploadsAreDeleted loses the index of the uploads. Uploads must fail, but versions can still be added.
+func TestUploadsAreDeleted(t *testing.T) {
+	s, ctx := start(t), t.Context()
+	running := s.client(t)
+	require.NoError(t, running.BeginUpload(ctx, es.Record{Upload: "u"}))
+	s.send(t, http.MethodDelete, "/@-uploads", "")
+	for _, c := range []*es.Client{running, s.client(t)} {
+		requireUnavailable(t, c.BeginUpload(ctx, es.Record{Upload: "new"}), lost)
+		requireUnavailable(t, c.AddRecord(ctx, es.Record{Upload: "u", Number: 1}), lost)
+		requireUnavailable(t, errorOf(c.Records(ctx, "u", 0)), lost)
+		add(t, c, es.Metadata{Name: "x"})
+	}
+	s.requireMissing(t, "/@-uploads")
+}
+
+// TestOnlyUploadsAreRestored checks that the index of the uploads proves that the store is not new.
+func TestOnlyUploadsAreRestored(t *testing.T) {
+	s := start(t)
+	s.send(t, http.MethodPut, "/@-uploads", "")
+	requireUnavailable(t, errorOf(s.client(t).Add(t.Context(), es.Metadata{Name: "x"})), lost)
+	s.requireMissing(t, "/@")
+}

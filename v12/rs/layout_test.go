@@ -1,0 +1,73 @@
+package rs
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestLayout(t *testing.T) {
+	for _, c := range []struct{ size, stripes, lastLen, lastBlock, shard int64 }{
+		{0, 0, 0, 0, 60},
+		{1, 1, 1, 1, 77},
+		{4096, 1, 4096, 4096, 4172},
+		{4097, 1, 4097, 4096, 4172},
+		{16384, 1, 16384, 4096, 4172},
+		{16385, 1, 16385, 4097, 4173},
+		{524287, 1, 524287, 131072, 131148},
+		{524288, 1, 524288, 131072, 131148},
+		{524289, 2, 1, 1, 131165},
+		{1 << 20, 2, 524288, 131072, 262236},
+		{10 << 30, 20480, 524288, 131072, 2684682300},
+		{math.MaxInt64, 1 << 44, 524287, 131072, 60 + 131088<<44},
+	} {
+		l := NewLayout(c.size)
+		require.Equal(t, c.size, l.Size())
+		require.Equal(t, c.stripes, l.Stripes(), c.size)
+		require.Equal(t, c.shard, l.MaxShardSize(), c.size)
+		if last := c.stripes - 1; last >= 0 {
+			require.EqualValues(t, c.lastLen, l.StripeLen(last), c.size)
+			require.EqualValues(t, c.lastBlock, l.MaxBlockLen(last), c.size)
+		}
+	}
+	require.Equal(t, NewLayout(0), NewLayout(-1))
+}
+
+// TestPadding checks that a reader needs only the data shards that contain blob bytes, and the parity.
+func TestPadding(t *testing.T) {
+	for size, want := range map[int64]int{0: 1, 1: 1, 4096: 1, 4097: 2, 8192: 2, 8193: 3, 12288: 3, 12289: 4,
+		StripeSize + 1: 4} {
+		l := NewLayout(size)
+		require.Equal(t, []int{want, want + 2}, []int{l.Needed(), l.Stored()}, "%d bytes", size)
+		for shard := range Shards {
+			require.Equal(t, shard >= want && shard < DataShards, l.IsPadding(shard), "shard %d of %d bytes", shard, size)
+		}
+	}
+}
+
+// TestTableLeavesNoGap checks that each stripe of a shard file begins where the one before it ends.
+func TestTableLeavesNoGap(t *testing.T) {
+	for range 2000 {
+		b := NewBlob(rand.Int64N(5*StripeSize), [32]byte{})
+		offset, content, table := int64(HeaderSize), int64(0), NewTable(b)
+		for n := range b.Stripes() {
+			require.Equal(t, offset, table.ShardSize(), "ShardSize is wrong for an incomplete table of %d stripes", n)
+			e := entry{length: b.StripeLen(n), raw: true}
+			if rand.IntN(2) == 0 {
+				e = entry{length: 1 + rand.IntN(e.length)}
+			}
+			if e.length > DataShards*MinBlock {
+				require.Less(t, DataShards*e.blockLen()-e.length, DataShards, "padding: %v", e)
+			}
+			table.entries = append(table.entries, e)
+			require.Equal(t, offset, table.Offset(n), "the offset of stripe %d is wrong", n)
+			offset += int64(e.blockLen()) + ChecksumSize
+			content += int64(b.StripeLen(n))
+		}
+		require.Equal(t, b.Size(), content)
+		require.Equal(t, offset+b.TableSize(), table.ShardSize(), "ShardSize is wrong for a complete table")
+		require.LessOrEqual(t, table.ShardSize(), b.MaxShardSize())
+	}
+}
