@@ -131,8 +131,7 @@ func DeleteExchanges(url string, names ...string) error {
 // DeleteIndices deletes all indices of the Elasticsearch at url whose names begin with name, and their templates.
 // It ignores missing ones.
 func DeleteIndices(url, name string) error {
-	template := "/_index_template/" + name
-	for _, path := range []string{"/" + name + "*", template, template + "-uploads", template + "-maintenance"} {
+	for _, path := range []string{"/" + name + "*", "/_index_template/" + name + "*"} {
 		request, err := http.NewRequest(http.MethodDelete, url+path, nil)
 		if err != nil {
 			return fmt.Errorf("delete indices: %w", err)

@@ -40,6 +40,7 @@ func TestElasticsearch(t *testing.T) {
 
 func testElasticsearch(t *testing.T, url string) {
 	t.Run("Answers", func(t *testing.T) { answers(t, newElasticsearch(t, url)) })
+	t.Run("Shards", func(t *testing.T) { shards(t, newElasticsearch(t, url)) })
 	t.Run("RefreshComesByItself", func(t *testing.T) { refreshComesByItself(t, newElasticsearch(t, url)) })
 }
 
@@ -48,10 +49,7 @@ type elasticsearch struct{ url, prefix string }
 
 func newElasticsearch(t *testing.T, url string) *elasticsearch {
 	e := &elasticsearch{url, "conformance-" + strings.ToLower(rand.Text())}
-	t.Cleanup(func() {
-		e.send(t, "DELETE /@*")
-		e.send(t, "DELETE /_index_template/@")
-	})
+	t.Cleanup(func() { require.NoError(t, stack.DeleteIndices(url, e.prefix)) })
 	return e
 }
 
@@ -134,15 +132,16 @@ func refusesTheRest(t *testing.T, e *elasticsearch) {
 	e.send(t, `PUT /@a {"mappings":{"properties":{"name":{"type":"keyword"},"version":{"type":"long"},`+
 		`"t":{"type":"text"}}}}`)
 	for _, line := range []string{
-		`GET /_cat/indices`, `PUT /@a/_settings {}`, `POST /@a/_pit`, `POST /@a/_count`,
+		`GET /_cat/indices`, `PUT /@a/_settings {"index.codec":"x"}`, `POST /@a/_pit`, `POST /@a/_count`,
 		`POST /@a/_search {"aggs":{}}`, `POST /@a/_search {"query":{"range":{"version":{"gt":1}}}}`,
 		`POST /@a/_search {"query":{"term":{"t":"x"}}}`,
 		`POST /@a/_search {"from":1}`, `POST /@a/_search {"_source":["t"]}`, `POST /@a/_search {"sort":[{"t":"asc"}]}`,
 		`POST /@a/_search?scroll=1m`, `PUT /@b {"mappings":{"properties":{"n":{"type":"double"}}}}`,
 		`PUT /@b {"settings":{"index.codec":"x"}}`, `PUT /@a/_doc/1?refresh=true {}`, `GET /@a/_stats`, `PUT /@a/_close`,
-		`POST /@a/_bulk {"update":{"_id":"1"}}\n{}\n`, `POST /@a/_update/1 {}`, `POST /_aliases {}`, `POST /@a/_split/@b`,
+		`POST /@a/_bulk {"update":{"_id":"1"}}\n{}\n`, `POST /@a/_update/1 {}`, `POST /@a/_shrink/@b`,
 		`POST /@a/_search {"query":{"exists":{"field":"t"}}}`, `GET /_cluster/health/@b`, `GET /_index_template/@*`,
-		`PUT /@b {"mappings":{"dynamic":"strict"}}`, `PUT /@a/_mapping {}`,
+		`PUT /@b {"mappings":{"dynamic":"strict"}}`, `PUT /@a/_mapping {"dynamic":false}`,
+		`POST /@a/_search?preference=_shards:0`, `POST /@a/_search {"sort":[{"_seq_no":{"order":"asc"}}]}`,
 		`POST /@a/_search {"query":{"terms":{"hash":["h"]}}}`, `POST /@a/_search {"docvalue_fields":["name"]}`,
 		`POST /@a/_search {"query":{"bool":{"must_not":{"exists":{"field":"name"}}}}}`,
 		`POST /@a/_search {"size":0,"aggregations":{"blobs":{"composite":{"size":1}}}}`,

@@ -2,16 +2,17 @@ package elastic
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 )
 
-// settings is the body of a request that creates an index. There is one node and one shard, so the numbers of shards
-// and replicas have no effect.
+// settings is the body of a request that creates an index.
 type settings struct {
-	Settings map[string]any      `json:"settings,omitempty"`
+	Settings options             `json:"settings,omitempty"`
 	Mapping  *mapping            `json:"mappings,omitempty"`
 	Aliases  map[string]struct{} `json:"aliases,omitempty"`
 }
@@ -27,13 +28,30 @@ func (t *template) appliesTo(index string) bool {
 	return slices.ContainsFunc(t.Patterns, func(pattern string) bool { return fits(pattern, index) })
 }
 
-func (s *settings) check() error {
-	for name, value := range s.Settings {
-		copies := name == "number_of_shards" || name == "auto_expand_replicas"
-		if !copies && (name != "refresh_interval" || value != "-1") {
+// options are the settings of an index, by name. The prefix "index." is optional.
+type options map[string]any
+
+// apply changes a definition. There is one node, so the number of replicas has no effect.
+func (o options) apply(d *definition) (err error) {
+	for name, value := range o {
+		switch short, text := strings.TrimPrefix(name, "index."), fmt.Sprint(value); {
+		case short == "auto_expand_replicas":
+		case short == "number_of_shards":
+			if d.Shards, err = strconv.Atoi(text); err != nil || d.Shards < 1 {
+				return illegalArgument("Failed to parse value [%s] for setting [index.number_of_shards]", text)
+			}
+		case short == "refresh_interval" && (value == nil || text == "-1"):
+			d.Manual = value != nil
+		case short == "blocks.write" && (value == nil || text == "true" || text == "false"):
+			d.Blocked = text == "true"
+		default:
 			return unknown("setting %s: %v", name, value)
 		}
 	}
+	return nil
+}
+
+func (s *settings) check() error {
 	if s.Mapping == nil {
 		return nil
 	}
@@ -45,25 +63,27 @@ func (s *Server) acknowledge(decide func() (change, error)) (any, error) {
 	return object{"acknowledged": true}, s.store.update(decide)
 }
 
-// putDefinition serves two routes that a ServeMux refuses to tell apart.
+// putDefinition serves three routes that a ServeMux refuses to tell apart.
 func (s *Server) putDefinition(c *call) (any, error) {
 	switch {
 	case c.PathValue("index") == "_index_template":
 		return s.putTemplate(c)
 	case c.PathValue("name") == "_mapping":
 		return s.putMapping(c)
+	case c.PathValue("name") == "_settings":
+		return s.putIndexSettings(c)
 	}
 	return nil, unknown("PUT %s", c.URL.EscapedPath())
 }
 
-// putMapping adds fields to the mapping of an index. Existing fields cannot change.
+// putMapping adds fields to the mapping of an index, and replaces its _meta. Existing fields cannot change.
 func (s *Server) putMapping(c *call) (any, error) {
 	var more mapping
 	if err := errors.Join(decode(c.body, &more), more.check()); err != nil {
 		return nil, err
 	}
 	return s.alter(c, func(d *definition) error {
-		if d.Mapping.Dynamic == nil { // the real server may have guessed fields
+		if d.Mapping.Dynamic == nil && (more.Dynamic != nil || more.Properties != nil) { // the real server may have guessed fields
 			return unknown("how to change a dynamic mapping")
 		}
 		for name, field := range more.Properties {
@@ -74,6 +94,17 @@ func (s *Server) putMapping(c *call) (any, error) {
 		d.Mapping = d.Mapping.with(more)
 		return nil
 	})
+}
+
+func (s *Server) putIndexSettings(c *call) (any, error) {
+	var o options
+	if err := decode(c.body, &o); err != nil {
+		return nil, err
+	}
+	if o["number_of_shards"] != nil || o["index.number_of_shards"] != nil {
+		return nil, illegalArgument("Can't update non dynamic settings [[index.number_of_shards]] for open indices")
+	}
+	return s.alter(c, o.apply)
 }
 
 // putSettings changes whether a write creates a missing index. The setting is lost when the server stops.
@@ -124,11 +155,17 @@ func (s *Server) getTemplate(c *call) (any, error) {
 func (s *Server) deleteTemplate(c *call) (any, error) {
 	name := c.PathValue("name")
 	return s.acknowledge(func() (change, error) {
-		if s.store.templates[name] == nil {
+		gone := map[string]*template{}
+		for other := range s.store.templates {
+			if fits(name, other) {
+				gone[other] = nil
+			}
+		}
+		if len(gone) == 0 {
 			return change{}, &apiError{http.StatusNotFound, "index_template_missing_exception",
 				"index_template [" + name + "] missing", ""}
 		}
-		return change{Templates: map[string]*template{name: nil}}, nil
+		return change{Templates: gone}, nil
 	})
 }
 
@@ -144,14 +181,18 @@ func (s *Server) alter(c *call, do func(*definition) error) (any, error) {
 	})
 }
 
-// getIndex returns the aliases and mappings of indices.
+// getIndex returns the aliases, mappings and settings of indices.
 func (s *Server) getIndex(c *call) (any, error) {
 	s.store.mu.Lock()
 	defer s.store.mu.Unlock()
 	list, err := s.store.resolve(c.PathValue("index"))
 	body := object{}
 	for _, x := range list {
-		body[x.name] = object{"aliases": x.Aliases, "mappings": x.Mapping}
+		own := object{"number_of_shards": strconv.Itoa(x.shards())}
+		if x.Blocked {
+			own["blocks"] = object{"write": "true"}
+		}
+		body[x.name] = object{"aliases": x.Aliases, "mappings": x.Mapping, "settings": object{"index": own}}
 	}
 	return body, err
 }

@@ -36,8 +36,10 @@ type removal struct {
 type definition struct {
 	Mapping mapping
 	Aliases map[string]struct{}
-	Blocked bool // writes are refused
-	Manual  bool // refreshed only on request
+	Blocked bool   // writes are refused
+	Manual  bool   // refreshed only on request
+	Shards  int    // 0 means 1
+	History string // differs for each index that is created; empty in old logs
 }
 
 // write is a write to an index. Its sequence number is its position.
@@ -130,6 +132,10 @@ type sortedList[T any] struct {
 }
 
 func (l *sortedList[T]) add(item T) { l.recent = append(l.recent, item) }
+
+func (l *sortedList[T]) clone() sortedList[T] {
+	return sortedList[T]{slices.Clone(l.sorted), slices.Clone(l.recent), l.asOf}
+}
 
 // visible returns the items of visible writes, sorted. It frees those of replaced writes.
 func (l *sortedList[T]) visible(x *index, seqOf func(T) int32, compare func(a, b T) int) []T {

@@ -29,22 +29,22 @@ func (c *clauses) UnmarshalJSON(text []byte) error {
 	return decode(text, (*[]query)(c))
 }
 
-// between is a range. It must include its lower bound and exclude its upper one.
+// between is a range. It must include its lower bound and exclude its upper one. For _seq_no it is the reverse.
 type between struct {
-	From         *string
-	To           json.RawMessage // a text, a number or null
+	From, To     json.RawMessage // a text, a number or null
 	IncludeLower bool            `json:"include_lower"`
 	IncludeUpper bool            `json:"include_upper"`
 }
 
 // conditions is a query in the form that an index uses.
 type conditions struct {
-	field    string   // of the range, or "" for all documents
-	from, to string   // the range of a keyword
-	before   int64    // the end of the range of removedAt
-	exists   string   // a field that hits must have
-	lacks    string   // a field that hits must not have
-	except   []string // entries of removedBlobs that hits must not have
+	field       string   // of the range, or "" for all documents
+	from, to    string   // the range of a keyword
+	before      int64    // the end of the range of removedAt
+	above, upTo int64    // the range of _seq_no
+	exists      string   // a field that hits must have
+	lacks       string   // a field that hits must not have
+	except      []string // entries of removedBlobs that hits must not have
 }
 
 // add adds a query to the conditions. It returns the form of the query, in words, so that the caller can refuse
@@ -86,15 +86,16 @@ func (c *conditions) add(q query) (form string) {
 // addRange reports whether the range is supported.
 func (c *conditions) addRange(field string, b between) bool {
 	c.field, c.to = field, missing
-	isOpen := b.To == nil || string(b.To) == "null"
-	if field == "removedAt" {
-		return b.From == nil && !isOpen && !b.IncludeUpper && decode(b.To, &c.before) == nil
+	if field == "_seq_no" {
+		return c.addSequence(b)
 	}
-	if b.From == nil || !b.IncludeLower {
+	if field == "removedAt" {
+		return isOpen(b.From) && !isOpen(b.To) && !b.IncludeUpper && decode(b.To, &c.before) == nil
+	}
+	if isOpen(b.From) || !b.IncludeLower || decode(b.From, &c.from) != nil {
 		return false
 	}
-	c.from = *b.From
-	return isOpen || !b.IncludeUpper && decode(b.To, &c.to) == nil
+	return isOpen(b.To) || !b.IncludeUpper && decode(b.To, &c.to) == nil
 }
 
 // parse sets the conditions, or refuses the query.
@@ -104,7 +105,7 @@ func (c *conditions) parse(q query) error {
 		c.field, c.to = "name", missing
 	case "", "all;", "term name;", "range name;", "range blobs;", "range removedBlobs;", "range blob;",
 		"range removedBlob;", "bool range name;exists summary;", "bool range name;not exists summary;",
-		"bool range removedAt;not terms removedBlobs;":
+		"bool range removedAt;not terms removedBlobs;", "range _seq_no;":
 	default:
 		return unknown("a query of the form [%s]", form)
 	}

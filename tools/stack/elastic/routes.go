@@ -23,19 +23,25 @@ func (s *Server) routes() http.Handler {
 		{"GET /{$}", "", s.root}, // also for HEAD, like every GET
 		{"DELETE /_index_template/{name}", "", s.deleteTemplate},
 		{"GET /_index_template/{name}", "", s.getTemplate},
-		{"PUT /{index}/{name}", "", s.putDefinition}, // /_index_template/NAME, /INDEX/_mapping
+		{"PUT /{index}/{name}", "", s.putDefinition}, // /_index_template/NAME, /INDEX/_mapping, /INDEX/_settings
 		{"GET /{index}", "", s.getIndex},
-		{"GET /_cluster/health/{index}", "wait_for_active_shards=1", s.health},
+		{"GET /_cluster/health/{index}", "wait_for_active_shards=1 wait_for_status timeout", s.health},
 		{"PUT /_cluster/settings", "", s.putSettings},
 		{"PUT /{index}", "", s.createIndex},
 		{"DELETE /{index}", "", s.deleteIndices},
+		{"POST /_aliases", "", s.changeAliases},
+		{"POST /{index}/_split/{name}", "", s.split},
+		{"PUT /{index}/_split/{name}", "", s.split},
+		{"POST /{index}/_clone/{name}", "", s.clone},
+		{"PUT /{index}/_clone/{name}", "", s.clone},
+		{"GET /{index}/_stats/docs", "level=shards", s.stats},
 		{"PUT /{index}/_block/write", "", s.block},
 		{"PUT /{index}/_doc/{id}", "op_type=create if_seq_no if_primary_term", s.putDoc},
 		{"GET /{index}/_doc/{id}", "_source_excludes", s.getDoc},
 		{"POST /{index}/_bulk", "", s.bulk},
 		{"GET /_mget", "", s.mget},
 		{"POST /{index}/_refresh", "", s.refresh},
-		{"POST /{index}/_search", "allow_partial_search_results seq_no_primary_term=true", s.search},
+		{"POST /{index}/_search", "allow_partial_search_results preference seq_no_primary_term=true", s.search},
 		{"/", "", func(c *call) (any, error) { return nil, unknown("%s %s", c.Method, c.URL.EscapedPath()) }},
 	} {
 		mux.Handle(r.pattern, route{strings.Fields(r.params), r.handle})

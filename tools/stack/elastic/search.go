@@ -29,6 +29,7 @@ type searchRequest struct {
 	desc       bool
 	mixed      bool // names ascend, and the versions of each name descend
 	after      key
+	shard      int // or allShards
 }
 
 // prepare checks the request and sets the fields that are not in its body.
@@ -43,8 +44,7 @@ func (r *searchRequest) prepare() error {
 	}
 	r.desc, r.mixed = r.by == "version desc ", r.by == "name asc version desc " || r.by == "upload asc number desc "
 	switch {
-	case r.by != "" && r.by != "name asc version asc " && !r.desc && !r.mixed, r.desc && r.Query.Term == nil,
-		r.by != "" && r.field == "removedAt":
+	case !r.canSort():
 		return unknown("how to sort this by [%s]", r.by)
 	case r.Aggregations != nil && (!r.Aggregations.isOver(r.field) || r.Size != 0 || r.Total):
 		return unknown("an aggregation like this")
@@ -57,6 +57,19 @@ func (r *searchRequest) prepare() error {
 			maxWindow, r.Size)
 	}
 	return r.prepareAfter()
+}
+
+// canSort reports whether the sort is supported for the query.
+func (r *searchRequest) canSort() bool {
+	switch {
+	case r.by == "" || r.field == "removedAt":
+		return r.by == ""
+	case r.field == "_seq_no":
+		return r.by == "_seq_no asc " && r.After == nil
+	case r.desc:
+		return r.Query.Term != nil
+	}
+	return r.mixed || r.by == "name asc version asc "
 }
 
 // prepareAfter sets r.after from search_after, which has one value for each field of the sort.
@@ -86,8 +99,11 @@ func (r *searchRequest) compare(a, b key) int {
 }
 
 // shown returns the key of a hit as it appears in the response.
-func (r *searchRequest) shown(k key) []any {
+func (r *searchRequest) shown(h hit) []any {
+	k := h.key
 	switch {
+	case r.field == "_seq_no":
+		return []any{h.seq}
 	case r.desc:
 		return []any{k.version}
 	case k.name == missing:
@@ -113,7 +129,7 @@ type hit struct {
 // search finds documents as of the last refresh.
 func (s *Server) search(c *call) (any, error) {
 	r := &searchRequest{Size: 10, Total: true, SeqNo: c.query.Has("seq_no_primary_term")}
-	if err := errors.Join(decode(c.body, r), r.prepare()); err != nil {
+	if err := errors.Join(decode(c.body, r), r.prepare(), r.prefer(c.query.Get("preference"))); err != nil {
 		return nil, err
 	}
 	found, err := s.store.search(c.PathValue("index"), r)
@@ -124,7 +140,7 @@ func (s *Server) search(c *call) (any, error) {
 	for _, h := range found.hits {
 		shown := object{"_index": found.index, "_type": "_doc", "_id": h.id, "_score": 1}
 		if r.Sort != nil {
-			shown["_score"], shown["sort"] = nil, r.shown(h.key)
+			shown["_score"], shown["sort"] = nil, r.shown(h)
 		}
 		if r.SeqNo {
 			shown["_seq_no"], shown["_primary_term"] = h.seq, primaryTerm
@@ -160,13 +176,16 @@ func (s *store) search(name string, r *searchRequest) (result, error) {
 	if !x.Mapping.supports(r) {
 		return result{}, unknown("a search in index [%s], without the fields", x.name)
 	}
+	if r.shard >= x.shards() {
+		return result{}, unknown("shard %d of index [%s]", r.shard, x.name)
+	}
 	x.refreshIfDue(time.Now())
 	found := result{index: x.name}
 	if r.Aggregations != nil {
 		found.aggregations = x.aggregate(r)
 		return found, nil
 	}
-	for seq := range x.inOrder(x.candidates(r.conditions), r) {
+	for seq := range x.matches(r) {
 		summary, summarized := x.summaries[seq]
 		if summarized && r.lacks == "summary" {
 			continue
@@ -180,10 +199,20 @@ func (s *store) search(name string, r *searchRequest) (result, error) {
 	return found, nil
 }
 
+// matches yields the writes that meet the conditions of a search, except lacks, in its order.
+func (x *index) matches(r *searchRequest) iter.Seq[int32] {
+	if r.field == "_seq_no" {
+		return x.inSequence(r)
+	}
+	return x.inOrder(x.candidates(r.conditions), r)
+}
+
 // supports reports whether an index has the fields that a search uses.
 func (m *mapping) supports(r *searchRequest) bool {
 	name, version := m.keyFields()
 	switch {
+	case r.field == "_seq_no":
+		return true
 	case r.Sort != nil && (!m.has(name, "keyword") || !m.has(version, "long") || !strings.Contains(r.by, version)):
 		return false
 	case r.field == "name":

@@ -4,14 +4,16 @@
 //
 // An index is a growing list of writes. The sequence number of a write is its position. A search sees the first n
 // writes, and a refresh raises n. Searches find documents by name, by the blobs that they name, or by the time of
-// their removal. They sort by name and version, or by upload and number.
+// their removal. They sort by name and version, or by upload and number. The journal reads them by sequence number.
 //
-// There is one node and one shard. Everything is in one log. The server reads it at the start, and syncs it before
+// A shard is the part of the list whose IDs have certain hashes. Unlike real shards, they share one sequence.
+//
+// There is one node. Everything is in one log. The server reads it at the start, and syncs it before
 // it responds to a write. Nothing is ever removed from it. Each write takes about 200 bytes of memory, for its ID,
 // name, version and offset in the log, and about 100 more for each blob that it names.
 //
 // Reading order: routes.go, documents.go, store.go and log.go for a write; index.go, query.go, search.go and entries.go
-// for a search; then source.go, definitions.go (indices and templates) and mapping.go.
+// for a search; then source.go, definitions.go (indices and templates), mapping.go, aliases.go and shards.go.
 package elastic
 
 import (

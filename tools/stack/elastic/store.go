@@ -1,6 +1,7 @@
 package elastic
 
 import (
+	"crypto/rand"
 	"maps"
 	"net/http"
 	"regexp"
@@ -24,6 +25,7 @@ type store struct {
 type change struct {
 	Indices   map[string]*definition `json:",omitempty"`
 	Templates map[string]*template   `json:",omitempty"`
+	Source    string                 `json:",omitempty"` // a new index starts with the documents of this one
 }
 
 // openStore returns the state that the log in f describes.
@@ -51,7 +53,13 @@ func (s *store) apply(c change) {
 		case x == nil:
 			s.indices[name] = &index{name: name, definition: *d, log: s.log, last: map[string]int32{},
 				entries: map[string]*sortedList[entry]{}, summaries: map[int32]string{}}
+			if c.Source != "" {
+				s.indices[name].copyWrites(s.indices[c.Source])
+			}
 		default:
+			if x.Manual && !d.Manual {
+				x.refresh()
+			}
 			x.definition = *d
 		}
 	}
@@ -89,7 +97,10 @@ func (s *store) define(name string, own settings) (change, error) {
 		return change{}, &apiError{http.StatusBadRequest, "invalid_index_name_exception",
 			"Invalid index name [" + name + "], must be lowercase, without special characters, and no alias", name}
 	}
-	d := &definition{Aliases: map[string]struct{}{}, Manual: own.Settings["refresh_interval"] == "-1"}
+	d := &definition{Aliases: map[string]struct{}{}, History: rand.Text()}
+	if err := own.Settings.apply(d); err != nil {
+		return change{}, err
+	}
 	if own.Mapping != nil {
 		d.Mapping = d.Mapping.with(*own.Mapping)
 	}
@@ -101,8 +112,7 @@ func (s *store) define(name string, own settings) (change, error) {
 func (s *store) checkAliases(aliases map[string]struct{}) error {
 	for name := range aliases {
 		if s.indices[name] != nil {
-			return badRequest("invalid_alias_name_exception",
-				"Invalid alias name [%s]: an index or data stream exists with the same name as the alias", name)
+			return aliasIsIndex(name)
 		}
 	}
 	return nil
