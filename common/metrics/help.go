@@ -45,5 +45,7 @@ func helps() map[string]string {
 		"maintenance_problem_contents":  "Blobs that are not as they should be, by reason.",
 		"maintenance_can_stop":          "1 if every blob stays readable without this data service or domain.",
 		"maintenance_can_remove":        "1 if no blob is less safe without this data service or domain.",
+
+		"maintenance_journal_age_seconds": "Time since the journal was last complete.",
 	}
 }

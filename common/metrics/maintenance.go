@@ -17,6 +17,8 @@ type Maintenance struct {
 	RepairSeconds           int64
 	RolledBack              bool // the metadata has gone back in time
 
+	Journaled *time.Time // up to when the journal is complete; nil before chapter 12
+
 	Counted               time.Time         // end of the last count; while zero, the fields below are not exported
 	MayFail               int               // how many more data services may fail; -1 if a blob is unreadable now
 	DomainMayFail         *bool             // any one failure domain may fail; nil with fewer than three domains
@@ -53,6 +55,9 @@ func (m Maintenance) gauges(interval time.Duration) *metrics.Set {
 	set(`degraded_contents{holders="fewer"}`, m.OnFewer)
 	set("repair_seconds", m.RepairSeconds)
 	set("rolled_back", bit(m.RolledBack))
+	if m.Journaled != nil {
+		set("journal_age_seconds", int64(time.Since(*m.Journaled).Seconds()))
+	}
 	if m.Counted.IsZero() {
 		return gauges
 	}

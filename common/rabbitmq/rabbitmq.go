@@ -48,6 +48,8 @@ type Client struct {
 	// not connect while Store returns an error. Set it before Run, or leave it nil if the client never belongs to a
 	// store.
 	Store func(ctx context.Context) (string, error)
+	// Overhear also gets every message, even those of other stores. Set it before Run, or leave it nil.
+	Overhear func(Message)
 
 	url, prefix   string
 	shown         string // url without its password

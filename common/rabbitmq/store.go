@@ -18,6 +18,9 @@ func (c *Client) ownStore(ctx context.Context) (string, error) {
 // ofStore returns a function that calls handle, except for messages from other stores.
 func (c *Client) ofStore(handle func(context.Context, Message)) func(context.Context, Message) {
 	return func(ctx context.Context, m Message) {
+		if c.Overhear != nil {
+			c.Overhear(m)
+		}
 		own, err := c.ownStore(ctx)
 		if err == nil && (own == "" || m.Store == "" || m.Store == own) {
 			handle(ctx, m)
