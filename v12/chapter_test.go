@@ -3,6 +3,7 @@ package chapter12_test
 import (
 	"testing"
 
+	"gostore/tests/admin"
 	"gostore/tests/encoding"
 	"gostore/tests/fault"
 	"gostore/tests/growth"
@@ -15,5 +16,5 @@ func TestMain(m *testing.M) { suite.Main(m) }
 
 func TestChapter(t *testing.T) {
 	suite.Run(t, 12, suite.RepairTests(s3.AllWays), fault.Tests(), encoding.Tests(), speed.Tests(), s3.Tests(),
-		growth.Tests())
+		growth.Tests(), admin.Tests())
 }

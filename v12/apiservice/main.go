@@ -26,6 +26,7 @@ import (
 	"gostore/chapter12/apiservice/uploads"
 	"gostore/chapter12/apiservice/versions"
 	"gostore/chapter12/es"
+	"gostore/chapter12/version"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -47,6 +48,7 @@ func main() {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memoryLimit)
 	}
+	version.PrintIfAsked()
 	service.Main(run)
 }
 
@@ -85,31 +87,31 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	blobs := objects.NewBlobs(locator, dataServices, shards, repairer)
 	native := objects.New(blobs, metadata, leased)
 	resumable := uploads.New(blobs, metadata, leased, uploadAge)
+	gate := &gate{metadata: metadata, dataServices: dataServices}
 
 	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
 	serving, served := context.WithCancel(context.WithoutCancel(ctx))
 	var background sync.WaitGroup
 	defer background.Wait()
 	defer served()
-	background.Go(func() { broker.Run(serving) })
-	background.Go(func() { dataServices.Run(serving) })
-	background.Go(func() { dataClient.Probe(serving) })
-	background.Go(func() { repairer.Run(serving) })
+	for _, run := range []func(context.Context){broker.Run, dataServices.Run, dataClient.Probe, repairer.Run, gate.watch} {
+		background.Go(func() { run(serving) })
+	}
 	background.Go(func() { access.accounts.Watch(serving, log) })
 
 	bodies := httpd.Admit(maxBodies, httpd.Routes{
 		"objects": native.Handler(resumable.Creation()), "uploads": resumable.Handler(),
 	}, log)
-	buckets := &s3.Service{Objects: native, Uploads: resumable, Metadata: metadata, Leases: leased}
+	buckets := &s3.Service{Objects: native, Uploads: resumable, Metadata: metadata, Leases: leased, Admit: gate.admit}
 	httpd.AwaitReady(ctx, dataServices.CheckMap)
 	return serveAll(ctx, map[string]http.Handler{
-		listen: access.native(httpd.Routes{
+		listen: access.native(gate.handler(httpd.Routes{
 			"objects":  bodies,
 			"uploads":  bodies,
 			"versions": httpd.Admit(maxLists, versions.Handler(metadata), log),
 			"locate":   locate.Handler(locator),
 			"healthz":  httpd.Health(func() error { return metadata.Ready(ctx) }, dataServices.Ready),
-		}),
+		})),
 		s3Listen: access.s3(buckets),
 	}, certs.Public, stats, log)
 }

@@ -16,6 +16,7 @@ import (
 	"gostore/chapter12/dataservice/owner"
 	"gostore/chapter12/dataservice/store"
 	"gostore/chapter12/dataservice/temp"
+	"gostore/chapter12/version"
 	"gostore/common/files"
 	"gostore/common/guard"
 	"gostore/common/httpd"
@@ -25,6 +26,7 @@ import (
 
 func main() {
 	debug.SetGCPercent(50) // most of the heap is the index: garbage should not double it
+	version.PrintIfAsked()
 	service.Main(run)
 }
 
@@ -37,7 +39,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	if err := env.Err(); err != nil {
 		return err
 	}
-
+	log.Info("starting", "version", version.String())
 	broker, err := rabbitmq.New(brokerURL, prefix, certs.Servers, stats, log)
 	if err != nil {
 		return err
@@ -88,6 +90,8 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 
 		"maintenance": maintenance.Handler(content, log),
 		"counter":     maintenance.Counter(root, dir),
+		"used":        maintenance.Used(root),
+		"pointer":     maintenance.Pointer(root, dir),
 		"join":        maintenance.Join(guarded.DiskID()),
 	}, stats)
 }

@@ -45,7 +45,8 @@ func (c *Client) lookUp(ctx context.Context, sorted []hash.Hash, ofVersions, ofR
 	if len(sorted) == 0 {
 		return found, nil
 	}
-	for index, field := range map[string]string{c.index: ofVersions, c.uploads(): ofRecords} {
+	fields := map[string]string{c.index: ofVersions, c.Segments().index: ofVersions, c.uploads(): ofRecords}
+	for index, field := range fields {
 		err := c.eachBlob(ctx, index, field, between(sorted[0], sorted[len(sorted)-1]), func(b Blob) error {
 			if _, is := slices.BinarySearchFunc(sorted, b.Hash, compareHashes); is {
 				found[b.Hash] = Reference{max(b.Size, found[b.Hash].Size), index == c.index || found[b.Hash].ByVersion}
@@ -64,8 +65,10 @@ func compareHashes(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) }
 // EachBlob calls do for every blob with from ≤ hash < to, in hex, that a version or a record of an upload names: once
 // for each of the two. It stops at the first error and returns it. Call Refresh first.
 func (c *Client) EachBlob(ctx context.Context, from, to string, do func(Blob) error) error {
-	if err := c.eachBlob(ctx, c.index, "blobs", span{from, to}, do); err != nil {
-		return err
+	for _, index := range []string{c.index, c.Segments().index} {
+		if err := c.eachBlob(ctx, index, "blobs", span{from, to}, do); err != nil {
+			return err
+		}
 	}
 	return c.eachBlob(ctx, c.uploads(), "blob", span{from, to}, do)
 }
@@ -120,7 +123,8 @@ func (c *Client) Refresh(ctx context.Context) error {
 	if err := c.Ready(ctx); err != nil {
 		return err
 	}
-	return cmp.Or(c.openUploads(ctx), c.refresh(ctx, c.uploads()), c.refresh(ctx, c.index))
+	return cmp.Or(c.openUploads(ctx), c.refresh(ctx, c.uploads()), c.refresh(ctx, c.index),
+		c.OpenSegments(ctx), c.Segments().RefreshVersions(ctx))
 }
 
 // EachRecord calls do for pages of the records of all uploads. The last record of an upload comes first.
@@ -147,8 +151,14 @@ func (c *Client) eachRecord(ctx context.Context, query elastic.Query, do func([]
 
 // Referrers returns up to n versions that need a blob. An upload in progress counts as version 0.
 func (c *Client) Referrers(ctx context.Context, blob hash.Hash, n int) (versions []Metadata, err error) {
-	found, err := c.find(ctx, c.es.Search(c.index).Query(between(blob, blob).query("blobs")).
-		Sort("name", true).Sort("version", true).Size(n).TrackTotalHits(false).FetchSourceContext(withoutList()))
+	search := func(index string) (*elastic.SearchResult, error) {
+		return c.find(ctx, c.es.Search(index).Query(between(blob, blob).query("blobs")).
+			Sort("name", true).Sort("version", true).Size(n).TrackTotalHits(false).FetchSourceContext(withoutList()))
+	}
+	found, err := search(c.index)
+	if err == nil && len(found.Hits.Hits) == 0 {
+		found, err = search(c.Segments().index)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -27,12 +27,14 @@ type Config struct {
 	URL   string      // http://host:port, https://user:password@host:port, or host:port
 	TLS   *tls.Config // for https; nil trusts the system's CAs
 	Index string      // an index, or an alias of one index
+	Admin bool        // for the operator's command: never create a store, and wait longer for responses
 }
 
 // Client stores metadata. It is safe for concurrent use. Its methods return ErrUnreachable if Elasticsearch does
 // not respond to a request within 5 seconds.
 type Client struct {
 	index  string
+	role   role
 	log    *slog.Logger
 	http   *http.Client
 	es     *elastic.Client
@@ -46,6 +48,15 @@ type Client struct {
 	pinged  atomic.Pointer[time.Time] // when Ping last checked the index
 }
 
+// role says what a client does about its index.
+type role int
+
+const (
+	creates role = iota // if the store is new, and checks it
+	checks
+	trusts
+)
+
 // New returns a client. It returns an error if the URL is invalid or the index can never be used, but not if
 // Elasticsearch is unreachable. Errors and log lines never contain the password from the URL.
 func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
@@ -58,10 +69,14 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		// The error leaves out the address, which may contain a password.
 		return nil, errors.New("Elasticsearch: its address is neither a URL nor host:port")
 	}
-	client := &http.Client{Timeout: 20 * time.Second, Transport: &transport{stats.Elasticsearch(), http.Transport{
+	timeout := 5 * time.Second
+	if cfg.Admin {
+		timeout = 2 * time.Minute
+	}
+	client := &http.Client{Timeout: 4 * timeout, Transport: &transport{stats.Elasticsearch(), http.Transport{
 		DialContext:           (&net.Dialer{Timeout: 2 * time.Second}).DialContext,
 		TLSClientConfig:       cfg.TLS,
-		ResponseHeaderTimeout: 5 * time.Second,
+		ResponseHeaderTimeout: timeout,
 		IdleConnTimeout:       10 * time.Second,
 		MaxConnsPerHost:       32, // more requests at a time would only wait in Elasticsearch
 		MaxIdleConnsPerHost:   32,
@@ -77,11 +92,26 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 	if c.numbers, err = lru.New[string, int64](cacheSize); err != nil {
 		return nil, err
 	}
+	if cfg.Admin {
+		c.role = checks
+		return c, nil
+	}
 	if final, is := errors.AsType[*httpd.Error](c.Ready(context.Background())); is && final.RetryAfter == 0 {
 		return nil, final
 	}
 	return c, nil
 }
+
+// Other returns a client of another index with versions, which it neither creates nor checks. It needs no Close.
+func (c *Client) Other(index string) *Client {
+	other := &Client{index: index, role: trusts, log: c.log, http: c.http, es: c.es, numbers: c.numbers}
+	other.readingList, other.writingList = c.readingList, c.writingList
+	other.store.Store("")
+	return other
+}
+
+// Index returns the name of the index.
+func (c *Client) Index() string { return c.index }
 
 // WithAddTimeout returns the context for all attempts to add one version. Without a deadline, a writer that keeps
 // losing the next number to others would never return.

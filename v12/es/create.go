@@ -3,6 +3,7 @@ package es
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -19,21 +20,27 @@ import (
 // and stops Elasticsearch from creating it for the next write.
 const (
 	definition = `{
-		"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-1"},
-		"mappings": {"_meta": {"store": %q}, "dynamic": false, "properties": %s}
+		"settings": {"number_of_shards": %d, "auto_expand_replicas": "0-1"},
+		"mappings": {"_meta": %s, "dynamic": false, "properties": %s}
 	}`
 	template = `{"index_patterns": [%q], "priority": 1000, "allow_auto_create": false}`
 )
 
 // createIfNew creates an index unless it has existed before. Several services may call it at the same time.
-// Elasticsearch creates one index after the other, and goes on when a request times out. So createIfNew asks again.
 func (c *Client) createIfNew(ctx context.Context, name, fields string) error {
 	existed, err := c.hasExisted(ctx, name)
 	if existed || err != nil {
 		return err
 	}
+	return c.create(ctx, name, fields, Label{Store: rand.Text()}, 1)
+}
+
+// create creates an index unless it exists. Elasticsearch creates one index after the other, and goes on when a request
+// times out. So create asks again.
+func (c *Client) create(ctx context.Context, name, fields string, l Label, shards int) (err error) {
+	label, _ := json.Marshal(l) // never fails
 	for range 3 {
-		_, err = c.es.CreateIndex(name).BodyString(fmt.Sprintf(definition, rand.Text(), fields)).Do(ctx)
+		_, err = c.es.CreateIndex(name).BodyString(fmt.Sprintf(definition, shards, label, fields)).Do(ctx)
 		if late, is := errors.AsType[net.Error](err); !is || !late.Timeout() {
 			break
 		}
@@ -55,10 +62,15 @@ func (c *Client) hasExisted(ctx context.Context, name string) (bool, error) {
 	return err == nil, err
 }
 
+func (c *Client) putTemplate(ctx context.Context, name, pattern string) error {
+	_, err := c.es.IndexPutIndexTemplate(name).BodyString(fmt.Sprintf(template, pattern)).Do(ctx)
+	return err
+}
+
 // prepare adds the template of an index. It then waits until the index can be read, because another service may have
 // just created it. A failure is only logged: a read-only cluster refuses the template, but can still serve objects.
 func (c *Client) prepare(ctx context.Context, name string) {
-	_, err := c.es.IndexPutIndexTemplate(name).BodyString(fmt.Sprintf(template, name)).Do(ctx)
+	err := c.putTemplate(ctx, name, name)
 	if err == nil {
 		path := "/_cluster/health/" + name + "?wait_for_active_shards=1" // ClusterHealth garbles this parameter
 		_, err = c.es.PerformRequest(ctx, elastic.PerformRequestOptions{Method: http.MethodGet, Path: path})

@@ -17,11 +17,19 @@ var (
 	ErrExists      = errors.New("this version already exists")
 )
 
+// ErrLost and ErrOutdated mean that the store needs a recovery. They can be sent to clients.
+var (
+	ErrLost     = httpd.Unavailable("the metadata is missing: " + advice)
+	ErrOutdated = httpd.Unavailable("the metadata has gone back in time: " + advice)
+)
+
+const advice = `run "admin recover", see "A lost index" in docs/deploy.md`
+
 // errAddTimeout means that the deadline of WithAddTimeout has passed.
 var errAddTimeout = httpd.Unavailable("the version could not be added in time: try again")
 
-// errRemoved means that a version, and its list of pieces, have been removed since the caller has read the version.
-var errRemoved = httpd.Unavailable("the version has been removed meanwhile: try again")
+// ErrRemoved means that a version, and its list of pieces, have been removed since the caller has read the version.
+var ErrRemoved = httpd.Unavailable("the version has been removed meanwhile: try again")
 
 // errPartial means that documents may be missing from a result, because a shard of the index has failed.
 var errPartial = httpd.Unavailable("Elasticsearch returned a partial result")
@@ -39,8 +47,7 @@ func convertError(what string, err error) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &refused) && refused.Details != nil && refused.Details.Type == "index_not_found_exception":
-		return httpd.Unavailable(`the metadata is missing (%s): restore it from a snapshot, see "A lost index" in `+
-			"docs/deploy.md", refused.Details.Reason)
+		return fmt.Errorf("%w (%s)", ErrLost, refused.Details.Reason)
 	case elastic.IsNotFound(err):
 		return ErrNotFound
 	case elastic.IsConflict(err):

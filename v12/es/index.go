@@ -20,14 +20,24 @@ const versionFields = `{
 
 // index is what this package needs to know about an index.
 type index struct {
+	Aliases  map[string]any
+	Settings struct {
+		Index struct {
+			Shards int `json:"number_of_shards,string"`
+		}
+	}
 	Mappings struct {
-		Meta       struct{ Store string } `json:"_meta"`
+		Meta       Label `json:"_meta"`
+		Dynamic    any
 		Properties map[string]struct{ Type string }
 	}
 }
 
 // Ready returns nil if the index exists and has the right mapping. It creates the index if the store is new.
 func (c *Client) Ready(ctx context.Context) error {
+	if c.role == trusts {
+		return nil
+	}
 	found, err := c.open(ctx, c.index, versionFields)
 	if err != nil {
 		return err
@@ -53,7 +63,7 @@ func (c *Client) Store(ctx context.Context) (string, error) {
 func (c *Client) open(ctx context.Context, name, fields string) (index, error) {
 	_, seen := c.opened.Load(name)
 	indices, err := c.describe(ctx, name)
-	if elastic.IsNotFound(err) && !seen {
+	if elastic.IsNotFound(err) && !seen && c.role == creates {
 		if err := c.createIfNew(ctx, name, fields); err != nil {
 			return index{}, convertError("create the index "+name, err)
 		}
@@ -86,12 +96,17 @@ func (c *Client) addFields(ctx context.Context, name, fields string, found index
 
 // describe returns the index with this name or, if the name is an alias, the indices behind it.
 func (c *Client) describe(ctx context.Context, name string) (indices map[string]index, err error) {
-	answer, err := c.es.PerformRequest(ctx, elastic.PerformRequestOptions{Method: http.MethodGet, Path: "/" + name})
-	if err != nil {
-		return nil, err
-	}
-	err = json.Unmarshal(answer.Body, &indices)
+	err = c.request(ctx, http.MethodGet, name, &indices)
 	return indices, err
+}
+
+// request sends a request without a body, and decodes the response into v.
+func (c *Client) request(ctx context.Context, method, path string, v any) error {
+	answer, err := c.es.PerformRequest(ctx, elastic.PerformRequestOptions{Method: method, Path: "/" + path})
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(answer.Body, v)
 }
 
 // check returns the only index behind a name, or an error if this chapter cannot use it.
@@ -102,6 +117,10 @@ func (c *Client) check(name string, indices map[string]index) (found index, err 
 	switch fields := found.Mappings.Properties; {
 	case len(indices) != 1: // IDs are unique only within one index
 		err = unusable("%s is an alias of %d indices: it must have exactly one", name, len(indices))
+	case found.Mappings.Meta.Outdated:
+		err = ErrOutdated
+	case name == c.index && found.Mappings.Dynamic == nil && (fields["writer"].Type != "" || fields["name"].Type == ""):
+		err = ErrLost // one of our writes has created it in an empty Elasticsearch
 	case name == c.index && fields["name"].Type != "keyword":
 		err = unusable("index %s stores names as analysed text, not as keywords: set ES_INDEX to another name", name)
 	case name == c.index && fields["blobs"].Type == "": // from chapter 8 on, its blobs would look like orphans

@@ -151,7 +151,12 @@ func TestAlias(t *testing.T) {
 func TestUnusableIndex(t *testing.T) {
 	t.Run("guessed mapping", func(t *testing.T) {
 		s := start(t)
-		s.send(t, http.MethodPut, "/@/_doc/x_1", `{"name":"x","version":1}`)
+		s.send(t, http.MethodPut, "/@/_doc/x_1", `{"name":"x","version":1,"writer":"w"}`)
+		require.ErrorIs(t, s.client(t).Ready(t.Context()), es.ErrLost)
+	})
+	t.Run("names as text", func(t *testing.T) {
+		s := start(t)
+		s.send(t, http.MethodPut, "/@", `{"mappings":{"properties":{"name":{"type":"text"}}}}`)
 		s.requireRefused(t, "index @ stores names as analysed text, not as keywords: set ES_INDEX to another name")
 	})
 	t.Run("alias of two", func(t *testing.T) {

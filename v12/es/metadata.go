@@ -30,7 +30,7 @@ type Metadata struct {
 
 	Assembled bool `json:"assembled,omitempty"` // from parts: Hash is not that of the content, which is unknown
 
-	Removed bool `json:"removed,omitempty"` // this is a tombstone: only Version and Upload are set
+	Removed bool `json:"removed,omitempty"` // this is a tombstone: only Version, Upload and Added are set
 }
 
 // id returns the ID of the document, at most 512 bytes, which is Elasticsearch's limit.

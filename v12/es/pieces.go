@@ -85,7 +85,7 @@ func (c *Client) JoinBlobs(ctx context.Context, versions []Metadata) (blobs []Bl
 	}
 	docs, err := c.multiGet(ctx, items)
 	if err != nil || len(docs) < len(items) {
-		return nil, cmp.Or(err, error(errRemoved))
+		return nil, cmp.Or(err, error(ErrRemoved))
 	}
 	for _, m := range versions {
 		list := newDocument(m).List
@@ -119,7 +119,7 @@ func decodeList(m Metadata, source json.RawMessage) ([]Blob, error) {
 	case d.Removed && len(d.RemovedBlobs) == m.Pieces:
 		return d.RemovedBlobs, err
 	case d.Removed:
-		return nil, errRemoved
+		return nil, ErrRemoved
 	case err != nil || d.Hash != m.Hash || len(d.List) != m.Pieces:
 		return nil, fmt.Errorf("document %q has no valid list of pieces", m.id())
 	}

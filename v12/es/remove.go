@@ -19,10 +19,21 @@ type tombstone struct {
 	Version int64  `json:"version"`
 	Removed bool   `json:"removed"`
 	Upload  string `json:"upload,omitempty"` // so that a retried upload does not add its version again
+	Added   int64  `json:"added,omitempty"`  // of the version, so that a recovery does not add it again
 
 	// These explain why the blobs of the version may be orphans, until DropLists.
 	RemovedBlobs []Blob `json:"removedBlobs,omitempty"`
 	RemovedAt    int64  `json:"removedAt,omitempty"` // milliseconds since 1970
+
+	RemovedPieces int `json:"removedPieces,omitempty"` // length of that list; see Changes
+}
+
+func newTombstone(m Metadata, blobs []Blob) tombstone {
+	t := tombstone{Version: m.Version, Removed: true, Upload: m.Upload, Added: m.Added}
+	if len(blobs) > 0 {
+		t.RemovedBlobs, t.RemovedAt, t.RemovedPieces = blobs, time.Now().UnixMilli(), len(blobs)
+	}
+	return t
 }
 
 // RemoveVersions removes versions permanently, in any order. After an error, some may be gone.
@@ -31,14 +42,10 @@ func (c *Client) RemoveVersions(ctx context.Context, versions ...Metadata) error
 	bulk := c.es.Bulk().Index(c.index)
 	for i, m := range versions {
 		blobs, err := c.Blobs(ctx, m)
-		if httpd.IsUnavailable(err) && !errors.Is(err, errRemoved) { // a version without a valid list can go
+		if httpd.IsUnavailable(err) && !errors.Is(err, ErrRemoved) { // a version without a valid list can go
 			return err
 		}
-		t := tombstone{Version: m.Version, Removed: true, Upload: m.Upload}
-		if len(blobs) > 0 {
-			t.RemovedBlobs, t.RemovedAt = blobs, time.Now().UnixMilli()
-		}
-		bulk.Add(elastic.NewBulkIndexRequest().Id(m.id()).Doc(t))
+		bulk.Add(elastic.NewBulkIndexRequest().Id(m.id()).Doc(newTombstone(m, blobs)))
 		if i == len(versions)-1 || bulk.EstimatedSizeInBytes() > 1<<20 {
 			if err := send(ctx, "remove versions", bulk); err != nil {
 				return err
@@ -86,7 +93,7 @@ func (c *Client) DropLists(ctx context.Context, before time.Time, keep []Blob) e
 			if json.Unmarshal(hit.Source, &t) != nil || !t.Removed {
 				return fmt.Errorf("document %q has removedAt, but is not a tombstone", hit.Id)
 			}
-			t.RemovedAt = 0
+			t.RemovedAt, t.RemovedPieces = 0, 0
 			// Only if it is unchanged: a restore may have brought the version back.
 			bulk.Add(elastic.NewBulkIndexRequest().Id(hit.Id).Doc(t).IfSeqNo(*hit.SeqNo).IfPrimaryTerm(*hit.PrimaryTerm))
 		}

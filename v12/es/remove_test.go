@@ -86,6 +86,7 @@ func TestMaintenanceOfLostIndex(t *testing.T) {
 	requireUnavailable(t, errorOf(c.Removed(ctx, hashesOf("h"))), lost)
 	requireUnavailable(t, errorOf(c.Exist(ctx, numbered("x", 1, 2))), lost)
 	requireUnavailable(t, errorOf(c.Referrers(ctx, hash.Hash{}, 1)), lost)
+	s.send(t, http.MethodDelete, "/@-journal", "") // the journal fills this one again
 	require.JSONEq(t, "{}", s.send(t, http.MethodGet, "/@*", ""))
 }
 

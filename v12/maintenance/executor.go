@@ -15,6 +15,7 @@ import (
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/es"
+	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/plan"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
@@ -40,6 +41,8 @@ type executor struct {
 	shards       *erasure.Client
 	metadata     *es.Client
 	counter      *counter
+	control      *control
+	journal      *journal.Writer
 	state        *state
 	repaired     *metrics.Counter
 	log          *slog.Logger

@@ -93,7 +93,7 @@ func (t *tally) concludeBalance(rate int64) {
 				blocked = append(blocked, address+" has only orphans left, and waits for the collector")
 			}
 		}
-		u.Domain, u.Weight, u.Usable = m.Domain, m.Weight, usable[m.ID]
+		u.Domain, u.Weight, u.Usable, u.Used = m.Domain, m.Weight, usable[m.ID], t.used[address]
 		if t.DataServices[address] = u; !u.CanRemove && m.Domain != m.ID {
 			t.Domains[m.Domain] = metrics.Switch{CanStop: t.Domains[m.Domain].CanStop}
 		}

@@ -1,6 +1,6 @@
 // Command maintenance removes blobs that nothing refers to, restores redundancy, moves shards to their homes, and
-// repairs damage before a client notices it. Run one for each store. A second one does no harm, but repeats
-// the work.
+// repairs damage before a client notices it. It also writes the journal. Run one for each store. A second one does
+// no harm, but repeats the work.
 //
 // It serves a report at /report and metrics at /metrics. With -once it makes one pass, scans the store if that is
 // due, and exits.
@@ -9,7 +9,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"flag"
 	"log/slog"
 	"net/http"
@@ -21,7 +20,9 @@ import (
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/es"
+	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/lifecycle"
+	"gostore/chapter12/version"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -31,8 +32,11 @@ import (
 func main() {
 	once := flag.Bool("once", false, "make one pass, scan the store if that is due, and exit")
 	flag.Bool("health", false, "ask the running program whether it is ready")
+	flag.Bool("version", false, "print the version")
 	flag.Parse()
+	version.PrintIfAsked()
 	service.Main(func(ctx context.Context, env *service.Env, log *slog.Logger) error {
+		log.Info("starting", "version", version.String())
 		return run(ctx, env, *once, log)
 	})
 }
@@ -40,7 +44,7 @@ func main() {
 // settings are explained in docs/operations.md.
 type settings struct {
 	orphanAge, uploadAge, deadAge, scanInterval time.Duration
-	keep, force, acceptRollback                 int64
+	keep, force                                 int64
 	repairRate, scanRate, moveRate              int64
 	day                                         time.Duration // of lifecycle rules
 }
@@ -49,8 +53,7 @@ func readSettings(env *service.Env) settings {
 	return settings{
 		orphanAge: env.Duration("ORPHAN_AGE", time.Hour), uploadAge: env.Duration("UPLOAD_AGE", 24*time.Hour),
 		keep: env.Number("KEEP_VERSIONS", 0, 1), force: env.Number("MAINTENANCE_FORCE", 0, 1),
-		acceptRollback: env.Number("ACCEPT_ROLLBACK", 0, 1),
-		deadAge:        env.Duration("DEAD_AGE", 15*time.Minute), repairRate: env.Number("REPAIR_RATE", 32<<20, 128<<10),
+		deadAge: env.Duration("DEAD_AGE", 15*time.Minute), repairRate: env.Number("REPAIR_RATE", 32<<20, 128<<10),
 		scanInterval: env.Duration("SCAN_INTERVAL", 30*24*time.Hour), scanRate: env.Number("SCAN_RATE", 8<<20, 1),
 		day: env.Duration("LIFECYCLE_DAY", 24*time.Hour), moveRate: env.Number("MOVE_RATE", 32<<20, 128<<10),
 	}
@@ -79,7 +82,8 @@ func run(ctx context.Context, env *service.Env, once bool, log *slog.Logger) err
 	dataServices.DeadAge = set.deadAge
 	broker.Store, dataClient.Store = metadata.Store, metadata.Store
 	shards, err := erasure.NewClient(dataClient)
-	if err != nil {
+	disks, noDisks := journal.NewDisks(broker, dataServices, dataClient.Client, log)
+	if err := cmp.Or(err, noDisks); err != nil {
 		return err
 	}
 
@@ -88,36 +92,39 @@ func run(ctx context.Context, env *service.Env, once bool, log *slog.Logger) err
 	var background sync.WaitGroup
 	defer background.Wait()
 	defer done()
-	background.Go(func() { broker.Run(working) })
-	background.Go(func() { dataServices.Run(working) })
-	background.Go(func() { dataClient.Probe(working) })
-	ready := func() error { return cmp.Or(metadata.Ready(ctx), dataServices.Ready()) }
-	state := &state{document: metadata.Maintenance("report"), log: log}
-	if !await(ctx, func() error { return cmp.Or(ready(), state.load(ctx)) }, log) {
+	goAll(working, &background, broker.Run, dataServices.Run, dataClient.Probe)
+	ready := func() error { return cmp.Or(metadata.Ready(ctx), dataServices.CheckStore(ctx), dataServices.Ready()) }
+	state, control := &state{document: metadata.Maintenance("report"), log: log}, newControl(metadata, log)
+	if !await(ctx, func() error { return cmp.Or(ready(), state.load(ctx), control.poll(ctx)) }, log) {
 		return nil
 	}
-	background.Go(func() { state.run(working) })
+	goAll(working, &background, state.run, control.run)
 	counter := &counter{
 		live: dataServices.Live, dataClient: dataClient, state: state, document: metadata.Document("counter"),
-		accepted: set.acceptRollback,
 	}
 	e := &executor{
 		settings: set, dataServices: dataServices, dataClient: dataClient, shards: shards, metadata: metadata,
-		counter: counter, state: state, repaired: stats.Repaired(), log: log,
+		counter: counter, state: state, control: control, repaired: stats.Repaired(), log: log,
 		repairs: &throttle{rate: set.repairRate}, moves: &throttle{rate: set.moveRate},
+		journal: &journal.Writer{Disks: disks, Metadata: metadata, Check: counter.check, Raise: counter.raise, Log: log},
 	}
 	collector, repairer, scanner := newCollector(e), &repairer{executor: e}, &scanner{e, &throttle{rate: set.scanRate}}
 	collector.checkDownSince(ctx)
 	if once {
-		return errors.Join(collector.runOnce(ctx), scanner.runOnce(ctx), repairer.runOnce(ctx))
+		return control.runOnce(ctx, collector.runOnce, scanner.runOnce, repairer.runOnce)
 	}
-	for _, run := range []func(context.Context){repairer.run, collector.run, scanner.run, counter.run} {
-		background.Go(func() { run(ctx) })
-	}
+	collect, scan := control.pausable(collector.run), control.pausable(scanner.run)
+	goAll(ctx, &background, repairer.run, collect, scan, counter.run, e.journal.Run)
 	stats.Maintenance(set.orphanAge, func() metrics.Maintenance { return repairer.report(ctx).metrics() })
 	return httpd.Serve(ctx, listen, certs.Public, httpd.Routes{
 		"report": httpd.Methods{http.MethodGet: repairer.serveReport}, "metrics": stats, "healthz": httpd.Health(ready),
 	}, stats, log)
+}
+
+func goAll(ctx context.Context, group *sync.WaitGroup, all ...func(context.Context)) {
+	for _, run := range all {
+		group.Go(func() { run(ctx) })
+	}
 }
 
 func newCollector(e *executor) *collector {
@@ -125,7 +132,7 @@ func newCollector(e *executor) *collector {
 	return &collector{
 		live: e.dataServices.Live, dataClient: e.dataClient, metadata: e.metadata, state: e.state, log: e.log,
 		interval: e.orphanAge, uploadAge: e.uploadAge, keep: e.keep, force: e.force,
-		firstSeen: e.metadata.Maintenance("unexpected"), clock: clock, counter: e.counter,
+		firstSeen: e.metadata.Maintenance("unexpected"), clock: clock, counter: e.counter, syncJournal: e.journal.Sync,
 		sweep: lifecycle.NewSweeper(e.metadata, clock.now, e.uploadAge, e.day, e.log).Sweep,
 	}
 }

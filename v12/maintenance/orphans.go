@@ -60,6 +60,8 @@ type collector struct {
 
 	sweep func(context.Context) error // applies lifecycle rules, and removes what S3 clients cannot see
 
+	syncJournal func(context.Context) (epoch int64, err error)
+
 	interval  time.Duration // between two passes
 	uploadAge time.Duration // how long an unused upload is kept
 	keep      int64         // how many versions of a name are kept; 0: all
@@ -105,7 +107,7 @@ func (c *collector) pass(ctx context.Context) error {
 	if err := c.refresh(ctx); err != nil {
 		return err
 	}
-	found, err := c.findOrphans(ctx, clocks.addresses())
+	found, err := c.findJournaled(ctx, clocks.addresses())
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ type repairer struct {
 	*executor
 	latest *survey       // of the last pass
 	took   time.Duration // by the last count
+	paused bool          // the last pass has left its work undone
 }
 
 // pass counts, reports, and works.
@@ -35,7 +36,7 @@ func (r *repairer) pass(ctx context.Context) (err error) {
 	}
 	r.took = time.Since(began)
 	r.publish(t)
-	r.work(ctx, r.latest, t.leastSafe(), r.took)
+	r.paused = !r.control.untilPause(ctx, func(ctx context.Context) { r.work(ctx, r.latest, t.leastSafe(), r.took) })
 	return ctx.Err()
 }
 
@@ -86,9 +87,11 @@ func (r *repairer) add(ctx context.Context, t *tally, b blob, size int64) (err e
 		step = plan.Next(j.Blob, t.ordered(j.hash)) // sorting for every blob would take too long
 	}
 	if versions == nil && t.needsNames(j, step) {
-		versions, err = r.metadata.Referrers(ctx, b.hash, 1)
+		versions, err = r.metadata.Referrers(ctx, b.hash, maxExamples)
 	}
-	t.add(j, step, versions)
+	if t.add(j, step, versions); j.isLost {
+		r.journal.NoteLost(b.hash)
+	}
 	return err
 }
 
@@ -123,7 +126,7 @@ func (r *repairer) publish(t *tally) {
 	})
 }
 
-// run makes passes until ctx is done: every few minutes, and immediately after a change or a scan.
+// run makes passes until ctx is done: every few minutes, and immediately after a change, a scan or a pause.
 func (r *repairer) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		scans := r.state.get().Scans
@@ -133,7 +136,8 @@ func (r *repairer) run(ctx context.Context) {
 			pause *= 12
 		}
 		for due := time.Now().Add(min(pause, r.orphanAge)); ctx.Err() == nil && time.Now().Before(due); {
-			if sleep(ctx, min(r.orphanAge, time.Second)); r.state.get().Scans != scans || r.hasChanged(ctx, r.latest) {
+			if sleep(ctx, min(r.orphanAge, time.Second)); r.state.get().Scans != scans || r.hasChanged(ctx, r.latest) ||
+				err == nil && r.paused && r.control.check() == nil {
 				break
 			}
 		}

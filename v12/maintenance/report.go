@@ -1,12 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"net/http"
 	"time"
 
+	"gostore/chapter12/es"
+	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/plan"
 	"gostore/common/metrics"
 )
@@ -43,6 +47,11 @@ type report struct {
 	Moved      int64 `json:"moved"` // shards copied to other data services
 	BytesMoved int64 `json:"bytesMoved"`
 
+	PauseSeconds int64  `json:"pauseSeconds"` // left of "admin pause"
+	ScanOrder    string `json:"scanOrder"`    // ID of the last "admin scan" that has begun
+
+	Journal journal.Status `json:"journal"`
+
 	StoreID string   `json:"storeID"` // for STORE_ID
 	Waiting []string `json:"waiting"` // addresses of empty disks that need it to join
 }
@@ -57,10 +66,12 @@ type census struct {
 	RepairSeconds int64     `json:"repairSeconds"` // for all rebuilds at REPAIR_RATE, without any wait
 	Counted       time.Time `json:"counted"`
 	CountStopped  string    `json:"countStopped"` // why a later pass has stopped, or ""
+	Stale         bool      `json:"stale"`        // the count is no longer valid
 	balance
 	DataServices map[string]usage `json:"dataServices"` // by address
 	Problems     []*problem       `json:"problems"`
 	Lost         []lost           `json:"lost"`
+	AtRisk       []atRisk         `json:"atRisk"` // least safe first
 	of           *survey          // nil before the first count
 }
 
@@ -73,6 +84,7 @@ type usage struct {
 	Shards  int64  `json:"shards"`
 	Orphans int64  `json:"orphans"` // of these shards
 	Free    int64  `json:"free"`    // bytes
+	Used    int64  `json:"used"`    // bytes, of the whole file system
 	metrics.Switch
 }
 
@@ -91,6 +103,12 @@ type lost struct {
 	Versions []lostVersion `json:"versions"`
 }
 
+// atRisk is a blob that is not lost, but less safe than promised.
+type atRisk struct {
+	lost
+	MayFail int `json:"mayFail"`
+}
+
 type lostVersion struct {
 	Name    string `json:"name"`
 	Version int64  `json:"version"`
@@ -102,20 +120,30 @@ func (r *repairer) report(ctx context.Context) report {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	now := r.state.get()
-	now.Damaged = nil
+	now.Damaged, now.Journal = nil, r.journal.Status()
+	if errors.Is(now.Journal.Err, es.ErrOutdated) {
+		now.RolledBack = now.Journal.Stopped
+	} else if errors.Is(now.Journal.Err, es.ErrLost) {
+		now.CountStopped = now.Journal.Stopped
+	}
 	if now.of != nil {
+		if time.Since(now.Counted) > 3*max(r.orphanAge, time.Hour) {
+			now.CountStopped = cmp.Or(now.CountStopped, "the next count is overdue")
+		}
 		if failures, changed := r.since(ctx, now.of); changed || now.CountStopped != "" || now.RolledBack != "" {
 			now.doubt(failures)
 		}
 	}
 	now.StoreID, _ = r.metadata.Store(ctx) // known since the start
 	now.Waiting = r.dataServices.Waiting()
+	_, left := r.control.pause.current()
+	now.PauseSeconds = int64((left + time.Second - 1) / time.Second)
 	return now
 }
 
 // doubt takes back what an outdated census has promised.
 func (c *census) doubt(failures int) {
-	c.Redundant, c.MayFail = false, max(c.MayFail-failures, min(c.MayFail, 0))
+	c.Stale, c.Redundant, c.MayFail = true, false, max(c.MayFail-failures, min(c.MayFail, 0))
 	c.DataServices = maps.Clone(c.DataServices)
 	for address, u := range c.DataServices {
 		u.Switch = metrics.Switch{}
@@ -140,7 +168,7 @@ func (r report) metrics() metrics.Maintenance {
 	m := metrics.Maintenance{
 		LastPass: r.LastPass, Counted: r.Counted, Redundant: r.Redundant, MayFail: r.MayFail, RolledBack: r.RolledBack != "",
 		OnFive: r.OnFive, OnFour: r.OnFour, OnFewer: r.OnFewer, RepairSeconds: r.RepairSeconds,
-		Problems: map[string]int64{}, DataServices: map[string]metrics.Switch{},
+		Problems: map[string]int64{}, DataServices: map[string]metrics.Switch{}, Journaled: &r.Journal.Complete,
 	}
 	for _, p := range r.Problems {
 		m.Problems[p.Reason] += p.Blobs

@@ -15,14 +15,13 @@ import (
 
 // If Elasticsearch is restored from a snapshot, all newer blobs look like orphans. To notice that, maintenance raises a
 // counter in the index, and then stores it on the data services. An index with a lower counter than a data service has
-// gone back in time. Then the counter is not raised, so it stays lower, even after a restart, until an operator agrees.
+// gone back in time. Then the counter is not raised, so it stays lower, even after a restart, until a recovery.
 
 // counter is safe for concurrent use.
 type counter struct {
 	live       func() ([]string, error)
 	dataClient dataClient
 	state      *state
-	accepted   int64 // ACCEPT_ROLLBACK
 
 	mu       sync.Mutex
 	document document
@@ -79,12 +78,13 @@ func (c *counter) read(ctx context.Context) (n int64, addresses []string, err er
 		return 0, nil, err
 	}
 	message := ""
-	if saved.Counter < c.highest && c.accepted != c.highest {
-		message = fmt.Sprintf("the metadata has gone back in time, from counter %d to %d, so nothing is removed: "+
-			"if that is right, restart maintenance with ACCEPT_ROLLBACK=%[1]d", c.highest, saved.Counter)
-		err = errors.New(message)
+	if saved.Counter < c.highest {
+		err = fmt.Errorf("%w (from counter %d to %d)", es.ErrOutdated, c.highest, saved.Counter)
+		message = err.Error()
 	}
-	c.state.update(func(r *report) { r.RolledBack = message })
+	if message != c.state.get().RolledBack { // or the journal would cause a save of the report every two seconds
+		c.state.update(func(r *report) { r.RolledBack = message })
+	}
 	return max(saved.Counter, c.highest), addresses, err
 }
 

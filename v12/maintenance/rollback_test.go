@@ -11,37 +11,33 @@ import (
 	"gostore/common/hash"
 )
 
-// TestRollbackRemovesNothing restores an old counter. No program may remove an orphan or a version until the operator
-// has accepted exactly that rollback.
+// TestRollbackRemovesNothing restores an old counter. No program may remove an orphan or a version until a recovery
+// has raised it.
 func TestRollbackRemovesNothing(t *testing.T) {
 	h := &history{store: newStore(1)}
-	run := func(accepted int64) (report, error) {
+	run := func() (report, error) {
 		c := h.keeping(1)
-		c.counter.accepted = accepted
 		err := c.runOnce(t.Context())
 		return c.state.get(), err
 	}
 	snapshot := h.counter
-	_, err := run(0)
+	_, err := run()
 	require.NoError(t, err)
 
 	h.counter, h.versions = snapshot, numbered("x", 1, 2)
 	h.add(1, expected)
-	for _, accepted := range []int64{0, 0, 2} {
-		got, err := run(accepted)
+	for range 2 {
+		got, err := run()
 		require.Error(t, err)
-		require.Contains(t, got.RolledBack, "ACCEPT_ROLLBACK=1")
+		require.Contains(t, got.RolledBack, "admin recover")
 		require.Equal(t, 2*rs.Shards, h.count(), "an orphan is removed although the metadata has gone back")
 		require.Len(t, h.versions, 2, "a version is removed although the metadata has gone back")
 	}
-	got, err := run(1)
+	h.counter = savedDocument(`{"counter":1001}`)
+	got, err := run()
 	require.NoError(t, err)
 	require.Empty(t, got.RolledBack)
 	require.Equal(t, rs.Shards, h.count())
-
-	h.counter = snapshot
-	_, err = run(1)
-	require.ErrorContains(t, err, "ACCEPT_ROLLBACK=2", "a forgotten setting accepts the next rollback too")
 }
 
 // restoring restores an old counter during the first removal.

@@ -24,7 +24,7 @@ type scanner struct {
 func (s *scanner) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := s.runOnce(ctx)
-		pause := s.scanInterval - time.Since(s.state.get().ScanBegan)
+		pause := min(s.scanInterval-time.Since(s.state.get().ScanBegan), time.Second) // an operator may order one
 		if err != nil && ctx.Err() == nil {
 			s.log.Warn("scan interrupted", "error", err)
 			s.state.update(func(r *report) { r.ScanStopped = err.Error() })
@@ -37,10 +37,11 @@ func (s *scanner) run(ctx context.Context) {
 // runOnce continues an interrupted scan, or starts one if that is due.
 func (s *scanner) runOnce(ctx context.Context) error {
 	if last := s.state.get(); last.Cursor == "" {
-		if time.Since(last.ScanBegan) < s.scanInterval {
+		ordered, _ := s.control.scan.current()
+		if time.Since(last.ScanBegan) < s.scanInterval && (ordered == "" || ordered == last.ScanOrder) {
 			return nil
 		}
-		s.state.update(func(r *report) { r.ScanBegan, r.Cursor = time.Now(), "0" })
+		s.state.update(func(r *report) { r.ScanBegan, r.Cursor, r.ScanOrder = time.Now(), "0", ordered })
 	}
 	for next := s.state.get().Cursor; next != "g"; {
 		var err error
@@ -66,8 +67,9 @@ func (s *scanner) scanPage(ctx context.Context, from string) (next string, err e
 	if err != nil {
 		return "", err
 	}
+	unopened := s.metadata.OpenSegments(ctx)
 	named, err := s.metadata.Referenced(ctx, hashes(p.blobs))
-	if err != nil {
+	if err := errors.Join(unopened, err); err != nil {
 		return "", err
 	}
 	var workers errgroup.Group
@@ -93,5 +95,6 @@ func (s *scanner) scanPage(ctx context.Context, from string) (next string, err e
 		inProgress := p.blobs[max(i+1-len(p.addresses), 0)] // unless an earlier one is much larger
 		s.state.update(func(r *report) { r.Cursor, r.ScanStopped = inProgress.hash.Hex(), "" })
 	}
+	_ = workers.Wait() // a pause may still interrupt the last blobs
 	return p.to, ctx.Err()
 }

@@ -75,7 +75,8 @@ func (s *store) collector() *collector {
 		live: s.live, dataClient: s, metadata: s, firstSeen: &s.firstSeen, state: state,
 		log: slog.New(slog.DiscardHandler), interval: orphanAge, uploadAge: orphanAge,
 		clock: clockAmong(0, 0, 0), counter: &counter{live: s.live, dataClient: s, state: state, document: &s.counter},
-		sweep: func(context.Context) error { return nil },
+		syncJournal: func(context.Context) (int64, error) { return 0, nil },
+		sweep:       func(context.Context) error { return nil },
 	}
 }
 

@@ -23,6 +23,7 @@ type survey struct {
 	ofMap     *placement.Map
 	members   map[string]placement.Change // by address; from the heartbeat, or else from the map
 	isMapOld  bool
+	used      map[string]int64 // bytes, by address
 }
 
 // survey asks the data services about their state.
@@ -38,6 +39,7 @@ func (e *executor) survey(ctx context.Context) (s *survey, err error) {
 	canDelete := askAll(s.up.addresses(), func(address string) (bool, error) {
 		return true, e.dataClient.MayRemove(ctx, address, "unused")
 	})
+	s.used = askAll(s.up.addresses(), func(address string) (int64, error) { return e.dataClient.Used(ctx, address) })
 	for _, address := range slices.Compact(all) {
 		d := &plan.Service{Address: address, Free: e.dataServices.Free(address)}
 		d.CanDelete = canDelete[address] && last.RolledBack == ""

@@ -19,6 +19,8 @@ const (
 	maxLost = 100
 	// maxExamples limits the names of objects for each problem.
 	maxExamples = 3
+	// maxAtRisk limits the least safe blobs in the report.
+	maxAtRisk = 20
 )
 
 // tally adds up what the plan says about the blobs of one pass.
@@ -36,7 +38,7 @@ func newTally(s *survey, began time.Time) *tally {
 	t := &tally{survey: s, problems: map[plan.Reason]*problem{}, vanished: maps.Clone(s.damaged)}
 	t.load = map[plan.Action]map[string]int64{plan.Rebuild: {}, plan.Copy: {}, plan.Remove: {}}
 	t.census = census{MayFail: rs.ParityShards, Counted: began, DataServices: map[string]usage{}, of: s}
-	t.Problems, t.Lost = []*problem{}, []lost{}
+	t.Problems, t.Lost, t.AtRisk = []*problem{}, []lost{}, []atRisk{}
 	for _, d := range s.services {
 		t.DataServices[d.Address] = usage{State: "up", Free: d.Free, Switch: metrics.Switch{CanStop: true, CanRemove: true}}
 	}
@@ -62,11 +64,17 @@ func (t *tally) isBadNews(j *job) bool {
 		t.DomainMayFail && !safety.Domain
 }
 
-// needsNames reports whether a blob will be an example of a problem.
+// isLeastSafe reports whether a blob belongs in AtRisk, as far as the pass has come.
+func (t *tally) isLeastSafe(s plan.Safety) bool {
+	isAtRisk := s.Services < rs.ParityShards || !s.Domain && plan.HasDomains(t.services)
+	return isAtRisk && (len(t.AtRisk) < maxAtRisk || s.Services < t.AtRisk[maxAtRisk-1].MayFail)
+}
+
+// needsNames reports whether a blob will be an example of a problem, or of a risk.
 func (t *tally) needsNames(j *job, step plan.Step) bool {
 	return slices.ContainsFunc(j.reasons(step), func(why plan.Reason) bool {
 		return t.problems[why] == nil || t.problems[why].Blobs < maxExamples
-	})
+	}) || step.Action != plan.Nothing && t.isLeastSafe(j.Safety())
 }
 
 // add counts a blob. versions are some that name it, if the pass has looked for them.
@@ -78,6 +86,11 @@ func (t *tally) add(j *job, step plan.Step, versions []es.Metadata) {
 		return
 	}
 	t.addSafety(j)
+	if !j.isLost && t.isLeastSafe(j.safety) {
+		t.AtRisk = append(t.AtRisk, atRisk{withNames(j, versions[:min(len(versions), maxExamples)]), j.safety.Services})
+		slices.SortStableFunc(t.AtRisk, func(a, b atRisk) int { return a.MayFail - b.MayFail })
+		t.AtRisk = t.AtRisk[:min(len(t.AtRisk), maxAtRisk)]
+	}
 	for _, why := range j.reasons(step) {
 		if t.problems[why] == nil {
 			t.problems[why] = &problem{Reason: why.Why, Address: why.Address, Objects: []string{}}
@@ -107,17 +120,22 @@ func (t *tally) add(j *job, step plan.Step, versions []es.Metadata) {
 
 // addLost lists a lost blob. It returns false if it is listed already, because a version and an upload both name it.
 func (t *tally) addLost(j *job, versions []es.Metadata) bool {
-	l := lost{Hash: j.hash.String()}
+	l := withNames(j, versions)
 	if slices.ContainsFunc(t.Lost, func(other lost) bool { return other.Hash == l.Hash }) {
 		return false
-	}
-	for _, m := range versions {
-		l.Versions = append(l.Versions, lostVersion{m.Name, m.Version})
 	}
 	if len(t.Lost) < maxLost {
 		t.Lost = append(t.Lost, l)
 	}
 	return true
+}
+
+func withNames(j *job, versions []es.Metadata) lost {
+	l := lost{Hash: j.hash.String()}
+	for _, m := range versions {
+		l.Versions = append(l.Versions, lostVersion{m.Name, m.Version})
+	}
+	return l
 }
 
 // addSafety notes what may still fail, and which data services a blob needs.

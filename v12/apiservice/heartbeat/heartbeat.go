@@ -48,6 +48,8 @@ type Monitor struct {
 
 	mu   sync.Mutex
 	last map[string]Beat // by address
+
+	owners map[string]owner // by address, for all stores
 }
 
 // Beat is the last heartbeat of a data service.
@@ -70,7 +72,8 @@ func (b Beat) Differs(member placement.Change) bool {
 
 // NewMonitor returns a monitor that listens while broker runs.
 func NewMonitor(broker *rabbitmq.Client) *Monitor {
-	m := &Monitor{broker: broker, last: map[string]Beat{}}
+	m := &Monitor{broker: broker, last: map[string]Beat{}, owners: map[string]owner{}}
+	broker.Overhear = m.noteOwner
 	broker.Subscribe(exchange, func(_ context.Context, beat rabbitmq.Message) { m.hear(beat.Body, beat.Store != "") })
 	return m
 }

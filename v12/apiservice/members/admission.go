@@ -31,6 +31,9 @@ func (m *Members) admitted(beats map[string]heartbeat.Beat, down []placement.Cha
 	if _, isUpgrading := beats[""]; isUpgrading || m.Map().Peak >= rs.Shards {
 		return wanted
 	}
+	if len(beats) <= rs.ParityShards { // they may replace disks of a store that has lost its index, and is still starting
+		return wanted
+	}
 	lacking := max(rs.Shards-len(m.Map().Members())-len(wanted), 0)
 	return append(wanted, others[:min(lacking, len(others))]...)
 }

@@ -119,6 +119,9 @@ func (m *Members) Sync(ctx context.Context) error {
 	if err := m.document.Load(ctx, &saved); err != nil {
 		return err
 	}
+	if err := m.CheckStore(ctx); err != nil { // or empty disks would join the wrong store
+		return err
+	}
 	if len(saved.Changes) >= len(m.Map().Changes) { // otherwise an old snapshot was restored, and ours is newer
 		m.use(saved.Changes)
 	}

@@ -1,6 +1,7 @@
 package objectstream
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -116,6 +117,29 @@ func (c *Client) Counter(ctx context.Context, address string) (int64, error) {
 // SetCounter stores a number durably on a data service, unless that has a higher one.
 func (c *Client) SetCounter(ctx context.Context, address string, n int64) error {
 	_, _, err := readAll(c.Ask(ctx, http.MethodPatch, address, fmt.Sprint("counter/?n=", n), peer.TimeoutOf(0)))
+	return err
+}
+
+// Used returns the bytes in use on the disk of a data service.
+func (c *Client) Used(ctx context.Context, address string) (int64, error) {
+	text, _, err := readAll(c.Ask(ctx, http.MethodGet, address, "used/", peer.StallTimeout))
+	n, malformed := strconv.ParseInt(text, 10, 64)
+	return n, cmp.Or(err, malformed)
+}
+
+// Pointer decodes a data service's pointer to the journal into v. If it has none, v stays unchanged.
+func (c *Client) Pointer(ctx context.Context, address string, v any) error {
+	text, _, err := readAll(c.Ask(ctx, http.MethodGet, address, "pointer/", peer.StallTimeout))
+	return cmp.Or(err, json.Unmarshal([]byte(text), v))
+}
+
+// SetPointer stores a pointer durably on a data service, unless the one that is there has the same or a higher number.
+func (c *Client) SetPointer(ctx context.Context, address string, v any) error {
+	body, malformed := json.Marshal(v)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPatch, "http://"+address+"/pointer/", bytes.NewReader(body))
+	if err = cmp.Or(malformed, err); err == nil {
+		_, _, err = readAll(c.Do(request, peer.TimeoutOf(0)))
+	}
 	return err
 }
 

@@ -16,10 +16,13 @@ import (
 
 // Client sends requests to data services. It is safe for concurrent use. An API service can return its errors to its
 // own client.
-type Client struct{ *peer.Client }
+type Client struct {
+	*peer.Client
+	UsesReserve bool // its uploads may use the space that data services keep free
+}
 
 // NewClient returns a client with its own connection pool. If secure is nil, it uses plain HTTP.
-func NewClient(secure *tls.Config) *Client { return &Client{peer.New(secure)} }
+func NewClient(secure *tls.Config) *Client { return &Client{Client: peer.New(secure)} }
 
 // Download is the body of a response and the size of the whole file in bytes. The caller must close it.
 type Download struct {

@@ -30,6 +30,9 @@ func (c *Client) Begin(ctx context.Context, address, name string, size int64) (*
 		return nil, err
 	}
 	request.Header.Set("Size", strconv.FormatInt(size, 10))
+	if c.UsesReserve {
+		request.Header.Set("Reserve", "use")
+	}
 	response, err := c.Do(request, peer.StallTimeout)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ package s3
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"net/http"
 	"net/netip"
@@ -33,7 +34,8 @@ type Service struct {
 	Metadata *es.Client
 	Leases   *leases.Client
 	Accounts *accounts.File
-	Domains  []string // in lower case; BUCKET.DOMAIN is the host name of a bucket
+	Admit    func(context.Context) error // returns an error while the metadata must not be used
+	Domains  []string                    // in lower case; BUCKET.DOMAIN is the host name of a bucket
 
 	permits  chan struct{} // a semaphore for all requests
 	shares   *accounts.Shares
@@ -171,6 +173,9 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer leave()
+	if err := s.Admit(r.Context()); err != nil {
+		return err
+	}
 	if err := s.authorize(request); err != nil {
 		return err
 	}

@@ -142,6 +142,9 @@ func (s *Store) Create(size int64) (*files.Temp, error) {
 	return s.dir.Create(size)
 }
 
+// CreateInReserve starts a shard of the journal, which may use the disk's reserve.
+func (s *Store) CreateInReserve(size int64) (*files.Temp, error) { return s.dir.CreateInReserve(size) }
+
 // Commit durably stores t as name and reports whether it is new. The caller must not use t afterwards. If name already
 // exists with the same bytes, Commit keeps the old file. If the bytes differ, the old file is corrupt or has another
 // encoding, because the API service has verified the new one. Then Commit quarantines and replaces it.

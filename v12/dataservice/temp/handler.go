@@ -34,7 +34,7 @@ func (us *Uploads) post(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return httpd.Errorf(http.StatusBadRequest, "header Size: %.40q is not a number of bytes", r.Header.Get("Size"))
 	}
-	id, err := us.begin(name, int64(size))
+	id, err := us.begin(name, int64(size), r.Header.Get("Reserve") == "use")
 	if err != nil {
 		return err
 	}

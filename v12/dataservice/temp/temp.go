@@ -59,8 +59,12 @@ func (us *Uploads) put(id string, u *upload) {
 	us.byID[id] = u
 }
 
-func (us *Uploads) begin(name string, size int64) (id string, err error) {
-	file, err := us.store.Create(size)
+func (us *Uploads) begin(name string, size int64, usesReserve bool) (id string, err error) {
+	create := us.store.Create
+	if usesReserve && !us.store.Retired {
+		create = us.store.CreateInReserve
+	}
+	file, err := create(size)
 	if err != nil {
 		return "", err
 	}

@@ -34,7 +34,7 @@ func TestPatchWaitsLong(t *testing.T) {
 	s, err := store.Open(dir, time.Hour, metrics.New())
 	require.NoError(t, err)
 	us := NewUploads(s)
-	id, err := us.begin("name", 5)
+	id, err := us.begin("name", 5, false)
 	require.NoError(t, err)
 
 	w, start := &deadlines{ResponseWriter: httptest.NewRecorder()}, time.Now()

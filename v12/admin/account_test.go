@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"path/filepath"
 	"testing"
 
@@ -39,4 +40,29 @@ func TestRotate(t *testing.T) {
 	require.Equal(t, first.Secret, do("set", "alice", "photos:admin", "backup").OldSecret)
 	want := accounts.Account{Key: "alice", Secret: both.Secret, Write: []string{"backup"}, Admin: []string{"photos"}}
 	require.Equal(t, want, do("revoke", "alice"))
+}
+
+// TestSecretIsPrintedOnce checks that a list has no secrets, and that a secret is printed only if it was saved.
+func TestSecretIsPrintedOnce(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "accounts.json")
+	out, err := execute("account", "-f", file, "set", "alice", "photos")
+	require.NoError(t, err)
+	list, err := accounts.Read(file)
+	require.NoError(t, err)
+	require.Equal(t, "secret: "+list[0].Secret+"\n", out)
+	for _, args := range [][]string{{}, {"--json"}, {"--json", "set", "alice", "backup"}} {
+		out, _ = execute(append([]string{"account", "-f", file}, args...)...)
+		require.Contains(t, out, "alice")
+		require.NotContains(t, out, list[0].Secret)
+	}
+	out, err = execute("account", "-f", file+".missing/file", "set", "alice", "photos")
+	require.Error(t, err)
+	require.NotContains(t, out, "secret:")
+}
+
+func run(file string, args []string) error {
+	if out, err := execute(append([]string{"account", "-f", file}, args...)...); err != nil {
+		return errors.New(out)
+	}
+	return nil
 }

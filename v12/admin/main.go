@@ -1,0 +1,108 @@
+// Command admin shows the state of a store, controls its maintenance, edits its accounts and recovers its metadata.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/time/rate"
+
+	"gostore/chapter12/es"
+	"gostore/chapter12/version"
+	"gostore/common/service"
+)
+
+const timeout = 10 * time.Second // for anything that should be quick
+
+var errNo = errors.New("the answer is no") // and has been printed
+
+// admin is what all commands share.
+type admin struct {
+	env            *service.Env
+	log            *slog.Logger
+	stdout, stderr io.Writer
+	json           bool
+	maintenance    string // its address
+	everySecond    rate.Sometimes
+}
+
+func main() {
+	version.PrintIfAsked()
+	_ = os.Unsetenv("DEBUG_ADDRESS") // in the environment of a service, that service has the port
+	service.Main(func(ctx context.Context, env *service.Env, log *slog.Logger) error {
+		a := &admin{env: env, log: log, stdout: os.Stdout, stderr: os.Stderr}
+		a.everySecond.Interval = time.Second
+		err := a.root().ExecuteContext(ctx)
+		if errors.Is(err, errNo) {
+			os.Exit(1)
+		}
+		return err
+	})
+}
+
+func (a *admin) root() *cobra.Command {
+	root := &cobra.Command{Use: "admin", Version: version.String(), SilenceUsage: true, SilenceErrors: true,
+		DisableSuggestions: true, // an error has one line
+		Long:               "Operates a store. Set ES_SERVER, ES_INDEX, RABBITMQ_SERVER and TLS_* as for its services."}
+	root.PersistentFlags().BoolVar(&a.json, "json", false, "print the result as JSON")
+	root.PersistentFlags().StringVar(&a.maintenance, "maintenance", a.env.Optional("MAINTENANCE_ADDRESS"),
+		"`HOST:PORT` of maintenance, instead of MAINTENANCE_ADDRESS")
+	root.AddCommand(a.recoverCommand())
+	pause := command("pause [--for DURATION]", "Stop repairs, moves, removals and scans for a while", 0, a.order)
+	pause.Flags().Duration("for", time.Hour, "how long, at most 24h")
+	root.AddCommand(pause, command("resume", "End a pause", 0, a.order), a.accountCommand(),
+		command("scan", "Verify all shards now", 0, a.order),
+		command("usage", "Count objects and bytes by bucket", 0, a.usage),
+		command("status", "Show health, space and work in progress; exit with 1 unless healthy", 0,
+			a.question("healthy", "NOT HEALTHY", (*report).status)),
+		command("ok-to-stop NAME", "May this data service (HOST:PORT) or domain be rebooted now? Exit with 1 if not", 1,
+			a.question("yes; ask again before you stop another one", "no", (*report).okToStop)),
+		command("at-risk", "List the objects that are lost or least safe; exit with 1 unless all are safe", 0,
+			a.question("no object is at risk", "objects may be at risk", (*report).atRisk)))
+	return root
+}
+
+type action = func(cmd *cobra.Command, args []string) error
+
+func command(use, short string, args int, run action) *cobra.Command {
+	return &cobra.Command{Use: use, Short: short, RunE: run, Args: func(cmd *cobra.Command, got []string) error {
+		if len(got) != args {
+			return errors.New("usage: " + cmd.UseLine())
+		}
+		return nil
+	}}
+}
+
+// metadata returns a client of the store's index. It also returns the errors of all settings that were read before.
+func (a *admin) metadata() (*es.Client, error) {
+	cfg := es.Config{URL: a.env.Required("ES_SERVER"), Index: a.env.OrElse("ES_INDEX", "metadata"), Admin: true}
+	if cfg.TLS = a.env.TLS().Servers; a.env.Err() != nil {
+		return nil, a.env.Err()
+	}
+	return es.New(cfg, a.env.Metrics(), a.log)
+}
+
+// print prints result if --json is set, and otherwise lines of text. Tabs in the text separate columns.
+func (a *admin) print(result any, lines ...string) error {
+	if a.json {
+		return json.NewEncoder(a.stdout).Encode(result)
+	}
+	table := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+	for _, line := range lines {
+		_, _ = fmt.Fprintln(table, line) // Flush fails too
+	}
+	return table.Flush()
+}
+
+// progress prints a line to standard error, unless it has printed one in the last second.
+func (a *admin) progress(format string, args ...any) {
+	a.everySecond.Do(func() { _, _ = fmt.Fprintf(a.stderr, format+"\n", args...) })
+}

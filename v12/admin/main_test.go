@@ -1,0 +1,40 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestMain turns this test program into admin if TEST_ADMIN is set, because only a process has an exit code.
+func TestMain(m *testing.M) {
+	if os.Getenv("TEST_ADMIN") != "" {
+		main()
+		return
+	}
+	m.Run()
+}
+
+// execute runs admin without any settings, and returns all that it prints.
+func execute(args ...string) (string, error) {
+	cmd := exec.Command(os.Args[0], args...)
+	cmd.Env = []string{"TEST_ADMIN=1", "GORACE=atexit_sleep_ms=0"}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+// TestBadInput checks that a script cannot take a mistake for a success.
+func TestBadInput(t *testing.T) {
+	for args, want := range map[string]string{
+		"stauts": "unknown command", "ok-to-stop": "usage: admin ok-to-stop NAME", "ok-to-stop a b": "usage:",
+		"pause 5m": "usage: admin pause [--for", "pause --for 0s": "from 1s to 24h", "pause --for 25h": "from 1s to 24h",
+		"status": "MAINTENANCE_ADDRESS", "usage": "ES_SERVER", "account": "S3_ACCOUNTS", "account -f x remvoe a": "usage:",
+	} {
+		out, err := execute(strings.Fields(args)...)
+		require.Error(t, err, args)
+		require.Contains(t, out, want, args)
+	}
+}

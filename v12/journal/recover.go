@@ -1,0 +1,177 @@
+package journal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"gostore/chapter12/es"
+)
+
+// counterStep puts the counter of a recovered index above those of data services that are down.
+const counterStep = 1000
+
+// ErrIncomplete means that a recovery would lose more than the last seconds.
+var ErrIncomplete = errors.New("the journal is incomplete")
+
+// Recovery rebuilds an index. Its exported fields say what it has found and done.
+type Recovery struct {
+	Store        string    `json:"store"`
+	Needed       bool      `json:"needed"`       // the index is lost or outdated
+	DataServices int       `json:"dataServices"` // that have responded
+	Segment      int64     `json:"segment"`      // number of the newest; 0 if there is no journal
+	Segments     int       `json:"segments"`
+	Bytes        int64     `json:"bytes"`
+	Complete     time.Time `json:"complete"`
+
+	Unreadable []string  `json:"unreadable"` // why, for each segment
+	Changes    int       `json:"changes"`    // replayed
+	Gaps       int       `json:"gaps"`       // filled
+	Versions   []Readded `json:"versions"`   // that only the old index had
+	Buckets    []string  `json:"buckets"`    // likewise
+	Index      string    `json:"index"`      // the new one, once it has the store's name
+	OldIndex   string    `json:"oldIndex"`   // kept for the operator, or ""
+
+	disks    *Disks
+	metadata *es.Client
+	progress func(format string, args ...any)
+	newest   segment
+	old      es.State // of the index that has the store's name; the zero value if there is none
+	label    es.Label // for the new one
+}
+
+// Run fills a new index, and gives it the store's name last. So it can be killed and run again. Unless acceptLoss is
+// set, it stops with ErrIncomplete before that last step if something is missing.
+func (r *Recovery) Run(ctx context.Context, acceptLoss bool, progress func(format string, args ...any)) error {
+	r.progress = progress
+	if r.newest.Number == 0 {
+		return errors.New("no segment of a journal can be read: are the data services running?")
+	}
+	old, err := r.freezeOld(ctx)
+	if err != nil {
+		return err
+	}
+	draft, err := r.metadata.Draft(ctx, r.label, len(r.newest.Cursors), r.old.Name)
+	if err != nil {
+		return err
+	}
+	replayed, err := r.replay(ctx, draft)
+	if err != nil {
+		return err
+	}
+	if !acceptLoss && (len(r.Unreadable) > 0 || r.Complete.IsZero()) {
+		return ErrIncomplete
+	}
+	if err = r.fillGaps(ctx, draft, replayed); err == nil && old != nil {
+		err = r.merge(ctx, old, draft)
+	}
+	if err := cmp.Or(err, r.setCounter(ctx, draft)); err != nil {
+		return err
+	}
+	if err = r.metadata.Publish(ctx, draft, r.old.Name); err == nil {
+		r.Index = draft.Index()
+	}
+	return err
+}
+
+// replay writes the changes of all segments to a draft, oldest first. It returns the segments that it could read.
+func (r *Recovery) replay(ctx context.Context, draft *es.Client) (replayed []es.Blob, err error) {
+	for i, blob := range r.newest.all() {
+		s, err := r.disks.read(ctx, blob)
+		if err != nil && ctx.Err() == nil {
+			r.Unreadable = append(r.Unreadable, err.Error())
+			continue
+		}
+		if err := cmp.Or(err, draft.Apply(ctx, s.changes)); err != nil {
+			return nil, err
+		}
+		replayed, r.Changes = append(replayed, blob), r.Changes+len(s.changes)
+		r.progress("replayed %d of %d segments", i+1, r.Segments)
+	}
+	return replayed, nil
+}
+
+// fillGaps adds tombstones for lost versions that have a successor. Shards are read one after the other, so the last
+// segment may have version 8, but not version 7. The others can have gaps only if the journal is incomplete.
+func (r *Recovery) fillGaps(ctx context.Context, draft *es.Client, replayed []es.Blob) error {
+	if len(r.Unreadable) == 0 && r.newest.Complete.Equal(r.newest.Time) {
+		replayed = replayed[len(replayed)-1:]
+	}
+	writes := int64(r.Changes)
+	for _, cursor := range r.newest.Cursors {
+		writes += cursor + 1
+	}
+	for i, blob := range replayed {
+		r.progress("looking for gaps in segment %d of %d", i+1, len(replayed))
+		s, unread := r.disks.read(ctx, blob)
+		filled, err := draft.FillGaps(ctx, s.changes, writes+maxSince)
+		if r.Gaps += filled; unread != nil || err != nil {
+			return cmp.Or(unread, err)
+		}
+	}
+	return draft.RefreshVersions(ctx)
+}
+
+// Find looks at the journal and the index of a store. It changes nothing.
+func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string) (*Recovery, error) {
+	pointers, head, err := disks.pointers(ctx)
+	counters, uncounted := ask(disks, "read the counter", func(address string) (int64, error) {
+		return disks.dataClient.Counter(ctx, address)
+	})
+	if err := cmp.Or(err, uncounted); err != nil {
+		return nil, err
+	}
+	r := &Recovery{Store: store, DataServices: len(pointers), disks: disks, metadata: metadata}
+	for _, blob := range []es.Blob{head.Blob, head.Previous} {
+		if r.newest.Number > 0 || blob.Size == 0 {
+			break
+		}
+		if r.newest, err = disks.read(ctx, blob); err != nil {
+			r.newest, r.Unreadable = segment{}, append(r.Unreadable, err.Error())
+		}
+	}
+	r.Segment, r.Complete = r.newest.Number, r.newest.Complete
+	r.Segments, r.Bytes = len(r.newest.all()), size(r.newest.all())
+
+	var saved struct{ Counter int64 }
+	if r.old, err = metadata.State(ctx); err == nil {
+		err = metadata.Other(r.old.Name).Document(counterID).Load(ctx, &saved)
+	}
+	if err != nil && !errors.Is(err, es.ErrLost) {
+		return nil, err
+	}
+	highest := max(saved.Counter, head.Epoch)
+	for _, n := range counters {
+		highest = max(highest, n)
+	}
+	r.label = es.Label{Store: store[strings.LastIndex(store, "/")+1:], Epoch: highest + counterStep}
+	r.Needed = err != nil || r.old.Store != r.label.Store || saved.Counter < highest || head.follow(r.old) != nil
+	return r, nil
+}
+
+// AcceptRollback declares the outdated index valid. Its new epoch makes the journal begin again with a checkpoint.
+func (r *Recovery) AcceptRollback(ctx context.Context) error {
+	if r.old.Name == "" || r.old.Store != r.label.Store {
+		return errors.New("Elasticsearch has no index of this store, so there is no rollback to accept")
+	}
+	index := r.metadata.Other(r.old.Name)
+	if err := cmp.Or(r.metadata.EnsureOthers(ctx), index.Thaw(ctx), r.setCounter(ctx, index)); err != nil {
+		return err
+	}
+	r.Index = r.old.Name
+	return index.SetLabel(ctx, r.label)
+}
+
+// setCounter raises the counter of chapter 8 to the new epoch, so that every other index counts as outdated.
+func (r *Recovery) setCounter(ctx context.Context, index *es.Client) error {
+	if err := index.Document(counterID).Overwrite(ctx, map[string]int64{"counter": r.label.Epoch}); err != nil {
+		return fmt.Errorf("raise the counter: %w", err)
+	}
+	_, _ = ask(r.disks, "raise the counter", func(address string) (any, error) { // read-only disks must not stop a recovery
+		return nil, r.disks.dataClient.SetCounter(ctx, address, r.label.Epoch)
+	})
+	return nil
+}
