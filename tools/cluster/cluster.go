@@ -54,6 +54,8 @@ type Config struct {
 	DataEnv  [][]string // still more for the first data services, in their order
 	// TLS holds the certificates of the services and of the health checks; nil for plain HTTP.
 	TLS *certs.Files
+	// MayBeLost lets Start succeed if the services are not healthy because they wait for a recovery of the metadata.
+	MayBeLost bool
 }
 
 // Cluster is a running chapter. Its methods may be called concurrently.
@@ -64,6 +66,7 @@ type Cluster struct {
 	prefix      string      // of the cluster's exchanges and index
 	secure      *tls.Config // for clients of the services; nil for plain HTTP
 	leash       *leash
+	lost        bool       // see StartedLost
 	growing     sync.Mutex // guards Data
 }
 
@@ -259,12 +262,17 @@ func (c *Cluster) startAll(ctx context.Context) error {
 	if err := c.nameStore(ctx); err != nil {
 		return err
 	}
+	if c.cfg.MayBeLost {
+		return c.resumeUnlessLost(ctx)
+	}
 	return c.Resume(ctx)
 }
 
 // Resume starts or thaws every service that is not running, and waits until all are healthy. Data services come first,
 // so that the others know all of them from the start.
-func (c *Cluster) Resume(ctx context.Context) error {
+func (c *Cluster) Resume(ctx context.Context) error { return c.resume(ctx, awaitHealthy) }
+
+func (c *Cluster) resume(ctx context.Context, await func(context.Context, []*Process) error) error {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	for _, group := range [][]*Process{c.Data, c.All()[len(c.Data):]} {
@@ -273,7 +281,7 @@ func (c *Cluster) Resume(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := awaitHealthy(ctx, group); err != nil {
+		if err := await(ctx, group); err != nil {
 			return err
 		}
 	}

@@ -5,11 +5,21 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
 // founders is how many empty disks a store that Grows accepts without STORE_ID.
 const founders = 6
+
+// MinData returns how many data services a new store needs to become healthy. With a journal, two empty disks might be
+// replacements in a store that has lost its index.
+func MinData(chapter string) int {
+	if HasAdmin(chapter) {
+		return 3
+	}
+	return 1
+}
 
 // StoreID returns the identity of the store, or "" while no data service is bound to it. Do not call it during AddData.
 func (c *Cluster) StoreID() string {
@@ -40,11 +50,12 @@ func (c *Cluster) nameStore(ctx context.Context) error {
 	return nil
 }
 
-// found creates the store with one data service and one API service. It stops the latter, which would miss the others.
+// found creates the store with MinData data services and one API service. It stops the latter, which would miss the
+// other data services.
 func (c *Cluster) found(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	for _, p := range []*Process{c.Data[0], c.API[0]} {
+	for _, p := range slices.Concat(c.Data[:MinData(c.cfg.Chapter)], c.API[:1]) {
 		if err := p.Start(); err != nil {
 			return err
 		}
@@ -54,7 +65,7 @@ func (c *Cluster) found(ctx context.Context) error {
 	}
 	var unbound error
 	if c.StoreID() == "" { // an API service is healthy only once a data service has joined
-		unbound = errors.New("the first data service has not joined the store")
+		unbound = errors.New("no data service has joined the store")
 	}
 	return errors.Join(unbound, c.API[0].Stop())
 }

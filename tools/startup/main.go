@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"gostore/tools/cluster"
 )
 
 func main() {
@@ -56,7 +58,7 @@ func parse(args []string) (options, error) {
 	flags.Usage = func() {
 		fmt.Fprintln(flags.Output(), "Usage of startup.sh:") //nolint:errcheck // nowhere to report it
 		flags.PrintDefaults()
-		fmt.Fprint(flags.Output(), growing) //nolint:errcheck // nowhere to report it
+		fmt.Fprint(flags.Output(), moreHelp) //nolint:errcheck // nowhere to report it
 	}
 	if err := flags.Parse(args); err != nil {
 		return o, err
@@ -69,17 +71,19 @@ func parse(args []string) (options, error) {
 	if flags.NArg() > 0 || o.chapter == "" {
 		return o, fmt.Errorf("unexpected arguments: %q: see -h", flags.Args())
 	}
-	if o.dataServices < 1 || o.apiServices < 1 {
-		return o, errors.New("at least one data service and one API service are needed")
+	if least := cluster.MinData(o.chapter); o.dataServices < least || o.apiServices < 1 {
+		return o, fmt.Errorf("too few services: -n must be at least %d, and -a at least 1", least)
 	}
 	return o, o.makeAbsolute()
 }
 
-// growing ends the output of -h.
-const growing = `
-To add a data service to chapter 11, press the button on the page. Or start one in another terminal, where DIR is the
+// moreHelp ends the output of -h.
+const moreHelp = `
+From chapter 11 on, a button on the page adds a data service. Or start one in another terminal, where DIR is the
 directory of the store. Shards move to it within seconds:
   . DIR/settings; LISTEN_ADDRESS=localhost:12353 STORE_ROOT=DIR/7 DIR/bin/dataservice
+
+While chapter 12 runs, DIR/admin is the operator's command for this store, and DIR/delete-metadata deletes its indices.
 `
 
 // hasRoot reports whether the directory has the STORE_ROOT of data service n.

@@ -85,11 +85,15 @@ func show(ctx context.Context, o options, c *cluster.Cluster, servers stack.Serv
 	if err != nil {
 		return err
 	}
+	admin, err := writeScripts(o, c, servers)
+	if err != nil {
+		return err
+	}
 	page, closePage := openPage(ctx, o, c, servers)
-	announce(o, c, page, advice)
+	announce(o, c, admin, page, advice)
 	<-ctx.Done()
 	fmt.Println(locale.Say("\nStopping.", "\n正在停止。"))
-	return closePage()
+	return errors.Join(closePage(), removeScripts(o))
 }
 
 // serversFor returns nil for a chapter that is a single program: it needs no servers.
@@ -113,7 +117,7 @@ func closeServers(servers stack.Servers) error {
 
 func configOf(o options, index string, servers stack.Servers) cluster.Config {
 	cfg := cluster.Config{Chapter: o.chapter, Dir: o.dir, Index: index, Servers: servers,
-		APIServices: addresses(o.apiPort, o.apiServices)}
+		APIServices: addresses(o.apiPort, o.apiServices), MayBeLost: cluster.HasAdmin(o.chapter)}
 	if cluster.Single(o.chapter) {
 		cfg.APIServices = cfg.APIServices[:1]
 		return cfg

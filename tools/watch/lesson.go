@@ -112,6 +112,9 @@ func (p *Page) asHere(text string) string {
 			here = append(here, fmt.Sprintf("localhost:%d", firstS3+i), service.S3)
 		}
 	}
+	if program := p.cfg.Cluster.Maintenance; program != nil {
+		here = append(here, "localhost:12301", program.Address)
+	}
 	return strings.NewReplacer(here...).Replace(text)
 }
 

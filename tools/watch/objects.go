@@ -40,7 +40,8 @@ type version struct {
 // listing is the event sent to the page.
 type listing struct {
 	Objects []object `json:"objects"`
-	More    bool     `json:"more"` // there are objects that are not shown
+	More    bool     `json:"more"`           // there are objects that are not shown
+	Lost    bool     `json:"lost,omitempty"` // the list is empty because the metadata is lost
 }
 
 // objects is the list that a stream shows. It is read again after requests that may have changed it.
@@ -71,6 +72,11 @@ func (o *objects) list(ctx context.Context, s *stream) {
 	if found, err := read(ctx); err == nil {
 		o.now, o.asked = found, true
 	}
+}
+
+// lose empties the list. It is read again after the recovery, which does not appear in the logs of API services.
+func (o *objects) lose() {
+	o.now, o.asked, o.until = &listing{Objects: []object{}, Lost: true}, false, time.Now().Add(lag)
 }
 
 // changed returns the list if it differs from the one that was sent last.

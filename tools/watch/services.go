@@ -28,6 +28,7 @@ type state struct {
 	Services []service `json:"services"` // data services first
 	Servers  []server  `json:"servers"`
 	Counters counters  `json:"counters"`
+	Lost     bool      `json:"lost"` // the metadata must be recovered
 }
 
 // service is one process of the chapter.
@@ -63,6 +64,7 @@ func (s *stream) state(ctx context.Context) state {
 	}
 	asking.Go(func() { now.Servers = s.servers(ctx) })
 	asking.Wait()
+	now.Lost = isLost(now.Services)
 	for i, process := range all {
 		if process.Root != "" {
 			now.Services[i].Disk = s.disks.of(process.Root)

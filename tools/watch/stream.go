@@ -58,7 +58,9 @@ func (p *Page) events(w http.ResponseWriter, r *http.Request) {
 // send sends the current state of the store. An error means that the page was closed.
 func (s *stream) send(ctx context.Context) error {
 	lines, skipped := s.readLogs()
-	if s.objects.due(lines) {
+	if s.last.Lost {
+		s.objects.lose()
+	} else if s.objects.due(lines) {
 		s.objects.list(ctx, s)
 	}
 	if len(lines)+skipped > 0 {

@@ -1,6 +1,7 @@
 // Package watch serves a page that shows a running chapter: its services, objects, shards, requests and messages.
-// With the token in the printed address, a reader can also kill, freeze, start and add services, damage shards, and
-// run the commands of the chapter's lesson. The whole course, with the code of each step, is below /course/.
+// With the token in the printed address, a reader can also kill, freeze, start and add services, damage shards, delete
+// and recover the metadata, and run the commands of the chapter's lesson. The whole course, with the code of each step,
+// is below /course/.
 //
 // Chapters have no code for this page. It reads their API, metrics, STORE_ROOTs, processes and logs, and listens to
 // the broker. It does so only while a browser has the page open.
@@ -50,7 +51,8 @@ type features struct {
 	Maintenance bool `json:"maintenance"`
 	Copies      bool `json:"copies"` // shards that contain only padding are not stored
 	S3          bool `json:"s3"`
-	Growth      bool `json:"growth"` // shards move to new data services
+	Growth      bool `json:"growth"`  // shards move to new data services
+	Journal     bool `json:"journal"` // lost metadata can be recovered
 }
 
 func featuresOf(chapter string) features {
@@ -66,6 +68,7 @@ func featuresOf(chapter string) features {
 		Copies:      has(chapter, "apiservice/placement/homes.go"),
 		S3:          cluster.HasS3(chapter),
 		Growth:      cluster.Grows(chapter),
+		Journal:     cluster.HasAdmin(chapter),
 	}
 }
 
@@ -159,5 +162,9 @@ func (p *Page) routes() http.Handler {
 	mux.Handle("POST /servers/{server}/{action}", p.action(p.serverAction))
 	mux.Handle("POST /services/{service}/files/{file}/{action}", p.action(p.fileAction))
 	mux.Handle("/store/{service}/", p.withToken(http.HandlerFunc(p.store)))
+	if p.has.Journal {
+		mux.Handle("POST /metadata/delete", p.action(p.deleteMetadata))
+		mux.Handle("POST /metadata/recover", p.withToken(http.HandlerFunc(p.recoverMetadata)))
+	}
 	return mux
 }

@@ -83,7 +83,8 @@ func (s *Server) putMapping(c *call) (any, error) {
 		return nil, err
 	}
 	return s.alter(c, func(d *definition) error {
-		if d.Mapping.Dynamic == nil && (more.Dynamic != nil || more.Properties != nil) { // the real server may have guessed fields
+		onlyMeta := more.Dynamic == nil && more.Properties == nil
+		if d.Mapping.Dynamic == nil && !onlyMeta { // the real server may have guessed fields
 			return unknown("how to change a dynamic mapping")
 		}
 		for name, field := range more.Properties {

@@ -1,6 +1,7 @@
 // Receives server-sent events and passes them to the modules that show them.
 import {mayAct} from "./actions.js";
 import {moves} from "./growth.js";
+import {journal, metadata} from "./journal.js";
 import {labs} from "./labs.js";
 import "./lesson.js";
 import "./load.js";
@@ -34,6 +35,10 @@ on("uploads", uploads);
 on("maintenance", maintenance);
 on("maintenance", moves);
 on("s3", s3);
+if (setup.has.journal) {
+	on("maintenance", journal);
+	on("state", metadata);
+}
 on("messages", (batch) => messages(batch, services));
 on("requests", (batch) => {
 	requests(batch);
@@ -43,4 +48,5 @@ source.addEventListener("error", () => {
 	connection.textContent = `✕ ${t("disconnected")}`;
 	connection.className = "bad";
 	if (setup.has.maintenance) maintenance(null);
+	if (setup.has.journal) journal(null);
 });

@@ -4,7 +4,7 @@ import {element, size, t} from "./text.js";
 const byID = (id) => document.getElementById(id);
 
 // when returns the time without the date: the store was started recently.
-const when = (time) => time.startsWith("0001") ? "–" : new Date(time).toLocaleTimeString(document.documentElement.lang);
+export const when = (time) => time.startsWith("0001") ? "–" : new Date(time).toLocaleTimeString(document.documentElement.lang);
 
 const scanning = (report) => report.cursor ? t("upkeep_scanning", report.cursor.slice(0, 8)) : when(report.scanEnded);
 
@@ -34,10 +34,11 @@ function mayReplace(answer) {
 	line.textContent = answers[answer];
 }
 
-function showTerms(id, list, report) {
+// showTerms fills a list of terms with their values.
+export function showTerms(id, list, report) {
 	byID(id).replaceChildren(...list.map(([name, value]) => {
 		const term = element("div", {}, element("dt", {}, t(name)), element("dd", {}, `${value(report)}`));
-		term.dataset.term = name.slice("upkeep_".length);
+		term.dataset.term = name.slice(name.indexOf("_") + 1);
 		return term;
 	}));
 }

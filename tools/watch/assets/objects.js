@@ -16,7 +16,7 @@ function versionOf(object) {
 	return chosen?.name === object.name && chosen.version ? object.versions.find((v) => v.version === chosen.version) ?? newest(object) : newest(object);
 }
 
-export function list({objects: found, more}) {
+export function list({objects: found, more, lost}) {
 	objects = found;
 	const first = new Map(); // the first name of each blob
 	for (const o of objects) if (newest(o).hash && !first.has(newest(o).hash)) first.set(newest(o).hash, o.name);
@@ -24,7 +24,7 @@ export function list({objects: found, more}) {
 	byID("object-list").replaceChildren(...objects.map((o) => objectRow(o, first.get(newest(o).hash))));
 	if (focused) document.querySelector(`[data-key="${CSS.escape(focused)}"]`)?.focus();
 	byID("objects-note").hidden = objects.length > 0 && !more;
-	byID("objects-note").textContent = t(objects.length === 0 ? "objects_none" : "objects_more");
+	byID("objects-note").textContent = lost ? t("objects_lost") : t(objects.length === 0 ? "objects_none" : "objects_more");
 	if (!chosen && objects.length > 0) choose(objects[0].name);
 	refresh();
 }

@@ -1,0 +1,73 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+)
+
+// HasAdmin reports whether a chapter has the operator's command, which can recover lost metadata.
+func HasAdmin(chapter string) bool { return has(chapter, "admin") }
+
+// Admin returns the operator's command with the settings of this store. The caller runs it.
+func (c *Cluster) Admin(ctx context.Context, args ...string) *exec.Cmd {
+	p := c.admin()
+	cmd := exec.CommandContext(ctx, p.program, args...)
+	cmd.Env = append(os.Environ(), p.Env...)
+	cmd.SysProcAttr = c.leash.attr()
+	return cmd
+}
+
+// AdminCommand returns the shell command that Admin runs, without arguments.
+func (c *Cluster) AdminCommand() string { return c.admin().Command() }
+
+func (c *Cluster) admin() *Process {
+	p := c.process("admin", "admin", "")
+	p.Env = append(p.Env[1:], "S3_ACCOUNTS="+c.accountsFile()) // without LISTEN_ADDRESS
+	if c.Maintenance != nil {
+		p.Env = append(p.Env, "MAINTENANCE_ADDRESS="+c.Maintenance.Address)
+	}
+	return p
+}
+
+// DeleteMetadataCommand returns a shell command that does what stack.DeleteIndices does for this store.
+func (c *Cluster) DeleteMetadataCommand() string {
+	url, pattern := c.cfg.Servers.URLs().Elasticsearch, c.Index()+"*"
+	return `curl -sS -w '\n' -X DELETE ` + Quote(url+"/"+pattern) + " " + Quote(url+"/_index_template/"+pattern)
+}
+
+// NeedsRecovery reports whether a service's message says that the metadata is lost or outdated.
+func NeedsRecovery(message string) bool { return strings.Contains(message, `run "admin recover"`) }
+
+// StartedLost reports whether the services were waiting for a recovery when Start returned. See Config.MayBeLost.
+func (c *Cluster) StartedLost() bool { return c.lost }
+
+// resumeUnlessLost is Resume, but stops waiting as soon as an API service asks for a recovery.
+func (c *Cluster) resumeUnlessLost(ctx context.Context) error {
+	return c.resume(ctx, func(ctx context.Context, group []*Process) error {
+		ctx, cancel := context.WithCancel(ctx)
+		var asking sync.WaitGroup
+		asking.Go(func() {
+			defer cancel()
+			c.lost = c.API[0].awaitLost(ctx) == nil
+		})
+		err := awaitHealthy(ctx, group)
+		cancel()
+		if asking.Wait(); c.lost {
+			return nil
+		}
+		return err
+	})
+}
+
+func (p *Process) awaitLost(ctx context.Context) error {
+	return poll(ctx, func() (again bool, err error) {
+		if err := p.healthy(ctx); err != nil && NeedsRecovery(err.Error()) {
+			return false, nil
+		}
+		return true, errors.New("the metadata is not lost")
+	})
+}

@@ -1,0 +1,71 @@
+// Shows the state of the journal, deletes the metadata, and recovers it.
+import {ask, mayAct, tell} from "./actions.js";
+import {showTerms, when} from "./maintenance.js";
+import {setup, size, t} from "./text.js";
+
+const byID = (id) => document.getElementById(id);
+let reported, lost = false, busy = false;
+
+const terms = [
+	["journal_complete", (j) => when(j.complete)], ["journal_segment", (j) => j.segment],
+	["journal_segments", (j) => j.segments], ["journal_bytes", (j) => size(j.bytes)],
+];
+
+// status returns the name of the state, and a sentence about it.
+function status() {
+	if (lost) return ["lost", t("journal_lost")];
+	if (!reported) return ["unknown", t("journal_unknown")];
+	if (reported.stopped) return ["stopped", t("journal_stopped", reported.stopped)];
+	if (reported.complete.startsWith("0001")) return ["starting", t("journal_starting")];
+	return ["running", reported.checkpointing ? t("journal_checkpointing") : t("journal_running")];
+}
+
+function show() {
+	const line = byID("journal-state"), [state, text] = status();
+	line.dataset.state = state;
+	if (line.textContent !== text) line.textContent = text; // announce it once
+	byID("accident").disabled = !mayAct || busy || !setup.ours || lost || state === "starting";
+	byID("recover").disabled = !mayAct || busy;
+	byID("recover").classList.toggle("main", lost);
+}
+
+// journal shows what a report of maintenance says about the journal. Without a report the numbers stay.
+export function journal(report) {
+	reported = report?.journal;
+	if (reported) {
+		showTerms("journal", terms, reported);
+		byID("journal").dataset.complete = reported.complete;
+	}
+	show();
+}
+
+// metadata shows whether the services wait for a recovery.
+export function metadata(state) {
+	lost = state.lost;
+	show();
+}
+
+function showResult(result, text) {
+	busy = result === "running";
+	byID("journal-result").dataset.result = result;
+	byID("journal-result").textContent = text;
+	show();
+}
+
+// run sends an action. read turns the response into the command, its output and its error.
+async function run(path, read) {
+	showResult("running", t("journal_busy"));
+	try {
+		const {typed, printed, error} = await read(await ask("POST", path));
+		tell(typed, error, Boolean(error));
+		showResult(error ? "failed" : "done", `$ ${typed}\n${printed || error}`);
+	} catch (error) {
+		showResult("failed", error.message);
+	}
+}
+
+if (setup.has.journal) {
+	byID("accident").addEventListener("click",
+		() => run("/metadata/delete", async (answer) => ({typed: await answer.text(), printed: t("journal_deleted")})));
+	byID("recover").addEventListener("click", () => run("/metadata/recover", (answer) => answer.json()));
+}
