@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/tests/admin"
 	"gostore/tests/encoding"
 	"gostore/tests/fault"
 	"gostore/tests/growth"
@@ -18,7 +19,7 @@ import (
 func packages() map[string][]suite.Test {
 	return map[string][]suite.Test{
 		"suite": suite.OwnTests(), "fault": fault.Tests(), "encoding": encoding.Tests(), "speed": speed.Tests(),
-		"s3": s3.Tests(), "growth": growth.Tests(),
+		"s3": s3.Tests(), "growth": growth.Tests(), "admin": admin.Tests(),
 	}
 }
 

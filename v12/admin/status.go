@@ -36,7 +36,8 @@ func (r *report) status([]string) (any, []string) {
 			humanize.IBytes(d.Used), humanize.IBytes(d.Free))
 	}
 	slices.Sort(lines[1:])
-	add(true, "\ncount\t%v ago; data services that may fail: %d", r.age(r.Counted), max(r.MayFail, 0))
+	add(r.Stale, "\ncount\t%v ago, and no longer valid", r.age(r.Counted))
+	add(!r.Stale, "\ncount\t%v ago; data services that may fail: %d", r.age(r.Counted), max(r.MayFail, 0))
 	add(!r.Journal.Complete.IsZero(), "journal\tcomplete up to %v ago", r.age(r.Journal.Complete))
 	add(r.PauseSeconds > 0, "paused\tfor another %v", seconds(r.PauseSeconds))
 	add(r.Moving > 0, "work\t%d blobs; time left: at least %v for repairs, %v for moves", r.Moving,

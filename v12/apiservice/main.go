@@ -63,7 +63,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	if err := cmp.Or(env.Err(), err); err != nil {
 		return err
 	}
-
+	log.Info("starting", "version", version.String())
 	broker, err := rabbitmq.New(brokerURL, prefix, certs.Servers, stats, log)
 	if err != nil {
 		return err

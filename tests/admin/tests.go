@@ -1,0 +1,56 @@
+// Package admin tests the operator's command of chapter 12, except for recovery. A chapter runs these tests with the
+// suite.
+package admin
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/suite"
+)
+
+// Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
+func Tests() []suite.Test {
+	return suite.Since(12, []suite.Test{
+		{Name: "ProgramsPrintVersion", Run: programsPrintVersion, Needs: suite.Shared},
+		{Name: "AdminSeesFailures", Run: adminSeesFailures, Needs: suite.Exclusive},
+		{Name: "AdminListsLeastSafe", Run: adminListsLeastSafe, Needs: suite.Exclusive},
+		{Name: "AdminNamesRecover", Run: adminNamesRecover, Needs: suite.Exclusive},
+		{Name: "AdminCountsUsage", Run: adminCountsUsage, Needs: suite.Exclusive},
+		{Name: "AdminPauses", Run: adminPauses, Needs: suite.Exclusive},
+		{Name: "AdminPausesTwoPrograms", Run: adminPausesTwoPrograms, Needs: suite.Exclusive},
+	})
+}
+
+// result is the exit code of admin, and a regular expression for its output.
+type result struct {
+	code   int
+	output string
+}
+
+func yes(output string) result { return result{0, output} }
+func no(output string) result  { return result{1, output} }
+
+func check(t *testing.T, s *suite.Store, want result, args ...string) error {
+	cmd := s.Cluster.Admin(t.Context(), args...)
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != want.code || !regexp.MustCompile(want.output).Match(out) {
+		return fmt.Errorf("admin %s: want %+v, got error %v and:\n%s", args, want, err, out)
+	}
+	return nil
+}
+
+// run runs admin once.
+func run(t *testing.T, s *suite.Store, want result, args ...string) {
+	t.Helper()
+	require.NoError(t, check(t, s, want, args...))
+}
+
+// await runs admin until it has the result.
+func await(t *testing.T, s *suite.Store, want result, args ...string) {
+	t.Helper()
+	suite.Eventually(t, suite.MaintenanceTimeout, func() error { return check(t, s, want, args...) })
+}
