@@ -51,7 +51,12 @@ groups:
       - alert: GostoreMetadataHasGoneBack
         expr: gostore_maintenance_rolled_back > 0
         annotations:
-          summary: "the metadata has gone back in time, so maintenance removes nothing: see its /report"
+          summary: "the metadata has gone back in time, so nothing is removed: run admin recover (before chapter 12, see /report)"
+      - alert: GostoreJournalIsBehind # from chapter 12 on
+        expr: gostore_maintenance_journal_age_seconds > 60
+        for: 5m
+        annotations:
+          summary: "the journal is behind, so a recovery would lose the latest changes: run admin status"
       - alert: GostoreAccountsAreInvalid # from chapter 10 on
         expr: gostore_accounts_invalid > 0
         for: 1m

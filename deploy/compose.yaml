@@ -6,12 +6,12 @@
 version: "3.8"
 
 x-service: &service
-  image: gostore/${CHAPTER:-v11}
+  image: gostore/${CHAPTER:-v12}
   build:
     context: .
     dockerfile: Containerfile
     args:
-      CHAPTER: ${CHAPTER:-v11}
+      CHAPTER: ${CHAPTER:-v12}
   restart: unless-stopped
   read_only: true
   # What is left is a root that owns its volume and may do nothing else.
@@ -109,5 +109,13 @@ services:
       test: [CMD, /maintenance, -health]
     environment: {<<: *broker, LISTEN_ADDRESS: "maintenance:12360", ES_SERVER: "http://elasticsearch:9200"}
     ports: ["127.0.0.1:${MAINTENANCE_PORT:-12360}:12360"]
+
+  admin: # from chapter 12 on; "up" does not start it: docker compose run --rm admin status
+    <<: *service
+    profiles: [admin]
+    restart: "no"
+    entrypoint: [/admin]
+    environment: {<<: *metadata, MAINTENANCE_ADDRESS: "maintenance:12360"}
+    volumes: ["accounts:/accounts"]
 
 volumes: {metadata: , accounts: , data-1: , data-2: , data-3: , data-4: , data-5: , data-6: }

@@ -60,8 +60,22 @@ tests:
         eval_time: 1m
         exp_alerts:
           - exp_annotations:
-              summary: "the metadata has gone back in time, so maintenance removes nothing: see its /report"
+              summary: "the metadata has gone back in time, so nothing is removed: run admin recover (before chapter 12, see /report)"
       - {alertname: GostoreMetadataHasGoneBack, eval_time: 2m}
+
+  - name: a journal that stays behind is an alert, a restart of Elasticsearch is not
+    interval: 1m
+    input_series:
+      - {series: gostore_maintenance_journal_age_seconds, values: 2+60x3 2x5 62+60x9 2x5}
+    alert_rule_test:
+      - {alertname: GostoreJournalIsBehind, eval_time: 3m}
+      - {alertname: GostoreJournalIsBehind, eval_time: 14m}
+      - alertname: GostoreJournalIsBehind
+        eval_time: 15m
+        exp_alerts:
+          - exp_annotations:
+              summary: "the journal is behind, so a recovery would lose the latest changes: run admin status"
+      - {alertname: GostoreJournalIsBehind, eval_time: 20m}
 
   - name: without maintenance nothing counts the shards, so its absence is an alert
     interval: 1m

@@ -5,16 +5,19 @@ package deploy
 import (
 	"bytes"
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gostore/common/hash"
@@ -29,7 +32,8 @@ const (
 )
 
 // TestCompose starts the whole store in containers. An object must stay readable with two data services stopped,
-// and after two others were replaced by new containers with the old volumes.
+// and after two others were replaced by new containers with the old volumes. Before that, admin must bring it back
+// after Elasticsearch has lost its volume.
 func TestCompose(t *testing.T) {
 	if os.Getenv("STACK") != "docker" {
 		t.Skip("it runs the real servers in containers: only with STACK=docker")
@@ -43,8 +47,9 @@ func TestCompose(t *testing.T) {
 	_, _ = rand.Read(body) // never fails
 	_, err := send(t, http.DefaultClient, http.MethodPut, c.urls[0], body)
 	require.ErrorContains(t, err, "403", "the native API is open")
-	secret := strings.Fields(c.run(t, "exec", "-T", "api-1", "/account", "set", "admin", "*"))
-	user := "admin:" + secret[len(secret)-1]
+	secret, err := c.admin("account", "set", "admin", "*")
+	require.NoError(t, err)
+	user := "admin:" + strings.Fields(secret)[1]
 	for _, url := range c.urls {
 		require.Eventually(t, func() bool { // until the API service has read the new account
 			_, err := signed(user, nil, strings.TrimSuffix(url, "objects/x")+"versions/")
@@ -53,6 +58,12 @@ func TestCompose(t *testing.T) {
 	}
 	_, err = signed(user, body, "-X", "PUT", "--data-binary", "@-", "-H", "Digest: SHA-256="+hash.Of(body).String(), c.urls[0])
 	require.NoError(t, err)
+
+	c.loseAndRecover(t)
+	require.Eventually(t, func() bool { // until the API service has noticed
+		_, err := signed(user, nil, c.urls[1])
+		return err == nil
+	}, timeout, 200*time.Millisecond)
 
 	c.run(t, "stop", "data-2", "data-5")
 	got, err := signed(user, nil, c.urls[1])
@@ -64,6 +75,44 @@ func TestCompose(t *testing.T) {
 		got, err := signed(user, nil, c.urls[0])
 		return err == nil && bytes.Equal(body, got)
 	}, timeout, 200*time.Millisecond)
+}
+
+// loseAndRecover waits for the journal, gives Elasticsearch an empty volume, and recovers the metadata.
+func (c *compose) loseAndRecover(t *testing.T) {
+	c.awaitJournal(t)
+	c.run(t, "rm", "-sf", "elasticsearch")
+	require.NoError(t, exec.Command("docker", "volume", "rm", c.project+"_metadata").Run())
+	c.run(t, "up", "-d", "elasticsearch")
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		out, _ := c.admin("status")
+		require.Contains(t, out, `run "admin recover"`)
+	}, timeout, time.Second)
+	out, err := c.admin("recover")
+	require.NoError(t, err, out)
+	c.awaitJournal(t)
+}
+
+// awaitJournal waits until the store is healthy, and the journal has all changes so far.
+func (c *compose) awaitJournal(t *testing.T) {
+	t.Helper()
+	now := time.Now()
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		out, err := c.admin("status", "--json")
+		require.NoError(t, err, out)
+		var status struct {
+			Details struct{ Journal struct{ Complete time.Time } }
+		}
+		require.NoError(t, json.Unmarshal([]byte(out), &status))
+		require.True(t, status.Details.Journal.Complete.After(now))
+	}, timeout, time.Second)
+}
+
+// admin runs the operator's command in a container of its own, and returns its standard output.
+func (c *compose) admin(args ...string) (string, error) {
+	cmd := exec.Command(c.command[0], slices.Concat(c.command[1:], []string{"run", "--rm", "-T", "admin"}, args)...)
+	cmd.Env, cmd.Stderr = c.env, os.Stderr
+	out, err := cmd.Output()
+	return string(out), err
 }
 
 // signed runs curl as the page does, and returns the response body. user is KEY:SECRET.
@@ -95,6 +144,7 @@ func build(t *testing.T, chapter string) {
 
 // compose is a project of docker compose with a unique name.
 type compose struct {
+	project string
 	command []string
 	env     []string
 	urls    []string // of the object at each API service
@@ -107,7 +157,7 @@ func newCompose(t *testing.T, chapter string) *compose {
 	addresses, err := ports.Take(5)
 	require.NoError(t, err)
 	project := "gostore-" + strings.ToLower(rand.Text()[:8])
-	c := &compose{command: append(command(t), "-p", project, "-f", filepath.Join(deploy, "compose.yaml")),
+	c := &compose{project: project, command: append(command(t), "-p", project, "-f", filepath.Join(deploy, "compose.yaml")),
 		env: append(os.Environ(), "CHAPTER="+chapter, "ES_JAVA_OPTS=-Xms256m -Xmx256m")}
 	_, port, _ := strings.Cut(addresses[2], ":")
 	c.env = append(c.env, "MAINTENANCE_PORT="+port)
