@@ -23,14 +23,18 @@ import (
 	"gostore/tools/stack"
 )
 
-// TestSplit runs "Growing the metadata" while clients read and write.
+// TestSplit runs "Growing the metadata" while clients read and write. A chapter with a journal is recovered before,
+// which renames its index, and again afterwards.
 func TestSplit(t *testing.T) {
-	onRealServers(t, []string{"v3", "v10"}, func(t *testing.T, s *store) {
+	onRealServers(t, []string{"v3", "v10", "v12"}, func(t *testing.T, s *store) {
 		blocks := sessionOf(t, "docs/operations.md", "Growing the metadata")
 		var names []string
 		for range 20 { // so that each primary shard gets some
 			names = append(names, suite.NewName())
 			s.put(t, names[len(names)-1], "1", "2")
+		}
+		if s.hasJournal {
+			s.loseAndRecover(t)
 		}
 		var written []string
 		stop := keepCalling(t,
@@ -61,16 +65,29 @@ func TestSplit(t *testing.T) {
 				s.requireVersions(t, name, removed, removed, "3")
 			}
 		}
+		if s.hasJournal {
+			s.loseAndRecover(t)
+			for _, name := range names {
+				s.requireVersions(t, name, removed, removed, "3")
+				s.put(t, name, "4")
+				s.RequireObject(t, name, content(name, "4"))
+			}
+		}
 	})
 }
 
 // TestRestore runs "Backup of metadata" and "A lost index" while all services are running.
 func TestRestore(t *testing.T) {
-	onRealServers(t, []string{"v8", "v10"}, func(t *testing.T, s *store) {
+	onRealServers(t, []string{"v8", "v10", "v12"}, func(t *testing.T, s *store) {
 		split := sessionOf(t, "docs/operations.md", "Growing the metadata")
 		backup := sessionOf(t, "docs/deploy.md", "Backup of metadata")[0]
 		lost := sessionOf(t, "docs/deploy.md", "A lost index")
-		remove, restore, forgetReport := lost[0], lost[1], lost[2]
+		remove, restore, forgetReport := lost[1], lost[2], lost[3]
+		if s.hasJournal {
+			s.restoreByMistake(t, backup, slices.Concat(remove, restore))
+			s.restoreOnPurpose(t, backup, slices.Concat(remove, restore))
+			return
+		}
 
 		t.Log("a snapshot with the write block replaces the split index")
 		name := s.goBack(t, slices.Concat(split[0], backup, slices.Concat(split[1:]...)), remove, restore)
@@ -182,6 +199,8 @@ type store struct {
 	*suite.Store
 	terminal *console.Terminal
 	snapshot string // replaces the name on the page
+
+	hasJournal bool
 }
 
 // onRealServers runs a test on a store of each chapter.
@@ -224,7 +243,11 @@ func startStore(t *testing.T, chapter string, servers stack.Servers) *store {
 	t.Cleanup(func() { require.NoError(t, terminal.Close()) })
 	number, err := strconv.Atoi(strings.TrimPrefix(chapter, "v"))
 	require.NoError(t, err)
-	s := &store{terminal: terminal, Store: suite.Attach(number, c)}
+	s := &store{terminal: terminal, Store: suite.Attach(number, c), hasJournal: cluster.HasAdmin(dir)}
+	if s.hasJournal {
+		_, err := terminal.Run(t.Context(), "admin() { "+c.AdminCommand()+` "$@"; }`, func(string) {})
+		require.NoError(t, err)
+	}
 	if c.Maintenance != nil {
 		s.restart(t, c.Maintenance, "ORPHAN_AGE=300ms") // the pause between passes
 	}
@@ -261,8 +284,10 @@ func (s *store) run(t *testing.T, steps []console.Step) {
 	own, names := strings.NewReplacer("metadata", s.Cluster.Index(), "monday", s.snapshot), console.Names{}
 	for _, step := range steps {
 		printed, err := s.terminal.Run(ctx, own.Replace(step.Command), func(string) {})
-		require.NoError(t, err)
-		require.True(t, names.Learn(step.Want, printed, false), "$ %s\nthe page says: %s\nit prints: %s",
+		require.NoError(t, err, "$ %s\n%s", step.Command, printed)
+		printed = strings.ReplaceAll(printed, s.Cluster.Index(), "metadata")
+		hasProgress := strings.HasPrefix(step.Command, "admin ") // the page leaves it out
+		require.True(t, names.Learn(step.Want, printed, hasProgress), "$ %s\nthe page says: %s\nit prints: %s",
 			step.Command, step.Want, printed)
 	}
 }

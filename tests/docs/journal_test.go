@@ -1,0 +1,91 @@
+package docs
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/suite"
+	"gostore/tools/console"
+)
+
+// restoreByMistake restores a snapshot, and writes before maintenance notices. A recovery must keep the versions of the
+// journal, and add the new ones after them.
+func (s *store) restoreByMistake(t *testing.T, backup, restore []console.Step) {
+	name := s.rollBack(t, backup, restore)
+	s.put(t, name, "meanwhile")
+	s.put(t, name+"-new", "meanwhile")
+	s.requireVersions(t, name, "saved", "meanwhile")
+	require.NoError(t, s.Cluster.Maintenance.Start())
+	s.recoverIndex(t)
+	s.put(t, name, "after")
+	s.AwaitPasses(t, 2)
+	s.requireVersions(t, name, "saved", "2", "3", "meanwhile", "after")
+	s.requireVersions(t, name+"-new", "meanwhile")
+}
+
+// restoreOnPurpose accepts a snapshot. A later recovery must not bring back the versions that were given up.
+func (s *store) restoreOnPurpose(t *testing.T, backup, restore []console.Step) {
+	name := s.rollBack(t, backup, restore)
+	require.NoError(t, s.Cluster.Maintenance.Start())
+	s.awaitStatus(t, name, http.StatusServiceUnavailable)
+	s.run(t, []console.Step{{Command: "admin recover --accept-rollback", Want: []string{"the store now uses index <name>"}}})
+	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
+	s.put(t, name, "after")
+	s.loseAndRecover(t)
+	s.requireVersions(t, name, "saved", "after")
+}
+
+// rollBack returns a name that has three versions in the journal, but one in the index. It leaves maintenance stopped.
+func (s *store) rollBack(t *testing.T, backup, restore []console.Step) (name string) {
+	name, s.snapshot = suite.NewName(), strings.ToLower(suite.NewName())
+	s.put(t, name, "saved")
+	s.run(t, backup)
+	s.put(t, name, "2", "3")
+	s.awaitJournal(t)
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	s.run(t, restore)
+	s.awaitStatus(t, name, http.StatusOK)
+	return name
+}
+
+// loseAndRecover deletes all indices and templates of the running store, and recovers it.
+func (s *store) loseAndRecover(t *testing.T) {
+	s.awaitJournal(t)
+	s.run(t, []console.Step{
+		{Command: `curl -fsS -o /dev/null -X DELETE "$ES_SERVER/metadata*"`},
+		{Command: `curl -fsS -o /dev/null -X DELETE "$ES_SERVER/_index_template/metadata*"`},
+	})
+	s.recoverIndex(t)
+}
+
+// recoverIndex waits until the store refuses requests, and then follows the manual.
+func (s *store) recoverIndex(t *testing.T) {
+	s.awaitStatus(t, suite.NewName(), http.StatusServiceUnavailable)
+	s.run(t, sessionOf(t, "docs/deploy.md", "A lost index")[0])
+	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
+}
+
+func (s *store) awaitStatus(t *testing.T, name string, want int) {
+	t.Helper()
+	suite.Eventually(t, time.Minute, func() error { return s.getStatus(t, name, want) })
+}
+
+// awaitJournal waits until the journal has all changes so far.
+func (s *store) awaitJournal(t *testing.T) {
+	t.Helper()
+	now := time.Now()
+	suite.Eventually(t, time.Minute, func() error {
+		var report struct{ Journal struct{ Complete time.Time } }
+		got := s.Send(t, http.MethodGet, "http://"+s.Cluster.Maintenance.Address+"/report", nil)
+		if json.Unmarshal(got.Body, &report) != nil || report.Journal.Complete.Before(now) {
+			return fmt.Errorf("the journal is behind: %s", got.Body)
+		}
+		return nil
+	})
+}
