@@ -32,7 +32,7 @@ func (a *admin) recoverCommand() *cobra.Command {
 	r := &recovery{admin: a}
 	cmd := command("recover", "Rebuild a lost or outdated index from the journal", 0, r.connect)
 	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "only say what there is")
-	cmd.Flags().BoolVar(&r.acceptLoss, "accept-loss", false, "go on if the journal is incomplete")
+	cmd.Flags().BoolVar(&r.acceptLoss, "accept-loss", false, "go on if the journal is incomplete, or older than the index")
 	cmd.Flags().BoolVar(&r.acceptRollback, "accept-rollback", false, "keep the outdated index, and discard the journal")
 	cmd.Flags().StringVar(&r.store, "store", "", "`ID` of the store, if several on this broker have this ES_INDEX")
 	cmd.MarkFlagsMutuallyExclusive("accept-loss", "accept-rollback")
@@ -41,10 +41,11 @@ func (a *admin) recoverCommand() *cobra.Command {
 
 // run says what there is, recovers, and says what it has done.
 func (r *recovery) run(ctx context.Context, found *journal.Recovery) (err error) {
-	summary := fmt.Sprintf("store %s, %d data services\nthe journal has %d segments, up to number %d\n",
+	summary := fmt.Sprintf("store %s, %d data services\nsegments in the journal: %d, up to number %d\n",
 		found.Store, found.DataServices, found.Segments, found.Segment)
 	if at := found.Complete; !at.IsZero() {
-		summary += fmt.Sprintf("it is complete up to %s, %v ago\n", at.Format(time.RFC3339), time.Since(at).Round(time.Second))
+		summary += fmt.Sprintf("it is complete up to %s, %v ago; an idle store writes no segments\n",
+			at.Format(time.RFC3339), time.Since(at).Round(time.Second))
 	}
 	_, _ = fmt.Fprint(r.stderr, summary) // like progress
 	var lines []string
@@ -81,7 +82,7 @@ func outcome(r *journal.Recovery) (lines []string) {
 		lines = append(lines, "the old index is kept as "+r.OldIndex+": delete it when you no longer need it")
 	}
 	if r.Changes > 0 {
-		lines = append(lines, fmt.Sprintf("replayed %d changes, filled %d gaps", r.Changes, r.Gaps))
+		lines = append(lines, fmt.Sprintf("changes replayed: %d, gaps filled: %d", r.Changes, r.Gaps))
 	}
 	return append(lines, "the store now uses index "+r.Index)
 }

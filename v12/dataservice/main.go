@@ -39,7 +39,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 	if err := env.Err(); err != nil {
 		return err
 	}
-	log.Info("starting", "version", version.String())
+
 	broker, err := rabbitmq.New(brokerURL, prefix, certs.Servers, stats, log)
 	if err != nil {
 		return err
@@ -64,7 +64,7 @@ func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
 		return err
 	}
 	locate.Answer(broker, address, content, log)
-
+	log.Info("starting", "version", version.String())
 	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
 	serving, served := context.WithCancel(context.WithoutCancel(ctx))
 	ctx, stop := context.WithCancel(ctx)

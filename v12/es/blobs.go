@@ -20,6 +20,7 @@ const maxEntries = 10_000
 type Reference struct {
 	Size      int64 // of the blob, in bytes
 	ByVersion bool  // by a version or its tombstone, and not just by a record of an upload
+	IsSegment bool  // of the journal
 }
 
 // References has the blobs that documents name, by hash.
@@ -45,11 +46,12 @@ func (c *Client) lookUp(ctx context.Context, sorted []hash.Hash, ofVersions, ofR
 	if len(sorted) == 0 {
 		return found, nil
 	}
-	fields := map[string]string{c.index: ofVersions, c.Segments().index: ofVersions, c.uploads(): ofRecords}
-	for index, field := range fields {
+	segments := c.Segments().index
+	for index, field := range map[string]string{c.index: ofVersions, segments: ofVersions, c.uploads(): ofRecords} {
 		err := c.eachBlob(ctx, index, field, between(sorted[0], sorted[len(sorted)-1]), func(b Blob) error {
 			if _, is := slices.BinarySearchFunc(sorted, b.Hash, compareHashes); is {
-				found[b.Hash] = Reference{max(b.Size, found[b.Hash].Size), index == c.index || found[b.Hash].ByVersion}
+				old := found[b.Hash]
+				found[b.Hash] = Reference{max(b.Size, old.Size), index == c.index || old.ByVersion, index == segments}
 			}
 			return nil
 		})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 
@@ -26,10 +27,14 @@ type Change struct {
 // page is empty if there are none. Call RefreshVersions first.
 func (s State) Changes(ctx context.Context, shard int, after, upTo int64) (page []Change, last int64, err error) {
 	c := s.client
-	found, err := c.find(ctx, c.es.Search(c.index).Query(elastic.NewRangeQuery("_seq_no").Gt(after).Lte(upTo)).
+	search := c.es.Search(c.index).Query(elastic.NewRangeQuery("_seq_no").Gt(after).Lte(upTo)).
 		Preference(fmt.Sprintf("_shards:%d|_only_nodes:%s", shard, s.primaries[shard])). // a replica may be behind
 		Sort("_seq_no", true).SeqNoAndPrimaryTerm(true).Size(maxChanges).TrackTotalHits(false).
-		FetchSourceContext(withoutList().Exclude("writer")))
+		FetchSourceContext(withoutList().Exclude("writer"))
+	found, err := c.find(ctx, search)
+	if errors.Is(err, ErrUnreachable) { // Elasticsearch takes too long to unpack hundreds of the longest lists
+		found, err = c.find(ctx, search.Size(maxChanges/20))
+	}
 	if err != nil {
 		return nil, 0, err
 	}
@@ -68,6 +73,8 @@ type Label struct {
 	Store    string `json:"store"`
 	Epoch    int64  `json:"epoch,omitempty"`    // rises with every recovery
 	Outdated bool   `json:"outdated,omitempty"` // it has gone back in time, and must not be used
+	Accepted bool   `json:"accepted,omitempty"` // this epoch began with a rollback that the operator has accepted
+	Draft    bool   `json:"draft,omitempty"`    // a recovery is filling it
 }
 
 // State returns the state of the index, even if the index is outdated. The error wraps ErrLost if there is none.
@@ -91,7 +98,10 @@ func (c *Client) State(ctx context.Context) (s State, err error) {
 			}
 		}
 	}
-	if len(indices) != 1 || len(s.Histories) != indices[s.Name].Settings.Index.Shards {
+	if len(indices) != 1 {
+		return s, unusable("%s is an alias of %d indices: it must have exactly one", c.index, len(indices))
+	}
+	if len(s.Histories) != indices[s.Name].Settings.Index.Shards {
 		return s, fmt.Errorf("%w: if a shard of %s is lost for good, delete that index and recover", errPartial, s.Name)
 	}
 	return s, nil
@@ -117,9 +127,13 @@ func (c *Client) SetLabel(ctx context.Context, l Label) error {
 // Segments returns a client of the index that names the segments of the journal. Call OpenSegments before using it.
 func (c *Client) Segments() *Client { return c.Other(c.index + "-journal") }
 
-// OpenSegments creates that index if it is missing. The journal fills it again.
+// OpenSegments creates that index if it is missing, or left over from another store. The journal fills it again.
 func (c *Client) OpenSegments(ctx context.Context) error {
-	return c.ensure(ctx, c.Segments().index, versionFields)
+	store, err := c.Store(ctx)
+	if err != nil {
+		return err
+	}
+	return c.ensure(ctx, c.Segments().index, versionFields, store)
 }
 
 // Explain adds a tombstone that belongs to no version. It tells the collector that some blobs were given up on purpose.

@@ -16,6 +16,7 @@ import (
 // Draft creates an empty index that no service uses before Publish. It deletes the drafts of other recoveries, so if
 // one of those is still running, it fails. old is the index that has the store's name now, or "".
 func (c *Client) Draft(ctx context.Context, l Label, shards int, old string) (*Client, error) {
+	l.Draft = true
 	drafts := c.index + "-recovered"
 	name := drafts + "-" + strings.ToLower(rand.Text()[:8])
 	err := cmp.Or(c.putTemplate(ctx, c.index, c.index), c.putTemplate(ctx, drafts, drafts+"-*"),
@@ -25,7 +26,7 @@ func (c *Client) Draft(ctx context.Context, l Label, shards int, old string) (*C
 		if len(found.Aliases) > 0 && other != old && !found.Mappings.Meta.Outdated {
 			return nil, fmt.Errorf("another recovery has just published %s", other)
 		}
-		if err == nil && other != name && other != old && !found.Mappings.Meta.Outdated {
+		if err == nil && other != name && len(found.Aliases) == 0 && found.Mappings.Meta.Draft {
 			_, err = c.es.DeleteIndex(other).Do(ctx)
 		}
 	}
@@ -150,19 +151,20 @@ func (c *Client) Thaw(ctx context.Context) error {
 
 // EnsureOthers creates the indices of uploads and of maintenance if they are lost. They are not in the journal.
 func (c *Client) EnsureOthers(ctx context.Context) error {
-	return cmp.Or(c.ensure(ctx, c.uploads(), recordFields), c.ensure(ctx, c.Maintenance("").index, "{}"))
+	return cmp.Or(c.ensure(ctx, c.uploads(), recordFields, ""), c.ensure(ctx, c.Maintenance("").index, "{}", ""))
 }
 
-// ensure creates an index if it is missing, even if it has existed before.
-func (c *Client) ensure(ctx context.Context, name, fields string) error {
+// ensure creates an index if it is missing, even if it has existed before. It replaces one that a write has created in
+// an empty Elasticsearch, with the wrong mapping. Unless store is "", it also replaces one with another store's label.
+func (c *Client) ensure(ctx context.Context, name, fields, store string) error {
 	indices, err := c.describe(ctx, name)
 	found, exists := indices[name]
-	if exists && found.Mappings.Dynamic == nil { // a write has created it in an empty Elasticsearch, with the wrong mapping
+	if exists && (found.Mappings.Dynamic == nil || store != "" && found.Mappings.Meta.Store != store) {
 		_, _ = c.es.DeleteIndex(name).Do(ctx) // another process may be faster
 	} else if !elastic.IsNotFound(err) {
 		return convertError("show the index "+name, err)
 	}
-	if err = c.create(ctx, name, fields, Label{Store: rand.Text()}, 1); err == nil {
+	if err = c.create(ctx, name, fields, Label{Store: store}, 1); err == nil {
 		c.prepare(ctx, name)
 	}
 	return convertError("create the index "+name, err)

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 
 	"gostore/chapter12/apiservice/erasure"
@@ -42,17 +44,18 @@ func NewDisks(broker *rabbitmq.Client, dataServices *members.Members, peers *pee
 	return &Disks{dataServices, dataClient, shards, locator}, err
 }
 
-// store stores a segment. Unlike a PUT it needs all shards, because the whole store will depend on them. isStored is
-// true if there is at least one.
+// store stores a segment. Unlike a PUT it needs all shards, because the whole store will depend on them. So if a data
+// service fails halfway, store tries again without it. isStored is true if there is at least one shard.
 func (d *Disks) store(ctx context.Context, blob es.Blob, content []byte) (isStored bool, err error) {
-	b, nowhere := rs.NewBlob(blob.Size, blob.Hash), placement.Locations{}
+	b, stored := rs.NewBlob(blob.Size, blob.Hash), placement.Locations{}
 	order, err := d.dataServices.Order(b, rs.Shards)
-	if err != nil {
-		return false, err
+	for needed := erasure.WriteQuorum(b.Layout); err == nil && stored.NumShards() < b.Stored(); needed = b.Stored() {
+		to := stored.PlanWrite(b.Layout, order)
+		stored, _, err = d.shards.Write(ctx, b, d.shards.Encoded(ctx, b, bytes.NewReader(content), stored), to, order, needed)
+		order = order.Without(func(address string) bool { return to.ShardsOn(address) > 0 && stored.ShardsOn(address) == 0 })
+		isStored = isStored || stored.NumShards() > 0
 	}
-	stripes := d.shards.Encoded(ctx, b, bytes.NewReader(content), nowhere)
-	_, written, err := d.shards.Write(ctx, b, stripes, nowhere.PlanWrite(b.Layout, order), order, b.Stored())
-	return written > 0, err
+	return isStored, err
 }
 
 // read reads a segment, and verifies its hash.
@@ -70,6 +73,28 @@ func (d *Disks) read(ctx context.Context, blob es.Blob) (segment, error) {
 	return s, err
 }
 
+// readNewest reads the newest segment that any pointer leads to and that can be read, or returns the zero value.
+func (d *Disks) readNewest(ctx context.Context, pointers map[string]Head) (_ segment, unreadable []string) {
+	tried := map[es.Blob]bool{{}: true}
+	for _, h := range slices.SortedFunc(maps.Values(pointers), newestFirst) {
+		for _, blob := range []es.Blob{h.Blob, h.Previous} {
+			if tried[blob] {
+				continue
+			}
+			s, err := d.read(ctx, blob)
+			if err == nil {
+				return s, unreadable
+			}
+			tried[blob], unreadable = true, append(unreadable, err.Error())
+		}
+	}
+	return segment{}, unreadable
+}
+
+func newestFirst(a, b Head) int {
+	return cmp.Or(cmp.Compare(b.Number, a.Number), cmp.Compare(b.Epoch, a.Epoch))
+}
+
 // hasSpace reports whether a full segment fits without the reserve.
 func (d *Disks) hasSpace() bool {
 	candidates, _ := d.dataServices.Choose(maxBytes/rs.DataShards, 0) // after an error there are none
@@ -83,7 +108,7 @@ func (d *Disks) pointers(ctx context.Context) (all map[string]Head, highest Head
 		return h, err
 	})
 	for _, h := range all {
-		if cmp.Or(cmp.Compare(h.Number, highest.Number), cmp.Compare(h.Epoch, highest.Epoch)) > 0 {
+		if newestFirst(h, highest) < 0 {
 			highest = h
 		}
 	}

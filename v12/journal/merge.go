@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -77,18 +76,22 @@ func (r *Recovery) readd(ctx context.Context, from, to *buckets.Store, was es.Me
 }
 
 // mergeBuckets keeps the buckets that were created after the last segment. The journal lacks the older ones because
-// they were deleted. If one of those has got new versions, it stays too, but is private.
+// they were deleted. If one of those has got new versions, it stays too, but is private. So is a bucket of the
+// journal that gets the versions of another one with the same name.
 func (r *Recovery) mergeBuckets(ctx context.Context, from, to *buckets.Store) error {
 	old, _, err := from.All(ctx)
 	return to.Change(ctx, func(all map[string]buckets.Bucket) error {
 		for _, name := range slices.Sorted(maps.Keys(old)) {
 			b, isInside := old[name], func(v Readded) bool { return strings.HasPrefix(v.Name, name+"/") }
 			switch {
-			case all[name].Exists():
+			case all[name].Is(b):
 				continue
-			case b.Created.After(r.newest.Time):
+			case !all[name].Exists() && b.Created.After(r.newest.Time):
 				err = cmp.Or(err, copyDocument(ctx, from.LifecycleOf(name, b), to.LifecycleOf(name, b)))
 			case slices.ContainsFunc(r.Versions, isInside):
+				if all[name].Exists() {
+					b = all[name]
+				}
 				b.Public, b.Policy = false, ""
 			default:
 				continue
@@ -110,17 +113,12 @@ func copyDocument(ctx context.Context, from, to *es.Document) error {
 
 // freezeOld takes the index with the store's name out of service. It returns nil if there is nothing to keep.
 func (r *Recovery) freezeOld(ctx context.Context) (kept *es.Client, err error) {
-	if r.old.Name == "" {
+	if r.old.Name == "" || r.isOldForeign() {
 		return nil, nil
-	}
-	if r.old.Store != r.label.Store && r.old.Store != "" { // a service has found Elasticsearch empty, and begun a new store
-		return nil, r.metadata.Other(r.old.Name).Each(ctx, "", func(es.Metadata) error {
-			return fmt.Errorf("index %s has versions of another store: check ES_SERVER, or delete that index", r.old.Name)
-		})
 	}
 	r.progress("putting the old index aside")
 	r.old.Outdated = true
-	if err := r.metadata.SetLabel(ctx, r.old.Label); err != nil {
+	if err := r.metadata.Other(r.old.Name).SetLabel(ctx, r.old.Label); err != nil {
 		return nil, err
 	}
 	if kept, err = r.metadata.Freeze(ctx, r.old); err == nil {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
+	"math"
 	"slices"
 
 	"gostore/chapter12/apiservice/leases"
@@ -17,6 +19,9 @@ import (
 
 // Name is the name of that object.
 const Name = "(journal)"
+
+// readAttempts is how many rounds try to read the newest segment before it counts as lost.
+const readAttempts = 5
 
 // IDs of documents in the index of the versions.
 const counterID, droppedPrefix, unnamedPrefix = "counter", "dropped:", "unnamed:"
@@ -46,10 +51,12 @@ func (w *Writer) name(ctx context.Context, s segment) error {
 	})
 }
 
-// explainUnnamed gives up the segment of a failed round. Many unexplained orphans would stop the collector.
+// explainUnnamed gives up the segment of a failed round. Many unexplained orphans would stop the collector. It
+// writes to both indices, so that no more segments are stored while one of them refuses writes.
 func (w *Writer) explainUnnamed(ctx context.Context) (err error) {
 	if w.unnamed != (es.Blob{}) {
-		err = w.Metadata.Explain(ctx, unnamedPrefix+w.unnamed.Hash.Hex(), []es.Blob{w.unnamed})
+		err = cmp.Or(w.Metadata.Explain(ctx, unnamedPrefix+w.unnamed.Hash.Hex(), []es.Blob{w.unnamed}),
+			w.Metadata.Segments().Explain(ctx, unnamedPrefix, nil))
 	}
 	if err == nil {
 		w.unnamed = es.Blob{}
@@ -69,11 +76,7 @@ func (w *Writer) newest(ctx context.Context) (s segment, isForked bool, err erro
 	}
 	err = w.eachNamed(ctx, func(named segment) error { s = named; return nil })
 	if err == nil && s.Number < highest.Number { // the documents were lost, or have gone back in time
-		if s, err = w.Disks.read(ctx, highest.Blob); err != nil {
-			s = segment{Head: highest}
-			s.lose(1 << 30)
-		}
-		err = w.name(ctx, s)
+		s, err = w.nameAgain(ctx, pointers, highest)
 	}
 	if err != nil {
 		return s, false, err
@@ -84,14 +87,30 @@ func (w *Writer) newest(ctx context.Context) (s segment, isForked bool, err erro
 	return s, isForked, w.Disks.advance(ctx, s.Head, pointers)
 }
 
+// nameAgain names the segments that the pointers lead to. If the newest is lost, the journal needs a checkpoint.
+func (w *Writer) nameAgain(ctx context.Context, pointers map[string]Head, highest Head) (segment, error) {
+	s, unreadable := w.Disks.readNewest(ctx, pointers)
+	if s.Number < highest.Number {
+		if w.unread++; w.unread%readAttempts != 0 { // data services may still be starting
+			return s, fmt.Errorf("cannot read %s", unreadable)
+		}
+		s = segment{Head: highest, Earlier: s.all()}
+		s.lose(math.MaxInt)
+	}
+	return s, w.name(ctx, s)
+}
+
 // eachNamed calls do for the versions of the journal, oldest first. Usually there is only one.
 func (w *Writer) eachNamed(ctx context.Context, do func(segment) error) error {
 	index := w.Metadata.Segments()
 	return index.Each(ctx, Name, func(m es.Metadata) error {
 		all, err := index.Blobs(ctx, m)
 		s := segment{Earlier: all[:max(len(all)-1, 0)]}
-		if err := cmp.Or(err, json.Unmarshal([]byte(m.Meta["head"]), &s.Head)); err != nil {
+		if err != nil {
 			return err
+		}
+		if json.Unmarshal([]byte(m.Meta["head"]), &s.Head) != nil || s.Checkpoint > len(all) {
+			return fmt.Errorf("version %d of the journal is damaged: delete the index %s", m.Version, index.Index())
 		}
 		return do(s)
 	})

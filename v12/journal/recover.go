@@ -14,6 +14,9 @@ import (
 // counterStep puts the counter of a recovered index above those of data services that are down.
 const counterStep = 1000
 
+// unsettled is more than the number of writes that are in progress at any time.
+const unsettled = 1000
+
 // ErrIncomplete means that a recovery would lose more than the last seconds.
 var ErrIncomplete = errors.New("the journal is incomplete")
 
@@ -41,20 +44,22 @@ type Recovery struct {
 	newest   segment
 	old      es.State // of the index that has the store's name; the zero value if there is none
 	label    es.Label // for the new one
+
+	hasCounter bool // the old index has the newest counter
 }
 
 // Run fills a new index, and gives it the store's name last. So it can be killed and run again. Unless acceptLoss is
 // set, it stops with ErrIncomplete before that last step if something is missing.
 func (r *Recovery) Run(ctx context.Context, acceptLoss bool, progress func(format string, args ...any)) error {
 	r.progress = progress
-	if r.newest.Number == 0 {
-		return errors.New("no segment of a journal can be read: are the data services running?")
-	}
-	old, err := r.freezeOld(ctx)
-	if err != nil {
+	if err := r.check(ctx, acceptLoss); err != nil {
 		return err
 	}
 	draft, err := r.metadata.Draft(ctx, r.label, len(r.newest.Cursors), r.old.Name)
+	if err != nil {
+		return err
+	}
+	old, err := r.freezeOld(ctx) // after Draft, which stops a recovery that is still reading the old index
 	if err != nil {
 		return err
 	}
@@ -68,7 +73,10 @@ func (r *Recovery) Run(ctx context.Context, acceptLoss bool, progress func(forma
 	if err = r.fillGaps(ctx, draft, replayed); err == nil && old != nil {
 		err = r.merge(ctx, old, draft)
 	}
-	if err := cmp.Or(err, r.setCounter(ctx, draft)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(r.setCounter(ctx, draft), draft.SetLabel(ctx, r.label)); err != nil {
 		return err
 	}
 	if err = r.metadata.Publish(ctx, draft, r.old.Name); err == nil {
@@ -89,7 +97,7 @@ func (r *Recovery) replay(ctx context.Context, draft *es.Client) (replayed []es.
 			return nil, err
 		}
 		replayed, r.Changes = append(replayed, blob), r.Changes+len(s.changes)
-		r.progress("replayed %d of %d segments", i+1, r.Segments)
+		r.progress("replaying segment %d of %d", i+1, r.Segments)
 	}
 	return replayed, nil
 }
@@ -107,13 +115,32 @@ func (r *Recovery) fillGaps(ctx context.Context, draft *es.Client, replayed []es
 	for i, blob := range replayed {
 		r.progress("looking for gaps in segment %d of %d", i+1, len(replayed))
 		s, unread := r.disks.read(ctx, blob)
-		filled, err := draft.FillGaps(ctx, s.changes, writes+maxSince)
+		filled, err := draft.FillGaps(ctx, s.changes, writes+unsettled)
 		if r.Gaps += filled; unread != nil || err != nil {
 			return cmp.Or(unread, err)
 		}
 	}
 	return draft.RefreshVersions(ctx)
 }
+
+// check returns an error if the journal should not replace the index.
+func (r *Recovery) check(ctx context.Context, acceptLoss bool) error {
+	switch {
+	case r.newest.Number == 0:
+		return errors.New("no segment of a journal can be read: are the data services running?")
+	case r.hasCounter && !acceptLoss: // it was moved to another Elasticsearch, or has lost only a shard's last writes
+		return errors.New("the index has been restored, but may be newer than the journal: " +
+			"keep it with --accept-rollback, or let the journal win with --accept-loss")
+	case r.isOldForeign():
+		return r.metadata.Other(r.old.Name).Each(ctx, "", func(es.Metadata) error {
+			return fmt.Errorf("index %s has versions of another store: check ES_SERVER, or delete that index", r.old.Name)
+		})
+	}
+	return nil
+}
+
+// isOldForeign is true if, for example, a service has found Elasticsearch empty and has begun a new store.
+func (r *Recovery) isOldForeign() bool { return r.old.Store != r.label.Store && r.old.Store != "" }
 
 // Find looks at the journal and the index of a store. It changes nothing.
 func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string) (*Recovery, error) {
@@ -125,14 +152,7 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string) 
 		return nil, err
 	}
 	r := &Recovery{Store: store, DataServices: len(pointers), disks: disks, metadata: metadata}
-	for _, blob := range []es.Blob{head.Blob, head.Previous} {
-		if r.newest.Number > 0 || blob.Size == 0 {
-			break
-		}
-		if r.newest, err = disks.read(ctx, blob); err != nil {
-			r.newest, r.Unreadable = segment{}, append(r.Unreadable, err.Error())
-		}
-	}
+	r.newest, r.Unreadable = disks.readNewest(ctx, pointers)
 	r.Segment, r.Complete = r.newest.Number, r.newest.Complete
 	r.Segments, r.Bytes = len(r.newest.all()), size(r.newest.all())
 
@@ -148,7 +168,8 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string) 
 		highest = max(highest, n)
 	}
 	r.label = es.Label{Store: store[strings.LastIndex(store, "/")+1:], Epoch: highest + counterStep}
-	r.Needed = err != nil || r.old.Store != r.label.Store || saved.Counter < highest || head.follow(r.old) != nil
+	r.hasCounter = err == nil && r.old.Store == r.label.Store && saved.Counter == highest
+	r.Needed = !r.hasCounter || head.follow(r.old) != nil
 	return r, nil
 }
 
@@ -158,10 +179,13 @@ func (r *Recovery) AcceptRollback(ctx context.Context) error {
 		return errors.New("Elasticsearch has no index of this store, so there is no rollback to accept")
 	}
 	index := r.metadata.Other(r.old.Name)
-	if err := cmp.Or(r.metadata.EnsureOthers(ctx), index.Thaw(ctx), r.setCounter(ctx, index)); err != nil {
+	if err := cmp.Or(r.metadata.EnsureOthers(ctx), index.Thaw(ctx)); err != nil {
 		return err
 	}
-	r.Index = r.old.Name
+	if err := r.setCounter(ctx, index); err != nil {
+		return err
+	}
+	r.Index, r.label.Accepted = r.old.Name, true
 	return index.SetLabel(ctx, r.label)
 }
 
@@ -170,7 +194,7 @@ func (r *Recovery) setCounter(ctx context.Context, index *es.Client) error {
 	if err := index.Document(counterID).Overwrite(ctx, map[string]int64{"counter": r.label.Epoch}); err != nil {
 		return fmt.Errorf("raise the counter: %w", err)
 	}
-	_, _ = ask(r.disks, "raise the counter", func(address string) (any, error) { // read-only disks must not stop a recovery
+	_, _ = ask(r.disks, "raise the counter", func(address string) (any, error) { // the disks may be read-only
 		return nil, r.disks.dataClient.SetCounter(ctx, address, r.label.Epoch)
 	})
 	return nil

@@ -11,6 +11,7 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/common/hash"
+	"gostore/common/requestid"
 )
 
 // interval is the time from one segment to the next. It is half as long during a checkpoint.
@@ -27,6 +28,7 @@ type Writer struct {
 
 	writing sync.Mutex
 	unnamed es.Blob // a segment that was stored, but has not got its number
+	unread  int     // see readAttempts
 
 	mu       sync.Mutex
 	status   Status
@@ -74,6 +76,9 @@ func (w *Writer) round(ctx context.Context) error {
 
 // read fills a segment, and then checks that the documents came from an index that is up to date.
 func (w *Writer) read(ctx context.Context, s *segment, index es.State) (hasNews bool, err error) {
+	if index.Accepted && index.Epoch > s.Epoch { // the segments so far have what the operator has given up
+		s.Complete = time.Time{}
+	}
 	if err := cmp.Or(s.follow(index), w.Metadata.RefreshVersions(ctx)); err != nil {
 		return false, err
 	}
@@ -97,7 +102,7 @@ func (w *Writer) markOutdated(ctx context.Context, index es.State) error {
 		return err
 	}
 	now.Outdated = true
-	return w.Metadata.SetLabel(ctx, now.Label)
+	return w.Metadata.Other(now.Name).SetLabel(ctx, now.Label)
 }
 
 // Run writes segments until ctx is done.
@@ -119,18 +124,22 @@ func (w *Writer) Run(ctx context.Context) {
 
 // Sync returns when the journal has all changes that were made before the call. It returns the epoch of the index.
 func (w *Writer) Sync(ctx context.Context) (epoch int64, err error) {
-	for {
+	for ctx.Err() == nil {
 		if status := w.try(ctx); status.Err != nil || status.isCurrent {
 			return status.epoch, status.Err
 		}
 	}
+	return 0, ctx.Err()
 }
 
 // try makes one round, and records the result.
 func (w *Writer) try(ctx context.Context) Status {
 	w.writing.Lock()
 	defer w.writing.Unlock()
-	err := w.round(ctx)
+	longer, cancel := context.WithCancel(requestid.With(context.WithoutCancel(ctx), "journal"))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(interval, cancel) })() // half a round would leave an orphan
+	err := w.round(longer)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if errors.Is(err, es.ErrExists) || errors.Is(err, es.ErrRemoved) { // another program was faster

@@ -31,6 +31,17 @@ func (s *survey) addMap(from *members.Members) {
 	}
 }
 
+// hasMoved reports whether the disk that last had an address now responds at another one.
+func (s *survey) hasMoved(address string) bool {
+	for _, c := range slices.Backward(s.ofMap.Changes) {
+		if c.Address == address {
+			now := s.ofMap.Member(c.ID).Address
+			return now != address && slices.Contains(s.responding(), now)
+		}
+	}
+	return false
+}
+
 // homes returns the homes of a blob's shards. A disk that was replaced, or is down for good, is not a home.
 func (s *survey) homes(j *job) (homes [rs.Shards]*plan.Service) {
 	for shard, home := range s.ofMap.Homes(j.hash) {

@@ -36,7 +36,6 @@ func main() {
 	flag.Parse()
 	version.PrintIfAsked()
 	service.Main(func(ctx context.Context, env *service.Env, log *slog.Logger) error {
-		log.Info("starting", "version", version.String())
 		return run(ctx, env, *once, log)
 	})
 }
@@ -67,7 +66,7 @@ func run(ctx context.Context, env *service.Env, once bool, log *slog.Logger) err
 	if err := env.Err(); err != nil {
 		return err
 	}
-
+	log.Info("starting", "version", version.String())
 	broker, err := rabbitmq.New(brokerURL, prefix, certs.Servers, stats, log)
 	if err != nil {
 		return err
@@ -95,7 +94,8 @@ func run(ctx context.Context, env *service.Env, once bool, log *slog.Logger) err
 	goAll(working, &background, broker.Run, dataServices.Run, dataClient.Probe)
 	ready := func() error { return cmp.Or(metadata.Ready(ctx), dataServices.CheckStore(ctx), dataServices.Ready()) }
 	state, control := &state{document: metadata.Maintenance("report"), log: log}, newControl(metadata, log)
-	if !await(ctx, func() error { return cmp.Or(ready(), state.load(ctx), control.poll(ctx)) }, log) {
+	loaded := func() error { return cmp.Or(ready(), dataServices.CheckMap(), state.load(ctx), control.poll(ctx)) }
+	if !await(ctx, loaded, log) {
 		return nil
 	}
 	goAll(working, &background, state.run, control.run)
@@ -111,6 +111,7 @@ func run(ctx context.Context, env *service.Env, once bool, log *slog.Logger) err
 	collector, repairer, scanner := newCollector(e), &repairer{executor: e}, &scanner{e, &throttle{rate: set.scanRate}}
 	collector.checkDownSince(ctx)
 	if once {
+		_, _ = e.journal.Sync(ctx) // also during a pause; the collector reports an error
 		return control.runOnce(ctx, collector.runOnce, scanner.runOnce, repairer.runOnce)
 	}
 	collect, scan := control.pausable(collector.run), control.pausable(scanner.run)

@@ -165,6 +165,8 @@ func (c *collector) findOrphans(ctx context.Context, addresses []string) (found 
 		for _, blob := range page.blobs {
 			if !named.Has(blob.hash) {
 				c.classify(&found, blob, removed.Has(blob.hash))
+			} else if named[blob.hash].IsSegment {
+				found.total-- // or a small store would never reach the limit of tooMany
 			}
 		}
 		c.leftovers.add(removed, named, c.state.numDown(page.addresses) == 0)

@@ -119,6 +119,8 @@ func (r *repairer) publish(t *tally) {
 				r.log.Error("blob is lost", "hash", l.Hash, "versions", l.Versions)
 			}
 		}
+		report.DownSince = maps.Clone(report.DownSince) // if most addresses seemed down, the journal would stop
+		maps.DeleteFunc(report.DownSince, func(at string, since *time.Time) bool { return since != nil && t.hasMoved(at) })
 		report.census, report.Damaged = t.census, maps.Clone(report.Damaged)
 		if len(t.responding()) == len(t.services) { // or else a data service that is down may have them
 			maps.DeleteFunc(report.Damaged, func(blob string, _ []damagedFile) bool { return t.vanished[blob] != nil })

@@ -73,7 +73,8 @@ func (t *tally) isLeastSafe(s plan.Safety) bool {
 // needsNames reports whether a blob will be an example of a problem, or of a risk.
 func (t *tally) needsNames(j *job, step plan.Step) bool {
 	return slices.ContainsFunc(j.reasons(step), func(why plan.Reason) bool {
-		return t.problems[why] == nil || t.problems[why].Blobs < maxExamples
+		p := t.problems[why]
+		return p == nil || len(p.Objects) < maxExamples && p.Blobs < maxLost // many may be segments of the journal
 	}) || step.Action != plan.Nothing && t.isLeastSafe(j.Safety())
 }
 
