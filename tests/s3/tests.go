@@ -14,6 +14,7 @@ import (
 
 // Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
 func Tests() []suite.Test {
-	return suite.Since(10, slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
-		refusalTests(), permissionTests(), lifecycleTests(), formTests(), policyTests()))
+	return append(suite.Since(10, slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
+		refusalTests(), permissionTests(), lifecycleTests(), formTests(), policyTests())),
+		suite.Since(12, journalTests())...)
 }

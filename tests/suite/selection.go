@@ -156,6 +156,12 @@ func promises() map[int][]string {
 			// An old map is harmless. TestLeaving has the racks, and TestDeadAge the reboots.
 			"PutsWhileTheMapIsOld",
 		},
+		12: {
+			// The disks alone are enough, even four of six. Also TestSimulation.
+			"MetadataAndTwoDisksLost",
+			// The journal wins over a snapshot, and later writes are kept.
+			"JournalBeatsSnapshot",
+		},
 	}
 }
 

@@ -1,0 +1,347 @@
+package s3
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+)
+
+// journalTests are about chapter 12. They are in this package because they use both APIs.
+func journalTests() []suite.Test {
+	return []suite.Test{
+		{Name: "MetadataAndTwoDisksLost", Run: metadataAndTwoDisksLost, Needs: suite.Exclusive},
+		{Name: "RecoveryAfterSplit", Run: recoveryAfterSplit, Needs: suite.Exclusive},
+		{Name: "CheckpointIsKilled", Run: checkpointIsKilled, Needs: suite.Exclusive},
+		{Name: "TwoJournalWriters", Run: twoJournalWriters, Needs: suite.Exclusive},
+		{Name: "JournalBeatsSnapshot", Run: journalBeatsSnapshot, Needs: suite.Exclusive},
+		{Name: "RollbackOnPurpose", Run: rollbackOnPurpose, Needs: suite.Exclusive},
+		{Name: "EmptyElasticsearch", Run: emptyElasticsearch, Needs: suite.Exclusive},
+		{Name: "RecoveryIsKilled", Run: recoveryIsKilled, Needs: suite.Exclusive},
+		{Name: "SegmentsAreLost", Run: segmentsAreLost, Needs: suite.Exclusive},
+		{Name: "JournalLooksAfterItself", Run: journalLooksAfterItself, Needs: suite.Exclusive},
+		{Name: "JournalUsesReserve", Run: journalUsesReserve, Needs: suite.Exclusive},
+	}
+}
+
+// often returns a store whose collector makes a pass every second.
+func often(t *testing.T, s *suite.Store) journaled {
+	s.RestartMaintenance(t, "ORPHAN_AGE=1s")
+	return journaled{s, t}
+}
+
+// metadataAndTwoDisksLost is the promise of the chapter.
+func metadataAndTwoDisksLost(t *testing.T, s *suite.Store) {
+	l := often(t, s.Maintained(t, "ORPHAN_AGE=6s", "UPLOAD_AGE=1m")).startLoad()
+	l.survive(l.sync().Complete)
+}
+
+// recoveryAfterSplit splits the index under load. That begins new histories, but must not count as a rollback.
+func recoveryAfterSplit(t *testing.T, s *suite.Store) {
+	l := often(t, s.Maintained(t)).startLoad()
+	l.elastic("PUT /@/_block/write", "")
+	l.sync()
+	l.elastic("POST /@/_split/@-split-4", `{"settings":{"index.number_of_shards":4,"index.blocks.write":null}}`)
+	l.elastic("POST /_aliases", `{"actions":[{"remove_index":{"index":"@"}},{"add":{"index":"@-split-4","alias":"@"}}]}`)
+	l.awaitMore()
+	l.survive(l.sync().Complete)
+	require.Contains(t, l.elastic("GET /@", ""), `"number_of_shards":"4"`)
+}
+
+// addBallast writes the delete markers ballast-0 and so on, with 10 kB each.
+func (j journaled) addBallast(n int) {
+	var lines strings.Builder
+	for i := range n {
+		fmt.Fprintf(&lines, `{"index":{"_id":"ballast-%d_1"}}`+"\n"+`{"name":"ballast-%[1]d","version":1,"meta":{"a":"%10000s"}}`+"\n", i, "")
+	}
+	require.NoError(j.t, j.Bulk(j.t.Context(), lines.String()))
+}
+
+// checkpointIsKilled kills maintenance between two segments of a checkpoint. The old checkpoint must still be there.
+func checkpointIsKilled(t *testing.T, s *suite.Store) {
+	const markers = 500 // more than one segment copies
+	s, set := s.Interfere(t)
+	l := often(t, s).startLoad()
+	l.sync()
+	continuesCopy := regexp.MustCompile(`"_seq_no":\{"from":\d+,[^}]*"to":\d{1,9}\}`)
+	set(func(_ *http.Request, body string) (int, string) {
+		if continuesCopy.MatchString(body) && l.pointer().Copy != nil {
+			return http.StatusForbidden, `{"error":{"reason":"in mid copy"}}`
+		}
+		return 0, ""
+	})
+	var last journalReport
+	for !strings.Contains(last.Stopped, "in mid copy") {
+		l.addBallast(markers)
+		last = l.await(func(r journalReport) bool {
+			return r.Segment > last.Segment+1 || strings.Contains(r.Stopped, "in mid copy")
+		})
+	}
+	require.True(t, last.Checkpointing)
+	s.Cluster.Maintenance.Kill()
+	set(nil)
+	l.survive(last.Complete)
+	require.Equal(t, markers, bytes.Count(s.Send(t, http.MethodGet, s.API[0]+"/versions/", nil).Body, []byte("ballast-")))
+}
+
+// twoJournalWriters runs two maintenance programs. They must continue each other's segments.
+func twoJournalWriters(t *testing.T, s *suite.Store) {
+	j := often(t, s.Maintained(t))
+	ports, err := cluster.ReservePorts()
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, ports.Release()) })
+	addresses, err := ports.Take(1)
+	require.NoError(t, err)
+	second := j.Cluster.Maintenance.Second(addresses[0])
+	require.NoError(t, second.Start())
+	t.Cleanup(second.Kill)
+	j.awaitHealthy(second)
+	l := j.startLoad()
+	l.addBallast(20)
+	l.awaitMore()
+	l.survive(l.sync().Complete)
+}
+
+// journalBeatsSnapshot restores a snapshot, and writes before maintenance notices. Nothing that was acknowledged may be
+// lost, nothing deleted may come back, and the bucket must be private again.
+func journalBeatsSnapshot(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	b, deleted := newVersionedBucket(t, j.Store), newBucket(t, j.Store).owner(t, 0)
+	u := b.owner(t, 0)
+	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	u.want(t, "200", "PUT /key", "removed after the snapshot")
+	restore := j.snapshot()
+	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
+	u.want(t, "200", "PUT /key", "removed too")
+	u.want(t, "200", "PUT /key", "journaled")
+	u.want(t, "204", "DELETE /key?versionId=1", "")
+	u.want(t, "204", "DELETE /key?versionId=2", "")
+	deleted.want(t, "204", "DELETE ", "")
+	j.sync()
+
+	require.NoError(t, j.Cluster.Maintenance.Stop())
+	restore()
+	u.want(t, "200", "PUT /key", "meanwhile")
+	upload, parts := beginUpload(t, u, "/key", "in parts")
+	u.want(t, "200", "POST "+upload, parts)
+	u.want(t, "200", "PUT /key?tagging", oneTag)
+	_, created := newClient(t, j.Store, 0)
+	before := j.pointer()
+	require.NoError(t, j.Cluster.Maintenance.Start())
+	j.awaitRefusal(b)
+	require.Equal(t, before, j.pointer(), "the old index was journaled")
+
+	for _, p := range j.Cluster.Data[4:] {
+		p.Kill()
+	}
+	r := j.recover()
+	require.Subset(t, r.Versions, []readded{{b.name + "/key", 2, 4}, {b.name + "/key", 3, 5}})
+	require.Equal(t, []string{created}, r.Buckets)
+	require.Contains(t, j.elastic("GET /"+r.OldIndex+"/_doc/buckets", ""), `"Public":true`)
+	for version, body := range map[int]string{3: "journaled", 4: "meanwhile", 5: "in parts"} {
+		require.Equal(t, body, string(u.want(t, "200", fmt.Sprint("GET /key?versionId=", version), "").Body))
+	}
+	require.Len(t, listVersions(t, b.clients[0], b.name), 3)
+	require.Equal(t, "new", field(u.want(t, "200", "GET /key?tagging", ""), "Value"))
+	user{store: j.Store, url: u.url}.want(t, "403 AccessDenied", "GET /key", "")
+	deleted.want(t, "404 NoSuchBucket", "GET ", "")
+	j.sync()
+}
+
+// rollbackOnPurpose accepts a snapshot. A later recovery must not bring back what the operator has given up.
+func rollbackOnPurpose(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	b := newBucket(t, j.Store)
+	b.owner(t, 0).want(t, "200", "PUT /key", "wanted")
+	restore := j.snapshot()
+	b.owner(t, 0).want(t, "200", "PUT /key", "unwanted")
+	j.sync()
+	require.NoError(t, j.Cluster.Maintenance.Stop())
+	restore()
+	require.NoError(t, j.Cluster.Maintenance.Start())
+	j.awaitRefusal(b)
+	j.recover("--accept-rollback")
+	j.sync()
+	j.loseMetadata()
+	j.recover()
+	b.requireBody(t, "key", "wanted")
+}
+
+// emptyElasticsearch restarts everything without the metadata, and with two empty disks. No client may hear that its
+// object does not exist, and the disks must not join the store that the services create by mistake.
+func emptyElasticsearch(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	b := newBucket(t, j.Store)
+	b.owner(t, 0).want(t, "200", "PUT /key", "body")
+	j.sync()
+	require.False(t, j.recover().Needed)
+	for _, p := range j.Cluster.All() {
+		p.Kill()
+	}
+	j.loseMetadata()
+	for _, p := range j.Cluster.Data[4:] {
+		require.NoError(t, os.RemoveAll(p.Root))
+	}
+	for _, p := range j.Cluster.All()[4:] {
+		require.NoError(t, p.Start())
+	}
+	var got suite.Answer
+	suite.Eventually(t, suite.MaintenanceTimeout, func() (err error) {
+		got, err = j.Do(t.Context(), http.MethodGet, suite.ObjectURL(j.API[0], b.name+"/key"), nil)
+		return err
+	})
+	suite.RequireError(t, http.StatusServiceUnavailable, got)
+	for _, p := range j.Cluster.Data[:4] {
+		require.NoError(t, p.Start())
+	}
+	j.awaitHealthy(j.Cluster.Data...)
+	j.awaitRefusal(b)
+	require.Empty(t, j.recover().OldIndex)
+	b.requireBody(t, "key", "body")
+	j.AwaitSix(t)
+	j.sync()
+}
+
+// recoveryIsKilled kills the command at two points. Clients must not see its index, and a third run must clean up. It
+// also recovers the longest list of pieces, and the map.
+func recoveryIsKilled(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	j, b := journaled{s, t}, newBucket(t, s)
+	s.AddLongestList(t, "long", suite.NewBody(10))
+	documents := func() (sources [2]any) {
+		for i, id := range []string{"long_1", "map"} {
+			var found map[string]any
+			require.NoError(t, json.Unmarshal([]byte(j.elastic("GET /@/_doc/"+id, "")), &found))
+			sources[i] = found["_source"]
+		}
+		return sources
+	}
+	s.AwaitSix(t)
+	before := documents()
+	j.sync()
+	for _, p := range s.Cluster.All()[len(s.Cluster.Data):] { // they remember the map
+		p.Kill()
+	}
+	s.DeleteIndex(t)
+	for _, p := range s.Cluster.API {
+		require.NoError(t, p.Start())
+	}
+	for _, path := range []string{"/_bulk", "/_doc/counter"} {
+		await, _ := hold(t, set, func(r *http.Request, _ string) bool { return strings.HasSuffix(r.URL.Path, path) })
+		cmd := s.Cluster.Admin(t.Context(), "recover")
+		require.NoError(t, cmd.Start())
+		await()
+		require.NoError(t, cmd.Process.Kill())
+		require.Error(t, cmd.Wait())
+		j.awaitRefusal(b)
+	}
+	set(nil)
+	j.recover()
+	require.Equal(t, before, documents())
+	require.Equal(t, 1, strings.Count(j.elastic("GET /@-recovered-*", ""), `"aliases"`))
+}
+
+type pointer struct {
+	Number int
+	Blob   string
+	Copy   any
+}
+
+// pointer returns the highest pointer on the disks.
+func (j journaled) pointer() (highest pointer) {
+	for _, d := range j.Cluster.Data {
+		var p pointer
+		file, _ := os.ReadFile(filepath.Join(d.Root, "pointer")) // a disk may have none yet
+		if _, body, _ := bytes.Cut(file, []byte("\n")); json.Unmarshal(body, &p) == nil && p.Number > highest.Number {
+			highest = p
+		}
+	}
+	return highest
+}
+
+func (j journaled) filesOf(p pointer) []string {
+	files, err := filepath.Glob(filepath.Join(j.Cluster.Data[0].Root, "..", "*", "objects", "*", p.Blob[:64]+".*"))
+	require.NoError(j.t, err)
+	return files
+}
+
+func (j journaled) destroy(p pointer) {
+	for _, file := range j.filesOf(p) {
+		require.NoError(j.t, os.Remove(file))
+	}
+}
+
+// segmentsAreLost destroys the newest segment and one in the middle. They must not hide the others.
+func segmentsAreLost(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	b := newVersionedBucket(t, j.Store)
+	j.AwaitSix(t) // or a change of the map would get a segment of its own
+	var segments []pointer
+	for _, body := range []string{"first", "lost", "third", "lost too"} {
+		b.owner(t, 0).want(t, "200", "PUT /key", body)
+		j.sync()
+		segments = append(segments, j.pointer())
+	}
+	require.NoError(t, j.Cluster.Maintenance.Stop())
+	j.destroy(segments[1])
+	j.destroy(segments[3])
+	j.loseMetadata()
+	r, err := j.tryRecover()
+	require.ErrorContains(t, err, "--accept-loss")
+	require.Len(t, r.Unreadable, 2)
+	j.awaitRefusal(b)
+	require.Equal(t, 1, j.recover("--accept-loss").Gaps)
+	b.requireBody(t, "key", "third")
+	require.Equal(t, "4", b.owner(t, 1).want(t, "200", "PUT /key", "new").Header.Get("X-Amz-Version-Id"))
+	require.NoError(t, j.Cluster.Maintenance.Start())
+	j.sync()
+}
+
+// journalLooksAfterItself checks that an idle store writes no segment, that the journal survives the loss of its own
+// index and of a segment, and that the collector removes the segments that a checkpoint has replaced.
+func journalLooksAfterItself(t *testing.T, s *suite.Store) {
+	j, body := journaled{s.Collected(t), t}, suite.NewBody(suite.Wide)
+	j.AwaitSix(t)
+	j.sync()
+	first := j.pointer()
+	j.Put(t, "name", body)
+	idle := j.sync()
+	j.elastic("DELETE /@-journal", "")
+	j.AwaitPasses(t, 3) // each raises the counter
+	now := j.sync()
+	require.Equal(t, []int{idle.Segment, idle.Segments}, []int{now.Segment, now.Segments})
+
+	j.destroy(j.pointer())
+	j.await(func(journalReport) bool { return len(j.filesOf(first)) == 0 })
+	j.RequireNoUnexpected(t)
+	j.loseMetadata()
+	j.recover()
+	j.RequireObject(t, "name", body)
+}
+
+// journalUsesReserve deletes an object on disks that are too full for a PUT. The journal must record that.
+func journalUsesReserve(t *testing.T, s *suite.Store) {
+	j := journaled{s.OnSmallDisks(t), t}
+	u := newBucket(t, j.Store).owner(t, 0)
+	u.want(t, "200", "PUT /key", "body")
+	before := j.sync()
+	for _, p := range j.Cluster.Data {
+		reserve := filepath.Join(p.Root, "reserve")
+		require.NoError(t, os.WriteFile(reserve, make([]byte, 900<<10), 0o600))
+		suite.Fill(t, p)
+		require.NoError(t, os.Remove(reserve))
+	}
+	require.Error(t, j.TryPut(t.Context(), j.API[0], "more", suite.NewBody(10)))
+	u.want(t, "204", "DELETE /key", "")
+	require.Greater(t, j.sync().Segment, before.Segment)
+}
