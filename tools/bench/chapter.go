@@ -108,6 +108,9 @@ func chapterTarget(name string, c *cluster.Cluster, cfg cluster.Config, stop fun
 		t.data, t.metadata = c.Data, cfg.Servers.URLs().Elasticsearch+"/"+c.Index()
 		t.stoppable = c.Data[len(c.Data)-stoppedServices:]
 	}
+	if cluster.HasAdmin(cfg.Chapter) {
+		t.admin = c.Admin
+	}
 	if cfg.DebugAddresses != nil {
 		t.profiled = c.All()
 	}
@@ -126,7 +129,7 @@ func addresses(cfg *cluster.Config, ports *cluster.Ports, o options) (err error)
 	cfg.DataServices, cfg.APIServices = taken[:services-1], taken[services-1:services]
 	if o.profile != "" {
 		cfg.DebugAddresses = taken[services:]
-	} else if o.withMaintenance() > 0 && cluster.HasMaintenance(cfg.Chapter) {
+	} else if (o.maintain || o.withMaintenance() > 0) && cluster.HasMaintenance(cfg.Chapter) {
 		cfg.DebugAddresses = taken[services:] // for the metrics of the API service
 		if taken, err = ports.Take(1); err != nil {
 			return err

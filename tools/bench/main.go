@@ -12,6 +12,7 @@
 //	go run ./tools/bench -pass 100,100000 v11     time and memory of a pass over 100 and over 100,000 objects
 //	go run ./tools/bench -shards 10000000 v11     one data service with ten million shards
 //	go run ./tools/bench -dead 400 -services 24 "DEAD_AGE=1s v11"   rebuild the 400 shards of a dead data service
+//	go run ./tools/bench -recover 1000000 v12     the lag of the journal, and a recovery of a million documents
 //	go run ./tools/bench http://localhost:9000    an S3 endpoint
 //
 // For an S3 endpoint, set the account in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
@@ -66,6 +67,8 @@ type options struct {
 	pass     []int // numbers of objects for a pass of maintenance
 	shards   int   // number of shards on one data service, or 0
 	dead     int   // number of shards on the data service to kill, and on each of the others, or 0
+	recover  int   // number of documents to journal and recover, or 0
+	maintain bool  // maintenance runs in any measurement
 	plot     string
 	volume   int64 // bytes per round of a cell
 	dir      string
@@ -116,6 +119,8 @@ func parse(args []string) (o options, err error) {
 		listOf(&o.pass, parseCount))
 	flags.IntVar(&o.shards, "shards", 0, "start, use and list one data service with this `number` of shards instead")
 	flags.IntVar(&o.dead, "dead", 0, "kill one of the data services, each with this `number` of shards, instead")
+	flags.IntVar(&o.recover, "recover", 0, "journal and recover this `number` of documents instead")
+	flags.BoolVar(&o.maintain, "maintenance", false, "run a chapter's maintenance program too, and so its journal")
 	flags.StringVar(&o.plot, "plot", "", "`file` for a plot of -grow, SVG")
 	flags.IntVar(&o.services, "services", dataServices, "data services of a chapter, six or more")
 	flags.StringVar(&o.dir, "dir", os.TempDir(), "`directory` on the disk to measure; a temporary one is created in it")
@@ -146,9 +151,9 @@ func (o options) check() error {
 	case o.list != 0 && o.list <= pageKeys:
 		return fmt.Errorf("-list: more than %d objects", pageKeys)
 	case o.withMaintenance() > 1:
-		return errors.New("only one of -restore, -pass, -shards and -dead")
+		return errors.New("only one of -restore, -pass, -shards, -dead and -recover")
 	case o.withMaintenance() > 0 && (len(o.targets) != 1 || o.profile != "" || o.json != ""):
-		return errors.New("-restore, -pass, -shards and -dead take one target, and no -profile or -json")
+		return errors.New("-restore, -pass, -shards, -dead and -recover take one target, and no -profile or -json")
 	case (o.restore > 0 || o.shards > 0) && o.services != dataServices:
 		return errors.New("-restore and -shards take no -services")
 	case o.dead > 0 && o.services == dataServices:
@@ -163,7 +168,7 @@ func (o options) check() error {
 
 // withMaintenance returns how many of the measurements that need a maintenance program are asked for.
 func (o options) withMaintenance() (n int) {
-	for _, size := range []int{o.restore, len(o.pass), o.shards, o.dead} {
+	for _, size := range []int{o.restore, len(o.pass), o.shards, o.dead, o.recover} {
 		if size > 0 {
 			n++
 		}

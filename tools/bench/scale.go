@@ -41,6 +41,11 @@ type maintenanceReport struct {
 	Passes, Scans, Repaired int
 	Problems                []struct{ Reason string }
 	DataServices            map[string]struct{ Shards, Orphans int }
+	Journal                 struct {
+		Complete      time.Time
+		Segment       int
+		Checkpointing bool
+	}
 }
 
 func measureScale(ctx context.Context, o options, dir string, w io.Writer) error {
@@ -55,6 +60,8 @@ func measureScale(ctx context.Context, o options, dir string, w io.Writer) error
 			return err
 		}
 		switch {
+		case o.recover > 0:
+			err = s.recoverMany(ctx, o.recover)
 		case o.dead > 0:
 			err = s.killOne(ctx, o.dead)
 		case o.shards > 0:
@@ -129,7 +136,7 @@ func (s *scale) holdMany(ctx context.Context, n int) error {
 	list := time.Since(began) - put
 	s.figures.add(strconv.Itoa(listed), number(g.Start), number(float64(g.Memory)/mib), number(put.Seconds()*1e3),
 		number(list.Seconds()))
-	if err == nil && listed != n+1 {
+	if err == nil && (listed < n+1 || listed > n+1 && s.admin == nil) { // a journal has shards too
 		err = fmt.Errorf("the data service lists %d shards instead of %d", listed, n+1)
 	}
 	return err
@@ -212,7 +219,8 @@ func (s *scale) pass(ctx context.Context, objects int) error {
 	for _, d := range r.DataServices {
 		named += d.Shards - d.Orphans
 	}
-	if named != objects*allShards || len(r.Problems) > 0 {
+	ofJournal := named - objects*allShards
+	if ofJournal < 0 || ofJournal > 0 && s.admin == nil || len(r.Problems) > 0 {
 		return fmt.Errorf("the pass has found %d of %d shards; problems: %v", named, objects*allShards, r.Problems)
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"os/exec"
 	"strings"
 	"time"
 
@@ -37,6 +38,8 @@ type target struct {
 	stop      func() error
 
 	api, maintenance *cluster.Process // of a chapter; maintenance runs only where it is measured
+
+	admin func(ctx context.Context, args ...string) *exec.Cmd // nil without a journal
 }
 
 // openTarget starts a store or connects to a running one. name is the directory of a chapter, "minio", "seaweedfs", or

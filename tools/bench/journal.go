@@ -1,0 +1,105 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gostore/tools/stack"
+)
+
+// lagClients is how many clients send PUTs while the lag of the journal is measured.
+const lagClients = 4
+
+// recoverMany measures the journal of a store with n documents, and then the recovery of that store.
+func (s *scale) recoverMany(ctx context.Context, n int) error {
+	if s.admin == nil {
+		return fmt.Errorf("-recover: %s has no journal", s.name)
+	}
+	s.figures.add("documents", strconv.Itoa(n))
+	// The second part is a little larger than the first, so a checkpoint begins near its end.
+	for _, part := range [][2]int{{0, n * 48 / 100}, {n * 48 / 100, n}} {
+		s.progress.say("filling", part[1])
+		err := cmp.Or(s.maintenance.Stop(), addVersions(ctx, s.target, part[0], part[1], content),
+			s.maintenance.Start(), s.maintenance.AwaitHealthy(ctx))
+		if err != nil {
+			return err
+		}
+		filled := time.Now()
+		if _, err := s.await(ctx, func(r maintenanceReport) bool { return r.Journal.Complete.After(filled) }); err != nil {
+			return err
+		}
+	}
+	if err := s.measureLag(ctx); err != nil {
+		return err
+	}
+	s.progress.say("recovering")
+	server, index := path.Split(s.metadata)
+	if err := errors.Join(s.maintenance.Stop(), stack.DeleteIndices(strings.TrimSuffix(server, "/"), index)); err != nil {
+		return err
+	}
+	return s.measureRecovery(ctx)
+}
+
+// measureLag polls the report during PUTs, until ten segments have followed the checkpoint.
+func (s *scale) measureLag(ctx context.Context) (err error) {
+	s.progress.say("watching the journal")
+	ctx, stop := context.WithCancel(ctx)
+	var clients errgroup.Group
+	defer func() { stop(); err = cmp.Or(err, clients.Wait()) }()
+	for range lagClients {
+		clients.Go(func() error {
+			for {
+				if err := putOne(ctx, s.target); ctx.Err() != nil {
+					return nil
+				} else if err != nil {
+					return err
+				}
+			}
+		})
+	}
+	used := watchMemory([]process{{s.maintenance.Name, s.maintenance.PID}})
+	clients.Go(func() error { used.run(ctx); return nil })
+	began, took, worst := time.Now(), time.Duration(0), map[bool]time.Duration{}
+	var r maintenanceReport
+	for last := 0; err == nil && r.Journal.Segment < last+10; err = cmp.Or(err, sleep(ctx, 100*time.Millisecond)) {
+		r, err = s.await(ctx, func(maintenanceReport) bool { return true })
+		worst[r.Journal.Checkpointing] = max(worst[r.Journal.Checkpointing], time.Since(r.Journal.Complete))
+		if r.Journal.Checkpointing || last == 0 {
+			last, took = r.Journal.Segment, time.Since(began)
+		}
+	}
+	s.figures.add("checkpoint s", number(took.Seconds()))
+	s.figures.add("longest lag during it s", number(worst[true].Seconds()))
+	s.figures.add("longest lag afterwards s", number(worst[false].Seconds()))
+	s.figures.add("maintenance peak MiB", number(float64(used.restart())/mib))
+	return err
+}
+
+func (s *scale) measureRecovery(ctx context.Context) error {
+	var out strings.Builder
+	cmd, began := s.admin(ctx, "recover"), time.Now()
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	used := watchMemory([]process{{"admin", func() int { return cmd.Process.Pid }}})
+	go used.run(ctx)
+	if err := cmd.Wait(); err != nil {
+		return fmt.Errorf("admin recover: %w: %s", err, &out)
+	}
+	s.figures.add("recovery s", number(time.Since(began).Seconds()))
+	s.figures.add("recovery peak MiB", number(float64(used.restart())/mib))
+	listed, err := countLines(ctx, s.api.URL()+"/versions/")
+	s.figures.add("versions afterwards, with the PUTs", strconv.Itoa(listed))
+	return err
+}
