@@ -31,15 +31,11 @@ func (s *survey) addMap(from *members.Members) {
 	}
 }
 
-// hasMoved reports whether the disk that last had an address now responds at another one.
-func (s *survey) hasMoved(address string) bool {
-	for _, c := range slices.Backward(s.ofMap.Changes) {
-		if c.Address == address {
-			now := s.ofMap.Member(c.ID).Address
-			return now != address && slices.Contains(s.responding(), now)
-		}
-	}
-	return false
+// allMembersRespond reports whether the map has members, and none of them is down.
+func (s *survey) allMembersRespond() bool {
+	all, up := s.ofMap.Members(), s.responding()
+	isDown := func(m placement.Change) bool { return !slices.Contains(up, m.Address) }
+	return len(all) > 0 && !slices.ContainsFunc(all, isDown)
 }
 
 // homes returns the homes of a blob's shards. A disk that was replaced, or is down for good, is not a home.

@@ -112,15 +112,17 @@ func (r *repairer) locate(ctx context.Context, s *survey, sum hash.Hash) blob {
 func (r *repairer) publish(t *tally) {
 	t.conclude(r.settings)
 	r.failures.expire()
-	r.state.noteUp(t.responding(), r.deadAge)
+	up, deadAge := t.responding(), r.deadAge
+	if r.state.numDown(up) >= len(up) && t.allMembersRespond() {
+		deadAge = 0 // the disks have new addresses, and the journal must not wait for the old ones
+	}
+	r.state.noteUp(up, deadAge)
 	r.state.update(func(report *report) {
 		for _, l := range t.Lost {
 			if !slices.ContainsFunc(report.Lost, func(known lost) bool { return known.Hash == l.Hash }) {
 				r.log.Error("blob is lost", "hash", l.Hash, "versions", l.Versions)
 			}
 		}
-		report.DownSince = maps.Clone(report.DownSince) // if most addresses seemed down, the journal would stop
-		maps.DeleteFunc(report.DownSince, func(at string, since *time.Time) bool { return since != nil && t.hasMoved(at) })
 		report.census, report.Damaged = t.census, maps.Clone(report.Damaged)
 		if len(t.responding()) == len(t.services) { // or else a data service that is down may have them
 			maps.DeleteFunc(report.Damaged, func(blob string, _ []damagedFile) bool { return t.vanished[blob] != nil })
