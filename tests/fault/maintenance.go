@@ -313,14 +313,9 @@ func awaitWarning(t *testing.T, s *suite.Store, cause string) {
 	})
 }
 
-func countShards(t *testing.T, s *suite.Store) (n int) {
+func countShards(t *testing.T, s *suite.Store) int {
 	t.Helper()
-	for _, p := range s.Cluster.Data {
-		files, err := suite.StoredFiles(p.Root)
-		require.NoError(t, err)
-		n += len(files)
-	}
-	return n
+	return len(s.ObjectFiles(t, s.Cluster.Data...))
 }
 
 // orphansGoInTheEnd kills a data service and the collector while orphans are removed. After their return, no orphan may

@@ -92,18 +92,31 @@ func restartWith(t *testing.T, p *cluster.Process, env ...string) {
 
 func rack(i int) string { return fmt.Sprint("FAILURE_DOMAIN=rack", i%3) }
 
-// holders returns the numbers of the data services that have each shard file.
+// holders returns the numbers of the data services that have each shard file of the objects.
 func holders(t *testing.T, s *suite.Store) map[string][]int {
 	t.Helper()
 	held := map[string][]int{}
 	for i, p := range s.Cluster.Data {
-		files, err := suite.StoredFiles(p.Root)
-		require.NoError(t, err)
-		for _, file := range files {
+		for _, file := range s.ObjectFiles(t, p) {
 			held[filepath.Base(file)] = append(held[filepath.Base(file)], i)
 		}
 	}
 	return held
+}
+
+// holds reports whether a data service has n shards of objects, on its disk and in the report.
+func (r report) holds(t *testing.T, s *suite.Store, p *cluster.Process, n int) bool {
+	t.Helper()
+	return s.IsCount(t, r.DataServices[p.Address].Shards, n, suite.Shards) && len(s.ObjectFiles(t, p)) == n
+}
+
+// forKills returns settings for a test that kills maintenance. From chapter 12 on, that may leave half a segment. Like
+// the shards of a failed PUT, it would keep a retiring disk from becoming empty for a day.
+func forKills(s *suite.Store, env ...string) []string {
+	if s.Chapter() >= 12 {
+		return append(env, "UPLOAD_AGE=1ms")
+	}
+	return env
 }
 
 // requireInRacks checks that each object has each of its shards once, and at most two in a rack.
@@ -284,7 +297,7 @@ func hideMap(t *testing.T, s *suite.Store, api *cluster.Process) (show func()) {
 // storeGrowsInChaos adds data services to a store with two maintenance programs, and an API service that cannot read
 // the map. While shards move, it kills a process of each kind.
 func storeGrowsInChaos(t *testing.T, s *suite.Store) {
-	s, l := inThreeRacks(t, s, "MOVE_RATE=8000000")
+	s, l := inThreeRacks(t, s, forKills(s, "MOVE_RATE=8000000")...)
 	second := s.Cluster.Maintenance.Second(newAddress(t))
 	require.NoError(t, second.Start())
 	t.Cleanup(second.Kill)

@@ -65,7 +65,7 @@ func diskOfAnotherStore(t *testing.T, s *suite.Store) {
 	requireUntouched(t, p)
 
 	restartWith(t, p, "STORE_ID=")
-	await(t, s, "the replacement", func(r report) bool { return r.Redundant && r.DataServices[p.Address].Shards == 3 })
+	await(t, s, "the replacement", func(r report) bool { return r.Redundant && r.holds(t, s, p, 3) })
 	require.NoError(t, p.Stop())
 	p.Env = append(p.Env, "STORE_ID=other/store")
 	require.NoError(t, p.Start())

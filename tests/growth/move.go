@@ -96,14 +96,14 @@ func onlyWhatMustMoves(t *testing.T, s *suite.Store) {
 // corruptShardsMove corrupts a new copy before the old one is removed, and an old copy before it has moved. In the end
 // all shards must be intact.
 func corruptShardsMove(t *testing.T, s *suite.Store) {
-	s, _ = withObjects(t, s, 0, "ORPHAN_AGE=1h")
+	s, _ = withObjects(t, s, 0, forKills(s, "ORPHAN_AGE=1h")...)
 	body := suite.NewBody(suite.Stripe + 1000)
 	_, _, contents := s.PutShards(t, body)
 	before, seventh := holders(t, s), add(t, s, heavy)
-	await(t, s, "a copy", func(r report) bool { return r.DataServices[seventh.Address].Shards == 1 })
+	await(t, s, "a copy", func(r report) bool { return r.holds(t, s, seventh, 1) })
 	s.Cluster.Maintenance.Kill() // in the middle of the move
-	files, err := suite.StoredFiles(seventh.Root)
-	require.NoError(t, errors.Join(err, suite.Flip(files[0], 1000)))
+	files := s.ObjectFiles(t, seventh)
+	require.NoError(t, suite.Flip(files[0], 1000))
 	stopProtecting(t, s)
 	awaitHome(t, s, 7)
 	require.NoError(t, s.CheckShards(t.Context(), body, contents),
@@ -185,9 +185,11 @@ func moveRate(t *testing.T, s *suite.Store) {
 	s, _ = withObjects(t, s, 0, "MOVE_RATE=131072")
 	s.PutSix(t, suite.NewName(), suite.NewBody(2<<20))
 	start := time.Now()
-	add(t, s, heavy)
-	await(t, s, "an estimate", func(r report) bool { return r.Moving == 1 && r.MoveSeconds == 5 }) // just over 512 KiB
-	await(t, s, "a copy", func(r report) bool { return r.Moved > 0 })
+	seventh := add(t, s, heavy)
+	await(t, s, "an estimate", func(r report) bool {
+		return s.IsCount(t, r.Moving, 1, 1) && s.IsCount(t, r.MoveSeconds, 5, 1) // just over 512 KiB
+	})
+	await(t, s, "a copy", func(r report) bool { return r.Moved > 0 && len(s.ObjectFiles(t, seventh)) > 0 })
 	require.Greater(t, time.Since(start), 3*time.Second) // the first 128 KiB need not wait
 }
 
@@ -218,7 +220,7 @@ func downloadDuringMove(t *testing.T, s *suite.Store) {
 func oldCopyHidesNoLoss(t *testing.T, s *suite.Store) {
 	s, objects := withObjects(t, s, 1, "ORPHAN_AGE=1h")
 	seventh := add(t, s, heavy)
-	await(t, s, "a copy", func(r report) bool { return r.DataServices[seventh.Address].Shards == 1 })
+	await(t, s, "a copy", func(r report) bool { return r.holds(t, s, seventh, 1) })
 	for _, body := range objects {
 		files := s.ShardFiles(body)
 		i := slices.IndexFunc(files[:], func(file string) bool { return s.OwnerOf(t, file) != seventh })
@@ -227,7 +229,7 @@ func oldCopyHidesNoLoss(t *testing.T, s *suite.Store) {
 	restartWith(t, s.Cluster.Maintenance)
 	r := await(t, s, "a home that is down", func(r report) bool { return strings.Contains(r.Blocked, "is down") })
 	require.False(t, r.Redundant)
-	require.EqualValues(t, 1, r.OnFive)
+	require.True(t, s.IsCount(t, r.OnFive, 1, 1), "%d blobs are on five data services", r.OnFive)
 }
 
 // putsWhileTheMapIsOld adds three racks to a store that has only one. An API service that hears them, but cannot read
@@ -266,7 +268,8 @@ func surplusGoesWithoutHomes(t *testing.T, s *suite.Store) {
 		for _, u := range r.DataServices {
 			total += u.Shards
 		}
-		return r.OnFive == objects && total == objects*suite.Shards
+		return s.IsCount(t, r.OnFive, objects, 1) && s.IsCount(t, total, objects*suite.Shards, suite.Shards) &&
+			len(s.ObjectFiles(t, s.Cluster.Data...)) == objects*suite.Shards
 	})
 }
 

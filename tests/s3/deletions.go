@@ -169,7 +169,7 @@ type interruption struct {
 func (i interruption) fault(t *testing.T, s *suite.Store) gate.Fault {
 	var requests atomic.Int64
 	return func(r *http.Request, body string) (int, string) {
-		if !strings.HasSuffix(r.URL.Path, "/_bulk") || requests.Add(1) != i.request {
+		if !strings.HasSuffix(r.URL.Path, "/_bulk") || suite.IsOfJournal(r) || requests.Add(1) != i.request {
 			return 0, ""
 		}
 		var items []string

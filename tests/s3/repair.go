@@ -89,12 +89,11 @@ func move(t *testing.T, client *minio.Core, bucket, from, to string) {
 // may be on another one: a shard that moves has two copies until ORPHAN_AGE has passed, and one intact copy is enough.
 func corruptDisk(t *testing.T, s *suite.Store, p *cluster.Process) {
 	t.Helper()
-	files, err := suite.StoredFiles(p.Root)
-	require.NoError(t, err)
 	intact := map[string][]byte{}
-	for _, file := range files {
-		intact[file], err = os.ReadFile(file)
+	for _, file := range s.ObjectFiles(t, p) {
+		content, err := os.ReadFile(file)
 		require.NoError(t, err)
+		intact[file] = content
 		require.NoError(t, suite.Flip(file, len(intact[file])/2))
 	}
 	for file, want := range intact {

@@ -16,6 +16,7 @@ import (
 func copyOfDiskExits(t *testing.T, s *Store) {
 	s = s.Another(t, func(*cluster.Config) {})
 	s.putOnAll(t)
+	s.AwaitJournal(t)
 	s.RequireNoTemp(t)
 	original, clone := s.Cluster.Data[0], s.Cluster.Data[1]
 	copyRoot(t, original, clone)

@@ -66,7 +66,9 @@ func refuses(address string) error {
 }
 
 // killInMidPut kills (-9) the process that has written half of an object. After a restart, no part of it may be left.
+// It needs a new store: the faults of earlier tests may have left uploads, which stay for half an hour, and repairs.
 func killInMidPut(t *testing.T, s *Store) {
+	s = s.Another(t, func(*cluster.Config) {})
 	name, body := NewName(), NewBody(2<<20)
 	s.awaitPuts(t)
 	p := s.BeginPut(t, s.API[0], name, body, len(body)/2)

@@ -62,11 +62,10 @@ func (s *Store) putOnEach(t *testing.T) (held map[string][]byte, p *cluster.Proc
 		name, body := NewName(), NewBody(1000)
 		s.Put(t, name, body)
 		held[name] = body
-		files, err := StoredFiles(p.Root)
-		if err == nil && len(files) == 0 {
-			err = fmt.Errorf("%s has none of %d objects", p.Name, len(held))
+		if len(s.ObjectFiles(t, p)) == 0 {
+			return fmt.Errorf("%s has none of %d objects", p.Name, len(held))
 		}
-		return err
+		return nil
 	})
 	return held, p
 }

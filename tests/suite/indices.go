@@ -120,8 +120,13 @@ func uploadAfterRestore(t *testing.T, s *Store) {
 	u := s.BeginUpload(t, NewBody(1000))
 	s.putVersions(t, u.Name, 3)
 	s.RequirePatch(t, s.API[0], u, 0, 1000)
+	s.AwaitJournal(t)
 	createEmpty := s.DeleteIndex(t)
 	createEmpty()
+	if journaling().has(s.chapter) {
+		s.awaitOutdated(t)
+		s.runRecover(t, "--accept-rollback")
+	}
 	require.Equal(t, 1000, s.Offset(t, s.API[0], u))
 	s.RequireUploaded(t, u)
 	require.EqualValues(t, 1, s.versionsOf(t, u.Name)[0].Version)
@@ -183,8 +188,10 @@ func (s *Store) previousChapter(t *testing.T) (old *Store, dir string) {
 		t.Skip("needs the previous chapter next to this copy")
 	}
 	return s.Another(t, func(cfg *cluster.Config) {
-		cfg.Chapter, cfg.Dir = chapter, dir
-		cfg.Programs, cfg.Maintenance, cfg.DebugAddresses = "", "", nil
+		cfg.Chapter, cfg.Dir, cfg.Programs, cfg.DebugAddresses = chapter, dir, "", nil
+		if !cluster.HasMaintenance(chapter) {
+			cfg.Maintenance = ""
+		}
 	}), dir
 }
 
@@ -246,6 +253,7 @@ func (s *Store) Bulk(ctx context.Context, lines string) error {
 }
 
 // AwaitDocuments waits until exactly n documents have a field, and returns them. index is the URL of a small index.
+// The tombstones of the journal's segments do not count.
 func (s *Store) AwaitDocuments(t *testing.T, index, field string, n int) (documents []map[string]any) {
 	t.Helper()
 	header, search := http.Header{"Content-Type": {"application/json"}}, []byte(`{"size":1000}`)
@@ -256,6 +264,7 @@ func (s *Store) AwaitDocuments(t *testing.T, index, field string, n int) (docume
 		var found struct {
 			Hits struct {
 				Hits []struct {
+					ID     string         `json:"_id"`
 					Source map[string]any `json:"_source"`
 				}
 			}
@@ -263,7 +272,7 @@ func (s *Store) AwaitDocuments(t *testing.T, index, field string, n int) (docume
 		require.NoError(t, json.Unmarshal(got.Body, &found))
 		documents = nil
 		for _, hit := range found.Hits.Hits {
-			if hit.Source[field] != nil {
+			if hit.Source[field] != nil && !explainsSegments(hit.ID) {
 				documents = append(documents, hit.Source)
 			}
 		}

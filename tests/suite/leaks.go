@@ -26,6 +26,7 @@ func nothingIsLeaked(t *testing.T, s *Store) {
 	s.manyClients(t, 10) // resources created at first use are not a leak
 	s.leave(t, 10, name, body)
 	before := s.countIdle(t)
+	s.allowForPolling(before)
 	rounds := 4
 	if IsLong() {
 		rounds = 200
@@ -101,6 +102,22 @@ func (s *Store) countIdle(t *testing.T) map[string]int {
 		}
 	}
 	return most
+}
+
+// allowForPolling adds one connection to each server that a process polls. From chapter 12 on several loops do that.
+// Whenever two of them meet, they open a second connection, which stays for ten seconds.
+func (s *Store) allowForPolling(counts map[string]int) {
+	if !journaling().has(s.chapter) {
+		return
+	}
+	for _, p := range s.Cluster.All() {
+		connections := 1
+		if p == s.Cluster.Maintenance {
+			connections += len(s.Cluster.Data)
+		}
+		counts[p.Name+" files"] += connections
+		counts[p.Name+" goroutines"] += 2 * connections
+	}
 }
 
 // count returns how many goroutines, open files and broker resources are in use.

@@ -44,6 +44,11 @@ type Maintenance struct {
 	DataServices                          map[string]Usage
 	Problems                              []Problem
 	RolledBack, CountStopped, ScanStopped string
+
+	Journal struct {
+		Complete time.Time
+		Stopped  string
+	}
 }
 
 // Lost is a hash with too few intact shards, and the versions that can no longer be read because of it.
@@ -273,10 +278,14 @@ func (s *Store) PutOrphan(t *testing.T, other *Store) (body []byte) {
 
 // badMaintenanceSettings checks that each invalid setting produces one clear line at startup.
 func badMaintenanceSettings(t *testing.T, s *Store) {
-	for _, bad := range []string{
+	settings := []string{
 		"KEEP_VERSIONS=0", "KEEP_VERSIONS=five", "ORPHAN_AGE=1", "SCAN_INTERVAL=-1h", "SCAN_RATE=fast",
-		"MAINTENANCE_FORCE=yes", "DEAD_AGE=15", "REPAIR_RATE=1", "ACCEPT_ROLLBACK=yes",
-	} {
+		"MAINTENANCE_FORCE=yes", "DEAD_AGE=15", "REPAIR_RATE=1",
+	}
+	if !journaling().has(s.chapter) { // then it is a flag of "admin recover"
+		settings = append(settings, "ACCEPT_ROLLBACK=yes")
+	}
+	for _, bad := range settings {
 		out, err := exec.Command("sh", "-c", bad+" "+s.Cluster.Maintenance.Command()).CombinedOutput()
 		require.Error(t, err)
 		name, _, _ := strings.Cut(bad, "=")
@@ -410,10 +419,9 @@ func uploadsAreFreed(t *testing.T, s *Store) {
 
 	s.Put(t, u.Name, NewBody(Wide))
 	Eventually(t, MaintenanceTimeout, func() error {
-		files, err := filepath.Glob(filepath.Join(filepath.Dir(s.Cluster.Data[0].Root), "*", "objects", "??", "*"))
-		if err == nil && len(files) != Shards {
-			err = fmt.Errorf("%d files, want %d", len(files), Shards)
+		if files := s.ObjectFiles(t, s.Cluster.Data...); len(files) != Shards {
+			return fmt.Errorf("%d files, want %d", len(files), Shards)
 		}
-		return err
+		return nil
 	})
 }

@@ -85,6 +85,7 @@ func orphansAgeBetweenRuns(t *testing.T, s *Store) {
 	other, s := s, s.Maintained(t)
 	// A data service removes nothing before it has joined the store, or while it protects new shards.
 	s.PutShards(t, NewBody(Wide))
+	s.AwaitJournal(t) // the lease of a segment would be too short
 	s.restartWith(t, s.Cluster.Data, "ORPHAN_AGE=100ms")
 	program := s.Cluster.Maintenance
 	require.NoError(t, program.Stop())

@@ -5,11 +5,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/cluster"
 )
 
 // sixShards checks that a PUT leaves one shard on each data service, in total 1.5 times the size of the object.
@@ -142,11 +143,11 @@ func spreadUnread(t *testing.T, s *Store) {
 		s.Put(t, name, body)
 		bodies[name] = body
 	}
-	want := len(s.hashesIn(t, s.Cluster.Data[2].Root))
+	want := len(s.hashesIn(t, s.Cluster.Data[2]))
 	for _, p := range s.Cluster.Data[:2] {
 		require.NoError(t, p.Start())
 		Eventually(t, RepairTimeout, func() error {
-			if have := len(s.hashesIn(t, p.Root)); have < want {
+			if have := len(s.hashesIn(t, p)); have < want {
 				return fmt.Errorf("%s has shards of %d blobs, want %d", p.Name, have, want)
 			}
 			return nil
@@ -168,16 +169,13 @@ func (s *Store) restartFirstAPI(t *testing.T) {
 	require.NoError(t, api.AwaitHealthy(t.Context()))
 }
 
-// hashesIn returns the hashes of all blobs with six shards that have one in a STORE_ROOT.
-func (s *Store) hashesIn(t *testing.T, root string) map[string]bool {
+// hashesIn returns the hashes of the objects' blobs with six shards that have one on a data service.
+func (s *Store) hashesIn(t *testing.T, p *cluster.Process) map[string]bool {
 	t.Helper()
-	files, err := StoredFiles(root)
-	require.NoError(t, err)
 	hashes := map[string]bool{}
-	for _, file := range files {
-		content, _, _ := strings.Cut(filepath.Base(file), ".")
+	for _, file := range s.ObjectFiles(t, p) {
 		if size, err := objectSize(file); err == nil && s.shardCount(size) == Shards {
-			hashes[content] = true
+			hashes[blobOf(file)] = true
 		}
 	}
 	return hashes

@@ -41,6 +41,9 @@ func (ways Ways) threeDisksReplaced(t *testing.T, s *Store) {
 	for _, p := range s.Cluster.Data[:3] {
 		s.ReplaceDisk(t, p)
 	}
+	if journaling().has(s.chapter) { // its segments must have survived too
+		s.rebuildIndex(t)
+	}
 	require.NoError(t, s.GetAll(t, stored))
 }
 
@@ -234,9 +237,9 @@ func allDisksAreEmpty(t *testing.T, s *Store) {
 	s.awaitFirstPasses(t)
 	s.putSmall(t, 1)
 	s.stopAPIServices(t)
-	for _, files := range s.shardsOnDisk(t) {
-		s.takeAway(t, files)
-	}
+	s.AwaitJournal(t)
+	s.takeAway(t, s.ObjectFiles(t, s.Cluster.Data...))
+	s.takeAway(t, s.SegmentFiles(t, s.Cluster.Data...))
 	s.restartOnlyMaintenance(t)
 	require.False(t, s.awaitReport(t, "the loss", func(m Maintenance) bool { return len(m.Lost) > 0 }).Redundant)
 }
@@ -258,7 +261,7 @@ func lostContentIsLeftAlone(t *testing.T, s *Store) {
 
 	var reads atomic.Int64
 	set(func(r *http.Request, _ string) (int, string) {
-		if strings.Contains(r.URL.Path, ".") { // the name of a shard
+		if strings.Contains(r.URL.Path, ".") && !IsOfJournal(r) { // the name of a shard
 			reads.Add(1)
 		}
 		return 0, ""
@@ -480,22 +483,17 @@ func (s *Store) RequireGauges(t *testing.T, lines ...string) {
 	})
 }
 
-// shardsOnDisk returns the paths of all shard files, by hash in hex.
+// shardsOnDisk returns the paths of all shard files of objects, by hash in hex.
 func (s *Store) shardsOnDisk(t *testing.T) map[string][]string {
 	t.Helper()
 	shards := map[string][]string{}
-	for _, p := range s.Cluster.Data {
-		files, err := StoredFiles(p.Root)
-		require.NoError(t, err)
-		for _, file := range files {
-			content, _, _ := strings.Cut(filepath.Base(file), ".")
-			shards[content] = append(shards[content], file)
-		}
+	for _, file := range s.ObjectFiles(t, s.Cluster.Data...) {
+		shards[blobOf(file)] = append(shards[blobOf(file)], file)
 	}
 	return shards
 }
 
-// RequireApart waits until every blob on the disks has all its shards, each on a disk of its own.
+// RequireApart waits until every blob of an object has all its shards, each on a disk of its own.
 func (s *Store) RequireApart(t *testing.T) {
 	t.Helper()
 	Eventually(t, RepairTimeout, func() error { return s.checkApart(t) })

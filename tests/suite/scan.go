@@ -135,7 +135,8 @@ func scanRate(t *testing.T, s *Store) {
 	took := last.ScanEnded.Sub(last.ScanBegan).Seconds()
 	perSecond := float64(total) / Shards / took
 	t.Logf("%d bytes in %.1f s: %.0f bytes a second", total, took, perSecond)
-	require.EqualValues(t, total, last.Bytes-before.Bytes)
+	require.GreaterOrEqual(t, last.Bytes-before.Bytes, int64(total))
+	require.LessOrEqual(t, last.Bytes-before.Bytes, int64(total)+sizeOfFiles(t, s.SegmentFiles(t, s.Cluster.Data...)))
 	require.Less(t, perSecond, rate*1.1)
 	require.Greater(t, perSecond, rate*0.3, "0.98 on a machine that has nothing else to do")
 
@@ -151,6 +152,16 @@ func scanRate(t *testing.T, s *Store) {
 	s.restartOnlyMaintenance(t, "SCAN_INTERVAL=1h")
 	next := s.AwaitMaintenance(t, scansAre(late.Scans+1))
 	require.Less(t, float64(next.Bytes-late.Bytes), 0.9*float64(total), "the scan has not resumed")
+}
+
+func sizeOfFiles(t *testing.T, files []string) (bytes int64) {
+	t.Helper()
+	for _, file := range files {
+		info, err := os.Stat(file)
+		require.NoError(t, err)
+		bytes += info.Size()
+	}
+	return bytes
 }
 
 func scansAre(n int64) func(m Maintenance) error {

@@ -28,12 +28,14 @@ func twoStoresOnOneBroker(t *testing.T, s *Store) {
 	stored := func() []string { // its own maintenance writes the counter at any time
 		return slices.DeleteFunc(second.allFiles(t), func(path string) bool { return !strings.Contains(path, "/objects/") })
 	}
+	second.AwaitJournal(t)
 	files := stored()
 	for range 10 {
 		name := NewName()
 		held[name] = NewBody(1000)
 		first.Put(t, name, held[name])
 	}
+	first.AwaitJournal(t)
 	require.Equal(t, files, stored())
 	if maintaining().has(s.chapter) {
 		first.RequireGone(t, first.PutOrphan(t, s)) // files removed by mistake would be gone by now
@@ -59,12 +61,7 @@ func (s *Store) putOnAll(t *testing.T) map[string][]byte {
 	t.Helper()
 	held := map[string][]byte{}
 	for _, p := range s.Cluster.Data {
-		for {
-			files, err := StoredFiles(p.Root)
-			require.NoError(t, err)
-			if len(files) > 0 {
-				break
-			}
+		for len(s.ObjectFiles(t, p)) == 0 {
 			name := NewName()
 			held[name] = NewBody(1000)
 			s.Put(t, name, held[name])

@@ -57,6 +57,7 @@ func strangersAreRefused(t *testing.T, s *Store) {
 	own := s.overTLS(t, ca)
 	body := NewBody(1000)
 	own.Put(t, NewName(), body)
+	own.AwaitJournal(t)
 	kept := own.allFiles(t)
 	for why, certificates := range map[string][]tls.Certificate{
 		"tls: client didn't provide a certificate":      nil,

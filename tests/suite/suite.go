@@ -79,6 +79,9 @@ func Run(t *testing.T, number int, more ...[]Test) {
 		// boots, it takes all processors, and the broker of the other tests is late by seconds.
 		runGroups(shared, func() { exclusive(3) })
 		withOwnServers()
+	case journaling().has(number):
+		// Even an idle store polls its index and its disks. Twenty stores would leave the tests no processor time.
+		runGroups(func() { shared(); withOwnServers() }, func() { exclusive(exclusiveLanes - 2) })
 	default:
 		runGroups(shared, func() { exclusive(exclusiveLanes) }, withOwnServers)
 	}
@@ -115,6 +118,7 @@ func waiting() []string {
 		"ScanRate", "DoubtRemovesNothing", "PutStallsOverAPass", "S3Maintenance", "NothingIsLeaked", "BrokerAlarm",
 		"OrphansGo", "LeasedContentStays", "ScanRepairs", "TinyObjectsTwoDown", "DataServiceKilled", "TwoDataServicesDown",
 		"CorruptShardsMove", "OnlyWhatMustMoves", "DeadAge", "ThreeDisksReplaced", "OneOfSevenNeverReturns",
+		"JournalBeatsSnapshot", "MetadataAndTwoDisksLost",
 	}
 }
 

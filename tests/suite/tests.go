@@ -61,6 +61,7 @@ func partitioned() capability  { return capability{since: 8} }  // a shard is in
 func skipsPadding() capability { return capability{since: 9} }  // tiny objects have fewer than six shards
 func rollCall() capability     { return capability{since: 9} }  // a new API service asks for heartbeats
 func growing() capability      { return capability{since: 11} } // data services join a map, and shards move
+func journaling() capability   { return capability{since: 12} } // the index can be rebuilt from the disks
 
 // Test is one test of the suite.
 type Test struct {
@@ -284,6 +285,7 @@ func maintenanceTests() []Test {
 		{"DownloadOfRemovedVersion", maintaining(), downloadOfRemovedVersion, Exclusive},
 		{"UploadOfRemovedVersion", maintaining(), uploadOfRemovedVersion, Exclusive},
 		{"StoreOfChapter7", takingOver(), storeOfChapter7, Shared},
+		{"StoreOfChapter11", capability{since: 12, until: 12}, storeOfChapter11, Exclusive},
 		{"EqualUploadsGoTogether", maintaining(), equalUploadsGoTogether, Exclusive},
 		{"HalfIsDeleted", maintaining(), halfIsDeleted, Exclusive},
 		{"UnexpectedOrphansStay", maintaining(), unexpectedOrphansStay, Exclusive},

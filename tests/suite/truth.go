@@ -2,6 +2,7 @@ package suite
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -38,16 +39,29 @@ type Problem struct {
 }
 
 // RequireProblem checks that the report and the metrics count exactly these objects, three at most, under a reason that
-// contains words. address is the data service that the problem is about, or "".
+// contains words. address is the data service that the problem is about, or "". Segments may have the problem too.
 func (s *Store) RequireProblem(t *testing.T, problems []Problem, words, address string, objects ...string) {
 	t.Helper()
 	i := slices.IndexFunc(problems, func(p Problem) bool {
 		return strings.Contains(p.Reason, words) && p.Address == address
 	})
 	require.NotEqual(t, -1, i, "no problem %q at %q in %+v", words, address, problems)
-	require.ElementsMatch(t, objects, problems[i].Objects)
-	require.EqualValues(t, len(objects), problems[i].Blobs)
-	s.RequireGauges(t, fmt.Sprintf("problem_contents{reason=%q} %d", problems[i].Reason, len(objects)))
+	p, names := problems[i], objects
+	if slices.Contains(p.Objects, journalObject) {
+		names = append([]string{journalObject}, objects...)
+	}
+	require.Subset(t, names, p.Objects)
+	require.Len(t, slices.Compact(slices.Sorted(slices.Values(p.Objects))), min(len(names), 3))
+	require.True(t, s.IsCount(t, p.Blobs, len(objects), 1), "%+v", p)
+	Eventually(t, MaintenanceTimeout, func() error {
+		page := string(s.Send(t, http.MethodGet, s.Cluster.Maintenance.URL()+"/metrics", nil).Body)
+		_, value, _ := strings.Cut(page, fmt.Sprintf("\ngostore_maintenance_problem_contents{reason=%q} ", p.Reason))
+		var n int64
+		if _, err := fmt.Sscan(value, &n); err != nil || !s.IsCount(t, n, len(objects), 1) {
+			return fmt.Errorf("want %d blobs under %q in:\n%s", len(objects), p.Reason, page)
+		}
+		return nil
+	})
 }
 
 // RequireNeverLost checks that maintenance has not called any blob lost, even for a moment.
@@ -112,7 +126,8 @@ func corruptOnReadOnlyDisk(t *testing.T, s *Store) {
 		require.Equal(t, 1, m.MayFail)
 		require.EqualValues(t, 3, m.Corrupt)
 		require.LessOrEqual(t, m.Repaired, int64(3))
-		require.Equal(t, Switch{CanStop: true, CanRemove: true}, m.DataServices[readOnly.Address].Switch)
+		isUseless := len(s.SegmentFiles(t, readOnly)) == 0 // those are intact
+		require.Equal(t, Switch{CanStop: true, CanRemove: isUseless}, m.DataServices[readOnly.Address].Switch)
 		require.Equal(t, Switch{CanStop: true}, m.DataServices[other.Address].Switch)
 		s.RequireProblem(t, m.Problems, "cannot delete", readOnly.Address, slices.Collect(maps.Keys(objects))...)
 		s.RequireGauges(t, "redundant 0", "may_fail 1", fmt.Sprintf("can_remove{address=%q} 0", other.Address))
@@ -126,7 +141,7 @@ func corruptOnReadOnlyDisk(t *testing.T, s *Store) {
 	require.NoError(t, err)
 	t.Cleanup(seventh.Kill) // before its port is released
 	require.Equal(t, 2, s.awaitReport(t, "redundancy", func(m Maintenance) bool { return m.Redundant }).MayFail)
-	require.Len(t, s.hashesIn(t, seventh.Root), len(objects))
+	require.Len(t, s.hashesIn(t, seventh), len(objects))
 	require.NoError(t, s.Cluster.Maintenance.Stop())
 	other.Kill()
 	s.Cluster.Data[2].Kill()
@@ -143,9 +158,10 @@ func refusalIsReported(t *testing.T, s *Store) {
 		address = cfg.Advertise[0]
 	})
 	s.awaitFirstPasses(t)
-	require.NoError(t, s.Cluster.Maintenance.Stop())
 	body := NewBody(Wide)
 	name, files, contents := s.PutShards(t, body)
+	s.AwaitJournal(t) // or a segment would be refused too
+	require.NoError(t, s.Cluster.Maintenance.Stop())
 	s.stopAPIServices(t)
 	require.NoError(t, os.Remove(s.fileOn(t, s.Cluster.Data[0], files)))
 	set(refuseShards)
@@ -273,29 +289,13 @@ func rollbackRemovesNothing(t *testing.T, s *Store) {
 	content, err := os.ReadFile(files[0])
 	require.NoError(t, err)
 	s.PlantShard(t, s.OwnerOf(t, files[1]), bodies[2], 0, content)
-	before, program := s.shardsOnDisk(t), s.Cluster.Maintenance
-
-	requireAllStays := func() (setting string) {
-		s.awaitReport(t, "the rollback", func(m Maintenance) bool { return m.RolledBack != "" })
-		s.AwaitPasses(t, 2)
-		m := s.awaitCounts(t, 2)
-		require.Equal(t, before, s.shardsOnDisk(t))
-		require.Len(t, s.versionsOf(t, name), 2)
-		require.Zero(t, m.OrphansRemoved+m.VersionsRemoved+m.Surplus+m.BytesFreed)
-		require.False(t, m.Redundant, "the count leaves out the forgotten blob")
-		require.Zero(t, m.DataServices[s.Cluster.Data[0].Address].Switch)
-		s.RequireGauges(t, "rolled_back 1")
-		setting = regexp.MustCompile(`ACCEPT_ROLLBACK=\d+`).FindString(m.RolledBack)
-		require.NotEmpty(t, setting, m.RolledBack)
-		return setting
-	}
+	program := s.Cluster.Maintenance
 	program.Env = append(program.Env, "KEEP_VERSIONS=1", "UPLOAD_AGE=1ms", "MAINTENANCE_FORCE=100")
-	s.hurry(t)
-	accept := requireAllStays()
-	s.restartOnlyMaintenance(t, accept+"0") // a wrong number
-	require.Equal(t, accept, requireAllStays())
-
-	s.restartOnlyMaintenance(t, accept)
+	if journaling().has(s.chapter) {
+		s.acceptByCommand(t, name)
+	} else {
+		s.acceptBySetting(t, name)
+	}
 	for _, body := range [][]byte{forgotten, bodies[0], bodies[1]} {
 		s.RequireGone(t, body)
 	}
@@ -304,6 +304,70 @@ func rollbackRemovesNothing(t *testing.T, s *Store) {
 	require.Empty(t, s.requireRedundant(t).RolledBack)
 	s.RequireGauges(t, "rolled_back 0")
 	s.RequireObject(t, name, bodies[2])
+}
+
+// acceptBySetting checks that maintenance keeps all files, and the two versions of a name. Then it accepts the rollback.
+func (s *Store) acceptBySetting(t *testing.T, name string) {
+	t.Helper()
+	before := s.shardsOnDisk(t)
+	requireAllStays := func() (setting string) {
+		s.awaitReport(t, "the rollback", func(m Maintenance) bool { return m.RolledBack != "" })
+		s.AwaitPasses(t, 2)
+		m := s.awaitCounts(t, 2)
+		s.requireNothingRemoved(t, m, before)
+		require.Len(t, s.versionsOf(t, name), 2)
+		setting = regexp.MustCompile(`ACCEPT_ROLLBACK=\d+`).FindString(m.RolledBack)
+		require.NotEmpty(t, setting, m.RolledBack)
+		return setting
+	}
+	s.hurry(t)
+	accept := requireAllStays()
+	s.restartOnlyMaintenance(t, accept+"0") // a wrong number
+	require.Equal(t, accept, requireAllStays())
+	s.restartOnlyMaintenance(t, accept)
+}
+
+// acceptByCommand does the same from chapter 12 on, where no service uses the index until the operator has decided.
+func (s *Store) acceptByCommand(t *testing.T, name string) {
+	t.Helper()
+	before, versions := s.shardsOnDisk(t), len(s.versionsOf(t, ""))
+	for _, p := range s.Cluster.Data { // not hurry, because maintenance will not become healthy
+		p.Env = append(p.Env, "ORPHAN_AGE=200ms")
+		require.NoError(t, errors.Join(p.Stop(), p.Start(), p.AwaitHealthy(t.Context())))
+	}
+	s.restartOnlyMaintenance(t, "ORPHAN_AGE=200ms")
+	s.awaitOutdated(t)
+	s.requireNothingRemoved(t, s.AwaitPasses(t, 2), before)
+	s.restartOnlyMaintenance(t)
+	AwaitLine(t, s.Cluster.Maintenance.LogFile(), "msg=waiting .*gone back in time")
+	s.requireLost(t, name)
+	require.Equal(t, before, s.shardsOnDisk(t))
+	s.AwaitDocuments(t, s.IndexURL(), "name", versions)
+	s.runRecover(t, "--accept-rollback")
+}
+
+// awaitOutdated waits until maintenance has noticed a rollback, and all API services refuse requests because of it.
+func (s *Store) awaitOutdated(t *testing.T) {
+	t.Helper()
+	s.awaitReport(t, "the rollback", func(m Maintenance) bool { return cluster.NeedsRecovery(m.RolledBack) })
+	for _, api := range s.API {
+		Eventually(t, MaintenanceTimeout, func() error {
+			if got := s.Send(t, http.MethodGet, api+"/", nil); !strings.Contains(string(got.Body), "gone back in time") {
+				return fmt.Errorf("GET /: %d %s", got.Status, got.Body)
+			}
+			return nil
+		})
+	}
+}
+
+// requireNothingRemoved checks the disks and the report after a rollback.
+func (s *Store) requireNothingRemoved(t *testing.T, m Maintenance, before map[string][]string) {
+	t.Helper()
+	require.Equal(t, before, s.shardsOnDisk(t))
+	require.Zero(t, m.OrphansRemoved+m.VersionsRemoved+m.Surplus+m.BytesFreed)
+	require.False(t, m.Redundant, "the count leaves out the forgotten blob")
+	require.Zero(t, m.DataServices[s.Cluster.Data[0].Address].Switch)
+	s.RequireGauges(t, "rolled_back 1")
 }
 
 // rollBack lets the stopped maintenance make a pass, and puts an object. Then it undoes both in the index of the
