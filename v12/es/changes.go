@@ -26,6 +26,11 @@ type Change struct {
 // Changes returns a page of the documents in a shard with after < _seq_no ≤ upTo, and the last of these numbers. The
 // page is empty if there are none. Call RefreshVersions first.
 func (s State) Changes(ctx context.Context, shard int, after, upTo int64) (page []Change, last int64, err error) {
+	if near := after + 4*maxChanges; near < min(upTo, s.Highest[shard]) { // or each page would sort all later documents
+		if page, last, err = s.Changes(ctx, shard, after, near); err != nil || len(page) > 0 {
+			return page, last, err
+		}
+	}
 	c := s.client
 	search := c.es.Search(c.index).Query(elastic.NewRangeQuery("_seq_no").Gt(after).Lte(upTo)).
 		Preference(fmt.Sprintf("_shards:%d|_only_nodes:%s", shard, s.primaries[shard])). // a replica may be behind
