@@ -2,6 +2,7 @@ package s3
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -29,6 +30,7 @@ func journalTests() []suite.Test {
 		{Name: "EmptyElasticsearch", Run: emptyElasticsearch, Needs: suite.Exclusive},
 		{Name: "RecoveryIsKilled", Run: recoveryIsKilled, Needs: suite.Exclusive},
 		{Name: "SegmentsAreLost", Run: segmentsAreLost, Needs: suite.Exclusive},
+		{Name: "ClientsCannotTouchSegments", Run: clientsCannotTouchSegments, Needs: suite.Exclusive},
 		{Name: "JournalLooksAfterItself", Run: journalLooksAfterItself, Needs: suite.Exclusive},
 		{Name: "JournalUsesReserve", Run: journalUsesReserve, Needs: suite.Exclusive},
 	}
@@ -305,6 +307,32 @@ func segmentsAreLost(t *testing.T, s *suite.Store) {
 	require.Equal(t, "4", b.owner(t, 1).want(t, "200", "PUT /key", "new").Header.Get("X-Amz-Version-Id"))
 	require.NoError(t, j.Cluster.Maintenance.Start())
 	j.sync()
+}
+
+// clientsCannotTouchSegments gives a client the hash and the size of a segment, and the name of the journal. It must
+// neither get the segment nor harm it.
+func clientsCannotTouchSegments(t *testing.T, s *suite.Store) {
+	j, body := journaled{s.Collected(t), t}, suite.NewBody(suite.Wide)
+	j.Put(t, "name", body)
+	j.sync()
+	var sum []byte
+	var size int
+	_, err := fmt.Sscanf(j.pointer().Blob, "%x:%d", &sum, &size)
+	require.NoError(t, err)
+	claim := http.Header{"Digest": {"SHA-256=" + base64.StdEncoding.EncodeToString(sum)}}
+	for _, wrong := range [][]byte{nil, make([]byte, size)} {
+		suite.RequireError(t, http.StatusBadRequest, j.SendWith(t, "PUT", suite.ObjectURL(j.API[0], "stolen"), claim, wrong))
+	}
+
+	suite.RequireError(t, http.StatusNotFound, j.Get(t, "(journal)"))
+	forged := []byte(`{"format":1,"number":9999}` + "\n" + `{"id":"name_1","source":{"removed":true}}`)
+	j.Put(t, "(journal)", forged)
+	require.Equal(t, 204, j.Send(t, "DELETE", suite.ObjectURL(j.API[0], "(journal)")+"?version=1", nil).Status)
+	j.RequireGone(t, forged)
+	j.sync()
+	j.loseMetadata()
+	j.recover()
+	j.RequireObject(t, "name", body)
 }
 
 // journalLooksAfterItself checks that an idle store writes no segment, that the journal survives the loss of its own
