@@ -18,25 +18,36 @@ import (
 // repair or a PUT must leave only one.
 func otherEncoding(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
-	body := suite.NewText(2*suite.Stripe + 1000)
-	raw := Uncompressed(t, s, body)
-	name, files, ours := s.PutShards(t, body)
+	type object struct {
+		name      string
+		body      []byte
+		files     [suite.Shards]string
+		ours, raw [suite.Shards][]byte
+	}
+	mixed := func(shards ...int) (o object) { // a new one for each case, because a late repair would spoil the next
+		o.body = suite.NewText(2*suite.Stripe + 1000)
+		o.raw = Uncompressed(t, s, o.body)
+		o.name, o.files, o.ours = s.PutShards(t, o.body)
+		Write(t, o.files, o.raw, shards...)
+		return o
+	}
 
-	Write(t, files, raw, 1, 4)
-	s.RequireRepaired(t, name, body, ours)
+	o := mixed(1, 4)
+	s.RequireRepaired(t, o.name, o.body, o.ours)
 
-	Write(t, files, raw, 0, 2, 3, 5)
-	s.RequireRepaired(t, name, body, raw)
+	o = mixed(0, 2, 3, 5)
+	s.RequireRepaired(t, o.name, o.body, o.raw)
 
-	require.NoError(t, os.Remove(files[0]))
-	require.NoError(t, os.Remove(files[1]))
-	s.Put(t, suite.NewName(), body)
-	s.RequireShards(t, body, raw)
+	o = mixed(2, 3, 4, 5)
+	require.NoError(t, os.Remove(o.files[0]))
+	require.NoError(t, os.Remove(o.files[1]))
+	s.Put(t, suite.NewName(), o.body)
+	s.RequireShards(t, o.body, o.raw)
 
-	Write(t, files, ours, 0, 1, 2)
-	suite.RequireError(t, http.StatusServiceUnavailable, s.Get(t, name))
-	s.Put(t, suite.NewName(), body)
-	s.RequireRepaired(t, name, body, ours)
+	o = mixed(3, 4, 5)
+	suite.RequireError(t, http.StatusServiceUnavailable, s.Get(t, o.name))
+	s.Put(t, suite.NewName(), o.body)
+	s.RequireRepaired(t, o.name, o.body, o.ours)
 }
 
 // bomb stores a frame that decodes to much more than its stripe, with valid checksums. A GET must fail and need little
