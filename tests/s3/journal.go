@@ -26,9 +26,12 @@ func journalTests() []suite.Test {
 		{Name: "CheckpointIsKilled", Run: checkpointIsKilled, Needs: suite.Exclusive},
 		{Name: "TwoJournalWriters", Run: twoJournalWriters, Needs: suite.Exclusive},
 		{Name: "JournalBeatsSnapshot", Run: journalBeatsSnapshot, Needs: suite.Exclusive},
+		{Name: "SnapshotFromBeforeRecovery", Run: snapshotFromBeforeRecovery, Needs: suite.Exclusive},
 		{Name: "RollbackOnPurpose", Run: rollbackOnPurpose, Needs: suite.Exclusive},
 		{Name: "EmptyElasticsearch", Run: emptyElasticsearch, Needs: suite.Exclusive},
+		{Name: "StoreIsReplaced", Run: storeIsReplaced, Needs: suite.Exclusive},
 		{Name: "RecoveryIsKilled", Run: recoveryIsKilled, Needs: suite.Exclusive},
+		{Name: "TwoRecoveries", Run: twoRecoveries, Needs: suite.Exclusive},
 		{Name: "SegmentsAreLost", Run: segmentsAreLost, Needs: suite.Exclusive},
 		{Name: "ClientsCannotTouchSegments", Run: clientsCannotTouchSegments, Needs: suite.Exclusive},
 		{Name: "JournalLooksAfterItself", Run: journalLooksAfterItself, Needs: suite.Exclusive},
@@ -160,6 +163,31 @@ func journalBeatsSnapshot(t *testing.T, s *suite.Store) {
 	j.sync()
 }
 
+// snapshotFromBeforeRecovery restores versions that the first recovery has lost. They must not cover newer ones. The
+// bucket has become public since, and the command must point that out.
+func snapshotFromBeforeRecovery(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	b := newBucket(t, j.Store)
+	u := b.owner(t, 0)
+	j.sync()
+	require.NoError(t, j.Cluster.Maintenance.Stop())
+	u.want(t, "200", "PUT /key", "lost")
+	u.want(t, "200", "PUT /gone", "lost")
+	j.snapshot()
+	j.elastic("DELETE /@", "")
+	first := j.recover()
+	require.NoError(t, j.Cluster.Maintenance.Start())
+	u.want(t, "200", "PUT /key", "newest")
+	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	j.sync()
+
+	j.elastic("DELETE /"+first.Index, "")
+	j.elastic("POST /@-snapshot/_clone/@", `{"settings":{"index.blocks.write":null}}`)
+	require.Equal(t, []string{b.name}, j.recover().Opened)
+	b.requireBody(t, "key", "newest")
+	u.want(t, "404 NoSuchKey", "GET /gone", "")
+}
+
 // rollbackOnPurpose accepts a snapshot. A later recovery must not bring back what the operator has given up.
 func rollbackOnPurpose(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
@@ -214,6 +242,26 @@ func emptyElasticsearch(t *testing.T, s *suite.Store) {
 	j.sync()
 }
 
+// storeIsReplaced lets a running API service find another store in Elasticsearch, while no data service can object.
+func storeIsReplaced(t *testing.T, s *suite.Store) {
+	j := journaled{s.Quiet(t), t}
+	j.Put(t, "name", suite.NewBody(10))
+	for _, p := range j.Cluster.Data {
+		p.Kill()
+	}
+	await := func(path string) {
+		suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+			if got := j.Send(t, http.MethodGet, j.API[0]+path, nil); !bytes.Contains(got.Body, []byte("no data service is alive")) {
+				return fmt.Errorf("%d %s", got.Status, got.Body)
+			}
+			return nil
+		})
+	}
+	await("/healthz")
+	j.elastic("PUT /@/_mapping", `{"_meta":{"store":"NEW"}}`)
+	await("/objects/missing")
+}
+
 // recoveryIsKilled kills the command at two points. Clients must not see its index, and a third run must clean up. It
 // also recovers the longest list of pieces, and the map.
 func recoveryIsKilled(t *testing.T, s *suite.Store) {
@@ -251,6 +299,25 @@ func recoveryIsKilled(t *testing.T, s *suite.Store) {
 	j.recover()
 	require.Equal(t, before, documents())
 	require.Equal(t, 1, strings.Count(j.elastic("GET /@-recovered-*", ""), `"aliases"`))
+}
+
+// twoRecoveries runs a whole recovery just before another one publishes its index. Only one may get the store's name.
+func twoRecoveries(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	j, b := journaled{s, t}, newBucket(t, s)
+	b.owner(t, 0).want(t, "200", "PUT /key", "body")
+	j.sync()
+	j.loseMetadata()
+	await, release := hold(t, set, func(r *http.Request, _ string) bool { return strings.HasSuffix(r.URL.Path, "/_aliases") })
+	first := s.Cluster.Admin(t.Context(), "recover")
+	require.NoError(t, first.Start())
+	await()
+	set(nil)
+	j.recover()
+	release()
+	require.Error(t, first.Wait())
+	require.False(t, j.recover().Needed)
+	b.requireBody(t, "key", "body")
 }
 
 type pointer struct {

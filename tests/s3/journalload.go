@@ -109,11 +109,11 @@ func (j journaled) awaitRefusal(b *testBucket) {
 }
 
 type recovered struct {
-	Needed              bool
-	Index, OldIndex     string
-	Gaps                int
-	Unreadable, Buckets []string
-	Versions            []readded
+	Needed                      bool
+	Index, OldIndex             string
+	Gaps                        int
+	Unreadable, Buckets, Opened []string
+	Versions                    []readded
 }
 
 type readded struct {

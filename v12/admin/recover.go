@@ -78,6 +78,9 @@ func outcome(r *journal.Recovery) (lines []string) {
 	for _, name := range r.Buckets {
 		lines = append(lines, "kept bucket "+name)
 	}
+	for _, name := range r.Opened {
+		lines = append(lines, "check who may use bucket "+name+": the journal may allow more than the old index did")
+	}
 	if r.OldIndex != "" {
 		lines = append(lines, "the old index is kept as "+r.OldIndex+": delete it when you no longer need it")
 	}

@@ -19,6 +19,7 @@ type gate struct {
 	metadata     *es.Client
 	dataServices *members.Members
 	isOpen       atomic.Bool
+	store        atomic.Value // its identity at the last check
 }
 
 // admit returns an error for the client if the gate is closed.
@@ -33,6 +34,9 @@ func (g *gate) admit(ctx context.Context) error {
 func (g *gate) check(ctx context.Context) error {
 	err := g.metadata.Ready(ctx)
 	if err == nil {
+		if store, _ := g.metadata.Store(ctx); g.store.Swap(store) != store {
+			g.isOpen.Store(false) // all data services may be down, so that none can object
+		}
 		err = cmp.Or(g.dataServices.CheckStore(ctx), g.dataServices.Ready())
 	}
 	if err == nil || errors.Is(err, es.ErrLost) || errors.Is(err, es.ErrOutdated) {

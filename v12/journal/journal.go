@@ -51,6 +51,7 @@ type Copy struct {
 }
 
 // follow makes h continue in an index. It returns es.ErrOutdated if that may lack something that the journal has.
+// After a recovery or a split, h begins anew at the settled numbers, without a checkpoint.
 func (h *Head) follow(index es.State) error {
 	hasReached := func(highest, cursor int64) bool { return highest >= cursor }
 	switch {

@@ -25,7 +25,7 @@ type Readded struct {
 }
 
 // isMissing reports whether the journal lacks version m of the old index. journaled has the same number, or is the zero
-// value. end is the time of the last segment.
+// value. A version that the journal has removed is not missing. end is the time of the last segment.
 func isMissing(m, journaled es.Metadata, end time.Time) bool {
 	switch {
 	case !journaled.Removed:
@@ -52,6 +52,9 @@ func (r *Recovery) merge(ctx context.Context, old, draft *es.Client) error {
 	}
 	err := old.Each(ctx, "", func(m es.Metadata) error {
 		r.progress("comparing with the old index, at %q", m.Name)
+		if r.old.Epoch < r.newest.Epoch && m.Added <= r.newest.Time.UnixMilli() {
+			return nil // an earlier recovery has kept it or given it up, and it must not cover what was written since
+		}
 		if batch = append(batch, m); len(batch) < buckets.PageSize {
 			return nil
 		}
@@ -83,14 +86,19 @@ func (r *Recovery) mergeBuckets(ctx context.Context, from, to *buckets.Store) er
 	return to.Change(ctx, func(all map[string]buckets.Bucket) error {
 		for _, name := range slices.Sorted(maps.Keys(old)) {
 			b, isInside := old[name], func(v Readded) bool { return strings.HasPrefix(v.Name, name+"/") }
-			switch {
-			case all[name].Is(b):
+			switch now := all[name]; {
+			case now.Is(b):
+				if now.Public && !b.Public || now.Policy != "" && now.Policy != b.Policy {
+					r.Opened = append(r.Opened, name)
+				}
+				now.Retagged = cmp.Or(now.Retagged, b.Retagged) // or a GET would not count the tags that were added again
+				all[name] = now
 				continue
-			case !all[name].Exists() && b.Created.After(r.newest.Time):
+			case !now.Exists() && b.Created.After(r.newest.Time):
 				err = cmp.Or(err, copyDocument(ctx, from.LifecycleOf(name, b), to.LifecycleOf(name, b)))
 			case slices.ContainsFunc(r.Versions, isInside):
-				if all[name].Exists() {
-					b = all[name]
+				if now.Exists() {
+					b = now
 				}
 				b.Public, b.Policy = false, ""
 			default:
@@ -117,7 +125,7 @@ func (r *Recovery) freezeOld(ctx context.Context) (kept *es.Client, err error) {
 		return nil, nil
 	}
 	r.progress("putting the old index aside")
-	r.old.Outdated = true
+	r.old.Outdated, r.old.Draft = true, false
 	if err := r.metadata.Other(r.old.Name).SetLabel(ctx, r.old.Label); err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/es"
+	"gostore/chapter12/rs"
 	"gostore/common/hash"
 )
 
@@ -91,7 +92,7 @@ func (w *Writer) newest(ctx context.Context) (s segment, isForked bool, err erro
 func (w *Writer) nameAgain(ctx context.Context, pointers map[string]Head, highest Head) (segment, error) {
 	s, unreadable := w.Disks.readNewest(ctx, pointers)
 	if s.Number < highest.Number {
-		if w.unread++; w.unread%readAttempts != 0 { // data services may still be starting
+		if w.unread++; w.unread%readAttempts != 0 || len(pointers) < rs.DataShards { // data services may return
 			return s, fmt.Errorf("cannot read %s", unreadable)
 		}
 		s = segment{Head: highest, Earlier: s.all()}

@@ -35,6 +35,7 @@ type Recovery struct {
 	Gaps       int       `json:"gaps"`       // filled
 	Versions   []Readded `json:"versions"`   // that only the old index had
 	Buckets    []string  `json:"buckets"`    // likewise
+	Opened     []string  `json:"opened"`     // buckets to which the journal may allow more access than the old index
 	Index      string    `json:"index"`      // the new one, once it has the store's name
 	OldIndex   string    `json:"oldIndex"`   // kept for the operator, or ""
 
@@ -76,13 +77,14 @@ func (r *Recovery) Run(ctx context.Context, acceptLoss bool, progress func(forma
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(r.setCounter(ctx, draft), draft.SetLabel(ctx, r.label)); err != nil {
+	if err = r.setCounter(ctx, draft); err == nil {
+		err = r.metadata.Publish(ctx, draft, r.old.Name)
+	}
+	if err != nil {
 		return err
 	}
-	if err = r.metadata.Publish(ctx, draft, r.old.Name); err == nil {
-		r.Index = draft.Index()
-	}
-	return err
+	r.Index = draft.Index()
+	return draft.SetLabel(ctx, r.label) // a draft until now, so that another recovery deletes it instead of publishing too
 }
 
 // replay writes the changes of all segments to a draft, oldest first. It returns the segments that it could read.

@@ -43,7 +43,7 @@ func (w *Writer) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if newest.Number != w.Status().Segment { // another program has written it
+	if newest.Number != w.Status().Segment || newest.Complete.IsZero() { // another program has written it, or it is lost
 		w.note(newest)
 	}
 	index, err := w.Metadata.State(ctx)

@@ -32,6 +32,7 @@ func Pointer(root string, dir *files.Dir) http.Handler {
 	return httpd.Methods{http.MethodGet: p.get, http.MethodPatch: p.advance}
 }
 
+// advance stores the body durably if its number is higher. A request without a store or a number gets 400.
 func (p *pointer) advance(w http.ResponseWriter, r *http.Request) error {
 	store := r.Header.Get(peer.StoreHeader)
 	body, err := io.ReadAll(io.LimitReader(httpd.NewBody(w, r), 1<<20))
