@@ -56,6 +56,18 @@ func adminSeesFailures(t *testing.T, s *suite.Store) {
 
 	s.Cluster.Maintenance.Kill()
 	run(t, s, no("no report from maintenance"), "ok-to-stop", data[3].Address)
+	run(t, s, no("has not seen it"), "pause")
+}
+
+// adminSeesFullDisks fills disks between two counts. Without one more data service, no PUT would work.
+func adminSeesFullDisks(t *testing.T, s *suite.Store) {
+	s = s.OnSmallDisks(t)
+	data := s.Cluster.Data
+	await(t, s, yes("^yes"), "ok-to-stop", data[0].Address)
+	for _, p := range data[4:] {
+		suite.Fill(t, p)
+	}
+	await(t, s, no("3 would be left"), "ok-to-stop", data[0].Address)
 }
 
 // adminListsLeastSafe damages more objects than the report lists. The worst must come first, whatever their hashes.

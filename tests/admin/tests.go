@@ -17,6 +17,7 @@ func Tests() []suite.Test {
 	return suite.Since(12, []suite.Test{
 		{Name: "ProgramsPrintVersion", Run: programsPrintVersion, Needs: suite.Shared},
 		{Name: "AdminSeesFailures", Run: adminSeesFailures, Needs: suite.Exclusive},
+		{Name: "AdminSeesFullDisks", Run: adminSeesFullDisks, Needs: suite.Exclusive},
 		{Name: "AdminListsLeastSafe", Run: adminListsLeastSafe, Needs: suite.Exclusive},
 		{Name: "AdminNamesRecover", Run: adminNamesRecover, Needs: suite.Exclusive},
 		{Name: "AdminCountsUsage", Run: adminCountsUsage, Needs: suite.Exclusive},

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"time"
 
@@ -30,14 +31,15 @@ func (a *admin) order(cmd *cobra.Command, _ []string) error {
 	ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 	defer cancel()
 	document, saved := metadata.Maintenance(id), struct{ Seen bool }{}
-	if err := document.Overwrite(ctx, map[string]any{"id": rand.Text(), "left": length}); err != nil {
+	err = document.Overwrite(ctx, map[string]any{"id": rand.Text(), "left": length})
+	for err == nil && !saved.Seen {
+		time.Sleep(100 * time.Millisecond)
+		if err = document.Load(ctx, &saved); err != nil && ctx.Err() != nil {
+			return errors.New("the order is saved, but maintenance has not seen it yet: is it running?")
+		}
+	}
+	if err != nil {
 		return err
 	}
-	for document.Load(ctx, &saved) == nil && !saved.Seen {
-		time.Sleep(100 * time.Millisecond)
-	}
-	if !saved.Seen {
-		text = "the order is saved, but maintenance has not seen it yet: is it running?"
-	}
-	return a.print(map[string]bool{"seen": saved.Seen}, text)
+	return a.print(map[string]bool{"seen": true}, text)
 }

@@ -26,12 +26,12 @@ var errNo = errors.New("the answer is no") // and has been printed
 
 // admin is what all commands share.
 type admin struct {
-	env            *service.Env
-	log            *slog.Logger
-	stdout, stderr io.Writer
-	json           bool
-	maintenance    string // its address
-	everySecond    rate.Sometimes
+	env              *service.Env
+	log              *slog.Logger
+	stdout, stderr   io.Writer
+	json, hasPrinted bool
+	maintenance      string // its address
+	everySecond      rate.Sometimes
 }
 
 func main() {
@@ -43,6 +43,9 @@ func main() {
 		err := a.root().ExecuteContext(ctx)
 		if errors.Is(err, errNo) {
 			os.Exit(1)
+		}
+		if err != nil && a.json && !a.hasPrinted {
+			_ = a.print(map[string]string{"error": err.Error()}) // standard error gets it too
 		}
 		return err
 	})
@@ -73,12 +76,13 @@ func (a *admin) root() *cobra.Command {
 type action = func(cmd *cobra.Command, args []string) error
 
 func command(use, short string, args int, run action) *cobra.Command {
-	return &cobra.Command{Use: use, Short: short, RunE: run, Args: func(cmd *cobra.Command, got []string) error {
+	check := func(cmd *cobra.Command, got []string) error {
 		if len(got) != args {
 			return errors.New("usage: " + cmd.UseLine())
 		}
 		return nil
-	}}
+	}
+	return &cobra.Command{Use: use, Short: short, RunE: run, Args: check, ValidArgsFunction: cobra.NoFileCompletions}
 }
 
 // metadata returns a client of the store's index. It also returns the errors of all settings that were read before.
@@ -92,7 +96,7 @@ func (a *admin) metadata() (*es.Client, error) {
 
 // print prints result if --json is set, and otherwise lines of text. Tabs in the text separate columns.
 func (a *admin) print(result any, lines ...string) error {
-	if a.json {
+	if a.hasPrinted = true; a.json {
 		return json.NewEncoder(a.stdout).Encode(result)
 	}
 	table := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -14,7 +15,7 @@ import (
 )
 
 func (r *report) status([]string) (any, []string) {
-	r.checkRedundancy()
+	r.checkRedundancy(`: "admin at-risk" lists them`)
 	r.refuseIf(len(r.Waiting) > 0, "empty disks need STORE_ID to join: %s", r.Waiting)
 	r.refuseIf(r.Stopped+r.ExpiryPaused != "", "the collector has stopped: %s", cmp.Or(r.Stopped, r.ExpiryPaused))
 	r.refuseIf(r.ScanStopped != "", "the scan has stopped: %s", r.ScanStopped)
@@ -40,9 +41,9 @@ func (r *report) status([]string) (any, []string) {
 	add(!r.Stale, "\ncount\t%v ago; data services that may fail: %d", r.age(r.Counted), max(r.MayFail, 0))
 	add(!r.Journal.Complete.IsZero(), "journal\tcomplete up to %v ago", r.age(r.Journal.Complete))
 	add(r.PauseSeconds > 0, "paused\tfor another %v", seconds(r.PauseSeconds))
-	add(r.Moving > 0, "work\t%d blobs; time left: at least %v for repairs, %v for moves", r.Moving,
-		seconds(r.RepairSeconds), seconds(r.MoveSeconds))
-	add(r.Blocked != "", "blocked\t%s", r.Blocked)
+	add(r.Moving > 0, "work\tblobs to repair or move: %d; time left: at least %v", r.Moving,
+		seconds(max(r.RepairSeconds+r.MoveSeconds, 1)))
+	add(r.Blocked != "", "blocked\t%s", strings.ReplaceAll(r.Blocked, "; ", "\n\t"))
 	done, _ := strconv.ParseFloat("0x0."+r.Cursor+"p0", 64) // hashes are spread evenly, so the cursor is a fraction
 	add(done > 0, "scan\t%.0f%% done, about %v left", 100*done, seconds(int(r.age(r.ScanBegan).Seconds()*(1/done-1))))
 	add(r.Cursor == "" && !r.ScanEnded.IsZero(), "scan\tended %v ago", r.age(r.ScanEnded))
@@ -51,9 +52,9 @@ func (r *report) status([]string) (any, []string) {
 
 func seconds(n int) time.Duration { return time.Duration(n) * time.Second }
 
-func (r *report) checkRedundancy() {
-	r.refuseIf(r.MayFail < 0, "some objects cannot be read")
-	r.refuseIf(r.MayFail >= 0 && !r.Redundant && !r.Stale, "some objects are not fully redundant")
+func (r *report) checkRedundancy(hint string) {
+	r.refuseIf(r.MayFail < 0, "some objects cannot be read%s", hint)
+	r.refuseIf(r.MayFail >= 0 && !r.Redundant && !r.Stale, "some objects are not fully redundant%s", hint)
 }
 
 func (r *report) okToStop(args []string) (any, []string) {
@@ -80,7 +81,7 @@ type object struct {
 }
 
 func (r *report) atRisk([]string) (any, []string) {
-	r.checkRedundancy()
+	r.checkRedundancy("")
 	risks := map[int]string{-1: "unreadable now", 0: "survives no failure", 1: "survives one failure"}
 	objects, lines, listed := []object{}, []string{}, map[object]bool{}
 	for i, blob := range slices.Concat(r.Lost, r.AtRisk) {

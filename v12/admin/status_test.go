@@ -61,5 +61,5 @@ func TestTimeLeft(t *testing.T) {
 	out, err := execute("status", serve(t,
 		`"moving": 7, "moveSeconds": 90, "pauseSeconds": 60, "cursor": "40", "scanBegan": "2020-01-01T11:00:00Z"`))
 	require.NoError(t, err)
-	require.Regexp(t, `(?s)2.0 KiB +1.0 KiB.*another 1m0s.*7 blobs.*1m30s for moves.*25% done, about 3h0m0s left`, out)
+	require.Regexp(t, `(?s)2.0 KiB +1.0 KiB.*another 1m0s.*move: 7.*at least 1m30s.*25% done, about 3h0m0s left`, out)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -141,11 +142,16 @@ func (r *repairer) run(ctx context.Context) {
 		}
 		for due := time.Now().Add(min(pause, r.orphanAge)); ctx.Err() == nil && time.Now().Before(due); {
 			if sleep(ctx, min(r.orphanAge, time.Second)); r.state.get().Scans != scans || r.hasChanged(ctx, r.latest) ||
-				err == nil && r.paused && r.control.check() == nil {
+				r.mayResume(ctx, err) {
 				break
 			}
 		}
 	}
+}
+
+// mayResume reports whether the pause or the recovery is over for which the last pass has stopped.
+func (r *repairer) mayResume(ctx context.Context, err error) bool {
+	return err == nil && r.paused && r.control.check() == nil || errors.Is(err, es.ErrLost) && r.metadata.Ready(ctx) == nil
 }
 
 // runOnce makes passes until one changes nothing.

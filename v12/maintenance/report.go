@@ -134,6 +134,11 @@ func (r *repairer) report(ctx context.Context) report {
 			now.doubt(failures)
 		}
 	}
+	now.DataServices = maps.Clone(now.DataServices)
+	for address, u := range now.DataServices { // a disk may fill up between two counts
+		u.Free = r.dataServices.Free(address)
+		now.DataServices[address] = u
+	}
 	now.StoreID, _ = r.metadata.Store(ctx) // known since the start
 	now.Waiting = r.dataServices.Waiting()
 	_, left := r.control.pause.current()
