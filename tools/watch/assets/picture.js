@@ -117,7 +117,7 @@ function update(s, note, more) {
 	n.g.setAttribute("aria-label", `${s.name}: ${t(s.state)}. ${note}. ${more}`);
 	n.sign.textContent = sign[s.state];
 	n.word.textContent = t(s.state);
-	n.note.textContent = cut(note, 44);
+	n.note.textContent = cut(note, Math.floor((n.w - 40) / 6));
 	n.more.textContent = cut(more, 33);
 }
 
