@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -24,21 +26,22 @@ func (s *scale) recoverMany(ctx context.Context, n int) error {
 		return fmt.Errorf("-recover: %s has no journal", s.name)
 	}
 	s.figures.add("documents", strconv.Itoa(n))
-	// The second part is a little larger than the first, so a checkpoint begins near its end.
-	for _, part := range [][2]int{{0, n * 48 / 100}, {n * 48 / 100, n}} {
-		s.progress.say("filling", part[1])
-		err := cmp.Or(s.maintenance.Stop(), addVersions(ctx, s.target, part[0], part[1], content),
-			s.maintenance.Start(), s.maintenance.AwaitHealthy(ctx))
-		if err != nil {
+	// A checkpoint begins whenever the store has doubled. So the last steps meet one, unless it is over too quickly.
+	const steps, lastSteps = 20, 12
+	for step, measured := 1, false; step <= steps; step++ {
+		s.progress.say("filling", n*step/steps)
+		if err := addVersions(ctx, s.target, n*(step-1)/steps, n*step/steps, content); err != nil {
 			return err
 		}
 		filled := time.Now()
-		if _, err := s.await(ctx, func(r maintenanceReport) bool { return r.Journal.Complete.After(filled) }); err != nil {
+		r, err := s.await(ctx, func(r maintenanceReport) bool { return r.Journal.Complete.After(filled) })
+		if err == nil && !measured && (step == steps || step > steps-lastSteps && r.Journal.Checkpointing) {
+			s.figures.add("documents in the checkpoint", strconv.Itoa(n*step/steps))
+			measured, err = true, s.measureLag(ctx)
+		}
+		if err != nil {
 			return err
 		}
-	}
-	if err := s.measureLag(ctx); err != nil {
-		return err
 	}
 	s.progress.say("recovering")
 	server, index := path.Split(s.metadata)
@@ -84,9 +87,9 @@ func (s *scale) measureLag(ctx context.Context) (err error) {
 }
 
 func (s *scale) measureRecovery(ctx context.Context) error {
-	var out strings.Builder
-	cmd, began := s.admin(ctx, "recover"), time.Now()
-	cmd.Stdout, cmd.Stderr = &out, &out
+	var out, progress bytes.Buffer
+	cmd, began := s.admin(ctx, "recover", "--json"), time.Now()
+	cmd.Stdout, cmd.Stderr = &out, &progress
 	if err := cmd.Start(); err != nil {
 		return err
 	}
@@ -95,11 +98,12 @@ func (s *scale) measureRecovery(ctx context.Context) error {
 	used := watchMemory([]process{{"admin", func() int { return cmd.Process.Pid }}})
 	go used.run(ctx)
 	if err := cmd.Wait(); err != nil {
-		return fmt.Errorf("admin recover: %w: %s", err, &out)
+		return fmt.Errorf("admin recover: %w: %s", err, &progress)
 	}
 	s.figures.add("recovery s", number(time.Since(began).Seconds()))
 	s.figures.add("recovery peak MiB", number(float64(used.restart())/mib))
-	listed, err := countLines(ctx, s.api.URL()+"/versions/")
-	s.figures.add("versions afterwards, with the PUTs", strconv.Itoa(listed))
+	var result struct{ Changes int }
+	err := json.Unmarshal(out.Bytes(), &result)
+	s.figures.add("changes replayed", strconv.Itoa(result.Changes))
 	return err
 }
