@@ -251,7 +251,8 @@ func storeIsReplaced(t *testing.T, s *suite.Store) {
 	}
 	await := func(path string) {
 		suite.Eventually(t, suite.MaintenanceTimeout, func() error {
-			if got := j.Send(t, http.MethodGet, j.API[0]+path, nil); !bytes.Contains(got.Body, []byte("no data service is alive")) {
+			got := j.Send(t, http.MethodGet, j.API[0]+path, nil)
+			if !bytes.Contains(got.Body, []byte("no data service is alive")) {
 				return fmt.Errorf("%d %s", got.Status, got.Body)
 			}
 			return nil
@@ -308,7 +309,8 @@ func twoRecoveries(t *testing.T, s *suite.Store) {
 	b.owner(t, 0).want(t, "200", "PUT /key", "body")
 	j.sync()
 	j.loseMetadata()
-	await, release := hold(t, set, func(r *http.Request, _ string) bool { return strings.HasSuffix(r.URL.Path, "/_aliases") })
+	publishes := func(r *http.Request, _ string) bool { return strings.HasSuffix(r.URL.Path, "/_aliases") }
+	await, release := hold(t, set, publishes)
 	first := s.Cluster.Admin(t.Context(), "recover")
 	require.NoError(t, first.Start())
 	await()
