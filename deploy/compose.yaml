@@ -1,6 +1,7 @@
 # A whole store on one machine: RabbitMQ, Elasticsearch, six data services, two API services and the
 # maintenance program, on one network that only the ports of the last three lead into, from this machine.
-# docs/deploy.md tells how to start it.
+# docs/deploy.md tells how to start it. For an earlier chapter, from the second on, build that one and set CHAPTER=v5.
+# Before chapter 8, add --scale maintenance=0. Chapters 10 and 11 edit accounts with "exec api-1 /account".
 #
 # No service waits for another to start: each tries until it reaches what it needs.
 version: "3.8"

@@ -1,5 +1,5 @@
-# For a Prometheus on the same machine as the services: debug addresses are on loopback. The
-# maintenance program has its metrics on its own port.
+# For a Prometheus on the same machine as the services: debug addresses are on loopback. The ports are those of the
+# systemd units. Leave out the last job where maintenance does not run.
 global:
   scrape_interval: 15s
 rule_files:
@@ -7,10 +7,10 @@ rule_files:
 scrape_configs:
   - job_name: gostore-api
     static_configs:
-      - targets: [localhost:6071, localhost:6072]
+      - targets: [localhost:6071]
   - job_name: gostore-data
     static_configs:
-      - targets: [localhost:6061, localhost:6062, localhost:6063, localhost:6064, localhost:6065, localhost:6066]
+      - targets: [localhost:17001, localhost:17002, localhost:17003]
   - job_name: gostore-maintenance
     static_configs:
-      - targets: [localhost:12360]
+      - targets: [localhost:6081]
