@@ -1,4 +1,4 @@
-// Package metrics counts what a service does and exports it in the text format of Prometheus. docs/operations.md
+// Package metrics counts what a service does and exports it in the text format of Prometheus. help.go
 // explains every metric.
 //
 // It is the only package that imports github.com/VictoriaMetrics/metrics, which needs two small modules.

@@ -14,8 +14,8 @@
 //	console 1        the same in terminal 1, or 3, where a program keeps running: the test waits
 //	                 for its output. A block without a line that begins with "$ " is more of that
 //	                 output. ^C is Ctrl-C.
-//	shellsession     like console, but it needs the real Elasticsearch: metadata_test.go runs it with
-//	                 STACK=docker
+//	shellsession     like console, but in the manual. manual_test.go runs it as root on a machine with
+//	                 systemd, or metadata_test.go against the real Elasticsearch
 //	go FILE NAME     a function, method (Type.Name), type or constant of the file
 //	go FILE in NAME  an excerpt of it. Its comments are the page's own, and one that begins with "// …"
 //	                 stands for omitted code

@@ -322,9 +322,6 @@ func TestSessions(t *testing.T) {
 			session, err := OpenSession(p.Path)
 			require.NoError(t, err)
 			defer func() { require.NoError(t, session.Close()) }()
-			if slices.ContainsFunc(steps, func(s console.Step) bool { return strings.HasPrefix(s.Command, "aws ") }) {
-				session.Programs = ci.Pip(t, "aws-cli", "awscli==1.46.3")
-			}
 			for _, step := range steps {
 				if err := session.Do(step); err != nil {
 					t.Fatalf("%v\nIf the program is right, correct the page, here and in its Chinese twin.", err)

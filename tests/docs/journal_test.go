@@ -67,7 +67,7 @@ func (s *store) loseAndRecover(t *testing.T) {
 // recoverIndex waits until the store refuses requests, and then follows the manual.
 func (s *store) recoverIndex(t *testing.T) {
 	s.awaitStatus(t, suite.NewName(), http.StatusServiceUnavailable)
-	s.run(t, sessionOf(t, "docs/deploy.md", "A lost index")[0])
+	s.run(t, sessionOf(t, operating, "The metadata is lost")[0])
 	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
 }
 

@@ -27,7 +27,7 @@ import (
 // which renames its index, and again afterwards.
 func TestSplit(t *testing.T) {
 	onRealServers(t, []string{"v3", "v10", "v12"}, func(t *testing.T, s *store) {
-		blocks := sessionOf(t, "docs/operations.md", "Growing the metadata")
+		blocks := sessionOf(t, operating, "Growing the metadata")
 		var names []string
 		for range 20 { // so that each primary shard gets some
 			names = append(names, suite.NewName())
@@ -76,13 +76,13 @@ func TestSplit(t *testing.T) {
 	})
 }
 
-// TestRestore runs "Backup of metadata" and "A lost index" while all services are running.
+// TestRestore runs "Take a snapshot" and "Go back to a snapshot" while all services are running.
 func TestRestore(t *testing.T) {
 	onRealServers(t, []string{"v8", "v10", "v12"}, func(t *testing.T, s *store) {
-		split := sessionOf(t, "docs/operations.md", "Growing the metadata")
-		backup := sessionOf(t, "docs/deploy.md", "Backup of metadata")[0]
-		lost := sessionOf(t, "docs/deploy.md", "A lost index")
-		remove, restore, forgetReport := lost[1], lost[2], lost[3]
+		split := sessionOf(t, operating, "Growing the metadata")
+		backup := sessionOf(t, operating, "Take a snapshot")[0]
+		lost := sessionOf(t, operating, "Go back to a snapshot")
+		remove, restore, forgetReport := lost[0], lost[1], lost[2]
 		if s.hasJournal {
 			s.restoreByMistake(t, backup, slices.Concat(remove, restore))
 			s.restoreOnPurpose(t, backup, slices.Concat(remove, restore))
@@ -157,11 +157,11 @@ func (s *store) goBack(t *testing.T, backup, remove, restore []console.Step) (na
 	require.NoError(t, s.Cluster.API[0].Start())
 	suite.Eventually(t, time.Minute, func() error { return s.getStatus(t, name, http.StatusServiceUnavailable) })
 	for _, api := range s.API {
-		require.Contains(t, string(s.Send(t, http.MethodGet, suite.ObjectURL(api, other), nil).Body), "A lost index")
+		require.Contains(t, string(s.Send(t, http.MethodGet, suite.ObjectURL(api, other), nil).Body), s.LostSection())
 		got := s.Send(t, http.MethodPut, suite.ObjectURL(api, suite.NewName()), content(other, "saved"))
 		require.True(t, isRetryLater(got), "%d %s", got.Status, got.Body)
 	}
-	require.Contains(t, s.AwaitPasses(t, 1).Stopped, "A lost index")
+	require.Contains(t, s.AwaitPasses(t, 1).Stopped, s.LostSection())
 
 	s.run(t, restore)
 	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))

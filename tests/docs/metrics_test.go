@@ -13,13 +13,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMetrics checks that docs/operations.md explains every metric in common/metrics, and no others, and that the
-// alerts and the dashboard use no others.
+// TestMetrics checks that every metric in common/metrics has a help text, and that the alerts and the dashboard use
+// no others.
 func TestMetrics(t *testing.T) {
 	watch(t, "common", "deploy")
 	want := metricNames(t)
 	require.NotEmpty(t, want)
-	require.Equal(t, want, explained(t))
 	help := read(t, "common/metrics/help.go")
 	for _, name := range want {
 		require.Contains(t, help, `"`+strings.TrimPrefix(name, "gostore_")+`":`, "a line HELP")
@@ -33,6 +32,13 @@ func TestMetrics(t *testing.T) {
 		}
 	}
 	require.True(t, json.Valid([]byte(read(t, "deploy/grafana.json"))))
+}
+
+// TestAlertsAreExplained checks that the manual says what to do about each alert, and names no others.
+func TestAlertsAreExplained(t *testing.T) {
+	alert := regexp.MustCompile(`Gostore\w+`)
+	require.ElementsMatch(t, alert.FindAllString(read(t, "deploy/alerts.yml"), -1),
+		alert.FindAllString(read(t, operating), -1))
 }
 
 func read(t *testing.T, file string) string {
@@ -54,21 +60,4 @@ func metricNames(t *testing.T) []string {
 		names["gostore_maintenance_"+found[1]] = true
 	}
 	return slices.Sorted(maps.Keys(names))
-}
-
-// explained returns the names in the tables of the page, sorted.
-func explained(t *testing.T) (names []string) {
-	t.Helper()
-	for _, s := range page(t, "docs/operations.md").Sections {
-		for _, table := range s.Tables {
-			if table.Head[0] != "metric" {
-				continue
-			}
-			for _, row := range table.Rows {
-				names = append(names, row[0]...)
-			}
-		}
-	}
-	slices.Sort(names)
-	return names
 }

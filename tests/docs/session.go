@@ -47,8 +47,6 @@ func Steps(p *Page) (steps []console.Step) {
 
 // Session runs a page's steps in terminals, the way a reader does.
 type Session struct {
-	Programs string // a directory that comes first in PATH, or ""
-
 	page      string
 	temp      string // replaces /tmp
 	port      int    // replaces firstPort; the following ports likewise
@@ -158,8 +156,7 @@ func (s *Session) terminal(name string) (*console.Terminal, error) {
 	if root, err = filepath.Abs(root); err != nil {
 		return nil, err
 	}
-	path := "PATH=" + strings.TrimPrefix(s.Programs+":"+os.Getenv("PATH"), ":")
-	t, err := console.Open(root, append(ownEnvironment(os.Environ()), path, "TMPDIR="+s.temp, "LC_ALL=C.UTF-8"))
+	t, err := console.Open(root, append(ownEnvironment(os.Environ()), "TMPDIR="+s.temp, "LC_ALL=C.UTF-8"))
 	if err == nil {
 		s.terminals[name] = t
 	}

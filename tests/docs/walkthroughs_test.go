@@ -2,7 +2,6 @@ package docs
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -26,33 +25,30 @@ const (
 	maxShown       = 40
 )
 
-// walkthroughs runs a subtest for each chapter that has a walkthrough.
+// walkthroughs runs a subtest for the walkthrough of each chapter.
 func walkthroughs(t *testing.T, test func(t *testing.T, chapter int, file string)) {
 	t.Helper()
 	for i, chapter := range chapters(t) {
-		file := step.Walkthrough(chapter)
-		if _, err := os.Stat(filepath.Join(repository, file)); err == nil {
-			t.Run(chapter, func(t *testing.T) { test(t, i+1, file) })
-		}
+		t.Run(chapter, func(t *testing.T) { test(t, i+1, step.Walkthrough(chapter)) })
 	}
 }
 
-// TestWalkthroughs checks that a walkthrough is short, has the parts of its step, and that each part is complete.
+// TestWalkthroughs checks that a walkthrough is short, has the first parts of its step, and that each part is complete.
 func TestWalkthroughs(t *testing.T) {
 	watch(t, filepath.Dir(step.PartsFile))
 	walkthroughs(t, func(t *testing.T, chapter int, file string) {
 		from, to := fmt.Sprint("v", chapter-1), fmt.Sprint("v", chapter)
 		listed, err := step.Listed(repository, from, to)
 		require.NoError(t, err)
-		assert.Contains(t, []int{3, 4}, len(listed), "parts in %s", step.PartsFile)
 		for language, file := range map[string]string{"en": file, "zh": twin(file)} {
 			text := string(page(t, file).source)
 			prose := regexp.MustCompile("(?ms)^```.*?^```").ReplaceAllString(text, "")
 			assert.LessOrEqual(t, len(strings.Fields(prose)), maxWalkthrough, "words of %s", file)
 			parts, total := strings.Split(text, "\n## "), 0
 			assert.Contains(t, parts[0], fmt.Sprintf("(lesson%d.md#", chapter), "%s must first point to the labs", file)
-			require.Len(t, parts, 1+len(listed), "%s needs the parts in %s", file, step.PartsFile)
-			for i, part := range listed {
+			require.Contains(t, []int{3, 4}, len(parts)-1, "parts of %s", file)
+			require.LessOrEqual(t, len(parts)-1, len(listed), "%s has more parts than %s", file, step.PartsFile)
+			for i, part := range listed[:len(parts)-1] {
 				p := parse(file, []byte("## "+parts[i+1]))
 				assert.Equal(t, part.Title.In(language), p.Sections[1].Heading, "the title in %s", step.PartsFile)
 				assert.Contains(t, p.Sections[1].Spans,
@@ -70,7 +66,7 @@ func checkPart(t *testing.T, p *Page) {
 	t.Helper()
 	where, minutes := p.Path+": "+p.Sections[1].Heading, minutesIn(p.Sections[1].Prose)
 	assert.True(t, minutes > 0 && minutes <= maxMinutes, "%s takes %d minutes", where, minutes)
-	assert.NotEmpty(t, p.Sections[1].Tables, "%s does not begin with the names in the book", where)
+	assert.NotEmpty(t, p.Sections[1].Tables, "%s does not begin with a table of names", where)
 	assert.True(t, strings.Contains(string(p.source), "<details>"), "%s asks no question", where)
 	assert.Len(t, bugsOf(t, p), 1, "%s: bugs", where)
 	last := headings(p, 3)[max(len(headings(p, 3))-2, 0):]
@@ -113,7 +109,7 @@ func headings(p *Page, level int) (list []string) {
 	return list
 }
 
-// TestReferences checks that the reference page beside a walkthrough is short, and has the same sections as the others.
+// TestReferences checks that a reference page is short, and has the same sections as the others.
 func TestReferences(t *testing.T) {
 	walkthroughs(t, func(t *testing.T, chapter int, _ string) {
 		file := fmt.Sprintf("docs/v%d.md", chapter)

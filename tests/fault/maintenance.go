@@ -241,7 +241,7 @@ func doubtRemovesNothing(t *testing.T, s *suite.Store) {
 		require.Equal(t, suite.Shards*len(bodies), countShards(t, s), doubt.cause)
 	}
 	createEmpty := s.DeleteIndex(t)
-	s.AwaitMaintenance(t, stoppedBy("A lost index"))
+	s.AwaitMaintenance(t, stoppedBy(s.LostSection()))
 	createEmpty()
 	s.AwaitMaintenance(t, stoppedBy("gone back in time"))
 	require.Equal(t, suite.Shards*len(bodies), countShards(t, s))

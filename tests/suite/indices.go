@@ -17,8 +17,13 @@ import (
 	"gostore/tools/cluster"
 )
 
-// lostAdvice is part of every error about a lost index.
-const lostAdvice = `see "A lost index" in docs/deploy.md`
+// LostSection returns the heading of the manual that every error about a lost index names.
+func (s *Store) LostSection() string {
+	if journaling().has(s.chapter) {
+		return "The metadata is lost"
+	}
+	return "A lost index"
+}
 
 // lostIndex deletes the index of the versions. Services must say what to do, also after a restart. If they created an
 // empty index, clients would get 404 for their objects, and maintenance would take all content for orphans.
@@ -36,7 +41,7 @@ func lostIndex(t *testing.T, s *Store) {
 	s.DeleteIndex(t)
 	s.requireLost(t, name)
 	if maintained {
-		require.Contains(t, s.AwaitPasses(t, 3).Stopped, lostAdvice)
+		require.Contains(t, s.AwaitPasses(t, 3).Stopped, s.LostSection())
 	}
 
 	for _, p := range s.Cluster.All() {
@@ -51,7 +56,7 @@ func lostIndex(t *testing.T, s *Store) {
 	s.requireLost(t, name)
 	if maintained {
 		Eventually(t, MaintenanceTimeout, func() error {
-			return hasLine(s.Cluster.Maintenance, "msg=waiting", "A lost index")
+			return hasLine(s.Cluster.Maintenance, "msg=waiting", s.LostSection())
 		})
 	}
 	require.Equal(t, http.StatusNotFound, s.Send(t, http.MethodGet, s.IndexURL(), nil).Status, "it was created again")
@@ -73,7 +78,7 @@ func (s *Store) requireLost(t *testing.T, name string) {
 			{http.MethodGet, api + "/versions/"}, {http.MethodGet, api + "/healthz"},
 		} {
 			got := s.Send(t, r.method, r.url, nil)
-			require.Contains(t, string(got.Body), lostAdvice, "%v", r)
+			require.Contains(t, string(got.Body), s.LostSection(), "%v", r)
 			RequireError(t, http.StatusServiceUnavailable, got)
 		}
 	}
@@ -88,7 +93,7 @@ func indexForUploads(t *testing.T, s *Store) {
 	s.deleteFromElasticsearch(t, index)
 	refused := s.SendWith(t, http.MethodPost, ObjectURL(s.API[0], NewName()), tus("Upload-Length", "10"), nil)
 	RequireError(t, http.StatusServiceUnavailable, refused)
-	require.Contains(t, string(refused.Body), lostAdvice)
+	require.Contains(t, string(refused.Body), s.LostSection())
 	s.Put(t, NewName(), NewBody(10))
 
 	api := s.Cluster.API[0]

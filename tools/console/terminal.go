@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -37,9 +38,10 @@ type Terminal struct {
 }
 
 // Open starts a shell in dir. The shell and its children end with this process, even if it is killed, because the
-// shell's input ends then.
-func Open(dir string, env []string) (*Terminal, error) {
-	t := &Terminal{shell: exec.Command("bash", "--norc", "--noprofile"), done: make(chan struct{})}
+// shell's input ends then. via is a command that runs the shell, such as nsenter with its flags; it may be empty.
+func Open(dir string, env []string, via ...string) (*Terminal, error) {
+	args := slices.Concat(via, []string{"bash", "--norc", "--noprofile"})
+	t := &Terminal{shell: exec.Command(args[0], args[1:]...), done: make(chan struct{})}
 	t.shell.Dir, t.shell.Env = dir, env
 	t.shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	output, write, err := os.Pipe()

@@ -68,8 +68,7 @@ func (p *page) step(chapter int, tests bool) error {
 	}
 	p.Body, err = p.execute("step", map[string]any{
 		"Intro": intro, "Parts": parts, "Tests": tests, "Other": stepPage(chapter, !tests), "All": directoryPage(s.To),
-		"Reference": nameOf("docs/" + s.To + ".md"),
-		"Lines":     total(filesOf(s.Taught(), tests)), "Used": total(filesOf(s.Used(), tests)).Added,
+		"Lines": total(filesOf(s.Taught(), tests)), "Used": total(filesOf(s.Used(), tests)).Added,
 		"Duration": p.duration(s, tests),
 	})
 	return err

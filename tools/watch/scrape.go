@@ -16,7 +16,7 @@ import (
 	"gostore/tools/samples"
 )
 
-// The page uses these metrics. docs/operations.md explains them.
+// The page uses these metrics. common/metrics/help.go explains them.
 const (
 	requests = "gostore_http_requests_total"
 	buckets  = "gostore_http_request_seconds_bucket"

@@ -23,7 +23,7 @@ var (
 	ErrOutdated = httpd.Unavailable("the metadata has gone back in time: " + advice)
 )
 
-const advice = `run "admin recover", see "A lost index" in docs/deploy.md`
+const advice = `run "admin recover", see "The metadata is lost" in docs/operations.md`
 
 // errAddTimeout means that the deadline of WithAddTimeout has passed.
 var errAddTimeout = httpd.Unavailable("the version could not be added in time: try again")

@@ -22,7 +22,7 @@ const mappings = `"mappings": {"_meta": {"store": "first"}, "dynamic": false, "p
 	"blobs": {"type": "keyword"}
 }}`
 
-const lost = `see "A lost index" in docs/deploy.md`
+const lost = `see "The metadata is lost" in docs/operations.md`
 
 func storeOf(t *testing.T, c *es.Client) string {
 	t.Helper()

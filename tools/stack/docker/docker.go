@@ -177,7 +177,7 @@ func (p *pair) runElasticsearch(ctx context.Context, image, hostPort string) (er
 		"ES_JAVA_OPTS": "-Xms256m -Xmx256m -XX:TieredStopAtLevel=1",
 		// Without this, Elasticsearch refuses all writes when the machine's disk is nearly full.
 		"cluster.routing.allocation.disk.threshold_enabled": "false",
-		// For the snapshots of docs/deploy.md.
+		// For the snapshots of docs/operations.md.
 		"path.repo": "/tmp/backup",
 	})
 	if err != nil {

@@ -4,5 +4,5 @@ network.host: 0.0.0.0
 xpack.security.enabled: false
 # Otherwise it refuses to write on a machine whose disk is nearly full, however little is written.
 cluster.routing.allocation.disk.threshold_enabled: false
-# For the snapshots of docs/deploy.md.
+# For the snapshots of docs/operations.md.
 path.repo: /tmp/backup

@@ -1,0 +1,213 @@
+package docs
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/tools/ci"
+	"gostore/tools/console"
+)
+
+const (
+	installing = "docs/deploy.md"
+	operating  = "docs/operations.md"
+	maxTask    = 350 // words, so that a task fits on a screen
+)
+
+// TestTasksAreShort checks each section of the manual.
+func TestTasksAreShort(t *testing.T) {
+	for _, file := range []string{installing, operating} {
+		for _, section := range regexp.MustCompile(`(?m)^##+ `).Split(read(t, file), -1) {
+			heading, _, _ := strings.Cut(section, "\n")
+			assert.LessOrEqual(t, len(strings.Fields(section)), maxTask, "words of %q in %s", heading, file)
+		}
+	}
+}
+
+// TestManual types the manual's commands on a machine with the real systemd, and reads all objects after each task.
+// TestSplit and TestRestore have the tasks that need the real Elasticsearch.
+func TestManual(t *testing.T) {
+	ci.Only(t, installing, operating, "deploy", "v12", "common")
+	skipOnDocker(t)
+	watch(t, "deploy", "v11", "v12", "common")
+	t.Run("Tasks", func(t *testing.T) {
+		m := install(t, "v12")
+		m.do(t, installing, "Start", 1, 2, 3)
+		m.storeObjects(t)
+		m.task(t, "Is it healthy", 0)
+		m.task(t, "Follow one request", 0)
+		m.task(t, "Reboot a machine", 0, 1)
+		m.task(t, "Replace a disk", 0)
+		m.sh(t, "umount /srv/gostore/7002 && mount -t tmpfs none /srv/gostore/7002")
+		m.task(t, "Replace a disk", 1)
+		m.task(t, "Add a disk or a machine", 0)
+		m.task(t, "Retire a disk or a machine", 0, 1)
+		m.task(t, "Accounts and keys", 0)
+		m.rotate(t)
+		m.recover(t)
+		m.task(t, "Alerts", 0)
+		m.sh(t, "systemctl stop gostore-data@{8001,8002,8003}")
+		m.requireObjects(t)
+	})
+	t.Run("Upgrade", func(t *testing.T) {
+		m := install(t, "v11")
+		m.build(t, "v12", "bin/next", "./...")
+		// Chapter 11 gets its account from the next admin.
+		m.sh(t, `install bin/next/admin /usr/local/lib/gostore; systemctl start gostore-maintenance
+			until id=$(curl -fs --cacert ca.pem https://host1:12360/report | jq -r .storeID | grep .)
+			do sleep 0.5; done
+			echo STORE_ID=$id >>/etc/gostore/store.env; systemctl restart 'gostore-data@*'`)
+		m.do(t, operating, "Upgrade from chapter 11", 0)
+		m.storeObjects(t)
+		m.sh(t, "rm -r bin/v12 /usr/local/lib/gostore/admin && mv bin/next bin/v12")
+		m.task(t, "Upgrade from chapter 11", 0, 1, 0, 2)
+		m.recover(t)
+	})
+}
+
+// install follows the manual on host1 until its data services run, with the programs of a chapter. Six more data
+// services stand for host2 and host3.
+func install(t *testing.T, chapter string) *machine {
+	m := boot(t)
+	m.build(t, chapter, "bin/v12", "./...")
+	m.build(t, "tools", "bin", "./servers")
+	m.sh(t, `STACK=embedded env -C '`+root(t)+`' $PWD/bin/servers -d /run/servers >servers.env 2>servers.log &
+		until grep -qs ES_SERVER servers.env || grep -s error servers.log; do sleep 0.1; done
+		cut -d' ' -f2 servers.env | cat store.env.example - >store.env`)
+	m.do(t, installing, "Certificates", 0, 1)
+	m.do(t, installing, "Install the programs", 0)
+	m.sh(t, "systemd-analyze verify /etc/systemd/system/gostore-*.service") // a warning fails the test too
+	m.sh(t, `for port in {8,9}00{1,2,3}; do echo FAILURE_DOMAIN=host$((port / 1000 - 6)) >/etc/gostore/$port.env
+		install -d -o gostore /srv/gostore/$port/store; systemctl start gostore-data@$port; done`)
+	m.sh(t, "for disk in /srv/gostore/700{1,2,3,4}; do mkdir $disk && mount -t tmpfs none $disk; done")
+	m.do(t, installing, "Start", 0)
+	return m
+}
+
+// storeObjects stores 20 objects, from 5 KB to 2 MB.
+func (m *machine) storeObjects(t *testing.T) {
+	m.sh(t, "until curl -fs -o /dev/null --cacert ca.pem https://host1:12351/healthz; do sleep 0.1; done")
+	m.do(t, installing, "Store an object", 0)
+	m.sh(t, `mkdir objects; for i in {1..20}; do head -c $((i * i * 5000)) /dev/urandom >objects/$i
+		s3 -u 'alice:<secret>' -T objects/$i https://host1:9000/photos/$i >/dev/null || echo cannot store $i; done`)
+}
+
+func (m *machine) requireObjects(t *testing.T) {
+	t.Helper()
+	m.sh(t, `for i in {1..20}; do
+		s3 -u 'alice:<secret>' -o got https://host1:9000/photos/$i >/dev/null; cmp got objects/$i; done`)
+}
+
+func (m *machine) rotate(t *testing.T) {
+	m.task(t, "Rotate a key", 0)
+	m.do(t, operating, "Rotate a key", 1)
+	m.sh(t, `until [ $(s3 --retry 0 -u 'alice:<secret>' -o got https://host1:9000/photos/1) = 403 ]
+		do sleep 0.1; done`)
+	m.names["secret"] = m.names["new secret"]
+	m.requireObjects(t)
+}
+
+// recover waits for the journal, deletes all indices, and follows the manual.
+func (m *machine) recover(t *testing.T) {
+	m.sh(t, `now=$(date -u +%FT%T.%N)
+		until [[ $(admin status --json | jq -r '.details.journal.complete // 0') > $now ]]; do sleep 0.5; done
+		. ./store.env; curl -fsS -o /dev/null -X DELETE "$ES_SERVER/{metadata*,_index_template/metadata*}" >/dev/null
+		until admin status | grep -q 'the metadata is missing'; do sleep 0.5; done`)
+	m.do(t, operating, "The metadata is lost", 0)
+	m.sh(t, "until admin status >/dev/null; do sleep 0.5; done")
+	m.requireObjects(t)
+}
+
+// machine is the shell of root on host1, in a copy of the directory deploy.
+type machine struct {
+	dir      string
+	terminal *console.Terminal
+	names    console.Names
+}
+
+func boot(t *testing.T) *machine {
+	for _, tool := range []string{"systemd-analyze", "nsenter", "ip", "jq", "curl", "openssl"} {
+		if _, err := exec.LookPath(tool); err != nil || os.Geteuid() != 0 {
+			ci.Missing(t, "it needs root and %s: apt-get install systemd iproute2 jq curl openssl", tool)
+		}
+	}
+	m := &machine{dir: t.TempDir(), names: console.Names{}}
+	files, err := filepath.Glob(filepath.Join(repository, "deploy/*.*"))
+	require.NoError(t, err)
+	require.NoError(t, exec.Command("cp", append(files, m.dir)...).Run())
+
+	script := exec.Command("testdata/machine.sh", "host1")
+	script.Stderr = t.Output()
+	power, err := script.StdinPipe()
+	require.NoError(t, err)
+	output, err := script.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, script.Start())
+	t.Cleanup(func() { assert.NoError(t, errors.Join(power.Close(), script.Wait())) })
+	pid, err := bufio.NewReader(output).ReadString('\n')
+	require.NoError(t, err, "the machine does not boot")
+
+	env := append(ownEnvironment(os.Environ()), "TZ=UTC", "TMPDIR=/run", "no_proxy=*", "LC_ALL=C")
+	m.terminal, err = console.Open(m.dir, env, "nsenter", "--all", "--wdns="+m.dir, "--target", strings.TrimSpace(pid))
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, m.terminal.Close()) })
+	m.sh(t, "until systemctl is-system-running >/dev/null 2>&1; do sleep 0.1; done")
+	return m
+}
+
+func (m *machine) build(t *testing.T, module, to, packages string) {
+	out := shell(t, fmt.Sprintf("go build -C %s -o %s/ %s", module, filepath.Join(m.dir, to), packages), "", "")
+	require.Empty(t, out)
+}
+
+// task types some blocks of a section of docs/operations.md. No object may be lost.
+func (m *machine) task(t *testing.T, heading string, blocks ...int) {
+	t.Helper()
+	m.do(t, operating, heading, blocks...)
+	m.requireObjects(t)
+}
+
+func (m *machine) do(t *testing.T, file, heading string, blocks ...int) {
+	t.Helper()
+	t.Log(heading, blocks)
+	for _, block := range blocks {
+		for _, step := range sessionOf(t, file, heading)[block] {
+			m.run(t, step)
+		}
+	}
+}
+
+// sh runs commands that are not in the manual. They must print nothing.
+func (m *machine) sh(t *testing.T, commands string) {
+	t.Helper()
+	m.run(t, console.Step{Command: commands})
+}
+
+func (m *machine) run(t *testing.T, step console.Step) {
+	t.Helper()
+	ctx, cancel := context.WithTimeoutCause(t.Context(), commandTimeout, errSlow)
+	defer cancel()
+	command, err := m.names.Fill(step.Command)
+	require.NoError(t, err)
+	isCut := slices.Contains([]string{"admin status", "admin recover"}, command) // the page shows only one line
+	if command == "admin status" || strings.HasPrefix(command, "admin ok-to-stop ") {
+		// The answer is no while maintenance counts, so ask again, as an operator would.
+		command = fmt.Sprintf("until %s >answer; do sleep 0.5; done; cat answer", command)
+	}
+	printed, err := m.terminal.Run(ctx, command, func(string) {})
+	require.NoError(t, err, "$ %s\n%s", command, printed)
+	require.True(t, m.names.Learn(step.Want, printed, isCut), "$ %s\nthe page says: %s\nit prints: %s",
+		command, step.Want, printed)
+}
