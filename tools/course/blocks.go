@@ -25,8 +25,12 @@ func (d *document) codeBlock(node ast.Node) (template.HTML, error) {
 	}
 	language, of, _ := strings.Cut(info, " ")
 	switch {
-	case language == "console" || language == "shellsession":
-		return p.session(cmp.Or(of, "2"), code)
+	case language == "shellsession":
+		return p.session(p.T("terminal_any"), code)
+	case language == "console" && of == console.Broken:
+		return p.session(p.T("terminal_broken"), code)
+	case language == "console":
+		return p.session(p.T("terminal", cmp.Or(of, "2")), code)
 	case of != "":
 		// A host shows the lesson even if the reader has removed that file, or has no git. The code is then not linked.
 		if html, err := p.quote(of, newSource(language, code)); err == nil || p.host == nil {
@@ -43,7 +47,7 @@ func (d *document) codeBlock(node ast.Node) (template.HTML, error) {
 }
 
 // session renders commands and their output.
-func (p *page) session(terminal, code string) (template.HTML, error) {
+func (p *page) session(caption, code string) (template.HTML, error) {
 	type step struct {
 		Command, Output template.HTML
 		Interrupt       bool
@@ -53,12 +57,8 @@ func (p *page) session(terminal, code string) (template.HTML, error) {
 		return template.HTML(placeholder.ReplaceAllString(escape(text), "<var>$0</var>"))
 	}
 	var steps []step
-	for _, s := range console.Steps(terminal, 0, strings.Split(strings.TrimSuffix(code, "\n"), "\n")) {
+	for _, s := range console.Steps("", 0, strings.Split(strings.TrimSuffix(code, "\n"), "\n")) {
 		steps = append(steps, step{mark(s.Command), mark(strings.Join(s.Want, "\n")), s.Command == console.Interrupt})
-	}
-	caption := p.T("terminal", terminal)
-	if terminal == console.Broken {
-		caption = p.T("terminal_broken")
 	}
 	return p.execute("session", map[string]any{"Caption": caption, "Steps": steps})
 }
