@@ -240,7 +240,8 @@ func putsWhileTheMapIsOld(t *testing.T, s *suite.Store) {
 	for i := range 3 {
 		add(t, s, rack(i))
 	}
-	awaitHome(t, s, 9)
+	// With such small racks, a tiny segment of the journal may be safer away from its homes, and never go there.
+	await(t, s, "three new racks in the map", func(r report) bool { return len(r.Domains) == 4 })
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // it would move them
 	restartWith(t, s.Cluster.API[1])                 // now it has the new map
 	for _, size := range []int{suite.Wide, 2 << 20} {
