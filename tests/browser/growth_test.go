@@ -16,8 +16,10 @@ func files(service string) string {
 func (p *tab) putSixty() {
 	p.t.Helper()
 	p.click("#many")
+	for n := 1; n <= 60; n++ { // wait for progress: the time for all of them depends on the machine
+		p.waits(fmt.Sprint(files("dataservice-1"), " >= ", n))
+	}
 	p.sees("#commands", "sample-$i")
-	p.waits(files("dataservice-1") + " >= 60")
 }
 
 // add adds data service n with the button.
