@@ -32,6 +32,8 @@ type store struct {
 	named, removed es.References
 	records        []es.Record
 	kept           []es.Blob           // by the last DropLists
+	droppedBefore  time.Time           // likewise
+	refreshTakes   time.Duration       // after it has made the versions visible
 	shards         map[string][]string // sorted names by address
 	asked          map[string]int      // requests by kind
 	doubt          doubt
@@ -181,6 +183,7 @@ func (s *store) Remove(_ context.Context, address, name, clock, _ string) (int64
 }
 
 func (s *store) Refresh(context.Context) error {
+	time.Sleep(s.refreshTakes)
 	defer s.mu.Unlock()
 	return s.ask("refresh").refresh
 }
@@ -210,10 +213,10 @@ func pick(from es.References, hashes []hash.Hash) es.References {
 	return found
 }
 
-func (s *store) DropLists(_ context.Context, _ time.Time, keep []es.Blob) error {
+func (s *store) DropLists(_ context.Context, before time.Time, keep []es.Blob) error {
 	defer s.mu.Unlock()
 	s.ask("drop")
-	s.kept = keep
+	s.kept, s.droppedBefore = keep, before
 	return nil
 }
 

@@ -106,3 +106,14 @@ func TestListsAreDropped(t *testing.T) {
 	require.NoError(t, c.runOnce(t.Context()))
 	require.Equal(t, 2, s.asked["drop"])
 }
+
+// TestSlowRefreshDropsNoNewList checks that a version which is removed during a pass keeps its list. The pass may still
+// see the version, so without the list its blobs would become orphans that no deletion explains.
+func TestSlowRefreshDropsNoNewList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, began := newStore(10), time.Now()
+		s.refreshTakes = 2 * orphanAge
+		require.NoError(t, s.collector().runOnce(t.Context()))
+		require.Equal(t, began.Add(-orphanAge), s.droppedBefore)
+	})
+}

@@ -147,7 +147,7 @@ func (c *collector) findOrphans(ctx context.Context, addresses []string) (found 
 	if found.firstSeen, err = c.recall(ctx); err != nil {
 		return found, err
 	}
-	c.leftovers = leftovers{searched: found.now}
+	c.leftovers = leftovers{searched: c.clock.confirmed} // before the refresh, however long that took
 	for page, err := range blobs(ctx, c.dataClient, addresses, "0") {
 		if err != nil {
 			return found, err
