@@ -18,7 +18,11 @@ import (
 	"gostore/tools/cluster"
 )
 
-const poll = 10 * time.Millisecond
+const (
+	poll = 10 * time.Millisecond
+	// closeTimeout is how long Close waits. A store that startup.sh has started needs a few seconds to stop.
+	closeTimeout = time.Minute
+)
 
 // ended matches the exit status that the shell prints after each command.
 func ended() *regexp.Regexp { return regexp.MustCompile("\x01(\\d+)\n") }
@@ -153,17 +157,29 @@ func (t *Terminal) Await(ctx context.Context, ok func(printed string) bool) erro
 	return nil
 }
 
-// Close ends the shell and its children, and waits for them.
+// Close ends the shell and its children, even in the middle of a command, and waits for them. If they take too long, it
+// kills the shell and returns an error.
 func (t *Terminal) Close() error {
-	err := t.input.Close()
-	<-t.done
-	_ = t.shell.Wait() // the exit status does not matter
-	return err
+	// A busy shell would not notice the end of its input. An error means that it has ended already.
+	_ = syscall.Kill(-t.shell.Process.Pid, syscall.SIGTERM)
+	select {
+	case <-t.done:
+		return t.wait()
+	case <-time.After(closeTimeout):
+		return errors.Join(fmt.Errorf("the shell or a child still runs after %v", closeTimeout), t.Kill())
+	}
 }
 
 // Kill kills the process group: the shell and everything it runs.
 func (t *Terminal) Kill() error {
 	err := syscall.Kill(-t.shell.Process.Pid, syscall.SIGKILL)
 	_ = t.output.Close() // a process outside the group may keep the pipe open
-	return errors.Join(err, t.Close())
+	return errors.Join(err, t.wait())
+}
+
+func (t *Terminal) wait() error {
+	err := t.input.Close()
+	<-t.done
+	_ = t.shell.Wait() // the exit status does not matter
+	return err
 }
