@@ -12,11 +12,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/ci"
+	"gostore/tools/cluster"
 	"gostore/tools/console"
 )
 
@@ -82,10 +84,7 @@ func TestManual(t *testing.T) {
 func install(t *testing.T, chapter string) *machine {
 	m := boot(t)
 	m.build(t, chapter, "bin/v12", "./...")
-	m.build(t, "tools", "bin", "./servers")
-	m.sh(t, `STACK=embedded env -C '`+root(t)+`' $PWD/bin/servers -d /run/servers >servers.env 2>servers.log &
-		until grep -qs ES_SERVER servers.env || grep -s error servers.log; do sleep 0.1; done
-		cut -d' ' -f2 servers.env | cat store.env.example - >store.env`)
+	m.startServers(t)
 	m.do(t, installing, "Certificates", 0, 1)
 	m.do(t, installing, "Install the programs", 0)
 	m.sh(t, "systemd-analyze verify /etc/systemd/system/gostore-*.service") // a warning fails the test too
@@ -133,6 +132,7 @@ func (m *machine) recover(t *testing.T) {
 // machine is the shell of root on host1, in a copy of the directory deploy.
 type machine struct {
 	dir      string
+	pid      string // of its systemd
 	terminal *console.Terminal
 	names    console.Names
 }
@@ -147,24 +147,57 @@ func boot(t *testing.T) *machine {
 	files, err := filepath.Glob(filepath.Join(repository, "deploy/*.*"))
 	require.NoError(t, err)
 	require.NoError(t, exec.Command("cp", append(files, m.dir)...).Run())
+	m.pid = keepRunning(t, 1, "testdata/machine.sh", "host1")[0]
 
-	script := exec.Command("testdata/machine.sh", "host1")
-	script.Stderr = t.Output()
-	power, err := script.StdinPipe()
-	require.NoError(t, err)
-	output, err := script.StdoutPipe()
-	require.NoError(t, err)
-	require.NoError(t, script.Start())
-	t.Cleanup(func() { assert.NoError(t, errors.Join(power.Close(), script.Wait())) })
-	pid, err := bufio.NewReader(output).ReadString('\n')
-	require.NoError(t, err, "the machine does not boot")
-
-	env := append(ownEnvironment(os.Environ()), "TZ=UTC", "TMPDIR=/run", "no_proxy=*", "LC_ALL=C")
-	m.terminal, err = console.Open(m.dir, env, "nsenter", "--all", "--wdns="+m.dir, "--target", strings.TrimSpace(pid))
+	// As after a login: a proxy or a PATH from the test's environment would change what the commands do.
+	env := []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "TZ=UTC"}
+	m.terminal, err = console.Open(m.dir, env, "nsenter", "--all", "--wdns="+m.dir, "--target", m.pid)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, m.terminal.Close()) })
-	m.sh(t, "until systemctl is-system-running >/dev/null 2>&1; do sleep 0.1; done")
+	m.sh(t, "umask 022; until systemctl is-system-running >/dev/null 2>&1; do sleep 0.1; done")
 	return m
+}
+
+// startServers starts the embedded servers, and writes store.env. They share only the machine's network, because they
+// need the repository and the go command, which the machine may hide.
+func (m *machine) startServers(t *testing.T) {
+	m.build(t, "tools", "bin", "./servers")
+	exports := keepRunning(t, 2, "nsenter", "--net", "--target", m.pid, "sh", "-c",
+		`STACK=embedded "$0" -d "$1" & exec >&-; cat >/dev/null; kill $!; wait $!`,
+		filepath.Join(m.dir, "bin/servers"), t.TempDir())
+	settings := strings.ReplaceAll(strings.Join(exports, "\n"), "export ", "")
+	m.sh(t, "echo "+cluster.Quote(settings)+" | cat store.env.example - >store.env")
+}
+
+// keepRunning starts a program, and returns the first n lines that it prints. The program must stop when its input ends.
+// That happens at the end of the test, even if the test is killed.
+func keepRunning(t *testing.T, n int, program string, args ...string) (lines []string) {
+	cmd := exec.Command(program, args...)
+	cmd.Stderr, cmd.WaitDelay = t.Output(), commandTimeout
+	input, err := cmd.StdinPipe()
+	require.NoError(t, err)
+	output, err := cmd.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
+	deadline := time.AfterFunc(commandTimeout, func() { _, _ = output.Close(), cmd.Process.Kill() })
+	defer deadline.Stop()
+	t.Cleanup(func() {
+		deadline.Reset(commandTimeout)
+		defer deadline.Stop()
+		assert.NoError(t, errors.Join(input.Close(), cmd.Wait()), "%s", cmd)
+	})
+	for scanner := bufio.NewScanner(output); len(lines) < n && scanner.Scan(); {
+		lines = append(lines, scanner.Text())
+	}
+	require.Len(t, lines, n, "%s does not start", cmd)
+	return lines
+}
+
+// explain returns what an operator would look at after a command has failed.
+func (m *machine) explain() string {
+	out, _ := exec.Command("timeout", "30", "nsenter", "--all", "--target", m.pid, "sh", "-c",
+		"/usr/local/bin/admin status; journalctl -o short | grep -v msg=request | tail -n 40").CombinedOutput()
+	return string(out) // it has the error too
 }
 
 func (m *machine) build(t *testing.T, module, to, packages string) {
@@ -207,7 +240,7 @@ func (m *machine) run(t *testing.T, step console.Step) {
 		command = fmt.Sprintf("until %s >answer; do sleep 0.5; done; cat answer", command)
 	}
 	printed, err := m.terminal.Run(ctx, command, func(string) {})
-	require.NoError(t, err, "$ %s\n%s", command, printed)
-	require.True(t, m.names.Learn(step.Want, printed, isCut), "$ %s\nthe page says: %s\nit prints: %s",
-		command, step.Want, printed)
+	if err != nil || !m.names.Learn(step.Want, printed, isCut) {
+		t.Fatalf("$ %s\nerror: %v\nthe page says: %s\nit prints: %s\n%s", command, err, step.Want, printed, m.explain())
+	}
 }

@@ -4,6 +4,7 @@
 #
 #	machine.sh HOSTNAME    prints the process ID for nsenter, and runs until its input ends
 set -euo pipefail
+umask 022 # or the services could not enter the directories that are mounted here
 
 start() {
 	# systemd takes over the control group that it starts in, so it needs a new one.
