@@ -114,6 +114,7 @@ func (m *machine) rotate(t *testing.T) {
 	m.do(t, operating, "Rotate a key", 1)
 	m.sh(t, `until [ $(s3 --retry 0 -u 'alice:<secret>' -o got https://host1:9000/photos/1) = 403 ]
 		do sleep 0.1; done`)
+	m.do(t, operating, "Rotate a key", 2)
 	m.names["secret"] = m.names["new secret"]
 	m.requireObjects(t)
 }
@@ -124,9 +125,7 @@ func (m *machine) recover(t *testing.T) {
 		until [[ $(admin status --json | jq -r '.details.journal.complete // 0') > $now ]]; do sleep 0.5; done
 		. ./store.env; curl -fsS -o /dev/null -X DELETE "$ES_SERVER/{metadata*,_index_template/metadata*}" >/dev/null
 		until admin status | grep -q 'the metadata is missing'; do sleep 0.5; done`)
-	m.do(t, operating, "The metadata is lost", 0)
-	m.sh(t, "until admin status >/dev/null; do sleep 0.5; done")
-	m.requireObjects(t)
+	m.task(t, "The metadata is lost", 0, 1)
 }
 
 // machine is the shell of root on host1, in a copy of the directory deploy.
