@@ -52,6 +52,7 @@ func (sw *Sweeper) Sweep(ctx context.Context) error {
 
 // endUploads ends old uploads, and removes the parts of all that have ended. byBucket has the rules by UploadsOf.
 func (sw *Sweeper) endUploads(ctx context.Context, byBucket map[string]buckets.Rules) error {
+	now := sw.now() // first, or after a long pause we would miss the parts that have arrived meanwhile
 	parts, err := sw.uploadsIn(ctx, buckets.PartsPrefix, func(name string) string { return strings.Split(name, "/")[1] })
 	if err != nil {
 		return err
@@ -69,7 +70,7 @@ func (sw *Sweeper) endUploads(ctx context.Context, byBucket map[string]buckets.R
 		if r != nil {
 			live[id] = !sw.isOlder(begun, &r.Upload.DaysAfterInitiation)
 		} else {
-			live[id] = sw.now().Sub(begun) < sw.uploadAge || sw.now().Sub(parts[id]) < sw.uploadAge
+			live[id] = now.Sub(begun) < sw.uploadAge || now.Sub(parts[id]) < sw.uploadAge
 		}
 		if live[id] {
 			continue
