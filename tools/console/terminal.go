@@ -158,28 +158,25 @@ func (t *Terminal) Await(ctx context.Context, ok func(printed string) bool) erro
 }
 
 // Close ends the shell and its children, even in the middle of a command, and waits for them. If they take too long, it
-// kills the shell and returns an error.
+// gives up and returns an error.
 func (t *Terminal) Close() error {
 	// A busy shell would not notice the end of its input. An error means that it has ended already.
 	_ = syscall.Kill(-t.shell.Process.Pid, syscall.SIGTERM)
+	err := t.input.Close()
 	select {
 	case <-t.done:
-		return t.wait()
+		_ = t.shell.Wait() // the exit status does not matter
+		return err
 	case <-time.After(closeTimeout):
 		return errors.Join(fmt.Errorf("the shell or a child still runs after %v", closeTimeout), t.Kill())
 	}
 }
 
-// Kill kills the process group: the shell and everything it runs.
+// Kill kills the process group: the shell and what Run has started in it. A command from Begin has a group of its own.
 func (t *Terminal) Kill() error {
 	err := syscall.Kill(-t.shell.Process.Pid, syscall.SIGKILL)
 	_ = t.output.Close() // a process outside the group may keep the pipe open
-	return errors.Join(err, t.wait())
-}
-
-func (t *Terminal) wait() error {
-	err := t.input.Close()
 	<-t.done
-	_ = t.shell.Wait() // the exit status does not matter
+	_ = t.shell.Wait() // it closes the input
 	return err
 }
