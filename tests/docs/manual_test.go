@@ -58,6 +58,7 @@ func TestManual(t *testing.T) {
 		m.task(t, "Retire a disk or a machine", 0, 1)
 		m.task(t, "Accounts and keys", 0)
 		m.rotate(t)
+		m.task(t, "Renew a certificate", 0)
 		m.recover(t)
 		m.task(t, "Alerts", 0)
 		m.sh(t, "systemctl stop gostore-data@{8001,8002,8003}")
@@ -148,13 +149,16 @@ func boot(t *testing.T) *machine {
 	require.NoError(t, exec.Command("cp", append(files, m.dir)...).Run())
 	m.pid = keepRunning(t, 1, "testdata/machine.sh", "host1")[0]
 
-	// As after a login: a proxy or a PATH from the test's environment would change what the commands do.
-	env := []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "TZ=UTC"}
-	m.terminal, err = console.Open(m.dir, env, "nsenter", "--all", "--wdns="+m.dir, "--target", m.pid)
+	m.terminal, err = console.Open(m.dir, login(), "nsenter", "--all", "--wdns="+m.dir, "--target", m.pid)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, m.terminal.Close()) })
 	m.sh(t, "umask 022; until systemctl is-system-running >/dev/null 2>&1; do sleep 0.1; done")
 	return m
+}
+
+// login returns the environment of root. A proxy or a PATH from the test's would change what the commands do.
+func login() []string {
+	return []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "TZ=UTC"}
 }
 
 // startServers starts the embedded servers, and writes store.env. They share only the machine's network, because they
@@ -172,19 +176,17 @@ func (m *machine) startServers(t *testing.T) {
 // That happens at the end of the test, even if the test is killed.
 func keepRunning(t *testing.T, n int, program string, args ...string) (lines []string) {
 	cmd := exec.Command(program, args...)
-	cmd.Stderr, cmd.WaitDelay = t.Output(), commandTimeout
+	cmd.Env, cmd.Stderr, cmd.WaitDelay = ownEnvironment(os.Environ()), t.Output(), commandTimeout
 	input, err := cmd.StdinPipe()
 	require.NoError(t, err)
 	output, err := cmd.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start())
-	deadline := time.AfterFunc(commandTimeout, func() { _, _ = output.Close(), cmd.Process.Kill() })
-	defer deadline.Stop()
 	t.Cleanup(func() {
-		deadline.Reset(commandTimeout)
-		defer deadline.Stop()
+		defer time.AfterFunc(commandTimeout, func() { _ = cmd.Process.Kill() }).Stop()
 		assert.NoError(t, errors.Join(input.Close(), cmd.Wait()), "%s", cmd)
 	})
+	defer time.AfterFunc(commandTimeout, func() { _ = output.Close() }).Stop()
 	for scanner := bufio.NewScanner(output); len(lines) < n && scanner.Scan(); {
 		lines = append(lines, scanner.Text())
 	}
@@ -194,9 +196,11 @@ func keepRunning(t *testing.T, n int, program string, args ...string) (lines []s
 
 // explain returns what an operator would look at after a command has failed.
 func (m *machine) explain() string {
-	out, _ := exec.Command("timeout", "30", "nsenter", "--all", "--target", m.pid, "sh", "-c",
-		"/usr/local/bin/admin status; journalctl -o short | grep -v msg=request | tail -n 40").CombinedOutput()
-	return string(out) // it has the error too
+	cmd := exec.Command("timeout", "30", "nsenter", "--all", "--target", m.pid, "sh", "-c",
+		"admin status; journalctl -o short | grep -v msg=request | tail -n 40")
+	cmd.Env = login()
+	out, _ := cmd.CombinedOutput() // out has the error too
+	return string(out)
 }
 
 func (m *machine) build(t *testing.T, module, to, packages string) {

@@ -82,10 +82,10 @@ func TestRestore(t *testing.T) {
 		split := sessionOf(t, operating, "Growing the metadata")
 		backup := sessionOf(t, operating, "Take a snapshot")[0]
 		lost := sessionOf(t, operating, "Go back to a snapshot")
-		remove, restore, forgetReport := lost[0], lost[1], lost[2]
+		check, remove, restore, forgetReport := lost[0], lost[1], lost[2], lost[3]
 		if s.hasJournal {
-			s.restoreByMistake(t, backup, slices.Concat(remove, restore))
-			s.restoreOnPurpose(t, backup, slices.Concat(remove, restore))
+			s.restoreByMistake(t, backup, slices.Concat(check, remove, restore))
+			s.restoreOnPurpose(t, backup, slices.Concat(check, remove, restore))
 			return
 		}
 
