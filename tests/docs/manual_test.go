@@ -172,8 +172,8 @@ func (m *machine) startServers(t *testing.T) {
 	m.sh(t, "echo "+cluster.Quote(settings)+" | cat store.env.example - >store.env")
 }
 
-// keepRunning starts a program, and returns the first n lines that it prints. The program must stop when its input ends.
-// That happens at the end of the test, even if the test is killed.
+// keepRunning starts a program, and returns the first n lines that it prints. The program must stop when its input
+// ends. That happens at the end of the test, even if the test is killed.
 func keepRunning(t *testing.T, n int, program string, args ...string) (lines []string) {
 	cmd := exec.Command(program, args...)
 	cmd.Env, cmd.Stderr, cmd.WaitDelay = ownEnvironment(os.Environ()), t.Output(), commandTimeout
