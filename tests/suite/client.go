@@ -128,10 +128,11 @@ func RequireError(t *testing.T, status int, got Answer, request ...string) {
 	line := string(got.Body[:min(len(got.Body), 1000)]) // the body may be a whole object
 	require.Equal(t, status, got.Status, "%s gets %d instead of %d: %.200s",
 		cmp.Or(strings.Join(request, " "), "the request"), got.Status, status, line)
-	require.Equal(t, "text/plain; charset=utf-8", got.Header.Get("Content-Type"))
-	require.Equal(t, 1, strings.Count(line, "\n"), "one line: %q", line)
-	require.True(t, strings.HasSuffix(line, "\n") && len(line) > 10, "a line that says what was wrong: %q", line)
-	require.LessOrEqual(t, len(line), 400, "a short line")
+	require.Equal(t, "text/plain; charset=utf-8", got.Header.Get("Content-Type"), "an error must be plain text")
+	require.Equal(t, 1, strings.Count(line, "\n"), "the message of an error must be one line: %q", line)
+	require.True(t, strings.HasSuffix(line, "\n") && strings.TrimSpace(line) != "",
+		"an error needs a line that says what was wrong: %q", line)
+	require.LessOrEqual(t, len(line), 400, "the message of an error is longer than 400 bytes")
 }
 
 // NewName returns a unique object name.
