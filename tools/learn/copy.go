@@ -40,6 +40,8 @@ type state struct {
 	Green  int           // number of labs that passed in the last run
 	Output string        // of the lab that failed; empty if none did
 	Hints  map[int]int   // number of hints shown, by index of the lab
+
+	RaceTried bool // the reader knows that the first run with the race detector is slow
 }
 
 // openCopy returns the copy in dir.

@@ -11,6 +11,12 @@ import (
 // maxLines limits the output of a failed test.
 const maxLines = 8
 
+// What Go prints if the race detector finds a race, and if a map notices one by itself.
+const (
+	dataRace      = "WARNING: DATA RACE\n"
+	concurrentMap = "fatal error: concurrent map "
+)
+
 // explain says in one sentence why a lab is red. Then it says which test failed and where, what that test has printed,
 // and how to run only that test.
 func (u *user) explain(mine *workCopy, l lab, output string) string {
@@ -18,8 +24,20 @@ func (u *user) explain(mine *workCopy, l lab, output string) string {
 	printed := outputOf(test, output)
 	sentence, place := sentenceOf(printed), u.placeOfFailure(filepath.Join(mine.dir, dir), printed)
 	message, stack := findPanic(output)
-	if compiler := regexp.MustCompile(`(?m)^\s*(\S+\.go:\d+):\d+: (.*)`).FindStringSubmatch(printed); compiler != nil {
+	compiler := regexp.MustCompile(`(?m)^\s*(\S+\.go:\d+):\d+: (.*)`).FindStringSubmatch(printed)
+	flags := "-v"
+	if _, report, found := strings.Cut(output, dataRace); found {
+		sentence, place, printed, flags = u.explainRace(mine, report), "", "", "-v -race"
+	} else if _, crash, found := strings.Cut(output, concurrentMap); found {
+		sentence = u.say("data race: two goroutines use a map at the same time, and one writes: is a lock missing?",
+			"数据竞争：两个 goroutine 同时使用一个 map，其中一个在写。是不是忘了加锁？")
+		place, printed = mine.firstPlace(crash), ""
+	} else if compiler != nil {
 		sentence = u.say("the code does not compile: %s", "编译不通过：%s", compiler[2])
+		if missing := standardImport(strings.TrimPrefix(compiler[2], "undefined: ")); missing != "" {
+			sentence += u.say(": add %s to the imports at the top of the file", "。请在文件开头的 import 里加上 %s", missing)
+			printed = ""
+		}
 		place = filepath.Join(mine.dir, compiler[1])
 	} else if strings.HasPrefix(message, "test timed out") {
 		sentence = u.say("the test did not end in a minute: does your code loop, or wait forever?",
@@ -33,9 +51,21 @@ func (u *user) explain(mine *workCopy, l lab, output string) string {
 	if place != "" {
 		place = ", " + u.shown(place)
 	}
-	alone := fmt.Sprintf("cd mine/%s && go test %s -run %s -v", mine.chapter, strings.TrimSuffix("./"+dir, "/."), test)
+	alone := fmt.Sprintf("cd mine/%s && go test %s -run %s %s", mine.chapter, strings.TrimSuffix("./"+dir, "/."), test,
+		flags)
 	return fmt.Sprintf("    %s\n    %s%s\n%s    %s%s\n", sentence, test, place, essence(printed, sentence),
 		u.say("Only this test: ", "单独运行："), alone)
+}
+
+// explainRace names the two lines in a report of the race detector. The report begins with their stacks.
+func (u *user) explainRace(mine *workCopy, report string) string {
+	first, rest, _ := strings.Cut(report, "\n\n")
+	second, _, _ := strings.Cut(rest, "\n\n")
+	line := func(stack string) string {
+		return cmp.Or(u.shown(mine.firstPlace(stack)), u.say("a library", "某个库"))
+	}
+	return u.say("data race: two goroutines use the same memory, at %s and at %s, and one writes: is a lock missing?",
+		"数据竞争：两个 goroutine 分别在 %s 和 %s 访问同一块内存，其中一个在写。是不是忘了加锁？", line(first), line(second))
 }
 
 // sentenceOf returns what the first check that failed says about the failure, or "" if it says nothing that can be read
@@ -105,9 +135,15 @@ func findPanic(output string) (message, stack string) {
 	return strings.TrimSuffix(message, " [recovered, repanicked]"), stack
 }
 
-// firstPlace returns the first FILE:LINE of a stack that is in the copy.
+// firstPlace returns the first FILE:LINE of a stack that is in the copy, or "". With -trimpath, a stack has the
+// name of the module instead of its directory.
 func (c *workCopy) firstPlace(stack string) string {
-	return regexp.MustCompile(regexp.QuoteMeta(c.dir) + `/\S+\.go:\d+`).FindString(stack)
+	found := regexp.MustCompile(`(?:` + regexp.QuoteMeta(c.dir) + `|\sgostore/chapter\d+)(/\S+\.go:\d+)`).
+		FindStringSubmatch(stack)
+	if found == nil {
+		return ""
+	}
+	return c.dir + found[1]
 }
 
 // placeOfFailure returns the FILE:LINE of the check that failed. dir contains the test.

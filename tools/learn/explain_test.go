@@ -26,6 +26,11 @@ func TestWrongCode(t *testing.T) {
 		{"return 2", "it is not 1", "some_test.go:7"},
 		{`panic("three")`, "panic: three", "numbers.go:3"},
 		{"return x", "the code does not compile: undefined: x", "numbers.go:3"},
+		{
+			"return rand.Int()",
+			`the code does not compile: undefined: rand: add "math/rand/v2" to the imports at the top of the file`,
+			"numbers.go:3",
+		},
 	} {
 		code := "package numbers\n\nfunc One() int { " + test.code + " }\nfunc Two() int { return 2 }\n"
 		require.NoError(t, os.WriteFile(filepath.Join(mine.dir, "numbers/numbers.go"), []byte(code), 0o644))
@@ -33,6 +38,48 @@ func TestWrongCode(t *testing.T) {
 		require.Equal(t, "    "+test.sentence+"\n    TestOne, mine/v1/numbers/"+test.place+"\n"+
 			"    Only this test: cd mine/v1 && go test ./numbers -run TestOne -v\n", mine.Output)
 	}
+}
+
+const racyNumbers = `package numbers
+
+func One() int {
+	n, done := 0, make(chan bool)
+	go func() { n = 1; close(done) }()
+	n = 1
+	<-done
+	return n
+}
+
+func Two() int { return 2 }
+`
+
+// TestDataRace checks that code with the right result and a data race is red, and that the reader is told both lines.
+// Without the race detector it is green, and the reader is told what was not checked.
+func TestDataRace(t *testing.T) {
+	ci.Only(t, "tools") // it runs the go command many times
+	t.Setenv("GOFLAGS", "-trimpath")
+	var out bytes.Buffer
+	u := &user{root: smallRepository(t), language: "en", out: &out}
+	u.mine = filepath.Join(u.root, "mine")
+	require.NoError(t, u.start(t.Context(), "v1"))
+	mine, err := u.open("v1")
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(mine.dir, "numbers/numbers.go"), []byte(racyNumbers), 0o644))
+	if !u.detectsRaces(t.Context(), mine) {
+		ci.Missing(t, "the race detector does not work here")
+	}
+	require.ErrorIs(t, u.test(t.Context(), mine), errRed)
+	require.Regexp(t, `^    data race: .* at mine/v1/numbers/numbers.go:[56] and at mine/v1/numbers/numbers.go:[56],.*\n`+
+		`    TestOne\n.* -run TestOne -v -race\n$`, mine.Output)
+	require.Equal(t, 1, strings.Count(out.String(), "The first time"))
+
+	t.Run("without the detector", func(t *testing.T) {
+		t.Setenv("GOARCH", "386")
+		u.race = nil
+		require.False(t, u.detectsRaces(t.Context(), mine))
+	})
+	require.NoError(t, u.test(t.Context(), mine))
+	require.Equal(t, 1, strings.Count(out.String(), "Data races are not checked"))
 }
 
 // logOfPanic is the shortened output of a test whose API service has panicked. The test itself only sees EOF.

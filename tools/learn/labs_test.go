@@ -48,7 +48,7 @@ func TestWrongSolutions(t *testing.T) {
 func requireRejected(t *testing.T, u *user, mine *workCopy, l lab, m mistake) {
 	defer func() { require.NoError(t, mine.solve(l)) }()
 	makeMistake(t, mine, l, m)
-	passed, out, err := mine.run(t.Context(), l)
+	passed, out, err := u.runLab(t.Context(), mine, l)
 	require.NoError(t, err)
 	require.False(t, passed, "the tests accept this wrong solution")
 	explained := u.explain(mine, l, out)

@@ -59,11 +59,11 @@ func TestLabs(t *testing.T) {
 		ci.OnlyFor(t, append(sourcesOfLearn(t), chapter, "tests/suite", "tests/fault", "tests/s3", "tests/growth",
 			"common/"+c.Common, yamlOf(chapter))...)
 		t.Parallel()
-		_, mine := startCopy(t, chapter)
+		u, mine := startCopy(t, chapter)
 		for _, l := range mine.Labs {
-			requireRun(t, mine, l, false)
+			requireRun(t, u, mine, l, false)
 			require.NoError(t, mine.solve(l))
-			requireRun(t, mine, l, true)
+			requireRun(t, u, mine, l, true)
 		}
 		requireSolved(t, mine)
 	})
@@ -78,11 +78,12 @@ func sourcesOfLearn(t *testing.T) []string {
 	return files
 }
 
-func requireRun(t *testing.T, mine *workCopy, l lab, want bool) {
+func requireRun(t *testing.T, u *user, mine *workCopy, l lab, want bool) {
 	t.Helper()
-	passed, out, err := mine.run(t.Context(), l)
+	passed, out, err := u.runLab(t.Context(), mine, l)
 	require.NoError(t, err)
 	require.Equal(t, want, passed, "lab %q: %s", l.Title.En, out)
+	require.NotContains(t, out, "[build failed]", "lab %q", l.Title.En)
 }
 
 func requireSolved(t *testing.T, mine *workCopy) {
@@ -118,8 +119,9 @@ const toWrite = `package a
 
 import (
 	"errors"
-	_ "fmt" // our solution uses it: remove the _
-	_ "os"  // our solution uses it: remove the _
+	"fmt"
+	text "fmt"
+	"os"
 )
 
 // F has a contract.
@@ -132,6 +134,9 @@ func (t *T) M() string {
 }
 
 func g() error { return errors.New("x") }
+
+// This line lets the file compile whether or not your code uses these imports.
+var _ = []any{fmt.Errorf, new(os.Remove), new(text.Sprint)}
 `
 
 func TestEmptyAndRestore(t *testing.T) {
@@ -141,7 +146,7 @@ func TestEmptyAndRestore(t *testing.T) {
 
 	got, err = restore(got, []byte(solution), []string{"F"})
 	require.NoError(t, err)
-	require.Contains(t, string(got), "\t_ \"fmt\" // our solution uses it: remove the _\n\t\"os\"\n")
+	require.Contains(t, string(got), "var _ = []any{fmt.Errorf, new(text.Sprint)}\n")
 	got, err = restore(got, []byte(solution), []string{"T.M"})
 	require.NoError(t, err)
 	require.Equal(t, solution, string(got))
@@ -161,6 +166,6 @@ func TestRestoreAfterEdits(t *testing.T) {
 	for _, spec := range s.file.Imports {
 		imports = append(imports, importName(spec)+" "+spec.Path.Value)
 	}
-	require.ElementsMatch(t, []string{`errors "errors"`, `os "os"`, `_ "time"`}, imports)
+	require.ElementsMatch(t, []string{`errors "errors"`, `os "os"`, `text "fmt"`}, imports)
 	require.NotNil(t, s.function("g"))
 }

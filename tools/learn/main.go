@@ -11,6 +11,8 @@
 // A command uses the chapter that you tested last. `learn test v5` selects another one, and `learn diff v5 2` its
 // second lab. Texts are in the language of the locale; -lang en or -lang zh selects one.
 //
+// test repeats the unit tests of a green lab with the race detector, if the machine has it.
+//
 // labs/vN.yaml lists the labs of a chapter. mine/vN is a copy of the chapter. It uses the modules common, tests and
 // tools of go-store.
 package main
@@ -76,6 +78,7 @@ type user struct {
 	mine     string // contains the user's copies of chapters
 	language string // en or zh
 	out      io.Writer
+	race     *bool // whether the race detector works; nil until it is needed
 }
 
 // say returns the text in the user's language.

@@ -5,14 +5,11 @@ import (
 	"cmp"
 	"fmt"
 	"go/ast"
-	"go/format"
 	"go/parser"
 	"go/token"
 	"iter"
 	"os"
-	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -145,70 +142,4 @@ func restore(text, original []byte, names []string) ([]byte, error) {
 		}
 	}
 	return adjustImports(s.changed(), original)
-}
-
-// unusedImport tells the reader what to do with the imports that adjustImports keeps.
-const unusedImport = "// our solution uses it: remove the _"
-
-// adjustImports makes the code compile. An unused import becomes `_ "os"`, so the reader still sees which packages
-// the solution needs. Imports that the code needs are taken from the original.
-func adjustImports(text, original []byte) ([]byte, error) {
-	s, err := parseSource(text)
-	if err != nil {
-		return nil, err
-	}
-	solution, err := parseSource(original)
-	if err != nil {
-		return nil, err
-	}
-	used := map[string]bool{}
-	for _, name := range s.file.Unresolved {
-		used[name.Name] = true
-	}
-	missing := map[string]*ast.ImportSpec{} // used imports of the original, by path
-	for _, spec := range solution.file.Imports {
-		if used[importName(spec)] {
-			missing[spec.Path.Value] = spec
-		}
-	}
-	for _, spec := range s.file.Imports {
-		if used[importName(spec)] {
-			delete(missing, spec.Path.Value)
-		}
-	}
-	for _, spec := range s.file.Imports {
-		wanted := missing[spec.Path.Value]
-		switch {
-		case wanted != nil:
-			s.replace(spec.Pos(), endOf(spec), string(original[at(wanted.Pos()):at(wanted.End())]))
-			delete(missing, spec.Path.Value)
-		case !used[importName(spec)] && importName(spec) != "_":
-			s.replace(spec.Pos(), endOf(spec), "_ "+spec.Path.Value+" "+unusedImport)
-		}
-	}
-	for _, spec := range missing {
-		s.replace(s.file.Name.End(), s.file.Name.End(), "\n\nimport "+string(original[at(spec.Pos()):at(spec.End())]))
-	}
-	return format.Source(s.changed()) // aligns the comments
-}
-
-// endOf returns the end of an import, including our comment.
-func endOf(spec *ast.ImportSpec) token.Pos {
-	if spec.Comment != nil && spec.Comment.List[0].Text == unusedImport {
-		return spec.Comment.End()
-	}
-	return spec.End()
-}
-
-// importName returns the name that a file uses for an import. It assumes that a package has the name of the last
-// element of its path, except for a version.
-func importName(spec *ast.ImportSpec) string {
-	if spec.Name != nil {
-		return spec.Name.Name
-	}
-	imported, _ := strconv.Unquote(spec.Path.Value) // the parser accepted it
-	if regexp.MustCompile(`/v[0-9]+$`).MatchString(imported) {
-		imported = path.Dir(imported)
-	}
-	return path.Base(imported)
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -20,7 +21,7 @@ func (u *user) test(ctx context.Context, mine *workCopy) error {
 	mine.Green, mine.Output = 0, ""
 	var line string
 	for _, l := range mine.Labs {
-		passed, out, err := mine.run(ctx, l)
+		passed, out, err := u.runLab(ctx, mine, l)
 		if err != nil {
 			return err
 		}
@@ -67,11 +68,44 @@ func (c *workCopy) written(lab int) bool {
 	return true
 }
 
-// run runs the tests of a lab, one directory after the other, and returns their output. It stops after a directory
+// runLab runs the tests of a lab and returns their output. If they pass, it repeats the unit tests with the race
+// detector. So a wrong result is reported without waiting for a second build. The tests in the chapter's own directory
+// are not repeated: they would build all services again.
+func (u *user) runLab(ctx context.Context, mine *workCopy, l lab) (passed bool, output string, err error) {
+	passed, output, err = mine.run(ctx, l, l.testDirs(), false)
+	units := slices.DeleteFunc(l.testDirs(), func(dir string) bool { return dir == "." })
+	if !passed && !strings.Contains(output, concurrentMap) || len(units) == 0 || !u.detectsRaces(ctx, mine) {
+		return passed, output, err
+	}
+	if raceFree, report, err := mine.run(ctx, l, units, true); !raceFree {
+		return false, report, err
+	}
+	return passed, output, nil
+}
+
+// detectsRaces reports whether the race detector works on this machine. It tries once, and tells the user if not.
+func (u *user) detectsRaces(ctx context.Context, mine *workCopy) bool {
+	if u.race != nil {
+		return *u.race
+	}
+	if !mine.RaceTried {
+		u.print(u.say("Looking for data races too. The first time, Go needs a minute or two to compile for that.\n",
+			"接下来检查数据竞争。第一次检查时，Go 要花一两分钟编译。\n"))
+		mine.RaceTried = true
+	}
+	u.race = new(exec.CommandContext(ctx, "go", "test", "-race", "-vet=off", "-run=^$", "errors").Run() == nil)
+	if !*u.race && ctx.Err() == nil {
+		u.print(u.say("Data races are not checked: `go test -race` does not work here. It needs cgo and a C compiler.\n",
+			"没有检查数据竞争：这台机器上不能运行 `go test -race`，它需要 cgo 和 C 编译器。\n"))
+	}
+	return *u.race
+}
+
+// run runs the tests of a lab in dirs, one after the other, and returns their output. It stops after a directory
 // whose tests have failed.
-func (c *workCopy) run(ctx context.Context, l lab) (passed bool, output string, err error) {
-	for _, dir := range l.testDirs() {
-		passed, out, err := c.runTests(ctx, dir, l.Test[dir])
+func (c *workCopy) run(ctx context.Context, l lab, dirs []string, race bool) (passed bool, output string, err error) {
+	for _, dir := range dirs {
+		passed, out, err := c.runTests(ctx, dir, l.Test[dir], race)
 		if output += out; !passed {
 			return false, output, err
 		}
@@ -79,13 +113,18 @@ func (c *workCopy) run(ctx context.Context, l lab) (passed bool, output string, 
 	return true, output, nil
 }
 
-func (c *workCopy) runTests(ctx context.Context, dir string, names []string) (passed bool, output string, err error) {
-	const timeout = "-timeout=1m" // in case the code does not return
+func (c *workCopy) runTests(ctx context.Context, dir string, names []string, race bool) (bool, string, error) {
+	flags := []string{"-timeout=1m"} // in case the code does not return; compiling does not count
+	if race {
+		flags = []string{"-timeout=5m", "-race"}
+	}
 	pattern := "^" + strings.ReplaceAll(strings.Join(names, "$|^"), "/", "$/^") + "$"
-	cmd := exec.CommandContext(ctx, "go", "test", "-v", "-vet=off", timeout, "-run", pattern, "./"+dir)
+	cmd := exec.CommandContext(ctx, "go", slices.Concat([]string{"test", "-v", "-vet=off"}, flags,
+		[]string{"-run", pattern, "./" + dir})...)
 	cmd.Dir = c.dir
+	cmd.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=0") // or each run ends with a pause of a second
 	if os.Getenv("STACK") == "" {
-		cmd.Env = append(os.Environ(), "STACK=embedded") // starts much faster than containers
+		cmd.Env = append(cmd.Env, "STACK=embedded") // starts much faster than containers
 	}
 	out, err := cmd.CombinedOutput()
 	var exit *exec.ExitError
