@@ -30,7 +30,7 @@ type site struct {
 
 // TestSite tests the website on a phone and on a desktop.
 func TestSite(t *testing.T) {
-	ci.Only(t, "tools/course", "tools/site", "tools/chapterdiff")
+	ci.Only(t, "tools/course", "tools/site", "tools/chapterdiff", "v5/rs", "v11/apiservice/placement")
 	setup, dir := newSetup(t), t.TempDir()
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", dir, "gostore/tools/site")
 	write := exec.CommandContext(t.Context(), filepath.Join(dir, "site"), "-o", dir)
@@ -51,6 +51,7 @@ func TestSite(t *testing.T) {
 		{"Pages", (*site).pages}, {"Axe", (*site).accessible}, {"Keyboard", (*site).keyboard}, {"Names", (*site).names},
 		{"Language", (*site).language}, {"Copy", (*site).copies}, {"Search", (*site).search},
 		{"WithoutScripts", (*site).withoutScripts},
+		{"Shards", (*site).shardsFigure}, {"Race", (*site).raceFigure}, {"Moves", (*site).movesFigure},
 	} {
 		for _, width := range []int64{390, 1400} {
 			t.Run(fmt.Sprint(test.name, "/", width), func(t *testing.T) {
@@ -111,8 +112,8 @@ func byID(id string) string { return fmt.Sprintf("document.getElementById(%q)", 
 // kinds returns a page of each kind, in both languages.
 func kinds() (addresses []string) {
 	for _, name := range []string{
-		"index.html", "lesson5.html", "step7.html", "step11.html", "step6-tests.html", "v5.html", "api.html",
-		"search.html?q=shard", "code/v5/index.html", "code/v5/apiservice/erasure/read.go.html",
+		"index.html", "lesson5.html", "lesson8.html", "lesson11.html", "step7.html", "step11.html", "step6-tests.html",
+		"v5.html", "api.html", "search.html?q=shard", "code/v5/index.html", "code/v5/apiservice/erasure/read.go.html",
 	} {
 		addresses = append(addresses, name, "zh/"+name)
 	}
@@ -259,7 +260,7 @@ func (s *site) names() {
 	s.arrives(":handler.find")
 
 	s.visit("lesson5.html")
-	s.clicks(`figcaption a`)
+	s.clicks(`.code figcaption a`)
 	s.arrives("step5.html#v5/rs/coder.go:Coder.Encode")
 	s.waits(inView(`document.querySelector(":target")`))
 }
@@ -319,12 +320,14 @@ func (s *site) search() {
 	}
 }
 
-// withoutScripts uses the mouse: nothing but the search needs a script.
+// withoutScripts uses the mouse: only the search needs a script, and figures stay pictures.
 func (s *site) withoutScripts() {
 	_, err := chromedp.Call(s.ctx, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
 	require.NoError(s.t, err)
-	s.visit("lesson5.html")
-	s.waits(`document.querySelectorAll("main button").length === 0`)
+	for _, lesson := range []string{"lesson11.html", "zh/lesson8.html", "lesson5.html"} {
+		s.visit(lesson)
+		s.waits(`document.querySelector("#play img").naturalWidth > 0 && !document.querySelector("main button")`)
+	}
 	s.clicks("#repair a")
 	s.arrives("zh/lesson5.html#repair")
 
@@ -342,7 +345,7 @@ func (s *site) withoutScripts() {
 	s.waits(`document.querySelector("details pre").checkVisibility()`)
 }
 
-// TestStepBesideTheStore checks that the page of startup.sh has the steps, and that its policy lets them work.
+// TestStepBesideTheStore checks that the page of startup.sh has the steps and figures, and that its policy lets them work.
 func TestStepBesideTheStore(t *testing.T) {
 	onlyFor(t, "tools/course")
 	setup := newSetup(t)
@@ -354,4 +357,9 @@ func TestStepBesideTheStore(t *testing.T) {
 	s.do(chromedp.KeyEvent("n"))
 	s.run(`document.querySelector("pre a").focus()`)
 	s.waits(`location.hash === "#encode" && ` + tip("pre a") + ` !== "none"`)
+
+	s.run(`location = "lesson11.html#play"`)
+	s.arrives("lesson11.html#play")
+	s.clicks(`#play [name="G"]`)
+	s.sees(status, "G has joined")
 }

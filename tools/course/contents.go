@@ -5,7 +5,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -132,8 +131,12 @@ func (c *contents) addChapter(p *page, n int) (err error) {
 	if chapter.Title == "" || chapter.Idea == "" || chapter.Minutes == 0 {
 		return fmt.Errorf("chapter %d needs a title and a reading time in %s, and a row in %s", n, lesson.file, readme.file)
 	}
-	if labs, err := p.site.source(fmt.Sprintf("tools/learn/labs/v%d.yaml", n)); err == nil { // it may have none yet
-		chapter.Lab, _ = strconv.Atoi(labs.find(`minutes: (\d+)`))
+	all, err := p.site.labsOf(n)
+	if err != nil {
+		return err
+	}
+	if len(all.Labs) > 0 {
+		chapter.Lab = all.Labs[0].Minutes
 	}
 	if chapter.Walkthrough, err = p.site.walkthrough(n, p.Language); err != nil {
 		return err

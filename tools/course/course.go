@@ -4,7 +4,7 @@
 // An address is a path in the site. English pages are at the top, and their Chinese twins below zh/:
 //
 //	index.html         the start page
-//	lesson5.html       docs/lesson5.md, and so on for all of docs/
+//	lesson5.html       docs/lesson5.md and the tasks of its labs; and so on for all of docs/
 //	step5.html         docs/walkthrough5.md, and all that chapter 5 adds to chapter 4
 //	step5-tests.html   the tests of that step
 //	code/v5/index.html a directory
@@ -19,6 +19,7 @@ import (
 	"embed"
 	"fmt"
 	"html/template"
+	"io/fs"
 	"maps"
 	"mime"
 	"net/http"
@@ -136,8 +137,11 @@ func (s *Site) allRoutes() (map[string]route, error) {
 		return nil, err
 	}
 	routes := map[string]route{"search/names.js": s.nameIndex}
-	for _, name := range []string{"site.css", "code.css", "site.js", "search.js", "icon.svg"} {
-		routes["assets/"+name] = func() ([]byte, error) { return assets.ReadFile("assets/" + name) }
+	for _, pattern := range []string{"*.css", "*.js", "*.svg", "figures/*.css", "figures/*.js"} {
+		names, _ := fs.Glob(assets, "assets/"+pattern) // the patterns are valid
+		for _, name := range names {
+			routes[name] = func() ([]byte, error) { return assets.ReadFile(name) }
+		}
 	}
 	for _, dir := range append(chapters, "common", "tests", "tools") { // the chapters' tests import the last two
 		routes[tipsOf(dir)] = func() ([]byte, error) { return s.tips(dir) }

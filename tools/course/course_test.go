@@ -225,6 +225,41 @@ func TestLesson(t *testing.T) {
 	require.Contains(t, get(t, s, "zh/lesson2.html"), `<h2 id="put-it"><span id="存进去">`)
 }
 
+// TestLabs checks that a lesson is followed by the tasks of its labs, without their answers.
+func TestLabs(t *testing.T) {
+	ci.Only(t, "tools") // it type-checks a part of the standard library
+	s := New(t.Context(), twoChapters(t, map[string]string{
+		"common/log/log.go": "package log\n\n// Print logs.\nfunc Print(done chan struct{}) { close(done) }\n",
+		"tools/learn/labs/v2.yaml": `
+common: log
+labs:
+  - title: {en: reading, zh: 读取}
+    minutes: 5
+    write: {store: [Get], log: [Print]}
+    read: [{file: rs/coder.go, names: [Coder], why: {en: the code, zh: 编码}}]
+    hints: [{en: Fail., zh: 返回错误。}]
+    wrong: [{name: secret}]
+`,
+	}))
+	_, tasks, _ := strings.Cut(plain(get(t, s, "lesson2.html")), "Lab 1: reading 5 min\n")
+	require.Contains(t, tasks, `mine/v2/log/log.go// Print logs.
+func Print(done chan struct{})
+
+mine/v2/store/store.go// Get reads.
+func Get() error
+
+[Read first]
+
+rs/coder.go: the code Coder
+
+[A hint]
+Fail.
+`)
+	require.NotContains(t, tasks, "secret")
+	require.Contains(t, plain(get(t, s, "zh/lesson2.html")), "返回错误。")
+	require.NotContains(t, get(t, s, "lesson1.html"), "The labs")
+}
+
 // TestWalkthrough checks that each section comes before the folded diff of its part, and that an excerpt has the
 // page's comments and the source's links.
 func TestWalkthrough(t *testing.T) {
@@ -324,12 +359,39 @@ func TestErrors(t *testing.T) {
 	require.ErrorContains(t, err, "not a directory")
 }
 
-// TestTexts checks that each text is in both languages, with the same placeholders, and that each key exists.
-func TestTexts(t *testing.T) {
-	file, err := assets.ReadFile("assets/text.json")
+// readTexts returns the texts in a file. Each must be in both languages, with the same placeholders.
+func readTexts(t *testing.T, name string) (texts map[string]locale.Text) {
+	file, err := assets.ReadFile(name)
 	require.NoError(t, err)
-	var texts map[string]locale.Text
 	require.NoError(t, json.Unmarshal(file, &texts))
+	values := regexp.MustCompile(`\{\d\}`)
+	for key, text := range texts {
+		assert.True(t, text.En != "" && text.Zh != "", key)
+		assert.ElementsMatch(t, values.FindAllString(text.En, -1), values.FindAllString(text.Zh, -1), key)
+	}
+	return texts
+}
+
+// TestFigures checks that a figure is short enough to read, and that there is a picture for it to replace.
+func TestFigures(t *testing.T) {
+	shared, err := assets.ReadFile("assets/figures/figure.js")
+	require.NoError(t, err)
+	files, err := fs.Glob(assets, "assets/figures/*.json")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		readTexts(t, file)
+		name := strings.TrimSuffix(file, ".json")
+		script, err := assets.ReadFile(name + ".js")
+		require.NoError(t, err)
+		assert.LessOrEqual(t, strings.Count(string(shared)+string(script), "\n"), 200, "lines of %s", name)
+		assert.FileExists(t, filepath.Join(repository, "docs/pictures", filepath.Base(name)+".svg"))
+	}
+}
+
+// TestTexts checks that each text is used, and that each key exists.
+func TestTexts(t *testing.T) {
+	texts := readTexts(t, "assets/text.json")
 	var source string
 	for _, pattern := range []string{"*.go", "assets/*.html"} {
 		files, err := fs.Glob(os.DirFS("."), pattern)
@@ -340,10 +402,7 @@ func TestTexts(t *testing.T) {
 			source += string(content)
 		}
 	}
-	values := regexp.MustCompile(`\{\d\}`)
-	for key, text := range texts {
-		assert.True(t, text.En != "" && text.Zh != "", key)
-		assert.ElementsMatch(t, values.FindAllString(text.En, -1), values.FindAllString(text.Zh, -1), key)
+	for key := range texts {
 		assert.True(t, strings.Contains(source, `"`+key+`"`), "nothing uses %s", key)
 	}
 	for _, found := range regexp.MustCompile(`\.T[ (]"(\w+)"`).FindAllStringSubmatch(source, -1) {

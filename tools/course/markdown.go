@@ -56,8 +56,10 @@ func (p *page) document(src *source) error {
 			p.Sections = append(p.Sections, link{d.textOf(h), "#" + d.ids[h]})
 		}
 	}
-	p.Body, err = d.render(p)
-	return err
+	if p.Body, err = d.render(p); err != nil || p.Kind != "lesson" {
+		return err
+	}
+	return p.addLabs()
 }
 
 // document is a parsed Markdown file. Its methods render the nodes that goldmark does not render as we want.
@@ -202,11 +204,6 @@ func (d *document) renderHeading(w util.BufWriter, _ []byte, node ast.Node, ente
 func (p *page) Switch(id string) template.HTML {
 	return template.HTML(`<noscript> <a lang="` + p.Other() + `" href="` + p.Twin() + "#" + id + `">` + p.T("other") +
 		"</a></noscript>")
-}
-
-// picture links a picture to itself, so that it can be enlarged on a phone.
-func (d *document) picture(node ast.Node) (template.HTML, error) {
-	return d.page.execute("picture", link{d.textOf(node), d.resolve(string(node.(*ast.Image).Destination))})
 }
 
 func (d *document) htmlBlock(node ast.Node) (template.HTML, error) {

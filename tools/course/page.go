@@ -19,7 +19,9 @@ type page struct {
 	Chapter  *chapter // that the page belongs to, or nil
 	Sections []link   // of this page, for the table of contents
 	Body     template.HTML
-	Tips     []string // the style sheets with the doc comments of names on this page
+	Labs     template.HTML // below a lesson
+	Figure   string        // the address of the script that replaces a picture, or ""
+	Tips     []string      // the style sheets with the doc comments of names on this page
 	Contents *contents
 
 	site  *Site

@@ -1,12 +1,15 @@
 package course
 
 import (
+	"fmt"
 	"html"
 	"io/fs"
+	"maps"
 	"net/url"
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -60,6 +63,20 @@ func TestWholeSite(t *testing.T) {
 			require.NoError(t, err)
 			for _, f := range changed.Files() {
 				checkShown(t, f, files[stepPage(i+1, f.Kind() == step.Test)])
+			}
+		}
+	})
+	t.Run("LabsAreComplete", func(t *testing.T) {
+		for i := range chapters {
+			all, err := s.labsOf(i + 1)
+			require.NoError(t, err)
+			require.NotEmpty(t, all.Labs)
+			for n, l := range all.Labs {
+				_, shown, _ := strings.Cut(files[fmt.Sprintf("lesson%d.html", i+1)], fmt.Sprintf(`id="lab-%d"`, n+1))
+				shown, _, _ = strings.Cut(shown, "<details>")
+				functions := slices.Concat(slices.Collect(maps.Values(l.Write))...)
+				assert.Equal(t, len(functions), len(regexp.MustCompile(`(\n|"0">)<b>func</b> `).FindAllString(shown, -1)), "chapter %d, lab %d", i+1, n+1)
+				assert.NotContains(t, shown, "<b>return</b>", "chapter %d, lab %d", i+1, n+1)
 			}
 		}
 	})

@@ -57,7 +57,7 @@ function move(by) {
 addEventListener("keydown", (event) => {
 	document.body.classList.toggle("quiet", event.key === "Escape"); // hides the tip of a name
 	if (event.key === "Escape" && event.target.matches("header input")) event.target.blur();
-	if (event.ctrlKey || event.metaKey || event.altKey || event.target.matches("[type=search]")) return;
+	if (event.ctrlKey || event.metaKey || event.altKey || event.target.matches("input:not([type=checkbox])")) return;
 	const action = {n: () => move(1), p: () => move(-1), "/": () => document.querySelector("[type=search]").focus()}[event.key];
 	if (!action) return;
 	event.preventDefault();
