@@ -3,6 +3,7 @@ module gostore/chapter1
 go 1.26.0
 
 require (
+	github.com/stretchr/testify v1.12.1
 	gostore/common v0.0.0
 	gostore/tests v0.0.0
 )
@@ -15,7 +16,6 @@ require (
 	github.com/prometheus/common v0.72.0 // indirect
 	github.com/rabbitmq/amqp091-go v1.16.0 // indirect
 	github.com/streadway/amqp v1.1.0 // indirect
-	github.com/stretchr/testify v1.12.1 // indirect
 	github.com/valyala/fastrand v1.1.0 // indirect
 	github.com/valyala/histogram v1.2.0 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect

@@ -72,12 +72,13 @@ func TestBodyThatFails(t *testing.T) {
 	require.Empty(t, ls(t, root, "temp"), "half a file is left in temp/ after the body broke off")
 }
 
+// TestCommitThatFails saves a file in place of a directory. Save must return the error of the commit.
 func TestCommitThatFails(t *testing.T) {
 	root := t.TempDir()
 	d := open(t, root)
 	require.NoError(t, os.Mkdir(filepath.Join(root, "objects", "directory"), 0o755))
-	require.Error(t, save(d, "directory", strings.NewReader("content")), "a file cannot replace a directory")
-	require.Empty(t, ls(t, root, "temp"))
+	require.Error(t, save(d, "directory", strings.NewReader("content")), "Save ignores the error of Commit")
+	require.Empty(t, ls(t, root, "temp"), "the file is left in temp/ after the commit failed")
 }
 
 // TestCommitSyncsFirst replaces the open file with a pipe, which cannot be synced. Commit must fail before the rename.
@@ -164,7 +165,7 @@ func TestBodyThatEndsTooEarly(t *testing.T) {
 	d := open(t, t.TempDir())
 	for _, broken := range []error{io.ErrUnexpectedEOF, fmt.Errorf("read: %w", io.EOF)} {
 		body := io.MultiReader(strings.NewReader("half of it"), iotest.ErrReader(broken))
-		require.ErrorIs(t, save(d, "name", body), broken)
+		require.ErrorIs(t, save(d, "name", body), broken, "Save takes a body that breaks off for a whole one")
 		requireHas(t, d, "name", false)
 	}
 }

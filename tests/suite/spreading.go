@@ -92,6 +92,16 @@ func allDataServicesAreUsed(t *testing.T, s *Store) {
 	require.Len(t, used, len(s.Cluster.Data))
 }
 
+// equalBodyGoesToHolder stores one body under several names. Each PUT must go to the data service that has the blob.
+func equalBodyGoesToHolder(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
+	body := NewBody(1000)
+	for range 8 {
+		s.Put(t, NewName(), body)
+	}
+	s.RequireFiles(t, 1, body[:prefixLen])
+}
+
 // overwriteGoesToHolder puts one name repeatedly through both API services. There must never be more than one file, or
 // a GET could return an old one.
 func overwriteGoesToHolder(t *testing.T, s *Store) {

@@ -144,6 +144,7 @@ func spreadTests() []Test {
 		{"EitherAPIService", spreading(), eitherAPIService, Shared},
 		{"AllDataServicesAreUsed", wholeObjects(), allDataServicesAreUsed, Shared},
 		{"OverwriteGoesToHolder", oneFileOfName(), overwriteGoesToHolder, Shared},
+		{"EqualBodyGoesToHolder", capability{since: 3, until: 3}, equalBodyGoesToHolder, Shared},
 		{"TwoStoresOnOneBroker", versioning(), twoStoresOnOneBroker, Exclusive},
 		{"CopyOfDiskExits", spreading(), copyOfDiskExits, Exclusive},
 		{"ClonesStartTogether", spreading(), clonesStartTogether, OwnServers},

@@ -103,7 +103,7 @@ func (s *Store) requireWrite(t *testing.T, method, name string, condition http.H
 	got := s.SendWith(t, method, ObjectURL(s.API[1], name), header, next)
 	switch {
 	case !satisfied:
-		RequireError(t, http.StatusPreconditionFailed, got)
+		RequireError(t, http.StatusPreconditionFailed, got, "a", method, "whose condition does not hold")
 		require.Equal(t, before.Body, s.Get(t, name).Body, "%s with %v", method, condition)
 	case method == http.MethodPut:
 		require.Equal(t, http.StatusOK, got.Status, "%v: %s", condition, got.Body)
@@ -111,7 +111,7 @@ func (s *Store) requireWrite(t *testing.T, method, name string, condition http.H
 	case before.Status == http.StatusOK:
 		require.Equal(t, http.StatusNoContent, got.Status, "%v: %s", condition, got.Body)
 	default:
-		RequireError(t, http.StatusNotFound, got)
+		RequireError(t, http.StatusNotFound, got, "the DELETE of an object that does not exist")
 	}
 }
 

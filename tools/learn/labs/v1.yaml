@@ -13,11 +13,12 @@ labs:
     hints:
       - en: os.Rename is atomic, so a reader sees the old file or the new one. But after a power cut the rename may be on disk and the bytes not.
         zh: os.Rename 是原子的，读到的不是旧文件就是新文件。但是断电以后，可能改名已经落盘，内容却没有。
-      - en: "In this order: sync the file, close it, rename it to path, and call SyncDir for the directory of path. If one of the first three fails, remove the temporary file. Its name is t.file.Name()."
-        zh: 依次是：同步文件，关闭文件，改名为 path，再对 path 所在的目录调用 SyncDir。前三步有一步失败，就删除临时文件，它的名字是 t.file.Name()。
+      - en: "In this order: sync the file, close it, rename it to path, and call SyncDir for the directory of path. If one of the first three fails, remove the temporary file. Its name is t.file.Name(). Close it in any case, and wrap errors with %w: callers look at the cause."
+        zh: 依次是：同步文件，关闭文件，改名为 path，再对 path 所在的目录调用 SyncDir。前三步有一步失败，就删除临时文件，它的名字是 t.file.Name()。无论成败都要关闭文件。包装错误要用 %w，因为调用者要看原因。
       - en: A directory is synced like a file. os.Open it, call Sync, close it.
         zh: 目录和文件一样同步：用 os.Open 打开，调用 Sync，然后关闭。
-    test: {files: [TestCommitSyncsFirst, TestSyncDir, TestCommitSyncsDirectoryLast]}
+    test:
+      files: [TestCommitSyncsFirst, TestSyncDir, TestCommitSyncsDirectoryLast, TestCommitCloses, TestRenameThatFails, TestSyncDirCloses]
     wrong:
       - name: no fsync of the directory
         replace: ["return SyncDir(filepath.Dir(path))", "return nil"]
@@ -33,6 +34,8 @@ labs:
         replace: ["errors.Join(dir.Sync(), dir.Close())", "dir.Close()"]
       - name: the temporary file stays after an error
         replace: [", os.Remove(t.file.Name()))", ")"]
+      - name: the directory stays open
+        replace: ["errors.Join(dir.Sync(), dir.Close())", "dir.Sync()"]
 
   - title: {en: all or nothing, zh: 要么全部，要么没有}
     minutes: 5
@@ -46,7 +49,15 @@ labs:
         zh: 不要直接写对象自己的文件。Create 返回一个临时文件，别人看不到它。
       - en: Append copies the body. If that fails, Drop the temporary file and return the error. Otherwise Commit it.
         zh: 用 Append 写入内容。失败了就用 Drop 丢弃临时文件，并返回错误；否则用 Commit 提交。
-    test: {files: [TestSaveThenOpen, TestBodyThatFails, TestNothingIsVisibleBeforeTheEnd, TestNoSpace]}
+    test:
+      files:
+        - TestSaveThenOpen
+        - TestBodyThatFails
+        - TestBodyThatEndsTooEarly
+        - TestCommitThatFails
+        - TestNothingIsVisibleBeforeTheEnd
+        - TestNoSpace
+        - TestSaveStreams
     wrong:
       - name: half a body is committed
         replace: ["t.Drop())", "t.Commit(name))"]
@@ -54,6 +65,8 @@ labs:
         replace: [", t.Drop())", ")"]
       - name: the size is ignored
         replace: ["d.Create(size)", "d.Create(-1)"]
+      - name: the body is read into memory
+        replace: ["if _, err := t.Append(body)", "all, err := io.ReadAll(body)\nif err == nil { _, err = t.Append(bytes.NewReader(all)) }\nif err := err"]
 
   - title: {en: PUT, zh: PUT}
     minutes: 10
@@ -72,7 +85,9 @@ labs:
         zh: 要从 httpd.NewBody 读，不要直接读 r.Body：客户端长时间不发数据时它会放弃。返回的错误会变成响应；没有错误时客户端得到 200。
       - en: httpd.NoPartialPut refuses a request that sends a part of an object. Call it before you take the body.
         zh: httpd.NoPartialPut 拒绝只上传一部分的请求，要在读取请求体之前调用。
-    test: {.: [TestChapter/shared/FileOnDisk, TestChapter/shared/RefusedPutKeepsFile, TestChapter/FsyncBeforeAnswer]}
+    test:
+      .: [TestChapter/shared/FileOnDisk, TestChapter/shared/RefusedPutKeepsFile, TestChapter/FsyncBeforeAnswer]
+      objects: [TestPutErrors, TestPutStreams]
     wrong:
       - name: a partial request is accepted
         replace: ["httpd.NoPartialPut(r)", "error(nil)"]
@@ -97,11 +112,13 @@ labs:
         names: [Send]
         why: {en: how to send a body, zh: 怎样发送响应体}
     hints:
-      - en: "fileOf names the file, as in lab 3. Dir.Open returns it and its size. If its error is fs.ErrNotExist, there is no such object: return a 404, with httpd.Errorf."
-        zh: 和实验 3 一样，用 fileOf 得到文件名。Dir.Open 返回文件和它的大小。错误是 fs.ErrNotExist 说明对象不存在，用 httpd.Errorf 返回 404。
+      - en: "fileOf names the file, as in lab 3. Dir.Open returns it and its size. If its error is fs.ErrNotExist, there is no such object: return a 404, with httpd.Errorf. Return any other error as it is."
+        zh: 和实验 3 一样，用 fileOf 得到文件名。Dir.Open 返回文件和它的大小。错误是 fs.ErrNotExist 说明对象不存在，用 httpd.Errorf 返回 404。其他错误原样返回。
       - en: Send Content-Type (application/octet-stream) and Content-Length first, so that a client notices if bytes are missing. HEAD ends there; for GET, httpd.Send streams the file.
         zh: 先设置 Content-Type（application/octet-stream）和 Content-Length，这样客户端能发现数据不完整。HEAD 到此为止；GET 再用 httpd.Send 发送文件。
-    test: {.: [TestChapter/shared/PutThenGet, TestChapter/shared/Head, TestChapter/shared/UnknownObject]}
+    test:
+      .: [TestChapter/shared/PutThenGet, TestChapter/shared/Head, TestChapter/shared/UnknownObject]
+      objects: [TestGetErrors, TestGetStreams, TestGetCloses]
     wrong:
       - name: no Content-Length
         replace: ['w.Header().Set("Content-Length", strconv.FormatInt(size, 10))', ""]
@@ -111,3 +128,7 @@ labs:
         replace:
           - "f, size, err := dir.Open(file)"
           - "if r.Method == http.MethodHead { return nil }; f, size, err := dir.Open(file)"
+      - name: every error is a 404
+        replace: ["errors.Is(err, fs.ErrNotExist)", "err != nil"]
+      - name: the file stays open
+        replace: ["defer f.Close()", ""]

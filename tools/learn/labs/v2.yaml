@@ -20,13 +20,24 @@ labs:
     hints:
       - en: A data service calls broker.Broadcast once a second with "HOST:PORT FREE ID". An API service notes in m.last when it heard that, and how much is free.
         zh: 数据服务每秒调用一次 broker.Broadcast，内容是 "HOST:PORT 剩余字节数 ID"。接口服务在 m.last 里记下听到的时间和剩余空间。
-      - en: If a heartbeat cannot be sent, try again after retry, not after interval. hear ignores a message that is too long or that parse refuses, and a new address when m.last is full.
-        zh: 发送失败时隔 retry 再试，而不是等 interval。hear 要忽略太长的消息和 parse 不接受的消息；m.last 已满时，新地址也要忽略。
-      - en: "Live calls forgetDead first. It returns an error if broker.Since does, and a 503 (httpd.Unavailable) if the list is empty, or if roundTime has not passed since then: it may not have heard everybody yet."
-        zh: Live 先调用 forgetDead。broker.Since 出错就返回那个错误；名单是空的，或者从那时起还不到 roundTime，就返回 503（httpd.Unavailable），因为可能还没有听到所有的数据服务。
+      - en: Announce sends the first heartbeat immediately, and returns as soon as ctx is done, even in a pause. It calls free before every attempt, and sends nothing if that fails. If a heartbeat cannot be sent, it tries again after retry, not after interval.
+        zh: Announce 立即发送第一次心跳；ctx 一结束就返回，即使正在等待。每次发送之前都调用 free，它出错就不发。发送失败时隔 retry 再试，而不是等 interval。
+      - en: hear ignores a message that is longer than maxMessage or that parse refuses. It calls forgetDead, and then ignores a new address if m.last still has maxServices. hear and Live run at the same time, so both need m.mu.
+        zh: hear 要忽略超过 maxMessage 的消息和 parse 不接受的消息。它先调用 forgetDead；如果 m.last 里仍然有 maxServices 个地址，新地址也要忽略。hear 和 Live 会同时运行，所以都要用 m.mu 加锁。
+      - en: "Live calls forgetDead first, and returns the addresses even with an error. That is the error of broker.Since if it has one. It is a 503 (httpd.Unavailable) if the list is empty, or if roundTime has not passed since then: Live may not have heard everybody yet."
+        zh: Live 先调用 forgetDead；即使有错误，也要同时返回已知的地址。broker.Since 出错就返回那个错误；名单是空的，或者从那时起还不到 roundTime，就返回 503（httpd.Unavailable），因为可能还没有听到所有的数据服务。
     test:
-      dataservice/heartbeat: [TestAnnounceBeforeConnected]
-      apiservice/heartbeat: [TestHeartbeats, TestLongestMessage, TestSilentServiceIsForgotten]
+      dataservice/heartbeat: [TestAnnounceEveryInterval, TestFailedDiskIsSilent, TestAnnounceAfterOutage]
+      apiservice/heartbeat:
+        - TestHeartbeats
+        - TestLongestMessage
+        - TestSilentServiceIsForgotten
+        - TestBadHeartbeatsAreIgnored
+        - TestHeartbeatRenews
+        - TestFullList
+        - TestLiveAfterConnecting
+        - TestLiveWithoutBroker
+        - TestMonitorIsConcurrent
     wrong:
       - name: no quick retry
         replace: ["next = retry", "next = interval"]
@@ -34,6 +45,14 @@ labs:
         replace: ["time.Since(since) < roundTime", "time.Since(since) < 0"]
       - name: the dead stay on the list
         replace: ["m.forgetDead()\n\taddresses =", "addresses ="]
+      - name: no lock
+        replace: ["m.mu.Lock()\n\tdefer m.mu.Unlock()\n\tm.forgetDead()\n\taddresses", "m.forgetDead()\n\taddresses"]
+      - name: heartbeats continue after the disk has failed
+        replace: ["bytes, err := free(); err == nil &&", "bytes, _ := free();"]
+      - name: the pause ignores ctx
+        replace: ["case <-ctx.Done():", ""]
+      - name: the list has no limit
+        replace: ["len(m.last) < maxServices", "true"]
 
   - title: {en: here it is, zh: 在我这里}
     minutes: 5
@@ -48,11 +67,11 @@ labs:
     hints:
       - en: Return an answer as JSON, even if it is no. Then the API service knows after a millisecond that an object does not exist.
         zh: 把 answer 编码成 JSON 返回，没有也要回答。这样接口服务一毫秒后就知道对象不存在，不用等到超时。
-      - en: names.File turns the name of an object into that of its file. If it cannot, no such file exists.
-        zh: names.File 把对象名变成文件名。如果变不了，就不会有这个文件。
+      - en: names.File turns the name of an object into that of its file. If it cannot, no such file exists, and the answer is no.
+        zh: names.File 把对象名变成文件名。如果变不了，就不会有这个文件，回答“没有”。
       - en: If the disk returns an error, you do not know. Return the error instead of a no.
         zh: 磁盘出错时，你并不知道有没有。要返回错误，不能回答“没有”。
-    test: {dataservice/locate: [TestAnswer, TestAnswerOfBrokenDisk]}
+    test: {dataservice/locate: [TestAnswer, TestAnswerForInvalidName, TestAnswerOfBrokenDisk]}
     wrong:
       - name: the name is taken for a file name
         replace: ["file, err :=", "_, err :=", "holder.Has(file)", "holder.Has(name)"]
@@ -72,9 +91,9 @@ labs:
     hints:
       - en: The search ends when one live data service says yes, when all have said no, or when ctx is done. Only the first two results are certain.
         zh: 有三种结局：一个存活的数据服务说有；全部说没有；ctx 结束。只有前两种是确定的。
-      - en: Keep a set of the live services that are still silent. An answer from an address that is not in it comes from a stranger.
-        zh: 用一个集合记录还没有回答的存活服务。地址不在集合里的回答来自陌生人，要忽略。
-    test: {apiservice/locate: [TestAnswersOfStrangersAreIgnored, TestSilenceIsNotNo, FuzzAnswer]}
+      - en: Keep a set of the live services that are still silent. An answer from an address that is not in it comes from a stranger. Leave the slice live unchanged.
+        zh: 用一个集合记录还没有回答的存活服务。地址不在集合里的回答来自陌生人，要忽略。不要修改切片 live。
+    test: {apiservice/locate: [TestFirstHolder]}
     wrong:
       - name: strangers are believed
         replace: ["a.Found && silent[a.Address]", "a.Found"]
@@ -82,6 +101,8 @@ labs:
         replace: ['return "", false', 'return "", true']
       - name: the first no ends the search
         replace: ["delete(silent, a.Address)", 'return "", true']
+      - name: a malformed reply counts as no
+        replace: ["continue", ""]
 
   - title: {en: to the right data service, zh: 交给正确的数据服务}
     minutes: 15
@@ -97,15 +118,23 @@ labs:
         names: [Monitor.Choose]
         why: {en: data services for a new object, zh: 给新对象挑选数据服务}
     hints:
-      - en: targets returns the data services that may get a PUT. If one has the name already, it is the only target. Otherwise the old body stays there, and a later GET may find it. For a new name, Choose at least one.
-        zh: targets 返回可以接收 PUT 的数据服务。名字已经存在时，只能交给持有它的那一个，否则旧内容还留在那里，以后的 GET 可能读到它。新名字用 Choose 挑选，至少一个。
-      - en: If h.locator.Find returns no address there are two cases. If the result is complete, the object does not exist (404); if not, a silent data service may have it (503, httpd.Unavailable).
-        zh: h.locator.Find 没有返回地址时有两种情况：确定的话，对象不存在（404）；不确定的话，没有回答的数据服务可能有它（503，httpd.Unavailable）。
+      - en: targets returns the data services that may get a PUT. If one has the name already, it is the only target. Otherwise the old body stays there, and a later GET may find it. For a new name, return all that Choose(size, 1) returns.
+        zh: targets 返回可以接收 PUT 的数据服务。名字已经存在时，只能交给持有它的那一个，否则旧内容还留在那里，以后的 GET 可能读到它。对于新名字，返回 Choose(size, 1) 给出的全部地址。
+      - en: "Both functions search with h.locator.Find and the context of the request. If it returns an error, return that error: it does not mean that the object is missing."
+        zh: 两个函数都用 h.locator.Find 查找，并传入请求的 context。它出错就返回那个错误：出错不等于对象不存在。
+      - en: If Find returns no address, find has two cases. If the result is complete, the object does not exist (404); if not, a silent data service may have it (503, httpd.Unavailable). For targets the name is new in both cases, or one dead machine would stop all PUTs.
+        zh: Find 没有返回地址时，find 要区分两种情况：确定的话，对象不存在（404）；不确定的话，没有回答的数据服务可能有它（503，httpd.Unavailable）。targets 在两种情况下都把名字当作新的，否则一台机器宕机，所有 PUT 都会失败。
     test:
       .: [TestChapter/shared/PutThenGet, TestChapter/shared/OverwriteGoesToHolder, TestChapter/shared/UnknownObject]
-      apiservice/objects: [TestSilentHolder]
+      apiservice/objects: [TestFind, TestSilentHolder, TestSearchEndsWithRequest, TestTargets]
     wrong:
       - name: an overwrite goes anywhere
         replace: ["return []string{holder}, nil", "return h.dataServices.Choose(size, 1)"]
       - name: silence gives a 404
         replace: ['address == "" && !complete', '!complete && address != ""']
+      - name: an error while locating gives a 404
+        replace: ["case err != nil:", 'case err != nil: err = httpd.Errorf(http.StatusNotFound, "not found")']
+      - name: after an error while locating the name counts as new
+        replace: ["return nil, err", 'holder = ""']
+      - name: the search outlives the request
+        replace: ["Find(ctx, name)", "Find(context.Background(), name)"]

@@ -19,7 +19,9 @@ labs:
         zh: 从 search 返回的版本开始，往后读，直到下一个版本是 ErrNotFound。一个一个读是对的，但是有几千个新版本时会很慢。
       - en: Double the step while versions exist, and halve it when one is missing. When even the very next version is missing, you have the newest. If that is version 0, return ErrNotFound.
         zh: 版本存在时步长加倍，不存在时减半。连紧接着的那个版本都不存在时，手里的就是最新版本。如果它的版本号是 0，就返回 ErrNotFound。
-    test: {es: [TestLatestOfManyNewVersions]}
+      - en: Return any other error of search or Version. It does not mean that a version is missing.
+        zh: search 或 Version 的其他错误都要返回：出错不等于版本不存在。
+    test: {es: [TestLatestOfManyNewVersions, TestLatestAfterErrors]}
     wrong:
       - name: the search is believed
         replace: ["step := int64(1)", "step := int64(0)"]
@@ -27,6 +29,8 @@ labs:
         replace: ["step /= 2", "step = 0"]
       - name: version 0 exists
         replace: ["return newest, ErrNotFound", "return newest, nil"]
+      - name: an error counts as a missing version
+        replace: ["errors.Is(err, ErrNotFound)", "err != nil"]
 
   - title: {en: the next version number, zh: 下一个版本号}
     minutes: 10
@@ -43,7 +47,9 @@ labs:
         zh: Latest 加一只是猜测，别的接口服务可能抢先用掉这个版本号。
       - en: Create fails with ErrExists if the version exists already, so you need no lock. Try the next number. For a new object, Latest returns ErrNotFound.
         zh: 版本已经存在时，Create 返回 ErrExists，所以不需要锁，换下一个版本号再试就行。对象还不存在时，Latest 返回 ErrNotFound。
-    test: {es: [TestAddAndRead, TestConcurrentWriters]}
+      - en: Return any other error. All attempts share one context from WithAddTimeout, and only its deadline limits their number.
+        zh: 其他错误都要返回。所有尝试共用 WithAddTimeout 返回的 context，只有它的截止时间限制尝试的次数。
+    test: {es: [TestAddAndRead, TestConcurrentWriters, TestAddAfterErrors, TestAddStartsAtLatest, TestAddGivesUp]}
     wrong:
       - name: the loser gives up
         replace: ["!errors.Is(err, ErrExists)", "true"]
@@ -53,6 +59,8 @@ labs:
           - "if err = c.Create(ctx, m); errors.Is(err, ErrExists) { return m.Version, nil }"
       - name: a new object is an error
         replace: ["err != nil && !errors.Is(err, ErrNotFound)", "err != nil"]
+      - name: there is no timeout
+        replace: ["WithAddTimeout(ctx)", "context.WithCancel(ctx)"]
 
   - title: {en: the blob first, zh: 先存内容}
     minutes: 15
@@ -79,6 +87,8 @@ labs:
         - TestChapter/shared/ConditionBeforeBody
         - TestChapter/shared/ConditionAfterBody
         - TestChapter/shared/ConcurrentVersions
+        - TestChapter/shared/EqualBodyGoesToHolder
+      apiservice/objects: [TestPutStopsAtAnError]
     wrong:
       - name: the version comes first
         replace:
@@ -88,6 +98,8 @@ labs:
           - "10))\n\treturn h.store(w, r, blob, address)"
       - name: the condition is checked only before the body
         replace: ["m, conditionOf(r.Header))", "m, nil)"]
+      - name: the error of ask is ignored
+        replace: ["address, err := h.ask(r.Context(), blob)", "address, _ := h.ask(r.Context(), blob)"]
 
   - title: {en: a deletion is a version, zh: 删除也是一个版本}
     minutes: 10
@@ -105,11 +117,17 @@ labs:
     hints:
       - en: Nothing is removed. Add a version that has only the name.
         zh: 什么也不删除，只添加一个只有名字的版本。
-      - en: "Pass h.add a condition. It checks precondition, and returns es.ErrNotFound if the newest version has no hash: the object does not exist, or is deleted already. After a success respond with 204."
+      - en: "Pass h.add a condition. It checks precondition first, and then returns es.ErrNotFound if the newest version has no hash: the object does not exist, or is deleted already. After a success respond with 204."
         zh: 给 h.add 传一个条件：先检查 precondition；最新版本没有散列值，说明对象不存在或者已经删除，就返回 es.ErrNotFound。成功时返回 204。
       - en: DELETE ?version=1 looks as if it removed one version, but would delete the object. noVersion refuses it.
         zh: DELETE ?version=1 看起来只删一个版本，实际上会删掉整个对象。用 noVersion 拒绝它。
-    test: {.: [TestChapter/shared/DeleteObject, TestChapter/shared/OldVersions, TestChapter/shared/BadQueries]}
+    test:
+      .:
+        - TestChapter/shared/DeleteObject
+        - TestChapter/shared/OldVersions
+        - TestChapter/shared/BadQueries
+        - TestChapter/shared/ConditionalWrites
+      apiservice/objects: [TestDeleteWithoutMetadata]
     wrong:
       - name: a deleted object can be deleted again
         replace: ['newest.Hash == ""', "newest.Version == 0"]
@@ -117,3 +135,5 @@ labs:
         replace: ["noVersion(r)", "error(nil)"]
       - name: the status is 200
         replace: ["w.WriteHeader(http.StatusNoContent)", ""]
+      - name: If-Match is ignored
+        replace: ["precondition(r.Header, newest)", "error(nil)"]

@@ -17,7 +17,15 @@ labs:
         zh: r.left 变成 0 时，先调用 check 再返回。散列值不对就返回 0 个字节和错误，等着收全部字节的一方就会发现少了。
       - en: Never read beyond r.left bytes. A body that ends earlier is io.ErrUnexpectedEOF. Keep the error in r.err and return it from then on.
         zh: 最多读 r.left 个字节。提前结束是 io.ErrUnexpectedEOF。把错误记在 r.err 里，以后每次都返回它。
-    test: {hash: [TestReader, TestReaderHoldsBackTheLastBytesOfWrongContent, TestReaderOfWrongLength, TestReaderErr]}
+    test:
+      hash:
+        - TestReader
+        - TestReaderHoldsBackTheLastBytesOfWrongContent
+        - TestReaderOfWrongLength
+        - TestReaderErr
+        - TestReaderOfAnySource
+        - TestReaderStaysFailed
+        - TestReaderStreams
     wrong:
       - name: the last bytes come with the error
         replace: ["return 0, r.err\n\t}\n\treturn n", "return n, r.err\n\t}\n\treturn n"]
@@ -27,6 +35,8 @@ labs:
         replace: ["r.err = r.check()\n\t\treturn", "r.err = io.EOF\n\t\treturn"]
       - name: it reads beyond the size
         replace: ["p[:min(int64(len(p)), r.left)]", "p"]
+      - name: it goes on after an error
+        replace: ["if r.err != nil {\n\t\treturn 0, r.err\n\t}\n\tif r.left", "if r.left"]
 
   - title: {en: where equal content meets, zh: 相同内容在哪里相遇}
     minutes: 5
@@ -43,7 +53,8 @@ labs:
         zh: hash(blob) mod n 不行：多一个或少一个数据服务，几乎所有内容都会换位置。
       - en: The weight of an address depends only on the blob and on that address. Sort a copy of the addresses by it, the highest first (bytes.Compare).
         zh: 一个地址的权重只取决于内容和这个地址。把地址复制一份，按权重从高到低排序（bytes.Compare）。
-    test: {apiservice/placement: [TestOrderDoesNotDependOnTheListsOrder, TestOrderOfTheOthersStays, TestContentSpreads]}
+    test:
+      apiservice/placement: [TestOrderDoesNotDependOnTheListsOrder, TestOrderOfTheOthersStays, TestContentSpreads, TestHighestWeightFirst]
     wrong:
       - name: hash mod n
         replace:
@@ -80,7 +91,16 @@ labs:
         zh: 同一内容的两个上传可能同时结束。用 defer s.lock(name)() 让其中一个等另一个。
       - en: An error of verify does not always mean damage. If httpd.IsUnavailable(err), the process may just be out of file descriptors. Then keep the old file, Drop the new one, and return the error.
         zh: verify 出错不一定是文件坏了。如果 httpd.IsUnavailable(err)，可能只是进程的文件描述符用完了。这时保留旧文件，用 Drop 丢弃新文件，并返回错误。
-    test: {dataservice/store: [TestIntactContentStays, TestDamagedContentIsReplaced, TestDoubtReplacesNothing]}
+    test:
+      dataservice/store:
+        - TestIntactContentStays
+        - TestDamagedContentIsReplaced
+        - TestDoubtReplacesNothing
+        - TestCommitThatFails
+        - TestFailedDiskConfirmsNothing
+        - TestCommitWaitsForLock
+        - TestConcurrentCommits
+        - TestVerify
     wrong:
       - name: any error counts as damage
         replace: [" || httpd.IsUnavailable(err)", ""]
@@ -92,6 +112,10 @@ labs:
         replace: ["commit = t.Replace", ""]
       - name: the index is not updated
         replace: ["s.add(name)", ""]
+      - name: no lock
+        replace: ["defer s.lock(name)()", ""]
+      - name: verify leaves the file open
+        replace: ["defer f.Close()", ""]
 
   - title: {en: two phases, zh: 两个阶段}
     minutes: 15
@@ -115,7 +139,7 @@ labs:
         zh: 接口服务收到客户端的数据才转发，中间可能停很久。闲置的上传能保留多久，就等多久。
     test:
       .: [TestChapter/shared/UploadInTwoPhases]
-      dataservice/temp: [TestPatchWaitsLong]
+      dataservice/temp: [TestPatchWaitsLong, TestBadPatchDrops, TestCommitEndsUpload, TestPatchStreams]
     wrong:
       - name: a timeout of 15 seconds
         replace: ["httpd.NewBodyWithin(w, r, lifetime)", "httpd.NewBody(w, r)"]
@@ -123,6 +147,8 @@ labs:
         replace: ["u.written != u.size", "u.written > u.size"]
       - name: only the last PATCH counts
         replace: ["u.written += n", "u.written = n"]
+      - name: the file stays after a bad PATCH
+        replace: ["errors.Join(err, u.file.Drop())\n\t}\n\tus.put", "err\n\t}\n\tus.put"]
 
   - title: {en: "verify, then commit", zh: 先校验，再提交}
     minutes: 20
@@ -151,6 +177,7 @@ labs:
         - TestChapter/shared/StoredContentMustBeSentAgain
         - TestChapter/shared/EqualContentIsStoredOnce
         - TestChapter/shared/PutRepairsCorruptFile
+      apiservice/objects: [TestSend, TestStoreOfKnownBlob]
     wrong:
       - name: a copy that exists is never checked
         replace: [" && h.dataClient.Check(r.Context(), address, blob.Hex(), r.ContentLength) == nil", ""]
@@ -158,3 +185,5 @@ labs:
         replace: ["io.Copy(io.Discard, body)", "io.Copy(io.Discard, r.Body)"]
       - name: the client's fault is reported as the data service's
         replace: ["return body.Err()", "return err"]
+      - name: a failed upload is not dropped
+        replace: ["upload.Drop(ctx)", ""]

@@ -15,10 +15,11 @@ func (h holds) Has(file string) (bool, error) { return h[file], nil }
 
 // TestAnswer asks for an existing object, for a missing one, and for an invalid name.
 func TestAnswer(t *testing.T) {
-	for name, found := range map[string]bool{"a/b": true, "a": false, "..": false} {
-		body, err := answerFor("localhost:12345", name, holds{"a%2Fb": true})
-		require.NoError(t, err)
-		require.Equal(t, fmt.Sprintf(`{"address":"localhost:12345","found":%t}`, found), string(body),
+	for name, found := range map[string]bool{"a/b": true, "1% ": true, "a": false, "a%2Fb": false, "..": false} {
+		body, err := answerFor("localhost:12345", name, holds{"a%2Fb": true, "1%25%20": true})
+		require.NoError(t, err, "the name %q gets an error instead of an answer", name)
+		require.NotEmpty(t, body, "the name %q gets no answer, so the API service has to wait", name)
+		require.JSONEq(t, fmt.Sprintf(`{"address":"localhost:12345","found":%t}`, found), string(body),
 			"the answer for the name %q is wrong", name)
 	}
 }
@@ -26,6 +27,16 @@ func TestAnswer(t *testing.T) {
 type holdsAll struct{}
 
 func (holdsAll) Has(string) (bool, error) { return true, nil }
+
+// TestAnswerForInvalidName checks that a name that cannot be a file gets a no, whatever the disk would say.
+func TestAnswerForInvalidName(t *testing.T) {
+	for _, name := range []string{"", "..", "a\x00", strings.Repeat("n", 300)} {
+		body, err := answerFor("localhost:12345", name, holdsAll{})
+		require.NoError(t, err, "the invalid name %.20q gets an error instead of a no", name)
+		require.JSONEq(t, `{"address":"localhost:12345","found":false}`, string(body),
+			"the answer for the name %.20q is not a no, although names.File refuses it", name)
+	}
+}
 
 func BenchmarkAnswer(b *testing.B) {
 	name := strings.Repeat("a1", 32) // as long as a hash in hexadecimal

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -50,5 +51,15 @@ func TestContentSpreads(t *testing.T) {
 	require.Len(t, first, 6, "some data services come first for no blob")
 	for address, n := range first {
 		require.InDelta(t, blobs/6, n, blobs/6/5, "%s comes first for %d of %d blobs", address, n, blobs)
+	}
+}
+
+// TestHighestWeightFirst checks the order itself. API services of different versions must agree on it.
+func TestHighestWeightFirst(t *testing.T) {
+	require.Empty(t, Order("content", nil), "Order returns addresses although it got none")
+	order := Order("content", addresses(300))
+	for i := range order[1:] {
+		require.Positive(t, bytes.Compare(weight("content", order[i]), weight("content", order[i+1])),
+			"the addresses are not sorted by their whole weight, the highest first")
 	}
 }

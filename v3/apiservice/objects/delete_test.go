@@ -1,0 +1,19 @@
+package objects
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter3/es"
+)
+
+// TestDeleteWithoutMetadata checks that a DELETE gets neither 204 nor 404 while Elasticsearch is unreachable.
+func TestDeleteWithoutMetadata(t *testing.T) {
+	w := httptest.NewRecorder()
+	err := withoutServers(t).delete(w, httptest.NewRequest(http.MethodDelete, "/objects/name", nil))
+	require.ErrorIs(t, err, es.ErrUnreachable, "delete returns %v instead of the error of add", err)
+	require.NotEqual(t, http.StatusNoContent, w.Code, "delete responds with 204 before the version is added")
+}
