@@ -79,7 +79,7 @@ func (r *Reader) chooseTable() int {
 		switch {
 		case encodings[i] == encoding:
 			r.table = s.table
-		case s.address != "" && !s.slow:
+		case s.address != "" && (!s.slow || s.table != nil):
 			r.note(s, ErrOtherEncoding)
 		}
 	}
