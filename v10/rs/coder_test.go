@@ -308,7 +308,7 @@ func TestConcurrently(t *testing.T) {
 		readers.Go(func() {
 			got, err := decode(c, dirty(blobOf(content)), without(files, 0b100001))
 			if err != nil || !bytes.Equal(content, got) {
-				t.Error("wrong data", err)
+				t.Error("the data is wrong if several goroutines use one coder:", err)
 			}
 		})
 	}

@@ -47,11 +47,13 @@ func TestPadding(t *testing.T) {
 	}
 }
 
-// TestTableLeavesNoGap checks that each stripe of a shard file begins where the one before it ends.
+// TestTableLeavesNoGap checks that each stripe of a shard file begins where the one before it ends. The first
+// blob is empty.
 func TestTableLeavesNoGap(t *testing.T) {
-	for range 2000 {
-		b := NewBlob(rand.Int64N(5*StripeSize), [32]byte{})
+	for round := range int64(2000) {
+		b := NewBlob(min(round, 1)*rand.Int64N(5*StripeSize), [32]byte{})
 		offset, content, table := int64(HeaderSize), int64(0), NewTable(b)
+		var offsets []int64
 		for n := range b.Stripes() {
 			require.Equal(t, offset, table.ShardSize(), "ShardSize is wrong for an incomplete table of %d stripes", n)
 			e := entry{length: b.StripeLen(n), raw: true}
@@ -63,11 +65,15 @@ func TestTableLeavesNoGap(t *testing.T) {
 			}
 			table.entries = append(table.entries, e)
 			require.Equal(t, offset, table.Offset(n), "the offset of stripe %d is wrong", n)
+			offsets = append(offsets, offset)
 			offset += int64(e.blockLen()) + ChecksumSize
 			content += int64(b.StripeLen(n))
 		}
 		require.Equal(t, b.Size(), content)
 		require.Equal(t, offset+b.TableSize(), table.ShardSize(), "ShardSize is wrong for a complete table")
+		for n, want := range append(offsets, offset) {
+			require.Equal(t, want, table.Offset(int64(n)), "Offset(%d) is wrong for a complete table of %d stripes", n, b.Stripes())
+		}
 		require.LessOrEqual(t, table.ShardSize(), b.MaxShardSize())
 	}
 }

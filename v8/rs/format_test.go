@@ -120,7 +120,8 @@ func TestEncoderIsTheSame(t *testing.T) {
 	for _, file := range encode(t, mixed(3*StripeSize+1000)) {
 		sum.Write(file)
 	}
-	require.Equal(t, "d09224d8f018cc3c686c066c26586357d09a2ae1a9ef3b49b8fbad0f065164b0", hex.EncodeToString(sum.Sum(nil)))
+	require.Equal(t, "d09224d8f018cc3c686c066c26586357d09a2ae1a9ef3b49b8fbad0f065164b0", hex.EncodeToString(sum.Sum(nil)),
+		"the shards of a known object are not the same bytes as before")
 }
 
 // TestEncoderForgets checks that the output does not depend on what else the encoder compresses, before or at the
@@ -133,7 +134,7 @@ func TestEncoderForgets(t *testing.T) {
 		encoding.Go(func() {
 			encodeWith(t, c, text(StripeSize+n))
 			if got := encodeWith(t, c, content); !reflect.DeepEqual(want, got) {
-				t.Error("other bytes")
+				t.Error("the shards differ if several goroutines use one coder")
 			}
 		})
 	}

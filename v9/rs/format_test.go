@@ -121,7 +121,8 @@ func TestEncoderIsTheSame(t *testing.T) {
 	for _, file := range encode(t, mixed(3*StripeSize+1000)) {
 		sum.Write(file)
 	}
-	require.Equal(t, "314c27d43d075f3d33bbac4e08dc2079d629b94cf02b51b55f7eee8f46a5405f", hex.EncodeToString(sum.Sum(nil)))
+	require.Equal(t, "314c27d43d075f3d33bbac4e08dc2079d629b94cf02b51b55f7eee8f46a5405f", hex.EncodeToString(sum.Sum(nil)),
+		"the shards of a known object are not the same bytes as before")
 }
 
 // TestEncoderForgets checks that the output does not depend on what else the encoder compresses, before or at the
@@ -134,7 +135,7 @@ func TestEncoderForgets(t *testing.T) {
 		encoding.Go(func() {
 			encodeWith(t, c, text(StripeSize+n))
 			if got := encodeWith(t, c, content); !reflect.DeepEqual(want, got) {
-				t.Error("other bytes")
+				t.Error("the shards differ if several goroutines use one coder")
 			}
 		})
 	}

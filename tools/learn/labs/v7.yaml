@@ -25,6 +25,8 @@ labs:
         replace: ["e.blockLen()", "e.length"]
       - name: the table takes no space
         replace: ["t.Complete()", "false"]
+      - name: later stripes count too
+        replace: ["t.entries[:stripe]", "t.entries[:max(stripe, t.Stripes()-1)]"]
 
   - title: {en: compress, zh: 压缩}
     minutes: 15
@@ -46,7 +48,14 @@ labs:
         zh: sample 判断值不值得试，worthwhile 判断结果够不够短。不够短就不压缩。
       - en: Compress into s.pack()[:0], call divide with the new length, zero the padding, and let EncodeParity do the rest.
         zh: 压缩到 s.pack()[:0]，用新的长度调用 divide，把填充清零，剩下的交给 EncodeParity。
-    test: {rs: [TestSmallGainIsIgnored, TestFilesAreAsTheDocSays, TestEncoderIsTheSame]}
+    test:
+      rs:
+        - TestSmallGainIsIgnored
+        - TestSampleDecides
+        - TestFilesAreAsTheDocSays
+        - TestEncoderIsTheSame
+        - TestEncoderForgets
+        - TestEncodeReportsTheLibrary
     wrong:
       - name: the padding is not cleared
         replace: ["clear(s.blocks[0][s.entry.length : DataShards*len(s.blocks[0])])", ""]
@@ -54,6 +63,10 @@ labs:
         replace: ["s.divide(entry{length: len(packed)})", ""]
       - name: any gain counts
         replace: ["worthwhile(len(packed), len(s.Data()))", "len(packed) < len(s.Data())"]
+      - name: every stripe is compressed to see whether it shrinks
+        replace: ["c.sample(s)", "true"]
+      - name: the error of EncodeParity is dropped
+        replace: ["return c.EncodeParity(s)", "_ = c.EncodeParity(s); return nil"]
 
   - title: {en: decompress, zh: 解压}
     minutes: 10
@@ -75,7 +88,14 @@ labs:
         zh: 损坏的数据可能声称解压后有几个 GB。c.decompress.DecodeAll 把结果追加到传入的切片上，不会超过它的容量。
       - en: If the result is too short, that is an error too. All errors wrap ErrUndecodable.
         zh: 解压出来的字节太少也是错误。所有错误都要包装 ErrUndecodable。
-    test: {rs: [TestEverySetOfLostShards, TestStripeHasItsChecksum, TestBomb]}
+    test:
+      rs:
+        - TestEverySetOfLostShards
+        - TestStripeHasItsChecksum
+        - TestFrameHasItsChecksum
+        - TestBomb
+        - TestUnpackStaysInData
+        - TestUnpackConcurrently
     wrong:
       - name: the checksum is not compared
         replace: ["checksum(0, s.encoded()) != s.entry.sum", "false"]
@@ -83,6 +103,10 @@ labs:
         replace: ["s.memory[:0:want]", "s.memory[:0]"]
       - name: a frame may be too short
         replace: ["len(plain) < want", "len(plain) == 0"]
+      - name: the length is checked only afterwards
+        replace: ["s.memory[:0:want]", "s.memory[:0]", "len(plain) < want", "len(plain) != want"]
+      - name: only raw stripes have their checksum compared
+        replace: ["if checksum(", "if s.entry.raw && checksum("]
 
   - title: {en: never mix two encodings, zh: 不混用两种编码}
     minutes: 15
@@ -95,13 +119,15 @@ labs:
         names: [Reader, source, Reader.note]
         why: {en: how a shard is given up, zh: 怎样放弃一个分片}
     hints:
-      - en: Four intact shards are only enough if they have the same table. mostOf returns the most common encoding.
-        zh: 四个完好的分片，表也相同才够用。mostOf 返回最多分片所用的编码。
-      - en: Use the table of those shards, and give up the others with note and ErrOtherEncoding. Do not give up a slow one, whose encoding is not known yet.
-        zh: 采用这些分片的表，其他分片用 note 和 ErrOtherEncoding 放弃。慢的分片还不知道是什么编码，不要放弃。
-    test: {apiservice/erasure: [TestEncodingsAreNotMixed, TestOtherEncodingIsGivenUp]}
+      - en: Four intact shards are only enough if they have the same table. mostOf returns the most common encoding. If fewer than four share it, change nothing.
+        zh: 四个完好的分片，表也相同才够用。mostOf 返回最多分片所用的编码。用它的分片不足四个时，什么也不要改。
+      - en: Use the table of those shards, and give up the others that have an address, with note and ErrOtherEncoding. Do not give up a slow one whose encoding is not known yet.
+        zh: 采用这些分片的表，其他有地址的分片用 note 和 ErrOtherEncoding 放弃。慢的分片如果还不知道是什么编码，就不要放弃。
+    test: {apiservice/erasure: [TestEncodingsAreNotMixed, TestOtherEncodingIsGivenUp, TestChooseTable]}
     wrong:
       - name: the other shards are read too
         replace: ["r.note(s, ErrOtherEncoding)", ""]
       - name: any table will do
         replace: ["encodings[i] == encoding", 'encodings[i] != "" && encoding != ""']
+      - name: a slow shard is given up unread
+        replace: [" && (!s.slow || s.table != nil)", ""]

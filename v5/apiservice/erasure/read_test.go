@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -43,18 +45,21 @@ func shardFiles(t *testing.T, b rs.Blob, content []byte) (files [rs.Shards][]byt
 // serveShards starts a data service that holds all shards of a blob.
 func serveShards(t *testing.T, b rs.Blob, content []byte) (locations placement.Locations) {
 	files := shardFiles(t, b, content)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		name := r.URL.Path
-		from, _ := strconv.Atoi(r.URL.Query().Get("from")) // always a number
-		shard := files[name[len(name)-1]-'0'][from:]
-		w.Header().Set("Content-Length", strconv.Itoa(len(shard)))
-		_, _ = w.Write(shard) // the reader notices missing bytes
-	}))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { sendShard(w, r, &files) }))
 	t.Cleanup(server.Close)
 	for i := range locations {
 		locations[i] = strings.TrimPrefix(server.URL, "http://")
 	}
 	return locations
+}
+
+// sendShard answers a GET as a data service does.
+func sendShard(w http.ResponseWriter, r *http.Request, files *[rs.Shards][]byte) {
+	name := r.URL.Path
+	from, _ := strconv.Atoi(r.URL.Query().Get("from")) // always a number
+	shard := files[name[len(name)-1]-'0'][from:]
+	w.Header().Set("Content-Length", strconv.Itoa(len(shard)))
+	_, _ = w.Write(shard) // the reader notices missing bytes
 }
 
 func newTestClient(t *testing.T) *Client {
@@ -106,10 +111,16 @@ func TestSlowShardsComeLast(t *testing.T) {
 	for n, want := range [][]int{{}, {0}, {0, 4}, {0, 4, 5}, {0, 4, 5, 1}, {0, 4, 5, 1}} {
 		got := []int{}
 		for _, s := range reader.untried(n) {
+			require.True(t, s == &reader.sources[s.shard], "untried returns a copy instead of a pointer into r.sources")
 			got = append(got, s.shard)
 		}
 		require.Equal(t, want, got, "untried(%d) returns the shards %v instead of %v", n, got, want)
 	}
+	reader.sources[0].slow, reader.sources[2].slow, reader.sources[3].slow = true, true, true
+	all := []*source{&reader.sources[4], &reader.sources[5], &reader.sources[0], &reader.sources[1]}
+	require.True(t, slices.Equal(all, reader.untried(rs.Shards)),
+		"untried does not end with the slow shards that have an address and were not tried, by their numbers")
+	require.Len(t, reader.untried(3), 3, "untried(3) does not return three shards, if some of them are slow")
 }
 
 // TestLastStripeOfWrongContentIsHeldBack checks that a reader never returns the last stripe of a blob with the
@@ -156,7 +167,7 @@ func TestReaderSearchesAgain(t *testing.T) {
 		reader.Search = func(context.Context) (placement.Locations, error) {
 			next := found.NumShards()
 			if next == reachable {
-				return placement.Locations{}, rs.ErrTooFewShards
+				return placement.Locations{}, errors.New("no use to search again")
 			}
 			found[next] = all[next]
 			return found, nil

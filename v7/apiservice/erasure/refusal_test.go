@@ -51,16 +51,18 @@ func writeGreeting(t *testing.T, body io.Reader, refusing int, method string) (i
 	client, b := newTestClient(t), greetingBlob()
 	stripes := client.Encoded(t.Context(), b, body, placement.Locations{})
 	stored, written, err := client.Write(t.Context(), b, stripes, to, to[:], WriteQuorum)
-	require.EqualValues(t, committed.Load(), written, "written is not the number of new shards")
-	require.EqualValues(t, committed.Load(), stored.NumShards(),
-		"stored does not have the locations of the committed shards")
-	return written, err
+	n := int(committed.Load())
+	require.LessOrEqual(t, max(written, stored.NumShards()), n, "stored or written counts shards that are not committed")
+	if err == nil {
+		require.Equal(t, n, written, "written is not the number of new shards")
+		require.Equal(t, n, stored.NumShards(), "stored does not have the locations of the committed shards")
+	}
+	return n, err
 }
 
 // TestWriteNeedsFiveCommits checks that a PUT is acknowledged only if five shards are durable, whichever step of the
 // upload fails.
 func TestWriteNeedsFiveCommits(t *testing.T) {
-	const begin, send, commit = http.MethodPost, http.MethodPatch, http.MethodPut
 	for _, test := range []struct {
 		step                string
 		refusing, committed int

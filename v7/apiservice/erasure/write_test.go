@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -124,22 +125,47 @@ func TestQuorum(t *testing.T) {
 				s.writers = append(s.writers, &shardWriter{shard: shard, address: address})
 			}
 		}
-		for _, err := range failed {
-			s.writers = append(s.writers, &shardWriter{err: err})
+		for i, err := range failed {
+			s.writers = slices.Insert(s.writers, 0, &shardWriter{shard: rs.Shards - 1 - i, address: "failed", err: err})
 		}
+		before := slices.Clone(s.writers)
+		defer func() { require.Equal(t, before, s.writers, "check changes s.writers") }()
 		return s.check()
 	}
 	for _, stored := range []placement.Locations{{"a", "b", "c", "d", "e"}, {"a", "a", "b", "c", "", "d"},
 		{"a", "b", "c", "d", "a", "b"}} {
 		require.NoError(t, check(stored), "the shards on %q are refused, although they are enough", stored)
 	}
-	for _, stored := range []placement.Locations{{}, {"a", "b", "c", "d"}, {"a", "a", "b", "b", "c", "c"}} {
+	for _, stored := range []placement.Locations{{}, {"a", "b", "c", "d"}, {"a", "a", "b", "b", "c", "c"},
+		{"a", "a", "b", "b", "c"}} {
 		require.True(t, httpd.IsUnavailable(check(stored)), "the shards on %q are too few, but get no 503", stored)
 	}
 	full, down := httpd.Errorf(http.StatusInsufficientStorage, "full"), httpd.Errorf(http.StatusBadGateway, "down")
 	four := placement.Locations{"a", "b", "c", "d"}
 	require.Equal(t, http.StatusInsufficientStorage, httpd.AsError(check(four, full, full)).Status,
 		"the status is not 507, although all failures are due to full disks")
-	require.Equal(t, http.StatusServiceUnavailable, httpd.AsError(check(four, full, down)).Status,
-		"the status is not 503, although only one of two failures is due to a full disk")
+	for _, failed := range [][]error{{full, down}, {down, full}, {down, down}} {
+		refusal := httpd.AsError(check(four, failed...))
+		require.Equal(t, http.StatusServiceUnavailable, refusal.Status,
+			"the status is not 503, although four shards are left and not all failures are due to full disks")
+		require.Positive(t, refusal.RetryAfter, "the 503 does not ask the client to try again, as httpd.Unavailable does")
+	}
+	require.ErrorContains(t, check(placement.Locations{"a", "b", "b"}, down), "3", "the error does not say how many shards there are")
+	require.NoError(t, check(placement.Locations{"a", "b", "c", "d", "e"}, full), "one full disk fails a PUT, although five shards are left")
+	require.Error(t, check(placement.Locations{"a", "a", "b", "b", "c"}, down), "the data service of a failed shard counts for the quorum")
+}
+
+// TestOtherQuorums checks that check uses the quorum that Write was given. A repair has a lower one than a PUT.
+func TestOtherQuorums(t *testing.T) {
+	for _, test := range []struct {
+		quorum int
+		on     string // a letter is the data service of a shard
+		enough bool
+	}{{1, "", false}, {1, "a", true}, {2, "aa", true}, {3, "aaa", false}, {3, "aab", true}, {6, "abcde", false}, {6, "abcdab", false}} {
+		s := &shardWriters{quorum: test.quorum}
+		for shard, address := range test.on {
+			s.writers = append(s.writers, &shardWriter{shard: shard, address: string(address)})
+		}
+		require.Equal(t, test.enough, s.check() == nil, "check is wrong about shards on %q, if s.quorum is %d", test.on, test.quorum)
+	}
 }
