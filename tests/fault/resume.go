@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -26,6 +27,7 @@ func resumeTests() []suite.Test {
 		{Name: "APIServiceKilledInMidPatch", Run: apiServiceKilledInMidPatch, Needs: suite.Exclusive},
 		{Name: "DataServicesGoneInMidUpload", Run: dataServicesGoneInMidUpload, Needs: suite.Exclusive},
 		{Name: "OffsetNeedsShards", Run: offsetNeedsShards, Needs: suite.Exclusive},
+		{Name: "OffsetNeedsItsRecord", Run: offsetNeedsItsRecord, Needs: suite.Exclusive},
 		{Name: "FrozenAPIServiceWakesUp", Run: frozenAPIServiceWakesUp, Needs: suite.Exclusive},
 		{Name: "OneVersionWhoeverFreezes", Run: oneVersionWhoeverFreezes, Needs: suite.Exclusive},
 		{Name: "LargeUpload", Run: largeUpload, Needs: suite.Exclusive},
@@ -114,6 +116,30 @@ func offsetNeedsShards(t *testing.T, s *suite.Store) {
 	}
 	suite.RequireError(t, http.StatusServiceUnavailable, s.Patch(t, s.API[0], u, 0, 100_000))
 	require.Zero(t, s.Offset(t, s.API[1], u), "the offset has moved, although the piece could not be stored")
+}
+
+// offsetNeedsItsRecord makes Elasticsearch refuse the record of a piece, and then the version. The client must be told
+// to try again, and the upload must continue.
+func offsetNeedsItsRecord(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	refuse := func(index string) {
+		set(func(r *http.Request, _ string) (int, string) {
+			if r.Method == http.MethodPut && strings.HasPrefix(r.URL.Path, "/"+index+"/") {
+				return http.StatusServiceUnavailable, "{}"
+			}
+			return 0, ""
+		})
+	}
+	u := s.BeginUpload(t, s.NewBody(2000))
+	refuse(s.Cluster.Index() + "-uploads")
+	got := s.Patch(t, s.API[0], u, 0, 1000)
+	require.Equal(t, http.StatusServiceUnavailable, got.Status, "PATCH returns %d instead of 503 if a piece cannot be recorded", got.Status)
+	refuse(s.Cluster.Index())
+	got = s.Patch(t, s.API[0], u, 0, 2000)
+	require.Equal(t, http.StatusServiceUnavailable, got.Status, "PATCH returns %d instead of 503 if the version cannot be added", got.Status)
+	refuse("none")
+	s.RequirePatch(t, s.API[0], u, 2000, 2000)
+	s.RequireUploaded(t, u)
 }
 
 // dataServicesGoneInMidUpload kills one data service, and then another. The upload must continue, and end with as

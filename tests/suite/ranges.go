@@ -81,7 +81,7 @@ func rangeOfNothing(t *testing.T, s *Store) {
 		require.Equal(t, "bytes */0", got.Header.Get("Content-Range"))
 	}
 	got := s.getRange(t, name, http.Header{"Range": {"bytes=-5"}}) // the last 5 bytes, or all if there are fewer
-	require.Equal(t, http.StatusOK, got.Status)
+	require.Equal(t, http.StatusOK, got.Status, "the last bytes of an empty object are not the whole object")
 	require.Empty(t, got.Body)
 }
 

@@ -330,7 +330,7 @@ func uploadWithMore(t *testing.T, s *Store) {
 	response, err := s.HTTP.Do(request)
 	require.NoError(t, err)
 	require.NoError(t, response.Body.Close())
-	require.Equal(t, http.StatusBadRequest, response.StatusCode)
+	require.Equal(t, http.StatusBadRequest, response.StatusCode, "a body of unknown length gets no 400 for a byte too many")
 	s.RequireUploaded(t, u)
 }
 

@@ -10,13 +10,15 @@ labs:
         names: [part, position, unsatisfiable, part.setHeaders]
         why: {en: "the result, and two helpers", zh: 返回值和两个辅助函数}
     hints:
-      - en: "There are three forms: bytes=0-99 is the first 100 bytes, bytes=100- is all from byte 100 on, and bytes=-100 is the last 100."
-        zh: 有三种写法：bytes=0-99 是前 100 个字节，bytes=100- 是从第 100 个字节到结尾，bytes=-100 是最后 100 个字节。
-      - en: Ignore a header that makes no sense, and return the whole object. Only a range that begins at or after the end of the object is an error (unsatisfiable, 416). The last bytes of an empty object are the whole object.
-        zh: 看不懂的请求头要忽略，返回整个对象。只有起点不在对象之内的范围才是错误（unsatisfiable，416）。空对象的最后几个字节就是整个对象。
+      - en: "There are three forms: bytes=0-99 is the first 100 bytes, bytes=100- is all from byte 100 on, and bytes=-100 is the last 100. The unit may be in any case."
+        zh: 有三种写法：bytes=0-99 是前 100 个字节，bytes=100- 是从第 100 个字节到结尾，bytes=-100 是最后 100 个字节。单位不区分大小写。
+      - en: Ignore a header that makes no sense, and return the whole object. Only a valid range that begins at or after the end of the object, as bytes=-0 does, is an error (unsatisfiable, 416). The last bytes of an empty object are the whole object.
+        zh: 看不懂的请求头要忽略，返回整个对象。只有写法正确、但起点不在对象之内的范围（bytes=-0 也算）才是错误（unsatisfiable，416）。空对象的最后几个字节就是整个对象。
       - en: If-Range names the content that the client has a part of. If that is not etag, the object has changed, so send all of it.
         zh: If-Range 说明客户端手里的部分属于哪份内容。它和 etag 不同，说明对象变了，要返回全部内容。
-    test: {.: [TestChapter/shared/Ranges, TestChapter/shared/RangeOfNothing, TestChapter/shared/Conditions]}
+    test:
+      apiservice/objects: [TestPartOf]
+      .: [TestChapter/shared/Ranges, TestChapter/shared/RangeOfNothing, TestChapter/shared/Conditions]
     wrong:
       - name: the last byte is left out
         replace: ["min(to, size-1) + 1", "min(to, size)"]
@@ -24,6 +26,8 @@ labs:
         replace: ['header.Get("If-Range")', '""']
       - name: a suffix may be longer than the object
         replace: ["size-min(to, size)", "size-to"]
+      - name: an end that is not a number means no end
+        replace: [' || !toOK && last != ""', "", 'case last == "":', "case !toOK:"]
 
   - title: {en: one object from many pieces, zh: 把各段读成一个对象}
     minutes: 20
@@ -38,8 +42,8 @@ labs:
     hints:
       - en: "Read from the open piece until its io.EOF, and then open the next one. The reader ends where the range does: when r.next is r.to."
         zh: 从打开的段里读，遇到 io.EOF 就打开下一个。r.next 等于 r.to 时，范围就读完了。
-      - en: openNext opens r.pieces[0], and then moves r.next, r.pieces and r.offset past it. When r.pieces is empty, readList fills it first.
-        zh: openNext 打开 r.pieces[0]，再把 r.next、r.pieces 和 r.offset 移到它后面。r.pieces 为空时，先调用 readList。
+      - en: openNext opens r.pieces[0], and then moves r.next, r.pieces and r.offset past it. When r.pieces is empty, readList fills it first. Close the previous piece, exactly once. The caller calls r.Close after an error too.
+        zh: openNext 打开 r.pieces[0]，再把 r.next、r.pieces 和 r.offset 移到它后面。r.pieces 为空时，先调用 readList。前一个段要关闭，而且只关一次：出错之后，调用者也会调用 r.Close。
       - en: A piece is the object rs.NewBlob(p.Size, p.Hash). Open counts from the start of the piece; r.next and r.to count from the start of the whole object.
         zh: 一个段就是对象 rs.NewBlob(p.Size, p.Hash)。Open 的位置从段的开头算起，r.next 和 r.to 从整个对象的开头算起。
     test: {apiservice/objects: [TestPieces]}
@@ -50,6 +54,12 @@ labs:
         replace: ["r.next-r.offset, to)", "0, to)"]
       - name: a lost piece looks like the end
         replace: ["return 0, err", "return 0, io.EOF"]
+      - name: pieces are not closed
+        replace: ["_ = r.Close()", ""]
+      - name: a piece that breaks off is skipped
+        replace: ["!errors.Is(err, io.EOF)", "err == nil"]
+      - name: the list is read for every piece
+        replace: ["len(r.pieces) == 0", "true"]
 
   - title: {en: "once reported, never lost", zh: 告诉过客户端的，就不会丢}
     minutes: 35
@@ -65,21 +75,25 @@ labs:
         names: [cutter.cut]
         why: {en: from a body to pieces, zh: 把请求体切成段}
     hints:
-      - en: append lets u.cutter.cut read as many bytes as are missing, and stores each piece with addPiece. A complete object needs u.finish. A body that is too long gets a 400.
-        zh: append 让 u.cutter.cut 读取还缺的那么多字节，每一段交给 addPiece。对象完整后调用 u.finish。请求体太长要返回 400。
+      - en: append lets u.cutter.cut read as many bytes as are missing, and stores each piece with addPiece. A complete object needs u.finish. A body that is too long gets a 400. If length says so, read none of it. Otherwise try to read one more byte after finish.
+        zh: append 让 u.cutter.cut 读取还缺的那么多字节，每一段交给 addPiece。对象完整后调用 u.finish。请求体太长要返回 400：从 length 就能看出来的，一个字节也不读；否则在 finish 之后试着再读一个字节。
       - en: addPiece first stores the bytes (u.blobs.Put), and then creates the record (u.add). In the other order the client might hear of an offset whose bytes are not on disk.
         zh: addPiece 先存内容（u.blobs.Put），再创建记录（u.add）。反过来的话，告诉客户端的偏移量可能还没有落盘。
       - en: "The record needs the state of the SHA-256, so that another API service can continue: write the bytes to u.sum and marshal it. find does the reverse. You may leave out absorb, which merges short pieces, and checkLimit."
         zh: 记录里要有 SHA-256 的中间状态，别的接口服务才能接着算：把字节写进 u.sum，再序列化；find 做的正好相反。absorb 用来合并较短的段，它和 checkLimit 都可以不调用。
-      - en: es.ErrExists means that another request has created this record. The client gets u.conflict and asks again where to resume.
-        zh: es.ErrExists 说明别的请求已经创建了这条记录。给客户端返回 u.conflict，它会重新询问从哪里继续。
+      - en: es.ErrExists means that another request has created this record. The client gets u.conflict and asks again where to resume. Return any other error as it is.
+        zh: es.ErrExists 说明别的请求已经创建了这条记录。给客户端返回 u.conflict，它会重新询问从哪里继续。其他错误原样返回。
     test:
+      apiservice/uploads: [TestAppendStreams, TestAppendChecksTheBody]
       .:
         - TestChapter/shared/UploadInPieces
         - TestChapter/shared/UploadBreaksOff
         - TestChapter/shared/UploadWithMore
         - TestChapter/shared/TwoPatchesAtOnce
+        - TestChapter/shared/UploadOfSeveralPieces
+        - TestChapter/shared/UploadOfWrongContent
         - TestChapter/OffsetNeedsShards
+        - TestChapter/OffsetNeedsItsRecord
     wrong:
       - name: the record comes first
         replace:
@@ -91,3 +105,9 @@ labs:
         replace: ["io.LimitReader(body, rest)", "body"]
       - name: the loser is told that it has won
         replace: ["return u.conflict(ctx)", "return nil"]
+      - name: the whole body is read into memory
+        replace:
+          - "err := u.cutter.cut(io.LimitReader(body, rest),"
+          - "all, _ := io.ReadAll(io.LimitReader(body, rest)); from, to := io.Pipe(); go func() { to.Write(all); to.Close() }(); err := u.cutter.cut(from,"
+      - name: every error is a conflict
+        replace: ["errors.Is(err, es.ErrExists)", "err != nil"]

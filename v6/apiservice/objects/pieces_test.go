@@ -1,6 +1,8 @@
 package objects
 
 import (
+	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"net/http/httptest"
@@ -9,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -100,7 +103,7 @@ func TestPieces(t *testing.T) {
 
 	t.Run("a range has several pieces", func(t *testing.T) {
 		got, err := read(6, 14)
-		require.NoError(t, err)
+		require.NoError(t, err, "a range of four pieces cannot be read")
 		require.Equal(t, "bcdeabcd", got, "a range of four pieces returns %q instead of bcdeabcd", got)
 	})
 	t.Run("a lost piece is an error, not the end", func(t *testing.T) {
@@ -112,11 +115,61 @@ func TestPieces(t *testing.T) {
 		_, err := read(lost+2, lost+3)
 		require.ErrorIs(t, err, io.ErrUnexpectedEOF, "the error of readList is not returned")
 	})
+	t.Run("a range ends before a lost piece", func(t *testing.T) {
+		got, err := read(lost-5, lost)
+		require.NoError(t, err, "the reader opens a piece after the end of its range")
+		require.Equal(t, "abcde", got, "a range of two whole pieces returns %q instead of abcde", got)
+		got, _ = read(1, 2)
+		require.Equal(t, "b", got, "a range inside one piece returns %q instead of b", got)
+	})
+	t.Run("from piece to piece", func(t *testing.T) { testNextPiece(t, c, pieces[:4]) })
 	t.Run("three data services cannot store a piece", func(t *testing.T) {
 		require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
 		_, err := c.Put(t.Context(), make([]byte, rs.StripeSize))
 		require.ErrorContains(t, err, "need 5 on 4")
 	})
+}
+
+// openPiece is a piece that a reader has open.
+type openPiece struct {
+	io.Reader
+	closed int
+}
+
+func (p *openPiece) Close() error { p.closed++; return nil }
+
+// testNextPiece has a reader at the end of the first piece of abc, de, abc, de.
+func testNextPiece(t *testing.T, c *Blobs, pieces []es.Blob) {
+	broken := errors.New("broken")
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, test := range []struct {
+		situation         string
+		ctx               context.Context
+		pieceErr, listErr error
+		want              string
+		lists             int
+	}{
+		{"nothing fails", t.Context(), io.EOF, nil, "deabcde", 1},
+		{"a piece breaks off", t.Context(), io.ErrUnexpectedEOF, nil, "", 0},
+		{"the list cannot be read", t.Context(), io.EOF, broken, "", 1},
+		{"r.ctx is canceled", canceled, io.EOF, nil, "", 1},
+	} {
+		first, lists := &openPiece{Reader: iotest.ErrReader(test.pieceErr)}, 0
+		r := &pieceReader{ctx: test.ctx, blobs: c, piece: first, offset: 3, next: 3, to: 10}
+		r.list = func() ([]es.Blob, error) {
+			if lists++; test.listErr != nil {
+				return nil, test.listErr
+			}
+			return pieces, nil
+		}
+		got, err := io.ReadAll(iotest.OneByteReader(r))
+		require.Equal(t, test.want, string(got), "the reader returns %q instead of %q if %s", got, test.want, test.situation)
+		require.Equal(t, test.want == "", err != nil, "the error of the reader is %v if %s", err, test.situation)
+		require.LessOrEqual(t, lists, test.lists, "the list is read again, although r.pieces is not empty")
+		require.NoError(t, r.Close())
+		require.Equal(t, 1, first.closed, "a piece is closed %d times instead of once if %s", first.closed, test.situation)
+	}
 }
 
 // TestNothingIsStoredWithoutBroker checks that content is not acknowledged while the data services are unknown.
