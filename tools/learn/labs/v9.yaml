@@ -20,12 +20,20 @@ labs:
         zh: 读小对象时，大部分时间花在询问位置上。其实第 5 章的位置谁都算得出来：按 hash.Hash(b.Hash()).Hex() 的 Order 调用 PlanWrite。
       - en: Compute it from all data services that were ever alive, not only from those that are now. Otherwise shards move when one goes down.
         zh: 用所有曾经存活的数据服务来算，而不只是现在存活的。否则一个服务停了，分片的位置就会变。
-    test: {apiservice/placement: [TestHomesStayWhenServicesAreDown]}
+      - en: If h.known returns an error, compute the homes anyway, and return them with the error. Without a live data service there are no homes.
+        zh: h.known 返回错误时，照样算出位置，和错误一起返回。一个存活的数据服务也没有，就没有位置。
+    test:
+      apiservice/placement:
+        - TestHomesStayWhenServicesAreDown
+        - TestHomesWhileServicesAreUnknown
+        - TestHomesConcurrently
     wrong:
       - name: only live data services count
         replace: ["h.all(live)", "live"]
       - name: a data service that is down is asked
         replace: ['locations[shard] = ""', "_ = shard"]
+      - name: an error means no homes
+        replace: ["len(live) == 0", "err != nil"]
 
   - title: {en: store it in one request, zh: 一个请求就存好}
     minutes: 20
@@ -43,11 +51,18 @@ labs:
     hints:
       - en: The whole shard is in memory and verified before anything is written, so there is nothing to take back. One phase is enough.
         zh: 整个分片都在内存里，写入之前已经校验过，没有什么需要撤销，所以一个阶段就够了。
-      - en: s.indexed says whether the store has a file. If it has the same bytes (compareWhole), write nothing, and return s.dir.Failure() as the error. An intact shard of another encoding is ErrOtherEncoding. Replace anything else, and s.add the name.
-        zh: s.indexed 判断有没有这个文件。已有的字节完全相同（compareWhole），就什么也不写，错误值返回 s.dir.Failure()。已有完好但编码不同的分片，返回 ErrOtherEncoding。其他情况都要替换，再用 s.add 加进索引。
-      - en: Note the use in any case, as chapter 8's Lease does, and return for how long the caller may rely on it.
-        zh: 无论如何都要像第 8 章的 Lease 那样记下使用，并返回调用者可以依赖多久。
-    test: {dataservice/store: [TestPut, TestPutProtects, TestPutMixesNoEncodings]}
+      - en: s.indexed says whether the store has a file. If it has the same bytes (compareWhole), write nothing, and return s.dir.Failure() as the error. An intact shard of another encoding is ErrOtherEncoding. Replace anything else, s.add the name, and count it with s.counts.Written.Inc.
+        zh: s.indexed 判断有没有这个文件。已有的字节完全相同（compareWhole），就什么也不写，错误值返回 s.dir.Failure()。已有完好但编码不同的分片，返回 ErrOtherEncoding。其他情况都要替换，再用 s.add 加进索引，用 s.counts.Written.Inc 计数。
+      - en: Hold the lock of the name from the comparison to the end. Note the use in any case, as chapter 8's Lease does, and return for how long the caller may rely on it.
+        zh: 从比较开始直到结束，都要持有这个名字的锁。无论如何都要像第 8 章的 Lease 那样记下使用，并返回调用者可以依赖多久。
+    test:
+      dataservice/store:
+        - TestPut
+        - TestPutProtects
+        - TestPutMixesNoEncodings
+        - TestFailedKeepIsReported
+        - TestPutAfterFailedDisk
+        - TestPutsTakeTurns
     wrong:
       - name: the use is not noted
         replace: ["s.uses.note(name)", ""]
@@ -55,6 +70,12 @@ labs:
         replace: ["if same {", "if same && false {", "held != encoding", "held != encoding && !same"]
       - name: another encoding is replaced
         replace: ["return 0, ErrOtherEncoding", ""]
+      - name: no lock
+        replace: ["defer s.lock(name)()", ""]
+      - name: a failed disk acknowledges what it has
+        replace: ["s.dir.Failure()", "nil"]
+      - name: a failed write is acknowledged
+        replace: ["s.write(name, file, there); err != nil", "s.write(name, file, there); false"]
 
   - title: {en: read it in one request, zh: 一个请求就读到}
     minutes: 15
@@ -72,11 +93,18 @@ labs:
     hints:
       - en: Choose the first b.Needed() shards that have a location and whose data service is not slow (c.dataClient.IsSlow). For a tiny object that is fewer than four. If there are not enough, return rs.ErrTooFewShards.
         zh: 选出前 b.Needed() 个知道位置、而且数据服务不慢（c.dataClient.IsSlow）的分片。极小的对象用不了四个。不够就返回 rs.ErrTooFewShards。
-      - en: wholeFiles needs memory for six files of b.MaxShardSize(). Get it from c.files, and Put it back after decode.
-        zh: wholeFiles 需要六个 b.MaxShardSize() 大小的内存。从 c.files 里 Get，decode 之后再 Put 回去。
-      - en: If anything is wrong, return an error. The regular path then takes over.
+      - en: wholeFiles needs memory for six files of b.MaxShardSize(). Get it from c.files, and Put it back after decode, or after an error.
+        zh: wholeFiles 需要六个 b.MaxShardSize() 大小的内存。从 c.files 里 Get，decode 之后再 Put 回去，出错时也一样。
+      - en: If anything is wrong, return the error. The regular path then takes over.
         zh: 有任何不对，就返回错误，由常规路径去处理。
-    test: {apiservice/erasure: [TestReadSmallAsksFewShards, TestSmallObjectHasItsHash, TestReadSmallReportsDamage]}
+    test:
+      apiservice/erasure:
+        - TestReadSmallAsksFewShards
+        - TestSmallObjectHasItsHash
+        - TestReadSmallReportsDamage
+        - TestReadSmallChoosesShards
+        - TestReadSmallUsesThePool
+        - TestReadSmallConcurrently
     wrong:
       - name: it asks all data services
         replace: [" && chosen.NumShards() < b.Needed()", ""]
@@ -84,6 +112,10 @@ labs:
         replace: ["if chosen.NumShards() < b.Needed() {", "if chosen.NumShards() < rs.DataShards {"]
       - name: a damaged shard goes unnoticed
         replace: ["return c.decode(b, files, into)", "_ = c.decode(b, files, into); return nil"]
+      - name: a slow data service is asked
+        replace: [" && !c.dataClient.IsSlow(address)", ""]
+      - name: the memory is not put back
+        replace: ["defer c.files.Put(memory)", ""]
 
   - title: {en: use memory again, zh: 重复使用内存}
     minutes: 15
@@ -103,7 +135,12 @@ labs:
         zh: 六个文件都写进调用者给的 memory。第 i 个文件从 i 乘 MaxShardSize 开始，长度为 0，然后追加文件头。
       - en: "For each stripe: fill Data, Encode, add it to the table, append what Buffers returns. The table comes last. Recycle the stripe when you are done."
         zh: 对每个条带：填好 Data，Encode，加进表里，追加 Buffers 返回的内容。最后是表。用完后回收条带。
-    test: {apiservice/erasure: [TestSmallObjectsReuseMemory]}
+    test:
+      apiservice/erasure:
+        - TestShardFiles
+        - TestSmallObjectsReuseMemory
+        - TestShardFilesRecyclesItsStripe
+        - TestShardFilesConcurrently
     wrong:
       - name: the files get new memory
         replace: ["memory[shard*size:shard*size:(shard+1)*size]", "make([]byte, 0, size)"]
@@ -111,3 +148,5 @@ labs:
         replace: ["memory[shard*size:shard*size:(shard+1)*size]", "memory[:0:size]"]
       - name: the table is missing
         replace: ["table.Trailer(shard)...", "[]byte{}..."]
+      - name: the stripe is not recycled
+        replace: ["defer c.recycle(stripe)", ""]

@@ -5,7 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -33,6 +35,13 @@ func TestPut(t *testing.T) {
 	second, err := os.Stat(file)
 	require.NoError(t, err)
 	require.True(t, os.SameFile(first, second), "a shard that the store already has is written again")
+	require.EqualValues(t, 1, s.counts.Written.Get(), "s.counts.Written does not count exactly the shards that are written")
+	require.NoError(t, os.Remove(file))
+	keep()
+	other, _ := shard(t, "another object")
+	_, err = s.Put(other, []byte(content))
+	require.Equal(t, http.StatusBadRequest, httpd.AsError(err).Status, "the shard of another name is not refused with a 400")
+	requireHas(t, s, other, false)
 
 	for at := range content {
 		wrong := []byte(content)
@@ -40,14 +49,14 @@ func TestPut(t *testing.T) {
 		_, err := s.Put(name, wrong)
 		var e *httpd.Error
 		require.ErrorAs(t, err, &e, "a damaged shard is not refused with a 400")
-		require.Equal(t, http.StatusBadRequest, e.Status)
+		require.Equal(t, http.StatusBadRequest, e.Status, "a damaged shard is not refused with a 400")
 
 		require.NoError(t, os.WriteFile(file, wrong, 0o600))
 		keep()
 		now, err := os.ReadFile(file)
 		require.NoError(t, err)
 		require.Equal(t, content, string(now), "a corrupt file is not replaced")
-		require.FileExists(t, filepath.Join(root, "quarantine", name))
+		require.FileExists(t, filepath.Join(root, "quarantine", name), "a corrupt file is replaced without quarantine")
 	}
 	entries, err := os.ReadDir(filepath.Join(root, "temp"))
 	require.NoError(t, err)
@@ -66,13 +75,15 @@ func TestFailedKeepIsReported(t *testing.T) {
 	name, content := shard(t, "old")
 	commit(t, s, name, content+"corrupt")
 	require.NoError(t, os.WriteFile(filepath.Join(root, "quarantine"), nil, 0o600))
-	require.Error(t, keep("old"), "cannot replace")
+	require.Error(t, keep("old"), "Put returns no error, although it cannot replace a corrupt file")
 	name, _ = shard(t, "new")
 	require.NoError(t, os.MkdirAll(pathOf(root, name), 0o755))
-	require.Error(t, keep("new"), "cannot rename")
+	require.Error(t, keep("new"), "Put returns no error, although the file cannot get its name")
+	require.False(t, s.indexed(name), "a shard is in the index, although it was not stored")
+	require.EqualValues(t, 1, s.counts.Written.Get(), "s.counts.Written counts a shard that was not stored")
 	require.NoError(t, os.RemoveAll(filepath.Join(root, "objects")))
-	require.Error(t, keep("old"), "cannot compare")
-	require.Error(t, keep("new"), "cannot create")
+	require.Error(t, keep("old"), "Put returns no error, although it cannot read the file that it has")
+	require.Error(t, keep("new"), "Put returns no error, although it cannot create a file")
 }
 
 // TestPutProtects checks that Put protects a shard like a lease, even if the store already has it.
@@ -114,4 +125,32 @@ func TestPutMixesNoEncodings(t *testing.T) {
 	now, err = os.ReadFile(file)
 	require.NoError(t, err)
 	require.Equal(t, packed, string(now))
+}
+
+// TestPutAfterFailedDisk checks that a file on a disk that has failed does not count as durable.
+func TestPutAfterFailedDisk(t *testing.T) {
+	s := open(t, t.TempDir())
+	name, content := shard(t, "hello, world")
+	commit(t, s, name, content)
+	temp := written(t, s, "")
+	_, err := temp.Append(iotest.ErrReader(syscall.EIO))
+	require.Error(t, err)
+	require.NoError(t, temp.Drop())
+	_, err = s.Put(name, []byte(content))
+	require.True(t, httpd.IsUnavailable(err), "Put acknowledges a file that it already has, although s.dir.Failure says that the disk has failed")
+}
+
+// TestPutsTakeTurns sends two encodings of a shard at the same time. The second must not replace the first.
+func TestPutsTakeTurns(t *testing.T) {
+	s := open(t, t.TempDir())
+	for round := range 5 {
+		text := strings.Repeat("hello, world", 100+round)
+		name, packed := shard(t, text)
+		_, raw := rawShard(t, text)
+		errs := make(chan error)
+		for _, content := range []string{packed, raw} {
+			go func() { _, err := s.Put(name, []byte(content)); errs <- err }()
+		}
+		require.NotEqual(t, <-errs == nil, <-errs == nil, "not exactly one of two concurrent Puts of different encodings succeeds: the name is not locked")
+	}
 }

@@ -1,18 +1,26 @@
 package erasure
 
 import (
+	"bytes"
+	"context"
 	"crypto/sha256"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"net/http"
 	"runtime"
+	"slices"
+	"sync"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter11/apiservice/placement"
 	"gostore/chapter11/rs"
 	"gostore/common/hash"
+	"gostore/common/peer"
 )
 
 func random(size int) []byte {
@@ -78,10 +86,16 @@ func TestReadSmallReportsDamage(t *testing.T) {
 	for _, at := range []int64{0, rs.HeaderSize, b.MaxShardSize() - 1} { // header, block, table
 		files := shardFiles(t, b, []byte(greeting))
 		files[0][at] ^= 1
-		require.ErrorIs(t, client.ReadSmall(t.Context(), b, serveFiles(t, &files), into), rs.ErrCorrupt, "byte %d", at)
+		require.ErrorIs(t, client.ReadSmall(t.Context(), b, serveFiles(t, &files), into), rs.ErrCorrupt,
+			"ReadSmall does not return the error for damage in byte %d of a shard", at)
 	}
 	empty := serveSix(t, func(_ int, w http.ResponseWriter, r *http.Request) { http.NotFound(w, r) })
-	require.Error(t, client.ReadSmall(t.Context(), b, empty, into))
+	require.NotPanics(t, func() {
+		require.ErrorIs(t, client.ReadSmall(t.Context(), b, empty, into), peer.ErrNotFound, "ReadSmall does not return the error of wholeFiles")
+	}, "ReadSmall decodes files that wholeFiles could not read")
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.Error(t, client.ReadSmall(ctx, b, serveShards(t, b, []byte(greeting)), into), "ReadSmall goes on after ctx was canceled")
 }
 
 // TestSmallObjectsReuseMemory encodes and decodes a blob of 1 MiB. Without the pools, each round allocates 4 MiB.
@@ -103,7 +117,7 @@ func TestSmallObjectsReuseMemory(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	allocated := (after.TotalAlloc - before.TotalAlloc) / rounds
 	require.Equal(t, content, into)
-	require.Less(t, allocated, uint64(2<<20), "the race detector makes pools forget some")
+	require.Less(t, allocated, uint64(2<<20), "each blob takes new memory, instead of reusing a stripe") // the race detector makes pools forget some
 }
 
 // TestReadSmallAsksFewShards reads a tiny blob, whose other shards are on a data service that refuses connections,
@@ -116,4 +130,116 @@ func TestReadSmallAsksFewShards(t *testing.T) {
 	require.NoError(t, client.ReadSmall(t.Context(), b, locations, into), "ReadSmall requests more shards than it needs")
 	require.ErrorIs(t, client.ReadSmall(t.Context(), b, placement.Locations{}, into), rs.ErrTooFewShards,
 		"the error without any shard is not rs.ErrTooFewShards")
+}
+
+// TestReadSmallChoosesShards checks that ReadSmall skips shards that have no location or a slow data service, and asks
+// for nothing if too few are left.
+func TestReadSmallChoosesShards(t *testing.T) {
+	for _, test := range []struct{ missing, asked []int }{{nil, []int{0, 2, 3, 4}}, {[]int{3}, []int{0, 2, 4, 5}}, {[]int{0, 5}, nil}} {
+		c, client := newCluster(t, 20_000), newTestClient(t)
+		located := c.locations
+		for _, shard := range test.missing {
+			located[shard] = ""
+		}
+		located[1] = serveSix(t, func(_ int, _ http.ResponseWriter, r *http.Request) {
+			assert.Equal(t, "/", r.URL.Path, "ReadSmall asks a slow data service")
+			<-r.Context().Done()
+		})[0]
+		_, err := client.dataClient.Ask(t.Context(), get, located[1], "", time.Millisecond)
+		require.ErrorIs(t, err, peer.ErrTimedOut)
+		err = client.ReadSmall(t.Context(), c.blob, located, make([]byte, c.blob.Size()))
+		if test.asked == nil {
+			require.ErrorIs(t, err, rs.ErrTooFewShards, "the error for three shards and a slow one is not rs.ErrTooFewShards")
+		} else if errors.Is(err, peer.ErrTimedOut) {
+			continue // the machine is busy, so a request may be missing
+		}
+		require.Equal(t, test.asked, c.shards(get), "ReadSmall requests the shards %v instead of %v, if shard 1 is slow and %v have no location",
+			c.shards(get), test.asked, test.missing)
+	}
+}
+
+// TestReadSmallUsesThePool checks that ReadSmall takes its memory from the pool and puts it back, even after an error.
+// A pool may forget a buffer, so the test tries several times.
+func TestReadSmallUsesThePool(t *testing.T) {
+	for _, outcome := range []string{"success", "an error"} {
+		c, client := newCluster(t, 200_000), newTestClient(t)
+		if outcome == "an error" {
+			c.respond(http.StatusNotFound, get, 3)
+		}
+		size, header, reused := rs.Shards*int(c.blob.MaxShardSize()), c.blob.Header(0), false
+		for try := 0; try < 100 && !reused; try++ {
+			_ = client.ReadSmall(t.Context(), c.blob, c.locations, make([]byte, c.blob.Size())) // other tests check the result
+			reused = bytes.HasPrefix(client.files.Get(size), header)
+		}
+		require.True(t, reused, "the memory for the files is not back in c.files after %s", outcome)
+	}
+}
+
+// TestReadSmallConcurrently reads different blobs with one client. None may get the memory that another still uses.
+func TestReadSmallConcurrently(t *testing.T) {
+	client := newTestClient(t)
+	var readers sync.WaitGroup
+	for size := range 3 {
+		c := newCluster(t, 200_000+size)
+		readers.Go(func() {
+			for range 5 {
+				into := make([]byte, c.blob.Size())
+				err := client.ReadSmall(t.Context(), c.blob, c.locations, into)
+				busy := errors.Is(err, peer.ErrTimedOut) || errors.Is(err, rs.ErrTooFewShards)
+				if !busy && (err != nil || !bytes.Equal(c.content, into)) {
+					t.Error("concurrent reads disturb each other: memory is put back too early:", err)
+				}
+			}
+		})
+	}
+	readers.Wait()
+}
+
+// TestShardFiles compares the files of a small blob with those of a large one, in memory that was used before.
+func TestShardFiles(t *testing.T) {
+	client := newTestClient(t)
+	for _, content := range [][]byte{nil, {1}, random(5000), bytes.Repeat([]byte(greeting), 50_000), random(rs.StripeSize + 1)} {
+		b, before := rs.NewBlob(int64(len(content)), sha256.Sum256(content)), slices.Clone(content)
+		size := int(b.MaxShardSize())
+		memory := bytes.Repeat([]byte{0xa5}, rs.Shards*size)
+		files, err := client.shardFiles(b, content, memory)
+		require.NoError(t, err, "shardFiles fails for %d bytes", len(content))
+		require.True(t, bytes.Equal(before, content), "shardFiles changes the content")
+		for shard, want := range shardFiles(t, b, content) {
+			require.True(t, b.IsPadding(shard) || bytes.Equal(want, files[shard]),
+				"file %d of %d bytes is not its header, the blocks of all stripes with their checksums, and its table", shard, len(content))
+			require.True(t, b.IsPadding(shard) || &memory[shard*size] == &files[shard][0], "file %d is not at its place in memory", shard)
+		}
+	}
+}
+
+// TestShardFilesConcurrently encodes different blobs with one client. None may get the stripe that another still uses.
+func TestShardFilesConcurrently(t *testing.T) {
+	client := newTestClient(t)
+	var writers sync.WaitGroup
+	for range 4 {
+		content := random(20_000)
+		b := rs.NewBlob(int64(len(content)), sha256.Sum256(content))
+		want := shardFiles(t, b, content)
+		writers.Go(func() {
+			for range 20 {
+				if files, _ := client.shardFiles(b, content, make([]byte, rs.Shards*b.MaxShardSize())); !bytes.Equal(want[5], files[5]) {
+					t.Error("concurrent writes disturb each other: a stripe is recycled too early")
+				}
+			}
+		})
+	}
+	writers.Wait()
+}
+
+// TestShardFilesRecyclesItsStripe looks for the stripe in the pool. A pool may forget it, so the test tries several
+// times.
+func TestShardFilesRecyclesItsStripe(t *testing.T) {
+	client, b, recycled := newTestClient(t), greetingBlob(), false
+	for try := 0; try < 100 && !recycled; try++ {
+		_, err := client.shardFiles(b, []byte(greeting), make([]byte, rs.Shards*b.MaxShardSize()))
+		require.NoError(t, err)
+		recycled = client.stripes.Get() != nil
+	}
+	require.True(t, recycled, "shardFiles does not recycle its stripe")
 }

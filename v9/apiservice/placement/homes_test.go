@@ -1,7 +1,9 @@
 package placement
 
 import (
+	"errors"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,4 +36,38 @@ func TestHomesStayWhenServicesAreDown(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, before, again)
 	}
+}
+
+// TestHomesWhileServicesAreUnknown checks that the caller gets the best guess, and learns that it is one.
+func TestHomesWhileServicesAreUnknown(t *testing.T) {
+	content, unknown := hash.Of([]byte("content")), errors.New("not all have sent a heartbeat")
+	for _, b := range []rs.Blob{rs.NewBlob(1, content), rs.NewBlob(rs.StripeSize, content)} {
+		for _, n := range []int{0, 1, 7} {
+			live, want := addresses(n), Locations{}
+			if n > 0 {
+				want = want.PlanWrite(b.Layout, Order(content.Hex(), live))
+			}
+			var got Locations
+			var err error
+			require.NotPanics(t, func() { got, err = NewHomes(func() ([]string, error) { return live, unknown }).Of(b) },
+				"Of panics with %d data services: PlanWrite needs at least one", n)
+			require.ErrorIs(t, err, unknown, "Of does not return the error of known, with %d data services", n)
+			require.Equal(t, want, got, "the homes of %d bytes are not computed from the %d data services that are known", b.Size(), n)
+			require.Equal(t, addresses(n), live, "Of changes the list that known returns")
+		}
+	}
+}
+
+// TestHomesConcurrently uses Homes in several goroutines, so that the race detector can find races.
+func TestHomesConcurrently(t *testing.T) {
+	homes := NewHomes(func() ([]string, error) { return addresses(7), nil })
+	var asking sync.WaitGroup
+	for range 4 {
+		asking.Go(func() {
+			if got, _ := homes.Of(rs.NewBlob(rs.StripeSize, hash.Hash{})); got.NumNodes() != rs.Shards {
+				t.Error("homes are missing if several goroutines ask for them")
+			}
+		})
+	}
+	asking.Wait()
 }
