@@ -210,8 +210,8 @@ labs:
         names: [NewTargets]
         why: {en: replacements for data services that refuse, zh: 数据服务拒绝时由谁代替}
     hints:
-      - en: "encode: if to.check fails already, return its error and leave the body unread. Otherwise write to each shard the bytes of b.Header(w.shard). Then, for each of b.Stripes(): Reset the one stripe that you reuse, fill its Data from the body, call c.coder.Encode, and write to each shard what Buffers returns."
-        zh: encode：如果 to.check 已经不通过，就返回它的错误，不读请求体。否则先给每个分片写 b.Header(w.shard) 返回的字节。然后对 b.Stripes() 个条带逐个处理：始终用同一个 Stripe，先 Reset，从请求体填满 Data，调用 c.coder.Encode，再把 Buffers 返回的内容写给每个分片。
+      - en: "encode: if to.check fails already, return its error and leave the body unread. Otherwise write to each shard the bytes of b.Header(w.shard). Then, for each of b.Stripes(): Reset the one stripe that you reuse, fill its Data from the body, call c.coder.Encode, and write to each shard what Buffers returns. Stop at the first error."
+        zh: encode：如果 to.check 已经不通过，就返回它的错误，不读请求体。否则先给每个分片写 b.Header(w.shard) 返回的字节。然后对 b.Stripes() 个条带逐个处理：始终用同一个 Stripe，先 Reset，从请求体填满 Data，调用 c.coder.Encode，再把 Buffers 返回的内容写给每个分片。一旦出错就返回。
       - en: "Write makes a shardWriter for each shard that has a location. Then come the two phases of chapter 4, for six shards at a time (each): begin (with c.dataClient, and one Targets for all), encode, end, check, commit, check. A commit can fail too."
         zh: Write 给每个有位置的分片建一个 shardWriter。接下来就是第 4 章的两个阶段，只是六个分片同时进行（each）：begin（用 c.dataClient，所有分片共用一个 Targets），encode，end，check，commit，check。提交也可能失败。
       - en: Pass the error of encode to end. If there is one, or if too few shards have arrived, drop all uploads (w.upload.Drop) and return it. After the first commit there is no way back, so drop nothing then.
@@ -224,6 +224,7 @@ labs:
         - TestWrongBodyIsNotCommitted
         - TestShortBodyIsNotCommitted
         - TestBrokenBodyLeavesNothing
+        - TestFailedEncodingLeavesNothing
         - TestWriteStreams
         - TestEncodeKeepsOneStripe
         - TestShardsAreWrittenConcurrently

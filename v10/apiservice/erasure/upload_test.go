@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"reflect"
 	"runtime/pprof"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/klauspost/reedsolomon"
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter10/rs"
@@ -39,7 +41,7 @@ func requireNoSender(t *testing.T, situation string) {
 func TestWriteEncodesTheBody(t *testing.T) {
 	for _, size := range []int{0, 1, rs.StripeSize, rs.StripeSize + 5} {
 		c := newCluster(t, size)
-		_, _, err := c.write(t.Context(), t, iotest.DataErrReader(iotest.HalfReader(bytes.NewReader(c.content))))
+		_, _, err := c.write(t.Context(), iotest.DataErrReader(iotest.HalfReader(bytes.NewReader(c.content))))
 		require.NoError(t, err, "Write fails for %d bytes that arrive in small parts, the last one with io.EOF", size)
 		for shard, file := range c.files {
 			require.True(t, bytes.Equal(file, c.uploaded[shard]),
@@ -61,7 +63,7 @@ func TestWriteStreams(t *testing.T) {
 	streamed := false
 	wait := readFunc(func([]byte) (int, error) { streamed = happens(arrived.Load); return 0, io.EOF })
 	first, rest := c.content[:2*rs.StripeSize], c.content[2*rs.StripeSize:]
-	_, _, err := c.write(t.Context(), t, io.MultiReader(bytes.NewReader(first), wait, bytes.NewReader(rest)))
+	_, _, err := c.write(t.Context(), io.MultiReader(bytes.NewReader(first), wait, bytes.NewReader(rest)))
 	require.True(t, streamed, "Write reads the whole body into memory before it sends the first stripe")
 	require.NoError(t, err, "Write fails, although the data services accept everything")
 }
@@ -70,7 +72,7 @@ func TestWriteStreams(t *testing.T) {
 func TestShardsAreWrittenConcurrently(t *testing.T) {
 	c := newCluster(t, 20_000)
 	alone := c.together(rs.Shards, begin, send, commit)
-	_, _, err := c.write(t.Context(), t, bytes.NewReader(c.content))
+	_, _, err := c.write(t.Context(), bytes.NewReader(c.content))
 	require.False(t, alone.Load(), "begin, end or commit runs for one shard after the other, not for all concurrently")
 	require.NoError(t, err, "Write fails, although the data services accept everything")
 }
@@ -79,7 +81,7 @@ func TestShardsAreWrittenConcurrently(t *testing.T) {
 func TestWriteReportsWhatIsStored(t *testing.T) {
 	c := newCluster(t, 20_000)
 	c.respond(http.StatusBadGateway, begin, 0, 1)
-	stored, _, err := c.write(t.Context(), t, bytes.NewReader(c.content))
+	stored, _, err := c.write(t.Context(), bytes.NewReader(c.content))
 	require.NoError(t, err, "Write fails, although four data services can replace the two that refuse")
 	require.Equal(t, c.committed(), stored, "stored does not have the data services that have replaced others")
 	for _, address := range stored {
@@ -87,8 +89,14 @@ func TestWriteReportsWhatIsStored(t *testing.T) {
 	}
 
 	c = newCluster(t, 20_000)
+	c.spares = newCluster(t, 0).locations[:1]
+	c.respond(http.StatusBadGateway, begin, 0)
+	stored, _, _ = c.write(t.Context(), bytes.NewReader(c.content))
+	require.Equal(t, c.spares[0], stored[0], "a refused shard does not go to the data service of the order that has none")
+
+	c = newCluster(t, 20_000)
 	c.respond(http.StatusNoContent, commit, 1, 2, 5)
-	stored, written, err := c.write(t.Context(), t, bytes.NewReader(c.content))
+	stored, written, err := c.write(t.Context(), bytes.NewReader(c.content))
 	require.NoError(t, err, "shards that the data services had already do not count for the quorum")
 	require.Equal(t, c.locations, stored, "stored does not have the shards that the data services had already")
 	require.Equal(t, 3, written, "written is %d, but three of six shards are new", written)
@@ -103,7 +111,7 @@ func TestWriteOutlivesADataService(t *testing.T) {
 		}
 		return 0
 	}
-	stored, _, err := c.write(t.Context(), t, bytes.NewReader(c.content))
+	stored, _, err := c.write(t.Context(), bytes.NewReader(c.content))
 	require.NoError(t, err, "Write fails, although only one of six uploads has broken off")
 	require.Equal(t, []int{0, 1, 3, 4, 5}, c.shards(commit), "not exactly the five complete shards are committed")
 	require.Equal(t, c.committed(), stored, "stored does not have the locations of the committed shards")
@@ -117,7 +125,7 @@ func TestRefusedWriteReadsNothing(t *testing.T) {
 		c := newCluster(t, 20_000)
 		c.respond(refusal, begin, 0, 1, 2)
 		body := bytes.NewReader(c.content)
-		_, _, err := c.write(t.Context(), t, body)
+		_, _, err := c.write(t.Context(), body)
 		require.Equal(t, len(c.content), body.Len(), "the body is read, although too few uploads have begun")
 		require.Equal(t, want, httpd.AsError(err).Status, "Write does not return the error of check, with its status")
 		require.Subset(t, c.shards(drop), []int{3, 4, 5}, "the uploads that have begun are not dropped, if they are too few")
@@ -130,7 +138,7 @@ func TestBrokenBodyLeavesNothing(t *testing.T) {
 	for _, broken := range []error{errors.New("the client left"), io.EOF} {
 		c := newCluster(t, rs.StripeSize+5)
 		body := io.MultiReader(bytes.NewReader(c.content[:rs.StripeSize]), iotest.ErrReader(broken))
-		_, _, err := c.write(t.Context(), t, body)
+		_, _, err := c.write(t.Context(), body)
 		require.Error(t, err, "Write returns no error for a body that ends after the first of two stripes")
 		require.True(t, broken == io.EOF || errors.Is(err, broken),
 			"Write does not return the error of the body")
@@ -144,7 +152,19 @@ func TestCanceledWriteLeavesNothing(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	leave := readFunc(func([]byte) (int, error) { cancel(); return 0, io.EOF })
-	_, _, err := c.write(ctx, t, io.MultiReader(leave, bytes.NewReader(c.content)))
+	_, _, err := c.write(ctx, io.MultiReader(leave, bytes.NewReader(c.content)))
 	require.Error(t, err, "Write goes on after ctx was canceled")
 	c.requireAborted(t, "after ctx was canceled")
+}
+
+// TestFailedEncodingLeavesNothing checks that blocks without parity are not stored.
+func TestFailedEncodingLeavesNothing(t *testing.T) {
+	c := newCluster(t, 20_000)
+	forFiveBlocks, err := reedsolomon.New(3, 2)
+	require.NoError(t, err)
+	code := reflect.ValueOf(c.client.coder).Elem().FieldByName("code") // no input makes a coder fail
+	reflect.NewAt(code.Type(), code.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(forFiveBlocks))
+	_, _, err = c.write(t.Context(), bytes.NewReader(c.content))
+	require.Error(t, err, "Write does not return the error of c.coder.Encode")
+	c.requireAborted(t, "after c.coder.Encode has failed")
 }

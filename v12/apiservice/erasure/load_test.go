@@ -124,7 +124,7 @@ func TestCanceledReadBlamesNoShard(t *testing.T) {
 	require.False(t, reader.Damaged(), "a canceled read sets r.damaged")
 }
 
-// TestSearchInTheMiddle loses a block of the second stripe. The tenth search finds another shard.
+// TestSearchInTheMiddle loses a block of the second stripe. The twentieth search finds another shard.
 func TestSearchInTheMiddle(t *testing.T) {
 	c := newCluster(t, rs.StripeSize+4)
 	c.corrupt(1, 2)
@@ -133,14 +133,14 @@ func TestSearchInTheMiddle(t *testing.T) {
 	reader := c.open(t.Context(), t, located)
 	searches := searchWith(reader, func(ctx context.Context, call int) (placement.Locations, error) {
 		require.NotNil(t, ctx.Done(), "Search does not get r.ctx, so it cannot be canceled")
-		require.LessOrEqual(t, call, 10, "the reader does not use the shard that Search has found")
-		if call < 10 {
+		require.LessOrEqual(t, call, 20, "the reader does not use the shard that Search has found")
+		if call < 20 {
 			return placement.Locations{}, nil
 		}
 		return placement.Locations{5: c.locations[5]}, nil
 	})
-	c.requireContent(t, reader, "if only the tenth Search finds a shard for the second stripe")
-	require.Equal(t, 10, *searches, "the reader does not search until it has enough shards")
+	c.requireContent(t, reader, "if only the twentieth Search finds a shard for the second stripe")
+	require.Equal(t, 20, *searches, "the reader does not search until it has enough shards")
 	require.Equal(t, c.locations[5], reader.Locations()[5], "the result of Search is not passed to r.add")
 }
 

@@ -136,7 +136,8 @@ func TestReadSmallAsksFewShards(t *testing.T) {
 // for nothing if too few are left.
 func TestReadSmallChoosesShards(t *testing.T) {
 	for _, test := range []struct{ missing, asked []int }{{nil, []int{0, 2, 3, 4}}, {[]int{3}, []int{0, 2, 4, 5}}, {[]int{0, 5}, nil}} {
-		c, client := newCluster(t, 20_000), newTestClient(t)
+		c := newCluster(t, 20_000)
+		client := c.client
 		located := c.locations
 		for _, shard := range test.missing {
 			located[shard] = ""
@@ -162,7 +163,8 @@ func TestReadSmallChoosesShards(t *testing.T) {
 // A pool may forget a buffer, so the test tries several times.
 func TestReadSmallUsesThePool(t *testing.T) {
 	for _, outcome := range []string{"success", "an error"} {
-		c, client := newCluster(t, 200_000), newTestClient(t)
+		c := newCluster(t, 200_000)
+		client := c.client
 		if outcome == "an error" {
 			c.respond(http.StatusNotFound, get, 3)
 		}

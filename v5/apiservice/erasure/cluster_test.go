@@ -41,6 +41,8 @@ type cluster struct {
 	content   []byte
 	files     [rs.Shards][]byte
 	locations placement.Locations // shard i is on data service i
+	spares    []string            // other data services, which may replace these
+	client    *Client
 	// before sees each request first. If it returns a status other than 0, that is the response.
 	before func(q request, w http.ResponseWriter, r *http.Request) (status int)
 
@@ -51,7 +53,7 @@ type cluster struct {
 
 // newCluster returns a cluster for a blob of random bytes.
 func newCluster(t *testing.T, size int) *cluster {
-	c := &cluster{content: make([]byte, size)}
+	c := &cluster{content: make([]byte, size), client: newTestClient(t)}
 	_, _ = rand.NewChaCha8([32]byte{}).Read(c.content) // never fails
 	c.blob = rs.NewBlob(int64(size), sha256.Sum256(c.content))
 	c.files = shardFiles(t, c.blob, c.content)
@@ -150,7 +152,7 @@ func (c *cluster) corrupt(stripe int, shards ...int) {
 // open returns a reader of the blob. All shards count as slow, so that they get the long timeout, and a busy machine
 // does not change which ones are read.
 func (c *cluster) open(ctx context.Context, t *testing.T, located placement.Locations) *Reader {
-	reader := newTestClient(t).Open(ctx, c.blob, located)
+	reader := c.client.Open(ctx, c.blob, located)
 	t.Cleanup(reader.Close)
 	for i := range reader.sources {
 		reader.sources[i].slow = true
@@ -159,8 +161,8 @@ func (c *cluster) open(ctx context.Context, t *testing.T, located placement.Loca
 }
 
 // write writes all six shards, as a PUT does.
-func (c *cluster) write(ctx context.Context, t *testing.T, body io.Reader) (placement.Locations, int, error) {
-	return newTestClient(t).Write(ctx, c.blob, body, c.locations, c.locations[:], WriteQuorum)
+func (c *cluster) write(ctx context.Context, body io.Reader) (placement.Locations, int, error) {
+	return c.client.Write(ctx, c.blob, body, c.locations, append(c.locations[:], c.spares...), WriteQuorum)
 }
 
 // happens reports whether a condition becomes true before the deadline.

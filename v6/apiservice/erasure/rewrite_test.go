@@ -16,8 +16,8 @@ import (
 )
 
 // repair repairs the blob where it is. It returns how many shards the repairer has counted.
-func (c *cluster) repair(ctx context.Context, t *testing.T) (counted int, err error) {
-	r := NewRepairer(newTestClient(t), nil, nil, metrics.New().Repaired(), slog.New(slog.DiscardHandler))
+func (c *cluster) repair(ctx context.Context) (counted int, err error) {
+	r := NewRepairer(c.client, nil, nil, metrics.New().Repaired(), slog.New(slog.DiscardHandler))
 	err = r.repair(ctx, c.blob, c.locations, c.locations)
 	return int(r.repaired.Get()), err
 }
@@ -28,7 +28,7 @@ func TestRepairCountsNewShards(t *testing.T) {
 	for _, intact := range [][]int{{0, 2, 3, 5}, {0, 1, 2, 3, 4, 5}} {
 		c := newCluster(t, 20_000)
 		c.respond(http.StatusNoContent, commit, intact...)
-		counted, err := c.repair(t.Context(), t)
+		counted, err := c.repair(t.Context())
 		require.NoError(t, err, "the repair fails, although %d shards are intact", len(intact))
 		for shard, file := range c.files {
 			require.True(t, bytes.Equal(file, c.uploaded[shard]), "shard %d is not written again, although to has its location", shard)
@@ -42,7 +42,7 @@ func TestRepairReplacesNoDataService(t *testing.T) {
 	for _, refusing := range [][]int{{0}, {0, 1, 2, 3, 4}} {
 		c := newCluster(t, 20_000)
 		c.respond(http.StatusBadGateway, begin, refusing...)
-		_, err := c.repair(t.Context(), t)
+		_, err := c.repair(t.Context())
 		require.NoError(t, err, "the repair fails, although a shard can be written")
 		require.Empty(t, c.committed()[0], "another data service gets the shard of one that refuses")
 	}
@@ -52,7 +52,7 @@ func TestRepairReplacesNoDataService(t *testing.T) {
 func TestRepairStreams(t *testing.T) {
 	c := newCluster(t, 20_000)
 	c.respond(http.StatusBadGateway, begin, 0, 1, 2, 3, 4, 5)
-	counted, err := c.repair(t.Context(), t)
+	counted, err := c.repair(t.Context())
 	require.Empty(t, c.shards(get), "the repair reads the object before Write asks for it, instead of streaming it")
 	require.Error(t, err, "the repair returns no error, although no shard was written")
 	require.Zero(t, counted, "r.repaired counts shards that were not written")
@@ -74,7 +74,7 @@ func TestRepairClosesItsReader(t *testing.T) {
 			<-r.Context().Done()
 			panic(http.ErrAbortHandler)
 		}
-		_, err := c.repair(t.Context(), t)
+		_, err := c.repair(t.Context())
 		require.Equal(t, corrupt == nil, err == nil, "the repair returns the error %v for %d corrupt shards", err, len(corrupt))
 		require.True(t, happens(func() bool { return open.Load() == 0 }), "the reader is not closed after the repair has %s", outcome)
 	}
@@ -101,10 +101,10 @@ func TestCanceledRepairStops(t *testing.T) {
 		}
 		return 0
 	}
-	_, err := c.repair(ctx, t)
+	_, err := c.repair(ctx)
 	require.ErrorIs(t, err, context.Canceled, "the reader of the repair does not get ctx")
 
 	c = newCluster(t, 0) // nothing to read
-	_, _ = c.repair(ctx, t)
+	_, _ = c.repair(ctx) // only the commits matter
 	require.Empty(t, c.shards(commit), "the Write of the repair does not get ctx")
 }
