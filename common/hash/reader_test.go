@@ -10,14 +10,25 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// earlyEOF returns io.EOF with the last bytes. Unlike iotest.DataErrReader, it accepts an empty buffer.
+type earlyEOF struct{ from *bytes.Reader }
+
+func (e earlyEOF) Read(p []byte) (int, error) {
+	n, err := e.from.Read(p)
+	if e.from.Len() == 0 {
+		err = io.EOF
+	}
+	return n, err
+}
+
 // TestReaderOfAnySource reads from sources that return few bytes at a time, or the last ones together with io.EOF. The
 // result must be the same, and every further Read must repeat it.
 func TestReaderOfAnySource(t *testing.T) {
 	content := []byte("0123456789")
-	for source, wrap := range map[string]func(io.Reader) io.Reader{
-		"returns all that is asked for":      func(r io.Reader) io.Reader { return r },
-		"returns one byte at a time":         iotest.OneByteReader,
-		"returns its last bytes with io.EOF": iotest.DataErrReader,
+	for source, wrap := range map[string]func(*bytes.Reader) io.Reader{
+		"returns all that is asked for":      func(r *bytes.Reader) io.Reader { return r },
+		"returns one byte at a time":         func(r *bytes.Reader) io.Reader { return iotest.OneByteReader(r) },
+		"returns its last bytes with io.EOF": func(r *bytes.Reader) io.Reader { return earlyEOF{r} },
 	} {
 		for _, test := range []struct {
 			content string
@@ -49,13 +60,22 @@ func TestReaderOfAnySource(t *testing.T) {
 
 // readAll reads four bytes at a time, and returns the error that ends it.
 func readAll(t *testing.T, r io.Reader) (got []byte, err error) {
-	for i := 0; err == nil; i++ {
-		require.Less(t, i, 100, "Read returns neither bytes nor an error, again and again")
-		p, n := make([]byte, 4), 0
+	for p := make([]byte, 4); err == nil; {
+		var n int
 		n, err = r.Read(p)
+		require.True(t, n > 0 || err != nil, "Read returns neither bytes nor an error")
 		got = append(got, p[:n]...)
+		require.Less(t, len(got), 100, "Read returns more bytes than its source has")
 	}
 	return got, err
+}
+
+// TestReaderOfNothing checks that the first Read of empty content returns the result of the check.
+func TestReaderOfNothing(t *testing.T) {
+	for want, result := range map[Hash]error{Of(nil): io.EOF, Of([]byte("a")): ErrMismatch} {
+		_, err := NewReader(bytes.NewReader(nil), want, 0).Read(make([]byte, 4))
+		require.ErrorIs(t, err, result, "the first Read of empty content does not return the result of check")
+	}
 }
 
 // TestReaderStaysFailed has a source that fails once and then works again. Read must not go on.

@@ -103,6 +103,8 @@ labs:
         replace: ["delete(silent, a.Address)", 'return "", true']
       - name: a malformed reply counts as no
         replace: ["continue", ""]
+      - name: ctx is ignored
+        replace: ["<-ctx.Done()", "<-context.Background().Done()"]
 
   - title: {en: to the right data service, zh: 交给正确的数据服务}
     minutes: 15

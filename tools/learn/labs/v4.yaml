@@ -24,6 +24,7 @@ labs:
         - TestReaderOfWrongLength
         - TestReaderErr
         - TestReaderOfAnySource
+        - TestReaderOfNothing
         - TestReaderStaysFailed
         - TestReaderStreams
     wrong:

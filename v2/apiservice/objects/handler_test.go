@@ -131,6 +131,7 @@ func TestSilentHolder(t *testing.T) {
 		h, searches := f.handler(f.up, nil)
 		_, _, err := h.find(httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/objects/silent", nil))
 		require.True(t, httpd.IsUnavailable(err), "the error is not a 503, although a data service is silent: %v", err)
+		require.Positive(t, httpd.AsError(err).RetryAfter, "the 503 has no Retry-After: use httpd.Unavailable")
 		require.Greater(t, *searches, 1, "find asks a silent data service only once: use Find, not Locate")
 	})
 }

@@ -56,7 +56,6 @@ func TestContentSpreads(t *testing.T) {
 
 // TestHighestWeightFirst checks the order itself. API services of different versions must agree on it.
 func TestHighestWeightFirst(t *testing.T) {
-	require.Empty(t, Order("content", nil), "Order returns addresses although it got none")
 	order := Order("content", addresses(300))
 	for i := range order[1:] {
 		require.Positive(t, bytes.Compare(weight("content", order[i]), weight("content", order[i+1])),

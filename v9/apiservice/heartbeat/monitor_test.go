@@ -51,6 +51,9 @@ func live(t *testing.T, m *Monitor) ([]string, error) {
 	addresses, err := m.Live()
 	require.True(t, m.mu.TryLock(), "Live returns without unlocking m.mu")
 	m.mu.Unlock()
+	if httpd.IsUnavailable(err) {
+		require.Positive(t, httpd.AsError(err).RetryAfter, "the 503 of Live has no Retry-After: use httpd.Unavailable")
+	}
 	return addresses, err
 }
 
