@@ -24,6 +24,9 @@ func (u *user) explain(mine *workCopy, l lab, output string) string {
 	printed := outputOf(test, output)
 	sentence, place := sentenceOf(printed), u.placeOfFailure(filepath.Join(mine.dir, dir), printed)
 	message, stack := findPanic(output)
+	if sentence != "" && strings.HasPrefix(message, "deadlock: ") {
+		message = "" // synctest panics if a failed check leaves a goroutine waiting
+	}
 	compiler := regexp.MustCompile(`(?m)^\s*(\S+\.go:\d+):\d+: (.*)`).FindStringSubmatch(printed)
 	flags := "-v"
 	if _, report, found := strings.Cut(output, dataRace); found {
