@@ -22,8 +22,7 @@ func (p *tab) journaled() {
 func (p *tab) reads(name string) {
 	p.t.Helper()
 	p.waits(shows("apiservice-1", "alive") + " && " + shows("apiservice-2", "alive"))
-	p.click(chromedp.CSS(fmt.Sprintf(`[data-key="get %s"]`, name)))
-	p.sees("#commands", "its SHA-256, made here, is right")
+	require.Contains(p.t, p.get(name), verified)
 }
 
 // TestRecovery loses the metadata of one store in every way that a reader can. Each subtest is a run of startup.sh,
@@ -67,7 +66,7 @@ func recoverWithButtons(p *tab) {
 	p.sees("#objects-note", "no name")
 	require.Empty(p.t, p.text("#object-list"))
 	p.fill("late", "text", "refused")
-	p.sees("#commands", "503")
+	p.sees("#put-result", "503")
 	p.follow("zh") // the page loads without metadata
 	p.sees("#journal-state", "元数据已丢失")
 	p.follow("en")

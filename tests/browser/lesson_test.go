@@ -30,6 +30,7 @@ func TestLesson(t *testing.T) {
 		switch typed := p.text(chromedp.CSS(fmt.Sprintf(`.command:has([data-command=%q]) code`, number))); {
 		case strings.HasPrefix(typed, "curl -fsS -T photo"):
 			p.sees("#object-list", "photo")
+			p.sees("#story-request", "PUT /objects/photo")
 		case strings.HasPrefix(typed, "kill -9 "):
 			p.waits(shows("dataservice-1", "dead") + " && " + shows("dataservice-2", "dead"))
 		}
@@ -45,6 +46,8 @@ func (p *tab) runs(number string) {
 	p.waits(fmt.Sprintf(`!["running", undefined].includes(%s.dataset.result)`, command))
 	require.Equal(p.t, "same", get(p, chromedp.Evaluate[string](command+`.dataset.result`)), "%s",
 		get(p, chromedp.Evaluate[string](command+`.textContent`)))
+	printed := eval[string](p, `%s.querySelector("pre").textContent`, command)
+	require.Contains(p.t, p.text("#told"), printed, "screen readers must get the output")
 }
 
 // checkout returns a copy of the repository.

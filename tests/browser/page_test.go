@@ -43,6 +43,8 @@ func TestPage(t *testing.T) {
 func visits() []visitOf {
 	return []visitOf{
 		{"Follow", ".", follow},
+		{"Replay", ".", replay},
+		{"Curl", ".", curlIsShown},
 		{"Heartbeats", "apiservice", heartbeats},
 		{"Services", "apiservice", services},
 		{"Broker", "apiservice", restartBroker},
@@ -69,26 +71,36 @@ func visit(t *testing.T, s *setup, chapter string, due func(needs string) bool) 
 	url := s.start(t, filepath.Join("../..", chapter))
 	p := s.open(t, url)
 	p.waits(`[...document.querySelectorAll("#picture .node")].every((n) => n.dataset.state === "alive")`)
+	panels(p, chapter)
 	p.put("photo", 1_000_000)
+	p.sees("#put-result", "photo is stored")
+	p.tells("#put-result", stepsOfPut(chapter)...)
 	p.waits(`[...document.querySelectorAll("#piece-list tr")].every((row) => ["intact", "unverified"].includes(row.dataset.state))`)
-	p.click(`[data-key="get photo"]`)
-	p.sees("#commands", "photo: 977 KiB in")
+	got := p.get("photo")
+	require.Contains(t, got, "photo: 977 KiB in")
 	if has(chapter, "apiservice/versions") {
-		p.sees("#commands", "its SHA-256, made here, is right")
+		require.Contains(t, got, verified)
 	}
+	plainGet(p, chapter)
 	for _, v := range visits() {
 		if due(v.needs) {
 			t.Run(v.name, func(t *testing.T) { v.do(p.in(t)) })
 		}
 	}
-	if !due(".") {
-		return
-	}
 	var sent int
-	t.Run("Load", func(t *testing.T) { sent = load(p.in(t)) })
-	t.Run("WithoutToken", func(t *testing.T) { withoutToken(s.open(t, strings.Split(url, "#")[0])) })
+	if due(".") {
+		t.Run("Load", func(t *testing.T) { sent = load(p.in(t)) })
+		t.Run("WithoutToken", func(t *testing.T) { withoutToken(s.open(t, strings.Split(url, "#")[0])) })
+	}
 	if sent > 0 { // -run may leave out Load
 		require.LessOrEqual(t, requests(p.in(t)), sent, "the load has stopped")
+	}
+	// These leave services dead.
+	if due("rs") {
+		t.Run("KillThree", func(t *testing.T) { killThree(p.in(t), "photo") })
+	}
+	if !has(chapter, "apiservice") {
+		t.Run("KillServer", func(t *testing.T) { killServer(p.in(t)) })
 	}
 }
 
@@ -104,8 +116,8 @@ func (p *tab) in(t *testing.T) *tab { return &tab{t, p.ctx} }
 func follow(p *tab) {
 	p.sees("#requests", "GET /objects/photo") // a service responds first, and then writes its line
 	p.click("#commands li:first-child button")
-	p.sees("#commands li:first-child", "$ grep -h request_id=")
-	p.sees("#commands li:first-child .told", "method=GET path=/objects/photo status=200")
+	p.sees("#commands li:first-child .result", "$ grep -h request_id=")
+	p.sees("#commands li:first-child .result", "method=GET path=/objects/photo status=200")
 }
 
 // drop drops a file on the page.
@@ -117,8 +129,7 @@ func drop(p *tab) {
 	}`))
 	p.waits(`document.querySelector('[data-key="get a note.txt"]') !== null`)
 	p.sees("#commands", "--data-binary '@a note.txt'")
-	p.click(`[data-key="get a note.txt"]`)
-	p.sees("#commands", "a note.txt: 7 B in")
+	require.Contains(p.t, p.get("a note.txt"), "a note.txt: 7 B in")
 }
 
 // load starts the gentle load, sees the counters move, and stops it. It returns the maximum number of requests
@@ -158,6 +169,7 @@ func services(p *tab) {
 		p.do(chromedp.WaitEnabled(button(step.action)), chromedp.Focus(button(step.action)), chromedp.KeyEvent(" "))
 		p.waits(shows("dataservice-6", step.state))
 		p.sees("#commands li:first-child", step.command)
+		p.sees("#tools-result", "dataservice-6: "+step.action+" is done")
 	}
 }
 
@@ -211,9 +223,7 @@ func killTwo(p *tab) {
 		`getComputedStyle(document.querySelector('[data-name="dataservice-1"] .word')).fill`)
 	require.Equal(p.t, "rgb(176, 42, 37)", get(p, colour), "dead is red")
 	require.Contains(p.t, p.text(`[data-name="dataservice-1"] .word`), "dead", "and says so")
-	p.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("commands").replaceChildren()`))
-	p.click(`[data-key="get photo"]`)
-	p.sees("#commands", "its SHA-256, made here, is right")
+	require.Contains(p.t, p.get("photo"), verified)
 	startTwo(p)
 }
 
@@ -233,12 +243,15 @@ func corruptShard(p *tab) {
 	p.click(`#piece-list tr[data-shard="1"] [data-key^="dd "]`)
 	p.sees("#commands", "conv=notrunc")
 	p.waits(state("corrupt"))
-	p.click(`[data-key="get note"]`)
+	p.sees(`#piece-list tr[data-shard="1"] + .below`, "A byte of the file")
+	require.Contains(p.t, p.get("note"), verified)
 	p.waits(state("unverified"))
+	corruptShardSteps(p)
 	p.click(`#piece-list tr[data-shard="2"] [data-key^="rm "]`)
 	p.sees("#commands", "$ rm ")
-	p.click(`[data-key="get note"]`)
+	require.Contains(p.t, p.get("note"), verified)
 	p.waits(strings.Replace(state("unverified"), `"1"`, `"2"`, 1))
+	p.tells(resultOf("note"), "gone", "spare", "response", "repair")
 	p.waits(`Number(document.getElementById("repairs").textContent) >= 2`)
 }
 

@@ -35,38 +35,42 @@ func TestRecording(t *testing.T) {
 	shard := func(state string) string {
 		return fmt.Sprintf(`document.querySelector('#piece-list tr[data-shard="1"]')?.dataset.state === %q`, state)
 	}
-	read := func(name string) {
-		p.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("commands").replaceChildren()`))
-		p.click(chromedp.CSS(fmt.Sprintf(`[data-key="get %s"]`, name)))
-		p.sees("#commands", "its SHA-256, made here, is right")
-	}
 	film := gif.GIF{}
 	record := func() {
 		const pause = 200 // hundredths of a second
 		film.Image = append(film.Image, reduce(t, get(p, chromedp.CaptureScreenshot())))
 		film.Delay = append(film.Delay, pause)
 	}
+	read := func(name string, steps ...string) {
+		require.Contains(t, p.get(name), verified)
+		p.tells(resultOf(name), steps...)
+		for _, kind := range steps {
+			p.showStep(kind)
+			record()
+		}
+	}
 
 	p.put("photo", 1_000_000)
 	p.waits(shard("unverified"))
-	p.do(chromedp.EmulateViewport(1280, p.height()))
+	p.tells("#put-result", "commit")
+	p.showStep("commit")
+	p.do(chromedp.EmulateViewport(1280, 1130))
 	record()
 	p.act("dataservice-1", "kill")
 	p.act("dataservice-2", "kill")
 	p.waits(shows("dataservice-1", "dead") + " && " + shows("dataservice-2", "dead"))
 	record()
 	time.Sleep(forgotten)
-	read("photo")
-	record()
+	read("photo", "response")
 	startTwo(p)
 	p.put("note", 100_000)
 	p.waits(shard("unverified"))
 	p.click(`#piece-list tr[data-shard="1"] [data-key^="dd "]`)
 	p.waits(shard("corrupt"))
+	p.tells("#put-result", "commit")
+	p.showStep("commit")
 	record()
-	read("note")
-	p.waits(shard("unverified"))
-	record()
+	read("note", "read", "corrupt", "spare", "repair")
 
 	save(t, &film, "watch.gif")
 }
@@ -109,15 +113,6 @@ func save(t *testing.T, film *gif.GIF, name string) {
 	require.NoError(t, err)
 	require.NoError(t, gif.EncodeAll(file, film))
 	require.NoError(t, file.Close())
-}
-
-// height returns the height of the page down to the commands, but at least 1130 pixels.
-func (p *tab) height() int64 {
-	const least = 1130
-	p.do(chromedp.EmulateViewport(1280, least))
-	bottom := get(p, chromedp.Evaluate[float64](
-		`document.querySelector('[aria-labelledby="commands-title"]').getBoundingClientRect().bottom + scrollY`))
-	return max(least, int64(bottom)+14)
 }
 
 // reduce gives a screenshot a palette of its most frequent colours, rounded. Most of the others are on the edges of

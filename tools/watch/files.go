@@ -76,13 +76,17 @@ func (p *Page) pieces(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(found) // an error means that the page was closed
 }
 
-// absent returns the state of a shard that no data service has. rs.Layout.IsPadding has the rule.
+// absent returns the state of a shard that no data service has.
 func (p *Page) absent(shard int, size string) string {
-	n, err := strconv.Atoi(size)
-	if err == nil && p.has.Copies && 0 < shard && shard < dataShards && n <= shard*minBlock {
+	if n, err := strconv.ParseInt(size, 10, 64); err == nil && p.has.isPadding(shard, n) {
 		return padding
 	}
 	return missing
+}
+
+// isPadding reports whether a blob is too short to fill a shard. rs.Layout.IsPadding has the rule.
+func (f features) isPadding(shard int, size int64) bool {
+	return f.Copies && 0 < shard && shard < dataShards && size <= int64(shard)*minBlock
 }
 
 // filesOf returns the names of an object's files in this chapter.
@@ -178,6 +182,13 @@ type fileSum struct {
 
 // maxSums bounds the memory of sums.
 const maxSums = 1000
+
+func (s *sums) has(path string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, known := s.known[path]
+	return known
+}
 
 // of reads the file only if it is new or was modified.
 func (s *sums) of(path string, info os.FileInfo) (fileSum, error) {

@@ -42,11 +42,29 @@ func (p *Page) index(w http.ResponseWriter, r *http.Request) {
 		"Chapter":  filepath.Base(p.cfg.Chapter),
 		"T":        texts,
 		"Has":      p.has,
+		"Open":     openPanels(filepath.Base(p.cfg.Chapter)),
 		"Setup":    p.setup(),
 		"Lesson":   lesson, // nil if there is no such page
 		"Page":     shown,
 		"Step":     "course/" + course.StepAddress(language, p.cfg.Chapter),
 	})
+}
+
+// openPanels returns the panels that a chapter is about. The picture and the objects are always open.
+func openPanels(chapter string) map[string]bool {
+	return map[string]map[string]bool{
+		"v1":  {"pieces": true, "commands": true},
+		"v2":  {"messages": true},
+		"v3":  {"pieces": true},
+		"v4":  {"pieces": true},
+		"v5":  {"pieces": true},
+		"v6":  {"uploads": true},
+		"v7":  {"saved": true},
+		"v8":  {"upkeep": true},
+		"v9":  {"requests": true},
+		"v10": {"s3": true},
+		"v12": {"journal": true}, // chapter 11 happens in the picture
+	}[chapter]
 }
 
 // setup returns what the scripts need to know about the chapter.

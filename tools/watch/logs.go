@@ -29,7 +29,13 @@ type line struct {
 	Note    string        `json:"note,omitempty"`
 	ID      string        `json:"id,omitempty"` // of the request that caused it
 	took    time.Duration // the same as MS
+	bytes   int64         // of the response
+	problem string        // the error
+	shard   int           // set by trace.sent
 }
+
+// start returns when a request began.
+func (l line) start() time.Time { return l.Time.Add(-l.took) }
 
 // logFile follows a service's log like tail -f.
 type logFile struct {
@@ -52,8 +58,8 @@ func (p *Page) openLogs(logs []*logFile) []*logFile {
 	return logs
 }
 
-// readLogs returns the new lines of all logs, sorted by time, and the number of lines it left out.
-func (s *stream) readLogs() (lines []line, skipped int) {
+// readLogs returns the new lines of all logs, sorted by time.
+func (s *stream) readLogs() (lines []line) {
 	s.logs = s.page.openLogs(s.logs)
 	for _, log := range s.logs {
 		for text := range strings.Lines(log.read()) {
@@ -64,8 +70,7 @@ func (s *stream) readLogs() (lines []line, skipped int) {
 		}
 	}
 	slices.SortStableFunc(lines, func(a, b line) int { return a.Time.Compare(b.Time) })
-	skipped = max(0, len(lines)-maxLines)
-	return lines[skipped:], skipped
+	return lines
 }
 
 // read returns the complete lines added since the last call, or none if the log cannot be read.
@@ -100,14 +105,16 @@ func parse(text string) (l line) {
 	attrs, rest := fields(text)
 	l.Time, _ = time.Parse(time.RFC3339Nano, attrs["time"]) // zero if it is broken
 	l.Method, l.Path, l.ID = attrs["method"], attrs["path"], attrs["request_id"]
-	l.Status, _ = strconv.Atoi(attrs["status"])   // 0 for a note
-	l.took, _ = time.ParseDuration(attrs["took"]) // 0 for a note
+	l.Status, _ = strconv.Atoi(attrs["status"])           // 0 for a note
+	l.took, _ = time.ParseDuration(attrs["took"])         // 0 for a note
+	l.bytes, _ = strconv.ParseInt(attrs["bytes"], 10, 64) // 0 for a note
+	l.problem = attrs["error"]
 	l.MS = float64(l.took.Microseconds()) / 1000
 	switch {
 	case l.Method == "":
 		l.Note = rest
-	case attrs["error"] != "":
-		l.Note = attrs["error"]
+	case l.problem != "":
+		l.Note = l.problem
 	case attrs["msg"] != "request":
 		l.Note = attrs["msg"]
 	}

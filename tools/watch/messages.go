@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"gostore/common/metrics"
+	"gostore/common/names"
 	"gostore/common/rabbitmq"
+	"gostore/common/requestid"
 	"gostore/tools/cluster"
 )
 
@@ -19,6 +21,17 @@ const maxMessages = 50
 type message struct {
 	Exchange string `json:"exchange"`
 	Body     string `json:"body"`
+	id       string // of the request that caused it
+}
+
+// questions returns the messages that look for a blob, as lines of a log.
+func questions(heard []message) (lines []line) {
+	for _, m := range heard {
+		if m.Exchange == "dataServers" {
+			lines = append(lines, line{Service: broker, Path: "/locate/" + names.Segment(m.Body), ID: m.id})
+		}
+	}
+	return lines
 }
 
 // messages subscribes to both exchanges with its own queues. It cannot see the replies of data services: they go
@@ -40,7 +53,9 @@ func newMessages(c *cluster.Cluster) *messages {
 	m.broker, _ = rabbitmq.New(setting(env, "RABBITMQ_SERVER"), setting(env, "RABBITMQ_PREFIX"), nil, metrics.New(),
 		slog.New(slog.DiscardHandler))
 	for _, exchange := range []string{"apiServers", "dataServers"} {
-		m.broker.Subscribe(exchange, func(_ context.Context, got rabbitmq.Message) { m.hear(exchange, string(got.Body)) })
+		m.broker.Subscribe(exchange, func(ctx context.Context, got rabbitmq.Message) {
+			m.hear(exchange, string(got.Body), requestid.Of(ctx))
+		})
 	}
 	return m
 }
@@ -54,7 +69,7 @@ func setting(env []string, name string) string {
 	return ""
 }
 
-func (m *messages) hear(exchange, body string) {
+func (m *messages) hear(exchange, body, id string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if exchange == "apiServers" {
@@ -65,7 +80,7 @@ func (m *messages) hear(exchange, body string) {
 		m.queued.Skipped++
 		return
 	}
-	m.queued.Items = append(m.queued.Items, message{exchange, body})
+	m.queued.Items = append(m.queued.Items, message{exchange, body, id})
 }
 
 func (m *messages) take() batch[message] {

@@ -26,6 +26,7 @@ type stream struct {
 	upkeep   maintenance
 	s3       s3
 	labs     labs
+	request  lastRequest
 	last     state // the last state sent
 }
 
@@ -33,7 +34,7 @@ type stream struct {
 func (p *Page) events(w http.ResponseWriter, r *http.Request) {
 	client := &http.Client{Transport: &http.Transport{}, Timeout: time.Second}
 	defer client.CloseIdleConnections()
-	s := &stream{page: p, w: w, client: client, disks: disks{}}
+	s := &stream{page: p, w: w, client: client, disks: disks{}, request: lastRequest{opened: time.Now()}}
 	var background sync.WaitGroup
 	defer background.Wait()
 	ctx, cancel := context.WithCancel(r.Context())
@@ -57,21 +58,27 @@ func (p *Page) events(w http.ResponseWriter, r *http.Request) {
 
 // send sends the current state of the store. An error means that the page was closed.
 func (s *stream) send(ctx context.Context) error {
-	lines, skipped := s.readLogs()
+	lines := s.readLogs()
 	if s.last.Lost {
 		s.objects.lose()
 	} else if s.objects.due(lines) {
 		s.objects.list(ctx, s)
 	}
-	if len(lines)+skipped > 0 {
-		if err := s.event("requests", batch[line]{lines, skipped}); err != nil {
+	if len(lines) > 0 {
+		skipped := max(0, len(lines)-maxLines)
+		if err := s.event("requests", batch[line]{lines[skipped:], skipped}); err != nil {
 			return err
 		}
 	}
 	if s.messages != nil {
-		if err := s.event("messages", s.messages.take()); err != nil {
+		heard := s.messages.take()
+		if err := s.event("messages", heard); err != nil {
 			return err
 		}
+		lines = append(lines, questions(heard.Items)...)
+	}
+	if err := s.sendStory(lines); err != nil {
+		return err
 	}
 	if err := s.sendChanges(ctx); err != nil {
 		return err

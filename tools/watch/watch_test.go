@@ -60,7 +60,7 @@ func TestActionsNeedTheToken(t *testing.T) {
 func TestParse(t *testing.T) {
 	request := parse(`time=2026-11-29T02:07:56.123+01:00 level=INFO msg=request method=GET path=/objects/a%2Fb status=200 bytes=5 took=1.25ms from=127.0.0.1:5`)
 	require.Equal(t, line{Time: request.Time, Method: "GET", Path: "/objects/a%2Fb", Status: 200, MS: 1.25,
-		took: 1250 * time.Microsecond}, request)
+		took: 1250 * time.Microsecond, bytes: 5}, request)
 	require.True(t, request.isShown())
 	failed := parse(`time=2026-11-29T02:07:56Z level=WARN msg=request method=PUT path="/a b" status=503 took=2s error="no \"data\" service"`)
 	require.Equal(t, `no "data" service`, failed.Note)
@@ -74,13 +74,14 @@ func TestParse(t *testing.T) {
 // TestHeartbeat checks that heartbeats with and without the free space are understood.
 func TestHeartbeat(t *testing.T) {
 	m := &messages{opened: time.Now(), beats: map[string]time.Time{}}
-	m.hear("apiServers", "localhost:12345 1099511627776 ID")
-	m.hear("apiServers", "localhost:12346")
+	m.hear("apiServers", "localhost:12345 1099511627776 ID", "")
+	m.hear("apiServers", "localhost:12346", "")
 	for _, address := range []string{"localhost:12345", "localhost:12346"} {
 		require.False(t, m.age(address).Silent, address)
 	}
 	require.True(t, m.age("localhost:12347").Silent)
-	require.Equal(t, message{"apiServers", "localhost:12345"}, m.take().Items[0], "the page finds the sender by it")
+	require.Equal(t, message{Exchange: "apiServers", Body: "localhost:12345"}, m.take().Items[0],
+		"the page finds the sender by it")
 }
 
 // TestStateOf checks that the page notices damage to a file, and does not mistake a replaced shard for a damaged one.

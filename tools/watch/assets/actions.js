@@ -1,4 +1,5 @@
 // The reader's actions. Each one needs the token, which is the part after the # in the printed address.
+import {report} from "./results.js";
 import {element, setup, t} from "./text.js";
 
 if (location.hash.length > 10) {
@@ -10,44 +11,41 @@ export const mayAct = headers["X-Token"] !== "";
 
 // ask sends a request with the token. It throws an error unless the request succeeds.
 export async function ask(method, path, more = {}, body, signal) {
-	const answer = await fetch(path, {method, headers: {...headers, ...more}, body, signal});
-	if (!answer.ok) throw new Error(`${answer.status} ${(await answer.text()).trim()}`);
+	const answer = await fetch(path, {method, headers: {...headers, ...more}, body, signal}).catch(() => {
+		throw new Error(t("disconnected"));
+	});
+	if (!answer.ok) throw new Error(`${answer.status} ${(await answer.text()).trim()}`, {cause: answer});
 	return answer;
 }
 
-// act sends an action and shows the equivalent shell command.
-export async function act(path) {
-	try {
+// act sends an action, shows done or the error in place, and lists the equivalent shell command.
+export function act(path, place, done) {
+	return report(place, async () => {
 		const command = await (await ask("POST", path)).text();
 		tell(command.startsWith("#") ? `${command}: ${t("commands_server")}` : command);
-	} catch (error) {
-		tell(`# ${path}`, error.message, true);
-	}
+		return done;
+	});
 }
 
-// tell adds a command and its result to the list. If the request has an ID, there is also a button to follow it.
-export function tell(command, result = "", bad = false, id = "") {
+// tell adds a command to the list. If it is a request with an ID, there is also a button to follow it.
+export function tell(command, id = "") {
 	const list = document.getElementById("commands");
 	list.querySelector(".hint")?.remove();
-	const line = element("li", {}, command === "^C" ? command : `$ ${command}`);
-	if (result) line.append(element("div", {className: bad ? "bad" : "told"}, result));
-	if (id) line.append(" ", followButton(id));
+	const line = element("li", {}, element("div", {}, command === "^C" ? command : `$ ${command} `));
+	if (id) follow(line, id);
 	list.prepend(line);
 	while (list.children.length > 50) list.lastChild.remove();
 }
 
-// followButton returns a button that shows what all services have logged for a request.
-function followButton(id) {
+// follow adds a button that shows what all services have logged for a request.
+function follow(line, id) {
 	const button = element("button", {type: "button", title: t("follow_title")}, t("follow"));
-	button.addEventListener("click", async () => {
-		const lines = await (await fetch(`requests/${id}`)).text();
-		tell(`grep -h request_id=${id} ${quote(setup.logs)}/*.log | sort`, lines);
-	});
-	return button;
+	const place = element("p", {className: "result mono"});
+	button.addEventListener("click", () => report(place, async () =>
+		`$ grep -h request_id=${id} ${quote(setup.logs)}/*.log | sort\n${await (await ask("GET", `requests/${id}`)).text()}`));
+	line.firstChild.append(button);
+	line.append(place);
 }
-
-// requestID returns the ID of the request from its response.
-export const requestID = (answer) => answer.headers.get("X-Request-Id") ?? "";
 
 // via returns the API service for the next request: the chosen one, or the next one that is alive.
 let turn = 0;

@@ -1,6 +1,7 @@
 // Shows the state of the journal, deletes the metadata, and recovers it.
 import {ask, mayAct, tell} from "./actions.js";
 import {showTerms, when} from "./maintenance.js";
+import {report} from "./results.js";
 import {setup, size, t} from "./text.js";
 
 const byID = (id) => document.getElementById(id);
@@ -30,8 +31,8 @@ function show() {
 }
 
 // journal shows what a report of maintenance says about the journal. Without a report the numbers stay.
-export function journal(report) {
-	reported = report?.journal;
+export function journal(latest) {
+	reported = latest?.journal;
 	if (reported) {
 		showTerms("journal", terms, reported);
 		byID("journal").dataset.complete = reported.complete;
@@ -45,23 +46,18 @@ export function metadata(state) {
 	show();
 }
 
-function showResult(result, text) {
-	busy = result === "running";
-	byID("journal-result").dataset.result = result;
-	byID("journal-result").textContent = text;
-	show();
-}
-
 // run sends an action. read turns the response into the command, its output and its error.
 async function run(path, read) {
-	showResult("running", t("journal_busy"));
-	try {
+	busy = true;
+	show();
+	await report(byID("journal-result"), async () => {
 		const {typed, printed, error} = await read(await ask("POST", path));
-		tell(typed, error, Boolean(error));
-		showResult(error ? "failed" : "done", `$ ${typed}\n${printed || error}`);
-	} catch (error) {
-		showResult("failed", error.message);
-	}
+		tell(typed);
+		if (error) throw new Error(`$ ${typed}\n${printed || error}`);
+		return `$ ${typed}\n${printed}`;
+	});
+	busy = false;
+	show();
 }
 
 if (setup.has.journal) {

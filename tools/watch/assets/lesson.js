@@ -1,5 +1,6 @@
 // The lesson's commands. A button runs one on this machine and shows its output. A second click stops it.
 import {ask, mayAct} from "./actions.js";
+import {announce, reveal} from "./results.js";
 import {t} from "./text.js";
 
 const buttons = [...document.querySelectorAll("[data-command]")];
@@ -20,7 +21,7 @@ async function run(button) {
 	for (const other of buttons) other.disabled = other !== button;
 	button.textContent = t("lesson_stop");
 	command.dataset.result = "running";
-	let shown = "";
+	let shown = "", result;
 	try {
 		const path = `lesson/${document.getElementById("lesson").dataset.hash}/${button.dataset.command}`;
 		const answer = await ask("POST", path, {}, undefined, running.signal);
@@ -30,12 +31,14 @@ async function run(button) {
 		});
 		if (error) throw new Error(error);
 		command.querySelector("code").textContent = typed;
-		output.textContent = same ? printed : `${printed}\n${t("lesson_differs", command.promised || "–")}`;
+		result = same ? printed : `${printed}\n${t("lesson_differs", command.promised || "–")}`;
 		command.dataset.result = same ? "same" : "differs";
 	} catch (error) {
-		output.textContent = shown + (running.signal.aborted ? t("lesson_stopped") : error.message);
+		result = shown + (running.signal.aborted ? t("lesson_stopped") : error.message);
 		command.dataset.result = "failed";
 	}
+	reveal(output, () => output.textContent = result);
+	announce(result || t("lesson_done"));
 	running = null;
 	button.textContent = t("lesson_run");
 	for (const other of buttons) other.disabled = false;

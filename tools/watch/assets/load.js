@@ -3,13 +3,14 @@
 import {ask, mayAct, tell, via} from "./actions.js";
 import {put, putMade, random} from "./objects.js";
 import {alive} from "./picture.js";
+import {announce, reveal} from "./results.js";
 import {setup, t} from "./text.js";
 
 const button = document.getElementById("load");
 const count = document.getElementById("load-count");
 const pause = 333; // milliseconds between requests
 const length = 20_000;
-let running = false, sent = 0, failed = 0;
+let running = false, sent = 0, failed = 0, problem = "";
 
 // run puts an object and gets it twice, then the next one, until the load is stopped.
 async function run() {
@@ -19,12 +20,18 @@ async function run() {
 		try {
 			if (at % 3 === 0) await put(name, random(length));
 			else await (await ask("GET", `/store/${via(alive)}/objects/${name}`)).arrayBuffer();
-		} catch {
-			failed++;
+		} catch (error) {
+			problem = error.message;
+			if (++failed === 1) announce(problem);
 		}
-		count.textContent = t("load_on", sent, failed);
+		show();
 		await new Promise((done) => setTimeout(done, pause));
 	}
+}
+
+function show() {
+	count.dataset.result = failed > 0 ? "failed" : "done";
+	count.textContent = t("load_on", sent, failed) + (failed > 0 ? `\n${problem}` : "");
 }
 
 // command returns a shell command that makes the same load.
@@ -44,4 +51,6 @@ button.addEventListener("click", () => {
 		sent = failed = 0;
 		run();
 	}
+	reveal(count, show);
+	announce(count.textContent);
 });

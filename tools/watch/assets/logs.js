@@ -1,6 +1,6 @@
 // Shows requests and messages slowly enough to follow, and the counters.
 import {flash} from "./picture.js";
-import {element, setup, t} from "./text.js";
+import {element, readable, setup, t} from "./text.js";
 
 const pause = document.getElementById("pause");
 const beats = document.getElementById("beats");
@@ -21,13 +21,11 @@ function slow(list) {
 		if (paused || waiting.length === 0) return;
 		if (skipped > 0) list.prepend(element("li", {className: "who"}, t("skipped", skipped)));
 		skipped = 0;
-		const {line, pass} = waiting.shift();
-		list.prepend(line);
-		pass();
+		list.prepend(waiting.shift());
 		while (list.children.length > 200) list.lastChild.remove();
 	}, 120);
-	return (line, pass, left = 0) => {
-		waiting.push({line, pass});
+	return (line, left = 0) => {
+		waiting.push(line);
 		skipped += left;
 		while (waiting.length > 40) {
 			waiting.shift();
@@ -39,46 +37,29 @@ function slow(list) {
 const addRequest = slow(document.getElementById("requests"));
 const addMessage = setup.has.broker ? slow(document.getElementById("messages")) : null;
 
-// short shortens the hashes in a text.
-const short = (text) => text.replace(/[0-9a-f]{40,64}/g, (hash) => `${hash.slice(0, 8)}…`);
-
 export function requests({items, skipped}) {
 	for (const r of items) {
 		const line = element("li", {title: r.path ?? r.note}, element("span", {className: "who"}, `${r.time.slice(11, 19)} ${r.service.padEnd(14)} `));
 		if (r.method) {
 			const bad = r.status >= 400 ? "bad" : "";
-			line.append(`${r.method} ${short(decode(r.path))} `, element("span", {className: bad}, `${r.status}`), ` ${r.ms.toFixed(1)} ms`);
+			line.append(`${r.method} ${readable(r.path)} `, element("span", {className: bad}, `${r.status}`), ` ${r.ms.toFixed(1)} ms`);
 		}
-		if (r.note) line.append(element("span", {className: "note"}, ` ${short(r.note)}`));
-		const isAPI = setup.api.includes(r.service);
-		addRequest(line, () => r.method && flash(...(isAPI
-			? [`client ${r.service}`, `${r.service} hub`, `${r.service} elasticsearch`] : [`hub ${r.service}`])), skipped);
+		if (r.note) line.append(element("span", {className: "note"}, ` ${readable(r.note)}`));
+		addRequest(line, skipped);
 		skipped = 0;
-	}
-}
-
-function decode(path) {
-	try {
-		return decodeURIComponent(path);
-	} catch {
-		return path;
 	}
 }
 
 // messages shows messages. It finds the sender of a heartbeat by its address in services, the latest state.
 export function messages({items}, services) {
 	for (const m of items ?? []) {
-		const data = services.filter((s) => s.disk);
 		const isBeat = m.exchange === "apiServers";
-		const sender = data.find((s) => s.address === m.body);
-		const wires = isBeat ? [`${sender?.name} broker`] : [...data.map((s) => `${s.name} broker`), ...setup.api.map((name) => `broker ${name}`)];
-		if (isBeat && !beats.checked) {
-			if (!paused) flash(...wires);
-			continue;
-		}
-		const text = isBeat ? t("messages_beat", sender?.name ?? m.body) : t("messages_locate", short(m.body));
+		const sender = services.find((s) => s.address === m.body)?.name ?? m.body;
+		if (isBeat && !paused) flash(`${sender} broker`);
+		if (isBeat && !beats.checked) continue;
+		const text = isBeat ? t("messages_beat", sender) : t("messages_locate", readable(m.body));
 		const now = new Date().toTimeString().slice(0, 8);
-		addMessage(element("li", {title: m.body}, element("span", {className: "who"}, `${now} ${m.exchange.padEnd(12)} `), text), () => flash(...wires));
+		addMessage(element("li", {title: m.body}, element("span", {className: "who"}, `${now} ${m.exchange.padEnd(12)} `), text));
 	}
 }
 

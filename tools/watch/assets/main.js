@@ -10,6 +10,7 @@ import {maintenance} from "./maintenance.js";
 import {list, refresh, start as startObjects, writes} from "./objects.js";
 import {show} from "./picture.js";
 import {s3} from "./s3.js";
+import {last} from "./story.js";
 import {setup, t} from "./text.js";
 import {uploads} from "./uploads.js";
 
@@ -30,6 +31,7 @@ on("state", (state) => {
 	refresh();
 });
 on("objects", list);
+on("story", last);
 on("labs", labs);
 on("uploads", uploads);
 on("maintenance", maintenance);

@@ -1,12 +1,14 @@
 // Lists, puts, gets and deletes objects, and shows where the pieces of the chosen one are.
-import {act, ask, digest, mayAct, quote, requestID, tell, via} from "./actions.js";
+import {act, ask, digest, mayAct, quote, tell, via} from "./actions.js";
 import {alive, chips} from "./picture.js";
+import {below, fillTable, report} from "./results.js";
 import {saved} from "./saving.js";
+import {last, watchButton} from "./story.js";
 import {element, setup, size, t, tag} from "./text.js";
 
 const byID = (id) => document.getElementById(id);
 const maxFile = 256 << 20;
-let objects = [], chosen = null; // chosen: {name, version}; version 0 is the newest
+let objects = [], chosen = null; // chosen: {name, version, isNew}; version 0 is the newest
 const written = new Map(); // when an API service began to write a file, by its name
 
 const newest = (object) => object.versions.at(-1);
@@ -18,29 +20,36 @@ function versionOf(object) {
 
 export function list({objects: found, more, lost}) {
 	objects = found;
-	const first = new Map(); // the first name of each blob
-	for (const o of objects) if (newest(o).hash && !first.has(newest(o).hash)) first.set(newest(o).hash, o.name);
-	const focused = document.activeElement?.dataset?.key;
-	byID("object-list").replaceChildren(...objects.map((o) => objectRow(o, first.get(newest(o).hash))));
-	if (focused) document.querySelector(`[data-key="${CSS.escape(focused)}"]`)?.focus();
 	byID("objects-note").hidden = objects.length > 0 && !more;
 	byID("objects-note").textContent = lost ? t("objects_lost") : t(objects.length === 0 ? "objects_none" : "objects_more");
-	if (!chosen && objects.length > 0) choose(objects[0].name);
+	choose(chosen ?? (objects[0] && {name: objects[0].name, version: 0}));
+}
+
+// choose lists the objects, and shows the pieces of one.
+function choose(next) {
+	chosen = next;
+	const first = new Map(); // the first name of each blob
+	for (const o of objects) if (newest(o).hash && !first.has(newest(o).hash)) first.set(newest(o).hash, o.name);
+	fillTable(byID("object-list"), objects.map((o) => objectRow(o, first.get(newest(o).hash))));
+	const row = byID("object-list").querySelector(".chosen"), box = byID("object-scroll");
+	if (row && chosen.isNew) box.scrollTop = row.offsetTop - box.clientHeight / 2;
+	if (row) chosen.isNew = false;
 	refresh();
 }
 
 function objectRow(o, same) {
 	const v = versionOf(o), gone = setup.has.versions && v.hash === "";
-	const name = button(o.name, `choose ${o.name}`, () => choose(o.name), false, `${t("choose")} ${o.name}`);
+	const name = button(o.name, `choose ${o.name}`, () => choose({name: o.name, version: 0}), false, `${t("choose")} ${o.name}`);
 	name.className = "name";
 	const cells = [element("td", {}, name)];
 	if (same && same !== o.name) cells[0].append(element("small", {}, t("same", same)));
 	if (setup.has.versions) cells.push(element("td", {}, versionSelect(o, v)));
 	cells.push(element("td", {className: "number"}, gone ? t("deleted") : size(v.size)));
 	cells.push(element("td", {},
-		button(t("get"), `get ${o.name}`, () => get(o, v), !mayAct, `${t("get")} ${o.name}`),
-		...(setup.has.versions ? [button(t("delete"), `delete ${o.name}`, () => remove(o.name), !mayAct || newest(o).hash === "", `${t("delete")} ${o.name}`)] : [])));
+		button(t("get"), `get ${o.name}`, () => get(o, v, below(row)), !mayAct, `${t("get")} ${o.name}`),
+		...(setup.has.versions ? [button(t("delete"), `delete ${o.name}`, () => remove(o.name, below(row)), !mayAct || newest(o).hash === "", `${t("delete")} ${o.name}`)] : [])));
 	const row = element("tr", {}, ...cells);
+	row.dataset.row = `object ${o.name}`;
 	row.classList.toggle("chosen", chosen?.name === o.name);
 	return row;
 }
@@ -56,16 +65,8 @@ function versionSelect(o, v) {
 	const select = element("select", {ariaLabel: `${t("version")}, ${o.name}`},
 		...o.versions.map((each) => element("option", {value: each.version, selected: each === v}, `${each.version}`)));
 	select.dataset.key = `version ${o.name}`;
-	select.addEventListener("change", () => {
-		chosen = {name: o.name, version: Number(select.value)};
-		list({objects});
-	});
+	select.addEventListener("change", () => choose({name: o.name, version: Number(select.value)}));
 	return select;
-}
-
-function choose(name) {
-	chosen = {name, version: 0};
-	list({objects});
 }
 
 // The pieces.
@@ -97,9 +98,7 @@ export async function refresh() {
 	saved(stored.first ? [] : pieces, v.size); // the first piece holds only a part of the object's bytes
 	if (JSON.stringify(pieces) === shown) return;
 	shown = JSON.stringify(pieces);
-	const focused = document.activeElement?.dataset?.key;
-	byID("piece-list").replaceChildren(...pieces.map(pieceRow));
-	if (focused) document.querySelector(`[data-key="${CSS.escape(focused)}"]`)?.focus();
+	fillTable(byID("piece-list"), pieces.map(pieceRow));
 }
 
 function current() {
@@ -128,52 +127,64 @@ function pieceRow(p) {
 	const what = p.shard < 0 ? p.file : t(p.shard < 4 ? "shard_data" : "shard_parity", p.shard);
 	const label = p.shard < 0 ? "" : `${t("shard")} ${p.shard}`;
 	const actions = p.service ? [
-		button(t("delete"), `rm ${p.file} ${p.service}`, () => change(p, "delete"), !mayAct, `${t("delete")} ${label}`),
-		button(t("damage"), `dd ${p.file} ${p.service}`, () => change(p, "corrupt"), !mayAct, `${t("damage")}, ${label}`),
+		button(t("delete"), `rm ${p.file} ${p.service}`, () => change(p, "delete", below(row)), !mayAct, `${t("delete")} ${label}`),
+		button(t("damage"), `dd ${p.file} ${p.service}`, () => change(p, "corrupt", below(row)), !mayAct, `${t("damage")}, ${label}`),
 	] : [];
 	const row = element("tr", {},
 		element("td", {title: p.file}, what.length > 30 ? `${what.slice(0, 12)}…` : what), element("td", {}, p.service ?? ""),
 		element("td", {className: "number"}, p.service ? size(p.size) : ""), element("td", {}, tag(p.state)), element("td", {}, ...actions));
+	row.dataset.row = `file ${p.file}`;
 	row.dataset.shard = p.shard;
 	row.dataset.state = p.state;
 	return row;
 }
 
-async function change(piece, action) {
-	await act(`/services/${piece.service}/files/${encodeURIComponent(piece.file)}/${action}`);
+async function change(piece, action, place) {
+	const done = t(action === "delete" ? "file_deleted" : "file_damaged", piece.service);
+	await act(`/services/${piece.service}/files/${encodeURIComponent(piece.file)}/${action}`, place, done);
 	refresh();
 }
 
 // Requests to the store.
 
-async function get(object, v) {
-	const query = setup.has.versions ? `?version=${v.version}` : "";
-	const api = via(alive), url = setup.urls[api] + path(object.name) + query;
-	const begun = performance.now();
-	try {
-		const answer = await ask("GET", `/store/${api}${path(object.name)}${query}`);
-		const bytes = await answer.arrayBuffer();
-		let result = t("got", object.name, size(bytes.byteLength), Math.round(performance.now() - begun));
-		if (v.hash) result += t(await digest(bytes) === v.hash ? "got_right" : "got_wrong");
-		tell(`curl -fsS ${quote(url)} -o /tmp/${quote(encodeURIComponent(object.name))}`, result, false, requestID(answer));
-	} catch (error) {
-		tell(`curl -fsS ${quote(url)}`, error.message, true);
-	}
+// request sends the request of a button, lists its command, and shows the result in place. command gets the URL. run
+// gets a function that sends the request, and returns the result.
+function request(place, target, command, run) {
+	const api = via(alive), id = `button-${crypto.randomUUID()}`; // ../last.go knows the prefix
+	const send = (method, headers, body) => ask(method, `/store/${api}${target}`, {...headers, "X-Request-Id": id}, body).catch((error) => {
+		// A response without the ID comes from startup.sh, so no log has the request.
+		if (error.cause?.headers.has("X-Request-Id") === false) last({request: {id, service: api, method, path: target}, steps: [{kind: "unreached"}]});
+		throw error;
+	});
+	return report(place, async () => {
+		tell(await command(quote(setup.urls[api] + target)), id);
+		return run(send);
+	}, " ", watchButton(id));
 }
 
-async function remove(name) {
-	const api = via(alive), command = `curl -fsS -X DELETE ${quote(setup.urls[api] + path(name))}`;
-	try {
-		tell(command, "", false, requestID(await ask("DELETE", `/store/${api}${path(name)}`)));
-	} catch (error) {
-		tell(command, error.message, true);
-	}
+function get(object, v, place) {
+	const target = path(object.name) + (setup.has.versions ? `?version=${v.version}` : "");
+	if (chosen?.name !== object.name) choose({name: object.name, version: 0});
+	request(place, target, (url) => `curl -fsS ${url} -o /tmp/${quote(encodeURIComponent(object.name))}`, async (send) => {
+		const begun = performance.now();
+		const bytes = await (await send("GET")).arrayBuffer().catch(() => Promise.reject(new Error(t("got_part"))));
+		const result = t("got", object.name, size(bytes.byteLength), Math.round(performance.now() - begun));
+		if (v.hash && await digest(bytes) !== v.hash) throw new Error(result + t("got_wrong"));
+		return v.hash ? result + t("got_right") : result;
+	});
+}
+
+function remove(name, place) {
+	request(place, path(name), (url) => `curl -fsS -X DELETE ${url}`, async (send) => {
+		await send("DELETE");
+		return t("delete_done", name);
+	});
 }
 
 // put stores bytes under a name and returns the response.
-export async function put(name, bytes, api = via(alive)) {
+export async function put(name, bytes, send = (method, ...rest) => ask(method, `/store/${via(alive)}${path(name)}`, ...rest)) {
 	const headers = setup.has.versions ? {Digest: `SHA-256=${await digest(bytes)}`} : {};
-	return ask("PUT", `/store/${api}${path(name)}`, headers, new Blob([bytes]));
+	return send("PUT", headers, new Blob([bytes]));
 }
 
 // putCommand returns the curl command for a PUT. data is an option of curl, and sum the SHA-256 in base64.
@@ -189,14 +200,12 @@ export function putMade(length, file, url) {
 }
 
 // putAndTell puts an object and shows the command for it, which command returns for a URL.
-async function putAndTell(name, bytes, command) {
-	const api = via(alive), typed = await command(quote(setup.urls[api] + path(name)));
-	try {
-		tell(typed, "", false, requestID(await put(name, bytes, api)));
-		chosen = {name, version: 0};
-	} catch (error) {
-		tell(typed, error.message, true);
-	}
+function putAndTell(name, bytes, command) {
+	return request(byID("put-result"), path(name), command, async (send) => {
+		await put(name, bytes, send);
+		choose({name, version: 0, isNew: true});
+		return t("put_done", name, size(bytes.length));
+	});
 }
 
 export function random(length) {
@@ -205,8 +214,10 @@ export function random(length) {
 	return bytes;
 }
 
+const refuse = (why) => report(byID("put-result"), () => Promise.reject(new Error(why)));
+
 async function putFile(name, file) {
-	if (file.size > maxFile) return tell(`# ${file.name}`, t("put_large"), true);
+	if (file.size > maxFile) return refuse(t("put_large"));
 	const bytes = new Uint8Array(await file.arrayBuffer());
 	await putAndTell(name, bytes, async (url) => putCommand(`--data-binary ${quote(`@${file.name}`)}`, await digest(bytes), url));
 }
@@ -231,7 +242,7 @@ export function start() {
 			return putAndTell(name, bytes, async (url) => putCommand(`--data-raw ${quote(text)}`, await digest(bytes), url));
 		}
 		default:
-			if (byID("put-file").files.length > 0) putFile(name, byID("put-file").files[0]);
+			return byID("put-file").files.length > 0 ? putFile(name, byID("put-file").files[0]) : refuse(t("put_none"));
 		}
 	});
 	document.addEventListener("dragover", (event) => {
@@ -242,6 +253,8 @@ export function start() {
 	document.addEventListener("drop", (event) => {
 		event.preventDefault();
 		document.body.classList.remove("dropping");
-		if (mayAct) for (const file of event.dataTransfer.files) putFile(file.name, file);
+		if (!mayAct) return;
+		byID("put").scrollIntoView({block: "nearest"}); // where the result appears
+		for (const file of event.dataTransfer.files) putFile(file.name, file);
 	});
 }

@@ -15,6 +15,16 @@ export function size(bytes) {
 	return `${unit === 0 ? bytes : bytes.toFixed(bytes < 100 ? 1 : 0)} ${units[unit]}`;
 }
 
+// readable decodes a path if it can, and shortens the hashes in a text.
+export function readable(text) {
+	try {
+		text = decodeURIComponent(text);
+	} catch {
+		// it is not a path
+	}
+	return text.replace(/[0-9a-f]{40,64}|[\w+/]{43}=/g, (hash) => `${hash.slice(0, 8)}…`);
+}
+
 // element returns an HTML element with properties and children.
 export function element(tag, properties = {}, ...children) {
 	const e = Object.assign(document.createElement(tag), properties);
