@@ -23,21 +23,21 @@ func TestRollbackRemovesNothing(t *testing.T) {
 	}
 	snapshot := h.counter
 	_, err := run(0)
-	require.NoError(t, err)
+	require.NoError(t, err, "the pass fails although nothing is wrong")
 
 	h.counter, h.versions = snapshot, numbered("x", 1, 2)
 	h.add(1, expected)
 	for _, accepted := range []int64{0, 0, 2} {
 		got, err := run(accepted)
-		require.Error(t, err)
-		require.Contains(t, got.RolledBack, "ACCEPT_ROLLBACK=1")
+		require.Error(t, err, "the pass does not notice that the metadata has gone back, as c.refresh would")
+		require.Contains(t, got.RolledBack, "ACCEPT_ROLLBACK=1", "the report does not say how to accept the rollback")
 		require.Equal(t, 2*rs.Shards, h.count(), "an orphan is removed although the metadata has gone back")
 		require.Len(t, h.versions, 2, "a version is removed although the metadata has gone back")
 	}
 	got, err := run(1)
-	require.NoError(t, err)
-	require.Empty(t, got.RolledBack)
-	require.Equal(t, rs.Shards, h.count())
+	require.NoError(t, err, "the pass fails although the rollback is accepted")
+	require.Empty(t, got.RolledBack, "the report still shows a rollback that is accepted")
+	require.Equal(t, rs.Shards, h.count(), "the orphan stays although the rollback is accepted")
 
 	h.counter = snapshot
 	_, err = run(1)

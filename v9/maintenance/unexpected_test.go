@@ -36,16 +36,17 @@ func TestTooManyUnexpected(t *testing.T) {
 				c := s.collector()
 				c.force = test.force
 				s.add(test.unexpected, unexpected)
-				require.NoError(t, c.pass(t.Context()))
+				require.NoError(t, c.pass(t.Context()), "the pass fails although nothing is wrong")
 				time.Sleep(orphanAge)
 				s.add(test.expected, expected)
 				if err := c.pass(t.Context()); test.stay {
 					require.ErrorIs(t, err, errRemain, "the error for too many orphans does not wrap errRemain")
-					require.ErrorContains(t, err, fmt.Sprintf("MAINTENANCE_FORCE=%d ", test.unexpected))
+					require.ErrorContains(t, err, fmt.Sprintf("MAINTENANCE_FORCE=%d ", test.unexpected),
+						"the pass does not return the error of c.tooMany")
 					require.ErrorIs(t, c.pass(t.Context()), errRemain, "the unexpected orphans are gone in the next pass")
 					left += test.unexpected
 				} else {
-					require.NoError(t, err)
+					require.NoError(t, err, "the pass fails although nothing is wrong")
 				}
 				require.Equal(t, rs.Shards*left, s.count(),
 					"the pass does not keep exactly the unexpected orphans if they are too many")
@@ -60,19 +61,19 @@ func TestUnexpectedMustAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(0)
 		s.add(1, unexpected)
-		require.NoError(t, s.collector().pass(t.Context()))
+		require.NoError(t, s.collector().pass(t.Context()), "the pass fails although nothing is wrong")
 		time.Sleep(orphanAge - time.Millisecond)
 		s.add(200, unexpected)
-		require.NoError(t, s.collector().pass(t.Context()))
-		require.Equal(t, rs.Shards*201, s.count())
+		require.NoError(t, s.collector().pass(t.Context()), "the pass fails although nothing is wrong")
+		require.Equal(t, rs.Shards*201, s.count(), "an unexpected orphan is removed before it is old enough")
 
 		time.Sleep(time.Millisecond)
-		require.NoError(t, s.collector().pass(t.Context()))
-		require.Equal(t, rs.Shards*200, s.count(), "only the first is old enough")
+		require.NoError(t, s.collector().pass(t.Context()), "the pass fails although nothing is wrong")
+		require.Equal(t, rs.Shards*200, s.count(), "an orphan that is old enough stays: does the pass call c.remember?")
 
 		time.Sleep(orphanAge)
-		require.ErrorContains(t, s.collector().pass(t.Context()), "200 of 200 blobs")
-		require.Equal(t, rs.Shards*200, s.count())
+		require.ErrorContains(t, s.collector().pass(t.Context()), "200 of 200 blobs", "the error of c.tooMany is lost")
+		require.Equal(t, rs.Shards*200, s.count(), "unexpected orphans are removed although they are too many")
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 	"gostore/tools/ci"
 )
 
-const maxServices = 12
+const maxServices, fewHistories = 12, 1000
 
 func TestMain(m *testing.M) {
 	flag.Bool("all", false, "simulate 100,000 histories")
@@ -28,7 +28,11 @@ func TestSimulation(t *testing.T) {
 	if flag.Lookup("all").Value.String() == "true" {
 		histories = 100_000
 	}
-	for seed := range histories {
+	simulateSeeds(t, fewHistories, histories) // TestSomeHistories has the first ones
+}
+
+func simulateSeeds(t *testing.T, from, to int) {
+	for seed := from; seed < to; seed++ {
 		w := randomWorld(seed)
 		if err := w.simulate(); err != nil {
 			t.Fatalf("seed %d: %v\n%v", seed, err, w)

@@ -112,10 +112,65 @@ func TestWaitsForDataServicesThatAreDown(t *testing.T) {
 	w := healthy(9)
 	w.services[0].Down = true
 	expect(t, w, "wait", Reason{IsDown, "0"})
-	assert.Equal(t, Wait, Next(w.Blob, w.services).Action, "a file on a data service that is down must not count")
+	b := w.Blob
+	b.Files = slices.Clone(b.Files) // a Next that changes them must not break the world
+	assert.Equal(t, Wait, Next(b, w.services).Action, "a file on a data service that is down must not count")
 	w.services[1].Down, w.services[2].Down = true, true
 	expect(t, w, "wait", Reason{IsDown, "0"}, Reason{IsDown, "1"}, Reason{IsDown, "2"})
 }
+
+// files returns the files of a text such as "0@0 0@6!". Those with a ! are corrupt.
+func (w *world) files(text string) (files []File) {
+	for name := range strings.FieldsSeq(text) {
+		f := w.file(int(name[0]-'0'), int(name[2]-'0'))
+		f.Corrupt = strings.HasSuffix(name, "!")
+		files = append(files, f)
+	}
+	return files
+}
+
+// TestWholeSteps compares every field of a step, also where several rules apply. Data service 6 is read-only, and 7 is
+// down if it has a file.
+func TestWholeSteps(t *testing.T) {
+	const four, five, six = "0@0 1@1 2@2 3@3", "0@0 1@1 2@2 3@3 4@4", "0@0 1@1 2@2 3@3 4@4 5@5"
+	rebuild, remove := []Reason{{Why: NeedsRebuild}}, []Reason{{Why: HasSurplus}}
+	stuck, down := Reason{CannotDelete, "6"}, Reason{IsDown, "7"}
+	for _, test := range []struct {
+		blob, has   string
+		action      Action
+		read, files string
+		reasons     []Reason
+	}{
+		{"a duplicate on a data service that is down", "0@7 " + six, Nothing, "", "", nil},
+		{"a missing shard and a duplicate", five + " 0@6", Rebuild, five, "5@5", rebuild},
+		{"a missing shard and a surplus file", five + " 0@1", Rebuild, five, "5@5", rebuild},
+		{"a corrupt shard, and one that is down", "5@7 4@4! " + four, Rebuild, four + " 4@4!", "4@4", rebuild},
+		{"surplus files of which only some can go", six + " 0@1 1@2! 2@6", Remove, six, "0@1 1@2!", remove},
+		{"too few shards and a surplus file", "0@0 1@1 2@2! 0@1", Remove, "0@0 1@1", "0@1", remove},
+		{"too few shards and a file that cannot go", "0@0 1@1 0@6", Lost, "", "", []Reason{{Why: IsLost}, stuck}},
+		{"too few shards, and one that is down", "0@0 2@7 1@1", Wait, "", "", []Reason{down}},
+		{"two surplus files that cannot go", six + " 0@6 1@6", Wait, "", "", []Reason{stuck}},
+		{"a shard that is down and a file that cannot go", "5@7 0@6 " + five, Wait, "", "", []Reason{down, stuck}},
+	} {
+		w := healthy(8)
+		w.Files = w.files(test.has)
+		w.services[6].Free, w.services[6].CanDelete, w.services[7].Down = 0, false, strings.Contains(test.has, "@7")
+		if strings.Contains(test.has, "5@7") {
+			w.Homes[5] = w.services[7] // only a home is expected to bring a shard back
+		}
+		services := slices.Clone(w.services)
+		step, blob := Next(w.Blob, w.services), fmt.Sprintf("a blob with %s (%s)", test.blob, test.has)
+		require.Equal(t, test.action, step.Action, "the action for %s must be %q", blob, test.action)
+		require.ElementsMatch(t, w.files(test.files), step.Files, "Files for %s must be %q", blob, test.files)
+		require.ElementsMatch(t, w.files(test.read), step.Read, "Read for %s must be %q", blob, test.read)
+		require.ElementsMatch(t, test.reasons, step.Reasons, "the reasons for %s must be %q", blob, test.reasons)
+		require.True(t, slices.Equal(services, w.services), "Next changes the caller's list of data services")
+		require.Equal(t, w.files(test.has), w.Files, "Next changes the caller's files: b.Without makes a copy")
+	}
+}
+
+// TestSomeHistories is the quick part of TestSimulation. Every step must be possible, and lead to a blob that is safe.
+func TestSomeHistories(t *testing.T) { simulateSeeds(t, 0, fewHistories) }
 
 // TestNeeds checks the answer to "can this data service be removed?".
 func TestNeeds(t *testing.T) {

@@ -2,14 +2,22 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+	"unsafe"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 
@@ -128,7 +136,6 @@ func TestOldDecisions(t *testing.T) {
 			commit(t, s, other, content)
 			requireInUse(t, s, name, decided)
 		}
-		require.LessOrEqual(t, len(s.uses.last), 16, "note does not forget old uses")
 	})
 }
 
@@ -148,7 +155,139 @@ func TestSweepKeepsUsesThatCount(t *testing.T) {
 	})
 }
 
-// TestList lists the shards after a name. Other files must be left out, and a missing disk must not look empty.
+// TestLimitsOfCheck tries both sides of each limit, with an age that is shorter and one that is longer than maxPass.
+func TestLimitsOfCheck(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, age := range []time.Duration{time.Minute, 5 * maxPass} {
+		for _, test := range []struct {
+			what                 string
+			use, unused, delayed time.Duration // from the start to the use (0: none), the decision, and the check
+			want                 error
+		}{
+			{"decided exactly u.age after the start", 0, age, 0, ErrInUse},
+			{"decided more than u.age after the start", 0, age + 1, 0, nil},
+			{"decided exactly u.age after a use", day, age, 0, ErrInUse},
+			{"decided more than u.age after a use", day, age + 1, 0, nil},
+			{"decided exactly maxPass ago", day, age + 1, maxPass, nil},
+			{"decided more than maxPass ago", day, age + 1, maxPass + 1, ErrInUse},
+			{"decided more than maxPass ago, of a shard that was never used", 0, day, maxPass + 1, ErrInUse},
+			{"decided exactly maxPass ago, and u.age after a use that note must not forget yet", day, age, maxPass, ErrInUse},
+		} {
+			synctest.Test(t, func(t *testing.T) {
+				s, blob := &Store{uses: newUses(age)}, strings.Repeat("0", 64)
+				if time.Sleep(test.use); test.use > 0 {
+					s.uses.note(blob + ".0")
+				}
+				time.Sleep(test.unused)
+				clock := s.Clock()
+				time.Sleep(test.delayed)
+				for range 2 {
+					err := s.uses.check(blob+".0", clock)
+					require.ErrorIs(t, err, test.want, "with an age of %v, check must return %v for a removal %s",
+						age, errorName(test.want), test.what)
+					requireUnlocked(t, s.uses)
+					s.uses.sweep = 0
+					s.uses.note(blob + ".1") // another shard, and a sweep: neither may change the answer
+					requireUnlocked(t, s.uses)
+				}
+			})
+		}
+	}
+}
+
+func errorName(err error) string { return map[error]string{nil: "nil", ErrInUse: "ErrInUse"}[err] }
+
+func requireUnlocked(t *testing.T, u *uses) {
+	t.Helper()
+	require.True(t, u.mu.TryLock(), "note or check returns without unlocking u.mu")
+	u.mu.Unlock()
+}
+
+// TestForeignClocks checks that only a clock of this run can allow a removal.
+func TestForeignClocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := newUses(time.Minute)
+		time.Sleep(2 * time.Minute)
+		now := fmt.Sprint(" ", int64(2*time.Minute))
+		for _, clock := range []string{
+			"", now, now[1:], "another" + now, u.run + "0" + now, u.run[:8] + now,
+			u.run, u.run + " ", u.run + " soon", u.run + " -1", u.run + " 99999999999999999999",
+		} {
+			require.ErrorIs(t, u.check("shard", clock), ErrInUse, "the clock %q is not refused with ErrInUse", clock)
+			requireUnlocked(t, u)
+		}
+	})
+}
+
+// TestOldUsesAreForgotten checks that memory does not grow with every shard that was ever used, and that a PUT does not
+// pay for that with a walk through all uses.
+func TestOldUsesAreForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := newUses(time.Minute)
+		for i := range 200 {
+			time.Sleep(maxPass)
+			u.note(fmt.Sprint("hourly ", i))
+			require.LessOrEqual(t, len(u.last), 10, "note does not forget old uses")
+		}
+		for i := range 100 {
+			time.Sleep(time.Millisecond)
+			u.note(fmt.Sprint("burst ", i))
+		}
+		time.Sleep(u.age + maxPass - 100*time.Millisecond)
+		sweeps := 0
+		for range 100 { // each time, one more use is old enough
+			time.Sleep(time.Millisecond)
+			before := len(u.last)
+			if u.note("again"); len(u.last) < before {
+				sweeps++
+			}
+		}
+		require.Less(t, sweeps, 10, "note goes through all uses in every call, instead of waiting until u.sweep")
+	})
+}
+
+// TestUsesAreLocked checks that note and check take the lock. The race detector finds what they do outside of it.
+func TestUsesAreLocked(t *testing.T) {
+	s := &Store{uses: newUses(time.Minute)}
+	s.uses.start = s.uses.start.Add(-time.Hour)
+	for name, call := range map[string]func(){
+		"note":  func() { s.uses.note("shard") },
+		"check": func() { _ = s.uses.check("shard", s.Clock()) },
+	} {
+		require.True(t, waitsFor(t, &s.uses.mu, call), "%s does not lock u.mu, although requests run concurrently", name)
+	}
+	synctest.Test(t, func(*testing.T) {
+		s := &Store{uses: newUses(time.Minute)}
+		var requests sync.WaitGroup
+		for i := range 8 {
+			requests.Go(func() {
+				for range 20 {
+					time.Sleep(maxPass + time.Second)
+					_ = s.uses.check("shard", s.Clock())
+					s.uses.note(fmt.Sprint(i))
+				}
+			})
+		}
+		requests.Wait()
+	})
+}
+
+// waitsFor reports whether call blocks while mu is locked.
+func waitsFor(t *testing.T, mu *sync.Mutex, call func()) bool {
+	var caller sync.WaitGroup
+	var returned atomic.Bool
+	defer caller.Wait()
+	mu.Lock()
+	defer mu.Unlock()
+	caller.Go(func() { call(); returned.Store(true) })
+	stacks := make([]byte, 1<<20)
+	require.Eventually(t, func() bool {
+		return returned.Load() || strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "[sync.Mutex.Lock")
+	}, time.Minute, time.Millisecond, "the call neither returns nor waits for the lock")
+	return !returned.Load()
+}
+
+// TestList lists the shards after a name. Other files must be left out, and an error of do must end the list.
 func TestList(t *testing.T) {
 	root := t.TempDir()
 	s := open(t, root)
@@ -163,14 +302,68 @@ func TestList(t *testing.T) {
 		plant(t, filepath.Join(root, "objects", other), "")
 	}
 	requireList(t, s, names, "")
-	requireList(t, s, names[10:], "3")
+	for after, first := range map[string]int{"0": 0, "3": 10, "3c": 10, "3d": 20, names[12][:64]: 12, "ff": 50, "x": 50} {
+		requireList(t, s, names[first:], after)
+	}
 	for i, after := range names {
 		requireList(t, s, names[i+1:], after)
 	}
-	calls := 0
-	require.ErrorIs(t, s.List("", func(string) error { calls++; return fs.SkipAll }), fs.SkipAll)
-	require.Equal(t, 1, calls, "List goes on after do has returned an error")
+	for stop, failure := range map[int]error{0: fs.SkipAll, 9: io.EOF, 15: fs.ErrNotExist, 49: fs.ErrClosed} {
+		calls := 0
+		err := s.List("", func(name string) error {
+			if calls++; name == names[stop] {
+				return failure
+			}
+			return nil
+		})
+		require.ErrorIs(t, err, failure, "List does not return the error of do")
+		require.Equal(t, stop+1, calls, "List goes on after do has returned an error")
+	}
+}
 
+func requireList(t *testing.T, s *Store, want []string, after string) {
+	t.Helper()
+	list := []string{}
+	err := s.List(after, func(name string) error { list = append(list, name); return nil })
+	require.NoError(t, err, "List fails although the disk is fine")
+	require.Equal(t, want, list, "List does not return the shards after %q, sorted", after)
+}
+
+func nameIn(partition, n int) string { return fmt.Sprintf("%02x%062x.0", partition, n) }
+
+// TestListKeepsOnePartition checks that List neither reads ahead nor keeps names. A disk has millions of them.
+func TestListKeepsOnePartition(t *testing.T) {
+	root := t.TempDir()
+	for partition := range 20 {
+		plant(t, pathOf(root, nameIn(partition, 0)), "")
+	}
+	s, late, kept := open(t, root), nameIn(1, 1), 0
+	var listed []string
+	var originals []weak.Pointer[byte] // nil once the garbage collector has freed the name
+	require.NoError(t, s.List("", func(name string) error {
+		switch name {
+		case nameIn(0, 0):
+			plant(t, pathOf(root, late), "")
+		case nameIn(18, 0):
+			runtime.GC()
+			kept = len(slices.DeleteFunc(originals, func(p weak.Pointer[byte]) bool { return p.Value() == nil }))
+		}
+		listed, originals = append(listed, strings.Clone(name)), append(originals, weak.Make(unsafe.StringData(name)))
+		return nil
+	}), "List fails although the disk is fine")
+	require.Contains(t, listed, late, "List reads further partitions into memory before it calls do for the first one")
+	require.Less(t, kept, 10, "List keeps the names of earlier partitions in memory")
+}
+
+// TestListOfBrokenDisk takes a partition away during a list, and then the disk. Neither may look empty.
+func TestListOfBrokenDisk(t *testing.T) {
+	root := t.TempDir()
+	s := open(t, root)
+	for _, partition := range []int{0x00, 0x3c, 0xf0} {
+		plant(t, pathOf(root, nameIn(partition, 0)), "")
+	}
+	lose := func(string) error { return os.RemoveAll(filepath.Join(root, "objects", "f0")) }
+	require.ErrorIs(t, s.List("", lose), fs.ErrNotExist, "List does not return the error for a partition that has vanished")
 	unplug := func(string) error { _ = os.Rename(root, root+".gone"); return nil } // only the first call renames
 	require.ErrorIs(t, s.List("", unplug), files.ErrGone, "List does not return the error of NamesIn")
 	require.NoError(t, os.MkdirAll(filepath.Join(root, "objects"), 0o755)) // the empty mount point of a missing disk
@@ -178,11 +371,30 @@ func TestList(t *testing.T) {
 	require.ErrorIs(t, err, files.ErrGone, "List does not return the error of Partitions")
 }
 
-func requireList(t *testing.T, s *Store, want []string, after string) {
-	t.Helper()
-	list := []string{}
-	require.NoError(t, s.List(after, func(name string) error { list = append(list, name); return nil }))
-	require.Equal(t, want, list, "List does not return the shards after %q, sorted", after)
+// TestListSkipsPartitions checks that a list which is continued does not read the whole disk again. Reading a name
+// costs an allocation.
+func TestListSkipsPartitions(t *testing.T) {
+	const many = 200
+	root := t.TempDir()
+	s := open(t, root)
+	for i := range many {
+		plant(t, pathOf(root, nameIn(0, i)), "")
+	}
+	allocations := testing.AllocsPerRun(3, func() { _ = s.List(nameIn(1, 0), func(string) error { return nil }) })
+	require.Less(t, int(allocations), many, "List reads the partitions before that of after")
+}
+
+// TestListAdopts puts a file back behind the store's back. Once maintenance counts it, readers must find it too.
+func TestListAdopts(t *testing.T) {
+	root := t.TempDir()
+	s, other := open(t, root), "00-not-ours"
+	plant(t, pathOf(root, nameIn(0, 0)), "")
+	plant(t, pathOf(root, other), "")
+	require.NoError(t, s.List("", func(name string) error {
+		require.True(t, s.indexed(name), "List does not call s.adopt before do, so readers do not find a listed shard")
+		return nil
+	}), "List fails although the disk is fine")
+	require.False(t, s.indexed(other), "List adopts a file that is no shard")
 }
 
 // TestScrub verifies a missing, an intact and a corrupt shard, no faster than the rate allows.
@@ -195,8 +407,8 @@ func TestScrub(t *testing.T) {
 	commit(t, s, name, content)
 	start := time.Now()
 	read, encoding, err := s.Scrub(t.Context(), name, int64(4*len(content)))
-	require.NoError(t, err)
-	require.EqualValues(t, len(content), read)
+	require.NoError(t, err, "an intact shard cannot be verified through slowReader")
+	require.EqualValues(t, len(content), read, "r.read is not the number of bytes that were read")
 	want, err := verify(strings.NewReader(content), int64(len(content)), name)
 	require.NoError(t, err)
 	require.Equal(t, want, encoding)
@@ -204,7 +416,7 @@ func TestScrub(t *testing.T) {
 	file := pathOf(root, name)
 	require.NoError(t, os.WriteFile(file, []byte(content[:len(content)-1]+"x"), 0o600))
 	_, _, err = s.Scrub(t.Context(), name, 1e6)
-	require.Error(t, err)
+	require.Error(t, err, "a corrupt shard is taken for intact")
 	requireHas(t, s, name, true)
 }
 
@@ -233,8 +445,78 @@ func TestSlowReader(t *testing.T) {
 			time.Sleep(time.Second / 2)           // the caller's own work counts too
 			_, _ = r.ReadAt(make([]byte, 100), 0) // the time shows what went wrong
 		}
-		require.Equal(t, 3*time.Second, time.Since(r.start), "300 bytes at 100 a second do not take 3 seconds")
+		requireTook(t, r, 3*time.Second, "300 bytes at 100 a second do not take 3 seconds")
 		_, err := r.ReadAt(make([]byte, 100), 0)
-		require.ErrorIs(t, err, context.DeadlineExceeded, "ReadAt goes on waiting after ctx is done")
+		require.ErrorIs(t, err, context.DeadlineExceeded, "ReadAt does not return ctx.Err() when ctx is done")
+		requireTook(t, r, 3500*time.Millisecond, "ReadAt goes on waiting after ctx is done")
+
+		time.Sleep(time.Hour)
+		err = nil
+		for i := 0; i < 100 && err == nil; i++ { // a select chooses at random among the cases that are ready
+			_, err = r.ReadAt(make([]byte, 1), 0)
+		}
+		require.ErrorIs(t, err, context.DeadlineExceeded, "ReadAt ignores ctx if there is nothing to wait for")
 	})
+}
+
+func requireTook(t *testing.T, r *slowReader, want time.Duration, message string) {
+	t.Helper()
+	require.WithinDuration(t, r.start.Add(want), time.Now(), time.Millisecond, message)
+}
+
+// slowDisk takes some time for each read, and returns err with the bytes.
+type slowDisk struct {
+	content string
+	takes   time.Duration
+	err     error
+}
+
+func (d slowDisk) ReadAt(p []byte, off int64) (int, error) {
+	time.Sleep(d.takes)
+	return copy(p, d.content[off:]), d.err
+}
+
+// TestSlowReaderKeepsPace checks when a read of 250 bytes returns.
+func TestSlowReaderKeepsPace(t *testing.T) {
+	for mistake, test := range map[string]struct {
+		rate, read int64 // read: before this read
+		disk, want time.Duration
+	}{
+		"ReadAt rounds to whole seconds, or limits the pause": {100, 0, 0, 2500 * time.Millisecond},
+		"ReadAt leaves out a short pause":                     {50_000, 0, 0, 5 * time.Millisecond},
+		"the time that the disk takes is added to the pause":  {100, 0, time.Second, 2500 * time.Millisecond},
+		"ReadAt waits although the bytes are overdue":         {100, 0, time.Minute, time.Minute},
+		"the time is wrong at a high rate":                    {600e6, 6e9 - 250, 0, 10 * time.Second},
+		"the time overflows after many gigabytes":             {1e6, 100e9 - 250, 0, 100_000 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := slowDisk{content: strings.Repeat("x", 250), takes: test.disk}
+			r := &slowReader{ReaderAt: disk, ctx: t.Context(), rate: test.rate, start: time.Now(), read: test.read}
+			n, err := r.ReadAt(make([]byte, 250), 0)
+			require.NoError(t, err, "ReadAt fails although the disk does not")
+			require.Equal(t, 250, n, "ReadAt does not read all the bytes that were asked for")
+			requireTook(t, r, test.want, mistake)
+		})
+	}
+}
+
+// TestSlowReaderChangesNothing checks that the caller gets the bytes and the error of a read that ends early.
+func TestSlowReaderChangesNothing(t *testing.T) {
+	for _, failure := range []error{io.EOF, fs.ErrPermission} {
+		for _, rate := range []int64{1, 1000} { // with and without a pause
+			synctest.Test(t, func(t *testing.T) {
+				disk, p := slowDisk{"hello, world", time.Second, failure}, make([]byte, 100)
+				r := &slowReader{ReaderAt: disk, ctx: t.Context(), rate: rate, start: time.Now()}
+				n, err := r.ReadAt(p, 7)
+				require.ErrorIs(t, err, failure, "ReadAt does not return the error of the disk")
+				if errors.Is(failure, io.EOF) {
+					require.Same(t, io.EOF, err, "ReadAt wraps io.EOF, which callers compare with ==")
+				}
+				require.Equal(t, "world", string(p[:n]), "ReadAt does not return the bytes at off that came with an error")
+				require.EqualValues(t, 5, r.read, "r.read is not the number of bytes that the disk has returned")
+				requireTook(t, r, max(disk.takes, 5*time.Second/time.Duration(rate)),
+					"after a read with an error, ReadAt does not wait for exactly the bytes that came with it")
+			})
+		}
+	}
 }
