@@ -33,6 +33,7 @@ func accessTests() []suite.Test {
 		{Name: "S3PublicBucket", Run: s3PublicBucket, Needs: suite.Exclusive},
 		{Name: "S3UploadEndsWithBucket", Run: s3UploadEndsWithBucket},
 		{Name: "S3BucketDeletedInMidPut", Run: s3BucketDeletedInMidPut},
+		{Name: "S3PutIsConfirmed", Run: s3PutIsConfirmed, Needs: suite.Exclusive},
 		{Name: "S3PutInMidBucketDeletion", Run: s3PutInMidBucketDeletion, Needs: suite.Exclusive},
 	}
 }
@@ -293,10 +294,31 @@ func s3BucketDeletedInMidPut(t *testing.T, s *suite.Store) {
 			if again {
 				owner.want(t, "200", "PUT ", "")
 			}
-			require.Equal(t, "404 NoSuchBucket", outcome(finish()))
+			require.Equal(t, "404 NoSuchBucket", outcome(finish()), "a PUT into a bucket that is gone does not fail")
 			suite.RequireError(t, http.StatusNotFound, s.Get(t, b.name+"/key"))
 		}
 	}
+}
+
+// s3PutIsConfirmed deletes a bucket after a PUT has sent its body, but before Elasticsearch has its version. The client
+// must not hear that the object is stored.
+func s3PutIsConfirmed(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	u := newBucket(t, s).owner(t, 0)
+	await, release := hold(t, set, func(r *http.Request, _ string) bool {
+		return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/key_1")
+	})
+	var putting sync.WaitGroup
+	defer putting.Wait()
+	defer release()
+	putting.Go(func() {
+		got, err := u.do(t.Context(), http.MethodPut, "/key", "body")
+		assert.NoError(t, err)
+		assert.Contains(t, []string{"404 NoSuchBucket", "503 ServiceUnavailable"}, outcome(got), // 503: held too long
+			"a PUT whose bucket is deleted meanwhile does not get the error of confirm")
+	})
+	await()
+	u.want(t, "204", "DELETE ", "")
 }
 
 // s3PutInMidBucketDeletion puts an object after a deletion has found the bucket empty. The bucket must stay.

@@ -13,6 +13,7 @@ import (
 	"net/http/httptrace"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +28,7 @@ import (
 func objectTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3Put", Run: s3Put},
+		{Name: "S3PutSteps", Run: s3PutSteps},
 		{Name: "S3Objects", Run: s3Objects},
 		{Name: "S3AnnouncedHash", Run: s3AnnouncedHash},
 		{Name: "S3Listing", Run: s3Listing},
@@ -85,6 +87,35 @@ func s3Put(t *testing.T, s *suite.Store) {
 	_, err := client.Client.PutObject(t.Context(), bucket, "cat.jpg", strings.NewReader("dog"), 3, ifNew)
 	require.Equal(t, "PreconditionFailed", minio.ToErrorResponse(err).Code, "If-None-Match: * does not protect an object")
 	requireS3Object(t, client, bucket, "cat.jpg", body)
+}
+
+// s3PutSteps lets the steps of a PUT fail one by one. A PUT that succeeds must name the version that it has added.
+func s3PutSteps(t *testing.T, s *suite.Store) {
+	u := newVersionedBucket(t, s).owner(t, 0)
+	send := func(header ...string) suite.Answer {
+		got, err := u.do(t.Context(), http.MethodPut, "/key", "body", header...)
+		require.NoError(t, err)
+		return got
+	}
+	require.Equal(t, "400 InvalidStorageClass", outcome(send("X-Amz-Storage-Class", "TAPE")),
+		"a PUT with an invalid header does not get the error of parseMetadata")
+	require.Equal(t, "400 BadDigest", outcome(send("Content-Md5", "AAAAAAAAAAAAAAAAAAAAAA==")),
+		"a PUT with a damaged body does not get the error of store")
+
+	late := u.begin(t, "PUT /key", "late", "If-None-Match", "*")
+	added := send().Header
+	require.Equal(t, "412 PreconditionFailed", outcome(late()), "the condition is not checked again after the body")
+	stored := u.want(t, "200", "HEAD /key", "").Header
+	require.Equal(t, []string{stored.Get("X-Amz-Version-Id"), "4"},
+		[]string{added.Get("X-Amz-Version-Id"), added.Get("X-Amz-Object-Size")},
+		"the response does not describe the version that store has returned")
+
+	var asked atomic.Bool
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{Got100Continue: func() { asked.Store(true) }})
+	got, err := u.do(ctx, http.MethodPut, "/key", "body", "If-None-Match", "*", "Expect", "100-continue")
+	require.NoError(t, err)
+	require.Equal(t, "412 PreconditionFailed", outcome(got), "If-None-Match: * does not protect an object")
+	require.False(t, asked.Load(), "the store asks for the body, although the condition has already failed")
 }
 
 // s3Objects checks that each API reads what the other has stored, whatever the key.

@@ -14,8 +14,8 @@ labs:
         zh: 两边签的字节完全相同，签名才能比较。所以一个请求只有一种写法，一行一行都有规定。
       - en: "The lines are: the method; the path, escaped, with its slashes; the query; one line name:value for each signed header; an empty line; the names of these headers, with semicolons between them; the hash of the body."
         zh: 依次是：方法；路径（转义，保留斜杠）；查询参数；每个签名的请求头一行 name:value；一个空行；这些请求头的名字，用分号隔开；请求体的散列值。
-      - en: canonicalQuery, headerValue and escape do the details. There is no line feed at the end.
-        zh: 细节都在 canonicalQuery、headerValue 和 escape 里。末尾没有换行。
+      - en: canonicalQuery, headerValue and escape do the details. There is no line feed at the end. Use r.URL.Path and the argument query, not the text that the client has sent.
+        zh: 细节都在 canonicalQuery、headerValue 和 escape 里。末尾没有换行。要用 r.URL.Path 和参数 query，而不是客户端发来的原文。
     test: {apiservice/signature: [TestCanonicalRequest]}
     wrong:
       - name: the path is not escaped
@@ -24,6 +24,8 @@ labs:
         replace: ["canonicalQuery(query)", "r.URL.RawQuery"]
       - name: Host is looked up like any header
         replace: ["headerValue(r, name)", "r.Header.Get(name)"]
+      - name: the path is escaped as the client did it
+        replace: ['escape(r.URL.Path, "/")', "r.URL.EscapedPath()"]
 
   - title: {en: a key for one day, zh: 只能用一天的密钥}
     minutes: 5
@@ -59,14 +61,16 @@ labs:
         zh: 边读边传的客户端，在给请求头签名时还不知道内容的散列值。所以它把内容分成块，逐块签名。
       - en: Each signature includes the one before it (c.previous). Otherwise somebody could leave out a chunk, or swap two.
         zh: 每个签名都包含前一个签名（c.previous），否则别人可以去掉一块，或者调换两块。
-      - en: "Sign these lines: kind, time, scope, previous signature, those in between, and c.hash in hexadecimal. Then reset the hash for the next chunk. Compare with hmac.Equal, whose running time reveals nothing, and refuse with SignatureDoesNotMatch. Unsigned chunks need no comparison."
-        zh: 依次给这些行签名：kind、时间、范围、前一个签名、between 里的各行、c.hash 的十六进制。然后重置散列，准备下一块。用 hmac.Equal 比较，它花的时间不会泄露任何信息；不一致就用 SignatureDoesNotMatch 拒绝。没有签名的块不用比较。
-    test: {apiservice/signature: [TestPayload, TestChangedByte]}
+      - en: "Sign these lines: kind, time, scope, previous signature, those in between, and c.hash in hexadecimal. Then reset the hash for the next chunk. Compare with hmac.Equal, whose running time reveals nothing, and refuse with SignatureDoesNotMatch. Unsigned chunks need no comparison. If want does not have 64 digits, the signature is missing: refuse with IncompleteBody."
+        zh: 依次给这些行签名：kind、时间、范围、前一个签名、between 里的各行、c.hash 的十六进制。然后重置散列，准备下一块。用 hmac.Equal 比较，它花的时间不会泄露任何信息；不一致就用 SignatureDoesNotMatch 拒绝。没有签名的块不用比较。如果 want 不是 64 位十六进制数，说明缺少签名，用 IncompleteBody 拒绝。
+    test: {apiservice/signature: [TestPayload, TestChunkSignature, TestChangedByte]}
     wrong:
       - name: the hash is not reset
         replace: ["c.hash.Reset()", ""]
       - name: the signature is not compared
         replace: ["!hmac.Equal([]byte(c.previous), []byte(want))", "false"]
+      - name: a chunk without a signature passes
+        replace: ["if !c.signed", 'if !c.signed || want == ""']
 
   - title: {en: jump over a folder, zh: 跳过一个文件夹}
     minutes: 15
@@ -83,9 +87,9 @@ labs:
         zh: 没有目录，只有排好序的名字。所谓文件夹，就是这些名字到下一个分隔符为止的公共部分。
       - en: A folder may have a million keys, and the listing shows one line for it. Which is the first name that comes after all of them?
         zh: 一个文件夹里可能有一百万个键，而列表里只占一行。排在它们全部之后的第一个名字是什么？
-      - en: 'A name is the bucket, a slash and the key. es.Following increments its last character: "2026/" ends before "20260", since "0" comes after "/". That name itself has not been listed, so begin before its newest version, math.MaxInt64.'
-        zh: 名字是桶名、斜杠加上键。es.Following 把它的最后一个字符加一："/" 的下一个字符是 "0"，所以 "2026/" 里的名字都排在 "20260" 之前。这个名字本身还没有列出，所以要从它最新的版本之前（math.MaxInt64）开始。
-    test: {apiservice/s3: [TestFolders, TestDelimiterOfSeveralBytes]}
+      - en: 'A name is the bucket, a slash and the key. es.Following increments its last character: "2026/" ends before "20260", since "0" comes after "/". That name itself has not been listed, so begin before its newest version, math.MaxInt64. After a key that is no folder, the position is its own name with version 0.'
+        zh: 名字是桶名、斜杠加上键。es.Following 把它的最后一个字符加一："/" 的下一个字符是 "0"，所以 "2026/" 里的名字都排在 "20260" 之前。这个名字本身还没有列出，所以要从它最新的版本之前（math.MaxInt64）开始。如果不是文件夹，键之后的位置就是它自己的名字加上版本 0。
+    test: {apiservice/s3: [TestFolders, TestOtherDelimiters, TestPositions, TestDelimiterOfSeveralBytes]}
     wrong:
       - name: the last byte plus one
         replace: ["es.Following(name)", "name[:len(name)-1] + string([]byte{name[len(name)-1] + 1})"]
@@ -93,6 +97,8 @@ labs:
         replace: [", Version: math.MaxInt64", ""]
       - name: a delimiter in the prefix counts
         replace: ["key[len(l.prefix):]", "key", "l.prefix + before", "before"]
+      - name: a key is skipped like a folder
+        replace: ["!isFolder", "false"]
 
   - title: {en: aws s3 cp, zh: aws s3 cp}
     minutes: 15
@@ -107,14 +113,21 @@ labs:
     hints:
       - en: "The signature has been verified. What is left is the PUT of chapter 3: describe the version, store the body, and answer."
         zh: 签名已经核对过了，剩下的就是第 3 章的 PUT：描述版本，保存内容，返回响应。
-      - en: Check the condition first (s.Leases.Check), so that the client need not send its body in vain, and pass it to store too. After store, confirm. setPutHeaders sets the ETag, which clients compare with their own MD5.
-        zh: 先检查条件（s.Leases.Check），免得客户端白传一遍，再把它传给 store。store 之后调用 confirm。setPutHeaders 设置 ETag，客户端会拿它和自己算的 MD5 比较。
-    test: {.: [TestChapter/shared/S3Put, TestChapter/shared/S3ConditionalWrites]}
+      - en: Check the condition first (s.Leases.Check), so that the client need not send its body in vain, and pass it to store too. After store, confirm. setPutHeaders sets the ETag, which clients compare with their own MD5. Return the error of every step.
+        zh: 先检查条件（s.Leases.Check），免得客户端白传一遍，再把它传给 store。store 之后调用 confirm。setPutHeaders 设置 ETag，客户端会拿它和自己算的 MD5 比较。每一步的错误都要返回。
+    test:
+      .:
+        - TestChapter/shared/S3Put
+        - TestChapter/shared/S3PutSteps
+        - TestChapter/S3PutIsConfirmed
+        - TestChapter/shared/S3ConditionalWrites
     wrong:
       - name: conditions are ignored
         replace: ["allows := s.condition(r)", "var allows leases.Condition"]
       - name: there is no ETag
         replace: ["r.setPutHeaders(w, m)", ""]
+      - name: the condition is checked only after the body
+        replace: ["m.Name, allows)", "m.Name, nil)"]
 
   - title: {en: a photo in the browser, zh: 在浏览器里看照片}
     minutes: 20
@@ -126,11 +139,11 @@ labs:
     hints:
       - en: "A browser cannot sign. So the owner signs a link, and everything that is usually in headers goes into its query: X-Amz-Algorithm, X-Amz-Credential, X-Amz-SignedHeaders, X-Amz-Date and X-Amz-Signature."
         zh: 浏览器不会签名。所以由主人给一个链接签名，平时放在请求头里的东西都放进查询参数：X-Amz-Algorithm、X-Amz-Credential、X-Amz-SignedHeaders、X-Amz-Date 和 X-Amz-Signature。
-      - en: The link is valid from its date, give or take maxSkew, for X-Amz-Expires seconds, at most maxExpiry. At any other time refuse it with AccessDenied.
-        zh: 链接从签名的时间起（允许相差 maxSkew）生效，有效期是 X-Amz-Expires 秒，最长 maxExpiry。其他时间一律用 AccessDenied 拒绝。
+      - en: The link is valid from maxSkew before its date until X-Amz-Expires seconds after it, both included. That number is between 0 and maxExpiry. At any other time refuse it with AccessDenied. If the algorithm, the date or that number is missing or not allowed, refuse it with AuthorizationQueryParametersError.
+        zh: 链接从签名时间之前 maxSkew 起生效，到签名时间之后 X-Amz-Expires 秒为止，两端都包含在内。这个秒数在 0 到 maxExpiry 之间。其他时间一律用 AccessDenied 拒绝。算法、日期或者这个秒数缺失或不合法时，用 AuthorizationQueryParametersError 拒绝。
       - en: A signature cannot cover itself, so remove it from the query before authorization.verify. The payload is the constant unsigned.
         zh: 签名不可能把自己也签进去，所以调用 authorization.verify 之前，要把它从查询参数里去掉。payload 用常量 unsigned。
-    test: {apiservice/signature: [TestPresignedURL]}
+    test: {apiservice/signature: [TestPresignedURL, TestLimitsOfLink]}
     wrong:
       - name: a link never expires
         replace: ["now.After(signed.Add(expiry))", "false"]
@@ -138,6 +151,8 @@ labs:
         replace: ["now.Before(signed.Add(-maxSkew))", "false"]
       - name: the signature covers itself
         replace: ['query.Del("X-Amz-Signature")', ""]
+      - name: a link may be valid for years
+        replace: [" || expiry > maxExpiry", ""]
 
 finish:
   en: |

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/chapter10/es"
 )
 
 // TestFolders lists a bucket and one of its folders. A listing may read only one key of each folder, because a folder
@@ -39,6 +41,29 @@ func TestFolders(t *testing.T) {
 		require.Equal(t, want, got, "the listing of the prefix %q has the wrong keys or folders", prefix)
 	}
 	require.Empty(t, listing{}.folder("a/1"), "without a delimiter there are no folders")
+}
+
+// TestOtherDelimiters checks that a delimiter may be any text, and counts only if all of it comes after the prefix.
+func TestOtherDelimiters(t *testing.T) {
+	for _, test := range []struct{ prefix, delimiter, key, want string }{
+		{"", "/", "/a", "/"}, {"a/", "/", "a//b", "a//"}, {"ab", "/", "abba/c", "abba/"}, {"a/", "/", "a/a/b", "a/a/"},
+		{"", "--", "a-b--c--d", "a-b--"}, {"", "->", "a-b>c", ""}, {"a-", "--", "a--b", ""}, {"", "-", "a/b-c", "a/b-"},
+		{"a", "", "a/b", ""},
+	} {
+		require.Equal(t, test.want, listing{prefix: test.prefix, delimiter: test.delimiter}.folder(test.key),
+			"with the prefix %q and the delimiter %q, the folder of %q is %q", test.prefix, test.delimiter, test.key, test.want)
+	}
+}
+
+// TestPositions checks where a listing continues. After a key it must not skip the longer keys that begin with it.
+func TestPositions(t *testing.T) {
+	l := listing{bucket: "photos", prefix: "a", delimiter: "/"}
+	for _, key := range []string{"a", "a/", "a//../b"} {
+		require.Equal(t, es.Position{Name: "photos/" + key}, l.after(key, false),
+			"the position after the key %q is not its own name with version 0", key)
+	}
+	require.Equal(t, es.Position{Name: "photos/a/0", Version: math.MaxInt64}, l.after("a//", true),
+		"the position after the folder a// is not before the newest version of photos/a/0")
 }
 
 // TestDelimiterOfSeveralBytes checks the position after folders whose last character has several bytes. Elasticsearch

@@ -106,7 +106,7 @@ func TestPayload(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				got, payload, err := read(t, received(t, sent))
 				require.NoError(t, err, "a body that minio-go has signed is refused")
-				require.True(t, got == content)
+				require.True(t, got == content, "the content of a signed body is changed")
 				require.EqualValues(t, size, payload.Size)
 				require.Equal(t, name == "Announced", payload.SHA256 != nil)
 				if strings.HasSuffix(name, "Trailer") {
@@ -158,9 +158,9 @@ func requireRefusedOrEqual(t *testing.T, original, changed []byte) {
 	if sum := sha256.Sum256(content); err != nil || payload.SHA256 != nil && !bytes.Equal(payload.SHA256, sum[:]) {
 		return
 	}
-	require.Equal(t, want.URL.Path, r.URL.Path)
-	require.Equal(t, want.Method, r.Method)
-	require.Equal(t, want.Host, r.Host)
+	require.Equal(t, want.URL.Path, r.URL.Path, "a changed path is accepted")
+	require.Equal(t, want.Method, r.Method, "a changed method is accepted")
+	require.Equal(t, want.Host, r.Host, "a changed host is accepted")
 	require.Equal(t, strings.Repeat("content ", 20), string(content), "a changed body is accepted:\n%s", changed)
 }
 
