@@ -17,12 +17,14 @@ labs:
         zh: 磁盘大一倍，得第一的次数也必须多一倍。直接用权重去乘随机数，对大磁盘的偏向就太多了。
       - en: Think of a race. −ln x divided by the weight is the time until a random event that happens at that rate, and the first event wins. The score is the inverse of that time.
         zh: 把它想成赛跑：−ln x 除以权重，就是以这个速率发生的随机事件要等多久，最先发生的获胜。得分是这个时间的倒数。
-    test: {apiservice/placement: [TestScoreFollowsWeight]}
+    test: {apiservice/placement: [TestScoreFollowsWeight, TestScore]}
     wrong:
       - name: the weight is ignored
         replace: ["m.weight /", "1 /"]
       - name: the random number is multiplied by the weight
         replace: ["m.weight / -math.Log(m.draw(blob))", "m.weight * math.Abs(m.draw(blob))"]
+      - name: the logarithm has another base
+        replace: ["math.Log(", "math.Log2("]
 
   - title: {en: seven for six slots, zh: 七个争六个槽位}
     minutes: 15
@@ -38,7 +40,7 @@ labs:
         zh: 七个里面如果有某个故障域超过了 MaxPerDomain 个，出局的就必须是它的候选者，得分再高也一样。这样，新机架的数据服务就能从占槽位过多的旧机架手里拿到槽位。
       - en: Several domains may have too many. Then take the lowest score among all their candidates. If none has, take the lowest of all seven.
         zh: 超额的故障域可能不止一个，那就在它们的全部候选者里取得分最低的。都没有超额，就取七个里最低的。
-    test: {apiservice/placement: [TestJoining]}
+    test: {apiservice/placement: [TestLoser, TestJoining]}
     wrong:
       - name: racks are ignored
         replace: ["> MaxPerDomain", "> 7"]
@@ -60,11 +62,11 @@ labs:
     hints:
       - en: If the member has no slot, nothing changes. Otherwise free its slot in s.all first, so that its domain is under its limit again.
         zh: 退出的成员没有槽位，就什么都不用做。否则先在 s.all 里空出它的槽位，它的故障域才会重新有名额。
-      - en: Go through e.others. Skip those that have a slot, and those that have left by now. One that leaves later is still a member at this point of the history.
-        zh: 遍历 e.others，跳过已有槽位的，以及到 now 为止已经退出的。以后才退出的，在历史的这一刻仍然是成员。
+      - en: Go through e.others. Skip those that have a slot, and those that have left by now. One that leaves later is still a member at this point of the history. All blobs share e.others, so do not change it.
+        zh: 遍历 e.others，跳过已有槽位的，以及到 now 为止已经退出的。以后才退出的，在历史的这一刻仍然是成员。所有内容共用 e.others，所以不要修改它。
       - en: Any member whose domain is under its limit beats all others. Among equals the higher m.score(s.blob) wins. Call s.give even if nobody is left, with an empty slot.
         zh: 故障域还有名额的成员，一律优先于没有名额的；条件相同时，m.score(s.blob) 高的获胜。即使没有人可选，也要用空槽位调用 s.give。
-    test: {apiservice/placement: [TestLeaving]}
+    test: {apiservice/placement: [TestLeaving, TestLeaveKeepsOrder]}
     wrong:
       - name: the history is judged by today's members
         replace: ["m.left > 0 && m.left <= now", "m.left > 0"]
@@ -72,6 +74,8 @@ labs:
         replace: [" || s.of(m) >= 0", ""]
       - name: the slot still counts for the old domain
         replace: ["s.all[i] = slot{}", ""]
+      - name: the lowest score is not updated
+        replace: ["s.give(i, best)", "s.all[i] = best"]
 
   - title: {en: gone for good, zh: 不会再回来了}
     minutes: 15
@@ -86,11 +90,17 @@ labs:
     hints:
       - en: Return the member's own change with weight 0 for each one that leaves. If one of joins has its address, its disk was replaced, and it leaves immediately.
         zh: 谁退出，就返回它自己的那条变更，把权重改成 0。joins 里有同样的地址，说明磁盘已经换了，它要立即退出。
-      - en: Remember when you first saw a member in down. Build a new m.downSince in every call, so that one that has come back is forgotten.
-        zh: 记下第一次在 down 里见到每个成员的时间。每次调用都新建 m.downSince，这样已经回来的成员就不会留在里面。
+      - en: Remember when you first saw a member in down. Build a new m.downSince in every call, so that one that has come back is forgotten. The caller holds m.mu.
+        zh: 记下第一次在 down 里见到每个成员的时间。每次调用都新建 m.downSince，这样已经回来的成员就不会留在里面。调用方已经持有 m.mu。
       - en: Nobody leaves for being down unless DeadAge is set, at least six members are up, and more are up than down. Otherwise a broken switch would make half of the store move.
         zh: 只有设置了 DeadAge、在线的成员不少于六个、而且比宕机的多，才让宕机的退出。不然，坏一台交换机就会让半个系统搬家。
-    test: {apiservice/members: [TestDeadAge, TestDownTimeStartsAgain, TestNewDiskReplacesOld]}
+    test:
+      apiservice/members:
+        - TestDeadAge
+        - TestDownTimeStartsAgain
+        - TestEachHasItsOwnDownTime
+        - TestOnlyMembersCountAsUp
+        - TestNewDiskReplacesOld
     wrong:
       - name: half of the members are enough
         replace: ["up > len(down)", "up >= len(down)"]
@@ -98,6 +108,8 @@ labs:
         replace: ["up >= rs.Shards", "up >= rs.DataShards"]
       - name: an earlier outage counts
         replace: ["m.downSince = downSince", "if len(down) > 0 { m.downSince = downSince }"]
+      - name: those that have left count as up
+        replace: ["m.Map().Members()", "m.Map().Changes"]
 
   - title: {en: where a shard may go, zh: 分片可以放在哪里}
     minutes: 15
@@ -118,6 +130,8 @@ labs:
         zh: 文件在正在退役的数据服务上，加 retiringCost；分片的归属位置在别处，加 awayCost；文件还不存在，加 writeCost。sharingCost 由搜索自己来加。
     test:
       maintenance/plan:
+        - TestOptions
+        - TestCost
         - TestOnlyWhatMustMoveMoves
         - TestRetiringDiskIsEmptied
         - TestRetiringDiskSaysWhyNot
@@ -130,6 +144,8 @@ labs:
         replace: ["cost += awayCost", "cost += 0"]
       - name: a shard stays on a retiring disk if its home is down
         replace: ["cost += retiringCost", "cost += 0"]
+      - name: the home is listed twice
+        replace: [" && !slices.Contains(files, f)", ""]
 
 finish:
   en: |

@@ -1,9 +1,11 @@
 package plan
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // inRacks puts the data services into the racks that the letters name, and repeats the letters as needed.
@@ -18,6 +20,68 @@ func retiring(services int) *world {
 	w := healthy(services)
 	w.services[0].Retiring, w.Homes[0] = true, w.services[6]
 	return w
+}
+
+// TestOptions lists the options of shard 0. Data services 6 and 7 are full.
+func TestOptions(t *testing.T) {
+	const rest, none = " 1@1 2@2 3@3 4@4", -1
+	for _, test := range []struct {
+		has   string
+		home  int
+		want  string
+		spare bool
+	}{
+		{"0@0" + rest, 0, "0@0", true},
+		{"0@1 0@5" + rest, 5, "0@5 0@1", true},
+		{"0@1 0@2! 0@6 0@7!" + rest, 5, "0@5 0@1 0@2 0@6", true},
+		{"0@0!" + rest, 0, "0@0", true},
+		{"0@6" + rest, 6, "0@6", true},
+		{"0@6!" + rest, 6, "", true},
+		{"0@1" + rest, 6, "0@1", true},
+		{"0@1" + rest, none, "0@1", true},
+		{"0@1 0@2!", 0, "0@0 0@1", true}, // too few shards to rebuild, but an intact one can be copied
+		{"0@1! 1@1", 0, "", false},
+	} {
+		w := healthy(8)
+		w.Files, w.Homes[0], w.services[6].Free, w.services[7].Free = w.files(test.has), nil, 0, 0
+		if test.home != none {
+			w.Homes[0] = w.services[test.home]
+		}
+		p, want := newPlanner(w.Blob, w.services), w.files(test.want)
+		if test.spare {
+			want = append(want, File{})
+		}
+		files := slices.Clone(p.Files)
+		require.True(t, slices.Equal(want, p.options(0)),
+			"with the files %q (! is corrupt, 6 and 7 are full) and home %d, the options of shard 0 are %q, and a spare: %t",
+			test.has, test.home, test.want, test.spare)
+		require.Equal(t, files, p.Files, "options changes p.Files")
+	}
+}
+
+// TestCost checks each cost by itself, and that they add up. Data service 0 retires.
+func TestCost(t *testing.T) {
+	w := retiring(8)
+	w.Homes[4], w.Homes[5] = w.services[0], nil
+	w.corrupt(w.file(2, 2), 1)
+	p := newPlanner(w.Blob, w.services)
+	for what, test := range map[string]struct {
+		file File
+		want int
+	}{
+		"an intact file at home":              {w.file(1, 1), 0},
+		"a new file at home":                  {w.file(0, 6), writeCost},
+		"replacing a corrupt file at home":    {w.file(2, 2), writeCost},
+		"an intact file away from home":       {w.file(4, 4), awayCost},
+		"a new file beside another shard":     {w.file(1, 3), awayCost + writeCost},
+		"a file on any spare":                 {File{Shard: 1}, awayCost + writeCost},
+		"an intact file without a home":       {w.file(5, 5), 0},
+		"a file without a home, on any spare": {File{Shard: 5}, writeCost},
+		"a retiring file away from home":      {w.file(0, 0), retiringCost + awayCost},
+		"a new file on a home that retires":   {w.file(4, 0), retiringCost + writeCost},
+	} {
+		require.Equal(t, test.want, p.cost(test.file), "the cost of %s is not %d", what, test.want)
+	}
 }
 
 // TestOnlyWhatMustMoveMoves checks that a shard is copied to its new home, and the others stay.

@@ -55,16 +55,57 @@ func TestDownTimeStartsAgain(t *testing.T) {
 		time.Sleep(time.Hour)
 		require.Empty(t, m.gone(all[:1], nil), "a member leaves because of an earlier outage")
 		m.DeadAge = 0
+		time.Sleep(time.Hour)
 		require.Empty(t, m.gone(all[:1], nil), "a member leaves although DeadAge is 0")
+	})
+}
+
+// TestEachHasItsOwnDownTime lets outages overlap. They count even while too few are up for anybody to leave.
+func TestEachHasItsOwnDownTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, all := withMembers(9)
+		m.gone(all[:5], nil)
+		time.Sleep(time.Hour / 2)
+		m.gone([]placement.Change{all[0], all[5]}, nil)
+		time.Sleep(time.Hour / 2)
+		down := []placement.Change{all[0], all[1], all[5]}
+		require.Equal(t, left(all[0]), m.gone(down, nil), "only the member that has been down for the whole hour must leave")
+		require.Equal(t, left(all[0]), m.gone(down, nil), "gone forgets a member that is still down: saving the map may fail")
+		require.Equal(t, []placement.Change{all[0], all[1], all[5]}, down, "gone changes the caller's list down")
+		require.Len(t, m.downSince, len(down), "downSince keeps members that are back")
+		require.Equal(t, left(all[0]), m.gone(down, []placement.Change{{ID: "new", Address: all[0].Address, Weight: 1}}),
+			"a member that is both dead and replaced must leave once")
+	})
+}
+
+func left(c placement.Change) []placement.Change {
+	c.Weight = 0
+	return []placement.Change{c}
+}
+
+// TestOnlyMembersCountAsUp has five members up. Neither one that has left nor one that joins is the sixth.
+func TestOnlyMembersCountAsUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, all := withMembers(7)
+		m.use(append(all, left(all[6])...))
+		m.gone(all[:1], nil)
+		time.Sleep(time.Hour)
+		require.Empty(t, m.gone(all[:1], []placement.Change{{ID: "new", Address: "elsewhere", Weight: 1}}),
+			"a member leaves although only five of m.Map().Members() are up")
 	})
 }
 
 // TestNewDiskReplacesOld checks that a member leaves at once if a new disk joins at its address.
 func TestNewDiskReplacesOld(t *testing.T) {
 	m, all := withMembers(6)
-	gone := m.gone(all[:2], []placement.Change{{ID: "new", Address: all[1].Address, Weight: 1}})
-	require.Equal(t, []placement.Change{{ID: all[1].ID, Address: all[1].Address}}, gone,
-		"a member does not leave when a new disk joins at its address")
+	all[1].Domain = "rack"
+	joins := []placement.Change{{ID: "other", Address: all[2].Address, Weight: 1}, {ID: "new", Address: all[1].Address, Weight: 1}}
+	m.mu.Lock() // as Sync does
+	defer m.mu.Unlock()
+	for _, m.DeadAge = range []time.Duration{time.Hour, 0} {
+		require.Equal(t, left(all[1]), m.gone(all[:2], joins),
+			"a member in down must leave, with its own change, when a new disk joins at its address (DeadAge is %v)", m.DeadAge)
+	}
 }
 
 // TestOnlyInvitedJoin checks that a heartbeat alone does not change the map.

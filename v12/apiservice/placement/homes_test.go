@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -87,6 +89,54 @@ func requireSteps(t *testing.T, history []Change) {
 			}
 		}
 		before = after
+	}
+}
+
+// TestScore checks the number itself. The shortcuts of Homes rely on it, and a free slot has the score 0.
+func TestScore(t *testing.T) {
+	for b := range uint64(10) {
+		m := newMember(new(disk(0, 0, 1+int64(b))))
+		require.InEpsilon(t, -math.Log(m.draw(b))/m.weight, 1/m.score(b), 1e-9,
+			"the score is not the inverse of the time −ln x / weight")
+	}
+}
+
+// TestLoser gives each candidate as a letter for its domain, or - for a free slot, and a digit for its score.
+func TestLoser(t *testing.T) {
+	for text, want := range map[string]int{
+		"a5 -0 b1 -0 c2 d3 e4": 1, "a1 a2 a3 b4 b5 -0 b6": 5, "-0 -0 -0 -0 -0 -0 a1": 0,
+		"a2 a3 b4 b5 c6 c7 d1": 6, "a1 a3 b4 b5 c6 c7 d2": 0, "a1 b2 c7 c6 d3 e4 c5": 6,
+		"a7 a6 a5 b4 b3 b2 c1": 5, "a2 a6 a5 a7 b4 b3 b8": 0, "a6 a7 a5 a8 b4 b9 b3": 6,
+	} {
+		var seven []slot
+		for c := range strings.FieldsSeq(text) {
+			if seven = append(seven, slot{score: float64(c[1] - '0')}); c[0] != '-' {
+				seven[len(seven)-1].member = &member{domain: uint64(c[0])}
+			}
+		}
+		before := slices.Clone(seven)
+		require.Equal(t, want, loser(seven), "the loser of %q (domain and score, - is free) is number %d", text, want)
+		require.Equal(t, before, seven, "loser changes the candidates, which its caller still needs")
+	}
+}
+
+// TestLeaveKeepsOrder checks what Homes relies on after a member has left: the shared event, and the lowest score.
+func TestLeaveKeepsOrder(t *testing.T) {
+	for n := rs.Shards; n <= 9; n++ {
+		history := append(equalDisks(n), leaving(disk(0, 0, 0)))
+		for b := range uint64(20) {
+			m := NewMap(history)
+			s, e := slots{blob: b}, &m.events[n]
+			for _, joined := range m.events[:n] {
+				s.join(joined.member)
+			}
+			others := slices.Clone(e.others)
+			s.leave(e, n)
+			require.True(t, slices.Equal(others, e.others), "leave changes e.others, which all blobs share")
+			require.Negative(t, s.of(e.member), "a member keeps its slot although it has left")
+			lowest := slices.MinFunc(s.all[:], func(a, b slot) int { return cmp.Compare(a.score, b.score) })
+			require.InDelta(t, lowest.score, s.lowest, 0, "s.lowest is out of date: call s.give, even if nobody is left")
+		}
 	}
 }
 
