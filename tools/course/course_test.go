@@ -239,6 +239,7 @@ labs:
     read: [{file: rs/coder.go, names: [Coder], why: {en: the code, zh: 编码}}]
     hints: [{en: Fail., zh: 返回错误。}]
     wrong: [{name: secret}]
+  - {write: {store: [Put]}, hints: [{en: Encode.}, {en: Call same.}]}
 `,
 	}))
 	_, tasks, _ := strings.Cut(plain(get(t, s, "lesson2.html")), "Lab 1: reading 5 min\n")
@@ -256,6 +257,7 @@ rs/coder.go: the code Coder
 Fail.
 `)
 	require.NotContains(t, tasks, "secret")
+	require.Equal(t, 1, strings.Count(get(t, s, "lesson2.html"), "<details open>"), "only Put has no doc comment")
 	require.Contains(t, plain(get(t, s, "zh/lesson2.html")), "返回错误。")
 	require.NotContains(t, get(t, s, "lesson1.html"), "The labs")
 }

@@ -37,6 +37,7 @@ type lab struct {
 type task struct {
 	File string        // in the reader's copy
 	Code template.HTML // doc comments and signatures
+	bare bool          // a function has no doc comment, so the first hint has to say what it does
 }
 
 // labsOf returns the labs of a chapter. It may have none yet.
@@ -74,7 +75,8 @@ func (p *page) addLabs() error {
 			}
 			tasks = append(tasks, more...)
 		}
-		shown = append(shown, map[string]any{"Number": i + 1, "Lab": l, "Tasks": tasks})
+		bare := slices.ContainsFunc(tasks, func(t task) bool { return t.bare })
+		shown = append(shown, map[string]any{"Number": i + 1, "Lab": l, "Tasks": tasks, "NeedsHint": bare})
 	}
 	p.Sections = append(p.Sections, link{p.T("labs"), "#labs"})
 	p.Labs, err = p.execute("labs", shown)
@@ -95,36 +97,27 @@ func (p *page) tasksIn(origin, dir string, functions []string) (tasks []task, er
 		if err != nil {
 			return nil, err
 		}
-		if contracts := src.contracts(functions); contracts != "" {
-			lines, err := p.highlight(newSource("go", contracts), nil)
+		if contracts := src.contracts(functions); len(contracts) > 0 {
+			lines, err := p.highlight(newSource("go", strings.Join(contracts, "\n\n")), nil)
 			if err != nil {
 				return nil, err
 			}
 			copied := path.Join("mine", chapterDir(p.Chapter.Number), dir, path.Base(file))
-			tasks = append(tasks, task{copied, template.HTML(strings.Join(lines, ""))})
+			bare := slices.ContainsFunc(contracts, func(c string) bool { return strings.HasPrefix(c, "func ") })
+			tasks = append(tasks, task{copied, template.HTML(strings.Join(lines, "")), bare})
 		}
 	}
 	return tasks, nil
 }
 
-// contracts returns those of the functions that a file has, without their bodies. A method without a doc comment, such
-// as Read, comes with its type.
-func (s *source) contracts(functions []string) string {
-	text := func(name string) string {
-		d := s.declOf(name)
-		return strings.TrimSpace(strings.Join(s.lines[d.from:d.to], ""))
-	}
-	var found []string
+// contracts returns those of the functions that a file has, without their bodies.
+func (s *source) contracts(functions []string) (found []string) {
 	for _, name := range functions {
-		comment, function, ok := strings.Cut("\n"+text(name), "\nfunc ")
-		if !ok {
-			continue
+		d := s.declOf(name)
+		if comment, function, ok := strings.Cut("\n"+strings.Join(s.lines[d.from:d.to], ""), "\nfunc "); ok {
+			signature, _, _ := strings.Cut(function, " {") // the brace of a type in the signature follows no space
+			found = append(found, strings.TrimSpace(comment+"\nfunc "+signature))
 		}
-		if receiver, _, isMethod := strings.Cut(name, "."); isMethod && comment == "" {
-			comment = text(receiver) + "\n"
-		}
-		signature, _, _ := strings.Cut(function, " {") // the brace of a type in the signature follows no space
-		found = append(found, strings.TrimSpace(comment+"\nfunc "+signature))
 	}
-	return strings.Join(found, "\n\n")
+	return found
 }
