@@ -93,7 +93,9 @@ labs:
         zh: 有三种结局：一个存活的数据服务说有；全部说没有；ctx 结束。只有前两种是确定的。
       - en: Keep a set of the live services that are still silent. An answer from an address that is not in it comes from a stranger. Leave the slice live unchanged.
         zh: 用一个集合记录还没有回答的存活服务。地址不在集合里的回答来自陌生人，要忽略。不要修改切片 live。
-    test: {apiservice/locate: [TestFirstHolder]}
+      - en: Tell the operator. Warn of a malformed reply with l.log. If ctx ends the search, add the number of silent services to l.counts.Missing.
+        zh: 要让运维人员知道。回答的格式不对，就用 l.log 记一条警告；查找因 ctx 结束而停止时，把没有回答的服务个数加到 l.counts.Missing 上。
+    test: {apiservice/locate: [TestFirstHolder, TestOperatorIsTold]}
     wrong:
       - name: strangers are believed
         replace: ["a.Found && silent[a.Address]", "a.Found"]

@@ -86,8 +86,8 @@ labs:
     hints:
       - en: A file's name is the hash of its content, and hash.ParseHex(name) returns that hash or an error. So verify opens the file (s.dir.Open) and reads it to the end through the Reader of lab 1.
         zh: 文件名就是内容的散列值，hash.ParseHex(name) 返回这个散列值或者错误。所以 verify 只要打开文件（s.dir.Open），通过实验 1 的 Reader 读到结尾。
-      - en: If the store has the blob and it is intact, Drop the new file and return s.dir.Failure(), which is nil while the disk works. If it is damaged, use Replace. If there is none, use CommitOrUndo, a Commit that leaves no file if it fails. Then add the name to the index.
-        zh: 已经有完好的内容，就用 Drop 丢弃新文件，并返回 s.dir.Failure()，磁盘正常时它是 nil。已有的坏了就用 Replace；没有就用 CommitOrUndo，它和 Commit 一样，只是失败时不留下文件。最后把名字加进索引。
+      - en: If the store has the blob and it is intact, Drop the new file and return s.dir.Failure(), which is nil while the disk works. If it is damaged, use Replace. If there is none, use CommitOrUndo, a Commit that leaves no file if it fails. Then count the new file in s.counts.Written, and add the name to the index.
+        zh: 已经有完好的内容，就用 Drop 丢弃新文件，并返回 s.dir.Failure()，磁盘正常时它是 nil。已有的坏了就用 Replace；没有就用 CommitOrUndo，它和 Commit 一样，只是失败时不留下文件。最后在 s.counts.Written 里给新文件计数，再把名字加进索引。
       - en: Two uploads of the same blob may end at the same moment. With defer s.lock(name)() one waits for the other.
         zh: 同一内容的两个上传可能同时结束。用 defer s.lock(name)() 让其中一个等另一个。
       - en: An error of verify does not always mean damage. If httpd.IsUnavailable(err), the process may just be out of file descriptors. Then keep the old file, Drop the new one, and return the error.
@@ -97,6 +97,7 @@ labs:
         - TestIntactContentStays
         - TestDamagedContentIsReplaced
         - TestDoubtReplacesNothing
+        - TestCommitCounts
         - TestCommitThatFails
         - TestFailedDiskConfirmsNothing
         - TestCommitWaitsForLock

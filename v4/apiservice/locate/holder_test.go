@@ -2,7 +2,9 @@ package locate
 
 import (
 	"context"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -76,4 +78,20 @@ func (s search) check(t *testing.T, deadline time.Duration) {
 	took := time.Since(start)
 	require.Equal(t, deadline, took, "firstHolder returns after %v instead of %v when %s", took, deadline, s.when)
 	require.Equal(t, s.live, live, "firstHolder changes the slice of its caller")
+}
+
+// TestOperatorIsTold checks that firstHolder logs a malformed reply, and counts the replies that are missing.
+func TestOperatorIsTold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		l, replies := newTestLocator(), make(chan rabbitmq.Message, 2)
+		l.log = slog.New(slog.NewTextHandler(&log, nil))
+		replies <- message("{")
+		replies <- message(no("a:1"))
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		defer cancel()
+		l.firstHolder(ctx, replies, []string{"a:1", "b:1", "c:1"})
+		require.NotEmpty(t, log.String(), "a malformed reply is not logged with l.log")
+		require.EqualValues(t, 2, l.counts.Missing.Get(), "l.counts.Missing does not count the two silent data services")
+	})
 }

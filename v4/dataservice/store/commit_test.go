@@ -31,6 +31,14 @@ func tempWith(t *testing.T, s *Store, content string) *files.Temp {
 	return temp
 }
 
+// TestCommitCounts commits a blob twice. Only the first commit writes a file.
+func TestCommitCounts(t *testing.T) {
+	s := open(t, t.TempDir())
+	commit(t, s, nameOf("content"), "content")
+	commit(t, s, nameOf("content"), "content")
+	require.EqualValues(t, 1, s.counts.Written.Get(), "s.counts.Written does not count the files that Commit has stored")
+}
+
 // TestCommitThatFails commits a new blob while the process cannot open any more files, so the directory cannot be
 // synced after the rename. Nothing may stay, or a retry would rely on a file that is not durable.
 func TestCommitThatFails(t *testing.T) {
