@@ -165,6 +165,6 @@ func TestFailedEncodingLeavesNothing(t *testing.T) {
 	code := reflect.ValueOf(c.client.coder).Elem().FieldByName("code") // no input makes a coder fail
 	reflect.NewAt(code.Type(), code.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(forFiveBlocks))
 	_, _, err = c.write(t.Context(), bytes.NewReader(c.content))
-	require.Error(t, err, "Write does not return the error of c.coder.Encode")
+	require.ErrorContains(t, err, reedsolomon.ErrTooFewShards.Error(), "Write does not return the error of c.coder.Encode")
 	c.requireAborted(t, "after c.coder.Encode has failed")
 }
