@@ -44,9 +44,9 @@ func (s *Stripe) Buffers(i int) (block, sum []byte) { return s.blocks[i], s.sums
 // Verify checks block i against its checksum. ReconstructData uses only blocks that pass. The error wraps
 // ErrCorrupt.
 func (s *Stripe) Verify(i int) error {
-	if binary.BigEndian.Uint32(s.sums[i][:]) != s.blob.sum(i, s.number, s.blocks[i]) {
+	s.intact[i] = binary.BigEndian.Uint32(s.sums[i][:]) == s.blob.sum(i, s.number, s.blocks[i])
+	if !s.intact[i] {
 		return fmt.Errorf("%w: shard %d, stripe %d", ErrCorrupt, i, s.number)
 	}
-	s.intact[i] = true
 	return nil
 }

@@ -65,13 +65,14 @@ func TestVerifyEveryBit(t *testing.T) {
 			load(s, 0, without(files, 0b111111))
 			block, sum := s.Buffers(i)
 			copy(sum, files[i][HeaderSize+copy(block, files[i][HeaderSize:]):])
+			require.NoError(t, s.Verify(i), "Verify refuses an intact block")
 			if bit < 8*ChecksumSize {
 				sum[bit/8] ^= 1 << (bit % 8)
 			} else {
 				block[bit%2*(len(block)-1)] ^= 1
 			}
 			require.ErrorIs(t, s.Verify(i), ErrCorrupt, "the error for a flipped bit in block %d does not wrap ErrCorrupt", i)
-			require.Zero(t, s.intact, "a block counts as intact although it has failed Verify")
+			require.Zero(t, s.intact, "a block counts as intact although it has failed its last Verify")
 		}
 	}
 }
