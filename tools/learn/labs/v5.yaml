@@ -66,6 +66,8 @@ labs:
         replace:
           - 'return fmt.Errorf("%w: shard %d, stripe %d"'
           - 's.intact[i] = true; return fmt.Errorf("%w: shard %d, stripe %d"'
+      - name: an earlier success stands
+        replace: ["s.intact[i] = binary", "s.intact[i] = s.intact[i] || binary"]
       - name: three blocks are left to the library
         replace: ["intact < DataShards", "intact == 0"]
       - name: the blocks of the stripe are cut short
@@ -274,13 +276,14 @@ labs:
     hints:
       - en: A repair is a GET whose bytes are PUT again. You have written both.
         zh: 修复就是把 GET 读到的字节再 PUT 一次。这两部分你都写好了。
-      - en: "Open a reader of the shards in from, and pass it to Write as the body, with the locations in to. Both get ctx. If a data service refuses, do not look for another one: the order is nil. A single shard is a success. Count the new shards with r.repaired.Add, and close the reader, also after an error."
-        zh: 用 from 里的分片打开一个 Reader，把它作为 body 交给 Write，写到 to 的位置，两者都要传入 ctx。有服务拒绝时不找别的服务代替，所以 order 是 nil。写成一个分片就算成功。用 r.repaired.Add 记下新分片的个数，最后关闭 Reader，出错时也要关闭。
+      - en: "Open a reader of the shards in from, and pass it to Write as the body, with the locations in to. Both get ctx. If a data service refuses, do not look for another one: the order is nil. A single shard is a success. If there are new shards, count them with r.repaired.Add, and say so with r.log. Close the reader, also after an error."
+        zh: 用 from 里的分片打开一个 Reader，把它作为 body 交给 Write，写到 to 的位置，两者都要传入 ctx。有服务拒绝时不找别的服务代替，所以 order 是 nil。写成一个分片就算成功。如果有新分片，就用 r.repaired.Add 记下个数，并用 r.log 记一条日志。最后关闭 Reader，出错时也要关闭。
     test:
       apiservice/erasure:
         - TestRepairOfOneShard
         - TestFailedRepairCommitsNothing
         - TestRepairCountsNewShards
+        - TestRepairIsLogged
         - TestRepairReplacesNoDataService
         - TestRepairStreams
         - TestRepairClosesItsReader

@@ -37,6 +37,18 @@ func TestRepairCountsNewShards(t *testing.T) {
 	}
 }
 
+// TestRepairIsLogged checks that the operator hears of a repair, but only if it has written a shard.
+func TestRepairIsLogged(t *testing.T) {
+	for _, intact := range [][]int{{0, 1, 2, 3, 4}, {0, 1, 2, 3, 4, 5}} {
+		var log bytes.Buffer
+		c := newCluster(t, 20_000)
+		c.respond(http.StatusNoContent, commit, intact...)
+		r := NewRepairer(c.client, nil, nil, metrics.New().Repaired(), slog.New(slog.NewTextHandler(&log, nil)))
+		require.NoError(t, r.repair(t.Context(), c.blob, c.locations, c.locations), "the repair fails")
+		require.Equal(t, len(intact) < rs.Shards, log.Len() > 0, "r.log must get a line if, and only if, a shard is new")
+	}
+}
+
 // TestRepairReplacesNoDataService checks that a repair writes what it can, but gives no data service a second shard.
 func TestRepairReplacesNoDataService(t *testing.T) {
 	for _, refusing := range [][]int{{0}, {0, 1, 2, 3, 4}} {
