@@ -50,11 +50,11 @@ func TestRecording(t *testing.T) {
 		}
 	}
 
+	p.do(chromedp.EmulateViewport(1280, 1200))
 	p.put("photo", 1_000_000)
 	p.waits(shard("unverified"))
 	p.tells("#put-result", "commit")
 	p.showStep("commit")
-	p.do(chromedp.EmulateViewport(1280, 1130))
 	record()
 	p.act("dataservice-1", "kill")
 	p.act("dataservice-2", "kill")
@@ -67,10 +67,8 @@ func TestRecording(t *testing.T) {
 	p.waits(shard("unverified"))
 	p.click(`#piece-list tr[data-shard="1"] [data-key^="dd "]`)
 	p.waits(shard("corrupt"))
-	p.tells("#put-result", "commit")
-	p.showStep("commit")
 	record()
-	read("note", "read", "corrupt", "spare", "repair")
+	read("note", "corrupt", "spare", "repair")
 
 	save(t, &film, "watch.gif")
 }
@@ -85,13 +83,15 @@ func TestRecordingOfGrowth(t *testing.T) {
 	s := newSetup(t)
 	p := s.open(t, s.start(t, "../../v11"))
 	p.do(chromedp.Evaluate[chromedp.Void](`void document.getElementById("lesson")?.removeAttribute("open")`))
-	p.do(chromedp.EmulateViewport(1180, 900))
+	p.do(chromedp.EmulateViewport(1180, 1040))
 	film := gif.GIF{}
 	record := func(pause int) { // hundredths of a second
 		film.Image = append(film.Image, reduce(t, get(p, chromedp.CaptureScreenshot())))
 		film.Delay = append(film.Delay, pause)
 	}
 	p.putSixty()
+	p.sees("#story-request", "sample-60")
+	p.click(`[data-key="choose sample-1"]`) // takes that request off the picture
 	time.Sleep(10 * time.Second) // until the shards are older than ORPHAN_AGE
 	record(200)
 	for n := 7; n <= 9; n++ {
