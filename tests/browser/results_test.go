@@ -167,6 +167,8 @@ func corruptShardSteps(p *tab) {
 	require.Contains(p.t, p.showStep("decode"), "shards 0, 2, 3, 4")
 	require.Contains(p.t, p.showStep("repair"), "rebuilds shard 1 from the others, and "+holders[1])
 	require.Equal(p.t, "shard 1 repaired", label(1))
+	p.click(`[data-key="choose note"]`)
+	require.Zero(p.t, eval[int](p, `document.querySelectorAll(".mark").length`), "labels outlive the next action")
 }
 
 // killThree kills the data services of three shards, and gets the object on a phone and on a desktop. The reader must

@@ -94,7 +94,7 @@ export async function refresh() {
 	byID("pieces").hidden = false;
 	byID("pieces-note").hidden = !stored.first;
 	if (stored.first) byID("pieces-note").textContent = t("chosen_first", v.pieces);
-	chips(pieces);
+	chips(pieces, object.name);
 	saved(stored.first ? [] : pieces, v.size); // the first piece holds only a part of the object's bytes
 	if (JSON.stringify(pieces) === shown) return;
 	shown = JSON.stringify(pieces);

@@ -1,6 +1,6 @@
 // The picture: client, API services, broker, Elasticsearch, data services, and the wires between them.
 import {act, mayAct} from "./actions.js";
-import {element, setup, sign, size, t} from "./text.js";
+import {element, readable, setup, sign, size, t} from "./text.js";
 
 const byID = (id) => document.getElementById(id);
 const svg = byID("picture"), tools = byID("tools");
@@ -159,7 +159,7 @@ function update(s, note, more) {
 	n.sign.textContent = sign[s.state];
 	n.word.textContent = t(s.state);
 	n.note.textContent = cut(note, narrow ? 27 : Math.floor((n.w - 40) / 6));
-	n.more.textContent = cut(more, narrow ? 21 : 33);
+	n.more.textContent = cut(more, narrow ? 19 : 33);
 }
 
 // cut shortens a text so that it fits. The node's label has the whole text.
@@ -198,12 +198,14 @@ function offer() {
 	}
 }
 
-// chips shows the pieces of the chosen object on the data services that have them.
-export function chips(pieces) {
+// chips shows the pieces of the chosen object on the data services that have them. They give way to the labels of
+// a request for another object.
+export function chips(pieces, name) {
 	for (const n of Object.values(nodes)) n.chips.replaceChildren();
+	if (story?.path && story.path !== readable(`/objects/${encodeURIComponent(name)}`) && svg.querySelector(".mark")) return;
 	const held = Object.groupBy(pieces.filter((p) => p.service), (p) => p.service);
-	for (const [name, list] of Object.entries(held)) {
-		const n = nodes[name];
+	for (const [service, list] of Object.entries(held)) {
+		const n = nodes[service];
 		if (!n) continue;
 		const long = list.length === 1 && !narrow, w = long ? 86 : narrow ? 28 : 34, h = narrow ? 16 : 22;
 		for (const [i, p] of list.entries()) {
@@ -219,12 +221,12 @@ export function chips(pieces) {
 }
 
 // highlight shows a step of a request: the API service talks to the client, to a server, or to data services. marks
-// has labels for data services.
+// has labels for data services. An empty step clears the picture.
 export function highlight(step) {
 	story = step;
 	if (!layer) return; // draw calls it again
-	const {api, to, bad, moving, marks} = step;
-	const data = to === "broker" ? Object.keys(nodes).filter((name) => wires[`${name} broker`]) : step.data;
+	const {api, to, bad, moving = false, marks = {}} = step;
+	const data = to === "broker" ? Object.keys(nodes).filter((name) => wires[`${name} broker`]) : step.data ?? [];
 	const route = {
 		client: [`client ${api}`], elasticsearch: [`${api} elasticsearch`], broker: [`broker ${api}`, ...data.map((name) => `${name} broker`)],
 	}[to] ?? data.flatMap((name) => [`${api} hub`, `hub ${name}`]);

@@ -7,6 +7,7 @@ const caption = byID("caption"), still = matchMedia("(prefers-reduced-motion: re
 const buttons = []; // of watchButton
 let story = null, at = 0, playing = false, timer;
 let held = false; // the reader has chosen a step
+let away = false; // the reader has done something else since, so the picture shows only the present
 
 // kinds has for each kind of step: its caption, whom the API service talks to, the label of the data services, and
 // whether something is wrong.
@@ -71,12 +72,12 @@ function draw() {
 			marks[service] = {kind: name, bad: kinds[name].bad, text: t(kinds[name].mark, here[0].shard < 0 ? t("file") : shardsOf(here))};
 		}
 	}
-	highlight({api: story.request.service, to: kind.to, data: servicesOf(step.places ?? []), bad: kind.bad, moving: playing, marks});
+	highlight(away ? {} : {path: readable(story.request.path.split("?")[0]), api: story.request.service, to: kind.to, data: servicesOf(step.places ?? []), bad: kind.bad, moving: playing, marks});
 	const text = `${at + 1}. ${sentence(step)}`;
 	if (caption.textContent !== text) caption.textContent = text; // announce it once
 	caption.dataset.kind = step.kind;
 	caption.classList.toggle("bad", Boolean(kind.bad));
-	for (const [i, button] of [...byID("steps").children].entries()) button.ariaCurrent = i === at ? "step" : null;
+	for (const [i, button] of [...byID("steps").children].entries()) button.ariaCurrent = i === at && !away ? "step" : null;
 }
 
 // go shows a step. If play is true, the next one follows when there has been time to read the caption.
@@ -95,6 +96,7 @@ function stepButton(step, i) {
 	button.addEventListener("click", () => {
 		caption.ariaLive = "polite";
 		held = true;
+		away = false;
 		go(i, false);
 	});
 	return button;
@@ -114,7 +116,7 @@ export function last(next) {
 	for (const button of buttons) button.disabled = button.dataset.key !== story.request.id;
 	if (isNew) {
 		caption.ariaLive = "off"; // the result of the button is being announced
-		held = false;
+		held = away = false;
 	}
 	if (still.matches && (isNew || hasEnded)) go(end, false);
 	else if (isNew) go(0, true);
@@ -124,10 +126,15 @@ export function last(next) {
 
 function replay() {
 	caption.ariaLive = "polite";
-	held = false;
+	held = away = false;
 	go(0, true);
 }
 byID("replay").addEventListener("click", replay);
+document.addEventListener("click", (event) => {
+	if (!story || !event.target.closest?.("button:not(#story *, .watch)")) return;
+	held = away = true;
+	go(at, false);
+});
 
 // watchButton returns a button that goes to the picture and replays a request. It works while that is the last one.
 export function watchButton(id) {
