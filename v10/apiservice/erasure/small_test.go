@@ -164,12 +164,13 @@ func TestReadSmallChoosesShards(t *testing.T) {
 func TestReadSmallUsesThePool(t *testing.T) {
 	for _, outcome := range []string{"success", "an error"} {
 		c := newCluster(t, 200_000)
-		client := c.client
 		if outcome == "an error" {
 			c.respond(http.StatusNotFound, get, 3)
 		}
 		size, header, reused := rs.Shards*int(c.blob.MaxShardSize()), c.blob.Header(0), false
 		for try := 0; try < 100 && !reused; try++ {
+			// On a busy machine, an earlier client may avoid shard 0 as slow.
+			client := newTestClient(t)
 			_ = client.ReadSmall(t.Context(), c.blob, c.locations, make([]byte, c.blob.Size())) // other tests check the result
 			reused = bytes.HasPrefix(client.files.Get(size), header)
 		}
