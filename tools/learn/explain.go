@@ -15,11 +15,17 @@ const maxLines = 8
 const (
 	dataRace      = "WARNING: DATA RACE\n"
 	concurrentMap = "fatal error: concurrent map "
+	// racePass begins the output of tests that have run with the race detector.
+	racePass = "go test -race\n"
 )
 
 // explain says in one sentence why a lab is red. Then it says which test failed and where, what that test has printed,
 // and how to run only that test.
 func (u *user) explain(mine *workCopy, l lab, output string) string {
+	flags := "-v"
+	if rest, found := strings.CutPrefix(output, racePass); found {
+		output, flags = rest, "-v -race"
+	}
 	dir, test := l.failed(output)
 	printed := outputOf(test, output)
 	sentence, place := sentenceOf(printed), u.placeOfFailure(filepath.Join(mine.dir, dir), printed)
@@ -28,9 +34,8 @@ func (u *user) explain(mine *workCopy, l lab, output string) string {
 		message = "" // synctest panics if a failed check leaves a goroutine waiting
 	}
 	compiler := regexp.MustCompile(`(?m)^\s*(\S+\.go:\d+):\d+: (.*)`).FindStringSubmatch(printed)
-	flags := "-v"
 	if _, report, found := strings.Cut(output, dataRace); found {
-		sentence, place, printed, flags = u.explainRace(mine, report), "", "", "-v -race"
+		sentence, place, printed = u.explainRace(mine, report), "", ""
 	} else if _, crash, found := strings.Cut(output, concurrentMap); found {
 		sentence = u.say("data race: two goroutines use a map at the same time, and one writes: is a lock missing?",
 			"数据竞争：两个 goroutine 同时使用一个 map，其中一个在写。是不是忘了加锁？")
@@ -38,13 +43,13 @@ func (u *user) explain(mine *workCopy, l lab, output string) string {
 	} else if compiler != nil {
 		sentence = u.say("the code does not compile: %s", "编译不通过：%s", compiler[2])
 		if missing := standardImport(strings.TrimPrefix(compiler[2], "undefined: ")); missing != "" {
-			sentence += u.say(": add %s to the imports at the top of the file", "。请在文件开头的 import 里加上 %s", missing)
+			sentence += u.say(": if you mean the package, import %s", "。如果指的是包，请在 import 里加上 %s", missing)
 			printed = ""
 		}
 		place = filepath.Join(mine.dir, compiler[1])
 	} else if strings.HasPrefix(message, "test timed out") {
-		sentence = u.say("the test did not end in a minute: does your code loop, or wait forever?",
-			"测试一分钟还没有结束：代码是不是死循环了，或者一直在等？")
+		sentence = u.say("the test did not end in time: does your code loop, or wait forever?",
+			"测试超时了：代码是不是死循环了，或者一直在等？")
 	} else if message != "" {
 		sentence, place = "panic: "+message, mine.firstPlace(stack)
 	} else if sentence == "" {

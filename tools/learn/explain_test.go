@@ -28,7 +28,7 @@ func TestWrongCode(t *testing.T) {
 		{"return x", "the code does not compile: undefined: x", "numbers.go:3"},
 		{
 			"return rand.Int()",
-			`the code does not compile: undefined: rand: add "math/rand/v2" to the imports at the top of the file`,
+			`the code does not compile: undefined: rand: if you mean the package, import "math/rand/v2"`,
 			"numbers.go:3",
 		},
 	} {

@@ -78,7 +78,7 @@ func (u *user) runLab(ctx context.Context, mine *workCopy, l lab) (passed bool, 
 		return passed, output, err
 	}
 	if raceFree, report, err := mine.run(ctx, l, units, true); !raceFree {
-		return false, report, err
+		return false, racePass + report, err
 	}
 	return passed, output, nil
 }

@@ -159,7 +159,7 @@ labs:
         zh: readBlocks 之后，如果 r.ctx 已经结束，就返回它的错误，而不是 ErrTooFewShards：客户端走了，分片可能并没有问题。
       - en: Add the stripe's Data to r.sum, count r.next up, and set r.rest. But before you hand out the last stripe, compare r.sum with r.blob.Hash(), as in chapter 4. If it is wrong, set r.damaged, and leave r.rest empty.
         zh: 把条带的 Data 加进 r.sum，r.next 加一，再设置 r.rest。不过交出最后一个条带之前，要像第 4 章那样先核对 r.sum 和 r.blob.Hash()。不一致时要设置 r.damaged，并让 r.rest 保持为空。
-      - en: load calls loadFromLocated. As long as that finds too few shards, it calls r.Search with r.ctx (unless that is nil), adds the result, and tries again. It stops when Search fails.
+      - en: load calls loadFromLocated. As long as that finds too few shards, it calls r.Search with r.ctx, adds the result, and tries again. It stops if r.Search is nil or fails.
         zh: load 调用 loadFromLocated。只要分片不够，就用 r.ctx 调用 r.Search（如果不是 nil），用 add 加入结果，再试一次，直到 Search 失败为止。
     test:
       apiservice/erasure:

@@ -15,7 +15,7 @@ labs:
     hints:
       - en: A disk has millions of names, too many to sort at once. But the partitions are sorted, and each has the names that begin with its two digits.
         zh: 一块盘上有几百万个名字，没法一次排序。不过分区是有序的，每个分区里的名字都以它的两位数字开头。
-      - en: Collect the shards of one partition, sort them, and call s.adopt and then do for each. Only then read the next partition. Skip the partitions before that of after, which may be empty.
+      - en: Collect the shards of one partition, sort them, and call s.adopt and then do for each. Only then read the next partition. Skip the partitions before the one that has after. Note that after may be the empty string.
         zh: 收集一个分区里的分片，排好序，对每个分片先调用 s.adopt，再调用 do，然后才读下一个分区。after 所在分区之前的分区直接跳过，注意 after 可能是空串。
       - en: "Return the errors of Partitions, NamesIn and do: a disk that is gone must not look empty."
         zh: Partitions、NamesIn 和 do 的错误都要返回：磁盘不见了，不能当作它是空的。
