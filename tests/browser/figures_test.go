@@ -133,7 +133,8 @@ func (s *site) raceFigure() {
 	for order, outcome := range with {
 		// The lease begins in the PUT's first step, or in the second if X was removed before the first.
 		leased, wait := strings.Index(order, "p"), strings.Index(order, "w")
-		if strings.LastIndex(order, "c") < leased {
+		clock, remove := strings.Index(order, "c"), strings.LastIndex(order, "c")
+		if stale := clock < wait && wait < remove; remove < leased && !stale {
 			leased += 1 + strings.Index(order[leased+1:], "p")
 		}
 		expired := leased < wait && wait < strings.LastIndex(order, "p")
