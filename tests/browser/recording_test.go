@@ -92,7 +92,7 @@ func TestRecordingOfGrowth(t *testing.T) {
 	p.putSixty()
 	p.sees("#story-request", "sample-60")
 	p.click(`[data-key="choose sample-1"]`) // takes that request off the picture
-	time.Sleep(10 * time.Second) // until the shards are older than ORPHAN_AGE
+	time.Sleep(10 * time.Second)            // until the shards are older than ORPHAN_AGE
 	record(200)
 	for n := 7; n <= 9; n++ {
 		p.click("#add")

@@ -109,8 +109,8 @@ func plainGet(p *tab, chapter string) {
 func panels(p *tab, chapter string) {
 	const open = `[...document.querySelectorAll("main details[open]")].map((panel) => panel.id).join(" ")`
 	want := map[string]string{
-		"v1": "pieces-panel commands-panel", "v2": "messages-panel", "v3": "pieces-panel", "v4": "pieces-panel",
-		"v5": "pieces-panel", "v6": "uploads-panel", "v7": "saved-panel", "v8": "upkeep-panel", "v9": "requests-panel",
+		"v1": "pieces-panel commands-panel", "v2": "requests-panel messages-panel", "v3": "pieces-panel",
+		"v4": "pieces-panel", "v5": "pieces-panel", "v6": "uploads-panel", "v7": "saved-panel", "v8": "upkeep-panel", "v9": "requests-panel",
 		"v10": "s3-panel", "v12": "journal-panel",
 	}[chapter]
 	require.Equal(p.t, want, eval[string](p, open))

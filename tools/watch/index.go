@@ -54,7 +54,7 @@ func (p *Page) index(w http.ResponseWriter, r *http.Request) {
 func openPanels(chapter string) map[string]bool {
 	return map[string]map[string]bool{
 		"v1":  {"pieces": true, "commands": true},
-		"v2":  {"messages": true},
+		"v2":  {"requests": true, "messages": true},
 		"v3":  {"pieces": true},
 		"v4":  {"pieces": true},
 		"v5":  {"pieces": true},
