@@ -53,8 +53,8 @@ labs:
         zh: 整个分片都在内存里，写入之前已经校验过，没有什么需要撤销，所以一个阶段就够了。
       - en: s.indexed says whether the store has a file. If it has the same bytes (compareWhole), write nothing, and return s.dir.Failure() as the error. An intact shard of another encoding is ErrOtherEncoding. Replace anything else, s.add the name, and count it with s.counts.Written.Inc.
         zh: s.indexed 判断有没有这个文件。已有的字节完全相同（compareWhole），就什么也不写，错误值返回 s.dir.Failure()。已有完好但编码不同的分片，返回 ErrOtherEncoding。其他情况都要替换，再用 s.add 加进索引，用 s.counts.Written.Inc 计数。
-      - en: Hold the lock of the name from the comparison to the end. Note the use in any case, as chapter 8's Lease does, and return for how long the caller may rely on it.
-        zh: 从比较开始直到结束，都要持有这个名字的锁。无论如何都要像第 8 章的 Lease 那样记下使用，并返回调用者可以依赖多久。
+      - en: Hold s.lock(name) from the comparison to the end. Note the use in any case, as chapter 8's Lease does, and return for how long the caller may rely on it.
+        zh: 从比较开始直到结束，都要持有 s.lock(name)。无论如何都要像第 8 章的 Lease 那样记下使用，并返回调用者可以依赖多久。
     test:
       dataservice/store:
         - TestPut
@@ -62,7 +62,7 @@ labs:
         - TestPutMixesNoEncodings
         - TestFailedKeepIsReported
         - TestPutAfterFailedDisk
-        - TestPutsTakeTurns
+        - TestPutWaitsForLock
     wrong:
       - name: the use is not noted
         replace: ["s.uses.note(name)", ""]

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -140,17 +141,21 @@ func TestPutAfterFailedDisk(t *testing.T) {
 	require.True(t, httpd.IsUnavailable(err), "Put acknowledges a file that it already has, although s.dir.Failure says that the disk has failed")
 }
 
-// TestPutsTakeTurns sends two encodings of a shard at the same time. The second must not replace the first.
-func TestPutsTakeTurns(t *testing.T) {
-	s := open(t, t.TempDir())
-	for round := range 5 {
-		text := strings.Repeat("hello, world", 100+round)
-		name, packed := shard(t, text)
-		_, raw := rawShard(t, text)
-		errs := make(chan error)
-		for _, content := range []string{packed, raw} {
-			go func() { _, err := s.Put(name, []byte(content)); errs <- err }()
-		}
-		require.NotEqual(t, <-errs == nil, <-errs == nil, "not exactly one of two concurrent Puts of different encodings succeeds: the name is not locked")
-	}
+// TestPutWaitsForLock stores a shard while it holds the lock of its name. A Put of another encoding must wait, and then
+// find that file.
+func TestPutWaitsForLock(t *testing.T) {
+	s, text := open(t, t.TempDir()), strings.Repeat("hello, world", 100)
+	name, packed := shard(t, text)
+	_, raw := rawShard(t, text)
+	unlock, done := s.lock(name), make(chan error, 1)
+	go func() { _, err := s.Put(name, []byte(raw)); done <- err }()
+	stacks := make([]byte, 1<<20)
+	require.Eventually(t, func() bool {
+		return len(done) > 0 || strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "(*Store).lock(")
+	}, time.Minute, time.Millisecond)
+	require.False(t, s.indexed(name), "Put does not wait for s.lock(name)")
+	require.NoError(t, s.write(name, []byte(packed), false))
+	s.add(name)
+	unlock()
+	require.ErrorIs(t, <-done, ErrOtherEncoding, "Put looks for the shard before it has the lock")
 }
