@@ -11,6 +11,7 @@ import (
 	"gostore/chapter1/objects"
 	"gostore/common/files"
 	"gostore/common/httpd"
+	"gostore/common/metrics"
 	"gostore/common/service"
 )
 
@@ -18,27 +19,47 @@ import (
 const maxBodies = 512
 
 func main() {
-	service.Main(run)
+	service.Main(readSettings, run)
 }
 
-func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
-	listen, root := env.Required("LISTEN_ADDRESS"), env.Directory("STORE_ROOT")
-	if err := env.Err(); err != nil {
+type settings struct {
+	address service.Address
+	root    string
+}
+
+func readSettings(env *service.Env) settings {
+	var cfg settings
+	cfg.address = env.Address("LISTEN_ADDRESS", "host:port to listen on")
+	cfg.root = env.Directory("STORE_ROOT", "directory for the objects")
+	env.RefuseTLS()
+
+	return cfg
+}
+
+func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
+	listener, err := cfg.address.Listen(nil) // no TLS
+	if err != nil {
 		return err
 	}
-	dir, err := files.Open(root)
+	defer listener.Close()
+
+	dir, err := files.Open(cfg.root)
 	if err != nil {
 		return err
 	}
 	defer dir.Close() // ignore the error: the kernel releases the lock when the process exits
 
-	// Probe the disk in the background, so that /healthz notices if it fails.
 	disk := files.NewWatched(dir)
-	stop := env.Watch(ctx, disk, log)
-	defer stop()
+	stats.DiskFree(disk.Free)
 
-	return env.Serve(ctx, listen, httpd.Routes{
+	// Probe the disk in the background, so that /healthz notices if it fails.
+	workers := service.NewGroup(ctx)
+	defer workers.Stop()
+	workers.Go(func(ctx context.Context) { disk.Watch(ctx, log) })
+
+	routes := httpd.Routes{
 		"objects": httpd.Admit(maxBodies, objects.Handler(dir), log),
 		"healthz": httpd.Health(disk.Ready),
-	}, log)
+	}
+	return httpd.Serve(ctx, listener, routes, stats, log)
 }

@@ -4,9 +4,9 @@ package guard
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 
 	"gostore/common/files"
@@ -42,8 +42,7 @@ func (g *Guard) With(owner Ownership) *Guard {
 
 // Serve serves the requests that the data service may accept, like httpd.Serve. If another data service turns out to
 // run on a copy of the disk, it stops and returns an error.
-func (g *Guard) Serve(ctx context.Context, address string, secure *tls.Config, handler http.Handler,
-	stats *metrics.Set) error {
+func (g *Guard) Serve(ctx context.Context, listener net.Listener, handler http.Handler, stats *metrics.Set) error {
 	ctx, stop := context.WithCancel(ctx)
 	clone := make(chan error, 1)
 	go func() {
@@ -53,7 +52,7 @@ func (g *Guard) Serve(ctx context.Context, address string, secure *tls.Config, h
 		}
 		clone <- err
 	}()
-	err := httpd.Serve(ctx, address, secure, g.admit(handler), stats, g.clones.log)
+	err := httpd.Serve(ctx, listener, g.admit(handler), stats, g.clones.log)
 	stop()
 	return errors.Join(err, <-clone)
 }
@@ -79,21 +78,10 @@ func (g *Guard) Ready() error {
 }
 
 func refuseStores(next http.Handler) http.Handler {
-	return checked(next, func(r *http.Request) error {
+	return httpd.Checked(next, func(r *http.Request) error {
 		if r.Header.Get(peer.StoreHeader) != "" {
 			return httpd.Errorf(http.StatusBadRequest, "a data service of chapter 2 does not serve later chapters")
 		}
 		return nil
-	})
-}
-
-// checked responds with the error of check, and passes all other requests to next.
-func checked(next http.Handler, check func(*http.Request) error) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := check(r); err != nil {
-			httpd.Handler(func(http.ResponseWriter, *http.Request) error { return err }).ServeHTTP(w, r)
-			return
-		}
-		next.ServeHTTP(w, r)
 	})
 }

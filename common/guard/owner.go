@@ -42,7 +42,7 @@ func (o *Owner) Store(context.Context) (string, error) { return o.store.Load().(
 
 // Handler returns 409 to requests from other stores, and passes all others to next. A request without an identity,
 // for example from curl, cannot delete stored data.
-func (o *Owner) Handler(next http.Handler) http.Handler { return checked(next, o.admit) }
+func (o *Owner) Handler(next http.Handler) http.Handler { return httpd.Checked(next, o.admit) }
 
 func (o *Owner) admit(r *http.Request) error {
 	sender := r.Header.Get(peer.StoreHeader)

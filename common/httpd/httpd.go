@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -24,25 +23,11 @@ const (
 	maxHeader     = 32 << 10         // bytes
 )
 
-// Serve serves HTTP on address (host:port) until ctx is done. Then it gives requests in progress up to 10 s to
-// finish, and returns nil. It returns an error if it cannot listen. If secure is nil, it uses plain HTTP.
-func Serve(ctx context.Context, address string, secure *tls.Config, handler http.Handler, stats *metrics.Set,
+// Serve serves HTTP on listener until ctx is done. Then it closes the listener, gives requests in progress up to 10 s
+// to finish, and returns nil. It returns an error if the listener fails.
+func Serve(ctx context.Context, listener net.Listener, handler http.Handler, stats *metrics.Set,
 	log *slog.Logger) error {
-	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", address)
-	if ctx.Err() != nil && err != nil {
-		return nil // stopped while resolving the host
-	}
-	if err != nil {
-		return fmt.Errorf("listen on %s: %w", address, err)
-	}
-	if secure != nil {
-		listener = tls.NewListener(listener, secure)
-	}
-	return serve(ctx, listener, counted(handler, stats.HTTP()), log)
-}
-
-// serve serves HTTP on listener until ctx is done, and closes it.
-func serve(ctx context.Context, listener net.Listener, handler http.Handler, log *slog.Logger) error {
+	handler = counted(handler, stats.HTTP())
 	requests, cutOff := context.WithCancel(context.WithoutCancel(ctx))
 	defer cutOff()
 	log.Info("listening", "address", listener.Addr().String())

@@ -344,28 +344,27 @@ func TestStopLetsRequestsFinish(t *testing.T) {
 	s.stopAndWait(t)
 }
 
-func TestAddressInUse(t *testing.T) {
-	s := start(t, echo())
-	err := Serve(t.Context(), s.address, nil, echo(), metrics.New(), slog.New(slog.DiscardHandler))
-	require.ErrorIs(t, err, syscall.EADDRINUSE)
-	require.ErrorContains(t, err, s.address)
-}
-
 func TestStopBeforeTheStart(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
-	for _, address := range []string{"127.0.0.1:0", "localhost:0"} {
-		require.NoError(t, Serve(ctx, address, nil, echo(), metrics.New(), slog.New(slog.DiscardHandler)), address)
-	}
+	require.NoError(t, Serve(ctx, listen(t), echo(), metrics.New(), slog.New(slog.DiscardHandler)))
 }
 
 func TestListenerThatFails(t *testing.T) {
 	before := goleak.IgnoreCurrent()
+	listener := listen(t)
+	require.NoError(t, listener.Close())
+
+	err := Serve(t.Context(), listener, echo(), metrics.New(), slog.New(slog.DiscardHandler))
+	require.ErrorIs(t, err, net.ErrClosed)
+	goleak.VerifyNone(t, before) // at once, although the context is still alive
+}
+
+func listen(t *testing.T) net.Listener {
+	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	require.NoError(t, listener.Close())
-	require.ErrorIs(t, serve(t.Context(), listener, echo(), slog.New(slog.DiscardHandler)), net.ErrClosed)
-	goleak.VerifyNone(t, before) // at once, although the context is still alive
+	return listener
 }
 
 // server is the server under test, on its own loopback port.
@@ -386,8 +385,9 @@ func startCounted(t *testing.T, handler http.Handler, stats *metrics.Set) *serve
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	s := &server{log: make(lines, 100), stop: stop, ended: make(chan error, 1)}
+	listener := listen(t)
 	go func() {
-		s.ended <- Serve(ctx, "127.0.0.1:0", nil, handler, stats, slog.New(slog.NewJSONHandler(s.log, nil)))
+		s.ended <- Serve(ctx, listener, handler, stats, slog.New(slog.NewJSONHandler(s.log, nil)))
 	}()
 	t.Cleanup(func() { s.stopAndWait(t) })
 	s.address = s.logged(t, "listening")["address"].(string)

@@ -103,8 +103,20 @@ func Health(checks ...func() error) http.Handler {
 	}}
 }
 
-// AwaitReady waits until check returns nil. Call it before Serve, because load balancers send requests as soon as a
-// server listens. It gives up after 5 s, so that /healthz can say what is wrong.
+// Checked responds with the error of check. If there is none, it passes the request to next.
+func Checked(next http.Handler, check func(*http.Request) error) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := check(r); err != nil {
+			refuse := Handler(func(http.ResponseWriter, *http.Request) error { return err })
+			refuse.ServeHTTP(w, r)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// AwaitReady waits until check returns nil. It gives up after 5 s, so that the server can start, and /healthz can say
+// what is wrong.
 func AwaitReady(ctx context.Context, check func() error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

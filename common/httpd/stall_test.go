@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/common/metrics"
 )
 
 // These tests take seconds or minutes, but on the fake clock of testing/synctest. Real sockets would stop that clock,
@@ -199,7 +201,7 @@ func TestStopCutsOffRequestsThatDoNotFinish(t *testing.T) {
 			<-r.Context().Done()
 			return r.Context().Err()
 		})
-		go func() { ended <- serve(ctx, network, forever, slog.New(slog.DiscardHandler)) }()
+		go func() { ended <- Serve(ctx, network, forever, metrics.New(), slog.New(slog.DiscardHandler)) }()
 		c := network.dial(t)
 		c.send("GET / HTTP/1.1\r\nHost: x\r\n\r\n")
 		synctest.Wait()
@@ -219,7 +221,7 @@ func inBubble(t *testing.T, handler http.Handler, test func(t *testing.T, c *cli
 		ctx, stop := context.WithCancel(t.Context())
 		network := newNetwork()
 		ended := make(chan error, 1)
-		go func() { ended <- serve(ctx, network, handler, slog.New(slog.DiscardHandler)) }()
+		go func() { ended <- Serve(ctx, network, handler, metrics.New(), slog.New(slog.DiscardHandler)) }()
 		c := network.dial(t)
 		defer func() {
 			_ = c.conn.Close() // never fails

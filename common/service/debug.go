@@ -2,8 +2,6 @@ package service
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -13,41 +11,30 @@ import (
 	"gostore/common/metrics"
 )
 
-// withDebug runs a service. If DEBUG_ADDRESS is set, it also serves metrics and net/http/pprof there:
+// serveDebug serves metrics and net/http/pprof until ctx is done:
 //
 //	DEBUG_ADDRESS=127.0.0.1:6060 …   and   curl http://127.0.0.1:6060/metrics
 //	                                 or    go tool pprof http://127.0.0.1:6060/debug/pprof/profile
-//
-// DEBUG_ADDRESS must be a loopback address, because a profile reveals what the process does.
-func withDebug(ctx context.Context, env *Env, log *slog.Logger,
-	run func(ctx context.Context, env *Env, log *slog.Logger) error) error {
-	address := env.Optional("DEBUG_ADDRESS")
-	if address == "" {
-		return run(ctx, env, log)
-	}
-	if host, _, err := net.SplitHostPort(address); err != nil || !isLoopback(host) {
-		return fmt.Errorf("DEBUG_ADDRESS=%s: not a loopback address with a port, like 127.0.0.1:6060", address)
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	debug := make(chan error, 1)
-	go func() {
-		defer cancel() // a debug port that is in use stops the service
-		debug <- httpd.Serve(ctx, address, nil, debugHandler(env.metrics), metrics.New(), log)
-	}()
-	err := run(ctx, env, log)
-	cancel()
-	return errors.Join(err, <-debug)
-}
-
-func isLoopback(host string) bool {
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
-}
-
-func debugHandler(stats *metrics.Set) http.Handler {
+func serveDebug(ctx context.Context, listener net.Listener, stats *metrics.Set, log *slog.Logger) {
 	mux := http.NewServeMux()
 	mux.Handle("/metrics", stats)
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
-	return mux
+
+	// These requests are counted in a set of their own, because they don't come from clients.
+	if err := httpd.Serve(ctx, listener, mux, metrics.New(), log); err != nil {
+		log.Error("DEBUG_ADDRESS is no longer served", "error", err)
+	}
+}
+
+// debugAddress returns DEBUG_ADDRESS. It must be a loopback address, because a profile reveals what the process does.
+func (e *Env) debugAddress() Address {
+	address := e.OptionalAddress("DEBUG_ADDRESS", "loopback host:port for /metrics and /debug/pprof")
+
+	isLoopback := address.host == "localhost" || net.ParseIP(address.host).IsLoopback()
+	if address.IsSet() && !isLoopback {
+		e.Invalidf("DEBUG_ADDRESS=%s: not a loopback address with a port, like 127.0.0.1:6060", address)
+	}
+	return address
 }

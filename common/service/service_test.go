@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -16,12 +17,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"gostore/common/httpd"
+	"gostore/common/metrics"
 )
 
 // timeout limits every wait for something that should happen immediately.
@@ -30,62 +33,100 @@ const timeout = 20 * time.Second
 // TestMain turns this test program into a service if TEST_SERVICE names one, because only a process has signals and
 // an exit code.
 func TestMain(m *testing.M) {
-	if run := services()[os.Getenv("TEST_SERVICE")]; run != nil {
-		os.Args = append(os.Args[:1], strings.Fields(os.Getenv("TEST_ARGUMENTS"))...)
-		Main(run)
+	if os.Getenv("TEST_SERVICE") != "" {
+		os.Args = append([]string{"example"}, strings.Fields(os.Getenv("TEST_ARGUMENTS"))...)
+		flag.CommandLine = flag.NewFlagSet("example", flag.ExitOnError) // without the flags of go test
+		flag.Bool("own", false, "a flag of this program")
+		Main(readExample, runExample)
 		return
 	}
 	goleak.VerifyTestMain(m)
 }
 
-type service = func(ctx context.Context, env *Env, log *slog.Logger) error
-
-func services() map[string]service {
-	return map[string]service{
-		"ends": func(context.Context, *Env, *slog.Logger) error { return nil },
-		"fails": func(context.Context, *Env, *slog.Logger) error {
-			return errors.Join(errors.New("one"), errors.New("two"))
-		},
-		"logs": func(_ context.Context, _ *Env, log *slog.Logger) error { log.Info("hello"); return nil },
-		"configured": func(_ context.Context, env *Env, _ *slog.Logger) error {
-			fmt.Println(env.Required("TEST_A"), env.Required("TEST_B"))
-			return env.Err()
-		},
-		"waits": func(ctx context.Context, _ *Env, _ *slog.Logger) error {
-			fmt.Println("ready")
-			<-ctx.Done()
-			fmt.Println("stopping")
-			return nil
-		},
-		"hangs": func(ctx context.Context, _ *Env, _ *slog.Logger) error {
-			fmt.Println("ready")
-			<-ctx.Done()
-			fmt.Println("stopping")
-			time.Sleep(2 * timeout)
-			return nil
-		},
-	}
+func readExample(env *Env) (behavior string) {
+	env.OptionalAddress("TEST_ADDRESS", "where to listen")
+	env.Duration("TEST_AGE", time.Hour, "how old")
+	env.Number("TEST_RATE", 5, 1, "how fast")
+	env.Number("TEST_KEEP", 0, 1, "how many")
+	return env.Required("TEST_SERVICE", "what to do")
 }
 
+func runExample(ctx context.Context, behavior string, _ *metrics.Set, log *slog.Logger) error {
+	switch behavior {
+	case "fails":
+		return errors.Join(errors.New("one"), errors.New("two"))
+	case "logs":
+		log.Info("hello")
+	case "waits", "hangs":
+		fmt.Println("ready")
+		<-ctx.Done()
+		fmt.Println("stopping")
+	}
+
+	if behavior == "hangs" {
+		time.Sleep(2 * timeout)
+	}
+	return nil
+}
+
+// The service "logs" would write a line, so these cases also show whether it has run.
 func TestExit(t *testing.T) {
 	for _, test := range []struct {
 		service string
-		env     []string
+		setting string
 		code    int
 		stderr  string
 	}{
-		{"ends", nil, 0, ""},
-		{"fails", nil, 1, "error: one; two\n"},
-		{"configured", []string{"TEST_A=a", "TEST_B=b"}, 0, ""},
-		{"configured", []string{"TEST_A=a"}, 1, "error: not set in the environment: TEST_B\n"},
-		{"configured", nil, 1, "error: not set in the environment: TEST_A, TEST_B\n"},
-		{"ends", []string{"DEBUG_ADDRESS=:6060"}, 1,
-			"error: DEBUG_ADDRESS=:6060: not a loopback address with a port, like 127.0.0.1:6060\n"},
+		{"ends", "TEST_ARGUMENTS=-own", 0, ""},
+		{"fails", "TEST_ARGUMENTS=", 1, "error: one; two\n"},
+		{"logs", "TEST_RATE=0", 1, "error: TEST_RATE=\"0\" is not a whole number of at least 1\n"},
+		{"logs", "TEST_ARGUMENTS=-h", 0, ""},
+		{"logs", "TEST_ARGUMENTS=--version", 0, ""},
+		{"logs", "TEST_ARGUMENTS=--odd", 2, "error: flag provided but not defined: -odd: see example -help\n"},
+		{"logs", "TEST_ARGUMENTS=odd", 2, "error: unknown argument \"odd\": see example -help\n"},
+		{"logs", "TEST_ARGUMENTS=-version odd", 2, "error: unknown argument \"odd\": see example -help\n"},
 	} {
-		p := start(t, test.service, test.env...)
+		p := start(t, test.service, test.setting)
 		require.Equal(t, test.code, p.wait(t), test)
 		require.Equal(t, test.stderr, p.stderr.String())
 	}
+}
+
+// -help shows defaults, and never the present values, which may be invalid or secret.
+func TestHelp(t *testing.T) {
+	p := start(t, "fails", "TEST_ARGUMENTS=-help", "TEST_AGE=secret")
+	out, err := io.ReadAll(p.out)
+	require.NoError(t, err)
+	require.Zero(t, p.wait(t))
+
+	for _, want := range []string{
+		"TEST_SERVICE (required)", "TEST_AGE (default 1h0m0s)", "how old", "TEST_RATE (default 5)",
+		"TEST_KEEP (optional)", "DEBUG_ADDRESS (optional)", "-own", "-version",
+	} {
+		require.Contains(t, string(out), want)
+	}
+	require.NotContains(t, string(out), "secret")
+}
+
+func TestTakenPortStopsTheStart(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer taken.Close() // no client has connected
+
+	for _, name := range []string{"TEST_ADDRESS", "DEBUG_ADDRESS"} {
+		p := start(t, "logs", name+"="+taken.Addr().String())
+		require.Equal(t, 1, p.wait(t))
+		require.Regexp(t, "^error: "+name+"=.*address already in use\n$", p.stderr.String())
+	}
+}
+
+func TestTwoNamesForOneAddress(t *testing.T) {
+	address := freeAddress(t)
+	byName := strings.Replace(address, "127.0.0.1", "localhost", 1)
+
+	p := start(t, "logs", "TEST_ADDRESS="+address, "DEBUG_ADDRESS="+byName)
+	require.Equal(t, 1, p.wait(t))
+	require.Regexp(t, "^error: .*address already in use\n$", p.stderr.String())
 }
 
 func TestLogGoesToStandardError(t *testing.T) {
@@ -95,7 +136,7 @@ func TestLogGoesToStandardError(t *testing.T) {
 	require.Equal(t, 1, strings.Count(p.stderr.String(), "\n"))
 }
 
-// With -health, the program must not run the service: that would fail, because TEST_A is not set.
+// With -health, the program must not run the service, which would fail.
 func TestHealth(t *testing.T) {
 	serve := func(state error) string {
 		server := httptest.NewServer(httpd.Routes{"healthz": httpd.Health(func() error { return state })})
@@ -113,7 +154,7 @@ func TestHealth(t *testing.T) {
 		{freeAddress(t), "", 1, "connection refused\n"},
 		{"", "", 1, "error: not set in the environment: LISTEN_ADDRESS\n"},
 	} {
-		p := start(t, "configured", "TEST_ARGUMENTS=-health", "LISTEN_ADDRESS="+test.listen,
+		p := start(t, "fails", "TEST_ARGUMENTS=-health", "LISTEN_ADDRESS="+test.listen,
 			"ADVERTISE_ADDRESS="+test.advertise)
 		require.Equal(t, test.code, p.wait(t), p.stderr.String())
 		require.True(t, strings.HasSuffix(p.stderr.String(), test.stderr), p.stderr.String())
@@ -143,87 +184,37 @@ func TestSecondSignalKills(t *testing.T) {
 	require.True(t, status.Signaled() && status.Signal() == syscall.SIGTERM, p.cmd.ProcessState)
 }
 
-func TestEnv(t *testing.T) {
-	env := envOf(map[string]string{"SET": "value", "EMPTY": ""})
-	require.Equal(t, "value", env.Required("SET"))
-	require.Equal(t, "value", env.Optional("SET"))
-	require.Empty(t, env.Optional("UNSET"))
-	require.NoError(t, env.Err(), "an optional variable may be missing")
-	require.Empty(t, env.Required("EMPTY"))
-	require.Empty(t, env.Required("UNSET"))
-	require.EqualError(t, env.Err(), "not set in the environment: EMPTY, UNSET")
-}
-
-// TestServeRefusesTLS checks that an operator who has asked for TLS does not get plain HTTP.
-func TestServeRefusesTLS(t *testing.T) {
-	env := envOf(map[string]string{"TLS_CERT": "service.pem"})
-	err := env.Serve(t.Context(), "127.0.0.1:0", http.NotFoundHandler(), slog.New(slog.DiscardHandler))
-	require.ErrorContains(t, err, "TLS begins in chapter 2")
-}
-
-func TestDebugAddressMustBeLoopback(t *testing.T) {
-	for _, address := range []string{":6060", "0.0.0.0:6060", "[::]:6060", "192.168.0.1:6060", "example.com:6060",
-		"127.0.0.1", "6060"} {
-		ran := false
-		err := debugged(t, address, func(context.Context, *Env, *slog.Logger) error { ran = true; return nil })
-		require.ErrorContains(t, err, "DEBUG_ADDRESS="+address+": not a loopback address")
-		require.False(t, ran, address)
-	}
-	for _, host := range []string{"localhost", "127.0.0.1", "127.1.2.3", "::1"} {
-		require.True(t, isLoopback(host), host)
-	}
-}
-
-func TestDebugServesProfilesAndMetricsWhileTheServiceRuns(t *testing.T) {
+func TestDebugServesProfilesAndMetrics(t *testing.T) {
 	address := freeAddress(t)
-	err := debugged(t, address, func(ctx context.Context, _ *Env, _ *slog.Logger) error {
-		require.Eventually(t, func() bool { return status(ctx, address, "/debug/pprof/") == http.StatusOK }, timeout,
-			time.Millisecond)
-		require.Equal(t, http.StatusOK, status(ctx, address, "/debug/pprof/heap"))
-		require.Equal(t, http.StatusOK, status(ctx, address, "/metrics"))
-		require.Equal(t, http.StatusNotFound, status(ctx, address, "/"))
-		return nil
-	})
-	require.NoError(t, err)
-	_, err = net.Dial("tcp", address)
-	require.ErrorIs(t, err, syscall.ECONNREFUSED, "it ends with the service")
-}
+	p := start(t, "waits", "DEBUG_ADDRESS="+address)
+	p.prints(t, "ready")
 
-func TestDebugAddressInUseStopsTheService(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer listener.Close() // no client has connected
-	err = debugged(t, listener.Addr().String(), func(ctx context.Context, _ *Env, _ *slog.Logger) error {
-		<-ctx.Done()
-		return nil
-	})
-	require.ErrorIs(t, err, syscall.EADDRINUSE)
+	require.Equal(t, http.StatusOK, status(t.Context(), address, "/debug/pprof/heap"))
+	require.Equal(t, http.StatusOK, status(t.Context(), address, "/metrics"))
+	require.Equal(t, http.StatusNotFound, status(t.Context(), address, "/"))
 }
 
 // A service may end before its debug server has started. That is not an error.
-func TestServiceThatEndsImmediatelyWithDebug(t *testing.T) {
-	for _, want := range []error{nil, errors.New("a setting is wrong")} {
-		for range 100 {
-			err := debugged(t, "localhost:0", func(context.Context, *Env, *slog.Logger) error { return want })
-			require.ErrorIs(t, err, want)
-			if want != nil {
-				require.EqualError(t, err, want.Error())
-			}
-		}
-	}
+func TestDebugEndsWithTheService(t *testing.T) {
+	p := start(t, "ends", "DEBUG_ADDRESS=localhost:0")
+	require.Zero(t, p.wait(t))
+	require.NotContains(t, p.stderr.String(), "error")
 }
 
-func debugged(t *testing.T, address string, run service) error {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
-	defer cancel()
-	err := withDebug(ctx, envOf(map[string]string{"DEBUG_ADDRESS": address}), slog.New(slog.DiscardHandler), run)
-	require.NoError(t, ctx.Err(), "not in time")
-	return err
-}
+// A program that fails must stop its goroutines, although nothing has canceled its context.
+func TestGroupStopCancelsAndWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hasEnded := false
+		group := NewGroup(t.Context())
+		group.Go(func(ctx context.Context) {
+			<-ctx.Done()
+			time.Sleep(time.Second)
+			hasEnded = true
+		})
 
-func envOf(values map[string]string) *Env {
-	return newEnv(func(name string) string { return values[name] })
+		group.Stop()
+		require.True(t, hasEnded)
+	})
 }
 
 // freeAddress returns an address that was free a moment ago.
@@ -305,32 +296,4 @@ func (p *process) wait(t *testing.T) int {
 	require.NoError(t, err)
 	<-p.ended
 	return p.cmd.ProcessState.ExitCode()
-}
-
-func TestDuration(t *testing.T) {
-	for text, want := range map[string]time.Duration{"": time.Hour, "90m": 90 * time.Minute, "0s": 0, "-1h": 0, "24": 0,
-		"soon": 0} {
-		env := newEnv(func(string) string { return text })
-		got := env.Duration("AGE", time.Hour)
-		if want == 0 {
-			require.ErrorContains(t, env.Err(), "AGE=", text)
-			continue
-		}
-		require.NoError(t, env.Err())
-		require.Equal(t, want, got)
-	}
-}
-
-// TestAdvertised checks that a service does not start with an address that API services cannot reach. They would
-// ignore its heartbeats.
-func TestAdvertised(t *testing.T) {
-	for address, reachable := range map[string]bool{
-		"host:1": true, "10.0.0.7:1": true, "[2001:db8::1]:1": true, "169.254.1.1:1": true,
-		":1": false, "0.0.0.0:1": false, "[::]:1": false, "host:0": false, "host": false, "[fe80::1%eth0]:1": false,
-		"[fe80::1]:1": false,
-	} {
-		env := newEnv(func(string) string { return "" })
-		env.Advertised(address)
-		require.Equal(t, reachable, env.Err() == nil, "%s: %v", address, env.Err())
-	}
 }

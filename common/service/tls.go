@@ -12,32 +12,40 @@ import (
 // TLS holds the TLS configurations of a service. Without TLS, all of them are nil.
 type TLS struct {
 	Public  *tls.Config // for servers that accept all clients
+	Mutual  *tls.Config // for servers that only accept clients with a certificate from the store's own CA
 	Peers   *tls.Config // for clients of data services, whose certificates come from the store's own CA
 	Servers *tls.Config // for clients of RabbitMQ and Elasticsearch, which may use a public CA
-	mutual  *tls.Config
 }
 
-// Mutual returns the configuration for a server that only accepts clients with a certificate from the store's own CA.
-// Without TLS it returns nil and logs a reminder.
-func (t TLS) Mutual(log *slog.Logger) *tls.Config {
-	if t.mutual == nil {
+// RemindIfOff logs what it means for a data service to run without TLS.
+func (t TLS) RemindIfOff(log *slog.Logger) {
+	if t.Mutual == nil {
 		log.Info("without TLS_CERT, TLS_KEY and TLS_CA this data service trusts everyone who can reach it")
 	}
-	return t.mutual
 }
 
 // TLS reads the PEM files in TLS_CERT, TLS_KEY and TLS_CA. If none is set, there is no TLS. Err returns an error if
 // only some are set, or if the CA has not issued the certificate, because other services would refuse it.
 func (e *Env) TLS() TLS {
-	cert, key, ca := e.lookup("TLS_CERT"), e.lookup("TLS_KEY"), e.lookup("TLS_CA")
+	cert := e.Optional("TLS_CERT", "PEM file with this service's certificate; without it there is no TLS")
+	key := e.Optional("TLS_KEY", "PEM file with the key of TLS_CERT")
+	ca := e.Optional("TLS_CA", "PEM file with the certificate of the store's CA")
 	if cert == "" && key == "" && ca == "" {
 		return TLS{}
 	}
-	t, err := readTLS(cert, key, ca)
+
+	configs, err := readTLS(cert, key, ca)
 	if err != nil {
-		e.err = err
+		e.invalid = append(e.invalid, err)
 	}
-	return t
+	return configs
+}
+
+// RefuseTLS makes the TLS settings invalid, so that an operator who asks for TLS does not get plain HTTP.
+func (e *Env) RefuseTLS() {
+	if e.lookup("TLS_CERT")+e.lookup("TLS_KEY")+e.lookup("TLS_CA") != "" {
+		e.Invalidf("TLS begins in chapter 2: unset TLS_CERT, TLS_KEY and TLS_CA")
+	}
 }
 
 func readTLS(cert, key, ca string) (t TLS, err error) {
@@ -67,7 +75,7 @@ func readTLS(cert, key, ca string) (t TLS, err error) {
 		Public:  &tls.Config{Certificates: pairs},
 		Peers:   &tls.Config{Certificates: pairs, RootCAs: own},
 		Servers: &tls.Config{Certificates: pairs, RootCAs: all},
-		mutual:  &tls.Config{Certificates: pairs, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: own},
+		Mutual:  &tls.Config{Certificates: pairs, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: own},
 	}, nil
 }
 

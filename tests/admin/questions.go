@@ -87,7 +87,7 @@ func adminListsLeastSafe(t *testing.T, s *suite.Store) {
 	await(t, s, no(`\nlost +1 +"0"\n(survives no failure +1 +"[1-5]"\n){5}(survives one failure.*\n){15}$`), "at-risk")
 }
 
-// adminNamesRecover deletes the index. admin must say what to do, also while maintenance waits and does not listen.
+// adminNamesRecover deletes the index. admin must say what to do, also while maintenance waits for the index.
 func adminNamesRecover(t *testing.T, s *suite.Store) {
 	s = s.Maintained(t)
 	s.Put(t, "photo", suite.NewBody(100))
@@ -103,6 +103,7 @@ func adminNamesRecover(t *testing.T, s *suite.Store) {
 	require.NoError(t, s.Cluster.Maintenance.Start())
 	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), ".*msg=waiting.*admin recover.*")
 	ask()
+	run(t, s, no(`maintenance is waiting: .*admin recover`), "status")
 	require.Equal(t, http.StatusNotFound, s.Send(t, http.MethodGet, s.IndexURL(), nil).Status, "an index was created")
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -84,10 +83,9 @@ func killInMidPut(t *testing.T, s *Store) {
 
 // storeRootInUse starts a second server on a STORE_ROOT that is in use. It must refuse to start.
 func storeRootInUse(t *testing.T, s *Store) {
-	out, err := exec.Command("sh", "-c", s.storageProcesses()[0].Command()).CombinedOutput()
-	require.Error(t, err)
-	require.Contains(t, string(out), "in use by another process")
-	require.Equal(t, 1, strings.Count(string(out), "\n"), "%s", out)
+	out := requireExit(t, 1, secondCommand(t, s.storageProcesses()[0]))
+	require.Contains(t, out, "in use by another process")
+	require.Equal(t, 1, strings.Count(out, "\n"), out)
 }
 
 // restartWith restarts processes with an additional environment variable.

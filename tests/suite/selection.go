@@ -170,7 +170,7 @@ func slow() []string {
 	return append(waiting(), "StrangersAreRefused", "ConditionalWrites", "LinearizableVersions",
 		"EveryByteOfEveryTwoShards", "CorruptionInDifferentStripes", "RangesAroundStripes", "TinyPatches",
 		"UploadInTinyPieces", "UploadOfSeveralPieces", "TablesCorrupt", "ScanMakesOneEncoding",
-		"S3GetsDuringDeletions")
+		"S3GetsDuringDeletions", "RunMainFile")
 }
 
 // skipLeftOut reports tests as skipped, each with the command that runs it.

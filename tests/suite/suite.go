@@ -118,7 +118,7 @@ func waiting() []string {
 		"ScanRate", "DoubtRemovesNothing", "PutStallsOverAPass", "S3Maintenance", "NothingIsLeaked", "BrokerAlarm",
 		"OrphansGo", "LeasedContentStays", "ScanRepairs", "TinyObjectsTwoDown", "DataServiceKilled", "TwoDataServicesDown",
 		"CorruptShardsMove", "OnlyWhatMustMoves", "DeadAge", "ThreeDisksReplaced", "OneOfSevenNeverReturns",
-		"JournalBeatsSnapshot", "MetadataAndTwoDisksLost",
+		"JournalBeatsSnapshot", "MetadataAndTwoDisksLost", "OnceGivesUp",
 	}
 }
 

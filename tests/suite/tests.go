@@ -44,6 +44,9 @@ func encryption() capability { return capability{since: 2} }           // TLS; s
 func redundancy() capability  { return capability{since: 5} }
 func ownMetadata() capability { return capability{since: 3} } // X-Object-Meta-*, Content-Type and the like
 
+func starting() capability { return capability{since: 1} }  // -help, and a clear error if a program cannot start
+func twoAPIs() capability  { return capability{since: 10} } // S3 beside the native API
+
 func resuming() capability { return capability{since: 6} } // ranges and resumable uploads
 
 // an API service spreads what its PUTs could not; from chapter 8 on, maintenance does that
@@ -338,6 +341,11 @@ func faultTests() []Test {
 		{"FailingFsync", durability(), failingFsync, Exclusive},
 		{"FailingFsyncOfDirectory", verifying(), failingFsyncOfDirectory, Exclusive},
 		{"KillInMidPut", durability(), killInMidPut, Exclusive},
+		{"Arguments", starting(), arguments, Shared},
+		{"PortTaken", starting(), portTaken, Shared},
+		{"RunMainFile", spreading(), runMainFile, Shared},
+		{"OnceGivesUp", maintaining(), onceGivesUp, Shared},
+		{"OneAddressForTwoAPIs", twoAPIs(), oneAddressForTwoAPIs, Shared},
 		{"StoreRootInUse", durability(), storeRootInUse, Exclusive},
 		{"FullDisks", fullness(), fullDisks, Exclusive},
 		{"NoFreeInodes", fullness(), noFreeInodes, Exclusive},

@@ -10,9 +10,9 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
 
+	"gostore/common/service"
 	"gostore/tools/cluster"
 )
 
@@ -23,12 +23,13 @@ func main() {
 	if errors.Is(err, flag.ErrHelp) {
 		return
 	}
-	if err == nil {
-		err = run(ctx, opts)
+	if err != nil {
+		service.Exit(2, err)
 	}
+
+	err = run(ctx, opts)
 	if err != nil && ctx.Err() == nil {
-		fmt.Fprintln(os.Stderr, "error:", strings.ReplaceAll(err.Error(), "\n", "; "))
-		os.Exit(1)
+		service.Exit(1, err)
 	}
 }
 

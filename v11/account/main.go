@@ -30,6 +30,9 @@ func main() {
 	flag.Parse()
 	if err := run(*file, flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
+		if errors.Is(err, errUsage) {
+			os.Exit(2)
+		}
 		os.Exit(1)
 	}
 }

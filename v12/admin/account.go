@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -14,7 +15,7 @@ import (
 
 func (a *admin) accountCommand() *cobra.Command {
 	list := command("account [set|rotate|revoke|remove]", "List or edit the accounts", 0, a.account)
-	list.PersistentFlags().StringP("file", "f", a.env.Optional("S3_ACCOUNTS"), "accounts file, instead of S3_ACCOUNTS")
+	list.PersistentFlags().StringP("file", "f", os.Getenv("S3_ACCOUNTS"), "accounts file, instead of S3_ACCOUNTS")
 	set := command("set KEY BUCKET[:read|:admin]...", "Create an account, or replace its rights", 2, a.account)
 	set.Args, set.Example = cobra.MinimumNArgs(2), "  admin account set alice photos:read backup\n"+
 		"  admin account set root '*:admin'"

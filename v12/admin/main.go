@@ -2,13 +2,13 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -16,7 +16,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/version"
+	"gostore/common/metrics"
 	"gostore/common/service"
 )
 
@@ -27,36 +27,73 @@ var errNo = errors.New("the answer is no") // and has been printed
 // admin is what all commands share.
 type admin struct {
 	env              *service.Env
+	certs            service.TLS
 	log              *slog.Logger
 	stdout, stderr   io.Writer
 	json, hasPrinted bool
+	hasStarted       bool   // the arguments are valid
 	maintenance      string // its address
 	everySecond      rate.Sometimes
 }
 
 func main() {
-	version.PrintIfAsked()
-	_ = os.Unsetenv("DEBUG_ADDRESS") // in the environment of a service, that service has the port
-	service.Main(func(ctx context.Context, env *service.Env, log *slog.Logger) error {
-		a := &admin{env: env, log: log, stdout: os.Stdout, stderr: os.Stderr}
-		a.everySecond.Interval = time.Second
-		err := a.root().ExecuteContext(ctx)
-		if errors.Is(err, errNo) {
-			os.Exit(1)
+	env := service.NewEnv(os.Getenv)
+	a := &admin{
+		env:         env,
+		certs:       env.TLS(), // commands that need them check env.Err
+		log:         slog.New(slog.NewTextHandler(os.Stderr, nil)),
+		stdout:      os.Stdout,
+		stderr:      os.Stderr,
+		everySecond: rate.Sometimes{Interval: time.Second},
+	}
+	root := a.root()
+	root.SetArgs(withTwoDashes(os.Args[1:]))
+
+	err := root.ExecuteContext(service.UntilSignal())
+	if err == nil {
+		return
+	}
+	if errors.Is(err, errNo) {
+		os.Exit(1)
+	}
+
+	if a.json && !a.hasPrinted {
+		_ = a.print(map[string]string{"error": err.Error()}) // standard error gets it too
+	}
+	if !a.hasStarted {
+		service.Exit(2, err)
+	}
+	service.Exit(1, err)
+}
+
+// withTwoDashes lets -help and -version work as they do for the services. Cobra would read them as one flag per letter.
+func withTwoDashes(args []string) []string {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if arg == "-help" || arg == "-version" {
+			args[i] = "-" + arg
 		}
-		if err != nil && a.json && !a.hasPrinted {
-			_ = a.print(map[string]string{"error": err.Error()}) // standard error gets it too
-		}
+	}
+	return args
+}
+
+// start runs before each command, once cobra has accepted the arguments.
+func (a *admin) start(cmd *cobra.Command, _ []string) error {
+	if err := cmd.ValidateFlagGroups(); err != nil { // cobra checks these only later
 		return err
-	})
+	}
+
+	a.hasStarted = true
+	return nil
 }
 
 func (a *admin) root() *cobra.Command {
-	root := &cobra.Command{Use: "admin", Version: version.String(), SilenceUsage: true, SilenceErrors: true,
+	root := &cobra.Command{Use: "admin", Version: service.Version(), SilenceUsage: true, SilenceErrors: true,
 		DisableSuggestions: true, // an error has one line
 		Long:               "Operates a store. Set ES_SERVER, ES_INDEX, RABBITMQ_SERVER and TLS_* as for its services."}
+	root.PersistentPreRunE = a.start
 	root.PersistentFlags().BoolVar(&a.json, "json", false, "print the result as JSON")
-	root.PersistentFlags().StringVar(&a.maintenance, "maintenance", a.env.Optional("MAINTENANCE_ADDRESS"),
+	root.PersistentFlags().StringVar(&a.maintenance, "maintenance", os.Getenv("MAINTENANCE_ADDRESS"),
 		"`HOST:PORT` of maintenance, instead of MAINTENANCE_ADDRESS")
 	root.AddCommand(a.recoverCommand())
 	pause := command("pause [--for DURATION]", "Stop repairs, moves, removals and scans for a while", 0, a.order)
@@ -87,11 +124,15 @@ func command(use, short string, args int, run action) *cobra.Command {
 
 // metadata returns a client of the store's index. It also returns the errors of all settings that were read before.
 func (a *admin) metadata() (*es.Client, error) {
-	cfg := es.Config{URL: a.env.Required("ES_SERVER"), Index: a.env.OrElse("ES_INDEX", "metadata"), Admin: true}
-	if cfg.TLS = a.env.TLS().Servers; a.env.Err() != nil {
-		return nil, a.env.Err()
+	cfg := es.Config{Admin: true}
+	cfg.URL = a.env.Required("ES_SERVER", "URL or host:port of Elasticsearch")
+	cfg.Index = a.env.OrElse("ES_INDEX", "metadata", "index with the metadata")
+	cfg.TLS = a.certs.Servers
+	if err := a.env.Err(); err != nil {
+		return nil, err
 	}
-	return es.New(cfg, a.env.Metrics(), a.log)
+
+	return es.New(cfg, metrics.New(), a.log)
 }
 
 // print prints result if --json is set, and otherwise lines of text. Tabs in the text separate columns.

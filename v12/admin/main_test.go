@@ -39,3 +39,28 @@ func TestBadInput(t *testing.T) {
 		require.Contains(t, out, want, args)
 	}
 }
+
+// TestExitCodes checks that a script can tell its own mistake (2) from a no or a failure (1).
+func TestExitCodes(t *testing.T) {
+	for args, want := range map[string]int{
+		"--nonsense": 2,
+		"-health":    2,
+		"stauts":     2,
+		"status now": 2,
+		"status":     1,
+		"usage":      1,
+
+		"recover --accept-loss --accept-rollback": 2,
+	} {
+		out, err := execute(strings.Fields(args)...)
+
+		var exit *exec.ExitError
+		require.ErrorAs(t, err, &exit, args)
+		require.Equal(t, want, exit.ExitCode(), "admin %s: %s", args, out)
+	}
+
+	for _, arg := range []string{"-help", "--help", "-version", "--version"} {
+		out, err := execute(arg)
+		require.NoError(t, err, "admin %s: %s", arg, out)
+	}
+}

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,8 +16,10 @@ import (
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/journal"
 	"gostore/common/httpd"
+	"gostore/common/metrics"
 	"gostore/common/peer"
 	"gostore/common/rabbitmq"
+	"gostore/common/service"
 )
 
 // recovery is the command recover, with its flags.
@@ -92,20 +93,27 @@ func outcome(r *journal.Recovery) (lines []string) {
 
 // connect learns from the heartbeats which store the data services belong to, and calls run.
 func (r *recovery) connect(cmd *cobra.Command, _ []string) error {
-	url, prefix, certs := r.env.Required("RABBITMQ_SERVER"), r.env.Optional("RABBITMQ_PREFIX"), r.env.TLS()
-	quiet := slog.New(slog.DiscardHandler)
+	url := r.env.Required("RABBITMQ_SERVER", "URL of the broker")
+	prefix := r.env.Optional("RABBITMQ_PREFIX", "prefix of exchange names")
 	metadata, err := r.metadata()
-	broker, malformed := rabbitmq.New(url, prefix, certs.Servers, r.env.Metrics(), quiet)
-	if err := cmp.Or(err, malformed); err != nil {
+	if err != nil {
 		return err
 	}
-	dataServices, peers := members.New(heartbeat.NewMonitor(broker), nil, nil, quiet), peer.New(certs.Peers)
+
+	quiet := slog.New(slog.DiscardHandler)
+	broker, err := rabbitmq.New(url, prefix, r.certs.Servers, metrics.New(), quiet)
+	if err != nil {
+		return err
+	}
+	dataServices := members.New(heartbeat.NewMonitor(broker), nil, nil, quiet)
+	peers := peer.New(r.certs.Peers)
 	peers.Store = func(context.Context) (string, error) { return r.store, nil }
-	ctx, stop := context.WithCancel(cmd.Context())
-	var background sync.WaitGroup
-	defer background.Wait()
-	defer stop()
-	background.Go(func() { broker.Run(ctx) })
+
+	ctx := cmd.Context()
+	clients := service.NewGroup(ctx)
+	defer clients.Stop()
+	clients.Go(broker.Run)
+
 	httpd.AwaitReady(ctx, dataServices.Ready)
 	stores := slices.Sorted(maps.Keys(dataServices.Stores(metadata.Index())))
 	if r.store == "" && len(stores) == 1 {
@@ -115,7 +123,8 @@ func (r *recovery) connect(cmd *cobra.Command, _ []string) error {
 		return cmp.Or(dataServices.Ready(), fmt.Errorf("the data services with ES_INDEX=%s belong to the stores %q: "+
 			"check that setting, or choose one with --store", metadata.Index(), stores))
 	}
-	background.Go(func() { peers.Probe(ctx) })
+
+	clients.Go(peers.Probe)
 	disks, err := journal.NewDisks(broker, dataServices, peers, quiet)
 	if err != nil {
 		return err

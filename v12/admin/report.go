@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
@@ -55,7 +57,7 @@ func (r *report) age(t time.Time) time.Duration { return max(r.now.Sub(t), 0).Ro
 func (a *admin) question(yes, no string, examine func(r *report, args []string) (any, []string)) action {
 	return func(cmd *cobra.Command, args []string) error {
 		r, result, lines := &report{reasons: []string{}}, map[string]any{}, []string{}
-		if a.env.Optional("ES_SERVER") != "" { // while the index is missing, maintenance does not begin to listen
+		if os.Getenv("ES_SERVER") != "" { // while the index is missing, maintenance has no report
 			err := a.checkMetadata(cmd.Context())
 			r.refuseIf(err != nil, "%v", err)
 		}
@@ -90,18 +92,19 @@ func (a *admin) checkMetadata(ctx context.Context) error {
 
 // fetch asks maintenance itself. The report in Elasticsearch would not show what has failed since it was saved.
 func (a *admin) fetch(ctx context.Context, r *report) error {
-	secure := a.env.TLS().Peers
+	secure := a.certs.Peers
 	request, err := http.NewRequestWithContext(ctx, "GET", httpd.Scheme(secure)+"://"+a.maintenance+"/report", nil)
 	if err != nil || a.env.Err() != nil || a.maintenance == "" {
 		return cmp.Or(a.env.Err(), errors.New("set MAINTENANCE_ADDRESS or --maintenance to its HOST:PORT"))
 	}
 	response, err := (&http.Client{Timeout: timeout, Transport: &http.Transport{TLSClientConfig: secure}}).Do(request)
 	if err != nil {
-		return fmt.Errorf("%w\n    if its log says that the metadata is lost, run \"admin recover\"", err)
+		return err
 	}
 	defer response.Body.Close() // only read
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s returns %s", request.URL, response.Status)
+		reason, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // without it, the status must do
+		return fmt.Errorf("%s returns %s: %s", request.URL, response.Status, strings.TrimSpace(string(reason)))
 	}
 	r.now, err = http.ParseTime(response.Header.Get("Date"))
 	return cmp.Or(err, json.NewDecoder(response.Body).Decode(&r.raw), json.Unmarshal(r.raw, r))

@@ -3,19 +3,17 @@
 package main
 
 import (
-	"cmp"
 	"context"
-	"crypto/tls"
 	"log/slog"
-	"net/http"
-	"os"
 	"runtime/debug"
-	"sync"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"gostore/chapter12/apiservice/accounts"
 	"gostore/chapter12/apiservice/erasure"
+	"gostore/chapter12/apiservice/gate"
 	"gostore/chapter12/apiservice/heartbeat"
 	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/locate"
@@ -26,7 +24,6 @@ import (
 	"gostore/chapter12/apiservice/uploads"
 	"gostore/chapter12/apiservice/versions"
 	"gostore/chapter12/es"
-	"gostore/chapter12/version"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -45,86 +42,183 @@ const maxLists = 16
 const memoryLimit = 56 << 20
 
 func main() {
-	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(memoryLimit)
-	}
-	version.PrintIfAsked()
-	service.Main(run)
+	service.Main(readSettings, run)
 }
 
-func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
-	listen, certs, stats := env.Required("LISTEN_ADDRESS"), env.TLS(), env.Metrics()
-	brokerURL, prefix := env.Required("RABBITMQ_SERVER"), env.Optional("RABBITMQ_PREFIX")
-	metadataConfig := es.Config{
-		URL: env.Required("ES_SERVER"), TLS: certs.Servers, Index: env.OrElse("ES_INDEX", "metadata"),
+type settings struct {
+	address service.Address
+	certs   service.TLS
+
+	brokerURL    string
+	brokerPrefix string
+
+	metadata es.Config
+
+	uploadAge time.Duration
+	origins   string
+
+	hasMemoryLimit bool
+
+	s3Address    service.Address
+	s3Domains    []string
+	accountsFile string
+	nativeIsOpen bool // the native API needs no signature
+}
+
+func readSettings(env *service.Env) settings {
+	var cfg settings
+	cfg.address = env.Address("LISTEN_ADDRESS", "host:port to listen on")
+	cfg.certs = env.TLS()
+
+	cfg.brokerURL = env.Required("RABBITMQ_SERVER", "URL of the broker, such as amqp://user:password@host:5672")
+	cfg.brokerPrefix = env.Optional("RABBITMQ_PREFIX", "prefix of exchange names, so that stores can share a broker")
+
+	cfg.metadata.URL = env.Required("ES_SERVER", "URL or host:port of Elasticsearch")
+	cfg.metadata.Index = env.OrElse("ES_INDEX", "metadata", "index with the metadata")
+	cfg.metadata.TLS = cfg.certs.Servers
+
+	cfg.uploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
+	cfg.origins = env.Optional("ALLOWED_ORIGINS", "origins whose web pages may use the store, or * for all")
+
+	cfg.hasMemoryLimit = env.Optional("GOMEMLIMIT", "Go's soft memory limit; 56MiB if not set") != ""
+
+	cfg.s3Address = env.OptionalAddress("S3_ADDRESS", "host:port for the S3 API; without it there is none")
+	cfg.s3Domains = readDomains(env)
+	cfg.accountsFile = env.Optional("S3_ACCOUNTS", "file with the accounts; without it the native API is open")
+
+	native := env.Optional("NATIVE_API", "open: anyone may use the native API, despite S3_ACCOUNTS")
+	if native != "" && native != "open" {
+		env.Invalidf("NATIVE_API=%.40q is not known: set it to open, or leave it unset", native)
 	}
-	uploadAge, s3Listen := env.Duration("UPLOAD_AGE", 24*time.Hour), env.Optional("S3_ADDRESS")
-	access, err := readAccess(env)
-	if err := cmp.Or(env.Err(), err); err != nil {
-		return err
+	cfg.nativeIsOpen = cfg.accountsFile == "" || native == "open"
+
+	return cfg
+}
+
+func readDomains(env *service.Env) []string {
+	list := env.Optional("S3_DOMAIN", "the store's host names, separated by commas")
+	if strings.ContainsAny(list, ":/*") {
+		env.Invalidf("S3_DOMAIN=%.80q is not a list of domains, such as s3.example.com: omit the port", list)
 	}
-	log.Info("starting", "version", version.String())
-	broker, err := rabbitmq.New(brokerURL, prefix, certs.Servers, stats, log)
+
+	var domains []string
+	for domain := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
+		domain = strings.Trim(domain, ".")
+		domains = append(domains, strings.ToLower(domain))
+	}
+	return domains
+}
+
+func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
+	if !cfg.hasMemoryLimit {
+		debug.SetMemoryLimit(memoryLimit)
+	}
+
+	accountsFile, err := accounts.Open(cfg.accountsFile)
 	if err != nil {
 		return err
 	}
-	metadata, err := es.New(metadataConfig, stats, log)
+	stats.AccountsInvalid(accountsFile.Err)
+
+	broker, err := rabbitmq.New(cfg.brokerURL, cfg.brokerPrefix, cfg.certs.Servers, stats, log)
+	if err != nil {
+		return err
+	}
+
+	metadata, err := es.New(cfg.metadata, stats, log)
 	if err != nil {
 		return err
 	}
 	defer metadata.Close()
-	dataClient := objectstream.NewClient(certs.Peers)
+
+	dataClient := objectstream.NewClient(cfg.certs.Peers)
+
+	// Messages and requests carry the store's ID, which keeps other stores out.
+	broker.Store = metadata.Store
+	dataClient.Store = metadata.Store
+
 	monitor := heartbeat.NewMonitor(broker).WithRollCall()
 	dataServices := members.New(monitor, metadata.Document("map"), dataClient.Invite, log)
-	broker.Store, dataClient.Store = metadata.Store, metadata.Store // keeps other stores out
 	locator := locate.NewLocator(broker, dataServices, dataClient.Client, stats.Locates(), log)
+	indexGate := gate.New(metadata, dataServices)
+
 	shards, err := erasure.NewClient(dataClient)
 	if err != nil {
 		return err
 	}
 	repairer := erasure.NewRepairer(shards, locator, dataServices, stats.Repaired(), log)
+
 	leased := leases.New(locator, dataServices.Live, dataClient, metadata)
 	blobs := objects.NewBlobs(locator, dataServices, shards, repairer)
 	native := objects.New(blobs, metadata, leased)
-	resumable := uploads.New(blobs, metadata, leased, uploadAge)
-	gate := &gate{metadata: metadata, dataServices: dataServices}
+	resumable := uploads.New(blobs, metadata, leased, cfg.uploadAge)
 
-	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
-	serving, served := context.WithCancel(context.WithoutCancel(ctx))
-	var background sync.WaitGroup
-	defer background.Wait()
-	defer served()
-	for _, run := range []func(context.Context){broker.Run, dataServices.Run, dataClient.Probe, repairer.Run, gate.watch} {
-		background.Go(func() { run(serving) })
-	}
-	background.Go(func() { access.accounts.Watch(serving, log) })
+	log.Info("starting", "version", service.Version())
+
+	// Ctrl-C cancels ctx, but the clients keep running until the last request has ended.
+	clients := service.NewGroup(context.WithoutCancel(ctx))
+	defer clients.Stop()
+	clients.Go(broker.Run)
+	clients.Go(dataClient.Probe)
+	clients.Go(dataServices.Run)
+
+	// So do the workers. They stop first, because they need the clients.
+	workers := service.NewGroup(context.WithoutCancel(ctx))
+	defer workers.Stop()
+	workers.Go(repairer.Run)
+	workers.Go(func(ctx context.Context) { accountsFile.Watch(ctx, log) })
+	workers.Go(indexGate.Watch)
 
 	bodies := httpd.Admit(maxBodies, httpd.Routes{
-		"objects": native.Handler(resumable.Creation()), "uploads": resumable.Handler(),
+		"objects": native.Handler(resumable.Creation()),
+		"uploads": resumable.Handler(),
 	}, log)
-	buckets := &s3.Service{Objects: native, Uploads: resumable, Metadata: metadata, Leases: leased, Admit: gate.admit}
-	httpd.AwaitReady(ctx, dataServices.CheckMap)
-	return serveAll(ctx, map[string]http.Handler{
-		listen: access.native(gate.handler(httpd.Routes{
-			"objects":  bodies,
-			"uploads":  bodies,
-			"versions": httpd.Admit(maxLists, versions.Handler(metadata), log),
-			"locate":   locate.Handler(locator),
-			"healthz":  httpd.Health(func() error { return metadata.Ready(ctx) }, dataServices.Ready),
-		})),
-		s3Listen: access.s3(buckets),
-	}, certs.Public, stats, log)
-}
-
-// serveAll serves each handler on its address until ctx is done or a server fails. It skips a handler without an
-// address.
-func serveAll(ctx context.Context, handlers map[string]http.Handler, secure *tls.Config, stats *metrics.Set,
-	log *slog.Logger) error {
-	servers, ctx := errgroup.WithContext(ctx)
-	for address, handler := range handlers {
-		if address != "" {
-			servers.Go(func() error { return httpd.Serve(ctx, address, secure, handler, stats, log) })
-		}
+	routes := httpd.Routes{
+		"objects":  bodies,
+		"uploads":  bodies,
+		"versions": httpd.Admit(maxLists, versions.Handler(metadata), log),
+		"locate":   locate.Handler(locator),
+		"healthz":  httpd.Health(func() error { return metadata.Ready(ctx) }, dataServices.Ready),
 	}
+
+	nativeAPI := indexGate.Handler(routes)
+	if !cfg.nativeIsOpen {
+		nativeAPI = accountsFile.Guard(maxBodies, nativeAPI)
+	}
+	nativeAPI = httpd.CORS(cfg.origins, nativeAPI)
+
+	buckets := &s3.Service{
+		Objects:  native,
+		Uploads:  resumable,
+		Metadata: metadata,
+		Leases:   leased,
+		Accounts: accountsFile,
+		Domains:  cfg.s3Domains,
+		Admit:    indexGate.Admit,
+	}
+	s3API := httpd.CORS(cfg.origins, buckets.Handler(maxBodies))
+
+	// Open the port only when ready, because a load balancer sends requests as soon as it can connect.
+	httpd.AwaitReady(ctx, dataServices.CheckMap)
+	listener, err := cfg.address.Listen(cfg.certs.Public)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+
+	if !cfg.s3Address.IsSet() {
+		return httpd.Serve(ctx, listener, nativeAPI, stats, log)
+	}
+
+	s3Listener, err := cfg.s3Address.Listen(cfg.certs.Public)
+	if err != nil {
+		return err
+	}
+	defer s3Listener.Close()
+
+	// If one server fails, the other stops too.
+	servers, serving := errgroup.WithContext(ctx)
+	servers.Go(func() error { return httpd.Serve(serving, listener, nativeAPI, stats, log) })
+	servers.Go(func() error { return httpd.Serve(serving, s3Listener, s3API, stats, log) })
 	return servers.Wait()
 }

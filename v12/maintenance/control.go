@@ -103,10 +103,24 @@ func (c *control) untilPause(ctx context.Context, work func(context.Context)) bo
 // pausable returns work that stops for each pause, and starts again afterwards, as it would after a restart.
 func (c *control) pausable(work func(context.Context)) func(context.Context) {
 	return func(ctx context.Context) {
-		for isDone := false; !isDone && await(ctx, c.check, c.log); {
-			isDone = c.untilPause(ctx, work)
+		for c.awaitResume(ctx) {
+			if c.untilPause(ctx, work) {
+				return
+			}
 		}
 	}
+}
+
+// awaitResume waits while there is a pause. It returns false if ctx is done.
+func (c *control) awaitResume(ctx context.Context) bool {
+	if err := c.check(); err != nil {
+		c.log.Info("waiting", "for", err.Error())
+	}
+
+	for c.check() != nil && ctx.Err() == nil {
+		sleep(ctx, 100*time.Millisecond)
+	}
+	return ctx.Err() == nil
 }
 
 // runOnce runs pausable steps in order.

@@ -5,13 +5,13 @@ package main
 import (
 	"context"
 	"log/slog"
-	"sync"
 
 	"gostore/chapter2/apiservice/heartbeat"
 	"gostore/chapter2/apiservice/locate"
 	"gostore/chapter2/apiservice/objects"
 	"gostore/chapter2/apiservice/objectstream"
 	"gostore/common/httpd"
+	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
 )
@@ -20,36 +20,58 @@ import (
 const maxBodies = 512
 
 func main() {
-	service.Main(run)
+	service.Main(readSettings, run)
 }
 
-func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
-	listen, certs, stats := env.Required("LISTEN_ADDRESS"), env.TLS(), env.Metrics()
-	brokerURL, prefix := env.Required("RABBITMQ_SERVER"), env.Optional("RABBITMQ_PREFIX")
-	if err := env.Err(); err != nil {
-		return err
-	}
+type settings struct {
+	address service.Address
+	certs   service.TLS
 
-	broker, err := rabbitmq.New(brokerURL, prefix, certs.Servers, stats, log)
+	brokerURL    string
+	brokerPrefix string
+}
+
+func readSettings(env *service.Env) settings {
+	var cfg settings
+	cfg.address = env.Address("LISTEN_ADDRESS", "host:port to listen on")
+	cfg.certs = env.TLS()
+
+	cfg.brokerURL = env.Required("RABBITMQ_SERVER", "URL of the broker, such as amqp://user:password@host:5672")
+	cfg.brokerPrefix = env.Optional("RABBITMQ_PREFIX", "prefix of exchange names, so that stores can share a broker")
+
+	return cfg
+}
+
+func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
+	broker, err := rabbitmq.New(cfg.brokerURL, cfg.brokerPrefix, cfg.certs.Servers, stats, log)
 	if err != nil {
 		return err
 	}
+
+	dataClient := objectstream.NewClient(cfg.certs.Peers)
+
 	dataServices := heartbeat.NewMonitor(broker)
-	dataClient := objectstream.NewClient(certs.Peers)
 	locator := locate.NewLocator(broker, dataServices.Live, stats.Locates(), log)
 
-	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
-	serving, served := context.WithCancel(context.WithoutCancel(ctx))
-	var background sync.WaitGroup
-	defer background.Wait()
-	defer served()
-	background.Go(func() { broker.Run(serving) })
-	background.Go(func() { dataClient.Probe(serving) })
+	// Ctrl-C cancels ctx, but the clients keep running until the last request has ended.
+	clients := service.NewGroup(context.WithoutCancel(ctx))
+	defer clients.Stop()
+	clients.Go(broker.Run)
+	clients.Go(dataClient.Probe)
 
-	httpd.AwaitReady(ctx, dataServices.Ready)
-	return httpd.Serve(ctx, listen, certs.Public, httpd.Routes{
+	routes := httpd.Routes{
 		"objects": httpd.Admit(maxBodies, objects.Handler(locator, dataServices, dataClient), log),
 		"locate":  locate.Handler(locator),
 		"healthz": httpd.Health(dataServices.Ready),
-	}, stats, log)
+	}
+
+	// Open the port only when ready, because a load balancer sends requests as soon as it can connect.
+	httpd.AwaitReady(ctx, dataServices.Ready)
+	listener, err := cfg.address.Listen(cfg.certs.Public)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+
+	return httpd.Serve(ctx, listener, routes, stats, log)
 }

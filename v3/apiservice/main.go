@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"log/slog"
-	"sync"
 
 	"gostore/chapter3/apiservice/heartbeat"
 	"gostore/chapter3/apiservice/locate"
@@ -14,6 +13,7 @@ import (
 	"gostore/chapter3/apiservice/versions"
 	"gostore/chapter3/es"
 	"gostore/common/httpd"
+	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
 )
@@ -25,46 +25,75 @@ const maxBodies = 512
 const maxLists = 16
 
 func main() {
-	service.Main(run)
+	service.Main(readSettings, run)
 }
 
-func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
-	listen, certs, stats := env.Required("LISTEN_ADDRESS"), env.TLS(), env.Metrics()
-	brokerURL, prefix := env.Required("RABBITMQ_SERVER"), env.Optional("RABBITMQ_PREFIX")
-	metadataConfig := es.Config{
-		URL: env.Required("ES_SERVER"), TLS: certs.Servers, Index: env.OrElse("ES_INDEX", "metadata"),
-	}
-	if err := env.Err(); err != nil {
-		return err
-	}
+type settings struct {
+	address service.Address
+	certs   service.TLS
 
-	broker, err := rabbitmq.New(brokerURL, prefix, certs.Servers, stats, log)
+	brokerURL    string
+	brokerPrefix string
+
+	metadata es.Config
+}
+
+func readSettings(env *service.Env) settings {
+	var cfg settings
+	cfg.address = env.Address("LISTEN_ADDRESS", "host:port to listen on")
+	cfg.certs = env.TLS()
+
+	cfg.brokerURL = env.Required("RABBITMQ_SERVER", "URL of the broker, such as amqp://user:password@host:5672")
+	cfg.brokerPrefix = env.Optional("RABBITMQ_PREFIX", "prefix of exchange names, so that stores can share a broker")
+
+	cfg.metadata.URL = env.Required("ES_SERVER", "URL or host:port of Elasticsearch")
+	cfg.metadata.Index = env.OrElse("ES_INDEX", "metadata", "index with the metadata")
+	cfg.metadata.TLS = cfg.certs.Servers
+
+	return cfg
+}
+
+func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
+	broker, err := rabbitmq.New(cfg.brokerURL, cfg.brokerPrefix, cfg.certs.Servers, stats, log)
 	if err != nil {
 		return err
 	}
-	metadata, err := es.New(metadataConfig, stats, log)
+
+	metadata, err := es.New(cfg.metadata, stats, log)
 	if err != nil {
 		return err
 	}
 	defer metadata.Close()
+
+	dataClient := objectstream.NewClient(cfg.certs.Peers)
+
+	// Messages and requests carry the store's ID, which keeps other stores out.
+	broker.Store = metadata.Store
+	dataClient.Store = metadata.Store
+
 	dataServices := heartbeat.NewMonitor(broker)
-	dataClient := objectstream.NewClient(certs.Peers)
-	broker.Store, dataClient.Store = metadata.Store, metadata.Store // keeps other stores out
 	locator := locate.NewLocator(broker, dataServices.Live, stats.Locates(), log)
 
-	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
-	serving, served := context.WithCancel(context.WithoutCancel(ctx))
-	var background sync.WaitGroup
-	defer background.Wait()
-	defer served()
-	background.Go(func() { broker.Run(serving) })
-	background.Go(func() { dataClient.Probe(serving) })
+	// Ctrl-C cancels ctx, but the clients keep running until the last request has ended.
+	clients := service.NewGroup(context.WithoutCancel(ctx))
+	defer clients.Stop()
+	clients.Go(broker.Run)
+	clients.Go(dataClient.Probe)
 
-	httpd.AwaitReady(ctx, dataServices.Ready)
-	return httpd.Serve(ctx, listen, certs.Public, httpd.Routes{
+	routes := httpd.Routes{
 		"objects":  httpd.Admit(maxBodies, objects.Handler(locator, dataServices, dataClient, metadata), log),
 		"versions": httpd.Admit(maxLists, versions.Handler(metadata), log),
 		"locate":   locate.Handler(locator),
 		"healthz":  httpd.Health(func() error { return metadata.Ready(ctx) }, dataServices.Ready),
-	}, stats, log)
+	}
+
+	// Open the port only when ready, because a load balancer sends requests as soon as it can connect.
+	httpd.AwaitReady(ctx, dataServices.Ready)
+	listener, err := cfg.address.Listen(cfg.certs.Public)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+
+	return httpd.Serve(ctx, listener, routes, stats, log)
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"log/slog"
 	"runtime/debug"
-	"sync"
 	"time"
 
 	"gostore/chapter9/dataservice/heartbeat"
@@ -18,66 +17,103 @@ import (
 	"gostore/common/files"
 	"gostore/common/guard"
 	"gostore/common/httpd"
+	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
 )
 
 func main() {
 	debug.SetGCPercent(50) // most of the heap is the index: garbage should not double it
-	service.Main(run)
+	service.Main(readSettings, run)
 }
 
-func run(ctx context.Context, env *service.Env, log *slog.Logger) error {
-	listen, certs, stats := env.Required("LISTEN_ADDRESS"), env.TLS(), env.Metrics()
-	address, root := env.Advertised(listen), env.Directory("STORE_ROOT")
-	brokerURL, prefix := env.Required("RABBITMQ_SERVER"), env.Optional("RABBITMQ_PREFIX")
-	orphanAge := env.Duration("ORPHAN_AGE", time.Hour)
-	if err := env.Err(); err != nil {
-		return err
-	}
+type settings struct {
+	address    service.Address
+	advertised string
+	certs      service.TLS
+	root       string
 
-	broker, err := rabbitmq.New(brokerURL, prefix, certs.Servers, stats, log)
+	brokerURL    string
+	brokerPrefix string
+
+	orphanAge time.Duration
+}
+
+func readSettings(env *service.Env) settings {
+	var cfg settings
+	cfg.address = env.Address("LISTEN_ADDRESS", "host:port to listen on")
+	cfg.advertised = env.Advertised(cfg.address)
+	cfg.certs = env.TLS()
+	cfg.root = env.Directory("STORE_ROOT", "directory for the objects")
+
+	cfg.brokerURL = env.Required("RABBITMQ_SERVER", "URL of the broker, such as amqp://user:password@host:5672")
+	cfg.brokerPrefix = env.Optional("RABBITMQ_PREFIX", "prefix of exchange names, so that stores can share a broker")
+
+	cfg.orphanAge = env.Duration("ORPHAN_AGE", time.Hour, "how long a stored or leased shard is safe from removal")
+
+	return cfg
+}
+
+func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
+	broker, err := rabbitmq.New(cfg.brokerURL, cfg.brokerPrefix, cfg.certs.Servers, stats, log)
 	if err != nil {
 		return err
 	}
-	dir, err := files.Open(root)
+
+	dir, err := files.Open(cfg.root)
 	if err != nil {
 		return err
 	}
 	defer dir.Close() // ignore the error: the kernel releases the lock when the process exits
+
 	disk := files.NewWatched(dir)
 	stats.DiskFree(disk.Free)
-	content, err := store.Open(dir, orphanAge, stats)
+
+	content, err := store.Open(dir, cfg.orphanAge, stats)
 	if err != nil {
 		return err
 	}
 	uploads := temp.NewUploads(content)
-	guarded := guard.New(broker, address, root, dir, log).With(guard.NewOwner(root, dir)) // against operator error
+
+	ownership := guard.NewOwner(cfg.root, dir)
+	guarded := guard.New(broker, cfg.advertised, cfg.root, dir, log).With(ownership) // against operator error
+
 	asked := heartbeat.RollCalls(broker)
-	locate.Answer(broker, address, content, log)
+	locate.Answer(broker, cfg.advertised, content, log)
 
-	// ctx is canceled when the service is told to stop; serving is canceled after the last request.
-	serving, served := context.WithCancel(context.WithoutCancel(ctx))
-	ctx, stop := context.WithCancel(ctx)
-	var background sync.WaitGroup
-	defer background.Wait()
-	defer served()
-	defer stop()
-	background.Go(func() { broker.Run(serving) })
-	// Await returns the disk's ID, after it has checked that no copy of the disk is running.
-	background.Go(func() { heartbeat.Announce(ctx, broker, address, guarded.Await(ctx), disk.Free, asked) })
-	background.Go(func() { disk.Watch(ctx, log) })
-	background.Go(func() { disk.FollowPartitions(ctx, content.Refresh) })
-	background.Go(func() { uploads.Sweep(ctx, log) })
-	background.Go(func() { maintenance.SweepQuarantine(ctx, content, orphanAge, log) })
+	listener, err := cfg.address.Listen(cfg.certs.Mutual)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
 
-	return guarded.Serve(ctx, listen, certs.Mutual(log), httpd.Routes{
+	cfg.certs.RemindIfOff(log)
+
+	// Ctrl-C cancels ctx, but the broker stays connected until the last request has ended.
+	clients := service.NewGroup(context.WithoutCancel(ctx))
+	defer clients.Stop()
+	clients.Go(broker.Run)
+
+	// The heartbeats end with ctx, so that API services stop sending new requests.
+	workers := service.NewGroup(ctx)
+	defer workers.Stop()
+	workers.Go(func(ctx context.Context) {
+		diskID := guarded.Await(ctx) // checks that no copy of the disk is running
+		heartbeat.Announce(ctx, broker, cfg.advertised, diskID, disk.Free, asked)
+	})
+	workers.Go(func(ctx context.Context) { disk.Watch(ctx, log) })
+	workers.Go(func(ctx context.Context) { disk.FollowPartitions(ctx, content.Refresh) })
+	workers.Go(func(ctx context.Context) { uploads.Sweep(ctx, log) })
+	workers.Go(func(ctx context.Context) { maintenance.SweepQuarantine(ctx, content, cfg.orphanAge, log) })
+
+	routes := httpd.Routes{
 		"objects": objects.Handler(content),
 		"temp":    temp.Handler(uploads),
-		"locate":  locate.Handler(address, content),
+		"locate":  locate.Handler(cfg.advertised, content),
 		"healthz": httpd.Health(disk.Ready, broker.Ready, guarded.Ready),
 
 		"maintenance": maintenance.Handler(content, log),
-		"counter":     maintenance.Counter(root, dir),
-	}, stats)
+		"counter":     maintenance.Counter(cfg.root, dir),
+	}
+	return guarded.Serve(ctx, listener, routes, stats)
 }

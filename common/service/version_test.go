@@ -1,4 +1,4 @@
-package version
+package service
 
 import (
 	"runtime/debug"

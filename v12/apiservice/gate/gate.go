@@ -1,4 +1,6 @@
-package main
+// Package gate refuses all requests while the index is lost or outdated. An empty index would say that no object
+// exists, and an old one that a private bucket is public.
+package gate
 
 import (
 	"cmp"
@@ -13,17 +15,21 @@ import (
 	"gostore/common/httpd"
 )
 
-// gate refuses all requests while the index is lost or outdated. An empty index would say that no object exists, and an
-// old one that a private bucket is public. An open gate costs a request nothing. It is safe for concurrent use.
-type gate struct {
+// Gate admits or refuses requests. An open gate costs a request nothing. It is safe for concurrent use.
+type Gate struct {
 	metadata     *es.Client
 	dataServices *members.Members
 	isOpen       atomic.Bool
 	store        atomic.Value // its identity at the last check
 }
 
-// admit returns an error for the client if the gate is closed.
-func (g *gate) admit(ctx context.Context) error {
+// New returns a closed gate. It opens at the first check that succeeds.
+func New(metadata *es.Client, dataServices *members.Members) *Gate {
+	return &Gate{metadata: metadata, dataServices: dataServices}
+}
+
+// Admit returns an error for the client if the gate is closed.
+func (g *Gate) Admit(ctx context.Context) error {
 	if g.isOpen.Load() {
 		return nil
 	}
@@ -31,7 +37,7 @@ func (g *gate) admit(ctx context.Context) error {
 }
 
 // check opens the gate once data services have confirmed the index, and closes it if the index is known to be wrong.
-func (g *gate) check(ctx context.Context) error {
+func (g *Gate) check(ctx context.Context) error {
 	err := g.metadata.Ready(ctx)
 	if err == nil {
 		if store, _ := g.metadata.Store(ctx); g.store.Swap(store) != store {
@@ -45,8 +51,8 @@ func (g *gate) check(ctx context.Context) error {
 	return err
 }
 
-// watch checks the index every second, until ctx is done.
-func (g *gate) watch(ctx context.Context) {
+// Watch checks the index every second, until ctx is done.
+func (g *Gate) Watch(ctx context.Context) {
 	for ctx.Err() == nil {
 		_ = g.check(ctx) // requests report the error
 		select {
@@ -56,12 +62,7 @@ func (g *gate) watch(ctx context.Context) {
 	}
 }
 
-func (g *gate) handler(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := g.admit(r.Context()); err != nil {
-			httpd.Handler(func(http.ResponseWriter, *http.Request) error { return err }).ServeHTTP(w, r)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
+// Handler passes the requests that the gate admits to next.
+func (g *Gate) Handler(next http.Handler) http.Handler {
+	return httpd.Checked(next, func(r *http.Request) error { return g.Admit(r.Context()) })
 }

@@ -1,0 +1,122 @@
+package service
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Env reads settings from environment variables. An empty variable counts as not set. The methods return no errors:
+// Err reports all of them together. Their parameter usage is the text that -help prints.
+type Env struct {
+	lookup    func(name string) string
+	settings  []setting // all that were read
+	addresses []Address // those of them that the service listens on
+	missing   []string
+	invalid   []error
+}
+
+// setting describes a variable for -help.
+type setting struct {
+	name    string
+	ifUnset string // "required", "optional", or the default
+	usage   string
+}
+
+// NewEnv returns an Env that gets its variables from lookup, such as os.Getenv.
+func NewEnv(lookup func(name string) string) *Env {
+	return &Env{lookup: lookup}
+}
+
+// Required returns a variable that must be set.
+func (e *Env) Required(name, usage string) string {
+	value := e.read(name, "required", usage)
+	if value == "" {
+		e.missing = append(e.missing, name)
+	}
+	return value
+}
+
+// Optional returns a variable, or "" if it is not set.
+func (e *Env) Optional(name, usage string) string {
+	return e.read(name, "optional", usage)
+}
+
+// OrElse returns a variable, or fallback if it is not set.
+func (e *Env) OrElse(name, fallback, usage string) string {
+	value := e.read(name, "default "+fallback, usage)
+	return cmp.Or(value, fallback)
+}
+
+// Duration returns a variable that must be a positive duration, such as 24h, or fallback if it is not set.
+func (e *Env) Duration(name string, fallback time.Duration, usage string) time.Duration {
+	text := e.OrElse(name, fallback.String(), usage)
+
+	duration, err := time.ParseDuration(text)
+	if err != nil || duration <= 0 {
+		e.Invalidf("%s=%.40q is not a duration, such as 24h or 90m", name, text)
+	}
+	return duration
+}
+
+// Number returns a variable that must be a whole number of at least minimum, or fallback if it is not set. A fallback
+// below the minimum stands for "not set", so -help does not show it.
+func (e *Env) Number(name string, fallback, minimum int64, usage string) int64 {
+	ifUnset := fmt.Sprint("default ", fallback)
+	if fallback < minimum {
+		ifUnset = "optional"
+	}
+
+	text := e.read(name, ifUnset, usage)
+	if text == "" {
+		return fallback
+	}
+
+	number, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || number < minimum {
+		e.Invalidf("%s=%.40q is not a whole number of at least %d", name, text, minimum)
+	}
+	return number
+}
+
+// Directory returns a path from a variable that must be set. If NAME_MUST_EXIST is set to anything but 0, the directory
+// must exist. Without that setting, a service whose disk is not mounted would create an empty directory.
+func (e *Env) Directory(name, usage string) string {
+	path := e.Required(name, usage)
+	mustExist := e.OrElse(name+"_MUST_EXIST", "0", "1: refuse to start if the directory is missing")
+	if path == "" || mustExist == "0" {
+		return path
+	}
+
+	info, err := os.Stat(path)
+	if err != nil || !info.IsDir() {
+		e.Invalidf("%s=%s is not an existing directory, and %s_MUST_EXIST is set: is its disk mounted?",
+			name, path, name)
+	}
+	return path
+}
+
+// Invalidf records that a setting is invalid. The message should name the variable.
+func (e *Env) Invalidf(format string, args ...any) {
+	e.invalid = append(e.invalid, fmt.Errorf(format, args...))
+}
+
+// Err returns an error that names all missing and invalid settings, or nil if there are none.
+func (e *Env) Err() error {
+	var all []error
+	if len(e.missing) > 0 {
+		all = append(all, fmt.Errorf("not set in the environment: %s", strings.Join(e.missing, ", ")))
+	}
+	all = append(all, e.invalid...)
+
+	return errors.Join(all...)
+}
+
+func (e *Env) read(name, ifUnset, usage string) string {
+	e.settings = append(e.settings, setting{name: name, ifUnset: ifUnset, usage: usage})
+	return e.lookup(name)
+}

@@ -1,0 +1,103 @@
+package service
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestEnv(t *testing.T) {
+	env := envOf(map[string]string{"SET": "value", "EMPTY": ""})
+	require.Equal(t, "value", env.Required("SET", ""))
+	require.Equal(t, "value", env.Optional("SET", ""))
+	require.Empty(t, env.Optional("UNSET", ""))
+	require.NoError(t, env.Err(), "an optional variable may be missing")
+
+	require.Empty(t, env.Required("EMPTY", ""))
+	require.Empty(t, env.Required("UNSET", ""))
+	require.EqualError(t, env.Err(), "not set in the environment: EMPTY, UNSET")
+}
+
+// An operator should not need one start for each mistake.
+func TestAllMistakesAreReported(t *testing.T) {
+	env := envOf(map[string]string{"AGE": "old", "RATE": "fast", "LISTEN": "8888"})
+	env.Required("SERVER", "")
+	env.Duration("AGE", time.Hour, "")
+	env.Number("RATE", 1, 1, "")
+	env.Address("LISTEN", "")
+
+	for _, name := range []string{"SERVER", "AGE", "RATE", "LISTEN"} {
+		require.ErrorContains(t, env.Err(), name)
+	}
+}
+
+func TestAddressesMustNotOverlap(t *testing.T) {
+	for _, test := range []struct {
+		first, second string
+		valid         bool
+	}{
+		{"host:1", "host:1", false},
+		{":1", "host:1", false},
+		{"host:1", "[::]:1", false},
+		{"host:1", "host:2", true},
+		{"host:1", "other:1", true},
+		{"host:0", "host:0", true},
+		{"host:1", "", true},
+	} {
+		env := envOf(map[string]string{"FIRST": test.first, "SECOND": test.second})
+		env.Address("FIRST", "")
+		env.OptionalAddress("SECOND", "")
+		require.Equal(t, test.valid, env.Err() == nil, "%v: %v", test, env.Err())
+	}
+}
+
+func TestRefuseTLS(t *testing.T) {
+	env := envOf(map[string]string{"TLS_CERT": "service.pem"})
+	env.RefuseTLS()
+	require.ErrorContains(t, env.Err(), "TLS begins in chapter 2")
+}
+
+func TestDebugAddressMustBeLoopback(t *testing.T) {
+	for address, valid := range map[string]bool{
+		"localhost:1": true, "127.0.0.1:1": true, "127.1.2.3:1": true, "[::1]:1": true,
+		":1": false, "0.0.0.0:1": false, "[::]:1": false, "192.168.0.1:1": false, "example.com:1": false,
+		"127.0.0.1": false, "6060": false,
+	} {
+		env := envOf(map[string]string{"DEBUG_ADDRESS": address})
+		env.debugAddress()
+		require.Equal(t, valid, env.Err() == nil, "%s: %v", address, env.Err())
+	}
+}
+
+func TestDuration(t *testing.T) {
+	for text, want := range map[string]time.Duration{"": time.Hour, "90m": 90 * time.Minute, "0s": 0, "-1h": 0, "24": 0,
+		"soon": 0} {
+		env := envOf(map[string]string{"AGE": text})
+		got := env.Duration("AGE", time.Hour, "")
+		if want == 0 {
+			require.ErrorContains(t, env.Err(), "AGE=", text)
+			continue
+		}
+		require.NoError(t, env.Err())
+		require.Equal(t, want, got)
+	}
+}
+
+// TestAdvertised checks that a service does not start with an address that API services cannot reach. They would
+// ignore its heartbeats.
+func TestAdvertised(t *testing.T) {
+	for address, reachable := range map[string]bool{
+		"host:1": true, "10.0.0.7:1": true, "[2001:db8::1]:1": true, "169.254.1.1:1": true,
+		":1": false, "0.0.0.0:1": false, "[::]:1": false, "host:0": false, "host": false, "[fe80::1%eth0]:1": false,
+		"[fe80::1]:1": false,
+	} {
+		env := envOf(map[string]string{"LISTEN": address})
+		env.Advertised(env.Address("LISTEN", ""))
+		require.Equal(t, reachable, env.Err() == nil, "%s: %v", address, env.Err())
+	}
+}
+
+func envOf(values map[string]string) *Env {
+	return NewEnv(func(name string) string { return values[name] })
+}
