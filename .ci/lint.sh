@@ -20,18 +20,11 @@ if [ -n "$unformatted" ]; then
 	failed+=(gofmt)
 fi
 
-# Everything else finds the chapters by itself.
+# A chapter that is missing in these lists would not be checked.
 for chapter in v[0-9]*; do
 	grep -qx "	./$chapter" go.work && grep -q "^ *chapter${chapter#v}: *" .golangci.yml ||
 		{ echo "$chapter is missing in go.work or .golangci.yml" >&2; failed+=("list of chapters"); }
 done
-
-# The chapters share their tests, so the chapter does not count.
-thrice=$(awk '/^[0-9]/ { sub(/^gostore\/chapter[0-9]+/, "", $2); if (++lines[$2] == 3) print $2 }' tests/unstable.txt)
-if [ -n "$thrice" ]; then
-	printf 'unstable three times; rewrite the test, then remove its lines:\n%s\n' "$thrice" >&2
-	failed+=(tests/unstable.txt)
-fi
 
 GOOS=darwin CGO_ENABLED=0 go vet work || failed+=("go vet for macOS")
 

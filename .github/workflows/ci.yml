@@ -13,24 +13,20 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # The checks for a change, with the embedded and the real servers. They install packages and may start a Docker
-  # daemon, so they run as root.
+  # The checks for every commit, with the embedded and the real servers. They install packages and may start a
+  # Docker daemon, so they run as root.
   linux:
     runs-on: ubuntu-latest
-    timeout-minutes: 120 # a change in all chapters takes more than an hour
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
-        with:
-          fetch-depth: 0 # to see which chapters have changed
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.work
           cache-dependency-path: "**/go.sum"
       - run: docker pull debian:bookworm-slim # else .ci/run builds one, which needs a Debian host
       # With the user's HOME, root finds the Go caches that setup-go restored.
-      - run: sudo env "PATH=$PATH" "HOME=$HOME" "CHANGED_SINCE=$CHANGED_SINCE" .ci/run
-        env:
-          CHANGED_SINCE: ${{ github.event.pull_request.base.sha || github.event.before }}
+      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run
 
   # Everything compiles there, and the quick tests pass on the embedded servers.
   macos:

@@ -9,15 +9,35 @@ permissions:
   contents: read
 
 jobs:
-  # Every test of every chapter.
-  everything:
+  list:
     runs-on: ubuntu-latest
-    timeout-minutes: 350
+    timeout-minutes: 5
+    outputs:
+      steps: ${{ steps.list.outputs.steps }}
+    steps:
+      - uses: actions/checkout@v6
+      - id: list
+        shell: bash
+        run: |
+          steps=$(.ci/full -list | jq --raw-input --null-input --compact-output '[inputs]')
+          echo "steps=$steps" >>"$GITHUB_OUTPUT"
+
+  # Each step of .ci/full has a machine to itself.
+  full:
+    needs: list
+    name: ${{ matrix.step }}
+    strategy:
+      fail-fast: false
+      matrix:
+        step: ${{ fromJSON(needs.list.outputs.steps) }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.work
           cache-dependency-path: "**/go.sum"
-      - run: docker pull debian:bookworm-slim
-      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run -all
+      - run: docker pull debian:bookworm-slim # else .ci/full builds one, which needs a Debian host
+        if: contains(matrix.step, 'real')
+      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/full ${{ matrix.step }}

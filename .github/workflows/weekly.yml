@@ -19,9 +19,9 @@ jobs:
         with:
           go-version-file: go.work
           cache-dependency-path: "**/go.sum"
-      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run -long
+      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/full long
 
-  # Readers who have Docker get the official images, not those that .ci/run builds.
+  # Readers who have Docker get the official images, not those that .ci/docker.sh builds.
   official-images:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -31,6 +31,4 @@ jobs:
         with:
           go-version-file: go.work
           cache-dependency-path: "**/go.sum"
-      - run: go test -p 1 -timeout 50m work
-        env:
-          STACK: docker
+      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/full official-images

@@ -49,12 +49,6 @@ func TestMain(m *testing.M) {
 
 func updating() bool { return flag.Lookup("update").Value.String() == "true" }
 
-// onlyFor makes CI run a test only if the page, or one of these paths, has changed.
-func onlyFor(t *testing.T, paths ...string) {
-	t.Helper()
-	ci.Only(t, append(paths, "tools/watch", "tools/startup", "tools/cluster", "common/metrics", "common/rabbitmq")...)
-}
-
 // newSetup builds startup and starts a browser. If there is no browser, it skips the test.
 func newSetup(t *testing.T) *setup {
 	t.Helper()

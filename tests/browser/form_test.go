@@ -45,7 +45,7 @@ const formPage = `<!doctype html><meta charset="utf-8">
 // TestForm uploads files to S3 from a page of another origin: with a script that reads the response, and as a plain
 // form that the store sends back to the application.
 func TestForm(t *testing.T) {
-	ci.Only(t, "v11/apiservice/s3", "v11/apiservice/signature", "common/httpd")
+	ci.Only(t)
 	t.Setenv("ALLOWED_ORIGINS", "*")
 	s, dir, first, secret := newSetup(t), t.TempDir(), reserve(t), rand.Text()
 	accounts := fmt.Appendf(nil, `[{"key": "app", "secret": %q, "write": ["photos"]}]`, secret)

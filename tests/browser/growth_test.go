@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/ci"
 )
 
 // files returns a JavaScript expression: the number of files that the picture shows for a data service.
@@ -32,7 +34,7 @@ func (p *tab) add(n int) {
 // TestGrowth adds a data service. The page must show it, the shards that arrive, and the old copies that go. Before
 // that, with a long list of objects, the result of a GET must still be visible.
 func TestGrowth(t *testing.T) {
-	onlyFor(t, "v11")
+	ci.Only(t)
 	t.Setenv("ORPHAN_AGE", "8s")
 	s := newSetup(t)
 	p := s.open(t, s.start(t, "../../v11"))

@@ -10,6 +10,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/ci"
 )
 
 // journaled waits until the journal has everything that was stored so far.
@@ -28,7 +30,7 @@ func (p *tab) reads(name string) {
 // TestRecovery loses the metadata of one store in every way that a reader can. Each subtest is a run of startup.sh,
 // and needs the ones before it.
 func TestRecovery(t *testing.T) {
-	onlyFor(t, "v12")
+	ci.Only(t)
 	s, dir := newSetup(t), t.TempDir()
 	open := func(t *testing.T) *tab { return s.open(t, s.startAt(t, "../../v12", dir, reserve(t))) }
 	script := func(t *testing.T, name string, args ...string) string {

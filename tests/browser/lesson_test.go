@@ -13,12 +13,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/chapterdiff/step"
+	"gostore/tools/ci"
 )
 
 // TestLesson runs the lesson of chapter 5 by clicking on its commands, from the first to the last. Each prints what
 // the page promises, and the picture shows what it did.
 func TestLesson(t *testing.T) {
-	onlyFor(t, "v5", "docs/lesson5.md", "tools/learn", "tools/console")
+	ci.Only(t)
 	s := newSetup(t)
 	root := checkout(t) // the last command makes the reader's own copy of the chapter there
 	p := s.open(t, s.start(t, filepath.Join(root, "v5")))

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/chapterdiff/step"
+	"gostore/tools/ci"
 )
 
 // TestPage opens the page of every chapter, and puts and gets an object. It tries each feature in the chapter that
@@ -22,7 +23,7 @@ func TestPage(t *testing.T) {
 	chapters, err := step.Chapters(repository)
 	require.NoError(t, err)
 	require.NotEmpty(t, chapters)
-	onlyFor(t, chapters...)
+	ci.Only(t)
 	s := newSetup(t)
 	for _, dir := range append(chapters, "common", "tools") {
 		look := func(_ string, _ fs.DirEntry, err error) error { return err } // see repository
@@ -33,7 +34,6 @@ func TestPage(t *testing.T) {
 			return has(chapter, needs) && (i == 0 || i == len(chapters)-1 || !has(chapters[i-1], needs))
 		}
 		t.Run(chapter, func(t *testing.T) {
-			onlyFor(t, chapter)
 			visit(t, s, chapter, due)
 		})
 	}

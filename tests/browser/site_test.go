@@ -30,7 +30,7 @@ type site struct {
 
 // TestSite tests the website on a phone and on a desktop.
 func TestSite(t *testing.T) {
-	ci.Only(t, "tools/course", "tools/site", "tools/chapterdiff", "v5/rs", "v11/apiservice/placement")
+	ci.Only(t)
 	setup, dir := newSetup(t), t.TempDir()
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", dir, "gostore/tools/site")
 	write := exec.CommandContext(t.Context(), filepath.Join(dir, "site"), "-o", dir)
@@ -347,7 +347,7 @@ func (s *site) withoutScripts() {
 
 // TestStepBesideTheStore checks that the page of startup.sh has the steps and figures, and that its policy lets them work.
 func TestStepBesideTheStore(t *testing.T) {
-	onlyFor(t, "tools/course")
+	ci.Only(t)
 	setup := newSetup(t)
 	s := &site{tab: setup.open(t, setup.start(t, "../../v5"))}
 	s.sees("#lesson figcaption", "v5/rs/coder.go")

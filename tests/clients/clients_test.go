@@ -69,18 +69,6 @@ func start(t *testing.T, chapter string) *store {
 	return &store{Cluster: c}
 }
 
-// onlyFor makes CI run a test only if the protocol that a client sees may have changed: in the HTTP server, the
-// metadata, the package objects, or these other packages of the newest API service.
-func onlyFor(t *testing.T, packages ...string) {
-	t.Helper()
-	chapter := filepath.Base(newest(t))
-	paths := []string{"common/httpd", "common/names", chapter + "/es"}
-	for _, name := range append(packages, "objects", "main.go") {
-		paths = append(paths, chapter+"/apiservice/"+name)
-	}
-	ci.Only(t, paths...)
-}
-
 // newest returns the directory of the newest chapter.
 func newest(t *testing.T) string {
 	root, err := filepath.Abs("../..")

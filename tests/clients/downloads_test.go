@@ -11,12 +11,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/ci"
 )
 
 // TestDownloads interrupts curl, wget and aria2c, and overwrites the object before they resume. They must get the
 // version that they asked for.
 func TestDownloads(t *testing.T) {
-	onlyFor(t, "erasure", "objectstream")
+	ci.Only(t)
 	running := start(t, newest(t))
 	for _, c := range []struct {
 		command string

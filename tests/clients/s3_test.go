@@ -34,7 +34,7 @@ type s3User struct {
 
 // TestS3 runs S3 clients over http and https, because nearly all of them encode bodies differently over each.
 func TestS3(t *testing.T) {
-	onlyFor(t, "s3", "signature", "accounts")
+	ci.Only(t)
 	for _, script := range []string{"testdata/s3.py", "testdata/operations.py", "testdata/parquet.py"} {
 		require.FileExists(t, script) // so that the go command's test cache depends on it
 	}

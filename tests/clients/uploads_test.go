@@ -50,7 +50,7 @@ type upload struct {
 // TestUploads runs tuspy and tus-js-client, and kills the client, the connection or the API service in the middle.
 // There must be exactly one version, and the client must not resend what the store has confirmed.
 func TestUploads(t *testing.T) {
-	onlyFor(t, "uploads")
+	ci.Only(t)
 	for _, script := range []string{"testdata/upload.py", "testdata/upload.js"} {
 		require.FileExists(t, script) // so that the go command's test cache depends on it
 	}

@@ -22,7 +22,7 @@ const versitygw = "github.com/versity/versitygw/tests/integration"
 // TestVersitygw runs the test suite of versitygw, another S3 server. The cases that fail must be exactly those in
 // testdata/versitygw.txt, which lists them by reason.
 func TestVersitygw(t *testing.T) {
-	onlyFor(t, "s3", "signature", "accounts")
+	ci.Only(t)
 	expected := readCases(t, "testdata/versitygw.txt")
 	program := buildVersitygw(t)
 	s := start(t, newest(t))

@@ -11,7 +11,7 @@ import (
 
 // TestAlerts checks when the alerts about redundancy fire, and that Prometheus accepts all rules.
 func TestAlerts(t *testing.T) {
-	ci.Only(t, "deploy/alerts.yml")
+	ci.Only(t)
 	if _, err := exec.LookPath("promtool"); err != nil {
 		ci.Missing(t, "there is no promtool: apt-get install prometheus")
 	}

@@ -26,8 +26,7 @@ const recovery = 10 * time.Second
 
 // TestPartitions runs each service on its own machine, and unplugs one after the other while clients write.
 func TestPartitions(t *testing.T) {
-	api := newest(t) + "/apiservice"
-	ci.Only(t, "common/peer", "common/rabbitmq", api+"/heartbeat", api+"/locate", api+"/objectstream")
+	ci.Only(t)
 	if os.Getenv("STACK") == "docker" {
 		t.Skip("it brings the embedded servers, which know no Docker network")
 	}

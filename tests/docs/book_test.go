@@ -33,7 +33,7 @@ func TestBook(t *testing.T) {
 		}
 		t.Run(s.Heading, func(t *testing.T) {
 			chapter := "v" + strings.TrimPrefix(s.Heading, "Chapter ")
-			ci.Only(t, chapter, "docs/book.md", "common/httpd", "tools/startup")
+			ci.Only(t)
 			t.Parallel()
 			session, err := OpenSession("docs/book.md")
 			require.NoError(t, err)

@@ -64,9 +64,9 @@ func TestBugs(t *testing.T) {
 			continue
 		}
 		for _, b := range bugsOf(t, p) {
-			file, name, _ := b.change.Source()
+			_, name, _ := b.change.Source()
 			t.Run(strings.TrimSuffix(path.Base(p.Path), ".md")+"/"+name, func(t *testing.T) {
-				ci.Only(t, append(suites, path.Dir(file), p.Path)...)
+				ci.Only(t)
 				t.Parallel()
 				test, filter, _ := strings.Cut(b.run.Command, " | ")
 				out := shell(t, test, b.overlay(t), "")

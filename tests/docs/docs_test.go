@@ -19,7 +19,6 @@ import (
 
 	"gostore/tools/chapterdiff/step"
 	"gostore/tools/ci"
-	"gostore/tools/console"
 	"gostore/tools/gosource"
 	"gostore/tools/stack"
 )
@@ -302,7 +301,7 @@ func TestSessions(t *testing.T) {
 	skipOnDocker(t)
 	for _, tool := range []string{"bash", "curl", "openssl", "pgrep", "ps", "cmp"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("%s is missing, which sessions use: on Debian, apt-get install curl openssl procps diffutils", tool)
+			ci.Missing(t, "%s is missing, which sessions use: on Debian, apt-get install curl openssl procps diffutils", tool)
 		}
 	}
 	watch(t, append(chapters(t), "common", "tools")...)
@@ -315,7 +314,7 @@ func TestSessions(t *testing.T) {
 			continue
 		}
 		t.Run(strings.ReplaceAll(strings.TrimSuffix(p.Path, ".md"), "/", "-"), func(t *testing.T) {
-			ci.Only(t, append(usedBy(steps), p.Path, "common", "tools/startup", "tools/cluster", "tools/console")...)
+			ci.Only(t)
 			t.Parallel()
 			out, err := buildOnce()
 			require.NoError(t, err, "%s", out)
@@ -329,13 +328,4 @@ func TestSessions(t *testing.T) {
 			}
 		})
 	}
-}
-
-// usedBy returns the chapters and tools that the commands of a session name.
-func usedBy(steps []console.Step) (dirs []string) {
-	dir := regexp.MustCompile(`\b(v\d+|tools/\w+)\b`)
-	for _, step := range steps {
-		dirs = append(dirs, dir.FindAllString(step.Command, -1)...)
-	}
-	return dirs
 }

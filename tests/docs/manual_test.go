@@ -41,7 +41,7 @@ func TestTasksAreShort(t *testing.T) {
 // TestManual types the manual's commands on a machine with the real systemd, and reads all objects after each task.
 // TestSplit and TestRestore have the tasks that need the real Elasticsearch.
 func TestManual(t *testing.T) {
-	ci.Only(t, installing, operating, "deploy", "v12", "common")
+	ci.Only(t)
 	skipOnDocker(t)
 	watch(t, "deploy", "v11", "v12", "common")
 	t.Run("Tasks", func(t *testing.T) {

@@ -20,7 +20,7 @@ const maxPart = 480
 // TestParts checks that chapterdiff shows each step in parts that a reader can finish, and that everything in its
 // list exists.
 func TestParts(t *testing.T) {
-	ci.Only(t, append(chapters(t), "common", "tools/chapterdiff", "docs", "CONTRIBUTING.md")...)
+	ci.Only(t)
 	watch(t, append(chapters(t), "common", path.Dir(step.PartsFile))...)
 	steps, err := step.All(t.Context(), repository)
 	require.NoError(t, err)
@@ -42,7 +42,7 @@ func TestParts(t *testing.T) {
 // TestSizes compares each step with its budget in CONTRIBUTING.md and with its approximate size in docs/README.md. The
 // latter may be off by a tenth or by 100 lines, so that an ordinary fix does not change the page.
 func TestSizes(t *testing.T) {
-	ci.Only(t, append(chapters(t), "common", "tools/chapterdiff", "docs", "CONTRIBUTING.md")...)
+	ci.Only(t)
 	watch(t, append(chapters(t), "common", path.Dir(step.PartsFile))...)
 	steps, err := step.All(t.Context(), repository)
 	require.NoError(t, err)

@@ -58,7 +58,7 @@ func TestSubscriptionThatTheBrokerEnds(t *testing.T) {
 // TestExchangeIsDeleted deletes the exchange, and the broker does not tell its subscribers. Requests must soon get
 // replies again.
 func TestExchangeIsDeleted(t *testing.T) {
-	ci.Only(t, "common", "tools/stack", "tests/go.mod") // it waits for real timers
+	ci.Only(t) // it waits for real timers
 	b := startBroker(t, "127.0.0.1:0")
 	asker, answerer := newClient(t, b.URL(), "", silent), newClient(t, b.URL(), "", echo(t, "a"))
 	awaitUp(t, asker, answerer)
@@ -128,7 +128,7 @@ func TestReplyAtTheEndOfAnAlarm(t *testing.T) {
 }
 
 func TestStopDuringAlarm(t *testing.T) {
-	ci.Only(t, "common", "tools/stack", "tests/go.mod") // it waits for real timers
+	ci.Only(t) // it waits for real timers
 	b := startBroker(t, "127.0.0.1:0")
 	p := startProxy(t, b.URL(), b.Addr())
 	c, err := rabbitmq.New(p.url, "", nil, metrics.New(), slog.New(slog.DiscardHandler))

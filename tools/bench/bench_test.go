@@ -51,7 +51,7 @@ func requireEmpty(t *testing.T, dir string) {
 }
 
 func TestChapterIsMeasured(t *testing.T) {
-	ci.Only(t, "tools/cluster")
+	ci.Only(t)
 	printed, r := measure(t, optionsFor(t, chapter1))
 	require.Contains(t, printed, "| put 1KiBx2 ")
 	require.NotContains(t, printed, "degraded 1KiBx2", "it has one server")
@@ -80,7 +80,7 @@ func TestChapterIsMeasured(t *testing.T) {
 }
 
 func TestServicesAreProfiledAndServersCounted(t *testing.T) {
-	ci.Only(t, "tools/cluster")
+	ci.Only(t)
 	t.Setenv("STACK", "embedded")
 	dir := t.TempDir()
 	o := optionsFor(t, "-loads", "get", "-cells", "1KiBx1", "-rounds", "1", "-profile", dir, chapter5)
@@ -98,7 +98,7 @@ func TestServicesAreProfiledAndServersCounted(t *testing.T) {
 
 // TestGrow measures a store that already has many objects, and draws a plot.
 func TestGrow(t *testing.T) {
-	ci.Only(t, "tools/cluster") // it waits until a store has settled, twice
+	ci.Only(t) // it waits until a store has settled, twice
 	t.Setenv("STACK", "embedded")
 	plot := filepath.Join(t.TempDir(), "plot.svg")
 	o := optionsFor(t, "-loads", "put,get", "-cells", "1KiBx1", "-rounds", "1", "-grow", "100,300", "-plot", plot,
@@ -119,7 +119,7 @@ func TestGrow(t *testing.T) {
 
 // TestFill checks how many shards and versions fill has added.
 func TestFill(t *testing.T) {
-	ci.Only(t, "tools/cluster")
+	ci.Only(t)
 	t.Setenv("STACK", "embedded")
 	o := optionsFor(t, chapter5)
 	c, err := openTarget(t.Context(), chapter5, o.dir, o)
@@ -139,7 +139,7 @@ func TestFill(t *testing.T) {
 }
 
 func TestCompare(t *testing.T) {
-	ci.Only(t, "tools/cluster")
+	ci.Only(t)
 	s3 := newFakeS3(t)
 	printed, r := measure(t, optionsFor(t, "-compare", chapter1, s3.URL))
 	require.Contains(t, printed, "**"+chapter1+" and "+strings.TrimPrefix(s3.URL, "http://")+"**, in turns")
@@ -196,7 +196,7 @@ func TestFailedOperationsAreCounted(t *testing.T) {
 }
 
 func TestInterruptedRunLeavesNothing(t *testing.T) {
-	ci.Only(t, "tools/cluster")
+	ci.Only(t)
 	o := optionsFor(t, "-rounds", "1000000", chapter1)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
@@ -311,7 +311,7 @@ func TestSettings(t *testing.T) {
 
 // TestPass checks that maintenance takes the links for shards that are named and at home.
 func TestPass(t *testing.T) {
-	ci.Only(t, "tools/cluster")
+	ci.Only(t)
 	t.Setenv("STACK", "embedded")
 	o, err := parse([]string{"-dir", t.TempDir(), "-pass", "600", "../../v11"})
 	require.NoError(t, err)

@@ -6,13 +6,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestChanged(t *testing.T) {
-	t.Setenv("CHANGED_FILES", "v10/rs/rs.go\ndocs/v2.md")
-	for path, want := range map[string]bool{"v10": true, "v10/rs": true, "docs/v2.md": true, "v1": false, "v2": false} {
-		require.Equal(t, want, Changed("common", path), path)
-	}
-	t.Setenv("CHANGED_FILES", "")
-	require.False(t, Changed("v10"))
+func TestOnlyRunsInCI(t *testing.T) {
+	t.Setenv("CI", "true")
+
+	ran := false
+	t.Run("slow", func(t *testing.T) {
+		Only(t)
+		ran = true
+	})
+
+	require.Equal(t, !testing.Short(), ran)
 }
 
 func TestSizeIsLargeInCI(t *testing.T) {

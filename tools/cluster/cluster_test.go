@@ -62,7 +62,7 @@ func configIn(dir string, ports *Ports) Config {
 }
 
 func newConfig(t *testing.T) Config {
-	ci.Only(t, "v1", "common", "tools") // most callers build and start a store
+	ci.Only(t) // most callers build and start a store
 	ports, err := ReservePorts()
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, ports.Release()) })
@@ -117,7 +117,7 @@ func TestOnePortForTwoServices(t *testing.T) {
 }
 
 func TestKilledTestLeavesNothing(t *testing.T) {
-	ci.Only(t, "v1", "common", "tools") // it builds and starts a store
+	ci.Only(t) // it builds and starts a store
 	child := exec.Command(os.Args[0])
 	child.Env = append(os.Environ(), childDir+"="+t.TempDir())
 	out, err := child.StdoutPipe()

@@ -146,7 +146,7 @@ func plain(markup string) string {
 
 // TestStep checks the order of a step, and that declarations are compared by name although they have moved.
 func TestStep(t *testing.T) {
-	ci.Only(t, "tools") // it type-checks a part of the standard library
+	ci.Only(t) // it type-checks a part of the standard library
 	s := New(t.Context(), twoChapters(t, nil))
 	text := plain(get(t, s, "step2.html"))
 	require.Contains(t, text, "Parity 中文\nIt is new.\n\nv2/rs/coder.go\n+ new file\n"+coder)
@@ -176,7 +176,7 @@ func Get() error {
 
 // TestStepHasTwoSizes checks that code which a step only uses adds neither to its lines nor to its time.
 func TestStepHasTwoSizes(t *testing.T) {
-	ci.Only(t, "tools") // it type-checks a part of the standard library
+	ci.Only(t) // it type-checks a part of the standard library
 	s := New(t.Context(), twoChapters(t, map[string]string{
 		"v1/store/store.go": "package store\n\nimport _ \"gostore/common/log\"\n",
 		"common/log/log.go": "package log\n" + strings.Repeat("// line\n", 39),
@@ -186,7 +186,7 @@ func TestStepHasTwoSizes(t *testing.T) {
 
 // TestNames checks that a name leads to its definition in the same chapter, and shows its doc comment.
 func TestNames(t *testing.T) {
-	ci.Only(t, "tools") // it type-checks a part of the standard library
+	ci.Only(t) // it type-checks a part of the standard library
 	s := New(t.Context(), twoChapters(t, nil))
 	for _, test := range []struct{ page, name, href, tip string }{
 		{"step2.html", "Encode", "#v2/rs/coder.go:Coder.Encode", `func (Coder).Encode()\00000A\00000AEncode computes \"parity\"."`},
@@ -210,7 +210,7 @@ func TestNames(t *testing.T) {
 }
 
 func TestLesson(t *testing.T) {
-	ci.Only(t, "tools") // it type-checks a part of the standard library
+	ci.Only(t) // it type-checks a part of the standard library
 	s := New(t.Context(), twoChapters(t, nil))
 	s.Repository = "https://example.com/go-store"
 	page := get(t, s, "lesson2.html")
@@ -227,7 +227,7 @@ func TestLesson(t *testing.T) {
 
 // TestLabs checks that a lesson is followed by the tasks of its labs, without their answers.
 func TestLabs(t *testing.T) {
-	ci.Only(t, "tools") // it type-checks a part of the standard library
+	ci.Only(t) // it type-checks a part of the standard library
 	s := New(t.Context(), twoChapters(t, map[string]string{
 		"common/log/log.go": "package log\n\n// Print logs.\nfunc Print(done chan struct{}) { close(done) }\n",
 		"tools/learn/labs/v2.yaml": `
@@ -265,7 +265,7 @@ Fail.
 // TestWalkthrough checks that each section comes before the folded diff of its part, and that an excerpt has the
 // page's comments and the source's links.
 func TestWalkthrough(t *testing.T) {
-	ci.Only(t, "tools") // it type-checks a part of the standard library
+	ci.Only(t) // it type-checks a part of the standard library
 	const blocks = "```go v2/store/store.go in Get\n\t// …\n\t\treturn errors.New(\"<new>\") // 总是\n```\n\n" +
 		"```diff v2/store/store.go in Get\n-\tif true {\n+\tif false {\n```\n\n```console broken\n$ go test\n```\n"
 	s := New(t.Context(), twoChapters(t, map[string]string{
@@ -287,7 +287,7 @@ func TestWalkthrough(t *testing.T) {
 
 // TestBrokenCode checks that the site still shows a chapter that a reader is editing.
 func TestBrokenCode(t *testing.T) {
-	ci.Only(t, "tools") // it type-checks a part of the standard library
+	ci.Only(t) // it type-checks a part of the standard library
 	s := New(t.Context(), twoChapters(t, map[string]string{
 		"v2/rs/broken.go": "package rs\n\nfunc () {{ </pre>", "v2/rs/empty.go": "",
 		"v2/store/store.go": storeAfter + "func half(", "v3/go.mod": "module gostore/chapter3\n",
@@ -325,7 +325,7 @@ func TestEmbedNeedsNothingButThePage(t *testing.T) {
 
 // TestOnlyTheRepositoryIsPublished checks that the site has no files that are ignored, untracked or elsewhere.
 func TestOnlyTheRepositoryIsPublished(t *testing.T) {
-	ci.Only(t, "tools") // it type-checks a part of the standard library
+	ci.Only(t) // it type-checks a part of the standard library
 	root := twoChapters(t, map[string]string{".gitignore": "/mine/\n", "mine/v1/my.go": "package my\n"})
 	require.NoError(t, os.Symlink("/etc/passwd", filepath.Join(root, "link.go")))
 	require.NoError(t, os.WriteFile(filepath.Join(root, ".env"), []byte("KEY=secret\n"), 0o644))

@@ -29,7 +29,7 @@ const (
 func TestWholeSite(t *testing.T) {
 	chapters, err := step.Chapters(repository)
 	require.NoError(t, err)
-	ci.Only(t, append(chapters, "docs", "README.md", "README.zh.md", "CONTRIBUTING.md", "CHANGELOG.md", "common", "tools")...)
+	ci.Only(t)
 	s, dir := New(t.Context(), repository), t.TempDir()
 	_, err = s.Write(dir)
 	require.NoError(t, err)

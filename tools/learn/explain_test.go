@@ -14,7 +14,7 @@ import (
 
 // TestWrongCode checks what a reader is told about a wrong result, a panic, and code that does not compile.
 func TestWrongCode(t *testing.T) {
-	ci.Only(t, "tools")     // it runs the go command many times
+	ci.Only(t)              // it runs the go command many times
 	t.Setenv("GOFLAGS", "") // as for a reader: with -trimpath a stack has no directories
 	var out bytes.Buffer
 	u := &user{root: smallRepository(t), language: "en", out: &out}
@@ -56,7 +56,7 @@ func Two() int { return 2 }
 // TestDataRace checks that code with the right result and a data race is red, and that the reader is told both lines.
 // Without the race detector it is green, and the reader is told what was not checked.
 func TestDataRace(t *testing.T) {
-	ci.Only(t, "tools") // it runs the go command many times
+	ci.Only(t) // it runs the go command many times
 	t.Setenv("GOFLAGS", "-trimpath")
 	var out bytes.Buffer
 	u := &user{root: smallRepository(t), language: "en", out: &out}

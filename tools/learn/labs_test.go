@@ -28,11 +28,10 @@ const (
 func TestWrongSolutions(t *testing.T) {
 	t.Setenv("GOFLAGS", "-trimpath") // so that the copies share compiled packages
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
-		ci.OnlyFor(t, chapter, "common", "tests", yamlOf(chapter)) // originsOf is too slow to call just for a skip
+		ci.Only(t)
 		t.Parallel()
 		for _, l := range c.Labs {
 			t.Run(l.Title.En, func(t *testing.T) {
-				ci.OnlyFor(t, append(originsOf(t, chapter, c, l), yamlOf(chapter))...)
 				u, mine := startCopy(t, chapter)
 				for _, other := range mine.Labs {
 					require.NoError(t, mine.solve(other))
@@ -105,19 +104,14 @@ func functionsOf(t *testing.T, chapter string, c course, l lab) (functions [][2]
 	return functions
 }
 
-// originsOf returns the files of go-store that have the functions and the tests of a lab.
-func originsOf(t *testing.T, chapter string, c course, l lab) (files []string) {
-	for _, function := range functionsOf(t, chapter, c, l) {
-		files = append(files, function[0])
-	}
+// checkTestComments checks that each test of a lab exists and has a comment.
+func checkTestComments(t *testing.T, chapter string, c course, l lab) {
 	for dir, tests := range l.Test {
 		for _, test := range tests {
-			file, comment := findTest(repository, filepath.Join(repository, origin(chapter, c, dir)), test)
+			_, comment := findTest(repository, filepath.Join(repository, origin(chapter, c, dir)), test)
 			assert.NotEmpty(t, comment, "%s needs a comment: readers see it if a check without a message fails", test)
-			files = append(files, strings.TrimPrefix(file, repository+"/"))
 		}
 	}
-	return files
 }
 
 // TestLessonsKeepAnswers checks that a lesson shows at most two thirds of a function that a lab asks for. TestTwins
@@ -158,13 +152,13 @@ func statements(code string) int {
 // and its wrong solutions still fit the code.
 func TestLabsAreComplete(t *testing.T) {
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
-		ci.Only(t, chapter, "common", "tests", "tools")
+		ci.Only(t)
 		u, mine := startCopy(t, chapter)
 		require.NoDirExists(t, filepath.Join(mine.dir, "tests"))
 		for i, l := range c.Labs {
 			t.Run(l.Title.En, func(t *testing.T) {
 				requireTexts(t, l)
-				originsOf(t, chapter, c, l)
+				checkTestComments(t, chapter, c, l)
 				var out bytes.Buffer
 				u.out = &out
 				require.NoError(t, u.read(mine, i))

@@ -56,8 +56,7 @@ func startCopy(t *testing.T, chapter string) (*user, *workCopy) {
 func TestLabs(t *testing.T) {
 	t.Setenv("GOFLAGS", "-trimpath") // so that the copies share compiled packages
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
-		ci.OnlyFor(t, append(sourcesOfLearn(t), chapter, "tests/suite", "tests/fault", "tests/s3", "tests/growth",
-			"common/"+c.Common, yamlOf(chapter))...)
+		ci.Only(t)
 		t.Parallel()
 		u, mine := startCopy(t, chapter)
 		for _, l := range mine.Labs {
@@ -67,15 +66,6 @@ func TestLabs(t *testing.T) {
 		}
 		requireSolved(t, mine)
 	})
-}
-
-func yamlOf(chapter string) string { return labsDir + "/" + chapter + ".yaml" }
-
-// sourcesOfLearn returns the Go files of this command, from the root.
-func sourcesOfLearn(t *testing.T) []string {
-	files, err := fs.Glob(os.DirFS(repository), "tools/learn/*.go")
-	require.NoError(t, err)
-	return files
 }
 
 func requireRun(t *testing.T, u *user, mine *workCopy, l lab, want bool) {

@@ -95,7 +95,7 @@ error: mine/v1 exists: go on there with ` + "`go run ./tools/learn test v1`" + `
 
 // TestSession works through a small chapter as a reader does, from the first command to the last.
 func TestSession(t *testing.T) {
-	ci.Only(t, "tools") // it runs the go command many times
+	ci.Only(t) // it runs the go command many times
 	u := &user{root: smallRepository(t), race: new(false)}
 	u.mine = filepath.Join(u.root, "mine")
 	var got bytes.Buffer

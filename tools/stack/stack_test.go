@@ -46,7 +46,7 @@ func embeddedIn(dir string, log func(string)) stack.Request {
 }
 
 // needsKeeper leaves a test to maintainers and CI, because it builds and starts a keeper of its own.
-func needsKeeper(t *testing.T) { ci.Only(t, "common", "tools") }
+func needsKeeper(t *testing.T) { ci.Only(t) }
 
 func acquire(t *testing.T, dir string) stack.Servers {
 	needsKeeper(t)

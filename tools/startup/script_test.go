@@ -29,7 +29,7 @@ func TestOldGo(t *testing.T) {
 }
 
 func TestSettingsForOtherProjects(t *testing.T) {
-	ci.Only(t, "v1/script") // it builds the program
+	ci.Only(t) // it builds the program
 	out, err := runScript(t, "GO111MODULE=off", "GOWORK=off", "GOFLAGS="+os.Getenv("GOFLAGS")+" -mod=mod")
 	require.NoError(t, err, out)
 	require.Contains(t, out, "Usage of startup.sh")

@@ -31,7 +31,7 @@ func withoutStore(t *testing.T, chapter string, api ...*cluster.Process) *Page {
 
 // TestLessons renders each lesson in both languages, for a store whose addresses differ from those in the lesson.
 func TestLessons(t *testing.T) {
-	ci.Only(t, "docs", "tools")
+	ci.Only(t)
 	chapters, err := filepath.Glob("../../v[0-9]*")
 	require.NoError(t, err)
 	require.NotEmpty(t, chapters)

@@ -21,7 +21,7 @@ import (
 
 // openPage serves a page for chapter 1, the simplest.
 func openPage(t *testing.T, servers stack.Servers) (*Page, *cluster.Cluster) {
-	ci.Only(t, "v1", "common", "tools", "docs/lesson1.md") // it builds and starts a store
+	ci.Only(t) // it builds and starts a store
 	t.Helper()
 	ports, err := cluster.ReservePorts()
 	require.NoError(t, err)

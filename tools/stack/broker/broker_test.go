@@ -68,7 +68,7 @@ func TestDropConnectionsAndClose(t *testing.T) {
 // TestClientThatDoesNotRead fills a client's queue with far more than all buffers on the way can hold. The client must
 // not delay others, the broker must not copy the queue for it, and the client must be cut off.
 func TestClientThatDoesNotRead(t *testing.T) {
-	ci.Only(t, "tools/go.mod") // it waits for real timeouts
+	ci.Only(t) // it waits for real timeouts
 	const size = 100_000
 	b := startWith(t, time.Second)
 	_, ch, queue, deliveries := newConsumer(t, b)

@@ -77,7 +77,7 @@ func TestOtherProtocol(t *testing.T) {
 // TestSilentClients checks that silent clients are cut off: one during the handshake, and one that has missed two
 // heartbeats, although it received some.
 func TestSilentClients(t *testing.T) {
-	ci.Only(t, "tools/go.mod") // it waits for real timeouts
+	ci.Only(t) // it waits for real timeouts
 	_, err := dialRaw(t, startWith(t, 50*time.Millisecond)).in.read()
 	require.ErrorIs(t, err, io.EOF)
 	r := dialRaw(t, start(t))

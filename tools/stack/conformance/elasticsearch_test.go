@@ -154,7 +154,7 @@ func refusesTheRest(t *testing.T, e *elasticsearch) {
 }
 
 func refreshComesByItself(t *testing.T, e *elasticsearch) {
-	ci.Only(t, "tools") // it waits in real time
+	ci.Only(t) // it waits in real time
 	e.send(t, `PUT /@a {"mappings":{"properties":{"name":{"type":"keyword"}}}}`)
 	e.send(t, `PUT /@a/_doc/1 {"name":"a"}`)
 	require.Eventually(t, func() bool {

@@ -267,7 +267,7 @@ func (b rabbitMQ) logins(t *testing.T) {
 
 // heartbeats checks that an idle connection survives for longer than either side waits for the other.
 func (b rabbitMQ) heartbeats(t *testing.T) {
-	ci.Only(t, "tools") // it waits in real time
+	ci.Only(t) // it waits in real time
 	conn, _ := b.connect(t, time.Second)
 	select {
 	case reason := <-conn.NotifyClose(make(chan *amqp.Error, 1)):
