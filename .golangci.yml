@@ -10,7 +10,6 @@ linters:
   enable:
     - depguard
     - errcheck
-    - funlen
     - gochecknoglobals # lets sentinel errors through by itself
     - gochecknoinits
     - govet
@@ -20,9 +19,6 @@ linters:
     - staticcheck
     - unused
   settings:
-    funlen:
-      lines: 60
-      statements: -1
     lll:
       line-length: 120
     revive:

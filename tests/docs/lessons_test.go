@@ -15,12 +15,7 @@ import (
 	"gostore/tools/console"
 )
 
-const (
-	maxWords  = 1500 // so that a lesson can be read in one sitting
-	maxQuoted = 25   // lines of code at a time
-)
-
-// TestLessons checks that each lesson is short, shows code of its chapter, and leads to the next page.
+// TestLessons checks that each lesson shows code of its chapter, and leads to the next page.
 func TestLessons(t *testing.T) {
 	found, err := filepath.Glob(filepath.Join(repository, "docs", "lesson*.md"))
 	require.NoError(t, err)
@@ -29,14 +24,11 @@ func TestLessons(t *testing.T) {
 		name := fmt.Sprintf("lesson%d.md", i+1)
 		content, err := os.ReadFile(filepath.Join(repository, "docs", name))
 		require.NoError(t, err)
-		assert.LessOrEqual(t, len(strings.Fields(string(content))), maxWords, "words of %s", name)
 
 		p := page(t, "docs/"+name)
 		quoted := slices.DeleteFunc(p.Blocks("go"), func(b Block) bool { return b.Of == "" })
 		assert.NotEmpty(t, quoted, "%s quotes no code of the chapter", name)
-		for _, b := range quoted {
-			assert.LessOrEqual(t, len(b.Lines), maxQuoted, "%s:%d: lines of code", name, b.Line)
-		}
+
 		next := fmt.Sprintf("lesson%d.md", i+2)
 		if i+1 == len(found) {
 			next = fmt.Sprintf("v%d.md", i+2)

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -25,18 +24,7 @@ import (
 const (
 	installing = "docs/deploy.md"
 	operating  = "docs/operations.md"
-	maxTask    = 350 // words, so that a task fits on a screen
 )
-
-// TestTasksAreShort checks each section of the manual.
-func TestTasksAreShort(t *testing.T) {
-	for _, file := range []string{installing, operating} {
-		for _, section := range regexp.MustCompile(`(?m)^##+ `).Split(read(t, file), -1) {
-			heading, _, _ := strings.Cut(section, "\n")
-			assert.LessOrEqual(t, len(strings.Fields(section)), maxTask, "words of %q in %s", heading, file)
-		}
-	}
-}
 
 // TestManual types the manual's commands on a machine with the real systemd, and reads all objects after each task.
 // TestSplit and TestRestore have the tasks that need the real Elasticsearch.

@@ -62,7 +62,7 @@ func core() []string {
 
 // promises returns, for each chapter, the tests of what its lesson promises. Tests that begin with Test are unit tests,
 // which `go test ./vN/...` runs anyway. All must pass on a very busy machine.
-func promises() map[int][]string { //nolint:funlen // a table
+func promises() map[int][]string {
 	return map[int][]string{
 		1: {
 			// A reader sees the old object or the new one.

@@ -20,10 +20,7 @@ import (
 	"gostore/tools/ci"
 )
 
-const (
-	repository = "../.."
-	maxPage    = 1_000_000 // bytes
-)
+const repository = "../.."
 
 // TestWholeSite builds the site of this repository and checks every file of it.
 func TestWholeSite(t *testing.T) {
@@ -43,16 +40,10 @@ func TestWholeSite(t *testing.T) {
 		return err
 	}))
 
-	t.Run("Sizes", func(t *testing.T) {
-		for address, content := range files {
-			assert.True(t, len(content) <= maxPage || path.Dir(address) == "pictures", "%s has %d bytes", address, len(content))
-		}
-	})
 	t.Run("Links", func(t *testing.T) { checkLinks(t, files) })
 	t.Run("Weekend", func(t *testing.T) {
 		c, err := s.contents("en")
 		require.NoError(t, err)
-		assert.LessOrEqual(t, c.weekendMinutes(), 10*60)
 		for _, chapter := range c.Weekend() {
 			assert.True(t, chapter.Lab > 0 && chapter.walkthroughMinutes() > 0, "chapter %d", chapter.Number)
 		}

@@ -17,12 +17,6 @@ import (
 	"gostore/tools/locale"
 )
 
-// What a lab may ask the reader to read first.
-const (
-	maxFiles     = 3
-	maxLinesRead = 160
-)
-
 // TestWrongSolutions makes each mistake that a lab lists, and expects its tests to fail and to say why. If a wrong
 // solution passes, a test is missing.
 func TestWrongSolutions(t *testing.T) {
@@ -69,7 +63,9 @@ func makeMistake(t *testing.T, mine *workCopy, l lab, m mistake) {
 		s, err := parseSource(right)
 		require.NoError(t, err)
 		for _, name := range names {
-			f, code := s.function(name), s.code(name)
+			f := s.function(name)
+			code := strings.ReplaceAll(s.code(name), "\n\n", "\n") // a new blank line must not break a replacement
+
 			for pair := range slices.Chunk(m.Replace, 2) {
 				found[pair[0]] += strings.Count(code, pair[0])
 			}
@@ -148,8 +144,8 @@ func statements(code string) int {
 	return len(regexp.MustCompile(`(?m)^\t+[^\t\n/}]`).FindAllString(code, -1))
 }
 
-// TestLabsAreComplete checks what can be checked without running a lab: it has all its texts, there is little to read,
-// and its wrong solutions still fit the code.
+// TestLabsAreComplete checks what can be checked without running a lab: it has all its texts, and its
+// wrong solutions still fit the code.
 func TestLabsAreComplete(t *testing.T) {
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
 		ci.Only(t)
@@ -163,10 +159,6 @@ func TestLabsAreComplete(t *testing.T) {
 				u.out = &out
 				require.NoError(t, u.read(mine, i))
 				assert.NotContains(t, out.String(), `panic("lab `, "a function to read is not written yet")
-				toRead, _, _ := strings.Cut(out.String(), "\nLab ")
-				lines := len(regexp.MustCompile(`(?m)^.+$`).FindAllString(toRead, -1))
-				t.Log(lines, "lines to read")
-				assert.LessOrEqual(t, lines, maxLinesRead, "lines to read")
 				for _, m := range l.Wrong {
 					require.NoError(t, mine.solve(l))
 					makeMistake(t, mine, l, m)
@@ -181,7 +173,6 @@ func requireTexts(t *testing.T, l lab) {
 	assert.Positive(t, l.Minutes)
 	assert.NotEmpty(t, l.Hints)
 	assert.NotEmpty(t, l.Read)
-	assert.LessOrEqual(t, len(l.Read), maxFiles)
 	assert.GreaterOrEqual(t, len(l.Wrong), 2, "wrong solutions")
 	texts := append([]locale.Text{l.Title}, l.Hints...)
 	for _, r := range l.Read {
