@@ -83,8 +83,8 @@ suite() {
 	"$on_disk/gotestsum" --format pkgname --hide-summary skipped --jsonfile "$log" \
 		--rerun-fails=1 --packages "./$chapter" -- -count=1 -vet=off -timeout 50m "$@"
 
-	# gotestsum overlooks these in the log of a service.
-	if grep -E 'DATA RACE|panic: |panic serving|fatal error: ' "$log"; then
+	# gotestsum overlooks these in the log of a service. A program exits with 66 after a data race.
+	if grep -E 'DATA RACE|exit status 66|panic: |panic serving|fatal error: ' "$log"; then
 		echo "error: a data race or a panic gets no second chance" >&2
 		return 1
 	fi

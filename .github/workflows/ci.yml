@@ -43,4 +43,4 @@ jobs:
       - run: go build work
       - run: go vet work
       - run: go test -short work
-      - run: go test -short "./$(ls -d v[0-9]* | sort -V | tail -n 1)" -all -timeout 30m
+      - run: go test -short ./v12 -all -timeout 30m
