@@ -53,7 +53,7 @@ func (u *user) explain(mine *workCopy, l lab, output string) string {
 	} else if message != "" {
 		sentence, place = "panic: "+message, mine.firstPlace(stack)
 	} else if sentence == "" {
-		_, comment := findTest(u.root, filepath.Join(mine.dir, dir), test)
+		comment := testComment(u.root, filepath.Join(mine.dir, dir), test)
 		sentence = u.say("this test fails: %s", "这个测试没有通过：%s", cmp.Or(comment, test))
 	}
 	if place != "" {

@@ -86,9 +86,9 @@ func fileOf(root, dir, function string) (string, error) {
 	return "", fmt.Errorf("%s: there is no function %s", dir, function)
 }
 
-// findTest returns the file and the comment of a test, or empty strings. dir is the directory in which it runs. A test
+// testComment returns the comment of a test, or an empty string. dir is the directory in which it runs. A test
 // of the suite, such as TestChapter/shared/Head, is a function head in that directory or in the module tests.
-func findTest(root, dir, test string) (file, comment string) {
+func testComment(root, dir, test string) string {
 	dirs := []string{dir}
 	if strings.Contains(test, "/") {
 		for _, name := range []string{"suite", "fault", "encoding", "speed", "s3", "growth"} {
@@ -96,15 +96,15 @@ func findTest(root, dir, test string) (file, comment string) {
 		}
 	}
 	for _, dir := range dirs {
-		for file, s := range sources(dir) {
+		for _, s := range sources(dir) {
 			for _, decl := range s.file.Decls {
 				if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil && strings.EqualFold(f.Name.Name, path.Base(test)) {
-					return file, strings.Join(strings.Fields(f.Doc.Text()), " ")
+					return strings.Join(strings.Fields(f.Doc.Text()), " ")
 				}
 			}
 		}
 	}
-	return "", ""
+	return ""
 }
 
 // testDirs returns the directories with the tests of a lab. The chapter's own directory comes last: its tests start a

@@ -104,7 +104,7 @@ func functionsOf(t *testing.T, chapter string, c course, l lab) (functions [][2]
 func checkTestComments(t *testing.T, chapter string, c course, l lab) {
 	for dir, tests := range l.Test {
 		for _, test := range tests {
-			_, comment := findTest(repository, filepath.Join(repository, origin(chapter, c, dir)), test)
+			comment := testComment(repository, filepath.Join(repository, origin(chapter, c, dir)), test)
 			assert.NotEmpty(t, comment, "%s needs a comment: readers see it if a check without a message fails", test)
 		}
 	}
