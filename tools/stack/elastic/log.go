@@ -36,12 +36,14 @@ type file interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
+	Name() string
 	Truncate(size int64) error
 	Sync() error
 }
 
-// log is a file of records, followed by zeros. Each record is a line with a checksum. The log ends at the first
-// incomplete line: the server was killed while it wrote that line, and never acknowledged it.
+// log is a file of records, followed by zeros. Each record is a line with a checksum. Only the last line may be
+// incomplete: the server was killed while it wrote that line, and never acknowledged it. Anything else is damage; see
+// damage.go.
 //
 // append must not be called concurrently. The other methods may be.
 type log struct {
@@ -72,29 +74,49 @@ func openFile(dir string) (file, error) {
 	return nil, errors.Join(fmt.Errorf("%s, which one server can use: %w", f.Name(), err), f.Close())
 }
 
-// replay calls do with every record, its offset and its size, and prepares the log for new ones.
-func (l *log) replay(do func(r record, at int64, size int)) error {
-	in := bufio.NewReaderSize(io.NewSectionReader(l.file, 0, math.MaxInt64), 1<<20)
-	for end := int64(0); ; {
+// replay calls do with every record, its offset and its size, and prepares the log for new ones. do reports whether the
+// record is consistent with the earlier ones. If the log is damaged, replay returns an error and does not change it.
+func (l *log) replay(do func(r record, at int64, size int) bool) error {
+	in := bufio.NewReaderSize(io.NewSectionReader(l.file, 0, math.MaxInt64), 64<<10)
+	var end int64
+	hasWrites := false
+	for {
 		line, err := in.ReadBytes('\n')
-		if err != nil && !errors.Is(err, io.EOF) {
+		isLast := errors.Is(err, io.EOF)
+		if err != nil && !isLast {
 			return err
 		}
-		if err != nil || len(line) <= sumSize || string(line[:sumSize]) != checksum(line[sumSize:]) {
+		if isLast && isTorn(line) {
 			break
 		}
+		if !isIntact(line) {
+			return l.damagedAt(end, in, hasWrites)
+		}
+
 		var r record
 		if err := json.Unmarshal(line[sumSize:], &r); err != nil {
-			return err
+			return errors.Join(err, l.damagedAt(end, in, hasWrites))
 		}
-		do(r, end+sumSize, len(line)-sumSize)
+		if !do(r, end+sumSize, len(line)-sumSize) {
+			return l.damagedAt(end, in, hasWrites)
+		}
 		end += int64(len(line))
-		l.end.Store(end)
+		hasWrites = hasWrites || r.Change == nil
 	}
-	l.size, l.synced = l.end.Load(), l.end.Load()
-	// Remove what follows the last record. A new record might overwrite only a part of it, and the rest could look like
-	// a complete record.
-	return errors.Join(l.file.Truncate(l.size), l.file.Sync())
+
+	l.end.Store(end)
+	l.synced = end
+	if err := l.dropTail(); err != nil {
+		return err
+	}
+	return l.file.Sync()
+}
+
+// dropTail removes what follows the last record. A new record might overwrite only a part of it, and the rest would
+// look like damage.
+func (l *log) dropTail() error {
+	l.size = l.end.Load()
+	return l.file.Truncate(l.size)
 }
 
 func checksum(text []byte) string {
@@ -114,11 +136,13 @@ func (l *log) append(r record) (at int64, size int, err error) {
 	if after > l.size {
 		line = append(line, make([]byte, spare)...)
 	}
-	if _, err = l.file.WriteAt(line, end); err == nil { // otherwise the next record overwrites it
-		l.size = max(l.size, end+int64(len(line)))
-		l.end.Store(after)
+	if _, err := l.file.WriteAt(line, end); err != nil {
+		return 0, 0, errors.Join(err, l.dropTail())
 	}
-	return end + sumSize, len(text), err
+
+	l.size = max(l.size, end+int64(len(line)))
+	l.end.Store(after)
+	return end + sumSize, len(text), nil
 }
 
 // read returns the record at an offset from append or replay.

@@ -16,6 +16,7 @@ func (v *volatile) ReadAt(p []byte, at int64) (int, error) {
 	return strings.NewReader(string(v.seen)).ReadAt(p, at)
 }
 func (v *volatile) Truncate(size int64) error { v.seen = v.seen[:size]; return nil }
+func (v *volatile) Name() string              { return "elastic.log" }
 func (v *volatile) Close() error              { return nil }
 
 func (v *volatile) WriteAt(p []byte, at int64) (int, error) {
@@ -52,7 +53,7 @@ func TestAnswersAreOnDisk(t *testing.T) {
 404 GET /m/_doc/torn`), "\n") {
 		words := append(strings.SplitN(step, " ", 4), "")
 		if strings.HasPrefix(step, "404 GET /m/_doc/torn") {
-			disk[strings.LastIndex(string(disk), `"torn"`)]++
+			clear(disk[strings.LastIndex(string(disk), `"torn"`):])
 		}
 		f := &volatile{seen: disk}
 		server, err := listen("127.0.0.1:0", f)

@@ -31,17 +31,32 @@ type change struct {
 // openStore returns the state that the log in f describes.
 func openStore(f file) (*store, error) {
 	s := &store{log: &log{file: f}, indices: map[string]*index{}, templates: map[string]*template{}}
-	err := s.log.replay(func(r record, at int64, size int) {
-		if r.Change != nil {
-			s.apply(*r.Change)
-		} else {
-			s.indices[r.Index].add(r, at, size)
-		}
-	})
+	if err := s.log.replay(s.redo); err != nil {
+		return nil, err
+	}
+
 	for _, x := range s.indices {
 		x.refresh()
 	}
-	return s, err
+	return s, nil
+}
+
+// redo applies a record from the log. It returns false if the record needs an index that does not exist.
+func (s *store) redo(r record, at int64, size int) bool {
+	if c := r.Change; c != nil {
+		if c.Source != "" && s.indices[c.Source] == nil {
+			return false
+		}
+		s.apply(*c)
+		return true
+	}
+
+	x := s.indices[r.Index]
+	if x == nil {
+		return false
+	}
+	x.add(r, at, size)
+	return true
 }
 
 // apply applies a change from the log.
