@@ -12,6 +12,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"net"
+	"net/netip"
 	"strconv"
 	"strings"
 	"sync"
@@ -63,8 +65,13 @@ func Start(ctx context.Context, opts Options) (stack.Servers, error) {
 	if err != nil {
 		return nil, err
 	}
+	host, err := daemonHost(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("find the host of the containers: %w", err)
+	}
+
 	for attempt := 0; ; attempt++ {
-		p := &pair{label: opts.Label}
+		p := &pair{label: opts.Label, host: host}
 		err := p.start(ctx, images, attempt)
 		if err == nil {
 			return p, nil
@@ -163,9 +170,8 @@ func (p *pair) runBroker(ctx context.Context, image, hostPort string) (err error
 	if err != nil {
 		return fmt.Errorf("start RabbitMQ: %w", err)
 	}
-	endpoint, err := p.broker.PortEndpoint(ctx, brokerPort, "")
-	p.urls.RabbitMQ = fmt.Sprintf("amqp://%s:%s@%s/", user, user, endpoint)
-	return err
+	p.urls.RabbitMQ = fmt.Sprintf("amqp://%s:%s@%s/", user, user, net.JoinHostPort(p.host, hostPort))
+	return nil
 }
 
 func (p *pair) runElasticsearch(ctx context.Context, image, hostPort string) (err error) {
@@ -183,8 +189,8 @@ func (p *pair) runElasticsearch(ctx context.Context, image, hostPort string) (er
 	if err != nil {
 		return fmt.Errorf("start Elasticsearch: %w", err)
 	}
-	p.urls.Elasticsearch, err = p.elasticsearch.PortEndpoint(ctx, elasticsearchPort, "http")
-	return err
+	p.urls.Elasticsearch = "http://" + net.JoinHostPort(p.host, hostPort)
+	return nil
 }
 
 // run starts a container with a fixed host port. If Docker chose the port, it would change at every start.
@@ -199,8 +205,36 @@ func (p *pair) run(ctx context.Context, image, port, hostPort string,
 		testcontainers.WithLabels(map[string]string{labelKey: p.label}),
 		testcontainers.WithExposedPorts(port),
 		testcontainers.WithHostConfigModifier(func(host *container.HostConfig) {
-			host.PortBindings = network.PortMap{inside: {{HostPort: hostPort}}}
+			host.PortBindings = network.PortMap{inside: {{HostIP: publishOn(p.host), HostPort: hostPort}}}
 		}))
+}
+
+// daemonHost returns the host at which this process reaches published ports.
+func daemonHost(ctx context.Context) (string, error) {
+	provider, err := testcontainers.NewDockerProvider()
+	if err != nil {
+		return "", err
+	}
+	defer provider.Close() // only drops idle connections
+
+	host, err := provider.DaemonHost(ctx)
+	if err != nil {
+		return "", err
+	}
+	if host == "localhost" {
+		return "127.0.0.1", nil // Docker needs an address, and clients must not try ::1
+	}
+	return host, nil
+}
+
+// publishOn returns the address for ports that clients reach at host. Elasticsearch has no password, so a local daemon
+// publishes on loopback. That of another daemon is out of reach: it gets the zero address, which means all interfaces.
+func publishOn(host string) netip.Addr {
+	address, err := netip.ParseAddr(host)
+	if err != nil || !address.IsLoopback() {
+		return netip.Addr{}
+	}
+	return address
 }
 
 // hostPorts returns the ports to try in an attempt. They are below the range that kernels use for

@@ -33,12 +33,14 @@ func TestPair(t *testing.T) {
 	servers := start(t, fromEnvironment())
 	url := servers.URLs().RabbitMQ
 
+	t.Run("Loopback", func(t *testing.T) { checkLoopback(t, url) })
 	t.Run("AMQP", func(t *testing.T) { checkMessage(t, url) })
 	t.Run("Elasticsearch", func(t *testing.T) { checkElasticsearch(t, servers.URLs().Elasticsearch) })
 	t.Run("Counts", func(t *testing.T) { checkCounts(t, servers) })
 	t.Run("DropConnections", func(t *testing.T) { checkDropConnections(t, servers) })
 	t.Run("StopBroker", func(t *testing.T) { checkStopBroker(t, servers) })
 	t.Run("StopElasticsearch", func(t *testing.T) { checkStopElasticsearch(t, servers) })
+	t.Run("LoopbackAfterRestarts", func(t *testing.T) { checkLoopback(t, url) })
 
 	require.Contains(t, servers.Versions(), "RabbitMQ 3.")
 	require.Contains(t, servers.Versions(), "Elasticsearch 7.17.")
@@ -179,6 +181,32 @@ func labelled(ctx context.Context) (ids []string, err error) {
 		ids = append(ids, c.ID)
 	}
 	return ids, err
+}
+
+// checkLoopback checks that each container publishes one port, on loopback only.
+func checkLoopback(t *testing.T, url string) {
+	uri, err := amqp.ParseURI(url)
+	require.NoError(t, err)
+	if uri.Host != "localhost" && !net.ParseIP(uri.Host).IsLoopback() {
+		t.Skip("the Docker daemon is not local")
+	}
+
+	daemon, err := testcontainers.NewDockerClientWithOpts(t.Context())
+	require.NoError(t, err)
+	defer daemon.Close() // only drops idle connections
+
+	published := 0
+	for _, id := range containers(t) {
+		found, err := daemon.ContainerInspect(t.Context(), id, client.ContainerInspectOptions{})
+		require.NoError(t, err)
+		for port, bindings := range found.Container.NetworkSettings.Ports {
+			for _, binding := range bindings {
+				require.True(t, binding.HostIP.IsLoopback(), "%s is published on %s", port, binding.HostIP)
+				published++
+			}
+		}
+	}
+	require.Equal(t, 2, published)
 }
 
 // checkMessage sends a message to a queue and receives it.

@@ -25,6 +25,7 @@ const (
 // pair is a running pair, or RabbitMQ only.
 type pair struct {
 	label         string
+	host          string // where the published ports are
 	urls          stack.URLs
 	versions      string
 	broker        *testcontainers.DockerContainer
