@@ -57,6 +57,20 @@ func TestRewriteAndRestore(t *testing.T) {
 		"localhost:")))
 }
 
+// TestProcessIDsAreNotPorts gives a service process IDs that are also ports in the pages.
+func TestProcessIDsAreNotPorts(t *testing.T) {
+	s := &Session{temp: "/var/x", port: 20040, names: console.Names{"holder": "localhost:12346"}}
+	for _, pid := range []string{"8888", "9000", "12301", "12351"} {
+		s.names.LearnServices("  dataservice-2  localhost:12346  pid " + pid + "  /tmp/gostore2/2\n")
+
+		for _, service := range []string{"dataservice-2", "localhost:12346", "holder", "<holder>"} {
+			command, err := s.prepare("kill <pid of " + service + ">; curl <holder> localhost:12351")
+			require.NoError(t, err)
+			require.Equal(t, "kill "+pid+"; curl localhost:20041 localhost:20046", command)
+		}
+	}
+}
+
 func TestDeclarationsAreFound(t *testing.T) {
 	for name, first := range map[string]string{
 		"Dir.Save": "// Save stores", "Temp": "// Temp is", "Dir.create": "func (d *Dir) create",

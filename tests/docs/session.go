@@ -109,11 +109,10 @@ func (s *Session) Do(step console.Step) error {
 	if err != nil {
 		return err
 	}
-	command, err := s.names.Fill(step.Command)
+	command, err := s.prepare(step.Command)
 	if err != nil {
 		return s.failed(step, "", err)
 	}
-	command = s.rewrite(command)
 	if step.Terminal == "" {
 		printed, err := t.Run(ctx, command, func(string) {})
 		if printed = s.restore(printed); err != nil || !s.names.Learn(step.Want, printed, false) {
@@ -161,6 +160,19 @@ func (s *Session) terminal(name string) (*console.Terminal, error) {
 		s.terminals[name] = t
 	}
 	return t, err
+}
+
+// prepare returns a page's command as the session types it. Process IDs are filled in last: one may look like a port of
+// the pages, and rewrite would turn it into the ID of another process.
+func (s *Session) prepare(command string) (string, error) {
+	own := console.Names{}
+	for name, value := range s.names {
+		if !strings.HasPrefix(name, "pid of ") {
+			value = s.rewrite(value)
+		}
+		own[s.rewrite(name)] = value // the name may have an address: pid of localhost:12345
+	}
+	return own.Fill(s.rewrite(command))
 }
 
 // rewrite returns a page's command with the session's ports and directory.
