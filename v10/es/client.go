@@ -107,7 +107,10 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		status = response.StatusCode
 	}
 	t.counts.Answered(status)
-	return response, err
+	if err != nil {
+		return nil, causeIfLate(r.Context(), err)
+	}
+	return response, nil
 }
 
 // resurrect retries at once if the library considers the only server dead because an earlier request failed. It

@@ -44,3 +44,15 @@ func IsPast(t time.Time) bool {
 	now := time.Now()
 	return now.After(t) || now.Round(0).After(t.Round(0))
 }
+
+// causeIfLate returns the context's cause if its deadline has passed, and otherwise err. A timelyBody may notice the
+// deadline before the context does. Its error would be reported as an unreachable Elasticsearch.
+func causeIfLate(ctx context.Context, err error) error {
+	deadline, limited := ctx.Deadline()
+	if !limited || time.Now().Before(deadline) {
+		return err
+	}
+
+	<-ctx.Done() // its timer is due
+	return context.Cause(ctx)
+}
