@@ -22,25 +22,72 @@ import (
 	"gostore/tools/cluster"
 )
 
-// maxListing is how much more memory, in KiB, an API service may use while it lists any number of versions.
-const maxListing = 16 << 10
+// maxListing is how much the live heap of an API service may differ between a short and a long list, in KiB. It allows
+// for a few pages of search results. The 4,000 additional versions in manyVersions take four times as much.
+const maxListing = 4 << 10
 
-// manyVersions lists 5,000 versions with much metadata, or a million in the long form. The API service must stream the
-// list.
+// manyVersions lists 1,000 and 5,000 versions with much metadata, or a million in the long form. The API service must
+// stream the list, so the long one takes no more memory.
 func manyVersions(t *testing.T, s *Store) {
-	s = s.Another(t, func(*cluster.Config) {}) // with its own index
-	n, color := 5_000, strings.Repeat("x", 4000)
+	const few = 1_000
+	many := 5_000
+	color := strings.Repeat("x", 4000)
 	if IsLong() {
-		n, color = 1_000_000, ""
+		many = 1_000_000
+		color = ""
 	}
-	name, body := NewName(), NewBody(10)
-	s.Put(t, name, body)
+
+	short := s.heapOfList(t, few, color)
+	long := s.heapOfList(t, many, color)
+	t.Logf("an API service's live heap: %d KiB for %d versions, %d KiB for %d", short, few, long, many)
+	require.LessOrEqual(t, long-short, maxListing)
+}
+
+// heapOfList lists n versions in a new store; n is a multiple of 1,000. It returns the live heap of the API service in
+// KiB, measured while the service waits for the last page from Elasticsearch.
+func (s *Store) heapOfList(t *testing.T, n int, color string) int {
+	s, set := s.Interfere(t)
+	if s.Cluster.Maintenance != nil {
+		require.NoError(t, s.Cluster.Maintenance.Stop()) // it searches too
+	}
+	s.Put(t, NewName(), NewBody(10))
 	s.fill(t, n, color)
-	before := PeakMemory(t, s.Cluster.API[0])
+
+	var heap atomic.Int64
+	lastThousand := fmt.Sprintf(`"search_after":["many-%04d`, n/1000-1)
+	set(func(_ *http.Request, query string) (int, string) {
+		if strings.Contains(query, lastThousand) {
+			kib, err := liveHeap(s.Cluster.API[0])
+			assert.NoError(t, err)
+			heap.Store(kib)
+		}
+		return 0, ""
+	})
+
 	require.Equal(t, n+1, s.countVersions(t))
-	after := PeakMemory(t, s.Cluster.API[0])
-	t.Logf("an API service's peak memory: %d KiB before, %d KiB after %d versions", before, after, n)
-	require.LessOrEqual(t, after-before, maxListing)
+	require.NotZero(t, heap.Load(), "the API service does not read the list page by page")
+	return int(heap.Load())
+}
+
+// liveHeap makes a process collect its garbage, and returns the size of the remaining heap in KiB.
+func liveHeap(p *cluster.Process) (kib int64, err error) {
+	response, err := http.Get("http://" + p.Debug + "/debug/pprof/heap?gc=1&debug=1")
+	if err != nil {
+		return 0, err
+	}
+	defer response.Body.Close() // ignore the error: the whole body is read
+
+	profile, err := io.ReadAll(response.Body)
+	if err != nil {
+		return 0, err
+	}
+
+	var size int64
+	_, line, _ := strings.Cut(string(profile), "# HeapAlloc = ")
+	if _, err := fmt.Sscan(line, &size); err != nil {
+		return 0, fmt.Errorf("read HeapAlloc of %s: %w", p.Name, err)
+	}
+	return size >> 10, nil
 }
 
 // fill adds n objects with one version each directly to Elasticsearch. color becomes user-defined metadata.
