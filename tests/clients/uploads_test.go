@@ -2,6 +2,7 @@ package clients
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"net/http"
 	"os"
@@ -136,10 +137,13 @@ func connectionCut(t *testing.T, u *upload) {
 func apiServiceKilled(t *testing.T, u *upload) {
 	client, said := u.begin(t)
 	u.API[0].Kill()
-	defer func() {
-		require.NoError(t, u.API[0].Start())
-		require.NoError(t, u.AwaitHealthy(t.Context()))
-	}()
+	defer func() { require.NoError(t, u.Resume(t.Context())) }()
+
+	// The client retries only a few times, so it continues when the other API service is ready.
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	require.NoError(t, u.API[1].AwaitHealthy(ctx))
+
 	u.gate.Open()
 	require.NoError(t, client.Wait(), said)
 	u.requireDone(t, half)

@@ -218,6 +218,9 @@ func oneVersionWhoeverFreezes(t *testing.T, s *suite.Store) {
 		put()
 		require.NoError(t, s.Cluster.API[0].Resume())
 		sending.Wait()
+
+		// The broker drops a client that is frozen for two heartbeats. Resume waits until all services are healthy.
+		require.NoError(t, s.Cluster.Resume(t.Context()))
 		require.Equal(t, len(u.Body), s.Offset(t, s.API[0], u))
 		list, err := s.Versions(t.Context(), s.API[1], u.Name)
 		require.NoError(t, err)
