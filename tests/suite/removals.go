@@ -139,6 +139,10 @@ func (w Workload) record(ctx context.Context, api int, r Request, start time.Tim
 	return op, err
 }
 
+// workloadBodies is the number of different bodies in a workload. It limits the orphans that a pass tries to remove.
+// With a new body for each PUT, a slow pass would give the clients time to make the next one slower still.
+const workloadBodies = 32
+
 // choose returns a random request. seen is the version in the client's last response, which is often the newest.
 func (w Workload) choose(seen int64) Request {
 	switch n := rand.IntN(12); {
@@ -151,7 +155,7 @@ func (w Workload) choose(seen int64) Request {
 	case n < 9 && w.DeletesVersions:
 		return Request{Method: http.MethodDelete, Version: seen}
 	}
-	return Request{Method: http.MethodPut, Body: NewBody(100)}
+	return Request{Method: http.MethodPut, Body: fmt.Appendf(nil, "%0100d", rand.IntN(workloadBodies))}
 }
 
 // result is the response to a Request.
