@@ -79,6 +79,8 @@ func strangersAreRefused(t *testing.T, s *Store) {
 	own.requireNoUse(t, issue(t, impostor, "service", asIs), "x509: certificate signed by unknown authority")
 	own.requireNoUse(t, own.trusting(t, issue(t, impostor, "trusting", asIs)), "remote error: tls: ")
 	require.Equal(t, kept, own.allFiles(t))
+	own.RequireNoTemp(t)
+
 	for _, p := range own.Cluster.Data {
 		restartWith(t, p, issue(t, ca, "elsewhere", ofAnotherHost))
 	}
@@ -196,12 +198,15 @@ func restartWith(t *testing.T, p *cluster.Process, files *certs.Files) {
 	require.NoError(t, p.Start())
 }
 
-// allFiles lists all files and directories of the data services, except the counter, which maintenance writes at any
-// time.
+// allFiles lists all files and directories of the data services, except those that appear at any time: the counter
+// of maintenance, and temporary files, because each write of the counter makes one.
 func (s *Store) allFiles(t *testing.T) (files []string) {
 	t.Helper()
 	for _, p := range s.Cluster.Data {
 		require.NoError(t, filepath.WalkDir(p.Root, func(path string, _ fs.DirEntry, err error) error {
+			if path == filepath.Join(p.Root, "temp") {
+				return fs.SkipDir
+			}
 			if !strings.HasPrefix(filepath.Base(path), "counter") {
 				files = append(files, path)
 			}
