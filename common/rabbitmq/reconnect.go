@@ -2,6 +2,8 @@ package rabbitmq
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 )
 
@@ -9,6 +11,9 @@ const (
 	firstPause = 50 * time.Millisecond // before dialling again; doubled after each failure
 	lastPause  = time.Second
 )
+
+// errNoStore means that Client.Store failed, so the broker was not even tried.
+var errNoStore = errors.New("the store's ID is not known")
 
 // Run connects to the broker, and reconnects whenever the connection is lost, until ctx is done. It returns when
 // all its goroutines and connections have ended.
@@ -23,7 +28,12 @@ func (c *Client) Run(ctx context.Context) {
 		if wasUp {
 			pause = firstPause
 		}
-		c.log.Warn("no connection to the broker", "url", c.shown, "error", err, "retry", pause)
+
+		if errors.Is(err, errNoStore) {
+			c.log.Warn("cannot join the store", "error", err, "retry", pause)
+		} else {
+			c.log.Warn("no connection to the broker", "url", c.shown, "error", err, "retry", pause)
+		}
 		sleep(ctx, pause)
 		pause = min(2*pause, lastPause)
 	}
@@ -40,7 +50,7 @@ func sleep(ctx context.Context, d time.Duration) {
 // established.
 func (c *Client) connectAndServe(ctx context.Context) (wasUp bool, err error) {
 	if _, err := c.ownStore(ctx); err != nil {
-		return false, err
+		return false, fmt.Errorf("%w: %w", errNoStore, err)
 	}
 	s, err := dial(ctx, c)
 	if err != nil {
