@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strconv"
 )
 
 // Address is a host and a port to listen on.
@@ -69,11 +70,16 @@ func (e *Env) parseAddress(name, text string) Address {
 	}
 
 	host, port, err := net.SplitHostPort(text)
-	if err != nil || port == "" {
+	if err != nil || !isPort(port) {
 		e.Invalidf("%s=%.80q is not HOST:PORT, such as localhost:8888", name, text)
 		return Address{}
 	}
 	return Address{setting: name, host: host, port: port}
+}
+
+func isPort(text string) bool {
+	_, err := strconv.ParseUint(text, 10, 16)
+	return err == nil
 }
 
 // checkFree opens all addresses together, and closes them again. So a service whose port is taken fails before it has

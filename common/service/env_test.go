@@ -90,7 +90,7 @@ func TestAdvertised(t *testing.T) {
 	for address, reachable := range map[string]bool{
 		"host:1": true, "10.0.0.7:1": true, "[2001:db8::1]:1": true, "169.254.1.1:1": true,
 		":1": false, "0.0.0.0:1": false, "[::]:1": false, "host:0": false, "host": false, "[fe80::1%eth0]:1": false,
-		"[fe80::1]:1": false,
+		"[fe80::1]:1": false, "host:99999": false, "host:": false,
 	} {
 		env := envOf(map[string]string{"LISTEN": address})
 		env.Advertised(env.Address("LISTEN", ""))

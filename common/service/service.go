@@ -18,7 +18,7 @@ import (
 	"gostore/common/requestid"
 )
 
-// RunFunc runs a service with its settings. When ctx is canceled, it finishes its work and returns nil.
+// RunFunc runs a service with its settings. When ctx is canceled, it finishes its work and returns.
 type RunFunc[Settings any] func(ctx context.Context, cfg Settings, stats *metrics.Set, log *slog.Logger) error
 
 // Main reads the settings of a service and runs it. If a setting is invalid, a port is taken or run fails, Main prints

@@ -59,12 +59,14 @@ func RollCalls(broker *rabbitmq.Client) <-chan struct{} {
 // BySize is the weight of a data service whose operator has set none.
 const BySize = -1
 
+// IsValidDomain reports whether a heartbeat can carry this name of a failure domain. The empty name is valid.
+func IsValidDomain(name string) bool {
+	return regexp.MustCompile(`^[\w.-]{0,64}$`).MatchString(name)
+}
+
 // Identity returns what the heartbeats say for the map: "ID WEIGHT DOMAIN". With BySize, the weight is the size of the
 // disk at root, in GiB. Without a domain, the data service is a failure domain of its own.
 func Identity(id, root string, weight int64, domain string) (string, error) {
-	if !regexp.MustCompile(`^[\w.-]{0,64}$`).MatchString(domain) {
-		return "", fmt.Errorf("FAILURE_DOMAIN=%.40q is not a name: use up to 64 letters, digits, _, . and -", domain)
-	}
 	if weight == BySize {
 		var disk syscall.Statfs_t
 		if err := syscall.Statfs(root, &disk); err != nil {
