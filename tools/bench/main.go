@@ -32,8 +32,9 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"strings"
 	"syscall"
+
+	"gostore/common/service"
 )
 
 func main() {
@@ -44,12 +45,12 @@ func main() {
 	if errors.Is(err, flag.ErrHelp) {
 		return
 	}
-	if err == nil {
-		err = run(ctx, o, os.Stdout)
-	}
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "error:", strings.ReplaceAll(err.Error(), "\n", "; "))
-		os.Exit(1)
+		service.Exit(2, err)
+	}
+
+	if err := run(ctx, o, os.Stdout); err != nil {
+		service.Exit(1, err)
 	}
 }
 

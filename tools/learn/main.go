@@ -59,6 +59,8 @@ go run ./tools/learn solve      替你写好这个实验；加 -all 则写好所
 // errRed means that a test failed. Its output has been printed.
 var errRed = errors.New("a lab is red")
 
+var errUsage = errors.New("invalid arguments")
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -68,6 +70,9 @@ func main() {
 	}
 	if !errors.Is(err, errRed) {
 		fmt.Fprintln(os.Stderr, "error:", strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+	if errors.Is(err, errUsage) {
+		os.Exit(2)
 	}
 	os.Exit(1)
 }
@@ -108,7 +113,7 @@ func run(ctx context.Context, args []string) error {
 		return nil
 	}
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errUsage, err)
 	}
 	if u.root, err = findRoot(); err != nil {
 		return err

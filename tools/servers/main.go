@@ -42,12 +42,17 @@ func main() {
 
 // hold keeps the servers running until ctx is done.
 func hold(ctx context.Context, args []string) error {
-	flags := flag.NewFlagSet("servers", flag.ContinueOnError)
+	flags := flag.NewFlagSet("servers", flag.ExitOnError)
 	dir := flags.String("d", "", "data directory of a separate pair of servers (default: the pair that tests share)")
 	brokerOnly := flags.Bool("broker-only", false, "start RabbitMQ only")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
+	if flags.NArg() > 0 {
+		fmt.Fprintf(os.Stderr, "error: unknown argument %q: see -help\n", flags.Arg(0))
+		os.Exit(2)
+	}
+
 	servers, err := stack.Acquire(ctx, stack.Request{
 		Ways: stack.ForTests(), Dir: *dir, BrokerOnly: *brokerOnly,
 		Log: func(line string) { fmt.Fprintln(os.Stderr, line) },

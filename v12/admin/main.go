@@ -107,6 +107,14 @@ func (a *admin) root() *cobra.Command {
 			a.question("yes; ask again before you stop another one", "no", (*report).okToStop)),
 		command("at-risk", "List the objects that are lost or least safe; exit with 1 unless all are safe", 0,
 			a.question("no object is at risk", "objects may be at risk", (*report).atRisk)))
+
+	// For an unknown shell, cobra would print the help and succeed. It checks arguments only if a command can run.
+	root.InitDefaultCompletionCmd()
+	for _, cmd := range root.Commands() {
+		if cmd.Name() == "completion" {
+			cmd.Run = cmd.HelpFunc()
+		}
+	}
 	return root
 }
 

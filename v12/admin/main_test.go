@@ -50,6 +50,8 @@ func TestExitCodes(t *testing.T) {
 		"status":     1,
 		"usage":      1,
 
+		"completion bsah": 2,
+
 		"recover --accept-loss --accept-rollback": 2,
 	} {
 		out, err := execute(strings.Fields(args)...)
