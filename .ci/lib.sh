@@ -20,8 +20,8 @@ prepare() {
 	trap clean_up EXIT
 
 	# Without the directory and the commit in what it builds, Go's build cache works for a new clone too.
-	readers_flags=$(go env GOFLAGS)
-	export GOFLAGS="$readers_flags -trimpath -buildvcs=false"
+	GOFLAGS="$(go env GOFLAGS) -trimpath -buildvcs=false"
+	export GOFLAGS
 	export CI=true # slow tests run, in full size, and a missing tool is a failure: see tools/ci
 	export STACK=embedded
 
@@ -63,9 +63,9 @@ use_real_servers() {
 	go build -tags docker -o /dev/null ./tools/servers # or the first test compiles it within its deadline
 }
 
-# as_reader COMMAND... runs a command without our settings, and with temporary files on a real disk.
+# as_reader COMMAND... runs a command without the slow tests, and with temporary files on a real disk.
 as_reader() {
-	env -u CI GOFLAGS="$readers_flags" TMPDIR="$on_disk" "$@"
+	env -u CI TMPDIR="$on_disk" "$@"
 }
 
 # tests ARGUMENT... is go test, one package at a time, and without cached results.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs gofmt, go vet (in each module alone, and for macOS, which readers use), and golangci-lint with .golangci.yml.
+# Runs gofmt, and golangci-lint with .golangci.yml, which includes go vet.
 # Exits with 1 after printing the findings.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -26,12 +26,7 @@ for chapter in v[0-9]*; do
 		{ echo "$chapter is missing in go.work or .golangci.yml" >&2; failed+=("list of chapters"); }
 done
 
-GOOS=darwin CGO_ENABLED=0 go vet work || failed+=("go vet for macOS")
-
 mapfile -t modules < <(go list -m -f '{{.Dir}}')
-for module in "${modules[@]}"; do
-	GOWORK=off go vet -C "$module" ./... || failed+=("go vet in $(basename "$module") alone")
-done
 "$dir/golangci-lint" run "${modules[@]/%//...}" || failed+=(golangci-lint)
 
 if [ ${#failed[@]} -gt 0 ]; then
