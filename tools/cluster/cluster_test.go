@@ -181,7 +181,7 @@ func TestServiceThatExits(t *testing.T) {
 	cfg.Env = []string{"DEBUG_ADDRESS=nonsense"}
 	_, err := Start(t.Context(), cfg)
 	require.ErrorContains(t, err, "it exited")
-	require.ErrorContains(t, err, "DEBUG_ADDRESS=nonsense")
+	require.ErrorContains(t, err, `DEBUG_ADDRESS="nonsense"`)
 }
 
 func TestWriteLogs(t *testing.T) {
