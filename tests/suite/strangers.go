@@ -191,11 +191,21 @@ func caOf(p *cluster.Process) (file string) {
 	return file
 }
 
+// restartWith restarts a service with other certificates, and waits until it listens. Before that it may not handle
+// SIGTERM yet, so the end of the test would kill it. A request to /healthz would fail on a wrong certificate.
 func restartWith(t *testing.T, p *cluster.Process, files *certs.Files) {
 	t.Helper()
 	require.NoError(t, p.Stop())
 	p.Env = append(p.Env[:len(p.Env):len(p.Env)], files.Env()...) // the last value of a variable counts
 	require.NoError(t, p.Start())
+
+	Eventually(t, 6*recoveryTimeout, func() error {
+		conn, err := net.DialTimeout("tcp", p.Address, recoveryTimeout)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
 }
 
 // allFiles lists all files and directories of the data services, except those that appear at any time: the counter
