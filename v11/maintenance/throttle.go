@@ -25,8 +25,12 @@ type throttle struct {
 // their data services are back under the rate. Whatever the rate, it pauses twice as long as the work took, up to a
 // second. So when clients keep the disks busy, maintenance backs off.
 func (t *throttle) pace(ctx context.Context, files ...plan.File) func(bytes int64) {
+	var mu sync.Mutex // net/http may still read a paced body after the response has arrived
 	began := time.Now()
 	return func(bytes int64) {
+		mu.Lock()
+		defer mu.Unlock()
+
 		rested := time.Now().Add(min(2*time.Since(began), time.Second))
 		for left := bytes; left > 0; left -= minCost { // a little at a time, or other workers would wait for all of it
 			var pause time.Duration
