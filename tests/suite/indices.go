@@ -60,7 +60,9 @@ func lostIndex(t *testing.T, s *Store) {
 		})
 	}
 	require.Equal(t, http.StatusNotFound, s.Send(t, http.MethodGet, s.IndexURL(), nil).Status, "it was created again")
-	require.Equal(t, files, s.contentFiles(t, body))
+
+	// There may be more files now: maintenance repairs the blob if its data services take long to restart.
+	require.Subset(t, s.contentFiles(t, body), files, "files of the blob were removed")
 }
 
 // requireLost waits until the API services listen, and checks that they refuse requests because the index is lost.
