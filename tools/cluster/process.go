@@ -283,14 +283,28 @@ func (p *Process) lastLine() string {
 	return tail[strings.LastIndexByte(tail, '\n')+1:]
 }
 
-// LogTail returns the last lines of the log.
+// LogTail returns the last lines of the log. If the log reports a data race, that report comes first.
 func (p *Process) LogTail() string {
 	log, err := os.ReadFile(p.logFile)
 	if err != nil {
 		return err.Error()
 	}
+
+	race := firstDataRace(log)
 	if cut := len(log) - logTail; cut > 0 {
 		_, log, _ = bytes.Cut(log[cut:], []byte("\n"))
 	}
-	return strings.TrimSpace(string(log))
+	return race + strings.TrimSpace(string(log))
+}
+
+// firstDataRace returns the first report of the race detector, or "". A program runs on after a
+// data race, so the report is rarely at the end of its log.
+func firstDataRace(log []byte) string {
+	start := bytes.Index(log, []byte("WARNING: DATA RACE"))
+	if start < 0 {
+		return ""
+	}
+
+	report, _, _ := bytes.Cut(log[start:], []byte("=================="))
+	return string(report)
 }
