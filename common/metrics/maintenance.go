@@ -19,16 +19,16 @@ type Maintenance struct {
 
 	Journaled *time.Time // up to when the journal is complete; nil before chapter 12
 
-	Counted               time.Time         // end of the last count; while zero, the fields below are not exported
-	MayFail               int               // how many more data services may fail; -1 if a blob is unreadable now
-	DomainMayFail         *bool             // any one failure domain may fail; nil with fewer than three domains
-	Problems              map[string]int64  // blobs by reason
-	DataServices, Domains map[string]Switch // by address and by name
+	Counted               time.Time             // end of the last count; while zero, the fields below are not exported
+	MayFail               int                   // how many more data services may fail; -1 if a blob is unreadable now
+	DomainMayFail         *bool                 // any one failure domain may fail; nil with fewer than three domains
+	Problems              map[string]int64      // blobs by reason
+	DataServices, Domains map[string]StopSafety // by address and by name
 }
 
-// Switch says whether an operator may switch off a data service or a failure domain. Each answer assumes that
+// StopSafety says whether an operator may switch off a data service or a failure domain. Each answer assumes that
 // everything else stays as it is, so switch off one at a time.
-type Switch struct {
+type StopSafety struct {
 	CanStop   bool `json:"canStop"`   // for now: every blob stays readable
 	CanRemove bool `json:"canRemove"` // for good: no blob is less safe without it
 }
@@ -68,7 +68,7 @@ func (m Maintenance) gauges(interval time.Duration) *metrics.Set {
 	for reason, blobs := range m.Problems {
 		set("problem_contents"+label("reason", reason), blobs)
 	}
-	for kind, switches := range map[string]map[string]Switch{"address": m.DataServices, "domain": m.Domains} {
+	for kind, switches := range map[string]map[string]StopSafety{"address": m.DataServices, "domain": m.Domains} {
 		for name, answers := range switches {
 			set("can_stop"+label(kind, name), bit(answers.CanStop))
 			set("can_remove"+label(kind, name), bit(answers.CanRemove))

@@ -75,7 +75,7 @@ func TestMaintenance(t *testing.T) {
 func counted(name string) Maintenance {
 	return Maintenance{
 		Counted: time.Now(), MayFail: -1, DomainMayFail: new(bool), RolledBack: true, Problems: map[string]int64{name: 7},
-		DataServices: map[string]Switch{name: {CanStop: true}}, Domains: map[string]Switch{name: {CanRemove: true}},
+		DataServices: map[string]StopSafety{name: {CanStop: true}}, Domains: map[string]StopSafety{name: {CanRemove: true}},
 		Journaled: new(time.Time),
 	}
 }

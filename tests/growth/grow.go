@@ -38,7 +38,7 @@ type report struct {
 
 	MayFail       int
 	DomainMayFail bool
-	Domains       map[string]suite.Switch
+	Domains       map[string]suite.StopSafety
 	Problems      []suite.Problem
 	Lost          []suite.Lost
 }

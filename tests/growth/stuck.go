@@ -61,13 +61,13 @@ func threeShardsInOneRack(t *testing.T, s *suite.Store) {
 	stopProtecting(t, s)
 	r := awaitHome(t, s, 7)
 	require.True(t, r.DomainMayFail)
-	require.Equal(t, suite.Switch{CanStop: true}, r.Domains["rack0"])
+	require.Equal(t, suite.StopSafety{CanStop: true}, r.Domains["rack0"])
 	s.RequireGauges(t, "domain_may_fail 1")
 
 	data := s.Cluster.Data
 	restartWith(t, data[1], "WEIGHT=0")
 	r = await(t, s, "the retirement", func(r report) bool { return r.Redundant && len(r.Problems) > 0 })
-	require.Equal(t, suite.Switch{CanStop: true}, r.DataServices[data[1].Address].Switch)
+	require.Equal(t, suite.StopSafety{CanStop: true}, r.DataServices[data[1].Address].StopSafety)
 	s.RequireProblem(t, r.Problems, "still needed", data[1].Address, name)
 	requireInRacks(t, s, map[string][]byte{name: body})
 
@@ -75,7 +75,7 @@ func threeShardsInOneRack(t *testing.T, s *suite.Store) {
 	awaitOneEach(t, s, body, data[0], data[3], data[6])
 	r = await(t, s, "six data services", func(r report) bool { return len(r.DataServices) == 6 && r.MayFail == 2 })
 	require.False(t, r.Redundant || r.AtHome || r.DomainMayFail, "%+v", r)
-	require.Equal(t, map[string]suite.Switch{"rack0": {}, "rack1": {CanStop: true}, "rack2": {CanStop: true}}, r.Domains)
+	require.Equal(t, map[string]suite.StopSafety{"rack0": {}, "rack1": {CanStop: true}, "rack2": {CanStop: true}}, r.Domains)
 	s.RequireProblem(t, r.Problems, "other failure domains", "", name)
 	s.RequireGauges(t, "redundant 0", "domain_may_fail 0", `can_stop{domain="rack0"} 0`, `can_stop{domain="rack2"} 1`)
 
@@ -234,7 +234,7 @@ func otherShardsMoveOn(t *testing.T, s *suite.Store) {
 		require.Equal(t, 2, r.MayFail)
 	}
 	for i, p := range retiring {
-		require.Equal(t, suite.Switch{CanStop: true, CanRemove: i == 2}, r.DataServices[p.Address].Switch, "shard %d", i)
+		require.Equal(t, suite.StopSafety{CanStop: true, CanRemove: i == 2}, r.DataServices[p.Address].StopSafety, "shard %d", i)
 	}
 	s.RequireProblem(t, r.Problems, "is down", down.Address, name)
 	s.RequireProblem(t, r.Problems, "is full", full.Address, name)

@@ -21,12 +21,12 @@ import (
 
 // The tests in this file compare the report of maintenance with the files on the disks, and with what clients can read.
 
-// Switch says whether a data service or a failure domain may be switched off for now, and for good.
-type Switch struct{ CanStop, CanRemove bool }
+// StopSafety says whether a data service or a failure domain may be switched off for now, and for good.
+type StopSafety struct{ CanStop, CanRemove bool }
 
 // Usage is what the report says about a data service.
 type Usage struct {
-	Switch
+	StopSafety
 	State                   string
 	Weight, Shards, Orphans int64
 }
@@ -127,8 +127,8 @@ func corruptOnReadOnlyDisk(t *testing.T, s *Store) {
 		require.EqualValues(t, 3, m.Corrupt)
 		require.LessOrEqual(t, m.Repaired, int64(3))
 		isUseless := len(s.SegmentFiles(t, readOnly)) == 0 // those are intact
-		require.Equal(t, Switch{CanStop: true, CanRemove: isUseless}, m.DataServices[readOnly.Address].Switch)
-		require.Equal(t, Switch{CanStop: true}, m.DataServices[other.Address].Switch)
+		require.Equal(t, StopSafety{CanStop: true, CanRemove: isUseless}, m.DataServices[readOnly.Address].StopSafety)
+		require.Equal(t, StopSafety{CanStop: true}, m.DataServices[other.Address].StopSafety)
 		s.RequireProblem(t, m.Problems, "cannot delete", readOnly.Address, slices.Collect(maps.Keys(objects))...)
 		s.RequireGauges(t, "redundant 0", "may_fail 1", fmt.Sprintf("can_remove{address=%q} 0", other.Address))
 	}
@@ -366,7 +366,7 @@ func (s *Store) requireNothingRemoved(t *testing.T, m Maintenance, before map[st
 	require.Equal(t, before, s.shardsOnDisk(t))
 	require.Zero(t, m.OrphansRemoved+m.VersionsRemoved+m.Surplus+m.BytesFreed)
 	require.False(t, m.Redundant, "the count leaves out the forgotten blob")
-	require.Zero(t, m.DataServices[s.Cluster.Data[0].Address].Switch)
+	require.Zero(t, m.DataServices[s.Cluster.Data[0].Address].StopSafety)
 	s.RequireGauges(t, "rolled_back 1")
 }
 

@@ -63,7 +63,7 @@ type usage struct {
 	Shards  int64  `json:"shards"`
 	Orphans int64  `json:"orphans"` // of these shards
 	Free    int64  `json:"free"`    // bytes
-	metrics.Switch
+	metrics.StopSafety
 }
 
 // problem counts the blobs that are not as they should be, for one reason.
@@ -105,7 +105,7 @@ func (c *census) doubt(failures int) {
 	c.Redundant, c.MayFail = false, max(c.MayFail-failures, min(c.MayFail, 0))
 	c.DataServices = maps.Clone(c.DataServices)
 	for address, u := range c.DataServices {
-		u.Switch = metrics.Switch{}
+		u.StopSafety = metrics.StopSafety{}
 		c.DataServices[address] = u
 	}
 }
@@ -123,14 +123,14 @@ func (r report) metrics() metrics.Maintenance {
 	m := metrics.Maintenance{
 		LastPass: r.LastPass, Counted: r.Counted, Redundant: r.Redundant, MayFail: r.MayFail, RolledBack: r.RolledBack != "",
 		OnFive: r.OnFive, OnFour: r.OnFour, OnFewer: r.OnFewer, RepairSeconds: r.RepairSeconds,
-		Problems: map[string]int64{}, DataServices: map[string]metrics.Switch{},
+		Problems: map[string]int64{}, DataServices: map[string]metrics.StopSafety{},
 	}
 	for _, p := range r.Problems {
 		m.Problems[p.Reason] += p.Blobs
 	}
 	m.Lost = int(m.Problems[plan.IsLost])
 	for address, u := range r.DataServices {
-		m.DataServices[address] = u.Switch
+		m.DataServices[address] = u.StopSafety
 	}
 	return m
 }

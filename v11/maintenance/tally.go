@@ -38,7 +38,8 @@ func newTally(s *survey, began time.Time) *tally {
 	t.census = census{MayFail: rs.ParityShards, Counted: began, DataServices: map[string]usage{}, of: s}
 	t.Problems, t.Lost = []*problem{}, []lost{}
 	for _, d := range s.services {
-		t.DataServices[d.Address] = usage{State: "up", Free: d.Free, Switch: metrics.Switch{CanStop: true, CanRemove: true}}
+		safe := metrics.StopSafety{CanStop: true, CanRemove: true}
+		t.DataServices[d.Address] = usage{State: "up", Free: d.Free, StopSafety: safe}
 	}
 	t.balance = newBalance(s)
 	return t
@@ -127,7 +128,8 @@ func (t *tally) addSafety(j *job) {
 	}
 	for _, f := range j.Files {
 		u := t.DataServices[f.On.Address]
-		u.Switch = j.restrict(u.Switch, j.safety.Services > 0, func(other plan.File) bool { return other.On == f.On })
+		isOnSameService := func(other plan.File) bool { return other.On == f.On }
+		u.StopSafety = j.restrict(u.StopSafety, j.safety.Services > 0, isOnSameService)
 		if t.DataServices[f.On.Address] = u; f.Corrupt {
 			delete(t.vanished, j.hash.Hex())
 		}
@@ -148,7 +150,7 @@ func (t *tally) addSafety(j *job) {
 
 // restrict returns what is still allowed for the owners of some files of the blob. isSafe says that the blob is
 // known to be readable without them.
-func (j *job) restrict(s metrics.Switch, isSafe bool, owned func(plan.File) bool) metrics.Switch {
+func (j *job) restrict(s metrics.StopSafety, isSafe bool, owned func(plan.File) bool) metrics.StopSafety {
 	s.CanStop = s.CanStop && (isSafe || j.isLost || j.Without(owned).Safety().Services >= 0)
 	s.CanRemove = s.CanRemove && !j.Needs(owned)
 	return s

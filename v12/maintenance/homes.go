@@ -51,19 +51,19 @@ func (s *survey) homes(j *job) (homes [rs.Shards]*plan.Service) {
 
 // balance is what the latest pass has counted about homes and failure domains.
 type balance struct {
-	DomainMayFail bool                      `json:"domainMayFail"` // any one, and all blobs stay readable
-	AtHome        bool                      `json:"atHome"`        // redundant, and every shard is only at home
-	Moving        int64                     `json:"moving"`        // blobs of which that is not true
-	MoveSeconds   int64                     `json:"moveSeconds"`   // for the next step of each, at MOVE_RATE
-	Blocked       string                    `json:"blocked"`       // why some cannot move, or ""
-	Domains       map[string]metrics.Switch `json:"domains"`       // those that have a name
+	DomainMayFail bool                          `json:"domainMayFail"` // any one, and all blobs stay readable
+	AtHome        bool                          `json:"atHome"`        // redundant, and every shard is only at home
+	Moving        int64                         `json:"moving"`        // blobs of which that is not true
+	MoveSeconds   int64                         `json:"moveSeconds"`   // for the next step of each, at MOVE_RATE
+	Blocked       string                        `json:"blocked"`       // why some cannot move, or ""
+	Domains       map[string]metrics.StopSafety `json:"domains"`       // those that have a name
 }
 
 func newBalance(s *survey) balance {
-	b := balance{DomainMayFail: true, Domains: map[string]metrics.Switch{}}
+	b := balance{DomainMayFail: true, Domains: map[string]metrics.StopSafety{}}
 	for _, m := range s.members {
 		if m.Domain != m.ID {
-			b.Domains[m.Domain] = metrics.Switch{CanStop: true, CanRemove: true}
+			b.Domains[m.Domain] = metrics.StopSafety{CanStop: true, CanRemove: true}
 		}
 	}
 	return b
@@ -102,7 +102,7 @@ func (t *tally) concludeBalance(rate int64) {
 		}
 		u.Domain, u.Weight, u.Usable, u.Used = m.Domain, m.Weight, usable[m.ID], t.used[address]
 		if t.DataServices[address] = u; !u.CanRemove && m.Domain != m.ID {
-			t.Domains[m.Domain] = metrics.Switch{CanStop: t.Domains[m.Domain].CanStop}
+			t.Domains[m.Domain] = metrics.StopSafety{CanStop: t.Domains[m.Domain].CanStop}
 		}
 	}
 	for _, p := range t.Problems {

@@ -85,7 +85,7 @@ type usage struct {
 	Orphans int64  `json:"orphans"` // of these shards
 	Free    int64  `json:"free"`    // bytes
 	Used    int64  `json:"used"`    // bytes, of the whole file system
-	metrics.Switch
+	metrics.StopSafety
 }
 
 // problem counts the blobs that are not as they should be, for one reason.
@@ -151,12 +151,12 @@ func (c *census) doubt(failures int) {
 	c.Stale, c.Redundant, c.MayFail = true, false, max(c.MayFail-failures, min(c.MayFail, 0))
 	c.DataServices = maps.Clone(c.DataServices)
 	for address, u := range c.DataServices {
-		u.Switch = metrics.Switch{}
+		u.StopSafety = metrics.StopSafety{}
 		c.DataServices[address] = u
 	}
 	c.AtHome, c.DomainMayFail, c.Domains = false, false, maps.Clone(c.Domains)
 	for name := range c.Domains {
-		c.Domains[name] = metrics.Switch{}
+		c.Domains[name] = metrics.StopSafety{}
 	}
 }
 
@@ -173,14 +173,14 @@ func (r report) metrics() metrics.Maintenance {
 	m := metrics.Maintenance{
 		LastPass: r.LastPass, Counted: r.Counted, Redundant: r.Redundant, MayFail: r.MayFail, RolledBack: r.RolledBack != "",
 		OnFive: r.OnFive, OnFour: r.OnFour, OnFewer: r.OnFewer, RepairSeconds: r.RepairSeconds,
-		Problems: map[string]int64{}, DataServices: map[string]metrics.Switch{}, Journaled: &r.Journal.Complete,
+		Problems: map[string]int64{}, DataServices: map[string]metrics.StopSafety{}, Journaled: &r.Journal.Complete,
 	}
 	for _, p := range r.Problems {
 		m.Problems[p.Reason] += p.Blobs
 	}
 	m.Lost = int(m.Problems[plan.IsLost])
 	for address, u := range r.DataServices {
-		m.DataServices[address] = u.Switch
+		m.DataServices[address] = u.StopSafety
 	}
 	if m.Domains = r.Domains; r.of != nil && plan.HasDomains(r.of.services) {
 		m.DomainMayFail = &r.DomainMayFail
