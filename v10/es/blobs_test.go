@@ -35,13 +35,13 @@ func sizesOf(contents ...string) map[hash.Hash]int64 {
 
 func named(t *testing.T, c *es.Client, contents ...string) map[hash.Hash]int64 {
 	t.Helper()
-	require.NoError(t, c.Refresh(t.Context()))
-	found, err := c.Referenced(t.Context(), hashesOf(contents...))
+	require.NoError(t, c.References().Refresh(t.Context()))
+	found, err := c.References().Referenced(t.Context(), hashesOf(contents...))
 	require.NoError(t, err)
 	return sizesIn(found)
 }
 
-func sizesIn(found es.References) map[hash.Hash]int64 {
+func sizesIn(found es.BlobSet) map[hash.Hash]int64 {
 	sizes := map[hash.Hash]int64{}
 	for blob, r := range found {
 		sizes[blob] = r.Size
@@ -52,10 +52,10 @@ func sizesIn(found es.References) map[hash.Hash]int64 {
 // addRecords begins an upload whose ID is the object's name, and adds records from number 1 on.
 func addRecords(t *testing.T, c *es.Client, name string, records ...es.Record) {
 	t.Helper()
-	require.NoError(t, c.BeginUpload(t.Context(), es.Record{Upload: name, Object: &es.Metadata{Name: name}}))
+	require.NoError(t, c.Uploads().BeginUpload(t.Context(), es.Record{Upload: name, Object: &es.Metadata{Name: name}}))
 	for i, r := range records {
 		r.Upload, r.Number = name, int64(i)+1
-		require.NoError(t, c.AddRecord(t.Context(), r))
+		require.NoError(t, c.Uploads().AddRecord(t.Context(), r))
 	}
 }
 
@@ -76,7 +76,7 @@ func TestReferenced(t *testing.T) {
 	var each []hash.Hash
 	add := func(b es.Blob) error { each = append(each, b.Hash); return nil }
 	middle := blobOf("small").Hash.Hex()
-	require.NoError(t, cmp.Or(c.EachBlob(t.Context(), "0", middle, add), c.EachBlob(t.Context(), middle, "g", add)))
+	require.NoError(t, cmp.Or(c.References().EachBlob(t.Context(), "0", middle, add), c.References().EachBlob(t.Context(), middle, "g", add)))
 	slices.SortFunc(each, func(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) })
 	require.True(t, slices.Equal(hashesOf(want...), each), "two ranges do not list each blob once")
 }
@@ -93,7 +93,7 @@ func TestReferencedByDamagedDocuments(t *testing.T) {
 // TestPartialNamed checks that content does not look like an orphan because a shard of the index has failed.
 func TestPartialNamed(t *testing.T) {
 	requireNoPartialResult(t, func(c *es.Client) error {
-		return cmp.Or(c.Refresh(t.Context()), errorOf(c.Referenced(t.Context(), hashesOf("h"))))
+		return cmp.Or(c.References().Refresh(t.Context()), errorOf(c.References().Referenced(t.Context(), hashesOf("h"))))
 	})
 }
 
@@ -116,9 +116,9 @@ func TestReferrers(t *testing.T) {
 		}
 	}
 	require.Contains(t, s.send(t, http.MethodPost, "/@-uploads/_bulk", bulk.String()), `"errors":false`)
-	require.NoError(t, c.Refresh(t.Context()))
+	require.NoError(t, c.References().Refresh(t.Context()))
 	for n, want := range map[int]string{100: "large 1, plain 1, running 0, ", 1: "large 1, "} {
-		versions, err := c.Referrers(t.Context(), piece.Blob.Hash, n)
+		versions, err := c.References().Referrers(t.Context(), piece.Blob.Hash, n)
 		require.NoError(t, err)
 		got := ""
 		for _, m := range versions {

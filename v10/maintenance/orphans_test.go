@@ -158,6 +158,7 @@ type spy struct {
 func spyOn(t *testing.T, s *spy) (*collector, context.Context) {
 	c := s.collector()
 	c.dataClient, c.metadata, c.firstSeen = s, s, s
+	c.references, c.uploads = s, s
 	return c, context.WithValue(t.Context(), s, true)
 }
 
@@ -182,7 +183,7 @@ func (s *spy) Refresh(ctx context.Context) error {
 	return s.store.Refresh(ctx)
 }
 
-func (s *spy) Referenced(ctx context.Context, hashes []hash.Hash) (es.References, error) {
+func (s *spy) Referenced(ctx context.Context, hashes []hash.Hash) (es.BlobSet, error) {
 	s.see(ctx, "search")
 	return s.store.Referenced(ctx, hashes)
 }

@@ -20,7 +20,7 @@ func (c *collector) cleanUploads(ctx context.Context) error {
 	var last es.Record // of the current upload
 	var listed int64   // number of the next record whose piece is in the upload's version
 	var failed error
-	err := c.metadata.EachRecord(ctx, func(records []es.Record) (err error) {
+	err := c.uploads.EachRecord(ctx, func(records []es.Record) (err error) {
 		var released, old []es.Record
 		for _, r := range records {
 			if r.Upload != last.Upload {
@@ -42,7 +42,7 @@ func (c *collector) cleanUploads(ctx context.Context) error {
 				listed = r.Number - 1
 			}
 		}
-		failed = cmp.Or(failed, c.metadata.Release(ctx, released), c.metadata.RemoveRecords(ctx, old))
+		failed = cmp.Or(failed, c.uploads.Release(ctx, released), c.uploads.RemoveRecords(ctx, old))
 		return nil
 	})
 	if err == nil && failed != nil {
@@ -58,7 +58,7 @@ func (c *collector) endIfExpired(ctx context.Context, last es.Record) (es.Record
 		return last, nil
 	}
 	end := es.Record{Upload: last.Upload, Number: last.Number + 1, Time: c.clock.now().UnixMilli(), Ended: true}
-	switch err := c.metadata.AddRecord(ctx, end); {
+	switch err := c.uploads.AddRecord(ctx, end); {
 	case errors.Is(err, es.ErrExists):
 		return last, nil
 	case err != nil:

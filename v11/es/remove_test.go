@@ -51,23 +51,23 @@ func TestRelease(t *testing.T) {
 	addRecords(t, c, "u", es.Record{Blob: blobOf("a")}, es.Record{Blob: blobOf("b")})
 	require.Equal(t, sizesOf("a", "b"), named(t, c, "a", "b"))
 	var records []es.Record
-	require.NoError(t, c.EachRecord(ctx, func(page []es.Record) error { records = page; return nil }))
-	require.NoError(t, c.Release(ctx, records[:1]))
+	require.NoError(t, c.Uploads().EachRecord(ctx, func(page []es.Record) error { records = page; return nil }))
+	require.NoError(t, c.Uploads().Release(ctx, records[:1]))
 	require.Equal(t, sizesOf("a"), named(t, c, "a", "b"))
 	require.Equal(t, sizesOf("b"), removed(t, c, "a", "b"))
 
-	require.NoError(t, c.RemoveRecords(ctx, records[2:]))
-	_, _, err := c.FirstAndLast(ctx, "u")
+	require.NoError(t, c.Uploads().RemoveRecords(ctx, records[2:]))
+	_, _, err := c.Uploads().FirstAndLast(ctx, "u")
 	require.ErrorIs(t, err, es.ErrNotFound, "an upload without record 0")
-	require.NoError(t, c.RemoveRecords(ctx, records))
+	require.NoError(t, c.Uploads().RemoveRecords(ctx, records))
 	require.Empty(t, named(t, c, "a", "b"))
 	require.Empty(t, removed(t, c, "a", "b"))
 }
 
 func removed(t *testing.T, c *es.Client, contents ...string) map[hash.Hash]int64 {
 	t.Helper()
-	require.NoError(t, c.Refresh(t.Context()))
-	found, err := c.Removed(t.Context(), hashesOf(contents...))
+	require.NoError(t, c.References().Refresh(t.Context()))
+	found, err := c.References().Removed(t.Context(), hashesOf(contents...))
 	require.NoError(t, err)
 	return sizesIn(found)
 }
@@ -78,14 +78,14 @@ func TestMaintenanceOfLostIndex(t *testing.T) {
 	s, ctx := start(t), t.Context()
 	c := s.client(t)
 	s.send(t, http.MethodDelete, "/@-uploads", "")
-	requireUnavailable(t, c.Release(ctx, []es.Record{{Upload: "u"}}), lost)
-	requireUnavailable(t, c.Refresh(ctx), lost)
-	requireUnavailable(t, errorOf(c.Referenced(ctx, hashesOf("h"))), lost)
+	requireUnavailable(t, c.Uploads().Release(ctx, []es.Record{{Upload: "u"}}), lost)
+	requireUnavailable(t, c.References().Refresh(ctx), lost)
+	requireUnavailable(t, errorOf(c.References().Referenced(ctx, hashesOf("h"))), lost)
 	s.send(t, http.MethodDelete, "/@", "")
 	requireUnavailable(t, c.RemoveVersions(ctx, numbered("x", 1, 2)...), lost)
-	requireUnavailable(t, errorOf(c.Removed(ctx, hashesOf("h"))), lost)
+	requireUnavailable(t, errorOf(c.References().Removed(ctx, hashesOf("h"))), lost)
 	requireUnavailable(t, errorOf(c.Exist(ctx, numbered("x", 1, 2))), lost)
-	requireUnavailable(t, errorOf(c.Referrers(ctx, hash.Hash{}, 1)), lost)
+	requireUnavailable(t, errorOf(c.References().Referrers(ctx, hash.Hash{}, 1)), lost)
 	require.JSONEq(t, "{}", s.send(t, http.MethodGet, "/@*", ""))
 }
 
@@ -102,12 +102,12 @@ func TestDropLists(t *testing.T) {
 	requireBlobs(t, c, versions[0], large.Blobs...) // for a GET that has just found the version
 
 	later := time.Now().Add(time.Hour)
-	require.NoError(t, c.Refresh(ctx))
-	require.NoError(t, c.DropLists(ctx, time.Now().Add(-time.Hour), nil))
+	require.NoError(t, c.References().Refresh(ctx))
+	require.NoError(t, c.References().DropLists(ctx, time.Now().Add(-time.Hour), nil))
 	require.Equal(t, sizesOf("a", "b", ""), removed(t, c, "a", "b", "", "unknown"))
-	require.NoError(t, c.DropLists(ctx, later, []es.Blob{blobOf("b")}))
+	require.NoError(t, c.References().DropLists(ctx, later, []es.Blob{blobOf("b")}))
 	require.Equal(t, sizesOf("a", "b"), removed(t, c, "a", "b", ""))
-	require.NoError(t, c.DropLists(ctx, later, nil))
+	require.NoError(t, c.References().DropLists(ctx, later, nil))
 	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/large_1", ""),
 		`"_source":{"version":1,"removed":true,"upload":"u"}`)
 	requireUnavailable(t, errorOf(c.Blobs(ctx, versions[0])), "removed meanwhile")

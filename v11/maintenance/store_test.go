@@ -25,11 +25,12 @@ const orphanAge = time.Minute
 
 // store is a store in memory: six data services, and metadata that may fail.
 type store struct {
-	metadata // nil: the collector calls no other methods
+	metadata      // nil: the collector calls no other methods
+	uploadRecords // likewise
 
 	mu             sync.Mutex
 	blobs          uint64 // added so far
-	named, removed es.References
+	named, removed es.BlobSet
 	records        []es.Record
 	kept           []es.Blob           // by the last DropLists
 	droppedBefore  time.Time           // likewise
@@ -63,7 +64,7 @@ const (
 // newStore returns a store with this many versions.
 func newStore(versions int) *store {
 	s := &store{
-		named: es.References{}, removed: es.References{}, asked: map[string]int{},
+		named: es.BlobSet{}, removed: es.BlobSet{}, asked: map[string]int{},
 		shards:    map[string][]string{"0": nil, "1": nil, "2": nil, "3": nil, "4": nil, "5": nil},
 		firstSeen: savedDocument("{}"), counter: savedDocument("{}"),
 	}
@@ -74,7 +75,7 @@ func newStore(versions int) *store {
 func (s *store) collector() *collector {
 	state := &state{}
 	return &collector{
-		live: s.live, dataClient: s, metadata: s, firstSeen: &s.firstSeen, state: state,
+		live: s.live, dataClient: s, metadata: s, references: s, uploads: s, firstSeen: &s.firstSeen, state: state,
 		log: slog.New(slog.DiscardHandler), interval: orphanAge, uploadAge: orphanAge,
 		clock: clockAmong(0, 0, 0), counter: &counter{live: s.live, dataClient: s, state: state, document: &s.counter},
 		sweep: func(context.Context) error { return nil },
@@ -188,7 +189,7 @@ func (s *store) Refresh(context.Context) error {
 	return s.ask("refresh").refresh
 }
 
-func (s *store) Referenced(_ context.Context, hashes []hash.Hash) (es.References, error) {
+func (s *store) Referenced(_ context.Context, hashes []hash.Hash) (es.BlobSet, error) {
 	defer s.mu.Unlock()
 	d := s.ask("named")
 	if s.asked["named"] > 1 {
@@ -197,14 +198,14 @@ func (s *store) Referenced(_ context.Context, hashes []hash.Hash) (es.References
 	return pick(s.named, hashes), d.named
 }
 
-func (s *store) Removed(_ context.Context, hashes []hash.Hash) (es.References, error) {
+func (s *store) Removed(_ context.Context, hashes []hash.Hash) (es.BlobSet, error) {
 	defer s.mu.Unlock()
 	d := s.ask("removed")
 	return pick(s.removed, hashes), d.removed
 }
 
-func pick(from es.References, hashes []hash.Hash) es.References {
-	found := es.References{}
+func pick(from es.BlobSet, hashes []hash.Hash) es.BlobSet {
+	found := es.BlobSet{}
 	for _, h := range hashes {
 		if from.Has(h) {
 			found[h] = from[h]

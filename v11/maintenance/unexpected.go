@@ -84,7 +84,7 @@ type leftovers struct {
 }
 
 // add adds the leftovers of a page. isComplete is false if a data service that may have more is down.
-func (l *leftovers) add(removed, named es.References, isComplete bool) {
+func (l *leftovers) add(removed, named es.BlobSet, isComplete bool) {
 	for blob, r := range removed {
 		if r.ByVersion && !named[blob].ByVersion {
 			l.blobs = append(l.blobs, es.Blob{Hash: blob, Size: r.Size})
@@ -101,7 +101,7 @@ func (c *collector) dropLists(ctx context.Context) error {
 	if c.leftovers.searched.IsZero() {
 		return nil
 	}
-	if err := c.metadata.DropLists(ctx, c.leftovers.searched.Add(-c.interval), c.leftovers.blobs); err != nil {
+	if err := c.references.DropLists(ctx, c.leftovers.searched.Add(-c.interval), c.leftovers.blobs); err != nil {
 		return fmt.Errorf("%w: %w", errRemain, err)
 	}
 	return nil

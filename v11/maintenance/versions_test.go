@@ -33,6 +33,7 @@ func has(list []es.Metadata, m es.Metadata) bool {
 func (h *history) keeping(n int64) *collector {
 	c := h.collector()
 	c.metadata, c.keep = h, n
+	c.references, c.uploads = h, h
 	return c
 }
 

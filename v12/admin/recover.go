@@ -115,13 +115,13 @@ func (r *recovery) connect(cmd *cobra.Command, _ []string) error {
 	clients.Go(broker.Run)
 
 	httpd.AwaitReady(ctx, dataServices.Ready)
-	stores := slices.Sorted(maps.Keys(dataServices.Stores(metadata.Index())))
+	stores := slices.Sorted(maps.Keys(dataServices.Stores(metadata.Indices().Name())))
 	if r.store == "" && len(stores) == 1 {
 		r.store = stores[0]
 	}
 	if !slices.Contains(stores, r.store) {
 		return cmp.Or(dataServices.Ready(), fmt.Errorf("the data services with ES_INDEX=%s belong to the stores %q: "+
-			"check that setting, or choose one with --store", metadata.Index(), stores))
+			"check that setting, or choose one with --store", metadata.Indices().Name(), stores))
 	}
 
 	clients.Go(peers.Probe)
@@ -131,7 +131,7 @@ func (r *recovery) connect(cmd *cobra.Command, _ []string) error {
 	}
 	found, err := journal.Find(ctx, disks, metadata, r.store)
 	if err == nil && !found.Needed && !r.dryRun {
-		err = metadata.EnsureOthers(ctx)
+		err = metadata.Indices().EnsureAuxiliary(ctx)
 	}
 	if err != nil {
 		return err

@@ -13,6 +13,12 @@ import (
 	"gostore/common/hash"
 )
 
+// References finds out which blobs the metadata refers to.
+type References struct{ client *Client }
+
+// References returns the part of the client that finds out which blobs the metadata refers to.
+func (c *Client) References() References { return References{client: c} }
+
 // maxEntries is the number of blobs per request.
 const maxEntries = 10_000
 
@@ -23,30 +29,30 @@ type Reference struct {
 	IsSegment bool  // of the journal
 }
 
-// References has the blobs that documents name, by hash.
-type References map[hash.Hash]Reference
+// BlobSet has the blobs that documents name, by hash.
+type BlobSet map[hash.Hash]Reference
 
 // Has reports whether a document names a blob.
-func (r References) Has(blob hash.Hash) bool { _, has := r[blob]; return has }
+func (r BlobSet) Has(blob hash.Hash) bool { _, has := r[blob]; return has }
 
 // Referenced returns those of some sorted hashes that a version or a record of an upload names. Call Refresh first,
 // because Referenced searches, and a search misses recent writes.
-func (c *Client) Referenced(ctx context.Context, sorted []hash.Hash) (References, error) {
-	return c.lookUp(ctx, sorted, "blobs", "blob")
+func (refs References) Referenced(ctx context.Context, sorted []hash.Hash) (BlobSet, error) {
+	return refs.client.lookUp(ctx, sorted, "blobs", "blob")
 }
 
 // Removed returns those of some sorted hashes that were removed on purpose, according to a tombstone or a record.
-func (c *Client) Removed(ctx context.Context, sorted []hash.Hash) (References, error) {
-	return c.lookUp(ctx, sorted, "removedBlobs", "removedBlob")
+func (refs References) Removed(ctx context.Context, sorted []hash.Hash) (BlobSet, error) {
+	return refs.client.lookUp(ctx, sorted, "removedBlobs", "removedBlob")
 }
 
 // lookUp returns those of some sorted hashes that are in a field of a version, or in another field of a record.
-func (c *Client) lookUp(ctx context.Context, sorted []hash.Hash, ofVersions, ofRecords string) (References, error) {
-	found := References{}
+func (c *Client) lookUp(ctx context.Context, sorted []hash.Hash, ofVersions, ofRecords string) (BlobSet, error) {
+	found := BlobSet{}
 	if len(sorted) == 0 {
 		return found, nil
 	}
-	segments := c.Segments().index
+	segments := c.Indices().Segments().index
 	for index, field := range map[string]string{c.index: ofVersions, segments: ofVersions, c.uploads(): ofRecords} {
 		err := c.eachBlob(ctx, index, field, between(sorted[0], sorted[len(sorted)-1]), func(b Blob) error {
 			if _, is := slices.BinarySearchFunc(sorted, b.Hash, compareHashes); is {
@@ -66,13 +72,13 @@ func compareHashes(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) }
 
 // EachBlob calls do for every blob with from ≤ hash < to, in hex, that a version or a record of an upload names: once
 // for each of the two. It stops at the first error and returns it. Call Refresh first.
-func (c *Client) EachBlob(ctx context.Context, from, to string, do func(Blob) error) error {
-	for _, index := range []string{c.index, c.Segments().index} {
-		if err := c.eachBlob(ctx, index, "blobs", span{from, to}, do); err != nil {
+func (refs References) EachBlob(ctx context.Context, from, to string, do func(Blob) error) error {
+	for _, index := range []string{refs.client.index, refs.client.Indices().Segments().index} {
+		if err := refs.client.eachBlob(ctx, index, "blobs", span{from, to}, do); err != nil {
 			return err
 		}
 	}
-	return c.eachBlob(ctx, c.uploads(), "blob", span{from, to}, do)
+	return refs.client.eachBlob(ctx, refs.client.uploads(), "blob", span{from, to}, do)
 }
 
 // span is a range of the entries "HEX:SIZE" in a field: from ≤ entry < to.
@@ -121,17 +127,17 @@ func (c *Client) eachBlob(ctx context.Context, index, field string, s span, do f
 }
 
 // Refresh makes all earlier writes visible to Referenced. It returns an error if an index is missing.
-func (c *Client) Refresh(ctx context.Context) error {
-	if err := c.Ready(ctx); err != nil {
+func (refs References) Refresh(ctx context.Context) error {
+	if err := refs.client.Ready(ctx); err != nil {
 		return err
 	}
-	return cmp.Or(c.openUploads(ctx), c.refresh(ctx, c.uploads()), c.refresh(ctx, c.index),
-		c.OpenSegments(ctx), c.Segments().RefreshVersions(ctx))
+	return cmp.Or(refs.client.openUploads(ctx), refs.client.refresh(ctx, refs.client.uploads()), refs.client.refresh(ctx, refs.client.index),
+		refs.client.Indices().OpenSegments(ctx), refs.client.Indices().Segments().RefreshVersions(ctx))
 }
 
 // EachRecord calls do for pages of the records of all uploads. The last record of an upload comes first.
-func (c *Client) EachRecord(ctx context.Context, do func([]Record) error) error {
-	return c.eachRecord(ctx, elastic.NewMatchAllQuery(), do)
+func (u Uploads) EachRecord(ctx context.Context, do func([]Record) error) error {
+	return u.client.eachRecord(ctx, elastic.NewMatchAllQuery(), do)
 }
 
 func (c *Client) eachRecord(ctx context.Context, query elastic.Query, do func([]Record) error) error {
@@ -152,14 +158,14 @@ func (c *Client) eachRecord(ctx context.Context, query elastic.Query, do func([]
 }
 
 // Referrers returns up to n versions that need a blob. An upload in progress counts as version 0.
-func (c *Client) Referrers(ctx context.Context, blob hash.Hash, n int) (versions []Metadata, err error) {
+func (refs References) Referrers(ctx context.Context, blob hash.Hash, n int) (versions []Metadata, err error) {
 	search := func(index string) (*elastic.SearchResult, error) {
-		return c.find(ctx, c.es.Search(index).Query(between(blob, blob).query("blobs")).
+		return refs.client.find(ctx, refs.client.es.Search(index).Query(between(blob, blob).query("blobs")).
 			Sort("name", true).Sort("version", true).Size(n).TrackTotalHits(false).FetchSourceContext(withoutList()))
 	}
-	found, err := search(c.index)
+	found, err := search(refs.client.index)
 	if err == nil && len(found.Hits.Hits) == 0 {
-		found, err = search(c.Segments().index)
+		found, err = search(refs.client.Indices().Segments().index)
 	}
 	if err != nil {
 		return nil, err
@@ -169,13 +175,13 @@ func (c *Client) Referrers(ctx context.Context, blob hash.Hash, n int) (versions
 		_ = json.Unmarshal(hit.Source, &versions[i]) // a damaged version needs its blob too
 	}
 	seen := ""
-	err = c.eachRecord(ctx, between(blob, blob).query("blob"), func(records []Record) error {
+	err = refs.client.eachRecord(ctx, between(blob, blob).query("blob"), func(records []Record) error {
 		for _, r := range records {
 			if r.Upload == seen || len(versions) == n {
 				continue
 			}
 			seen = r.Upload
-			switch first, last, err := c.FirstAndLast(ctx, r.Upload); {
+			switch first, last, err := refs.client.Uploads().FirstAndLast(ctx, r.Upload); {
 			case err != nil && !errors.Is(err, ErrNotFound):
 				return err
 			case err == nil && first.Object != nil && last.Object == nil && !last.Ended:

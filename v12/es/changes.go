@@ -11,6 +11,12 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
+// Indices reads, creates and replaces whole indices.
+type Indices struct{ client *Client }
+
+// Indices returns the part of the client that reads, creates and replaces whole indices.
+func (c *Client) Indices() Indices { return Indices{client: c} }
+
 // Each shard of an index numbers its writes, and a document carries the number of its last write, _seq_no. So a search
 // finds all documents that have changed since some number. It does not find deleted ones, so we never delete any.
 
@@ -63,48 +69,48 @@ func (s State) Changes(ctx context.Context, shard int, after, upTo int64) (page 
 
 // State says how far an index has got.
 type State struct {
-	Label
-	Name      string   // of the index itself, not of its alias
-	Histories []string // by shard; _seq_no means something only within one. A split or a restore begins new ones
-	Settled   []int64  // by shard: all writes up to this _seq_no are done. Elasticsearch's "global checkpoint"
-	Highest   []int64  // by shard
+	IndexMeta
+	Name              string   // of the index itself, not of its alias
+	Histories         []string // by shard; _seq_no means something only within one. A split or a restore begins new ones
+	GlobalCheckpoints []int64  // by shard: all writes up to this _seq_no are done. Elasticsearch's "global checkpoint"
+	Highest           []int64  // by shard
 
 	primaries []string // by shard: the ID of a node
 	client    *Client
 }
 
-// Label is what the store notes in the mapping of an index.
-type Label struct {
+// IndexMeta is what the store notes in the mapping of an index.
+type IndexMeta struct {
 	Store    string `json:"store"`
 	Epoch    int64  `json:"epoch,omitempty"`    // rises with every recovery
 	Outdated bool   `json:"outdated,omitempty"` // it has gone back in time, and must not be used
 	Accepted bool   `json:"accepted,omitempty"` // this epoch began with a rollback that the operator has accepted
-	Draft    bool   `json:"draft,omitempty"`    // a recovery is filling it
+	Staging  bool   `json:"draft,omitempty"`    // a recovery is filling it
 }
 
 // State returns the state of the index, even if the index is outdated. The error wraps ErrLost if there is none.
-func (c *Client) State(ctx context.Context) (s State, err error) {
+func (ix Indices) State(ctx context.Context) (s State, err error) {
 	var stats struct {
 		Indices map[string]struct{ Shards map[int][]shardStats }
 	}
-	indices, err := c.describe(ctx, c.index)
-	if err = cmp.Or(err, c.request(ctx, http.MethodGet, c.index+"/_stats/docs?level=shards", &stats)); err != nil {
-		return s, convertError("show the index "+c.index, err)
+	indices, err := ix.client.describe(ctx, ix.client.index)
+	if err = cmp.Or(err, ix.client.request(ctx, http.MethodGet, ix.client.index+"/_stats/docs?level=shards", &stats)); err != nil {
+		return s, convertError("show the index "+ix.client.index, err)
 	}
 	for name, found := range indices {
-		s.Name, s.Label, s.client = name, found.Mappings.Meta, c.Other(name)
+		s.Name, s.IndexMeta, s.client = name, found.Mappings.Meta, ix.WithIndex(name)
 		for n := range found.Settings.Index.Shards {
 			for _, shard := range stats.Indices[name].Shards[n] {
 				if shard.Routing.Primary && shard.Commit.Data["history_uuid"] != "" && len(s.Histories) == n {
 					s.Histories = append(s.Histories, shard.Commit.Data["history_uuid"])
-					s.Settled = append(s.Settled, shard.Seq["global_checkpoint"])
+					s.GlobalCheckpoints = append(s.GlobalCheckpoints, shard.Seq["global_checkpoint"])
 					s.Highest, s.primaries = append(s.Highest, shard.Seq["max_seq_no"]), append(s.primaries, shard.Routing.Node)
 				}
 			}
 		}
 	}
 	if len(indices) != 1 {
-		return s, unusable("%s is an alias of %d indices: it must have exactly one", c.index, len(indices))
+		return s, unusable("%s is an alias of %d indices: it must have exactly one", ix.client.index, len(indices))
 	}
 	if len(s.Histories) != indices[s.Name].Settings.Index.Shards {
 		return s, fmt.Errorf("%w: if a shard of %s is lost for good, delete that index and recover", errPartial, s.Name)
@@ -123,25 +129,25 @@ type shardStats struct {
 	}
 }
 
-// SetLabel replaces the label of the index.
-func (c *Client) SetLabel(ctx context.Context, l Label) error {
-	_, err := c.es.PutMapping().Index(c.index).BodyJson(map[string]any{"_meta": l}).Do(ctx)
-	return convertError("label the index "+c.index, err)
+// SetMeta replaces the label of the index.
+func (ix Indices) SetMeta(ctx context.Context, l IndexMeta) error {
+	_, err := ix.client.es.PutMapping().Index(ix.client.index).BodyJson(map[string]any{"_meta": l}).Do(ctx)
+	return convertError("label the index "+ix.client.index, err)
 }
 
 // Segments returns a client of the index that names the segments of the journal. Call OpenSegments before using it.
-func (c *Client) Segments() *Client { return c.Other(c.index + "-journal") }
+func (ix Indices) Segments() *Client { return ix.WithIndex(ix.client.index + "-journal") }
 
 // OpenSegments creates that index if it is missing, or left over from another store. The journal fills it again.
-func (c *Client) OpenSegments(ctx context.Context) error {
-	store, err := c.Store(ctx)
+func (ix Indices) OpenSegments(ctx context.Context) error {
+	store, err := ix.client.Store(ctx)
 	if err != nil {
 		return err
 	}
-	return c.ensure(ctx, c.Segments().index, versionFields, store)
+	return ix.client.ensure(ctx, ix.Segments().index, versionFields, store)
 }
 
-// Explain adds a tombstone that belongs to no version. It tells the collector that some blobs were given up on purpose.
-func (c *Client) Explain(ctx context.Context, id string, blobs []Blob) error {
-	return c.Document(id).Overwrite(ctx, newTombstone(Metadata{}, blobs))
+// AddTombstone adds a tombstone that belongs to no version. It tells the collector that some blobs were given up on purpose.
+func (ix Indices) AddTombstone(ctx context.Context, id string, blobs []Blob) error {
+	return ix.client.Document(id).Overwrite(ctx, newTombstone(Metadata{}, blobs))
 }

@@ -102,16 +102,16 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 	return c, nil
 }
 
-// Other returns a client of another index with versions, which it neither creates nor checks. It needs no Close.
-func (c *Client) Other(index string) *Client {
-	other := &Client{index: index, role: trusts, log: c.log, http: c.http, es: c.es, numbers: c.numbers}
-	other.readingList, other.writingList = c.readingList, c.writingList
+// WithIndex returns a client of another index with versions, which it neither creates nor checks. It needs no Close.
+func (ix Indices) WithIndex(index string) *Client {
+	other := &Client{index: index, role: trusts, log: ix.client.log, http: ix.client.http, es: ix.client.es, numbers: ix.client.numbers}
+	other.readingList, other.writingList = ix.client.readingList, ix.client.writingList
 	other.store.Store("")
 	return other
 }
 
-// Index returns the name of the index.
-func (c *Client) Index() string { return c.index }
+// Name returns the name of the index.
+func (ix Indices) Name() string { return ix.client.index }
 
 // WithAddTimeout returns the context for all attempts to add one version. Without a deadline, a writer that keeps
 // losing the next number to others would never return.

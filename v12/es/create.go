@@ -32,12 +32,12 @@ func (c *Client) createIfNew(ctx context.Context, name, fields string) error {
 	if existed || err != nil {
 		return err
 	}
-	return c.create(ctx, name, fields, Label{Store: rand.Text()}, 1)
+	return c.create(ctx, name, fields, IndexMeta{Store: rand.Text()}, 1)
 }
 
 // create creates an index unless it exists. Elasticsearch creates one index after the other, and goes on when a request
 // times out. So create asks again.
-func (c *Client) create(ctx context.Context, name, fields string, l Label, shards int) (err error) {
+func (c *Client) create(ctx context.Context, name, fields string, l IndexMeta, shards int) (err error) {
 	label, _ := json.Marshal(l) // never fails
 	for range 3 {
 		_, err = c.es.CreateIndex(name).BodyString(fmt.Sprintf(definition, shards, label, fields)).Do(ctx)

@@ -27,7 +27,7 @@ type index struct {
 		}
 	}
 	Mappings struct {
-		Meta       Label `json:"_meta"`
+		Meta       IndexMeta `json:"_meta"`
 		Dynamic    any
 		Properties map[string]struct{ Type string }
 	}

@@ -58,7 +58,7 @@ func (h *Head) follow(index es.State) error {
 	case index.Outdated || index.Epoch < h.Epoch:
 		return es.ErrOutdated
 	case index.Epoch > h.Epoch || len(index.Histories) > len(h.Histories): // recovered, split, or new
-		h.Epoch, h.Histories, h.Cursors = index.Epoch, index.Histories, slices.Clone(index.Settled)
+		h.Epoch, h.Histories, h.Cursors = index.Epoch, index.Histories, slices.Clone(index.GlobalCheckpoints)
 		h.Checkpoint, h.Copy = 0, nil
 	case !slices.Equal(index.Histories, h.Histories) || !slices.EqualFunc(index.Highest, h.Cursors, hasReached):
 		return es.ErrOutdated

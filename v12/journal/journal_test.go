@@ -284,9 +284,9 @@ func followingHead() *Head {
 
 // state returns the state of an index that has one letter of histories for each shard.
 func state(epoch int64, histories string, highest ...int64) es.State {
-	s := es.State{Label: es.Label{Epoch: epoch}, Histories: strings.Split(histories, ""), Highest: highest}
+	s := es.State{IndexMeta: es.IndexMeta{Epoch: epoch}, Histories: strings.Split(histories, ""), Highest: highest}
 	for _, n := range highest {
-		s.Settled = append(s.Settled, max(n-1, -1))
+		s.GlobalCheckpoints = append(s.GlobalCheckpoints, max(n-1, -1))
 	}
 	return s
 }
@@ -308,15 +308,15 @@ func TestFollow(t *testing.T) {
 		"a recovery into more shards": state(6, "zyxw", 2, 2, 2, 2),
 	} {
 		h, want := followingHead(), followingHead()
-		want.Epoch, want.Histories, want.Cursors = index.Epoch, slices.Clone(index.Histories), slices.Clone(index.Settled)
+		want.Epoch, want.Histories, want.Cursors = index.Epoch, slices.Clone(index.Histories), slices.Clone(index.GlobalCheckpoints)
 		want.Checkpoint, want.Copy = 0, nil
 		require.NoError(t, h.follow(index), "the index is refused after %s, which is not a rollback", why)
-		require.Equal(t, want, h, "after %s, h takes Epoch, Histories and Settled, and forgets only Checkpoint and Copy", why)
-		require.NotSame(t, &index.Settled[0], &h.Cursors[0], "the cursors will change, so they must be a copy")
+		require.Equal(t, want, h, "after %s, h takes Epoch, Histories and GlobalCheckpoints, and forgets only Checkpoint and Copy", why)
+		require.NotSame(t, &index.GlobalCheckpoints[0], &h.Cursors[0], "the cursors will change, so they must be a copy")
 	}
 	h := &Head{}
 	require.NoError(t, h.follow(state(0, "ba", 4, -1)), "a new journal refuses its first index")
-	require.Equal(t, &Head{Histories: []string{"b", "a"}, Cursors: []int64{3, -1}}, h, "a new journal begins at Settled")
+	require.Equal(t, &Head{Histories: []string{"b", "a"}, Cursors: []int64{3, -1}}, h, "a new journal begins at GlobalCheckpoints")
 }
 
 // TestFollowRefusesRollback checks that the journal does not continue in an index that may lack something.

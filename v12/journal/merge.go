@@ -41,7 +41,7 @@ func (r *Recovery) merge(ctx context.Context, old, draft *es.Client) error {
 	from, to := &buckets.Store{Metadata: old}, &buckets.Store{Metadata: draft}
 	var batch []es.Metadata
 	flush := func() error {
-		journaled, err := draft.SameNumbers(ctx, batch)
+		journaled, err := draft.Indices().SameNumbers(ctx, batch)
 		for i := 0; i < len(batch) && err == nil; i++ {
 			if isMissing(batch[i], journaled[i], r.newest.Time) {
 				err = r.readd(ctx, from, to, batch[i], journaled[i].Added == es.Gap)
@@ -70,7 +70,7 @@ func (r *Recovery) readd(ctx context.Context, from, to *buckets.Store, was es.Me
 		return err
 	}
 	if isGap && m.Added <= r.newest.Time.UnixMilli() {
-		err = to.Metadata.Overwrite(ctx, m)
+		err = to.Metadata.Indices().Overwrite(ctx, m)
 	} else {
 		m.Version, err = to.Metadata.Add(ctx, m)
 	}
@@ -125,12 +125,12 @@ func (r *Recovery) freezeOld(ctx context.Context) (kept *es.Client, err error) {
 		return nil, nil
 	}
 	r.progress("putting the old index aside")
-	r.old.Outdated, r.old.Draft = true, false
-	if err := r.metadata.Other(r.old.Name).SetLabel(ctx, r.old.Label); err != nil {
+	r.old.Outdated, r.old.Staging = true, false
+	if err := r.metadata.Indices().WithIndex(r.old.Name).Indices().SetMeta(ctx, r.old.IndexMeta); err != nil {
 		return nil, err
 	}
-	if kept, err = r.metadata.Freeze(ctx, r.old); err == nil {
-		r.OldIndex = kept.Index()
+	if kept, err = r.metadata.Indices().BlockWrites(ctx, r.old); err == nil {
+		r.OldIndex = kept.Indices().Name()
 	}
 	return kept, err
 }

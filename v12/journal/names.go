@@ -47,7 +47,7 @@ func (w *Writer) add(ctx context.Context, s *segment) error {
 
 func (w *Writer) name(ctx context.Context, s segment) error {
 	head, _ := json.Marshal(s.Head) // never fails
-	return w.Metadata.Segments().Create(ctx, es.Metadata{
+	return w.Metadata.Indices().Segments().Create(ctx, es.Metadata{
 		Name: Name, Version: s.Number, Meta: map[string]string{"head": string(head)}, Pieces: len(s.all()), Blobs: s.all(),
 	})
 }
@@ -56,8 +56,8 @@ func (w *Writer) name(ctx context.Context, s segment) error {
 // writes to both indices, so that no more segments are stored while one of them refuses writes.
 func (w *Writer) explainUnnamed(ctx context.Context) (err error) {
 	if w.unnamed != (es.Blob{}) {
-		err = cmp.Or(w.Metadata.Explain(ctx, unnamedPrefix+w.unnamed.Hash.Hex(), []es.Blob{w.unnamed}),
-			w.Metadata.Segments().Explain(ctx, unnamedPrefix, nil))
+		err = cmp.Or(w.Metadata.Indices().AddTombstone(ctx, unnamedPrefix+w.unnamed.Hash.Hex(), []es.Blob{w.unnamed}),
+			w.Metadata.Indices().Segments().Indices().AddTombstone(ctx, unnamedPrefix, nil))
 	}
 	if err == nil {
 		w.unnamed = es.Blob{}
@@ -72,7 +72,7 @@ func (w *Writer) newest(ctx context.Context) (s segment, isForked bool, err erro
 		return s, false, err
 	}
 	pointers, highest, err := w.Disks.pointers(ctx) // first, because another writer names a segment before it points to it
-	if err := cmp.Or(err, w.Metadata.OpenSegments(ctx)); err != nil {
+	if err := cmp.Or(err, w.Metadata.Indices().OpenSegments(ctx)); err != nil {
 		return s, false, err
 	}
 	err = w.eachNamed(ctx, func(named segment) error { s = named; return nil })
@@ -103,7 +103,7 @@ func (w *Writer) nameAgain(ctx context.Context, pointers map[string]Head, highes
 
 // eachNamed calls do for the versions of the journal, oldest first. Usually there is only one.
 func (w *Writer) eachNamed(ctx context.Context, do func(segment) error) error {
-	index := w.Metadata.Segments()
+	index := w.Metadata.Indices().Segments()
 	return index.Each(ctx, Name, func(m es.Metadata) error {
 		all, err := index.Blobs(ctx, m)
 		s := segment{Earlier: all[:max(len(all)-1, 0)]}
@@ -111,7 +111,7 @@ func (w *Writer) eachNamed(ctx context.Context, do func(segment) error) error {
 			return err
 		}
 		if json.Unmarshal([]byte(m.Meta["head"]), &s.Head) != nil || s.Checkpoint > len(all) {
-			return fmt.Errorf("version %d of the journal is damaged: delete the index %s", m.Version, index.Index())
+			return fmt.Errorf("version %d of the journal is damaged: delete the index %s", m.Version, index.Indices().Name())
 		}
 		return do(s)
 	})
@@ -129,10 +129,10 @@ func (w *Writer) release(ctx context.Context, newest segment) error {
 			return nil
 		}
 		if dropped := slices.DeleteFunc(old.all(), func(b es.Blob) bool { return isNeeded[b] }); len(dropped) > 0 {
-			if err := w.Metadata.Explain(ctx, droppedPrefix+old.Blob.Hash.Hex(), dropped); err != nil {
+			if err := w.Metadata.Indices().AddTombstone(ctx, droppedPrefix+old.Blob.Hash.Hex(), dropped); err != nil {
 				return err
 			}
 		}
-		return w.Metadata.Segments().RemoveVersions(ctx, es.Metadata{Name: Name, Version: old.Number})
+		return w.Metadata.Indices().Segments().RemoveVersions(ctx, es.Metadata{Name: Name, Version: old.Number})
 	})
 }

@@ -43,8 +43,8 @@ type Recovery struct {
 	metadata *es.Client
 	progress func(format string, args ...any)
 	newest   segment
-	old      es.State // of the index that has the store's name; the zero value if there is none
-	label    es.Label // for the new one
+	old      es.State     // of the index that has the store's name; the zero value if there is none
+	label    es.IndexMeta // for the new one
 
 	hasCounter bool // the old index has the newest counter
 }
@@ -56,11 +56,11 @@ func (r *Recovery) Run(ctx context.Context, acceptLoss bool, progress func(forma
 	if err := r.check(ctx, acceptLoss); err != nil {
 		return err
 	}
-	draft, err := r.metadata.Draft(ctx, r.label, len(r.newest.Cursors), r.old.Name)
+	draft, err := r.metadata.Indices().CreateStaging(ctx, r.label, len(r.newest.Cursors), r.old.Name)
 	if err != nil {
 		return err
 	}
-	old, err := r.freezeOld(ctx) // after Draft, which stops a recovery that is still reading the old index
+	old, err := r.freezeOld(ctx) // after CreateStaging, which stops a recovery that is still reading the old index
 	if err != nil {
 		return err
 	}
@@ -78,13 +78,13 @@ func (r *Recovery) Run(ctx context.Context, acceptLoss bool, progress func(forma
 		return err
 	}
 	if err = r.setCounter(ctx, draft); err == nil {
-		err = r.metadata.Publish(ctx, draft, r.old.Name)
+		err = r.metadata.Indices().Publish(ctx, draft, r.old.Name)
 	}
 	if err != nil {
 		return err
 	}
-	r.Index = draft.Index()
-	return draft.SetLabel(ctx, r.label) // a draft until now, so that another recovery deletes it instead of publishing too
+	r.Index = draft.Indices().Name()
+	return draft.Indices().SetMeta(ctx, r.label) // a draft until now, so that another recovery deletes it instead of publishing too
 }
 
 // replay writes the changes of all segments to a draft, oldest first. It returns the segments that it could read.
@@ -95,7 +95,7 @@ func (r *Recovery) replay(ctx context.Context, draft *es.Client) (replayed []es.
 			r.Unreadable = append(r.Unreadable, err.Error())
 			continue
 		}
-		if err := cmp.Or(err, draft.Apply(ctx, s.changes)); err != nil {
+		if err := cmp.Or(err, draft.Indices().Apply(ctx, s.changes)); err != nil {
 			return nil, err
 		}
 		replayed, r.Changes = append(replayed, blob), r.Changes+len(s.changes)
@@ -117,7 +117,7 @@ func (r *Recovery) fillGaps(ctx context.Context, draft *es.Client, replayed []es
 	for i, blob := range replayed {
 		r.progress("looking for gaps in segment %d of %d", i+1, len(replayed))
 		s, unread := r.disks.read(ctx, blob)
-		filled, err := draft.FillGaps(ctx, s.changes, writes+unsettled)
+		filled, err := draft.Indices().FillGaps(ctx, s.changes, writes+unsettled)
 		if r.Gaps += filled; unread != nil || err != nil {
 			return cmp.Or(unread, err)
 		}
@@ -134,7 +134,7 @@ func (r *Recovery) check(ctx context.Context, acceptLoss bool) error {
 		return errors.New("the index has been restored, but may be newer than the journal: " +
 			"keep it with --accept-rollback, or let the journal win with --accept-loss")
 	case r.isOldForeign():
-		return r.metadata.Other(r.old.Name).Each(ctx, "", func(es.Metadata) error {
+		return r.metadata.Indices().WithIndex(r.old.Name).Each(ctx, "", func(es.Metadata) error {
 			return fmt.Errorf("index %s has versions of another store: check ES_SERVER, or delete that index", r.old.Name)
 		})
 	}
@@ -159,8 +159,8 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string) 
 	r.Segments, r.Bytes = len(r.newest.all()), size(r.newest.all())
 
 	var saved struct{ Counter int64 }
-	if r.old, err = metadata.State(ctx); err == nil {
-		err = metadata.Other(r.old.Name).Document(counterID).Load(ctx, &saved)
+	if r.old, err = metadata.Indices().State(ctx); err == nil {
+		err = metadata.Indices().WithIndex(r.old.Name).Document(counterID).Load(ctx, &saved)
 	}
 	if err != nil && !errors.Is(err, es.ErrLost) {
 		return nil, err
@@ -169,7 +169,7 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string) 
 	for _, n := range counters {
 		highest = max(highest, n)
 	}
-	r.label = es.Label{Store: store[strings.LastIndex(store, "/")+1:], Epoch: highest + counterStep}
+	r.label = es.IndexMeta{Store: store[strings.LastIndex(store, "/")+1:], Epoch: highest + counterStep}
 	r.hasCounter = err == nil && r.old.Store == r.label.Store && saved.Counter == highest
 	r.Needed = !r.hasCounter || head.follow(r.old) != nil
 	return r, nil
@@ -180,15 +180,15 @@ func (r *Recovery) AcceptRollback(ctx context.Context) error {
 	if r.old.Name == "" || r.old.Store != r.label.Store {
 		return errors.New("Elasticsearch has no index of this store, so there is no rollback to accept")
 	}
-	index := r.metadata.Other(r.old.Name)
-	if err := cmp.Or(r.metadata.EnsureOthers(ctx), index.Thaw(ctx)); err != nil {
+	index := r.metadata.Indices().WithIndex(r.old.Name)
+	if err := cmp.Or(r.metadata.Indices().EnsureAuxiliary(ctx), index.Indices().UnblockWrites(ctx)); err != nil {
 		return err
 	}
 	if err := r.setCounter(ctx, index); err != nil {
 		return err
 	}
 	r.Index, r.label.Accepted = r.old.Name, true
-	return index.SetLabel(ctx, r.label)
+	return index.Indices().SetMeta(ctx, r.label)
 }
 
 // setCounter raises the counter of chapter 8 to the new epoch, so that every other index counts as outdated.

@@ -46,7 +46,7 @@ func (w *Writer) round(ctx context.Context) error {
 	if newest.Number != w.Status().Segment || newest.Complete.IsZero() { // another program has written it, or it is lost
 		w.note(newest)
 	}
-	index, err := w.Metadata.State(ctx)
+	index, err := w.Metadata.Indices().State(ctx)
 	if err != nil {
 		return err
 	}
@@ -82,14 +82,14 @@ func (w *Writer) read(ctx context.Context, s *segment, index es.State) (hasNews 
 	if err := cmp.Or(s.follow(index), w.Metadata.RefreshVersions(ctx)); err != nil {
 		return false, err
 	}
-	if hasNews, err = s.fill(ctx, index, index.Settled, w.Disks.hasSpace()); err != nil {
+	if hasNews, err = s.fill(ctx, index, index.GlobalCheckpoints, w.Disks.hasSpace()); err != nil {
 		return false, err
 	}
 	if !hasNews || w.Raise(ctx) != nil { // the journal goes on while a split blocks writes
 		err = w.Check(ctx)
 	}
-	now, unknown := w.Metadata.State(ctx)
-	if unknown == nil && (now.Label != index.Label || !slices.Equal(now.Histories, index.Histories)) {
+	now, unknown := w.Metadata.Indices().State(ctx)
+	if unknown == nil && (now.IndexMeta != index.IndexMeta || !slices.Equal(now.Histories, index.Histories)) {
 		unknown = errors.New("the index was replaced while the journal read it")
 	}
 	return hasNews, cmp.Or(unknown, err)
@@ -97,12 +97,12 @@ func (w *Writer) read(ctx context.Context, s *segment, index es.State) (hasNews 
 
 // markOutdated makes all services stop using an index, unless a recovery has replaced it meanwhile.
 func (w *Writer) markOutdated(ctx context.Context, index es.State) error {
-	now, err := w.Metadata.State(ctx)
-	if err != nil || now.Label != index.Label {
+	now, err := w.Metadata.Indices().State(ctx)
+	if err != nil || now.IndexMeta != index.IndexMeta {
 		return err
 	}
 	now.Outdated = true
-	return w.Metadata.Other(now.Name).SetLabel(ctx, now.Label)
+	return w.Metadata.Indices().WithIndex(now.Name).Indices().SetMeta(ctx, now.IndexMeta)
 }
 
 // Run writes segments until ctx is done.

@@ -215,6 +215,8 @@ func newCollector(e *executor) *collector {
 		live:       e.dataServices.Live,
 		dataClient: e.dataClient,
 		metadata:   e.metadata,
+		references: e.metadata.References(),
+		uploads:    e.metadata.Uploads(),
 		state:      e.state,
 		interval:   e.orphanAge,
 		uploadAge:  e.uploadAge,

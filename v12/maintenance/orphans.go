@@ -52,6 +52,8 @@ type collector struct {
 	live       func() ([]string, error) // addresses of the data services
 	dataClient dataClient
 	metadata   metadata
+	references references
+	uploads    uploadRecords
 	state      *state
 	firstSeen  document
 	clock      *wallClock
@@ -82,14 +84,21 @@ type dataClient interface {
 
 // metadata is implemented by es.Client.
 type metadata interface {
-	Refresh(ctx context.Context) error
-	Referenced(ctx context.Context, sorted []hash.Hash) (es.References, error)
-	Removed(ctx context.Context, sorted []hash.Hash) (es.References, error)
 	Exist(ctx context.Context, versions []es.Metadata) (bool, error)
 	Each(ctx context.Context, name string, do func(es.Metadata) error) error
 	RemoveVersions(ctx context.Context, versions ...es.Metadata) error
-	DropLists(ctx context.Context, before time.Time, keep []es.Blob) error
+}
 
+// references is implemented by es.References.
+type references interface {
+	Refresh(ctx context.Context) error
+	Referenced(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
+	Removed(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
+	DropLists(ctx context.Context, before time.Time, keep []es.Blob) error
+}
+
+// uploadRecords is implemented by es.Uploads.
+type uploadRecords interface {
 	EachRecord(ctx context.Context, do func([]es.Record) error) error
 	AddRecord(ctx context.Context, r es.Record) error
 	Release(ctx context.Context, records []es.Record) error
@@ -128,7 +137,7 @@ func (c *collector) pass(ctx context.Context) error {
 
 // refresh makes all versions visible to a search. It returns an error if the metadata has gone back in time.
 func (c *collector) refresh(ctx context.Context) error {
-	if err := c.metadata.Refresh(ctx); err != nil {
+	if err := c.references.Refresh(ctx); err != nil {
 		return err
 	}
 	return c.counter.raise(ctx)
@@ -153,11 +162,11 @@ func (c *collector) findOrphans(ctx context.Context, addresses []string) (found 
 			return found, err
 		}
 		all := hashes(page.blobs)
-		named, err := c.metadata.Referenced(ctx, all)
+		named, err := c.references.Referenced(ctx, all)
 		if err != nil {
 			return found, err
 		}
-		removed, err := c.metadata.Removed(ctx, all)
+		removed, err := c.references.Removed(ctx, all)
 		if err != nil {
 			return found, err
 		}

@@ -67,8 +67,8 @@ func (s *scanner) scanPage(ctx context.Context, from string) (next string, err e
 	if err != nil {
 		return "", err
 	}
-	unopened := s.metadata.OpenSegments(ctx)
-	named, err := s.metadata.Referenced(ctx, hashes(p.blobs))
+	unopened := s.metadata.Indices().OpenSegments(ctx)
+	named, err := s.metadata.References().Referenced(ctx, hashes(p.blobs))
 	if err := errors.Join(unopened, err); err != nil {
 		return "", err
 	}

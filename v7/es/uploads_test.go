@@ -13,12 +13,12 @@ import (
 func TestUploadsAreDeleted(t *testing.T) {
 	s, ctx := start(t), t.Context()
 	running := s.client(t)
-	require.NoError(t, running.BeginUpload(ctx, es.Record{Upload: "u"}))
+	require.NoError(t, running.Uploads().BeginUpload(ctx, es.Record{Upload: "u"}))
 	s.send(t, http.MethodDelete, "/@-uploads", "")
 	for _, c := range []*es.Client{running, s.client(t)} {
-		requireUnavailable(t, c.BeginUpload(ctx, es.Record{Upload: "new"}), lost)
-		requireUnavailable(t, c.AddRecord(ctx, es.Record{Upload: "u", Number: 1}), lost)
-		requireUnavailable(t, errorOf(c.Records(ctx, "u", 0)), lost)
+		requireUnavailable(t, c.Uploads().BeginUpload(ctx, es.Record{Upload: "new"}), lost)
+		requireUnavailable(t, c.Uploads().AddRecord(ctx, es.Record{Upload: "u", Number: 1}), lost)
+		requireUnavailable(t, errorOf(c.Uploads().Records(ctx, "u", 0)), lost)
 		add(t, c, es.Metadata{Name: "x"})
 	}
 	s.requireMissing(t, "/@-uploads")

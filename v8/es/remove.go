@@ -66,7 +66,7 @@ func send(ctx context.Context, what string, bulk *elastic.BulkService) error {
 
 // DropLists drops the lists of the tombstones that were made before a time, except those that have a blob in keep.
 // keep may have up to 65,536 blobs.
-func (c *Client) DropLists(ctx context.Context, before time.Time, keep []Blob) error {
+func (refs References) DropLists(ctx context.Context, before time.Time, keep []Blob) error {
 	query := elastic.NewBoolQuery().Filter(elastic.NewRangeQuery("removedAt").Lt(before.UnixMilli()))
 	terms := make([]any, len(keep))
 	for i, b := range keep {
@@ -74,12 +74,12 @@ func (c *Client) DropLists(ctx context.Context, before time.Time, keep []Blob) e
 	}
 	query.MustNot(elastic.NewTermsQuery("removedBlobs", terms...))
 	for {
-		found, err := c.find(ctx, c.es.Search(c.index).Query(query).Size(pageSize).TrackTotalHits(false).
+		found, err := refs.client.find(ctx, refs.client.es.Search(refs.client.index).Query(query).Size(pageSize).TrackTotalHits(false).
 			SeqNoAndPrimaryTerm(true).FetchSourceContext(withoutList()))
 		if err != nil || len(found.Hits.Hits) == 0 {
 			return err
 		}
-		bulk := c.es.Bulk().Index(c.index)
+		bulk := refs.client.es.Bulk().Index(refs.client.index)
 		for _, hit := range found.Hits.Hits {
 			var t tombstone
 			if json.Unmarshal(hit.Source, &t) != nil || !t.Removed {
@@ -92,7 +92,7 @@ func (c *Client) DropLists(ctx context.Context, before time.Time, keep []Blob) e
 		if err := send(ctx, "drop lists", bulk); err != nil && !errors.Is(err, ErrExists) {
 			return err
 		}
-		if err := c.refresh(ctx, c.index); err != nil {
+		if err := refs.client.refresh(ctx, refs.client.index); err != nil {
 			return err
 		}
 	}
@@ -109,8 +109,8 @@ func (c *Client) Exist(ctx context.Context, versions []Metadata) (bool, error) {
 }
 
 // Release moves the blobs of records to RemovedBlob, so that the records no longer protect them.
-func (c *Client) Release(ctx context.Context, records []Record) error {
-	bulk := c.es.Bulk().Index(c.uploads())
+func (u Uploads) Release(ctx context.Context, records []Record) error {
+	bulk := u.client.es.Bulk().Index(u.client.uploads())
 	for _, r := range records {
 		r.Blob, r.RemovedBlob = Blob{}, r.Blob
 		bulk.Add(elastic.NewBulkIndexRequest().Id(recordID(r.Upload, r.Number)).Doc(r))
@@ -119,8 +119,8 @@ func (c *Client) Release(ctx context.Context, records []Record) error {
 }
 
 // RemoveRecords deletes records. They leave no tombstones, because the ID of an upload is never used again.
-func (c *Client) RemoveRecords(ctx context.Context, records []Record) error {
-	bulk := c.es.Bulk().Index(c.uploads())
+func (u Uploads) RemoveRecords(ctx context.Context, records []Record) error {
+	bulk := u.client.es.Bulk().Index(u.client.uploads())
 	for _, r := range records {
 		bulk.Add(elastic.NewBulkDeleteRequest().Id(recordID(r.Upload, r.Number)))
 	}

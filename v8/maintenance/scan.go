@@ -66,7 +66,7 @@ func (s *scanner) scanPage(ctx context.Context, from string) (next string, err e
 	if err != nil {
 		return "", err
 	}
-	named, err := s.metadata.Referenced(ctx, hashes(p.blobs))
+	named, err := s.metadata.References().Referenced(ctx, hashes(p.blobs))
 	if err != nil {
 		return "", err
 	}

@@ -6,6 +6,12 @@ import (
 	"fmt"
 )
 
+// Uploads stores the records of resumable uploads.
+type Uploads struct{ client *Client }
+
+// Uploads returns the part of the client that stores the records of resumable uploads.
+func (c *Client) Uploads() Uploads { return Uploads{client: c} }
+
 // Record is one step of an upload: its start, a piece, the version it tries to add, or its end. Records are numbered
 // from 0 and created like versions: if two API services continue the same upload, one gets the next number and the
 // other fails.
@@ -41,28 +47,28 @@ const recordFields = `{
 func (c *Client) uploads() string { return c.index + "-uploads" }
 
 // BeginUpload creates record 0 of an upload, and the index if necessary.
-func (c *Client) BeginUpload(ctx context.Context, r Record) error {
-	if _, err := c.Store(ctx); err != nil { // the index of the versions comes first
+func (u Uploads) BeginUpload(ctx context.Context, r Record) error {
+	if _, err := u.client.Store(ctx); err != nil { // the index of the versions comes first
 		return err
 	}
-	if err := c.openUploads(ctx); err != nil {
+	if err := u.client.openUploads(ctx); err != nil {
 		return err
 	}
-	return c.AddRecord(ctx, r)
+	return u.AddRecord(ctx, r)
 }
 
 // AddRecord creates record r.Number, or returns ErrExists.
-func (c *Client) AddRecord(ctx context.Context, r Record) error {
+func (u Uploads) AddRecord(ctx context.Context, r Record) error {
 	id := recordID(r.Upload, r.Number)
-	_, err := c.es.Index().Index(c.uploads()).Id(id).OpType("create").BodyJson(r).Do(ctx)
+	_, err := u.client.es.Index().Index(u.client.uploads()).Id(id).OpType("create").BodyJson(r).Do(ctx)
 	return convertError("create "+id, err)
 }
 
 func recordID(upload string, number int64) string { return fmt.Sprintf("%s_%d", upload, number) }
 
 // Records returns the records with these numbers, in order, skipping those that do not exist.
-func (c *Client) Records(ctx context.Context, upload string, numbers ...int64) (found []Record, err error) {
-	docs, err := c.getAll(ctx, c.uploads(), numbers, func(number int64) string { return recordID(upload, number) })
+func (u Uploads) Records(ctx context.Context, upload string, numbers ...int64) (found []Record, err error) {
+	docs, err := u.client.getAll(ctx, u.client.uploads(), numbers, func(number int64) string { return recordID(upload, number) })
 	for _, doc := range docs {
 		var r Record
 		if err := json.Unmarshal(doc.Source, &r); err != nil {
@@ -75,14 +81,14 @@ func (c *Client) Records(ctx context.Context, upload string, numbers ...int64) (
 
 // FirstAndLast returns the first and the last record of an upload, or ErrNotFound. Each request asks for the records 1,
 // 2, 4, 8, … places after the last known one. If none of them exists, the last known one is the last.
-func (c *Client) FirstAndLast(ctx context.Context, upload string) (first, last Record, err error) {
+func (u Uploads) FirstAndLast(ctx context.Context, upload string) (first, last Record, err error) {
 	last.Number = -1
 	for {
 		var later []int64
 		for step := int64(1); step <= 1<<20; step *= 2 {
 			later = append(later, last.Number+step)
 		}
-		found, err := c.Records(ctx, upload, later...)
+		found, err := u.Records(ctx, upload, later...)
 		if err != nil {
 			return first, last, err
 		}

@@ -41,7 +41,7 @@ func (r *repairer) pass(ctx context.Context) (err error) {
 
 // count adds every blob that a document names to the tally. If Elasticsearch gives an incomplete answer, it stops.
 func (r *repairer) count(ctx context.Context, t *tally) error {
-	if err := r.metadata.Refresh(ctx); err != nil {
+	if err := r.metadata.References().Refresh(ctx); err != nil {
 		return err
 	}
 	for page, err := range blobs(ctx, r.dataClient, t.responding(), "0") {
@@ -50,7 +50,7 @@ func (r *repairer) count(ctx context.Context, t *tally) error {
 		}
 		t.keep(page.addresses)
 		sizes, onDisk := map[hash.Hash]int64{}, hashes(page.blobs)
-		err := r.metadata.EachBlob(ctx, page.from, page.to, func(named es.Blob) error {
+		err := r.metadata.References().EachBlob(ctx, page.from, page.to, func(named es.Blob) error {
 			if _, found := slices.BinarySearchFunc(onDisk, named.Hash, compare); found {
 				sizes[named.Hash] = max(sizes[named.Hash], named.Size)
 				return nil
@@ -76,7 +76,7 @@ func (r *repairer) add(ctx context.Context, t *tally, b blob, size int64) (err e
 	var versions []es.Metadata
 	if t.isBadNews(j) { // a PUT or the collector may have been at work while the lists were read, so look again
 		j = r.failures.mark(t.facts(r.locate(ctx, t.survey, b.hash), size))
-		versions, err = r.metadata.Referrers(ctx, b.hash, maxLost)
+		versions, err = r.metadata.References().Referrers(ctx, b.hash, maxLost)
 		if err != nil || len(versions) == 0 && j.Safety().Services < 0 { // the remains of a removed object
 			return err
 		}
@@ -86,7 +86,7 @@ func (r *repairer) add(ctx context.Context, t *tally, b blob, size int64) (err e
 		step = plan.Next(j.Blob, t.ordered(j.hash)) // sorting for every blob would take too long
 	}
 	if versions == nil && t.needsNames(j, step) {
-		versions, err = r.metadata.Referrers(ctx, b.hash, 1)
+		versions, err = r.metadata.References().Referrers(ctx, b.hash, 1)
 	}
 	t.add(j, step, versions)
 	return err

@@ -76,13 +76,13 @@ labs:
         names: [Head]
         why: {en: what the journal knows about the index, zh: 日志记下了索引的哪些信息}
       - file: es/changes.go
-        names: [State, Label]
+        names: [State, IndexMeta]
         why: {en: what the index says now, zh: 索引现在的状态}
     hints:
       - en: An index that is marked as outdated, or has a lower epoch, is refused whatever else it says. A refusal leaves h as it was.
         zh: 索引已被标记为过时，或者 Epoch 更小，不管别的条件如何都要拒绝。拒绝时不能改动 h。
-      - en: A higher epoch is a recovery, and more shards are a split. Then take over the epoch, the histories and a copy of Settled, and forget Checkpoint and Copy. The other fields stay.
-        zh: Epoch 更大说明做过恢复，分片更多说明做过拆分。这时改用索引的 Epoch、Histories 和 Settled 的副本，并清空 Checkpoint 和 Copy，其余字段不变。
+      - en: A higher epoch is a recovery, and more shards are a split. Then take over the epoch, the histories and a copy of GlobalCheckpoints, and forget Checkpoint and Copy. The other fields stay.
+        zh: Epoch 更大说明做过恢复，分片更多说明做过拆分。这时改用索引的 Epoch、Histories 和 GlobalCheckpoints 的副本，并清空 Checkpoint 和 Copy，其余字段不变。
       - en: Otherwise all histories must be the same, and no shard's highest number may be below its cursor.
         zh: 其余情况下，Histories 必须完全相同，而且每个分片的最大序号都不能小于游标。
     test: {journal: [TestFollow, TestFollowRefusesRollback]}

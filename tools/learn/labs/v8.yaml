@@ -141,7 +141,7 @@ labs:
       - name: too many orphans are only reported
         replace: ["found.unexpected = nil", ""]
       - name: the refresh does not notice a rollback
-        replace: ["c.refresh(ctx)", "c.metadata.Refresh(ctx)"]
+        replace: ["c.refresh(ctx)", "c.references.Refresh(ctx)"]
       - name: the error of remember is dropped
         replace: ["cmp.Or(failed, c.remember(ctx, found.firstSeen))", "[]error{failed, c.remember(ctx, found.firstSeen)}[0]"]
 

@@ -38,12 +38,12 @@ func (s *Service) begin(ctx context.Context, first es.Record) (*upload, error) {
 	var id [32]byte
 	_, _ = rand.Read(id[:]) // never fails
 	first.Upload, first.Time = hex.EncodeToString(id[:]), time.Now().UnixMilli()
-	return &upload{Service: s, first: first, last: first, sum: sha256.New()}, s.metadata.BeginUpload(ctx, first)
+	return &upload{Service: s, first: first, last: first, sum: sha256.New()}, s.metadata.Uploads().BeginUpload(ctx, first)
 }
 
 // find returns the state of an upload that has neither ended nor expired.
 func (s *Service) find(ctx context.Context, id string) (*upload, error) {
-	first, last, err := s.metadata.FirstAndLast(ctx, id)
+	first, last, err := s.metadata.Uploads().FirstAndLast(ctx, id)
 	if errors.Is(err, es.ErrNotFound) || err == nil && (last.Ended || time.Since(time.UnixMilli(last.Time)) > s.age) {
 		return nil, httpd.Errorf(http.StatusNotFound, "there is no such upload: it may have expired or been ended")
 	}
@@ -167,7 +167,7 @@ func (u *upload) absorb(ctx context.Context, piece []byte, next *es.Piece) []byt
 			break // the earlier piece stays separate
 		}
 		piece, next.Offset, next.Before, next.Count = both, before.Offset, before.Before, before.Count
-		records, err := u.metadata.Records(ctx, u.first.Upload, before.Before)
+		records, err := u.metadata.Uploads().Records(ctx, u.first.Upload, before.Before)
 		if err != nil || len(records) == 0 {
 			break
 		}

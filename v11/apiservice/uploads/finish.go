@@ -114,7 +114,7 @@ func (u *upload) pieces(ctx context.Context) (list []es.Blob, err error) {
 		for n := max(next-pageSize, 0) + 1; n <= next; n++ {
 			numbers = append(numbers, n)
 		}
-		page, err := u.metadata.Records(ctx, u.first.Upload, numbers...)
+		page, err := u.metadata.Uploads().Records(ctx, u.first.Upload, numbers...)
 		if err != nil {
 			return nil, err
 		}

@@ -73,7 +73,7 @@ func (c *Client) AddVersion(ctx context.Context, m es.Metadata, allows Condition
 // AddRecord leases the new piece that a record names, if any, and creates the record. From then on the record protects
 // the piece, until its upload ends.
 func (c *Client) AddRecord(ctx context.Context, r es.Record) error {
-	add := func(ctx context.Context) error { return c.metadata.AddRecord(ctx, r) }
+	add := func(ctx context.Context) error { return c.metadata.Uploads().AddRecord(ctx, r) }
 	if r.Piece == nil {
 		return add(ctx)
 	}
