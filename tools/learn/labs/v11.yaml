@@ -22,7 +22,7 @@ labs:
       - name: the weight is ignored
         replace: ["m.weight /", "1 /"]
       - name: the random number is multiplied by the weight
-        replace: ["m.weight / -math.Log(m.draw(blob))", "m.weight * math.Abs(m.draw(blob))"]
+        replace: ["m.weight / -math.Log(m.draw(blobKey))", "m.weight * math.Abs(m.draw(blobKey))"]
       - name: the logarithm has another base
         replace: ["math.Log(", "math.Log2("]
 
@@ -31,7 +31,7 @@ labs:
     write: {apiservice/placement: [loser]}
     read:
       - file: apiservice/placement/homes.go
-        names: [MaxPerDomain, slot, slots, slots.join, inDomain]
+        names: [MaxPerDomain, slot, slots, slots.join, countInDomain]
         why: {en: "the slots, and who calls loser", zh: 槽位，以及谁调用 loser}
     hints:
       - en: The first six candidates are the slots, and the seventh is the newcomer. Return the index of the one that goes. A free slot has no member, so look for one first.
@@ -47,7 +47,7 @@ labs:
       - name: a rack with two candidates counts as crowded
         replace: ["> MaxPerDomain", ">= MaxPerDomain"]
       - name: the best one loses
-        replace: ["c.score < seven", "c.score > seven"]
+        replace: ["candidate.score <", "candidate.score >"]
 
   - title: {en: pass the slot on, zh: 让出槽位}
     minutes: 20
@@ -57,25 +57,25 @@ labs:
         names: [event, member]
         why: {en: "who leaves, and who is there at that time", zh: 谁退出，当时还有谁}
       - file: apiservice/placement/homes.go
-        names: [slot, slots, slots.give, slots.of, slots.isUnderLimit]
+        names: [slot, slots, slots.give, slots.indexOf, slots.isUnderLimit]
         why: {en: "how to find, free and give a slot", zh: 怎样查找、空出、分配槽位}
     hints:
       - en: If the member has no slot, nothing changes. Otherwise free its slot in s.all first, so that its domain is under its limit again.
         zh: 退出的成员没有槽位，就什么都不用做。否则先在 s.all 里空出它的槽位，它的故障域才会重新有名额。
       - en: Go through e.others. Skip those that have a slot, and those that have left by now. One that leaves later is still a member at this point of the history. All blobs share e.others, so do not change it.
         zh: 遍历 e.others，跳过已有槽位的，以及到 now 为止已经退出的。以后才退出的，在历史的这一刻仍然是成员。所有内容共用 e.others，所以不要修改它。
-      - en: Any member whose domain is under its limit beats all others. Among equals the higher m.score(s.blob) wins. Call s.give even if nobody is left, with an empty slot.
-        zh: 故障域还有名额的成员，一律优先于没有名额的；条件相同时，m.score(s.blob) 高的获胜。即使没有人可选，也要用空槽位调用 s.give。
+      - en: Any member whose domain is under its limit beats all others. Among equals the higher m.score(s.blobKey) wins. Call s.give even if nobody is left, with an empty slot.
+        zh: 故障域还有名额的成员，一律优先于没有名额的；条件相同时，m.score(s.blobKey) 高的获胜。即使没有人可选，也要用空槽位调用 s.give。
     test: {apiservice/placement: [TestLeaving, TestLeaveKeepsOrder]}
     wrong:
       - name: the history is judged by today's members
-        replace: ["m.left > 0 && m.left <= now", "m.left > 0"]
+        replace: ["m.leftAt > 0 && m.leftAt <= now", "m.leftAt > 0"]
       - name: a data service gets two slots
-        replace: [" || s.of(m) >= 0", ""]
+        replace: ["s.indexOf(m) >= 0", "false"]
       - name: the slot still counts for the old domain
-        replace: ["s.all[i] = slot{}", ""]
+        replace: ["s.all[freed] = slot{}", ""]
       - name: the lowest score is not updated
-        replace: ["s.give(i, best)", "s.all[i] = best"]
+        replace: ["s.give(freed, best)", "s.all[freed] = best"]
 
   - title: {en: gone for good, zh: 不会再回来了}
     minutes: 15

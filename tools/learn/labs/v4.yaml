@@ -59,16 +59,12 @@ labs:
     wrong:
       - name: hash mod n
         replace:
-          - "return slices.SortedFunc("
-          - "sorted := slices.Sorted(slices.Values(addresses))\nfirst := int(weight(blob, \"\")[0]) % len(sorted)\nreturn slices.Concat(sorted[first:], sorted[:first])\nreturn slices.SortedFunc("
+          - "return order"
+          - "sorted := slices.Sorted(slices.Values(addresses))\nfirst := int(weight(hexHash, \"\")[0]) % len(sorted)\nreturn slices.Concat(sorted[first:], sorted[:first])"
       - name: the weight does not depend on the blob
-        replace: ["weight(blob, b), weight(blob, a)", 'weight("", b), weight("", a)']
+        replace: ["weight(hexHash, b), weight(hexHash, a)", 'weight("", b), weight("", a)']
       - name: the caller's slice is sorted
-        replace:
-          - "return slices.SortedFunc(slices.Values(addresses), "
-          - "slices.SortFunc(addresses, "
-          - "\t})"
-          - "\t})\n\treturn addresses"
+        replace: ["slices.Clone(addresses)", "addresses"]
 
   - title: {en: store it once, zh: 只存一份}
     minutes: 20

@@ -80,7 +80,7 @@ labs:
     write: {apiservice/placement: [Locations.PlanRepair, Locations.PlanWrite]}
     read:
       - file: apiservice/placement/locations.go
-        names: [Locations, Locations.ShardsOn, Locations.least]
+        names: [Locations, Locations.ShardsOn, Locations.firstMissing, Locations.firstSharing, Locations.leastLoaded]
         why: {en: where the six shards are, zh: 六个分片在哪里}
       - file: apiservice/placement/placement.go
         names: [Order]
@@ -88,10 +88,10 @@ labs:
     hints:
       - en: PlanRepair goes through the data services in order. A service without a shard gets the first missing one. If none is missing, it gets the first shard that shares a service with another.
         zh: PlanRepair 按顺序看每个数据服务：还没有分片的，先给它第一个缺失的分片；没有缺失的，就给它第一个和别的分片挤在一起的分片。
-      - en: With fewer than six data services some must take two shards. PlanWrite calls PlanRepair, and gives each remaining shard to the service that holds the fewest (least).
-        zh: 数据服务不足六个时，有的要放两个分片。PlanWrite 先调用 PlanRepair，再把剩下的分片逐个交给持有最少的那个（least）。
-      - en: For shard i, pass least the order rotated by i modulo its length. Then two API services that do this at the same time choose the same locations. Rotate a copy, because the caller still needs its order.
-        zh: 处理分片 i 时，把顺序轮转 i 位（对长度取余）再传给 least。这样两个接口服务同时计算，结果也一样。要在副本上轮转，调用者还要用原来的顺序。
+      - en: With fewer than six data services some must take two shards. PlanWrite calls PlanRepair, and gives each remaining shard to the service that holds the fewest (leastLoaded).
+        zh: 数据服务不足六个时，有的要放两个分片。PlanWrite 先调用 PlanRepair，再把剩下的分片逐个交给持有最少的那个（leastLoaded）。
+      - en: For shard i, pass leastLoaded the order rotated by i modulo its length. Then two API services that do this at the same time choose the same locations. Rotate a copy, because the caller still needs its order.
+        zh: 处理分片 i 时，把顺序轮转 i 位（对长度取余）再传给 leastLoaded。这样两个接口服务同时计算，结果也一样。要在副本上轮转，调用者还要用原来的顺序。
     test:
       apiservice/placement:
         - TestOneShardAService
@@ -103,7 +103,7 @@ labs:
       - name: a data service gets a second shard
         replace: ["locs.ShardsOn(address) > 0", "locs.ShardsOn(address) > 1"]
       - name: shards that share a data service stay
-        replace: ["locs.ShardsOn(holder) > 1", "false"]
+        replace: ["locs.firstSharing()", "-1"]
       - name: every search starts at the beginning
         replace: ["shard % len(order)", "0"]
       - name: the rotation appends to the order

@@ -7,7 +7,7 @@ labs:
     write: {apiservice/placement: [Homes.Of]}
     read:
       - file: apiservice/placement/homes.go
-        names: [Homes, Homes.all]
+        names: [Homes, Homes.addSeen]
         why: {en: the data services that count, zh: 哪些数据服务算数}
       - file: apiservice/placement/locations.go
         names: [Locations, Locations.PlanWrite]
@@ -16,8 +16,8 @@ labs:
         names: [Order]
         why: {en: the rendezvous hash of chapter 4, zh: 第 4 章的会合散列}
     hints:
-      - en: "A GET of a small object spends most of its time asking where it is. But anybody can compute the placement of chapter 5: PlanWrite, in the Order for hash.Hash(b.Hash()).Hex()."
-        zh: 读小对象时，大部分时间花在询问位置上。其实第 5 章的位置谁都算得出来：按 hash.Hash(b.Hash()).Hex() 的 Order 调用 PlanWrite。
+      - en: "A GET of a small object spends most of its time asking where it is. But anybody can compute the placement of chapter 5: PlanWrite, in the Order for hash.Hash(blob.Hash()).Hex()."
+        zh: 读小对象时，大部分时间花在询问位置上。其实第 5 章的位置谁都算得出来：按 hash.Hash(blob.Hash()).Hex() 的 Order 调用 PlanWrite。
       - en: Compute it from all data services that were ever alive, not only from those that are now. Otherwise shards move when one goes down.
         zh: 用所有曾经存活的数据服务来算，而不只是现在存活的。否则一个服务停了，分片的位置就会变。
       - en: If h.known returns an error, compute the homes anyway, and return them with the error. Without a live data service there are no homes.
@@ -29,7 +29,7 @@ labs:
         - TestHomesConcurrently
     wrong:
       - name: only live data services count
-        replace: ["h.all(live)", "live"]
+        replace: ["h.addSeen(live)", "live"]
       - name: a data service that is down is asked
         replace: ['locations[shard] = ""', "_ = shard"]
       - name: an error means no homes

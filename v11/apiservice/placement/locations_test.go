@@ -10,15 +10,17 @@ import (
 	"gostore/chapter11/rs"
 )
 
+// six returns the locations of a blob with one shard on each of six data services.
 func six() Locations { return Locations{"a", "b", "c", "d", "e", "f"} }
 
 func large() rs.Layout { return rs.NewLayout(rs.StripeSize) }
 
-// order returns data services without homes, each in a failure domain of its own. Data services are letters.
+// order returns data services without homes, each in a failure domain of its own. Data services are
+// letters.
 func order(letters string) Order { return inRacks(letters, letters) }
 
-// inRacks returns data services without homes. Each is a letter, and the letter at the same position of racks is its
-// failure domain.
+// inRacks returns data services without homes. Each is a letter, and the letter at the same
+// position of racks is its failure domain.
 func inRacks(letters, racks string) Order {
 	o := Order{Addresses: strings.Split(letters, ""), domains: map[string]string{}}
 	for i, address := range o.Addresses {
@@ -27,46 +29,63 @@ func inRacks(letters, racks string) Order {
 	return o
 }
 
-// TestOneShardAService checks that PlanWrite gives six data services a shard each, and four at most two each.
+// TestOneShardAService checks that PlanWrite gives six data services a shard each, and four at most
+// two each.
 func TestOneShardAService(t *testing.T) {
-	require.Equal(t, six(), Locations{}.PlanWrite(large(), order("abcdef")),
-		"the six shards are not on the six data services, in their order")
-	four := Locations{}.PlanWrite(large(), order("abcd"))
-	require.Equal(t, Locations{"a", "b", "c", "d", "a", "b"}, four,
+	got := Locations{}.PlanWrite(large(), order("abcdef"))
+	require.Equal(t, six(), got, "the six shards are not on the six data services, in their order")
+
+	got = Locations{}.PlanWrite(large(), order("abcd"))
+	require.Equal(t, Locations{"a", "b", "c", "d", "a", "b"}, got,
 		"the shards that are left over are not on the data services with the fewest")
-	two := Locations{"a", "", "b", "c", "d", ""}.PlanWrite(large(), order("abcd"))
-	require.Equal(t, Locations{"a", "b", "b", "c", "d", "c"}, two,
+
+	got = Locations{"a", "", "b", "c", "d", ""}.PlanWrite(large(), order("abcd"))
+	require.Equal(t, Locations{"a", "b", "b", "c", "d", "c"}, got,
 		"the search for shard i does not begin at position i of the order")
 }
 
-// TestConcurrentPlansAgree checks that every shard gets the same location, no matter which shards are already stored.
+// TestConcurrentPlansAgree checks that every shard gets the same location, no matter which shards
+// are already stored.
 func TestConcurrentPlansAgree(t *testing.T) {
-	for stored := range 1 << rs.Shards {
-		located := six()
-		for shard := range located {
-			if stored>>shard&1 == 0 {
-				located[shard] = ""
+	// Try every subset of the shards: bit i says whether shard i is stored.
+	for subset := range 1 << rs.Shards {
+		locations := six()
+		for shard := range locations {
+			if subset&(1<<shard) == 0 {
+				locations[shard] = ""
 			}
 		}
-		require.Equal(t, six(), located.PlanWrite(large(), order("abcdef")),
-			"the location of a shard depends on which others are stored already")
+
+		got := locations.PlanWrite(large(), order("abcdef"))
+		require.Equal(t, six(), got, "the location of a shard depends on which others are stored already")
 	}
 }
 
-// TestPlanRepair checks that PlanRepair places missing shards first, then separates those that share a data service.
+// TestPlanRepair checks that PlanRepair places missing shards first, then separates those that
+// share a data service.
 func TestPlanRepair(t *testing.T) {
-	four := Locations{"a", "b", "c", "d"}
-	require.Equal(t, six(), four.PlanRepair(large(), order("abcdef")),
-		"missing shards do not go to the data services without one")
-	require.Equal(t, Locations{"a", "b", "c", "d", "e"}, four.PlanRepair(large(), order("abcde")),
+	twoMissing := Locations{"a", "b", "c", "d", "", ""}
+
+	got := twoMissing.PlanRepair(large(), order("abcdef"))
+	require.Equal(t, six(), got, "missing shards do not go to the data services without one")
+
+	got = twoMissing.PlanRepair(large(), order("abcde"))
+	require.Equal(t, Locations{"a", "b", "c", "d", "e", ""}, got,
 		"a missing shard does not go to the data service without one")
-	require.Equal(t, four, four.PlanRepair(large(), order("dcba")), "a data service gets a second shard")
-	require.Equal(t, Locations{"e", "f", "c", "d", "a", "b"},
-		Locations{"a", "b", "c", "d", "a", "b"}.PlanRepair(large(), order("abcdef")))
-	require.Equal(t, Locations{"d", "a", "b", "b", "c", "c"},
-		Locations{"a", "a", "b", "b", "c", "c"}.PlanRepair(large(), order("cd")))
-	require.Equal(t, Locations{"a", "b", "c", "d", "e", "a"},
-		Locations{"a", "", "c", "d", "e", "a"}.PlanRepair(large(), order("abcde")),
+
+	got = twoMissing.PlanRepair(large(), order("dcba"))
+	require.Equal(t, twoMissing, got, "a data service gets a second shard")
+
+	got = Locations{"a", "b", "c", "d", "a", "b"}.PlanRepair(large(), order("abcdef"))
+	require.Equal(t, Locations{"e", "f", "c", "d", "a", "b"}, got,
+		"shards that share a data service are not moved in the order of their numbers")
+
+	got = Locations{"a", "a", "b", "b", "c", "c"}.PlanRepair(large(), order("cd"))
+	require.Equal(t, Locations{"d", "a", "b", "b", "c", "c"}, got,
+		"the first shard that shares a data service does not move to the free one")
+
+	got = Locations{"a", "", "c", "d", "e", "a"}.PlanRepair(large(), order("abcde"))
+	require.Equal(t, Locations{"a", "b", "c", "d", "e", "a"}, got,
 		"a missing shard does not come before one that shares a data service")
 }
 
@@ -89,8 +108,8 @@ func TestPaddingHasNoLocation(t *testing.T) {
 	require.Equal(t, Locations{0: "c", 4: "a", 5: "b"}, Locations{0: "a", 4: "a", 5: "b"}.PlanRepair(one, order("abcdef")))
 }
 
-// TestHandoffNodesKeepDomainsApart checks that a handoff node comes from a rack that is under its limit, even if others
-// rank higher.
+// TestHandoffNodesKeepDomainsApart checks that a handoff node comes from a rack that is under its
+// limit, even if others rank higher.
 func TestHandoffNodesKeepDomainsApart(t *testing.T) {
 	racks := inRacks("abcdefghi", "AAABBBCCC")
 	require.Equal(t, Locations{"a", "b", "d", "e", "g", "h"}, Locations{}.PlanWrite(large(), racks),
@@ -100,8 +119,8 @@ func TestHandoffNodesKeepDomainsApart(t *testing.T) {
 	require.Equal(t, "c", targets.Replace(5, "h"), "a data service gets a second shard, although another one has none")
 }
 
-// TestDeadRackIsSkipped checks that a PUT does not try every data service of a large rack that has just failed, and
-// that it is acknowledged without that rack.
+// TestDeadRackIsSkipped checks that a PUT does not try every data service of a large rack that has
+// just failed, and that it is acknowledged without that rack.
 func TestDeadRackIsSkipped(t *testing.T) {
 	targets := NewTargets(Locations{"a", "b", "d", "e", "g", "h"}, inRacks("abcdefghijklm", "AAABBBCCCCCCC"))
 	require.Equal(t, "i", targets.Replace(4, "g"))
@@ -111,42 +130,62 @@ func TestDeadRackIsSkipped(t *testing.T) {
 	require.False(t, targets.ViolatesDomains(targets.locations, 5))
 }
 
-// TestSurplusCopiesSpread checks that duplicate shards do not crowd an object onto fewer than four data services,
-// whatever the order of the replies.
+// TestSurplusCopiesSpread checks that duplicate shards do not crowd an object onto fewer than four
+// data services, whatever the order of the replies.
 func TestSurplusCopiesSpread(t *testing.T) {
-	answers := map[string][]int{"a": {0, 3, 5, 6, -1}, "b": {1, 2, 4}, "c": {0, 1}, "d": {2}, "e": {3}, "f": {4}}
+	replies := map[string][]int{
+		"a": {0, 3, 5, 6, -1}, // the last two are invalid
+		"b": {1, 2, 4},
+		"c": {0, 1},
+		"d": {2},
+		"e": {3},
+		"f": {4},
+	}
+
 	for range 100 {
-		var p Locations
+		var locations Locations
 		for _, i := range rand.Perm(rs.Shards) {
 			address := six()[i]
-			p = p.Merge(address, answers[address])
+			locations = locations.Merge(address, replies[address])
 		}
-		require.Equal(t, rs.Shards, p.NumShards())
-		require.GreaterOrEqual(t, p.NumNodes(), rs.DataShards, p)
+
+		require.Equal(t, rs.Shards, locations.NumShards(), "a shard is missing from %q", locations)
+		require.GreaterOrEqual(t, locations.NumNodes(), rs.DataShards, "too few data services in %q", locations)
 	}
 }
 
-// TestMergeMissingSpreads checks that MergeMissing takes over a shard of another data service only while fewer than
-// four hold any.
+// TestMergeMissingSpreads checks that MergeMissing takes over a shard of another data service only
+// while fewer than four hold any.
 func TestMergeMissingSpreads(t *testing.T) {
-	three := Locations{"a", "a", "a", "b", "a", "c"}
-	require.Equal(t, Locations{"d", "d", "a", "b", "a", "c"}, three.MergeMissing("d", []int{0, 1}))
-	four := Locations{"a", "a", "b", "c", "d", ""}
-	require.Equal(t, Locations{"a", "a", "b", "c", "d", "e"}, four.MergeMissing("e", []int{0, 5}))
+	onThree := Locations{"a", "a", "a", "b", "a", "c"}
+	require.Equal(t, Locations{"d", "d", "a", "b", "a", "c"}, onThree.MergeMissing("d", []int{0, 1}))
+
+	onFour := Locations{"a", "a", "b", "c", "d", ""}
+	require.Equal(t, Locations{"a", "a", "b", "c", "d", "e"}, onFour.MergeMissing("e", []int{0, 5}))
 }
 
+// TestTwoOfSixAreReplaced checks that two of six data services may refuse a shard, but not three.
 func TestTwoOfSixAreReplaced(t *testing.T) {
 	targets := NewTargets(six(), order("abcdef"))
+
 	for _, shard := range []int{0, 3} {
-		require.NotContains(t, []string{"", "a", "d"}, targets.Replace(shard, six()[shard]))
+		replacement := targets.Replace(shard, six()[shard])
+		require.NotContains(t, []string{"", "a", "d"}, replacement)
 	}
+
 	require.Equal(t, 4, targets.locations.NumNodes())
 	for _, address := range targets.locations {
-		require.LessOrEqual(t, targets.locations.ShardsOn(address), 2, "spread over those that are left")
+		require.LessOrEqual(t, targets.locations.ShardsOn(address), 2, "the shards are not spread evenly")
 	}
-	require.Empty(t, targets.Replace(1, "b"), "only two may be replaced")
+
+	replacement := targets.Replace(1, "b")
+	require.Empty(t, replacement, "a data service is replaced, although only three are left")
 }
 
+// TestNothingReplacesATargetOfARepair checks that there are no replacements without an order.
 func TestNothingReplacesATargetOfARepair(t *testing.T) {
-	require.Empty(t, NewTargets(six(), Order{}).Replace(4, "e"))
+	targets := NewTargets(six(), Order{})
+
+	replacement := targets.Replace(4, "e")
+	require.Empty(t, replacement)
 }

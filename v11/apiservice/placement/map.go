@@ -7,8 +7,9 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Change says that a data service has joined the store or, with weight 0, has left it. A data service is identified by
-// its STORE_ROOT, not by its address, so a disk keeps its shards if it moves to another machine.
+// Change says that a data service has joined the store or, with weight 0, has left it. A data
+// service is identified by its STORE_ROOT, not by its address, so a disk keeps its shards if it
+// moves to another machine.
 type Change struct {
 	ID      string `json:"id"`      // from the file STORE_ROOT/id
 	Address string `json:"address"` // where it was last heard
@@ -16,8 +17,8 @@ type Change struct {
 	Weight  int64  `json:"weight"`  // its share of all shards, relative to the others
 }
 
-// Map is the history of a store's data services. Processes with the same map compute the same homes without talking to
-// each other. A Map is immutable.
+// Map is the history of a store's data services. Processes with the same map compute the same homes
+// without talking to each other. A Map is immutable.
 type Map struct {
 	Changes []Change
 	Peak    int // the most members that the store has ever had
@@ -37,39 +38,60 @@ type event struct {
 type member struct {
 	key    uint64 // hash of the ID
 	weight float64
-	domain uint64 // hash of the name
-	left   int    // number of the event in which it has left, or 0
+	domain uint64 // hash of the failure domain's name
+	leftAt int    // number of the event in which it has left, or 0
 	*Change
 }
 
-func newMember(c *Change) *member {
-	return &member{key: xxh3.HashString(c.ID), weight: float64(c.Weight), domain: xxh3.HashString(c.Domain), Change: c}
+func newMember(change *Change) *member {
+	return &member{
+		key:    xxh3.HashString(change.ID),
+		weight: float64(change.Weight),
+		domain: xxh3.HashString(change.Domain),
+		Change: change,
+	}
 }
 
-// NewMap returns the map with these changes. A member that joins again, with another weight or domain, leaves first.
+// NewMap returns the map with these changes. A member that joins again, with another weight or
+// domain, leaves first.
 func NewMap(changes []Change) *Map {
 	m := &Map{Changes: changes, members: map[string]*member{}}
-	var others []*member // events share this slice, so it is copied before anything is deleted
-	for i, c := range changes {
-		if old := m.members[c.ID]; old != nil {
-			old.left = len(m.events)
-			delete(m.members, c.ID)
-			if len(others) > len(m.members)*9/8 {
-				others = slices.DeleteFunc(slices.Clone(others), func(other *member) bool { return other.left > 0 })
-			}
-			m.events = append(m.events, event{member: old, leaves: true, others: others})
+
+	var others []*member // all members, and a few that have left
+	for i, change := range changes {
+		if leaving := m.members[change.ID]; leaving != nil {
+			leaving.leftAt = len(m.events)
+			delete(m.members, change.ID)
+			others = pruneFormerMembers(others, len(m.members))
+			m.events = append(m.events, event{member: leaving, leaves: true, others: others})
 		}
-		if c.Weight > 0 {
-			m.members[c.ID] = newMember(&changes[i])
+
+		if change.Weight > 0 {
+			joining := newMember(&changes[i])
+			m.members[change.ID] = joining
 			m.Peak = max(m.Peak, len(m.members))
-			others = append(others, m.members[c.ID])
-			m.events = append(m.events, event{member: m.members[c.ID]})
+			others = append(others, joining)
+			m.events = append(m.events, event{member: joining})
 		}
 	}
 	return m
 }
 
-// Member returns the change with which a data service has joined. If it is not a member, the weight is 0.
+// pruneFormerMembers returns the list without the members that have left. Events share the list, so
+// that takes a copy. To save memory, it does nothing while there is at most one former member for
+// every eight current ones.
+func pruneFormerMembers(list []*member, numCurrent int) []*member {
+	numFormer := len(list) - numCurrent
+	if numFormer <= numCurrent/8 {
+		return list
+	}
+
+	list = slices.Clone(list)
+	return slices.DeleteFunc(list, func(m *member) bool { return m.leftAt > 0 })
+}
+
+// Member returns the change with which a data service has joined. If it is not a member, the weight
+// is 0.
 func (m *Map) Member(id string) Change {
 	if found := m.members[id]; found != nil {
 		return *found.Change
@@ -78,8 +100,11 @@ func (m *Map) Member(id string) Change {
 }
 
 // Members returns the data services that have not left, sorted by ID.
-func (m *Map) Members() (members []Change) {
-	for _, id := range slices.Sorted(maps.Keys(m.members)) {
+func (m *Map) Members() []Change {
+	ids := slices.Sorted(maps.Keys(m.members))
+
+	var members []Change
+	for _, id := range ids {
 		members = append(members, m.Member(id))
 	}
 	return members

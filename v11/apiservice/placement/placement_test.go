@@ -8,20 +8,23 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOrderDoesNotDependOnTheListsOrder checks that API services agree, however their lists of data services are
-// sorted.
+// TestOrderDoesNotDependOnTheListsOrder checks that API services agree, however their lists of data
+// services are sorted.
 func TestOrderDoesNotDependOnTheListsOrder(t *testing.T) {
 	list := equalDisks(6)
 	want := NewOrder(blob(0), Locations{}, list).Addresses
 	require.Equal(t, equalDisks(6), list, "NewOrder changes the slice of its caller")
 	require.Len(t, want, 6)
+
 	for range 20 {
 		rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
-		require.Equal(t, want, NewOrder(blob(0), Locations{}, list).Addresses, "the result depends on the order of the list")
+		got := NewOrder(blob(0), Locations{}, list).Addresses
+		require.Equal(t, want, got, "the result depends on the order of the addresses")
 	}
 }
 
-// TestHandoffNodeIsTheNextHome checks that a shard need not move again if it is on a handoff node and its home leaves.
+// TestHandoffNodeIsTheNextHome checks that a shard need not move again if it is on a handoff node
+// and its home leaves.
 func TestHandoffNodeIsTheNextHome(t *testing.T) {
 	all := threeRacks(9)
 	before, after := NewMap(all), NewMap(append(slices.Clone(all), leaving(all[0])))
@@ -31,8 +34,8 @@ func TestHandoffNodeIsTheNextHome(t *testing.T) {
 	}
 }
 
-// TestScoreFollowsWeight checks that a data service has the highest score for a share of all blobs that is proportional
-// to its weight.
+// TestScoreFollowsWeight checks that a data service has the highest score for a share of all blobs
+// that is proportional to its weight.
 func TestScoreFollowsWeight(t *testing.T) {
 	const blobs = 30_000
 	disks, first := equalDisks(4), map[string]float64{}

@@ -6,32 +6,51 @@ import (
 	"gostore/chapter12/rs"
 )
 
-// Usable returns what percentage of each member's disk can be filled, by ID. A data service gets one shard of a blob,
-// and a domain two if there are enough. So a disk or a domain that is much larger than the others stays partly empty.
+// Usable returns what percentage of each member's disk can be filled, by ID. A data service gets
+// one shard of a blob, and a domain two if there are enough. So a disk or a domain that is much
+// larger than the others stays partly empty.
 func (m *Map) Usable() map[string]int {
-	all, usable := m.Members(), map[string]int{}
-	// fill returns the capacity of each domain in shards, and how many it gets, if the store has n objects.
-	fill := func(n, perDomain float64) (capacity map[string]float64, total float64) {
-		capacity = map[string]float64{}
-		for _, u := range all {
-			capacity[u.Domain] += min(float64(u.Weight), n) // in units of weight
-		}
-		for _, shards := range capacity {
-			total += min(shards, perDomain*n)
-		}
-		return capacity, total
-	}
+	members := m.Members()
+
+	// If not even one blob fits, there are too few domains, and their limit does not apply.
 	perDomain := float64(MaxPerDomain)
-	if _, total := fill(1, perDomain); total < rs.Shards {
+	capacities := domainCapacities(members, 1)
+	if totalCapacity(capacities, perDomain) < rs.Shards {
 		perDomain = rs.Shards
 	}
-	n, capacity, total := math.Inf(1), map[string]float64{}, 0.0
-	for range 100 { // n falls to the largest number of objects whose shards all fit
-		capacity, total = fill(n, perDomain)
-		n = total / rs.Shards
+
+	// Find the largest number of blobs whose shards all fit. Each round lowers the estimate.
+	const rounds = 100
+	numBlobs := math.Inf(1)
+	for range rounds {
+		capacities = domainCapacities(members, numBlobs)
+		numBlobs = totalCapacity(capacities, perDomain*numBlobs) / rs.Shards
 	}
-	for _, u := range all {
-		usable[u.ID] = int(math.Round(100 * min(1, n/float64(u.Weight)) * min(1, perDomain*n/capacity[u.Domain])))
+
+	usable := map[string]int{}
+	for _, disk := range members {
+		shareOfDisk := min(1, numBlobs/float64(disk.Weight))
+		shareOfDomain := min(1, perDomain*numBlobs/capacities[disk.Domain])
+		usable[disk.ID] = int(math.Round(100 * shareOfDisk * shareOfDomain))
 	}
 	return usable
+}
+
+// domainCapacities returns how many shards the disks of each failure domain can hold, if a disk
+// gets at most one shard of each blob. A shard takes one unit of weight.
+func domainCapacities(members []Change, numBlobs float64) map[string]float64 {
+	capacities := map[string]float64{}
+	for _, disk := range members {
+		capacities[disk.Domain] += min(float64(disk.Weight), numBlobs)
+	}
+	return capacities
+}
+
+// totalCapacity adds up the capacities of the domains, but counts at most limit shards for each.
+func totalCapacity(capacities map[string]float64, limit float64) float64 {
+	total := 0.0
+	for _, shards := range capacities {
+		total += min(shards, limit)
+	}
+	return total
 }

@@ -6,52 +6,92 @@ import (
 	"gostore/chapter5/rs"
 )
 
-// Locations maps each shard of a blob to the data service that holds it or should get it, or to "" if there is none.
+// Locations maps each shard of a blob to the data service that holds it or should get it, or to ""
+// if there is none.
 type Locations [rs.Shards]string
 
-// PlanRepair assigns shards to the data services that have none yet, in the given order. Each gets at most one: first
-// the missing shards, then shards that share a data service with another one, because both would be lost together.
+// PlanRepair assigns shards to the data services that have none yet, in the given order. Each gets
+// at most one: first the missing shards, then shards that share a data service with another one,
+// because both would be lost together.
 func (locs Locations) PlanRepair(order []string) Locations {
 	for _, address := range order {
 		if locs.ShardsOn(address) > 0 {
 			continue
 		}
-		shard := slices.Index(locs[:], "")
+
+		shard := locs.firstMissing()
 		if shard < 0 {
-			shard = slices.IndexFunc(locs[:], func(holder string) bool { return locs.ShardsOn(holder) > 1 })
+			shard = locs.firstSharing()
 		}
-		if shard >= 0 {
-			locs[shard] = address
+		if shard < 0 {
+			break // every shard has a data service of its own
 		}
+
+		locs[shard] = address
 	}
 	return locs
 }
 
-// PlanWrite gives every shard a location: first as many data services as possible get one each. Shards that are left
-// over go to the data services with the fewest shards. Ties are broken by position: shard i starts its search at
-// order[i] and wraps around. So API services that store the same blob at the same time choose the same locations.
-// order must not be empty.
+// PlanWrite gives every shard a location: first as many data services as possible get one each.
+// Shards that are left over go to the data services with the fewest shards. order must not be
+// empty.
+//
+// Ties are broken by position: shard i starts its search at order[i] and wraps around. So API
+// services that store the same blob at the same time choose the same locations.
 func (locs Locations) PlanWrite(order []string) Locations {
 	locs = locs.PlanRepair(order)
+
 	for shard, address := range locs {
 		if address == "" {
 			first := shard % len(order)
-			locs[shard] = locs.least(slices.Concat(order[first:], order[:first]))
+			rotated := slices.Concat(order[first:], order[:first])
+			locs[shard] = locs.leastLoaded(rotated)
 		}
 	}
 	return locs
 }
 
-// least returns the address with the fewest shards. If there are several, it returns the first.
-func (locs Locations) least(addresses []string) string {
-	return slices.MinFunc(addresses, func(a, b string) int { return locs.ShardsOn(a) - locs.ShardsOn(b) })
+// firstMissing returns the first shard that needs a location, or -1.
+func (locs Locations) firstMissing() int {
+	for shard, address := range locs {
+		if address == "" {
+			return shard
+		}
+	}
+	return -1
+}
+
+// firstSharing returns the first shard that shares its data service with another one, or -1.
+func (locs Locations) firstSharing() int {
+	for shard, address := range locs {
+		if address != "" && locs.ShardsOn(address) > 1 {
+			return shard
+		}
+	}
+	return -1
+}
+
+// leastLoaded returns the address with the fewest shards. If there are several, it returns the
+// first.
+func (locs Locations) leastLoaded(addresses []string) string {
+	best := addresses[0]
+	for _, address := range addresses[1:] {
+		if locs.ShardsOn(address) < locs.ShardsOn(best) {
+			best = address
+		}
+	}
+	return best
 }
 
 // NumShards returns how many shards have a location.
-func (locs Locations) NumShards() int { return rs.Shards - locs.ShardsOn("") }
+func (locs Locations) NumShards() int {
+	withoutLocation := locs.ShardsOn("")
+	return rs.Shards - withoutLocation
+}
 
 // ShardsOn returns how many shards a data service has.
-func (locs Locations) ShardsOn(address string) (n int) {
+func (locs Locations) ShardsOn(address string) int {
+	n := 0
 	for _, holder := range locs {
 		if holder == address {
 			n++
@@ -62,34 +102,49 @@ func (locs Locations) ShardsOn(address string) (n int) {
 
 // NumNodes returns how many different data services have shards.
 func (locs Locations) NumNodes() int {
-	holders := slices.DeleteFunc(locs[:], func(address string) bool { return address == "" })
-	slices.Sort(holders)
-	return len(slices.Compact(holders))
+	n := 0
+	for shard, address := range locs {
+		alreadyCounted := slices.Contains(locs[:shard], address)
+		if address != "" && !alreadyCounted {
+			n++
+		}
+	}
+	return n
 }
 
-// Merge returns locs with the shards that a data service holds. Two data services may hold the same shard, for example
-// if one was down while the blob was uploaded again. Then Merge chooses the one that spreads the shards more evenly. It
-// ignores invalid shard numbers.
+// Merge returns locs plus the shards that the data service at address holds. It ignores invalid
+// shard numbers.
+//
+// Two data services may hold the same shard, for example if one was down while the blob was
+// uploaded again. Then Merge chooses the one that spreads the shards more evenly.
 func (locs Locations) Merge(address string, shards []int) Locations {
 	for _, shard := range shards {
 		if shard < 0 || shard >= rs.Shards {
 			continue
 		}
-		if other := locs[shard]; other == "" || locs.ShardsOn(other) > locs.ShardsOn(address)+1 {
+
+		holder := locs[shard]
+		spreadsBetter := locs.ShardsOn(holder) > locs.ShardsOn(address)+1
+		if holder == "" || spreadsBetter {
 			locs[shard] = address
 		}
 	}
 	return locs
 }
 
-// MergeMissing returns locs with those shards of a data service that no other one has. While fewer than four data
-// services hold shards, it takes over others too. Use it for slow data services.
+// MergeMissing is Merge for a slow data service, which should be used as little as possible: it
+// adds only the shards that have no location yet. But while fewer than four data services hold
+// shards, it does the same as Merge.
 func (locs Locations) MergeMissing(address string, shards []int) Locations {
 	if locs.NumNodes() < rs.DataShards {
 		return locs.Merge(address, shards)
 	}
+
 	for _, shard := range shards {
-		if shard >= 0 && shard < rs.Shards && locs[shard] == "" {
+		if shard < 0 || shard >= rs.Shards {
+			continue
+		}
+		if locs[shard] == "" {
 			locs[shard] = address
 		}
 	}

@@ -2,6 +2,7 @@ package placement
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,87 +10,128 @@ import (
 	"gostore/chapter6/rs"
 )
 
+// six returns the locations of a blob with one shard on each of six data services.
 func six() Locations { return Locations{"a", "b", "c", "d", "e", "f"} }
 
-func order(p Locations) []string { return p[:] }
+// order returns one data service for each letter.
+func order(letters string) []string { return strings.Split(letters, "") }
 
-// TestOneShardAService checks that PlanWrite gives six data services a shard each, and four at most two each.
+// TestOneShardAService checks that PlanWrite gives six data services a shard each, and four at most
+// two each.
 func TestOneShardAService(t *testing.T) {
-	require.Equal(t, six(), Locations{}.PlanWrite(order(six())),
-		"the six shards are not on the six data services, in their order")
-	four := Locations{}.PlanWrite([]string{"a", "b", "c", "d"})
-	require.Equal(t, Locations{"a", "b", "c", "d", "a", "b"}, four,
+	got := Locations{}.PlanWrite(order("abcdef"))
+	require.Equal(t, six(), got, "the six shards are not on the six data services, in their order")
+
+	got = Locations{}.PlanWrite(order("abcd"))
+	require.Equal(t, Locations{"a", "b", "c", "d", "a", "b"}, got,
 		"the shards that are left over are not on the data services with the fewest")
-	two := Locations{"a", "", "b", "c", "d", ""}.PlanWrite([]string{"a", "b", "c", "d"})
-	require.Equal(t, Locations{"a", "b", "b", "c", "d", "c"}, two,
+
+	got = Locations{"a", "", "b", "c", "d", ""}.PlanWrite(order("abcd"))
+	require.Equal(t, Locations{"a", "b", "b", "c", "d", "c"}, got,
 		"the search for shard i does not begin at position i of the order")
 }
 
-// TestConcurrentPlansAgree checks that every shard gets the same location, no matter which shards are already stored.
+// TestConcurrentPlansAgree checks that every shard gets the same location, no matter which shards
+// are already stored.
 func TestConcurrentPlansAgree(t *testing.T) {
-	for stored := range 1 << rs.Shards {
-		located := six()
-		for shard := range located {
-			if stored>>shard&1 == 0 {
-				located[shard] = ""
+	// Try every subset of the shards: bit i says whether shard i is stored.
+	for subset := range 1 << rs.Shards {
+		locations := six()
+		for shard := range locations {
+			if subset&(1<<shard) == 0 {
+				locations[shard] = ""
 			}
 		}
-		require.Equal(t, six(), located.PlanWrite(order(six())),
-			"the location of a shard depends on which others are stored already")
+
+		got := locations.PlanWrite(order("abcdef"))
+		require.Equal(t, six(), got, "the location of a shard depends on which others are stored already")
 	}
 }
 
-// TestPlanRepair checks that PlanRepair places missing shards first, then separates those that share a data service.
+// TestPlanRepair checks that PlanRepair places missing shards first, then separates those that
+// share a data service.
 func TestPlanRepair(t *testing.T) {
-	four := Locations{"a", "b", "c", "d"}
-	require.Equal(t, six(), four.PlanRepair(order(six())), "missing shards do not go to the data services without one")
-	require.Equal(t, Locations{"a", "b", "c", "d", "e"}, four.PlanRepair([]string{"a", "b", "c", "d", "e"}),
+	twoMissing := Locations{"a", "b", "c", "d", "", ""}
+
+	got := twoMissing.PlanRepair(order("abcdef"))
+	require.Equal(t, six(), got, "missing shards do not go to the data services without one")
+
+	got = twoMissing.PlanRepair(order("abcde"))
+	require.Equal(t, Locations{"a", "b", "c", "d", "e", ""}, got,
 		"a missing shard does not go to the data service without one")
-	require.Equal(t, four, four.PlanRepair([]string{"d", "c", "b", "a"}), "a data service gets a second shard")
-	require.Equal(t, Locations{"e", "f", "c", "d", "a", "b"}, Locations{"a", "b", "c", "d", "a", "b"}.PlanRepair(order(six())),
-		"shards that share a data service are not moved, the first one first")
-	require.Equal(t, Locations{"d", "a", "b", "b", "c", "c"}, Locations{"a", "a", "b", "b", "c", "c"}.PlanRepair([]string{"c", "d"}),
-		"a shared data service does not give its first shard to a free one")
-	require.Equal(t, Locations{"a", "b", "c", "d", "e", "a"}, Locations{"a", "", "c", "d", "e", "a"}.PlanRepair(order(six())[:5]),
+
+	got = twoMissing.PlanRepair(order("dcba"))
+	require.Equal(t, twoMissing, got, "a data service gets a second shard")
+
+	got = Locations{"a", "b", "c", "d", "a", "b"}.PlanRepair(order("abcdef"))
+	require.Equal(t, Locations{"e", "f", "c", "d", "a", "b"}, got,
+		"shards that share a data service are not moved in the order of their numbers")
+
+	got = Locations{"a", "a", "b", "b", "c", "c"}.PlanRepair(order("cd"))
+	require.Equal(t, Locations{"d", "a", "b", "b", "c", "c"}, got,
+		"the first shard that shares a data service does not move to the free one")
+
+	got = Locations{"a", "", "c", "d", "e", "a"}.PlanRepair(order("abcde"))
+	require.Equal(t, Locations{"a", "b", "c", "d", "e", "a"}, got,
 		"a missing shard does not come before one that shares a data service")
 }
 
-// TestSurplusCopiesSpread checks that duplicate shards do not crowd an object onto fewer than four data services,
-// whatever the order of the replies.
+// TestSurplusCopiesSpread checks that duplicate shards do not crowd an object onto fewer than four
+// data services, whatever the order of the replies.
 func TestSurplusCopiesSpread(t *testing.T) {
-	answers := map[string][]int{"a": {0, 3, 5, 6, -1}, "b": {1, 2, 4}, "c": {0, 1}, "d": {2}, "e": {3}, "f": {4}}
+	replies := map[string][]int{
+		"a": {0, 3, 5, 6, -1}, // the last two are invalid
+		"b": {1, 2, 4},
+		"c": {0, 1},
+		"d": {2},
+		"e": {3},
+		"f": {4},
+	}
+
 	for range 100 {
-		var p Locations
+		var locations Locations
 		for _, i := range rand.Perm(rs.Shards) {
-			address := order(six())[i]
-			p = p.Merge(address, answers[address])
+			address := six()[i]
+			locations = locations.Merge(address, replies[address])
 		}
-		require.Equal(t, rs.Shards, p.NumShards())
-		require.GreaterOrEqual(t, p.NumNodes(), rs.DataShards, p)
+
+		require.Equal(t, rs.Shards, locations.NumShards(), "a shard is missing from %q", locations)
+		require.GreaterOrEqual(t, locations.NumNodes(), rs.DataShards, "too few data services in %q", locations)
 	}
 }
 
-// TestMergeMissingSpreads checks that MergeMissing takes over a shard of another data service only while fewer than
-// four hold any.
+// TestMergeMissingSpreads checks that MergeMissing takes over a shard of another data service only
+// while fewer than four hold any.
 func TestMergeMissingSpreads(t *testing.T) {
-	three := Locations{"a", "a", "a", "b", "a", "c"}
-	require.Equal(t, Locations{"d", "d", "a", "b", "a", "c"}, three.MergeMissing("d", []int{0, 1}))
-	four := Locations{"a", "a", "b", "c", "d", ""}
-	require.Equal(t, Locations{"a", "a", "b", "c", "d", "e"}, four.MergeMissing("e", []int{0, 5}))
+	onThree := Locations{"a", "a", "a", "b", "a", "c"}
+	require.Equal(t, Locations{"d", "d", "a", "b", "a", "c"}, onThree.MergeMissing("d", []int{0, 1}))
+
+	onFour := Locations{"a", "a", "b", "c", "d", ""}
+	require.Equal(t, Locations{"a", "a", "b", "c", "d", "e"}, onFour.MergeMissing("e", []int{0, 5}))
 }
 
+// TestTwoOfSixAreReplaced checks that two of six data services may refuse a shard, but not three.
 func TestTwoOfSixAreReplaced(t *testing.T) {
-	targets := NewTargets(six(), order(six()))
+	targets := NewTargets(six(), order("abcdef"))
+
 	for _, shard := range []int{0, 3} {
-		require.NotContains(t, []string{"", "a", "d"}, targets.Replace(shard, six()[shard]))
+		replacement := targets.Replace(shard, six()[shard])
+		require.NotContains(t, []string{"", "a", "d"}, replacement)
 	}
+
 	require.Equal(t, 4, targets.locations.NumNodes())
 	for _, address := range targets.locations {
-		require.LessOrEqual(t, targets.locations.ShardsOn(address), 2, "spread over those that are left")
+		require.LessOrEqual(t, targets.locations.ShardsOn(address), 2, "the shards are not spread evenly")
 	}
-	require.Empty(t, targets.Replace(1, "b"), "only two may be replaced")
+
+	replacement := targets.Replace(1, "b")
+	require.Empty(t, replacement, "a data service is replaced, although only three are left")
 }
 
+// TestNothingReplacesATargetOfARepair checks that there are no replacements without an order.
 func TestNothingReplacesATargetOfARepair(t *testing.T) {
-	require.Empty(t, NewTargets(six(), nil).Replace(4, "e"))
+	targets := NewTargets(six(), nil)
+
+	replacement := targets.Replace(4, "e")
+	require.Empty(t, replacement)
 }
