@@ -145,7 +145,7 @@ labs:
       - name: a shard stays on a retiring disk if its home is down
         replace: ["cost += retiringCost", "cost += 0"]
       - name: the home is listed twice
-        replace: [" && !slices.Contains(files, f)", ""]
+        replace: ["slices.Contains(files, intact)", "false"]
 
 finish:
   en: |

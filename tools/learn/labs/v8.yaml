@@ -153,7 +153,7 @@ labs:
         names: [Service, File, Blob, Step, Reason, Blob.Without, isIntact, where]
         why: {en: the facts and the answer, zh: 已知的事实和要给出的答案}
       - file: maintenance/plan/plan.go
-        names: [Blob.isSpread, Blob.sources, planner.surplus, planner.shortage, planner.stuck, unique]
+        names: [Blob.isSpread, Blob.sources, planner.splitSurplus, planner.explainShortage, planner.explainLeftovers, unique]
         why: {en: the parts of the rules, zh: 各条规则要用的函数}
       - file: maintenance/plan/target.go
         names: [planner.target, newPlanner, planner.isLost]
@@ -165,8 +165,8 @@ labs:
         zh: 绝大多数内容的分片已经分散存放，所以先检查这一点，在此之前不要创建 planner，也不要分配内存。否则，目标里有而 b.Files 里没有的文件，要从 b.sources() 重建，原因是 NeedsRebuild。
       - en: Remove all surplus files whose data service can delete, with the reason HasSurplus. Put the intact files that stay into Read, because the executor must verify them first.
         zh: 多余的文件里，所在数据服务能删除的都要删除，原因是 HasSurplus。把要保留的完好文件放进 Read，因为执行器必须先校验它们。
-      - en: A lost blob has the reason IsLost. Any other blob waits, with the reasons from p.shortage and p.stuck, each only once.
-        zh: 内容丢失时，原因是 IsLost。其余情况都是等待，原因来自 p.shortage 和 p.stuck，不能重复。
+      - en: A lost blob has the reason IsLost. Any other blob waits, with the reasons from p.explainShortage and p.explainLeftovers, each only once.
+        zh: 内容丢失时，原因是 IsLost。其余情况都是等待，原因来自 p.explainShortage 和 p.explainLeftovers，不能重复。
     test:
       maintenance/plan:
         - TestHealthyBlobCostsNothing

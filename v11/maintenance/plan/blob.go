@@ -35,9 +35,10 @@ type Blob struct {
 
 // Step is what to do next. It has at least one reason, unless the action is Nothing.
 type Step struct {
-	Action      Action
-	Read, Files []File
-	Reasons     []Reason
+	Action  Action
+	Read    []File // the files to read first
+	Files   []File // the files to write or remove
+	Reasons []Reason
 }
 
 // Action is the kind of a step.
@@ -54,7 +55,10 @@ const (
 )
 
 // Reason says what is wrong with a blob. Address is "" unless one data service is the cause.
-type Reason struct{ Why, Address string }
+type Reason struct {
+	Why     string
+	Address string
+}
 
 // The values of Why. Operators read them in the report.
 const (
@@ -80,96 +84,147 @@ type Safety struct {
 	Domain   bool // or else any one failure domain
 }
 
-// Safety counts only the intact files on data services that are up.
+// unreadable is the value of Safety.Services for a blob that cannot be read now.
+const unreadable = -1
+
+// Safety returns which failures the blob would survive. Only intact files on data services that are
+// up count.
 func (b Blob) Safety() Safety {
-	safety, needed := Safety{Services: b.mayFail()}, b.Needed()
-	for _, f := range b.Files {
-		if b.shards(func(g File) bool { return isIntact(g) && !sameDomain(f.On, g.On) }) < needed {
-			return safety
-		}
+	failures := b.toleratedFailures()
+	return Safety{
+		Services: failures,
+		Domain:   failures > 0 && b.survivesAnyDomain(),
 	}
-	safety.Domain = safety.Services > 0
-	return safety
 }
 
-// HasDomains reports whether there are three failure domains or more. With fewer, six shards cannot survive one.
+// survivesAnyDomain reports whether enough shards remain, whichever failure domain fails.
+func (b Blob) survivesAnyDomain() bool {
+	needed := b.Needed()
+	for _, failed := range b.Files {
+		remains := func(f File) bool { return isIntact(f) && !sameDomain(failed.On, f.On) }
+		if b.countShards(remains) < needed {
+			return false
+		}
+	}
+	return true
+}
+
+// HasDomains reports whether there are three failure domains or more. With fewer, six shards cannot
+// survive one.
 func HasDomains(services []*Service) bool {
-	var second *Service
-	for _, s := range services {
-		if sameDomain(s, services[0]) {
+	var second *Service // a data service in another domain than the first one
+	for _, service := range services {
+		if sameDomain(service, services[0]) {
 			continue
 		}
-		if second != nil && !sameDomain(s, second) {
+		if second != nil && !sameDomain(service, second) {
 			return true
 		}
-		second = s
+		second = service
 	}
 	return false
 }
 
-func sameDomain(a, b *Service) bool { return a == b || a.Domain != "" && a.Domain == b.Domain }
+// sameDomain reports whether two data services are in the same failure domain. One without a domain
+// is in a domain of its own.
+func sameDomain(a, b *Service) bool {
+	if a == b {
+		return true
+	}
+	return a.Domain != "" && a.Domain == b.Domain
+}
 
-// mayFail tries the failure of every data service that has a file, and of every pair.
-func (b Blob) mayFail() int {
+// toleratedFailures returns how many data services may fail in the worst case: 0, 1, 2, or
+// unreadable. It tries the failure of every data service that has a file, and of every pair.
+func (b Blob) toleratedFailures() int {
 	if b.isSpread() {
 		return rs.ParityShards
 	}
-	needed := b.Needed()
-	survives := func(x, y *Service) bool {
-		return b.shards(func(f File) bool { return isIntact(f) && f.On != x && f.On != y }) >= needed
+	if b.Undecodable || !b.isReadableWithout(nil, nil) {
+		return unreadable
 	}
-	if b.Undecodable || !survives(nil, nil) {
-		return -1
-	}
+
 	failures := rs.ParityShards
-	for i, f := range b.Files {
-		if !survives(f.On, nil) {
+	for i, file := range b.Files {
+		if !b.isReadableWithout(file.On, nil) {
 			return 0
 		}
-		if slices.ContainsFunc(b.Files[:i], func(g File) bool { return !survives(f.On, g.On) }) {
-			failures = 1
+		for _, other := range b.Files[:i] {
+			if !b.isReadableWithout(file.On, other.On) {
+				failures = 1
+				break
+			}
 		}
 	}
 	return failures
 }
 
-// Without returns the blob without the files that drop selects.
+// isReadableWithout reports whether enough intact shards remain if two data services fail. Either
+// may be nil.
+func (b Blob) isReadableWithout(first, second *Service) bool {
+	remains := func(f File) bool { return isIntact(f) && f.On != first && f.On != second }
+	return b.countShards(remains) >= b.Needed()
+}
+
+// Without returns the blob without the files that drop selects. The caller's files do not change.
 func (b Blob) Without(drop func(File) bool) Blob {
-	if slices.ContainsFunc(b.Files, drop) {
-		b.Files = slices.DeleteFunc(slices.Clone(b.Files), drop)
+	if !slices.ContainsFunc(b.Files, drop) {
+		return b
 	}
+
+	files := slices.Clone(b.Files)
+	b.Files = slices.DeleteFunc(files, drop)
 	return b
 }
 
-// Needs reports whether the blob is less safe, or has fewer intact shards, without the files that drop selects. An
-// unreadable blob also needs a corrupt file that is all that remains of a shard.
+// Needs reports whether the blob is less safe, or has fewer intact shards, without the files that
+// drop selects. An unreadable blob also needs a corrupt file that is all that remains of a shard.
 func (b Blob) Needs(drop func(File) bool) bool {
 	rest := b.Without(drop)
-	before, after := b.Safety(), rest.Safety()
-	return after != before || rest.shards(isIntact) < b.shards(isIntact) ||
-		before.Services < 0 && rest.shards(isUp) < b.shards(isUp)
+	safety := b.Safety()
+
+	if rest.Safety() != safety {
+		return true
+	}
+	if rest.countShards(isIntact) < b.countShards(isIntact) {
+		return true
+	}
+	return safety.Services == unreadable && rest.countShards(isUp) < b.countShards(isUp)
 }
 
-// shards returns the number of different shards among the files that count.
-func (b Blob) shards(counts func(File) bool) int {
-	var set uint
-	for _, f := range b.Files {
-		if counts(f) {
-			set |= 1 << f.Shard
+// countShards returns the number of different shards among the files that include selects.
+func (b Blob) countShards(include func(File) bool) int {
+	var seen uint // one bit per shard
+	for _, file := range b.Files {
+		if include(file) {
+			seen |= 1 << file.Shard
 		}
 	}
-	return bits.OnesCount(set)
+	return bits.OnesCount(seen)
 }
 
+// hasIntact reports whether a shard has an intact file.
 func (b Blob) hasIntact(shard int) bool {
 	return slices.ContainsFunc(b.Files, func(f File) bool { return f.Shard == shard && isIntact(f) })
 }
 
-func isUp(f File) bool                  { return !f.On.Down }
-func isIntact(f File) bool              { return !f.On.Down && !f.Corrupt }
-func isShard(shard int) func(File) bool { return func(f File) bool { return f.Shard == shard } }
+// isUp reports whether the file's data service is up.
+func isUp(f File) bool {
+	return !f.On.Down
+}
 
-// where returns a new slice with the elements that is selects.
-func where[T any](all []T, is func(T) bool) []T {
-	return slices.DeleteFunc(slices.Clone(all), func(x T) bool { return !is(x) })
+// isIntact reports whether the file can be read now, as far as we know.
+func isIntact(f File) bool {
+	return !f.On.Down && !f.Corrupt
+}
+
+// isShard returns a function that selects the files of one shard.
+func isShard(shard int) func(File) bool {
+	return func(f File) bool { return f.Shard == shard }
+}
+
+// where returns a new slice with the elements for which keep returns true.
+func where[T any](all []T, keep func(T) bool) []T {
+	kept := slices.Clone(all)
+	return slices.DeleteFunc(kept, func(x T) bool { return !keep(x) })
 }

@@ -1,5 +1,5 @@
-// Package plan decides what to do next with the shards of one blob. It does no I/O and remembers nothing: the caller
-// does the step, notes what it has learned about the files, and asks again.
+// Package plan decides what to do next with the shards of one blob. It does no I/O and remembers
+// nothing: the caller does the step, notes what it has learned about the files, and asks again.
 package plan
 
 import (
@@ -8,91 +8,161 @@ import (
 	"gostore/chapter12/rs"
 )
 
-// Next returns the step of the first rule that applies. Among equally good data services it chooses the first.
+// Next returns the next step for a blob. The first rule that applies wins, so a blob gains files
+// before it loses any. Among equally good data services, Next chooses the first.
 func Next(b Blob, services []*Service) Step {
 	b = b.Without(func(f File) bool { return f.On.Down })
-	if b.isSpread() && b.isAtHome() && (b.Safety().Domain || !HasDomains(services)) {
+	if b.isSpread() && b.isAtHome() && b.usesEnoughDomains(services) {
 		return Step{Action: Nothing}
 	}
+
+	// The target lists the files that the blob should have.
 	p := newPlanner(b, services)
 	target, limit := p.target()
+
 	unwritten := where(target, func(f File) bool { return !f.On.Down && !slices.Contains(b.Files, f) })
-	if files := where(unwritten, func(f File) bool { return !b.canCopy(f) }); len(files) > 0 {
-		return Step{Rebuild, b.sources(), files, []Reason{{Why: NeedsRebuild}}}
+	toRebuild := where(unwritten, func(f File) bool { return !b.canCopy(f) })
+	if len(toRebuild) > 0 {
+		return Step{
+			Action:  Rebuild,
+			Read:    b.sources(),
+			Files:   toRebuild,
+			Reasons: []Reason{{Why: NeedsRebuild}},
+		}
 	}
 	if len(unwritten) > 0 {
-		return Step{Copy, b.originals(unwritten), unwritten, []Reason{{Why: NeedsCopy}}}
+		return Step{
+			Action:  Copy,
+			Read:    b.originals(unwritten),
+			Files:   unwritten,
+			Reasons: []Reason{{Why: NeedsCopy}},
+		}
 	}
-	staying, surplus := p.surplus(target)
-	if files := where(surplus, func(f File) bool { return f.On.CanDelete }); len(files) > 0 {
-		return Step{Remove, where(staying, isIntact), files, []Reason{{Why: HasSurplus}}}
+
+	staying, surplus := p.splitSurplus(target)
+	removable := where(surplus, func(f File) bool { return f.On.CanDelete })
+	if len(removable) > 0 {
+		return Step{
+			Action:  Remove,
+			Read:    where(staying, isIntact),
+			Files:   removable,
+			Reasons: []Reason{{Why: HasSurplus}},
+		}
 	}
+
 	if p.isLost() {
-		return Step{Action: Lost, Reasons: unique([]Reason{{Why: IsLost}}, p.stuck(surplus))}
+		reasons := unique([]Reason{{Why: IsLost}}, p.explainLeftovers(surplus))
+		return Step{Action: Lost, Reasons: reasons}
 	}
-	return Step{Action: Wait, Reasons: unique(p.shortage(target, limit), p.stuck(surplus), p.awayFromHome(target))}
+
+	reasons := unique(p.explainShortage(target, limit), p.explainLeftovers(surplus), p.explainAwayFromHome(target))
+	return Step{Action: Wait, Reasons: reasons}
 }
 
-// isSpread reports whether the blob has one intact file per shard, each on its own data service, and no other file.
+// isSpread reports whether the blob has one intact file per shard, each on its own data service,
+// and no other file.
 func (b Blob) isSpread() bool {
-	for i, f := range b.Files {
-		clashes := func(g File) bool { return g.Shard == f.Shard || g.On == f.On }
-		if !isIntact(f) || slices.ContainsFunc(b.Files[:i], clashes) {
+	if len(b.Files) != b.Stored() || b.Undecodable {
+		return false
+	}
+
+	for i, file := range b.Files {
+		if !isIntact(file) {
+			return false
+		}
+		for _, other := range b.Files[:i] {
+			if other.Shard == file.Shard || other.On == file.On {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// isAtHome reports whether every file is at the home of its shard, and may stay there.
+func (b Blob) isAtHome() bool {
+	for _, file := range b.Files {
+		if file.On != b.Homes[file.Shard] || file.On.Retiring {
 			return false
 		}
 	}
-	return len(b.Files) == b.Stored() && !b.Undecodable
+	return true
 }
 
-func (b Blob) isAtHome() bool {
-	return !slices.ContainsFunc(b.Files, func(f File) bool { return f.On != b.Homes[f.Shard] || f.On.Retiring })
+// usesEnoughDomains reports whether the blob survives the loss of any one failure domain, or the
+// store has too few domains for that.
+func (b Blob) usesEnoughDomains(services []*Service) bool {
+	return b.Safety().Domain || !HasDomains(services)
 }
 
 // canCopy reports whether f can be written without decoding the blob. A copy never replaces a file.
 func (b Blob) canCopy(f File) bool {
-	return b.hasIntact(f.Shard) && !slices.Contains(b.Files, File{f.Shard, f.On, true})
+	corrupt := File{Shard: f.Shard, On: f.On, Corrupt: true}
+	return b.hasIntact(f.Shard) && !slices.Contains(b.Files, corrupt)
 }
 
 // originals returns an intact file to read for each of the copies.
-func (b Blob) originals(copies []File) (files []File) {
+func (b Blob) originals(copies []File) []File {
 	sources := b.sources()
-	for _, f := range copies {
-		files = append(files, where(sources, isShard(f.Shard))[0])
+
+	var files []File
+	for _, file := range copies {
+		i := slices.IndexFunc(sources, isShard(file.Shard))
+		files = append(files, sources[i])
 	}
 	return files
 }
 
-// sources returns one file per shard, the intact ones first. A corrupt file may still have intact stripes.
-func (b Blob) sources() (files []File) {
-	for _, f := range append(where(b.Files, isIntact), b.Files...) {
-		if !slices.ContainsFunc(files, isShard(f.Shard)) {
-			files = append(files, f)
+// sources returns one file per shard, the intact ones first. A corrupt file may still have intact
+// stripes.
+func (b Blob) sources() []File {
+	candidates := where(b.Files, isIntact)
+	candidates = append(candidates, b.Files...)
+
+	var files []File
+	for _, file := range candidates {
+		if !slices.ContainsFunc(files, isShard(file.Shard)) {
+			files = append(files, file)
 		}
 	}
 	return files
 }
 
-// surplus splits the files. One is surplus if it is not in the target, its shard has another intact file, and the
-// blob is as safe without it. An unreadable blob keeps its corrupt files: they may only be of another encoding.
-func (p *planner) surplus(target []File) (staying, surplus []File) {
-	b := p.Blob
-	for _, f := range p.Files {
-		if f.Corrupt && b.mayFail() < 0 {
+// splitSurplus divides the blob's files into those that stay and those that can go. A file can go
+// if it is not in the target, its shard has another intact file, and the blob is as safe without
+// it.
+func (p *planner) splitSurplus(target []File) (staying, surplus []File) {
+	current := p.Blob // without the surplus files found so far
+	for _, file := range p.Files {
+		if slices.Contains(target, file) {
 			continue
 		}
-		rest := b.Without(func(other File) bool { return other == f })
-		keepsDomain := !p.hasDomains || rest.Safety().Domain || !b.Safety().Domain
-		if !slices.Contains(target, f) && rest.hasIntact(f.Shard) && rest.mayFail() == b.mayFail() && keepsDomain {
-			b, surplus = rest, append(surplus, f)
+
+		// An unreadable blob keeps its corrupt files: they may only be of another encoding.
+		failures := current.toleratedFailures()
+		if file.Corrupt && failures == unreadable {
+			continue
 		}
+
+		rest := current.Without(func(f File) bool { return f == file })
+		if !rest.hasIntact(file.Shard) || rest.toleratedFailures() != failures {
+			continue
+		}
+		if p.hasDomains && current.Safety().Domain && !rest.Safety().Domain {
+			continue // the blob needs the file to survive the loss of a failure domain
+		}
+
+		surplus = append(surplus, file)
+		current = rest
 	}
-	return b.Files, surplus
+	return current.Files, surplus
 }
 
-// shortage explains a target that is less safe than it should be.
-func (p *planner) shortage(target []File, l limit) (reasons []Reason) {
-	if p.canRebuild && len(target) == p.Stored() && l.perService == 1 {
-		if l.perDomain > rs.ParityShards {
+// explainShortage returns the reasons why the target is less safe than it should be, if it is.
+func (p *planner) explainShortage(target []File, targetLimit limit) []Reason {
+	isSpread := len(target) == p.Stored() && targetLimit.perService == 1
+	if p.canRebuild && isSpread {
+		if targetLimit.perDomain > rs.ParityShards {
 			return []Reason{{Why: TooFewDomains}}
 		}
 		return nil
@@ -100,50 +170,62 @@ func (p *planner) shortage(target []File, l limit) (reasons []Reason) {
 	if len(p.down) == 0 {
 		return []Reason{{Why: TooFewServices}}
 	}
-	for _, s := range p.down {
-		reasons = append(reasons, Reason{IsDown, s.Address})
+
+	var reasons []Reason
+	for _, service := range p.down {
+		reasons = append(reasons, Reason{Why: IsDown, Address: service.Address})
 	}
 	return reasons
 }
 
-// stuck explains the files that should be removed, but stay.
-func (p *planner) stuck(surplus []File) (reasons []Reason) {
-	for _, f := range p.Files {
-		if slices.Contains(surplus, f) {
-			reasons = append(reasons, Reason{CannotDelete, f.On.Address})
-		} else if f.On.Retiring {
-			reasons = append(reasons, Reason{StillNeeded, f.On.Address})
+// explainLeftovers returns a reason for each file that should be removed, but stays.
+func (p *planner) explainLeftovers(surplus []File) []Reason {
+	var reasons []Reason
+	for _, file := range p.Files {
+		if slices.Contains(surplus, file) {
+			reasons = append(reasons, Reason{Why: CannotDelete, Address: file.On.Address})
+		} else if file.On.Retiring {
+			reasons = append(reasons, Reason{Why: StillNeeded, Address: file.On.Address})
 		}
 	}
 	return reasons
 }
 
-// awayFromHome explains each shard that has no intact file at its home, or will not keep it.
-func (p *planner) awayFromHome(target []File) (reasons []Reason) {
+// explainAwayFromHome returns a reason for each shard that has no intact file at its home, or will
+// not keep it.
+func (p *planner) explainAwayFromHome(target []File) []Reason {
+	var reasons []Reason
 	for shard, home := range p.Homes {
-		switch f := (File{Shard: shard, On: home}); {
-		case p.IsPadding(shard):
+		if p.IsPadding(shard) {
+			continue
+		}
+
+		atHome := File{Shard: shard, On: home}
+		switch {
 		case home == nil:
 			reasons = append(reasons, Reason{Why: NoHome})
 		case home.Down:
-			reasons = append(reasons, Reason{IsDown, home.Address})
-		case slices.Contains(target, f):
+			reasons = append(reasons, Reason{Why: IsDown, Address: home.Address})
+		case slices.Contains(target, atHome):
+			// The shard is at home, and stays there.
 		case home.Retiring:
-			reasons = append(reasons, Reason{HomeRetiring, home.Address})
-		case !p.accepts(home) && !slices.Contains(p.Files, f):
-			reasons = append(reasons, Reason{HomeFull, home.Address})
+			reasons = append(reasons, Reason{Why: HomeRetiring, Address: home.Address})
+		case !p.accepts(home) && !slices.Contains(p.Files, atHome):
+			reasons = append(reasons, Reason{Why: HomeFull, Address: home.Address})
 		case p.canRebuild:
-			reasons = append(reasons, Reason{SaferAway, home.Address})
+			reasons = append(reasons, Reason{Why: SaferAway, Address: home.Address})
 		}
 	}
 	return reasons
 }
 
-// unique joins lists of reasons without repeating one, so that the report counts a blob once under each.
-func unique(lists ...[]Reason) (reasons []Reason) {
-	for _, r := range slices.Concat(lists...) {
-		if !slices.Contains(reasons, r) {
-			reasons = append(reasons, r)
+// unique joins lists of reasons without repeating one, so that the report counts a blob once under
+// each.
+func unique(lists ...[]Reason) []Reason {
+	var reasons []Reason
+	for _, reason := range slices.Concat(lists...) {
+		if !slices.Contains(reasons, reason) {
+			reasons = append(reasons, reason)
 		}
 	}
 	return reasons

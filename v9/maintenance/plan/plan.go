@@ -1,99 +1,149 @@
-// Package plan decides what to do next with the shards of one blob. It does no I/O and remembers nothing: the caller
-// does the step, notes what it has learned about the files, and asks again.
+// Package plan decides what to do next with the shards of one blob. It does no I/O and remembers
+// nothing: the caller does the step, notes what it has learned about the files, and asks again.
 package plan
 
 import (
 	"slices"
 )
 
-// Next returns the step of the first rule that applies. Among equally good data services it chooses the first.
+// Next returns the next step for a blob. The first rule that applies wins, so a blob gains files
+// before it loses any. Among equally good data services, Next chooses the first.
 func Next(b Blob, services []*Service) Step {
 	b = b.Without(func(f File) bool { return f.On.Down })
 	if b.isSpread() {
 		return Step{Action: Nothing}
 	}
+
+	// The target lists the files that the blob should have.
 	p := newPlanner(b, services)
 	target, limit := p.target()
+
 	unwritten := where(target, func(f File) bool { return !slices.Contains(b.Files, f) })
 	if len(unwritten) > 0 {
-		return Step{Rebuild, b.sources(), unwritten, []Reason{{Why: NeedsRebuild}}}
+		return Step{
+			Action:  Rebuild,
+			Read:    b.sources(),
+			Files:   unwritten,
+			Reasons: []Reason{{Why: NeedsRebuild}},
+		}
 	}
-	staying, surplus := p.surplus(target)
-	if files := where(surplus, func(f File) bool { return f.On.CanDelete }); len(files) > 0 {
-		return Step{Remove, where(staying, isIntact), files, []Reason{{Why: HasSurplus}}}
+
+	staying, surplus := p.splitSurplus(target)
+	removable := where(surplus, func(f File) bool { return f.On.CanDelete })
+	if len(removable) > 0 {
+		return Step{
+			Action:  Remove,
+			Read:    where(staying, isIntact),
+			Files:   removable,
+			Reasons: []Reason{{Why: HasSurplus}},
+		}
 	}
+
 	if p.isLost() {
 		return Step{Action: Lost, Reasons: []Reason{{Why: IsLost}}}
 	}
-	return Step{Action: Wait, Reasons: unique(p.shortage(target, limit), p.stuck(surplus))}
+
+	reasons := unique(p.explainShortage(target, limit), p.explainLeftovers(surplus))
+	return Step{Action: Wait, Reasons: reasons}
 }
 
-// isSpread reports whether the blob has one intact file per shard, each on its own data service, and no other file.
+// isSpread reports whether the blob has one intact file per shard, each on its own data service,
+// and no other file.
 func (b Blob) isSpread() bool {
-	for i, f := range b.Files {
-		clashes := func(g File) bool { return g.Shard == f.Shard || g.On == f.On }
-		if !isIntact(f) || slices.ContainsFunc(b.Files[:i], clashes) {
+	if len(b.Files) != b.Stored() || b.Undecodable {
+		return false
+	}
+
+	for i, file := range b.Files {
+		if !isIntact(file) {
 			return false
 		}
+		for _, other := range b.Files[:i] {
+			if other.Shard == file.Shard || other.On == file.On {
+				return false
+			}
+		}
 	}
-	return len(b.Files) == b.Stored() && !b.Undecodable
+	return true
 }
 
-// sources returns one file per shard, the intact ones first. A corrupt file may still have intact stripes.
-func (b Blob) sources() (files []File) {
-	for _, f := range append(where(b.Files, isIntact), b.Files...) {
-		if !slices.ContainsFunc(files, isShard(f.Shard)) {
-			files = append(files, f)
+// sources returns one file per shard, the intact ones first. A corrupt file may still have intact
+// stripes.
+func (b Blob) sources() []File {
+	candidates := where(b.Files, isIntact)
+	candidates = append(candidates, b.Files...)
+
+	var files []File
+	for _, file := range candidates {
+		if !slices.ContainsFunc(files, isShard(file.Shard)) {
+			files = append(files, file)
 		}
 	}
 	return files
 }
 
-// surplus splits the files. One is surplus if it is not in the target, its shard has another intact file, and the
-// blob is as safe without it. An unreadable blob keeps its corrupt files: they may only be of another encoding.
-func (p *planner) surplus(target []File) (staying, surplus []File) {
-	b := p.Blob
-	for _, f := range p.Files {
-		if f.Corrupt && b.mayFail() < 0 {
+// splitSurplus divides the blob's files into those that stay and those that can go. A file can go
+// if it is not in the target, its shard has another intact file, and the blob is as safe without
+// it.
+func (p *planner) splitSurplus(target []File) (staying, surplus []File) {
+	current := p.Blob // without the surplus files found so far
+	for _, file := range p.Files {
+		if slices.Contains(target, file) {
 			continue
 		}
-		rest := b.Without(func(other File) bool { return other == f })
-		if !slices.Contains(target, f) && rest.hasIntact(f.Shard) && rest.mayFail() == b.mayFail() {
-			b, surplus = rest, append(surplus, f)
+
+		// An unreadable blob keeps its corrupt files: they may only be of another encoding.
+		failures := current.toleratedFailures()
+		if file.Corrupt && failures == unreadable {
+			continue
 		}
+
+		rest := current.Without(func(f File) bool { return f == file })
+		if !rest.hasIntact(file.Shard) || rest.toleratedFailures() != failures {
+			continue
+		}
+
+		surplus = append(surplus, file)
+		current = rest
 	}
-	return b.Files, surplus
+	return current.Files, surplus
 }
 
-// shortage explains a target that is less safe than it should be.
-func (p *planner) shortage(target []File, l limit) (reasons []Reason) {
-	if p.canRebuild && len(target) == p.Stored() && l.perService == 1 {
+// explainShortage returns the reasons why the target is less safe than it should be, if it is.
+func (p *planner) explainShortage(target []File, targetLimit limit) []Reason {
+	isSpread := len(target) == p.Stored() && targetLimit.perService == 1
+	if p.canRebuild && isSpread {
 		return nil
 	}
 	if len(p.down) == 0 {
 		return []Reason{{Why: TooFewServices}}
 	}
-	for _, s := range p.down {
-		reasons = append(reasons, Reason{IsDown, s.Address})
+
+	var reasons []Reason
+	for _, service := range p.down {
+		reasons = append(reasons, Reason{Why: IsDown, Address: service.Address})
 	}
 	return reasons
 }
 
-// stuck explains the files that should be removed, but stay.
-func (p *planner) stuck(surplus []File) (reasons []Reason) {
-	for _, f := range p.Files {
-		if slices.Contains(surplus, f) {
-			reasons = append(reasons, Reason{CannotDelete, f.On.Address})
+// explainLeftovers returns a reason for each file that should be removed, but stays.
+func (p *planner) explainLeftovers(surplus []File) []Reason {
+	var reasons []Reason
+	for _, file := range p.Files {
+		if slices.Contains(surplus, file) {
+			reasons = append(reasons, Reason{Why: CannotDelete, Address: file.On.Address})
 		}
 	}
 	return reasons
 }
 
-// unique joins lists of reasons without repeating one, so that the report counts a blob once under each.
-func unique(lists ...[]Reason) (reasons []Reason) {
-	for _, r := range slices.Concat(lists...) {
-		if !slices.Contains(reasons, r) {
-			reasons = append(reasons, r)
+// unique joins lists of reasons without repeating one, so that the report counts a blob once under
+// each.
+func unique(lists ...[]Reason) []Reason {
+	var reasons []Reason
+	for _, reason := range slices.Concat(lists...) {
+		if !slices.Contains(reasons, reason) {
+			reasons = append(reasons, reason)
 		}
 	}
 	return reasons
