@@ -17,20 +17,51 @@ import (
 	"gostore/common/names"
 )
 
-// bufferSize is how many bytes of a list are buffered. If Elasticsearch fails before the buffer is full, the client
-// gets an error instead of a truncated list.
+// bufferSize is how many bytes of a list are buffered. If Elasticsearch fails before the buffer is
+// full, the client gets an error instead of a truncated list.
 const bufferSize = 256 << 10
 
-// Handler serves /versions/ and /versions/NAME. It streams the list, so a long list takes no more memory than a short
-// one.
-func Handler(metadata *es.Client) http.Handler {
-	return httpd.Methods{http.MethodGet: func(w http.ResponseWriter, r *http.Request) error {
-		name, err := nameOf(r)
-		if err != nil {
-			return err
-		}
-		return list(metadata, w, r, name)
-	}}
+// Handler serves /versions/ and /versions/NAME. It streams the list, so a long list takes no more
+// memory than a short one.
+func Handler(esClient *es.Client) http.Handler {
+	get := func(w http.ResponseWriter, r *http.Request) error {
+		return list(w, r, esClient)
+	}
+	return httpd.Methods{http.MethodGet: get}
+}
+
+// list sends the versions of the requested object, or those of all objects. If the requested object
+// has no version, the error is es.ErrNotFound.
+func list(w http.ResponseWriter, r *http.Request, esClient *es.Client) error {
+	name, err := nameOf(r)
+	if err != nil {
+		return err
+	}
+
+	w.Header().Set("Content-Type", "application/x-ndjson")
+	buffer := bufio.NewWriterSize(httpd.Stream(w, r), bufferSize)
+	encoder := json.NewEncoder(buffer)
+	encoder.SetEscapeHTML(false) // keep <, > and & in names readable
+
+	found := false
+	err = esClient.Each(r.Context(), name, func(version es.Metadata) error {
+		found = true
+
+		// The list leaves out empty fields.
+		version.Headers = nil // GET and HEAD return them
+		version.Upload = ""   // internal
+		return encoder.Encode(version)
+	})
+	if err != nil {
+		return err
+	}
+	if name != "" && !found {
+		return es.ErrNotFound
+	}
+
+	// This header has no effect if part of the list has already been sent.
+	w.Header().Set("Content-Length", strconv.Itoa(buffer.Buffered()))
+	return buffer.Flush()
 }
 
 // nameOf returns the name in a request's path, or "" for all objects.
@@ -40,25 +71,4 @@ func nameOf(r *http.Request) (string, error) {
 		return "", nil
 	}
 	return names.FromPath(path)
-}
-
-func list(metadata *es.Client, w http.ResponseWriter, r *http.Request, name string) error {
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	lines := bufio.NewWriterSize(httpd.Stream(w, r), bufferSize)
-	encoder := json.NewEncoder(lines)
-	encoder.SetEscapeHTML(false) // keep <, > and & in names readable
-	some := false
-	err := metadata.Each(r.Context(), name, func(m es.Metadata) error {
-		some, m.Headers, m.Upload = true, nil, "" // leave out the headers, which GET and HEAD return
-		return encoder.Encode(m)
-	})
-	if err == nil && !some && name != "" {
-		err = es.ErrNotFound
-	}
-	if err != nil {
-		return err
-	}
-	// This has no effect if part of the list has already been sent.
-	w.Header().Set("Content-Length", strconv.Itoa(lines.Buffered()))
-	return lines.Flush()
 }
