@@ -239,25 +239,25 @@ func (s *site) reveal(selector string) (x, y float64) {
 
 // names follows a name with the keyboard, to a definition that is folded.
 func (s *site) names() {
-	const link = `[id="v5/apiservice/objects/get.go"] [href="#v5/apiservice/objects/get.go:handler.find"]`
+	const link = `[id="v5/apiservice/objects/get.go"] [href="#v5/apiservice/objects/get.go:handler.findVersion"]`
 	const file = "step5.html#v5/apiservice/objects/get.go" // the link unfolds the diff of its part
 	s.visit(file)
 	require.Equal(s.t, "none", get(s.tab, chromedp.Evaluate[string](tip(link))))
 	s.do(chromedp.KeyEvent(kb.Tab))
 	s.run(fmt.Sprintf("document.querySelector(%q).focus()", link))
-	s.waits(tip(link) + `.includes("find returns")`)
+	s.waits(tip(link) + `.includes("findVersion returns")`)
 	s.do(chromedp.KeyEvent(kb.Escape))
 	s.waits(tip(link) + ` === "none"`)
 	s.do(chromedp.KeyEvent(kb.Enter))
-	s.waits(inView(byID("v5/apiservice/objects/get.go:handler.find")) + " && " + byID("v5/apiservice/objects/get.go:handler.find") + ".checkVisibility()")
+	s.waits(inView(byID("v5/apiservice/objects/get.go:handler.findVersion")) + " && " + byID("v5/apiservice/objects/get.go:handler.findVersion") + ".checkVisibility()")
 
 	// A finger cannot hover, so the first tap shows the tip, and the second follows the link.
 	s.visit(file)
 	x, y := s.reveal(link)
 	s.do(chromedp.TapXY(x, y))
-	s.waits(tip(link) + `.includes("find returns") && location.hash.endsWith("get.go")`)
+	s.waits(tip(link) + `.includes("findVersion returns") && location.hash.endsWith("get.go")`)
 	s.do(chromedp.TapXY(x, y))
-	s.arrives(":handler.find")
+	s.arrives(":handler.findVersion")
 
 	s.visit("lesson5.html")
 	s.clicks(`.code figcaption a`)

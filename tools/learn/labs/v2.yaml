@@ -110,7 +110,7 @@ labs:
 
   - title: {en: to the right data service, zh: 交给正确的数据服务}
     minutes: 15
-    write: {apiservice/objects: [handler.targets, handler.find]}
+    write: {apiservice/objects: [handler.chooseTargets, handler.findObject]}
     read:
       - file: apiservice/locate/locate.go
         names: [Locator.Locate, Locator.Find]
@@ -122,12 +122,12 @@ labs:
         names: [Monitor.Choose]
         why: {en: data services for a new object, zh: 给新对象挑选数据服务}
     hints:
-      - en: targets returns the data services that may get a PUT. If one has the name already, it is the only target. Otherwise the old body stays there, and a later GET may find it. For a new name, return all that Choose(size, 1) returns.
-        zh: targets 返回可以接收 PUT 的数据服务。名字已经存在时，只能交给持有它的那一个，否则旧内容还留在那里，以后的 GET 可能读到它。对于新名字，返回 Choose(size, 1) 给出的全部地址。
+      - en: chooseTargets returns the data services that may get a PUT. If one has the name already, it is the only target. Otherwise the old body stays there, and a later GET may find it. For a new name, return all that Choose(size, 1) returns.
+        zh: chooseTargets 返回可以接收 PUT 的数据服务。名字已经存在时，只能交给持有它的那一个，否则旧内容还留在那里，以后的 GET 可能读到它。对于新名字，返回 Choose(size, 1) 给出的全部地址。
       - en: "Both functions search with h.locator.Find and the context of the request. If it returns an error, return that error: it does not mean that the object is missing."
         zh: 两个函数都用 h.locator.Find 查找，并传入请求的 context。它出错就返回那个错误：出错不等于对象不存在。
-      - en: If Find returns no address, find has two cases. If the result is complete, the object does not exist (404); if not, a silent data service may have it (503, httpd.Unavailable). For targets the name is new in both cases, or one dead machine would stop all PUTs.
-        zh: Find 没有返回地址时，find 要区分两种情况：确定的话，对象不存在（404）；不确定的话，没有回答的数据服务可能有它（503，httpd.Unavailable）。targets 在两种情况下都把名字当作新的，否则一台机器宕机，所有 PUT 都会失败。
+      - en: If Find returns no address, findObject has two cases. If the result is complete, the object does not exist (404); if not, a silent data service may have it (503, httpd.Unavailable). For chooseTargets the name is new in both cases, or one dead machine would stop all PUTs.
+        zh: Find 没有返回地址时，findObject 要区分两种情况：确定的话，对象不存在（404）；不确定的话，没有回答的数据服务可能有它（503，httpd.Unavailable）。chooseTargets 在两种情况下都把名字当作新的，否则一台机器宕机，所有 PUT 都会失败。
     test:
       .: [TestChapter/shared/PutThenGet, TestChapter/shared/OverwriteGoesToHolder, TestChapter/shared/UnknownObject]
       apiservice/objects: [TestFind, TestSilentHolder, TestSearchEndsWithRequest, TestTargets]
@@ -135,9 +135,9 @@ labs:
       - name: an overwrite goes anywhere
         replace: ["return []string{holder}, nil", "return h.dataServices.Choose(size, 1)"]
       - name: silence gives a 404
-        replace: ['address == "" && !complete', '!complete && address != ""']
+        replace: ["if !complete {", 'if !complete && holder != "" {']
       - name: an error while locating gives a 404
-        replace: ["case err != nil:", 'case err != nil: err = httpd.Errorf(http.StatusNotFound, "not found")']
+        replace: ["err\n\t}\n\tif holder != \"\" {\n\t\treturn name,", "httpd.Errorf(http.StatusNotFound, \"not found\")\n\t}\n\tif holder != \"\" {\n\t\treturn name,"]
       - name: after an error while locating the name counts as new
         replace: ["return nil, err", 'holder = ""']
       - name: the search outlives the request

@@ -67,18 +67,18 @@ labs:
     write: {apiservice/objects: [handler.put]}
     read:
       - file: apiservice/objects/put.go
-        names: [parsePut, handler.ask, handler.store]
+        names: [parsePut, handler.locateBlob, handler.storeBlob]
         why: {en: the steps that store a blob, zh: 保存内容的几个步骤}
       - file: apiservice/objects/condition.go
-        names: [condition, conditionOf, handler.add, handler.check]
+        names: [condition, conditionOf, handler.addVersion, handler.checkPrecondition]
         why: {en: "how a version is added, with or without a condition", zh: 怎样添加版本，带条件或者不带}
     hints:
       - en: Add the version after its blob is stored, not before. Then no reader finds a name without bytes.
         zh: 内容存好以后再添加版本，不能反过来。这样就不会有只有名字、没有内容的对象。
-      - en: parsePut says what the client wants, ask finds a data service that has the blob, store sends it there, add gives it a name. Return the number in the header X-Object-Version.
-        zh: parsePut 读出客户端的要求，ask 找到已有这份内容的数据服务，store 把内容发过去，add 给它名字。版本号放在响应头 X-Object-Version 里。
-      - en: A request may have a condition (conditionOf). Call check before you store anything, so that the client need not send its body in vain. add needs the condition too, because the object may change meanwhile.
-        zh: 请求可能带有条件（conditionOf）。保存之前先调用 check，免得客户端白传一遍。add 也需要这个条件，因为对象在此期间可能变了。
+      - en: parsePut says what the client wants, locateBlob finds a data service that has the blob, storeBlob sends it there, addVersion gives it a name. Return the number in the header X-Object-Version.
+        zh: parsePut 读出客户端的要求，locateBlob 找到已有这份内容的数据服务，storeBlob 把内容发过去，addVersion 给它名字。版本号放在响应头 X-Object-Version 里。
+      - en: A request may have a condition (conditionOf). Call checkPrecondition before you store anything, so that the client need not send its body in vain. addVersion needs the condition too, because the object may change meanwhile.
+        zh: 请求可能带有条件（conditionOf）。保存之前先调用 checkPrecondition，免得客户端白传一遍。addVersion 也需要这个条件，因为对象在此期间可能变了。
     test:
       .:
         - TestChapter/shared/PutThenGet
@@ -92,24 +92,24 @@ labs:
     wrong:
       - name: the version comes first
         replace:
-          - "h.store(w, r, blob, address)"
+          - "h.storeBlob(w, r, blobHash, holder)"
           - "error(nil)"
           - "10))\n\treturn nil"
-          - "10))\n\treturn h.store(w, r, blob, address)"
+          - "10))\n\treturn h.storeBlob(w, r, blobHash, holder)"
       - name: the condition is checked only before the body
-        replace: ["m, conditionOf(r.Header))", "m, nil)"]
-      - name: the error of ask is ignored
-        replace: ["address, err := h.ask(r.Context(), blob)", "address, _ := h.ask(r.Context(), blob)"]
+        replace: ["version, allows)", "version, nil)"]
+      - name: the error of locateBlob is ignored
+        replace: ["holder, err := h.locateBlob(", "holder, _ := h.locateBlob("]
 
   - title: {en: a deletion is a version, zh: 删除也是一个版本}
     minutes: 10
     write: {apiservice/objects: [handler.delete]}
     read:
       - file: apiservice/objects/condition.go
-        names: [condition, handler.add, precondition]
+        names: [condition, handler.addVersion, precondition]
         why: {en: how a version is added under a condition, zh: 怎样按条件添加版本}
       - file: apiservice/objects/version.go
-        names: [noVersion]
+        names: [refuseVersion]
         why: {en: a request that must be refused, zh: 必须拒绝的请求}
       - file: common/names/names.go
         names: [FromPath]
@@ -117,10 +117,10 @@ labs:
     hints:
       - en: Nothing is removed. Add a version that has only the name.
         zh: 什么也不删除，只添加一个只有名字的版本。
-      - en: "Pass h.add a condition. It checks precondition first, and then returns es.ErrNotFound if the newest version has no hash: the object does not exist, or is deleted already. After a success respond with 204."
-        zh: 给 h.add 传一个条件：先检查 precondition；最新版本没有散列值，说明对象不存在或者已经删除，就返回 es.ErrNotFound。成功时返回 204。
-      - en: DELETE ?version=1 looks as if it removed one version, but would delete the object. noVersion refuses it.
-        zh: DELETE ?version=1 看起来只删一个版本，实际上会删掉整个对象。用 noVersion 拒绝它。
+      - en: "Pass h.addVersion a condition. It checks precondition first, and then returns es.ErrNotFound if the newest version has no hash: the object does not exist, or is deleted already. After a success respond with 204."
+        zh: 给 h.addVersion 传一个条件：先检查 precondition；最新版本没有散列值，说明对象不存在或者已经删除，就返回 es.ErrNotFound。成功时返回 204。
+      - en: DELETE ?version=1 looks as if it removed one version, but would delete the object. refuseVersion refuses it.
+        zh: DELETE ?version=1 看起来只删一个版本，实际上会删掉整个对象。用 refuseVersion 拒绝它。
     test:
       .:
         - TestChapter/shared/DeleteObject
@@ -132,7 +132,7 @@ labs:
       - name: a deleted object can be deleted again
         replace: ['newest.Hash == ""', "newest.Version == 0"]
       - name: a version in the query is ignored
-        replace: ["noVersion(r)", "error(nil)"]
+        replace: ["refuseVersion(r)", "error(nil)"]
       - name: the status is 200
         replace: ["w.WriteHeader(http.StatusNoContent)", ""]
       - name: If-Match is ignored

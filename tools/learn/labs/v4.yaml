@@ -47,7 +47,7 @@ labs:
         names: [weight]
         why: {en: a number for each pair of blob and data service, zh: 每一对内容和数据服务都有一个权重}
       - file: apiservice/objects/put.go
-        names: [handler.begin]
+        names: [handler.beginUpload]
         why: {en: what the order is for, zh: 这个顺序用来做什么}
     hints:
       - en: hash(blob) mod n does not work. When a data service comes or goes, almost every blob would belong elsewhere.
@@ -150,11 +150,11 @@ labs:
 
   - title: {en: "verify, then commit", zh: 先校验，再提交}
     minutes: 20
-    write: {apiservice/objects: [handler.store, send]}
+    write: {apiservice/objects: [handler.storeBlob, sendAndCommit]}
     read:
       - file: apiservice/objects/put.go
-        names: [handler.put, handler.begin]
-        why: {en: "who calls store, and how an upload begins", zh: 谁调用 store，上传怎样开始}
+        names: [handler.put, handler.beginUpload]
+        why: {en: "who calls storeBlob, and how an upload begins", zh: 谁调用 storeBlob，上传怎样开始}
       - file: apiservice/objectstream/upload.go
         names: [Upload.Send, Upload.Commit, Upload.Drop]
         why: {en: "the two phases, seen from the API service", zh: 从接口服务看这两个阶段}
@@ -162,10 +162,10 @@ labs:
         names: [Client.Check]
         why: {en: a data service verifies its file, zh: 让数据服务核对它的文件}
     hints:
-      - en: "The Reader of lab 1 does the checking: wrap httpd.NewBody in it, with the size r.ContentLength. Its error for a wrong hash becomes a 400 by itself. send calls Send, and Commit only if Send had no error; otherwise Drop."
-        zh: 校验交给实验 1 的 Reader：用它包住 httpd.NewBody，大小是 r.ContentLength。散列值不对时，它的错误会自动变成 400。send 先调用 Send，没有错误才 Commit，否则 Drop。
-      - en: 'address is a data service that has the blob, or "". Its file may be corrupt, so ask it: h.dataClient.Check, with blob.Hex() as the name. If the file is intact, send nothing, but read the body to its end anyway. A client that knows only the hash must not get the object. After any error of Check, upload the body.'
-        zh: address 是已有这份内容的数据服务，没有就是 ""。它的文件可能坏了，所以要先问一下：h.dataClient.Check，名字是 blob.Hex()。文件完好就什么也不用发，但是仍然要把请求体读完，否则只知道散列值的人也能得到别人的内容。Check 不管出什么错，都要重新上传。
+      - en: "The Reader of lab 1 does the checking: wrap httpd.NewBody in it, with the size r.ContentLength. Its error for a wrong hash becomes a 400 by itself. sendAndCommit calls Send, and Commit only if Send had no error; otherwise Drop."
+        zh: 校验交给实验 1 的 Reader：用它包住 httpd.NewBody，大小是 r.ContentLength。散列值不对时，它的错误会自动变成 400。sendAndCommit 先调用 Send，没有错误才 Commit，否则 Drop。
+      - en: 'holder is a data service that has the blob, or "". Its file may be corrupt, so ask it: h.dataClient.Check, with blobHash.Hex() as the name. If the file is intact, send nothing, but read the body to its end anyway. A client that knows only the hash must not get the object. After any error of Check, upload the body.'
+        zh: holder 是已有这份内容的数据服务，没有就是 ""。它的文件可能坏了，所以要先问一下：h.dataClient.Check，名字是 blobHash.Hex()。文件完好就什么也不用发，但是仍然要把请求体读完，否则只知道散列值的人也能得到别人的内容。Check 不管出什么错，都要重新上传。
       - en: body.Err tells whether it was the client's fault. Return that error first.
         zh: body.Err 说明是不是客户端的错。是的话，先返回它。
     test:
@@ -178,7 +178,7 @@ labs:
       apiservice/objects: [TestSend, TestStoreOfKnownBlob]
     wrong:
       - name: a copy that exists is never checked
-        replace: [" && h.dataClient.Check(r.Context(), address, blob.Hex(), r.ContentLength) == nil", ""]
+        replace: ["h.dataClient.Check(r.Context(), holder, blobHash.Hex(), r.ContentLength)", "error(nil)"]
       - name: the body of a stored blob is not verified
         replace: ["io.Copy(io.Discard, body)", "io.Copy(io.Discard, r.Body)"]
       - name: the client's fault is reported as the data service's

@@ -4,14 +4,14 @@ title:
 labs:
   - title: {en: a part of an object, zh: 对象的一部分}
     minutes: 20
-    write: {apiservice/objects: [partOf]}
+    write: {apiservice/objects: [partOf, parseRange, parseSuffix]}
     read:
       - file: apiservice/objects/range.go
-        names: [part, position, unsatisfiable, part.setHeaders]
-        why: {en: "the result, and two helpers", zh: 返回值和两个辅助函数}
+        names: [part, parsePosition, wholeObject, unsatisfiable, part.writeHeader]
+        why: {en: "the result, and its helpers", zh: 返回值和几个辅助函数}
     hints:
-      - en: "There are three forms: bytes=0-99 is the first 100 bytes, bytes=100- is all from byte 100 on, and bytes=-100 is the last 100. The unit may be in any case."
-        zh: 有三种写法：bytes=0-99 是前 100 个字节，bytes=100- 是从第 100 个字节到结尾，bytes=-100 是最后 100 个字节。单位不区分大小写。
+      - en: "There are three forms: bytes=0-99 is the first 100 bytes, bytes=100- is all from byte 100 on, and bytes=-100 is the last 100. partOf splits the header, and passes the first two forms to parseRange and the third to parseSuffix. The unit may be in any case."
+        zh: 有三种写法：bytes=0-99 是前 100 个字节，bytes=100- 是从第 100 个字节到结尾，bytes=-100 是最后 100 个字节。partOf 拆开请求头，前两种交给 parseRange，第三种交给 parseSuffix。单位不区分大小写。
       - en: Ignore a header that makes no sense, and return the whole object. Only a valid range that begins at or after the end of the object, as bytes=-0 does, is an error (unsatisfiable, 416). The last bytes of an empty object are the whole object.
         zh: 看不懂的请求头要忽略，返回整个对象。只有写法正确、但起点不在对象之内的范围（bytes=-0 也算）才是错误（unsatisfiable，416）。空对象的最后几个字节就是整个对象。
       - en: If-Range names the content that the client has a part of. If that is not etag, the object has changed, so send all of it.
@@ -21,13 +21,13 @@ labs:
       .: [TestChapter/shared/Ranges, TestChapter/shared/RangeOfNothing, TestChapter/shared/Conditions]
     wrong:
       - name: the last byte is left out
-        replace: ["min(to, size-1) + 1", "min(to, size)"]
+        replace: ["min(last, size-1) + 1", "min(last, size)"]
       - name: If-Range is ignored
         replace: ['header.Get("If-Range")', '""']
       - name: a suffix may be longer than the object
-        replace: ["size-min(to, size)", "size-to"]
+        replace: ["min(length, size)", "length"]
       - name: an end that is not a number means no end
-        replace: [' || !toOK && last != ""', "", 'case last == "":', "case !toOK:"]
+        replace: ['if lastText != "" {', "if _, ok := parsePosition(lastText); ok {"]
 
   - title: {en: one object from many pieces, zh: 把各段读成一个对象}
     minutes: 20
@@ -44,14 +44,14 @@ labs:
         zh: 从打开的段里读，遇到 io.EOF 就打开下一个。r.next 等于 r.to 时，范围就读完了。
       - en: openNext opens r.pieces[0], and then moves r.next, r.pieces and r.offset past it. When r.pieces is empty, readList fills it first. Close the previous piece, exactly once. The caller calls r.Close after an error too.
         zh: openNext 打开 r.pieces[0]，再把 r.next、r.pieces 和 r.offset 移到它后面。r.pieces 为空时，先调用 readList。前一个段要关闭，而且只关一次：出错之后，调用者也会调用 r.Close。
-      - en: A piece is the object rs.NewBlob(p.Size, p.Hash). Open counts from the start of the piece; r.next and r.to count from the start of the whole object.
-        zh: 一个段就是对象 rs.NewBlob(p.Size, p.Hash)。Open 的位置从段的开头算起，r.next 和 r.to 从整个对象的开头算起。
+      - en: A piece is the object rs.NewBlob(piece.Size, piece.Hash). Open counts from the start of the piece; r.next and r.to count from the start of the whole object.
+        zh: 一个段就是对象 rs.NewBlob(piece.Size, piece.Hash)。Open 的位置从段的开头算起，r.next 和 r.to 从整个对象的开头算起。
     test: {apiservice/objects: [TestPieces]}
     wrong:
       - name: it ends after the first piece
         replace: ["r.next == r.to", "true"]
       - name: a piece is read from its start
-        replace: ["r.next-r.offset, to)", "0, to)"]
+        replace: ["r.next - r.offset", "int64(0)"]
       - name: a lost piece looks like the end
         replace: ["return 0, err", "return 0, io.EOF"]
       - name: pieces are not closed

@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -15,118 +14,149 @@ import (
 	"gostore/common/names"
 )
 
-// get handles GET and HEAD. HEAD reads only the metadata. Conditions and ranges follow RFC 9110.
+// get handles GET and HEAD. HEAD reads only the metadata.
+// Conditions and ranges follow RFC 9110.
 func (h *Service) get(w http.ResponseWriter, r *http.Request) error {
-	m, blob, err := h.find(r)
+	version, err := h.findVersion(r)
 	if err != nil {
 		return err
 	}
-	setHeaders(w, m, blob)
-	return h.Serve(w, r, m)
+	blobHash, err := version.Blob()
+	if err != nil {
+		return err
+	}
+
+	setHeaders(w, version, blobHash)
+	return h.Serve(w, r, version)
 }
 
-// Serve sends version m in response to a GET or HEAD. The caller must have set the headers that describe it. HEAD
-// reads only the metadata. Conditions and ranges follow RFC 9110.
-func (h *Service) Serve(w http.ResponseWriter, r *http.Request, m es.Metadata) error {
-	if err := Precondition(r.Header, m); err != nil {
-		return sendUnchanged(w, err)
+// Serve sends a version in response to a GET or HEAD. The caller must have set the headers that
+// describe it. HEAD reads only the metadata. Conditions and ranges follow RFC 9110.
+func (h *Service) Serve(w http.ResponseWriter, r *http.Request, version es.Metadata) error {
+	if err := Precondition(r.Header, version); err != nil {
+		return handleUnmetCondition(w, err)
 	}
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	p, err := partOf(r.Header, etag(m), m.Size)
+
+	requested, err := partOf(r.Header, etag(version), version.Size)
 	if err != nil {
 		return err
 	}
-	blob, err := m.Blob()
+	blobHash, err := version.Blob()
 	if err != nil {
 		return err
 	}
-	if m.Pieces == 0 {
-		if err := h.sendSmall(w, r, rs.NewBlob(m.Size, blob), p); !errors.Is(err, errFallback) {
+
+	// Try the fast path first, which is for objects that consist of one small blob.
+	if version.Pieces == 0 {
+		blob := rs.NewBlob(version.Size, blobHash)
+		err := h.sendSmall(w, r, blob, requested)
+		if !errors.Is(err, errFallback) {
 			return err
 		}
 	}
-	body, err := h.Read(r.Context(), m, p.from, p.to)
+
+	body, err := h.Read(r.Context(), version, requested.from, requested.to)
 	if err != nil {
 		return err
 	}
 	defer body.Close() // never fails
-	if p.partial {
-		p.setHeaders(w, m.Size)
+
+	if requested.partial {
+		requested.writeHeader(w, version.Size)
 	}
-	_, err = io.Copy(httpd.Stream(w, r), body) // erasure.Reader.WriteTo sends a stripe at a time
+	// The reader of a blob has a WriteTo method, so io.Copy sends a whole stripe at a time.
+	_, err = io.Copy(httpd.Stream(w, r), body)
 	return err
 }
 
-// Head handles HEAD for S3, where a range changes the headers as it does for GET. In plain HTTP, HEAD ignores ranges.
-func Head(w http.ResponseWriter, r *http.Request, m es.Metadata) error {
-	if err := Precondition(r.Header, m); err != nil {
-		return sendUnchanged(w, err)
+// Head handles HEAD for S3, where a range changes the headers as it does for GET. In plain HTTP,
+// HEAD ignores ranges.
+func Head(w http.ResponseWriter, r *http.Request, version es.Metadata) error {
+	if err := Precondition(r.Header, version); err != nil {
+		return handleUnmetCondition(w, err)
 	}
-	p, err := partOf(r.Header, etag(m), m.Size)
-	if err == nil && p.partial {
-		p.setHeaders(w, m.Size)
+
+	requested, err := partOf(r.Header, etag(version), version.Size)
+	if err != nil {
+		return err
 	}
-	return err
+
+	if requested.partial {
+		requested.writeHeader(w, version.Size)
+	}
+	return nil
 }
 
-// Read returns a reader for the byte range [from, to) of a version.
-func (h *Service) Read(ctx context.Context, m es.Metadata, from, to int64) (io.ReadCloser, error) {
-	if m.Pieces > 0 {
-		return h.openPieces(ctx, m, from, to)
+// Read returns a reader for the byte range [from, to) of a version. The caller must close it.
+func (h *Service) Read(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
+	if version.Pieces > 0 {
+		return h.openPieces(ctx, version, from, to)
 	}
-	blob, err := m.Blob()
+
+	blobHash, err := version.Blob()
 	if err != nil {
 		return nil, err
 	}
-	return h.Open(ctx, rs.NewBlob(m.Size, blob), from, to)
+	blob := rs.NewBlob(version.Size, blobHash)
+	return h.Open(ctx, blob, from, to)
 }
 
-// find returns the requested version and the hash of its blob. If that version marks the object as deleted, the
-// error is es.ErrNotFound.
-func (h *Service) find(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
+// findVersion returns the version that a request asks for, by default the newest. If that version
+// marks the object as deleted, the error is es.ErrNotFound.
+func (h *Service) findVersion(r *http.Request) (es.Metadata, error) {
 	name, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
-		return m, blob, err
+		return es.Metadata{}, err
 	}
-	version, err := versionOf(r)
+	number, err := versionNumberOf(r)
 	if err != nil {
-		return m, blob, err
+		return es.Metadata{}, err
 	}
-	if version > 0 {
-		m, err = h.versions.Version(r.Context(), name, version)
+
+	var version es.Metadata
+	if number > 0 {
+		version, err = h.esClient.Version(r.Context(), name, number)
 	} else {
-		m, _, err = h.versions.Newest(r.Context(), name)
-	}
-	if err == nil && m.Hash == "" {
-		err = es.ErrNotFound
+		version, _, err = h.esClient.Newest(r.Context(), name)
 	}
 	if err != nil {
-		return m, blob, err
+		return es.Metadata{}, err
 	}
-	blob, err = m.Blob()
-	return m, blob, err
+
+	if version.Hash == "" { // a delete marker
+		return es.Metadata{}, es.ErrNotFound
+	}
+	return version, nil
 }
 
-// etag returns the ETag of a version. A version stored over S3 has it in its headers, because S3 clients expect the
-// MD5. For all others it is the hash.
-func etag(m es.Metadata) string { return cmp.Or(m.Headers["Etag"], `"`+m.Hash+`"`) }
-
-func setHeaders(w http.ResponseWriter, m es.Metadata, blob hash.Hash) {
+// setHeaders sets the response headers that describe a version.
+func setHeaders(w http.ResponseWriter, version es.Metadata, blobHash hash.Hash) {
 	header := w.Header()
-	header.Set("Content-Type", "application/octet-stream") // unless m.Headers has another
-	header.Set("Content-Length", strconv.FormatInt(m.Size, 10))
+	header.Set("Content-Type", "application/octet-stream") // unless version.Headers has another
+	header.Set("Content-Length", strconv.FormatInt(version.Size, 10))
 	header.Set("Accept-Ranges", "bytes")
-	header.Set("ETag", etag(m))
-	header.Set("X-Object-Version", strconv.FormatInt(m.Version, 10))
-	if !m.Assembled {
-		hash.SetHeader(header, blob)
+	header.Set("ETag", etag(version))
+	header.Set("X-Object-Version", strconv.FormatInt(version.Version, 10))
+	if !version.Assembled { // the hash of a multipart upload is not the hash of its bytes
+		hash.SetHeader(header, blobHash)
 	}
-	for name, value := range m.Headers {
+
+	for name, value := range version.Headers {
 		header.Set(name, value)
 	}
-	for key, value := range m.Meta {
+	for key, value := range version.Meta {
 		header.Set(MetaPrefix+key, value)
 	}
+}
+
+// etag returns the ETag of a version. A version stored over S3 has it in its headers, because S3
+// clients expect the MD5. For all others it is the hash.
+func etag(version es.Metadata) string {
+	if stored := version.Headers["Etag"]; stored != "" {
+		return stored
+	}
+	return `"` + version.Hash + `"`
 }

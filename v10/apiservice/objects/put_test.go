@@ -9,28 +9,61 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter10/apiservice/heartbeat"
+	"gostore/chapter10/apiservice/locate"
 	"gostore/chapter10/es"
+	"gostore/chapter10/rs"
 	"gostore/common/hash"
 	"gostore/common/metrics"
+	"gostore/common/rabbitmq"
 )
 
-// TestEmptyBodyWithOtherHash announces somebody else's hash for an empty body, while the memory for small objects is
-// used up. If Put gets as far as the data services, it replaces the shards of the other object.
+// handlerWithoutServers returns a handler that can reach neither Elasticsearch nor the broker.
+func handlerWithoutServers(t *testing.T) *Service {
+	log := slog.New(slog.DiscardHandler)
+	stats := metrics.New()
+
+	brokerClient, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
+	require.NoError(t, err)
+	esClient, err := es.New(es.Config{URL: "127.0.0.1:1", Index: "x"}, stats, log)
+	require.NoError(t, err)
+
+	dataServices := heartbeat.NewMonitor(brokerClient)
+	locator := locate.NewLocator(brokerClient, dataServices.Live, nil, stats.Locates(), log)
+	return &Service{Blobs: NewBlobs(locator, dataServices, nil, nil), esClient: esClient}
+}
+
+// TestLocateWaitsForElasticsearch checks that a PUT waits for its check of Elasticsearch even if
+// locating has failed, and that the error of Elasticsearch wins.
+func TestLocateWaitsForElasticsearch(t *testing.T) {
+	h := handlerWithoutServers(t)
+
+	_, err := h.locateShards(t.Context(), rs.NewBlob(0, hash.Of(nil)))
+
+	require.ErrorIs(t, err, es.ErrUnreachable, "the error is %v instead of that of Elasticsearch", err)
+}
+
+// TestEmptyBodyWithOtherHash announces somebody else's hash for an empty body, while the memory for
+// small objects is used up. If Put gets as far as the data services, it replaces the shards of the
+// other object.
 func TestEmptyBodyWithOtherHash(t *testing.T) {
 	var h Service
 	h.memory.used.Store(maxMemory + 1)
+
 	_, err := h.Put(t.Context(), es.Metadata{Name: "empty"}, hash.Of([]byte("victim")), http.NoBody, nil)
 	require.ErrorIs(t, err, hash.ErrMismatch)
 }
 
-// TestShortSmallBody checks that Put refuses a small body that ends early. The rest of its buffer holds the bytes of an
-// earlier object, and nothing checks the hash again.
+// TestShortSmallBody checks that Put refuses a small body that ends early. The rest of its buffer
+// holds the bytes of an earlier object, and nothing checks the hash again.
 func TestShortSmallBody(t *testing.T) {
 	unreachable := es.Config{URL: "http://127.0.0.1:1", Index: "metadata"} // Put must not get that far
-	versions, err := es.New(unreachable, metrics.New(), slog.New(slog.DiscardHandler))
+	esClient, err := es.New(unreachable, metrics.New(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	defer versions.Close()
-	m, blob := es.Metadata{Name: "short", Size: 5}, hash.Of([]byte("hello"))
-	_, err = New(nil, versions, nil, nil).Put(t.Context(), m, blob, strings.NewReader("hel"), nil)
+	defer esClient.Close()
+	h := New(nil, esClient, nil, nil)
+
+	version := es.Metadata{Name: "short", Size: 5}
+	_, err = h.Put(t.Context(), version, hash.Of([]byte("hello")), strings.NewReader("hel"), nil)
 	require.ErrorIs(t, err, io.ErrUnexpectedEOF)
 }

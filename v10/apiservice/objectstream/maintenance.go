@@ -1,7 +1,6 @@
 package objectstream
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,29 +20,30 @@ import (
 )
 
 const (
-	// maxNames limits the length of a reply, in bytes. The shard names of 1,000 blobs fit.
-	maxNames = 1 << 20
+	// maxTextBytes limits the length of a response. The shard names of 1,000 blobs fit.
+	maxTextBytes = 1 << 20
+
 	// listTimeout is how long a data service may take to read one partition.
 	listTimeout = 20 * time.Second
 )
 
 // Clock returns the current time of a data service. Pass it to Remove.
 func (c *Client) Clock(ctx context.Context, address string) (string, error) {
-	clock, _, err := c.maintain(ctx, http.MethodGet, address, "clock", peer.StallTimeout)
+	clock, _, err := c.requestText(ctx, http.MethodGet, address, "maintenance/clock", peer.StallTimeout)
 	return clock, err
 }
 
 // Date returns what the wall clock of a data service says. net/http puts that into every response.
 func (c *Client) Date(ctx context.Context, address string) (time.Time, error) {
-	_, header, err := c.maintain(ctx, http.MethodGet, address, "clock", peer.StallTimeout)
+	_, header, err := c.requestText(ctx, http.MethodGet, address, "maintenance/clock", peer.StallTimeout)
 	if err != nil {
 		return time.Time{}, err
 	}
 	return http.ParseTime(header.Get("Date"))
 }
 
-// List returns the names of a data service's shards that sort after the given text, one per line, sorted. If the list
-// is incomplete, reading it ends with an error. The caller must close it.
+// List returns the names of a data service's shards that sort after the given text, one per line,
+// sorted. If the list is incomplete, reading it ends with an error. The caller must close it.
 func (c *Client) List(ctx context.Context, address, after string) (io.ReadCloser, error) {
 	response, err := c.Ask(ctx, http.MethodGet, address, "maintenance/?after="+after, listTimeout)
 	if err != nil {
@@ -53,89 +53,139 @@ func (c *Client) List(ctx context.Context, address, after string) (io.ReadCloser
 }
 
 // Shards returns the numbers of the shards that a data service holds of a blob.
-func (c *Client) Shards(ctx context.Context, address string, blob hash.Hash) ([]int, error) {
-	var answer struct{ Shards []int }
-	body, err := c.Locate(ctx, address, blob.Hex())
-	err = cmp.Or(err, json.Unmarshal(body, &answer))
-	return slices.DeleteFunc(answer.Shards, func(n int) bool { return n < 0 || n >= rs.Shards }), err
+func (c *Client) Shards(ctx context.Context, address string, blobHash hash.Hash) ([]int, error) {
+	body, err := c.Locate(ctx, address, blobHash.Hex())
+	if err != nil {
+		return nil, err
+	}
+
+	var reply struct{ Shards []int }
+	if err := json.Unmarshal(body, &reply); err != nil {
+		return nil, err
+	}
+
+	isInvalid := func(shard int) bool {
+		return shard < 0 || shard >= rs.Shards
+	}
+	return slices.DeleteFunc(reply.Shards, isInvalid), nil
 }
 
-// Scrub tells a data service to verify a shard of about size bytes, at rate bytes per second. It returns how many
-// bytes were read, and the shard's encoding, or "" if the shard is corrupt. The error wraps peer.ErrNotFound if there
-// is no such shard.
+// Scrub tells a data service to verify a shard of about size bytes, at rate bytes per second. It
+// returns how many bytes were read, and the shard's encoding, or "" if the shard is corrupt. The
+// error wraps peer.ErrNotFound if there is no such shard.
 func (c *Client) Scrub(ctx context.Context, address, name string, size, rate int64) (int64, string, error) {
-	timeout := peer.TimeoutOf(size) + time.Duration(float64(size)/float64(rate)*float64(time.Second))
-	_, header, err := c.maintain(ctx, http.MethodGet, address, fmt.Sprintf("%s?rate=%d", name, rate), timeout)
+	secondsToRead := float64(size) / float64(rate)
+	timeout := peer.TimeoutOf(size) + time.Duration(secondsToRead*float64(time.Second))
+
+	path := fmt.Sprintf("maintenance/%s?rate=%d", name, rate)
+	_, header, err := c.requestText(ctx, http.MethodGet, address, path, timeout)
 	if err != nil {
 		return 0, "", err
 	}
-	read, err := strconv.ParseInt(header.Get("Bytes"), 10, 64)
-	return read, header.Get("Encoding"), err
+
+	bytesRead, err := strconv.ParseInt(header.Get("Bytes"), 10, 64)
+	if err != nil {
+		return 0, "", err
+	}
+	return bytesRead, header.Get("Encoding"), nil
 }
 
-// Lease protects up to 1,000 shards from removal. A hash in hex stands for all shards of that blob. Lease returns the
-// names of those that the data service holds, and for how long they are protected, or an error if it holds none.
+// Lease protects up to 1,000 shards from removal. Each of wanted is the name of a shard, or a hash
+// in hex, which stands for all shards of that blob. Lease returns the names of those that the data
+// service holds, and for how long they are protected, or an error if it holds none.
 func (c *Client) Lease(ctx context.Context, address string, wanted ...string) ([]string, time.Duration, error) {
 	body := strings.NewReader(strings.Join(wanted, "\n"))
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/maintenance/", body)
 	if err != nil {
 		return nil, 0, err
 	}
-	names, header, err := readAll(c.Do(request, peer.StallTimeout))
-	age, malformed := time.ParseDuration(header.Get("Leased"))
-	if err != nil || malformed != nil || names == "" {
-		return nil, 0, cmp.Or(err, malformed, error(peer.ErrNotFound))
+
+	response, err := c.Do(request, peer.StallTimeout)
+	if err != nil {
+		return nil, 0, err
 	}
-	return strings.Fields(names), age, nil
+	names, err := readAndClose(response.Body)
+	if err != nil {
+		return nil, 0, err
+	}
+
+	leasedFor, err := time.ParseDuration(response.Header.Get("Leased"))
+	if err != nil {
+		return nil, 0, err
+	}
+	if names == "" {
+		return nil, 0, peer.ErrNotFound
+	}
+	return strings.Fields(names), leasedFor, nil
 }
 
-// Remove deletes a shard permanently and returns how many bytes that frees. clock is the time, from Clock, when the
-// caller decided to remove the shard. If the shard was in use then, the data service refuses; see IsInUse.
+// Remove deletes a shard permanently and returns how many bytes that frees. clock is the time, from
+// Clock, when the caller decided to remove the shard. If the shard was in use then, the data
+// service refuses, and IsInUse is true for the error.
 func (c *Client) Remove(ctx context.Context, address, name, clock, reason string) (int64, error) {
 	query := url.Values{"decided": {clock}, "reason": {reason}}
-	_, header, err := c.maintain(ctx, http.MethodDelete, address, name+"?"+query.Encode(), peer.StallTimeout)
+	path := "maintenance/" + name + "?" + query.Encode()
+
+	_, header, err := c.requestText(ctx, http.MethodDelete, address, path, peer.StallTimeout)
 	if err != nil {
 		return 0, err
 	}
 	return strconv.ParseInt(header.Get("Bytes"), 10, 64)
 }
 
-// MayRemove returns nil if the data service would remove a shard now: it is not in use, and the disk is writable.
-func (c *Client) MayRemove(ctx context.Context, address, name string) error {
-	_, _, err := c.maintain(ctx, http.MethodGet, address, name+"?removable", peer.StallTimeout)
-	return err
-}
-
-// Counter returns the highest number that SetCounter has stored on a data service, or 0.
-func (c *Client) Counter(ctx context.Context, address string) (int64, error) {
-	text, _, err := readAll(c.Ask(ctx, http.MethodGet, address, "counter/", peer.StallTimeout))
-	n, malformed := strconv.ParseInt(text, 10, 64)
-	return n, cmp.Or(err, malformed)
-}
-
-// SetCounter stores a number durably on a data service, unless that has a higher one.
-func (c *Client) SetCounter(ctx context.Context, address string, n int64) error {
-	_, _, err := readAll(c.Ask(ctx, http.MethodPatch, address, fmt.Sprint("counter/?n=", n), peer.TimeoutOf(0)))
-	return err
-}
-
-// IsInUse reports whether err means that a data service refused to remove a shard because it may be in use.
+// IsInUse reports whether err means that a data service refused to remove a shard because it may be
+// in use.
 func IsInUse(err error) bool {
 	var refusal *httpd.Error
 	return errors.As(err, &refusal) && refusal.Status == http.StatusConflict
 }
 
-// maintain sends a request and returns the body and the header of the response.
-func (c *Client) maintain(ctx context.Context, method, address, path string, timeout time.Duration) (
-	string, http.Header, error) {
-	return readAll(c.Ask(ctx, method, address, "maintenance/"+path, timeout))
+// MayRemove returns nil if the data service would remove a shard now: it is not in use, and the
+// disk is writable.
+func (c *Client) MayRemove(ctx context.Context, address, name string) error {
+	path := "maintenance/" + name + "?removable"
+	_, _, err := c.requestText(ctx, http.MethodGet, address, path, peer.StallTimeout)
+	return err
 }
 
-func readAll(response *http.Response, err error) (string, http.Header, error) {
+// Counter returns the highest number that SetCounter has stored on a data service, or 0.
+func (c *Client) Counter(ctx context.Context, address string) (int64, error) {
+	text, _, err := c.requestText(ctx, http.MethodGet, address, "counter/", peer.StallTimeout)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(text, 10, 64)
+}
+
+// SetCounter stores a number durably on a data service, unless that has a higher one.
+func (c *Client) SetCounter(ctx context.Context, address string, number int64) error {
+	path := fmt.Sprintf("counter/?n=%d", number)
+	_, _, err := c.requestText(ctx, http.MethodPatch, address, path, peer.TimeoutOf(0))
+	return err
+}
+
+// requestText sends a request without a body, and returns the body and the header of the response.
+func (c *Client) requestText(ctx context.Context, method, address, path string,
+	timeout time.Duration) (string, http.Header, error) {
+	response, err := c.Ask(ctx, method, address, path, timeout)
 	if err != nil {
 		return "", nil, err
 	}
-	defer response.Body.Close() // ignore the error: the body has been read by then
-	text, err := io.ReadAll(io.LimitReader(response.Body, maxNames))
-	return string(text), response.Header, err
+
+	text, err := readAndClose(response.Body)
+	if err != nil {
+		return "", nil, err
+	}
+	return text, response.Header, nil
+}
+
+// readAndClose returns up to maxTextBytes of a response's body, and closes it.
+func readAndClose(body io.ReadCloser) (string, error) {
+	defer body.Close() // ignore the error: the body has been read by then
+
+	text, err := io.ReadAll(io.LimitReader(body, maxTextBytes))
+	if err != nil {
+		return "", err
+	}
+	return string(text), nil
 }

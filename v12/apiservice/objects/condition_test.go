@@ -18,10 +18,10 @@ func TestDateConditions(t *testing.T) {
 		want   error
 	}{
 		{http.Header{"If-Modified-Since": {before}}, nil},
-		{http.Header{"If-Modified-Since": {modified}}, errListed},
+		{http.Header{"If-Modified-Since": {modified}}, errNotModified},
 		{http.Header{"If-Modified-Since": {"yesterday"}}, nil},
 		{http.Header{"If-Modified-Since": {modified}, "If-None-Match": {`"other"`}}, nil},
-		{http.Header{"If-Unmodified-Since": {before}}, errNewer},
+		{http.Header{"If-Unmodified-Since": {before}}, errModified},
 		{http.Header{"If-Unmodified-Since": {modified}}, nil},
 		{http.Header{"If-Unmodified-Since": {"yesterday"}}, nil},
 		{http.Header{"If-Unmodified-Since": {before}, "If-Match": {`"hash"`}}, nil},

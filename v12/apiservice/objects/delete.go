@@ -8,47 +8,58 @@ import (
 	"gostore/common/names"
 )
 
-// delete adds a version that marks the object as deleted. Earlier versions can still be read by their number.
+// delete adds a version that marks the object as deleted. Earlier versions can still be read by
+// their number.
+// If the request names a version, delete removes that version instead.
 func (h *Service) delete(w http.ResponseWriter, r *http.Request) error {
 	name, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
 		return err
 	}
-	switch version, err := versionOf(r); {
-	case err != nil:
-		return err
-	case version > 0:
-		return h.deleteVersion(w, r, name, version)
-	}
-	allows := ConditionOf(r.Header)
-	_, err = h.leases.Add(r.Context(), es.Metadata{Name: name}, func(newest es.Metadata) (err error) {
-		if allows != nil {
-			err = allows(newest)
-		}
-		if err == nil && newest.Hash == "" {
-			err = es.ErrNotFound // already deleted
-		}
-		return err
-	})
+	number, err := versionNumberOf(r)
 	if err != nil {
 		return err
 	}
+	if number > 0 {
+		return h.deleteVersion(w, r, name, number)
+	}
+
+	canDelete := func(newest es.Metadata) error {
+		if err := checkWriteCondition(r.Header, newest); err != nil {
+			return err
+		}
+		if newest.Hash == "" {
+			return es.ErrNotFound // already deleted, or never stored
+		}
+		return nil
+	}
+
+	marker := es.Metadata{Name: name} // a version without a hash
+	if _, err := h.leaseClient.Add(r.Context(), marker, canDelete); err != nil {
+		return err
+	}
+
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// deleteVersion removes a version permanently, if that version meets the request's condition. It needs no data service,
-// so it also works for a lost object.
-func (h *Service) deleteVersion(w http.ResponseWriter, r *http.Request, name string, version int64) error {
-	m, err := h.versions.Version(r.Context(), name, version)
-	if allows := ConditionOf(r.Header); err == nil && allows != nil {
-		err = allows(m)
+// deleteVersion removes a version permanently, if that version meets the request's condition. It
+// needs no data service, so it also works for a lost object.
+func (h *Service) deleteVersion(w http.ResponseWriter, r *http.Request, name string, number int64) error {
+	version, err := h.esClient.Version(r.Context(), name, number)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = (&buckets.Store{Metadata: h.versions}).Remove(r.Context(), m) // with the versions that S3 hides behind it
+	if err := checkWriteCondition(r.Header, version); err != nil {
+		return err
 	}
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
+
+	// This also removes the older versions that S3 hides behind this one, or they would reappear.
+	bucketStore := &buckets.Store{Metadata: h.esClient}
+	if err := bucketStore.Remove(r.Context(), version); err != nil {
+		return err
 	}
-	return err
+
+	w.WriteHeader(http.StatusNoContent)
+	return nil
 }

@@ -1,5 +1,5 @@
-// Package objects serves objects to clients. Elasticsearch has the names and versions, and the data services have the
-// objects' bytes.
+// Package objects serves objects to clients. Elasticsearch has the names and versions, and the data
+// services have the objects' bytes.
 //
 //	PUT      /objects/NAME               stores the body as the newest version of NAME
 //	GET/HEAD /objects/NAME[?version=N]   returns the newest version, or version N
@@ -21,21 +21,30 @@ import (
 // Service stores and serves objects. It is safe for concurrent use.
 type Service struct {
 	*Blobs
-	versions *es.Client
-	leases   *leases.Client
-	memory   memory
+	esClient    *es.Client
+	leaseClient *leases.Client
+	memory      memoryBudget
 }
 
-// New returns a service.
-func New(blobs *Blobs, versions *es.Client, leases *leases.Client) *Service {
-	h := &Service{Blobs: blobs, versions: versions, leases: leases}
-	h.memory.objects = buffers.New(erasure.MaxSmall)
-	return h
+// New returns a service that stores the bytes of objects in blobs, and their versions in
+// Elasticsearch.
+func New(blobs *Blobs, esClient *es.Client, leaseClient *leases.Client) *Service {
+	return &Service{
+		Blobs:       blobs,
+		esClient:    esClient,
+		leaseClient: leaseClient,
+		memory:      memoryBudget{pool: buffers.New(erasure.MaxSmall)},
+	}
 }
 
-// Handler serves /objects/NAME. more has the methods that start resumable uploads.
-func (h *Service) Handler(more httpd.Methods) http.Handler {
-	methods := httpd.Methods{http.MethodPut: h.put, http.MethodGet: h.get, http.MethodDelete: h.delete}
-	maps.Copy(methods, more)
+// Handler serves /objects/NAME.
+// uploadMethods are the methods that start resumable uploads.
+func (h *Service) Handler(uploadMethods httpd.Methods) http.Handler {
+	methods := httpd.Methods{
+		http.MethodPut:    h.put,
+		http.MethodGet:    h.get,
+		http.MethodDelete: h.delete,
+	}
+	maps.Copy(methods, uploadMethods)
 	return methods
 }

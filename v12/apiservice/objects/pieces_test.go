@@ -89,8 +89,8 @@ func TestPieces(t *testing.T) {
 		require.NoError(t, err)
 		pieces = append(pieces, es.Blob{Hash: sum, Size: int64(len(content))})
 	}
-	pieces = append(slices.Repeat(pieces, window), es.Blob{Hash: hash.Of([]byte("??")), Size: 2})
-	const lost = 5 * window // offset of the last piece
+	pieces = append(slices.Repeat(pieces, piecesInMemory), es.Blob{Hash: hash.Of([]byte("??")), Size: 2})
+	const lost = 5 * piecesInMemory // offset of the last piece
 	read := func(from, to int64) (string, error) {
 		r := &pieceReader{ctx: t.Context(), blobs: c, next: from, to: to}
 		r.list = func() ([]es.Blob, error) { return pieces, nil }
@@ -98,7 +98,7 @@ func TestPieces(t *testing.T) {
 			return "", err
 		}
 		defer r.Close() // never fails
-		require.Less(t, len(r.pieces), window, "the reader remembers too many pieces")
+		require.Less(t, len(r.pieces), piecesInMemory, "the reader remembers too many pieces")
 		r.pieces = r.pieces[:min(1, len(r.pieces))] // so that it must read the list again soon
 		got, err := io.ReadAll(r)
 		return string(got), err
@@ -159,7 +159,7 @@ func testNextPiece(t *testing.T, c *Blobs, pieces []es.Blob) {
 		{"r.ctx is canceled", canceled, io.EOF, nil, "", 1},
 	} {
 		first, lists := &openPiece{Reader: iotest.ErrReader(test.pieceErr)}, 0
-		r := &pieceReader{ctx: test.ctx, blobs: c, piece: first, offset: 3, next: 3, to: 10}
+		r := &pieceReader{ctx: test.ctx, blobs: c, current: first, offset: 3, next: 3, to: 10}
 		r.list = func() ([]es.Blob, error) {
 			if lists++; test.listErr != nil {
 				return nil, test.listErr
@@ -184,5 +184,5 @@ func TestNothingIsStoredWithoutBroker(t *testing.T) {
 	c := NewBlobs(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil)
 	_, err = c.Put(t.Context(), []byte("content"))
 	require.Error(t, err)
-	require.Error(t, c.store(t.Context(), rs.Blob{}, nil, placement.Locations{}))
+	require.Error(t, c.storeBlob(t.Context(), rs.Blob{}, nil, placement.Locations{}))
 }

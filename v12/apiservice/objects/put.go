@@ -2,7 +2,6 @@ package objects
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,110 +18,167 @@ import (
 	"gostore/common/names"
 )
 
-// put stores the body, checks that it has the announced hash, and then adds a version to the metadata. So every
-// visible version has its blob. If put cannot add the version, maintenance removes the blob later.
+// put stores the body, checks that it has the announced hash, and then adds a version to the
+// metadata. So every visible version has its blob.
+//
+// If put cannot add the version, maintenance removes the blob later.
 func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
-	m, blob, err := ParsePut(r)
+	version, blobHash, err := ParsePut(r)
 	if err != nil {
 		return err
 	}
+
+	// Check If-Match and If-None-Match early, so that the client does not send the body in vain.
 	allows := ConditionOf(r.Header)
-	if _, err := h.leases.Check(r.Context(), m.Name, allows); err != nil {
-		return err // so the client need not send the body
+	if _, err := h.leaseClient.Check(r.Context(), version.Name, allows); err != nil {
+		return err
 	}
-	version, err := h.Put(r.Context(), m, blob, httpd.NewBody(w, r), allows)
+
+	number, err := h.Put(r.Context(), version, blobHash, httpd.NewBody(w, r), allows)
 	if err != nil {
 		return err
 	}
-	w.Header().Set("X-Object-Version", strconv.FormatInt(version, 10))
+
+	w.Header().Set("X-Object-Version", strconv.FormatInt(number, 10))
 	return nil
 }
 
-// Put stores a body whose hash and size are known, adds version m, and returns its number. The caller may add to
-// m.Headers until the last byte of the body has been read.
-func (h *Service) Put(ctx context.Context, m es.Metadata, blob hash.Hash, body io.Reader,
-	allows leases.Condition) (version int64, err error) {
-	if m.Size == 0 && blob != hash.Of(nil) { // no path reads an empty body, so none would compare its hash
-		return 0, fmt.Errorf("%w: no body of 0 bytes has %s", hash.ErrMismatch, blob)
+// Put stores a body whose hash and size are known, adds the version, and returns its number. The
+// caller may add to version.Headers until the last byte of the body has been read.
+func (h *Service) Put(ctx context.Context, version es.Metadata, blobHash hash.Hash, body io.Reader,
+	allows leases.Condition) (int64, error) {
+	// A hash is checked while the body is read, but an empty body is never read.
+	if version.Size == 0 && blobHash != hash.Of(nil) {
+		return 0, fmt.Errorf("%w: no body of 0 bytes has %s", hash.ErrMismatch, blobHash)
 	}
-	object, giveBack := h.memory.take(m.Size)
-	defer giveBack()
-	if object == nil {
-		return h.putRegular(ctx, m, blob, body, allows)
+
+	buffer, release := h.memory.take(version.Size)
+	defer release()
+	if buffer == nil { // the object is large, or memory is short
+		return h.putRegular(ctx, version, blobHash, body, allows)
 	}
-	ready := make(chan error, 1)
-	go func() { ready <- h.versions.Ping(ctx) }()
-	if _, err := io.ReadFull(hash.NewReader(body, blob, m.Size), object); err != nil {
+
+	if err := h.readSmallBody(ctx, body, blobHash, buffer); err != nil {
 		return 0, err
 	}
-	if err := <-ready; err != nil { // nothing is stored
-		return 0, err
-	}
-	return h.PutBytes(ctx, m, blob, object, allows)
+	return h.PutBytes(ctx, version, blobHash, buffer, allows)
 }
 
-// PutBytes stores a body that is in memory, and adds a version for it. The caller must have checked that blob is its
-// hash.
-func (h *Service) PutBytes(ctx context.Context, m es.Metadata, blob hash.Hash, body []byte,
+// PutBytes stores a body that is in memory, adds the version, and returns its number. The caller
+// must have checked that blobHash is the hash of body.
+func (h *Service) PutBytes(ctx context.Context, version es.Metadata, blobHash hash.Hash, body []byte,
 	allows leases.Condition) (int64, error) {
-	version, err := h.putSmall(ctx, m, blob, body, allows)
+	number, err := h.putSmall(ctx, version, blobHash, body, allows)
 	if errors.Is(err, errFallback) {
-		version, err = h.putRegular(ctx, m, blob, bytes.NewReader(body), allows)
+		return h.putRegular(ctx, version, blobHash, bytes.NewReader(body), allows)
 	}
-	return version, err
+	return number, err
 }
 
-func (h *Service) putRegular(ctx context.Context, m es.Metadata, blob hash.Hash, from io.Reader,
+// putRegular streams a body of any size to the data services, adds the version, and returns its
+// number.
+func (h *Service) putRegular(ctx context.Context, version es.Metadata, blobHash hash.Hash, unverified io.Reader,
 	allows leases.Condition) (int64, error) {
-	located, err := h.ask(ctx, rs.NewBlob(m.Size, blob))
+	blob := rs.NewBlob(version.Size, blobHash)
+	locations, err := h.locateShards(ctx, blob)
 	if err != nil {
 		return 0, err
 	}
-	body := hash.NewReader(from, blob, m.Size)
-	if err := h.store(ctx, rs.NewBlob(m.Size, blob), body, located); err != nil {
-		return 0, cmp.Or(body.Err(), err) // if the client's body failed, return that error
+
+	body := hash.NewReader(unverified, blobHash, version.Size)
+	if err := h.storeBlob(ctx, blob, body, locations); err != nil {
+		if body.Err() != nil {
+			return 0, body.Err() // the client's fault, not the data services'
+		}
+		return 0, err
 	}
-	return h.leases.AddVersion(ctx, m, allows)
+
+	return h.leaseClient.AddVersion(ctx, version, allows)
 }
 
-// ParsePut returns the version and the hash that a request's headers announce. It does not read the body.
-func ParsePut(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
-	if m, err = ParseMetadata(r); err != nil {
-		return m, blob, err
+// locateShards returns the data services that already hold shards of the blob.
+//
+// Meanwhile it checks that Elasticsearch responds, so that the client does not send a body that
+// cannot get a version. If both fail, it returns the error of Elasticsearch.
+func (h *Service) locateShards(ctx context.Context, blob rs.Blob) (placement.Locations, error) {
+	esReady := make(chan error, 1)
+	go func() {
+		esReady <- h.esClient.Ping(ctx)
+	}()
+
+	locations, locateErr := h.locator.LocateForWrite(ctx, blob)
+
+	// Wait even if locating has failed, so that the goroutine does not outlive the request.
+	if err := <-esReady; err != nil {
+		return placement.Locations{}, err
 	}
-	if blob, err = hash.FromHeader(r.Header); err != nil {
-		return m, blob, err
+	return locations, locateErr
+}
+
+// ParsePut returns the version and the hash that a request's headers announce. The version has no
+// number yet. ParsePut does not read the body.
+func ParsePut(r *http.Request) (es.Metadata, hash.Hash, error) {
+	version, err := ParseMetadata(r)
+	if err != nil {
+		return es.Metadata{}, hash.Hash{}, err
 	}
-	if (m.Size == 0) != (blob == hash.Of(nil)) {
-		return m, blob, fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, m.Size, blob)
+
+	blobHash, err := hash.FromHeader(r.Header)
+	if err != nil {
+		return es.Metadata{}, hash.Hash{}, err
 	}
-	m.Hash = blob.String()
-	return m, blob, nil
+	if err := checkEmptyHash(r.ContentLength, blobHash); err != nil {
+		return es.Metadata{}, hash.Hash{}, err
+	}
+
+	version.Hash = blobHash.String()
+	return version, blobHash, nil
 }
 
 // ParseMetadata returns the version that a request adds, without its number and hash.
-func ParseMetadata(r *http.Request) (m es.Metadata, err error) {
-	if m.Name, err = names.FromPath(r.URL.EscapedPath()); err != nil {
-		return m, err
+func ParseMetadata(r *http.Request) (es.Metadata, error) {
+	name, err := names.FromPath(r.URL.EscapedPath())
+	if err != nil {
+		return es.Metadata{}, err
 	}
-	if err := cmp.Or(noVersion(r), httpd.NoPartialPut(r)); err != nil {
-		return m, err
+	if err := refuseVersion(r); err != nil {
+		return es.Metadata{}, err
 	}
-	if m.Size = r.ContentLength; m.Size < 0 {
-		return m, httpd.Errorf(http.StatusLengthRequired,
-			"send a Content-Length: the length of the body must be known in advance")
+	if err := httpd.NoPartialPut(r); err != nil {
+		return es.Metadata{}, err
 	}
-	if m.Headers, err = ContentHeaders(r.Header); err != nil {
-		return m, err
+	if r.ContentLength < 0 {
+		return es.Metadata{}, errNoLength
 	}
-	m.Meta, err = userMeta(r.Header)
-	return m, err
+
+	headers, err := ContentHeaders(r.Header)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	meta, err := userMeta(r.Header)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+
+	version := es.Metadata{
+		Name:    name,
+		Size:    r.ContentLength,
+		Headers: headers,
+		Meta:    meta,
+	}
+	return version, nil
 }
 
-// ask locates the blob. At the same time it checks that Elasticsearch responds.
-func (h *Service) ask(ctx context.Context, b rs.Blob) (located placement.Locations, err error) {
-	ready := make(chan error, 1)
-	go func() { ready <- h.versions.Ping(ctx) }()
-	located, err = h.locator.LocateForWrite(ctx, b)
-	return located, cmp.Or(<-ready, err)
+var errNoLength = httpd.Errorf(http.StatusLengthRequired,
+	"send a Content-Length: the length of the body must be known in advance")
+
+// checkEmptyHash returns an error if the size says that a body is empty and the hash says that it
+// is not, or the other way round.
+func checkEmptyHash(size int64, blobHash hash.Hash) error {
+	emptyBySize := size == 0
+	emptyByHash := blobHash == hash.Of(nil)
+	if emptyBySize != emptyByHash {
+		return fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, size, blobHash)
+	}
+	return nil
 }

@@ -12,58 +12,76 @@ import (
 	"gostore/common/peer"
 )
 
-// Put stores a shard of a small object durably on the data service at address. It returns for how long the shard is
-// protected from removal. The caller may reuse file afterwards. The error is a 409 if the data service
-// holds an intact shard in another encoding.
+// Put stores a shard of a small object durably on the data service at address. It returns for how
+// long the shard is protected from removal. The caller may reuse file afterwards. The error is a
+// 409 if the data service holds an intact shard in another encoding.
 func (c *Client) Put(ctx context.Context, address, name string, file []byte) (time.Duration, error) {
-	var reading sync.WaitGroup
-	request, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+address+"/objects/"+name, nil)
+	url := "http://" + address + "/objects/" + name
+	request, err := http.NewRequestWithContext(ctx, http.MethodPut, url, nil)
 	if err != nil {
 		return 0, err
 	}
 	request.ContentLength = int64(len(file))
-	request.GetBody = func() (io.ReadCloser, error) { return newSent(file, &reading), nil } // for a retry
-	request.Body = newSent(file, &reading)
-	response, err := c.Do(request, peer.TimeoutOf(int64(len(file))))
-	reading.Wait()
+
+	var reading sync.WaitGroup
+	request.Body = newTrackedBody(file, &reading)
+	request.GetBody = func() (io.ReadCloser, error) { // net/http calls this for a retry
+		return newTrackedBody(file, &reading), nil
+	}
+
+	response, err := c.Do(request, peer.TimeoutOf(request.ContentLength))
+	reading.Wait() // net/http may still be reading file, even after an error
 	if err != nil {
 		return 0, err
 	}
 	defer response.Body.Close() // ignore the error: the body has been read by then
-	age, err := io.ReadAll(io.LimitReader(response.Body, peer.MaxAnswer))
+
+	leasedFor, err := io.ReadAll(io.LimitReader(response.Body, peer.MaxAnswer))
 	if err != nil {
 		return 0, err
 	}
-	return time.ParseDuration(string(age))
+	return time.ParseDuration(string(leasedFor))
 }
 
-// Whole reads a whole shard file into memory and returns the part of memory that it fills.
-func (c *Client) Whole(ctx context.Context, address, name string, memory []byte,
+// Whole reads a whole shard file into buffer, and returns the part of buffer that it fills.
+func (c *Client) Whole(ctx context.Context, address, name string, buffer []byte,
 	timeout time.Duration) ([]byte, error) {
-	body, err := c.Get(ctx, address, name, 0, int64(len(memory)), timeout)
+	maxSize := int64(len(buffer))
+	body, err := c.Get(ctx, address, name, 0, maxSize, timeout)
 	if err != nil {
 		return nil, err
 	}
 	defer body.Close() // ignore the error: the body has been read by then
-	if body.Size < 0 || body.Size > int64(len(memory)) {
-		return nil, fmt.Errorf("shard %s has %d bytes, want at most %d", name, body.Size, len(memory))
+
+	if body.Size < 0 || body.Size > maxSize {
+		return nil, fmt.Errorf("shard %s has %d bytes, want at most %d", name, body.Size, maxSize)
 	}
-	file := memory[:body.Size]
-	return file, body.Fill(file)
+
+	file := buffer[:body.Size]
+	if err := body.Fill(file); err != nil {
+		return nil, err
+	}
+	return file, nil
 }
 
-// sent is a request body that reports when net/http has finished reading it. That may be after the response.
-type sent struct {
+// trackedBody is a request body that reports when net/http has finished reading it. That may be
+// after the response.
+type trackedBody struct {
 	*bytes.Reader
 	done func()
 }
 
-func newSent(file []byte, reading *sync.WaitGroup) *sent {
+// newTrackedBody returns a body that reads file. reading.Wait blocks until the body is closed.
+func newTrackedBody(file []byte, reading *sync.WaitGroup) *trackedBody {
 	reading.Add(1)
-	return &sent{bytes.NewReader(file), sync.OnceFunc(reading.Done)}
+	return &trackedBody{
+		Reader: bytes.NewReader(file),
+		done:   sync.OnceFunc(reading.Done), // a body may be closed more than once
+	}
 }
 
-func (s *sent) Close() error {
-	s.done()
+// Close reports that the body is no longer being read. It never fails.
+func (b *trackedBody) Close() error {
+	b.done()
 	return nil
 }

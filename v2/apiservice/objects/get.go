@@ -7,51 +7,63 @@ import (
 	"gostore/common/httpd"
 )
 
+// get streams an object from the data service that holds it to the client.
 func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
-	name, address, err := h.find(r)
+	name, holder, err := h.findObject(r)
 	if err != nil {
 		return err
 	}
-	body, err := h.dataClient.Get(r.Context(), address, name)
+
+	body, err := h.dataClient.Get(r.Context(), holder, name)
 	if err != nil {
 		return err
 	}
 	defer body.Close() // ignore the error: nobody needs the rest of the body
+
 	setHeaders(w, body.Size)
 	return httpd.Send(w, body, body.Size)
 }
 
+// head responds with the same headers as get, but without the body.
 func (h *handler) head(w http.ResponseWriter, r *http.Request) error {
-	name, address, err := h.find(r)
+	name, holder, err := h.findObject(r)
 	if err != nil {
 		return err
 	}
-	size, err := h.dataClient.Head(r.Context(), address, name)
+
+	size, err := h.dataClient.Head(r.Context(), holder, name)
 	if err != nil {
 		return err
 	}
+
 	setHeaders(w, size)
 	return nil
 }
 
-// find returns the name in a request's path, and the data service that holds the object.
-func (h *handler) find(r *http.Request) (name, address string, err error) {
+// findObject returns the name in a request's path, and the address of the data service that holds
+// the object.
+func (h *handler) findObject(r *http.Request) (name, holder string, err error) {
 	name, err = nameOf(r)
 	if err != nil {
 		return "", "", err
 	}
-	address, complete, err := h.locator.Find(r.Context(), name)
-	switch {
-	case err != nil:
-	case address == "" && !complete:
-		err = httpd.Unavailable("the object was not found, but not all data services replied: try again")
-	case address == "":
-		err = httpd.Errorf(http.StatusNotFound, "there is no such object")
+
+	holder, complete, err := h.locator.Find(r.Context(), name)
+	if err != nil {
+		return "", "", err
 	}
-	return name, address, err
+	if holder != "" {
+		return name, holder, nil
+	}
+
+	if !complete {
+		return "", "", httpd.Unavailable("the object was not found, but not all data services replied: try again")
+	}
+	return "", "", httpd.Errorf(http.StatusNotFound, "there is no such object")
 }
 
 func setHeaders(w http.ResponseWriter, size int64) {
-	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
+	header := w.Header()
+	header.Set("Content-Type", "application/octet-stream")
+	header.Set("Content-Length", strconv.FormatInt(size, 10))
 }

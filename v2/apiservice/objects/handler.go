@@ -22,16 +22,29 @@ type handler struct {
 
 // Handler serves /objects/NAME.
 func Handler(locator *locate.Locator, dataServices *heartbeat.Monitor, dataClient *objectstream.Client) http.Handler {
-	h := &handler{locator, dataServices, dataClient}
-	return httpd.Methods{http.MethodPut: h.put, http.MethodGet: h.get, http.MethodHead: h.head}
+	h := &handler{
+		locator:      locator,
+		dataServices: dataServices,
+		dataClient:   dataClient,
+	}
+
+	return httpd.Methods{
+		http.MethodPut:  h.put,
+		http.MethodGet:  h.get,
+		http.MethodHead: h.head,
+	}
 }
 
-// nameOf returns the name in a request's path. It returns an error if the name cannot be a file name, so that the API
-// service does not forward the body.
+// nameOf returns the name in a request's path. It returns an error if the name cannot be a file
+// name, so that the API service does not forward a body that no data service can store.
 func nameOf(r *http.Request) (string, error) {
 	name, err := names.FromPath(r.URL.EscapedPath())
-	if err == nil {
-		_, err = names.File(name)
+	if err != nil {
+		return "", err
 	}
-	return name, err
+
+	if _, err := names.File(name); err != nil {
+		return "", err
+	}
+	return name, nil
 }

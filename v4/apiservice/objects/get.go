@@ -15,89 +15,116 @@ import (
 
 // get handles GET and HEAD. HEAD reads only the metadata.
 func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
-	m, blob, err := h.find(r)
+	version, err := h.findVersion(r)
 	if err != nil {
 		return err
 	}
-	setHeaders(w, m, blob)
+	blobHash, err := version.Blob()
+	if err != nil {
+		return err
+	}
+
+	setHeaders(w, version, blobHash)
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	return h.send(w, r, m, blob)
+
+	return h.sendBlob(w, r, blobHash, version.Size)
 }
 
-// send verifies the blob while it sends it. If the hash is wrong, the client does not get the last bytes, and the
-// data service checks and quarantines its copy.
-func (h *handler) send(w http.ResponseWriter, r *http.Request, m es.Metadata, blob hash.Hash) error {
-	address, err := h.holder(r.Context(), blob)
+// sendBlob streams a blob of size bytes from the data service that holds it to the client.
+// It verifies the hash on the way. If that is wrong, the client does not get the last bytes.
+func (h *handler) sendBlob(w http.ResponseWriter, r *http.Request, blobHash hash.Hash, size int64) error {
+	holder, err := h.findHolder(r.Context(), blobHash)
 	if err != nil {
 		return err
 	}
-	body, err := h.dataClient.Get(r.Context(), address, blob.Hex())
+
+	body, err := h.dataClient.Get(r.Context(), holder, blobHash.Hex())
 	if err != nil {
 		return err
 	}
 	defer body.Close() // ignore the error: nobody needs the rest of the body
-	if body.Size == m.Size {
-		err = httpd.Send(w, hash.NewReader(body, blob, m.Size), m.Size)
+
+	if body.Size != size {
+		return h.reportCorrupt(r.Context(), holder, blobHash, size)
 	}
-	if body.Size != m.Size || errors.Is(err, hash.ErrMismatch) {
-		err = h.dataClient.Check(r.Context(), address, blob.Hex(), m.Size)
-		err = fmt.Errorf("%w: %v", httpd.Unavailable("the content on %s is corrupt: try again", address), err)
+
+	verified := hash.NewReader(body, blobHash, size)
+	err = httpd.Send(w, verified, size)
+	if errors.Is(err, hash.ErrMismatch) {
+		return h.reportCorrupt(r.Context(), holder, blobHash, size)
 	}
 	return err
 }
 
-// holder returns the data service that holds the blob. The metadata says that the blob exists, so if no data
-// service reports it, the one that holds it is probably down.
-func (h *handler) holder(ctx context.Context, blob hash.Hash) (address string, err error) {
-	address, _, err = h.locator.Find(ctx, blob.Hex())
-	if err == nil && address == "" {
-		err = httpd.Unavailable("no data service that replied holds the content of this object: try again")
-	}
-	return address, err
+// reportCorrupt tells a data service to check its copy of a blob, and to quarantine it if it is
+// corrupt. Whatever the check finds, the result is a 503 for the client.
+func (h *handler) reportCorrupt(ctx context.Context, holder string, blobHash hash.Hash, size int64) error {
+	checkErr := h.dataClient.Check(ctx, holder, blobHash.Hex(), size)
+	unavailable := httpd.Unavailable("the content on %s is corrupt: try again", holder)
+	return fmt.Errorf("%w: %v", unavailable, checkErr)
 }
 
-// find returns the requested version and the hash of its blob. If that version marks the object as deleted, the
-// error is es.ErrNotFound.
-func (h *handler) find(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
+// findHolder returns the address of the data service that holds a blob. The metadata says that the
+// blob exists, so if no data service reports it, the one that holds it is probably down.
+func (h *handler) findHolder(ctx context.Context, blobHash hash.Hash) (string, error) {
+	holder, _, err := h.locator.Find(ctx, blobHash.Hex())
+	if err != nil {
+		return "", err
+	}
+	if holder == "" {
+		return "", httpd.Unavailable("no data service that replied holds the content of this object: try again")
+	}
+	return holder, nil
+}
+
+// findVersion returns the version that a request asks for, by default the newest. If that version
+// marks the object as deleted, the error is es.ErrNotFound.
+func (h *handler) findVersion(r *http.Request) (es.Metadata, error) {
 	name, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
-		return m, blob, err
+		return es.Metadata{}, err
 	}
-	version, err := versionOf(r)
+	number, err := versionNumberOf(r)
 	if err != nil {
-		return m, blob, err
+		return es.Metadata{}, err
 	}
-	if version > 0 {
-		m, err = h.versions.Version(r.Context(), name, version)
+
+	var version es.Metadata
+	if number > 0 {
+		version, err = h.esClient.Version(r.Context(), name, number)
 	} else {
-		m, err = h.versions.Latest(r.Context(), name)
-	}
-	if err == nil && m.Hash == "" {
-		err = es.ErrNotFound
+		version, err = h.esClient.Latest(r.Context(), name)
 	}
 	if err != nil {
-		return m, blob, err
+		return es.Metadata{}, err
 	}
-	blob, err = m.Blob()
-	return m, blob, err
+
+	if version.Hash == "" { // a delete marker
+		return es.Metadata{}, es.ErrNotFound
+	}
+	return version, nil
+}
+
+// setHeaders sets the response headers that describe a version.
+func setHeaders(w http.ResponseWriter, version es.Metadata, blobHash hash.Hash) {
+	header := w.Header()
+	header.Set("Content-Type", "application/octet-stream") // unless version.Headers has another
+	header.Set("Content-Length", strconv.FormatInt(version.Size, 10))
+	header.Set("ETag", etag(version))
+	header.Set("X-Object-Version", strconv.FormatInt(version.Version, 10))
+	hash.SetHeader(header, blobHash)
+
+	for name, value := range version.Headers {
+		header.Set(name, value)
+	}
+	for key, value := range version.Meta {
+		header.Set(metaPrefix+key, value)
+	}
 }
 
 // etag returns the ETag of a version. Versions with the same bytes have the same ETag.
-func etag(m es.Metadata) string { return `"` + m.Hash + `"` }
-
-func setHeaders(w http.ResponseWriter, m es.Metadata, blob hash.Hash) {
-	header := w.Header()
-	header.Set("Content-Type", "application/octet-stream") // unless m.Headers has another
-	header.Set("Content-Length", strconv.FormatInt(m.Size, 10))
-	header.Set("ETag", etag(m))
-	header.Set("X-Object-Version", strconv.FormatInt(m.Version, 10))
-	hash.SetHeader(header, blob)
-	for name, value := range m.Headers {
-		header.Set(name, value)
-	}
-	for key, value := range m.Meta {
-		header.Set(metaPrefix+key, value)
-	}
+func etag(version es.Metadata) string {
+	return `"` + version.Hash + `"`
 }

@@ -1,5 +1,5 @@
-// Package objects serves objects to clients. Elasticsearch has the names and versions, and the data services have the
-// objects' bytes.
+// Package objects serves objects to clients. Elasticsearch has the names and versions, and the data
+// services have the objects' bytes.
 //
 //	PUT      /objects/NAME               stores the body as the newest version of NAME
 //	GET/HEAD /objects/NAME[?version=N]   returns the newest version, or version N
@@ -20,12 +20,22 @@ type handler struct {
 	locator      *locate.Locator
 	dataServices *heartbeat.Monitor
 	dataClient   *objectstream.Client
-	versions     *es.Client
+	esClient     *es.Client
 }
 
 // Handler serves /objects/NAME.
 func Handler(locator *locate.Locator, dataServices *heartbeat.Monitor, dataClient *objectstream.Client,
-	versions *es.Client) http.Handler {
-	h := &handler{locator, dataServices, dataClient, versions}
-	return httpd.Methods{http.MethodPut: h.put, http.MethodGet: h.get, http.MethodDelete: h.delete}
+	esClient *es.Client) http.Handler {
+	h := &handler{
+		locator:      locator,
+		dataServices: dataServices,
+		dataClient:   dataClient,
+		esClient:     esClient,
+	}
+
+	return httpd.Methods{
+		http.MethodPut:    h.put,
+		http.MethodGet:    h.get,
+		http.MethodDelete: h.delete,
+	}
 }

@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -17,91 +16,94 @@ import (
 	"gostore/common/peer"
 )
 
-// put stores the body, checks that it has the announced hash, and then adds a version to the metadata. So every
-// visible version has its blob. If put cannot add the version, the blob stays on disk until chapter 8 removes
-// it.
+// put stores the body, checks that it has the announced hash, and then adds a version to the
+// metadata. So every visible version has its blob.
+//
+// If put cannot add the version, the blob stays on disk until chapter 8 removes it.
 func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
-	m, blob, err := parsePut(r)
+	version, blobHash, err := parsePut(r)
 	if err != nil {
 		return err
 	}
-	if _, err := h.check(r.Context(), m.Name, conditionOf(r.Header)); err != nil {
-		return err // so the client need not send the body
+
+	// Check If-Match and If-None-Match early, so that the client does not send the body in vain.
+	allows := conditionOf(r.Header)
+	if _, err := h.checkPrecondition(r.Context(), version.Name, allows); err != nil {
+		return err
 	}
-	address, err := h.ask(r.Context(), blob)
+
+	holder, err := h.locateBlob(r.Context(), blobHash)
 	if err != nil {
 		return err
 	}
-	if err := h.store(w, r, blob, address); err != nil {
+
+	if err := h.storeBlob(w, r, blobHash, holder); err != nil {
 		return err
 	}
-	version, err := h.add(r.Context(), m, conditionOf(r.Header))
+
+	number, err := h.addVersion(r.Context(), version, allows)
 	if err != nil {
 		return err
 	}
-	w.Header().Set("X-Object-Version", strconv.FormatInt(version, 10))
+
+	w.Header().Set("X-Object-Version", strconv.FormatInt(number, 10))
 	return nil
 }
 
-// parsePut returns the version and the hash that a request's headers announce. It does not read the body.
-func parsePut(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
-	if m.Name, err = names.FromPath(r.URL.EscapedPath()); err != nil {
-		return m, blob, err
+// locateBlob returns the address of a data service that already holds the blob, or "".
+//
+// Meanwhile it checks that Elasticsearch responds, so that the client does not send a body that
+// cannot get a version. If both fail, it returns the error of Elasticsearch.
+func (h *handler) locateBlob(ctx context.Context, blobHash hash.Hash) (string, error) {
+	esReady := make(chan error, 1)
+	go func() {
+		esReady <- h.esClient.Ready(ctx)
+	}()
+
+	holder, _, locateErr := h.locator.Locate(ctx, blobHash.Hex())
+
+	// Wait even if locating has failed, so that the goroutine does not outlive the request.
+	if err := <-esReady; err != nil {
+		return "", err
 	}
-	if err := cmp.Or(noVersion(r), httpd.NoPartialPut(r)); err != nil {
-		return m, blob, err
-	}
-	if blob, err = hash.FromHeader(r.Header); err != nil {
-		return m, blob, err
-	}
-	if r.ContentLength < 0 {
-		return m, blob, httpd.Errorf(http.StatusLengthRequired,
-			"send a Content-Length: the length of the body must be known in advance")
-	}
-	if (r.ContentLength == 0) != (blob == hash.Of(nil)) {
-		return m, blob, fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, r.ContentLength, blob)
-	}
-	m.Size, m.Hash = r.ContentLength, blob.String()
-	if m.Headers, err = contentHeaders(r.Header); err != nil {
-		return m, blob, err
-	}
-	m.Meta, err = userMeta(r.Header)
-	return m, blob, err
+	return holder, locateErr
 }
 
-// ask locates the blob. At the same time it checks that Elasticsearch responds.
-func (h *handler) ask(ctx context.Context, blob hash.Hash) (address string, err error) {
-	ready := make(chan error, 1)
-	go func() { ready <- h.versions.Ready(ctx) }()
-	address, _, err = h.locator.Locate(ctx, blob.Hex())
-	return address, cmp.Or(<-ready, err)
-}
+// storeBlob uploads the body to a data service, unless holder already has an intact copy. holder is
+// "" if no data service has the blob.
+//
+// It always checks that the body has the announced hash. Otherwise a client could send the hash of
+// somebody else's content and then read it.
+func (h *handler) storeBlob(w http.ResponseWriter, r *http.Request, blobHash hash.Hash, holder string) error {
+	body := hash.NewReader(httpd.NewBody(w, r), blobHash, r.ContentLength)
 
-// store always checks that the body has the announced hash. Otherwise a client could send the hash of somebody else's
-// content and then read it. If a data service already has an intact copy, store checks the body but does not
-// store it again.
-func (h *handler) store(w http.ResponseWriter, r *http.Request, blob hash.Hash, address string) error {
-	body := hash.NewReader(httpd.NewBody(w, r), blob, r.ContentLength)
-	if address != "" && h.dataClient.Check(r.Context(), address, blob.Hex(), r.ContentLength) == nil {
-		_, err := io.Copy(io.Discard, body)
-		return err
+	if holder != "" {
+		checkErr := h.dataClient.Check(r.Context(), holder, blobHash.Hex(), r.ContentLength)
+		if checkErr == nil {
+			// The copy is intact. Read the body only to verify its hash.
+			_, err := io.Copy(io.Discard, body)
+			return err
+		}
 	}
-	upload, err := h.begin(r.Context(), blob, r.ContentLength)
+
+	upload, err := h.beginUpload(r.Context(), blobHash, r.ContentLength)
 	if err != nil {
 		return err
 	}
-	return send(r.Context(), upload, body)
+	return sendAndCommit(r.Context(), upload, body)
 }
 
-// begin starts an upload. It tries the data services in the order of placement until one accepts.
-func (h *handler) begin(ctx context.Context, blob hash.Hash, size int64) (*objectstream.Upload, error) {
+// beginUpload starts an upload on the first data service that accepts it. The hash decides the
+// order in which they are tried, so concurrent PUTs of equal content choose the same one.
+func (h *handler) beginUpload(ctx context.Context, blobHash hash.Hash, size int64) (*objectstream.Upload, error) {
 	candidates, err := h.dataServices.Choose(size, 1)
 	if err != nil {
 		return nil, err
 	}
+
 	var refusals []error
-	for _, address := range placement.Order(blob.Hex(), candidates) {
-		upload, err := h.dataClient.Begin(ctx, address, blob.Hex(), size)
+	for _, address := range placement.Order(blobHash.Hex(), candidates) {
+		upload, err := h.dataClient.Begin(ctx, address, blobHash.Hex(), size)
 		if err == nil {
 			return upload, nil
 		}
@@ -110,9 +112,9 @@ func (h *handler) begin(ctx context.Context, blob hash.Hash, size int64) (*objec
 	return nil, peer.Refusal(refusals)
 }
 
-// send stores the whole body or nothing. A body with the wrong hash never returns its last bytes, so the upload
-// stays incomplete and is dropped.
-func send(ctx context.Context, upload *objectstream.Upload, body *hash.Reader) error {
+// sendAndCommit stores the whole body or nothing. A body with the wrong hash never returns its last
+// bytes, so the upload stays incomplete and is dropped.
+func sendAndCommit(ctx context.Context, upload *objectstream.Upload, body *hash.Reader) error {
 	if err := upload.Send(ctx, body); err != nil {
 		upload.Drop(ctx)
 		if body.Err() != nil {
@@ -120,5 +122,64 @@ func send(ctx context.Context, upload *objectstream.Upload, body *hash.Reader) e
 		}
 		return err
 	}
+
 	return upload.Commit(ctx)
+}
+
+// parsePut returns the version and the hash that a request's headers announce. The version has no
+// number yet. parsePut does not read the body.
+func parsePut(r *http.Request) (es.Metadata, hash.Hash, error) {
+	name, err := names.FromPath(r.URL.EscapedPath())
+	if err != nil {
+		return es.Metadata{}, hash.Hash{}, err
+	}
+	if err := refuseVersion(r); err != nil {
+		return es.Metadata{}, hash.Hash{}, err
+	}
+	if err := httpd.NoPartialPut(r); err != nil {
+		return es.Metadata{}, hash.Hash{}, err
+	}
+
+	blobHash, err := hash.FromHeader(r.Header)
+	if err != nil {
+		return es.Metadata{}, hash.Hash{}, err
+	}
+	if r.ContentLength < 0 {
+		return es.Metadata{}, hash.Hash{}, errNoLength
+	}
+	if err := checkEmptyHash(r.ContentLength, blobHash); err != nil {
+		return es.Metadata{}, hash.Hash{}, err
+	}
+
+	headers, err := contentHeaders(r.Header)
+	if err != nil {
+		return es.Metadata{}, hash.Hash{}, err
+	}
+	meta, err := userMeta(r.Header)
+	if err != nil {
+		return es.Metadata{}, hash.Hash{}, err
+	}
+
+	version := es.Metadata{
+		Name:    name,
+		Size:    r.ContentLength,
+		Hash:    blobHash.String(),
+		Headers: headers,
+		Meta:    meta,
+	}
+	return version, blobHash, nil
+}
+
+var errNoLength = httpd.Errorf(http.StatusLengthRequired,
+	"send a Content-Length: the length of the body must be known in advance")
+
+// checkEmptyHash returns an error if the size says that a body is empty and the hash says that it
+// is not, or the other way round.
+func checkEmptyHash(size int64, blobHash hash.Hash) error {
+	emptyBySize := size == 0
+	emptyByHash := blobHash == hash.Of(nil)
+	if emptyBySize != emptyByHash {
+		return fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, size, blobHash)
+	}
+	return nil
 }

@@ -1,4 +1,5 @@
-// Package objectstream streams objects between an API service and data services, without buffering them.
+// Package objectstream streams objects between an API service and data services, without buffering
+// them.
 package objectstream
 
 import (
@@ -11,32 +12,39 @@ import (
 	"gostore/common/peer"
 )
 
-// Client sends requests to data services. It is safe for concurrent use. An API service can return its errors to its
-// own client.
-type Client struct{ *peer.Client }
+// Client sends requests to data services. It is safe for concurrent use. An API service can pass
+// the errors of its methods on to its own clients.
+type Client struct {
+	*peer.Client
+}
 
-// NewClient returns a client with its own connection pool. If secure is nil, it uses plain HTTP.
-func NewClient(secure *tls.Config) *Client { return &Client{peer.New(secure)} }
+// NewClient returns a client with its own connection pool. If tlsConfig is nil, it uses plain HTTP.
+func NewClient(tlsConfig *tls.Config) *Client {
+	return &Client{Client: peer.New(tlsConfig)}
+}
 
-// Download is the body of an object and its size in bytes. The caller must close it.
+// Download is the body of a data service's response. The caller must close it.
 type Download struct {
 	io.ReadCloser
-	Size int64
+	Size int64 // of the body, in bytes
 }
 
 // Get returns the object called name from the data service at address.
 func (c *Client) Get(ctx context.Context, address, name string) (*Download, error) {
-	response, err := c.Ask(ctx, http.MethodGet, address, "objects/"+names.Segment(name), peer.StallTimeout)
+	path := "objects/" + names.Segment(name)
+	response, err := c.Ask(ctx, http.MethodGet, address, path, peer.StallTimeout)
 	if err != nil {
 		return nil, err
 	}
-	return &Download{response.Body, response.ContentLength}, nil
+
+	return &Download{ReadCloser: response.Body, Size: response.ContentLength}, nil
 }
 
-// Check tells the data service at address to verify the object called name, which has size bytes. The error wraps
-// peer.ErrNotFound if the object is missing or corrupt.
+// Check tells the data service at address to verify the object called name, which has size bytes.
+// The error wraps peer.ErrNotFound if the object is missing or corrupt.
 func (c *Client) Check(ctx context.Context, address, name string, size int64) error {
-	response, err := c.Ask(ctx, http.MethodPost, address, "objects/"+names.Segment(name), peer.TimeoutOf(size))
+	path := "objects/" + names.Segment(name)
+	response, err := c.Ask(ctx, http.MethodPost, address, path, peer.TimeoutOf(size))
 	if err != nil {
 		return err
 	}

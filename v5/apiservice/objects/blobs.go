@@ -12,22 +12,37 @@ import (
 	"gostore/common/httpd"
 )
 
-// open returns a reader for b. It reads the first stripe at once, so most errors occur before the response starts. The
-// caller must close the reader.
-func (h *handler) open(ctx context.Context, b rs.Blob) (io.ReadCloser, error) {
-	search := h.locator.Retrying(hash.Hash(b.Hash()).Hex())
-	located, err := search(ctx)
+// openBlob returns a reader for the bytes of a blob. The caller must close it.
+// The first stripe is loaded immediately, so most errors occur before the response starts.
+func (h *handler) openBlob(ctx context.Context, blob rs.Blob) (io.ReadCloser, error) {
+	hexHash := hash.Hash(blob.Hash()).Hex()
+	search := h.locator.Retrying(hexHash)
+	locations, err := search(ctx)
 	if err != nil {
 		return nil, err
 	}
-	reader := &inspected{h.shards.Open(ctx, b, located), h.repairer}
-	reader.Search = search
-	_, err = reader.Read(nil)
-	if errors.Is(err, hash.ErrMismatch) && b.Stripes() == 1 { // a shard has other content
-		_ = reader.Close() // never fails
-		reader = &inspected{h.shards.Open(ctx, b, h.shards.FindValid(ctx, b, reader.Locations())), h.repairer}
-		_, err = reader.Read(nil)
+
+	decoder := h.shardClient.Open(ctx, blob, locations)
+	decoder.Search = search // called again if too few shards can be read
+	reader, err := startReading(decoder, h.repairer)
+
+	// A wrong hash means that a shard belongs to other content. If the blob has only one stripe, we
+	// learn that before the response starts, and can try again with the valid shards.
+	if errors.Is(err, hash.ErrMismatch) && blob.Stripes() == 1 {
+		valid := h.shardClient.FindValid(ctx, blob, decoder.Locations())
+		decoder = h.shardClient.Open(ctx, blob, valid)
+		return startReading(decoder, h.repairer)
 	}
+	return reader, err
+}
+
+// startReading wraps decoder in a repairingReader and loads the first stripe. If that fails, it
+// closes decoder.
+func startReading(decoder *erasure.Reader, repairer *erasure.Repairer) (io.ReadCloser, error) {
+	reader := &repairingReader{Reader: decoder, repairer: repairer}
+
+	// A read into an empty buffer loads a stripe, but consumes no bytes.
+	_, err := reader.Read(nil)
 	if err != nil && !errors.Is(err, io.EOF) {
 		_ = reader.Close() // never fails
 		return nil, err
@@ -35,25 +50,25 @@ func (h *handler) open(ctx context.Context, b rs.Blob) (io.ReadCloser, error) {
 	return reader, nil
 }
 
-// inspected is a Reader that queues the object for repair if it finds damage.
-type inspected struct {
+// repairingReader reads a blob, and queues it for repair if it finds damage.
+type repairingReader struct {
 	*erasure.Reader
 	repairer *erasure.Repairer
 }
 
-// Read returns a 503 if it can read too few shards. The metadata says that the blob exists, so some data services
-// are probably down.
-func (r *inspected) Read(p []byte) (int, error) {
+// Read returns a 503 if it can read too few shards. The metadata says that the blob exists, so some
+// data services are probably down.
+func (r *repairingReader) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
 	if errors.Is(err, rs.ErrTooFewShards) || errors.Is(err, hash.ErrMismatch) {
-		unreadable := httpd.Unavailable("too few shards of this object can be read: try again")
-		err = fmt.Errorf("%w: %w", unreadable, err)
+		unavailable := httpd.Unavailable("too few shards of this object can be read: try again")
+		return n, fmt.Errorf("%w: %w", unavailable, err)
 	}
 	return n, err
 }
 
-// Close never fails.
-func (r *inspected) Close() error {
+// Close queues the blob for repair if it needs one, and closes its shards. It never fails.
+func (r *repairingReader) Close() error {
 	r.repairer.Inspect(r.Reader)
 	r.Reader.Close()
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"gostore/chapter5/es"
@@ -11,77 +12,106 @@ import (
 )
 
 var (
-	errOther  = httpd.Errorf(http.StatusPreconditionFailed, "If-Match: the object has another ETag, or does not exist")
-	errListed = httpd.Errorf(http.StatusPreconditionFailed, "If-None-Match: the object already exists")
+	errOtherETag = httpd.Errorf(http.StatusPreconditionFailed,
+		"If-Match: the object has another ETag, or does not exist")
+	errNotModified = httpd.Errorf(http.StatusPreconditionFailed,
+		"If-None-Match: the object already exists")
 )
 
-// condition returns an error if the request must not add a version after the newest one. If the object has no version,
-// newest is the zero value. A nil condition allows everything.
+// condition returns an error if the request must not add a version after the newest one. If the
+// object has no version, newest is the zero value. A nil condition allows everything.
 type condition func(newest es.Metadata) error
 
-// conditionOf returns the condition in If-Match and If-None-Match, or nil if the request has neither.
+// conditionOf returns the condition in the headers of a write, or nil if they have none.
 func conditionOf(header http.Header) condition {
-	if len(header.Values("If-Match"))+len(header.Values("If-None-Match")) == 0 {
+	hasETags := len(header.Values("If-Match")) > 0 || len(header.Values("If-None-Match")) > 0
+	if !hasETags {
 		return nil
 	}
-	return func(newest es.Metadata) error { return precondition(header, newest) }
+
+	return func(newest es.Metadata) error {
+		return precondition(header, newest)
+	}
 }
 
-// add adds a version. With a condition, it checks the newest version and then creates the version with the next
-// number. If another request takes that number first, it starts again.
-func (h *handler) add(ctx context.Context, m es.Metadata, allows condition) (version int64, err error) {
+// addVersion adds a version and returns its number. With a condition, it checks the newest version
+// and then creates the version with the next number.
+func (h *handler) addVersion(ctx context.Context, version es.Metadata, allows condition) (int64, error) {
 	ctx, cancel := es.WithAddTimeout(ctx)
 	defer cancel()
+
 	if allows == nil {
-		return h.versions.Add(ctx, m)
+		return h.esClient.Add(ctx, version)
 	}
+
 	for {
-		newest, err := h.check(ctx, m.Name, allows)
+		newest, err := h.checkPrecondition(ctx, version.Name, allows)
 		if err != nil {
 			return 0, err
 		}
-		m.Version = newest.Version + 1
-		if err = h.versions.Create(ctx, m); !errors.Is(err, es.ErrExists) {
-			return m.Version, err
+
+		version.Version = newest.Version + 1
+		err = h.esClient.Create(ctx, version)
+		if errors.Is(err, es.ErrExists) {
+			continue // another request took this number, so the condition may no longer hold
 		}
+		if err != nil {
+			return 0, err
+		}
+		return version.Version, nil
 	}
 }
 
-// check returns the newest version of an object, or an error if the condition is not met. Without a condition it does
-// nothing.
-func (h *handler) check(ctx context.Context, name string, allows condition) (newest es.Metadata, err error) {
+// checkPrecondition returns the newest version of an object, or an error if that does not meet the
+// condition. It returns the zero value if the object has no version, or if the condition is nil.
+func (h *handler) checkPrecondition(ctx context.Context, name string, allows condition) (es.Metadata, error) {
 	if allows == nil {
-		return newest, nil
+		return es.Metadata{}, nil
 	}
-	newest, err = h.versions.Latest(ctx, name)
-	if err == nil || errors.Is(err, es.ErrNotFound) {
-		err = allows(newest)
+
+	newest, err := h.esClient.Latest(ctx, name)
+	if err != nil && !errors.Is(err, es.ErrNotFound) {
+		return es.Metadata{}, err
 	}
-	return newest, err
+
+	if err := allows(newest); err != nil {
+		return es.Metadata{}, err
+	}
+	return newest, nil
 }
 
-// precondition checks If-Match and If-None-Match against m, in the order of RFC 9110, section 13.2.2. If a condition
-// is not met, the error is a 412. "*" matches any existing object.
-func precondition(header http.Header, m es.Metadata) error {
-	match, noneMatch, exists := header.Values("If-Match"), header.Values("If-None-Match"), m.Hash != ""
-	if len(match) > 0 && (!exists || !listed(match, etag(m))) {
-		return errOther
+// precondition checks the conditional headers of a request against a version, in the order of
+// RFC 9110, section 13.2.2. If a condition is not met, the error is a 412. "*" matches any existing
+// object.
+func precondition(header http.Header, version es.Metadata) error {
+	exists := version.Hash != ""
+	tag := etag(version)
+
+	ifMatch := header.Values("If-Match")
+	matches := exists && listsETag(ifMatch, tag)
+	if len(ifMatch) > 0 && !matches {
+		return errOtherETag
 	}
+
+	if !exists {
+		return nil
+	}
+
 	// W/ marks a weak ETag. If-None-Match treats weak and strong ETags alike.
-	if exists && listed(noneMatch, etag(m), "W/"+etag(m)) {
-		return errListed
+	ifNoneMatch := header.Values("If-None-Match")
+	if listsETag(ifNoneMatch, tag, "W/"+tag) {
+		return errNotModified
 	}
 	return nil
 }
 
-// listed reports whether a header lists one of the ETags, or is "*".
-func listed(lists []string, etags ...string) bool {
-	for tag := range strings.SplitSeq(strings.Join(lists, ","), ",") {
+// listsETag reports whether the comma-separated values of a header contain one of etags, or "*".
+func listsETag(values []string, etags ...string) bool {
+	list := strings.Join(values, ",")
+	for tag := range strings.SplitSeq(list, ",") {
 		tag = strings.TrimSpace(tag)
-		for _, etag := range etags {
-			if tag == etag || tag == "*" {
-				return true
-			}
+		if tag == "*" || slices.Contains(etags, tag) {
+			return true
 		}
 	}
 	return false

@@ -13,62 +13,76 @@ import (
 
 // get handles GET and HEAD. HEAD reads only the metadata.
 func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
-	m, blob, err := h.find(r)
+	version, err := h.findVersion(r)
 	if err != nil {
 		return err
 	}
-	setHeaders(w, m, blob)
+	blobHash, err := version.Blob()
+	if err != nil {
+		return err
+	}
+
+	setHeaders(w, version, blobHash)
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	body, err := h.open(r.Context(), rs.NewBlob(m.Size, blob))
+
+	blob := rs.NewBlob(version.Size, blobHash)
+	body, err := h.openBlob(r.Context(), blob)
 	if err != nil {
 		return err
 	}
 	defer body.Close() // never fails
-	return httpd.Send(w, body, m.Size)
+
+	return httpd.Send(w, body, version.Size)
 }
 
-// find returns the requested version and the hash of its blob. If that version marks the object as deleted, the
-// error is es.ErrNotFound.
-func (h *handler) find(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
+// findVersion returns the version that a request asks for, by default the newest. If that version
+// marks the object as deleted, the error is es.ErrNotFound.
+func (h *handler) findVersion(r *http.Request) (es.Metadata, error) {
 	name, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
-		return m, blob, err
+		return es.Metadata{}, err
 	}
-	version, err := versionOf(r)
+	number, err := versionNumberOf(r)
 	if err != nil {
-		return m, blob, err
+		return es.Metadata{}, err
 	}
-	if version > 0 {
-		m, err = h.versions.Version(r.Context(), name, version)
+
+	var version es.Metadata
+	if number > 0 {
+		version, err = h.esClient.Version(r.Context(), name, number)
 	} else {
-		m, err = h.versions.Latest(r.Context(), name)
-	}
-	if err == nil && m.Hash == "" {
-		err = es.ErrNotFound
+		version, err = h.esClient.Latest(r.Context(), name)
 	}
 	if err != nil {
-		return m, blob, err
+		return es.Metadata{}, err
 	}
-	blob, err = m.Blob()
-	return m, blob, err
+
+	if version.Hash == "" { // a delete marker
+		return es.Metadata{}, es.ErrNotFound
+	}
+	return version, nil
+}
+
+// setHeaders sets the response headers that describe a version.
+func setHeaders(w http.ResponseWriter, version es.Metadata, blobHash hash.Hash) {
+	header := w.Header()
+	header.Set("Content-Type", "application/octet-stream") // unless version.Headers has another
+	header.Set("Content-Length", strconv.FormatInt(version.Size, 10))
+	header.Set("ETag", etag(version))
+	header.Set("X-Object-Version", strconv.FormatInt(version.Version, 10))
+	hash.SetHeader(header, blobHash)
+
+	for name, value := range version.Headers {
+		header.Set(name, value)
+	}
+	for key, value := range version.Meta {
+		header.Set(metaPrefix+key, value)
+	}
 }
 
 // etag returns the ETag of a version. Versions with the same bytes have the same ETag.
-func etag(m es.Metadata) string { return `"` + m.Hash + `"` }
-
-func setHeaders(w http.ResponseWriter, m es.Metadata, blob hash.Hash) {
-	header := w.Header()
-	header.Set("Content-Type", "application/octet-stream") // unless m.Headers has another
-	header.Set("Content-Length", strconv.FormatInt(m.Size, 10))
-	header.Set("ETag", etag(m))
-	header.Set("X-Object-Version", strconv.FormatInt(m.Version, 10))
-	hash.SetHeader(header, blob)
-	for name, value := range m.Headers {
-		header.Set(name, value)
-	}
-	for key, value := range m.Meta {
-		header.Set(metaPrefix+key, value)
-	}
+func etag(version es.Metadata) string {
+	return `"` + version.Hash + `"`
 }

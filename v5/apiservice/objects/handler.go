@@ -1,5 +1,5 @@
-// Package objects serves objects to clients. Elasticsearch has the names and versions, and the data services have the
-// objects' bytes.
+// Package objects serves objects to clients. Elasticsearch has the names and versions, and the data
+// services have the objects' bytes.
 //
 //	PUT      /objects/NAME               stores the body as the newest version of NAME
 //	GET/HEAD /objects/NAME[?version=N]   returns the newest version, or version N
@@ -19,14 +19,25 @@ import (
 type handler struct {
 	locator      *locate.Locator
 	dataServices *heartbeat.Monitor
-	shards       *erasure.Client
+	shardClient  *erasure.Client
 	repairer     *erasure.Repairer
-	versions     *es.Client
+	esClient     *es.Client
 }
 
 // Handler serves /objects/NAME.
-func Handler(locator *locate.Locator, dataServices *heartbeat.Monitor, shards *erasure.Client,
-	repairer *erasure.Repairer, versions *es.Client) http.Handler {
-	h := &handler{locator, dataServices, shards, repairer, versions}
-	return httpd.Methods{http.MethodPut: h.put, http.MethodGet: h.get, http.MethodDelete: h.delete}
+func Handler(locator *locate.Locator, dataServices *heartbeat.Monitor, shardClient *erasure.Client,
+	repairer *erasure.Repairer, esClient *es.Client) http.Handler {
+	h := &handler{
+		locator:      locator,
+		dataServices: dataServices,
+		shardClient:  shardClient,
+		repairer:     repairer,
+		esClient:     esClient,
+	}
+
+	return httpd.Methods{
+		http.MethodPut:    h.put,
+		http.MethodGet:    h.get,
+		http.MethodDelete: h.delete,
+	}
 }

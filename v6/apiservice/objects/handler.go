@@ -1,5 +1,5 @@
-// Package objects serves objects to clients. Elasticsearch has the names and versions, and the data services have the
-// objects' bytes.
+// Package objects serves objects to clients. Elasticsearch has the names and versions, and the data
+// services have the objects' bytes.
 //
 //	PUT      /objects/NAME               stores the body as the newest version of NAME
 //	GET/HEAD /objects/NAME[?version=N]   returns the newest version, or version N
@@ -16,13 +16,22 @@ import (
 
 type handler struct {
 	*Blobs
-	versions *es.Client
+	esClient *es.Client
 }
 
-// Handler serves /objects/NAME. more has the methods that start resumable uploads.
-func Handler(blobs *Blobs, versions *es.Client, more httpd.Methods) http.Handler {
-	h := &handler{blobs, versions}
-	methods := httpd.Methods{http.MethodPut: h.put, http.MethodGet: h.get, http.MethodDelete: h.delete}
-	maps.Copy(methods, more)
+// Handler serves /objects/NAME.
+// uploadMethods are the methods that start resumable uploads.
+func Handler(blobs *Blobs, esClient *es.Client, uploadMethods httpd.Methods) http.Handler {
+	h := &handler{
+		Blobs:    blobs,
+		esClient: esClient,
+	}
+
+	methods := httpd.Methods{
+		http.MethodPut:    h.put,
+		http.MethodGet:    h.get,
+		http.MethodDelete: h.delete,
+	}
+	maps.Copy(methods, uploadMethods)
 	return methods
 }

@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -15,71 +14,128 @@ import (
 	"gostore/common/names"
 )
 
-// put stores the body, checks that it has the announced hash, and then adds a version to the metadata. So every
-// visible version has its blob. If put cannot add the version, the blob stays on disk until chapter 8 removes
-// it.
+// put stores the body, checks that it has the announced hash, and then adds a version to the
+// metadata. So every visible version has its blob.
+//
+// If put cannot add the version, the blob stays on disk until chapter 8 removes it.
 func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
-	m, blob, err := ParsePut(r)
+	version, blobHash, err := ParsePut(r)
 	if err != nil {
 		return err
 	}
-	if _, err := h.check(r.Context(), m.Name, conditionOf(r.Header)); err != nil {
-		return err // so the client need not send the body
+
+	// Check If-Match and If-None-Match early, so that the client does not send the body in vain.
+	allows := conditionOf(r.Header)
+	if _, err := h.checkPrecondition(r.Context(), version.Name, allows); err != nil {
+		return err
 	}
-	located, err := h.ask(r.Context(), blob)
+
+	locations, err := h.locateShards(r.Context(), blobHash)
 	if err != nil {
 		return err
 	}
-	body := hash.NewReader(httpd.NewBody(w, r), blob, m.Size)
-	if err := h.store(r.Context(), rs.NewBlob(m.Size, blob), body, located); err != nil {
-		return cmp.Or(body.Err(), err) // if the client's body failed, return that error
+
+	blob := rs.NewBlob(version.Size, blobHash)
+	body := hash.NewReader(httpd.NewBody(w, r), blobHash, version.Size)
+	if err := h.storeBlob(r.Context(), blob, body, locations); err != nil {
+		if body.Err() != nil {
+			return body.Err() // the client's fault, not the data services'
+		}
+		return err
 	}
-	version, err := h.add(r.Context(), m, conditionOf(r.Header))
+
+	number, err := h.addVersion(r.Context(), version, allows)
 	if err != nil {
 		return err
 	}
-	w.Header().Set("X-Object-Version", strconv.FormatInt(version, 10))
+
+	w.Header().Set("X-Object-Version", strconv.FormatInt(number, 10))
 	return nil
 }
 
-// ParsePut returns the version and the hash that a request's headers announce. It does not read the body.
-func ParsePut(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
-	if m, err = ParseMetadata(r); err != nil {
-		return m, blob, err
+// locateShards returns the data services that already hold shards of the blob.
+//
+// Meanwhile it checks that Elasticsearch responds, so that the client does not send a body that
+// cannot get a version. If both fail, it returns the error of Elasticsearch.
+func (h *handler) locateShards(ctx context.Context, blobHash hash.Hash) (placement.Locations, error) {
+	esReady := make(chan error, 1)
+	go func() {
+		esReady <- h.esClient.Ready(ctx)
+	}()
+
+	locations, _, locateErr := h.locator.Locate(ctx, blobHash.Hex())
+
+	// Wait even if locating has failed, so that the goroutine does not outlive the request.
+	if err := <-esReady; err != nil {
+		return placement.Locations{}, err
 	}
-	if blob, err = hash.FromHeader(r.Header); err != nil {
-		return m, blob, err
+	return locations, locateErr
+}
+
+// ParsePut returns the version and the hash that a request's headers announce. The version has no
+// number yet. ParsePut does not read the body.
+func ParsePut(r *http.Request) (es.Metadata, hash.Hash, error) {
+	version, err := ParseMetadata(r)
+	if err != nil {
+		return es.Metadata{}, hash.Hash{}, err
 	}
-	if (m.Size == 0) != (blob == hash.Of(nil)) {
-		return m, blob, fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, m.Size, blob)
+
+	blobHash, err := hash.FromHeader(r.Header)
+	if err != nil {
+		return es.Metadata{}, hash.Hash{}, err
 	}
-	m.Hash = blob.String()
-	return m, blob, nil
+	if err := checkEmptyHash(r.ContentLength, blobHash); err != nil {
+		return es.Metadata{}, hash.Hash{}, err
+	}
+
+	version.Hash = blobHash.String()
+	return version, blobHash, nil
 }
 
 // ParseMetadata returns the version that a request adds, without its number and hash.
-func ParseMetadata(r *http.Request) (m es.Metadata, err error) {
-	if m.Name, err = names.FromPath(r.URL.EscapedPath()); err != nil {
-		return m, err
+func ParseMetadata(r *http.Request) (es.Metadata, error) {
+	name, err := names.FromPath(r.URL.EscapedPath())
+	if err != nil {
+		return es.Metadata{}, err
 	}
-	if err := cmp.Or(noVersion(r), httpd.NoPartialPut(r)); err != nil {
-		return m, err
+	if err := refuseVersion(r); err != nil {
+		return es.Metadata{}, err
 	}
-	if m.Size = r.ContentLength; m.Size < 0 {
-		return m, httpd.Errorf(http.StatusLengthRequired,
-			"send a Content-Length: the length of the body must be known in advance")
+	if err := httpd.NoPartialPut(r); err != nil {
+		return es.Metadata{}, err
 	}
-	if m.Headers, err = contentHeaders(r.Header); err != nil {
-		return m, err
+	if r.ContentLength < 0 {
+		return es.Metadata{}, errNoLength
 	}
-	m.Meta, err = userMeta(r.Header)
-	return m, err
+
+	headers, err := contentHeaders(r.Header)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	meta, err := userMeta(r.Header)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+
+	version := es.Metadata{
+		Name:    name,
+		Size:    r.ContentLength,
+		Headers: headers,
+		Meta:    meta,
+	}
+	return version, nil
 }
 
-// ask locates the blob. At the same time it checks that Elasticsearch responds.
-func (h *handler) ask(ctx context.Context, blob hash.Hash) (located placement.Locations, err error) {
-	ready := make(chan error, 1)
-	go func() { ready <- h.versions.Ready(ctx) }()
-	located, _, err = h.locator.Locate(ctx, blob.Hex())
-	return located, cmp.Or(<-ready, err)
+var errNoLength = httpd.Errorf(http.StatusLengthRequired,
+	"send a Content-Length: the length of the body must be known in advance")
+
+// checkEmptyHash returns an error if the size says that a body is empty and the hash says that it
+// is not, or the other way round.
+func checkEmptyHash(size int64, blobHash hash.Hash) error {
+	emptyBySize := size == 0
+	emptyByHash := blobHash == hash.Of(nil)
+	if emptyBySize != emptyByHash {
+		return fmt.Errorf("%w: no body of %d bytes has %s", hash.ErrMismatch, size, blobHash)
+	}
+	return nil
 }

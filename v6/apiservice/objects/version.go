@@ -8,29 +8,35 @@ import (
 	"gostore/common/httpd"
 )
 
-// versionOf returns the number of the requested version, or 0 for the newest. A malformed query is an error, so
-// that the client does not get the wrong version.
-func versionOf(r *http.Request) (int64, error) {
+// versionNumberOf returns the N of ?version=N in a request, or 0 if there is none. A malformed
+// query is an error, so that the client does not get the wrong version.
+func versionNumberOf(r *http.Request) (int64, error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		return 0, httpd.Errorf(http.StatusBadRequest, "the query of the URL is malformed: %v", err)
 	}
-	numbers, given := query["version"]
+
+	values, given := query["version"]
 	if !given {
 		return 0, nil
 	}
-	version, err := strconv.ParseUint(numbers[0], 10, 63)
-	if len(numbers) > 1 || err != nil || version == 0 {
-		return 0, httpd.Errorf(http.StatusBadRequest, "version=%.40q must be one number from 1 to 2^63-1", numbers)
+
+	number, err := strconv.ParseUint(values[0], 10, 63) // 63 bits fit into an int64
+	valid := err == nil && number > 0
+	if !valid || len(values) > 1 {
+		return 0, httpd.Errorf(http.StatusBadRequest, "version=%.40q must be one number from 1 to 2^63-1", values)
 	}
-	return int64(version), nil
+	return int64(number), nil
 }
 
-// noVersion refuses a request that names a version, because versions never change.
-func noVersion(r *http.Request) error {
-	version, err := versionOf(r)
-	if err == nil && version > 0 {
-		err = httpd.Errorf(http.StatusBadRequest, "%s takes no version: it adds one", r.Method)
+// refuseVersion returns a 400 if a write has ?version=N, because versions never change.
+func refuseVersion(r *http.Request) error {
+	number, err := versionNumberOf(r)
+	if err != nil {
+		return err
 	}
-	return err
+	if number > 0 {
+		return httpd.Errorf(http.StatusBadRequest, "%s takes no version: it adds one", r.Method)
+	}
+	return nil
 }

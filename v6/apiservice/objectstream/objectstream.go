@@ -1,4 +1,5 @@
-// Package objectstream streams objects between an API service and data services, without buffering them.
+// Package objectstream streams objects between an API service and data services, without buffering
+// them.
 package objectstream
 
 import (
@@ -13,40 +14,48 @@ import (
 	"gostore/common/peer"
 )
 
-// Client sends requests to data services. It is safe for concurrent use. An API service can return its errors to its
-// own client.
-type Client struct{ *peer.Client }
-
-// NewClient returns a client with its own connection pool. If secure is nil, it uses plain HTTP.
-func NewClient(secure *tls.Config) *Client { return &Client{peer.New(secure)} }
-
-// Download is the body of a response and the size of the whole file in bytes. The caller must close it.
-type Download struct {
-	io.ReadCloser
-	Size int64
+// Client sends requests to data services. It is safe for concurrent use. An API service can pass
+// the errors of its methods on to its own clients.
+type Client struct {
+	*peer.Client
 }
 
-// Fill reads until all chunks are full.
-func (d *Download) Fill(chunks ...[]byte) error {
-	for _, chunk := range chunks {
-		if _, err := io.ReadFull(d, chunk); err != nil {
+// NewClient returns a client with its own connection pool. If tlsConfig is nil, it uses plain HTTP.
+func NewClient(tlsConfig *tls.Config) *Client {
+	return &Client{Client: peer.New(tlsConfig)}
+}
+
+// Download is the body of a data service's response. The caller must close it.
+type Download struct {
+	io.ReadCloser
+	Size int64 // of the whole shard file, in bytes; −1 if it is unknown
+}
+
+// Fill reads into each of the buffers in turn, until all are full.
+func (d *Download) Fill(buffers ...[]byte) error {
+	for _, buffer := range buffers {
+		if _, err := io.ReadFull(d, buffer); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Get returns the byte range [from, to) of the shard called name. If the data service pauses for longer than timeout,
-// before or during its response, the error wraps peer.ErrTimedOut. The caller must close the Download.
+// Get returns the byte range [from, to) of the shard called name on the data service at address.
+//
+// If the data service pauses for longer than timeout, before or during its response, the error
+// wraps peer.ErrTimedOut. The caller must close the Download.
 func (c *Client) Get(ctx context.Context, address, name string, from, to int64,
 	timeout time.Duration) (*Download, error) {
-	response, err := c.Ask(ctx, http.MethodGet, address, fmt.Sprintf("objects/%s?from=%d&to=%d", name, from, to), timeout)
+	path := fmt.Sprintf("objects/%s?from=%d&to=%d", name, from, to)
+	response, err := c.Ask(ctx, http.MethodGet, address, path, timeout)
 	if err != nil {
 		return nil, err
 	}
+
 	size, err := strconv.ParseInt(response.Header.Get("Size"), 10, 64)
 	if err != nil {
 		size = -1 // no file has this size
 	}
-	return &Download{response.Body, size}, nil
+	return &Download{ReadCloser: response.Body, Size: size}, nil
 }

@@ -7,25 +7,32 @@ import (
 	"gostore/common/names"
 )
 
-// delete adds a version that marks the object as deleted. Earlier versions can still be read by their number.
+// delete adds a version that marks the object as deleted. Earlier versions can still be read by
+// their number.
 func (h *handler) delete(w http.ResponseWriter, r *http.Request) error {
 	name, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
 		return err
 	}
-	if err := noVersion(r); err != nil {
+	if err := refuseVersion(r); err != nil {
 		return err
 	}
-	_, err = h.add(r.Context(), es.Metadata{Name: name}, func(newest es.Metadata) error {
-		err := precondition(r.Header, newest)
-		if err == nil && newest.Hash == "" {
-			err = es.ErrNotFound // already deleted
+
+	canDelete := func(newest es.Metadata) error {
+		if err := precondition(r.Header, newest); err != nil {
+			return err
 		}
-		return err
-	})
-	if err != nil {
+		if newest.Hash == "" {
+			return es.ErrNotFound // already deleted, or never stored
+		}
+		return nil
+	}
+
+	marker := es.Metadata{Name: name} // a version without a hash
+	if _, err := h.addVersion(r.Context(), marker, canDelete); err != nil {
 		return err
 	}
+
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }

@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,37 +12,55 @@ import (
 )
 
 const (
-	MaxPiece  = 8 << 20  // bytes of a piece
-	MaxPieces = 32 << 10 // pieces of an object: their list must fit into the document of its version
+	// MaxPiece is the maximum size of a piece, in bytes.
+	MaxPiece = 8 << 20
 
-	// window is how many pieces of a list a reader remembers. The longest list would take 1.3 MB for each reader.
-	window = 1000
+	// MaxPieces is the maximum number of pieces in an object. Their list must fit into the document
+	// of its version.
+	MaxPieces = 32 << 10
+
+	// piecesInMemory is how many entries of that list a reader remembers. The longest list would
+	// take 1.3 MB for each reader.
+	piecesInMemory = 1000
 )
 
-// pieceReader reads an object piece by piece.
+// pieceReader reads a range of an object that is stored as several blobs, its pieces.
 type pieceReader struct {
-	ctx      context.Context
-	blobs    *Blobs
-	list     func() ([]es.Blob, error) // returns all pieces
-	pieces   []es.Blob                 // the next few, starting with the one that contains byte next
-	offset   int64                     // in the object, of the first byte of pieces[0]
-	piece    io.ReadCloser
-	next, to int64 // the range still to read after piece
+	ctx   context.Context
+	blobs *Blobs
+	list  func() ([]es.Blob, error) // returns all pieces of the object
+
+	current io.ReadCloser // the piece that is being read
+	pieces  []es.Blob     // the next few pieces; the first one contains byte next
+
+	// These positions count from the start of the object.
+	offset int64 // where pieces[0] starts
+	next   int64 // the first byte to read after current
+	to     int64 // the end of the range, exclusive
 }
 
-// openPieces returns a reader for the bytes [from, to) of an object that has pieces.
-func (h *handler) openPieces(ctx context.Context, m es.Metadata, from, to int64) (io.ReadCloser, error) {
-	list := func() ([]es.Blob, error) { return h.versions.Blobs(ctx, m) }
-	r := &pieceReader{ctx: ctx, blobs: h.Blobs, list: list, next: from, to: to}
-	return r, r.openNext()
+// openPieces returns a reader for the byte range [from, to) of a version that has pieces. The
+// caller must close it.
+func (h *handler) openPieces(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
+	list := func() ([]es.Blob, error) {
+		return h.esClient.Blobs(ctx, version)
+	}
+	reader := &pieceReader{ctx: ctx, blobs: h.Blobs, list: list, next: from, to: to}
+
+	if err := reader.openNext(); err != nil {
+		return nil, err
+	}
+	return reader, nil
 }
 
+// Read reads from the current piece. When that ends, it continues with the next one.
 func (r *pieceReader) Read(p []byte) (int, error) {
 	for {
-		n, err := r.piece.Read(p)
+		n, err := r.current.Read(p)
 		if !errors.Is(err, io.EOF) {
 			return n, err
 		}
+
 		if r.next == r.to {
 			return 0, io.EOF
 		}
@@ -53,43 +70,56 @@ func (r *pieceReader) Read(p []byte) (int, error) {
 	}
 }
 
-// openNext opens the piece that contains byte r.next.
+// openNext opens the piece that contains byte r.next, and makes it the current one.
 func (r *pieceReader) openNext() error {
 	if len(r.pieces) == 0 {
 		if err := r.readList(); err != nil {
 			return fmt.Errorf("list of pieces: %w", err)
 		}
 	}
-	p := r.pieces[0]
-	to := min(r.to-r.offset, p.Size)
-	piece, err := r.blobs.Open(r.ctx, rs.NewBlob(p.Size, p.Hash), r.next-r.offset, to)
+	piece := r.pieces[0]
+
+	// from and to count from the start of the piece.
+	from := r.next - r.offset
+	to := min(r.to-r.offset, piece.Size)
+	reader, err := r.blobs.Open(r.ctx, rs.NewBlob(piece.Size, piece.Hash), from, to)
 	if err != nil {
 		return err
 	}
-	_ = r.Close() // never fails
-	r.piece, r.next = piece, r.offset+to
-	r.pieces, r.offset = r.pieces[1:], r.offset+p.Size
+
+	_ = r.Close() // closes only the previous piece, and never fails
+	r.current = reader
+
+	r.next = r.offset + to
+	r.offset += piece.Size
+	r.pieces = r.pieces[1:]
 	return nil
 }
 
-// readList sets r.pieces and r.offset.
+// readList fills r.pieces, starting with the piece that contains byte r.next, and sets r.offset to
+// the start of that piece.
 func (r *pieceReader) readList() error {
 	all, err := r.list()
+	if err != nil {
+		return err
+	}
+
 	r.offset = 0
-	for i, p := range all {
-		if r.next < r.offset+p.Size {
-			r.pieces = slices.Clone(all[i:min(i+window, len(all))])
+	for i, piece := range all {
+		if r.next < r.offset+piece.Size {
+			end := min(i+piecesInMemory, len(all))
+			r.pieces = slices.Clone(all[i:end]) // a copy, so that the whole list can be freed
 			return nil
 		}
-		r.offset += p.Size
+		r.offset += piece.Size
 	}
-	return cmp.Or(err, io.ErrUnexpectedEOF)
+	return io.ErrUnexpectedEOF
 }
 
-// Close never fails.
+// Close closes the current piece. It never fails.
 func (r *pieceReader) Close() error {
-	if r.piece != nil {
-		_ = r.piece.Close() // never fails
+	if r.current != nil {
+		_ = r.current.Close() // never fails
 	}
 	return nil
 }

@@ -17,77 +17,118 @@ import (
 	"gostore/common/httpd"
 )
 
-// Blobs stores blobs on the data services and reads them by hash. It does not know names and versions. It is
-// safe for concurrent use.
+// Blobs stores blobs on the data services and reads them by hash. It does not know names and
+// versions. It is safe for concurrent use.
 type Blobs struct {
 	locator      *locate.Locator
 	dataServices *heartbeat.Monitor
-	shards       *erasure.Client
+	shardClient  *erasure.Client
 	repairer     *erasure.Repairer
 }
 
 // NewBlobs returns the blobs on the data services known to dataServices.
-func NewBlobs(
-	locator *locate.Locator, dataServices *heartbeat.Monitor, shards *erasure.Client, repairer *erasure.Repairer,
-) *Blobs {
-	return &Blobs{locator, dataServices, shards, repairer}
+func NewBlobs(locator *locate.Locator, dataServices *heartbeat.Monitor, shardClient *erasure.Client,
+	repairer *erasure.Repairer) *Blobs {
+	return &Blobs{
+		locator:      locator,
+		dataServices: dataServices,
+		shardClient:  shardClient,
+		repairer:     repairer,
+	}
 }
 
 // Put stores content as a blob and returns its hash.
-func (c *Blobs) Put(ctx context.Context, content []byte) (hash.Hash, error) {
-	sum := hash.Of(content)
-	located, _, err := c.locator.Locate(ctx, sum.Hex())
+func (b *Blobs) Put(ctx context.Context, content []byte) (hash.Hash, error) {
+	blobHash := hash.Of(content)
+	blob := rs.NewBlob(int64(len(content)), blobHash)
+
+	locations, _, err := b.locator.Locate(ctx, blobHash.Hex())
 	if err != nil {
-		return sum, err
+		return hash.Hash{}, err
 	}
-	return sum, c.store(ctx, rs.NewBlob(int64(len(content)), sum), bytes.NewReader(content), located)
+
+	if err := b.storeBlob(ctx, blob, bytes.NewReader(content), locations); err != nil {
+		return hash.Hash{}, err
+	}
+	return blobHash, nil
 }
 
-// store reads the whole body even if the blob is already stored, because the body returns an error if its hash is
-// wrong. Otherwise a client could send the hash of somebody else's blob and then read it. Equal content is
-// stored once: each shard goes to the data service that already holds it, which then keeps its old file.
-func (c *Blobs) store(ctx context.Context, b rs.Blob, body io.Reader, located placement.Locations) error {
-	candidates, err := c.dataServices.Choose(b.MaxShardSize(), rs.DataShards)
-	if err != nil {
-		return err
-	}
-	order := placement.Order(hash.Hash(b.Hash()).Hex(), candidates)
-	stripes := c.shards.Encoded(ctx, b, body, located)
-	_, _, err = c.shards.Write(ctx, b, stripes, located.PlanWrite(order), order, erasure.WriteQuorum)
-	return err
-}
-
-// CheckSpace returns an error if the disks have no space for an object of size bytes. A large object has many pieces,
-// spread over all n data services. So each data service stores about 6/n times the size of a shard.
-func (c *Blobs) CheckSpace(size int64) error {
-	live, err := c.dataServices.Live()
+// storeBlob splits the body into shards and writes them to the data services. Equal content is
+// stored once: each shard goes to the data service that already holds it, which keeps its old file.
+//
+// It reads the whole body even if the blob is already stored, because the body returns an error if
+// its hash is wrong. Otherwise a client could send the hash of somebody else's blob and then read
+// it.
+func (b *Blobs) storeBlob(ctx context.Context, blob rs.Blob, body io.Reader, locations placement.Locations) error {
+	candidates, err := b.dataServices.Choose(blob.MaxShardSize(), rs.DataShards)
 	if err != nil {
 		return err
 	}
-	share := rs.NewLayout(size).MaxShardSize() / int64(max(len(live), rs.Shards)) * rs.Shards
-	candidates, err := c.dataServices.Choose(share, 0)
-	if err == nil && len(candidates) < rs.DataShards {
-		err = httpd.Errorf(http.StatusInsufficientStorage, "the disks have no space for %d bytes", size)
-	}
+	hexHash := hash.Hash(blob.Hash()).Hex()
+	order := placement.Order(hexHash, candidates)
+	targets := locations.PlanWrite(order)
+
+	// Stripes that are already stored at locations keep their encoding, so that the old and the new
+	// shards can be decoded together.
+	stripes := b.shardClient.Encoded(ctx, blob, body, locations)
+	_, _, err = b.shardClient.Write(ctx, blob, stripes, targets, order, erasure.WriteQuorum)
 	return err
 }
 
-// Open returns a reader for the byte range [from, to) of b. It reads the first stripe at once, so most errors occur
-// before the response starts. The caller must close the reader.
-func (c *Blobs) Open(ctx context.Context, b rs.Blob, from, to int64) (io.ReadCloser, error) {
-	search := c.locator.Retrying(hash.Hash(b.Hash()).Hex())
-	located, err := search(ctx, placement.Locations{})
+// CheckSpace returns an error if the disks have no space for an object of size bytes.
+func (b *Blobs) CheckSpace(size int64) error {
+	live, err := b.dataServices.Live()
+	if err != nil {
+		return err
+	}
+
+	// A large object has many pieces, spread over all n data services. So each data service stores
+	// about 6/n times the size of a shard.
+	shardSize := rs.NewLayout(size).MaxShardSize()
+	numServices := int64(max(len(live), rs.Shards))
+	bytesPerService := shardSize / numServices * rs.Shards
+
+	candidates, err := b.dataServices.Choose(bytesPerService, 0)
+	if err != nil {
+		return err
+	}
+	if len(candidates) < rs.DataShards {
+		return httpd.Errorf(http.StatusInsufficientStorage, "the disks have no space for %d bytes", size)
+	}
+	return nil
+}
+
+// Open returns a reader for the byte range [from, to) of a blob. The caller must close it.
+// The first stripe is loaded immediately, so most errors occur before the response starts.
+func (b *Blobs) Open(ctx context.Context, blob rs.Blob, from, to int64) (io.ReadCloser, error) {
+	hexHash := hash.Hash(blob.Hash()).Hex()
+	search := b.locator.Retrying(hexHash)
+	locations, err := search(ctx, placement.Locations{})
 	if err != nil {
 		return nil, err
 	}
-	reader := &inspected{c.shards.OpenRange(ctx, b, located, from, to), c.repairer}
-	reader.Search = search
-	_, err = reader.Read(nil)
-	if errors.Is(err, hash.ErrMismatch) && b.Stripes() == 1 { // a shard has other content
-		_ = reader.Close() // never fails
-		reader = &inspected{c.shards.OpenRange(ctx, b, c.shards.FindValid(ctx, b, reader.Locations()), from, to), c.repairer}
-		_, err = reader.Read(nil)
+
+	decoder := b.shardClient.OpenRange(ctx, blob, locations, from, to)
+	decoder.Search = search // called again if too few shards can be read
+	reader, err := startReading(decoder, b.repairer)
+
+	// A wrong hash means that a shard belongs to other content. If the blob has only one stripe, we
+	// learn that before the response starts, and can try again with the valid shards.
+	if errors.Is(err, hash.ErrMismatch) && blob.Stripes() == 1 {
+		valid := b.shardClient.FindValid(ctx, blob, decoder.Locations())
+		decoder = b.shardClient.OpenRange(ctx, blob, valid, from, to)
+		return startReading(decoder, b.repairer)
 	}
+	return reader, err
+}
+
+// startReading wraps decoder in a repairingReader and loads the first stripe. If that fails, it
+// closes decoder.
+func startReading(decoder *erasure.Reader, repairer *erasure.Repairer) (io.ReadCloser, error) {
+	reader := &repairingReader{Reader: decoder, repairer: repairer}
+
+	// A read into an empty buffer loads a stripe, but consumes no bytes.
+	_, err := reader.Read(nil)
 	if err != nil && !errors.Is(err, io.EOF) {
 		_ = reader.Close() // never fails
 		return nil, err
@@ -95,25 +136,25 @@ func (c *Blobs) Open(ctx context.Context, b rs.Blob, from, to int64) (io.ReadClo
 	return reader, nil
 }
 
-// inspected is a Reader that queues the object for repair if it finds damage.
-type inspected struct {
+// repairingReader reads a blob, and queues it for repair if it finds damage.
+type repairingReader struct {
 	*erasure.Reader
 	repairer *erasure.Repairer
 }
 
-// Read returns a 503 if it can read too few shards. The metadata says that the blob exists, so some data services
-// are probably down.
-func (r *inspected) Read(p []byte) (int, error) {
+// Read returns a 503 if it can read too few shards. The metadata says that the blob exists, so some
+// data services are probably down.
+func (r *repairingReader) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
 	if errors.Is(err, rs.ErrTooFewShards) || errors.Is(err, hash.ErrMismatch) {
-		unreadable := httpd.Unavailable("too few shards of this object can be read: try again")
-		err = fmt.Errorf("%w: %w", unreadable, err)
+		unavailable := httpd.Unavailable("too few shards of this object can be read: try again")
+		return n, fmt.Errorf("%w: %w", unavailable, err)
 	}
 	return n, err
 }
 
-// Close never fails.
-func (r *inspected) Close() error {
+// Close queues the blob for repair if it needs one, and closes its shards. It never fails.
+func (r *repairingReader) Close() error {
 	r.repairer.Inspect(r.Reader)
 	r.Reader.Close()
 	return nil

@@ -3,6 +3,7 @@ package objects
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"gostore/chapter8/apiservice/leases"
@@ -11,51 +12,68 @@ import (
 )
 
 var (
-	errOther  = httpd.Errorf(http.StatusPreconditionFailed, "If-Match: the object has another ETag, or does not exist")
-	errListed = httpd.Errorf(http.StatusPreconditionFailed, "If-None-Match: the object already exists")
+	errOtherETag = httpd.Errorf(http.StatusPreconditionFailed,
+		"If-Match: the object has another ETag, or does not exist")
+	errNotModified = httpd.Errorf(http.StatusPreconditionFailed,
+		"If-None-Match: the object already exists")
 )
 
-// conditionOf returns the condition in If-Match and If-None-Match, or nil if the request has neither.
+// conditionOf returns the condition in the headers of a write, or nil if they have none.
 func conditionOf(header http.Header) leases.Condition {
-	if len(header.Values("If-Match"))+len(header.Values("If-None-Match")) == 0 {
+	hasETags := len(header.Values("If-Match")) > 0 || len(header.Values("If-None-Match")) > 0
+	if !hasETags {
 		return nil
 	}
-	return func(newest es.Metadata) error { return precondition(header, newest) }
+
+	return func(newest es.Metadata) error {
+		return precondition(header, newest)
+	}
 }
 
-// precondition checks If-Match and If-None-Match against m, in the order of RFC 9110, section 13.2.2. If a condition
-// is not met, the error is a 412. "*" matches any existing object.
-func precondition(header http.Header, m es.Metadata) error {
-	match, noneMatch, exists := header.Values("If-Match"), header.Values("If-None-Match"), m.Hash != ""
-	if len(match) > 0 && (!exists || !listed(match, etag(m))) {
-		return errOther
+// precondition checks the conditional headers of a request against a version, in the order of
+// RFC 9110, section 13.2.2. If a condition is not met, the error is a 412. "*" matches any existing
+// object.
+func precondition(header http.Header, version es.Metadata) error {
+	exists := version.Hash != ""
+	tag := etag(version)
+
+	ifMatch := header.Values("If-Match")
+	matches := exists && listsETag(ifMatch, tag)
+	if len(ifMatch) > 0 && !matches {
+		return errOtherETag
 	}
+
+	if !exists {
+		return nil
+	}
+
 	// W/ marks a weak ETag. If-None-Match treats weak and strong ETags alike.
-	if exists && listed(noneMatch, etag(m), "W/"+etag(m)) {
-		return errListed
+	ifNoneMatch := header.Values("If-None-Match")
+	if listsETag(ifNoneMatch, tag, "W/"+tag) {
+		return errNotModified
 	}
 	return nil
 }
 
-// listed reports whether a header lists one of the ETags, or is "*".
-func listed(lists []string, etags ...string) bool {
-	for tag := range strings.SplitSeq(strings.Join(lists, ","), ",") {
+// listsETag reports whether the comma-separated values of a header contain one of etags, or "*".
+func listsETag(values []string, etags ...string) bool {
+	list := strings.Join(values, ",")
+	for tag := range strings.SplitSeq(list, ",") {
 		tag = strings.TrimSpace(tag)
-		for _, etag := range etags {
-			if tag == etag || tag == "*" {
-				return true
-			}
+		if tag == "*" || slices.Contains(etags, tag) {
+			return true
 		}
 	}
 	return false
 }
 
-// sendUnchanged responds with 304 if err is errListed, because the client already has this version. It returns any
-// other error.
-func sendUnchanged(w http.ResponseWriter, err error) error {
-	if !errors.Is(err, errListed) {
+// handleUnmetCondition ends a GET or HEAD whose condition has failed with err. If the client
+// already has this version, it responds with 304. Otherwise it returns err.
+func handleUnmetCondition(w http.ResponseWriter, err error) error {
+	if !errors.Is(err, errNotModified) {
 		return err
 	}
+
 	w.Header().Del("Content-Length")
 	w.WriteHeader(http.StatusNotModified)
 	return nil

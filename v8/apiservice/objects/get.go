@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"strconv"
@@ -12,83 +13,101 @@ import (
 	"gostore/common/names"
 )
 
-// get handles GET and HEAD. HEAD reads only the metadata. Conditions and ranges follow RFC 9110.
+// get handles GET and HEAD. HEAD reads only the metadata.
+// Conditions and ranges follow RFC 9110.
 func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
-	m, blob, err := h.find(r)
+	version, err := h.findVersion(r)
 	if err != nil {
 		return err
 	}
-	setHeaders(w, m, blob)
-	if err := precondition(r.Header, m); err != nil {
-		return sendUnchanged(w, err)
+	blobHash, err := version.Blob()
+	if err != nil {
+		return err
+	}
+
+	setHeaders(w, version, blobHash)
+	if err := precondition(r.Header, version); err != nil {
+		return handleUnmetCondition(w, err)
 	}
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	p, err := partOf(r.Header, etag(m), m.Size)
+
+	requested, err := partOf(r.Header, etag(version), version.Size)
 	if err != nil {
 		return err
 	}
-	body, err := h.open(r, m, blob, p)
+
+	body, err := h.openRange(r.Context(), version, blobHash, requested.from, requested.to)
 	if err != nil {
 		return err
 	}
 	defer body.Close() // never fails
-	if p.partial {
-		p.setHeaders(w, m.Size)
+
+	if requested.partial {
+		requested.writeHeader(w, version.Size)
 	}
-	return httpd.Send(w, body, p.to-p.from)
+	return httpd.Send(w, body, requested.to-requested.from)
 }
 
-// open returns a reader for part p of an object.
-func (h *handler) open(r *http.Request, m es.Metadata, blob hash.Hash, p part) (io.ReadCloser, error) {
-	if m.Pieces > 0 {
-		return h.openPieces(r.Context(), m, p.from, p.to)
+// openRange returns a reader for the byte range [from, to) of a version. The caller must close it.
+func (h *handler) openRange(ctx context.Context, version es.Metadata, blobHash hash.Hash,
+	from, to int64) (io.ReadCloser, error) {
+	if version.Pieces > 0 {
+		return h.openPieces(ctx, version, from, to)
 	}
-	return h.Open(r.Context(), rs.NewBlob(m.Size, blob), p.from, p.to)
+
+	blob := rs.NewBlob(version.Size, blobHash)
+	return h.Open(ctx, blob, from, to)
 }
 
-// find returns the requested version and the hash of its blob. If that version marks the object as deleted, the
-// error is es.ErrNotFound.
-func (h *handler) find(r *http.Request) (m es.Metadata, blob hash.Hash, err error) {
+// findVersion returns the version that a request asks for, by default the newest. If that version
+// marks the object as deleted, the error is es.ErrNotFound.
+func (h *handler) findVersion(r *http.Request) (es.Metadata, error) {
 	name, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
-		return m, blob, err
+		return es.Metadata{}, err
 	}
-	version, err := versionOf(r)
+	number, err := versionNumberOf(r)
 	if err != nil {
-		return m, blob, err
+		return es.Metadata{}, err
 	}
-	if version > 0 {
-		m, err = h.versions.Version(r.Context(), name, version)
+
+	var version es.Metadata
+	if number > 0 {
+		version, err = h.esClient.Version(r.Context(), name, number)
 	} else {
-		m, _, err = h.versions.Newest(r.Context(), name)
-	}
-	if err == nil && m.Hash == "" {
-		err = es.ErrNotFound
+		version, _, err = h.esClient.Newest(r.Context(), name)
 	}
 	if err != nil {
-		return m, blob, err
+		return es.Metadata{}, err
 	}
-	blob, err = m.Blob()
-	return m, blob, err
+
+	if version.Hash == "" { // a delete marker
+		return es.Metadata{}, es.ErrNotFound
+	}
+	return version, nil
+}
+
+// setHeaders sets the response headers that describe a version.
+func setHeaders(w http.ResponseWriter, version es.Metadata, blobHash hash.Hash) {
+	header := w.Header()
+	header.Set("Content-Type", "application/octet-stream") // unless version.Headers has another
+	header.Set("Content-Length", strconv.FormatInt(version.Size, 10))
+	header.Set("Accept-Ranges", "bytes")
+	header.Set("ETag", etag(version))
+	header.Set("X-Object-Version", strconv.FormatInt(version.Version, 10))
+	hash.SetHeader(header, blobHash)
+
+	for name, value := range version.Headers {
+		header.Set(name, value)
+	}
+	for key, value := range version.Meta {
+		header.Set(MetaPrefix+key, value)
+	}
 }
 
 // etag returns the ETag of a version. Versions with the same bytes have the same ETag.
-func etag(m es.Metadata) string { return `"` + m.Hash + `"` }
-
-func setHeaders(w http.ResponseWriter, m es.Metadata, blob hash.Hash) {
-	header := w.Header()
-	header.Set("Content-Type", "application/octet-stream") // unless m.Headers has another
-	header.Set("Content-Length", strconv.FormatInt(m.Size, 10))
-	header.Set("Accept-Ranges", "bytes")
-	header.Set("ETag", etag(m))
-	header.Set("X-Object-Version", strconv.FormatInt(m.Version, 10))
-	hash.SetHeader(header, blob)
-	for name, value := range m.Headers {
-		header.Set(name, value)
-	}
-	for key, value := range m.Meta {
-		header.Set(MetaPrefix+key, value)
-	}
+func etag(version es.Metadata) string {
+	return `"` + version.Hash + `"`
 }

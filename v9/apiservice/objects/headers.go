@@ -9,30 +9,56 @@ import (
 	"gostore/common/httpd"
 )
 
-// maxHeader is the maximum length of a header that is stored with an object, in bytes. Content-Disposition may have a
-// file name of 255 bytes twice, each byte escaped as three (RFC 6266).
-const maxHeader, maxDisposition = 512, 2048
+const (
+	// maxHeaderBytes is the maximum length of a header that is stored with an object.
+	maxHeaderBytes = 512
 
-// contentHeaders returns the headers of a PUT that describe its body. They are stored with the version and returned by
-// GET and HEAD. Several headers with the same name are joined.
+	// maxDispositionBytes is the maximum length of Content-Disposition. It may have a file name of
+	// 255 bytes twice, each byte escaped as three (RFC 6266).
+	maxDispositionBytes = 2048
+)
+
+// contentHeaders returns the headers of a PUT that describe its body. They are stored with the
+// version and returned by GET and HEAD. Several headers with the same name are joined.
 func contentHeaders(header http.Header) (map[string]string, error) {
-	headers := map[string]string{}
-	for _, name := range []string{
-		"Content-Type", "Content-Encoding", "Content-Language", "Content-Disposition", "Cache-Control", "Expires",
-	} {
-		value, limit := strings.Join(header.Values(name), ", "), maxHeader
-		if name == "Content-Disposition" {
-			limit = maxDisposition
-		}
-		switch {
-		case len(value) > limit:
-			return nil, httpd.Errorf(http.StatusBadRequest, "header %s: it has %d bytes, at most %d are stored", name,
-				len(value), limit)
-		case !utf8.ValidString(value), strings.ContainsFunc(value, unicode.IsControl):
-			return nil, httpd.Errorf(http.StatusBadRequest, "header %s: it must be UTF-8 without control characters", name)
-		case value != "":
-			headers[name] = value
-		}
+	storedNames := []string{
+		"Content-Type",
+		"Content-Encoding",
+		"Content-Language",
+		"Content-Disposition",
+		"Cache-Control",
+		"Expires",
 	}
-	return headers, nil
+
+	stored := map[string]string{}
+	for _, name := range storedNames {
+		value := strings.Join(header.Values(name), ", ")
+		if value == "" {
+			continue
+		}
+
+		if err := checkContentHeader(name, value); err != nil {
+			return nil, err
+		}
+		stored[name] = value
+	}
+	return stored, nil
+}
+
+// checkContentHeader returns a 400 if the value of a header is too long to store, or is not text.
+func checkContentHeader(name, value string) error {
+	limit := maxHeaderBytes
+	if name == "Content-Disposition" {
+		limit = maxDispositionBytes
+	}
+	if len(value) > limit {
+		return httpd.Errorf(http.StatusBadRequest,
+			"header %s: it has %d bytes, at most %d are stored", name, len(value), limit)
+	}
+
+	if !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
+		return httpd.Errorf(http.StatusBadRequest,
+			"header %s: it must be UTF-8 without control characters", name)
+	}
+	return nil
 }

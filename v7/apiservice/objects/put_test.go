@@ -1,0 +1,40 @@
+package objects
+
+import (
+	"log/slog"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter7/apiservice/heartbeat"
+	"gostore/chapter7/apiservice/locate"
+	"gostore/chapter7/es"
+	"gostore/common/hash"
+	"gostore/common/metrics"
+	"gostore/common/rabbitmq"
+)
+
+// handlerWithoutServers returns a handler that can reach neither Elasticsearch nor the broker.
+func handlerWithoutServers(t *testing.T) *handler {
+	log := slog.New(slog.DiscardHandler)
+	stats := metrics.New()
+
+	brokerClient, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
+	require.NoError(t, err)
+	esClient, err := es.New(es.Config{URL: "127.0.0.1:1", Index: "x"}, stats, log)
+	require.NoError(t, err)
+
+	dataServices := heartbeat.NewMonitor(brokerClient)
+	locator := locate.NewLocator(brokerClient, dataServices.Live, nil, stats.Locates(), log)
+	return &handler{Blobs: NewBlobs(locator, dataServices, nil, nil), esClient: esClient}
+}
+
+// TestLocateWaitsForElasticsearch checks that a PUT waits for its check of Elasticsearch even if
+// locating has failed, and that the error of Elasticsearch wins.
+func TestLocateWaitsForElasticsearch(t *testing.T) {
+	h := handlerWithoutServers(t)
+
+	_, err := h.locateShards(t.Context(), hash.Of(nil))
+
+	require.ErrorIs(t, err, es.ErrUnreachable, "the error is %v instead of that of Elasticsearch", err)
+}
