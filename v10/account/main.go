@@ -28,6 +28,7 @@ var errUsage = errors.New(
 func main() {
 	file := flag.String("f", os.Getenv("S3_ACCOUNTS"), "file with the accounts")
 	flag.Parse()
+
 	if err := run(*file, flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
 		if errors.Is(err, errUsage) {
@@ -37,37 +38,64 @@ func main() {
 	}
 }
 
+// run applies the command in args to the accounts in a file. Without a command, it lists them.
 func run(file string, args []string) error {
 	if file == "" {
 		return errUsage
 	}
+
 	list, err := accounts.Read(file)
 	if err != nil {
 		return err
 	}
-	switch {
-	case len(args) == 0:
-		for _, a := range list {
-			fmt.Println(describe(a))
+	if len(args) == 0 {
+		for _, account := range list {
+			fmt.Println(describe(account))
 		}
 		return nil
-	case args[0] == "set" && len(args) > 2 && args[1] != "" && !slices.ContainsFunc(args[2:], isMalformed):
-		list = set(list, args[1], args[2:])
-	case len(args) == 2:
-		list, err = change(list, args[0], args[1])
-	default:
-		err = errUsage
 	}
+
+	list, err = applyCommand(list, args)
 	if err != nil {
 		return err
 	}
 	return accounts.Write(file, list)
 }
 
-func describe(a accounts.Account) string {
-	line := fmt.Sprintf("%s\treads %s\twrites %s\tadministers %s", a.Key,
-		strings.Join(a.Read, " "), strings.Join(a.Write, " "), strings.Join(a.Admin, " "))
-	if a.OldSecret != "" {
+// applyCommand returns the accounts as the command in args leaves them.
+func applyCommand(list []accounts.Account, args []string) ([]accounts.Account, error) {
+	if len(args) < 2 {
+		return nil, errUsage
+	}
+	command := args[0]
+	key := args[1]
+	buckets := args[2:]
+
+	switch command {
+	case "set":
+		if key == "" || len(buckets) == 0 || slices.ContainsFunc(buckets, isMalformed) {
+			return nil, errUsage
+		}
+		return setRights(list, key, buckets), nil
+
+	case "rotate", "revoke", "remove":
+		if len(buckets) > 0 {
+			return nil, errUsage
+		}
+		return changeAccount(list, command, key)
+
+	default:
+		return nil, errUsage
+	}
+}
+
+// describe returns a line with the rights of an account, but not its secrets.
+func describe(account accounts.Account) string {
+	line := account.Key
+	line += "\treads " + strings.Join(account.Read, " ")
+	line += "\twrites " + strings.Join(account.Write, " ")
+	line += "\tadministers " + strings.Join(account.Admin, " ")
+	if account.OldSecret != "" {
 		line += "\thas two secrets"
 	}
 	return line
@@ -79,44 +107,63 @@ func isMalformed(arg string) bool {
 	return hasRight && right != "read" && right != "admin"
 }
 
-// set replaces the list of buckets that an account may use. It creates the account if there is none.
-func set(list []accounts.Account, key string, buckets []string) []accounts.Account {
-	i := slices.IndexFunc(list, func(a accounts.Account) bool { return a.Key == key })
-	if i < 0 {
-		list, i = append(list, accounts.Account{Key: key, Secret: newSecret()}), len(list)
-	}
-	rights := map[string][]string{}
+// setRights replaces the list of buckets that an account may use. It creates the account if there
+// is none.
+func setRights(list []accounts.Account, key string, buckets []string) []accounts.Account {
+	bucketsByRight := map[string][]string{}
 	for _, arg := range buckets {
 		bucket, right, _ := strings.Cut(arg, ":")
-		rights[right] = append(rights[right], bucket)
+		bucketsByRight[right] = append(bucketsByRight[right], bucket)
 	}
-	list[i].Read, list[i].Write, list[i].Admin = rights["read"], rights[""], rights["admin"]
+
+	i := indexOf(list, key)
+	if i < 0 {
+		secret := printNewSecret()
+		i = len(list)
+		list = append(list, accounts.Account{Key: key, Secret: secret})
+	}
+
+	list[i].Read = bucketsByRight["read"]
+	list[i].Write = bucketsByRight[""]
+	list[i].Admin = bucketsByRight["admin"]
 	return list
 }
 
-// change applies a command to an account that exists.
-func change(list []accounts.Account, command, key string) ([]accounts.Account, error) {
-	i := slices.IndexFunc(list, func(a accounts.Account) bool { return a.Key == key })
-	switch {
-	case command != "remove" && command != "rotate" && command != "revoke":
-		return nil, errUsage
-	case i < 0:
+// changeAccount applies the command rotate, revoke or remove to an account that exists.
+func changeAccount(list []accounts.Account, command, key string) ([]accounts.Account, error) {
+	i := indexOf(list, key)
+	if i < 0 {
 		return nil, fmt.Errorf("there is no account %q", key)
-	case command == "remove":
-		return slices.Delete(list, i, i+1), nil
-	case command == "rotate" && list[i].OldSecret != "":
-		return nil, fmt.Errorf("%s has two secrets: revoke the older one first", key)
-	case command == "rotate":
-		list[i].Secret, list[i].OldSecret = newSecret(), list[i].Secret
-	case list[i].OldSecret == "":
-		return nil, fmt.Errorf("%s has only one secret: rotate it first, or remove the account", key)
-	default:
-		list[i].OldSecret = ""
+	}
+	account := &list[i]
+
+	switch command {
+	case "rotate":
+		if account.OldSecret != "" {
+			return nil, fmt.Errorf("%s has two secrets: revoke the older one first", key)
+		}
+		account.OldSecret = account.Secret
+		account.Secret = printNewSecret()
+
+	case "revoke":
+		if account.OldSecret == "" {
+			return nil, fmt.Errorf("%s has only one secret: rotate it first, or remove the account", key)
+		}
+		account.OldSecret = ""
+
+	case "remove":
+		list = slices.Delete(list, i, i+1)
 	}
 	return list, nil
 }
 
-func newSecret() string {
+// indexOf returns the position of the account with a key, or -1.
+func indexOf(list []accounts.Account, key string) int {
+	return slices.IndexFunc(list, func(account accounts.Account) bool { return account.Key == key })
+}
+
+// printNewSecret creates a secret, prints it for the operator, and returns it.
+func printNewSecret() string {
 	secret := rand.Text()
 	fmt.Println("secret:", secret)
 	return secret

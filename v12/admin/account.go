@@ -13,91 +13,143 @@ import (
 	"gostore/chapter12/apiservice/accounts"
 )
 
+// accountCommand returns the command account, with its subcommands.
 func (a *admin) accountCommand() *cobra.Command {
-	list := command("account [set|rotate|revoke|remove]", "List or edit the accounts", 0, a.account)
-	list.PersistentFlags().StringP("file", "f", os.Getenv("S3_ACCOUNTS"), "accounts file, instead of S3_ACCOUNTS")
-	set := command("set KEY BUCKET[:read|:admin]...", "Create an account, or replace its rights", 2, a.account)
-	set.Args, set.Example = cobra.MinimumNArgs(2), "  admin account set alice photos:read backup\n"+
+	set := newCommand("set KEY BUCKET[:read|:admin]...", "Create an account, or replace its rights", 2, a.runAccount)
+	set.Args = cobra.MinimumNArgs(2)
+	set.Example = "  admin account set alice photos:read backup\n" +
 		"  admin account set root '*:admin'"
-	list.AddCommand(set, command("rotate KEY", "Add a second secret", 1, a.account),
-		command("revoke KEY", "Remove the older secret", 1, a.account),
-		command("remove KEY", "Remove an account", 1, a.account))
-	return list
+
+	rotate := newCommand("rotate KEY", "Add a second secret", 1, a.runAccount)
+	revoke := newCommand("revoke KEY", "Remove the older secret", 1, a.runAccount)
+	remove := newCommand("remove KEY", "Remove an account", 1, a.runAccount)
+
+	account := newCommand("account [set|rotate|revoke|remove]", "List or edit the accounts", 0, a.runAccount)
+	account.PersistentFlags().StringP("file", "f", os.Getenv("S3_ACCOUNTS"), "accounts file, instead of S3_ACCOUNTS")
+	account.AddCommand(set, rotate, revoke, remove)
+	return account
 }
 
-// account runs all account commands. A secret is printed when it is created, and never again.
-func (a *admin) account(cmd *cobra.Command, args []string) error {
-	file, secret := cmd.Flag("file").Value.String(), rand.Text()
-	list, err := accounts.Read(file)
-	switch {
-	case file == "":
+// runAccount runs all account commands. A secret is printed when it is created, and never again.
+func (a *admin) runAccount(cmd *cobra.Command, args []string) error {
+	file := cmd.Flag("file").Value.String()
+	if file == "" {
 		return errors.New("name the accounts file with -f or S3_ACCOUNTS")
-	case err != nil:
+	}
+
+	list, err := accounts.Read(file)
+	if err != nil {
 		return err
-	case len(args) == 0:
+	}
+	if len(args) == 0 {
 		return a.printAccounts(list)
-	case cmd.Name() == "set":
-		list, err = set(list, args[0], args[1:], secret)
-	default:
-		list, err = change(list, cmd.Name(), args[0], secret)
+	}
+
+	key := args[0]
+	secret := rand.Text() // in case the command needs a new one
+	if cmd.Name() == "set" {
+		list, err = setRights(list, key, args[1:], secret)
+	} else {
+		list, err = changeAccount(list, cmd.Name(), key, secret)
 	}
 	if err != nil {
 		return err
 	}
+
 	if err := accounts.Write(file, list); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(list, func(a accounts.Account) bool { return a.Secret == secret }) {
-		return a.print(map[string]string{"key": args[0], "secret": secret}, "secret: "+secret)
+
+	if i := indexOf(list, key); i >= 0 && list[i].Secret == secret {
+		return a.print(map[string]string{"key": key, "secret": secret}, "secret: "+secret)
 	}
-	return a.print(map[string]string{"key": args[0]})
+	return a.print(map[string]string{"key": key})
 }
 
+// printAccounts prints the rights of each account, but not its secrets.
 func (a *admin) printAccounts(list []accounts.Account) error {
-	result, lines := []any{}, []string{"KEY\tREADS\tWRITES\tADMINISTERS\tSECRETS"}
-	for _, c := range list {
-		n := 1 + min(len(c.OldSecret), 1)
-		result = append(result, map[string]any{"key": c.Key, "read": c.Read, "write": c.Write, "admin": c.Admin,
-			"secrets": n})
-		lines = append(lines, fmt.Sprintf("%s\t%s\t%s\t%s\t%d", c.Key, c.Read, c.Write, c.Admin, n))
+	result := []any{}
+	lines := []string{"KEY\tREADS\tWRITES\tADMINISTERS\tSECRETS"}
+
+	for _, account := range list {
+		numSecrets := 1
+		if account.OldSecret != "" {
+			numSecrets = 2
+		}
+
+		result = append(result, map[string]any{
+			"key":     account.Key,
+			"read":    account.Read,
+			"write":   account.Write,
+			"admin":   account.Admin,
+			"secrets": numSecrets,
+		})
+		line := fmt.Sprintf("%s\t%s\t%s\t%s\t%d", account.Key, account.Read, account.Write, account.Admin, numSecrets)
+		lines = append(lines, line)
 	}
+
 	return a.print(result, lines...)
 }
 
-// set replaces the list of buckets that an account may use. It creates the account if there is none.
-func set(list []accounts.Account, key string, buckets []string, secret string) ([]accounts.Account, error) {
-	i := slices.IndexFunc(list, func(a accounts.Account) bool { return a.Key == key })
-	if i < 0 {
-		list, i = append(list, accounts.Account{Key: key, Secret: secret}), len(list)
-	}
-	rights := map[string][]string{}
+// isMalformed reports whether an argument is not BUCKET, BUCKET:read or BUCKET:admin.
+func isMalformed(arg string) bool {
+	_, right, hasRight := strings.Cut(arg, ":")
+	return hasRight && right != "read" && right != "admin"
+}
+
+// setRights replaces the list of buckets that an account may use. It creates the account if there
+// is none.
+func setRights(list []accounts.Account, key string, buckets []string, secret string) ([]accounts.Account, error) {
+	bucketsByRight := map[string][]string{}
 	for _, arg := range buckets {
-		bucket, right, hasRight := strings.Cut(arg, ":")
-		if key == "" || hasRight && right != "read" && right != "admin" {
+		if key == "" || isMalformed(arg) {
 			return nil, fmt.Errorf("%q %q is not KEY BUCKET[:read|:admin]", key, arg)
 		}
-		rights[right] = append(rights[right], bucket)
+		bucket, right, _ := strings.Cut(arg, ":")
+		bucketsByRight[right] = append(bucketsByRight[right], bucket)
 	}
-	list[i].Read, list[i].Write, list[i].Admin = rights["read"], rights[""], rights["admin"]
+
+	i := indexOf(list, key)
+	if i < 0 {
+		i = len(list)
+		list = append(list, accounts.Account{Key: key, Secret: secret})
+	}
+
+	list[i].Read = bucketsByRight["read"]
+	list[i].Write = bucketsByRight[""]
+	list[i].Admin = bucketsByRight["admin"]
 	return list, nil
 }
 
-// change applies a command to an account that exists.
-func change(list []accounts.Account, command, key, secret string) ([]accounts.Account, error) {
-	i := slices.IndexFunc(list, func(a accounts.Account) bool { return a.Key == key })
-	switch {
-	case i < 0:
+// changeAccount applies the command rotate, revoke or remove to an account that exists.
+func changeAccount(list []accounts.Account, command, key, secret string) ([]accounts.Account, error) {
+	i := indexOf(list, key)
+	if i < 0 {
 		return nil, fmt.Errorf("there is no account %q", key)
-	case command == "remove":
-		return slices.Delete(list, i, i+1), nil
-	case command == "rotate" && list[i].OldSecret != "":
-		return nil, fmt.Errorf("%s has two secrets: revoke the older one first", key)
-	case command == "rotate":
-		list[i].Secret, list[i].OldSecret = secret, list[i].Secret
-	case list[i].OldSecret == "":
-		return nil, fmt.Errorf("%s has only one secret: rotate it first, or remove the account", key)
-	default:
-		list[i].OldSecret = ""
+	}
+	account := &list[i]
+
+	switch command {
+	case "rotate":
+		if account.OldSecret != "" {
+			return nil, fmt.Errorf("%s has two secrets: revoke the older one first", key)
+		}
+		account.OldSecret = account.Secret
+		account.Secret = secret
+
+	case "revoke":
+		if account.OldSecret == "" {
+			return nil, fmt.Errorf("%s has only one secret: rotate it first, or remove the account", key)
+		}
+		account.OldSecret = ""
+
+	case "remove":
+		list = slices.Delete(list, i, i+1)
 	}
 	return list, nil
+}
+
+// indexOf returns the position of the account with a key, or -1.
+func indexOf(list []accounts.Account, key string) int {
+	return slices.IndexFunc(list, func(account accounts.Account) bool { return account.Key == key })
 }

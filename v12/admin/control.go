@@ -10,36 +10,71 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// order runs pause, resume and scan. It writes a document, and waits until maintenance has marked it as seen: see
-// maintenance/control.go. To resume is to pause for no time.
-func (a *admin) order(cmd *cobra.Command, _ []string) error {
-	length, _ := cmd.Flags().GetDuration("for") // only pause has the flag
-	id, text := "pause", "maintenance is not paused"
-	switch cmd.Name() {
-	case "scan":
-		id, text = "scan", "a scan begins now, or after the current scan or pause"
-	case "pause":
-		if length < time.Second || length > 24*time.Hour {
-			return fmt.Errorf("a pause lasts from 1s to 24h, not %v", length)
-		}
-		text = fmt.Sprintf("maintenance is paused for %v; it still counts, and writes the journal", length)
-	}
-	metadata, err := a.metadata()
+// pollInterval is how often admin checks whether maintenance has seen a command.
+const pollInterval = 100 * time.Millisecond
+
+// controlCommands returns the commands that tell maintenance what to do.
+func (a *admin) controlCommands() []*cobra.Command {
+	pause := newCommand("pause [--for DURATION]", "Stop repairs, moves, removals and scans for a while", 0, a.runPause)
+	pause.Flags().Duration("for", time.Hour, "how long, at most 24h")
+
+	resume := newCommand("resume", "End a pause", 0, a.runResume)
+	scan := newCommand("scan", "Verify all shards now", 0, a.runScan)
+	return []*cobra.Command{pause, resume, scan}
+}
+
+// runPause pauses maintenance for as long as the flag --for says.
+func (a *admin) runPause(cmd *cobra.Command, _ []string) error {
+	duration, err := cmd.Flags().GetDuration("for")
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+	if duration < time.Second || duration > 24*time.Hour {
+		return fmt.Errorf("a pause lasts from 1s to 24h, not %v", duration)
+	}
+
+	confirmation := fmt.Sprintf("maintenance is paused for %v; it still counts, and writes the journal", duration)
+	return a.sendCommand(cmd.Context(), "pause", duration, confirmation)
+}
+
+// runResume ends a pause by replacing it with one of length 0.
+func (a *admin) runResume(cmd *cobra.Command, _ []string) error {
+	return a.sendCommand(cmd.Context(), "pause", 0, "maintenance is not paused")
+}
+
+// runScan asks maintenance to verify all shards.
+func (a *admin) runScan(cmd *cobra.Command, _ []string) error {
+	return a.sendCommand(cmd.Context(), "scan", 0, "a scan begins now, or after the current scan or pause")
+}
+
+// sendCommand writes a command to a document that maintenance polls. It waits until maintenance has
+// marked the document as seen, and then prints the confirmation.
+func (a *admin) sendCommand(ctx context.Context, name string, duration time.Duration, confirmation string) error {
+	metadata, err := a.openMetadata()
+	if err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	document, saved := metadata.Maintenance(id), struct{ Seen bool }{}
-	err = document.Overwrite(ctx, map[string]any{"id": rand.Text(), "left": length})
-	for err == nil && !saved.Seen {
-		time.Sleep(100 * time.Millisecond)
-		if err = document.Load(ctx, &saved); err != nil && ctx.Err() != nil {
-			return errors.New("the order is saved, but maintenance has not seen it yet: is it running?")
-		}
-	}
-	if err != nil {
+
+	document := metadata.Maintenance(name)
+	command := map[string]any{"id": rand.Text(), "left": duration}
+	if err := document.Overwrite(ctx, command); err != nil {
 		return err
 	}
-	return a.print(map[string]bool{"seen": true}, text)
+
+	var saved struct{ Seen bool }
+	for !saved.Seen {
+		time.Sleep(pollInterval)
+
+		if err := document.Load(ctx, &saved); err != nil {
+			if ctx.Err() != nil {
+				return errors.New("the order is saved, but maintenance has not seen it yet: is it running?")
+			}
+			return err
+		}
+	}
+
+	return a.print(map[string]bool{"seen": true}, confirmation)
 }

@@ -1,4 +1,5 @@
-// Command admin shows the state of a store, controls its maintenance, edits its accounts and recovers its metadata.
+// Command admin shows the state of a store, controls its maintenance, edits its accounts and
+// recovers its metadata.
 package main
 
 import (
@@ -20,20 +21,27 @@ import (
 	"gostore/common/service"
 )
 
-const timeout = 10 * time.Second // for anything that should be quick
+// timeout limits anything that should be quick.
+const timeout = 10 * time.Second
 
-var errNo = errors.New("the answer is no") // and has been printed
+// errNo means that a command has printed "no" as its answer. Only the exit code is left to set.
+var errNo = errors.New("the answer is no")
 
 // admin is what all commands share.
 type admin struct {
-	env              *service.Env
-	certs            service.TLS
-	log              *slog.Logger
-	stdout, stderr   io.Writer
-	json, hasPrinted bool
-	hasStarted       bool   // the arguments are valid
-	maintenance      string // its address
-	everySecond      rate.Sometimes
+	env    *service.Env
+	certs  service.TLS
+	log    *slog.Logger
+	stdout io.Writer
+	stderr io.Writer
+
+	// The global flags.
+	asJSON             bool
+	maintenanceAddress string
+
+	hasStarted  bool           // the arguments are valid
+	hasPrinted  bool           // the command has printed its result
+	everySecond rate.Sometimes // limits the lines of progress
 }
 
 func main() {
@@ -57,7 +65,7 @@ func main() {
 		os.Exit(1)
 	}
 
-	if a.json && !a.hasPrinted {
+	if a.asJSON && !a.hasPrinted {
 		_ = a.print(map[string]string{"error": err.Error()}) // standard error gets it too
 	}
 	if !a.hasStarted {
@@ -66,7 +74,8 @@ func main() {
 	service.Exit(1, err)
 }
 
-// withTwoDashes lets -help and -version work as they do for the services. Cobra would read them as one flag per letter.
+// withTwoDashes lets -help and -version work as they do for the services. Cobra would read them as
+// one flag per letter.
 func withTwoDashes(args []string) []string {
 	args = slices.Clone(args)
 	for i, arg := range args {
@@ -87,28 +96,33 @@ func (a *admin) start(cmd *cobra.Command, _ []string) error {
 	return nil
 }
 
+// root returns the command admin, with its flags and all subcommands.
 func (a *admin) root() *cobra.Command {
-	root := &cobra.Command{Use: "admin", Version: service.Version(), SilenceUsage: true, SilenceErrors: true,
-		DisableSuggestions: true, // an error has one line
-		Long:               "Operates a store. Set ES_SERVER, ES_INDEX, RABBITMQ_SERVER and TLS_* as for its services."}
-	root.PersistentPreRunE = a.start
-	root.PersistentFlags().BoolVar(&a.json, "json", false, "print the result as JSON")
-	root.PersistentFlags().StringVar(&a.maintenance, "maintenance", os.Getenv("MAINTENANCE_ADDRESS"),
-		"`HOST:PORT` of maintenance, instead of MAINTENANCE_ADDRESS")
-	root.AddCommand(a.recoverCommand())
-	pause := command("pause [--for DURATION]", "Stop repairs, moves, removals and scans for a while", 0, a.order)
-	pause.Flags().Duration("for", time.Hour, "how long, at most 24h")
-	root.AddCommand(pause, command("resume", "End a pause", 0, a.order), a.accountCommand(),
-		command("scan", "Verify all shards now", 0, a.order),
-		command("usage", "Count objects and bytes by bucket", 0, a.usage),
-		command("status", "Show health, space and work in progress; exit with 1 unless healthy", 0,
-			a.question("healthy", "NOT HEALTHY", (*report).status)),
-		command("ok-to-stop NAME", "May this data service (HOST:PORT) or domain be rebooted now? Exit with 1 if not", 1,
-			a.question("yes; ask again before you stop another one", "no", (*report).okToStop)),
-		command("at-risk", "List the objects that are lost or least safe; exit with 1 unless all are safe", 0,
-			a.question("no object is at risk", "objects may be at risk", (*report).atRisk)))
+	root := &cobra.Command{
+		Use:               "admin",
+		Long:              "Operates a store. Set ES_SERVER, ES_INDEX, RABBITMQ_SERVER and TLS_* as for its services.",
+		Version:           service.Version(),
+		PersistentPreRunE: a.start,
 
-	// For an unknown shell, cobra would print the help and succeed. It checks arguments only if a command can run.
+		// main prints an error itself, in one line.
+		SilenceUsage:       true,
+		SilenceErrors:      true,
+		DisableSuggestions: true,
+	}
+
+	flags := root.PersistentFlags()
+	flags.BoolVar(&a.asJSON, "json", false, "print the result as JSON")
+	flags.StringVar(&a.maintenanceAddress, "maintenance", os.Getenv("MAINTENANCE_ADDRESS"),
+		"`HOST:PORT` of maintenance, instead of MAINTENANCE_ADDRESS")
+
+	root.AddCommand(a.statusCommands()...)
+	root.AddCommand(a.controlCommands()...)
+	root.AddCommand(a.usageCommand())
+	root.AddCommand(a.accountCommand())
+	root.AddCommand(a.recoverCommand())
+
+	// For an unknown shell, cobra would print the help and succeed. It checks arguments only if a
+	// command can run.
 	root.InitDefaultCompletionCmd()
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "completion" {
@@ -118,20 +132,31 @@ func (a *admin) root() *cobra.Command {
 	return root
 }
 
+// action is the function that runs a command.
 type action = func(cmd *cobra.Command, args []string) error
 
-func command(use, short string, args int, run action) *cobra.Command {
-	check := func(cmd *cobra.Command, got []string) error {
-		if len(got) != args {
+// newCommand returns a command that takes exactly numArgs arguments. use and short are its syntax
+// and its description in the help.
+func newCommand(use, short string, numArgs int, run action) *cobra.Command {
+	checkArgs := func(cmd *cobra.Command, args []string) error {
+		if len(args) != numArgs {
 			return errors.New("usage: " + cmd.UseLine())
 		}
 		return nil
 	}
-	return &cobra.Command{Use: use, Short: short, RunE: run, Args: check, ValidArgsFunction: cobra.NoFileCompletions}
+
+	return &cobra.Command{
+		Use:               use,
+		Short:             short,
+		RunE:              run,
+		Args:              checkArgs,
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
 }
 
-// metadata returns a client of the store's index. It also returns the errors of all settings that were read before.
-func (a *admin) metadata() (*es.Client, error) {
+// openMetadata returns a client of the store's index. It also returns the errors of all settings
+// that were read before.
+func (a *admin) openMetadata() (*es.Client, error) {
 	cfg := es.Config{Admin: true}
 	cfg.URL = a.env.Required("ES_SERVER", "URL or host:port of Elasticsearch")
 	cfg.Index = a.env.OrElse("ES_INDEX", "metadata", "index with the metadata")
@@ -143,14 +168,18 @@ func (a *admin) metadata() (*es.Client, error) {
 	return es.New(cfg, metrics.New(), a.log)
 }
 
-// print prints result if --json is set, and otherwise lines of text. Tabs in the text separate columns.
+// print prints result if --json is set, and otherwise lines of text. Tabs in the text separate
+// columns.
 func (a *admin) print(result any, lines ...string) error {
-	if a.hasPrinted = true; a.json {
+	a.hasPrinted = true
+	if a.asJSON {
 		return json.NewEncoder(a.stdout).Encode(result)
 	}
-	table := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+
+	const spacesBetweenColumns = 2
+	table := tabwriter.NewWriter(a.stdout, 0, 0, spacesBetweenColumns, ' ', 0)
 	for _, line := range lines {
-		_, _ = fmt.Fprintln(table, line) // Flush fails too
+		_, _ = fmt.Fprintln(table, line) // if this fails, Flush fails too
 	}
 	return table.Flush()
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,31 +24,112 @@ import (
 // recovery is the command recover, with its flags.
 type recovery struct {
 	*admin
-	store                              string
-	dryRun, acceptLoss, acceptRollback bool
+	store          string
+	dryRun         bool
+	acceptLoss     bool
+	acceptRollback bool
 }
 
 func (a *admin) recoverCommand() *cobra.Command {
 	r := &recovery{admin: a}
-	cmd := command("recover", "Rebuild a lost or outdated index from the journal", 0, r.connect)
-	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "only say what there is")
-	cmd.Flags().BoolVar(&r.acceptLoss, "accept-loss", false, "go on if the journal is incomplete, or older than the index")
-	cmd.Flags().BoolVar(&r.acceptRollback, "accept-rollback", false, "keep the outdated index, and discard the journal")
-	cmd.Flags().StringVar(&r.store, "store", "", "`ID` of the store, if several on this broker have this ES_INDEX")
+	cmd := newCommand("recover", "Rebuild a lost or outdated index from the journal", 0, r.run)
+
+	flags := cmd.Flags()
+	flags.BoolVar(&r.dryRun, "dry-run", false, "only say what there is")
+	flags.BoolVar(&r.acceptLoss, "accept-loss", false, "go on if the journal is incomplete, or older than the index")
+	flags.BoolVar(&r.acceptRollback, "accept-rollback", false, "keep the outdated index, and discard the journal")
+	flags.StringVar(&r.store, "store", "", "`ID` of the store, if several on this broker have this ES_INDEX")
 	cmd.MarkFlagsMutuallyExclusive("accept-loss", "accept-rollback")
+
 	return cmd
 }
 
-// run says what there is, recovers, and says what it has done.
-func (r *recovery) run(ctx context.Context, found *journal.Recovery) (err error) {
-	summary := fmt.Sprintf("store %s, %d data services\nsegments in the journal: %d, up to number %d\n",
-		found.Store, found.DataServices, found.Segments, found.Segment)
-	if at := found.Complete; !at.IsZero() {
-		summary += fmt.Sprintf("it is complete up to %s, %v ago; an idle store writes no segments\n",
-			at.Format(time.RFC3339), time.Since(at).Round(time.Second))
+// run connects to the data services, finds the journal on them, and recovers the index if needed.
+func (r *recovery) run(cmd *cobra.Command, _ []string) error {
+	brokerURL := r.env.Required("RABBITMQ_SERVER", "URL of the broker")
+	brokerPrefix := r.env.Optional("RABBITMQ_PREFIX", "prefix of exchange names")
+	metadata, err := r.openMetadata()
+	if err != nil {
+		return err
 	}
-	_, _ = fmt.Fprint(r.stderr, summary) // like progress
+
+	quiet := slog.New(slog.DiscardHandler)
+	broker, err := rabbitmq.New(brokerURL, brokerPrefix, r.certs.Servers, metrics.New(), quiet)
+	if err != nil {
+		return err
+	}
+	monitor := heartbeat.NewMonitor(broker)
+	dataServices := members.New(monitor, nil, nil, quiet)
+	peerClient := peer.New(r.certs.Peers)
+	peerClient.Store = func(context.Context) (string, error) { return r.store, nil }
+
+	ctx := cmd.Context()
+	clients := service.NewGroup(ctx)
+	defer clients.Stop()
+	clients.Go(broker.Run)
+
+	httpd.AwaitReady(ctx, dataServices.Ready)
+	if err := r.chooseStore(dataServices, metadata.Indices().Name()); err != nil {
+		return err
+	}
+	clients.Go(peerClient.Probe)
+
+	disks, err := journal.NewDisks(broker, dataServices, peerClient, quiet)
+	if err != nil {
+		return err
+	}
+	found, err := journal.Find(ctx, disks, metadata, r.store)
+	if err != nil {
+		return err
+	}
+
+	if !found.Needed && !r.dryRun {
+		// The main index is fine, but one of the store's other indices may be missing.
+		if err := metadata.Indices().EnsureAuxiliary(ctx); err != nil {
+			return err
+		}
+	}
+
+	r.printSummary(found)
+	return r.recoverIndex(ctx, found)
+}
+
+// chooseStore sets r.store to the store that the data services name in their heartbeats. If there
+// are several, the flag --store must have chosen one of them.
+func (r *recovery) chooseStore(dataServices *members.Members, index string) error {
+	stores := dataServices.Stores(index)
+	ids := slices.Sorted(maps.Keys(stores))
+	if r.store == "" && len(ids) == 1 {
+		r.store = ids[0]
+	}
+	if slices.Contains(ids, r.store) {
+		return nil
+	}
+
+	if err := dataServices.Ready(); err != nil {
+		return err
+	}
+	return fmt.Errorf("the data services with ES_INDEX=%s belong to the stores %q: "+
+		"check that setting, or choose one with --store", index, ids)
+}
+
+// printSummary describes the journal on standard error, because it is not the command's result.
+func (r *recovery) printSummary(found *journal.Recovery) {
+	summary := fmt.Sprintf("store %s, %d data services\n", found.Store, found.DataServices)
+	summary += fmt.Sprintf("segments in the journal: %d, up to number %d\n", found.Segments, found.Segment)
+	if !found.Complete.IsZero() {
+		age := time.Since(found.Complete).Round(time.Second)
+		summary += fmt.Sprintf("it is complete up to %s, %v ago; an idle store writes no segments\n",
+			found.Complete.Format(time.RFC3339), age)
+	}
+
+	_, _ = fmt.Fprint(r.stderr, summary) // the recovery can go on without it
+}
+
+// recoverIndex does what the flags ask for, and prints the outcome.
+func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) error {
 	var lines []string
+	var err error
 	switch {
 	case !found.Needed:
 		lines = append(lines, "the index is up to date: there is nothing to recover")
@@ -60,81 +140,46 @@ func (r *recovery) run(ctx context.Context, found *journal.Recovery) (err error)
 	default:
 		err = found.Run(ctx, r.acceptLoss, r.progress)
 	}
+
+	// Print the outcome after a failure too: the operator needs to know which segments are
+	// unreadable.
+	lines = append(lines, describeOutcome(found)...)
+	printErr := r.print(found, lines...)
+
 	if errors.Is(err, journal.ErrIncomplete) {
-		err = fmt.Errorf("%w: start the missing data services and try again, or add --accept-loss", err)
+		return fmt.Errorf("%w: start the missing data services and try again, or add --accept-loss", err)
 	}
-	return cmp.Or(err, r.print(found, append(lines, outcome(found)...)...))
+	if err != nil {
+		return err
+	}
+	return printErr
 }
 
-func outcome(r *journal.Recovery) (lines []string) {
-	for _, why := range r.Unreadable {
+// describeOutcome returns lines that say what a recovery has done, and what it could not read.
+func describeOutcome(result *journal.Recovery) []string {
+	var lines []string
+	for _, why := range result.Unreadable {
 		lines = append(lines, "cannot read "+why)
 	}
-	if r.Index == "" {
-		return lines
+	if result.Index == "" {
+		return lines // no index was put into service
 	}
-	for _, v := range r.Versions {
+
+	for _, v := range result.Versions {
 		lines = append(lines, fmt.Sprintf("added again: %q, version %d is now %d", v.Name, v.Was, v.Version))
 	}
-	for _, name := range r.Buckets {
+	for _, name := range result.Buckets {
 		lines = append(lines, "kept bucket "+name)
 	}
-	for _, name := range r.Opened {
+	for _, name := range result.Opened {
 		lines = append(lines, "check who may use bucket "+name+": the journal may allow more than the old index did")
 	}
-	if r.OldIndex != "" {
-		lines = append(lines, "the old index is kept as "+r.OldIndex+": delete it when you no longer need it")
-	}
-	if r.Changes > 0 {
-		lines = append(lines, fmt.Sprintf("changes replayed: %d, gaps filled: %d", r.Changes, r.Gaps))
-	}
-	return append(lines, "the store now uses index "+r.Index)
-}
 
-// connect learns from the heartbeats which store the data services belong to, and calls run.
-func (r *recovery) connect(cmd *cobra.Command, _ []string) error {
-	url := r.env.Required("RABBITMQ_SERVER", "URL of the broker")
-	prefix := r.env.Optional("RABBITMQ_PREFIX", "prefix of exchange names")
-	metadata, err := r.metadata()
-	if err != nil {
-		return err
+	if result.OldIndex != "" {
+		lines = append(lines, "the old index is kept as "+result.OldIndex+": delete it when you no longer need it")
 	}
-
-	quiet := slog.New(slog.DiscardHandler)
-	broker, err := rabbitmq.New(url, prefix, r.certs.Servers, metrics.New(), quiet)
-	if err != nil {
-		return err
+	if result.Changes > 0 {
+		lines = append(lines, fmt.Sprintf("changes replayed: %d, gaps filled: %d", result.Changes, result.Gaps))
 	}
-	dataServices := members.New(heartbeat.NewMonitor(broker), nil, nil, quiet)
-	peers := peer.New(r.certs.Peers)
-	peers.Store = func(context.Context) (string, error) { return r.store, nil }
-
-	ctx := cmd.Context()
-	clients := service.NewGroup(ctx)
-	defer clients.Stop()
-	clients.Go(broker.Run)
-
-	httpd.AwaitReady(ctx, dataServices.Ready)
-	stores := slices.Sorted(maps.Keys(dataServices.Stores(metadata.Indices().Name())))
-	if r.store == "" && len(stores) == 1 {
-		r.store = stores[0]
-	}
-	if !slices.Contains(stores, r.store) {
-		return cmp.Or(dataServices.Ready(), fmt.Errorf("the data services with ES_INDEX=%s belong to the stores %q: "+
-			"check that setting, or choose one with --store", metadata.Indices().Name(), stores))
-	}
-
-	clients.Go(peers.Probe)
-	disks, err := journal.NewDisks(broker, dataServices, peers, quiet)
-	if err != nil {
-		return err
-	}
-	found, err := journal.Find(ctx, disks, metadata, r.store)
-	if err == nil && !found.Needed && !r.dryRun {
-		err = metadata.Indices().EnsureAuxiliary(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	return r.run(ctx, found)
+	return append(lines, "the store now uses index "+result.Index)
 }

@@ -9,12 +9,20 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"gostore/common/httpd"
+)
+
+const (
+	// maxJournalLag is how far the journal of a healthy store may be behind.
+	maxJournalLag = time.Minute
+	// maxErrorBody is how many bytes of an error response are shown.
+	maxErrorBody = 1 << 10
 )
 
 // report is what admin needs of maintenance/report.go, which explains the fields.
@@ -44,68 +52,142 @@ type report struct {
 	reasons []string  // why the answer is no
 }
 
-func (r *report) refuseIf(is bool, format string, args ...any) {
-	if is {
-		r.reasons = append(r.reasons, fmt.Sprintf(format, args...))
+// refuse adds a reason why the answer is no.
+func (r *report) refuse(format string, args ...any) {
+	r.reasons = append(r.reasons, fmt.Sprintf(format, args...))
+}
+
+// age returns how long before the report something happened, in whole seconds.
+func (r *report) age(t time.Time) time.Duration {
+	age := max(r.now.Sub(t), 0)
+	return age.Round(time.Second)
+}
+
+// question is a command that answers yes or no, from the report of maintenance.
+type question struct {
+	*admin
+	yes string // the first line of each answer
+	no  string
+
+	// examine calls r.refuse for each reason to say no. It returns details, for JSON and as text.
+	examine func(r *report, args []string) (details any, lines []string)
+}
+
+// run prints the answer, and returns errNo if it is no. It is always no unless the count of the
+// shards is valid and the metadata is safe.
+func (q question) run(cmd *cobra.Command, args []string) error {
+	r := &report{reasons: []string{}}
+
+	// While the index is missing, maintenance has no report. Elasticsearch can tell us why.
+	if os.Getenv("ES_SERVER") != "" {
+		if err := q.checkMetadata(cmd.Context()); err != nil {
+			r.refuse("%v", err)
+		}
+	}
+
+	if err := q.fetchReport(cmd.Context(), r); err != nil {
+		r.refuse("no report from maintenance: %v", err)
+		return q.printAnswer(r.reasons, nil, nil)
+	}
+
+	r.checkJournalAndCount()
+	if r.Counted.IsZero() {
+		return q.printAnswer(r.reasons, nil, nil)
+	}
+
+	details, lines := q.examine(r, args)
+	return q.printAnswer(r.reasons, details, lines)
+}
+
+// printAnswer prints yes if there are no reasons against it. Otherwise it prints no with the
+// reasons, and returns errNo. details and lines may be nil.
+func (q question) printAnswer(reasons []string, details any, lines []string) error {
+	ok := len(reasons) == 0
+	result := map[string]any{"ok": ok, "reasons": reasons}
+	if details != nil {
+		result["details"] = details
+	}
+
+	verdict := q.yes
+	if !ok {
+		verdict = q.no + "\n  - " + strings.Join(reasons, "\n  - ")
+	}
+	lines = slices.Insert(lines, 0, verdict)
+
+	if err := q.print(result, lines...); err != nil {
+		return err
+	}
+	if !ok {
+		return errNo
+	}
+	return nil
+}
+
+// checkJournalAndCount refuses if the metadata is not safe, or the count of the shards is not
+// valid.
+func (r *report) checkJournalAndCount() {
+	if r.RolledBack != "" {
+		r.refuse("%s", r.RolledBack)
+	}
+	if r.Journal.Stopped != "" {
+		r.refuse("the journal has stopped: %s", r.Journal.Stopped)
+	}
+	if r.age(r.Journal.Complete) > maxJournalLag {
+		r.refuse("the journal is behind: recovery would lose changes")
+	}
+
+	if r.Stale || r.Counted.IsZero() {
+		why := cmp.Or(r.CountStopped, "something has stopped, started or changed, so wait for the next one")
+		r.refuse("there is no valid count of the shards: %s", why)
 	}
 }
 
-func (r *report) age(t time.Time) time.Duration { return max(r.now.Sub(t), 0).Round(time.Second) }
-
-// question returns a command that answers yes or no. examine adds its own reasons for a no, and returns details for
-// JSON and as text. The answer is always no unless the count is valid and the metadata is safe.
-func (a *admin) question(yes, no string, examine func(r *report, args []string) (any, []string)) action {
-	return func(cmd *cobra.Command, args []string) error {
-		r, result, lines := &report{reasons: []string{}}, map[string]any{}, []string{}
-		if os.Getenv("ES_SERVER") != "" { // while the index is missing, maintenance has no report
-			err := a.checkMetadata(cmd.Context())
-			r.refuseIf(err != nil, "%v", err)
-		}
-		err := a.fetch(cmd.Context(), r)
-		if r.refuseIf(err != nil, "no report from maintenance: %v", err); err == nil {
-			r.refuseIf(r.RolledBack != "", "%s", r.RolledBack)
-			r.refuseIf(r.Journal.Stopped != "", "the journal has stopped: %s", r.Journal.Stopped)
-			r.refuseIf(r.age(r.Journal.Complete) > time.Minute, "the journal is behind: recovery would lose changes")
-			r.refuseIf(r.Stale || r.Counted.IsZero(), "there is no valid count of the shards: %s",
-				cmp.Or(r.CountStopped, "something has stopped, started or changed, so wait for the next one"))
-		}
-		if err == nil && !r.Counted.IsZero() {
-			result["details"], lines = examine(r, args)
-		}
-		if result["ok"], result["reasons"] = len(r.reasons) == 0, r.reasons; len(r.reasons) == 0 {
-			return a.print(result, append([]string{yes}, lines...)...)
-		}
-		verdict := no + "\n  - " + strings.Join(r.reasons, "\n  - ")
-		return cmp.Or(a.print(result, append([]string{verdict}, lines...)...), errNo)
-	}
-}
-
+// checkMetadata returns an error if the store's index cannot be used.
 func (a *admin) checkMetadata(ctx context.Context) error {
-	metadata, err := a.metadata()
+	metadata, err := a.openMetadata()
 	if err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return metadata.Ready(ctx)
 }
 
-// fetch asks maintenance itself. The report in Elasticsearch would not show what has failed since it was saved.
-func (a *admin) fetch(ctx context.Context, r *report) error {
-	secure := a.certs.Peers
-	request, err := http.NewRequestWithContext(ctx, "GET", httpd.Scheme(secure)+"://"+a.maintenance+"/report", nil)
-	if err != nil || a.env.Err() != nil || a.maintenance == "" {
-		return cmp.Or(a.env.Err(), errors.New("set MAINTENANCE_ADDRESS or --maintenance to its HOST:PORT"))
+// fetchReport fills r with the report of maintenance. It asks maintenance itself, because the copy
+// in Elasticsearch would not show what has failed since it was saved.
+func (a *admin) fetchReport(ctx context.Context, r *report) error {
+	if err := a.env.Err(); err != nil {
+		return err
 	}
-	response, err := (&http.Client{Timeout: timeout, Transport: &http.Transport{TLSClientConfig: secure}}).Do(request)
+
+	url := httpd.Scheme(a.certs.Peers) + "://" + a.maintenanceAddress + "/report"
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil || a.maintenanceAddress == "" {
+		return errors.New("set MAINTENANCE_ADDRESS or --maintenance to its HOST:PORT")
+	}
+
+	httpClient := &http.Client{
+		Timeout:   timeout,
+		Transport: &http.Transport{TLSClientConfig: a.certs.Peers},
+	}
+	response, err := httpClient.Do(request)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close() // only read
+
 	if response.StatusCode != http.StatusOK {
-		reason, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // without it, the status must do
-		return fmt.Errorf("%s returns %s: %s", request.URL, response.Status, strings.TrimSpace(string(reason)))
+		body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBody)) // the status alone is enough
+		return fmt.Errorf("%s returns %s: %s", request.URL, response.Status, strings.TrimSpace(string(body)))
 	}
+
 	r.now, err = http.ParseTime(response.Header.Get("Date"))
-	return cmp.Or(err, json.NewDecoder(response.Body).Decode(&r.raw), json.Unmarshal(r.raw, r))
+	if err != nil {
+		return err
+	}
+	if err := json.NewDecoder(response.Body).Decode(&r.raw); err != nil {
+		return err
+	}
+	return json.Unmarshal(r.raw, r)
 }

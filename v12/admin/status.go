@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,66 +9,174 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
 
 	"gostore/chapter12/rs"
 )
 
-func (r *report) status([]string) (any, []string) {
+// statusCommands returns the commands that answer a question about the store's health.
+func (a *admin) statusCommands() []*cobra.Command {
+	status := question{admin: a, examine: examineHealth, yes: "healthy", no: "NOT HEALTHY"}
+	okToStop := question{admin: a, examine: examineStop, yes: "yes; ask again before you stop another one", no: "no"}
+	atRisk := question{admin: a, examine: examineRisks, yes: "no object is at risk", no: "objects may be at risk"}
+
+	return []*cobra.Command{
+		newCommand("status",
+			"Show health, space and work in progress; exit with 1 unless healthy", 0, status.run),
+		newCommand("ok-to-stop NAME",
+			"May this data service (HOST:PORT) or domain be rebooted now? Exit with 1 if not", 1, okToStop.run),
+		newCommand("at-risk",
+			"List the objects that are lost or least safe; exit with 1 unless all are safe", 0, atRisk.run),
+	}
+}
+
+// examineHealth answers "admin status". It refuses if anything needs the operator's attention, and
+// returns the whole report for JSON, and a summary as text.
+func examineHealth(r *report, _ []string) (any, []string) {
 	r.checkRedundancy(`: "admin at-risk" lists them`)
-	r.refuseIf(len(r.Waiting) > 0, "empty disks need STORE_ID to join: %s", r.Waiting)
-	r.refuseIf(r.Stopped+r.ExpiryPaused != "", "the collector has stopped: %s", cmp.Or(r.Stopped, r.ExpiryPaused))
-	r.refuseIf(r.ScanStopped != "", "the scan has stopped: %s", r.ScanStopped)
-	lines := []string{"\nDOMAIN\tDATA SERVICE\tSTATE\tSHARDS\tUSED\tFREE"}
-	add := func(is bool, format string, args ...any) {
-		if is {
-			lines = append(lines, fmt.Sprintf(format, args...))
-		}
+	if len(r.Waiting) > 0 {
+		r.refuse("empty disks need STORE_ID to join: %s", r.Waiting)
 	}
-	for _, address := range slices.Sorted(maps.Keys(r.DataServices)) {
-		d := r.DataServices[address]
-		if _, isNamed := r.Domains[d.Domain]; !isNamed {
-			d.Domain = "-"
-		}
-		r.refuseIf(d.State == "down", "%s is down", address)
-		r.refuseIf(d.State == "up" && d.Free == 0, "%s is full or read-only", address)
-		add(d.State == "down", "%s\t%s\tdown\t-\t-\t-", d.Domain, address)
-		add(d.State != "down", "%s\t%s\t%s\t%d\t%s\t%s", d.Domain, address, d.State, d.Shards,
-			humanize.IBytes(d.Used), humanize.IBytes(d.Free))
-	}
-	slices.Sort(lines[1:])
-	add(r.Stale, "\ncount\t%v ago, and no longer valid", r.age(r.Counted))
-	add(!r.Stale, "\ncount\t%v ago; data services that may fail: %d", r.age(r.Counted), max(r.MayFail, 0))
-	add(!r.Journal.Complete.IsZero(), "journal\tcomplete up to %v ago", r.age(r.Journal.Complete))
-	add(r.PauseSeconds > 0, "paused\tfor another %v", seconds(r.PauseSeconds))
-	add(r.Moving > 0, "work\tblobs to repair or move: %d; time left: at least %v", r.Moving,
-		seconds(max(r.RepairSeconds+r.MoveSeconds, 1)))
-	add(r.Blocked != "", "blocked\t%s", strings.ReplaceAll(r.Blocked, "; ", "\n\t"))
-	done, _ := strconv.ParseFloat("0x0."+r.Cursor+"p0", 64) // hashes are spread evenly, so the cursor is a fraction
-	add(done > 0, "scan\t%.0f%% done, about %v left", 100*done, seconds(int(r.age(r.ScanBegan).Seconds()*(1/done-1))))
-	add(r.Cursor == "" && !r.ScanEnded.IsZero(), "scan\tended %v ago", r.age(r.ScanEnded))
+	r.checkWorkers()
+	r.checkDataServices()
+
+	lines := slices.Concat(r.describeDataServices(), r.describeWork(), r.describeScan())
 	return r.raw, lines
+}
+
+// checkRedundancy refuses if some objects are less safe than they should be. It appends hint to the
+// reason.
+func (r *report) checkRedundancy(hint string) {
+	if r.MayFail < 0 {
+		r.refuse("some objects cannot be read%s", hint)
+	} else if !r.Redundant && !r.Stale {
+		r.refuse("some objects are not fully redundant%s", hint)
+	}
+}
+
+// checkWorkers refuses if the collector or the scan has stopped.
+func (r *report) checkWorkers() {
+	if r.Stopped != "" {
+		r.refuse("the collector has stopped: %s", r.Stopped)
+	} else if r.ExpiryPaused != "" {
+		r.refuse("the collector has stopped: %s", r.ExpiryPaused)
+	}
+
+	if r.ScanStopped != "" {
+		r.refuse("the scan has stopped: %s", r.ScanStopped)
+	}
+}
+
+// checkDataServices refuses if a data service is down, or takes no shards.
+func (r *report) checkDataServices() {
+	addresses := slices.Sorted(maps.Keys(r.DataServices))
+	for _, address := range addresses {
+		service := r.DataServices[address]
+		if service.State == "down" {
+			r.refuse("%s is down", address)
+		}
+		if service.State == "up" && service.Free == 0 {
+			r.refuse("%s is full or read-only", address)
+		}
+	}
+}
+
+// describeDataServices returns a table of the data services, sorted by domain and address.
+func (r *report) describeDataServices() []string {
+	var rows []string
+	for address, service := range r.DataServices {
+		domain := service.Domain
+		if _, isNamed := r.Domains[domain]; !isNamed {
+			domain = "-"
+		}
+
+		if service.State == "down" {
+			rows = append(rows, fmt.Sprintf("%s\t%s\tdown\t-\t-\t-", domain, address))
+			continue
+		}
+
+		used := humanize.IBytes(service.Used)
+		free := humanize.IBytes(service.Free)
+		row := fmt.Sprintf("%s\t%s\t%s\t%d\t%s\t%s", domain, address, service.State, service.Shards, used, free)
+		rows = append(rows, row)
+	}
+
+	slices.Sort(rows)
+	return slices.Insert(rows, 0, "\nDOMAIN\tDATA SERVICE\tSTATE\tSHARDS\tUSED\tFREE")
+}
+
+// describeWork returns lines about the count of the shards, the journal, and the repairs.
+func (r *report) describeWork() []string {
+	count := fmt.Sprintf("\ncount\t%v ago", r.age(r.Counted))
+	if r.Stale {
+		count += ", and no longer valid"
+	} else {
+		count += fmt.Sprintf("; data services that may fail: %d", max(r.MayFail, 0))
+	}
+	lines := []string{count}
+
+	if !r.Journal.Complete.IsZero() {
+		lines = append(lines, fmt.Sprintf("journal\tcomplete up to %v ago", r.age(r.Journal.Complete)))
+	}
+	if r.PauseSeconds > 0 {
+		lines = append(lines, fmt.Sprintf("paused\tfor another %v", seconds(r.PauseSeconds)))
+	}
+	if r.Moving > 0 {
+		left := max(seconds(r.RepairSeconds+r.MoveSeconds), time.Second)
+		lines = append(lines, fmt.Sprintf("work\tblobs to repair or move: %d; time left: at least %v", r.Moving, left))
+	}
+	if r.Blocked != "" {
+		lines = append(lines, "blocked\t"+strings.ReplaceAll(r.Blocked, "; ", "\n\t"))
+	}
+	return lines
+}
+
+// describeScan returns a line about the current or the last scan, if there is something to say.
+func (r *report) describeScan() []string {
+	if r.Cursor == "" && !r.ScanEnded.IsZero() {
+		return []string{fmt.Sprintf("scan\tended %v ago", r.age(r.ScanEnded))}
+	}
+
+	// The cursor is the hash that the scan has reached, and hashes are spread evenly. So read it as
+	// a hexadecimal fraction: "40" becomes 0x0.40, which is a quarter.
+	done, err := strconv.ParseFloat("0x0."+r.Cursor+"p0", 64)
+	if err != nil || done == 0 {
+		return nil
+	}
+
+	secondsSoFar := r.age(r.ScanBegan).Seconds()
+	secondsLeft := int(secondsSoFar * (1/done - 1))
+	return []string{fmt.Sprintf("scan\t%.0f%% done, about %v left", 100*done, seconds(secondsLeft))}
 }
 
 func seconds(n int) time.Duration { return time.Duration(n) * time.Second }
 
-func (r *report) checkRedundancy(hint string) {
-	r.refuseIf(r.MayFail < 0, "some objects cannot be read%s", hint)
-	r.refuseIf(r.MayFail >= 0 && !r.Redundant && !r.Stale, "some objects are not fully redundant%s", hint)
-}
-
-func (r *report) okToStop(args []string) (any, []string) {
-	name, left := args[0], 0
+// examineStop answers "admin ok-to-stop". It refuses if GETs or PUTs would fail without the data
+// service or failure domain that args names.
+func examineStop(r *report, args []string) (any, []string) {
+	name := args[0]
 	service, isService := r.DataServices[name]
 	domain, isDomain := r.Domains[name]
-	for address, d := range r.DataServices {
-		if d.State == "up" && d.Free > 0 && address != name && d.Domain != name {
+
+	canStop := service.CanStop || domain.CanStop
+	if !isService && !isDomain {
+		r.refuse(`%q is neither a data service nor a domain: "admin status" lists them`, name)
+	} else if !canStop && !r.Stale {
+		r.refuse("some objects cannot be read without %s", name)
+	}
+
+	left := 0
+	for address, other := range r.DataServices {
+		isWritable := other.State == "up" && other.Free > 0
+		wouldStop := address == name || other.Domain == name
+		if isWritable && !wouldStop {
 			left++
 		}
 	}
-	r.refuseIf(!isService && !isDomain, `%q is neither a data service nor a domain: "admin status" lists them`, name)
-	r.refuseIf((isService || isDomain) && !service.CanStop && !domain.CanStop && !r.Stale,
-		"some objects cannot be read without %s", name)
-	r.refuseIf(left < rs.DataShards, "a PUT needs %d data services with space, and %d would be left", rs.DataShards, left)
+	if left < rs.DataShards {
+		r.refuse("a PUT needs %d data services with space, and %d would be left", rs.DataShards, left)
+	}
+
 	return name, nil
 }
 
@@ -80,21 +187,54 @@ type object struct {
 	Risk    string `json:"risk"`
 }
 
-func (r *report) atRisk([]string) (any, []string) {
+// examineRisks answers "admin at-risk". It refuses unless all objects are safe, and returns the
+// least safe ones, for JSON and as a table.
+func examineRisks(r *report, _ []string) (any, []string) {
 	r.checkRedundancy("")
-	risks := map[int]string{-1: "unreadable now", 0: "survives no failure", 1: "survives one failure"}
-	objects, lines, listed := []object{}, []string{}, map[object]bool{}
-	for i, blob := range slices.Concat(r.Lost, r.AtRisk) {
-		for _, o := range slices.DeleteFunc(blob.Versions, func(o object) bool { return listed[o] }) {
-			listed[o] = true // the least safe piece of an object comes first
-			if o.Risk = cmp.Or(risks[blob.MayFail], "depends on one domain"); i < len(r.Lost) {
-				o.Risk = "lost"
-			}
-			objects, lines = append(objects, o), append(lines, fmt.Sprintf("%s\t%d\t%q", o.Risk, o.Version, o.Name))
-		}
+
+	objects := r.objectsAtRisk()
+	if len(objects) == 0 {
+		return objects, nil
 	}
-	if len(lines) > 0 {
-		lines = slices.Insert(lines, 0, "\nRISK\tVERSION\tOBJECT (the least safe; there may be more)")
+
+	lines := []string{"\nRISK\tVERSION\tOBJECT (the least safe; there may be more)"}
+	for _, o := range objects {
+		lines = append(lines, fmt.Sprintf("%s\t%d\t%q", o.Risk, o.Version, o.Name))
 	}
 	return objects, lines
+}
+
+// objectsAtRisk returns the versions that use a blob that is lost or at risk. The least safe blobs
+// come first, so a version with several pieces gets the risk of its least safe one.
+func (r *report) objectsAtRisk() []object {
+	objects := []object{} // not null in JSON
+	isListed := map[object]bool{}
+
+	for i, damaged := range slices.Concat(r.Lost, r.AtRisk) {
+		risk := describeRisk(damaged.MayFail)
+		if i < len(r.Lost) {
+			risk = "lost"
+		}
+
+		unlisted := slices.DeleteFunc(damaged.Versions, func(version object) bool { return isListed[version] })
+		for _, version := range unlisted {
+			isListed[version] = true
+			objects = append(objects, object{Name: version.Name, Version: version.Version, Risk: risk})
+		}
+	}
+	return objects
+}
+
+// describeRisk says why a blob is at risk, given how many of its data services may still fail.
+func describeRisk(mayFail int) string {
+	switch mayFail {
+	case -1:
+		return "unreadable now"
+	case 0:
+		return "survives no failure"
+	case 1:
+		return "survives one failure"
+	default:
+		return "depends on one domain"
+	}
 }

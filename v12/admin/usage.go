@@ -1,7 +1,7 @@
 package main
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,47 +14,100 @@ import (
 	"gostore/chapter12/es"
 )
 
-// usage counts what clients can read, before compression, deduplication and parity. Its memory grows only with the
-// number of buckets.
-func (a *admin) usage(cmd *cobra.Command, _ []string) error {
-	metadata, err := a.metadata()
+const (
+	// noBucket stands for the names outside of all buckets, which the native API allows.
+	noBucket = ""
+	// progressEvery is how many versions are read between two lines of progress, at least.
+	progressEvery = 1000
+)
+
+// bucketUsage is what clients can read in a bucket, before compression, deduplication and parity.
+type bucketUsage struct {
+	Objects     uint64 `json:"objects"`
+	Bytes       uint64 `json:"bytes"`
+	OldVersions uint64 `json:"oldVersions"`
+	OldBytes    uint64 `json:"oldBytes"`
+}
+
+func (a *admin) usageCommand() *cobra.Command {
+	return newCommand("usage", "Count objects and bytes by bucket", 0, a.runUsage)
+}
+
+// runUsage prints the objects and bytes of each bucket.
+func (a *admin) runUsage(cmd *cobra.Command, _ []string) error {
+	metadata, err := a.openMetadata()
 	if err != nil {
 		return err
 	}
-	store, read := buckets.Store{Metadata: metadata}, 0
-	all, _, err := store.All(cmd.Context())
-	if err = cmp.Or(err, metadata.RefreshVersions(cmd.Context())); err != nil {
+	byBucket, err := a.countUsage(cmd.Context(), metadata)
+	if err != nil {
 		return err
 	}
-	type count struct {
-		Objects     uint64 `json:"objects"`
-		Bytes       uint64 `json:"bytes"`
-		OldVersions uint64 `json:"oldVersions"`
-		OldBytes    uint64 `json:"oldBytes"`
-	}
-	counts := map[string]*count{"": {}} // names of the native API need no bucket
-	for name := range all {
-		counts[name] = &count{}
-	}
-	for v, err := range store.Versions(cmd.Context(), "", &es.Position{Name: "\x01"}) { // after the multipart uploads
-		if err != nil {
-			return err
-		}
-		bucket := v.Name[:max(strings.Index(v.Name, "/"), 0)]
-		if c := cmp.Or(counts[bucket], counts[""]); v.Hash != "" && v.IsLatest {
-			c.Objects, c.Bytes = c.Objects+1, c.Bytes+uint64(v.Size)
-		} else if v.Hash != "" {
-			c.OldVersions, c.OldBytes = c.OldVersions+1, c.OldBytes+uint64(v.Size)
-		}
-		if read++; read%1000 == 0 {
-			a.progress("%d versions read, now at %.40q", read, v.Name)
-		}
-	}
+
 	lines := []string{"BUCKET\tOBJECTS\tSIZE\tOLD VERSIONS\tOLD SIZE"}
-	for _, name := range slices.Sorted(maps.Keys(counts)) {
-		c := counts[name]
-		lines = append(lines, fmt.Sprintf("%s\t%d\t%s\t%d\t%s", cmp.Or(name, "(no bucket)"), c.Objects,
-			humanize.IBytes(c.Bytes), c.OldVersions, humanize.IBytes(c.OldBytes)))
+	names := slices.Sorted(maps.Keys(byBucket))
+	for _, name := range names {
+		usage := byBucket[name]
+		if name == noBucket {
+			name = "(no bucket)"
+		}
+
+		size := humanize.IBytes(usage.Bytes)
+		oldSize := humanize.IBytes(usage.OldBytes)
+		lines = append(lines, fmt.Sprintf("%s\t%d\t%s\t%d\t%s", name, usage.Objects, size, usage.OldVersions, oldSize))
 	}
-	return a.print(counts, lines...)
+	return a.print(byBucket, lines...)
+}
+
+// countUsage reads all versions, and adds them up by bucket. Its memory grows only with the number
+// of buckets.
+func (a *admin) countUsage(ctx context.Context, metadata *es.Client) (map[string]*bucketUsage, error) {
+	store := buckets.Store{Metadata: metadata}
+	allBuckets, _, err := store.All(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := metadata.RefreshVersions(ctx); err != nil {
+		return nil, err
+	}
+
+	byBucket := map[string]*bucketUsage{noBucket: {}}
+	for name := range allBuckets {
+		byBucket[name] = &bucketUsage{}
+	}
+
+	afterUploads := &es.Position{Name: "\x01"} // the names of multipart uploads sort before this
+	numRead := 0
+	for version, err := range store.Versions(ctx, "", afterUploads) {
+		if err != nil {
+			return nil, err
+		}
+
+		bucket, _, hasSlash := strings.Cut(version.Name, "/")
+		if !hasSlash || byBucket[bucket] == nil {
+			bucket = noBucket
+		}
+		byBucket[bucket].add(version)
+
+		numRead++
+		if numRead%progressEvery == 0 {
+			a.progress("%d versions read, now at %.40q", numRead, version.Name)
+		}
+	}
+	return byBucket, nil
+}
+
+// add counts a version, unless it marks a deletion.
+func (u *bucketUsage) add(version buckets.Entry) {
+	if version.Hash == "" {
+		return
+	}
+
+	if version.IsLatest {
+		u.Objects++
+		u.Bytes += uint64(version.Size)
+	} else {
+		u.OldVersions++
+		u.OldBytes += uint64(version.Size)
+	}
 }

@@ -1,0 +1,22 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/journal"
+)
+
+// TestFailedRecoveryPrintsOutcome checks that the operator learns which segments are unreadable.
+func TestFailedRecoveryPrintsOutcome(t *testing.T) {
+	var out strings.Builder
+	r := &recovery{admin: &admin{stdout: &out}}
+	found := &journal.Recovery{Needed: true, Unreadable: []string{"segment 1234"}}
+
+	err := r.recoverIndex(t.Context(), found)
+
+	require.ErrorContains(t, err, "no segment of a journal can be read")
+	require.Equal(t, "cannot read segment 1234\n", out.String())
+}
