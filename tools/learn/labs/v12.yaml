@@ -39,11 +39,11 @@ labs:
     write: {dataservice/maintenance: [pointer.advance]}
     read:
       - file: dataservice/maintenance/pointer.go
-        names: [pointer, Pointer, pointer.read, checksum, numberOf]
+        names: [maxPointerSize, pointer, Pointer, pointer.read, checksum, numberOf, badPointerError]
         why: {en: the file and its checksum, zh: 文件及其校验和}
     hints:
-      - en: The store is in the header peer.StoreHeader. Read at most 1 MiB of the body. If that fails, or there is no store or no positive number, return httpd.Errorf with status 400.
-        zh: 存储的 ID 在请求头 peer.StoreHeader 里。请求体最多读 1 MiB。读取失败、没有 ID 或者编号不是正数，就用 httpd.Errorf 返回 400。
+      - en: The store is in the header peer.StoreHeader. Read at most maxPointerSize bytes of the body. If that fails, or there is no store or no positive number, return badPointerError(), a 400.
+        zh: 存储的 ID 在请求头 peer.StoreHeader 里。请求体最多读 maxPointerSize 字节。读取失败、没有 ID 或者编号不是正数，就返回 badPointerError()，也就是 400。
       - en: "Hold the lock from reading the old pointer to writing the new one, but not while you wait for the body. If the new number is not higher, return nil: the answer is an empty 200, as after a write."
         zh: 从读旧指针到写完新指针，都要持有锁，但等待请求体时不要持锁。新编号不比旧的大，就直接返回 nil：响应和写入成功时一样，是不带内容的 200。
       - en: p.dir.Write(path, content) replaces a file durably. The content is the checksum, a newline and the body. Return the errors of p.read and Write as they are.
@@ -64,9 +64,9 @@ labs:
       - name: there is no lock
         replace: ["p.mu.Lock()\n\tdefer p.mu.Unlock()", ""]
       - name: a pointer that cannot be read is replaced
-        replace: ["err != nil || numberOf(old)", "numberOf(old)"]
+        replace: ["old, err := p.read", "old, _ := p.read"]
       - name: the body has no limit
-        replace: ["1<<20", "1<<40"]
+        replace: ["maxPointerSize", "1<<40"]
 
   - title: {en: notice a rollback, zh: 发现回退}
     minutes: 15

@@ -5,7 +5,7 @@ labs:
   - title: {en: heartbeats, zh: 心跳}
     minutes: 25
     write:
-      dataservice/heartbeat: [Announce]
+      dataservice/heartbeat: [Announce, sendHeartbeat]
       apiservice/heartbeat: [Monitor.hear, Monitor.Live]
     read:
       - file: dataservice/heartbeat/heartbeat.go
@@ -20,8 +20,8 @@ labs:
     hints:
       - en: A data service calls broker.Broadcast once a second with "HOST:PORT FREE ID". An API service notes in m.last when it heard that, and how much is free.
         zh: 数据服务每秒调用一次 broker.Broadcast，内容是 "HOST:PORT 剩余字节数 ID"。接口服务在 m.last 里记下听到的时间和剩余空间。
-      - en: Announce sends the first heartbeat immediately, and returns as soon as ctx is done, even in a pause. It calls free before every attempt, and sends nothing if that fails. If a heartbeat cannot be sent, it tries again after retry, not after interval.
-        zh: Announce 立即发送第一次心跳；ctx 一结束就返回，即使正在等待。每次发送之前都调用 free，它出错就不发。发送失败时隔 retry 再试，而不是等 interval。
+      - en: Announce sends the first heartbeat immediately, and returns as soon as ctx is done, even in a pause. sendHeartbeat calls free every time, and sends nothing if that fails. It returns the pause, which is retryPause if Broadcast fails, and otherwise interval.
+        zh: Announce 立即发送第一次心跳；ctx 一结束就返回，即使正在等待。sendHeartbeat 每次都先调用 free，出错就不发。它返回要等多久：Broadcast 失败时是 retryPause，其他情况是 interval。
       - en: hear ignores a message that is longer than maxMessage or that parse refuses. It calls forgetDead, and then ignores a new address if m.last still has maxServices. hear and Live run at the same time, so both need m.mu.
         zh: hear 要忽略超过 maxMessage 的消息和 parse 不接受的消息。它先调用 forgetDead；如果 m.last 里仍然有 maxServices 个地址，新地址也要忽略。hear 和 Live 会同时运行，所以都要用 m.mu 加锁。
       - en: "Live calls forgetDead first, and returns the addresses even with an error. That is the error of broker.Since if it has one. It is a 503 (httpd.Unavailable) if the list is empty, or if roundTime has not passed since then: Live may not have heard everybody yet."
@@ -40,26 +40,26 @@ labs:
         - TestMonitorIsConcurrent
     wrong:
       - name: no quick retry
-        replace: ["next = retry", "next = interval"]
+        replace: ["return retryPause", "return interval"]
       - name: the list is complete at once
-        replace: ["time.Since(since) < roundTime", "time.Since(since) < 0"]
+        replace: ["< roundTime", "< 0"]
       - name: the dead stay on the list
-        replace: ["m.forgetDead()\n\taddresses =", "addresses ="]
+        replace: ["m.forgetDead()\n\tvar addresses", "var addresses"]
       - name: no lock
-        replace: ["m.mu.Lock()\n\tdefer m.mu.Unlock()\n\tm.forgetDead()\n\taddresses", "m.forgetDead()\n\taddresses"]
+        replace: ["m.mu.Lock()\n\tdefer m.mu.Unlock()\n\tm.forgetDead()\n\tvar addresses", "m.forgetDead()\n\tvar addresses"]
       - name: heartbeats continue after the disk has failed
-        replace: ["bytes, err := free(); err == nil &&", "bytes, _ := free();"]
+        replace: ["freeBytes, err := free()\n\tif err != nil {\n\t\treturn interval\n\t}", "freeBytes, _ := free()"]
       - name: the pause ignores ctx
         replace: ["case <-ctx.Done():", ""]
       - name: the list has no limit
-        replace: ["len(m.last) < maxServices", "true"]
+        replace: ["len(m.last) >= maxServices", "false"]
 
   - title: {en: here it is, zh: 在我这里}
     minutes: 5
     write: {dataservice/locate: [answerFor]}
     read:
       - file: dataservice/locate/locate.go
-        names: [answer, Holder, Answer]
+        names: [answer, Holder, Answer, reply]
         why: {en: "the reply, and who sends it", zh: 回答的格式，以及由谁发送}
       - file: common/names/names.go
         names: [File]
@@ -98,13 +98,13 @@ labs:
     test: {apiservice/locate: [TestFirstHolder, TestOperatorIsTold]}
     wrong:
       - name: strangers are believed
-        replace: ["a.Found && silent[a.Address]", "a.Found"]
+        replace: ["!silent[reply.Address]", "false"]
       - name: silence counts as no
         replace: ['return "", false', 'return "", true']
       - name: the first no ends the search
-        replace: ["delete(silent, a.Address)", 'return "", true']
+        replace: ["delete(silent, reply.Address)", 'return "", true']
       - name: a malformed reply counts as no
-        replace: ["continue", ""]
+        replace: ["err)\n\t\t\t\tcontinue", "err)"]
       - name: ctx is ignored
         replace: ["<-ctx.Done()", "<-context.Background().Done()"]
 

@@ -71,7 +71,7 @@ labs:
     write: {dataservice/store: [Store.Commit, Store.verify]}
     read:
       - file: dataservice/store/store.go
-        names: [Store, Store.Has, Store.add, Store.lock]
+        names: [Store, Store.isIndexed, Store.addToIndex, Store.lock]
         why: {en: the index and the locks, zh: 索引和锁}
       - file: common/files/files.go
         names: [Temp.Commit, Temp.Drop, Dir.Open]
@@ -84,8 +84,8 @@ labs:
         zh: 文件名就是内容的散列值，hash.ParseHex(name) 返回这个散列值或者错误。所以 verify 只要打开文件（s.dir.Open），通过实验 1 的 Reader 读到结尾。
       - en: If the store has the blob and it is intact, Drop the new file and return s.dir.Failure(), which is nil while the disk works. If it is damaged, use Replace. If there is none, use CommitOrUndo, a Commit that leaves no file if it fails. Then count the new file in s.counts.Written, and add the name to the index.
         zh: 已经有完好的内容，就用 Drop 丢弃新文件，并返回 s.dir.Failure()，磁盘正常时它是 nil。已有的坏了就用 Replace；没有就用 CommitOrUndo，它和 Commit 一样，只是失败时不留下文件。最后在 s.counts.Written 里给新文件计数，再把名字加进索引。
-      - en: Two uploads of the same blob may end at the same moment. With defer s.lock(name)() one waits for the other.
-        zh: 同一内容的两个上传可能同时结束。用 defer s.lock(name)() 让其中一个等另一个。
+      - en: Two uploads of the same blob may end at the same moment. Hold s.lock(name) to the end, so that one waits for the other.
+        zh: 同一内容的两个上传可能同时结束。全程持有 s.lock(name)，让其中一个等另一个。
       - en: An error of verify does not always mean damage. If httpd.IsUnavailable(err), the process may just be out of file descriptors. Then keep the old file, Drop the new one, and return the error.
         zh: verify 出错不一定是文件坏了。如果 httpd.IsUnavailable(err)，可能只是进程的文件描述符用完了。这时保留旧文件，用 Drop 丢弃新文件，并返回错误。
     test:
@@ -105,22 +105,22 @@ labs:
       - name: a file that exists counts as intact
         replace: ["s.verify(name)", "error(nil)"]
       - name: verify does not compare the hash
-        replace: ["want, err :=", "_, err :=", "hash.NewReader(f, want, size)", "io.LimitReader(f, size)"]
+        replace: ["wantHash, err :=", "_, err :=", "hash.NewReader(file, wantHash, size)", "io.LimitReader(file, size)"]
       - name: the corrupt file is not quarantined
-        replace: ["commit = t.Replace", ""]
+        replace: ["commit = temp.Replace", ""]
       - name: the index is not updated
-        replace: ["s.add(name)", ""]
+        replace: ["s.addToIndex(name)", ""]
       - name: no lock
-        replace: ["defer s.lock(name)()", ""]
+        replace: ["unlock := s.lock(name)\n\tdefer unlock()", ""]
       - name: verify leaves the file open
-        replace: ["defer f.Close()", ""]
+        replace: ["defer file.Close()", ""]
 
   - title: {en: two phases, zh: 两个阶段}
     minutes: 15
     write: {dataservice/temp: [Uploads.patch, Uploads.commit]}
     read:
       - file: dataservice/temp/temp.go
-        names: [package, lifetime, Uploads, upload, Uploads.put]
+        names: [package, lifetime, Uploads, upload, Uploads.release]
         why: {en: "the protocol, and the state of an upload", zh: 协议，以及一次上传的状态}
       - file: dataservice/temp/handler.go
         names: [Uploads.takeRequested, Uploads.delete]
@@ -129,10 +129,10 @@ labs:
         names: [NewBody, NewBodyWithin]
         why: {en: two timeouts for a body, zh: 请求体的两种超时}
     hints:
-      - en: takeRequested removes the upload from the list, so no other request can use it. patch appends the body (u.file.Append) and puts the upload back. commit hands the file to us.store.Commit.
-        zh: takeRequested 把上传从列表里取出来，别的请求就用不了它。patch 追加内容（u.file.Append），再用 put 放回去。commit 把文件交给 us.store.Commit。
-      - en: Compare the bytes received (u.written) with those announced (u.size). patch checks for too many, commit for any difference. That is a 400 (httpd.Errorf). After such an error, or if the body breaks off, Drop the file.
-        zh: 比较收到的字节数（u.written）和声明的字节数（u.size）：patch 检查是否太多，commit 检查是否相等，不对就返回 400（httpd.Errorf）。出了这种错，或者请求体中断，都要用 Drop 丢弃文件。
+      - en: takeRequested removes the upload from the list, so no other request can use it. patch appends the body (upload.file.Append) and puts the upload back with us.release. commit hands the file to us.store.Commit.
+        zh: takeRequested 把上传从列表里取出来，别的请求就用不了它。patch 追加内容（upload.file.Append），再用 us.release 放回去。commit 把文件交给 us.store.Commit。
+      - en: Compare the bytes received (upload.written) with those announced (upload.size). patch checks for too many, commit for any difference. That is a 400 (httpd.Errorf). After such an error, or if the body breaks off, Drop the file.
+        zh: 比较收到的字节数（upload.written）和声明的字节数（upload.size）：patch 检查是否太多，commit 检查是否相等，不对就返回 400（httpd.Errorf）。出了这种错，或者请求体中断，都要用 Drop 丢弃文件。
       - en: The API service passes bytes on as its own client sends them, so it may pause for a long time. Wait as long as an unused upload lives.
         zh: 接口服务收到客户端的数据才转发，中间可能停很久。闲置的上传能保留多久，就等多久。
     test:
@@ -142,11 +142,15 @@ labs:
       - name: a timeout of 15 seconds
         replace: ["httpd.NewBodyWithin(w, r, lifetime)", "httpd.NewBody(w, r)"]
       - name: an incomplete upload is committed
-        replace: ["u.written != u.size", "u.written > u.size"]
+        replace: ["upload.written != upload.size", "upload.written > upload.size"]
       - name: only the last PATCH counts
-        replace: ["u.written += n", "u.written = n"]
+        replace: ["upload.written += n", "upload.written = n"]
       - name: the file stays after a bad PATCH
-        replace: ["errors.Join(err, u.file.Drop())\n\t}\n\tus.put", "err\n\t}\n\tus.put"]
+        replace:
+          - "errors.Join(err, upload.file.Drop())\n\t}\n\tupload.written"
+          - "err\n\t}\n\tupload.written"
+          - "errors.Join(err, upload.file.Drop())\n\t}\n\tus.release"
+          - "err\n\t}\n\tus.release"
 
   - title: {en: "verify, then commit", zh: 先校验，再提交}
     minutes: 20

@@ -4,19 +4,22 @@ title:
 labs:
   - title: {en: what is there, zh: 有哪些分片}
     minutes: 15
-    write: {dataservice/store: [Store.List]}
+    write: {dataservice/store: [Store.List, Store.sortedShards]}
     read:
       - file: common/files/partitions.go
         names: [Dir.Partitions, Dir.NamesIn]
         why: {en: "the partitions, and the names in one", zh: 有哪些分区，一个分区里有哪些名字}
       - file: dataservice/store/uses.go
-        names: [isShard, Store.adopt]
-        why: {en: "which of them are ours, and how readers find them", zh: 其中哪些是分片，怎样让读请求找到它们}
+        names: [partitionLen, isShard, truncate]
+        why: {en: "which names are shards, and in which partition", zh: 哪些名字是分片，属于哪个分区}
+      - file: dataservice/store/store.go
+        names: [Store.indexIfPresent]
+        why: {en: how readers find a listed shard, zh: 怎样让读请求找到列出的分片}
     hints:
       - en: A disk has millions of names, too many to sort at once. But the partitions are sorted, and each has the names that begin with its two digits.
         zh: 一块盘上有几百万个名字，没法一次排序。不过分区是有序的，每个分区里的名字都以它的两位数字开头。
-      - en: Collect the shards of one partition, sort them, and call s.adopt and then do for each. Only then read the next partition. Skip the partitions before the one that has after. Note that after may be the empty string.
-        zh: 收集一个分区里的分片，排好序，对每个分片先调用 s.adopt，再调用 do，然后才读下一个分区。after 所在分区之前的分区直接跳过，注意 after 可能是空串。
+      - en: sortedShards collects the shards of one partition, and sorts them. For each, List calls s.indexIfPresent, whose error it ignores, and then do. Only then does it read the next partition. Skip the partitions before the one that has after. Note that after may be the empty string.
+        zh: sortedShards 收集一个分区里的分片并排序。List 对每个分片先调用 s.indexIfPresent（忽略它的错误），再调用 do，然后才读下一个分区。after 所在分区之前的分区直接跳过，注意 after 可能是空串。
       - en: "Return the errors of Partitions, NamesIn and do: a disk that is gone must not look empty."
         zh: Partitions、NamesIn 和 do 的错误都要返回：磁盘不见了，不能当作它是空的。
     test:
@@ -30,38 +33,36 @@ labs:
       - name: the name after is listed again
         replace: ["name > after", "name >= after"]
       - name: the rest of a partition is skipped
-        replace: ["partition < after[:min(2, len(after))]", "partition < after"]
+        replace: ["truncate(after, partitionLen)", "after"]
       - name: other people's files are listed
         replace: [" && isShard(name)", ""]
       - name: a missing disk looks empty
-        replace: ["err := s.dir.NamesIn", "_ = s.dir.NamesIn"]
+        replace: ["return nil, err", "return nil, nil"]
       - name: all names are kept in memory
         replace:
           - "for _, partition := range partitions {"
-          - "var names []string; for n, partition := range partitions {"
-          - "var names []string"
-          - ""
-          - "i < len(names) &&"
-          - "n == len(partitions)-1 && i < len(names) &&"
+          - "var all []string; for n, partition := range partitions {"
+          - "for _, name := range names {"
+          - "all = append(all, names...); if n < len(partitions)-1 { continue }; for _, name := range all {"
       - name: readers do not find a file that was put back
-        replace: ["s.adopt(names[i])", ""]
+        replace: ["_ = s.indexIfPresent(name)", ""]
 
   - title: {en: may it be in use, zh: 可能正在使用吗}
     minutes: 25
-    write: {dataservice/store: [uses.note, uses.check]}
+    write: {dataservice/store: [uses.record, uses.checkUnused]}
     read:
       - file: dataservice/store/uses.go
-        names: [ErrInUse, maxPass, uses, Store.Clock, Store.Lease, Store.Remove]
-        why: {en: "the clock, and who calls note and check", zh: 时钟，以及谁调用 note 和 check}
+        names: [ErrInUse, maxDecisionAge, uses, Store.Clock, Store.Lease, Store.Remove]
+        why: {en: "the clock, and who calls record and checkUnused", zh: 时钟，以及谁调用 record 和 checkUnused}
     hints:
       - en: A PUT may have stored a shard whose version does not exist yet. So a shard is safe to remove only if, when that was decided, nobody had used it for more than u.age.
         zh: PUT 可能已经存好分片，但版本还没有添加。所以在作出删除决定之前，分片没被使用的时间必须超过 u.age，才可以删除。
-      - en: What counts is the time of the decision, not of the removal. It is in clock, as the run of the data service and a number of nanoseconds.
+      - en: What counts is the time of the decision, not of the removal. It is in clock, as the runID of the data service and a number of nanoseconds.
         zh: 要看作出决定的时间，而不是删除的时间。它在 clock 里，由本次运行的标识和纳秒数组成。
-      - en: A data service forgets all uses when it stops. So its start counts as a use of every shard, a clock that is malformed or of another run is refused, and so is a decision older than maxPass. Every refusal wraps ErrInUse.
-        zh: 数据服务停止后会忘记所有使用记录，所以启动时刻算作每个分片都用了一次。clock 格式不对或者来自别的运行，以及决定作出已超过 maxPass，都要拒绝。拒绝时返回的错误都要包装 ErrInUse。
-      - en: "The key in u.last is maphash.String(u.seed, name). About once per maxPass, when u.sweep has come, note forgets the uses that are older than u.age + maxPass: no valid decision can depend on them. u.mu guards both fields."
-        zh: u.last 的键是 maphash.String(u.seed, name)。大约每隔 maxPass，到了 u.sweep 这个时刻，note 就删掉早于 u.age + maxPass 的使用记录，因为有效的决定都不会再用到它们。这两个字段都由 u.mu 保护。
+      - en: A data service forgets all uses when it stops. So its start counts as a use of every shard, a clock that is malformed or of another run is refused, and so is a decision older than maxDecisionAge. Every refusal wraps ErrInUse.
+        zh: 数据服务停止后会忘记所有使用记录，所以启动时刻算作每个分片都用了一次。clock 格式不对或者来自别的运行，以及决定作出已超过 maxDecisionAge，都要拒绝。拒绝时返回的错误都要包装 ErrInUse。
+      - en: "The key in u.last is maphash.String(u.seed, name). About once per maxDecisionAge, when u.nextSweep has come, record forgets the uses that are older than u.age + maxDecisionAge: no valid decision can depend on them. u.mu guards both fields."
+        zh: u.last 的键是 maphash.String(u.seed, name)。大约每隔 maxDecisionAge，到了 u.nextSweep 这个时刻，record 就删掉早于 u.age + maxDecisionAge 的使用记录，因为有效的决定都不会再用到它们。这两个字段都由 u.mu 保护。
     test:
       dataservice/store:
         - TestProtection
@@ -75,23 +76,23 @@ labs:
         - TestUsesAreLocked
     wrong:
       - name: the time of the removal counts
-        replace: ["decided-last", "time.Since(u.start)-last"]
+        replace: ["decided - lastUse", "time.Since(u.start) - lastUse"]
       - name: a lease after the decision is ignored
         replace: ["used && sinceUse <= u.age", "used && sinceUse >= 0 && sinceUse <= u.age"]
       - name: a clock of another run is accepted
-        replace: ["run != u.run", 'run == ""']
+        replace: ["runID != u.runID", "runID == \"\""]
       - name: the start is no use
-        replace: ["sinceStart <= u.age", "sinceStart < 0"]
+        replace: ["decided <= u.age", "decided < 0"]
       - name: the start protects only until the removal
-        replace: ["-decided, decided,", "-decided, time.Since(u.start),"]
+        replace: ["decided <= u.age", "time.Since(u.start) <= u.age"]
       - name: a decision never expires
-        replace: ["sinceDecision > maxPass", "sinceDecision < 0"]
+        replace: ["sinceDecision > maxDecisionAge", "sinceDecision < 0"]
       - name: a use is forgotten while a decision depends on it
-        replace: ["u.age+maxPass", "2*u.age"]
+        replace: ["u.age+maxDecisionAge", "2*u.age"]
       - name: every call goes through all uses
-        replace: ["u.sweep = now + maxPass", ""]
-      - name: check takes no lock
-        replace: ["u.mu.Lock()\n\tdefer u.mu.Unlock()\n\tlast,", "last,"]
+        replace: ["u.nextSweep = now + maxDecisionAge", ""]
+      - name: checkUnused takes no lock
+        replace: ["u.mu.Lock()\n\tdefer u.mu.Unlock()\n\tsinceDecision", "sinceDecision"]
 
   - title: {en: "when in doubt, remove nothing", zh: 有疑问就不删}
     minutes: 20
@@ -198,8 +199,8 @@ labs:
         names: [slowReader, Store.Scrub]
         why: {en: "the state of the reader, and what it is for", zh: 读取器的状态和用途}
     hints:
-      - en: Reading all shards must not slow down clients. After each read, add its bytes to r.read, compute when that many bytes are due at the given rate, and wait until then. Do that even if an error came with the bytes, and return the result of the read unchanged.
-        zh: 检查所有分片时不能拖慢客户端。每次读完，把读到的字节数加到 r.read 上，按给定的速率算出这么多字节应该在什么时候读完，然后等到那时。即使读取同时返回了错误也要这样做，最后原样返回读取的结果。
+      - en: Reading all shards must not slow down clients. After each read, add its bytes to r.bytesRead, compute when that many bytes are due at the given rate, and wait until then. Do that even if an error came with the bytes, and return the result of the read unchanged.
+        zh: 检查所有分片时不能拖慢客户端。每次读完，把读到的字节数加到 r.bytesRead 上，按给定的速率算出这么多字节应该在什么时候读完，然后等到那时。即使读取同时返回了错误也要这样做，最后原样返回读取的结果。
       - en: Count from the start, not from the last read, so that errors do not add up. Compute with float64, because ten gigabytes times time.Second overflow an int64.
         zh: 从开始时算起，而不是从上一次读取算起，误差才不会累积。计算时用 float64，因为 10 GB 乘以 time.Second 会让 int64 溢出。
       - en: Return ctx.Err() immediately when ctx is done. Look at ctx even if there is nothing to wait for, or the scrub of a slow disk cannot be stopped.
@@ -215,4 +216,8 @@ labs:
       - name: the error of the disk is dropped
         replace: ["return n, err", "_ = err; return n, nil"]
       - name: the time overflows
-        replace: ["float64(r.read) / float64(r.rate) * float64(time.Second)", "r.read * int64(time.Second) / r.rate"]
+        replace:
+          - "seconds := float64(r.bytesRead) / float64(r.rate)"
+          - ""
+          - "seconds * float64(time.Second)"
+          - "r.bytesRead * int64(time.Second) / r.rate"

@@ -40,20 +40,20 @@ labs:
     write: {dataservice/store: [Store.Put]}
     read:
       - file: dataservice/store/put.go
-        names: [ErrOtherEncoding, Store.compareWhole, Store.write]
+        names: [ErrOtherEncoding, Store.compareWithStored, Store.writeFile]
         why: {en: comparing and writing a whole file, zh: 比较和写入整个文件}
       - file: dataservice/store/check.go
-        names: [verify]
+        names: [verifyShard]
         why: {en: whether a file is the shard of that name, zh: 文件是不是这个名字的分片}
       - file: dataservice/store/uses.go
-        names: [Store.Lease]
+        names: [Store.Lease, Store.leaseDuration]
         why: {en: the protection of chapter 8, zh: 第 8 章的保护}
     hints:
       - en: The whole shard is in memory and verified before anything is written, so there is nothing to take back. One phase is enough.
         zh: 整个分片都在内存里，写入之前已经校验过，没有什么需要撤销，所以一个阶段就够了。
-      - en: s.indexed says whether the store has a file. If it has the same bytes (compareWhole), write nothing, and return s.dir.Failure() as the error. An intact shard of another encoding is ErrOtherEncoding. Replace anything else, s.add the name, and count it with s.counts.Written.Inc.
-        zh: s.indexed 判断有没有这个文件。已有的字节完全相同（compareWhole），就什么也不写，错误值返回 s.dir.Failure()。已有完好但编码不同的分片，返回 ErrOtherEncoding。其他情况都要替换，再用 s.add 加进索引，用 s.counts.Written.Inc 计数。
-      - en: Hold s.lock(name) from the comparison to the end. Note the use in any case, as chapter 8's Lease does, and return for how long the caller may rely on it.
+      - en: s.isIndexed says whether the store has a file. If it has the same bytes (compareWithStored), write nothing, and return s.dir.Failure() as the error. An intact shard of another encoding is ErrOtherEncoding. Replace anything else, add the name with s.addToIndex, and count it with s.counts.Written.Inc.
+        zh: s.isIndexed 判断有没有这个文件。已有的字节完全相同（compareWithStored），就什么也不写，错误值返回 s.dir.Failure()。已有完好但编码不同的分片，返回 ErrOtherEncoding。其他情况都要替换，再用 s.addToIndex 加进索引，用 s.counts.Written.Inc 计数。
+      - en: Hold s.lock(name) from the comparison to the end. Record the use in any case, as chapter 8's Lease does, and return for how long the caller may rely on it.
         zh: 从比较开始直到结束，都要持有 s.lock(name)。无论如何都要像第 8 章的 Lease 那样记下使用，并返回调用者可以依赖多久。
     test:
       dataservice/store:
@@ -64,18 +64,18 @@ labs:
         - TestPutAfterFailedDisk
         - TestPutWaitsForLock
     wrong:
-      - name: the use is not noted
-        replace: ["s.uses.note(name)", ""]
+      - name: the use is not recorded
+        replace: ["s.uses.record(name)", ""]
       - name: the same bytes are written again
-        replace: ["if same {", "if same && false {", "held != encoding", "held != encoding && !same"]
+        replace: ["if same {", "if same && false {", "oldEncoding != encoding", "oldEncoding != encoding && !same"]
       - name: another encoding is replaced
         replace: ["return 0, ErrOtherEncoding", ""]
       - name: no lock
-        replace: ["defer s.lock(name)()", ""]
+        replace: ["unlock := s.lock(name)\n\tdefer unlock()", ""]
       - name: a failed disk acknowledges what it has
-        replace: ["s.dir.Failure()", "nil"]
+        replace: ["s.dir.Failure()", "error(nil)"]
       - name: a failed write is acknowledged
-        replace: ["s.write(name, file, there); err != nil", "s.write(name, file, there); false"]
+        replace: ["s.writeFile(name, content, hasOldFile); err != nil", "s.writeFile(name, content, hasOldFile); false"]
 
   - title: {en: read it in one request, zh: 一个请求就读到}
     minutes: 15

@@ -1,4 +1,4 @@
-// Package locate finds objects by asking all data services at once.
+// Package locate finds objects by asking all data services concurrently.
 package locate
 
 import (
@@ -23,8 +23,8 @@ const exchange = "dataServers"
 const (
 	// timeout is how long a live data service may take to reply.
 	timeout = time.Second
-	// maxInFlight limits how many requests from one API service can wait for replies at the same time. More would only
-	// queue up in the broker and time out there.
+	// maxInFlight limits how many requests from one API service can wait for replies at the same
+	// time. More would only queue up in the broker and time out there.
 	maxInFlight = 8
 )
 
@@ -36,123 +36,183 @@ type answer struct {
 
 // Locator finds objects. It is safe for concurrent use.
 type Locator struct {
-	broker   *rabbitmq.Client
-	live     func() (addresses []string, incomplete error)
-	peers    *peer.Client
-	counts   metrics.Locates
-	log      *slog.Logger
+	broker     *rabbitmq.Client
+	live       func() ([]string, error) // with an error, the list may be incomplete
+	dataClient *peer.Client
+	counts     metrics.Locates
+	log        *slog.Logger
+
 	inFlight chan struct{} // a semaphore
 }
 
-// NewLocator returns a Locator that asks the data services in live. It asks through broker, or through peers while a
-// broker alarm is active.
-func NewLocator(broker *rabbitmq.Client, live func() ([]string, error), peers *peer.Client,
+// NewLocator returns a Locator that asks the data services in live.
+// dataClient knows which of them are slow.
+// It also carries the requests while the broker accepts no messages.
+func NewLocator(broker *rabbitmq.Client, live func() ([]string, error), dataClient *peer.Client,
 	counts metrics.Locates, log *slog.Logger) *Locator {
-	return &Locator{broker, live, peers, counts, log, make(chan struct{}, maxInFlight)}
-}
-
-// Locate asks all live data services which shards of an object they hold. complete reports whether all data services
-// are known and have replied, which normally takes about a millisecond. If one has just died or is overloaded, Locate
-// waits for the whole timeout. complete is false then, because that data service may hold the missing shards. The error
-// can be returned to the client.
-func (l *Locator) Locate(ctx context.Context, b rs.Blob) (found placement.Locations, complete bool, err error) {
-	return l.locate(ctx, b, placement.Locations{}, timeout)
-}
-
-func (l *Locator) locate(ctx context.Context, b rs.Blob, except placement.Locations, wait time.Duration) (
-	found placement.Locations, complete bool, err error) {
-	defer l.counts.Took.UpdateDuration(time.Now())
-	ctx, end := context.WithCancel(ctx)
-	defer end()
-	live, incomplete := l.live()
-	replies, err := l.request(ctx, hash.Hash(b.Hash()).Hex(), live)
-	if err != nil {
-		return found, false, err
+	return &Locator{
+		broker:     broker,
+		live:       live,
+		dataClient: dataClient,
+		counts:     counts,
+		log:        log,
+		inFlight:   make(chan struct{}, maxInFlight),
 	}
+}
+
+// Locate asks all live data services which shards of a blob they hold. complete reports whether all
+// data services are known and have replied, which normally takes about a millisecond.
+//
+// If one has just died or is overloaded, Locate waits for the whole timeout. complete is false
+// then, because that data service may hold the missing shards. The error can be returned to the
+// client. Even with an error, locations has the shards that were found.
+func (l *Locator) Locate(ctx context.Context, blob rs.Blob) (
+	locations placement.Locations, complete bool, err error) {
+	return l.locateWithin(ctx, blob, placement.Locations{}, timeout)
+}
+
+// locateWithin is like Locate, but the caller says how long to wait for the replies.
+// It ignores the copies of shards in except.
+func (l *Locator) locateWithin(ctx context.Context, blob rs.Blob, except placement.Locations, wait time.Duration) (
+	locations placement.Locations, complete bool, err error) {
+	start := time.Now()
+	defer l.counts.Took.UpdateDuration(start)
+
+	ctx, endRequest := context.WithCancel(ctx)
+	defer endRequest()
+
+	// liveErr means that there may be more data services. The known ones may still be enough.
+	live, liveErr := l.live()
+
+	hexHash := hash.Hash(blob.Hash()).Hex()
+	replies, err := l.sendRequest(ctx, hexHash, live)
+	if err != nil {
+		return placement.Locations{}, false, err
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, wait) // starts when the request has been sent
 	defer cancel()
-	found, slow, complete := l.holders(ctx, replies, live, except)
-	for _, a := range slow {
-		found = found.MergeMissing(a.Address, a.Shards)
+
+	locations, slowReplies, complete := l.collectHolders(ctx, replies, live, except)
+
+	// Use slow data services only where the others are not enough.
+	for _, reply := range slowReplies {
+		locations = locations.MergeMissing(reply.Address, reply.Shards)
 	}
-	if found.NumShards() < b.Needed() {
-		err = incomplete // unknown data services may hold more
+
+	if liveErr != nil {
+		if locations.NumShards() < blob.Needed() {
+			return locations, false, liveErr // unknown data services may hold more
+		}
+		complete = false
 	}
-	return found, complete && incomplete == nil, err
+	return locations, complete, nil
 }
 
-// holders reads replies until all data services in live have replied, or ctx is done. It ignores malformed replies. It
-// also ignores replies from addresses without heartbeats, because nothing vouches for such an address. slow
-// contains the replies of data services that were slow recently, perhaps because a disk hangs.
-func (l *Locator) holders(ctx context.Context, replies <-chan rabbitmq.Message,
-	live []string, except placement.Locations) (found placement.Locations, slow []answer, complete bool) {
-	silent := map[string]bool{}
+// collectHolders reads replies until all data services in live have replied, or ctx is done.
+// complete is false only in the last case. The replies of data services that were slow recently,
+// perhaps because a disk hangs, go into slowReplies instead of locations.
+//
+// It ignores malformed replies. It also ignores replies from addresses that are not in live:
+// without heartbeats, nothing shows that they are data services.
+func (l *Locator) collectHolders(ctx context.Context, replies <-chan rabbitmq.Message, live []string,
+	except placement.Locations) (locations placement.Locations, slowReplies []answer, complete bool) {
+	silent := map[string]bool{} // the data services that have not replied yet
 	for _, address := range live {
 		silent[address] = true
 	}
+
 	for len(silent) > 0 {
 		select {
 		case <-ctx.Done():
 			l.counts.Missing.Add(len(silent))
-			return found, slow, false
-		case reply := <-replies:
-			var a answer
-			if err := json.Unmarshal(reply.Body, &a); err != nil {
+			return locations, slowReplies, false
+
+		case message := <-replies:
+			var reply answer
+			if err := json.Unmarshal(message.Body, &reply); err != nil {
 				l.log.WarnContext(ctx, "malformed reply from a data service", "error", err)
 				continue
 			}
-			a.Shards = slices.DeleteFunc(a.Shards, func(n int) bool { return n >= 0 && n < rs.Shards && except[n] == a.Address })
-			switch {
-			case !silent[a.Address]:
-			case l.peers.IsSlow(a.Address):
-				slow = append(slow, a)
-			default:
-				found = found.Merge(a.Address, a.Shards)
+			if !silent[reply.Address] {
+				continue // it is not live, or has replied before
 			}
-			delete(silent, a.Address)
+
+			reply.removeCopies(except)
+			if l.dataClient.IsSlow(reply.Address) {
+				slowReplies = append(slowReplies, reply)
+			} else {
+				locations = locations.Merge(reply.Address, reply.Shards)
+			}
+			delete(silent, reply.Address)
 		}
 	}
-	return found, slow, true
+	return locations, slowReplies, true
 }
 
-// Retrying returns a function that locates an object for a reader, without the copies in except. The reader can call it
-// again if it finds too few intact shards. After the third call, or two equal results, it returns rs.ErrTooFewShards.
-// The first call waits only half as long: if one data service has just stopped, the others usually have enough shards.
-func (l *Locator) Retrying(b rs.Blob) func(context.Context, placement.Locations) (placement.Locations, error) {
-	waits, last := []time.Duration{timeout / 2, timeout, timeout}, placement.Locations{}
-	return func(ctx context.Context, except placement.Locations) (found placement.Locations, err error) {
+// removeCopies removes each shard from the answer for which unwanted names this data service.
+func (a *answer) removeCopies(unwanted placement.Locations) {
+	a.Shards = slices.DeleteFunc(a.Shards, func(shard int) bool {
+		isValid := shard >= 0 && shard < rs.Shards
+		return isValid && unwanted[shard] == a.Address
+	})
+}
+
+// Retrying returns a function that locates a blob for a reader. The reader can call it again if it
+// finds too few intact shards, and pass the copies that it could not use as except. After the third
+// call, or two equal results, the function returns rs.ErrTooFewShards.
+func (l *Locator) Retrying(blob rs.Blob) func(context.Context, placement.Locations) (placement.Locations, error) {
+	// The first call waits only half as long: if one data service has just stopped, the others
+	// usually have enough shards.
+	waits := []time.Duration{timeout / 2, timeout, timeout}
+	var previous placement.Locations
+
+	return func(ctx context.Context, except placement.Locations) (placement.Locations, error) {
 		if len(waits) == 0 {
-			return found, rs.ErrTooFewShards
+			return placement.Locations{}, rs.ErrTooFewShards
 		}
-		found, complete, err := l.locate(ctx, b, except, waits[0])
-		if waits = waits[1:]; complete && found == last {
-			waits = nil
+		wait := waits[0]
+		waits = waits[1:]
+
+		locations, complete, err := l.locateWithin(ctx, blob, except, wait)
+		if complete && locations == previous {
+			waits = nil // another call would find nothing new
 		}
-		last = found
-		return found, err
+		previous = locations
+		return locations, err
 	}
 }
 
-// request asks all data services and returns a channel with their replies. During an alarm, the broker accepts no
-// messages, so request asks each data service over HTTP instead.
-func (l *Locator) request(ctx context.Context, name string, live []string) (<-chan rabbitmq.Message, error) {
+// sendRequest asks all data services and returns a channel with their replies. It waits while
+// maxInFlight other requests are open. The caller must cancel ctx to end the request.
+func (l *Locator) sendRequest(ctx context.Context, hexHash string, live []string) (<-chan rabbitmq.Message, error) {
 	select {
 	case l.inFlight <- struct{}{}:
-		context.AfterFunc(ctx, func() { <-l.inFlight })
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	replies, err := l.broker.Request(ctx, exchange, []byte(name))
-	if !errors.Is(err, rabbitmq.ErrAlarm) {
-		return replies, err
+	releasePermit := func() { <-l.inFlight }
+	context.AfterFunc(ctx, releasePermit)
+
+	replies, err := l.broker.Request(ctx, exchange, []byte(hexHash))
+	if errors.Is(err, rabbitmq.ErrAlarm) { // the broker accepts no messages
+		return l.sendOverHTTP(ctx, hexHash, live), nil
 	}
-	answers := make(chan rabbitmq.Message, len(live))
+	return replies, err
+}
+
+// sendOverHTTP asks the data services in live without the broker, and returns a channel with their
+// replies.
+func (l *Locator) sendOverHTTP(ctx context.Context, hexHash string, live []string) <-chan rabbitmq.Message {
+	replies := make(chan rabbitmq.Message, len(live))
 	for _, address := range live {
 		go func() {
-			if body, err := l.peers.Locate(ctx, address, name); err == nil {
-				answers <- rabbitmq.Message{Body: body}
+			body, err := l.dataClient.Locate(ctx, address, hexHash)
+			if err != nil {
+				return // the data service counts as silent
 			}
+			replies <- rabbitmq.Message{Body: body}
 		}()
 	}
-	return answers, nil
+	return replies
 }

@@ -8,26 +8,49 @@ import (
 	"gostore/chapter10/rs"
 )
 
-// checkVersion reports whether a file is a shard of this chapter. The error wraps rs.ErrVersion if a chapter with
-// another format wrote it.
-func (s *Store) checkVersion(name string) (ours bool, err error) {
-	f, _, err := s.dir.Open(name)
+// newVersionCheck returns a function to call with the name of each file. The function fails for a
+// shard of another chapter. Once it has seen a shard of this chapter, it reads no more files.
+func (s *Store) newVersionCheck() func(name string) error {
+	confirmed := false
+
+	return func(name string) error {
+		if confirmed {
+			return nil
+		}
+
+		isOurs, err := s.hasOurVersion(name)
+		if err != nil {
+			return err
+		}
+		confirmed = isOurs
+		return nil
+	}
+}
+
+// hasOurVersion reports whether a file is a shard in this chapter's format. The error wraps
+// rs.ErrVersion if a chapter with another format wrote it.
+func (s *Store) hasOurVersion(name string) (bool, error) {
+	file, _, err := s.dir.Open(name)
 	if err != nil {
 		return false, nil // a later read reports it
 	}
-	defer f.Close() // opened for reading
-	_, _, err = ReadHeader(f)
+	defer file.Close() // opened for reading
+
+	_, _, err = ReadHeader(file)
 	if errors.Is(err, rs.ErrVersion) {
 		return false, fmt.Errorf("STORE_ROOT has shards of another chapter: %s: %w", name, err)
 	}
-	return err == nil, nil
+	if err != nil {
+		return false, nil // a damaged file says nothing about the format
+	}
+	return true, nil
 }
 
 // ReadHeader reads the header of a shard file.
-func ReadHeader(f io.ReaderAt) (b rs.Blob, shard int, err error) {
+func ReadHeader(file io.ReaderAt) (blob rs.Blob, shard int, err error) {
 	header := make([]byte, rs.HeaderSize)
-	if _, err := f.ReadAt(header, 0); err != nil {
-		return b, 0, err
+	if _, err := file.ReadAt(header, 0); err != nil {
+		return rs.Blob{}, 0, err
 	}
 	return rs.ParseHeader(header)
 }

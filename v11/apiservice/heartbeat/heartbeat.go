@@ -1,9 +1,9 @@
-// Package heartbeat tracks which data services are alive: those that have sent a heartbeat in the last few seconds.
+// Package heartbeat tracks which data services are alive: those that have sent a heartbeat in the
+// last few seconds.
 package heartbeat
 
 import (
 	"context"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -17,10 +17,11 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// exchange receives the heartbeats of data services. Each begins with an address and the number of free bytes.
+// exchange receives the heartbeats of data services. Each begins with an address and the number of
+// free bytes.
 const exchange = "apiServers"
 
-// rollCall reaches all data services. They respond to any message with a heartbeat.
+// rollCall is an exchange to all data services. They respond to any message with a heartbeat.
 const rollCall = "rollCall"
 
 const (
@@ -28,55 +29,71 @@ const (
 	lifetime = 5 * time.Second
 	// replyTime is how long data services may take to respond to a roll call.
 	replyTime = 250 * time.Millisecond
-	// roundTime is how long it takes to hear from every data service. Each sends a heartbeat once a second.
-	// After a restart of the broker it may take half a second longer to reconnect.
+	// roundTime is how long it takes to hear from every data service. Each sends a heartbeat once a
+	// second. After a restart of the broker it may take half a second longer to reconnect.
 	roundTime = 1500 * time.Millisecond
 	// maxServices limits the memory that forged heartbeats can take.
 	maxServices = 1000
-	// maxMessage is the maximum length of a heartbeat, in bytes. A DNS name has at most 253 bytes, a number 19, an ID 26,
-	// a domain 64.
+	// maxMessage is the maximum length of a heartbeat, in bytes. A DNS name has at most 253 bytes,
+	// a number 19, an ID 26, a domain 64.
 	maxMessage = 400
 )
 
 // Monitor listens to heartbeats. It is safe for concurrent use.
 type Monitor struct {
-	// IsMember reports whether the map has an ID. If it is nil, no data service waits. Set it before the broker runs.
+	// IsMember reports whether the cluster map has the disk with this ID. If IsMember is nil, all
+	// disks count as members. Set it before the broker runs.
 	IsMember func(id string) bool
 
 	broker *rabbitmq.Client
-	asks   bool // see WithRollCall
+
+	usesRollCall bool // it asks for heartbeats when it connects
 
 	mu   sync.Mutex
 	last map[string]Beat // by address
+
 }
 
 // Beat is the last heartbeat of a data service.
 type Beat struct {
-	placement.Change // what the map should say about it
-	Heard            time.Time
-	Free             int64 // bytes
-	IsOurs           bool  // the disk is bound to this store, or STORE_ID names it
+	placement.Change // what the cluster map should say about the data service
+
+	Heard  time.Time
+	Free   int64 // bytes
+	IsOurs bool  // the disk is bound to this store, or STORE_ID names it
 }
 
-// IsRetiring reports whether the operator has set the weight to 0. Such a data service accepts nothing new.
-func (b Beat) IsRetiring() bool { return b.ID != "" && b.Weight == 0 }
+// IsRetiring reports whether the operator has set the weight to 0. Such a data service accepts
+// nothing new.
+func (b Beat) IsRetiring() bool {
+	return b.ID != "" && b.Weight == 0
+}
 
-// Differs reports whether the map needs a change, if it has member for this data service. It ignores a change of the
-// weight by up to a tenth, because the size of some file systems varies a little.
+// Differs reports whether member, the entry for this data service in the cluster map, is outdated.
 func (b Beat) Differs(member placement.Change) bool {
-	return max(b.Weight-member.Weight, member.Weight-b.Weight) > member.Weight/10 ||
-		b.Weight > 0 && b.Domain != member.Domain
+	tolerance := member.Weight / 10 // the size of some file systems varies a little
+	difference := b.Weight - member.Weight
+	if difference > tolerance || difference < -tolerance {
+		return true
+	}
+
+	getsShards := b.Weight > 0
+	return getsShards && b.Domain != member.Domain
 }
 
 // NewMonitor returns a monitor that listens while broker runs.
 func NewMonitor(broker *rabbitmq.Client) *Monitor {
 	m := &Monitor{broker: broker, last: map[string]Beat{}}
-	broker.Subscribe(exchange, func(_ context.Context, beat rabbitmq.Message) { m.hear(beat.Body, beat.Store != "") })
+
+	broker.Subscribe(exchange, func(_ context.Context, message rabbitmq.Message) {
+		isOurs := message.Store != "" // messages that name another store do not get here
+		m.hear(message.Body, isOurs)
+	})
 	return m
 }
 
-// hear records a heartbeat. It ignores messages that do not begin with HOST:PORT, because the API service sends
-// requests to that address.
+// hear records a heartbeat. It ignores messages that do not begin with HOST:PORT, because the API
+// service sends requests to that address.
 func (m *Monitor) hear(body []byte, isOurs bool) {
 	if len(body) > maxMessage {
 		return
@@ -85,106 +102,166 @@ func (m *Monitor) hear(body []byte, isOurs bool) {
 	if !ok {
 		return
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	m.forgetDead()
-	if _, known := m.last[address]; known || len(m.last) < maxServices {
-		m.last[address] = Beat{parseChange(address, string(body)), time.Now(), free, isOurs}
+	_, known := m.last[address]
+	if !known && len(m.last) >= maxServices {
+		return
+	}
+
+	m.last[address] = Beat{
+		Change: parseChange(address, string(body)),
+		Heard:  time.Now(),
+		Free:   free,
+		IsOurs: isOurs,
 	}
 }
 
 // parse returns the address and the free bytes in a heartbeat. It ignores further fields.
 func parse(message string) (address string, free int64, ok bool) {
 	address, rest, _ := strings.Cut(message, " ")
-	number, _, _ := strings.Cut(rest, " ")
-	n, err := strconv.ParseUint(number, 10, 63)
-	return address, int64(n), err == nil && peer.IsAddress(address)
-}
-
-// parseChange returns the last fields of the heartbeat "ADDRESS FREE ID WEIGHT DOMAIN". A data service of an earlier
-// chapter sends no weight. It gets no ID here, and never joins the map.
-func parseChange(address, message string) placement.Change {
-	if fields := strings.Fields(message); len(fields) >= 5 {
-		if weight, err := strconv.ParseUint(fields[3], 10, 63); err == nil {
-			return placement.Change{ID: fields[2], Address: address, Domain: fields[4], Weight: int64(weight)}
-		}
+	if !peer.IsAddress(address) {
+		return "", 0, false
 	}
-	return placement.Change{Address: address}
+
+	digits, _, _ := strings.Cut(rest, " ")
+	number, err := strconv.ParseUint(digits, 10, 63) // 63 bits fit into an int64
+	if err != nil {
+		return "", 0, false
+	}
+	return address, int64(number), true
 }
 
-// Last returns the last heartbeat from an address. If no data service is alive there, it has only that address.
+// parseChange returns the last fields of the heartbeat "ADDRESS FREE ID WEIGHT DOMAIN". A data
+// service of an earlier chapter sends no weight. It gets no ID here, and never joins the cluster
+// map.
+func parseChange(address, message string) placement.Change {
+	const numFields = 5
+	fields := strings.Fields(message)
+	if len(fields) < numFields {
+		return placement.Change{Address: address}
+	}
+
+	weight, err := strconv.ParseUint(fields[3], 10, 63)
+	if err != nil {
+		return placement.Change{Address: address}
+	}
+
+	return placement.Change{
+		Address: address,
+		ID:      fields[2],
+		Weight:  int64(weight),
+		Domain:  fields[4],
+	}
+}
+
+// Last returns the last heartbeat from an address. If no data service is alive there, only Address
+// is set in the result.
 func (m *Monitor) Last(address string) Beat {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	last := m.last[address]
 	last.Address = address
 	return last
 }
 
-// forgetDead removes data services without a recent heartbeat. It removes none while the broker is unreachable or in
-// an alarm, and for one lifetime afterwards, because heartbeats cannot arrive then. The caller must hold mu.
+// forgetDead removes data services without a recent heartbeat. Heartbeats cannot arrive while the
+// broker is unreachable or refuses messages, so it removes none then, and for one lifetime
+// afterwards. The caller must hold mu.
 func (m *Monitor) forgetDead() {
-	since, err := m.broker.Since()
-	if err != nil || time.Since(since) <= lifetime {
+	listeningSince, err := m.broker.Since()
+	if err != nil {
 		return
 	}
-	maps.DeleteFunc(m.last, func(_ string, b Beat) bool { return time.Since(b.Heard) > lifetime })
+	if time.Since(listeningSince) <= lifetime {
+		return
+	}
+
+	for address, last := range m.last {
+		if time.Since(last.Heard) > lifetime {
+			delete(m.last, address)
+		}
+	}
 }
 
-// Live returns the addresses of the live data services, sorted. If there may be others, incomplete is an error to send
-// to the client, because an object on one of the others would look missing.
-func (m *Monitor) Live() (addresses []string, incomplete error) {
-	addresses, incomplete = m.Heard()
-	if addresses = slices.DeleteFunc(addresses, m.isWaiting); len(addresses) == 0 && incomplete == nil {
+// Live returns the addresses of the live data services, sorted. If there may be others, it returns
+// the known ones together with an error for the client, because an object on one of the others
+// would look missing.
+func (m *Monitor) Live() ([]string, error) {
+	heard, err := m.Heard()
+	live := slices.DeleteFunc(heard, m.isWaiting)
+	if err != nil {
+		return live, err
+	}
+	if len(live) == 0 {
 		return nil, httpd.Unavailable("no data service is alive")
 	}
-	return addresses, incomplete
+	return live, nil
 }
 
-// Waiting returns the addresses of the empty disks that have not joined, sorted. They must get no request except an
-// invitation, because any write would bind them to this store.
+// Waiting returns the addresses of the empty disks that have not joined, sorted. They must get no
+// request except an invitation, because any write would bind them to this store.
 func (m *Monitor) Waiting() []string {
-	addresses, _ := m.Heard()
-	return slices.DeleteFunc(addresses, func(address string) bool { return !m.isWaiting(address) })
+	heard, _ := m.Heard() // an incomplete list will do
+	hasJoined := func(address string) bool { return !m.isWaiting(address) }
+	return slices.DeleteFunc(heard, hasJoined)
 }
 
+// isWaiting reports whether the data service at address has an empty disk that has not joined.
 func (m *Monitor) isWaiting(address string) bool {
-	b := m.Last(address)
-	return !b.IsOurs && m.IsMember != nil && !m.IsMember(b.ID)
+	last := m.Last(address)
+	if last.IsOurs || m.IsMember == nil {
+		return false
+	}
+	return !m.IsMember(last.ID)
 }
 
 // Store returns the identity of the store.
-func (m *Monitor) Store(ctx context.Context) (string, error) { return m.broker.Store(ctx) }
+func (m *Monitor) Store(ctx context.Context) (string, error) {
+	return m.broker.Store(ctx)
+}
 
-// Heard returns the addresses of all data services that send heartbeats, including the disks that are waiting.
-// incomplete is an error for the client if there may be others.
-func (m *Monitor) Heard() (addresses []string, incomplete error) {
-	since, err := m.broker.Since()
+// Heard returns the addresses of all data services that send heartbeats, sorted, including those
+// that wait to join. If there may be others, it also returns an error for the client.
+func (m *Monitor) Heard() ([]string, error) {
+	listeningSince, brokerErr := m.broker.Since()
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	m.forgetDead()
-	addresses = slices.Sorted(maps.Keys(m.last))
-	switch {
-	case err != nil:
-		return addresses, err
-	case time.Since(since) < m.settling():
+	var addresses []string
+	for address := range m.last {
+		addresses = append(addresses, address)
+	}
+	slices.Sort(addresses)
+
+	if brokerErr != nil {
+		return addresses, brokerErr
+	}
+	if time.Since(listeningSince) < m.timeToHearAll() {
 		return addresses, httpd.Unavailable("just connected to the message broker, the data services are not known yet")
 	}
 	return addresses, nil
 }
 
-// WithRollCall makes m ask for heartbeats when it connects, so that it need not wait for the next ones. It returns m.
-// Call it before the broker runs.
+// WithRollCall makes m ask for heartbeats when it connects, so that it need not wait for the next
+// ones. It returns m. Call it before the broker runs.
 func (m *Monitor) WithRollCall() *Monitor {
 	m.broker.Greet(rollCall)
-	m.asks = true
+	m.usesRollCall = true
 	return m
 }
 
-// settling returns how long it takes after connecting to hear from every data service. If the broker was down, some of
-// them may reconnect after us and miss the roll call.
-func (m *Monitor) settling() time.Duration {
-	if m.asks && !m.broker.Retried() {
+// timeToHearAll returns how long it takes after connecting to hear from every data service. If the
+// broker was down, some of them may reconnect after us and miss the roll call.
+func (m *Monitor) timeToHearAll() time.Duration {
+	brokerWasDown := m.broker.Retried()
+	if m.usesRollCall && !brokerWasDown {
 		return replyTime
 	}
 	return roundTime
@@ -192,30 +269,44 @@ func (m *Monitor) settling() time.Duration {
 
 // Ready returns an error if Live may not know all data services.
 func (m *Monitor) Ready() error {
-	_, incomplete := m.Live()
-	return incomplete
+	_, err := m.Live()
+	return err
 }
 
 // Free returns how many bytes a data service has free, according to its last heartbeat.
 func (m *Monitor) Free(address string) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	return m.last[address].Free
 }
 
-// Choose returns the data services with space for size bytes of new content (−1: unknown), in random order. If there
-// are fewer than n, it returns all live ones. A data service without space refuses the content.
-func (m *Monitor) Choose(size int64, n int) ([]string, error) {
+// Choose returns the data services with space for size bytes (-1: unknown), in random order. If
+// there are fewer than needed, it returns all live ones. A data service without space then refuses
+// the content itself.
+func (m *Monitor) Choose(size int64, needed int) ([]string, error) {
 	live, err := m.Live()
 	if err != nil {
 		return nil, err
 	}
-	rand.Shuffle(len(live), func(i, k int) { live[i], live[k] = live[k], live[i] })
+	rand.Shuffle(len(live), func(i, k int) {
+		live[i], live[k] = live[k], live[i]
+	})
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	full := func(address string) bool { return m.last[address].Free < max(size, 1) || m.last[address].IsRetiring() }
-	if candidates := slices.DeleteFunc(slices.Clone(live), full); len(candidates) >= n {
-		return candidates, nil
+
+	minFree := max(size, 1) // skip a full disk even if the size is 0 or unknown
+	candidates := make([]string, 0, len(live))
+	for _, address := range live {
+		last := m.last[address]
+		if last.Free >= minFree && !last.IsRetiring() {
+			candidates = append(candidates, address)
+		}
 	}
-	return live, nil
+
+	if len(candidates) < needed {
+		return live, nil
+	}
+	return candidates, nil
 }

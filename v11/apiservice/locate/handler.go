@@ -11,40 +11,47 @@ import (
 	"gostore/common/names"
 )
 
-// Handler handles GET /locate/HASH. It returns a JSON map from the number of each shard to the address of its data
-// service. If no shard is found, it returns 404, or 503 if some data services have not replied. The hash is base64,
-// percent-encoded.
-func Handler(l *Locator) http.Handler {
-	return httpd.Methods{http.MethodGet: func(w http.ResponseWriter, r *http.Request) error {
-		name, err := names.FromPath(r.URL.EscapedPath())
-		if err != nil {
-			return err
-		}
-		blob, err := hash.Parse(name)
-		if err != nil {
-			return err
-		}
-		locations, complete, err := l.Locate(r.Context(), rs.NewBlob(rs.StripeSize, blob)) // any shard counts
-		switch {
-		case err != nil:
-			return err
-		case locations.NumShards() == 0 && !complete:
+// Handler serves GET /locate/HASH. The hash is base64, percent-encoded.
+func Handler(locator *Locator) http.Handler {
+	return httpd.Methods{http.MethodGet: locator.get}
+}
+
+// get responds with a JSON map from the number of each shard to the address of its data service.
+// If it finds none, the error is a 404, or a 503 if some data services have not replied.
+func (l *Locator) get(w http.ResponseWriter, r *http.Request) error {
+	name, err := names.FromPath(r.URL.EscapedPath())
+	if err != nil {
+		return err
+	}
+	blobHash, err := hash.Parse(name)
+	if err != nil {
+		return err
+	}
+
+	// The request has no size. Assume a blob that is large enough to have all six shards.
+	blob := rs.NewBlob(rs.StripeSize, blobHash)
+	locations, complete, err := l.Locate(r.Context(), blob)
+	if err != nil {
+		return err
+	}
+	if locations.NumShards() == 0 {
+		if !complete {
 			return httpd.Unavailable("not all data services replied: try again")
-		case locations.NumShards() == 0:
-			return httpd.Errorf(http.StatusNotFound, "no data service holds a shard of this content")
 		}
-		w.Header().Set("Content-Type", "application/json")
-		return json.NewEncoder(w).Encode(byShard(locations))
-	}}
+		return httpd.Errorf(http.StatusNotFound, "no data service holds a shard of this content")
+	}
+
+	w.Header().Set("Content-Type", "application/json")
+	return json.NewEncoder(w).Encode(byShard(locations))
 }
 
 // byShard returns the locations as a map, without the shards that were not found.
 func byShard(locations placement.Locations) map[int]string {
-	located := map[int]string{}
+	addresses := map[int]string{}
 	for shard, address := range locations {
 		if address != "" {
-			located[shard] = address
+			addresses[shard] = address
 		}
 	}
-	return located
+	return addresses
 }

@@ -2,7 +2,6 @@
 package heartbeat
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -12,39 +11,55 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// exchange reaches all API services. Each message is an address, the number of free bytes and an Identity.
+// exchange reaches all API services. Each message is an address, the number of free bytes and an
+// Identity.
 const exchange = "apiServers"
 
-// rollCall receives a message from every API service that has just connected.
+// rollCall is the exchange on which an API service that has just connected asks for heartbeats.
 const rollCall = "rollCall"
 
 const (
 	// interval is the time from one heartbeat to the next.
 	interval = time.Second
-	// retry is the pause after a failed heartbeat. It is short, so that API services soon notice a new data service.
-	retry = interval / 10
+	// retryPause is the pause after a heartbeat that could not be sent. It is short, so that API
+	// services soon notice a new data service.
+	retryPause = interval / 10
 )
 
-// Announce broadcasts the address, free space and Identity of this data service every second, and when asked, until ctx
-// is done. While free returns an error it sends nothing, so that API services use other data services.
+// Announce sends a heartbeat every second, until ctx is done. A heartbeat has the address, free
+// space and Identity of this data service.
+// A value from asked triggers an extra heartbeat.
 func Announce(ctx context.Context, broker *rabbitmq.Client, address, id string, free func() (int64, error),
 	asked <-chan struct{}) {
 	for ctx.Err() == nil {
-		next := interval
-		if bytes, err := free(); err == nil &&
-			broker.Broadcast(ctx, exchange, fmt.Appendf(nil, "%s %d %s", address, bytes, id)) != nil {
-			next = retry
-		}
+		pause := sendHeartbeat(ctx, broker, address, id, free)
+
 		select {
 		case <-ctx.Done():
 		case <-asked:
-		case <-time.After(next):
+		case <-time.After(pause):
 		}
 	}
 }
 
-// RollCalls returns a channel that receives a value when an API service asks for a heartbeat. Call it before broker
-// runs.
+// sendHeartbeat broadcasts one heartbeat, and returns how long to wait before the next. If free
+// returns an error it sends nothing, so that API services use other data services.
+func sendHeartbeat(ctx context.Context, broker *rabbitmq.Client, address, id string,
+	free func() (int64, error)) time.Duration {
+	freeBytes, err := free()
+	if err != nil {
+		return interval
+	}
+
+	message := fmt.Appendf(nil, "%s %d %s", address, freeBytes, id)
+	if err := broker.Broadcast(ctx, exchange, message); err != nil {
+		return retryPause
+	}
+	return interval
+}
+
+// RollCalls returns a channel that receives a value when an API service asks for a heartbeat. Call
+// it before broker runs.
 func RollCalls(broker *rabbitmq.Client) <-chan struct{} {
 	asked := make(chan struct{}, 1)
 	broker.Subscribe(rollCall, func(context.Context, rabbitmq.Message) {
@@ -59,20 +74,30 @@ func RollCalls(broker *rabbitmq.Client) <-chan struct{} {
 // BySize is the weight of a data service whose operator has set none.
 const BySize = -1
 
-// IsValidDomain reports whether a heartbeat can carry this name of a failure domain. The empty name is valid.
+const bytesPerGiB = 1 << 30
+
+// IsValidDomain reports whether a heartbeat can carry this name of a failure domain. The empty name
+// is valid.
 func IsValidDomain(name string) bool {
 	return regexp.MustCompile(`^[\w.-]{0,64}$`).MatchString(name)
 }
 
-// Identity returns what the heartbeats say for the map: "ID WEIGHT DOMAIN". With BySize, the weight is the size of the
-// disk at root, in GiB. Without a domain, the data service is a failure domain of its own.
+// Identity returns "ID WEIGHT DOMAIN", the part of a heartbeat that API services need to assign
+// shards to this data service. With BySize, the weight is the size of the disk at root, in GiB.
+// Without a domain, the data service is a failure domain of its own.
 func Identity(id, root string, weight int64, domain string) (string, error) {
 	if weight == BySize {
 		var disk syscall.Statfs_t
 		if err := syscall.Statfs(root, &disk); err != nil {
 			return "", fmt.Errorf("statfs %s: %w", root, err)
 		}
-		weight = max(int64(disk.Blocks*uint64(disk.Bsize)>>30), 1)
+
+		size := disk.Blocks * uint64(disk.Bsize)
+		weight = max(int64(size/bytesPerGiB), 1) // 0 would retire the disk
 	}
-	return fmt.Sprint(id, " ", weight, " ", cmp.Or(domain, id)), nil
+
+	if domain == "" {
+		domain = id
+	}
+	return fmt.Sprintf("%s %d %s", id, weight, domain), nil
 }

@@ -1,9 +1,9 @@
-// Package owner reserves an empty disk for the store that STORE_ID names. Its heartbeats name that store, so all others
-// ignore it. Nothing is written until the store accepts the disk, so the operator can still correct a typo.
+// Package owner reserves an empty disk for the store that STORE_ID names. Its heartbeats name that
+// store, so all others ignore it. Nothing is written until the store accepts the disk, so the
+// operator can still correct a typo.
 package owner
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,49 +15,73 @@ import (
 	"gostore/common/peer"
 )
 
-// Guard keeps other stores away from a disk, even before the first write has bound it to its own.
+// Guard keeps other stores away from a disk, even before the first write has bound the disk to a
+// store.
 type Guard struct {
-	bound *guard.Owner
-	named string
+	binding     *guard.Owner // knows the store that is recorded on the disk
+	reservedFor string       // STORE_ID, or ""
 }
 
-// Open opens a root, and guards it for the named store, or for the first one that writes if named is "". The caller
-// closes the directory.
-func Open(ctx context.Context, root, named string) (*files.Dir, *Guard, error) {
+// Open opens a root, and guards it for the store reservedFor. If that is "", the first store that
+// writes gets the disk. The caller closes the directory.
+func Open(ctx context.Context, root, reservedFor string) (*files.Dir, *Guard, error) {
 	dir, err := files.Open(root)
 	if err != nil {
 		return nil, nil, err
 	}
-	bound := guard.NewOwner(root, dir)
-	switch owner, _ := bound.Store(ctx); { // the broker reports the error
-	case owner == "": // it has nothing to serve, and must not join before it can store its ID
-		err = dir.Failure()
-	case named != "" && owner != named:
-		err = fmt.Errorf("STORE_ID=%.250q, but STORE_ROOT belongs to store %q: see docs/operations.md", named, owner)
-	}
-	if err != nil {
+
+	g := &Guard{binding: guard.NewOwner(root, dir), reservedFor: reservedFor}
+	if err := g.checkDisk(ctx, dir); err != nil {
 		return nil, nil, errors.Join(err, dir.Close())
 	}
-	return dir, &Guard{bound, named}, nil
+	return dir, g, nil
 }
 
-// Store returns the store that the disk belongs to or is reserved for, or "".
+// checkDisk returns an error if the disk is new and has failed, or if it belongs to another store
+// than STORE_ID says.
+func (g *Guard) checkDisk(ctx context.Context, dir *files.Dir) error {
+	owner, _ := g.binding.Store(ctx) // the broker's client gets the same error, and reports it
+	if owner == "" {
+		// A new disk has nothing to serve, and must not join before it can store its ID.
+		return dir.Failure()
+	}
+
+	if g.isReservedForOther(owner) {
+		return fmt.Errorf("STORE_ID=%.250q, but STORE_ROOT belongs to store %q: see docs/operations.md",
+			g.reservedFor, owner)
+	}
+	return nil
+}
+
+// Store returns the store that the disk belongs to or is reserved for, or "". It returns what it
+// knows even with an error.
 func (g *Guard) Store(ctx context.Context) (string, error) {
-	owner, err := g.bound.Store(ctx)
-	return cmp.Or(owner, g.named), err
+	owner, err := g.binding.Store(ctx)
+	if owner == "" {
+		owner = g.reservedFor
+	}
+	return owner, err
 }
 
-// Handler returns 409 to other stores, before they can bind the disk. One may still know this address from an old disk.
+// Handler returns 409 to other stores, before they can bind the disk. Another store may still know
+// this address from an old disk.
 func (g *Guard) Handler(next http.Handler) http.Handler {
-	next = g.bound.Handler(next)
+	next = g.binding.Handler(next)
 	refuse := httpd.Handler(func(http.ResponseWriter, *http.Request) error {
-		return httpd.Errorf(http.StatusConflict, "data service is reserved for store %q", g.named)
+		return httpd.Errorf(http.StatusConflict, "data service is reserved for store %q", g.reservedFor)
 	})
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if sender := r.Header.Get(peer.StoreHeader); sender != "" && g.named != "" && sender != g.named {
+		sender := r.Header.Get(peer.StoreHeader)
+		if sender != "" && g.isReservedForOther(sender) {
 			refuse.ServeHTTP(w, r)
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// isReservedForOther reports whether the disk is reserved, but not for this store.
+func (g *Guard) isReservedForOther(store string) bool {
+	return g.reservedFor != "" && g.reservedFor != store
 }

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -10,43 +9,64 @@ import (
 	"gostore/common/hash"
 )
 
-// verify reads a whole shard file and returns the hash that identifies its encoding. It returns an error if a byte has
-// changed, or if the file is not the shard called name.
-func verify(f io.ReaderAt, size int64, name string) (encoding hash.Hash, err error) {
-	b, shard, err := headerOf(f, name)
+// verifyShard reads a whole shard file. It returns an error if a byte has changed, or if the file
+// is not the shard called name. Otherwise it returns the hash that identifies the shard's encoding.
+func verifyShard(file io.ReaderAt, size int64, name string) (encoding hash.Hash, err error) {
+	blob, shard, err := verifyHeader(file, name)
 	if err != nil {
-		return encoding, err
+		return hash.Hash{}, err
 	}
-	table, err := readTable(f, size, b, shard)
+
+	table, err := readTable(file, size, blob, shard)
 	if err != nil {
-		return encoding, err
+		return hash.Hash{}, err
 	}
-	return table.Encoding(), verifyBlocks(io.NewSectionReader(f, rs.HeaderSize, size), b, shard, table)
+
+	blocks := io.NewSectionReader(file, rs.HeaderSize, size)
+	if err := verifyBlocks(blocks, blob, shard, table); err != nil {
+		return hash.Hash{}, err
+	}
+	return table.Encoding(), nil
 }
 
-// readTable reads the table of a shard file, and checks the size of the file against it.
-func readTable(f io.ReaderAt, size int64, b rs.Blob, shard int) (*rs.Table, error) {
-	if size < rs.HeaderSize+b.TableSize() {
+// readTable reads the stripe table at the end of a shard file, and checks the size of the file
+// against it.
+func readTable(file io.ReaderAt, size int64, blob rs.Blob, shard int) (*rs.Table, error) {
+	if size < rs.HeaderSize+blob.TableSize() {
 		return nil, fmt.Errorf("%w: %d bytes are too few", rs.ErrCorrupt, size)
 	}
-	stored := make([]byte, b.TableSize())
-	if _, err := f.ReadAt(stored, size-b.TableSize()); err != nil {
+
+	trailer := make([]byte, blob.TableSize())
+	if _, err := file.ReadAt(trailer, size-blob.TableSize()); err != nil {
 		return nil, err
 	}
-	table, err := rs.ParseTable(b, shard, stored)
-	if err == nil && size != table.ShardSize() {
-		err = fmt.Errorf("%w: %d bytes instead of %d", rs.ErrCorrupt, size, table.ShardSize())
+	table, err := rs.ParseTable(blob, shard, trailer)
+	if err != nil {
+		return nil, err
 	}
-	return table, err
+
+	if size != table.ShardSize() {
+		return nil, fmt.Errorf("%w: %d bytes instead of %d", rs.ErrCorrupt, size, table.ShardSize())
+	}
+	return table, nil
 }
 
-func verifyBlocks(f io.Reader, b rs.Blob, shard int, table *rs.Table) error {
-	var stored []byte
-	for n := range b.Stripes() {
-		length := table.BlockLen(n)
-		stored = slices.Grow(stored[:0], length+rs.ChecksumSize)[:length+rs.ChecksumSize]
-		_, err := io.ReadFull(f, stored)
-		if err = cmp.Or(err, b.Verify(shard, n, stored[:length], stored[length:])); err != nil {
+// verifyBlocks reads the blocks of a shard, and compares each with the checksum that follows it. It
+// stops at the first error.
+func verifyBlocks(blocks io.Reader, blob rs.Blob, shard int, table *rs.Table) error {
+	var buffer []byte // reused for all blocks
+	for n := range blob.Stripes() {
+		blockLen := table.BlockLen(n)
+		storedLen := blockLen + rs.ChecksumSize
+		buffer = slices.Grow(buffer[:0], storedLen)
+
+		if _, err := io.ReadFull(blocks, buffer[:storedLen]); err != nil {
+			return err
+		}
+
+		block := buffer[:blockLen]
+		checksum := buffer[blockLen:storedLen]
+		if err := blob.Verify(shard, n, block, checksum); err != nil {
 			return err
 		}
 	}

@@ -4,111 +4,151 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"net/http"
 	"time"
 
+	"gostore/common/files"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
 
-// ErrOtherEncoding is returned by Put if the store has an intact shard that cannot be decoded together with the
-// new one.
+// ErrOtherEncoding is returned by Put if the store has an intact shard that cannot be decoded
+// together with the new one.
 var ErrOtherEncoding = errors.New("the store has an intact shard of another encoding")
 
-// Put durably stores a whole shard as name and grants a lease on it. It returns how long the
-// caller may rely on the protection. If the store already has the same bytes, Put writes nothing. If it has a corrupt
-// file, Put quarantines and replaces it. The error is a 400 if file is not the shard called name.
-func (s *Store) Put(name string, file []byte) (time.Duration, error) {
-	encoding, err := verify(bytes.NewReader(file), int64(len(file)), name)
+// Put durably stores a whole shard as name and grants a lease on it. It returns how long the caller
+// may rely on the lease. The error is a 400 if content is not the shard called name.
+//
+// If the store already has the same bytes, Put writes nothing. If it has a corrupt file, Put
+// quarantines and replaces it.
+func (s *Store) Put(name string, content []byte) (time.Duration, error) {
+	encoding, err := verifyShard(bytes.NewReader(content), int64(len(content)), name)
 	if err != nil {
-		return 0, httpd.Errorf(http.StatusBadRequest, "not what %.80q names: %v", name, err)
+		return 0, wrongShardError(name, err)
 	}
-	defer s.lock(name)()
-	s.uses.note(name)
-	there := s.indexed(name)
-	if there {
-		same, held, err := s.compareWhole(name, file)
-		if same {
-			return s.uses.age / 2, s.dir.Failure()
-		}
-		if err == nil && held != encoding {
-			return 0, ErrOtherEncoding
-		}
+
+	unlock := s.lock(name)
+	defer unlock()
+
+	// This is the lease. It comes first, so that it also protects a file that is already here.
+	s.uses.record(name)
+
+	hasOldFile := s.isIndexed(name)
+	if hasOldFile {
+		same, oldEncoding, err := s.compareWithStored(name, content)
 		if httpd.IsUnavailable(err) { // the old file cannot be read now, but it may be intact
 			return 0, err
 		}
-	}
-	if err := s.write(name, file, there); err != nil {
-		return 0, err
-	}
-	s.counts.Written.Inc()
-	s.add(name)
-	return s.uses.age / 2, nil
-}
 
-// compareWhole reports whether the file called name has the same bytes. If the bytes differ but the file is intact,
-// compareWhole returns its encoding.
-func (s *Store) compareWhole(name string, file []byte) (same bool, encoding hash.Hash, err error) {
-	f, size, err := s.dir.Open(name)
-	if err != nil {
-		return false, encoding, err
-	}
-	defer f.Close() // opened for reading
-	if size == int64(len(file)) {
-		if held, err := io.ReadAll(f); err == nil && bytes.Equal(held, file) {
-			return true, encoding, nil
+		if same {
+			// On a failed disk, the old file may not be durable.
+			if err := s.dir.Failure(); err != nil {
+				return 0, err
+			}
+			return s.leaseDuration(), nil
+		}
+
+		isIntact := err == nil
+		if isIntact && oldEncoding != encoding {
+			return 0, ErrOtherEncoding
 		}
 	}
-	encoding, err = verify(f, size, name)
+
+	if err := s.writeFile(name, content, hasOldFile); err != nil {
+		return 0, err
+	}
+
+	s.counts.Written.Inc()
+	s.addToIndex(name)
+	return s.leaseDuration(), nil
+}
+
+// compareWithStored reports whether the file called name has this content. If not, it returns the
+// file's encoding, or an error if the file is not intact.
+func (s *Store) compareWithStored(name string, content []byte) (same bool, encoding hash.Hash, err error) {
+	oldFile, size, err := s.dir.Open(name)
+	if err != nil {
+		return false, hash.Hash{}, err
+	}
+	defer oldFile.Close() // opened for reading
+
+	if size == int64(len(content)) {
+		oldContent, err := io.ReadAll(oldFile) // after an error, verifyShard reads it again
+		if err == nil && bytes.Equal(oldContent, content) {
+			return true, hash.Hash{}, nil
+		}
+	}
+
+	encoding, err = verifyShard(oldFile, size, name)
 	return false, encoding, err
 }
 
-// write durably stores a file as name. If replaced is set, it quarantines the old file, unless admit refuses.
-func (s *Store) write(name string, file []byte, replaced bool) error {
-	if replaced {
-		if err := s.admit(name, bytes.NewReader(file)); err != nil {
+// writeFile durably stores content as name, and quarantines the old file if there is one. The error
+// is a 409 if the old file is intact and states another size for the blob.
+func (s *Store) writeFile(name string, content []byte, hasOldFile bool) error {
+	if hasOldFile {
+		if err := s.admitShard(name, bytes.NewReader(content)); err != nil {
 			return err
 		}
 	}
-	t, err := s.Create(int64(len(file)))
+
+	temp, err := s.Create(int64(len(content)))
 	if err != nil {
 		return err
 	}
-	if _, err := t.Append(bytes.NewReader(file)); err != nil {
-		return errors.Join(err, t.Drop())
+	if _, err := temp.Append(bytes.NewReader(content)); err != nil {
+		return errors.Join(err, temp.Drop())
 	}
-	if replaced {
-		return t.Replace(name)
+
+	if hasOldFile {
+		return temp.Replace(name)
 	}
-	return t.CommitOrUndo(name)
+	return temp.CommitOrUndo(name)
 }
 
-// PutIfAbsent durably stores a shard file that comes from another data service. It never replaces a file, because that
-// one may be newer. The error is a 400 if file is not the intact shard called name.
-func (s *Store) PutIfAbsent(name string, file io.Reader, size int64) error {
-	t, err := s.Create(size)
+// PutIfAbsent durably stores a shard file that comes from another data service. It never replaces a
+// file, because that one may be newer. The error is a 400 if body is not the intact shard called
+// name.
+func (s *Store) PutIfAbsent(name string, body io.Reader, size int64) error {
+	temp, err := s.Create(size)
 	if err != nil {
 		return err
 	}
-	if _, err := t.Append(file); err != nil {
-		return errors.Join(err, t.Drop())
+	if err := receiveShard(temp, body, name); err != nil {
+		return errors.Join(err, temp.Drop())
 	}
-	written, size, err := t.Written()
-	if err == nil {
-		_, err = verify(written, size, name)
+
+	unlock := s.lock(name)
+	defer unlock()
+
+	exists, err := s.dir.Has(name)
+	mayExist := exists || err != nil
+	if mayExist {
+		diskErr := s.dir.Failure() // on a failed disk, the old file may not be durable
+		return errors.Join(err, diskErr, temp.Drop())
 	}
-	if err != nil {
-		return errors.Join(httpd.Errorf(http.StatusBadRequest, "not what %.80q names: %v", name, err), t.Drop())
-	}
-	defer s.lock(name)()
-	if there, err := s.dir.Has(name); there || err != nil {
-		return errors.Join(err, s.dir.Failure(), t.Drop())
-	}
-	s.uses.note(name)
-	if err := t.CommitOrUndo(name); err != nil {
+
+	s.uses.record(name)
+	if err := temp.CommitOrUndo(name); err != nil {
 		return err
 	}
+
 	s.counts.Written.Inc()
-	s.add(name)
+	s.addToIndex(name)
+	return nil
+}
+
+// receiveShard copies body to temp, and checks that it is the intact shard called name.
+func receiveShard(temp *files.Temp, body io.Reader, name string) error {
+	if _, err := temp.Append(body); err != nil {
+		return err
+	}
+
+	newFile, size, err := temp.Written()
+	if err != nil {
+		return wrongShardError(name, err)
+	}
+	if _, err := verifyShard(newFile, size, name); err != nil {
+		return wrongShardError(name, err)
+	}
 	return nil
 }

@@ -20,8 +20,8 @@ import (
 // TestPut stores a shard twice, refuses every damaged form of it, and replaces a damaged file.
 func TestPut(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
-	name, content := shard(t, "hello, world")
+	s := openStore(t, root)
+	name, content := firstShard(t, "hello, world")
 	file := pathOf(root, name)
 	keep := func() {
 		t.Helper()
@@ -39,7 +39,7 @@ func TestPut(t *testing.T) {
 	require.EqualValues(t, 1, s.counts.Written.Get(), "s.counts.Written does not count exactly the shards that are written")
 	require.NoError(t, os.Remove(file))
 	keep()
-	other, _ := shard(t, "another object")
+	other, _ := firstShard(t, "another object")
 	_, err = s.Put(other, []byte(content))
 	require.Equal(t, http.StatusBadRequest, httpd.AsError(err).Status, "the shard of another name is not refused with a 400")
 	requireHas(t, s, other, false)
@@ -67,20 +67,20 @@ func TestPut(t *testing.T) {
 // TestFailedKeepIsReported checks that a shard is not acknowledged if any step of storing it fails.
 func TestFailedKeepIsReported(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
+	s := openStore(t, root)
 	keep := func(body string) error {
-		name, content := shard(t, body)
+		name, content := firstShard(t, body)
 		_, err := s.Put(name, []byte(content))
 		return err
 	}
-	name, content := shard(t, "old")
+	name, content := firstShard(t, "old")
 	commit(t, s, name, content+"corrupt")
 	require.NoError(t, os.WriteFile(filepath.Join(root, "quarantine"), nil, 0o600))
 	require.Error(t, keep("old"), "Put returns no error, although it cannot replace a corrupt file")
-	name, _ = shard(t, "new")
+	name, _ = firstShard(t, "new")
 	require.NoError(t, os.MkdirAll(pathOf(root, name), 0o755))
 	require.Error(t, keep("new"), "Put returns no error, although the file cannot get its name")
-	require.False(t, s.indexed(name), "a shard is in the index, although it was not stored")
+	require.False(t, s.isIndexed(name), "a shard is in the index, although it was not stored")
 	require.EqualValues(t, 1, s.counts.Written.Get(), "s.counts.Written counts a shard that was not stored")
 	require.NoError(t, os.RemoveAll(filepath.Join(root, "objects")))
 	require.Error(t, keep("old"), "Put returns no error, although it cannot read the file that it has")
@@ -90,8 +90,8 @@ func TestFailedKeepIsReported(t *testing.T) {
 // TestPutProtects checks that Put protects a shard like a lease, even if the store already has it.
 func TestPutProtects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := open(t, t.TempDir())
-		name, content := shard(t, "hello, world")
+		s := openStore(t, t.TempDir())
+		name, content := firstShard(t, "hello, world")
 		for range 2 {
 			time.Sleep(2 * time.Hour)
 			age, err := s.Put(name, []byte(content))
@@ -108,9 +108,9 @@ func TestPutProtects(t *testing.T) {
 // TestPutMixesNoEncodings checks that Put replaces a corrupt shard of another encoding, but not an intact one.
 func TestPutMixesNoEncodings(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
+	s := openStore(t, root)
 	text := strings.Repeat("hello, world", 100)
-	name, packed := shard(t, text)
+	name, packed := firstShard(t, text)
 	_, raw := rawShard(t, text)
 	_, err := s.Put(name, []byte(raw))
 	require.NoError(t, err)
@@ -130,10 +130,10 @@ func TestPutMixesNoEncodings(t *testing.T) {
 
 // TestPutAfterFailedDisk checks that a file on a disk that has failed does not count as durable.
 func TestPutAfterFailedDisk(t *testing.T) {
-	s := open(t, t.TempDir())
-	name, content := shard(t, "hello, world")
+	s := openStore(t, t.TempDir())
+	name, content := firstShard(t, "hello, world")
 	commit(t, s, name, content)
-	temp := written(t, s, "")
+	temp := tempWith(t, s, "")
 	_, err := temp.Append(iotest.ErrReader(syscall.EIO))
 	require.Error(t, err)
 	require.NoError(t, temp.Drop())
@@ -144,8 +144,8 @@ func TestPutAfterFailedDisk(t *testing.T) {
 // TestPutWaitsForLock stores a shard while it holds the lock of its name. A Put of another encoding must wait, and then
 // find that file.
 func TestPutWaitsForLock(t *testing.T) {
-	s, text := open(t, t.TempDir()), strings.Repeat("hello, world", 100)
-	name, packed := shard(t, text)
+	s, text := openStore(t, t.TempDir()), strings.Repeat("hello, world", 100)
+	name, packed := firstShard(t, text)
 	_, raw := rawShard(t, text)
 	unlock, done := s.lock(name), make(chan error, 1)
 	go func() { _, err := s.Put(name, []byte(raw)); done <- err }()
@@ -153,9 +153,9 @@ func TestPutWaitsForLock(t *testing.T) {
 	require.Eventually(t, func() bool {
 		return len(done) > 0 || strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "(*Store).lock(")
 	}, time.Minute, time.Millisecond)
-	require.False(t, s.indexed(name), "Put does not wait for s.lock(name)")
-	require.NoError(t, s.write(name, []byte(packed), false))
-	s.add(name)
+	require.False(t, s.isIndexed(name), "Put does not wait for s.lock(name)")
+	require.NoError(t, s.writeFile(name, []byte(packed), false))
+	s.addToIndex(name)
 	unlock()
 	require.ErrorIs(t, <-done, ErrOtherEncoding, "Put looks for the shard before it has the lock")
 }

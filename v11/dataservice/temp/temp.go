@@ -1,13 +1,14 @@
-// Package temp receives files in two phases. First it writes a file that is not visible yet. Then it commits or drops
-// the file.
+// Package temp receives files in two phases. First it writes a file that is not visible yet. Then
+// it commits or drops the file.
 //
 //	POST   /temp/NAME   (header Size) starts an upload and returns its ID, or 507 if there is no space
 //	PATCH  /temp/ID     appends the body
 //	PUT    /temp/ID     commits: the content is durable and visible to GET /objects/NAME; 204 if it already was
 //	DELETE /temp/ID     drops it
 //
-// The API service sees the whole object, so it checks the hash, and commits only if the hash is right. The data service
-// drops an upload that is not used for half an hour, and all uploads when it restarts.
+// The API service sees the whole object, so it checks the hash, and commits only if the hash is
+// right. The data service drops an upload that is not used for half an hour, and all uploads when
+// it restarts.
 package temp
 
 import (
@@ -25,8 +26,10 @@ import (
 )
 
 const (
-	lifetime = 30 * time.Minute // of an unused upload
-	sweep    = time.Minute      // between two searches for unused uploads
+	// lifetime is how long an upload may stay unused.
+	lifetime = 30 * time.Minute
+	// sweepInterval is the time between two searches for unused uploads.
+	sweepInterval = time.Minute
 )
 
 // Uploads holds the uploads in progress. It is safe for concurrent use.
@@ -39,11 +42,11 @@ type Uploads struct {
 
 // upload is used by one request at a time: the one that took it out of Uploads.
 type upload struct {
-	name    string
-	size    int64 // maximum number of bytes, as announced
-	written int64 // bytes received
-	file    *files.Temp
-	used    time.Time
+	name     string
+	size     int64 // maximum number of bytes, as announced
+	written  int64 // bytes received
+	file     *files.Temp
+	lastUsed time.Time
 }
 
 // NewUploads returns an Uploads that commits to store.
@@ -51,21 +54,15 @@ func NewUploads(store *store.Store) *Uploads {
 	return &Uploads{store: store, byID: map[string]*upload{}}
 }
 
-// put makes an upload available to the next request with its ID.
-func (us *Uploads) put(id string, u *upload) {
-	us.mu.Lock()
-	defer us.mu.Unlock()
-	u.used = time.Now()
-	us.byID[id] = u
-}
-
+// begin starts an upload with an empty file.
 func (us *Uploads) begin(name string, size int64) (id string, err error) {
 	file, err := us.store.Create(size)
 	if err != nil {
 		return "", err
 	}
+
 	id = uuid.NewString()
-	us.put(id, &upload{name: name, size: size, file: file})
+	us.release(id, &upload{name: name, size: size, file: file})
 	return id, nil
 }
 
@@ -73,40 +70,57 @@ func (us *Uploads) begin(name string, size int64) (id string, err error) {
 func (us *Uploads) take(id string) (*upload, error) {
 	us.mu.Lock()
 	defer us.mu.Unlock()
-	u, there := us.byID[id]
-	if !there {
+
+	upload, found := us.byID[id]
+	if !found {
 		return nil, httpd.Errorf(http.StatusNotFound, "there is no such upload, or it is in use")
 	}
+
 	delete(us.byID, id)
-	return u, nil
+	return upload, nil
+}
+
+// release makes an upload available to the next request with its ID.
+func (us *Uploads) release(id string, upload *upload) {
+	us.mu.Lock()
+	defer us.mu.Unlock()
+
+	upload.lastUsed = time.Now()
+	us.byID[id] = upload
 }
 
 // Sweep drops unused uploads until ctx is done.
 func (us *Uploads) Sweep(ctx context.Context, log *slog.Logger) {
-	tick := time.NewTicker(sweep)
-	defer tick.Stop()
+	ticker := time.NewTicker(sweepInterval)
+	defer ticker.Stop()
+
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
-			for _, u := range us.takeOld(time.Now().Add(-lifetime)) {
-				if err := u.file.Drop(); err != nil {
-					log.Warn("cannot drop an unused upload", "error", err)
-				}
+		case <-ticker.C:
+		}
+
+		unused := us.takeUnusedSince(time.Now().Add(-lifetime))
+		for _, upload := range unused {
+			if err := upload.file.Drop(); err != nil {
+				log.Warn("cannot drop an unused upload", "error", err)
 			}
 		}
 	}
 }
 
-func (us *Uploads) takeOld(before time.Time) (old []*upload) {
+// takeUnusedSince removes and returns the uploads that were last used before cutoff.
+func (us *Uploads) takeUnusedSince(cutoff time.Time) []*upload {
 	us.mu.Lock()
 	defer us.mu.Unlock()
-	for id, u := range us.byID {
-		if u.used.Before(before) {
+
+	var unused []*upload
+	for id, upload := range us.byID {
+		if upload.lastUsed.Before(cutoff) {
 			delete(us.byID, id)
-			old = append(old, u)
+			unused = append(unused, upload)
 		}
 	}
-	return old
+	return unused
 }

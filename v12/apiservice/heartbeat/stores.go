@@ -2,7 +2,6 @@ package heartbeat
 
 import (
 	"context"
-	"maps"
 	"strings"
 	"time"
 
@@ -11,47 +10,76 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// A service that finds Elasticsearch empty creates a new store, with a new ID. Only the data services can tell that
-// this was a mistake: their heartbeats name a store with the same ES_INDEX, but another ID.
-
-// CheckStore returns es.ErrLost if the data services belong to such a store. Two empty disks may have joined ours.
+// CheckStore returns es.ErrLost if the data services belong to a store whose metadata is lost.
+//
+// A service that finds Elasticsearch empty creates a new store, with a new ID. Only the data
+// services can tell that this was a mistake: their heartbeats name a store with the same ES_INDEX,
+// but another ID.
 func (m *Monitor) CheckStore(ctx context.Context) error {
-	ours, err := m.Store(ctx)
-	index, _, _ := strings.Cut(ours, "/")
-	stores := m.Stores(index)
-	for _, n := range stores {
-		if n > stores[ours] && stores[ours] <= rs.ParityShards {
+	ourStore, err := m.Store(ctx)
+	if err != nil {
+		return err
+	}
+
+	index, _, _ := strings.Cut(ourStore, "/")
+	servicesByStore := m.Stores(index)
+
+	// Up to two empty disks may have joined a store that was created by mistake.
+	ourServices := servicesByStore[ourStore]
+	if ourServices > rs.ParityShards {
+		return nil
+	}
+
+	for _, services := range servicesByStore {
+		if services > ourServices {
 			return es.ErrLost
 		}
 	}
-	return err
+	return nil
 }
 
-// Stores returns the number of live data services of each store with this ES_INDEX, by the store's identity.
+// Stores returns the number of live data services of each store with this ES_INDEX. The key is the
+// store's identity, "INDEX/ID".
 func (m *Monitor) Stores(index string) map[string]int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	maps.DeleteFunc(m.owners, func(_ string, o owner) bool { return time.Since(o.heard) > lifetime })
-	stores := map[string]int{}
-	for _, o := range m.owners {
-		if strings.HasPrefix(o.store, index+"/") {
-			stores[o.store]++
+
+	for address, owner := range m.owners {
+		if time.Since(owner.heard) > lifetime {
+			delete(m.owners, address)
 		}
 	}
-	return stores
+
+	servicesByStore := map[string]int{}
+	for _, owner := range m.owners {
+		if strings.HasPrefix(owner.store, index+"/") {
+			servicesByStore[owner.store]++
+		}
+	}
+	return servicesByStore
 }
 
+// owner is the store that a data service has named in its last heartbeat.
 type owner struct {
 	store string
 	heard time.Time
 }
 
-// noteOwner records the store that a heartbeat names. It ignores other messages.
-func (m *Monitor) noteOwner(beat rabbitmq.Message) {
-	address, _, ok := parse(string(beat.Body[:min(len(beat.Body), maxMessage)]))
+// recordOwner records the store that a heartbeat names. It ignores other messages.
+func (m *Monitor) recordOwner(message rabbitmq.Message) {
+	length := min(len(message.Body), maxMessage)
+	address, _, ok := parse(string(message.Body[:length]))
+	if !ok {
+		return
+	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if _, known := m.owners[address]; ok && (known || len(m.owners) < maxServices) {
-		m.owners[address] = owner{beat.Store, time.Now()}
+
+	_, known := m.owners[address]
+	if !known && len(m.owners) >= maxServices {
+		return
 	}
+
+	m.owners[address] = owner{store: message.Store, heard: time.Now()}
 }

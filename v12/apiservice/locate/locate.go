@@ -1,4 +1,5 @@
-// Package locate finds objects. It asks the homes of the shards, and all data services only if that is not enough.
+// Package locate finds objects. It first asks the home of each shard: the data service that should
+// hold it. It asks all data services only if that is not enough.
 package locate
 
 import (
@@ -25,8 +26,8 @@ const exchange = "dataServers"
 const (
 	// timeout is how long a live data service may take to reply.
 	timeout = time.Second
-	// maxInFlight limits how many requests from one API service can wait for replies at the same time. More would only
-	// queue up in the broker and time out there.
+	// maxInFlight limits how many requests from one API service can wait for replies at the same
+	// time. More would only queue up in the broker and time out there.
 	maxInFlight = 8
 )
 
@@ -38,171 +39,266 @@ type answer struct {
 
 // Locator finds objects. It is safe for concurrent use.
 type Locator struct {
-	broker   *rabbitmq.Client
-	members  *members.Members
-	peers    *peer.Client
-	counts   metrics.Locates
-	log      *slog.Logger
+	broker     *rabbitmq.Client
+	members    *members.Members
+	dataClient *peer.Client
+	counts     metrics.Locates
+	log        *slog.Logger
+
 	inFlight chan struct{} // a semaphore
 }
 
-// NewLocator returns a Locator. It asks homes through peers, and everybody through broker. While a broker alarm is
-// active, it uses peers for both.
-func NewLocator(broker *rabbitmq.Client, dataServices *members.Members, peers *peer.Client,
+// NewLocator returns a Locator. It asks homes through dataClient, and everybody through broker.
+// dataClient knows which of them are slow.
+// It also carries the requests while the broker accepts no messages.
+func NewLocator(broker *rabbitmq.Client, dataServices *members.Members, dataClient *peer.Client,
 	counts metrics.Locates, log *slog.Logger) *Locator {
-	return &Locator{broker, dataServices, peers, counts, log, make(chan struct{}, maxInFlight)}
+	return &Locator{
+		broker:     broker,
+		members:    dataServices,
+		dataClient: dataClient,
+		counts:     counts,
+		log:        log,
+		inFlight:   make(chan struct{}, maxInFlight),
+	}
 }
 
-// Locate returns which data services hold the shards of an object. If some are not at home, it asks all live data
-// services. If one has just died or is overloaded, Locate waits for the whole timeout. complete is false then, because
-// that data service may hold the missing shards. The error can be returned to the client.
-func (l *Locator) Locate(ctx context.Context, b rs.Blob) (found placement.Locations, complete bool, err error) {
-	return l.locate(ctx, b, placement.Locations{}, timeout)
+// Locate returns which data services hold the shards of a blob. If some shards are not at home, it
+// asks all live data services.
+//
+// If one has just died or is overloaded, Locate waits for the whole timeout. complete is false
+// then, because that data service may hold the missing shards. The error can be returned to the
+// client. Even with an error, locations has the shards that were found.
+func (l *Locator) Locate(ctx context.Context, blob rs.Blob) (
+	locations placement.Locations, complete bool, err error) {
+	return l.locateWithin(ctx, blob, placement.Locations{}, timeout)
 }
 
-func (l *Locator) locate(ctx context.Context, b rs.Blob, except placement.Locations, wait time.Duration) (
-	found placement.Locations, complete bool, err error) {
-	defer l.counts.Took.UpdateDuration(time.Now())
-	found, _ = l.askHomes(ctx, b)
-	for shard := range found {
-		if found[shard] == except[shard] {
-			found[shard] = ""
+// locateWithin is like Locate, but the caller says how long to wait for the replies.
+// It ignores the copies of shards in except.
+func (l *Locator) locateWithin(ctx context.Context, blob rs.Blob, except placement.Locations, wait time.Duration) (
+	locations placement.Locations, complete bool, err error) {
+	start := time.Now()
+	defer l.counts.Took.UpdateDuration(start)
+
+	atHome, _ := l.askHomes(ctx, blob)
+	for shard := range atHome {
+		if atHome[shard] == except[shard] {
+			atHome[shard] = ""
 		}
 	}
-	if found.NumShards() == b.Stored() {
-		return found, true, nil
+	if atHome.NumShards() == blob.Stored() {
+		return atHome, true, nil
 	}
-	return l.askEverybody(ctx, b, found, except, wait)
+
+	return l.askEverybody(ctx, blob, atHome, except, wait)
 }
 
-// LocateForWrite returns where the shards of a blob are, before a PUT. If no home has a shard, the blob is most likely
-// new, so it asks nobody else. If it is not new, it is stored twice until maintenance has removed the old shards.
-func (l *Locator) LocateForWrite(ctx context.Context, b rs.Blob) (placement.Locations, error) {
-	defer l.counts.Took.UpdateDuration(time.Now())
-	found, replied := l.askHomes(ctx, b)
-	if found.NumShards() == b.Stored() || found.NumShards() == 0 && replied {
-		return found, nil
+// LocateForWrite returns where the shards of a blob are, before a PUT. If no home has a shard, the
+// blob is most likely new, so it asks no other data service. If it is not new, it is stored twice
+// until maintenance has removed the old shards.
+func (l *Locator) LocateForWrite(ctx context.Context, blob rs.Blob) (placement.Locations, error) {
+	start := time.Now()
+	defer l.counts.Took.UpdateDuration(start)
+
+	atHome, replied := l.askHomes(ctx, blob)
+	allAtHome := atHome.NumShards() == blob.Stored()
+	looksNew := atHome.NumShards() == 0 && replied
+	if allAtHome || looksNew {
+		return atHome, nil
 	}
-	found, _, err := l.askEverybody(ctx, b, found, placement.Locations{}, timeout)
-	return found, err
+
+	locations, _, err := l.askEverybody(ctx, blob, atHome, placement.Locations{}, timeout)
+	return locations, err
 }
 
-// askHomes returns the shards that are at home, and whether any home has replied. It asks over HTTP, and skips homes
+// askHomes returns the shards that are at home, and whether any home has replied. It skips homes
 // that were slow recently.
-func (l *Locator) askHomes(ctx context.Context, b rs.Blob) (found placement.Locations, replied bool) {
+func (l *Locator) askHomes(ctx context.Context, blob rs.Blob) (atHome placement.Locations, replied bool) {
 	ctx, cancel := context.WithTimeout(ctx, timeout/2)
 	defer cancel()
+
+	hexHash := hash.Hash(blob.Hash()).Hex()
+	homes := l.members.Homes(blob)
+
 	var answers [rs.Shards]answer
-	var asking sync.WaitGroup
-	for shard, home := range l.members.Homes(b) {
-		if home == "" || l.peers.IsSlow(home) {
+	var requests sync.WaitGroup
+	for shard, home := range homes {
+		if home == "" || l.dataClient.IsSlow(home) {
 			continue
 		}
-		asking.Go(func() {
-			body, err := l.peers.Locate(ctx, home, hash.Hash(b.Hash()).Hex())
-			if err == nil && json.Unmarshal(body, &answers[shard]) == nil && slices.Contains(answers[shard].Shards, shard) {
-				found[shard] = home
-			}
+		requests.Go(func() {
+			answers[shard] = l.askHome(ctx, home, hexHash)
 		})
 	}
-	asking.Wait()
-	return found, slices.ContainsFunc(answers[:], func(a answer) bool { return a.Address != "" })
+	requests.Wait()
+
+	for shard, reply := range answers {
+		if reply.Address != "" {
+			replied = true
+		}
+		if slices.Contains(reply.Shards, shard) {
+			atHome[shard] = homes[shard]
+		}
+	}
+	return atHome, replied
 }
 
-// askEverybody adds the shards that all live data services hold to those at home.
-func (l *Locator) askEverybody(ctx context.Context, b rs.Blob, atHome, except placement.Locations, wait time.Duration) (
-	found placement.Locations, complete bool, err error) {
-	ctx, end := context.WithCancel(ctx)
-	defer end()
-	live, incomplete := l.members.Live()
-	replies, err := l.request(ctx, hash.Hash(b.Hash()).Hex(), live)
+// askHome asks one data service over HTTP. The answer is empty if it does not reply, and has no
+// shards if its reply is malformed.
+func (l *Locator) askHome(ctx context.Context, home, hexHash string) answer {
+	body, err := l.dataClient.Locate(ctx, home, hexHash)
+	if err != nil {
+		return answer{}
+	}
+
+	var reply answer
+	if err := json.Unmarshal(body, &reply); err != nil {
+		return answer{Address: reply.Address}
+	}
+	return reply
+}
+
+// askEverybody adds the shards that all live data services hold to those at home. Its results are
+// like those of Locate.
+func (l *Locator) askEverybody(ctx context.Context, blob rs.Blob, atHome, except placement.Locations,
+	wait time.Duration) (locations placement.Locations, complete bool, err error) {
+	ctx, endRequest := context.WithCancel(ctx)
+	defer endRequest()
+
+	// liveErr means that there may be more data services. The known ones may still be enough.
+	live, liveErr := l.members.Live()
+
+	hexHash := hash.Hash(blob.Hash()).Hex()
+	replies, err := l.sendRequest(ctx, hexHash, live)
 	if err != nil {
 		return atHome, false, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, wait) // starts when the request has been sent
 	defer cancel()
-	found, slow, complete := l.holders(ctx, replies, live, atHome, except)
-	for _, a := range slow {
-		found = found.MergeMissing(a.Address, a.Shards)
+
+	locations, slowReplies, complete := l.collectHolders(ctx, replies, live, atHome, except)
+
+	// Use slow data services only where the others are not enough.
+	for _, reply := range slowReplies {
+		locations = locations.MergeMissing(reply.Address, reply.Shards)
 	}
-	if found.NumShards() < b.Needed() {
-		err = incomplete // unknown data services may hold more
+
+	if liveErr != nil {
+		if locations.NumShards() < blob.Needed() {
+			return locations, false, liveErr // unknown data services may hold more
+		}
+		complete = false
 	}
-	return found, complete && incomplete == nil, err
+	return locations, complete, nil
 }
 
-// holders reads replies until all data services in live have replied, or ctx is done. It ignores malformed replies. It
-// also ignores replies from addresses without heartbeats, because nothing vouches for such an address. slow
-// contains the replies of data services that were slow recently, perhaps because a disk hangs.
-func (l *Locator) holders(ctx context.Context, replies <-chan rabbitmq.Message,
-	live []string, atHome, except placement.Locations) (found placement.Locations, slow []answer, complete bool) {
-	found, silent := atHome, map[string]bool{}
+// collectHolders reads replies until all data services in live have replied, or ctx is done.
+// complete is false only in the last case. The replies of data services that were slow recently,
+// perhaps because a disk hangs, go into slowReplies instead of locations.
+//
+// It ignores malformed replies. It also ignores replies from addresses that are not in live:
+// without heartbeats, nothing shows that they are data services.
+func (l *Locator) collectHolders(ctx context.Context, replies <-chan rabbitmq.Message, live []string,
+	atHome, except placement.Locations) (locations placement.Locations, slowReplies []answer, complete bool) {
+	silent := map[string]bool{} // the data services that have not replied yet
 	for _, address := range live {
 		silent[address] = true
 	}
+
+	locations = atHome
 	for len(silent) > 0 {
 		select {
 		case <-ctx.Done():
 			l.counts.Missing.Add(len(silent))
-			return found, slow, false
-		case reply := <-replies:
-			var a answer
-			if err := json.Unmarshal(reply.Body, &a); err != nil {
+			return locations, slowReplies, false
+
+		case message := <-replies:
+			var reply answer
+			if err := json.Unmarshal(message.Body, &reply); err != nil {
 				l.log.WarnContext(ctx, "malformed reply from a data service", "error", err)
 				continue
 			}
-			a.Shards = slices.DeleteFunc(a.Shards, func(n int) bool { return n >= 0 && n < rs.Shards && except[n] == a.Address })
-			switch {
-			case !silent[a.Address]:
-			case l.peers.IsSlow(a.Address):
-				slow = append(slow, a)
-			default:
-				found = found.Merge(a.Address, a.Shards)
+			if !silent[reply.Address] {
+				continue // it is not live, or has replied before
 			}
-			delete(silent, a.Address)
+
+			reply.removeCopies(except)
+			if l.dataClient.IsSlow(reply.Address) {
+				slowReplies = append(slowReplies, reply)
+			} else {
+				locations = locations.Merge(reply.Address, reply.Shards)
+			}
+			delete(silent, reply.Address)
 		}
 	}
-	return found, slow, true
+	return locations, slowReplies, true
 }
 
-// Retrying returns a function that locates an object for a reader, without the copies in except. The reader can call it
-// again if it finds too few intact shards. After the third call, or two equal results, it returns rs.ErrTooFewShards.
-// The first call waits only half as long: if one data service has just stopped, the others usually have enough shards.
-func (l *Locator) Retrying(b rs.Blob) func(context.Context, placement.Locations) (placement.Locations, error) {
-	waits, last := []time.Duration{timeout / 2, timeout, timeout}, placement.Locations{}
-	return func(ctx context.Context, except placement.Locations) (found placement.Locations, err error) {
+// removeCopies removes each shard from the answer for which unwanted names this data service.
+func (a *answer) removeCopies(unwanted placement.Locations) {
+	a.Shards = slices.DeleteFunc(a.Shards, func(shard int) bool {
+		isValid := shard >= 0 && shard < rs.Shards
+		return isValid && unwanted[shard] == a.Address
+	})
+}
+
+// Retrying returns a function that locates a blob for a reader. The reader can call it again if it
+// finds too few intact shards, and pass the copies that it could not use as except. After the third
+// call, or two equal results, the function returns rs.ErrTooFewShards.
+func (l *Locator) Retrying(blob rs.Blob) func(context.Context, placement.Locations) (placement.Locations, error) {
+	// The first call waits only half as long: if one data service has just stopped, the others
+	// usually have enough shards.
+	waits := []time.Duration{timeout / 2, timeout, timeout}
+	var previous placement.Locations
+
+	return func(ctx context.Context, except placement.Locations) (placement.Locations, error) {
 		if len(waits) == 0 {
-			return found, rs.ErrTooFewShards
+			return placement.Locations{}, rs.ErrTooFewShards
 		}
-		found, complete, err := l.locate(ctx, b, except, waits[0])
-		if waits = waits[1:]; complete && found == last {
-			waits = nil
+		wait := waits[0]
+		waits = waits[1:]
+
+		locations, complete, err := l.locateWithin(ctx, blob, except, wait)
+		if complete && locations == previous {
+			waits = nil // another call would find nothing new
 		}
-		last = found
-		return found, err
+		previous = locations
+		return locations, err
 	}
 }
 
-// request asks all data services and returns a channel with their replies. During an alarm, the broker accepts no
-// messages, so request asks each data service over HTTP instead.
-func (l *Locator) request(ctx context.Context, name string, live []string) (<-chan rabbitmq.Message, error) {
+// sendRequest asks all data services and returns a channel with their replies. It waits while
+// maxInFlight other requests are open. The caller must cancel ctx to end the request.
+func (l *Locator) sendRequest(ctx context.Context, hexHash string, live []string) (<-chan rabbitmq.Message, error) {
 	select {
 	case l.inFlight <- struct{}{}:
-		context.AfterFunc(ctx, func() { <-l.inFlight })
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	replies, err := l.broker.Request(ctx, exchange, []byte(name))
-	if !errors.Is(err, rabbitmq.ErrAlarm) {
-		return replies, err
+	releasePermit := func() { <-l.inFlight }
+	context.AfterFunc(ctx, releasePermit)
+
+	replies, err := l.broker.Request(ctx, exchange, []byte(hexHash))
+	if errors.Is(err, rabbitmq.ErrAlarm) { // the broker accepts no messages
+		return l.sendOverHTTP(ctx, hexHash, live), nil
 	}
-	answers := make(chan rabbitmq.Message, len(live))
+	return replies, err
+}
+
+// sendOverHTTP asks the data services in live without the broker, and returns a channel with their
+// replies.
+func (l *Locator) sendOverHTTP(ctx context.Context, hexHash string, live []string) <-chan rabbitmq.Message {
+	replies := make(chan rabbitmq.Message, len(live))
 	for _, address := range live {
 		go func() {
-			if body, err := l.peers.Locate(ctx, address, name); err == nil {
-				answers <- rabbitmq.Message{Body: body}
+			body, err := l.dataClient.Locate(ctx, address, hexHash)
+			if err != nil {
+				return // the data service counts as silent
 			}
+			replies <- rabbitmq.Message{Body: body}
 		}()
 	}
-	return answers, nil
+	return replies
 }

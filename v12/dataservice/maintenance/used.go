@@ -10,12 +10,15 @@ import (
 
 // Used serves GET /used/, which returns the bytes in use on the file system of root, like df.
 func Used(root string) http.Handler {
-	return httpd.Methods{http.MethodGet: func(w http.ResponseWriter, _ *http.Request) error {
+	get := func(w http.ResponseWriter, _ *http.Request) error {
 		var disk syscall.Statfs_t
 		if err := syscall.Statfs(root, &disk); err != nil {
 			return fmt.Errorf("statfs %s: %w", root, err)
 		}
-		_, err := fmt.Fprint(w, (disk.Blocks-disk.Bfree)*uint64(disk.Bsize))
+
+		usedBlocks := disk.Blocks - disk.Bfree
+		_, err := fmt.Fprint(w, usedBlocks*uint64(disk.Bsize))
 		return err
-	}}
+	}
+	return httpd.Methods{http.MethodGet: get}
 }

@@ -10,46 +10,70 @@ import (
 	"gostore/common/httpd"
 )
 
-// admit protects the store from an API service that has a bug or belongs to another chapter. It returns a 400 if file
-// lacks the header of the shard called name, in this chapter's format. It returns a 409 if an intact shard of that name
-// gives another size, because one hash has only one size. The caller holds the lock of the name.
-func (s *Store) admit(name string, file io.ReaderAt) error {
-	b, _, err := headerOf(file, name)
+// admitShard checks a new file before it is stored. That protects the store from an API service
+// that has a bug or belongs to another chapter. The caller holds the lock of the name.
+//
+// The error is a 400 if newFile lacks the header of the shard called name, in this chapter's
+// format. It is a 409 if an intact shard of that name states another size for the blob, because one
+// hash has only one size.
+func (s *Store) admitShard(name string, newFile io.ReaderAt) error {
+	blob, _, err := verifyHeader(newFile, name)
 	if err != nil {
-		return httpd.Errorf(http.StatusBadRequest, "not what %.80q names: %v", name, err)
+		return wrongShardError(name, err)
 	}
-	other, err := s.hasOtherSize(name, b)
-	if other {
-		return httpd.Errorf(http.StatusConflict, "%s is an intact shard, and its object does not have %d bytes",
-			name, b.Size())
-	}
+
+	// Most errors mean that the old file is missing or corrupt, and then there is no conflict.
+	conflicts, err := s.hasOtherSize(name, blob)
 	if httpd.IsUnavailable(err) { // the old file cannot be read now, but it may be intact
 		return err
+	}
+	if conflicts {
+		return httpd.Errorf(http.StatusConflict, "%s is an intact shard, and its object does not have %d bytes",
+			name, blob.Size())
 	}
 	return nil
 }
 
-// hasOtherSize reports whether the file called name is an intact shard of an object whose size differs from that of b.
-func (s *Store) hasOtherSize(name string, b rs.Blob) (bool, error) {
-	f, size, err := s.dir.Open(name)
+// hasOtherSize reports whether the file called name is an intact shard of a blob whose size differs
+// from that of newBlob.
+func (s *Store) hasOtherSize(name string, newBlob rs.Blob) (bool, error) {
+	oldFile, size, err := s.dir.Open(name)
 	if err != nil {
 		return false, err
 	}
-	defer f.Close() // opened for reading
-	held, _, err := headerOf(f, name)
-	if err != nil || held.Size() == b.Size() {
+	defer oldFile.Close() // opened for reading
+
+	oldBlob, _, err := verifyHeader(oldFile, name)
+	if err != nil {
 		return false, err
 	}
-	_, err = verify(f, size, name)
-	return err == nil, err
+	if oldBlob.Size() == newBlob.Size() {
+		return false, nil
+	}
+
+	if _, err := verifyShard(oldFile, size, name); err != nil {
+		return false, err
+	}
+	return true, nil
 }
 
-// headerOf reads the header of a file, and returns an error unless it belongs to the shard called name. An empty object
-// has a known hash, so a header that gives size 0 for any other hash is wrong.
-func headerOf(f io.ReaderAt, name string) (b rs.Blob, shard int, err error) {
-	b, shard, err = ReadHeader(f)
-	if err == nil && (rs.Name(b.Hash(), shard) != name || b.Size() == 0 && b.Hash() != hash.Of(nil)) {
-		err = fmt.Errorf("%w: it belongs to another file", rs.ErrHeader)
+// verifyHeader returns what the header of a file says, or an error if it is not the header of the
+// shard called name.
+func verifyHeader(file io.ReaderAt, name string) (blob rs.Blob, shard int, err error) {
+	blob, shard, err = ReadHeader(file)
+	if err != nil {
+		return rs.Blob{}, 0, err
 	}
-	return b, shard, err
+
+	wrongName := rs.Name(blob.Hash(), shard) != name
+	wrongSize := blob.Size() == 0 && blob.Hash() != hash.Of(nil) // an empty blob has a known hash
+	if wrongName || wrongSize {
+		return rs.Blob{}, 0, fmt.Errorf("%w: it belongs to another file", rs.ErrHeader)
+	}
+	return blob, shard, nil
+}
+
+// wrongShardError returns the 400 for a file that is not the shard called name.
+func wrongShardError(name string, err error) error {
+	return httpd.Errorf(http.StatusBadRequest, "not what %.80q names: %v", name, err)
 }

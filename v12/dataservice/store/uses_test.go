@@ -44,8 +44,8 @@ func requireInUse(t *testing.T, s *Store, name, clock string) {
 func TestProtection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const age = time.Hour
-		s := open(t, t.TempDir())
-		name, content := shard(t, "hello, world")
+		s := openStore(t, t.TempDir())
+		name, content := firstShard(t, "hello, world")
 		commit(t, s, name, content)
 		for _, use := range []func(){
 			func() {},
@@ -84,12 +84,12 @@ func TestProtection(t *testing.T) {
 // TestUseAfterDecision checks the race between maintenance and a PUT: maintenance decides to remove an old shard, a PUT
 // stores or leases it, and only then does the removal arrive.
 func TestUseAfterDecision(t *testing.T) {
-	for _, delay := range []time.Duration{0, time.Nanosecond, maxPass / 2} {
+	for _, delay := range []time.Duration{0, time.Nanosecond, maxDecisionAge / 2} {
 		synctest.Test(t, func(t *testing.T) {
-			s := open(t, t.TempDir())
-			leased, content := shard(t, "leased")
+			s := openStore(t, t.TempDir())
+			leased, content := firstShard(t, "leased")
 			commit(t, s, leased, content)
-			stored, content := shard(t, "stored")
+			stored, content := firstShard(t, "stored")
 			commit(t, s, stored, content)
 			time.Sleep(2 * time.Hour)
 			decided := s.Clock()
@@ -110,29 +110,29 @@ func TestUseAfterDecision(t *testing.T) {
 // just before the start.
 func TestDecisionSoonAfterStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := open(t, t.TempDir())
-		name, _ := shard(t, "not used since the start")
+		s := openStore(t, t.TempDir())
+		name, _ := firstShard(t, "not used since the start")
 		time.Sleep(time.Hour - time.Second)
 		decided := s.Clock()
 		time.Sleep(2 * time.Second)
-		require.ErrorIs(t, s.uses.check(name, decided), ErrInUse, "a decision from soon after the start is accepted later")
-		require.NoError(t, s.uses.check(name, s.Clock()), "a shard that nobody has used since the start is still protected")
+		require.ErrorIs(t, s.uses.checkUnused(name, decided), ErrInUse, "a decision from soon after the start is accepted later")
+		require.NoError(t, s.uses.checkUnused(name, s.Clock()), "a shard that nobody has used since the start is still protected")
 	})
 }
 
 // TestOldDecisions checks that the store refuses a decision that is so old that later leases may be forgotten.
 func TestOldDecisions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := open(t, t.TempDir())
-		name, content := shard(t, "hello, world")
+		s := openStore(t, t.TempDir())
+		name, content := firstShard(t, "hello, world")
 		commit(t, s, name, content)
 		time.Sleep(time.Hour + time.Second)
 		decided := s.Clock()
 		_, err := s.Lease(name)
 		require.NoError(t, err)
 		for range 20 {
-			time.Sleep(maxPass)
-			other, content := shard(t, fmt.Sprint("another", time.Now()))
+			time.Sleep(maxDecisionAge)
+			other, content := firstShard(t, fmt.Sprint("another", time.Now()))
 			commit(t, s, other, content)
 			requireInUse(t, s, name, decided)
 		}
@@ -142,23 +142,23 @@ func TestOldDecisions(t *testing.T) {
 // TestSweepKeepsUsesThatCount checks that the store remembers an expired lease while a decision from its time is valid.
 func TestSweepKeepsUsesThatCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := open(t, t.TempDir())
+		s := openStore(t, t.TempDir())
 		time.Sleep(2 * time.Hour)
-		name, content := shard(t, "hello, world")
+		name, content := firstShard(t, "hello, world")
 		commit(t, s, name, content)
 		time.Sleep(time.Hour - time.Second)
 		decided := s.Clock()
-		time.Sleep(maxPass - time.Second)
-		other, content := shard(t, "other")
+		time.Sleep(maxDecisionAge - time.Second)
+		other, content := firstShard(t, "other")
 		commit(t, s, other, content) // forgets old uses
 		requireInUse(t, s, name, decided)
 	})
 }
 
-// TestLimitsOfCheck tries both sides of each limit, with an age that is shorter and one that is longer than maxPass.
+// TestLimitsOfCheck tries both sides of each limit, with an age that is shorter and one that is longer than maxDecisionAge.
 func TestLimitsOfCheck(t *testing.T) {
 	const day = 24 * time.Hour
-	for _, age := range []time.Duration{time.Minute, 5 * maxPass} {
+	for _, age := range []time.Duration{time.Minute, 5 * maxDecisionAge} {
 		for _, test := range []struct {
 			what                 string
 			use, unused, delayed time.Duration // from the start to the use (0: none), the decision, and the check
@@ -168,26 +168,26 @@ func TestLimitsOfCheck(t *testing.T) {
 			{"decided more than u.age after the start", 0, age + 1, 0, nil},
 			{"decided exactly u.age after a use", day, age, 0, ErrInUse},
 			{"decided more than u.age after a use", day, age + 1, 0, nil},
-			{"decided exactly maxPass ago", day, age + 1, maxPass, nil},
-			{"decided more than maxPass ago", day, age + 1, maxPass + 1, ErrInUse},
-			{"decided more than maxPass ago, of a shard that was never used", 0, day, maxPass + 1, ErrInUse},
-			{"decided exactly maxPass ago, and u.age after a use that note must not forget yet", day, age, maxPass, ErrInUse},
+			{"decided exactly maxDecisionAge ago", day, age + 1, maxDecisionAge, nil},
+			{"decided more than maxDecisionAge ago", day, age + 1, maxDecisionAge + 1, ErrInUse},
+			{"decided more than maxDecisionAge ago, of a shard that was never used", 0, day, maxDecisionAge + 1, ErrInUse},
+			{"decided exactly maxDecisionAge ago, and u.age after a use that record must not forget yet", day, age, maxDecisionAge, ErrInUse},
 		} {
 			synctest.Test(t, func(t *testing.T) {
 				s, blob := &Store{uses: newUses(age)}, strings.Repeat("0", 64)
 				if time.Sleep(test.use); test.use > 0 {
-					s.uses.note(blob + ".0")
+					s.uses.record(blob + ".0")
 				}
 				time.Sleep(test.unused)
 				clock := s.Clock()
 				time.Sleep(test.delayed)
 				for range 2 {
-					err := s.uses.check(blob+".0", clock)
-					require.ErrorIs(t, err, test.want, "with an age of %v, check must return %v for a removal %s",
+					err := s.uses.checkUnused(blob+".0", clock)
+					require.ErrorIs(t, err, test.want, "with an age of %v, checkUnused must return %v for a removal %s",
 						age, errorName(test.want), test.what)
 					requireUnlocked(t, s.uses)
-					s.uses.sweep = 0
-					s.uses.note(blob + ".1") // another shard, and a sweep: neither may change the answer
+					s.uses.nextSweep = 0
+					s.uses.record(blob + ".1") // another shard, and a sweep: neither may change the answer
 					requireUnlocked(t, s.uses)
 				}
 			})
@@ -199,7 +199,7 @@ func errorName(err error) string { return map[error]string{nil: "nil", ErrInUse:
 
 func requireUnlocked(t *testing.T, u *uses) {
 	t.Helper()
-	require.True(t, u.mu.TryLock(), "note or check returns without unlocking u.mu")
+	require.True(t, u.mu.TryLock(), "record or checkUnused returns without unlocking u.mu")
 	u.mu.Unlock()
 }
 
@@ -210,10 +210,10 @@ func TestForeignClocks(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		now := fmt.Sprint(" ", int64(2*time.Minute))
 		for _, clock := range []string{
-			"", now, now[1:], "another" + now, u.run + "0" + now, u.run[:8] + now,
-			u.run, u.run + " ", u.run + " soon", u.run + " -1", u.run + " 99999999999999999999",
+			"", now, now[1:], "another" + now, u.runID + "0" + now, u.runID[:8] + now,
+			u.runID, u.runID + " ", u.runID + " soon", u.runID + " -1", u.runID + " 99999999999999999999",
 		} {
-			require.ErrorIs(t, u.check("shard", clock), ErrInUse, "the clock %q is not refused with ErrInUse", clock)
+			require.ErrorIs(t, u.checkUnused("shard", clock), ErrInUse, "the clock %q is not refused with ErrInUse", clock)
 			requireUnlocked(t, u)
 		}
 	})
@@ -225,34 +225,34 @@ func TestOldUsesAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := newUses(time.Minute)
 		for i := range 200 {
-			time.Sleep(maxPass)
-			u.note(fmt.Sprint("hourly ", i))
-			require.LessOrEqual(t, len(u.last), 10, "note does not forget old uses")
+			time.Sleep(maxDecisionAge)
+			u.record(fmt.Sprint("hourly ", i))
+			require.LessOrEqual(t, len(u.last), 10, "record does not forget old uses")
 		}
 		for i := range 100 {
 			time.Sleep(time.Millisecond)
-			u.note(fmt.Sprint("burst ", i))
+			u.record(fmt.Sprint("burst ", i))
 		}
-		time.Sleep(u.age + maxPass - 100*time.Millisecond)
+		time.Sleep(u.age + maxDecisionAge - 100*time.Millisecond)
 		sweeps := 0
 		for range 100 { // each time, one more use is old enough
 			time.Sleep(time.Millisecond)
 			before := len(u.last)
-			if u.note("again"); len(u.last) < before {
+			if u.record("again"); len(u.last) < before {
 				sweeps++
 			}
 		}
-		require.Less(t, sweeps, 10, "note goes through all uses in every call, instead of waiting until u.sweep")
+		require.Less(t, sweeps, 10, "record goes through all uses in every call, instead of waiting until u.nextSweep")
 	})
 }
 
-// TestUsesAreLocked checks that note and check take the lock. The race detector finds what they do outside of it.
+// TestUsesAreLocked checks that record and checkUnused take the lock. The race detector finds what they do outside of it.
 func TestUsesAreLocked(t *testing.T) {
 	s := &Store{uses: newUses(time.Minute)}
 	s.uses.start = s.uses.start.Add(-time.Hour)
 	for name, call := range map[string]func(){
-		"note":  func() { s.uses.note("shard") },
-		"check": func() { _ = s.uses.check("shard", s.Clock()) },
+		"record":      func() { s.uses.record("shard") },
+		"checkUnused": func() { _ = s.uses.checkUnused("shard", s.Clock()) },
 	} {
 		require.True(t, waitsFor(t, &s.uses.mu, call), "%s does not lock u.mu, although requests run concurrently", name)
 	}
@@ -262,9 +262,9 @@ func TestUsesAreLocked(t *testing.T) {
 		for i := range 8 {
 			requests.Go(func() {
 				for range 20 {
-					time.Sleep(maxPass + time.Second)
-					_ = s.uses.check("shard", s.Clock())
-					s.uses.note(fmt.Sprint(i))
+					time.Sleep(maxDecisionAge + time.Second)
+					_ = s.uses.checkUnused("shard", s.Clock())
+					s.uses.record(fmt.Sprint(i))
 				}
 			})
 		}
@@ -290,7 +290,7 @@ func waitsFor(t *testing.T, mu *sync.Mutex, call func()) bool {
 // TestList lists the shards after a name. Other files must be left out, and an error of do must end the list.
 func TestList(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
+	s := openStore(t, root)
 	var names []string
 	for i := range 50 {
 		names = append(names, fmt.Sprintf("%02x%062x.%d", i/10*60, i, i%6))
@@ -337,7 +337,7 @@ func TestListKeepsOnePartition(t *testing.T) {
 	for partition := range 20 {
 		plant(t, pathOf(root, nameIn(partition, 0)), "")
 	}
-	s, late, kept := open(t, root), nameIn(1, 1), 0
+	s, late, kept := openStore(t, root), nameIn(1, 1), 0
 	var listed []string
 	var originals []weak.Pointer[byte] // nil once the garbage collector has freed the name
 	require.NoError(t, s.List("", func(name string) error {
@@ -358,7 +358,7 @@ func TestListKeepsOnePartition(t *testing.T) {
 // TestListOfBrokenDisk takes a partition away during a list, and then the disk. Neither may look empty.
 func TestListOfBrokenDisk(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
+	s := openStore(t, root)
 	for _, partition := range []int{0x00, 0x3c, 0xf0} {
 		plant(t, pathOf(root, nameIn(partition, 0)), "")
 	}
@@ -376,7 +376,7 @@ func TestListOfBrokenDisk(t *testing.T) {
 func TestListSkipsPartitions(t *testing.T) {
 	const many = 200
 	root := t.TempDir()
-	s := open(t, root)
+	s := openStore(t, root)
 	for i := range many {
 		plant(t, pathOf(root, nameIn(0, i)), "")
 	}
@@ -387,29 +387,29 @@ func TestListSkipsPartitions(t *testing.T) {
 // TestListAdopts puts a file back behind the store's back. Once maintenance counts it, readers must find it too.
 func TestListAdopts(t *testing.T) {
 	root := t.TempDir()
-	s, other := open(t, root), "00-not-ours"
+	s, other := openStore(t, root), "00-not-ours"
 	plant(t, pathOf(root, nameIn(0, 0)), "")
 	plant(t, pathOf(root, other), "")
 	require.NoError(t, s.List("", func(name string) error {
-		require.True(t, s.indexed(name), "List does not call s.adopt before do, so readers do not find a listed shard")
+		require.True(t, s.isIndexed(name), "List does not call s.indexIfPresent before do, so readers do not find a listed shard")
 		return nil
 	}), "List fails although the disk is fine")
-	require.False(t, s.indexed(other), "List adopts a file that is no shard")
+	require.False(t, s.isIndexed(other), "List indexes a file that is no shard")
 }
 
 // TestScrub verifies a missing, an intact and a corrupt shard, no faster than the rate allows.
 func TestScrub(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
-	name, content := shard(t, "hello, world")
+	s := openStore(t, root)
+	name, content := firstShard(t, "hello, world")
 	_, _, err := s.Scrub(t.Context(), name, 1000)
 	require.ErrorIs(t, err, fs.ErrNotExist)
 	commit(t, s, name, content)
 	start := time.Now()
 	read, encoding, err := s.Scrub(t.Context(), name, int64(4*len(content)))
 	require.NoError(t, err, "an intact shard cannot be verified through slowReader")
-	require.EqualValues(t, len(content), read, "r.read is not the number of bytes that were read")
-	want, err := verify(strings.NewReader(content), int64(len(content)), name)
+	require.EqualValues(t, len(content), read, "r.bytesRead is not the number of bytes that were read")
+	want, err := verifyShard(strings.NewReader(content), int64(len(content)), name)
 	require.NoError(t, err)
 	require.Equal(t, want, encoding)
 	require.GreaterOrEqual(t, time.Since(start), 240*time.Millisecond, "the shard is read faster than the rate allows")
@@ -425,9 +425,9 @@ func TestScrub(t *testing.T) {
 func TestStartProtects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		root := t.TempDir()
-		name, content := shard(t, "hello, world")
+		name, content := firstShard(t, "hello, world")
 		plant(t, pathOf(root, name), content)
-		s := open(t, root)
+		s := openStore(t, root)
 		time.Sleep(time.Hour - time.Second)
 		requireInUse(t, s, name, s.Clock())
 		time.Sleep(2 * time.Second)
@@ -491,7 +491,7 @@ func TestSlowReaderKeepsPace(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			disk := slowDisk{content: strings.Repeat("x", 250), takes: test.disk}
-			r := &slowReader{ReaderAt: disk, ctx: t.Context(), rate: test.rate, start: time.Now(), read: test.read}
+			r := &slowReader{ReaderAt: disk, ctx: t.Context(), rate: test.rate, start: time.Now(), bytesRead: test.read}
 			n, err := r.ReadAt(make([]byte, 250), 0)
 			require.NoError(t, err, "ReadAt fails although the disk does not")
 			require.Equal(t, 250, n, "ReadAt does not read all the bytes that were asked for")
@@ -513,7 +513,7 @@ func TestSlowReaderChangesNothing(t *testing.T) {
 					require.Same(t, io.EOF, err, "ReadAt wraps io.EOF, which callers compare with ==")
 				}
 				require.Equal(t, "world", string(p[:n]), "ReadAt does not return the bytes at off that came with an error")
-				require.EqualValues(t, 5, r.read, "r.read is not the number of bytes that the disk has returned")
+				require.EqualValues(t, 5, r.bytesRead, "r.bytesRead is not the number of bytes that the disk has returned")
 				requireTook(t, r, max(disk.takes, 5*time.Second/time.Duration(rate)),
 					"after a read with an error, ReadAt does not wait for exactly the bytes that came with it")
 			})

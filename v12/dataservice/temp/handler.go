@@ -13,15 +13,16 @@ import (
 )
 
 // Handler serves /temp/NAME and /temp/ID.
-func Handler(us *Uploads) http.Handler {
+func Handler(uploads *Uploads) http.Handler {
 	return httpd.Methods{
-		http.MethodPost:   us.post,
-		http.MethodPatch:  us.patch,
-		http.MethodPut:    us.commit,
-		http.MethodDelete: us.delete,
+		http.MethodPost:   uploads.post,
+		http.MethodPatch:  uploads.patch,
+		http.MethodPut:    uploads.commit,
+		http.MethodDelete: uploads.delete,
 	}
 }
 
+// post starts an upload and responds with its ID.
 func (us *Uploads) post(w http.ResponseWriter, r *http.Request) error {
 	name, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
@@ -30,68 +31,91 @@ func (us *Uploads) post(w http.ResponseWriter, r *http.Request) error {
 	if _, _, err := rs.ParseName(name); err != nil {
 		return err
 	}
-	size, err := strconv.ParseUint(r.Header.Get("Size"), 10, 63)
+
+	sizeHeader := r.Header.Get("Size")
+	size, err := strconv.ParseUint(sizeHeader, 10, 63) // 63 bits fit into an int64
 	if err != nil {
-		return httpd.Errorf(http.StatusBadRequest, "header Size: %.40q is not a number of bytes", r.Header.Get("Size"))
+		return httpd.Errorf(http.StatusBadRequest, "header Size: %.40q is not a number of bytes", sizeHeader)
 	}
-	id, err := us.begin(name, int64(size), r.Header.Get("Reserve") == "use")
+
+	usesReserve := r.Header.Get("Reserve") == "use"
+	id, err := us.begin(name, int64(size), usesReserve)
 	if err != nil {
 		return err
 	}
+
 	_, err = fmt.Fprintln(w, id)
 	return err
 }
 
-// takeRequested takes the upload whose ID is in the request's path.
-func (us *Uploads) takeRequested(r *http.Request) (id string, u *upload, err error) {
-	id, err = names.FromPath(r.URL.EscapedPath())
+// patch appends the body to an upload. If the body breaks off or is too long, patch drops the
+// upload. The timeout is long, because the API service waits for its own client.
+func (us *Uploads) patch(w http.ResponseWriter, r *http.Request) error {
+	id, upload, err := us.takeRequested(r)
+	if err != nil {
+		return err
+	}
+
+	body := httpd.NewBodyWithin(w, r, lifetime)
+	n, err := upload.file.Append(writeback.Reader(body))
+	if err != nil {
+		return errors.Join(err, upload.file.Drop())
+	}
+
+	upload.written += n
+	if upload.written > upload.size {
+		err := httpd.Errorf(http.StatusBadRequest, "%d bytes were sent, at most %d announced",
+			upload.written, upload.size)
+		return errors.Join(err, upload.file.Drop())
+	}
+
+	us.release(id, upload)
+	return nil
+}
+
+// commit stores an upload under its name and returns 200, or 204 if the store already has the file.
+func (us *Uploads) commit(w http.ResponseWriter, r *http.Request) error {
+	_, upload, err := us.takeRequested(r)
+	if err != nil {
+		return err
+	}
+
+	isNew, err := us.store.Commit(upload.file, upload.name)
+	if err != nil {
+		return err
+	}
+	if !isNew {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return nil
+}
+
+// delete drops an upload and its file.
+func (us *Uploads) delete(w http.ResponseWriter, r *http.Request) error {
+	_, upload, err := us.takeRequested(r)
+	if err != nil {
+		return err
+	}
+
+	if err := upload.file.Drop(); err != nil {
+		return err
+	}
+
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// takeRequested returns the ID in the request's path, and that upload. No other request can use the
+// upload until the caller releases it.
+func (us *Uploads) takeRequested(r *http.Request) (string, *upload, error) {
+	id, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
 		return "", nil, err
 	}
-	u, err = us.take(id)
-	return id, u, err
-}
 
-// patch appends the body to an upload. If the body breaks off or is too long, patch drops the upload. The timeout is
-// long, because the API service waits for its own client.
-func (us *Uploads) patch(w http.ResponseWriter, r *http.Request) error {
-	id, u, err := us.takeRequested(r)
+	upload, err := us.take(id)
 	if err != nil {
-		return err
+		return "", nil, err
 	}
-	n, err := u.file.Append(writeback.Reader(httpd.NewBodyWithin(w, r, lifetime)))
-	u.written += n
-	if err == nil && u.written > u.size {
-		err = httpd.Errorf(http.StatusBadRequest, "%d bytes were sent, at most %d announced", u.written, u.size)
-	}
-	if err != nil {
-		return errors.Join(err, u.file.Drop())
-	}
-	us.put(id, u)
-	return nil
-}
-
-// commit stores an upload under its name and returns 200, or 204 if the store already has that file.
-func (us *Uploads) commit(w http.ResponseWriter, r *http.Request) error {
-	_, u, err := us.takeRequested(r)
-	if err != nil {
-		return err
-	}
-	isNew, err := us.store.Commit(u.file, u.name)
-	if err == nil && !isNew {
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return err
-}
-
-func (us *Uploads) delete(w http.ResponseWriter, r *http.Request) error {
-	_, u, err := us.takeRequested(r)
-	if err != nil {
-		return err
-	}
-	if err := u.file.Drop(); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	return id, upload, nil
 }

@@ -14,32 +14,42 @@ import (
 	"gostore/common/metrics"
 )
 
-// deadlines records the last deadline for reading the body of a request.
-type deadlines struct {
-	http.ResponseWriter
-	read time.Time
+// newTestUploads returns an Uploads that commits to a new store in root.
+func newTestUploads(t *testing.T, root string) *Uploads {
+	dir, err := files.Open(root)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, dir.Close()) })
+
+	s, err := store.Open(dir, time.Hour, metrics.New())
+	require.NoError(t, err)
+	return NewUploads(s)
 }
 
-func (d *deadlines) SetReadDeadline(at time.Time) error {
-	d.read = at
+// deadlineRecorder records the last deadline for reading the body of a request.
+type deadlineRecorder struct {
+	http.ResponseWriter
+	deadline time.Time
+}
+
+func (d *deadlineRecorder) SetReadDeadline(deadline time.Time) error {
+	d.deadline = deadline
 	return nil
 }
 
-// TestPatchWaitsLong checks the timeout of a PATCH. If it is short, the uploads of slow clients break, because the API
-// service passes their bytes on as they come. If there is none, a frozen API service blocks the upload forever.
+// TestPatchWaitsLong checks the timeout of a PATCH. If it is short, the uploads of slow clients
+// break, because the API service passes their bytes on as they come. If there is none, a frozen API
+// service blocks the upload forever.
 func TestPatchWaitsLong(t *testing.T) {
-	dir, err := files.Open(t.TempDir())
-	require.NoError(t, err)
-	defer func() { require.NoError(t, dir.Close()) }()
-	s, err := store.Open(dir, time.Hour, metrics.New())
-	require.NoError(t, err)
-	us := NewUploads(s)
-	id, err := us.begin("name", 5, false)
+	uploads := newTestUploads(t, t.TempDir())
+	id, err := uploads.begin("name", 5, false)
 	require.NoError(t, err)
 
-	w, start := &deadlines{ResponseWriter: httptest.NewRecorder()}, time.Now()
-	require.NoError(t, us.patch(w, httptest.NewRequest(http.MethodPatch, "/temp/"+id, strings.NewReader("hello"))))
-	require.False(t, w.read.IsZero(), "patch reads the body without a timeout")
-	timeout := w.read.Sub(start).Round(time.Second)
+	w := &deadlineRecorder{ResponseWriter: httptest.NewRecorder()}
+	r := httptest.NewRequest(http.MethodPatch, "/temp/"+id, strings.NewReader("hello"))
+	start := time.Now()
+	require.NoError(t, uploads.patch(w, r))
+
+	require.False(t, w.deadline.IsZero(), "patch reads the body without a timeout")
+	timeout := w.deadline.Sub(start).Round(time.Second)
 	require.Greater(t, timeout, time.Minute, "patch gives up after a pause of %v, so slow uploads break", timeout)
 }

@@ -13,15 +13,27 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// TestAnnounceBeforeConnected checks that heartbeats are retried quickly while there is no connection.
+// countingDisk counts the attempts to send a heartbeat: each asks for the free space.
+type countingDisk struct{ calls int }
+
+func (d *countingDisk) free() (int64, error) {
+	d.calls++
+	return 0, nil
+}
+
+// TestAnnounceBeforeConnected checks that heartbeats are retried quickly while there is no
+// connection.
 func TestAnnounceBeforeConnected(t *testing.T) {
 	broker, err := rabbitmq.New("amqp://localhost", "", nil, metrics.New(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
+
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), interval-time.Nanosecond)
 		defer cancel()
-		tries := 0
-		Announce(ctx, broker, "localhost:12345", "ID", func() (int64, error) { tries++; return 0, nil })
-		require.EqualValues(t, interval/retry, tries, "a heartbeat that could not be sent is not tried again after retry")
+
+		disk := &countingDisk{}
+		Announce(ctx, broker, "localhost:12345", "ID", disk.free)
+		require.EqualValues(t, interval/retryPause, disk.calls,
+			"a heartbeat that could not be sent is not tried again after retryPause")
 	})
 }

@@ -9,22 +9,24 @@ import (
 	"gostore/common/httpd"
 )
 
-// check reads the file, but sends nothing. An unreadable file counts as corrupt.
-func (h *handler) check(_ http.ResponseWriter, r *http.Request) error {
+// checkBlob verifies a file, but does not send it. The error is a 404 if the file is missing,
+// corrupt or unreadable.
+func (h *handler) checkBlob(_ http.ResponseWriter, r *http.Request) error {
 	name, err := nameOf(r)
 	if err != nil {
 		return err
 	}
+
 	err = h.store.Check(name)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return notFound()
-	case httpd.IsUnavailable(err):
+	if errors.Is(err, fs.ErrNotExist) {
+		return httpd.Errorf(http.StatusNotFound, "there is no such content")
+	}
+	if httpd.IsUnavailable(err) { // the file cannot be read now, but it may be intact
 		return err
-	case err != nil:
-		return fmt.Errorf("%w: %w", httpd.Errorf(http.StatusNotFound, "the content is corrupt or cannot be read"), err)
+	}
+	if err != nil {
+		responseErr := httpd.Errorf(http.StatusNotFound, "the content is corrupt or cannot be read")
+		return fmt.Errorf("%w: %w", responseErr, err)
 	}
 	return nil
 }
-
-func notFound() error { return httpd.Errorf(http.StatusNotFound, "there is no such content") }

@@ -15,15 +15,18 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	f, size, err := h.store.Open(name)
+
+	file, size, err := h.store.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return notFound()
+		return httpd.Errorf(http.StatusNotFound, "there is no such content")
 	}
 	if err != nil {
 		return err
 	}
-	defer f.Close() // opened for reading
+	defer file.Close() // opened for reading
+
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
-	return httpd.SendWithin(w, f, size, peerTimeout)
+
+	return httpd.SendWithin(w, file, size, peerTimeout)
 }

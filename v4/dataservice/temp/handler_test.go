@@ -13,98 +13,129 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter4/dataservice/store"
-	"gostore/common/files"
 	"gostore/common/httpd"
-	"gostore/common/metrics"
 )
 
-// begun is an upload of the file "name".
-type begun struct {
-	*Uploads
-	root, id string
+// testUpload is an upload of the file "name" to a store of its own.
+type testUpload struct {
+	uploads *Uploads
+	root    string
+	id      string
 }
 
-func beginUpload(t *testing.T, size int64) begun {
+func beginUpload(t *testing.T, size int64) testUpload {
 	root := t.TempDir()
-	dir, err := files.Open(root)
+	uploads := newTestUploads(t, root)
+
+	id, err := uploads.begin("name", size)
 	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, dir.Close()) })
-	s, err := store.Open(dir, metrics.New())
-	require.NoError(t, err)
-	us := NewUploads(s)
-	id, err := us.begin("name", size)
-	require.NoError(t, err)
-	return begun{us, root, id}
+	return testUpload{uploads: uploads, root: root, id: id}
 }
 
-// status calls a handler for the upload, and returns the status of the response.
-func (b begun) status(handle func(http.ResponseWriter, *http.Request) error, body io.Reader) int {
-	w := httptest.NewRecorder()
-	if err := handle(&deadlines{ResponseWriter: w}, httptest.NewRequest(http.MethodPut, "/temp/"+b.id, body)); err != nil {
+func (u testUpload) patch(body io.Reader) (status int) {
+	return u.call(u.uploads.patch, body)
+}
+
+func (u testUpload) commit() (status int) {
+	return u.call(u.uploads.commit, nil)
+}
+
+// call calls a handler for the upload, and returns the status of the response.
+func (u testUpload) call(handle func(http.ResponseWriter, *http.Request) error, body io.Reader) int {
+	response := httptest.NewRecorder()
+	w := &deadlineRecorder{ResponseWriter: response}
+	r := httptest.NewRequest(http.MethodPut, "/temp/"+u.id, body)
+
+	if err := handle(w, r); err != nil {
 		return httpd.AsError(err).Status
 	}
-	return w.Code
+	return response.Code
 }
 
 // requireEnded checks that nothing is left of an upload, except its blob if it was committed.
-func (b begun) requireEnded(t *testing.T, committed bool, after string) {
+func (u testUpload) requireEnded(t *testing.T, committed bool, after string) {
 	t.Helper()
-	left, err := os.ReadDir(filepath.Join(b.root, "temp"))
+
+	left, err := os.ReadDir(filepath.Join(u.root, "temp"))
 	require.NoError(t, err)
 	require.Empty(t, left, "the file is left in temp/ after %s", after)
-	require.Empty(t, b.byID, "the upload is still in the list after %s", after)
-	_, err = os.Stat(filepath.Join(b.root, "objects", "name"))
-	require.Equal(t, committed, err == nil, "the blob is stored: %t, after %s", err == nil, after)
-	require.Equal(t, http.StatusNotFound, b.status(b.patch, nil), "patch does not return the error of takeRequested")
-	require.Equal(t, http.StatusNotFound, b.status(b.commit, nil), "commit does not return the error of takeRequested")
+	require.Empty(t, u.uploads.byID, "the upload is still in the list after %s", after)
+
+	path := filepath.Join(u.root, "objects", "name")
+	if committed {
+		require.FileExists(t, path, "the blob is not stored after %s", after)
+	} else {
+		require.NoFileExists(t, path, "the blob is stored after %s", after)
+	}
+
+	status := u.patch(nil)
+	require.Equal(t, http.StatusNotFound, status, "patch does not return the error of takeRequested")
+	status = u.commit()
+	require.Equal(t, http.StatusNotFound, status, "commit does not return the error of takeRequested")
 }
 
 // TestBadPatchDrops sends two of five bytes, and then a PATCH that must end the upload.
 func TestBadPatchDrops(t *testing.T) {
-	for what, body := range map[string]io.Reader{
-		"a PATCH with too many bytes":   strings.NewReader("llo!"),
-		"a chunked PATCH with too many": io.MultiReader(strings.NewReader("llo!")),
-		"a PATCH that breaks off":       io.MultiReader(strings.NewReader("l"), iotest.ErrReader(io.ErrUnexpectedEOF)),
-	} {
-		b := beginUpload(t, 5)
-		require.Equal(t, http.StatusOK, b.status(b.patch, strings.NewReader("he")), "a PATCH with a part does not get 200")
-		got := b.status(b.patch, body)
-		require.Equal(t, http.StatusBadRequest, got, "%s gets %d instead of 400", what, got)
-		b.requireEnded(t, false, what)
+	chunked := io.MultiReader(strings.NewReader("llo!")) // hides the length
+	broken := io.MultiReader(strings.NewReader("l"), iotest.ErrReader(io.ErrUnexpectedEOF))
+	bodies := map[string]io.Reader{
+		"a PATCH with too many bytes":         strings.NewReader("llo!"),
+		"a chunked PATCH with too many bytes": chunked,
+		"a PATCH that breaks off":             broken,
+	}
+
+	for what, body := range bodies {
+		upload := beginUpload(t, 5)
+		status := upload.patch(strings.NewReader("he"))
+		require.Equal(t, http.StatusOK, status, "a PATCH with the first bytes does not get 200")
+
+		status = upload.patch(body)
+		require.Equal(t, http.StatusBadRequest, status, "%s gets %d instead of 400", what, status)
+		upload.requireEnded(t, false, what)
 	}
 }
 
 // TestCommitEndsUpload commits uploads that are complete, incomplete, and cannot be stored.
 func TestCommitEndsUpload(t *testing.T) {
-	for _, test := range []struct {
-		what, body string
-		size       int64
-		status     int
+	tests := []struct {
+		what string
+		body string
+		size int64
+		want int
 	}{
-		{"the commit of a complete upload", "hello", 5, http.StatusOK},
-		{"the commit of an empty upload", "", 0, http.StatusOK},
-		{"the commit of an incomplete upload", "hell", 5, http.StatusBadRequest},
-	} {
-		b := beginUpload(t, test.size)
-		require.Equal(t, http.StatusOK, b.status(b.patch, strings.NewReader(test.body)), "a valid PATCH does not get 200")
-		got := b.status(b.commit, nil)
-		require.Equal(t, test.status, got, "%s gets %d instead of %d", test.what, got, test.status)
-		b.requireEnded(t, got == http.StatusOK, test.what)
+		{what: "the commit of a complete upload", body: "hello", size: 5, want: http.StatusOK},
+		{what: "the commit of an empty upload", body: "", size: 0, want: http.StatusOK},
+		{what: "the commit of an incomplete upload", body: "hell", size: 5, want: http.StatusBadRequest},
 	}
-	b := beginUpload(t, 0)
-	require.NoError(t, os.Remove(filepath.Join(b.root, "objects")))
-	require.GreaterOrEqual(t, b.status(b.commit, nil), http.StatusInternalServerError,
+	for _, test := range tests {
+		upload := beginUpload(t, test.size)
+		status := upload.patch(strings.NewReader(test.body))
+		require.Equal(t, http.StatusOK, status, "a valid PATCH does not get 200")
+
+		status = upload.commit()
+		require.Equal(t, test.want, status, "%s gets %d instead of %d", test.what, status, test.want)
+		upload.requireEnded(t, status == http.StatusOK, test.what)
+	}
+
+	upload := beginUpload(t, 0)
+	require.NoError(t, os.Remove(filepath.Join(upload.root, "objects")))
+	status := upload.commit()
+	require.GreaterOrEqual(t, status, http.StatusInternalServerError,
 		"commit does not return the error of us.store.Commit")
 }
 
 // TestPatchStreams checks that patch does not keep the body in memory.
 func TestPatchStreams(t *testing.T) {
 	const size = 4 << 20
-	b, body := beginUpload(t, size), strings.NewReader(strings.Repeat("a", size))
+	upload := beginUpload(t, size)
+	body := strings.NewReader(strings.Repeat("a", size))
+
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	require.Equal(t, http.StatusOK, b.status(b.patch, body), "a valid PATCH does not get 200")
+	status := upload.patch(body)
 	runtime.ReadMemStats(&after)
-	require.Less(t, int(after.TotalAlloc-before.TotalAlloc), size/2, "patch keeps the body in memory")
+
+	require.Equal(t, http.StatusOK, status, "a valid PATCH does not get 200")
+	allocated := int(after.TotalAlloc - before.TotalAlloc)
+	require.Less(t, allocated, size/2, "patch keeps the body in memory")
 }

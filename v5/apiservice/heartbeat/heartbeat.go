@@ -1,9 +1,9 @@
-// Package heartbeat tracks which data services are alive: those that have sent a heartbeat in the last few seconds.
+// Package heartbeat tracks which data services are alive: those that have sent a heartbeat in the
+// last few seconds.
 package heartbeat
 
 import (
 	"context"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -16,18 +16,20 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// exchange receives the heartbeats of data services. Each begins with an address and the number of free bytes.
+// exchange receives the heartbeats of data services. Each begins with an address and the number of
+// free bytes.
 const exchange = "apiServers"
 
 const (
 	// lifetime is how long a data service counts as alive after its last heartbeat.
 	lifetime = 5 * time.Second
-	// roundTime is how long it takes to hear from every data service. Each sends a heartbeat once a second.
-	// After a restart of the broker it may take half a second longer to reconnect.
+	// roundTime is how long it takes to hear from every data service. Each sends a heartbeat once a
+	// second. After a restart of the broker it may take half a second longer to reconnect.
 	roundTime = 1500 * time.Millisecond
 	// maxServices limits the memory that forged heartbeats can take.
 	maxServices = 500
-	// maxMessage is the maximum length of a heartbeat, in bytes. A DNS name has at most 253 bytes, a number 19, an ID 26.
+	// maxMessage is the maximum length of a heartbeat, in bytes. A DNS name has at most 253 bytes,
+	// a number 19, an ID 26.
 	maxMessage = 400
 )
 
@@ -37,6 +39,7 @@ type Monitor struct {
 
 	mu   sync.Mutex
 	last map[string]beat // by address
+
 }
 
 // beat is the last heartbeat of a data service.
@@ -48,12 +51,15 @@ type beat struct {
 // NewMonitor returns a monitor that listens while broker runs.
 func NewMonitor(broker *rabbitmq.Client) *Monitor {
 	m := &Monitor{broker: broker, last: map[string]beat{}}
-	broker.Subscribe(exchange, func(_ context.Context, beat rabbitmq.Message) { m.hear(beat.Body) })
+
+	broker.Subscribe(exchange, func(_ context.Context, message rabbitmq.Message) {
+		m.hear(message.Body)
+	})
 	return m
 }
 
-// hear records a heartbeat. It ignores messages that do not begin with HOST:PORT, because the API service sends
-// requests to that address.
+// hear records a heartbeat. It ignores messages that do not begin with HOST:PORT, because the API
+// service sends requests to that address.
 func (m *Monitor) hear(body []byte) {
 	if len(body) > maxMessage {
 		return
@@ -62,46 +68,76 @@ func (m *Monitor) hear(body []byte) {
 	if !ok {
 		return
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	m.forgetDead()
-	if _, known := m.last[address]; known || len(m.last) < maxServices {
-		m.last[address] = beat{time.Now(), free}
+	_, known := m.last[address]
+	if !known && len(m.last) >= maxServices {
+		return
 	}
+
+	m.last[address] = beat{heard: time.Now(), free: free}
 }
 
 // parse returns the address and the free bytes in a heartbeat. It ignores further fields.
 func parse(message string) (address string, free int64, ok bool) {
 	address, rest, _ := strings.Cut(message, " ")
-	number, _, _ := strings.Cut(rest, " ")
-	n, err := strconv.ParseUint(number, 10, 63)
-	return address, int64(n), err == nil && peer.IsAddress(address)
+	if !peer.IsAddress(address) {
+		return "", 0, false
+	}
+
+	digits, _, _ := strings.Cut(rest, " ")
+	number, err := strconv.ParseUint(digits, 10, 63) // 63 bits fit into an int64
+	if err != nil {
+		return "", 0, false
+	}
+	return address, int64(number), true
 }
 
-// forgetDead removes data services without a recent heartbeat. It removes none while the broker is unreachable or in
-// an alarm, and for one lifetime afterwards, because heartbeats cannot arrive then. The caller must hold mu.
+// forgetDead removes data services without a recent heartbeat. Heartbeats cannot arrive while the
+// broker is unreachable or refuses messages, so it removes none then, and for one lifetime
+// afterwards. The caller must hold mu.
 func (m *Monitor) forgetDead() {
-	since, err := m.broker.Since()
-	if err != nil || time.Since(since) <= lifetime {
+	listeningSince, err := m.broker.Since()
+	if err != nil {
 		return
 	}
-	maps.DeleteFunc(m.last, func(_ string, b beat) bool { return time.Since(b.heard) > lifetime })
+	if time.Since(listeningSince) <= lifetime {
+		return
+	}
+
+	for address, last := range m.last {
+		if time.Since(last.heard) > lifetime {
+			delete(m.last, address)
+		}
+	}
 }
 
-// Live returns the addresses of the live data services, sorted. If there may be others, incomplete is an error to send
-// to the client, because an object on one of the others would look missing.
-func (m *Monitor) Live() (addresses []string, incomplete error) {
-	since, err := m.broker.Since()
+// Live returns the addresses of the live data services, sorted. If there may be others, it returns
+// the known ones together with an error for the client, because an object on one of the others
+// would look missing.
+func (m *Monitor) Live() ([]string, error) {
+	listeningSince, brokerErr := m.broker.Since()
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	m.forgetDead()
-	addresses = slices.Sorted(maps.Keys(m.last))
-	switch {
-	case err != nil:
-		return addresses, err
-	case time.Since(since) < roundTime:
+	var addresses []string
+	for address := range m.last {
+		addresses = append(addresses, address)
+	}
+	slices.Sort(addresses)
+
+	if brokerErr != nil {
+		return addresses, brokerErr
+	}
+	if time.Since(listeningSince) < roundTime {
 		return addresses, httpd.Unavailable("just connected to the message broker, the data services are not known yet")
-	case len(addresses) == 0:
+	}
+	if len(addresses) == 0 {
 		return nil, httpd.Unavailable("no data service is alive")
 	}
 	return addresses, nil
@@ -109,23 +145,36 @@ func (m *Monitor) Live() (addresses []string, incomplete error) {
 
 // Ready returns an error if Live may not know all data services.
 func (m *Monitor) Ready() error {
-	_, incomplete := m.Live()
-	return incomplete
+	_, err := m.Live()
+	return err
 }
 
-// Choose returns the data services with space for size bytes of new content (−1: unknown), in random order. If there
-// are fewer than n, it returns all live ones. A data service without space refuses the content.
-func (m *Monitor) Choose(size int64, n int) ([]string, error) {
+// Choose returns the data services with space for size bytes (-1: unknown), in random order. If
+// there are fewer than needed, it returns all live ones. A data service without space then refuses
+// the content itself.
+func (m *Monitor) Choose(size int64, needed int) ([]string, error) {
 	live, err := m.Live()
 	if err != nil {
 		return nil, err
 	}
-	rand.Shuffle(len(live), func(i, k int) { live[i], live[k] = live[k], live[i] })
+	rand.Shuffle(len(live), func(i, k int) {
+		live[i], live[k] = live[k], live[i]
+	})
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	full := func(address string) bool { return m.last[address].free < max(size, 1) }
-	if candidates := slices.DeleteFunc(slices.Clone(live), full); len(candidates) >= n {
-		return candidates, nil
+
+	minFree := max(size, 1) // skip a full disk even if the size is 0 or unknown
+	candidates := make([]string, 0, len(live))
+	for _, address := range live {
+		last := m.last[address]
+		if last.free >= minFree {
+			candidates = append(candidates, address)
+		}
 	}
-	return live, nil
+
+	if len(candidates) < needed {
+		return live, nil
+	}
+	return candidates, nil
 }

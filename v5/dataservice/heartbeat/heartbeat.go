@@ -9,28 +9,43 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// exchange reaches all API services. Each message is an address, the number of free bytes and the ID of a disk.
+// exchange reaches all API services. Each message is an address, the number of free bytes and the
+// ID of a disk.
 const exchange = "apiServers"
 
 const (
 	// interval is the time from one heartbeat to the next.
 	interval = time.Second
-	// retry is the pause after a failed heartbeat. It is short, so that API services soon notice a new data service.
-	retry = interval / 10
+	// retryPause is the pause after a heartbeat that could not be sent. It is short, so that API
+	// services soon notice a new data service.
+	retryPause = interval / 10
 )
 
-// Announce broadcasts the address, free space and disk ID of this data service every second, until ctx is done.
-// While free returns an error it sends nothing, so that API services use other data services.
+// Announce sends a heartbeat every second, until ctx is done. A heartbeat has the address, free
+// space and disk ID of this data service.
 func Announce(ctx context.Context, broker *rabbitmq.Client, address, id string, free func() (int64, error)) {
 	for ctx.Err() == nil {
-		next := interval
-		if bytes, err := free(); err == nil &&
-			broker.Broadcast(ctx, exchange, fmt.Appendf(nil, "%s %d %s", address, bytes, id)) != nil {
-			next = retry
-		}
+		pause := sendHeartbeat(ctx, broker, address, id, free)
+
 		select {
 		case <-ctx.Done():
-		case <-time.After(next):
+		case <-time.After(pause):
 		}
 	}
+}
+
+// sendHeartbeat broadcasts one heartbeat, and returns how long to wait before the next. If free
+// returns an error it sends nothing, so that API services use other data services.
+func sendHeartbeat(ctx context.Context, broker *rabbitmq.Client, address, id string,
+	free func() (int64, error)) time.Duration {
+	freeBytes, err := free()
+	if err != nil {
+		return interval
+	}
+
+	message := fmt.Appendf(nil, "%s %d %s", address, freeBytes, id)
+	if err := broker.Broadcast(ctx, exchange, message); err != nil {
+		return retryPause
+	}
+	return interval
 }

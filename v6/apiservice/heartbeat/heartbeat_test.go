@@ -19,92 +19,122 @@ import (
 	"gostore/tools/stack/broker"
 )
 
-// afterConnecting runs test with a fake clock that starts when the client has connected. The client and the broker keep
-// the real clock, because a fake one does not advance while they wait for the network.
-func afterConnecting(t *testing.T, client *rabbitmq.Client, test func(t *testing.T)) {
-	require.Eventually(t, func() bool { return client.Ready() == nil }, 10*time.Second, time.Millisecond)
-	connected, err := client.Since()
+// newBrokerClient starts a broker for this test, and returns a client that does not run yet.
+func newBrokerClient(t *testing.T) *rabbitmq.Client {
+	server, err := broker.Listen("127.0.0.1:0")
 	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, server.Close()) })
+
+	brokerClient, err := rabbitmq.New(server.URL(), "", nil, metrics.New(), slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	return brokerClient
+}
+
+// runInBackground calls run in a goroutine, and stops it at the end of the test.
+func runInBackground(t *testing.T, run func(context.Context)) {
+	var running sync.WaitGroup
+	running.Go(func() { run(t.Context()) })
+	t.Cleanup(running.Wait)
+}
+
+// afterConnecting runs test with a fake clock that starts when the client has connected. The client
+// and the broker keep the real clock, because a fake one does not advance while they wait for the
+// network.
+func afterConnecting(t *testing.T, brokerClient *rabbitmq.Client, test func(t *testing.T)) {
+	isConnected := func() bool { return brokerClient.Ready() == nil }
+	require.Eventually(t, isConnected, 10*time.Second, time.Millisecond)
+	connectedAt, err := brokerClient.Since()
+	require.NoError(t, err)
+
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(connected))
+		time.Sleep(time.Until(connectedAt))
 		test(t)
 	})
 }
 
 // TestHeartbeats sends the heartbeats of two data services and waits until the monitor knows both.
 func TestHeartbeats(t *testing.T) {
-	server, err := broker.Listen("127.0.0.1:0")
-	require.NoError(t, err)
-	client, err := rabbitmq.New(server.URL(), "", nil, metrics.New(), slog.New(slog.DiscardHandler))
-	require.NoError(t, err)
-	m := NewMonitor(client)
-	_, err = m.Live()
+	brokerClient := newBrokerClient(t)
+	monitor := NewMonitor(brokerClient)
+	_, err := monitor.Live()
 	require.Error(t, err, "Live returns no error although the broker is not connected")
 
-	ctx, stop := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	running.Go(func() { client.Run(ctx) })
-	for address, free := range map[string]int64{"localhost:1": 10, "localhost:2": 1000} {
-		running.Go(func() {
-			heartbeat.Announce(ctx, client, address, "ID", func() (int64, error) { return free, nil })
+	runInBackground(t, brokerClient.Run)
+	for address, freeBytes := range map[string]int64{"localhost:1": 10, "localhost:2": 1000} {
+		free := func() (int64, error) { return freeBytes, nil }
+		runInBackground(t, func(ctx context.Context) {
+			heartbeat.Announce(ctx, brokerClient, address, "ID", free)
 		})
 	}
-	defer func() { stop(); running.Wait(); require.NoError(t, server.Close()) }()
-	require.Eventually(t, func() bool {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		return len(m.last) == 2
-	}, 10*time.Second, time.Millisecond, "the heartbeats of two data services are not recorded")
-	afterConnecting(t, client, func(t *testing.T) {
-		_, err := m.Live()
+
+	knowsBoth := func() bool {
+		monitor.mu.Lock()
+		defer monitor.mu.Unlock()
+		return len(monitor.last) == 2
+	}
+	require.Eventually(t, knowsBoth, 10*time.Second, time.Millisecond,
+		"the heartbeats of two data services are not recorded")
+
+	afterConnecting(t, brokerClient, func(t *testing.T) {
+		_, err := monitor.Live()
 		require.Error(t, err, "Live returns no error although some data services may not have been heard yet")
+
 		time.Sleep(roundTime + time.Millisecond)
-		live, err := m.Live()
+		live, err := monitor.Live()
 		require.NoError(t, err, "Live returns an error although two data services send heartbeats")
 		require.Equal(t, []string{"localhost:1", "localhost:2"}, live, "Live does not return both addresses, sorted")
-		candidates, err := m.Choose(100, 1)
+
+		candidates, err := monitor.Choose(100, 1)
 		require.NoError(t, err)
 		require.Equal(t, []string{"localhost:2"}, candidates, "the free space in a heartbeat is not recorded")
 	})
 }
 
 func TestParse(t *testing.T) {
-	for message, free := range map[string]int64{
-		"localhost:12345 0":                   0,
-		"[::1]:12345 9223372036854775807":     math.MaxInt64,
-		"data-1.example:12345 1099511627776":  1 << 40,
-		"localhost:12345 1 ID":                1,
-		"localhost:12345 1 ID more":           1,
-		"localhost:12345 9223372036854775808": -1, // rejected
-		"localhost:12345 -1":                  -1,
-		"localhost:12345 starting ID":         -1,
-		"localhost:12345":                     -1,
-		"localhost:12345 ":                    -1,
-		"localhost:12345  1":                  -1,
-		"localhost:12345\t1":                  -1,
-		" localhost:12345 1":                  -1,
-		"localhost 1":                         -1,
-		"localhost:12345/x?y=z 1":             -1,
-		"":                                    -1,
-	} {
-		_, got, ok := parse(message)
-		require.Equal(t, free >= 0, ok, "%q", message)
-		if ok {
-			require.Equal(t, free, got, "%q", message)
-		}
+	valid := map[string]int64{
+		"localhost:12345 0":                  0,
+		"[::1]:12345 9223372036854775807":    math.MaxInt64,
+		"data-1.example:12345 1099511627776": 1 << 40,
+		"localhost:12345 1 ID":               1,
+		"localhost:12345 1 ID more":          1,
+	}
+	for message, wantFree := range valid {
+		_, free, ok := parse(message)
+		require.True(t, ok, "parse refuses %q", message)
+		require.Equal(t, wantFree, free, "parse returns the wrong free space for %q", message)
+	}
+
+	invalid := []string{
+		"localhost:12345 9223372036854775808",
+		"localhost:12345 -1",
+		"localhost:12345 starting ID",
+		"localhost:12345",
+		"localhost:12345 ",
+		"localhost:12345  1",
+		"localhost:12345\t1",
+		" localhost:12345 1",
+		"localhost 1",
+		"localhost:12345/x?y=z 1",
+		"",
+	}
+	for _, message := range invalid {
+		_, _, ok := parse(message)
+		require.False(t, ok, "parse accepts %q", message)
 	}
 }
 
-// TestLongestMessage sends a heartbeat that is too long, and one with the longest address.
+// TestLongestMessage sends a heartbeat that is too long, and the longest valid one.
 func TestLongestMessage(t *testing.T) {
-	broker, err := rabbitmq.New("amqp://localhost", "", nil, metrics.New(), slog.New(slog.DiscardHandler))
-	require.NoError(t, err)
-	m := NewMonitor(broker)
-	m.hear([]byte("localhost:12345 " + strings.Repeat("0", maxMessage) + "1"))
-	require.Empty(t, m.last, "a message longer than maxMessage was recorded")
-	longest := strings.Repeat("a", 253) + ":65535"
-	m.hear([]byte(longest + " 9223372036854775807 " + strings.Repeat("A", 26)))
-	require.Contains(t, m.last, longest, "a valid heartbeat was not recorded")
+	monitor := unconnectedMonitor(t)
+
+	send(t, monitor, "localhost:12345 %s1", strings.Repeat("0", maxMessage))
+	require.Empty(t, monitor.last, "a message longer than maxMessage was recorded")
+
+	address := strings.Repeat("a", 253) + ":65535"
+	number := int64(math.MaxInt64)
+	id := strings.Repeat("A", 26)
+	send(t, monitor, "%s %d %s", address, number, id)
+	require.Contains(t, monitor.last, address, "a valid heartbeat was not recorded")
 }
 
 // FuzzParse parses arbitrary heartbeats. An accepted address must be HOST:PORT and nothing else.
@@ -119,24 +149,19 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// TestSilentServiceIsForgotten hears one heartbeat and no more. After its lifetime the data service must count as dead.
+// TestSilentServiceIsForgotten hears one heartbeat and no more. After its lifetime the data service
+// must count as dead.
 func TestSilentServiceIsForgotten(t *testing.T) {
-	server, err := broker.Listen("127.0.0.1:0")
-	require.NoError(t, err)
-	client, err := rabbitmq.New(server.URL(), "", nil, metrics.New(), slog.New(slog.DiscardHandler))
-	require.NoError(t, err)
-	m := NewMonitor(client)
-	var running sync.WaitGroup
-	running.Go(func() { client.Run(t.Context()) })
-	t.Cleanup(func() { running.Wait(); require.NoError(t, server.Close()) })
-	afterConnecting(t, client, func(t *testing.T) {
+	withMonitor(t, func(t *testing.T, monitor *Monitor) {
 		time.Sleep(2 * lifetime) // the monitor forgets nothing during the first lifetime
-		m.hear([]byte("localhost:1 10 ID"))
+		send(t, monitor, "localhost:1 10 ID")
+
 		time.Sleep(lifetime - time.Millisecond)
-		live, _ := m.Live() // only the list matters here
+		live, _ := monitor.Live() // only the list matters here
 		require.Len(t, live, 1, "Live forgets a data service before its lifetime has passed")
+
 		time.Sleep(2 * time.Millisecond)
-		live, err := m.Live()
+		live, err := monitor.Live()
 		require.Empty(t, live, "Live still returns a data service that is silent")
 		require.Error(t, err, "Live returns no error although no data service is left")
 	})

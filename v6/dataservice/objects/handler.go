@@ -1,5 +1,5 @@
-// Package objects serves shards over HTTP. Each shard is a file, named by the hash of the object and the number of the
-// shard.
+// Package objects serves shards over HTTP. Each shard is a file, named by the hash of the object
+// and the number of the shard.
 //
 //	GET /objects/NAME?from=FIRST&to=END   returns the bytes [FIRST, END); NAME is HASH.N
 package objects
@@ -14,8 +14,9 @@ import (
 	"gostore/common/names"
 )
 
-// peerTimeout is how long an API service may pause while it receives a body. The API service waits minutes for its own
-// client, and then ends this request itself. So this timeout matters only if the machine of the API service is down.
+// peerTimeout is how long an API service may pause while it receives a body. The API service waits
+// minutes for its own client, and then ends this request itself. So this timeout matters only if
+// the machine of the API service is down.
 const peerTimeout = 30 * time.Minute
 
 type handler struct {
@@ -24,15 +25,18 @@ type handler struct {
 
 // Handler serves /objects/NAME.
 func Handler(store *store.Store) http.Handler {
-	h := &handler{store}
+	h := &handler{store: store}
 	return httpd.Methods{http.MethodGet: h.get}
 }
 
-// nameOf returns the file name in a request's path.
+// nameOf returns the file name in a request's path, or an error if it is not a valid name.
 func nameOf(r *http.Request) (string, error) {
 	name, err := names.FromPath(r.URL.EscapedPath())
-	if err == nil {
-		_, _, err = rs.ParseName(name)
+	if err != nil {
+		return "", err
 	}
-	return name, err
+	if _, _, err := rs.ParseName(name); err != nil {
+		return "", err
+	}
+	return name, nil
 }

@@ -1,34 +1,44 @@
 package store
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 
 	"gostore/chapter6/rs"
 )
 
-// verify reads a whole shard file. It returns an error if a byte has changed, or if the file is not the shard called
-// name.
-func verify(f io.ReaderAt, size int64, name string) error {
-	b, shard, err := headerOf(f, name)
+// verifyShard reads a whole shard file. It returns an error if a byte has changed, or if the file
+// is not the shard called name.
+func verifyShard(file io.ReaderAt, size int64, name string) error {
+	blob, shard, err := verifyHeader(file, name)
 	if err != nil {
 		return err
 	}
-	if size != b.ShardSize() {
-		return fmt.Errorf("%w: %d bytes instead of %d", rs.ErrCorrupt, size, b.ShardSize())
+
+	if size != blob.ShardSize() {
+		return fmt.Errorf("%w: %d bytes instead of %d", rs.ErrCorrupt, size, blob.ShardSize())
 	}
-	return verifyBlocks(io.NewSectionReader(f, rs.HeaderSize, size), b, shard)
+
+	blocks := io.NewSectionReader(file, rs.HeaderSize, size)
+	return verifyBlocks(blocks, blob, shard)
 }
 
-func verifyBlocks(f io.Reader, b rs.Blob, shard int) error {
-	stripe := rs.NewStripe(b)
-	for n := range b.Stripes() {
+// verifyBlocks reads the blocks of a shard, and compares each with the checksum that follows it. It
+// stops at the first error.
+func verifyBlocks(blocks io.Reader, blob rs.Blob, shard int) error {
+	stripe := rs.NewStripe(blob)
+	for n := range blob.Stripes() {
 		stripe.Reset(n)
-		block, sum := stripe.Buffers(shard)
-		_, err1 := io.ReadFull(f, block)
-		_, err2 := io.ReadFull(f, sum)
-		if err := cmp.Or(err1, err2, stripe.Verify(shard)); err != nil {
+		block, checksum := stripe.Buffers(shard)
+
+		if _, err := io.ReadFull(blocks, block); err != nil {
+			return err
+		}
+		if _, err := io.ReadFull(blocks, checksum); err != nil {
+			return err
+		}
+
+		if err := stripe.Verify(shard); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"io/fs"
 	"os"
@@ -18,47 +19,47 @@ import (
 	"gostore/common/metrics"
 )
 
-func open(t *testing.T, root string) *Store {
+func openStore(t *testing.T, root string) *Store {
 	dir, err := files.Open(root)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, dir.Close()) })
+
 	s, err := Open(dir, metrics.New())
 	require.NoError(t, err)
 	return s
 }
 
-// written returns a temporary file with this content.
-func written(t *testing.T, s *Store, content string) *files.Temp {
-	temp, err := s.Create(-1)
+// pathOf returns where the store in root has the file called name.
+func pathOf(root, name string) string {
+	return filepath.Join(root, "objects", name)
+}
+
+// plant writes a file without the store.
+func plant(t *testing.T, path, content string) {
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o644))
+}
+
+// tempWith returns a temporary file with this content.
+func tempWith(t *testing.T, s *Store, content string) *files.Temp {
+	temp, err := s.Create(-1) // the size is unknown
 	require.NoError(t, err)
+
 	_, err = temp.Append(strings.NewReader(content))
 	require.NoError(t, err)
 	return temp
 }
 
 // commit stores content as name and reports whether it is new.
-func commit(t *testing.T, s *Store, name, content string) (isNew bool) {
-	isNew, err := s.Commit(written(t, s, content), name)
+func commit(t *testing.T, s *Store, name, content string) bool {
+	temp := tempWith(t, s, content)
+	isNew, err := s.Commit(temp, name)
 	require.NoError(t, err)
 	return isNew
 }
 
-func requireHas(t *testing.T, s *Store, name string, want bool) {
-	t.Helper()
-	has, err := s.Has(name)
-	require.NoError(t, err)
-	require.Equal(t, want, has, "the index says %t for the blob, instead of %t", has, want)
-	f, _, err := s.Open(name)
-	require.Equal(t, want, err == nil, "the file is there if the index says so: %v", err)
-	if err == nil {
-		require.NoError(t, f.Close())
-		return
-	}
-	require.ErrorIs(t, err, fs.ErrNotExist)
-}
-
-// shard returns the name and the content of shard 0 of an object.
-func shard(t *testing.T, body string) (name, content string) {
+// firstShard returns the name and the content of shard 0 of an object.
+func firstShard(t testing.TB, body string) (name, content string) {
 	return encodedBy(t, body, (*rs.Coder).Encode)
 }
 
@@ -67,42 +68,90 @@ func rawShard(t *testing.T, body string) (name, content string) {
 	return encodedBy(t, body, (*rs.Coder).EncodeParity)
 }
 
-func encodedBy(t *testing.T, body string, encode func(c *rs.Coder, s *rs.Stripe) error) (name, content string) {
+func encodedBy(t testing.TB, body string, encode func(*rs.Coder, *rs.Stripe) error) (name, content string) {
 	coder, err := rs.NewCoder()
 	require.NoError(t, err)
-	b := rs.NewBlob(int64(len(body)), hash.Of([]byte(body)))
-	stripe := rs.NewStripe(b)
+
+	blob := rs.NewBlob(int64(len(body)), hash.Of([]byte(body)))
+	stripe := rs.NewStripe(blob)
 	stripe.Reset(0)
 	copy(stripe.Data(), body)
 	require.NoError(t, encode(coder, stripe))
-	block, sum := stripe.Buffers(0)
-	table := rs.NewTable(b)
+
+	table := rs.NewTable(blob)
 	table.Add(stripe)
-	return rs.Name(b.Hash(), 0), string(slices.Concat(b.Header(0), block, sum, table.Trailer(0)))
+
+	block, checksum := stripe.Buffers(0)
+	file := slices.Concat(blob.Header(0), block, checksum, table.Trailer(0))
+	return rs.Name(blob.Hash(), 0), string(file)
 }
 
-func requireFile(t *testing.T, want string, elem ...string) {
+// requireHas checks that the index and the disk both have a file, or that neither has it.
+func requireHas(t *testing.T, s *Store, name string, want bool) {
 	t.Helper()
-	path := filepath.Join(elem...)
+
+	has, err := s.Has(name)
+	require.NoError(t, err)
+	require.Equal(t, want, has, "the index says %t for the blob, instead of %t", has, want)
+
+	file, _, err := s.Open(name)
+	if !want {
+		require.ErrorIs(t, err, fs.ErrNotExist, "a file is on the disk, but not in the index")
+		return
+	}
+	require.NoError(t, err, "a file is in the index, but cannot be opened")
+	require.NoError(t, file.Close())
+}
+
+// requireForgotten opens a missing file, and checks that the store then drops it from its index.
+func requireForgotten(t *testing.T, s *Store, name string) {
+	t.Helper()
+
+	_, _, err := s.Open(name)
+	require.ErrorIs(t, err, fs.ErrNotExist)
+	requireHas(t, s, name, false)
+}
+
+// requireFile checks the content of a file.
+func requireFile(t *testing.T, want string, pathElements ...string) {
+	t.Helper()
+
+	path := filepath.Join(pathElements...)
 	dir := filepath.Base(filepath.Dir(path))
+
 	content, err := os.ReadFile(path)
 	require.NoError(t, err, "the file is missing in %s/", dir)
 	require.Equal(t, want, string(content), "the file in %s/ has %q instead of %q", dir, content, want)
 }
 
+func requireTempIsEmpty(t *testing.T, root string) {
+	t.Helper()
+
+	left, err := os.ReadDir(filepath.Join(root, "temp"))
+	require.NoError(t, err)
+	require.Empty(t, left, "a file is left in temp/")
+}
+
+// TestSameShardStays commits a shard twice. The first file must stay, and the second must be
+// dropped.
 func TestSameShardStays(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
-	name, content := shard(t, "hello, world")
+	s := openStore(t, root)
+	name, content := firstShard(t, "hello, world")
 	requireHas(t, s, name, false)
-	require.True(t, commit(t, s, name, content))
+
+	isNew := commit(t, s, name, content)
+	require.True(t, isNew, "the first commit does not count as new")
 	requireHas(t, s, name, true)
-	before, err := os.Stat(filepath.Join(root, "objects", name))
+	before, err := os.Stat(pathOf(root, name))
 	require.NoError(t, err)
-	require.False(t, commit(t, s, name, content))
-	after, err := os.Stat(filepath.Join(root, "objects", name))
+
+	isNew = commit(t, s, name, content)
+	require.False(t, isNew, "the same bytes count as new")
+	after, err := os.Stat(pathOf(root, name))
 	require.NoError(t, err)
-	require.True(t, os.SameFile(before, after))
+
+	require.True(t, os.SameFile(before, after), "an intact file is replaced")
 	require.NoDirExists(t, filepath.Join(root, "quarantine"))
 	requireTempIsEmpty(t, root)
 }
@@ -110,30 +159,43 @@ func TestSameShardStays(t *testing.T) {
 // TestCorruptShardIsReplaced damages every byte of a shard, and its length.
 func TestCorruptShardIsReplaced(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
-	name, content := shard(t, "hello, world")
+	s := openStore(t, root)
+	name, content := firstShard(t, "hello, world")
 	commit(t, s, name, content)
-	damages := []string{"", content[:10], content[:len(content)-1], content + "x"}
-	for at := range content {
-		damages = append(damages, content[:at]+string(content[at]^1)+content[at+1:])
-	}
-	for _, corrupt := range damages {
-		require.NoError(t, os.WriteFile(filepath.Join(root, "objects", name), []byte(corrupt), 0o644))
+
+	for _, corrupt := range damagedCopies(content) {
+		plant(t, pathOf(root, name), corrupt)
 		requireHas(t, s, name, true)
-		require.True(t, commit(t, s, name, content))
-		requireFile(t, content, root, "objects", name)
+
+		isNew := commit(t, s, name, content)
+		require.True(t, isNew, "a corrupt file is taken for the same shard")
+		requireFile(t, content, pathOf(root, name))
 		requireFile(t, corrupt, root, "quarantine", name)
 	}
 	requireTempIsEmpty(t, root)
 }
 
-// TestFailedCommitIsReported checks that a shard is not acknowledged if its file cannot be moved into place.
+// damagedCopies returns copies of content that are too short or too long, and for each byte a copy
+// in which that byte is wrong.
+func damagedCopies(content string) []string {
+	copies := []string{"", content[:10], content[:len(content)-1], content + "x"}
+	for i := range len(content) {
+		damaged := []byte(content)
+		damaged[i] ^= 1
+		copies = append(copies, string(damaged))
+	}
+	return copies
+}
+
+// TestFailedCommitIsReported checks that a shard is not acknowledged if its file cannot be moved
+// into place.
 func TestFailedCommitIsReported(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
-	name, content := shard(t, "hello, world")
-	temp := written(t, s, content)
+	s := openStore(t, root)
+	name, content := firstShard(t, "hello, world")
+	temp := tempWith(t, s, content)
 	require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
+
 	_, err := s.Commit(temp, name)
 	require.ErrorIs(t, err, fs.ErrNotExist)
 	requireHas(t, s, name, false)
@@ -141,95 +203,121 @@ func TestFailedCommitIsReported(t *testing.T) {
 
 // TestLongShardIsCompared changes the last of many bytes.
 func TestLongShardIsCompared(t *testing.T) {
-	s := open(t, t.TempDir())
-	name, content := shard(t, "hello, world")
+	s := openStore(t, t.TempDir())
+	name, content := firstShard(t, "hello, world")
 	long := content + strings.Repeat("hello, world", 10_000)
-	require.True(t, commit(t, s, name, long))
-	require.False(t, commit(t, s, name, long))
-	require.True(t, commit(t, s, name, long[:len(long)-1]+"!"))
+
+	isNew := commit(t, s, name, long)
+	require.True(t, isNew, "the first commit does not count as new")
+
+	isNew = commit(t, s, name, long)
+	require.False(t, isNew, "the same bytes count as new")
+
+	changed := long[:len(long)-1] + "!"
+	isNew = commit(t, s, name, changed)
+	require.True(t, isNew, "Commit does not compare the last byte")
 }
 
 // TestUnreadableShardIsReplaced replaces a shard with a directory.
 func TestUnreadableShardIsReplaced(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
-	name, content := shard(t, "hello, world")
+	s := openStore(t, root)
+	name, content := firstShard(t, "hello, world")
 	commit(t, s, name, content)
-	require.NoError(t, os.Remove(filepath.Join(root, "objects", name)))
-	require.NoError(t, os.Mkdir(filepath.Join(root, "objects", name), 0o755))
-	require.True(t, commit(t, s, name, content))
-	requireFile(t, content, root, "objects", name)
+
+	require.NoError(t, os.Remove(pathOf(root, name)))
+	require.NoError(t, os.Mkdir(pathOf(root, name), 0o755))
+
+	isNew := commit(t, s, name, content)
+	require.True(t, isNew, "an unreadable file is taken for the same shard")
+	requireFile(t, content, pathOf(root, name))
 	require.DirExists(t, filepath.Join(root, "quarantine", name))
 }
 
-// TestShardOfAnotherEncodingIsReplaced commits a shard where an intact one in another encoding exists.
+// TestShardOfAnotherEncodingIsReplaced commits a shard where an intact one in another encoding
+// exists.
 func TestShardOfAnotherEncodingIsReplaced(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
+	s := openStore(t, root)
 	body := strings.Repeat("hello, world", 100)
-	name, packed := shard(t, body)
+	name, compressed := firstShard(t, body)
 	_, raw := rawShard(t, body)
 	commit(t, s, name, raw)
-	require.True(t, commit(t, s, name, packed))
-	requireFile(t, packed, root, "objects", name)
+
+	isNew := commit(t, s, name, compressed)
+	require.True(t, isNew, "another encoding is taken for the same shard")
+	requireFile(t, compressed, pathOf(root, name))
 	requireFile(t, raw, root, "quarantine", name)
 }
 
-// TestOtherVersionIsRefused opens a store that has a shard of chapter 6 among broken ones. Nothing may change.
+// TestOtherVersionIsRefused opens a store that has a shard in another chapter's format among broken
+// ones. Nothing may change.
 func TestOtherVersionIsRefused(t *testing.T) {
+	const (
+		ourVersion   = 3
+		otherVersion = 2 // of chapter 6
+
+		versionOffset  = 4 // in the header
+		checksumOffset = 52
+	)
+
 	root := t.TempDir()
-	s := open(t, root)
-	name, content := shard(t, "hello, world")
+	s := openStore(t, root)
+	name, content := firstShard(t, "hello, world")
 	commit(t, s, name, content)
+
 	dir := s.dir
 	_, err := Open(dir, metrics.New())
 	require.NoError(t, err)
 
-	old := []byte(content)
-	old[4] = 2
-	binary.BigEndian.PutUint32(old[52:], crc32.Checksum(old[:52], crc32.MakeTable(crc32.Castagnoli)))
-	objects := filepath.Join(root, "objects")
-	require.NoError(t, os.WriteFile(filepath.Join(objects, name), []byte("broken"), 0o644))
-	require.NoError(t, os.WriteFile(filepath.Join(objects, "old"), old, 0o644))
+	otherContent := []byte(content)
+	otherContent[versionOffset] = otherVersion
+	checksum := crc32.Checksum(otherContent[:checksumOffset], crc32.MakeTable(crc32.Castagnoli))
+	binary.BigEndian.PutUint32(otherContent[checksumOffset:], checksum)
+
+	otherName, _ := firstShard(t, "other")
+	otherPath := pathOf(root, otherName)
+	plant(t, otherPath, string(otherContent))
+	plant(t, pathOf(root, name), "broken")
+
 	_, err = Open(dir, metrics.New())
 	require.ErrorIs(t, err, rs.ErrVersion)
-	require.ErrorContains(t, err, "of version 3: another version, 2")
-	requireFile(t, string(old), objects, "old")
+	require.ErrorContains(t, err, fmt.Sprintf("of version %d: another version, %d", ourVersion, otherVersion))
+	requireFile(t, string(otherContent), otherPath)
 
-	old[4] = 3 // now its checksum is wrong
-	require.NoError(t, os.WriteFile(filepath.Join(objects, "old"), old, 0o644))
+	otherContent[versionOffset] = ourVersion // now its checksum is wrong
+	plant(t, otherPath, string(otherContent))
 	_, err = Open(dir, metrics.New())
-	require.NoError(t, err)
+	require.NoError(t, err, "a corrupt shard keeps the store from opening")
 }
 
-func requireTempIsEmpty(t *testing.T, root string) {
-	t.Helper()
-	left, err := os.ReadDir(filepath.Join(root, "temp"))
-	require.NoError(t, err)
-	require.Empty(t, left, "a file is left in temp/")
-}
-
-// TestRemovedFileIsForgotten deletes a file outside the store. The store must notice, and accept the file again.
+// TestRemovedFileIsForgotten deletes a file outside the store. The store must notice, and accept
+// the file again.
 func TestRemovedFileIsForgotten(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
-	name, content := shard(t, "hello, world")
+	s := openStore(t, root)
+	name, content := firstShard(t, "hello, world")
+	path := pathOf(root, name)
 	commit(t, s, name, content)
-	file := filepath.Join(root, "objects", name)
-	require.NoError(t, os.Remove(file))
+
+	// A read notices it.
+	require.NoError(t, os.Remove(path))
 	requireForgotten(t, s, name)
 	commit(t, s, name, content)
 	requireHas(t, s, name, true)
-	require.NoError(t, os.Remove(file))
-	require.True(t, commit(t, s, name, content), "though the index says that it is there")
-	requireFile(t, content, file)
+
+	// Commit notices it.
+	require.NoError(t, os.Remove(path))
+	isNew := commit(t, s, name, content)
+	require.True(t, isNew, "Commit relies on the index, although the file is missing")
+	requireFile(t, content, path)
 }
 
 func TestOpenFindsWhatIsThere(t *testing.T) {
 	root := t.TempDir()
-	require.NoError(t, os.MkdirAll(filepath.Join(root, "objects"), 0o755))
-	require.NoError(t, os.WriteFile(filepath.Join(root, "objects", "a"), nil, 0o644))
-	s := open(t, root)
+	plant(t, pathOf(root, "a"), "")
+
+	s := openStore(t, root)
 	requireHas(t, s, "a", true)
 	requireHas(t, s, "b", false)
 }
@@ -239,74 +327,80 @@ func TestOpenReportsWhatStopsTheList(t *testing.T) {
 	dir, err := files.Open(root)
 	require.NoError(t, err)
 	defer dir.Close() // used by this test only
+
 	require.NoError(t, os.RemoveAll(filepath.Join(root, "objects")))
 	_, err = Open(dir, metrics.New())
 	require.ErrorIs(t, err, files.ErrGone)
 }
 
-// BenchmarkOpen opens a store with a million files. They are links to a few, because links are created faster.
+// BenchmarkOpen opens a store with a million files. They are links to a few, because links are
+// created faster.
 func BenchmarkOpen(b *testing.B) {
-	const n, linksMost = 1_000_000, 60_000 // some file systems allow only 65,000 links to a file
+	const numFiles = 1_000_000
+	const maxLinks = 60_000 // some file systems allow only 65,000 links to a file
+
 	root := b.TempDir()
-	objects := filepath.Join(root, "objects")
-	require.NoError(b, os.MkdirAll(objects, 0o755))
-	first := ""
-	for i := range n {
-		name := filepath.Join(objects, hash.Of(binary.AppendVarint(nil, int64(i))).Hex())
-		if i%linksMost == 0 {
-			first = name
-			require.NoError(b, os.WriteFile(name, nil, 0o644))
-			continue
+	linkTarget := ""
+	for i := range numFiles {
+		blobHash := hash.Of(binary.AppendVarint(nil, int64(i)))
+		path := pathOf(root, blobHash.Hex())
+		require.NoError(b, os.MkdirAll(filepath.Dir(path), 0o755))
+
+		if i%maxLinks == 0 {
+			require.NoError(b, os.WriteFile(path, nil, 0o644))
+			linkTarget = path
+		} else {
+			require.NoError(b, os.Link(linkTarget, path))
 		}
-		require.NoError(b, os.Link(first, name))
 	}
+
 	dir, err := files.Open(root)
 	require.NoError(b, err)
 	defer dir.Close() // used by this benchmark only
+
 	for b.Loop() {
 		s, err := Open(dir, metrics.New())
 		require.NoError(b, err)
-		require.Len(b, s.index, n)
+		require.Len(b, s.index, numFiles)
 	}
 }
 
-// TestWhatComesBackIsFound checks that Refresh finds a file that was created outside the store, and one that was
-// missing for a while.
+// TestWhatComesBackIsFound checks that Refresh finds a file that was created outside the store, and
+// one that was missing for a while.
 func TestWhatComesBackIsFound(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
-	old, content := shard(t, "old")
-	restored := "restored"
-	commit(t, s, old, content)
-	objects := filepath.Join(root, "objects")
-	require.NoError(t, os.Rename(filepath.Join(objects, old), filepath.Join(root, old)))
-	requireForgotten(t, s, old)
-	require.NoError(t, os.Rename(filepath.Join(root, old), filepath.Join(objects, old)))
-	require.NoError(t, os.WriteFile(filepath.Join(objects, restored), []byte("restored"), 0o600))
+	s := openStore(t, root)
+	moved, content := firstShard(t, "moved")
+	commit(t, s, moved, content)
+
+	elsewhere := filepath.Join(root, moved)
+	require.NoError(t, os.Rename(pathOf(root, moved), elsewhere))
+	requireForgotten(t, s, moved)
+	require.NoError(t, os.Rename(elsewhere, pathOf(root, moved)))
+
+	restored, _ := firstShard(t, "restored")
+	plant(t, pathOf(root, restored), "restored")
+
 	require.NoError(t, s.Refresh())
-	requireHas(t, s, old, true)
+	requireHas(t, s, moved, true)
 	requireHas(t, s, restored, true)
 }
 
-func requireForgotten(t *testing.T, s *Store, name string) {
-	t.Helper()
-	_, _, err := s.Open(name)
-	require.ErrorIs(t, err, fs.ErrNotExist)
-	requireHas(t, s, name, false)
-}
-
-// TestRootIsGone checks that a store acknowledges nothing and forgets nothing while its root is gone.
+// TestRootIsGone checks that a store acknowledges nothing and forgets nothing while its root is
+// gone.
 func TestRootIsGone(t *testing.T) {
 	root := t.TempDir()
-	s := open(t, root)
-	name, content := shard(t, "hello, world")
+	s := openStore(t, root)
+	name, content := firstShard(t, "hello, world")
 	commit(t, s, name, content)
-	temp := written(t, s, content)
+	temp := tempWith(t, s, content)
+
 	require.NoError(t, os.Rename(root, root+".gone"))
 	_, err := s.Commit(temp, name)
 	require.ErrorIs(t, err, files.ErrGone)
 	_, _, err = s.Open(name)
 	require.ErrorIs(t, err, files.ErrGone)
+
 	require.NoError(t, os.Rename(root+".gone", root))
 	requireHas(t, s, name, true)
 }

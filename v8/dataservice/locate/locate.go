@@ -21,8 +21,8 @@ const exchange = "dataServers"
 // timeout is how long an API service waits for a reply.
 const timeout = time.Second
 
-// answer is sent even if the object is not here. Once every data service has said no, the API service knows that
-// the object does not exist, and need not wait for a timeout.
+// answer is sent even if the object is not here. Once every data service has said no, the API
+// service knows that the object does not exist, and need not wait for a timeout.
 type answer struct {
 	Address string `json:"address"`
 	Shards  []int  `json:"shards"`
@@ -35,43 +35,37 @@ type Holder interface {
 
 // Answer replies to every request on the exchange while broker runs.
 func Answer(broker *rabbitmq.Client, address string, holder Holder, log *slog.Logger) {
-	broker.Subscribe(exchange, func(ctx context.Context, question rabbitmq.Message) {
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		body, err := answerFor(address, string(question.Body), holder)
-		if err == nil {
-			err = broker.Reply(ctx, question, body)
-		}
-		if err != nil {
+	broker.Subscribe(exchange, func(ctx context.Context, request rabbitmq.Message) {
+		if err := reply(ctx, broker, request, address, holder); err != nil {
 			log.WarnContext(ctx, "cannot tell an API service whether an object is here", "error", err)
 		}
 	})
 }
 
-// Handler handles GET /locate/NAME with the same reply. API services use it while the broker is in an alarm.
-func Handler(address string, holder Holder) http.Handler {
-	return httpd.Methods{http.MethodGet: func(w http.ResponseWriter, r *http.Request) error {
-		name, err := names.FromPath(r.URL.EscapedPath())
-		if err != nil {
-			return err
-		}
-		body, err := answerFor(address, name, holder)
-		if err != nil {
-			return err
-		}
-		_, err = w.Write(body)
+// reply sends the answer to one request.
+func reply(ctx context.Context, broker *rabbitmq.Client, request rabbitmq.Message, address string,
+	holder Holder) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	body, err := answerFor(address, string(request.Body), holder)
+	if err != nil {
 		return err
-	}}
+	}
+	return broker.Reply(ctx, request, body)
 }
 
-func answerFor(address, name string, holder Holder) ([]byte, error) {
-	blob, err := hash.ParseHex(name)
+// answerFor returns the JSON in which the data service at address says which shards of a blob it
+// holds.
+func answerFor(address, hexHash string, holder Holder) ([]byte, error) {
+	blobHash, err := hash.ParseHex(hexHash)
 	if err != nil {
 		return nil, err
 	}
-	shards := []int{}
+
+	shards := []int{} // nil would be null in JSON
 	for shard := range rs.Shards {
-		found, err := holder.Has(rs.Name(blob, shard))
+		found, err := holder.Has(rs.Name(blobHash, shard))
 		if err != nil {
 			return nil, err
 		}
@@ -79,5 +73,26 @@ func answerFor(address, name string, holder Holder) ([]byte, error) {
 			shards = append(shards, shard)
 		}
 	}
-	return json.Marshal(answer{address, shards})
+
+	return json.Marshal(answer{Address: address, Shards: shards})
+}
+
+// Handler handles GET /locate/HASH with the same reply as Answer. API services use it during a
+// broker alarm, when the broker accepts no messages.
+func Handler(address string, holder Holder) http.Handler {
+	get := func(w http.ResponseWriter, r *http.Request) error {
+		hexHash, err := names.FromPath(r.URL.EscapedPath())
+		if err != nil {
+			return err
+		}
+
+		body, err := answerFor(address, hexHash, holder)
+		if err != nil {
+			return err
+		}
+
+		_, err = w.Write(body)
+		return err
+	}
+	return httpd.Methods{http.MethodGet: get}
 }

@@ -17,38 +17,51 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	f, size, err := h.store.Open(name)
+
+	file, size, err := h.store.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return httpd.Errorf(http.StatusNotFound, "there is no such content")
 	}
 	if err != nil {
 		return err
 	}
-	defer f.Close() // opened for reading
-	from, to, err := section(r, size)
+	defer file.Close() // opened for reading
+
+	from, to, err := requestedRange(r, size)
 	if err != nil {
 		return err
 	}
-	if _, err := f.Seek(from, io.SeekStart); err != nil {
+	if _, err := file.Seek(from, io.SeekStart); err != nil {
 		return err
 	}
+	length := to - from
+
 	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.FormatInt(to-from, 10))
+	w.Header().Set("Content-Length", strconv.FormatInt(length, 10))
 	w.Header().Set("Size", strconv.FormatInt(size, 10))
-	return httpd.SendWithin(w, f, to-from, peerTimeout)
+
+	return httpd.SendWithin(w, file, length, peerTimeout)
 }
 
-// section returns the requested byte range [from, to) of a file. In the request, a negative from counts from the end.
-func section(r *http.Request, size int64) (from, to int64, err error) {
-	if to = size; r.URL.Query().Has("to") {
-		if to, err = httpd.Number(r, "to", 0, math.MaxInt64); err != nil {
+// requestedRange returns the byte range [from, to) that a request asks for, within a file of the
+// given size. In the request, a negative from counts from the end.
+func requestedRange(r *http.Request, size int64) (from, to int64, err error) {
+	to = size
+	if r.URL.Query().Has("to") {
+		requestedEnd, err := httpd.Number(r, "to", 0, math.MaxInt64)
+		if err != nil {
 			return 0, 0, err
 		}
+		to = min(requestedEnd, size)
 	}
-	to = min(to, size)
+
 	from, err = httpd.Number(r, "from", math.MinInt64, to)
-	if from < 0 {
-		from = min(max(size+from, 0), to)
+	if err != nil {
+		return 0, 0, err
 	}
-	return from, to, err
+	if from < 0 {
+		from = max(size+from, 0)
+		from = min(from, to)
+	}
+	return from, to, nil
 }

@@ -1,4 +1,5 @@
-// Package store manages the shard files of a data service. Each is named after its object's hash and its shard number.
+// Package store manages the shard files of a data service. Each is named after its object's hash
+// and its shard number.
 package store
 
 import (
@@ -17,183 +18,242 @@ import (
 	"gostore/common/metrics"
 )
 
-// Store holds shards. API services often ask for files it does not have, so it keeps an index in memory to say no
-// without touching the disk. It is safe for concurrent use.
+// Store holds shards. API services often ask for files it does not have, so it keeps an index in
+// memory to say no without touching the disk. It is safe for concurrent use.
 type Store struct {
 	dir    *files.Dir
 	counts metrics.Shards
 
 	mu    sync.RWMutex
-	index map[string]struct{} // names of files that can be read
+	index map[string]struct{} // the files that can be read
 
 	uses *uses
 
-	seed    maphash.Seed
-	changes [64]sync.Mutex // each guards changes to some of the names
+	seed      maphash.Seed
+	nameLocks [64]sync.Mutex // the hash of a name selects its lock
 }
 
-// Open returns the store in dir. A shard is not removed for at least age after it was stored or leased. The error
-// wraps rs.ErrVersion if the directory has shards in another chapter's format. Otherwise Open moves shards that
-// are not in a partition into theirs.
+// Open returns the store in dir.
+//
+// The error wraps rs.ErrVersion if the directory has shards in another chapter's format.
+// Otherwise Open moves each shard into its partition, a subdirectory, unless it is already there.
+// A shard is not removed for at least age after it was stored or leased.
 func Open(dir *files.Dir, age time.Duration, stats *metrics.Set) (*Store, error) {
-	s := &Store{dir: dir, counts: stats.Shards(), index: map[string]struct{}{}, seed: maphash.MakeSeed()}
-	s.uses = newUses(age)
-	stats.ObjectsKnown(s.known)
-	if err := dir.UsePartitions(s.versionCheck(), isShard); err != nil {
+	s := &Store{
+		dir:    dir,
+		counts: stats.Shards(),
+		index:  map[string]struct{}{},
+		uses:   newUses(age),
+		seed:   maphash.MakeSeed(),
+	}
+	stats.ObjectsKnown(s.numFiles)
+
+	if err := dir.UsePartitions(s.newVersionCheck(), isShard); err != nil {
 		return nil, err
 	}
-	partitions, err := dir.Partitions()
-	check := s.versionCheck()
-	for i := 0; i < len(partitions) && err == nil; i++ {
-		err = dir.NamesIn(partitions[i], func(name string) error {
-			s.add(name)
-			return check(name)
-		})
+	if err := s.buildIndex(); err != nil {
+		return nil, err
 	}
-	return s, err
+	return s, nil
 }
 
-// versionCheck returns a func that calls checkVersion, until a file is a shard of this chapter.
-func (s *Store) versionCheck() func(name string) error {
-	ours := false
-	return func(name string) (err error) {
-		if !ours {
-			ours, err = s.checkVersion(name)
-		}
+// buildIndex adds all files on the disk to the index, and checks the version of their format.
+func (s *Store) buildIndex() error {
+	checkVersion := s.newVersionCheck()
+	addFile := func(name string) error {
+		s.addToIndex(name)
+		return checkVersion(name)
+	}
+
+	partitions, err := s.dir.Partitions()
+	if err != nil {
 		return err
 	}
-}
-
-// Refresh indexes the files in a partition that something other than the store has created.
-func (s *Store) Refresh(partition string) error {
-	return s.dir.NamesIn(partition, func(name string) error {
-		if s.indexed(name) {
-			return nil
+	for _, partition := range partitions {
+		if err := s.dir.NamesIn(partition, addFile); err != nil {
+			return err
 		}
-		defer s.lock(name)()
-		there, err := s.dir.Has(name) // it may have been removed since
-		if err == nil && there {
-			s.add(name)
-		}
-		return err
-	})
+	}
+	return nil
 }
 
-func (s *Store) known() int {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return len(s.index)
-}
-
-// Has reports whether the store has this file. It looks at the disk too, because maintenance must notice a file that
-// was deleted outside the store.
+// Has reports whether the store has this file.
 func (s *Store) Has(name string) (bool, error) {
-	if !s.indexed(name) {
+	if !s.isIndexed(name) {
 		return false, nil
 	}
-	there, err := s.dir.Has(name)
-	if err == nil && !there {
-		s.forgetMissing(name)
+
+	// Look at the disk too: maintenance must notice a file that was deleted outside the store.
+	exists, err := s.dir.Has(name)
+	if err != nil {
+		return false, err
 	}
-	return there, err
+	if !exists {
+		s.forgetIfMissing(name)
+	}
+	return exists, nil
 }
 
-func (s *Store) indexed(name string) bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	_, there := s.index[name]
-	return there
-}
-
-// Open opens a file and returns its size in bytes. The caller must close it. The error wraps fs.ErrNotExist if there is
-// no such file.
+// Open opens a file and returns its size in bytes. The caller must close it. The error wraps
+// fs.ErrNotExist if there is no such file.
 func (s *Store) Open(name string) (*os.File, int64, error) {
-	f, size, err := s.dir.Open(name)
-	switch {
-	case err == nil:
-		s.counts.Read.Inc()
-	case errors.Is(err, fs.ErrNotExist):
-		s.forgetMissing(name)
-	}
-	return f, size, err
-}
-
-// forgetMissing drops a file from the index after it was deleted outside the store.
-func (s *Store) forgetMissing(name string) {
-	defer s.lock(name)()
-	if there, err := s.dir.Has(name); err == nil && !there { // it may have been committed since
-		s.forget(name)
-	}
-}
-
-// Create starts a file that is invisible until Commit. It returns syscall.ENOSPC if the disk has no space for size
-// bytes.
-func (s *Store) Create(size int64) (*files.Temp, error) { return s.dir.Create(size) }
-
-// Commit durably stores t as name and reports whether it is new. The caller must not use t afterwards. If name already
-// exists with the same bytes, Commit keeps the old file. If the bytes differ, the old file is corrupt or has another
-// encoding, because the API service has verified the new one. Then Commit quarantines and replaces it.
-// It refuses files that do not pass admit.
-func (s *Store) Commit(t *files.Temp, name string) (isNew bool, err error) {
-	defer s.lock(name)()
-	s.uses.note(name)
-	written, size, err := t.Written()
-	if err == nil {
-		err = s.admit(name, written)
+	file, size, err := s.dir.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		s.forgetIfMissing(name)
 	}
 	if err != nil {
-		return false, errors.Join(err, t.Drop())
+		return nil, 0, err
 	}
-	same, err := s.compare(name, io.NewSectionReader(written, 0, size))
-	if same {
-		s.add(name)
-		return false, errors.Join(s.dir.Failure(), t.Drop())
+
+	s.counts.Read.Inc()
+	return file, size, nil
+}
+
+// Create starts a file that is invisible until Commit. It returns syscall.ENOSPC if the disk has no
+// space for size bytes.
+func (s *Store) Create(size int64) (*files.Temp, error) {
+	return s.dir.Create(size)
+}
+
+// Commit durably stores temp as name and reports whether it is new. The caller must not use temp
+// afterwards. The error is a 400 or 409 if temp cannot be the shard called name.
+//
+// If name already exists with the same bytes, Commit keeps the old file. If the bytes differ, the
+// old file is corrupt or has another encoding, because the API service has verified the new one.
+// Then Commit quarantines and replaces it.
+func (s *Store) Commit(temp *files.Temp, name string) (isNew bool, err error) {
+	unlock := s.lock(name)
+	defer unlock()
+
+	s.uses.record(name)
+
+	newFile, size, err := temp.Written()
+	if err != nil {
+		return false, errors.Join(err, temp.Drop())
 	}
+	if err := s.admitShard(name, newFile); err != nil {
+		return false, errors.Join(err, temp.Drop())
+	}
+
+	same, err := s.hasSameBytes(name, io.NewSectionReader(newFile, 0, size))
 	if httpd.IsUnavailable(err) { // the old file cannot be read now, but it may be intact
-		return false, errors.Join(err, t.Drop())
+		return false, errors.Join(err, temp.Drop())
 	}
-	commit := t.CommitOrUndo
-	if !errors.Is(err, fs.ErrNotExist) {
+	if same {
+		s.addToIndex(name)
+		diskErr := s.dir.Failure() // on a failed disk, the old file may not be durable
+		return false, errors.Join(diskErr, temp.Drop())
+	}
+	hasOldFile := !errors.Is(err, fs.ErrNotExist) // it differs, or is unreadable
+
+	commit := temp.CommitOrUndo
+	if hasOldFile {
 		s.counts.Corrupt.Inc()
-		commit = t.Replace
+		commit = temp.Replace
 	}
 	if err := commit(name); err != nil {
 		return false, err
 	}
+
 	s.counts.Written.Inc()
-	s.add(name)
+	s.addToIndex(name)
 	return true, nil
 }
 
-// compare reports whether the file called name has the same bytes as written.
-func (s *Store) compare(name string, written io.Reader) (same bool, err error) {
-	there, _, err := s.dir.Open(name)
+// hasSameBytes reports whether the file called name has the same bytes as newFile.
+func (s *Store) hasSameBytes(name string, newFile io.Reader) (bool, error) {
+	oldFile, _, err := s.dir.Open(name)
 	if err != nil {
 		return false, err
 	}
-	defer there.Close() // opened for reading
-	old, now := sha256.New(), sha256.New()
-	_, err1 := io.Copy(old, there)
-	_, err2 := io.Copy(now, written)
-	err = errors.Join(err1, err2)
-	return err == nil && bytes.Equal(old.Sum(nil), now.Sum(nil)), err
+	defer oldFile.Close() // opened for reading
+
+	oldHasher := sha256.New()
+	if _, err := io.Copy(oldHasher, oldFile); err != nil {
+		return false, err
+	}
+
+	newHasher := sha256.New()
+	if _, err := io.Copy(newHasher, newFile); err != nil {
+		return false, err
+	}
+
+	return bytes.Equal(oldHasher.Sum(nil), newHasher.Sum(nil)), nil
 }
 
-func (s *Store) add(name string) {
+// Refresh indexes the files in a partition that something other than the store has created.
+func (s *Store) Refresh(partition string) error {
+	return s.dir.NamesIn(partition, s.indexIfPresent)
+}
+
+// indexIfPresent adds a name to the index if its file is on the disk.
+func (s *Store) indexIfPresent(name string) error {
+	if s.isIndexed(name) {
+		return nil
+	}
+
+	unlock := s.lock(name)
+	defer unlock()
+
+	exists, err := s.dir.Has(name) // it may have been removed since the caller saw it
+	if err != nil {
+		return err
+	}
+	if exists {
+		s.addToIndex(name)
+	}
+	return nil
+}
+
+// forgetIfMissing drops a file from the index after it was deleted outside the store.
+func (s *Store) forgetIfMissing(name string) {
+	unlock := s.lock(name)
+	defer unlock()
+
+	exists, err := s.dir.Has(name) // it may have been committed since the caller looked
+	if err != nil {
+		return // when in doubt, keep it
+	}
+	if !exists {
+		s.removeFromIndex(name)
+	}
+}
+
+func (s *Store) isIndexed(name string) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+
+	_, found := s.index[name]
+	return found
+}
+
+func (s *Store) addToIndex(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.index[name] = struct{}{}
 }
 
-func (s *Store) forget(name string) {
+func (s *Store) removeFromIndex(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	delete(s.index, name)
 }
 
-// lock locks the name for changes and returns the func that unlocks it.
+func (s *Store) numFiles() int {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+
+	return len(s.index)
+}
+
+// lock keeps other goroutines from changing the file called name, until the caller calls unlock.
+// Many names share one mutex, so the caller must not lock a second name.
 func (s *Store) lock(name string) (unlock func()) {
-	change := &s.changes[maphash.String(s.seed, name)%uint64(len(s.changes))]
-	change.Lock()
-	return change.Unlock
+	i := maphash.String(s.seed, name) % uint64(len(s.nameLocks))
+	nameLock := &s.nameLocks[i]
+
+	nameLock.Lock()
+	return nameLock.Unlock
 }

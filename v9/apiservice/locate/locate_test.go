@@ -19,19 +19,32 @@ func newTestLocator() *Locator {
 
 func message(body string) rabbitmq.Message { return rabbitmq.Message{Body: []byte(body)} }
 
-// TestAnswersOfStrangersAreIgnored checks that malformed replies and replies from addresses without heartbeats are
-// ignored.
+// queuedReplies returns a channel in which these replies have already arrived.
+func queuedReplies(bodies ...string) <-chan rabbitmq.Message {
+	replies := make(chan rabbitmq.Message, len(bodies))
+	for _, body := range bodies {
+		replies <- message(body)
+	}
+	return replies
+}
+
+// TestAnswersOfStrangersAreIgnored checks that malformed replies and replies from addresses without
+// heartbeats are ignored.
 func TestAnswersOfStrangersAreIgnored(t *testing.T) {
-	replies := make(chan rabbitmq.Message, 6)
-	replies <- message("{")
-	replies <- message(`{"address":"localhost:1","shards":[0,1,2,3,4,5]}`)
-	replies <- message(`{"address":7,"shards":[0]}`)
-	replies <- message(`{"address":"localhost:2","shards":[-1,6,1000000]}`)
-	replies <- message(`{"address":"localhost:3","shards":[4]}`)
-	replies <- message(`{"address":"localhost:3","shards":[5]}`)
-	locations, _, complete := newTestLocator().holders(t.Context(), replies, []string{"localhost:2", "localhost:3"},
-		placement.Locations{})
-	require.True(t, complete)
+	locator := newTestLocator()
+	live := []string{"localhost:2", "localhost:3"}
+	replies := queuedReplies(
+		"{",
+		`{"address":"localhost:1","shards":[0,1,2,3,4,5]}`,
+		`{"address":7,"shards":[0]}`,
+		`{"address":"localhost:2","shards":[-1,6,1000000]}`,
+		`{"address":"localhost:3","shards":[4]}`,
+		`{"address":"localhost:3","shards":[5]}`,
+	)
+
+	var except placement.Locations
+	locations, _, complete := locator.collectHolders(t.Context(), replies, live, except)
+	require.True(t, complete, "the result is not complete, although all live data services have replied")
 	require.Equal(t, placement.Locations{4: "localhost:3"}, locations)
 }
 
@@ -40,12 +53,14 @@ func FuzzAnswer(f *testing.F) {
 	f.Add(`{"address":"localhost:2","shards":[0,1,2,3,4,5]}`)
 	f.Add(`{"address":"localhost:2","shards":[9223372036854775807,-9223372036854775808]}`)
 	f.Add(`[]`)
+
 	f.Fuzz(func(t *testing.T, body string) {
-		replies := make(chan rabbitmq.Message, 2)
-		replies <- message(body)
-		replies <- message(`{"address":"localhost:2","shards":null}`)
-		locations, _, complete := newTestLocator().holders(t.Context(), replies, []string{"localhost:2"},
-			placement.Locations{})
+		locator := newTestLocator()
+		live := []string{"localhost:2"}
+		replies := queuedReplies(body, `{"address":"localhost:2","shards":null}`)
+
+		var except placement.Locations
+		locations, _, complete := locator.collectHolders(t.Context(), replies, live, except)
 		require.True(t, complete)
 		for _, address := range locations {
 			require.Contains(t, []string{"", "localhost:2"}, address)
@@ -56,20 +71,26 @@ func FuzzAnswer(f *testing.F) {
 // BenchmarkHolders reads the replies of six data services that hold one shard each.
 func BenchmarkHolders(b *testing.B) {
 	const services = 6
-	replies := make(chan rabbitmq.Message, services)
 	var live []string
-	var answers []rabbitmq.Message
+	var messages []rabbitmq.Message
 	for i := range services {
-		live = append(live, fmt.Sprintf("localhost:%d", 12345+i))
-		answers = append(answers, message(fmt.Sprintf(`{"address":%q,"shards":[%d]}`, live[i], i)))
+		address := fmt.Sprintf("localhost:%d", 12345+i)
+		body := fmt.Sprintf(`{"address":%q,"shards":[%d]}`, address, i)
+		live = append(live, address)
+		messages = append(messages, message(body))
 	}
-	l := newTestLocator()
+
+	locator := newTestLocator()
+	replies := make(chan rabbitmq.Message, services)
+
 	b.ReportAllocs()
 	for b.Loop() {
-		for _, a := range answers {
-			replies <- a
+		for _, reply := range messages {
+			replies <- reply
 		}
-		locations, _, complete := l.holders(b.Context(), replies, live, placement.Locations{})
+
+		var except placement.Locations
+		locations, _, complete := locator.collectHolders(b.Context(), replies, live, except)
 		require.True(b, complete)
 		require.Equal(b, services, locations.NumShards())
 	}

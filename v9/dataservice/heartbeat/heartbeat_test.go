@@ -13,16 +13,28 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// TestAnnounceBeforeConnected checks that heartbeats are retried quickly while there is no connection.
+// countingDisk counts the attempts to send a heartbeat: each asks for the free space.
+type countingDisk struct{ calls int }
+
+func (d *countingDisk) free() (int64, error) {
+	d.calls++
+	return 0, nil
+}
+
+// TestAnnounceBeforeConnected checks that heartbeats are retried quickly while there is no
+// connection.
 func TestAnnounceBeforeConnected(t *testing.T) {
 	broker, err := rabbitmq.New("amqp://localhost", "", nil, metrics.New(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
+
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), interval-time.Nanosecond)
 		defer cancel()
-		tries := 0
-		Announce(ctx, broker, "localhost:12345", "ID", func() (int64, error) { tries++; return 0, nil }, nil)
-		require.EqualValues(t, interval/retry, tries, "a heartbeat that could not be sent is not tried again after retry")
+
+		disk := &countingDisk{}
+		Announce(ctx, broker, "localhost:12345", "ID", disk.free, nil)
+		require.EqualValues(t, interval/retryPause, disk.calls,
+			"a heartbeat that could not be sent is not tried again after retryPause")
 	})
 }
 
@@ -30,12 +42,16 @@ func TestAnnounceBeforeConnected(t *testing.T) {
 func TestAnnounceWhenAsked(t *testing.T) {
 	broker, err := rabbitmq.New("amqp://localhost", "", nil, metrics.New(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
+
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), retry/2)
+		ctx, cancel := context.WithTimeout(t.Context(), retryPause/2)
 		defer cancel()
-		tries, asked := 0, make(chan struct{}, 1)
-		time.AfterFunc(retry/4, func() { asked <- struct{}{} })
-		Announce(ctx, broker, "localhost:12345", "ID", func() (int64, error) { tries++; return 0, nil }, asked)
-		require.Equal(t, 2, tries, "a value from asked does not end the pause")
+
+		asked := make(chan struct{}, 1)
+		time.AfterFunc(retryPause/4, func() { asked <- struct{}{} })
+
+		disk := &countingDisk{}
+		Announce(ctx, broker, "localhost:12345", "ID", disk.free, asked)
+		require.Equal(t, 2, disk.calls, "a value from asked does not end the pause")
 	})
 }

@@ -9,19 +9,24 @@ import (
 	"gostore/common/hash"
 )
 
-type holds map[string]bool
+// fileSet is a Holder that has the files in the set.
+type fileSet map[string]bool
 
-func (h holds) Has(file string) (bool, error) { return h[file], nil }
+func (s fileSet) Has(file string) (bool, error) { return s[file], nil }
 
 func TestAnswerNamesTheShards(t *testing.T) {
-	stored, other := hash.Of([]byte("stored")), hash.Of([]byte("other"))
-	holder := holds{rs.Name(stored, 0): true, rs.Name(stored, 5): true}
-	body, err := answerFor("localhost:12345", stored.Hex(), holder)
+	storedHash := hash.Of([]byte("stored"))
+	otherHash := hash.Of([]byte("other"))
+	holder := fileSet{rs.Name(storedHash, 0): true, rs.Name(storedHash, 5): true}
+
+	body, err := answerFor("localhost:12345", storedHash.Hex(), holder)
 	require.NoError(t, err)
 	require.Equal(t, `{"address":"localhost:12345","shards":[0,5]}`, string(body))
-	body, err = answerFor("localhost:12345", other.Hex(), holder)
+
+	body, err = answerFor("localhost:12345", otherHash.Hex(), holder)
 	require.NoError(t, err)
 	require.Equal(t, `{"address":"localhost:12345","shards":[]}`, string(body))
-	_, err = answerFor("localhost:12345", "../"+other.Hex(), holder)
-	require.Error(t, err)
+
+	_, err = answerFor("localhost:12345", "../"+otherHash.Hex(), holder)
+	require.Error(t, err, "a name that is not a hash gets an answer")
 }

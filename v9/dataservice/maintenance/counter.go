@@ -16,54 +16,77 @@ import (
 	"gostore/common/peer"
 )
 
-// counter is a number that only rises. With it, maintenance notices if the metadata goes back in time. The file also
-// names the store, because a disk may be handed over to another one.
+// counter is a number that only rises. Maintenance stores it outside Elasticsearch, to notice if
+// the metadata goes back in time. The file has the line "NUMBER STORE": it names the store, because
+// a disk may be handed over to another one.
 type counter struct {
 	mu   sync.Mutex
 	path string
 	dir  *files.Dir
 }
 
-// Counter serves GET /counter/ and PATCH /counter/?n=N. Unlike a PUT, a PATCH does not bind an empty disk to a store.
+// Counter serves GET /counter/ and PATCH /counter/?n=N. It uses PATCH, because a PUT would bind an
+// empty disk to the sender's store.
 func Counter(root string, dir *files.Dir) http.Handler {
 	c := &counter{path: filepath.Join(root, "counter"), dir: dir}
 	return httpd.Methods{http.MethodGet: c.get, http.MethodPatch: c.raise}
 }
 
 func (c *counter) get(w http.ResponseWriter, r *http.Request) error {
-	n, err := c.read(r.Header.Get(peer.StoreHeader))
-	if err == nil {
-		_, err = fmt.Fprint(w, n)
+	store := r.Header.Get(peer.StoreHeader)
+	number, err := c.read(store)
+	if err != nil {
+		return err
 	}
+
+	_, err = fmt.Fprint(w, number)
 	return err
 }
 
+// raise stores the number in the request durably, if it is higher than the old one.
 func (c *counter) raise(_ http.ResponseWriter, r *http.Request) error {
 	store := r.Header.Get(peer.StoreHeader)
 	if store == "" {
 		return httpd.Errorf(http.StatusBadRequest, "the request names no store")
 	}
-	n, err := httpd.Number(r, "n", 1, 1<<62)
+	number, err := httpd.Number(r, "n", 1, maxNumber)
 	if err != nil {
 		return err
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if old, err := c.read(store); err != nil || old >= n {
+
+	old, err := c.read(store)
+	if err != nil {
 		return err
 	}
-	return c.dir.Write(c.path, fmt.Appendln(nil, n, store))
+	if old >= number {
+		return nil
+	}
+
+	line := fmt.Appendf(nil, "%d %s\n", number, store)
+	return c.dir.Write(c.path, line)
 }
 
-// read returns the number, or 0 if the file is missing, damaged or of another store.
+// read returns the number, or 0 if the file is missing, is damaged or belongs to another store.
 func (c *counter) read(store string) (int64, error) {
 	line, err := os.ReadFile(c.path)
-	text, isOurs := strings.CutSuffix(string(line), " "+store+"\n")
-	if n, malformed := strconv.ParseInt(text, 10, 64); isOurs && malformed == nil {
-		return n, nil
-	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
 	}
-	return 0, err
+	if err != nil {
+		return 0, err
+	}
+
+	digits, isOurs := strings.CutSuffix(string(line), " "+store+"\n")
+	if !isOurs {
+		return 0, nil
+	}
+
+	number, err := strconv.ParseInt(digits, 10, 64)
+	if err != nil {
+		return 0, nil // damaged
+	}
+	return number, nil
 }

@@ -7,7 +7,6 @@ import (
 	"hash/maphash"
 	"io"
 	"io/fs"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,166 +23,224 @@ import (
 // ErrInUse means that a shard cannot be removed, because it may be needed.
 var ErrInUse = errors.New("it may be in use")
 
-// maxPass is how long the decision to remove a shard is valid.
-const maxPass = time.Hour
+// maxDecisionAge is how long the decision to remove a shard is valid.
+const maxDecisionAge = time.Hour
 
-// uses remembers when each shard was last used, that is, stored or leased. A shard can only be removed if its last
-// use was more than age before the removal was decided.
+const (
+	hexHashLen   = 64 // the name of a shard begins with this many digits of its blob's hash
+	partitionLen = 2  // this many of them name its partition, a subdirectory
+)
+
+// uses remembers when each shard was last used, that is, stored or leased. A shard can only be
+// removed if its last use was more than age before the removal was decided.
 //
-// Times count from the start of the data service. It forgets all uses when it stops, so its start counts as a use
-// of every shard.
+// Times count from the start of the data service. It forgets all uses when it stops, so its start
+// counts as a use of every shard.
 type uses struct {
-	run   string // identifies this start
+	runID string // differs after each restart
 	start time.Time
 	age   time.Duration
 	seed  maphash.Seed
 
-	mu    sync.Mutex
-	last  map[uint64]time.Duration // by the hash of a name: 20 bytes each. If two names share one, the later use counts
-	sweep time.Duration            // when to forget old uses again
+	mu sync.Mutex
+	// The key in last is the hash of a name, so an entry takes only 20 bytes. If two names share a
+	// key, the later use counts for both.
+	last      map[uint64]time.Duration
+	nextSweep time.Duration // when to forget old uses again
 }
 
 func newUses(age time.Duration) *uses {
-	u := &uses{run: uuid.NewString(), start: time.Now(), age: age, seed: maphash.MakeSeed()}
-	u.last = map[uint64]time.Duration{}
-	return u
+	return &uses{
+		runID: uuid.NewString(),
+		start: time.Now(),
+		age:   age,
+		seed:  maphash.MakeSeed(),
+		last:  map[uint64]time.Duration{},
+	}
 }
 
-// note records that a shard is used now.
-func (u *uses) note(name string) {
+// record remembers that a shard is used now. From time to time it forgets the uses that are too old
+// to matter for any valid decision.
+func (u *uses) record(name string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+
 	now := time.Since(u.start)
-	if now > u.sweep {
-		maps.DeleteFunc(u.last, func(_ uint64, last time.Duration) bool { return now-last > u.age+maxPass })
-		u.sweep = now + maxPass
+	if now > u.nextSweep {
+		for key, lastUse := range u.last {
+			if now-lastUse > u.age+maxDecisionAge {
+				delete(u.last, key)
+			}
+		}
+		u.nextSweep = now + maxDecisionAge
 	}
+
 	u.last[maphash.String(u.seed, name)] = now
 }
 
-// check returns an error if a shard may have been in use when its removal was decided. clock is what Clock returned at
-// that time.
-func (u *uses) check(name, clock string) error {
-	run, text, _ := strings.Cut(clock, " ")
-	nanos, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || run != u.run {
+// checkUnused returns an error if a shard may have been in use when its removal was decided. clock
+// is what Clock returned at that time.
+func (u *uses) checkUnused(name, clock string) error {
+	runID, digits, _ := strings.Cut(clock, " ")
+	nanos, err := strconv.ParseInt(digits, 10, 64)
+	if err != nil || runID != u.runID {
 		return fmt.Errorf("%w: the data service has restarted since", ErrInUse)
 	}
-	decided := time.Duration(nanos)
+	decided := time.Duration(nanos) // since the start of the data service
+
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	last, used := u.last[maphash.String(u.seed, name)]
-	sinceDecision, sinceStart, sinceUse := time.Since(u.start)-decided, decided, decided-last
-	switch {
-	case sinceDecision > maxPass:
+
+	sinceDecision := time.Since(u.start) - decided
+	if sinceDecision > maxDecisionAge {
 		return fmt.Errorf("%w: its removal was decided %v ago", ErrInUse, sinceDecision)
-	case sinceStart <= u.age:
+	}
+	if decided <= u.age {
 		return fmt.Errorf("%w: the data service had started less than %v before", ErrInUse, u.age)
-	case used && sinceUse <= u.age:
+	}
+
+	// A use after the decision makes sinceUse negative, so it counts too.
+	lastUse, used := u.last[maphash.String(u.seed, name)]
+	sinceUse := decided - lastUse
+	if used && sinceUse <= u.age {
 		return fmt.Errorf("%w: it was stored or leased less than %v before", ErrInUse, u.age)
 	}
 	return nil
 }
 
-// Clock returns the current time, to be passed to Remove.
+// Clock returns the current time, to be passed to Remove. It consists of the ID of this run of the
+// data service, and the nanoseconds since its start.
 func (s *Store) Clock() string {
-	return s.uses.run + " " + strconv.FormatInt(int64(time.Since(s.uses.start)), 10)
+	nanos := time.Since(s.uses.start).Nanoseconds()
+	return s.uses.runID + " " + strconv.FormatInt(nanos, 10)
 }
 
-// Lease protects a shard, and returns how long the caller may rely on the protection. The shard is really protected
-// for twice as long, so that everything the caller does in time has taken effect when the protection ends. The error
+// Lease protects a shard from removal, and returns how long the caller may rely on that. The error
 // is fs.ErrNotExist if there is no such shard.
 func (s *Store) Lease(name string) (time.Duration, error) {
-	defer s.lock(name)()
-	there, err := s.dir.Has(name)
-	if err == nil && !there {
-		err = fs.ErrNotExist
-	}
-	if err == nil {
-		s.uses.note(name)
-	}
-	return s.uses.age / 2, err
-}
+	unlock := s.lock(name)
+	defer unlock()
 
-// LeaseAll protects shards, and returns the names of those that it has, and for how long. A hash in hex stands for all
-// shards of that blob.
-func (s *Store) LeaseAll(wanted []string) (names []string, age time.Duration) {
-	for _, prefix := range wanted {
-		for shard := range rs.Shards {
-			name := fmt.Sprintf("%.64s.%d", prefix, shard)
-			if strings.HasPrefix(name, prefix) && s.indexed(name) {
-				if _, err := s.Lease(name); err == nil {
-					names = append(names, name)
-				}
-			}
-		}
-	}
-	return names, s.uses.age / 2
-}
-
-// Remove deletes a shard and returns its size. clock is what Clock returned when the removal was decided. If the shard
-// was in use at that time, the error wraps ErrInUse.
-func (s *Store) Remove(name, clock string) (size int64, err error) {
-	defer s.lock(name)()
-	if err := s.uses.check(name, clock); err != nil {
+	exists, err := s.dir.Has(name)
+	if err != nil {
 		return 0, err
 	}
-	s.forget(name)
+	if !exists {
+		return 0, fs.ErrNotExist
+	}
+
+	s.uses.record(name)
+	return s.leaseDuration(), nil
+}
+
+// leaseDuration returns how long a caller may rely on a lease. The shard is really protected for
+// twice as long, so that everything the caller does in time has taken effect when the protection
+// ends.
+func (s *Store) leaseDuration() time.Duration {
+	return s.uses.age / 2
+}
+
+// LeaseAll protects shards from removal. It returns the names of those that it has leased, and for
+// how long. Each element of wanted is the name of one shard, HASH.N, or just HASH for all shards of
+// that blob.
+func (s *Store) LeaseAll(wanted []string) ([]string, time.Duration) {
+	var leased []string
+	for _, nameOrHash := range wanted {
+		hexHash := truncate(nameOrHash, hexHashLen)
+
+		for shard := range rs.Shards {
+			name := fmt.Sprintf("%s.%d", hexHash, shard)
+			isWanted := strings.HasPrefix(name, nameOrHash)
+			if !isWanted || !s.isIndexed(name) {
+				continue
+			}
+
+			if _, err := s.Lease(name); err != nil {
+				continue // the caller sees that it is missing from the result
+			}
+			leased = append(leased, name)
+		}
+	}
+	return leased, s.leaseDuration()
+}
+
+// Remove deletes a shard and returns its size. clock is what Clock returned when the removal was
+// decided. If the shard was in use at that time, the error wraps ErrInUse.
+func (s *Store) Remove(name, clock string) (size int64, err error) {
+	unlock := s.lock(name)
+	defer unlock()
+
+	if err := s.uses.checkUnused(name, clock); err != nil {
+		return 0, err
+	}
+
+	s.removeFromIndex(name)
 	return s.dir.Remove(name)
 }
 
-// MayRemove returns an error if a shard cannot be removed now. It wraps ErrInUse, also if the disk is read-only.
+// MayRemove returns an error if a shard cannot be removed now. The error wraps ErrInUse, even if
+// the reason is a read-only disk.
 func (s *Store) MayRemove(name string) error {
 	if err := s.dir.Writable(); err != nil {
 		return fmt.Errorf("%w: %w", ErrInUse, err)
 	}
-	return s.uses.check(name, s.Clock())
+	return s.uses.checkUnused(name, s.Clock())
 }
 
-// SweepQuarantine removes files that were quarantined before the given time, and returns their names.
+// SweepQuarantine removes files that were quarantined before the given time, and returns their
+// names.
 func (s *Store) SweepQuarantine(before time.Time) ([]string, error) {
 	return s.dir.SweepQuarantine(before)
 }
 
-// List calls do with the name of every shard after a name, sorted, until do returns an error. It keeps only one
-// partition in memory. It returns an error if it may have missed a shard, so a disk that is gone does not look empty.
+// List calls do with each shard name that is greater than after, in sorted order, until do returns
+// an error. It keeps only one partition in memory. It returns an error if it may have missed a
+// shard, so a disk that is gone does not look empty.
 func (s *Store) List(after string, do func(name string) error) error {
 	partitions, err := s.dir.Partitions()
 	if err != nil {
 		return err
 	}
+
+	firstPartition := truncate(after, partitionLen)
 	for _, partition := range partitions {
-		if partition < after[:min(2, len(after))] {
+		if partition < firstPartition {
 			continue
 		}
-		var names []string
-		err := s.dir.NamesIn(partition, func(name string) error {
-			if name > after && isShard(name) {
-				names = append(names, name)
-			}
-			return nil
-		})
-		slices.Sort(names)
-		for i := 0; i < len(names) && err == nil; i++ {
-			s.adopt(names[i])
-			err = do(names[i])
-		}
+
+		names, err := s.sortedShards(partition, after)
 		if err != nil {
 			return err
+		}
+
+		for _, name := range names {
+			// The file may have been put back by hand. Maintenance counts what is listed, so
+			// readers must find it too. If this fails, the next List tries again.
+			_ = s.indexIfPresent(name)
+
+			if err := do(name); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
-// adopt indexes a file that was put back outside the store. Maintenance counts it, so readers must find it too.
-func (s *Store) adopt(name string) {
-	if s.indexed(name) {
-		return
+// sortedShards returns the shard names in a partition that are greater than after.
+func (s *Store) sortedShards(partition, after string) ([]string, error) {
+	var names []string
+	err := s.dir.NamesIn(partition, func(name string) error {
+		if name > after && isShard(name) {
+			names = append(names, name)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
-	defer s.lock(name)()
-	if there, _ := s.dir.Has(name); there { // it may have been removed since
-		s.add(name)
-	}
+
+	slices.Sort(names)
+	return names, nil
 }
 
 func isShard(name string) bool {
@@ -191,44 +248,60 @@ func isShard(name string) bool {
 	return err == nil
 }
 
-// Scrub verifies a shard, reading rate bytes per second. It returns how many bytes it has read, and the encoding.
-// It waits for a commit in progress, which may still be undone, but does not lock the shard while it reads.
-func (s *Store) Scrub(ctx context.Context, name string, rate int64) (read int64, encoding hash.Hash, err error) {
+// truncate returns the first n bytes of text, or all of it if it is shorter.
+func truncate(text string, n int) string {
+	return text[:min(n, len(text))]
+}
+
+// Scrub verifies a shard, reading rate bytes per second, and returns its encoding. bytesRead is
+// valid even after an error.
+func (s *Store) Scrub(ctx context.Context, name string, rate int64) (bytesRead int64, encoding hash.Hash, err error) {
+	// Wait for a commit in progress, which may still be undone. The slow read needs no lock.
 	unlock := s.lock(name)
-	f, size, err := s.dir.Open(name)
+	file, size, err := s.dir.Open(name)
 	unlock()
 	if errors.Is(err, fs.ErrNotExist) {
-		s.forgetMissing(name)
+		s.forgetIfMissing(name)
 	}
 	if err != nil {
-		return 0, encoding, err
+		return 0, hash.Hash{}, err
 	}
-	defer f.Close() // opened for reading
-	slow := &slowReader{ReaderAt: f, ctx: ctx, rate: rate, start: time.Now()}
-	encoding, err = verify(slow, size, name)
-	if err != nil && ctx.Err() == nil && !httpd.IsUnavailable(err) {
-		s.counts.Corrupt.Inc()
+	defer file.Close() // opened for reading
+
+	reader := &slowReader{ReaderAt: file, ctx: ctx, rate: rate, start: time.Now()}
+	encoding, err = verifyShard(reader, size, name)
+	if err != nil {
+		mayBeIntact := ctx.Err() != nil || httpd.IsUnavailable(err)
+		if !mayBeIntact {
+			s.counts.Corrupt.Inc()
+		}
+		return reader.bytesRead, hash.Hash{}, err
 	}
-	return slow.read, encoding, err
+	return reader.bytesRead, encoding, nil
 }
 
 // slowReader reads at most rate bytes per second.
 type slowReader struct {
 	io.ReaderAt
-	ctx   context.Context
-	rate  int64
-	start time.Time
-	read  int64
+	ctx       context.Context
+	rate      int64
+	start     time.Time
+	bytesRead int64
 }
 
-func (r *slowReader) ReadAt(p []byte, off int64) (int, error) {
-	n, err := r.ReaderAt.ReadAt(p, off)
-	r.read += int64(n)
-	due := time.Duration(float64(r.read) / float64(r.rate) * float64(time.Second))
+// ReadAt reads, and then waits until the average since r.start is down to r.rate, or r.ctx is done.
+func (r *slowReader) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := r.ReaderAt.ReadAt(p, offset)
+	r.bytesRead += int64(n) // bytes may come with an error
+
+	seconds := float64(r.bytesRead) / float64(r.rate)
+	due := time.Duration(seconds * float64(time.Second))
+	pause := due - time.Since(r.start)
+
 	select {
 	case <-r.ctx.Done():
 		return n, r.ctx.Err()
-	case <-time.After(due - time.Since(r.start)):
+	case <-time.After(pause):
 		return n, err
 	}
 }

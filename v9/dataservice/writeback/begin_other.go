@@ -4,5 +4,5 @@ package writeback
 
 import "os"
 
-// begin does nothing: the fsync writes everything.
-func begin(*os.File) {}
+// beginWriteback does nothing: the fsync writes everything.
+func beginWriteback(*os.File) {}
