@@ -1,5 +1,5 @@
-// Command dataservice stores shards of objects on its disk, sends a heartbeat to the API services every second, and
-// tells them which shards it holds.
+// Command dataservice stores shards of objects on its disk, sends a heartbeat to the API services
+// every second, and tells them which shards it holds.
 package main
 
 import (

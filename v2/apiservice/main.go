@@ -1,5 +1,5 @@
-// Command apiservice serves clients. It stores nothing itself. It forwards each request to the data service that
-// holds the object, or picks one for a new object.
+// Command apiservice serves clients. It stores nothing itself. It forwards each request to the data
+// service that holds the object, or picks one for a new object.
 package main
 
 import (
@@ -16,7 +16,8 @@ import (
 	"gostore/common/service"
 )
 
-// maxBodies is the maximum number of objects transferred at the same time. Each takes about 100 KB of memory.
+// maxBodies is the maximum number of objects transferred at the same time. Each takes about 100 KB
+// of memory.
 const maxBodies = 512
 
 func main() {
@@ -65,7 +66,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		"healthz": httpd.Health(dataServices.Ready),
 	}
 
-	// Open the port only when ready, because a load balancer sends requests as soon as it can connect.
+	// Open the port only when ready, because a load balancer sends requests as soon as it can
+	// connect.
 	httpd.AwaitReady(ctx, dataServices.Ready)
 	listener, err := cfg.address.Listen(cfg.certs.Public)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Command dataservice stores objects on its disk, sends a heartbeat to the API services every second, and tells
-// them which objects it holds.
+// Command dataservice stores objects on its disk, sends a heartbeat to the API services every
+// second, and tells them which objects it holds.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Command dataservice stores blobs on its disk, sends a heartbeat to the API services every second, and tells
-// them which blobs it holds.
+// Command dataservice stores blobs on its disk, sends a heartbeat to the API services every second,
+// and tells them which blobs it holds.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Command apiservice serves clients. It stores nothing itself: Elasticsearch has the names and versions, and the data
-// services have the objects' bytes, split into shards.
+// Command apiservice serves clients. It stores nothing itself: Elasticsearch has the names and
+// versions, and the data services have the objects' bytes, split into shards.
 package main
 
 import (
@@ -21,11 +21,13 @@ import (
 	"gostore/common/service"
 )
 
-// maxBodies is the maximum number of objects transferred at the same time. Each request buffers one stripe, plain and
-// compressed, about 2 MB. With more at the same time, requests to data services would time out.
+// maxBodies is the maximum number of objects transferred at the same time. Each request buffers one
+// stripe, plain and compressed, about 2 MB. With more at the same time, requests to data services
+// would time out.
 const maxBodies = 64
 
-// maxLists is the maximum number of version lists sent at the same time. Each takes up to 3 MB of memory.
+// maxLists is the maximum number of version lists sent at the same time. Each takes up to 3 MB of
+// memory.
 const maxLists = 16
 
 func main() {
@@ -117,7 +119,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		"healthz":  httpd.Health(func() error { return metadata.Ready(ctx) }, dataServices.Ready),
 	}
 
-	// Open the port only when ready, because a load balancer sends requests as soon as it can connect.
+	// Open the port only when ready, because a load balancer sends requests as soon as it can
+	// connect.
 	httpd.AwaitReady(ctx, dataServices.Ready)
 	listener, err := cfg.address.Listen(cfg.certs.Public)
 	if err != nil {
