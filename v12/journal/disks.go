@@ -27,122 +27,190 @@ import (
 // quorum is how many data services must have a pointer, so that any two may fail.
 const quorum = rs.ParityShards + 1
 
-// Disks reads and writes segments and pointers. It needs no Elasticsearch, and is safe for concurrent use.
+// Disks reads and writes segments and pointers on the data services. A pointer is the Head of the
+// newest segment that a data service knows. Disks needs no Elasticsearch, and is safe for
+// concurrent use.
 type Disks struct {
 	dataServices *members.Members
 	dataClient   *objectstream.Client
-	shards       *erasure.Client
+	shardClient  *erasure.Client
 	locator      *locate.Locator
 }
 
 // NewDisks returns the disks of the live data services.
-func NewDisks(broker *rabbitmq.Client, dataServices *members.Members, peers *peer.Client, log *slog.Logger) (
-	*Disks, error) {
-	dataClient := &objectstream.Client{Client: peers, UsesReserve: true} // on full disks, deletions need the journal
-	shards, err := erasure.NewClient(dataClient)
-	locator := locate.NewLocator(broker, dataServices, peers, metrics.New().Locates(), log)
-	return &Disks{dataServices, dataClient, shards, locator}, err
-}
-
-// store stores a segment. Unlike a PUT it needs all shards, because the whole store will depend on them. So if a data
-// service fails halfway, store tries again without it. isStored is true if there is at least one shard.
-func (d *Disks) store(ctx context.Context, blob es.Blob, content []byte) (isStored bool, err error) {
-	b, stored := rs.NewBlob(blob.Size, blob.Hash), placement.Locations{}
-	order, err := d.dataServices.Order(b, rs.Shards)
-	for needed := erasure.WriteQuorum(b.Layout); err == nil && stored.NumShards() < b.Stored(); needed = b.Stored() {
-		to := stored.PlanWrite(b.Layout, order)
-		stored, _, err = d.shards.Write(ctx, b, d.shards.Encoded(ctx, b, bytes.NewReader(content), stored), to, order, needed)
-		order = order.Without(func(address string) bool { return to.ShardsOn(address) > 0 && stored.ShardsOn(address) == 0 })
-		isStored = isStored || stored.NumShards() > 0
+func NewDisks(
+	broker *rabbitmq.Client, dataServices *members.Members, peerClient *peer.Client, log *slog.Logger,
+) (*Disks, error) {
+	// The journal may use the reserved space: even on full disks, nothing can be deleted without
+	// it.
+	dataClient := &objectstream.Client{Client: peerClient, UsesReserve: true}
+	shardClient, err := erasure.NewClient(dataClient)
+	if err != nil {
+		return nil, err
 	}
-	return isStored, err
+
+	return &Disks{
+		dataServices: dataServices,
+		dataClient:   dataClient,
+		shardClient:  shardClient,
+		locator:      locate.NewLocator(broker, dataServices, peerClient, metrics.New().Locates(), log),
+	}, nil
 }
 
-// read reads a segment, and verifies its hash.
-func (d *Disks) read(ctx context.Context, blob es.Blob) (segment, error) {
-	b := rs.NewBlob(blob.Size, blob.Hash)
-	reader := d.shards.Open(ctx, b, placement.Locations{})
+// storeSegment stores a segment. Unlike a PUT it needs all shards, because the whole store will
+// depend on them. So if a data service fails halfway, it tries again without that one.
+//
+// hasShards reports whether at least one shard was stored, also after an error.
+func (d *Disks) storeSegment(ctx context.Context, ref es.Blob, content []byte) (hasShards bool, err error) {
+	blob := rs.NewBlob(ref.Size, ref.Hash)
+	order, err := d.dataServices.Order(blob, rs.Shards)
+	if err != nil {
+		return false, err
+	}
+
+	var stored placement.Locations
+	allShards := blob.Stored()
+	needed := erasure.WriteQuorum(blob.Layout)
+
+	for stored.NumShards() < allShards {
+		targets := stored.PlanWrite(blob.Layout, order)
+		encoded := d.shardClient.Encoded(ctx, blob, bytes.NewReader(content), stored)
+		stored, _, err = d.shardClient.Write(ctx, blob, encoded, targets, order, needed)
+		if stored.NumShards() > 0 {
+			hasShards = true
+		}
+		if err != nil {
+			return hasShards, err
+		}
+
+		// A second attempt leaves out the data services that have failed, and must store all
+		// shards.
+		order = order.Without(func(address string) bool {
+			return targets.ShardsOn(address) > 0 && stored.ShardsOn(address) == 0
+		})
+		needed = allShards
+	}
+	return hasShards, nil
+}
+
+// readSegment reads a segment, and verifies its hash.
+func (d *Disks) readSegment(ctx context.Context, ref es.Blob) (segment, error) {
+	blob := rs.NewBlob(ref.Size, ref.Hash)
+	reader := d.shardClient.Open(ctx, blob, placement.Locations{})
 	defer reader.Close()
-	reader.Search = d.locator.Retrying(b)
+	reader.Search = d.locator.Retrying(blob)
+
 	content, err := io.ReadAll(reader)
 	if err != nil {
-		return segment{}, fmt.Errorf("segment %s: %w", blob.Hash.Hex(), err)
+		return segment{}, fmt.Errorf("segment %s: %w", ref.Hash.Hex(), err)
 	}
+
 	s, err := decode(content)
-	s.Blob = blob
-	return s, err
+	if err != nil {
+		return segment{}, err
+	}
+	s.Blob = ref // a segment cannot contain its own hash
+	return s, nil
 }
 
-// readNewest reads the newest segment that any pointer leads to and that can be read, or returns the zero value.
-func (d *Disks) readNewest(ctx context.Context, pointers map[string]Head) (_ segment, unreadable []string) {
-	tried := map[es.Blob]bool{{}: true}
-	for _, h := range slices.SortedFunc(maps.Values(pointers), newestFirst) {
-		for _, blob := range []es.Blob{h.Blob, h.Previous} {
-			if tried[blob] {
+// readNewest returns the newest readable segment that any pointer leads to, or the zero value. It
+// also returns the error text for each segment that it had to skip.
+func (d *Disks) readNewest(ctx context.Context, pointers map[string]Head) (segment, []string) {
+	var unreadable []string
+	tried := map[es.Blob]bool{}
+
+	heads := slices.SortedFunc(maps.Values(pointers), newestFirst)
+	for _, head := range heads {
+		for _, blob := range []es.Blob{head.Blob, head.Previous} {
+			if blob == (es.Blob{}) || tried[blob] {
 				continue
 			}
-			s, err := d.read(ctx, blob)
+			tried[blob] = true
+
+			s, err := d.readSegment(ctx, blob)
 			if err == nil {
 				return s, unreadable
 			}
-			tried[blob], unreadable = true, append(unreadable, err.Error())
+			unreadable = append(unreadable, err.Error())
 		}
 	}
 	return segment{}, unreadable
 }
 
+// newestFirst is the sort order of pointers: it is negative if a is newer than b.
 func newestFirst(a, b Head) int {
-	return cmp.Or(cmp.Compare(b.Number, a.Number), cmp.Compare(b.Epoch, a.Epoch))
+	if a.Number != b.Number {
+		return cmp.Compare(b.Number, a.Number)
+	}
+	return cmp.Compare(b.Epoch, a.Epoch)
 }
 
-// hasSpace reports whether a full segment fits without the reserve.
+// highestPointer returns the newest of the pointers, or the zero value.
+func highestPointer(pointers map[string]Head) Head {
+	var highest Head
+	for _, head := range pointers {
+		if newestFirst(head, highest) < 0 {
+			highest = head
+		}
+	}
+	return highest
+}
+
+// hasSpace reports whether a full segment fits on the disks without using their reserved space.
 func (d *Disks) hasSpace() bool {
-	candidates, _ := d.dataServices.Choose(maxBytes/rs.DataShards, 0) // after an error there are none
+	const shardSize = maxBytes / rs.DataShards
+	candidates, _ := d.dataServices.Choose(shardSize, 0) // after an error there are none
 	return len(candidates) >= rs.DataShards
 }
 
-// pointers returns the pointers of the data services that respond, by address, and the highest of them.
-func (d *Disks) pointers(ctx context.Context) (all map[string]Head, highest Head, err error) {
-	all, err = ask(d, "read the pointer", func(address string) (h Head, err error) {
-		err = d.dataClient.Pointer(ctx, address, &h)
-		return h, err
+// readPointers returns the pointers of the data services that respond, by address.
+func (d *Disks) readPointers(ctx context.Context) (map[string]Head, error) {
+	return fanOut(d, "read the pointer", func(address string) (Head, error) {
+		var head Head
+		err := d.dataClient.Pointer(ctx, address, &head)
+		return head, err
 	})
-	for _, h := range all {
-		if newestFirst(h, highest) < 0 {
-			highest = h
-		}
-	}
-	return all, highest, err
 }
 
-// advance moves the pointers to h, except those that are known to be there.
-func (d *Disks) advance(ctx context.Context, h Head, known map[string]Head) error {
-	_, err := ask(d, "move the pointer", func(address string) (any, error) {
-		if known[address].Number >= h.Number {
+// advancePointers moves the pointers to head. It skips those that have reached it according to
+// known, which may be nil.
+func (d *Disks) advancePointers(ctx context.Context, head Head, known map[string]Head) error {
+	_, err := fanOut(d, "move the pointer", func(address string) (any, error) {
+		if known[address].Number >= head.Number {
 			return nil, nil
 		}
-		return nil, d.dataClient.SetPointer(ctx, address, h)
+		err := d.dataClient.SetPointer(ctx, address, head)
+		return nil, err
 	})
 	return err
 }
 
-// ask calls do concurrently for all live data services. It returns an error if fewer than the quorum succeed.
-func ask[T any](d *Disks, what string, do func(address string) (T, error)) (map[string]T, error) {
-	live, _ := d.dataServices.Live() // during a broker's outage, the known ones will do
-	results, errs, byAddress := make([]T, len(live)), make([]error, len(live)), map[string]T{}
-	var asking sync.WaitGroup
+// fanOut calls do concurrently for all live data services, and returns the successful results by
+// address. If there are fewer than the quorum, it returns an error that begins with what.
+func fanOut[T any](d *Disks, what string, do func(address string) (T, error)) (map[string]T, error) {
+	live, _ := d.dataServices.Live() // while the broker is down, the known ones will do
+
+	results := make([]T, len(live))
+	errs := make([]error, len(live))
+	var requests sync.WaitGroup
 	for i, address := range live {
-		asking.Go(func() { results[i], errs[i] = do(address) })
+		requests.Go(func() { results[i], errs[i] = do(address) })
 	}
-	asking.Wait()
+	requests.Wait()
+
+	byAddress := map[string]T{}
+	var firstErr error
 	for i, address := range live {
 		if errs[i] == nil {
 			byAddress[address] = results[i]
+		} else if firstErr == nil {
+			firstErr = errs[i]
 		}
 	}
+
 	if len(byAddress) >= quorum {
 		return byAddress, nil
 	}
-	tooFew := fmt.Errorf("%s: %d data services have done that, need %d", what, len(byAddress), quorum)
-	return nil, errors.Join(tooFew, cmp.Or(errs...))
+	quorumErr := fmt.Errorf("%s: %d data services have done that, need %d", what, len(byAddress), quorum)
+	return nil, errors.Join(quorumErr, firstErr)
 }

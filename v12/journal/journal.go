@@ -1,11 +1,12 @@
 // Package journal keeps a log of the index in the store itself, and rebuilds the index from it.
 //
-// Every two seconds a Writer reads the documents that have changed, and stores them as a blob: a segment. Each segment
-// lists the earlier ones, and each data service has a pointer to the newest. Recovery follows the pointer, and replays
-// the segments in order.
+// Every two seconds a Writer reads the documents that have changed, and stores them as a blob: a
+// segment. Each segment lists the earlier ones, and each data service has a pointer to the newest.
+// Recovery follows the pointer, and replays the segments in order.
 //
-// The list must not grow forever. So from time to time the writer also copies the documents that have not changed, some
-// into each segment. These segments are a checkpoint. When it is complete, the ones before it are dropped.
+// The list must not grow forever. So from time to time the writer also copies the documents that
+// have not changed, some into each segment. These segments are a checkpoint. When it is complete,
+// the ones before it are dropped.
 package journal
 
 import (
@@ -21,25 +22,28 @@ import (
 const (
 	// format is the version of the segments' format. docs/format.md describes it.
 	format = 1
-	// maxSince is how many segments may follow a checkpoint.
-	maxSince = 1000
-	// minSince is how many bytes may always follow it. Otherwise a tiny store would write nothing but checkpoints.
-	minSince = 64 << 10
+	// maxSegmentsAfter is how many segments may follow a checkpoint.
+	maxSegmentsAfter = 1000
+	// minBytesAfter is how many bytes may always follow a checkpoint. Otherwise a tiny store would
+	// write nothing but checkpoints.
+	minBytesAfter = 64 << 10
 )
 
 // Head describes the journal as of one segment. It is all that a writer needs to continue.
 type Head struct {
 	Number   int64     `json:"number"`
 	Blob     es.Blob   `json:"blob,omitzero"`     // of this segment
-	Previous es.Blob   `json:"previous,omitzero"` // has the list too, in case this segment is lost
+	Previous es.Blob   `json:"previous,omitzero"` // the segment before, in case this one is lost
 	Time     time.Time `json:"time"`              // when the writer began to read
 	Complete time.Time `json:"complete"`          // the journal has all changes before this time; may be zero
 
-	Epoch     int64    `json:"epoch"` // see es.State for these two
-	Histories []string `json:"histories"`
-	Cursors   []int64  `json:"cursors"` // by shard: the _seq_no after which the next changes begin
+	Epoch     int64    `json:"epoch"`     // of the index; it rises with every recovery
+	Histories []string `json:"histories"` // by shard of the index: an ID that a split or a restore changes
+	Cursors   []int64  `json:"cursors"`   // by shard: the _seq_no after which the next changes begin
 
-	Checkpoint int   `json:"checkpoint"` // the first so many segments; 0 if the journal may lack old documents
+	// Checkpoint is how many of the oldest segments form the checkpoint. If it is 0, there is none,
+	// and the journal may lack old documents.
+	Checkpoint int   `json:"checkpoint"`
 	Copy       *Copy `json:"copy,omitempty"`
 }
 
@@ -50,18 +54,34 @@ type Copy struct {
 	Ends    []int64 `json:"ends"`    // documents after these are changes, so they need no copy
 }
 
-// follow makes h continue in an index. It returns es.ErrOutdated if that may lack something that the journal has.
-// After a recovery or a split, h begins anew at the settled numbers, without a checkpoint.
+// follow checks that the journal can continue in an index. It returns es.ErrOutdated if the index
+// may lack something that the journal has. After a recovery or a split, h starts again at the
+// index's GlobalCheckpoints, and needs a new checkpoint of its own.
 func (h *Head) follow(index es.State) error {
-	hasReached := func(highest, cursor int64) bool { return highest >= cursor }
-	switch {
-	case index.Outdated || index.Epoch < h.Epoch:
+	if index.Outdated || index.Epoch < h.Epoch {
 		return es.ErrOutdated
-	case index.Epoch > h.Epoch || len(index.Histories) > len(h.Histories): // recovered, split, or new
-		h.Epoch, h.Histories, h.Cursors = index.Epoch, index.Histories, slices.Clone(index.GlobalCheckpoints)
-		h.Checkpoint, h.Copy = 0, nil
-	case !slices.Equal(index.Histories, h.Histories) || !slices.EqualFunc(index.Highest, h.Cursors, hasReached):
+	}
+
+	wasRecovered := index.Epoch > h.Epoch
+	hasMoreShards := len(index.Histories) > len(h.Histories) // it was split, or the journal is new
+	if wasRecovered || hasMoreShards {
+		h.Epoch = index.Epoch
+		h.Histories = index.Histories
+		h.Cursors = slices.Clone(index.GlobalCheckpoints)
+		h.Checkpoint = 0
+		h.Copy = nil
+		return nil
+	}
+
+	wasRestored := !slices.Equal(index.Histories, h.Histories)
+	if wasRestored || len(index.Highest) != len(h.Cursors) {
 		return es.ErrOutdated
+	}
+
+	for shard, cursor := range h.Cursors {
+		if index.Highest[shard] < cursor {
+			return es.ErrOutdated // the shard has lost its last writes
+		}
 	}
 	return nil
 }
@@ -69,24 +89,36 @@ func (h *Head) follow(index es.State) error {
 // needsCheckpoint reports whether a new checkpoint should begin after these segments.
 func (h *Head) needsCheckpoint(segments []es.Blob) bool {
 	if h.Copy != nil {
-		return false
+		return false // one is in progress
 	}
-	checkpoint, since := segments[:h.Checkpoint], segments[h.Checkpoint:]
-	return len(checkpoint) == 0 || len(since) >= maxSince || size(since) > max(size(checkpoint), minSince)
+	if h.Checkpoint == 0 {
+		return true
+	}
+
+	checkpoint := segments[:h.Checkpoint]
+	after := segments[h.Checkpoint:]
+	allowedBytes := max(totalSize(checkpoint), minBytesAfter)
+	return len(after) >= maxSegmentsAfter || totalSize(after) > allowedBytes
 }
 
-// lose notes that the segment at a position in the list is lost. Only a checkpoint after it can make up for that.
-func (h *Head) lose(position int) {
-	if h.Checkpoint, h.Complete = 0, (time.Time{}); h.Copy != nil && h.Copy.First <= position {
+// markLost notes that the segment at a position in the list is lost. The journal is incomplete
+// until it has a new checkpoint that begins after that segment.
+func (h *Head) markLost(position int) {
+	h.Checkpoint = 0
+	h.Complete = time.Time{}
+
+	if h.Copy != nil && h.Copy.First <= position {
 		h.Copy = nil
 	}
 }
 
-func size(segments []es.Blob) (bytes int64) {
-	for _, b := range segments {
-		bytes += b.Size
+// totalSize returns the size of the segments in bytes.
+func totalSize(segments []es.Blob) int64 {
+	var size int64
+	for _, blob := range segments {
+		size += blob.Size
 	}
-	return bytes
+	return size
 }
 
 // segment is stored as lines of JSON: the exported fields, and then one line for each change.
@@ -100,33 +132,48 @@ type segment struct {
 	bytes   int // of the changes
 }
 
-// all returns the segments that a recovery needs, including s.
+// all returns a new slice with the segments that a recovery needs, including s.
 func (s *segment) all() []es.Blob {
 	if s.Number == 0 {
-		return nil
+		return nil // there is no journal yet
 	}
-	return append(slices.Clip(s.Earlier), s.Blob)
+	return slices.Concat(s.Earlier, []es.Blob{s.Blob})
 }
 
+// encode returns the segment as lines of JSON.
 func (s *segment) encode() ([]byte, error) {
 	var content bytes.Buffer
-	lines := json.NewEncoder(&content)
-	err := lines.Encode(s)
-	for i := 0; i < len(s.changes) && err == nil; i++ {
-		err = lines.Encode(s.changes[i])
+	encoder := json.NewEncoder(&content)
+
+	if err := encoder.Encode(s); err != nil {
+		return nil, err
 	}
-	return content.Bytes(), err
+	for _, change := range s.changes {
+		if err := encoder.Encode(change); err != nil {
+			return nil, err
+		}
+	}
+	return content.Bytes(), nil
 }
 
-func decode(content []byte) (s segment, err error) {
-	lines := json.NewDecoder(bytes.NewReader(content))
-	if err = lines.Decode(&s); err == nil && s.Format != format {
-		err = fmt.Errorf("the segment has format %d, want %d", s.Format, format)
+// decode is the reverse of encode.
+func decode(content []byte) (segment, error) {
+	decoder := json.NewDecoder(bytes.NewReader(content))
+
+	var s segment
+	if err := decoder.Decode(&s); err != nil {
+		return segment{}, err
 	}
-	for err == nil && lines.More() {
+	if s.Format != format {
+		return segment{}, fmt.Errorf("the segment has format %d, want %d", s.Format, format)
+	}
+
+	for decoder.More() {
 		var change es.Change
-		err = lines.Decode(&change)
+		if err := decoder.Decode(&change); err != nil {
+			return segment{}, err
+		}
 		s.changes = append(s.changes, change)
 	}
-	return s, err
+	return s, nil
 }

@@ -140,7 +140,7 @@ func TestSimulation(t *testing.T) {
 			if round > 0 && round < 60 && random.IntN(25) == 0 {
 				position := random.IntN(len(s.Earlier))
 				delete(stored, s.Earlier[position])
-				s.lose(position)
+				s.markLost(position)
 			}
 			_, err := s.fill(t.Context(), x, x.settled(), random.IntN(5) > 0)
 			require.NoError(t, err)
@@ -350,7 +350,7 @@ func TestNeedsCheckpoint(t *testing.T) {
 	h, checkpoint := Head{Checkpoint: 1}, []es.Blob{{Size: 1 << 20}}
 	require.False(t, h.needsCheckpoint(append(checkpoint, es.Blob{Size: 1 << 20})))
 	require.True(t, h.needsCheckpoint(append(checkpoint, es.Blob{Size: 1<<20 + 1})))
-	require.True(t, h.needsCheckpoint(append(checkpoint, make([]es.Blob, maxSince)...)))
+	require.True(t, h.needsCheckpoint(append(checkpoint, make([]es.Blob, maxSegmentsAfter)...)))
 }
 
 // TestIsMissing checks that a recovery keeps what was written after a rollback, and brings back nothing removed.
@@ -417,7 +417,7 @@ func TestNamesForgeNothing(t *testing.T) {
 	s := new(segment).next(time.Time{})
 	for _, name := range []string{"\"}\n{\"id\":\"buckets", counterID, unnamedPrefix} {
 		s.add([]es.Change{{ID: name + "_1", Source: []byte("{}")}})
-		require.True(t, isNews(s.changes[len(s.changes)-1]))
+		require.True(t, needsSegment(s.changes[len(s.changes)-1]))
 	}
 	content, err := s.encode()
 	require.NoError(t, err)

@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -14,8 +13,9 @@ import (
 	"gostore/chapter12/es"
 )
 
-// Until maintenance notices that an index has gone back in time, clients write to it, and their versions take numbers
-// that the journal has used already. The journal wins. But those PUTs were acknowledged, so they get new numbers.
+// Until maintenance notices that an index has gone back in time, clients write to it, and their
+// versions take numbers that the journal has used already. The journal wins. But those PUTs were
+// acknowledged, so they get new numbers.
 
 // Readded is a version that only the old index had.
 type Readded struct {
@@ -24,113 +24,224 @@ type Readded struct {
 	Version int64  `json:"version"`
 }
 
-// isMissing reports whether the journal lacks version m of the old index. journaled has the same number, or is the zero
-// value. A version that the journal has removed is not missing. end is the time of the last segment.
-func isMissing(m, journaled es.Metadata, end time.Time) bool {
-	switch {
-	case !journaled.Removed:
-		return !reflect.DeepEqual(m, journaled)
-	case journaled.Added == 0: // the tombstone does not say which version it has replaced
-		return m.Added > end.UnixMilli()
+// isMissing reports whether the journal lacks a version of the old index. journaled is what the
+// journal has under the same number, or the zero value. A version that the journal has removed is
+// not missing. end is the time of the last segment.
+func isMissing(version, journaled es.Metadata, end time.Time) bool {
+	if !journaled.Removed {
+		return !reflect.DeepEqual(version, journaled)
 	}
-	return m.Added != journaled.Added
+
+	if journaled.Added == 0 {
+		// The tombstone does not say which version it has replaced, so only the time can tell.
+		return version.Added > end.UnixMilli()
+	}
+	return version.Added != journaled.Added
 }
 
-// merge adds to a draft what was written to the old index after it had gone back.
-func (r *Recovery) merge(ctx context.Context, old, draft *es.Client) error {
-	from, to := &buckets.Store{Metadata: old}, &buckets.Store{Metadata: draft}
-	var batch []es.Metadata
-	flush := func() error {
-		journaled, err := draft.Indices().SameNumbers(ctx, batch)
-		for i := 0; i < len(batch) && err == nil; i++ {
-			if isMissing(batch[i], journaled[i], r.newest.Time) {
-				err = r.readd(ctx, from, to, batch[i], journaled[i].Added == es.Gap)
-			}
-		}
-		batch = nil
+// merge adds to the new index what was written to the old one after it had gone back in time.
+func (r *Recovery) merge(ctx context.Context, old, staging *es.Client) error {
+	from := &buckets.Store{Metadata: old}
+	to := &buckets.Store{Metadata: staging}
+
+	if err := r.mergeVersions(ctx, from, to); err != nil {
 		return err
 	}
-	err := old.Each(ctx, "", func(m es.Metadata) error {
-		r.progress("comparing with the old index, at %q", m.Name)
-		if r.old.Epoch < r.newest.Epoch && m.Added <= r.newest.Time.UnixMilli() {
-			return nil // an earlier recovery has kept it or given it up, and it must not cover what was written since
-		}
-		if batch = append(batch, m); len(batch) < buckets.PageSize {
+	return r.mergeBuckets(ctx, from, to)
+}
+
+// mergeVersions reads the versions of the old index in batches, and adds those that the new one
+// lacks.
+func (r *Recovery) mergeVersions(ctx context.Context, from, to *buckets.Store) error {
+	var batch []es.Metadata
+	err := from.Metadata.Each(ctx, "", func(version es.Metadata) error {
+		r.progress("comparing with the old index, at %q", version.Name)
+		if r.old.Epoch < r.newest.Epoch && r.predatesLastSegment(version) {
+			// An earlier recovery has kept it or given it up. It must not hide what was written
+			// since.
 			return nil
 		}
-		return flush()
-	})
-	return cmp.Or(err, flush(), r.mergeBuckets(ctx, from, to))
-}
 
-// readd adds a version and its tags above the last number. If it is from a lost segment, it fills its gap instead.
-func (r *Recovery) readd(ctx context.Context, from, to *buckets.Store, was es.Metadata, isGap bool) (err error) {
-	m := was
-	if m.Blobs, err = from.Metadata.Blobs(ctx, m); err != nil {
-		return err
-	}
-	if isGap && m.Added <= r.newest.Time.UnixMilli() {
-		err = to.Metadata.Indices().Overwrite(ctx, m)
-	} else {
-		m.Version, err = to.Metadata.Add(ctx, m)
-	}
-	r.Versions = append(r.Versions, Readded{m.Name, was.Version, m.Version})
-	return cmp.Or(err, copyDocument(ctx, from.TagDocument(was), to.TagDocument(m)))
-}
-
-// mergeBuckets keeps the buckets that were created after the last segment. The journal lacks the older ones because
-// they were deleted. If one of those has got new versions, it stays too, but is private. So is a bucket of the
-// journal that gets the versions of another one with the same name.
-func (r *Recovery) mergeBuckets(ctx context.Context, from, to *buckets.Store) error {
-	old, _, err := from.All(ctx)
-	return to.Change(ctx, func(all map[string]buckets.Bucket) error {
-		for _, name := range slices.Sorted(maps.Keys(old)) {
-			b, isInside := old[name], func(v Readded) bool { return strings.HasPrefix(v.Name, name+"/") }
-			switch now := all[name]; {
-			case now.Is(b):
-				if now.Public && !b.Public || now.Policy != "" && now.Policy != b.Policy {
-					r.Opened = append(r.Opened, name)
-				}
-				now.Retagged = cmp.Or(now.Retagged, b.Retagged) // or a GET would not count the tags that were added again
-				all[name] = now
-				continue
-			case !now.Exists() && b.Created.After(r.newest.Time):
-				err = cmp.Or(err, copyDocument(ctx, from.LifecycleOf(name, b), to.LifecycleOf(name, b)))
-			case slices.ContainsFunc(r.Versions, isInside):
-				if now.Exists() {
-					b = now
-				}
-				b.Public, b.Policy = false, ""
-			default:
-				continue
-			}
-			all[name], r.Buckets = b, append(r.Buckets, name)
+		batch = append(batch, version)
+		if len(batch) < buckets.PageSize {
+			return nil
 		}
+
+		err := r.mergeBatch(ctx, from, to, batch)
+		batch = nil
 		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	return r.mergeBatch(ctx, from, to, batch)
+}
+
+// mergeBatch adds those versions of a batch that the new index lacks.
+func (r *Recovery) mergeBatch(ctx context.Context, from, to *buckets.Store, batch []es.Metadata) error {
+	journaled, err := to.Metadata.Indices().SameNumbers(ctx, batch)
+	if err != nil {
+		return err
+	}
+
+	for i, version := range batch {
+		if !isMissing(version, journaled[i], r.newest.Time) {
+			continue
+		}
+
+		isGap := journaled[i].Added == es.Gap
+		if err := r.addAgain(ctx, from, to, version, isGap); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addAgain copies a version and its tags to the new index, where it gets the next free number.
+// isGap says that the journal has skipped its old number. If that is because a segment is lost, the
+// version keeps its number.
+func (r *Recovery) addAgain(ctx context.Context, from, to *buckets.Store, original es.Metadata, isGap bool) error {
+	pieces, err := from.Metadata.Blobs(ctx, original)
+	if err != nil {
+		return err
+	}
+	added := original
+	added.Blobs = pieces
+
+	if isGap && r.predatesLastSegment(original) {
+		err = to.Metadata.Indices().Overwrite(ctx, added)
+	} else {
+		added.Version, err = to.Metadata.Add(ctx, added)
+	}
+	if err != nil {
+		return err
+	}
+
+	r.Versions = append(r.Versions, Readded{Name: added.Name, Was: original.Version, Version: added.Version})
+	return copyDocument(ctx, from.TagDocument(original), to.TagDocument(added))
+}
+
+// predatesLastSegment reports whether a version existed when the writer began the last segment.
+func (r *Recovery) predatesLastSegment(version es.Metadata) bool {
+	return version.Added <= r.newest.Time.UnixMilli()
+}
+
+// mergeBuckets adds the buckets of the old index that the new one needs. Call it after
+// mergeVersions.
+func (r *Recovery) mergeBuckets(ctx context.Context, from, to *buckets.Store) error {
+	oldBuckets, _, err := from.All(ctx)
+	if err != nil {
+		return err
+	}
+	names := slices.Sorted(maps.Keys(oldBuckets))
+
+	return to.Change(ctx, func(merged map[string]buckets.Bucket) error {
+		for _, name := range names {
+			if err := r.mergeBucket(ctx, from, to, merged, name, oldBuckets[name]); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 
-// copyDocument copies a document, unless the journal has it.
-func copyDocument(ctx context.Context, from, to *es.Document) error {
-	var source, journaled json.RawMessage
-	if err := cmp.Or(from.Load(ctx, &source), to.Load(ctx, &journaled)); err != nil || source == nil || journaled != nil {
-		return err
+// mergeBucket decides what becomes of one bucket of the old index. merged has the buckets of the
+// journal, and gets the result. A bucket that the journal has deleted stays deleted, unless it has
+// got new versions.
+func (r *Recovery) mergeBucket(
+	ctx context.Context, from, to *buckets.Store, merged map[string]buckets.Bucket, name string, old buckets.Bucket,
+) error {
+	journaled := merged[name]
+
+	switch {
+	case journaled.Is(old):
+		// Both have the bucket, and the journal's settings win.
+		if mayAllowMore(journaled, old) {
+			r.Opened = append(r.Opened, name)
+		}
+		if journaled.Retagged.IsZero() {
+			journaled.Retagged = old.Retagged // or a GET would not count the tags that were added again
+		}
+		merged[name] = journaled
+
+	case !journaled.Exists() && old.Created.After(r.newest.Time):
+		// The bucket was created after the last segment.
+		if err := copyDocument(ctx, from.LifecycleOf(name, old), to.LifecycleOf(name, old)); err != nil {
+			return err
+		}
+		merged[name] = old
+		r.Buckets = append(r.Buckets, name)
+
+	case r.hasAddedVersionsTo(name):
+		// The journal has deleted the bucket, and may have another one with its name. The new
+		// versions need a bucket, but we cannot know who may read them, so it becomes private.
+		private := old
+		if journaled.Exists() {
+			private = journaled
+		}
+		private.Public = false
+		private.Policy = ""
+
+		merged[name] = private
+		r.Buckets = append(r.Buckets, name)
 	}
-	return to.Save(ctx, source)
+	return nil
 }
 
-// freezeOld takes the index with the store's name out of service. It returns nil if there is nothing to keep.
-func (r *Recovery) freezeOld(ctx context.Context) (kept *es.Client, err error) {
-	if r.old.Name == "" || r.isOldForeign() {
+// mayAllowMore reports whether the journal's settings of a bucket may allow more access than those
+// in the old index.
+func mayAllowMore(journaled, old buckets.Bucket) bool {
+	becomesPublic := journaled.Public && !old.Public
+	hasOtherPolicy := journaled.Policy != "" && journaled.Policy != old.Policy
+	return becomesPublic || hasOtherPolicy
+}
+
+// hasAddedVersionsTo reports whether a version of the old index was added again in a bucket.
+func (r *Recovery) hasAddedVersionsTo(bucket string) bool {
+	for _, added := range r.Versions {
+		if strings.HasPrefix(added.Name, bucket+"/") {
+			return true
+		}
+	}
+	return false
+}
+
+// copyDocument copies a document if it exists, but does not overwrite one.
+func copyDocument(ctx context.Context, from, to *es.Document) error {
+	var content, existing json.RawMessage
+	if err := from.Load(ctx, &content); err != nil {
+		return err
+	}
+	if err := to.Load(ctx, &existing); err != nil {
+		return err
+	}
+
+	if content == nil || existing != nil {
+		return nil
+	}
+	return to.Save(ctx, content)
+}
+
+// retireOldIndex takes the index with the store's name out of service, and returns a client for
+// reading it. It returns nil if there is nothing to keep.
+func (r *Recovery) retireOldIndex(ctx context.Context) (*es.Client, error) {
+	if r.old.Name == "" || r.oldIsOfOtherStore() {
 		return nil, nil
 	}
 	r.progress("putting the old index aside")
-	r.old.Outdated, r.old.Staging = true, false
-	if err := r.metadata.Indices().WithIndex(r.old.Name).Indices().SetMeta(ctx, r.old.IndexMeta); err != nil {
+
+	r.old.Outdated = true
+	r.old.Staging = false
+	oldClient := r.metadata.Indices().WithIndex(r.old.Name)
+	if err := oldClient.Indices().SetMeta(ctx, r.old.IndexMeta); err != nil {
 		return nil, err
 	}
-	if kept, err = r.metadata.Indices().BlockWrites(ctx, r.old); err == nil {
-		r.OldIndex = kept.Indices().Name()
+
+	keptClient, err := r.metadata.Indices().BlockWrites(ctx, r.old)
+	if err != nil {
+		return nil, err
 	}
-	return kept, err
+	r.OldIndex = keptClient.Indices().Name()
+	return keptClient, nil
 }

@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,125 +13,233 @@ import (
 	"gostore/common/hash"
 )
 
-// A blob that no document names is an orphan. So the journal is an object, in an index of its own that is not
-// journaled. Version N lists segment N and the earlier ones as its pieces. Of two writers, one gets the number. And
-// maintenance repairs, scans and moves the segments like the pieces of any other object.
+// A blob that no document names is an orphan, and the collector removes it. So the journal is an
+// object, in an index of its own that is not journaled. Version N lists segment N and the earlier
+// ones as its pieces. To name a segment is to create that version.
+//
+// If two writers try, only one gets the number. And maintenance repairs, scans and moves the
+// segments like the pieces of any other object.
 
-// Name is the name of that object.
+// Name is the name of the object whose pieces are the segments.
 const Name = "(journal)"
 
 // readAttempts is how many rounds try to read the newest segment before it counts as lost.
 const readAttempts = 5
 
-// IDs of documents in the index of the versions.
-const counterID, droppedPrefix, unnamedPrefix = "counter", "dropped:", "unnamed:"
+// IDs of documents in the store's main index.
+const (
+	counterID     = "counter"  // the counter that reveals a rollback
+	droppedPrefix = "dropped:" // tombstones for segments that a checkpoint has replaced
+	unnamedPrefix = "unnamed:" // tombstones for the segments of failed rounds
+)
 
-// add stores a segment, leases it, and names it. It returns es.ErrExists if another writer has taken the number.
-func (w *Writer) add(ctx context.Context, s *segment) error {
-	content, err := s.encode()
-	if err := cmp.Or(err, w.explainUnnamed(ctx)); err != nil {
+// addSegment stores a segment, sets s.Blob, and names it. It returns es.ErrExists if another writer
+// has taken the number.
+func (w *Writer) addSegment(ctx context.Context, s *segment) error {
+	if err := w.tombstoneUnnamed(ctx); err != nil {
 		return err
 	}
+
+	content, err := s.encode()
+	if err != nil {
+		return err
+	}
+
 	s.Blob = es.Blob{Hash: hash.Of(content), Size: int64(len(content))}
-	isStored, err := w.Disks.store(ctx, s.Blob, content)
-	if err == nil {
-		leased := leases.New(w.Disks.locator, w.Disks.dataServices.Live, w.Disks.dataClient, nil)
-		err = leased.Reuse(ctx, []es.Blob{s.Blob}, func(ctx context.Context) error { return w.name(ctx, *s) })
+	hasShards, err := w.Disks.storeSegment(ctx, s.Blob, content)
+	if err != nil {
+		if hasShards {
+			w.abandon(ctx, s.Blob)
+		}
+		return err
 	}
-	if err != nil && isStored {
-		w.unnamed = s.Blob
+
+	// The lease keeps the collector from removing the shards before the segment has its name.
+	leaseClient := leases.New(w.Disks.locator, w.Disks.dataServices.Live, w.Disks.dataClient, nil)
+	err = leaseClient.Reuse(ctx, []es.Blob{s.Blob}, func(ctx context.Context) error {
+		return w.nameSegment(ctx, *s)
+	})
+	if err != nil {
+		w.abandon(ctx, s.Blob)
+		return err
 	}
-	return cmp.Or(err, w.explainUnnamed(ctx))
+	return nil
 }
 
-func (w *Writer) name(ctx context.Context, s segment) error {
+// nameSegment creates the version of the journal that lists s and the segments before it.
+func (w *Writer) nameSegment(ctx context.Context, s segment) error {
 	head, _ := json.Marshal(s.Head) // never fails
+	pieces := s.all()
+
 	return w.Metadata.Indices().Segments().Create(ctx, es.Metadata{
-		Name: Name, Version: s.Number, Meta: map[string]string{"head": string(head)}, Pieces: len(s.all()), Blobs: s.all(),
+		Name:    Name,
+		Version: s.Number,
+		Meta:    map[string]string{"head": string(head)},
+		Pieces:  len(pieces),
+		Blobs:   pieces,
 	})
 }
 
-// explainUnnamed gives up the segment of a failed round. Many unexplained orphans would stop the collector. It
-// writes to both indices, so that no more segments are stored while one of them refuses writes.
-func (w *Writer) explainUnnamed(ctx context.Context) (err error) {
-	if w.unnamed != (es.Blob{}) {
-		err = cmp.Or(w.Metadata.Indices().AddTombstone(ctx, unnamedPrefix+w.unnamed.Hash.Hex(), []es.Blob{w.unnamed}),
-			w.Metadata.Indices().Segments().Indices().AddTombstone(ctx, unnamedPrefix, nil))
-	}
-	if err == nil {
-		w.unnamed = es.Blob{}
-	}
-	return err
+// abandon gives up a segment that has shards on the disks, but will get no name. It writes the
+// tombstone immediately, because an idle store may not add another segment for a long time.
+func (w *Writer) abandon(ctx context.Context, blob es.Blob) {
+	w.unnamed = blob
+	_ = w.tombstoneUnnamed(ctx) // after a failure, the next addSegment tries again
 }
 
-// newest returns the newest segment, without its changes, once a document names it and the pointers have reached it.
-// isForked means that a data service has another segment with that number: it was down during a recovery.
-func (w *Writer) newest(ctx context.Context) (s segment, isForked bool, err error) {
+// tombstoneUnnamed adds a tombstone for w.unnamed, if it is set. That tells the collector to expect
+// this orphan. Many unexpected ones would stop it.
+func (w *Writer) tombstoneUnnamed(ctx context.Context) error {
+	if w.unnamed == (es.Blob{}) {
+		return nil
+	}
+
+	id := unnamedPrefix + w.unnamed.Hash.Hex()
+	if err := w.Metadata.Indices().AddTombstone(ctx, id, []es.Blob{w.unnamed}); err != nil {
+		return err
+	}
+
+	// Write to the journal's index too, so that no more segments are stored while either index
+	// refuses writes.
+	segmentsClient := w.Metadata.Indices().Segments()
+	if err := segmentsClient.Indices().AddTombstone(ctx, unnamedPrefix, nil); err != nil {
+		return err
+	}
+
+	w.unnamed = es.Blob{}
+	return nil
+}
+
+// findNewest returns the newest segment, usually without its changes. It makes sure that a document
+// names it, and that the pointers on the data services have reached it.
+//
+// isForked means that a data service points to another segment with the same number, because it was
+// down during a recovery.
+func (w *Writer) findNewest(ctx context.Context) (newest segment, isForked bool, err error) {
 	if err := w.Metadata.Ready(ctx); err != nil {
-		return s, false, err
+		return segment{}, false, err
 	}
-	pointers, highest, err := w.Disks.pointers(ctx) // first, because another writer names a segment before it points to it
-	if err := cmp.Or(err, w.Metadata.Indices().OpenSegments(ctx)); err != nil {
-		return s, false, err
-	}
-	err = w.eachNamed(ctx, func(named segment) error { s = named; return nil })
-	if err == nil && s.Number < highest.Number { // the documents were lost, or have gone back in time
-		s, err = w.nameAgain(ctx, pointers, highest)
-	}
+
+	// Read the pointers first, because another writer names a segment before it points to it.
+	pointers, err := w.Disks.readPointers(ctx)
 	if err != nil {
-		return s, false, err
+		return segment{}, false, err
 	}
+	newest, err = w.newestNamed(ctx)
+	if err != nil {
+		return segment{}, false, err
+	}
+
+	if highest := highestPointer(pointers); newest.Number < highest.Number {
+		// The documents were lost, or have gone back in time.
+		newest, err = w.nameAgain(ctx, pointers, highest)
+		if err != nil {
+			return segment{}, false, err
+		}
+	}
+
+	if err := w.Disks.advancePointers(ctx, newest.Head, pointers); err != nil {
+		return segment{}, false, err
+	}
+
 	for _, pointer := range pointers {
-		isForked = isForked || pointer.Number == s.Number && pointer.Blob != s.Blob
+		if pointer.Number == newest.Number && pointer.Blob != newest.Blob {
+			return newest, true, nil
+		}
 	}
-	return s, isForked, w.Disks.advance(ctx, s.Head, pointers)
+	return newest, false, nil
 }
 
-// nameAgain names the segments that the pointers lead to. If the newest is lost, the journal needs a checkpoint.
+// newestNamed returns the newest segment that a document names, or the zero value. It creates the
+// journal's index if that is missing.
+func (w *Writer) newestNamed(ctx context.Context) (segment, error) {
+	if err := w.Metadata.Indices().OpenSegments(ctx); err != nil {
+		return segment{}, err
+	}
+
+	var newest segment
+	err := w.eachNamed(ctx, func(s segment) error {
+		newest = s
+		return nil
+	})
+	if err != nil {
+		return segment{}, err
+	}
+	return newest, nil
+}
+
+// nameAgain names the segments that the pointers lead to, and returns the newest. If that one is
+// lost, the journal needs a new checkpoint.
 func (w *Writer) nameAgain(ctx context.Context, pointers map[string]Head, highest Head) (segment, error) {
 	s, unreadable := w.Disks.readNewest(ctx, pointers)
+
 	if s.Number < highest.Number {
-		if w.unread++; w.unread%readAttempts != 0 || len(pointers) < rs.DataShards { // data services may return
-			return s, fmt.Errorf("cannot read %s", unreadable)
+		// Do not give up too early: the data services with its shards may return.
+		w.failedReads++
+		isLastAttempt := w.failedReads%readAttempts == 0
+		if !isLastAttempt || len(pointers) < rs.DataShards {
+			return segment{}, fmt.Errorf("cannot read %s", unreadable)
 		}
+
 		s = segment{Head: highest, Earlier: s.all()}
-		s.lose(math.MaxInt)
+		s.markLost(math.MaxInt) // the lost segment comes after all others
 	}
-	return s, w.name(ctx, s)
+
+	if err := w.nameSegment(ctx, s); err != nil {
+		return segment{}, err
+	}
+	return s, nil
 }
 
-// eachNamed calls do for the versions of the journal, oldest first. Usually there is only one.
+// eachNamed calls do with the segment that each version of the journal names, oldest first and
+// without its changes. Usually there is only one.
 func (w *Writer) eachNamed(ctx context.Context, do func(segment) error) error {
-	index := w.Metadata.Indices().Segments()
-	return index.Each(ctx, Name, func(m es.Metadata) error {
-		all, err := index.Blobs(ctx, m)
-		s := segment{Earlier: all[:max(len(all)-1, 0)]}
+	segmentsClient := w.Metadata.Indices().Segments()
+
+	return segmentsClient.Each(ctx, Name, func(version es.Metadata) error {
+		pieces, err := segmentsClient.Blobs(ctx, version)
 		if err != nil {
 			return err
 		}
-		if json.Unmarshal([]byte(m.Meta["head"]), &s.Head) != nil || s.Checkpoint > len(all) {
-			return fmt.Errorf("version %d of the journal is damaged: delete the index %s", m.Version, index.Indices().Name())
+
+		var s segment
+		err = json.Unmarshal([]byte(version.Meta["head"]), &s.Head)
+		if err != nil || s.Checkpoint > len(pieces) {
+			return fmt.Errorf("version %d of the journal is damaged: delete the index %s",
+				version.Version, segmentsClient.Indices().Name())
+		}
+
+		if len(pieces) > 0 {
+			s.Earlier = pieces[:len(pieces)-1] // the last piece is s itself
 		}
 		return do(s)
 	})
 }
 
-// release removes the versions before a segment that the pointers have reached. What only they list becomes an orphan.
-// The explanation goes into the journaled index, so that it survives a recovery.
-func (w *Writer) release(ctx context.Context, newest segment) error {
+// releaseOlder removes the journal's versions before newest, which the pointers must have reached.
+// Segments that only those versions list become orphans.
+func (w *Writer) releaseOlder(ctx context.Context, newest segment) error {
 	isNeeded := map[es.Blob]bool{}
-	for _, b := range newest.all() {
-		isNeeded[b] = true
+	for _, blob := range newest.all() {
+		isNeeded[blob] = true
 	}
+
 	return w.eachNamed(ctx, func(old segment) error {
 		if old.Number >= newest.Number {
 			return nil
 		}
-		if dropped := slices.DeleteFunc(old.all(), func(b es.Blob) bool { return isNeeded[b] }); len(dropped) > 0 {
-			if err := w.Metadata.Indices().AddTombstone(ctx, droppedPrefix+old.Blob.Hash.Hex(), dropped); err != nil {
+
+		// A tombstone tells the collector to expect the orphans. It goes into the main index, so
+		// that it survives a recovery.
+		dropped := slices.DeleteFunc(old.all(), func(blob es.Blob) bool { return isNeeded[blob] })
+		if len(dropped) > 0 {
+			id := droppedPrefix + old.Blob.Hash.Hex()
+			if err := w.Metadata.Indices().AddTombstone(ctx, id, dropped); err != nil {
 				return err
 			}
 		}
-		return w.Metadata.Indices().Segments().RemoveVersions(ctx, es.Metadata{Name: Name, Version: old.Number})
+
+		version := es.Metadata{Name: Name, Version: old.Number}
+		return w.Metadata.Indices().Segments().RemoveVersions(ctx, version)
 	})
 }

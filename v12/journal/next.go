@@ -15,92 +15,139 @@ const (
 	maxBytes = 8 << 20
 	// copyTime is how long a checkpoint may delay the changes of one segment.
 	copyTime = 500 * time.Millisecond
+	// noLimit is higher than the number of any write.
+	noLimit = 1 << 62
 )
 
-// source is implemented by es.State.
+// source is an index. Each of its shards numbers its writes, starting at 0. es.State implements it.
 type source interface {
+	// Changes returns a page of the documents whose last write has a number above after and at most
+	// upTo, and the highest of their numbers. The page is empty if there are none.
 	Changes(ctx context.Context, shard int, after, upTo int64) (page []es.Change, last int64, err error)
 }
 
 // next returns the empty segment after s. The two share their cursors.
 func (s *segment) next(now time.Time) segment {
-	next := segment{Format: format, Salt: rand.Text(), Head: s.Head, Earlier: s.all()}
-	next.Number, next.Previous, next.Blob, next.Time = s.Number+1, s.Blob, es.Blob{}, now
-	return next
+	head := s.Head
+	head.Number++
+	head.Previous = s.Blob
+	head.Blob = es.Blob{}
+	head.Time = now
+
+	return segment{Format: format, Salt: rand.Text(), Head: head, Earlier: s.all()}
 }
 
-// readChanges adds the documents after the cursors to s. isAll is false if s is full before the last one.
+// readChanges adds the documents after the cursors to s. isAll is false if s is full before the
+// last one.
 //
-// Beyond settled, a write may become visible before one with a lower number. So the cursors stop there, and the next
-// segment reads the rest again. But s needs the rest too, or it would lack a document that has just changed once more.
+// All writes up to settled[shard] are done. Beyond that, a write may become visible before one with
+// a lower number. So the cursors stop there, and the next segment reads the rest again. But s needs
+// the rest too, or it would lack a document that has just changed once more.
 func (s *segment) readChanges(ctx context.Context, from source, settled []int64) (isAll bool, err error) {
 	for shard, after := range s.Cursors {
 		for {
-			page, last, err := from.Changes(ctx, shard, after, 1<<62)
-			if err != nil || s.bytes >= maxBytes {
+			page, last, err := from.Changes(ctx, shard, after, noLimit)
+			if err != nil {
 				return false, err
+			}
+			if s.bytes >= maxBytes {
+				return false, nil
 			}
 			if len(page) == 0 {
 				break
 			}
+
 			s.add(page)
-			after, s.Cursors[shard] = last, min(last, settled[shard])
+			after = last
+			s.Cursors[shard] = min(last, settled[shard])
 		}
 	}
 	return true, nil
 }
 
-// copyOld adds the next documents of the checkpoint to s, until a deadline. isAll is true after the last one.
+// copyOld adds the next documents of the checkpoint to s, until a deadline. isAll is true after the
+// last one.
 func (s *segment) copyOld(ctx context.Context, from source, deadline time.Time) (isAll bool, err error) {
 	for shard, end := range s.Copy.Ends {
 		for s.Copy.Cursors[shard] < end {
 			if s.bytes >= maxBytes/2 || time.Now().After(deadline) {
 				return false, nil
 			}
+
 			page, last, err := from.Changes(ctx, shard, s.Copy.Cursors[shard], end)
 			if err != nil {
 				return false, err
 			}
-			if s.add(page); len(page) == 0 {
-				last = end
+			if len(page) == 0 {
+				s.Copy.Cursors[shard] = end
+				break
 			}
+
+			s.add(page)
 			s.Copy.Cursors[shard] = last
 		}
 	}
 	return true, nil
 }
 
-// fill reads the documents of s from an index that was refreshed after settled was known. It reports whether s is worth
-// storing. While the disks have no space, a checkpoint waits, unless there is none.
-func (s *segment) fill(ctx context.Context, from source, settled []int64, hasSpace bool) (hasNews bool, err error) {
+// fill adds the changed documents to s, and the next part of a checkpoint if one is due. It reports
+// whether s is worth storing. While the disks have no space, a new checkpoint waits, unless the
+// journal has none.
+//
+// All writes up to settled[shard] must be done, and the index must have been refreshed since.
+func (s *segment) fill(ctx context.Context, from source, settled []int64, hasSpace bool) (bool, error) {
 	if s.needsCheckpoint(s.Earlier) {
-		s.Copy = &Copy{len(s.Earlier), slices.Repeat([]int64{-1}, len(settled)), slices.Clone(s.Cursors)}
+		s.Copy = &Copy{
+			First:   len(s.Earlier),
+			Cursors: slices.Repeat([]int64{-1}, len(settled)), // before the first write of each shard
+			Ends:    slices.Clone(s.Cursors),
+		}
 	}
-	copies, hasAllOld := s.Copy != nil && (hasSpace || s.Checkpoint == 0), false
-	if copies { // first: a document that the copy misses has just changed, and must be among the changes
-		if hasAllOld, err = s.copyOld(ctx, from, time.Now().Add(copyTime)); err != nil {
+
+	// Copy first: a document that the copy misses has just changed, and must be among the changes.
+	isCopying := s.Copy != nil && (hasSpace || s.Checkpoint == 0)
+	hasAllOld := false
+	if isCopying {
+		var err error
+		hasAllOld, err = s.copyOld(ctx, from, time.Now().Add(copyTime))
+		if err != nil {
 			return false, err
 		}
 	}
+
 	hasAllNew, err := s.readChanges(ctx, from, settled)
+	if err != nil {
+		return false, err
+	}
+
 	if hasAllNew && hasAllOld {
+		// The checkpoint ends with s, and replaces the segments before its first one.
 		s.Earlier = s.Earlier[s.Copy.First:]
-		s.Checkpoint, s.Copy = len(s.Earlier)+1, nil
+		s.Checkpoint = len(s.Earlier) + 1
+		s.Copy = nil
 	}
 	if hasAllNew && s.Checkpoint > 0 {
 		s.Complete = s.Time
 	}
-	return copies || slices.ContainsFunc(s.changes, isNews), err
+
+	hasChanges := isCopying || slices.ContainsFunc(s.changes, needsSegment)
+	return hasChanges, nil
 }
 
-// isNews is false for the documents that change because of a segment. Otherwise each segment would cause another.
-func isNews(c es.Change) bool {
-	isVersion := strings.Contains(c.ID, "_") // a client chooses the rest of its ID
-	return isVersion || c.ID != counterID && !strings.HasPrefix(c.ID, unnamedPrefix)
+// needsSegment reports whether a change is a reason to write a segment. It is false for the
+// documents that change because of a segment. Otherwise each segment would cause another.
+func needsSegment(change es.Change) bool {
+	// A version has the ID NAME_NUMBER. A client chooses the name, so it may have any prefix.
+	if strings.Contains(change.ID, "_") {
+		return true
+	}
+	return change.ID != counterID && !strings.HasPrefix(change.ID, unnamedPrefix)
 }
 
+// add appends a page of documents to s, and counts their bytes.
 func (s *segment) add(page []es.Change) {
-	for _, c := range page {
-		s.changes, s.bytes = append(s.changes, c), s.bytes+len(c.ID)+len(c.Source)
+	for _, change := range page {
+		s.changes = append(s.changes, change)
+		s.bytes += len(change.ID) + len(change.Source)
 	}
 }

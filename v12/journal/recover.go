@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,8 +13,8 @@ import (
 // counterStep puts the counter of a recovered index above those of data services that are down.
 const counterStep = 1000
 
-// unsettled is more than the number of writes that are in progress at any time.
-const unsettled = 1000
+// maxPendingWrites is more than the number of writes that are in progress at any time.
+const maxPendingWrites = 1000
 
 // ErrIncomplete means that a recovery would lose more than the last seconds.
 var ErrIncomplete = errors.New("the journal is incomplete")
@@ -44,160 +43,260 @@ type Recovery struct {
 	progress func(format string, args ...any)
 	newest   segment
 	old      es.State     // of the index that has the store's name; the zero value if there is none
-	label    es.IndexMeta // for the new one
+	newMeta  es.IndexMeta // the store and the epoch of the new index
 
-	hasCounter bool // the old index has the newest counter
+	hasNewestCounter bool // the counter in the old index shows no rollback
 }
 
-// Run fills a new index, and gives it the store's name last. So it can be killed and run again. Unless acceptLoss is
-// set, it stops with ErrIncomplete before that last step if something is missing.
+// Run fills a new index, and gives it the store's name last. So it can be killed and run again.
+// Unless acceptLoss is set, it stops with ErrIncomplete before that last step if something is
+// missing.
 func (r *Recovery) Run(ctx context.Context, acceptLoss bool, progress func(format string, args ...any)) error {
 	r.progress = progress
-	if err := r.check(ctx, acceptLoss); err != nil {
+	if err := r.checkReplaceable(ctx, acceptLoss); err != nil {
 		return err
 	}
-	draft, err := r.metadata.Indices().CreateStaging(ctx, r.label, len(r.newest.Cursors), r.old.Name)
+
+	// CreateStaging comes first, because it stops another recovery that is still reading the old
+	// index.
+	numShards := len(r.newest.Cursors)
+	staging, err := r.metadata.Indices().CreateStaging(ctx, r.newMeta, numShards, r.old.Name)
 	if err != nil {
 		return err
 	}
-	old, err := r.freezeOld(ctx) // after CreateStaging, which stops a recovery that is still reading the old index
+	old, err := r.retireOldIndex(ctx)
 	if err != nil {
 		return err
 	}
-	replayed, err := r.replay(ctx, draft)
+
+	replayed, err := r.replay(ctx, staging)
 	if err != nil {
 		return err
 	}
-	if !acceptLoss && (len(r.Unreadable) > 0 || r.Complete.IsZero()) {
+	isIncomplete := len(r.Unreadable) > 0 || r.Complete.IsZero()
+	if isIncomplete && !acceptLoss {
 		return ErrIncomplete
 	}
-	if err = r.fillGaps(ctx, draft, replayed); err == nil && old != nil {
-		err = r.merge(ctx, old, draft)
-	}
-	if err != nil {
+
+	if err := r.fillGaps(ctx, staging, replayed); err != nil {
 		return err
 	}
-	if err = r.setCounter(ctx, draft); err == nil {
-		err = r.metadata.Indices().Publish(ctx, draft, r.old.Name)
+	if old != nil {
+		if err := r.merge(ctx, old, staging); err != nil {
+			return err
+		}
 	}
-	if err != nil {
+
+	if err := r.setCounter(ctx, staging); err != nil {
 		return err
 	}
-	r.Index = draft.Indices().Name()
-	return draft.Indices().SetMeta(ctx, r.label) // a draft until now, so that another recovery deletes it instead of publishing too
+	if err := r.metadata.Indices().Publish(ctx, staging, r.old.Name); err != nil {
+		return err
+	}
+	r.Index = staging.Indices().Name()
+
+	// Until now the index was marked as staging, so that another recovery would delete it, and only
+	// one of the two could publish its index.
+	return staging.Indices().SetMeta(ctx, r.newMeta)
 }
 
-// replay writes the changes of all segments to a draft, oldest first. It returns the segments that it could read.
-func (r *Recovery) replay(ctx context.Context, draft *es.Client) (replayed []es.Blob, err error) {
+// replay writes the changes of all segments to the new index, oldest first. It returns the segments
+// that it could read.
+func (r *Recovery) replay(ctx context.Context, staging *es.Client) ([]es.Blob, error) {
+	var replayed []es.Blob
 	for i, blob := range r.newest.all() {
-		s, err := r.disks.read(ctx, blob)
-		if err != nil && ctx.Err() == nil {
+		s, err := r.disks.readSegment(ctx, blob)
+		if err != nil {
+			if ctx.Err() != nil {
+				return nil, err
+			}
 			r.Unreadable = append(r.Unreadable, err.Error())
 			continue
 		}
-		if err := cmp.Or(err, draft.Indices().Apply(ctx, s.changes)); err != nil {
+
+		if err := staging.Indices().Apply(ctx, s.changes); err != nil {
 			return nil, err
 		}
-		replayed, r.Changes = append(replayed, blob), r.Changes+len(s.changes)
+
+		replayed = append(replayed, blob)
+		r.Changes += len(s.changes)
 		r.progress("replaying segment %d of %d", i+1, r.Segments)
 	}
 	return replayed, nil
 }
 
-// fillGaps adds tombstones for lost versions that have a successor. Shards are read one after the other, so the last
-// segment may have version 8, but not version 7. The others can have gaps only if the journal is incomplete.
-func (r *Recovery) fillGaps(ctx context.Context, draft *es.Client, replayed []es.Blob) error {
-	if len(r.Unreadable) == 0 && r.newest.Complete.Equal(r.newest.Time) {
-		replayed = replayed[len(replayed)-1:]
+// fillGaps adds tombstones for lost versions that have a successor. The writer reads the shards of
+// the index one after the other, so the last segment may have version 8, but not version 7. The
+// other segments can have gaps only if the journal is incomplete.
+func (r *Recovery) fillGaps(ctx context.Context, staging *es.Client, replayed []es.Blob) error {
+	toCheck := replayed
+	isComplete := len(r.Unreadable) == 0 && r.newest.Complete.Equal(r.newest.Time)
+	if isComplete {
+		toCheck = replayed[len(replayed)-1:]
 	}
-	writes := int64(r.Changes)
+
+	// No object can have more versions than the index has had writes.
+	maxWrites := int64(r.Changes) + maxPendingWrites
 	for _, cursor := range r.newest.Cursors {
-		writes += cursor + 1
+		maxWrites += cursor + 1
 	}
-	for i, blob := range replayed {
-		r.progress("looking for gaps in segment %d of %d", i+1, len(replayed))
-		s, unread := r.disks.read(ctx, blob)
-		filled, err := draft.Indices().FillGaps(ctx, s.changes, writes+unsettled)
-		if r.Gaps += filled; unread != nil || err != nil {
-			return cmp.Or(unread, err)
+
+	for i, blob := range toCheck {
+		r.progress("looking for gaps in segment %d of %d", i+1, len(toCheck))
+		s, err := r.disks.readSegment(ctx, blob)
+		if err != nil {
+			return err
+		}
+
+		filled, err := staging.Indices().FillGaps(ctx, s.changes, maxWrites)
+		r.Gaps += filled
+		if err != nil {
+			return err
 		}
 	}
-	return draft.RefreshVersions(ctx)
+
+	return staging.RefreshVersions(ctx)
 }
 
-// check returns an error if the journal should not replace the index.
-func (r *Recovery) check(ctx context.Context, acceptLoss bool) error {
-	switch {
-	case r.newest.Number == 0:
+// checkReplaceable returns an error if the journal should not replace the index.
+func (r *Recovery) checkReplaceable(ctx context.Context, acceptLoss bool) error {
+	if r.newest.Number == 0 {
 		return errors.New("no segment of a journal can be read: are the data services running?")
-	case r.hasCounter && !acceptLoss: // it was moved to another Elasticsearch, or has lost only a shard's last writes
+	}
+
+	if r.hasNewestCounter && !acceptLoss {
+		// The index was moved to another Elasticsearch, or has lost only a shard's last writes.
 		return errors.New("the index has been restored, but may be newer than the journal: " +
 			"keep it with --accept-rollback, or let the journal win with --accept-loss")
-	case r.isOldForeign():
-		return r.metadata.Indices().WithIndex(r.old.Name).Each(ctx, "", func(es.Metadata) error {
+	}
+
+	if r.oldIsOfOtherStore() {
+		// It may be replaced only if it is empty, so fail at its first version.
+		oldClient := r.metadata.Indices().WithIndex(r.old.Name)
+		return oldClient.Each(ctx, "", func(es.Metadata) error {
 			return fmt.Errorf("index %s has versions of another store: check ES_SERVER, or delete that index", r.old.Name)
 		})
 	}
 	return nil
 }
 
-// isOldForeign is true if, for example, a service has found Elasticsearch empty and has begun a new store.
-func (r *Recovery) isOldForeign() bool { return r.old.Store != r.label.Store && r.old.Store != "" }
+// oldIsOfOtherStore reports whether the old index belongs to another store. For example, a service
+// may have found Elasticsearch empty, and have begun a new store.
+func (r *Recovery) oldIsOfOtherStore() bool {
+	return r.old.Store != "" && r.old.Store != r.newMeta.Store
+}
 
-// Find looks at the journal and the index of a store. It changes nothing.
+// Find looks at the journal and the index of a store, and decides whether a recovery is needed. It
+// changes nothing.
 func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string) (*Recovery, error) {
-	pointers, head, err := disks.pointers(ctx)
-	counters, uncounted := ask(disks, "read the counter", func(address string) (int64, error) {
+	pointers, err := disks.readPointers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	diskCounters, err := fanOut(disks, "read the counter", func(address string) (int64, error) {
 		return disks.dataClient.Counter(ctx, address)
 	})
-	if err := cmp.Or(err, uncounted); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	r := &Recovery{Store: store, DataServices: len(pointers), disks: disks, metadata: metadata}
-	r.newest, r.Unreadable = disks.readNewest(ctx, pointers)
-	r.Segment, r.Complete = r.newest.Number, r.newest.Complete
-	r.Segments, r.Bytes = len(r.newest.all()), size(r.newest.all())
 
-	var saved struct{ Counter int64 }
-	if r.old, err = metadata.Indices().State(ctx); err == nil {
-		err = metadata.Indices().WithIndex(r.old.Name).Document(counterID).Load(ctx, &saved)
+	newest, unreadable := disks.readNewest(ctx, pointers)
+	r := &Recovery{
+		Store:        store,
+		DataServices: len(pointers),
+		Segment:      newest.Number,
+		Segments:     len(newest.all()),
+		Bytes:        totalSize(newest.all()),
+		Complete:     newest.Complete,
+		Unreadable:   unreadable,
+		disks:        disks,
+		metadata:     metadata,
+		newest:       newest,
 	}
-	if err != nil && !errors.Is(err, es.ErrLost) {
+
+	if err := r.examineOldIndex(ctx, highestPointer(pointers), diskCounters); err != nil {
 		return nil, err
 	}
-	highest := max(saved.Counter, head.Epoch)
-	for _, n := range counters {
-		highest = max(highest, n)
-	}
-	r.label = es.IndexMeta{Store: store[strings.LastIndex(store, "/")+1:], Epoch: highest + counterStep}
-	r.hasCounter = err == nil && r.old.Store == r.label.Store && saved.Counter == highest
-	r.Needed = !r.hasCounter || head.follow(r.old) != nil
 	return r, nil
 }
 
-// AcceptRollback declares the outdated index valid. Its new epoch makes the journal begin again with a checkpoint.
-func (r *Recovery) AcceptRollback(ctx context.Context) error {
-	if r.old.Name == "" || r.old.Store != r.label.Store {
-		return errors.New("Elasticsearch has no index of this store, so there is no rollback to accept")
-	}
-	index := r.metadata.Indices().WithIndex(r.old.Name)
-	if err := cmp.Or(r.metadata.Indices().EnsureAuxiliary(ctx), index.Indices().UnblockWrites(ctx)); err != nil {
+// examineOldIndex compares the index with the newest pointer and the counters of the data services.
+// It decides whether a recovery is needed, and chooses the next epoch.
+func (r *Recovery) examineOldIndex(ctx context.Context, head Head, diskCounters map[string]int64) error {
+	indexCounter, err := r.loadOldIndex(ctx)
+	isLost := errors.Is(err, es.ErrLost)
+	if err != nil && !isLost {
 		return err
 	}
-	if err := r.setCounter(ctx, index); err != nil {
-		return err
+
+	highest := max(indexCounter, head.Epoch)
+	for _, counter := range diskCounters {
+		highest = max(highest, counter)
 	}
-	r.Index, r.label.Accepted = r.old.Name, true
-	return index.Indices().SetMeta(ctx, r.label)
+
+	// The index records only the part of the store's ID after the last slash.
+	lastSlash := strings.LastIndex(r.Store, "/")
+	storeID := r.Store[lastSlash+1:]
+	r.newMeta = es.IndexMeta{Store: storeID, Epoch: highest + counterStep}
+
+	r.hasNewestCounter = !isLost && r.old.Store == storeID && indexCounter == highest
+	outdatedErr := head.follow(r.old)
+	r.Needed = !r.hasNewestCounter || outdatedErr != nil
+	return nil
 }
 
-// setCounter raises the counter of chapter 8 to the new epoch, so that every other index counts as outdated.
-func (r *Recovery) setCounter(ctx context.Context, index *es.Client) error {
-	if err := index.Document(counterID).Overwrite(ctx, map[string]int64{"counter": r.label.Epoch}); err != nil {
+// loadOldIndex sets r.old, and returns the counter in that index. The error wraps es.ErrLost if
+// there is no index.
+func (r *Recovery) loadOldIndex(ctx context.Context) (int64, error) {
+	var err error
+	r.old, err = r.metadata.Indices().State(ctx)
+	if err != nil {
+		return 0, err
+	}
+
+	var saved struct{ Counter int64 }
+	oldClient := r.metadata.Indices().WithIndex(r.old.Name)
+	if err := oldClient.Document(counterID).Load(ctx, &saved); err != nil {
+		return 0, err
+	}
+	return saved.Counter, nil
+}
+
+// AcceptRollback declares the outdated index valid. Its new epoch makes the journal begin again
+// with a checkpoint.
+func (r *Recovery) AcceptRollback(ctx context.Context) error {
+	if r.old.Name == "" || r.old.Store != r.newMeta.Store {
+		return errors.New("Elasticsearch has no index of this store, so there is no rollback to accept")
+	}
+	if err := r.metadata.Indices().EnsureAuxiliary(ctx); err != nil {
+		return err
+	}
+
+	oldClient := r.metadata.Indices().WithIndex(r.old.Name)
+	if err := oldClient.Indices().UnblockWrites(ctx); err != nil {
+		return err
+	}
+	if err := r.setCounter(ctx, oldClient); err != nil {
+		return err
+	}
+
+	r.Index = r.old.Name
+	r.newMeta.Accepted = true
+	return oldClient.Indices().SetMeta(ctx, r.newMeta)
+}
+
+// setCounter raises the counter in an index and on the data services to the new epoch. Every other
+// index then has a lower counter than the data services, and counts as outdated.
+func (r *Recovery) setCounter(ctx context.Context, indexClient *es.Client) error {
+	epoch := r.newMeta.Epoch
+	if err := indexClient.Document(counterID).Overwrite(ctx, map[string]int64{"counter": epoch}); err != nil {
 		return fmt.Errorf("raise the counter: %w", err)
 	}
-	_, _ = ask(r.disks, "raise the counter", func(address string) (any, error) { // the disks may be read-only
-		return nil, r.disks.dataClient.SetCounter(ctx, address, r.label.Epoch)
+
+	// Ignore failures, because the disks may be read-only.
+	_, _ = fanOut(r.disks, "raise the counter", func(address string) (any, error) {
+		err := r.disks.dataClient.SetCounter(ctx, address, epoch)
+		return nil, err
 	})
 	return nil
 }

@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -17,104 +16,166 @@ import (
 // interval is the time from one segment to the next. It is half as long during a checkpoint.
 const interval = 2 * time.Second
 
-// Writer writes the journal. It is safe for concurrent use. Every round begins at the newest segment, whichever program
-// has written it. So a writer may be killed at any time, and several may run.
+// Writer writes the journal. It is safe for concurrent use. Every round begins at the newest
+// segment, whichever program has written it. So a writer may be killed at any time, and several may
+// run.
 type Writer struct {
 	Disks    *Disks
 	Metadata *es.Client
 	Log      *slog.Logger
-	// The counter of chapter 8. Check returns es.ErrOutdated if the index has gone back to before a Raise.
-	Check, Raise func(context.Context) error
 
-	writing sync.Mutex
-	unnamed es.Blob // a segment that was stored, but has not got its number
-	unread  int     // see readAttempts
+	// Raise increments a counter that both the index and the data services store.
+	Raise func(context.Context) error
+	// Check returns es.ErrOutdated if the index has gone back to before a Raise.
+	Check func(context.Context) error
+
+	writing     sync.Mutex // held during a round
+	unnamed     es.Blob    // a segment that was stored, but that no document refers to
+	failedReads int        // rounds that could not read the newest segment
 
 	mu       sync.Mutex
 	status   Status
-	segments []es.Blob
-	lost     []es.Blob // some of the segments
+	segments []es.Blob // all that a recovery needs
+	lost     []es.Blob // those of them that can no longer be read
 }
 
 // round adds a segment if something has changed.
 func (w *Writer) round(ctx context.Context) error {
 	began := time.Now()
-	newest, isForked, err := w.newest(ctx)
+
+	newest, isForked, err := w.findNewest(ctx)
 	if err != nil {
 		return err
 	}
-	if newest.Number != w.Status().Segment || newest.Complete.IsZero() { // another program has written it, or it is lost
-		w.note(newest)
+	// Another program may have written the newest segment, or the journal may have lost one.
+	if newest.Number != w.Status().Segment || newest.Complete.IsZero() {
+		w.updateStatus(newest)
 	}
+
 	index, err := w.Metadata.Indices().State(ctx)
 	if err != nil {
 		return err
 	}
+
 	next := newest.next(began)
-	w.markLost(&next)
-	hasNews, err := w.read(ctx, &next, index)
+	w.applyLosses(&next)
+	hasChanges, err := w.readIndex(ctx, &next, index)
 	if errors.Is(err, es.ErrOutdated) {
-		return errors.Join(err, w.markOutdated(ctx, index))
+		markErr := w.markOutdated(ctx, index)
+		return errors.Join(err, markErr)
 	}
 	if err != nil {
 		return err
 	}
-	if !hasNews && !isForked {
-		newest.Time, newest.Complete = next.Time, next.Complete
-		w.note(newest)
-		return w.release(ctx, newest)
+
+	if !hasChanges && !isForked {
+		// The newest segment is still up to date.
+		newest.Time = next.Time
+		newest.Complete = next.Complete
+		w.updateStatus(newest)
+		return w.releaseOlder(ctx, newest)
 	}
-	if err := w.add(ctx, &next); err != nil {
+
+	if err := w.addSegment(ctx, &next); err != nil {
 		return err
 	}
-	if err := w.Disks.advance(ctx, next.Head, nil); err != nil {
+	if err := w.Disks.advancePointers(ctx, next.Head, nil); err != nil {
 		return err
 	}
-	w.note(next)
-	return w.release(ctx, next)
+
+	w.updateStatus(next)
+	return w.releaseOlder(ctx, next)
 }
 
-// read fills a segment, and then checks that the documents came from an index that is up to date.
-func (w *Writer) read(ctx context.Context, s *segment, index es.State) (hasNews bool, err error) {
-	if index.Accepted && index.Epoch > s.Epoch { // the segments so far have what the operator has given up
+// readIndex fills a segment, and then checks that the documents came from an index that is up to
+// date. It reports whether the segment is worth storing.
+func (w *Writer) readIndex(ctx context.Context, s *segment, index es.State) (bool, error) {
+	if index.Accepted && index.Epoch > s.Epoch {
+		// The operator has accepted a rollback, and has given up what the segments so far contain.
 		s.Complete = time.Time{}
 	}
-	if err := cmp.Or(s.follow(index), w.Metadata.RefreshVersions(ctx)); err != nil {
+	if err := s.follow(index); err != nil {
 		return false, err
 	}
-	if hasNews, err = s.fill(ctx, index, index.GlobalCheckpoints, w.Disks.hasSpace()); err != nil {
+
+	if err := w.Metadata.RefreshVersions(ctx); err != nil {
 		return false, err
 	}
-	if !hasNews || w.Raise(ctx) != nil { // the journal goes on while a split blocks writes
-		err = w.Check(ctx)
+	hasChanges, err := s.fill(ctx, index, index.GlobalCheckpoints, w.Disks.hasSpace())
+	if err != nil {
+		return false, err
 	}
-	now, unknown := w.Metadata.Indices().State(ctx)
-	if unknown == nil && (now.IndexMeta != index.IndexMeta || !slices.Equal(now.Histories, index.Histories)) {
-		unknown = errors.New("the index was replaced while the journal read it")
+
+	if err := w.checkIndex(ctx, index, hasChanges); err != nil {
+		return false, err
 	}
-	return hasNews, cmp.Or(unknown, err)
+	return hasChanges, nil
+}
+
+// checkIndex returns an error if the index has gone back in time, or has been replaced since it had
+// the state before.
+func (w *Writer) checkIndex(ctx context.Context, before es.State, hasChanges bool) error {
+	counterErr := w.checkCounter(ctx, hasChanges)
+
+	// Look for a replacement even if the counter is wrong, and report that first: the counter may
+	// then be that of another index.
+	now, err := w.Metadata.Indices().State(ctx)
+	if err != nil {
+		return err
+	}
+	if now.IndexMeta != before.IndexMeta || !slices.Equal(now.Histories, before.Histories) {
+		return errors.New("the index was replaced while the journal read it")
+	}
+	return counterErr
+}
+
+// checkCounter returns es.ErrOutdated if the index has gone back in time. After changes it also
+// raises the counter, so that a return to the time before them will be noticed.
+func (w *Writer) checkCounter(ctx context.Context, hasChanges bool) error {
+	if !hasChanges {
+		return w.Check(ctx)
+	}
+
+	if err := w.Raise(ctx); err != nil {
+		// A split of the index blocks writes, but the journal must go on.
+		return w.Check(ctx)
+	}
+	return nil
 }
 
 // markOutdated makes all services stop using an index, unless a recovery has replaced it meanwhile.
 func (w *Writer) markOutdated(ctx context.Context, index es.State) error {
 	now, err := w.Metadata.Indices().State(ctx)
-	if err != nil || now.IndexMeta != index.IndexMeta {
+	if err != nil {
 		return err
 	}
+	if now.IndexMeta != index.IndexMeta {
+		return nil
+	}
+
 	now.Outdated = true
-	return w.Metadata.Indices().WithIndex(now.Name).Indices().SetMeta(ctx, now.IndexMeta)
+	indexClient := w.Metadata.Indices().WithIndex(now.Name)
+	return indexClient.Indices().SetMeta(ctx, now.IndexMeta)
 }
 
 // Run writes segments until ctx is done.
 func (w *Writer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		began, pause, before := time.Now(), interval, w.Status().Stopped
-		status := w.try(ctx)
-		if status.Err != nil && status.Stopped != before && ctx.Err() == nil {
+		began := time.Now()
+		before := w.Status()
+		status := w.runRound(ctx)
+
+		isNewFailure := status.Err != nil && status.Stopped != before.Stopped
+		if isNewFailure && ctx.Err() == nil {
 			w.Log.Warn("the journal has stopped", "error", status.Err)
-		} else if status.Err == nil && (status.Checkpointing || !status.isCurrent) {
+		}
+
+		pause := interval
+		hasWorkLeft := status.Checkpointing || !status.isCurrent
+		if status.Err == nil && hasWorkLeft {
 			pause /= 2
 		}
+
 		select {
 		case <-ctx.Done():
 		case <-time.After(pause - time.Since(began)):
@@ -122,30 +183,52 @@ func (w *Writer) Run(ctx context.Context) {
 	}
 }
 
-// Sync returns when the journal has all changes that were made before the call. It returns the epoch of the index.
+// Sync waits until the journal has all changes that were made before the call, and returns the
+// epoch of the index. If a round fails, it returns the last known epoch with the error.
 func (w *Writer) Sync(ctx context.Context) (epoch int64, err error) {
 	for ctx.Err() == nil {
-		if status := w.try(ctx); status.Err != nil || status.isCurrent {
+		status := w.runRound(ctx)
+		if status.Err != nil {
 			return status.epoch, status.Err
+		}
+		if status.isCurrent {
+			return status.epoch, nil
 		}
 	}
 	return 0, ctx.Err()
 }
 
-// try makes one round, and records the result.
-func (w *Writer) try(ctx context.Context) Status {
+// runRound runs one round, after any that is in progress, and returns the status after it.
+func (w *Writer) runRound(ctx context.Context) Status {
 	w.writing.Lock()
 	defer w.writing.Unlock()
-	longer, cancel := context.WithCancel(requestid.With(context.WithoutCancel(ctx), "journal"))
+
+	// Half a round would leave an orphan. So when ctx is done, the round gets one interval to
+	// finish.
+	roundCtx := requestid.With(context.WithoutCancel(ctx), "journal")
+	roundCtx, cancel := context.WithCancel(roundCtx)
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(interval, cancel) })() // half a round would leave an orphan
-	err := w.round(longer)
+
+	cancelLater := func() { time.AfterFunc(interval, cancel) }
+	stopWatching := context.AfterFunc(ctx, cancelLater)
+	defer stopWatching()
+
+	err := w.round(roundCtx)
+	return w.recordResult(err)
+}
+
+// recordResult puts the error of a round into the status, and returns the status.
+func (w *Writer) recordResult(err error) Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if errors.Is(err, es.ErrExists) || errors.Is(err, es.ErrRemoved) { // another program was faster
-		err, w.status.isCurrent = nil, false
-	}
-	if w.status.Err, w.status.Stopped = err, ""; err != nil {
+
+	w.status.Err = nil
+	w.status.Stopped = ""
+
+	if errors.Is(err, es.ErrExists) || errors.Is(err, es.ErrRemoved) {
+		w.status.isCurrent = false // another program was faster, which is not a failure
+	} else if err != nil {
+		w.status.Err = err
 		w.status.Stopped = err.Error()
 	}
 	return w.status
@@ -169,6 +252,7 @@ type Status struct {
 func (w *Writer) Status() Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	status := w.status
 	if len(w.lost) > 0 {
 		status.Complete = time.Time{}
@@ -176,36 +260,49 @@ func (w *Writer) Status() Status {
 	return status
 }
 
-// note records that the pointers have reached a segment.
-func (w *Writer) note(s segment) {
+// updateStatus records that the pointers have reached a segment.
+func (w *Writer) updateStatus(s segment) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	w.segments = s.all()
-	w.lost = slices.DeleteFunc(w.lost, func(b es.Blob) bool { return !slices.Contains(w.segments, b) })
+
+	// A lost segment no longer matters once a checkpoint has replaced it.
+	isReplaced := func(blob es.Blob) bool { return !slices.Contains(w.segments, blob) }
+	w.lost = slices.DeleteFunc(w.lost, isReplaced)
+
 	w.status = Status{
-		Complete: s.Complete, Segment: s.Number, Segments: len(w.segments), Bytes: size(w.segments),
-		Checkpointing: s.Copy != nil, epoch: s.Epoch, isCurrent: s.Complete.Equal(s.Time),
+		Complete:      s.Complete,
+		Segment:       s.Number,
+		Segments:      len(w.segments),
+		Bytes:         totalSize(w.segments),
+		Checkpointing: s.Copy != nil,
+		epoch:         s.Epoch,
+		isCurrent:     s.Complete.Equal(s.Time),
 	}
 }
 
-// NoteLost tells the writer that a blob can no longer be read. If that is a segment, a new checkpoint replaces it.
-func (w *Writer) NoteLost(blob hash.Hash) {
+// NoteLost tells the writer that a blob can no longer be read. If that is a segment, a new
+// checkpoint replaces it.
+func (w *Writer) NoteLost(blobHash hash.Hash) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, b := range w.segments {
-		if b.Hash == blob && !slices.Contains(w.lost, b) {
-			w.lost = append(w.lost, b)
+
+	for _, blob := range w.segments {
+		if blob.Hash == blobHash && !slices.Contains(w.lost, blob) {
+			w.lost = append(w.lost, blob)
 		}
 	}
 }
 
-// markLost applies what NoteLost has learned.
-func (w *Writer) markLost(s *segment) {
+// applyLosses marks s as incomplete if NoteLost has reported one of the segments before it.
+func (w *Writer) applyLosses(s *segment) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, b := range w.lost {
-		if position := slices.Index(s.Earlier, b); position >= 0 {
-			s.lose(position)
+
+	for _, blob := range w.lost {
+		if position := slices.Index(s.Earlier, blob); position >= 0 {
+			s.markLost(position)
 		}
 	}
 }

@@ -13,8 +13,8 @@ labs:
         names: [maxBytes, source, segment.add]
         why: {en: "how to get a page, and when a segment is full", zh: 怎样取一页，日志段何时算满}
     hints:
-      - en: For each shard, ask for the page after its cursor, then for the page after that page's last number, until one is empty. Pass a huge upTo.
-        zh: 对每个索引分片，先取游标之后的一页，再取这一页最后一个序号之后的一页，直到取到空页。upTo 传一个很大的数。
+      - en: For each shard, ask for the page after its cursor, then for the page after that page's last number, until one is empty. Pass noLimit as upTo.
+        zh: 对每个索引分片，先取游标之后的一页，再取这一页最后一个序号之后的一页，直到取到空页。upTo 传 noLimit。
       - en: Keep two positions. The one for the next page goes as far as there are documents. The cursor follows it, but stops at settled[shard].
         zh: 要记两个位置：取下一页用的位置，有文档就一直往前走；游标跟着它走，但到 settled[shard] 为止。
       - en: Add whole pages, with s.add. Once s.bytes has reached maxBytes, add no more and return false; s may be full from the start. Move the cursor only for pages that you have added. If a search fails, return false and its error.
@@ -24,9 +24,9 @@ labs:
       - name: the cursor passes writes that are in progress
         replace: ["min(last, settled[shard])", "last"]
       - name: the search ends at settled
-        replace: ["1<<62", "settled[shard]"]
+        replace: ["noLimit", "settled[shard]"]
       - name: a segment has no limit
-        replace: [" || s.bytes >= maxBytes", ""]
+        replace: ["s.bytes >= maxBytes", "false"]
       - name: an error is dropped
         replace: ["return false, err", "return false, nil"]
       - name: the bytes of the checkpoint do not count
@@ -88,11 +88,11 @@ labs:
     test: {journal: [TestFollow, TestFollowRefusesRollback]}
     wrong:
       - name: new writes hide a restore
-        replace: ["!slices.Equal(index.Histories, h.Histories) || ", ""]
+        replace: ["!slices.Equal(index.Histories, h.Histories)", "false"]
       - name: a snapshot from before a split counts as a split
         replace: ["len(index.Histories) > len", "len(index.Histories) != len"]
       - name: the old checkpoint stays valid
-        replace: ["h.Checkpoint, h.Copy = 0, nil", ""]
+        replace: ["h.Checkpoint = 0", "", "h.Copy = nil", ""]
       - name: a higher epoch hides the mark
         replace: ["index.Outdated ||", "index.Outdated && index.Epoch == h.Epoch ||"]
 
@@ -106,17 +106,17 @@ labs:
     hints:
       - en: The same number does not mean the same version, and neither does the same hash. Compare everything, with reflect.DeepEqual.
         zh: 版本号相同不等于同一个版本，散列值相同也不等于。用 reflect.DeepEqual 比较全部字段。
-      - en: A tombstone keeps Added. If that is the same, m is the version that was removed, and must not come back. If it differs, the tombstone is of another version, and m is missing.
-        zh: 墓碑保留了 Added。两者相同，m 就是被删掉的那个版本，不能让它复活。两者不同，墓碑就属于另一个版本，m 算缺失。
-      - en: In a tombstone of chapter 11, Added is 0. Then only the clock can tell, and m is missing if it was added after end.
-        zh: 第 11 章留下的墓碑里 Added 是 0，这时只能看时间：m 是在 end 之后添加的，才算缺失。
+      - en: A tombstone keeps Added. If that is the same, version is the one that was removed, and must not come back. If it differs, the tombstone is of another one, and version is missing.
+        zh: 墓碑保留了 Added。两者相同，version 就是被删掉的那个版本，不能让它复活。两者不同，墓碑就属于另一个版本，version 算缺失。
+      - en: In a tombstone of chapter 11, Added is 0. Then only the clock can tell, and version is missing if it was added after end.
+        zh: 第 11 章留下的墓碑里 Added 是 0，这时只能看时间：version 是在 end 之后添加的，才算缺失。
     test: {journal: [TestIsMissing, TestIsMissingComparesEverything]}
     wrong:
       - name: removed versions come back
-        replace: ["return m.Added != journaled.Added", "return true"]
+        replace: ["return version.Added != journaled.Added", "return true"]
       - name: a tombstone always wins
-        replace: ["return m.Added != journaled.Added", "return false"]
+        replace: ["return version.Added != journaled.Added", "return false"]
       - name: only the hash and the time are compared
-        replace: ["!reflect.DeepEqual(m, journaled)", "m.Name != journaled.Name || m.Hash != journaled.Hash || m.Added != journaled.Added"]
+        replace: ["!reflect.DeepEqual(version, journaled)", "version.Name != journaled.Name || version.Hash != journaled.Hash || version.Added != journaled.Added"]
       - name: a version from the time of the last segment comes back
-        replace: ["m.Added > end", "m.Added >= end"]
+        replace: ["version.Added > end", "version.Added >= end"]
