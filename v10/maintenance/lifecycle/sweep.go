@@ -1,8 +1,8 @@
-// Package lifecycle applies the lifecycle rules of buckets, and removes what S3 clients can no longer see.
+// Package lifecycle applies the lifecycle rules of buckets, and removes what S3 clients can no
+// longer see.
 package lifecycle
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -15,147 +15,229 @@ import (
 
 // Sweeper does the maintenance that only S3 needs.
 type Sweeper struct {
-	store          *buckets.Store
-	now            func() time.Time
-	uploadAge, day time.Duration
-	log            *slog.Logger
+	store     *buckets.Store
+	now       func() time.Time
+	uploadAge time.Duration
+	day       time.Duration
+	log       *slog.Logger
 }
 
-// NewSweeper returns a Sweeper that ends uploads after they have not been used for uploadAge. day is the length of a
-// day in lifecycle rules. While now returns the zero time, nothing is old, and only rules without days apply.
+// NewSweeper returns a Sweeper that ends uploads after they have not been used for uploadAge. day
+// is the length of a day in lifecycle rules. While now returns the zero time, nothing is old, and
+// only rules without days apply.
 func NewSweeper(metadata *es.Client, now func() time.Time, uploadAge, day time.Duration, log *slog.Logger) *Sweeper {
-	return &Sweeper{&buckets.Store{Metadata: metadata}, now, uploadAge, day, log}
+	return &Sweeper{
+		store:     &buckets.Store{Metadata: metadata},
+		now:       now,
+		uploadAge: uploadAge,
+		day:       day,
+		log:       log,
+	}
 }
 
-// Sweep applies lifecycle rules and ends old uploads. It then removes versions that clients can no longer see: the
-// parts of ended uploads, and those that were replaced in a bucket without versioning.
+// Sweep applies lifecycle rules and ends old uploads. It then removes versions that clients can no
+// longer see: the parts of ended uploads, and those that were replaced in a bucket without
+// versioning.
 func (sw *Sweeper) Sweep(ctx context.Context) error {
 	all, _, err := sw.store.All(ctx)
 	if err != nil {
 		return err
 	}
-	var failed error
-	forUploads := map[string]buckets.Rules{}
-	for name, b := range all {
-		var l buckets.Lifecycle
-		document := sw.store.LifecycleOf(name, b)
-		if err := document.Load(ctx, &l); err != nil {
+
+	var rulesErr error
+	rulesByPrefix := map[string]buckets.Rules{}
+	for name, bucket := range all {
+		var lifecycle buckets.Lifecycle
+		document := sw.store.LifecycleOf(name, bucket)
+		if err := document.Load(ctx, &lifecycle); err != nil {
 			return err // without its rules, the bucket's uploads might end too early
 		}
-		forUploads[buckets.UploadsOf(name, b)] = l.Rules
-		if len(l.Rules) > 0 && (l.Applied.IsZero() || sw.now().Sub(l.Applied).Abs() >= sw.day) {
-			failed = cmp.Or(failed, sw.apply(ctx, name, b, l, document))
-		}
-	}
-	return errors.Join(failed, sw.endUploads(ctx, forUploads), sw.removeHidden(ctx))
-}
+		rulesByPrefix[buckets.UploadsOf(name, bucket)] = lifecycle.Rules
 
-// endUploads ends old uploads, and removes the parts of all that have ended. byBucket has the rules by UploadsOf.
-func (sw *Sweeper) endUploads(ctx context.Context, byBucket map[string]buckets.Rules) error {
-	now := sw.now() // first, or after a long pause we would miss the parts that have arrived meanwhile
-	parts, err := sw.uploadsIn(ctx, buckets.PartsPrefix, func(name string) string { return strings.Split(name, "/")[1] })
-	if err != nil {
-		return err
-	}
-	// An upload is stored before its parts. If it is missing now, it has ended.
-	uploads, err := sw.uploadsIn(ctx, buckets.UploadsPrefix, func(name string) string { return name })
-	if err != nil {
-		return err
-	}
-	live := map[string]bool{}
-	for name, begun := range uploads {
-		object, id, _ := strings.Cut(name, buckets.IDSeparator)
-		bucket, key, _ := strings.Cut(strings.TrimPrefix(object, buckets.UploadsPrefix), "/")
-		r := byBucket[buckets.UploadsPrefix+bucket].ForUpload(key)
-		if r != nil {
-			live[id] = !sw.isOlder(begun, &r.Upload.DaysAfterInitiation)
-		} else {
-			live[id] = now.Sub(begun) < sw.uploadAge || now.Sub(parts[id]) < sw.uploadAge
-		}
-		if live[id] {
+		if !sw.isDue(lifecycle) {
 			continue
 		}
+
+		// One bucket that fails must not hold up the others. Keep the first error, and go on.
+		err := sw.applyToBucket(ctx, name, bucket, lifecycle, document)
+		if rulesErr == nil {
+			rulesErr = err
+		}
+	}
+
+	// Each of these frees space on its own, so it runs even if a step before it has failed.
+	uploadsErr := sw.endUploads(ctx, rulesByPrefix)
+	hiddenErr := sw.removeHidden(ctx)
+	return errors.Join(rulesErr, uploadsErr, hiddenErr)
+}
+
+// isDue reports whether a bucket has rules that have not been applied for a day.
+func (sw *Sweeper) isDue(lifecycle buckets.Lifecycle) bool {
+	if len(lifecycle.Rules) == 0 {
+		return false
+	}
+	if lifecycle.Applied.IsZero() {
+		return true
+	}
+
+	age := sw.now().Sub(lifecycle.Applied)
+	return age.Abs() >= sw.day // the clock may have gone back
+}
+
+// endUploads ends old multipart uploads, and removes the parts of all that have ended.
+// rulesByPrefix has each bucket's rules, under the prefix of the names of its uploads.
+func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]buckets.Rules) error {
+	// Read the clock first, or after a long pause we would miss the parts that have arrived
+	// meanwhile.
+	now := sw.now()
+
+	// List the parts before the uploads. An upload is stored before its parts, so if it is missing
+	// from the second list, it has ended.
+	lastPartByID, err := sw.lastModified(ctx, buckets.PartsPrefix, uploadIDOfPart)
+	if err != nil {
+		return err
+	}
+	begunByName, err := sw.lastModified(ctx, buckets.UploadsPrefix, func(name string) string { return name })
+	if err != nil {
+		return err
+	}
+
+	isLive := map[string]bool{}
+	for name, begun := range begunByName {
+		prefix, key, id := splitUploadName(name)
+
+		rule := rulesByPrefix[prefix].ForUpload(key)
+		if rule != nil {
+			isLive[id] = !sw.daysHavePassed(begun, &rule.Upload.DaysAfterInitiation)
+		} else {
+			isLive[id] = now.Sub(begun) < sw.uploadAge || now.Sub(lastPartByID[id]) < sw.uploadAge
+		}
+		if isLive[id] {
+			continue
+		}
+
 		if err := sw.store.EndUpload(ctx, name); err != nil {
 			return err
 		}
-		if r != nil {
-			sw.log.Info("lifecycle: upload aborted", "rule", r.ID, "key", key, "upload", id)
+		if rule != nil {
+			sw.log.Info("lifecycle: upload aborted", "rule", rule.ID, "key", key, "upload", id)
 		}
 	}
-	for id := range parts {
-		if !live[id] {
-			ended := sw.store.AllVersions(ctx, buckets.PartsPrefix+id+"/", &es.Position{})
-			err = errors.Join(err, sw.store.RemoveEach(ctx, ended, buckets.IsNull))
+
+	var errs []error
+	for id := range lastPartByID {
+		if isLive[id] {
+			continue
+		}
+
+		parts := sw.store.AllVersions(ctx, buckets.PartsPrefix+id+"/", &es.Position{})
+		if err := sw.store.RemoveEach(ctx, parts, buckets.IsNull); err != nil {
+			errs = append(errs, err) // the parts of other uploads can still be removed
 		}
 	}
-	return err
+	return errors.Join(errs...)
 }
 
-// uploadsIn returns when each upload was last changed. It reads the versions of all names with a prefix, and uploadOf
-// returns the upload that a name belongs to.
-func (sw *Sweeper) uploadsIn(ctx context.Context, prefix string, uploadOf func(name string) string) (
-	map[string]time.Time, error) {
+// splitUploadName splits the name under which an upload is stored: into the prefix of all uploads
+// of its bucket, the object's key, and the upload's ID.
+func splitUploadName(name string) (prefix, key, id string) {
+	name = strings.TrimPrefix(name, buckets.UploadsPrefix)
+	object, id, _ := strings.Cut(name, buckets.IDSeparator)
+	bucket, key, _ := strings.Cut(object, "/")
+	return buckets.UploadsPrefix + bucket, key, id
+}
+
+// uploadIDOfPart returns the ID in the name of a part, which has the form PREFIX/ID/NUMBER.
+func uploadIDOfPart(name string) string {
+	return strings.Split(name, "/")[1]
+}
+
+// lastModified reads the versions of all names with a prefix, groups them by uploadOf(name), and
+// returns the time of the newest one in each group.
+func (sw *Sweeper) lastModified(
+	ctx context.Context, prefix string, uploadOf func(name string) string,
+) (map[string]time.Time, error) {
 	if err := sw.store.RefreshListings(ctx); err != nil {
 		return nil, err
 	}
+
 	last := map[string]time.Time{}
-	for v, err := range sw.store.Versions(ctx, prefix, &es.Position{}) {
+	for entry, err := range sw.store.Versions(ctx, prefix, &es.Position{}) {
 		if err != nil {
 			return nil, err
 		}
-		if upload, at := uploadOf(v.Name), buckets.Modified(v.Metadata); at.After(last[upload]) {
-			last[upload] = at
+
+		upload := uploadOf(entry.Name)
+		modified := buckets.Modified(entry.Metadata)
+		if modified.After(last[upload]) {
+			last[upload] = modified
 		}
 	}
 	return last, nil
 }
 
-// removeHidden removes replaced versions "null". It also removes the versions that hide a deleted object, so that
+// removeHidden removes the versions that were written without versioning (S3 gives them the ID
+// "null") and have been replaced. It also removes the versions that hide a deleted object, so that
 // listings need not skip its name forever.
 func (sw *Sweeper) removeHidden(ctx context.Context) error {
 	if err := sw.store.RefreshListings(ctx); err != nil {
 		return err
 	}
+
 	var history buckets.History
 	var replaced, hiding []es.Metadata
-	for m, err := range sw.store.AllVersions(ctx, "", &es.Position{}) {
-		if err == nil && len(replaced)+len(hiding) == buckets.PageSize {
-			replaced, hiding, err = nil, nil, sw.removeBatch(ctx, replaced, hiding)
-		}
-		switch {
-		case err != nil:
+	for version, err := range sw.store.AllVersions(ctx, "", &es.Position{}) {
+		if err != nil {
 			return err
-		case history.Replaces(m):
-			replaced = append(replaced, m)
-		case !history.IsVisible(m):
-			hiding = append(hiding, m)
+		}
+
+		if len(replaced)+len(hiding) == buckets.PageSize {
+			if err := sw.removeBatch(ctx, replaced, hiding); err != nil {
+				return err
+			}
+			replaced = nil
+			hiding = nil
+		}
+
+		if history.Replaces(version) {
+			replaced = append(replaced, version)
+		} else if !history.IsVisible(version) {
+			hiding = append(hiding, version)
 		}
 	}
+
 	return sw.removeBatch(ctx, replaced, hiding)
 }
 
-// removeBatch removes the replaced versions, and then those in hiding that have nothing left to hide.
+// removeBatch removes the replaced versions, and then those in hiding that have nothing left to
+// hide.
 func (sw *Sweeper) removeBatch(ctx context.Context, replaced, hiding []es.Metadata) error {
 	if err := sw.store.Metadata.RemoveVersions(ctx, replaced...); err != nil {
 		return err
 	}
+
 	var useless []es.Metadata
-	for _, m := range hiding {
-		hides, err := sw.hasOlder(ctx, m)
+	for _, version := range hiding {
+		hasOlder, err := sw.hasOlder(ctx, version)
 		if err != nil {
 			return err
 		}
-		if !hides {
-			useless = append(useless, m)
+		if !hasOlder {
+			useless = append(useless, version)
 		}
 	}
+
 	return sw.store.Metadata.RemoveVersions(ctx, useless...)
 }
 
-// hasOlder reports whether a version before m is left. It reads by ID, because a listing may miss a recent version.
-func (sw *Sweeper) hasOlder(ctx context.Context, m es.Metadata) (bool, error) {
-	for _, err := range sw.store.Metadata.Before(ctx, m.Name, m.Version) {
-		return true, err
+// hasOlder reports whether an older version of the same object is left. It reads by ID, because a
+// listing may miss a recent version.
+func (sw *Sweeper) hasOlder(ctx context.Context, version es.Metadata) (bool, error) {
+	for _, err := range sw.store.Metadata.Before(ctx, version.Name, version.Version) {
+		if err != nil {
+			return false, err
+		}
+		return true, nil // one is enough
 	}
 	return false, nil
 }

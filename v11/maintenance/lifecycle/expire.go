@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -13,131 +12,241 @@ import (
 	"gostore/chapter11/es"
 )
 
-// apply applies the rules to all versions in a bucket, and notes the time. That may take hours, so it stops if a client
-// changes the rules or deletes the bucket.
-func (sw *Sweeper) apply(ctx context.Context, name string, b buckets.Bucket, l buckets.Lifecycle,
-	document *es.Document) error {
-	l.Applied = sw.now()
+// applyToBucket applies the rules to all versions in a bucket, and saves the time in document. That
+// may take hours, so it stops if a client changes the rules or deletes the bucket.
+func (sw *Sweeper) applyToBucket(
+	ctx context.Context, name string, bucket buckets.Bucket, lifecycle buckets.Lifecycle, document *es.Document,
+) error {
+	lifecycle.Applied = sw.now()
 	if err := sw.store.RefreshListings(ctx); err != nil {
 		return err
 	}
-	var checked time.Time
-	var newer []es.Metadata // the newest versions of the current name, and the one right after v
-	for v, err := range sw.store.Versions(ctx, name+"/", &es.Position{}) {
+
+	var lastReload time.Time
+	var newer []es.Metadata // the versions of an object are listed newest first
+	for entry, err := range sw.store.Versions(ctx, name+"/", &es.Position{}) {
 		if err != nil {
 			return err
 		}
-		if time.Since(checked) > buckets.MaxAge {
-			var now buckets.Lifecycle
-			current, err := sw.store.Current(ctx, name)
-			if err = cmp.Or(err, sw.store.LifecycleOf(name, current).Load(ctx, &now)); err != nil || !current.Is(b) ||
-				!reflect.DeepEqual(now.Rules, l.Rules) {
+
+		if time.Since(lastReload) > buckets.MaxAge {
+			current, rules, err := sw.loadBucket(ctx, name)
+			if err != nil {
 				return err
 			}
-			b, checked = current, time.Now()
+			if !current.Is(bucket) || !reflect.DeepEqual(rules, lifecycle.Rules) {
+				return nil
+			}
+			bucket = current
+			lastReload = time.Now()
 		}
-		if len(newer) > 0 && newer[0].Name != v.Name {
-			newer = nil
+
+		if len(newer) > 0 && newer[0].Name != entry.Name {
+			newer = nil // the next object begins
 		}
-		removed, err := sw.applyTo(ctx, b, l.Rules, v, newer)
+
+		removed, err := sw.applyToVersion(ctx, bucket, lifecycle.Rules, entry, newer)
 		if err != nil {
 			return err
 		}
-		if !removed || v.IsLatest {
-			newer = append(newer[:min(len(newer), buckets.MaxKept+1)], v.Metadata)
+		if !removed || entry.IsLatest {
+			newer = appendNewer(newer, entry.Metadata)
 		}
 	}
-	if err := document.Save(ctx, l); !errors.Is(err, es.ErrConflict) { // the next pass applies new rules
-		return err
+
+	err := document.Save(ctx, lifecycle)
+	if errors.Is(err, es.ErrConflict) {
+		return nil // a client has changed the rules, and the next pass applies them
 	}
-	return nil
+	return err
 }
 
-// applyTo applies the first rule that removes a version, and reports whether there is one.
-func (sw *Sweeper) applyTo(ctx context.Context, b buckets.Bucket, all buckets.Rules, v buckets.Entry,
-	newer []es.Metadata) (removed bool, err error) {
-	_, key, _ := strings.Cut(v.Name, "/")
-	since := added(v.Metadata)
-	for _, r := range all {
-		var what string
-		switch e := r.Expiration; {
-		case !r.Covers(key):
-		case len(newer) > 0 && r.Old != nil && len(newer) > r.Kept() && sw.isOld(r, newer[len(newer)-1]):
-			what = "old version removed"
-			removed, err = sw.removeOld(ctx, v.Metadata, newer)
-		case !v.IsLatest || e == nil:
-		case buckets.IsMarker(v.Metadata) && (*cmp.Or(e.ExpiredObjectDeleteMarker, new(false)) || sw.isOlder(since, e.Days)):
-			what = "delete marker removed"
-			removed, err = sw.removeMarker(ctx, v.Metadata)
-		case !buckets.IsMarker(v.Metadata) && sw.isOlder(since, e.Days):
-			what = "object expired"
-			removed, err = sw.expire(ctx, b, v.Metadata)
+// loadBucket returns a bucket and its rules as they are now.
+func (sw *Sweeper) loadBucket(ctx context.Context, name string) (buckets.Bucket, buckets.Rules, error) {
+	bucket, err := sw.store.Current(ctx, name)
+	if err != nil {
+		return buckets.Bucket{}, nil, err
+	}
+
+	var lifecycle buckets.Lifecycle
+	if err := sw.store.LifecycleOf(name, bucket).Load(ctx, &lifecycle); err != nil {
+		return buckets.Bucket{}, nil, err
+	}
+	return bucket, lifecycle.Rules, nil
+}
+
+// appendNewer appends a version to a list of an object's versions, newest first. To limit memory,
+// it drops those in the middle: rules need only the ones that they can keep, and the last one.
+func appendNewer(newer []es.Metadata, version es.Metadata) []es.Metadata {
+	const maxNewest = buckets.MaxKept + 1 // the old versions that a rule can keep, and the latest
+	if len(newer) > maxNewest {
+		newer = newer[:maxNewest]
+	}
+	return append(newer, version)
+}
+
+// applyToVersion applies the first rule that matches a version, and reports whether that has
+// removed it. newer has newer versions of the same object, newest first.
+func (sw *Sweeper) applyToVersion(
+	ctx context.Context, bucket buckets.Bucket, rules buckets.Rules, entry buckets.Entry, newer []es.Metadata,
+) (bool, error) {
+	_, key, _ := strings.Cut(entry.Name, "/")
+
+	for _, rule := range rules {
+		if !rule.Covers(key) {
+			continue
 		}
-		if removed && err == nil {
-			sw.log.Info("lifecycle: "+what, "rule", r.ID, "name", v.Name, "version", v.Version)
+
+		var event string
+		var removed bool
+		var err error
+		switch {
+		case sw.oldVersionExpires(rule, newer):
+			event = "old version removed"
+			removed, err = sw.removeOld(ctx, entry.Metadata, newer)
+		case !sw.latestVersionExpires(rule, entry):
+			continue
+		case buckets.IsMarker(entry.Metadata):
+			event = "delete marker removed"
+			removed, err = sw.removeMarker(ctx, entry.Metadata)
+		default:
+			event = "object expired"
+			removed, err = sw.expire(ctx, bucket, entry.Metadata)
 		}
-		if what != "" {
-			break
+		if err != nil {
+			return false, err
 		}
+
+		if removed {
+			sw.log.Info("lifecycle: "+event, "rule", rule.ID, "name", entry.Name, "version", entry.Version)
+		}
+		return removed, nil
 	}
-	return removed, err
+	return false, nil
 }
 
-// added returns when a version was added, or the zero value if an earlier chapter has added it.
-func added(m es.Metadata) time.Time {
-	if m.Added != 0 {
-		return time.UnixMilli(m.Added)
+// oldVersionExpires reports whether a rule removes a version that has these newer versions. Its
+// days count from when the last of them, its direct successor, was added.
+func (sw *Sweeper) oldVersionExpires(rule buckets.Rule, newer []es.Metadata) bool {
+	if rule.Old == nil || len(newer) == 0 {
+		return false
 	}
-	at, _ := http.ParseTime(m.Headers["Last-Modified"])
-	return at
-}
-
-// isOlder reports whether a number of days has passed since a time. Both must be known.
-func (sw *Sweeper) isOlder(since time.Time, days *int) bool {
-	return days != nil && !since.IsZero() && int64(sw.now().Sub(since)/sw.day) >= int64(*days)
-}
-
-// isOld reports whether successor has replaced its predecessor long enough ago.
-func (sw *Sweeper) isOld(r buckets.Rule, successor es.Metadata) bool {
-	if r.Old.NoncurrentDays == nil {
-		return r.Kept() > 0
+	if len(newer) <= rule.Kept() {
+		return false
 	}
-	return sw.isOlder(added(successor), r.Old.NoncurrentDays)
+	if rule.Old.NoncurrentDays == nil {
+		return rule.Kept() > 0
+	}
+
+	successor := newer[len(newer)-1]
+	return sw.daysHavePassed(addedAt(successor), rule.Old.NoncurrentDays)
 }
 
-// expire deletes an object if m is still its newest version. A PUT would take the next number first.
-func (sw *Sweeper) expire(ctx context.Context, b buckets.Bucket, m es.Metadata) (bool, error) {
-	newest, last, err := sw.store.Metadata.Newest(ctx, m.Name)
+// latestVersionExpires reports whether entry is the latest version of its object, and a rule lets
+// it expire now.
+func (sw *Sweeper) latestVersionExpires(rule buckets.Rule, entry buckets.Entry) bool {
+	expiration := rule.Expiration
+	if expiration == nil || !entry.IsLatest {
+		return false
+	}
+
+	removesMarkers := expiration.ExpiredObjectDeleteMarker != nil && *expiration.ExpiredObjectDeleteMarker
+	if removesMarkers && buckets.IsMarker(entry.Metadata) {
+		return true
+	}
+	return sw.daysHavePassed(addedAt(entry.Metadata), expiration.Days)
+}
+
+// addedAt returns when a version was added, or the zero value if an earlier chapter has added it.
+func addedAt(version es.Metadata) time.Time {
+	if version.Added != 0 {
+		return time.UnixMilli(version.Added)
+	}
+
+	modified, err := http.ParseTime(version.Headers["Last-Modified"])
+	if err != nil {
+		return time.Time{}
+	}
+	return modified
+}
+
+// daysHavePassed reports whether a number of days has passed since a time. It is false if either is
+// unknown.
+func (sw *Sweeper) daysHavePassed(since time.Time, days *int) bool {
+	if days == nil || since.IsZero() {
+		return false
+	}
+
+	age := sw.now().Sub(since)
+	return int64(age/sw.day) >= int64(*days)
+}
+
+// expire deletes an object if version is still its newest one, and reports whether it has done so.
+func (sw *Sweeper) expire(ctx context.Context, bucket buckets.Bucket, version es.Metadata) (bool, error) {
+	newest, lastNumber, err := sw.store.Metadata.Newest(ctx, version.Name)
 	if errors.Is(err, es.ErrNotFound) {
 		return false, nil
 	}
-	if err != nil || newest.Version != m.Version {
+	if err != nil {
 		return false, err
 	}
-	marker := buckets.NewMarker(m.Name, b)
-	marker.Version, marker.Added = last+1, sw.now().UnixMilli()
-	marker.Headers["Last-Modified"] = sw.now().UTC().Format(http.TimeFormat)
-	switch err = sw.store.Metadata.Create(ctx, marker); {
-	case errors.Is(err, es.ErrExists):
+	if newest.Version != version.Version {
 		return false, nil
-	case err == nil && !buckets.IsMarker(marker):
-		err = sw.store.RemoveOlder(ctx, marker, buckets.IsNative)
 	}
-	return true, err
-}
 
-// removeOld removes an old version, unless a client has just deleted a newer one, perhaps to bring this one back.
-func (sw *Sweeper) removeOld(ctx context.Context, m es.Metadata, newer []es.Metadata) (bool, error) {
-	if exist, err := sw.store.Metadata.Exist(ctx, newer); err != nil || !exist {
+	marker := buckets.NewMarker(version.Name, bucket)
+	marker.Version = lastNumber + 1
+	marker.Added = sw.now().UnixMilli()
+	marker.Headers["Last-Modified"] = sw.now().UTC().Format(http.TimeFormat)
+
+	err = sw.store.Metadata.Create(ctx, marker)
+	if errors.Is(err, es.ErrExists) {
+		return false, nil // a PUT has taken the number first
+	}
+	if err != nil {
 		return false, err
 	}
-	return true, sw.store.Remove(ctx, m)
+
+	// In a bucket without versioning, the marker replaces the older versions, except those of the
+	// native API. Remove these here.
+	if !buckets.IsMarker(marker) {
+		if err := sw.store.RemoveOlder(ctx, marker, buckets.IsNative); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
-// removeMarker removes a delete marker that has nothing left to hide.
-func (sw *Sweeper) removeMarker(ctx context.Context, m es.Metadata) (bool, error) {
-	if hides, err := sw.hasOlder(ctx, m); err != nil || hides {
+// removeOld removes an old version, unless a client has just deleted a newer one, perhaps to bring
+// this one back. It reports whether it has removed the version.
+func (sw *Sweeper) removeOld(ctx context.Context, version es.Metadata, newer []es.Metadata) (bool, error) {
+	allExist, err := sw.store.Metadata.Exist(ctx, newer)
+	if err != nil {
 		return false, err
 	}
-	return true, sw.store.Metadata.RemoveVersions(ctx, m)
+	if !allExist {
+		return false, nil
+	}
+
+	if err := sw.store.Remove(ctx, version); err != nil {
+		return false, err
+	}
+	return true, nil
+}
+
+// removeMarker removes a delete marker if it has nothing left to hide, and reports whether it has
+// done so.
+func (sw *Sweeper) removeMarker(ctx context.Context, marker es.Metadata) (bool, error) {
+	hasOlder, err := sw.hasOlder(ctx, marker)
+	if err != nil {
+		return false, err
+	}
+	if hasOlder {
+		return false, nil
+	}
+
+	if err := sw.store.Metadata.RemoveVersions(ctx, marker); err != nil {
+		return false, err
+	}
+	return true, nil
 }

@@ -3,7 +3,12 @@ package lifecycle
 import (
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,8 +20,9 @@ import (
 	"gostore/tools/stack/elastic"
 )
 
-// TestNewPartKeepsUpload lets a part arrive just before the sweeper looks at the clock. However long the sweeper has
-// paused, it must not compare that time with an older list of parts, and end an upload that is in use.
+// TestNewPartKeepsUpload lets a part arrive just before the sweeper looks at the clock. However
+// long the sweeper has paused, it must not compare that time with an older list of parts, and end
+// an upload that is in use.
 func TestNewPartKeepsUpload(t *testing.T) {
 	server, err := elastic.Listen("127.0.0.1:0", t.TempDir())
 	require.NoError(t, err)
@@ -42,4 +48,45 @@ func TestNewPartKeepsUpload(t *testing.T) {
 	m, _, err := metadata.Newest(t.Context(), upload)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, m.Version, "the sweeper ends an upload that has just received a part")
+}
+
+// TestSweepGoesOnAfterFailure checks that a step that fails keeps no later one from running. Each
+// step begins with a refresh, so the test refuses and counts these.
+func TestSweepGoesOnAfterFailure(t *testing.T) {
+	server, err := elastic.Listen("127.0.0.1:0", t.TempDir())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, server.Close()) })
+	serverURL, err := url.Parse(server.URL())
+	require.NoError(t, err)
+
+	var refreshes atomic.Int32
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/_refresh") {
+			refreshes.Add(1)
+			w.WriteHeader(http.StatusBadRequest)
+			return
+		}
+		httputil.NewSingleHostReverseProxy(serverURL).ServeHTTP(w, r)
+	}))
+	t.Cleanup(proxy.Close)
+
+	log := slog.New(slog.DiscardHandler)
+	metadata, err := es.New(es.Config{URL: proxy.URL, Index: "metadata"}, metrics.New(), log)
+	require.NoError(t, err)
+	t.Cleanup(metadata.Close)
+
+	sw := NewSweeper(metadata, time.Now, time.Hour, time.Hour, log)
+	lifecycle := buckets.Lifecycle{Rules: buckets.Rules{{ID: "any"}}}
+	for _, name := range []string{"photos", "films"} {
+		bucket := buckets.Bucket{Created: time.Now()}
+		err := sw.store.Change(t.Context(), func(all map[string]buckets.Bucket) error {
+			all[name] = bucket
+			return nil
+		})
+		require.NoError(t, err)
+		require.NoError(t, sw.store.LifecycleOf(name, bucket).Save(t.Context(), lifecycle))
+	}
+
+	require.Error(t, sw.Sweep(t.Context()))
+	require.EqualValues(t, 4, refreshes.Load(), "Sweep must try both buckets, the uploads and the hidden versions")
 }
