@@ -2,7 +2,6 @@ package es_test
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -61,12 +60,12 @@ func addRecords(t *testing.T, c *es.Client, name string, records ...es.Record) {
 
 // TestReferenced has more blobs than fit into one response, nearly all in one version.
 func TestReferenced(t *testing.T) {
-	c, pieces := start(t).client(t), make([]string, 10_100)
+	c, pieces := newServer(t).client(t), make([]string, 10_100)
 	for i := range pieces {
 		pieces[i] = fmt.Sprint(i)
 	}
-	add(t, c, inPieces("large", pieces...))
-	add(t, c, whole("small", "small"))
+	addVersion(t, c, inPieces("large", pieces...))
+	addVersion(t, c, whole("small", "small"))
 	addRecords(t, c, "upload", es.Record{Blob: blobOf("piece")})
 	want := append(pieces, "small", "piece")
 	require.Equal(t, sizesOf(want...), named(t, c, append(want, "orphan")...))
@@ -76,14 +75,15 @@ func TestReferenced(t *testing.T) {
 	var each []hash.Hash
 	add := func(b es.Blob) error { each = append(each, b.Hash); return nil }
 	middle := blobOf("small").Hash.Hex()
-	require.NoError(t, cmp.Or(c.References().EachBlob(t.Context(), "0", middle, add), c.References().EachBlob(t.Context(), middle, "g", add)))
+	require.NoError(t, c.References().EachBlob(t.Context(), "0", middle, add))
+	require.NoError(t, c.References().EachBlob(t.Context(), middle, "g", add))
 	slices.SortFunc(each, func(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) })
 	require.True(t, slices.Equal(hashesOf(want...), each), "two ranges do not list each blob once")
 }
 
 // TestReferencedByDamagedDocuments checks that a damaged version still protects its content.
 func TestReferencedByDamagedDocuments(t *testing.T) {
-	s := start(t)
+	s := newServer(t)
 	c := s.client(t)
 	s.send(t, http.MethodPut, "/@/_doc/wrong", `{"version":"1","blobs":"`+blobOf("g").Hash.Hex()+`:1"}`)
 	s.send(t, http.MethodPut, "/@/_doc/y_1", `{"name":"y","version":1,"blobs":["9","`+blobOf("").Hash.Hex()+`:x"]}`)
@@ -93,18 +93,21 @@ func TestReferencedByDamagedDocuments(t *testing.T) {
 // TestPartialNamed checks that content does not look like an orphan because a shard of the index has failed.
 func TestPartialNamed(t *testing.T) {
 	requireNoPartialResult(t, func(c *es.Client) error {
-		return cmp.Or(c.References().Refresh(t.Context()), errorOf(c.References().Referenced(t.Context(), hashesOf("h"))))
+		if err := c.References().Refresh(t.Context()); err != nil {
+			return err
+		}
+		return errorOf(c.References().Referenced(t.Context(), hashesOf("h")))
 	})
 }
 
 // TestReferrers checks which objects the report names for lost content. More than a page of dead uploads share a piece
 // with a live one, and must not hide it.
 func TestReferrers(t *testing.T) {
-	s, piece := start(t), es.Record{Blob: blobOf("a")}
+	s, piece := newServer(t), es.Record{Blob: blobOf("a")}
 	c := s.client(t)
-	add(t, c, whole("plain", "a"))
-	add(t, c, inPieces("large", "b", "a", "a"))
-	add(t, c, whole("other", "b"))
+	addVersion(t, c, whole("plain", "a"))
+	addVersion(t, c, inPieces("large", "b", "a", "a"))
+	addVersion(t, c, whole("other", "b"))
 	addRecords(t, c, "finished", piece, es.Record{Object: &es.Metadata{Name: "large"}})
 	addRecords(t, c, "running", piece, piece)
 	var bulk strings.Builder // one request, because each waits for the disk

@@ -12,32 +12,32 @@ import (
 // TestCacheAfterRestore replaces the index with an older state. A client that trusted its cache would return versions
 // that no longer exist, or leave a gap.
 func TestCacheAfterRestore(t *testing.T) {
-	s := start(t)
+	s := newServer(t)
 	reader, writer := s.client(t), s.client(t)
 	restored := map[string]int64{"missing": 0, "fewer": 2, "rewritten": 5, "more": 9}
 	for name := range restored {
-		s.fill(t, name, "lost", 4)
-		require.EqualValues(t, 5, add(t, writer, es.Metadata{Name: name, Hash: "lost"}))
+		s.createVersions(t, name, "lost", 4)
+		require.EqualValues(t, 5, addVersion(t, writer, es.Metadata{Name: name, Hash: "lost"}))
 		require.NoError(t, errorOf(reader.Latest(t.Context(), name)))
 	}
 	s.send(t, http.MethodDelete, "/@", "")
 	s.send(t, http.MethodPut, "/@", "{"+mappings+"}")
 	for name, last := range restored {
 		if last > 0 {
-			s.fill(t, name, "", int(last))
+			s.createVersions(t, name, "", int(last))
 		}
 		requireNewest(t, reader, name, last, last)
-		require.Equal(t, last+1, add(t, writer, es.Metadata{Name: name}))
+		require.Equal(t, last+1, addVersion(t, writer, es.Metadata{Name: name}))
 	}
 }
 
 // TestCacheSavesSearches refuses all searches. A client needs none for a new name, or for one that it has used, however
 // many versions others have added since.
 func TestCacheSavesSearches(t *testing.T) {
-	s, set := start(t).behindProxy(t)
+	s, set := newServer(t).behindProxy(t)
 	c, other := s.client(t), s.client(t)
 	set(refusing(s.expand("POST /@/_search"), http.StatusTooManyRequests, "no searches"))
-	last := add(t, c, es.Metadata{Name: "x"})
+	last := addVersion(t, c, es.Metadata{Name: "x"})
 	for more := range int64(9) {
 		for _, m := range numbered("x", last+1, last+more) {
 			require.NoError(t, other.Create(t.Context(), m))

@@ -12,58 +12,105 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-// An index is created only once. If it is lost later, an empty one must not take its place: clients would be told that
-// their objects do not exist, and Elasticsearch would refuse to restore a snapshot over it.
+// An index is created only once. If it is lost later, an empty one must not take its place: clients
+// would be told that their objects do not exist, and Elasticsearch would refuse to restore a
+// snapshot over it.
 //
-// So each index gets a template, which stays when the index is deleted. The template shows that the index has existed,
-// and stops Elasticsearch from creating it for the next write.
+// So each index gets a template, which stays when the index is deleted. The template shows that the
+// index has existed, and stops Elasticsearch from creating it for the next write.
 const (
-	definition = `{
+	indexFormat = `{
 		"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-1"},
 		"mappings": {"_meta": {"store": %q}, "dynamic": false, "properties": %s}
 	}`
-	template = `{"index_patterns": [%q], "priority": 1000, "allow_auto_create": false}`
+	templateFormat = `{"index_patterns": [%q], "priority": 1000, "allow_auto_create": false}`
 )
 
-// createIfNew creates an index unless it has existed before. Several services may call it at the same time.
-// Elasticsearch creates one index after the other, and goes on when a request times out. So createIfNew asks again.
-func (c *Client) createIfNew(ctx context.Context, name, fields string) error {
-	existed, err := c.hasExisted(ctx, name)
-	if existed || err != nil {
+// createAttempts limits how often a request to create an index is sent.
+const createAttempts = 3
+
+// createIndexIfNew creates an index unless it has existed before. Several services may call it at
+// the same time.
+func (c *Client) createIndexIfNew(ctx context.Context, name, fields string) error {
+	existed, err := c.indexHasExisted(ctx, name)
+	if err != nil {
 		return err
 	}
-	for range 3 {
-		_, err = c.es.CreateIndex(name).BodyString(fmt.Sprintf(definition, rand.Text(), fields)).Do(ctx)
-		if late, is := errors.AsType[net.Error](err); !is || !late.Timeout() {
+	if existed {
+		return nil
+	}
+
+	storeID := rand.Text()
+	return c.createIndex(ctx, name, fields, storeID)
+}
+
+// createIndex creates an index in which these fields are searchable, unless it exists.
+func (c *Client) createIndex(ctx context.Context, name, fields, storeID string) error {
+	body := fmt.Sprintf(indexFormat, storeID, fields)
+
+	// Elasticsearch creates one index after the other, which can take longer than we wait. It goes
+	// on when the request times out, so ask again.
+	var err error
+	for range createAttempts {
+		_, err = c.es.CreateIndex(name).BodyString(body).Do(ctx)
+		if !isTimeout(err) {
 			break
 		}
 	}
+
 	if err != nil && strings.Contains(err.Error(), "already exists") {
-		return nil
+		return nil // another service has created it, or our earlier attempt
 	}
 	return err
 }
 
-func (c *Client) hasExisted(ctx context.Context, name string) (bool, error) {
-	_, err := c.es.IndexGetIndexTemplate(name).Do(ctx)
-	if elastic.IsNotFound(err) && name == c.index { // a restore may have brought back only the uploads
-		return c.es.IndexExists(c.uploads()).Do(ctx)
-	}
-	if elastic.IsNotFound(err) {
-		return false, nil
-	}
-	return err == nil, err
+func isTimeout(err error) bool {
+	netErr, ok := errors.AsType[net.Error](err)
+	return ok && netErr.Timeout()
 }
 
-// prepare adds the template of an index. It then waits until the index can be read, because another service may have
-// just created it. A failure is only logged: a read-only cluster refuses the template, but can still serve objects.
-func (c *Client) prepare(ctx context.Context, name string) {
-	_, err := c.es.IndexPutIndexTemplate(name).BodyString(fmt.Sprintf(template, name)).Do(ctx)
-	if err == nil {
-		path := "/_cluster/health/" + name + "?wait_for_active_shards=1" // ClusterHealth garbles this parameter
-		_, err = c.es.PerformRequest(ctx, elastic.PerformRequestOptions{Method: http.MethodGet, Path: path})
+// indexHasExisted reports whether an index was created before. Its template outlives it.
+func (c *Client) indexHasExisted(ctx context.Context, name string) (bool, error) {
+	_, err := c.es.IndexGetIndexTemplate(name).Do(ctx)
+	if elastic.IsNotFound(err) {
+		if name == c.index {
+			// A restore may have brought back only the uploads. Then the store is not new either.
+			return c.es.IndexExists(c.uploadsIndex()).Do(ctx)
+		}
+		return false, nil
 	}
 	if err != nil {
-		c.log.WarnContext(ctx, "cannot prepare the index: the next start will try again", "index", name, "error", err)
+		return false, err
 	}
+	return true, nil
+}
+
+// prepareIndex adds the template of an index. It then waits until the index can be read, because
+// another service may have just created it. A failure is only logged: a read-only cluster refuses
+// the template, but can still serve objects.
+func (c *Client) prepareIndex(ctx context.Context, name string) {
+	const warning = "cannot prepare the index: the next start will try again"
+
+	if err := c.putTemplate(ctx, name, name); err != nil {
+		c.log.WarnContext(ctx, warning, "index", name, "error", err)
+		return
+	}
+	if err := c.waitForIndex(ctx, name); err != nil {
+		c.log.WarnContext(ctx, warning, "index", name, "error", err)
+	}
+}
+
+// putTemplate stores a template that stops writes from creating an index that matches pattern.
+func (c *Client) putTemplate(ctx context.Context, name, pattern string) error {
+	body := fmt.Sprintf(templateFormat, pattern)
+	_, err := c.es.IndexPutIndexTemplate(name).BodyString(body).Do(ctx)
+	return err
+}
+
+// waitForIndex waits until an index can be read.
+func (c *Client) waitForIndex(ctx context.Context, name string) error {
+	// The library's ClusterHealth garbles this parameter, so build the request by hand.
+	path := "/_cluster/health/" + name + "?wait_for_active_shards=1"
+	_, err := c.es.PerformRequest(ctx, elastic.PerformRequestOptions{Method: http.MethodGet, Path: path})
+	return err
 }

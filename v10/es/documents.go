@@ -15,69 +15,117 @@ import (
 
 const pageSize = 250 // documents per request
 
-// Create adds exactly version m.Version, or returns ErrExists. The previous version must exist.
-func (c *Client) Create(ctx context.Context, m Metadata) error {
-	if err := m.CheckNumber(); err != nil {
+// Create adds the version with exactly the number metadata.Version, or returns ErrExists. The
+// previous version must exist.
+func (c *Client) Create(ctx context.Context, metadata Metadata) error {
+	if err := metadata.CheckNumber(); err != nil {
 		return err
 	}
-	defer c.admitLists(m)()
-	d := newDocument(m)
-	d.Writer = rand.Text()
-	create := c.es.Index().Index(c.index).Id(m.id()).OpType("create").BodyJson(d)
-	_, err := create.Do(ctx)
-	// The response may be lost, and then the retry of a conditional PUT would fail because of its own version. The
-	// request may also be late, so repeat it before reading the version back. At most one of the two creates it.
-	if err != nil && !elastic.IsConflict(err) {
-		if _, again := create.Do(ctx); again == nil || c.hasWritten(ctx, d) {
-			err = nil
-		}
+
+	release := c.limitListWrites(metadata)
+	defer release()
+
+	id := metadata.id()
+	if err := c.createWithRetry(ctx, id, newDocument(metadata)); err != nil {
+		return convertError("create "+id, err)
 	}
-	if err == nil {
-		c.numbers.Add(m.Name, m.Version)
-	}
-	return convertError("create "+m.id(), err)
+
+	c.highestNumbers.Add(metadata.Name, metadata.Version)
+	return nil
 }
 
-// hasWritten reports whether a document is known to be in the index. It cannot go by the content: two clients that
-// compete for a lock may send the same.
-func (c *Client) hasWritten(ctx context.Context, d document) bool {
+// createWithRetry creates a document, and reports success even if the first response is lost.
+// Otherwise a client would repeat its conditional PUT, which would fail because of its own version.
+func (c *Client) createWithRetry(ctx context.Context, id string, doc document) error {
+	doc.Writer = rand.Text()
+	request := c.es.Index().Index(c.index).Id(id).OpType("create").BodyJson(doc)
+
+	_, err := request.Do(ctx)
+	if err == nil || elastic.IsConflict(err) {
+		return err // a clear answer
+	}
+
+	// The request may still be on its way, so repeat it before reading the document back. At most
+	// one of the two requests creates it.
+	if _, retryErr := request.Do(ctx); retryErr == nil {
+		return nil
+	}
+	if c.hasWritten(ctx, doc) {
+		return nil
+	}
+	return err
+}
+
+// hasWritten reports whether doc is known to be in the index. It compares the random Writer, not
+// the content: two clients that compete for a lock may send the same content.
+func (c *Client) hasWritten(ctx context.Context, doc document) bool {
+	found, err := c.es.Get().Index(c.index).Id(doc.id()).FetchSourceContext(withoutBlobLists()).Do(ctx)
+	if err != nil {
+		return false
+	}
+
 	var stored document
-	found, err := c.es.Get().Index(c.index).Id(d.id()).FetchSourceContext(withoutList()).Do(ctx)
-	return err == nil && json.Unmarshal(found.Source, &stored) == nil && stored.Writer == d.Writer
+	if err := json.Unmarshal(found.Source, &stored); err != nil {
+		return false
+	}
+	return stored.Writer == doc.Writer
 }
 
 // Version returns one version of an object, or ErrNotFound.
-func (c *Client) Version(ctx context.Context, name string, version int64) (Metadata, error) {
-	m, err := c.VersionOrTombstone(ctx, name, version)
-	if m.Removed {
+func (c *Client) Version(ctx context.Context, name string, number int64) (Metadata, error) {
+	version, err := c.VersionOrTombstone(ctx, name, number)
+	if err != nil {
+		return Metadata{}, err
+	}
+	if version.Removed {
 		return Metadata{}, ErrNotFound
 	}
-	return m, err
+	return version, nil
 }
 
-// VersionOrTombstone returns one version of an object, its tombstone if it was removed, or ErrNotFound.
-func (c *Client) VersionOrTombstone(ctx context.Context, name string, version int64) (Metadata, error) {
-	id := Metadata{Name: name, Version: version}.id()
-	found, err := retryRead(ctx, c.es.Get().Index(c.index).Id(id).FetchSourceContext(withoutList()).Do)
+// VersionOrTombstone returns one version of an object, its tombstone if it was removed, or
+// ErrNotFound.
+func (c *Client) VersionOrTombstone(ctx context.Context, name string, number int64) (Metadata, error) {
+	id := versionID(name, number)
+	request := c.es.Get().Index(c.index).Id(id).FetchSourceContext(withoutBlobLists())
+
+	found, err := retryRead(ctx, request.Do)
 	if err != nil {
 		return Metadata{}, convertError("get "+id, err)
 	}
-	return decode(found.Id, found.Source)
+	return decodeVersion(found.Id, found.Source)
 }
 
-// search returns the highest version number that is visible to searches, or 0. below is an optional upper limit.
-func (c *Client) search(ctx context.Context, name string, below ...any) (int64, error) {
-	found, err := c.find(ctx, c.es.Search(c.index).Query(elastic.NewTermQuery("name", name)).
-		Sort("version", false).SearchAfter(below...).Size(1).TrackTotalHits(false).FetchSource(false))
-	if err != nil || len(found.Hits.Hits) == 0 {
+// searchHighestNumber returns the highest version number that is visible to searches, or 0. If the
+// caller passes a number as below, only lower numbers count.
+func (c *Client) searchHighestNumber(ctx context.Context, name string, below ...any) (int64, error) {
+	search := c.es.Search(c.index).
+		Query(elastic.NewTermQuery("name", name)).
+		Sort("version", descending).
+		SearchAfter(below...).
+		FetchSource(false).
+		Size(1)
+
+	found, err := c.runSearch(ctx, search)
+	if err != nil {
 		return 0, err
 	}
-	number, err := strconv.ParseInt(fmt.Sprint(found.Hits.Hits[0].Sort...), 10, 64)
-	return max(number, 0), err
+	if len(found.Hits.Hits) == 0 {
+		return 0, nil
+	}
+
+	hit := found.Hits.Hits[0]
+	digits := fmt.Sprint(hit.Sort...) // the only sort value is the version number
+	number, err := strconv.ParseInt(digits, 10, 64)
+	if err != nil {
+		return 0, err
+	}
+	return max(number, 0), nil // a damaged document may have a negative one
 }
 
-// Each calls do for every version of an object, or of all objects if name is "", sorted by name and version. It
-// stops at the first error and returns it. It includes all versions that were added before the call.
+// Each calls do for every version of an object, or of all objects if name is "", sorted by name and
+// version. It stops at the first error and returns it. It includes all versions that were added
+// before the call.
 func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error) error {
 	if err := c.Ready(ctx); err != nil {
 		return err
@@ -85,78 +133,127 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 	if err := c.refresh(ctx, c.index); err != nil {
 		return err
 	}
-	var after []any
+
+	var after []any // where the previous page ended
 	for {
-		search := c.es.Search(c.index).Sort("name", true).Sort("version", true).SearchAfter(after...).Size(pageSize).
-			TrackTotalHits(false).FetchSourceContext(withoutList()).Query(elastic.NewExistsQuery("name")) // skips tombstones
-		if name != "" {
-			search.Query(elastic.NewTermQuery("name", name))
-		}
-		found, err := c.find(ctx, search)
+		hits, err := c.searchVersions(ctx, name, after)
 		if err != nil {
 			return err
 		}
-		for _, hit := range found.Hits.Hits {
-			after = hit.Sort
-			m, err := decode(hit.Id, hit.Source)
-			if err == nil {
-				err = do(m)
-			} else if name == "" || !strings.HasPrefix(hit.Id, name+"_") {
-				c.log.WarnContext(ctx, "the list skips a document that is not a version", "error", err)
-				err = nil
-			}
+
+		for _, hit := range hits {
+			version, err := decodeVersion(hit.Id, hit.Source)
 			if err != nil {
+				if name != "" && strings.HasPrefix(hit.Id, name+"_") {
+					return err // a version of the requested object is damaged
+				}
+				c.log.WarnContext(ctx, "the list skips a document that is not a version", "error", err)
+				continue
+			}
+
+			if err := do(version); err != nil {
 				return err
 			}
 		}
-		if len(found.Hits.Hits) < pageSize {
+
+		if len(hits) < pageSize {
 			return nil
 		}
+		after = hits[len(hits)-1].Sort
 	}
+}
+
+// searchVersions returns a page of the versions of an object, or of all objects if name is "".
+// after is the Sort field of the previous page's last hit, or nil for the first page.
+func (c *Client) searchVersions(ctx context.Context, name string, after []any) ([]*elastic.SearchHit, error) {
+	search := c.es.Search(c.index).
+		Sort("name", ascending).
+		Sort("version", ascending).
+		SearchAfter(after...).
+		FetchSourceContext(withoutBlobLists()).
+		Size(pageSize)
+	if name != "" {
+		search.Query(elastic.NewTermQuery("name", name))
+	} else {
+		search.Query(elastic.NewExistsQuery("name")) // skips tombstones, which have no name
+	}
+
+	found, err := c.runSearch(ctx, search)
+	if err != nil {
+		return nil, err
+	}
+	return found.Hits.Hits, nil
 }
 
 // refresh makes all earlier writes to an index visible to searches.
 func (c *Client) refresh(ctx context.Context, index string) error {
-	done, err := c.es.Refresh(index).Do(ctx)
-	if err == nil && done.Shards != nil && done.Shards.Failed > 0 {
+	result, err := c.es.Refresh(index).Do(ctx)
+	if err != nil {
+		return convertError("refresh "+index, err)
+	}
+	if anyFailed(result.Shards) {
 		return errPartial
 	}
-	return convertError("refresh "+index, err)
+	return nil
 }
 
-// find runs a search. An incomplete result is an error.
-func (c *Client) find(ctx context.Context, search *elastic.SearchService) (*elastic.SearchResult, error) {
-	if _, err := c.Store(ctx); err != nil { // Elasticsearch may have been down when the service started
+// The directions in which a search can sort.
+const (
+	ascending  = true
+	descending = false
+)
+
+// runSearch sends a search to Elasticsearch. An incomplete result is an error.
+func (c *Client) runSearch(ctx context.Context, search *elastic.SearchService) (*elastic.SearchResult, error) {
+	// If Elasticsearch was down when the service started, Store creates or checks the index now.
+	if _, err := c.Store(ctx); err != nil {
 		return nil, err
 	}
-	found, err := retryRead(ctx, search.AllowPartialSearchResults(false).Do)
-	if err == nil && (found.TimedOut || found.Shards != nil && found.Shards.Failed > 0) {
+
+	search.AllowPartialSearchResults(false)
+	search.TrackTotalHits(false) // no caller needs the number of all matches
+
+	found, err := retryRead(ctx, search.Do)
+	if err != nil {
+		return nil, convertError("search", err)
+	}
+	if found.TimedOut || anyFailed(found.Shards) {
 		return nil, errPartial
 	}
-	return found, convertError("search", err)
+	return found, nil
 }
 
-// getAll reads numbered documents by ID, many per request. It returns those that exist, in order.
-func (c *Client) getAll(ctx context.Context, index string, numbers []int64, id func(int64) string) (
-	found []*elastic.GetResult, err error) {
+// anyFailed reports whether a request has failed on some shards, the parts of an index.
+func anyFailed(shards *elastic.ShardsInfo) bool {
+	return shards != nil && shards.Failed > 0
+}
+
+// getNumbered reads the documents with these numbers, many per request. idOf returns the ID for a
+// number. The result has the documents that exist, in order.
+func (c *Client) getNumbered(
+	ctx context.Context, index string, numbers []int64, idOf func(int64) string,
+) ([]*elastic.GetResult, error) {
 	items := make([]*elastic.MultiGetItem, len(numbers))
 	for i, number := range numbers {
-		items[i] = elastic.NewMultiGetItem().Index(index).Id(id(number)).FetchSource(withoutList())
+		items[i] = elastic.NewMultiGetItem().Index(index).Id(idOf(number)).FetchSource(withoutBlobLists())
 	}
 	return c.multiGet(ctx, items)
 }
 
 // multiGet reads documents, many per request. It returns those that exist, in order.
-func (c *Client) multiGet(ctx context.Context, items []*elastic.MultiGetItem) (found []*elastic.GetResult, err error) {
-	for some := range slices.Chunk(items, pageSize) {
-		request := c.es.Mget().Add(some...)
-		answer, err := retryRead(ctx, func(ctx context.Context) (*elastic.MgetResponse, error) {
-			return allOrError(request.Do(ctx))
+func (c *Client) multiGet(ctx context.Context, items []*elastic.MultiGetItem) ([]*elastic.GetResult, error) {
+	var found []*elastic.GetResult
+	for batch := range slices.Chunk(items, pageSize) {
+		request := c.es.Mget().Add(batch...)
+
+		docs, err := retryRead(ctx, func(ctx context.Context) ([]*elastic.GetResult, error) {
+			return sendMultiGet(ctx, request)
 		})
 		if err != nil {
 			return nil, convertError("get documents", err)
 		}
-		for _, doc := range answer.Docs {
+
+		for _, doc := range docs {
 			if doc.Found {
 				found = append(found, doc)
 			}
@@ -165,15 +262,18 @@ func (c *Client) multiGet(ctx context.Context, items []*elastic.MultiGetItem) (f
 	return found, nil
 }
 
-// allOrError returns an error if any document could not be read. Elasticsearch responds with 200 even then.
-func allOrError(answer *elastic.MgetResponse, err error) (*elastic.MgetResponse, error) {
+// sendMultiGet sends a request for many documents. It returns an error if any of them could not be
+// read, although Elasticsearch responds with 200 even then. A missing document is not an error.
+func sendMultiGet(ctx context.Context, request *elastic.MgetService) ([]*elastic.GetResult, error) {
+	response, err := request.Do(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for _, doc := range answer.Docs {
+
+	for _, doc := range response.Docs {
 		if doc.Error != nil {
 			return nil, &elastic.Error{Status: http.StatusServiceUnavailable, Details: doc.Error}
 		}
 	}
-	return answer, nil
+	return response.Docs, nil
 }

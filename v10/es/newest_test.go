@@ -16,7 +16,7 @@ import (
 
 // startStale returns a server whose searches see changes only after an explicit refresh.
 func startStale(t *testing.T) *server {
-	s := start(t)
+	s := newServer(t)
 	s.send(t, http.MethodPut, "/@", `{"settings":{"refresh_interval":"-1"},`+mappings+"}")
 	return s
 }
@@ -38,8 +38,8 @@ func requireNewest(t *testing.T, c *es.Client, name string, version, last int64)
 func TestStaleSearchHit(t *testing.T) {
 	s := startStale(t)
 	c := s.client(t)
-	s.fill(t, "x", "", 2)
-	versions := all(t, c, "x")
+	s.createVersions(t, "x", "", 2)
+	versions := listVersions(t, c, "x")
 	require.NoError(t, c.RemoveVersions(t.Context(), versions[1]))
 	requireNewest(t, c, "x", 1, 2)
 	require.NoError(t, c.RemoveVersions(t.Context(), versions[0]))
@@ -51,7 +51,7 @@ func TestStaleSearchHit(t *testing.T) {
 // tombstone 3. Without its second look, Newest would return a version that has never been the newest, or none.
 func TestNewestChecksAgain(t *testing.T) {
 	const downwards, secondLook = `_1"`, `_4"` // only these requests have such an ID in their body
-	s := start(t)
+	s := newServer(t)
 	proxy, set := s.behindProxy(t)
 	reader, writer := proxy.client(t), s.client(t)
 	for name, test := range map[string]struct {
@@ -67,7 +67,7 @@ func TestNewestChecksAgain(t *testing.T) {
 		"one comes and goes": {secondLook, 4, 4, 4, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s.fill(t, name, "", 3)
+			s.createVersions(t, name, "", 3)
 			require.NoError(t, writer.RemoveVersions(t.Context(), numbered(name, 3, 3)...))
 			s.send(t, http.MethodPost, "/@/_refresh", "")
 			set(func(_ *http.Request, body string) (int, string) {
@@ -90,7 +90,7 @@ func TestManyTombstones(t *testing.T) {
 	last := int64(ci.Size(1001, 10_001))
 	s, set := startStale(t).behindProxy(t)
 	c := s.client(t)
-	s.fill(t, "x", "", 1)
+	s.createVersions(t, "x", "", 1)
 	for tombstones := range slices.Chunk(numbered("x", 2, last), 500) {
 		require.NoError(t, c.RemoveVersions(t.Context(), tombstones...))
 	}
@@ -108,14 +108,14 @@ func TestManyTombstones(t *testing.T) {
 		require.Less(t, ids.Load(), last*3/4, "Newest reads most of the tombstones")
 		require.NoError(t, c.RemoveVersions(t.Context(), numbered("x", 1, 1)...))
 	}
-	require.EqualValues(t, last+1, add(t, c, es.Metadata{Name: "x"}))
+	require.EqualValues(t, last+1, addVersion(t, c, es.Metadata{Name: "x"}))
 }
 
 // TestBefore leaves versions at both edges of a page that has only tombstones. Before must skip none of them.
 func TestBefore(t *testing.T) {
 	s := startStale(t)
 	c := s.client(t)
-	s.fill(t, "x", "", 600)
+	s.createVersions(t, "x", "", 600)
 	want := []int64{599, 350, 99, 1}
 	tombstones := slices.DeleteFunc(numbered("x", 1, 599), func(m es.Metadata) bool { return slices.Contains(want, m.Version) })
 	require.NoError(t, c.RemoveVersions(t.Context(), tombstones...))
@@ -129,9 +129,9 @@ func TestBefore(t *testing.T) {
 
 // TestNewestFunc checks that NewestFunc skips both tombstones and the versions that do not match.
 func TestNewestFunc(t *testing.T) {
-	c := start(t).client(t)
+	c := newServer(t).client(t)
 	for _, hash := range []string{"a", "a", "a", "b"} {
-		add(t, c, es.Metadata{Name: "x", Hash: hash})
+		addVersion(t, c, es.Metadata{Name: "x", Hash: hash})
 	}
 	require.NoError(t, c.RemoveVersions(t.Context(), numbered("x", 3, 3)...))
 	for _, test := range []struct {

@@ -42,26 +42,26 @@ func requireBlobs(t *testing.T, c *es.Client, m es.Metadata, want ...es.Blob) {
 
 // TestBlobs checks that every version lists its blobs, in order, and that only Blobs reads that list.
 func TestBlobs(t *testing.T) {
-	s := start(t)
+	s := newServer(t)
 	c, large := s.client(t), inPieces("large", "b", "aa", "b")
-	add(t, c, large)
-	add(t, c, whole("small", "b"))
-	add(t, c, es.Metadata{Name: "deleted"})
+	addVersion(t, c, large)
+	addVersion(t, c, whole("small", "b"))
+	addVersion(t, c, es.Metadata{Name: "deleted"})
 	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/small_1", ""), `"blobs":["`+blobOf("b").Hash.Hex()+`:1"]`)
 	require.NotContains(t, s.send(t, http.MethodGet, "/@/_doc/deleted_1", ""), "blobs")
-	versions := all(t, c, "")
+	versions := listVersions(t, c, "")
 	requireBlobs(t, c, versions[0])
 	requireBlobs(t, c, versions[1], large.Blobs...)
 	requireBlobs(t, c, versions[2], blobOf("b"))
 
 	s.send(t, http.MethodPut, "/@/_doc/large_1", `{"name":"large","version":1,"pieces":3,"blobs":["rubbish"]}`)
-	require.Len(t, all(t, c, "large"), 1)
+	require.Len(t, listVersions(t, c, "large"), 1)
 	require.ErrorContains(t, errorOf(c.Blobs(t.Context(), large)), "large_1")
 }
 
 // TestPageOfBothKinds pages through versions with and without pieces, which come from two searches.
 func TestPageOfBothKinds(t *testing.T) {
-	c, ctx := start(t).client(t), t.Context()
+	c, ctx := newServer(t).client(t), t.Context()
 	var want, got []es.Metadata
 	for i, kind := range "LLLsLssssLs" {
 		m := whole(fmt.Sprint("name ", i/2), "ab")
@@ -69,7 +69,7 @@ func TestPageOfBothKinds(t *testing.T) {
 			m = inPieces(m.Name, "a", "b")
 		}
 		m.Headers = map[string]string{"Etag": fmt.Sprint(i)}
-		m.Version = add(t, c, m)
+		m.Version = addVersion(t, c, m)
 		m.Blobs = nil
 		want = slices.Insert(want, i-i%2, m)
 	}
@@ -87,13 +87,25 @@ func TestPageOfBothKinds(t *testing.T) {
 
 // TestPageReadsSummaries has a document that differs from its summary. A listing must not look at it.
 func TestPageReadsSummaries(t *testing.T) {
-	s := start(t)
+	s := newServer(t)
 	c, summary := s.client(t), base64.StdEncoding.EncodeToString([]byte(`{"name":"x","version":1,"size":7}`))
 	s.send(t, http.MethodPut, "/@/_doc/x_1", `{"name":"x","version":1,"summary":"`+summary+`"}`)
-	add(t, c, inPieces("y", "a", "b"))
+	addVersion(t, c, inPieces("y", "a", "b"))
 	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/y_1", ""), `"summary":`)
 	require.NoError(t, c.RefreshVersions(t.Context()))
 	page, _, err := c.Page(t.Context(), "x", es.Position{Name: "x", Version: 2}, 1)
 	require.NoError(t, err)
 	require.Equal(t, []es.Metadata{{Name: "x", Version: 1, Size: 7}}, page)
+}
+
+// TestHalfDamagedBlob checks that damage to one half of "HEX:SIZE" does not hide the other half.
+func TestHalfDamagedBlob(t *testing.T) {
+	want := blobOf("abc")
+
+	var blob es.Blob
+	require.Error(t, blob.UnmarshalText([]byte(want.Hash.Hex()+":x")))
+	require.Equal(t, want.Hash, blob.Hash)
+
+	require.Error(t, blob.UnmarshalText([]byte("x:3")))
+	require.Equal(t, want.Size, blob.Size)
 }

@@ -13,8 +13,11 @@ import (
 	"gostore/common/httpd"
 )
 
-// tombstone replaces a removed version under the same ID. So no number is used twice, and Latest finds no gap. A
-// tombstone has no name and no blobs, so searches skip it.
+// maxBulkBytes is the size above which RemoveVersions sends the tombstones that it has collected.
+const maxBulkBytes = 1 << 20
+
+// tombstone replaces a removed version under the same ID. So no number is used twice, and Latest
+// finds no gap. A tombstone has no name and no blobs, so searches skip it.
 type tombstone struct {
 	Version int64  `json:"version"`
 	Removed bool   `json:"removed"`
@@ -25,105 +28,163 @@ type tombstone struct {
 	RemovedAt    int64  `json:"removedAt,omitempty"` // milliseconds since 1970
 }
 
-// RemoveVersions removes versions permanently, in any order. After an error, some may be gone.
+// newTombstone returns the tombstone for a version that consists of these blobs.
+func newTombstone(version Metadata, blobs []Blob) tombstone {
+	doc := tombstone{
+		Version: version.Version,
+		Removed: true,
+		Upload:  version.Upload,
+	}
+
+	if len(blobs) > 0 {
+		doc.RemovedBlobs = blobs
+		doc.RemovedAt = time.Now().UnixMilli()
+	}
+	return doc
+}
+
+// RemoveVersions replaces versions with tombstones, permanently and in any order. After an error,
+// some of them may have been removed.
 func (c *Client) RemoveVersions(ctx context.Context, versions ...Metadata) error {
-	defer c.admitLists(versions...)()
+	release := c.limitListWrites(versions...)
+	defer release()
+
 	bulk := c.es.Bulk().Index(c.index)
-	for i, m := range versions {
-		blobs, err := c.Blobs(ctx, m)
-		if httpd.IsUnavailable(err) && !errors.Is(err, errRemoved) { // a version without a valid list can go
+	for _, version := range versions {
+		// Stop only if Elasticsearch fails. A version without a valid list is removed anyway.
+		blobs, err := c.Blobs(ctx, version)
+		if httpd.IsUnavailable(err) && !errors.Is(err, errRemoved) {
 			return err
 		}
-		t := tombstone{Version: m.Version, Removed: true, Upload: m.Upload}
-		if len(blobs) > 0 {
-			t.RemovedBlobs, t.RemovedAt = blobs, time.Now().UnixMilli()
-		}
-		bulk.Add(elastic.NewBulkIndexRequest().Id(m.id()).Doc(t))
-		if i == len(versions)-1 || bulk.EstimatedSizeInBytes() > 1<<20 {
-			if err := send(ctx, "remove versions", bulk); err != nil {
+
+		doc := newTombstone(version, blobs)
+		bulk.Add(elastic.NewBulkIndexRequest().Id(version.id()).Doc(doc))
+
+		if bulk.EstimatedSizeInBytes() > maxBulkBytes {
+			if err := sendBulk(ctx, "remove versions", bulk); err != nil {
 				return err
 			}
 		}
 	}
-	return nil
+	return sendBulk(ctx, "remove versions", bulk)
 }
 
-// send sends and empties a bulk request. It returns an error if any part of it has failed.
-func send(ctx context.Context, what string, bulk *elastic.BulkService) error {
+// sendBulk sends and empties a batch of writes. If any of them fails, it returns an error that
+// names the action.
+func sendBulk(ctx context.Context, action string, bulk *elastic.BulkService) error {
 	if bulk.NumberOfActions() == 0 {
 		return nil
 	}
-	answer, err := bulk.Do(ctx)
+
+	response, err := bulk.Do(ctx)
 	if err != nil {
-		return convertError(what, err)
+		return convertError(action, err)
 	}
-	for _, failed := range answer.Failed() {
-		if failed.Error != nil { // otherwise a document was already deleted
-			return convertError(what, &elastic.Error{Status: failed.Status, Details: failed.Error})
+
+	for _, item := range response.Failed() {
+		if item.Error != nil { // otherwise a document was already deleted
+			return convertError(action, &elastic.Error{Status: item.Status, Details: item.Error})
 		}
 	}
 	return nil
 }
 
-// DropLists drops the lists of the tombstones that were made before a time, except those that have a blob in keep.
-// keep may have up to 65,536 blobs.
-func (refs References) DropLists(ctx context.Context, before time.Time, keep []Blob) error {
-	query := elastic.NewBoolQuery().Filter(elastic.NewRangeQuery("removedAt").Lt(before.UnixMilli()))
-	terms := make([]any, len(keep))
-	for i, b := range keep {
-		terms[i] = b
+// DropLists drops the lists of blobs from the tombstones that were made before a time, except the
+// lists that have a blob in keep. keep may have up to 65,536 blobs.
+func (r References) DropLists(ctx context.Context, before time.Time, keep []Blob) error {
+	keepTerms := make([]any, len(keep))
+	for i, blob := range keep {
+		keepTerms[i] = blob
 	}
-	query.MustNot(elastic.NewTermsQuery("removedBlobs", terms...))
+	query := elastic.NewBoolQuery().
+		Filter(elastic.NewRangeQuery("removedAt").Lt(before.UnixMilli())).
+		MustNot(elastic.NewTermsQuery("removedBlobs", keepTerms...))
+
 	for {
-		found, err := refs.client.find(ctx, refs.client.es.Search(refs.client.index).Query(query).Size(pageSize).TrackTotalHits(false).
-			SeqNoAndPrimaryTerm(true).FetchSourceContext(withoutList()))
-		if err != nil || len(found.Hits.Hits) == 0 {
+		search := r.client.es.Search(r.client.index).
+			Query(query).
+			SeqNoAndPrimaryTerm(true).
+			FetchSourceContext(withoutBlobLists()).
+			Size(pageSize)
+
+		found, err := r.client.runSearch(ctx, search)
+		if err != nil {
 			return err
 		}
-		bulk := refs.client.es.Bulk().Index(refs.client.index)
-		for _, hit := range found.Hits.Hits {
-			var t tombstone
-			if json.Unmarshal(hit.Source, &t) != nil || !t.Removed {
-				return fmt.Errorf("document %q has removedAt, but is not a tombstone", hit.Id)
-			}
-			t.RemovedAt = 0
-			// Only if it is unchanged: a restore may have brought the version back.
-			bulk.Add(elastic.NewBulkIndexRequest().Id(hit.Id).Doc(t).IfSeqNo(*hit.SeqNo).IfPrimaryTerm(*hit.PrimaryTerm))
+		if len(found.Hits.Hits) == 0 {
+			return nil
 		}
-		if err := send(ctx, "drop lists", bulk); err != nil && !errors.Is(err, ErrExists) {
+
+		if err := r.rewriteWithoutLists(ctx, found.Hits.Hits); err != nil {
 			return err
 		}
-		if err := refs.client.refresh(ctx, refs.client.index); err != nil {
+
+		// Without a refresh, the next search would find the same tombstones.
+		if err := r.client.refresh(ctx, r.client.index); err != nil {
 			return err
 		}
 	}
 }
 
-// Exist reports whether none of these versions of one name has been removed. There must be at least one.
+// rewriteWithoutLists writes back tombstones that a search has returned without their lists. It
+// skips those that have changed since, because a restore may have brought the version back.
+func (r References) rewriteWithoutLists(ctx context.Context, hits []*elastic.SearchHit) error {
+	bulk := r.client.es.Bulk().Index(r.client.index)
+	for _, hit := range hits {
+		var doc tombstone
+		if err := json.Unmarshal(hit.Source, &doc); err != nil || !doc.Removed {
+			return fmt.Errorf("document %q has removedAt, but is not a tombstone", hit.Id)
+		}
+		doc.RemovedAt = 0
+
+		request := elastic.NewBulkIndexRequest().Id(hit.Id).Doc(doc)
+		request.IfSeqNo(*hit.SeqNo).IfPrimaryTerm(*hit.PrimaryTerm)
+		bulk.Add(request)
+	}
+
+	err := sendBulk(ctx, "drop lists", bulk)
+	if errors.Is(err, ErrExists) { // a document has changed
+		return nil
+	}
+	return err
+}
+
+// Exist reports whether all these versions of one name still exist. There must be at least one.
 func (c *Client) Exist(ctx context.Context, versions []Metadata) (bool, error) {
 	var numbers []int64
-	for _, m := range versions {
-		numbers = append(numbers, m.Version)
+	for _, version := range versions {
+		numbers = append(numbers, version.Version)
 	}
-	found, err := c.versions(ctx, versions[0].Name, numbers...)
-	return len(found) == len(versions) && !slices.ContainsFunc(found, func(m Metadata) bool { return m.Removed }), err
+
+	found, err := c.getVersions(ctx, versions[0].Name, numbers...)
+	if err != nil {
+		return false, err
+	}
+
+	remaining := slices.DeleteFunc(found, isTombstone)
+	return len(remaining) == len(versions), nil
 }
 
-// Release moves the blobs of records to RemovedBlob, so that the records no longer protect them.
+// Release moves the blob of each record to RemovedBlob, so that the record no longer keeps it from
+// being collected.
 func (u Uploads) Release(ctx context.Context, records []Record) error {
-	bulk := u.client.es.Bulk().Index(u.client.uploads())
-	for _, r := range records {
-		r.Blob, r.RemovedBlob = Blob{}, r.Blob
-		bulk.Add(elastic.NewBulkIndexRequest().Id(recordID(r.Upload, r.Number)).Doc(r))
+	bulk := u.client.es.Bulk().Index(u.client.uploadsIndex())
+	for _, record := range records {
+		record.RemovedBlob = record.Blob
+		record.Blob = Blob{}
+
+		id := recordID(record.Upload, record.Number)
+		bulk.Add(elastic.NewBulkIndexRequest().Id(id).Doc(record))
 	}
-	return send(ctx, "release records", bulk)
+	return sendBulk(ctx, "release records", bulk)
 }
 
-// RemoveRecords deletes records. They leave no tombstones, because the ID of an upload is never used again.
+// RemoveRecords deletes records. They need no tombstones, because an upload's ID is never reused.
 func (u Uploads) RemoveRecords(ctx context.Context, records []Record) error {
-	bulk := u.client.es.Bulk().Index(u.client.uploads())
-	for _, r := range records {
-		bulk.Add(elastic.NewBulkDeleteRequest().Id(recordID(r.Upload, r.Number)))
+	bulk := u.client.es.Bulk().Index(u.client.uploadsIndex())
+	for _, record := range records {
+		id := recordID(record.Upload, record.Number)
+		bulk.Add(elastic.NewBulkDeleteRequest().Id(id))
 	}
-	return send(ctx, "remove records", bulk)
+	return sendBulk(ctx, "remove records", bulk)
 }

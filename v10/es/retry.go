@@ -9,23 +9,41 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-// retryRead repeats a read for about a second while Elasticsearch cannot find a shard. That happens for a moment when
-// an alias replaces the index: see "Growing the metadata" in docs/operations.md.
+// The pause between two attempts to read starts at firstPause, and doubles up to maxPause.
+const (
+	firstPause = 10 * time.Millisecond
+	maxPause   = time.Second
+)
+
+// retryRead repeats a read for about a second while Elasticsearch cannot find a shard of the index.
+// That happens for a moment when an operator replaces the index with an alias of a larger one.
 func retryRead[T any](ctx context.Context, read func(context.Context) (T, error)) (T, error) {
-	missing := 0 // an index that is missing twice is lost
-	for pause := 10 * time.Millisecond; ; pause *= 2 {
+	indexWasMissing := false
+	for pause := firstPause; ; pause *= 2 {
 		result, err := read(ctx)
-		refused, is := errors.AsType[*elastic.Error](err)
-		if !is || refused.Details == nil { // a missing document has no details
+
+		refusal, isRefusal := errors.AsType[*elastic.Error](err)
+		if !isRefusal || !isShardMissing(refusal) {
+			return result, err // success, or an error that waiting does not fix
+		}
+		if pause > maxPause {
 			return result, err
 		}
-		if refused.Details.Type == "index_not_found_exception" {
-			missing++
+		if isIndexMissing(refusal) {
+			if indexWasMissing {
+				return result, err // an index that is missing twice is lost
+			}
+			indexWasMissing = true
 		}
-		noShard := refused.Status == http.StatusServiceUnavailable || refused.Status == http.StatusNotFound
-		if !noShard || missing > 1 || pause > time.Second {
-			return result, err
-		}
+
 		time.Sleep(pause) // if ctx ends meanwhile, the next read fails
 	}
+}
+
+// isShardMissing reports whether Elasticsearch could not find the index, or a part of it.
+func isShardMissing(refusal *elastic.Error) bool {
+	if refusal.Details == nil { // the 404 for a missing document has no details
+		return false
+	}
+	return refusal.Status == http.StatusServiceUnavailable || refusal.Status == http.StatusNotFound
 }

@@ -11,73 +11,106 @@ import (
 // ErrConflict is returned by Save if another process has changed the document.
 var ErrConflict = errors.New("another process has changed the document")
 
+// noFields is the mapping of an index whose documents are only read by ID.
+const noFields = "{}"
+
 // Document is a document that can change, unlike a version. It is not safe for concurrent use.
 type Document struct {
-	client    *Client
-	index, id string
-	seq, term *int64 // of the state that was last loaded or saved; nil if the document did not exist
+	client *Client
+	index  string
+	id     string
+
+	// Elasticsearch identifies each write by two numbers. These belong to the state that was last
+	// loaded or saved. They are nil if the document did not exist.
+	seqNo       *int64
+	primaryTerm *int64
 }
 
-// Maintenance returns a document of the maintenance program, such as its report. These documents have an index of
-// their own, which survives if the versions are lost.
+// Maintenance returns a document of the maintenance program, such as its report. These documents
+// have an index of their own, which survives if the versions are lost.
 func (c *Client) Maintenance(id string) *Document {
-	return &Document{client: c, index: c.index + "-maintenance", id: id}
+	return &Document{client: c, index: c.maintenanceIndex(), id: id}
 }
 
-// Document returns a document in the index of the versions, so that a snapshot restores them together. The ID must not
-// contain "_", and the document must have none of the versionFields. Then nobody takes it for a version.
-func (c *Client) Document(id string) *Document { return &Document{client: c, index: c.index, id: id} }
+func (c *Client) maintenanceIndex() string {
+	return c.index + "-maintenance"
+}
 
-// Load decodes the document into v. If the document does not exist, v stays unchanged.
-func (d *Document) Load(ctx context.Context, v any) error {
-	if err := d.open(ctx); err != nil {
+// Document returns a document in the index of the versions, so that a snapshot restores them
+// together. It must not look like a version: the ID must not contain "_", and the document must
+// have none of a version's searchable fields, such as "name".
+func (c *Client) Document(id string) *Document {
+	return &Document{client: c, index: c.index, id: id}
+}
+
+// Load decodes the document into value. If the document does not exist, value stays unchanged.
+func (d *Document) Load(ctx context.Context, value any) error {
+	if err := d.openIndex(ctx); err != nil {
 		return err
 	}
-	found, err := retryRead(ctx, d.client.es.Get().Index(d.index).Id(d.id).Do)
-	if err = convertError("get "+d.id, err); errors.Is(err, ErrNotFound) {
-		d.seq, d.term = nil, nil
+
+	request := d.client.es.Get().Index(d.index).Id(d.id)
+	found, err := retryRead(ctx, request.Do)
+	err = convertError("get "+d.id, err)
+	if errors.Is(err, ErrNotFound) {
+		d.seqNo = nil
+		d.primaryTerm = nil
 		return nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
-	d.seq, d.term = found.SeqNo, found.PrimaryTerm
-	return json.Unmarshal(found.Source, v)
+
+	d.seqNo = found.SeqNo
+	d.primaryTerm = found.PrimaryTerm
+	return json.Unmarshal(found.Source, value)
 }
 
-// Save writes v, or returns ErrConflict if the document has changed since the last Load or Save.
-func (d *Document) Save(ctx context.Context, v any) error {
-	if err := d.open(ctx); err != nil {
+// Save writes value, or returns ErrConflict if the document changed after the last Load or Save.
+func (d *Document) Save(ctx context.Context, value any) error {
+	if err := d.openIndex(ctx); err != nil {
 		return err
 	}
-	request := d.client.es.Index().Index(d.index).Id(d.id).BodyJson(v)
-	if d.seq == nil || d.term == nil {
+
+	request := d.client.es.Index().Index(d.index).Id(d.id).BodyJson(value)
+	if d.seqNo == nil || d.primaryTerm == nil {
 		request.OpType("create")
 	} else {
-		request.IfSeqNo(*d.seq).IfPrimaryTerm(*d.term)
+		request.IfSeqNo(*d.seqNo).IfPrimaryTerm(*d.primaryTerm)
 	}
+
 	saved, err := request.Do(ctx)
 	if elastic.IsConflict(err) {
 		return ErrConflict
 	}
-	if err == nil {
-		d.seq, d.term = &saved.SeqNo, &saved.PrimaryTerm
+	if err != nil {
+		return convertError("save "+d.id, err)
 	}
-	return convertError("save "+d.id, err)
+
+	d.seqNo = &saved.SeqNo
+	d.primaryTerm = &saved.PrimaryTerm
+	return nil
 }
 
-// Overwrite writes v, whatever the document contains.
-func (d *Document) Overwrite(ctx context.Context, v any) error {
-	if err := d.open(ctx); err != nil {
+// Overwrite writes value, whatever the document contains.
+func (d *Document) Overwrite(ctx context.Context, value any) error {
+	if err := d.openIndex(ctx); err != nil {
 		return err
 	}
-	_, err := d.client.es.Index().Index(d.index).Id(d.id).BodyJson(v).Do(ctx)
+
+	_, err := d.client.es.Index().Index(d.index).Id(d.id).BodyJson(value).Do(ctx)
 	return convertError("save "+d.id, err)
 }
 
-func (d *Document) open(ctx context.Context) error {
-	_, err := d.client.Store(ctx)
-	if err == nil && d.index != d.client.index {
-		_, err = d.client.open(ctx, d.index, "{}")
+// openIndex checks that the document's index can be used, and creates it if it has never existed.
+func (d *Document) openIndex(ctx context.Context) error {
+	if _, err := d.client.Store(ctx); err != nil { // opens the index of the versions, once
+		return err
 	}
+	if d.index == d.client.index {
+		return nil
+	}
+
+	_, err := d.client.openIndex(ctx, d.index, noFields)
 	return err
 }

@@ -1,11 +1,9 @@
 package es
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,114 +12,154 @@ import (
 	"gostore/common/hash"
 )
 
-// Blob names a blob that a document needs. In JSON it is "HEX:SIZE", which searches can find by its hash.
+// Blob names a blob that a document needs. In JSON it is "HEX:SIZE", so that a search can find it
+// by its hash.
 type Blob struct {
 	Hash hash.Hash
 	Size int64 // bytes
 }
 
 // MarshalText implements encoding.TextMarshaler.
-func (b Blob) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "%x:%d", b.Hash[:], b.Size), nil }
+func (b Blob) MarshalText() ([]byte, error) {
+	return fmt.Appendf(nil, "%x:%d", b.Hash[:], b.Size), nil
+}
 
-// UnmarshalText implements encoding.TextUnmarshaler.
+// UnmarshalText implements encoding.TextUnmarshaler. If one half of the text is damaged, it returns
+// an error but still sets the other half, so that a damaged size does not hide which blob is meant.
 func (b *Blob) UnmarshalText(text []byte) error {
-	digits, size, _ := strings.Cut(string(text), ":")
-	sum, badHash := hash.ParseHex(digits)
-	n, badSize := strconv.ParseUint(size, 10, 63)
-	*b = Blob{sum, int64(n)}
-	return cmp.Or(badHash, badSize)
+	hexHash, digits, _ := strings.Cut(string(text), ":")
+
+	blobHash, hashErr := hash.ParseHex(hexHash)
+	size, sizeErr := strconv.ParseUint(digits, 10, 63) // 63 bits fit into an int64
+	*b = Blob{Hash: blobHash, Size: int64(size)}
+
+	if hashErr != nil {
+		return hashErr
+	}
+	return sizeErr
 }
 
 // document is a version as Elasticsearch stores it.
 type document struct {
 	Metadata
-	List []Blob `json:"blobs,omitempty"` // every blob that the version needs, in order
+	BlobList []Blob `json:"blobs,omitempty"` // every blob that the version needs, in order
 
-	Summary []byte `json:"summary,omitempty"` // of a version with pieces: its Metadata in JSON. See Page
-	Writer  string `json:"writer,omitempty"`  // random, and unique to one call of Create
+	// Summary repeats the Metadata of a version with pieces, in JSON. A listing can read it without
+	// making Elasticsearch unpack the long BlobList.
+	Summary []byte `json:"summary,omitempty"`
+	Writer  string `json:"writer,omitempty"` // random, and unique to one call of Create
 }
 
-// newDocument returns the document of a version. An ordinary object lists one blob, and a delete marker none.
-func newDocument(m Metadata) document {
-	if sum, err := hash.Parse(m.Hash); err == nil && m.Pieces == 0 {
-		return document{Metadata: m, List: []Blob{{sum, m.Size}}}
+// newDocument returns the document of a version. An ordinary object lists one blob, an object with
+// pieces one for each piece, and a delete marker none.
+func newDocument(version Metadata) document {
+	doc := document{Metadata: version, BlobList: version.Blobs}
+
+	blobHash, err := hash.Parse(version.Hash)
+	hasContent := err == nil
+	if hasContent && version.Pieces == 0 {
+		doc.BlobList = []Blob{{Hash: blobHash, Size: version.Size}}
 	}
-	d := document{Metadata: m, List: m.Blobs}
-	if m.Pieces > 0 {
-		d.Summary, _ = json.Marshal(m) // never fails
+
+	if version.Pieces > 0 {
+		doc.Summary, _ = json.Marshal(version) // never fails
 	}
-	return d
+	return doc
 }
 
-// withoutList leaves the list out of a response, because it may have 2.5 MB.
-func withoutList() *elastic.FetchSourceContext {
+// withoutBlobLists leaves the lists of blobs out of a response, because each may have 2.5 MB.
+func withoutBlobLists() *elastic.FetchSourceContext {
 	return elastic.NewFetchSourceContext(true).Exclude("blobs", "removedBlobs", "summary")
 }
 
-// Blobs returns the blobs of a version, in order. A version without pieces is one blob, even if chapter 5 added it.
-func (c *Client) Blobs(ctx context.Context, m Metadata) ([]Blob, error) {
-	if m.Pieces == 0 {
-		return newDocument(m).List, nil
+// Blobs returns the blobs of a version, in order. A version without pieces is one blob, even if
+// chapter 5 added it and stored no list.
+func (c *Client) Blobs(ctx context.Context, version Metadata) ([]Blob, error) {
+	if version.Pieces == 0 {
+		return newDocument(version).BlobList, nil
 	}
-	c.readingList <- struct{}{}
-	defer func() { <-c.readingList }()
-	found, err := retryRead(ctx, c.es.Get().Index(c.index).Id(m.id()).Do)
+
+	c.listReadPermits <- struct{}{}
+	defer func() { <-c.listReadPermits }()
+
+	request := c.es.Get().Index(c.index).Id(version.id())
+	found, err := retryRead(ctx, request.Do)
 	if err != nil {
-		return nil, convertError("get "+m.id(), err)
+		return nil, convertError("get "+version.id(), err)
 	}
-	return decodeList(m, found.Source)
+	return decodeBlobList(version, found.Source)
 }
 
-// JoinBlobs returns the blobs of many versions, one after the other. It reads many lists per request, so the caller
-// must limit their total length.
-func (c *Client) JoinBlobs(ctx context.Context, versions []Metadata) (blobs []Blob, err error) {
-	c.readingList <- struct{}{}
-	defer func() { <-c.readingList }()
+// JoinBlobs returns the blobs of many versions, one after the other. It reads many lists per
+// request, so the caller must limit their total length.
+func (c *Client) JoinBlobs(ctx context.Context, versions []Metadata) ([]Blob, error) {
+	c.listReadPermits <- struct{}{}
+	defer func() { <-c.listReadPermits }()
+
 	var items []*elastic.MultiGetItem
-	for _, m := range versions {
-		if m.Pieces > 0 {
-			items = append(items, elastic.NewMultiGetItem().Index(c.index).Id(m.id()))
+	for _, version := range versions {
+		if version.Pieces > 0 {
+			items = append(items, elastic.NewMultiGetItem().Index(c.index).Id(version.id()))
 		}
 	}
+
 	docs, err := c.multiGet(ctx, items)
-	if err != nil || len(docs) < len(items) {
-		return nil, cmp.Or(err, error(errRemoved))
+	if err != nil {
+		return nil, err
 	}
-	for _, m := range versions {
-		list := newDocument(m).List
-		if m.Pieces > 0 {
-			if list, err = decodeList(m, docs[0].Source); err != nil {
-				return nil, err
-			}
-			docs = docs[1:]
+	if len(docs) < len(items) {
+		return nil, errRemoved
+	}
+
+	var blobs []Blob
+	for _, version := range versions {
+		if version.Pieces <= 0 { // its only blob follows from its hash
+			blobs = append(blobs, newDocument(version).BlobList...)
+			continue
 		}
-		blobs = append(blobs, list...)
+
+		pieces, err := decodeBlobList(version, docs[0].Source)
+		if err != nil {
+			return nil, err
+		}
+		blobs = append(blobs, pieces...)
+		docs = docs[1:]
 	}
 	return blobs, nil
 }
 
-// admitLists limits the memory for writing the lists of these versions. Call leave when they are written.
-func (c *Client) admitLists(versions ...Metadata) (leave func()) {
-	if !slices.ContainsFunc(versions, func(m Metadata) bool { return m.Pieces > 1000 }) {
-		return func() {}
+// limitListWrites limits the memory for writing these versions: if one has a long list of pieces,
+// it waits for a permit. Call release when they are written.
+func (c *Client) limitListWrites(versions ...Metadata) (release func()) {
+	const maxShortList = 1000 // pieces
+
+	for _, version := range versions {
+		if version.Pieces > maxShortList {
+			c.listWritePermits <- struct{}{}
+			return func() { <-c.listWritePermits }
+		}
 	}
-	c.writingList <- struct{}{}
-	return func() { <-c.writingList }
+	return func() {}
 }
 
-// decodeList returns the list in the document of version m. If m has just been removed, its tombstone has the list.
-func decodeList(m Metadata, source json.RawMessage) ([]Blob, error) {
-	var d struct {
+// decodeBlobList returns the pieces of a version from source, the JSON of its document.
+func decodeBlobList(version Metadata, source json.RawMessage) ([]Blob, error) {
+	var doc struct {
 		document
 		RemovedBlobs []Blob
 	}
-	switch err := json.Unmarshal(source, &d); {
-	case d.Removed && len(d.RemovedBlobs) == m.Pieces:
-		return d.RemovedBlobs, err
-	case d.Removed:
-		return nil, errRemoved
-	case err != nil || d.Hash != m.Hash || len(d.List) != m.Pieces:
-		return nil, fmt.Errorf("document %q has no valid list of pieces", m.id())
+	err := json.Unmarshal(source, &doc)
+
+	if doc.Removed { // the version has just been removed, and its tombstone may still have the list
+		if len(doc.RemovedBlobs) != version.Pieces {
+			return nil, errRemoved
+		}
+		return doc.RemovedBlobs, err
 	}
-	return d.List, nil
+
+	matchesVersion := doc.Hash == version.Hash && len(doc.BlobList) == version.Pieces
+	if err != nil || !matchesVersion {
+		return nil, fmt.Errorf("document %q has no valid list of pieces", version.id())
+	}
+	return doc.BlobList, nil
 }

@@ -22,14 +22,14 @@ func numbered(name string, first, last int64) (list []es.Metadata) {
 
 // TestTombstone checks what remains of a removed version. Its number must stay in use.
 func TestTombstone(t *testing.T) {
-	s, ctx := start(t), t.Context()
+	s, ctx := newServer(t), t.Context()
 	var log strings.Builder
-	c, other := clientOf(t, es.Config{URL: s.url, Index: s.index}, &log), s.client(t)
+	c, other := clientWithLog(t, es.Config{URL: s.url, Index: s.index}, &log), s.client(t)
 	m := es.Metadata{Name: "x", Version: 1, Size: 1, Hash: whole("x", "h").Hash, Upload: "u", Meta: map[string]string{"Color": "red"}}
-	add(t, c, m)
-	add(t, c, es.Metadata{Name: "x"})
+	addVersion(t, c, m)
+	addVersion(t, c, es.Metadata{Name: "x"})
 	require.NoError(t, other.RemoveVersions(ctx))
-	require.NoError(t, other.RemoveVersions(ctx, all(t, c, "x")...))
+	require.NoError(t, other.RemoveVersions(ctx, listVersions(t, c, "x")...))
 	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/x_1", ""),
 		`"_source":{"version":1,"removed":true,"upload":"u","removedBlobs":["`+blobOf("h").Hash.Hex()+`:1"],"removedAt":`)
 	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/x_2", ""), `"_source":{"version":2,"removed":true}`)
@@ -37,17 +37,17 @@ func TestTombstone(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, es.Metadata{Version: 1, Removed: true, Upload: "u"}, tombstone)
 	require.ErrorIs(t, errorOf(c.Version(ctx, "x", 1)), es.ErrNotFound)
-	require.Empty(t, all(t, c, ""))
+	require.Empty(t, listVersions(t, c, ""))
 	require.NotContains(t, log.String(), "not a version")
 	require.Empty(t, named(t, c, "h"))
 	require.ErrorIs(t, c.Create(ctx, m), es.ErrExists)
-	require.EqualValues(t, 3, add(t, other, m))
+	require.EqualValues(t, 3, addVersion(t, other, m))
 	require.Len(t, named(t, c, "h"), 1)
 }
 
 // TestRelease checks that a released record explains its blob instead of protecting it, until it is removed.
 func TestRelease(t *testing.T) {
-	c, ctx := start(t).client(t), t.Context()
+	c, ctx := newServer(t).client(t), t.Context()
 	addRecords(t, c, "u", es.Record{Blob: blobOf("a")}, es.Record{Blob: blobOf("b")})
 	require.Equal(t, sizesOf("a", "b"), named(t, c, "a", "b"))
 	var records []es.Record
@@ -75,28 +75,28 @@ func removed(t *testing.T, c *es.Client, contents ...string) map[hash.Hash]int64
 // TestMaintenanceOfLostIndex loses one index after the other. If a lost index looked empty, maintenance would take all
 // content for orphans.
 func TestMaintenanceOfLostIndex(t *testing.T) {
-	s, ctx := start(t), t.Context()
+	s, ctx := newServer(t), t.Context()
 	c := s.client(t)
 	s.send(t, http.MethodDelete, "/@-uploads", "")
-	requireUnavailable(t, c.Uploads().Release(ctx, []es.Record{{Upload: "u"}}), lost)
-	requireUnavailable(t, c.References().Refresh(ctx), lost)
-	requireUnavailable(t, errorOf(c.References().Referenced(ctx, hashesOf("h"))), lost)
+	requireUnavailable(t, c.Uploads().Release(ctx, []es.Record{{Upload: "u"}}), lostAdvice)
+	requireUnavailable(t, c.References().Refresh(ctx), lostAdvice)
+	requireUnavailable(t, errorOf(c.References().Referenced(ctx, hashesOf("h"))), lostAdvice)
 	s.send(t, http.MethodDelete, "/@", "")
-	requireUnavailable(t, c.RemoveVersions(ctx, numbered("x", 1, 2)...), lost)
-	requireUnavailable(t, errorOf(c.References().Removed(ctx, hashesOf("h"))), lost)
-	requireUnavailable(t, errorOf(c.Exist(ctx, numbered("x", 1, 2))), lost)
-	requireUnavailable(t, errorOf(c.References().Referrers(ctx, hash.Hash{}, 1)), lost)
+	requireUnavailable(t, c.RemoveVersions(ctx, numbered("x", 1, 2)...), lostAdvice)
+	requireUnavailable(t, errorOf(c.References().Removed(ctx, hashesOf("h"))), lostAdvice)
+	requireUnavailable(t, errorOf(c.Exist(ctx, numbered("x", 1, 2))), lostAdvice)
+	requireUnavailable(t, errorOf(c.References().Referrers(ctx, hash.Hash{}, 1)), lostAdvice)
 	require.JSONEq(t, "{}", s.send(t, http.MethodGet, "/@*", ""))
 }
 
 // TestDropLists checks that a tombstone explains the blobs of its version, until it is old and none of them is left.
 func TestDropLists(t *testing.T) {
-	s, ctx := start(t), t.Context()
+	s, ctx := newServer(t), t.Context()
 	c, large := s.client(t), inPieces("large", "a", "b")
 	large.Upload = "u"
-	add(t, c, large)
-	s.fill(t, "x", whole("x", "").Hash, 300)
-	versions := all(t, c, "")
+	addVersion(t, c, large)
+	s.createVersions(t, "x", whole("x", "").Hash, 300)
+	versions := listVersions(t, c, "")
 	require.NoError(t, c.RemoveVersions(ctx, versions...))
 	require.NoError(t, c.RemoveVersions(ctx, versions[0]), "once more")
 	requireBlobs(t, c, versions[0], large.Blobs...) // for a GET that has just found the version
@@ -116,9 +116,9 @@ func TestDropLists(t *testing.T) {
 
 // TestExist checks that maintenance notices a removal by another process without a refresh.
 func TestExist(t *testing.T) {
-	s := start(t)
+	s := newServer(t)
 	c := s.client(t)
-	s.fill(t, "x", "h", 300)
+	s.createVersions(t, "x", "h", 300)
 	exist := func(first, last int64) bool {
 		found, err := c.Exist(t.Context(), numbered("x", first, last))
 		require.NoError(t, err)

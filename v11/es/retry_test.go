@@ -9,23 +9,36 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRetryRead checks that a read waits for a missing shard, but not forever, and not for anything else.
+// TestRetryRead checks that a read waits for a missing shard, but not forever, and not for anything
+// else.
 func TestRetryRead(t *testing.T) {
-	for refusal, want := range map[*elastic.Error]int{
-		{Status: 404}: 1,
-		{Status: 429, Details: &elastic.ErrorDetails{Type: "circuit_breaking_exception"}}:          1,
-		{Status: 404, Details: &elastic.ErrorDetails{Type: "index_not_found_exception"}}:           2,
-		{Status: 404, Details: &elastic.ErrorDetails{Type: "search_phase_execution_exception"}}:    8,
-		{Status: 503, Details: &elastic.ErrorDetails{Type: "no_shard_available_action_exception"}}: 8,
-	} {
+	tests := []struct {
+		status    int
+		errorType string
+		wantReads int
+	}{
+		{status: 404, wantReads: 1}, // a missing document
+		{status: 429, errorType: "circuit_breaking_exception", wantReads: 1},
+		{status: 404, errorType: "index_not_found_exception", wantReads: 2},
+		{status: 404, errorType: "search_phase_execution_exception", wantReads: 8},
+		{status: 503, errorType: "no_shard_available_action_exception", wantReads: 8},
+	}
+
+	for _, test := range tests {
+		refusal := &elastic.Error{Status: test.status}
+		if test.errorType != "" {
+			refusal.Details = &elastic.ErrorDetails{Type: test.errorType}
+		}
+
 		synctest.Test(t, func(t *testing.T) {
 			reads := 0
 			_, err := retryRead(t.Context(), func(context.Context) (any, error) {
 				reads++
 				return nil, refusal
 			})
+
 			require.ErrorIs(t, err, refusal)
-			require.Equal(t, want, reads, refusal)
+			require.Equal(t, test.wantReads, reads, "wrong number of attempts after %v", refusal)
 		})
 	}
 }

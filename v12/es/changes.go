@@ -1,7 +1,6 @@
 package es
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,143 +10,199 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-// Indices reads, creates and replaces whole indices.
-type Indices struct{ client *Client }
+// Each shard of an index numbers its writes, and a document carries the number of its last write,
+// _seq_no. So a search finds all documents that have changed since some number. It does not find
+// deleted ones, so we never delete any.
 
-// Indices returns the part of the client that reads, creates and replaces whole indices.
-func (c *Client) Indices() Indices { return Indices{client: c} }
+const (
+	maxChanges    = 1000    // documents in a page or a bulk request
+	maxPageBytes  = 2 << 20 // a page ends when it has reached this size
+	bytesPerPiece = 75      // the approximate size of an entry in a list of pieces
 
-// Each shard of an index numbers its writes, and a document carries the number of its last write, _seq_no. So a search
-// finds all documents that have changed since some number. It does not find deleted ones, so we never delete any.
+	searchWindow    = 4 * maxChanges  // sequence numbers that Changes searches first
+	fallbackChanges = maxChanges / 20 // documents in a page after a search has timed out
+)
 
-// Pages and bulk requests end at this many documents, or after this many bytes.
-const maxChanges, maxBytes = 1000, 2 << 20
-
-// Change is the new state of a document. A version without pieces lacks its list, which follows from its hash.
+// Change is the new state of a document. A version without pieces lacks its list of blobs, which
+// follows from its hash.
 type Change struct {
 	ID     string          `json:"id"`
 	Source json.RawMessage `json:"source"`
 }
 
-// Changes returns a page of the documents in a shard with after < _seq_no ≤ upTo, and the last of these numbers. The
-// page is empty if there are none. Call RefreshVersions first.
+// Changes returns a page of the documents in a shard with after < _seq_no ≤ upTo, and the last of
+// these numbers. The page is empty if there are none. Call RefreshVersions first.
 func (s State) Changes(ctx context.Context, shard int, after, upTo int64) (page []Change, last int64, err error) {
-	if near := after + 4*maxChanges; near < min(upTo, s.Highest[shard]) { // or each page would sort all later documents
-		if page, last, err = s.Changes(ctx, shard, after, near); err != nil || len(page) > 0 {
-			return page, last, err
+	// Try a narrow range first, or Elasticsearch would sort all later documents for each page.
+	windowEnd := after + searchWindow
+	if windowEnd < min(upTo, s.Highest[shard]) {
+		page, last, err = s.searchChanges(ctx, shard, after, windowEnd)
+		if err != nil {
+			return nil, 0, err
+		}
+		if len(page) > 0 {
+			return page, last, nil
 		}
 	}
-	c := s.client
-	search := c.es.Search(c.index).Query(elastic.NewRangeQuery("_seq_no").Gt(after).Lte(upTo)).
-		Preference(fmt.Sprintf("_shards:%d|_only_nodes:%s", shard, s.primaries[shard])). // a replica may be behind
-		Sort("_seq_no", true).SeqNoAndPrimaryTerm(true).Size(maxChanges).TrackTotalHits(false).
-		FetchSourceContext(withoutList().Exclude("writer"))
-	found, err := c.find(ctx, search)
-	if errors.Is(err, ErrUnreachable) { // Elasticsearch takes too long to unpack hundreds of the longest lists
-		found, err = c.find(ctx, search.Size(maxChanges/20))
+
+	return s.searchChanges(ctx, shard, after, upTo)
+}
+
+// searchChanges returns the same as Changes, but searches the whole range in one request.
+func (s State) searchChanges(ctx context.Context, shard int, after, upTo int64) ([]Change, int64, error) {
+	// Ask the primary copy of the shard, because a replica may be behind.
+	onlyPrimary := fmt.Sprintf("_shards:%d|_only_nodes:%s", shard, s.primaryNodes[shard])
+	search := s.client.es.Search(s.client.index).
+		Query(elastic.NewRangeQuery("_seq_no").Gt(after).Lte(upTo)).
+		Preference(onlyPrimary).
+		Sort("_seq_no", ascending).
+		SeqNoAndPrimaryTerm(true).
+		FetchSourceContext(withoutBlobLists().Exclude("writer")).
+		Size(maxChanges)
+
+	found, err := s.client.runSearch(ctx, search)
+	if errors.Is(err, ErrUnreachable) {
+		// Elasticsearch takes too long to unpack hundreds of the longest lists, so ask for fewer.
+		search.Size(fallbackChanges)
+		found, err = s.client.runSearch(ctx, search)
 	}
 	if err != nil {
 		return nil, 0, err
 	}
-	var withLists []*elastic.MultiGetItem // a thousand lists may have 2.5 GB, so read them once their length is known
-	for i, size := 0, 0; i < len(found.Hits.Hits) && size < maxBytes; i++ {
-		var d struct{ Pieces, RemovedPieces, RemovedAt int64 }
-		hit := found.Hits.Hits[i]
-		if json.Unmarshal(hit.Source, &d) != nil || d.Pieces > 0 || d.RemovedAt > 0 {
-			withLists = append(withLists, elastic.NewMultiGetItem().Index(c.index).Id(hit.Id))
-		} else {
-			page = append(page, Change{hit.Id, hit.Source})
-		}
-		last, size = *hit.SeqNo, size+len(hit.Source)+75*int(d.Pieces+d.RemovedPieces)
-	}
-	docs, err := c.multiGet(ctx, withLists)
-	for _, doc := range docs {
-		page = append(page, Change{doc.Id, doc.Source})
-	}
-	return page, last, err
+
+	return s.fillPage(ctx, found.Hits.Hits)
 }
 
-// State says how far an index has got.
+// fillPage turns hits into changes until the page is full. last is the _seq_no of the last hit that
+// it has used.
+//
+// The hits lack their lists of blobs, because a thousand lists may have 2.5 GB. But they say how
+// long the lists are, so fillPage reads only those that fit.
+func (s State) fillPage(ctx context.Context, hits []*elastic.SearchHit) (page []Change, last int64, err error) {
+	var withLists []*elastic.MultiGetItem
+	pageBytes := 0
+	for _, hit := range hits {
+		var doc struct{ Pieces, RemovedPieces, RemovedAt int64 }
+		err := json.Unmarshal(hit.Source, &doc)
+
+		hasList := doc.Pieces > 0 || doc.RemovedAt > 0
+		if hasList || err != nil { // a damaged document may have a list too
+			withLists = append(withLists, elastic.NewMultiGetItem().Index(s.client.index).Id(hit.Id))
+		} else {
+			page = append(page, Change{ID: hit.Id, Source: hit.Source})
+		}
+		last = *hit.SeqNo
+
+		pageBytes += len(hit.Source) + bytesPerPiece*int(doc.Pieces+doc.RemovedPieces)
+		if pageBytes >= maxPageBytes {
+			break
+		}
+	}
+
+	docs, err := s.client.multiGet(ctx, withLists)
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, doc := range docs {
+		page = append(page, Change{ID: doc.Id, Source: doc.Source})
+	}
+	return page, last, nil
+}
+
+// State says how far the writes to an index have got. Its slices have one element for each shard.
 type State struct {
 	IndexMeta
-	Name              string   // of the index itself, not of its alias
-	Histories         []string // by shard; _seq_no means something only within one. A split or a restore begins new ones
-	GlobalCheckpoints []int64  // by shard: all writes up to this _seq_no are done. Elasticsearch's "global checkpoint"
-	Highest           []int64  // by shard
+	Name string // the real name of the index, not its alias
 
-	primaries []string // by shard: the ID of a node
-	client    *Client
+	// Histories are the IDs of the shards' sequences of writes. A _seq_no means something only
+	// within one history. A split or a restore begins new ones.
+	Histories         []string
+	GlobalCheckpoints []int64 // all writes up to this _seq_no are done
+	Highest           []int64 // the highest _seq_no so far
+
+	primaryNodes []string // the ID of the node with the primary copy
+	client       *Client  // uses the real name
 }
 
 // IndexMeta is what the store notes in the mapping of an index.
 type IndexMeta struct {
-	Store    string `json:"store"`
+	Store    string `json:"store"`              // the identity of the store
 	Epoch    int64  `json:"epoch,omitempty"`    // rises with every recovery
 	Outdated bool   `json:"outdated,omitempty"` // it has gone back in time, and must not be used
-	Accepted bool   `json:"accepted,omitempty"` // this epoch began with a rollback that the operator has accepted
+	Accepted bool   `json:"accepted,omitempty"` // the epoch began with an accepted rollback
 	Staging  bool   `json:"draft,omitempty"`    // a recovery is filling it
 }
 
-// State returns the state of the index, even if the index is outdated. The error wraps ErrLost if there is none.
-func (ix Indices) State(ctx context.Context) (s State, err error) {
-	var stats struct {
-		Indices map[string]struct{ Shards map[int][]shardStats }
+// State returns the state of the index, even if the index is outdated. The error wraps ErrLost if
+// there is no index.
+func (ix Indices) State(ctx context.Context) (State, error) {
+	indices, err := ix.client.describeIndices(ctx, ix.Name())
+	if err != nil {
+		return State{}, convertError("show the index "+ix.Name(), err)
 	}
-	indices, err := ix.client.describe(ctx, ix.client.index)
-	if err = cmp.Or(err, ix.client.request(ctx, http.MethodGet, ix.client.index+"/_stats/docs?level=shards", &stats)); err != nil {
-		return s, convertError("show the index "+ix.client.index, err)
+
+	var stats indexStats
+	statsPath := "/" + ix.Name() + "/_stats/docs?level=shards"
+	if err := ix.client.requestJSON(ctx, http.MethodGet, statsPath, &stats); err != nil {
+		return State{}, convertError("show the index "+ix.Name(), err)
 	}
-	for name, found := range indices {
-		s.Name, s.IndexMeta, s.client = name, found.Mappings.Meta, ix.WithIndex(name)
-		for n := range found.Settings.Index.Shards {
-			for _, shard := range stats.Indices[name].Shards[n] {
-				if shard.Routing.Primary && shard.Commit.Data["history_uuid"] != "" && len(s.Histories) == n {
-					s.Histories = append(s.Histories, shard.Commit.Data["history_uuid"])
-					s.GlobalCheckpoints = append(s.GlobalCheckpoints, shard.Seq["global_checkpoint"])
-					s.Highest, s.primaries = append(s.Highest, shard.Seq["max_seq_no"]), append(s.primaries, shard.Routing.Node)
-				}
-			}
+
+	realName, err := onlyIndex(ix.Name(), indices)
+	if err != nil {
+		return State{}, err
+	}
+	info := indices[realName]
+
+	state := State{
+		IndexMeta: info.Mappings.Meta,
+		Name:      realName,
+		client:    ix.WithIndex(realName),
+	}
+	for shard := range info.Settings.Index.Shards {
+		primary, ok := findPrimary(stats.Indices[realName].Shards[shard])
+		if !ok {
+			return State{}, fmt.Errorf("%w: if a shard of %s is lost for good, delete that index and recover",
+				errPartial, realName)
 		}
+
+		state.Histories = append(state.Histories, primary.Commit.UserData.History)
+		state.GlobalCheckpoints = append(state.GlobalCheckpoints, primary.SeqNo.GlobalCheckpoint)
+		state.Highest = append(state.Highest, primary.SeqNo.Highest)
+		state.primaryNodes = append(state.primaryNodes, primary.Routing.Node)
 	}
-	if len(indices) != 1 {
-		return s, unusable("%s is an alias of %d indices: it must have exactly one", ix.client.index, len(indices))
-	}
-	if len(s.Histories) != indices[s.Name].Settings.Index.Shards {
-		return s, fmt.Errorf("%w: if a shard of %s is lost for good, delete that index and recover", errPartial, s.Name)
-	}
-	return s, nil
+	return state, nil
 }
 
+// indexStats is Elasticsearch's response to a request for statistics.
+type indexStats struct {
+	Indices map[string]struct {
+		Shards map[int][]shardStats // the copies of each shard
+	}
+}
+
+// shardStats describes one copy of a shard: the primary or a replica.
 type shardStats struct {
 	Routing struct {
 		Primary bool
 		Node    string
 	}
-	Seq    map[string]int64 `json:"seq_no"`
+	SeqNo struct {
+		GlobalCheckpoint int64 `json:"global_checkpoint"`
+		Highest          int64 `json:"max_seq_no"`
+	} `json:"seq_no"`
 	Commit struct {
-		Data map[string]string `json:"user_data"`
+		UserData struct {
+			History string `json:"history_uuid"`
+		} `json:"user_data"`
 	}
 }
 
-// SetMeta replaces the label of the index.
-func (ix Indices) SetMeta(ctx context.Context, l IndexMeta) error {
-	_, err := ix.client.es.PutMapping().Index(ix.client.index).BodyJson(map[string]any{"_meta": l}).Do(ctx)
-	return convertError("label the index "+ix.client.index, err)
-}
-
-// Segments returns a client of the index that names the segments of the journal. Call OpenSegments before using it.
-func (ix Indices) Segments() *Client { return ix.WithIndex(ix.client.index + "-journal") }
-
-// OpenSegments creates that index if it is missing, or left over from another store. The journal fills it again.
-func (ix Indices) OpenSegments(ctx context.Context) error {
-	store, err := ix.client.Store(ctx)
-	if err != nil {
-		return err
+// findPrimary returns the primary among the copies of a shard, or false if it is not available.
+func findPrimary(copies []shardStats) (shardStats, bool) {
+	for _, stats := range copies {
+		if stats.Routing.Primary && stats.Commit.UserData.History != "" {
+			return stats, true
+		}
 	}
-	return ix.client.ensure(ctx, ix.Segments().index, versionFields, store)
-}
-
-// AddTombstone adds a tombstone that belongs to no version. It tells the collector that some blobs were given up on purpose.
-func (ix Indices) AddTombstone(ctx context.Context, id string, blobs []Blob) error {
-	return ix.client.Document(id).Overwrite(ctx, newTombstone(Metadata{}, blobs))
+	return shardStats{}, false
 }

@@ -12,49 +12,37 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-// Position marks the place directly after a version, in a list that is sorted by name, with the newest version of
-// each name first.
+// Position marks the place directly after a version, in a list that is sorted by name, with the
+// newest version of each name first.
 type Position struct {
 	Name    string
 	Version int64
 }
 
-// Page reads the next n versions after a position, of names that begin with prefix. after.Name must not sort before
-// prefix. It also returns the position for the next call, or nil at the end. It may miss changes after the last
-// RefreshVersions.
-//
-// To return any part of a document, Elasticsearch unpacks all of it, including a list of 32,768 pieces. But it can
-// return a doc value alone. So a version with pieces has a summary in a doc value, and a second search reads those.
-func (c *Client) Page(ctx context.Context, prefix string, after Position, n int) (
-	versions []Metadata, next *Position, err error) {
-	names, hasSummary := elastic.NewRangeQuery("name").Gte(after.Name), elastic.NewExistsQuery("summary")
+// Page reads up to limit versions after a position, of names that begin with prefix. after.Name
+// must not sort before prefix. Page also returns the position for the next call, or nil at the end.
+// It may miss changes after the last RefreshVersions.
+func (c *Client) Page(ctx context.Context, prefix string, after Position, limit int) ([]Metadata, *Position, error) {
+	nameRange := elastic.NewRangeQuery("name").Gte(after.Name)
 	if prefix != "" {
-		names.Lt(Following(prefix))
+		nameRange.Lt(Following(prefix))
 	}
-	var hits []*elastic.SearchHit
-	for _, search := range []*elastic.SearchService{
-		c.es.Search().Query(elastic.NewBoolQuery().Filter(names).MustNot(hasSummary)).FetchSourceContext(withoutList()),
-		c.es.Search().Query(elastic.NewBoolQuery().Filter(names, hasSummary)).FetchSource(false).DocvalueField("summary"),
-	} {
-		found, err := c.find(ctx, search.Index(c.index).Sort("name", true).Sort("version", false).
-			SearchAfter(after.Name, after.Version).Size(n).TrackTotalHits(false))
-		if err != nil {
-			return nil, nil, err
-		}
-		hits = append(hits, found.Hits.Hits...)
+
+	hits, err := c.searchRange(ctx, nameRange, after, limit)
+	if err != nil {
+		return nil, nil, err
 	}
-	slices.SortFunc(hits, func(a, b *elastic.SearchHit) int {
-		p, q := positionOf(a), positionOf(b)
-		return cmp.Or(strings.Compare(p.Name, q.Name), cmp.Compare(q.Version, p.Version))
-	})
-	if len(hits) >= n {
-		hits, next = hits[:n], new(positionOf(hits[n-1]))
+
+	var next *Position
+	if len(hits) >= limit {
+		hits = hits[:limit]
+		last := positionOf(hits[limit-1])
+		next = &last
 	}
+
+	var versions []Metadata
 	for _, hit := range hits {
-		if summary, _ := hit.Fields.Strings("summary"); len(summary) > 0 {
-			hit.Source, _ = base64.StdEncoding.DecodeString(summary[0]) // if it is damaged, decode fails
-		}
-		version, err := decode(hit.Id, hit.Source)
+		version, err := decodeVersion(hit.Id, summaryOrSource(hit))
 		if err != nil {
 			c.log.WarnContext(ctx, "the list skips a document that is not a version", "error", err)
 			continue
@@ -64,31 +52,98 @@ func (c *Client) Page(ctx context.Context, prefix string, after Position, n int)
 	return versions, next, nil
 }
 
-// positionOf returns the position of a hit of Page.
-func positionOf(hit *elastic.SearchHit) (p Position) {
-	if len(hit.Sort) == 2 {
-		number, _ := hit.Sort[1].(json.Number)
-		p.Name, _ = hit.Sort[0].(string)
-		p.Version, _ = number.Int64() // the field is a long
+// searchRange returns the versions in a range of names that follow a position, in order. Only the
+// first limit hits are guaranteed to have no gaps.
+//
+// To return any part of a document, Elasticsearch unpacks all of it, including a list of 32,768
+// pieces. But it can return a doc value alone, a field that it stores apart from the document. So a
+// version with pieces has a summary in a doc value, and a second search reads those.
+func (c *Client) searchRange(
+	ctx context.Context, nameRange elastic.Query, after Position, limit int,
+) ([]*elastic.SearchHit, error) {
+	hasSummary := elastic.NewExistsQuery("summary")
+	withoutSummary := c.es.Search(c.index).
+		Query(elastic.NewBoolQuery().Filter(nameRange).MustNot(hasSummary)).
+		FetchSourceContext(withoutBlobLists())
+	withSummary := c.es.Search(c.index).
+		Query(elastic.NewBoolQuery().Filter(nameRange, hasSummary)).
+		FetchSource(false).
+		DocvalueField("summary")
+
+	var hits []*elastic.SearchHit
+	for _, search := range []*elastic.SearchService{withoutSummary, withSummary} {
+		search.Sort("name", ascending).
+			Sort("version", descending).
+			SearchAfter(after.Name, after.Version).
+			Size(limit)
+
+		found, err := c.runSearch(ctx, search)
+		if err != nil {
+			return nil, err
+		}
+		hits = append(hits, found.Hits.Hits...)
 	}
-	return p
+
+	slices.SortFunc(hits, compareHits)
+	return hits, nil
 }
 
-// Following returns the first name that sorts after all names with a prefix: the prefix with its last character
-// replaced by the next one.
-func Following(prefix string) string {
-	for {
-		last, size := utf8.DecodeLastRuneInString(prefix)
-		prefix = prefix[:len(prefix)-size]
-		switch last {
-		case utf8.MaxRune: // the highest character, so drop it and increment the one before
-			continue
-		case 0xD7FF: // skip the surrogates up to U+E000
-			last = 0xDFFF
-		}
-		return prefix + string(last+1)
+// compareHits sorts by name, with the newest version of each name first.
+func compareHits(hitA, hitB *elastic.SearchHit) int {
+	a := positionOf(hitA)
+	b := positionOf(hitB)
+
+	if a.Name != b.Name {
+		return strings.Compare(a.Name, b.Name)
 	}
+	return cmp.Compare(b.Version, a.Version)
+}
+
+// positionOf returns the position of a hit from a search that sorts by name and version.
+func positionOf(hit *elastic.SearchHit) Position {
+	if len(hit.Sort) != 2 {
+		return Position{}
+	}
+
+	name, _ := hit.Sort[0].(string)
+	digits, _ := hit.Sort[1].(json.Number)
+	number, _ := digits.Int64() // the mapping makes the field a 64-bit integer
+	return Position{Name: name, Version: number}
+}
+
+// summaryOrSource returns the JSON of a hit's version: its summary if it has one, or its document.
+func summaryOrSource(hit *elastic.SearchHit) json.RawMessage {
+	summaries, _ := hit.Fields.Strings("summary")
+	if len(summaries) == 0 {
+		return hit.Source
+	}
+
+	// A damaged summary results in invalid JSON, which the caller reports.
+	summary, _ := base64.StdEncoding.DecodeString(summaries[0])
+	return summary
+}
+
+// Following returns the first name that sorts after all names with a prefix: the prefix with its
+// last character replaced by the next one.
+func Following(prefix string) string {
+	// The code points between these two are surrogates, which UTF-8 cannot encode.
+	const (
+		beforeSurrogates = '\uD7FF'
+		afterSurrogates  = '\uE000'
+	)
+
+	// The highest character has no next one, so drop it and increment the one before.
+	prefix = strings.TrimRight(prefix, string(utf8.MaxRune))
+
+	last, size := utf8.DecodeLastRuneInString(prefix)
+	prefix = prefix[:len(prefix)-size]
+	if last == beforeSurrogates {
+		return prefix + string(afterSurrogates)
+	}
+	return prefix + string(last+1)
 }
 
 // RefreshVersions makes all changes so far visible to Page.
-func (c *Client) RefreshVersions(ctx context.Context) error { return c.refresh(ctx, c.index) }
+func (c *Client) RefreshVersions(ctx context.Context) error {
+	return c.refresh(ctx, c.index)
+}

@@ -15,76 +15,121 @@ import (
 
 // Metadata is one version of an object.
 type Metadata struct {
-	Name    string            `json:"name"`
-	Version int64             `json:"version"`           // starts at 1, without gaps
-	Size    int64             `json:"size"`              // bytes
-	Hash    string            `json:"hash"`              // base64 of SHA-256; empty if this version deletes the object
+	Name    string `json:"name"`
+	Version int64  `json:"version"` // starts at 1, without gaps
+	Size    int64  `json:"size"`    // bytes
+	Hash    string `json:"hash"`    // base64 of SHA-256; empty if this version deletes the object
+
 	Meta    map[string]string `json:"meta,omitempty"`    // set by the user
 	Headers map[string]string `json:"headers,omitempty"` // sent with the PUT, such as Content-Type
-	Added   int64             `json:"added,omitempty"`   // when, in milliseconds since 1970; 0 if unknown
+
+	Added int64 `json:"added,omitempty"` // when, in milliseconds since 1970; 0 if unknown
 
 	// Set only if an upload added this version.
 	Upload string `json:"upload,omitempty"` // the SHA-256 of the upload's ID, which is a secret
 	Pieces int    `json:"pieces,omitempty"` // number of pieces; 0 if the object is a single blob
-	Blobs  []Blob `json:"-"`                // the pieces, for Create. Reads leave them out: see Client.Blobs
+	Blobs  []Blob `json:"-"`                // the pieces, for Create; only Client.Blobs reads them
 
-	Assembled bool `json:"assembled,omitempty"` // from parts: Hash is not that of the content, which is unknown
+	// Assembled means that the object was joined from the parts of a multipart upload. Hash is then
+	// not the hash of the content, which is unknown.
+	Assembled bool `json:"assembled,omitempty"`
 
-	Removed bool `json:"removed,omitempty"` // this is a tombstone: only Version, Upload and Added are set
+	// Removed means that this is a tombstone: only Version, Upload and Added are set.
+	Removed bool `json:"removed,omitempty"`
 }
 
-// id returns the ID of the document, at most 512 bytes, which is Elasticsearch's limit.
-func (m Metadata) id() string { return fmt.Sprintf("%s_%d", shorten(m.Name), m.Version) }
+// id returns the ID of the version's document.
+func (m Metadata) id() string {
+	return versionID(m.Name, m.Version)
+}
 
-// shorten makes the long keys of S3 fit into an ID. It returns a name that the native API accepts unchanged. A
-// longer one gets exactly one byte more than those: its beginning, padding and its hash. So does a name with a NUL,
+// versionID returns the ID of a version's document. It fits Elasticsearch's limit of 512 bytes.
+func versionID(name string, number int64) string {
+	return fmt.Sprintf("%s_%d", shortenName(name), number)
+}
+
+// shortenName makes the long keys of S3 fit into an ID. A name that the native API accepts stays
+// unchanged. A longer one becomes its beginning, padding and its hash. So does a name with a NUL,
 // which proxies refuse in a URL.
-func shorten(name string) string {
+func shortenName(name string) string {
 	if len(name) <= names.MaxBytes && !strings.Contains(name, "\x00") {
 		return name
 	}
-	sum := hash.Of([]byte(name)).Hex()
-	name = strings.ReplaceAll(name, "\x00", "~")
-	start := strings.ToValidUTF8(name[:min(len(name), names.MaxBytes-len(sum))], "")
-	return start + strings.Repeat("~", names.MaxBytes+1-len(start)-len(sum)) + sum
+
+	hexHash := hash.Of([]byte(name)).Hex()
+	maxStart := names.MaxBytes - len(hexHash)
+
+	start := strings.ReplaceAll(name, "\x00", "~")
+	if len(start) > maxStart {
+		start = start[:maxStart]
+	}
+	start = strings.ToValidUTF8(start, "") // the cut may have split a character
+
+	// The result is one byte longer than any unchanged name, so it cannot collide with one.
+	padding := strings.Repeat("~", maxStart-len(start)+1)
+	return start + padding + hexHash
 }
 
-// Blob returns the hash of the object's content, or an error if Hash is invalid or contradicts Size.
+// Blob returns the hash of the content, or an error if Hash is invalid or contradicts Size.
 func (m Metadata) Blob() (hash.Hash, error) {
-	blob, err := hash.Parse(m.Hash)
-	if err != nil || m.Size < 0 || (m.Size == 0) != (blob == hash.Of(nil)) {
-		return blob, fmt.Errorf("document %q: no content of %d bytes has the hash %q", m.id(), m.Size, m.Hash)
+	blobHash, err := hash.Parse(m.Hash)
+	if err != nil || !sizeFitsHash(m.Size, blobHash) {
+		return hash.Hash{}, fmt.Errorf("document %q: no content of %d bytes has the hash %q", m.id(), m.Size, m.Hash)
 	}
-	return blob, nil
+	return blobHash, nil
 }
 
-// Modified returns when the version was stored, in whole seconds, or the zero value if an earlier chapter stored it.
+// sizeFitsHash reports whether a blob with this hash can have this size.
+func sizeFitsHash(size int64, blobHash hash.Hash) bool {
+	emptyHash := hash.Of(nil)
+	if blobHash == emptyHash {
+		return size == 0
+	}
+	return size > 0
+}
+
+// Modified returns when the version was stored, in whole seconds, or the zero value if an earlier
+// chapter stored it.
 func (m Metadata) Modified() time.Time {
-	at, err := http.ParseTime(m.Headers["Last-Modified"])
-	if err != nil && m.Added != 0 { // stored through the native API
-		at = time.UnixMilli(m.Added).Truncate(time.Second)
+	if modified, err := http.ParseTime(m.Headers["Last-Modified"]); err == nil {
+		return modified.UTC()
 	}
-	return at.UTC()
+	if m.Added != 0 { // stored through the native API, which does not set that header
+		return time.UnixMilli(m.Added).Truncate(time.Second).UTC()
+	}
+	return time.Time{}
 }
 
-// CheckNumber returns an error if m.Version has overflowed. No store gets that far by counting, so the document before
-// it was written by hand or is damaged.
+// CheckNumber returns an error if m.Version has overflowed. No store gets that far by counting, so
+// the document before it was written by hand or is damaged.
 func (m Metadata) CheckNumber() error {
 	if m.Version >= 0 {
 		return nil
 	}
+
+	previousID := versionID(m.Name, math.MaxInt64)
 	return httpd.Errorf(http.StatusInternalServerError,
-		"metadata document %q has the highest possible version number: an operator must delete it",
-		Metadata{Name: m.Name, Version: math.MaxInt64}.id())
+		"metadata document %q has the highest possible version number: an operator must delete it", previousID)
 }
 
-// decode returns the version in a document. It returns an error if the document is not a version or does not match its
-// ID.
-func decode(id string, source json.RawMessage) (m Metadata, err error) {
-	err = json.Unmarshal(source, &m)
-	isTombstone := m.Removed && m.Name == "" && strings.HasSuffix(id, m.id())
-	if err != nil || m.Version < 1 || m.id() != id && !isTombstone {
+// decodeVersion returns the version in a document. It returns an error if the document is not a
+// version or does not match its ID.
+func decodeVersion(id string, source json.RawMessage) (Metadata, error) {
+	var version Metadata
+	err := json.Unmarshal(source, &version)
+	if err != nil || !version.matchesID(id) {
 		return Metadata{}, fmt.Errorf("document %q is not a version of an object: %.200s", id, source)
 	}
-	return m, nil
+	return version, nil
+}
+
+// matchesID reports whether m has a valid number, and belongs in the document with this ID.
+func (m Metadata) matchesID(id string) bool {
+	if m.Version < 1 {
+		return false
+	}
+	if m.Removed && m.Name == "" { // a tombstone has no name, so m.id() is only "_NUMBER"
+		return strings.HasSuffix(id, m.id())
+	}
+	return m.id() == id
 }

@@ -1,7 +1,6 @@
 package es
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -13,159 +12,269 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-// CreateStaging creates an empty index that no service uses before Publish. It deletes the drafts of other recoveries, so if
-// one of those is still running, it fails. old is the index that has the store's name now, or "".
-func (ix Indices) CreateStaging(ctx context.Context, l IndexMeta, shards int, old string) (*Client, error) {
-	l.Staging = true
-	drafts := ix.client.index + "-recovered"
-	name := drafts + "-" + strings.ToLower(rand.Text()[:8])
-	err := cmp.Or(ix.client.putTemplate(ctx, ix.client.index, ix.client.index), ix.client.putTemplate(ctx, drafts, drafts+"-*"),
-		ix.client.create(ctx, name, versionFields, l, shards))
-	others, unlisted := ix.client.describe(ctx, drafts+"-*")
-	for other, found := range others {
-		if len(found.Aliases) > 0 && other != old && !found.Mappings.Meta.Outdated {
-			return nil, fmt.Errorf("another recovery has just published %s", other)
-		}
-		if err == nil && other != name && len(found.Aliases) == 0 && found.Mappings.Meta.Staging {
-			_, err = ix.client.es.DeleteIndex(other).Do(ctx)
-		}
+// CreateStaging creates an empty index that no service uses before Publish, and returns a client of
+// it. It deletes the staging indices of other recoveries, which makes those fail if they are still
+// running. old is the real name of the index that the services use now, or "".
+func (ix Indices) CreateStaging(ctx context.Context, meta IndexMeta, shards int, old string) (*Client, error) {
+	prefix := ix.Name() + "-recovered"
+	pattern := prefix + "-*"
+	name := prefix + "-" + strings.ToLower(rand.Text()[:8])
+	action := "create the index " + name
+
+	// The templates keep a write from creating the store's index, or a deleted staging index.
+	if err := ix.client.putTemplate(ctx, ix.Name(), ix.Name()); err != nil {
+		return nil, convertError(action, err)
 	}
-	return ix.WithIndex(name), convertError("create the index "+name, cmp.Or(err, unlisted))
+	if err := ix.client.putTemplate(ctx, prefix, pattern); err != nil {
+		return nil, convertError(action, err)
+	}
+
+	meta.Staging = true
+	if err := ix.client.createIndex(ctx, name, versionFields, meta, shards); err != nil {
+		return nil, convertError(action, err)
+	}
+
+	recovered, err := ix.client.describeIndices(ctx, pattern)
+	if err != nil {
+		return nil, convertError(action, err)
+	}
+	if err := checkNonePublished(recovered, old); err != nil {
+		return nil, err
+	}
+	if err := ix.deleteOtherStaging(ctx, recovered, name); err != nil {
+		return nil, convertError(action, err)
+	}
+	return ix.WithIndex(name), nil
 }
 
-// Apply writes documents, in order.
-func (ix Indices) Apply(ctx context.Context, changes []Change) error {
-	for some := range slices.Chunk(changes, maxChanges) {
-		bulk := ix.client.es.Bulk().Index(ix.client.index)
-		for _, change := range some {
-			request := elastic.NewBulkIndexRequest().Id(change.ID).Doc(&change.Source)
-			if m, err := decode(change.ID, change.Source); err == nil && m.Hash != "" && m.Pieces == 0 {
-				request.Doc(newDocument(m))
-			}
-			bulk.Add(request)
+// checkNonePublished returns an error if the services use one of these indices, other than old.
+func checkNonePublished(indices map[string]indexInfo, old string) error {
+	for name, info := range indices {
+		inUse := len(info.Aliases) > 0 && !info.Mappings.Meta.Outdated
+		if inUse && name != old {
+			return fmt.Errorf("another recovery has just published %s", name)
 		}
-		if err := send(ctx, "write documents", bulk); err != nil {
+	}
+	return nil
+}
+
+// deleteOtherStaging deletes the unpublished staging indices among indices, except own.
+func (ix Indices) deleteOtherStaging(ctx context.Context, indices map[string]indexInfo, own string) error {
+	for name, info := range indices {
+		unpublished := info.Mappings.Meta.Staging && len(info.Aliases) == 0
+		if name == own || !unpublished {
+			continue
+		}
+
+		if _, err := ix.client.es.DeleteIndex(name).Do(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Publish gives a draft the store's name, in one step. An index that has this name itself is deleted.
-func (ix Indices) Publish(ctx context.Context, draft *Client, old string) error {
-	if err := cmp.Or(draft.RefreshVersions(ctx), ix.EnsureAuxiliary(ctx)); err != nil {
+// Apply writes the changed documents to the index, in order.
+func (ix Indices) Apply(ctx context.Context, changes []Change) error {
+	for batch := range slices.Chunk(changes, maxChanges) {
+		bulk := ix.client.es.Bulk().Index(ix.Name())
+		for _, change := range batch {
+			bulk.Add(elastic.NewBulkIndexRequest().Id(change.ID).Doc(completeDocument(change)))
+		}
+
+		if err := sendBulk(ctx, "write documents", bulk); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// completeDocument returns the document to write for a change. A version that is a single blob gets
+// back its list of blobs, which a Change leaves out. All other documents stay as they are.
+func completeDocument(change Change) any {
+	version, err := decodeVersion(change.ID, change.Source)
+	if err != nil { // not a version
+		return &change.Source
+	}
+
+	if version.Hash != "" && version.Pieces == 0 {
+		return newDocument(version)
+	}
+	return &change.Source
+}
+
+// Publish makes the name that the services use an alias of a staging index, in one step. old is the
+// real name of the index that they use now, or "". If that is not behind an alias, it is deleted.
+func (ix Indices) Publish(ctx context.Context, staging *Client, old string) error {
+	if err := staging.RefreshVersions(ctx); err != nil {
 		return err
 	}
+	if err := ix.EnsureAuxiliary(ctx); err != nil {
+		return err
+	}
+
+	alias := ix.Name()
 	swap := ix.client.es.Alias()
-	if old == ix.client.index {
+	if old == alias { // an alias cannot share its name with an index
 		swap.Action(elastic.NewAliasRemoveIndexAction(old))
 	} else if old != "" {
-		swap.Remove(old, ix.client.index)
+		swap.Remove(old, alias)
 	}
-	_, err := swap.Add(draft.index, ix.client.index).Do(ctx)
-	return convertError("publish "+draft.index, err)
+	swap.Add(staging.index, alias)
+
+	_, err := swap.Do(ctx)
+	return convertError("publish "+staging.index, err)
 }
 
 // Gap is the value of Added in a tombstone from FillGaps.
 const Gap = -1
 
-// FillGaps creates tombstones for the missing numbers below some versions, because Latest would stop at a gap. It skips
-// numbers above limit, which were written by hand.
-func (ix Indices) FillGaps(ctx context.Context, changes []Change, limit int64) (filled int, err error) {
-	bulk := ix.client.es.Bulk().Index(ix.client.index)
-	addPrevious := func(id string) { // only the ID of a tombstone says which object it belongs to
-		end := strings.LastIndex(id, "_") + 1
-		if n, _ := strconv.ParseInt(id[end:], 10, 64); end > 0 && n > 1 && n <= limit {
-			gap := tombstone{Version: n - 1, Removed: true, Added: Gap}
-			bulk.Add(elastic.NewBulkCreateRequest().Id(fmt.Sprint(id[:end], n-1)).Doc(gap))
-		}
-	}
-	for len(changes) > 0 || bulk.NumberOfActions() > 0 {
-		if len(changes) > 0 && bulk.NumberOfActions() < maxChanges {
-			addPrevious(changes[0].ID)
+// FillGaps creates tombstones for the missing numbers below the changed versions, because Latest
+// would stop at a gap. It skips numbers above limit, which were written by hand. It returns how
+// many tombstones it has created, even with an error.
+//
+// It simply tries to create the predecessor of each version. Where that succeeds, the number was
+// missing, and its own predecessor is tried next.
+func (ix Indices) FillGaps(ctx context.Context, changes []Change, limit int64) (int, error) {
+	filled := 0
+	bulk := ix.client.es.Bulk().Index(ix.Name())
+	for {
+		for len(changes) > 0 && bulk.NumberOfActions() < maxChanges {
+			addPredecessor(bulk, changes[0].ID, limit)
 			changes = changes[1:]
-			continue
 		}
-		answer, err := bulk.Do(ctx)
+		if bulk.NumberOfActions() == 0 {
+			return filled, nil
+		}
+
+		response, err := bulk.Do(ctx) // empties bulk
 		if err != nil {
 			return filled, convertError("fill gaps", err)
 		}
-		for _, item := range answer.Created() {
-			if item.Error == nil {
-				filled++
-				addPrevious(item.Id)
-			} else if item.Status != http.StatusConflict {
+
+		for _, item := range response.Created() {
+			if item.Status == http.StatusConflict {
+				continue // the number is in use
+			}
+			if item.Error != nil {
 				return filled, convertError("fill gaps", &elastic.Error{Status: item.Status, Details: item.Error})
 			}
+
+			filled++
+			addPredecessor(bulk, item.Id, limit)
 		}
 	}
-	return filled, nil
 }
 
-// SameNumbers returns what this index has under the names and numbers of some versions, or zero values.
+// addPredecessor adds a request to bulk that creates a tombstone for the number before a version:
+// x_2 for the ID x_3. It does nothing for version 1, numbers above limit and other documents. It
+// works on the ID, because only the ID of a tombstone says which object it belongs to.
+func addPredecessor(bulk *elastic.BulkService, id string, limit int64) {
+	separator := strings.LastIndex(id, "_")
+	if separator < 0 {
+		return
+	}
+	number, err := strconv.ParseInt(id[separator+1:], 10, 64)
+	if err != nil || number <= 1 || number > limit {
+		return
+	}
+
+	previous := number - 1
+	previousID := fmt.Sprintf("%s_%d", id[:separator], previous)
+	doc := tombstone{Version: previous, Removed: true, Added: Gap}
+	bulk.Add(elastic.NewBulkCreateRequest().Id(previousID).Doc(doc))
+}
+
+// SameNumbers looks up versions of another index in this one. Element i of the result is the
+// version or tombstone with the name and number of versions[i], or the zero value.
 func (ix Indices) SameNumbers(ctx context.Context, versions []Metadata) ([]Metadata, error) {
 	var items []*elastic.MultiGetItem
-	for _, m := range versions {
-		items = append(items, elastic.NewMultiGetItem().Index(ix.client.index).Id(m.id()).FetchSource(withoutList()))
+	for _, version := range versions {
+		item := elastic.NewMultiGetItem().Index(ix.Name()).Id(version.id()).FetchSource(withoutBlobLists())
+		items = append(items, item)
 	}
+
 	docs, err := ix.client.multiGet(ctx, items)
+	if err != nil {
+		return nil, err
+	}
+
+	// docs has the same order as versions, but lacks those that do not exist.
 	found := make([]Metadata, len(versions))
-	for i, m := range versions {
-		if len(docs) > 0 && docs[0].Id == m.id() {
-			found[i], _ = decode(docs[0].Id, docs[0].Source) // a damaged one counts as missing
+	for i, version := range versions {
+		if len(docs) > 0 && docs[0].Id == version.id() {
+			found[i], _ = decodeVersion(docs[0].Id, docs[0].Source) // if damaged, it counts as missing
 			docs = docs[1:]
 		}
 	}
-	return found, err
+	return found, nil
 }
 
-// Overwrite writes version m.Version, whatever has that number. It is only for a draft.
-func (ix Indices) Overwrite(ctx context.Context, m Metadata) error {
-	return ix.client.Document(m.id()).Overwrite(ctx, newDocument(m))
+// Overwrite writes a version, and replaces whatever has its number. It is only for a staging index.
+func (ix Indices) Overwrite(ctx context.Context, version Metadata) error {
+	return ix.client.Document(version.id()).Overwrite(ctx, newDocument(version))
 }
 
-// BlockWrites stops all writes to the index. It returns a client of an index with the same documents that will survive
-// Publish. An index cannot be renamed, so that may be a copy.
-func (ix Indices) BlockWrites(ctx context.Context, s State) (*Client, error) {
-	if err := ix.client.request(ctx, http.MethodPut, s.Name+"/_block/write", new(any)); err != nil || s.Name != ix.client.index {
-		return s.client, convertError("block writes to "+s.Name, err)
+// BlockWrites stops all writes to the index that state describes. It returns a client of an index
+// with the same documents that will survive Publish.
+func (ix Indices) BlockWrites(ctx context.Context, state State) (*Client, error) {
+	var ignored any
+	if err := ix.client.requestJSON(ctx, http.MethodPut, "/"+state.Name+"/_block/write", &ignored); err != nil {
+		return nil, convertError("block writes to "+state.Name, err)
 	}
-	kept := ix.WithIndex(fmt.Sprintf("%s-old-%.4x", ix.client.index, s.Histories[0]))
-	_, _ = ix.client.es.DeleteIndex(kept.index).Do(ctx) // exists only if an earlier attempt was killed
-	err := cmp.Or(ix.client.create(ctx, kept.index, versionFields, s.IndexMeta, len(s.Histories)), ix.client.RefreshVersions(ctx))
-	for shard, after := 0, int64(-1); shard < len(s.Histories) && err == nil; {
-		var page []Change
-		if page, after, err = s.Changes(ctx, shard, after, 1<<62); len(page) == 0 {
-			shard, after = shard+1, -1
+
+	if state.Name != ix.Name() {
+		return state.client, nil // Publish only takes the alias away from this index
+	}
+
+	// Publish will delete this index to free its name, and an index cannot be renamed.
+	return ix.copyIndex(ctx, state)
+}
+
+// copyIndex copies all documents to a new index, and returns a client of the copy.
+func (ix Indices) copyIndex(ctx context.Context, state State) (*Client, error) {
+	name := fmt.Sprintf("%s-old-%.4x", ix.Name(), state.Histories[0])
+	shards := len(state.Histories)
+
+	_, _ = ix.client.es.DeleteIndex(name).Do(ctx) // exists only if an earlier attempt was killed
+	if err := ix.client.createIndex(ctx, name, versionFields, state.IndexMeta, shards); err != nil {
+		return nil, err
+	}
+	if err := ix.client.RefreshVersions(ctx); err != nil {
+		return nil, err
+	}
+
+	copyClient := ix.WithIndex(name)
+	for shard := range shards {
+		if err := copyShard(ctx, state, shard, copyClient); err != nil {
+			return nil, err
 		}
-		err = cmp.Or(err, kept.Indices().Apply(ctx, page))
 	}
-	return kept, err
+	return copyClient, nil
 }
 
-// UnblockWrites allows writes again after Freeze.
+// copyShard copies all documents in one shard of an index to another index.
+func copyShard(ctx context.Context, from State, shard int, to *Client) error {
+	const noLimit = 1 << 62
+
+	after := int64(-1) // the first write has the number 0
+	for {
+		page, last, err := from.Changes(ctx, shard, after, noLimit)
+		if err != nil {
+			return err
+		}
+		if len(page) == 0 {
+			return nil
+		}
+
+		if err := to.Indices().Apply(ctx, page); err != nil {
+			return err
+		}
+		after = last
+	}
+}
+
+// UnblockWrites allows writes again after BlockWrites.
 func (ix Indices) UnblockWrites(ctx context.Context) error {
-	_, err := ix.client.es.IndexPutSettings(ix.client.index).BodyString(`{"index.blocks.write":null}`).Do(ctx)
-	return convertError("allow writes to "+ix.client.index, err)
-}
-
-// EnsureAuxiliary creates the indices of uploads and of maintenance if they are lost. They are not in the journal.
-func (ix Indices) EnsureAuxiliary(ctx context.Context) error {
-	return cmp.Or(ix.client.ensure(ctx, ix.client.uploads(), recordFields, ""), ix.client.ensure(ctx, ix.client.Maintenance("").index, "{}", ""))
-}
-
-// ensure creates an index if it is missing, even if it has existed before. It replaces one that a write has created in
-// an empty Elasticsearch, with the wrong mapping. Unless store is "", it also replaces one with another store's label.
-func (c *Client) ensure(ctx context.Context, name, fields, store string) error {
-	indices, err := c.describe(ctx, name)
-	found, exists := indices[name]
-	if exists && (found.Mappings.Dynamic == nil || store != "" && found.Mappings.Meta.Store != store) {
-		_, _ = c.es.DeleteIndex(name).Do(ctx) // another process may be faster
-	} else if !elastic.IsNotFound(err) {
-		return convertError("show the index "+name, err)
-	}
-	if err = c.create(ctx, name, fields, IndexMeta{Store: store}, 1); err == nil {
-		c.prepare(ctx, name)
-	}
-	return convertError("create the index "+name, err)
+	_, err := ix.client.es.IndexPutSettings(ix.Name()).BodyString(`{"index.blocks.write":null}`).Do(ctx)
+	return convertError("allow writes to "+ix.Name(), err)
 }

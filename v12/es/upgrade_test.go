@@ -16,23 +16,23 @@ func TestIndexOfChapter7(t *testing.T) {
 		"_meta": {"store": "second"}, "dynamic": false, "properties": {
 		"upload": {"type": "keyword"}, "number": {"type": "long"}, "time": {"type": "long"}, "blob": {"type": "keyword"}
 	}}`}
-	s := start(t)
+	s := newServer(t)
 	for index, fields := range indices {
 		s.send(t, http.MethodPut, "/"+index, "{"+fields+"}")
 	}
-	s.fill(t, "x", "h", 3)
+	s.createVersions(t, "x", "h", 3)
 	c := s.client(t)
 	for index := range indices {
 		require.Regexp(t, `"removedBlobs?":{"type":"keyword"}`, s.send(t, http.MethodGet, "/"+index, ""))
 	}
-	require.EqualValues(t, 4, add(t, c, es.Metadata{Name: "x"}))
-	require.Len(t, all(t, c, "x"), 4)
+	require.EqualValues(t, 4, addVersion(t, c, es.Metadata{Name: "x"}))
+	require.Len(t, listVersions(t, c, "x"), 4)
 	require.Equal(t, s.index+"/first", storeOf(t, c))
 }
 
 // TestIndexOfChapter5 checks that an index is refused if its versions do not list their blobs.
 func TestIndexOfChapter5(t *testing.T) {
-	s := start(t)
+	s := newServer(t)
 	s.send(t, http.MethodPut, "/@", "{"+strings.Replace(mappings, "blobs", "other", 1)+"}")
 	s.requireRefused(t, "index @ belongs to chapter 5 or earlier")
 }

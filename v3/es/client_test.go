@@ -2,7 +2,6 @@ package es_test
 
 import (
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -23,183 +22,252 @@ import (
 	"gostore/tools/gate"
 )
 
-// behindProxy returns the same server behind a proxy, and a function that sets the proxy's fault.
+// passOn is the status with which a fault lets the proxy pass a request on to Elasticsearch.
+const passOn = 0
+
+// behindProxy returns the same server behind a proxy, and a function that sets the proxy's fault. A
+// fault sees each request, and may return a status and a body in place of Elasticsearch.
 func (s *server) behindProxy(t *testing.T) (*server, func(gate.Fault)) {
-	address, set := gate.HTTP(t, s.url)
-	return &server{address, s.index}, set
+	proxyURL, setFault := gate.HTTP(t, s.url)
+	return &server{url: proxyURL, index: s.index}, setFault
 }
 
 // refusing refuses all requests whose method and path begin with prefix.
 func refusing(prefix string, status int, reason string) gate.Fault {
 	return func(r *http.Request, _ string) (int, string) {
 		if !strings.HasPrefix(r.Method+" "+r.URL.Path, prefix) {
-			return 0, ""
+			return passOn, ""
 		}
 		return status, fmt.Sprintf(`{"error":{"type":"exception","reason":%q},"status":%d}`, reason, status)
 	}
 }
 
-func clientOf(t *testing.T, cfg es.Config, log io.Writer) *es.Client {
-	c, err := es.New(cfg, metrics.New(), slog.New(slog.NewTextHandler(log, nil)))
+// clientWithLog returns a client that logs to log, and is closed when the test ends.
+func clientWithLog(t *testing.T, cfg es.Config, log io.Writer) *es.Client {
+	client, err := es.New(cfg, metrics.New(), slog.New(slog.NewTextHandler(log, nil)))
 	require.NoError(t, err)
-	t.Cleanup(c.Close)
-	return c
+	t.Cleanup(client.Close)
+	return client
 }
 
-// requireUnavailable checks that an error is a 503 with Retry-After, and names the cause in one line.
+// withPassword adds the user "me" and the password "secret" to a URL.
+func withPassword(serverURL string) string {
+	return strings.Replace(serverURL, "://", "://me:secret@", 1)
+}
+
+// requireUnavailable checks that err is a 503 with Retry-After, and names the cause in one line.
 func requireUnavailable(t *testing.T, err error, cause string) {
 	t.Helper()
-	var answer *httpd.Error
-	require.ErrorAs(t, err, &answer)
-	require.Equal(t, http.StatusServiceUnavailable, answer.Status)
-	require.NotZero(t, answer.RetryAfter)
-	require.Contains(t, answer.Message, cause)
+
+	var httpErr *httpd.Error
+	require.ErrorAs(t, err, &httpErr)
+	require.Equal(t, http.StatusServiceUnavailable, httpErr.Status)
+	require.NotZero(t, httpErr.RetryAfter)
+	require.Contains(t, httpErr.Message, cause)
 	require.NotContains(t, err.Error(), "\n")
 }
 
+// TestUnreachable checks that a client starts without Elasticsearch, and then reports it as down.
 func TestUnreachable(t *testing.T) {
-	c, err := es.New(es.Config{URL: "http://me:secret@127.0.0.1:1", Index: "x"}, metrics.New(),
-		slog.New(slog.DiscardHandler))
-	require.NoError(t, err)
-	defer c.Close()
+	cfg := es.Config{URL: "http://me:secret@127.0.0.1:1", Index: "x"} // refuses connections
+	client := clientWithLog(t, cfg, io.Discard)
+
 	for range 3 {
-		_, err := c.Add(t.Context(), es.Metadata{Name: "x"})
+		_, err := client.Add(t.Context(), es.Metadata{Name: "x"})
 		require.ErrorIs(t, err, es.ErrUnreachable)
-		require.ErrorIs(t, c.Ready(t.Context()), es.ErrUnreachable)
-		require.ErrorIs(t, c.Each(t.Context(), "x", nil), es.ErrUnreachable)
 		require.NotContains(t, err.Error(), "secret")
+
+		require.ErrorIs(t, client.Ready(t.Context()), es.ErrUnreachable)
+		require.ErrorIs(t, client.Each(t.Context(), "x", nil), es.ErrUnreachable)
 	}
 }
 
-// TestRefusal makes Elasticsearch refuse requests. Errors must contain the reason, and clients must recover.
+// TestRefusal makes Elasticsearch refuse requests. Errors must contain the reason, and clients must
+// recover.
 func TestRefusal(t *testing.T) {
-	s, set := start(t).behindProxy(t)
-	for status, reason := range map[int]string{
-		400: "maximum shards open", 401: "missing authentication credentials", 403: "cluster read-only",
-		429: "disk usage exceeded flood-stage watermark", 503: "all shards failed",
-	} {
-		set(refusing("", status, reason))
-		c := s.client(t)
-		requireUnavailable(t, errorOf(c.Add(t.Context(), es.Metadata{Name: reason})), reason)
-		requireUnavailable(t, c.Ready(t.Context()), reason)
-		set(nil)
-		require.EqualValues(t, 1, add(t, c, es.Metadata{Name: reason}))
+	s, setFault := newServer(t).behindProxy(t)
+	reasons := map[int]string{
+		400: "maximum shards open",
+		401: "missing authentication credentials",
+		403: "cluster read-only",
+		429: "disk usage exceeded flood-stage watermark",
+		503: "all shards failed",
+	}
+
+	for status, reason := range reasons {
+		setFault(refusing("", status, reason))
+		client := s.client(t)
+		_, err := client.Add(t.Context(), es.Metadata{Name: reason})
+		requireUnavailable(t, err, reason)
+		requireUnavailable(t, client.Ready(t.Context()), reason)
+
+		setFault(nil)
+		require.EqualValues(t, 1, addVersion(t, client, es.Metadata{Name: reason}))
 	}
 }
 
-// TestReadOnly blocks writes to the index, or to the cluster. Reads must work, even for a client that starts then.
+// TestReadOnly blocks writes to the index, or to the cluster. Reads must work, even for a client
+// that starts then.
 func TestReadOnly(t *testing.T) {
-	s, set := start(t).behindProxy(t)
-	running := s.client(t)
-	add(t, running, es.Metadata{Name: "x"})
+	s, setFault := newServer(t).behindProxy(t)
+	runningClient := s.client(t)
+	addVersion(t, runningClient, es.Metadata{Name: "x"})
 	s.send(t, http.MethodPut, "/@/_block/write", "")
-	for reason, fault := range map[string]gate.Fault{
-		"index write (api)": nil, "cluster read-only": refusing("PUT", http.StatusForbidden, "cluster read-only"),
-	} {
-		set(fault)
-		for _, c := range []*es.Client{running, s.client(t)} {
-			requireUnavailable(t, errorOf(c.Add(t.Context(), es.Metadata{Name: "x"})), reason)
-			require.NoError(t, errorOf(c.Latest(t.Context(), "x")))
+
+	faults := map[string]gate.Fault{
+		"index write (api)": nil, // Elasticsearch itself refuses
+		"cluster read-only": refusing("PUT", http.StatusForbidden, "cluster read-only"),
+	}
+	for reason, fault := range faults {
+		setFault(fault)
+		for _, client := range []*es.Client{runningClient, s.client(t)} {
+			_, err := client.Add(t.Context(), es.Metadata{Name: "x"})
+			requireUnavailable(t, err, reason)
+
+			_, err = client.Latest(t.Context(), "x")
+			require.NoError(t, err, "a read fails while writes are blocked")
 		}
 	}
 }
 
-// requireNoPartialResult checks that ask fails if a refresh or a search is incomplete.
-func requireNoPartialResult(t *testing.T, ask func(*es.Client) error) {
-	s, set := start(t).behindProxy(t)
-	c := s.client(t)
-	require.NoError(t, ask(c))
-	for answer, path := range map[string]string{
-		`{"_shards":{"total":2,"failed":1}}`:                    "/_refresh",
-		`{"_shards":{"total":2,"failed":1},"hits":{"hits":[]}}`: "/_search",
-		`{"timed_out":true,"hits":{"hits":[]}}`:                 "/_search",
-	} {
-		set(func(r *http.Request, _ string) (int, string) {
-			if strings.HasSuffix(r.URL.Path, path) {
-				return http.StatusOK, answer
+// requireNoPartialResult checks that read fails if a refresh or a search is incomplete.
+func requireNoPartialResult(t *testing.T, read func(*es.Client) error) {
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+	require.NoError(t, read(client))
+
+	partialResponses := []struct{ path, body string }{
+		{path: "/_refresh", body: `{"_shards":{"total":2,"failed":1}}`},
+		{path: "/_search", body: `{"_shards":{"total":2,"failed":1},"hits":{"hits":[]}}`},
+		{path: "/_search", body: `{"timed_out":true,"hits":{"hits":[]}}`},
+	}
+	for _, response := range partialResponses {
+		setFault(func(r *http.Request, _ string) (int, string) {
+			if strings.HasSuffix(r.URL.Path, response.path) {
+				return http.StatusOK, response.body
 			}
-			return 0, ""
+			return passOn, ""
 		})
-		requireUnavailable(t, ask(c), "returned a partial result")
+		requireUnavailable(t, read(client), "returned a partial result")
 	}
 }
 
+// TestPartialList checks that a list fails, rather than silently leaving out versions.
 func TestPartialList(t *testing.T) {
-	requireNoPartialResult(t, func(c *es.Client) error { return c.Each(t.Context(), "", nil) })
-}
-
-// TestRequestsAreMarkedAndCounted checks that Elasticsearch gets the request ID for its logs, and that only a refused
-// request counts as an error.
-func TestRequestsAreMarkedAndCounted(t *testing.T) {
-	s, set := start(t).behindProxy(t)
-	set(func(r *http.Request, body string) (int, string) {
-		return refusing("", http.StatusTooManyRequests, "busy with "+r.Header.Get("X-Opaque-Id"))(r, body)
+	requireNoPartialResult(t, func(client *es.Client) error {
+		return client.Each(t.Context(), "", nil)
 	})
-	stats := metrics.New()
-	c, err := es.New(es.Config{URL: s.url, Index: s.index}, stats, slog.New(slog.DiscardHandler))
-	require.NoError(t, err)
-	defer c.Close()
-	require.ErrorContains(t, c.Ready(requestid.With(t.Context(), "x1")), "busy with x1")
-	set(func(*http.Request, string) (int, string) { return http.StatusCreated, "{}" })
-	require.NoError(t, c.Create(t.Context(), es.Metadata{Name: "x", Version: 1}))
-	page := httptest.NewRecorder()
-	stats.ServeHTTP(page, nil)
-	require.Contains(t, page.Body.String(), "\ngostore_elasticsearch_errors_total 2\n", "New and Ready")
-	require.Contains(t, page.Body.String(), "\ngostore_elasticsearch_requests_total{status=\"201\"} 1\n")
 }
 
+// TestRequestsAreMarkedAndCounted checks that Elasticsearch gets the request ID for its logs, and
+// that only a refused request counts as an error.
+func TestRequestsAreMarkedAndCounted(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	setFault(func(r *http.Request, body string) (int, string) {
+		refuse := refusing("", http.StatusTooManyRequests, "busy with "+r.Header.Get("X-Opaque-Id"))
+		return refuse(r, body)
+	})
+
+	stats := metrics.New()
+	client, err := es.New(es.Config{URL: s.url, Index: s.index}, stats, slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	defer client.Close()
+
+	err = client.Ready(requestid.With(t.Context(), "x1"))
+	require.ErrorContains(t, err, "busy with x1", "Elasticsearch does not get the request ID")
+
+	setFault(func(*http.Request, string) (int, string) { return http.StatusCreated, "{}" })
+	require.NoError(t, client.Create(t.Context(), es.Metadata{Name: "x", Version: 1}))
+
+	recorder := httptest.NewRecorder()
+	stats.ServeHTTP(recorder, nil)
+	page := recorder.Body.String()
+	require.Contains(t, page, "\ngostore_elasticsearch_errors_total 2\n", "New and Ready must count one error each")
+	require.Contains(t, page, "\ngostore_elasticsearch_requests_total{status=\"201\"} 1\n")
+}
+
+// TestPasswordIsNotShown checks that no error or log line has the password, even of an invalid URL.
 func TestPasswordIsNotShown(t *testing.T) {
-	s, set := start(t).behindProxy(t)
-	set(refusing("", http.StatusUnauthorized, "unable to authenticate user [me]"))
+	s, setFault := newServer(t).behindProxy(t)
+	setFault(refusing("", http.StatusUnauthorized, "unable to authenticate user [me]"))
 	var log strings.Builder
-	c := clientOf(t, es.Config{URL: strings.Replace(s.url, "://", "://me:secret@", 1), Index: s.index}, &log)
-	err := errors.Join(c.Ready(t.Context()), errorOf(c.Add(t.Context(), es.Metadata{Name: "x"})))
+	client := clientWithLog(t, es.Config{URL: withPassword(s.url), Index: s.index}, &log)
+
+	err := client.Ready(t.Context())
 	require.Error(t, err)
-	require.NotContains(t, err.Error()+log.String(), "secret")
-	for _, invalid := range []string{
-		"http://me:se cret@host", "http://me:se/cret@host", "https://me:1#secret@host", "://me:secret@host",
-	} {
-		_, err := (&server{invalid, "x"}).newClient()
-		require.Error(t, err, invalid)
+	require.NotContains(t, err.Error(), "secret")
+
+	_, err = client.Add(t.Context(), es.Metadata{Name: "x"})
+	require.Error(t, err)
+	require.NotContains(t, err.Error(), "secret")
+	require.NotContains(t, log.String(), "secret")
+
+	invalidURLs := []string{
+		"http://me:se cret@host",
+		"http://me:se/cret@host",
+		"https://me:1#secret@host",
+		"://me:secret@host",
+	}
+	for _, invalidURL := range invalidURLs {
+		invalid := &server{url: invalidURL, index: "x"}
+		_, err := invalid.newClient()
+		require.Error(t, err, "New accepts the URL %q", invalidURL)
 		require.NotContains(t, err.Error(), "cret")
 	}
 }
 
-// TestTLS connects to Elasticsearch over TLS, with a password in the URL. A client that does not know the server's CA
-// must not send the password.
+// TestTLS connects to Elasticsearch over TLS, with a password in the URL. A client that does not
+// know the server's CA must not send the password.
 func TestTLS(t *testing.T) {
-	s := start(t)
-	sent := make(chan string, 1000)
-	target, err := url.Parse(s.url)
-	require.NoError(t, err)
-	next := httputil.NewSingleHostReverseProxy(target)
-	proxy := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		user, password, _ := r.BasicAuth()
-		sent <- user + ":" + password
-		next.ServeHTTP(w, r)
-	}))
-	proxy.TLS = issue(t, "ours")
-	proxy.StartTLS()
-	t.Cleanup(func() { proxy.CloseClientConnections(); proxy.Close() })
-	cfg := es.Config{URL: strings.Replace(proxy.URL, "://", "://me:secret@", 1), Index: s.index}
-
+	s := newServer(t)
+	credentials := make(chan string, 1000)
+	proxy := startTLSProxy(t, s.url, credentials)
+	cfg := es.Config{URL: withPassword(proxy.URL), Index: s.index}
 	var log strings.Builder
-	for _, secure := range []*tls.Config{nil, {RootCAs: issue(t, "others").RootCAs}} {
-		cfg.TLS = secure
-		err := clientOf(t, cfg, &log).Ready(t.Context())
+
+	otherCA := &tls.Config{RootCAs: newTLSConfig(t, "others").RootCAs}
+	for _, tlsConfig := range []*tls.Config{nil, otherCA} {
+		cfg.TLS = tlsConfig
+		client := clientWithLog(t, cfg, &log)
+
+		err := client.Ready(t.Context())
 		require.ErrorIs(t, err, es.ErrUnreachable)
 		require.ErrorContains(t, err, "certificate signed by unknown authority")
 		require.NotContains(t, err.Error(), "secret")
 	}
-	require.Empty(t, sent)
+	require.Empty(t, credentials, "the password was sent to an unknown server")
 
 	cfg.TLS = &tls.Config{RootCAs: proxy.TLS.RootCAs}
-	require.EqualValues(t, 1, add(t, clientOf(t, cfg, &log), es.Metadata{Name: "x"}))
-	require.Equal(t, "me:secret", <-sent)
+	client := clientWithLog(t, cfg, &log)
+	require.EqualValues(t, 1, addVersion(t, client, es.Metadata{Name: "x"}))
+	require.Equal(t, "me:secret", <-credentials)
 	require.NotContains(t, log.String(), "secret")
 }
 
-func issue(t *testing.T, name string) *tls.Config {
+// startTLSProxy puts TLS in front of a server, and sends "USER:PASSWORD" of each request to
+// credentials.
+func startTLSProxy(t *testing.T, serverURL string, credentials chan<- string) *httptest.Server {
+	target, err := url.Parse(serverURL)
+	require.NoError(t, err)
+	forward := httputil.NewSingleHostReverseProxy(target)
+
+	proxy := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		user, password, _ := r.BasicAuth()
+		credentials <- user + ":" + password
+		forward.ServeHTTP(w, r)
+	}))
+	proxy.TLS = newTLSConfig(t, "ours")
+	proxy.StartTLS()
+
+	t.Cleanup(func() {
+		proxy.CloseClientConnections()
+		proxy.Close()
+	})
+	return proxy
+}
+
+// newTLSConfig returns a configuration with a new CA, and a certificate that it has signed.
+func newTLSConfig(t *testing.T, name string) *tls.Config {
 	config, err := certs.NewConfig(t.TempDir(), name)
 	require.NoError(t, err)
 	return config

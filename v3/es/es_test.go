@@ -23,207 +23,295 @@ import (
 	"gostore/tools/stack"
 )
 
-// urlVariable is the environment variable in which TestMain passes the URL of Elasticsearch to the tests.
+// urlVariable is the environment variable in which TestMain passes the URL of Elasticsearch to the
+// tests.
 const urlVariable = "TEST_ES_SERVER"
 
-// TestMain acquires the servers once, because that takes longer than most tests.
 func TestMain(m *testing.M) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	servers, err := stack.Acquire(ctx, stack.Request{Ways: stack.ForTests(), Log: func(s string) { fmt.Println(s) }})
-	cancel()
-	if err == nil {
-		err = os.Setenv(urlVariable, servers.URLs().Elasticsearch)
-	}
-	if err == nil {
-		m.Run()
-		err = servers.Close(context.Background())
-	}
-	if err != nil {
+	if err := runWithServers(m); err != nil {
 		fmt.Println(err)
 		os.Exit(1)
 	}
 }
 
-// server is an Elasticsearch server with an index for one test.
-type server struct{ url, index string }
+// runWithServers runs all tests with the same servers, which take longer to start than most tests.
+func runWithServers(m *testing.M) error {
+	request := stack.Request{
+		Ways: stack.ForTests(),
+		Log:  func(line string) { fmt.Println(line) },
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	servers, err := stack.Acquire(ctx, request)
+	cancel()
+	if err != nil {
+		return err
+	}
 
-// start gives a test an index of its own, and lets it run in parallel with the others.
-func start(t *testing.T) *server {
+	if err := os.Setenv(urlVariable, servers.URLs().Elasticsearch); err != nil {
+		return err
+	}
+
+	m.Run() // the testing package exits with its result when TestMain returns
+	return servers.Close(context.Background())
+}
+
+// server is an Elasticsearch server with an index for one test.
+type server struct {
+	url   string
+	index string
+}
+
+// newServer gives a test an index of its own, and lets it run in parallel with the others.
+func newServer(t *testing.T) *server {
 	t.Parallel()
-	s := &server{os.Getenv(urlVariable), "test-" + strings.ToLower(rand.Text()[:10])}
+
+	s := &server{
+		url:   os.Getenv(urlVariable),
+		index: "test-" + strings.ToLower(rand.Text()[:10]),
+	}
 	t.Cleanup(func() { require.NoError(t, stack.DeleteIndices(s.url, s.index)) })
 	return s
 }
 
+// newClient calls es.New for the test's index.
 func (s *server) newClient() (*es.Client, error) {
-	return es.New(es.Config{URL: s.url, Index: s.index}, metrics.New(), slog.New(slog.DiscardHandler))
+	cfg := es.Config{URL: s.url, Index: s.index}
+	return es.New(cfg, metrics.New(), slog.New(slog.DiscardHandler))
 }
 
+// client returns a new client, which is closed when the test ends.
 func (s *server) client(t *testing.T) *es.Client {
-	c, err := s.newClient()
+	client, err := s.newClient()
 	require.NoError(t, err)
-	t.Cleanup(c.Close)
-	return c
+	t.Cleanup(client.Close)
+	return client
 }
 
-// send sends a request directly to Elasticsearch. In the path and the body, @ stands for the name of the index.
+// send sends a request directly to Elasticsearch, and returns the body of the response. In the path
+// and the body, @ stands for the name of the index.
 func (s *server) send(t *testing.T, method, path, body string) string {
 	t.Helper()
+
 	request, err := http.NewRequest(method, s.url+s.expand(path), strings.NewReader(s.expand(body)))
 	require.NoError(t, err)
 	request.Header.Set("Content-Type", "application/json")
+
 	response, err := http.DefaultClient.Do(request)
 	require.NoError(t, err)
 	defer response.Body.Close() // ignore the error: ReadAll reads the whole body
+
 	text, err := io.ReadAll(response.Body)
 	require.NoError(t, err)
-	require.Less(t, response.StatusCode, http.StatusBadRequest, "%s", text)
+	require.Less(t, response.StatusCode, http.StatusBadRequest, "Elasticsearch refuses the request: %s", text)
 	return string(text)
 }
 
-func (s *server) expand(text string) string { return strings.ReplaceAll(text, "@", s.index) }
+// expand replaces each @ with the name of the index.
+func (s *server) expand(text string) string {
+	return strings.ReplaceAll(text, "@", s.index)
+}
 
-// fill creates n versions of an object with one request.
-func (s *server) fill(t *testing.T, name, hash string, n int) {
+// createVersions creates the versions 1 to count of an object with one request.
+func (s *server) createVersions(t *testing.T, name, hash string, count int) {
 	t.Helper()
+
 	var bulk strings.Builder
-	for version := 1; version <= n; version++ {
-		fmt.Fprintf(&bulk, `{"create":{"_id":"%s_%d"}}`+"\n", name, version)
-		fmt.Fprintf(&bulk, `{"name":%q,"version":%d,"hash":%q}`+"\n", name, version, hash)
+	for number := 1; number <= count; number++ {
+		fmt.Fprintf(&bulk, `{"create":{"_id":"%s_%d"}}`+"\n", name, number)
+		fmt.Fprintf(&bulk, `{"name":%q,"version":%d,"hash":%q}`+"\n", name, number, hash)
 	}
-	require.Contains(t, s.send(t, http.MethodPost, "/@/_bulk", bulk.String()), `"errors":false`)
+
+	response := s.send(t, http.MethodPost, "/@/_bulk", bulk.String())
+	require.Contains(t, response, `"errors":false`)
 }
 
 // errorOf returns only the error of a call.
 func errorOf[T any](_ T, err error) error { return err }
 
-func add(t *testing.T, c *es.Client, m es.Metadata) int64 {
+// addVersion adds a version, and returns its number.
+func addVersion(t *testing.T, client *es.Client, metadata es.Metadata) int64 {
 	t.Helper()
-	version, err := c.Add(t.Context(), m)
-	require.NoError(t, err, "Add fails, although no other writer is there")
-	return version
+
+	number, err := client.Add(t.Context(), metadata)
+	require.NoError(t, err, "Add fails, although there is no other writer")
+	return number
 }
 
-func all(t *testing.T, c *es.Client, name string) (list []es.Metadata) {
+// listVersions returns the versions of an object, or of all objects if name is "".
+func listVersions(t *testing.T, client *es.Client, name string) []es.Metadata {
 	t.Helper()
-	require.NoError(t, c.Each(t.Context(), name, func(m es.Metadata) error { list = append(list, m); return nil }))
-	return list
+
+	var versions []es.Metadata
+	err := client.Each(t.Context(), name, func(version es.Metadata) error {
+		versions = append(versions, version)
+		return nil
+	})
+	require.NoError(t, err)
+	return versions
 }
 
 // TestAddAndRead adds two versions through two clients, and reads them back.
 func TestAddAndRead(t *testing.T) {
-	s := start(t)
-	one, other := s.client(t), s.client(t)
-	_, err := one.Latest(t.Context(), "x")
+	s := newServer(t)
+	client := s.client(t)
+	otherClient := s.client(t)
+
+	_, err := client.Latest(t.Context(), "x")
 	require.ErrorIs(t, err, es.ErrNotFound)
+
 	first := es.Metadata{Name: "x", Version: 1, Size: 3, Hash: "h1", Meta: map[string]string{"Color": "red"}}
 	second := es.Metadata{Name: "x", Version: 2, Size: 4, Hash: "h2", Headers: map[string]string{"Expires": "0"}}
-	require.EqualValues(t, 1, add(t, one, first))
-	require.EqualValues(t, 2, add(t, other, second))
-	latest, err := one.Latest(t.Context(), "x")
+	require.EqualValues(t, 1, addVersion(t, client, first))
+	require.EqualValues(t, 2, addVersion(t, otherClient, second))
+
+	latest, err := client.Latest(t.Context(), "x")
 	require.NoError(t, err)
 	require.Equal(t, second, latest)
-	old, err := other.Version(t.Context(), "x", 1)
+
+	old, err := otherClient.Version(t.Context(), "x", 1)
 	require.NoError(t, err)
 	require.Equal(t, first, old)
-	_, err = one.Version(t.Context(), "x", 3)
+
+	_, err = client.Version(t.Context(), "x", 3)
 	require.ErrorIs(t, err, es.ErrNotFound)
-	require.Equal(t, []es.Metadata{first, second}, all(t, one, "x"))
-	require.ErrorIs(t, one.Create(t.Context(), es.Metadata{Name: "x", Version: 2}), es.ErrExists)
+	require.Equal(t, []es.Metadata{first, second}, listVersions(t, client, "x"))
+
+	err = client.Create(t.Context(), es.Metadata{Name: "x", Version: 2})
+	require.ErrorIs(t, err, es.ErrExists)
 }
 
-// TestLatestOfManyNewVersions adds versions that no search has seen yet. With up to 33 of them, the steps of Latest end
-// in every possible way.
+// TestLatestOfManyNewVersions adds versions that no search has seen yet. With up to 33 of them, the
+// steps of Latest end in every possible way.
 func TestLatestOfManyNewVersions(t *testing.T) {
-	c := start(t).client(t)
-	_, err := c.Latest(t.Context(), "x")
+	client := newServer(t).client(t)
+
+	_, err := client.Latest(t.Context(), "x")
 	require.ErrorIs(t, err, es.ErrNotFound, "Latest does not return ErrNotFound for an object without versions")
-	for version := int64(1); version <= 33; version++ {
-		require.NoError(t, c.Create(t.Context(), es.Metadata{Name: "x", Version: version}))
-		latest, err := c.Latest(t.Context(), "x")
+
+	for number := int64(1); number <= 33; number++ {
+		require.NoError(t, client.Create(t.Context(), es.Metadata{Name: "x", Version: number}))
+
+		latest, err := client.Latest(t.Context(), "x")
 		require.NoError(t, err, "Latest misses a version that no search has seen yet")
-		require.Equal(t, version, latest.Version, "Latest returns version %d, but %d exists", latest.Version, version)
+		require.Equal(t, number, latest.Version, "Latest returns version %d, but %d exists", latest.Version, number)
 	}
 }
 
-// TestConcurrentWriters checks that no version is taken twice or skipped, and that another client sees each one
-// immediately.
+// TestConcurrentWriters checks that no version is taken twice or skipped, and that another client
+// sees each one immediately.
 func TestConcurrentWriters(t *testing.T) {
-	s := start(t)
+	const writers = 8
+	addsPerWriter := ci.Size(3, 10)
+	s := newServer(t)
 	clients := []*es.Client{s.client(t), s.client(t)}
-	writers, adds := 8, ci.Size(3, 10)
-	errs := make([]error, writers)
+
 	var writing sync.WaitGroup
-	for w := range writers {
+	for writer := range writers {
+		writeClient := clients[writer%2]
+		readClient := clients[(writer+1)%2]
 		writing.Go(func() {
-			for range adds {
-				version, errAdd := clients[w%2].Add(t.Context(), es.Metadata{Name: "x", Size: int64(w)})
-				latest, errLatest := clients[1-w%2].Latest(t.Context(), "x")
-				own, errOwn := clients[1-w%2].Version(t.Context(), "x", version)
-				errs[w] = errors.Join(errs[w], errAdd, errLatest, errOwn)
-				assert.GreaterOrEqual(t, latest.Version, version, "Add returns the number of a version that does not exist")
-				assert.EqualValues(t, w, own.Size, "Add returns the number of a version that another writer has created")
+			for range addsPerWriter {
+				err := addAndReadBack(t, writeClient, readClient, writer)
+				assert.NoError(t, err, "writers fail when they add versions at the same time")
 			}
 		})
 	}
 	writing.Wait()
-	require.NoError(t, errors.Join(errs...), "writers fail when they add versions at the same time")
-	list := all(t, clients[0], "x")
-	require.Len(t, list, writers*adds, "the number of versions is not the number of calls of Add")
-	for i, m := range list {
-		require.EqualValues(t, i+1, m.Version)
+
+	versions := listVersions(t, clients[0], "x")
+	require.Len(t, versions, writers*addsPerWriter, "the number of versions is not the number of calls of Add")
+	for i, version := range versions {
+		require.EqualValues(t, i+1, version.Version, "a version number was skipped")
 	}
+}
+
+// addAndReadBack adds a version of x, and checks that another client sees it. The version's size is
+// the number of the writer, which shows who has created it.
+func addAndReadBack(t *testing.T, writeClient, readClient *es.Client, writer int) error {
+	number, err := writeClient.Add(t.Context(), es.Metadata{Name: "x", Size: int64(writer)})
+	if err != nil {
+		return err
+	}
+
+	latest, err := readClient.Latest(t.Context(), "x")
+	if err != nil {
+		return err
+	}
+	assert.GreaterOrEqual(t, latest.Version, number, "Add returns the number of a version that does not exist")
+
+	added, err := readClient.Version(t.Context(), "x", number)
+	if err != nil {
+		return err
+	}
+	assert.EqualValues(t, writer, added.Size, "Add returns the number of a version that another writer has created")
+	return nil
 }
 
 // TestEachGoesThroughPages lists several pages. Each must skip documents that are not versions.
 func TestEachGoesThroughPages(t *testing.T) {
-	s := start(t)
-	c := s.client(t)
-	n := ci.Size(600, 2500)
-	s.fill(t, "x", "", n)
-	s.send(t, http.MethodPut, "/@/_doc/foreign_1", `{"name":7,"version":"1"}`)
-	s.send(t, http.MethodPut, "/@/_doc/foreign_2", `{"name":"x","version":9999}`)
+	s := newServer(t)
+	client := s.client(t)
+	count := ci.Size(600, 2500)
+	s.createVersions(t, "x", "", count)
+	s.send(t, http.MethodPut, "/@/_doc/invalid_1", `{"name":7,"version":"1"}`)
+	s.send(t, http.MethodPut, "/@/_doc/invalid_2", `{"name":"x","version":9999}`)
+
 	for _, name := range []string{"", "x"} {
-		list := all(t, c, name)
-		require.Len(t, list, n)
-		require.EqualValues(t, n, list[n-1].Version)
+		versions := listVersions(t, client, name)
+		require.Len(t, versions, count)
+		require.EqualValues(t, count, versions[count-1].Version)
 	}
-	require.EqualValues(t, n+1, add(t, c, es.Metadata{Name: "x"}))
-	_, err := c.Latest(t.Context(), "foreign")
-	require.ErrorContains(t, err, "foreign_1")
-	require.ErrorContains(t, errorOf(c.Version(t.Context(), "foreign", 2)), "foreign_2")
-	require.ErrorIs(t, errorOf(c.Latest(t.Context(), "7")), es.ErrNotFound)
-	require.Empty(t, all(t, c, "7"))
-	enough := errors.New("enough")
-	require.ErrorIs(t, c.Each(t.Context(), "x", func(es.Metadata) error { return enough }), enough)
+	require.EqualValues(t, count+1, addVersion(t, client, es.Metadata{Name: "x"}))
+
+	// An invalid document is an error for the name in its ID, but not for the name in its content.
+	require.ErrorContains(t, errorOf(client.Latest(t.Context(), "invalid")), "invalid_1")
+	require.ErrorContains(t, errorOf(client.Version(t.Context(), "invalid", 2)), "invalid_2")
+	require.ErrorIs(t, errorOf(client.Latest(t.Context(), "7")), es.ErrNotFound)
+	require.Empty(t, listVersions(t, client, "7"))
+
+	errEnough := errors.New("enough")
+	err := client.Each(t.Context(), "x", func(es.Metadata) error { return errEnough })
+	require.ErrorIs(t, err, errEnough, "Each does not return the error of its callback")
 }
 
 // TestNamesAreNotWords uses names that a text field, or an unescaped ID, would confuse.
 func TestNamesAreNotWords(t *testing.T) {
-	c := start(t).client(t)
-	names := []string{"a", "a b", "A", "a/b", "a_1", "a_1_1", "a*", "?", "%2F", "..", "é", "对象 存储",
-		strings.Repeat("n", 500), `"quoted"`, "a+b&c=d"}
-	for i, name := range names {
-		require.EqualValues(t, 1, add(t, c, es.Metadata{Name: name, Size: int64(i)}), name)
+	client := newServer(t).client(t)
+	names := []string{
+		"a", "a b", "A", "a/b", "a_1", "a_1_1", "a*", "?", "%2F", "..", "é", "对象 存储",
+		strings.Repeat("n", 500), `"quoted"`, "a+b&c=d",
 	}
+
 	for i, name := range names {
-		latest, err := c.Latest(t.Context(), name)
+		number := addVersion(t, client, es.Metadata{Name: name, Size: int64(i)})
+		require.EqualValues(t, 1, number, "%q is confused with another name", name)
+	}
+
+	for i, name := range names {
+		latest, err := client.Latest(t.Context(), name)
 		require.NoError(t, err)
 		require.Equal(t, es.Metadata{Name: name, Version: 1, Size: int64(i)}, latest)
-		require.Len(t, all(t, c, name), 1)
+		require.Len(t, listVersions(t, client, name), 1)
 	}
-	require.Len(t, all(t, c, ""), len(names))
+	require.Len(t, listVersions(t, client, ""), len(names))
 }
 
-// TestDamagedVersion checks that an unreadable version is an error, rather than a reason to serve an older one.
+// TestDamagedVersion checks that an unreadable version is an error, rather than a reason to serve
+// an older one.
 func TestDamagedVersion(t *testing.T) {
-	s := start(t)
-	c := s.client(t)
-	add(t, c, es.Metadata{Name: "x"})
+	s := newServer(t)
+	runningClient := s.client(t)
+	addVersion(t, runningClient, es.Metadata{Name: "x"})
 	s.send(t, http.MethodPut, "/@/_doc/x_2", `{"name":"x","version":2,"size":"23"}`)
-	for _, reader := range []*es.Client{c, s.client(t)} {
-		require.ErrorContains(t, errorOf(reader.Latest(t.Context(), "x")), "x_2")
-		require.ErrorContains(t, reader.Each(t.Context(), "x", func(es.Metadata) error { return nil }), "x_2")
-		require.NoError(t, errorOf(reader.Version(t.Context(), "x", 1)))
+
+	for _, client := range []*es.Client{runningClient, s.client(t)} {
+		_, err := client.Latest(t.Context(), "x")
+		require.ErrorContains(t, err, "x_2")
+
+		err = client.Each(t.Context(), "x", func(es.Metadata) error { return nil })
+		require.ErrorContains(t, err, "x_2")
+
+		_, err = client.Version(t.Context(), "x", 1)
+		require.NoError(t, err, "the intact version cannot be read")
 	}
 }

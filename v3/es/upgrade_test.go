@@ -5,10 +5,12 @@ import (
 	"testing"
 )
 
-// TestIndexOfChapter8 checks that this chapter stays out of a store whose maintenance would delete what it adds.
+// TestIndexOfChapter8 checks that this chapter stays out of a store whose maintenance would delete
+// what it adds. The field removedBlobs shows that chapter 8 has used the index.
 func TestIndexOfChapter8(t *testing.T) {
-	s := start(t)
+	s := newServer(t)
 	s.send(t, http.MethodPut, "/@", "{"+mappings+"}")
 	s.send(t, http.MethodPut, "/@/_mapping", `{"properties":{"removedBlobs":{"type":"keyword"}}}`)
+
 	s.requireRefused(t, "index @ belongs to chapter 8 or later")
 }

@@ -9,41 +9,60 @@ import (
 
 const pageSize = 250 // documents per request
 
-// Create adds exactly version m.Version, or returns ErrExists. The previous version must exist.
-func (c *Client) Create(ctx context.Context, m Metadata) error {
-	if err := m.CheckNumber(); err != nil {
+// Create adds the version with exactly the number metadata.Version, or returns ErrExists. The
+// previous version must exist.
+func (c *Client) Create(ctx context.Context, metadata Metadata) error {
+	if err := metadata.CheckNumber(); err != nil {
 		return err
 	}
-	_, err := c.es.Index().Index(c.index).Id(m.id()).OpType("create").BodyJson(m).Do(ctx)
-	return convertError("create "+m.id(), err)
+
+	id := metadata.id()
+	request := c.es.Index().Index(c.index).Id(id).OpType("create").BodyJson(metadata)
+	if _, err := request.Do(ctx); err != nil {
+		return convertError("create "+id, err)
+	}
+	return nil
 }
 
 // Version returns one version of an object, or ErrNotFound.
-func (c *Client) Version(ctx context.Context, name string, version int64) (Metadata, error) {
-	id := Metadata{Name: name, Version: version}.id()
-	found, err := retryRead(ctx, c.es.Get().Index(c.index).Id(id).Do)
+func (c *Client) Version(ctx context.Context, name string, number int64) (Metadata, error) {
+	id := versionID(name, number)
+	request := c.es.Get().Index(c.index).Id(id)
+
+	found, err := retryRead(ctx, request.Do)
 	if err != nil {
 		return Metadata{}, convertError("get "+id, err)
 	}
-	return decode(found.Id, found.Source)
+	return decodeVersion(found.Id, found.Source)
 }
 
-// search returns the newest version that is visible to searches, or the zero value.
-func (c *Client) search(ctx context.Context, name string) (Metadata, error) {
-	found, err := c.find(ctx, c.es.Search(c.index).Query(elastic.NewTermQuery("name", name)).
-		Sort("version", false).Size(1).TrackTotalHits(false))
-	if err != nil || len(found.Hits.Hits) == 0 {
+// searchNewest returns the newest version that is visible to searches, or the zero value.
+func (c *Client) searchNewest(ctx context.Context, name string) (Metadata, error) {
+	search := c.es.Search(c.index).
+		Query(elastic.NewTermQuery("name", name)).
+		Sort("version", descending).
+		Size(1)
+
+	found, err := c.runSearch(ctx, search)
+	if err != nil {
 		return Metadata{}, err
 	}
-	newest, err := decode(found.Hits.Hits[0].Id, found.Hits.Hits[0].Source)
-	if err != nil { // Latest then starts from version 1
+	if len(found.Hits.Hits) == 0 {
+		return Metadata{}, nil
+	}
+
+	hit := found.Hits.Hits[0]
+	newest, err := decodeVersion(hit.Id, hit.Source)
+	if err != nil {
 		c.log.WarnContext(ctx, "a search found a document that is not a version", "error", err)
+		return Metadata{}, nil // the caller can still read the versions by ID, from version 1 on
 	}
 	return newest, nil
 }
 
-// Each calls do for every version of an object, or of all objects if name is "", sorted by name and version. It
-// stops at the first error and returns it. It includes all versions that were added before the call.
+// Each calls do for every version of an object, or of all objects if name is "", sorted by name and
+// version. It stops at the first error and returns it. It includes all versions that were added
+// before the call.
 func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error) error {
 	if err := c.Ready(ctx); err != nil {
 		return err
@@ -51,53 +70,94 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 	if err := c.refresh(ctx, c.index); err != nil {
 		return err
 	}
-	var after []any
+
+	var after []any // where the previous page ended
 	for {
-		search := c.es.Search(c.index).Sort("name", true).Sort("version", true).SearchAfter(after...).Size(pageSize).
-			TrackTotalHits(false)
-		if name != "" {
-			search.Query(elastic.NewTermQuery("name", name))
-		}
-		found, err := c.find(ctx, search)
+		hits, err := c.searchVersions(ctx, name, after)
 		if err != nil {
 			return err
 		}
-		for _, hit := range found.Hits.Hits {
-			after = hit.Sort
-			m, err := decode(hit.Id, hit.Source)
-			if err == nil {
-				err = do(m)
-			} else if name == "" || !strings.HasPrefix(hit.Id, name+"_") {
-				c.log.WarnContext(ctx, "the list skips a document that is not a version", "error", err)
-				err = nil
-			}
+
+		for _, hit := range hits {
+			version, err := decodeVersion(hit.Id, hit.Source)
 			if err != nil {
+				if name != "" && strings.HasPrefix(hit.Id, name+"_") {
+					return err // a version of the requested object is damaged
+				}
+				c.log.WarnContext(ctx, "the list skips a document that is not a version", "error", err)
+				continue
+			}
+
+			if err := do(version); err != nil {
 				return err
 			}
 		}
-		if len(found.Hits.Hits) < pageSize {
+
+		if len(hits) < pageSize {
 			return nil
 		}
+		after = hits[len(hits)-1].Sort
 	}
+}
+
+// searchVersions returns a page of the versions of an object, or of all objects if name is "".
+// after is the Sort field of the previous page's last hit, or nil for the first page.
+func (c *Client) searchVersions(ctx context.Context, name string, after []any) ([]*elastic.SearchHit, error) {
+	search := c.es.Search(c.index).
+		Sort("name", ascending).
+		Sort("version", ascending).
+		SearchAfter(after...).
+		Size(pageSize)
+	if name != "" {
+		search.Query(elastic.NewTermQuery("name", name))
+	}
+
+	found, err := c.runSearch(ctx, search)
+	if err != nil {
+		return nil, err
+	}
+	return found.Hits.Hits, nil
 }
 
 // refresh makes all earlier writes to an index visible to searches.
 func (c *Client) refresh(ctx context.Context, index string) error {
-	done, err := c.es.Refresh(index).Do(ctx)
-	if err == nil && done.Shards != nil && done.Shards.Failed > 0 {
+	result, err := c.es.Refresh(index).Do(ctx)
+	if err != nil {
+		return convertError("refresh "+index, err)
+	}
+	if anyFailed(result.Shards) {
 		return errPartial
 	}
-	return convertError("refresh "+index, err)
+	return nil
 }
 
-// find runs a search. An incomplete result is an error.
-func (c *Client) find(ctx context.Context, search *elastic.SearchService) (*elastic.SearchResult, error) {
-	if _, err := c.Store(ctx); err != nil { // Elasticsearch may have been down when the service started
+// The directions in which a search can sort.
+const (
+	ascending  = true
+	descending = false
+)
+
+// runSearch sends a search to Elasticsearch. An incomplete result is an error.
+func (c *Client) runSearch(ctx context.Context, search *elastic.SearchService) (*elastic.SearchResult, error) {
+	// If Elasticsearch was down when the service started, Store creates or checks the index now.
+	if _, err := c.Store(ctx); err != nil {
 		return nil, err
 	}
-	found, err := retryRead(ctx, search.AllowPartialSearchResults(false).Do)
-	if err == nil && (found.TimedOut || found.Shards != nil && found.Shards.Failed > 0) {
+
+	search.AllowPartialSearchResults(false)
+	search.TrackTotalHits(false) // no caller needs the number of all matches
+
+	found, err := retryRead(ctx, search.Do)
+	if err != nil {
+		return nil, convertError("search", err)
+	}
+	if found.TimedOut || anyFailed(found.Shards) {
 		return nil, errPartial
 	}
-	return found, convertError("search", err)
+	return found, nil
+}
+
+// anyFailed reports whether a request has failed on some shards, the parts of an index.
+func anyFailed(shards *elastic.ShardsInfo) bool {
+	return shards != nil && shards.Failed > 0
 }

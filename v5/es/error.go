@@ -10,54 +10,68 @@ import (
 	"gostore/common/httpd"
 )
 
-// ErrUnreachable and ErrNotFound can be sent to clients. Create returns ErrExists if another writer was faster.
+// ErrUnreachable and ErrNotFound can be sent to clients.
 var (
 	ErrUnreachable = httpd.Unavailable("the metadata service cannot be reached")
 	ErrNotFound    = httpd.Errorf(http.StatusNotFound, "there is no such object or version")
-	ErrExists      = errors.New("this version already exists")
 )
+
+// ErrExists means that another writer has created the document first.
+var ErrExists = errors.New("this version already exists")
 
 // errAddTimeout means that the deadline of WithAddTimeout has passed.
 var errAddTimeout = httpd.Unavailable("the version could not be added in time: try again")
 
-// errPartial means that documents may be missing from a result, because a shard of the index has failed.
+// errPartial means that a result may be incomplete, because a shard of the index has failed.
 var errPartial = httpd.Unavailable("Elasticsearch returned a partial result")
 
-// unusable returns the error for an index that can never be used. It has no Retry-After, so New fails.
-func unusable(format string, args ...any) error {
+// unusableIndex returns the error for an index that can never be used. Unlike the other 503s it has
+// no Retry-After, which makes New fail.
+func unusableIndex(format string, args ...any) error {
 	return httpd.Errorf(http.StatusServiceUnavailable, format, args...)
 }
 
-// convertError converts an error from Elasticsearch to one of this package. Our requests are valid, so if Elasticsearch
-// refuses one, the problem is in Elasticsearch or its settings.
-func convertError(what string, err error) error {
-	var refused *elastic.Error
-	switch {
-	case err == nil:
+// convertError converts an error from Elasticsearch to one of this package; nil stays nil. action
+// says what was tried, such as "create x_3".
+func convertError(action string, err error) error {
+	if err == nil {
 		return nil
-	case errors.As(err, &refused) && refused.Details != nil && refused.Details.Type == "index_not_found_exception":
-		return httpd.Unavailable(`the metadata is missing (%s): restore it from a snapshot, see "A lost index" in `+
-			"docs/deploy.md", refused.Details.Reason)
+	}
+
+	refusal, isRefusal := errors.AsType[*elastic.Error](err)
+	switch {
+	case isRefusal && isIndexMissing(refusal):
+		const advice = `restore it from a snapshot, see "A lost index" in docs/deploy.md`
+		return httpd.Unavailable("the metadata is missing (%s): %s", refusal.Details.Reason, advice)
 	case elastic.IsNotFound(err):
 		return ErrNotFound
 	case elastic.IsConflict(err):
 		return ErrExists
 	case errors.Is(err, errAddTimeout):
 		return errAddTimeout
-	case errors.As(err, &refused):
-		return withCause(httpd.Unavailable("the metadata service refused to %s: %v", what, refused), refused.Details)
+	case isRefusal:
+		// Our requests are valid, so the problem is in Elasticsearch or its settings.
+		unavailable := httpd.Unavailable("the metadata service refused to %s: %v", action, refusal)
+		return withRootCause(unavailable, refusal.Details)
+	default:
+		return fmt.Errorf("%s: %w: %w", action, ErrUnreachable, err)
 	}
-	return fmt.Errorf("%s: %w: %w", what, ErrUnreachable, err)
 }
 
-// withCause adds the root cause of a refusal to err, for the log. The reason of a refused search is only "all shards
-// failed".
-func withCause(err error, refusal *elastic.ErrorDetails) error {
-	if refusal == nil {
+// isIndexMissing tells a missing index from a missing document. Both have the status 404.
+func isIndexMissing(refusal *elastic.Error) bool {
+	return refusal.Details != nil && refusal.Details.Type == "index_not_found_exception"
+}
+
+// withRootCause adds the root cause of a refusal to err, for the log. Without it, a refused search
+// would only say "all shards failed".
+func withRootCause(err error, details *elastic.ErrorDetails) error {
+	if details == nil {
 		return err
 	}
-	for _, cause := range refusal.RootCause {
-		if cause != nil && cause.Reason != refusal.Reason {
+
+	for _, cause := range details.RootCause {
+		if cause != nil && cause.Reason != details.Reason {
 			return fmt.Errorf("%w: %s [type=%s]", err, cause.Reason, cause.Type)
 		}
 	}

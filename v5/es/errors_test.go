@@ -14,73 +14,93 @@ import (
 	"gostore/tools/gate"
 )
 
-// failing refuses the requests with this method, or with any if it is "", whose path contains part. Other searches
-// find nothing, as if all versions were new.
-func failing(method, part string) gate.Fault {
+// failing refuses the requests with this method, or with any if it is "", whose path contains
+// pathPart. Other searches find nothing, as if all versions were new.
+func failing(method, pathPart string) gate.Fault {
 	return func(r *http.Request, _ string) (int, string) {
-		switch {
-		case strings.HasPrefix(r.Method, method) && strings.Contains(r.URL.Path, part):
+		methodMatches := method == "" || r.Method == method
+		if methodMatches && strings.Contains(r.URL.Path, pathPart) {
 			return http.StatusTooManyRequests, `{"error":{"type":"exception","reason":"busy"},"status":429}`
-		case strings.HasSuffix(r.URL.Path, "/_search"):
+		}
+		if strings.HasSuffix(r.URL.Path, "/_search") {
 			return http.StatusOK, `{"hits":{"hits":[]}}`
 		}
-		return 0, ""
+		return passOn, ""
 	}
 }
 
-// TestLatestAfterErrors makes the requests of Latest fail. It must not take an error for a missing version, or clients
-// would get an old version or a 404.
+// TestLatestAfterErrors makes the requests of Latest fail. It must not take an error for a missing
+// version, or clients would get an old version or a 404.
 func TestLatestAfterErrors(t *testing.T) {
-	s, set := start(t).behindProxy(t)
-	c := s.client(t)
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
 	deletion := es.Metadata{Name: "x", Version: 2}
-	require.NoError(t, c.Create(t.Context(), es.Metadata{Name: "x", Version: 1, Size: 1, Hash: "h"}))
-	require.NoError(t, c.Create(t.Context(), deletion))
-	for part, what := range map[string]string{"/_search": "the search", "/x_": "every read", "/x_3": "the last read"} {
-		set(failing("", part))
-		_, err := c.Latest(t.Context(), "x")
-		require.True(t, httpd.IsUnavailable(err), "Latest returns %v instead of the error when %s fails", err, what)
+	require.NoError(t, client.Create(t.Context(), es.Metadata{Name: "x", Version: 1, Size: 1, Hash: "h"}))
+	require.NoError(t, client.Create(t.Context(), deletion))
+
+	pathParts := map[string]string{
+		"the search":    "/_search",
+		"every read":    "/x_",
+		"the last read": "/x_3",
 	}
-	set(failing("", "nothing"))
-	latest, err := c.Latest(t.Context(), "x")
+	for request, pathPart := range pathParts {
+		setFault(failing("", pathPart))
+		_, err := client.Latest(t.Context(), "x")
+		require.True(t, httpd.IsUnavailable(err), "Latest returns %v instead of the error when %s fails", err, request)
+	}
+
+	setFault(failing("", "nothing")) // no request fails, but the search still finds no version
+	latest, err := client.Latest(t.Context(), "x")
 	require.NoError(t, err, "Latest does not return a version that deletes the object")
 	require.Equal(t, deletion, latest, "Latest does not return the newest version, which deletes the object")
-	ctx, cancel := context.WithCancel(t.Context())
+
+	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	require.Error(t, errorOf(c.Latest(ctx, "x")), "Latest does not pass its ctx on")
+	_, err = client.Latest(canceled, "x")
+	require.Error(t, err, "Latest does not pass its ctx on")
 }
 
-// TestAddAfterErrors makes the requests of Add fail. It must return the error, and try another number only after
-// ErrExists.
+// TestAddAfterErrors makes the requests of Add fail. It must return the error, and try another
+// number only after ErrExists.
 func TestAddAfterErrors(t *testing.T) {
-	s, set := start(t).behindProxy(t)
-	c := s.client(t)
-	require.EqualValues(t, 1, add(t, c, es.Metadata{Name: "x", Version: 7}), "Add does not ignore m.Version")
-	set(failing("", "/_search"))
-	_, err := c.Add(t.Context(), es.Metadata{Name: "y"})
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+
+	number := addVersion(t, client, es.Metadata{Name: "x", Version: 7})
+	require.EqualValues(t, 1, number, "Add does not ignore metadata.Version")
+
+	setFault(failing("", "/_search"))
+	_, err := client.Add(t.Context(), es.Metadata{Name: "y"})
 	require.True(t, httpd.IsUnavailable(err), "Add returns %v instead of the error of Latest", err)
-	set(failing(http.MethodPut, "/x_2"))
-	_, err = c.Add(t.Context(), es.Metadata{Name: "x"})
+
+	setFault(failing(http.MethodPut, "/x_2"))
+	_, err = client.Add(t.Context(), es.Metadata{Name: "x"})
 	require.True(t, httpd.IsUnavailable(err), "Add returns %v instead of the error of Create", err)
-	set(nil)
-	ctx, cancel := context.WithCancel(t.Context())
+
+	setFault(nil)
+	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	require.Error(t, errorOf(c.Add(ctx, es.Metadata{Name: "x"})), "Add does not pass its ctx on")
-	require.Len(t, all(t, c, ""), 1, "Add has created a version after an error")
+	_, err = client.Add(canceled, es.Metadata{Name: "x"})
+	require.Error(t, err, "Add does not pass its ctx on")
+
+	require.Len(t, listVersions(t, client, ""), 1, "Add has created a version after an error")
 }
 
 // TestAddStartsAtLatest checks that Add does not try the numbers of all old versions.
 func TestAddStartsAtLatest(t *testing.T) {
-	s, set := start(t).behindProxy(t)
-	c := s.client(t)
-	s.fill(t, "x", "", 5)
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+	s.createVersions(t, "x", "", 5)
+
 	var creates atomic.Int64
-	set(func(r *http.Request, _ string) (int, string) {
+	setFault(func(r *http.Request, _ string) (int, string) {
 		if r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/x_") {
 			creates.Add(1)
 		}
-		return 0, ""
+		return passOn, ""
 	})
-	require.EqualValues(t, 6, add(t, c, es.Metadata{Name: "x"}), "Add does not return the number after the newest")
+
+	number := addVersion(t, client, es.Metadata{Name: "x"})
+	require.EqualValues(t, 6, number, "Add does not return the number after the newest")
 	require.EqualValues(t, 1, creates.Load(), "Add tries numbers that Latest knows to be taken")
 }

@@ -1,8 +1,8 @@
-// Package es stores the metadata of objects in Elasticsearch. Each version of an object is a document
-// of its own: version 3 of the object x has the ID x_3.
+// Package es stores the metadata of objects in Elasticsearch. Each version of an object is a
+// document of its own: version 3 of the object x has the ID x_3.
 //
-// Documents are created and never overwritten, so if two writers want the same version, one of them fails and takes
-// the next. Version 3 is only created after version 2, so there are no gaps.
+// Documents are created and never overwritten, so if two writers want the same version, one of them
+// fails and takes the next. Version 3 is only created after version 2, so there are no gaps.
 package es
 
 import (
@@ -10,46 +10,54 @@ import (
 	"errors"
 )
 
-// Add adds the next version of an object and returns its number. It ignores m.Version. If it returns an error, the
-// version may have been added anyway.
-func (c *Client) Add(ctx context.Context, m Metadata) (version int64, err error) {
+// Add adds the next version of an object and returns its number. It ignores metadata.Version. If it
+// returns an error, the version may have been added anyway.
+func (c *Client) Add(ctx context.Context, metadata Metadata) (int64, error) {
 	ctx, cancel := WithAddTimeout(ctx)
 	defer cancel()
-	newest, err := c.Latest(ctx, m.Name)
+
+	newest, err := c.Latest(ctx, metadata.Name)
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return 0, err
 	}
-	for m.Version = newest.Version + 1; ; m.Version++ {
-		err = c.Create(ctx, m)
+
+	metadata.Version = newest.Version + 1
+	for {
+		err := c.Create(ctx, metadata)
 		if !errors.Is(err, ErrExists) {
-			return m.Version, err
+			return metadata.Version, err // success, or a real error
 		}
+		metadata.Version++ // another writer was faster
 	}
 }
 
 // Latest returns the newest version of an object, even if that version deletes it, or ErrNotFound.
 //
-// A search may miss versions that were added in the last second, but a read by ID does not. So the search only tells
-// Latest where to start. From there it reads later versions by ID: it doubles the step while they exist, and halves it
-// when one is missing, until the very next version does not exist.
-func (c *Client) Latest(ctx context.Context, name string) (newest Metadata, err error) {
-	newest, err = c.search(ctx, name)
+// A search may miss versions that were added in the last second, but a read by ID does not. So the
+// search only tells Latest where to start. From there it reads later versions by ID: it doubles the
+// step while they exist, and halves it when one is missing, until the very next one is missing.
+func (c *Client) Latest(ctx context.Context, name string) (Metadata, error) {
+	newest, err := c.searchNewest(ctx, name)
 	if err != nil {
-		return newest, err
+		return Metadata{}, err
 	}
-	for step := int64(1); step > 0; {
+
+	step := int64(1)
+	for step > 0 {
 		later, err := c.Version(ctx, name, newest.Version+step)
 		switch {
 		case err == nil:
-			newest, step = later, step*2
+			newest = later
+			step *= 2
 		case errors.Is(err, ErrNotFound):
 			step /= 2
 		default:
 			return Metadata{}, err
 		}
 	}
+
 	if newest.Version == 0 {
-		return newest, ErrNotFound
+		return Metadata{}, ErrNotFound
 	}
 	return newest, nil
 }

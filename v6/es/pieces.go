@@ -1,7 +1,6 @@
 package es
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -13,62 +12,83 @@ import (
 	"gostore/common/hash"
 )
 
-// Blob names a blob that a document needs. In JSON it is "HEX:SIZE", which searches can find by its hash.
+// Blob names a blob that a document needs. In JSON it is "HEX:SIZE", so that a search can find it
+// by its hash.
 type Blob struct {
 	Hash hash.Hash
 	Size int64 // bytes
 }
 
 // MarshalText implements encoding.TextMarshaler.
-func (b Blob) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "%x:%d", b.Hash[:], b.Size), nil }
+func (b Blob) MarshalText() ([]byte, error) {
+	return fmt.Appendf(nil, "%x:%d", b.Hash[:], b.Size), nil
+}
 
-// UnmarshalText implements encoding.TextUnmarshaler.
+// UnmarshalText implements encoding.TextUnmarshaler. If one half of the text is damaged, it returns
+// an error but still sets the other half, so that a damaged size does not hide which blob is meant.
 func (b *Blob) UnmarshalText(text []byte) error {
-	digits, size, _ := strings.Cut(string(text), ":")
-	sum, badHash := hash.ParseHex(digits)
-	n, badSize := strconv.ParseUint(size, 10, 63)
-	*b = Blob{sum, int64(n)}
-	return cmp.Or(badHash, badSize)
+	hexHash, digits, _ := strings.Cut(string(text), ":")
+
+	blobHash, hashErr := hash.ParseHex(hexHash)
+	size, sizeErr := strconv.ParseUint(digits, 10, 63) // 63 bits fit into an int64
+	*b = Blob{Hash: blobHash, Size: int64(size)}
+
+	if hashErr != nil {
+		return hashErr
+	}
+	return sizeErr
 }
 
 // document is a version as Elasticsearch stores it.
 type document struct {
 	Metadata
-	List []Blob `json:"blobs,omitempty"` // every blob that the version needs, in order
+	BlobList []Blob `json:"blobs,omitempty"` // every blob that the version needs, in order
 }
 
-// newDocument returns the document of a version. An ordinary object lists one blob, and a delete marker none.
-func newDocument(m Metadata) document {
-	if sum, err := hash.Parse(m.Hash); err == nil && m.Pieces == 0 {
-		return document{Metadata: m, List: []Blob{{sum, m.Size}}}
+// newDocument returns the document of a version. An ordinary object lists one blob, an object with
+// pieces one for each piece, and a delete marker none.
+func newDocument(version Metadata) document {
+	doc := document{Metadata: version, BlobList: version.Blobs}
+
+	blobHash, err := hash.Parse(version.Hash)
+	hasContent := err == nil
+	if hasContent && version.Pieces == 0 {
+		doc.BlobList = []Blob{{Hash: blobHash, Size: version.Size}}
 	}
-	return document{Metadata: m, List: m.Blobs}
+	return doc
 }
 
-// withoutList leaves the list out of a response, because it may have 2.5 MB.
-func withoutList() *elastic.FetchSourceContext {
+// withoutBlobLists leaves the lists of blobs out of a response, because each may have 2.5 MB.
+func withoutBlobLists() *elastic.FetchSourceContext {
 	return elastic.NewFetchSourceContext(true).Exclude("blobs")
 }
 
-// Blobs returns the blobs of a version, in order. A version without pieces is one blob, even if chapter 5 added it.
-func (c *Client) Blobs(ctx context.Context, m Metadata) ([]Blob, error) {
-	if m.Pieces == 0 {
-		return newDocument(m).List, nil
+// Blobs returns the blobs of a version, in order. A version without pieces is one blob, even if
+// chapter 5 added it and stored no list.
+func (c *Client) Blobs(ctx context.Context, version Metadata) ([]Blob, error) {
+	if version.Pieces == 0 {
+		return newDocument(version).BlobList, nil
 	}
-	c.readingList <- struct{}{}
-	defer func() { <-c.readingList }()
-	found, err := retryRead(ctx, c.es.Get().Index(c.index).Id(m.id()).Do)
+
+	c.listReadPermits <- struct{}{}
+	defer func() { <-c.listReadPermits }()
+
+	request := c.es.Get().Index(c.index).Id(version.id())
+	found, err := retryRead(ctx, request.Do)
 	if err != nil {
-		return nil, convertError("get "+m.id(), err)
+		return nil, convertError("get "+version.id(), err)
 	}
-	return decodeList(m, found.Source)
+	return decodeBlobList(version, found.Source)
 }
 
-// decodeList returns the list in the document of version m.
-func decodeList(m Metadata, source json.RawMessage) ([]Blob, error) {
-	var d document
-	if err := json.Unmarshal(source, &d); err != nil || d.Hash != m.Hash || len(d.List) != m.Pieces {
-		return nil, fmt.Errorf("document %q has no valid list of pieces", m.id())
+// decodeBlobList returns the pieces of a version from source, the JSON of its document.
+func decodeBlobList(version Metadata, source json.RawMessage) ([]Blob, error) {
+	var doc document
+	err := json.Unmarshal(source, &doc)
+
+	matchesVersion := doc.Hash == version.Hash && len(doc.BlobList) == version.Pieces
+	if err != nil || !matchesVersion {
+		return nil, fmt.Errorf("document %q has no valid list of pieces", version.id())
 	}
-	return d.List, nil
+	return doc.BlobList, nil
 }

@@ -21,6 +21,16 @@ import (
 	"gostore/common/requestid"
 )
 
+const (
+	responseTimeout = 5 * time.Second  // until the header of a response arrives
+	addTimeout      = 20 * time.Second // for all attempts to add one version
+
+	maxConnections = 32 // more requests at a time would only wait in Elasticsearch
+
+	// The list of an object's pieces can be long, so only a few lists are in memory at a time.
+	maxListReads = 4 // decoding the longest list takes 15 MB
+)
+
 // Config says where the metadata is stored.
 type Config struct {
 	URL   string      // http://host:port, https://user:password@host:port, or host:port
@@ -28,23 +38,59 @@ type Config struct {
 	Index string      // an index, or an alias of one index
 }
 
-// Client stores metadata. It is safe for concurrent use. Its methods return ErrUnreachable if Elasticsearch does
-// not respond to a request within 5 seconds.
+// Client stores metadata. It is safe for concurrent use. Its methods return ErrUnreachable if
+// Elasticsearch does not respond to a request within 5 seconds.
 type Client struct {
-	index  string
-	log    *slog.Logger
-	http   *http.Client
-	es     *elastic.Client
-	store  atomic.Value // a string, once it is known; see Store
-	opened sync.Map     // has the names of the indices that this client has used
+	index      string // name of the index of the versions
+	log        *slog.Logger
+	httpClient *http.Client
+	es         *elastic.Client
 
-	readingList chan struct{} // a semaphore: decoding the longest list of pieces takes 15 MB
+	storeID       atomic.Value // the identity of the store: a string, once it is known
+	openedIndices sync.Map     // its keys are the names of the indices that this client has used
+
+	listReadPermits chan struct{} // a semaphore for reading lists of pieces
 }
 
-// New returns a client. It returns an error if the URL is invalid or the index can never be used, but not if
-// Elasticsearch is unreachable. Errors and log lines never contain the password from the URL.
+// New returns a client. It returns an error if the URL is invalid or the index can never be used,
+// but not if Elasticsearch is unreachable. Errors and log lines never contain the URL's password.
 func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
-	address := cfg.URL
+	httpClient := newHTTPClient(cfg.TLS, responseTimeout, stats)
+	elasticClient, err := newElasticClient(cfg.URL, httpClient)
+	if err != nil {
+		return nil, err
+	}
+
+	c := &Client{
+		index:      cfg.Index,
+		log:        log,
+		httpClient: httpClient,
+		es:         elasticClient,
+
+		listReadPermits: make(chan struct{}, maxListReads),
+	}
+
+	// Only an error without Retry-After is permanent. After any other, a later request tries again.
+	err = c.Ready(context.Background())
+	if httpErr, ok := errors.AsType[*httpd.Error](err); ok && httpErr.RetryAfter == 0 {
+		return nil, httpErr
+	}
+	return c, nil
+}
+
+// WithAddTimeout returns the context for all attempts to add one version. Without a deadline, a
+// writer that keeps losing the next number to others would never return.
+func WithAddTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, addTimeout, errAddTimeout)
+}
+
+// Close closes idle connections.
+func (c *Client) Close() {
+	c.httpClient.CloseIdleConnections()
+}
+
+// newElasticClient returns the library's client for a URL or a host:port. It sends no request.
+func newElasticClient(address string, httpClient *http.Client) (*elastic.Client, error) {
 	if !strings.Contains(address, "://") {
 		address = "http://" + address
 	}
@@ -53,56 +99,69 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		// The error leaves out the address, which may contain a password.
 		return nil, errors.New("Elasticsearch: its address is neither a URL nor host:port")
 	}
-	client := &http.Client{Timeout: 20 * time.Second, Transport: &transport{stats.Elasticsearch(), http.Transport{
-		DialContext:           (&net.Dialer{Timeout: 2 * time.Second}).DialContext,
-		TLSClientConfig:       cfg.TLS,
-		ResponseHeaderTimeout: 5 * time.Second,
-		IdleConnTimeout:       10 * time.Second,
-		MaxConnsPerHost:       32, // more requests at a time would only wait in Elasticsearch
-		MaxIdleConnsPerHost:   32,
-	}}}
-	es, err := elastic.NewSimpleClient(elastic.SetURL(address), elastic.SetHttpClient(client),
-		elastic.SetDecoder(&elastic.NumberDecoder{}), // a float64 would round the version at which a page ends
-		elastic.SetRetrier(elastic.RetrierFunc(resurrect)))
+
+	elasticClient, err := elastic.NewSimpleClient(
+		elastic.SetURL(address),
+		elastic.SetHttpClient(httpClient),
+		elastic.SetRetrier(elastic.RetrierFunc(retryIfMarkedDead)),
+		// The default decoder uses float64, which would round the version at which a page ends.
+		elastic.SetDecoder(&elastic.NumberDecoder{}),
+	)
 	if err != nil {
 		return nil, fmt.Errorf("Elasticsearch at %s: %w", server.Redacted(), err)
 	}
-	c := &Client{index: cfg.Index, log: log, http: client, es: es, readingList: make(chan struct{}, 4)}
-	if final, is := errors.AsType[*httpd.Error](c.Ready(context.Background())); is && final.RetryAfter == 0 {
-		return nil, final
+	return elasticClient, nil
+}
+
+// retryIfMarkedDead tells the library to retry immediately if it considers the only server dead
+// because an earlier request failed. It retries nothing else.
+func retryIfMarkedDead(
+	_ context.Context, attempt int, _ *http.Request, _ *http.Response, err error,
+) (time.Duration, bool, error) {
+	const maxRetries = 3
+
+	retry := elastic.IsConnErr(err) && attempt <= maxRetries
+	return 0, retry, nil
+}
+
+// newHTTPClient returns a client that counts its requests in stats, and waits up to timeout for the
+// header of a response.
+func newHTTPClient(tlsConfig *tls.Config, timeout time.Duration, stats *metrics.Set) *http.Client {
+	dialer := &net.Dialer{Timeout: 2 * time.Second}
+	base := &http.Transport{
+		DialContext:           dialer.DialContext,
+		TLSClientConfig:       tlsConfig,
+		ResponseHeaderTimeout: timeout,
+		IdleConnTimeout:       10 * time.Second,
+		MaxConnsPerHost:       maxConnections,
+		MaxIdleConnsPerHost:   maxConnections,
 	}
-	return c, nil
+
+	return &http.Client{
+		Transport: &transport{Transport: base, counts: stats.Elasticsearch()},
+		Timeout:   4 * timeout, // includes waiting for a connection, and reading the body
+	}
 }
 
-// WithAddTimeout returns the context for all attempts to add one version. Without a deadline, a writer that keeps
-// losing the next number to others would never return.
-func WithAddTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, 20*time.Second, errAddTimeout)
-}
-
-// Close closes idle connections.
-func (c *Client) Close() { c.http.CloseIdleConnections() }
-
-// transport counts requests and adds the ID of the client's request.
+// transport counts requests, and marks each with the ID of the request that the service is serving.
 type transport struct {
+	*http.Transport
 	counts metrics.Elasticsearch
-	http.Transport
 }
 
+// RoundTrip implements http.RoundTripper.
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	r.Header.Set("X-Opaque-Id", requestid.Of(r.Context())) // appears in Elasticsearch's tasks and slow logs
-	response, err := t.Transport.RoundTrip(r)
-	status := 0
-	if err == nil {
-		status = response.StatusCode
-	}
-	t.counts.Answered(status)
-	return response, err
-}
+	r = r.Clone(r.Context()) // a RoundTripper must not change the caller's request
 
-// resurrect retries at once if the library considers the only server dead because an earlier request failed. It
-// retries nothing else.
-func resurrect(_ context.Context, n int, _ *http.Request, _ *http.Response, err error) (time.Duration, bool, error) {
-	return 0, elastic.IsConnErr(err) && n <= 3, nil
+	// Elasticsearch shows this header in its list of tasks and in its slow logs.
+	r.Header.Set("X-Opaque-Id", requestid.Of(r.Context()))
+
+	response, err := t.Transport.RoundTrip(r)
+	if err != nil {
+		t.counts.Answered(0) // status 0 stands for no response
+		return nil, err
+	}
+
+	t.counts.Answered(response.StatusCode)
+	return response, nil
 }

@@ -8,37 +8,45 @@ import (
 	"gostore/common/hash"
 )
 
-// FuzzDocument decodes arbitrary documents. If decode accepts one, its ID matches its name and version, and Content
-// returns either a valid hash or an error that names the document.
+// FuzzDocument decodes arbitrary documents. If decodeVersion accepts one, its ID matches its name
+// and version, and Blob returns either a valid hash or an error that names the document.
 func FuzzDocument(f *testing.F) {
-	empty, some := hash.Of(nil).String(), hash.Of([]byte("some")).String()
-	for _, seed := range []struct{ id, source string }{
-		{"a_1", `{"name":"a","version":1,"size":4,"hash":"` + some + `","meta":{"A":"b"},"headers":{"Expires":"0"}}`},
-		{"a_1", `{"name":"a","version":1,"size":0,"hash":"` + empty + `"}`},
-		{"a_1", `{"name":"a","version":1,"size":0,"hash":"` + some + `"}`},
-		{"a_1", `{"name":"a","version":1,"size":-1,"hash":"` + some + `"}`},
-		{"a_1", `{"name":"a","version":1,"size":4,"hash":"` + empty + `"}`},
-		{"a_2", `{"name":"a","version":1,"size":4,"hash":"rubbish"}`},
-		{"7_1", `{"name":7,"version":"1","size":"23","hash":["a","b"]}`},
-		{"a_1", `{"name":"a","version":1e99}`}, {"_0", `null`}, {"a_-1", `{"name":"a","version":-1}`}, {"", ``},
-	} {
-		f.Add(seed.id, []byte(seed.source))
-	}
+	emptyHash := hash.Of(nil).String()
+	someHash := hash.Of([]byte("some")).String()
+	seed := func(id, source string) { f.Add(id, []byte(source)) }
+
+	seed("a_1", `{"name":"a","version":1,"size":4,"hash":"`+someHash+`","meta":{"A":"b"},"headers":{"Expires":"0"}}`)
+	seed("a_1", `{"name":"a","version":1,"size":0,"hash":"`+emptyHash+`"}`)
+	seed("a_1", `{"name":"a","version":1,"size":0,"hash":"`+someHash+`"}`)
+	seed("a_1", `{"name":"a","version":1,"size":-1,"hash":"`+someHash+`"}`)
+	seed("a_1", `{"name":"a","version":1,"size":4,"hash":"`+emptyHash+`"}`)
+	seed("a_2", `{"name":"a","version":1,"size":4,"hash":"rubbish"}`)
+	seed("7_1", `{"name":7,"version":"1","size":"23","hash":["a","b"]}`)
+	seed("a_1", `{"name":"a","version":1e99}`)
+	seed("_0", `null`)
+	seed("a_-1", `{"name":"a","version":-1}`)
+	seed("", ``)
+
 	f.Fuzz(func(t *testing.T, id string, source []byte) {
-		version, err := decode(id, source)
+		version, err := decodeVersion(id, source)
 		if err != nil {
 			require.Zero(t, version)
 			return
 		}
 		require.Positive(t, version.Version)
 		require.Equal(t, id, version.id())
-		content, err := version.Blob()
+
+		blobHash, err := version.Blob()
 		if err != nil {
 			require.Contains(t, err.Error(), "document")
 			return
 		}
-		require.Equal(t, version.Hash, content.String())
-		require.GreaterOrEqual(t, version.Size, int64(0))
-		require.Equal(t, version.Size == 0, content == hash.Of(nil))
+		require.Equal(t, version.Hash, blobHash.String())
+
+		if blobHash == hash.Of(nil) {
+			require.Zero(t, version.Size)
+		} else {
+			require.Positive(t, version.Size)
+		}
 	})
 }

@@ -2,7 +2,6 @@ package es
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,48 +12,107 @@ import (
 	"gostore/common/hash"
 )
 
-// References finds out which blobs the metadata refers to.
-type References struct{ client *Client }
-
-// References returns the part of the client that finds out which blobs the metadata refers to.
-func (c *Client) References() References { return References{client: c} }
-
 // maxEntries is the number of blobs per request.
 const maxEntries = 10_000
 
-// Reference says how documents name a blob.
-type Reference struct {
-	Size      int64 // of the blob, in bytes
-	ByVersion bool  // by a version or its tombstone, and not just by a record of an upload
+// References finds out which blobs the versions and the records of uploads refer to. It searches,
+// and a search misses recent writes, so call Refresh first. It is safe for concurrent use.
+type References struct {
+	client *Client
 }
 
-// BlobSet has the blobs that documents name, by hash.
+// References returns the methods that find references to blobs.
+func (c *Client) References() References {
+	return References{client: c}
+}
+
+// Reference is what the documents say about a blob.
+type Reference struct {
+	Size      int64 // bytes
+	ByVersion bool  // a version or its tombstone refers to it, not just a record of an upload
+}
+
+// BlobSet holds blobs that documents refer to, by hash.
 type BlobSet map[hash.Hash]Reference
 
-// Has reports whether a document names a blob.
-func (r BlobSet) Has(blob hash.Hash) bool { _, has := r[blob]; return has }
-
-// Referenced returns those of some sorted hashes that a version or a record of an upload names. Call Refresh first,
-// because Referenced searches, and a search misses recent writes.
-func (refs References) Referenced(ctx context.Context, sorted []hash.Hash) (BlobSet, error) {
-	return refs.client.lookUp(ctx, sorted, "blobs", "blob")
+// Has reports whether a blob is in the set.
+func (s BlobSet) Has(blobHash hash.Hash) bool {
+	_, ok := s[blobHash]
+	return ok
 }
 
-// Removed returns those of some sorted hashes that were removed on purpose, according to a tombstone or a record.
-func (refs References) Removed(ctx context.Context, sorted []hash.Hash) (BlobSet, error) {
-	return refs.client.lookUp(ctx, sorted, "removedBlobs", "removedBlob")
+// Refresh makes all earlier writes visible to searches. It returns an error if an index is missing.
+func (r References) Refresh(ctx context.Context) error {
+	if err := r.client.Ready(ctx); err != nil {
+		return err
+	}
+	if err := r.client.Uploads().openIndex(ctx); err != nil {
+		return err
+	}
+
+	if err := r.client.refresh(ctx, r.client.uploadsIndex()); err != nil {
+		return err
+	}
+	return r.client.refresh(ctx, r.client.index)
 }
 
-// lookUp returns those of some sorted hashes that are in a field of a version, or in another field of a record.
-func (c *Client) lookUp(ctx context.Context, sorted []hash.Hash, ofVersions, ofRecords string) (BlobSet, error) {
+// Referenced takes sorted hashes, and returns those that a version or a record of an upload refers
+// to. Call Refresh first.
+func (r References) Referenced(ctx context.Context, sorted []hash.Hash) (BlobSet, error) {
+	return r.findInFields(ctx, sorted, r.referenceFields())
+}
+
+// Removed takes sorted hashes, and returns those that were given up on purpose, according to a
+// tombstone or a record of an upload.
+func (r References) Removed(ctx context.Context, sorted []hash.Hash) (BlobSet, error) {
+	return r.findInFields(ctx, sorted, r.removalFields())
+}
+
+// EachBlob calls do for every referenced blob with from ≤ hash < to, in hex, once for each index
+// that refers to it. It stops at the first error and returns it. Call Refresh first.
+func (r References) EachBlob(ctx context.Context, from, to string, do func(Blob) error) error {
+	for _, field := range r.referenceFields() {
+		if err := r.eachBlobInField(ctx, field, entryRange{from: from, to: to}, do); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// blobField is a field in which the documents of an index list blobs. Each entry is "HEX:SIZE".
+type blobField struct {
+	index string
+	name  string
+}
+
+// referenceFields returns the fields that list the blobs that are needed.
+func (r References) referenceFields() []blobField {
+	return []blobField{
+		{index: r.client.index, name: "blobs"},
+		{index: r.client.uploadsIndex(), name: "blob"},
+	}
+}
+
+// removalFields returns the fields that list the blobs that were given up.
+func (r References) removalFields() []blobField {
+	return []blobField{
+		{index: r.client.index, name: "removedBlobs"},
+		{index: r.client.uploadsIndex(), name: "removedBlob"},
+	}
+}
+
+// findInFields takes sorted hashes, and returns those that are listed in any of the fields.
+func (r References) findInFields(ctx context.Context, sorted []hash.Hash, fields []blobField) (BlobSet, error) {
 	found := BlobSet{}
 	if len(sorted) == 0 {
 		return found, nil
 	}
-	for index, field := range map[string]string{c.index: ofVersions, c.uploads(): ofRecords} {
-		err := c.eachBlob(ctx, index, field, between(sorted[0], sorted[len(sorted)-1]), func(b Blob) error {
-			if _, is := slices.BinarySearchFunc(sorted, b.Hash, compareHashes); is {
-				found[b.Hash] = Reference{max(b.Size, found[b.Hash].Size), index == c.index || found[b.Hash].ByVersion}
+
+	bounds := entriesBetween(sorted[0], sorted[len(sorted)-1])
+	for _, field := range fields {
+		err := r.eachBlobInField(ctx, field, bounds, func(blob Blob) error {
+			if _, wanted := slices.BinarySearchFunc(sorted, blob.Hash, compareHashes); wanted {
+				r.addReference(found, blob, field.index)
 			}
 			return nil
 		})
@@ -65,118 +123,187 @@ func (c *Client) lookUp(ctx context.Context, sorted []hash.Hash, ofVersions, ofR
 	return found, nil
 }
 
-func compareHashes(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) }
-
-// EachBlob calls do for every blob with from ≤ hash < to, in hex, that a version or a record of an upload names: once
-// for each of the two. It stops at the first error and returns it. Call Refresh first.
-func (refs References) EachBlob(ctx context.Context, from, to string, do func(Blob) error) error {
-	if err := refs.client.eachBlob(ctx, refs.client.index, "blobs", span{from, to}, do); err != nil {
-		return err
+// addReference notes in set that a document in an index refers to a blob.
+func (r References) addReference(set BlobSet, blob Blob, index string) {
+	reference := set[blob.Hash]
+	reference.Size = max(reference.Size, blob.Size)
+	if index == r.client.index {
+		reference.ByVersion = true
 	}
-	return refs.client.eachBlob(ctx, refs.client.uploads(), "blob", span{from, to}, do)
+	set[blob.Hash] = reference
 }
 
-// span is a range of the entries "HEX:SIZE" in a field: from ≤ entry < to.
-type span struct{ from, to string }
-
-// between returns the span of the hashes from first to last. ";" comes right after ":".
-func between(first, last hash.Hash) span { return span{first.Hex(), last.Hex() + ";"} }
-
-func (s span) query(field string) elastic.Query {
-	return elastic.NewRangeQuery(field).Gte(s.from).Lt(s.to)
+func compareHashes(a, b hash.Hash) int {
+	return bytes.Compare(a[:], b[:])
 }
 
-// eachBlob calls do for the entries of a field that lie in a span, in order. A composite aggregation returns them
-// without reading the documents. A sorted search would not do, because it returns only one entry of each document.
-func (c *Client) eachBlob(ctx context.Context, index, field string, s span, do func(Blob) error) error {
+// entryRange is a range of the entries "HEX:SIZE" in a field: from ≤ entry < to.
+type entryRange struct {
+	from string
+	to   string
+}
+
+// entriesBetween returns the range of the entries with hashes from first to last, inclusive.
+func entriesBetween(first, last hash.Hash) entryRange {
+	return entryRange{
+		from: first.Hex(),
+		to:   last.Hex() + ";", // ";" sorts right after the ":" of "HEX:SIZE"
+	}
+}
+
+// query selects the documents in which a field has at least one entry in the range.
+func (e entryRange) query(field string) elastic.Query {
+	return elastic.NewRangeQuery(field).Gte(e.from).Lt(e.to)
+}
+
+// eachBlobInField calls do for the blobs that a field lists within bounds, in order.
+func (r References) eachBlobInField(
+	ctx context.Context, field blobField, bounds entryRange, do func(Blob) error,
+) error {
 	for {
-		entries := elastic.NewCompositeAggregation().Size(maxEntries).AggregateAfter(map[string]any{"blob": s.from}).
-			Sources(elastic.NewCompositeAggregationTermsValuesSource("blob").Field(field))
-		found, err := c.find(ctx, c.es.Search(index).Query(s.query(field)).Size(0).TrackTotalHits(false).
-			Aggregation("blobs", entries))
+		entries, err := r.searchEntries(ctx, field, bounds)
 		if err != nil {
 			return err
 		}
-		var page struct {
-			Buckets []struct{ Key struct{ Blob string } }
-		}
-		if json.Unmarshal(found.Aggregations["blobs"], &page) != nil || page.Buckets == nil {
-			return errPartial
-		}
-		for _, bucket := range page.Buckets {
-			if s.from = bucket.Key.Blob; s.from >= s.to { // the query selects documents, with all their entries
+
+		for _, entry := range entries {
+			if entry >= bounds.to {
 				return nil
 			}
-			var b Blob
-			if b.UnmarshalText([]byte(s.from)) != nil && b.Hash == (hash.Hash{}) {
-				continue // but an entry whose size is damaged still protects its blob
+
+			// Skip an entry only if it has no hash. With a damaged size it still protects its blob.
+			var blob Blob
+			err := blob.UnmarshalText([]byte(entry))
+			if err != nil && blob.Hash == (hash.Hash{}) {
+				continue
 			}
-			if err := do(b); err != nil {
+
+			if err := do(blob); err != nil {
 				return err
 			}
 		}
-		if len(page.Buckets) < maxEntries {
+
+		if len(entries) < maxEntries {
 			return nil
 		}
+		bounds.from = entries[len(entries)-1]
 	}
 }
 
-// Refresh makes all earlier writes visible to Referenced. It returns an error if an index is missing.
-func (refs References) Refresh(ctx context.Context) error {
-	if err := refs.client.Ready(ctx); err != nil {
-		return err
-	}
-	return cmp.Or(refs.client.openUploads(ctx), refs.client.refresh(ctx, refs.client.uploads()), refs.client.refresh(ctx, refs.client.index))
-}
+// searchEntries returns up to maxEntries entries of a field after bounds.from, in order. Some may
+// lie beyond bounds.to, because the query selects documents with all their entries.
+//
+// A composite aggregation returns the entries without reading the documents. A sorted search would
+// not do, because it returns only one entry of each document.
+func (r References) searchEntries(ctx context.Context, field blobField, bounds entryRange) ([]string, error) {
+	aggregation := elastic.NewCompositeAggregation().
+		Sources(elastic.NewCompositeAggregationTermsValuesSource("blob").Field(field.name)).
+		AggregateAfter(map[string]any{"blob": bounds.from}).
+		Size(maxEntries)
+	search := r.client.es.Search(field.index).
+		Query(bounds.query(field.name)).
+		Aggregation("blobs", aggregation).
+		Size(0)
 
-// EachRecord calls do for pages of the records of all uploads. The last record of an upload comes first.
-func (u Uploads) EachRecord(ctx context.Context, do func([]Record) error) error {
-	return u.client.eachRecord(ctx, elastic.NewMatchAllQuery(), do)
-}
-
-func (c *Client) eachRecord(ctx context.Context, query elastic.Query, do func([]Record) error) error {
-	for after := []any(nil); ; {
-		found, err := c.find(ctx, c.es.Search(c.uploads()).Query(query).Sort("upload", true).Sort("number", false).
-			SearchAfter(after...).Size(pageSize).TrackTotalHits(false))
-		if err != nil {
-			return err
-		}
-		page := make([]Record, len(found.Hits.Hits))
-		for i, hit := range found.Hits.Hits {
-			after, _ = hit.Sort, json.Unmarshal(hit.Source, &page[i]) // a damaged document must not hide the others
-		}
-		if err := do(page); err != nil || len(page) < pageSize {
-			return err
-		}
-	}
-}
-
-// Referrers returns up to n versions that need a blob. An upload in progress counts as version 0.
-func (refs References) Referrers(ctx context.Context, blob hash.Hash, n int) (versions []Metadata, err error) {
-	found, err := refs.client.find(ctx, refs.client.es.Search(refs.client.index).Query(between(blob, blob).query("blobs")).
-		Sort("name", true).Sort("version", true).Size(n).TrackTotalHits(false).FetchSourceContext(withoutList()))
+	found, err := r.client.runSearch(ctx, search)
 	if err != nil {
 		return nil, err
 	}
-	versions = make([]Metadata, len(found.Hits.Hits))
+
+	var page struct {
+		Buckets []struct {
+			Key struct{ Blob string }
+		}
+	}
+	if err := json.Unmarshal(found.Aggregations["blobs"], &page); err != nil || page.Buckets == nil {
+		return nil, errPartial
+	}
+
+	entries := make([]string, len(page.Buckets))
+	for i, bucket := range page.Buckets {
+		entries[i] = bucket.Key.Blob
+	}
+	return entries, nil
+}
+
+// Referrers returns up to limit versions that need a blob. An upload in progress counts as version
+// 0. With an error, Referrers returns the versions that it has found so far.
+func (r References) Referrers(ctx context.Context, blobHash hash.Hash, limit int) ([]Metadata, error) {
+	versions, err := r.referringVersions(ctx, r.client.index, blobHash, limit)
+	if err != nil {
+		return nil, err
+	}
+
+	uploading, err := r.referringUploads(ctx, blobHash, limit-len(versions))
+	versions = append(versions, uploading...)
+	return versions, err
+}
+
+// referringVersions returns up to limit versions in an index that list a blob.
+func (r References) referringVersions(
+	ctx context.Context, index string, blobHash hash.Hash, limit int,
+) ([]Metadata, error) {
+	search := r.client.es.Search(index).
+		Query(entriesBetween(blobHash, blobHash).query("blobs")).
+		Sort("name", ascending).
+		Sort("version", ascending).
+		FetchSourceContext(withoutBlobLists()).
+		Size(limit)
+
+	found, err := r.client.runSearch(ctx, search)
+	if err != nil {
+		return nil, err
+	}
+
+	versions := make([]Metadata, len(found.Hits.Hits))
 	for i, hit := range found.Hits.Hits {
 		_ = json.Unmarshal(hit.Source, &versions[i]) // a damaged version needs its blob too
 	}
-	seen := ""
-	err = refs.client.eachRecord(ctx, between(blob, blob).query("blob"), func(records []Record) error {
-		for _, r := range records {
-			if r.Upload == seen || len(versions) == n {
+	return versions, nil
+}
+
+// referringUploads returns the objects of up to limit uploads in progress that have a blob as a
+// piece. With an error, it returns those that it has found so far.
+func (r References) referringUploads(ctx context.Context, blobHash hash.Hash, limit int) ([]Metadata, error) {
+	uploads := r.client.Uploads()
+	query := entriesBetween(blobHash, blobHash).query("blob")
+
+	var objects []Metadata
+	previousUpload := "" // the records of one upload come in a row
+	err := uploads.eachMatchingRecord(ctx, query, func(records []Record) error {
+		for _, record := range records {
+			if record.Upload == previousUpload || len(objects) == limit {
 				continue
 			}
-			seen = r.Upload
-			switch first, last, err := refs.client.Uploads().FirstAndLast(ctx, r.Upload); {
-			case err != nil && !errors.Is(err, ErrNotFound):
+			previousUpload = record.Upload
+
+			object, err := uploads.objectInProgress(ctx, record.Upload)
+			if err != nil {
 				return err
-			case err == nil && first.Object != nil && last.Object == nil && !last.Ended:
-				versions = append(versions, *first.Object)
+			}
+			if object != nil {
+				objects = append(objects, *object)
 			}
 		}
 		return nil
 	})
-	return versions, err
+	return objects, err
+}
+
+// objectInProgress returns the object that an upload is receiving. It returns nil if the upload is
+// complete, has ended or does not exist.
+func (u Uploads) objectInProgress(ctx context.Context, uploadID string) (*Metadata, error) {
+	first, last, err := u.FirstAndLast(ctx, uploadID)
+	if errors.Is(err, ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	isComplete := last.Object != nil
+	if isComplete || last.Ended {
+		return nil, nil
+	}
+	return first.Object, nil
 }

@@ -13,7 +13,7 @@ type report struct{ Pass int }
 
 // TestDocumentChangesOnlyFromWhatWasRead checks that no process overwrites a change that it has not seen.
 func TestDocumentChangesOnlyFromWhatWasRead(t *testing.T) {
-	c, ctx := start(t).client(t), t.Context()
+	c, ctx := newServer(t).client(t), t.Context()
 	one, other := c.Maintenance("report"), c.Maintenance("report")
 	var got report
 	require.NoError(t, one.Load(ctx, &got))
@@ -30,13 +30,13 @@ func TestDocumentChangesOnlyFromWhatWasRead(t *testing.T) {
 
 // TestReportIsDeleted checks that a lost report is not taken for a store that has never had maintenance.
 func TestReportIsDeleted(t *testing.T) {
-	s := start(t)
+	s := newServer(t)
 	running := s.client(t)
 	require.NoError(t, running.Maintenance("report").Save(t.Context(), report{1}))
 	s.send(t, http.MethodDelete, "/@-maintenance", "")
 	for _, c := range []*es.Client{running, s.client(t)} {
-		requireUnavailable(t, c.Maintenance("report").Load(t.Context(), &report{}), lost)
-		requireUnavailable(t, c.Maintenance("report").Save(t.Context(), report{2}), lost)
+		requireUnavailable(t, c.Maintenance("report").Load(t.Context(), &report{}), lostAdvice)
+		requireUnavailable(t, c.Maintenance("report").Save(t.Context(), report{2}), lostAdvice)
 	}
 	s.requireMissing(t, "/@-maintenance")
 }

@@ -4,107 +4,163 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 
 	"github.com/olivere/elastic/v7"
 )
 
-// versionFields are the fields that searches can use. Other fields are stored, but not indexed. Names are keywords: if
-// they were text, a search would match single words.
+// versionFields are the fields that searches can use. Other fields are stored, but not indexed.
+// Names are keywords: if they were text, a search would match single words.
 const versionFields = `{
 	"name": {"type": "keyword"}, "version": {"type": "long"}, "size": {"type": "long"}, "hash": {"type": "keyword"},
 	"blobs": {"type": "keyword"}, "removedBlobs": {"type": "keyword"}, "removedAt": {"type": "long"}
 }`
 
-// index is what this package needs to know about an index.
-type index struct {
+// indexInfo is the part of Elasticsearch's description of an index that this package needs.
+type indexInfo struct {
 	Mappings struct {
 		Meta       struct{ Store string } `json:"_meta"`
 		Properties map[string]struct{ Type string }
 	}
 }
 
-// Ready returns nil if the index exists and has the right mapping. It creates the index if the store is new.
+// hasField reports whether a field is in the mapping, the schema of the index.
+func (info indexInfo) hasField(name string) bool {
+	return info.Mappings.Properties[name].Type != ""
+}
+
+// Ready returns nil if the index exists and has the right mapping. It creates the index if the
+// store is new.
 func (c *Client) Ready(ctx context.Context) error {
-	found, err := c.open(ctx, c.index, versionFields)
+	info, err := c.openIndex(ctx, c.index, versionFields)
 	if err != nil {
 		return err
 	}
-	if c.store.Load() == nil { // the service is starting
-		c.prepareUploads(ctx)
+
+	if c.storeID.Load() == nil { // the service is starting
+		c.Uploads().createIndexEarly(ctx)
 	}
-	c.store.Store(fmt.Sprintf("%.200s/%s", c.index, found.Mappings.Meta.Store))
+
+	storeID := fmt.Sprintf("%.200s/%s", c.index, info.Mappings.Meta.Store)
+	c.storeID.Store(storeID)
 	return nil
 }
 
-// Store returns the identity of the store, which is created with the index. Until it is known, Store calls Ready.
+// Store returns the identity of the store, which is created with the index. Until it is known,
+// Store calls Ready.
 func (c *Client) Store(ctx context.Context) (string, error) {
-	if c.store.Load() == nil {
+	if c.storeID.Load() == nil {
 		if err := c.Ready(ctx); err != nil {
 			return "", err
 		}
 	}
-	return c.store.Load().(string), nil
+	return c.storeID.Load().(string), nil
 }
 
-// open returns a usable index. It creates the index with these fields if it has never existed.
-func (c *Client) open(ctx context.Context, name, fields string) (index, error) {
-	_, seen := c.opened.Load(name)
-	indices, err := c.describe(ctx, name)
-	if elastic.IsNotFound(err) && !seen {
-		if err := c.createIfNew(ctx, name, fields); err != nil {
-			return index{}, convertError("create the index "+name, err)
+// openIndex checks that an index can be used, and returns its description. It creates the index
+// with these searchable fields if it has never existed.
+func (c *Client) openIndex(ctx context.Context, name, fields string) (indexInfo, error) {
+	_, openedBefore := c.openedIndices.Load(name)
+
+	indices, err := c.describeIndices(ctx, name)
+	if elastic.IsNotFound(err) && !openedBefore {
+		if err := c.createIndexIfNew(ctx, name, fields); err != nil {
+			return indexInfo{}, convertError("create the index "+name, err)
 		}
-		indices, err = c.describe(ctx, name)
+		indices, err = c.describeIndices(ctx, name)
 	}
 	if err != nil {
-		return index{}, convertError("show the index "+name, err)
+		return indexInfo{}, convertError("show the index "+name, err)
 	}
-	found, err := c.check(name, indices)
-	if err == nil {
-		err = c.addFields(ctx, name, fields, found)
-	}
-	if err == nil && !seen {
-		c.prepare(ctx, name)
-		c.opened.Store(name, true)
-	}
-	return found, err
-}
 
-// addFields makes those fields searchable that the index of an earlier chapter lacks.
-func (c *Client) addFields(ctx context.Context, name, fields string, found index) error {
-	var missing map[string]any
-	err := json.Unmarshal([]byte(fields), &missing)
-	maps.DeleteFunc(missing, func(field string, _ any) bool { return found.Mappings.Properties[field].Type != "" })
-	if len(missing) > 0 {
-		_, err = c.es.PutMapping().Index(name).BodyJson(map[string]any{"properties": missing}).Do(ctx)
-	}
-	return convertError("add fields to the mapping of "+name, err)
-}
-
-// describe returns the index with this name or, if the name is an alias, the indices behind it.
-func (c *Client) describe(ctx context.Context, name string) (indices map[string]index, err error) {
-	answer, err := c.es.PerformRequest(ctx, elastic.PerformRequestOptions{Method: http.MethodGet, Path: "/" + name})
+	realName, err := onlyIndex(name, indices)
 	if err != nil {
+		return indexInfo{}, err
+	}
+
+	info := indices[realName]
+	if err := c.checkMapping(name, info); err != nil {
+		return indexInfo{}, err
+	}
+	if err := c.addMissingFields(ctx, name, fields, info); err != nil {
+		return indexInfo{}, convertError("add fields to the mapping of "+name, err)
+	}
+
+	if !openedBefore {
+		c.prepareIndex(ctx, name)
+		c.openedIndices.Store(name, true)
+	}
+	return info, nil
+}
+
+// addMissingFields makes those fields searchable that the index of an earlier chapter lacks.
+func (c *Client) addMissingFields(ctx context.Context, name, fields string, info indexInfo) error {
+	var wanted map[string]any
+	if err := json.Unmarshal([]byte(fields), &wanted); err != nil {
+		return err
+	}
+
+	missing := map[string]any{}
+	for field, definition := range wanted {
+		if !info.hasField(field) {
+			missing[field] = definition
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+
+	mapping := map[string]any{"properties": missing}
+	_, err := c.es.PutMapping().Index(name).BodyJson(mapping).Do(ctx)
+	return err
+}
+
+// describeIndices returns the index with this name or, if the name is an alias, the indices behind
+// it. The keys are their real names.
+func (c *Client) describeIndices(ctx context.Context, name string) (map[string]indexInfo, error) {
+	var indices map[string]indexInfo
+	if err := c.requestJSON(ctx, http.MethodGet, "/"+name, &indices); err != nil {
 		return nil, err
 	}
-	err = json.Unmarshal(answer.Body, &indices)
-	return indices, err
+	return indices, nil
 }
 
-// check returns the only index behind a name, or an error if this chapter cannot use it.
-func (c *Client) check(name string, indices map[string]index) (found index, err error) {
-	for _, behind := range indices {
-		found = behind
+// requestJSON sends a request without a body, and decodes the response into result.
+func (c *Client) requestJSON(ctx context.Context, method, path string, result any) error {
+	response, err := c.es.PerformRequest(ctx, elastic.PerformRequestOptions{Method: method, Path: path})
+	if err != nil {
+		return err
 	}
-	switch fields := found.Mappings.Properties; {
-	case len(indices) != 1: // IDs are unique only within one index
-		err = unusable("%s is an alias of %d indices: it must have exactly one", name, len(indices))
-	case name == c.index && fields["name"].Type != "keyword":
-		err = unusable("index %s stores names as analysed text, not as keywords: set ES_INDEX to another name", name)
-	case name == c.index && fields["blobs"].Type == "": // from chapter 8 on, its blobs would look like orphans
-		err = unusable("index %s belongs to chapter 5 or earlier: its versions do not list their blobs", name)
+	return json.Unmarshal(response.Body, result)
+}
+
+// onlyIndex returns the real name of the one index that name stands for. An alias of several
+// indices is an error, because IDs are unique only within one index.
+func onlyIndex(name string, indices map[string]indexInfo) (string, error) {
+	var realNames []string
+	for realName := range indices {
+		realNames = append(realNames, realName)
 	}
-	return found, err
+
+	if len(realNames) != 1 {
+		return "", unusableIndex("%s is an alias of %d indices: it must have exactly one", name, len(realNames))
+	}
+	return realNames[0], nil
+}
+
+// checkMapping returns an error if this chapter cannot use an index.
+func (c *Client) checkMapping(name string, info indexInfo) error {
+	holdsVersions := name == c.index
+	nameIsKeyword := info.Mappings.Properties["name"].Type == "keyword"
+
+	if holdsVersions && !nameIsKeyword {
+		return unusableIndex(
+			"index %s stores names as analysed text, not as keywords: set ES_INDEX to another name", name)
+	}
+	if holdsVersions && !info.hasField("blobs") {
+		// From chapter 8 on, maintenance removes the blobs that no version lists.
+		return unusableIndex(
+			"index %s belongs to chapter 5 or earlier: its versions do not list their blobs", name)
+	}
+	return nil
 }

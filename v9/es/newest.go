@@ -6,73 +6,123 @@ import (
 	"slices"
 )
 
-// Newest returns the newest version of an object that was not removed, or ErrNotFound. In both cases, last is the
-// highest number in use.
-//
-// If that number is a tombstone, Newest reads downwards. Meanwhile others may add and remove versions, so it then reads
-// the version it has found and the next free number again. If neither has changed, the version is the newest, because
-// the tombstones between them stay tombstones.
-func (c *Client) Newest(ctx context.Context, name string) (newest Metadata, last int64, err error) {
+// Newest returns the newest version of an object that was not removed, or ErrNotFound. In both
+// cases, highest is the highest number in use, which may belong to a tombstone.
+func (c *Client) Newest(ctx context.Context, name string) (newest Metadata, highest int64, err error) {
 	for {
-		if newest, err = c.Latest(ctx, name); err != nil || !newest.Removed {
-			return newest, newest.Version, err
-		}
-		last, newest = newest.Version, Metadata{}
-		for m, err := range c.Before(ctx, name, last) {
-			if err != nil {
-				return Metadata{}, 0, err
-			}
-			newest = m
-			break
-		}
-		switch again, err := c.versions(ctx, name, newest.Version, last+1); {
-		case err != nil:
+		latest, err := c.Latest(ctx, name)
+		if err != nil {
 			return Metadata{}, 0, err
-		case len(again) == 0 && newest.Version == 0:
-			return Metadata{}, last, ErrNotFound
-		case len(again) == 1 && again[0].Version == newest.Version && !again[0].Removed:
-			return again[0], last, nil
+		}
+		if !latest.Removed {
+			return latest, latest.Version, nil
+		}
+
+		candidate, err := c.newestNumberBelow(ctx, name, latest.Version)
+		if err != nil {
+			return Metadata{}, 0, err
+		}
+
+		// Meanwhile others may have added and removed versions, so read the candidate and the next
+		// free number again. If neither has changed, the candidate is the newest, because the
+		// tombstones between them stay tombstones. Otherwise start over.
+		found, err := c.getVersions(ctx, name, candidate, latest.Version+1)
+		if err != nil {
+			return Metadata{}, 0, err
+		}
+		if candidate == 0 && len(found) == 0 {
+			return Metadata{}, latest.Version, ErrNotFound
+		}
+
+		onlyCandidate := len(found) == 1 && found[0].Version == candidate
+		if onlyCandidate && !found[0].Removed {
+			return found[0], latest.Version, nil
 		}
 	}
 }
 
-// Before yields the remaining versions below a number that is in use, the newest first. An error ends the sequence.
+// newestNumberBelow returns the number of the newest remaining version below a number, or 0.
+func (c *Client) newestNumberBelow(ctx context.Context, name string, below int64) (int64, error) {
+	for version, err := range c.Before(ctx, name, below) {
+		if err != nil {
+			return 0, err
+		}
+		return version.Version, nil
+	}
+	return 0, nil
+}
+
+// Before yields the versions below a number that is in use, the newest first. It skips tombstones.
+// An error ends the sequence.
 func (c *Client) Before(ctx context.Context, name string, below int64) iter.Seq2[Metadata, error] {
 	return func(yield func(Metadata, error) bool) {
-		for next := below - 1; next > 0; {
-			var numbers []int64
-			for ; next > 0 && len(numbers) < pageSize; next-- {
-				numbers = append(numbers, next)
-			}
-			page, err := c.versions(ctx, name, numbers...)
-			page = slices.DeleteFunc(page, func(m Metadata) bool { return m.Removed })
-			if err == nil && len(page) == 0 && next > 0 { // a million more tombstones may follow, and a search skips them
-				if err = c.refresh(ctx, c.index); err == nil {
-					next, err = c.search(ctx, name, next+1)
-				}
-			}
+		from := below - 1
+		for from > 0 {
+			page, next, err := c.readDownwards(ctx, name, from)
 			if err != nil {
 				yield(Metadata{}, err)
 				return
 			}
-			for _, m := range page {
-				if !yield(m, nil) {
+
+			for _, version := range page {
+				if !yield(version, nil) {
 					return
 				}
 			}
+			from = next
 		}
 	}
 }
 
-// versions returns the versions and tombstones with these numbers, in order, skipping those that do not exist.
-func (c *Client) versions(ctx context.Context, name string, numbers ...int64) (found []Metadata, err error) {
-	docs, err := c.getAll(ctx, c.index, numbers, func(n int64) string { return Metadata{Name: name, Version: n}.id() })
+// readDownwards reads a page of the versions from, from-1, and so on, and leaves out tombstones.
+// next is the number at which the next page begins, or 0 after the last page.
+func (c *Client) readDownwards(ctx context.Context, name string, from int64) (page []Metadata, next int64, err error) {
+	next = max(from-pageSize, 0)
+	var numbers []int64
+	for number := from; number > next; number-- {
+		numbers = append(numbers, number)
+	}
+
+	page, err = c.getVersions(ctx, name, numbers...)
+	if err != nil {
+		return nil, 0, err
+	}
+	page = slices.DeleteFunc(page, isTombstone)
+	if len(page) > 0 || next == 0 {
+		return page, next, nil
+	}
+
+	// The page had only tombstones. A million more may follow, and a search skips them.
+	if err := c.refresh(ctx, c.index); err != nil {
+		return nil, 0, err
+	}
+	next, err = c.searchHighestNumber(ctx, name, next+1)
+	if err != nil {
+		return nil, 0, err
+	}
+	return nil, next, nil
+}
+
+func isTombstone(version Metadata) bool {
+	return version.Removed
+}
+
+// getVersions returns the versions and tombstones with these numbers, in order, skipping those that
+// do not exist.
+func (c *Client) getVersions(ctx context.Context, name string, numbers ...int64) ([]Metadata, error) {
+	idOf := func(number int64) string { return versionID(name, number) }
+	docs, err := c.getNumbered(ctx, c.index, numbers, idOf)
+	if err != nil {
+		return nil, err
+	}
+
+	var versions []Metadata
 	for _, doc := range docs {
-		m, err := decode(doc.Id, doc.Source)
+		version, err := decodeVersion(doc.Id, doc.Source)
 		if err != nil {
 			return nil, err
 		}
-		found = append(found, m)
+		versions = append(versions, version)
 	}
-	return found, err
+	return versions, nil
 }

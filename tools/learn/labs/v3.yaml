@@ -7,7 +7,7 @@ labs:
     write: {es: [Client.Latest]}
     read:
       - file: es/documents.go
-        names: [Client.search, Client.Version]
+        names: [Client.searchNewest, Client.Version]
         why: {en: two ways to read a version, zh: 读取版本的两种办法}
       - file: es/metadata.go
         names: [Metadata]
@@ -15,12 +15,12 @@ labs:
     hints:
       - en: A search misses what was written in the last second. A read by ID (Version) does not, but it needs the number.
         zh: 搜索看不到最近一秒写入的文档。按 ID 读取（Version）看得到，但是要先知道版本号。
-      - en: Start from the version that search returns and read later ones until the next one is ErrNotFound. One by one is correct, and slow if there are thousands.
-        zh: 从 search 返回的版本开始，往后读，直到下一个版本是 ErrNotFound。一个一个读是对的，但是有几千个新版本时会很慢。
+      - en: Start from the version that searchNewest returns and read later ones until the next one is ErrNotFound. One by one is correct, and slow if there are thousands.
+        zh: 从 searchNewest 返回的版本开始，往后读，直到下一个版本是 ErrNotFound。一个一个读是对的，但是有几千个新版本时会很慢。
       - en: Double the step while versions exist, and halve it when one is missing. When even the very next version is missing, you have the newest. If that is version 0, return ErrNotFound.
         zh: 版本存在时步长加倍，不存在时减半。连紧接着的那个版本都不存在时，手里的就是最新版本。如果它的版本号是 0，就返回 ErrNotFound。
-      - en: Return any other error of search or Version. It does not mean that a version is missing.
-        zh: search 或 Version 的其他错误都要返回：出错不等于版本不存在。
+      - en: Return any other error of searchNewest or Version. It does not mean that a version is missing.
+        zh: searchNewest 或 Version 的其他错误都要返回：出错不等于版本不存在。
     test: {es: [TestLatestOfManyNewVersions, TestLatestAfterErrors]}
     wrong:
       - name: the search is believed
@@ -28,7 +28,7 @@ labs:
       - name: the first missing version ends it
         replace: ["step /= 2", "step = 0"]
       - name: version 0 exists
-        replace: ["return newest, ErrNotFound", "return newest, nil"]
+        replace: ["return Metadata{}, ErrNotFound", "return Metadata{}, nil"]
       - name: an error counts as a missing version
         replace: ["errors.Is(err, ErrNotFound)", "err != nil"]
 
@@ -55,8 +55,8 @@ labs:
         replace: ["!errors.Is(err, ErrExists)", "true"]
       - name: the loser takes it for a success
         replace:
-          - "err = c.Create(ctx, m)"
-          - "if err = c.Create(ctx, m); errors.Is(err, ErrExists) { return m.Version, nil }"
+          - "metadata.Version++"
+          - "return metadata.Version, nil"
       - name: a new object is an error
         replace: ["err != nil && !errors.Is(err, ErrNotFound)", "err != nil"]
       - name: there is no timeout
