@@ -10,12 +10,14 @@ import (
 	"gostore/common/httpd"
 )
 
-// Linux reports a failed write to only one fsync. The next one may succeed although the data is lost. So Dir remembers
-// the failure, and commits nothing until the disk has worked again for a while.
+// Linux reports a failed write to only one fsync. The next one may succeed although the data is
+// lost. So Dir remembers the failure, and commits nothing until the disk has worked again for a
+// while.
 
 const (
-	// recoveryTime is how long a disk must pass all probes after its first failure. The time doubles with each further
-	// one, up to maxDoublings times, because a disk may pass the probes and still fail real commits.
+	// recoveryTime is how long a disk must pass all probes after its first failure. The time
+	// doubles with each further one, up to maxDoublings times, because a disk may pass the probes
+	// and still fail real commits.
 	recoveryTime = 5 * time.Second
 	maxDoublings = 6
 )
@@ -26,76 +28,118 @@ type failure struct {
 	time time.Time
 }
 
-// Failure returns a 503 from a failed fsync until Watch finds that the disk works again. Check it before you
-// acknowledge a file that already exists. It makes no system call.
+// Failure returns a 503 after an fsync has failed, until Watch finds that the disk works again.
+// Check it before you acknowledge a file that already exists. It makes no system call.
 func (d *Dir) Failure() error {
-	if f := d.failed.Load(); f != nil {
-		return httpd.Unavailable("the disk takes no new files, because a write or fsync has failed: %v", f.err)
+	last := d.lastFailure.Load()
+	if last == nil {
+		return nil
 	}
-	return nil
+	return httpd.Unavailable("the disk takes no new files, because a write or fsync has failed: %v", last.err)
 }
 
-// noteFailure records err if it means that the disk has failed. A full or read-only disk has not. It returns err
-// joined with Failure, because the fsync of another commit may have received the error that was meant for this one.
+// noteFailure records err if it means that the disk has failed. A full or read-only disk has not.
+//
+// It returns err joined with Failure. So it may return an error even if err is nil: the fsync of
+// another commit may have received the error that was meant for this one.
 func (d *Dir) noteFailure(err error) error {
-	var call *os.PathError
-	noSpace := errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS)
+	var pathErr *os.PathError
+	isFromSync := errors.As(err, &pathErr) && pathErr.Op == "sync"
+
 	if errors.Is(err, syscall.EIO) {
-		d.failed.Store(&failure{syscall.EIO, time.Now()})
-	} else if errors.As(err, &call) && call.Op == "sync" && !noSpace {
-		d.failed.Store(&failure{call.Err, time.Now()})
+		d.lastFailure.Store(&failure{err: syscall.EIO, time: time.Now()})
+	} else if isFromSync && !isFullOrReadOnly(err) {
+		d.lastFailure.Store(&failure{err: pathErr.Err, time: time.Now()})
 	}
+
 	return errors.Join(d.Failure(), err)
 }
 
-// probe writes a byte to the disk, and returns the error of its fsync. It blocks if the disk hangs. After a failure it
-// also tries what a commit needs, because the disk may fail only for new files or for directories.
-func (d *Dir) probe() (unsynced error) {
-	_, err := d.lock.WriteAt([]byte{0}, 0)
-	unsynced = d.lock.Sync()
-	_ = d.noteFailure(errors.Join(unsynced, err)) // measure finds out whether the disk is full or read-only
-	last := d.failed.Load()
-	if last == nil {
-		return unsynced
+func isFullOrReadOnly(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS)
+}
+
+// probe writes a byte to the disk, to find out whether it has failed or recovered. It returns the
+// error of the fsync, and blocks if the disk hangs.
+func (d *Dir) probe() error {
+	_, writeErr := d.lock.WriteAt([]byte{0}, 0)
+	syncErr := d.lock.Sync()
+	_ = d.noteFailure(errors.Join(syncErr, writeErr)) // the caller checks for a full or read-only disk
+
+	if last := d.lastFailure.Load(); last != nil {
+		d.tryToRecover(last)
 	}
-	if err := errors.Join(d.syncNewFile(), d.syncDirs()); err != nil {
-		_ = d.noteFailure(err)
-	} else if time.Since(last.time) >= recoveryTime<<min(d.recoveries, maxDoublings) {
-		d.recoveries++
-		d.failed.CompareAndSwap(last, nil) // unless a commit has just failed
+	return syncErr
+}
+
+// tryToRecover forgets the last failure if it is old enough and the disk works. It tries all that a
+// commit needs, because the disk may fail only for new files or for directories.
+func (d *Dir) tryToRecover(last *failure) {
+	fileErr := d.syncNewFile()
+	dirsErr := d.syncDirs()
+	if err := errors.Join(fileErr, dirsErr); err != nil {
+		_ = d.noteFailure(err) // the next probe tries again
+		return
 	}
-	return unsynced
+
+	doublings := min(d.recoveries, maxDoublings)
+	wait := recoveryTime << doublings
+	if time.Since(last.time) < wait {
+		return
+	}
+
+	d.recoveries++
+	d.lastFailure.CompareAndSwap(last, nil) // unless a commit has just failed
 }
 
 // syncNewFile writes and fsyncs a temporary file, and removes it.
 func (d *Dir) syncNewFile() error {
-	f, err := os.CreateTemp(d.temp, "*")
+	file, err := os.CreateTemp(d.temp, "*")
 	if err != nil {
 		return err
 	}
-	_, err = f.Write([]byte{0})
-	return errors.Join(f.Sync(), err, f.Close(), os.Remove(f.Name()))
+
+	// All steps run: any of them may reveal a failure, and the file must not stay.
+	_, writeErr := file.Write([]byte{0})
+	syncErr := file.Sync()
+	closeErr := file.Close()
+	removeErr := os.Remove(file.Name())
+
+	// The fsync's error comes first, because only the first os.PathError is examined for a failure.
+	return errors.Join(syncErr, writeErr, closeErr, removeErr)
 }
 
-// syncDirs makes the names in the root and in objects/ durable.
+// syncDirs makes the names in the root and in objects/ durable. It goes on after an error, because
+// a harmless one must not hide a failure of the disk.
 func (d *Dir) syncDirs() error {
-	return errors.Join(SyncDir(filepath.Dir(d.objects)), SyncDir(d.objects), d.syncPartitions())
+	rootErr := SyncDir(filepath.Dir(d.objects))
+	objectsErr := SyncDir(d.objects)
+	partitionsErr := d.syncPartitions()
+	return errors.Join(rootErr, objectsErr, partitionsErr)
 }
 
-// CommitOrUndo makes the file durable and then visible as name. If that fails after the rename, it removes the file.
-// Otherwise a store that skips files it already has would find it on a retry, although its name is not durable. The
-// caller must prevent concurrent changes to the name.
+// CommitOrUndo makes the file durable and then visible as name. If that fails after the rename, it
+// removes the file. Otherwise a store that skips files it already has would find it on a retry,
+// although its name is not durable. The caller must prevent concurrent changes to the name.
 func (t *Temp) CommitOrUndo(name string) error {
 	written, err := t.file.Stat()
 	if err != nil {
-		return errors.Join(err, t.Drop())
+		dropErr := t.Drop()
+		return errors.Join(err, dropErr)
 	}
-	if err = t.Commit(name); err == nil {
+
+	if err := t.Commit(name); err != nil {
+		removeErr := removeIfSame(t.dir.path(name), written)
+		return errors.Join(err, removeErr)
+	}
+	return nil
+}
+
+// removeIfSame removes path if it is known to be a name of file.
+func removeIfSame(path string, file os.FileInfo) error {
+	found, err := os.Lstat(path)
+	if err != nil || !os.SameFile(file, found) {
 		return nil
 	}
-	path := t.dir.path(name)
-	if now, missing := os.Lstat(path); missing == nil && os.SameFile(written, now) {
-		err = errors.Join(err, os.Remove(path))
-	}
-	return err
+	return os.Remove(path)
 }

@@ -13,15 +13,24 @@ import (
 	"time"
 )
 
-// From chapter 8 on, a file is in the partition that its first two hex digits name: objects/ab/ab12….0. A directory
-// returns its names in no order, so a sorted list needs all of them in memory. A partition has only 1/256 of them.
+// From chapter 8 on, a file is in the partition that its first two hex digits name:
+// objects/ab/ab12….0. A directory returns its names in no order, so a sorted list needs all of them
+// in memory. A partition has only 1/256 of them.
 
 const partitionCount = 256
 
-// ErrPartitioned is returned by Names, which would otherwise take a root with partitions for an empty one.
+// partitionDigits is the length of a partition's name.
+const partitionDigits = 2
+
+// smallDirBytes is the size up to which a directory is quick to read.
+const smallDirBytes = 16 << 10
+
+// ErrPartitioned is returned by Names, which would otherwise take a root with partitions for an
+// empty one.
 var ErrPartitioned = errors.New("STORE_ROOT has partitions: it belongs to chapter 8 or later")
 
-// partition is the state of one directory in objects/. The first commit that needs the directory creates it.
+// partition is the state of one directory in objects/. The first commit that needs the directory
+// creates it.
 type partition struct {
 	mu      sync.Mutex
 	durable bool // objects/ was synced while the directory existed
@@ -29,141 +38,228 @@ type partition struct {
 
 // partitionOf returns the number of the partition of a name, and whether the name has one.
 func partitionOf(name string) (int, bool) {
-	digits := name[:min(2, len(name))]
-	n, err := strconv.ParseUint(digits, 16, 8)
-	return int(n), err == nil && len(digits) == 2 && digits == strings.ToLower(digits)
+	if len(name) < partitionDigits {
+		return 0, false
+	}
+
+	digits := name[:partitionDigits]
+	number, err := strconv.ParseUint(digits, 16, 8)
+	if err != nil || digits != strings.ToLower(digits) {
+		return 0, false
+	}
+	return int(number), true
 }
 
 // path returns where the file called name belongs.
 func (d *Dir) path(name string) string {
-	if _, ok := partitionOf(name); ok && d.partitioned {
-		return filepath.Join(d.objects, name[:2], name)
+	_, hasPartition := partitionOf(name)
+	if d.partitioned && hasPartition {
+		return filepath.Join(d.objects, name[:partitionDigits], name)
 	}
 	return filepath.Join(d.objects, name)
 }
 
-// refusingPartitions returns a func that calls do with an entry of objects/, or returns ErrPartitioned for a partition.
-func (d *Dir) refusingPartitions(do func(name string) error) func(name string) error {
-	return func(name string) error {
-		if _, ok := partitionOf(name); ok && len(name) == 2 {
-			if info, err := os.Stat(filepath.Join(d.objects, name)); err == nil && info.IsDir() {
-				return ErrPartitioned
-			}
-		}
-		return do(name)
+// isPartitionName reports whether name consists of two hex digits in lower case.
+func isPartitionName(name string) bool {
+	_, hasPartition := partitionOf(name)
+	return hasPartition && len(name) == partitionDigits
+}
+
+// isPartition reports whether an entry of objects/ is the directory of a partition.
+func (d *Dir) isPartition(name string) bool {
+	if !isPartitionName(name) {
+		return false
 	}
+
+	info, err := os.Stat(filepath.Join(d.objects, name))
+	return err == nil && info.IsDir()
 }
 
 // UsePartitions makes d keep its files in partitions. Call it before d is used concurrently.
 //
-// It first calls check with each name in objects/ itself, which check can Open, and changes nothing if check fails.
-// Then it moves the files that are ours into their partitions. Each move is one rename, so after a crash or an error
-// the next call continues. If a partition has the name already, that file stays and the other one is quarantined.
-func (d *Dir) UsePartitions(check func(name string) error, ours func(name string) bool) error {
+// It first calls check with each name in objects/ itself, which check can Open, and changes nothing
+// if check fails. Then it moves the files that are ours into their partitions. Each move is one
+// rename, so after a crash or an error the next call continues. If a partition has the name
+// already, that file stays and the other one is quarantined.
+func (d *Dir) UsePartitions(check func(name string) error, isOurs func(name string) bool) error {
 	d.partitioned = false
-	if err := d.namesIn(d.objects, check); err != nil {
+	if err := d.eachNameIn(d.objects, check); err != nil {
 		return err
 	}
-	for moved := true; moved; { // reading a directory that changes may miss names
-		// This also syncs what a crashed process has renamed. A disk that has failed still serves reads.
-		err := d.noteFailure(errors.Join(d.eachPartition(SyncDir), SyncDir(d.objects)))
-		if err != nil && d.Failure() == nil {
+
+	// Reading a directory that changes may miss names, so repeat until nothing is left to move.
+	for {
+		if err := d.syncMoves(); err != nil {
 			return err
 		}
-		moved = false
-		err = d.namesIn(d.objects, func(name string) error {
-			if _, ok := partitionOf(name); !ok || !ours(name) {
-				return nil
-			}
-			moved = true
-			return d.moveToPartition(name)
-		})
+
+		moved, err := d.moveAllToPartitions(isOurs)
 		if err != nil {
 			return fmt.Errorf("cannot move the files in STORE_ROOT/objects into partitions: "+
 				"make the disk writable, free some space, and start again: %w", err)
 		}
+		if moved == 0 {
+			break
+		}
 	}
+
 	d.partitioned = true
 	return nil
 }
 
-func (d *Dir) moveToPartition(name string) error {
-	if err := errors.Join(d.Failure(), d.makePartition(name)); err != nil {
-		return err
+// syncMoves makes the moves into partitions durable, including those of a process that crashed.
+func (d *Dir) syncMoves() error {
+	partitionsErr := d.eachPartition(SyncDir)
+	objectsErr := SyncDir(d.objects)
+
+	err := d.noteFailure(errors.Join(partitionsErr, objectsErr))
+	if d.Failure() != nil {
+		return nil // a disk that has failed still serves reads
 	}
-	to := filepath.Join(d.objects, name[:2], name)
-	if _, err := os.Lstat(to); err == nil {
-		return d.Quarantine(name)
-	} else if !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	return os.Rename(filepath.Join(d.objects, name), to)
+	return err
 }
 
-// prepare makes the directory of a new file durable. Otherwise a power cut could take it away with all its files.
-func (d *Dir) prepare(name string) error {
+// moveAllToPartitions reads objects/ once, moves our files into their partitions, and returns how
+// many it has moved.
+func (d *Dir) moveAllToPartitions(isOurs func(name string) bool) (int, error) {
+	moved := 0
+	err := d.eachNameIn(d.objects, func(name string) error {
+		_, hasPartition := partitionOf(name)
+		if !hasPartition || !isOurs(name) {
+			return nil
+		}
+
+		moved++
+		return d.moveToPartition(name)
+	})
+	if err != nil {
+		return 0, err
+	}
+	return moved, nil
+}
+
+// moveToPartition moves a file from objects/ into its partition. If the partition has that name
+// already, it quarantines the file instead.
+func (d *Dir) moveToPartition(name string) error {
+	diskErr := d.Failure()
+	partitionErr := d.makePartition(name)
+	if err := errors.Join(diskErr, partitionErr); err != nil {
+		return err
+	}
+
+	from := filepath.Join(d.objects, name)
+	to := filepath.Join(d.objects, name[:partitionDigits], name)
+
+	_, err := os.Lstat(to)
+	if errors.Is(err, os.ErrNotExist) {
+		return os.Rename(from, to)
+	}
+	if err != nil {
+		return err
+	}
+	return d.Quarantine(name)
+}
+
+// preparePartition makes the directory of a new file durable. Otherwise a power cut could take it
+// away with all its files.
+func (d *Dir) preparePartition(name string) error {
 	if !d.partitioned {
 		return nil
 	}
 	return d.makePartition(name)
 }
 
+// makePartition makes sure that the partition for the file called name exists and is durable.
 func (d *Dir) makePartition(name string) error {
-	n, ok := partitionOf(name)
-	if !ok {
+	number, hasPartition := partitionOf(name)
+	if !hasPartition {
 		return fmt.Errorf("%.80q belongs to no partition", name)
 	}
-	p, path := &d.partitions[n], filepath.Join(d.objects, name[:2])
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	path := filepath.Join(d.objects, name[:partitionDigits])
+
+	state := &d.partitions[number]
+	state.mu.Lock()
+	defer state.mu.Unlock()
+
 	_, err := os.Stat(path)
-	if err = d.orGone(err); errors.Is(err, os.ErrNotExist) {
-		p.durable, err = false, os.Mkdir(path, 0o755)
+	err = d.explainMissing(err)
+	if errors.Is(err, os.ErrNotExist) {
+		state.durable = false
+		err = os.Mkdir(path, 0o755)
 	}
-	if err == nil && !p.durable {
-		err = SyncDir(d.objects)
-		p.durable = err == nil
+	if err != nil {
+		return err
 	}
-	return err
+
+	if state.durable {
+		return nil
+	}
+	if err := SyncDir(d.objects); err != nil {
+		return err
+	}
+	state.durable = true
+	return nil
 }
 
 // Partitions returns the partitions that exist, sorted, or ErrGone if the root is gone.
-func (d *Dir) Partitions() (partitions []string, err error) {
+func (d *Dir) Partitions() ([]string, error) {
+	var partitions []string
 	for _, name := range d.possiblePartitions() {
 		info, err := os.Stat(filepath.Join(d.objects, name))
-		if err != nil && !errors.Is(err, os.ErrNotExist) {
+		if errors.Is(err, os.ErrNotExist) {
+			continue
+		}
+		if err != nil {
 			return nil, err
 		}
-		if err == nil && info.IsDir() {
+
+		if info.IsDir() {
 			partitions = append(partitions, name)
 		}
 	}
-	return partitions, d.present()
+
+	if err := d.checkRoot(); err != nil {
+		return nil, err
+	}
+	return partitions, nil
 }
 
-// possiblePartitions returns the sorted names to try. It reads objects/ only if that is small, because a directory
-// that once had millions of names stays slow to read.
-func (d *Dir) possiblePartitions() (names []string) {
-	if info, err := os.Stat(d.objects); err == nil && info.Size() <= 16<<10 {
-		if entries, err := os.ReadDir(d.objects); err == nil {
-			for _, entry := range entries {
-				if _, ok := partitionOf(entry.Name()); ok && len(entry.Name()) == 2 {
-					names = append(names, entry.Name())
-				}
-			}
-			return names
-		}
+// possiblePartitions returns the sorted names of the partitions that may exist. It reads objects/
+// only if that is small, because a directory that once had millions of names stays slow to read.
+func (d *Dir) possiblePartitions() []string {
+	info, err := os.Stat(d.objects)
+	if err != nil || info.Size() > smallDirBytes {
+		return allPartitionNames()
 	}
-	for n := range partitionCount {
-		names = append(names, fmt.Sprintf("%02x", n))
+
+	entries, err := os.ReadDir(d.objects)
+	if err != nil {
+		return allPartitionNames()
+	}
+
+	var names []string
+	for _, entry := range entries {
+		if isPartitionName(entry.Name()) {
+			names = append(names, entry.Name())
+		}
 	}
 	return names
 }
 
-// NamesIn calls do with the name of every file in a partition, in no particular order, until do returns an error. It
-// leaves out names that belong elsewhere. It returns an error if it may have missed some names.
+// allPartitionNames returns "00" to "ff".
+func allPartitionNames() []string {
+	var names []string
+	for number := range partitionCount {
+		names = append(names, fmt.Sprintf("%02x", number))
+	}
+	return names
+}
+
+// NamesIn calls do with the name of every file in a partition, in no particular order, until do
+// returns an error. It leaves out names that belong elsewhere. It returns an error if it may have
+// missed some names.
 func (d *Dir) NamesIn(partition string, do func(name string) error) error {
-	return d.namesIn(filepath.Join(d.objects, partition), func(name string) error {
+	return d.eachNameIn(filepath.Join(d.objects, partition), func(name string) error {
 		if !strings.HasPrefix(name, partition) {
 			return nil
 		}
@@ -174,10 +270,16 @@ func (d *Dir) NamesIn(partition string, do func(name string) error) error {
 // eachPartition calls do with the path of each partition, until do returns an error.
 func (d *Dir) eachPartition(do func(path string) error) error {
 	partitions, err := d.Partitions()
-	for i := 0; i < len(partitions) && err == nil; i++ {
-		err = do(filepath.Join(d.objects, partitions[i]))
+	if err != nil {
+		return err
 	}
-	return err
+
+	for _, name := range partitions {
+		if err := do(filepath.Join(d.objects, name)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // syncPartitions makes the names in all partitions durable.
@@ -188,8 +290,8 @@ func (d *Dir) syncPartitions() error {
 	return d.eachPartition(SyncDir)
 }
 
-// partitionsWritable returns an error if the process may not create files in some partition.
-func (d *Dir) partitionsWritable() error {
+// checkPartitionsWritable returns an error if the process may not create files in some partition.
+func (d *Dir) checkPartitionsWritable() error {
 	if !d.partitioned {
 		return nil
 	}
@@ -201,24 +303,47 @@ func (d *Dir) partitionsWritable() error {
 	})
 }
 
-// FollowPartitions is Follow for a root with partitions. It calls changed only with those that may have changed.
+// FollowPartitions calls changed with each partition in which files may have been added or removed.
+// If changed fails, it is called again. FollowPartitions returns when ctx is done.
 func (w *Watched) FollowPartitions(ctx context.Context, changed func(partition string) error) {
-	leavable(ctx, func() {
-		var seen map[string]time.Time // modification times at the last call; missing: call again
+	runUntilDone(ctx, func() {
+		var reported map[string]time.Time // modification times, by path
 		for ctx.Err() == nil {
-			start, next := time.Now(), map[string]time.Time{}
-			_ = w.dir.eachPartition(func(path string) error { // after an error, the next round calls again
-				if info, err := os.Stat(path); err == nil {
-					now := info.ModTime()
-					settled := time.Since(now) >= changeDoubt
-					if now.Equal(seen[path]) || changed(filepath.Base(path)) == nil && settled {
-						next[path] = now
-					}
-				}
+			start := time.Now()
+
+			// After an error, partitions are missing from next, so the next round reports them.
+			next := map[string]time.Time{}
+			_ = w.dir.eachPartition(func(path string) error {
+				next[path] = reportPartitionChange(path, reported[path], changed)
 				return ctx.Err()
 			})
-			seen = next
-			sleep(ctx, max(probeInterval, followShare*time.Since(start)))
+			reported = next
+
+			sleepAfterListing(ctx, time.Since(start))
 		}
 	})
+}
+
+// reportPartitionChange calls changed, unless the partition at path still has the modification time
+// that was reported last. It returns the time to pass next. That is zero if changed must be called
+// again in any case.
+func reportPartitionChange(path string, reported time.Time, changed func(partition string) error) time.Time {
+	info, err := os.Stat(path)
+	if err != nil {
+		return time.Time{}
+	}
+
+	modified := info.ModTime()
+	if modified.Equal(reported) {
+		return reported
+	}
+
+	isRecent := time.Since(modified) < modTimeResolution
+	if err := changed(filepath.Base(path)); err != nil {
+		return time.Time{}
+	}
+	if isRecent {
+		return time.Time{} // the next change may get the same modification time
+	}
+	return modified
 }

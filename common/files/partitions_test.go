@@ -14,91 +14,117 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func usePartitions(d *Dir) error {
-	ours := func(name string) bool { return filepath.Ext(name) == ".0" }
-	return d.UsePartitions(func(string) error { return nil }, ours)
+// usePartitions moves the files whose names end in ".0" into partitions.
+func usePartitions(dir *Dir) error {
+	acceptAll := func(string) error { return nil }
+	isOurs := func(name string) bool { return filepath.Ext(name) == ".0" }
+	return dir.UsePartitions(acceptAll, isOurs)
 }
 
-// plant writes files below objects/. Each contains its path.
-func plant(t *testing.T, d *Dir, paths ...string) {
+// writeFiles writes files below objects/. Each contains its path.
+func writeFiles(t *testing.T, dir *Dir, paths ...string) {
 	t.Helper()
 	for _, path := range paths {
-		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(d.objects, path)), 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(d.objects, path), []byte(path), 0o644))
+		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir.objects, path)), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(dir.objects, path), []byte(path), 0o644))
 	}
 }
 
 func TestPartitionsAreCreatedWhenNeeded(t *testing.T) {
 	root := t.TempDir()
-	d := open(t, root)
-	require.NoError(t, usePartitions(d))
-	require.Empty(t, ls(t, root, "objects"))
-	for range 2 {
-		require.NoError(t, os.RemoveAll(filepath.Join(d.objects, "ab")))
-		require.NoError(t, save(d, "ab1.0", strings.NewReader("content")))
-		require.Equal(t, []string{"ab1.0"}, ls(t, root, "objects/ab"))
-	}
-	require.NoError(t, d.Quarantine("ab1.0"))
-	require.Equal(t, []string{"ab1.0"}, ls(t, root, "quarantine"))
-	require.Error(t, save(d, "other", strings.NewReader("it would never be listed")))
-	require.Empty(t, ls(t, root, "temp"))
+	dir := openRoot(t, root)
+	require.NoError(t, usePartitions(dir))
+	require.Empty(t, listDir(t, root, "objects"))
 
-	require.NoError(t, d.Close())
-	require.ErrorIs(t, open(t, root).Names(func(string) error { return nil }), ErrPartitioned)
+	for range 2 { // also after the partition has been removed
+		require.NoError(t, os.RemoveAll(filepath.Join(dir.objects, "ab")))
+		require.NoError(t, save(dir, "ab1.0", strings.NewReader("content")))
+		require.Equal(t, []string{"ab1.0"}, listDir(t, root, "objects/ab"))
+	}
+
+	require.NoError(t, dir.Quarantine("ab1.0"))
+	require.Equal(t, []string{"ab1.0"}, listDir(t, root, "quarantine"))
+
+	// A file that belongs to no partition would never be listed.
+	require.Error(t, save(dir, "other", strings.NewReader("content")))
+	require.Empty(t, listDir(t, root, "temp"))
+
+	require.NoError(t, dir.Close())
+	withoutPartitions := openRoot(t, root)
+	err := withoutPartitions.Names(func(string) error { return nil })
+	require.ErrorIs(t, err, ErrPartitioned)
 }
 
-// TestFlatFilesMove is refused by its check, then stopped halfway by a file in the way, and then completes the move.
+// TestFlatFilesMove checks that the files of a root move into partitions, even after two failures.
 func TestFlatFilesMove(t *testing.T) {
 	root := t.TempDir()
-	d := open(t, root)
-	plant(t, d, "ab1.0", "ab2.0", "ab/ab2.0", "cd1.0", "cd", "ab-foreign", "zz.0")
-	before, refused := ls(t, root, "objects"), errors.New("another format")
-	require.ErrorIs(t, d.UsePartitions(func(string) error { return refused }, nil), refused)
-	require.Equal(t, before, ls(t, root, "objects"))
+	dir := openRoot(t, root)
+	writeFiles(t, dir, "ab1.0", "ab2.0", "ab/ab2.0", "cd1.0", "cd", "ab-foreign", "zz.0")
+	before := listDir(t, root, "objects")
 
-	require.ErrorContains(t, usePartitions(d), "cannot move the files")
-	require.NoError(t, os.Remove(filepath.Join(d.objects, "cd")))
-	require.NoError(t, usePartitions(d))
-	require.ElementsMatch(t, []string{"ab", "cd", "ab-foreign", "zz.0"}, ls(t, root, "objects"))
-	requireContent(t, d, "ab1.0", "ab1.0")
-	requireContent(t, d, "cd1.0", "cd1.0")
-	requireContent(t, d, "ab2.0", "ab/ab2.0")
-	require.Equal(t, []string{"ab2.0"}, ls(t, root, "quarantine"))
+	// If the check fails, nothing moves.
+	checkErr := errors.New("another format")
+	err := dir.UsePartitions(func(string) error { return checkErr }, nil)
+	require.ErrorIs(t, err, checkErr)
+	require.Equal(t, before, listDir(t, root, "objects"))
+
+	// The file "cd" is in the way of a partition.
+	require.ErrorContains(t, usePartitions(dir), "cannot move the files")
+	require.NoError(t, os.Remove(filepath.Join(dir.objects, "cd")))
+
+	require.NoError(t, usePartitions(dir))
+	require.ElementsMatch(t, []string{"ab", "cd", "ab-foreign", "zz.0"}, listDir(t, root, "objects"))
+	requireContent(t, dir, "ab1.0", "ab1.0")
+	requireContent(t, dir, "cd1.0", "cd1.0")
+	requireContent(t, dir, "ab2.0", "ab/ab2.0")
+	require.Equal(t, []string{"ab2.0"}, listDir(t, root, "quarantine"))
 }
 
 func TestFollowPartitions(t *testing.T) {
 	root := t.TempDir()
-	d := open(t, root)
-	require.NoError(t, usePartitions(d))
+	dir := openRoot(t, root)
+	require.NoError(t, usePartitions(dir))
+
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		var calls sync.Map
-		add := func(path string) {
-			plant(t, d, path)
-			require.NoError(t, os.Chtimes(filepath.Join(d.objects, path[:2]), time.Now(), time.Now()))
+
+		addFile := func(path string) {
+			writeFiles(t, dir, path)
+			touch(t, filepath.Join(dir.objects, filepath.Dir(path)))
 		}
-		requireReported := func(want ...string) {
-			t.Helper()
-			time.Sleep(changeDoubt + 2*probeInterval)
-			var got []string
-			for partition := range calls.Range {
-				got = append(got, partition.(string))
-			}
-			calls.Clear()
-			require.ElementsMatch(t, want, got)
-		}
-		add("ab/ab1.0")
-		add("cd/cd1.0")
-		go NewWatched(d).FollowPartitions(ctx, func(p string) error { calls.Store(p, true); return nil })
-		requireReported("ab", "cd")
-		requireReported()
-		add("cd/cd2.0")
-		add("ef/ef1.0")
-		requireReported("cd", "ef")
+		addFile("ab/ab1.0")
+		addFile("cd/cd1.0")
+
+		var reported sync.Map
+		go NewWatched(dir).FollowPartitions(ctx, func(partition string) error {
+			reported.Store(partition, true)
+			return nil
+		})
+		require.ElementsMatch(t, []string{"ab", "cd"}, awaitReports(&reported))
+		require.Empty(t, awaitReports(&reported))
+
+		addFile("cd/cd2.0")
+		addFile("ef/ef1.0")
+		require.ElementsMatch(t, []string{"cd", "ef"}, awaitReports(&reported))
+
 		require.NoError(t, os.Rename(root, root+".gone"))
-		requireReported()
+		require.Empty(t, awaitReports(&reported))
+
 		require.NoError(t, os.Rename(root+".gone", root))
-		requireReported("ab", "cd", "ef")
+		require.ElementsMatch(t, []string{"ab", "cd", "ef"}, awaitReports(&reported))
 	})
+}
+
+// awaitReports gives FollowPartitions time to notice changes. Then it removes the partitions from
+// reported, and returns them.
+func awaitReports(reported *sync.Map) []string {
+	time.Sleep(modTimeResolution + 2*probeInterval)
+
+	var partitions []string
+	for partition := range reported.Range {
+		partitions = append(partitions, partition.(string))
+	}
+	reported.Clear()
+	return partitions
 }

@@ -14,140 +14,179 @@ import (
 
 func TestTempIsVisibleAfterCommit(t *testing.T) {
 	root := t.TempDir()
-	d := open(t, root)
-	temp, err := d.Create(-1)
+	dir := openRoot(t, root)
+	temp, err := dir.Create(-1)
 	require.NoError(t, err)
+
 	for _, chunk := range []string{"one, ", "", "two"} {
 		n, err := temp.Append(strings.NewReader(chunk))
 		require.NoError(t, err)
 		require.EqualValues(t, len(chunk), n)
 	}
-	requireHas(t, d, "name", false)
+	requireHas(t, dir, "name", false)
+
 	require.NoError(t, temp.Commit("name"))
-	requireContent(t, d, "name", "one, two")
-	require.Empty(t, ls(t, root, "temp"))
+	requireContent(t, dir, "name", "one, two")
+	require.Empty(t, listDir(t, root, "temp"))
 }
 
 func TestDroppedTempIsRemoved(t *testing.T) {
 	root := t.TempDir()
-	d := open(t, root)
-	temp, err := d.Create(-1)
+	dir := openRoot(t, root)
+	temp, err := dir.Create(-1)
 	require.NoError(t, err)
+
 	require.NoError(t, temp.Drop())
-	require.Empty(t, ls(t, root, "temp"))
+	require.Empty(t, listDir(t, root, "temp"))
+}
+
+func TestDropRemovesAfterCloseHasFailed(t *testing.T) {
+	root := t.TempDir()
+	dir := openRoot(t, root)
+	temp := tempWith(t, dir, "content")
+	require.NoError(t, temp.file.Close()) // so that the next Close fails
+
+	require.ErrorIs(t, temp.Drop(), os.ErrClosed)
+	require.Empty(t, listDir(t, root, "temp"))
 }
 
 func TestNames(t *testing.T) {
-	d := open(t, t.TempDir())
-	want := map[string]bool{}
+	dir := openRoot(t, t.TempDir())
+	var want []string
 	for i := range 50 {
 		name := fmt.Sprint(i)
-		require.NoError(t, save(d, name, strings.NewReader("")))
-		want[name] = true
+		require.NoError(t, save(dir, name, strings.NewReader("")))
+		want = append(want, name)
 	}
-	got := map[string]bool{}
-	require.NoError(t, d.Names(func(name string) error { got[name] = true; return nil }))
-	require.Equal(t, want, got)
-	enough := errors.New("enough")
-	require.ErrorIs(t, d.Names(func(string) error { return enough }), enough)
+
+	var got []string
+	err := dir.Names(func(name string) error {
+		got = append(got, name)
+		return nil
+	})
+	require.NoError(t, err)
+	require.ElementsMatch(t, want, got)
+
+	stopErr := errors.New("enough")
+	err = dir.Names(func(string) error { return stopErr })
+	require.ErrorIs(t, err, stopErr)
 }
 
 func TestQuarantine(t *testing.T) {
 	root := t.TempDir()
-	d := open(t, root)
-	require.NoError(t, d.Quarantine("name"))
+	dir := openRoot(t, root)
+	quarantined := filepath.Join(root, "quarantine", "name")
+	require.NoError(t, dir.Quarantine("name"), "a missing file must not be an error")
+
 	for _, content := range []string{"first", "second"} {
-		require.NoError(t, save(d, "name", strings.NewReader(content)))
-		require.NoError(t, d.Quarantine("name"))
-		requireHas(t, d, "name", false)
-		moved, err := os.ReadFile(filepath.Join(root, "quarantine", "name"))
-		require.NoError(t, err)
-		require.Equal(t, content, string(moved))
+		require.NoError(t, save(dir, "name", strings.NewReader(content)))
+		require.NoError(t, dir.Quarantine("name"))
+		requireHas(t, dir, "name", false)
+		requireFile(t, quarantined, content)
 	}
-	require.NoError(t, d.Quarantine("name"))
-	require.FileExists(t, filepath.Join(root, "quarantine", "name"), "the earlier one stays")
+
+	require.NoError(t, dir.Quarantine("name"))
+	require.FileExists(t, quarantined, "quarantining a missing file has removed the earlier one")
 }
 
-// A directory in objects/ can be quarantined too. Files and directories replace each other in quarantine/.
+// A directory in objects/ can be quarantined too. Files and directories replace each other in
+// quarantine/.
 func TestQuarantineOfDirectory(t *testing.T) {
 	root := t.TempDir()
-	d := open(t, root)
-	object, moved := filepath.Join(root, "objects", "name"), filepath.Join(root, "quarantine", "name")
+	dir := openRoot(t, root)
+	object := filepath.Join(root, "objects", "name")
+	quarantined := filepath.Join(root, "quarantine", "name")
+
 	for range 2 {
 		require.NoError(t, os.MkdirAll(filepath.Join(object, "inside"), 0o755))
-		require.NoError(t, d.Quarantine("name"))
-		require.DirExists(t, filepath.Join(moved, "inside"))
+		require.NoError(t, dir.Quarantine("name"))
+		require.DirExists(t, filepath.Join(quarantined, "inside"))
 	}
-	require.NoError(t, save(d, "name", strings.NewReader("file")))
-	require.NoError(t, d.Quarantine("name"))
-	require.FileExists(t, moved)
+
+	require.NoError(t, save(dir, "name", strings.NewReader("file")))
+	require.NoError(t, dir.Quarantine("name"))
+	require.FileExists(t, quarantined)
+
 	require.NoError(t, os.MkdirAll(filepath.Join(object, "inside"), 0o755))
-	require.NoError(t, d.Quarantine("name"))
-	require.DirExists(t, filepath.Join(moved, "inside"))
+	require.NoError(t, dir.Quarantine("name"))
+	require.DirExists(t, filepath.Join(quarantined, "inside"))
 }
 
 func TestQuarantineAtTheSameTime(t *testing.T) {
 	root := t.TempDir()
-	d := open(t, root)
-	require.NoError(t, save(d, "name", strings.NewReader("corrupt")))
-	var moving errgroup.Group
+	dir := openRoot(t, root)
+	require.NoError(t, save(dir, "name", strings.NewReader("corrupt")))
+
+	var callers errgroup.Group
 	for range 16 {
-		moving.Go(func() error { return d.Quarantine("name") })
+		callers.Go(func() error { return dir.Quarantine("name") })
 	}
-	require.NoError(t, moving.Wait())
+
+	require.NoError(t, callers.Wait())
 	require.FileExists(t, filepath.Join(root, "quarantine", "name"))
 }
 
-// TestReplaceLeavesNoGap opens a file again and again while it is being replaced. It must always exist.
+// TestReplaceLeavesNoGap opens a file again and again while it is being replaced. It must always
+// exist.
 func TestReplaceLeavesNoGap(t *testing.T) {
 	root := t.TempDir()
-	d := open(t, root)
-	require.NoError(t, save(d, "name", strings.NewReader("0")))
-	replaced := make(chan error, 1)
-	go func() {
-		var errs []error
-		for range 50 {
-			temp, err := d.Create(-1)
-			errs = append(errs, err, temp.Replace("name"))
+	dir := openRoot(t, root)
+	require.NoError(t, save(dir, "name", strings.NewReader("0")))
+
+	result := make(chan error, 1)
+	go func() { result <- replaceOften(dir, "name") }()
+
+	for len(result) == 0 {
+		file, _, err := dir.Open("name")
+		require.NoError(t, err)
+		require.NoError(t, file.Close())
+	}
+
+	require.NoError(t, <-result)
+	require.FileExists(t, filepath.Join(root, "quarantine", "name"))
+}
+
+func replaceOften(dir *Dir, name string) error {
+	for range 50 {
+		temp, err := dir.Create(-1)
+		if err != nil {
+			return err
 		}
-		replaced <- errors.Join(errs...)
-	}()
-	for done := false; !done; {
-		select {
-		case err := <-replaced:
-			require.NoError(t, err)
-			done = true
-		default:
-			f, _, err := d.Open("name")
-			require.NoError(t, err)
-			require.NoError(t, f.Close())
+		if err := temp.Replace(name); err != nil {
+			return err
 		}
 	}
-	require.FileExists(t, filepath.Join(root, "quarantine", "name"))
+	return nil
 }
 
 // TestReplaceMissingAndDirectory replaces a missing file, then a directory.
 func TestReplaceMissingAndDirectory(t *testing.T) {
 	root := t.TempDir()
-	d := open(t, root)
-	replace := func(content string) {
-		temp, err := d.Create(-1)
-		require.NoError(t, err)
-		_, err = temp.Append(strings.NewReader(content))
-		require.NoError(t, err)
+	dir := openRoot(t, root)
+	object := filepath.Join(root, "objects", "name")
+	quarantined := filepath.Join(root, "quarantine", "name")
+
+	replaceWith := func(content string) {
+		temp := tempWith(t, dir, content)
 		require.NoError(t, temp.Replace("name"))
-		now, err := os.ReadFile(filepath.Join(root, "objects", "name"))
-		require.NoError(t, err)
-		require.Equal(t, content, string(now))
+		requireFile(t, object, content)
 	}
-	replace("first")
-	require.NoFileExists(t, filepath.Join(root, "quarantine", "name"))
-	require.NoError(t, os.Remove(filepath.Join(root, "objects", "name")))
-	require.NoError(t, os.Mkdir(filepath.Join(root, "objects", "name"), 0o755))
-	replace("second")
-	require.DirExists(t, filepath.Join(root, "quarantine", "name"))
-	replace("third")
-	kept, err := os.ReadFile(filepath.Join(root, "quarantine", "name"))
+
+	replaceWith("first")
+	require.NoFileExists(t, quarantined)
+
+	require.NoError(t, os.Remove(object))
+	require.NoError(t, os.Mkdir(object, 0o755))
+	replaceWith("second")
+	require.DirExists(t, quarantined)
+
+	replaceWith("third")
+	requireFile(t, quarantined, "second")
+}
+
+func requireFile(t *testing.T, path, wantContent string) {
+	t.Helper()
+	content, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.Equal(t, "second", string(kept))
+	require.Equal(t, wantContent, string(content))
 }

@@ -73,7 +73,7 @@ func TestProcessIDsAreNotPorts(t *testing.T) {
 
 func TestDeclarationsAreFound(t *testing.T) {
 	for name, first := range map[string]string{
-		"Dir.Save": "// Save stores", "Temp": "// Temp is", "Dir.create": "func (d *Dir) create",
+		"Dir.Save": "// Save stores", "Temp": "// Temp is", "Dir.createWithoutSpaceCheck": "func (d *Dir) create",
 		"errNotFile": "// errNotFile",
 	} {
 		lines, err := declaration("common/files/files.go", name)

@@ -8,13 +8,13 @@ labs:
     write: {files: [Temp.commitTo, SyncDir]}
     read:
       - file: files/files.go
-        names: [package, Dir, Temp, Dir.Create, Dir.create, Temp.Commit]
+        names: [package, Dir, Temp, Dir.Create, Dir.createWithoutSpaceCheck, Temp.Commit, Temp.abortCommit]
         why: {en: "where a temporary file comes from, and who commits it", zh: 临时文件从哪里来，由谁提交}
     hints:
       - en: os.Rename is atomic, so a reader sees the old file or the new one. But after a power cut the rename may be on disk and the bytes not.
         zh: os.Rename 是原子的，读到的不是旧文件就是新文件。但是断电以后，可能改名已经落盘，内容却没有。
-      - en: "In this order: sync the file, close it, rename it to path, and call SyncDir for the directory of path. If one of the first three fails, remove the temporary file. Its name is t.file.Name(). Close it in any case, and wrap errors with %w: callers look at the cause."
-        zh: 依次是：同步文件，关闭文件，改名为 path，再对 path 所在的目录调用 SyncDir。前三步有一步失败，就删除临时文件，它的名字是 t.file.Name()。无论成败都要关闭文件。包装错误要用 %w，因为调用者要看原因。
+      - en: "In this order: sync the file, close it, rename it to path, and call SyncDir for the directory of path. Its old name is t.file.Name(). Close it in any case. If one of the first three steps fails, call abortCommit: it removes the temporary file and wraps the error, because callers look at the cause."
+        zh: 依次是：同步文件，关闭文件，改名为 path，再对 path 所在的目录调用 SyncDir。临时文件的名字是 t.file.Name()。无论成败都要关闭文件。前三步有一步失败，就调用 abortCommit：它会删除临时文件并包装错误，让调用者能看到原因。
       - en: A directory is synced like a file. os.Open it, call Sync, close it.
         zh: 目录和文件一样同步：用 os.Open 打开，调用 Sync，然后关闭。
     test:
@@ -24,18 +24,18 @@ labs:
         replace: ["return SyncDir(filepath.Dir(path))", "return nil"]
       - name: fsync of the directory before the rename
         replace:
-          - "t.file.Close())"
-          - "t.file.Close(), SyncDir(filepath.Dir(path)))"
+          - "if err := os.Rename("
+          - "if err := SyncDir(filepath.Dir(path)); err != nil { return t.abortCommit(path, err) }\nif err := os.Rename("
           - "return SyncDir(filepath.Dir(path))"
           - "return nil"
       - name: no fsync of the file
-        replace: ["errors.Join(t.file.Sync(), t.file.Close())", "t.file.Close()"]
+        replace: ["t.file.Sync()", "error(nil)"]
       - name: the directory is only opened
-        replace: ["errors.Join(dir.Sync(), dir.Close())", "dir.Close()"]
+        replace: ["dir.Sync()", "error(nil)"]
       - name: the temporary file stays after an error
-        replace: [", os.Remove(t.file.Name()))", ")"]
+        replace: ["path); err != nil {\n\t\treturn t.abortCommit(path, err)", "path); err != nil {\n\t\treturn err"]
       - name: the directory stays open
-        replace: ["errors.Join(dir.Sync(), dir.Close())", "dir.Sync()"]
+        replace: ["dir.Close()", "error(nil)"]
 
   - title: {en: all or nothing, zh: 要么全部，要么没有}
     minutes: 5
@@ -60,13 +60,13 @@ labs:
         - TestSaveStreams
     wrong:
       - name: half a body is committed
-        replace: ["t.Drop())", "t.Commit(name))"]
+        replace: ["temp.Drop()", "temp.Commit(name)"]
       - name: half a body stays in temp
-        replace: [", t.Drop())", ")"]
+        replace: ["temp.Drop()", "error(nil)"]
       - name: the size is ignored
         replace: ["d.Create(size)", "d.Create(-1)"]
       - name: the body is read into memory
-        replace: ["if _, err := t.Append(body)", "all, err := io.ReadAll(body)\nif err == nil { _, err = t.Append(bytes.NewReader(all)) }\nif err := err"]
+        replace: ["if _, err := temp.Append(body)", "all, err := io.ReadAll(body)\nif err == nil { _, err = temp.Append(bytes.NewReader(all)) }\nif err := err"]
 
   - title: {en: PUT, zh: PUT}
     minutes: 10
