@@ -6,54 +6,76 @@ import (
 	"time"
 )
 
-// admitTimeout is how long a request waits for its turn.
+// admitTimeout is how long a request waits for its permits.
 const admitTimeout = 30 * time.Second
 
-// Admit limits the memory of a server. At most n requests run at the same time, not counting HEAD, DELETE and OPTIONS,
-// which need little memory. Further requests wait in line, before any of their body is read, and get a 503 after 30 s.
-// Choose n so that the server needs at most 256 MB, even with 2,000 clients.
-func Admit(n int, next http.Handler, log *slog.Logger) http.Handler {
-	log.Info("memory is bounded", "MB", 256, "requests at a time", n, "others wait", admitTimeout)
-	admitted := make(chan struct{}, n) // a channel serves its senders in order
+// memoryBudgetMB is how much memory the admitted requests of a server may need.
+const memoryBudgetMB = 256
+
+// Admit limits the memory of a server. At most limit requests run at the same time, not counting
+// HEAD, DELETE and OPTIONS, which need little memory. Further requests wait in line, before any of
+// their body is read, and get a 503 after 30 s. Choose limit so that the server needs at most
+// 256 MB, even with 2,000 clients.
+func Admit(limit int, next http.Handler, log *slog.Logger) http.Handler {
+	log.Info("memory is bounded", "MB", memoryBudgetMB, "requests at a time", limit, "others wait", admitTimeout)
+	semaphore := make(chan struct{}, limit) // a channel serves its senders in order
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		leave, err := Enter(w, r, admitted)
+		leave, err := Enter(w, r, semaphore)
 		if err != nil {
 			AsError(err).write(w)
 			return
 		}
 		defer leave()
+
 		next.ServeHTTP(w, r)
 	})
 }
 
-// Enter waits until the request has a permit from each semaphore, and returns a 503 after 30 s. HEAD, DELETE and
-// OPTIONS need none. leave frees the permits.
+// Enter waits until the request has a permit from each semaphore, and returns a 503 after 30 s.
+// HEAD, DELETE and OPTIONS need none. leave frees the permits.
 func Enter(w http.ResponseWriter, r *http.Request, semaphores ...chan struct{}) (leave func(), err error) {
-	var entered []chan struct{}
-	leave = func() {
-		for _, semaphore := range entered {
-			<-semaphore
-		}
+	if !needsPermit(r) {
+		return func() {}, nil
 	}
-	isLight := r.Method == http.MethodHead || r.Method == http.MethodDelete || r.Method == http.MethodOptions
-	if isLight && r.ContentLength == 0 { // with a body, it may be a PATCH in disguise: see X-HTTP-Method-Override
-		return leave, nil
-	}
-	waiting, timeout := record(w).waiting, time.After(admitTimeout)
+
+	waiting := recorderOf(w).waiting
 	waiting.Inc()
 	defer waiting.Dec()
+
+	timeout := time.After(admitTimeout)
+	var entered []chan struct{}
 	for _, semaphore := range semaphores {
 		select {
 		case semaphore <- struct{}{}:
 			entered = append(entered, semaphore)
-		case <-r.Context().Done(): // see untilAnswered
-			leave()
+		case <-r.Context().Done(): // in our servers, only a shutdown cancels a running request
+			freePermits(entered)
 			return nil, Unavailable("this server is shutting down: try another one, or try again")
 		case <-timeout:
-			leave()
+			freePermits(entered)
 			return nil, Unavailable("%d requests are in progress, and this one has waited for %v: try again",
 				cap(semaphore), admitTimeout)
 		}
 	}
-	return leave, nil
+
+	return func() { freePermits(entered) }, nil
+}
+
+// needsPermit reports whether a request may transfer an object, and so need much memory.
+func needsPermit(r *http.Request) bool {
+	switch r.Method {
+	case http.MethodHead, http.MethodDelete, http.MethodOptions:
+		// The header X-HTTP-Method-Override can turn a request with a body into a PATCH.
+		return r.ContentLength != 0
+	default:
+		return true
+	}
+}
+
+// freePermits frees one permit of each semaphore.
+func freePermits(semaphores []chan struct{}) {
+	for _, semaphore := range semaphores {
+		<-semaphore
+	}
 }

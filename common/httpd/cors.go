@@ -6,29 +6,36 @@ import (
 	"strings"
 )
 
-const corsPrefix = "Access-Control-"
-
-// CORS lets web pages from other origins use next. origins is a space-separated list; "*" allows all.
+// CORS lets web pages from other origins use next. origins is a space-separated list; "*" allows
+// all.
 func CORS(origins string, next http.Handler) http.Handler {
 	allowed := strings.Fields(origins)
 	if len(allowed) == 0 {
 		return next
 	}
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		header, origin := w.Header(), r.Header.Get("Origin")
+		header := w.Header()
 		header.Set("Vary", "Origin")
-		if origin != "" && (slices.Contains(allowed, origin) || slices.Contains(allowed, "*")) {
-			header.Set(corsPrefix+"Allow-Origin", origin)
-			header.Set(corsPrefix+"Expose-Headers", "*")
+
+		origin := r.Header.Get("Origin")
+		isAllowed := slices.Contains(allowed, origin) || slices.Contains(allowed, "*")
+		if origin != "" && isAllowed {
+			header.Set("Access-Control-Allow-Origin", origin)
+			header.Set("Access-Control-Expose-Headers", "*")
 		}
-		method := r.Header.Get(corsPrefix + "Request-Method")
-		if r.Method != http.MethodOptions || method == "" {
+
+		// With a preflight request, a browser asks whether it may send the real one.
+		method := r.Header.Get("Access-Control-Request-Method")
+		isPreflight := r.Method == http.MethodOptions && method != ""
+		if !isPreflight {
 			next.ServeHTTP(w, r)
 			return
 		}
-		// This is a preflight request. The browser ignores the response if the origin is not allowed.
-		header.Set(corsPrefix+"Allow-Methods", method)
-		header.Set(corsPrefix+"Allow-Headers", r.Header.Get(corsPrefix+"Request-Headers"))
+
+		// The browser ignores this response if the origin is not allowed.
+		header.Set("Access-Control-Allow-Methods", method)
+		header.Set("Access-Control-Allow-Headers", r.Header.Get("Access-Control-Request-Headers"))
 		w.WriteHeader(http.StatusNoContent)
 	})
 }

@@ -12,46 +12,56 @@ import (
 // statusClientLeft is the status that nginx logs if the client disconnects before the response.
 const statusClientLeft = 499
 
-// counted updates the metrics after each request.
-func counted(next http.Handler, counts metrics.HTTP) http.Handler {
+// withMetrics updates the metrics after each request.
+func withMetrics(next http.Handler, counts metrics.HTTP) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer := record(w)
-		answer.waiting = counts.Waiting
+		response := recorderOf(w)
+		response.waiting = counts.Waiting
+
 		start := time.Now()
 		counts.InFlight.Inc()
 		defer func() { // even if a panic cuts the connection
 			counts.InFlight.Dec()
 			counts.Answered(metrics.Request{
-				Handler: cmp.Or(answer.handler, "none"), Method: r.Method, Status: answer.outcome(),
-				Received: answer.received.Load(), Sent: answer.bytes, Took: time.Since(start),
+				Handler:  cmp.Or(response.handler, "none"),
+				Method:   r.Method,
+				Status:   response.outcome(),
+				Received: response.received.Load(),
+				Sent:     response.sent,
+				Took:     time.Since(start),
 			})
 		}()
+
 		if r.Body != http.NoBody {
-			r.Body = &receivedBody{r.Body, answer}
+			r.Body = &receivedBody{ReadCloser: r.Body, response: response}
 		}
-		next.ServeHTTP(answer, r)
+		next.ServeHTTP(response, r)
 	})
 }
 
-// outcome returns the status to report. For an interrupted response that is 499 if the client left, otherwise 500.
-func (a *recorder) outcome() int {
+// outcome returns the status to report. For an interrupted response that is 499 if the client left,
+// otherwise 500.
+func (rec *recorder) outcome() int {
 	switch {
-	case a.clientLeft():
+	case rec.clientLeft():
 		return statusClientLeft
-	case a.cut():
+	case rec.wasCut():
 		return http.StatusInternalServerError
+	case rec.status == 0: // the handler has written nothing
+		return http.StatusOK
+	default:
+		return rec.status
 	}
-	return cmp.Or(a.status, http.StatusOK)
 }
 
 // receivedBody counts the bytes of a request's body.
 type receivedBody struct {
 	io.ReadCloser
-	answer *recorder
+	response *recorder
 }
 
 func (b *receivedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
-	b.answer.received.Add(int64(n))
+	b.response.received.Add(int64(n))
 	return n, err
 }

@@ -32,45 +32,55 @@ func Unavailable(format string, args ...any) *Error {
 	return &Error{Status: http.StatusServiceUnavailable, Message: fmt.Sprintf(format, args...), RetryAfter: 1}
 }
 
-// withStatus is an error of another package that has its own status. The client gets the whole message, including the
-// text that other errors have wrapped around it.
+// withStatus is an error of another package that has its own status. The client gets the whole
+// message, including the text that other errors have wrapped around it.
 type withStatus interface{ HTTPStatus() int }
 
-// AsError returns the response for a handler's error. A full or read-only disk is a 507, and a lack of file
-// descriptors or memory a 503. Any other error without a status is a 500, with details only in the log.
+// AsError returns the response for a handler's error. A full or read-only disk is a 507, and a lack
+// of file descriptors or memory a 503. Any other error without a status is a 500, with details only
+// in the log.
 func AsError(err error) *Error {
-	var e *Error
-	var other withStatus
+	var response *Error
+	if errors.As(err, &response) {
+		return response
+	}
+
+	var statusErr withStatus
+	if errors.As(err, &statusErr) {
+		return Errorf(statusErr.HTTPStatus(), "%v", err)
+	}
+
 	switch {
-	case errors.As(err, &e):
-		return e
-	case errors.As(err, &other):
-		return Errorf(other.HTTPStatus(), "%v", err)
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return Errorf(http.StatusInsufficientStorage, "the disk is full")
 	case errors.Is(err, syscall.EROFS):
 		return Errorf(http.StatusInsufficientStorage, "the disk is read-only")
 	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE), errors.Is(err, syscall.ENOMEM):
 		return Unavailable("out of file descriptors or memory: try again")
+	default:
+		return Errorf(http.StatusInternalServerError, "internal error")
 	}
-	return Errorf(http.StatusInternalServerError, "internal error")
 }
 
-// IsUnavailable reports whether the response for err is a 503. That alone does not mean that data is missing or
-// corrupt.
+// IsUnavailable reports whether the response for err is a 503. That alone does not mean that data
+// is missing or corrupt.
 func IsUnavailable(err error) bool {
 	return err != nil && AsError(err).Status == http.StatusServiceUnavailable
 }
 
+// write sends e as the response.
 func (e *Error) write(w http.ResponseWriter) {
 	maps.Copy(w.Header(), e.Header)
 	if e.RetryAfter > 0 {
 		w.Header().Set("Retry-After", strconv.Itoa(e.RetryAfter))
 	}
+
 	if e.Body != "" {
 		w.WriteHeader(e.Status)
 		_, _ = io.WriteString(w, e.Body) // an error means that the client left
 		return
 	}
-	http.Error(w, strings.ReplaceAll(e.Message, "\n", "; "), e.Status) // errors.Join uses newlines
+
+	line := strings.ReplaceAll(e.Message, "\n", "; ") // errors.Join uses newlines
+	http.Error(w, line, e.Status)
 }

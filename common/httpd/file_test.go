@@ -12,37 +12,41 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fileTaker counts the chunks of a file that net/http could let the kernel send (sendfile).
-type fileTaker struct {
+// sendfileCounter counts the chunks of a file that net/http could let the kernel send (sendfile).
+type sendfileCounter struct {
 	*httptest.ResponseRecorder
-	files int
+	chunks int
 }
 
-func (f *fileTaker) ReadFrom(r io.Reader) (int64, error) {
-	if part, ok := r.(*io.LimitedReader); ok {
-		if _, ok := part.R.(*os.File); ok {
-			f.files++
+func (c *sendfileCounter) ReadFrom(r io.Reader) (int64, error) {
+	if chunk, ok := r.(*io.LimitedReader); ok {
+		if _, isFile := chunk.R.(*os.File); isFile {
+			c.chunks++
 		}
 	}
-	return io.Copy(f.ResponseRecorder, r)
+	return io.Copy(c.ResponseRecorder, r)
 }
 
-func (f *fileTaker) SetWriteDeadline(time.Time) error { return nil }
+func (c *sendfileCounter) SetWriteDeadline(time.Time) error { return nil }
 
 // TestSendFile checks that net/http gets the file itself, and that the sent bytes are counted.
 func TestSendFile(t *testing.T) {
+	const size = 512 << 10
 	path := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(path, make([]byte, 600<<10), 0o600))
-	f, err := os.Open(path)
+	file, err := os.Open(path)
 	require.NoError(t, err)
-	defer f.Close() // opened for reading
-	taker := &fileTaker{ResponseRecorder: httptest.NewRecorder()}
-	answer := record(taker)
-	require.NoError(t, SendFile(answer, f, 512<<10, time.Minute))
-	require.Equal(t, 2, taker.files, "chunks of 256 KiB")
-	require.EqualValues(t, 512<<10, answer.bytes)
-	require.Equal(t, 512<<10, taker.Body.Len())
-	require.Equal(t, http.StatusOK, answer.outcome())
+	defer file.Close() // opened for reading
 
-	require.ErrorIs(t, SendFile(answer, f, 512<<10, time.Minute), io.EOF, "the file has fewer bytes")
+	counter := &sendfileCounter{ResponseRecorder: httptest.NewRecorder()}
+	response := recorderOf(counter)
+	require.NoError(t, SendFile(response, file, size, time.Minute))
+
+	require.Equal(t, 2, counter.chunks, "net/http does not get the file itself, in chunks of 256 KiB")
+	require.EqualValues(t, size, response.sent)
+	require.Equal(t, size, counter.Body.Len())
+	require.Equal(t, http.StatusOK, response.outcome())
+
+	err = SendFile(response, file, size, time.Minute)
+	require.ErrorIs(t, err, io.EOF, "SendFile does not notice that the rest of the file is too short")
 }

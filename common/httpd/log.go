@@ -12,26 +12,29 @@ import (
 	"gostore/common/metrics"
 )
 
-// logged writes one log line after each request.
-func logged(next http.Handler, log *slog.Logger) http.Handler {
+// withLog writes one log line after each request.
+func withLog(next http.Handler, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer := record(w)
+		response := recorderOf(w)
 		start := time.Now()
-		defer func() { answer.log(r, log, time.Since(start)) }() // even if a panic cuts the connection
-		next.ServeHTTP(answer, r)
+		defer func() { // even if a panic cuts the connection
+			response.log(r, log, time.Since(start))
+		}()
+
+		next.ServeHTTP(response, r)
 	})
 }
 
 // Note adds a field to the log line of a request.
 func Note(w http.ResponseWriter, key, value string) {
-	answer := record(w)
-	answer.notes = append(answer.notes, slog.String(key, value))
+	response := recorderOf(w)
+	response.notes = append(response.notes, slog.String(key, value))
 }
 
-// record wraps w in a recorder, unless it is one already.
-func record(w http.ResponseWriter) *recorder {
-	if answer, ok := w.(*recorder); ok {
-		return answer
+// recorderOf wraps w in a recorder, unless it is one already.
+func recorderOf(w http.ResponseWriter) *recorder {
+	if response, ok := w.(*recorder); ok {
+		return response
 	}
 	return &recorder{ResponseWriter: w, waiting: &metrics.Gauge{}}
 }
@@ -39,29 +42,31 @@ func record(w http.ResponseWriter) *recorder {
 // recorder remembers the outcome of a request for Handler, the log and the metrics.
 type recorder struct {
 	http.ResponseWriter
-	waiting  *metrics.Gauge // requests that wait in Admit
-	handler  string         // name of the route, or ""
-	notes    []slog.Attr
-	status   int // 0 until the header has been written
-	bytes    int64
+	waiting *metrics.Gauge // the server's requests that wait for a permit
+	handler string         // name of the route, or ""
+	notes   []slog.Attr    // more fields for the log line
+
+	status   int          // 0 until the header has been written
+	sent     int64        // bytes of the response's body
 	received atomic.Int64 // bytes of the request's body
 	err      error        // returned by the handler
-	failed   error        // returned by a write
+	writeErr error        // returned by a write
 }
 
-func (a *recorder) WriteHeader(status int) {
+func (rec *recorder) WriteHeader(status int) {
 	if status >= http.StatusOK { // 1xx responses are not final
-		a.status = status
+		rec.status = status
 	}
-	a.ResponseWriter.WriteHeader(status)
+	rec.ResponseWriter.WriteHeader(status)
 }
 
-func (a *recorder) Write(p []byte) (int, error) {
-	a.begun()
-	n, err := a.ResponseWriter.Write(p)
-	a.bytes += int64(n)
+func (rec *recorder) Write(p []byte) (int, error) {
+	rec.markBegun()
+
+	n, err := rec.ResponseWriter.Write(p)
+	rec.sent += int64(n)
 	if err != nil {
-		a.failed = err
+		rec.writeErr = err
 	}
 	return n, err
 }
@@ -69,56 +74,81 @@ func (a *recorder) Write(p []byte) (int, error) {
 // fileRecorder adds ReadFrom to a recorder, so that io.Copy can hand it a whole file.
 type fileRecorder struct{ *recorder }
 
-func (a fileRecorder) ReadFrom(f io.Reader) (int64, error) {
-	a.begun()
-	n, err := io.Copy(a.ResponseWriter, f)
-	a.bytes += n
+func (rec fileRecorder) ReadFrom(file io.Reader) (int64, error) {
+	rec.markBegun()
+
+	n, err := io.Copy(rec.ResponseWriter, file)
+	rec.sent += n
 	if err != nil {
-		a.failed = err
+		rec.writeErr = err
 	}
 	return n, err
 }
 
 // Unwrap gives http.ResponseController access to the original writer.
-func (a *recorder) Unwrap() http.ResponseWriter { return a.ResponseWriter }
+func (rec *recorder) Unwrap() http.ResponseWriter { return rec.ResponseWriter }
 
-func (a *recorder) begun() {
-	if a.status == 0 {
-		a.status = http.StatusOK
+// markBegun records the 200 that net/http sends if the handler has not chosen a status.
+func (rec *recorder) markBegun() {
+	if rec.status == 0 {
+		rec.status = http.StatusOK
 	}
 }
 
-// clientLeft reports whether a write failed because the client closed the connection. A client that has only
-// stopped reading is still there.
-func (a *recorder) clientLeft() bool {
-	return a.failed != nil && !errors.Is(a.failed, os.ErrDeadlineExceeded)
+// clientLeft reports whether a write failed because the client closed the connection. A client that
+// has only stopped reading is still there.
+func (rec *recorder) clientLeft() bool {
+	return rec.writeErr != nil && !errors.Is(rec.writeErr, os.ErrDeadlineExceeded)
 }
 
-// cut reports whether the handler failed after it had sent a success status.
-func (a *recorder) cut() bool { return a.err != nil && a.status < http.StatusBadRequest }
+// wasCut reports whether the handler failed after it had sent a success status.
+func (rec *recorder) wasCut() bool { return rec.err != nil && rec.status < http.StatusBadRequest }
 
-func (a *recorder) log(r *http.Request, log *slog.Logger, took time.Duration) {
-	a.begun() // an empty response is a 200 too
+// log writes the log line of a finished request.
+func (rec *recorder) log(r *http.Request, log *slog.Logger, took time.Duration) {
+	rec.markBegun() // an empty response is a 200 too
+
 	attrs := []slog.Attr{
-		slog.String("method", r.Method), slog.String("path", r.URL.EscapedPath()), slog.Int("status", a.status),
-		slog.Int64("bytes", a.bytes), slog.Duration("took", took), slog.String("from", r.RemoteAddr),
+		slog.String("method", r.Method),
+		slog.String("path", r.URL.EscapedPath()),
+		slog.Int("status", rec.status),
+		slog.Int64("bytes", rec.sent),
+		slog.Duration("took", took),
+		slog.String("from", r.RemoteAddr),
 	}
-	attrs = append(attrs, a.notes...)
-	if a.err != nil {
-		attrs = append(attrs, slog.String("error", a.err.Error()))
+	attrs = append(attrs, rec.notes...)
+	if rec.err != nil {
+		attrs = append(attrs, slog.String("error", rec.err.Error()))
 	}
-	level, message := a.level(r)
+
+	level, message := rec.levelAndMessage(r)
 	log.LogAttrs(r.Context(), level, message, attrs...)
 }
 
-func (a *recorder) level(r *http.Request) (level slog.Level, message string) {
+// levelAndMessage returns how to log a finished request.
+func (rec *recorder) levelAndMessage(r *http.Request) (slog.Level, string) {
 	switch {
-	case isHealthCheck(r), (isScrape(r) || r.URL.Path == "/maintenance/clock") && a.status == http.StatusOK:
-		return slog.LevelDebug, "request" // these arrive every few seconds
-	case a.clientLeft():
+	case isRoutine(r, rec.status):
+		return slog.LevelDebug, "request"
+	case rec.clientLeft():
 		return slog.LevelInfo, "client left"
-	case a.status >= http.StatusInternalServerError, a.cut():
+	case rec.status >= http.StatusInternalServerError, rec.wasCut():
 		return slog.LevelWarn, "request"
+	default:
+		return slog.LevelInfo, "request"
 	}
-	return slog.LevelInfo, "request"
+}
+
+// isRoutine reports whether such a request arrives every few seconds, and would flood the log.
+func isRoutine(r *http.Request, status int) bool {
+	switch r.URL.Path {
+	case "/healthz":
+		return r.Method == http.MethodGet || r.Method == http.MethodHead
+	case "/metrics":
+		return r.Method == http.MethodGet && status == http.StatusOK
+	case "/maintenance/clock":
+		return status == http.StatusOK
+	default:
+		return false
+	}
 }
