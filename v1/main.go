@@ -1,5 +1,5 @@
-// Command v1 is chapter 1: an object store in one process. An object is a name and bytes; clients PUT and GET it
-// over HTTP.
+// Command v1 is chapter 1: an object store in one process. An object is a name and bytes; clients
+// PUT and GET it over HTTP.
 //
 //	LISTEN_ADDRESS=:8888 STORE_ROOT=/tmp/store go run .
 package main
@@ -15,7 +15,8 @@ import (
 	"gostore/common/service"
 )
 
-// maxBodies is the maximum number of objects transferred at the same time. Each takes about 100 KB of memory.
+// maxBodies is the maximum number of objects transferred at the same time. Each takes about 100 KB
+// of memory.
 const maxBodies = 512
 
 func main() {

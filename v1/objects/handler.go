@@ -23,39 +23,44 @@ func Handler(dir *files.Dir) http.Handler {
 	}
 }
 
-// put streams the body to disk and returns when it is durable. If two PUTs of one name run at the same time, the
-// one that ends last wins.
+// put streams the body to disk and returns when it is durable. If two PUTs of one name run at the
+// same time, the one that ends last wins.
 func put(dir *files.Dir, w http.ResponseWriter, r *http.Request) error {
-	file, err := fileOf(r)
+	fileName, err := fileOf(r)
 	if err != nil {
 		return err
 	}
 	if err := httpd.NoPartialPut(r); err != nil {
 		return err
 	}
-	return dir.Save(file, httpd.NewBody(w, r), r.ContentLength)
+
+	body := httpd.NewBody(w, r)
+	return dir.Save(fileName, body, r.ContentLength)
 }
 
 // get handles GET and HEAD. The error is a 404 if there is no such object.
 func get(dir *files.Dir, w http.ResponseWriter, r *http.Request) error {
-	file, err := fileOf(r)
+	fileName, err := fileOf(r)
 	if err != nil {
 		return err
 	}
-	f, size, err := dir.Open(file)
+
+	file, size, err := dir.Open(fileName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return httpd.Errorf(http.StatusNotFound, "there is no such object")
 	}
 	if err != nil {
 		return err
 	}
-	defer f.Close() // opened for reading
+	defer file.Close() // opened for reading
+
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	return httpd.Send(w, f, size)
+
+	return httpd.Send(w, file, size)
 }
 
 // fileOf returns the file name of the object in a request's path.

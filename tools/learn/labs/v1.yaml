@@ -95,8 +95,8 @@ labs:
         replace: ["httpd.NewBody(w, r)", "r.Body"]
       - name: the error of Save is ignored
         replace:
-          - "return dir.Save(file, httpd.NewBody(w, r), r.ContentLength)"
-          - "_ = dir.Save(file, httpd.NewBody(w, r), r.ContentLength); return nil"
+          - "return dir.Save(fileName, body, r.ContentLength)"
+          - "_ = dir.Save(fileName, body, r.ContentLength); return nil"
 
   - title: {en: GET, zh: GET}
     minutes: 10
@@ -126,9 +126,9 @@ labs:
         replace: ['httpd.Errorf(http.StatusNotFound, "there is no such object")', "err"]
       - name: HEAD does not look at the disk
         replace:
-          - "f, size, err := dir.Open(file)"
-          - "if r.Method == http.MethodHead { return nil }; f, size, err := dir.Open(file)"
+          - "file, size, err := dir.Open(fileName)"
+          - "if r.Method == http.MethodHead { return nil }; file, size, err := dir.Open(fileName)"
       - name: every error is a 404
         replace: ["errors.Is(err, fs.ErrNotExist)", "err != nil"]
       - name: the file stays open
-        replace: ["defer f.Close()", ""]
+        replace: ["defer file.Close()", ""]
