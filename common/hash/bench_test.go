@@ -26,13 +26,16 @@ func BenchmarkOf(b *testing.B) {
 func BenchmarkReader(b *testing.B) {
 	for _, size := range []int{4 << 10, 1 << 20} {
 		b.Run(fmt.Sprintf("%dKiB", size>>10), func(b *testing.B) {
-			content, buffer := make([]byte, size), make([]byte, 32<<10)
+			content := make([]byte, size)
 			want := Of(content)
+			buffer := make([]byte, 32<<10)
+			discard := struct{ io.Writer }{io.Discard} // hides ReadFrom, which would ignore buffer
+
 			b.SetBytes(int64(size))
 			b.ReportAllocs()
 			for b.Loop() {
 				r := NewReader(bytes.NewReader(content), want, int64(size))
-				_, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, r, buffer)
+				_, err := io.CopyBuffer(discard, r, buffer)
 				require.NoError(b, err)
 			}
 		})
@@ -40,7 +43,7 @@ func BenchmarkReader(b *testing.B) {
 }
 
 func BenchmarkFromHeader(b *testing.B) {
-	header := http.Header{"Digest": {"SHA-256=" + hello}}
+	header := http.Header{"Digest": {"SHA-256=" + helloHash}}
 	b.ReportAllocs()
 	for b.Loop() {
 		_, err := FromHeader(header)
@@ -51,16 +54,16 @@ func BenchmarkFromHeader(b *testing.B) {
 func BenchmarkParse(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
-		_, err := Parse(hello)
+		_, err := Parse(helloHash)
 		require.NoError(b, err)
 	}
 }
 
 func BenchmarkParseHex(b *testing.B) {
-	written := Of(nil).Hex()
+	hexHash := Of(nil).Hex()
 	b.ReportAllocs()
 	for b.Loop() {
-		_, err := ParseHex(written)
+		_, err := ParseHex(hexHash)
 		require.NoError(b, err)
 	}
 }

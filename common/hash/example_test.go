@@ -20,11 +20,13 @@ func Example() {
 }
 
 func ExampleFromHeader() {
-	announced, err := hash.FromHeader(
-		http.Header{"Digest": {"MD5=x,SHA-256=GYqqAdFPt+CScnUDc0/Gcu3kwcWmOADKNYpiZtdbgsM="}})
+	header := http.Header{"Digest": {"MD5=x,SHA-256=GYqqAdFPt+CScnUDc0/Gcu3kwcWmOADKNYpiZtdbgsM="}}
+	announced, err := hash.FromHeader(header)
 	fmt.Println(announced == hash.Of([]byte("this is object test3")), err)
+
 	_, err = hash.FromHeader(http.Header{"Digest": {"SHA-256=incorrecthash"}})
 	fmt.Println(err)
+
 	// Output:
 	// true <nil>
 	// header Digest: invalid SHA-256: "incorrecthash" is not 44 characters of base64 (RFC 4648, section 4)

@@ -15,47 +15,61 @@ const howTo = `send "Digest: SHA-256=" and the base64 of the SHA-256 of the body
 //	Digest: SHA-256=BASE64                (RFC 3230, as in the book)
 //	Repr-Digest: sha-256=:BASE64:         (RFC 9530, which replaced it)
 //
-// It ignores other algorithms. It returns an error if there is no SHA-256, or if there are two different ones.
+// It ignores other algorithms. It returns an error if there is no SHA-256, or if there are two
+// different ones.
 func FromHeader(header http.Header) (Hash, error) {
-	found, err := values(header)
+	hashes, err := announcedHashes(header)
 	if err != nil {
 		return Hash{}, err
 	}
-	if len(found) == 0 {
+	if len(hashes) == 0 {
 		return Hash{}, fmt.Errorf("%w: there is none: %s", ErrInvalid, howTo)
 	}
-	for _, other := range found[1:] {
-		if other != found[0] {
+
+	first := hashes[0]
+	for _, other := range hashes[1:] {
+		if other != first {
 			return Hash{}, fmt.Errorf("%w: the request announces two different ones", ErrInvalid)
 		}
 	}
-	return found[0], nil
+	return first, nil
 }
 
-// values returns every SHA-256 in the header.
-func values(header http.Header) (found []Hash, err error) {
-	for _, field := range []struct{ name, quote string }{{"Digest", ""}, {"Repr-Digest", ":"}} {
-		for member := range strings.SplitSeq(strings.Join(header.Values(field.name), ","), ",") {
+// announcedHashes returns every SHA-256 in the header.
+func announcedHashes(header http.Header) ([]Hash, error) {
+	fields := []struct{ name, quote string }{
+		{name: "Digest", quote: ""},
+		{name: "Repr-Digest", quote: ":"},
+	}
+
+	var hashes []Hash
+	for _, field := range fields {
+		// A field is a list of ALGORITHM=VALUE, which may be spread over several lines.
+		list := strings.Join(header.Values(field.name), ",")
+		for member := range strings.SplitSeq(list, ",") {
 			algorithm, value, _ := strings.Cut(strings.TrimSpace(member), "=")
 			if !strings.EqualFold(algorithm, "SHA-256") {
 				continue
 			}
-			h, err := unquoted(value, field.quote)
+
+			sum, err := parseQuoted(value, field.quote)
 			if err != nil {
 				return nil, fmt.Errorf("header %s: %w", field.name, err)
 			}
-			found = append(found, h)
+			hashes = append(hashes, sum)
 		}
 	}
-	return found, nil
+	return hashes, nil
 }
 
-func unquoted(value, quote string) (Hash, error) {
-	inside, before := strings.CutPrefix(value, quote)
-	inside, after := strings.CutSuffix(inside, quote)
-	if !before || !after {
+// parseQuoted reads a hash that stands between two quotes. quote is a colon, or "" for none.
+func parseQuoted(value, quote string) (Hash, error) {
+	inside, hasOpening := strings.CutPrefix(value, quote)
+	inside, hasClosing := strings.CutSuffix(inside, quote)
+	if !hasOpening || !hasClosing {
 		return Hash{}, fmt.Errorf("%w: %.100q is not between colons", ErrInvalid, value)
 	}
+
 	return Parse(inside)
 }
 

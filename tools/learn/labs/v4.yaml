@@ -8,13 +8,13 @@ labs:
     write: {hash: [Reader.Read]}
     read:
       - file: hash/reader.go
-        names: [Reader, NewReader, Reader.check, Check, Reader.Err]
+        names: [Reader, NewReader, Reader.checkHash, Check, Reader.Err]
         why: {en: "the state of a reader, and the check at the end", zh: 读取器的状态，以及最后的核对}
     hints:
       - en: Pass on what r.from returns and add it to r.sum. Only the Read that returns the last byte is special.
         zh: 把 r.from 读到的字节传下去，同时加进 r.sum。只有返回最后一个字节的那次 Read 不一样。
-      - en: When r.left reaches 0, call check before you return anything. If the hash is wrong, return 0 bytes and the error. A caller that expects all bytes then notices that some are missing.
-        zh: r.left 变成 0 时，先调用 check 再返回。散列值不对就返回 0 个字节和错误，等着收全部字节的一方就会发现少了。
+      - en: When r.left reaches 0, call checkHash before you return anything. If the hash is wrong, return 0 bytes and the error. A caller that expects all bytes then notices that some are missing.
+        zh: r.left 变成 0 时，先调用 checkHash 再返回。散列值不对就返回 0 个字节和错误，等着收全部字节的一方就会发现少了。
       - en: Never read beyond r.left bytes. A body that ends earlier is io.ErrUnexpectedEOF. Keep the error in r.err and return it from then on.
         zh: 最多读 r.left 个字节。提前结束是 io.ErrUnexpectedEOF。把错误记在 r.err 里，以后每次都返回它。
     test:
@@ -33,9 +33,9 @@ labs:
       - name: an early end counts as the end
         replace: ['fmt.Errorf("%d bytes are missing: %w", r.left, io.ErrUnexpectedEOF)', "err"]
       - name: empty content is not checked
-        replace: ["r.err = r.check()\n\t\treturn", "r.err = io.EOF\n\t\treturn"]
+        replace: ["r.err = r.checkHash()\n\t\treturn", "r.err = io.EOF\n\t\treturn"]
       - name: it reads beyond the size
-        replace: ["p[:min(int64(len(p)), r.left)]", "p"]
+        replace: ["min(int64(len(p)), r.left)", "len(p)"]
       - name: it goes on after an error
         replace: ["if r.err != nil {\n\t\treturn 0, r.err\n\t}\n\tif r.left", "if r.left"]
 
