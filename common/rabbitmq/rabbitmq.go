@@ -1,8 +1,9 @@
-// Package rabbitmq sends and receives the messages of go-store: broadcasts to all subscribers of an exchange, and
-// requests that every subscriber may answer.
+// Package rabbitmq sends and receives the messages of go-store: broadcasts to all subscribers of an
+// exchange, and requests that every subscriber may answer.
 //
-// It is the only package that imports github.com/streadway/amqp, which is no longer developed. Its successor,
-// github.com/rabbitmq/amqp091-go, has the same API, so a move would change only the imports of this package.
+// It is the only package that imports github.com/streadway/amqp, which is no longer developed. Its
+// successor, github.com/rabbitmq/amqp091-go, has the same API, so a move would change only the
+// imports of this package.
 //
 // The tests need a broker and are in tests/rabbitmq.
 package rabbitmq
@@ -26,47 +27,55 @@ import (
 	"gostore/common/requestid"
 )
 
-// ErrUnreachable means that there is no connection to a broker, or that the broker accepts no messages. Returned
-// errors wrap it, and can be sent to clients.
+// replyBuffer is how many replies to one request can wait to be read.
+const replyBuffer = 64
+
+// ErrUnreachable means that there is no connection to a broker, or that the broker accepts no
+// messages. Returned errors wrap it, and can be sent to clients.
 var ErrUnreachable = httpd.Unavailable("the message broker cannot be reached")
 
 // Message is a received message.
 type Message struct {
 	Body          []byte
 	Store         string // of the sender, or ""
-	replyTo       string
-	correlationID string
+	replyTo       string // the queue for replies; "" unless the message is a request
+	correlationID string // the same in a request and its replies
 }
 
-// Client keeps a connection to a broker while Run is running. When the connection is lost, it reconnects and declares
-// everything again. It is safe for concurrent use, but call Subscribe before Run.
+// Client keeps a connection to a broker while Run is running. When the connection is lost, it
+// reconnects and declares everything again. It is safe for concurrent use, but call Subscribe
+// before Run.
 //
-// Messages are neither persistent nor confirmed: those in flight when a broker dies are lost. That is good enough
-// for heartbeats, which are repeated every second, and for requests, which have a deadline.
+// Messages are neither persistent nor confirmed: those in flight when a broker dies are lost. That
+// is good enough for heartbeats, which are repeated every second, and for requests, which have a
+// deadline.
 type Client struct {
-	// Store returns the identity of the store that the client belongs to, or "" if it belongs to none yet. Run does
-	// not connect while Store returns an error. Set it before Run, or leave it nil if the client never belongs to a
-	// store.
+	// Store returns the identity of the store that the client belongs to, or "" if it belongs to
+	// none yet. Run does not connect while Store returns an error. Set it before Run, or leave it
+	// nil if the client never belongs to a store.
 	Store func(ctx context.Context) (string, error)
-	// Overhear also gets every message, even those of other stores. Set it before Run, or leave it nil.
+	// Overhear also gets every message, even those of other stores. Set it before Run, or leave it
+	// nil.
 	Overhear func(Message)
 
-	url, prefix   string
-	shown         string // url without its password
+	url           string
+	redactedURL   string // without the password
+	prefix        string // of the names of exchanges
 	secure        *tls.Config
 	log           *slog.Logger
 	reconnects    *metrics.Counter
-	wasConnected  bool // used by Run only
 	subscriptions []subscription
-	greeted       string // an exchange, or ""; see Greet
+	greetExchange string // gets an empty message whenever the client connects; "" for none
 
-	live    atomic.Pointer[session] // nil while there is no connection
-	retried atomic.Bool
-	waiting sync.Map // functions that receive replies, by correlation ID
+	live         atomic.Pointer[session] // nil while there is no connection
+	retried      atomic.Bool             // a connection has ever failed
+	wasConnected bool                    // only Run uses it
+
+	lastID  atomic.Uint64 // the correlation ID of the last request
+	waiting sync.Map      // functions that receive replies, by correlation ID
 
 	mu      sync.Mutex
-	ignored map[string]bool // see ofStore
-	lastID  atomic.Uint64
+	ignored map[string]bool // addresses of other stores' data services that have been logged
 }
 
 type subscription struct {
@@ -74,44 +83,55 @@ type subscription struct {
 	handle   func(context.Context, Message)
 }
 
-// New returns a client of the broker at brokerURL (amqp://user:password@host:port/vhost). prefix precedes the names
-// of exchanges, so that several stores can share one broker; it may be empty. secure is used for amqps://; nil
-// trusts the system's CAs. Errors and log lines never contain the password of the URL.
+// New returns a client of the broker at brokerURL (amqp://user:password@host:port/vhost). prefix
+// precedes the names of exchanges, so that several stores can share one broker; it may be empty.
+// secure is used for amqps://; nil trusts the system's CAs. Errors and log lines never contain the
+// password of the URL.
 func New(brokerURL, prefix string, secure *tls.Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
-	u, err := url.Parse(brokerURL)
-	if err != nil || u.Fragment != "" { // either may contain a part of the password
+	parsed, err := url.Parse(brokerURL)
+	if err != nil || parsed.Fragment != "" {
+		// Show neither the error nor the fragment: they may contain a part of the password.
 		return nil, errors.New("broker URL: it is not a URL: escape special characters in the password, / as %2F")
 	}
 	if _, err := amqp.ParseURI(brokerURL); err != nil {
-		return nil, fmt.Errorf("broker URL %s: %w", u.Redacted(), err)
+		return nil, fmt.Errorf("broker URL %s: %w", parsed.Redacted(), err)
 	}
+
 	return &Client{
-		url: brokerURL, shown: u.Redacted(), prefix: prefix, secure: secure,
-		log: log, reconnects: stats.BrokerReconnects(), ignored: map[string]bool{},
+		url:         brokerURL,
+		redactedURL: parsed.Redacted(),
+		prefix:      prefix,
+		secure:      secure,
+		log:         log,
+		reconnects:  stats.BrokerReconnects(),
+		ignored:     map[string]bool{},
 	}, nil
 }
 
-// Subscribe registers handle for broadcasts on exchange. The client calls handle for one message at a time. The
-// context is never canceled, and carries the request ID of the message.
+// Subscribe registers handle for broadcasts on exchange. The client calls handle for one message at
+// a time. The context is never canceled, and carries the request ID of the message.
 func (c *Client) Subscribe(exchange string, handle func(context.Context, Message)) {
-	c.subscriptions = append(c.subscriptions, subscription{c.prefix + exchange, handle})
+	c.subscriptions = append(c.subscriptions, subscription{exchange: c.prefix + exchange, handle: handle})
 }
 
 // Broadcast sends body to all subscribers of exchange.
 func (c *Client) Broadcast(ctx context.Context, exchange string, body []byte) error {
-	return c.publish(ctx, publication{exchange: c.prefix + exchange, message: amqp.Publishing{Body: body}})
+	message := amqp.Publishing{Body: body}
+	return c.publish(ctx, publication{exchange: c.prefix + exchange, message: message})
 }
 
-// Request broadcasts body on exchange and returns a channel for the replies, which is never closed. Replies arrive
-// until ctx is done, and the caller must cancel ctx when it stops reading them. None is dropped, however many there
-// are: while the channel is full, the replies to all other requests wait too.
+// Request broadcasts body on exchange and returns a channel for the replies, which is never closed.
+// Replies arrive until ctx is done, and the caller must cancel ctx when it stops reading them. None
+// is dropped, however many there are: while the channel is full, the replies to all other requests
+// wait too.
 func (c *Client) Request(ctx context.Context, exchange string, body []byte) (<-chan Message, error) {
-	s, err := c.current()
+	session, err := c.currentSession()
 	if err != nil {
 		return nil, err
 	}
-	id := strconv.FormatUint(c.lastID.Add(1), 36)
-	replies := make(chan Message, 64)
+
+	id := c.nextCorrelationID()
+	replies := make(chan Message, replyBuffer)
 	c.waiting.Store(id, func(reply Message) {
 		select {
 		case replies <- reply:
@@ -119,8 +139,20 @@ func (c *Client) Request(ctx context.Context, exchange string, body []byte) (<-c
 		}
 	})
 	context.AfterFunc(ctx, func() { c.waiting.Delete(id) })
-	message := amqp.Publishing{Body: body, ReplyTo: s.replyTo, CorrelationId: id}
-	return replies, c.publish(ctx, publication{exchange: c.prefix + exchange, message: message})
+
+	message := amqp.Publishing{Body: body, ReplyTo: session.replyTo, CorrelationId: id}
+	if err := c.publish(ctx, publication{exchange: c.prefix + exchange, message: message}); err != nil {
+		return nil, err
+	}
+	return replies, nil
+}
+
+// nextCorrelationID returns an ID that no other request of this client has.
+func (c *Client) nextCorrelationID() string {
+	const base = 36 // digits and letters
+
+	number := c.lastID.Add(1)
+	return strconv.FormatUint(number, base)
 }
 
 // Reply replies to a request. It does nothing if the message is not a request.
@@ -128,46 +160,59 @@ func (c *Client) Reply(ctx context.Context, request Message, body []byte) error 
 	if request.replyTo == "" {
 		return nil
 	}
+
 	message := amqp.Publishing{Body: body, CorrelationId: request.correlationID}
-	return c.publish(ctx, publication{key: request.replyTo, message: message})
+	return c.publish(ctx, publication{exchange: defaultExchange, key: request.replyTo, message: message})
 }
 
-func (c *Client) publish(ctx context.Context, p publication) error {
-	s, err := c.current()
+// publish adds the identity of our store and the request ID to a message, and sends it.
+func (c *Client) publish(ctx context.Context, outgoing publication) error {
+	session, err := c.currentSession()
 	if err != nil {
 		return err
 	}
-	if p.message.AppId, err = c.ownStore(ctx); err != nil {
+
+	store, err := c.ownStore(ctx)
+	if err != nil {
 		return err
 	}
+	outgoing.message.AppId = store
+
 	if id := requestid.Of(ctx); id != "" {
-		p.message.Headers = amqp.Table{requestid.Header: id}
+		outgoing.message.Headers = amqp.Table{requestid.Header: id}
 	}
-	return s.publish(ctx, p)
+
+	return session.publish(ctx, outgoing)
 }
 
-// deliver passes a reply to the request that waits for it. It drops late replies.
-func (c *Client) deliver(_ context.Context, reply Message) {
-	if receive, waits := c.waiting.Load(reply.correlationID); waits {
-		receive.(func(Message))(reply)
+// deliverReply passes a reply to the request that waits for it.
+func (c *Client) deliverReply(_ context.Context, reply Message) {
+	entry, ok := c.waiting.Load(reply.correlationID)
+	if !ok {
+		return // the request has ended
 	}
+
+	receive := entry.(func(Message))
+	receive(reply)
 }
 
-func (c *Client) current() (*session, error) {
-	if s := c.live.Load(); s != nil {
-		return s, nil
+// currentSession returns the connection to the broker, or ErrUnreachable while there is none.
+func (c *Client) currentSession() (*session, error) {
+	session := c.live.Load()
+	if session == nil {
+		return nil, ErrUnreachable
 	}
-	return nil, ErrUnreachable
+	return session, nil
 }
 
-// Since returns the time since which the client has missed no message. The error is ErrUnreachable while there is no
-// connection, and wraps ErrAlarm while other clients cannot send.
+// Since returns the time since which the client has missed no message. The error is ErrUnreachable
+// while there is no connection, and wraps ErrAlarm while other clients cannot send.
 func (c *Client) Since() (time.Time, error) {
-	s, err := c.current()
+	session, err := c.currentSession()
 	if err != nil {
 		return time.Time{}, err
 	}
-	return s.state()
+	return session.state()
 }
 
 // Ready returns an error if the client cannot send messages.

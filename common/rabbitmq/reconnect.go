@@ -9,14 +9,14 @@ import (
 
 const (
 	firstPause = 50 * time.Millisecond // before dialling again; doubled after each failure
-	lastPause  = time.Second
+	maxPause   = time.Second
 )
 
 // errNoStore means that Client.Store failed, so the broker was not even tried.
 var errNoStore = errors.New("the store's ID is not known")
 
-// Run connects to the broker, and reconnects whenever the connection is lost, until ctx is done. It returns when
-// all its goroutines and connections have ended.
+// Run connects to the broker, and reconnects whenever the connection is lost, until ctx is done. It
+// returns when all its goroutines and connections have ended.
 func (c *Client) Run(ctx context.Context) {
 	pause := firstPause
 	for ctx.Err() == nil {
@@ -32,10 +32,10 @@ func (c *Client) Run(ctx context.Context) {
 		if errors.Is(err, errNoStore) {
 			c.log.Warn("cannot join the store", "error", err, "retry", pause)
 		} else {
-			c.log.Warn("no connection to the broker", "url", c.shown, "error", err, "retry", pause)
+			c.log.Warn("no connection to the broker", "url", c.redactedURL, "error", err, "retry", pause)
 		}
 		sleep(ctx, pause)
-		pause = min(2*pause, lastPause)
+		pause = min(2*pause, maxPause)
 	}
 }
 
@@ -46,22 +46,27 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// connectAndServe connects to the broker and serves the connection until it ends. wasUp reports whether it was
-// established.
+// connectAndServe connects to the broker and serves the connection until it ends. wasUp reports
+// whether it was established.
 func (c *Client) connectAndServe(ctx context.Context) (wasUp bool, err error) {
 	if _, err := c.ownStore(ctx); err != nil {
 		return false, fmt.Errorf("%w: %w", errNoStore, err)
 	}
-	s, err := dial(ctx, c)
+
+	session, err := dial(ctx, c)
 	if err != nil {
 		return false, err
 	}
-	c.log.Info("connected to the broker", "url", c.shown)
+
+	c.log.Info("connected to the broker", "url", c.redactedURL)
 	if c.wasConnected {
 		c.reconnects.Inc()
 	}
 	c.wasConnected = true
-	c.live.Store(s)
+
+	c.live.Store(session)
 	defer c.live.Store(nil)
-	return true, s.serve(ctx)
+
+	err = session.serve(ctx)
+	return true, err
 }

@@ -1,7 +1,6 @@
 package rabbitmq
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,12 +18,21 @@ const (
 	heartbeat      = 2 * time.Second // a broker that is silent for three of them counts as dead
 	publishTimeout = 5 * time.Second
 	closeTimeout   = time.Second // for the broker's response to a close
-	checkInterval  = time.Second
+	checkInterval  = time.Second // between two checks for alarms and deleted exchanges
+
+	// defaultExchange always exists. It delivers a message to the queue that its key names.
+	defaultExchange = ""
+
+	// These AMQP options are the same in all our calls.
+	durable   = false // nothing survives a restart of the broker
+	noWait    = false // wait for the broker's response
+	mandatory = false // the broker drops a message that no queue gets
+	immediate = false // a message may wait in its queue
 )
 
 // session is one connection to the broker, with everything declared on it.
 type session struct {
-	wire     net.Conn // the TCP connection under conn
+	socket   net.Conn // the TCP connection under conn
 	conn     *amqp.Connection
 	channel  *amqp.Channel
 	bindings []binding
@@ -35,137 +43,194 @@ type session struct {
 	workers sync.WaitGroup   // every goroutine of the session
 
 	mu    sync.Mutex
-	since time.Time // see Client.Since
+	since time.Time // we have missed no message since then
 	alarm error     // an alarmError while the broker accepts no messages
 
-	publications chan publication // received by send
+	publications chan publication // received by sendLoop
 	closed       chan struct{}    // closed when the session ends
 }
 
-type binding struct{ queue, exchange string }
+// binding says that a queue gets the messages of an exchange.
+type binding struct {
+	queue    string
+	exchange string
+}
 
 // publication is a message on its way to the broker.
 type publication struct {
-	exchange, key string
-	message       amqp.Publishing
+	exchange string
+	key      string // for a reply, the name of the queue
+	message  amqp.Publishing
 }
 
-func dial(ctx context.Context, c *Client) (*session, error) {
+// dial connects to the broker, and sets up the subscriptions of client.
+func dial(ctx context.Context, client *Client) (*session, error) {
 	s := &session{
 		ended:        make(chan struct{}, 1),
 		publications: make(chan publication),
 		closed:       make(chan struct{}),
 	}
-	var err error
-	s.conn, err = amqp.DialConfig(c.url, amqp.Config{
-		Heartbeat: heartbeat, Locale: "en_US", Dial: s.dialer(ctx), TLSClientConfig: c.secure.Clone(), // a copy to modify
+
+	conn, err := amqp.DialConfig(client.url, amqp.Config{
+		Heartbeat:       heartbeat,
+		Locale:          "en_US",
+		TLSClientConfig: client.secure.Clone(), // the library modifies it
+		Dial: func(network, address string) (net.Conn, error) {
+			return s.openSocket(ctx, network, address)
+		},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("dial: %w", err)
 	}
-	stop := context.AfterFunc(ctx, func() { _ = s.wire.Close() }) // the broker may not respond to declare
+	s.conn = conn
+
+	// The broker may not respond to the calls below. Only closing the socket interrupts them.
+	stop := context.AfterFunc(ctx, func() { _ = s.socket.Close() })
 	defer stop()
-	if err := s.declare(c); err != nil {
+
+	if err := s.declare(client); err != nil {
 		s.close()
 		return nil, fmt.Errorf("declare: %w", err)
 	}
-	s.setAlarm(nil) // starts the time that Since returns
-	if err := s.greet(c.greeted); err != nil {
+	s.setAlarm(nil) // records that we miss no message from now on
+
+	if err := s.greet(client.greetExchange); err != nil {
 		s.close()
 		return nil, fmt.Errorf("greet: %w", err)
 	}
 	return s, nil
 }
 
-// dialer returns a function that connects to the broker and sets a deadline for the handshake. The library removes
-// the deadline afterwards.
-func (s *session) dialer(ctx context.Context) func(network, address string) (net.Conn, error) {
-	return func(network, address string) (_ net.Conn, err error) {
-		s.wire, err = (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		return s.wire, s.wire.SetDeadline(time.Now().Add(dialTimeout))
+// openSocket opens the session's TCP connection, and sets a deadline for the handshake. The library
+// removes the deadline afterwards.
+func (s *session) openSocket(ctx context.Context, network, address string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: dialTimeout}
+	socket, err := dialer.DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
 	}
+	s.socket = socket
+
+	if err := socket.SetDeadline(time.Now().Add(dialTimeout)); err != nil {
+		return nil, err
+	}
+	return socket, nil
 }
 
-// declare declares the exchanges and queues and starts the consumers, all on one AMQP channel. If the channel fails,
-// a declaration is wrong or the broker has lost its state. In both cases the client reconnects.
-func (s *session) declare(c *Client) (err error) {
-	s.watchAlarm(c.log)
-	if s.channel, err = s.conn.Channel(); err != nil {
+// declare declares the exchanges and queues and starts the consumers, all on one AMQP channel. If
+// the channel fails, a declaration is wrong or the broker has lost its state. In both cases the
+// client reconnects.
+func (s *session) declare(client *Client) error {
+	s.watchAlarm(client.log)
+
+	channel, err := s.conn.Channel()
+	if err != nil {
 		return err
 	}
-	s.lost = s.channel.NotifyClose(make(chan *amqp.Error, 1))
-	for _, sub := range c.subscriptions {
-		queue, err := s.consume(c.ofStore(sub.handle))
+	s.channel = channel
+	s.lost = channel.NotifyClose(make(chan *amqp.Error, 1))
+
+	for _, subscription := range client.subscriptions {
+		queue, err := s.consume(client.onlyOwnStore(subscription.handle))
 		if err != nil {
 			return err
 		}
-		if err := s.declareExchange(sub.exchange); err != nil {
+		if err := s.declareExchange(subscription.exchange); err != nil {
 			return err
 		}
-		s.bindings = append(s.bindings, binding{queue, sub.exchange})
+		s.bindings = append(s.bindings, binding{queue: queue, exchange: subscription.exchange})
 	}
-	if s.replyTo, err = s.consume(c.ofStore(c.deliver)); err != nil {
+
+	replyQueue, err := s.consume(client.onlyOwnStore(client.deliverReply))
+	if err != nil {
 		return err
 	}
+	s.replyTo = replyQueue
+
 	return s.bind()
 }
 
 // bind binds the queues to their exchanges. Existing bindings do not change.
 func (s *session) bind() error {
 	for _, b := range s.bindings {
-		if err := s.channel.QueueBind(b.queue, "", b.exchange, false, nil); err != nil {
+		if err := s.channel.QueueBind(b.queue, "", b.exchange, noWait, nil); err != nil {
 			return fmt.Errorf("bind to %s: %w", b.exchange, err)
 		}
 	}
 	return nil
 }
 
-// declareExchange declares an exchange that disappears when the broker restarts, unless one exists, durable or not.
-// It checks that on a separate channel, because a failed check closes the channel.
+// declareExchange creates an exchange that disappears when the broker restarts. If the exchange
+// exists, durable or not, it stays as it is.
 func (s *session) declareExchange(exchange string) error {
-	durable, autoDelete, internal, noWait := false, false, false, false
+	const (
+		autoDelete = false
+		internal   = false
+	)
+
+	// A passive declaration only asks whether the exchange exists. It gets a channel of its own,
+	// because the broker closes the channel if the answer is no.
 	probe, err := s.conn.Channel()
 	if err != nil {
 		return err
 	}
 	defer probe.Close() // already closed if the exchange did not exist
-	if probe.ExchangeDeclarePassive(exchange, amqp.ExchangeFanout, durable, autoDelete, internal, noWait, nil) == nil {
-		return nil
+
+	err = probe.ExchangeDeclarePassive(exchange, amqp.ExchangeFanout, durable, autoDelete, internal, noWait, nil)
+	if err == nil {
+		return nil // it exists
 	}
+
 	return s.channel.ExchangeDeclare(exchange, amqp.ExchangeFanout, durable, autoDelete, internal, noWait, nil)
 }
 
-// consume declares a queue that is deleted with this connection, and calls handle with each message in it.
-func (s *session) consume(handle func(context.Context, Message)) (queue string, err error) {
-	durable, autoDelete, exclusive, noWait := false, true, true, false
-	q, err := s.channel.QueueDeclare("", durable, autoDelete, exclusive, noWait, nil)
+// consume declares a queue that is deleted with this connection, and returns the name that the
+// broker has chosen for it. A new goroutine calls handle with each message in the queue.
+func (s *session) consume(handle func(context.Context, Message)) (string, error) {
+	const (
+		autoDelete = true
+		exclusive  = true
+		autoAck    = true
+		noLocal    = false
+	)
+
+	queue, err := s.channel.QueueDeclare("", durable, autoDelete, exclusive, noWait, nil)
 	if err != nil {
 		return "", err
 	}
-	autoAck, noLocal := true, false
-	deliveries, err := s.channel.Consume(q.Name, "", autoAck, exclusive, noLocal, noWait, nil)
+
+	deliveries, err := s.channel.Consume(queue.Name, "", autoAck, exclusive, noLocal, noWait, nil)
 	if err != nil {
 		return "", err
 	}
-	s.workers.Go(func() {
-		for d := range deliveries { // closed with the connection, or when the broker cancels it
-			handle(contextOf(d), Message{Body: d.Body, replyTo: d.ReplyTo, correlationID: d.CorrelationId, Store: d.AppId})
+
+	s.workers.Go(func() { s.receiveLoop(deliveries, handle) })
+	return queue.Name, nil
+}
+
+// receiveLoop calls handle with each delivery, until the connection is closed or the broker cancels
+// the subscription. Then it signals that the subscription has ended.
+func (s *session) receiveLoop(deliveries <-chan amqp.Delivery, handle func(context.Context, Message)) {
+	for delivery := range deliveries {
+		message := Message{
+			Body:          delivery.Body,
+			Store:         delivery.AppId,
+			replyTo:       delivery.ReplyTo,
+			correlationID: delivery.CorrelationId,
 		}
-		select {
-		case s.ended <- struct{}{}:
-		default: // another one has ended too
-		}
-	})
-	return q.Name, nil
+		handle(contextOf(delivery), message)
+	}
+
+	select {
+	case s.ended <- struct{}{}:
+	default: // another one has ended too
+	}
 }
 
 // contextOf returns a context with the request ID of a message.
-func contextOf(d amqp.Delivery) context.Context {
-	id, has := d.Headers[requestid.Header].(string)
-	if !has {
+func contextOf(delivery amqp.Delivery) context.Context {
+	id, ok := delivery.Headers[requestid.Header].(string)
+	if !ok {
 		return context.Background()
 	}
 	return requestid.With(context.Background(), id)
@@ -174,12 +239,14 @@ func contextOf(d amqp.Delivery) context.Context {
 // serve sends publications until the session ends or ctx is done, then closes the session.
 func (s *session) serve(ctx context.Context) error {
 	defer s.close()
-	failed := make(chan error, 1)
-	s.workers.Go(func() { failed <- s.send() })
+
+	sendFailed := make(chan error, 1)
+	s.workers.Go(func() { sendFailed <- s.sendLoop() })
+
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case err := <-failed:
+	case err := <-sendFailed:
 		return err
 	case err := <-s.lost:
 		return fmt.Errorf("connection lost: %v", err) // nil after an orderly close by the broker
@@ -198,64 +265,76 @@ func (s *session) whyEnded() error {
 	}
 }
 
-// send sends publications until the session is closed. It has its own goroutine, because it blocks while the broker
-// does not read.
-func (s *session) send() error {
-	declared := map[string]bool{"": true} // the default exchange always exists
-	tick := time.NewTicker(checkInterval)
-	defer tick.Stop()
+// sendLoop sends publications until the session is closed. It has its own goroutine, because it
+// blocks while the broker does not read.
+func (s *session) sendLoop() error {
+	declaredExchanges := map[string]bool{defaultExchange: true}
+	ticker := time.NewTicker(checkInterval)
+	defer ticker.Stop()
+
 	for {
-		var err error
 		select {
 		case <-s.closed:
 			return nil
-		case p := <-s.publications:
-			err = s.sendOne(p, declared)
-		case <-tick.C:
-			err = s.check()
-		}
-		if err != nil {
-			return fmt.Errorf("send: %w", err)
+		case outgoing := <-s.publications:
+			if err := s.sendOne(outgoing, declaredExchanges); err != nil {
+				return fmt.Errorf("send: %w", err)
+			}
+		case <-ticker.C:
+			if err := s.checkBroker(); err != nil {
+				return fmt.Errorf("send: %w", err)
+			}
 		}
 	}
 }
 
-// sendOne sends a message. Before the first one to an exchange it declares that exchange, because there may be no
-// subscriber yet.
-func (s *session) sendOne(p publication, declared map[string]bool) error {
-	if !declared[p.exchange] {
-		if err := s.declareExchange(p.exchange); err != nil {
+// sendOne sends a message. Before the first one to an exchange it declares that exchange, because
+// there may be no subscriber yet.
+func (s *session) sendOne(outgoing publication, declaredExchanges map[string]bool) error {
+	if !declaredExchanges[outgoing.exchange] {
+		if err := s.declareExchange(outgoing.exchange); err != nil {
 			return err
 		}
-		declared[p.exchange] = true
+		declaredExchanges[outgoing.exchange] = true
 	}
-	mandatory, immediate := false, false
-	return s.channel.Publish(p.exchange, p.key, mandatory, immediate, p.message)
+
+	return s.channel.Publish(outgoing.exchange, outgoing.key, mandatory, immediate, outgoing.message)
 }
 
-// publish hands a message to send. If it returns nil, the message is about to be sent, but may still be lost.
-func (s *session) publish(ctx context.Context, p publication) error {
-	// A reply goes out anyway: the broker has accepted the request, so we may be about to learn that the alarm is over.
-	if _, alarm := s.state(); alarm != nil && p.exchange != "" {
+// publish hands a message to sendLoop. If it returns nil, the message is about to be sent, but may
+// still be lost.
+func (s *session) publish(ctx context.Context, outgoing publication) error {
+	// A reply goes out even during an alarm: the broker has accepted the request, so we may be
+	// about to learn that the alarm is over.
+	isReply := outgoing.exchange == defaultExchange
+	if _, alarm := s.state(); alarm != nil && !isReply {
 		return alarm
 	}
+
 	ctx, cancel := context.WithTimeoutCause(ctx, publishTimeout, ErrUnreachable)
 	defer cancel()
+
 	select {
-	case s.publications <- p:
+	case s.publications <- outgoing:
 		return nil
 	case <-s.closed:
 		return ErrUnreachable
 	case <-ctx.Done():
-		_, alarm := s.state() // it may be the cause
-		return cmp.Or(alarm, context.Cause(ctx))
+		if _, alarm := s.state(); alarm != nil {
+			return alarm // probably the reason why we had to wait
+		}
+		return context.Cause(ctx)
 	}
 }
 
+// close closes the connection, and waits for the goroutines of the session.
 func (s *session) close() {
 	close(s.closed)
-	cut := time.AfterFunc(closeTimeout, func() { _ = s.wire.Close() }) // a broker in an alarm does not respond
-	_ = s.conn.Close()                                                 // it may be lost already
-	cut.Stop()
+
+	// Close waits for a response, which a broker in an alarm does not send.
+	forceClose := time.AfterFunc(closeTimeout, func() { _ = s.socket.Close() })
+	_ = s.conn.Close() // the connection may be lost already
+	forceClose.Stop()
+
 	s.workers.Wait()
 }
