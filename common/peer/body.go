@@ -33,113 +33,146 @@ var (
 	ErrRefused = errors.New("it accepted nothing")
 )
 
-// watch cancels a request when the data service exceeds a timeout.
-type watch struct {
+// watchdog cancels a request when the data service exceeds a timeout.
+type watchdog struct {
 	ctx     context.Context // of the request
+	cancel  context.CancelCauseFunc
 	address string
 	timeout time.Duration
-	timer   *time.Timer
-	end     func() // must be called; cancels the request if it has not ended
+	timer   *time.Timer // cancels ctx when it fires
 }
 
-// watch starts the timer for a request to address.
-func (c *Client) watch(ctx context.Context, address string, timeout time.Duration) *watch {
+// startWatchdog starts the timer for a request to address. The caller must call end.
+func (c *Client) startWatchdog(ctx context.Context, address string, timeout time.Duration) *watchdog {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(timeout, func() {
-		if ctx.Err() == nil { // after an early response, net/http may keep reading the body and restart the timer
-			c.breaker.timedOut(address, timeout)
+		// The request may be over: after an early response, net/http may keep reading the body,
+		// which restarts the timer.
+		if ctx.Err() == nil {
+			c.breaker.recordTimeout(address, timeout)
 		}
 		cancel(ErrTimedOut)
 	})
-	return &watch{ctx, address, timeout, timer, func() { timer.Stop(); cancel(nil) }}
+
+	return &watchdog{ctx: ctx, cancel: cancel, address: address, timeout: timeout, timer: timer}
 }
 
-// explain returns the error for the client after this data service has died or timed out. The client can try again: the
-// data service will soon be back, or no longer be chosen.
-func (w *watch) explain(err error) error {
+// end stops the timer, and cancels the request if it is still running.
+func (w *watchdog) end() {
+	w.timer.Stop()
+	w.cancel(nil)
+}
+
+// explain returns the error for the client after this data service has died or timed out. The
+// client can try again: the data service will soon be back, or no longer be chosen.
+func (w *watchdog) explain(err error) error {
 	if errors.Is(context.Cause(w.ctx), ErrTimedOut) {
 		err = ErrTimedOut
 	}
-	return fmt.Errorf("%w: %w", httpd.Unavailable("data service %s does not respond: try again", w.address), err)
+
+	clientErr := httpd.Unavailable("data service %s does not respond: try again", w.address)
+	return fmt.Errorf("%w: %w", clientErr, err)
 }
 
-// upload is the body of a request to a data service. Its timer runs while the data service receives data, and stops
-// during Read, which waits for our own client.
+// upload is the body of a request to a data service. Its timer runs while the data service receives
+// data, and stops during Read, which waits for our own client.
 type upload struct {
 	io.ReadCloser
-	watch   *watch
-	durable bool      // the response confirms that the body is durable
-	size    int64     // bytes so far
-	first   sync.Once // done by the first Read, or when the request ends without one
-	taken   bool      // Read was called before the request ended
+	watchdog *watchdog
+	durable  bool  // the response confirms that the body is durable
+	size     int64 // bytes so far
+
+	// The first Read and the failure of the request may race. Whichever comes first decides whether
+	// the data service has accepted the body.
+	decide   sync.Once
+	accepted bool
 }
 
-func (w *watch) upload(request *http.Request) *upload {
+// watchUpload wraps the body of request in an upload. It returns that, or nil if there is no body.
+func (w *watchdog) watchUpload(request *http.Request) *upload {
 	if request.Body == nil {
 		return nil
 	}
-	u := &upload{ReadCloser: request.Body, watch: w, durable: request.Method == http.MethodPut}
-	if request.Body = u; request.ContentLength == 0 {
+
+	body := &upload{ReadCloser: request.Body, watchdog: w, durable: request.Method == http.MethodPut}
+	if request.ContentLength == 0 {
 		request.Body = nil // to net/http, 0 with a body means an unknown length
+	} else {
+		request.Body = body
 	}
-	return u
+	return body
 }
 
+// Read is called by net/http when the data service can take more of the body.
 func (u *upload) Read(p []byte) (int, error) {
-	u.first.Do(func() { u.taken = true })
-	if !u.taken {
+	u.decide.Do(func() { u.accepted = true })
+	if !u.accepted {
 		return 0, ErrRefused // another data service may have the body now
 	}
-	u.watch.timer.Stop()
+
+	u.watchdog.timer.Stop()
 	n, err := fill(u.ReadCloser, p)
 	u.size += int64(n)
-	if err != nil && u.durable {
-		u.watch.timer.Reset(TimeoutOf(u.size))
-	} else {
-		u.watch.timer.Reset(u.watch.timeout)
+
+	timeout := u.watchdog.timeout
+	hasEnded := err != nil
+	if hasEnded && u.durable {
+		timeout = TimeoutOf(u.size) // the data service now has to sync all of it
 	}
+	u.watchdog.timer.Reset(timeout)
+
 	return n, err
 }
 
-// orRefused returns err. If the data service has accepted no part of the body, it adds ErrRefused and makes later
-// reads fail.
-func (u *upload) orRefused(err error) error {
-	if u != nil {
-		u.first.Do(func() { err = fmt.Errorf("%w: %w", err, ErrRefused) })
+// markIfRefused returns err. If the data service has accepted no part of the body, it adds
+// ErrRefused and makes later reads fail.
+func (u *upload) markIfRefused(err error) error {
+	if u == nil {
+		return err // the request has no body
 	}
+
+	u.decide.Do(func() { // unless Read has been called
+		err = fmt.Errorf("%w: %w", err, ErrRefused)
+	})
 	return err
 }
 
-// download is the body of a response from a data service. Its timer runs during Read, which waits for the data
-// service, and stops between reads, while our own client receives the data.
+// download is the body of a response from a data service. Its timer runs during Read, which waits
+// for the data service, and stops between reads, while our own client receives the data.
 type download struct {
 	io.ReadCloser
-	watch *watch
+	watchdog *watchdog
 }
 
 func (d *download) Read(p []byte) (int, error) {
-	d.watch.timer.Reset(d.watch.timeout)
+	d.watchdog.timer.Reset(d.watchdog.timeout)
 	n, err := fill(d.ReadCloser, p)
-	d.watch.timer.Stop()
+	d.watchdog.timer.Stop()
+
 	if err != nil && !errors.Is(err, io.EOF) {
-		err = d.watch.explain(err)
+		return n, d.watchdog.explain(err)
 	}
 	return n, err
 }
 
-// Close returns the connection to the pool if the whole body has been read, and closes it otherwise.
+// Close returns the connection to the pool if the whole body has been read, and closes it
+// otherwise.
 func (d *download) Close() error {
 	err := d.ReadCloser.Close()
-	d.watch.end()
+	d.watchdog.end()
 	return err
 }
 
-// fill reads until p is full or r ends. Without it, a 4-byte checksum would be sent in a packet of its own.
-func fill(r io.Reader, p []byte) (n int, err error) {
-	for n < len(p) && err == nil {
-		var more int
-		more, err = r.Read(p[n:])
-		n += more
+// fill reads until p is full or r ends. Without it, a 4-byte checksum would be sent in a packet of
+// its own.
+func fill(r io.Reader, p []byte) (int, error) {
+	filled := 0
+	for filled < len(p) {
+		n, err := r.Read(p[filled:])
+		filled += n
+		if err != nil {
+			return filled, err
+		}
 	}
-	return n, err
+	return filled, nil
 }

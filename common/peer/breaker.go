@@ -15,80 +15,92 @@ const (
 	probeTimeout  = 2 * time.Second
 )
 
-// maxOpen is how many circuits can be open at the same time. If more data services time out, they are probably
-// overloaded, and breaker closes all circuits, because too few would be left.
+// maxOpen is how many circuits can be open at the same time. If more data services time out, they
+// are probably overloaded, and breaker closes all circuits, because too few would be left.
 const maxOpen = 2
 
-// breaker is a circuit breaker. After a data service has timed out, its circuit is open: requests fail immediately
-// until it responds again, for example to a probe. Otherwise every request to it would wait for the whole timeout.
-// breaker is safe for concurrent use.
+// breaker is a circuit breaker. After a data service has timed out, its circuit is open: requests
+// fail immediately until it responds again, for example to a probe. Otherwise every request to it
+// would wait for the whole timeout. breaker is safe for concurrent use.
 type breaker struct {
 	mu       sync.Mutex
-	services map[string]*contact // by address
+	circuits map[string]*circuit // by address
 }
 
-// contact is what the breaker knows about a data service.
-type contact struct {
-	answered time.Time // time of the last response
-	timedOut time.Time // when it last exceeded a timeout, even a short one
-	isOpen   bool
+// circuit is what the breaker knows about a data service.
+type circuit struct {
+	lastResponse time.Time
+	lastTimeout  time.Time // even of a short timeout
+	isOpen       bool      // requests fail immediately
 }
 
-// at must be called with mu held.
-func (b *breaker) at(address string) *contact {
-	if b.services[address] == nil {
-		b.services[address] = &contact{}
+// circuitOf returns the circuit of a data service, and adds it if it is new. The caller holds mu.
+func (b *breaker) circuitOf(address string) *circuit {
+	if b.circuits[address] == nil {
+		b.circuits[address] = &circuit{}
 	}
-	return b.services[address]
+	return b.circuits[address]
 }
 
 // allow returns an error for the client if the circuit is open.
 func (b *breaker) allow(address string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.at(address).isOpen {
+
+	if !b.circuitOf(address).isOpen {
 		return nil
 	}
-	return fmt.Errorf("%w: %w a moment ago",
-		httpd.Unavailable("data service %s does not respond: try again", address), ErrTimedOut)
+
+	clientErr := httpd.Unavailable("data service %s does not respond: try again", address)
+	return fmt.Errorf("%w: %w a moment ago", clientErr, ErrTimedOut)
 }
 
-// answered records a response. A refused connection counts as one, because it costs no timeout.
-func (b *breaker) answered(address string) {
+// recordResponse closes the circuit of a data service that has responded.
+func (b *breaker) recordResponse(address string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c := b.at(address)
-	c.answered, c.isOpen = time.Now(), false
+
+	circuit := b.circuitOf(address)
+	circuit.lastResponse = time.Now()
+	circuit.isOpen = false
 }
 
-// timedOut records that a data service has exceeded a timeout, and opens its circuit. If the timeout was short, or the
-// data service has responded to another request in the last few seconds, it is only slow, and the circuit stays closed.
-func (b *breaker) timedOut(address string, timeout time.Duration) {
+// recordTimeout records that a data service has exceeded a timeout, and opens its circuit. If the
+// timeout was short, or the data service has responded to another request in the last few seconds,
+// it is only slow, and the circuit stays closed.
+func (b *breaker) recordTimeout(address string, timeout time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c := b.at(address)
-	c.timedOut = time.Now()
-	if timeout < StallTimeout || time.Since(c.answered) < StallTimeout {
+
+	circuit := b.circuitOf(address)
+	circuit.lastTimeout = time.Now()
+
+	isOnlySlow := timeout < StallTimeout || time.Since(circuit.lastResponse) < StallTimeout
+	if isOnlySlow {
 		return
 	}
-	c.isOpen = true
-	if len(b.open()) > maxOpen {
-		clear(b.services)
+
+	circuit.isOpen = true
+	if len(b.openAddresses()) > maxOpen {
+		clear(b.circuits) // too few data services would be left
 	}
 }
 
-// IsSlow reports whether a data service has an open circuit, or has recently exceeded a timeout, even a short one.
+// IsSlow reports whether a data service has an open circuit, or has recently exceeded a timeout,
+// even a short one.
 func (c *Client) IsSlow(address string) bool {
 	c.breaker.mu.Lock()
 	defer c.breaker.mu.Unlock()
-	service := c.breaker.at(address)
-	return service.isOpen || time.Since(service.timedOut) < StallTimeout
+
+	circuit := c.breaker.circuitOf(address)
+	return circuit.isOpen || time.Since(circuit.lastTimeout) < StallTimeout
 }
 
-// open returns the data services with an open circuit. It must be called with mu held.
-func (b *breaker) open() (addresses []string) {
-	for address, c := range b.services {
-		if c.isOpen {
+// openAddresses returns the data services with an open circuit. It must be called with mu held.
+func (b *breaker) openAddresses() []string {
+	var addresses []string
+	for address, circuit := range b.circuits {
+		if circuit.isOpen {
 			addresses = append(addresses, address)
 		}
 	}
@@ -97,29 +109,36 @@ func (b *breaker) open() (addresses []string) {
 
 // Probe asks the data services with an open circuit whether they respond again, until ctx is done.
 func (c *Client) Probe(ctx context.Context) {
-	tick := time.NewTicker(probeInterval)
-	defer tick.Stop()
+	ticker := time.NewTicker(probeInterval)
+	defer ticker.Stop()
+
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
-			c.breaker.mu.Lock()
-			addresses := c.breaker.open()
-			c.breaker.mu.Unlock()
-			for _, address := range addresses {
-				c.probe(ctx, address)
-			}
+		case <-ticker.C:
+		}
+
+		c.breaker.mu.Lock()
+		addresses := c.breaker.openAddresses()
+		c.breaker.mu.Unlock()
+
+		for _, address := range addresses {
+			c.probe(ctx, address)
 		}
 	}
 }
 
+// probe sends a health check. It ignores the result, because any response closes the circuit.
 func (c *Client) probe(ctx context.Context, address string) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/healthz", nil)
 	if err != nil {
 		return
 	}
-	if response, err := c.do(request, probeTimeout); err == nil {
-		_ = response.Body.Close() // any response will do
+
+	response, err := c.send(request, probeTimeout)
+	if err != nil {
+		return
 	}
+	_ = response.Body.Close()
 }
