@@ -18,54 +18,91 @@ import (
 )
 
 const (
-	prefix     = "disk-"                // of an exchange for each ID: on a shared one, all would hear all
-	listenTime = 2 * time.Second        // enough for a busy clone to respond
-	staleTime  = 250 * time.Millisecond // after an alarm, the broker may deliver messages of processes that have ended
-	maxClones  = 10                     // limits the memory that forged messages can take
+	// exchangePrefix and an ID name an exchange. On a shared one, every data service would receive
+	// the messages of all others.
+	exchangePrefix = "disk-"
+	// idLength is the number of base32 characters in an ID.
+	idLength = 26
+	// listenTime is long enough for a busy clone to respond.
+	listenTime = 2 * time.Second
+	// announceInterval is the time between two messages of a data service that is starting.
+	announceInterval = listenTime / 20
+	// staleTime is how long the broker may deliver messages of ended processes after an alarm.
+	staleTime = 250 * time.Millisecond
+	// maxClones limits the memory that forged messages can take.
+	maxClones = 10
 )
 
-// detector listens for clones: data services whose roots have the same ID, because one is a copy of the other. A
-// clone would receive new content, and deleting the copy would lose it.
+// detector listens for clones: data services whose roots have the same ID, because one is a copy of
+// the other. A clone would receive new content, and deleting the copy would lose it.
 type detector struct {
-	id, address string // of the root, and of its data service
-	broker      *rabbitmq.Client
-	log         *slog.Logger
-	clones      []string      // addresses; used by hear only
-	verdict     chan error    // from hear to listen
-	admitted    chan struct{} // closed when the data service may send heartbeats
+	id      string // of the root
+	address string // of this data service
+	broker  *rabbitmq.Client
+	log     *slog.Logger
+
+	clones   []string      // their addresses; only handleMessage uses them
+	verdict  chan error    // from handleMessage to listen: nil if there is no clone
+	admitted chan struct{} // closed when the data service may send heartbeats
 }
 
 // newDetector returns a detector for root, which is open as dir. It creates an ID if root has none.
 func newDetector(broker *rabbitmq.Client, address, root string, dir *files.Dir, log *slog.Logger) *detector {
-	d := &detector{address: address, broker: broker, log: log, verdict: make(chan error, 1),
-		admitted: make(chan struct{})}
-	line, err := os.ReadFile(filepath.Join(root, "id"))
-	if d.id = strings.TrimSpace(string(line)); !regexp.MustCompile(`^[A-Z2-7]{26}$`).MatchString(d.id) {
-		if !errors.Is(err, os.ErrNotExist) {
-			log.Warn("replacing STORE_ROOT/id, which is corrupt or unreadable: older copies will not be detected")
-		}
-		d.id = rand.Text()[:26]
-		close(d.admitted) // no other root has this ID
-		if err := dir.Write(filepath.Join(root, "id"), []byte(d.id+"\n")); err != nil {
-			log.Warn("cannot store an ID: copies of STORE_ROOT will not be detected", "error", err)
-		}
+	id, isNew := loadOrCreateID(root, dir, log)
+	d := &detector{
+		id:       id,
+		address:  address,
+		broker:   broker,
+		log:      log,
+		verdict:  make(chan error, 1),
+		admitted: make(chan struct{}),
 	}
-	broker.Subscribe(prefix+d.id, d.hear)
+	if isNew {
+		close(d.admitted) // no other root has this ID
+	}
+
+	broker.Subscribe(exchangePrefix+id, d.handleMessage)
 	return d
 }
 
-// listen listens for two seconds on a working broker, unless the ID is new. It returns an error if it hears a clone.
-// Meanwhile it sends "ADDRESS starting". A clone that is past that responds with "ADDRESS running".
+// loadOrCreateID returns the ID in the file "id" of root. Without a valid one, it stores a new one.
+func loadOrCreateID(root string, dir *files.Dir, log *slog.Logger) (id string, isNew bool) {
+	path := filepath.Join(root, "id")
+	line, readErr := os.ReadFile(path)
+	storedID := strings.TrimSpace(string(line))
+	if isValidID(storedID) {
+		return storedID, false
+	}
+	if !errors.Is(readErr, os.ErrNotExist) {
+		log.Warn("replacing STORE_ROOT/id, which is corrupt or unreadable: older copies will not be detected")
+	}
+
+	newID := rand.Text()[:idLength]
+	if err := dir.Write(path, []byte(newID+"\n")); err != nil {
+		log.Warn("cannot store an ID: copies of STORE_ROOT will not be detected", "error", err)
+	}
+	return newID, true
+}
+
+func isValidID(id string) bool {
+	base32 := regexp.MustCompile(`^[A-Z2-7]+$`)
+	return len(id) == idLength && base32.MatchString(id)
+}
+
+// listen listens for two seconds on a working broker, unless the ID is new. It returns an error if
+// it hears a clone. Meanwhile it sends "ADDRESS starting". A clone that has already started
+// responds with "ADDRESS running".
 func (d *detector) listen(ctx context.Context) error {
 	for !d.isAdmitted() && ctx.Err() == nil {
-		_ = d.broker.Broadcast(ctx, prefix+d.id, []byte(d.address+" starting")) // the loop retries
+		_ = d.broker.Broadcast(ctx, exchangePrefix+d.id, []byte(d.address+" starting")) // the loop retries
+
 		select {
 		case err := <-d.verdict:
 			if err != nil {
 				return err
 			}
 			close(d.admitted)
-		case <-time.After(listenTime / 20):
+		case <-time.After(announceInterval):
 		}
 	}
 	return nil
@@ -80,25 +117,45 @@ func (d *detector) isAdmitted() bool {
 	}
 }
 
-// hear logs each clone once, and ends listen. A timer must not do that: only a message proves that the broker works.
-func (d *detector) hear(ctx context.Context, m rabbitmq.Message) {
-	from, state, _ := strings.Cut(string(m.Body), " ")
-	since, err := d.broker.Since()
-	if err != nil || time.Since(since) < staleTime {
+// handleMessage receives the messages of all data services with our ID, including our own. Once we
+// have listened long enough, it sends the verdict. A timer must not do that: only a message proves
+// that the broker works.
+func (d *detector) handleMessage(ctx context.Context, message rabbitmq.Message) {
+	listeningSince, err := d.broker.Since()
+	if err != nil || time.Since(listeningSince) < staleTime {
 		return
 	}
-	if state == "starting" && from != d.address && d.isAdmitted() {
-		_ = d.broker.Broadcast(ctx, prefix+d.id, []byte(d.address+" running")) // the clone asks again
+
+	sender, state, _ := strings.Cut(string(message.Body), " ")
+	if sender != d.address {
+		if state == "starting" && d.isAdmitted() {
+			// If this fails, the clone asks again.
+			_ = d.broker.Broadcast(ctx, exchangePrefix+d.id, []byte(d.address+" running"))
+		}
+		d.addClone(sender)
 	}
-	if from != d.address && !slices.Contains(d.clones, from) && len(d.clones) < maxClones {
-		d.clones = append(d.clones, from)
-		d.log.Warn("another data service has the ID of this STORE_ROOT: stop the one on the copy", "address", from)
+
+	verdictIsWaiting := len(d.verdict) > 0
+	if time.Since(listeningSince) >= listenTime && !verdictIsWaiting {
+		d.verdict <- d.checkNoClones()
 	}
-	if len(d.clones) > 0 {
-		err = fmt.Errorf("STORE_ROOT has the same ID as that of %s, so one is a copy: start the copy with its own "+
-			"RABBITMQ_PREFIX, or stop the old data service if the disk has moved; see docs/operations.md", d.clones[0])
+}
+
+// addClone records and logs each clone once.
+func (d *detector) addClone(address string) {
+	if slices.Contains(d.clones, address) || len(d.clones) >= maxClones {
+		return
 	}
-	if time.Since(since) >= listenTime && len(d.verdict) == 0 {
-		d.verdict <- err
+
+	d.clones = append(d.clones, address)
+	d.log.Warn("another data service has the ID of this STORE_ROOT: stop the one on the copy", "address", address)
+}
+
+// checkNoClones returns an error for the operator if a clone has sent a message.
+func (d *detector) checkNoClones() error {
+	if len(d.clones) == 0 {
+		return nil
 	}
+	return fmt.Errorf("STORE_ROOT has the same ID as that of %s, so one is a copy: start the copy with its own "+
+		"RABBITMQ_PREFIX, or stop the old data service if the disk has moved; see docs/operations.md", d.clones[0])
 }

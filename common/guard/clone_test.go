@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,16 +23,20 @@ func start(t *testing.T, root string) *Guard {
 	log := slog.New(slog.DiscardHandler)
 	broker, err := rabbitmq.New("amqp://localhost", "", nil, metrics.New(), log)
 	require.NoError(t, err)
+
 	dir, err := files.Open(root)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, dir.Close()) }()
+
 	return New(broker, "localhost:1", root, dir, log)
 }
 
-// TestID checks that a root keeps its ID, and that only the first start need not listen.
+// TestID checks that a root keeps its ID. Every start but the first must listen for clones.
 func TestID(t *testing.T) {
 	root := t.TempDir()
-	first, second := start(t, root), start(t, root)
+	first := start(t, root)
+	second := start(t, root)
+
 	require.Equal(t, first.DiskID(), second.DiskID())
 	require.NoError(t, first.Ready())
 	require.Error(t, second.Ready())
@@ -39,27 +44,35 @@ func TestID(t *testing.T) {
 
 // TestCorruptID checks that two roots with the same damage do not become clones.
 func TestCorruptID(t *testing.T) {
-	for _, content := range []string{"", "ABC", string(make([]byte, 26))} {
-		a, b := t.TempDir(), t.TempDir()
-		for _, root := range []string{a, b} {
+	for _, content := range []string{"", "ABC", strings.Repeat("\x00", idLength)} {
+		rootA := t.TempDir()
+		rootB := t.TempDir()
+		for _, root := range []string{rootA, rootB} {
 			require.NoError(t, os.WriteFile(filepath.Join(root, "id"), []byte(content), 0o600))
 		}
-		id := start(t, a).DiskID()
-		require.NotEqual(t, id, start(t, b).DiskID())
-		require.Equal(t, id, start(t, a).DiskID())
+
+		guardA := start(t, rootA)
+		guardB := start(t, rootB)
+		require.NotEqual(t, guardA.DiskID(), guardB.DiskID())
+
+		restartedA := start(t, rootA)
+		require.Equal(t, guardA.DiskID(), restartedA.DiskID())
 	}
 }
 
-// TestAwaitWithoutBroker checks that time without a connection does not count, and that the service can still stop.
+// TestAwaitWithoutBroker checks that time without a connection does not count, and that the service
+// can still stop.
 func TestAwaitWithoutBroker(t *testing.T) {
 	root := t.TempDir()
-	start(t, root)
+	start(t, root) // creates the ID, so that the next start has to listen
+
 	synctest.Test(t, func(t *testing.T) {
-		g := start(t, root)
+		guard := start(t, root)
 		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 		defer stop()
-		require.NoError(t, g.clones.listen(ctx))
-		g.Await(ctx)
-		require.Error(t, g.Ready())
+
+		require.NoError(t, guard.detector.listen(ctx))
+		guard.Await(ctx)
+		require.Error(t, guard.Ready())
 	})
 }

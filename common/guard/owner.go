@@ -16,60 +16,88 @@ import (
 	"gostore/common/peer"
 )
 
-// Owner protects a data service from other stores. A STORE_ROOT belongs to the first store that writes to it. The
-// file "store" records the identity of that store.
+// Owner protects a data service from other stores. A STORE_ROOT belongs to the first store that
+// writes to it. The file "store" records the identity of that store.
 type Owner struct {
 	dir      *files.Dir
-	path     string
-	err      error        // from reading the file
-	store    atomic.Value // a string; "" while there is no owner
-	adopting sync.Mutex   // held by adopt
+	path     string       // of the file "store"
+	readErr  error        // from reading that file
+	identity atomic.Value // a string; "" while there is no owner
+	adoptMu  sync.Mutex   // lets only one store become the owner
 }
 
 // NewOwner reads the owner of root, which is open as dir.
 func NewOwner(root string, dir *files.Dir) *Owner {
-	o := &Owner{dir: dir, path: filepath.Join(root, "store")}
-	line, err := os.ReadFile(o.path)
+	owner := &Owner{dir: dir, path: filepath.Join(root, "store")}
+
+	line, err := os.ReadFile(owner.path)
 	if !errors.Is(err, fs.ErrNotExist) {
-		o.err = err
+		owner.readErr = err
 	}
-	o.store.Store(strings.TrimSpace(string(line)))
-	return o
+	owner.identity.Store(strings.TrimSpace(string(line)))
+
+	return owner
 }
 
 // Store returns the identity of the owner, or "" if there is none yet.
-func (o *Owner) Store(context.Context) (string, error) { return o.store.Load().(string), o.err }
+func (o *Owner) Store(context.Context) (string, error) {
+	identity := o.identity.Load().(string)
+	return identity, o.readErr
+}
 
-// Handler returns 409 to requests from other stores, and passes all others to next. A request without an identity,
-// for example from curl, cannot delete stored data.
-func (o *Owner) Handler(next http.Handler) http.Handler { return httpd.Checked(next, o.admit) }
+// Handler returns 409 to requests from other stores, and passes all others to next. A request
+// without an identity, for example from curl, cannot delete stored data.
+func (o *Owner) Handler(next http.Handler) http.Handler { return httpd.Checked(next, o.checkSender) }
 
-func (o *Owner) admit(r *http.Request) error {
+// checkSender returns a 409 if the store that has sent r may not do so. The first store that writes
+// becomes the owner.
+func (o *Owner) checkSender(r *http.Request) error {
 	sender := r.Header.Get(peer.StoreHeader)
-	if sender != "" && (r.Method == http.MethodPost || r.Method == http.MethodPut) {
+	isWrite := r.Method == http.MethodPost || r.Method == http.MethodPut
+	if sender != "" && isWrite {
 		if err := o.adopt(sender); err != nil {
 			return err
 		}
 	}
+
 	owner, err := o.Store(r.Context())
-	removes := r.Method == http.MethodDelete && !strings.HasPrefix(r.URL.Path, "/temp/") || r.URL.Query().Has("removable")
-	unknown := sender == "" || owner == ""
-	if err == nil && (unknown && removes || !unknown && sender != owner) {
-		err = httpd.Errorf(http.StatusConflict, "data service belongs to store %q, but the request is from %q", owner, sender)
+	if err != nil {
+		return err
 	}
-	return err
+
+	bothKnown := sender != "" && owner != ""
+	if bothKnown && sender == owner {
+		return nil
+	}
+	if !bothKnown && !isRemoval(r) {
+		return nil
+	}
+	return httpd.Errorf(http.StatusConflict,
+		"data service belongs to store %q, but the request is from %q", owner, sender)
+}
+
+// isRemoval reports whether r deletes stored data, or asks whether it may. An unfinished upload in
+// /temp/ is not stored data.
+func isRemoval(r *http.Request) bool {
+	deletes := r.Method == http.MethodDelete && !strings.HasPrefix(r.URL.Path, "/temp/")
+	return deletes || r.URL.Query().Has("removable")
 }
 
 // adopt makes store the owner if there is none yet. The new owner is durable when adopt returns.
 func (o *Owner) adopt(store string) error {
-	o.adopting.Lock()
-	defer o.adopting.Unlock()
-	if o.err != nil || o.store.Load() != "" {
-		return o.err
+	o.adoptMu.Lock()
+	defer o.adoptMu.Unlock()
+
+	if o.readErr != nil {
+		return o.readErr
 	}
+	if o.identity.Load() != "" {
+		return nil
+	}
+
 	if err := o.dir.Write(o.path, []byte(store+"\n")); err != nil {
 		return err
 	}
-	o.store.Store(store)
+	o.identity.Store(store)
 	return nil
 }
