@@ -4,15 +4,16 @@ import "strings"
 
 // withHelp adds help texts to the output of the library, which leaves them empty.
 func withHelp(text string) string {
-	var pairs []string
-	for name, help := range helps() {
+	var replacements []string // pairs of an old line and a new one
+	for name, help := range helpTexts() {
 		line := "# HELP gostore_" + name
-		pairs = append(pairs, line+"\n", line+" "+help+"\n")
+		replacements = append(replacements, line+"\n", line+" "+help+"\n")
 	}
-	return strings.NewReplacer(pairs...).Replace(text)
+
+	return strings.NewReplacer(replacements...).Replace(text)
 }
 
-func helps() map[string]string {
+func helpTexts() map[string]string {
 	return map[string]string{
 		"http_requests_total":          "Finished requests.",
 		"http_request_seconds":         "From the header of the request to the end of the response.",

@@ -10,81 +10,104 @@ import (
 
 // Maintenance is the state of the store according to the maintenance program.
 type Maintenance struct {
-	LastPass                time.Time // end of the last complete pass
-	Lost                    int       // blobs that can no longer be read
-	Redundant               bool      // every shard is on a data service of its own
-	OnFive, OnFour, OnFewer int64     // blobs on that many data services
-	RepairSeconds           int64
-	RolledBack              bool // the metadata has gone back in time
+	LastPass      time.Time // end of the last complete pass
+	Lost          int       // blobs that can no longer be read
+	Redundant     bool      // every shard is on a data service of its own
+	OnFive        int64     // blobs on five data services
+	OnFour        int64     // blobs on four
+	OnFewer       int64     // blobs on fewer than four
+	RepairSeconds int64     // estimated time to repair them
+	RolledBack    bool      // the metadata has gone back in time
 
 	Journaled *time.Time // up to when the journal is complete; nil before chapter 12
 
-	Counted               time.Time             // end of the last count; while zero, the fields below are not exported
-	MayFail               int                   // how many more data services may fail; -1 if a blob is unreadable now
-	DomainMayFail         *bool                 // any one failure domain may fail; nil with fewer than three domains
-	Problems              map[string]int64      // blobs by reason
-	DataServices, Domains map[string]StopSafety // by address and by name
+	// Counted is the end of the last count. While it is zero, the fields below are not exported.
+	Counted time.Time
+
+	MayFail       int   // how many more data services may fail; -1 if a blob is unreadable now
+	DomainMayFail *bool // any one failure domain may fail; nil with fewer than three domains
+
+	Problems     map[string]int64      // blobs by reason
+	DataServices map[string]StopSafety // by address
+	Domains      map[string]StopSafety // by name
 }
 
-// StopSafety says whether an operator may switch off a data service or a failure domain. Each answer assumes that
-// everything else stays as it is, so switch off one at a time.
+// StopSafety says whether an operator may switch off a data service or a failure domain. Each
+// answer assumes that everything else stays as it is, so switch off one at a time.
 type StopSafety struct {
 	CanStop   bool `json:"canStop"`   // for now: every blob stays readable
 	CanRemove bool `json:"canRemove"` // for good: no blob is less safe without it
 }
 
-// Maintenance exports the interval between passes, and the state, which it reads once for each scrape. Scrapes may
-// call state concurrently, and read its maps after it has returned. Call Maintenance at most once.
+// Maintenance exports the interval between passes, and the state, which it reads once for each
+// scrape. Scrapes may call state concurrently, and read its maps after it has returned. Call
+// Maintenance at most once.
 func (s *Set) Maintenance(interval time.Duration, state func() Maintenance) {
-	write := func(w io.Writer) { state().gauges(interval).WritePrometheus(w) }
+	write := func(w io.Writer) {
+		gauges := state().gauges(interval)
+		gauges.WritePrometheus(w)
+	}
 	s.maintenance.Store(&write)
 }
 
-// gauges returns a new set, so that series disappear when they no longer apply.
+// gauges returns the state as a new set of gauges, so that series disappear when they no longer
+// apply.
 func (m Maintenance) gauges(interval time.Duration) *metrics.Set {
 	gauges := metrics.NewSet()
 	set := func(name string, value int64) {
 		gauges.GetOrCreateGauge("gostore_maintenance_"+name, nil).Set(float64(value))
 	}
+
 	set("interval_seconds", int64(interval.Seconds()))
 	set("pass_age_seconds", int64(time.Since(m.LastPass).Seconds()))
 	set("lost_contents", int64(m.Lost))
-	set("redundant", bit(m.Redundant))
+	set("redundant", oneIf(m.Redundant))
 	set(`degraded_contents{holders="five"}`, m.OnFive)
 	set(`degraded_contents{holders="four"}`, m.OnFour)
 	set(`degraded_contents{holders="fewer"}`, m.OnFewer)
 	set("repair_seconds", m.RepairSeconds)
-	set("rolled_back", bit(m.RolledBack))
+	set("rolled_back", oneIf(m.RolledBack))
 	if m.Journaled != nil {
 		set("journal_age_seconds", int64(time.Since(*m.Journaled).Seconds()))
 	}
+
 	if m.Counted.IsZero() {
-		return gauges
+		return gauges // the rest is unknown until the blobs have been counted
 	}
+
 	set("may_fail", int64(m.MayFail))
 	if m.DomainMayFail != nil {
-		set("domain_may_fail", bit(*m.DomainMayFail))
+		set("domain_may_fail", oneIf(*m.DomainMayFail))
 	}
 	for reason, blobs := range m.Problems {
 		set("problem_contents"+label("reason", reason), blobs)
 	}
-	for kind, switches := range map[string]map[string]StopSafety{"address": m.DataServices, "domain": m.Domains} {
-		for name, answers := range switches {
-			set("can_stop"+label(kind, name), bit(answers.CanStop))
-			set("can_remove"+label(kind, name), bit(answers.CanRemove))
-		}
+
+	for address, safety := range m.DataServices {
+		set("can_stop"+label("address", address), oneIf(safety.CanStop))
+		set("can_remove"+label("address", address), oneIf(safety.CanRemove))
 	}
+	for domain, safety := range m.Domains {
+		set("can_stop"+label("domain", domain), oneIf(safety.CanStop))
+		set("can_remove"+label("domain", domain), oneIf(safety.CanRemove))
+	}
+
 	return gauges
 }
 
 // label returns {name="value"}. The value may be any string.
 func label(name, value string) string {
-	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
-	return "{" + name + `="` + escape.Replace(strings.ToValidUTF8(value, "?")) + `"}`
+	value = strings.ToValidUTF8(value, "?")
+	value = strings.ReplaceAll(value, `\`, `\\`)
+	value = strings.ReplaceAll(value, `"`, `\"`)
+	value = strings.ReplaceAll(value, "\n", `\n`)
+
+	return "{" + name + `="` + value + `"}`
 }
 
-func bit(b bool) int64 {
-	if b {
+// oneIf returns 1 for true and 0 for false, because Prometheus has only numbers.
+func oneIf(condition bool) int64 {
+	if condition {
 		return 1
 	}
 	return 0

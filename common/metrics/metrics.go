@@ -1,8 +1,8 @@
-// Package metrics counts what a service does and exports it in the text format of Prometheus. help.go
-// explains every metric.
+// Package metrics counts what a service does and exports it in the text format of Prometheus.
+// help.go explains every metric.
 //
-// It is the only package that imports github.com/VictoriaMetrics/metrics, which needs two small modules.
-// Prometheus's own client needs a dozen, among them protobuf.
+// It is the only package that imports github.com/VictoriaMetrics/metrics, which needs two small
+// modules. Prometheus's own client needs a dozen, among them protobuf.
 package metrics
 
 import (
@@ -17,8 +17,8 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
-// seconds returns the upper bounds of the buckets for durations.
-func seconds() []float64 {
+// durationBuckets returns the upper bounds of the buckets of a histogram, in seconds.
+func durationBuckets() []float64 {
 	return []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60}
 }
 
@@ -31,7 +31,8 @@ type Gauge = metrics.Gauge
 // Histogram counts durations. Use UpdateDuration.
 type Histogram = metrics.PrometheusHistogram
 
-// Set holds the metrics of one service, and exports only those that the service uses. It is safe for concurrent use.
+// Set holds the metrics of one service, and exports only those that the service uses. It is safe
+// for concurrent use.
 type Set struct {
 	set         *metrics.Set
 	maintenance atomic.Pointer[func(io.Writer)] // writes the gauges of maintenance
@@ -45,25 +46,26 @@ func New() *Set {
 
 // ServeHTTP responds with all metrics.
 func (s *Set) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
-	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	var text strings.Builder
 	s.set.WritePrometheus(&text)
-	if write := s.maintenance.Load(); write != nil {
-		(*write)(&text)
+	if writeMaintenance := s.maintenance.Load(); writeMaintenance != nil {
+		(*writeMaintenance)(&text)
 	}
+
+	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	_, _ = io.WriteString(w, withHelp(text.String())) // an error means that the client left
 }
 
 func (s *Set) counter(name string) *Counter { return s.set.GetOrCreateCounter("gostore_" + name) }
 
 func (s *Set) histogram(name string) *Histogram {
-	return s.set.GetOrCreatePrometheusHistogramExt("gostore_"+name, seconds())
+	return s.set.GetOrCreatePrometheusHistogramExt("gostore_"+name, durationBuckets())
 }
 
-// gauge exports the result of f, or NaN if f returns an error.
-func (s *Set) gauge(name string, f func() (int64, error)) {
+// gauge exports the result of measure, or NaN if measure returns an error.
+func (s *Set) gauge(name string, measure func() (int64, error)) {
 	s.set.GetOrCreateGauge("gostore_"+name, func() float64 {
-		value, err := f()
+		value, err := measure()
 		if err != nil {
 			return math.NaN()
 		}
@@ -79,7 +81,8 @@ func (s *Set) ObjectsKnown(count func() int) {
 	s.gauge("objects_known", func() (int64, error) { return int64(count()), nil })
 }
 
-// AccountsInvalid exports 1 while check says that the file with the accounts cannot be used, and otherwise 0.
+// AccountsInvalid exports 1 while check says that the file with the accounts cannot be used, and
+// otherwise 0.
 func (s *Set) AccountsInvalid(check func() error) {
 	s.gauge("accounts_invalid", func() (int64, error) {
 		if check() != nil {
@@ -103,7 +106,10 @@ type Locates struct {
 
 // Locates returns the metrics for locating objects.
 func (s *Set) Locates() Locates {
-	return Locates{s.histogram("locate_seconds"), s.counter("locate_answers_missing_total")}
+	return Locates{
+		Took:    s.histogram("locate_seconds"),
+		Missing: s.counter("locate_answers_missing_total"),
+	}
 }
 
 // Shards counts what a data service does with shards, or with whole objects in chapter 4.
@@ -115,7 +121,11 @@ type Shards struct {
 
 // Shards returns the metrics for shards.
 func (s *Set) Shards() Shards {
-	return Shards{s.counter("shards_written_total"), s.counter("shards_read_total"), s.counter("shards_corrupt_total")}
+	return Shards{
+		Written: s.counter("shards_written_total"),
+		Read:    s.counter("shards_read_total"),
+		Corrupt: s.counter("shards_corrupt_total"),
+	}
 }
 
 // Elasticsearch counts requests to Elasticsearch.
@@ -126,14 +136,17 @@ type Elasticsearch struct {
 
 // Elasticsearch returns the metrics for requests to Elasticsearch.
 func (s *Set) Elasticsearch() Elasticsearch {
-	return Elasticsearch{s, s.counter("elasticsearch_errors_total")}
+	return Elasticsearch{set: s, errors: s.counter("elasticsearch_errors_total")}
 }
 
-// Answered counts a request by the status of its response, or 0 if there was none. 404 and 409 do not count as
-// errors: the version does not exist yet, or another writer has added it.
+// Answered counts a request by the status of its response, or 0 if there was none. 404 and 409 do
+// not count as errors: the version does not exist yet, or another writer has added it.
 func (e Elasticsearch) Answered(status int) {
 	e.set.counter(`elasticsearch_requests_total{status="` + strconv.Itoa(status) + `"}`).Inc()
-	if status == 0 || status >= http.StatusBadRequest && status != http.StatusNotFound && status != http.StatusConflict {
+
+	hasFailed := status == 0 || status >= http.StatusBadRequest
+	isExpected := status == http.StatusNotFound || status == http.StatusConflict
+	if hasFailed && !isExpected {
 		e.errors.Inc()
 	}
 }
@@ -147,8 +160,11 @@ type HTTP struct {
 
 // HTTP returns the metrics of a server.
 func (s *Set) HTTP() HTTP {
-	return HTTP{s, s.set.GetOrCreateGauge("gostore_http_in_flight", nil),
-		s.set.GetOrCreateGauge("gostore_http_waiting", nil)}
+	return HTTP{
+		set:      s,
+		InFlight: s.set.GetOrCreateGauge("gostore_http_in_flight", nil),
+		Waiting:  s.set.GetOrCreateGauge("gostore_http_waiting", nil),
+	}
 }
 
 // Request is a finished request.
@@ -162,16 +178,18 @@ type Request struct {
 
 // Answered counts a finished request.
 func (h HTTP) Answered(r Request) {
-	handler := `{handler="` + r.Handler + `"`
-	method := handler + `,method="` + methodLabel(r.Method) + `"`
-	h.set.counter("http_requests_total" + method + `,status="` + strconv.Itoa(r.Status) + `"}`).Inc()
-	h.set.histogram("http_request_seconds" + method + "}").Update(r.Took.Seconds())
-	h.set.counter("http_received_bytes_total" + handler + "}").AddInt64(r.Received)
-	h.set.counter("http_sent_bytes_total" + handler + "}").AddInt64(r.Sent)
+	handler := `handler="` + r.Handler + `"`
+	method := `method="` + methodLabel(r.Method) + `"`
+	status := `status="` + strconv.Itoa(r.Status) + `"`
+
+	h.set.counter("http_requests_total{" + handler + "," + method + "," + status + "}").Inc()
+	h.set.histogram("http_request_seconds{" + handler + "," + method + "}").Update(r.Took.Seconds())
+	h.set.counter("http_received_bytes_total{" + handler + "}").AddInt64(r.Received)
+	h.set.counter("http_sent_bytes_total{" + handler + "}").AddInt64(r.Sent)
 }
 
-// methodLabel returns a common method unchanged, and "other" for any other word. Otherwise clients could create any
-// number of time series.
+// methodLabel returns a common method unchanged, and "other" for any other word. Otherwise clients
+// could create any number of time series.
 func methodLabel(method string) string {
 	switch method {
 	case http.MethodGet, http.MethodHead, http.MethodPut, http.MethodPost, http.MethodPatch,

@@ -6,11 +6,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// nested is a typical name.
-const nested = "photos/2026/夏/海 1.jpg"
+const typicalName = "photos/2026/夏/海 1.jpg"
 
 func BenchmarkFromPath(b *testing.B) {
-	path := "/objects/" + Segment(nested)
+	path := "/objects/" + Segment(typicalName)
 	b.ReportAllocs()
 	for b.Loop() {
 		_, err := FromPath(path)
@@ -21,14 +20,14 @@ func BenchmarkFromPath(b *testing.B) {
 func BenchmarkSegment(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
-		Segment(nested)
+		Segment(typicalName)
 	}
 }
 
 func BenchmarkFile(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
-		_, err := File(nested)
+		_, err := File(typicalName)
 		require.NoError(b, err)
 	}
 }

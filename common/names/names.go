@@ -1,4 +1,5 @@
-// Package names defines which names objects may have, and how they are written in URLs and as file names.
+// Package names defines which names objects may have, and how they are written in URLs and as file
+// names.
 package names
 
 import (
@@ -12,10 +13,11 @@ import (
 // MaxBytes is the maximum length of a name, in bytes of UTF-8.
 const MaxBytes = 500
 
-// maxFile is the maximum length of a file name on common file systems, in bytes.
-const maxFile = 255
+// maxFileBytes is the maximum length of a file name on common file systems, in bytes.
+const maxFileBytes = 255
 
-// ErrInvalid is wrapped by every error of this package. The whole message can be sent to the client.
+// ErrInvalid is wrapped by every error of this package. The whole message can be sent to the
+// client.
 var ErrInvalid error = badRequest("invalid object name")
 
 // badRequest makes gostore/common/httpd respond with 400.
@@ -24,22 +26,29 @@ type badRequest string
 func (e badRequest) Error() string { return string(e) }
 func (badRequest) HTTPStatus() int { return http.StatusBadRequest }
 
-// FromPath returns the NAME in an escaped URL path such as /objects/NAME: one segment, percent-decoded. It needs
-// the escaped path, because a slash in a name is written %2F and would look like a separator once decoded.
+// FromPath returns the NAME in an escaped URL path such as /objects/NAME: one segment,
+// percent-decoded. It needs the escaped path, because a slash in a name is written %2F and would
+// look like a separator once decoded.
 func FromPath(escapedPath string) (string, error) {
-	_, segment, _ := strings.Cut(strings.TrimPrefix(escapedPath, "/"), "/")
+	path := strings.TrimPrefix(escapedPath, "/")
+	_, segment, _ := strings.Cut(path, "/")
 	if strings.Contains(segment, "/") {
 		return "", fmt.Errorf("%w: it contains a slash: write it as %%2F", ErrInvalid)
 	}
+
 	name, err := url.PathUnescape(segment)
 	if err != nil {
 		return "", fmt.Errorf("%w: %v: write a percent sign as %%25", ErrInvalid, err)
 	}
-	return name, Check(name)
+
+	if err := Check(name); err != nil {
+		return "", err
+	}
+	return name, nil
 }
 
-// Check returns an error if name is not valid. A valid name has 1 to MaxBytes bytes of UTF-8 without NUL, and is not
-// "." or "..", which HTTP clients and proxies remove from paths.
+// Check returns an error if name is not valid. A valid name has 1 to MaxBytes bytes of UTF-8
+// without NUL, and is not "." or "..", which HTTP clients and proxies remove from paths.
 func Check(name string) error {
 	switch {
 	case name == "":
@@ -61,17 +70,18 @@ func Segment(name string) string {
 	return url.PathEscape(name)
 }
 
-// File returns the file name of an object. Different objects get different files, and no name can escape from the
-// store's directory. On a file system that ignores case, names that differ only in case share a file. That is one
-// reason why chapter 3 separates names from files.
+// File returns the file name of an object. Different objects get different files, and no name can
+// escape from the store's directory. On a file system that ignores case, names that differ only in
+// case share a file. That is one reason why chapter 3 separates names from files.
 func File(name string) (string, error) {
 	if err := Check(name); err != nil {
 		return "", err
 	}
-	file := url.PathEscape(name)
-	if len(file) > maxFile {
+
+	fileName := url.PathEscape(name)
+	if len(fileName) > maxFileBytes {
 		return "", fmt.Errorf("%w: escaped as a file name it has %d bytes, at most %d are allowed: use a shorter one",
-			ErrInvalid, len(file), maxFile)
+			ErrInvalid, len(fileName), maxFileBytes)
 	}
-	return file, nil
+	return fileName, nil
 }

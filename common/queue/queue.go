@@ -10,68 +10,79 @@ import (
 )
 
 const (
-	// attempts is how often an item is tried. By the last attempt, a dead service is no longer considered alive.
-	attempts = 5
-	pause    = time.Second // between two attempts
+	// maxAttempts is how often an item is tried. By the last attempt, a dead service is no longer
+	// considered alive.
+	maxAttempts = 5
+	retryPause  = time.Second // between two attempts
 )
 
 // Queue is a bounded queue without duplicates. It is safe for concurrent use.
 type Queue[T comparable] struct {
 	items chan T
 
-	mu  sync.Mutex
-	ids map[T]string // request IDs of the waiting items
+	mu      sync.Mutex
+	waiting map[T]string // for each item in the queue, the ID of the request that added it
 }
 
 // New returns a queue for up to size items.
 func New[T comparable](size int) *Queue[T] {
-	return &Queue[T]{items: make(chan T, size), ids: map[T]string{}}
+	return &Queue[T]{items: make(chan T, size), waiting: map[T]string{}}
 }
 
-// Add adds an item and never blocks. It does nothing if the item is already waiting or the queue is full.
+// Add adds an item and never blocks. It does nothing if the item is already waiting or the queue is
+// full.
 func (q *Queue[T]) Add(ctx context.Context, item T) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if _, waits := q.ids[item]; waits {
+
+	if _, isWaiting := q.waiting[item]; isWaiting {
 		return
 	}
+
 	select {
 	case q.items <- item:
-		q.ids[item] = requestid.Of(ctx)
-	default:
+		q.waiting[item] = requestid.Of(ctx)
+	default: // the queue is full
 	}
 }
 
-// Run calls do with one item at a time, until ctx is done. That also cancels the current call. If do returns true,
-// Run tries the item again after a pause, while the others wait. An item can be added again as soon as do has
-// started.
+// Run calls do with one item at a time, until ctx is done. That also cancels the current call. If
+// do returns true, Run tries the item again after a pause, while the others wait. An item can be
+// added again as soon as do has started.
 func (q *Queue[T]) Run(ctx context.Context, do func(ctx context.Context, item T) (again bool)) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case item := <-q.items:
-			try(requestid.With(ctx, q.take(item)), item, do)
+			requestID := q.markStarted(item)
+			doWithRetries(requestid.With(ctx, requestID), item, do)
 		}
 	}
 }
 
-func (q *Queue[T]) take(item T) (id string) {
+// markStarted records that item no longer waits, and returns the ID of the request that added it.
+func (q *Queue[T]) markStarted(item T) string {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	defer delete(q.ids, item)
-	return q.ids[item]
+
+	requestID := q.waiting[item]
+	delete(q.waiting, item)
+	return requestID
 }
 
-func try[T any](ctx context.Context, item T, do func(ctx context.Context, item T) (again bool)) {
-	for range attempts {
-		if !do(ctx, item) {
+// doWithRetries calls do until it returns false, but at most maxAttempts times.
+func doWithRetries[T any](ctx context.Context, item T, do func(ctx context.Context, item T) (again bool)) {
+	for range maxAttempts {
+		again := do(ctx, item)
+		if !again {
 			return
 		}
+
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(pause):
+		case <-time.After(retryPause):
 		}
 	}
 }

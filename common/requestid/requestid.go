@@ -1,5 +1,6 @@
-// Package requestid gives each client request an ID. The context carries the ID from the API service to data services
-// and Elasticsearch, and every log line contains it. So we can follow a request through the logs of all services.
+// Package requestid gives each client request an ID. The context carries the ID from the API
+// service to data services and Elasticsearch, and every log line contains it. So we can follow a
+// request through the logs of all services.
 package requestid
 
 import (
@@ -15,32 +16,42 @@ const Header = "X-Request-Id"
 // maxLength is the maximum length of an ID, in bytes. A UUID has 36.
 const maxLength = 64
 
-// key is the context key of the ID.
-type key struct{}
+// contextKey is the key of the ID in a context.
+type contextKey struct{}
 
-// With returns a context with this ID. If the ID is not 1 to 64 ASCII letters, digits, '-', '_' or '.', With
-// generates another one, because other characters would be quoted in the log, or could forge log lines.
+// With returns a context with this ID. If the ID is not 1 to 64 ASCII letters, digits, '-', '_' or
+// '.', With generates another one, because other characters would be quoted in the log, or could
+// forge log lines.
 func With(ctx context.Context, id string) context.Context {
-	if !valid(id) {
+	if !isValid(id) {
 		id = rand.Text()
 	}
-	return context.WithValue(ctx, key{}, id)
+	return context.WithValue(ctx, contextKey{}, id)
 }
 
 // Of returns the ID of a context, or "".
 func Of(ctx context.Context) string {
-	id, _ := ctx.Value(key{}).(string)
+	id, _ := ctx.Value(contextKey{}).(string)
 	return id
 }
 
-func valid(id string) bool {
-	for i := range len(id) {
-		c := id[i]
-		if (c < '0' || c > '9') && (c|0x20 < 'a' || c|0x20 > 'z') && c != '-' && c != '_' && c != '.' {
+// isValid reports whether id is safe to write into a log line.
+func isValid(id string) bool {
+	if id == "" || len(id) > maxLength {
+		return false
+	}
+
+	for _, c := range id {
+		isLower := 'a' <= c && c <= 'z'
+		isUpper := 'A' <= c && c <= 'Z'
+		isLetter := isLower || isUpper
+		isDigit := '0' <= c && c <= '9'
+		isSeparator := c == '-' || c == '_' || c == '.'
+		if !isLetter && !isDigit && !isSeparator {
 			return false
 		}
 	}
-	return id != "" && len(id) <= maxLength
+	return true
 }
 
 // Forward copies the ID from the request's context to its header.
@@ -51,17 +62,25 @@ func Forward(r *http.Request) {
 }
 
 // Logged returns a handler that adds the ID of the context to each log line, as request_id.
-func Logged(handler slog.Handler) slog.Handler { return logged{handler} }
+func Logged(handler slog.Handler) slog.Handler {
+	return logHandler{Handler: handler}
+}
 
-type logged struct{ slog.Handler }
+type logHandler struct{ slog.Handler }
 
-func (l logged) Handle(ctx context.Context, line slog.Record) error {
+func (l logHandler) Handle(ctx context.Context, line slog.Record) error {
 	if id := Of(ctx); id != "" {
 		line.AddAttrs(slog.String("request_id", id))
 	}
 	return l.Handler.Handle(ctx, line)
 }
 
-func (l logged) WithAttrs(attrs []slog.Attr) slog.Handler { return logged{l.Handler.WithAttrs(attrs)} }
+// WithAttrs wraps the derived handler again, so that it adds the ID too.
+func (l logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return Logged(l.Handler.WithAttrs(attrs))
+}
 
-func (l logged) WithGroup(name string) slog.Handler { return logged{l.Handler.WithGroup(name)} }
+// WithGroup wraps the derived handler again, so that it adds the ID too.
+func (l logHandler) WithGroup(name string) slog.Handler {
+	return Logged(l.Handler.WithGroup(name))
+}

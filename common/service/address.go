@@ -38,14 +38,17 @@ func (a Address) String() string {
 	return net.JoinHostPort(a.host, a.port)
 }
 
-// Address returns an address from a variable that must be set. No two addresses of a service may overlap.
+// Address returns an address from a variable that must be set. No two addresses of a service may
+// overlap.
 func (e *Env) Address(name, usage string) Address {
-	return e.addAddress(name, e.Required(name, usage))
+	text := e.Required(name, usage)
+	return e.addAddress(name, text)
 }
 
 // OptionalAddress is like Address, but the variable need not be set.
 func (e *Env) OptionalAddress(name, usage string) Address {
-	return e.addAddress(name, e.Optional(name, usage))
+	text := e.Optional(name, usage)
+	return e.addAddress(name, text)
 }
 
 func (e *Env) addAddress(name, text string) Address {
@@ -82,9 +85,9 @@ func isPort(text string) bool {
 	return err == nil
 }
 
-// checkFree opens all addresses together, and closes them again. So a service whose port is taken fails before it has
-// touched a disk or a server. The ports don't stay open, because clients would wait there until the service is ready,
-// instead of trying another one.
+// checkFree opens all addresses together, and closes them again. So a service whose port is taken
+// fails before it has touched a disk or a server. The ports don't stay open, because clients would
+// wait there until the service is ready, instead of trying another one.
 func checkFree(addresses []Address) error {
 	for _, address := range addresses {
 		listener, err := address.Listen(nil)
@@ -96,8 +99,8 @@ func checkFree(addresses []Address) error {
 	return nil
 }
 
-// overlaps reports whether two servers would compete for the same requests. Listen does not always notice that: macOS
-// lets a server on one interface hide another one on all interfaces.
+// overlaps reports whether two servers would compete for the same requests. Listen does not always
+// notice that: macOS lets a server on one interface hide another one on all interfaces.
 func (a Address) overlaps(other Address) bool {
 	if a.port != other.port || a.port == "0" {
 		return false
@@ -109,8 +112,8 @@ func (a Address) isWildcard() bool {
 	return a.host == "" || net.ParseIP(a.host).IsUnspecified()
 }
 
-// Advertised returns the host:port at which others reach this service: ADVERTISE_ADDRESS, or listen if that is not set.
-// An address that others cannot use is invalid, such as ":8888".
+// Advertised returns the host:port at which others reach this service: ADVERTISE_ADDRESS, or listen
+// if that is not set. An address that others cannot use is invalid, such as ":8888".
 func (e *Env) Advertised(listen Address) string {
 	address := e.advertised(listen)
 

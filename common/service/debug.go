@@ -28,7 +28,8 @@ func serveDebug(ctx context.Context, listener net.Listener, stats *metrics.Set, 
 	}
 }
 
-// debugAddress returns DEBUG_ADDRESS. It must be a loopback address, because a profile reveals what the process does.
+// debugAddress returns DEBUG_ADDRESS. It must be a loopback address, because a profile reveals what
+// the process does.
 func (e *Env) debugAddress() Address {
 	address := e.OptionalAddress("DEBUG_ADDRESS", "loopback host:port for /metrics and /debug/pprof")
 

@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// Env reads settings from environment variables. An empty variable counts as not set. The methods return no errors:
-// Err reports all of them together. Their parameter usage is the text that -help prints.
+// Env reads settings from environment variables. An empty variable counts as not set. The methods
+// return no errors: Err reports all of them together. Their parameter usage is the text that -help
+// prints.
 type Env struct {
 	lookup    func(name string) string
 	settings  []setting // all that were read
@@ -52,7 +53,8 @@ func (e *Env) OrElse(name, fallback, usage string) string {
 	return cmp.Or(value, fallback)
 }
 
-// Duration returns a variable that must be a positive duration, such as 24h, or fallback if it is not set.
+// Duration returns a variable that must be a positive duration, such as 24h, or fallback if it is
+// not set.
 func (e *Env) Duration(name string, fallback time.Duration, usage string) time.Duration {
 	text := e.OrElse(name, fallback.String(), usage)
 
@@ -63,8 +65,8 @@ func (e *Env) Duration(name string, fallback time.Duration, usage string) time.D
 	return duration
 }
 
-// Number returns a variable that must be a whole number of at least minimum, or fallback if it is not set. A fallback
-// below the minimum stands for "not set", so -help does not show it.
+// Number returns a variable that must be a whole number of at least minimum, or fallback if it is
+// not set. A fallback below the minimum stands for "not set", so -help does not show it.
 func (e *Env) Number(name string, fallback, minimum int64, usage string) int64 {
 	ifUnset := fmt.Sprint("default ", fallback)
 	if fallback < minimum {
@@ -83,8 +85,9 @@ func (e *Env) Number(name string, fallback, minimum int64, usage string) int64 {
 	return number
 }
 
-// Directory returns a path from a variable that must be set. If NAME_MUST_EXIST is set to anything but 0, the directory
-// must exist. Without that setting, a service whose disk is not mounted would create an empty directory.
+// Directory returns a path from a variable that must be set. If NAME_MUST_EXIST is set to anything
+// but 0, the directory must exist. Without that setting, a service whose disk is not mounted would
+// create an empty directory.
 func (e *Env) Directory(name, usage string) string {
 	path := e.Required(name, usage)
 	mustExist := e.OrElse(name+"_MUST_EXIST", "0", "1: refuse to start if the directory is missing")

@@ -37,13 +37,13 @@ func TestAddressesMustNotOverlap(t *testing.T) {
 		first, second string
 		valid         bool
 	}{
-		{"host:1", "host:1", false},
-		{":1", "host:1", false},
-		{"host:1", "[::]:1", false},
-		{"host:1", "host:2", true},
-		{"host:1", "other:1", true},
-		{"host:0", "host:0", true},
-		{"host:1", "", true},
+		{first: "host:1", second: "host:1", valid: false},
+		{first: ":1", second: "host:1", valid: false},
+		{first: "host:1", second: "[::]:1", valid: false},
+		{first: "host:1", second: "host:2", valid: true},
+		{first: "host:1", second: "other:1", valid: true},
+		{first: "host:0", second: "host:0", valid: true},
+		{first: "host:1", second: "", valid: true},
 	} {
 		env := envOf(map[string]string{"FIRST": test.first, "SECOND": test.second})
 		env.Address("FIRST", "")
@@ -71,21 +71,24 @@ func TestDebugAddressMustBeLoopback(t *testing.T) {
 }
 
 func TestDuration(t *testing.T) {
-	for text, want := range map[string]time.Duration{"": time.Hour, "90m": 90 * time.Minute, "0s": 0, "-1h": 0, "24": 0,
-		"soon": 0} {
+	valid := map[string]time.Duration{"": time.Hour, "90m": 90 * time.Minute}
+	for text, want := range valid {
 		env := envOf(map[string]string{"AGE": text})
 		got := env.Duration("AGE", time.Hour, "")
-		if want == 0 {
-			require.ErrorContains(t, env.Err(), "AGE=", text)
-			continue
-		}
 		require.NoError(t, env.Err())
 		require.Equal(t, want, got)
 	}
+
+	invalid := []string{"0s", "-1h", "24", "soon"}
+	for _, text := range invalid {
+		env := envOf(map[string]string{"AGE": text})
+		env.Duration("AGE", time.Hour, "")
+		require.ErrorContains(t, env.Err(), "AGE=", text)
+	}
 }
 
-// TestAdvertised checks that a service does not start with an address that API services cannot reach. They would
-// ignore its heartbeats.
+// TestAdvertised checks that a service does not start with an address that API services cannot
+// reach. They would ignore its heartbeats.
 func TestAdvertised(t *testing.T) {
 	for address, reachable := range map[string]bool{
 		"host:1": true, "10.0.0.7:1": true, "[2001:db8::1]:1": true, "169.254.1.1:1": true,

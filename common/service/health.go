@@ -11,24 +11,30 @@ import (
 	"gostore/common/httpd"
 )
 
-// checkHealth asks the service with the same environment whether it is ready. Containers use it as their health
-// check, because they have no shell.
+const (
+	healthTimeout  = 5 * time.Second
+	maxHealthBytes = 1 << 10 // the response is one line
+)
+
+// checkHealth asks the service with the same environment whether it is ready. Containers use it as
+// their health check, because they have no shell.
 func checkHealth(env *Env) error {
-	address := env.advertised(env.Address("LISTEN_ADDRESS", ""))
+	listen := env.Address("LISTEN_ADDRESS", "")
+	address := env.advertised(listen)
 	secure := env.TLS().Peers
 	if err := env.Err(); err != nil {
 		return err
 	}
 	address.host = cmp.Or(address.host, "localhost")
 
-	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: secure}}
+	client := http.Client{Timeout: healthTimeout, Transport: &http.Transport{TLSClientConfig: secure}}
 	response, err := client.Get(httpd.Scheme(secure) + "://" + address.String() + "/healthz")
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close() // only read
 
-	line, err := io.ReadAll(io.LimitReader(response.Body, 1<<10))
+	line, err := io.ReadAll(io.LimitReader(response.Body, maxHealthBytes))
 	if err != nil {
 		return err
 	}

@@ -21,11 +21,12 @@ import (
 // RunFunc runs a service with its settings. When ctx is canceled, it finishes its work and returns.
 type RunFunc[Settings any] func(ctx context.Context, cfg Settings, stats *metrics.Set, log *slog.Logger) error
 
-// Main reads the settings of a service and runs it. If a setting is invalid, a port is taken or run fails, Main prints
-// the error and exits with 1.
+// Main reads the settings of a service and runs it. If a setting is invalid, a port is taken or run
+// fails, Main prints the error and exits with 1.
 //
-// It accepts -help, -version, -health, and the flags that the program has defined with package flag. For any other
-// argument it exits with 2. readSettings must change nothing, because -help calls it too, to list the settings.
+// It accepts -help, -version, -health, and the flags that the program has defined with package
+// flag. For any other argument it exits with 2. readSettings must change nothing, because -help
+// calls it too, to list the settings.
 func Main[Settings any](readSettings func(*Env) Settings, run RunFunc[Settings]) {
 	help := flag.Bool("help", false, "print this text")
 	version := flag.Bool("version", false, "print the version")
@@ -94,7 +95,8 @@ func Exit(code int, err error) {
 	os.Exit(code)
 }
 
-// parseArguments is like flag.Parse, but returns its error instead of printing it, and accepts only flags.
+// parseArguments is like flag.Parse, but returns its error instead of printing it, and accepts only
+// flags.
 func parseArguments() error {
 	flag.CommandLine.Init(programName(), flag.ContinueOnError)
 	flag.CommandLine.SetOutput(io.Discard)

@@ -30,8 +30,8 @@ import (
 // timeout limits every wait for something that should happen immediately.
 const timeout = 20 * time.Second
 
-// TestMain turns this test program into a service if TEST_SERVICE names one, because only a process has signals and
-// an exit code.
+// TestMain turns this test program into a service if TEST_SERVICE names one, because only a process
+// has signals and an exit code.
 func TestMain(m *testing.M) {
 	if os.Getenv("TEST_SERVICE") != "" {
 		os.Args = append([]string{"example"}, strings.Fields(os.Getenv("TEST_ARGUMENTS"))...)
@@ -77,14 +77,19 @@ func TestExit(t *testing.T) {
 		code    int
 		stderr  string
 	}{
-		{"ends", "TEST_ARGUMENTS=-own", 0, ""},
-		{"fails", "TEST_ARGUMENTS=", 1, "error: one; two\n"},
-		{"logs", "TEST_RATE=0", 1, "error: TEST_RATE=\"0\" is not a whole number of at least 1\n"},
-		{"logs", "TEST_ARGUMENTS=-h", 0, ""},
-		{"logs", "TEST_ARGUMENTS=--version", 0, ""},
-		{"logs", "TEST_ARGUMENTS=--odd", 2, "error: flag provided but not defined: -odd: see example -help\n"},
-		{"logs", "TEST_ARGUMENTS=odd", 2, "error: unknown argument \"odd\": see example -help\n"},
-		{"logs", "TEST_ARGUMENTS=-version odd", 2, "error: unknown argument \"odd\": see example -help\n"},
+		{service: "ends", setting: "TEST_ARGUMENTS=-own", code: 0},
+		{service: "fails", setting: "TEST_ARGUMENTS=", code: 1,
+			stderr: "error: one; two\n"},
+		{service: "logs", setting: "TEST_RATE=0", code: 1,
+			stderr: "error: TEST_RATE=\"0\" is not a whole number of at least 1\n"},
+		{service: "logs", setting: "TEST_ARGUMENTS=-h", code: 0},
+		{service: "logs", setting: "TEST_ARGUMENTS=--version", code: 0},
+		{service: "logs", setting: "TEST_ARGUMENTS=--odd", code: 2,
+			stderr: "error: flag provided but not defined: -odd: see example -help\n"},
+		{service: "logs", setting: "TEST_ARGUMENTS=odd", code: 2,
+			stderr: "error: unknown argument \"odd\": see example -help\n"},
+		{service: "logs", setting: "TEST_ARGUMENTS=-version odd", code: 2,
+			stderr: "error: unknown argument \"odd\": see example -help\n"},
 	} {
 		p := start(t, test.service, test.setting)
 		require.Equal(t, test.code, p.wait(t), test)
@@ -138,60 +143,73 @@ func TestLogGoesToStandardError(t *testing.T) {
 
 // With -health, the program must not run the service, which would fail.
 func TestHealth(t *testing.T) {
-	serve := func(state error) string {
-		server := httptest.NewServer(httpd.Routes{"healthz": httpd.Health(func() error { return state })})
+	serve := func(healthErr error) string {
+		server := httptest.NewServer(httpd.Routes{"healthz": httpd.Health(func() error { return healthErr })})
 		t.Cleanup(server.Close)
 		return server.Listener.Addr().String()
 	}
-	for _, test := range []struct {
+	healthy := serve(nil)
+	unhealthy := serve(httpd.Unavailable("no broker"))
+
+	tests := []struct {
 		listen, advertise string
 		code              int
 		stderr            string
 	}{
-		{serve(nil), "", 0, ""},
-		{"0.0.0.0:1", serve(nil), 0, ""},
-		{serve(httpd.Unavailable("no broker")), "", 1, "503 Service Unavailable: no broker\n"},
-		{freeAddress(t), "", 1, "connection refused\n"},
-		{"", "", 1, "error: not set in the environment: LISTEN_ADDRESS\n"},
-	} {
+		{listen: healthy, code: 0},
+		{listen: "0.0.0.0:1", advertise: healthy, code: 0},
+		{listen: unhealthy, code: 1, stderr: "503 Service Unavailable: no broker\n"},
+		{listen: freeAddress(t), code: 1, stderr: "connection refused\n"},
+		{listen: "", code: 1, stderr: "error: not set in the environment: LISTEN_ADDRESS\n"},
+	}
+
+	for _, test := range tests {
 		p := start(t, "fails", "TEST_ARGUMENTS=-health", "LISTEN_ADDRESS="+test.listen,
 			"ADVERTISE_ADDRESS="+test.advertise)
-		require.Equal(t, test.code, p.wait(t), p.stderr.String())
-		require.True(t, strings.HasSuffix(p.stderr.String(), test.stderr), p.stderr.String())
+		code := p.wait(t)
+
+		stderr := p.stderr.String()
+		require.Equal(t, test.code, code, stderr)
+		require.True(t, strings.HasSuffix(stderr, test.stderr), stderr)
 	}
 }
 
 func TestSignalEndsTheContext(t *testing.T) {
 	for _, signal := range []os.Signal{syscall.SIGTERM, os.Interrupt} {
 		p := start(t, "waits")
-		p.prints(t, "ready")
+		p.requirePrints(t, "ready")
 		require.NoError(t, p.cmd.Process.Signal(signal))
-		p.prints(t, "stopping")
+		p.requirePrints(t, "stopping")
 		require.Zero(t, p.wait(t), signal)
 	}
 }
 
 func TestSecondSignalKills(t *testing.T) {
 	p := start(t, "hangs")
-	p.prints(t, "ready")
+	p.requirePrints(t, "ready")
 	require.NoError(t, p.cmd.Process.Signal(syscall.SIGTERM))
-	p.prints(t, "stopping")
-	require.Eventually(t, func() bool { // a signal that comes too early may still be caught
-		return errors.Is(p.cmd.Process.Signal(syscall.SIGTERM), os.ErrProcessDone) || p.hasEnded()
+	p.requirePrints(t, "stopping")
+
+	// Repeat the second signal, because one that comes too early may still be caught.
+	require.Eventually(t, func() bool {
+		err := p.cmd.Process.Signal(syscall.SIGTERM)
+		return errors.Is(err, os.ErrProcessDone) || p.hasEnded()
 	}, timeout/2, 5*time.Millisecond)
 	p.wait(t)
+
 	status := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
-	require.True(t, status.Signaled() && status.Signal() == syscall.SIGTERM, p.cmd.ProcessState)
+	require.True(t, status.Signaled(), p.cmd.ProcessState)
+	require.Equal(t, syscall.SIGTERM, status.Signal())
 }
 
 func TestDebugServesProfilesAndMetrics(t *testing.T) {
 	address := freeAddress(t)
 	p := start(t, "waits", "DEBUG_ADDRESS="+address)
-	p.prints(t, "ready")
+	p.requirePrints(t, "ready")
 
-	require.Equal(t, http.StatusOK, status(t.Context(), address, "/debug/pprof/heap"))
-	require.Equal(t, http.StatusOK, status(t.Context(), address, "/metrics"))
-	require.Equal(t, http.StatusNotFound, status(t.Context(), address, "/"))
+	require.Equal(t, http.StatusOK, getStatus(t.Context(), address, "/debug/pprof/heap"))
+	require.Equal(t, http.StatusOK, getStatus(t.Context(), address, "/metrics"))
+	require.Equal(t, http.StatusNotFound, getStatus(t.Context(), address, "/"))
 }
 
 // A service may end before its debug server has started. That is not an error.
@@ -226,19 +244,19 @@ func freeAddress(t *testing.T) string {
 	return listener.Addr().String()
 }
 
-// status returns 0 if there is no response.
-func status(ctx context.Context, address, path string) int {
+// getStatus sends a GET. It returns the status, or 0 if there is no response.
+func getStatus(ctx context.Context, address, path string) int {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
 	if err != nil {
 		return 0
 	}
 	request.Close = true
-	answer, err := http.DefaultClient.Do(request)
+	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return 0
 	}
-	defer answer.Body.Close() // only the status is wanted
-	return answer.StatusCode
+	defer response.Body.Close() // only the status is wanted
+	return response.StatusCode
 }
 
 // process is this test program, run as a service.
@@ -249,31 +267,37 @@ type process struct {
 	ended  chan struct{}
 }
 
-// start runs this test program as a service. It kills the process at the end of the test, or after timeout.
+// start runs this test program as a service. It kills the process at the end of the test, or after
+// timeout.
 func start(t *testing.T, service string, env ...string) *process {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	p := &process{cmd: exec.CommandContext(ctx, os.Args[0]), ended: make(chan struct{})}
-	p.cmd.Env = append(os.Environ(), "TEST_SERVICE="+service, "GORACE=atexit_sleep_ms=0") // otherwise -race sleeps 1 s
-	p.cmd.Env = append(p.cmd.Env, env...)
-	p.cmd.Stderr = &p.stderr
-	out, w := io.Pipe()
-	p.out, p.cmd.Stdout = bufio.NewReader(out), w
-	require.NoError(t, p.cmd.Start())
+	cmd := exec.CommandContext(ctx, os.Args[0])
+	cmd.Env = append(os.Environ(), "TEST_SERVICE="+service)
+	cmd.Env = append(cmd.Env, "GORACE=atexit_sleep_ms=0") // otherwise -race sleeps 1 s
+	cmd.Env = append(cmd.Env, env...)
+
+	outReader, outWriter := io.Pipe()
+	p := &process{cmd: cmd, out: bufio.NewReader(outReader), ended: make(chan struct{})}
+	cmd.Stdout = outWriter
+	cmd.Stderr = &p.stderr
+
+	require.NoError(t, cmd.Start())
 	go func() {
 		defer close(p.ended)
-		_ = p.cmd.Wait() // how it ended is in ProcessState
-		_ = w.Close()    // never fails
+		_ = cmd.Wait()        // how it ended is in ProcessState
+		_ = outWriter.Close() // never fails
 	}()
+
 	t.Cleanup(func() {
 		cancel()
-		_ = out.Close() // never fails
+		_ = outReader.Close() // never fails
 		<-p.ended
 	})
 	return p
 }
 
-func (p *process) prints(t *testing.T, want string) {
+func (p *process) requirePrints(t *testing.T, want string) {
 	t.Helper()
 	line, err := p.out.ReadString('\n')
 	require.NoError(t, err)

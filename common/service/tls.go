@@ -24,8 +24,9 @@ func (t TLS) RemindIfOff(log *slog.Logger) {
 	}
 }
 
-// TLS reads the PEM files in TLS_CERT, TLS_KEY and TLS_CA. If none is set, there is no TLS. Err returns an error if
-// only some are set, or if the CA has not issued the certificate, because other services would refuse it.
+// TLS reads the PEM files in TLS_CERT, TLS_KEY and TLS_CA. If none is set, there is no TLS. Err
+// returns an error if only some are set, or if the CA has not issued the certificate, because other
+// services would refuse it.
 func (e *Env) TLS() TLS {
 	cert := e.Optional("TLS_CERT", "PEM file with this service's certificate; without it there is no TLS")
 	key := e.Optional("TLS_KEY", "PEM file with the key of TLS_CERT")
@@ -41,56 +42,75 @@ func (e *Env) TLS() TLS {
 	return configs
 }
 
-// RefuseTLS makes the TLS settings invalid, so that an operator who asks for TLS does not get plain HTTP.
+// RefuseTLS makes the TLS settings invalid, so that an operator who asks for TLS does not get plain
+// HTTP.
 func (e *Env) RefuseTLS() {
-	if e.lookup("TLS_CERT")+e.lookup("TLS_KEY")+e.lookup("TLS_CA") != "" {
+	if e.lookup("TLS_CERT") != "" || e.lookup("TLS_KEY") != "" || e.lookup("TLS_CA") != "" {
 		e.Invalidf("TLS begins in chapter 2: unset TLS_CERT, TLS_KEY and TLS_CA")
 	}
 }
 
-func readTLS(cert, key, ca string) (t TLS, err error) {
-	if cert == "" || key == "" || ca == "" {
-		return t, errors.New("TLS_CERT, TLS_KEY and TLS_CA must all be set, or none of them")
+// readTLS builds the TLS configurations from three PEM files.
+func readTLS(certFile, keyFile, caFile string) (TLS, error) {
+	if certFile == "" || keyFile == "" || caFile == "" {
+		return TLS{}, errors.New("TLS_CERT, TLS_KEY and TLS_CA must all be set, or none of them")
 	}
-	pair, err := tls.LoadX509KeyPair(cert, key)
+
+	cert, err := tls.LoadX509KeyPair(certFile, keyFile)
 	if err != nil {
-		return t, fmt.Errorf("TLS_CERT=%s, TLS_KEY=%s: %w", cert, key, err)
+		return TLS{}, fmt.Errorf("TLS_CERT=%s, TLS_KEY=%s: %w", certFile, keyFile, err)
 	}
-	own, all := x509.NewCertPool(), x509.NewCertPool()
-	if system, err := x509.SystemCertPool(); err == nil { // the file may be missing
-		all = system
-	}
-	pem, err := os.ReadFile(ca)
+
+	caPEM, err := os.ReadFile(caFile)
 	if err != nil {
-		return t, fmt.Errorf("TLS_CA: %w", err)
+		return TLS{}, fmt.Errorf("TLS_CA: %w", err)
 	}
-	if !own.AppendCertsFromPEM(pem) || !all.AppendCertsFromPEM(pem) {
-		return t, fmt.Errorf("TLS_CA=%s has no certificate in PEM", ca)
+	ownCA := x509.NewCertPool()
+	if ok := ownCA.AppendCertsFromPEM(caPEM); !ok {
+		return TLS{}, fmt.Errorf("TLS_CA=%s has no certificate in PEM", caFile)
 	}
-	if err := verify(pair, own); err != nil {
-		return t, fmt.Errorf("TLS_CERT=%s is not valid for TLS_CA=%s: %w", cert, ca, err)
+
+	if err := verifyCertificate(cert, ownCA); err != nil {
+		return TLS{}, fmt.Errorf("TLS_CERT=%s is not valid for TLS_CA=%s: %w", certFile, caFile, err)
 	}
-	pairs := []tls.Certificate{pair}
+
+	allCAs := systemCAs()
+	allCAs.AppendCertsFromPEM(caPEM) // succeeds, as it did for ownCA
+
+	certs := []tls.Certificate{cert}
 	return TLS{
-		Public:  &tls.Config{Certificates: pairs},
-		Peers:   &tls.Config{Certificates: pairs, RootCAs: own},
-		Servers: &tls.Config{Certificates: pairs, RootCAs: all},
-		Mutual:  &tls.Config{Certificates: pairs, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: own},
+		Public:  &tls.Config{Certificates: certs},
+		Peers:   &tls.Config{Certificates: certs, RootCAs: ownCA},
+		Servers: &tls.Config{Certificates: certs, RootCAs: allCAs},
+		Mutual:  &tls.Config{Certificates: certs, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: ownCA},
 	}, nil
 }
 
-// verify returns an error if the certificate is not valid now, or was not issued by the CA.
-func verify(pair tls.Certificate, ca *x509.CertPool) error {
-	chain := x509.NewCertPool()
-	for _, der := range pair.Certificate[1:] {
-		between, err := x509.ParseCertificate(der)
+// systemCAs returns the CAs that the operating system trusts, or none if their file is missing.
+func systemCAs() *x509.CertPool {
+	pool, err := x509.SystemCertPool()
+	if err != nil {
+		return x509.NewCertPool()
+	}
+	return pool
+}
+
+// verifyCertificate returns an error if cert is not valid now, or was not issued by the CA.
+func verifyCertificate(cert tls.Certificate, ca *x509.CertPool) error {
+	// The first certificate is the service's own. The others lead from it to the CA.
+	intermediates := x509.NewCertPool()
+	for _, encoded := range cert.Certificate[1:] {
+		intermediate, err := x509.ParseCertificate(encoded)
 		if err != nil {
 			return err
 		}
-		chain.AddCert(between)
+		intermediates.AddCert(intermediate)
 	}
-	_, err := pair.Leaf.Verify(x509.VerifyOptions{
-		Roots: ca, Intermediates: chain, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+
+	_, err := cert.Leaf.Verify(x509.VerifyOptions{
+		Roots:         ca,
+		Intermediates: intermediates,
+		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
 	return err
 }

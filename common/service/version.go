@@ -7,8 +7,8 @@ import (
 	"runtime/debug"
 )
 
-// Version says which build is running, like "chapter12 aeee7f12c0de+dirty go1.26.0". The revision is "devel" unless the
-// program was built in a Git repository.
+// Version says which build is running, like "chapter12 aeee7f12c0de+dirty go1.26.0". The revision
+// is "devel" unless the program was built in a Git repository.
 func Version() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
