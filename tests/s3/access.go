@@ -315,7 +315,7 @@ func s3PutIsConfirmed(t *testing.T, s *suite.Store) {
 		got, err := u.do(t.Context(), http.MethodPut, "/key", "body")
 		assert.NoError(t, err)
 		assert.Contains(t, []string{"404 NoSuchBucket", "503 ServiceUnavailable"}, outcome(got), // 503: held too long
-			"a PUT whose bucket is deleted meanwhile does not get the error of confirm")
+			"a PUT whose bucket is deleted meanwhile does not get the error of confirmBucket")
 	})
 	await()
 	u.want(t, "204", "DELETE ", "")

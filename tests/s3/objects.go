@@ -100,7 +100,7 @@ func s3PutSteps(t *testing.T, s *suite.Store) {
 	require.Equal(t, "400 InvalidStorageClass", outcome(send("X-Amz-Storage-Class", "TAPE")),
 		"a PUT with an invalid header does not get the error of parseMetadata")
 	require.Equal(t, "400 BadDigest", outcome(send("Content-Md5", "AAAAAAAAAAAAAAAAAAAAAA==")),
-		"a PUT with a damaged body does not get the error of store")
+		"a PUT with a damaged body does not get the error of storeRequestBody")
 
 	late := u.begin(t, "PUT /key", "late", "If-None-Match", "*")
 	added := send().Header
@@ -108,7 +108,7 @@ func s3PutSteps(t *testing.T, s *suite.Store) {
 	stored := u.want(t, "200", "HEAD /key", "").Header
 	require.Equal(t, []string{stored.Get("X-Amz-Version-Id"), "4"},
 		[]string{added.Get("X-Amz-Version-Id"), added.Get("X-Amz-Object-Size")},
-		"the response does not describe the version that store has returned")
+		"the response does not describe the version that storeRequestBody has returned")
 
 	var asked atomic.Bool
 	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{Got100Continue: func() { asked.Store(true) }})

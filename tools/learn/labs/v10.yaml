@@ -74,10 +74,10 @@ labs:
 
   - title: {en: jump over a folder, zh: 跳过一个文件夹}
     minutes: 15
-    write: {apiservice/s3: [listing.folder, listing.after]}
+    write: {apiservice/s3: [listing.folderOf, listing.afterKey, listing.afterFolder]}
     read:
       - file: apiservice/s3/list.go
-        names: [listing, Service.list]
+        names: [listing, Service.listPage, listing.start]
         why: {en: "a listing, and how it uses your functions", zh: 列表的参数，以及它怎样使用你的函数}
       - file: es/list.go
         names: [Position, Following]
@@ -98,23 +98,23 @@ labs:
       - name: a delimiter in the prefix counts
         replace: ["key[len(l.prefix):]", "key", "l.prefix + before", "before"]
       - name: a key is skipped like a folder
-        replace: ["!isFolder", "false"]
+        replace: ['es.Position{Name: l.bucket + "/" + key, Version: 0}', "l.afterFolder(key)"]
 
   - title: {en: aws s3 cp, zh: aws s3 cp}
     minutes: 15
     write: {apiservice/s3: [Service.putObject]}
     read:
       - file: apiservice/s3/objects.go
-        names: [request.parseMetadata, Service.condition, Service.store, request.setPutHeaders]
+        names: [request.parseMetadata, request.writeCondition, Service.storeRequestBody, request.setPutHeaders]
         why: {en: the steps of a PUT, zh: PUT 的各个步骤}
       - file: apiservice/s3/buckets.go
-        names: [Service.confirm]
+        names: [Service.confirmBucket]
         why: {en: a bucket that is deleted meanwhile, zh: 桶在此期间被删除怎么办}
     hints:
       - en: "The signature has been verified. What is left is the PUT of chapter 3: describe the version, store the body, and answer."
         zh: 签名已经核对过了，剩下的就是第 3 章的 PUT：描述版本，保存内容，返回响应。
-      - en: Check the condition first (s.Leases.Check), so that the client need not send its body in vain, and pass it to store too. After store, confirm. setPutHeaders sets the ETag, which clients compare with their own MD5. Return the error of every step.
-        zh: 先检查条件（s.Leases.Check），免得客户端白传一遍，再把它传给 store。store 之后调用 confirm。setPutHeaders 设置 ETag，客户端会拿它和自己算的 MD5 比较。每一步的错误都要返回。
+      - en: Check the condition first (s.Leases.Check), so that the client need not send its body in vain, and pass it to storeRequestBody too. Then call confirmBucket. setPutHeaders sets the ETag, which clients compare with their own MD5. Return the error of every step.
+        zh: 先检查条件（s.Leases.Check），免得客户端白传一遍，再把它传给 storeRequestBody。存好之后调用 confirmBucket。setPutHeaders 设置 ETag，客户端会拿它和自己算的 MD5 比较。每一步的错误都要返回。
     test:
       .:
         - TestChapter/shared/S3Put
@@ -123,11 +123,11 @@ labs:
         - TestChapter/shared/S3ConditionalWrites
     wrong:
       - name: conditions are ignored
-        replace: ["allows := s.condition(r)", "var allows leases.Condition"]
+        replace: ["condition := r.writeCondition()", "var condition leases.Condition"]
       - name: there is no ETag
-        replace: ["r.setPutHeaders(w, m)", ""]
+        replace: ["r.setPutHeaders(w, version)", ""]
       - name: the condition is checked only after the body
-        replace: ["m.Name, allows)", "m.Name, nil)"]
+        replace: ["version.Name, condition)", "version.Name, nil)"]
 
   - title: {en: a photo in the browser, zh: 在浏览器里看照片}
     minutes: 20

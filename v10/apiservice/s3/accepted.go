@@ -2,84 +2,98 @@ package s3
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 
 	"gostore/chapter10/buckets"
 	"gostore/common/httpd"
 )
 
-// S3 gets new operations every year. They differ from a plain PUT or DELETE only by a query parameter or a header, so a
-// server that ignores those overwrites or deletes the object. This file lists what each operation accepts, and
-// everything else gets a 501.
+// S3 gets new operations every year. They differ from a plain PUT or DELETE only by a query
+// parameter or a header, so a server that ignores those overwrites or deletes the object. This file
+// lists what each operation accepts, and everything else gets a 501.
 
-// inputs has the names of query parameters and of headers, separated by spaces. A * at the end stands for any text.
-type inputs struct{ parameters, headers string }
+// inputs has the names of query parameters and of headers, separated by spaces. A * at the end of a
+// name stands for any text.
+type inputs struct {
+	parameters string
+	headers    string
+}
 
-// What all operations accept: signatures, the framing of bodies, and what SDKs and proxies add for their own purposes.
-// SDKs copy some headers to the query when they presign a URL.
+// What all operations accept: signatures, the framing of bodies, and what SDKs and proxies add for
+// their own purposes. SDKs copy some headers to the query when they presign a URL.
 const (
-	anyParameters = "x-id AWSAccessKeyId Expires Signature " +
+	commonParameters = "x-id AWSAccessKeyId Expires Signature " +
 		"content-type Content-Type content-md5 Content-MD5 Cache-Control"
-	anyHeaders = "X-Amz-Date X-Amz-Content-Sha256 X-Amz-Algorithm X-Amz-Credential X-Amz-Expires X-Amz-Signedheaders " +
+	commonHeaders = "X-Amz-Date X-Amz-Content-Sha256 X-Amz-Algorithm X-Amz-Credential X-Amz-Expires X-Amz-Signedheaders " +
 		"X-Amz-Signature X-Amz-Security-Token X-Amz-Decoded-Content-Length X-Amz-Trailer X-Amz-Checksum-* " +
 		"X-Amz-Sdk-* X-Amz-Expected-Bucket-Owner X-Amz-Request-Payer X-Amz-User-Agent X-Amz-Api-Version X-Amz-Te " +
 		"X-Amz-Cf-Id"
 )
 
-// accepted returns the other inputs of each operation, by its name.
-func accepted() map[string]inputs {
+// acceptedInputs returns what each operation accepts beyond the common inputs, by its name.
+func acceptedInputs() map[string]inputs {
 	const (
 		acl        = "X-Amz-Acl X-Amz-Grant-* "
 		conditions = "If-Match If-None-Match If-Unmodified-Since "
+
 		// s3cmd sends the directives and the number of tags also where they mean nothing.
 		directives = "X-Amz-Metadata-Directive X-Amz-Tagging-Directive X-Amz-Object-Annotation-Directive " +
 			"X-Amz-Annotation-Directive X-Amz-Tagging-Count "
-		described = acl + conditions + directives + "X-Amz-Meta-* X-Amz-Tagging X-Amz-Storage-Class X-Amz-Object-Lock-* "
-		source    = "X-Amz-Copy-Source X-Amz-Copy-Source-If-Match X-Amz-Copy-Source-If-None-Match " +
+
+		newObject = acl + conditions + directives + "X-Amz-Meta-* X-Amz-Tagging X-Amz-Storage-Class X-Amz-Object-Lock-* "
+
+		source = "X-Amz-Copy-Source X-Amz-Copy-Source-If-Match X-Amz-Copy-Source-If-None-Match " +
 			"X-Amz-Copy-Source-If-Modified-Since X-Amz-Copy-Source-If-Unmodified-Since X-Amz-Source-Expected-Bucket-Owner "
-		listing   = "prefix delimiter encoding-type metadata unsorted allow-unordered " // ends with hints for MinIO and Ceph
+
+		// The last three are hints for MinIO and Ceph.
+		listing   = "prefix delimiter encoding-type metadata unsorted allow-unordered "
 		listingV2 = "list-type start-after continuation-token fetch-owner"
+
 		// These change nothing in a store without archives and locks.
-		archives, locks = "X-Amz-Optional-Object-Attributes", "X-Amz-Bypass-Governance-Retention"
+		archives = "X-Amz-Optional-Object-Attributes"
+		locks    = "X-Amz-Bypass-Governance-Retention"
 	)
+
 	return map[string]inputs{
-		"ListBuckets":  {"prefix max-buckets continuation-token bucket-region", ""},
-		"CreateBucket": {"", acl + "X-Amz-Bucket-Object-Lock-Enabled X-Amz-Object-Ownership"},
-		"PutBucketAcl": {"", acl},
+		"ListBuckets":  {parameters: "prefix max-buckets continuation-token bucket-region"},
+		"CreateBucket": {headers: acl + "X-Amz-Bucket-Object-Lock-Enabled X-Amz-Object-Ownership"},
+		"PutBucketAcl": {headers: acl},
 
-		"PutBucketPolicy": {"", "X-Amz-Confirm-Remove-Self-Bucket-Access"}, // no policy takes a right away here
+		// This header changes nothing, because no policy takes a right away here.
+		"PutBucketPolicy": {headers: "X-Amz-Confirm-Remove-Self-Bucket-Access"},
 
-		"PutBucketLifecycleConfiguration": {"", minimumHeader},
-		"GetBucketLifecycleConfiguration": {"withUpdatedAt", ""}, // from minio-go
+		"PutBucketLifecycleConfiguration": {headers: minimumHeader},
+		"GetBucketLifecycleConfiguration": {parameters: "withUpdatedAt"}, // from minio-go
 
-		"ListObjects":        {listing + "max-keys marker " + listingV2, archives},
-		"ListObjectVersions": {listing + "max-keys key-marker version-id-marker", archives},
-		"DeleteObjects":      {"", locks},
+		"ListObjects":        {parameters: listing + "max-keys marker " + listingV2, headers: archives},
+		"ListObjectVersions": {parameters: listing + "max-keys key-marker version-id-marker", headers: archives},
+		"DeleteObjects":      {headers: locks},
 
-		"PutObject":           {"", described},
-		"PostObject":          {"", described},
-		"CopyObject":          {"", described + source},
-		"GetObject":           {"", conditions},
-		"HeadObject":          {"", conditions},
-		"GetObjectAttributes": {"", "X-Amz-Object-Attributes X-Amz-Max-Parts X-Amz-Part-Number-Marker"},
-		"DeleteObject":        {"versionId", conditions + locks},
-		"PutObjectAcl":        {"versionId", acl},
-		"PutObjectTagging":    {"versionId", ""},
-		"DeleteObjectTagging": {"versionId", ""},
+		"PutObject":           {headers: newObject},
+		"PostObject":          {headers: newObject},
+		"CopyObject":          {headers: newObject + source},
+		"GetObject":           {headers: conditions},
+		"HeadObject":          {headers: conditions},
+		"GetObjectAttributes": {headers: "X-Amz-Object-Attributes X-Amz-Max-Parts X-Amz-Part-Number-Marker"},
+		"DeleteObject":        {parameters: "versionId", headers: conditions + locks},
+		"PutObjectAcl":        {parameters: "versionId", headers: acl},
+		"PutObjectTagging":    {parameters: "versionId"},
+		"DeleteObjectTagging": {parameters: "versionId"},
 
-		"ListMultipartUploads":    {listing + "max-uploads key-marker upload-id-marker", ""},
-		"CreateMultipartUpload":   {"", described},
-		"UploadPart":              {"partNumber", ""},
-		"UploadPartCopy":          {"partNumber", source + "X-Amz-Copy-Source-Range"},
-		"CompleteMultipartUpload": {"", described + "X-Amz-Mp-Object-Size"}, // minio-go repeats the object's headers
+		"ListMultipartUploads":  {parameters: listing + "max-uploads key-marker upload-id-marker"},
+		"CreateMultipartUpload": {headers: newObject},
+		"UploadPart":            {parameters: "partNumber"},
+		"UploadPartCopy":        {parameters: "partNumber", headers: source + "X-Amz-Copy-Source-Range"},
+
+		// minio-go repeats the object's headers when it completes an upload.
+		"CompleteMultipartUpload": {headers: newObject + "X-Amz-Mp-Object-Size"},
 	}
 }
 
-// selecting lists the query parameters that select an operation in S3, whether we have it or not.
+// selectors lists the query parameters that select an operation in S3, whether we have it or not.
 //
 //nolint:gochecknoglobals // never changes
-var selecting = []string{
+var selectors = []string{
 	"accelerate", "acl", "analytics", "annotation", "attributes", "cors", "delete", "encryption", "inventory",
 	"intelligent-tiering", "legal-hold", "lifecycle", "location", "logging", "metrics", "notification", "object-lock",
 	"ownershipControls", "part", "policy", "policyStatus", "publicAccessBlock", "renameObject", "replication",
@@ -87,64 +101,103 @@ var selecting = []string{
 	"versions", "website",
 }
 
-// check refuses a request with a parameter, an x-amz- header or a condition that the operation does not accept.
-func (in inputs) check(r *request, operation string) error {
-	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-	for name := range r.query {
-		switch {
-		case name == r.selector(), has(in.parameters, name), has(anyParameters, name):
-		case strings.HasPrefix(strings.ToLower(name), "x-amz-"): // see adoptHeaders
-		case isRead && r.key != "": // links to objects carry parameters for caches and statistics
-		default:
-			return refuse("NotImplemented", "%s does not support the parameter %.80q", operation, name)
+// selector returns the query parameter that selects the operation, or "".
+func (r *request) selector() string {
+	for _, name := range selectors {
+		if r.query.Has(name) {
+			return name
 		}
 	}
+	return ""
+}
+
+// checkRequest refuses a request with a parameter, an x-amz- header or a condition that the
+// operation does not accept.
+func (in inputs) checkRequest(r *request, operationName string) error {
+	for name := range r.query {
+		if !in.acceptsParameter(r, name) {
+			return refuse("NotImplemented", "%s does not support the parameter %.80q", operationName, name)
+		}
+	}
+
 	for name, values := range r.Header {
-		// A read may ignore If-None-Match and If-Modified-Since, which only save a transfer.
-		matters := strings.HasPrefix(name, "X-Amz-") || name == "If-Match" || name == "If-Unmodified-Since" ||
-			!isRead && strings.HasPrefix(name, "If-")
-		if matters && !isEmpty(values) && !has(in.headers, name) && !has(anyHeaders, name) {
-			return refuse("NotImplemented", "%s does not support the header %.80s", operation, name)
+		if r.mayIgnoreHeader(name) || isEmptyHeader(values) {
+			continue
+		}
+		if !listHas(in.headers, name) && !listHas(commonHeaders, name) {
+			return refuse("NotImplemented", "%s does not support the header %.80s", operationName, name)
 		}
 	}
 	return nil
 }
 
-// isEmpty reports whether a header has no value. Some SDKs send such headers for options that are not set.
-func isEmpty(values []string) bool { return strings.Join(values, "") == "" }
-
-// selector returns the query parameter that selects the operation, or "".
-func (r *request) selector() string {
-	if i := slices.IndexFunc(selecting, r.query.Has); i >= 0 {
-		return selecting[i]
+func (in inputs) acceptsParameter(r *request, name string) bool {
+	if name == r.selector() {
+		return true
 	}
-	return ""
+	if listHas(in.parameters, name) || listHas(commonParameters, name) {
+		return true
+	}
+	if strings.HasPrefix(strings.ToLower(name), "x-amz-") {
+		return true // in a signed request it has become a header, and is checked as one
+	}
+
+	// Links to objects carry all sorts of parameters for caches and statistics.
+	return r.isRead() && r.key != ""
 }
 
-// has reports whether a list of inputs has a name.
-func has(list, name string) bool { return matches(strings.Fields(list), name) }
+// mayIgnoreHeader reports whether it does no harm if the operation does not know this header.
+func (r *request) mayIgnoreHeader(name string) bool {
+	switch {
+	case strings.HasPrefix(name, "X-Amz-"):
+		return false
+	case name == "If-Match" || name == "If-Unmodified-Since":
+		return false
+	case strings.HasPrefix(name, "If-"):
+		return r.isRead() // there If-None-Match and If-Modified-Since only save a transfer
+	}
+	return true
+}
 
-// checkRequest refuses the malformed requests for which S3 has an error of its own. For example, a part without an
-// uploadId would overwrite the object.
-func checkRequest(r *request) error {
-	hasUpload, hasNumber := r.query.Has("uploadId"), r.query.Has("partNumber")
-	switch isPut := r.Method == http.MethodPut; {
-	case isPut && hasNumber && !hasUpload:
+func (r *request) isRead() bool {
+	return r.Method == http.MethodGet || r.Method == http.MethodHead
+}
+
+// isEmptyHeader reports whether a header has no value. Some SDKs send such headers for options that
+// are not set.
+func isEmptyHeader(values []string) bool { return strings.Join(values, "") == "" }
+
+// listHas reports whether name is in a list that is separated by spaces. A * at the end of an entry
+// stands for any text.
+func listHas(list, name string) bool { return matchesAny(strings.Fields(list), name) }
+
+// checkWellFormed refuses the malformed requests for which S3 has an error of its own. For example,
+// a part without an uploadId would overwrite the object.
+func checkWellFormed(r *request) error {
+	isPut := r.Method == http.MethodPut
+	hasUploadID := r.query.Has("uploadId")
+	hasPartNumber := r.query.Has("partNumber")
+	hasEmptyVersionID := r.query.Has("versionId") && r.query.Get("versionId") == ""
+
+	switch {
+	case isPut && hasPartNumber && !hasUploadID:
 		return refuse("InvalidArgument", "a part needs an uploadId")
-	case isPut && hasUpload && !hasNumber:
+	case isPut && hasUploadID && !hasPartNumber:
 		return refuse("MethodNotAllowed", "a part needs a partNumber")
 	case !isPut && r.isCopy():
 		return refuse("InvalidArgument", "only a PUT can copy, but a %s has the header X-Amz-Copy-Source", r.Method)
-	case r.Method == http.MethodDelete && r.query.Has("versionId") && r.query.Get("versionId") == "":
+	case r.Method == http.MethodDelete && hasEmptyVersionID:
 		return refuse("InvalidArgument", "the versionId is empty")
 	}
 	return httpd.NoPartialPut(r.Request)
 }
 
-// unknown collects the rest of an XML element, so that check can refuse it.
-type unknown buckets.Unknown
+// unknownXML is embedded in a struct that XML is decoded into. It collects the elements and the
+// text for which the struct has no field.
+type unknownXML buckets.Unknown
 
-func (u unknown) check() error {
+// refuseUnknown returns an error if u has collected anything.
+func (u unknownXML) refuseUnknown() error {
 	if len(u.Other) > 0 {
 		return refuse("NotImplemented", "the element %.80s is not supported", u.Other[0].XMLName.Local)
 	}

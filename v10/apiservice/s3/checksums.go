@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"context"
 	"crypto/md5"
 	"crypto/sha1"
@@ -13,7 +12,6 @@ import (
 	"hash"
 	"hash/crc32"
 	"io"
-	"math/big"
 	"net/http"
 	"slices"
 	"strconv"
@@ -26,10 +24,10 @@ import (
 	"gostore/chapter10/es"
 )
 
-// checksums that clients may send, by the last part of the header's name.
+// algorithms has the checksums that clients may send, by the last part of the header's name.
 //
 //nolint:gochecknoglobals // never changes
-var checksums = map[string]func() hash.Hash{
+var algorithms = map[string]func() hash.Hash{
 	"Crc32":     func() hash.Hash { return crc32.NewIEEE() },
 	"Crc32c":    func() hash.Hash { return crc32.New(crc32.MakeTable(crc32.Castagnoli)) },
 	"Crc64nvme": func() hash.Hash { return crc64nvme.New() },
@@ -43,186 +41,300 @@ var checksums = map[string]func() hash.Hash{
 }
 
 const (
-	checksumHeader     = "X-Amz-Checksum-" // followed by the algorithm
+	checksumPrefix     = "X-Amz-Checksum-" // followed by the algorithm, it is the name of a header
 	checksumTypeHeader = "X-Amz-Checksum-Type"
-	defaultChecksum    = "Crc64nvme" // used if the client does not choose one
+	defaultAlgorithm   = "Crc64nvme" // used if the client does not choose one
 )
 
-// checksumIn returns the algorithm that a client has chosen, or "", and the checksum if it is in the header.
-func checksumIn(header http.Header) (algorithm, value string, err error) {
-	for name := range header {
-		found, is := strings.CutPrefix(name, checksumHeader)
-		if is && found != "Type" && found != "Algorithm" && found != "Mode" {
-			if algorithm != "" {
-				return "", "", refuse("InvalidRequest", "there are several checksums: send one")
-			}
-			algorithm, value = found, header.Get(name)
-		}
+// The types of checksums.
+const (
+	fullObject = "FULL_OBJECT" // the checksum of the object's bytes
+	composite  = "COMPOSITE"   // the checksum of the parts' checksums, then "-" and their number
+)
+
+func isAlgorithm(name string) bool { return algorithms[name] != nil }
+
+// newHash starts a checksum. The algorithm must be known.
+func newHash(algorithm string) hash.Hash { return algorithms[algorithm]() }
+
+// base64Sum returns the checksum of what was written to hasher, in base64.
+func base64Sum(hasher hash.Hash) string {
+	return base64.StdEncoding.EncodeToString(hasher.Sum(nil))
+}
+
+// isBase64OfSize reports whether text is the base64 of exactly size bytes.
+func isBase64OfSize(text string, size int) bool {
+	decoded, err := base64.StdEncoding.DecodeString(text)
+	return err == nil && len(decoded) == size
+}
+
+// withoutPartCount removes the suffix of a composite checksum, such as "-3".
+func withoutPartCount(value string) string {
+	sum, _, _ := strings.Cut(value, "-")
+	return sum
+}
+
+// parseChecksum returns the algorithm that a client has chosen, or "". It also returns the checksum
+// if that is in the header, and not in a trailer after the body.
+func parseChecksum(header http.Header) (algorithm, value string, err error) {
+	algorithm, value, err = findChecksumHeader(header)
+	if err != nil {
+		return "", "", err
 	}
 	inHeader := algorithm != ""
-	announced := strings.ToLower(header.Get("X-Amz-Trailer"))
-	if trailer, is := strings.CutPrefix(announced, strings.ToLower(checksumHeader)); is {
-		if inHeader {
-			return "", "", refuse("InvalidRequest", "there is a checksum in the header and one in the trailer: send one")
-		}
-		algorithm = trailer
+
+	trailerName := strings.ToLower(header.Get("X-Amz-Trailer"))
+	trailerAlgorithm, inTrailer := strings.CutPrefix(trailerName, strings.ToLower(checksumPrefix))
+	if inHeader && inTrailer {
+		return "", "", refuse("InvalidRequest", "there is a checksum in the header and one in the trailer: send one")
 	}
-	wanted := header.Get("X-Amz-Sdk-Checksum-Algorithm")
+	if inTrailer {
+		algorithm = trailerAlgorithm
+	}
+
+	sdkAlgorithm := header.Get("X-Amz-Sdk-Checksum-Algorithm")
 	if algorithm == "" {
-		algorithm = wanted
+		algorithm = sdkAlgorithm
 	}
 	if algorithm == "" {
 		return "", "", nil
 	}
-	if wanted != "" && !strings.EqualFold(wanted, algorithm) {
-		return "", "", refuse("InvalidRequest", "the checksum is %s, but X-Amz-Sdk-Checksum-Algorithm is %s", algorithm,
-			wanted)
+	if sdkAlgorithm != "" && !strings.EqualFold(sdkAlgorithm, algorithm) {
+		return "", "", refuse("InvalidRequest", "the checksum is %s, but X-Amz-Sdk-Checksum-Algorithm is %s",
+			algorithm, sdkAlgorithm)
 	}
+
 	algorithm = http.CanonicalHeaderKey(algorithm)
-	newHash, known := checksums[algorithm]
-	if !known {
+	if !isAlgorithm(algorithm) {
 		return "", "", refuse("InvalidRequest", "the checksum algorithm %.40q is not known", algorithm)
 	}
-	plain, _, _ := strings.Cut(value, "-") // the checksum of a multipart upload ends with the number of parts
-	if sum, err := base64.StdEncoding.DecodeString(plain); inHeader && (err != nil || len(sum) != newHash().Size()) {
-		return "", "", refuse("InvalidRequest", "%s%s is not a checksum of that kind in base64", checksumHeader, algorithm)
+	if inHeader && !isBase64OfSize(withoutPartCount(value), newHash(algorithm).Size()) {
+		return "", "", refuse("InvalidRequest", "%s%s is not a checksum of that kind in base64",
+			checksumPrefix, algorithm)
 	}
 	return algorithm, value, nil
 }
 
-// uploadChecksum returns the algorithm and type of checksum that a client has chosen for a multipart upload, or "".
-// The checksum of the whole object can only be computed from those of its parts if it is a CRC.
-func uploadChecksum(header http.Header) (algorithm, kind string, err error) {
-	algorithm = strings.ToUpper(header.Get("X-Amz-Checksum-Algorithm"))
-	kind = strings.ToUpper(header.Get(checksumTypeHeader))
-	if algorithm == "" {
-		if kind != "" {
-			err = refuse("InvalidRequest", "%s needs the header X-Amz-Checksum-Algorithm", checksumTypeHeader)
+// findChecksumHeader looks for a header X-Amz-Checksum-ALGORITHM. There may be one, or none.
+func findChecksumHeader(header http.Header) (algorithm, value string, err error) {
+	for name := range header {
+		suffix, hasPrefix := strings.CutPrefix(name, checksumPrefix)
+		isOption := suffix == "Type" || suffix == "Algorithm" || suffix == "Mode"
+		if !hasPrefix || isOption {
+			continue
 		}
-		return "", "", err
+
+		if algorithm != "" {
+			return "", "", refuse("InvalidRequest", "there are several checksums: send one")
+		}
+		algorithm = suffix
+		value = header.Get(name)
 	}
-	name := http.CanonicalHeaderKey(algorithm)
-	_, known := checksums[name]
-	_, isCRC := polynomials[name]
-	onlyWhole := name == "Crc64nvme"
-	switch {
-	case !known:
-		return "", "", refuse("InvalidRequest", "the checksum algorithm %.40q is not known", algorithm)
-	case kind == "" && onlyWhole:
-		kind = "FULL_OBJECT"
-	case kind == "":
-		kind = "COMPOSITE"
-	case kind != "COMPOSITE" && kind != "FULL_OBJECT", kind == "FULL_OBJECT" && !isCRC, kind == "COMPOSITE" && onlyWhole:
-		return "", "", refuse("InvalidRequest", "%s: %.40q is not possible with %s", checksumTypeHeader, kind, algorithm)
-	}
-	return algorithm, kind, nil
+	return algorithm, value, nil
 }
 
-// checkWhole verifies the checksum of the whole object that a client may send when it completes an upload.
-func checkWhole(header http.Header, headers map[string]string) error {
-	if kind := header.Get(checksumTypeHeader); kind != "" && !strings.EqualFold(kind, headers[checksumTypeHeader]) {
-		return refuse("InvalidRequest", "%s is %.40s, but the upload was created with %q", checksumTypeHeader, kind,
-			headers[checksumTypeHeader])
+// parseChecksumChoice returns the algorithm and the type of checksum that a client has chosen for a
+// multipart upload or a copy. Both are in upper case, or "".
+func parseChecksumChoice(header http.Header) (algorithm, checksumType string, err error) {
+	algorithm = strings.ToUpper(header.Get("X-Amz-Checksum-Algorithm"))
+	checksumType = strings.ToUpper(header.Get(checksumTypeHeader))
+	if algorithm == "" && checksumType == "" {
+		return "", "", nil
 	}
-	for name := range checksums {
-		want, _, _ := strings.Cut(header.Get(checksumHeader+name), "-")
-		got, _, _ := strings.Cut(headers[checksumHeader+name], "-")
-		if want != "" && got != "" && want != got {
-			return refuse("BadDigest", "%s%s is %s, but the parts have %s", checksumHeader, name, want, got)
+	if algorithm == "" {
+		return "", "", refuse("InvalidRequest", "%s needs the header X-Amz-Checksum-Algorithm", checksumTypeHeader)
+	}
+
+	canonical := http.CanonicalHeaderKey(algorithm)
+	if !isAlgorithm(canonical) {
+		return "", "", refuse("InvalidRequest", "the checksum algorithm %.40q is not known", algorithm)
+	}
+
+	possibleTypes := checksumTypesFor(canonical)
+	if checksumType == "" {
+		checksumType = possibleTypes[0]
+	}
+	if !slices.Contains(possibleTypes, checksumType) {
+		return "", "", refuse("InvalidRequest", "%s: %.40q is not possible with %s",
+			checksumTypeHeader, checksumType, algorithm)
+	}
+	return algorithm, checksumType, nil
+}
+
+// checksumTypesFor returns the types that S3 allows with an algorithm, the default first. The
+// checksum of the whole object can be computed from those of its parts only if it is a CRC.
+func checksumTypesFor(algorithm string) []string {
+	switch {
+	case algorithm == "Crc64nvme":
+		return []string{fullObject}
+	case isCRC(algorithm):
+		return []string{composite, fullObject}
+	}
+	return []string{composite}
+}
+
+// verifyObjectChecksum compares the checksum of a multipart object with the one that a client may
+// send when it completes the upload.
+func verifyObjectChecksum(requestHeader http.Header, versionHeaders map[string]string) error {
+	wantType := requestHeader.Get(checksumTypeHeader)
+	gotType := versionHeaders[checksumTypeHeader]
+	if wantType != "" && !strings.EqualFold(wantType, gotType) {
+		return refuse("InvalidRequest", "%s is %.40s, but the upload was created with %q",
+			checksumTypeHeader, wantType, gotType)
+	}
+
+	for algorithm := range algorithms {
+		want := withoutPartCount(requestHeader.Get(checksumPrefix + algorithm))
+		got := withoutPartCount(versionHeaders[checksumPrefix+algorithm])
+		if want == "" || got == "" {
+			continue
+		}
+		if want != got {
+			return refuse("BadDigest", "%s%s is %s, but the parts have %s", checksumPrefix, algorithm, want, got)
 		}
 	}
 	return nil
 }
 
-// algorithmOf returns the algorithm and type of a version's checksum, or "".
-func algorithmOf(m es.Metadata) (algorithm, kind string) {
-	for name := range checksums {
-		if m.Headers[checksumHeader+name] != "" {
-			return name, m.Headers[checksumTypeHeader]
+// algorithmOf returns the algorithm and the type of a version's checksum, or "".
+func algorithmOf(version es.Metadata) (algorithm, checksumType string) {
+	for name := range algorithms {
+		if version.Headers[checksumPrefix+name] != "" {
+			return name, version.Headers[checksumTypeHeader]
 		}
 	}
 	return "", ""
 }
 
-// wholeHeader has the CRC of an object whose checksum is COMPOSITE, for its copies.
-const wholeHeader = "X-Amz-Mp-Whole"
+// fullCRCHeader has the CRC of all bytes of an object whose checksum is composite. A copy of the
+// object needs it.
+const fullCRCHeader = "X-Amz-Mp-Whole"
 
-// sumParts sets the checksum and the sizes of the parts in the headers of a multipart object.
-func sumParts(headers map[string]string, parts []es.Metadata) error {
-	headers[partsHeader] = formatSizes(parts)
-	name := http.CanonicalHeaderKey(headers["X-Amz-Checksum-Algorithm"])
+// setMultipartChecksum computes the checksum of a multipart object from those of its parts. headers
+// come with the algorithm and the type that the client has chosen, and get the result.
+func setMultipartChecksum(headers map[string]string, parts []es.Metadata) error {
+	algorithm := http.CanonicalHeaderKey(headers["X-Amz-Checksum-Algorithm"])
 	delete(headers, "X-Amz-Checksum-Algorithm")
-	if headers[partSumsHeader] = name; name == "" {
-		name, headers[checksumTypeHeader] = defaultChecksum, "FULL_OBJECT"
+	headers[partChecksumsHeader] = algorithm
+	if algorithm == "" {
+		algorithm = defaultAlgorithm
+		headers[checksumTypeHeader] = fullObject
 	}
-	isFull := headers[checksumTypeHeader] == "FULL_OBJECT"
-	value, err := sumChecksums(name, isFull, parts)
-	if value == "" {
-		delete(headers, checksumTypeHeader)
+
+	checksumType := headers[checksumTypeHeader]
+	value, err := combineChecksums(algorithm, checksumType, parts)
+	if err != nil {
 		return err
 	}
-	if headers[checksumHeader+name] = value; !isFull && polynomials[name] != 0 {
-		headers[wholeHeader], err = sumChecksums(name, true, parts)
+	if value == "" { // a part has no checksum, so the object gets none
+		delete(headers, checksumTypeHeader)
+		return nil
 	}
-	return err
+	headers[checksumPrefix+algorithm] = value
+
+	if checksumType != fullObject && isCRC(algorithm) {
+		fullCRC, err := combineChecksums(algorithm, fullObject, parts)
+		if err != nil {
+			return err
+		}
+		headers[fullCRCHeader] = fullCRC
+	}
+	return nil
 }
 
-// sumChecksums returns the checksum of the whole object if full is set, otherwise the checksum of the parts' checksums.
-// It returns "" if a part has none.
-func sumChecksums(name string, full bool, parts []es.Metadata) (string, error) {
-	sums, err := joinChecksums(name, parts)
-	all := checksums[name]()
-	if err != nil || len(sums) != len(parts)*all.Size() {
+// combineChecksums returns the checksum of the object that consists of these parts, or "" if a part
+// has no checksum. For the type fullObject, the algorithm must be a CRC.
+func combineChecksums(algorithm, checksumType string, parts []es.Metadata) (string, error) {
+	sums, err := concatChecksums(algorithm, parts)
+	if err != nil {
 		return "", err
 	}
-	if !full {
-		all.Write(sums)
-		return base64.StdEncoding.EncodeToString(all.Sum(nil)) + "-" + strconv.Itoa(len(parts)), nil
+
+	hasher := newHash(algorithm)
+	sumSize := hasher.Size()
+	if len(sums) != len(parts)*sumSize {
+		return "", nil
 	}
-	var whole uint64
-	for i, p := range parts {
-		crc := new(big.Int).SetBytes(sums[i*all.Size():][:all.Size()])
-		whole = combine(polynomials[name], whole, crc.Uint64(), p.Size)
+
+	if checksumType != fullObject {
+		hasher.Write(sums)
+		return base64Sum(hasher) + "-" + strconv.Itoa(len(parts)), nil
 	}
-	return base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint64(nil, whole)[8-all.Size():]), nil
+
+	var crc uint64
+	for i, part := range parts {
+		partCRC := decodeCRC(sums[i*sumSize : (i+1)*sumSize])
+		crc = combineCRCs(polynomials[algorithm], crc, partCRC, part.Size)
+	}
+	return base64.StdEncoding.EncodeToString(encodeCRC(crc, sumSize)), nil
 }
 
-// joinChecksums concatenates the checksums of parts. It skips parts that have none with this algorithm.
-func joinChecksums(name string, parts []es.Metadata) (sums []byte, err error) {
-	for _, p := range parts {
-		if sums, err = base64.StdEncoding.AppendDecode(sums, []byte(p.Headers[checksumHeader+name])); err != nil {
+// concatChecksums concatenates the raw checksums of parts. It skips parts that have none with this
+// algorithm.
+func concatChecksums(algorithm string, parts []es.Metadata) ([]byte, error) {
+	var sums []byte
+	for _, part := range parts {
+		sum, err := base64.StdEncoding.DecodeString(part.Headers[checksumPrefix+algorithm])
+		if err != nil {
 			return nil, err
 		}
+		sums = append(sums, sum...)
 	}
 	return sums, nil
 }
 
-// maxRehashed is the size of the largest object that a copy reads although its client has not asked for a checksum.
-const maxRehashed = 256 << 20
+// maxRehashedSize is the size of the largest object that a copy reads although its client has not
+// asked for a checksum.
+const maxRehashedSize = 256 << 20
 
-// sumCopy gives a copy the checksum of the whole object, as S3 does. It reads the content only if the client asks for
-// another algorithm, or if the source has just a hash of its parts' hashes.
-func (s *Service) sumCopy(ctx context.Context, algorithm string, source es.Metadata, headers map[string]string) error {
-	own, kind := algorithmOf(source)
-	name, value := cmp.Or(http.CanonicalHeaderKey(algorithm), own), source.Headers[wholeHeader]
-	if name == own && kind != "COMPOSITE" || algorithm == "" && value == "" && source.Size > maxRehashed {
+// setCopyChecksum gives a copy the checksum of the whole object, as S3 does. headers come with the
+// source's checksum, and chosen is the algorithm that the client asks for, or "". It reads the
+// content only for another algorithm, or if the source has just a hash of its parts' hashes.
+func (s *Service) setCopyChecksum(
+	ctx context.Context, chosen string, source es.Metadata, headers map[string]string,
+) error {
+	sourceAlgorithm, sourceType := algorithmOf(source)
+	algorithm := sourceAlgorithm
+	if chosen != "" {
+		algorithm = http.CanonicalHeaderKey(chosen)
+	}
+	if algorithm == sourceAlgorithm && sourceType != composite {
 		return nil
 	}
-	if name != own || value == "" {
-		content, err := s.Objects.Read(ctx, source, 0, source.Size)
+
+	value := source.Headers[fullCRCHeader]
+	mustRead := algorithm != sourceAlgorithm || value == ""
+	if mustRead {
+		if chosen == "" && source.Size > maxRehashedSize {
+			return nil
+		}
+
+		computed, err := s.computeChecksum(ctx, algorithm, source)
 		if err != nil {
 			return err
 		}
-		defer content.Close() // never fails
-		sum := checksums[name]()
-		if _, err := io.Copy(sum, content); err != nil {
-			return err
-		}
-		value = base64.StdEncoding.EncodeToString(sum.Sum(nil))
+		value = computed
 	}
-	delete(headers, checksumHeader+own)
-	headers[checksumHeader+name], headers[checksumTypeHeader] = value, "FULL_OBJECT"
+
+	delete(headers, checksumPrefix+sourceAlgorithm)
+	headers[checksumPrefix+algorithm] = value
+	headers[checksumTypeHeader] = fullObject
 	return nil
+}
+
+// computeChecksum reads the content of a version, and returns its checksum in base64.
+func (s *Service) computeChecksum(ctx context.Context, algorithm string, version es.Metadata) (string, error) {
+	content, err := s.Objects.Read(ctx, version, 0, version.Size)
+	if err != nil {
+		return "", err
+	}
+	defer content.Close() // never fails
+
+	hasher := newHash(algorithm)
+	if _, err := io.Copy(hasher, content); err != nil {
+		return "", err
+	}
+	return base64Sum(hasher), nil
 }
 
 // polynomials of the CRCs, in reversed notation.
@@ -230,39 +342,75 @@ func (s *Service) sumCopy(ctx context.Context, algorithm string, source es.Metad
 //nolint:gochecknoglobals // never changes
 var polynomials = map[string]uint64{"Crc32": 0xedb88320, "Crc32c": 0x82f63b78, "Crc64nvme": 0x9a6c9329ac4bc9b5}
 
-// combine returns the CRC of two concatenated byte strings. first and second are their CRCs, length is the size of the
-// second in bytes. Appending a zero bit applies a linear map to the CRC. The square of this map appends twice as many
-// bits. zlib's crc32_combine works the same way.
-func combine(polynomial, first, second uint64, length int64) uint64 {
-	var bit [64]uint64 // the images of single bits
-	bit[0] = polynomial
-	for i := 1; i < 64; i++ {
-		bit[i] = 1 << (i - 1)
+func isCRC(algorithm string) bool { return polynomials[algorithm] != 0 }
+
+// decodeCRC returns a CRC of 4 or 8 bytes as a number.
+func decodeCRC(sum []byte) uint64 {
+	if len(sum) == crc32.Size {
+		return uint64(binary.BigEndian.Uint32(sum))
 	}
-	apply := func(m *[64]uint64, v uint64) (image uint64) {
-		for i := 0; v != 0; i, v = i+1, v>>1 {
-			if v&1 != 0 {
-				image ^= m[i]
-			}
-		}
-		return image
+	return binary.BigEndian.Uint64(sum)
+}
+
+// encodeCRC returns a CRC as size bytes, 4 or 8.
+func encodeCRC(crc uint64, size int) []byte {
+	if size == crc32.Size {
+		return binary.BigEndian.AppendUint32(nil, uint32(crc))
 	}
-	for zeros := uint64(length) * 8; zeros != 0; zeros >>= 1 {
-		if zeros&1 != 0 {
-			first = apply(&bit, first)
+	return binary.BigEndian.AppendUint64(nil, crc)
+}
+
+// combineCRCs returns the CRC of two concatenated byte strings. first and second are their CRCs,
+// and secondSize is in bytes.
+//
+// It appends as many zero bits to the first string as the second has bits, and then XORs the CRCs.
+// Appending a zero bit multiplies the CRC by a matrix, and the square of a matrix appends twice as
+// many. zlib's crc32_combine works the same way.
+func combineCRCs(polynomial, first, second uint64, secondSize int64) uint64 {
+	// One zero bit shifts the CRC to the right, and adds the polynomial if a 1 drops out.
+	var appendZeros bitMatrix
+	appendZeros[0] = polynomial
+	for i := 1; i < len(appendZeros); i++ {
+		appendZeros[i] = 1 << (i - 1)
+	}
+
+	// From round to round, the matrix appends 1, 2, 4, 8 ... bits.
+	for zeros := uint64(secondSize) * 8; zeros != 0; zeros /= 2 {
+		if zeros%2 == 1 {
+			first = appendZeros.times(first)
 		}
-		var twice [64]uint64
-		for i := range twice {
-			twice[i] = apply(&bit, bit[i])
-		}
-		bit = twice
+		appendZeros = appendZeros.squared()
 	}
 	return first ^ second
 }
 
-// checksum is the checksum of a version in XML. The element is named after the algorithm, such as ChecksumCRC32.
+// bitMatrix is a matrix of 64 by 64 bits, in which addition is XOR. Each element is a column.
+type bitMatrix [64]uint64
+
+// times multiplies the matrix by a vector of 64 bits.
+func (m *bitMatrix) times(vector uint64) uint64 {
+	var product uint64
+	for i := 0; vector != 0; i++ {
+		if vector&1 != 0 {
+			product ^= m[i]
+		}
+		vector >>= 1
+	}
+	return product
+}
+
+func (m *bitMatrix) squared() bitMatrix {
+	var square bitMatrix
+	for i := range square {
+		square[i] = m.times(m[i])
+	}
+	return square
+}
+
+// checksum is the checksum of a version in XML. The element is named after the algorithm, such as
+// ChecksumCRC32.
 type checksum struct {
-	Sum          []element `xml:",any"`
+	Elements     []element `xml:",any"`
 	ChecksumType string    `xml:",omitempty"`
 }
 
@@ -273,21 +421,34 @@ type element struct {
 }
 
 func newChecksum(algorithm, value string) checksum {
-	return checksum{Sum: []element{{xml.Name{Space: namespace, Local: "Checksum" + strings.ToUpper(algorithm)}, value}}}
+	name := xml.Name{Space: namespace, Local: "Checksum" + strings.ToUpper(algorithm)}
+	return checksum{Elements: []element{{XMLName: name, Value: value}}}
 }
 
-func checksumOf(m es.Metadata) (c checksum) {
-	if algorithm, kind := algorithmOf(m); algorithm != "" {
-		c = newChecksum(algorithm, m.Headers[checksumHeader+algorithm])
-		c.ChecksumType = kind
+// checksumOf returns the checksum of a version, or the zero value if it has none.
+func checksumOf(version es.Metadata) checksum {
+	algorithm, checksumType := algorithmOf(version)
+	if algorithm == "" {
+		return checksum{}
 	}
-	return c
+
+	sum := newChecksum(algorithm, version.Headers[checksumPrefix+algorithm])
+	sum.ChecksumType = checksumType
+	return sum
 }
 
 // agreesWith reports whether the checksums that a client sent for a part match the stored one.
 func (c checksum) agreesWith(part es.Metadata) bool {
-	return !slices.ContainsFunc(c.Sum, func(sum element) bool {
-		algorithm, is := strings.CutPrefix(sum.XMLName.Local, "Checksum")
-		return is && sum.Value != "" && sum.Value != part.Headers[checksumHeader+http.CanonicalHeaderKey(algorithm)]
-	})
+	for _, sent := range c.Elements {
+		algorithm, isChecksum := strings.CutPrefix(sent.XMLName.Local, "Checksum")
+		if !isChecksum || sent.Value == "" {
+			continue
+		}
+
+		stored := part.Headers[checksumPrefix+http.CanonicalHeaderKey(algorithm)]
+		if sent.Value != stored {
+			return false
+		}
+	}
+	return true
 }

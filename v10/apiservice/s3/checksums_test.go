@@ -21,14 +21,14 @@ func TestWholeOfParts(t *testing.T) {
 		var parts []es.Metadata
 		for from, to := 0, 0; from < len(whole); from = to {
 			to = min(from+1+rand.IntN(30_000), len(whole))
-			sum := checksums[name]()
+			sum := newHash(name)
 			sum.Write(whole[from:to])
 			value := base64.StdEncoding.EncodeToString(sum.Sum(nil))
-			parts = append(parts, es.Metadata{Size: int64(to - from), Headers: map[string]string{checksumHeader + name: value}})
+			parts = append(parts, es.Metadata{Size: int64(to - from), Headers: map[string]string{checksumPrefix + name: value}})
 		}
-		want := checksums[name]()
+		want := newHash(name)
 		want.Write(whole)
-		got, err := sumChecksums(name, true, parts)
+		got, err := combineChecksums(name, fullObject, parts)
 		require.NoError(t, err)
 		require.Equal(t, base64.StdEncoding.EncodeToString(want.Sum(nil)), got, name)
 	}

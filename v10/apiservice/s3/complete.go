@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/hex"
@@ -20,181 +19,306 @@ import (
 	"gostore/common/hash"
 )
 
-// completed is a part in the client's request to complete an upload.
-type completed struct {
+// requestedPart is a part in the client's request to complete an upload.
+type requestedPart struct {
 	PartNumber int
 	ETag       string
 	checksum
 }
 
-// completeUpload adds the version of an upload. A client that gets no response in time repeats the request, perhaps
-// while the first one is still running. It gets the first result, as long as that version exists.
+type completeUploadResult struct {
+	XMLName  xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ CompleteMultipartUploadResult"`
+	Location string
+	Bucket   string
+	Key      string
+	ETag     string
+	checksum
+}
+
+// completeUpload turns the parts that the client lists into a new version of the object.
 func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
 	var body struct {
-		Parts []completed `xml:"Part"`
-		unknown
+		Parts []requestedPart `xml:"Part"`
+		unknownXML
 	}
-	if err := cmp.Or(s.decode(w, r, &body), checkPromises(r.Header)); err != nil {
+	if err := s.readXML(w, r, &body); err != nil {
 		return err
 	}
-	var m es.Metadata
-	upload, _, err := s.upload(r)
-	isOpen := err == nil
-	if isOpen {
-		m, err = s.assemble(r, upload, body.Parts)
+	if err := checkLockAndStorageClass(r.Header); err != nil {
+		return err
 	}
-	if err != nil {
-		first, unknown := s.result(r)
-		if errors.Is(unknown, es.ErrNotFound) || unknown == nil && etag(first) != etagOfParts(body.Parts) {
-			return err
-		}
-		m, err = first, unknown
-	}
-	if err == nil && isOpen {
-		if err = s.confirm(r, m); err == nil {
-			err = s.buckets.EndUpload(r.Context(), upload.Name)
-		}
-	}
+
+	version, err := s.completeOnce(r, body.Parts)
 	if err != nil {
 		return err
 	}
-	return r.sendCompleted(w, m)
-}
 
-// assemble adds a version that lists the pieces of the named parts, unless the upload has already added one.
-func (s *Service) assemble(r *request, upload es.Metadata, named []completed) (m es.Metadata, err error) {
-	ctx, id := r.Context(), r.query.Get("uploadId")
-	stored, err := s.parts(ctx, id)
-	if err != nil {
-		return m, err
-	}
-	parts, err := selectParts(named, stored)
-	if err != nil {
-		return m, err
-	}
-	m = es.Metadata{Name: r.name(), Size: sizeOf(parts), Headers: maps.Clone(upload.Headers), Meta: upload.Meta}
-	m.Headers[idHeader] = id
-	delete(m.Headers, buckets.MarkerHeader)
-	delete(m.Headers, buckets.VersionHeader)
-	for name, value := range m.Headers {
-		if strings.HasPrefix(name, "If-") { // see createUpload
-			r.Header.Set(name, cmp.Or(r.Header.Get(name), value))
-			delete(m.Headers, name)
-		}
-	}
-	m.Headers["Etag"] = etagOfParts(named)
-	if err := cmp.Or(sumParts(m.Headers, parts), checkWhole(r.Header, m.Headers)); err != nil {
-		return m, err
-	}
-	if want := r.Header.Get("X-Amz-Mp-Object-Size"); want != "" && want != strconv.FormatInt(m.Size, 10) {
-		return m, refuse("InvalidRequest", "the parts have %d bytes, not %s", m.Size, want)
-	}
-	if err := s.listPieces(ctx, &m, parts); err != nil {
-		return m, err
-	}
-	if err := s.beforeAdding(r, m.Headers); err != nil {
-		return m, err
-	}
-	m.Version, err = s.Leases.AddCopy(ctx, m, s.condition(r).And(func(es.Metadata) error {
-		if _, err := s.result(r); !errors.Is(err, es.ErrNotFound) {
-			return cmp.Or(err, refuse("NoSuchUpload", "another request has completed the upload"))
-		}
-		return nil
-	}))
-	return m, err
-}
-
-// listPieces gives m the pieces of all parts, in order. The hash of the whole object is unknown, so m gets the hash of
-// that list, unless there is only one piece.
-func (s *Service) listPieces(ctx context.Context, m *es.Metadata, parts []es.Metadata) (err error) {
-	n := 0
-	for _, p := range parts {
-		if _, err := p.Blob(); err != nil { // it would be missing from the list
-			return err
-		}
-		n += max(p.Pieces, 1)
-	}
-	if m.Headers[partSumsHeader] != "" {
-		n++
-	}
-	if n > objects.MaxPieces {
-		return refuse("EntityTooLarge", "an object has at most %d pieces, but this one would have %d: "+
-			"each part takes one for every 8 MiB or less, and their checksums another", objects.MaxPieces, n)
-	}
-	if m.Blobs, err = s.Metadata.JoinBlobs(ctx, parts); err == nil {
-		m.Blobs, err = s.addPartSums(ctx, *m, parts, m.Blobs)
-	}
-	if m.Hash = parts[0].Hash; len(m.Blobs) > 1 {
-		list, _ := json.Marshal(m.Blobs) // never fails
-		m.Hash, m.Pieces, m.Assembled = hash.Of(list).String(), len(m.Blobs), true
-	}
-	return err
-}
-
-// result returns the version that the request's upload has added, or es.ErrNotFound. It reads only the versions that
-// were added since the upload began.
-func (s *Service) result(r *request) (es.Metadata, error) {
-	id := r.query.Get("uploadId")
-	_, number, _ := strings.Cut(id, ".")
-	before, _ := strconv.ParseInt(number, 10, 64) // if it is malformed, read all versions
-	isResult := func(m es.Metadata) bool { return id != "" && m.Headers[idHeader] == id }
-	m, _, err := s.Metadata.NewestFunc(r.Context(), r.name(), func(m es.Metadata) bool {
-		return isResult(m) || m.Version <= before
+	r.setNewVersionHeader(w, version)
+	return sendXML(w, completeUploadResult{
+		Location: r.objectURL(),
+		Bucket:   r.bucket,
+		Key:      r.key,
+		ETag:     etag(version),
+		checksum: checksumOf(version),
 	})
-	if err == nil && !isResult(m) {
-		err = es.ErrNotFound
+}
+
+// completeOnce adds the version of an upload, and ends the upload. A client that gets no response
+// in time repeats the request, perhaps while the first one is still running. It gets the first
+// result, as long as that version exists.
+func (s *Service) completeOnce(r *request, requested []requestedPart) (es.Metadata, error) {
+	upload, err := s.findUpload(r)
+	if err != nil {
+		return s.firstResultOr(r, requested, err)
 	}
-	return m, err
+
+	version, err := s.assemble(r, upload, requested)
+	if err != nil {
+		// The first request may have crashed before it ended the upload, so go on with its result.
+		version, err = s.firstResultOr(r, requested, err)
+		if err != nil {
+			return es.Metadata{}, err
+		}
+	}
+
+	if err := s.confirmBucket(r, version); err != nil {
+		return es.Metadata{}, err
+	}
+	if err := s.buckets.EndUpload(r.Context(), upload.Name); err != nil {
+		return es.Metadata{}, err
+	}
+	return version, nil
 }
 
-func (r *request) sendCompleted(w http.ResponseWriter, m es.Metadata) error {
-	r.setAddedHeader(w, m)
-	return send(w, struct {
-		XMLName                     xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ CompleteMultipartUploadResult"`
-		Location, Bucket, Key, ETag string
-		checksum
-	}{Location: r.location(), Bucket: r.bucket, Key: r.key, ETag: etag(m), checksum: checksumOf(m)})
+// firstResultOr returns the version that an earlier request has made of the same parts. If there is
+// none, it returns requestErr, the error with which this request has failed.
+func (s *Service) firstResultOr(r *request, requested []requestedPart, requestErr error) (es.Metadata, error) {
+	first, err := s.findCompletedVersion(r)
+	if errors.Is(err, es.ErrNotFound) {
+		return es.Metadata{}, requestErr
+	}
+	if err != nil {
+		return es.Metadata{}, err
+	}
+
+	if etag(first) != etagOfParts(requested) {
+		return es.Metadata{}, requestErr
+	}
+	return first, nil
 }
 
-// selectParts returns the stored parts that a client has listed.
-func selectParts(named []completed, stored map[int]es.Metadata) (parts []es.Metadata, err error) {
-	if len(named) == 0 {
+// assemble adds a version that lists the pieces of the requested parts. It fails if the upload has
+// already added a version.
+func (s *Service) assemble(r *request, upload es.Metadata, requested []requestedPart) (es.Metadata, error) {
+	ctx := r.Context()
+	stored, err := s.storedParts(ctx, r.uploadID())
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	parts, err := selectParts(requested, stored)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+
+	version := r.newMultipartVersion(upload, parts)
+	version.Headers[uploadIDHeader] = r.uploadID()
+	version.Headers["Etag"] = etagOfParts(requested)
+	r.takeConditionsFrom(version.Headers)
+
+	if err := setMultipartChecksum(version.Headers, parts); err != nil {
+		return es.Metadata{}, err
+	}
+	if err := verifyObjectChecksum(r.Header, version.Headers); err != nil {
+		return es.Metadata{}, err
+	}
+	wantSize := r.Header.Get("X-Amz-Mp-Object-Size")
+	if wantSize != "" && wantSize != strconv.FormatInt(version.Size, 10) {
+		return es.Metadata{}, refuse("InvalidRequest", "the parts have %d bytes, not %s", version.Size, wantSize)
+	}
+
+	if err := s.setPieces(ctx, &version, parts); err != nil {
+		return es.Metadata{}, err
+	}
+	if err := s.prepareToAdd(r, version.Headers); err != nil {
+		return es.Metadata{}, err
+	}
+
+	notCompleted := func(es.Metadata) error { return s.checkNotCompleted(r) }
+	condition := r.writeCondition().And(notCompleted)
+	version.Version, err = s.Leases.AddCopy(ctx, version, condition)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	return version, nil
+}
+
+// newMultipartVersion returns a version with the headers of an upload and the sizes of its parts.
+func (r *request) newMultipartVersion(upload es.Metadata, parts []es.Metadata) es.Metadata {
+	headers := maps.Clone(upload.Headers)
+	headers[partSizesHeader] = formatPartSizes(parts)
+
+	// These two describe the upload itself, not the object.
+	delete(headers, buckets.MarkerHeader)
+	delete(headers, buckets.VersionHeader)
+
+	return es.Metadata{Name: r.objectName(), Size: totalSize(parts), Headers: headers, Meta: upload.Meta}
+}
+
+// takeConditionsFrom moves conditions such as If-Match from the stored headers of an upload to the
+// request, whose own conditions take precedence. minio-go sends them only when it creates the
+// upload.
+func (r *request) takeConditionsFrom(headers map[string]string) {
+	for name, value := range headers {
+		if !strings.HasPrefix(name, "If-") {
+			continue
+		}
+
+		if own := r.Header.Get(name); own != "" {
+			value = own
+		}
+		r.Header.Set(name, value)
+		delete(headers, name)
+	}
+}
+
+// setPieces gives a version the pieces of all parts, in order. The hash of the whole object is
+// unknown, so the version gets the hash of that list, unless there is only one piece.
+func (s *Service) setPieces(ctx context.Context, version *es.Metadata, parts []es.Metadata) error {
+	if err := checkPieces(*version, parts); err != nil {
+		return err
+	}
+
+	pieces, err := s.Metadata.JoinBlobs(ctx, parts)
+	if err != nil {
+		return err
+	}
+	pieces, err = s.appendChecksumPiece(ctx, *version, parts, pieces)
+	if err != nil {
+		return err
+	}
+	version.Blobs = pieces
+
+	if len(pieces) <= 1 {
+		version.Hash = parts[0].Hash
+		return nil
+	}
+
+	encoded, _ := json.Marshal(pieces) // never fails
+	version.Hash = hash.Of(encoded).String()
+	version.Pieces = len(pieces)
+	version.Assembled = true
+	return nil
+}
+
+// checkPieces returns an error if the version would have too many pieces, or would miss some.
+func checkPieces(version es.Metadata, parts []es.Metadata) error {
+	count := 0
+	for _, part := range parts {
+		if _, err := part.Blob(); err != nil { // a part with corrupt metadata would be left out
+			return err
+		}
+		count += max(part.Pieces, 1) // Pieces is 0 for a part that is a single blob
+	}
+	if version.Headers[partChecksumsHeader] != "" {
+		count++
+	}
+
+	if count > objects.MaxPieces {
+		return refuse("EntityTooLarge", "an object has at most %d pieces, but this one would have %d: "+
+			"each part takes one for every 8 MiB or less, and their checksums another", objects.MaxPieces, count)
+	}
+	return nil
+}
+
+// checkNotCompleted returns an error if the request's upload has already added a version.
+func (s *Service) checkNotCompleted(r *request) error {
+	_, err := s.findCompletedVersion(r)
+	if errors.Is(err, es.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return refuse("NoSuchUpload", "another request has completed the upload")
+}
+
+// findCompletedVersion returns the version that the request's upload has added, or es.ErrNotFound.
+// It reads only the versions that were added since the upload began.
+func (s *Service) findCompletedVersion(r *request) (es.Metadata, error) {
+	// The ID ends with the version number that the object had when the upload began.
+	id := r.uploadID()
+	_, suffix, _ := strings.Cut(id, ".")
+	numberAtStart, _ := strconv.ParseInt(suffix, 10, 64) // if it is malformed, read all versions
+
+	isFromUpload := func(version es.Metadata) bool {
+		return id != "" && version.Headers[uploadIDHeader] == id
+	}
+	endsSearch := func(version es.Metadata) bool {
+		return isFromUpload(version) || version.Version <= numberAtStart
+	}
+
+	version, _, err := s.Metadata.NewestFunc(r.Context(), r.objectName(), endsSearch)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	if !isFromUpload(version) {
+		return es.Metadata{}, es.ErrNotFound
+	}
+	return version, nil
+}
+
+// selectParts returns the stored parts that a client has listed, or the first mistake in its list.
+func selectParts(requested []requestedPart, stored map[int]es.Metadata) ([]es.Metadata, error) {
+	if len(requested) == 0 {
 		return nil, refuse("MalformedXML", "there is no part")
 	}
-	for i, p := range named {
-		m, found := stored[p.PartNumber]
+
+	var parts []es.Metadata
+	previous := 0
+	for i, want := range requested {
+		number := want.PartNumber
 		switch {
-		case p.PartNumber == 0 || p.ETag == "":
+		case number == 0 || want.ETag == "":
 			return nil, refuse("MalformedXML", "every part needs a PartNumber and an ETag")
-		case p.PartNumber < 0 || p.PartNumber > maxParts:
-			return nil, refuse("InvalidArgument", "PartNumber %d is not from 1 to %d", p.PartNumber, maxParts)
-		case i > 0 && p.PartNumber <= named[i-1].PartNumber:
-			return nil, refuse("InvalidPartOrder", "part %d comes after part %d", p.PartNumber, named[i-1].PartNumber)
-		case !found, strings.Trim(p.ETag, `"`) != strings.Trim(etag(m), `"`):
-			return nil, refuse("InvalidPart", "there is no part %d with the ETag %.80s", p.PartNumber, p.ETag)
-		case !p.agreesWith(m):
-			return nil, refuse("InvalidPart", "part %d has another checksum", p.PartNumber)
-		case i < len(named)-1 && m.Size < minPart:
-			return nil, refuse("EntityTooSmall", "part %d has %d bytes: all but the last need %d", p.PartNumber, m.Size, minPart)
+		case number < 0 || number > maxParts:
+			return nil, refuse("InvalidArgument", "PartNumber %d is not from 1 to %d", number, maxParts)
+		case number <= previous:
+			return nil, refuse("InvalidPartOrder", "part %d comes after part %d", number, previous)
 		}
-		parts = append(parts, m)
+
+		part, found := stored[number]
+		isLast := i == len(requested)-1
+		switch {
+		case !found || strings.Trim(want.ETag, `"`) != strings.Trim(etag(part), `"`):
+			return nil, refuse("InvalidPart", "there is no part %d with the ETag %.80s", number, want.ETag)
+		case !want.agreesWith(part):
+			return nil, refuse("InvalidPart", "part %d has another checksum", number)
+		case !isLast && part.Size < minPartSize:
+			return nil, refuse("EntityTooSmall", "part %d has %d bytes: all but the last need %d",
+				number, part.Size, minPartSize)
+		}
+
+		parts = append(parts, part)
+		previous = number
 	}
 	return parts, nil
 }
 
 // etagOfParts returns the MD5 of the parts' MD5s, followed by their number.
-func etagOfParts(parts []completed) string {
-	sums := md5.New()
-	for _, p := range parts {
-		sum, _ := hex.DecodeString(strings.Trim(p.ETag, `"`)) // if it is malformed, the result matches nothing
-		sums.Write(sum)
+func etagOfParts(parts []requestedPart) string {
+	hasher := md5.New()
+	for _, part := range parts {
+		hexMD5 := strings.Trim(part.ETag, `"`)
+		sum, _ := hex.DecodeString(hexMD5) // if it is malformed, the result matches nothing
+		hasher.Write(sum)
 	}
-	return fmt.Sprintf(`"%x-%d"`, sums.Sum(nil), len(parts))
+	return fmt.Sprintf(`"%x-%d"`, hasher.Sum(nil), len(parts))
 }
 
-func sizeOf(parts []es.Metadata) (size int64) {
-	for _, p := range parts {
-		size += p.Size
+func totalSize(parts []es.Metadata) int64 {
+	var size int64
+	for _, part := range parts {
+		size += part.Size
 	}
 	return size
 }

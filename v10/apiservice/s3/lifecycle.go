@@ -11,87 +11,153 @@ import (
 )
 
 const (
-	maxRules  = 1000
-	maxRuleID = 255 // bytes
+	maxRules      = 1000
+	maxRuleIDSize = 255 // bytes
 
-	// minimumHeader changes nothing in a store without transitions, but Terraform waits until it gets its value back.
-	minimumHeader, defaultMinimum = "X-Amz-Transition-Default-Minimum-Object-Size", "all_storage_classes_128K"
+	// minimumHeader says how large an object must be to move to another storage class. We never
+	// move one, but Terraform waits until it gets its value back.
+	minimumHeader  = "X-Amz-Transition-Default-Minimum-Object-Size"
+	defaultMinimum = "all_storage_classes_128K"
 )
 
-// checkRule returns an error unless the store can do all that the rule says.
-func checkRule(r buckets.Rule) error {
-	err, numbers := unknown(r.Unknown).check(), []*int{}
-	if r.Filter != nil {
-		err = cmp.Or(err, unknown(r.Filter.Unknown).check())
-	}
-	if r.Expiration != nil {
-		err, numbers = cmp.Or(err, unknown(r.Expiration.Unknown).check()), append(numbers, r.Expiration.Days)
-	}
-	if r.Old != nil {
-		err = cmp.Or(err, unknown(r.Old.Unknown).check())
-		numbers = append(numbers, r.Old.NoncurrentDays, r.Old.NewerNoncurrentVersions)
-	}
-	if r.Upload != nil {
-		err, numbers = cmp.Or(err, unknown(r.Upload.Unknown).check()), append(numbers, &r.Upload.DaysAfterInitiation)
-	}
-	numbers = slices.DeleteFunc(numbers, func(n *int) bool { return n == nil })
-	switch {
-	case err != nil:
+type lifecycleResult struct {
+	XMLName xml.Name      `xml:"http://s3.amazonaws.com/doc/2006-03-01/ LifecycleConfiguration"`
+	Rules   buckets.Rules `xml:"Rule"`
+}
+
+func (s *Service) getLifecycle(w http.ResponseWriter, r *request) error {
+	var lifecycle buckets.Lifecycle
+	document := s.buckets.LifecycleOf(r.bucket, r.settings)
+	if err := document.Load(r.Context(), &lifecycle); err != nil {
 		return err
-	case r.Status != "Enabled" && r.Status != "Disabled", r.Filter != nil && r.Prefix != nil:
-		return refuse("MalformedXML", "rule %.80q needs the status Enabled or Disabled, and at most one prefix", r.ID)
-	case len(numbers) == 0 && (r.Expiration == nil || r.Expiration.ExpiredObjectDeleteMarker == nil):
-		return refuse("InvalidRequest", "rule %.80q does nothing", r.ID)
-	case slices.ContainsFunc(numbers, func(n *int) bool { return *n < 1 }),
-		r.Kept() > buckets.MaxKept, len(r.ID) > maxRuleID:
-		return refuse("InvalidArgument", "rule %.80q: days must be positive, versions 1 to %d, and the ID at most %d bytes",
-			r.ID, buckets.MaxKept, maxRuleID)
+	}
+	if len(lifecycle.Rules) == 0 {
+		return refuse("NoSuchLifecycleConfiguration", "the bucket has no lifecycle rules")
+	}
+
+	w.Header().Set(minimumHeader, cmp.Or(lifecycle.Minimum, defaultMinimum))
+	return sendXML(w, lifecycleResult{Rules: lifecycle.Rules})
+}
+
+// putLifecycle replaces the rules that say when the bucket's objects expire.
+func (s *Service) putLifecycle(w http.ResponseWriter, r *request) error {
+	var body struct {
+		Rules buckets.Rules `xml:"Rule"`
+		unknownXML
+	}
+	if err := s.readXML(w, r, &body); err != nil {
+		return err
+	}
+	if err := checkAndNameRules(body.Rules); err != nil {
+		return err
+	}
+
+	minimum := cmp.Or(r.Header.Get(minimumHeader), defaultMinimum)
+	if minimum != defaultMinimum && minimum != "varies_by_storage_class" {
+		return refuse("InvalidArgument", "%s cannot be %.80q", minimumHeader, minimum)
+	}
+	w.Header().Set(minimumHeader, minimum)
+
+	document := s.buckets.LifecycleOf(r.bucket, r.settings)
+	return document.Overwrite(r.Context(), buckets.Lifecycle{Rules: body.Rules, Minimum: minimum})
+}
+
+func (s *Service) deleteLifecycle(w http.ResponseWriter, r *request) error {
+	document := s.buckets.LifecycleOf(r.bucket, r.settings)
+	if err := document.Overwrite(r.Context(), buckets.Lifecycle{}); err != nil {
+		return err
+	}
+
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// checkAndNameRules checks all rules. Those without an ID get one, so that the log can name them.
+func checkAndNameRules(rules buckets.Rules) error {
+	if len(rules) == 0 || len(rules) > maxRules {
+		return refuse("MalformedXML", "there are %d rules: it must be 1 to %d", len(rules), maxRules)
+	}
+
+	seen := map[string]bool{}
+	for i, rule := range rules {
+		if err := checkRule(rule); err != nil {
+			return err
+		}
+
+		id := rule.ID
+		if id == "" {
+			id = "rule-" + strconv.Itoa(i+1)
+		}
+		if seen[id] {
+			return refuse("InvalidArgument", "there are two rules with the ID %q", id)
+		}
+		seen[id] = true
+		rules[i].ID = id
 	}
 	return nil
 }
 
-func (s *Service) getLifecycle(w http.ResponseWriter, r *request) error {
-	var l buckets.Lifecycle
-	err := s.buckets.LifecycleOf(r.bucket, r.settings).Load(r.Context(), &l)
-	if err != nil || len(l.Rules) == 0 {
-		return cmp.Or(err, refuse("NoSuchLifecycleConfiguration", "the bucket has no lifecycle rules"))
-	}
-	w.Header().Set(minimumHeader, cmp.Or(l.Minimum, defaultMinimum))
-	return send(w, struct {
-		XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ LifecycleConfiguration"`
-		Rule    buckets.Rules
-	}{Rule: l.Rules})
-}
-
-func (s *Service) putLifecycle(w http.ResponseWriter, r *request) error {
-	var body struct {
-		Rule buckets.Rules
-		unknown
-	}
-	if err := s.decode(w, r, &body); err != nil {
-		return err
-	}
-	if len(body.Rule) == 0 || len(body.Rule) > maxRules {
-		return refuse("MalformedXML", "there are %d rules: it must be 1 to %d", len(body.Rule), maxRules)
-	}
-	for i, one := range body.Rule {
-		if err := checkRule(one); err != nil {
+// checkRule returns an error unless the store can do all that the rule says.
+func checkRule(rule buckets.Rule) error {
+	for _, unknown := range unknownXMLIn(rule) {
+		if err := unknown.refuseUnknown(); err != nil {
 			return err
 		}
-		id := cmp.Or(one.ID, "rule-"+strconv.Itoa(i+1)) // for the log
-		if slices.ContainsFunc(body.Rule[:i], func(earlier buckets.Rule) bool { return earlier.ID == id }) {
-			return refuse("InvalidArgument", "there are two rules with the ID %q", id)
-		}
-		body.Rule[i].ID = id
 	}
-	l := buckets.Lifecycle{Rules: body.Rule, Minimum: cmp.Or(r.Header.Get(minimumHeader), defaultMinimum)}
-	if l.Minimum != defaultMinimum && l.Minimum != "varies_by_storage_class" {
-		return refuse("InvalidArgument", "%s cannot be %.80q", minimumHeader, l.Minimum)
+
+	hasStatus := rule.Status == "Enabled" || rule.Status == "Disabled"
+	hasTwoPrefixes := rule.Filter != nil && rule.Prefix != nil
+	if !hasStatus || hasTwoPrefixes {
+		return refuse("MalformedXML", "rule %.80q needs the status Enabled or Disabled, and at most one prefix", rule.ID)
 	}
-	w.Header().Set(minimumHeader, l.Minimum)
-	return s.buckets.LifecycleOf(r.bucket, r.settings).Overwrite(r.Context(), l)
+
+	numbers := numbersIn(rule)
+	mentionsMarkers := rule.Expiration != nil && rule.Expiration.ExpiredObjectDeleteMarker != nil
+	if len(numbers) == 0 && !mentionsMarkers {
+		return refuse("InvalidRequest", "rule %.80q does nothing", rule.ID)
+	}
+
+	tooSmall := len(numbers) > 0 && slices.Min(numbers) < 1
+	tooLarge := rule.Kept() > buckets.MaxKept || len(rule.ID) > maxRuleIDSize
+	if tooSmall || tooLarge {
+		return refuse("InvalidArgument", "rule %.80q: days must be positive, versions 1 to %d, and the ID at most %d bytes",
+			rule.ID, buckets.MaxKept, maxRuleIDSize)
+	}
+	return nil
 }
 
-func (s *Service) deleteLifecycle(w http.ResponseWriter, r *request) error {
-	return noContent(w, s.buckets.LifecycleOf(r.bucket, r.settings).Overwrite(r.Context(), buckets.Lifecycle{}))
+// unknownXMLIn returns what the XML decoder has not recognized in a rule and in its elements.
+func unknownXMLIn(rule buckets.Rule) []unknownXML {
+	all := []unknownXML{unknownXML(rule.Unknown)}
+	if rule.Filter != nil {
+		all = append(all, unknownXML(rule.Filter.Unknown))
+	}
+	if rule.Expiration != nil {
+		all = append(all, unknownXML(rule.Expiration.Unknown))
+	}
+	if rule.Old != nil {
+		all = append(all, unknownXML(rule.Old.Unknown))
+	}
+	if rule.Upload != nil {
+		all = append(all, unknownXML(rule.Upload.Unknown))
+	}
+	return all
+}
+
+// numbersIn returns all numbers of days and of versions that a rule sets.
+func numbersIn(rule buckets.Rule) []int {
+	var numbers []int
+	if rule.Expiration != nil && rule.Expiration.Days != nil {
+		numbers = append(numbers, *rule.Expiration.Days)
+	}
+	if rule.Old != nil && rule.Old.NoncurrentDays != nil {
+		numbers = append(numbers, *rule.Old.NoncurrentDays)
+	}
+	if rule.Old != nil && rule.Old.NewerNoncurrentVersions != nil {
+		numbers = append(numbers, *rule.Old.NewerNoncurrentVersions)
+	}
+	if rule.Upload != nil {
+		numbers = append(numbers, rule.Upload.DaysAfterInitiation)
+	}
+	return numbers
 }

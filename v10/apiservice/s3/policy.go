@@ -2,7 +2,6 @@ package s3
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,111 +12,99 @@ import (
 	"gostore/chapter10/buckets"
 )
 
-// policy is the one kind of bucket policy that the store has: it lets everybody read some keys. Unlike a public bucket,
-// it can do so without a public list.
+// policy is the one kind of bucket policy that the store has: it lets everybody read some keys.
+// Unlike a public bucket, it can do so without a public list.
 // https://docs.aws.amazon.com/AmazonS3/latest/userguide/example-bucket-policies.html
 type policy struct {
-	Version, ID string
-	Statement   list[statement]
+	Version   string
+	ID        string
+	Statement list[statement]
 }
 
+// statement allows a principal some actions on some resources.
 type statement struct {
-	Sid, Effect      string
-	Principal        any
-	Action, Resource list[string]
-	Condition        map[string]map[string]list[string] // by operator and key
+	Sid       string
+	Effect    string
+	Principal any
+	Action    list[string]
+	Resource  list[string]
+	Condition map[string]map[string]list[string] // by operator and key
 }
 
 const (
-	getAction, listAction, locationAction = "s3:GetObject", "s3:ListBucket", "s3:GetBucketLocation"
+	getAction      = "s3:GetObject"
+	listAction     = "s3:ListBucket"
+	locationAction = "s3:GetBucketLocation"
 
-	arnPrefix = "arn:aws:s3:::"
-	maxPolicy = 20 << 10 // bytes
+	arnPrefix     = "arn:aws:s3:::" // followed by BUCKET or BUCKET/KEY, it names a resource
+	maxPolicySize = 20 << 10        // bytes
 )
 
 // policyAllows reports whether the bucket's policy lets everybody read what the request names.
 func (r *request) policyAllows() bool {
-	var p policy
-	if r.settings.Policy == "" || decodeJSON([]byte(r.settings.Policy), &p) != nil {
+	if r.settings.Policy == "" {
 		return false
 	}
-	action, resource := listAction, arnPrefix+r.bucket
+	var bucketPolicy policy
+	if err := decodeStrictJSON([]byte(r.settings.Policy), &bucketPolicy); err != nil {
+		return false
+	}
+
+	action, resource := r.actionAndResource()
+	for _, statement := range bucketPolicy.Statement {
+		applies := slices.Contains(statement.Action, action) && matchesAny(statement.Resource, resource)
+		if applies && statement.allowsPrefix(r.query.Get("prefix")) {
+			return true
+		}
+	}
+	return false
+}
+
+// actionAndResource describes a read of what the request names, in the terms of a policy.
+func (r *request) actionAndResource() (action, resource string) {
 	switch {
 	case r.key != "":
-		action, resource = getAction, arnPrefix+r.name()
+		return getAction, arnPrefix + r.objectName()
 	case r.query.Has("location"):
-		action = locationAction
+		return locationAction, arnPrefix + r.bucket
 	}
-	return slices.ContainsFunc(p.Statement, func(s statement) bool {
-		return slices.Contains(s.Action, action) && matches(s.Resource, resource) && s.allowsPrefix(r)
-	})
+	return listAction, arnPrefix + r.bucket
 }
 
-// allowsPrefix reports whether a request meets the condition of a statement.
-func (s statement) allowsPrefix(r *request) bool {
-	prefix := r.query.Get("prefix")
-	return len(s.Condition) == 0 || slices.Contains(s.Condition["StringEquals"]["s3:prefix"], prefix) ||
-		matches(s.Condition["StringLike"]["s3:prefix"], prefix)
+// allowsPrefix reports whether the prefix of a listing meets the condition of a statement.
+func (s statement) allowsPrefix(prefix string) bool {
+	if len(s.Condition) == 0 {
+		return true
+	}
+
+	exact := s.Condition["StringEquals"]["s3:prefix"]
+	patterns := s.Condition["StringLike"]["s3:prefix"]
+	return slices.Contains(exact, prefix) || matchesAny(patterns, prefix)
 }
 
-// matches reports whether one of the patterns matches a text. A * at the end stands for any text.
-func matches(patterns []string, text string) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		prefix, isOpen := strings.CutSuffix(pattern, "*")
-		return text == pattern || isOpen && strings.HasPrefix(text, prefix)
-	})
-}
+// matchesAny reports whether one of the patterns matches a text. A * at the end of a pattern stands
+// for any text.
+func matchesAny(patterns []string, text string) bool {
+	for _, pattern := range patterns {
+		if text == pattern {
+			return true
+		}
 
-// check returns an error unless policyAllows does all that the statement says, and nothing more.
-func (s statement) check(bucket string) error {
-	principal, _ := json.Marshal(s.Principal) // never fails
-	if s.Effect != "Allow" || !slices.Contains([]string{`"*"`, `{"AWS":"*"}`, `{"AWS":["*"]}`}, string(principal)) {
-		return fmt.Errorf("a statement has the effect %.20q for %.80s", s.Effect, principal)
-	}
-	if len(s.Action) == 0 {
-		return errors.New("a statement has no action")
-	}
-	for _, action := range s.Action {
-		if action != listAction && (action != getAction && action != locationAction || len(s.Condition) > 0) {
-			return fmt.Errorf("the action %.80q is unknown, or has a condition", action)
-		}
-		fits := func(resource string) bool { return strings.Contains(resource, "/") == (action == getAction) }
-		if !slices.ContainsFunc(s.Resource, fits) {
-			return fmt.Errorf("%s applies to none of its resources", action)
+		prefix, hasWildcard := strings.CutSuffix(pattern, "*")
+		if hasWildcard && strings.HasPrefix(text, prefix) {
+			return true
 		}
 	}
-	for _, resource := range s.Resource {
-		if resource != arnPrefix+bucket && !strings.HasPrefix(resource, arnPrefix+bucket+"/") {
-			return fmt.Errorf("%.200q is not in this bucket", resource)
-		}
-	}
-	prefixes := slices.Concat(s.Condition["StringEquals"]["s3:prefix"], s.Condition["StringLike"]["s3:prefix"])
-	for operator, keys := range s.Condition {
-		if len(s.Condition) > 1 || len(keys) > 1 || len(prefixes) == 0 {
-			return fmt.Errorf("the condition %.80q is unknown, or not the only one", operator)
-		}
-	}
-	for _, pattern := range slices.Concat(s.Resource, prefixes) {
-		if strings.ContainsAny(strings.TrimSuffix(pattern, "*"), "*?") || strings.Contains(pattern, "${") {
-			return fmt.Errorf("%.200q has a variable, or a wildcard before its end", pattern)
-		}
-	}
-	return nil
+	return false
 }
 
 func (s *Service) putPolicy(w http.ResponseWriter, r *request) error {
-	text, err := r.readAll(w, maxPolicy)
+	text, err := r.readSmallBody(w, maxPolicySize)
 	if err != nil {
 		return err
 	}
-	var p policy
-	if err = cmp.Or(checkJSON(text), decodeJSON(text, &p)); err == nil && len(p.Statement) == 0 {
-		err = errors.New("there is no statement")
-	}
-	for _, one := range p.Statement {
-		err = cmp.Or(err, one.check(r.bucket))
-	}
-	if err != nil {
+
+	if err := checkPolicy(text, r.bucket); err != nil {
 		return refuse("MalformedPolicy", "%.300v. A policy can only allow everybody (*) %s on %s%s/PREFIX*, and %s and %s "+
 			"on the bucket, the last with one optional condition for s3:prefix",
 			err, getAction, arnPrefix, r.bucket, locationAction, listAction)
@@ -125,20 +112,116 @@ func (s *Service) putPolicy(w http.ResponseWriter, r *request) error {
 	if err := s.reauthorize(r); err != nil {
 		return err
 	}
-	return noContent(w, s.set(r, func(b *buckets.Bucket) { b.Policy = string(text) }))
+
+	err = s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Policy = string(text) })
+	if err != nil {
+		return err
+	}
+
+	w.WriteHeader(http.StatusNoContent)
+	return nil
 }
 
 func (s *Service) getPolicy(w http.ResponseWriter, r *request) error {
 	if r.settings.Policy == "" {
 		return refuse("NoSuchBucketPolicy", "the bucket has no policy")
 	}
+
 	w.Header().Set("Content-Type", "application/json")
 	_, err := w.Write([]byte(r.settings.Policy))
 	return err
 }
 
 func (s *Service) deletePolicy(w http.ResponseWriter, r *request) error {
-	return noContent(w, s.set(r, func(b *buckets.Bucket) { b.Policy = "" }))
+	err := s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Policy = "" })
+	if err != nil {
+		return err
+	}
+
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// checkPolicy returns an error unless text is a policy that the store can apply to this bucket.
+func checkPolicy(text []byte, bucket string) error {
+	if err := checkJSON(text); err != nil {
+		return err
+	}
+	var bucketPolicy policy
+	if err := decodeStrictJSON(text, &bucketPolicy); err != nil {
+		return err
+	}
+
+	if len(bucketPolicy.Statement) == 0 {
+		return errors.New("there is no statement")
+	}
+	for _, statement := range bucketPolicy.Statement {
+		if err := statement.checkSupported(bucket); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkSupported returns an error unless the store would do all that the statement says, and
+// nothing more.
+func (s statement) checkSupported(bucket string) error {
+	principal, _ := json.Marshal(s.Principal) // never fails
+	spellingsOfEverybody := []string{`"*"`, `{"AWS":"*"}`, `{"AWS":["*"]}`}
+	if s.Effect != "Allow" || !slices.Contains(spellingsOfEverybody, string(principal)) {
+		return fmt.Errorf("a statement has the effect %.20q for %.80s", s.Effect, principal)
+	}
+
+	if len(s.Action) == 0 {
+		return errors.New("a statement has no action")
+	}
+	for _, action := range s.Action {
+		if err := s.checkAction(action); err != nil {
+			return err
+		}
+	}
+
+	for _, resource := range s.Resource {
+		if resource != arnPrefix+bucket && !strings.HasPrefix(resource, arnPrefix+bucket+"/") {
+			return fmt.Errorf("%.200q is not in this bucket", resource)
+		}
+	}
+
+	prefixes := slices.Concat(s.Condition["StringEquals"]["s3:prefix"], s.Condition["StringLike"]["s3:prefix"])
+	for operator, keys := range s.Condition {
+		isOnlyCondition := len(s.Condition) == 1 && len(keys) <= 1
+		if !isOnlyCondition || len(prefixes) == 0 {
+			return fmt.Errorf("the condition %.80q is unknown, or not the only one", operator)
+		}
+	}
+
+	for _, pattern := range slices.Concat(s.Resource, prefixes) {
+		hasOtherWildcard := strings.ContainsAny(strings.TrimSuffix(pattern, "*"), "*?")
+		hasVariable := strings.Contains(pattern, "${")
+		if hasOtherWildcard || hasVariable {
+			return fmt.Errorf("%.200q has a variable, or a wildcard before its end", pattern)
+		}
+	}
+	return nil
+}
+
+// checkAction returns an error unless the action is known, and fits the statement's condition and
+// one of its resources.
+func (s statement) checkAction(action string) error {
+	isKnown := action == getAction || action == listAction || action == locationAction
+	conditionFits := len(s.Condition) == 0 || action == listAction
+	if !isKnown || !conditionFits {
+		return fmt.Errorf("the action %.80q is unknown, or has a condition", action)
+	}
+
+	needsObjects := action == getAction // the other actions need the bucket itself
+	for _, resource := range s.Resource {
+		namesObjects := strings.Contains(resource, "/")
+		if namesObjects == needsObjects {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s applies to none of its resources", action)
 }
 
 // list is a JSON array, or a single element without the brackets.
@@ -149,24 +232,33 @@ func (l *list[T]) UnmarshalJSON(text []byte) error {
 	if text[0] != '[' {
 		text = slices.Concat([]byte("["), text, []byte("]"))
 	}
-	return decodeJSON(text, (*[]T)(l))
+
+	plainSlice := (*[]T)(l) // decoding into l would call this method again
+	return decodeStrictJSON(text, plainSlice)
 }
 
-// decodeJSON refuses unknown fields, such as NotResource.
-func decodeJSON(text []byte, v any) error {
-	strict := json.NewDecoder(bytes.NewReader(text))
-	strict.DisallowUnknownFields()
-	return strict.Decode(v)
+// decodeStrictJSON decodes text into v. It refuses unknown fields, such as NotResource.
+func decodeStrictJSON(text []byte, v any) error {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	return decoder.Decode(v)
 }
 
-// checkJSON refuses text after the value, and repeated fields, of which package json would take the last. Encoding the
-// value again loses their colons.
+// checkJSON refuses text after the value, and repeated fields, of which package json would take the
+// last. Every field has a colon. So a field is repeated if decoding and encoding loses a colon.
 func checkJSON(text []byte) error {
+	// Package json ignores the case of field names, and encodes an escaped colon as a plain one.
+	text = bytes.ToLower(text)
+	text = bytes.ReplaceAll(text, []byte(`\u003a`), []byte(":"))
+
 	var value any
-	text = bytes.ReplaceAll(bytes.ToLower(text), []byte(`\u003a`), []byte(":"))
-	err := json.Unmarshal(text, &value)
-	if again, _ := json.Marshal(value); err == nil && bytes.Count(again, []byte(":")) != bytes.Count(text, []byte(":")) {
+	if err := json.Unmarshal(text, &value); err != nil {
+		return err
+	}
+	encoded, _ := json.Marshal(value) // never fails
+
+	if bytes.Count(encoded, []byte(":")) != bytes.Count(text, []byte(":")) {
 		return errors.New("a field is repeated")
 	}
-	return err
+	return nil
 }

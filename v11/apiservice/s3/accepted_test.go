@@ -8,8 +8,8 @@ import (
 
 // TestAcceptedNames checks that the two tables agree. After a typo, an operation would refuse its own parameters.
 func TestAcceptedNames(t *testing.T) {
-	left := accepted()
-	for _, b := range new(Service).operations() {
+	left := acceptedInputs()
+	for _, b := range new(Service).supportedOperations() {
 		delete(left, b.name)
 	}
 	require.Empty(t, left)

@@ -10,55 +10,82 @@ import (
 	"gostore/chapter11/es"
 )
 
+type attributesResult struct {
+	XMLName      xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ GetObjectAttributesResponse"`
+	ETag         string   `xml:",omitempty"`
+	Checksum     *checksum
+	ObjectParts  *objectParts
+	StorageClass string `xml:",omitempty"`
+	ObjectSize   *int64
+}
+
 // getAttributes returns the ETag, checksum, parts and size of an object.
 func (s *Service) getAttributes(w http.ResponseWriter, r *request) error {
-	m, missing := s.findVersion(w, r)
-	var result struct {
-		XMLName      xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ GetObjectAttributesResponse"`
-		ETag         string   `xml:",omitempty"`
-		Checksum     *checksum
-		ObjectParts  *objectParts
-		StorageClass string `xml:",omitempty"`
-		ObjectSize   *int64
+	// A mistake in the request takes precedence over a missing object, so findErr has to wait until
+	// the attributes have been checked.
+	version, findErr := s.findVersion(r)
+	result, err := s.collectAttributes(r, version)
+	if err != nil {
+		return err
 	}
-	for name := range strings.SplitSeq(strings.Join(r.Header.Values("X-Amz-Object-Attributes"), ","), ",") {
-		var err error
-		switch name = strings.TrimSpace(name); name {
+	if findErr != nil {
+		return findErr
+	}
+
+	r.setVersionHeader(w, version)
+	w.Header().Set("Last-Modified", buckets.Modified(version).Format(http.TimeFormat))
+	return sendXML(w, result)
+}
+
+// collectAttributes returns the attributes that the request names. version may be the zero value.
+func (s *Service) collectAttributes(r *request, version es.Metadata) (*attributesResult, error) {
+	names := strings.Join(r.Header.Values("X-Amz-Object-Attributes"), ",")
+
+	result := &attributesResult{}
+	for name := range strings.SplitSeq(names, ",") {
+		name = strings.TrimSpace(name)
+		switch name {
 		case "ETag":
-			result.ETag = strings.Trim(etag(m), `"`)
+			result.ETag = strings.Trim(etag(version), `"`)
 		case "Checksum":
-			if sum := checksumOf(m); sum.Sum != nil {
-				sum.Sum[0].Value, _, _ = strings.Cut(sum.Sum[0].Value, "-") // here S3 omits the number of parts
-				result.Checksum = &sum
-			}
+			result.Checksum = checksumAttribute(version)
 		case "ObjectParts":
-			result.ObjectParts, err = s.objectParts(r, m)
+			parts, err := s.partsAttribute(r, version)
+			if err != nil {
+				return nil, err
+			}
+			result.ObjectParts = parts
 		case "StorageClass":
 			result.StorageClass = "STANDARD"
 		case "ObjectSize":
-			result.ObjectSize = &m.Size
+			result.ObjectSize = &version.Size
 		case "":
-			err = refuse("InvalidRequest", "the header X-Amz-Object-Attributes must name the attributes")
+			return nil, refuse("InvalidRequest", "the header X-Amz-Object-Attributes must name the attributes")
 		default:
-			err = refuse("InvalidArgument", "%.80q is not the name of an attribute", name)
-		}
-		if err != nil {
-			return err
+			return nil, refuse("InvalidArgument", "%.80q is not the name of an attribute", name)
 		}
 	}
-	if missing != nil {
-		return missing
+	return result, nil
+}
+
+// checksumAttribute returns the checksum of a version, or nil if it has none.
+func checksumAttribute(version es.Metadata) *checksum {
+	sum := checksumOf(version)
+	if sum.Elements == nil {
+		return nil
 	}
-	r.setVersionHeader(w, m)
-	w.Header().Set("Last-Modified", buckets.Modified(m).Format(http.TimeFormat))
-	return send(w, result)
+
+	sum.Elements[0].Value = withoutPartCount(sum.Elements[0].Value) // S3 omits it here
+	return &sum
 }
 
 type objectParts struct {
-	PartsCount, PartNumberMarker, NextPartNumberMarker, MaxParts int
-
-	IsTruncated bool
-	Parts       []objectPart `xml:"Part"`
+	PartsCount           int
+	PartNumberMarker     int
+	NextPartNumberMarker int
+	MaxParts             int
+	IsTruncated          bool
+	Parts                []objectPart `xml:"Part"`
 }
 
 type objectPart struct {
@@ -67,19 +94,40 @@ type objectPart struct {
 	checksum
 }
 
-// objectParts returns the requested page of a version's parts, or nil if it was not uploaded in parts.
-func (s *Service) objectParts(r *request, m es.Metadata) (*objectParts, error) {
-	sizes := sizesOfParts(m)
-	limit, err := number("X-Amz-Max-Parts", r.Header.Get("X-Amz-Max-Parts"), maxKeys)
-	after, err2 := number("X-Amz-Part-Number-Marker", cmp.Or(r.Header.Get("X-Amz-Part-Number-Marker"), "0"), len(sizes))
-	if err := cmp.Or(err, err2); err != nil || sizes == nil {
+// partsAttribute returns the requested page of a version's parts, or nil if the version was not
+// uploaded in parts.
+func (s *Service) partsAttribute(r *request, version es.Metadata) (*objectParts, error) {
+	sizes := partSizes(version)
+
+	limit, err := parseNumberUpTo("X-Amz-Max-Parts", r.Header.Get("X-Amz-Max-Parts"), maxKeys)
+	if err != nil {
 		return nil, err
 	}
-	end := min(after+limit, len(sizes))
-	page := &objectParts{len(sizes), after, end, limit, end < len(sizes), nil}
-	sums, err := s.partSums(r.Context(), m, after, end-after)
-	for i, sum := range sums {
-		page.Parts = append(page.Parts, objectPart{after + i + 1, sizes[after+i], sum})
+	marker := cmp.Or(r.Header.Get("X-Amz-Part-Number-Marker"), "0")
+	skip, err := parseNumberUpTo("X-Amz-Part-Number-Marker", marker, len(sizes))
+	if err != nil {
+		return nil, err
 	}
-	return page, err
+	if sizes == nil {
+		return nil, nil
+	}
+
+	end := min(skip+limit, len(sizes))
+	sums, err := s.readPartChecksums(r.Context(), version, skip, end-skip)
+	if err != nil {
+		return nil, err
+	}
+
+	page := &objectParts{
+		PartsCount:           len(sizes),
+		PartNumberMarker:     skip,
+		NextPartNumberMarker: end,
+		MaxParts:             limit,
+		IsTruncated:          end < len(sizes),
+	}
+	for i, sum := range sums {
+		part := objectPart{PartNumber: skip + i + 1, Size: sizes[skip+i], checksum: sum}
+		page.Parts = append(page.Parts, part)
+	}
+	return page, nil
 }

@@ -1,10 +1,8 @@
 package s3
 
 import (
-	"cmp"
 	"crypto/rand"
 	"encoding/xml"
-	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -16,60 +14,81 @@ import (
 	"gostore/common/httpd"
 )
 
-// set changes the settings of the request's bucket.
-func (s *Service) set(r *request, do func(*buckets.Bucket)) error {
-	return s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
-		b := all[r.bucket]
-		if !b.Is(r.settings) {
-			return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
-		}
-		do(&b)
-		all[r.bucket] = b
-		return nil
-	})
-}
+// validBucketName matches valid names of buckets. They are valid host names too.
+var validBucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
 
-// bucketName matches valid names of buckets. They are valid host names too.
-var bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
-
-// createBucket never changes a bucket that exists. rclone sends this request before it uploads a file, with the ACL
-// that is meant for the file.
+// createBucket never changes a bucket that exists. rclone sends this request before it uploads a
+// file, with the ACL that is meant for the file.
 func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
-	if !bucketName.MatchString(r.bucket) || strings.Contains(r.bucket, "..") {
+	if !validBucketName.MatchString(r.bucket) || strings.Contains(r.bucket, "..") {
 		return refuse("InvalidBucketName",
 			"%.80q is not the name of a bucket: use 3 to 63 lower-case letters, digits, dots and hyphens", r.bucket)
 	}
 	if strings.EqualFold(r.Header.Get("X-Amz-Bucket-Object-Lock-Enabled"), "true") {
 		return refuse("NotImplemented", "objects cannot be locked")
 	}
+
 	var wanted struct {
 		LocationConstraint string        // any region will do
 		Tags               []buckets.Tag `xml:"Tags>Tag"`
-		unknown
+		unknownXML
 	}
 	if r.ContentLength != 0 {
-		if err := cmp.Or(s.decode(w, r, &wanted), checkTags(wanted.Tags, maxBucketTags)); err != nil {
+		if err := s.readXML(w, r, &wanted); err != nil {
+			return err
+		}
+		if err := checkTags(wanted.Tags, maxBucketTags); err != nil {
 			return err
 		}
 	}
+
 	w.Header().Set("Location", "/"+r.bucket)
 	w.Header().Set("X-Amz-Bucket-Arn", arnPrefix+r.bucket)
 	if r.settings.Exists() {
 		return nil
 	}
-	acl, err := aclIn(r.Header, r.account.Key)
-	if acl == publicRead {
-		err = r.needAdmin("publish it")
-	}
+	return s.addBucket(r, wanted.Tags)
+}
+
+// addBucket stores a new bucket with the request's ACL, unless another request was faster.
+func (s *Service) addBucket(r *request, tags []buckets.Tag) error {
+	acl, err := parseACL(r.Header, r.account.Key)
 	if err != nil {
 		return err
 	}
-	return s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
-		if !all[r.bucket].Exists() {
-			all[r.bucket] = buckets.Bucket{
-				ID: rand.Text(), Created: time.Now().UTC(), Owner: r.account.Key, Public: acl == publicRead, Tags: wanted.Tags,
-			}
+	if acl == aclPublicRead {
+		if err := r.requireAdmin("publish it"); err != nil {
+			return err
 		}
+	}
+
+	return s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
+		if all[r.bucket].Exists() {
+			return nil
+		}
+
+		all[r.bucket] = buckets.Bucket{
+			ID:      rand.Text(),
+			Created: time.Now().UTC(),
+			Owner:   r.account.Key,
+			Public:  acl == aclPublicRead,
+			Tags:    tags,
+		}
+		return nil
+	})
+}
+
+// changeBucket changes the settings of the request's bucket. After a conflict with another request,
+// it calls change again.
+func (s *Service) changeBucket(r *request, change func(*buckets.Bucket)) error {
+	return s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
+		bucket := all[r.bucket]
+		if !bucket.Is(r.settings) { // it was deleted, and perhaps created again
+			return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
+		}
+
+		change(&bucket)
+		all[r.bucket] = bucket
 		return nil
 	})
 }
@@ -80,58 +99,119 @@ func (s *Service) headBucket(w http.ResponseWriter, _ *request) error {
 	return nil
 }
 
-// deleteBucket deletes an empty bucket. A PUT may add a version at the same time, so each of them writes first and then
-// looks for the other. deleteBucket marks the bucket, and then lists it. A PUT adds its version, and then reads the
-// bucket in confirm. So either the listing has the version, or the PUT sees the mark and cancels the deletion.
+// deleteBucket deletes an empty bucket. A PUT may add a version at the same time, so each of them
+// writes first and then looks for the other. deleteBucket marks the bucket, and then lists it. A
+// PUT adds its version, and then reads the bucket in confirmBucket. So either the listing has the
+// version, or the PUT sees the mark and cancels the deletion.
 func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
 	if r.settings.Versioning != "" { // the next bucket with this name would have none
-		if err := r.needAdmin("delete it, because it has versioning"); err != nil {
+		if err := r.requireAdmin("delete it, because it has versioning"); err != nil {
 			return err
 		}
 	}
-	var mark string
-	err := s.set(r, func(b *buckets.Bucket) { mark = cmp.Or(b.Deleting, rand.Text()); b.Deleting = mark })
-	if err := cmp.Or(err, s.buckets.RefreshListings(r.Context())); err != nil {
+
+	mark, err := s.markForDeletion(r)
+	if err != nil {
 		return err
 	}
-	notEmpty := refuse("BucketNotEmpty", "bucket %s has objects, or versions of deleted ones", r.bucket)
-	for _, err := range s.buckets.Versions(r.Context(), r.bucket+"/", &es.Position{}) {
-		return cmp.Or(err, notEmpty)
+	if err := s.checkBucketEmpty(r); err != nil {
+		return err
 	}
-	err = s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
-		if all[r.bucket].Exists() && all[r.bucket].Deleting != mark {
-			return notEmpty
+	if err := s.removeMarkedBucket(r, mark); err != nil {
+		return err
+	}
+
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// markForDeletion gives the bucket a random mark, unless it has one, and returns the mark.
+func (s *Service) markForDeletion(r *request) (string, error) {
+	var mark string
+	err := s.changeBucket(r, func(bucket *buckets.Bucket) {
+		if bucket.Deleting == "" {
+			bucket.Deleting = rand.Text()
 		}
+		mark = bucket.Deleting
+	})
+	if err != nil {
+		return "", err
+	}
+	return mark, nil
+}
+
+// checkBucketEmpty returns an error if the bucket has any version.
+func (s *Service) checkBucketEmpty(r *request) error {
+	if err := s.buckets.RefreshListings(r.Context()); err != nil {
+		return err
+	}
+
+	for _, err := range s.buckets.Versions(r.Context(), r.bucket+"/", &es.Position{}) {
+		if err != nil {
+			return err
+		}
+		return r.errBucketNotEmpty() //nolint:staticcheck // the first version is enough
+	}
+	return nil
+}
+
+// removeMarkedBucket removes the bucket, unless a PUT has cleared the mark meanwhile.
+func (s *Service) removeMarkedBucket(r *request, mark string) error {
+	return s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
+		bucket := all[r.bucket]
+		if bucket.Exists() && bucket.Deleting != mark {
+			return r.errBucketNotEmpty()
+		}
+
 		delete(all, r.bucket)
 		return nil
 	})
-	return noContent(w, err)
 }
 
-// confirm checks that the bucket still exists after the request has added version m. If not, it removes the version.
-// Otherwise nobody would find it, or it would belong to the next bucket with the same name.
-func (s *Service) confirm(r *request, m es.Metadata) error {
-	now, err := s.buckets.Current(r.Context(), r.bucket)
+func (r *request) errBucketNotEmpty() error {
+	return refuse("BucketNotEmpty", "bucket %s has objects, or versions of deleted ones", r.bucket)
+}
+
+// confirmBucket checks that the bucket still exists after the request has added a version, and
+// cancels a deletion that has begun. If the bucket is gone, it removes the version and returns an
+// error. Otherwise the version could not be found, or would belong to the next bucket of that name.
+func (s *Service) confirmBucket(r *request, added es.Metadata) error {
+	current, err := s.buckets.Current(r.Context(), r.bucket)
 	if err != nil { // the version exists, so one lost response should not fail the request
-		now, err = s.buckets.Current(r.Context(), r.bucket)
+		current, err = s.buckets.Current(r.Context(), r.bucket)
 	}
-	if err == nil && now.Is(r.settings) && now.Deleting != "" {
-		if err = s.set(r, func(b *buckets.Bucket) { b.Deleting = "" }); hasCode(err, "NoSuchBucket") {
-			now, err = buckets.Bucket{}, nil
-		}
-	}
-	if err != nil || now.Is(r.settings) {
+	if err != nil {
 		return err
 	}
-	if err := s.Metadata.RemoveVersions(r.Context(), m); err != nil {
-		return err
+
+	if !current.Is(r.settings) {
+		return s.undoAdd(r, added, current)
 	}
-	return r.errDeleted(now)
+	if current.Deleting == "" {
+		return nil
+	}
+
+	err = s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Deleting = "" })
+	if hasCode(err, "NoSuchBucket") { // the deletion was faster
+		return s.undoAdd(r, added, buckets.Bucket{})
+	}
+	return err
 }
 
-// errDeleted returns the error for a request whose bucket is gone. now is the bucket that has its name now, if any.
-func (r *request) errDeleted(now buckets.Bucket) error {
-	if now.Exists() && now.Created.Before(r.began) { // the client means the new one, but the cache had the old one
+// undoAdd removes a version that was added to a deleted bucket. It always returns an error for the
+// client. successor is the bucket that has the name now, if any.
+func (s *Service) undoAdd(r *request, added es.Metadata, successor buckets.Bucket) error {
+	if err := s.Metadata.RemoveVersions(r.Context(), added); err != nil {
+		return err
+	}
+	return r.errBucketDeleted(successor)
+}
+
+// errBucketDeleted returns the error for a request whose bucket is gone. successor is the bucket
+// that has the name now, if any.
+func (r *request) errBucketDeleted(successor buckets.Bucket) error {
+	if successor.Exists() && successor.Created.Before(r.began) {
+		// The client means the new bucket, but the cache had the old one.
 		return httpd.Unavailable("bucket %s has just been created again: try again", r.bucket)
 	}
 	return refuse("NoSuchBucket", "bucket %s was deleted during the request", r.bucket)
@@ -140,49 +220,80 @@ func (r *request) errDeleted(now buckets.Bucket) error {
 // timeFormat is the format of times in XML.
 const timeFormat = "2006-01-02T15:04:05.000Z"
 
-type owner struct{ ID, DisplayName string }
+type owner struct {
+	ID          string
+	DisplayName string
+}
 
+type listBucketsResult struct {
+	XMLName           xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListAllMyBucketsResult"`
+	Owner             owner
+	Buckets           []listedBucket `xml:"Buckets>Bucket"`
+	ContinuationToken string         `xml:",omitempty"`
+	Prefix            string         `xml:",omitempty"`
+}
+
+type listedBucket struct {
+	Name         string
+	CreationDate string
+	BucketRegion string
+}
+
+// maxListedBuckets is the largest number of buckets in one response.
+const maxListedBuckets = 10_000
+
+// listBuckets sends a page of the buckets that the account may read, sorted by name.
 func (s *Service) listBuckets(w http.ResponseWriter, r *request) error {
-	type item struct{ Name, CreationDate, BucketRegion string }
-	var result struct {
-		XMLName           xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListAllMyBucketsResult"`
-		Owner             owner
-		Buckets           []item `xml:"Buckets>Bucket"`
-		ContinuationToken string `xml:",omitempty"`
-		Prefix            string `xml:",omitempty"`
-	}
-	limit, err := r.number("max-buckets", 10_000)
+	prefix := r.query.Get("prefix")
+	after := r.query.Get("continuation-token")
+	limit, err := r.numberUpTo("max-buckets", maxListedBuckets)
 	if err != nil {
 		return err
 	}
 	if limit == 0 {
 		return refuse("InvalidArgument", "max-buckets must be at least 1")
 	}
+
 	all, _, err := s.buckets.All(r.Context())
 	if err != nil {
 		return err
 	}
-	result.Owner = owner{r.account.Key, r.account.Key}
-	result.Prefix = r.query.Get("prefix")
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if !r.account.MayRead(name) || !strings.HasPrefix(name, result.Prefix) ||
-			name <= r.query.Get("continuation-token") {
-			continue
+	var names []string
+	for name := range all {
+		isWanted := strings.HasPrefix(name, prefix) && name > after
+		if isWanted && r.account.MayRead(name) {
+			names = append(names, name)
 		}
-		if len(result.Buckets) == limit {
-			result.ContinuationToken = result.Buckets[limit-1].Name
-			break
-		}
-		result.Buckets = append(result.Buckets, item{name, all[name].Created.Format(timeFormat), region})
 	}
-	return send(w, result)
+	slices.Sort(names)
+
+	result := listBucketsResult{
+		Owner:  owner{ID: r.account.Key, DisplayName: r.account.Key},
+		Prefix: prefix,
+	}
+	if len(names) > limit {
+		names = names[:limit]
+		result.ContinuationToken = names[limit-1]
+	}
+
+	for _, name := range names {
+		result.Buckets = append(result.Buckets, listedBucket{
+			Name:         name,
+			CreationDate: all[name].Created.Format(timeFormat),
+			BucketRegion: region,
+		})
+	}
+	return sendXML(w, result)
 }
 
 // region is the only region. It is the default of S3 clients.
 const region = "us-east-1"
 
+type locationResult struct {
+	XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ LocationConstraint"`
+}
+
+// getLocation sends an empty location, which stands for the default region.
 func (s *Service) getLocation(w http.ResponseWriter, _ *request) error {
-	return send(w, struct {
-		XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ LocationConstraint"`
-	}{})
+	return sendXML(w, locationResult{})
 }

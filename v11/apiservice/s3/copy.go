@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"encoding/xml"
 	"net/http"
 	"net/url"
@@ -13,132 +12,215 @@ import (
 	"gostore/common/httpd"
 )
 
-// source returns the version to copy, and a request for that object.
-func (s *Service) source(w http.ResponseWriter, r *request) (*request, es.Metadata, error) {
-	path, query, _ := strings.Cut(r.Header.Get("X-Amz-Copy-Source"), "?")
-	path, err := url.PathUnescape(path)
-	bucket, key, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	values, err2 := url.ParseQuery(query)
-	if err != nil || err2 != nil || key == "" {
-		return nil, es.Metadata{}, refuse("InvalidArgument", "X-Amz-Copy-Source must be BUCKET/KEY, escaped like a URL")
+// copyObject adds a version that lists the same blobs as another one. It moves no data.
+func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
+	algorithm, _, err := parseChecksumChoice(r.Header)
+	if err != nil {
+		return err
 	}
-	for name := range values {
-		if name != "versionId" {
-			return nil, es.Metadata{}, refuse("NotImplemented", "X-Amz-Copy-Source cannot have the parameter %.80q", name)
-		}
+
+	sourceRequest, err := r.parseCopySource()
+	if err != nil {
+		return err
 	}
-	from := &request{Request: r.Request, query: values, bucket: bucket, key: key, account: r.account}
-	if from.settings, err = s.buckets.Cached(r.Context(), bucket); err != nil {
-		return nil, es.Metadata{}, err
+	source, err := s.findSource(w, sourceRequest)
+	if err != nil {
+		return err
 	}
-	switch {
-	case !r.account.MayRead(bucket) && !from.isPublic():
-		return nil, es.Metadata{}, refuse("AccessDenied", "account %s may not read bucket %s", r.account.Key, bucket)
-	case !from.settings.Exists():
-		return nil, es.Metadata{}, refuse("NoSuchBucket", "there is no bucket %s", bucket)
+
+	version, err := r.parseCopyMetadata(sourceRequest, source)
+	if err != nil {
+		return err
 	}
-	if err := checkOwner(r.Header, "X-Amz-Source-Expected-Bucket-Owner", from.settings); err != nil {
-		return nil, es.Metadata{}, err
+	if err := s.copyTags(sourceRequest, source, version.Headers); err != nil {
+		return err
 	}
-	m, err := s.findVersion(w, from)
-	if err == nil {
-		_, damaged := m.Blob()
-		err = cmp.Or(damaged, checkSource(r.Header, m))
+	if err := s.setCopyChecksum(r.Context(), algorithm, source, version.Headers); err != nil {
+		return err
 	}
-	if from.settings.Versioning != "" {
-		w.Header().Set("X-Amz-Copy-Source-Version-Id", buckets.IDOf(m))
+
+	version, err = s.addCopy(r, version, source)
+	if err != nil {
+		return err
 	}
-	return from, m, err
+	if err := s.confirmBucket(r, version); err != nil {
+		return err
+	}
+
+	r.setNewVersionHeader(w, version)
+	return sendXML(w, newCopyResult("CopyObjectResult", version))
 }
 
-// checkSource evaluates the conditions for the source of a copy, as a GET would.
-func checkSource(header http.Header, m es.Metadata) error {
+// addCopy adds a version with the blobs of source, and returns it with its number.
+func (s *Service) addCopy(r *request, version, source es.Metadata) (es.Metadata, error) {
+	if err := s.prepareToAdd(r, version.Headers); err != nil {
+		return es.Metadata{}, err
+	}
+
+	blobs, err := s.Metadata.Blobs(r.Context(), source)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	version.Blobs = blobs
+	version.Size = source.Size
+	version.Hash = source.Hash
+	version.Pieces = source.Pieces
+	version.Assembled = source.Assembled
+
+	// A client that has hung up will try again, and may write something newer first.
+	clientStillWaits := func(es.Metadata) error {
+		if httpd.HasHungUp(r.Request) {
+			return refuse("RequestTimeout", "the client has closed the connection")
+		}
+		return nil
+	}
+	condition := r.writeCondition().And(clientStillWaits)
+
+	version.Version, err = s.Leases.AddCopy(r.Context(), version, condition)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	return version, nil
+}
+
+// parseCopySource returns a request for the object that r wants to copy. It has the account and the
+// headers of r.
+func (r *request) parseCopySource() (*request, error) {
+	escapedPath, rawQuery, _ := strings.Cut(r.Header.Get("X-Amz-Copy-Source"), "?")
+
+	path, err := url.PathUnescape(escapedPath)
+	if err != nil {
+		return nil, errMalformedSource()
+	}
+	bucket, key, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	if key == "" {
+		return nil, errMalformedSource()
+	}
+
+	query, err := url.ParseQuery(rawQuery)
+	if err != nil {
+		return nil, errMalformedSource()
+	}
+	for name := range query {
+		if name != "versionId" {
+			return nil, refuse("NotImplemented", "X-Amz-Copy-Source cannot have the parameter %.80q", name)
+		}
+	}
+
+	return &request{Request: r.Request, query: query, bucket: bucket, key: key, account: r.account}, nil
+}
+
+func errMalformedSource() error {
+	return refuse("InvalidArgument", "X-Amz-Copy-Source must be BUCKET/KEY, escaped like a URL")
+}
+
+// findSource returns the version to copy, if the account may read it and the conditions hold. It
+// puts the version's ID into the response.
+func (s *Service) findSource(w http.ResponseWriter, sourceRequest *request) (es.Metadata, error) {
+	if err := s.authorizeSource(sourceRequest); err != nil {
+		return es.Metadata{}, err
+	}
+
+	source, err := s.findVersion(sourceRequest)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	if _, err := source.Blob(); err != nil { // its metadata is corrupt
+		return es.Metadata{}, err
+	}
+	if err := checkSourceConditions(sourceRequest.Header, source); err != nil {
+		return es.Metadata{}, err
+	}
+
+	if sourceRequest.settings.Versioning != "" {
+		w.Header().Set("X-Amz-Copy-Source-Version-Id", buckets.IDOf(source))
+	}
+	return source, nil
+}
+
+// authorizeSource loads r.settings, and checks that the account may read the object that r names.
+func (s *Service) authorizeSource(r *request) error {
+	settings, err := s.buckets.Cached(r.Context(), r.bucket)
+	if err != nil {
+		return err
+	}
+	r.settings = settings
+
+	if !r.account.MayRead(r.bucket) && !r.isPublic() {
+		return refuse("AccessDenied", "account %s may not read bucket %s", r.account.Key, r.bucket)
+	}
+	if !settings.Exists() {
+		return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
+	}
+	return checkOwner(r.Header, "X-Amz-Source-Expected-Bucket-Owner", settings)
+}
+
+// checkSourceConditions evaluates headers such as X-Amz-Copy-Source-If-Match, as a GET would
+// evaluate If-Match.
+func checkSourceConditions(header http.Header, source es.Metadata) error {
 	conditions := http.Header{}
 	for name, values := range header {
-		if condition, is := strings.CutPrefix(name, "X-Amz-Copy-Source-"); is && values[0] != "" {
+		condition, ok := strings.CutPrefix(name, "X-Amz-Copy-Source-")
+		if ok && values[0] != "" {
 			conditions[condition] = values
 		}
 	}
-	quoteTags(conditions)
-	if objects.Precondition(conditions, withETag(m)) != nil {
+	quoteETags(conditions)
+
+	if objects.Precondition(conditions, withETag(source)) != nil {
 		return refuse("PreconditionFailed", "the source is not what the conditions ask for")
 	}
 	return nil
 }
 
-// copyObject adds a version that lists the same blobs as another one. It moves no data.
-func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
-	algorithm, _, err := uploadChecksum(r.Header)
+// parseCopyMetadata returns the version that a copy adds. The metadata is that of the source,
+// unless the request replaces it.
+func (r *request) parseCopyMetadata(sourceRequest *request, source es.Metadata) (es.Metadata, error) {
+	version, err := r.parseMetadata()
 	if err != nil {
-		return err
+		return es.Metadata{}, err
 	}
-	from, source, err := s.source(w, r)
-	if err != nil {
-		return err
+	if err := checkDirectives(r.Header); err != nil {
+		return es.Metadata{}, err
 	}
-	m, err := r.parseCopyMetadata(from, source)
-	if err != nil {
-		return err
-	}
-	if err := s.copyTags(from, source, m.Headers); err != nil {
-		return err
-	}
-	if err := s.sumCopy(r.Context(), algorithm, source, m.Headers); err != nil {
-		return err
-	}
-	if err := s.beforeAdding(r, m.Headers); err != nil {
-		return err
-	}
-	m.Size, m.Hash, m.Pieces, m.Assembled = source.Size, source.Hash, source.Pieces, source.Assembled
-	if m.Blobs, err = s.Metadata.Blobs(r.Context(), source); err != nil {
-		return err
-	}
-	m.Version, err = s.Leases.AddCopy(r.Context(), m, s.condition(r).And(func(es.Metadata) error {
-		if httpd.HasHungUp(r.Request) { // the client will try again, and may write something newer first
-			return refuse("RequestTimeout", "the client has closed the connection")
-		}
-		return nil
-	}))
-	if err != nil {
-		return err
-	}
-	if err := s.confirm(r, m); err != nil {
-		return err
-	}
-	r.setAddedHeader(w, m)
-	return send(w, copied("CopyObjectResult", m))
-}
 
-// parseCopyMetadata returns the version that a copy adds. The metadata is that of the source, unless the request
-// replaces it.
-func (r *request) parseCopyMetadata(from *request, source es.Metadata) (es.Metadata, error) {
-	m, err := r.parseMetadata()
-	replace := r.Header.Get(metadataDirective) == "REPLACE"
-	if err := cmp.Or(err, checkDirectives(r.Header)); err != nil {
-		return m, err
+	keepMetadata := r.Header.Get(metadataDirective) != "REPLACE"
+	isOntoItself := sourceRequest.objectName() == r.objectName() && sourceRequest.query.Get("versionId") == ""
+	if isOntoItself && keepMetadata {
+		return es.Metadata{}, refuse("InvalidRequest", "an object can be copied to itself only with other metadata")
 	}
-	if from.name() == r.name() && !replace && from.query.Get("versionId") == "" {
-		return m, refuse("InvalidRequest", "an object can be copied to itself only with other metadata")
-	}
-	if !replace {
-		m.Meta = source.Meta
+
+	if keepMetadata {
+		version.Meta = source.Meta
 	}
 	for name, value := range source.Headers {
-		isOfContent := strings.HasPrefix(name, checksumHeader) || name == partsHeader || name == partSumsHeader
-		if isOfContent || !replace && !strings.HasPrefix(name, "X-Amz-") && name != "Last-Modified" {
-			m.Headers[name] = value
+		isMetadata := !strings.HasPrefix(name, "X-Amz-") && name != "Last-Modified"
+		if describesBytes(name) || (keepMetadata && isMetadata) {
+			version.Headers[name] = value
 		}
 	}
-	m.Headers["Etag"] = etag(source)
-	return m, nil
+	version.Headers["Etag"] = etag(source)
+	return version, nil
 }
 
-// These headers say whether a copy gets the metadata and the tags of its source. That is the default.
-const metadataDirective, taggingDirective = "X-Amz-Metadata-Directive", "X-Amz-Tagging-Directive"
+// describesBytes reports whether a header of a version is about its checksum or its parts. Such a
+// header is true of every copy.
+func describesBytes(name string) bool {
+	return strings.HasPrefix(name, checksumPrefix) || name == partSizesHeader || name == partChecksumsHeader
+}
+
+// These headers say whether a copy gets the metadata and the tags of its source. By default it
+// does.
+const (
+	metadataDirective = "X-Amz-Metadata-Directive"
+	taggingDirective  = "X-Amz-Tagging-Directive"
+)
 
 func checkDirectives(header http.Header) error {
 	for _, name := range []string{metadataDirective, taggingDirective} {
-		if value := header.Get(name); value != "" && value != "COPY" && value != "REPLACE" {
+		value := header.Get(name)
+		isValid := value == "" || value == "COPY" || value == "REPLACE"
+		if !isValid {
 			return refuse("InvalidArgument", "%s must be COPY or REPLACE", name)
 		}
 	}
@@ -146,12 +228,17 @@ func checkDirectives(header http.Header) error {
 }
 
 type copyResult struct {
-	XMLName            xml.Name
-	ETag, LastModified string
+	XMLName      xml.Name
+	ETag         string
+	LastModified string
 	checksum
 }
 
-func copied(name string, m es.Metadata) copyResult {
-	modified := buckets.Modified(m).Format(timeFormat)
-	return copyResult{xml.Name{Space: namespace, Local: name}, etag(m), modified, checksumOf(m)}
+func newCopyResult(elementName string, version es.Metadata) copyResult {
+	return copyResult{
+		XMLName:      xml.Name{Space: namespace, Local: elementName},
+		ETag:         etag(version),
+		LastModified: buckets.Modified(version).Format(timeFormat),
+		checksum:     checksumOf(version),
+	}
 }

@@ -15,7 +15,7 @@ func TestDatesOfSource(t *testing.T) {
 	m := es.Metadata{Hash: "hash", Headers: map[string]string{"Last-Modified": stored}}
 	for condition, refused := range map[string]string{"Modified-Since": stored, "Unmodified-Since": before} {
 		for _, date := range []string{before, stored, "yesterday"} {
-			err := checkSource(http.Header{"X-Amz-Copy-Source-If-" + condition: {date}}, m)
+			err := checkSourceConditions(http.Header{"X-Amz-Copy-Source-If-" + condition: {date}}, m)
 			require.Equal(t, date == refused, err != nil, "%s: %s", condition, date)
 		}
 	}

@@ -23,23 +23,25 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Code + ": " + e.Message }
 
+// refuse returns an *Error with one of the error codes of S3.
 func refuse(code, format string, args ...any) error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
+// hasCode reports whether err is an *Error with this code.
 func hasCode(err error, code string) bool {
-	refused, is := errors.AsType[*Error](err)
-	return is && refused.Code == code
+	s3Err, ok := errors.AsType[*Error](err)
+	return ok && s3Err.Code == code
 }
 
-func errOtherHash() error {
+func errHashMismatch() error {
 	return refuse("XAmzContentSHA256Mismatch", "the content has another hash than X-Amz-Content-Sha256 says")
 }
 
-// statuses by error code. Other codes have the status 404 if they say that something is missing, and otherwise 400.
+// statusByCode has the error codes whose HTTP status is neither 400 nor 404.
 //
 //nolint:gochecknoglobals // never changes
-var statuses = map[string]int{
+var statusByCode = map[string]int{
 	"AccessDenied":               http.StatusForbidden,
 	"BucketNotEmpty":             http.StatusConflict,
 	"InsufficientStorage":        http.StatusInsufficientStorage,
@@ -57,10 +59,10 @@ var statuses = map[string]int{
 	"ConditionalRequestConflict": http.StatusConflict,
 }
 
-// codes by status, for errors of other packages.
+// codeByStatus has the S3 codes for errors of other packages, which only have an HTTP status.
 //
 //nolint:gochecknoglobals // never changes
-var codes = map[int]string{
+var codeByStatus = map[int]string{
 	http.StatusBadRequest:                   "InvalidRequest",
 	http.StatusRequestTimeout:               "RequestTimeout",
 	http.StatusNotFound:                     "NoSuchKey",
@@ -72,59 +74,75 @@ var codes = map[int]string{
 	http.StatusServiceUnavailable:           "ServiceUnavailable",
 }
 
-// asError converts any error to an S3 error, and returns its status too.
-func asError(err error) (refused *Error, status int) {
-	var unsigned *signature.Error
-	switch {
-	case errors.As(err, &refused):
-	case errors.As(err, &unsigned):
-		refused = &Error{Code: unsigned.Code, Message: unsigned.Message}
-	case errors.Is(err, es.ErrNotFound):
-		refused = &Error{Code: "NoSuchKey", Message: "there is no such object"}
-	default:
-		other := httpd.AsError(err)
-		refused = &Error{Code: codes[other.Status], Message: other.Message, Header: other.Header}
-		if refused.Code == "" {
-			refused.Code = "InternalError"
-		}
-		return refused, other.Status
+// statusOf returns the HTTP status for an error code.
+func statusOf(code string) int {
+	if status, ok := statusByCode[code]; ok {
+		return status
 	}
-	if status, known := statuses[refused.Code]; known {
-		return refused, status
+	if strings.HasPrefix(code, "NoSuch") || strings.HasSuffix(code, "NotFoundError") {
+		return http.StatusNotFound
 	}
-	if strings.HasPrefix(refused.Code, "NoSuch") || strings.HasSuffix(refused.Code, "NotFoundError") {
-		return refused, http.StatusNotFound
-	}
-	return refused, http.StatusBadRequest
+	return http.StatusBadRequest
 }
 
-// inXML converts an error to one whose response is XML, as S3 clients expect.
-func inXML(r *http.Request, err error) error {
-	if err == nil {
-		return nil
+// toS3Error converts any error to an S3 error, and returns its HTTP status too.
+func toS3Error(err error) (*Error, int) {
+	if s3Err, ok := errors.AsType[*Error](err); ok {
+		return s3Err, statusOf(s3Err.Code)
 	}
-	refused, status := asError(err)
-	answer := httpd.Errorf(status, "%v", refused)
+	if signatureErr, ok := errors.AsType[*signature.Error](err); ok {
+		return &Error{Code: signatureErr.Code, Message: signatureErr.Message}, statusOf(signatureErr.Code)
+	}
+	if errors.Is(err, es.ErrNotFound) {
+		return &Error{Code: "NoSuchKey", Message: "there is no such object"}, http.StatusNotFound
+	}
+
+	httpErr := httpd.AsError(err)
+	code, ok := codeByStatus[httpErr.Status]
+	if !ok {
+		code = "InternalError"
+	}
+	return &Error{Code: code, Message: httpErr.Message, Header: httpErr.Header}, httpErr.Status
+}
+
+// errorResult is the body of an error response.
+type errorResult struct {
+	XMLName   xml.Name `xml:"Error"`
+	Code      string
+	Message   string
+	Resource  string
+	RequestId string
+}
+
+// toXMLError converts an error to one whose response is XML, as S3 clients expect.
+func toXMLError(r *http.Request, err error) error {
+	s3Err, status := toS3Error(err)
+	response := httpd.Errorf(status, "%v", s3Err)
 	if status == http.StatusServiceUnavailable {
-		answer.RetryAfter = 1
+		response.RetryAfter = 1
 	}
-	id := requestid.Of(r.Context())
-	answer.Header = http.Header{"Content-Type": {"application/xml"}, "X-Amz-Request-Id": {id}}
-	maps.Copy(answer.Header, refused.Header)
+
+	requestID := requestid.Of(r.Context())
+	response.Header = http.Header{"Content-Type": {"application/xml"}, "X-Amz-Request-Id": {requestID}}
+	maps.Copy(response.Header, s3Err.Header)
+
 	if r.Method != http.MethodHead {
-		answer.Body = document(struct {
-			XMLName                            xml.Name `xml:"Error"`
-			Code, Message, Resource, RequestId string
-		}{Code: refused.Code, Message: refused.Message, Resource: r.URL.Path, RequestId: id})
+		response.Body = encodeXML(errorResult{
+			Code:      s3Err.Code,
+			Message:   s3Err.Message,
+			Resource:  r.URL.Path,
+			RequestId: requestID,
+		})
 	}
-	return errors.Join(answer, err)
+
+	return errors.Join(response, err) // the client gets the response, and the log also the cause
 }
 
 // namespace of the XML in all responses except errors.
 const namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
 
-// document encodes v in XML.
-func document(v any) string {
+// encodeXML returns v as an XML document.
+func encodeXML(v any) string {
 	text, err := xml.Marshal(v)
 	if err != nil {
 		panic(err) // a mistake in a type of this package
@@ -132,16 +150,10 @@ func document(v any) string {
 	return xml.Header + string(text)
 }
 
-// noContent responds with 204 unless there is an error.
-func noContent(w http.ResponseWriter, err error) error {
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return err
-}
+// sendXML sends v as the body of the response.
+func sendXML(w http.ResponseWriter, v any) error {
+	text := encodeXML(v)
 
-func send(w http.ResponseWriter, v any) error {
-	text := document(v)
 	w.Header().Set("Content-Type", "application/xml")
 	_, err := w.Write([]byte(text))
 	return err

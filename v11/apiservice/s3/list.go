@@ -17,42 +17,62 @@ import (
 // maxKeys is the largest number of keys in one response.
 const maxKeys = 1000
 
-// listing has the parameters that all lists of keys have in common. Keys are sorted by their bytes in UTF-8.
+// listing has the parameters that all lists of keys have in common. Keys are sorted by their bytes
+// in UTF-8.
 type listing struct {
-	bucket, prefix, delimiter string
-	limit                     int
-	encoded                   bool // keys are percent-encoded, because XML does not allow all characters
+	bucket      string
+	prefix      string
+	delimiter   string
+	limit       int
+	encoded     bool // keys are percent-encoded, because XML does not allow all characters
+	onlyCurrent bool // skip old versions, and objects whose newest version is a delete marker
 }
 
-func (r *request) listing(limitName string) (l listing, err error) {
-	l = listing{bucket: r.bucket, prefix: r.query.Get("prefix"), delimiter: r.query.Get("delimiter")}
-	if !isText(l.prefix) || !isText(l.delimiter) {
-		return l, refuse("InvalidArgument", "the prefix or the delimiter is not UTF-8, or has a NUL character")
+// parseListing reads the query. limitName is the parameter with the size of a page.
+func (r *request) parseListing(limitName string) (listing, error) {
+	prefix := r.query.Get("prefix")
+	delimiter := r.query.Get("delimiter")
+	if !isText(prefix) || !isText(delimiter) {
+		return listing{}, refuse("InvalidArgument", "the prefix or the delimiter is not UTF-8, or has a NUL character")
 	}
-	switch r.query.Get("encoding-type") {
-	case "":
-	case "url":
-		l.encoded = true
-	default:
-		return l, refuse("InvalidArgument", "encoding-type must be url")
+
+	encoding := r.query.Get("encoding-type")
+	if encoding != "" && encoding != "url" {
+		return listing{}, refuse("InvalidArgument", "encoding-type must be url")
 	}
-	l.limit, err = r.number(limitName, maxKeys)
-	return l, err
+
+	limit, err := r.numberUpTo(limitName, maxKeys)
+	if err != nil {
+		return listing{}, err
+	}
+
+	return listing{
+		bucket:    r.bucket,
+		prefix:    prefix,
+		delimiter: delimiter,
+		limit:     limit,
+		encoded:   encoding == "url",
+	}, nil
 }
 
 // encodeKey encodes a key for the response.
 func (l listing) encodeKey(key string) string {
-	if l.encoded {
-		return strings.NewReplacer("%2F", "/", "+", "%20").Replace(url.QueryEscape(key))
+	if !l.encoded {
+		return key
 	}
-	return key
+
+	escaped := url.QueryEscape(key)
+	escaped = strings.ReplaceAll(escaped, "%2F", "/")
+	return strings.ReplaceAll(escaped, "+", "%20")
 }
 
-// folder returns the start of a key up to the first delimiter after the prefix, or "" if there is none.
-func (l listing) folder(key string) string {
+// folderOf returns the start of a key, up to and including the first delimiter after the prefix. It
+// returns "" if there is no such delimiter. The key must begin with the prefix.
+func (l listing) folderOf(key string) string {
 	if l.delimiter == "" {
 		return ""
 	}
+
 	before, _, found := strings.Cut(key[len(l.prefix):], l.delimiter)
 	if !found {
 		return ""
@@ -60,48 +80,89 @@ func (l listing) folder(key string) string {
 	return l.prefix + before + l.delimiter
 }
 
-// after returns the position after all versions of a key, or after all keys in a folder.
-func (l listing) after(key string, isFolder bool) es.Position {
-	name := l.bucket + "/" + key
-	if !isFolder {
-		return es.Position{Name: name}
-	}
+// afterKey returns the position after all versions of a key.
+func (l listing) afterKey(key string) es.Position {
+	// Versions are sorted from the highest number down, so 0 comes after all of them.
+	return es.Position{Name: l.bucket + "/" + key, Version: 0}
+}
+
+// afterFolder returns the position after all keys in a folder.
+func (l listing) afterFolder(folder string) es.Position {
+	name := l.bucket + "/" + folder
+
+	// An object may have exactly the following name, so stop before its newest version.
 	return es.Position{Name: es.Following(name), Version: math.MaxInt64}
 }
 
-// item is a version or a folder.
-type item struct {
+// start returns the position at which a page begins. marker is the key or the folder with which the
+// previous page has ended, or "".
+func (l listing) start(marker string) es.Position {
+	if marker == "" {
+		return es.Position{}
+	}
+	if l.isFolder(marker) {
+		return l.afterFolder(marker)
+	}
+	return l.afterKey(marker)
+}
+
+// isFolder reports whether a marker, which must not be empty, is a folder in this listing.
+func (l listing) isFolder(marker string) bool {
+	return strings.HasPrefix(marker, l.prefix) && l.folderOf(marker) == marker
+}
+
+// listItem is one line of a listing: a folder if that field is set, and otherwise a version.
+type listItem struct {
 	buckets.Entry
 	folder string
 }
 
-// list returns the next items of a listing, and whether there are more. If all is set, it lists every version.
-// Otherwise it lists only the newest one, and skips objects whose newest version is a delete marker.
-func (s *Service) list(ctx context.Context, l listing, after es.Position, all bool) (
-	items []item, more bool, err error) {
-	if l.limit == 0 {
+func (i listItem) isFolder() bool { return i.folder != "" }
+
+func (i listItem) keyOrFolder(bucket string) string {
+	if i.isFolder() {
+		return i.folder
+	}
+	return i.Key(bucket)
+}
+
+// listPage returns the items of a listing that come after a position, and whether there are more.
+func (s *Service) listPage(
+	ctx context.Context, listing listing, position es.Position,
+) (items []listItem, more bool, err error) {
+	if err := s.buckets.RefreshListings(ctx); err != nil {
+		return nil, false, err
+	}
+	if listing.limit == 0 {
 		return nil, false, nil
 	}
-	for v, err := range s.buckets.Versions(ctx, l.bucket+"/"+l.prefix, &after) {
+
+	for entry, err := range s.buckets.Versions(ctx, listing.bucket+"/"+listing.prefix, &position) {
 		if err != nil {
 			return nil, false, err
 		}
-		if !all && (!v.IsLatest || buckets.IsMarker(v.Metadata)) {
+
+		isCurrent := entry.IsLatest && !buckets.IsMarker(entry.Metadata)
+		if listing.onlyCurrent && !isCurrent {
 			continue
 		}
-		if len(items) == l.limit {
+		if len(items) == listing.limit {
 			return items, true, nil
 		}
-		key, _, _ := strings.Cut(v.Key(l.bucket), buckets.IDSeparator) // the ID of an upload has no folders
-		folder := l.folder(key)
-		if items = append(items, item{v, folder}); folder != "" {
-			after = l.after(folder, true)
+
+		// The name of a multipart upload ends with its ID. A delimiter in there makes no folder.
+		key, _, _ := strings.Cut(entry.Key(listing.bucket), buckets.IDSeparator)
+		folder := listing.folderOf(key)
+		items = append(items, listItem{Entry: entry, folder: folder})
+
+		if folder != "" {
+			position = listing.afterFolder(folder) // the iterator sees this, and skips ahead
 		}
 	}
 	return items, false, nil
 }
 
-type content struct {
+type listedObject struct {
 	Key          string
 	LastModified string
 	ETag         string
@@ -113,9 +174,11 @@ type content struct {
 	ChecksumType      string `xml:",omitempty"`
 }
 
-type folder struct{ Prefix string }
+type listedFolder struct {
+	Prefix string
+}
 
-type objectList struct {
+type listObjectsResult struct {
 	XMLName        xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListBucketResult"`
 	Name           string
 	Prefix         string
@@ -123,8 +186,8 @@ type objectList struct {
 	EncodingType   string `xml:",omitempty"`
 	MaxKeys        int
 	IsTruncated    bool
-	Contents       []content
-	CommonPrefixes []folder
+	Contents       []listedObject
+	CommonPrefixes []listedFolder
 
 	Marker     *string // only in ListObjects
 	NextMarker string  `xml:",omitempty"`
@@ -135,110 +198,147 @@ type objectList struct {
 	NextContinuationToken string `xml:",omitempty"`
 }
 
+// listObjects sends a page of a bucket's objects and folders. It answers both ListObjects and
+// ListObjectsV2, which differ mainly in how the client asks for the next page.
 func (s *Service) listObjects(w http.ResponseWriter, r *request) error {
-	l, err := r.listing("max-keys")
+	listing, err := r.parseListing("max-keys")
 	if err != nil {
 		return err
 	}
-	result := objectList{
-		Name: r.bucket, Prefix: l.encodeKey(l.prefix), Delimiter: l.encodeKey(l.delimiter),
-		EncodingType: r.query.Get("encoding-type"),
-		MaxKeys:      l.limit,
+	listing.onlyCurrent = true
+
+	marker, err := r.parseMarker()
+	if err != nil {
+		return err
 	}
-	second := r.query.Get("list-type") == "2"
-	marker := r.query.Get("marker")
-	if second {
-		marker = r.query.Get("start-after")
-		result.StartAfter = l.encodeKey(marker)
-		if token := r.query.Get("continuation-token"); r.query.Has("continuation-token") {
-			last, err := url.QueryUnescape(token)
-			if err != nil {
-				return refuse("InvalidArgument", "the continuation token is not one of ours")
-			}
-			marker = max(marker, last)
-			result.ContinuationToken = &token
+
+	items, more, err := s.listPage(r.Context(), listing, listing.start(marker))
+	if err != nil {
+		return err
+	}
+
+	result := listObjectsResult{
+		Name:           r.bucket,
+		Prefix:         listing.encodeKey(listing.prefix),
+		Delimiter:      listing.encodeKey(listing.delimiter),
+		EncodingType:   r.query.Get("encoding-type"),
+		MaxKeys:        listing.limit,
+		IsTruncated:    more,
+		Contents:       r.objectsIn(listing, items),
+		CommonPrefixes: listing.foldersIn(items),
+	}
+
+	nextMarker := ""
+	if more {
+		nextMarker = items[len(items)-1].keyOrFolder(r.bucket)
+	}
+
+	if r.isListV2() {
+		result.KeyCount = new(len(items))
+		result.StartAfter = listing.encodeKey(r.query.Get("start-after"))
+		if r.query.Has("continuation-token") {
+			result.ContinuationToken = new(r.query.Get("continuation-token"))
+		}
+		result.NextContinuationToken = url.QueryEscape(nextMarker)
+	} else {
+		result.Marker = new(listing.encodeKey(marker))
+		result.NextMarker = listing.encodeKey(nextMarker)
+	}
+	return sendXML(w, result)
+}
+
+func (r *request) isListV2() bool { return r.query.Get("list-type") == "2" }
+
+// parseMarker returns the key or the folder after which the page of objects begins, or "".
+func (r *request) parseMarker() (string, error) {
+	if !r.isListV2() {
+		return r.query.Get("marker"), nil
+	}
+
+	lastListed, err := url.QueryUnescape(r.query.Get("continuation-token"))
+	if err != nil {
+		return "", refuse("InvalidArgument", "the continuation token is not one of ours")
+	}
+	return max(r.query.Get("start-after"), lastListed), nil
+}
+
+// foldersIn returns the XML elements for the folders among items.
+func (l listing) foldersIn(items []listItem) []listedFolder {
+	var folders []listedFolder
+	for _, item := range items {
+		if item.isFolder() {
+			folders = append(folders, listedFolder{Prefix: l.encodeKey(item.folder)})
 		}
 	}
-	if err := s.buckets.RefreshListings(r.Context()); err != nil {
-		return err
-	}
-	items, more, err := s.list(r.Context(), l, l.start(marker), false)
-	if err != nil {
-		return err
-	}
-	for _, i := range items {
-		if i.folder != "" {
-			result.CommonPrefixes = append(result.CommonPrefixes, folder{l.encodeKey(i.folder)})
+	return folders
+}
+
+// objectsIn returns the XML elements for the objects among items.
+func (r *request) objectsIn(listing listing, items []listItem) []listedObject {
+	withOwner := !r.isListV2() || r.query.Get("fetch-owner") == "true"
+
+	var listed []listedObject
+	for _, item := range items {
+		if item.isFolder() {
 			continue
 		}
-		c := r.content(l, i.Entry)
-		if !second || r.query.Get("fetch-owner") == "true" {
-			c.Owner = r.owner()
+
+		object := newListedObject(listing, item.Entry)
+		if withOwner {
+			object.Owner = r.bucketOwner()
 		}
-		result.Contents = append(result.Contents, c)
+		listed = append(listed, object)
 	}
-	result.IsTruncated = more
-	last := ""
-	if more {
-		last = items[len(items)-1].folder
-		if last == "" {
-			last = items[len(items)-1].Key(r.bucket)
-		}
-	}
-	if second {
-		count := len(items)
-		result.KeyCount, result.NextContinuationToken = &count, url.QueryEscape(last)
-	} else {
-		shown := l.encodeKey(marker)
-		result.Marker, result.NextMarker = &shown, l.encodeKey(last)
-	}
-	return send(w, result)
+	return listed
 }
 
-// start returns the position after a key, or after a folder if the last page ended with one.
-func (l listing) start(marker string) es.Position {
-	switch {
-	case marker == "":
-		return es.Position{}
-	case strings.HasPrefix(marker, l.prefix) && l.folder(marker) == marker:
-		return l.after(marker, true)
-	}
-	return l.after(marker, false)
-}
-
-func (r *request) owner() *owner { return &owner{r.settings.Owner, r.settings.Owner} }
-
-func (r *request) content(l listing, e buckets.Entry) content {
-	algorithm, kind := algorithmOf(e.Metadata)
-	return content{
-		Key: l.encodeKey(e.Key(r.bucket)), LastModified: buckets.Modified(e.Metadata).Format(timeFormat),
-		ETag: etag(e.Metadata), Size: e.Size, StorageClass: "STANDARD",
-		ChecksumAlgorithm: strings.ToUpper(algorithm), ChecksumType: kind,
+func newListedObject(listing listing, entry buckets.Entry) listedObject {
+	algorithm, checksumType := algorithmOf(entry.Metadata)
+	return listedObject{
+		Key:               listing.encodeKey(entry.Key(listing.bucket)),
+		LastModified:      buckets.Modified(entry.Metadata).Format(timeFormat),
+		ETag:              etag(entry.Metadata),
+		Size:              entry.Size,
+		StorageClass:      "STANDARD",
+		ChecksumAlgorithm: strings.ToUpper(algorithm),
+		ChecksumType:      checksumType,
 	}
 }
 
-// etag returns the ETag of a version, usually its MD5 in quotation marks. The MD5 of an object that was not stored over
-// S3 is unknown. Its ETag has another form, so that clients do not compare it with an MD5.
-func etag(m es.Metadata) string {
-	if tag := m.Headers["Etag"]; tag != "" {
-		return tag
+// bucketOwner returns the owner of the bucket, who also owns everything in it.
+func (r *request) bucketOwner() *owner {
+	return &owner{ID: r.settings.Owner, DisplayName: r.settings.Owner}
+}
+
+// etag returns the ETag of a version, usually its MD5 in quotation marks. The MD5 of an object that
+// was not stored over S3 is unknown. Its ETag has another form, so that clients do not compare it
+// with an MD5.
+func etag(version es.Metadata) string {
+	if stored := version.Headers["Etag"]; stored != "" {
+		return stored
 	}
-	sum, err := hash.Parse(m.Hash)
+
+	blobHash, err := hash.Parse(version.Hash)
 	if err != nil {
 		return `""`
 	}
-	return `"` + sum.Hex()[:32] + `-1"`
+
+	const md5Digits = 32
+	return `"` + blobHash.Hex()[:md5Digits] + `-1"` // like the ETag of an upload with one part
 }
 
-// number returns a numeric query parameter. limit is both the maximum and the default.
-func (r *request) number(name string, limit int) (int, error) {
-	return number(name, r.query.Get(name), limit)
+// numberUpTo returns a numeric query parameter. limit is both the maximum and the default.
+func (r *request) numberUpTo(name string, limit int) (int, error) {
+	return parseNumberUpTo(name, r.query.Get(name), limit)
 }
 
-func number(name, text string, limit int) (int, error) {
+// parseNumberUpTo parses the text of the parameter or header with this name. It returns limit if
+// the text is empty or the number is larger.
+func parseNumberUpTo(name, text string, limit int) (int, error) {
 	if text == "" {
 		return limit, nil
 	}
+
 	n, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
 		return 0, refuse("InvalidArgument", "%s=%.40s is not a number from 0 to 2147483647", name, text)

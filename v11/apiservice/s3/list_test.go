@@ -27,20 +27,20 @@ func TestFolders(t *testing.T) {
 			if len(keys[i]) < len(prefix) || keys[i][:len(prefix)] != prefix {
 				continue
 			}
-			folder := l.folder(keys[i])
+			folder := l.folderOf(keys[i])
 			if folder == "" {
 				got = append(got, keys[i])
 				continue
 			}
 			got = append(got, folder)
-			next := l.after(folder, true)
+			next := l.afterFolder(folder)
 			require.EqualValues(t, math.MaxInt64, next.Version, "the position after a folder skips versions of the next name")
 			i, _ = slices.BinarySearch(keys, next.Name[len("photos/"):])
 			i--
 		}
 		require.Equal(t, want, got, "the listing of the prefix %q has the wrong keys or folders", prefix)
 	}
-	require.Empty(t, listing{}.folder("a/1"), "without a delimiter there are no folders")
+	require.Empty(t, listing{}.folderOf("a/1"), "without a delimiter there are no folders")
 }
 
 // TestOtherDelimiters checks that a delimiter may be any text, and counts only if all of it comes after the prefix.
@@ -50,7 +50,7 @@ func TestOtherDelimiters(t *testing.T) {
 		{"", "--", "a-b--c--d", "a-b--"}, {"", "->", "a-b>c", ""}, {"a-", "--", "a--b", ""}, {"", "-", "a/b-c", "a/b-"},
 		{"a", "", "a/b", ""},
 	} {
-		require.Equal(t, test.want, listing{prefix: test.prefix, delimiter: test.delimiter}.folder(test.key),
+		require.Equal(t, test.want, listing{prefix: test.prefix, delimiter: test.delimiter}.folderOf(test.key),
 			"with the prefix %q and the delimiter %q, the folder of %q is %q", test.prefix, test.delimiter, test.key, test.want)
 	}
 }
@@ -59,10 +59,10 @@ func TestOtherDelimiters(t *testing.T) {
 func TestPositions(t *testing.T) {
 	l := listing{bucket: "photos", prefix: "a", delimiter: "/"}
 	for _, key := range []string{"a", "a/", "a//../b"} {
-		require.Equal(t, es.Position{Name: "photos/" + key}, l.after(key, false),
+		require.Equal(t, es.Position{Name: "photos/" + key}, l.afterKey(key),
 			"the position after the key %q is not its own name with version 0", key)
 	}
-	require.Equal(t, es.Position{Name: "photos/a/0", Version: math.MaxInt64}, l.after("a//", true),
+	require.Equal(t, es.Position{Name: "photos/a/0", Version: math.MaxInt64}, l.afterFolder("a//"),
 		"the position after the folder a// is not before the newest version of photos/a/0")
 }
 
@@ -71,7 +71,7 @@ func TestPositions(t *testing.T) {
 func TestDelimiterOfSeveralBytes(t *testing.T) {
 	for delimiter, want := range map[string]string{"é": "photos/aê", "ÿ": "photos/aĀ"} {
 		l := listing{bucket: "photos", delimiter: delimiter}
-		got := l.after(l.folder("a"+delimiter+"1"), true).Name
+		got := l.afterFolder(l.folderOf("a" + delimiter + "1")).Name
 		require.Equal(t, want, got, "after the folder a%s the listing continues at %q instead of %q", delimiter, got, want)
 	}
 }

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -20,262 +19,356 @@ import (
 	"gostore/common/httpd"
 )
 
-const metaPrefix = "X-Amz-Meta-"
+// putObject stores the body of the request as a new version of the object.
+func (s *Service) putObject(w http.ResponseWriter, r *request) error {
+	version, err := r.parseMetadata()
+	if err != nil {
+		return err
+	}
 
-// storageClass matches the classes of S3. The store treats all of them like STANDARD.
-var storageClass = regexp.MustCompile(
+	condition := r.writeCondition()
+	if _, err := s.Leases.Check(r.Context(), version.Name, condition); err != nil {
+		return err // so the client need not send the body
+	}
+
+	version, err = s.storeRequestBody(w, r, version, condition)
+	if err != nil {
+		return err
+	}
+	if err := s.confirmBucket(r, version); err != nil {
+		return err
+	}
+
+	r.setPutHeaders(w, version)
+	return nil
+}
+
+// writeCondition returns the request's condition for the version that it replaces, or nil. It is
+// evaluated when the new version gets its number, so only one of several concurrent requests
+// succeeds.
+func (r *request) writeCondition() leases.Condition {
+	nativeCondition := objects.ConditionOf(r.Header)
+	if nativeCondition == nil {
+		return nil
+	}
+
+	return func(newest es.Metadata) error {
+		exists := newest.Hash != ""
+		if !exists && r.Header.Get("If-Match") != "" {
+			return es.ErrNotFound // S3 wants 404 here, not 412
+		}
+		return nativeCondition(withETag(newest))
+	}
+}
+
+// parseMetadata returns the version that a request adds, without its size, hash and number.
+func (r *request) parseMetadata() (es.Metadata, error) {
+	if err := checkLockAndStorageClass(r.Header); err != nil {
+		return es.Metadata{}, err
+	}
+
+	headers, err := objects.ContentHeaders(r.Header)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	dropChunkedEncoding(headers)
+	headers["Last-Modified"] = buckets.Now()
+
+	if tags := r.Header.Get(taggingHeader); tags != "" {
+		if _, err := parseTags(tags); err != nil {
+			return es.Metadata{}, err
+		}
+		headers[taggingHeader] = tags
+	}
+
+	meta, err := parseUserMeta(r.Header)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+
+	return es.Metadata{Name: r.objectName(), Headers: headers, Meta: meta}, nil
+}
+
+// validStorageClass matches the classes of S3. The store treats all of them like STANDARD.
+var validStorageClass = regexp.MustCompile(
 	`^(STANDARD(_IA)?|REDUCED_REDUNDANCY|ONEZONE_IA|INTELLIGENT_TIERING|GLACIER(_IR)?|DEEP_ARCHIVE|)$`)
 
-// checkPromises refuses headers that ask for more than the store does. If it ignored them, the client would rely on a
-// protection that its object does not have.
-func checkPromises(header http.Header) error {
+// checkLockAndStorageClass refuses headers that ask for more than the store does. If it ignored
+// them, the client would rely on a protection that its object does not have.
+func checkLockAndStorageClass(header http.Header) error {
 	for name := range header {
 		switch {
 		case strings.HasPrefix(name, "X-Amz-Object-Lock-") && header.Get(name) != "OFF":
 			return refuse("InvalidRequest", "the bucket has no object lock: %s is not supported", name)
-		case name == "X-Amz-Storage-Class" && !storageClass.MatchString(header.Get(name)):
+		case name == "X-Amz-Storage-Class" && !validStorageClass.MatchString(header.Get(name)):
 			return refuse("InvalidStorageClass", "there is no storage class %.80q", header.Get(name))
 		}
 	}
 	return nil
 }
 
-// parseMetadata returns the version that a request adds, without its size, hash and number.
-func (r *request) parseMetadata() (m es.Metadata, err error) {
-	m.Name = r.name()
-	if err := checkPromises(r.Header); err != nil {
-		return m, err
+// dropChunkedEncoding removes aws-chunked from Content-Encoding. It says how the request's body is
+// sent, not how the object is encoded.
+func dropChunkedEncoding(headers map[string]string) {
+	isSeparator := func(c rune) bool { return c == ',' || c == ' ' }
+	encodings := strings.FieldsFunc(headers["Content-Encoding"], isSeparator)
+	encodings = slices.DeleteFunc(encodings, func(encoding string) bool { return encoding == "aws-chunked" })
+
+	if len(encodings) == 0 {
+		delete(headers, "Content-Encoding")
+		return
 	}
-	if m.Headers, err = objects.ContentHeaders(r.Header); err != nil {
-		return m, err
-	}
-	encodings := strings.FieldsFunc(m.Headers["Content-Encoding"], func(c rune) bool { return c == ',' || c == ' ' })
-	encodings = slices.DeleteFunc(encodings, func(e string) bool { return e == "aws-chunked" }) // of the body only
-	if m.Headers["Content-Encoding"] = strings.Join(encodings, ", "); len(encodings) == 0 {
-		delete(m.Headers, "Content-Encoding")
-	}
-	if tags := r.Header.Get(taggingHeader); tags != "" {
-		if _, err := parseTags(tags); err != nil {
-			return m, err
-		}
-		m.Headers[taggingHeader] = tags
-	}
-	m.Headers["Last-Modified"] = buckets.Now()
-	m.Meta, err = userMeta(r.Header)
-	return m, err
+	headers["Content-Encoding"] = strings.Join(encodings, ", ")
 }
 
-// beforeAdding authorizes a request again, and marks its version as "null" unless versioning is enabled by now. With
-// the old setting, the version might replace one that the bucket is meant to keep.
-func (s *Service) beforeAdding(r *request, headers map[string]string) error {
+const metaPrefix = "X-Amz-Meta-"
+
+// maxMetaSize is the largest size of an object's user metadata, names and values, in bytes.
+const maxMetaSize = 2 << 10
+
+// parseUserMeta returns the headers X-Amz-Meta-*, which the native API calls X-Object-Meta-*.
+func parseUserMeta(header http.Header) (map[string]string, error) {
+	meta := map[string]string{}
+	size := 0
+	for name, values := range header {
+		key, isMeta := strings.CutPrefix(name, metaPrefix)
+		if isMeta && key != "" {
+			meta[key] = strings.Join(values, ",")
+			size += len(key) + len(meta[key])
+		}
+	}
+
+	if size > maxMetaSize || len(meta) > objects.MaxMetaHeaders {
+		return nil, refuse("MetadataTooLarge", "%d headers %s* with %d bytes: at most %d headers with %d bytes are allowed",
+			len(meta), metaPrefix, size, objects.MaxMetaHeaders, maxMetaSize)
+	}
+	return meta, nil
+}
+
+// storeRequestBody stores the body of a request, and adds the version if the condition allows it.
+// It returns the version with its size, hash, number and ETag.
+func (s *Service) storeRequestBody(
+	w http.ResponseWriter, r *request, version es.Metadata, condition leases.Condition,
+) (es.Metadata, error) {
+	body, err := r.newVerifyingBody(httpd.NewBody(w, r.Request), version.Headers)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	return s.storeBody(r, version, body, condition)
+}
+
+// storeBody is like storeRequestBody, for a body from any source.
+func (s *Service) storeBody(
+	r *request, version es.Metadata, body *verifyingBody, condition leases.Condition,
+) (es.Metadata, error) {
+	defer body.summing.Wait()
+
+	headers := version.Headers
+	body.lastCheck = func() error { return s.prepareToAdd(r, headers) }
+	version.Size = body.Size
+
+	// The functions below do not read an empty body, but only a read verifies it.
+	if version.Size == 0 {
+		if _, err := body.Read(nil); !errors.Is(err, io.EOF) {
+			return es.Metadata{}, err
+		}
+	}
+
+	if body.SHA256 != nil {
+		return s.storeWithKnownHash(r.Context(), version, body, condition)
+	}
+	return s.storeWithUnknownHash(r.Context(), version, body, condition)
+}
+
+// storeWithKnownHash stores a body whose SHA-256 the client has announced.
+func (s *Service) storeWithKnownHash(
+	ctx context.Context, version es.Metadata, body *verifyingBody, condition leases.Condition,
+) (es.Metadata, error) {
+	blobHash := hash.Hash(body.SHA256)
+	version.Hash = blobHash.String()
+
+	// The blobs of a multipart upload become pieces of an object, and the size of a piece is
+	// limited. So a large part is split. Any other body is stored as one blob.
+	isPart := strings.HasPrefix(version.Name, buckets.PartsPrefix)
+	var err error
+	if isPart && version.Size > objects.MaxPiece {
+		version, err = s.Uploads.Store(ctx, version, body, condition)
+	} else {
+		version.Version, err = s.Objects.Put(ctx, version, blobHash, body, condition)
+	}
+
+	if errors.Is(err, hash.ErrMismatch) {
+		return es.Metadata{}, errHashMismatch()
+	}
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	return version, nil
+}
+
+// storeWithUnknownHash reads a small body into memory to compute its SHA-256. If the body is large
+// or memory is short, it stores the body piece by piece.
+func (s *Service) storeWithUnknownHash(
+	ctx context.Context, version es.Metadata, body *verifyingBody, condition leases.Condition,
+) (es.Metadata, error) {
+	buffer, giveBack := s.Objects.Buffer(version.Size)
+	defer giveBack()
+	if buffer == nil {
+		return s.Uploads.Store(ctx, version, body, condition)
+	}
+
+	// The file in a form is shorter than the buffer, so ReadFull may fail for a complete body.
+	n, err := io.ReadFull(body, buffer)
+	if !body.isVerified() {
+		return es.Metadata{}, err
+	}
+	content := buffer[:n]
+
+	blobHash := hash.Of(content)
+	version.Hash = blobHash.String()
+	version.Size = int64(n)
+
+	version.Version, err = s.Objects.PutBytes(ctx, version, blobHash, content, condition)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	return version, nil
+}
+
+// prepareToAdd is the last step before a version with these headers is added. It authorizes the
+// request again, and gives the version the ID "null" unless versioning is enabled by now. With the
+// old setting, the version might replace one that the bucket is meant to keep.
+func (s *Service) prepareToAdd(r *request, headers map[string]string) error {
 	if err := s.reauthorize(r); err != nil {
 		return err
 	}
+
 	if r.settings.Versioning != "Enabled" {
 		headers[buckets.VersionHeader] = buckets.NullID
 	}
 	return nil
 }
 
-// maxMeta is the largest size of an object's user metadata, names and values, in bytes.
-const maxMeta = 2 << 10
-
-// userMeta returns the headers X-Amz-Meta-*, which the native API calls X-Object-Meta-*.
-func userMeta(header http.Header) (map[string]string, error) {
-	meta, size := map[string]string{}, 0
-	for name, values := range header {
-		if key, ours := strings.CutPrefix(name, metaPrefix); ours && key != "" {
-			meta[key] = strings.Join(values, ",")
-			size += len(key) + len(meta[key])
-		}
-	}
-	if size > maxMeta || len(meta) > objects.MaxMetaHeaders {
-		return nil, refuse("MetadataTooLarge", "%d headers %s* with %d bytes: at most %d headers with %d bytes are allowed",
-			len(meta), metaPrefix, size, objects.MaxMetaHeaders, maxMeta)
-	}
-	return meta, nil
-}
-
-func (s *Service) putObject(w http.ResponseWriter, r *request) error {
-	m, err := r.parseMetadata()
-	if err != nil {
-		return err
-	}
-	allows := s.condition(r)
-	if _, err := s.Leases.Check(r.Context(), m.Name, allows); err != nil {
-		return err // so the client need not send the body
-	}
-	m, err = s.store(w, r, m, allows)
-	if err != nil {
-		return err
-	}
-	if err := s.confirm(r, m); err != nil {
-		return err
-	}
-	r.setPutHeaders(w, m)
-	return nil
-}
-
-// store stores the body of a request and adds a version.
-func (s *Service) store(w http.ResponseWriter, r *request, m es.Metadata,
-	allows leases.Condition) (es.Metadata, error) {
-	b, err := r.newBody(httpd.NewBody(w, r.Request), m.Headers)
-	if err != nil {
-		return m, err
-	}
-	return s.storeBody(r, m, b, allows)
-}
-
-func (s *Service) storeBody(r *request, m es.Metadata, b *body, allows leases.Condition) (es.Metadata, error) {
-	defer b.summing.Wait()
-	ctx := r.Context()
-	m.Size, b.atEnd = b.Size, func() error { return s.beforeAdding(r, m.Headers) }
-	if m.Size == 0 { // the functions below do not read an empty body, so verify it here
-		if _, err := b.Read(nil); !errors.Is(err, io.EOF) {
-			return m, err
-		}
-	}
-	if b.SHA256 != nil {
-		return s.storeAnnounced(ctx, m, b, allows)
-	}
-	buffer, giveBack := s.Objects.Buffer(m.Size)
-	defer giveBack()
-	if buffer == nil {
-		return s.Uploads.Store(ctx, m, b, allows)
-	}
-	n, err := io.ReadFull(b, buffer)
-	if !b.isVerified() {
-		return m, err
-	}
-	blob := hash.Of(buffer[:n])
-	m.Hash, m.Size = blob.String(), int64(n)
-	m.Version, err = s.Objects.PutBytes(ctx, m, blob, buffer[:n], allows)
-	return m, err
-}
-
-// storeAnnounced stores a body whose hash the client has announced. It splits only a large part of a multipart upload,
-// because the pieces of an object have at most objects.MaxPiece bytes.
-func (s *Service) storeAnnounced(ctx context.Context, m es.Metadata, b *body, allows leases.Condition) (
-	stored es.Metadata, err error) {
-	blob := hash.Hash(b.SHA256)
-	m.Hash = blob.String()
-	if strings.HasPrefix(m.Name, buckets.PartsPrefix) && m.Size > objects.MaxPiece {
-		m, err = s.Uploads.Store(ctx, m, b, allows)
-	} else {
-		m.Version, err = s.Objects.Put(ctx, m, blob, b, allows)
-	}
-	if errors.Is(err, hash.ErrMismatch) {
-		err = errOtherHash()
-	}
-	return m, err
-}
-
-// setVersionHeader sets the header with the ID of the returned version.
-func (r *request) setVersionHeader(w http.ResponseWriter, m es.Metadata) {
-	if r.settings.Versioning != "" {
-		w.Header().Set(buckets.VersionHeader, buckets.IDOf(m))
-	}
-}
-
-// setAddedHeader sets the header with the ID of a version that the request has added, if the bucket has versioning
-// enabled.
-func (r *request) setAddedHeader(w http.ResponseWriter, m es.Metadata) {
-	if r.settings.Versioning == "Enabled" {
-		w.Header().Set(buckets.VersionHeader, buckets.IDOf(m))
-	}
-}
-
 // setPutHeaders sets the headers of the response to a PUT.
-func (r *request) setPutHeaders(w http.ResponseWriter, m es.Metadata) {
-	w.Header().Set("ETag", etag(m))
-	w.Header().Set("X-Amz-Object-Size", strconv.FormatInt(m.Size, 10))
-	r.setAddedHeader(w, m)
-	setChecksumHeader(w, m)
+func (r *request) setPutHeaders(w http.ResponseWriter, version es.Metadata) {
+	w.Header().Set("ETag", etag(version))
+	w.Header().Set("X-Amz-Object-Size", strconv.FormatInt(version.Size, 10))
+	r.setNewVersionHeader(w, version)
+	setChecksumHeaders(w, version)
 }
 
-func setChecksumHeader(w http.ResponseWriter, m es.Metadata) {
-	for name, value := range m.Headers {
-		if strings.HasPrefix(name, checksumHeader) {
+// setNewVersionHeader tells the client the ID of the version that it has added, if versioning is
+// enabled.
+func (r *request) setNewVersionHeader(w http.ResponseWriter, version es.Metadata) {
+	if r.settings.Versioning == "Enabled" {
+		w.Header().Set(buckets.VersionHeader, buckets.IDOf(version))
+	}
+}
+
+// setVersionHeader tells the client the ID of an existing version, if versioning is enabled or
+// suspended.
+func (r *request) setVersionHeader(w http.ResponseWriter, version es.Metadata) {
+	if r.settings.Versioning != "" {
+		w.Header().Set(buckets.VersionHeader, buckets.IDOf(version))
+	}
+}
+
+// setChecksumHeaders tells the client the checksum of a version, and its type.
+func setChecksumHeaders(w http.ResponseWriter, version es.Metadata) {
+	for name, value := range version.Headers {
+		if strings.HasPrefix(name, checksumPrefix) {
 			w.Header().Set(name, value)
 		}
 	}
 }
 
-func (s *Service) getObject(w http.ResponseWriter, r *request) (err error) {
-	part := 0
+// getObject answers a GET or a HEAD for an object, or for one of its parts.
+func (s *Service) getObject(w http.ResponseWriter, r *request) error {
+	partNumber := noPart
 	if r.query.Has("partNumber") {
-		if part, err = r.partNumber(); err != nil {
+		number, err := r.parsePartNumber()
+		if err != nil {
 			return err
 		}
+		partNumber = number
 	}
-	m, err := s.findVersion(w, r)
+
+	version, err := s.findVersion(r)
 	if err != nil {
 		return err
 	}
+
+	r.setGetHeaders(w, version)
+	if err := r.overrideHeaders(w.Header()); err != nil {
+		return err
+	}
+	if err := s.setTagCount(w, r, version); err != nil {
+		return err
+	}
+
+	if partNumber != noPart {
+		if err := r.setRangeToPart(w, version, partNumber); err != nil {
+			return err
+		}
+	}
+	if err := s.setBodyChecksum(w, r, version, partNumber); err != nil {
+		return err
+	}
+
+	if r.Method == http.MethodHead {
+		return objects.Head(w, r.Request, withETag(version))
+	}
+	return s.Objects.Serve(w, r.Request, withETag(version))
+}
+
+// setGetHeaders sets the response headers that describe a version.
+func (r *request) setGetHeaders(w http.ResponseWriter, version es.Metadata) {
 	header := w.Header()
-	header.Set("Content-Type", "binary/octet-stream") // the default
+	header.Set("Content-Type", "binary/octet-stream") // unless the version has its own
 	header.Set("Accept-Ranges", "bytes")
-	header.Set("Content-Length", strconv.FormatInt(m.Size, 10))
-	for name, value := range m.Headers {
+	header.Set("Content-Length", strconv.FormatInt(version.Size, 10))
+
+	for name, value := range version.Headers {
 		if !strings.HasPrefix(name, "X-Amz-") {
 			header.Set(name, value)
 		}
 	}
-	for key, value := range m.Meta {
-		header[strings.ToLower(metaPrefix+key)] = []string{value} // lower case, because boto3 keeps the case
+	for key, value := range version.Meta {
+		// header.Set would capitalize the name, and boto3 would pass it on like that.
+		header[strings.ToLower(metaPrefix+key)] = []string{value}
 	}
-	header.Set("Last-Modified", buckets.Modified(m).Format(http.TimeFormat))
-	header.Set("ETag", etag(m))
-	r.setVersionHeader(w, m)
-	if err := cmp.Or(r.replaceHeaders(header), s.setTagCount(w, r, m), r.selectPart(w, m, part)); err != nil {
-		return err
-	}
-	if err := s.setBodyChecksum(w, r, m, part); err != nil {
-		return err
-	}
-	if r.Method == http.MethodHead {
-		return objects.Head(w, r.Request, withETag(m))
-	}
-	return s.Objects.Serve(w, r.Request, withETag(m))
+
+	header.Set("Last-Modified", buckets.Modified(version).Format(http.TimeFormat))
+	header.Set("ETag", etag(version))
+	r.setVersionHeader(w, version)
 }
 
-// replaceHeaders sets the headers that the URL asks for. Only a signed URL may do so. Otherwise a link could turn a
-// public image into a web page.
-func (r *request) replaceHeaders(header http.Header) error {
-	for _, name := range []string{
+// overrideHeaders sets the response headers that the URL asks for. Only a signed URL may do so.
+// Otherwise a link could turn a public image into a web page.
+func (r *request) overrideHeaders(header http.Header) error {
+	names := []string{
 		"content-type", "content-language", "expires", "cache-control", "content-disposition", "content-encoding",
-	} {
+	}
+
+	for _, name := range names {
 		value := r.query.Get("response-" + name)
-		if value != "" && r.signature.AccessKey == "" {
+		if value == "" {
+			continue
+		}
+		if r.signature.AccessKey == "" {
 			return refuse("InvalidRequest", "response-%s needs a signed request", name)
 		}
-		if value != "" {
-			header.Set(name, value)
-		}
+		header.Set(name, value)
 	}
 	return nil
 }
 
-// withETag adds the ETag to the headers of a version that has none.
-func withETag(m es.Metadata) es.Metadata {
+// withETag returns a copy of a version that has the header Etag, even if it was not stored over S3.
+func withETag(version es.Metadata) es.Metadata {
 	headers := map[string]string{}
-	maps.Copy(headers, m.Headers)
-	headers["Etag"] = etag(m)
-	m.Headers = headers
-	return m
-}
+	maps.Copy(headers, version.Headers)
+	headers["Etag"] = etag(version)
 
-// condition returns the request's condition for the version that it replaces, or nil. It is evaluated when the new
-// version gets its number, so only one of several concurrent requests succeeds.
-func (s *Service) condition(r *request) leases.Condition {
-	allows := objects.ConditionOf(r.Header)
-	if allows == nil {
-		return nil
-	}
-	return func(newest es.Metadata) error {
-		if newest.Hash == "" && r.Header.Get("If-Match") != "" {
-			return es.ErrNotFound
-		}
-		return allows(withETag(newest))
-	}
+	version.Headers = headers
+	return version
 }

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"context"
 	"encoding/xml"
 	"errors"
@@ -17,195 +16,313 @@ import (
 	"gostore/chapter11/es"
 )
 
-// version returns the version with the given ID.
-func (s *Service) version(ctx context.Context, name, id string) (es.Metadata, error) {
-	if id == buckets.NullID {
-		m, err := s.buckets.NullVersion(ctx, name)
-		if errors.Is(err, es.ErrNotFound) {
-			err = refuse("NoSuchVersion", "the object has no version null")
-		}
-		return m, err
+// findVersion returns the version with the request's versionId, or else the newest one. A delete
+// marker is an error.
+func (s *Service) findVersion(r *request) (es.Metadata, error) {
+	id := r.query.Get("versionId")
+
+	var version es.Metadata
+	var err error
+	if id == "" {
+		version, err = s.buckets.Newest(r.Context(), r.objectName())
+	} else {
+		version, err = s.versionByID(r.Context(), r.objectName(), id)
 	}
-	if strings.ContainsFunc(id, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) && c != '-' }) {
-		return es.Metadata{}, refuse("InvalidArgument", "%.80q is not the ID of a version", id)
+	if err != nil {
+		return es.Metadata{}, err
 	}
-	number, _ := strconv.ParseInt(id, 10, 64) // 0 if malformed: no version has that number
-	m, err := es.Metadata{}, error(es.ErrNotFound)
-	if number > 0 {
-		m, err = s.Metadata.Version(ctx, name, number)
+
+	if buckets.IsMarker(version) {
+		return es.Metadata{}, errDeleteMarker(version, id)
 	}
-	if err == nil && (buckets.IDOf(m) != id || m.Hash == "" && !buckets.IsMarker(m)) {
-		err = es.ErrNotFound
-	}
-	if errors.Is(err, es.ErrNotFound) {
-		err = refuse("NoSuchVersion", "the object has no version %s", id)
-	}
-	return m, err
+	return version, nil
 }
 
-// findVersion returns the version with the request's versionId, or else the newest one. A delete marker is an error.
-func (s *Service) findVersion(w http.ResponseWriter, r *request) (m es.Metadata, err error) {
-	id := r.query.Get("versionId")
-	if id != "" {
-		m, err = s.version(r.Context(), r.name(), id)
+// errDeleteMarker returns the error for a request that has found a delete marker. requestedID is ""
+// if the client has asked for the newest version.
+func errDeleteMarker(marker es.Metadata, requestedID string) error {
+	header := http.Header{}
+	header.Set(buckets.MarkerHeader, "true")
+	header.Set(buckets.VersionHeader, buckets.IDOf(marker))
+	if requestedID == "" {
+		return &Error{Code: "NoSuchKey", Message: "the object is deleted", Header: header}
+	}
+
+	header.Set("Last-Modified", buckets.Modified(marker).Format(http.TimeFormat))
+	return &Error{
+		Code:    "MethodNotAllowed",
+		Message: "this version marks the object as deleted: it can only be deleted itself",
+		Header:  header,
+	}
+}
+
+// versionByID returns a version or a delete marker. Its ID is "null", or else its number.
+func (s *Service) versionByID(ctx context.Context, name, id string) (es.Metadata, error) {
+	if strings.ContainsFunc(id, isInvalidInID) {
+		return es.Metadata{}, refuse("InvalidArgument", "%.80q is not the ID of a version", id)
+	}
+
+	var version es.Metadata
+	var err error
+	if id == buckets.NullID {
+		version, err = s.buckets.NullVersion(ctx, name)
 	} else {
-		m, err = s.buckets.Newest(r.Context(), r.name())
+		version, err = s.numberedVersion(ctx, name, id)
 	}
-	if err != nil || !buckets.IsMarker(m) {
-		return m, err
+
+	if errors.Is(err, es.ErrNotFound) {
+		return es.Metadata{}, refuse("NoSuchVersion", "the object has no version %s", id)
 	}
-	refused := &Error{Code: "NoSuchKey", Message: "the object is deleted", Header: http.Header{}}
-	if id != "" {
-		refused.Code = "MethodNotAllowed"
-		refused.Message = "this version marks the object as deleted: it can only be deleted itself"
-		refused.Header.Set("Last-Modified", buckets.Modified(m).Format(http.TimeFormat))
+	if err != nil {
+		return es.Metadata{}, err
 	}
-	refused.Header.Set(buckets.MarkerHeader, "true")
-	refused.Header.Set(buckets.VersionHeader, buckets.IDOf(m))
-	return m, refused
+	return version, nil
+}
+
+func isInvalidInID(c rune) bool {
+	return !unicode.IsLetter(c) && !unicode.IsDigit(c) && c != '-'
+}
+
+// numberedVersion returns the version that has the number id as its ID, or es.ErrNotFound.
+func (s *Service) numberedVersion(ctx context.Context, name, id string) (es.Metadata, error) {
+	number, _ := strconv.ParseInt(id, 10, 64) // 0 if malformed
+	if number <= 0 {
+		return es.Metadata{}, es.ErrNotFound
+	}
+
+	version, err := s.Metadata.Version(ctx, name, number)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+
+	hasOtherID := buckets.IDOf(version) != id // such as "null"
+	isVisible := version.Hash != "" || buckets.IsMarker(version)
+	if hasOtherID || !isVisible {
+		return es.Metadata{}, es.ErrNotFound
+	}
+	return version, nil
 }
 
 func (s *Service) deleteObject(w http.ResponseWriter, r *request) error {
-	deleted, err := s.delete(r, r.query.Get("versionId"))
+	deleted, err := s.deleteOne(r, r.query.Get("versionId"))
 	if err != nil {
 		return err
 	}
+
 	if deleted.DeleteMarker {
 		w.Header().Set(buckets.MarkerHeader, "true")
-	}
-	if id := cmp.Or(deleted.VersionId, deleted.DeleteMarkerVersionId); id != "" {
-		w.Header().Set(buckets.VersionHeader, id)
+		w.Header().Set(buckets.VersionHeader, deleted.DeleteMarkerVersionId)
+	} else if deleted.VersionId != "" {
+		w.Header().Set(buckets.VersionHeader, deleted.VersionId)
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// deleted is the result of deleting an object.
-type deleted struct {
+// deletion is the result of deleting an object or a version.
+type deletion struct {
 	Key                   string
 	VersionId             string `xml:",omitempty"`
-	DeleteMarker          bool
+	DeleteMarker          bool   // a delete marker was added or removed
 	DeleteMarkerVersionId string `xml:",omitempty"`
 }
 
-// delete removes the version with the given ID permanently. Without an ID, it adds a version that hides the others.
-func (s *Service) delete(r *request, id string) (deleted, error) {
-	if id != "" {
-		return s.deleteVersion(r, id)
+// deleteOne removes the version with the given ID permanently. Without an ID, it adds a version
+// that hides the others.
+func (s *Service) deleteOne(r *request, versionID string) (deletion, error) {
+	if versionID != "" {
+		return s.deleteVersion(r, versionID)
 	}
-	done, marker := deleted{Key: r.key}, buckets.NewMarker(r.name(), r.settings)
-	if !buckets.IsMarker(marker) {
-		return done, s.hide(r, marker)
+
+	marker := buckets.NewMarker(r.objectName(), r.settings)
+	isVisible := buckets.IsMarker(marker) // only in a bucket with versioning
+	if isVisible {
+		return s.addDeleteMarker(r, marker)
 	}
-	var err error
-	if marker.Version, err = s.Leases.Add(r.Context(), marker, s.condition(r)); err != nil {
-		return done, err
+
+	if err := s.deleteUnversioned(r, marker); err != nil {
+		return deletion{}, err
 	}
-	done.DeleteMarker, done.DeleteMarkerVersionId = true, buckets.IDOf(marker)
-	return done, s.confirm(r, marker)
+	return deletion{Key: r.key}, nil
 }
 
-// hide deletes an object in a bucket without versioning.
-func (s *Service) hide(r *request, marker es.Metadata) error {
-	newest, err := s.buckets.Newest(r.Context(), marker.Name)
-	switch {
-	case err == nil:
-		marker.Version, err = s.Leases.Add(r.Context(), marker, s.condition(r))
-	case errors.Is(err, es.ErrNotFound): // an earlier request may have failed before the last step
-		marker.Version, err = newest.Version, nil
+// addDeleteMarker deletes an object in a bucket with versioning.
+func (s *Service) addDeleteMarker(r *request, marker es.Metadata) (deletion, error) {
+	number, err := s.Leases.Add(r.Context(), marker, r.writeCondition())
+	if err != nil {
+		return deletion{}, err
 	}
+	marker.Version = number
+
+	if err := s.confirmBucket(r, marker); err != nil {
+		return deletion{}, err
+	}
+	return deletion{Key: r.key, DeleteMarker: true, DeleteMarkerVersionId: buckets.IDOf(marker)}, nil
+}
+
+// deleteUnversioned deletes an object in a bucket without versioning. It adds an invisible marker,
+// which replaces the version "null". Then it removes the versions that the native API has added,
+// because nothing replaces those.
+func (s *Service) deleteUnversioned(r *request, marker es.Metadata) error {
+	newest, err := s.buckets.Newest(r.Context(), marker.Name)
+	if errors.Is(err, es.ErrNotFound) {
+		// An earlier request may have failed between the two steps. Then newest is its marker.
+		marker.Version = newest.Version
+		return s.buckets.RemoveOlder(r.Context(), marker, buckets.IsNative)
+	}
+	if err != nil {
+		return err
+	}
+
+	marker.Version, err = s.Leases.Add(r.Context(), marker, r.writeCondition())
 	if err != nil {
 		return err
 	}
 	return s.buckets.RemoveOlder(r.Context(), marker, buckets.IsNative)
 }
 
-func (s *Service) deleteVersion(r *request, id string) (deleted, error) {
-	done := deleted{Key: r.key, VersionId: id}
-	if r.settings.Versioning != "" || id != buckets.NullID { // otherwise a plain DELETE would do the same
-		if err := r.needAdmin("delete a version"); err != nil {
-			return done, err
+// deleteVersion removes a version permanently. It is no error if the version does not exist.
+func (s *Service) deleteVersion(r *request, id string) (deletion, error) {
+	isLikePlainDelete := r.settings.Versioning == "" && id == buckets.NullID
+	if !isLikePlainDelete {
+		if err := r.requireAdmin("delete a version"); err != nil {
+			return deletion{}, err
 		}
 	}
-	m, err := s.version(r.Context(), r.name(), id)
+
+	deleted := deletion{Key: r.key, VersionId: id}
+	version, err := s.versionByID(r.Context(), r.objectName(), id)
 	if hasCode(err, "NoSuchVersion") {
-		return done, nil
-	}
-	if allows := objects.ConditionOf(r.Header); err == nil && allows != nil {
-		err = allows(withETag(m))
+		return deleted, nil
 	}
 	if err != nil {
-		return done, err
+		return deletion{}, err
 	}
-	if buckets.IsMarker(m) {
-		done.DeleteMarker, done.DeleteMarkerVersionId = true, id
+
+	if condition := objects.ConditionOf(r.Header); condition != nil {
+		if err := condition(withETag(version)); err != nil {
+			return deletion{}, err
+		}
 	}
-	return done, s.buckets.Remove(r.Context(), m)
+
+	if buckets.IsMarker(version) {
+		deleted.DeleteMarker = true
+		deleted.DeleteMarkerVersionId = id
+	}
+	if err := s.buckets.Remove(r.Context(), version); err != nil {
+		return deletion{}, err
+	}
+	return deleted, nil
 }
 
-const maxDeleted = 1000 // objects in one request
+// Limits for one request to delete several objects.
+const (
+	maxDeletions           = 1000
+	maxConcurrentDeletions = 16
+)
 
-// toDelete is an object in the body of DeleteObjects. If it has an ETag, that must match.
-type toDelete struct {
-	Key, VersionId string
-	ETag           *string
-	unknown
+// objectToDelete is an object in the body of DeleteObjects. If it has an ETag, that must match.
+type objectToDelete struct {
+	Key       string
+	VersionId string
+	ETag      *string
+	unknownXML
 }
 
+type deleteObjectsResult struct {
+	XMLName xml.Name         `xml:"http://s3.amazonaws.com/doc/2006-03-01/ DeleteResult"`
+	Deleted []deletion       `xml:"Deleted"`
+	Errors  []failedDeletion `xml:"Error"`
+}
+
+type failedDeletion struct {
+	Key       string
+	VersionId string
+	Code      string
+	Message   string
+}
+
+// deleteObjects deletes the objects that the body lists, and sends a result for each.
 func (s *Service) deleteObjects(w http.ResponseWriter, r *request) error {
 	var body struct {
-		Quiet   bool
-		Objects []toDelete `xml:"Object"`
-		unknown
+		Quiet   bool             // report only the failures
+		Objects []objectToDelete `xml:"Object"`
+		unknownXML
 	}
-	if err := s.decode(w, r, &body); err != nil {
+	if err := s.readXML(w, r, &body); err != nil {
 		return err
 	}
-	if len(body.Objects) > maxDeleted || len(body.Objects) == 0 {
-		return refuse("MalformedXML", "there are %d objects to delete: it must be 1 to %d", len(body.Objects), maxDeleted)
+
+	count := len(body.Objects)
+	if count == 0 || count > maxDeletions {
+		return refuse("MalformedXML", "there are %d objects to delete: it must be 1 to %d", count, maxDeletions)
 	}
-	for _, b := range body.Objects {
-		if err := b.check(); err != nil {
+	for _, object := range body.Objects {
+		if err := object.refuseUnknown(); err != nil {
 			return err
 		}
 	}
-	type failure struct{ Key, VersionId, Code, Message string }
-	var result struct {
-		XMLName xml.Name  `xml:"http://s3.amazonaws.com/doc/2006-03-01/ DeleteResult"`
-		Deleted []deleted `xml:"Deleted"`
-		Errors  []failure `xml:"Error"`
+
+	result := s.deleteConcurrently(r, body.Objects)
+	if body.Quiet {
+		result.Deleted = nil
 	}
-	all, errs := make([]deleted, len(body.Objects)), make([]error, len(body.Objects))
-	var deleting errgroup.Group
-	deleting.SetLimit(16) // keys at a time
-	for i, b := range body.Objects {
-		deleting.Go(func() error { all[i], errs[i] = s.deleteListed(*r, b); return nil })
-	}
-	_ = deleting.Wait() // each key has its own error
-	for i, b := range body.Objects {
-		switch {
-		case errs[i] != nil:
-			refused, _ := asError(errs[i])
-			result.Errors = append(result.Errors, failure{b.Key, b.VersionId, refused.Code, refused.Message})
-		case !body.Quiet:
-			result.Deleted = append(result.Deleted, all[i])
-		}
-	}
-	return send(w, result)
+	return sendXML(w, result)
 }
 
-// deleteListed does what a DELETE of one object would do. r is a copy of the request for all of them.
-func (s *Service) deleteListed(r request, b toDelete) (deleted, error) {
-	if b.Key == "" {
-		return deleted{}, refuse("InvalidArgument", "the key is empty")
+// deleteConcurrently tries to delete every listed object, even if some of them fail.
+func (s *Service) deleteConcurrently(r *request, listed []objectToDelete) deleteObjectsResult {
+	deletions := make([]deletion, len(listed))
+	errs := make([]error, len(listed))
+
+	var group errgroup.Group
+	group.SetLimit(maxConcurrentDeletions)
+	for i, object := range listed {
+		group.Go(func() error {
+			deletions[i], errs[i] = s.deleteListed(r, object)
+			return nil
+		})
 	}
-	r.key, r.Request = b.Key, r.Clone(r.Context())
-	if b.ETag != nil {
-		r.Header.Set("If-Match", *b.ETag)
-		quoteTags(r.Header)
+	_ = group.Wait() // each object has its own error
+
+	var result deleteObjectsResult
+	for i, object := range listed {
+		if errs[i] == nil {
+			result.Deleted = append(result.Deleted, deletions[i])
+			continue
+		}
+
+		s3Err, _ := toS3Error(errs[i])
+		result.Errors = append(result.Errors, failedDeletion{
+			Key:       object.Key,
+			VersionId: object.VersionId,
+			Code:      s3Err.Code,
+			Message:   s3Err.Message,
+		})
 	}
-	if err := cmp.Or(checkKey(b.Key), s.reauthorize(&r)); err != nil {
-		return deleted{}, err
+	return result
+}
+
+// deleteListed does what a DELETE of one object would do. It does not change r, which the other
+// objects share.
+func (s *Service) deleteListed(r *request, object objectToDelete) (deletion, error) {
+	if object.Key == "" {
+		return deletion{}, refuse("InvalidArgument", "the key is empty")
 	}
-	return s.delete(&r, b.VersionId)
+	if err := checkKey(object.Key); err != nil {
+		return deletion{}, err
+	}
+
+	single := *r
+	single.Request = r.Clone(r.Context())
+	single.key = object.Key
+	if object.ETag != nil {
+		single.Header.Set("If-Match", *object.ETag)
+		quoteETags(single.Header)
+	}
+
+	if err := s.reauthorize(&single); err != nil {
+		return deletion{}, err
+	}
+	return s.deleteOne(&single, object.VersionId)
 }

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -15,31 +14,41 @@ import (
 // formPolicy says what a form may contain.
 // https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-HTTPPOSTConstructPolicy.html
 type formPolicy struct {
-	expires          time.Time
-	conditions       []fieldCondition
-	minSize, maxSize int64 // of the file, in bytes
+	expires    time.Time
+	conditions []fieldCondition
+	minSize    int64 // of the file, in bytes
+	maxSize    int64
 }
 
 // fieldCondition says that a field equals a value, or starts with it.
-type fieldCondition struct{ operator, field, value string }
+type fieldCondition struct {
+	operator string // "eq" or "starts-with"
+	field    string
+	value    string
+}
 
-// needNoCondition are the fields that a policy need not mention. A checksum can only make an upload fail.
+// needNoCondition are the fields that a policy need not mention. A checksum can only make an upload
+// fail.
 const needNoCondition = "Policy X-Amz-Signature Signature Awsaccesskeyid X-Amz-Checksum-*"
 
-// check returns an error unless the fields meet all conditions. A field without a condition is an error too: otherwise
-// a visitor could add one, and upload a web page instead of an image.
-func (p formPolicy) check(fields http.Header, now time.Time) error {
+// checkFields returns an error unless the fields meet all conditions. A field without a condition
+// is an error too: otherwise a visitor could add one, and upload a web page instead of an image.
+func (p formPolicy) checkFields(fields http.Header, now time.Time) error {
 	if now.After(p.expires) {
 		return refuse("AccessDenied", "the policy expired at %s", p.expires.Format(time.RFC3339))
 	}
-	for _, c := range p.conditions {
-		if value := fields.Get(c.field); !c.allows(value) {
-			return refuse("AccessDenied", "%s is %.200q, but the policy says %s %q", c.field, value, c.operator, c.value)
+
+	for _, condition := range p.conditions {
+		value := fields.Get(condition.field)
+		if !condition.allows(value) {
+			return refuse("AccessDenied", "%s is %.200q, but the policy says %s %q",
+				condition.field, value, condition.operator, condition.value)
 		}
 	}
+
 	for name := range fields {
 		hasCondition := slices.ContainsFunc(p.conditions, func(c fieldCondition) bool { return c.field == name })
-		if !hasCondition && !has(needNoCondition, name) {
+		if !hasCondition && !listHas(needNoCondition, name) {
 			return refuse("AccessDenied", "the policy has no condition for the field %.80s", name)
 		}
 	}
@@ -50,63 +59,115 @@ func (c fieldCondition) allows(value string) bool {
 	if c.operator == "eq" {
 		return value == c.value
 	}
-	values := []string{value}
-	if c.field == "Content-Type" { // of "image/png, text/html", a browser takes the last
-		values = strings.Split(strings.ReplaceAll(value, ", ", ","), ",")
+	if c.field != "Content-Type" {
+		return strings.HasPrefix(value, c.value)
 	}
-	return !slices.ContainsFunc(values, func(v string) bool { return !strings.HasPrefix(v, c.value) })
+
+	// Every type in a list must match: given "image/png, text/html", a browser takes the last.
+	contentTypes := strings.ReplaceAll(value, ", ", ",")
+	for contentType := range strings.SplitSeq(contentTypes, ",") {
+		if !strings.HasPrefix(contentType, c.value) {
+			return false
+		}
+	}
+	return true
 }
 
 // parseFormPolicy reads JSON in base64, such as
 //
 //	{"expiration": "2026-12-24T12:00:00Z", "conditions": [{"bucket": "photos"}, ["starts-with", "$key", "alice/"]]}
-func parseFormPolicy(encoded string) (p formPolicy, err error) {
-	var elements map[string]json.RawMessage // a struct would accept any case
-	var conditions []any
+func parseFormPolicy(encoded string) (formPolicy, error) {
 	text, err := base64.StdEncoding.DecodeString(encoded)
-	err = cmp.Or(err, json.Unmarshal(text, &elements))
-	err = cmp.Or(err, json.Unmarshal(elements["expiration"], &p.expires))
-	if cmp.Or(err, json.Unmarshal(elements["conditions"], &conditions)) != nil || len(elements) != 2 {
-		return p, refuse("InvalidPolicyDocument", "the policy must be JSON in base64, with expiration and conditions")
+	if err != nil {
+		return formPolicy{}, errMalformedFormPolicy()
 	}
-	p.maxSize = maxPut
-	for _, c := range conditions {
-		if !p.add(c) {
-			return p, refuse("InvalidPolicyDocument", "%.200s is not a condition: use eq, starts-with or content-length-range",
-				fmt.Sprint(c))
+
+	var elements map[string]json.RawMessage // a struct would also accept names in upper case
+	if err := json.Unmarshal(text, &elements); err != nil {
+		return formPolicy{}, errMalformedFormPolicy()
+	}
+	if len(elements) != 2 { // expiration and conditions
+		return formPolicy{}, errMalformedFormPolicy()
+	}
+
+	parsed := formPolicy{maxSize: maxPutSize}
+	if err := json.Unmarshal(elements["expiration"], &parsed.expires); err != nil {
+		return formPolicy{}, errMalformedFormPolicy()
+	}
+
+	var conditions []any
+	if err := json.Unmarshal(elements["conditions"], &conditions); err != nil {
+		return formPolicy{}, errMalformedFormPolicy()
+	}
+	for _, condition := range conditions {
+		if ok := parsed.addCondition(condition); !ok {
+			return formPolicy{}, refuse("InvalidPolicyDocument",
+				"%.200s is not a condition: use eq, starts-with or content-length-range", fmt.Sprint(condition))
 		}
 	}
-	return p, nil
+	return parsed, nil
 }
 
-// add adds a condition such as {"acl": "private"} or ["eq", "$acl", "private"], and reports whether it is valid.
-func (p *formPolicy) add(condition any) bool {
-	if exact, is := condition.(map[string]any); is && len(exact) == 1 {
-		for field, value := range exact {
+func errMalformedFormPolicy() error {
+	return refuse("InvalidPolicyDocument", "the policy must be JSON in base64, with expiration and conditions")
+}
+
+// addCondition adds a condition such as ["eq", "$acl", "private"], and reports whether it is valid.
+func (p *formPolicy) addCondition(condition any) bool {
+	// {"acl": "private"} is a short form of the same.
+	if short, ok := condition.(map[string]any); ok && len(short) == 1 {
+		for field, value := range short {
 			condition = []any{"eq", "$" + field, value}
 		}
 	}
-	words, _ := condition.([]any)
-	if len(words) != 3 {
+
+	words, ok := condition.([]any)
+	if !ok || len(words) != 3 {
 		return false
 	}
-	switch operator := strings.ToLower(asText(words[0])); operator {
+
+	operator := strings.ToLower(asText(words[0]))
+	switch operator {
 	case "eq", "starts-with":
-		field, isField := strings.CutPrefix(asText(words[1]), "$")
-		p.conditions = append(p.conditions, fieldCondition{operator, http.CanonicalHeaderKey(field), asText(words[2])})
-		return isField
+		return p.addFieldCondition(operator, asText(words[1]), asText(words[2]))
 	case "content-length-range":
-		least, err := strconv.ParseUint(asText(words[1]), 10, 63)
-		most, err2 := strconv.ParseUint(asText(words[2]), 10, 63)
-		p.minSize, p.maxSize = max(p.minSize, int64(least)), min(p.maxSize, int64(most))
-		return err == nil && err2 == nil
+		return p.addSizeRange(asText(words[1]), asText(words[2]))
 	}
 	return false
 }
 
+// addFieldCondition adds a condition for a variable such as "$acl", and reports whether it is
+// valid.
+func (p *formPolicy) addFieldCondition(operator, variable, value string) bool {
+	field, ok := strings.CutPrefix(variable, "$")
+	if !ok {
+		return false
+	}
+
+	condition := fieldCondition{operator: operator, field: http.CanonicalHeaderKey(field), value: value}
+	p.conditions = append(p.conditions, condition)
+	return true
+}
+
+// addSizeRange narrows the sizes that the file may have, and reports whether both limits are valid.
+func (p *formPolicy) addSizeRange(minText, maxText string) bool {
+	minSize, err := strconv.ParseUint(minText, 10, 63) // 63 bits fit into an int64
+	if err != nil {
+		return false
+	}
+	maxSize, err := strconv.ParseUint(maxText, 10, 63)
+	if err != nil {
+		return false
+	}
+
+	p.minSize = max(p.minSize, int64(minSize))
+	p.maxSize = min(p.maxSize, int64(maxSize))
+	return true
+}
+
 // asText formats a JSON value. Some SDKs quote numbers, and others don't.
 func asText(value any) string {
-	if number, is := value.(float64); is {
+	if number, ok := value.(float64); ok {
 		return strconv.FormatFloat(number, 'f', -1, 64)
 	}
 	return fmt.Sprint(value)

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"encoding/xml"
 	"errors"
 	"io"
@@ -17,17 +16,28 @@ import (
 	"gostore/common/httpd"
 )
 
-// form is an upload from an HTML form. A browser has no secret, so an application signs a policy for it, which says
-// what the form may contain. The fields stand for the headers of a PUT, and the file for its body.
+// form is an upload from an HTML form. A browser has no secret, so an application signs a policy
+// for it, which says what the form may contain. The fields stand for the headers of a PUT, and the
+// file for its body.
 // https://docs.aws.amazon.com/AmazonS3/latest/API/RESTObjectPOST.html
 type form struct {
-	formPolicy
+	policy formPolicy
 	fields http.Header
-	body   io.LimitedReader // no limit inside the file
-	parts  *multipart.Reader
-	file   *multipart.Part
-	size   int64        // bytes read from file
-	end    func() error // calls skipRest once
+
+	body  io.LimitedReader  // limits what comes before and after the file, but not the file
+	parts *multipart.Reader // reads body
+
+	file         *multipart.Part
+	fileSize     int64 // bytes read so far
+	skipRestOnce func() error
+}
+
+type postObjectResult struct {
+	XMLName  xml.Name `xml:"PostResponse"`
+	Location string
+	Bucket   string
+	Key      string
+	ETag     string
 }
 
 // postObject stores the file like a PUT, and responds as the form asks.
@@ -35,52 +45,83 @@ func (s *Service) postObject(w http.ResponseWriter, r *request) error {
 	if err := s.putObject(w, r); err != nil {
 		return err
 	}
-	tag := w.Header().Get("ETag")
-	w.Header().Set("Location", r.location())
-	to, err := url.Parse(cmp.Or(r.Header.Get("success_action_redirect"), r.Header.Get("redirect")))
-	switch status := r.Header.Get("success_action_status"); {
-	case err == nil && to.IsAbs():
-		result := "bucket=" + r.bucket + "&key=" + url.QueryEscape(r.key) + "&etag=" + url.QueryEscape(tag)
-		to.RawQuery = strings.TrimPrefix(to.RawQuery+"&"+result, "&")
-		http.Redirect(w, r.Request, to.String(), http.StatusSeeOther)
-	case status == "201":
+	objectETag := w.Header().Get("ETag")
+	w.Header().Set("Location", r.objectURL())
+
+	if target := r.redirectURL(objectETag); target != "" {
+		http.Redirect(w, r.Request, target, http.StatusSeeOther)
+		return nil
+	}
+
+	switch r.Header.Get("success_action_status") {
+	case "200":
+		return nil
+	case "201":
 		w.Header().Set("Content-Type", "application/xml")
 		w.WriteHeader(http.StatusCreated)
-		return send(w, struct {
-			XMLName                     xml.Name `xml:"PostResponse"`
-			Location, Bucket, Key, ETag string
-		}{Location: r.location(), Bucket: r.bucket, Key: r.key, ETag: tag})
-	case status != "200":
+		return sendXML(w, postObjectResult{Location: r.objectURL(), Bucket: r.bucket, Key: r.key, ETag: objectETag})
+	default:
 		w.WriteHeader(http.StatusNoContent)
+		return nil
 	}
-	return nil
 }
 
-// maxFields is the size in bytes of all that comes before the file, and again of all that comes after it.
-const maxFields = 20 << 10
+// redirectURL returns the page that the form wants the browser to show next, with the result of the
+// upload in its query. It returns "" if the form names no valid, absolute URL.
+func (r *request) redirectURL(objectETag string) string {
+	text := r.Header.Get("success_action_redirect")
+	if text == "" {
+		text = r.Header.Get("redirect")
+	}
+	target, err := url.Parse(text)
+	if err != nil || !target.IsAbs() {
+		return ""
+	}
+
+	result := "bucket=" + r.bucket + "&key=" + url.QueryEscape(r.key) + "&etag=" + url.QueryEscape(objectETag)
+	target.RawQuery = strings.TrimPrefix(target.RawQuery+"&"+result, "&")
+	return target.String()
+}
+
+// maxFieldsSize limits the bytes before the file, and again those after it.
+const maxFieldsSize = 20 << 10
 
 func (r *request) isForm() bool {
 	isMultipart := strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), "multipart/form-data")
-	return isMultipart && r.Method == http.MethodPost && r.bucket != "" && r.key == "" && len(r.query) == 0
+	namesOnlyBucket := r.bucket != "" && r.key == "" && len(r.query) == 0
+	return r.Method == http.MethodPost && isMultipart && namesOnlyBucket
 }
 
-// readForm reads the fields before the file. It checks no signature yet.
-func (r *request) readForm(w http.ResponseWriter) (err error) {
-	f := &form{fields: http.Header{}, body: io.LimitedReader{R: httpd.NewBody(w, r.Request), N: maxFields}}
-	r.Request, r.form = r.Clone(r.Context()), f
-	r.Body = io.NopCloser(&f.body)
-	if f.parts, err = r.MultipartReader(); err == nil {
-		err = f.readFields()
+// readForm reads the fields before the file, and sets r.form. It checks no signature yet.
+func (r *request) readForm(w http.ResponseWriter) error {
+	r.form = &form{
+		fields: http.Header{},
+		body:   io.LimitedReader{R: httpd.NewBody(w, r.Request), N: maxFieldsSize},
 	}
+	r.Request = r.Clone(r.Context()) // a handler must not change the original
+	r.Body = io.NopCloser(&r.form.body)
+
+	parts, err := r.MultipartReader()
 	if err != nil {
 		return errMalformedForm(err)
 	}
-	if f.fields.Get("Policy") == "" {
+	r.form.parts = parts
+	if err := r.form.readFields(); err != nil {
+		return errMalformedForm(err)
+	}
+
+	encodedPolicy := r.form.fields.Get("Policy")
+	if encodedPolicy == "" {
 		return refuse("AccessDenied", "the form has no signed policy")
 	}
-	f.body.N, f.end = math.MaxInt64, sync.OnceValue(f.skipRest)
-	f.formPolicy, err = parseFormPolicy(f.fields.Get("Policy"))
-	return err
+	r.form.policy, err = parseFormPolicy(encodedPolicy)
+	if err != nil {
+		return err
+	}
+
+	r.form.body.N = math.MaxInt64 // the file comes next, and the policy limits its size
+	r.form.skipRestOnce = sync.OnceValue(r.form.skipRest)
+	return nil
 }
 
 // readFields reads fields until it finds a file. It returns io.EOF if there is none.
@@ -90,102 +131,162 @@ func (f *form) readFields() error {
 		if err != nil {
 			return err
 		}
-		if strings.EqualFold(part.FormName(), "file") {
+
+		name := part.FormName()
+		if strings.EqualFold(name, "file") {
 			f.file = part
 			return nil
 		}
+
 		value, err := io.ReadAll(part)
 		if err != nil {
 			return err
 		}
-		if name := part.FormName(); !strings.HasPrefix(strings.ToLower(name), "x-ignore-") {
+		if !strings.HasPrefix(strings.ToLower(name), "x-ignore-") {
 			f.fields.Add(name, string(value))
 		}
 	}
 }
 
+// errMalformedForm returns the error for a client whose form could not be read.
 func errMalformedForm(err error) error {
-	if errors.As(err, new(*httpd.Error)) { // the client has stalled or left
+	if _, ok := errors.AsType[*httpd.Error](err); ok { // the client has timed out or left
 		return err
 	}
 	return refuse("MalformedPOSTRequest", "the body must be multipart/form-data with one field file, "+
-		"and at most %d bytes before it: %.200v", maxFields, err)
+		"and at most %d bytes before it: %.200v", maxFieldsSize, err)
 }
 
-// adoptFields checks the fields against the signed policy, and turns them into the key and the headers of the request.
-// Nobody has signed the real headers.
-func (r *request) adoptFields() error {
-	f, header := r.form, http.Header{"X-Forwarded-Proto": r.Header["X-Forwarded-Proto"]}
+// adoptFormFields checks the fields against the signed policy, and turns them into the key and the
+// headers of the request. It drops the real headers, because they are not signed.
+func (r *request) adoptFormFields() error {
+	if err := r.form.expandFilename(); err != nil {
+		return err
+	}
+
+	fields := r.form.fields
+	header := http.Header{"X-Forwarded-Proto": r.Header["X-Forwarded-Proto"]}
+	if err := copyFields(header, fields); err != nil {
+		return err
+	}
+
+	r.key = fields.Get("Key")
+	if r.key == "" {
+		return refuse("InvalidArgument", "the form has no field key before its file")
+	}
+	if err := checkKey(r.key); err != nil {
+		return err
+	}
+
+	fields.Set("Bucket", r.bucket) // the policy must allow the bucket in the URL
+	if err := r.form.policy.checkFields(fields, r.began); err != nil {
+		return err
+	}
+
+	if acl := fields["Acl"]; acl != nil {
+		header["X-Amz-Acl"] = acl
+	}
+	r.Header = header
+	r.URL.Path = strings.TrimSuffix(r.URL.Path, "/") + "/" + r.key
+	return setTaggingHeader(header, fields.Get("Tagging"))
+}
+
+// expandFilename replaces ${filename} in all fields by the name of the uploaded file.
+func (f *form) expandFilename() error {
 	filename := f.file.FileName()
-	filename = filename[strings.LastIndexByte(filename, '\\')+1:] // some clients send a path of Windows
+	if i := strings.LastIndexByte(filename, '\\'); i >= 0 { // some clients send a Windows path
+		filename = filename[i+1:]
+	}
 	if err := checkKey(filename); err != nil {
 		return err
 	}
-	for name, values := range f.fields {
+
+	for _, values := range f.fields {
 		values[0] = strings.ReplaceAll(values[0], "${filename}", filename)
-		isHeader := values[0] != "" && !has(notHeaders, name) // a browser also sends empty fields
-		isValid := fieldName.MatchString(name) && !strings.ContainsFunc(values[0], objects.IsControl)
-		if len(values) > 1 || isHeader && !isValid {
+	}
+	return nil
+}
+
+// copyFields copies the fields of a form that stand for headers to header.
+func copyFields(header, fields http.Header) error {
+	for name, values := range fields {
+		isRepeated := len(values) > 1
+		isHeader := values[0] != "" && !listHas(nonHeaderFields, name) // a browser also sends empty fields
+		isValid := validFieldName.MatchString(name) && !strings.ContainsFunc(values[0], objects.IsControl)
+		if isRepeated || (isHeader && !isValid) {
 			return refuse("InvalidArgument", "the field %.80q is repeated, or is not a valid header", name)
 		}
+
 		if isHeader {
 			header[name] = values
 		}
 	}
-	if r.key = f.fields.Get("Key"); r.key == "" {
-		return refuse("InvalidArgument", "the form has no field key before its file")
-	}
-	f.fields.Set("Bucket", r.bucket)
-	if err := cmp.Or(checkKey(r.key), f.check(f.fields, r.began)); err != nil {
-		return err
-	}
-	if acl := f.fields["Acl"]; acl != nil {
-		header["X-Amz-Acl"] = acl
-	}
-	r.Header, r.URL.Path = header, strings.TrimSuffix(r.URL.Path, "/")+"/"+r.key
-	return adoptTags(header, f.fields.Get("Tagging"))
+	return nil
 }
 
-// notHeaders are the fields that do not become headers. A file has no framing.
-const notHeaders = "Policy Tagging X-Amz-Content-Sha256"
+// nonHeaderFields do not become headers. X-Amz-Content-Sha256 could announce a body in chunks, but
+// the file of a form never has any.
+const nonHeaderFields = "Policy Tagging X-Amz-Content-Sha256"
 
-var fieldName = regexp.MustCompile(`^[\w.-]+$`)
+var validFieldName = regexp.MustCompile(`^[\w.-]+$`)
 
-// adoptTags converts tags in XML, if there are any, to a header.
-func adoptTags(header http.Header, text string) error {
-	var tags tagBody
-	if text == "" {
+// setTaggingHeader converts tags in XML, if there are any, to the header that a PUT would have.
+func setTaggingHeader(header http.Header, tagsXML string) error {
+	if tagsXML == "" {
 		return nil
 	}
-	if err := xml.Unmarshal([]byte(text), &tags); err != nil || tags.TagSet == nil {
+
+	var body tagBody
+	err := xml.Unmarshal([]byte(tagsXML), &body)
+	if err != nil || body.TagSet == nil {
 		return refuse("MalformedXML", "the field tagging is not XML with a TagSet")
 	}
-	header.Set(taggingHeader, formatTags(tags.TagSet.Tag))
-	return cmp.Or(tags.check(), tags.TagSet.check())
+	if err := body.refuseUnknown(); err != nil {
+		return err
+	}
+	if err := body.TagSet.refuseUnknown(); err != nil {
+		return err
+	}
+
+	header.Set(taggingHeader, formatTags(body.TagSet.Tags))
+	return nil
 }
 
-// Read reads the file. It returns io.EOF only if the policy allows its size, and the form is complete.
+// Read reads the file. It returns io.EOF only if the policy allows its size, and the form is
+// complete.
 func (f *form) Read(p []byte) (int, error) {
 	n, err := f.file.Read(p)
-	switch f.size += int64(n); {
-	case f.size > f.maxSize:
-		return 0, refuse("EntityTooLarge", "the policy allows a file of at most %d bytes", f.maxSize)
-	case err == nil:
-		return n, nil
-	case !errors.Is(err, io.EOF):
-		return 0, errMalformedForm(err)
-	case f.size < f.minSize:
-		return 0, refuse("EntityTooSmall", "the policy needs a file of at least %d bytes", f.minSize)
+	f.fileSize += int64(n)
+	if f.fileSize > f.policy.maxSize {
+		return 0, refuse("EntityTooLarge", "the policy allows a file of at most %d bytes", f.policy.maxSize)
 	}
-	return n, f.end()
+	if err == nil {
+		return n, nil
+	}
+	if !errors.Is(err, io.EOF) {
+		return 0, errMalformedForm(err)
+	}
+
+	if f.fileSize < f.policy.minSize {
+		return 0, refuse("EntityTooSmall", "the policy needs a file of at least %d bytes", f.policy.minSize)
+	}
+	if err := f.skipRestOnce(); err != nil {
+		return n, err
+	}
+	return n, io.EOF
 }
 
-// skipRest ignores the fields after the file, as S3 does. It returns io.EOF unless there is another file.
+// skipRest ignores the fields after the file, as S3 does. Another file is an error.
 func (f *form) skipRest() error {
+	f.body.N = maxFieldsSize
 	rest := form{fields: http.Header{}, parts: f.parts}
-	f.body.N = maxFields
-	if err := rest.readFields(); err != io.EOF { //nolint:errorlint // a wrapped io.EOF means that the form is cut off
-		return errMalformedForm(cmp.Or(err, errors.New("there is a second file")))
+
+	err := rest.readFields()
+	if err == io.EOF { //nolint:errorlint // a wrapped io.EOF means that the form is cut off
+		return nil
 	}
-	return io.EOF
+	if err != nil {
+		return errMalformedForm(err)
+	}
+	return errMalformedForm(errors.New("there is a second file"))
 }

@@ -11,14 +11,30 @@ import (
 	"gostore/chapter12/es"
 )
 
-type version struct {
+type listVersionsResult struct {
+	XMLName             xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListVersionsResult"`
+	Name                string
+	Prefix              string
+	KeyMarker           string
+	VersionIdMarker     string
+	NextKeyMarker       string `xml:",omitempty"`
+	NextVersionIdMarker string `xml:",omitempty"`
+	Delimiter           string `xml:",omitempty"`
+	EncodingType        string `xml:",omitempty"`
+	MaxKeys             int
+	IsTruncated         bool
+	Versions            []any // listedVersion and listedDeleteMarker, mixed
+	CommonPrefixes      []listedFolder
+}
+
+type listedVersion struct {
 	XMLName   xml.Name
 	VersionId string
 	IsLatest  bool
-	content
+	listedObject
 }
 
-type marker struct {
+type listedDeleteMarker struct {
 	XMLName      xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ DeleteMarker"`
 	Key          string
 	VersionId    string
@@ -27,84 +43,94 @@ type marker struct {
 	Owner        *owner
 }
 
-// version returns the XML element for a version or a delete marker in a list.
-func (r *request) version(l listing, e buckets.Entry) any {
-	if buckets.IsMarker(e.Metadata) {
-		return marker{
-			Key: l.encodeKey(e.Key(r.bucket)), VersionId: buckets.IDOf(e.Metadata), IsLatest: e.IsLatest, Owner: r.owner(),
-			LastModified: buckets.Modified(e.Metadata).Format(timeFormat),
-		}
-	}
-	c := r.content(l, e)
-	c.Owner = r.owner()
-	name := xml.Name{Space: namespace, Local: "Version"}
-	return version{XMLName: name, VersionId: buckets.IDOf(e.Metadata), IsLatest: e.IsLatest, content: c}
-}
-
+// listVersions sends a page of a bucket's versions, delete markers and folders.
 func (s *Service) listVersions(w http.ResponseWriter, r *request) error {
-	var result struct {
-		XMLName             xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListVersionsResult"`
-		Name                string
-		Prefix              string
-		KeyMarker           string
-		VersionIdMarker     string
-		NextKeyMarker       string `xml:",omitempty"`
-		NextVersionIdMarker string `xml:",omitempty"`
-		Delimiter           string `xml:",omitempty"`
-		EncodingType        string `xml:",omitempty"`
-		MaxKeys             int
-		IsTruncated         bool
-		Versions            []any
-		CommonPrefixes      []folder
-	}
-	l, err := r.listing("max-keys")
+	listing, err := r.parseListing("max-keys")
 	if err != nil {
 		return err
 	}
-	keyMarker, idMarker := r.query.Get("key-marker"), r.query.Get("version-id-marker")
-	start := l.start(keyMarker)
+
+	keyMarker := r.query.Get("key-marker")
+	idMarker := r.query.Get("version-id-marker")
+	start := listing.start(keyMarker)
 	if idMarker != "" {
-		if start.Version, err = s.markerNumber(r, keyMarker, idMarker); err != nil {
+		start.Version, err = s.markerNumber(r, keyMarker, idMarker)
+		if err != nil {
 			return err
 		}
 	}
-	if err := s.buckets.RefreshListings(r.Context()); err != nil {
-		return err
-	}
-	items, more, err := s.list(r.Context(), l, start, true)
+
+	items, more, err := s.listPage(r.Context(), listing, start)
 	if err != nil {
 		return err
 	}
-	result.Name, result.Prefix, result.Delimiter = r.bucket, l.encodeKey(l.prefix), l.encodeKey(l.delimiter)
-	result.KeyMarker, result.VersionIdMarker = l.encodeKey(keyMarker), idMarker
-	result.EncodingType, result.MaxKeys, result.IsTruncated = r.query.Get("encoding-type"), l.limit, more
-	for _, i := range items {
-		result.NextKeyMarker, result.NextVersionIdMarker = l.encodeKey(i.folder), ""
-		if i.folder != "" {
-			result.CommonPrefixes = append(result.CommonPrefixes, folder{l.encodeKey(i.folder)})
-			continue
+
+	result := listVersionsResult{
+		Name:            r.bucket,
+		Prefix:          listing.encodeKey(listing.prefix),
+		KeyMarker:       listing.encodeKey(keyMarker),
+		VersionIdMarker: idMarker,
+		Delimiter:       listing.encodeKey(listing.delimiter),
+		EncodingType:    r.query.Get("encoding-type"),
+		MaxKeys:         listing.limit,
+		IsTruncated:     more,
+		CommonPrefixes:  listing.foldersIn(items),
+	}
+	for _, item := range items {
+		if !item.isFolder() {
+			result.Versions = append(result.Versions, r.versionElement(listing, item.Entry))
 		}
-		result.Versions = append(result.Versions, r.version(l, i.Entry))
-		result.NextKeyMarker, result.NextVersionIdMarker = l.encodeKey(i.Key(r.bucket)), strconv.FormatInt(i.Version, 10)
 	}
-	if !more {
-		result.NextKeyMarker, result.NextVersionIdMarker = "", ""
+
+	if more {
+		last := items[len(items)-1]
+		result.NextKeyMarker = listing.encodeKey(last.keyOrFolder(r.bucket))
+		if !last.isFolder() {
+			result.NextVersionIdMarker = strconv.FormatInt(last.Version, 10)
+		}
 	}
-	return send(w, result)
+	return sendXML(w, result)
 }
 
-// markerNumber returns the number of the version after which a list continues. That version may have been deleted since
-// the last page, so our markers are numbers, even for the version "null". If a client sends "null" and there is no such
-// version, the list repeats the key rather than skip a part of it.
+// versionElement returns the XML element for a version or a delete marker in a list.
+func (r *request) versionElement(listing listing, entry buckets.Entry) any {
+	if buckets.IsMarker(entry.Metadata) {
+		return listedDeleteMarker{
+			Key:          listing.encodeKey(entry.Key(r.bucket)),
+			VersionId:    buckets.IDOf(entry.Metadata),
+			IsLatest:     entry.IsLatest,
+			LastModified: buckets.Modified(entry.Metadata).Format(timeFormat),
+			Owner:        r.bucketOwner(),
+		}
+	}
+
+	object := newListedObject(listing, entry)
+	object.Owner = r.bucketOwner()
+	return listedVersion{
+		XMLName:      xml.Name{Space: namespace, Local: "Version"},
+		VersionId:    buckets.IDOf(entry.Metadata),
+		IsLatest:     entry.IsLatest,
+		listedObject: object,
+	}
+}
+
+// markerNumber returns the number of the version after which a list continues. That version may
+// have been deleted since the last page, so our markers are numbers, even for the version "null".
+// If a client sends "null" and there is no such version, the list repeats the key rather than skip
+// a part of it.
 func (s *Service) markerNumber(r *request, key, id string) (int64, error) {
 	if id == buckets.NullID {
-		m, err := s.buckets.NullVersion(r.Context(), r.bucket+"/"+key)
+		version, err := s.buckets.NullVersion(r.Context(), r.bucket+"/"+key)
 		if errors.Is(err, es.ErrNotFound) {
 			return math.MaxInt64, nil
 		}
-		return m.Version, err
+		if err != nil {
+			return 0, err
+		}
+		return version.Version, nil
 	}
-	number, err := strconv.ParseUint(id, 10, 63)
+
+	number, err := strconv.ParseUint(id, 10, 63) // 63 bits fit into an int64
 	if err != nil {
 		return 0, refuse("InvalidArgument", "version-id-marker=%.80q is not the ID of a version", id)
 	}

@@ -19,202 +19,311 @@ import (
 
 const (
 	maxParts    = 10_000
-	minPart     = 5 << 20 // bytes, except for the last one
-	partsHeader = "X-Amz-Mp-Parts"
-	idHeader    = "X-Amz-Mp-Id" // of the upload that has added a version
+	minPartSize = 5 << 20 // bytes; the last part may be smaller
 )
 
+// Headers of a version that a multipart upload has added.
+const (
+	partSizesHeader = "X-Amz-Mp-Parts"
+	uploadIDHeader  = "X-Amz-Mp-Id"
+)
+
+func (r *request) uploadID() string { return r.query.Get("uploadId") }
+
+// uploadName returns the name of the hidden object that stands for an upload to the request's key.
 func (r *request) uploadName(id string) string {
 	return buckets.UploadsOf(r.bucket, r.settings) + "/" + r.key + buckets.IDSeparator + id
 }
 
+type createUploadResult struct {
+	XMLName  xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ InitiateMultipartUploadResult"`
+	Bucket   string
+	Key      string
+	UploadId string
+}
+
+// createUpload begins a multipart upload. It stores the headers of the future object in a hidden
+// object without content.
 func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
-	m, err := r.parseMetadata()
+	upload, err := r.parseMetadata()
 	if err != nil {
 		return err
 	}
-	algorithm, kind, err := uploadChecksum(r.Header)
+
+	algorithm, checksumType, err := parseChecksumChoice(r.Header)
 	if err != nil {
 		return err
 	}
 	if algorithm != "" {
-		m.Headers["X-Amz-Checksum-Algorithm"], m.Headers[checksumTypeHeader] = algorithm, kind
+		upload.Headers["X-Amz-Checksum-Algorithm"] = algorithm
+		upload.Headers[checksumTypeHeader] = checksumType
 		w.Header().Set("X-Amz-Checksum-Algorithm", algorithm)
-		w.Header().Set(checksumTypeHeader, kind)
+		w.Header().Set(checksumTypeHeader, checksumType)
 	}
-	if _, err := s.Leases.Check(r.Context(), m.Name, s.condition(r)); err != nil {
+
+	if _, err := s.Leases.Check(r.Context(), r.objectName(), r.writeCondition()); err != nil {
 		return err
 	}
-	for name := range r.Header {
-		if strings.HasPrefix(name, "If-") { // minio-go sends the condition only now, so assemble needs it
-			m.Headers[name] = strings.Join(r.Header[name], ",")
+
+	// minio-go sends its condition only now, but it must also hold when the upload is completed.
+	for name, values := range r.Header {
+		if strings.HasPrefix(name, "If-") {
+			upload.Headers[name] = strings.Join(values, ",")
 		}
 	}
-	latest, err := s.Metadata.Latest(r.Context(), r.name())
+
+	id, err := s.newUploadID(r)
+	if err != nil {
+		return err
+	}
+	upload.Name = r.uploadName(id)
+	upload.Headers[buckets.VersionHeader] = buckets.NullID
+	upload.Headers[buckets.MarkerHeader] = "true" // or a version without content would be invisible
+	if _, err := s.Metadata.Add(r.Context(), upload); err != nil {
+		return err
+	}
+
+	return sendXML(w, createUploadResult{Bucket: r.bucket, Key: r.key, UploadId: id})
+}
+
+// newUploadID returns a unique ID. It begins with the time, so IDs sort by creation. It ends with a
+// dot and the object's current version number, so the search for the version that the upload has
+// added can stop there.
+func (s *Service) newUploadID(r *request) (string, error) {
+	latest, err := s.Metadata.Latest(r.Context(), r.objectName())
 	if err != nil && !errors.Is(err, es.ErrNotFound) {
-		return err
+		return "", err
 	}
-	// IDs sort by the time of creation. The version number at the end is for result.
-	id := fmt.Sprintf("%016x%s.%d", time.Now().UnixNano(), strings.ToLower(rand.Text()), latest.Version)
-	m.Name = r.uploadName(id)
-	m.Headers[buckets.VersionHeader], m.Headers[buckets.MarkerHeader] = buckets.NullID, "true"
-	if _, err := s.Metadata.Add(r.Context(), m); err != nil {
-		return err
-	}
-	return send(w, struct {
-		XMLName               xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ InitiateMultipartUploadResult"`
-		Bucket, Key, UploadId string
-	}{Bucket: r.bucket, Key: r.key, UploadId: id})
+
+	random := strings.ToLower(rand.Text())
+	return fmt.Sprintf("%016x%s.%d", time.Now().UnixNano(), random, latest.Version), nil
 }
 
-// upload returns the upload with the request's uploadId.
-func (s *Service) upload(r *request) (m es.Metadata, id string, err error) {
-	id = r.query.Get("uploadId")
-	m, err = s.buckets.Newest(r.Context(), r.uploadName(id))
+// findUpload returns the upload with the request's uploadId.
+func (s *Service) findUpload(r *request) (es.Metadata, error) {
+	id := r.uploadID()
+	upload, err := s.buckets.Newest(r.Context(), r.uploadName(id))
 	if errors.Is(err, es.ErrNotFound) || id == "" {
-		err = refuse("NoSuchUpload", "there is no such upload: it may have been completed or aborted")
+		return es.Metadata{}, refuse("NoSuchUpload", "there is no such upload: it may have been completed or aborted")
 	}
-	return m, id, err
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	return upload, nil
 }
 
+// uploadPart stores a part as a hidden object. Its bytes come from the body, or from another
+// object.
 func (s *Service) uploadPart(w http.ResponseWriter, r *request) error {
-	number, err := r.partNumber()
+	number, err := r.parsePartNumber()
 	if err != nil {
 		return err
 	}
-	upload, id, err := s.upload(r)
+
+	upload, err := s.findUpload(r)
 	if err != nil {
 		return err
 	}
+	if err := r.adoptAlgorithmOf(upload); err != nil {
+		return err
+	}
+
 	part := es.Metadata{
-		Name:    buckets.PartName(id, number),
+		Name:    buckets.PartName(r.uploadID(), number),
 		Headers: map[string]string{buckets.VersionHeader: buckets.NullID, "Last-Modified": buckets.Now()},
-	}
-	algorithm, _, err := checksumIn(r.Header)
-	if err != nil {
-		return err
-	}
-	wanted := upload.Headers["X-Amz-Checksum-Algorithm"]
-	if wanted != "" && algorithm != "" && !strings.EqualFold(wanted, algorithm) {
-		return refuse("InvalidRequest", "the checksum is %s, but the upload was created with %s", algorithm, wanted)
-	}
-	if wanted != "" {
-		r.Header.Set("X-Amz-Sdk-Checksum-Algorithm", wanted) // compute it even if the client does not send it
 	}
 	if r.isCopy() {
 		return s.copyPart(w, r, part)
 	}
-	if part, err = s.store(w, r, part, nil); err != nil {
+
+	part, err = s.storeRequestBody(w, r, part, nil)
+	if err != nil {
 		return err
 	}
+
 	w.Header().Set("ETag", etag(part))
-	setChecksumHeader(w, part)
+	setChecksumHeaders(w, part)
+	return nil
+}
+
+// adoptAlgorithmOf makes the request for a part use the checksum algorithm of its upload, so that
+// we compute the checksum even if the client sends none. It refuses any other algorithm.
+func (r *request) adoptAlgorithmOf(upload es.Metadata) error {
+	algorithm, _, err := parseChecksum(r.Header)
+	if err != nil {
+		return err
+	}
+
+	wanted := upload.Headers["X-Amz-Checksum-Algorithm"]
+	if wanted == "" {
+		return nil
+	}
+	if algorithm != "" && !strings.EqualFold(wanted, algorithm) {
+		return refuse("InvalidRequest", "the checksum is %s, but the upload was created with %s", algorithm, wanted)
+	}
+
+	r.Header.Set("X-Amz-Sdk-Checksum-Algorithm", wanted)
 	return nil
 }
 
 // copyPart stores a range of another object as a part.
 func (s *Service) copyPart(w http.ResponseWriter, r *request, part es.Metadata) error {
-	_, source, err := s.source(w, r)
+	sourceRequest, err := r.parseCopySource()
 	if err != nil {
 		return err
 	}
-	from, to := int64(0), source.Size
-	if text := r.Header.Get("X-Amz-Copy-Source-Range"); text != "" {
-		_, err := fmt.Sscanf(text, "bytes=%d-%d", &from, &to)
-		if err != nil || text != fmt.Sprintf("bytes=%d-%d", from, to) || from < 0 || from > to || to >= source.Size {
-			return refuse("InvalidArgument", "X-Amz-Copy-Source-Range must be bytes=FIRST-LAST of the %d bytes of the source",
-				source.Size)
-		}
-		to++
+	source, err := s.findSource(w, sourceRequest)
+	if err != nil {
+		return err
 	}
-	content, err := s.Objects.Read(r.Context(), source, from, to)
+
+	start, end, ok := parseCopyRange(r.Header.Get("X-Amz-Copy-Source-Range"), source.Size)
+	if !ok {
+		return refuse("InvalidArgument",
+			"X-Amz-Copy-Source-Range must be bytes=FIRST-LAST of the %d bytes of the source", source.Size)
+	}
+
+	content, err := s.Objects.Read(r.Context(), source, start, end)
 	if err != nil {
 		return err
 	}
 	defer content.Close() // never fails
-	b := &body{Payload: &signature.Payload{Reader: content, Size: to - from}, headers: part.Headers}
-	if err := b.begin(r.Header); err != nil {
+
+	body := &verifyingBody{
+		Payload:        &signature.Payload{Reader: content, Size: end - start},
+		versionHeaders: part.Headers,
+	}
+	if err := body.start(r.Header); err != nil {
 		return err
 	}
-	if part, err = s.storeBody(r, part, b, nil); err != nil {
+
+	part, err = s.storeBody(r, part, body, nil)
+	if err != nil {
 		return err
 	}
-	return send(w, copied("CopyPartResult", part))
+	return sendXML(w, newCopyResult("CopyPartResult", part))
 }
 
-// parts returns the stored parts of an upload, by number.
-func (s *Service) parts(ctx context.Context, id string) (map[int]es.Metadata, error) {
+// parseCopyRange parses "bytes=FIRST-LAST" for an object of this size. An empty text means the
+// whole object. end is the offset after the last byte.
+func parseCopyRange(text string, size int64) (start, end int64, ok bool) {
+	if text == "" {
+		return 0, size, true
+	}
+
+	var first, last int64
+	if _, err := fmt.Sscanf(text, "bytes=%d-%d", &first, &last); err != nil {
+		return 0, 0, false
+	}
+	if text != fmt.Sprintf("bytes=%d-%d", first, last) { // Sscanf ignores extra text
+		return 0, 0, false
+	}
+
+	isInside := 0 <= first && first <= last && last < size
+	if !isInside {
+		return 0, 0, false
+	}
+	return first, last + 1, true
+}
+
+// storedParts returns the parts of an upload, by number.
+func (s *Service) storedParts(ctx context.Context, uploadID string) (map[int]es.Metadata, error) {
 	if err := s.buckets.RefreshListings(ctx); err != nil {
 		return nil, err
 	}
+
 	parts := map[int]es.Metadata{}
-	prefix := buckets.PartsPrefix + id + "/"
-	for v, err := range s.buckets.Versions(ctx, prefix, &es.Position{}) {
+	prefix := buckets.PartsPrefix + uploadID + "/"
+	for entry, err := range s.buckets.Versions(ctx, prefix, &es.Position{}) {
 		if err != nil {
 			return nil, err
 		}
-		number, err := strconv.Atoi(strings.TrimPrefix(v.Name, prefix))
+
+		number, err := strconv.Atoi(strings.TrimPrefix(entry.Name, prefix))
 		if err != nil {
 			return nil, err
 		}
-		parts[number] = v.Metadata
+		parts[number] = entry.Metadata
 	}
 	return parts, nil
 }
 
 func (s *Service) abortUpload(w http.ResponseWriter, r *request) error {
-	upload, _, err := s.upload(r)
-	if err == nil {
-		err = s.buckets.EndUpload(r.Context(), upload.Name)
+	upload, err := s.findUpload(r)
+	if err != nil {
+		return err
 	}
-	return noContent(w, err)
+	if err := s.buckets.EndUpload(r.Context(), upload.Name); err != nil {
+		return err
+	}
+
+	w.WriteHeader(http.StatusNoContent)
+	return nil
 }
 
+type listPartsResult struct {
+	XMLName              xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListPartsResult"`
+	Bucket               string
+	Key                  string
+	UploadId             string
+	Initiator            *owner
+	Owner                *owner
+	StorageClass         string
+	PartNumberMarker     int
+	NextPartNumberMarker int
+	MaxParts             int
+	IsTruncated          bool
+	ChecksumAlgorithm    string       `xml:",omitempty"`
+	ChecksumType         string       `xml:",omitempty"`
+	Parts                []listedPart `xml:"Part"`
+}
+
+type listedPart struct {
+	PartNumber   int
+	LastModified string
+	ETag         string
+	Size         int64
+	checksum
+}
+
+// listParts sends a page of the parts that an upload has so far, sorted by number.
 func (s *Service) listParts(w http.ResponseWriter, r *request) error {
-	type part struct {
-		PartNumber         int
-		LastModified, ETag string
-		Size               int64
-		checksum
-	}
-	var result struct {
-		XMLName               xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListPartsResult"`
-		Bucket, Key, UploadId string
-		Initiator, Owner      *owner
-		StorageClass          string
-		PartNumberMarker      int
-		NextPartNumberMarker  int
-		MaxParts              int
-		IsTruncated           bool
-		ChecksumAlgorithm     string `xml:",omitempty"`
-		ChecksumType          string `xml:",omitempty"`
-		Parts                 []part `xml:"Part"`
-	}
-	limit, err := r.number("max-parts", maxKeys)
+	limit, err := r.numberUpTo("max-parts", maxKeys)
 	if err != nil {
 		return err
 	}
 	after := 0
 	if r.query.Has("part-number-marker") {
-		if after, err = r.number("part-number-marker", math.MaxInt32); err != nil {
+		after, err = r.numberUpTo("part-number-marker", math.MaxInt32)
+		if err != nil {
 			return err
 		}
 	}
-	upload, id, err := s.upload(r)
+
+	upload, err := s.findUpload(r)
 	if err != nil {
 		return err
 	}
-	stored, err := s.parts(r.Context(), id)
+	stored, err := s.storedParts(r.Context(), r.uploadID())
 	if err != nil {
 		return err
 	}
-	result.Bucket, result.Key, result.UploadId, result.StorageClass = r.bucket, r.key, id, "STANDARD"
-	result.Initiator, result.Owner = r.owner(), r.owner()
-	result.PartNumberMarker, result.MaxParts = after, limit
-	result.ChecksumAlgorithm = upload.Headers["X-Amz-Checksum-Algorithm"]
-	result.ChecksumType = upload.Headers[checksumTypeHeader]
+
+	result := listPartsResult{
+		Bucket:            r.bucket,
+		Key:               r.key,
+		UploadId:          r.uploadID(),
+		Initiator:         r.bucketOwner(),
+		Owner:             r.bucketOwner(),
+		StorageClass:      "STANDARD",
+		PartNumberMarker:  after,
+		MaxParts:          limit,
+		ChecksumAlgorithm: upload.Headers["X-Amz-Checksum-Algorithm"],
+		ChecksumType:      upload.Headers[checksumTypeHeader],
+	}
+
 	for number := after + 1; number <= maxParts; number++ {
-		m, found := stored[number]
+		part, found := stored[number]
 		if !found {
 			continue
 		}
@@ -222,73 +331,113 @@ func (s *Service) listParts(w http.ResponseWriter, r *request) error {
 			result.IsTruncated = true
 			break
 		}
+
 		result.NextPartNumberMarker = number
-		result.Parts = append(result.Parts,
-			part{number, buckets.Modified(m).Format(timeFormat), etag(m), m.Size, checksumOf(m)})
+		result.Parts = append(result.Parts, listedPart{
+			PartNumber:   number,
+			LastModified: buckets.Modified(part).Format(timeFormat),
+			ETag:         etag(part),
+			Size:         part.Size,
+			checksum:     checksumOf(part),
+		})
 	}
-	return send(w, result)
+	return sendXML(w, result)
 }
 
-func (s *Service) listUploads(w http.ResponseWriter, r *request) error {
-	type upload struct {
-		Key, UploadId, StorageClass, Initiated string
-		Initiator, Owner                       *owner
-		ChecksumAlgorithm                      string `xml:",omitempty"`
-		ChecksumType                           string `xml:",omitempty"`
-	}
-	var result struct {
-		XMLName                           xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListMultipartUploadsResult"`
-		Bucket                            string
-		KeyMarker, UploadIdMarker, Prefix string
+type listUploadsResult struct {
+	XMLName            xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListMultipartUploadsResult"`
+	Bucket             string
+	KeyMarker          string
+	UploadIdMarker     string
+	Prefix             string
+	NextKeyMarker      string `xml:",omitempty"`
+	NextUploadIdMarker string `xml:",omitempty"`
+	Delimiter          string `xml:",omitempty"`
+	EncodingType       string `xml:",omitempty"`
+	MaxUploads         int
+	IsTruncated        bool
+	Uploads            []listedUpload `xml:"Upload"`
+	CommonPrefixes     []listedFolder
+}
 
-		NextKeyMarker      string `xml:",omitempty"`
-		NextUploadIdMarker string `xml:",omitempty"`
-		Delimiter          string `xml:",omitempty"`
-		EncodingType       string `xml:",omitempty"`
-		MaxUploads         int
-		IsTruncated        bool
-		Uploads            []upload `xml:"Upload"`
-		CommonPrefixes     []folder
-	}
-	l, err := r.listing("max-uploads")
+type listedUpload struct {
+	Key               string
+	UploadId          string
+	StorageClass      string
+	Initiated         string
+	Initiator         *owner
+	Owner             *owner
+	ChecksumAlgorithm string `xml:",omitempty"`
+	ChecksumType      string `xml:",omitempty"`
+}
+
+// listUploads sends a page of the bucket's unfinished uploads.
+func (s *Service) listUploads(w http.ResponseWriter, r *request) error {
+	listing, err := r.parseListing("max-uploads")
 	if err != nil {
 		return err
 	}
-	l.bucket = buckets.UploadsOf(r.bucket, r.settings)
-	key, id := r.query.Get("key-marker"), r.query.Get("upload-id-marker")
-	start := l.start(key)
-	switch {
-	case key != "" && id != "":
-		start = l.after(key+buckets.IDSeparator+id, false)
-	case key != "" && start.Version == 0: // after all uploads of that key
-		start = l.after(key+buckets.IDSeparator, true)
-	}
-	if err := s.buckets.RefreshListings(r.Context()); err != nil {
-		return err
-	}
-	items, more, err := s.list(r.Context(), l, start, true)
+	listing.bucket = buckets.UploadsOf(r.bucket, r.settings) // uploads are objects in a hidden bucket
+
+	keyMarker := r.query.Get("key-marker")
+	idMarker := r.query.Get("upload-id-marker")
+	start := listing.startOfUploads(keyMarker, idMarker)
+
+	items, more, err := s.listPage(r.Context(), listing, start)
 	if err != nil {
 		return err
 	}
-	result.Bucket, result.Prefix, result.Delimiter = r.bucket, l.encodeKey(l.prefix), l.encodeKey(l.delimiter)
-	result.KeyMarker, result.UploadIdMarker = l.encodeKey(key), id
-	result.EncodingType, result.MaxUploads, result.IsTruncated = r.query.Get("encoding-type"), l.limit, more
-	for _, i := range items {
-		if i.folder != "" {
-			result.CommonPrefixes = append(result.CommonPrefixes, folder{l.encodeKey(i.folder)})
-			result.NextKeyMarker, result.NextUploadIdMarker = l.encodeKey(i.folder), ""
-			continue
+
+	result := listUploadsResult{
+		Bucket:         r.bucket,
+		KeyMarker:      listing.encodeKey(keyMarker),
+		UploadIdMarker: idMarker,
+		Prefix:         listing.encodeKey(listing.prefix),
+		Delimiter:      listing.encodeKey(listing.delimiter),
+		EncodingType:   r.query.Get("encoding-type"),
+		MaxUploads:     listing.limit,
+		IsTruncated:    more,
+		CommonPrefixes: listing.foldersIn(items),
+	}
+	for _, item := range items {
+		if !item.isFolder() {
+			result.Uploads = append(result.Uploads, r.newListedUpload(listing, item.Entry))
 		}
-		key, id, _ := strings.Cut(i.Key(l.bucket), buckets.IDSeparator)
-		result.Uploads = append(result.Uploads, upload{
-			Key: l.encodeKey(key), UploadId: id, StorageClass: "STANDARD", Initiator: r.owner(), Owner: r.owner(),
-			Initiated:         buckets.Modified(i.Metadata).Format(timeFormat),
-			ChecksumAlgorithm: i.Headers["X-Amz-Checksum-Algorithm"], ChecksumType: i.Headers[checksumTypeHeader],
-		})
-		result.NextKeyMarker, result.NextUploadIdMarker = l.encodeKey(key), id
 	}
-	if !more {
-		result.NextKeyMarker, result.NextUploadIdMarker = "", ""
+
+	if more {
+		last := items[len(items)-1]
+		key, id, _ := strings.Cut(last.keyOrFolder(listing.bucket), buckets.IDSeparator)
+		result.NextKeyMarker = listing.encodeKey(key)
+		result.NextUploadIdMarker = id
 	}
-	return send(w, result)
+	return sendXML(w, result)
+}
+
+// startOfUploads returns the position at which a page of uploads begins. An upload is stored under
+// its key, a separator and its ID.
+func (l listing) startOfUploads(keyMarker, idMarker string) es.Position {
+	switch {
+	case keyMarker == "":
+		return es.Position{}
+	case idMarker != "":
+		return l.afterKey(keyMarker + buckets.IDSeparator + idMarker)
+	case l.isFolder(keyMarker):
+		return l.afterFolder(keyMarker)
+	}
+	return l.afterFolder(keyMarker + buckets.IDSeparator) // after all uploads of that key
+}
+
+func (r *request) newListedUpload(listing listing, entry buckets.Entry) listedUpload {
+	key, id, _ := strings.Cut(entry.Key(listing.bucket), buckets.IDSeparator)
+	return listedUpload{
+		Key:               listing.encodeKey(key),
+		UploadId:          id,
+		StorageClass:      "STANDARD",
+		Initiated:         buckets.Modified(entry.Metadata).Format(timeFormat),
+		Initiator:         r.bucketOwner(),
+		Owner:             r.bucketOwner(),
+		ChecksumAlgorithm: entry.Headers["X-Amz-Checksum-Algorithm"],
+		ChecksumType:      entry.Headers[checksumTypeHeader],
+	}
 }
