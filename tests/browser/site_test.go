@@ -331,10 +331,10 @@ func (s *site) withoutScripts() {
 	s.clicks("#repair a")
 	s.arrives("zh/lesson5.html#repair")
 
-	const link = `pre [href$="#Blob.sum"]`
+	const link = `pre [href$="#Blob.blockChecksum"]`
 	x, y := s.reveal(link)
 	s.do(chromedp.MouseEvent("mouseMoved", x, y))
-	s.waits(tip(link) + `.includes("sum returns")`)
+	s.waits(tip(link) + `.includes("blockChecksum returns")`)
 
 	if get(s.tab, chromedp.Evaluate[bool](`document.querySelector("header button").checkVisibility()`)) {
 		s.clicks("header button")

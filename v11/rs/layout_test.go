@@ -8,34 +8,41 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// TestLayout compares the layout of some blobs with known numbers.
 func TestLayout(t *testing.T) {
-	for _, c := range []struct{ size, stripes, lastLen, lastBlock, shard int64 }{
-		{0, 0, 0, 0, 60},
-		{1, 1, 1, 1, 77},
-		{4096, 1, 4096, 4096, 4172},
-		{4097, 1, 4097, 4096, 4172},
-		{16384, 1, 16384, 4096, 4172},
-		{16385, 1, 16385, 4097, 4173},
-		{524287, 1, 524287, 131072, 131148},
-		{524288, 1, 524288, 131072, 131148},
-		{524289, 2, 1, 1, 131165},
-		{1 << 20, 2, 524288, 131072, 262236},
-		{10 << 30, 20480, 524288, 131072, 2684682300},
-		{math.MaxInt64, 1 << 44, 524287, 131072, 60 + 131088<<44},
-	} {
-		l := NewLayout(c.size)
-		require.Equal(t, c.size, l.Size())
-		require.Equal(t, c.stripes, l.Stripes(), c.size)
-		require.Equal(t, c.shard, l.MaxShardSize(), c.size)
-		if last := c.stripes - 1; last >= 0 {
-			require.EqualValues(t, c.lastLen, l.StripeLen(last), c.size)
-			require.EqualValues(t, c.lastBlock, l.MaxBlockLen(last), c.size)
+	tests := []struct{ size, stripes, lastStripeLen, lastBlockLen, shardSize int64 }{
+		{size: 0, stripes: 0, lastStripeLen: 0, lastBlockLen: 0, shardSize: 60},
+		{size: 1, stripes: 1, lastStripeLen: 1, lastBlockLen: 1, shardSize: 77},
+		{size: 4096, stripes: 1, lastStripeLen: 4096, lastBlockLen: 4096, shardSize: 4172},
+		{size: 4097, stripes: 1, lastStripeLen: 4097, lastBlockLen: 4096, shardSize: 4172},
+		{size: 16384, stripes: 1, lastStripeLen: 16384, lastBlockLen: 4096, shardSize: 4172},
+		{size: 16385, stripes: 1, lastStripeLen: 16385, lastBlockLen: 4097, shardSize: 4173},
+		{size: 524287, stripes: 1, lastStripeLen: 524287, lastBlockLen: 131072, shardSize: 131148},
+		{size: 524288, stripes: 1, lastStripeLen: 524288, lastBlockLen: 131072, shardSize: 131148},
+		{size: 524289, stripes: 2, lastStripeLen: 1, lastBlockLen: 1, shardSize: 131165},
+		{size: 1 << 20, stripes: 2, lastStripeLen: 524288, lastBlockLen: 131072, shardSize: 262236},
+		{size: 10 << 30, stripes: 20480, lastStripeLen: 524288, lastBlockLen: 131072, shardSize: 2684682300},
+		{size: math.MaxInt64, stripes: 1 << 44, lastStripeLen: 524287, lastBlockLen: 131072,
+			shardSize: 60 + 131088<<44},
+	}
+	for _, test := range tests {
+		layout := NewLayout(test.size)
+		require.Equal(t, test.size, layout.Size())
+		require.Equal(t, test.stripes, layout.Stripes(), "stripes of %d bytes", test.size)
+		require.Equal(t, test.shardSize, layout.MaxShardSize(), "shard size of %d bytes", test.size)
+
+		if test.stripes > 0 {
+			last := test.stripes - 1
+			require.EqualValues(t, test.lastStripeLen, layout.StripeLen(last), "last stripe of %d bytes", test.size)
+			require.EqualValues(t, test.lastBlockLen, layout.MaxBlockLen(last), "last block of %d bytes", test.size)
 		}
 	}
-	require.Equal(t, NewLayout(0), NewLayout(-1))
+
+	require.Equal(t, NewLayout(0), NewLayout(-1), "a negative size does not count as 0")
 }
 
-// TestPadding checks that a reader needs only the data shards that contain blob bytes, and the parity.
+// TestPadding checks that a reader needs only the data shards that contain blob bytes, and the
+// parity.
 func TestPadding(t *testing.T) {
 	for size, want := range map[int64]int{0: 1, 1: 1, 4096: 1, 4097: 2, 8192: 2, 8193: 3, 12288: 3, 12289: 4,
 		StripeSize + 1: 4} {
@@ -47,8 +54,8 @@ func TestPadding(t *testing.T) {
 	}
 }
 
-// TestTableLeavesNoGap checks that each stripe of a shard file begins where the one before it ends. The first
-// blob is empty.
+// TestTableLeavesNoGap checks that each stripe of a shard file begins where the one before it ends.
+// The first blob is empty.
 func TestTableLeavesNoGap(t *testing.T) {
 	for round := range int64(2000) {
 		b := NewBlob(min(round, 1)*rand.Int64N(5*StripeSize), [32]byte{})

@@ -129,7 +129,7 @@ func (p *packer) zstd(file []byte) []byte { return p.whole.EncodeAll(file, nil) 
 // blocks compresses the blocks of a shard one by one, so that each can be read alone.
 func (p *packer) blocks(file []byte) (packed []byte) {
 	for block := range slices.Chunk(file, BlockSize+ChecksumSize) {
-		packed = p.c.compress.EncodeAll(block, packed)
+		packed = p.c.compressor.EncodeAll(block, packed)
 	}
 	return packed
 }

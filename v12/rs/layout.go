@@ -1,30 +1,33 @@
 package rs
 
-// A blob is stored as six shards. Any four of them are enough to reconstruct it. A tiny blob has fewer.
+// A blob is stored as six shards. Any four of them are enough to reconstruct it.
+// A tiny blob, of at most 12 KiB, has fewer.
 const (
 	DataShards   = 4
 	ParityShards = 2
 	Shards       = DataShards + ParityShards
 )
 
-// Sizes in bytes. They are part of the format, so if you change BlockSize, change the format version too. Smaller
-// blocks cost more CPU time per byte, larger ones more memory.
+// Sizes in bytes. They are part of the format, so if you change BlockSize, change the format
+// version too. Smaller blocks cost more CPU time per byte, larger ones more memory.
 const (
 	BlockSize    = 128 << 10              // maximum length of a block
 	StripeSize   = DataShards * BlockSize // blob bytes in each stripe except the last
-	MinBlock     = 4 << 10                // a short stripe fills fewer blocks instead of shorter ones
+	MinBlock     = 4 << 10                // a short stripe fills fewer blocks, not shorter ones
 	HeaderSize   = 56                     // header of a shard file
 	ChecksumSize = 4                      // after each block
 )
 
-// Layout describes how a blob is cut into stripes. Stripes are numbered from 0. Methods that take the number of a
-// stripe expect it to be less than Stripes().
+// Layout describes how a blob is cut into stripes. Stripes are numbered from 0. Methods that take
+// the number of a stripe expect it to be less than Stripes().
 type Layout struct {
 	size int64
 }
 
 // NewLayout returns the layout of a blob of size bytes. A negative size counts as 0.
-func NewLayout(size int64) Layout { return Layout{max(size, 0)} }
+func NewLayout(size int64) Layout {
+	return Layout{size: max(size, 0)}
+}
 
 // Size returns the blob's size in bytes.
 func (l Layout) Size() int64 { return l.size }
@@ -40,38 +43,64 @@ func (l Layout) Stripes() int64 {
 
 // StripeLen returns how many bytes of the blob a stripe contains.
 func (l Layout) StripeLen(stripe int64) int {
-	return int(min(l.size-stripe*StripeSize, StripeSize))
+	remaining := l.size - stripe*StripeSize
+	return int(min(remaining, StripeSize))
 }
 
-// MaxBlockLen returns the length in bytes of each of the six blocks of a raw stripe. Zeros pad the data blocks.
-func (l Layout) MaxBlockLen(stripe int64) int { return blockLen(l.StripeLen(stripe)) }
+// MaxBlockLen returns the length in bytes of each of the six blocks of a raw stripe. Zeros pad the
+// data blocks.
+func (l Layout) MaxBlockLen(stripe int64) int {
+	return blockLen(l.StripeLen(stripe))
+}
 
-// blockLen returns the length of each block of a stripe: a quarter of the stripe, rounded up, but at least MinBlock,
-// or the whole stripe if that is shorter. Longer blocks save requests when a short stripe is read, and cost no space,
-// because a file takes at least 4 KiB on disk.
-func blockLen(stripe int) int { return max((stripe+DataShards-1)/DataShards, min(stripe, MinBlock)) }
+// blockLen returns the length of each block of a stripe: a quarter of the stripe, rounded up, but
+// at least MinBlock, or the whole stripe if that is shorter. Longer blocks save requests when a
+// short stripe is read, and cost no space, because a file takes at least 4 KiB on disk.
+func blockLen(stripeLen int) int {
+	if stripeLen < MinBlock {
+		return stripeLen
+	}
 
-// dataBlocks returns how many data blocks contain more than padding.
-func dataBlocks(stripe int) int { return (stripe + blockLen(stripe) - 1) / blockLen(stripe) }
+	quarter := (stripeLen + DataShards - 1) / DataShards
+	return max(quarter, MinBlock)
+}
 
-// Needed returns how many shards a read needs. That is four, unless the blob has at most 12 KiB: then some data
-// shards contain only padding, and a reader knows them without reading. An empty blob counts as one of 1 byte.
-func (l Layout) Needed() int { return dataBlocks(max(l.StripeLen(0), 1)) }
+// usedDataBlocks returns how many data blocks of a stripe contain more than padding.
+func usedDataBlocks(stripeLen int) int {
+	length := blockLen(stripeLen)
+	return (stripeLen + length - 1) / length // rounded up
+}
+
+// Needed returns how many shards a read needs. That is four, unless the blob has at most 12 KiB:
+// then some data shards contain only padding, and a reader knows them without reading. An empty
+// blob needs one shard.
+func (l Layout) Needed() int {
+	if l.size == 0 {
+		return 1
+	}
+	return usedDataBlocks(l.StripeLen(0))
+}
 
 // IsPadding reports whether a shard contains only padding. Such a shard is neither stored nor read.
-func (l Layout) IsPadding(shard int) bool { return l.Needed() <= shard && shard < DataShards }
+func (l Layout) IsPadding(shard int) bool {
+	return l.Needed() <= shard && shard < DataShards
+}
 
 // Stored returns how many shards are stored: two more than a read needs.
 func (l Layout) Stored() int { return l.Needed() + ParityShards }
 
 // TableSize returns the size in bytes of the table at the end of each shard file.
-func (l Layout) TableSize() int64 { return l.Stripes()*entrySize + ChecksumSize }
+func (l Layout) TableSize() int64 {
+	return l.Stripes()*entrySize + ChecksumSize
+}
 
-// MaxShardSize returns the size in bytes of each shard file if all stripes are stored raw.
+// MaxShardSize returns the size in bytes of each shard file if no stripe is compressed.
 func (l Layout) MaxShardSize() int64 {
 	if l.size == 0 {
 		return HeaderSize + l.TableSize()
 	}
+
 	last := l.Stripes() - 1
-	return HeaderSize + last*(BlockSize+ChecksumSize) + int64(l.MaxBlockLen(last)) + ChecksumSize + l.TableSize()
+	lastOffset := HeaderSize + last*(BlockSize+ChecksumSize)
+	return lastOffset + int64(l.MaxBlockLen(last)) + ChecksumSize + l.TableSize()
 }

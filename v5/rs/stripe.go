@@ -5,48 +5,67 @@ import (
 	"fmt"
 )
 
-// Stripe is a reusable buffer for one stripe of a blob: six blocks and their checksums. Call Reset to begin the
-// next stripe. Stripe is not safe for concurrent use, except that each goroutine may fill, verify or read a different
-// block.
+// Stripe is a reusable buffer for one stripe of a blob: six blocks and their checksums. Call Reset
+// to begin the next stripe.
+//
+// Stripe is not safe for concurrent use, except that each goroutine may fill, verify or read a
+// different block.
 type Stripe struct {
 	blob   Blob
 	number int64
+
 	memory []byte // all blocks in a row, so that the blob's bytes are contiguous
-	blocks [Shards][]byte
-	sums   [Shards][ChecksumSize]byte
-	intact [Shards]bool // ReconstructData may use the block
+
+	blocks [Shards][]byte             // slices of memory
+	sums   [Shards][ChecksumSize]byte // the checksum of each block
+	intact [Shards]bool               // ReconstructData may use the block
 }
 
-// NewStripe returns a stripe with memory for any stripe of b. Call Reset before anything else.
-func NewStripe(b Blob) *Stripe {
-	s := &Stripe{blob: b}
-	if b.Stripes() > 0 {
-		s.memory = make([]byte, Shards*b.BlockLen(0))
+// NewStripe returns a stripe with memory for any stripe of the blob. Call Reset before anything
+// else.
+func NewStripe(blob Blob) *Stripe {
+	stripe := &Stripe{blob: blob}
+	if blob.Stripes() > 0 {
+		size := Shards * blob.BlockLen(0) // no stripe is longer than the first
+		stripe.memory = make([]byte, size)
 	}
-	return s
+	return stripe
 }
 
-// Reset prepares s for stripe n of the blob. Until the caller verifies them, no blocks count as intact.
-func (s *Stripe) Reset(n int64) {
-	s.number, s.intact = n, [Shards]bool{}
-	length := s.blob.BlockLen(n)
-	for i := range s.blocks {
-		s.blocks[i] = s.memory[i*length : (i+1)*length]
+// Reset prepares s for the stripe with this number. No block counts as intact until the caller has
+// verified it.
+func (s *Stripe) Reset(number int64) {
+	s.number = number
+	s.intact = [Shards]bool{}
+
+	length := s.blob.BlockLen(number)
+	for shard := range s.blocks {
+		start := shard * length
+		s.blocks[shard] = s.memory[start : start+length]
 	}
 }
 
 // Data returns the blob's bytes in s. Fill them before Encode, or read them after ReconstructData.
-func (s *Stripe) Data() []byte { return s.memory[:s.blob.StripeLen(s.number)] }
+func (s *Stripe) Data() []byte {
+	return s.memory[:s.blob.StripeLen(s.number)]
+}
 
-// Buffers returns the block and the checksum that shard i stores. Fill them before Verify, or read them after Encode.
-func (s *Stripe) Buffers(i int) (block, sum []byte) { return s.blocks[i], s.sums[i][:] }
+// Buffers returns the block and the checksum that a shard stores. Fill them before Verify, or read
+// them after Encode.
+func (s *Stripe) Buffers(shard int) (block, sum []byte) {
+	return s.blocks[shard], s.sums[shard][:]
+}
 
-// Verify checks block i against its checksum. ReconstructData uses only blocks that pass. The error wraps
-// ErrCorrupt.
-func (s *Stripe) Verify(i int) error {
-	s.intact[i] = binary.BigEndian.Uint32(s.sums[i][:]) == s.blob.sum(i, s.number, s.blocks[i])
-	if !s.intact[i] {
-		return fmt.Errorf("%w: shard %d, stripe %d", ErrCorrupt, i, s.number)
+// Verify checks a shard's block against its checksum. ReconstructData uses only blocks that pass.
+// The error wraps ErrCorrupt.
+func (s *Stripe) Verify(shard int) error {
+	stored := binary.BigEndian.Uint32(s.sums[shard][:])
+	computed := s.blob.blockChecksum(shard, s.number, s.blocks[shard])
+	if stored != computed {
+		s.intact[shard] = false
+		return fmt.Errorf("%w: shard %d, stripe %d", ErrCorrupt, shard, s.number)
 	}
+
+	s.intact[shard] = true
 	return nil
 }

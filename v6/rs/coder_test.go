@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
-	"math/bits"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -15,160 +13,218 @@ import (
 	"gostore/tools/ci"
 )
 
+// sizes returns blob sizes around the limits of blocks and stripes.
 func sizes() []int {
-	return []int{0, 1, 2, 3, 4, 5, 13, 4095, 4096, 4097, 8192, 12_289, 16_384, 16_385, 100_000, StripeSize - 1, StripeSize,
-		StripeSize + 1, 2*StripeSize + 77}
+	return []int{
+		0, 1, 2, 3, 4, 5, 13,
+		4095, 4096, 4097, 8192, 12_289, 16_384, 16_385, 100_000,
+		StripeSize - 1, StripeSize, StripeSize + 1, 2*StripeSize + 77,
+	}
 }
 
+// random returns random bytes. The same size always gives the same bytes.
 func random(size int) []byte {
-	b := make([]byte, size)
-	source := rand.NewChaCha8([32]byte{byte(size), byte(size >> 8), byte(size >> 16)})
-	_, _ = source.Read(b) // never fails
-	return b
+	seed := [32]byte{byte(size), byte(size >> 8), byte(size >> 16)}
+	content := make([]byte, size)
+	_, _ = rand.NewChaCha8(seed).Read(content) // never fails
+	return content
 }
 
 func blobOf(content []byte) Blob { return NewBlob(int64(len(content)), sha256.Sum256(content)) }
 
 func newCoder(t testing.TB) *Coder {
-	c, err := NewCoder()
+	coder, err := NewCoder()
 	require.NoError(t, err)
-	return c
+	return coder
 }
 
-// dirty returns a stripe whose memory still has bytes of another blob.
-func dirty(b Blob) *Stripe {
-	s := NewStripe(b)
-	copy(s.memory, bytes.Repeat([]byte{0xa5}, len(s.memory)))
-	return s
+// dirtyStripe returns a stripe whose memory still has bytes of another blob.
+func dirtyStripe(blob Blob) *Stripe {
+	stripe := NewStripe(blob)
+	copy(stripe.memory, bytes.Repeat([]byte{0xa5}, len(stripe.memory)))
+	return stripe
 }
 
 // appendStripe appends the blocks and checksums of a stripe to the shard files.
-func appendStripe(files *[Shards][]byte, s *Stripe) {
-	for i := range files {
-		block, sum := s.Buffers(i)
-		files[i] = append(append(files[i], block...), sum...)
+func appendStripe(files *[Shards][]byte, stripe *Stripe) {
+	for shard := range files {
+		block, sum := stripe.Buffers(shard)
+		files[shard] = append(files[shard], block...)
+		files[shard] = append(files[shard], sum...)
 	}
 }
 
-func encode(t testing.TB, content []byte) (files [Shards][]byte) {
-	b := blobOf(content)
-	c, s := newCoder(t), dirty(b)
-	for i := range files {
-		files[i] = b.Header(i)
+// encode returns the six shard files of content.
+func encode(t testing.TB, content []byte) [Shards][]byte {
+	coder := newCoder(t)
+	blob := blobOf(content)
+
+	var files [Shards][]byte
+	for shard := range files {
+		files[shard] = blob.Header(shard)
 	}
-	for n := range b.Stripes() {
-		s.Reset(n)
-		copy(s.Data(), content[n*StripeSize:])
-		require.NoError(t, c.Encode(s))
-		appendStripe(&files, s)
+
+	stripe := dirtyStripe(blob)
+	for number := range blob.Stripes() {
+		stripe.Reset(number)
+		copy(stripe.Data(), content[number*StripeSize:])
+		require.NoError(t, coder.Encode(stripe))
+		appendStripe(&files, stripe)
 	}
 	return files
 }
 
-// readBlock reads a block of the stripe from a shard file.
-func readBlock(s *Stripe, shard int, file []byte) error {
-	block, sum := s.Buffers(shard)
-	stored := file[s.blob.Offset(s.number):]
-	copy(sum, stored[copy(block, stored):])
-	return s.Verify(shard)
+// readBlock fills a shard's block and checksum from the start of stored, and verifies the block.
+func readBlock(stripe *Stripe, shard int, stored []byte) error {
+	block, sum := stripe.Buffers(shard)
+	n := copy(block, stored)
+	copy(sum, stored[n:])
+	return stripe.Verify(shard)
 }
 
-// load reads the blocks of stripe n from the files into s, and returns how many are intact. It skips files that are
-// too short.
-func load(s *Stripe, n int64, files [Shards][]byte) (intact int) {
-	s.Reset(n)
-	for i, file := range files {
-		end := s.blob.Offset(n) + int64(s.blob.BlockLen(n)) + ChecksumSize
-		if int64(len(file)) >= end && readBlock(s, i, file) == nil {
-			intact++
+// load reads the blocks of the stripe with this number from the files, and returns how many are
+// intact. It skips files that are too short.
+func load(stripe *Stripe, number int64, files [Shards][]byte) int {
+	stripe.Reset(number)
+	start := stripe.blob.Offset(number)
+	end := start + int64(stripe.blob.BlockLen(number)) + ChecksumSize
+
+	numIntact := 0
+	for shard, file := range files {
+		if int64(len(file)) < end {
+			continue
+		}
+		if err := readBlock(stripe, shard, file[start:end]); err == nil {
+			numIntact++
 		}
 	}
-	return intact
+	return numIntact
 }
 
 // decode returns the blob's bytes, up to the first stripe that cannot be read.
-func decode(c *Coder, s *Stripe, files [Shards][]byte) (content []byte, err error) {
-	for n := range s.blob.Stripes() {
-		load(s, n, files)
-		if err := c.ReconstructData(s); err != nil {
+func decode(coder *Coder, stripe *Stripe, files [Shards][]byte) ([]byte, error) {
+	var content []byte
+	for number := range stripe.blob.Stripes() {
+		load(stripe, number, files)
+		if err := coder.ReconstructData(stripe); err != nil {
 			return content, err
 		}
-		content = append(content, s.Data()...)
+		content = append(content, stripe.Data()...)
 	}
 	return content, nil
 }
 
-func without(files [Shards][]byte, lost uint) [Shards][]byte {
-	for i := range files {
-		if lost>>i&1 == 1 {
-			files[i] = nil
-		}
+// without returns a copy of files in which the lost shards are nil.
+func without(files [Shards][]byte, lost ...int) [Shards][]byte {
+	for _, shard := range lost {
+		files[shard] = nil
 	}
 	return files
 }
 
-// TestEverySetOfLostShards decodes blobs without every set of shards. Four shards must be enough, and three must not.
+// everySetOfShards returns all 64 sets of shards, from none to all six.
+func everySetOfShards() [][]int {
+	// Bit i of a set's index says whether the set has shard i.
+	sets := make([][]int, 1<<Shards)
+	for index := range sets {
+		for shard := range Shards {
+			if index&(1<<shard) != 0 {
+				sets[index] = append(sets[index], shard)
+			}
+		}
+	}
+	return sets
+}
+
+// TestEverySetOfLostShards decodes blobs without every set of shards. Four shards must be enough,
+// and three must not.
 func TestEverySetOfLostShards(t *testing.T) {
-	c := newCoder(t)
+	coder := newCoder(t)
 	for _, size := range sizes() {
 		content := random(size)
-		files, s := encode(t, content), dirty(blobOf(content))
-		for lost := range uint(1 << Shards) {
-			if size >= StripeSize-1 && lost%uint(ci.Size(5, 1)) != 0 {
-				continue // large blobs are slow, so they get every set only in the full form
+		files := encode(t, content)
+		stripe := dirtyStripe(blobOf(content))
+
+		for i, lost := range everySetOfShards() {
+			// Large blobs are slow, so a quick test run gives them only every fifth set.
+			isLarge := size >= StripeSize-1
+			if isLarge && i%ci.Size(5, 1) != 0 {
+				continue
 			}
-			got, err := decode(c, s, without(files, lost))
-			if bits.OnesCount(lost) > ParityShards && size > 0 {
-				require.ErrorIs(t, err, ErrTooFewShards, "the error for fewer than four blocks does not wrap ErrTooFewShards")
+
+			got, err := decode(coder, stripe, without(files, lost...))
+			if len(lost) > ParityShards && size > 0 {
+				require.ErrorIs(t, err, ErrTooFewShards,
+					"the error for fewer than four blocks does not wrap ErrTooFewShards")
 				require.Empty(t, got)
 				continue
 			}
+
 			require.NoError(t, err)
 			require.True(t, bytes.Equal(content, got),
-				"an object of %d bytes comes back wrong without the shards %v", size, numbers(lost))
+				"an object of %d bytes comes back wrong without the shards %v", size, lost)
 		}
 	}
 }
 
-// TestCorruptionInDifferentShards corrupts two blocks of every stripe, in different shards each time.
+// TestCorruptionInDifferentShards corrupts two blocks of every stripe, in different shards each
+// time.
 func TestCorruptionInDifferentShards(t *testing.T) {
-	c, content := newCoder(t), random(15*StripeSize+3)
-	blob, files := blobOf(content), encode(t, content)
-	s, n := dirty(blob), int64(0)
-	for a := range Shards {
-		for b := range a {
-			for _, i := range []int{a, b} {
-				files[i][blob.Offset(n)+rand.Int64N(BlockSize+ChecksumSize)] ^= 1 << rand.IntN(8)
+	const pairsOfShards = 15
+	content := random(pairsOfShards*StripeSize + 3)
+	blob := blobOf(content)
+	files := encode(t, content)
+	stripe := dirtyStripe(blob)
+
+	var number int64 // each pair gets the next stripe
+	for first := range Shards {
+		for second := range first {
+			start := blob.Offset(number)
+			end := blob.Offset(number + 1)
+			for _, shard := range []int{first, second} {
+				offset := start + rand.Int64N(end-start)
+				files[shard][offset] ^= 1 << rand.IntN(8)
 			}
-			require.Equal(t, DataShards, load(s, n, files))
-			n++
+
+			numIntact := load(stripe, number, files)
+			require.Equal(t, DataShards, numIntact, "wrong number of intact blocks in stripe %d", number)
+			number++
 		}
 	}
-	got, err := decode(c, s, files)
+
+	got, err := decode(newCoder(t), stripe, files)
 	require.NoError(t, err)
-	require.True(t, bytes.Equal(content, got))
+	require.True(t, bytes.Equal(content, got), "the bytes are wrong, although each stripe has four intact blocks")
 }
 
-func clone(files [Shards][]byte) [Shards][]byte {
-	for i := range files {
-		files[i] = bytes.Clone(files[i])
+// cloneFiles returns a copy of files that shares no memory with them.
+func cloneFiles(files [Shards][]byte) [Shards][]byte {
+	for shard := range files {
+		files[shard] = bytes.Clone(files[shard])
 	}
 	return files
 }
 
-// TestEveryByteOfEveryTwoShards damages one byte in each of two shards of a small blob, in every combination. It
-// skips the headers, which decode does not read.
+// TestEveryByteOfEveryTwoShards damages one byte in each of two shards of a small blob, in every
+// combination. It skips the headers, which decode does not read.
 func TestEveryByteOfEveryTwoShards(t *testing.T) {
-	c, content := newCoder(t), []byte("hello, world\n")
-	files, s := encode(t, content), dirty(blobOf(content))
+	coder := newCoder(t)
+	content := []byte("hello, world\n")
+	files := encode(t, content)
+	stripe := dirtyStripe(blobOf(content))
+
 	size := len(files[0]) - HeaderSize
-	for a := range Shards {
-		for b := range a {
-			for at := range size * size {
-				damaged := clone(files)
-				damaged[a][HeaderSize+at/size] ^= 1 << (at % 8)
-				damaged[b][HeaderSize+at%size] ^= 0xff
-				got, err := decode(c, s, damaged)
+	for first := range Shards {
+		for second := range first {
+			for combination := range size * size {
+				firstOffset := HeaderSize + combination/size
+				secondOffset := HeaderSize + combination%size
+
+				damaged := cloneFiles(files)
+				damaged[first][firstOffset] ^= 1 << (combination % 8)
+				damaged[second][secondOffset] ^= 0xff
+
+				got, err := decode(coder, stripe, damaged)
 				require.NoError(t, err)
 				require.Equal(t, content, got)
 			}
@@ -176,64 +232,96 @@ func TestEveryByteOfEveryTwoShards(t *testing.T) {
 	}
 }
 
-// TestThreeCorruptShards flips bits in three shards. The result must be ErrTooFewShards, never wrong bytes.
+// TestThreeCorruptShards flips bits in three shards. The result must be ErrTooFewShards, never
+// wrong bytes.
 func TestThreeCorruptShards(t *testing.T) {
-	c, content := newCoder(t), []byte("hello, world\n")
-	files, s := encode(t, content), dirty(blobOf(content))
-	for three := range uint(1 << Shards) {
-		if bits.OnesCount(three) != 3 {
+	coder := newCoder(t)
+	content := []byte("hello, world\n")
+	files := encode(t, content)
+	stripe := dirtyStripe(blobOf(content))
+
+	for _, corrupt := range everySetOfShards() {
+		if len(corrupt) != 3 {
 			continue
 		}
+
 		for range 100 {
-			damaged := clone(files)
-			for i := range Shards {
-				damaged[i][HeaderSize+rand.IntN(8)] ^= byte(three >> i & 1 * uint(1+rand.IntN(255)))
+			damaged := cloneFiles(files)
+			for _, shard := range corrupt {
+				offset := HeaderSize + rand.IntN(8) // in the block or its checksum
+				flippedBits := byte(1 + rand.IntN(255))
+				damaged[shard][offset] ^= flippedBits
 			}
-			got, err := decode(c, s, damaged)
+
+			got, err := decode(coder, stripe, damaged)
 			require.ErrorIs(t, err, ErrTooFewShards, "corrupt blocks count as intact")
 			require.Empty(t, got)
 		}
 	}
 }
 
-// TestBlockInTheWrongPlace checks that a block is valid only in its own place, even if all data blocks are equal.
+// TestBlockInTheWrongPlace checks that a block is valid only in its own place, even if all data
+// blocks are equal.
 func TestBlockInTheWrongPlace(t *testing.T) {
 	content := make([]byte, 3*StripeSize)
-	b, files := blobOf(content), encode(t, content)
-	s := dirty(b)
-	for i := range Shards {
-		for n := range b.Stripes() {
-			for j := range Shards {
-				for m := range b.Stripes() {
-					s.Reset(m)
-					block, sum := s.Buffers(j)
-					copy(sum, files[i][int(b.Offset(n))+copy(block, files[i][b.Offset(n):]):])
-					require.Equal(t, i == j && n == m, s.Verify(j) == nil,
-						"Verify is wrong about block %d of stripe %d in the place of block %d of stripe %d", i, n, j, m)
-				}
-			}
+	blob := blobOf(content)
+	files := encode(t, content)
+	stripe := dirtyStripe(blob)
+
+	type position struct {
+		shard  int
+		stripe int64
+	}
+	var positions []position
+	for shard := range Shards {
+		for number := range blob.Stripes() {
+			positions = append(positions, position{shard: shard, stripe: number})
+		}
+	}
+
+	for _, from := range positions {
+		stored := files[from.shard][blob.Offset(from.stripe):]
+		for _, to := range positions {
+			stripe.Reset(to.stripe)
+			err := readBlock(stripe, to.shard, stored)
+
+			wantValid := from == to
+			require.Equal(t, wantValid, err == nil,
+				"Verify is wrong about block %d of stripe %d in the place of block %d of stripe %d",
+				from.shard, from.stripe, to.shard, to.stripe)
 		}
 	}
 }
 
 // TestResetForgets checks that no block of the previous stripe counts as intact after Reset.
 func TestResetForgets(t *testing.T) {
-	c, content := newCoder(t), random(StripeSize+1)
-	files, s := encode(t, content), dirty(blobOf(content))
-	require.Equal(t, Shards, load(s, 0, files))
-	require.Zero(t, load(s, 1, [Shards][]byte{}))
-	require.ErrorIs(t, c.ReconstructData(s), ErrTooFewShards)
-	require.Len(t, s.Data(), 1)
+	content := random(StripeSize + 1)
+	files := encode(t, content)
+	stripe := dirtyStripe(blobOf(content))
+
+	numIntact := load(stripe, 0, files)
+	require.Equal(t, Shards, numIntact)
+
+	var noFiles [Shards][]byte
+	numIntact = load(stripe, 1, noFiles)
+	require.Zero(t, numIntact)
+
+	err := newCoder(t).ReconstructData(stripe)
+	require.ErrorIs(t, err, ErrTooFewShards, "blocks of the previous stripe still count as intact")
+	require.Len(t, stripe.Data(), 1)
 }
 
 // TestConcurrently uses one coder in several goroutines, so that the race detector can find races.
 func TestConcurrently(t *testing.T) {
-	c, content := newCoder(t), random(StripeSize)
+	coder := newCoder(t)
+	content := random(StripeSize)
 	files := encode(t, content)
+
 	var readers sync.WaitGroup
 	for range 8 {
 		readers.Go(func() {
-			got, err := decode(c, dirty(blobOf(content)), without(files, 0b100001))
+			stripe := dirtyStripe(blobOf(content))
+			got, err := decode(coder, stripe, without(files, 0, 5))
 			if err != nil || !bytes.Equal(content, got) {
 				t.Error("the data is wrong if several goroutines use one coder:", err)
 			}
@@ -242,26 +330,39 @@ func TestConcurrently(t *testing.T) {
 	readers.Wait()
 }
 
-// FuzzDamage flips bytes of shards. damage is a list of (shard, 3 bytes of offset, flipped bits).
+// FuzzDamage flips bytes of shards. damage is a list of records: a shard, 3 bytes of offset, and
+// the bits to flip.
 func FuzzDamage(f *testing.F) {
+	const (
+		recordSize = 5
+		sizeLimit  = 2*StripeSize + 1000
+	)
+
 	f.Add(uint32(0), []byte{})
 	f.Add(uint32(13), []byte{0, 0, 0, 57, 1, 5, 0, 0, 60, 255})
 	f.Add(uint32(StripeSize+1), []byte{1, 1, 0, 60, 1, 2, 0, 0, 56, 9, 3, 0, 5, 0, 7})
+
 	f.Fuzz(func(t *testing.T, size uint32, damage []byte) {
-		content := random(int(size % (2*StripeSize + 1000)))
+		content := random(int(size % sizeLimit))
 		files := encode(t, content)
-		var hit uint
-		for ; len(damage) >= 5; damage = damage[5:] {
-			i := damage[0] % Shards
-			place := binary.BigEndian.Uint32(damage) & 0xffffff
-			files[i][int(place)%len(files[i])] ^= damage[4]
-			hit |= 1 << i
+
+		damagedShards := map[byte]bool{}
+		for len(damage) >= recordSize {
+			shard := damage[0] % Shards
+			offset := int(binary.BigEndian.Uint32(damage) & 0xffffff)
+			flippedBits := damage[4]
+			damage = damage[recordSize:]
+
+			file := files[shard]
+			file[offset%len(file)] ^= flippedBits
+			damagedShards[shard] = true
 		}
-		got, err := decode(newCoder(t), dirty(blobOf(content)), files)
-		require.True(t, bytes.HasPrefix(content, got))
+
+		got, err := decode(newCoder(t), dirtyStripe(blobOf(content)), files)
+		require.True(t, bytes.HasPrefix(content, got), "damaged shards decode to wrong bytes")
 		if err != nil {
-			require.Greater(t, bits.OnesCount(hit), ParityShards)
-			require.True(t, errors.Is(err, ErrTooFewShards))
+			require.Greater(t, len(damagedShards), ParityShards, "decoding fails, although four shards are intact")
+			require.ErrorIs(t, err, ErrTooFewShards)
 			return
 		}
 		require.Len(t, got, len(content))
@@ -271,42 +372,38 @@ func FuzzDamage(f *testing.F) {
 // All benchmarks measure blob bytes per second, so their results can be compared.
 
 func BenchmarkEncode(b *testing.B) {
-	benchmark(b, func(c *Coder, s *Stripe, _ [Shards][]byte) error { return c.Encode(s) })
+	benchmark(b, func(coder *Coder, stripe *Stripe, _ [Shards][]byte) error {
+		return coder.Encode(stripe)
+	})
 }
 
 // BenchmarkDecode measures a GET that finds all data blocks.
 func BenchmarkDecode(b *testing.B) {
-	benchmark(b, func(c *Coder, s *Stripe, files [Shards][]byte) error {
-		load(s, 0, without(files, 0b110000))
-		return c.ReconstructData(s)
+	benchmark(b, func(coder *Coder, stripe *Stripe, files [Shards][]byte) error {
+		load(stripe, 0, without(files, 4, 5))
+		return coder.ReconstructData(stripe)
 	})
 }
 
 // BenchmarkDecodeDegraded measures a GET with two data shards missing.
 func BenchmarkDecodeDegraded(b *testing.B) {
-	benchmark(b, func(c *Coder, s *Stripe, files [Shards][]byte) error {
-		load(s, 0, without(files, 0b000011))
-		return c.ReconstructData(s)
+	benchmark(b, func(coder *Coder, stripe *Stripe, files [Shards][]byte) error {
+		load(stripe, 0, without(files, 0, 1))
+		return coder.ReconstructData(stripe)
 	})
 }
 
+// benchmark measures run with one full stripe and its shard files.
 func benchmark(b *testing.B, run func(*Coder, *Stripe, [Shards][]byte) error) {
+	coder := newCoder(b)
 	content := random(StripeSize)
-	c, s, files := newCoder(b), NewStripe(blobOf(content)), encode(b, content)
-	load(s, 0, files)
+	files := encode(b, content)
+	stripe := NewStripe(blobOf(content))
+	load(stripe, 0, files)
+
 	b.SetBytes(StripeSize)
 	b.ReportAllocs()
 	for b.Loop() {
-		require.NoError(b, run(c, s, files))
+		require.NoError(b, run(coder, stripe, files))
 	}
-}
-
-// numbers returns the shards in a set that has one bit for each.
-func numbers(set uint) (shards []int) {
-	for shard := range Shards {
-		if set>>shard&1 == 1 {
-			shards = append(shards, shard)
-		}
-	}
-	return shards
 }

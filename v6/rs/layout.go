@@ -7,8 +7,8 @@ const (
 	Shards       = DataShards + ParityShards
 )
 
-// Sizes in bytes. They are part of the format, so if you change BlockSize, change the format version too. Smaller
-// blocks cost more CPU time per byte, larger ones more memory.
+// Sizes in bytes. They are part of the format, so if you change BlockSize, change the format
+// version too. Smaller blocks cost more CPU time per byte, larger ones more memory.
 const (
 	BlockSize    = 128 << 10              // maximum length of a block
 	StripeSize   = DataShards * BlockSize // blob bytes in each stripe except the last
@@ -16,14 +16,17 @@ const (
 	ChecksumSize = 4                      // after each block
 )
 
-// Layout describes where the bytes of a blob are in its shard files, which all have the same size. Stripes are
-// numbered from 0. Methods that take the number of a stripe expect it to be less than Stripes().
+// Layout describes where the bytes of a blob are in its shard files, which all have the same size.
+// Stripes are numbered from 0. Methods that take the number of a stripe expect it to be less than
+// Stripes().
 type Layout struct {
 	size int64
 }
 
 // NewLayout returns the layout of a blob of size bytes. A negative size counts as 0.
-func NewLayout(size int64) Layout { return Layout{max(size, 0)} }
+func NewLayout(size int64) Layout {
+	return Layout{size: max(size, 0)}
+}
 
 // Size returns the blob's size in bytes.
 func (l Layout) Size() int64 { return l.size }
@@ -39,11 +42,12 @@ func (l Layout) Stripes() int64 {
 
 // StripeLen returns how many bytes of the blob a stripe contains.
 func (l Layout) StripeLen(stripe int64) int {
-	return int(min(l.size-stripe*StripeSize, StripeSize))
+	remaining := l.size - stripe*StripeSize
+	return int(min(remaining, StripeSize))
 }
 
-// BlockLen returns the length in bytes of each of the six blocks of a stripe: a quarter of StripeLen, rounded up.
-// Zeros pad the data blocks.
+// BlockLen returns the length in bytes of each of the six blocks of a stripe: a quarter of
+// StripeLen, rounded up. Zeros pad the data blocks.
 func (l Layout) BlockLen(stripe int64) int {
 	return (l.StripeLen(stripe) + DataShards - 1) / DataShards
 }
@@ -58,6 +62,7 @@ func (l Layout) ShardSize() int64 {
 	if l.size == 0 {
 		return HeaderSize
 	}
+
 	last := l.Stripes() - 1
 	return l.Offset(last) + int64(l.BlockLen(last)) + ChecksumSize
 }

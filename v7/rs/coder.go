@@ -13,116 +13,158 @@ import (
 // ErrTooFewShards means that a stripe has fewer than DataShards intact blocks.
 var ErrTooFewShards = errors.New("too few shards")
 
-// ErrUndecodable means that the blocks of a stripe are intact but cannot be decoded: they have different encodings, or
-// no encoder wrote them.
+// ErrUndecodable means that the blocks of a stripe are intact but cannot be decoded: they have
+// different encodings, or no encoder wrote them.
 var ErrUndecodable = errors.New("blocks of different stripes")
 
-// Coder encodes and decodes stripes. It is safe for concurrent use, if every goroutine has its own stripe.
+// Coder encodes and decodes stripes. It is safe for concurrent use, if every goroutine has its own
+// stripe.
 type Coder struct {
-	code       reedsolomon.Encoder
-	compress   *zstd.Encoder
-	decompress *zstd.Decoder
+	reedSolomon  reedsolomon.Encoder
+	compressor   *zstd.Encoder
+	decompressor *zstd.Decoder
 }
 
 // NewCoder returns a coder. A process needs only one.
 func NewCoder() (*Coder, error) {
 	// One goroutine is enough for a stripe, because requests already run concurrently.
-	code, err := reedsolomon.New(DataShards, ParityShards, reedsolomon.WithMaxGoroutines(1))
+	reedSolomon, err := reedsolomon.New(DataShards, ParityShards, reedsolomon.WithMaxGoroutines(1))
 	if err != nil {
 		return nil, fmt.Errorf("reed-solomon %d+%d: %w", DataShards, ParityShards, err)
 	}
-	// Use the fastest level, so that a PUT waits for the disks and the network, not for the compressor. Frames need
-	// no checksum, because the table has one.
-	compress, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderCRC(false),
-		zstd.WithWindowSize(StripeSize))
+
+	// Use the fastest level, so that a PUT waits for the disks and the network, not for the
+	// compressor. zstd need not add a checksum, because the shard file has one for each stripe.
+	compressor, err := zstd.NewWriter(nil,
+		zstd.WithEncoderLevel(zstd.SpeedFastest),
+		zstd.WithEncoderCRC(false),
+		zstd.WithWindowSize(StripeSize),
+	)
 	if err != nil {
 		return nil, fmt.Errorf("zstd: %w", err)
 	}
-	decompress, err := zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderConcurrency(0),
-		zstd.WithDecoderMaxWindow(StripeSize))
+
+	decompressor, err := zstd.NewReader(nil,
+		zstd.WithDecodeAllCapLimit(true), // never grow the output buffer
+		zstd.WithDecoderConcurrency(0),   // one decoder for each CPU
+		zstd.WithDecoderMaxWindow(StripeSize),
+	)
 	if err != nil {
 		return nil, fmt.Errorf("zstd: %w", err)
 	}
-	return &Coder{code, compress, decompress}, nil
+
+	return &Coder{reedSolomon: reedSolomon, compressor: compressor, decompressor: decompressor}, nil
 }
 
-// Encode compresses the stripe in Data if that saves enough, and computes the parity and all checksums.
-func (c *Coder) Encode(s *Stripe) error {
-	if c.sample(s) {
-		packed := c.compress.EncodeAll(s.Data(), s.pack()[:0])
-		if worthwhile(len(packed), len(s.Data())) {
-			s.divide(entry{length: len(packed)})
+// Encode compresses the stripe in Data if that saves enough, and computes the parity and all
+// checksums.
+func (c *Coder) Encode(stripe *Stripe) error {
+	if c.looksCompressible(stripe) {
+		buffer := stripe.compressedMemory()
+		compressed := c.compressor.EncodeAll(stripe.Data(), buffer[:0])
+		if savesEnough(len(compressed), len(stripe.Data())) {
+			stripe.divideIntoBlocks(entry{length: len(compressed)})
 		}
 	}
-	clear(s.blocks[0][s.entry.length : DataShards*len(s.blocks[0])]) // the padding
-	return c.EncodeParity(s)
+
+	// The data may not fill the four data blocks. The rest must be zeros, but the memory may still
+	// have bytes of an earlier stripe.
+	paddedLen := DataShards * len(stripe.blocks[0])
+	padding := stripe.blockMemory()[stripe.entry.length:paddedLen]
+	clear(padding)
+
+	return c.EncodeParity(stripe)
 }
 
-// sample reports whether a stripe looks worth compressing. It compresses 16 KiB from four places, because a failed
-// attempt on a whole stripe would take a tenth of the CPU time of a PUT. (Btrfs samples too.)
-func (c *Coder) sample(s *Stripe) bool {
-	const pieces, size = 4, 4 << 10
-	data := s.Data()
-	if len(data) < 4*pieces*size {
+// looksCompressible reports whether a stripe looks worth compressing. It compresses 16 KiB from
+// four places, because a failed attempt on a whole stripe would take a tenth of the CPU time of a
+// PUT. (Btrfs samples too.)
+func (c *Coder) looksCompressible(stripe *Stripe) bool {
+	const (
+		chunks     = 4
+		chunkSize  = 4 << 10
+		sampleSize = chunks * chunkSize
+		minSampled = 4 * sampleSize // a shorter stripe is cheap to try as a whole
+	)
+
+	data := stripe.Data()
+	if len(data) < minSampled {
 		return true
 	}
-	memory := s.pack()
-	sample := memory[len(memory)-pieces*size:]
-	for i := range pieces {
-		copy(sample[i*size:][:size], data[i*len(data)/pieces:])
+
+	// To avoid an allocation, collect the sample at the end of the buffer, and compress it to the
+	// buffer's start.
+	buffer := stripe.compressedMemory()
+	sample := buffer[len(buffer)-sampleSize:]
+	for i := range chunks {
+		start := i * len(data) / chunks
+		copy(sample[i*chunkSize:], data[start:start+chunkSize])
 	}
-	return worthwhile(len(c.compress.EncodeAll(sample, memory[:0])), len(sample))
+
+	compressed := c.compressor.EncodeAll(sample, buffer[:0])
+	return savesEnough(len(compressed), len(sample))
 }
 
-// EncodeParity computes the parity and all checksums of a stripe from its data blocks, for example after
-// ReconstructData.
-func (c *Coder) EncodeParity(s *Stripe) error {
-	s.entry.sum = checksum(0, s.encoded())
-	if err := c.code.Encode(s.blocks[:]); err != nil {
-		return fmt.Errorf("encode stripe %d: %w", s.number, err)
+// EncodeParity computes the parity and all checksums of a stripe from its data blocks, for example
+// after ReconstructData.
+func (c *Coder) EncodeParity(stripe *Stripe) error {
+	stripe.entry.sum = checksum(0, stripe.encoded())
+
+	if err := c.reedSolomon.Encode(stripe.blocks[:]); err != nil {
+		return fmt.Errorf("encode stripe %d: %w", stripe.number, err)
 	}
-	for i, block := range s.blocks {
-		binary.BigEndian.PutUint32(s.sums[i][:], s.blob.sum(i, s.number, block))
+
+	for shard, block := range stripe.blocks {
+		sum := stripe.blob.blockChecksum(shard, stripe.number, block)
+		binary.BigEndian.PutUint32(stripe.sums[shard][:], sum)
 	}
 	return nil
 }
 
-// ReconstructData computes the missing data blocks from any four intact blocks, and decodes Data from them. The error
-// wraps ErrTooFewShards or ErrUndecodable. After an error, Data is undefined.
-func (c *Coder) ReconstructData(s *Stripe) error {
-	blocks, intact := s.blocks, 0
-	for i := range blocks {
-		if s.intact[i] {
-			intact++
+// ReconstructData computes the missing data blocks from any four intact blocks, and decodes Data
+// from them. The error wraps ErrTooFewShards or ErrUndecodable. After an error, Data is undefined.
+func (c *Coder) ReconstructData(stripe *Stripe) error {
+	// The library takes a block of length 0 as missing, and rebuilds it in that block's memory.
+	// Work on a copy of the array, so that the stripe's blocks keep their lengths.
+	blocks := stripe.blocks
+	numIntact := 0
+	for shard := range blocks {
+		if stripe.intact[shard] {
+			numIntact++
 		} else {
-			blocks[i] = blocks[i][:0] // tells the library that it is missing
+			blocks[shard] = blocks[shard][:0]
 		}
 	}
-	if intact < DataShards {
-		return fmt.Errorf("%w: %d intact blocks in stripe %d", ErrTooFewShards, intact, s.number)
+	if numIntact < DataShards {
+		return fmt.Errorf("%w: %d intact blocks in stripe %d", ErrTooFewShards, numIntact, stripe.number)
 	}
-	if err := c.code.ReconstructData(blocks[:]); err != nil {
-		return fmt.Errorf("decode stripe %d: %w", s.number, err)
+
+	if err := c.reedSolomon.ReconstructData(blocks[:]); err != nil {
+		return fmt.Errorf("decode stripe %d: %w", stripe.number, err)
 	}
-	return c.unpack(s)
+	return c.unpack(stripe)
 }
 
-// unpack verifies the checksum of the encoded stripe and decompresses it. It never writes more bytes than the stripe
-// should have, whatever the frame says.
-func (c *Coder) unpack(s *Stripe) error {
-	if checksum(0, s.encoded()) != s.entry.sum {
-		return fmt.Errorf("%w: stripe %d has the wrong checksum", ErrUndecodable, s.number)
+// unpack verifies the checksum of the encoded stripe and decompresses it into Data. It never writes
+// more bytes than the stripe should have, whatever size the compressed bytes announce.
+func (c *Coder) unpack(stripe *Stripe) error {
+	encoded := stripe.encoded()
+	if checksum(0, encoded) != stripe.entry.sum {
+		return fmt.Errorf("%w: stripe %d has the wrong checksum", ErrUndecodable, stripe.number)
 	}
-	if s.entry.raw {
+	if stripe.entry.raw {
 		return nil
 	}
-	want := len(s.Data())
-	plain, err := c.decompress.DecodeAll(s.encoded(), s.memory[:0:want])
-	if err == nil && len(plain) < want {
-		err = io.ErrUnexpectedEOF
-	}
+
+	// DecodeAll appends to the buffer, and fails rather than exceed its capacity.
+	wantLen := len(stripe.Data())
+	buffer := stripe.memory[:0:wantLen]
+	data, err := c.decompressor.DecodeAll(encoded, buffer)
 	if err != nil {
-		return fmt.Errorf("%w: stripe %d: %w", ErrUndecodable, s.number, err)
+		return fmt.Errorf("%w: stripe %d: %w", ErrUndecodable, stripe.number, err)
+	}
+	if len(data) < wantLen {
+		return fmt.Errorf("%w: stripe %d: %w", ErrUndecodable, stripe.number, io.ErrUnexpectedEOF)
 	}
 	return nil
 }

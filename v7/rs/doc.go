@@ -1,12 +1,12 @@
-// Package rs encodes a blob as six shards, and reconstructs the blob from any four of them. It works in memory
-// only, starts no goroutines, and knows nothing about services.
+// Package rs encodes a blob as six shards, and reconstructs the blob from any four of them. It
+// works in memory only, starts no goroutines, and knows nothing about services.
 //
 // # Stripes, blocks, shards
 //
-// A blob is cut into stripes of 512 KiB. If compression to a zstd frame (RFC 8878) saves more than an eighth of a
-// stripe, the stripe is stored compressed, otherwise raw. It is then cut into four consecutive data blocks, from
-// which two parity blocks are computed. Shard i consists of block i of every stripe: shards 0 to 3 contain data, 4
-// and 5 parity.
+// A blob is cut into stripes of 512 KiB. If compression to a zstd frame (RFC 8878) saves more than
+// an eighth of a stripe, the stripe is stored compressed, otherwise raw. It is then cut into four
+// consecutive data blocks, from which two parity blocks are computed. Shard i consists of block i
+// of every stripe: shards 0 to 3 contain data, 4 and 5 parity.
 //
 //	blob     | stripe 0                              | stripe 1 …
 //	         | block 0 | block 1 | block 2 | block 3 |
@@ -16,8 +16,9 @@
 //	shard 4    parity of blocks 0 to 3                 parity …
 //	shard 5    parity of blocks 0 to 3                 parity …
 //
-// Each block is a quarter of the encoded stripe, rounded up, and up to 3 zeros pad the data. Blocks of a raw stripe
-// have 128 KiB, except in the last stripe, which can be shorter. An empty blob has no stripes.
+// Each block is a quarter of the encoded stripe, rounded up, and up to 3 zeros pad the data. Blocks
+// of a raw stripe have 128 KiB, except in the last stripe, which can be shorter. An empty blob has
+// no stripes.
 //
 // # The shard file, version 3
 //
@@ -39,29 +40,32 @@
 //	            4  CRC-32C of the encoded stripe, without padding
 //	            4  checksum of the table
 //
-// A header with other constants belongs to another version and is rejected. A reader needs the table to find a
-// stripe. The table is at the end of the file, because the lengths are only known after the whole blob has been
-// encoded. The size of the table follows from the blob's size.
+// A header with other constants belongs to another version and is rejected. A reader needs the
+// table to find a stripe. The table is at the end of the file, because the lengths are only known
+// after the whole blob has been encoded. The size of the table follows from the blob's size.
 //
-// Different zstd encoders compress the same stripe to different bytes. A reader that mixed valid blocks of two
-// encodings would decode garbage. So readers use only shards with equal tables, and the CRC-32C of the stripe proves
-// that its blocks belong to that encoding.
+// Different zstd encoders compress the same stripe to different bytes. A reader that mixed valid
+// blocks of two encodings would decode garbage. So readers use only shards with equal tables, and
+// the CRC-32C of the stripe proves that its blocks belong to that encoding.
 //
-// The checksum of a block is a CRC-32C. Its start value, the first argument of crc32.Update and of zlib's crc32, is
-// not 0 but (checksum of the header + number of the stripe) mod 2^32. So a block is valid in one place only. The
-// checksum of the table is computed as if the table were one more block after the last.
+// The checksum of a block is a CRC-32C. Its start value, the first argument of crc32.Update and of
+// zlib's crc32, is not 0 but (checksum of the header + number of the stripe) mod 2^32. So a block
+// is valid in one place only. The checksum of the table is computed as if the table were one more
+// block after the last.
 //
-// Byte k of the parity blocks is computed from byte k of the data blocks, in the field GF(2^8) with the polynomial
-// 0x11d. That is the default of klauspost/reedsolomon and of its model, Backblaze's library:
+// Byte k of the parity blocks is computed from byte k of the data blocks, in the field GF(2^8) with
+// the polynomial 0x11d. That is the default of klauspost/reedsolomon and of its model, Backblaze's
+// library:
 //
 //	parity 0 = 1b·d0 + 1c·d1 + 12·d2 + 14·d3
 //	parity 1 = 1c·d0 + 1b·d1 + 14·d2 + 12·d3
 //
 // # Why CRC-32C
 //
-// Reed-Solomon can repair blocks only if it knows which ones are wrong. The checksums tell it. CRC-32C is in the
-// standard library, has its own CPU instruction, and takes a tenth of the time of SHA-256. It always detects up to 3
-// flipped bits, damage within 32 bits, and a block of another stripe or shard. It misses one in 2^32 of all other
-// errors. The SHA-256 of the whole blob, which every GET verifies, catches those. Only the SHA-256 protects against
-// somebody who writes shard files with valid checksums.
+// Reed-Solomon can repair blocks only if it knows which ones are wrong. The checksums tell it.
+// CRC-32C is in the standard library, has its own CPU instruction, and takes a tenth of the time of
+// SHA-256. It always detects up to 3 flipped bits, damage within 32 bits, and a block of another
+// stripe or shard. It misses one in 2^32 of all other errors. The SHA-256 of the whole blob, which
+// every GET verifies, catches those. Only the SHA-256 protects against somebody who writes shard
+// files with valid checksums.
 package rs

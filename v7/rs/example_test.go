@@ -11,11 +11,14 @@ import (
 	"gostore/chapter7/rs"
 )
 
-// Two numbers and their XOR: if any one of the three is lost, the other two restore it. Reed-Solomon extends this
-// idea to several parities. It computes them in GF(2^8), where addition is XOR.
+// Two numbers and their XOR: if any one of the three is lost, the other two restore it.
+// Reed-Solomon extends this idea to several parities. It computes them in GF(2^8), where addition
+// is XOR.
 func Example_xor() {
-	a, b := byte(0b1010_0110), byte(0b0011_1100)
+	a := byte(0b1010_0110)
+	b := byte(0b0011_1100)
 	parity := a ^ b
+
 	fmt.Printf("a      %08b\nb      %08b\nparity %08b\n", a, b, parity)
 	fmt.Printf("a is lost: b ^ parity = %08b\n", b^parity)
 	// Output:
@@ -25,20 +28,25 @@ func Example_xor() {
 	// a is lost: b ^ parity = 10100110
 }
 
-// A 6×4 matrix times four data bytes gives six bytes. The first four rows copy the data, the other two contain the
-// weights of the parity.
+// A 6×4 matrix times four data bytes gives six bytes. The first four rows copy the data, the other
+// two contain the weights of the parity.
 func Example_matrix() {
 	matrix := [6][4]byte{
-		{1, 0, 0, 0}, {0, 1, 0, 0}, {0, 0, 1, 0}, {0, 0, 0, 1},
-		{0x1b, 0x1c, 0x12, 0x14}, {0x1c, 0x1b, 0x14, 0x12},
+		{1, 0, 0, 0},
+		{0, 1, 0, 0},
+		{0, 0, 1, 0},
+		{0, 0, 0, 1},
+		{0x1b, 0x1c, 0x12, 0x14},
+		{0x1c, 0x1b, 0x14, 0x12},
 	}
 	data := []byte("hand")
-	for i, row := range matrix {
+
+	for shard, row := range matrix {
 		sum := byte(0)
 		for j, weight := range row {
 			sum ^= times(weight, data[j])
 		}
-		fmt.Printf("shard %d: % 02x × % x = %02x\n", i, row, data, sum)
+		fmt.Printf("shard %d: % 02x × % x = %02x\n", shard, row, data, sum)
 	}
 	// Output:
 	// shard 0: 01 00 00 00 × 68 61 6e 64 = 68
@@ -49,22 +57,33 @@ func Example_matrix() {
 	// shard 5: 1c 1b 14 12 × 68 61 6e 64 = 0b
 }
 
-// Two of four numbers are lost. The two parities give two equations to solve for them. The numbers are so small that
-// no product has more than eight bits, so you can check everything on paper.
+// Two of four numbers are lost. The two parities give two equations to solve for them. The numbers
+// are so small that no product has more than eight bits, so you can check everything on paper.
 func Example_twoLost() {
-	d0, d1, d2, d3 := byte(1), byte(2), byte(3), byte(4)
+	const (
+		d0 = 1
+		d1 = 2
+		d2 = 3
+		d3 = 4
+	)
 	p0 := times(0x1b, d0) ^ times(0x1c, d1) ^ times(0x12, d2) ^ times(0x14, d3)
 	p1 := times(0x1c, d0) ^ times(0x1b, d1) ^ times(0x14, d2) ^ times(0x12, d3)
 	fmt.Printf("stored: %02x %02x %02x %02x, parity %02x %02x\n", d0, d1, d2, d3, p0, p1)
 
-	a := p0 ^ times(0x1b, d0) ^ times(0x1c, d1) // from here on, d2 and d3 are lost
-	b := p1 ^ times(0x1c, d0) ^ times(0x1b, d1)
-	fmt.Printf("12·d2 + 14·d3 = %02x\n14·d2 + 12·d3 = %02x\n", a, b)
-	sum := over(a^b, 0x12^0x14)
-	fmt.Printf("added: %02x·(d2 + d3) = %02x, so d2 + d3 = %02x\n", 0x12^0x14, a^b, sum)
-	c := a ^ times(0x14, sum)
-	x := over(c, 0x12^0x14)
-	fmt.Printf("14·(d2 + d3) added to the first: %02x·d2 = %02x, so d2 = %02x and d3 = %02x\n", 0x12^0x14, c, x, sum^x)
+	// Now d2 and d3 are lost. Removing d0 and d1 from the parities leaves two equations.
+	first := p0 ^ times(0x1b, d0) ^ times(0x1c, d1)
+	second := p1 ^ times(0x1c, d0) ^ times(0x1b, d1)
+	fmt.Printf("12·d2 + 14·d3 = %02x\n14·d2 + 12·d3 = %02x\n", first, second)
+
+	const factor = 0x12 ^ 0x14
+	sum := divide(first^second, factor)
+	fmt.Printf("added: %02x·(d2 + d3) = %02x, so d2 + d3 = %02x\n", factor, first^second, sum)
+
+	withoutD3 := first ^ times(0x14, sum)
+	foundD2 := divide(withoutD3, factor)
+	foundD3 := sum ^ foundD2
+	fmt.Printf("14·(d2 + d3) added to the first: %02x·d2 = %02x, so d2 = %02x and d3 = %02x\n",
+		factor, withoutD3, foundD2, foundD3)
 	// Output:
 	// stored: 01 02 03 04, parity 45 5e
 	// 12·d2 + 14·d3 = 66
@@ -73,8 +92,9 @@ func Example_twoLost() {
 	// 14·(d2 + d3) added to the first: 06·d2 = 0a, so d2 = 03 and d3 = 04
 }
 
-// over divides a by b in GF(2^8) by trying all quotients. b must not be 0.
-func over(a, b byte) (quotient byte) {
+// divide divides a by b in GF(2^8) by trying all quotients. b must not be 0.
+func divide(a, b byte) byte {
+	var quotient byte
 	for times(quotient, b) != a {
 		quotient++
 	}
@@ -83,11 +103,13 @@ func over(a, b byte) (quotient byte) {
 
 // times multiplies in GF(2^8): polynomials over bits, modulo x^8+x^4+x^3+x^2+1 (0x11d). It is long
 // multiplication without carries.
-func times(a, b byte) (product byte) {
+func times(a, b byte) byte {
+	var product byte
 	for ; b > 0; b >>= 1 {
 		if b&1 == 1 {
 			product ^= a
 		}
+
 		overflow := a&0x80 != 0
 		a <<= 1
 		if overflow {
@@ -97,9 +119,9 @@ func times(a, b byte) (product byte) {
 	return product
 }
 
-// Two blocks of text are compressed by run-length encoding. If that happens before the parity is computed, the parity
-// is as short as the compressed text. If the parity is compressed afterwards, it stays long, because it has the runs
-// of both blocks.
+// Two blocks of text are compressed by run-length encoding. If that happens before the parity is
+// computed, the parity is as short as the compressed text. If the parity is compressed afterwards,
+// it stays long, because it has the runs of both blocks.
 func Example_compressFirst() {
 	a, b := "aaaaaaab", "cccddddd"
 	fmt.Printf("%s = %s, %s = %s\n", a, runs(a), b, runs(b))
@@ -111,8 +133,9 @@ func Example_compressFirst() {
 	// before: parity 04020406
 }
 
-// Two encoders compress the same six letters. One puts the longest run first, the other the shortest. Each result is
-// cut into two blocks. All blocks are intact, but one block from each encoder decodes to the wrong text.
+// Two encoders compress the same six letters. One puts the longest run first, the other the
+// shortest. Each result is cut into two blocks. All blocks are intact, but one block from each
+// encoder decodes to the wrong text.
 func Example_twoEncodings() {
 	long, short := "5a1a", "1a5a"
 	for _, packed := range []string{long, short, long[:2] + short[2:]} {
@@ -124,7 +147,8 @@ func Example_twoEncodings() {
 	// 5a5a = aaaaaaaaaa
 }
 
-// runs compresses text: it replaces each run of equal letters by the length, as one digit, and the letter.
+// runs compresses text: it replaces each run of equal letters by the length, as one digit, and the
+// letter.
 func runs(text string) (short string) {
 	for len(text) > 0 {
 		rest := strings.TrimLeft(text, text[:1])
@@ -157,9 +181,12 @@ func Example_format() {
 		fmt.Println(err)
 		return
 	}
+
 	fmt.Print(hex.Dump(files[0]))
 	for _, file := range files {
-		fmt.Printf("% x … % x  % x  % x  % x  % x\n", file[:6], file[52:56], file[56:60], file[60:64], file[64:72], file[72:])
+		// The start of the header, the block and the table, each followed by its checksum.
+		fmt.Printf("% x … % x  % x  % x  % x  % x\n",
+			file[:6], file[52:56], file[56:60], file[60:64], file[64:72], file[72:])
 	}
 	// Output:
 	// 00000000  67 6f 72 73 03 00 04 02  00 02 00 00 00 00 00 00  |gors............|
@@ -175,24 +202,28 @@ func Example_format() {
 	// 67 6f 72 73 03 05 … 2a a2 ce 0b  ef cd 00 c2  3d ac e1 d4  80 00 00 0d 77 bb 19 86  cf ce 4b 60
 }
 
-// encode does what a PUT of a small blob does.
-func encode(content string) (files [rs.Shards][]byte, err error) {
+// encode does what a PUT of a small blob does, and returns the shard files.
+func encode(content string) ([][]byte, error) {
 	coder, err := rs.NewCoder()
 	if err != nil {
-		return files, err
+		return nil, err
 	}
-	b := rs.NewBlob(int64(len(content)), sha256.Sum256([]byte(content)))
-	stripe := rs.NewStripe(b)
+
+	blob := rs.NewBlob(int64(len(content)), sha256.Sum256([]byte(content)))
+	stripe := rs.NewStripe(blob)
 	stripe.Reset(0)
 	copy(stripe.Data(), content)
 	if err := coder.Encode(stripe); err != nil {
-		return files, err
+		return nil, err
 	}
-	table := rs.NewTable(b)
+
+	table := rs.NewTable(blob)
 	table.Add(stripe)
-	for i := range files {
-		block, sum := stripe.Buffers(i)
-		files[i] = slices.Concat(b.Header(i), block, sum, table.Trailer(i))
+
+	files := make([][]byte, rs.Shards)
+	for shard := range files {
+		block, sum := stripe.Buffers(shard)
+		files[shard] = slices.Concat(blob.Header(shard), block, sum, table.Trailer(shard))
 	}
 	return files, nil
 }
@@ -214,25 +245,34 @@ func decode(content string, missing []int) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, i := range missing {
-		clear(files[i])
+	for _, shard := range missing {
+		clear(files[shard])
 	}
+
 	coder, err := rs.NewCoder()
 	if err != nil {
 		return "", err
 	}
-	b := rs.NewBlob(int64(len(content)), sha256.Sum256([]byte(content)))
-	table, err := rs.ParseTable(b, 5, files[5][len(files[5])-int(b.TableSize()):])
+
+	blob := rs.NewBlob(int64(len(content)), sha256.Sum256([]byte(content)))
+
+	const intactShard = 1 // never missing in these examples
+	tableOffset := len(files[intactShard]) - int(blob.TableSize())
+	table, err := rs.ParseTable(blob, intactShard, files[intactShard][tableOffset:])
 	if err != nil {
 		return "", err
 	}
-	stripe := rs.NewStripe(b)
+
+	stripe := rs.NewStripe(blob)
 	stripe.Expect(0, table)
-	for i, file := range files {
-		block, sum := stripe.Buffers(i)
-		copy(sum, file[rs.HeaderSize+copy(block, file[rs.HeaderSize:]):])
-		_ = stripe.Verify(i) // ReconstructData skips corrupt blocks
+	for shard, file := range files {
+		stored := file[rs.HeaderSize:]
+		block, sum := stripe.Buffers(shard)
+		n := copy(block, stored)
+		copy(sum, stored[n:])
+		_ = stripe.Verify(shard) // ReconstructData skips corrupt blocks
 	}
+
 	if err := coder.ReconstructData(stripe); err != nil {
 		return "", err
 	}

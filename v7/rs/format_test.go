@@ -7,114 +7,165 @@ import (
 	"encoding/hex"
 	"math"
 	"reflect"
+	"slices"
 	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// reference writes the shard files as the package documentation specifies them. It is slow, and shares no code with
-// the package except compress, which makes a zstd frame.
-func reference(content []byte, compress func(b []byte) []byte) (files [Shards][]byte) {
-	hash, size := sha256.Sum256(content), len(content)
-	weights := [6][4]byte{{1, 0, 0, 0}, {0, 1, 0, 0}, {0, 0, 1, 0}, {0, 0, 0, 1}, {0x1b, 0x1c, 0x12, 0x14},
-		{0x1c, 0x1b, 0x14, 0x12}}
-	var seeds [6]uint32
-	for i := range files {
-		head := append([]byte{'g', 'o', 'r', 's', 3, byte(i), 4, 2, 0, 2, 0, 0},
-			binary.BigEndian.AppendUint64(nil, uint64(size))...)
-		head = append(head, hash[:]...)
-		seeds[i] = slowCRC(0, head)
-		files[i] = binary.BigEndian.AppendUint32(head, seeds[i])
+// referenceFiles writes the shard files as the package documentation specifies them. It is slow,
+// and shares no code or constants with the package, except compress, which makes a zstd frame.
+func referenceFiles(content []byte, compress func([]byte) []byte) [6][]byte {
+	const stripeSize = 524288
+	blobHash := sha256.Sum256(content)
+
+	var files [6][]byte
+	var headerChecksums [6]uint32
+	for shard := range files {
+		header := []byte("gors")
+		header = append(header, 3, byte(shard), 4, 2) // version, shard, data and parity shards
+		header = binary.BigEndian.AppendUint32(header, stripeSize/4)
+		header = binary.BigEndian.AppendUint64(header, uint64(len(content)))
+		header = append(header, blobHash[:]...)
+
+		headerChecksums[shard] = slowCRC(0, header)
+		files[shard] = binary.BigEndian.AppendUint32(header, headerChecksums[shard])
 	}
+
 	var table []byte
-	stripe := uint32(0)
-	for ; len(content) > 0; stripe++ {
-		n := min(len(content), 524288)
-		data, flag := compress(content[:n]), uint32(0)
-		if len(data)*8 >= n*7 {
-			data, flag = bytes.Clone(content[:n]), 0x80000000
+	var number uint32
+	for data := range slices.Chunk(content, stripeSize) {
+		rawFlag := uint32(0x80000000)
+		if frame := compress(data); len(frame)*8 < len(data)*7 {
+			data = frame
+			rawFlag = 0
 		}
-		content = content[n:]
-		table = binary.BigEndian.AppendUint32(table, uint32(len(data))|flag)
+		table = binary.BigEndian.AppendUint32(table, uint32(len(data))|rawFlag)
 		table = binary.BigEndian.AppendUint32(table, slowCRC(0, data))
-		length := (len(data) + 3) / 4
-		data = append(data, make([]byte, 4*length-len(data))...)
-		for i := range files {
-			block := make([]byte, length)
-			for d, weight := range weights[i] {
-				addMultiple(block, weight, data[d*length:])
-			}
-			files[i] = append(files[i], block...)
-			files[i] = binary.BigEndian.AppendUint32(files[i], slowCRC(seeds[i]+stripe, block))
+
+		for shard, block := range referenceBlocks(data) {
+			sum := slowCRC(headerChecksums[shard]+number, block)
+			files[shard] = append(files[shard], block...)
+			files[shard] = binary.BigEndian.AppendUint32(files[shard], sum)
 		}
+		number++
 	}
-	for i := range files {
-		files[i] = append(files[i], table...)
-		files[i] = binary.BigEndian.AppendUint32(files[i], slowCRC(seeds[i]+stripe, table))
+
+	for shard := range files {
+		sum := slowCRC(headerChecksums[shard]+number, table)
+		files[shard] = append(files[shard], table...)
+		files[shard] = binary.BigEndian.AppendUint32(files[shard], sum)
 	}
 	return files
 }
 
-// addMultiple adds weight times data to block, byte by byte.
+// referenceBlocks returns the six blocks of a stripe. Each is a weighted sum of the four quarters
+// of the padded data.
+func referenceBlocks(data []byte) [6][]byte {
+	weights := [6][4]byte{
+		{1, 0, 0, 0},
+		{0, 1, 0, 0},
+		{0, 0, 1, 0},
+		{0, 0, 0, 1},
+		{0x1b, 0x1c, 0x12, 0x14},
+		{0x1c, 0x1b, 0x14, 0x12},
+	}
+
+	length := (len(data) + 3) / 4
+	padded := make([]byte, 4*length)
+	copy(padded, data)
+
+	var blocks [6][]byte
+	for shard := range blocks {
+		blocks[shard] = make([]byte, length)
+		for quarter, weight := range weights[shard] {
+			addMultiple(blocks[shard], weight, padded[quarter*length:])
+		}
+	}
+	return blocks
+}
+
+// addMultiple adds weight times data to block, byte by byte. In GF(2^8), addition is XOR.
 func addMultiple(block []byte, weight byte, data []byte) {
 	if weight == 0 {
 		return
 	}
+
 	var products [256]byte
-	for x := range products {
-		products[x] = slowMultiply(weight, byte(x))
+	for factor := range products {
+		products[factor] = slowMultiply(weight, byte(factor))
 	}
-	for k := range block {
-		block[k] ^= products[data[k]]
+
+	for i := range block {
+		block[i] ^= products[data[i]]
 	}
 }
 
-func slowMultiply(a, b byte) (product byte) {
-	for x := uint(a); b > 0; b >>= 1 {
+// slowMultiply multiplies in GF(2^8), one bit of b at a time.
+func slowMultiply(a, b byte) byte {
+	const polynomial = 0x11d
+
+	var product byte
+	shifted := uint(a)
+	for ; b > 0; b >>= 1 {
 		if b&1 == 1 {
-			product ^= byte(x)
+			product ^= byte(shifted)
 		}
-		if x <<= 1; x > 255 {
-			x ^= 0x11d
+
+		shifted <<= 1
+		if shifted > 255 {
+			shifted ^= polynomial
 		}
 	}
 	return product
 }
 
-func slowCRC(crc uint32, b []byte) uint32 {
-	crc = ^crc
-	for _, x := range b {
-		crc ^= uint32(x)
+// slowCRC computes a CRC-32C with the start value seed, one bit at a time.
+func slowCRC(seed uint32, data []byte) uint32 {
+	const polynomial = 0x82f63b78
+
+	crc := ^seed
+	for _, b := range data {
+		crc ^= uint32(b)
 		for range 8 {
-			crc = crc>>1 ^ crc&1*0x82f63b78
+			lowestBit := crc & 1
+			crc >>= 1
+			if lowestBit == 1 {
+				crc ^= polynomial
+			}
 		}
 	}
 	return ^crc
 }
 
-// TestFilesAreAsTheDocSays compares the shard files with those of a second encoder, written from doc.go.
+// TestFilesAreAsTheDocSays compares the shard files with those of a second encoder, written from
+// doc.go.
 func TestFilesAreAsTheDocSays(t *testing.T) {
-	c := newCoder(t)
-	compress := func(b []byte) []byte { return c.compress.EncodeAll(b, nil) }
+	coder := newCoder(t)
+	compress := func(data []byte) []byte { return coder.compressor.EncodeAll(data, nil) }
+
 	for _, content := range blobs() {
-		want := reference(content, compress)
-		for i, file := range encodeWith(t, c, content) {
-			require.True(t, bytes.Equal(want[i], file),
+		blob := blobOf(content)
+		want := referenceFiles(content, compress)
+
+		for shard, file := range encodeWith(t, coder, content) {
+			require.True(t, bytes.Equal(want[shard], file),
 				"shard %d of an object of %d bytes differs from the format in doc.go, first at byte %d of %d",
-				i, len(content), firstDifference(want[i], file), len(file))
-			require.LessOrEqual(t, int64(len(file)), NewLayout(int64(len(content))).MaxShardSize())
-			table := tableOf(blobOf(content), want)
+				shard, len(content), firstDifference(want[shard], file), len(file))
+			require.LessOrEqual(t, int64(len(file)), blob.MaxShardSize())
+
+			table := tableOf(blob, want)
 			require.EqualValues(t, len(file), table.ShardSize())
 			require.True(t, table.Complete())
 		}
 	}
 }
 
-// TestEncoderIsTheSame checks that the encoder still produces the same bytes as when this chapter was written. A new
-// version of the library or another level may change them. Stored blobs stay readable. But if a blob is PUT
-// again while fewer than four of its shards can be found, it gets shards in a second encoding, and no reader can
-// combine the two.
+// TestEncoderIsTheSame checks that the encoder still produces the same bytes as when this chapter
+// was written. A new version of the library or another level may change them. Stored blobs stay
+// readable. But if a blob is PUT again while fewer than four of its shards can be found, it gets
+// shards in a second encoding, and no reader can combine the two.
 func TestEncoderIsTheSame(t *testing.T) {
 	sum := sha256.New()
 	for _, file := range encode(t, mixed(3*StripeSize+1000)) {
@@ -124,8 +175,8 @@ func TestEncoderIsTheSame(t *testing.T) {
 		"the shards of a known object are not the same bytes as before")
 }
 
-// TestEncoderForgets checks that the output does not depend on what else the encoder compresses, before or at the
-// same time.
+// TestEncoderForgets checks that the output does not depend on what else the encoder compresses,
+// before or at the same time.
 func TestEncoderForgets(t *testing.T) {
 	c, content := newCoder(t), mixed(2*StripeSize+100)
 	want := encodeWith(t, c, content)
@@ -141,55 +192,82 @@ func TestEncoderForgets(t *testing.T) {
 	encoding.Wait()
 }
 
+// TestParseHeader checks that ParseHeader returns the blob and the shard that a header was made of.
 func TestParseHeader(t *testing.T) {
 	for _, size := range []int64{0, 1, StripeSize, math.MaxInt64} {
-		b := NewBlob(size, sha256.Sum256(random(9)))
-		for i := range Shards {
-			back, shard, err := ParseHeader(b.Header(i))
+		blob := NewBlob(size, sha256.Sum256(random(9)))
+		for shard := range Shards {
+			gotBlob, gotShard, err := ParseHeader(blob.Header(shard))
 			require.NoError(t, err)
-			require.Equal(t, i, shard)
-			require.Equal(t, b, back)
-			require.Equal(t, b.Hash(), back.Hash())
+			require.Equal(t, shard, gotShard)
+			require.Equal(t, blob, gotBlob)
+			require.Equal(t, blob.Hash(), gotBlob.Hash())
 		}
 	}
 }
 
+// TestParseHeaderRefusesEveryOtherByte checks that a header is rejected if any byte has changed, or
+// if its length is wrong.
 func TestParseHeaderRefusesEveryOtherByte(t *testing.T) {
-	header := NewBlob(13, sha256.Sum256([]byte("hello, world\n"))).Header(3)
-	for at := range header {
-		for flip := 1; flip < 256; flip++ {
-			b := bytes.Clone(header)
-			b[at] ^= byte(flip)
-			_, _, err := ParseHeader(b)
-			require.ErrorIs(t, err, ErrHeader, "byte %d", at)
+	header := blobOf([]byte("hello, world\n")).Header(3)
+
+	for offset := range header {
+		for flippedBits := 1; flippedBits < 256; flippedBits++ {
+			damaged := bytes.Clone(header)
+			damaged[offset] ^= byte(flippedBits)
+
+			_, _, err := ParseHeader(damaged)
+			require.ErrorIs(t, err, ErrHeader, "a change of byte %d is not rejected", offset)
 		}
 	}
-	for n := range header {
-		_, _, err := ParseHeader(header[:n])
-		require.ErrorIs(t, err, ErrHeader, "%d bytes", n)
+
+	for length := range len(header) {
+		_, _, err := ParseHeader(header[:length])
+		require.ErrorIs(t, err, ErrHeader, "a header of only %d bytes is not rejected", length)
 	}
+
 	_, _, err := ParseHeader(append(header, 0))
-	require.ErrorIs(t, err, ErrHeader)
+	require.ErrorIs(t, err, ErrHeader, "a header with an extra byte is not rejected")
 }
 
-// TestParseHeaderRefusesImpossibleFields checks that a header with an impossible value is rejected although its
-// checksum is valid.
+// TestParseHeaderRefusesImpossibleFields checks that a header with an impossible value is rejected
+// although its checksum is valid.
 func TestParseHeaderRefusesImpossibleFields(t *testing.T) {
-	for at, value := range map[int]byte{0: 'G', 4: 2, 5: 6, 6: 5, 7: 3, 9: 1, 12: 0x80} {
-		b := NewBlob(13, sha256.Sum256(nil)).Header(0)
-		b[at] = value
-		binary.BigEndian.PutUint32(b[52:], slowCRC(0, b[:52]))
-		_, _, err := ParseHeader(b)
-		require.ErrorIs(t, err, ErrHeader, "byte %d", at)
-		if at == 4 {
+	tests := []struct {
+		field  string
+		offset int
+		value  byte
+	}{
+		{field: "file type", offset: 0, value: 'G'},
+		{field: "version", offset: 4, value: 2},
+		{field: "shard", offset: 5, value: 6},
+		{field: "number of data shards", offset: 6, value: 5},
+		{field: "number of parity shards", offset: 7, value: 3},
+		{field: "block size", offset: 9, value: 1},
+		{field: "blob size", offset: 12, value: 0x80},
+	}
+	for _, test := range tests {
+		header := NewBlob(13, sha256.Sum256(nil)).Header(0)
+		header[test.offset] = test.value
+		fixChecksum(header)
+
+		_, _, err := ParseHeader(header)
+		require.ErrorIs(t, err, ErrHeader, "an impossible %s is not rejected", test.field)
+		if test.field == "version" {
 			require.ErrorIs(t, err, ErrVersion)
 			require.ErrorContains(t, err, "version 3: another version, 2")
 		}
 	}
 }
 
-// TestParseTableRefusesEveryOtherByte checks that a table is rejected if any byte has changed, or if it belongs to
-// another shard.
+// fixChecksum makes the checksum of a header match its other bytes.
+func fixChecksum(header []byte) {
+	sum := slowCRC(0, header[:checksumOffset])
+	binary.BigEndian.PutUint32(header[checksumOffset:], sum)
+}
+
+// TestParseTableRefusesEveryOtherByte checks that a table is rejected if any byte has changed, or
+// if it belongs to another shard.
 func TestParseTableRefusesEveryOtherByte(t *testing.T) {
 	content := mixed(2*StripeSize + 5)
 	blob := blobOf(content)
@@ -212,8 +290,8 @@ func TestParseTableRefusesEveryOtherByte(t *testing.T) {
 	}
 }
 
-// TestParseEntriesRefusesImpossibleLengths parses lengths that no encoder writes. Some of them would need more
-// memory than a stripe has.
+// TestParseEntriesRefusesImpossibleLengths parses lengths that no encoder writes. Some of them
+// would need more memory than a stripe has.
 func TestParseEntriesRefusesImpossibleLengths(t *testing.T) {
 	blob := NewBlob(StripeSize+100, [32]byte{})
 	entries := func(first, second uint32) (b []byte) {
@@ -240,16 +318,16 @@ func TestParseEntriesRefusesImpossibleLengths(t *testing.T) {
 	require.ErrorIs(t, err, ErrCorrupt)
 }
 
-// TestBomb checks that a frame is rejected if it decompresses to more or fewer bytes than its stripe has, although
-// all checksums are valid.
+// TestBomb checks that a frame is rejected if it decompresses to more or fewer bytes than its
+// stripe has, although all checksums are valid.
 func TestBomb(t *testing.T) {
 	c := newCoder(t)
 	for _, size := range []int{StripeSize + 1, 64 << 20, StripeSize - 1} {
 		content := text(StripeSize)
 		b := blobOf(content)
-		s, packed := dirty(b), c.compress.EncodeAll(make([]byte, size), nil)
+		s, packed := dirtyStripe(b), c.compressor.EncodeAll(make([]byte, size), nil)
 		s.Reset(0)
-		s.divide(entry{length: len(packed), sum: checksum(0, packed)})
+		s.divideIntoBlocks(entry{length: len(packed), sum: checksum(0, packed)})
 		copy(s.encoded(), packed)
 		require.NoError(t, c.EncodeParity(s))
 		for i := range Shards {
@@ -260,28 +338,33 @@ func TestBomb(t *testing.T) {
 	}
 }
 
+// FuzzParseHeader checks that ParseHeader accepts only what Header can return.
 func FuzzParseHeader(f *testing.F) {
 	f.Add(NewBlob(13, sha256.Sum256(nil)).Header(5), true)
 	f.Add([]byte("gors"), false)
-	f.Fuzz(func(t *testing.T, b []byte, seal bool) {
-		if seal && len(b) == HeaderSize {
-			binary.BigEndian.PutUint32(b[52:], slowCRC(0, b[:52]))
+
+	f.Fuzz(func(t *testing.T, header []byte, validChecksum bool) {
+		if validChecksum && len(header) == HeaderSize {
+			fixChecksum(header)
 		}
-		blob, shard, err := ParseHeader(b)
+
+		blob, shard, err := ParseHeader(header)
 		if err != nil {
 			require.ErrorIs(t, err, ErrHeader)
 			return
 		}
-		require.Equal(t, b, blob.Header(shard))
+
+		require.Equal(t, header, blob.Header(shard))
 		require.GreaterOrEqual(t, blob.Size(), int64(0))
 		require.GreaterOrEqual(t, blob.MaxShardSize(), int64(HeaderSize))
 	})
 }
 
-// TestStripeHasItsChecksum decodes intact blocks that are not those of the table, as after two encodings were mixed.
+// TestStripeHasItsChecksum decodes intact blocks that are not those of the table, as after two
+// encodings were mixed.
 func TestStripeHasItsChecksum(t *testing.T) {
 	c, content := newCoder(t), random(1000)
-	s := dirty(blobOf(content))
+	s := dirtyStripe(blobOf(content))
 	s.Reset(0)
 	copy(s.Data(), content)
 	require.NoError(t, c.Encode(s))
@@ -290,10 +373,11 @@ func TestStripeHasItsChecksum(t *testing.T) {
 	require.ErrorIs(t, c.unpack(s), ErrUndecodable, "a stripe with the wrong checksum is not refused with ErrUndecodable")
 }
 
-// TestSmallGainIsIgnored encodes a stripe that shrinks by less than an eighth. ParseTable would refuse its entry.
+// TestSmallGainIsIgnored encodes a stripe that shrinks by less than an eighth. ParseTable would
+// refuse its entry.
 func TestSmallGainIsIgnored(t *testing.T) {
 	content := append(random(9000), make([]byte, 1000)...)
-	s := dirty(blobOf(content))
+	s := dirtyStripe(blobOf(content))
 	s.Reset(0)
 	copy(s.Data(), content)
 	require.NoError(t, newCoder(t).Encode(s))
@@ -306,16 +390,20 @@ func TestSampleDecides(t *testing.T) {
 	for i := range 4 {
 		copy(content[i*StripeSize/4:], noise[i*4<<10:][:4<<10])
 	}
-	s := dirty(blobOf(content))
+	s := dirtyStripe(blobOf(content))
 	s.Reset(0)
 	copy(s.Data(), content)
 	require.NoError(t, newCoder(t).Encode(s))
 	require.True(t, s.entry.raw, "a stripe is compressed, although its sample does not shrink")
 }
 
-func firstDifference(a, b []byte) (at int) {
-	for at < min(len(a), len(b)) && a[at] == b[at] {
-		at++
+// firstDifference returns the first offset at which a and b differ, or at which one of them ends.
+func firstDifference(a, b []byte) int {
+	length := min(len(a), len(b))
+	for i := range length {
+		if a[i] != b[i] {
+			return i
+		}
 	}
-	return at
+	return length
 }

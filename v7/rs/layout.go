@@ -7,8 +7,8 @@ const (
 	Shards       = DataShards + ParityShards
 )
 
-// Sizes in bytes. They are part of the format, so if you change BlockSize, change the format version too. Smaller
-// blocks cost more CPU time per byte, larger ones more memory.
+// Sizes in bytes. They are part of the format, so if you change BlockSize, change the format
+// version too. Smaller blocks cost more CPU time per byte, larger ones more memory.
 const (
 	BlockSize    = 128 << 10              // maximum length of a block
 	StripeSize   = DataShards * BlockSize // blob bytes in each stripe except the last
@@ -16,14 +16,16 @@ const (
 	ChecksumSize = 4                      // after each block
 )
 
-// Layout describes how a blob is cut into stripes. Stripes are numbered from 0. Methods that take the number of a
-// stripe expect it to be less than Stripes().
+// Layout describes how a blob is cut into stripes. Stripes are numbered from 0. Methods that take
+// the number of a stripe expect it to be less than Stripes().
 type Layout struct {
 	size int64
 }
 
 // NewLayout returns the layout of a blob of size bytes. A negative size counts as 0.
-func NewLayout(size int64) Layout { return Layout{max(size, 0)} }
+func NewLayout(size int64) Layout {
+	return Layout{size: max(size, 0)}
+}
 
 // Size returns the blob's size in bytes.
 func (l Layout) Size() int64 { return l.size }
@@ -39,23 +41,28 @@ func (l Layout) Stripes() int64 {
 
 // StripeLen returns how many bytes of the blob a stripe contains.
 func (l Layout) StripeLen(stripe int64) int {
-	return int(min(l.size-stripe*StripeSize, StripeSize))
+	remaining := l.size - stripe*StripeSize
+	return int(min(remaining, StripeSize))
 }
 
-// MaxBlockLen returns the length in bytes of each of the six blocks of a raw stripe: a quarter of StripeLen,
-// rounded up. Zeros pad the data blocks.
+// MaxBlockLen returns the length in bytes of each of the six blocks of a raw stripe: a quarter of
+// StripeLen, rounded up. Zeros pad the data blocks.
 func (l Layout) MaxBlockLen(stripe int64) int {
 	return (l.StripeLen(stripe) + DataShards - 1) / DataShards
 }
 
 // TableSize returns the size in bytes of the table at the end of each shard file.
-func (l Layout) TableSize() int64 { return l.Stripes()*entrySize + ChecksumSize }
+func (l Layout) TableSize() int64 {
+	return l.Stripes()*entrySize + ChecksumSize
+}
 
-// MaxShardSize returns the size in bytes of each shard file if all stripes are stored raw.
+// MaxShardSize returns the size in bytes of each shard file if no stripe is compressed.
 func (l Layout) MaxShardSize() int64 {
 	if l.size == 0 {
 		return HeaderSize + l.TableSize()
 	}
+
 	last := l.Stripes() - 1
-	return HeaderSize + last*(BlockSize+ChecksumSize) + int64(l.MaxBlockLen(last)) + ChecksumSize + l.TableSize()
+	lastOffset := HeaderSize + last*(BlockSize+ChecksumSize)
+	return lastOffset + int64(l.MaxBlockLen(last)) + ChecksumSize + l.TableSize()
 }

@@ -8,34 +8,40 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// TestLayout compares the layout of some blobs with known numbers.
 func TestLayout(t *testing.T) {
-	for _, c := range []struct{ size, stripes, lastLen, lastBlock, shard int64 }{
-		{0, 0, 0, 0, 60},
-		{1, 1, 1, 1, 73},
-		{4, 1, 4, 1, 73},
-		{5, 1, 5, 2, 74},
-		{4096, 1, 4096, 1024, 1096},
-		{524287, 1, 524287, 131072, 131144},
-		{524288, 1, 524288, 131072, 131144},
-		{524289, 2, 1, 1, 131157},
-		{1 << 20, 2, 524288, 131072, 262228},
-		{10 << 30, 20480, 524288, 131072, 2684600380},
-		{math.MaxInt64, 1 << 44, 524287, 131072, 60 + 131084<<44},
-	} {
-		l := NewLayout(c.size)
-		require.Equal(t, c.size, l.Size())
-		require.Equal(t, c.stripes, l.Stripes(), c.size)
-		require.Equal(t, c.shard, l.MaxShardSize(), c.size)
-		if last := c.stripes - 1; last >= 0 {
-			require.EqualValues(t, c.lastLen, l.StripeLen(last), c.size)
-			require.EqualValues(t, c.lastBlock, l.MaxBlockLen(last), c.size)
+	tests := []struct{ size, stripes, lastStripeLen, lastBlockLen, shardSize int64 }{
+		{size: 0, stripes: 0, lastStripeLen: 0, lastBlockLen: 0, shardSize: 60},
+		{size: 1, stripes: 1, lastStripeLen: 1, lastBlockLen: 1, shardSize: 73},
+		{size: 4, stripes: 1, lastStripeLen: 4, lastBlockLen: 1, shardSize: 73},
+		{size: 5, stripes: 1, lastStripeLen: 5, lastBlockLen: 2, shardSize: 74},
+		{size: 4096, stripes: 1, lastStripeLen: 4096, lastBlockLen: 1024, shardSize: 1096},
+		{size: 524287, stripes: 1, lastStripeLen: 524287, lastBlockLen: 131072, shardSize: 131144},
+		{size: 524288, stripes: 1, lastStripeLen: 524288, lastBlockLen: 131072, shardSize: 131144},
+		{size: 524289, stripes: 2, lastStripeLen: 1, lastBlockLen: 1, shardSize: 131157},
+		{size: 1 << 20, stripes: 2, lastStripeLen: 524288, lastBlockLen: 131072, shardSize: 262228},
+		{size: 10 << 30, stripes: 20480, lastStripeLen: 524288, lastBlockLen: 131072, shardSize: 2684600380},
+		{size: math.MaxInt64, stripes: 1 << 44, lastStripeLen: 524287, lastBlockLen: 131072,
+			shardSize: 60 + 131084<<44},
+	}
+	for _, test := range tests {
+		layout := NewLayout(test.size)
+		require.Equal(t, test.size, layout.Size())
+		require.Equal(t, test.stripes, layout.Stripes(), "stripes of %d bytes", test.size)
+		require.Equal(t, test.shardSize, layout.MaxShardSize(), "shard size of %d bytes", test.size)
+
+		if test.stripes > 0 {
+			last := test.stripes - 1
+			require.EqualValues(t, test.lastStripeLen, layout.StripeLen(last), "last stripe of %d bytes", test.size)
+			require.EqualValues(t, test.lastBlockLen, layout.MaxBlockLen(last), "last block of %d bytes", test.size)
 		}
 	}
-	require.Equal(t, NewLayout(0), NewLayout(-1))
+
+	require.Equal(t, NewLayout(0), NewLayout(-1), "a negative size does not count as 0")
 }
 
-// TestTableLeavesNoGap checks that each stripe of a shard file begins where the one before it ends. The first
-// blob is empty.
+// TestTableLeavesNoGap checks that each stripe of a shard file begins where the one before it ends.
+// The first blob is empty.
 func TestTableLeavesNoGap(t *testing.T) {
 	for round := range int64(2000) {
 		b := NewBlob(min(round, 1)*rand.Int64N(5*StripeSize), [32]byte{})

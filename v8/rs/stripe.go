@@ -5,78 +5,110 @@ import (
 	"fmt"
 )
 
-// Stripe is a reusable buffer for one stripe of a blob. It has the blob's bytes, and the six blocks that store
-// them, with their checksums. Call Reset or Expect to begin the next stripe. Stripe is not safe for concurrent use,
-// except that each goroutine may fill, verify or read a different block.
+// Stripe is a reusable buffer for one stripe of a blob. It has the blob's bytes, and the six blocks
+// that store them, with their checksums. Call Reset or Expect to begin the next stripe.
+//
+// Stripe is not safe for concurrent use, except that each goroutine may fill, verify or read a
+// different block.
 type Stripe struct {
 	blob   Blob
 	number int64
-	entry  entry
-	memory []byte // the blob's bytes, and the parity if the stripe is raw
-	packed []byte // all blocks in a row if the stripe is compressed; see pack
-	blocks [Shards][]byte
-	sums   [Shards][ChecksumSize]byte
-	intact [Shards]bool // ReconstructData may use the block
+	entry  entry // how the stripe is encoded
+
+	memory     []byte // the blob's bytes, followed by the parity if the stripe is not compressed
+	compressed []byte // all blocks in a row if the stripe is compressed; nil until it is needed
+
+	blocks [Shards][]byte             // slices of memory, or of compressed
+	sums   [Shards][ChecksumSize]byte // the checksum of each block
+	intact [Shards]bool               // ReconstructData may use the block
 }
 
-// NewStripe returns a stripe with memory for any stripe of b. Call Reset or Expect before anything else.
-func NewStripe(b Blob) *Stripe {
-	s := &Stripe{blob: b}
-	if b.Stripes() > 0 {
-		s.memory = make([]byte, Shards*b.MaxBlockLen(0))
+// NewStripe returns a stripe with memory for any stripe of the blob. Call Reset or Expect before
+// anything else.
+func NewStripe(blob Blob) *Stripe {
+	stripe := &Stripe{blob: blob}
+	if blob.Stripes() > 0 {
+		size := Shards * blob.MaxBlockLen(0) // no stripe is longer than the first
+		stripe.memory = make([]byte, size)
 	}
-	return s
+	return stripe
 }
 
-// Reset prepares s for stripe n of the blob. The caller then fills Data and encodes the stripe.
-func (s *Stripe) Reset(n int64) { s.begin(n, entry{length: s.blob.StripeLen(n), raw: true}) }
-
-// Expect prepares s to receive stripe n. Its encoding comes from the table.
-func (s *Stripe) Expect(n int64, t *Table) { s.begin(n, t.entries[n]) }
-
-func (s *Stripe) begin(n int64, e entry) {
-	s.number, s.intact = n, [Shards]bool{}
-	s.divide(e)
+// Reset prepares s for the stripe with this number. The caller then fills Data and encodes the
+// stripe.
+func (s *Stripe) Reset(number int64) {
+	s.prepare(number, entry{length: s.blob.StripeLen(number), raw: true})
 }
 
-// divide sets the blocks to consecutive parts of the buffer. If the stripe is raw, its data blocks share memory with
-// Data.
-func (s *Stripe) divide(e entry) {
-	s.entry = e
-	memory, length := s.memory, e.blockLen()
-	if !e.raw {
-		memory = s.pack()
+// Expect prepares s to receive the stripe with this number. Its encoding comes from the table.
+func (s *Stripe) Expect(number int64, table *Table) {
+	s.prepare(number, table.entries[number])
+}
+
+// prepare begins a stripe with the given number and encoding. No block counts as intact yet.
+func (s *Stripe) prepare(number int64, encoding entry) {
+	s.number = number
+	s.intact = [Shards]bool{}
+	s.divideIntoBlocks(encoding)
+}
+
+// divideIntoBlocks sets the stripe's encoding, and points the blocks at consecutive parts of the
+// buffer for that encoding. It copies no bytes.
+func (s *Stripe) divideIntoBlocks(encoding entry) {
+	s.entry = encoding
+
+	memory := s.blockMemory()
+	length := encoding.blockLen()
+	for shard := range s.blocks {
+		start := shard * length
+		s.blocks[shard] = memory[start : start+length]
 	}
-	for i := range s.blocks {
-		s.blocks[i] = memory[i*length : (i+1)*length]
-	}
 }
 
-// pack returns the buffer for compressed blocks. It is allocated on first use, so an upload that has not sent
-// anything yet takes half as much memory.
-func (s *Stripe) pack() []byte {
-	if s.packed == nil {
-		s.packed = make([]byte, len(s.memory))
+// blockMemory returns the buffer that has all blocks in a row. If the stripe is not compressed, its
+// data blocks share their memory with Data.
+func (s *Stripe) blockMemory() []byte {
+	if s.entry.raw {
+		return s.memory
 	}
-	return s.packed
+	return s.compressedMemory()
 }
 
-// encoded returns the data blocks without their padding.
-func (s *Stripe) encoded() []byte { return s.blocks[0][:s.entry.length] }
+// compressedMemory returns the buffer for compressed blocks. It is allocated on first use, so an
+// upload that has not sent anything yet takes half as much memory.
+func (s *Stripe) compressedMemory() []byte {
+	if s.compressed == nil {
+		s.compressed = make([]byte, len(s.memory))
+	}
+	return s.compressed
+}
+
+// encoded returns the data blocks in a row, without their padding.
+func (s *Stripe) encoded() []byte {
+	return s.blockMemory()[:s.entry.length]
+}
 
 // Data returns the blob's bytes in s. Fill them before Encode, or read them after ReconstructData.
-func (s *Stripe) Data() []byte { return s.memory[:s.blob.StripeLen(s.number)] }
+func (s *Stripe) Data() []byte {
+	return s.memory[:s.blob.StripeLen(s.number)]
+}
 
-// Buffers returns the block and the checksum that shard i stores. Fill them before Verify, or read them after Encode
-// or EncodeParity.
-func (s *Stripe) Buffers(i int) (block, sum []byte) { return s.blocks[i], s.sums[i][:] }
+// Buffers returns the block and the checksum that a shard stores. Fill them before Verify, or read
+// them after Encode or EncodeParity.
+func (s *Stripe) Buffers(shard int) (block, sum []byte) {
+	return s.blocks[shard], s.sums[shard][:]
+}
 
-// Verify checks block i against its checksum. ReconstructData uses only blocks that pass. The error wraps
-// ErrCorrupt.
-func (s *Stripe) Verify(i int) error {
-	s.intact[i] = binary.BigEndian.Uint32(s.sums[i][:]) == s.blob.sum(i, s.number, s.blocks[i])
-	if !s.intact[i] {
-		return fmt.Errorf("%w: shard %d, stripe %d", ErrCorrupt, i, s.number)
+// Verify checks a shard's block against its checksum. ReconstructData uses only blocks that pass.
+// The error wraps ErrCorrupt.
+func (s *Stripe) Verify(shard int) error {
+	stored := binary.BigEndian.Uint32(s.sums[shard][:])
+	computed := s.blob.blockChecksum(shard, s.number, s.blocks[shard])
+	if stored != computed {
+		s.intact[shard] = false
+		return fmt.Errorf("%w: shard %d, stripe %d", ErrCorrupt, shard, s.number)
 	}
+
+	s.intact[shard] = true
 	return nil
 }

@@ -20,27 +20,34 @@ func (brokenLibrary) Encode([][]byte) error                  { return errLibrary
 func (brokenLibrary) ReconstructData([][]byte) error         { return errLibrary }
 func (brokenLibrary) ReconstructSome([][]byte, []bool) error { return errLibrary }
 
-// TestEncodeReportsTheLibrary checks that blocks without parity are not taken for a stripe.
+// TestEncodeReportsTheLibrary checks that Encode fails if the library cannot compute the parity.
 func TestEncodeReportsTheLibrary(t *testing.T) {
-	c, s := newCoder(t), dirty(blobOf(random(20_000)))
-	c.code = brokenLibrary{c.code}
-	s.Reset(0)
-	require.Error(t, c.Encode(s), "Encode does not return the error of the library")
+	coder := newCoder(t)
+	coder.reedSolomon = brokenLibrary{Encoder: coder.reedSolomon}
+	stripe := dirtyStripe(blobOf(random(20_000)))
+	stripe.Reset(0)
+
+	err := coder.Encode(stripe)
+	require.Error(t, err, "Encode does not return the error of the library")
 }
 
 // TestEncodeConcurrently checks that Encode keeps nothing in the coder, which all requests share.
 func TestEncodeConcurrently(t *testing.T) {
-	c := newCoder(t)
+	coder := newCoder(t)
+
 	var writers sync.WaitGroup
 	for size := 20_001; size <= 20_004; size++ {
 		content := random(size)
-		want, s := encode(t, content), dirty(blobOf(content))
+		wantFiles := encode(t, content)
+		stripe := dirtyStripe(blobOf(content))
+
 		writers.Go(func() {
-			s.Reset(0)
-			copy(s.Data(), content)
-			assert.NoError(t, c.Encode(s), "Encode fails if several goroutines use one coder")
-			for i, file := range want {
-				block, _ := s.Buffers(i)
+			stripe.Reset(0)
+			copy(stripe.Data(), content)
+			assert.NoError(t, coder.Encode(stripe), "Encode fails if several goroutines use one coder")
+
+			for shard, file := range wantFiles {
+				block, _ := stripe.Buffers(shard)
 				assert.True(t, bytes.Contains(file, block), "a block is wrong if several goroutines use one coder")
 			}
 		})
@@ -48,62 +55,94 @@ func TestEncodeConcurrently(t *testing.T) {
 	writers.Wait()
 }
 
-// TestReconstructReportsTheLibrary checks that a stripe that was not decoded is not taken for data.
+// TestReconstructReportsTheLibrary checks that ReconstructData fails if the library cannot compute
+// a missing block.
 func TestReconstructReportsTheLibrary(t *testing.T) {
-	c, content := newCoder(t), random(20_000)
-	c.code = brokenLibrary{c.code}
-	_, err := decode(c, dirty(blobOf(content)), without(encode(t, content), 0b1))
-	require.Error(t, err, "ReconstructData does not return the error of c.code.ReconstructData")
+	coder := newCoder(t)
+	coder.reedSolomon = brokenLibrary{Encoder: coder.reedSolomon}
+	content := random(20_000)
+	files := encode(t, content)
+	stripe := dirtyStripe(blobOf(content))
+
+	_, err := decode(coder, stripe, without(files, 0))
+	require.Error(t, err, "ReconstructData does not return the error of c.reedSolomon.ReconstructData")
 }
 
-// TestVerifyEveryBit flips each bit of a checksum, and one in the first and the last byte of its block.
+// TestVerifyEveryBit flips each bit of a checksum, and one in the first and the last byte of its
+// block.
 func TestVerifyEveryBit(t *testing.T) {
 	content := random(20_001)
-	files, s := encode(t, content), dirty(blobOf(content))
-	for i := range Shards {
-		for bit := range 8*ChecksumSize + 2 {
-			load(s, 0, without(files, 0b111111))
-			block, sum := s.Buffers(i)
-			copy(sum, files[i][HeaderSize+copy(block, files[i][HeaderSize:]):])
-			require.NoError(t, s.Verify(i), "Verify refuses an intact block")
-			if bit < 8*ChecksumSize {
-				sum[bit/8] ^= 1 << (bit % 8)
-			} else {
-				block[bit%2*(len(block)-1)] ^= 1
-			}
-			require.ErrorIs(t, s.Verify(i), ErrCorrupt, "the error for a flipped bit in block %d does not wrap ErrCorrupt", i)
-			require.Zero(t, s.intact, "a block counts as intact although it has failed its last Verify")
+	files := encode(t, content)
+	stripe := dirtyStripe(blobOf(content))
+
+	for shard, file := range files {
+		stripe.Reset(0)
+		block, sum := stripe.Buffers(shard)
+
+		requireFlipIsNoticed := func(target *byte, bit int) {
+			err := readBlock(stripe, shard, file[HeaderSize:])
+			require.NoError(t, err, "Verify refuses an intact block")
+
+			*target ^= 1 << bit
+			err = stripe.Verify(shard)
+			require.ErrorIs(t, err, ErrCorrupt,
+				"the error for a flipped bit in block %d does not wrap ErrCorrupt", shard)
+			require.Zero(t, stripe.intact, "a block counts as intact although it has failed its last Verify")
 		}
+
+		for i := range sum {
+			for bit := range 8 {
+				requireFlipIsNoticed(&sum[i], bit)
+			}
+		}
+		requireFlipIsNoticed(&block[0], 0)
+		requireFlipIsNoticed(&block[len(block)-1], 0)
 	}
 }
 
-// TestReconstructChangesOnlyData checks that ReconstructData leaves a stripe usable, and does no more than it must.
+// TestReconstructChangesOnlyData checks that ReconstructData leaves a stripe usable, and does no
+// more than it must.
 func TestReconstructChangesOnlyData(t *testing.T) {
-	c, content := newCoder(t), random(20_000)
-	files, s := encode(t, content), dirty(blobOf(content))
-	requireBuffers := func() {
-		for _, block := range s.blocks {
-			require.Equal(t, len(content)/DataShards, len(block), "ReconstructData changes s.blocks instead of a copy")
+	coder := newCoder(t)
+	content := random(20_000)
+	files := encode(t, content)
+	stripe := dirtyStripe(blobOf(content))
+
+	requireFullBlocks := func() {
+		wantLen := len(content) / DataShards
+		for _, block := range stripe.blocks {
+			require.Equal(t, wantLen, len(block), "ReconstructData changes stripe.blocks instead of a copy")
 		}
 	}
-	load(s, 0, without(files, 0b100011))
-	parity := s.blocks[5]
-	unread := bytes.Clone(parity)
-	require.ErrorIs(t, c.ReconstructData(s), ErrTooFewShards, "the error for three blocks does not wrap ErrTooFewShards")
-	requireBuffers()
-	require.NoError(t, readBlock(s, tableOf(s.blob, files), 1, files[1]), "Verify rejects an intact block")
-	require.NoError(t, c.ReconstructData(s), "ReconstructData fails again after the fourth block has arrived")
-	require.True(t, bytes.Equal(content, s.Data()), "Data is wrong after the fourth block has arrived")
-	requireBuffers()
-	require.True(t, bytes.Equal(unread, parity), "ReconstructData also computes a parity block, which a read does not need")
 
-	load(s, 0, without(files, 0b111111))
-	require.ErrorIs(t, c.ReconstructData(s), ErrTooFewShards, "ReconstructData uses blocks that were not verified since Reset")
+	// Three blocks are too few.
+	load(stripe, 0, without(files, 0, 1, 5))
+	parity := stripe.blocks[5]
+	parityBefore := bytes.Clone(parity)
+	err := coder.ReconstructData(stripe)
+	require.ErrorIs(t, err, ErrTooFewShards, "the error for three blocks does not wrap ErrTooFewShards")
+	requireFullBlocks()
+
+	// A fourth one arrives.
+	err = readBlock(stripe, 1, files[1][HeaderSize:])
+	require.NoError(t, err, "Verify rejects an intact block")
+
+	err = coder.ReconstructData(stripe)
+	require.NoError(t, err, "ReconstructData fails again after the fourth block has arrived")
+	require.True(t, bytes.Equal(content, stripe.Data()), "Data is wrong after the fourth block has arrived")
+	requireFullBlocks()
+	require.True(t, bytes.Equal(parityBefore, parity),
+		"ReconstructData also computes a parity block, which a read does not need")
+
+	// After Reset the blocks are still in memory, but do not count.
+	stripe.Reset(0)
+	err = coder.ReconstructData(stripe)
+	require.ErrorIs(t, err, ErrTooFewShards, "ReconstructData uses blocks that were not verified since Reset")
 }
 
 // compressed returns an encoded stripe of text.
 func compressed(t *testing.T, c *Coder, content []byte) *Stripe {
-	s := dirty(blobOf(content))
+	s := dirtyStripe(blobOf(content))
 	s.Reset(0)
 	copy(s.Data(), content)
 	require.NoError(t, c.Encode(s))
@@ -119,12 +158,13 @@ func TestFrameHasItsChecksum(t *testing.T) {
 	require.ErrorIs(t, c.unpack(s), ErrUndecodable, "a compressed stripe with the wrong checksum is not refused with ErrUndecodable")
 }
 
-// TestUnpackStaysInData has a frame that is too long for its stripe, but would fit into the memory after Data.
+// TestUnpackStaysInData has a frame that is too long for its stripe, but would fit into the memory
+// after Data.
 func TestUnpackStaysInData(t *testing.T) {
 	c := newCoder(t)
-	s, frame := dirty(blobOf(text(20_000))), c.compress.EncodeAll(text(21_000), nil)
+	s, frame := dirtyStripe(blobOf(text(20_000))), c.compressor.EncodeAll(text(21_000), nil)
 	s.Reset(0)
-	s.divide(entry{length: len(frame)})
+	s.divideIntoBlocks(entry{length: len(frame)})
 	copy(s.encoded(), frame)
 	require.NoError(t, c.EncodeParity(s))
 	after := bytes.Clone(s.memory[len(s.Data()):])

@@ -33,21 +33,21 @@ labs:
     write: {rs: [Coder.Encode]}
     read:
       - file: rs/stripe.go
-        names: [Stripe, Stripe.Reset, Stripe.divide, Stripe.pack, Stripe.Data]
+        names: [Stripe, Stripe.Reset, Stripe.divideIntoBlocks, Stripe.blockMemory, Stripe.compressedMemory, Stripe.Data]
         why: {en: the two buffers of a stripe, zh: 条带的两块内存}
       - file: rs/coder.go
-        names: [Coder, Coder.sample, Coder.EncodeParity]
+        names: [Coder, Coder.looksCompressible, Coder.EncodeParity]
         why: {en: the steps before and after, zh: 前后的两个步骤}
       - file: rs/table.go
-        names: [entry, worthwhile]
+        names: [entry, savesEnough]
         why: {en: when compression pays, zh: 什么时候值得压缩}
     hints:
       - en: Parity of text is not text, so it hardly shrinks. Compress first, and compute the parity from the result.
         zh: 文本的校验块不是文本，几乎压不动。所以先压缩，再由结果计算校验块。
-      - en: sample says whether it is worth trying, and worthwhile whether the result is short enough. Otherwise the stripe stays raw.
-        zh: sample 判断值不值得试，worthwhile 判断结果够不够短。不够短就不压缩。
-      - en: Compress into s.pack()[:0], call divide with the new length, zero the padding, and let EncodeParity do the rest.
-        zh: 压缩到 s.pack()[:0]，用新的长度调用 divide，把填充清零，剩下的交给 EncodeParity。
+      - en: looksCompressible says whether it is worth trying, and savesEnough whether the result is short enough. Otherwise the stripe stays raw.
+        zh: looksCompressible 判断值不值得试，savesEnough 判断结果够不够短。不够短就不压缩。
+      - en: Compress into stripe.compressedMemory()[:0], call divideIntoBlocks with the new length, zero the padding, and let EncodeParity do the rest.
+        zh: 压缩到 stripe.compressedMemory()[:0]，用新的长度调用 divideIntoBlocks，把填充清零，剩下的交给 EncodeParity。
     test:
       rs:
         - TestSmallGainIsIgnored
@@ -58,15 +58,15 @@ labs:
         - TestEncodeReportsTheLibrary
     wrong:
       - name: the padding is not cleared
-        replace: ["clear(s.blocks[0][s.entry.length : DataShards*len(s.blocks[0])])", ""]
+        replace: ["clear(padding)", "_ = padding"]
       - name: the compressed bytes are not used
-        replace: ["s.divide(entry{length: len(packed)})", ""]
+        replace: ["stripe.divideIntoBlocks(entry{length: len(compressed)})", ""]
       - name: any gain counts
-        replace: ["worthwhile(len(packed), len(s.Data()))", "len(packed) < len(s.Data())"]
+        replace: ["savesEnough(len(compressed), len(stripe.Data()))", "len(compressed) < len(stripe.Data())"]
       - name: every stripe is compressed to see whether it shrinks
-        replace: ["c.sample(s)", "true"]
+        replace: ["c.looksCompressible(stripe)", "true"]
       - name: the error of EncodeParity is dropped
-        replace: ["return c.EncodeParity(s)", "_ = c.EncodeParity(s); return nil"]
+        replace: ["return c.EncodeParity(stripe)", "_ = c.EncodeParity(stripe); return nil"]
 
   - title: {en: decompress, zh: 解压}
     minutes: 10
@@ -84,8 +84,8 @@ labs:
     hints:
       - en: Check the stripe's checksum first. Intact blocks of two different encodings decode to garbage. A raw stripe needs nothing more.
         zh: 先核对条带的校验和。两种编码的块各自都完好，混在一起却是乱码。没有压缩的条带到这里就结束了。
-      - en: A damaged frame may pretend to hold gigabytes. c.decompress.DecodeAll appends to the slice that you pass, and no more than its capacity.
-        zh: 损坏的数据可能声称解压后有几个 GB。c.decompress.DecodeAll 把结果追加到传入的切片上，不会超过它的容量。
+      - en: A damaged frame may pretend to hold gigabytes. c.decompressor.DecodeAll appends to the slice that you pass, and no more than its capacity.
+        zh: 损坏的数据可能声称解压后有几个 GB。c.decompressor.DecodeAll 把结果追加到传入的切片上，不会超过它的容量。
       - en: If the result is too short, that is an error too. All errors wrap ErrUndecodable.
         zh: 解压出来的字节太少也是错误。所有错误都要包装 ErrUndecodable。
     test:
@@ -98,36 +98,36 @@ labs:
         - TestUnpackConcurrently
     wrong:
       - name: the checksum is not compared
-        replace: ["checksum(0, s.encoded()) != s.entry.sum", "false"]
+        replace: ["checksum(0, encoded) != stripe.entry.sum", "false"]
       - name: a frame may be too long
-        replace: ["s.memory[:0:want]", "s.memory[:0]"]
+        replace: ["stripe.memory[:0:wantLen]", "stripe.memory[:0]"]
       - name: a frame may be too short
-        replace: ["len(plain) < want", "len(plain) == 0"]
+        replace: ["len(data) < wantLen", "len(data) == 0"]
       - name: the length is checked only afterwards
-        replace: ["s.memory[:0:want]", "s.memory[:0]", "len(plain) < want", "len(plain) != want"]
+        replace: ["stripe.memory[:0:wantLen]", "stripe.memory[:0]", "len(data) < wantLen", "len(data) != wantLen"]
       - name: only raw stripes have their checksum compared
-        replace: ["if checksum(", "if s.entry.raw && checksum("]
+        replace: ["if checksum(", "if stripe.entry.raw && checksum("]
 
   - title: {en: never mix two encodings, zh: 不混用两种编码}
     minutes: 15
     write: {apiservice/erasure: [Reader.chooseTable]}
     read:
       - file: apiservice/erasure/table.go
-        names: [ErrOtherEncoding, Reader.findTable, source.encoding, mostOf]
+        names: [ErrOtherEncoding, Reader.findTable, source.encoding, mostCommonEncoding]
         why: {en: "who calls chooseTable, and two helpers", zh: 谁调用 chooseTable，以及两个辅助函数}
       - file: apiservice/erasure/read.go
-        names: [Reader, source, Reader.note]
+        names: [Reader, source, Reader.handleFailure]
         why: {en: how a shard is given up, zh: 怎样放弃一个分片}
     hints:
-      - en: Four intact shards are only enough if they have the same table. mostOf returns the most common encoding. If fewer than four share it, change nothing.
-        zh: 四个完好的分片，表也相同才够用。mostOf 返回最多分片所用的编码。用它的分片不足四个时，什么也不要改。
-      - en: Use the table of those shards, and give up the others that have an address, with note and ErrOtherEncoding. Do not give up a slow one whose encoding is not known yet.
-        zh: 采用这些分片的表，其他有地址的分片用 note 和 ErrOtherEncoding 放弃。慢的分片如果还不知道是什么编码，就不要放弃。
+      - en: Four intact shards are only enough if they have the same table. mostCommonEncoding returns the most common encoding. If fewer than four share it, change nothing.
+        zh: 四个完好的分片，表也相同才够用。mostCommonEncoding 返回最多分片所用的编码。用它的分片不足四个时，什么也不要改。
+      - en: Use the table of those shards, and give up the others that have an address, with handleFailure and ErrOtherEncoding. Do not give up a slow one whose encoding is not known yet.
+        zh: 采用这些分片的表，其他有地址的分片用 handleFailure 和 ErrOtherEncoding 放弃。慢的分片如果还不知道是什么编码，就不要放弃。
     test: {apiservice/erasure: [TestEncodingsAreNotMixed, TestOtherEncodingIsGivenUp, TestChooseTable]}
     wrong:
       - name: the other shards are read too
-        replace: ["r.note(s, ErrOtherEncoding)", ""]
+        replace: ["r.handleFailure(src, ErrOtherEncoding)", ""]
       - name: any table will do
-        replace: ["encodings[i] == encoding", 'encodings[i] != "" && encoding != ""']
+        replace: ["encodings[shard] == chosen", 'encodings[shard] != "" && chosen != ""']
       - name: a slow shard is given up unread
-        replace: [" && (!s.slow || s.table != nil)", ""]
+        replace: ["src.slow && src.table == nil", "false"]

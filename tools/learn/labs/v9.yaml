@@ -82,7 +82,7 @@ labs:
     write: {apiservice/erasure: [Client.ReadSmall]}
     read:
       - file: apiservice/erasure/small.go
-        names: [Client.wholeFiles, Client.decode]
+        names: [Client.readShardFiles, Client.decodeShardFiles]
         why: {en: the two steps, zh: 两个步骤}
       - file: apiservice/erasure/client.go
         names: [Client]
@@ -91,10 +91,10 @@ labs:
         names: [Layout.Needed]
         why: {en: how many shards are enough, zh: 需要几个分片}
     hints:
-      - en: Choose the first b.Needed() shards that have a location and whose data service is not slow (c.dataClient.IsSlow). For a tiny object that is fewer than four. If there are not enough, return rs.ErrTooFewShards.
-        zh: 选出前 b.Needed() 个知道位置、而且数据服务不慢（c.dataClient.IsSlow）的分片。极小的对象用不了四个。不够就返回 rs.ErrTooFewShards。
-      - en: wholeFiles needs memory for six files of b.MaxShardSize(). Get it from c.files, and Put it back after decode, or after an error.
-        zh: wholeFiles 需要六个 b.MaxShardSize() 大小的内存。从 c.files 里 Get，decode 之后再 Put 回去，出错时也一样。
+      - en: Choose the first blob.Needed() shards that have a location and whose data service is not slow (c.dataClient.IsSlow). For a tiny object that is fewer than four. If there are not enough, return rs.ErrTooFewShards.
+        zh: 选出前 blob.Needed() 个知道位置、而且数据服务不慢（c.dataClient.IsSlow）的分片。极小的对象用不了四个。不够就返回 rs.ErrTooFewShards。
+      - en: readShardFiles needs memory for six files of blob.MaxShardSize(). Get it from c.filePool, and Put it back after decodeShardFiles, or after an error.
+        zh: readShardFiles 需要六个 blob.MaxShardSize() 大小的内存。从 c.filePool 里 Get，decodeShardFiles 之后再 Put 回去，出错时也一样。
       - en: If anything is wrong, return the error. The regular path then takes over.
         zh: 有任何不对，就返回错误，由常规路径去处理。
     test:
@@ -107,19 +107,19 @@ labs:
         - TestReadSmallConcurrently
     wrong:
       - name: it asks all data services
-        replace: [" && chosen.NumShards() < b.Needed()", ""]
+        replace: ["chosen.NumShards() == blob.Needed()", "false"]
       - name: it always needs four shards
-        replace: ["if chosen.NumShards() < b.Needed() {", "if chosen.NumShards() < rs.DataShards {"]
+        replace: ["if chosen.NumShards() < blob.Needed() {", "if chosen.NumShards() < rs.DataShards {"]
       - name: a damaged shard goes unnoticed
-        replace: ["return c.decode(b, files, into)", "_ = c.decode(b, files, into); return nil"]
+        replace: ["return c.decodeShardFiles(blob, files, into)", "_ = c.decodeShardFiles(blob, files, into); return nil"]
       - name: a slow data service is asked
         replace: [" && !c.dataClient.IsSlow(address)", ""]
       - name: the memory is not put back
-        replace: ["defer c.files.Put(memory)", ""]
+        replace: ["defer c.filePool.Put(memory)", ""]
 
   - title: {en: use memory again, zh: 重复使用内存}
     minutes: 15
-    write: {apiservice/erasure: [Client.shardFiles]}
+    write: {apiservice/erasure: [Client.encodeShardFiles]}
     read:
       - file: apiservice/erasure/client.go
         names: [Client.newStripe, Client.recycle]
@@ -143,9 +143,9 @@ labs:
         - TestShardFilesConcurrently
     wrong:
       - name: the files get new memory
-        replace: ["memory[shard*size:shard*size:(shard+1)*size]", "make([]byte, 0, size)"]
+        replace: ["memory[start : start : start+maxSize]", "make([]byte, 0, maxSize); _ = start"]
       - name: the files overlap
-        replace: ["memory[shard*size:shard*size:(shard+1)*size]", "memory[:0:size]"]
+        replace: ["start := shard * maxSize", "start := 0"]
       - name: the table is missing
         replace: ["table.Trailer(shard)...", "[]byte{}..."]
       - name: the stripe is not recycled

@@ -1,5 +1,6 @@
-// Package erasure stores blobs as six shards on data services, and reads them back from any four. Package rs does
-// the encoding; this package adds the network. It streams large blobs one stripe at a time.
+// Package erasure stores blobs as six shards on data services, and reads them back from any four.
+// Package rs does the encoding; this package adds the network. It streams large blobs one stripe at
+// a time.
 package erasure
 
 import (
@@ -16,31 +17,40 @@ type Client struct {
 	dataClient *objectstream.Client
 	coder      *rs.Coder
 
-	stripes sync.Pool     // unused *rs.Stripe
-	files   *buffers.Pool // for the shard files of a small blob
+	stripePool sync.Pool     // unused *rs.Stripe
+	filePool   *buffers.Pool // memory for the six shard files of a small blob
 }
 
-// NewClient returns a client.
+// NewClient returns a client that reaches the data services through dataClient.
 func NewClient(dataClient *objectstream.Client) (*Client, error) {
 	coder, err := rs.NewCoder()
 	if err != nil {
 		return nil, err
 	}
-	largest := rs.NewBlob(MaxSmall, [32]byte{})
-	return &Client{dataClient: dataClient, coder: coder, files: buffers.New(rs.Shards * int(largest.MaxShardSize()))}, nil
+
+	maxFileSize := int(rs.NewLayout(MaxSmall).MaxShardSize())
+	filePool := buffers.New(rs.Shards * maxFileSize)
+
+	return &Client{dataClient: dataClient, coder: coder, filePool: filePool}, nil
 }
 
 // newStripe returns a stripe for a blob. It reuses a recycled one if possible.
-func (c *Client) newStripe(b rs.Blob) *rs.Stripe {
-	if s, ok := c.stripes.Get().(*rs.Stripe); ok {
-		s.Renew(b)
-		return s
+func (c *Client) newStripe(blob rs.Blob) *rs.Stripe {
+	stripe, ok := c.stripePool.Get().(*rs.Stripe)
+	if !ok {
+		return rs.NewStripe(blob)
 	}
-	return rs.NewStripe(b)
+
+	stripe.Renew(blob)
+	return stripe
 }
 
 // recycle keeps a stripe for reuse. The caller must not use it afterwards.
-func (c *Client) recycle(s *rs.Stripe) { c.stripes.Put(s) }
+func (c *Client) recycle(stripe *rs.Stripe) {
+	c.stripePool.Put(stripe)
+}
 
-// name returns the name of a shard on a data service.
-func name(b rs.Blob, shard int) string { return rs.Name(hash.Hash(b.Hash()), shard) }
+// shardName returns the name of a shard on a data service.
+func shardName(blob rs.Blob, shard int) string {
+	return rs.Name(hash.Hash(blob.Hash()), shard)
+}

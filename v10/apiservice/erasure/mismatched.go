@@ -9,17 +9,20 @@ import (
 	"gostore/common/hash"
 )
 
-// A mismatched shard has valid checksums, but contains the data of another blob. Disk errors do not cause that, people
-// do. The blob's hash reveals that there is a mismatched shard, but not which one it is.
+// A mismatched shard has valid checksums, but contains the data of another blob. Disk errors do not
+// cause that, people do. The blob's hash reveals that there is a mismatched shard, but not which
+// one it is.
 
-// FindValid returns up to four shards that decode to a blob with the right hash, or none. It reads the blob up to
-// fifteen times, leaving out a different pair of shards each time.
-func (c *Client) FindValid(ctx context.Context, blob rs.Blob, located placement.Locations) placement.Locations {
-	for a := range located {
-		for b := range a {
-			others := located
-			others[a], others[b] = "", ""
-			if c.Verify(ctx, blob, others) == nil {
+// FindValid returns up to four shards that decode to a blob with the right hash, or none.
+// It reads the blob up to fifteen times, leaving out a different pair of shards each time.
+func (c *Client) FindValid(ctx context.Context, blob rs.Blob, locations placement.Locations) placement.Locations {
+	for first := range rs.Shards {
+		for second := range first {
+			others := locations // a copy, because Locations is an array
+			others[first] = ""
+			others[second] = ""
+
+			if err := c.Verify(ctx, blob, others); err == nil {
 				return others
 			}
 		}
@@ -27,12 +30,16 @@ func (c *Client) FindValid(ctx context.Context, blob rs.Blob, located placement.
 	return placement.Locations{}
 }
 
-// Verify reads the whole blob. The reader checks the hash at the end.
-func (c *Client) Verify(ctx context.Context, b rs.Blob, located placement.Locations) error {
-	reader := c.Open(ctx, b, located)
+// Verify reads the whole blob. It returns an error if that fails, or if the blob has the wrong
+// hash.
+func (c *Client) Verify(ctx context.Context, blob rs.Blob, locations placement.Locations) error {
+	reader := c.Open(ctx, blob, locations)
 	defer reader.Close()
+
 	if _, err := io.Copy(io.Discard, reader); err != nil {
 		return err
 	}
-	return hash.Check(reader.sum, b.Hash()) // an empty blob has no last stripe
+
+	// The reader checks the hash at the last stripe, but an empty blob has no stripes.
+	return hash.Check(reader.hasher, blob.Hash())
 }

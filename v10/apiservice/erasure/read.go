@@ -2,13 +2,13 @@ package erasure
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	stdhash "hash"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,323 +23,436 @@ import (
 // blockTimeout is how long a reader waits for a block before it tries another shard.
 const blockTimeout = 500 * time.Millisecond
 
-// Reader reads a blob, or a range of it, from any four of its shards. It starts with the data shards. If a block
-// is missing, slow or corrupt, it reads a block from another shard instead. It verifies the strong checksum of each
-// stripe. A Reader from Open also verifies the blob's hash before it returns the last stripe. It is not safe for
-// concurrent use.
+// Reader reads a blob, or a range of it, from any four of its shards. It starts with the data
+// shards. If a block is missing, slow or corrupt, it reads a block from another shard instead. It
+// is not safe for concurrent use.
+//
+// A Reader verifies the strong checksum of each stripe. A Reader from Open also verifies the blob's
+// hash before it returns the last stripe.
 type Reader struct {
-	// Search locates the shards again. The reader calls it if a stripe has too few intact blocks: a data service may
-	// have been too slow to reply the first time, or have another copy of a shard that has failed. It returns an error
-	// when it is no use to search again. May be nil.
+	// Search locates the shards again. The reader calls it if a stripe has too few intact blocks: a
+	// data service may have been too slow to reply the first time, or have another copy of a shard
+	// that has failed. It returns an error when it is no use to search again. May be nil.
 	Search func(ctx context.Context, failed placement.Locations) (placement.Locations, error)
 
-	ctx      context.Context
-	client   *Client
-	blob     rs.Blob
-	located  placement.Locations
-	failed   placement.Locations
-	sources  [rs.Shards]source
-	table    *rs.Table // the one that most shards share
-	stripe   *rs.Stripe
-	from, to int64        // the byte range [from, to)
-	next     int64        // number of the next stripe
-	end      int64        // number of the first stripe after the range
-	rest     []byte       // unread bytes of the current stripe
-	sum      stdhash.Hash // hash of the stripes so far; nil if the blob's hash is not verified
-	damaged  atomic.Bool
+	ctx    context.Context
+	client *Client
+	blob   rs.Blob
+	table  *rs.Table // the one that most shards share; nil until the first read
+
+	from, to  int64 // the byte range [from, to)
+	endStripe int64 // number of the first stripe after the range
+
+	locations placement.Locations
+	failed    placement.Locations // where the read of a shard has failed
+	sources   [rs.Shards]source
+	damaged   atomic.Bool // a shard needs repair
+
+	stripe     *rs.Stripe
+	nextStripe int64        // number of the stripe to load next
+	unread     []byte       // what is left of the current stripe
+	hasher     stdhash.Hash // SHA-256 of the stripes so far; nil if the hash is not verified
 }
 
-// source is one shard.
+// source is what a Reader knows about one shard.
 type source struct {
 	shard   int
-	address string    // "" if no data service is known to hold it, or it is unreadable
-	table   *rs.Table // nil if unknown
-	body    *objectstream.Download
-	at      int64 // number of the next stripe in body
-	tried   bool  // for the current stripe
-	slow    bool  // exceeded a timeout recently: tried last, with a longer timeout
+	address string // "" if no data service is known to hold the shard, or it is unreadable
+	tried   bool   // already asked for its block of the current stripe
+	slow    bool   // exceeded a timeout recently: tried last, with a longer timeout
+
+	table *rs.Table // nil until it has been read
+
+	download   *objectstream.Download // nil if no request is open
+	nextStripe int64                  // number of the stripe whose block comes next in download
 }
 
-// Open returns a reader for a whole blob whose shards are at locations. The reader verifies the blob's hash,
-// because PUTs and repairs write new shards from what they read. The caller must close it.
-func (c *Client) Open(ctx context.Context, b rs.Blob, locations placement.Locations) *Reader {
-	r := c.OpenRange(ctx, b, locations, 0, b.Size())
-	r.sum = sha256.New()
-	return r
+// Open returns a reader for the blob whose shards are at locations. The caller must close it.
+// The reader verifies the blob's hash, because PUTs and repairs write new shards from its bytes.
+func (c *Client) Open(ctx context.Context, blob rs.Blob, locations placement.Locations) *Reader {
+	reader := c.OpenRange(ctx, blob, locations, 0, blob.Size())
+	reader.hasher = sha256.New()
+	return reader
 }
 
-// OpenRange returns a reader for the byte range [from, to) of a blob, for GETs. It reads only the stripes that
-// overlap the range. The caller must close it.
-func (c *Client) OpenRange(ctx context.Context, b rs.Blob, locations placement.Locations, from, to int64) *Reader {
-	r := &Reader{
-		ctx: ctx, client: c, blob: b, stripe: c.newStripe(b),
-		from: from, to: to, next: from / rs.StripeSize, end: (to + rs.StripeSize - 1) / rs.StripeSize,
+// OpenRange returns a reader for the byte range [from, to) of a blob, for GETs.
+// It reads only the stripes that overlap the range. The caller must close it.
+func (c *Client) OpenRange(ctx context.Context, blob rs.Blob, locations placement.Locations, from, to int64) *Reader {
+	reader := &Reader{
+		ctx:    ctx,
+		client: c,
+		blob:   blob,
+		stripe: c.newStripe(blob),
+
+		from:       from,
+		to:         to,
+		nextStripe: from / rs.StripeSize,
+		endStripe:  (to + rs.StripeSize - 1) / rs.StripeSize, // rounded up
 	}
-	// A tiny blob is read from fewer than four shards, so one wrong shard could pass every checksum.
-	if b.Needed() < rs.DataShards {
-		r.sum = sha256.New()
+
+	// A tiny blob is read from fewer than four shards, so one wrong shard could pass every
+	// checksum.
+	if blob.Needed() < rs.DataShards {
+		reader.hasher = sha256.New()
 	}
-	r.add(locations)
-	return r
+
+	reader.addLocations(locations)
+	return reader
 }
 
-// add makes the reader read the shards at locations too. A shard that it has already given up gets another chance.
-func (r *Reader) add(locations placement.Locations) {
+// addLocations makes the reader use the shards at locations too. A shard that it has already given
+// up gets another chance.
+func (r *Reader) addLocations(locations placement.Locations) {
 	for shard, address := range locations {
-		if address != "" {
-			r.located[shard] = address
-			r.sources[shard].close()
-			r.sources[shard] = source{shard: shard, address: address, slow: r.client.dataClient.IsSlow(address)}
+		if address == "" {
+			continue
+		}
+
+		r.locations[shard] = address
+		r.sources[shard].closeDownload()
+		r.sources[shard] = source{
+			shard:   shard,
+			address: address,
+			slow:    r.client.dataClient.IsSlow(address),
 		}
 	}
 }
 
 // Locations returns where the shards are.
-func (r *Reader) Locations() placement.Locations { return r.located }
+func (r *Reader) Locations() placement.Locations { return r.locations }
 
-// Damaged reports whether the reader has found a shard that needs repair: it is unreadable, corrupt, or does not match
-// the others.
+// Damaged reports whether the reader has found a shard that needs repair: it is unreadable,
+// corrupt, or does not match the others.
 func (r *Reader) Damaged() bool { return r.damaged.Load() }
 
 // Close ends all requests to data services and returns the stripe buffer to the pool.
 func (r *Reader) Close() {
-	for i := range r.sources {
-		r.sources[i].close()
+	for shard := range r.sources {
+		r.sources[shard].closeDownload()
 	}
 	r.client.recycle(r.stripe)
 }
 
-// Read implements io.Reader. The error wraps rs.ErrTooFewShards if a stripe has too few usable blocks, and
-// hash.ErrMismatch if the blocks decode to the wrong bytes.
+// Read implements io.Reader. The error wraps rs.ErrTooFewShards if a stripe has too few usable
+// blocks, and hash.ErrMismatch if the blocks decode to the wrong bytes.
 func (r *Reader) Read(p []byte) (int, error) {
-	if err := r.fill(); err != nil {
+	if err := r.fillUnread(); err != nil {
 		return 0, err
 	}
-	n := copy(p, r.rest)
-	r.rest = r.rest[n:]
+
+	n := copy(p, r.unread)
+	r.unread = r.unread[n:]
 	return n, nil
 }
 
 // WriteTo implements io.WriterTo. It writes one stripe at a time.
-func (r *Reader) WriteTo(w io.Writer) (written int64, err error) {
+func (r *Reader) WriteTo(w io.Writer) (int64, error) {
+	var written int64
 	for {
-		if err := r.fill(); err != nil {
-			return written, ignoreEOF(err)
+		err := r.fillUnread()
+		if errors.Is(err, io.EOF) {
+			return written, nil
 		}
-		n, err := w.Write(r.rest)
-		written, r.rest = written+int64(n), r.rest[n:]
+		if err != nil {
+			return written, err
+		}
+
+		n, err := w.Write(r.unread)
+		written += int64(n)
+		r.unread = r.unread[n:]
 		if err != nil {
 			return written, err
 		}
 	}
 }
 
-func ignoreEOF(err error) error {
-	if errors.Is(err, io.EOF) {
+// fillUnread loads the next stripe if the current one is used up. After the last one it returns
+// io.EOF.
+func (r *Reader) fillUnread() error {
+	if len(r.unread) > 0 {
 		return nil
 	}
-	return err
-}
-
-// fill loads the next stripe if the current one is used up. After the last one it returns io.EOF.
-func (r *Reader) fill() error {
-	switch {
-	case len(r.rest) > 0:
-		return nil
-	case r.next == r.end:
+	if r.nextStripe == r.endStripe {
 		return io.EOF
 	}
-	return r.load()
+	return r.loadStripe()
 }
 
-// Stripes returns the stripes of the blob in their stored encoding.
+// Stripes returns an iterator over the stripes of the blob, in their stored encoding.
 func (r *Reader) Stripes() Stripes {
 	return func(yield func(*rs.Stripe, error) bool) {
-		for r.next < r.end && yield(r.Stripe()) {
+		for r.nextStripe < r.endStripe {
+			stripe, err := r.Stripe()
+			if !yield(stripe, err) {
+				return
+			}
 		}
 	}
 }
 
-// Stripe reads the next stripe and computes its parity blocks and checksums.
+// Stripe reads the next stripe and computes its parity blocks and checksums. The result is valid
+// until the next read.
 func (r *Reader) Stripe() (*rs.Stripe, error) {
-	if err := r.load(); err != nil {
+	if err := r.loadStripe(); err != nil {
 		return nil, err
 	}
-	return r.stripe, r.client.coder.EncodeParity(r.stripe)
+	if err := r.client.coder.EncodeParity(r.stripe); err != nil {
+		return nil, err
+	}
+	return r.stripe, nil
 }
 
-// load reads the next stripe. It searches for more shards if there are too few. If that fails, the error still
-// wraps rs.ErrTooFewShards.
-func (r *Reader) load() error {
+// loadStripe reads the next stripe into r.unread. It searches for more shards if there are too few.
+// If the search fails, the error still wraps rs.ErrTooFewShards.
+func (r *Reader) loadStripe() error {
 	err := r.loadFromLocated()
 	for r.Search != nil && errors.Is(err, rs.ErrTooFewShards) {
 		locations, searchErr := r.Search(r.ctx, r.failed)
 		if searchErr != nil {
-			break
+			return err
 		}
-		r.add(r.failed) // unless there is another copy
-		r.add(locations)
+
+		// Try the failed shards again, except where the search has found another copy.
+		r.addLocations(r.failed)
+		r.addLocations(locations)
 		err = r.loadFromLocated()
 	}
 	return err
 }
 
-// loadFromLocated reads enough intact blocks of the next stripe and computes the missing data blocks.
+// loadFromLocated reads the next stripe into r.unread, from the shards whose locations are known.
+// It computes the data blocks that it cannot read.
 func (r *Reader) loadFromLocated() error {
 	if err := r.findTable(); err != nil {
 		return err
 	}
-	r.stripe.Expect(r.next, r.table)
-	for i := range r.sources {
-		r.sources[i].tried = false
+
+	r.stripe.Expect(r.nextStripe, r.table)
+	if err := r.collectBlocks(); err != nil {
+		return err
 	}
-	for missing := r.blob.Needed(); missing > 0; {
-		some := r.untried(missing)
-		if len(some) == 0 {
+	if err := r.client.coder.ReconstructData(r.stripe); err != nil {
+		if errors.Is(err, rs.ErrUndecodable) { // the blocks are intact, but do not belong together
+			r.damaged.Store(true)
+			err = fmt.Errorf("%w: %w", hash.ErrMismatch, err)
+		}
+		return fmt.Errorf("blob %s: %w", hash.Hash(r.blob.Hash()), err)
+	}
+
+	data := r.stripe.Data()
+	stripeOffset := r.nextStripe * rs.StripeSize
+	r.nextStripe++
+	if err := r.verifyHash(data); err != nil {
+		return err
+	}
+
+	// The range may begin or end inside this stripe.
+	start := max(r.from-stripeOffset, 0)
+	end := min(r.to-stripeOffset, int64(len(data)))
+	r.unread = data[start:end]
+	return nil
+}
+
+// collectBlocks reads blocks of the next stripe until enough are intact, or no shard is left to
+// try. Too few blocks are not an error here: it fails only if the read is canceled.
+func (r *Reader) collectBlocks() error {
+	for shard := range r.sources {
+		r.sources[shard].tried = false
+	}
+
+	missing := r.blob.Needed()
+	for missing > 0 {
+		sources := r.untriedSources(missing)
+		if len(sources) == 0 {
 			break
 		}
-		missing -= r.readBlocks(some)
+
+		numIntact := r.readBlocks(sources)
 		if r.ctx.Err() != nil {
 			return r.ctx.Err() // canceled: the shards may be fine
 		}
+		missing -= numIntact
 	}
-	err := r.client.coder.ReconstructData(r.stripe)
-	if errors.Is(err, rs.ErrUndecodable) {
-		r.damaged.Store(true)
-		err = fmt.Errorf("%w: %w", hash.ErrMismatch, err)
-	}
-	if err != nil {
-		return fmt.Errorf("blob %s: %w", hash.Hash(r.blob.Hash()), err)
-	}
-	first, data := r.next*rs.StripeSize, r.stripe.Data()
-	r.next++
-	if err := r.verify(data); err != nil {
-		return err
-	}
-	r.rest = data[max(r.from-first, 0):min(r.to-first, int64(len(data)))]
 	return nil
 }
 
-// verify adds a stripe to the hash, and checks the hash after the last one.
-func (r *Reader) verify(data []byte) (err error) {
-	if r.sum == nil {
+// verifyHash adds the data of a stripe to the running hash. If no stripe follows, it compares the
+// result with the blob's hash. r.nextStripe must already be past the stripe.
+func (r *Reader) verifyHash(data []byte) error {
+	if r.hasher == nil {
 		return nil
 	}
-	r.sum.Write(data) // never fails
-	if r.next == r.blob.Stripes() {
-		if err = hash.Check(r.sum, r.blob.Hash()); err != nil {
-			r.damaged.Store(true)
-		}
+
+	r.hasher.Write(data) // never fails
+	if r.nextStripe != r.blob.Stripes() {
+		return nil
 	}
-	return err
+
+	if err := hash.Check(r.hasher, r.blob.Hash()); err != nil {
+		r.damaged.Store(true)
+		return err
+	}
+	return nil
 }
 
-// untried returns up to n shards to try next, slow ones last.
-func (r *Reader) untried(n int) (list []*source) {
-	for _, slow := range []bool{false, true} {
-		for i := range r.sources {
-			if s := &r.sources[i]; s.address != "" && !s.tried && s.slow == slow && len(list) < n {
-				list = append(list, s)
-			}
+// untriedSources returns up to n shards to try next. Data shards come first, because they need no
+// decoding. Slow shards come last.
+func (r *Reader) untriedSources(n int) []*source {
+	var fast, slow []*source
+	for shard := range r.sources {
+		src := &r.sources[shard]
+		if src.address == "" || src.tried {
+			continue
+		}
+
+		if src.slow {
+			slow = append(slow, src)
+		} else {
+			fast = append(fast, src)
 		}
 	}
-	return list
+
+	sources := slices.Concat(fast, slow)
+	return sources[:min(n, len(sources))]
 }
 
-// readBlocks reads a block of each shard concurrently and returns how many are intact.
-func (r *Reader) readBlocks(some []*source) (intact int) {
-	errs := make([]error, len(some))
+// readBlocks reads a block from each source concurrently, and returns how many are intact.
+func (r *Reader) readBlocks(sources []*source) int {
+	errs := make([]error, len(sources))
 	var reading sync.WaitGroup
-	for i, s := range some {
-		s.tried = true
-		reading.Go(func() { errs[i] = r.readBlock(s) })
+	for i, src := range sources {
+		src.tried = true
+		reading.Go(func() { errs[i] = r.readBlock(src) })
 	}
 	reading.Wait()
+
+	numIntact := 0
 	for i, err := range errs {
-		if err == nil {
-			intact++
-		} else {
-			r.note(some[i], err)
+		if err != nil {
+			r.handleFailure(sources[i], err)
+			continue
 		}
+		numIntact++
 	}
-	return intact
+	return numIntact
 }
 
-// readBlock reads the next block of a shard. It continues the current request if that is at the right stripe, and
-// starts a new one otherwise.
-func (r *Reader) readBlock(s *source) error {
-	if s.body == nil || s.at != r.next {
-		if err := r.begin(s); err != nil {
+// readBlock reads a shard's block of the next stripe into r.stripe, and verifies it. It continues
+// the shard's download if that is at the right stripe, and starts a new one otherwise.
+func (r *Reader) readBlock(src *source) error {
+	if src.download == nil || src.nextStripe != r.nextStripe {
+		if err := r.startDownload(src); err != nil {
 			return err
 		}
 	}
-	block, sum := r.stripe.Buffers(s.shard)
-	if err := s.body.Fill(block, sum); err != nil {
+
+	block, sum := r.stripe.Buffers(src.shard)
+	if err := src.download.Fill(block, sum); err != nil {
 		return err
 	}
-	s.at++
-	return r.stripe.Verify(s.shard)
+	src.nextStripe++
+
+	return r.stripe.Verify(src.shard)
 }
 
-// begin requests the blocks of a shard, starting at the next stripe. Before stripe 0 it also reads the header. A
-// wrong header or size counts as damage, but the blocks may still be intact.
-func (r *Reader) begin(s *source) (err error) {
-	s.close()
-	if s.table == nil {
-		if err := r.readTable(s); err != nil || s.encoding() != r.table.Encoding().Hex() {
-			return cmp.Or(err, ErrOtherEncoding)
+// startDownload requests the blocks of a shard, starting at the next stripe. Before stripe 0 it
+// also reads the header. A wrong header or size counts as damage, but is no error, because the
+// blocks may still be intact.
+func (r *Reader) startDownload(src *source) error {
+	src.closeDownload()
+
+	// A shard that was slow, or that a later search has found, may have another encoding.
+	if src.table == nil {
+		if err := r.readTable(src); err != nil {
+			return err
+		}
+		if src.table.Encoding() != r.table.Encoding() {
+			return ErrOtherEncoding
 		}
 	}
-	s.at = r.next
-	from := r.table.Offset(r.next)
-	if r.next == 0 {
+
+	from := r.table.Offset(r.nextStripe)
+	to := r.table.Offset(r.endStripe)
+	withHeader := r.nextStripe == 0
+	if withHeader {
 		from = 0
 	}
-	if s.body, err = r.get(s, from, r.table.Offset(r.end)); err != nil {
+
+	download, err := r.requestShard(src, from, to)
+	if err != nil {
 		return err
 	}
-	header := r.blob.Header(s.shard)
-	if from == 0 {
-		if err = s.body.Fill(header); err != nil {
+	src.download = download
+	src.nextStripe = r.nextStripe
+
+	if withHeader {
+		if err := r.readHeader(src); err != nil {
 			return err
 		}
 	}
-	if s.body.Size != r.table.ShardSize() || !bytes.Equal(header, r.blob.Header(s.shard)) {
+	if download.Size != r.table.ShardSize() {
 		r.damaged.Store(true)
 	}
 	return nil
 }
 
-// get requests the byte range [from, to) of a shard.
-func (r *Reader) get(s *source, from, to int64) (*objectstream.Download, error) {
+// requestShard requests the byte range [from, to) of a shard file.
+// A slow shard gets a longer timeout.
+func (r *Reader) requestShard(src *source, from, to int64) (*objectstream.Download, error) {
 	timeout := blockTimeout
-	if s.slow {
+	if src.slow {
 		timeout = peer.StallTimeout
 	}
-	return r.client.dataClient.Get(r.ctx, s.address, name(r.blob, s.shard), from, to, timeout)
+
+	name := shardName(r.blob, src.shard)
+	return r.client.dataClient.Get(r.ctx, src.address, name, from, to, timeout)
 }
 
-// note skips a shard for the current stripe if its block is corrupt, and for the rest of the blob if it cannot be
-// read. A slow shard gets a second chance if too few others are intact.
-func (r *Reader) note(s *source, err error) {
-	r.failed[s.shard] = r.located[s.shard]
-	switch {
-	case r.ctx.Err() != nil: // canceled: the shard may be fine
-	case errors.Is(err, rs.ErrCorrupt):
+// readHeader reads the header at the start of a download. A wrong header only marks the blob as
+// damaged.
+func (r *Reader) readHeader(src *source) error {
+	header := make([]byte, rs.HeaderSize)
+	if err := src.download.Fill(header); err != nil {
+		return err
+	}
+
+	if !bytes.Equal(header, r.blob.Header(src.shard)) {
 		r.damaged.Store(true)
-	case errors.Is(err, peer.ErrTimedOut) && !s.slow:
-		s.close()
-		s.slow, s.tried = true, false
+	}
+	return nil
+}
+
+// handleFailure decides whether the reader goes on using a shard after an error, and whether the
+// shard needs repair.
+func (r *Reader) handleFailure(src *source, err error) {
+	r.failed[src.shard] = r.locations[src.shard]
+
+	switch {
+	case r.ctx.Err() != nil:
+	// The read was canceled. The shard may be fine.
+
+	case errors.Is(err, rs.ErrCorrupt):
+		// Keep the shard, because its next block may be intact.
+		r.damaged.Store(true)
+
+	case errors.Is(err, peer.ErrTimedOut) && !src.slow:
+		// The shard gets a second chance if too few others are intact.
+		src.closeDownload()
+		src.slow = true
+		src.tried = false
+
 	default:
-		s.close()
-		s.address = ""
+		// Give up the shard for the rest of the blob.
+		src.closeDownload()
+		src.address = ""
 		r.damaged.Store(true)
 	}
 }
 
-func (s *source) close() {
-	if s.body != nil {
-		_ = s.body.Close() // the rest is not needed
-		s.body = nil
+// closeDownload ends the request for the shard, if one is open.
+func (s *source) closeDownload() {
+	if s.download != nil {
+		_ = s.download.Close() // the rest is not needed
+		s.download = nil
 	}
 }

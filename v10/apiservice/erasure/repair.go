@@ -14,82 +14,113 @@ import (
 	"gostore/common/queue"
 )
 
-// maxQueued is how many blobs can wait for repair. If the queue is full, further blobs are skipped until the next
-// read finds their damage again.
+// maxQueued is how many blobs can wait for repair. If the queue is full, further blobs are skipped
+// until the next read finds their damage again.
 const maxQueued = 10_000
 
-// errUnanswered means that some data services did not reply, so the repair has to wait: they may hold the
-// missing shards.
+// repairQuorum is how many shards a repair must write. Any restored shard is progress.
+const repairQuorum = 1
+
+// errUnanswered means that some data services did not reply, so the repair has to wait: they may
+// hold the missing shards.
 var errUnanswered = errors.New("not all data services replied")
 
-// Repairer restores missing and corrupt shards in the background, one blob at a time. It learns of damage only when
-// a client reads the blob.
+// Repairer restores missing and corrupt shards in the background, one blob at a time. It learns of
+// damage only when a client reads the blob.
 type Repairer struct {
 	client   *Client
-	locate   func(ctx context.Context, b rs.Blob) (located placement.Locations, complete bool, err error)
-	choose   func(size int64, n int) (candidates []string, err error)
-	repaired *metrics.Counter
-	log      *slog.Logger
 	queue    *queue.Queue[rs.Blob]
+	repaired *metrics.Counter // counts restored shards
+	log      *slog.Logger
+
+	// locate finds the shards of a blob. complete means that all data services have replied.
+	locate func(ctx context.Context, blob rs.Blob) (locations placement.Locations, complete bool, err error)
+
+	// findCandidates returns the live data services that can take a shard.
+	findCandidates func(shardSize int64, atLeast int) ([]string, error)
 }
 
 // NewRepairer returns a repairer. Call Run to start it.
 func NewRepairer(client *Client, locator *locate.Locator, dataServices *heartbeat.Monitor,
 	repaired *metrics.Counter, log *slog.Logger) *Repairer {
-	return &Repairer{client: client, locate: locator.Locate, choose: dataServices.Choose, repaired: repaired, log: log,
-		queue: queue.New[rs.Blob](maxQueued)}
-}
-
-// repair reads a blob and writes its shards again, in the same encoding. Each data service compares the new shard
-// with its own, and replaces its own if they differ.
-func (r *Repairer) repair(ctx context.Context, b rs.Blob, from, to placement.Locations) error {
-	reader := r.client.Open(ctx, b, from)
-	defer reader.Close()
-	_, written, err := r.client.Write(ctx, b, reader.Stripes(), to, nil, 1) // one shard is enough
-	if written > 0 {
-		r.repaired.Add(written)
-		r.log.InfoContext(ctx, "repaired", "hash", hash.Hash(b.Hash()).String(), "shards", written)
+	return &Repairer{
+		client:         client,
+		queue:          queue.New[rs.Blob](maxQueued),
+		repaired:       repaired,
+		log:            log,
+		locate:         locator.Locate,
+		findCandidates: dataServices.Choose,
 	}
-	return err
 }
 
-// Repair restores the missing and corrupt shards of a blob, on as many data services as possible. It never gives a
-// data service a second shard, because the data service with the missing shard may come back.
-func (r *Repairer) Repair(ctx context.Context, b rs.Blob) error {
-	located, complete, err := r.locate(ctx, b)
+// Repair restores the missing and corrupt shards of a blob, on as many data services as possible.
+// It never gives a data service a second shard, because the data service with the missing shard may
+// come back.
+func (r *Repairer) Repair(ctx context.Context, blob rs.Blob) error {
+	hexHash := hash.Hash(blob.Hash()).Hex()
+	locations, complete, err := r.locate(ctx, blob)
 	if err != nil {
 		return err
 	}
 	if !complete {
 		return errUnanswered
 	}
-	candidates, err := r.choose(b.MaxShardSize(), 1)
+
+	candidates, err := r.findCandidates(blob.MaxShardSize(), 1)
 	if err != nil {
 		return err
 	}
-	to := located.PlanRepair(b.Layout, placement.Order(hash.Hash(b.Hash()).Hex(), candidates))
-	err = r.repair(ctx, b, located, to)
+	order := placement.Order(hexHash, candidates)
+	planned := locations.PlanRepair(blob.Layout, order)
+
+	err = r.rewriteShards(ctx, blob, locations, planned)
 	if errors.Is(err, hash.ErrMismatch) {
-		err = r.repair(ctx, b, r.client.FindValid(ctx, b, located), to)
+		// A shard has valid checksums but wrong bytes. Try again without it.
+		valid := r.client.FindValid(ctx, blob, locations)
+		return r.rewriteShards(ctx, blob, valid, planned)
 	}
 	return err
 }
 
-// Inspect queues a blob for repair if the reader found damage, or if a data service without a shard could take one
-// that is missing or shares a disk with another. It returns immediately.
+// rewriteShards reads a blob and writes its shards again, in the same encoding.
+// Each data service compares the new shard with its own, and replaces its own if they differ.
+func (r *Repairer) rewriteShards(ctx context.Context, blob rs.Blob, from, to placement.Locations) error {
+	reader := r.client.Open(ctx, blob, from)
+	defer reader.Close()
+
+	var noReplacements []string // a replacement could end up with two shards
+	_, written, err := r.client.Write(ctx, blob, reader.Stripes(), to, noReplacements, repairQuorum)
+	if written > 0 {
+		r.repaired.Add(written)
+		r.log.InfoContext(ctx, "repaired", "hash", hash.Hash(blob.Hash()).String(), "shards", written)
+	}
+	return err
+}
+
+// Inspect queues a blob for repair if the reader found damage, or if a shard has a better location.
+// It does not wait for the repair.
 func (r *Repairer) Inspect(reader *Reader) {
-	candidates, err := r.choose(reader.blob.MaxShardSize(), 1)
-	if reader.Damaged() || err == nil && reader.located.PlanRepair(reader.blob.Layout, candidates) != reader.located {
+	if r.hasBetterLocation(reader.blob, reader.locations) || reader.Damaged() {
 		r.queue.Add(reader.ctx, reader.blob)
 	}
 }
 
+// hasBetterLocation reports whether a data service without a shard could take one that is missing,
+// or that shares a disk with another.
+func (r *Repairer) hasBetterLocation(blob rs.Blob, locations placement.Locations) bool {
+	candidates, err := r.findCandidates(blob.MaxShardSize(), 1)
+	if err != nil {
+		return false
+	}
+	return locations.PlanRepair(blob.Layout, candidates) != locations
+}
+
 // Run repairs queued blobs until ctx is done, which also cancels a repair in progress.
 func (r *Repairer) Run(ctx context.Context) {
-	r.queue.Run(ctx, func(ctx context.Context, b rs.Blob) (again bool) {
-		err := r.Repair(ctx, b)
+	r.queue.Run(ctx, func(ctx context.Context, blob rs.Blob) (retry bool) {
+		err := r.Repair(ctx, blob)
 		if err != nil {
-			r.log.WarnContext(ctx, "repair failed", "hash", hash.Hash(b.Hash()).String(), "error", err)
+			r.log.WarnContext(ctx, "repair failed", "hash", hash.Hash(blob.Hash()).String(), "error", err)
 		}
 		return errors.Is(err, errUnanswered)
 	})

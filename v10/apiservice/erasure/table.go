@@ -12,81 +12,106 @@ import (
 // ErrOtherEncoding means that a shard cannot be decoded together with the others.
 var ErrOtherEncoding = errors.New("another encoding")
 
-// findTable reads the tables of the shards and excludes shards whose encoding differs from the majority's. It asks
+// findTable sets r.table, which says how each stripe is encoded, unless it is set already. It reads
+// the tables of the shards, and gives up shards whose encoding differs from the majority's. It asks
 // slow data services only if the others have too few shards.
 func (r *Reader) findTable() error {
 	if r.table != nil {
 		return nil
 	}
-	var most int
-	for _, slow := range []bool{false, true} {
-		r.readTables(slow)
-		if most = r.chooseTable(); most >= r.blob.Needed() {
-			return nil
-		}
+
+	r.readTables(false) // not from slow data services
+	count := r.chooseTable()
+	if count >= r.blob.Needed() {
+		return nil
 	}
-	return fmt.Errorf("%w: %d of one encoding", rs.ErrTooFewShards, most)
+
+	r.readTables(true) // from the slow ones
+	count = r.chooseTable()
+	if count < r.blob.Needed() {
+		return fmt.Errorf("%w: %d of one encoding", rs.ErrTooFewShards, count)
+	}
+	return nil
 }
 
-// readTables concurrently reads the tables that are still unknown, either from slow data services or from all others.
+// readTables concurrently reads the tables that are still unknown, either from slow data services
+// or from all others.
 func (r *Reader) readTables(slow bool) {
 	var errs [rs.Shards]error
 	var reading sync.WaitGroup
-	for i := range r.sources {
-		if s := &r.sources[i]; s.address != "" && s.table == nil && s.slow == slow {
-			reading.Go(func() { errs[i] = r.readTable(s) })
+	for shard := range r.sources {
+		src := &r.sources[shard]
+		needsTable := src.address != "" && src.table == nil
+		if needsTable && src.slow == slow {
+			reading.Go(func() { errs[shard] = r.readTable(src) })
 		}
 	}
 	reading.Wait()
-	for i, err := range errs {
+
+	for shard, err := range errs {
 		if err != nil {
-			r.note(&r.sources[i], err)
+			r.handleFailure(&r.sources[shard], err)
 		}
 	}
 }
 
-// readTable reads the table at the end of a shard. For a 10 GiB blob that is less than 250 KB. (A format for larger
-// blobs would need tables of tables.)
-func (r *Reader) readTable(s *source) error {
-	body, err := r.get(s, -r.blob.TableSize(), math.MaxInt64)
+// readTable reads the table at the end of a shard into src.table. For a 10 GiB blob that is less
+// than 250 KB. (A format for larger blobs would need tables of tables.)
+func (r *Reader) readTable(src *source) error {
+	// The size of the file is unknown, but a negative offset counts from its end.
+	tableSize := r.blob.TableSize()
+	download, err := r.requestShard(src, -tableSize, math.MaxInt64)
 	if err != nil {
 		return err
 	}
-	defer body.Close()                  // ignore the error: the table is already read, or the shard is skipped
-	if body.Size < r.blob.TableSize() { // truncated, or of another blob
-		return fmt.Errorf("%w: %d bytes of shard %d", rs.ErrCorrupt, body.Size, s.shard)
+	defer download.Close() // ignore the error: the table is already read, or the shard is skipped
+
+	if download.Size < tableSize { // the file is truncated, or belongs to another blob
+		return fmt.Errorf("%w: %d bytes of shard %d", rs.ErrCorrupt, download.Size, src.shard)
 	}
-	stored := make([]byte, r.blob.TableSize())
-	if err := body.Fill(stored); err != nil {
+	trailer := make([]byte, tableSize)
+	if err := download.Fill(trailer); err != nil {
 		return err
 	}
-	s.table, err = rs.ParseTable(r.blob, s.shard, stored)
-	return err
+
+	table, err := rs.ParseTable(r.blob, src.shard, trailer)
+	if err != nil {
+		return err
+	}
+	src.table = table
+	return nil
 }
 
-// chooseTable selects the table that most shards share, if they are enough for a read. It returns how many share it.
+// chooseTable returns how many shards share the most common table. If they are enough for a read,
+// it sets r.table and gives up the other shards.
 func (r *Reader) chooseTable() int {
 	var encodings [rs.Shards]string
-	for i := range r.sources {
-		encodings[i] = r.sources[i].encoding()
+	for shard := range r.sources {
+		encodings[shard] = r.sources[shard].encoding()
 	}
-	encoding, most := mostOf(encodings)
-	if most < r.blob.Needed() {
-		return most
+
+	chosen, count := mostCommonEncoding(encodings)
+	if count < r.blob.Needed() {
+		return count
 	}
-	for i := range r.sources {
-		s := &r.sources[i]
+
+	for shard := range r.sources {
+		src := &r.sources[shard]
 		switch {
-		case encodings[i] == encoding:
-			r.table = s.table
-		case s.address != "" && (!s.slow || s.table != nil):
-			r.note(s, ErrOtherEncoding)
+		case encodings[shard] == chosen:
+			r.table = src.table
+		case src.address == "":
+		// The shard is missing anyway.
+		case src.slow && src.table == nil:
+		// Its table has not been read yet, and may be the right one.
+		default:
+			r.handleFailure(src, ErrOtherEncoding)
 		}
 	}
-	return most
+	return count
 }
 
-// encoding returns the encoding of a shard, or "" if it is unknown.
+// encoding returns the hash of the shard's table, or "" if the table has not been read.
 func (s *source) encoding() string {
 	if s.table == nil {
 		return ""
@@ -94,14 +119,20 @@ func (s *source) encoding() string {
 	return s.table.Encoding().Hex()
 }
 
-// mostOf returns the most common encoding and how many shards have it. It ignores unknown encodings ("").
-func mostOf(encodings [rs.Shards]string) (most string, count int) {
+// mostCommonEncoding returns the encoding that most shards have, and how many have it. It ignores
+// unknown encodings ("").
+func mostCommonEncoding(encodings [rs.Shards]string) (mostCommon string, count int) {
 	counts := map[string]int{}
 	for _, encoding := range encodings {
+		if encoding == "" {
+			continue
+		}
+
 		counts[encoding]++
-		if encoding != "" && counts[encoding] > count {
-			most, count = encoding, counts[encoding]
+		if counts[encoding] > count {
+			mostCommon = encoding
+			count = counts[encoding]
 		}
 	}
-	return most, count
+	return mostCommon, count
 }

@@ -75,7 +75,7 @@ func TestSmallObjectHasItsHash(t *testing.T) {
 		require.Equal(t, content, into)
 		content[0] ^= 1
 		require.ErrorIs(t, client.ReadSmall(t.Context(), b, serveShards(t, b, content), into), hash.ErrMismatch,
-			"ReadSmall does not return the error of decode")
+			"ReadSmall does not return the error of decodeShardFiles")
 	}
 }
 
@@ -91,8 +91,8 @@ func TestReadSmallReportsDamage(t *testing.T) {
 	}
 	empty := serveSix(t, func(_ int, w http.ResponseWriter, r *http.Request) { http.NotFound(w, r) })
 	require.NotPanics(t, func() {
-		require.ErrorIs(t, client.ReadSmall(t.Context(), b, empty, into), peer.ErrNotFound, "ReadSmall does not return the error of wholeFiles")
-	}, "ReadSmall decodes files that wholeFiles could not read")
+		require.ErrorIs(t, client.ReadSmall(t.Context(), b, empty, into), peer.ErrNotFound, "ReadSmall does not return the error of readShardFiles")
+	}, "ReadSmall decodes files that readShardFiles could not read")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	require.Error(t, client.ReadSmall(ctx, b, serveShards(t, b, []byte(greeting)), into), "ReadSmall goes on after ctx was canceled")
@@ -107,12 +107,12 @@ func TestSmallObjectsReuseMemory(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for range rounds {
-		memory := client.files.Get(rs.Shards * int(b.MaxShardSize()))
-		files, err := client.shardFiles(b, content, memory)
+		memory := client.filePool.Get(rs.Shards * int(b.MaxShardSize()))
+		files, err := client.encodeShardFiles(b, content, memory)
 		require.NoError(t, err)
 		require.Same(t, &memory[0], &files[0][0], "the files are not in the memory that the caller has passed")
-		require.NoError(t, client.decode(b, files, into), "the files cannot be decoded again")
-		client.files.Put(memory)
+		require.NoError(t, client.decodeShardFiles(b, files, into), "the files cannot be decoded again")
+		client.filePool.Put(memory)
 	}
 	runtime.ReadMemStats(&after)
 	allocated := (after.TotalAlloc - before.TotalAlloc) / rounds
@@ -154,8 +154,8 @@ func TestReadSmallChoosesShards(t *testing.T) {
 		} else if errors.Is(err, peer.ErrTimedOut) {
 			continue // the machine is busy, so a request may be missing
 		}
-		require.Equal(t, test.asked, c.shards(get), "ReadSmall requests the shards %v instead of %v, if shard 1 is slow and %v have no location",
-			c.shards(get), test.asked, test.missing)
+		require.Equal(t, test.asked, c.requestedShards(get), "ReadSmall requests the shards %v instead of %v, if shard 1 is slow and %v have no location",
+			c.requestedShards(get), test.asked, test.missing)
 	}
 }
 
@@ -172,9 +172,9 @@ func TestReadSmallUsesThePool(t *testing.T) {
 			// On a busy machine, an earlier client may avoid shard 0 as slow.
 			client := newTestClient(t)
 			_ = client.ReadSmall(t.Context(), c.blob, c.locations, make([]byte, c.blob.Size())) // other tests check the result
-			reused = bytes.HasPrefix(client.files.Get(size), header)
+			reused = bytes.HasPrefix(client.filePool.Get(size), header)
 		}
-		require.True(t, reused, "the memory for the files is not back in c.files after %s", outcome)
+		require.True(t, reused, "the memory for the files is not back in c.filePool after %s", outcome)
 	}
 }
 
@@ -205,9 +205,9 @@ func TestShardFiles(t *testing.T) {
 		b, before := rs.NewBlob(int64(len(content)), sha256.Sum256(content)), slices.Clone(content)
 		size := int(b.MaxShardSize())
 		memory := bytes.Repeat([]byte{0xa5}, rs.Shards*size)
-		files, err := client.shardFiles(b, content, memory)
-		require.NoError(t, err, "shardFiles fails for %d bytes", len(content))
-		require.True(t, bytes.Equal(before, content), "shardFiles changes the content")
+		files, err := client.encodeShardFiles(b, content, memory)
+		require.NoError(t, err, "encodeShardFiles fails for %d bytes", len(content))
+		require.True(t, bytes.Equal(before, content), "encodeShardFiles changes the content")
 		for shard, want := range shardFiles(t, b, content) {
 			require.True(t, b.IsPadding(shard) || bytes.Equal(want, files[shard]),
 				"file %d of %d bytes is not its header, the blocks of all stripes with their checksums, and its table", shard, len(content))
@@ -226,7 +226,7 @@ func TestShardFilesConcurrently(t *testing.T) {
 		want := shardFiles(t, b, content)
 		writers.Go(func() {
 			for range 20 {
-				if files, _ := client.shardFiles(b, content, make([]byte, rs.Shards*b.MaxShardSize())); !bytes.Equal(want[5], files[5]) {
+				if files, _ := client.encodeShardFiles(b, content, make([]byte, rs.Shards*b.MaxShardSize())); !bytes.Equal(want[5], files[5]) {
 					t.Error("concurrent writes disturb each other: a stripe is recycled too early")
 				}
 			}
@@ -240,9 +240,9 @@ func TestShardFilesConcurrently(t *testing.T) {
 func TestShardFilesRecyclesItsStripe(t *testing.T) {
 	client, b, recycled := newTestClient(t), greetingBlob(), false
 	for try := 0; try < 100 && !recycled; try++ {
-		_, err := client.shardFiles(b, []byte(greeting), make([]byte, rs.Shards*b.MaxShardSize()))
+		_, err := client.encodeShardFiles(b, []byte(greeting), make([]byte, rs.Shards*b.MaxShardSize()))
 		require.NoError(t, err)
-		recycled = client.stripes.Get() != nil
+		recycled = client.stripePool.Get() != nil
 	}
-	require.True(t, recycled, "shardFiles does not recycle its stripe")
+	require.True(t, recycled, "encodeShardFiles does not recycle its stripe")
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"sync"
 	"time"
@@ -16,193 +17,256 @@ import (
 	"gostore/common/httpd"
 )
 
-// MaxSmall is the maximum size of a small blob, in bytes. A small blob is kept in memory as a whole, and each of
-// its shards takes one request to write or read.
+// MaxSmall is the maximum size of a small blob, in bytes. A small blob is kept in memory as a
+// whole, and each of its shards takes one request to write or read.
 const MaxSmall = 1 << 20
 
-// WriteSmall stores a small blob whose hash is already verified. Therefore each data service publishes its shard
-// immediately, without a separate commit. A data service that already has the shard keeps its file. If a data service
-// fails, another one from order gets its shard. WriteSmall needs the write quorum.
-// Until the returned time, maintenance does not remove the shards; see package leases.
+// WriteSmall stores a small blob whose hash is already verified. Therefore each data service
+// publishes its shard immediately, without a separate commit. A data service that already has the
+// shard keeps its file. If a data service fails, another one from order gets its shard. WriteSmall
+// needs the write quorum.
 //
-// After an error, some shards may already be stored, although no version refers to them. The error is
-// ErrOtherEncoding if a data service holds an intact shard in another encoding.
-func (c *Client) WriteSmall(ctx context.Context, b rs.Blob, content []byte, to placement.Locations,
-	order placement.Order) (stored placement.Locations, until time.Time, err error) {
-	memory := c.files.Get(rs.Shards * int(b.MaxShardSize()))
-	defer c.files.Put(memory)
-	files, err := c.shardFiles(b, content, memory)
+// Until leaseEnd, maintenance does not remove the shards, so the caller has that long to add a
+// version that refers to them.
+//
+// After an error, some shards may already be stored, although no version refers to them. The error
+// is ErrOtherEncoding if a data service holds an intact shard in another encoding.
+func (c *Client) WriteSmall(ctx context.Context, blob rs.Blob, content []byte, to placement.Locations,
+	order placement.Order) (stored placement.Locations, leaseEnd time.Time, err error) {
+	memory := c.filePool.Get(rs.Shards * int(blob.MaxShardSize()))
+	defer c.filePool.Put(memory)
+
+	files, err := c.encodeShardFiles(blob, content, memory)
 	if err != nil {
-		return stored, until, err
+		return placement.Locations{}, time.Time{}, err
 	}
-	s := &shardWriters{quorum: WriteQuorum(b.Layout), targets: placement.NewTargets(to, order)}
-	for shard, address := range to {
-		if address != "" {
-			s.writers = append(s.writers, &shardWriter{shard: shard, address: address})
-		}
-	}
-	start := time.Now()
-	var ages [rs.Shards]time.Duration
-	s.each(func(w *shardWriter) { ages[w.shard] = w.put(ctx, c.dataClient, b, files[w.shard], s.targets) })
-	age := time.Duration(1<<63 - 1)
-	for _, w := range s.writers {
+
+	writers := newShardWriters(to, order, WriteQuorum(blob.Layout))
+	start := time.Now() // no lease can have begun earlier
+	var leases [rs.Shards]time.Duration
+	writers.each(func(w *shardWriter) {
+		leases[w.shard], w.err = w.putFile(ctx, c.dataClient, blob, files[w.shard], writers.targets)
+	})
+
+	shortestLease := time.Duration(math.MaxInt64)
+	for _, w := range writers.all {
 		if errors.Is(w.err, ErrOtherEncoding) {
-			return stored, until, w.err
+			return placement.Locations{}, time.Time{}, w.err
 		}
 		if w.err == nil {
-			age = min(age, ages[w.shard])
+			shortestLease = min(shortestLease, leases[w.shard])
 		}
 	}
-	stored, _ = s.results()
-	return stored, start.Add(age), s.check()
+
+	stored, _ = writers.results()
+	return stored, start.Add(shortestLease), writers.checkQuorum()
 }
 
-// shardFiles encodes a blob and returns its shard files, which are slices of memory.
-func (c *Client) shardFiles(b rs.Blob, content, memory []byte) (files [rs.Shards][]byte, err error) {
-	stripe := c.newStripe(b)
+// encodeShardFiles encodes a blob and returns its shard files. They are slices of memory, which
+// must have space for six files of the maximum size.
+func (c *Client) encodeShardFiles(blob rs.Blob, content, memory []byte) ([rs.Shards][]byte, error) {
+	stripe := c.newStripe(blob)
 	defer c.recycle(stripe)
-	table, size := rs.NewTable(b), int(b.MaxShardSize())
+
+	// Each file begins empty, with a sixth of memory as its capacity.
+	var files [rs.Shards][]byte
+	maxSize := int(blob.MaxShardSize())
 	for shard := range files {
-		files[shard] = append(memory[shard*size:shard*size:(shard+1)*size], b.Header(shard)...)
+		start := shard * maxSize
+		files[shard] = memory[start : start : start+maxSize]
+		files[shard] = append(files[shard], blob.Header(shard)...)
 	}
-	for n := range b.Stripes() {
-		stripe.Reset(n)
-		content = content[copy(stripe.Data(), content):]
+
+	table := rs.NewTable(blob)
+	for number := range blob.Stripes() {
+		stripe.Reset(number)
+		n := copy(stripe.Data(), content)
+		content = content[n:]
+
 		if err := c.coder.Encode(stripe); err != nil {
-			return files, err
+			return [rs.Shards][]byte{}, err
 		}
 		table.Add(stripe)
+
 		for shard := range files {
 			block, sum := stripe.Buffers(shard)
-			files[shard] = append(append(files[shard], block...), sum...)
+			files[shard] = append(files[shard], block...)
+			files[shard] = append(files[shard], sum...)
 		}
 	}
+
 	for shard := range files {
 		files[shard] = append(files[shard], table.Trailer(shard)...)
 	}
 	return files, nil
 }
 
-// put sends a whole shard file and returns for how long it is protected from removal. If a data service fails, another
-// one gets the file.
-func (w *shardWriter) put(ctx context.Context, dataClient *objectstream.Client, b rs.Blob, file []byte,
-	targets *placement.Targets) (age time.Duration) {
+// putFile sends a whole shard file and returns for how long it is protected from removal. If a data
+// service fails, another one gets the file, and becomes w.address.
+func (w *shardWriter) putFile(ctx context.Context, dataClient *objectstream.Client, blob rs.Blob, file []byte,
+	targets *placement.Targets) (time.Duration, error) {
+	name := shardName(blob, w.shard)
 	for {
-		age, w.err = dataClient.Put(ctx, w.address, name(b, w.shard), file)
-		var e *httpd.Error
-		if errors.As(w.err, &e) && e.Status == http.StatusConflict {
-			w.err = ErrOtherEncoding
+		lease, err := dataClient.Put(ctx, w.address, name, file)
+		if err == nil {
+			return lease, nil
 		}
-		if w.err == nil || errors.Is(w.err, ErrOtherEncoding) || ctx.Err() != nil {
-			return age
+
+		var refusal *httpd.Error
+		if errors.As(err, &refusal) && refusal.Status == http.StatusConflict {
+			return 0, ErrOtherEncoding
 		}
-		other := targets.Replace(w.shard, w.address)
-		if other == "" {
-			return 0
+		if ctx.Err() != nil {
+			return 0, err
 		}
-		w.address = other
+
+		replacement := targets.Replace(w.shard, w.address)
+		if replacement == "" {
+			return 0, err
+		}
+		w.address = replacement
 	}
 }
 
-// ReadSmall reads the blob at locations into a buffer that has exactly the blob's size. It requests as many shards
-// as a read needs. It does not retry: after an error, use a Reader.
-func (c *Client) ReadSmall(ctx context.Context, b rs.Blob, locations placement.Locations, into []byte) error {
+// ReadSmall reads the blob at locations into a buffer that has exactly the blob's size. It requests
+// as many shards as a read needs. It does not retry: after an error, use a Reader.
+func (c *Client) ReadSmall(ctx context.Context, blob rs.Blob, locations placement.Locations, into []byte) error {
 	var chosen placement.Locations
 	for shard, address := range locations {
-		if address != "" && chosen.NumShards() < b.Needed() && !c.dataClient.IsSlow(address) {
+		if chosen.NumShards() == blob.Needed() {
+			break
+		}
+		if address != "" && !c.dataClient.IsSlow(address) {
 			chosen[shard] = address
 		}
 	}
-	if chosen.NumShards() < b.Needed() {
+	if chosen.NumShards() < blob.Needed() {
 		return rs.ErrTooFewShards
 	}
-	memory := c.files.Get(rs.Shards * int(b.MaxShardSize()))
-	defer c.files.Put(memory)
-	files, err := c.wholeFiles(ctx, b, chosen, memory)
+
+	memory := c.filePool.Get(rs.Shards * int(blob.MaxShardSize()))
+	defer c.filePool.Put(memory)
+
+	files, err := c.readShardFiles(ctx, blob, chosen, memory)
 	if err != nil {
 		return err
 	}
-	return c.decode(b, files, into)
+	return c.decodeShardFiles(blob, files, into)
 }
 
-// wholeFiles reads the shard files at locations concurrently. It returns slices of memory.
-func (c *Client) wholeFiles(ctx context.Context, b rs.Blob, locations placement.Locations,
-	memory []byte) (files [rs.Shards][]byte, err error) {
+// readShardFiles reads the whole shard files at locations concurrently. It returns slices of
+// memory, and nil for a shard without a location.
+func (c *Client) readShardFiles(ctx context.Context, blob rs.Blob, locations placement.Locations,
+	memory []byte) ([rs.Shards][]byte, error) {
+	var files [rs.Shards][]byte
 	var errs [rs.Shards]error
+	maxSize := int(blob.MaxShardSize())
+
 	var reading sync.WaitGroup
-	size := int(b.MaxShardSize())
 	for shard, address := range locations {
 		if address == "" {
 			continue
 		}
+
+		start := shard * maxSize
+		buffer := memory[start : start+maxSize]
+		name := shardName(blob, shard)
 		reading.Go(func() {
-			into := memory[shard*size:][:size]
-			files[shard], errs[shard] = c.dataClient.Whole(ctx, address, name(b, shard), into, blockTimeout)
+			files[shard], errs[shard] = c.dataClient.Whole(ctx, address, name, buffer, blockTimeout)
 		})
 	}
 	reading.Wait()
-	return files, errors.Join(errs[:]...)
+
+	if err := errors.Join(errs[:]...); err != nil {
+		return [rs.Shards][]byte{}, err
+	}
+	return files, nil
 }
 
-// decode reconstructs a blob from its shard files, which must be intact and have the same encoding. Four
-// shards vouch for each other. If the blob needs fewer, decode also verifies its hash.
-func (c *Client) decode(b rs.Blob, files [rs.Shards][]byte, into []byte) error {
-	var table *rs.Table
-	for shard, file := range files {
-		if file == nil {
-			continue
-		}
-		t, err := parse(b, shard, file)
-		if err == nil && table != nil && t.Encoding() != table.Encoding() {
-			err = ErrOtherEncoding
-		}
-		if err != nil {
-			return err
-		}
-		table = t
+// decodeShardFiles reconstructs a blob from its shard files. Those that are not nil must be intact
+// and have the same encoding.
+func (c *Client) decodeShardFiles(blob rs.Blob, files [rs.Shards][]byte, into []byte) error {
+	table, err := sharedTable(blob, files)
+	if err != nil {
+		return err
 	}
-	stripe, rest := c.newStripe(b), into
+
+	stripe := c.newStripe(blob)
 	defer c.recycle(stripe)
-	for n := range b.Stripes() {
-		stripe.Expect(n, table)
-		if err := c.decodeStripe(stripe, table.Offset(n), files); err != nil {
+
+	filled := 0
+	for number := range blob.Stripes() {
+		stripe.Expect(number, table)
+		if err := c.decodeStripe(stripe, table.Offset(number), files); err != nil {
 			return err
 		}
-		rest = rest[copy(rest, stripe.Data()):]
+		filled += copy(into[filled:], stripe.Data())
 	}
-	if b.Needed() == rs.DataShards {
-		return nil
-	}
-	if sum := hash.Of(into); sum != hash.Hash(b.Hash()) {
-		return fmt.Errorf("%w: the content has %s", hash.ErrMismatch, sum)
+
+	// Among four shards, a wrong one is noticed because it does not match the others. A tiny blob
+	// is read from fewer, so verify its hash.
+	if blob.Needed() < rs.DataShards {
+		if sum := hash.Of(into); sum != hash.Hash(blob.Hash()) {
+			return fmt.Errorf("%w: the content has %s", hash.ErrMismatch, sum)
+		}
 	}
 	return nil
 }
 
-// parse checks the header and the length of a shard file and returns its table.
-func parse(b rs.Blob, shard int, file []byte) (*rs.Table, error) {
-	blocks := int64(len(file)) - b.TableSize()
-	if blocks < rs.HeaderSize || !bytes.Equal(file[:rs.HeaderSize], b.Header(shard)) {
-		return nil, fmt.Errorf("%w: header of shard %d", rs.ErrCorrupt, shard)
+// sharedTable returns the table of the shard files, or ErrOtherEncoding if their tables differ. It
+// skips files that are nil.
+func sharedTable(blob rs.Blob, files [rs.Shards][]byte) (*rs.Table, error) {
+	var shared *rs.Table
+	for shard, file := range files {
+		if file == nil {
+			continue
+		}
+
+		table, err := parseShardFile(blob, shard, file)
+		if err != nil {
+			return nil, err
+		}
+		if shared != nil && table.Encoding() != shared.Encoding() {
+			return nil, ErrOtherEncoding
+		}
+		shared = table
 	}
-	table, err := rs.ParseTable(b, shard, file[blocks:])
-	if err == nil && table.ShardSize() != int64(len(file)) {
-		err = fmt.Errorf("%w: %d bytes of shard %d", rs.ErrCorrupt, len(file), shard)
-	}
-	return table, err
+	return shared, nil
 }
 
+// parseShardFile checks the header and the length of a shard file and returns its table.
+func parseShardFile(blob rs.Blob, shard int, file []byte) (*rs.Table, error) {
+	tableOffset := int64(len(file)) - blob.TableSize()
+	if tableOffset < rs.HeaderSize || !bytes.HasPrefix(file, blob.Header(shard)) {
+		return nil, fmt.Errorf("%w: header of shard %d", rs.ErrCorrupt, shard)
+	}
+
+	table, err := rs.ParseTable(blob, shard, file[tableOffset:])
+	if err != nil {
+		return nil, err
+	}
+	if table.ShardSize() != int64(len(file)) {
+		return nil, fmt.Errorf("%w: %d bytes of shard %d", rs.ErrCorrupt, len(file), shard)
+	}
+	return table, nil
+}
+
+// decodeStripe copies the block at offset from each shard file into stripe, and decodes the
+// stripe's data. It skips files that are nil, and fails if any block is corrupt.
 func (c *Client) decodeStripe(stripe *rs.Stripe, offset int64, files [rs.Shards][]byte) error {
 	for shard, file := range files {
 		if file == nil {
 			continue
 		}
+
+		stored := file[offset:]
 		block, sum := stripe.Buffers(shard)
-		n := copy(block, file[offset:])
-		copy(sum, file[offset+int64(n):])
+		n := copy(block, stored)
+		copy(sum, stored[n:])
 		if err := stripe.Verify(shard); err != nil {
 			return err
 		}
 	}
+
 	return c.coder.ReconstructData(stripe)
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	stdhash "hash"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,224 +23,332 @@ import (
 // blockTimeout is how long a reader waits for a block before it tries another shard.
 const blockTimeout = 500 * time.Millisecond
 
-// Reader reads a blob from any four of its shards. It starts with the data shards. If a block is missing, slow or
-// corrupt, it reads a block from another shard instead. It verifies the blob's hash before it returns the last
-// stripe. It is not safe for concurrent use.
+// Reader reads a blob from any four of its shards. It starts with the data shards. If a block is
+// missing, slow or corrupt, it reads a block from another shard instead. It is not safe for
+// concurrent use.
+//
+// A Reader verifies the blob's hash before it returns the last stripe.
 type Reader struct {
-	// Search locates the shards again. The reader calls it if a stripe has too few intact blocks: a data service may
-	// have been too slow to reply the first time. It returns an error when it is no use to search again. May be nil.
-	Search func(context.Context) (placement.Locations, error)
+	// Search locates the shards again. The reader calls it if a stripe has too few intact blocks: a
+	// data service may have been too slow to reply the first time. It returns an error when it is
+	// no use to search again. May be nil.
+	Search func(ctx context.Context) (placement.Locations, error)
 
-	ctx     context.Context
-	client  *Client
-	blob    rs.Blob
-	located placement.Locations
-	sources [rs.Shards]source
-	stripe  *rs.Stripe
-	next    int64        // number of the next stripe
-	rest    []byte       // unread bytes of the current stripe
-	sum     stdhash.Hash // hash of the stripes so far
-	damaged atomic.Bool
+	ctx    context.Context
+	client *Client
+	blob   rs.Blob
+
+	locations placement.Locations
+	sources   [rs.Shards]source
+	damaged   atomic.Bool // a shard needs repair
+
+	stripe     *rs.Stripe
+	nextStripe int64        // number of the stripe to load next
+	unread     []byte       // what is left of the current stripe
+	hasher     stdhash.Hash // SHA-256 of the stripes so far
 }
 
-// source is one shard.
+// source is what a Reader knows about one shard.
 type source struct {
 	shard   int
-	address string // "" if no data service is known to hold it, or it is unreadable
-	body    *objectstream.Download
-	at      int64 // number of the next stripe in body
-	tried   bool  // for the current stripe
-	slow    bool  // exceeded a timeout recently: tried last, with a longer timeout
+	address string // "" if no data service is known to hold the shard, or it is unreadable
+	tried   bool   // already asked for its block of the current stripe
+	slow    bool   // exceeded a timeout recently: tried last, with a longer timeout
+
+	download   *objectstream.Download // nil if no request is open
+	nextStripe int64                  // number of the stripe whose block comes next in download
 }
 
 // Open returns a reader for the blob whose shards are at locations. The caller must close it.
-func (c *Client) Open(ctx context.Context, b rs.Blob, locations placement.Locations) *Reader {
-	r := &Reader{ctx: ctx, client: c, blob: b, stripe: rs.NewStripe(b), sum: sha256.New()}
-	r.add(locations)
-	return r
+func (c *Client) Open(ctx context.Context, blob rs.Blob, locations placement.Locations) *Reader {
+	reader := &Reader{
+		ctx:    ctx,
+		client: c,
+		blob:   blob,
+		stripe: rs.NewStripe(blob),
+		hasher: sha256.New(),
+	}
+
+	reader.addLocations(locations)
+	return reader
 }
 
-// add makes the reader read the shards at locations too. A shard that it has already given up gets another chance.
-func (r *Reader) add(locations placement.Locations) {
+// addLocations makes the reader use the shards at locations too. A shard that it has already given
+// up gets another chance.
+func (r *Reader) addLocations(locations placement.Locations) {
 	for shard, address := range locations {
-		if address != "" {
-			r.located[shard] = address
-			r.sources[shard].close()
-			r.sources[shard] = source{shard: shard, address: address, slow: r.client.dataClient.IsSlow(address)}
+		if address == "" {
+			continue
+		}
+
+		r.locations[shard] = address
+		r.sources[shard].closeDownload()
+		r.sources[shard] = source{
+			shard:   shard,
+			address: address,
+			slow:    r.client.dataClient.IsSlow(address),
 		}
 	}
 }
 
 // Locations returns where the shards are.
-func (r *Reader) Locations() placement.Locations { return r.located }
+func (r *Reader) Locations() placement.Locations { return r.locations }
 
-// Damaged reports whether the reader has found a shard that needs repair: it is unreadable, corrupt, or does not match
-// the others.
+// Damaged reports whether the reader has found a shard that needs repair: it is unreadable,
+// corrupt, or does not match the others.
 func (r *Reader) Damaged() bool { return r.damaged.Load() }
 
 // Close ends all requests to data services.
 func (r *Reader) Close() {
-	for i := range r.sources {
-		r.sources[i].close()
+	for shard := range r.sources {
+		r.sources[shard].closeDownload()
 	}
 }
 
-// Read implements io.Reader. The error wraps rs.ErrTooFewShards if a stripe has fewer than four usable blocks, and
-// hash.ErrMismatch if the blocks decode to the wrong bytes.
+// Read implements io.Reader. The error wraps rs.ErrTooFewShards if a stripe has too few usable
+// blocks, and hash.ErrMismatch if the blocks decode to the wrong bytes.
 func (r *Reader) Read(p []byte) (int, error) {
-	if len(r.rest) == 0 {
-		if r.next == r.blob.Stripes() {
-			return 0, io.EOF
-		}
-		if err := r.load(); err != nil {
-			return 0, err
-		}
+	if err := r.fillUnread(); err != nil {
+		return 0, err
 	}
-	n := copy(p, r.rest)
-	r.rest = r.rest[n:]
+
+	n := copy(p, r.unread)
+	r.unread = r.unread[n:]
 	return n, nil
 }
 
-// load reads the next stripe. It searches for more shards if there are too few. If that fails, the error still
-// wraps rs.ErrTooFewShards.
-func (r *Reader) load() error {
+// fillUnread loads the next stripe if the current one is used up. After the last one it returns
+// io.EOF.
+func (r *Reader) fillUnread() error {
+	if len(r.unread) > 0 {
+		return nil
+	}
+	if r.nextStripe == r.blob.Stripes() {
+		return io.EOF
+	}
+	return r.loadStripe()
+}
+
+// loadStripe reads the next stripe into r.unread. It searches for more shards if there are too few.
+// If the search fails, the error still wraps rs.ErrTooFewShards.
+func (r *Reader) loadStripe() error {
 	err := r.loadFromLocated()
 	for r.Search != nil && errors.Is(err, rs.ErrTooFewShards) {
 		locations, searchErr := r.Search(r.ctx)
 		if searchErr != nil {
-			break
+			return err
 		}
-		r.add(locations)
+
+		r.addLocations(locations)
 		err = r.loadFromLocated()
 	}
 	return err
 }
 
-// loadFromLocated reads four intact blocks of the next stripe and computes the missing data blocks.
+// loadFromLocated reads the next stripe into r.unread, from the shards whose locations are known.
+// It computes the data blocks that it cannot read.
 func (r *Reader) loadFromLocated() error {
-	r.stripe.Reset(r.next)
-	for i := range r.sources {
-		r.sources[i].tried = false
-	}
-	for missing := rs.DataShards; missing > 0; {
-		some := r.untried(missing)
-		if len(some) == 0 {
-			break
-		}
-		missing -= r.readBlocks(some)
-		if r.ctx.Err() != nil {
-			return r.ctx.Err() // canceled: the shards may be fine
-		}
+	r.stripe.Reset(r.nextStripe)
+	if err := r.collectBlocks(); err != nil {
+		return err
 	}
 	if err := r.client.coder.ReconstructData(r.stripe); err != nil {
 		return fmt.Errorf("blob %s: %w", hash.Hash(r.blob.Hash()), err)
 	}
-	r.sum.Write(r.stripe.Data()) // never fails
-	r.next++
-	if r.next == r.blob.Stripes() {
-		if err := hash.Check(r.sum, r.blob.Hash()); err != nil {
-			r.damaged.Store(true)
-			return err
-		}
+
+	data := r.stripe.Data()
+	r.nextStripe++
+	if err := r.verifyHash(data); err != nil {
+		return err
 	}
-	r.rest = r.stripe.Data()
+
+	r.unread = data
 	return nil
 }
 
-// untried returns up to n shards to try next, slow ones last.
-func (r *Reader) untried(n int) (list []*source) {
-	for _, slow := range []bool{false, true} {
-		for i := range r.sources {
-			if s := &r.sources[i]; s.address != "" && !s.tried && s.slow == slow && len(list) < n {
-				list = append(list, s)
-			}
-		}
+// collectBlocks reads blocks of the next stripe until four are intact, or no shard is left to try.
+// Too few blocks are not an error here: it fails only if the read is canceled.
+func (r *Reader) collectBlocks() error {
+	for shard := range r.sources {
+		r.sources[shard].tried = false
 	}
-	return list
+
+	missing := rs.DataShards
+	for missing > 0 {
+		sources := r.untriedSources(missing)
+		if len(sources) == 0 {
+			break
+		}
+
+		numIntact := r.readBlocks(sources)
+		if r.ctx.Err() != nil {
+			return r.ctx.Err() // canceled: the shards may be fine
+		}
+		missing -= numIntact
+	}
+	return nil
 }
 
-// readBlocks reads a block of each shard concurrently and returns how many are intact.
-func (r *Reader) readBlocks(some []*source) (intact int) {
-	errs := make([]error, len(some))
+// verifyHash adds the data of a stripe to the running hash. If no stripe follows, it compares the
+// result with the blob's hash. r.nextStripe must already be past the stripe.
+func (r *Reader) verifyHash(data []byte) error {
+	r.hasher.Write(data) // never fails
+	if r.nextStripe != r.blob.Stripes() {
+		return nil
+	}
+
+	if err := hash.Check(r.hasher, r.blob.Hash()); err != nil {
+		r.damaged.Store(true)
+		return err
+	}
+	return nil
+}
+
+// untriedSources returns up to n shards to try next. Data shards come first, because they need no
+// decoding. Slow shards come last.
+func (r *Reader) untriedSources(n int) []*source {
+	var fast, slow []*source
+	for shard := range r.sources {
+		src := &r.sources[shard]
+		if src.address == "" || src.tried {
+			continue
+		}
+
+		if src.slow {
+			slow = append(slow, src)
+		} else {
+			fast = append(fast, src)
+		}
+	}
+
+	sources := slices.Concat(fast, slow)
+	return sources[:min(n, len(sources))]
+}
+
+// readBlocks reads a block from each source concurrently, and returns how many are intact.
+func (r *Reader) readBlocks(sources []*source) int {
+	errs := make([]error, len(sources))
 	var reading sync.WaitGroup
-	for i, s := range some {
-		s.tried = true
-		reading.Go(func() { errs[i] = r.readBlock(s) })
+	for i, src := range sources {
+		src.tried = true
+		reading.Go(func() { errs[i] = r.readBlock(src) })
 	}
 	reading.Wait()
+
+	numIntact := 0
 	for i, err := range errs {
-		if err == nil {
-			intact++
-		} else {
-			r.note(some[i], err)
+		if err != nil {
+			r.handleFailure(sources[i], err)
+			continue
 		}
+		numIntact++
 	}
-	return intact
+	return numIntact
 }
 
-// readBlock reads the next block of a shard. It continues the current request if that is at the right stripe, and
-// starts a new one otherwise.
-func (r *Reader) readBlock(s *source) error {
-	if s.body == nil || s.at != r.next {
-		if err := r.begin(s); err != nil {
+// readBlock reads a shard's block of the next stripe into r.stripe, and verifies it. It continues
+// the shard's download if that is at the right stripe, and starts a new one otherwise.
+func (r *Reader) readBlock(src *source) error {
+	if src.download == nil || src.nextStripe != r.nextStripe {
+		if err := r.startDownload(src); err != nil {
 			return err
 		}
 	}
-	block, sum := r.stripe.Buffers(s.shard)
-	if err := s.body.Fill(block, sum); err != nil {
+
+	block, sum := r.stripe.Buffers(src.shard)
+	if err := src.download.Fill(block, sum); err != nil {
 		return err
 	}
-	s.at++
-	return r.stripe.Verify(s.shard)
+	src.nextStripe++
+
+	return r.stripe.Verify(src.shard)
 }
 
-// begin requests the rest of a shard, starting at the next stripe. Before stripe 0 it also reads the header. A wrong
-// header or size counts as damage, but the blocks may still be intact.
-func (r *Reader) begin(s *source) (err error) {
-	s.close()
-	s.at = r.next
-	timeout, from := blockTimeout, r.blob.Offset(r.next)
-	if s.slow {
-		timeout = peer.StallTimeout
-	}
-	if r.next == 0 {
+// startDownload requests the blocks of a shard, starting at the next stripe. Before stripe 0 it
+// also reads the header. A wrong header or size counts as damage, but is no error, because the
+// blocks may still be intact.
+func (r *Reader) startDownload(src *source) error {
+	src.closeDownload()
+
+	from := r.blob.Offset(r.nextStripe)
+	withHeader := r.nextStripe == 0
+	if withHeader {
 		from = 0
 	}
-	if s.body, err = r.client.dataClient.Get(r.ctx, s.address, name(r.blob, s.shard), from, timeout); err != nil {
+
+	download, err := r.requestShard(src, from)
+	if err != nil {
 		return err
 	}
-	header := r.blob.Header(s.shard)
-	if from == 0 {
-		if err = s.body.Fill(header); err != nil {
+	src.download = download
+	src.nextStripe = r.nextStripe
+
+	if withHeader {
+		if err := r.readHeader(src); err != nil {
 			return err
 		}
 	}
-	if s.body.Size != r.blob.ShardSize()-from || !bytes.Equal(header, r.blob.Header(s.shard)) {
+	if download.Size != r.blob.ShardSize()-from {
 		r.damaged.Store(true)
 	}
 	return nil
 }
 
-// note skips a shard for the current stripe if its block is corrupt, and for the rest of the blob if it cannot be
-// read. A slow shard gets a second chance if too few others are intact.
-func (r *Reader) note(s *source, err error) {
-	switch {
-	case r.ctx.Err() != nil: // canceled: the shard may be fine
-	case errors.Is(err, rs.ErrCorrupt):
+// requestShard requests a shard file from an offset to its end.
+// A slow shard gets a longer timeout.
+func (r *Reader) requestShard(src *source, from int64) (*objectstream.Download, error) {
+	timeout := blockTimeout
+	if src.slow {
+		timeout = peer.StallTimeout
+	}
+
+	name := shardName(r.blob, src.shard)
+	return r.client.dataClient.Get(r.ctx, src.address, name, from, timeout)
+}
+
+// readHeader reads the header at the start of a download. A wrong header only marks the blob as
+// damaged.
+func (r *Reader) readHeader(src *source) error {
+	header := make([]byte, rs.HeaderSize)
+	if err := src.download.Fill(header); err != nil {
+		return err
+	}
+
+	if !bytes.Equal(header, r.blob.Header(src.shard)) {
 		r.damaged.Store(true)
-	case errors.Is(err, peer.ErrTimedOut) && !s.slow:
-		s.close()
-		s.slow, s.tried = true, false
+	}
+	return nil
+}
+
+// handleFailure decides whether the reader goes on using a shard after an error, and whether the
+// shard needs repair.
+func (r *Reader) handleFailure(src *source, err error) {
+	switch {
+	case r.ctx.Err() != nil:
+	// The read was canceled. The shard may be fine.
+
+	case errors.Is(err, rs.ErrCorrupt):
+		// Keep the shard, because its next block may be intact.
+		r.damaged.Store(true)
+
+	case errors.Is(err, peer.ErrTimedOut) && !src.slow:
+		// The shard gets a second chance if too few others are intact.
+		src.closeDownload()
+		src.slow = true
+		src.tried = false
+
 	default:
-		s.close()
-		s.address = ""
+		// Give up the shard for the rest of the blob.
+		src.closeDownload()
+		src.address = ""
 		r.damaged.Store(true)
 	}
 }
 
-func (s *source) close() {
-	if s.body != nil {
-		_ = s.body.Close() // the rest is not needed
-		s.body = nil
+// closeDownload ends the request for the shard, if one is open.
+func (s *source) closeDownload() {
+	if s.download != nil {
+		_ = s.download.Close() // the rest is not needed
+		s.download = nil
 	}
 }

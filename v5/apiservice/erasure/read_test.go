@@ -3,7 +3,6 @@ package erasure
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -22,44 +21,53 @@ import (
 	"gostore/common/hash"
 )
 
-// shardFiles encodes content as shard files of b, even if b has another hash.
-func shardFiles(t *testing.T, b rs.Blob, content []byte) (files [rs.Shards][]byte) {
+// shardFiles encodes content as shard files of the blob, even if the blob has another hash.
+func shardFiles(t *testing.T, blob rs.Blob, content []byte) [rs.Shards][]byte {
 	coder, err := rs.NewCoder()
 	require.NoError(t, err)
-	for i := range files {
-		files[i] = b.Header(i)
+
+	var files [rs.Shards][]byte
+	for shard := range files {
+		files[shard] = blob.Header(shard)
 	}
-	stripe := rs.NewStripe(b)
-	for n := range b.Stripes() {
-		stripe.Reset(n)
-		content = content[copy(stripe.Data(), content):]
+
+	stripe := rs.NewStripe(blob)
+	for number := range blob.Stripes() {
+		stripe.Reset(number)
+		copy(stripe.Data(), content[number*rs.StripeSize:])
 		require.NoError(t, coder.Encode(stripe))
-		for i := range files {
-			block, sum := stripe.Buffers(i)
-			files[i] = append(append(files[i], block...), sum...)
+
+		for shard := range files {
+			block, sum := stripe.Buffers(shard)
+			files[shard] = slices.Concat(files[shard], block, sum)
 		}
 	}
 	return files
 }
 
 // serveShards starts a data service that holds all shards of a blob.
-func serveShards(t *testing.T, b rs.Blob, content []byte) (locations placement.Locations) {
-	files := shardFiles(t, b, content)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { sendShard(w, r, &files) }))
+func serveShards(t *testing.T, blob rs.Blob, content []byte) placement.Locations {
+	files := shardFiles(t, blob, content)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		sendShard(w, r, &files)
+	}))
 	t.Cleanup(server.Close)
-	for i := range locations {
-		locations[i] = strings.TrimPrefix(server.URL, "http://")
+
+	var locations placement.Locations
+	for shard := range locations {
+		locations[shard] = strings.TrimPrefix(server.URL, "http://")
 	}
 	return locations
 }
 
 // sendShard answers a GET as a data service does.
 func sendShard(w http.ResponseWriter, r *http.Request, files *[rs.Shards][]byte) {
-	name := r.URL.Path
+	file := files[shardOf(r)]
 	from, _ := strconv.Atoi(r.URL.Query().Get("from")) // always a number
-	shard := files[name[len(name)-1]-'0'][from:]
-	w.Header().Set("Content-Length", strconv.Itoa(len(shard)))
-	_, _ = w.Write(shard) // the reader notices missing bytes
+	body := file[from:]
+
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+	_, _ = w.Write(body) // the reader notices missing bytes
 }
 
 func newTestClient(t *testing.T) *Client {
@@ -68,23 +76,25 @@ func newTestClient(t *testing.T) *Client {
 	return client
 }
 
-// TestReadWithoutAnyTwoShards checks that a blob is readable without any two of its shards, but not without more.
+// TestReadWithoutAnyTwoShards checks that a blob is readable without any two of its shards, but not
+// without more.
 func TestReadWithoutAnyTwoShards(t *testing.T) {
-	client, content := newTestClient(t), bytes.Repeat([]byte("0123456789"), rs.StripeSize/4)
-	blob := rs.NewBlob(int64(len(content)), sha256.Sum256(content))
+	client := newTestClient(t)
+	content := bytes.Repeat([]byte("0123456789"), rs.StripeSize/4)
+	blob := blobOf(content)
 	all := serveShards(t, blob, content)
-	for a := range all {
-		for b := range a {
-			located := all
-			located[a], located[b] = "", ""
-			reader := client.Open(t.Context(), blob, located)
+
+	for first := range rs.Shards {
+		for second := range first {
+			four := withoutShards(all, first, second)
+			reader := client.Open(t.Context(), blob, four)
 			got, err := io.ReadAll(reader)
 			reader.Close()
-			require.NoError(t, err, "the object cannot be read without shards %d and %d", a, b)
-			require.True(t, bytes.Equal(content, got), "the bytes are wrong without shards %d and %d", a, b)
+			require.NoError(t, err, "the object cannot be read without shards %d and %d", first, second)
+			require.True(t, bytes.Equal(content, got), "the bytes are wrong without shards %d and %d", first, second)
 
-			located[(a+1)%rs.Shards], located[(b+1)%rs.Shards] = "", ""
-			reader = client.Open(t.Context(), blob, located)
+			tooFew := withoutShards(four, (first+1)%rs.Shards, (second+1)%rs.Shards)
+			reader = client.Open(t.Context(), blob, tooFew)
 			_, err = io.ReadAll(reader)
 			reader.Close()
 			require.ErrorIs(t, err, rs.ErrTooFewShards, "the error for too few shards does not wrap rs.ErrTooFewShards")
@@ -92,89 +102,117 @@ func TestReadWithoutAnyTwoShards(t *testing.T) {
 	}
 }
 
-// TestMismatchedShardIsLeftOut checks that a repair finds the shards that have the right content, if there are any.
+// TestMismatchedShardIsLeftOut checks that a repair finds the shards that have the right content,
+// if there are any.
 func TestMismatchedShardIsLeftOut(t *testing.T) {
-	client, b := newTestClient(t), greetingBlob()
-	own, mismatched := serveShards(t, b, []byte(greeting)), serveShards(t, b, []byte(strings.ToUpper(greeting)))
-	require.Zero(t, client.FindValid(t.Context(), b, mismatched))
-	located := own
-	located[4] = mismatched[4]
-	valid := client.FindValid(t.Context(), b, located)
-	require.Equal(t, rs.DataShards, valid.NumShards())
-	require.Empty(t, valid[4])
+	client := newTestClient(t)
+	content := []byte(greeting)
+	otherContent := bytes.ToUpper(content)
+	blob := blobOf(content)
+
+	mismatched := serveShards(t, blob, otherContent)
+	valid := client.FindValid(t.Context(), blob, mismatched)
+	require.Zero(t, valid, "FindValid returns shards, although all have the wrong bytes")
+
+	locations := serveShards(t, blob, content)
+	locations[4] = mismatched[4]
+	valid = client.FindValid(t.Context(), blob, locations)
+	require.Equal(t, rs.DataShards, valid.NumShards(), "FindValid does not return four shards")
+	require.Empty(t, valid[4], "FindValid returns the shard with the wrong bytes")
 }
 
 // TestSlowShardsComeLast checks that a reader tries slow shards last.
 func TestSlowShardsComeLast(t *testing.T) {
-	reader := newTestClient(t).Open(t.Context(), rs.Blob{}, placement.Locations{"a", "b", "", "d", "e", "f"})
-	reader.sources[1].slow, reader.sources[3].tried = true, true
-	for n, want := range [][]int{{}, {0}, {0, 4}, {0, 4, 5}, {0, 4, 5, 1}, {0, 4, 5, 1}} {
+	locations := placement.Locations{"a", "b", "", "d", "e", "f"}
+	reader := newTestClient(t).Open(t.Context(), rs.Blob{}, locations)
+	reader.sources[1].slow = true
+	reader.sources[3].tried = true
+
+	wantOrder := []int{0, 4, 5, 1}
+	for n := range rs.Shards {
 		got := []int{}
-		for _, s := range reader.untried(n) {
-			require.True(t, s == &reader.sources[s.shard], "untried returns a copy instead of a pointer into r.sources")
-			got = append(got, s.shard)
+		for _, src := range reader.untriedSources(n) {
+			require.True(t, src == &reader.sources[src.shard],
+				"untriedSources returns a copy instead of a pointer into r.sources")
+			got = append(got, src.shard)
 		}
-		require.Equal(t, want, got, "untried(%d) returns the shards %v instead of %v", n, got, want)
+
+		want := wantOrder[:min(n, len(wantOrder))]
+		require.Equal(t, want, got, "untriedSources(%d) returns the shards %v instead of %v", n, got, want)
 	}
-	reader.sources[0].slow, reader.sources[2].slow, reader.sources[3].slow = true, true, true
-	all := []*source{&reader.sources[4], &reader.sources[5], &reader.sources[0], &reader.sources[1]}
-	require.True(t, slices.Equal(all, reader.untried(rs.Shards)),
-		"untried does not end with the slow shards that have an address and were not tried, by their numbers")
-	require.Len(t, reader.untried(3), 3, "untried(3) does not return three shards, if some of them are slow")
+
+	reader.sources[0].slow = true
+	reader.sources[2].slow = true // has no address
+	reader.sources[3].slow = true // was tried
+	want := []*source{&reader.sources[4], &reader.sources[5], &reader.sources[0], &reader.sources[1]}
+	require.True(t, slices.Equal(want, reader.untriedSources(rs.Shards)),
+		"untriedSources does not end with the slow shards that have an address and were not tried, by their numbers")
+	require.Len(t, reader.untriedSources(3), 3,
+		"untriedSources(3) does not return three shards, if some of them are slow")
 }
 
-// TestLastStripeOfWrongContentIsHeldBack checks that a reader never returns the last stripe of a blob with the
-// wrong hash.
+// TestLastStripeOfWrongContentIsHeldBack checks that a reader never returns the last stripe of a
+// blob with the wrong hash.
 func TestLastStripeOfWrongContentIsHeldBack(t *testing.T) {
 	client := newTestClient(t)
+	readAs := func(blob rs.Blob, content []byte) (got []byte, damaged bool, err error) {
+		locations := serveShards(t, blob, content)
+		reader := client.Open(t.Context(), blob, locations)
+		defer reader.Close()
+
+		got, err = io.ReadAll(reader)
+		return got, reader.Damaged(), err
+	}
+
 	for _, size := range []int{1, 100_000, rs.StripeSize + 1, 5 * rs.StripeSize} {
 		content := make([]byte, size)
 		for i := range content {
 			content[i] = byte(rand.Uint32())
 		}
-		for _, right := range []bool{true, false} {
-			sum := sha256.Sum256(content)
-			if !right {
-				sum[0] ^= 1
-			}
-			b := rs.NewBlob(int64(size), sum)
-			reader := client.Open(t.Context(), b, serveShards(t, b, content))
-			got, err := io.ReadAll(reader)
-			require.Equal(t, !right, reader.Damaged(), "r.damaged is not set exactly if the hash of the object is wrong")
-			reader.Close()
-			if right {
-				require.NoError(t, err)
-				require.True(t, bytes.Equal(content, got), size)
-				continue
-			}
-			require.ErrorIs(t, err, hash.ErrMismatch, "an object with the wrong hash is read without hash.ErrMismatch")
-			require.True(t, bytes.Equal(content[:(b.Stripes()-1)*rs.StripeSize], got),
-				"the last stripe is handed out although the hash is wrong")
-		}
+		blob := blobOf(content)
+
+		got, damaged, err := readAs(blob, content)
+		require.False(t, damaged, "r.damaged is set, although the hash of the object is right")
+		require.NoError(t, err, "an intact object of %d bytes cannot be read", size)
+		require.True(t, bytes.Equal(content, got), "an intact object of %d bytes comes back wrong", size)
+
+		wrongHash := blob.Hash()
+		wrongHash[0] ^= 1
+		got, damaged, err = readAs(rs.NewBlob(blob.Size(), wrongHash), content)
+		require.True(t, damaged, "r.damaged is not set, although the hash of the object is wrong")
+		require.ErrorIs(t, err, hash.ErrMismatch, "an object with the wrong hash is read without hash.ErrMismatch")
+
+		beforeLastStripe := content[:(blob.Stripes()-1)*rs.StripeSize]
+		require.True(t, bytes.Equal(beforeLastStripe, got), "the last stripe is handed out although the hash is wrong")
 	}
 }
 
-// TestReaderSearchesAgain starts with two shards. Each search finds one more, as if data services were slow. The reader
-// must go on searching until it has enough, or until Search fails.
+// TestReaderSearchesAgain starts with two shards. Each search finds one more, as if data services
+// were slow. The reader must go on searching until it has enough, or until Search fails.
 func TestReaderSearchesAgain(t *testing.T) {
-	client, content := newTestClient(t), bytes.Repeat([]byte("0123456789"), 10_000)
-	b := rs.NewBlob(int64(len(content)), sha256.Sum256(content))
-	all := serveShards(t, b, content)
-	read := func(reachable int) error {
+	client := newTestClient(t)
+	content := bytes.Repeat([]byte("0123456789"), 10_000)
+	blob := blobOf(content)
+	all := serveShards(t, blob, content)
+
+	read := func(reachableShards int) error {
 		found := placement.Locations{all[0], all[1]}
-		reader := client.Open(t.Context(), b, found)
+		reader := client.Open(t.Context(), blob, found)
 		defer reader.Close()
+
 		reader.Search = func(context.Context) (placement.Locations, error) {
 			next := found.NumShards()
-			if next == reachable {
+			if next == reachableShards {
 				return placement.Locations{}, errors.New("no use to search again")
 			}
 			found[next] = all[next]
 			return found, nil
 		}
+
 		_, err := io.ReadAll(reader)
 		return err
 	}
+
 	require.NoError(t, read(4), "the reader gives up although Search would find more shards")
 	require.ErrorIs(t, read(3), rs.ErrTooFewShards, "the error is not rs.ErrTooFewShards after Search has failed")
 }

@@ -18,152 +18,234 @@ import (
 	"gostore/common/queue"
 )
 
-// maxQueued is how many blobs can wait for repair. If the queue is full, further blobs are skipped until the next
-// read finds their damage again.
+// maxQueued is how many blobs can wait for repair. If the queue is full, further blobs are skipped
+// until the next read finds their damage again.
 const maxQueued = 10_000
 
 // maxRemembered is how many blobs can wait for more data services. Further ones are not remembered.
 const maxRemembered = 10_000
 
-// errUnanswered means that some data services did not reply, so the repair has to wait: they may hold the
-// missing shards.
+// repairQuorum is how many shards a repair must write. Any restored shard is progress.
+const repairQuorum = 1
+
+// errUnanswered means that some data services did not reply, so the repair has to wait: they may
+// hold the missing shards.
 var errUnanswered = errors.New("not all data services replied")
 
-// Repairer restores missing and corrupt shards in the background, one blob at a time. It learns of damage only when
-// a client reads or stores the blob.
+// Repairer restores missing and corrupt shards in the background, one blob at a time. It learns of
+// damage only when a client reads or stores the blob.
 type Repairer struct {
-	client     *Client
-	locate     func(ctx context.Context, blob string) (located placement.Locations, complete bool, err error)
-	choose     func(size int64, n int) (candidates []string, err error)
-	repaired   *metrics.Counter
-	log        *slog.Logger
-	queue      *queue.Queue[rs.Blob]
+	client   *Client
+	queue    *queue.Queue[rs.Blob]
+	repaired *metrics.Counter // counts restored shards
+	log      *slog.Logger
+
+	// locate finds the shards of a blob. complete means that all data services have replied.
+	locate func(ctx context.Context, hexHash string) (locations placement.Locations, complete bool, err error)
+
+	// findCandidates returns the live data services that can take a shard.
+	findCandidates func(shardSize int64, atLeast int) ([]string, error)
+
 	mu         sync.Mutex // guards the map; only RunSpread uses its values
-	remembered map[rs.Blob]*degraded
+	remembered map[rs.Blob]*spreadState
 }
 
 // NewRepairer returns a repairer. Call Run and RunSpread to start it.
 func NewRepairer(client *Client, locator *locate.Locator, dataServices *heartbeat.Monitor,
 	repaired *metrics.Counter, log *slog.Logger) *Repairer {
-	return &Repairer{client: client, locate: locator.Locate, choose: dataServices.Choose, repaired: repaired, log: log,
-		queue: queue.New[rs.Blob](maxQueued), remembered: map[rs.Blob]*degraded{}}
-}
-
-// repair reads a blob and writes its shards again. Each data service compares the new shard with its own, and
-// replaces its own if they differ.
-func (r *Repairer) repair(ctx context.Context, b rs.Blob, from, to placement.Locations) error {
-	reader := r.client.Open(ctx, b, from)
-	defer reader.Close()
-	_, written, err := r.client.Write(ctx, b, reader, to, nil, 1) // one shard is enough
-	if written > 0 {
-		r.repaired.Add(written)
-		r.log.InfoContext(ctx, "repaired", "hash", hash.Hash(b.Hash()).String(), "shards", written)
+	return &Repairer{
+		client:         client,
+		queue:          queue.New[rs.Blob](maxQueued),
+		repaired:       repaired,
+		log:            log,
+		locate:         locator.Locate,
+		findCandidates: dataServices.Choose,
+		remembered:     map[rs.Blob]*spreadState{},
 	}
-	return err
 }
 
-// Repair restores the missing and corrupt shards of a blob, on as many data services as possible. It never gives a
-// data service a second shard, because the data service with the missing shard may come back.
-func (r *Repairer) Repair(ctx context.Context, b rs.Blob) error {
-	blob := hash.Hash(b.Hash()).Hex()
-	located, complete, err := r.locate(ctx, blob)
+// Repair restores the missing and corrupt shards of a blob, on as many data services as possible.
+// It never gives a data service a second shard, because the data service with the missing shard may
+// come back.
+func (r *Repairer) Repair(ctx context.Context, blob rs.Blob) error {
+	hexHash := hash.Hash(blob.Hash()).Hex()
+	locations, complete, err := r.locate(ctx, hexHash)
 	if err != nil {
 		return err
 	}
 	if !complete {
 		return errUnanswered
 	}
-	candidates, err := r.choose(b.ShardSize(), 1)
+
+	candidates, err := r.findCandidates(blob.ShardSize(), 1)
 	if err != nil {
 		return err
 	}
-	to := located.PlanRepair(placement.Order(blob, candidates))
-	err = r.repair(ctx, b, located, to)
+	order := placement.Order(hexHash, candidates)
+	planned := locations.PlanRepair(order)
+
+	err = r.rewriteShards(ctx, blob, locations, planned)
 	if errors.Is(err, hash.ErrMismatch) {
-		err = r.repair(ctx, b, r.client.FindValid(ctx, b, located), to)
+		// A shard has valid checksums but wrong bytes. Try again without it.
+		valid := r.client.FindValid(ctx, blob, locations)
+		return r.rewriteShards(ctx, blob, valid, planned)
 	}
 	return err
 }
 
-// Inspect queues a blob for repair if the reader found damage, or if a data service without a shard could take one
-// that is missing or shares a disk with another. It returns immediately.
+// rewriteShards reads a blob and writes its shards again.
+// Each data service compares the new shard with its own, and replaces its own if they differ.
+func (r *Repairer) rewriteShards(ctx context.Context, blob rs.Blob, from, to placement.Locations) error {
+	reader := r.client.Open(ctx, blob, from)
+	defer reader.Close()
+
+	var noReplacements []string // a replacement could end up with two shards
+	_, written, err := r.client.Write(ctx, blob, reader, to, noReplacements, repairQuorum)
+	if written > 0 {
+		r.repaired.Add(written)
+		r.log.InfoContext(ctx, "repaired", "hash", hash.Hash(blob.Hash()).String(), "shards", written)
+	}
+	return err
+}
+
+// Inspect queues a blob for repair if the reader found damage, or if a shard has a better location.
+// It does not wait for the repair.
 func (r *Repairer) Inspect(reader *Reader) {
-	candidates, err := r.choose(reader.blob.ShardSize(), 1)
-	if reader.Damaged() || err == nil && reader.located.PlanRepair(candidates) != reader.located {
+	if r.hasBetterLocation(reader.blob, reader.locations) || reader.Damaged() {
 		r.queue.Add(reader.ctx, reader.blob)
 	}
 }
 
+// hasBetterLocation reports whether a data service without a shard could take one that is missing,
+// or that shares a disk with another.
+func (r *Repairer) hasBetterLocation(blob rs.Blob, locations placement.Locations) bool {
+	candidates, err := r.findCandidates(blob.ShardSize(), 1)
+	if err != nil {
+		return false
+	}
+	return locations.PlanRepair(candidates) != locations
+}
+
 // Run repairs queued blobs until ctx is done, which also cancels a repair in progress.
 func (r *Repairer) Run(ctx context.Context) {
-	r.queue.Run(ctx, func(ctx context.Context, b rs.Blob) (again bool) {
-		err := r.Repair(ctx, b)
+	r.queue.Run(ctx, func(ctx context.Context, blob rs.Blob) (retry bool) {
+		err := r.Repair(ctx, blob)
 		if err != nil {
-			r.log.WarnContext(ctx, "repair failed", "hash", hash.Hash(b.Hash()).String(), "error", err)
+			r.log.WarnContext(ctx, "repair failed", "hash", hash.Hash(blob.Hash()).String(), "error", err)
 		}
 		return errors.Is(err, errUnanswered)
 	})
 }
 
-// degraded is the state of a blob that is on fewer than six data services.
-type degraded struct {
-	located placement.Locations
-	tried   time.Time
-	pause   time.Duration // until the next attempt; doubles every time, up to an hour
+// spreadState is the state of a blob that is on fewer than six data services.
+type spreadState struct {
+	locations   placement.Locations // as last seen
+	lastAttempt time.Time
+	pause       time.Duration // from the last attempt to the next
 }
 
 // Remember hands a blob to RunSpread if a PUT has stored it on fewer than six data services.
-func (r *Repairer) Remember(b rs.Blob, stored placement.Locations) {
+func (r *Repairer) Remember(blob rs.Blob, stored placement.Locations) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if stored.NumNodes() < rs.Shards && len(r.remembered) < maxRemembered {
-		r.remembered[b] = &degraded{located: stored}
+		r.remembered[blob] = &spreadState{locations: stored}
 	}
 }
 
-// RunSpread repairs remembered blobs, one at a time, until ctx is done.
+// RunSpread spreads the remembered blobs over six data services, as those become available. It
+// looks at the blobs every second, until ctx is done.
 func (r *Repairer) RunSpread(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(time.Second):
-		}
-		r.mu.Lock()
-		round := maps.Clone(r.remembered)
-		r.mu.Unlock()
-		for b, d := range round {
-			done := ctx.Err() == nil && r.spread(ctx, b, d)
-			r.mu.Lock()
-			if done && r.remembered[b] == d { // unless a PUT has just stored it again
-				delete(r.remembered, b)
-			}
-			r.mu.Unlock()
+			r.spreadAll(ctx)
 		}
 	}
 }
 
-// spread repairs a blob if there is a better location for a shard. The next call checks the result. done means that
-// the blob is on six data services, or was removed.
-func (r *Repairer) spread(ctx context.Context, b rs.Blob, d *degraded) (done bool) {
-	candidates, err := r.choose(b.ShardSize(), 0) // sends no request
-	if err != nil || d.located.PlanRepair(candidates) == d.located || time.Since(d.tried) < d.pause {
+// spreadAll tries to spread each remembered blob, one at a time, and forgets those that are done.
+func (r *Repairer) spreadAll(ctx context.Context) {
+	// Work on a copy, so that a PUT does not wait for the lock during a repair.
+	r.mu.Lock()
+	remembered := maps.Clone(r.remembered)
+	r.mu.Unlock()
+
+	for blob, state := range remembered {
+		if ctx.Err() != nil {
+			return
+		}
+
+		if done := r.spread(ctx, blob, state); done {
+			r.forget(blob, state)
+		}
+	}
+}
+
+// forget removes a remembered blob, unless a PUT has just stored it again and given it a new state.
+func (r *Repairer) forget(blob rs.Blob, state *spreadState) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if r.remembered[blob] == state {
+		delete(r.remembered, blob)
+	}
+}
+
+// spread repairs a blob if there is a better location for a shard. The next call checks the result.
+// done means that the blob is on six data services, or was removed.
+func (r *Repairer) spread(ctx context.Context, blob rs.Blob, state *spreadState) (done bool) {
+	// These checks run every second, so they send no request.
+	candidates, err := r.findCandidates(blob.ShardSize(), 0)
+	if err != nil {
 		return false
 	}
-	defer func() { d.tried, d.pause = time.Now(), min(max(2*d.pause, time.Second), time.Hour) }()
-	located, complete, err := r.locate(ctx, hash.Hash(b.Hash()).Hex())
+	if state.locations.PlanRepair(candidates) == state.locations {
+		return false // no better location
+	}
+	if time.Since(state.lastAttempt) < state.pause {
+		return false
+	}
+
+	defer state.backOff()
+
+	blobHash := hash.Hash(blob.Hash())
+	locations, complete, err := r.locate(ctx, blobHash.Hex())
 	if err != nil || !complete {
 		return false
 	}
-	if located.NumShards() < rs.DataShards { // removed, unless its data services are down
-		mayBeDown := func(address string) bool { return address != "" && !slices.Contains(candidates, address) }
-		return located.NumShards() == 0 && !slices.ContainsFunc(d.located[:], mayBeDown)
+	if locations.NumShards() == 0 {
+		// The blob was removed, unless its data services are down.
+		return allAmong(state.locations, candidates)
 	}
-	d.located = located
-	if located.PlanRepair(candidates) == located {
-		d.pause = 0
-	} else if err := r.Repair(ctx, b); err != nil {
-		r.log.WarnContext(ctx, "repair failed", "hash", hash.Hash(b.Hash()).String(), "error", err)
+	if locations.NumShards() < rs.DataShards {
+		return false // too few for a repair
 	}
-	return located.NumNodes() == rs.Shards
+	state.locations = locations
+
+	if locations.PlanRepair(candidates) == locations {
+		state.pause = 0 // an earlier repair has worked
+	} else if err := r.Repair(ctx, blob); err != nil {
+		r.log.WarnContext(ctx, "repair failed", "hash", blobHash.String(), "error", err)
+	}
+	return locations.NumNodes() == rs.Shards
+}
+
+// backOff records an attempt, and doubles the pause, from a second up to an hour.
+func (s *spreadState) backOff() {
+	s.lastAttempt = time.Now()
+	s.pause = min(max(2*s.pause, time.Second), time.Hour)
+}
+
+// allAmong reports whether every data service in locations is one of addresses.
+func allAmong(locations placement.Locations, addresses []string) bool {
+	for _, address := range locations {
+		if address != "" && !slices.Contains(addresses, address) {
+			return false
+		}
+	}
+	return true
 }

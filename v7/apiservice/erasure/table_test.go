@@ -47,7 +47,7 @@ func TestChooseTable(t *testing.T) {
 		}
 		require.Equal(t, test.most, most, "chooseTable returns %d instead of %d for the shards %s", most, test.most, test.shards)
 		require.Equal(t, test.left, left, "%s is left of the shards %s, instead of %s", left, test.shards, test.left)
-		require.Equal(t, left != test.shards, reader.Damaged(), "note is not called for exactly those of the shards %s that are given up", test.shards)
+		require.Equal(t, left != test.shards, reader.Damaged(), "handleFailure is not called for exactly those of the shards %s that are given up", test.shards)
 		if most < rs.DataShards {
 			require.Nil(t, reader.table, "a table is chosen, although only %d shards share it", most)
 		} else {

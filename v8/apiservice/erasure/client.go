@@ -1,5 +1,6 @@
-// Package erasure stores blobs as six shards on data services, and reads them back from any four. Package rs does
-// the encoding; this package adds the network. It streams large blobs one stripe at a time.
+// Package erasure stores blobs as six shards on data services, and reads them back from any four.
+// Package rs does the encoding; this package adds the network. It streams large blobs one stripe at
+// a time.
 package erasure
 
 import (
@@ -14,14 +15,17 @@ type Client struct {
 	coder      *rs.Coder
 }
 
-// NewClient returns a client.
+// NewClient returns a client that reaches the data services through dataClient.
 func NewClient(dataClient *objectstream.Client) (*Client, error) {
 	coder, err := rs.NewCoder()
 	if err != nil {
 		return nil, err
 	}
+
 	return &Client{dataClient: dataClient, coder: coder}, nil
 }
 
-// name returns the name of a shard on a data service.
-func name(b rs.Blob, shard int) string { return rs.Name(hash.Hash(b.Hash()), shard) }
+// shardName returns the name of a shard on a data service.
+func shardName(blob rs.Blob, shard int) string {
+	return rs.Name(hash.Hash(blob.Hash()), shard)
+}

@@ -3,6 +3,7 @@ package erasure
 import (
 	"context"
 	"crypto/sha256"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
@@ -36,7 +37,8 @@ type request struct {
 	service, shard int
 }
 
-// cluster is six data services for one blob. They serve all its shards, accept all uploads, and record the requests.
+// cluster is six data services for one blob. They serve all its shards, accept all uploads, and
+// record the requests.
 type cluster struct {
 	blob      rs.Blob
 	content   []byte
@@ -44,8 +46,9 @@ type cluster struct {
 	locations placement.Locations // shard i is on data service i
 	spares    []string            // other data services, which may replace these
 	client    *Client
+
 	// before sees each request first. If it returns a status other than 0, that is the response.
-	before func(q request, w http.ResponseWriter, r *http.Request) (status int)
+	before func(req request, w http.ResponseWriter, r *http.Request) (status int)
 
 	mu       sync.Mutex
 	requests []request
@@ -54,81 +57,112 @@ type cluster struct {
 
 // newCluster returns a cluster for a blob of random bytes.
 func newCluster(t *testing.T, size int) *cluster {
-	c := &cluster{content: make([]byte, size), client: newTestClient(t)}
-	_, _ = rand.NewChaCha8([32]byte{}).Read(c.content) // never fails
-	c.blob = rs.NewBlob(int64(size), sha256.Sum256(c.content))
-	c.files = shardFiles(t, c.blob, c.content)
+	content := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(content) // never fails
+	blob := blobOf(content)
+
+	c := &cluster{
+		blob:    blob,
+		content: content,
+		files:   shardFiles(t, blob, content),
+		client:  newTestClient(t),
+	}
 	for service := range c.locations {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.serve(service, w, r) }))
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			c.serve(service, w, r)
+		}))
 		t.Cleanup(server.Close)
 		c.locations[service] = server.Listener.Addr().String()
 	}
 	return c
 }
 
+// blobOf returns the blob with the size and the hash of content.
+func blobOf(content []byte) rs.Blob {
+	return rs.NewBlob(int64(len(content)), sha256.Sum256(content))
+}
+
+// serve records and answers a request to one of the data services.
 func (c *cluster) serve(service int, w http.ResponseWriter, r *http.Request) {
-	digit := r.URL.Path[len(r.URL.Path)-1:] // shard names and upload IDs both end with the shard's number
-	q := request{r.Method, service, int(digit[0] - '0')}
-	if strings.HasPrefix(r.URL.Query().Get("from"), "-") { // the table, which is not recorded
+	asksForTable := strings.HasPrefix(r.URL.Query().Get("from"), "-")
+	if asksForTable { // not recorded, because the tests count requests for blocks
 		sendShard(w, r, &c.files)
 		return
 	}
+
+	req := request{method: r.Method, service: service, shard: shardOf(r)}
 	c.mu.Lock()
-	c.requests = append(c.requests, q)
+	c.requests = append(c.requests, req)
 	c.mu.Unlock()
+
 	var status int
 	if c.before != nil {
-		status = c.before(q, w, r)
+		status = c.before(req, w, r)
 	}
+
 	body, _ := io.ReadAll(r.Body) // a broken upload is dropped
 	switch {
 	case status != 0:
 		w.WriteHeader(status)
-	case q.method == get:
+	case req.method == get:
 		sendShard(w, r, &c.files)
-	case q.method == begin:
-		_, _ = io.WriteString(w, digit+"\n") // the writer notices if it is missing
-	case q.method == send:
+	case req.method == begin:
+		_, _ = fmt.Fprintln(w, req.shard) // the upload's ID; the writer notices if it is missing
+	case req.method == send:
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.uploaded[q.shard] = body
+		c.uploaded[req.shard] = body
 	}
+}
+
+// shardOf returns the shard that a request is about. Shard names end with the shard's number, and
+// so do the upload IDs of a cluster.
+func shardOf(r *http.Request) int {
+	digit := r.URL.Path[len(r.URL.Path)-1]
+	return int(digit - '0')
 }
 
 // respond makes some data services answer requests of one method with a status.
 func (c *cluster) respond(status int, method string, services ...int) {
-	c.before = func(q request, _ http.ResponseWriter, _ *http.Request) int {
-		if q.method == method && slices.Contains(services, q.service) {
+	c.before = func(req request, _ http.ResponseWriter, _ *http.Request) int {
+		if req.method == method && slices.Contains(services, req.service) {
 			return status
 		}
 		return 0
 	}
 }
 
-// together holds back the requests of some methods until n of the same method have arrived. The result becomes true if
-// they do not arrive.
-func (c *cluster) together(n int, methods ...string) (alone *atomic.Bool) {
-	alone = new(atomic.Bool)
-	c.before = func(q request, _ http.ResponseWriter, r *http.Request) int {
-		if slices.Contains(methods, q.method) {
-			_, _ = io.Copy(io.Discard, r.Body) // a broken upload is dropped
-			arrived := func() bool { return alone.Load() || len(c.shards(q.method)) >= n }
-			if !happens(func() bool { return arrived() || r.Context().Err() != nil }) || !arrived() {
-				alone.Store(true)
-			}
+// awaitConcurrent holds back the requests of some methods until n of the same method have arrived.
+// The result becomes true if they do not arrive, because the client sends one after the other.
+func (c *cluster) awaitConcurrent(n int, methods ...string) *atomic.Bool {
+	sequential := new(atomic.Bool)
+	c.before = func(req request, _ http.ResponseWriter, r *http.Request) int {
+		if !slices.Contains(methods, req.method) {
+			return 0
+		}
+		_, _ = io.Copy(io.Discard, r.Body) // a broken upload is dropped
+
+		allArrived := func() bool { return len(c.requestedShards(req.method)) >= n }
+		inTime := eventually(func() bool {
+			return allArrived() || sequential.Load() || r.Context().Err() != nil
+		})
+		if !inTime || !allArrived() {
+			sequential.Store(true)
 		}
 		return 0
 	}
-	return alone
+	return sequential
 }
 
-// shards returns the shard of each request with this method, sorted.
-func (c *cluster) shards(method string) (shards []int) {
+// requestedShards returns the shard of each request with this method, sorted.
+func (c *cluster) requestedShards(method string) []int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, q := range c.requests {
-		if q.method == method {
-			shards = append(shards, q.shard)
+
+	var shards []int
+	for _, req := range c.requests {
+		if req.method == method {
+			shards = append(shards, req.shard)
 		}
 	}
 	slices.Sort(shards)
@@ -136,46 +170,60 @@ func (c *cluster) shards(method string) (shards []int) {
 }
 
 // committed returns which data service was asked to commit each shard.
-func (c *cluster) committed() (locations placement.Locations) {
+func (c *cluster) committed() placement.Locations {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, q := range c.requests {
-		if q.method == commit {
-			locations[q.shard] = c.locations[q.service]
+
+	var locations placement.Locations
+	for _, req := range c.requests {
+		if req.method == commit {
+			locations[req.shard] = c.locations[req.service]
 		}
 	}
 	return locations
 }
 
-// corrupt flips a bit in the blocks that some shards have of a stripe.
+// corrupt flips a bit in one stripe of each of the given shards.
 func (c *cluster) corrupt(stripe int, shards ...int) {
+	offset := rs.HeaderSize + stripe*(rs.BlockSize+rs.ChecksumSize)
 	for _, shard := range shards {
-		c.files[shard][rs.HeaderSize+stripe*(rs.BlockSize+rs.ChecksumSize)] ^= 1
+		c.files[shard][offset] ^= 1
 	}
 }
 
-// open returns a reader of the blob. All shards count as slow, so that they get the long timeout, and a busy machine
-// does not change which ones are read.
-func (c *cluster) open(ctx context.Context, t *testing.T, located placement.Locations) *Reader {
-	reader := c.client.Open(ctx, c.blob, located)
+// open returns a reader of the blob. All shards count as slow, so that they get the long timeout,
+// and a busy machine does not change which ones are read.
+func (c *cluster) open(ctx context.Context, t *testing.T, locations placement.Locations) *Reader {
+	reader := c.client.Open(ctx, c.blob, locations)
 	t.Cleanup(reader.Close)
-	for i := range reader.sources {
-		reader.sources[i].slow = true
+
+	for shard := range reader.sources {
+		reader.sources[shard].slow = true
 	}
 	return reader
 }
 
 // write writes all six shards, as a PUT does.
-func (c *cluster) write(ctx context.Context, body io.Reader) (placement.Locations, int, error) {
+func (c *cluster) write(ctx context.Context, body io.Reader) (stored placement.Locations, written int, err error) {
+	order := slices.Concat(c.locations[:], c.spares)
 	stripes := c.client.Encoded(ctx, c.blob, body, placement.Locations{})
-	return c.client.Write(ctx, c.blob, stripes, c.locations, append(c.locations[:], c.spares...), WriteQuorum)
+	return c.client.Write(ctx, c.blob, stripes, c.locations, order, WriteQuorum)
 }
 
-// happens reports whether a condition becomes true before the deadline.
-func happens(condition func() bool) bool {
-	for end := time.After(deadline); !condition(); {
+// withoutShards returns a copy of locations in which the given shards have no location.
+func withoutShards(locations placement.Locations, shards ...int) placement.Locations {
+	for _, shard := range shards {
+		locations[shard] = ""
+	}
+	return locations
+}
+
+// eventually reports whether a condition becomes true before the deadline.
+func eventually(condition func() bool) bool {
+	timeout := time.After(deadline)
+	for !condition() {
 		select {
-		case <-end:
+		case <-timeout:
 			return false
 		case <-time.After(time.Millisecond):
 		}

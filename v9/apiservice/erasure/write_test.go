@@ -3,6 +3,7 @@ package erasure
 import (
 	"bytes"
 	"crypto/sha256"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -21,63 +22,78 @@ import (
 	"gostore/common/metrics"
 )
 
-// uploads is a data service that accepts every shard except 5. It records the method of the last request for each
-// shard.
-type uploads struct {
-	mu   sync.Mutex
-	last map[string]string // methods by shard
+// uploadRecorder is a data service that accepts every shard except 5. It records the method of the
+// last request for each shard.
+type uploadRecorder struct {
+	mu          sync.Mutex
+	lastMethods map[int]string // by shard
 }
 
-func (u *uploads) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	shard := r.URL.Path[len(r.URL.Path)-1:] // shard names and upload IDs both end with it
+func (u *uploadRecorder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	shard := shardOf(r)
 	u.mu.Lock()
-	u.last[shard] = r.Method
+	u.lastMethods[shard] = r.Method
 	u.mu.Unlock()
+
 	_, _ = io.Copy(io.Discard, r.Body) // a broken upload is dropped
-	if r.Method == http.MethodPatch && shard == "5" {
+	if r.Method == send && shard == 5 {
 		w.WriteHeader(http.StatusInsufficientStorage)
 	}
-	_, _ = io.WriteString(w, shard+"\n") // the writer notices if it is missing
+	_, _ = fmt.Fprintln(w, shard) // the upload's ID; the writer notices if it is missing
 }
 
-// serveUploads starts a data service for each of the given shards. They all record their requests in u.
-func serveUploads(t *testing.T, shards ...int) (to placement.Locations, u *uploads) {
-	u = &uploads{last: map[string]string{}}
+// serveUploads starts a data service for each of the given shards. They share one recorder.
+func serveUploads(t *testing.T, shards ...int) (placement.Locations, *uploadRecorder) {
+	recorder := &uploadRecorder{lastMethods: map[int]string{}}
+
+	var locations placement.Locations
 	for _, shard := range shards {
-		server := httptest.NewServer(u)
+		server := httptest.NewServer(recorder)
 		t.Cleanup(server.Close)
-		to[shard] = strings.TrimPrefix(server.URL, "http://")
+		locations[shard] = strings.TrimPrefix(server.URL, "http://")
 	}
-	return to, u
+	return locations, recorder
 }
 
-// TestWriteSomeShards checks that shards without a location are not sent, and that no upload is left behind, whether
-// the quorum is met or not.
+// TestWriteSomeShards checks that shards without a location are not sent, and that no upload is
+// left behind, whether the quorum is met or not. Shard 5 is always refused.
 func TestWriteSomeShards(t *testing.T) {
-	client, content := newTestClient(t), []byte("hello, world\n")
-	b := rs.NewBlob(int64(len(content)), sha256.Sum256(content))
-	for _, test := range []struct {
-		shards          []int
-		quorum, written int
-		last            map[string]string
+	client := newTestClient(t)
+	blob := greetingBlob()
+
+	tests := []struct {
+		shards      []int
+		quorum      int
+		wantWritten int
+		wantLast    map[int]string // the last request for each shard
 	}{
-		{[]int{0, 2}, 2, 2, map[string]string{"0": "PUT", "2": "PUT"}},
-		{[]int{0, 5}, 1, 1, map[string]string{"0": "PUT", "5": "DELETE"}},
-		{[]int{0, 5}, 2, 0, map[string]string{"0": "DELETE", "5": "DELETE"}},
-	} {
-		to, uploads := serveUploads(t, test.shards...)
-		stripes := client.Encoded(t.Context(), b, bytes.NewReader(content), placement.Locations{})
-		stored, written, err := client.Write(t.Context(), b, stripes, to, nil, test.quorum)
-		require.Equal(t, test.written < test.quorum, err != nil, "the error does not match the quorum: %v", err)
-		require.Equal(t, test.written, written,
-			"%d shards are written instead of %d, with a quorum of %d", written, test.written, test.quorum)
-		require.Equal(t, test.written, stored.NumShards(), "stored does not have the locations of the committed shards")
-		require.Equal(t, test.last, uploads.last, "not every upload ends with a commit (PUT) or a drop (DELETE)")
+		{shards: []int{0, 2}, quorum: 2, wantWritten: 2, wantLast: map[int]string{0: commit, 2: commit}},
+		{shards: []int{0, 5}, quorum: 1, wantWritten: 1, wantLast: map[int]string{0: commit, 5: drop}},
+		{shards: []int{0, 5}, quorum: 2, wantWritten: 0, wantLast: map[int]string{0: drop, 5: drop}},
+	}
+	for _, test := range tests {
+		to, recorder := serveUploads(t, test.shards...)
+		body := strings.NewReader(greeting)
+		stripes := client.Encoded(t.Context(), blob, body, placement.Locations{})
+
+		stored, written, err := client.Write(t.Context(), blob, stripes, to, nil, test.quorum)
+		if test.wantWritten >= test.quorum {
+			require.NoError(t, err, "Write fails, although it can reach a quorum of %d", test.quorum)
+		} else {
+			require.Error(t, err, "Write succeeds, although it cannot reach a quorum of %d", test.quorum)
+		}
+
+		require.Equal(t, test.wantWritten, written,
+			"%d shards are written instead of %d, with a quorum of %d", written, test.wantWritten, test.quorum)
+		require.Equal(t, test.wantWritten, stored.NumShards(),
+			"stored does not have the locations of the committed shards")
+		require.Equal(t, test.wantLast, recorder.lastMethods,
+			"not every upload ends with a commit (PUT) or a drop (DELETE)")
 	}
 }
 
-// TestEncodedKeepsStoredEncoding checks that a second PUT yields blocks that can be decoded together with the stored
-// ones, although another encoder wrote those.
+// TestEncodedKeepsStoredEncoding checks that a second PUT yields blocks that can be decoded
+// together with the stored ones, although another encoder wrote those.
 func TestEncodedKeepsStoredEncoding(t *testing.T) {
 	content := bytes.Repeat([]byte(greeting), 1000)
 	b := rs.NewBlob(int64(len(content)), sha256.Sum256(content))
@@ -90,72 +106,106 @@ func TestEncodedKeepsStoredEncoding(t *testing.T) {
 	require.True(t, bytes.HasSuffix(raw[0], table.Trailer(0)), "another encoding")
 }
 
-// TestRepairOfOneShard checks that a repair can write a single shard, although a PUT has to write five.
+// TestRepairOfOneShard checks that a repair can write a single shard, although a PUT has to write
+// five.
 func TestRepairOfOneShard(t *testing.T) {
-	content := []byte("hello, world\n")
-	b := rs.NewBlob(int64(len(content)), sha256.Sum256(content))
-	to, uploads := serveUploads(t, 3)
-	r := NewRepairer(newTestClient(t), nil, nil, metrics.New().Repaired(), slog.New(slog.DiscardHandler))
-	require.NoError(t, r.repair(t.Context(), b, serveShards(t, b, content), to), "a repair of a single shard fails")
-	require.Equal(t, map[string]string{"3": "PUT"}, uploads.last,
+	blob := greetingBlob()
+	from := serveShards(t, blob, []byte(greeting))
+	to, recorder := serveUploads(t, 3)
+	repairer := NewRepairer(newTestClient(t), nil, nil, metrics.New().Repaired(), slog.New(slog.DiscardHandler))
+
+	err := repairer.rewriteShards(t.Context(), blob, from, to)
+	require.NoError(t, err, "a repair of a single shard fails")
+	require.Equal(t, map[int]string{3: commit}, recorder.lastMethods,
 		"the repair does not commit exactly the shard that has a location in to")
 }
 
-// TestFailedRepairCommitsNothing checks that a repair does not replace a shard with one of other content.
+// TestFailedRepairCommitsNothing checks that a repair does not replace a shard with one of other
+// content.
 func TestFailedRepairCommitsNothing(t *testing.T) {
-	b := greetingBlob()
-	from := serveShards(t, b, []byte(strings.ToUpper(greeting)))
+	blob := greetingBlob()
+	otherContent := bytes.ToUpper([]byte(greeting))
+	from := serveShards(t, blob, otherContent)
 	to := serveSix(t, func(_ int, w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPut {
-			t.Error("a shard was committed")
+		if r.Method == commit {
+			t.Error("a shard with the wrong bytes was committed")
 		}
 		_, _ = io.WriteString(w, "id\n") // the writer notices if it is missing
 	})
-	r := NewRepairer(newTestClient(t), nil, nil, metrics.New().Repaired(), slog.New(slog.DiscardHandler))
-	require.ErrorIs(t, r.repair(t.Context(), b, from, to), hash.ErrMismatch,
-		"the repair does not return the error of Write")
+	repairer := NewRepairer(newTestClient(t), nil, nil, metrics.New().Repaired(), slog.New(slog.DiscardHandler))
+
+	err := repairer.rewriteShards(t.Context(), blob, from, to)
+	require.ErrorIs(t, err, hash.ErrMismatch, "the repair does not return the error of Write")
+}
+
+// checkPutQuorum calls checkQuorum for a PUT that has written the shards in stored, and whose last
+// shards have failed with the given errors.
+func checkPutQuorum(t *testing.T, stored placement.Locations, failures ...error) error {
+	writers := newShardWriters(stored, nil, WriteQuorum(rs.NewLayout(rs.StripeSize)))
+	for i, err := range failures {
+		failed := &shardWriter{shard: rs.Shards - 1 - i, address: "failed", err: err}
+		writers.all = slices.Insert(writers.all, 0, failed)
+	}
+
+	before := slices.Clone(writers.all)
+	err := writers.checkQuorum()
+	require.Equal(t, before, writers.all, "checkQuorum changes writers.all")
+	return err
 }
 
 // TestQuorum checks that a PUT needs at least five shards on four data services.
 func TestQuorum(t *testing.T) {
-	check := func(stored placement.Locations, failed ...error) error {
-		s := &shardWriters{quorum: WriteQuorum(rs.NewLayout(rs.StripeSize))}
-		for shard, address := range stored {
-			if address != "" {
-				s.writers = append(s.writers, &shardWriter{shard: shard, address: address})
-			}
-		}
-		for i, err := range failed {
-			s.writers = slices.Insert(s.writers, 0, &shardWriter{shard: rs.Shards - 1 - i, address: "failed", err: err})
-		}
-		before := slices.Clone(s.writers)
-		defer func() { require.Equal(t, before, s.writers, "check changes s.writers") }()
-		return s.check()
+	enough := []placement.Locations{
+		{"a", "b", "c", "d", "e"},
+		{"a", "a", "b", "c", "", "d"},
+		{"a", "b", "c", "d", "a", "b"},
 	}
-	for _, stored := range []placement.Locations{{"a", "b", "c", "d", "e"}, {"a", "a", "b", "c", "", "d"},
-		{"a", "b", "c", "d", "a", "b"}} {
-		require.NoError(t, check(stored), "the shards on %q are refused, although they are enough", stored)
+	for _, stored := range enough {
+		err := checkPutQuorum(t, stored)
+		require.NoError(t, err, "the shards on %q are refused, although they are enough", stored)
 	}
-	for _, stored := range []placement.Locations{{}, {"a", "b", "c", "d"}, {"a", "a", "b", "b", "c", "c"},
-		{"a", "a", "b", "b", "c"}} {
-		require.True(t, httpd.IsUnavailable(check(stored)), "the shards on %q are too few, but get no 503", stored)
+
+	tooFew := []placement.Locations{
+		{},
+		{"a", "b", "c", "d"},
+		{"a", "a", "b", "b", "c", "c"},
+		{"a", "a", "b", "b", "c"},
 	}
-	full, down := httpd.Errorf(http.StatusInsufficientStorage, "full"), httpd.Errorf(http.StatusBadGateway, "down")
+	for _, stored := range tooFew {
+		err := checkPutQuorum(t, stored)
+		require.True(t, httpd.IsUnavailable(err), "the shards on %q are too few, but get no 503", stored)
+	}
+
+	// The status depends on why the other shards have failed.
+	fullErr := httpd.Errorf(http.StatusInsufficientStorage, "full")
+	downErr := httpd.Errorf(http.StatusBadGateway, "down")
 	four := placement.Locations{"a", "b", "c", "d"}
-	require.Equal(t, http.StatusInsufficientStorage, httpd.AsError(check(four, full, full)).Status,
+
+	err := checkPutQuorum(t, four, fullErr, fullErr)
+	require.Equal(t, http.StatusInsufficientStorage, httpd.AsError(err).Status,
 		"the status is not 507, although all failures are due to full disks")
-	for _, failed := range [][]error{{full, down}, {down, full}, {down, down}} {
-		refusal := httpd.AsError(check(four, failed...))
+
+	for _, failures := range [][]error{{fullErr, downErr}, {downErr, fullErr}, {downErr, downErr}} {
+		err := checkPutQuorum(t, four, failures...)
+		refusal := httpd.AsError(err)
 		require.Equal(t, http.StatusServiceUnavailable, refusal.Status,
 			"the status is not 503, although four shards are left and not all failures are due to full disks")
-		require.Positive(t, refusal.RetryAfter, "the 503 does not ask the client to try again, as httpd.Unavailable does")
+		require.Positive(t, refusal.RetryAfter,
+			"the 503 does not ask the client to try again, as httpd.Unavailable does")
 	}
-	require.ErrorContains(t, check(placement.Locations{"a", "b", "b"}, down), "3", "the error does not say how many shards there are")
-	require.NoError(t, check(placement.Locations{"a", "b", "c", "d", "e"}, full), "one full disk fails a PUT, although five shards are left")
-	require.Error(t, check(placement.Locations{"a", "a", "b", "b", "c"}, down), "the data service of a failed shard counts for the quorum")
+
+	err = checkPutQuorum(t, placement.Locations{"a", "b", "b"}, downErr)
+	require.ErrorContains(t, err, "3", "the error does not say how many shards there are")
+
+	err = checkPutQuorum(t, placement.Locations{"a", "b", "c", "d", "e"}, fullErr)
+	require.NoError(t, err, "one full disk fails a PUT, although five shards are left")
+
+	err = checkPutQuorum(t, placement.Locations{"a", "a", "b", "b", "c"}, downErr)
+	require.Error(t, err, "the data service of a failed shard counts for the quorum")
 }
 
-// TestQuorumOfTinyObjects checks that a PUT needs one shard more than a read, each on a data service of its own.
+// TestQuorumOfTinyObjects checks that a PUT needs one shard more than a read, each on a data
+// service of its own.
 func TestQuorumOfTinyObjects(t *testing.T) {
 	for size, want := range map[int64]int{0: 2, 1: 2, 4 << 10: 2, 5 << 10: 3, 10 << 10: 4} {
 		quorum := WriteQuorum(rs.NewLayout(size))
