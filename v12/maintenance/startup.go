@@ -8,13 +8,54 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter12/maintenance/task"
 	"gostore/common/httpd"
 )
 
-// onceTimeout is how long -once waits for the rest of the store. Without a limit, cron would pile up waiting processes.
+// onceTimeout is how long -once waits for the rest of the store. Without a limit, cron would pile
+// up waiting processes.
 const onceTimeout = 15 * time.Second
 
-// startup waits until maintenance can begin, and meanwhile tells clients the reason. It is safe for concurrent use.
+// start waits for the rest of the store, and prepares what the workers need. It fails only if ctx
+// is done first.
+func (p *program) start(ctx context.Context) error {
+	if err := p.startup.await(ctx, p.loadState); err != nil {
+		return err
+	}
+
+	p.clients.Go(p.state.Run)
+	p.clients.Go(p.commands.Run)
+	p.collector.CheckDownSince(ctx)
+	return nil
+}
+
+// loadState reads what the last run has saved. It fails while the store is not ready.
+func (p *program) loadState(ctx context.Context) error {
+	if err := p.checkReady(ctx); err != nil {
+		return err
+	}
+	if err := p.dataServices.CheckMap(); err != nil {
+		return err
+	}
+	if err := p.commands.Poll(ctx); err != nil {
+		return err
+	}
+	return p.state.Load(ctx)
+}
+
+// checkReady returns an error unless the metadata and the data services can be used.
+func (p *program) checkReady(ctx context.Context) error {
+	if err := p.metadata.Ready(ctx); err != nil {
+		return err
+	}
+	if err := p.dataServices.CheckStore(ctx); err != nil {
+		return err
+	}
+	return p.dataServices.Ready()
+}
+
+// startup waits until maintenance can begin, and meanwhile tells clients the reason. It is safe for
+// concurrent use.
 type startup struct {
 	log *slog.Logger
 
@@ -41,7 +82,7 @@ func (s *startup) await(ctx context.Context, try func(context.Context) error) er
 			s.log.Info("waiting", "for", err.Error())
 			s.setReason(err.Error())
 		}
-		sleep(ctx, 100*time.Millisecond)
+		task.Sleep(ctx, 100*time.Millisecond)
 	}
 }
 
@@ -67,37 +108,4 @@ func (s *startup) setReason(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reason = reason
-}
-
-// load reads what the last run has saved. It fails while the store is not ready.
-func (e *executor) load(ctx context.Context) error {
-	if err := e.ready(ctx); err != nil {
-		return err
-	}
-	if err := e.dataServices.CheckMap(); err != nil {
-		return err
-	}
-	if err := e.control.poll(ctx); err != nil {
-		return err
-	}
-	return e.state.load(ctx)
-}
-
-// ready returns an error unless the metadata and the data services can be used.
-func (e *executor) ready(ctx context.Context) error {
-	if err := e.metadata.Ready(ctx); err != nil {
-		return err
-	}
-	if err := e.dataServices.CheckStore(ctx); err != nil {
-		return err
-	}
-	return e.dataServices.Ready()
-}
-
-// sleep returns after d, or when ctx is done.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

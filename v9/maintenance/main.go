@@ -1,8 +1,10 @@
-// Command maintenance removes blobs that nothing refers to, restores redundancy, and repairs damage before a client
-// notices it. Run one for each store. A second one does no harm, but repeats the work.
+// Command maintenance removes blobs that nothing refers to, restores redundancy, and repairs damage
+// before a client notices it.
 //
-// It serves a report at /report and metrics at /metrics. With -once it makes one pass, scans the store if that is
-// due, and exits.
+// Run one for each store. A second one does no harm, but repeats the work.
+//
+// It serves a report at /report and metrics at /metrics. With -once it makes one pass, scans the
+// store if that is due, and exits.
 package main
 
 import (
@@ -17,6 +19,10 @@ import (
 	"gostore/chapter9/apiservice/heartbeat"
 	"gostore/chapter9/apiservice/objectstream"
 	"gostore/chapter9/es"
+	"gostore/chapter9/maintenance/gc"
+	"gostore/chapter9/maintenance/repair"
+	"gostore/chapter9/maintenance/rollback"
+	"gostore/chapter9/maintenance/status"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -38,17 +44,11 @@ type settings struct {
 
 	elasticsearch es.Config
 
-	orphanAge time.Duration
-	uploadAge time.Duration
-	keep      int64
-	force     int64
+	gc     gc.Config
+	repair repair.Config
+	scrub  repair.ScrubConfig
 
 	acceptRollback int64
-
-	deadAge      time.Duration
-	repairRate   int64
-	scanInterval time.Duration
-	scanRate     int64
 }
 
 func readSettings(env *service.Env, once bool) settings {
@@ -65,19 +65,34 @@ func readSettings(env *service.Env, once bool) settings {
 	cfg.elasticsearch.Index = env.OrElse("ES_INDEX", "metadata", "index with the metadata")
 	cfg.elasticsearch.TLS = cfg.certs.Servers
 
-	cfg.orphanAge = env.Duration("ORPHAN_AGE", time.Hour, "how long a stored or leased shard is safe from removal")
-	cfg.uploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
-	cfg.keep = env.Number("KEEP_VERSIONS", 0, 1, "how many versions a name keeps; all if not set")
-	cfg.force = env.Number("MAINTENANCE_FORCE", 0, 1, "how many unexpected orphans a pass may remove in any case")
+	cfg.gc.OrphanAge = env.Duration("ORPHAN_AGE", time.Hour, "how long a stored or leased shard is safe from removal")
+	cfg.gc.UploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
+	cfg.gc.KeepVersions = env.Number("KEEP_VERSIONS", 0, 1, "how many versions a name keeps; all if not set")
+	cfg.gc.Force = env.Number("MAINTENANCE_FORCE", 0, 1, "how many unexpected orphans a pass may remove in any case")
 
 	cfg.acceptRollback = env.Number("ACCEPT_ROLLBACK", 0, 1, "confirms a restore of the metadata; see the report")
 
-	cfg.deadAge = env.Duration("DEAD_AGE", 15*time.Minute, "how long to wait for a data service that is down")
-	cfg.repairRate = env.Number("REPAIR_RATE", 32<<20, 128<<10, "bytes to repair per second and data service")
-	cfg.scanInterval = env.Duration("SCAN_INTERVAL", 30*24*time.Hour, "time between the starts of two scans")
-	cfg.scanRate = env.Number("SCAN_RATE", 8<<20, 1, "bytes to scan per second and data service")
+	cfg.repair.MaxInterval = cfg.gc.OrphanAge
+	cfg.repair.DeadAge = env.Duration("DEAD_AGE", 15*time.Minute, "how long to wait for a data service that is down")
+	cfg.repair.RepairRate = env.Number("REPAIR_RATE", 32<<20, 128<<10, "bytes to repair per second and data service")
+
+	cfg.scrub.Interval = env.Duration("SCAN_INTERVAL", 30*24*time.Hour, "time between the starts of two scans")
+	cfg.scrub.Rate = env.Number("SCAN_RATE", 8<<20, 1, "bytes to scan per second and data service")
 
 	return cfg
+}
+
+// program has the parts of maintenance that need to be started.
+type program struct {
+	metadata     *es.Client
+	dataServices *heartbeat.Monitor
+	state        *status.State
+	counter      *rollback.Counter
+	collector    *gc.Collector
+	repairer     *repair.Repairer
+	scrubber     *repair.Scrubber
+	startup      *startup
+	clients      *service.Group // goroutines that the workers rely on
 }
 
 func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
@@ -100,35 +115,37 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 	dataServices := heartbeat.NewMonitor(broker)
 
-	shards, err := erasure.NewClient(dataClient)
+	shardClient, err := erasure.NewClient(dataClient)
 	if err != nil {
 		return err
 	}
 
-	state := &state{document: metadata.Maintenance("report"), log: log}
-	counter := &counter{
-		live:       dataServices.Live,
-		dataClient: dataClient,
-		state:      state,
-		document:   metadata.Document("counter"),
-		accepted:   cfg.acceptRollback,
-	}
+	state := status.NewState(metadata.Maintenance("report"), log)
+	counter := rollback.NewCounter(metadata.Document("counter"), dataServices.Live, dataClient, state, log)
+	counter.Accepted = cfg.acceptRollback
 
-	executor := &executor{
-		settings:     cfg,
-		dataServices: dataServices,
-		dataClient:   dataClient,
-		shards:       shards,
-		metadata:     metadata,
-		counter:      counter,
-		state:        state,
-		repairs:      &throttle{rate: cfg.repairRate},
-		repaired:     stats.Repaired(),
-		log:          log,
-	}
-	collector := newCollector(executor)
-	repairer := &repairer{executor: executor}
-	scanner := &scanner{executor: executor, reads: &throttle{rate: cfg.scanRate}}
+	clock := &gc.WallClock{Live: dataServices.Live, Date: dataClient.Date}
+	collector := gc.New(cfg.gc, gc.Parts{
+		Live:       dataServices.Live,
+		DataClient: dataClient,
+		Metadata:   metadata,
+		References: metadata.References(),
+		Uploads:    metadata.Uploads(),
+		FirstSeen:  metadata.Maintenance("unexpected"),
+		Clock:      clock,
+		Counter:    counter,
+		State:      state,
+	}, log)
+
+	repairer := repair.New(cfg.repair, repair.Parts{
+		DataServices: dataServices,
+		DataClient:   dataClient,
+		ShardClient:  shardClient,
+		References:   metadata.References(),
+		Counter:      counter,
+		State:        state,
+		Repaired:     stats.Repaired(),
+	}, log)
 
 	// The clients stop last, because the workers need them to finish.
 	clients := service.NewGroup(context.WithoutCancel(ctx))
@@ -136,27 +153,25 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	clients.Go(broker.Run)
 	clients.Go(dataClient.Probe)
 
-	startup := newStartup(log)
-	start := func(ctx context.Context) error {
-		if err := startup.await(ctx, executor.load); err != nil {
-			return err
-		}
-
-		clients.Go(state.run)
-		collector.checkDownSince(ctx)
-		return nil
+	p := &program{
+		metadata:     metadata,
+		dataServices: dataServices,
+		state:        state,
+		counter:      counter,
+		collector:    collector,
+		repairer:     repairer,
+		scrubber:     repair.NewScrubber(cfg.scrub, repairer),
+		startup:      newStartup(log),
+		clients:      clients,
 	}
-
 	if cfg.once {
-		starting, cancel := context.WithTimeout(ctx, onceTimeout)
-		defer cancel()
-		if err := start(starting); err != nil {
-			return err
-		}
-
-		return errors.Join(collector.runOnce(ctx), scanner.runOnce(ctx), repairer.runOnce(ctx))
+		return p.runOnce(ctx)
 	}
+	return p.serve(ctx, cfg, stats, log)
+}
 
+// serve runs all workers and answers HTTP requests, until ctx is done.
+func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
 	listener, err := cfg.address.Listen(cfg.certs.Public)
 	if err != nil {
 		return err
@@ -167,44 +182,40 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers := service.NewGroup(ctx)
 	defer workers.Stop()
 	workers.Go(func(ctx context.Context) {
-		if err := start(ctx); err != nil {
+		if err := p.start(ctx); err != nil {
 			return // told to stop
 		}
 
-		workers.Go(repairer.run)
-		workers.Go(collector.run)
-		workers.Go(scanner.run)
-		workers.Go(counter.run)
+		workers.Go(p.repairer.Run)
+		workers.Go(p.collector.Run)
+		workers.Go(p.scrubber.Run)
+		workers.Go(p.counter.Run)
 
-		stats.Maintenance(cfg.orphanAge, func() metrics.Maintenance { return repairer.report(ctx).metrics() })
-		startup.finish()
+		stats.Maintenance(cfg.gc.OrphanAge, func() metrics.Maintenance {
+			return p.repairer.Report(ctx).Metrics()
+		})
+		p.startup.finish()
 	})
 
 	routes := httpd.Routes{
-		"report":  httpd.Methods{http.MethodGet: repairer.serveReport},
+		"report":  httpd.Methods{http.MethodGet: p.repairer.ServeReport},
 		"metrics": stats,
-		"healthz": httpd.Health(func() error { return executor.ready(ctx) }),
+		"healthz": httpd.Health(func() error { return p.checkReady(ctx) }),
 	}
-	return httpd.Serve(ctx, listener, httpd.Checked(routes, startup.admit), stats, log)
+	return httpd.Serve(ctx, listener, httpd.Checked(routes, p.startup.admit), stats, log)
 }
 
-func newCollector(e *executor) *collector {
-	clock := &wallClock{live: e.dataServices.Live, date: e.dataClient.Date}
-
-	return &collector{
-		live:       e.dataServices.Live,
-		dataClient: e.dataClient,
-		metadata:   e.metadata,
-		references: e.metadata.References(),
-		uploads:    e.metadata.Uploads(),
-		state:      e.state,
-		interval:   e.orphanAge,
-		uploadAge:  e.uploadAge,
-		keep:       e.keep,
-		force:      e.force,
-		firstSeen:  e.metadata.Maintenance("unexpected"),
-		clock:      clock,
-		counter:    e.counter,
-		log:        e.log,
+// runOnce collects garbage, scans the store if that is due, and repairs it. These jobs do not
+// depend on each other, so each runs even if an earlier one has failed.
+func (p *program) runOnce(ctx context.Context) error {
+	starting, cancel := context.WithTimeout(ctx, onceTimeout)
+	defer cancel()
+	if err := p.start(starting); err != nil {
+		return err
 	}
+
+	collectErr := p.collector.RunOnce(ctx)
+	scanErr := p.scrubber.RunOnce(ctx)
+	repairErr := p.repairer.RunOnce(ctx)
+	return errors.Join(collectErr, scanErr, repairErr)
 }

@@ -96,28 +96,31 @@ labs:
 
   - title: {en: "when in doubt, remove nothing", zh: 有疑问就不删}
     minutes: 20
-    write: {maintenance: [collector.pass]}
+    write: {maintenance/gc: [Collector.pass]}
     read:
-      - file: maintenance/orphans.go
-        names: [maxPass, errRemain, collector, collector.refresh, findings, collector.findOrphans, collector.remove]
+      - file: maintenance/gc/collector.go
+        names: [Collector]
+        why: {en: what a pass works with, zh: 一轮回收要用到的东西}
+      - file: maintenance/gc/orphans.go
+        names: [maxPass, errRemain, Collector.refresh, candidates, Collector.findOrphans, Collector.removeOrphans]
         why: {en: the steps of a pass, zh: 一轮回收的各个步骤}
-      - file: maintenance/clocks.go
-        names: [clocks, readClocks, clocks.addresses]
+      - file: maintenance/inventory/clocks.go
+        names: [Clocks, ReadClocks, Clocks.Addresses]
         why: {en: the time of each data service, zh: 各个数据服务的时间}
-      - file: maintenance/unexpected.go
-        names: [collector.tooMany, collector.remember]
+      - file: maintenance/gc/unexpected.go
+        names: [Collector.checkLimit, Collector.saveFirstSeen]
         why: {en: orphans that nobody expected, zh: 预期之外的孤儿}
     hints:
       - en: The order matters. First ask for the time, then refresh the index, and only then look for orphans. A version that the refresh has missed was leased just before that time, or after it, so the data service refuses.
         zh: 顺序很重要：先问时间，再刷新索引，然后才查找孤儿。刷新时漏掉的版本，一定是在那个时间前不久或者之后租用的，所以数据服务会拒绝删除。
-      - en: When in doubt remove nothing. Any error up to here ends the pass at once, without errRemain. If c.tooMany returns an error, keep the unexpected orphans, but still remove the expected ones.
-        zh: 有疑问就什么都不删。到这一步为止，任何错误都要立即结束这一轮，而且不用 errRemain 包装。如果 c.tooMany 返回错误，就保留预期外的孤儿数据，但预期内的照常删除。
-      - en: The next pass needs c.remember, and found.next in c.resume. An error of c.tooMany, c.remove or c.remember stops none of these steps. Return it at the end, wrapped with errRemain.
-        zh: 还要为下一轮调用 c.remember，并把 found.next 存入 c.resume。c.tooMany、c.remove 或 c.remember 出错时，其余步骤照样要做，最后再用 errRemain 包装这个错误并返回。
-      - en: Data services refuse a clock that is older than maxPass, and c.remove does not report that. So if more than maxPass has passed from the start of the pass to the end of c.remove, return an error that wraps errRemain too.
-        zh: 数据服务会拒绝超过 maxPass 的 clock，而 c.remove 不会为此报错。所以，如果从这一轮开始到 c.remove 结束超过了 maxPass，也要返回包装了 errRemain 的错误。
+      - en: When in doubt remove nothing. Any error up to here ends the pass at once, without errRemain. If c.checkLimit returns an error, keep the unexpected orphans, but still remove the expected ones.
+        zh: 有疑问就什么都不删。到这一步为止，任何错误都要立即结束这一轮，而且不用 errRemain 包装。如果 c.checkLimit 返回错误，就保留预期外的孤儿数据，但预期内的照常删除。
+      - en: The next pass needs c.saveFirstSeen, and found.next in c.resume. An error of c.checkLimit, c.removeOrphans or c.saveFirstSeen stops none of these steps. Return it at the end, wrapped with errRemain.
+        zh: 还要为下一轮调用 c.saveFirstSeen，并把 found.next 存入 c.resume。c.checkLimit、c.removeOrphans 或 c.saveFirstSeen 出错时，其余步骤照样要做，最后再用 errRemain 包装这个错误并返回。
+      - en: Data services refuse a clock that is older than maxPass, and c.removeOrphans does not report that. So if more than maxPass has passed from the start of the pass to the end of c.removeOrphans, return an error that wraps errRemain too.
+        zh: 数据服务会拒绝超过 maxPass 的 clock，而 c.removeOrphans 不会为此报错。所以，如果从这一轮开始到 c.removeOrphans 结束超过了 maxPass，也要返回包装了 errRemain 的错误。
     test:
-      maintenance:
+      maintenance/gc:
         - TestClocksComeFirst
         - TestDoubtEndsPass
         - TestDoubtRemovesNothing
@@ -143,8 +146,8 @@ labs:
         replace: ["found.unexpected = nil", ""]
       - name: the refresh does not notice a rollback
         replace: ["c.refresh(ctx)", "c.references.Refresh(ctx)"]
-      - name: the error of remember is dropped
-        replace: ["cmp.Or(failed, c.remember(ctx, found.firstSeen))", "[]error{failed, c.remember(ctx, found.firstSeen)}[0]"]
+      - name: the error of saveFirstSeen is dropped
+        replace: ["case saveErr != nil:", "case false:"]
 
   - title: {en: the next step, zh: 下一步做什么}
     minutes: 20

@@ -3,7 +3,7 @@
 // A PUT stores its blob first and adds the version later. In between nothing refers to the blob, and maintenance would
 // take it for an orphan. So there is one rule: before you create a document, take a lease on every blob that it names.
 // Data services protect the shards for a while, and the document is created within that time, or not at all.
-// maintenance/orphans.go explains why that is enough.
+// maintenance/gc/orphans.go explains why that is enough.
 package leases
 
 import (

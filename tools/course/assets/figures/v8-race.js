@@ -1,4 +1,4 @@
-// Lesson 8: a PUT and the collector take turns. v8/maintenance/orphans.go has the rules that this follows.
+// Lesson 8: a PUT and the collector take turns. v8/maintenance/gc/orphans.go has the rules that this follows.
 "use strict";
 figure((t) => {
 const orphanAge = 60, leaseAge = orphanAge / 2, maxPass = 60, sleep = 120; // minutes

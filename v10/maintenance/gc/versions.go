@@ -1,0 +1,82 @@
+package gc
+
+import (
+	"context"
+	"slices"
+
+	"gostore/chapter10/buckets"
+	"gostore/chapter10/es"
+	"gostore/chapter10/maintenance/status"
+)
+
+// batchSize is the number of versions that one request removes.
+const batchSize = 1000
+
+// removeVersions removes all but the newest KeepVersions versions of each name. The next pass finds
+// that their blobs are orphans.
+func (c *Collector) removeVersions(ctx context.Context) error {
+	if c.cfg.KeepVersions == 0 {
+		return nil
+	}
+
+	// The versions arrive name by name, oldest first.
+	var kept []es.Metadata // the newest versions of the current name so far
+	var old []es.Metadata  // its other versions, until they are removed
+	err := c.metadata.Each(ctx, "", func(version es.Metadata) error {
+		isNewName := len(kept) > 0 && kept[0].Name != version.Name
+		if isNewName || len(old) == batchSize {
+			if err := c.removeOld(ctx, old, kept); err != nil {
+				return err
+			}
+			old = nil
+		}
+		if isNewName {
+			kept = nil
+		}
+
+		// No client can see a version that this one replaces, so it must not count as kept.
+		isReplaced := func(older es.Metadata) bool { return buckets.Replaces(version, older) }
+		if i := slices.IndexFunc(kept, isReplaced); i >= 0 {
+			old = append(old, kept[i])
+			kept = slices.Delete(kept, i, i+1)
+		}
+
+		kept = append(kept, version)
+		if int64(len(kept)) > c.cfg.KeepVersions {
+			old = append(old, kept[0])
+			kept = kept[1:]
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	return c.removeOld(ctx, old, kept)
+}
+
+// removeOld removes the old versions of a name. If a client has deleted one of kept since the
+// search, it leaves them to the next pass.
+func (c *Collector) removeOld(ctx context.Context, old, kept []es.Metadata) error {
+	if len(old) == 0 {
+		return nil
+	}
+
+	allExist, err := c.metadata.Exist(ctx, kept)
+	if err != nil {
+		return err
+	}
+	if !allExist {
+		return nil
+	}
+
+	if err := c.metadata.RemoveVersions(ctx, old...); err != nil {
+		return err
+	}
+
+	for _, version := range old {
+		c.log.Info("version removed", "name", version.Name, "version", version.Version, "keep", c.cfg.KeepVersions)
+	}
+	c.state.Update(func(r *status.Report) { r.VersionsRemoved += int64(len(old)) })
+	return nil
+}

@@ -1,0 +1,217 @@
+package repair
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"gostore/chapter10/apiservice/placement"
+	"gostore/chapter10/maintenance/inventory"
+	"gostore/chapter10/maintenance/plan"
+	"gostore/chapter10/maintenance/status"
+	"gostore/chapter10/maintenance/task"
+	"gostore/chapter10/rs"
+	"gostore/common/hash"
+)
+
+// clusterState is what a pass knows about the data services. The plan and the report both start
+// from it. It does not change once the pass has counted.
+type clusterState struct {
+	clocks     inventory.Clocks // of the data services that were up when the pass began
+	services   []*plan.Service
+	byAddress  map[string]*plan.Service // also has those that were dropped from services
+	expected   map[string]*time.Time    // those that the plan waits for if they are down
+	damaged    status.Damaged
+	numCorrupt int64 // files found before the pass began
+}
+
+// observer finds out the state of the data services. It is safe for concurrent use.
+type observer struct {
+	dataServices dataServices
+	dataClient   queryClient
+	state        *status.State
+	deadAge      time.Duration
+}
+
+func newObserver(cfg Config, parts Parts) *observer {
+	return &observer{
+		dataServices: parts.DataServices,
+		dataClient:   parts.DataClient,
+		state:        parts.State,
+		deadAge:      cfg.DeadAge,
+	}
+}
+
+// observe asks the data services about their state. With an error, it returns a state in which no
+// data service is up.
+func (o *observer) observe(ctx context.Context) (*clusterState, error) {
+	report := o.state.Get()
+	cluster := &clusterState{
+		byAddress:  map[string]*plan.Service{},
+		expected:   report.Expected(o.deadAge),
+		damaged:    report.Damaged,
+		numCorrupt: report.Corrupt,
+	}
+
+	clocks, err := inventory.ReadClocks(ctx, o.dataServices.Live, o.dataClient)
+	if err != nil {
+		return cluster, err
+	}
+	cluster.clocks = clocks
+	up := clocks.Addresses()
+
+	// No shard has this name, so only a data service that can delete nothing refuses.
+	canDelete := task.FanOut(up, func(address string) (bool, error) {
+		err := o.dataClient.MayRemove(ctx, address, "unused")
+		return err == nil, nil
+	})
+
+	for _, address := range cluster.upOrExpected() {
+		cluster.addService(&plan.Service{
+			Address:   address,
+			Free:      o.dataServices.Free(address),
+			CanDelete: canDelete[address] && report.RolledBack == "",
+		})
+	}
+	cluster.markDownExcept(up)
+
+	return cluster, nil
+}
+
+// locate asks every data service that is up for its shards of a blob. It marks those that do not
+// respond as down.
+func (o *observer) locate(ctx context.Context, cluster *clusterState, blobHash hash.Hash) inventory.Blob {
+	shardsAt := task.FanOut(cluster.responding(), func(address string) ([]int, error) {
+		return o.dataClient.Shards(ctx, address, blobHash)
+	})
+	responding := slices.Sorted(maps.Keys(shardsAt))
+	cluster.markDownExcept(responding)
+
+	held := inventory.Blob{Hash: blobHash}
+	for _, address := range responding {
+		for _, shard := range shardsAt[address] {
+			held.Shards = append(held.Shards, inventory.Shard{Number: shard, Address: address})
+		}
+	}
+	return held
+}
+
+// changesSince reports whether anything has changed since cluster was observed. failures counts the
+// data services that have stopped or restarted, and the files that were found corrupt.
+func (o *observer) changesSince(ctx context.Context, cluster *clusterState) (failures int, changed bool) {
+	// After an error there are no clocks: no data service is known to be up.
+	clocks, _ := inventory.ReadClocks(ctx, o.dataServices.Live, o.dataClient)
+
+	newlyCorrupt := max(o.state.Get().Corrupt-cluster.numCorrupt, 0)
+	failures = cluster.clocks.NumStopped(clocks) + int(newlyCorrupt)
+	if failures > 0 {
+		return failures, true
+	}
+
+	hasNewService := len(clocks) != len(cluster.clocks)
+	return 0, hasNewService
+}
+
+// hasChanged reports whether anything has changed since cluster was observed.
+func (o *observer) hasChanged(ctx context.Context, cluster *clusterState) bool {
+	_, changed := o.changesSince(ctx, cluster)
+	return changed
+}
+
+// newJob returns what the plan needs to know about a blob of size bytes.
+func (c *clusterState) newJob(held inventory.Blob, size int64) *job {
+	job := &job{hash: held.Hash}
+	job.Layout = rs.NewLayout(size)
+	job.Files = make([]plan.File, 0, len(held.Shards))
+
+	corruptFiles := c.damaged[held.Hash.Hex()]
+	for _, file := range held.Shards {
+		holder := c.byAddress[file.Address]
+		if holder.Down {
+			continue
+		}
+		if job.IsPadding(file.Number) {
+			continue // padding is never stored, so the metadata has a wrong size
+		}
+
+		corrupt := slices.Contains(corruptFiles, status.File{Shard: file.Number, Address: file.Address})
+		job.Files = append(job.Files, plan.File{Shard: file.Number, On: holder, Corrupt: corrupt})
+	}
+	return job
+}
+
+// nextStep asks the plan what to do with a blob. Sorting the data services for every blob would
+// take too long, so it first asks whether there are any files to write or remove.
+func (c *clusterState) nextStep(job *job) plan.Step {
+	step := plan.Next(job.Blob, c.services)
+	if len(step.Files) == 0 {
+		return step
+	}
+	return plan.Next(job.Blob, c.inPlacementOrder(job.hash))
+}
+
+// inPlacementOrder returns the data services in the order in which a PUT would choose them for a
+// blob.
+func (c *clusterState) inPlacementOrder(blobHash hash.Hash) []*plan.Service {
+	var candidates []string
+	for _, dataService := range c.services {
+		candidates = append(candidates, dataService.Address)
+	}
+	addresses := placement.Order(blobHash.Hex(), candidates)
+
+	var ordered []*plan.Service
+	for _, address := range addresses {
+		ordered = append(ordered, c.byAddress[address])
+	}
+	return ordered
+}
+
+// upOrExpected returns the addresses of the data services that are up or may come back, sorted.
+func (c *clusterState) upOrExpected() []string {
+	addresses := c.clocks.Addresses()
+	for address := range c.expected {
+		addresses = append(addresses, address)
+	}
+
+	slices.Sort(addresses)
+	return slices.Compact(addresses)
+}
+
+func (c *clusterState) addService(dataService *plan.Service) {
+	c.services = append(c.services, dataService)
+	c.byAddress[dataService.Address] = dataService
+}
+
+// markDownExcept marks the data services that have not responded as down. It drops those that the
+// plan should no longer wait for.
+func (c *clusterState) markDownExcept(responding []string) {
+	for _, dataService := range c.services {
+		if !slices.Contains(responding, dataService.Address) {
+			dataService.Down = true
+		}
+	}
+
+	c.services = slices.DeleteFunc(c.services, c.isDead)
+}
+
+// isDead reports whether a data service is down, and is not expected to come back.
+func (c *clusterState) isDead(dataService *plan.Service) bool {
+	return dataService.Down && c.expected[dataService.Address] == nil
+}
+
+// responding returns the addresses of the data services that are not down.
+func (c *clusterState) responding() []string {
+	var addresses []string
+	for _, dataService := range c.services {
+		if !dataService.Down {
+			addresses = append(addresses, dataService.Address)
+		}
+	}
+	return addresses
+}
+
+// allRespond reports whether no data service is down.
+func (c *clusterState) allRespond() bool {
+	return len(c.responding()) == len(c.services)
+}

@@ -1,0 +1,99 @@
+package repair
+
+import (
+	"cmp"
+	"slices"
+
+	"gostore/chapter10/maintenance/plan"
+	"gostore/chapter10/rs"
+	"gostore/common/hash"
+)
+
+// job is a blob, with what is known about it.
+type job struct {
+	plan.Blob
+	hash    hash.Hash
+	failure *failure // of the previous pass, or nil
+
+	// What the count has found. The executor does not update these.
+	safety plan.Safety
+	action plan.Action
+	isLost bool
+}
+
+// isReadable reports whether a blob with this safety has enough intact shards to be read.
+func isReadable(safety plan.Safety) bool {
+	return safety.Services >= 0
+}
+
+func isCorrupt(file plan.File) bool {
+	return file.Corrupt
+}
+
+// intactFiles returns the files that are not known to be corrupt.
+func (j *job) intactFiles() []plan.File {
+	return j.Without(isCorrupt).Files
+}
+
+// hasShard reports whether a shard has any file, even a corrupt one.
+func (j *job) hasShard(shard int) bool {
+	return slices.ContainsFunc(j.Files, func(file plan.File) bool { return file.Shard == shard })
+}
+
+// numHolders returns on how many data services the blob has different intact shards.
+func (j *job) numHolders() int {
+	shards := map[int]bool{}
+	holders := map[*plan.Service]bool{}
+	for _, file := range j.intactFiles() {
+		shards[file.Shard] = true
+		holders[file.On] = true
+	}
+
+	numPadding := rs.Shards - j.Stored() // these shards are not stored, so they cannot be lost
+	return min(len(shards), len(holders)) + numPadding
+}
+
+// filesUsedBy returns the files that a step really reads or writes.
+func (j *job) filesUsedBy(step plan.Step) []plan.File {
+	read := step.Read
+	if step.Action == plan.Rebuild { // it reads the lowest shards, and no more than it needs
+		read = slices.Clone(read)
+		slices.SortFunc(read, func(a, b plan.File) int { return a.Shard - b.Shard })
+		read = read[:min(len(read), j.Needed())]
+	}
+	return slices.Concat(read, step.Files)
+}
+
+// reasons returns why the blob is not as it should be, if step is its next step.
+func (j *job) reasons(step plan.Step) []plan.Reason {
+	reasons := step.Reasons
+	if j.failure != nil && len(step.Files) > 0 {
+		reasons = []plan.Reason{{Why: "the last attempt has failed: see the log", Address: j.failure.refusedBy}}
+	}
+	if j.isLost && step.Action != plan.Lost {
+		reasons = append(reasons, plan.Reason{Why: plan.IsLost})
+	}
+	return reasons
+}
+
+// compareUrgency sorts the least safe blobs first. Among equals, removals come first, because they
+// free space. Jobs that have just failed come last, or they could fill every pass.
+func compareUrgency(a, b *job) int {
+	return cmp.Or(
+		trueFirst(a.failure == nil, b.failure == nil),
+		cmp.Compare(a.safety.Services, b.safety.Services),
+		trueFirst(a.action == plan.Remove, b.action == plan.Remove),
+	)
+}
+
+// trueFirst is a comparison that sorts true before false.
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	default:
+		return 1
+	}
+}

@@ -1,0 +1,42 @@
+package status
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter10/es"
+)
+
+// otherReport is a document that another maintenance program has just written.
+type otherReport string
+
+func (d otherReport) Load(_ context.Context, v any) error { return json.Unmarshal([]byte(d), v) }
+func (d otherReport) Save(context.Context, any) error     { return es.ErrConflict }
+
+// TestConflictKeepsOwnCount checks that a program takes over the counters of another one, but not
+// its view of the store. Nor may it modify a report that a request is still reading.
+func TestConflictKeepsOwnCount(t *testing.T) {
+	other := otherReport(`{"passes": 7, "redundant": true, "damaged": {"b": []}, "downSince": {"other": null}}`)
+	state := NewState(other, slog.New(slog.DiscardHandler))
+	state.NoteUp([]string{"ours"}, time.Hour)
+	state.SetCorrupt("a", File{Shard: 1}, true)
+	state.Update(func(r *Report) {
+		r.Counted = time.Now()
+		r.ExpiryPaused = "our clock is wrong"
+	})
+	before := state.Get()
+
+	require.NoError(t, state.save(t.Context()))
+
+	after := state.Get()
+	require.EqualValues(t, 7, after.Passes)
+	require.False(t, after.Redundant)
+	require.Equal(t, Damaged{"a": {{Shard: 1}}}, after.Damaged)
+	require.Equal(t, "our clock is wrong", after.ExpiryPaused)
+	require.NotContains(t, before.DownSince, "other")
+}

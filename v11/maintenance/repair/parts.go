@@ -1,0 +1,97 @@
+package repair
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"gostore/chapter11/apiservice/erasure"
+	"gostore/chapter11/apiservice/heartbeat"
+	"gostore/chapter11/apiservice/objectstream"
+	"gostore/chapter11/apiservice/placement"
+	"gostore/chapter11/es"
+	"gostore/chapter11/maintenance/status"
+	"gostore/chapter11/rs"
+	"gostore/common/hash"
+	"gostore/common/metrics"
+)
+
+// Parts are the other parts of the program that a Repairer uses.
+type Parts struct {
+	DataServices dataServices
+	DataClient   dataClient
+	ShardClient  shardClient
+	References   references
+	Metadata     metadata
+	Counter      rollbackCounter
+	State        *status.State
+	Repaired     *metrics.Counter // counts the shards that were rebuilt
+}
+
+// dataServices is implemented by members.Members.
+type dataServices interface {
+	Live() ([]string, error)
+	Free(address string) int64
+	Last(address string) heartbeat.Beat
+	Waiting() []string
+	Map() *placement.Map
+	Sync(ctx context.Context) error
+}
+
+// dataClient is implemented by objectstream.Client.
+type dataClient interface {
+	queryClient
+	fileClient
+}
+
+// queryClient has the requests with which a pass learns the state of a data service.
+type queryClient interface {
+	Clock(ctx context.Context, address string) (string, error)
+	MayRemove(ctx context.Context, address, name string) error
+	List(ctx context.Context, address, after string) (io.ReadCloser, error)
+	Shards(ctx context.Context, address string, blobHash hash.Hash) ([]int, error)
+}
+
+// fileClient has the requests with which the executor works on single shard files.
+type fileClient interface {
+	Scrub(ctx context.Context, address, name string, size, rate int64) (read int64, encoding string, err error)
+	MayRemove(ctx context.Context, address, name string) error
+	Clock(ctx context.Context, address string) (string, error)
+	Lease(ctx context.Context, address string, names ...string) ([]string, time.Duration, error)
+	Remove(ctx context.Context, address, name, clock, reason string) (freed int64, err error)
+	Get(ctx context.Context, address, name string, from, to int64, timeout time.Duration) (*objectstream.Download, error)
+	Copy(ctx context.Context, address, name string, file io.Reader, size int64) error
+}
+
+// shardClient is implemented by erasure.Client.
+type shardClient interface {
+	Open(ctx context.Context, blob rs.Blob, locations placement.Locations) *erasure.Reader
+	FindValid(ctx context.Context, blob rs.Blob, locations placement.Locations) placement.Locations
+	Write(ctx context.Context, blob rs.Blob, stripes erasure.Stripes, to placement.Locations,
+		order placement.Order, quorum int) (stored placement.Locations, written int, err error)
+}
+
+// stripeReader is implemented by erasure.Reader.
+type stripeReader interface {
+	Stripe() (*rs.Stripe, error)
+	Damaged() bool
+	Close()
+}
+
+// references is implemented by es.References.
+type references interface {
+	Refresh(ctx context.Context) error
+	EachBlob(ctx context.Context, from, to string, do func(es.Blob) error) error
+	Referenced(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
+	Referrers(ctx context.Context, blobHash hash.Hash, limit int) ([]es.Metadata, error)
+}
+
+// rollbackCounter is implemented by rollback.Counter.
+type rollbackCounter interface {
+	PerPartition() func(context.Context, hash.Hash) error
+}
+
+// metadata is implemented by es.Client.
+type metadata interface {
+	Store(ctx context.Context) (id string, err error)
+}

@@ -1,0 +1,180 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gostore/chapter11/es"
+	"gostore/chapter11/maintenance/inventory"
+	"gostore/chapter11/maintenance/status"
+	"gostore/chapter11/maintenance/task"
+)
+
+// maxDamaged limits the blobs with corrupt files that are saved with the report, to about 3 MB.
+const maxDamaged = 20_000
+
+var errDamaged = errors.New("too many corrupt files are not repaired: see problems in the report")
+
+// ScrubConfig has the settings of a Scrubber.
+type ScrubConfig struct {
+	Interval time.Duration // between the starts of two scans
+	Rate     int64         // bytes per second and data service
+}
+
+// Scrubber scans the store from time to time: it asks the data services to read every shard, to
+// find corrupt files before a client does. It only notes them. The next repair pass does the rest.
+type Scrubber struct {
+	interval   time.Duration
+	throttle   *throttle
+	observer   *observer
+	executor   *executor
+	dataClient queryClient
+	references references
+	state      *status.State
+	log        *slog.Logger
+}
+
+// NewScrubber returns a Scrubber that finds corrupt files for repairer. The two may run
+// concurrently.
+func NewScrubber(cfg ScrubConfig, repairer *Repairer) *Scrubber {
+	return &Scrubber{
+		interval:   cfg.Interval,
+		throttle:   &throttle{rate: cfg.Rate},
+		observer:   repairer.observer,
+		executor:   repairer.executor,
+		dataClient: repairer.parts.DataClient,
+		references: repairer.parts.References,
+		state:      repairer.parts.State,
+		log:        repairer.log,
+	}
+}
+
+// Run scans the store whenever a scan is due, until ctx is done.
+func (s *Scrubber) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		err := s.RunOnce(ctx)
+		if err != nil && ctx.Err() == nil {
+			s.log.Warn("scan interrupted", "error", err)
+			s.state.Update(func(r *status.Report) { r.ScanStopped = err.Error() })
+			task.Sleep(ctx, min(s.interval, retryPause))
+			continue
+		}
+
+		untilDue := s.interval - time.Since(s.state.Get().ScanBegan)
+		task.Sleep(ctx, untilDue)
+	}
+}
+
+// RunOnce continues an interrupted scan, or starts one if that is due.
+func (s *Scrubber) RunOnce(ctx context.Context) error {
+	report := s.state.Get()
+	if report.Cursor == "" { // no scan is in progress
+		isDue := time.Since(report.ScanBegan) >= s.interval
+		if !isDue {
+			return nil
+		}
+
+		s.state.Update(func(r *status.Report) {
+			r.ScanBegan = time.Now()
+			r.Cursor = inventory.Start
+		})
+	}
+
+	cursor := s.state.Get().Cursor
+	for cursor != inventory.End {
+		next, err := s.scanPage(ctx, cursor)
+		if err != nil {
+			return err
+		}
+		cursor = next
+	}
+
+	s.state.Update(func(r *status.Report) {
+		r.Scans++
+		r.ScanEnded = time.Now()
+		r.Cursor = ""
+		r.ScanStopped = ""
+	})
+	return nil
+}
+
+// scanPage verifies the referenced blobs of the page that starts at from, and returns where the
+// next one starts. A page takes minutes, so the data services are asked again for each.
+func (s *Scrubber) scanPage(ctx context.Context, from string) (string, error) {
+	cluster, err := s.observer.observe(ctx)
+	if err != nil {
+		return "", err
+	}
+
+	page, err := s.listPage(ctx, cluster.clocks.Addresses(), from)
+	if err != nil {
+		return "", err
+	}
+
+	referenced, err := s.references.Referenced(ctx, page.Hashes())
+	if err != nil {
+		return "", err
+	}
+
+	if err := s.scrubBlobs(ctx, cluster, page, referenced); err != nil {
+		return "", err
+	}
+	return page.To, nil
+}
+
+// listPage returns only the first page of the blobs that start at from.
+func (s *Scrubber) listPage(ctx context.Context, addresses []string, from string) (inventory.Page, error) {
+	for page, err := range inventory.Blobs(ctx, s.dataClient, addresses, from) {
+		return page, err
+	}
+	return inventory.Page{From: from, To: inventory.End}, nil
+}
+
+// scrubBlobs verifies the referenced blobs of a page, and moves the cursor in the report along.
+func (s *Scrubber) scrubBlobs(ctx context.Context, cluster *clusterState, page inventory.Page,
+	referenced es.BlobSet) error {
+	// Blobs are spread evenly, so with a worker per data service all disks read at the same time.
+	numWorkers := len(page.Addresses)
+	var workers errgroup.Group
+	workers.SetLimit(numWorkers)
+	defer workers.Wait() //nolint:errcheck // they return no errors
+
+	for i, held := range page.Blobs {
+		if len(s.state.Get().Damaged) >= maxDamaged {
+			return errDamaged
+		}
+
+		workers.Go(func() error {
+			if referenced.Has(held.Hash) {
+				job := cluster.newJob(held, referenced[held.Hash].Size)
+				s.scrubBlob(ctx, job)
+			}
+			return nil
+		})
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+
+		// The workers have the latest numWorkers blobs, unless an earlier one is much larger.
+		oldestInProgress := page.Blobs[max(i+1-numWorkers, 0)]
+		s.state.Update(func(r *status.Report) {
+			r.Cursor = oldestInProgress.Hash.Hex()
+			r.ScanStopped = ""
+		})
+	}
+
+	return ctx.Err()
+}
+
+// scrubBlob verifies all files of a blob. If that fails, the report counts the blob as unchecked.
+func (s *Scrubber) scrubBlob(ctx context.Context, job *job) {
+	_, err := s.executor.verify(ctx, job, job.Files, s.throttle)
+	if err != nil && ctx.Err() == nil {
+		s.log.Warn("blob could not be checked", "hash", job.hash.String(), "error", err)
+		s.state.Update(func(r *status.Report) { r.Unchecked++ })
+	}
+}

@@ -1,0 +1,170 @@
+// Package status defines the report of maintenance, and stores it across restarts.
+package status
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"gostore/chapter11/maintenance/plan"
+	"gostore/common/metrics"
+)
+
+// Report is the response to GET /report. Its counters cover all passes and scans so far.
+type Report struct {
+	Health
+	DownSince  map[string]*time.Time `json:"downSince"`  // by the address of a data service; nil while it is up
+	RolledBack string                `json:"rolledBack"` // why nothing is removed, or ""
+
+	Passes          int64     `json:"passes"`       // of the collector
+	LastPass        time.Time `json:"lastPass"`     // end of the last complete pass
+	Stopped         string    `json:"stopped"`      // why the latest pass stopped early, or ""
+	ExpiryPaused    string    `json:"expiryPaused"` // why nothing expires by age, or ""
+	Blobs           int64     `json:"contents"`
+	VersionsRemoved int64     `json:"versionsRemoved"`
+	OrphansRemoved  int64     `json:"orphansRemoved"`
+	BytesFreed      int64     `json:"bytesFreed"`
+
+	Scans       int64     `json:"scans"`
+	ScanBegan   time.Time `json:"scanBegan"`
+	ScanEnded   time.Time `json:"scanEnded"`   // of the previous scan while one is in progress
+	ScanStopped string    `json:"scanStopped"` // why the scan does not continue, or ""
+	Cursor      string    `json:"cursor"`      // position of the scan in progress, or ""
+	Shards      int64     `json:"shards"`      // read
+	Bytes       int64     `json:"bytes"`       // read
+	Unchecked   int64     `json:"unchecked"`   // blobs with a file that a scan could not read
+	Missing     int64     `json:"missing"`     // shards, like the next three
+	Corrupt     int64     `json:"corrupt"`
+	Repaired    int64     `json:"repaired"`
+	Surplus     int64     `json:"surplus"`
+	Damaged     Damaged   `json:"damaged,omitempty"` // saved, but not served
+
+	Moved      int64 `json:"moved"` // shards copied to other data services
+	BytesMoved int64 `json:"bytesMoved"`
+
+	StoreID string   `json:"storeID"` // for STORE_ID
+	Waiting []string `json:"waiting"` // addresses of empty disks that need it to join
+}
+
+// Health says how safe the blobs are, as counted by the latest repair pass.
+type Health struct {
+	Redundant     bool      `json:"redundant"` // every blob is as safe as promised: a disk may be replaced
+	MayFail       int       `json:"mayFail"`   // data services; −1 if a blob is unreadable already
+	OnFive        int64     `json:"onFive"`    // blobs on five data services
+	OnFour        int64     `json:"onFour"`
+	OnFewer       int64     `json:"onFewer"`
+	RepairSeconds int64     `json:"repairSeconds"` // for all rebuilds at REPAIR_RATE, without any wait
+	Counted       time.Time `json:"counted"`       // zero until this process has counted
+	CountStopped  string    `json:"countStopped"`  // why a later pass has stopped, or ""
+
+	Balance
+
+	DataServices map[string]DataService `json:"dataServices"` // by address
+	Problems     []*Problem             `json:"problems"`
+	Lost         []Blob                 `json:"lost"` // can no longer be read
+}
+
+// Balance is what the latest repair pass has counted about homes and failure domains.
+type Balance struct {
+	DomainMayFail bool                          `json:"domainMayFail"` // any one, and all blobs stay readable
+	AtHome        bool                          `json:"atHome"`        // redundant, and every shard is only at home
+	Moving        int64                         `json:"moving"`        // blobs of which that is not true
+	MoveSeconds   int64                         `json:"moveSeconds"`   // for the next step of each, at MOVE_RATE
+	Blocked       string                        `json:"blocked"`       // why some cannot move, or ""
+	Domains       map[string]metrics.StopSafety `json:"domains"`       // those that have a name
+	HasDomains    bool                          `json:"-"`             // enough of them to survive the loss of one
+}
+
+// DataService describes one data service.
+type DataService struct {
+	State   string `json:"state"` // up, down, retiring or empty
+	Domain  string `json:"domain"`
+	Weight  int64  `json:"weight"`
+	Usable  int    `json:"usable"` // percent of the weight
+	Shards  int64  `json:"shards"`
+	Orphans int64  `json:"orphans"` // of these shards
+	Free    int64  `json:"free"`    // bytes
+	metrics.StopSafety
+}
+
+// Problem counts the blobs that are not as they should be, for one reason.
+type Problem struct {
+	Reason  string   `json:"reason"`
+	Address string   `json:"address"` // of the data service that it is about, or ""
+	Blobs   int64    `json:"blobs"`
+	Objects []string `json:"objects"` // some that need these blobs
+}
+
+// Blob is the hash of a blob, with some of the versions that refer to it.
+type Blob struct {
+	Hash     string    `json:"hash"`
+	Versions []Version `json:"versions"`
+}
+
+// Version identifies a version of an object.
+type Version struct {
+	Name    string `json:"name"`
+	Version int64  `json:"version"`
+}
+
+// ListsAsLost reports whether h.Lost has a blob with the same hash as lost.
+func (h *Health) ListsAsLost(lost Blob) bool {
+	return slices.ContainsFunc(h.Lost, func(listed Blob) bool { return listed.Hash == lost.Hash })
+}
+
+// MarkStale takes back what an outdated count has promised. failures is how many data services or
+// files may have failed since then. MarkStale replaces maps, so other copies of h stay unchanged.
+func (h *Health) MarkStale(failures int) {
+	h.Redundant = false
+	if h.MayFail > 0 {
+		h.MayFail = max(h.MayFail-failures, 0) // only a count can tell that a blob is unreadable
+	}
+
+	h.DataServices = maps.Clone(h.DataServices)
+	for address, entry := range h.DataServices {
+		entry.StopSafety = metrics.StopSafety{}
+		h.DataServices[address] = entry
+	}
+
+	h.AtHome = false
+	h.DomainMayFail = false
+	h.Domains = maps.Clone(h.Domains)
+	for name := range h.Domains {
+		h.Domains[name] = metrics.StopSafety{}
+	}
+}
+
+// Metrics returns the parts of the report that GET /metrics shows.
+func (r Report) Metrics() metrics.Maintenance {
+	blobsByReason := map[string]int64{}
+	for _, problem := range r.Problems {
+		blobsByReason[problem.Reason] += problem.Blobs
+	}
+
+	stopSafety := map[string]metrics.StopSafety{}
+	for address, entry := range r.DataServices {
+		stopSafety[address] = entry.StopSafety
+	}
+
+	var domainMayFail *bool // nil hides the metric
+	if r.HasDomains {
+		domainMayFail = &r.DomainMayFail
+	}
+
+	return metrics.Maintenance{
+		LastPass:      r.LastPass,
+		Counted:       r.Counted,
+		Redundant:     r.Redundant,
+		MayFail:       r.MayFail,
+		RolledBack:    r.RolledBack != "",
+		OnFive:        r.OnFive,
+		OnFour:        r.OnFour,
+		OnFewer:       r.OnFewer,
+		RepairSeconds: r.RepairSeconds,
+		Lost:          int(blobsByReason[plan.IsLost]),
+		Problems:      blobsByReason,
+		DataServices:  stopSafety,
+		Domains:       r.Domains,
+		DomainMayFail: domainMayFail,
+	}
+}

@@ -1,0 +1,105 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/es"
+)
+
+// savedCommand is the document of a command.
+type savedCommand struct {
+	mu      sync.Mutex
+	command command
+	err     error
+}
+
+func (d *savedCommand) Load(_ context.Context, v any) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	*v.(*command) = d.command
+	return d.err
+}
+
+func (d *savedCommand) Save(_ context.Context, v any) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.command = v.(command)
+	return nil
+}
+
+func startControl(ctx context.Context, t *testing.T, pause *savedCommand) *Commands {
+	c := New(pause, &savedCommand{}, slog.New(slog.DiscardHandler))
+	require.NoError(t, c.Poll(ctx))
+	go c.Run(ctx)
+	return c
+}
+
+// TestPauseKeepsItsLength checks that restarts, a second program and a failure of Elasticsearch neither shorten a pause
+// nor make it last forever.
+func TestPauseKeepsItsLength(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pause := &savedCommand{command: command{ID: "a", Left: time.Minute}}
+		for range 4 {
+			ctx, stop := context.WithCancel(t.Context())
+			startControl(ctx, t, pause)
+			startControl(ctx, t, pause)
+			time.Sleep(10 * time.Second)
+			synctest.Wait()
+			stop()
+		}
+		c := startControl(t.Context(), t, pause)
+		pause.mu.Lock()
+		pause.err = es.ErrUnreachable
+		pause.mu.Unlock()
+		time.Sleep(19 * time.Second)
+		require.True(t, c.isPaused())
+		time.Sleep(time.Second)
+		require.False(t, c.isPaused())
+	})
+}
+
+// TestPauseInterruptsWork checks that a pause does not wait for the end of a scan, which may take days.
+func TestPauseInterruptsWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var pause savedCommand
+		var isWorking atomic.Bool
+		go startControl(t.Context(), t, &pause).Pausable(func(ctx context.Context) {
+			isWorking.Store(true)
+			<-ctx.Done()
+			isWorking.Store(false)
+		})(t.Context())
+		for _, o := range []command{{}, {ID: "pause", Left: time.Hour}, {ID: "resume"}} {
+			require.NoError(t, pause.Save(t.Context(), o))
+			time.Sleep(1200 * time.Millisecond)
+			require.Equal(t, o.Left == 0, isWorking.Load(), o.ID)
+		}
+	})
+}
+
+// TestPollReadsBothDocuments checks that an unreadable pause does not hide the command to scan.
+func TestPollReadsBothDocuments(t *testing.T) {
+	pause := &savedCommand{err: es.ErrUnreachable}
+	scan := &savedCommand{command: command{ID: "scan"}}
+	c := New(pause, scan, slog.New(slog.DiscardHandler))
+
+	require.ErrorIs(t, c.Poll(t.Context()), es.ErrUnreachable)
+	require.Equal(t, "scan", c.ScanID())
+}
+
+// TestFailedStepStopsNoOther checks that -once still repairs if the collector has failed.
+func TestFailedStepStopsNoOther(t *testing.T) {
+	c := New(&savedCommand{}, &savedCommand{}, slog.New(slog.DiscardHandler))
+	first := func(context.Context) error { return errors.New("first") }
+	second := func(context.Context) error { return errors.New("second") }
+
+	require.EqualError(t, c.RunSteps(t.Context(), first, second), "first\nsecond")
+}

@@ -1,0 +1,109 @@
+package gc
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/rs"
+)
+
+const (
+	year = 365 * 24 * time.Hour
+	// silent is the offset of a data service that does not respond.
+	silent = time.Duration(-1)
+)
+
+// clockAmong returns a confirmed clock, and data services whose clocks are ahead of it by these offsets.
+func clockAmong(offsets ...time.Duration) *WallClock {
+	var addresses []string
+	for i := range offsets {
+		addresses = append(addresses, strconv.Itoa(i))
+	}
+	return &WallClock{
+		confirmed: time.Now(),
+		Live:      func() ([]string, error) { return addresses, nil },
+		Date: func(_ context.Context, address string) (time.Time, error) {
+			i, err := strconv.Atoi(address)
+			if offsets[i] == silent {
+				err = errors.New("no response")
+			}
+			return time.Now().Add(offsets[i]), err
+		},
+	}
+}
+
+// TestMostMustAgree checks that one wrong machine can neither confirm a clock nor stop expiry.
+func TestMostMustAgree(t *testing.T) {
+	const over = maxSkew + time.Second
+	for name, test := range map[string]struct {
+		offsets []time.Duration
+		isRight bool
+	}{
+		"just within the limit":    {[]time.Duration{maxSkew, maxSkew, -maxSkew, -maxSkew}, true},
+		"ours is behind":           {[]time.Duration{over, over, over, over}, false},
+		"ours is ahead":            {[]time.Duration{-over, -over, -over, -over}, false},
+		"one of four is wrong":     {[]time.Duration{0, 0, 0, year}, true},
+		"half are wrong":           {[]time.Duration{0, 0, 0, year, year, year}, false},
+		"two of six are silent":    {[]time.Duration{0, 0, 0, 0, silent, silent}, true},
+		"half are silent":          {[]time.Duration{0, 0, 0, silent, silent, silent}, false},
+		"only one machine is left": {[]time.Duration{0, 0}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := clockAmong(test.offsets...)
+			require.Equal(t, test.isRight, w.check(t.Context()) == nil, name)
+			require.Equal(t, test.isRight, w.Now().Equal(time.Now()), name)
+		})
+	}
+}
+
+// TestWrongClockSeesNoOrphans checks that a wrong clock neither ends the wait for an unexpected orphan, nor starts or
+// forgets one. Expected orphans do not depend on it.
+func TestWrongClockSeesNoOrphans(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(0)
+		s.add(1, unexpected)
+		require.NoError(t, s.collector().RunOnce(t.Context()))
+		time.Sleep(orphanAge)
+		s.add(1, unexpected)
+		s.add(1, expected)
+		c := s.collector()
+		c.clock = clockAmong(year, year, year)
+		require.ErrorIs(t, c.RunOnce(t.Context()), errRemain)
+		require.Equal(t, 2*rs.Shards, s.count())
+		time.Sleep(orphanAge)
+		require.NoError(t, s.collector().RunOnce(t.Context()))
+		require.Equal(t, rs.Shards, s.count(), "only the first was seen with a right clock")
+	})
+}
+
+// TestWrongClockEndsNoWait restarts maintenance while a data service seems to have been down for a year.
+func TestWrongClockEndsNoWait(t *testing.T) {
+	for name, test := range map[string]struct {
+		offset  time.Duration
+		saved   string
+		numDown int
+	}{
+		"the clock is right":   {0, "", 0},
+		"the clock is ahead":   {-year, "", 1},
+		"the clock was behind": {0, "the clock says", 1},
+	} {
+		since := time.Now().Add(-year)
+		state := status.NewState(nil, nil)
+		state.Update(func(r *status.Report) {
+			r.ExpiryPaused = test.saved
+			r.DownSince = map[string]*time.Time{"down": &since}
+		})
+		c := &Collector{clock: clockAmong(test.offset, test.offset, test.offset), state: state, log: slog.New(slog.DiscardHandler)}
+		c.CheckDownSince(t.Context())
+		state.NoteUp(nil, time.Hour)
+		require.Equal(t, test.numDown, state.NumDown(nil), name)
+	}
+}

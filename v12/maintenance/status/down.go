@@ -1,0 +1,45 @@
+package status
+
+import (
+	"slices"
+	"time"
+)
+
+// NoteUp records that the data services at addresses are up, and that all other known ones are
+// down. It forgets those that have been down for deadAge.
+func (s *State) NoteUp(addresses []string, deadAge time.Duration) {
+	s.Update(func(r *Report) {
+		r.DownSince = r.Expected(deadAge)
+		for _, address := range addresses {
+			r.DownSince[address] = nil
+		}
+	})
+}
+
+// NumDown returns how many data services are not among up, but may still come back.
+func (s *State) NumDown(up []string) int {
+	down := 0
+	for address := range s.Get().DownSince {
+		if !slices.Contains(up, address) {
+			down++
+		}
+	}
+	return down
+}
+
+// Expected returns a new map of the data services that are up, or have been down for less than
+// deadAge. Each has the time when it went down, or the current time if it is up.
+func (r Report) Expected(deadAge time.Duration) map[string]*time.Time {
+	now := time.Now()
+
+	expected := map[string]*time.Time{}
+	for address, since := range r.DownSince {
+		if since == nil || since.After(now) {
+			since = &now
+		}
+		if now.Sub(*since) < deadAge {
+			expected[address] = since
+		}
+	}
+	return expected
+}

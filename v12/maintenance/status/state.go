@@ -1,0 +1,134 @@
+package status
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/task"
+)
+
+const saveInterval = 2 * time.Second
+
+// State holds the report in memory and saves it in Elasticsearch, so that counters and scans
+// continue after a restart. It is safe for concurrent use, but Load must return before Run begins.
+type State struct {
+	document document
+	log      *slog.Logger
+
+	mu      sync.Mutex
+	report  Report
+	unsaved bool // the report has changed since it was saved
+}
+
+// document is implemented by es.Document.
+type document interface {
+	Load(ctx context.Context, v any) error
+	Save(ctx context.Context, v any) error
+}
+
+// NewState returns a state with an empty report, to be saved in document.
+func NewState(document document, log *slog.Logger) *State {
+	return &State{document: document, log: log}
+}
+
+// Get returns the current report. The caller must not modify its slices and maps.
+func (s *State) Get() Report {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.report
+}
+
+// Update changes the report. change must replace slices and maps instead of modifying them, because
+// callers of Get may still be reading the old ones.
+func (s *State) Update(change func(r *Report)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	change(&s.report)
+	s.unsaved = true
+}
+
+// Load replaces the report by the saved one, if there is one. It keeps the health, because only
+// what this process has counted is known to be current.
+func (s *State) Load(ctx context.Context) error {
+	var saved *Report
+	if err := s.document.Load(ctx, &saved); err != nil {
+		return err
+	}
+	if saved == nil {
+		return nil
+	}
+
+	// A wrong clock may have saved a time in the future. The next scan must not wait for it.
+	saved.LastPass = notAfterNow(saved.LastPass)
+	saved.ScanBegan = notAfterNow(saved.ScanBegan)
+	saved.ScanEnded = notAfterNow(saved.ScanEnded)
+
+	s.Update(func(r *Report) {
+		saved.Health = r.Health
+		if !r.Counted.IsZero() { // our count relies on these two
+			saved.Damaged = r.Damaged
+			saved.RolledBack = r.RolledBack
+		}
+		*r = *saved
+	})
+	return nil
+}
+
+func notAfterNow(t time.Time) time.Time {
+	now := time.Now()
+	if t.After(now) {
+		return now
+	}
+	return t
+}
+
+// Run saves the report whenever it has changed, until ctx is done, and then once more.
+func (s *State) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		task.Sleep(ctx, saveInterval)
+
+		if err := s.save(context.WithoutCancel(ctx)); err != nil {
+			s.log.Warn("cannot save the maintenance report", "error", err)
+		}
+	}
+}
+
+// save writes the report if it has changed. If another maintenance program has written its own
+// report, save loads that one instead.
+func (s *State) save(ctx context.Context) error {
+	s.mu.Lock()
+	report := s.report
+	unsaved := s.unsaved
+	s.unsaved = false
+	s.mu.Unlock()
+
+	if !unsaved {
+		return nil
+	}
+
+	err := s.document.Save(ctx, report)
+	if errors.Is(err, es.ErrConflict) {
+		s.log.Warn("another maintenance program is running, or the report was restored")
+		loadErr := s.Load(ctx)
+
+		// ExpiryPaused is about our own clock. Update also causes another save, even if Load failed.
+		s.Update(func(r *Report) { r.ExpiryPaused = report.ExpiryPaused })
+		return loadErr
+	}
+	if err != nil {
+		s.markUnsaved() // so that the next call tries again
+		return err
+	}
+	return nil
+}
+
+func (s *State) markUnsaved() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unsaved = true
+}

@@ -1,0 +1,77 @@
+package repair
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"time"
+
+	"gostore/chapter8/maintenance/status"
+)
+
+// ServeReport handles GET /report.
+func (r *Repairer) ServeReport(w http.ResponseWriter, request *http.Request) error {
+	report := r.Report(request.Context())
+
+	w.Header().Set("Content-Type", "application/json")
+	encoder := json.NewEncoder(w)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(report)
+}
+
+// Report returns the report for an operator, who may have replaced a disk a moment ago. So it says
+// that a data service may be stopped only if the last count is still valid.
+func (r *Repairer) Report(ctx context.Context) status.Report {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+
+	r.mu.Lock()
+	report := r.parts.State.Get()
+	cluster := r.countedCluster
+	r.mu.Unlock()
+
+	report.Damaged = nil
+	if cluster != nil {
+		r.markIfStale(ctx, &report, cluster)
+	}
+
+	return report
+}
+
+// markIfStale takes back the promises of a report if its count is no longer valid. cluster is the
+// state of the data services at that count.
+func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, cluster *clusterState) {
+	// After a rollback, the count leaves out the blobs that the metadata has lost.
+	isIncomplete := report.CountStopped != "" || report.RolledBack != ""
+
+	failures, changed := r.observer.changesSince(ctx, cluster)
+	if changed || isIncomplete {
+		report.MarkStale(failures)
+	}
+}
+
+// publish puts a finished count into the report, and logs the blobs that are newly lost.
+func (r *Repairer) publish(builder *healthBuilder) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.countedCluster = builder.cluster
+	r.parts.State.Update(func(report *status.Report) {
+		for _, lost := range builder.health.Lost {
+			if !report.ListsAsLost(lost) {
+				r.log.Error("blob is lost", "hash", lost.Hash, "versions", lost.Versions)
+			}
+		}
+		report.Health = builder.health
+
+		// Forget the corrupt files that the count has not found, unless they may be on a data
+		// service that is down.
+		if builder.cluster.allRespond() {
+			report.Damaged = maps.Clone(report.Damaged)
+			for hexHash := range builder.unseenDamage {
+				delete(report.Damaged, hexHash)
+			}
+		}
+	})
+}

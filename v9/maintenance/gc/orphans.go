@@ -1,0 +1,251 @@
+package gc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gostore/chapter9/apiservice/objectstream"
+	"gostore/chapter9/maintenance/inventory"
+	"gostore/chapter9/maintenance/status"
+	"gostore/chapter9/rs"
+	"gostore/common/peer"
+)
+
+// An orphan is a blob that no version refers to. Until a PUT adds its version, its blob looks like
+// an orphan too. If maintenance removed it, the client would get 200 for an object that cannot be
+// read. Two rules prevent that:
+//
+//   - A PUT leases its blob before it adds the version, and data services note the time of the
+//     lease. A lease is valid for half of ORPHAN_AGE: the PUT sends the version to Elasticsearch
+//     within that time, or never.
+//   - A pass of the collector first asks each data service for its time, then refreshes
+//     Elasticsearch, and only then looks for orphans. Each removal request contains that time. The
+//     data service refuses the request if the shard was stored or leased less than ORPHAN_AGE
+//     before that time.
+//
+// So the last lease on a removed shard was made at least ORPHAN_AGE before the pass. If a PUT had
+// added a version, it would have sent it in the first half of that time. Elasticsearch would have
+// stored it in the second half, and the refresh would have made it visible. So the pass would have
+// found the version, and kept the blob. A PUT that leases a blob after its removal finds too few
+// shards, and returns 503.
+//
+// Correctness does not depend on anything else. A data service compares only times from its own
+// clock. A collector may be frozen for a day, and several may run concurrently. Data services
+// forget leases when they stop, so a start counts as a lease on every shard. All API services must
+// run chapter 8 or later, because earlier ones lease nothing.
+
+const (
+	// maxFound limits the orphans that a pass keeps in memory. The next pass starts immediately
+	// and does the rest.
+	maxFound = 20_000
+	// maxPass is how long a data service accepts a reading of its clock.
+	maxPass = time.Hour
+)
+
+// errRemain means that a pass has reached its end, but has not removed everything.
+var errRemain = errors.New("some orphans remain")
+
+// pass removes orphans. If it cannot be sure what is an orphan, it returns an error and removes
+// nothing. Other errors wrap errRemain.
+func (c *Collector) pass(ctx context.Context) error {
+	began := time.Now()
+
+	clocks, err := inventory.ReadClocks(ctx, c.live, c.dataClient)
+	if err != nil {
+		return err
+	}
+
+	if err := c.refresh(ctx); err != nil {
+		return err
+	}
+
+	found, err := c.findOrphans(ctx, clocks.Addresses())
+	if err != nil {
+		return err
+	}
+	c.resume = found.next
+
+	// From here on, every step runs even if another one fails. Expected orphans must go, or the
+	// disks fill up. Unexpected ones never get old enough unless their times are saved.
+	limitErr := c.checkLimit(found)
+	if limitErr != nil {
+		found.unexpected = nil
+	}
+
+	orphans := slices.Concat(found.expected, found.unexpected)
+	removeErr := c.removeOrphans(ctx, orphans, clocks)
+	took := time.Since(began)
+
+	saveErr := c.saveFirstSeen(ctx, found.firstSeen)
+
+	switch {
+	case took > maxPass:
+		return fmt.Errorf("%w: the pass took more than %v, and data services refuse removals after that",
+			errRemain, maxPass)
+	case limitErr != nil:
+		return fmt.Errorf("%w: %w", errRemain, limitErr)
+	case removeErr != nil:
+		return fmt.Errorf("%w: %w", errRemain, removeErr)
+	case saveErr != nil:
+		return fmt.Errorf("%w: %w", errRemain, saveErr)
+	}
+	return nil
+}
+
+// refresh makes all versions visible to a search. It returns an error if the metadata has gone
+// back in time.
+func (c *Collector) refresh(ctx context.Context) error {
+	if err := c.references.Refresh(ctx); err != nil {
+		return err
+	}
+	return c.counter.Raise(ctx)
+}
+
+// candidates are the orphans that a pass may remove. The two lists have at most maxFound orphans,
+// but the counts cover the whole store.
+type candidates struct {
+	expected   []inventory.Blob // their versions or uploads were removed on purpose
+	unexpected []inventory.Blob // no deletion explains them
+	next       string           // hash in hex of the first orphan that did not fit, or ""
+
+	numBlobs      int64
+	numUnexpected int64      // without the newest, which may belong to running PUTs
+	firstSeen     *firstSeen // of the unexpected orphans
+}
+
+// numListed returns how many orphans the two lists have.
+func (c candidates) numListed() int {
+	return len(c.expected) + len(c.unexpected)
+}
+
+// findOrphans finds the blobs on the data services at addresses that neither a version nor an
+// upload refers to.
+func (c *Collector) findOrphans(ctx context.Context, addresses []string) (candidates, error) {
+	firstSeen, err := c.loadFirstSeen(ctx)
+	if err != nil {
+		return candidates{}, err
+	}
+	found := candidates{firstSeen: firstSeen}
+
+	// The clock was confirmed before the index was refreshed, however long the refresh took.
+	c.leftovers = leftovers{searched: c.clock.confirmed}
+
+	for page, err := range inventory.Blobs(ctx, c.dataClient, addresses, inventory.Start) {
+		if err != nil {
+			return candidates{}, err
+		}
+
+		hashes := page.Hashes()
+		referenced, err := c.references.Referenced(ctx, hashes)
+		if err != nil {
+			return candidates{}, err
+		}
+		removed, err := c.references.Removed(ctx, hashes)
+		if err != nil {
+			return candidates{}, err
+		}
+
+		for _, held := range page.Blobs {
+			found.numBlobs++
+			if !referenced.Has(held.Hash) {
+				c.addOrphan(&found, held, removed.Has(held.Hash))
+			}
+		}
+
+		isComplete := c.state.NumDown(page.Addresses) == 0
+		c.leftovers.add(removed, referenced, isComplete)
+	}
+
+	c.state.Update(func(r *status.Report) { r.Blobs = found.numBlobs })
+	return found, nil
+}
+
+// addOrphan adds an orphan to found, if this pass may remove it. isExpected says that its version
+// or upload was removed on purpose. Any other orphan has to get old enough first.
+func (c *Collector) addOrphan(found *candidates, orphan inventory.Blob, isExpected bool) {
+	if !isExpected {
+		countsTowardLimit, isOld := found.firstSeen.record(orphan.Hash, c.cfg)
+		if countsTowardLimit {
+			found.numUnexpected++
+		}
+		if !isOld {
+			return
+		}
+	}
+
+	hexHash := orphan.Hash.Hex()
+	if hexHash < c.resume {
+		return // the previous pass has tried it
+	}
+	if found.numListed() == maxFound {
+		if found.next == "" {
+			found.next = hexHash
+		}
+		return
+	}
+
+	if isExpected {
+		found.expected = append(found.expected, orphan)
+	} else {
+		found.unexpected = append(found.unexpected, orphan)
+	}
+}
+
+// removeOrphans removes the orphans that no PUT has leased. It continues if a removal fails, and
+// returns the last error. It stops if ctx is done, or if the metadata has gone back in time.
+func (c *Collector) removeOrphans(ctx context.Context, orphans []inventory.Blob, clocks inventory.Clocks) error {
+	checkRollback := c.counter.PerPartition()
+
+	var lastErr error
+	for _, orphan := range orphans {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := checkRollback(ctx, orphan.Hash); err != nil {
+			return err
+		}
+
+		freed, err := c.removeShards(ctx, orphan, clocks)
+		c.state.Update(func(r *status.Report) { r.BytesFreed += freed })
+		if objectstream.IsInUse(err) {
+			continue // a PUT needs it
+		}
+		if err != nil {
+			lastErr = fmt.Errorf("remove %s: %w", orphan.Hash, err)
+			continue
+		}
+
+		c.state.Update(func(r *status.Report) { r.OrphansRemoved++ })
+	}
+	return lastErr
+}
+
+// removeShards removes an orphan's shards. It stops at the first shard that is in use, but
+// continues after other errors. It returns the bytes freed, even with an error.
+func (c *Collector) removeShards(ctx context.Context, orphan inventory.Blob, clocks inventory.Clocks) (int64, error) {
+	const reason = "no version names it"
+
+	var freed int64
+	var lastErr error
+	for _, file := range orphan.Shards {
+		name := rs.Name(orphan.Hash, file.Number)
+		size, err := c.dataClient.Remove(ctx, file.Address, name, clocks[file.Address], reason)
+		if objectstream.IsInUse(err) {
+			return freed, err
+		}
+		if errors.Is(err, peer.ErrNotFound) {
+			continue // removed already
+		}
+		if err != nil {
+			lastErr = err
+			continue
+		}
+
+		c.log.Info("removed", "name", name, "address", file.Address, "bytes", size, "reason", reason)
+		freed += size
+	}
+	return freed, lastErr
+}

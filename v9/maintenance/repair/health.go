@@ -1,0 +1,282 @@
+package repair
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"gostore/chapter9/es"
+	"gostore/chapter9/maintenance/inventory"
+	"gostore/chapter9/maintenance/plan"
+	"gostore/chapter9/maintenance/status"
+	"gostore/chapter9/rs"
+	"gostore/common/metrics"
+)
+
+const (
+	// maxJobs limits the memory of a pass to about 50 MB. The next pass does the rest.
+	maxJobs = 100_000
+	// maxLost limits the lost blobs in the report, and the versions of each.
+	maxLost = 100
+	// maxExamples limits the names of objects for each problem.
+	maxExamples = 3
+)
+
+// healthBuilder adds up what the plan says about the blobs of one pass. The results are the health
+// for the report, and the jobs for the executor.
+type healthBuilder struct {
+	cluster *clusterState
+	health  status.Health
+	jobs    []*job
+
+	problems      map[plan.Reason]*status.Problem  // the elements of health.Problems
+	load          map[plan.Action]map[string]int64 // bytes that the next steps read or write, by address
+	numUnreadable int                              // blobs
+	unseenDamage  status.Damaged                   // the blobs whose corrupt files the pass has not found so far
+}
+
+// newHealthBuilder starts with the health of an empty store. Each blob can only make it worse.
+func newHealthBuilder(cluster *clusterState, began time.Time) *healthBuilder {
+	health := status.Health{
+		MayFail:      rs.ParityShards,
+		Counted:      began,
+		DataServices: map[string]status.DataService{},
+		Problems:     []*status.Problem{}, // [] in JSON, not null
+		Lost:         []status.Blob{},
+	}
+	for _, dataService := range cluster.services {
+		health.DataServices[dataService.Address] = status.DataService{
+			State:      "up",
+			Free:       dataService.Free,
+			StopSafety: metrics.StopSafety{CanStop: true, CanRemove: true},
+		}
+	}
+
+	return &healthBuilder{
+		cluster:      cluster,
+		health:       health,
+		problems:     map[plan.Reason]*status.Problem{},
+		load:         map[plan.Action]map[string]int64{},
+		unseenDamage: maps.Clone(cluster.damaged),
+	}
+}
+
+// addShards counts the files of a blob for the data services that hold them.
+func (b *healthBuilder) addShards(held inventory.Blob, referenced bool) {
+	for _, file := range held.Shards {
+		entry := b.health.DataServices[file.Address]
+		entry.Shards++
+		if !referenced {
+			entry.Orphans++
+		}
+		b.health.DataServices[file.Address] = entry
+	}
+}
+
+// addBlob counts a referenced blob, and queues its job if its next step writes or removes files.
+// versions are some that refer to it, if the pass has looked for them.
+func (b *healthBuilder) addBlob(job *job, step plan.Step, versions []es.Metadata) {
+	job.safety = job.Safety()
+	job.action = step.Action
+	job.isLost = b.isLost(job)
+
+	if job.isLost {
+		lost := describeBlob(job, versions)
+		if b.health.ListsAsLost(lost) {
+			return // counted already, because a version and an upload both refer to it
+		}
+		if len(b.health.Lost) < maxLost {
+			b.health.Lost = append(b.health.Lost, lost)
+		}
+	}
+
+	b.addSafety(job)
+	b.addFiles(job)
+	b.addProblems(job, step, versions)
+
+	if len(step.Files) > 0 {
+		b.addLoad(job, step)
+		b.addJob(job)
+	} else if isReadable(job.safety) && job.safety.Services < rs.ParityShards {
+		// Its rebuild has to wait, but will read these files.
+		b.addLoad(job, plan.Step{Action: plan.Rebuild, Read: job.Files})
+	}
+}
+
+// isLost reports whether a blob is unreadable, and neither a rebuild nor waiting can change that.
+// Its action need not be plan.Lost: the files of a lost blob can still be moved or removed.
+func (b *healthBuilder) isLost(job *job) bool {
+	if isReadable(job.safety) {
+		return false
+	}
+	if job.action == plan.Rebuild || job.action == plan.Wait {
+		return false
+	}
+	return b.cluster.allRespond()
+}
+
+// describeBlob returns a blob as the report lists it.
+func describeBlob(job *job, versions []es.Metadata) status.Blob {
+	described := status.Blob{Hash: job.hash.String()}
+	for _, version := range versions {
+		described.Versions = append(described.Versions, status.Version{Name: version.Name, Version: version.Version})
+	}
+	return described
+}
+
+// addSafety notes how many failures a blob survives, and counts it if that is less than promised.
+func (b *healthBuilder) addSafety(job *job) {
+	if job.safety.Services == rs.ParityShards {
+		return
+	}
+
+	b.health.MayFail = min(b.health.MayFail, job.safety.Services)
+	if !isReadable(job.safety) {
+		b.numUnreadable++
+	}
+
+	numHolders := job.numHolders()
+	switch {
+	case numHolders > rs.DataShards:
+		b.health.OnFive++
+	case numHolders == rs.DataShards:
+		b.health.OnFour++
+	default:
+		b.health.OnFewer++
+	}
+}
+
+// addFiles notes which data services a blob needs, and whether it still has a corrupt file.
+func (b *healthBuilder) addFiles(job *job) {
+	survivesAnyOne := job.safety.Services > 0
+	for _, file := range job.Files {
+		isOnService := func(other plan.File) bool { return other.On == file.On }
+
+		entry := b.health.DataServices[file.On.Address]
+		entry.StopSafety = restrictStop(entry.StopSafety, job, isOnService, survivesAnyOne)
+		b.health.DataServices[file.On.Address] = entry
+
+		if file.Corrupt {
+			delete(b.unseenDamage, job.hash.Hex())
+		}
+	}
+}
+
+// restrictStop takes from allowed what would harm a blob. isAffected selects the files that the
+// stop would take away. knownToSurvive says that the blob is readable without them, which saves
+// computing that.
+func restrictStop(allowed metrics.StopSafety, job *job, isAffected func(plan.File) bool,
+	knownToSurvive bool) metrics.StopSafety {
+	stopIsHarmless := knownToSurvive || job.isLost
+	if allowed.CanStop && !stopIsHarmless {
+		rest := job.Without(isAffected)
+		allowed.CanStop = isReadable(rest.Safety())
+	}
+
+	if allowed.CanRemove && job.Needs(isAffected) {
+		allowed.CanRemove = false
+	}
+	return allowed
+}
+
+// addProblems counts a blob under each reason why it is not as it should be. The first of versions
+// may become an example.
+func (b *healthBuilder) addProblems(job *job, step plan.Step, versions []es.Metadata) {
+	for _, reason := range job.reasons(step) {
+		problem := b.problems[reason]
+		if problem == nil {
+			problem = &status.Problem{Reason: reason.Why, Address: reason.Address, Objects: []string{}}
+			b.problems[reason] = problem
+			b.health.Problems = append(b.health.Problems, problem)
+		}
+
+		problem.Blobs++
+		if len(versions) > 0 {
+			addExample(problem, versions[0].Name)
+		}
+	}
+}
+
+// addExample lists the name of an object with a problem, unless that has enough examples.
+func addExample(problem *status.Problem, name string) {
+	if len(problem.Objects) < maxExamples && !slices.Contains(problem.Objects, name) {
+		problem.Objects = append(problem.Objects, name)
+	}
+}
+
+// addLoad counts the bytes that each data service will read or write for a step.
+func (b *healthBuilder) addLoad(job *job, step plan.Step) {
+	if b.load[step.Action] == nil {
+		b.load[step.Action] = map[string]int64{}
+	}
+
+	for _, file := range job.filesUsedBy(step) {
+		b.load[step.Action][file.On.Address] += max(job.MaxShardSize(), minCost)
+	}
+}
+
+// addJob queues a job. If there are too many, it drops the least urgent ones.
+func (b *healthBuilder) addJob(job *job) {
+	const slack = maxJobs / 4 // so that not every further job causes a sort
+
+	b.jobs = append(b.jobs, job)
+	if len(b.jobs) > maxJobs+slack {
+		b.jobs = b.mostUrgentJobs()
+	}
+}
+
+// mostUrgentJobs sorts the jobs, most urgent first, and returns up to maxJobs of them.
+func (b *healthBuilder) mostUrgentJobs() []*job {
+	slices.SortStableFunc(b.jobs, compareUrgency)
+	return b.jobs[:min(len(b.jobs), maxJobs)]
+}
+
+// needsRecheck reports whether a blob would alarm the operator: it is less safe than all before it,
+// or one of the first that cannot be read.
+func (b *healthBuilder) needsRecheck(job *job) bool {
+	safety := job.Safety()
+	if safety.Services < b.health.MayFail {
+		return true
+	}
+	return !isReadable(safety) && b.numUnreadable < maxLost
+}
+
+// needsNames reports whether the report will show a blob as an example, and so needs the names of
+// its objects.
+func (b *healthBuilder) needsNames(job *job, step plan.Step) bool {
+	for _, reason := range job.reasons(step) {
+		problem := b.problems[reason]
+		if problem == nil {
+			return true
+		}
+		if problem.Blobs < maxExamples {
+			return true
+		}
+	}
+	return false
+}
+
+// finish completes the health after the last blob.
+func (b *healthBuilder) finish(cfg Config) {
+	b.health.Redundant = b.health.MayFail == rs.ParityShards
+	b.health.RepairSeconds = b.secondsFor(plan.Rebuild, cfg.RepairRate)
+
+	for address, entry := range b.health.DataServices {
+		if b.cluster.byAddress[address].Down {
+			// Its files are unknown, but a store that is redundant without them needs none.
+			entry.State = "down"
+			entry.CanRemove = b.health.Redundant
+			b.health.DataServices[address] = entry
+		}
+	}
+}
+
+// secondsFor returns how long the busiest data service needs for all steps with this action.
+func (b *healthBuilder) secondsFor(action plan.Action, bytesPerSecond int64) int64 {
+	var longest int64
+	for _, size := range b.load[action] {
+		seconds := (size-1)/bytesPerSecond + 1 // rounded up
+		longest = max(longest, seconds)
+	}
+	return longest
+}

@@ -1,0 +1,83 @@
+package repair
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"gostore/chapter9/apiservice/erasure"
+	"gostore/chapter9/apiservice/placement"
+	"gostore/chapter9/es"
+	"gostore/chapter9/maintenance/status"
+	"gostore/chapter9/rs"
+	"gostore/common/hash"
+	"gostore/common/metrics"
+)
+
+// Parts are the other parts of the program that a Repairer uses.
+type Parts struct {
+	DataServices dataServices
+	DataClient   dataClient
+	ShardClient  shardClient
+	References   references
+	Counter      rollbackCounter
+	State        *status.State
+	Repaired     *metrics.Counter // counts the shards that were rebuilt
+}
+
+// dataServices is implemented by heartbeat.Monitor.
+type dataServices interface {
+	Live() ([]string, error)
+	Free(address string) int64
+}
+
+// dataClient is implemented by objectstream.Client.
+type dataClient interface {
+	queryClient
+	fileClient
+}
+
+// queryClient has the requests with which a pass learns the state of a data service.
+type queryClient interface {
+	Clock(ctx context.Context, address string) (string, error)
+	MayRemove(ctx context.Context, address, name string) error
+	List(ctx context.Context, address, after string) (io.ReadCloser, error)
+	Shards(ctx context.Context, address string, blobHash hash.Hash) ([]int, error)
+}
+
+// fileClient has the requests with which the executor works on single shard files.
+type fileClient interface {
+	Scrub(ctx context.Context, address, name string, size, rate int64) (read int64, encoding string, err error)
+	MayRemove(ctx context.Context, address, name string) error
+	Clock(ctx context.Context, address string) (string, error)
+	Lease(ctx context.Context, address string, names ...string) ([]string, time.Duration, error)
+	Remove(ctx context.Context, address, name, clock, reason string) (freed int64, err error)
+}
+
+// shardClient is implemented by erasure.Client.
+type shardClient interface {
+	Open(ctx context.Context, blob rs.Blob, locations placement.Locations) *erasure.Reader
+	FindValid(ctx context.Context, blob rs.Blob, locations placement.Locations) placement.Locations
+	Write(ctx context.Context, blob rs.Blob, stripes erasure.Stripes, to placement.Locations,
+		order []string, quorum int) (stored placement.Locations, written int, err error)
+}
+
+// stripeReader is implemented by erasure.Reader.
+type stripeReader interface {
+	Stripe() (*rs.Stripe, error)
+	Damaged() bool
+	Close()
+}
+
+// references is implemented by es.References.
+type references interface {
+	Refresh(ctx context.Context) error
+	EachBlob(ctx context.Context, from, to string, do func(es.Blob) error) error
+	Referenced(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
+	Referrers(ctx context.Context, blobHash hash.Hash, limit int) ([]es.Metadata, error)
+}
+
+// rollbackCounter is implemented by rollback.Counter.
+type rollbackCounter interface {
+	PerPartition() func(context.Context, hash.Hash) error
+}
