@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -39,4 +40,43 @@ func TestRotate(t *testing.T) {
 	require.Equal(t, first.Secret, do("set", "alice", "photos:admin", "backup").OldSecret)
 	want := accounts.Account{Key: "alice", Secret: both.Secret, Write: []string{"backup"}, Admin: []string{"photos"}}
 	require.Equal(t, want, do("revoke", "alice"))
+}
+
+// TestOnlySavedSecretsArePrinted checks that each new secret is printed once, and none if the file
+// cannot be written.
+func TestOnlySavedSecretsArePrinted(t *testing.T) {
+	unwritable := filepath.Join(t.TempDir(), "missing", "accounts.json")
+	output, err := runAndCapture(t, unwritable, "set", "alice", "photos")
+	require.ErrorIs(t, err, os.ErrNotExist)
+	require.Empty(t, output, "a secret was printed, but not saved")
+
+	file := filepath.Join(t.TempDir(), "accounts.json")
+	for _, args := range [][]string{{"set", "alice", "photos"}, {"rotate", "alice"}} {
+		output, err := runAndCapture(t, file, args...)
+		require.NoError(t, err)
+
+		list, err := accounts.Read(file)
+		require.NoError(t, err)
+		require.Equal(t, "secret: "+list[0].Secret+"\n", output)
+	}
+
+	output, err = runAndCapture(t, file, "set", "alice", "backup")
+	require.NoError(t, err)
+	require.Empty(t, output, "a secret was printed, although only the rights have changed")
+}
+
+// runAndCapture calls run, and returns what it has printed together with its error.
+func runAndCapture(t *testing.T, file string, args ...string) (string, error) {
+	capture, err := os.Create(filepath.Join(t.TempDir(), "stdout"))
+	require.NoError(t, err)
+
+	stdout := os.Stdout
+	os.Stdout = capture
+	runErr := run(file, args)
+	os.Stdout = stdout
+	require.NoError(t, capture.Close())
+
+	output, err := os.ReadFile(capture.Name())
+	require.NoError(t, err)
+	return string(output), runErr
 }

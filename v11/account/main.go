@@ -55,15 +55,27 @@ func run(file string, args []string) error {
 		return nil
 	}
 
-	list, err = applyCommand(list, args)
+	secret := rand.Text() // in case the command needs a new one
+	list, err = applyCommand(list, args, secret)
 	if err != nil {
 		return err
 	}
-	return accounts.Write(file, list)
+	if err := accounts.Write(file, list); err != nil {
+		return err
+	}
+
+	// Print a new secret only once it is saved, or the operator might hand out an invalid one.
+	for _, account := range list {
+		if account.Secret == secret {
+			fmt.Println("secret:", secret)
+		}
+	}
+	return nil
 }
 
-// applyCommand returns the accounts as the command in args leaves them.
-func applyCommand(list []accounts.Account, args []string) ([]accounts.Account, error) {
+// applyCommand returns the accounts as the command in args leaves them. An account that is created
+// or rotated gets secret.
+func applyCommand(list []accounts.Account, args []string, secret string) ([]accounts.Account, error) {
 	if len(args) < 2 {
 		return nil, errUsage
 	}
@@ -76,13 +88,13 @@ func applyCommand(list []accounts.Account, args []string) ([]accounts.Account, e
 		if key == "" || len(buckets) == 0 || slices.ContainsFunc(buckets, isMalformed) {
 			return nil, errUsage
 		}
-		return setRights(list, key, buckets), nil
+		return setRights(list, key, buckets, secret), nil
 
 	case "rotate", "revoke", "remove":
 		if len(buckets) > 0 {
 			return nil, errUsage
 		}
-		return changeAccount(list, command, key)
+		return changeAccount(list, command, key, secret)
 
 	default:
 		return nil, errUsage
@@ -109,7 +121,7 @@ func isMalformed(arg string) bool {
 
 // setRights replaces the list of buckets that an account may use. It creates the account if there
 // is none.
-func setRights(list []accounts.Account, key string, buckets []string) []accounts.Account {
+func setRights(list []accounts.Account, key string, buckets []string, secret string) []accounts.Account {
 	bucketsByRight := map[string][]string{}
 	for _, arg := range buckets {
 		bucket, right, _ := strings.Cut(arg, ":")
@@ -118,7 +130,6 @@ func setRights(list []accounts.Account, key string, buckets []string) []accounts
 
 	i := indexOf(list, key)
 	if i < 0 {
-		secret := printNewSecret()
 		i = len(list)
 		list = append(list, accounts.Account{Key: key, Secret: secret})
 	}
@@ -130,7 +141,7 @@ func setRights(list []accounts.Account, key string, buckets []string) []accounts
 }
 
 // changeAccount applies the command rotate, revoke or remove to an account that exists.
-func changeAccount(list []accounts.Account, command, key string) ([]accounts.Account, error) {
+func changeAccount(list []accounts.Account, command, key, secret string) ([]accounts.Account, error) {
 	i := indexOf(list, key)
 	if i < 0 {
 		return nil, fmt.Errorf("there is no account %q", key)
@@ -143,7 +154,7 @@ func changeAccount(list []accounts.Account, command, key string) ([]accounts.Acc
 			return nil, fmt.Errorf("%s has two secrets: revoke the older one first", key)
 		}
 		account.OldSecret = account.Secret
-		account.Secret = printNewSecret()
+		account.Secret = secret
 
 	case "revoke":
 		if account.OldSecret == "" {
@@ -160,11 +171,4 @@ func changeAccount(list []accounts.Account, command, key string) ([]accounts.Acc
 // indexOf returns the position of the account with a key, or -1.
 func indexOf(list []accounts.Account, key string) int {
 	return slices.IndexFunc(list, func(account accounts.Account) bool { return account.Key == key })
-}
-
-// printNewSecret creates a secret, prints it for the operator, and returns it.
-func printNewSecret() string {
-	secret := rand.Text()
-	fmt.Println("secret:", secret)
-	return secret
 }
