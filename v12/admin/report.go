@@ -25,31 +25,67 @@ const (
 	maxErrorBody = 1 << 10
 )
 
-// report is what admin needs of maintenance/report.go, which explains the fields.
+// report is the part of maintenance's report that admin needs.
 type report struct {
-	Stale, Redundant                                                              bool
-	MayFail, Moving, RepairSeconds, MoveSeconds, PauseSeconds                     int
-	CountStopped, RolledBack, Stopped, ScanStopped, ExpiryPaused, Blocked, Cursor string
-	Counted, ScanBegan, ScanEnded                                                 time.Time
-	Waiting                                                                       []string
-	Domains                                                                       map[string]struct{ CanStop bool }
-	DataServices                                                                  map[string]struct {
-		State, Domain      string
-		Shards, Used, Free uint64
-		CanStop            bool
-	}
-	Lost, AtRisk []struct {
-		MayFail  int
-		Versions []object
-	}
+	// The latest count of the shards.
+	Counted   time.Time // zero before the first count
+	Stale     bool      // the count is no longer valid
+	Redundant bool      // every blob is as safe as promised
+	MayFail   int       // how many data services may fail; -1 if a blob is unreadable already
+	Lost      []unsafeBlob
+	AtRisk    []unsafeBlob // least safe first
+
+	DataServices map[string]dataService   // by address
+	Domains      map[string]failureDomain // by name
+	Waiting      []string                 // addresses of empty disks that need STORE_ID to join
+
+	// The work that is left.
+	Moving        int // blobs to repair or move
+	RepairSeconds int
+	MoveSeconds   int
+	PauseSeconds  int
+
+	ScanBegan time.Time
+	ScanEnded time.Time
+	Cursor    string // the hash that the scan in progress has reached, or ""
+
+	// Each of these is "" if all is well.
+	CountStopped string // why the count has stopped
+	ScanStopped  string // why the scan has stopped
+	Stopped      string // why the collector has stopped
+	ExpiryPaused string // why nothing expires by age
+	RolledBack   string // why nothing is removed
+	Blocked      string // why some blobs cannot move
+
 	Journal struct {
-		Complete time.Time
-		Stopped  string
+		Complete time.Time // it has all changes before this time
+		Stopped  string    // why it has stopped, or ""
 	}
 
-	raw     json.RawMessage
-	now     time.Time // by the clock of maintenance, because ours may differ
-	reasons []string  // why the answer is no
+	raw     json.RawMessage // the whole report
+	now     time.Time       // by the clock of maintenance, because ours may differ
+	reasons []string        // why the answer is no
+}
+
+// dataService is what the report says about a data service.
+type dataService struct {
+	State   string // up, down, retiring or empty
+	Domain  string
+	Shards  uint64
+	Used    uint64 // bytes
+	Free    uint64 // bytes
+	CanStop bool   // all objects can be read without it
+}
+
+// failureDomain is what the report says about a failure domain.
+type failureDomain struct {
+	CanStop bool // all objects can be read without it
+}
+
+// unsafeBlob is a blob that is lost or at risk.
+type unsafeBlob struct {
+	MayFail  int      // how many of its data services may still fail
+	Versions []object // some of the versions that need it
 }
 
 // refuse adds a reason why the answer is no.
