@@ -43,6 +43,7 @@ func (s BlobSet) Has(blobHash hash.Hash) bool {
 }
 
 // Refresh makes all earlier writes visible to searches. It returns an error if an index is missing.
+// The exception is the index of the journal's segments, which it creates again.
 func (r References) Refresh(ctx context.Context) error {
 	if err := r.client.Ready(ctx); err != nil {
 		return err

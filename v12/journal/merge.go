@@ -20,8 +20,8 @@ import (
 // Readded is a version that only the old index had.
 type Readded struct {
 	Name    string `json:"name"`
-	Was     int64  `json:"was"`
-	Version int64  `json:"version"`
+	Was     int64  `json:"was"`     // its number in the old index
+	Version int64  `json:"version"` // its number in the new index
 }
 
 // isMissing reports whether the journal lacks a version of the old index. journaled is what the

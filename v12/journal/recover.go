@@ -23,18 +23,18 @@ var ErrIncomplete = errors.New("the journal is incomplete")
 type Recovery struct {
 	Store        string    `json:"store"`
 	Needed       bool      `json:"needed"`       // the index is lost or outdated
-	DataServices int       `json:"dataServices"` // that have responded
+	DataServices int       `json:"dataServices"` // how many have responded
 	Segment      int64     `json:"segment"`      // number of the newest; 0 if there is no journal
 	Segments     int       `json:"segments"`
 	Bytes        int64     `json:"bytes"`
 	Complete     time.Time `json:"complete"`
 
-	Unreadable []string  `json:"unreadable"` // why, for each segment
-	Changes    int       `json:"changes"`    // replayed
-	Gaps       int       `json:"gaps"`       // filled
-	Versions   []Readded `json:"versions"`   // that only the old index had
-	Buckets    []string  `json:"buckets"`    // likewise
-	Opened     []string  `json:"opened"`     // buckets to which the journal may allow more access than the old index
+	Unreadable []string  `json:"unreadable"` // an error text for each unreadable segment
+	Changes    int       `json:"changes"`    // how many changes were replayed
+	Gaps       int       `json:"gaps"`       // how many missing versions got a tombstone
+	Versions   []Readded `json:"versions"`   // versions that only the old index had
+	Buckets    []string  `json:"buckets"`    // buckets that were kept because of the old index
+	Opened     []string  `json:"opened"`     // buckets that may now allow more access
 	Index      string    `json:"index"`      // the new one, once it has the store's name
 	OldIndex   string    `json:"oldIndex"`   // kept for the operator, or ""
 

@@ -23,7 +23,8 @@ type tombstone struct {
 	Removed bool   `json:"removed"`
 	Upload  string `json:"upload,omitempty"` // so that a retried upload does not add its version again
 
-	// These explain why the blobs of the version may be orphans, until DropLists.
+	// These tell the collector that the version's blobs were given up on purpose. DropLists clears
+	// them later.
 	RemovedBlobs []Blob `json:"removedBlobs,omitempty"`
 	RemovedAt    int64  `json:"removedAt,omitempty"` // milliseconds since 1970
 }

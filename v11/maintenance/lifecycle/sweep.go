@@ -209,8 +209,8 @@ func (sw *Sweeper) removeHidden(ctx context.Context) error {
 	return sw.removeBatch(ctx, replaced, hiding)
 }
 
-// removeBatch removes the replaced versions, and then those in hiding that have nothing left to
-// hide.
+// removeBatch removes the replaced versions. Each version in hiding marks its object as deleted, so
+// it is removed only if no older version is left that would reappear.
 func (sw *Sweeper) removeBatch(ctx context.Context, replaced, hiding []es.Metadata) error {
 	if err := sw.store.Metadata.RemoveVersions(ctx, replaced...); err != nil {
 		return err
