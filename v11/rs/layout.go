@@ -18,8 +18,9 @@ const (
 	ChecksumSize = 4                      // after each block
 )
 
-// Layout describes how a blob is cut into stripes. Stripes are numbered from 0. Methods that take
-// the number of a stripe expect it to be less than Stripes().
+// Layout describes how a blob is cut into stripes.
+// Stripes are numbered from 0. Methods that take the number of a stripe expect it to be less than
+// Stripes().
 type Layout struct {
 	size int64
 }

@@ -15,7 +15,6 @@ import (
 )
 
 // get handles GET and HEAD. HEAD reads only the metadata.
-// Conditions and ranges follow RFC 9110.
 func (h *Service) get(w http.ResponseWriter, r *http.Request) error {
 	version, err := h.findVersion(r)
 	if err != nil {

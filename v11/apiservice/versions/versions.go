@@ -55,7 +55,7 @@ func list(w http.ResponseWriter, r *http.Request, esClient *es.Client) error {
 		}
 		found = true
 
-		// The list leaves out empty fields.
+		// Clear what the list should not show: the JSON leaves out empty fields.
 		version.Headers = nil // GET and HEAD return them
 		version.Upload = ""   // internal
 		version.Added = 0     // internal

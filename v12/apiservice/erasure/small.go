@@ -26,13 +26,13 @@ const MaxSmall = 1 << 20
 // shard keeps its file. If a data service fails, another one from order gets its shard. WriteSmall
 // needs the write quorum.
 //
-// Until leaseEnd, maintenance does not remove the shards, so the caller has that long to add a
+// Maintenance does not remove the shards before leasedUntil, so the caller has that long to add a
 // version that refers to them.
 //
 // After an error, some shards may already be stored, although no version refers to them. The error
 // is ErrOtherEncoding if a data service holds an intact shard in another encoding.
 func (c *Client) WriteSmall(ctx context.Context, blob rs.Blob, content []byte, to placement.Locations,
-	order placement.Order) (stored placement.Locations, leaseEnd time.Time, err error) {
+	order placement.Order) (stored placement.Locations, leasedUntil time.Time, err error) {
 	memory := c.filePool.Get(rs.Shards * int(blob.MaxShardSize()))
 	defer c.filePool.Put(memory)
 

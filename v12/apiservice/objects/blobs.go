@@ -90,7 +90,8 @@ func (b *Blobs) placementOrder(blob rs.Blob) (placement.Order, error) {
 	return order, nil
 }
 
-// planTargets chooses a data service for each shard from order alone, wherever the shards are now.
+// planTargets chooses a data service for each shard as if the blob were new. So a shard goes to its
+// home even if another data service already has it.
 func planTargets(blob rs.Blob, order placement.Order) placement.Locations {
 	var nowhere placement.Locations
 	return nowhere.PlanWrite(blob.Layout, order)

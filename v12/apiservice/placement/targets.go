@@ -13,7 +13,7 @@ type Targets struct {
 	mu        sync.Mutex
 	locations Locations
 	order     Order    // data services that can replace others
-	refused   []string // addresses
+	refused   []string // addresses of the data services that have refused a shard
 }
 
 // NewTargets returns targets that start with locations. Replacements come from order.

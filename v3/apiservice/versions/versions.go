@@ -47,7 +47,7 @@ func list(w http.ResponseWriter, r *http.Request, esClient *es.Client) error {
 	err = esClient.Each(r.Context(), name, func(version es.Metadata) error {
 		found = true
 
-		// The list leaves out empty fields.
+		// Clear what the list should not show: the JSON leaves out empty fields.
 		version.Headers = nil // GET and HEAD return them
 		return encoder.Encode(version)
 	})

@@ -23,9 +23,9 @@ import (
 // blockTimeout is how long a reader waits for a block before it tries another shard.
 const blockTimeout = 500 * time.Millisecond
 
-// Reader reads a blob, or a range of it, from any four of its shards. It starts with the data
-// shards. If a block is missing, slow or corrupt, it reads a block from another shard instead. It
-// is not safe for concurrent use.
+// Reader reads a blob, or a range of it, from any four of its shards.
+// It starts with the data shards. If a block is missing, slow or corrupt, it reads a block from
+// another shard instead. It is not safe for concurrent use.
 //
 // A Reader of the whole blob verifies its hash before it returns the last stripe. A Reader of a
 // range verifies only the checksums of blocks and stripes.
@@ -220,8 +220,8 @@ func (r *Reader) loadFromLocated() error {
 	return nil
 }
 
-// collectBlocks reads blocks of the next stripe until four are intact, or no shard is left to try.
-// Too few blocks are not an error here: it fails only if the read is canceled.
+// collectBlocks reads blocks of the next stripe until enough are intact, or no shard is left to
+// try. Too few blocks are not an error here: it fails only if the read is canceled.
 func (r *Reader) collectBlocks() error {
 	for shard := range r.sources {
 		r.sources[shard].tried = false

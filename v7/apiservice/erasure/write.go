@@ -43,7 +43,7 @@ func (c *Client) Encoded(ctx context.Context, blob rs.Blob, body io.Reader, loca
 // encodeStripe reads the stripe with this number from body, and encodes it. If the stored blob has
 // the same bytes, it keeps their encoding. The result uses the buffer of stored.
 func (c *Client) encodeStripe(number int64, body io.Reader, stored *Reader) (*rs.Stripe, error) {
-	// After a stripe that cannot be read, stored stays behind, and is not asked again.
+	// If an earlier stripe was unreadable, stored is still at that stripe. Do not try it again.
 	readable := false
 	if stored.nextStripe == number {
 		readErr := stored.loadStripe()
