@@ -66,7 +66,7 @@ labs:
     write: {apiservice/uploads: [upload.append, upload.addPiece]}
     read:
       - file: apiservice/uploads/upload.go
-        names: [upload, Service.find, upload.size, upload.offset, upload.add, upload.conflict]
+        names: [upload, Service.find, upload.size, upload.offset, upload.addRecord, upload.conflictError]
         why: {en: "the state of an upload, and its next record", zh: 上传的状态，以及它的下一条记录}
       - file: es/uploads.go
         names: [Record, Piece]
@@ -77,12 +77,12 @@ labs:
     hints:
       - en: append lets u.cutter.cut read as many bytes as are missing, and stores each piece with addPiece. A complete object needs u.finish. A body that is too long gets a 400. If length says so, read none of it. Otherwise try to read one more byte after finish.
         zh: append 让 u.cutter.cut 读取还缺的那么多字节，每一段交给 addPiece。对象完整后调用 u.finish。请求体太长要返回 400：从 length 就能看出来的，一个字节也不读；否则在 finish 之后试着再读一个字节。
-      - en: addPiece first stores the bytes (u.blobs.Put), and then creates the record (u.add). In the other order the client might hear of an offset whose bytes are not on disk.
-        zh: addPiece 先存内容（u.blobs.Put），再创建记录（u.add）。反过来的话，告诉客户端的偏移量可能还没有落盘。
-      - en: "The record needs the state of the SHA-256, so that another API service can continue: write the bytes to u.sum and marshal it. find does the reverse. You may leave out absorb, which merges short pieces, and checkLimit."
-        zh: 记录里要有 SHA-256 的中间状态，别的接口服务才能接着算：把字节写进 u.sum，再序列化；find 做的正好相反。absorb 用来合并较短的段，它和 checkLimit 都可以不调用。
-      - en: es.ErrExists means that another request has created this record. The client gets u.conflict and asks again where to resume. Return any other error as it is.
-        zh: es.ErrExists 说明别的请求已经创建了这条记录。给客户端返回 u.conflict，它会重新询问从哪里继续。其他错误原样返回。
+      - en: addPiece first stores the bytes (u.blobs.Put), and then creates the record (u.addRecord). In the other order the client might hear of an offset whose bytes are not on disk.
+        zh: addPiece 先存内容（u.blobs.Put），再创建记录（u.addRecord）。反过来的话，告诉客户端的偏移量可能还没有落盘。
+      - en: "The record needs the state of the SHA-256, so that another API service can continue: write the bytes to u.sum and marshal it. find does the reverse. You may leave out mergeShortPieces and checkPieceLimit."
+        zh: 记录里要有 SHA-256 的中间状态，别的接口服务才能接着算：把字节写进 u.sum，再序列化；find 做的正好相反。mergeShortPieces 用来合并较短的段，它和 checkPieceLimit 都可以不调用。
+      - en: es.ErrExists means that another request has created this record. The client gets u.conflictError and asks again where to resume. Return any other error as it is.
+        zh: es.ErrExists 说明别的请求已经创建了这条记录。给客户端返回 u.conflictError，它会重新询问从哪里继续。其他错误原样返回。
     test:
       apiservice/uploads: [TestAppendStreams, TestAppendChecksTheBody]
       .:
@@ -97,17 +97,17 @@ labs:
     wrong:
       - name: the record comes first
         replace:
-          - "stored, err := u.blobs.Put(ctx, piece)"
-          - "stored, err := sha256.Sum256(piece), error(nil)"
+          - "blobHash, err := u.blobs.Put(ctx, piece)"
+          - "blobHash, err := sha256.Sum256(piece), error(nil)"
           - "if errors.Is(err, es.ErrExists) {"
           - "if err == nil { _, err = u.blobs.Put(ctx, piece) }; if errors.Is(err, es.ErrExists) {"
       - name: the body may be longer than the object
-        replace: ["io.LimitReader(body, rest)", "body"]
+        replace: ["io.LimitReader(body, missing)", "body"]
       - name: the loser is told that it has won
-        replace: ["return u.conflict(ctx)", "return nil"]
+        replace: ["return u.conflictError(ctx)", "return nil"]
       - name: the whole body is read into memory
         replace:
-          - "err := u.cutter.cut(io.LimitReader(body, rest),"
-          - "all, _ := io.ReadAll(io.LimitReader(body, rest)); from, to := io.Pipe(); go func() { to.Write(all); to.Close() }(); err := u.cutter.cut(from,"
+          - "err := u.cutter.cut(io.LimitReader(body, missing),"
+          - "all, _ := io.ReadAll(io.LimitReader(body, missing)); from, to := io.Pipe(); go func() { to.Write(all); to.Close() }(); err := u.cutter.cut(from,"
       - name: every error is a conflict
         replace: ["errors.Is(err, es.ErrExists)", "err != nil"]

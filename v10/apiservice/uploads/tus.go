@@ -13,107 +13,140 @@ import (
 	"gostore/common/httpd"
 )
 
-const version = "1.0.0"
+const tusVersion = "1.0.0"
 
 // options handles OPTIONS requests, which do not need a Tus-Resumable header.
 func options(w http.ResponseWriter, _ *http.Request) error {
-	w.Header().Set("Tus-Resumable", version)
-	w.Header().Set("Tus-Version", version)
+	w.Header().Set("Tus-Resumable", tusVersion)
+	w.Header().Set("Tus-Version", tusVersion)
 	w.Header().Set("Tus-Max-Size", strconv.FormatInt(objects.MaxPieces*objects.MaxPiece, 10))
 	w.Header().Set("Tus-Extension", "creation,creation-with-upload,expiration,termination")
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// overridden uses the method in X-HTTP-Method-Override, because some clients can only send POST.
-func overridden(next http.Handler) http.Handler {
+// withMethodOverride replaces the method of a request by the one in X-HTTP-Method-Override, because
+// some clients can only send POST.
+func withMethodOverride(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if method := r.Header.Get("X-HTTP-Method-Override"); method != "" {
-			r = r.WithContext(r.Context()) // a copy
+			r = r.WithContext(r.Context()) // a copy, so that the caller's request stays unchanged
 			r.Method = method
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-// tus wraps the handlers of all other methods. Client and server must both send the protocol version.
-func tus(handle httpd.Handler) httpd.Handler {
+// withTusVersion requires the protocol version in each request, and adds it to each response.
+func withTusVersion(handle httpd.Handler) httpd.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		w.Header().Set("Tus-Resumable", version)
-		if r.Header.Get("Tus-Resumable") != version {
+		w.Header().Set("Tus-Resumable", tusVersion)
+
+		if r.Header.Get("Tus-Resumable") != tusVersion {
 			err := httpd.Errorf(http.StatusPreconditionFailed,
-				"send Tus-Resumable: %s (tus is the protocol of resumable uploads)", version)
-			err.Header = http.Header{"Tus-Resumable": {version}, "Tus-Version": {version}}
+				"send Tus-Resumable: %s (tus is the protocol of resumable uploads)", tusVersion)
+			err.Header = http.Header{"Tus-Resumable": {tusVersion}, "Tus-Version": {tusVersion}}
 			return err
 		}
-		return tusError(r.Method, handle(w, r))
+
+		if err := handle(w, r); err != nil {
+			return tusError(r.Method, err)
+		}
+		return nil
 	}
 }
 
-// tusError adds the protocol version to an error response. For HEAD it turns 503 into 423, because after a 503
-// tus-js-client would start a new upload.
+// tusError adds the protocol version to an error response. For HEAD it turns 503 into 423, because
+// after a 503 tus-js-client would start a new upload.
 func tusError(method string, err error) error {
-	var e *httpd.Error
-	if !errors.As(err, &e) {
+	var original *httpd.Error
+	if !errors.As(err, &original) {
 		return err
 	}
-	answer := *e
-	answer.Header = http.Header{"Tus-Resumable": {version}}
-	for key, values := range e.Header {
-		answer.Header[key] = values
+
+	response := *original
+	response.Header = http.Header{"Tus-Resumable": {tusVersion}}
+	for key, values := range original.Header {
+		response.Header[key] = values
 	}
-	if method == http.MethodHead && e.Status == http.StatusServiceUnavailable {
-		answer.Status = http.StatusLocked
+	if method == http.MethodHead && original.Status == http.StatusServiceUnavailable {
+		response.Status = http.StatusLocked
 	}
-	return errors.Join(&answer, err)
+
+	// The client gets the first error. The second one has the cause, for the log.
+	return errors.Join(&response, err)
 }
 
-// parseCreation returns the first record of an upload. A tus client sends Upload-Length and Upload-Metadata instead of
-// the headers of a PUT. It may also send the digest of the object, in the same header as a PUT.
-func parseCreation(r *http.Request) (first es.Record, err error) {
-	for _, header := range []string{
-		"Upload-Defer-Length", "Upload-Concat", "If-Match", "If-None-Match", "If-Unmodified-Since",
-	} {
-		if r.Header.Get(header) != "" {
-			return first, httpd.Errorf(http.StatusBadRequest, "header %s is not supported for uploads", header)
+// parseCreation returns the first record of an upload. A tus client sends Upload-Length and
+// Upload-Metadata instead of the headers of a PUT, so parseCreation builds that PUT and parses it.
+func parseCreation(r *http.Request) (es.Record, error) {
+	unsupported := []string{
+		"Upload-Defer-Length",
+		"Upload-Concat",
+		"If-Match",
+		"If-None-Match",
+		"If-Unmodified-Since",
+	}
+	for _, name := range unsupported {
+		if r.Header.Get(name) != "" {
+			return es.Record{}, httpd.Errorf(http.StatusBadRequest, "header %s is not supported for uploads", name)
 		}
 	}
-	size, err := strconv.ParseUint(r.Header.Get("Upload-Length"), 10, 63)
+
+	size, err := parseByteCount(r.Header, "Upload-Length")
 	if err != nil {
-		return first, httpd.Errorf(http.StatusBadRequest, "header Upload-Length: %.40q is not a number of bytes",
-			r.Header.Get("Upload-Length"))
+		return es.Record{}, err
 	}
+	uploadMetadata := r.Header.Get("Upload-Metadata")
+
 	put := r.Clone(r.Context())
-	put.ContentLength = int64(size)
+	put.ContentLength = size
 	put.Header.Del("Content-Type") // describes the body of this request, not the object
-	first.Metadata = r.Header.Get("Upload-Metadata")
-	if err := setMetadata(put.Header, first.Metadata); err != nil {
-		return first, err
+	if err := setMetadataHeaders(put.Header, uploadMetadata); err != nil {
+		return es.Record{}, err
 	}
-	m, err := objects.ParseMetadata(put)
-	if err == nil && r.Header.Get("Digest")+r.Header.Get("Repr-Digest") != "" {
-		m, _, err = objects.ParsePut(put)
+
+	version, err := objects.ParseMetadata(put)
+	if err != nil {
+		return es.Record{}, err
 	}
-	first.Object = &m
-	return first, err
+
+	// The digest is optional. ParsePut requires one, and adds it to the metadata.
+	if r.Header.Get("Digest") != "" || r.Header.Get("Repr-Digest") != "" {
+		version, _, err = objects.ParsePut(put)
+		if err != nil {
+			return es.Record{}, err
+		}
+	}
+
+	return es.Record{Object: &version, Metadata: uploadMetadata}, nil
 }
 
-// isNoToken reports whether c is not allowed in a header name (RFC 9110, section 5.6.2).
-func isNoToken(c rune) bool {
-	return c > '~' || !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("!#$%&'*+-.^_`|~", c)
+// parseByteCount returns the number of bytes in the header with this name, or a 400.
+func parseByteCount(header http.Header, name string) (int64, error) {
+	value := header.Get(name)
+	count, err := strconv.ParseUint(value, 10, 63) // 63 bits fit into an int64
+	if err != nil {
+		return 0, httpd.Errorf(http.StatusBadRequest, "header %s: %.40q is not a number of bytes", name, value)
+	}
+	return int64(count), nil
 }
 
-// setMetadata converts Upload-Metadata to headers of a PUT. Upload-Metadata is a list of keys, each with a value in
-// base64. The file type becomes the Content-Type, everything else becomes user metadata.
-func setMetadata(header http.Header, metadata string) error {
-	for pair := range strings.SplitSeq(metadata, ",") {
+// setMetadataHeaders converts Upload-Metadata to headers of a PUT. Upload-Metadata is a list of
+// keys, each with a value in base64. The file type becomes the Content-Type, everything else
+// becomes user metadata.
+func setMetadataHeaders(header http.Header, uploadMetadata string) error {
+	for pair := range strings.SplitSeq(uploadMetadata, ",") {
 		key, encoded, _ := strings.Cut(strings.TrimSpace(pair), " ")
 		value, err := base64.StdEncoding.DecodeString(encoded)
-		if err != nil || strings.ContainsFunc(key, isNoToken) || strings.ContainsFunc(string(value), unicode.IsControl) {
-			return httpd.Errorf(http.StatusBadRequest, "header Upload-Metadata: %.100q is not a key, a space and base64", pair)
+		if err != nil || !isValidHeader(key, string(value)) {
+			return httpd.Errorf(http.StatusBadRequest,
+				"header Upload-Metadata: %.100q is not a key, a space and base64", pair)
 		}
+
 		switch key {
 		case "":
+			continue
 		case "filetype", "contentType":
 			header.Set("Content-Type", string(value))
 		default:
@@ -121,4 +154,22 @@ func setMetadata(header http.Header, metadata string) error {
 		}
 	}
 	return nil
+}
+
+// isValidHeader reports whether name and value have only characters that a header may have.
+func isValidHeader(name, value string) bool {
+	for _, c := range name {
+		if !isTokenChar(c) {
+			return false
+		}
+	}
+	return !strings.ContainsFunc(value, unicode.IsControl)
+}
+
+// isTokenChar reports whether c is allowed in a header name (RFC 9110, section 5.6.2).
+func isTokenChar(c rune) bool {
+	if c > unicode.MaxASCII {
+		return false
+	}
+	return unicode.IsLetter(c) || unicode.IsDigit(c) || strings.ContainsRune("!#$%&'*+-.^_`|~", c)
 }

@@ -9,33 +9,44 @@ import (
 	"gostore/chapter11/es"
 )
 
-// Store stores a body of at most m.Size bytes and returns the version that it adds. It works like an upload in one
-// request, so the hash need not be known in advance. The caller may add to m.Headers until the body has ended.
-func (s *Service) Store(ctx context.Context, m es.Metadata, body io.Reader,
+// Store stores a body of at most version.Size bytes and returns the version that it adds. It works
+// like an upload in one request, so the hash need not be known in advance. The caller may add to
+// version.Headers until the body has ended.
+func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader,
 	allows leases.Condition) (es.Metadata, error) {
-	u, err := s.begin(ctx, es.Record{Object: &m})
+	upload, err := s.begin(ctx, es.Record{Object: &version})
 	if err != nil {
-		return m, err
+		return es.Metadata{}, err
 	}
-	defer u.end(ctx)
-	u.allows = allows
-	if err := u.append(ctx, body, m.Size); err != nil {
-		return m, err
+	defer upload.end(ctx)
+	upload.allows = allows
+
+	if err := upload.append(ctx, body, version.Size); err != nil {
+		return es.Metadata{}, err
 	}
-	if u.offset() < m.Size {
-		if _, err := body.Read(nil); !errors.Is(err, io.EOF) { // append also accepts a body that has broken off
-			return m, io.ErrUnexpectedEOF
-		}
-		m.Size = u.offset()
-		if err := u.finish(ctx); err != nil {
-			return m, err
+	if upload.offset() < version.Size { // otherwise append has added the version
+		if err := upload.finishShort(ctx, body); err != nil {
+			return es.Metadata{}, err
 		}
 	}
-	return *u.last.Object, nil
+
+	return *upload.last.Object, nil
 }
 
-// end ends an upload. Otherwise maintenance would keep its pieces until it expires, even if it failed or if its version
-// is deleted earlier.
+// finishShort adds the version with the bytes received so far, although the upload expected more.
+// The body must have reached its end: one that has broken off is an error.
+func (u *upload) finishShort(ctx context.Context, body io.Reader) error {
+	if _, err := body.Read(nil); !errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+
+	u.first.Object.Size = u.offset()
+	return u.finish(ctx)
+}
+
+// end ends an upload. Otherwise maintenance would keep its pieces until it expires, even if it
+// failed or if its version is deleted earlier.
 func (u *upload) end(ctx context.Context) {
-	_ = u.add(context.WithoutCancel(ctx), es.Record{Ended: true}) // if this fails, the upload expires later
+	// If this fails, the upload expires later.
+	_ = u.addRecord(context.WithoutCancel(ctx), es.Record{Ended: true})
 }

@@ -11,123 +11,191 @@ import (
 	"gostore/common/hash"
 )
 
-// pageSize is the number of records per request.
+// pageSize is the number of records per request to Elasticsearch.
 const pageSize = 1000
 
-// finish adds the version of a complete upload, which lists its pieces. If the received bytes have the wrong hash,
-// finish ends the upload instead and returns an error.
+// finish adds the version of a complete upload, which lists its pieces. If the received bytes have
+// the wrong hash, finish ends the upload instead and returns an error.
 func (u *upload) finish(ctx context.Context) error {
-	if u.last.Number == 0 { // an empty object has a piece too
+	if u.last.Number == 0 { // nothing was received, but an empty object needs a piece too
 		if err := u.addPiece(ctx, nil); err != nil {
 			return err
 		}
 	}
-	if added, err := u.hasAdded(ctx); added || err != nil {
-		return err
-	}
-	m, err := u.version()
+
+	added, err := u.hasAdded(ctx)
 	if err != nil {
-		return errors.Join(err, u.add(ctx, es.Record{Ended: true}))
-	}
-	if m.Blobs, err = u.pieces(ctx); err != nil {
 		return err
 	}
-	if len(m.Blobs) > 1 {
-		m.Pieces = len(m.Blobs)
+	if added {
+		return nil
 	}
-	return u.leases.Reuse(ctx, m.Blobs, func(ctx context.Context) error { return u.create(ctx, m) })
+
+	version, err := u.prepareVersion()
+	if err != nil {
+		endErr := u.addRecord(ctx, es.Record{Ended: true})
+		return errors.Join(err, endErr)
+	}
+
+	version.Blobs, err = u.listPieces(ctx)
+	if err != nil {
+		return err
+	}
+	if len(version.Blobs) > 1 {
+		version.Pieces = len(version.Blobs)
+	}
+
+	return u.leaseClient.Reuse(ctx, version.Blobs, func(ctx context.Context) error {
+		return u.addVersion(ctx, version)
+	})
 }
 
-// create adds version m exactly once, even if several API services call it. It first records the number that the
-// version will get, and then creates the version. If the number is taken, the version there says whether this upload
-// created it. If not, create records the next number.
-func (u *upload) create(ctx context.Context, m es.Metadata) error {
+// addVersion adds the version exactly once, even if several API services call it. It tries the next
+// free number. If another request takes that number first, the version there says whether it
+// belongs to this upload. If not, addVersion tries again.
+func (u *upload) addVersion(ctx context.Context, version es.Metadata) error {
 	ctx, cancel := es.WithAddTimeout(ctx)
 	defer cancel()
-	unlock, err := u.leases.Writers.Lock(ctx, m.Name)
+
+	unlock, err := u.leaseClient.Writers.Lock(ctx, version.Name)
 	if err != nil {
 		return err
 	}
 	defer unlock()
+
 	for {
-		now, err := u.find(ctx, u.first.Upload) // another request may be finishing the upload too
+		current, err := u.find(ctx, u.id()) // another request may be finishing the upload too
 		if err != nil {
 			return err
 		}
-		u.last = now.last
-		newest, last, err := u.metadata.Newest(ctx, m.Name)
+		u.last = current.last
+
+		newest, lastNumber, err := u.esClient.Newest(ctx, version.Name)
 		if err != nil && !errors.Is(err, es.ErrNotFound) {
 			return err
 		}
-		if added, err := u.hasAdded(ctx); added || err != nil {
+
+		added, err := u.hasAdded(ctx)
+		if err != nil {
 			return err
 		}
-		m.Version, m.Added = last+1, time.Now().UnixMilli()
-		if err = m.CheckNumber(); err == nil && u.allows != nil {
-			err = u.allows(newest)
+		if added {
+			return nil
 		}
-		if err == nil && (u.last.Object == nil || u.last.Object.Version != m.Version) {
-			err = u.add(ctx, es.Record{Object: new(m)})
+
+		version.Version = lastNumber + 1
+		version.Added = time.Now().UnixMilli()
+		if err := version.CheckNumber(); err != nil {
+			return err
 		}
-		if err == nil {
-			err = u.metadata.Create(ctx, m)
+		if u.allows != nil {
+			if err := u.allows(newest); err != nil {
+				return err
+			}
 		}
-		if !errors.Is(err, es.ErrExists) {
+
+		err = u.recordAndCreate(ctx, version)
+		if errors.Is(err, es.ErrExists) {
+			continue
+		}
+		return err
+	}
+}
+
+// recordAndCreate first records which number the version will have, and then creates it. So the
+// last record names the only version that this upload may have created. The error is es.ErrExists
+// if another request was faster in either step.
+func (u *upload) recordAndCreate(ctx context.Context, version es.Metadata) error {
+	isRecorded := u.last.Object != nil && u.last.Object.Version == version.Version
+	if !isRecorded {
+		if err := u.addRecord(ctx, es.Record{Object: &version}); err != nil {
 			return err
 		}
 	}
+
+	return u.esClient.Create(ctx, version)
 }
 
 // hasAdded reports whether the version in the last record exists, and belongs to this upload.
 func (u *upload) hasAdded(ctx context.Context) (bool, error) {
-	m := u.last.Object
-	if m == nil {
+	recorded := u.last.Object
+	if recorded == nil {
 		return false, nil
 	}
-	found, err := u.metadata.VersionOrTombstone(ctx, m.Name, m.Version)
+
+	found, err := u.esClient.VersionOrTombstone(ctx, recorded.Name, recorded.Version)
 	if errors.Is(err, es.ErrNotFound) {
 		return false, nil
 	}
-	return found.Upload == m.Upload, err
+	if err != nil {
+		return false, err
+	}
+	return found.Upload == recorded.Upload, nil
 }
 
-// version returns the version to add, or an error if the received bytes do not have the announced hash.
-func (u *upload) version() (es.Metadata, error) {
-	if u.last.Object != nil { // an earlier request has got that far
+// prepareVersion returns the version to add, or an error if the received bytes do not have the hash
+// that the client has announced.
+func (u *upload) prepareVersion() (es.Metadata, error) {
+	if u.last.Object != nil { // an earlier request has prepared and recorded it
 		return *u.last.Object, nil
 	}
-	m := *u.first.Object
-	if announced, err := hash.Parse(m.Hash); err == nil { // the client need not announce one
-		if err := hash.Check(u.sum, announced); err != nil {
-			return m, err
+
+	version := *u.first.Object
+	wantHash, err := hash.Parse(version.Hash)
+	isAnnounced := err == nil // the hash is optional
+	if isAnnounced {
+		if err := hash.Check(u.sum, wantHash); err != nil {
+			return es.Metadata{}, err
 		}
 	}
-	m.Hash, m.Upload = hash.Hash(u.sum.Sum(nil)).String(), hash.Of([]byte(u.first.Upload)).Hex()
-	return m, nil
+
+	version.Hash = hash.Hash(u.sum.Sum(nil)).String()
+	version.Upload = hash.Of([]byte(u.id())).Hex() // versions are public, but the ID is a secret
+	return version, nil
 }
 
-// pieces returns the pieces of the object in order. It starts from the last one, because each record has the number of
-// the piece before it. So it skips pieces that were merged into later ones.
-func (u *upload) pieces(ctx context.Context) (list []es.Blob, err error) {
-	for next := u.last.Number; next > 0; {
-		var numbers []int64
-		for n := max(next-pageSize, 0) + 1; n <= next; n++ {
-			numbers = append(numbers, n)
-		}
-		page, err := u.metadata.Uploads().Records(ctx, u.first.Upload, numbers...)
+// listPieces returns the pieces of the object in order. It starts from the last one, because each
+// record has the number of the piece before it. So it skips pieces that were merged into later
+// ones.
+func (u *upload) listPieces(ctx context.Context) ([]es.Blob, error) {
+	var pieces []es.Blob
+
+	number := u.last.Number
+	for number > 0 {
+		pageStart := max(number-pageSize+1, 1)
+		page, err := u.readRecords(ctx, pageStart, number)
 		if err != nil {
 			return nil, err
 		}
-		if len(page) < len(numbers) {
-			return nil, fmt.Errorf("upload %s: %d of its records are missing", u.first.Upload, len(numbers)-len(page))
-		}
-		for next >= numbers[0] {
-			r := page[next-numbers[0]]
-			if next--; r.Piece != nil {
-				list, next = append(list, r.Blob), min(r.Before, next)
+
+		for number >= pageStart {
+			record := page[number-pageStart]
+			if record.Piece == nil {
+				number--
+				continue
 			}
+			pieces = append(pieces, record.Blob)
+			number = min(record.Before, number-1) // always backwards, even if Before is wrong
 		}
 	}
-	slices.Reverse(list)
-	return list, nil
+
+	slices.Reverse(pieces)
+	return pieces, nil
+}
+
+// readRecords returns the records with the numbers first to last, or an error if one is missing.
+func (u *upload) readRecords(ctx context.Context, first, last int64) ([]es.Record, error) {
+	var numbers []int64
+	for number := first; number <= last; number++ {
+		numbers = append(numbers, number)
+	}
+
+	records, err := u.esClient.Uploads().Records(ctx, u.id(), numbers...)
+	if err != nil {
+		return nil, err
+	}
+	if missing := len(numbers) - len(records); missing > 0 {
+		return nil, fmt.Errorf("upload %s: %d of its records are missing", u.id(), missing)
+	}
+	return records, nil
 }

@@ -13,53 +13,79 @@ import (
 const (
 	// maxBuffers is how many requests can hold a piece in memory at the same time. The others wait.
 	maxBuffers = 4
-	// slowChunk is how long a request waits for the next 512 KiB of its body before it lets others have its buffer.
+	// slowChunk is how long a request waits for the next 512 KiB of its body before it lets others
+	// have its buffer.
 	slowChunk = 200 * time.Millisecond
 )
 
 // cutter cuts bodies into pieces. It is safe for concurrent use.
 type cutter struct {
-	buffers chan struct{} // a semaphore
-	slow    chan struct{} // another one: only one slow request at a time waits in line for a buffer
-	waiting atomic.Int64  // requests without a buffer
+	buffers chan struct{} // a semaphore with one permit for each buffer
+	slow    chan struct{} // a semaphore: only one slow request at a time waits for a buffer
+	waiting atomic.Int64  // number of requests that wait for a buffer
 }
 
-// cut reads a body and calls store for each piece, which has objects.MaxPiece bytes of capacity. If the body breaks
-// off, cut stores what has arrived and returns the error.
+func newCutter() *cutter {
+	return &cutter{
+		buffers: make(chan struct{}, maxBuffers),
+		slow:    make(chan struct{}, 1),
+	}
+}
+
+// cut reads a body and calls store for each piece, which has objects.MaxPiece bytes of capacity. If
+// the body breaks off, cut stores what has arrived and returns the error.
 //
-// Only the last piece is short, unless the client is slow while other requests wait for a buffer. A request takes a
-// buffer only when it has a chunk to put there, so slow clients rarely hold one.
+// Only the last piece is short, unless the client is slow while other requests wait for a buffer. A
+// request takes a buffer only when it has a chunk to put there, so slow clients rarely hold one.
 func (c *cutter) cut(body io.Reader, store func(piece []byte) error) error {
 	var piece []byte // nil while the request has no buffer
-	var failed, ended error
+	var storeErr error
 	flush := func() {
-		if piece != nil {
-			failed, piece = store(piece), nil
-			<-c.buffers
+		if piece == nil {
+			return
 		}
+		storeErr = store(piece)
+		c.releaseBuffer()
+		piece = nil
 	}
-	for n, chunk := 0, make([]byte, rs.StripeSize); failed == nil && ended == nil; {
+
+	chunk := make([]byte, rs.StripeSize)
+	for {
 		began := time.Now()
-		if n, ended = c.readChunk(body, chunk, flush); n > 0 && failed == nil {
+		n, readErr := c.readChunk(body, chunk, flush) // may call flush, which sets storeErr
+		isSlow := time.Since(began) > slowChunk
+
+		if n > 0 && storeErr == nil {
 			if piece == nil {
-				piece = c.takeBuffer(time.Since(began) > slowChunk)
+				piece = c.takeBuffer(isSlow)
 			}
 			piece = append(piece, chunk[:n]...)
 		}
-		if len(piece) == objects.MaxPiece || ended != nil {
+		if len(piece) == objects.MaxPiece || readErr != nil {
 			flush()
 		}
+
+		atEnd := errors.Is(readErr, io.EOF) || errors.Is(readErr, io.ErrUnexpectedEOF)
+		if atEnd {
+			return storeErr
+		}
+		if storeErr != nil || readErr != nil {
+			return errors.Join(storeErr, readErr)
+		}
 	}
-	if errors.Is(ended, io.EOF) || errors.Is(ended, io.ErrUnexpectedEOF) {
-		return failed
-	}
-	return errors.Join(failed, ended)
 }
 
-// readChunk reads like io.ReadFull. It calls giveWay if that takes long and others wait.
-func (c *cutter) readChunk(body io.Reader, chunk []byte, giveWay func()) (n int, err error) {
+// readChunk reads like io.ReadFull. It calls giveWay if that takes long while other requests wait
+// for a buffer.
+func (c *cutter) readChunk(body io.Reader, chunk []byte, giveWay func()) (int, error) {
+	var n int
+	var err error
 	done := make(chan struct{})
-	go func() { n, err = io.ReadFull(body, chunk); close(done) }()
+	go func() {
+		n, err = io.ReadFull(body, chunk)
+		close(done)
+	}()
+
 	for {
 		select {
 		case <-done:
@@ -72,13 +98,22 @@ func (c *cutter) readChunk(body io.Reader, chunk []byte, giveWay func()) (n int,
 	}
 }
 
+// takeBuffer waits for an empty buffer. Slow requests first queue among themselves, so a fast
+// request finds at most one of them ahead of it.
 func (c *cutter) takeBuffer(isSlow bool) []byte {
 	c.waiting.Add(1)
 	defer c.waiting.Add(-1)
+
 	if isSlow {
 		c.slow <- struct{}{}
 		defer func() { <-c.slow }()
 	}
+
 	c.buffers <- struct{}{}
 	return make([]byte, 0, objects.MaxPiece)
+}
+
+// releaseBuffer lets the next request take a buffer.
+func (c *cutter) releaseBuffer() {
+	<-c.buffers
 }

@@ -28,7 +28,7 @@ func hopeless(t *testing.T, size int64) *upload {
 	require.NoError(t, err)
 	monitor, s := heartbeat.NewMonitor(client), newService()
 	s.blobs = objects.NewBlobs(locate.NewLocator(client, monitor.Live, nil, stats.Locates(), log), monitor, nil, nil)
-	s.metadata, err = es.New(es.Config{URL: "127.0.0.1:1", Index: "none"}, stats, log) // refuses connections
+	s.esClient, err = es.New(es.Config{URL: "127.0.0.1:1", Index: "none"}, stats, log) // refuses connections
 	require.NoError(t, err)
 	first := es.Record{Object: &es.Metadata{Size: size}}
 	return &upload{Service: s, first: first, last: first, sum: sha256.New()}

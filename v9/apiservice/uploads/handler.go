@@ -1,6 +1,6 @@
 // Package uploads implements resumable uploads. It supports the protocol tus 1.0.0
-// (https://tus.io/protocols/resumable-upload) with the extensions creation, creation-with-upload, expiration and
-// termination.
+// (https://tus.io/protocols/resumable-upload) with the extensions creation, creation-with-upload,
+// expiration and termination.
 //
 //	POST    /objects/NAME   starts an upload; Location in the response is /uploads/ID
 //	HEAD    /uploads/ID     returns the offset to resume from
@@ -8,12 +8,14 @@
 //	DELETE  /uploads/ID     ends the upload
 //	OPTIONS                 returns what is supported
 //
-// An upload is a list of pieces. The API service stores each piece like the body of a PUT, and then creates a numbered
-// document that records it. If two requests append at the same offset, only one can create the document with the next
-// number, and the other fails. API services need no other coordination: any of them can continue an upload.
+// An upload is a list of pieces. The API service stores each piece like the body of a PUT, and then
+// creates a numbered document that records it. If two requests append at the same offset, only one
+// can create the document with the next number, and the other fails. API services need no other
+// coordination: any of them can continue an upload.
 package uploads
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strconv"
@@ -28,37 +30,52 @@ import (
 )
 
 const (
+	// contentType marks a request whose body has bytes of the object.
 	contentType = "application/offset+octet-stream"
-	// patchTimeout is how long HEAD waits for a running PATCH. If the client of the PATCH is gone, the PATCH ends sooner.
+	// patchTimeout is how long HEAD waits for a running PATCH. If the client of the PATCH has
+	// disconnected, the PATCH ends sooner.
 	patchTimeout = 20 * time.Second
 )
 
 // Service handles uploads. It is safe for concurrent use.
 type Service struct {
 	blobs    *objects.Blobs
-	metadata *es.Client
-	leases   *leases.Client
-	age      time.Duration
-	patching sync.Map // by ID: a channel that is closed when the PATCH ends
+	esClient *es.Client
 	cutter   *cutter
+	maxIdle  time.Duration
+
+	leaseClient *leases.Client
+
+	runningPatches sync.Map // by upload ID: a channel that is closed when the PATCH ends
 }
 
-// New returns a Service. An upload expires if it receives nothing for age.
-func New(blobs *objects.Blobs, metadata *es.Client, leases *leases.Client, age time.Duration) *Service {
-	c := &cutter{buffers: make(chan struct{}, maxBuffers), slow: make(chan struct{}, 1)}
-	return &Service{blobs: blobs, metadata: metadata, leases: leases, age: age, cutter: c}
+// New returns a Service. An upload expires if it receives nothing for maxIdle.
+func New(blobs *objects.Blobs, esClient *es.Client, leaseClient *leases.Client, maxIdle time.Duration) *Service {
+	return &Service{
+		blobs:    blobs,
+		esClient: esClient,
+		cutter:   newCutter(),
+		maxIdle:  maxIdle,
+
+		leaseClient: leaseClient,
+	}
 }
 
 // Creation returns the methods of /objects/NAME that start uploads.
 func (s *Service) Creation() httpd.Methods {
-	return httpd.Methods{http.MethodPost: tus(s.create), http.MethodOptions: options}
+	return httpd.Methods{
+		http.MethodPost:    withTusVersion(s.create),
+		http.MethodOptions: options,
+	}
 }
 
 // Handler serves /uploads/ID.
 func (s *Service) Handler() http.Handler {
-	return overridden(httpd.Methods{
-		http.MethodHead: tus(s.head), http.MethodPatch: tus(s.patch),
-		http.MethodDelete: tus(s.delete), http.MethodOptions: options,
+	return withMethodOverride(httpd.Methods{
+		http.MethodHead:    withTusVersion(s.head),
+		http.MethodPatch:   withTusVersion(s.patch),
+		http.MethodDelete:  withTusVersion(s.delete),
+		http.MethodOptions: options,
 	})
 }
 
@@ -68,93 +85,125 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	u, err := s.begin(r.Context(), first)
+
+	upload, err := s.begin(r.Context(), first)
 	if err != nil {
 		return err
 	}
-	// The URL is relative, so that no header of the client or a proxy can make it point to another server.
-	w.Header().Set("Location", "/uploads/"+u.first.Upload)
+
+	// The URL is relative, so that no header of the client or a proxy can make it point to another
+	// server.
+	w.Header().Set("Location", "/uploads/"+upload.id())
+
 	if r.Header.Get("Content-Type") == contentType {
-		err = u.append(r.Context(), httpd.NewBody(w, r), r.ContentLength)
-	} else if u.size() == 0 {
-		err = u.finish(r.Context())
+		body := httpd.NewBody(w, r)
+		if err := upload.append(r.Context(), body, r.ContentLength); err != nil {
+			return err
+		}
+	} else if upload.size() == 0 { // no PATCH will follow
+		if err := upload.finish(r.Context()); err != nil {
+			return err
+		}
 	}
-	if err != nil {
-		return err
-	}
-	u.setHeaders(w)
+
+	upload.setHeaders(w)
 	w.WriteHeader(http.StatusCreated)
 	return nil
 }
 
+// setHeaders tells the client how far the upload is, when it expires, and which version it has
+// added.
 func (u *upload) setHeaders(w http.ResponseWriter) {
 	w.Header().Set("Upload-Offset", strconv.FormatInt(u.offset(), 10))
-	w.Header().Set("Upload-Expires", time.UnixMilli(u.last.Time).Add(u.age).UTC().Format(http.TimeFormat))
-	if u.last.Object != nil && u.last.Object.Version > 0 {
-		w.Header().Set("X-Object-Version", strconv.FormatInt(u.last.Object.Version, 10))
+
+	expires := time.UnixMilli(u.last.Time).Add(u.maxIdle)
+	w.Header().Set("Upload-Expires", expires.UTC().Format(http.TimeFormat))
+
+	version := u.last.Object
+	if version != nil && version.Version > 0 {
+		w.Header().Set("X-Object-Version", strconv.FormatInt(version.Version, 10))
 	}
 }
 
-// head first waits for a running PATCH of the same upload. A client usually asks for the offset because it has lost its
-// connection. The last bytes of its PATCH may not be stored yet.
+// head tells the client the offset to resume from.
 func (s *Service) head(w http.ResponseWriter, r *http.Request) error {
 	id, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
 		return err
 	}
-	if patch, running := s.patching.Load(id); running {
-		select {
-		case <-patch.(chan struct{}):
-		case <-time.After(patchTimeout):
-		case <-r.Context().Done():
-		}
-	}
-	u, err := s.find(r.Context(), id)
+
+	// A client usually asks because it has lost its connection. The last bytes of its PATCH may not
+	// be stored yet.
+	s.awaitPatch(r.Context(), id)
+
+	upload, err := s.find(r.Context(), id)
 	if err != nil {
 		return err
 	}
-	if u.offset() == u.size() { // an API service may have died before it added the version
-		if err := u.finish(r.Context()); err != nil {
+	if upload.offset() == upload.size() { // an API service may have died before it added the version
+		if err := upload.finish(r.Context()); err != nil {
 			return err
 		}
 	}
-	u.setHeaders(w)
+
+	upload.setHeaders(w)
 	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("Upload-Length", strconv.FormatInt(u.size(), 10))
-	if u.first.Metadata != "" {
-		w.Header().Set("Upload-Metadata", u.first.Metadata)
+	w.Header().Set("Upload-Length", strconv.FormatInt(upload.size(), 10))
+	if upload.first.Metadata != "" {
+		w.Header().Set("Upload-Metadata", upload.first.Metadata)
 	}
 	return nil
 }
 
+// awaitPatch waits up to patchTimeout for a PATCH of the upload, if this API service is running
+// one.
+func (s *Service) awaitPatch(ctx context.Context, id string) {
+	ended, isRunning := s.runningPatches.Load(id)
+	if !isRunning {
+		return
+	}
+
+	select {
+	case <-ended.(chan struct{}):
+	case <-time.After(patchTimeout):
+	case <-ctx.Done():
+	}
+}
+
+// patch appends the body to an upload, if the client has sent the right offset.
 func (s *Service) patch(w http.ResponseWriter, r *http.Request) error {
 	if r.Header.Get("Content-Type") != contentType {
 		return httpd.Errorf(http.StatusUnsupportedMediaType, "send Content-Type: %s", contentType)
 	}
-	offset, err := strconv.ParseUint(r.Header.Get("Upload-Offset"), 10, 63)
+	offset, err := parseByteCount(r.Header, "Upload-Offset")
 	if err != nil {
-		return httpd.Errorf(http.StatusBadRequest, "header Upload-Offset: %.40q is not a number of bytes",
-			r.Header.Get("Upload-Offset"))
+		return err
 	}
 	id, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
 		return err
 	}
+
+	// A HEAD of this upload waits until ended is closed.
 	ended := make(chan struct{})
-	s.patching.Store(id, ended)
+	s.runningPatches.Store(id, ended)
 	defer close(ended)
-	defer s.patching.CompareAndDelete(id, ended)
-	u, err := s.find(r.Context(), id)
+	defer s.runningPatches.CompareAndDelete(id, ended) // unless a later PATCH has replaced it
+
+	upload, err := s.find(r.Context(), id)
 	if err != nil {
 		return err
 	}
-	if int64(offset) != u.offset() {
-		return u.conflict(r.Context())
+	if offset != upload.offset() {
+		return upload.conflictError(r.Context())
 	}
-	if err := u.append(r.Context(), httpd.NewBody(w, r), r.ContentLength); err != nil {
+
+	body := httpd.NewBody(w, r)
+	if err := upload.append(r.Context(), body, r.ContentLength); err != nil {
 		return err
 	}
-	u.setHeaders(w)
+
+	upload.setHeaders(w)
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
@@ -165,17 +214,22 @@ func (s *Service) delete(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+
 	for {
-		u, err := s.find(r.Context(), id)
-		if err == nil {
-			err = u.add(r.Context(), es.Record{Ended: true})
+		upload, err := s.find(r.Context(), id)
+		if err != nil {
+			return err
 		}
+
+		err = upload.addRecord(r.Context(), es.Record{Ended: true})
 		if errors.Is(err, es.ErrExists) { // a PATCH was faster
 			continue
 		}
-		if err == nil {
-			w.WriteHeader(http.StatusNoContent)
+		if err != nil {
+			return err
 		}
-		return err
+
+		w.WriteHeader(http.StatusNoContent)
+		return nil
 	}
 }

@@ -1,7 +1,6 @@
 package uploads
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -21,33 +20,50 @@ import (
 	"gostore/common/httpd"
 )
 
-// upload is the state of an upload according to its records.
+// upload is the state of an upload according to its records. It lives for one request.
 type upload struct {
 	*Service
-	first, last es.Record
-	sum         stdhash.Hash // of the bytes received
+	first es.Record    // record 0, which describes the object
+	last  es.Record    // the newest record that this request has seen
+	sum   stdhash.Hash // SHA-256 of the bytes received so far
 }
 
 // begin starts an upload with a new ID. It refuses one that cannot fit.
 func (s *Service) begin(ctx context.Context, first es.Record) (*upload, error) {
-	if err := cmp.Or(checkLimit(0, first.Object.Size), s.blobs.CheckSpace(first.Object.Size)); err != nil {
+	if err := checkPieceLimit(0, first.Object.Size); err != nil {
 		return nil, err
 	}
+	if err := s.blobs.CheckSpace(first.Object.Size); err != nil {
+		return nil, err
+	}
+
 	var id [32]byte
 	_, _ = rand.Read(id[:]) // never fails
-	first.Upload, first.Time = hex.EncodeToString(id[:]), time.Now().UnixMilli()
-	return &upload{Service: s, first: first, last: first, sum: sha256.New()}, s.metadata.Uploads().BeginUpload(ctx, first)
+	first.Upload = hex.EncodeToString(id[:])
+	first.Time = time.Now().UnixMilli()
+
+	if err := s.esClient.Uploads().BeginUpload(ctx, first); err != nil {
+		return nil, err
+	}
+	return &upload{Service: s, first: first, last: first, sum: sha256.New()}, nil
 }
 
-// find returns the state of an upload that has neither ended nor expired.
+// find returns the state of an upload, or a 404 if it is unknown, has ended or has expired.
 func (s *Service) find(ctx context.Context, id string) (*upload, error) {
-	first, last, err := s.metadata.Uploads().FirstAndLast(ctx, id)
-	if errors.Is(err, es.ErrNotFound) || err == nil && (last.Ended || time.Since(time.UnixMilli(last.Time)) > s.age) {
-		return nil, httpd.Errorf(http.StatusNotFound, "there is no such upload: it may have expired or been ended")
+	first, last, err := s.esClient.Uploads().FirstAndLast(ctx, id)
+	if errors.Is(err, es.ErrNotFound) {
+		return nil, notFoundError()
 	}
 	if err != nil {
 		return nil, err
 	}
+
+	idle := time.Since(time.UnixMilli(last.Time))
+	if last.Ended || idle > s.maxIdle {
+		return nil, notFoundError()
+	}
+
+	// Continue the SHA-256 from the state that was saved with the last piece.
 	u := &upload{Service: s, first: first, last: last, sum: sha256.New()}
 	if last.Piece != nil {
 		if err := u.sum.(encoding.BinaryUnmarshaler).UnmarshalBinary(last.Sum); err != nil {
@@ -57,130 +73,177 @@ func (s *Service) find(ctx context.Context, id string) (*upload, error) {
 	return u, nil
 }
 
+func notFoundError() error {
+	return httpd.Errorf(http.StatusNotFound, "there is no such upload: it may have expired or been ended")
+}
+
+func (u *upload) id() string { return u.first.Upload }
+
+// size returns how many bytes the complete object has.
 func (u *upload) size() int64 { return u.first.Object.Size }
 
 // offset returns how many bytes have been stored.
 func (u *upload) offset() int64 {
-	switch {
-	case u.last.Piece != nil:
+	if u.last.Piece != nil {
 		return u.last.Offset + u.last.Blob.Size
-	case u.last.Number == 0:
+	}
+	if u.last.Number == 0 { // the upload has just begun
 		return 0
 	}
-	return u.size()
+	return u.size() // the last record is about the version, so all pieces are stored
 }
 
-// add creates the next record. It returns es.ErrExists if another request has created it since find.
-func (u *upload) add(ctx context.Context, r es.Record) error {
-	r.Upload, r.Number, r.Time = u.first.Upload, u.last.Number+1, time.Now().UnixMilli()
-	err := u.leases.AddRecord(ctx, r)
-	if err == nil {
-		u.last = r
-	}
-	return err
-}
+// addRecord creates the record after u.last. It returns es.ErrExists if another request was faster.
+func (u *upload) addRecord(ctx context.Context, record es.Record) error {
+	record.Upload = u.id()
+	record.Number = u.last.Number + 1
+	record.Time = time.Now().UnixMilli()
 
-// append stores the body, and adds the version once the object is complete. If the body breaks off, append keeps what
-// has arrived. length is the size of the body, or −1 if unknown.
-func (u *upload) append(ctx context.Context, body io.Reader, length int64) error {
-	rest := u.size() - u.offset()
-	if length > rest {
-		return httpd.Errorf(http.StatusBadRequest,
-			"the body has %d bytes, but only %d are missing: nothing was stored", length, rest)
-	}
-	err := u.cutter.cut(io.LimitReader(body, rest), func(piece []byte) error { return u.addPiece(ctx, piece) })
-	if err != nil || u.offset() < u.size() {
+	if err := u.leaseClient.AddRecord(ctx, record); err != nil {
 		return err
 	}
+	u.last = record
+	return nil
+}
+
+// append stores the body, and adds the version once the object is complete. If the body breaks off,
+// append stores what has arrived. length is the size of the body, or −1 if unknown.
+func (u *upload) append(ctx context.Context, body io.Reader, length int64) error {
+	missing := u.size() - u.offset()
+	if length > missing {
+		return httpd.Errorf(http.StatusBadRequest,
+			"the body has %d bytes, but only %d are missing: nothing was stored", length, missing)
+	}
+
+	err := u.cutter.cut(io.LimitReader(body, missing), func(piece []byte) error {
+		return u.addPiece(ctx, piece)
+	})
+	if err != nil {
+		return err
+	}
+	if u.offset() < u.size() {
+		return nil // the rest comes in a later request
+	}
+
 	if err := u.finish(ctx); err != nil {
 		return err
 	}
-	if n, _ := io.CopyN(io.Discard, body, 1); n > 0 {
+
+	// A body of unknown length may be too long. Only reading one more byte can tell.
+	extra, _ := io.CopyN(io.Discard, body, 1)
+	if extra > 0 {
 		return httpd.Errorf(http.StatusBadRequest,
-			"the body has more than the %d bytes that were missing: the rest was ignored", rest)
+			"the body has more than the %d bytes that were missing: the rest was ignored", missing)
 	}
 	return nil
 }
 
-// addPiece stores the next piece, and only then records it. So an offset that a client has seen is durable.
+// addPiece stores the next piece, and only then records it. So an offset that a client has seen is
+// durable.
 func (u *upload) addPiece(ctx context.Context, piece []byte) error {
 	u.sum.Write(piece) // never fails
 	next := es.Piece{Offset: u.offset(), Before: u.last.Number, Count: 1}
 	next.Sum, _ = u.sum.(encoding.BinaryMarshaler).MarshalBinary() // never fails for SHA-256
 	if u.last.Piece != nil {
-		next.Count += u.last.Count
+		next.Count = u.last.Count + 1
 	}
-	piece = u.absorb(ctx, piece, &next)
+
+	piece = u.mergeShortPieces(ctx, piece, &next)
 	size := int64(len(piece))
-	if err := checkLimit(next.Count, u.size()-next.Offset-size); err != nil {
+	missing := u.size() - next.Offset - size
+	if err := checkPieceLimit(next.Count, missing); err != nil {
 		return err
 	}
-	stored, err := u.blobs.Put(ctx, piece)
+
+	blobHash, err := u.blobs.Put(ctx, piece)
 	if err != nil {
 		return err
 	}
-	err = u.add(ctx, es.Record{Blob: es.Blob{Hash: stored, Size: size}, Piece: &next})
+
+	blob := es.Blob{Hash: blobHash, Size: size}
+	err = u.addRecord(ctx, es.Record{Blob: blob, Piece: &next})
 	if errors.Is(err, es.ErrExists) {
-		return u.conflict(ctx)
+		return u.conflictError(ctx)
 	}
 	return err
 }
 
-// checkLimit returns a 413 if the rest of an object, in bytes, cannot fit after so many pieces.
-func checkLimit(pieces int, rest int64) error {
-	if rest <= int64(objects.MaxPieces-pieces)*objects.MaxPiece {
+// checkPieceLimit returns a 413 if an object has too few pieces left for its missing bytes.
+func checkPieceLimit(usedPieces int, missingBytes int64) error {
+	piecesLeft := int64(objects.MaxPieces - usedPieces)
+	if missingBytes <= piecesLeft*objects.MaxPiece {
 		return nil
 	}
-	return httpd.Errorf(http.StatusRequestEntityTooLarge, "an object has at most %d pieces of 8 MiB, which is 256 GiB, "+
-		"but %d bytes would be left after %d pieces: short or slow requests make shorter pieces",
-		objects.MaxPieces, rest, pieces)
+
+	return httpd.Errorf(http.StatusRequestEntityTooLarge,
+		"an object has at most %d pieces of 8 MiB, which is 256 GiB, "+
+			"but %d bytes would be left after %d pieces: short or slow requests make shorter pieces",
+		objects.MaxPieces, missingBytes, usedPieces)
 }
 
-// conflict returns the error for a client that appends at the wrong offset.
-func (u *upload) conflict(ctx context.Context) error {
-	now, err := u.find(ctx, u.first.Upload)
+// conflictError returns a 409 with the current offset, for a client that appends at another one.
+func (u *upload) conflictError(ctx context.Context) error {
+	current, err := u.find(ctx, u.id())
 	if err != nil {
 		return err
 	}
-	answer := httpd.Errorf(http.StatusConflict, "the upload has %d bytes: continue from there", now.offset())
-	answer.Header = http.Header{"Upload-Offset": {strconv.FormatInt(now.offset(), 10)}}
-	return answer
+	offset := current.offset()
+
+	conflict := httpd.Errorf(http.StatusConflict, "the upload has %d bytes: continue from there", offset)
+	conflict.Header = http.Header{"Upload-Offset": {strconv.FormatInt(offset, 10)}}
+	return conflict
 }
 
-// absorb merges earlier pieces into the new one, and returns the result. It continues while the previous piece is less
-// than twice as long as the new one, and both fit into its capacity. So few short pieces remain, and no byte is written
-// more than about 20 times, however short the requests are. The last piece absorbs everything that fits, so a small
-// object is stored in one piece, as after a PUT.
-func (u *upload) absorb(ctx context.Context, piece []byte, next *es.Piece) []byte {
+// mergeShortPieces puts earlier pieces in front of the new one, within the capacity of its buffer.
+// It returns the merged piece, and updates next to describe it. An error only ends the merging.
+//
+// It continues while the previous piece is less than twice as long as the new one. So few short
+// pieces remain, and no byte is written more than about 20 times, however short the requests are.
+// The last piece takes everything that fits, so a small object is stored in one piece, as after a
+// PUT.
+func (u *upload) mergeShortPieces(ctx context.Context, piece []byte, next *es.Piece) []byte {
 	isLast := next.Offset+int64(len(piece)) == u.size()
-	for before := u.last; before.Piece != nil; {
-		n := int(before.Blob.Size)
-		if n+len(piece) > cap(piece) || n >= 2*len(piece) && !isLast {
+
+	previous := u.last
+	for previous.Piece != nil {
+		previousSize := int(previous.Blob.Size)
+		if previousSize+len(piece) > cap(piece) {
 			break
 		}
-		both := piece[:n+len(piece)]
-		copy(both[n:], piece)
-		if u.read(ctx, before.Blob, both[:n]) != nil {
-			copy(piece, both[n:])
-			break // the earlier piece stays separate
+		if previousSize >= 2*len(piece) && !isLast {
+			break
 		}
-		piece, next.Offset, next.Before, next.Count = both, before.Offset, before.Before, before.Count
-		records, err := u.metadata.Uploads().Records(ctx, u.first.Upload, before.Before)
+
+		// merged and piece share one buffer. Move the new bytes back, to make space at its start.
+		merged := piece[:previousSize+len(piece)]
+		copy(merged[previousSize:], piece)
+		if err := u.readPiece(ctx, previous.Blob, merged[:previousSize]); err != nil {
+			copy(piece, merged[previousSize:]) // undo the move: the pieces stay separate
+			break
+		}
+
+		piece = merged
+		next.Offset = previous.Offset
+		next.Before = previous.Before
+		next.Count = previous.Count
+
+		records, err := u.esClient.Uploads().Records(ctx, u.id(), previous.Before)
 		if err != nil || len(records) == 0 {
 			break
 		}
-		before = records[0]
+		previous = records[0]
 	}
 	return piece
 }
 
-// read reads a whole piece into buffer.
-func (u *upload) read(ctx context.Context, p es.Blob, buffer []byte) error {
-	content, err := u.blobs.Open(ctx, rs.NewBlob(p.Size, p.Hash), 0, p.Size)
+// readPiece reads a whole stored piece into buffer.
+func (u *upload) readPiece(ctx context.Context, blob es.Blob, buffer []byte) error {
+	content, err := u.blobs.Open(ctx, rs.NewBlob(blob.Size, blob.Hash), 0, blob.Size)
 	if err != nil {
 		return err
 	}
 	defer content.Close() // never fails
+
 	_, err = io.ReadFull(content, buffer)
 	return err
 }
