@@ -79,7 +79,7 @@ labs:
 
   - title: {en: gone for good, zh: 不会再回来了}
     minutes: 15
-    write: {apiservice/members: [Members.gone]}
+    write: {apiservice/members: [Members.departures]}
     read:
       - file: apiservice/members/members.go
         names: [Members, Members.Map]
@@ -103,9 +103,9 @@ labs:
         - TestNewDiskReplacesOld
     wrong:
       - name: half of the members are enough
-        replace: ["up > len(down)", "up >= len(down)"]
+        replace: ["numUp > len(down)", "numUp >= len(down)"]
       - name: a member leaves although fewer than six are up
-        replace: ["up >= rs.Shards", "up >= rs.DataShards"]
+        replace: ["numUp >= rs.Shards", "numUp >= rs.DataShards"]
       - name: an earlier outage counts
         replace: ["m.downSince = downSince", "if len(down) > 0 { m.downSince = downSince }"]
       - name: those that have left count as up

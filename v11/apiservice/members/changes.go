@@ -11,70 +11,115 @@ import (
 	"gostore/chapter11/rs"
 )
 
-// update returns the changes in the map, followed by those that the heartbeats call for.
-func (m *Members) update(ctx context.Context, heard []string) []placement.Change {
-	beats := map[string]heartbeat.Beat{} // by ID, which is "" for our data services of an earlier chapter
-	for _, address := range heard {
-		// A disk that has just moved is still alive at its old address too.
-		if b := m.Last(address); (b.ID != "" || b.IsOurs) && b.Heard.After(beats[b.ID].Heard) {
-			beats[b.ID] = b
-		}
-	}
+// updatedChanges returns the changes in the map, followed by those that the heartbeats call for. It
+// invites the data services that may join. heard has the addresses that send heartbeats.
+func (m *Members) updatedChanges(ctx context.Context, heard []string) []placement.Change {
+	beats := m.beatsByID(heard)
+
+	// A disk that has moved needs no new change, because homes do not depend on addresses.
 	changes := slices.Clone(m.Map().Changes)
-	for i, c := range changes {
-		if b, isUp := beats[c.ID]; isUp {
-			changes[i].Address = b.Address // homes do not depend on it
+	for i, change := range changes {
+		if beat, isUp := beats[change.ID]; isUp {
+			changes[i].Address = beat.Address
 		}
 	}
+
 	var down []placement.Change
 	for _, member := range m.Map().Members() {
-		switch b, isUp := beats[member.ID]; {
-		case !isUp:
+		beat, isUp := beats[member.ID]
+		if !isUp {
 			down = append(down, member)
-		case b.Differs(member):
-			changes = append(changes, b.Change)
+		} else if beat.Differs(member) { // in its weight or its failure domain
+			changes = append(changes, beat.Change)
 		}
 	}
-	joins := m.invited(ctx, m.admitted(beats, down))
-	return slices.Concat(changes, m.gone(down, joins), joins)
+
+	admitted := m.admitted(beats, down)
+	joins := m.inviteAll(ctx, admitted)
+	departures := m.departures(down, joins)
+	return slices.Concat(changes, departures, joins)
 }
 
-// invited returns the new data services that have agreed to join. If two stores share a broker, both hear a new data
-// service. It belongs to the first one that invites it, and refuses the other.
-func (m *Members) invited(ctx context.Context, admitted []placement.Change) (joins []placement.Change) {
-	var mu sync.Mutex
-	var inviting sync.WaitGroup
-	for _, c := range admitted {
-		inviting.Go(func() {
-			if id, err := m.invite(ctx, c.Address); err == nil && id == c.ID {
-				mu.Lock()
-				defer mu.Unlock()
-				joins = append(joins, c)
+// beatsByID returns the newest heartbeat of each disk at these addresses. Our data services of an
+// earlier chapter all have the ID "".
+func (m *Members) beatsByID(addresses []string) map[string]heartbeat.Beat {
+	beats := map[string]heartbeat.Beat{}
+	for _, address := range addresses {
+		beat := m.Last(address)
+		if beat.ID == "" && !beat.IsOurs {
+			continue
+		}
+
+		// A disk that has just moved still seems alive at its old address too.
+		if beat.Heard.After(beats[beat.ID].Heard) {
+			beats[beat.ID] = beat
+		}
+	}
+	return beats
+}
+
+// inviteAll invites data services concurrently, and returns those that have agreed to join. If two
+// stores share a broker, both hear a new data service. It belongs to the first one that invites it,
+// and refuses the other.
+func (m *Members) inviteAll(ctx context.Context, candidates []placement.Change) []placement.Change {
+	var mu sync.Mutex // protects joins
+	var joins []placement.Change
+
+	var invitations sync.WaitGroup
+	for _, candidate := range candidates {
+		invitations.Go(func() {
+			id, err := m.invite(ctx, candidate.Address)
+			if err != nil || id != candidate.ID {
+				return
 			}
+
+			mu.Lock()
+			defer mu.Unlock()
+			joins = append(joins, candidate)
 		})
 	}
-	inviting.Wait()
+	invitations.Wait()
+
 	return joins
 }
 
-// gone returns a change for each member in down that will not come back: a new disk joins at its address, or it has
-// been down for DeadAge. That needs at least six members up, and more than half, or the network has probably failed.
-// gone records in m.downSince when it first saw each member in down, and forgets those that are back.
-func (m *Members) gone(down, joins []placement.Change) (changes []placement.Change) {
-	up, downSince := len(m.Map().Members())-len(down), map[string]time.Time{}
-	mayDie := m.DeadAge > 0 && up >= rs.Shards && up > len(down)
-	for _, c := range down {
-		since, wasDown := m.downSince[c.ID]
+// departures returns a change with weight 0 for each member in down that will not come back: a new
+// disk joins at its address, or it has been down for DeadAge. DeadAge applies only if at least six
+// members are up, and more than half. Otherwise the network has probably failed.
+//
+// It records in m.downSince when it first saw each member in down, and forgets those that are back.
+func (m *Members) departures(down, joins []placement.Change) []placement.Change {
+	numUp := len(m.Map().Members()) - len(down)
+	enoughAreUp := numUp >= rs.Shards && numUp > len(down)
+	deadAgeApplies := m.DeadAge > 0 && enoughAreUp
+
+	var changes []placement.Change
+	downSince := map[string]time.Time{}
+	for _, member := range down {
+		since, wasDown := m.downSince[member.ID]
 		if !wasDown {
 			since = time.Now()
 		}
-		downSince[c.ID] = since
-		isReplaced := slices.ContainsFunc(joins, func(other placement.Change) bool { return other.Address == c.Address })
-		if isReplaced || mayDie && time.Since(since) >= m.DeadAge {
-			c.Weight = 0
-			changes = append(changes, c)
+		downSince[member.ID] = since
+
+		isReplaced := hasAddress(joins, member.Address)
+		isDead := deadAgeApplies && time.Since(since) >= m.DeadAge
+		if isReplaced || isDead {
+			member.Weight = 0
+			changes = append(changes, member)
 		}
 	}
+
 	m.downSince = downSince
 	return changes
+}
+
+// hasAddress reports whether one of the changes is about a data service at this address.
+func hasAddress(changes []placement.Change, address string) bool {
+	for _, change := range changes {
+		if change.Address == address {
+			return true
+		}
+	}
+	return false
 }

@@ -21,7 +21,7 @@ func withMembers(n int) (*Members, []placement.Change) {
 		all = append(all, placement.Change{ID: fmt.Sprint("disk", i), Address: fmt.Sprint("host:", i), Weight: 1})
 	}
 	m := New(&heartbeat.Monitor{}, nil, nil, nil)
-	m.use(all)
+	m.setMap(all)
 	m.DeadAge = time.Hour
 	return m, all
 }
@@ -31,12 +31,12 @@ func TestDeadAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, test := range []struct{ members, down, gone int }{{7, 1, 1}, {6, 1, 0}, {13, 6, 6}, {12, 6, 0}} {
 			m, all := withMembers(test.members)
-			require.Empty(t, m.gone(all[:test.down], nil),
-				"a member leaves when it is first seen down: gone has to note that time in downSince")
+			require.Empty(t, m.departures(all[:test.down], nil),
+				"a member leaves when it is first seen down: departures has to note that time in downSince")
 			time.Sleep(time.Hour - time.Second)
-			require.Empty(t, m.gone(all[:test.down], nil), "a member leaves before DeadAge")
+			require.Empty(t, m.departures(all[:test.down], nil), "a member leaves before DeadAge")
 			time.Sleep(time.Second)
-			gone := m.gone(all[:test.down], nil)
+			gone := m.departures(all[:test.down], nil)
 			require.Len(t, gone, test.gone, "%d of %d members are down, and %d leave instead of %d: six have to be up, and more than half",
 				test.down, test.members, len(gone), test.gone)
 			require.Len(t, placement.NewMap(append(all, gone...)).Members(), test.members-test.gone,
@@ -50,13 +50,13 @@ func TestDeadAge(t *testing.T) {
 func TestDownTimeStartsAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, all := withMembers(7)
-		m.gone(all[:1], nil)
-		m.gone(nil, nil)
+		m.departures(all[:1], nil)
+		m.departures(nil, nil)
 		time.Sleep(time.Hour)
-		require.Empty(t, m.gone(all[:1], nil), "a member leaves because of an earlier outage")
+		require.Empty(t, m.departures(all[:1], nil), "a member leaves because of an earlier outage")
 		m.DeadAge = 0
 		time.Sleep(time.Hour)
-		require.Empty(t, m.gone(all[:1], nil), "a member leaves although DeadAge is 0")
+		require.Empty(t, m.departures(all[:1], nil), "a member leaves although DeadAge is 0")
 	})
 }
 
@@ -64,16 +64,16 @@ func TestDownTimeStartsAgain(t *testing.T) {
 func TestEachHasItsOwnDownTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, all := withMembers(9)
-		m.gone(all[:5], nil)
+		m.departures(all[:5], nil)
 		time.Sleep(time.Hour / 2)
-		m.gone([]placement.Change{all[0], all[5]}, nil)
+		m.departures([]placement.Change{all[0], all[5]}, nil)
 		time.Sleep(time.Hour / 2)
 		down := []placement.Change{all[0], all[1], all[5]}
-		require.Equal(t, left(all[0]), m.gone(down, nil), "only the member that has been down for the whole hour must leave")
-		require.Equal(t, left(all[0]), m.gone(down, nil), "gone forgets a member that is still down: saving the map may fail")
-		require.Equal(t, []placement.Change{all[0], all[1], all[5]}, down, "gone changes the caller's list down")
+		require.Equal(t, left(all[0]), m.departures(down, nil), "only the member that has been down for the whole hour must leave")
+		require.Equal(t, left(all[0]), m.departures(down, nil), "departures forgets a member that is still down: saving the map may fail")
+		require.Equal(t, []placement.Change{all[0], all[1], all[5]}, down, "departures changes the caller's list down")
 		require.Len(t, m.downSince, len(down), "downSince keeps members that are back")
-		require.Equal(t, left(all[0]), m.gone(down, []placement.Change{{ID: "new", Address: all[0].Address, Weight: 1}}),
+		require.Equal(t, left(all[0]), m.departures(down, []placement.Change{{ID: "new", Address: all[0].Address, Weight: 1}}),
 			"a member that is both dead and replaced must leave once")
 	})
 }
@@ -87,10 +87,10 @@ func left(c placement.Change) []placement.Change {
 func TestOnlyMembersCountAsUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, all := withMembers(7)
-		m.use(append(all, left(all[6])...))
-		m.gone(all[:1], nil)
+		m.setMap(append(all, left(all[6])...))
+		m.departures(all[:1], nil)
 		time.Sleep(time.Hour)
-		require.Empty(t, m.gone(all[:1], []placement.Change{{ID: "new", Address: "elsewhere", Weight: 1}}),
+		require.Empty(t, m.departures(all[:1], []placement.Change{{ID: "new", Address: "elsewhere", Weight: 1}}),
 			"a member leaves although only five of m.Map().Members() are up")
 	})
 }
@@ -103,7 +103,7 @@ func TestNewDiskReplacesOld(t *testing.T) {
 	m.mu.Lock() // as Sync does
 	defer m.mu.Unlock()
 	for _, m.DeadAge = range []time.Duration{time.Hour, 0} {
-		require.Equal(t, left(all[1]), m.gone(all[:2], joins),
+		require.Equal(t, left(all[1]), m.departures(all[:2], joins),
 			"a member in down must leave, with its own change, when a new disk joins at its address (DeadAge is %v)", m.DeadAge)
 	}
 }
@@ -121,7 +121,7 @@ func TestOnlyInvitedJoin(t *testing.T) {
 	for _, id := range []string{"ours", "theirs", "forged"} {
 		beats[id] = heartbeat.Beat{Change: placement.Change{ID: id, Address: id, Weight: 1}}
 	}
-	require.Equal(t, []placement.Change{beats["ours"].Change}, m.invited(t.Context(), m.admitted(beats, nil)))
+	require.Equal(t, []placement.Change{beats["ours"].Change}, m.inviteAll(t.Context(), m.admitted(beats, nil)))
 }
 
 // TestAdmitted checks which of several new disks a store invites. In their IDs, "ours" means that they name the store.
@@ -144,7 +144,7 @@ func TestAdmitted(t *testing.T) {
 		for _, c := range all[:test.left] {
 			all = append(all, placement.Change{ID: c.ID, Address: c.Address})
 		}
-		m.use(all)
+		m.setMap(all)
 		beats := map[string]heartbeat.Beat{}
 		for id := range strings.FieldsSeq(test.heard) {
 			beats[id] = heartbeat.Beat{

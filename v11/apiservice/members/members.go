@@ -1,6 +1,7 @@
-// Package members gives all processes of a store the same map of its data services. The map is a document in
-// Elasticsearch. Every API service and maintenance program reads it every two seconds, and adds what the heartbeats
-// say. An old map costs time, but loses nothing: a shard that is not at home is found by asking everybody.
+// Package members gives all processes of a store the same map of its data services. The map is a
+// document in Elasticsearch. Every API service and maintenance program reads it every two seconds,
+// and adds what the heartbeats say. An old map costs time, but loses nothing: a shard that is not
+// at home is found by asking all data services.
 package members
 
 import (
@@ -21,33 +22,42 @@ import (
 )
 
 const (
-	interval = 2 * time.Second
-	// retry is the pause after a conflict, and while the data services are not known.
-	retry = 50 * time.Millisecond
+	syncInterval = 2 * time.Second
+	// retryPause is the pause after a conflict, and while the data services are not known.
+	retryPause = 50 * time.Millisecond
 )
 
-var errUnheard = errors.New("the heartbeats are not known")
+var errNoHeartbeats = errors.New("the heartbeats are not known")
 
-// Members knows which data services belong to the store, and which of them are alive. It is safe for concurrent use.
+// Members knows which data services belong to the store, and which of them are alive. It is safe
+// for concurrent use.
 type Members struct {
 	*heartbeat.Monitor
-	// DeadAge is how long a member may be down before it counts as having left; 0: forever. Set it before Run.
+
+	// DeadAge is how long a member may be down before it counts as having left. 0 means forever. Set
+	// it before Run.
 	DeadAge time.Duration
 
 	invite  func(ctx context.Context, address string) (id string, err error)
 	log     *slog.Logger
 	current atomic.Pointer[placement.Map]
 
-	mu        sync.Mutex // held by Sync
-	document  *es.Document
-	downSince map[string]time.Time // by ID
-	logged    []string             // see logWaiting
+	mu            sync.Mutex // held by Sync
+	document      *es.Document
+	downSince     map[string]time.Time // by ID
+	loggedWaiting []string             // addresses of the waiting disks, so that they are logged once
 }
 
-// New returns members with an empty map. invite binds a data service to this store and returns its ID.
-func New(dataServices *heartbeat.Monitor, shared *es.Document, invite func(context.Context, string) (string, error),
-	log *slog.Logger) *Members {
-	m := &Members{Monitor: dataServices, document: shared, invite: invite, log: log}
+// savedMap is the content of the document.
+type savedMap struct {
+	Changes []placement.Change `json:"changes"`
+}
+
+// New returns members with an empty map. document is where all processes store the map. invite
+// binds a data service to this store and returns its ID.
+func New(dataServices *heartbeat.Monitor, document *es.Document,
+	invite func(ctx context.Context, address string) (id string, err error), log *slog.Logger) *Members {
+	m := &Members{Monitor: dataServices, document: document, invite: invite, log: log}
 	m.current.Store(placement.NewMap(nil))
 	dataServices.IsMember = m.isMember
 	return m
@@ -56,26 +66,43 @@ func New(dataServices *heartbeat.Monitor, shared *es.Document, invite func(conte
 // Map returns the map. The pointer changes only if the map does.
 func (m *Members) Map() *placement.Map { return m.current.Load() }
 
-// Homes returns the homes of a blob's shards, with "" for padding, free slots, and homes that are down.
-func (m *Members) Homes(b rs.Blob) (homes placement.Locations) {
-	for shard, home := range m.Map().Homes(hash.Hash(b.Hash())) {
-		if home.ID != "" && m.Last(home.Address).ID == home.ID && !b.IsPadding(shard) {
-			homes[shard] = home.Address
+// Homes returns the addresses at which the map wants a blob's shards. A shard has "" if it is only
+// padding, has no home, or its home is down.
+func (m *Members) Homes(blob rs.Blob) placement.Locations {
+	blobHash := hash.Hash(blob.Hash())
+
+	var locations placement.Locations
+	for shard, home := range m.Map().Homes(blobHash) {
+		if home.ID == "" || blob.IsPadding(shard) {
+			continue
+		}
+
+		isUp := m.Last(home.Address).ID == home.ID // the last heartbeat there came from this disk
+		if isUp {
+			locations[shard] = home.Address
 		}
 	}
-	return homes
+	return locations
 }
 
-// Order returns the data services with space for a shard of a blob. If there are fewer than n, it returns all live
-// ones.
-func (m *Members) Order(b rs.Blob, n int) (placement.Order, error) {
-	candidates, err := m.Choose(b.MaxShardSize(), n)
-	able := make([]placement.Change, len(candidates))
-	for i, address := range candidates {
-		able[i] = m.Last(address).Change
-		able[i].Domain = m.Map().Member(able[i].ID).Domain // homes know a new domain only once the map does
+// Order returns the data services with space for a shard of a blob, in the order to try them. If
+// there are fewer than needed, it returns all live ones.
+func (m *Members) Order(blob rs.Blob, needed int) (placement.Order, error) {
+	addresses, err := m.Choose(blob.MaxShardSize(), needed)
+	if err != nil {
+		return placement.Order{}, err
 	}
-	return placement.NewOrder(hash.Hash(b.Hash()), m.Homes(b), able), err
+
+	candidates := make([]placement.Change, len(addresses))
+	for i, address := range addresses {
+		// The heartbeat may name a new failure domain. Use the one in the map, as the homes do.
+		candidate := m.Last(address).Change
+		candidate.Domain = m.Map().Member(candidate.ID).Domain
+		candidates[i] = candidate
+	}
+
+	blobHash := hash.Hash(blob.Hash())
+	return placement.NewOrder(blobHash, m.Homes(blob), candidates), nil
 }
 
 // CheckMap returns an error while the map is empty.
@@ -89,12 +116,14 @@ func (m *Members) CheckMap() error {
 // Run keeps the map up to date until ctx is done.
 func (m *Members) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		pause := interval
-		if err := m.Sync(ctx); errors.Is(err, es.ErrConflict) || errors.Is(err, errUnheard) {
-			pause = retry
+		pause := syncInterval
+		err := m.Sync(ctx)
+		if errors.Is(err, es.ErrConflict) || errors.Is(err, errNoHeartbeats) {
+			pause = retryPause
 		} else if err != nil && ctx.Err() == nil {
 			m.log.Warn("cannot update the map of the data services", "error", err)
 		}
+
 		select {
 		case <-ctx.Done():
 		case <-time.After(pause):
@@ -102,41 +131,54 @@ func (m *Members) Run(ctx context.Context) {
 	}
 }
 
-// Sync reads the map, and adds what the heartbeats say. It returns es.ErrConflict if another process was faster.
+// Sync reads the map, and adds what the heartbeats say. It returns es.ErrConflict if another
+// process was faster.
 func (m *Members) Sync(ctx context.Context) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.Ready() != nil {
+
+	if err := m.Ready(); err != nil {
 		m.downSince = nil // no member can be heard, so none is known to be down
 	}
 	heard, err := m.Heard()
 	if err != nil || len(heard) == 0 {
-		return errUnheard
+		return errNoHeartbeats
 	}
-	var saved struct {
-		Changes []placement.Change `json:"changes"`
-	}
+
+	var saved savedMap
 	if err := m.document.Load(ctx, &saved); err != nil {
 		return err
 	}
-	if len(saved.Changes) >= len(m.Map().Changes) { // otherwise an old snapshot was restored, and ours is newer
-		m.use(saved.Changes)
+
+	// If the saved map is shorter, an old snapshot was restored, and ours is newer.
+	if len(saved.Changes) >= len(m.Map().Changes) {
+		m.setMap(saved.Changes)
 	}
-	changes := m.update(ctx, heard)
+
+	changes := m.updatedChanges(ctx, heard)
 	if !slices.Equal(changes, saved.Changes) {
-		if err := m.document.Save(ctx, map[string]any{"changes": changes}); err != nil {
+		if err := m.document.Save(ctx, savedMap{Changes: changes}); err != nil {
 			return err
 		}
-		for _, c := range changes[len(m.Map().Changes):] {
-			m.log.Info("the map has changed", "address", c.Address, "id", c.ID, "weight", c.Weight, "domain", c.Domain)
-		}
-		m.use(changes)
+		m.logNewChanges(changes)
+		m.setMap(changes)
 	}
+
 	m.logWaiting(ctx)
 	return nil
 }
 
-func (m *Members) use(changes []placement.Change) {
+// logNewChanges logs the changes that the current map does not have yet.
+func (m *Members) logNewChanges(changes []placement.Change) {
+	numKnown := len(m.Map().Changes)
+	for _, change := range changes[numKnown:] {
+		m.log.Info("the map has changed",
+			"address", change.Address, "id", change.ID, "weight", change.Weight, "domain", change.Domain)
+	}
+}
+
+// setMap replaces the current map by one with these changes, unless it has them already.
+func (m *Members) setMap(changes []placement.Change) {
 	if !slices.Equal(changes, m.Map().Changes) {
 		m.current.Store(placement.NewMap(changes))
 	}

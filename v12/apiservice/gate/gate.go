@@ -1,9 +1,8 @@
-// Package gate refuses all requests while the index is lost or outdated. An empty index would say that no object
-// exists, and an old one that a private bucket is public.
+// Package gate refuses all requests while the index is lost or outdated. An empty index would say
+// that no object exists, and an old one that a private bucket is public.
 package gate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -15,46 +14,67 @@ import (
 	"gostore/common/httpd"
 )
 
-// Gate admits or refuses requests. An open gate costs a request nothing. It is safe for concurrent use.
+// Gate admits or refuses requests. An open gate costs a request nothing. It is safe for concurrent
+// use.
 type Gate struct {
-	metadata     *es.Client
+	esClient     *es.Client
 	dataServices *members.Members
 	isOpen       atomic.Bool
-	store        atomic.Value // its identity at the last check
+	storeID      atomic.Value // a string: the ID that the index had at the last check
 }
 
 // New returns a closed gate. It opens at the first check that succeeds.
-func New(metadata *es.Client, dataServices *members.Members) *Gate {
-	return &Gate{metadata: metadata, dataServices: dataServices}
+func New(esClient *es.Client, dataServices *members.Members) *Gate {
+	return &Gate{esClient: esClient, dataServices: dataServices}
 }
 
-// Admit returns an error for the client if the gate is closed.
+// Admit returns an error for the client if the gate is closed, and another check does not open it.
 func (g *Gate) Admit(ctx context.Context) error {
 	if g.isOpen.Load() {
 		return nil
 	}
-	return g.check(ctx)
+	return g.openOrClose(ctx)
 }
 
-// check opens the gate once data services have confirmed the index, and closes it if the index is known to be wrong.
-func (g *Gate) check(ctx context.Context) error {
-	err := g.metadata.Ready(ctx)
-	if err == nil {
-		if store, _ := g.metadata.Store(ctx); g.store.Swap(store) != store {
-			g.isOpen.Store(false) // all data services may be down, so that none can object
+// openOrClose opens the gate once data services have confirmed the index, and closes it if the
+// index is known to be wrong. Other errors, such as a server that is down, do not close it.
+func (g *Gate) openOrClose(ctx context.Context) error {
+	if err := g.checkIndex(ctx); err != nil {
+		if errors.Is(err, es.ErrLost) || errors.Is(err, es.ErrOutdated) {
+			g.isOpen.Store(false)
 		}
-		err = cmp.Or(g.dataServices.CheckStore(ctx), g.dataServices.Ready())
+		return err
 	}
-	if err == nil || errors.Is(err, es.ErrLost) || errors.Is(err, es.ErrOutdated) {
-		g.isOpen.Store(err == nil)
+
+	g.isOpen.Store(true)
+	return nil
+}
+
+// checkIndex returns nil if the index is usable, and the data services belong to the same store. It
+// closes the gate if the index has another ID than at the last check.
+func (g *Gate) checkIndex(ctx context.Context) error {
+	if err := g.esClient.Ready(ctx); err != nil {
+		return err
 	}
-	return err
+
+	// Do not wait for the data services to object to a new ID: all of them may be down.
+	storeID, _ := g.esClient.Store(ctx)
+	previousID := g.storeID.Swap(storeID)
+	if previousID != storeID {
+		g.isOpen.Store(false)
+	}
+
+	if err := g.dataServices.CheckStore(ctx); err != nil {
+		return err
+	}
+	return g.dataServices.Ready()
 }
 
 // Watch checks the index every second, until ctx is done.
 func (g *Gate) Watch(ctx context.Context) {
 	for ctx.Err() == nil {
-		_ = g.check(ctx) // requests report the error
+		_ = g.openOrClose(ctx) // requests report the error
+
 		select {
 		case <-ctx.Done():
 		case <-time.After(time.Second):
@@ -64,5 +84,7 @@ func (g *Gate) Watch(ctx context.Context) {
 
 // Handler passes the requests that the gate admits to next.
 func (g *Gate) Handler(next http.Handler) http.Handler {
-	return httpd.Checked(next, func(r *http.Request) error { return g.Admit(r.Context()) })
+	return httpd.Checked(next, func(r *http.Request) error {
+		return g.Admit(r.Context())
+	})
 }

@@ -3,7 +3,6 @@ package members
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 
 	"gostore/chapter12/apiservice/heartbeat"
@@ -11,41 +10,72 @@ import (
 	"gostore/chapter12/rs"
 )
 
-// An empty disk may be meant for another store on the same broker. If we moved shards there, they would be deleted with
-// that store. So only a new store takes empty disks unasked, until it has six members. Others wait, and are not Live.
-
-// admitted returns the data services that may join: those that name this store, those at the address of a member in
-// down, and as many others as a new store lacks. All processes prefer the lowest addresses, so they invite the same.
+// admitted returns the data services that may join: those that name this store, those at the
+// address of a member in down, and as many other empty disks as a new store needs. beats has the
+// newest heartbeat of each ID.
+//
+// An empty disk may be meant for another store on the same broker. If we moved shards there, they
+// would be deleted with that store. So only a new store takes empty disks unasked, until it has six
+// members. Other empty disks wait, and do not count as live.
 func (m *Members) admitted(beats map[string]heartbeat.Beat, down []placement.Change) []placement.Change {
-	byAddress := func(a, b heartbeat.Beat) int { return cmp.Compare(a.Address, b.Address) }
+	// All processes prefer the lowest addresses, so they invite the same disks.
 	var wanted, others []placement.Change
-	for _, b := range slices.SortedFunc(maps.Values(beats), byAddress) {
-		switch {
-		case b.Weight == 0 || m.isMember(b.ID):
-		case b.IsOurs || slices.ContainsFunc(down, func(c placement.Change) bool { return c.Address == b.Address }):
-			wanted = append(wanted, b.Change)
-		default:
-			others = append(others, b.Change)
+	for _, beat := range sortedByAddress(beats) {
+		if beat.Weight == 0 || m.isMember(beat.ID) {
+			continue
+		}
+		if beat.IsOurs || hasAddress(down, beat.Address) {
+			wanted = append(wanted, beat.Change)
+		} else {
+			others = append(others, beat.Change)
 		}
 	}
-	if _, isUpgrading := beats[""]; isUpgrading || m.Map().Peak >= rs.Shards {
+
+	_, isUpgrading := beats[""] // data services of an earlier chapter have no ID
+	hadSixMembers := m.Map().Peak >= rs.Shards
+	if isUpgrading || hadSixMembers {
+		return wanted // the store is not new
+	}
+
+	// So few disks may be replacements in a store that has lost its index, and is still starting.
+	if len(beats) <= rs.ParityShards {
 		return wanted
 	}
-	if len(beats) <= rs.ParityShards { // they may replace disks of a store that has lost its index, and is still starting
-		return wanted
+
+	numMembers := len(m.Map().Members())
+	for _, other := range others {
+		if numMembers+len(wanted) >= rs.Shards {
+			break
+		}
+		wanted = append(wanted, other)
 	}
-	lacking := max(rs.Shards-len(m.Map().Members())-len(wanted), 0)
-	return append(wanted, others[:min(lacking, len(others))]...)
+	return wanted
 }
 
-func (m *Members) isMember(id string) bool { return m.Map().Member(id).Weight > 0 }
+func sortedByAddress(beats map[string]heartbeat.Beat) []heartbeat.Beat {
+	var sorted []heartbeat.Beat
+	for _, beat := range beats {
+		sorted = append(sorted, beat)
+	}
 
-// logWaiting tells the operator when other disks are waiting than before.
+	slices.SortFunc(sorted, func(a, b heartbeat.Beat) int {
+		return cmp.Compare(a.Address, b.Address)
+	})
+	return sorted
+}
+
+// isMember reports whether a data service has joined the store and has not left it.
+func (m *Members) isMember(id string) bool {
+	return m.Map().Member(id).Weight > 0
+}
+
+// logWaiting tells the operator which empty disks wait to join, if that has changed.
 func (m *Members) logWaiting(ctx context.Context) {
 	waiting := m.Waiting()
-	if len(waiting) > 0 && !slices.Equal(waiting, m.logged) {
-		store, _ := m.Store(ctx) // known since the map was loaded
-		m.log.Warn("empty disks are waiting: to add one, restart it with STORE_ID", "addresses", waiting, "store", store)
+	if len(waiting) > 0 && !slices.Equal(waiting, m.loggedWaiting) {
+		store, _ := m.Store(ctx) // cannot fail: the store's ID is known since the map was loaded
+		m.log.Warn("empty disks are waiting: to add one, restart it with STORE_ID",
+			"addresses", waiting, "store", store)
 	}
-	m.logged = waiting
+	m.loggedWaiting = waiting
 }
