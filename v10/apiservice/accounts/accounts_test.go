@@ -20,3 +20,15 @@ func TestMistakes(t *testing.T) {
 		require.Error(t, err, content)
 	}
 }
+
+// TestFailedWrite checks that a file that cannot be written is closed, and is not put in place.
+func TestFailedWrite(t *testing.T) {
+	dir := t.TempDir()
+	readOnly, err := os.OpenFile(filepath.Join(dir, "temp"), os.O_CREATE|os.O_RDONLY, 0o600)
+	require.NoError(t, err)
+
+	path := filepath.Join(dir, "accounts.json")
+	require.Error(t, writeAndRename(readOnly, []byte("[]"), path))
+	require.NoFileExists(t, path)
+	require.ErrorIs(t, readOnly.Close(), os.ErrClosed, "the temporary file is still open")
+}

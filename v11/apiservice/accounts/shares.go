@@ -2,11 +2,12 @@ package accounts
 
 import "sync"
 
-// Shares divides the permits for requests, so that slow clients cannot take them all. Anonymous clients together get at
-// most a quarter, and an account three quarters. It is safe for concurrent use.
+// Shares divides the permits for requests, so that slow clients cannot take them all. Anonymous
+// clients together get at most a quarter, and an account three quarters. It is safe for concurrent
+// use.
 type Shares struct {
-	permits int
-	byKey   sync.Map
+	permits    int
+	semaphores sync.Map // a chan struct{} for each access key
 }
 
 // NewShares divides a number of permits.
@@ -18,6 +19,7 @@ func (s *Shares) Of(key string) chan struct{} {
 	if key == "" {
 		permits = s.permits / 4
 	}
-	share, _ := s.byKey.LoadOrStore(key, make(chan struct{}, permits))
-	return share.(chan struct{})
+
+	semaphore, _ := s.semaphores.LoadOrStore(key, make(chan struct{}, permits))
+	return semaphore.(chan struct{})
 }

@@ -3,7 +3,6 @@ package accounts
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,12 +24,14 @@ const All = "*"
 
 // Account is a user of the store.
 type Account struct {
-	Key       string   `json:"key"`
-	Secret    string   `json:"secret"`
-	OldSecret string   `json:"oldSecret,omitempty"` // also valid, until clients have the new one
-	Read      []string `json:"read,omitempty"`      // buckets
-	Write     []string `json:"write,omitempty"`     // buckets that the account may also create and read
-	Admin     []string `json:"admin,omitempty"`     // buckets that it may also write: see MayAdminister
+	Key       string `json:"key"`
+	Secret    string `json:"secret"`
+	OldSecret string `json:"oldSecret,omitempty"` // also valid, until clients have the new one
+
+	// The buckets for which the account has each right. A right includes those above it.
+	Read  []string `json:"read,omitempty"`
+	Write []string `json:"write,omitempty"` // create the bucket, and change it
+	Admin []string `json:"admin,omitempty"` // publish it, and destroy its old versions
 }
 
 // String omits the secret, to keep it out of logs.
@@ -38,21 +39,25 @@ func (a Account) String() string { return a.Key }
 
 // MayRead reports whether the account may read a bucket.
 func (a Account) MayRead(bucket string) bool {
-	return has(a.Read, bucket) || a.MayWrite(bucket)
+	return includesBucket(a.Read, bucket) || a.MayWrite(bucket)
 }
 
 // MayWrite reports whether the account may change a bucket.
-func (a Account) MayWrite(bucket string) bool { return has(a.Write, bucket) || a.MayAdminister(bucket) }
+func (a Account) MayWrite(bucket string) bool {
+	return includesBucket(a.Write, bucket) || a.MayAdminister(bucket)
+}
 
 // MayAdminister reports whether the account may publish a bucket or destroy its old versions.
-func (a Account) MayAdminister(bucket string) bool { return has(a.Admin, bucket) }
+func (a Account) MayAdminister(bucket string) bool {
+	return includesBucket(a.Admin, bucket)
+}
 
-func has(buckets []string, bucket string) bool {
+func includesBucket(buckets []string, bucket string) bool {
 	return slices.Contains(buckets, bucket) || slices.Contains(buckets, All)
 }
 
-// checkPause is the time between two reads of the file.
-const checkPause = 250 * time.Millisecond
+// reloadInterval is the time between two reads of the file.
+const reloadInterval = 250 * time.Millisecond
 
 // File is a file with accounts. It is safe for concurrent use.
 type File struct {
@@ -66,63 +71,100 @@ type File struct {
 // Open reads the accounts in a file. If the file does not exist, there are none.
 func Open(path string) (*File, error) {
 	accounts, err := Read(path)
-	return &File{path: path, accounts: accounts}, err
+	if err != nil {
+		return nil, err
+	}
+	return &File{path: path, accounts: accounts}, nil
 }
 
+// find returns the account with an access key, and whether there is one.
 func (f *File) find(key string) (Account, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	i := slices.IndexFunc(f.accounts, func(a Account) bool { return a.Key == key })
-	if i < 0 {
-		return Account{}, false
+
+	for _, account := range f.accounts {
+		if account.Key == key {
+			return account, true
+		}
 	}
-	return f.accounts[i], true
+	return Account{}, false
 }
 
-// Authenticate returns the account that has signed a request, if any. It calls verify for each secret of that account.
-// The result has the matching one as its Secret.
+// Authenticate returns the account that has signed a request, or the zero value for an anonymous
+// request. It calls verify with the account's secret, and if that fails with its old one. The
+// result has the matching one as its Secret.
 func (f *File) Authenticate(verify func(signature.Secrets) (signature.Signature, error)) (
-	a Account, signed signature.Signature, err error) {
-	signed, err = verify(func(key string) (_ string, known bool) {
-		a, known = f.find(key)
-		return a.Secret, known
-	})
-	if err != nil && a.OldSecret != "" {
-		a.Secret = a.OldSecret
-		signed, err = verify(func(string) (string, bool) { return a.Secret, true })
+	Account, signature.Signature, error) {
+	// Only verify can read the access key from the request. We learn it when verify asks for the
+	// secret.
+	var account Account
+	findSecret := func(key string) (string, bool) {
+		found, known := f.find(key)
+		account = found
+		return found.Secret, known
+	}
+
+	signed, err := verify(findSecret)
+	if err != nil && account.OldSecret != "" {
+		account.Secret = account.OldSecret
+		oldSecret := func(string) (string, bool) { return account.OldSecret, true }
+		signed, err = verify(oldSecret)
 	}
 	if err != nil {
-		return Account{}, signed, err
+		return Account{}, signature.Signature{}, err
 	}
-	return a, signed, nil
+	return account, signed, nil
 }
 
-// Current returns an account with the permissions that it has now. It has none if its secret is no longer valid.
-func (f *File) Current(a Account) Account {
-	if now, _ := f.find(a.Key); a.Secret != "" && (a.Secret == now.Secret || a.Secret == now.OldSecret) {
-		now.Secret = a.Secret
-		return now
+// Current returns an account with the permissions that it has now. It has none if its secret is no
+// longer valid.
+func (f *File) Current(account Account) Account {
+	current, known := f.find(account.Key)
+	if !known || !current.hasSecret(account.Secret) {
+		return Account{Key: account.Key}
 	}
-	return Account{Key: a.Key}
+
+	current.Secret = account.Secret
+	return current
 }
 
-// Watch follows changes of the file until ctx is done. While the file has an error, the old accounts stay valid: a typo
-// should not lock everybody out.
+// hasSecret reports whether secret is one of the account's valid secrets.
+func (a Account) hasSecret(secret string) bool {
+	if secret == "" {
+		return false
+	}
+	return secret == a.Secret || secret == a.OldSecret
+}
+
+// Watch follows changes of the file until ctx is done. While the file has an error, the old
+// accounts stay valid: a typo should not lock everybody out.
 func (f *File) Watch(ctx context.Context, log *slog.Logger) {
 	for ctx.Err() == nil {
-		accounts, err := Read(f.path)
-		if err != nil && err.Error() != fmt.Sprint(f.Err()) {
-			log.Error("cannot read the accounts: the old ones stay valid, even if you have removed them", "error", err)
-		}
-		f.mu.Lock()
-		if f.err = err; err == nil {
-			f.accounts = accounts
-		}
-		f.mu.Unlock()
+		f.reload(log)
+
 		select {
 		case <-ctx.Done():
-		case <-time.After(checkPause):
+		case <-time.After(reloadInterval):
 		}
+	}
+}
+
+// reload reads the file again. It logs an error unless the previous read had the same one.
+func (f *File) reload(log *slog.Logger) {
+	accounts, err := Read(f.path)
+	if err != nil {
+		previousErr := f.Err()
+		if previousErr == nil || previousErr.Error() != err.Error() {
+			log.Error("cannot read the accounts: the old ones stay valid, even if you have removed them", "error", err)
+		}
+	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	f.err = err
+	if err == nil {
+		f.accounts = accounts
 	}
 }
 
@@ -134,24 +176,44 @@ func (f *File) Err() error {
 }
 
 // Read returns the accounts in a file, or none if it does not exist.
-func Read(path string) (accounts []Account, err error) {
+func Read(path string) ([]Account, error) {
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	if err == nil {
-		strict := json.NewDecoder(bytes.NewReader(content))
-		strict.DisallowUnknownFields()                                            // such as "disabled"
-		err = cmp.Or(json.Unmarshal(content, new(any)), strict.Decode(&accounts)) // Decode ignores text after the list
-	}
-	for i, a := range accounts {
-		isRepeated := slices.ContainsFunc(accounts[:i], func(earlier Account) bool { return earlier.Key == a.Key })
-		if a.Key == "" || a.Secret == "" || isRepeated {
-			err = cmp.Or(err, fmt.Errorf("account %d has no key, no secret, or the key of another account", i+1))
-		}
-	}
 	if err != nil {
 		return nil, fmt.Errorf("accounts in %s: %w", path, err)
+	}
+
+	accounts, err := parseAccounts(content)
+	if err != nil {
+		return nil, fmt.Errorf("accounts in %s: %w", path, err)
+	}
+	return accounts, nil
+}
+
+// parseAccounts decodes a JSON list of accounts. It is strict, because an ignored mistake could
+// leave a key working.
+func parseAccounts(content []byte) ([]Account, error) {
+	// Unmarshal notices text after the list, which a Decoder ignores.
+	var anyValue any
+	if err := json.Unmarshal(content, &anyValue); err != nil {
+		return nil, err
+	}
+
+	var accounts []Account
+	decoder := json.NewDecoder(bytes.NewReader(content))
+	decoder.DisallowUnknownFields() // such as "disabled"
+	if err := decoder.Decode(&accounts); err != nil {
+		return nil, err
+	}
+
+	seenKeys := map[string]bool{}
+	for i, account := range accounts {
+		if account.Key == "" || account.Secret == "" || seenKeys[account.Key] {
+			return nil, fmt.Errorf("account %d has no key, no secret, or the key of another account", i+1)
+		}
+		seenKeys[account.Key] = true
 	}
 	return accounts, nil
 }
@@ -162,16 +224,33 @@ func Write(path string, accounts []Account) error {
 	if err != nil {
 		return err
 	}
-	temp, err := os.CreateTemp(filepath.Dir(path), ".accounts-*")
+	content = append(content, '\n')
+
+	dir := filepath.Dir(path)
+	temp, err := os.CreateTemp(dir, ".accounts-*")
 	if err != nil {
 		return err
 	}
-	_, err = temp.Write(append(content, '\n'))
-	if err = errors.Join(err, temp.Sync(), temp.Close()); err == nil {
-		err = os.Rename(temp.Name(), path)
+	if err := writeAndRename(temp, content, path); err != nil {
+		removeErr := os.Remove(temp.Name())
+		return errors.Join(err, removeErr)
 	}
-	if err != nil {
-		return errors.Join(err, os.Remove(temp.Name()))
+
+	return files.SyncDir(dir) // or a power cut could bring back a removed key
+}
+
+// writeAndRename writes content to temp, syncs it, and renames it to path. It always closes temp.
+func writeAndRename(temp *os.File, content []byte, path string) error {
+	defer func() { _ = temp.Close() }() // for the early returns, which have an error already
+
+	if _, err := temp.Write(content); err != nil {
+		return err
 	}
-	return files.SyncDir(filepath.Dir(path)) // or a power cut could bring back a removed key
+	if err := temp.Sync(); err != nil {
+		return err
+	}
+	if err := temp.Close(); err != nil {
+		return err
+	}
+	return os.Rename(temp.Name(), path)
 }

@@ -12,59 +12,82 @@ import (
 	"gostore/common/httpd"
 )
 
-// Guard protects the native API, which reaches the objects of all buckets. A request needs the signature of an account
-// that may write to all buckets, or for GET and HEAD read them. next runs up to permits requests at a time.
+// Guard protects the native API, which reaches the objects of all buckets. A request needs the
+// signature of an account that may write to all buckets, or for GET and HEAD read them. permits is
+// how many requests next runs at a time: each account gets only a share of them.
 func (f *File) Guard(permits int, next http.Handler) http.Handler {
 	shares := NewShares(permits)
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.EscapedPath() == "/healthz" || r.Method == http.MethodOptions {
+		isPublic := r.URL.EscapedPath() == "/healthz" || r.Method == http.MethodOptions
+		if isPublic {
 			next.ServeHTTP(w, r)
 			return
 		}
-		leave, err := f.enter(w, r, shares)
+
+		release, err := f.admit(w, r, shares)
 		if err != nil {
-			httpd.Handler(func(http.ResponseWriter, *http.Request) error { return err }).ServeHTTP(w, r)
+			sendError(w, r, err)
 			return
 		}
-		defer leave()
+		defer release()
+
 		next.ServeHTTP(w, r)
 	})
 }
 
-func (f *File) enter(w http.ResponseWriter, r *http.Request, shares *Shares) (leave func(), err error) {
-	if strings.HasPrefix(r.URL.EscapedPath(), "/uploads/") { // the ID is a secret, so it needs no signature
+// sendError responds as if a handler had returned err.
+func sendError(w http.ResponseWriter, r *http.Request, err error) {
+	failing := httpd.Handler(func(http.ResponseWriter, *http.Request) error { return err })
+	failing.ServeHTTP(w, r)
+}
+
+// admit checks the signature and the permission of a request, and replaces its body by one that
+// keeps checking. Then it takes a permit from the account's share, which the caller must release.
+func (f *File) admit(w http.ResponseWriter, r *http.Request, shares *Shares) (release func(), err error) {
+	// The ID of an upload is a secret, so its URL needs no signature. All uploads have one share.
+	if strings.HasPrefix(r.URL.EscapedPath(), "/uploads/") {
 		return httpd.Enter(w, r, shares.Of("/uploads/"))
 	}
-	account, signed, err := f.authenticate(r)
+
+	account, signed, err := f.authenticateHeader(r)
 	if err != nil {
-		return nil, httpd.Errorf(http.StatusForbidden, "%v. Try: curl --aws-sigv4 aws:amz:us-east-1:s3 --user KEY:SECRET "+
-			"-H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'", err)
+		return nil, httpd.Errorf(http.StatusForbidden,
+			"%v. Try: curl --aws-sigv4 aws:amz:us-east-1:s3 --user KEY:SECRET "+
+				"-H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'", err)
 	}
 	httpd.Note(w, "account", account.Key)
-	allowed := func() error { return authorize(f.Current(account), r) }
-	if err := allowed(); err != nil {
+
+	checkPermission := func() error { return authorize(f.Current(account), r) }
+	if err := checkPermission(); err != nil {
 		return nil, err
 	}
+
 	body, err := signedBody(r, signed)
 	if err != nil {
 		return nil, err
 	}
-	r.Body = &guardedBody{body, r.Body, allowed}
+	r.Body = &guardedBody{body: body, Closer: r.Body, checkPermission: checkPermission}
+
 	return httpd.Enter(w, r, shares.Of(account.Key))
 }
 
-// authenticate returns the account that has signed a request.
+// authenticateHeader returns the account whose signature is in the headers of a request.
 //
-// It accepts no presigned URLs. An application that signs them for names of its users' choice would open the whole
-// store: in a URL for S3, /objects/NAME is just a key.
-func (f *File) authenticate(r *http.Request) (account Account, signed signature.Signature, err error) {
+// It accepts no presigned URLs. An application that signs them for names of its users' choice would
+// open the whole store: in a URL for S3, /objects/NAME is just a key.
+func (f *File) authenticateHeader(r *http.Request) (Account, signature.Signature, error) {
 	if r.Header.Get("Authorization") == "" || r.URL.Query().Has("X-Amz-Signature") {
-		return account, signed, errors.New("the request needs a signature in its headers")
+		return Account{}, signature.Signature{}, errors.New("the request needs a signature in its headers")
 	}
-	digest, err := hash.FromHeader(r.Header)
-	if err == nil && r.ContentLength > 0 && r.Header.Get("X-Amz-Content-Sha256") == "" {
-		r.Header.Set("X-Amz-Content-Sha256", digest.Hex()) // curl 7 signs the hash, but does not send this header
+
+	// curl 7 signs the hash of the body, but does not send this header. The Digest has the same hash.
+	if r.ContentLength > 0 && r.Header.Get("X-Amz-Content-Sha256") == "" {
+		if digest, err := hash.FromHeader(r.Header); err == nil {
+			r.Header.Set("X-Amz-Content-Sha256", digest.Hex())
+		}
 	}
+
 	return f.Authenticate(func(secrets signature.Secrets) (signature.Signature, error) {
 		return signature.Verify(r, secrets, time.Now())
 	})
@@ -73,45 +96,80 @@ func (f *File) authenticate(r *http.Request) (account Account, signed signature.
 // signedBody returns a body that fails unless it has the hash that the client has signed, if any.
 func signedBody(r *http.Request, signed signature.Signature) (io.Reader, error) {
 	payload, err := signed.Payload(r, r.Body)
-	if err != nil || payload.Trailer != nil || payload.SHA256 != nil && r.ContentLength < 0 {
-		return nil, httpd.Errorf(http.StatusBadRequest,
-			"X-Amz-Content-Sha256 must be UNSIGNED-PAYLOAD, or the hash of a body with a Content-Length")
+	if err != nil {
+		return nil, unsupportedPayloadError()
+	}
+	if payload.Trailer != nil { // the body comes in chunks, which only the S3 API accepts
+		return nil, unsupportedPayloadError()
 	}
 	if payload.SHA256 == nil {
 		return r.Body, nil
 	}
-	if digest, _ := hash.FromHeader(r.Header); r.Method == http.MethodPut && digest == hash.Hash(payload.SHA256) {
+	if r.ContentLength < 0 {
+		return nil, unsupportedPayloadError()
+	}
+
+	wantHash := hash.Hash(payload.SHA256)
+	digest, _ := hash.FromHeader(r.Header) // a PUT without a valid Digest is refused later
+	if r.Method == http.MethodPut && digest == wantHash {
 		return r.Body, nil // the PUT compares the body with its Digest anyway
 	}
-	verified := hash.NewReader(r.Body, hash.Hash(payload.SHA256), r.ContentLength)
-	if r.ContentLength == 0 { // no handler would read it
+
+	verified := hash.NewReader(r.Body, wantHash, r.ContentLength)
+	if r.ContentLength == 0 { // no handler would read an empty body, so verify it now
 		_, _ = verified.Read(nil)
 	}
-	return verified, verified.Err()
+	if err := verified.Err(); err != nil {
+		return nil, err
+	}
+	return verified, nil
 }
 
-func authorize(a Account, r *http.Request) error {
-	bucket, _, isInBucket := strings.Cut(strings.TrimPrefix(r.URL.Path, "/objects/"), "/")
-	switch isRead := r.Method == http.MethodGet || r.Method == http.MethodHead; {
-	case !a.MayWrite(All) && (!isRead || !a.MayRead(All)):
-		return httpd.Errorf(http.StatusForbidden, "account %s may not %s the objects of all buckets: use S3", a.Key, r.Method)
-	case !isRead && r.URL.Query().Has("version") && !a.MayAdminister(All) && (!isInBucket || !a.MayAdminister(bucket)):
-		return httpd.Errorf(http.StatusForbidden, "account %s needs the right admin to delete a version", a.Key)
+func unsupportedPayloadError() error {
+	return httpd.Errorf(http.StatusBadRequest,
+		"X-Amz-Content-Sha256 must be UNSIGNED-PAYLOAD, or the hash of a body with a Content-Length")
+}
+
+// authorize returns a 403 unless the account may send this request to the native API.
+func authorize(account Account, r *http.Request) error {
+	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
+	if isRead && account.MayRead(All) {
+		return nil
+	}
+	if !account.MayWrite(All) {
+		return httpd.Errorf(http.StatusForbidden,
+			"account %s may not %s the objects of all buckets: use S3", account.Key, r.Method)
+	}
+
+	deletesVersion := r.URL.Query().Has("version")
+	if !deletesVersion {
+		return nil
+	}
+
+	name := strings.TrimPrefix(r.URL.Path, "/objects/")
+	bucket, _, isInBucket := strings.Cut(name, "/")
+	if !isInBucket {
+		bucket = All // an object outside the buckets needs the right for all of them
+	}
+	if !account.MayAdminister(bucket) {
+		return httpd.Errorf(http.StatusForbidden, "account %s needs the right admin to delete a version", account.Key)
 	}
 	return nil
 }
 
 // guardedBody is a body that fails as soon as its account loses the permission.
 type guardedBody struct {
-	from io.Reader
 	io.Closer
-	allowed func() error
+	body            io.Reader
+	checkPermission func() error
 }
 
 func (b *guardedBody) Read(p []byte) (int, error) {
-	n, err := b.from.Read(p)
-	if err := b.allowed(); err != nil {
+	n, readErr := b.body.Read(p)
+
+	// Check afterwards, because the read may have waited for a long time.
+	if err := b.checkPermission(); err != nil {
 		return 0, err
 	}
-	return n, err
+	return n, readErr
 }
