@@ -11,68 +11,47 @@ import (
 	"gostore/chapter11/es"
 )
 
-// shared lets concurrent requests share one call to Elasticsearch, such as a refresh of the index.
-type shared[T any] struct {
-	mu   sync.Mutex
-	next func() (T, error)
-
-	running sync.Mutex
-}
-
-// do returns the result of a call of f, or of another request's f, that begins after do was called.
-func (s *shared[T]) do(f func() (T, error)) (T, error) {
-	s.mu.Lock()
-	if s.next == nil {
-		s.next = sync.OnceValues(func() (T, error) {
-			s.running.Lock() // meanwhile other requests join this call
-			defer s.running.Unlock()
-			s.mu.Lock()
-			s.next = nil // later requests need another one
-			s.mu.Unlock()
-			return f()
-		})
-	}
-	call := s.next
-	s.mu.Unlock()
-	return call()
-}
-
-// RefreshListings makes all versions added so far visible to listings.
-func (s *Store) RefreshListings(ctx context.Context) error {
-	_, err := s.refresh.do(func() (struct{}, error) {
-		return struct{}{}, s.Metadata.RefreshVersions(context.WithoutCancel(ctx))
-	})
-	return err
-}
-
 // PageSize is the number of versions per request to Elasticsearch.
 const PageSize = 500
 
-// AllVersions returns the versions of all names with a prefix, including hidden ones. They are sorted by name, the
-// newest version first. It starts after a position, and the caller may move that position to a later name at any time.
-// It then skips ahead within the page that it has read, and asks again only at the end of the page.
+// beforeNewest is the Version of a position before all versions of a name, which are listed from
+// the highest number down.
+const beforeNewest = math.MaxInt64
+
+// AllVersions returns the versions of all names with a prefix, including hidden ones. They are
+// sorted by name, the newest version first.
+//
+// It starts after a position, and the caller may move that position to a later name at any time. It
+// then skips ahead within the page that it has read, and asks again only at the end of the page.
 func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Position) iter.Seq2[es.Metadata, error] {
 	return func(yield func(es.Metadata, error) bool) {
-		after.Name = strings.ToValidUTF8(after.Name, "\uFFFD") // as in JSON, or Elasticsearch would disagree about the order
+		// JSON replaces invalid UTF-8. Do the same, or Elasticsearch would disagree about the order.
+		after.Name = strings.ToValidUTF8(after.Name, "\uFFFD")
 		if after.Name < prefix {
-			*after = es.Position{Name: prefix, Version: math.MaxInt64}
+			*after = es.Position{Name: prefix, Version: beforeNewest}
 		}
+
 		for {
-			page, end, err := s.Metadata.Page(ctx, prefix, *after, PageSize)
+			page, pageEnd, err := s.Metadata.Page(ctx, prefix, *after, PageSize)
 			if err != nil {
 				yield(es.Metadata{}, err)
 				return
 			}
-			for _, m := range page {
-				if m.Name >= after.Name && !yield(m, nil) {
+
+			for _, version := range page {
+				if version.Name < after.Name {
+					continue // the caller has skipped it
+				}
+				if !yield(version, nil) {
 					return
 				}
 			}
-			if end == nil {
-				return
+
+			if pageEnd == nil {
+				return // that was the last page
 			}
-			if end.Name >= after.Name {
-				*after = *end
+			if pageEnd.Name >= after.Name { // otherwise the caller has skipped even further
+				*after = *pageEnd
 			}
 		}
 	}
@@ -80,25 +59,32 @@ func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Positi
 
 // History determines which versions of a name are visible. The zero value is ready to use.
 type History struct {
-	name    string
-	latest  int64 // number of the newest visible version
-	hasNull bool
+	name     string
+	latest   int64 // number of the newest version
+	seenNull bool  // a version with the ID "null" has been seen
 }
 
-// IsVisible reports whether a version is visible. Call it for all versions, sorted by name, the newest first.
-func (h *History) IsVisible(m es.Metadata) bool {
-	if m.Name != h.name {
-		*h = History{name: m.Name, latest: m.Version}
+// IsVisible reports whether clients see a version, and remembers it. Call it for all versions,
+// sorted by name, the newest first.
+func (h *History) IsVisible(version es.Metadata) bool {
+	if version.Name != h.name {
+		*h = History{name: version.Name, latest: version.Version}
 	}
-	if h.Replaces(m) {
+
+	if h.Replaces(version) {
 		return false
 	}
-	h.hasNull = h.hasNull || IsNull(m)
-	return m.Hash != "" || IsMarker(m)
+	if IsNull(version) {
+		h.seenNull = true
+	}
+	return !hidesObject(version)
 }
 
-// Replaces reports whether m is a version "null", and IsVisible has seen a newer one.
-func (h *History) Replaces(m es.Metadata) bool { return m.Name == h.name && h.hasNull && IsNull(m) }
+// Replaces reports whether a version has the ID "null", and IsVisible has seen a newer one with the
+// same ID.
+func (h *History) Replaces(version es.Metadata) bool {
+	return version.Name == h.name && h.seenNull && IsNull(version)
+}
 
 // Entry is a version in a list.
 type Entry struct {
@@ -109,38 +95,97 @@ type Entry struct {
 // Key returns the name without the bucket.
 func (e Entry) Key(bucket string) string { return strings.TrimPrefix(e.Name, bucket+"/") }
 
-// Versions returns the visible versions of the keys that begin with prefix, from the position after on.
+// Versions is like AllVersions, but returns only the versions that clients see.
 func (s *Store) Versions(ctx context.Context, prefix string, after *es.Position) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		var h History
-		if after.Version > 0 && after.Version < math.MaxInt64 { // it starts between two versions of a name
-			var err error
-			if h, err = s.historyUpTo(ctx, *after); err != nil {
-				yield(Entry{}, err)
-				return
-			}
+		history, err := s.historyUpTo(ctx, *after)
+		if err != nil {
+			yield(Entry{}, err)
+			return
 		}
-		for m, err := range s.AllVersions(ctx, prefix, after) {
+
+		for version, err := range s.AllVersions(ctx, prefix, after) {
 			if err != nil {
 				yield(Entry{}, err)
 				return
 			}
-			if h.IsVisible(m) && !yield(Entry{m, m.Version == h.latest}, nil) {
+			if !history.IsVisible(version) {
+				continue
+			}
+
+			entry := Entry{Metadata: version, IsLatest: version.Version == history.latest}
+			if !yield(entry, nil) {
 				return
 			}
 		}
 	}
 }
 
-// historyUpTo returns a History that has seen the versions of a name down to a position.
-func (s *Store) historyUpTo(ctx context.Context, p es.Position) (History, error) {
-	newest, err := s.Newest(ctx, p.Name)
+// historyUpTo returns the History for a listing that starts after a position. If that is between
+// two versions of a name, the History must know about the newer ones.
+func (s *Store) historyUpTo(ctx context.Context, position es.Position) (History, error) {
+	isBetweenVersions := position.Version > 0 && position.Version < beforeNewest
+	if !isBetweenVersions {
+		return History{}, nil
+	}
+
+	// A version that hides the object comes with ErrNotFound, but its number counts here.
+	newest, err := s.Newest(ctx, position.Name)
 	if err != nil && !errors.Is(err, es.ErrNotFound) {
 		return History{}, err
 	}
-	null, err := s.NullVersion(ctx, p.Name)
-	if errors.Is(err, es.ErrNotFound) {
-		err = nil
+	null, err := s.NullVersion(ctx, position.Name)
+	if err != nil && !errors.Is(err, es.ErrNotFound) {
+		return History{}, err
 	}
-	return History{p.Name, newest.Version, null.Version >= p.Version}, err
+
+	return History{
+		name:     position.Name,
+		latest:   newest.Version,
+		seenNull: null.Version >= position.Version,
+	}, nil
+}
+
+// RefreshListings makes all versions added so far visible to listings.
+func (s *Store) RefreshListings(ctx context.Context) error {
+	_, err := s.refreshes.do(func() (struct{}, error) {
+		// Other requests share this refresh, so this request must not cancel it.
+		err := s.Metadata.RefreshVersions(context.WithoutCancel(ctx))
+		return struct{}{}, err
+	})
+	return err
+}
+
+// sharedCall lets concurrent requests share one call to Elasticsearch, such as a refresh of the
+// index. One call runs at a time. The requests that arrive meanwhile share the next one.
+type sharedCall[T any] struct {
+	mu   sync.Mutex
+	next func() (T, error) // the call that has not begun yet, or nil
+
+	running sync.Mutex // held during a call
+}
+
+// do returns the result of a call of f, or of another request's f, that begins after do was called.
+func (s *sharedCall[T]) do(f func() (T, error)) (T, error) {
+	s.mu.Lock()
+	if s.next == nil {
+		// OnceValues runs the function once, and returns its result to all callers.
+		s.next = sync.OnceValues(func() (T, error) { return s.runNext(f) })
+	}
+	call := s.next
+	s.mu.Unlock()
+
+	return call()
+}
+
+// runNext waits until the running call has ended, and then calls f.
+func (s *sharedCall[T]) runNext(f func() (T, error)) (T, error) {
+	s.running.Lock() // meanwhile other requests join this call
+	defer s.running.Unlock()
+
+	s.mu.Lock()
+	s.next = nil // later requests need another call
+	s.mu.Unlock()
+
+	return f()
 }

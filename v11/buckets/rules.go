@@ -1,7 +1,6 @@
 package buckets
 
 import (
-	"cmp"
 	"encoding/xml"
 	"strings"
 	"time"
@@ -9,42 +8,59 @@ import (
 	"gostore/chapter11/es"
 )
 
-// Lifecycle has the rules of a bucket. It is a document of its own, because every PUT reads the buckets.
+// Lifecycle has the rules of a bucket. It is a document of its own, because every PUT reads the
+// document with the buckets.
 // https://docs.aws.amazon.com/AmazonS3/latest/userguide/intro-lifecycle-rules.html
 type Lifecycle struct {
-	Rules   Rules
-	Minimum string    `json:",omitempty"` // see s3.minimumHeader
-	Applied time.Time // when maintenance last began to apply them
+	Rules Rules
+
+	// Minimum is the header X-Amz-Transition-Default-Minimum-Object-Size. It has no effect here, but
+	// Terraform waits until it gets its value back.
+	Minimum string `json:",omitempty"`
+
+	Applied time.Time // when maintenance last began to apply the rules
 }
 
 // Rules are applied in their order.
 type Rules []Rule
 
-// Rule says when maintenance removes objects with a prefix.
+// Rule says when maintenance removes objects with a prefix. It has the structure of S3's XML, with
+// nil for an element that is absent.
 type Rule struct {
-	ID, Status string
-	Prefix     *string // the old form of Filter
-	Filter     *struct {
+	ID     string
+	Status string // "Enabled" or "Disabled"
+
+	Prefix *string // the old form of Filter
+	Filter *struct {
 		Prefix string
 		Unknown
 	}
+
+	// Expiration applies to the newest version of an object.
 	Expiration *struct {
 		Days                      *int
 		ExpiredObjectDeleteMarker *bool
 		Unknown
 	}
+
+	// Old applies to its other versions.
 	Old *struct {
-		NoncurrentDays, NewerNoncurrentVersions *int
+		NoncurrentDays          *int
+		NewerNoncurrentVersions *int
 		Unknown
 	} `xml:"NoncurrentVersionExpiration"`
+
+	// Upload applies to multipart uploads that are not complete.
 	Upload *struct {
 		DaysAfterInitiation int
 		Unknown
 	} `xml:"AbortIncompleteMultipartUpload"`
+
 	Unknown
 }
 
-// Unknown collects the rest of an XML element. The store would otherwise ignore a filter or a condition in it.
+// Unknown collects the rest of an XML element. The store would otherwise ignore a filter or a
+// condition in it.
 type Unknown struct {
 	Other []struct{ XMLName xml.Name } `xml:",any" json:"-"`
 	Text  string                       `xml:",chardata" json:"-"`
@@ -63,27 +79,34 @@ func (r Rule) Kept() int {
 
 // Covers reports whether the rule is enabled and applies to a key.
 func (r Rule) Covers(key string) bool {
-	prefix := cmp.Or(r.Prefix, new(""))
-	if r.Filter != nil {
-		prefix = &r.Filter.Prefix
+	if r.Status != "Enabled" {
+		return false
 	}
-	return r.Status == "Enabled" && strings.HasPrefix(key, *prefix)
+
+	if r.Filter != nil {
+		return strings.HasPrefix(key, r.Filter.Prefix)
+	}
+	if r.Prefix != nil {
+		return strings.HasPrefix(key, *r.Prefix)
+	}
+	return true
 }
 
-// ForUpload returns the first rule to end an upload of a key, or nil.
-func (all Rules) ForUpload(key string) (first *Rule) {
-	for _, r := range all {
-		if r.Upload == nil || !r.Covers(key) {
+// ForUpload returns the rule that ends a multipart upload of a key soonest, or nil.
+func (rules Rules) ForUpload(key string) *Rule {
+	var soonest *Rule
+	for _, rule := range rules {
+		if rule.Upload == nil || !rule.Covers(key) {
 			continue
 		}
-		if first == nil || r.Upload.DaysAfterInitiation < first.Upload.DaysAfterInitiation {
-			first = &r
+		if soonest == nil || rule.Upload.DaysAfterInitiation < soonest.Upload.DaysAfterInitiation {
+			soonest = &rule
 		}
 	}
-	return first
+	return soonest
 }
 
 // LifecycleOf returns the document with the Lifecycle of a bucket.
-func (s *Store) LifecycleOf(name string, b Bucket) *es.Document {
-	return s.Metadata.Document("lifecycle:" + name + ":" + b.ID)
+func (s *Store) LifecycleOf(name string, bucket Bucket) *es.Document {
+	return s.Metadata.Document("lifecycle:" + name + ":" + bucket.ID)
 }

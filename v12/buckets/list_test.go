@@ -12,7 +12,7 @@ import (
 // TestSharedCall lets two requests arrive while the refresh of another one runs. That refresh may miss what their
 // clients have just written, so they need another one, which they share.
 func TestSharedCall(t *testing.T) {
-	var refreshes shared[int]
+	var refreshes sharedCall[int]
 	calls, began, end := 0, make(chan struct{}), make(chan struct{})
 	refresh := func() (int, error) {
 		if calls++; calls == 1 {

@@ -12,24 +12,31 @@ import (
 //	␀uploads/BUCKET/KEY␀␀ID   the upload: no content, and the headers of the future object
 //	␀parts/ID/00001           a part
 //
-// BUCKET is the bucket's name followed by its ID, so an upload does not survive its bucket.
+// So parts are as safe as any other object. Completing the upload adds a version that lists the
+// pieces of all parts. No client can use these names, because neither API accepts a NUL (␀) in a
+// name, a bucket or a key.
 //
-// So parts are as safe as any other object. Completing the upload adds a version that lists the pieces of all parts.
-// No client can use these names, because neither API accepts a NUL (␀) in a name, a bucket or a key.
+// BUCKET is the bucket's name followed by its ID, so an upload does not survive its bucket.
 const (
 	UploadsPrefix = "\x00uploads/"
 	PartsPrefix   = "\x00parts/"
 	IDSeparator   = "\x00\x00" // sorts uploads by key, and occurs neither in a key nor in the prefix
 )
 
-// UploadsOf returns ␀uploads/BUCKET.
-func UploadsOf(name string, b Bucket) string { return UploadsPrefix + name + b.ID }
+// UploadsOf returns ␀uploads/BUCKET, with which the names of all uploads to a bucket begin.
+func UploadsOf(name string, bucket Bucket) string {
+	return UploadsPrefix + name + bucket.ID
+}
 
-// PartName returns the name of a part.
-func PartName(id string, number int) string { return fmt.Sprintf("%s%s/%05d", PartsPrefix, id, number) }
+// PartName returns the name of the object that stores a part of the upload with this ID.
+func PartName(id string, number int) string {
+	return fmt.Sprintf("%s%s/%05d", PartsPrefix, id, number)
+}
 
-// EndUpload ends the upload with this name. Maintenance removes the parts later.
+// EndUpload ends the upload with this name, by adding a version that hides it. Maintenance removes
+// the parts later.
 func (s *Store) EndUpload(ctx context.Context, name string) error {
-	_, err := s.Metadata.Add(ctx, es.Metadata{Name: name, Headers: map[string]string{VersionHeader: NullID}})
+	version := es.Metadata{Name: name, Headers: map[string]string{VersionHeader: NullID}}
+	_, err := s.Metadata.Add(ctx, version)
 	return err
 }

@@ -1,7 +1,6 @@
 package buckets
 
 import (
-	"cmp"
 	"context"
 	"iter"
 	"net/http"
@@ -11,10 +10,13 @@ import (
 	"gostore/chapter12/es"
 )
 
-// Versions never change, but they can be removed. To hide or replace an object, the store adds a version:
+// Versions never change, but they can be removed. To hide or replace an object, the store adds a
+// version:
 //
-//   - A version without content is a delete marker if it has MarkerHeader or no headers. Otherwise it hides the object.
-//   - In a bucket without versioning, all versions have the ID "null". Only the newest of them is visible.
+//   - A version without content is a delete marker if it has MarkerHeader or no headers. Otherwise
+//     it hides the object.
+//   - In a bucket without versioning, all versions have the ID "null". Only the newest of them is
+//     visible.
 const (
 	VersionHeader = "X-Amz-Version-Id"
 	MarkerHeader  = "X-Amz-Delete-Marker"
@@ -22,37 +24,57 @@ const (
 )
 
 // IDOf returns the version ID for clients: the number, or "null".
-func IDOf(m es.Metadata) string {
-	if id := m.Headers[VersionHeader]; id != "" {
+func IDOf(version es.Metadata) string {
+	if id := version.Headers[VersionHeader]; id != "" {
 		return id
 	}
-	return strconv.FormatInt(m.Version, 10)
+	return strconv.FormatInt(version.Version, 10)
 }
 
 // IsNull reports whether a version has the ID "null".
-func IsNull(m es.Metadata) bool { return IDOf(m) == NullID }
+func IsNull(version es.Metadata) bool { return IDOf(version) == NullID }
 
-// IsMarker reports whether a version is a delete marker. The native API adds delete markers without headers.
-func IsMarker(m es.Metadata) bool {
-	return m.Hash == "" && (len(m.Headers) == 0 || m.Headers[MarkerHeader] != "")
+// IsMarker reports whether a version is a delete marker. The native API adds delete markers without
+// headers.
+func IsMarker(version es.Metadata) bool {
+	if version.Hash != "" {
+		return false // it has content
+	}
+	return len(version.Headers) == 0 || version.Headers[MarkerHeader] != ""
 }
 
-// Newest returns the newest visible version, which may be a delete marker.
+// hidesObject reports whether a version deletes its object without being a delete marker. Clients
+// never see such a version.
+func hidesObject(version es.Metadata) bool {
+	return version.Hash == "" && !IsMarker(version)
+}
+
+// Newest returns the newest version, which may be a delete marker. If that version hides the
+// object, Newest returns it together with es.ErrNotFound.
 func (s *Store) Newest(ctx context.Context, name string) (es.Metadata, error) {
-	m, _, err := s.Metadata.Newest(ctx, name)
-	if err == nil && m.Hash == "" && !IsMarker(m) {
-		err = es.ErrNotFound
+	version, _, err := s.Metadata.Newest(ctx, name)
+	if err != nil {
+		return es.Metadata{}, err
 	}
-	return m, err
+
+	if hidesObject(version) {
+		return version, es.ErrNotFound
+	}
+	return version, nil
 }
 
-// NullVersion returns the newest version with the ID "null".
+// NullVersion returns the newest version with the ID "null". If that version hides the object,
+// NullVersion returns it together with es.ErrNotFound.
 func (s *Store) NullVersion(ctx context.Context, name string) (es.Metadata, error) {
-	m, _, err := s.Metadata.NewestFunc(ctx, name, IsNull)
-	if err == nil && m.Hash == "" && !IsMarker(m) {
-		err = es.ErrNotFound
+	version, _, err := s.Metadata.NewestFunc(ctx, name, IsNull)
+	if err != nil {
+		return es.Metadata{}, err
 	}
-	return m, err
+
+	if hidesObject(version) {
+		return version, es.ErrNotFound
+	}
+	return version, nil
 }
 
 // Replaces reports whether a version replaces an older one of the same name.
@@ -62,55 +84,73 @@ func Replaces(newer, older es.Metadata) bool { return IsNull(newer) && IsNull(ol
 func Now() string { return time.Now().UTC().Format(http.TimeFormat) }
 
 // Modified returns when a version was stored, or the start of 1970 if that is unknown.
-func Modified(m es.Metadata) time.Time {
-	return cmp.Or(m.Modified(), time.Unix(0, 0).UTC())
+func Modified(version es.Metadata) time.Time {
+	modified := version.Modified()
+	if modified.IsZero() {
+		return time.Unix(0, 0).UTC()
+	}
+	return modified
 }
 
-// NewMarker returns the version that deletes an object. In a bucket without versioning it is not visible.
-func NewMarker(name string, b Bucket) es.Metadata {
-	m := es.Metadata{Name: name, Headers: map[string]string{"Last-Modified": Now()}}
-	if b.Versioning != "" {
-		m.Headers[MarkerHeader] = "true"
+// NewMarker returns the version that deletes an object. In a bucket that has never had versioning,
+// clients do not see it.
+func NewMarker(name string, bucket Bucket) es.Metadata {
+	headers := map[string]string{"Last-Modified": Now()}
+	if bucket.Versioning != "" {
+		headers[MarkerHeader] = "true"
 	}
-	if b.Versioning != "Enabled" {
-		m.Headers[VersionHeader] = NullID
+	if bucket.Versioning != "Enabled" {
+		headers[VersionHeader] = NullID
 	}
-	return m
+
+	return es.Metadata{Name: name, Headers: headers}
 }
 
-// IsNative reports whether the native API has added a version. It has a number as its ID, so nothing replaces it.
-func IsNative(m es.Metadata) bool { return m.Headers["Last-Modified"] == "" && !IsNull(m) }
+// IsNative reports whether a version was added through the native API, not through S3. It has a
+// number as its ID, so nothing replaces it.
+func IsNative(version es.Metadata) bool {
+	return version.Headers["Last-Modified"] == "" && !IsNull(version)
+}
 
-// Remove removes a version permanently. The versions "null" that it has replaced must be gone first, or one of them
-// would reappear. One request for all would not do, because Elasticsearch may carry out only a part of it.
-func (s *Store) Remove(ctx context.Context, m es.Metadata) error {
-	if IsNull(m) {
-		if err := s.RemoveOlder(ctx, m, IsNull); err != nil {
+// Remove removes a version permanently.
+func (s *Store) Remove(ctx context.Context, version es.Metadata) error {
+	// First remove the versions "null" that it has replaced, or one of them would reappear. One
+	// request for all would not do, because Elasticsearch may carry out only a part of it.
+	if IsNull(version) {
+		if err := s.RemoveOlder(ctx, version, IsNull); err != nil {
 			return err
 		}
 	}
-	return s.Metadata.RemoveVersions(ctx, m)
+
+	return s.Metadata.RemoveVersions(ctx, version)
 }
 
-// RemoveOlder removes the matching versions before m.
-func (s *Store) RemoveOlder(ctx context.Context, m es.Metadata, match func(es.Metadata) bool) error {
-	return s.RemoveEach(ctx, s.Metadata.Before(ctx, m.Name, m.Version), match)
+// RemoveOlder removes the older versions of the same name for which match returns true.
+func (s *Store) RemoveOlder(ctx context.Context, version es.Metadata, match func(es.Metadata) bool) error {
+	older := s.Metadata.Before(ctx, version.Name, version.Version)
+	return s.RemoveEach(ctx, older, match)
 }
 
-// RemoveEach removes the matching ones of all versions.
-func (s *Store) RemoveEach(ctx context.Context, all iter.Seq2[es.Metadata, error],
+// RemoveEach removes the versions for which match returns true, in batches.
+func (s *Store) RemoveEach(ctx context.Context, versions iter.Seq2[es.Metadata, error],
 	match func(es.Metadata) bool) error {
 	var batch []es.Metadata
-	for m, err := range all {
-		if err == nil && len(batch) == PageSize {
-			batch, err = nil, s.Metadata.RemoveVersions(ctx, batch...)
-		}
+	for version, err := range versions {
 		if err != nil {
 			return err
 		}
-		if match(m) {
-			batch = append(batch, m)
+
+		if len(batch) == PageSize {
+			if err := s.Metadata.RemoveVersions(ctx, batch...); err != nil {
+				return err
+			}
+			batch = nil
+		}
+
+		if match(version) {
+			batch = append(batch, version)
 		}
 	}
+
 	return s.Metadata.RemoveVersions(ctx, batch...)
 }

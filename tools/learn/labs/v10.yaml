@@ -48,10 +48,10 @@ labs:
 
   - title: {en: sign a body that is still coming, zh: 给还没传完的内容签名}
     minutes: 15
-    write: {apiservice/signature: [chunks.verify]}
+    write: {apiservice/signature: [chunkReader.verify]}
     read:
       - file: apiservice/signature/payload.go
-        names: [chunks, chunks.Read, chunks.next]
+        names: [chunkReader, chunkReader.Read, chunkReader.nextChunk, chunkReader.verifyChunk]
         why: {en: "the format of a body in chunks, and who calls verify", zh: 分块请求体的格式，以及谁调用 verify}
       - file: apiservice/signature/signature.go
         names: [refuse, Signature, sign]
@@ -68,9 +68,9 @@ labs:
       - name: the hash is not reset
         replace: ["c.hash.Reset()", ""]
       - name: the signature is not compared
-        replace: ["!hmac.Equal([]byte(c.previous), []byte(want))", "false"]
+        replace: ["!hmac.Equal([]byte(computed), []byte(want))", "false"]
       - name: a chunk without a signature passes
-        replace: ["if !c.signed", 'if !c.signed || want == ""']
+        replace: ["if !c.isSigned", 'if !c.isSigned || want == ""']
 
   - title: {en: jump over a folder, zh: 跳过一个文件夹}
     minutes: 15
@@ -134,7 +134,7 @@ labs:
     write: {apiservice/signature: [verifyURL]}
     read:
       - file: apiservice/signature/signature.go
-        names: [algorithm, refuse, verifyHeader, authorization, newAuthorization, authorization.verify]
+        names: [algorithm, refuse, verifyHeader, invalidLifetimeError, authorization, newAuthorization, authorization.verify]
         why: {en: the same check for a signature in headers, zh: 签名放在请求头里时的同一种检查}
     hints:
       - en: "A browser cannot sign. So the owner signs a link, and everything that is usually in headers goes into its query: X-Amz-Algorithm, X-Amz-Credential, X-Amz-SignedHeaders, X-Amz-Date and X-Amz-Signature."
@@ -146,13 +146,13 @@ labs:
     test: {apiservice/signature: [TestPresignedURL, TestLimitsOfLink]}
     wrong:
       - name: a link never expires
-        replace: ["now.After(signed.Add(expiry))", "false"]
+        replace: ["now.After(expiresAt)", "false"]
       - name: a link can be dated in the future
-        replace: ["now.Before(signed.Add(-maxSkew))", "false"]
+        replace: ["now.Before(signedAt.Add(-maxSkew))", "false"]
       - name: the signature covers itself
         replace: ['query.Del("X-Amz-Signature")', ""]
       - name: a link may be valid for years
-        replace: [" || expiry > maxExpiry", ""]
+        replace: ["expiry > maxExpiry", "false"]
 
 finish:
   en: |

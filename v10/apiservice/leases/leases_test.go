@@ -98,7 +98,7 @@ func TestLeaseOfCopies(t *testing.T) {
 	m := es.Metadata{Name: "name", Size: 1, Hash: hash.Of([]byte("x")).String()}
 	for replies, isEnough := range map[string]bool{"1h 2h gone": true, "1h 1h gone": false, "1h gone gone": false} {
 		c := newClient(t, replies)
-		c.metadata = metadata
+		c.esClient = metadata
 		_, err := c.AddVersion(ctx, m, nil)
 		require.Equal(t, isEnough, err == nil, "%s: %v", replies, err)
 		err = c.AddRecord(ctx, es.Record{Upload: "id", Blob: es.Blob{Hash: large()[0].Hash, Size: 1}, Piece: &es.Piece{}})
@@ -139,7 +139,7 @@ func TestLeaseCountsFromTheRequest(t *testing.T) {
 func TestNothingNamesLostContent(t *testing.T) {
 	ctx, metadata := t.Context(), newMetadata(t)
 	lost, stored := newClient(t, fourShards), newClient(t, fiveShards)
-	lost.metadata, stored.metadata = metadata, metadata
+	lost.esClient, stored.esClient = metadata, metadata
 
 	m := es.Metadata{Name: "name", Size: rs.StripeSize, Hash: hash.Of([]byte("x")).String()}
 	_, err := lost.AddVersion(ctx, m, nil)
@@ -161,21 +161,21 @@ func TestLeaseEnds(t *testing.T) {
 	canceled := func(ctx context.Context) error { return ctx.Err() }
 	late := func(context.Context) error { return nil }
 	lost := func(context.Context) error { c.locate = newClient(t, fourShards).locate; return nil }
-	requireUnavailable(t, c.create(ctx, large(), writeQuorum, time.Time{}, canceled))
-	require.NoError(t, c.create(ctx, large(), writeQuorum, time.Time{}, late))
-	requireUnavailable(t, c.create(ctx, large(), writeQuorum, time.Time{}, lost))
+	requireUnavailable(t, c.withLease(ctx, large(), writeQuorum, time.Time{}, canceled))
+	require.NoError(t, c.withLease(ctx, large(), writeQuorum, time.Time{}, late))
+	requireUnavailable(t, c.withLease(ctx, large(), writeQuorum, time.Time{}, lost))
 }
 
 // TestConditionIsCheckedAgain lets another writer take the number between the check and the write.
 func TestConditionIsCheckedAgain(t *testing.T) {
 	c, errTaken := newClient(t, fiveShards), errors.New("taken")
-	c.metadata = newMetadata(t)
+	c.esClient = newMetadata(t)
 	m := es.Metadata{Name: "name", Size: rs.StripeSize, Hash: hash.Of([]byte("x")).String()}
 	_, err := c.AddVersion(t.Context(), m, func(newest es.Metadata) error {
 		if newest.Version > 0 {
 			return errTaken
 		}
-		_, err := c.metadata.Add(t.Context(), m)
+		_, err := c.esClient.Add(t.Context(), m)
 		return err
 	})
 	require.ErrorIs(t, err, errTaken)
@@ -187,7 +187,7 @@ func TestConditionIsCheckedAgain(t *testing.T) {
 // TestFailedAddIsReported cancels a request between the check and the write. After that the check fails too, which must
 // not look like an object without versions.
 func TestFailedAddIsReported(t *testing.T) {
-	c := &Client{metadata: newMetadata(t)}
+	c := &Client{esClient: newMetadata(t)}
 	ctx, cancel := context.WithCancel(t.Context())
 	allows := func(es.Metadata) error { cancel(); return nil }
 	_, err := c.Add(ctx, es.Metadata{Name: "name"}, allows)

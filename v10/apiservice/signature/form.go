@@ -7,48 +7,82 @@ import (
 	"time"
 )
 
-// VerifyForm checks the signature in the fields of an HTML form. It covers only the field Policy, which says what the
-// other fields may be, and when the form expires. The caller must check that.
+// VerifyForm checks the signature in the fields of an HTML form. It covers only the field Policy,
+// which says what the other fields may be, and when the form expires. The caller must check that.
 // https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-authentication-HTTPPOST.html
 func VerifyForm(fields http.Header, expires time.Time, secrets Secrets, now time.Time) (Signature, error) {
-	a := authorization{accessKey: fields.Get("AWSAccessKeyId"), signature: fields.Get("Signature")}
+	isV4 := fields.Get("X-Amz-Signature") != ""
+
+	var auth authorization
 	var err error
-	switch {
-	case fields.Get("X-Amz-Signature") != "":
-		a, err = formAuthorization(fields, now)
-	case a.signature == "":
-		err = refuse("InvalidArgument", "the form has a policy, but no signature")
-	case expires.After(now.Add(maxExpiry + maxSkew)):
-		err = refuse("AccessDenied", "a form with Signature Version 2 may be valid for at most seven days")
+	if isV4 {
+		auth, err = parseFormV4(fields, now)
+	} else {
+		auth, err = parseFormV2(fields, expires, now)
 	}
 	if err != nil {
 		return Signature{}, err
 	}
-	secret, known := secrets(a.accessKey)
-	want := signV2(secret, fields.Get("Policy"))
-	if a.scope != "" {
-		want = sign(signingKey(secret, a.scope), fields.Get("Policy"))
+
+	secret, known := secrets(auth.accessKey)
+	if !known {
+		return Signature{}, refuse("InvalidAccessKeyId", "there is no access key %.64q", auth.accessKey)
 	}
-	switch {
-	case !known:
-		return Signature{}, refuse("InvalidAccessKeyId", "there is no access key %.64q", a.accessKey)
-	case !hmac.Equal([]byte(want), []byte(a.signature)):
+
+	var computed string
+	if isV4 {
+		computed = sign(signingKey(secret, auth.scope), fields.Get("Policy"))
+	} else {
+		computed = signV2(secret, fields.Get("Policy"))
+	}
+	if !hmac.Equal([]byte(computed), []byte(auth.signature)) {
 		return Signature{}, refuse("SignatureDoesNotMatch", "the signature of the form's policy is wrong")
 	}
-	return Signature{AccessKey: a.accessKey}, nil
+
+	return Signature{AccessKey: auth.accessKey}, nil
 }
 
-// formAuthorization reads a signature of Version 4. The key for one day must not be able to sign forms forever.
-func formAuthorization(fields http.Header, now time.Time) (authorization, error) {
-	a, err := newAuthorization(fields.Get("X-Amz-Credential"), "host", fields.Get("X-Amz-Signature"))
-	date, _, _ := strings.Cut(a.scope, "/")
-	day, noDate := time.Parse("20060102", date)
-	switch {
-	case err != nil || noDate != nil || fields.Get("X-Amz-Algorithm") != algorithm:
-		return a, refuse("InvalidArgument",
-			"X-Amz-Algorithm must be %s, and X-Amz-Credential KEY/DATE/REGION/s3/aws4_request", algorithm)
-	case now.Before(day.Add(-maxSkew)) || now.After(day.AddDate(0, 0, 1).Add(maxExpiry)):
-		return a, refuse("AccessDenied", "the form is valid only on %s and the next seven days", date)
+// parseFormV4 reads a form's signature of Version 4, and checks its date.
+func parseFormV4(fields http.Header, now time.Time) (authorization, error) {
+	if fields.Get("X-Amz-Algorithm") != algorithm {
+		return authorization{}, malformedFormError()
 	}
-	return a, nil
+
+	// A form signs no headers, but newAuthorization requires host.
+	auth, err := newAuthorization(fields.Get("X-Amz-Credential"), "host", fields.Get("X-Amz-Signature"))
+	if err != nil {
+		return authorization{}, malformedFormError()
+	}
+
+	date, _, _ := strings.Cut(auth.scope, "/")
+	dayStart, err := time.Parse(dateFormat, date)
+	if err != nil {
+		return authorization{}, malformedFormError()
+	}
+
+	// The key for one day must not be able to sign forms forever.
+	dayEnd := dayStart.AddDate(0, 0, 1)
+	if now.Before(dayStart.Add(-maxSkew)) || now.After(dayEnd.Add(maxExpiry)) {
+		return authorization{}, refuse("AccessDenied", "the form is valid only on %s and the next seven days", date)
+	}
+	return auth, nil
+}
+
+func malformedFormError() error {
+	return refuse("InvalidArgument",
+		"X-Amz-Algorithm must be %s, and X-Amz-Credential KEY/DATE/REGION/s3/aws4_request", algorithm)
+}
+
+// parseFormV2 reads a form's signature of Version 2, and checks that the form expires soon enough.
+func parseFormV2(fields http.Header, expires, now time.Time) (authorization, error) {
+	signature := fields.Get("Signature")
+	if signature == "" {
+		return authorization{}, refuse("InvalidArgument", "the form has a policy, but no signature")
+	}
+	if expires.After(now.Add(maxExpiry + maxSkew)) {
+		return authorization{}, refuse("AccessDenied",
+			"a form with Signature Version 2 may be valid for at most seven days")
+	}
+
+	return authorization{accessKey: fields.Get("AWSAccessKeyId"), signature: signature}, nil
 }

@@ -8,14 +8,18 @@ import (
 	"gostore/chapter11/es"
 )
 
-// Condition returns an error if the request must not add a version after the newest one. If the object has no version,
-// newest is the zero value. A nil Condition allows everything.
+// Condition returns an error if the request must not add a version after the newest one. If the
+// object has no version, newest is the zero value. A nil Condition allows everything.
 type Condition func(newest es.Metadata) error
 
 // And returns a condition that allows only what both c and other allow. other must not be nil.
 func (c Condition) And(other Condition) Condition {
+	if c == nil {
+		return other
+	}
+
 	return func(newest es.Metadata) error {
-		if err := other(newest); err != nil || c == nil {
+		if err := other(newest); err != nil {
 			return err
 		}
 		return c(newest)
@@ -23,42 +27,58 @@ func (c Condition) And(other Condition) Condition {
 }
 
 // Add adds a version that needs no lease, because it has no blob or its blob is already protected.
+// It returns the version's number.
 //
-// With a condition, it checks the newest version and then creates the version with the next number. If another request
-// takes that number first, it starts again.
-func (c *Client) Add(ctx context.Context, m es.Metadata, allows Condition) (version int64, err error) {
+// With a condition, it checks the newest version and then creates the version with the next number.
+// If another request takes that number first, it starts again.
+func (c *Client) Add(ctx context.Context, version es.Metadata, allows Condition) (int64, error) {
 	ctx, cancel := es.WithAddTimeout(ctx)
 	defer cancel()
-	unlock, err := c.Writers.Lock(ctx, m.Name)
+
+	unlock, err := c.Writers.Lock(ctx, version.Name)
 	if err != nil {
 		return 0, err
 	}
 	defer unlock()
-	m.Added = time.Now().UnixMilli()
+
+	version.Added = time.Now().UnixMilli()
 	if allows == nil {
-		return c.metadata.Add(ctx, m)
+		return c.esClient.Add(ctx, version)
 	}
+
 	for {
-		last, err := c.Check(ctx, m.Name, allows)
+		lastNumber, err := c.Check(ctx, version.Name, allows)
 		if err != nil {
 			return 0, err
 		}
-		m.Version = last + 1
-		if err = c.metadata.Create(ctx, m); !errors.Is(err, es.ErrExists) {
-			return m.Version, err
+
+		version.Version = lastNumber + 1
+		err = c.esClient.Create(ctx, version)
+		if errors.Is(err, es.ErrExists) {
+			continue
 		}
+		if err != nil {
+			return 0, err
+		}
+		return version.Version, nil
 	}
 }
 
-// Check returns the highest version number of an object, or an error if the condition is not met. Without a condition
-// it does nothing.
-func (c *Client) Check(ctx context.Context, name string, allows Condition) (last int64, err error) {
+// Check returns the highest version number of an object, or an error if the condition is not met.
+// Without a condition it does nothing.
+func (c *Client) Check(ctx context.Context, name string, allows Condition) (int64, error) {
 	if allows == nil {
 		return 0, nil
 	}
-	newest, last, err := c.metadata.Newest(ctx, name)
-	if err == nil || errors.Is(err, es.ErrNotFound) {
-		err = allows(newest)
+
+	// lastNumber is also valid with ErrNotFound: removed versions keep their numbers.
+	newest, lastNumber, err := c.esClient.Newest(ctx, name)
+	if err != nil && !errors.Is(err, es.ErrNotFound) {
+		return 0, err
 	}
-	return last, err
+
+	if err := allows(newest); err != nil {
+		return 0, err
+	}
+	return lastNumber, nil
 }

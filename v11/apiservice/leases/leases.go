@@ -1,9 +1,12 @@
 // Package leases protects blobs until a document names them.
 //
-// A PUT stores its blob first and adds the version later. In between nothing refers to the blob, and maintenance would
-// take it for an orphan. So there is one rule: before you create a document, take a lease on every blob that it names.
-// Data services protect the shards for a while, and the document is created within that time, or not at all.
-// maintenance/gc/orphans.go explains why that is enough.
+// A PUT stores its blob first and adds the version later. In between nothing refers to the blob,
+// and maintenance would take it for an orphan. So there is one rule: before you create a document,
+// take a lease on every blob that it names. Data services protect the shards for a while, and the
+// document is created within that time, or not at all. So either maintenance finds the document, or
+// the data services refuse to remove the shards.
+//
+// maintenance/gc/orphans.go has the full argument.
 package leases
 
 import (
@@ -25,167 +28,262 @@ import (
 )
 
 const (
-	// attempts is the maximum number of tries for a lease. A try may fail because a data service is slow.
-	attempts = 3
+	// maxAttempts limits the tries for a lease. A try may fail because a data service is slow.
+	maxAttempts = 3
 	// batchSize is the number of blobs per request to a data service.
 	batchSize = 1000
+	// forever is longer than any lease.
+	forever = time.Duration(math.MaxInt64)
 )
 
-// Client takes leases on blobs, and then creates the document that names them. It is safe for concurrent use.
+// Client takes leases on blobs, and then creates the document that names them. It is safe for
+// concurrent use.
 type Client struct {
 	Writers Writers
 
-	locate     func(ctx context.Context, b rs.Blob) (located placement.Locations, complete bool, err error)
+	locate     func(ctx context.Context, blob rs.Blob) (locations placement.Locations, complete bool, err error)
 	live       func() (addresses []string, incomplete error)
 	dataClient *objectstream.Client
-	metadata   *es.Client
+	esClient   *es.Client
 }
 
-// New returns a Client.
+// New returns a Client. live returns the addresses of the live data services.
 func New(locator *locate.Locator, live func() ([]string, error), dataClient *objectstream.Client,
-	metadata *es.Client) *Client {
-	return &Client{locate: locator.Locate, live: live, dataClient: dataClient, metadata: metadata}
+	esClient *es.Client) *Client {
+	return &Client{
+		locate:     locator.Locate,
+		live:       live,
+		dataClient: dataClient,
+		esClient:   esClient,
+	}
 }
 
 // quorum reports whether enough shards of a blob are leased.
-type quorum func(l rs.Layout, leased placement.Locations) bool
+type quorum func(layout rs.Layout, leased placement.Locations) bool
 
-// writeQuorum is for a new blob.
-func writeQuorum(l rs.Layout, leased placement.Locations) bool {
-	return erasure.HasQuorum(leased, erasure.WriteQuorum(l))
+// writeQuorum requires as many shards as a PUT must store. A new blob needs that.
+func writeQuorum(layout rs.Layout, leased placement.Locations) bool {
+	return erasure.HasQuorum(leased, erasure.WriteQuorum(layout))
 }
 
-// readQuorum is for a blob that another document already names. Maintenance restores its redundancy anyway.
-func readQuorum(l rs.Layout, leased placement.Locations) bool {
-	return leased.NumShards() >= l.Needed()
+// readQuorum requires only enough shards to read the blob. That will do if another document already
+// names the blob, because maintenance restores its redundancy anyway.
+func readQuorum(layout rs.Layout, leased placement.Locations) bool {
+	return leased.NumShards() >= layout.Needed()
 }
 
-// AddVersion leases the new blob of a PUT and adds a version that names it, if the condition allows that. The error is
-// a 503 if the blob is gone.
-func (c *Client) AddVersion(ctx context.Context, m es.Metadata, allows Condition) (version int64, err error) {
-	return c.AddUntil(ctx, m, time.Time{}, allows)
+// AddVersion leases the new blob of a PUT and adds a version that names it, if the condition allows
+// that. It returns the version's number. The error is a 503 if too few shards of the blob are left.
+func (c *Client) AddVersion(ctx context.Context, version es.Metadata, allows Condition) (int64, error) {
+	return c.AddUntil(ctx, version, time.Time{}, allows)
 }
 
-// AddUntil takes the lease only if until is zero. The PUT of a small object needs no separate lease: a data service
-// that receives a whole shard in one request also protects it, and says until when.
-func (c *Client) AddUntil(ctx context.Context, m es.Metadata, until time.Time,
-	allows Condition) (version int64, err error) {
-	blob, err := hash.Parse(m.Hash)
+// AddUntil is like AddVersion for a blob that is already leased until the given time. It takes a
+// lease only if that time is zero. The PUT of a small object needs no separate lease: a data
+// service that receives a whole shard in one request also protects it, and says until when.
+func (c *Client) AddUntil(ctx context.Context, version es.Metadata, until time.Time, allows Condition) (int64, error) {
+	blobHash, err := hash.Parse(version.Hash)
 	if err != nil {
 		return 0, err
 	}
-	err = c.create(ctx, []es.Blob{{Hash: blob, Size: m.Size}}, writeQuorum, until, func(ctx context.Context) (err error) {
-		version, err = c.Add(ctx, m, allows)
+	blobs := []es.Blob{{Hash: blobHash, Size: version.Size}}
+
+	var number int64
+	add := func(ctx context.Context) error {
+		var err error
+		number, err = c.Add(ctx, version, allows)
 		return err
-	})
-	return version, err
+	}
+	if err := c.withLease(ctx, blobs, writeQuorum, until, add); err != nil {
+		return 0, err
+	}
+	return number, nil
 }
 
-// AddRecord leases the new piece that a record names, if any, and creates the record. From then on the record protects
-// the piece, until its upload ends.
-func (c *Client) AddRecord(ctx context.Context, r es.Record) error {
-	add := func(ctx context.Context) error { return c.metadata.Uploads().AddRecord(ctx, r) }
-	if r.Piece == nil {
+// AddRecord leases the new piece that a record names, if any, and creates the record. From then on
+// the record protects the piece, until its upload ends.
+func (c *Client) AddRecord(ctx context.Context, record es.Record) error {
+	add := func(ctx context.Context) error {
+		return c.esClient.Uploads().AddRecord(ctx, record)
+	}
+
+	if record.Piece == nil {
 		return add(ctx)
 	}
-	return c.create(ctx, []es.Blob{r.Blob}, writeQuorum, time.Time{}, add)
+	return c.withLease(ctx, []es.Blob{record.Blob}, writeQuorum, time.Time{}, add)
 }
 
-// Reuse leases blobs that other documents already name, and calls add to create one more that names them.
+// Reuse leases blobs that other documents already name, and calls add to create one more document
+// that names them.
 func (c *Client) Reuse(ctx context.Context, blobs []es.Blob, add func(context.Context) error) error {
-	return c.create(ctx, blobs, readQuorum, time.Time{}, add)
+	return c.withLease(ctx, blobs, readQuorum, time.Time{}, add)
 }
 
-// AddCopy adds a version that consists of m.Blobs, which other versions already name, if the condition allows that.
-func (c *Client) AddCopy(ctx context.Context, m es.Metadata, allows Condition) (version int64, err error) {
-	if live, _ := c.live(); len(live) < rs.DataShards { // as for a PUT, whatever the size
+// AddCopy adds a version whose Blobs other versions already name, if the condition allows that. It
+// returns the version's number.
+func (c *Client) AddCopy(ctx context.Context, version es.Metadata, allows Condition) (int64, error) {
+	// A copy of any size needs as many live data services as a PUT.
+	live, _ := c.live()
+	if len(live) < rs.DataShards {
 		return 0, httpd.Unavailable("%d data services are alive, need %d: try again", len(live), rs.DataShards)
 	}
-	err = c.Reuse(ctx, m.Blobs, func(ctx context.Context) (err error) {
-		version, err = c.Add(ctx, m, allows)
+
+	var number int64
+	add := func(ctx context.Context) error {
+		var err error
+		number, err = c.Add(ctx, version, allows)
 		return err
-	})
-	return version, err
+	}
+	if err := c.Reuse(ctx, version.Blobs, add); err != nil {
+		return 0, err
+	}
+	return number, nil
 }
 
-// create leases blobs, and calls add to create a document that names them. That must succeed before the lease ends.
-func (c *Client) create(ctx context.Context, blobs []es.Blob, enough quorum, until time.Time,
-	add func(context.Context) error) (err error) {
+// withLease leases blobs, and calls add to create a document that names them. That must succeed
+// before the lease ends.
+//
+// If the blobs are leased already, until says when that lease ends. Otherwise it is zero.
+func (c *Client) withLease(ctx context.Context, blobs []es.Blob, enough quorum, until time.Time,
+	add func(context.Context) error) error {
+	var err error
 	if until.IsZero() {
-		if until, err = c.lease(ctx, blobs, enough); err != nil {
+		until, err = c.lease(ctx, blobs, enough)
+		if err != nil {
 			return err
 		}
 	}
-	leased, cancel := context.WithDeadline(ctx, until)
+
+	leaseCtx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
-	err = add(leased)
+
+	err = add(leaseCtx)
 	if !es.IsPast(until) || ctx.Err() != nil {
-		return err
+		return err // in time, or the client has left
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", httpd.Unavailable("the version could not be added in time: try again"), err)
 	}
-	_, err = c.lease(ctx, blobs, enough) // added in time, but the response was late: are the blobs still there?
+
+	// The document exists, but the response came after the lease had ended. Another lease shows
+	// whether the blobs are still there.
+	_, err = c.lease(ctx, blobs, enough)
 	return err
 }
 
-// lease protects enough shards of each blob, and returns when the first of them may lose its protection.
-func (c *Client) lease(ctx context.Context, blobs []es.Blob, enough quorum) (until time.Time, err error) {
-	start, age := time.Now(), time.Duration(math.MaxInt64)
-	for attempt := 1; len(blobs) > 0; attempt++ {
-		batch := blobs[:min(len(blobs), batchSize)]
-		addresses, complete, err := c.holders(ctx, batch, attempt)
+// lease protects enough shards of each blob. It returns the time at which the first of them may
+// lose its protection.
+func (c *Client) lease(ctx context.Context, blobs []es.Blob, enough quorum) (time.Time, error) {
+	start := time.Now() // before the requests, so that a slow response cannot extend the lease
+	shortest := forever
+
+	for batch := range slices.Chunk(blobs, batchSize) {
+		granted, err := c.leaseBatch(ctx, batch, enough)
 		if err != nil {
-			return until, err
+			return time.Time{}, err
 		}
-		switch leased, granted := c.leaseShards(ctx, addresses, batch); {
-		case !slices.ContainsFunc(batch, func(b es.Blob) bool { return !enough(rs.NewLayout(b.Size), leased[b.Hash]) }):
-			blobs, attempt, age = blobs[len(batch):], 0, min(age, granted)
-		case complete || attempt == attempts:
-			return until, httpd.Unavailable("too few shards of the content are left: try again")
-		}
+		shortest = min(shortest, granted)
 	}
-	return start.Add(age), nil
+
+	return start.Add(shortest), nil
 }
 
-// holders returns the data services that may hold shards of some blobs. complete is false if it may have missed one.
-// Locating many blobs would take long, so it returns all data services then, at first without the slow ones.
-func (c *Client) holders(ctx context.Context, blobs []es.Blob, attempt int) (_ []string, complete bool, err error) {
+// leaseBatch protects enough shards of up to batchSize blobs, and returns for how long.
+func (c *Client) leaseBatch(ctx context.Context, blobs []es.Blob, enough quorum) (time.Duration, error) {
+	for attempt := 1; attempt <= maxAttempts; attempt++ {
+		addresses, complete, err := c.findHolders(ctx, blobs, attempt)
+		if err != nil {
+			return 0, err
+		}
+
+		leased, granted := c.leaseShards(ctx, addresses, blobs)
+		if allHaveQuorum(blobs, leased, enough) {
+			return granted, nil
+		}
+		if complete {
+			break // there is no other data service to ask
+		}
+	}
+
+	return 0, httpd.Unavailable("too few shards of the content are left: try again")
+}
+
+// allHaveQuorum reports whether enough shards of every blob are leased.
+func allHaveQuorum(blobs []es.Blob, leased map[hash.Hash]placement.Locations, enough quorum) bool {
+	for _, blob := range blobs {
+		if !enough(rs.NewLayout(blob.Size), leased[blob.Hash]) {
+			return false
+		}
+	}
+	return true
+}
+
+// findHolders returns the data services that may hold shards of the blobs. complete is false if it
+// may have missed one.
+func (c *Client) findHolders(ctx context.Context, blobs []es.Blob, attempt int) (
+	addresses []string, complete bool, err error) {
 	if len(blobs) == 1 {
-		located, complete, err := c.locate(ctx, rs.NewBlob(blobs[0].Size, blobs[0].Hash))
-		addresses := slices.Compact(slices.Sorted(slices.Values(located[:])))
-		return slices.DeleteFunc(addresses, func(address string) bool { return address == "" }), complete, err
+		locations, complete, err := c.locate(ctx, rs.NewBlob(blobs[0].Size, blobs[0].Hash))
+		if err != nil {
+			return nil, false, err
+		}
+		return distinctAddresses(locations), complete, nil
 	}
-	live, _ := c.live() // if too many are unknown, too few shards are leased
-	if attempt > 1 {
-		return live, true, nil
+
+	// Locating many blobs would take long. So ask all data services, at first without the slow ones.
+	live, _ := c.live() // if the list is too incomplete, the lease fails for lack of shards
+	if attempt == 1 {
+		fast := slices.DeleteFunc(slices.Clone(live), c.dataClient.IsSlow)
+		return fast, false, nil
 	}
-	return slices.DeleteFunc(slices.Clone(live), c.dataClient.IsSlow), false, nil
+	return live, true, nil
 }
 
-// leaseShards asks data services for leases on the shards that they hold of some blobs. It returns the leased shards,
-// and how long all of them are protected.
-func (c *Client) leaseShards(ctx context.Context, addresses []string, blobs []es.Blob) (
-	leased map[hash.Hash]placement.Locations, age time.Duration) {
-	leased, age = map[hash.Hash]placement.Locations{}, math.MaxInt64
-	var hashes []string
-	for _, b := range blobs {
-		hashes = append(hashes, b.Hash.Hex())
+// distinctAddresses returns each data service in locations once, sorted.
+func distinctAddresses(locations placement.Locations) []string {
+	addresses := make([]string, 0, len(locations))
+	for _, address := range locations {
+		if address != "" && !slices.Contains(addresses, address) {
+			addresses = append(addresses, address)
+		}
 	}
-	var mu sync.Mutex
-	var leasing sync.WaitGroup
+
+	slices.Sort(addresses)
+	return addresses
+}
+
+// leaseShards asks data services concurrently to lease the shards that they hold of the blobs. It
+// returns the leased shards of each blob, and how long all of them are protected.
+func (c *Client) leaseShards(ctx context.Context, addresses []string, blobs []es.Blob) (
+	map[hash.Hash]placement.Locations, time.Duration) {
+	var hexHashes []string
+	for _, blob := range blobs {
+		hexHashes = append(hexHashes, blob.Hash.Hex())
+	}
+
+	var mu sync.Mutex // protects leased and shortest
+	leased := map[hash.Hash]placement.Locations{}
+	shortest := forever
+
+	var requests sync.WaitGroup
 	for _, address := range addresses {
-		leasing.Go(func() {
-			names, granted, _ := c.dataClient.Lease(ctx, address, hashes...) // after an error, its shards are not leased
+		requests.Go(func() {
+			// After an error, the shards of this data service do not count as leased.
+			shardNames, granted, _ := c.dataClient.Lease(ctx, address, hexHashes...)
+
 			mu.Lock()
 			defer mu.Unlock()
-			for _, name := range names {
-				if blob, shard, err := rs.ParseName(name); err == nil {
-					leased[blob], age = leased[blob].Merge(address, []int{shard}), min(age, granted)
+			for _, name := range shardNames {
+				blobHash, shard, err := rs.ParseName(name)
+				if err != nil {
+					continue
 				}
+				leased[blobHash] = leased[blobHash].Merge(address, []int{shard})
+				shortest = min(shortest, granted)
 			}
 		})
 	}
-	leasing.Wait()
-	return leased, age
+	requests.Wait()
+
+	return leased, shortest
 }

@@ -80,7 +80,7 @@ func TestChunkSignature(t *testing.T) {
 	first := signatureOf(s.value)
 	second := signatureOf(first)
 	verify := func(want string) error {
-		c := &chunks{signature: s, signed: true, previous: s.value, hash: sha256.New()}
+		c := &chunkReader{signature: s, isSigned: true, previous: s.value, hash: sha256.New()}
 		c.hash.Write([]byte("chunk"))
 		require.NoError(t, c.verify("kind", first, "a", "b"), "the right signature of a first chunk is refused")
 		c.hash.Write([]byte("chunk"))
