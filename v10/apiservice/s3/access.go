@@ -39,14 +39,15 @@ func (r *request) verifySignature(secrets signature.Secrets) (signature.Signatur
 }
 
 // authorize checks whether the account may do the operation in this bucket. First it brings
-// r.settings and r.account up to date.
+// r.settings and r.account up to date. If the settings cannot be read, r keeps the old ones:
+// zero settings would look like a deleted bucket.
 func (s *Service) authorize(r *request) error {
 	if r.bucket != "" {
-		var err error
-		r.settings, err = s.loadSettings(r)
+		settings, err := s.loadSettings(r)
 		if err != nil {
 			return err
 		}
+		r.settings = settings
 	}
 	r.account = s.Accounts.Current(r.account)
 
