@@ -221,7 +221,7 @@ func (d *Dir) eachNameIn(path string, do func(name string) error) error {
 
 	for {
 		names, err := dir.Readdirnames(namesPerRead)
-		if errors.Is(err, io.EOF) {
+		if err == io.EOF {
 			return d.checkRoot() // if the root has disappeared, we may have missed some names
 		}
 		if err != nil {

@@ -2,7 +2,6 @@ package hash
 
 import (
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"hash"
 	"io"
@@ -44,14 +43,14 @@ func (r *Reader) Read(p []byte) (int, error) {
 	switch {
 	case r.left == 0:
 		r.err = r.checkHash()
-	case errors.Is(err, io.EOF):
+	case err == io.EOF:
 		r.err = fmt.Errorf("%d bytes are missing: %w", r.left, io.ErrUnexpectedEOF)
 	default:
 		r.err = err
 	}
 
 	// After a failure, hold back the bytes of this call, so that the caller never has all of them.
-	if r.err != nil && !errors.Is(r.err, io.EOF) {
+	if r.err != nil && r.err != io.EOF {
 		return 0, r.err
 	}
 	return n, r.err
@@ -75,7 +74,7 @@ func Check(sum hash.Hash, want Hash) error {
 
 // Err returns the first error other than io.EOF that Read returned.
 func (r *Reader) Err() error {
-	if errors.Is(r.err, io.EOF) {
+	if r.err == io.EOF {
 		return nil
 	}
 	return r.err

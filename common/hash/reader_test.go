@@ -3,6 +3,7 @@ package hash
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"testing"
 	"testing/iotest"
@@ -130,4 +131,15 @@ func TestReaderStreams(t *testing.T) {
 	_, err = io.Copy(io.Discard, r)
 	require.NoError(t, err)
 	require.Equal(t, len("next"), source.Len(), "Read takes more than size bytes from its source")
+}
+
+// TestWrappedEOFIsAFailure checks that only io.EOF itself is the end of the source. An error that
+// wraps it comes from a broken connection, and the caller needs to see it.
+func TestWrappedEOFIsAFailure(t *testing.T) {
+	broken := fmt.Errorf("connection lost: %w", io.EOF)
+	r := NewReader(iotest.ErrReader(broken), Of([]byte("abc")), 3)
+
+	_, err := r.Read(make([]byte, 3))
+	require.ErrorIs(t, err, broken, "Read does not return the error of the source")
+	require.ErrorIs(t, r.Err(), broken, "Err takes a broken connection for the end")
 }

@@ -65,7 +65,7 @@ func (b *Body) Read(p []byte) (int, error) {
 // explain turns a read error into an error for the client.
 func (b *Body) explain(err error) error {
 	switch {
-	case errors.Is(err, io.EOF):
+	case err == io.EOF:
 		return io.EOF
 	case errors.As(err, new(*Error)): // from a handler that has wrapped the body
 		return err
@@ -80,7 +80,7 @@ func (b *Body) explain(err error) error {
 // Err returns the first error other than io.EOF that Read returned. With it, a proxy can tell
 // whether the client or the other server failed.
 func (b *Body) Err() error {
-	if errors.Is(b.err, io.EOF) {
+	if b.err == io.EOF {
 		return nil
 	}
 	return b.err

@@ -149,7 +149,7 @@ func (d *download) Read(p []byte) (int, error) {
 	n, err := fill(d.ReadCloser, p)
 	d.watchdog.timer.Stop()
 
-	if err != nil && !errors.Is(err, io.EOF) {
+	if err != nil && err != io.EOF {
 		return n, d.watchdog.explain(err)
 	}
 	return n, err

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -121,7 +120,7 @@ func readAll(from io.Reader, buffer []byte) (sum int64, err error) {
 	for {
 		n, err := from.Read(buffer)
 		sum += int64(n)
-		if errors.Is(err, io.EOF) {
+		if err == io.EOF {
 			return sum, nil
 		}
 		if err != nil {

@@ -40,8 +40,8 @@ labs:
         names: [Blobs.Open]
         why: {en: a range of one piece, zh: 读取一个段的一部分}
     hints:
-      - en: "Read from the open piece until its io.EOF, and then open the next one. The reader ends where the range does: when r.next is r.to."
-        zh: 从打开的段里读，遇到 io.EOF 就打开下一个。r.next 等于 r.to 时，范围就读完了。
+      - en: "Read from the open piece until its io.EOF, and then open the next one. An error that only wraps io.EOF is a failure, so compare with ==. The reader ends where the range does: when r.next is r.to."
+        zh: 从打开的段里读，遇到 io.EOF 就打开下一个。只是包装了 io.EOF 的错误表示读取失败，所以要用 == 比较。r.next 等于 r.to 时，范围就读完了。
       - en: openNext opens r.pieces[0], and then moves r.next, r.pieces and r.offset past it. When r.pieces is empty, readList fills it first. Close the previous piece, exactly once. The caller calls r.Close after an error too.
         zh: openNext 打开 r.pieces[0]，再把 r.next、r.pieces 和 r.offset 移到它后面。r.pieces 为空时，先调用 readList。前一个段要关闭，而且只关一次：出错之后，调用者也会调用 r.Close。
       - en: A piece is the object rs.NewBlob(piece.Size, piece.Hash). Open counts from the start of the piece; r.next and r.to count from the start of the whole object.
@@ -57,7 +57,7 @@ labs:
       - name: pieces are not closed
         replace: ["_ = r.Close()", ""]
       - name: a piece that breaks off is skipped
-        replace: ["!errors.Is(err, io.EOF)", "err == nil"]
+        replace: ["err != io.EOF", "err == nil"]
       - name: the list is read for every piece
         replace: ["len(r.pieces) == 0", "true"]
 

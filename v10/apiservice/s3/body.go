@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/xml"
-	"errors"
 	"hash"
 	"io"
 	"net/http"
@@ -107,7 +106,7 @@ func (b *verifyingBody) Read(p []byte) (int, error) {
 	b.sumInBackground(p[:n])
 	b.remaining -= int64(n)
 
-	atEOF := errors.Is(err, io.EOF)
+	atEOF := err == io.EOF
 	if err != nil && !atEOF {
 		return 0, err
 	}
@@ -192,7 +191,7 @@ func (b *verifyingBody) expectEOF() error {
 		if n > 0 {
 			return refuse("IncompleteBody", "the body is longer than it says")
 		}
-		if errors.Is(err, io.EOF) {
+		if err == io.EOF {
 			return nil
 		}
 		if err != nil {

@@ -3,7 +3,6 @@
 package writeback
 
 import (
-	"errors"
 	"io"
 	"os"
 )
@@ -43,7 +42,7 @@ func (r reader) WriteTo(w io.Writer) (int64, error) {
 			pending = 0
 		}
 
-		if errors.Is(readErr, io.EOF) {
+		if readErr == io.EOF {
 			return written, nil
 		}
 		if readErr != nil {

@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http/httptest"
@@ -155,6 +156,7 @@ func testNextPiece(t *testing.T, c *Blobs, pieces []es.Blob) {
 	}{
 		{"nothing fails", t.Context(), io.EOF, nil, "deabcde", 1},
 		{"a piece breaks off", t.Context(), io.ErrUnexpectedEOF, nil, "", 0},
+		{"the error of a piece only wraps io.EOF", t.Context(), fmt.Errorf("connection lost: %w", io.EOF), nil, "", 0},
 		{"the list cannot be read", t.Context(), io.EOF, broken, "", 1},
 		{"r.ctx is canceled", canceled, io.EOF, nil, "", 1},
 	} {

@@ -167,9 +167,10 @@ func (s *Service) storeBody(
 	body.lastCheck = func() error { return s.prepareToAdd(r, headers) }
 	version.Size = body.Size
 
-	// The functions below do not read an empty body, but only a read verifies it.
+	// The functions below do not read an empty body, but only a read verifies it. An error that
+	// merely wraps io.EOF is a failure, such as a broken connection to Elasticsearch.
 	if version.Size == 0 {
-		if _, err := body.Read(nil); !errors.Is(err, io.EOF) {
+		if _, err := body.Read(nil); err != io.EOF {
 			return es.Metadata{}, err
 		}
 	}

@@ -150,7 +150,7 @@ func startReading(decoder *erasure.Reader, repairer *erasure.Repairer) (io.ReadC
 
 	// A read into an empty buffer loads a stripe, but consumes no bytes.
 	_, err := reader.Read(nil)
-	if err != nil && !errors.Is(err, io.EOF) {
+	if err != nil && err != io.EOF {
 		_ = reader.Close() // never fails
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package objects
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -57,7 +56,7 @@ func (h *Service) openPieces(ctx context.Context, version es.Metadata, from, to 
 func (r *pieceReader) Read(p []byte) (int, error) {
 	for {
 		n, err := r.current.Read(p)
-		if !errors.Is(err, io.EOF) {
+		if err != io.EOF { // an error that only wraps io.EOF is a broken connection
 			return n, err
 		}
 

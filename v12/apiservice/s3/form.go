@@ -263,7 +263,7 @@ func (f *form) Read(p []byte) (int, error) {
 	if err == nil {
 		return n, nil
 	}
-	if !errors.Is(err, io.EOF) {
+	if err != io.EOF {
 		return 0, errMalformedForm(err)
 	}
 

@@ -150,7 +150,7 @@ func (r *Reader) WriteTo(w io.Writer) (int64, error) {
 	var written int64
 	for {
 		err := r.fillUnread()
-		if errors.Is(err, io.EOF) {
+		if err == io.EOF {
 			return written, nil
 		}
 		if err != nil {
