@@ -174,7 +174,7 @@ func (r *request) errBucketNotEmpty() error {
 
 // confirmBucket checks that the bucket still exists after the request has added a version, and
 // cancels a deletion that has begun. If the bucket is gone, it removes the version and returns an
-// error. Otherwise the version could not be found, or would belong to the next bucket of that name.
+// error. A version left behind would be unreachable, or appear in the next bucket of that name.
 func (s *Service) confirmBucket(r *request, added es.Metadata) error {
 	current, err := s.buckets.Current(r.Context(), r.bucket)
 	if err != nil { // the version exists, so one lost response should not fail the request

@@ -80,7 +80,7 @@ func (r *request) setRangeToPart(w http.ResponseWriter, version es.Metadata, num
 		if version.Size > 0 {
 			return refuse("InvalidRange", "part %d is empty", number)
 		}
-		return nil // the whole object is just as empty
+		return nil // the object is empty too, so send it without a range
 	}
 
 	var start int64

@@ -166,7 +166,8 @@ func (s *Service) addDeleteMarker(r *request, marker es.Metadata) (deletion, err
 func (s *Service) deleteUnversioned(r *request, marker es.Metadata) error {
 	newest, err := s.buckets.Newest(r.Context(), marker.Name)
 	if errors.Is(err, es.ErrNotFound) {
-		// An earlier request may have failed between the two steps. Then newest is its marker.
+		// An earlier request may have failed between the two steps. Then Newest has returned that
+		// request's invisible marker along with the error.
 		marker.Version = newest.Version
 		return s.buckets.RemoveOlder(r.Context(), marker, buckets.IsNative)
 	}

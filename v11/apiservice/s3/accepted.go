@@ -154,7 +154,7 @@ func (r *request) mayIgnoreHeader(name string) bool {
 	case name == "If-Match" || name == "If-Unmodified-Since":
 		return false
 	case strings.HasPrefix(name, "If-"):
-		return r.isRead() // there If-None-Match and If-Modified-Since only save a transfer
+		return r.isRead() // in a read, If-None-Match and If-Modified-Since only save a transfer
 	}
 	return true
 }

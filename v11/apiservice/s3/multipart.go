@@ -78,7 +78,7 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 	}
 	upload.Name = r.uploadName(id)
 	upload.Headers[buckets.VersionHeader] = buckets.NullID
-	upload.Headers[buckets.MarkerHeader] = "true" // or a version without content would be invisible
+	upload.Headers[buckets.MarkerHeader] = "true" // a version without content is visible only as a marker
 	if _, err := s.Metadata.Add(r.Context(), upload); err != nil {
 		return err
 	}
