@@ -3,6 +3,7 @@ package uploads
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"sync"
@@ -90,4 +91,18 @@ func TestCutAfterErrors(t *testing.T) {
 	require.ErrorIs(t, c.cut(long, func([]byte) error { return broken }), broken)
 	require.Equal(t, 1, long.Len())
 	require.Empty(t, c.buffers)
+}
+
+// TestWrappedEOFIsAFailure checks that cut does not take a broken connection for the end of the
+// body, although its error wraps one of those with which io.ReadFull reports the end.
+func TestWrappedEOFIsAFailure(t *testing.T) {
+	discard := func([]byte) error { return nil }
+
+	for _, cause := range []error{io.EOF, io.ErrUnexpectedEOF} {
+		broken := fmt.Errorf("connection lost: %w", cause)
+		body := io.MultiReader(strings.NewReader("abc"), iotest.ErrReader(broken))
+
+		err := newService().cutter.cut(body, discard)
+		require.ErrorIs(t, err, broken, "an error that wraps %q counts as the end of the body", cause)
+	}
 }

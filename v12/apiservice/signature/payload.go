@@ -137,7 +137,7 @@ func (c *chunkReader) Read(p []byte) (int, error) {
 		c.hash.Write(p[:n])
 	}
 
-	if errors.Is(err, io.EOF) {
+	if err == io.EOF {
 		return n, incompleteError()
 	}
 	return n, err
@@ -277,7 +277,7 @@ func (c *chunkReader) readLine(ending string) (string, error) {
 	if errors.Is(err, bufio.ErrBufferFull) {
 		return "", refuse("InvalidRequest", "a line between two chunks of the body is longer than %d bytes", maxLine)
 	}
-	if err != nil && !errors.Is(err, io.EOF) {
+	if err != nil && err != io.EOF {
 		return "", err
 	}
 

@@ -2,7 +2,6 @@ package uploads
 
 import (
 	"context"
-	"errors"
 	"io"
 
 	"gostore/chapter12/apiservice/leases"
@@ -36,7 +35,7 @@ func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader
 // finishShort adds the version with the bytes received so far, although the upload expected more.
 // The body must have reached its end: one that has broken off is an error.
 func (u *upload) finishShort(ctx context.Context, body io.Reader) error {
-	if _, err := body.Read(nil); !errors.Is(err, io.EOF) {
+	if _, err := body.Read(nil); err != io.EOF {
 		return io.ErrUnexpectedEOF
 	}
 

@@ -65,7 +65,8 @@ func (c *cutter) cut(body io.Reader, store func(piece []byte) error) error {
 			flush()
 		}
 
-		atEnd := errors.Is(readErr, io.EOF) || errors.Is(readErr, io.ErrUnexpectedEOF)
+		// io.ReadFull reports the end with these two. An error that only wraps one is a failure.
+		atEnd := readErr == io.EOF || readErr == io.ErrUnexpectedEOF
 		if atEnd {
 			return storeErr
 		}
