@@ -12,7 +12,7 @@ import (
 	"gostore/tests/suite"
 )
 
-// Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
+// Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
 	return suite.Since(12, []suite.Test{
 		{Name: "ProgramsPrintVersion", Run: programsPrintVersion, Needs: suite.Shared},

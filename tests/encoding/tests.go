@@ -4,7 +4,7 @@ package encoding
 
 import "gostore/tests/suite"
 
-// Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
+// Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
 	return append(suite.Since(7, []suite.Test{
 		{Name: "OtherEncoding", Run: otherEncoding},

@@ -65,7 +65,7 @@ func (l *load) damage(version acked) error {
 	stored := slices.DeleteFunc(pairs(), func(two [2]int) bool { return slices.ContainsFunc(two[:], isPadding) })
 	for _, shard := range stored[rand.IntN(len(stored))] {
 		list := damages()
-		if err := list[rand.IntN(len(list))].do(files[shard]); err != nil {
+		if err := list[rand.IntN(len(list))].applyTo(files[shard]); err != nil {
 			return err
 		}
 	}

@@ -22,12 +22,13 @@ import (
 // recoveryTimeout is how long the store may take to notice a fault, or to recover after its end.
 const recoveryTimeout = 10 * time.Second
 
-// putMany puts objects of several sizes.
+// putMany puts objects of several sizes, and returns their bodies by name.
 func putMany(t *testing.T, s *suite.Store) map[string][]byte {
 	t.Helper()
 	bodies := map[string][]byte{}
 	for i := range 10 {
-		name, body := suite.NewName(), suite.NewBody(20_000+i*suite.Stripe/4) // so large that every data shard has a part
+		name := suite.NewName()
+		body := suite.NewBody(20_000 + i*suite.Stripe/4) // so large that every data shard has a part
 		s.Put(t, name, body)
 		bodies[name] = body
 	}
@@ -36,60 +37,82 @@ func putMany(t *testing.T, s *suite.Store) map[string][]byte {
 
 // resumeAll makes all data services run again, and returns when they are ready.
 func resumeAll(s *suite.Store) error {
+	// Go on after an error, because later tests use the same data services.
 	var errs []error
 	for _, p := range s.Cluster.Data {
-		errs = append(errs, p.Resume())
+		if err := p.Resume(); err != nil {
+			errs = append(errs, err)
+		}
 	}
+
 	// A process may need seconds to start on a busy machine.
 	ctx, cancel := context.WithTimeout(context.Background(), suite.RepairTimeout)
 	defer cancel()
-	return errors.Join(append(errs, s.Cluster.AwaitHealthy(ctx))...)
+	if err := s.Cluster.AwaitHealthy(ctx); err != nil {
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
 }
 
-// twoDataServicesDown kills one of six data services and freezes another. Reads and writes must keep working.
+// twoDataServicesDown kills one of six data services and freezes another. Reads and writes must
+// keep working.
 func twoDataServicesDown(t *testing.T, s *suite.Store) {
 	s.AwaitSix(t)
 	bodies := putMany(t, s)
-	for _, lose := range []func() error{
-		func() error { s.Cluster.Data[1].Kill(); return nil },
-		func() error { return s.Cluster.Data[4].Freeze() },
-	} {
-		require.NoError(t, lose())
-		require.NoError(t, s.GetAll(t, bodies))
-		name, body := suite.NewName(), suite.NewBody(suite.Stripe)
-		suite.Eventually(t, recoveryTimeout, func() error { return s.TryPut(t.Context(), s.API[0], name, body) })
-		s.RequireObject(t, name, body)
-		bodies[name] = body
-	}
+
+	s.Cluster.Data[1].Kill()
 	require.NoError(t, s.GetAll(t, bodies))
+	putOneMore(t, s, bodies)
+
+	require.NoError(t, s.Cluster.Data[4].Freeze())
+	require.NoError(t, s.GetAll(t, bodies))
+	putOneMore(t, s, bodies)
+	require.NoError(t, s.GetAll(t, bodies))
+
 	require.NoError(t, resumeAll(s))
 	suite.Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, bodies) })
 }
 
-// threeDataServicesDown kills three of six data services. Reads and writes must fail with one clear line and
-// without a wrong byte, until the services are back.
+// putOneMore puts a new object, reads it back, and adds it to bodies. It retries the PUT, because
+// the API service may not have noticed a fault yet.
+func putOneMore(t *testing.T, s *suite.Store, bodies map[string][]byte) {
+	t.Helper()
+	name := suite.NewName()
+	body := suite.NewBody(suite.Stripe)
+	suite.Eventually(t, recoveryTimeout, func() error { return s.TryPut(t.Context(), s.API[0], name, body) })
+
+	s.RequireObject(t, name, body)
+	bodies[name] = body
+}
+
+// threeDataServicesDown kills three of six data services. Reads and writes must fail with one clear
+// line and without a wrong byte, until the services are back.
 func threeDataServicesDown(t *testing.T, s *suite.Store) {
 	s.AwaitSix(t)
 	bodies := putMany(t, s)
 	for _, i := range []int{0, 2, 5} {
 		s.Cluster.Data[i].Kill()
 	}
+
+	// Try only one object: until the API service notices the fault, each GET takes a second.
 	for name := range bodies {
 		require.NoError(t, checkUnreadable(t, s, name))
-		break // until the API service notices, each GET takes a second
+		break
 	}
-	refused := suite.NewName()
-	suite.Eventually(t, recoveryTimeout, func() error { return checkRefused(t, s, refused) })
+
+	refusedName := suite.NewName()
+	suite.Eventually(t, recoveryTimeout, func() error { return checkRefused(t, s, refusedName) })
 	for name := range bodies {
 		require.NoError(t, checkUnreadable(t, s, name))
 	}
-	suite.RequireError(t, http.StatusNotFound, s.Get(t, refused))
+	suite.RequireError(t, http.StatusNotFound, s.Get(t, refusedName), "the GET after a refused PUT")
+
 	require.NoError(t, resumeAll(s))
 	suite.Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, bodies) })
 }
 
-// checkRefused returns nil if a PUT is refused within half a second. Then the API service knows that too few data
-// services are alive, and does not wait for a timeout.
+// checkRefused returns nil if a PUT is refused within half a second. Then the API service knows
+// that too few data services are alive, and does not wait for a timeout.
 func checkRefused(t *testing.T, s *suite.Store, name string) error {
 	t.Helper()
 	start := time.Now()
@@ -97,63 +120,101 @@ func checkRefused(t *testing.T, s *suite.Store, name string) error {
 	if err != nil {
 		return err
 	}
-	suite.RequireError(t, http.StatusServiceUnavailable, got)
-	require.NotEmpty(t, got.Header.Get("Retry-After"))
+
+	suite.RequireError(t, http.StatusServiceUnavailable, got, "a PUT with too few data services")
+	require.NotEmpty(t, got.Header.Get("Retry-After"), "a PUT gets 503 without Retry-After")
 	if took := time.Since(start); took > 500*time.Millisecond {
-		return fmt.Errorf("refused after %v: %s", took, got.Body)
+		return fmt.Errorf("a PUT is refused only after %v: %s", took, got.Body)
 	}
 	return nil
 }
 
-// dataServicesKilledInMidPut kills two data services during a PUT, which is one too many: the PUT must fail and leave
-// nothing. Then it kills only one, and the PUT must succeed. When that one is back, it must get the missing shard
-// without a GET.
+// dataServicesKilledInMidPut kills two data services during a PUT, which is one too many: the PUT
+// must fail and leave nothing. Then it kills only one, and the PUT must succeed. When that one is
+// back, it must get the missing shard without a GET.
 func dataServicesKilledInMidPut(t *testing.T, s *suite.Store) {
-	for _, n := range []int{2, 1} {
-		s := s.Quiet(t) // the uploads of repairs would be counted
-		s.AwaitSix(t)
-		before := uploads(t, s)
-		name, body := suite.NewName(), suite.NewBody(8<<20)
-		p := s.BeginPut(t, s.API[0], name, body, len(body)/2)
-		suite.Eventually(t, recoveryTimeout,
-			func() error { return checkUploads(nonEmpty(uploads(t, s)), before, suite.Shards) })
-		killed := withOneUpload(t, s, before)[:n]
-		for _, p := range killed {
-			p.Kill()
-		}
-		p.Write(t, body[len(body)/2:])
-		got, err := p.Answer(time.Minute)
-		require.NoError(t, err)
-		for _, p := range killed {
-			require.NoError(t, p.Start())
-			require.NoError(t, p.AwaitHealthy(t.Context()))
-		}
-		if n == 1 {
-			require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
-			if s.Cluster.Maintenance != nil { // from chapter 8 on, the API service leaves the sixth shard to it
-				require.NoError(t, s.Cluster.Maintenance.Start())
-			}
-			suite.Eventually(t, suite.RepairTimeout, func() error {
-				if files := s.ShardFiles(body); slices.Contains(files[:], "") {
-					return fmt.Errorf("a shard is missing: %q", files)
-				}
-				return nil
-			})
-			s.RequireObject(t, name, body)
-		} else {
-			suite.RequireError(t, http.StatusServiceUnavailable, got)
-			suite.RequireError(t, http.StatusNotFound, s.Get(t, name))
-		}
-		suite.Eventually(t, recoveryTimeout, func() error { return checkUploads(uploads(t, s), before, 0) })
-	}
+	// Each case needs a new store, or the uploads of repairs would be counted.
+	first := s.Quiet(t)
+	requirePutFailsWithTwoKilled(t, first)
+
+	second := s.Quiet(t)
+	requirePutSucceedsWithOneKilled(t, second)
 }
 
-// withOneUpload returns the data services that have begun to receive exactly one upload that is not in before. At least
-// four of six have one, because at most one takes a second shard in place of another that refused.
-func withOneUpload(t *testing.T, s *suite.Store, before []string) (services []*cluster.Process) {
+func requirePutFailsWithTwoKilled(t *testing.T, s *suite.Store) {
+	s.AwaitSix(t)
+	before := uploads(t, s)
+	name := suite.NewName()
+	body := suite.NewBody(8 << 20)
+
+	got := putAndKill(t, s, name, body, 2)
+	suite.RequireError(t, http.StatusServiceUnavailable, got, "a PUT that loses two data services")
+	suite.RequireError(t, http.StatusNotFound, s.Get(t, name), "the GET after a failed PUT")
+
+	suite.Eventually(t, recoveryTimeout, func() error { return checkUploads(uploads(t, s), before, 0) })
+}
+
+func requirePutSucceedsWithOneKilled(t *testing.T, s *suite.Store) {
+	s.AwaitSix(t)
+	before := uploads(t, s)
+	name := suite.NewName()
+	body := suite.NewBody(8 << 20)
+
+	got := putAndKill(t, s, name, body, 1)
+	suite.RequireStatus(t, http.StatusOK, got, "a PUT that loses one data service")
+
+	// From chapter 8 on, the API service leaves the sixth shard to the maintenance program.
+	if s.Cluster.Maintenance != nil {
+		require.NoError(t, s.Cluster.Maintenance.Start())
+	}
+	suite.Eventually(t, suite.RepairTimeout, func() error {
+		files := s.ShardFiles(body)
+		if slices.Contains(files[:], "") {
+			return fmt.Errorf("a shard is missing: %q", files)
+		}
+		return nil
+	})
+	s.RequireObject(t, name, body)
+
+	suite.Eventually(t, recoveryTimeout, func() error { return checkUploads(uploads(t, s), before, 0) })
+}
+
+// putAndKill sends a PUT, and kills n data services after half of the body. It starts them again
+// before it returns the response.
+func putAndKill(t *testing.T, s *suite.Store, name string, body []byte, n int) suite.Answer {
+	before := uploads(t, s)
+	half := len(body) / 2
+	put := s.BeginPut(t, s.API[0], name, body, half)
+	suite.Eventually(t, recoveryTimeout, func() error {
+		begun := nonEmpty(uploads(t, s))
+		return checkUploads(begun, before, suite.Shards)
+	})
+
+	victims := withOneUpload(t, s, before)[:n]
+	for _, victim := range victims {
+		victim.Kill()
+	}
+
+	put.Write(t, body[half:])
+	got, err := put.Answer(time.Minute)
+	require.NoError(t, err, "a PUT gets no response after it has lost %d of its data services", n)
+
+	for _, victim := range victims {
+		require.NoError(t, victim.Start())
+		require.NoError(t, victim.AwaitHealthy(t.Context()))
+	}
+	return got
+}
+
+// withOneUpload returns the data services that have begun to receive exactly one upload that is not
+// in before. At least four of six have one, because at most one takes a second shard in place of
+// another that refused.
+func withOneUpload(t *testing.T, s *suite.Store, before []string) []*cluster.Process {
 	t.Helper()
+	var services []*cluster.Process
 	for _, p := range s.Cluster.Data {
-		if checkUploads(nonEmpty(uploadsOf(t, p)), before, 1) == nil {
+		begun := nonEmpty(uploadsOf(t, p))
+		if checkUploads(begun, before, 1) == nil {
 			services = append(services, p)
 		}
 	}
@@ -161,8 +222,9 @@ func withOneUpload(t *testing.T, s *suite.Store, before []string) (services []*c
 }
 
 // uploads lists the temporary files of all data services.
-func uploads(t *testing.T, s *suite.Store) (files []string) {
+func uploads(t *testing.T, s *suite.Store) []string {
 	t.Helper()
+	var files []string
 	for _, p := range s.Cluster.Data {
 		files = append(files, uploadsOf(t, p)...)
 	}
@@ -176,8 +238,8 @@ func uploadsOf(t *testing.T, p *cluster.Process) []string {
 	return files
 }
 
-// nonEmpty drops empty files. A data service may die before it has returned the ID of an upload, and then the shard
-// goes to another one.
+// nonEmpty drops empty files. A data service may die before it has returned the ID of an upload,
+// and then the shard goes to another one.
 func nonEmpty(files []string) []string {
 	return slices.DeleteFunc(files, func(file string) bool {
 		info, err := os.Stat(file)
@@ -185,18 +247,18 @@ func nonEmpty(files []string) []string {
 	})
 }
 
-// checkUploads returns nil if there are n more uploads than before. A data service that was frozen may keep an
-// upload that no client knows of for half an hour.
+// checkUploads returns nil if there are n more uploads than before. A data service that was frozen
+// may keep an upload that no client knows of for half an hour.
 func checkUploads(now, before []string, n int) error {
-	now = slices.DeleteFunc(now, func(file string) bool { return slices.Contains(before, file) })
-	if len(now) != n {
-		return fmt.Errorf("%d uploads are under way: %v", len(now), now)
+	added := slices.DeleteFunc(now, func(file string) bool { return slices.Contains(before, file) })
+	if len(added) != n {
+		return fmt.Errorf("%d uploads are under way instead of %d: %v", len(added), n, added)
 	}
 	return nil
 }
 
-// dataServicesDownInMidGet kills one data service and freezes another during a GET, which must succeed. Then it
-// kills three, and the response must break off.
+// dataServicesDownInMidGet kills one data service and freezes another during a GET, which must
+// succeed. Then it kills three, and the response must break off.
 func dataServicesDownInMidGet(t *testing.T, s *suite.Store) {
 	s.AwaitSix(t)
 	name, body := suite.NewName(), suite.NewBody(64<<20)

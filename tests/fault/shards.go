@@ -22,81 +22,94 @@ import (
 // headerSize is the size of a shard file's header.
 const headerSize = 56
 
+// sumSize is the size of a checksum in a shard file.
+const sumSize = 4
+
 // remove removes a shard from the disk behind the data service's back.
 func remove(t *testing.T, file string) {
 	t.Helper()
 	require.NoError(t, os.Remove(file))
 }
 
-// twoShardsMissing deletes two of the six shards. The object must stay readable, and both shards must be repaired.
+// twoShardsMissing deletes two of the six shards. The object must stay readable, and both shards
+// must be repaired.
 func twoShardsMissing(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	body := suite.NewBody(2*suite.Stripe + 1000)
 	name, files, contents := s.PutShards(t, body)
-	for i, two := range pairs() {
-		if i%suite.Size(4, 1) != 0 {
-			continue
+
+	allPairs := pairs()
+	step := suite.Size(4, 1) // a run without flags tries every fourth pair
+	for i := 0; i < len(allPairs); i += step {
+		for _, shard := range allPairs[i] {
+			remove(t, files[shard])
 		}
-		remove(t, files[two[0]])
-		remove(t, files[two[1]])
+
 		s.RequireRepaired(t, name, body, contents)
-		files = s.ShardFiles(body)
+		files = s.ShardFiles(body) // a repair may choose other data services
 	}
 }
 
 // pairs lists all pairs of shards with at least one data shard, so that a GET notices the damage.
-func pairs() (list [][2]int) {
-	for i := range suite.Shards {
-		for k := range min(i, suite.DataShards) {
-			list = append(list, [2]int{k, i})
+func pairs() [][2]int {
+	var list [][2]int
+	for second := range suite.Shards {
+		for first := range min(second, suite.DataShards) {
+			list = append(list, [2]int{first, second})
 		}
 	}
 	return list
 }
 
-// threeShardsMissing deletes three shards. A GET must fail and return no wrong byte, and a PUT of the same body must
-// restore the object.
+// threeShardsMissing deletes three shards. A GET must fail and return no wrong byte, and a PUT of
+// the same body must restore the object.
 func threeShardsMissing(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	for _, size := range []int{100_000, 2*suite.Stripe + 1000} {
 		body := suite.NewBody(size)
 		name, files, contents := s.PutShards(t, body)
+
 		for _, file := range files[1:4] {
 			remove(t, file)
 		}
 		requireNoWrongByte(t, s, name, body)
 		suite.Eventually(t, suite.RepairTimeout, func() error { return checkUnreadable(t, s, name) })
+
 		s.Put(t, suite.NewName(), body)
 		s.RequireRepaired(t, name, body, contents)
 	}
 }
 
-// parityIsCheckedByPut damages both parity shards, which no GET reads while there are four data shards. The object must
-// stay readable, and a PUT of the same body must repair both.
+// parityIsCheckedByPut damages both parity shards, which no GET reads while there are four data
+// shards. The object must stay readable, and a PUT of the same body must repair both.
 func parityIsCheckedByPut(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	body := suite.NewBody(suite.Stripe + 1000)
 	name, files, contents := s.PutShards(t, body)
-	for _, d := range damages() {
-		require.NoError(t, errors.Join(d.do(files[4]), d.do(files[5])), d.name)
+
+	for _, damage := range damages() {
+		for _, parityFile := range files[suite.DataShards:] {
+			require.NoError(t, damage.applyTo(parityFile), damage.name)
+		}
 		s.RequireObject(t, name, body)
+
 		s.Put(t, suite.NewName(), body)
 		s.RequireShards(t, body, contents)
-		files = s.ShardFiles(body)
+		files = s.ShardFiles(body) // a repair may choose other data services
 	}
 }
 
-// requireNoWrongByte checks that a GET fails, either with a one-line error or with a response that breaks off after
-// correct bytes.
+// requireNoWrongByte checks that a GET fails, either with a one-line error or with a response that
+// breaks off after correct bytes.
 func requireNoWrongByte(t *testing.T, s *suite.Store, name string, body []byte) {
 	t.Helper()
 	for range 3 {
 		got, err := s.Do(t.Context(), http.MethodGet, suite.ObjectURL(s.API[0], name), nil)
-		if err == nil {
-			suite.RequireError(t, http.StatusServiceUnavailable, got)
-		} else {
-			require.True(t, bytes.HasPrefix(body, got.Body), "%v: wrong bytes", err)
+		if err != nil {
+			require.True(t, bytes.HasPrefix(body, got.Body), "a GET sends wrong bytes before it breaks off: %v", err)
+			continue
 		}
+		suite.RequireError(t, http.StatusServiceUnavailable, got, "a GET with too few intact shards")
 	}
 }
 
@@ -107,30 +120,38 @@ func checkUnreadable(t *testing.T, s *suite.Store, name string) error {
 	if err != nil {
 		return err
 	}
-	suite.RequireError(t, http.StatusServiceUnavailable, got)
-	require.NotEmpty(t, got.Header.Get("Retry-After"))
+
+	suite.RequireError(t, http.StatusServiceUnavailable, got, "a GET with too few shards")
+	require.NotEmpty(t, got.Header.Get("Retry-After"), "a GET gets 503 without Retry-After")
 	return nil
 }
 
-// threeShardsCorrupt corrupts one stripe beyond repair. No byte of it may be served. The shards must not be
-// deleted, because they may become readable again. Once they are intact, so is the object.
+// threeShardsCorrupt corrupts one stripe beyond repair. No byte of it may be served. The shards
+// must not be deleted, because they may become readable again. Once they are intact, so is the
+// object.
 func threeShardsCorrupt(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
+	const inFirstBlock = headerSize + 10
+
 	for _, size := range []int{100_000, 3 * suite.Stripe} {
 		body := suite.NewBody(size)
 		name, files, contents := s.PutShards(t, body)
+
 		for _, file := range files[2:5] {
-			require.NoError(t, suite.Flip(file, headerSize+10))
+			require.NoError(t, suite.Flip(file, inFirstBlock))
 		}
 		requireNoWrongByte(t, s, name, body)
+
+		// Flipping the same bit again undoes the damage.
 		for _, file := range files[2:5] {
-			require.NoError(t, suite.Flip(file, headerSize+10))
+			require.NoError(t, suite.Flip(file, inFirstBlock), "a shard was removed although it cannot be rebuilt")
 		}
 		s.RequireRepaired(t, name, body, contents)
 	}
 }
 
-// threeShardsReturn moves three shards away and back. The object must become readable again without a restart.
+// threeShardsReturn moves three shards away and back. The object must become readable again without
+// a restart.
 func threeShardsReturn(t *testing.T, s *suite.Store) {
 	s.AwaitSix(t)
 	body := suite.NewBody(suite.Stripe + 1000)
@@ -154,10 +175,10 @@ func restart(t *testing.T, p *cluster.Process) {
 	require.NoError(t, p.AwaitHealthy(t.Context()))
 }
 
-// everyByteOfEveryTwoShards flips one bit in each of two shards of a small object: in a few random bytes, or in the
-// long form in every pair of bytes. The object must stay readable, and both shards must be repaired, in the long form
-// within two seconds. One repair in a thousand may take longer: sometimes all of them stall at the same moment,
-// probably on the disk.
+// everyByteOfEveryTwoShards flips one bit in each of two shards of a small object: in a few random
+// bytes, or in the long form in every pair of bytes. The object must stay readable, and both shards
+// must be repaired, in the long form within two seconds. One repair in a thousand may take longer:
+// sometimes all of them stall at the same moment, probably on the disk.
 func everyByteOfEveryTwoShards(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	took, errs := make([][]time.Duration, len(pairs())), make([]error, len(pairs()))
@@ -191,7 +212,8 @@ type small struct {
 	contents [suite.Shards][]byte
 }
 
-// flipAll damages the bytes that bytePairs returns, one pair after the other, and returns how long each repair took.
+// flipAll damages the bytes that bytePairs returns, one pair after the other, and returns how long
+// each repair took.
 func (o *small) flipAll(ctx context.Context) (took []time.Duration, err error) {
 	for _, two := range bytePairs(len(o.contents[0])) {
 		repaired, err := o.flipTwo(ctx, two[0], two[1])
@@ -203,7 +225,8 @@ func (o *small) flipAll(ctx context.Context) (took []time.Duration, err error) {
 	return took, nil
 }
 
-// bytePairs returns pairs of offsets in two files of size bytes: six random ones, in the long form all of them.
+// bytePairs returns pairs of offsets in two files of size bytes: six random ones, in the long form
+// all of them.
 func bytePairs(size int) (list [][2]int) {
 	if !suite.IsLong() {
 		for range 6 {
@@ -219,7 +242,8 @@ func bytePairs(size int) (list [][2]int) {
 	return list
 }
 
-// flipTwo flips a bit in each of two shards, reads the object, and returns how long it took until both were repaired.
+// flipTwo flips a bit in each of two shards, reads the object, and returns how long it took until
+// both were repaired.
 func (o *small) flipTwo(ctx context.Context, first, second int) (took time.Duration, err error) {
 	what := fmt.Sprintf("byte %d of shard %d and byte %d of shard %d", first, o.two[0], second, o.two[1])
 	if err := errors.Join(suite.Flip(o.files[o.two[0]], first), suite.Flip(o.files[o.two[1]], second)); err != nil {
@@ -233,76 +257,85 @@ func (o *small) flipTwo(ctx context.Context, first, second int) (took time.Durat
 	return time.Since(start), nil
 }
 
-// damagedShards damages two shards of an object with several stripes, in many combinations. The object must stay
-// readable, and both shards must be repaired.
+// damagedShards damages two shards of an object with several stripes, in many combinations. The
+// object must stay readable, and both shards must be repaired.
 func damagedShards(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	body := suite.NewBody(3*suite.Stripe + 5)
 	name, files, contents := s.PutShards(t, body)
-	list := damages()
-	for i, first := range list {
-		for _, two := range somePairs(i) {
-			second := list[(i+two[0])%len(list)]
-			t.Logf("shard %d: %s; shard %d: %s", two[0], first.name, two[1], second.name)
-			require.NoError(t, errors.Join(first.do(files[two[0]]), second.do(files[two[1]])))
+
+	allDamages := damages()
+	for round, firstDamage := range allDamages {
+		for _, pair := range somePairs(round) {
+			secondDamage := allDamages[(round+pair[0])%len(allDamages)]
+			t.Logf("shard %d: %s; shard %d: %s", pair[0], firstDamage.name, pair[1], secondDamage.name)
+			require.NoError(t, firstDamage.applyTo(files[pair[0]]))
+			require.NoError(t, secondDamage.applyTo(files[pair[1]]))
+
 			s.RequireRepaired(t, name, body, contents)
-			files = s.ShardFiles(body)
+			files = s.ShardFiles(body) // a repair may choose other data services
 		}
 	}
 }
 
-// somePairs returns the next two pairs in each round, in the long form all of them. They are not random, so that a
-// failure repeats.
+// somePairs returns the next two pairs in each round, in the long form all of them. They are not
+// random, so that a failure repeats.
 func somePairs(round int) [][2]int {
 	list := pairs()
 	if suite.IsLong() {
 		return list
 	}
-	return list[2*round%len(list):][:2]
+
+	start := (2 * round) % len(list)
+	return list[start : start+2]
 }
 
 // damage is a way to damage a shard file.
 type damage struct {
-	name string
-	of   func(content []byte) []byte // returns nil to remove the file
+	name   string
+	change func(content []byte) []byte // returns nil to remove the file
 }
 
 func damages() []damage {
-	flipped := func(at func(size int) int) func([]byte) []byte {
-		return func(content []byte) []byte {
-			content[min(at(len(content)), len(content)-1)] ^= 1
-			return content
-		}
-	}
+	const firstChecksum = headerSize + suite.Stripe/suite.DataShards
 	return []damage{
-		{"removed", func([]byte) []byte { return nil }},
-		{"flipped in the header", flipped(func(int) int { return rand.IntN(headerSize) })},
-		{"flipped after the header", flipped(func(int) int { return headerSize })},
-		{"flipped in a checksum", flipped(func(int) int { return headerSize + suite.Stripe/suite.DataShards })},
-		{"flipped at the end", flipped(func(size int) int { return size - 1 })},
-		{"flipped", flipped(rand.IntN)},
-		{"cut short", func(content []byte) []byte { return content[:rand.IntN(len(content))] }},
-		{"a byte too short", func(content []byte) []byte { return content[:len(content)-1] }},
-		{"emptied", func([]byte) []byte { return []byte{} }},
-		{"a byte too long", func(content []byte) []byte { return append(content, 0) }},
-		{"zeroed", func(content []byte) []byte { return make([]byte, len(content)) }},
+		{name: "removed", change: func([]byte) []byte { return nil }},
+		{name: "flipped in the header", change: func(b []byte) []byte { return flipBit(b, rand.IntN(headerSize)) }},
+		{name: "flipped after the header", change: func(b []byte) []byte { return flipBit(b, headerSize) }},
+		{name: "flipped in a checksum", change: func(b []byte) []byte { return flipBit(b, firstChecksum) }},
+		{name: "flipped at the end", change: func(b []byte) []byte { return flipBit(b, len(b)-1) }},
+		{name: "flipped", change: func(b []byte) []byte { return flipBit(b, rand.IntN(len(b))) }},
+		{name: "cut short", change: func(b []byte) []byte { return b[:rand.IntN(len(b))] }},
+		{name: "a byte too short", change: func(b []byte) []byte { return b[:len(b)-1] }},
+		{name: "emptied", change: func([]byte) []byte { return []byte{} }},
+		{name: "a byte too long", change: func(b []byte) []byte { return append(b, 0) }},
+		{name: "zeroed", change: func(b []byte) []byte { return make([]byte, len(b)) }},
 	}
 }
 
-func (d damage) do(file string) error {
+// flipBit flips a bit at offset, or in the last byte if content is shorter. It returns content.
+func flipBit(content []byte, offset int) []byte {
+	offset = min(offset, len(content)-1)
+	content[offset] ^= 1
+	return content
+}
+
+// applyTo damages a file on disk.
+func (d damage) applyTo(file string) error {
 	content, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	content = d.of(content)
-	if content == nil {
+
+	damaged := d.change(content)
+	if damaged == nil {
 		return os.Remove(file)
 	}
-	return os.WriteFile(file, content, 0o644)
+	return os.WriteFile(file, damaged, 0o644)
 }
 
-// corruptionInDifferentStripes corrupts three shards, each in another stripe. The object must stay readable, and no
-// repair may change that.
+// corruptionInDifferentStripes corrupts three shards, each in another stripe. The object must stay
+// readable, and no repair may change that.
 func corruptionInDifferentStripes(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	body := suite.NewBody(3 * suite.Stripe)

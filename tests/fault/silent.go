@@ -1,6 +1,7 @@
 package fault
 
 import (
+	"fmt"
 	"os"
 	"syscall"
 	"testing"
@@ -11,9 +12,9 @@ import (
 	"gostore/tests/suite"
 )
 
-// silentDataServices makes two of six data services accept connections and never respond, while their heartbeats
-// continue. They must be skipped, so that most PUTs and GETs do not wait for a timeout of five seconds, and used
-// again once they respond.
+// silentDataServices makes two of six data services accept connections and never respond, while
+// their heartbeats continue. They must be skipped, so that most PUTs and GETs do not wait for a
+// timeout of five seconds, and used again once they respond.
 func silentDataServices(t *testing.T, s *suite.Store) {
 	s, gates := behindGates(t, s)
 	s.AwaitSix(t)
@@ -31,32 +32,49 @@ func silentDataServices(t *testing.T, s *suite.Store) {
 	s.AwaitSix(t)
 }
 
-// hangingShards replaces two shards with FIFOs, from which a read never returns. The object must stay readable and
-// writable, and both shards must be rebuilt.
+// hangingShards replaces two shards with FIFOs, from which a read never returns. The object must
+// stay readable and writable, and both shards must be rebuilt.
 func hangingShards(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	body := suite.NewBody(suite.Stripe + 1000)
 	name, files, contents := s.PutShards(t, body)
-	for i, use := range []func(){
-		func() { s.Put(t, suite.NewName(), body) },
-		func() { s.RequireObject(t, name, body) },
-	} {
-		for _, file := range files[i : i+2] {
-			remove(t, file)
-			require.NoError(t, syscall.Mkfifo(file, 0o644))
-		}
-		start := time.Now()
-		use()
-		require.Less(t, time.Since(start), suite.RepairTimeout)
-		for _, file := range files[i : i+2] {
-			suite.Eventually(t, suite.RepairTimeout, func() error {
-				info, err := os.Lstat(file)
-				if err == nil && !info.Mode().IsRegular() {
-					err = os.ErrInvalid
-				}
+
+	replaceWithFIFOs(t, files[0], files[1])
+	start := time.Now()
+	s.Put(t, suite.NewName(), body)
+	require.Less(t, time.Since(start), suite.RepairTimeout, "a PUT waits for shards that hang")
+	awaitRegularFiles(t, files[0], files[1])
+	s.RequireShards(t, body, contents)
+
+	replaceWithFIFOs(t, files[1], files[2])
+	start = time.Now()
+	s.RequireObject(t, name, body)
+	require.Less(t, time.Since(start), suite.RepairTimeout, "a GET waits for shards that hang")
+	awaitRegularFiles(t, files[1], files[2])
+	s.RequireShards(t, body, contents)
+}
+
+func replaceWithFIFOs(t *testing.T, files ...string) {
+	t.Helper()
+	for _, file := range files {
+		remove(t, file)
+		require.NoError(t, syscall.Mkfifo(file, 0o644))
+	}
+}
+
+// awaitRegularFiles waits until repairs have replaced the FIFOs. Reading one would hang the test.
+func awaitRegularFiles(t *testing.T, files ...string) {
+	t.Helper()
+	for _, file := range files {
+		suite.Eventually(t, suite.RepairTimeout, func() error {
+			info, err := os.Lstat(file)
+			if err != nil {
 				return err
-			})
-		}
-		s.RequireShards(t, body, contents)
+			}
+			if !info.Mode().IsRegular() {
+				return fmt.Errorf("a shard that hangs was not rebuilt: %s", file)
+			}
+			return nil
+		})
 	}
 }

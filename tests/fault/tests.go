@@ -17,7 +17,7 @@ import (
 	"gostore/tests/suite"
 )
 
-// Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
+// Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
 	return slices.Concat(suite.Since(5, shardTests()), suite.Since(6, resumeTests()), suite.Since(8, maintenanceTests()))
 }

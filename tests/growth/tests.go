@@ -4,7 +4,7 @@ package growth
 
 import "gostore/tests/suite"
 
-// Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
+// Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
 	return suite.Since(11, []suite.Test{
 		{Name: "StoreGrows", Run: storeGrows, Needs: suite.Alone},

@@ -12,7 +12,7 @@ import (
 	"gostore/tests/suite"
 )
 
-// Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
+// Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
 	return append(suite.Since(10, slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
 		refusalTests(), permissionTests(), lifecycleTests(), formTests(), policyTests())),

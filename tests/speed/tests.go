@@ -5,7 +5,7 @@ package speed
 
 import "gostore/tests/suite"
 
-// Tests lists the tests. TestEveryTestIsListed fails if a test function is not listed.
+// Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
 	return suite.Since(9, []suite.Test{
 		{Name: "SmallObjectTakesOneRequestAShard", Run: smallObjectTakesOneRequestAShard},

@@ -3,7 +3,6 @@ package suite
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -47,17 +46,21 @@ func (s *Store) DoWith(ctx context.Context, method, url string, header http.Head
 		return Answer{}, err
 	}
 	request.Header = header
+
 	response, err := s.HTTP.Do(request)
 	if err != nil {
 		return Answer{}, err
 	}
-	return read(response)
+	return readResponse(response)
 }
 
-func read(response *http.Response) (Answer, error) {
+// readResponse reads and closes the body. If the body breaks off, it returns what has arrived,
+// together with the error.
+func readResponse(response *http.Response) (Answer, error) {
 	defer response.Body.Close() // ignore the error: ReadAll reads the whole body
+
 	body, err := io.ReadAll(response.Body)
-	return Answer{response.StatusCode, response.Header, body}, err
+	return Answer{Status: response.StatusCode, Header: response.Header, Body: body}, err
 }
 
 // digest returns the Digest header (RFC 3230) that a PUT needs from chapter 3 on. Earlier chapters
@@ -85,10 +88,24 @@ func (s *Store) SendWith(t *testing.T, method, url string, header http.Header, b
 // TryPut puts an object. It returns an error unless the status is 200.
 func (s *Store) TryPut(ctx context.Context, api, name string, body []byte) error {
 	got, err := s.Do(ctx, http.MethodPut, ObjectURL(api, name), body)
-	if err == nil && got.Status != http.StatusOK {
-		err = fmt.Errorf("PUT %s: %d %s", name, got.Status, got.Body)
+	if err != nil {
+		return err
 	}
-	return err
+	if got.Status != http.StatusOK {
+		return fmt.Errorf("PUT %s: %d %s", name, got.Status, got.Body)
+	}
+	return nil
+}
+
+// RequireStatus checks that a response has this status. The words in request say what was sent, and
+// begin the message of a failure: "the GET of an unknown object gets 200 instead of 404".
+func RequireStatus(t *testing.T, status int, got Answer, request ...string) {
+	t.Helper()
+	subject := strings.Join(request, " ")
+	if subject == "" {
+		subject = "the request"
+	}
+	require.Equal(t, status, got.Status, "%s gets %d instead of %d: %.200s", subject, got.Status, status, got.Body)
 }
 
 // TryGet gets an object. It returns an error unless the status is 200 and the body is want.
@@ -125,13 +142,13 @@ func (s *Store) RequireObject(t *testing.T, name string, want []byte) {
 // request says what was sent, for the message of a failure; it may be left out.
 func RequireError(t *testing.T, status int, got Answer, request ...string) {
 	t.Helper()
-	line := string(got.Body[:min(len(got.Body), 1000)]) // the body may be a whole object
-	require.Equal(t, status, got.Status, "%s gets %d instead of %d: %.200s",
-		cmp.Or(strings.Join(request, " "), "the request"), got.Status, status, line)
+	RequireStatus(t, status, got, request...)
 	require.Equal(t, "text/plain; charset=utf-8", got.Header.Get("Content-Type"), "an error must be plain text")
+
+	line := string(got.Body[:min(len(got.Body), 1000)]) // the body may be a whole object
 	require.Equal(t, 1, strings.Count(line, "\n"), "the message of an error must be one line: %q", line)
-	require.True(t, strings.HasSuffix(line, "\n") && strings.TrimSpace(line) != "",
-		"an error needs a line that says what was wrong: %q", line)
+	require.True(t, strings.HasSuffix(line, "\n"), "the message of an error must end with a newline: %q", line)
+	require.NotEmpty(t, strings.TrimSpace(line), "an error needs a line that says what was wrong: %q", line)
 	require.LessOrEqual(t, len(line), 400, "the message of an error is longer than 400 bytes")
 }
 
@@ -145,17 +162,19 @@ func NewBody(n int) []byte {
 	return body
 }
 
-// Eventually polls until check returns nil. After the timeout, the test fails with check's last error.
+// Eventually polls until check returns nil. After the timeout, the test fails with check's last
+// error.
 func Eventually(t *testing.T, timeout time.Duration, check func() error) {
 	t.Helper()
 	require.NoError(t, poll(timeout, check))
 }
 
-// poll calls check until it succeeds. After the timeout it returns check's last error. The pause between calls doubles
-// from 5 to 200 ms, because a check may send a request to every data service.
+// poll calls check until it succeeds. After the timeout it returns check's last error. The pause
+// between calls doubles from 5 to 200 ms, because a check may send a request to every data service.
 func poll(timeout time.Duration, check func() error) error {
 	deadline := time.Now().Add(timeout)
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
+	pause := 5 * time.Millisecond
+	for {
 		err := check()
 		if err == nil {
 			return nil
@@ -163,19 +182,25 @@ func poll(timeout time.Duration, check func() error) error {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("after %v: %w", timeout, err)
 		}
+
 		time.Sleep(pause)
+		pause = min(2*pause, 200*time.Millisecond)
 	}
 }
 
 // AwaitLine waits until a line of a log matches a regular expression.
 func AwaitLine(t *testing.T, file, line string) {
 	t.Helper()
+	pattern := regexp.MustCompile(line)
 	Eventually(t, MaintenanceTimeout, func() error {
 		log, err := os.ReadFile(file)
-		if err == nil && !regexp.MustCompile(line).Match(log) {
-			err = fmt.Errorf("%s has no line %q", file, line)
+		if err != nil {
+			return err
 		}
-		return err
+		if !pattern.Match(log) {
+			return fmt.Errorf("%s has no line %q", file, line)
+		}
+		return nil
 	})
 }
 
@@ -187,15 +212,17 @@ type SlowPut struct {
 // BeginPut starts a PUT: it sends the request header and the first n bytes of body.
 func (s *Store) BeginPut(t *testing.T, api, name string, body []byte, n int) *SlowPut {
 	t.Helper()
-	p := &SlowPut{s.dial(t, api)}
-	p.Write(t, fmt.Appendf(nil, "PUT /objects/%s HTTP/1.1\r\nHost: store\r\nContent-Length: %d\r\nDigest: %s\r\n\r\n",
-		names.Segment(name), len(body), digest(body)))
-	p.Write(t, body[:n])
-	return p
+	header := fmt.Sprintf("PUT /objects/%s HTTP/1.1\r\nHost: store\r\nContent-Length: %d\r\nDigest: %s\r\n\r\n",
+		names.Segment(name), len(body), digest(body))
+
+	put := &SlowPut{conn: s.dial(t, api)}
+	put.Write(t, []byte(header))
+	put.Write(t, body[:n])
+	return put
 }
 
-// awaitPuts waits until the first API service accepts large objects, because it may still be recovering from the
-// previous test.
+// awaitPuts waits until the first API service accepts large objects, because it may still be
+// recovering from the previous test.
 func (s *Store) awaitPuts(t *testing.T) {
 	t.Helper()
 	Eventually(t, recoveryTimeout, func() error { return s.TryPut(t.Context(), s.API[0], NewName(), NewBody(2<<20)) })
@@ -204,15 +231,17 @@ func (s *Store) awaitPuts(t *testing.T) {
 // dial opens a connection that is closed at the end of the test.
 func (s *Store) dial(t *testing.T, api string) net.Conn {
 	t.Helper()
-	u, err := url.Parse(api)
+	apiURL, err := url.Parse(api)
 	require.NoError(t, err)
+
 	var conn net.Conn
 	if s.TLS != nil {
-		conn, err = tls.Dial("tcp", u.Host, s.TLS)
+		conn, err = tls.Dial("tcp", apiURL.Host, s.TLS)
 	} else {
-		conn, err = net.Dial("tcp", u.Host)
+		conn, err = net.Dial("tcp", apiURL.Host)
 	}
 	require.NoError(t, err)
+
 	t.Cleanup(func() { _ = conn.Close() }) // the test may have closed it already
 	return conn
 }
@@ -223,12 +252,14 @@ func (p *SlowPut) Write(t *testing.T, piece []byte) {
 	require.NoError(t, err)
 }
 
-// Answer returns the server's response. It returns an error if the connection breaks or no response arrives in time.
+// Answer returns the server's response. It returns an error if the connection breaks or no response
+// arrives in time.
 func (p *SlowPut) Answer(timeout time.Duration) (Answer, error) {
 	return readAnswer(p.conn, timeout)
 }
 
-// closeWrite half-closes the connection: the server gets no more bytes, but the test can still read the response.
+// closeWrite half-closes the connection: the server gets no more bytes, but the test can still read
+// the response.
 func (p *SlowPut) closeWrite(t *testing.T) {
 	t.Helper()
 	closeWrite(t, p.conn)
@@ -240,14 +271,16 @@ func closeWrite(t *testing.T, conn net.Conn) {
 	require.NoError(t, conn.(interface{ CloseWrite() error }).CloseWrite())
 }
 
-// rawRequest sends a request byte by byte as given, even if no HTTP client would send it, and returns the response.
+// rawRequest sends a request byte by byte as given, even if no HTTP client would send it, and
+// returns the response.
 func (s *Store) rawRequest(t *testing.T, request string) Answer {
 	t.Helper()
 	conn := s.dial(t, s.API[0])
 	_, err := conn.Write([]byte(request))
 	require.NoError(t, err)
+
 	got, err := readAnswer(conn, 10*time.Second)
-	require.NoError(t, err)
+	require.NoError(t, err, "the server sends no complete response")
 	return got
 }
 
@@ -259,5 +292,5 @@ func readAnswer(conn net.Conn, timeout time.Duration) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}
-	return read(response)
+	return readResponse(response)
 }

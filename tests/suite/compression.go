@@ -66,7 +66,7 @@ func compressionIsInvisible(t *testing.T, s *Store) {
 		s.Put(t, name, body)
 		for _, encoding := range []string{"", "identity", "gzip, zstd", "zstd;q=1.0", "*"} {
 			for _, method := range []string{http.MethodGet, http.MethodHead} {
-				got, content := s.accepting(t, method, name, encoding)
+				got, content := s.sendWithAcceptEncoding(t, method, name, encoding)
 				require.Equal(t, http.StatusOK, got.StatusCode)
 				require.EqualValues(t, len(body), got.ContentLength)
 				require.Empty(t, got.Header.Get("Content-Encoding"))

@@ -19,45 +19,55 @@ import (
 
 // wrongBody sends a body that does not match its Digest header. Nothing must be stored.
 func wrongBody(t *testing.T, s *Store) {
-	for _, size := range []int{1, 1000, 3 << 20} {
-		name, body := NewName(), NewBody(max(size, prefixLen))
+	for _, size := range []int{prefixLen, 1000, 3 << 20} {
+		name := NewName()
+		body := NewBody(size)
 		other := bytes.Clone(body)
 		other[len(other)-1]++
-		RequireError(t, http.StatusBadRequest,
-			s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), http.Header{"Digest": {digest(other)}}, body),
-			"a PUT with the wrong hash")
-		s.requireNothingOf(t, name, body[:prefixLen])
+
+		header := http.Header{"Digest": {digest(other)}}
+		got := s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), header, body)
+		RequireError(t, http.StatusBadRequest, got, "a PUT with the wrong hash")
+		s.requireNothingStored(t, name, body[:prefixLen])
 	}
+
 	name := NewName()
-	RequireError(t, http.StatusBadRequest,
-		s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), http.Header{"Digest": {digest([]byte("x"))}}, nil))
-	RequireError(t, http.StatusNotFound, s.Get(t, name))
+	header := http.Header{"Digest": {digest([]byte("x"))}}
+	got := s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), header, nil)
+	RequireError(t, http.StatusBadRequest, got, "an empty PUT with the wrong hash")
+	RequireError(t, http.StatusNotFound, s.Get(t, name), "the GET after a refused PUT")
 }
 
-// wrongBodyOfStoredContent sends the digest of a stored object with a different body. Knowing a digest must not be
-// enough to read the object.
+// wrongBodyOfStoredContent sends the digest of a stored object with a different body. Knowing a
+// digest must not be enough to read the object.
 func wrongBodyOfStoredContent(t *testing.T, s *Store) {
-	name, stolen, body := NewName(), NewName(), NewBody(1000)
+	name := NewName()
+	body := NewBody(1000)
 	s.Put(t, name, body)
+
+	stolenName := NewName()
 	header := http.Header{"Digest": {digest(body)}}
-	for _, wrong := range [][]byte{nil, []byte("x"), make([]byte, 1000), append(bytes.Clone(body), 0)} {
-		RequireError(t, http.StatusBadRequest, s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], stolen), header, wrong),
-			"a PUT with the hash of a stored blob and another body")
+	zeros := make([]byte, len(body))
+	tooLong := append(bytes.Clone(body), 0)
+	for _, wrong := range [][]byte{nil, []byte("x"), zeros, tooLong} {
+		got := s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], stolenName), header, wrong)
+		RequireError(t, http.StatusBadRequest, got, "a PUT with the hash of a stored blob and another body")
 	}
-	RequireError(t, http.StatusNotFound, s.Get(t, stolen))
+
+	RequireError(t, http.StatusNotFound, s.Get(t, stolenName), "the GET after a refused PUT")
 	s.RequireObject(t, name, body)
 }
 
-// storedContentMustBeSentAgain sends "Expect: 100-continue" with the digest of a stored object. The server must still
-// ask for the body.
+// storedContentMustBeSentAgain sends "Expect: 100-continue" with the digest of a stored object. The
+// server must still ask for the body.
 func storedContentMustBeSentAgain(t *testing.T, s *Store) {
-	name, body := NewName(), NewBody(1000)
-	s.Put(t, name, body)
-	request, err := http.NewRequest(http.MethodPut, ObjectURL(s.API[0], NewName()), nil)
-	require.NoError(t, err)
-	got := s.rawRequest(t, fmt.Sprintf(
-		"PUT %s HTTP/1.1\r\nHost: store\r\nExpect: 100-continue\r\nContent-Length: %d\r\nDigest: %s\r\n\r\n",
-		request.URL.Path, len(body), digest(body)))
+	body := NewBody(1000)
+	s.Put(t, NewName(), body)
+
+	request := fmt.Sprintf(
+		"PUT /objects/%s HTTP/1.1\r\nHost: store\r\nExpect: 100-continue\r\nContent-Length: %d\r\nDigest: %s\r\n\r\n",
+		NewName(), len(body), digest(body))
+	got := s.rawRequest(t, request)
 	require.Equal(t, http.StatusContinue, got.Status, "the server does not read the body if it knows the digest")
 }
 
@@ -75,162 +85,237 @@ func equalContentIsStoredOnce(t *testing.T, s *Store) {
 
 // equalContentAtOnce puts the same body under 16 names concurrently. All objects must be readable.
 func equalContentAtOnce(t *testing.T, s *Store) {
-	body, names := NewBody(300_000), make([]string, 16)
+	body := NewBody(300_000)
+	names := make([]string, 16)
+
 	var putting errgroup.Group
 	for i := range names {
 		names[i] = NewName()
-		putting.Go(func() error { return s.TryPut(t.Context(), s.API[i%len(s.API)], names[i], body) })
+		api := s.API[i%len(s.API)]
+		putting.Go(func() error { return s.TryPut(t.Context(), api, names[i], body) })
 	}
 	require.NoError(t, putting.Wait())
+
 	for _, name := range names {
 		s.RequireObject(t, name, body)
 	}
 }
 
-// equalContentMeets puts the same body ten times concurrently, through all API services. The data services must keep
-// only one file of it.
+// equalContentMeets puts the same body ten times concurrently, through all API services. The data
+// services must keep only one file of it.
 func equalContentMeets(t *testing.T, s *Store) { requireEqualContentMeets(t, s, 1) }
 
 // requireEqualContentMeets puts the same body ten times concurrently, and requires n files.
 func requireEqualContentMeets(t *testing.T, s *Store, n int) {
 	t.Helper()
 	s.NeedProcesses(t)
+
 	for range 5 {
 		body := NewBody(300_000)
 		var putting errgroup.Group
 		for i := range 10 {
-			putting.Go(func() error { return s.TryPut(t.Context(), s.API[i%len(s.API)], NewName(), body) })
+			api := s.API[i%len(s.API)]
+			putting.Go(func() error { return s.TryPut(t.Context(), api, NewName(), body) })
 		}
 		require.NoError(t, putting.Wait())
-		require.Len(t, s.contentFiles(t, body), n)
+
+		files := s.contentFiles(t, body)
+		require.Len(t, files, n, "concurrent PUTs of one body leave %d files instead of %d", len(files), n)
 	}
 }
 
-// unreadableFiles replaces every file of an object with a directory, so that no data service can read it. A PUT of the
-// same body under another name must make both objects readable.
+// unreadableFiles replaces every file of an object with a directory, so that no data service can
+// read it. A PUT of the same body under another name must make both objects readable.
 func unreadableFiles(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	old, name, body := NewName(), NewName(), NewBody(300_000)
-	s.Put(t, old, body)
+	oldName := NewName()
+	body := NewBody(300_000)
+	s.Put(t, oldName, body)
+
 	files := s.contentFiles(t, body)
-	require.NotEmpty(t, files)
+	require.NotEmpty(t, files, "a PUT leaves no file that is named after the hash")
 	for _, file := range files {
 		require.NoError(t, os.Remove(file))
 		require.NoError(t, os.Mkdir(file, 0o755))
 	}
-	got, err := s.Do(t.Context(), http.MethodGet, ObjectURL(s.API[0], old), nil)
-	require.True(t, err != nil || got.Status >= 500, "%d", got.Status)
-	s.Put(t, name, body)
-	s.RequireObject(t, name, body)
-	s.RequireObject(t, old, body)
+	s.requireGetFails(t, oldName, "its files are unreadable")
+
+	newName := NewName()
+	s.Put(t, newName, body)
+	s.RequireObject(t, newName, body)
+	s.RequireObject(t, oldName, body)
+}
+
+// requireGetFails checks that a GET gets a server error, or breaks off. reason says why it must.
+func (s *Store) requireGetFails(t *testing.T, name, reason string) {
+	t.Helper()
+	got, err := s.Do(t.Context(), http.MethodGet, ObjectURL(s.API[0], name), nil)
+	failed := err != nil || got.Status >= http.StatusInternalServerError
+	require.True(t, failed, "the GET of an object gets a complete response with %d, although %s", got.Status, reason)
 }
 
 // contentFiles returns the files that store body, on all data services.
-func (s *Store) contentFiles(t *testing.T, body []byte) (files []string) {
+func (s *Store) contentFiles(t *testing.T, body []byte) []string {
 	t.Helper()
+	hexHash := hash.Of(body).Hex()
+
+	var files []string
 	for _, p := range s.Cluster.Data {
-		found, err := filepath.Glob(s.PathOf(p.Root, hash.Of(body).Hex()+"*"))
+		found, err := filepath.Glob(s.PathOf(p.Root, hexHash+"*"))
 		require.NoError(t, err)
 		files = append(files, found...)
 	}
 	return files
 }
 
-// putRepairsCorruptFile corrupts a file, then puts the same body again before a GET notices. Both objects must be
-// readable.
+// putRepairsCorruptFile corrupts a file, then puts the same body again before a GET notices. Both
+// objects must be readable.
 func putRepairsCorruptFile(t *testing.T, s *Store) {
-	name, again, body := NewName(), NewName(), NewBody(1000)
-	s.Put(t, name, body)
-	flip(t, s.RequireFiles(t, 1, body[:prefixLen])[0], 500)
-	s.Put(t, again, body)
-	require.NoError(t, s.TryGet(t.Context(), s.API[0], again, body),
-		"a PUT has relied on a corrupt file: it got 200, but its object cannot be read")
-	s.RequireObject(t, name, body)
+	oldName := NewName()
+	body := NewBody(1000)
+	s.Put(t, oldName, body)
+
+	file := s.RequireFiles(t, 1, body[:prefixLen])[0]
+	flip(t, file, 500)
+
+	newName := NewName()
+	s.Put(t, newName, body)
+	err := s.TryGet(t.Context(), s.API[0], newName, body)
+	require.NoError(t, err, "a PUT has relied on a corrupt file: it got 200, but its object cannot be read")
+	s.RequireObject(t, oldName, body)
 }
 
-// corruptFile damages the only file of an object in several ways. A GET must fail and quarantine the file, and a PUT of
-// the same body must restore the object.
+// corruptFile damages the only file of an object in several ways. A GET must fail and quarantine
+// the file, and a PUT of the same body must restore the object.
 func corruptFile(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	for what, damage := range map[string]func(content []byte) []byte{
-		"first byte":  func(content []byte) []byte { content[0]++; return content },
-		"last byte":   func(content []byte) []byte { content[len(content)-1]++; return content },
+	damages := map[string]func(content []byte) []byte{
+		"changed in the first byte": func(content []byte) []byte {
+			content[0]++
+			return content
+		},
+		"changed in the last byte": func(content []byte) []byte {
+			content[len(content)-1]++
+			return content
+		},
 		"cut short":   func(content []byte) []byte { return content[:len(content)-1] },
 		"cut to half": func(content []byte) []byte { return content[:len(content)/2] },
 		"emptied":     func([]byte) []byte { return nil },
 		"made longer": func(content []byte) []byte { return append(content, 0) },
 		"zeroed":      func(content []byte) []byte { return make([]byte, len(content)) },
-	} {
+	}
+
+	for how, damage := range damages {
 		for _, size := range []int{1000, 3 << 20} {
-			s.damage(t, fmt.Sprint(what, size), NewBody(size), damage)
+			what := fmt.Sprintf("its file of %d bytes was %s", size, how)
+			s.requireQuarantined(t, what, NewBody(size), damage)
 		}
 	}
 }
 
-func (s *Store) damage(t *testing.T, what string, body []byte, damage func(content []byte) []byte) {
+// requireQuarantined puts body and damages its file. A GET must fail and quarantine the file, and
+// another PUT must restore it. what describes the damage, for the message of a failure.
+func (s *Store) requireQuarantined(t *testing.T, what string, body []byte, damage func(content []byte) []byte) {
 	t.Helper()
 	name := NewName()
 	s.Put(t, name, body)
+
 	file := s.RequireFiles(t, 1, body[:prefixLen])[0]
-	require.NoError(t, os.WriteFile(file, damage(bytes.Clone(body)), 0o644))
-	got, err := s.Do(t.Context(), http.MethodGet, ObjectURL(s.API[0], name), nil)
-	require.True(t, err != nil || got.Status >= 500, "%s: %d %s", what, got.Status, got.Body)
-	require.NoFileExists(t, file, what)
-	require.FileExists(t, filepath.Join(s.OwnerOf(t, file).Root, "quarantine", filepath.Base(file)), what)
-	require.Equal(t, http.StatusNotFound, s.Send(t, http.MethodGet, s.locateURL(name, body), nil).Status, what)
-	RequireError(t, http.StatusServiceUnavailable, s.Get(t, name))
+	damaged := damage(bytes.Clone(body))
+	require.NoError(t, os.WriteFile(file, damaged, 0o644))
+	s.requireGetFails(t, name, what)
+
+	quarantined := filepath.Join(s.OwnerOf(t, file).Root, "quarantine", filepath.Base(file))
+	require.NoFileExists(t, file, "a blob is still in objects/ after a GET, although %s", what)
+	require.FileExists(t, quarantined, "a blob is not in quarantine/ after a GET, although %s", what)
+
+	got := s.Send(t, http.MethodGet, s.locateURL(name, body), nil)
+	RequireStatus(t, http.StatusNotFound, got, "locating a blob after", what)
+	RequireError(t, http.StatusServiceUnavailable, s.Get(t, name), "the GET of a quarantined blob")
+
 	s.Put(t, name, body)
 	s.RequireObject(t, name, body)
 }
 
-// uploadInTwoPhases sends a data service uploads that are too short, too long, dropped or unknown. None of them may be
-// stored. A complete upload must become visible with its commit, and not before.
+// uploadInTwoPhases sends a data service uploads that are too short, too long, dropped or unknown.
+// None of them may be stored. A complete upload must become visible with its commit, and not
+// before.
 func uploadInTwoPhases(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	temp := s.Cluster.Data[0].URL() + "/temp/"
-	begin := func(content []byte, size string) Answer {
-		return s.SendWith(t, http.MethodPost, temp+hash.Of(content).Hex(), http.Header{"Size": {size}}, nil)
-	}
+	dataURL := s.Cluster.Data[0].URL()
 	body := NewBody(1000)
-	begun := func() (uploadURL string) {
-		t.Helper()
-		got := begin(body, strconv.Itoa(len(body)))
-		require.Equal(t, http.StatusOK, got.Status)
-		return temp + strings.TrimSpace(string(got.Body))
-	}
-	for _, size := range []string{"", "-1", "1.5", "9223372036854775808", "many"} {
-		RequireError(t, http.StatusBadRequest, begin(body, size))
-	}
-	RequireError(t, http.StatusBadRequest, s.SendWith(t, http.MethodPost, temp+"x", http.Header{"Size": {"1"}}, nil))
-	for _, method := range []string{http.MethodPatch, http.MethodPut, http.MethodDelete} {
-		RequireError(t, http.StatusNotFound, s.SendWith(t, method, temp+"unknown", nil, nil), "a", method,
-			"of an unknown upload")
-	}
 
-	short := begun()
-	require.Equal(t, http.StatusOK, s.Send(t, http.MethodPatch, short, body[:999]).Status,
-		"the PATCH of a new upload does not return 200")
-	RequireError(t, http.StatusBadRequest, s.SendWith(t, http.MethodPut, short, nil, nil),
-		"the commit of 999 of 1000 bytes")
-	RequireError(t, http.StatusBadRequest, s.Send(t, http.MethodPatch, begun(), append(bytes.Clone(body), 0)),
-		"a PATCH with too many bytes")
-	dropped := begun()
-	require.Equal(t, http.StatusOK, s.Send(t, http.MethodPatch, dropped, body).Status)
-	require.Equal(t, http.StatusNoContent, s.SendWith(t, http.MethodDelete, dropped, nil, nil).Status)
-	RequireError(t, http.StatusNotFound, s.SendWith(t, http.MethodPut, dropped, nil, nil),
-		"the commit of a dropped upload")
-	s.RequireFiles(t, 0, body[:prefixLen])
+	s.requireBadTempRequestsFail(t, dataURL, body)
+	s.requireFailedUploadsLeaveNothing(t, dataURL, body)
 
-	committed := begun()
-	require.Equal(t, http.StatusOK, s.Send(t, http.MethodPatch, committed, body[:600]).Status)
-	require.Equal(t, http.StatusOK, s.Send(t, http.MethodPatch, committed, body[600:]).Status,
-		"an upload does not accept a second PATCH")
-	where := s.API[0] + "/locate/" + url.PathEscape(hash.Of(body).String())
-	require.Equal(t, http.StatusNotFound, s.Send(t, http.MethodGet, where, nil).Status, "not before it is committed")
-	require.Equal(t, http.StatusOK, s.SendWith(t, http.MethodPut, committed, nil, nil).Status,
-		"the commit of a complete upload does not return 200")
-	require.Equal(t, http.StatusOK, s.Send(t, http.MethodGet, where, nil).Status,
-		"the blob cannot be located after its commit")
+	upload := s.beginTempUpload(t, dataURL, body)
+	got := s.Send(t, http.MethodPatch, upload, body[:600])
+	RequireStatus(t, http.StatusOK, got, "the PATCH of a new upload")
+	got = s.Send(t, http.MethodPatch, upload, body[600:])
+	RequireStatus(t, http.StatusOK, got, "the second PATCH of an upload")
+
+	locateURL := s.API[0] + "/locate/" + url.PathEscape(hash.Of(body).String())
+	got = s.Send(t, http.MethodGet, locateURL, nil)
+	RequireStatus(t, http.StatusNotFound, got, "locating a blob before its commit")
+
+	got = s.SendWith(t, http.MethodPut, upload, nil, nil)
+	RequireStatus(t, http.StatusOK, got, "the commit of a complete upload")
+	got = s.Send(t, http.MethodGet, locateURL, nil)
+	RequireStatus(t, http.StatusOK, got, "locating a blob after its commit")
+
 	s.RequireFiles(t, 1, body[:prefixLen])
-	require.Equal(t, body, s.Send(t, http.MethodGet, s.Cluster.Data[0].URL()+"/objects/"+hash.Of(body).Hex(), nil).Body)
+	got = s.Send(t, http.MethodGet, dataURL+"/objects/"+hash.Of(body).Hex(), nil)
+	require.Equal(t, body, got.Body, "the data service does not return the bytes that were uploaded")
+}
+
+// beginTempUpload announces body to a data service, and returns the URL of the new upload.
+func (s *Store) beginTempUpload(t *testing.T, dataURL string, body []byte) string {
+	t.Helper()
+	header := http.Header{"Size": {strconv.Itoa(len(body))}}
+	got := s.SendWith(t, http.MethodPost, dataURL+"/temp/"+hash.Of(body).Hex(), header, nil)
+	RequireStatus(t, http.StatusOK, got, "the POST that begins an upload")
+
+	id := strings.TrimSpace(string(got.Body))
+	return dataURL + "/temp/" + id
+}
+
+// requireBadTempRequestsFail sends a data service invalid sizes, an invalid hash and an unknown ID.
+func (s *Store) requireBadTempRequestsFail(t *testing.T, dataURL string, body []byte) {
+	tempURL := dataURL + "/temp/"
+	for _, size := range []string{"", "-1", "1.5", "9223372036854775808", "many"} {
+		got := s.SendWith(t, http.MethodPost, tempURL+hash.Of(body).Hex(), http.Header{"Size": {size}}, nil)
+		RequireError(t, http.StatusBadRequest, got, "a POST with the size", strconv.Quote(size))
+	}
+
+	got := s.SendWith(t, http.MethodPost, tempURL+"x", http.Header{"Size": {"1"}}, nil)
+	RequireError(t, http.StatusBadRequest, got, "a POST with an invalid hash")
+
+	for _, method := range []string{http.MethodPatch, http.MethodPut, http.MethodDelete} {
+		got := s.SendWith(t, method, tempURL+"unknown", nil, nil)
+		RequireError(t, http.StatusNotFound, got, "a", method, "of an unknown upload")
+	}
+}
+
+// requireFailedUploadsLeaveNothing uploads a body of 1000 bytes three times: too short, too long,
+// and complete but dropped before its commit.
+func (s *Store) requireFailedUploadsLeaveNothing(t *testing.T, dataURL string, body []byte) {
+	tooShort := s.beginTempUpload(t, dataURL, body)
+	got := s.Send(t, http.MethodPatch, tooShort, body[:999])
+	RequireStatus(t, http.StatusOK, got, "the PATCH of a new upload")
+	got = s.SendWith(t, http.MethodPut, tooShort, nil, nil)
+	RequireError(t, http.StatusBadRequest, got, "the commit of 999 of 1000 bytes")
+
+	tooLong := s.beginTempUpload(t, dataURL, body)
+	got = s.Send(t, http.MethodPatch, tooLong, append(bytes.Clone(body), 0))
+	RequireError(t, http.StatusBadRequest, got, "a PATCH with too many bytes")
+
+	dropped := s.beginTempUpload(t, dataURL, body)
+	got = s.Send(t, http.MethodPatch, dropped, body)
+	RequireStatus(t, http.StatusOK, got, "the PATCH of a new upload")
+	got = s.SendWith(t, http.MethodDelete, dropped, nil, nil)
+	RequireStatus(t, http.StatusNoContent, got, "the DELETE of an upload")
+	got = s.SendWith(t, http.MethodPut, dropped, nil, nil)
+	RequireError(t, http.StatusNotFound, got, "the commit of a dropped upload")
+
+	s.RequireFiles(t, 0, body[:prefixLen])
 }

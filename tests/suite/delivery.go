@@ -17,30 +17,36 @@ type delivery struct {
 
 // deliveries returns all ways in which a file reaches a data service, from chapter 4 on.
 func (s *Store) deliveries() []delivery {
-	all := []delivery{{"temp", true}}
+	all := []delivery{{route: "temp", replaces: true}}
 	if s.chapter >= 9 {
-		all = append(all, delivery{"objects", true})
+		all = append(all, delivery{route: "objects", replaces: true})
 	}
 	if growing().has(s.chapter) {
-		all = append(all, delivery{"maintenance", false})
+		all = append(all, delivery{route: "maintenance", replaces: false})
 	}
 	return all
 }
 
-// deliver sends a file to a data service. It returns the first response that is not a 200, or else the last one.
+// deliver sends a file to a data service. It returns the first response that is not a 200, or else
+// the last one.
 func (s *Store) deliver(t *testing.T, p *cluster.Process, by delivery, name string, file []byte) Answer {
 	t.Helper()
 	route := p.URL() + "/" + by.route + "/"
 	if by.route != "temp" {
 		return s.Send(t, http.MethodPut, route+name, file)
 	}
-	got := s.SendWith(t, http.MethodPost, route+name, http.Header{"Size": {strconv.Itoa(len(file))}}, nil)
+
+	header := http.Header{"Size": {strconv.Itoa(len(file))}}
+	got := s.SendWith(t, http.MethodPost, route+name, header, nil)
+	if got.Status != http.StatusOK {
+		return got
+	}
+
 	upload := route + strings.TrimSpace(string(got.Body))
-	if got.Status == http.StatusOK {
-		got = s.Send(t, http.MethodPatch, upload, file)
+	got = s.Send(t, http.MethodPatch, upload, file)
+	if got.Status != http.StatusOK {
+		return got
 	}
-	if got.Status == http.StatusOK {
-		got = s.SendWith(t, http.MethodPut, upload, nil, nil)
-	}
-	return got
+
+	return s.SendWith(t, http.MethodPut, upload, nil, nil)
 }

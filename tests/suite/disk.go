@@ -24,18 +24,25 @@ const prefixLen = 64
 // headerSize is the size of the header of a shard file, from chapter 5 on.
 const headerSize = 56
 
-// filesWithPrefix returns the files in all STORE_ROOTs, including temporary ones, that start with prefix, either
-// directly or after the header of a shard file.
-func (s *Store) filesWithPrefix(prefix []byte) (found []string, err error) {
+// filesWithPrefix returns the files in all STORE_ROOTs, including temporary ones, that start with
+// prefix, either directly or after the header of a shard file.
+func (s *Store) filesWithPrefix(prefix []byte) ([]string, error) {
+	var found []string
 	for _, p := range s.Cluster.All() {
 		files, err := filesBelow(p.Root)
 		if err != nil {
 			return nil, err
 		}
-		for _, file := range slices.DeleteFunc(files, isLaterShard) {
-			if matches, err := hasPrefix(file, prefix); err != nil {
+
+		for _, file := range files {
+			if isLaterShard(file) {
+				continue
+			}
+			matches, err := hasPrefix(file, prefix)
+			if err != nil {
 				return nil, err
-			} else if matches {
+			}
+			if matches {
 				found = append(found, file)
 			}
 		}
@@ -43,47 +50,65 @@ func (s *Store) filesWithPrefix(prefix []byte) (found []string, err error) {
 	return found, nil
 }
 
-// isLaterShard reports whether a file is one of the shards 1 to 5, which never hold the start of a body. Opening them
-// all takes a long time in a store that many tests share.
+// isLaterShard reports whether a file is one of the shards 1 to 5, which never hold the start of a
+// body. Opening them all takes a long time in a store that many tests share.
 func isLaterShard(file string) bool {
 	return slices.Contains([]string{".1", ".2", ".3", ".4", ".5"}, filepath.Ext(file))
 }
 
 // filesBelow lists the regular files below dir. Files may appear and disappear while it runs.
-func filesBelow(dir string) (files []string, err error) {
+func filesBelow(dir string) ([]string, error) {
 	if dir == "" {
 		return nil, nil
 	}
-	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+
+	var files []string
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
-		if err == nil && entry.Type().IsRegular() {
+		if err != nil {
+			return err
+		}
+		if entry.Type().IsRegular() {
 			files = append(files, path)
 		}
-		return err
+		return nil
 	})
 	return files, err
 }
 
-func hasPrefix(file string, prefix []byte) (bool, error) {
-	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0) // another test may have put a FIFO there
+// hasPrefix reports whether a regular file has prefix at its start, or after a shard's header.
+func hasPrefix(path string, prefix []byte) (bool, error) {
+	// Without O_NONBLOCK, this would hang on a FIFO that another test has put there.
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil // the file was removed after it was listed
 	}
 	if err != nil {
 		return false, err
 	}
-	defer f.Close() // ignore the error: the file was only read
-	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+	defer file.Close() // ignore the error: the file was only read
+
+	info, err := file.Stat()
+	if err != nil {
 		return false, err
 	}
-	for _, at := range []int64{0, headerSize} {
+	if !info.Mode().IsRegular() {
+		return false, nil
+	}
+
+	for _, offset := range []int64{0, headerSize} {
 		head := make([]byte, len(prefix))
-		if _, err := f.ReadAt(head, at); err == nil && bytes.Equal(head, prefix) {
-			return true, nil
-		} else if err != nil && !errors.Is(err, io.EOF) {
+		_, err := file.ReadAt(head, offset)
+		if errors.Is(err, io.EOF) {
+			continue
+		}
+		if err != nil {
 			return false, err
+		}
+		if bytes.Equal(head, prefix) {
+			return true, nil
 		}
 	}
 	return false, nil
@@ -93,11 +118,16 @@ func hasPrefix(file string, prefix []byte) (bool, error) {
 func (s *Store) RequireFiles(t *testing.T, n int, prefix []byte) []string {
 	t.Helper()
 	var found []string
-	Eventually(t, 5*time.Second, func() (err error) {
-		if found, err = s.filesWithPrefix(prefix); err == nil && len(found) != n {
-			err = fmt.Errorf("%d files on the disks have these bytes, instead of %d: %v", len(found), n, found)
+	Eventually(t, 5*time.Second, func() error {
+		files, err := s.filesWithPrefix(prefix)
+		if err != nil {
+			return err
 		}
-		return err
+		if len(files) != n {
+			return fmt.Errorf("%d files on the disks have these bytes, instead of %d: %v", len(files), n, files)
+		}
+		found = files
+		return nil
 	})
 	return found
 }
@@ -108,23 +138,29 @@ func (s *Store) RequireNoTemp(t *testing.T) {
 	if s.Cluster == nil {
 		return
 	}
+
+	parentOfRoots := filepath.Dir(s.storageProcesses()[0].Root)
 	Eventually(t, 5*time.Second, func() error {
-		left, err := filepath.Glob(filepath.Join(filepath.Dir(s.storageProcesses()[0].Root), "*", "temp", "*"))
-		if err == nil && len(left) > 0 {
-			err = fmt.Errorf("temporary files are left: %v", left)
+		left, err := filepath.Glob(filepath.Join(parentOfRoots, "*", "temp", "*"))
+		if err != nil {
+			return err
 		}
-		return err
+		if len(left) > 0 {
+			return fmt.Errorf("temporary files are left: %v", left)
+		}
+		return nil
 	})
 }
 
 // storageProcesses returns the processes that have a STORE_ROOT.
-func (s *Store) storageProcesses() (list []*cluster.Process) {
+func (s *Store) storageProcesses() []*cluster.Process {
+	var processes []*cluster.Process
 	for _, p := range s.Cluster.All() {
 		if p.Root != "" {
-			list = append(list, p)
+			processes = append(processes, p)
 		}
 	}
-	return list
+	return processes
 }
 
 // OwnerOf returns the process whose STORE_ROOT contains a file.

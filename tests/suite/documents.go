@@ -15,90 +15,118 @@ import (
 	"gostore/common/names"
 )
 
-// impossibleSize sends an empty body with the digest of ten bytes, and ten bytes with the digest of an empty body.
-// Both must be refused.
+// impossibleSize sends an empty body with the digest of ten bytes, and ten bytes with the digest of
+// an empty body. Both must be refused.
 func impossibleSize(t *testing.T, s *Store) {
-	name, body := NewName(), NewBody(10)
-	for _, test := range []struct{ body, digested []byte }{{nil, body}, {body, nil}} {
-		header := http.Header{"Digest": {digest(test.digested)}}
-		got := s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), header, test.body)
-		RequireError(t, http.StatusBadRequest, got)
-	}
-	RequireError(t, http.StatusNotFound, s.Get(t, name))
+	name := NewName()
+	url := ObjectURL(s.API[0], name)
+	body := NewBody(10)
+
+	got := s.SendWith(t, http.MethodPut, url, http.Header{"Digest": {digest(body)}}, nil)
+	RequireError(t, http.StatusBadRequest, got, "an empty PUT with the hash of ten bytes")
+
+	got = s.SendWith(t, http.MethodPut, url, http.Header{"Digest": {digest(nil)}}, body)
+	RequireError(t, http.StatusBadRequest, got, "a PUT of ten bytes with the hash of an empty body")
+
+	RequireError(t, http.StatusNotFound, s.Get(t, name), "the GET after a refused PUT")
 }
 
-// documentsThatLie adds metadata that no PUT could have written. A GET must return 500 and log the document's ID. It
-// must never return 200 with a body that does not match its Digest.
+// documentsThatLie adds metadata that no PUT could have written. A GET must return 500 and log the
+// document's ID. It must never return 200 with a body that does not match its Digest.
 func documentsThatLie(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	name, body := NewName(), NewBody(10)
+	name := NewName()
+	body := NewBody(10)
 	s.Put(t, name, body)
-	content, empty := hash.Of(body).String(), hash.Of(nil).String()
-	for i, lie := range []struct {
+
+	bodyHash := hash.Of(body).String()
+	emptyHash := hash.Of(nil).String()
+	documents := []struct {
 		size int64
 		hash string
-	}{{0, content}, {-1, content}, {10, empty}, {-1, empty}, {10, "rubbish"}} {
-		liar := fmt.Sprintf("%s-%d", name, i)
-		s.addDocument(t, liar, 1, lie.size, lie.hash)
+	}{
+		{size: 0, hash: bodyHash},
+		{size: -1, hash: bodyHash},
+		{size: 10, hash: emptyHash},
+		{size: -1, hash: emptyHash},
+		{size: 10, hash: "rubbish"},
+	}
+	for i, document := range documents {
+		badName := fmt.Sprintf("%s-%d", name, i)
+		s.addDocument(t, badName, 1, document.size, document.hash)
+
 		for _, method := range []string{http.MethodGet, http.MethodHead} {
-			got := s.Send(t, method, ObjectURL(s.API[0], liar), nil)
-			require.Equal(t, http.StatusInternalServerError, got.Status, "%v", lie)
-			require.Empty(t, got.Header.Get("Digest"))
+			got := s.Send(t, method, ObjectURL(s.API[0], badName), nil)
+			request := fmt.Sprintf("a %s of the impossible version %+v", method, document)
+			RequireStatus(t, http.StatusInternalServerError, got, request)
+			require.Empty(t, got.Header.Get("Digest"), "%s gets a Digest header", request)
 		}
 		Eventually(t, 10*time.Second, func() error {
-			_ = s.Get(t, liar) // other tests write to the log too
-			if !strings.Contains(s.Cluster.API[0].LogTail(), liar+"_1") {
+			s.Get(t, badName) // again, because other tests push the line out of the log's tail
+			if !strings.Contains(s.Cluster.API[0].LogTail(), badName+"_1") {
 				return errors.New("the log does not have the document's id")
 			}
 			return nil
 		})
-		s.Put(t, liar, body)
-		s.RequireObject(t, liar, body)
+
+		s.Put(t, badName, body)
+		s.RequireObject(t, badName, body)
 	}
-	s.requireWrongSizes(t, name, content)
+
+	s.requireWrongSizes(t, name, bodyHash)
 	s.RequireObject(t, name, body)
 }
 
-// requireWrongSizes adds metadata with a plausible but wrong size. A GET must return an error or break off.
-func (s *Store) requireWrongSizes(t *testing.T, name, content string) {
+// requireWrongSizes adds metadata with a plausible but wrong size. A GET must return an error or
+// break off.
+func (s *Store) requireWrongSizes(t *testing.T, name, bodyHash string) {
 	t.Helper()
 	for _, size := range []int64{1, 9, 11, 10_000_000, 1 << 62} {
-		liar := fmt.Sprintf("%s-of-%d", name, size)
-		s.addDocument(t, liar, 1, size, content)
-		got, err := s.Do(t.Context(), http.MethodGet, ObjectURL(s.API[0], liar), nil)
-		require.True(t, err != nil || got.Status >= http.StatusInternalServerError, "%d: %d %v", size, got.Status, got.Header)
+		badName := fmt.Sprintf("%s-of-%d", name, size)
+		s.addDocument(t, badName, 1, size, bodyHash)
+		s.requireGetFails(t, badName, fmt.Sprintf("its metadata has the wrong size %d", size))
 	}
 }
 
-// highestVersion adds a document with the highest number there is. Every request that would add the next version must
-// fail and name that document. Reads and lists must work.
+// highestVersion adds a document with the highest number there is. Every request that would add the
+// next version must fail and name that document. Reads and lists must work.
 func highestVersion(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	u := Upload{Name: NewName(), Body: NewBody(10)}
+	name := NewName()
+	body := NewBody(10)
+	var upload Upload
 	if resuming().has(s.chapter) {
-		u = s.BeginUpload(t, u.Body)
+		upload = s.BeginUpload(t, body)
+		name = upload.Name
 	}
-	s.Put(t, NewName(), u.Body)
-	s.addDocument(t, u.Name, math.MaxInt64, int64(len(u.Body)), hash.Of(u.Body).String())
-	require.Len(t, s.versionsOf(t, u.Name), 1) // from now on searches find it
-	s.RequireObject(t, u.Name, u.Body)
 
-	url := ObjectURL(s.API[0], u.Name)
-	answers := []Answer{s.Send(t, http.MethodPut, url, u.Body), s.Send(t, http.MethodDelete, url, nil)}
+	s.Put(t, NewName(), body)
+	s.addDocument(t, name, math.MaxInt64, int64(len(body)), hash.Of(body).String())
+	// Listing the versions also makes the document visible to searches.
+	require.Len(t, s.versionsOf(t, name), 1, "the version with the highest number is not listed")
+	s.RequireObject(t, name, body)
+
+	url := ObjectURL(s.API[0], name)
+	answers := map[string]Answer{}
+	answers[http.MethodPut] = s.Send(t, http.MethodPut, url, body)
+	answers[http.MethodDelete] = s.Send(t, http.MethodDelete, url, nil)
 	if resuming().has(s.chapter) {
-		answers = append(answers, s.Patch(t, s.API[0], u, 0, len(u.Body)))
+		answers[http.MethodPatch] = s.Patch(t, s.API[0], upload, 0, len(body))
 	}
-	for _, got := range answers {
-		RequireError(t, http.StatusInternalServerError, got)
-		require.Contains(t, string(got.Body), u.Name+"_9223372036854775807")
+
+	for method, got := range answers {
+		RequireError(t, http.StatusInternalServerError, got, "a", method, "after the highest version")
+		require.Contains(t, string(got.Body), name+"_9223372036854775807", "the error does not name the document")
 	}
-	require.Len(t, s.versionsOf(t, u.Name), 1)
+	require.Len(t, s.versionsOf(t, name), 1, "a version was added after the highest one")
 }
 
 // addDocument adds a version of an object directly to Elasticsearch.
 func (s *Store) addDocument(t *testing.T, name string, version, size int64, hash string) {
 	t.Helper()
-	require.Equal(t, http.StatusCreated, s.putDocument(t, name, version, fmt.Sprintf(`"size":%d,"hash":%q`, size, hash)))
+	fields := fmt.Sprintf(`"size":%d,"hash":%q`, size, hash)
+	status := s.putDocument(t, name, version, fields)
+	require.Equal(t, http.StatusCreated, status, "Elasticsearch does not create the test's document")
 }
 
 // SetSize changes the size in the first version of an object.

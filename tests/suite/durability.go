@@ -1,7 +1,6 @@
 package suite
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -27,11 +26,14 @@ func (s *Store) restartAll(t *testing.T) {
 func restart(t *testing.T, s *Store) {
 	stored := map[string][]byte{}
 	for range Size(6, 20) {
-		name, body := NewName(), NewBody(5000)
+		name := NewName()
+		body := NewBody(5000)
 		s.Put(t, name, body)
 		stored[name] = body
 	}
+
 	s.restartAll(t)
+
 	for name, body := range stored {
 		s.RequireObject(t, name, body)
 	}
@@ -39,46 +41,59 @@ func restart(t *testing.T, s *Store) {
 
 // stopFinishesRequests stops a service during a PUT. The PUT must succeed.
 func stopFinishesRequests(t *testing.T, s *Store) {
-	name, body := NewName(), NewBody(2<<20)
 	s.awaitPuts(t)
-	p := s.BeginPut(t, s.API[0], name, body, len(body)/2)
+	name := NewName()
+	body := NewBody(2 << 20)
+	half := len(body) / 2
+	put := s.BeginPut(t, s.API[0], name, body, half)
 	s.RequireFiles(t, 1, body[:prefixLen])
+
+	service := s.Cluster.API[0]
 	stopped := make(chan error, 1)
-	go func() { stopped <- s.Cluster.API[0].Stop() }()
-	Eventually(t, 5*time.Second, func() error { return refuses(s.Cluster.API[0].Address) })
-	p.Write(t, body[len(body)/2:])
-	got, err := p.Answer(10 * time.Second)
-	require.NoError(t, err)
-	require.Equal(t, http.StatusOK, got.Status)
+	go func() { stopped <- service.Stop() }()
+	Eventually(t, 5*time.Second, func() error { return checkNotListening(service.Address) })
+
+	put.Write(t, body[half:])
+	got, err := put.Answer(10 * time.Second)
+	require.NoError(t, err, "a service that stops does not finish a running PUT")
+	RequireStatus(t, http.StatusOK, got, "a PUT that runs while its service stops")
 	require.NoError(t, <-stopped)
+
 	s.restartAll(t)
 	s.RequireObject(t, name, body)
 }
 
-// refuses returns nil if address does not accept connections.
-func refuses(address string) error {
+// checkNotListening returns nil if address does not accept connections.
+func checkNotListening(address string) error {
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		return nil
 	}
-	return errors.Join(fmt.Errorf("%s still listens", address), conn.Close())
+	_ = conn.Close() // nothing was sent
+	return fmt.Errorf("%s still listens", address)
 }
 
-// killInMidPut kills (-9) the process that has written half of an object. After a restart, no part of it may be left.
-// It needs a new store: the faults of earlier tests may have left uploads, which stay for half an hour, and repairs.
+// killInMidPut kills (-9) the process that has written half of an object. After a restart, no part
+// of it may be left. It needs a new store: the faults of earlier tests may have left uploads, which
+// stay for half an hour, and repairs.
 func killInMidPut(t *testing.T, s *Store) {
 	s = s.Another(t, func(*cluster.Config) {})
-	name, body := NewName(), NewBody(2<<20)
 	s.awaitPuts(t)
-	p := s.BeginPut(t, s.API[0], name, body, len(body)/2)
-	victim := s.OwnerOf(t, s.RequireFiles(t, 1, body[:prefixLen])[0])
+
+	name := NewName()
+	body := NewBody(2 << 20)
+	put := s.BeginPut(t, s.API[0], name, body, len(body)/2)
+	halfWritten := s.RequireFiles(t, 1, body[:prefixLen])[0]
+
+	victim := s.OwnerOf(t, halfWritten)
 	victim.Kill()
 	s.RequireFiles(t, 1, body[:prefixLen]) // without a half-written file this test proves nothing
-	_ = p.conn.Close()                     // with TLS this fails if the victim was the other end
+	_ = put.conn.Close()                   // with TLS this fails if the victim was the other end
+
 	require.NoError(t, victim.Start())
 	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
 	s.RequireNoTemp(t)
-	s.requireNothingOf(t, name, body[:prefixLen])
+	s.requireNothingStored(t, name, body[:prefixLen])
 }
 
 // storeRootInUse starts a second server on a STORE_ROOT that is in use. It must refuse to start.

@@ -15,7 +15,7 @@ func CheckSelection(all []Test) (mistakes []string) {
 	for _, test := range all {
 		known[test.Name] = test
 	}
-	for _, name := range slices.Concat(core(), slow()) {
+	for _, name := range slices.Concat(coreTests(), slowTests()) {
 		if _, exists := known[name]; !exists {
 			mistakes = append(mistakes, "there is no test "+name)
 		}

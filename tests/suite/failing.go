@@ -110,5 +110,5 @@ func requireFile(t *testing.T, path string, want []byte) {
 	t.Helper()
 	now, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.Equal(t, want, now, path)
+	require.Equal(t, want, now, "the file %s has the wrong bytes", path)
 }

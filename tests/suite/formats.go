@@ -14,44 +14,81 @@ import (
 	"gostore/common/hash"
 )
 
-// filesOfOtherChapters sends a data service what the API services of other chapters would send. It must refuse all of
-// it and keep its own file. Otherwise its chapter could no longer read the object.
+// filesOfOtherChapters sends a data service what the API services of other chapters would send. It
+// must refuse all of it and keep its own file. Otherwise its chapter could no longer read the
+// object.
 func filesOfOtherChapters(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
+	if redundancy().has(s.chapter) {
+		s.requireOtherFormatsRefused(t)
+	} else {
+		s.requireShardsRefused(t)
+	}
+}
+
+// requireShardsRefused sends a shard to a data service that stores whole objects.
+func (s *Store) requireShardsRefused(t *testing.T) {
 	body := NewBody(Wide)
-	blob, p := hash.Of(body), s.Cluster.Data[0]
-	refuse := func(got Answer) {
-		t.Helper()
-		require.Equal(t, 4, got.Status/100, "%d %s", got.Status, got.Body)
+	blobHash := hash.Of(body)
+	fileName := blobHash.Hex() + ".0"
+	content := forgedShard(4, blobHash, len(body))
+	service := s.Cluster.Data[0]
+
+	header := http.Header{}
+	if s.chapter == 2 { // any name is valid there, but only later chapters send this header
+		header.Set("Gostore-Store", "metadata/other")
 	}
-	if !redundancy().has(s.chapter) {
-		header, shard := http.Header{}, forgedShard(4, blob, len(body))
-		if s.chapter == 2 { // any name is valid there, but only later chapters send this header
-			header.Set("Gostore-Store", "metadata/other")
-		}
-		refuse(s.SendWith(t, http.MethodPut, p.URL()+"/objects/"+blob.Hex()+".0", header, shard))
-		refuse(s.deliver(t, p, delivery{route: "temp"}, blob.Hex()+".0", shard))
-		require.Empty(t, s.contentFiles(t, body))
-		return
-	}
+	got := s.SendWith(t, http.MethodPut, service.URL()+"/objects/"+fileName, header, content)
+	requireClientError(t, got, "the PUT of a later chapter's shard")
+
+	got = s.deliver(t, service, delivery{route: "temp"}, fileName, content)
+	requireClientError(t, got, "the upload of a later chapter's shard")
+
+	require.Empty(t, s.contentFiles(t, body), "a data service has stored a later chapter's shard")
+}
+
+// requireOtherFormatsRefused sends the data service that holds shard 0 of an object files that are
+// not that shard.
+func (s *Store) requireOtherFormatsRefused(t *testing.T) {
+	body := NewBody(Wide)
+	blobHash := hash.Of(body)
 	_, files, contents := s.PutShards(t, body)
-	p, name := s.OwnerOf(t, files[0]), filepath.Base(files[0])
+	owner := s.OwnerOf(t, files[0])
+	fileName := filepath.Base(files[0])
+	ownFormat := contents[0][4] // the format's version follows the four bytes "gors"
+
 	for _, by := range s.deliveries() {
-		for _, version := range []byte{2, 3, 4, 5} {
-			if version != contents[0][4] {
-				refuse(s.deliver(t, p, by, name, forgedShard(version, blob, len(body))))
+		for _, format := range []byte{2, 3, 4, 5} {
+			if format == ownFormat {
+				continue
 			}
+			got := s.deliver(t, owner, by, fileName, forgedShard(format, blobHash, len(body)))
+			requireClientError(t, got, "a shard in another chapter's format")
 		}
-		refuse(s.deliver(t, p, by, blob.Hex(), body))
-		refuse(s.deliver(t, p, by, name, body))
-		refuse(s.deliver(t, p, by, name, contents[1]))
-		refuse(s.deliver(t, p, by, name, nil))
+
+		got := s.deliver(t, owner, by, blobHash.Hex(), body)
+		requireClientError(t, got, "a whole object")
+		got = s.deliver(t, owner, by, fileName, body)
+		requireClientError(t, got, "a whole object under the name of a shard")
+		got = s.deliver(t, owner, by, fileName, contents[1])
+		requireClientError(t, got, "shard 1 under the name of shard 0")
+		got = s.deliver(t, owner, by, fileName, nil)
+		requireClientError(t, got, "an empty shard file")
 	}
+
 	requireFile(t, files[0], contents[0])
 }
 
-// shardOfAnotherSize sends valid shards that give a stored hash another size, as an API service would if it did not
-// verify a body. They must not replace an intact shard, but they may replace a corrupt one.
+// requireClientError checks that the status is 4xx. sent begins the message of a failure.
+func requireClientError(t *testing.T, got Answer, sent string) {
+	t.Helper()
+	isClientError := 400 <= got.Status && got.Status < 500
+	require.True(t, isClientError, "%s gets %d instead of 4xx: %s", sent, got.Status, got.Body)
+}
+
+// shardOfAnotherSize sends valid shards that give a stored hash another size, as an API service
+// would if it did not verify a body. They must not replace an intact shard, but they may replace a
+// corrupt one.
 func shardOfAnotherSize(t *testing.T, s *Store) {
 	s = s.Quiet(t)
 	body := NewBody(Wide)
@@ -76,25 +113,34 @@ func shardOfAnotherSize(t *testing.T, s *Store) {
 	s.RequireNoTemp(t)
 }
 
-// forgedShard returns shard 0 with valid checksums and blocks of zeros (docs/format.md). size is 0, or a multiple
-// of four from Wide to Stripe.
-func forgedShard(version byte, blob hash.Hash, size int) []byte {
-	order, table := binary.BigEndian, crc32.MakeTable(crc32.Castagnoli)
-	file := order.AppendUint32([]byte{'g', 'o', 'r', 's', version, 0, DataShards, Shards - DataShards}, Stripe/DataShards)
-	file = append(order.AppendUint64(file, uint64(size)), blob[:]...)
-	seed := crc32.Checksum(file, table)
-	file = order.AppendUint32(file, seed)
-	add := func(part []byte) {
-		file = order.AppendUint32(append(file, part...), crc32.Update(seed, table, part))
-		seed++
-	}
-	var entry []byte
+// forgedShard returns shard 0 with valid checksums and blocks of zeros (docs/format.md). size is 0,
+// or a multiple of four from Wide to Stripe.
+func forgedShard(version byte, blobHash hash.Hash, size int) []byte {
+	crcTable := crc32.MakeTable(crc32.Castagnoli)
+
+	file := []byte{'g', 'o', 'r', 's', version, 0, DataShards, Shards - DataShards}
+	file = binary.BigEndian.AppendUint32(file, Stripe/DataShards)
+	file = binary.BigEndian.AppendUint64(file, uint64(size))
+	file = append(file, blobHash[:]...)
+	seed := crc32.Checksum(file, crcTable)
+	file = binary.BigEndian.AppendUint32(file, seed)
+
+	var stripeTable []byte
 	if size > 0 {
-		add(make([]byte, size/DataShards))
-		entry = append(order.AppendUint32(nil, uint32(size)|1<<31), make([]byte, 4*(version-2))...)
+		block := make([]byte, size/DataShards)
+		file = append(file, block...)
+		file = binary.BigEndian.AppendUint32(file, crc32.Update(seed, crcTable, block))
+		seed++
+
+		const uncompressed = 1 << 31
+		otherFields := make([]byte, 4*(version-2))
+		stripeTable = binary.BigEndian.AppendUint32(nil, uint32(size)|uncompressed)
+		stripeTable = append(stripeTable, otherFields...)
 	}
+
 	if version > 2 {
-		add(entry)
+		file = append(file, stripeTable...)
+		file = binary.BigEndian.AppendUint32(file, crc32.Update(seed, crcTable, stripeTable))
 	}
 	return file
 }

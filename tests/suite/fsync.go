@@ -22,24 +22,28 @@ import (
 	"gostore/tools/ci"
 )
 
-// fsyncBeforeAnswer checks with strace that a PUT calls fsync before it returns 200. kill -9 cannot reveal a missing
-// fsync, because the kernel still writes its cache to disk. Only a power cut would lose the object.
+// fsyncBeforeAnswer checks with strace that a PUT calls fsync before it returns 200. kill -9 cannot
+// reveal a missing fsync, because the kernel still writes its cache to disk. Only a power cut would
+// lose the object.
 func fsyncBeforeAnswer(t *testing.T, s *Store) {
 	if s.TLS != nil {
 		t.Skip("strace cannot read an answer over TLS")
 	}
+
 	s = s.Quiet(t)
 	traces := s.traceStorage(t)
 	s.Put(t, NewName(), NewBody(100<<10))
-	files := 1
+
+	wantFiles := 1
 	if redundancy().has(s.chapter) {
-		files = Shards
+		wantFiles = Shards
 	}
 	// strace writes its file late, and a PUT may succeed before the last shard is stored.
-	Eventually(t, 10*time.Second, func() error { return durableFiles(traces, files, createdTemps) })
+	Eventually(t, 10*time.Second, func() error { return durableFiles(traces, wantFiles, createdTemps) })
 }
 
-// fsyncOfRepair removes a shard and checks that the repair calls fsync, so that the new shard survives a power cut.
+// fsyncOfRepair removes a shard and checks that the repair calls fsync, so that the new shard
+// survives a power cut.
 func fsyncOfRepair(t *testing.T, s *Store) {
 	if s.TLS != nil {
 		t.Skip("strace cannot read an answer over TLS")
@@ -65,7 +69,8 @@ func fsyncBeforeOffset(t *testing.T, s *Store) {
 	Eventually(t, 10*time.Second, func() error { return durableFiles(traces, Shards, createdTemps) })
 }
 
-// RequireSystemCalls checks that each of these system calls is made while do runs, by any process with a STORE_ROOT.
+// RequireSystemCalls checks that each of these system calls is made while do runs, by any process
+// with a STORE_ROOT.
 func (s *Store) RequireSystemCalls(t *testing.T, do func(), names ...string) {
 	t.Helper()
 	traces := s.traceStorage(t)
@@ -88,22 +93,26 @@ func (s *Store) RequireSystemCalls(t *testing.T, do func(), names ...string) {
 	})
 }
 
-// traceStorage attaches strace to every process with a STORE_ROOT until the end of the test. It returns the trace
-// files by process name.
+// traceStorage attaches strace to every process with a STORE_ROOT until the end of the test. It
+// returns the trace files by process name.
 func (s *Store) traceStorage(t *testing.T) map[string]string {
 	t.Helper()
-	traces, dir := map[string]string{}, t.TempDir()
+	const systemCalls = "openat,write,writev,pwrite64,sendto,fsync,fdatasync,sync_file_range,sendfile," +
+		"rename,renameat,renameat2,mkdirat,close"
+
+	dir := t.TempDir()
+	traces := map[string]string{}
 	for _, p := range s.storageProcesses() {
 		traces[p.Name] = filepath.Join(dir, p.Name)
-		attachStrace(t, p.PID(), "-tt", "-y", "-s", "64", "-o", traces[p.Name], "-e",
-			"trace=openat,write,writev,pwrite64,sendto,fsync,fdatasync,sync_file_range,sendfile,"+
-				"rename,renameat,renameat2,mkdirat,close")
+		// -tt prints times, -y the path of each descriptor, and -s the first bytes of each write.
+		attachStrace(t, p.PID(), "-tt", "-y", "-s", "64", "-o", traces[p.Name], "-e", "trace="+systemCalls)
 	}
 	return traces
 }
 
-// attachStrace attaches strace to all threads of a process, until detach is called or the test ends. strace may miss a
-// thread that starts meanwhile, so attachStrace tries again until every thread is traced.
+// attachStrace attaches strace to all threads of a process, until detach is called or the test
+// ends. strace may miss a thread that starts meanwhile, so attachStrace tries again until every
+// thread is traced.
 func attachStrace(t *testing.T, pid int, options ...string) (detach func()) {
 	t.Helper()
 	for range 10 {
@@ -118,28 +127,37 @@ func attachStrace(t *testing.T, pid int, options ...string) (detach func()) {
 	return nil
 }
 
+// startStrace starts strace, and waits until it reports that it is attached to the process.
 func startStrace(t *testing.T, pid int, options []string) (detach func()) {
 	t.Helper()
-	cmd := exec.Command("strace", append([]string{"-f", "-p", strconv.Itoa(pid)}, options...)...)
+	args := append([]string{"-f", "-p", strconv.Itoa(pid)}, options...)
+	cmd := exec.Command("strace", args...)
 	stderr, err := cmd.StderrPipe()
 	require.NoError(t, err)
 	if err := cmd.Start(); err != nil {
 		noStrace(t, err.Error())
 	}
+
 	detach = func() {
 		_ = cmd.Process.Signal(syscall.SIGINT) // detaches, unless it has ended already
 		_, _ = io.Copy(io.Discard, stderr)     // Wait must follow the last read
 		_ = cmd.Wait()                         // strace exits with an error after SIGINT
 	}
-	said, err := bufio.NewReader(stderr).ReadString('\n')
-	if !strings.Contains(said, " attached") {
+
+	firstLine, err := bufio.NewReader(stderr).ReadString('\n')
+	if !strings.Contains(firstLine, " attached") {
 		detach()
-		noStrace(t, errors.Join(errors.New(strings.TrimSpace(said)), err).Error())
+		reason := strings.TrimSpace(firstLine)
+		if err != nil {
+			reason += "\n" + err.Error()
+		}
+		noStrace(t, reason)
 	}
 	return detach
 }
 
-// threadsAreTraced reports whether strace traces every thread of a process. strace follows later threads automatically.
+// threadsAreTraced reports whether strace traces every thread of a process. strace follows later
+// threads automatically.
 func threadsAreTraced(t *testing.T, pid int) bool {
 	t.Helper()
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
@@ -158,7 +176,8 @@ func noStrace(t *testing.T, reason string) {
 	ci.Missing(t, "not tested: system calls need strace and the right to ptrace: %s", reason)
 }
 
-// durableFiles returns nil if temps finds at least n files in the traces, and each was stored durably.
+// durableFiles returns nil if temps finds at least n files in the traces, and each was stored
+// durably.
 func durableFiles(traces map[string]string, n int, temps func(calls []call) (names []string)) error {
 	found := 0
 	for process, file := range traces {
@@ -186,51 +205,67 @@ type call struct {
 	begin, end int // lines of the trace; end is math.MaxInt while the call runs
 }
 
-// parseTrace returns the system calls of a trace. If another thread interrupts a call, strace splits it into two lines,
-// which parseTrace joins:
+// parseTrace returns the system calls of a trace. If another thread interrupts a call, strace
+// splits it into two lines, which parseTrace joins:
 //
 //	71 23:59:59.000000 fsync(9</root/temp/1> <unfinished ...>
 //	71 23:59:59.000200 <... fsync resumed>) = 0
-func parseTrace(trace string) (calls []call) {
-	line := regexp.MustCompile(`^(\d+) +[\d:.]+ (<\.\.\. \w+ resumed>)?(.*?)( <unfinished \.\.\.>)?$`)
-	running := map[string]int{} // index in calls, by thread
+func parseTrace(trace string) []call {
+	pattern := regexp.MustCompile(`^(\d+) +[\d:.]+ (<\.\.\. \w+ resumed>)?(.*?)( <unfinished \.\.\.>)?$`)
 	lines := strings.Split(trace, "\n")
-	for i, text := range lines[:len(lines)-1] { // the last one may be incomplete
-		parts := line.FindStringSubmatch(text)
+	lines = lines[:len(lines)-1] // the last one may be incomplete
+
+	var calls []call
+	running := map[string]int{} // index in calls, by thread
+	for i, line := range lines {
+		parts := pattern.FindStringSubmatch(line)
 		if parts == nil {
 			continue
 		}
-		thread, resumed, text, unfinished := parts[1], parts[2] != "", parts[3], parts[4] != ""
-		at, runs := running[thread]
+		thread := parts[1]
+		resumed := parts[2] != ""
+		text := parts[3]
+		unfinished := parts[4] != ""
+
+		index, isRunning := running[thread]
 		switch {
-		case resumed && runs:
-			calls[at].text, calls[at].end = calls[at].text+text, i
+		case resumed && isRunning:
+			calls[index].text += text
+			calls[index].end = i
 			delete(running, thread)
 		case unfinished:
 			running[thread] = len(calls)
-			calls = append(calls, call{text, i, math.MaxInt})
+			calls = append(calls, call{text: text, begin: i, end: math.MaxInt})
 		case !resumed:
-			calls = append(calls, call{text, i, i})
+			calls = append(calls, call{text: text, begin: i, end: i})
 		}
 	}
 	return calls
 }
 
-// createdTemps returns the names of the files created in temp/. It leaves out the file that becomes the identity of the
-// STORE_ROOT, which the first PUT also writes.
-func createdTemps(calls []call) (names []string) {
+// createdTemps returns the names of the files created in temp/. It leaves out the file that becomes
+// the identity of the STORE_ROOT, which the first PUT also writes.
+func createdTemps(calls []call) []string {
 	created := regexp.MustCompile(`^openat\(.*/temp/([^/"]+)", .*O_CREAT.* = \d+`)
+
+	var names []string
 	for _, c := range calls {
 		match := created.FindStringSubmatch(c.text)
-		if match != nil && firstAfter(calls, c.begin, `^rename(at|at2)?\(.*/temp/`+match[1]+`", .*/store"`) == nil {
-			names = append(names, match[1])
+		if match == nil {
+			continue
+		}
+
+		name := match[1]
+		renamedToIdentity := firstAfter(calls, c.begin, `^rename(at|at2)?\(.*/temp/`+name+`", .*/store"`)
+		if renamedToIdentity == nil {
+			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// storedTemps returns the names of the files moved from temp/ to objects/. Shards that the data service already had are
-// not among them.
+// storedTemps returns the names of the files moved from temp/ to objects/. Shards that the data
+// service already had are not among them.
 func storedTemps(calls []call) (names []string) {
 	stored := regexp.MustCompile(`^rename.*/temp/([^/"]+)", .*/objects/`)
 	for _, c := range calls {
@@ -241,36 +276,42 @@ func storedTemps(calls []call) (names []string) {
 	return names
 }
 
-// durableBeforeAnswer returns nil if the data service wrote a file in temp/, fsynced it, renamed it, fsynced the
-// directory, and only then sent the response.
+// durableBeforeAnswer returns nil if the data service wrote a file in temp/, fsynced it, renamed
+// it, fsynced the directory, and only then sent the response.
 func durableBeforeAnswer(calls []call, temp string) error {
-	const answer = `^(write|writev|sendto)\(\d+<(socket|TCP)[^"]*"HTTP/1\.1 200 `
 	file := `/temp/` + regexp.QuoteMeta(temp)
-	written := last(calls, `^(write|writev|pwrite64)\(\d+<[^>]*`+file+`>`)
+	written := lastCall(calls, `^(write|writev|pwrite64)\(\d+<[^>]*`+file+`>`)
 	if written == nil {
 		return errors.New("nothing was written to it")
 	}
+
 	synced := firstAfter(calls, written.end, `^(fsync|fdatasync)\(\d+<[^>]*`+file+`>\) += 0$`)
 	if synced == nil {
 		return errors.New("it was not fsynced between its last write and its rename")
 	}
+
 	renamed := firstAfter(calls, synced.end, `^rename(at|at2)?\(.*`+file+`", .*/objects/(\w\w/)?[^/]*\) += 0$`)
 	if renamed == nil {
 		return errors.New("it was not renamed into objects/ after its fsync")
 	}
-	dir := regexp.MustCompile(`.*(/objects(/\w\w)?)/`).FindStringSubmatch(renamed.text)[1]
+
+	// The directory is objects/, or from chapter 8 on a partition such as objects/ab/.
+	dirPattern := regexp.MustCompile(`.*(/objects(/\w\w)?)/`)
+	dir := dirPattern.FindStringSubmatch(renamed.text)[1]
 	dirSynced := firstAfter(calls, renamed.end, `^fsync\(\d+<[^>]*`+dir+`>\) += 0$`)
 	if dirSynced == nil {
 		return errors.New("objects/ was not fsynced after the rename")
 	}
-	if made := last(calls, `^mkdirat\(.*`+dir+`", .* = 0$`); made != nil {
-		parent := firstAfter(calls, made.end, `^fsync\(\d+<[^>]*/objects>\) += 0$`)
-		if parent == nil || parent.end > dirSynced.end {
+
+	if dirCreated := lastCall(calls, `^mkdirat\(.*`+dir+`", .* = 0$`); dirCreated != nil {
+		parentSynced := firstAfter(calls, dirCreated.end, `^fsync\(\d+<[^>]*/objects>\) += 0$`)
+		if parentSynced == nil || parentSynced.end > dirSynced.end {
 			return errors.New("objects/ was not fsynced after the partition was created")
 		}
 	}
+
 	// Responses before the fsync belong to the POST and PATCH of a two-phase upload.
-	answered := firstAfter(calls, synced.begin, answer)
+	answered := firstAfter(calls, synced.begin, `^(write|writev|sendto)\(\d+<(socket|TCP)[^"]*"HTTP/1\.1 200 `)
 	if answered == nil || answered.begin < dirSynced.end {
 		return errors.New("200 was not sent after the fsync of objects/, but before")
 	}
@@ -288,10 +329,13 @@ func firstAfter(calls []call, line int, pattern string) *call {
 	return nil
 }
 
-// last returns the last matching call, or nil.
-func last(calls []call, pattern string) (found *call) {
-	for c := firstAfter(calls, -1, pattern); c != nil; c = firstAfter(calls, c.begin, pattern) {
-		found = c
+// lastCall returns the last matching call, or nil.
+func lastCall(calls []call, pattern string) *call {
+	match := regexp.MustCompile(pattern)
+	for i := len(calls) - 1; i >= 0; i-- {
+		if match.MatchString(calls[i].text) {
+			return &calls[i]
+		}
 	}
-	return found
+	return nil
 }

@@ -14,25 +14,29 @@ import (
 	"gostore/tools/cluster"
 )
 
-// fileComesBack moves a file away, requests its object, and moves the file back. The object must become readable again
-// without a restart.
+// fileComesBack moves a file away, requests its object, and moves the file back. The object must
+// become readable again without a restart.
 func fileComesBack(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	name, body := NewName(), NewBody(1000)
+	name := NewName()
+	body := NewBody(1000)
 	s.Put(t, name, body)
+
 	file := s.RequireFiles(t, 1, body[:prefixLen])[0]
-	away := filepath.Join(s.OwnerOf(t, file).Root, NewName())
-	require.NoError(t, os.Rename(file, away))
+	moved := filepath.Join(s.OwnerOf(t, file).Root, NewName())
+	require.NoError(t, os.Rename(file, moved))
 	for range 2 { // the first GET makes the data service forget the file
-		require.NotEqual(t, http.StatusOK, s.Get(t, name).Status)
+		got := s.Get(t, name)
+		require.NotEqual(t, http.StatusOK, got.Status, "a GET gets 200 although the object's file is missing")
 	}
-	require.NoError(t, os.Rename(away, file))
+
+	require.NoError(t, os.Rename(moved, file))
 	Eventually(t, recoveryTimeout, func() error { return s.TryGet(t.Context(), s.API[0], name, body) })
 }
 
-// storeRootGone renames the STORE_ROOT of a data service, then puts an empty directory in its place. The data service
-// must report that it is not ready, get no new objects, and not say that its objects do not exist. When the root is
-// back, the objects must be readable again.
+// storeRootGone renames the STORE_ROOT of a data service, then puts an empty directory in its
+// place. The data service must report that it is not ready, get no new objects, and not say that
+// its objects do not exist. When the root is back, the objects must be readable again.
 func storeRootGone(t *testing.T, s *Store) {
 	held, p := s.putOnEach(t)
 	gone := p.Root + ".gone"
@@ -54,7 +58,8 @@ func storeRootGone(t *testing.T, s *Store) {
 	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
 }
 
-// putOnEach puts objects until the third data service holds one. It returns the objects and that service.
+// putOnEach puts objects until the third data service holds one. It returns the objects and that
+// service.
 func (s *Store) putOnEach(t *testing.T) (held map[string][]byte, p *cluster.Process) {
 	t.Helper()
 	held, p = map[string][]byte{}, s.Cluster.Data[2]

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// goodNames stores objects under names that are special in paths, shells or file systems. Each must be an
-// ordinary object, whose file stays in objects/.
+// goodNames stores objects under names that are special in paths, shells or file systems. Each must
+// be an ordinary object, whose file stays in objects/.
 func goodNames(t *testing.T, s *Store) {
 	unique := NewName()
 	if s.Cluster != nil && namedFiles().has(s.chapter) {
@@ -19,34 +19,46 @@ func goodNames(t *testing.T, s *Store) {
 			require.NoFileExists(t, filepath.Join(p.Root, unique), "a PUT of ../NAME wrote a file outside objects/")
 		}
 	}
-	for _, name := range []string{
-		"%2e%2e", "../../etc/passwd", "/", "//", "a/b/c", "./x", "...", ".hidden", " ", "+", "a+b c", "?", "#", "%", "%25",
-		`\`, `C:\x`, `"quoted"`, "对象存储", "é", "e\u0301", "\n", "\x7f", "~", "*", ":", "😀", "objects", "temp", "con",
-	} {
-		name = unique + name
+
+	suffixes := []string{
+		"%2e%2e", "../../etc/passwd", "/", "//", "a/b/c", "./x", "...", ".hidden",
+		" ", "+", "a+b c", "?", "#", "%", "%25", `\`, `C:\x`, `"quoted"`,
+		"对象存储", "é", "e\u0301", "\n", "\x7f", "~", "*", ":", "😀", "objects", "temp", "con",
+	}
+	for _, suffix := range suffixes {
+		name := unique + suffix
 		body := NewBody(100)
 		s.Put(t, name, body)
 		s.RequireObject(t, name, body)
 	}
+
 	for _, name := range []string{"a+" + unique, "a " + unique, "A " + unique, "a%20" + unique} {
-		require.Equal(t, http.StatusNotFound, s.Get(t, name).Status, "%q was never put", name)
+		RequireStatus(t, http.StatusNotFound, s.Get(t, name), "the GET of the unknown object", name)
 	}
 }
 
-// badNames requests invalid names, with the encodings that clients and attackers use. Each must get 400.
+// badNames requests invalid names, with the encodings that clients and attackers use. Each must get
+// 400.
 func badNames(t *testing.T, s *Store) {
-	for _, segment := range []string{
-		"", ".", "..", "%2e", "%2e%2e", "%2E.", ".%2e", "%00", "a%00b", "%ff", "%c0%ae%c0%ae", strings.Repeat("a", 501),
+	segments := []string{
+		"", ".", "..", "%2e", "%2e%2e", "%2E.", ".%2e",
+		"%00", "a%00b", "%ff", "%c0%ae%c0%ae", strings.Repeat("a", 501),
 		"a/b", "../a", "a/..",
-	} {
+	}
+	for _, segment := range segments {
+		path := "/objects/" + segment
 		for _, method := range []string{http.MethodPut, http.MethodGet} {
-			RequireError(t, http.StatusBadRequest, s.Send(t, method, s.API[0]+"/objects/"+segment, []byte("body")))
+			got := s.Send(t, method, s.API[0]+path, []byte("body"))
+			RequireError(t, http.StatusBadRequest, got, method, path)
 		}
 	}
+
+	// Go's HTTP client refuses to send invalid escapes.
 	for _, segment := range []string{"%", "%z", "%zz", "%2", "a%"} {
-		got := s.rawRequest(t, "GET /objects/"+segment+" HTTP/1.1\r\nHost: store\r\nConnection: close\r\n\r\n")
-		require.Equal(t, http.StatusBadRequest, got.Status)
-		require.NotEmpty(t, got.Body)
+		path := "/objects/" + segment
+		got := s.rawRequest(t, "GET "+path+" HTTP/1.1\r\nHost: store\r\nConnection: close\r\n\r\n")
+		RequireStatus(t, http.StatusBadRequest, got, "GET", path)
+		require.NotEmpty(t, got.Body, "the response to GET %s does not say what was wrong", path)
 	}
 }
 
@@ -54,21 +66,24 @@ func badNames(t *testing.T, s *Store) {
 func longestName(t *testing.T, s *Store) {
 	length := 500
 	if namedFiles().has(s.chapter) {
-		length = 255
+		length = 255 // the longest file name
 	}
 	unique := NewName()
-	name, body := unique+strings.Repeat("n", length-len(unique)), NewBody(100)
+	name := unique + strings.Repeat("n", length-len(unique))
+
+	body := NewBody(100)
 	s.Put(t, name, body)
 	s.RequireObject(t, name, body)
 }
 
-// nameTooLongForFile uses names of more than 255 bytes after escaping. They must get a 400 that names the limit.
+// nameTooLongForFile uses names of more than 255 bytes after escaping. They must get a 400 that
+// names the limit.
 func nameTooLongForFile(t *testing.T, s *Store) {
 	for _, name := range []string{strings.Repeat("n", 256), strings.Repeat("é", 43), strings.Repeat("n", 500)} {
 		for _, method := range []string{http.MethodPut, http.MethodGet} {
 			got := s.Send(t, method, ObjectURL(s.API[0], name), []byte("body"))
-			RequireError(t, http.StatusBadRequest, got)
-			require.Contains(t, string(got.Body), "255")
+			RequireError(t, http.StatusBadRequest, got, "a", method, "of a name that is too long for a file")
+			require.Contains(t, string(got.Body), "255", "the error for a long name does not state the limit")
 		}
 	}
 }

@@ -19,23 +19,31 @@ import (
 // putThenGet stores objects from 0 bytes to many MiB, and reads them back.
 func putThenGet(t *testing.T, s *Store) {
 	for _, size := range []int{0, 1, 4 << 10, 1<<20 + 1, Size(2<<20, 40<<20)} {
-		name, body := NewName(), NewBody(size)
+		name := NewName()
+		body := NewBody(size)
 		s.Put(t, name, body)
+
 		got := s.Get(t, name)
-		require.Equal(t, http.StatusOK, got.Status, "the GET of a stored object returns %d: %.100q", got.Status, got.Body)
-		require.Equal(t, strconv.Itoa(size), got.Header.Get("Content-Length"), "Content-Length is not the size of the object")
-		require.True(t, bytes.Equal(body, got.Body), "%d bytes, different from the %d that were put", len(got.Body), size)
+		require.Equal(t, http.StatusOK, got.Status,
+			"the GET of a stored object returns %d: %.100q", got.Status, got.Body)
+		require.Equal(t, strconv.Itoa(size), got.Header.Get("Content-Length"),
+			"Content-Length is not the size of the object")
+		require.True(t, bytes.Equal(body, got.Body),
+			"a GET returns %d bytes, different from the %d that were put", len(got.Body), size)
 	}
 }
 
-// head checks that HEAD returns the length of an object without its bytes, and 404 for an unknown one.
+// head checks that HEAD returns the length of an object without its bytes, and 404 for an unknown
+// one.
 func head(t *testing.T, s *Store) {
-	name, body := NewName(), NewBody(1000)
-	s.Put(t, name, body)
+	name := NewName()
+	s.Put(t, name, NewBody(1000))
+
 	got := s.Send(t, http.MethodHead, ObjectURL(s.API[0], name), nil)
 	require.Equal(t, http.StatusOK, got.Status, "the HEAD of a stored object does not return 200")
 	require.Equal(t, "1000", got.Header.Get("Content-Length"), "HEAD does not send the size as Content-Length")
-	require.Empty(t, got.Body)
+	require.Empty(t, got.Body, "the response to HEAD has a body")
+
 	got = s.Send(t, http.MethodHead, ObjectURL(s.API[0], NewName()), nil)
 	require.Equal(t, http.StatusNotFound, got.Status, "the HEAD of an unknown object does not return 404")
 }
@@ -55,60 +63,82 @@ func overwrite(t *testing.T, s *Store) {
 	}
 }
 
-// overwriteWhileReading replaces an object while it is being read. The reader must get the complete old one.
+// overwriteWhileReading replaces an object while it is being read. The reader must get the complete
+// old one.
 func overwriteWhileReading(t *testing.T, s *Store) {
-	name, old, next := NewName(), NewBody(32<<20), NewBody(100)
-	s.Put(t, name, old)
+	name := NewName()
+	oldBody := NewBody(32 << 20) // too large for the connection's buffers
+	s.Put(t, name, oldBody)
+
 	response, err := s.HTTP.Get(ObjectURL(s.API[0], name))
 	require.NoError(t, err)
 	defer response.Body.Close() // ignore the error: ReadAll reads the whole body
-	s.Put(t, name, next)
-	s.RequireObject(t, name, next)
+
+	newBody := NewBody(100)
+	s.Put(t, name, newBody)
+	s.RequireObject(t, name, newBody)
+
 	got, err := io.ReadAll(response.Body)
-	require.NoError(t, err)
-	require.True(t, bytes.Equal(old, got), "%d bytes, different from the %d of the old object", len(got), len(old))
+	require.NoError(t, err, "a running GET breaks off when its object is overwritten")
+	require.True(t, bytes.Equal(oldBody, got),
+		"a running GET returns %d bytes, different from the %d of the old object", len(got), len(oldBody))
 }
 
-// concurrentOverwrites writes and reads one name concurrently. Every read must return one complete body.
+// concurrentOverwrites writes and reads one name concurrently. Every read must return one complete
+// body.
 func concurrentOverwrites(t *testing.T, s *Store) {
-	name, bodies := NewName(), [][]byte{}
+	var bodies [][]byte
 	for i := range 8 {
-		bodies = append(bodies, bytes.Repeat([]byte{byte('a' + i)}, 50_000+i))
+		letter := byte('a' + i)
+		bodies = append(bodies, bytes.Repeat([]byte{letter}, 50_000+i))
 	}
+	name := NewName()
 	s.Put(t, name, bodies[0])
+
 	var workers errgroup.Group
 	for i, body := range bodies {
 		api := s.API[i%len(s.API)]
 		workers.Go(func() error { return s.TryPut(t.Context(), api, name, body) })
-		workers.Go(func() error { return s.getsOneOf(t.Context(), api, name, bodies) })
+		workers.Go(func() error { return s.tryGetOneOf(t.Context(), api, name, bodies) })
 	}
 	require.NoError(t, workers.Wait())
-	require.NoError(t, s.getsOneOf(t.Context(), s.API[0], name, bodies))
+
+	require.NoError(t, s.tryGetOneOf(t.Context(), s.API[0], name, bodies))
 }
 
-func (s *Store) getsOneOf(ctx context.Context, api, name string, bodies [][]byte) error {
+// tryGetOneOf gets an object. It returns an error unless the status is 200 and the body is one of
+// bodies.
+func (s *Store) tryGetOneOf(ctx context.Context, api, name string, bodies [][]byte) error {
 	got, err := s.Do(ctx, http.MethodGet, ObjectURL(api, name), nil)
 	if err != nil {
 		return err
 	}
+	if got.Status != http.StatusOK {
+		return fmt.Errorf("GET %s: %d %s", name, got.Status, got.Body)
+	}
+
 	for _, body := range bodies {
-		if got.Status == http.StatusOK && bytes.Equal(body, got.Body) {
+		if bytes.Equal(body, got.Body) {
 			return nil
 		}
 	}
-	return fmt.Errorf("GET %s: %d, %d bytes that were never put", name, got.Status, len(got.Body))
+	return fmt.Errorf("GET %s returns %d bytes that were never put", name, len(got.Body))
 }
 
+// putOfUnknownLength sends PUTs without Content-Length. Their objects must be stored.
 func putOfUnknownLength(t *testing.T, s *Store) {
 	for _, size := range []int{0, 1, 3 << 20} {
-		name, body := NewName(), NewBody(size)
-		request, err := http.NewRequest(http.MethodPut, ObjectURL(s.API[0], name), io.MultiReader(bytes.NewReader(body)))
+		name := NewName()
+		body := NewBody(size)
+		reader := io.MultiReader(bytes.NewReader(body)) // hides the length from net/http
+		request, err := http.NewRequest(http.MethodPut, ObjectURL(s.API[0], name), reader)
 		require.NoError(t, err)
-		require.Zero(t, request.ContentLength, "with a body, 0 means an unknown length")
+		require.Zero(t, request.ContentLength, "the test has failed to hide the length of the body")
+
 		response, err := s.HTTP.Do(request)
 		require.NoError(t, err)
 		require.NoError(t, response.Body.Close())
-		require.Equal(t, http.StatusOK, response.StatusCode)
+		require.Equal(t, http.StatusOK, response.StatusCode, "a PUT without Content-Length does not get 200")
 		s.RequireObject(t, name, body)
 	}
 }
@@ -116,14 +146,17 @@ func putOfUnknownLength(t *testing.T, s *Store) {
 // fileOnDisk checks that a PUT leaves one file with the object's name and bytes.
 func fileOnDisk(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	name, body := "a b/ü "+NewName(), NewBody(10_000)
+	name := "a b/ü " + NewName()
+	body := NewBody(10_000)
 	s.Put(t, name, body)
+
 	file := s.RequireFiles(t, 1, body[:prefixLen])[0]
-	want, err := names.File(name)
+	fileName, err := names.File(name)
 	require.NoError(t, err)
-	require.Equal(t, s.OwnerOf(t, file).Root+"/objects/"+want, file,
-		"the file does not have the name that names.File returns")
+	wantPath := s.OwnerOf(t, file).Root + "/objects/" + fileName
+	require.Equal(t, wantPath, file, "the file does not have the name that names.File returns")
+
 	got, err := os.ReadFile(file)
 	require.NoError(t, err)
-	require.True(t, bytes.Equal(body, got))
+	require.True(t, bytes.Equal(body, got), "the file does not have the bytes that were put")
 }

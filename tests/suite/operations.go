@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"maps"
 	"net/http"
 	"os"
 	"slices"
@@ -31,15 +29,17 @@ const countsTimeout = 10 * time.Second
 // counts maps the name and labels of a metric to its value, added up over several services.
 type counts map[string]float64
 
-// countsOf reads the metrics of services from their debug addresses.
+// countsOf reads the metrics of services from their debug addresses, and adds them up.
 func countsOf(t *testing.T, services []*cluster.Process) counts {
 	t.Helper()
 	sum := counts{}
 	for _, p := range services {
-		all, err := samples.Parse(strings.NewReader(debugPage(t, p, "/metrics")))
+		page := debugPage(t, p, "/metrics")
+		parsed, err := samples.Parse(strings.NewReader(page))
 		require.NoError(t, err)
-		for _, s := range all {
-			sum[s.Metric.String()] += float64(s.Value)
+
+		for _, sample := range parsed {
+			sum[sample.Metric.String()] += float64(sample.Value)
 		}
 	}
 	return sum
@@ -51,13 +51,14 @@ func debugPage(t *testing.T, p *cluster.Process, path string) string {
 	request, err := http.NewRequest(http.MethodGet, "http://"+p.Debug+path, nil)
 	require.NoError(t, err)
 	request.Close = true
+
 	response, err := http.DefaultClient.Do(request)
 	require.NoError(t, err)
-	defer response.Body.Close() // ignore the error: ReadAll reads the whole body
-	text, err := io.ReadAll(response.Body)
+	got, err := readResponse(response)
 	require.NoError(t, err)
-	require.Equal(t, http.StatusOK, response.StatusCode)
-	return string(text)
+
+	RequireStatus(t, http.StatusOK, got, "GET", path, "on the debug address of", p.Name)
+	return string(got.Body)
 }
 
 // requireMore waits until each metric in more has grown by exactly that amount since before.
@@ -108,8 +109,8 @@ func metricsOfPutAndGet(t *testing.T, s *Store) {
 	}
 }
 
-// metricsOfShards checks the metrics of data services for a PUT and a GET. From chapter 9 on, data services receive
-// small and large objects in different ways, and must count both.
+// metricsOfShards checks the metrics of data services for a PUT and a GET. From chapter 9 on, data
+// services receive small and large objects in different ways, and must count both.
 func metricsOfShards(t *testing.T, s *Store) {
 	s = s.Quiet(t)
 	for _, size := range []int{100_000, 1<<20 + 1} {
@@ -138,8 +139,8 @@ func (s *Store) requireCounted(t *testing.T, name string, body []byte) {
 	require.Equal(t, before["gostore_shards_corrupt_total"], now["gostore_shards_corrupt_total"])
 }
 
-// metricsOfMissingAnswers freezes a data service. API services still ask it until they miss its heartbeat, and must
-// count the missing replies.
+// metricsOfMissingAnswers freezes a data service. API services still ask it until they miss its
+// heartbeat, and must count the missing replies.
 func metricsOfMissingAnswers(t *testing.T, s *Store) {
 	before := countsOf(t, s.Cluster.API[:1])
 	require.NoError(t, s.Cluster.Data[0].Freeze())
@@ -155,20 +156,23 @@ func metricsOfMissingAnswers(t *testing.T, s *Store) {
 	})
 }
 
-// metricsOfDisks checks that every process with a STORE_ROOT reports its free disk space, and that API and data
-// services do not serve their metrics on the port for requests.
+// metricsOfDisks checks that every process with a STORE_ROOT reports its free disk space, and that
+// API and data services do not serve their metrics on the port for requests.
 func metricsOfDisks(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	for _, p := range s.storageProcesses() {
-		require.Positive(t, countsOf(t, []*cluster.Process{p})["gostore_disk_free_bytes"], p.Name)
+		values := countsOf(t, []*cluster.Process{p})
+		require.Positive(t, values["gostore_disk_free_bytes"], "%s does not report its free disk space", p.Name)
 	}
+
 	for _, p := range slices.Concat(s.Cluster.Data, s.Cluster.API) {
-		RequireError(t, http.StatusNotFound, s.Send(t, http.MethodGet, p.URL()+"/metrics", nil))
+		got := s.Send(t, http.MethodGet, p.URL()+"/metrics", nil)
+		RequireError(t, http.StatusNotFound, got, "GET /metrics on the LISTEN_ADDRESS of", p.Name)
 	}
 }
 
-// metricsOfCorruption damages a file. A GET must detect and count the damage. From chapter 5 on, the repair must log
-// the request ID of that GET.
+// metricsOfCorruption damages a file. A GET must detect and count the damage. From chapter 5 on,
+// the repair must log the request ID of that GET.
 func metricsOfCorruption(t *testing.T, s *Store) {
 	name, body, id := NewName(), NewBody(100_000), NewName()
 	put := s.Put
@@ -220,34 +224,36 @@ func containsAll(line string, parts []string) bool {
 	return true
 }
 
-// requestIDInLogs sends a PUT with a request ID. The API service must log the ID, and so must every data service that
-// stores a part of the object.
+// requestIDInLogs sends a PUT with a request ID. The API service must log the ID, and so must every
+// data service that stores a part of the object.
 func requestIDInLogs(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	name, body, id := NewName(), NewBody(100_000), NewName()
+	name := NewName()
+	body := NewBody(100_000)
+	id := NewName()
+
 	header := http.Header{"Digest": {digest(body)}, "X-Request-Id": {id}}
 	got := s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), header, body)
-	require.Equal(t, http.StatusOK, got.Status)
-	require.Equal(t, id, got.Header.Get("X-Request-Id"))
+	RequireStatus(t, http.StatusOK, got, "a PUT with a request ID")
+	require.Equal(t, id, got.Header.Get("X-Request-Id"), "the response does not have the ID of its request")
+
 	Eventually(t, countsTimeout, func() error {
 		return hasLine(s.Cluster.API[0], "method=PUT", "path=/objects/"+names.Segment(name), "request_id="+id)
 	})
 	if s.Servers == nil {
-		return
+		return // chapter 1 has no data services
 	}
-	owners := map[string]*cluster.Process{}
-	for _, file := range s.stored(t, body) {
+
+	files := s.filesOfObject(t, body)
+	require.NotEmpty(t, files, "no data service has a file of the object")
+	for _, file := range files {
 		owner := s.OwnerOf(t, file)
-		owners[owner.Name] = owner
-	}
-	require.NotEmpty(t, owners)
-	for owner := range maps.Values(owners) {
 		Eventually(t, countsTimeout, func() error { return hasLine(owner, "method=PUT", "request_id="+id) })
 	}
 }
 
-// stored returns the files of an object on all data services.
-func (s *Store) stored(t *testing.T, body []byte) []string {
+// filesOfObject returns the files of an object on all data services.
+func (s *Store) filesOfObject(t *testing.T, body []byte) []string {
 	t.Helper()
 	if namedFiles().has(s.chapter) {
 		return s.RequireFiles(t, 1, body[:prefixLen])
@@ -255,47 +261,64 @@ func (s *Store) stored(t *testing.T, body []byte) []string {
 	return s.contentFiles(t, body)
 }
 
-// badRequestID sends IDs that would be hard to find in a log, or would forge a log line. The store must replace them.
+// badRequestID sends IDs that would be hard to find in a log, or would forge a log line. The store
+// must replace them.
 func badRequestID(t *testing.T, s *Store) {
-	for _, bad := range []string{"", "a b", `a"b`, "a=b", "ü", strings.Repeat("x", 65)} {
-		got := s.SendWith(t, http.MethodGet, ObjectURL(s.API[0], NewName()), http.Header{"X-Request-Id": {bad}}, nil)
-		RequireError(t, http.StatusNotFound, got)
+	tooLong := strings.Repeat("x", 65)
+	for _, badID := range []string{"", "a b", `a"b`, "a=b", "ü", tooLong} {
+		header := http.Header{"X-Request-Id": {badID}}
+		got := s.SendWith(t, http.MethodGet, ObjectURL(s.API[0], NewName()), header, nil)
+		RequireError(t, http.StatusNotFound, got, "the GET of an unknown object")
+
 		id := got.Header.Get("X-Request-Id")
-		require.Regexp(t, `^[A-Z2-7]{26}$`, id, "for %q", bad)
+		require.Regexp(t, `^[A-Z2-7]{26}$`, id, "the request ID %q is not replaced by a random one", badID)
+
 		if s.Cluster != nil {
-			Eventually(t, countsTimeout, func() error { return hasLine(s.Cluster.API[0], "status=404", "request_id="+id) })
-			require.Error(t, hasLine(s.Cluster.API[0], "request_id="+strings.Repeat("x", 65)))
+			api := s.Cluster.API[0]
+			Eventually(t, countsTimeout, func() error { return hasLine(api, "status=404", "request_id="+id) })
+			require.Error(t, hasLine(api, "request_id="+tooLong), "the log has a request ID that is too long")
 		}
 	}
 }
 
-// requestIDInMessages subscribes like a data service. A locate request must carry the ID of the client's request.
+// requestIDInMessages subscribes like a data service. A locate request must carry the ID of the
+// client's request.
 func requestIDInMessages(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	env := s.Cluster.API[0].Env
-	listener, err := rabbitmq.New(settingOf(env, "RABBITMQ_SERVER"), settingOf(env, "RABBITMQ_PREFIX"), nil, metrics.New(),
-		slog.New(slog.DiscardHandler))
+	server := settingOf(env, "RABBITMQ_SERVER")
+	prefix := settingOf(env, "RABBITMQ_PREFIX")
+	listener, err := rabbitmq.New(server, prefix, nil, metrics.New(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	heard := sync.Map{}
-	listener.Subscribe("dataServers", func(ctx context.Context,
-		_ rabbitmq.Message) {
-		heard.Store(requestid.Of(ctx), true)
+
+	var seenIDs sync.Map
+	listener.Subscribe("dataServers", func(ctx context.Context, _ rabbitmq.Message) {
+		seenIDs.Store(requestid.Of(ctx), true)
 	})
+
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { listener.Run(ctx) })
 	defer running.Wait()
 	defer stop()
-	Eventually(t, countsTimeout, func() error { _, err := listener.Since(); return err })
-	id, body := NewName(), NewBody(1<<20+1) // from chapter 9 on, smaller objects are not located
+	Eventually(t, countsTimeout, func() error {
+		_, err := listener.Since() // fails until the listener is connected
+		return err
+	})
+
+	id := NewName()
+	body := NewBody(1<<20 + 1) // from chapter 9 on, smaller objects are not located
 	header := http.Header{"Digest": {digest(body)}, "X-Request-Id": {id}}
-	require.Equal(t, http.StatusOK, s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], NewName()), header, body).Status)
-	if growing().has(s.chapter) { // only a search that finds nothing at the homes uses the broker
+	got := s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], NewName()), header, body)
+	RequireStatus(t, http.StatusOK, got, "a PUT with a request ID")
+	if growing().has(s.chapter) {
+		// From chapter 11 on, the broker is asked only for a blob that is not where it belongs.
 		s.SendWith(t, http.MethodGet, s.locateURL("", NewBody(10)), header, nil)
 	}
+
 	Eventually(t, countsTimeout, func() error {
-		if _, found := heard.Load(id); !found {
-			return errors.New("no question had the ID")
+		if _, found := seenIDs.Load(id); !found {
+			return errors.New("no locate message has the ID of the client's request")
 		}
 		return nil
 	})

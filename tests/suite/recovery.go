@@ -17,20 +17,20 @@ import (
 // recoveryTimeout is how long the store may take to notice a fault, or to recover after its end.
 const recoveryTimeout = 5 * time.Second
 
-// dataServiceKilled kills (-9) a data service. Objects on the others must stay readable, new ones must go to the others
-// after recoveryTimeout, and its own must be readable again after its return.
+// dataServiceKilled kills (-9) a data service. Objects on the others must stay readable, new ones
+// must go to the others after recoveryTimeout, and its own must be readable again after its return.
 func dataServiceKilled(t *testing.T, s *Store) {
 	s.checkDataServiceLoss(t, func(p *cluster.Process) { p.Kill() })
 }
 
-// dataServiceFrozen freezes a data service. Its port accepts connections, but nobody responds. The store must
-// cope as in dataServiceKilled.
+// dataServiceFrozen freezes a data service. Its port accepts connections, but nobody responds. The
+// store must cope as in dataServiceKilled.
 func dataServiceFrozen(t *testing.T, s *Store) {
 	s.checkDataServiceLoss(t, func(p *cluster.Process) { require.NoError(t, p.Freeze()) })
 }
 
-// dataServiceSlow freezes a data service for longer than the locate timeout. Its objects must stay readable, because
-// API services ask three times.
+// dataServiceSlow freezes a data service for longer than the locate timeout. Its objects must stay
+// readable, because API services ask three times.
 func dataServiceSlow(t *testing.T, s *Store) {
 	held, victim := s.putSpread(t, 1), s.Cluster.Data[0]
 	require.NoError(t, victim.Freeze())
@@ -39,8 +39,8 @@ func dataServiceSlow(t *testing.T, s *Store) {
 	require.NoError(t, errors.Join(s.GetAll(t, held[victim.Address]), <-resumed))
 }
 
-// slowShard corrupts two shards, and freezes the data service of a third until an API service has missed its reply. The
-// object must stay readable, because the API service asks again.
+// slowShard corrupts two shards, and freezes the data service of a third until an API service has
+// missed its reply. The object must stay readable, because the API service asks again.
 func slowShard(t *testing.T, s *Store) {
 	s.AwaitSix(t)
 	for _, at := range []int{100, 200_000} { // in the first stripe, and in the second, when the response has begun
@@ -65,36 +65,47 @@ func slowShard(t *testing.T, s *Store) {
 	}
 }
 
-// checkDataServiceLoss takes a data service down and brings it back. Objects on the others must stay readable. After
-// recoveryTimeout, new objects must go to the others. Once the service is back, its own objects must be readable again.
-func (s *Store) checkDataServiceLoss(t *testing.T, lose func(p *cluster.Process)) {
-	held := s.putSpread(t, 2)
+// checkDataServiceLoss takes a data service down and brings it back. Objects on the others must
+// stay readable. After recoveryTimeout, new objects must go to the others. Once the service is
+// back, its own objects must be readable again.
+func (s *Store) checkDataServiceLoss(t *testing.T, takeDown func(p *cluster.Process)) {
+	objectsByAddress := s.putSpread(t, 2)
 	victim := s.Cluster.Data[0]
-	lost, others := held[victim.Address], map[string][]byte{}
-	delete(held, victim.Address)
-	for _, objects := range held {
-		maps.Copy(others, objects)
+	onVictim := objectsByAddress[victim.Address]
+	onOthers := map[string][]byte{}
+	for address, objects := range objectsByAddress {
+		if address != victim.Address {
+			maps.Copy(onOthers, objects)
+		}
 	}
-	lose(victim)
-	for start := time.Now(); time.Since(start) < recoveryTimeout; {
-		require.NoError(t, s.GetAll(t, others))
-		time.Sleep(time.Duration(Size(200, 20)) * time.Millisecond) // without the pause, other tests would starve
+
+	takeDown(victim)
+	pause := time.Duration(Size(200, 20)) * time.Millisecond
+	start := time.Now()
+	for time.Since(start) < recoveryTimeout {
+		require.NoError(t, s.GetAll(t, onOthers))
+		time.Sleep(pause) // without it, other tests would starve
 	}
+
 	for range 30 {
-		name, body := NewName(), NewBody(100)
+		name := NewName()
+		body := NewBody(100)
 		s.Put(t, name, body)
-		require.NotEqual(t, victim.Address, s.holderOf(t, name, body))
+		holder := s.holderOf(t, name, body)
+		require.NotEqual(t, victim.Address, holder, "a new object is located on a data service that is down")
 	}
-	missing := http.StatusServiceUnavailable
+
+	wantStatus := http.StatusServiceUnavailable
 	if namedFiles().has(s.chapter) {
-		missing = http.StatusNotFound // only the data service knew of the object
+		wantStatus = http.StatusNotFound // only the data service knew of the object
 	}
-	for name := range lost {
-		RequireError(t, missing, s.Get(t, name))
+	for name := range onVictim {
+		RequireError(t, wantStatus, s.Get(t, name), "the GET of an object whose data service is down")
 	}
+
 	require.NoError(t, victim.Resume())
 	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
-	Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, lost) })
+	Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, onVictim) })
 }
 
 // allDataServicesDown kills all data services. Requests must get 503 until they are back.
@@ -111,36 +122,49 @@ func allDataServicesDown(t *testing.T, s *Store) {
 	Eventually(t, recoveryTimeout, func() error { return s.TryGet(t.Context(), s.API[0], name, body) })
 }
 
-// CheckUnavailable returns nil if a GET of name and a PUT of a new object both get 503 with Retry-After.
+// CheckUnavailable returns nil if a GET of name and a PUT of a new object both get 503 with
+// Retry-After.
 func (s *Store) CheckUnavailable(t *testing.T, name string) error {
-	for method, name := range map[string]string{http.MethodPut: NewName(), http.MethodGet: name} {
-		got, err := s.Do(t.Context(), method, ObjectURL(s.API[0], name), nil)
+	urls := map[string]string{
+		http.MethodPut: ObjectURL(s.API[0], NewName()),
+		http.MethodGet: ObjectURL(s.API[0], name),
+	}
+
+	for method, url := range urls {
+		got, err := s.Do(t.Context(), method, url, nil)
 		if err != nil {
 			return err
 		}
-		if got.Status != http.StatusServiceUnavailable || got.Header.Get("Retry-After") == "" {
-			return fmt.Errorf("%s: %d %s", method, got.Status, got.Body)
+		if got.Status != http.StatusServiceUnavailable {
+			return fmt.Errorf("a %s gets %d instead of 503: %.200s", method, got.Status, got.Body)
+		}
+		if got.Header.Get("Retry-After") == "" {
+			return fmt.Errorf("a %s gets 503 without Retry-After: %s", method, got.Body)
 		}
 		RequireError(t, http.StatusServiceUnavailable, got)
 	}
 	return nil
 }
 
-// apiServiceKilledInMidPut kills (-9) the API service during a PUT. No part of the object may remain.
+// apiServiceKilledInMidPut kills (-9) the API service during a PUT. No part of the object may
+// remain.
 func apiServiceKilledInMidPut(t *testing.T, s *Store) {
-	name, body := NewName(), NewBody(2<<20)
 	s.awaitPuts(t)
+	name := NewName()
+	body := NewBody(2 << 20)
 	s.BeginPut(t, s.API[0], name, body, len(body)/2)
 	s.RequireFiles(t, 1, body[:prefixLen])
+
 	s.Cluster.API[0].Kill()
 	s.RequireFiles(t, 0, body[:prefixLen])
+
 	require.NoError(t, s.Cluster.API[0].Start())
 	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
-	s.requireNothingOf(t, name, body[:prefixLen])
+	s.requireNothingStored(t, name, body[:prefixLen])
 }
 
-// apiServiceStartsQuickly restarts an API service. It must know all data services before a round of heartbeats is
-// over. It starts three times, because the heartbeats may happen to come early.
+// apiServiceStartsQuickly restarts an API service. It must know all data services before a round of
+// heartbeats is over. It starts three times, because the heartbeats may happen to come early.
 func apiServiceStartsQuickly(t *testing.T, s *Store) {
 	const round = time.Second
 	held, api := map[string][]byte{}, s.Cluster.API[0]
@@ -160,8 +184,8 @@ func apiServiceStartsQuickly(t *testing.T, s *Store) {
 	}
 }
 
-// rollCallIsMissed restarts an API service while half of the data services are frozen. An object must not look
-// missing, and their next heartbeats must make it readable.
+// rollCallIsMissed restarts an API service while half of the data services are frozen. An object
+// must not look missing, and their next heartbeats must make it readable.
 func rollCallIsMissed(t *testing.T, s *Store) {
 	name, body, api, frozen := NewName(), NewBody(Wide), s.Cluster.API[0], s.Cluster.Data[:3]
 	s.Put(t, name, body)
@@ -177,16 +201,20 @@ func rollCallIsMissed(t *testing.T, s *Store) {
 	s.RequireWorks(t, name, body)
 }
 
-// brokerRestart stops the broker for a while. Requests that need it must fail meanwhile. Soon after the broker is
-// back, they must succeed without a restart of any service.
+// brokerRestart stops the broker for a while. Requests that need it must fail meanwhile. Soon after
+// the broker is back, they must succeed without a restart of any service.
 func brokerRestart(t *testing.T, s *Store) {
-	name, body := NewName(), NewBody(1000)
+	name := NewName()
+	body := NewBody(1000)
 	s.Put(t, name, body)
+
 	Inject(t, s.Servers.StopBroker(t.Context()))
-	if growing().has(s.chapter) { // a GET asks the homes of the shards, and needs no broker
+	if growing().has(s.chapter) {
+		// From chapter 11 on, a GET computes where the shards are, so only a PUT needs the broker.
 		Eventually(t, recoveryTimeout, func() error {
-			if got := s.Send(t, http.MethodPut, ObjectURL(s.API[0], NewName()), body); got.Status != http.StatusServiceUnavailable {
-				return fmt.Errorf("PUT: %d %s", got.Status, got.Body)
+			got := s.Send(t, http.MethodPut, ObjectURL(s.API[0], NewName()), body)
+			if got.Status != http.StatusServiceUnavailable {
+				return fmt.Errorf("a PUT without the broker gets %d instead of 503: %s", got.Status, got.Body)
 			}
 			return nil
 		})
@@ -194,12 +222,13 @@ func brokerRestart(t *testing.T, s *Store) {
 	} else {
 		Eventually(t, recoveryTimeout, func() error { return s.CheckUnavailable(t, name) })
 	}
+
 	require.NoError(t, s.Servers.StartBroker(t.Context()))
 	s.RequireWorks(t, name, body)
 }
 
-// brokerConnectionsDropped cuts every connection to the broker, which keeps running. The store must work again
-// soon, without a restart of any service.
+// brokerConnectionsDropped cuts every connection to the broker, which keeps running. The store must
+// work again soon, without a restart of any service.
 func brokerConnectionsDropped(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(1000)
 	s.Put(t, name, body)
@@ -209,30 +238,33 @@ func brokerConnectionsDropped(t *testing.T, s *Store) {
 	}
 }
 
-// RequireWorks waits until every API service reads an old object and accepts a new one. It checks that the old one
-// can be located and that no process has exited.
-func (s *Store) RequireWorks(t *testing.T, old string, body []byte) {
+// RequireWorks waits until every API service reads an old object and accepts a new one. It checks
+// that the old one can be located and that no process has exited.
+func (s *Store) RequireWorks(t *testing.T, oldName string, body []byte) {
 	t.Helper()
 	for _, api := range s.API {
 		Eventually(t, 3*recoveryTimeout, func() error { // a real Elasticsearch may just be starting
 			if err := s.TryPut(t.Context(), api, NewName(), body); err != nil {
 				return err
 			}
-			return s.TryGet(t.Context(), api, old, body)
+			return s.TryGet(t.Context(), api, oldName, body)
 		})
 	}
-	require.Equal(t, http.StatusOK, s.Send(t, http.MethodGet, s.locateURL(old, body), nil).Status)
+
+	got := s.Send(t, http.MethodGet, s.locateURL(oldName, body), nil)
+	RequireStatus(t, http.StatusOK, got, "locating an object after the fault has ended")
+
 	for _, p := range s.Cluster.All() {
 		select {
 		case <-p.Exited():
-			require.Fail(t, "exited", p.Name)
+			require.Fail(t, "exited", "%s has not survived the fault", p.Name)
 		default:
 		}
 	}
 }
 
-// Inject takes the result of injecting a fault. It skips the test if the servers do not support the fault, and fails it
-// on any other error.
+// Inject takes the result of injecting a fault. It skips the test if the servers do not support the
+// fault, and fails it on any other error.
 func Inject(t *testing.T, err error) {
 	t.Helper()
 	if errors.Is(err, stack.ErrUnsupported) {

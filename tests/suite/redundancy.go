@@ -13,50 +13,71 @@ import (
 	"gostore/tools/cluster"
 )
 
-// sixShards checks that a PUT leaves one shard on each data service, in total 1.5 times the size of the object.
+// sixShards checks that a PUT leaves one shard on each data service, in total 1.5 times the size of
+// the object.
 func sixShards(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	body := NewBody(1 << 20)
+	const size = 1 << 20
+	body := NewBody(size)
 	name, files, contents := s.PutShards(t, body)
 	locations := s.RequireLocated(t, body, Shards)
-	owners, total := map[string]bool{}, 0
-	for i, file := range files {
+
+	owners := map[string]bool{}
+	totalSize := 0
+	for shard, file := range files {
 		owner := s.OwnerOf(t, file)
 		owners[owner.Name] = true
-		total += len(contents[i])
-		require.Equal(t, owner.Address, locations[fmt.Sprint(i)])
+		totalSize += len(contents[shard])
+		require.Equal(t, owner.Address, locations[fmt.Sprint(shard)],
+			"shard %d is not located on the data service that has its file", shard)
 	}
-	require.Len(t, owners, Shards)
-	require.InDelta(t, 1.5*(1<<20), total, 1000)
+	require.Len(t, owners, Shards, "the six shards are on only %d data services", len(owners))
+
+	const maxOverhead = 1000 // bytes of headers and checksums
+	require.InDelta(t, 1.5*size, totalSize, maxOverhead, "the shards do not take 1.5 times the size of the object")
+
 	s.RequireObject(t, name, body)
 	s.requireStoredOnce(t)
 }
 
-// requireStoredOnce puts some bodies twice each. The second PUT must not add shard files, except for one body at most:
-// if a data service replies too late to a locate request, another one may get a copy of its shard.
+// requireStoredOnce puts some bodies twice each. The second PUT must not add shard files, except
+// for one body at most: if a data service replies too late to a locate request, another one may get
+// a copy of its shard.
 func (s *Store) requireStoredOnce(t *testing.T) {
 	t.Helper()
-	moved := 0
+	copied := 0
 	for range Size(3, 10) {
 		body := NewBody(Stripe)
-		_, files, _ := s.PutShards(t, body)
+		_, before, _ := s.PutShards(t, body)
+
 		s.Put(t, NewName(), body)
-		if now := s.ShardFiles(body); now != files {
-			t.Logf("equal content is in %v and then in %v", files, now)
-			moved++
+		after := s.ShardFiles(body)
+		if after != before {
+			t.Logf("equal content is in %v and then in %v", before, after)
+			copied++
 		}
 	}
-	require.LessOrEqual(t, moved, 1)
+	require.LessOrEqual(t, copied, 1, "a second PUT of the same body stores its shards again")
 }
 
-// equalContentMeetsAsShards puts the same body ten times concurrently. Only six shard files may remain.
+// equalContentMeetsAsShards puts the same body ten times concurrently. Only six shard files may
+// remain.
 func equalContentMeetsAsShards(t *testing.T, s *Store) { requireEqualContentMeets(t, s, Shards) }
 
-// sizesAroundStripes stores and reads objects that end just before, at and just after the end of a block or a stripe.
+// sizesAroundStripes stores and reads objects that end just before, at and just after the end of a
+// block or a stripe.
 func sizesAroundStripes(t *testing.T, s *Store) {
-	for _, size := range []int{0, 1, 2, 3, 4, 5, Stripe/4 - 1, Stripe / 4, Stripe/4 + 1, Stripe - 1, Stripe, Stripe + 1,
-		3*Stripe + 17} {
-		name, body := NewName(), NewBody(size)
+	const block = Stripe / DataShards
+	sizes := []int{
+		0, 1, 2, 3, 4, 5,
+		block - 1, block, block + 1,
+		Stripe - 1, Stripe, Stripe + 1,
+		3*Stripe + 17,
+	}
+
+	for _, size := range sizes {
+		name := NewName()
+		body := NewBody(size)
 		s.Put(t, name, body)
 		s.RequireObject(t, name, body)
 	}
@@ -67,65 +88,63 @@ func putRepairs(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	body := NewBody(Stripe + 1)
 	_, files, contents := s.PutShards(t, body)
+
 	for _, file := range files[:3] {
 		require.NoError(t, os.Remove(file))
+		// A data service notices the loss when it is asked for the file.
 		for _, p := range s.Cluster.Data {
-			s.Send(t, http.MethodGet, p.URL()+"/objects/"+filepath.Base(file), nil) // makes the data service notice the loss
+			s.Send(t, http.MethodGet, p.URL()+"/objects/"+filepath.Base(file), nil)
 		}
 	}
 	s.RequireLocated(t, body, 3)
+
 	s.Put(t, NewName(), body)
 	s.RequireShards(t, body, contents)
 }
 
-// putRepairsCorruptShards corrupts more shards than parity can restore. A PUT of the same body must repair them before
-// any GET notices.
+// putRepairsCorruptShards corrupts more shards than parity can restore. A PUT of the same body must
+// repair them before any GET notices.
 func putRepairsCorruptShards(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	body := NewBody(Wide)
-	name, files, contents := s.PutShards(t, body)
-	for _, i := range []int{0, 1, 4} {
-		flip(t, files[i], 100)
+	oldName, files, contents := s.PutShards(t, body)
+	for _, shard := range []int{0, 1, 4} {
+		flip(t, files[shard], 100)
 	}
-	again := NewName()
-	s.Put(t, again, body)
+
+	newName := NewName()
+	s.Put(t, newName, body)
 	Eventually(t, recoveryTimeout, func() error { return s.checkShardFiles(body, contents) })
-	s.RequireObject(t, again, body)
-	s.RequireObject(t, name, body)
+
+	s.RequireObject(t, newName, body)
+	s.RequireObject(t, oldName, body)
 }
 
-// spreadAgain puts an object while two data services are down, so that others hold two shards each. The API service
-// restarts and forgets the object. When both data services are back, a GET must spread the shards over all six.
+// spreadAgain puts an object while two data services are down, so that others hold two shards each.
+// The API service restarts and forgets the object. When both data services are back, a GET must
+// spread the shards over all six.
 func spreadAgain(t *testing.T, s *Store) {
 	s = s.Quiet(t)
 	s.Cluster.Data[0].Kill()
 	s.Cluster.Data[1].Kill()
-	name, body := NewName(), NewBody(2<<20)
+
+	name := NewName()
+	body := NewBody(2 << 20)
 	Eventually(t, 2*recoveryTimeout, func() error { return s.TryPut(t.Context(), s.API[0], name, body) })
 	s.RequireLocated(t, body, Shards)
+
 	s.restartFirstAPI(t)
 	require.NoError(t, s.Cluster.Data[0].Start())
 	require.NoError(t, s.Cluster.Data[1].Start())
 	s.AwaitSix(t)
+
 	s.RequireObject(t, name, body)
-	Eventually(t, 10*time.Second, func() error {
-		locations, err := s.Located(t.Context(), body)
-		if err != nil {
-			return err
-		}
-		holders := map[string]bool{}
-		for _, address := range locations {
-			holders[address] = true
-		}
-		if len(holders) != Shards {
-			return fmt.Errorf("all are up, but only %d hold shards", len(holders))
-		}
-		return nil
-	})
+	Eventually(t, 10*time.Second, func() error { return s.checkOnSixServices(t.Context(), body) })
 }
 
-// spreadUnread stores 24 objects while two data services are down. They come back one after the other. Without any
-// GET, the objects must be spread so that they survive the loss of two other data services.
+// spreadUnread stores 24 objects while two data services are down. They come back one after the
+// other. Without any GET, the objects must be spread so that they survive the loss of two other
+// data services.
 func spreadUnread(t *testing.T, s *Store) {
 	s = s.Quiet(t)
 	s.Cluster.Data[0].Kill()
@@ -159,8 +178,8 @@ func spreadUnread(t *testing.T, s *Store) {
 	Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, bodies) })
 }
 
-// restartFirstAPI makes an API service forget the objects that it wanted to repair. It also forgets dead data
-// services, so requests do not wait for them.
+// restartFirstAPI makes an API service forget the objects that it wanted to repair. It also forgets
+// dead data services, so requests do not wait for them.
 func (s *Store) restartFirstAPI(t *testing.T) {
 	t.Helper()
 	api := s.Cluster.API[0]
@@ -169,7 +188,8 @@ func (s *Store) restartFirstAPI(t *testing.T) {
 	require.NoError(t, api.AwaitHealthy(t.Context()))
 }
 
-// hashesIn returns the hashes of the objects' blobs with six shards that have one on a data service.
+// hashesIn returns the hashes of the objects' blobs with six shards that have one on a data
+// service.
 func (s *Store) hashesIn(t *testing.T, p *cluster.Process) map[string]bool {
 	t.Helper()
 	hashes := map[string]bool{}

@@ -11,8 +11,12 @@ import (
 
 // selectTests splits the tests of a chapter into those that run and those that are left out.
 func selectTests(chapter int, list []Test) (selected, leftOut []Test) {
+	if wantsWholeSuite() {
+		return list, nil
+	}
+
 	for _, test := range list {
-		if isAsked() || slices.Contains(core(), test.Name) || test.isOwnOf(chapter) {
+		if slices.Contains(coreTests(), test.Name) || test.belongsToIdeaOf(chapter) {
 			selected = append(selected, test)
 		} else {
 			leftOut = append(leftOut, test)
@@ -21,30 +25,42 @@ func selectTests(chapter int, list []Test) (selected, leftOut []Test) {
 	return selected, leftOut
 }
 
-// isAsked reports whether a flag asks for more than the core tests and those of the chapter's own idea.
-func isAsked() bool {
-	return isSet("all") || isSet("tls") || IsLong() || isExternal() || flag.Lookup("test.run").Value.String() != ""
+// wantsWholeSuite reports whether a flag asks for more than the core tests and those of the
+// chapter's own idea.
+func wantsWholeSuite() bool {
+	if flag.Lookup("test.run").Value.String() != "" {
+		return true // -run may name any test
+	}
+	if isExternal() {
+		return true
+	}
+	return isFlagSet("all") || isFlagSet("tls") || IsLong()
 }
 
-// isOwnOf reports whether the test belongs to a chapter's own idea: it checks a promise of the lesson, or it is a
-// quick test that this chapter is the first or the last to pass. A test with a store to itself is never quick.
-func (test Test) isOwnOf(chapter int) bool {
-	isQuick := test.Needs == Shared && !slices.Contains(slow(), test.Name)
-	return slices.Contains(promises()[chapter], test.Name) ||
-		isQuick && (test.chapters.since == chapter || test.chapters.until == chapter)
+// belongsToIdeaOf reports whether the test belongs to a chapter's own idea: it checks a promise of
+// the lesson, or it is a quick test that this chapter is the first or the last to pass. A test with
+// a store to itself is never quick.
+func (test Test) belongsToIdeaOf(chapter int) bool {
+	if slices.Contains(promises()[chapter], test.Name) {
+		return true
+	}
+
+	isQuick := test.Needs == Shared && !slices.Contains(slowTests(), test.Name)
+	isFirstOrLast := test.chapters.since == chapter || test.chapters.until == chapter
+	return isQuick && isFirstOrLast
 }
 
-// Size returns how often a test repeats something, or how many bytes it sends: small in a run without flags, and
-// otherwise, or in CI, full.
+// Size returns how often a test repeats something, or how many bytes it sends: small in a run
+// without flags, and otherwise, or in CI, full.
 func Size(small, full int) int {
-	if isAsked() {
+	if wantsWholeSuite() {
 		return full
 	}
 	return ci.Size(small, full)
 }
 
-// core returns the tests that every chapter runs, to show that the earlier ideas still work.
-func core() []string {
+// coreTests returns the tests that every chapter runs, to show that the earlier ideas still work.
+func coreTests() []string {
 	return []string{
 		"PutThenGet", "Overwrite", "GoodNames", "BadNames", "BodyCutShort", // from chapter 1 on
 		"Restart", "KillInMidPut", "FsyncBeforeAnswer",
@@ -60,8 +76,8 @@ func core() []string {
 	}
 }
 
-// promises returns, for each chapter, the tests of what its lesson promises. Tests that begin with Test are unit tests,
-// which `go test ./vN/...` runs anyway. All must pass on a very busy machine.
+// promises returns, for each chapter, the tests of what its lesson promises. Tests that begin with
+// Test are unit tests, which `go test ./vN/...` runs anyway. All must pass on a very busy machine.
 func promises() map[int][]string {
 	return map[int][]string{
 		1: {
@@ -165,9 +181,9 @@ func promises() map[int][]string {
 	}
 }
 
-// slow returns tests that take much time or memory.
-func slow() []string {
-	return append(waiting(), "StrangersAreRefused", "ConditionalWrites", "LinearizableVersions",
+// slowTests returns tests that take much time or memory.
+func slowTests() []string {
+	return append(waitingTests(), "StrangersAreRefused", "ConditionalWrites", "LinearizableVersions",
 		"EveryByteOfEveryTwoShards", "CorruptionInDifferentStripes", "RangesAroundStripes", "TinyPatches",
 		"UploadInTinyPieces", "UploadOfSeveralPieces", "TablesCorrupt", "ScanMakesOneEncoding",
 		"S3GetsDuringDeletions", "RunMainFile")

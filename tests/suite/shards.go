@@ -29,25 +29,35 @@ const (
 	MaxPieces  = 32 << 10  // pieces of an object
 )
 
-// IsPadding reports whether a shard of an object of size bytes is not stored, because it contains only padding.
+// IsPadding reports whether a shard of an object of size bytes is not stored, because it contains
+// only padding.
 func (s *Store) IsPadding(size, shard int) bool {
-	return skipsPadding().has(s.chapter) && 0 < shard && shard < DataShards && size <= shard*4096
+	if !skipsPadding().has(s.chapter) {
+		return false
+	}
+	if shard == 0 || shard >= DataShards {
+		return false // the first shard and the parity shards are always stored
+	}
+
+	const minBlockSize = 4096
+	return size <= shard*minBlockSize
 }
 
 // ShardCount returns how many shards an object has.
 func (s *Store) ShardCount(body []byte) int { return s.shardCount(len(body)) }
 
-func (s *Store) shardCount(size int) (n int) {
+func (s *Store) shardCount(size int) int {
+	count := 0
 	for shard := range Shards {
 		if !s.IsPadding(size, shard) {
-			n++
+			count++
 		}
 	}
-	return n
+	return count
 }
 
-// RepairTimeout is how long a repair may take on a busy machine. Shards that a GET did not need are checked in the
-// background.
+// RepairTimeout is how long a repair may take on a busy machine. Shards that a GET did not need are
+// checked in the background.
 const RepairTimeout = time.Minute
 
 // ShardFile returns the path of a shard of an object below a STORE_ROOT, whether or not it exists.
@@ -55,7 +65,8 @@ func (s *Store) ShardFile(root string, body []byte, shard int) string {
 	return s.PathOf(root, fmt.Sprintf("%s.%d", hash.Of(body).Hex(), shard))
 }
 
-// PathOf returns where this chapter keeps the file called name below a STORE_ROOT. Its directory may not exist.
+// PathOf returns where this chapter keeps the file called name below a STORE_ROOT. Its directory
+// may not exist.
 func (s *Store) PathOf(root, name string) string {
 	if partitioned().has(s.chapter) {
 		return filepath.Join(root, "objects", name[:2], name)
@@ -63,7 +74,8 @@ func (s *Store) PathOf(root, name string) string {
 	return filepath.Join(root, "objects", name)
 }
 
-// StoredFiles returns the paths of the regular files in objects/ of a STORE_ROOT, and in its partitions.
+// StoredFiles returns the paths of the regular files in objects/ of a STORE_ROOT, and in its
+// partitions.
 func StoredFiles(root string) ([]string, error) { return filesBelow(filepath.Join(root, "objects")) }
 
 // Plant writes a file behind the back of its data service, and creates its directory if necessary.
@@ -73,14 +85,17 @@ func Plant(t *testing.T, path string, content []byte) {
 	require.NoError(t, os.WriteFile(path, content, 0o600))
 }
 
-// ShardFiles returns the path of each shard of an object by number, or "" if it is missing.
-func (s *Store) ShardFiles(body []byte) (files [Shards]string) {
-	blob := hash.Of(body)
+// ShardFiles returns the path of each shard of an object by number, or "" if it is missing. If two
+// API services have repaired a shard in different locations, it returns the last copy.
+func (s *Store) ShardFiles(body []byte) [Shards]string {
+	hexHash := hash.Of(body).Hex()
+
+	var files [Shards]string
 	for _, p := range s.Cluster.Data {
-		for i := range files {
-			file := s.PathOf(p.Root, fmt.Sprintf("%s.%d", blob.Hex(), i))
+		for shard := range Shards {
+			file := s.PathOf(p.Root, fmt.Sprintf("%s.%d", hexHash, shard))
 			if _, err := os.Stat(file); err == nil {
-				files[i] = file // or the last copy, if two API services have repaired it in different places
+				files[shard] = file
 			}
 		}
 	}
@@ -92,28 +107,33 @@ func (s *Store) CheckShards(ctx context.Context, body []byte, want [Shards][]byt
 	if err := s.checkShardFiles(body, want); err != nil {
 		return err
 	}
+
 	locations, err := s.Located(ctx, body)
-	if err == nil && len(locations) < s.ShardCount(body) {
-		err = fmt.Errorf("%d shards are located", len(locations))
+	if err != nil {
+		return err
 	}
-	return err
+	if len(locations) < s.ShardCount(body) {
+		return fmt.Errorf("all shards are on disk, but only %d are located", len(locations))
+	}
+	return nil
 }
 
 // checkShardFiles compares the shard files on the disks with want. It does not locate them.
 func (s *Store) checkShardFiles(body []byte, want [Shards][]byte) error {
-	for i, file := range s.ShardFiles(body) {
-		if s.IsPadding(len(body), i) {
+	for shard, file := range s.ShardFiles(body) {
+		if s.IsPadding(len(body), shard) {
 			continue
 		}
 		if file == "" {
-			return fmt.Errorf("shard %d is missing", i)
+			return fmt.Errorf("shard %d is missing", shard)
 		}
-		now, err := os.ReadFile(file)
+
+		content, err := os.ReadFile(file)
 		if err != nil {
 			return err
 		}
-		if !bytes.Equal(now, want[i]) {
-			return fmt.Errorf("shard %d differs", i)
+		if !bytes.Equal(content, want[shard]) {
+			return fmt.Errorf("shard %d differs from the original", shard)
 		}
 	}
 	return nil
@@ -125,8 +145,8 @@ func (s *Store) RequireShards(t *testing.T, body []byte, want [Shards][]byte) {
 	Eventually(t, RepairTimeout, func() error { return s.CheckShards(t.Context(), body, want) })
 }
 
-// rereadAfter is how long AwaitRepair waits for a repair before it reads the object again. If a data service is slow, a
-// GET reads another shard instead and may miss the damage.
+// rereadAfter is how long AwaitRepair waits for a repair before it reads the object again. If a
+// data service is slow, a GET reads another shard instead and may miss the damage.
 const rereadAfter = 10 * time.Second
 
 // RequireRepaired reads an object and waits until its shards are repaired.
@@ -135,31 +155,36 @@ func (s *Store) RequireRepaired(t *testing.T, name string, body []byte, want [Sh
 	require.NoError(t, s.AwaitRepair(t.Context(), name, body, want))
 }
 
-// AwaitRepair waits until the shards of an object are repaired. Any goroutine may call it.
+// AwaitRepair reads an object and waits until its shards equal want. Any goroutine may call it.
 func (s *Store) AwaitRepair(ctx context.Context, name string, body []byte, want [Shards][]byte) error {
-	check := func() error { return s.CheckShards(ctx, body, want) }
+	checkRepaired := func() error { return s.CheckShards(ctx, body, want) }
+
 	if err := s.TryGet(ctx, s.API[0], name, body); err != nil {
 		return err
 	}
 	s.repairs.total.Add(1)
-	if poll(rereadAfter, check) == nil {
+	if err := poll(rereadAfter, checkRepaired); err == nil {
 		return nil
 	}
+
+	// The first GET may have read other shards, and missed the damage.
 	s.repairs.repeated.Add(1)
 	if err := s.TryGet(ctx, s.API[0], name, body); err != nil {
 		return err
 	}
-	return poll(RepairTimeout, check)
+	return poll(RepairTimeout, checkRepaired)
 }
 
-// tally counts operations, and those that a test had to repeat. The store's contract allows a few of these.
+// tally counts operations, and those that a test had to repeat. The store's contract allows a few
+// of these.
 type tally struct{ total, repeated atomic.Int64 }
 
 // requireFew checks that at most one operation in ten was repeated. A single one is always allowed.
 func (c *tally) requireFew(t *testing.T, what string) {
 	t.Helper()
-	total, repeated := c.total.Load(), c.repeated.Load()
-	require.LessOrEqual(t, repeated, 1+total/10, "%s: repeated, of %d", what, total)
+	total := c.total.Load()
+	repeated := c.repeated.Load()
+	require.LessOrEqual(t, repeated, 1+total/10, "%s: %d of %d had to be repeated", what, repeated, total)
 }
 
 // PutSix puts an object and waits until it has six shards, because a PUT returns after five.
@@ -168,87 +193,134 @@ func (s *Store) PutSix(t *testing.T, name string, body []byte) {
 	s.putUntilLocated(t, name, body, func(int) bool { return true })
 }
 
-// putUntilLocated puts an object and waits until the needed shards are located. From chapter 8 on, an API service does
-// not add a shard that a busy data service has missed, so after a while the object is put again.
+// putUntilLocated puts an object and waits until the needed shards are located. From chapter 8 on,
+// an API service does not add a shard that a busy data service has missed, so after a while the
+// object is put again.
 func (s *Store) putUntilLocated(t *testing.T, name string, body []byte, isNeeded func(shard int) bool) {
 	t.Helper()
 	s.Put(t, name, body)
-	put := time.Now()
+	lastPut := time.Now()
+
 	Eventually(t, RepairTimeout, func() error {
-		locations, err := s.Located(t.Context(), body)
-		for shard := range Shards {
-			if err == nil && locations[fmt.Sprint(shard)] == "" && isNeeded(shard) {
-				err = fmt.Errorf("shard %d is not located: %v", shard, locations)
-			}
+		err := s.checkNeededAreLocated(t.Context(), body, isNeeded)
+		if err == nil {
+			return nil
 		}
-		if err != nil && !remembering().has(s.chapter) && time.Since(put) > 5*time.Second {
-			err, put = errors.Join(err, s.TryPut(t.Context(), s.API[0], name, body)), time.Now()
+
+		apiAddsShards := remembering().has(s.chapter)
+		if apiAddsShards || time.Since(lastPut) <= 5*time.Second {
+			return err
 		}
-		return err
+
+		putErr := s.TryPut(t.Context(), s.API[0], name, body)
+		lastPut = time.Now()
+		return errors.Join(err, putErr)
 	})
 }
 
-// PutShards puts body under a new name. It returns the name, and the paths and contents of all shards.
+// checkNeededAreLocated returns nil if locate finds every shard of body that isNeeded selects.
+func (s *Store) checkNeededAreLocated(ctx context.Context, body []byte, isNeeded func(shard int) bool) error {
+	locations, err := s.Located(ctx, body)
+	if err != nil {
+		return err
+	}
+
+	for shard := range Shards {
+		if locations[fmt.Sprint(shard)] == "" && isNeeded(shard) {
+			return fmt.Errorf("shard %d is not located: %v", shard, locations)
+		}
+	}
+	return nil
+}
+
+// PutShards puts body under a new name. It returns the name, and the paths and contents of all
+// shards.
 func (s *Store) PutShards(t *testing.T, body []byte) (name string, files [Shards]string, contents [Shards][]byte) {
 	t.Helper()
 	name = NewName()
-	s.putUntilLocated(t, name, body, func(shard int) bool { return !s.IsPadding(len(body), shard) })
+	isStored := func(shard int) bool { return !s.IsPadding(len(body), shard) }
+	s.putUntilLocated(t, name, body, isStored)
+
 	files = s.ShardFiles(body)
-	for i, file := range files {
-		if s.IsPadding(len(body), i) {
+	for shard, file := range files {
+		if !isStored(shard) {
 			continue
 		}
-		require.NotEmpty(t, file, "shard %d", i)
+		require.NotEmpty(t, file, "shard %d is located, but no data service has its file", shard)
+
 		content, err := os.ReadFile(file)
 		require.NoError(t, err)
-		contents[i] = content
+		contents[shard] = content
 	}
 	return name, files, contents
 }
 
 // Located returns the addresses of the data services that hold the shards of body, by shard number.
-func (s *Store) Located(ctx context.Context, body []byte) (locations map[string]string, err error) {
-	got, err := s.Do(ctx, http.MethodGet, s.API[0]+"/locate/"+url.PathEscape(hash.Of(body).String()), nil)
-	if err != nil || got.Status == http.StatusNotFound {
+func (s *Store) Located(ctx context.Context, body []byte) (map[string]string, error) {
+	locateURL := s.API[0] + "/locate/" + url.PathEscape(hash.Of(body).String())
+	got, err := s.Do(ctx, http.MethodGet, locateURL, nil)
+	if err != nil {
 		return nil, err
+	}
+	if got.Status == http.StatusNotFound {
+		return nil, nil
 	}
 	if got.Status != http.StatusOK {
 		return nil, fmt.Errorf("locate: %d %s", got.Status, got.Body)
 	}
-	return locations, json.Unmarshal(got.Body, &locations)
+
+	var locations map[string]string
+	if err := json.Unmarshal(got.Body, &locations); err != nil {
+		return nil, err
+	}
+	return locations, nil
 }
 
-// RequireLocated waits until locate finds n shards, and returns their addresses. A data service may reply late.
-func (s *Store) RequireLocated(t *testing.T, body []byte, n int) (locations map[string]string) {
+// RequireLocated waits until locate finds n shards, and returns their addresses. A data service may
+// reply late.
+func (s *Store) RequireLocated(t *testing.T, body []byte, n int) map[string]string {
 	t.Helper()
-	Eventually(t, recoveryTimeout, func() (err error) {
-		if locations, err = s.Located(t.Context(), body); err == nil && len(locations) != n {
-			err = fmt.Errorf("want %d shards located, have %v", n, locations)
-		}
-		return err
-	})
-	return locations
-}
-
-// AwaitSix waits until new objects are spread over six data services. After a restart, a data service gets no shards
-// before its first heartbeat.
-func (s *Store) AwaitSix(t *testing.T) {
-	t.Helper()
-	Eventually(t, 2*recoveryTimeout, func() error {
-		body, holders := NewBody(Wide), map[string]bool{}
-		if err := s.TryPut(t.Context(), s.API[0], NewName(), body); err != nil {
-			return err
-		}
+	var found map[string]string
+	Eventually(t, recoveryTimeout, func() error {
 		locations, err := s.Located(t.Context(), body)
 		if err != nil {
 			return err
 		}
-		for _, address := range locations {
-			holders[address] = true
+		if len(locations) != n {
+			return fmt.Errorf("%d shards are located instead of %d: %v", len(locations), n, locations)
 		}
-		if len(holders) != Shards {
-			return fmt.Errorf("spread over %d data services", len(holders))
-		}
+		found = locations
 		return nil
 	})
+	return found
+}
+
+// AwaitSix waits until new objects are spread over six data services. After a restart, a data
+// service gets no shards before its first heartbeat.
+func (s *Store) AwaitSix(t *testing.T) {
+	t.Helper()
+	Eventually(t, 2*recoveryTimeout, func() error {
+		body := NewBody(Wide)
+		if err := s.TryPut(t.Context(), s.API[0], NewName(), body); err != nil {
+			return err
+		}
+		return s.checkOnSixServices(t.Context(), body)
+	})
+}
+
+// checkOnSixServices returns nil if the shards of body are located on six different data services.
+func (s *Store) checkOnSixServices(ctx context.Context, body []byte) error {
+	locations, err := s.Located(ctx, body)
+	if err != nil {
+		return err
+	}
+
+	holders := map[string]bool{}
+	for _, address := range locations {
+		holders[address] = true
+	}
+	if len(holders) != Shards {
+		return fmt.Errorf("the shards of an object are on %d data services instead of six", len(holders))
+	}
+	return nil
 }

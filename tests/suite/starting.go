@@ -21,13 +21,14 @@ func arguments(t *testing.T, s *Store) {
 		command := secondCommand(t, p, "STORE_ROOT="+root)
 
 		help := requireExit(t, 0, command+" --help")
-		require.Contains(t, help, "LISTEN_ADDRESS (required)")
+		require.Contains(t, help, "LISTEN_ADDRESS (required)", "-help does not list the settings")
 
 		version := requireExit(t, 0, command+" -version")
-		require.Regexp(t, `^\S+ version chapter\d+ \S+ go.*\n$`, version)
+		require.Regexp(t, `^\S+ version chapter\d+ \S+ go.*\n$`, version, "-version prints the wrong line")
 
 		for _, unknown := range []string{"--nonsense", "nonsense"} {
-			require.Contains(t, requireExit(t, 2, command+" "+unknown), "nonsense")
+			output := requireExit(t, 2, command+" "+unknown)
+			require.Contains(t, output, "nonsense", "the error does not name the unknown argument")
 		}
 		require.NoDirExists(t, root, "%s has begun to work", p.Name)
 	}
@@ -51,7 +52,9 @@ func portTaken(t *testing.T, s *Store) {
 			setting := name + "=" + taken.Addr().String()
 			command := secondCommand(t, p, setting, "STORE_ROOT="+root, "RABBITMQ_SERVER=amqp://127.0.0.1:1")
 
-			require.Regexp(t, "^error: "+setting+": .*address already in use\n$", requireExit(t, 1, command))
+			output := requireExit(t, 1, command)
+			require.Regexp(t, "^error: "+setting+": .*address already in use\n$", output,
+				"the error does not name the port that is in use, or blames something else too")
 			require.NoDirExists(t, root, "%s has begun to work", p.Name)
 		}
 	}
@@ -111,6 +114,7 @@ func requireExit(t *testing.T, code int, command string) string {
 
 	cmd := exec.CommandContext(ctx, "sh", "-c", "exec env "+command)
 	out, err := cmd.CombinedOutput()
-	require.Equal(t, code, cmd.ProcessState.ExitCode(), "%s: %v\n%s", command, err, out)
+	require.Equal(t, code, cmd.ProcessState.ExitCode(), "a program does not exit with %d: %v\n%s\n%s",
+		code, err, command, out)
 	return string(out)
 }

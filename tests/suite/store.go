@@ -28,28 +28,39 @@ type build struct {
 	chapter  int    // its number
 	programs string // directory of its programs; empty with -api
 
-	onReal   bool                          // its servers are a real RabbitMQ and Elasticsearch
-	shared   func() (stack.Servers, error) // acquires the servers that all concurrent test binaries share, once
-	starting chan struct{}                 // limits how many stores start at a time
+	onReal        bool                          // its servers are a real RabbitMQ and Elasticsearch
+	acquireShared func() (stack.Servers, error) // acquires the servers that all concurrent test binaries share, once
+	starting      chan struct{}                 // limits how many stores start at a time
 
 	repairs tally // counted by AwaitRepair
 }
 
 // buildChapter builds the chapter in the working directory, unless -api names a running server.
 func buildChapter(t *testing.T, number int) *build {
-	want := wanted(t)
-	b := &build{chapter: number, onReal: stack.Expected(t.Context(), want) != stack.Embedded}
-	b.shared = sync.OnceValues(func() (stack.Servers, error) { return acquire(t, want) })
-	b.starting = make(chan struct{}, 8)
-	if b.onReal { // Elasticsearch creates one index at a time, and the last of many stores would miss its deadline
-		b.starting = make(chan struct{}, 2)
+	want := serversRequest(t)
+	onReal := stack.Expected(t.Context(), want) != stack.Embedded
+
+	maxStarting := 8
+	if onReal {
+		// Elasticsearch creates one index at a time, and the last of many stores would miss its
+		// deadline.
+		maxStarting = 2
 	}
-	if !isExternal() {
-		b.programs = t.TempDir()
-		ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
-		defer cancel()
-		require.NoError(t, cluster.Build(ctx, workingDir(t), b.programs))
+
+	b := &build{
+		chapter:       number,
+		onReal:        onReal,
+		acquireShared: sync.OnceValues(func() (stack.Servers, error) { return acquire(t, want) }),
+		starting:      make(chan struct{}, maxStarting),
 	}
+	if isExternal() {
+		return b
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
+	defer cancel()
+	b.programs = t.TempDir()
+	require.NoError(t, cluster.Build(ctx, workingDir(t), b.programs))
 	return b
 }
 
@@ -89,7 +100,8 @@ func (b *build) open(t *testing.T) *Store {
 	return s
 }
 
-// start runs a store until the end of the test. A chapter with API and data services uses the servers from acquire.
+// start runs a store until the end of the test. A chapter with API and data services uses the
+// servers from acquire.
 func (b *build) start(t testing.TB, acquire func(t testing.TB) stack.Servers) *Store {
 	if cluster.Single(workingDir(t)) {
 		return b.startOn(t, nil, func(*cluster.Config) {})
@@ -97,46 +109,42 @@ func (b *build) start(t testing.TB, acquire func(t testing.TB) stack.Servers) *S
 	return b.startOn(t, acquire(t), func(*cluster.Config) {})
 }
 
-// Another runs a second store on the same servers until the end of the test. change may modify its configuration.
-// With -api the test is skipped.
+// Another runs a second store on the same servers until the end of the test. change may modify its
+// configuration. With -api the test is skipped.
 func (s *Store) Another(t *testing.T, change func(cfg *cluster.Config)) *Store {
 	t.Helper()
 	s.NeedProcesses(t)
 	return s.startOn(t, s.Servers, change)
 }
 
-// Quiet runs another store, in which nothing happens in the background: it has no objects of earlier tests to repair,
-// and its maintenance program is stopped.
+// Quiet runs another store, in which nothing happens in the background: it has no objects of
+// earlier tests to repair, and its maintenance program is stopped.
 func (s *Store) Quiet(t *testing.T) *Store {
 	t.Helper()
-	s = s.Another(t, func(*cluster.Config) {})
-	if s.Cluster.Maintenance != nil {
-		require.NoError(t, s.Cluster.Maintenance.Stop())
+	quiet := s.Another(t, func(*cluster.Config) {})
+	if quiet.Cluster.Maintenance != nil {
+		require.NoError(t, quiet.Cluster.Maintenance.Stop())
 	}
-	return s
+	return quiet
 }
 
+// startOn runs a store on these servers until the end of the test. change may modify its
+// configuration.
 func (b *build) startOn(t testing.TB, servers stack.Servers, change func(cfg *cluster.Config)) *Store {
-	s := &Store{build: b, Servers: servers}
-	cfg := cluster.Config{Chapter: workingDir(t), Dir: t.TempDir(), Programs: b.programs, Servers: servers}
-	data, processes := dataServices, dataServices+apiServices
-	if servers == nil {
-		data, processes = 0, 1
+	cfg := cluster.Config{
+		Chapter:  workingDir(t),
+		Dir:      t.TempDir(),
+		Programs: b.programs,
+		Servers:  servers,
 	}
-	addresses := takePorts(t, 2*processes+2+apiServices)
-	cfg.DataServices, cfg.APIServices, addresses = addresses[:data], addresses[data:processes], addresses[processes:]
-	if cluster.HasMaintenance(cfg.Chapter) {
-		cfg.Maintenance, addresses = addresses[0], addresses[1:]
-		processes++
-	}
-	cfg.DebugAddresses, addresses = addresses[:processes], addresses[processes:]
-	if cluster.HasS3(cfg.Chapter) {
-		cfg.S3 = addresses[:apiServices]
-	}
-	if isSet("tls") && encryption().has(s.chapter) {
-		cfg.TLS = issue(t, newCA(t, "ca"), "service", asIs)
+	assignAddresses(t, &cfg)
+	if isFlagSet("tls") && encryption().has(b.chapter) {
+		ca := newCA(t, "ca")
+		cfg.TLS = issue(t, ca, "service", asIs)
 	}
 	change(&cfg)
+
+	s := &Store{build: b, Servers: servers}
 	if cfg.TLS != nil {
 		s.TLS = configOf(t, cfg.TLS)
 	}
@@ -145,28 +153,65 @@ func (b *build) startOn(t testing.TB, servers stack.Servers, change func(cfg *cl
 	return s
 }
 
-func (s *Store) run(t testing.TB, cfg cluster.Config) {
-	s.starting <- struct{}{}
-	defer func() { <-s.starting }()
-	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
-	defer cancel()
-	c, err := cluster.Start(ctx, cfg)
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		err := c.Stop()
-		if t.Failed() || err != nil {
-			c.WriteLogs(os.Stderr)
-		}
-		require.NoError(t, err)
-	})
-	s.Cluster = c
-	for _, p := range c.API {
-		s.API = append(s.API, p.URL())
+// assignAddresses gives each process of the chapter free ports: one for requests, one for
+// debugging, and one for S3 if it serves that.
+func assignAddresses(t testing.TB, cfg *cluster.Config) {
+	numData := dataServices
+	numProcesses := dataServices + apiServices
+	if cfg.Servers == nil { // chapter 1 is a single program
+		numData = 0
+		numProcesses = 1
+	}
+
+	const maintenancePorts = 2
+	const s3Ports = apiServices
+	free := takePorts(t, 2*numProcesses+maintenancePorts+s3Ports)
+
+	cfg.DataServices = free[:numData]
+	cfg.APIServices = free[numData:numProcesses]
+	free = free[numProcesses:]
+
+	if cluster.HasMaintenance(cfg.Chapter) {
+		cfg.Maintenance = free[0]
+		free = free[1:]
+		numProcesses++
+	}
+
+	cfg.DebugAddresses = free[:numProcesses]
+	free = free[numProcesses:]
+
+	if cluster.HasS3(cfg.Chapter) {
+		cfg.S3 = free[:s3Ports]
 	}
 }
 
-// withProcesses returns s for a test that stops, kills or freezes processes. After the test it resumes them and waits
-// until all are healthy.
+// run starts the store's processes. At the end of the test it stops them, and prints their logs if
+// anything has failed.
+func (s *Store) run(t testing.TB, cfg cluster.Config) {
+	s.starting <- struct{}{} // waits while too many other stores start
+	defer func() { <-s.starting }()
+
+	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
+	defer cancel()
+	started, err := cluster.Start(ctx, cfg)
+	require.NoError(t, err)
+
+	t.Cleanup(func() {
+		err := started.Stop()
+		if t.Failed() || err != nil {
+			started.WriteLogs(os.Stderr)
+		}
+		require.NoError(t, err)
+	})
+
+	s.Cluster = started
+	for _, api := range started.API {
+		s.API = append(s.API, api.URL())
+	}
+}
+
+// withProcesses returns s for a test that stops, kills or freezes processes. After the test it
+// resumes them and waits until all are healthy.
 func (s *Store) withProcesses(t *testing.T) *Store {
 	t.Cleanup(func() { require.NoError(t, s.Cluster.Resume(context.Background())) })
 	return s
@@ -185,10 +230,12 @@ func workingDir(t testing.TB) string {
 	return dir
 }
 
+// takePorts returns n addresses with free ports, which stay reserved until the end of the test.
 func takePorts(t testing.TB, n int) []string {
 	ports, err := cluster.ReservePorts()
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, ports.Release()) })
+
 	addresses, err := ports.Take(n)
 	require.NoError(t, err)
 	return addresses
@@ -196,24 +243,27 @@ func takePorts(t testing.TB, n int) []string {
 
 // sharedServers returns servers that all concurrent test binaries share.
 func (b *build) sharedServers(t testing.TB) stack.Servers {
-	servers, err := b.shared()
+	servers, err := b.acquireShared()
 	require.NoError(t, err)
 	return servers
 }
 
 // ownServers returns servers for this test binary only, until the end of the test.
 func ownServers(t testing.TB) stack.Servers {
-	want := wanted(t)
+	want := serversRequest(t)
 	want.Exclusive = true
 	servers, err := acquire(t, want)
 	require.NoError(t, err)
 	return servers
 }
 
-// wanted returns the request for the servers that the chapter in the working directory needs.
-func wanted(t testing.TB) stack.Request {
+// serversRequest returns the request for the servers that the chapter in the working directory
+// needs.
+func serversRequest(t testing.TB) stack.Request {
 	return stack.Request{
-		Ways: stack.ForTests(), BrokerOnly: cluster.BrokerOnly(workingDir(t)), Log: func(line string) { t.Log(line) },
+		Ways:       stack.ForTests(),
+		BrokerOnly: cluster.BrokerOnly(workingDir(t)),
+		Log:        func(line string) { t.Log(line) },
 	}
 }
 
@@ -233,7 +283,8 @@ func acquire(t testing.TB, want stack.Request) (stack.Servers, error) {
 	return servers, nil
 }
 
-// newHTTP returns a client that keeps up to 1,000 idle connections to each server until the end of the test.
+// newHTTP returns a client that keeps up to 1,000 idle connections to each server until the end of
+// the test.
 func newHTTP(t testing.TB, secure *tls.Config) *http.Client {
 	transport := &http.Transport{MaxIdleConnsPerHost: 1000, DisableCompression: true, TLSClientConfig: secure}
 	t.Cleanup(transport.CloseIdleConnections)

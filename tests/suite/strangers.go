@@ -3,7 +3,6 @@ package suite
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"io/fs"
 	"net"
@@ -13,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -50,8 +50,9 @@ func configOf(t testing.TB, f *certs.Files) *tls.Config {
 	return config
 }
 
-// strangersAreRefused connects to a data service without a valid certificate. Each client must get an error, and the
-// log must give the reason. If an API service and the data services do not trust each other, nothing may be stored.
+// strangersAreRefused connects to a data service without a valid certificate. Each client must get
+// an error, and the log must give the reason. If an API service and the data services do not trust
+// each other, nothing may be stored.
 func strangersAreRefused(t *testing.T, s *Store) {
 	ca, impostor := newCA(t, "ca"), newCA(t, "ca")
 	own := s.overTLS(t, ca)
@@ -88,8 +89,8 @@ func strangersAreRefused(t *testing.T, s *Store) {
 	require.Equal(t, kept, own.allFiles(t))
 }
 
-// overTLS runs a store that uses TLS for all connections, including those to RabbitMQ and Elasticsearch. At the end
-// of the test no log may contain a password.
+// overTLS runs a store that uses TLS for all connections, including those to RabbitMQ and
+// Elasticsearch. At the end of the test no log may contain a password.
 func (s *Store) overTLS(t *testing.T, ca *certs.CA) *Store {
 	s.NeedProcesses(t)
 	service, server := issue(t, ca, "service", asIs), configOf(t, issue(t, ca, "server", ofServers))
@@ -129,7 +130,8 @@ func (s *Store) as(t *testing.T, secure *tls.Config) *Store {
 	return &other
 }
 
-// requireRefused sends a request to every path of a data service. All must fail, and the service must log the reason.
+// requireRefused sends a request to every path of a data service. All must fail, and the service
+// must log the reason.
 func (s *Store) requireRefused(t *testing.T, p *cluster.Process, why string) {
 	t.Helper()
 	for _, request := range []string{"PUT /objects/x", "GET /objects/x", "POST /temp/x", "GET /locate/x", "GET /healthz"} {
@@ -148,7 +150,8 @@ func logged(p *cluster.Process, words string) error {
 	return nil
 }
 
-// requireNoUse restarts an API service with other certificates. It must store nothing, and log the reason.
+// requireNoUse restarts an API service with other certificates. It must store nothing, and log the
+// reason.
 func (s *Store) requireNoUse(t *testing.T, files *certs.Files, why string) {
 	t.Helper()
 	p := s.Cluster.API[1]
@@ -191,8 +194,9 @@ func caOf(p *cluster.Process) (file string) {
 	return file
 }
 
-// restartWith restarts a service with other certificates, and waits until it listens. Before that it may not handle
-// SIGTERM yet, so the end of the test would kill it. A request to /healthz would fail on a wrong certificate.
+// restartWith restarts a service with other certificates, and waits until it listens. Before that
+// it may not handle SIGTERM yet, so the end of the test would kill it. A request to /healthz would
+// fail on a wrong certificate.
 func restartWith(t *testing.T, p *cluster.Process, files *certs.Files) {
 	t.Helper()
 	require.NoError(t, p.Stop())
@@ -208,8 +212,9 @@ func restartWith(t *testing.T, p *cluster.Process, files *certs.Files) {
 	})
 }
 
-// allFiles lists all files and directories of the data services, except those that appear at any time: the counter
-// of maintenance, and temporary files, because each write of the counter makes one.
+// allFiles lists all files and directories of the data services, except those that appear at any
+// time: the counter of maintenance, and temporary files, because each write of the counter makes
+// one.
 func (s *Store) allFiles(t *testing.T) (files []string) {
 	t.Helper()
 	for _, p := range s.Cluster.Data {
@@ -226,31 +231,40 @@ func (s *Store) allFiles(t *testing.T) (files []string) {
 	return files
 }
 
-// wrongCertificates starts data services with bad certificates. They must print one line with the reason, and exit
-// with 1.
+// wrongCertificates starts data services with bad certificates. They must print one line with the
+// reason, and exit with 1.
 func wrongCertificates(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	ca := newCA(t, "ca")
-	good, other := issue(t, ca, "service", asIs), issue(t, newCA(t, "other"), "other", asIs)
-	for want, files := range map[string]certs.Files{
+	otherCA := newCA(t, "other")
+	good := issue(t, ca, "service", asIs)
+	other := issue(t, otherCA, "other", asIs)
+	outdated := issue(t, ca, "expired", expired)
+	filesByReason := map[string]certs.Files{
 		"TLS_CERT, TLS_KEY and TLS_CA must all be set, or none of them": {Cert: good.Cert, CA: good.CA},
-		"private key does not match public key":                         {Cert: good.Cert, Key: other.Key, CA: good.CA},
-		"TLS_CA: open /none: no such file or directory":                 {Cert: good.Cert, Key: good.Key, CA: "/none"},
-		"has no certificate in PEM":                                     {Cert: good.Cert, Key: good.Key, CA: good.Key},
-		"certificate signed by unknown authority":                       {Cert: good.Cert, Key: good.Key, CA: other.CA},
-		"certificate has expired":                                       *issue(t, ca, "expired", expired),
-	} {
-		p := s.Cluster.Data[0]
-		words := strings.Fields(p.Command())
-		service := exec.Command(words[len(words)-1])
-		service.Env = append(p.Env[:len(p.Env):len(p.Env)], files.Env()...)
-		out, err := service.CombinedOutput()
-		var exit *exec.ExitError
-		require.True(t, errors.As(err, &exit) && exit.ExitCode() == 1, "%s: %v", want, err)
-		require.Regexp(t, "^error: .*"+want+".*\n$", string(out))
-		require.Equal(t, 1, strings.Count(string(out), "\n"), "%s", out)
+
+		"private key does not match public key":         {Cert: good.Cert, Key: other.Key, CA: good.CA},
+		"TLS_CA: open /none: no such file or directory": {Cert: good.Cert, Key: good.Key, CA: "/none"},
+		"has no certificate in PEM":                     {Cert: good.Cert, Key: good.Key, CA: good.Key},
+		"certificate signed by unknown authority":       {Cert: good.Cert, Key: good.Key, CA: other.CA},
+		"certificate has expired":                       *outdated,
 	}
-	log, err := os.ReadFile(s.Cluster.Data[0].LogFile())
+
+	dataService := s.Cluster.Data[0]
+	words := strings.Fields(dataService.Command())
+	program := words[len(words)-1] // the words before it are settings
+	for reason, files := range filesByReason {
+		cmd := exec.Command(program)
+		cmd.Env = slices.Concat(dataService.Env, files.Env())
+		out, err := cmd.CombinedOutput()
+
+		require.Equal(t, 1, cmd.ProcessState.ExitCode(), "a data service does not exit with 1 for %q: %v", reason, err)
+		require.Regexp(t, "^error: .*"+reason+".*\n$", string(out), "a data service does not say why it exits")
+		require.Equal(t, 1, strings.Count(string(out), "\n"), "the error is not one line: %s", out)
+	}
+
+	log, err := os.ReadFile(dataService.LogFile())
 	require.NoError(t, err)
-	require.Equal(t, s.TLS == nil, strings.Contains(string(log), "this data service trusts everyone who can reach it"))
+	hasWarned := strings.Contains(string(log), "this data service trusts everyone who can reach it")
+	require.Equal(t, s.TLS == nil, hasWarned, "a data service must warn if it runs without TLS, and only then")
 }

@@ -9,11 +9,13 @@
 //
 //	go test ./v2 -api localhost:12351
 //
-// With -tls, all tests run. All connections between services use certificates (docs/deploy.md), and so do theirs:
+// With -tls, all tests run. All connections between services use certificates (docs/deploy.md), and
+// so do theirs:
 //
 //	go test ./v2 -tls -timeout 1h
 //
-// Without flags, a chapter runs the core tests and those of its own idea (selection.go). This runs all of them:
+// Without flags, a chapter runs the core tests and those of its own idea (selection.go). This runs
+// all of them:
 //
 //	go test ./v2 -all -timeout 1h
 //
@@ -50,46 +52,74 @@ func Main(m *testing.M) {
 }
 
 // IsLong reports whether tests run in their long form.
-func IsLong() bool { return isSet("long") }
+func IsLong() bool { return isFlagSet("long") }
 
-func isSet(name string) bool {
+func isFlagSet(name string) bool {
 	set := flag.Lookup(name)
 	return set != nil && set.Value.String() == "true"
 }
 
-// Run builds the chapter in the working directory. It runs the suite's tests for this chapter and those in more, except
-// what selectTests leaves out. Tests are grouped by isolation. The groups share no store and run concurrently; the
-// tests that depend on timing follow, one at a time. In the long form all tests run one at a time, because they load
-// the whole machine.
+// Run builds the chapter in the working directory. It runs the suite's tests for this chapter and
+// those in more, except what selectTests leaves out. Tests are grouped by isolation. The groups
+// share no store and run concurrently; the tests that depend on timing follow, one at a time. In
+// the long form all tests run one at a time, because they load the whole machine.
 func Run(t *testing.T, number int, more ...[]Test) {
 	b := buildChapter(t, number)
-	list, leftOut := selectTests(number, forChapter(number, slices.Concat(append(more, tests())...)))
+
+	all := slices.Concat(more...)
+	all = append(all, tests()...)
+	selected, leftOut := selectTests(number, forChapter(number, all))
 	skipLeftOut(t, leftOut)
-	shared := func() { t.Run("shared", func(t *testing.T) { b.runShared(t, needing(list, Shared)) }) }
-	exclusive := func(lanes int) { b.runOnStores(t, lanes, needing(list, Exclusive), b.sharedServers) }
-	withOwnServers := func() { b.runOnStores(t, ownServersLanes, needing(list, OwnServers), ownServers) }
+
+	b.runAllButAlone(t, selected)
+	t.Run("alone", func(t *testing.T) {
+		b.runOnStores(t, 1, withIsolation(selected, Alone), ownServers)
+	})
+
+	b.repairs.requireFew(t, "GETs until a repair")
+}
+
+// runAllButAlone runs the Shared, Exclusive and OwnServers tests in list, as many at a time as the
+// machine can bear.
+func (b *build) runAllButAlone(t *testing.T, list []Test) {
+	shared := func() {
+		t.Run("shared", func(t *testing.T) { b.runShared(t, withIsolation(list, Shared)) })
+	}
+	exclusive := func(lanes int) {
+		b.runOnStores(t, lanes, withIsolation(list, Exclusive), b.sharedServers)
+	}
+	withOwnServers := func() {
+		b.runOnStores(t, ownServersLanes, withIsolation(list, OwnServers), ownServers)
+	}
+
+	const fewLanes = 3
 	switch {
 	case cluster.RaceEnabled:
 		// The programs need several times the processor time, and their timeouts stay the same.
 		shared()
-		exclusive(3)
+		exclusive(fewLanes)
 		withOwnServers()
 	case b.onReal:
-		// A real Elasticsearch creates one index at a time, and stalls if many stores start at once. While another one
-		// boots, it takes all processors, and the broker of the other tests is late by seconds.
-		runGroups(shared, func() { exclusive(3) })
+		// A real Elasticsearch creates one index at a time, and stalls if many stores start at
+		// once. While another one boots, it takes all processors, and delays the broker of the
+		// other tests by seconds.
+		runGroups(shared, func() { exclusive(fewLanes) })
 		withOwnServers()
-	case journaling().has(number):
-		// Even an idle store polls its index and its disks. Twenty stores would leave the tests no processor time.
-		runGroups(func() { shared(); withOwnServers() }, func() { exclusive(exclusiveLanes - 2) })
+	case journaling().has(b.chapter):
+		// Even an idle store polls its index and its disks. Twenty stores would leave the tests no
+		// processor time.
+		sharedThenOwnServers := func() {
+			shared()
+			withOwnServers()
+		}
+		runGroups(sharedThenOwnServers, func() { exclusive(exclusiveLanes - 2) })
 	default:
 		runGroups(shared, func() { exclusive(exclusiveLanes) }, withOwnServers)
 	}
-	t.Run("alone", func(t *testing.T) { b.runOnStores(t, 1, needing(list, Alone), ownServers) })
-	b.repairs.requireFew(t, "GETs until a repair")
 }
 
-// runGroups runs all groups and waits for them. They run concurrently, or one after the other in the long form.
+// runGroups runs all groups and waits for them. They run concurrently, or one after the other in
+// the long form.
 func runGroups(groups ...func()) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -107,12 +137,12 @@ func forChapter(number int, list []Test) []Test {
 	return slices.DeleteFunc(list, func(test Test) bool { return !test.chapters.has(number) })
 }
 
-func needing(list []Test, needs Isolation) []Test {
+func withIsolation(list []Test, needs Isolation) []Test {
 	return slices.DeleteFunc(slices.Clone(list), func(test Test) bool { return test.Needs != needs })
 }
 
-// waiting returns the tests that wait ten seconds or more for a timeout of the store.
-func waiting() []string {
+// waitingTests returns the tests that wait ten seconds or more for a timeout of the store.
+func waitingTests() []string {
 	return []string{
 		"ClientStalls", "ClientSendsSlowly", "ClientTakesSlowly", "WriterGivesUp", "ElasticsearchSilent", "Network",
 		"ScanRate", "DoubtRemovesNothing", "PutStallsOverAPass", "S3Maintenance", "NothingIsLeaked", "BrokerAlarm",
@@ -122,61 +152,77 @@ func waiting() []string {
 	}
 }
 
-// queue returns the tests in the order in which they start. Those that wait come first, so that the others run
-// meanwhile.
+// queue returns a closed channel with the tests in the order in which they start. Those that wait
+// come first, so that the others run meanwhile.
 func queue(list []Test) <-chan Test {
+	// Sort by descending index. A test that does not wait has the index -1.
+	waiting := waitingTests()
 	slices.SortStableFunc(list, func(a, b Test) int {
-		return slices.Index(waiting(), b.Name) - slices.Index(waiting(), a.Name)
+		return slices.Index(waiting, b.Name) - slices.Index(waiting, a.Name)
 	})
+
 	tests := make(chan Test, len(list))
-	defer close(tests)
 	for _, test := range list {
 		tests <- test
 	}
+	close(tests)
 	return tests
 }
 
+// runShared runs the tests concurrently on one store. They must leave no temporary file.
 func (b *build) runShared(t *testing.T, tests []Test) {
 	store := b.open(t)
 	t.Cleanup(func() { store.RequireNoTemp(t) })
-	left := queue(tests)
+
+	pending := queue(tests)
 	runLanes(sharedLanes, func() {
-		for test := range left {
+		for test := range pending {
 			t.Run(test.Name, func(t *testing.T) { test.Run(t, store) })
 		}
 	})
 }
 
-func runLanes(n int, lane func()) { runGroups(slices.Repeat([]func(){lane}, n)...) }
-
-// runOnStores spreads the tests over up to n stores, because most tests spend their time waiting. A store is not worth
-// starting for a single test.
-func (b *build) runOnStores(t *testing.T, n int, tests []Test, servers func(t testing.TB) stack.Servers) {
-	left := queue(tests)
-	runLanes(min(n, (len(tests)+1)/2), func() { b.runOneByOne(t, left, servers) })
+// runLanes calls lane n times, concurrently except in the long form, and waits for all calls.
+func runLanes(n int, lane func()) {
+	var lanes []func()
+	for range n {
+		lanes = append(lanes, lane)
+	}
+	runGroups(lanes...)
 }
 
-// runOneByOne runs tests one after the other on one store. The first test that is not skipped starts the store.
-func (b *build) runOneByOne(all *testing.T, tests <-chan Test, servers func(t testing.TB) stack.Servers) {
+// runOnStores spreads the tests over up to n stores, because most tests spend their time waiting. A
+// store is not worth starting for a single test.
+func (b *build) runOnStores(t *testing.T, n int, tests []Test, servers func(t testing.TB) stack.Servers) {
+	stores := min(n, (len(tests)+1)/2)
+	pending := queue(tests)
+	runLanes(stores, func() { b.runOneByOne(t, pending, servers) })
+}
+
+// runOneByOne runs tests one after the other on one store. The first test that is not skipped
+// starts the store.
+func (b *build) runOneByOne(parent *testing.T, tests <-chan Test, servers func(t testing.TB) stack.Servers) {
 	var store *Store
 	for test := range tests {
-		all.Run(test.Name, func(t *testing.T) {
+		parent.Run(test.Name, func(t *testing.T) {
 			if isExternal() {
 				t.Skip("needs the store's processes; only its address is known")
 			}
 			if testing.Short() {
 				t.Skip("slow: it has a store to itself")
 			}
+
 			if store == nil {
-				store = b.start(outliving{t, all}, servers)
+				store = b.start(outliving{T: t, until: parent}, servers)
 			}
 			test.Run(t, store.withProcesses(t))
 		})
 	}
 }
 
-// outliving lets a test start a store that later tests also use. An error fails the test that starts the store. The
-// store's files are removed, and the store stops, at the end of the test in until.
+// outliving lets a test start a store that later tests also use. An error fails the test that
+// starts the store. The store's files are removed, and the store stops, at the end of the test in
+// until.
 type outliving struct {
 	*testing.T
 	until *testing.T

@@ -98,7 +98,7 @@ const (
 	Alone
 )
 
-// tests lists all tests of the suite. TestEveryTestIsListed fails if a test function is not listed.
+// tests lists all tests of the suite. The linter reports an unlisted test as unused.
 func tests() []Test {
 	return slices.Concat(objectTests(), requestTests(), spreadTests(), versionTests(), contentTests(), redundancyTests(),
 		resumeTests(), maintenanceTests(), operationTests(), faultTests())

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"sync"
 	"testing"
 	"time"
 
@@ -16,51 +15,68 @@ import (
 
 // putIfVersion lets 16 clients replace the same version. Only one may succeed.
 func putIfVersion(t *testing.T, s *Store) {
-	name, body, bodies := NewName(), NewBody(1000), newBodies(16)
+	name := NewName()
+	body := NewBody(1000)
 	s.Put(t, name, body)
-	statuses := s.putConcurrently(t, 16, name, http.Header{"If-Match": {`"` + hash.Of(body).String() + `"`}}, bodies)
-	require.Len(t, statuses[http.StatusOK], 1, "one of 16 concurrent PUTs succeeds: %v", statuses)
-	require.Len(t, statuses[http.StatusPreconditionFailed], 15, "%v", statuses)
-	require.Len(t, s.versionsOf(t, name), 2)
-	s.RequireObject(t, name, bodies[statuses[http.StatusOK][0]])
+
+	etag := `"` + hash.Of(body).String() + `"`
+	s.requireOnePutWins(t, 16, name, http.Header{"If-Match": {etag}})
+	require.Len(t, s.versionsOf(t, name), 2, "a refused PUT has added a version")
 }
 
-// putIfAbsent lets 16 clients create the same object: first a new one, then one that was deleted. Only one may succeed.
+// putIfAbsent lets 16 clients create the same object: first a new one, then one that was deleted.
+// Only one may succeed.
 func putIfAbsent(t *testing.T, s *Store) {
 	name := NewName()
 	for range 3 {
-		bodies := newBodies(16)
-		statuses := s.putConcurrently(t, 16, name, http.Header{"If-None-Match": {"*"}}, bodies)
-		require.Len(t, statuses[http.StatusOK], 1, "one of 16 concurrent PUTs succeeds: %v", statuses)
-		require.Len(t, statuses[http.StatusPreconditionFailed], 15, "%v", statuses)
-		s.RequireObject(t, name, bodies[statuses[http.StatusOK][0]])
+		s.requireOnePutWins(t, 16, name, http.Header{"If-None-Match": {"*"}})
 		s.deleteConcurrently(t, 16, name)
 	}
-	require.Len(t, s.versionsOf(t, name), 6)
+	require.Len(t, s.versionsOf(t, name), 6, "three successful PUTs and DELETEs do not leave six versions")
+}
+
+// requireOnePutWins sends n concurrent PUTs with the same condition and different bodies. One must
+// be stored, and all others must get 412.
+func (s *Store) requireOnePutWins(t *testing.T, n int, name string, condition http.Header) {
+	t.Helper()
+	bodies := newBodies(n)
+	byStatus := s.putConcurrently(t, n, name, condition, bodies)
+
+	winners := byStatus[http.StatusOK]
+	losers := byStatus[http.StatusPreconditionFailed]
+	require.Len(t, winners, 1, "%d of %d conditional PUTs succeed instead of one: %v", len(winners), n, byStatus)
+	require.Len(t, losers, n-1, "not all conditional PUTs that lose get 412: %v", byStatus)
+	s.RequireObject(t, name, bodies[winners[0]])
 }
 
 // deleteConcurrently deletes an object n times at once. Only one request may succeed.
 func (s *Store) deleteConcurrently(t *testing.T, n int, name string) {
 	t.Helper()
 	statuses := make([]int, n)
-	var deleting sync.WaitGroup
+	var deleting errgroup.Group
 	for i := range n {
-		deleting.Go(func() {
-			if got, err := s.Do(t.Context(), http.MethodDelete, ObjectURL(s.API[i%len(s.API)], name), nil); err == nil {
-				statuses[i] = got.Status
+		url := ObjectURL(s.API[i%len(s.API)], name)
+		deleting.Go(func() error {
+			got, err := s.Do(t.Context(), http.MethodDelete, url, nil)
+			if err != nil {
+				return err
 			}
+			statuses[i] = got.Status
+			return nil
 		})
 	}
-	deleting.Wait()
-	count := map[int]int{}
+	require.NoError(t, deleting.Wait())
+
+	countByStatus := map[int]int{}
 	for _, status := range statuses {
-		count[status]++
+		countByStatus[status]++
 	}
-	require.Equal(t, map[int]int{http.StatusNoContent: 1, http.StatusNotFound: n - 1}, count)
+	want := map[int]int{http.StatusNoContent: 1, http.StatusNotFound: n - 1}
+	require.Equal(t, want, countByStatus, "of concurrent DELETEs, one must get 204 and all others 404")
 }
 
-// conditionalWrites checks the conditions of RFC 9110, section 13.1, on an object that exists, on one that was deleted,
-// and on one that never existed.
+// conditionalWrites checks the conditions of RFC 9110, section 13.1, on an object that exists, on
+// one that was deleted, and on one that never existed.
 func conditionalWrites(t *testing.T, s *Store) {
 	body := NewBody(1000)
 	etag := `"` + hash.Of(body).String() + `"`
@@ -94,7 +110,8 @@ func conditionalWrites(t *testing.T, s *Store) {
 	}
 }
 
-// requireWrite sends a PUT or DELETE with a condition. If the condition fails, the object must stay unchanged.
+// requireWrite sends a PUT or DELETE with a condition. If the condition fails, the object must stay
+// unchanged.
 func (s *Store) requireWrite(t *testing.T, method, name string, condition http.Header, satisfied bool) {
 	t.Helper()
 	before, next := s.Get(t, name), NewBody(100)
@@ -115,40 +132,50 @@ func (s *Store) requireWrite(t *testing.T, method, name string, condition http.H
 	}
 }
 
-// conditionBeforeBody sends the header of a PUT whose condition fails. The response must not wait for the body.
+// conditionBeforeBody sends the header of a PUT whose condition fails. The response must not wait
+// for the body.
 func conditionBeforeBody(t *testing.T, s *Store) {
 	name := NewName()
 	s.Put(t, name, NewBody(10))
+
 	for _, size := range []int{1000, 2 << 20} {
-		p := s.putIfNew(t, name, NewBody(size))
-		got, err := p.Answer(time.Minute)
-		require.NoError(t, err)
+		put := s.beginPutIfAbsent(t, name, NewBody(size))
+		got, err := put.Answer(time.Minute)
+		require.NoError(t, err, "a PUT whose condition does not hold gets no response before its body")
 		RequireError(t, http.StatusPreconditionFailed, got, "a PUT whose condition does not hold")
 	}
 }
 
-// conditionAfterBody creates an object while the body of a PUT with If-None-Match: * arrives. That PUT must be refused.
+// conditionAfterBody creates an object while the body of a PUT with If-None-Match: * arrives. That
+// PUT must be refused.
 func conditionAfterBody(t *testing.T, s *Store) {
 	for _, size := range []int{1000, 2 << 20} {
-		name, body, other := NewName(), NewBody(size), NewBody(10)
-		p := s.putIfNew(t, name, body)
-		p.awaitContinue(t)
-		s.Put(t, name, other)
-		p.Write(t, body)
-		got, err := p.Answer(time.Minute)
-		require.NoError(t, err)
-		RequireError(t, http.StatusPreconditionFailed, got, "a PUT whose condition stops holding while its body arrives")
-		s.RequireObject(t, name, other)
+		name := NewName()
+		slowBody := NewBody(size)
+		slowPut := s.beginPutIfAbsent(t, name, slowBody)
+		slowPut.awaitContinue(t)
+
+		fastBody := NewBody(10)
+		s.Put(t, name, fastBody)
+
+		slowPut.Write(t, slowBody)
+		got, err := slowPut.Answer(time.Minute)
+		require.NoError(t, err, "a conditional PUT gets no response")
+		RequireError(t, http.StatusPreconditionFailed, got,
+			"a PUT whose condition stops holding while its body arrives")
+		s.RequireObject(t, name, fastBody)
 	}
 }
 
-// putIfNew sends the header of a PUT with If-None-Match: *.
-func (s *Store) putIfNew(t *testing.T, name string, body []byte) *SlowPut {
+// beginPutIfAbsent sends the header of a PUT with If-None-Match: *.
+func (s *Store) beginPutIfAbsent(t *testing.T, name string, body []byte) *SlowPut {
 	t.Helper()
-	p := &SlowPut{s.dial(t, s.API[0])}
-	p.Write(t, fmt.Appendf(nil, "PUT /objects/%s HTTP/1.1\r\nHost: store\r\nContent-Length: %d\r\nDigest: %s\r\n"+
-		"If-None-Match: *\r\nExpect: 100-continue\r\n\r\n", name, len(body), digest(body)))
-	return p
+	header := fmt.Sprintf("PUT /objects/%s HTTP/1.1\r\nHost: store\r\nContent-Length: %d\r\nDigest: %s\r\n"+
+		"If-None-Match: *\r\nExpect: 100-continue\r\n\r\n", name, len(body), digest(body))
+
+	put := &SlowPut{conn: s.dial(t, s.API[0])}
+	put.Write(t, []byte(header))
+	return put
 }
 
 // awaitContinue waits until the server asks for the body.
@@ -158,33 +185,40 @@ func (p *SlowPut) awaitContinue(t *testing.T) {
 	got := make([]byte, len(want))
 	_, err := io.ReadFull(p.conn, got)
 	require.NoError(t, err)
-	require.Equal(t, want, string(got))
+	require.Equal(t, want, string(got), "the server does not ask for the body of a valid PUT")
 }
 
-// putConcurrently sends n PUTs of one name at the same time, through the API services in turn. PUT i sends bodies[i].
-// The result maps each status to the PUTs that got it.
-func (s *Store) putConcurrently(t *testing.T, n int, name string, header http.Header,
-	bodies [][]byte) (statuses map[int][]int) {
+// putConcurrently sends n PUTs of one name at the same time, through the API services in turn. PUT
+// i sends bodies[i]. The result maps each status to the PUTs that got it.
+func (s *Store) putConcurrently(t *testing.T, n int, name string, header http.Header, bodies [][]byte) map[int][]int {
 	t.Helper()
-	answers := make([]Answer, n)
+	statuses := make([]int, n)
 	var sending errgroup.Group
 	for i := range n {
-		sending.Go(func() (err error) {
-			own := header.Clone()
-			own.Set("Digest", digest(bodies[i]))
-			answers[i], err = s.DoWith(t.Context(), http.MethodPut, ObjectURL(s.API[i%len(s.API)], name), own, bodies[i])
-			return err
+		sending.Go(func() error {
+			url := ObjectURL(s.API[i%len(s.API)], name)
+			withDigest := header.Clone()
+			withDigest.Set("Digest", digest(bodies[i]))
+
+			got, err := s.DoWith(t.Context(), http.MethodPut, url, withDigest, bodies[i])
+			if err != nil {
+				return err
+			}
+			statuses[i] = got.Status
+			return nil
 		})
 	}
 	require.NoError(t, sending.Wait())
-	statuses = map[int][]int{}
-	for i := range n {
-		statuses[answers[i].Status] = append(statuses[answers[i].Status], i)
+
+	byStatus := map[int][]int{}
+	for i, status := range statuses {
+		byStatus[status] = append(byStatus[status], i)
 	}
-	return statuses
+	return byStatus
 }
 
-func newBodies(n int) (bodies [][]byte) {
+func newBodies(n int) [][]byte {
+	var bodies [][]byte
 	for range n {
 		bodies = append(bodies, NewBody(1000))
 	}
