@@ -105,7 +105,7 @@ func (d *Dir) syncNewFile() error {
 	closeErr := file.Close()
 	removeErr := os.Remove(file.Name())
 
-	// The fsync's error comes first, because only the first os.PathError is examined for a failure.
+	// The fsync's error comes first, because noteFailure examines only the first os.PathError.
 	return errors.Join(syncErr, writeErr, closeErr, removeErr)
 }
 

@@ -18,7 +18,9 @@ const memoryBudgetMB = 256
 // 256 MB, even with 2,000 clients.
 func Admit(limit int, next http.Handler, log *slog.Logger) http.Handler {
 	log.Info("memory is bounded", "MB", memoryBudgetMB, "requests at a time", limit, "others wait", admitTimeout)
-	semaphore := make(chan struct{}, limit) // a channel serves its senders in order
+
+	// A request takes a permit by sending to this channel, which serves its senders in order.
+	semaphore := make(chan struct{}, limit)
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		leave, err := Enter(w, r, semaphore)

@@ -82,21 +82,22 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	disk := files.NewWatched(dir)
 	stats.DiskFree(disk.Free)
 
-	content, err := store.Open(dir, cfg.orphanAge, stats)
+	fileStore, err := store.Open(dir, cfg.orphanAge, stats)
 	if err != nil {
 		return err
 	}
-	content.Retired = cfg.weight == 0
-	uploads := temp.NewUploads(content)
+	fileStore.Retired = cfg.weight == 0
+	uploads := temp.NewUploads(fileStore)
 
-	guarded := guard.New(broker, cfg.advertised, cfg.root, dir, log).With(ownership) // against operator error
-	identity, err := heartbeat.Identity(guarded.DiskID(), cfg.root, cfg.weight, cfg.domain)
+	// The guard refuses requests of other stores, and detects a running copy of this disk.
+	diskGuard := guard.New(broker, cfg.advertised, cfg.root, dir, log).With(ownership)
+	identity, err := heartbeat.Identity(diskGuard.DiskID(), cfg.root, cfg.weight, cfg.domain)
 	if err != nil {
 		return err
 	}
 
-	asked := heartbeat.RollCalls(broker)
-	locate.Answer(broker, cfg.advertised, content, log)
+	rollCalls := heartbeat.RollCalls(broker)
+	locate.Answer(broker, cfg.advertised, fileStore, log)
 
 	listener, err := cfg.address.Listen(cfg.certs.Mutual)
 	if err != nil {
@@ -115,23 +116,23 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers := service.NewGroup(ctx)
 	defer workers.Stop()
 	workers.Go(func(ctx context.Context) {
-		guarded.Await(ctx) // checks that no copy of the disk is running
-		heartbeat.Announce(ctx, broker, cfg.advertised, identity, disk.Free, asked)
+		diskGuard.Await(ctx) // waits until the guard has found no copy
+		heartbeat.Announce(ctx, broker, cfg.advertised, identity, disk.Free, rollCalls)
 	})
 	workers.Go(func(ctx context.Context) { disk.Watch(ctx, log) })
-	workers.Go(func(ctx context.Context) { disk.FollowPartitions(ctx, content.Refresh) })
+	workers.Go(func(ctx context.Context) { disk.FollowPartitions(ctx, fileStore.Refresh) })
 	workers.Go(func(ctx context.Context) { uploads.Sweep(ctx, log) })
-	workers.Go(func(ctx context.Context) { maintenance.SweepQuarantine(ctx, content, cfg.orphanAge, log) })
+	workers.Go(func(ctx context.Context) { maintenance.SweepQuarantine(ctx, fileStore, cfg.orphanAge, log) })
 
 	routes := httpd.Routes{
-		"objects": objects.Handler(content),
+		"objects": objects.Handler(fileStore),
 		"temp":    temp.Handler(uploads),
-		"locate":  locate.Handler(cfg.advertised, content),
-		"healthz": httpd.Health(disk.Ready, broker.Ready, guarded.Ready),
+		"locate":  locate.Handler(cfg.advertised, fileStore),
+		"healthz": httpd.Health(disk.Ready, broker.Ready, diskGuard.Ready),
 
-		"maintenance": maintenance.Handler(content, log),
+		"maintenance": maintenance.Handler(fileStore, log),
 		"counter":     maintenance.Counter(cfg.root, dir),
-		"join":        maintenance.Join(guarded.DiskID()),
+		"join":        maintenance.Join(diskGuard.DiskID()),
 	}
-	return guarded.Serve(ctx, listener, routes, stats)
+	return diskGuard.Serve(ctx, listener, routes, stats)
 }

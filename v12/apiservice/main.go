@@ -128,33 +128,33 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		return err
 	}
 
-	metadata, err := es.New(cfg.metadata, stats, log)
+	esClient, err := es.New(cfg.metadata, stats, log)
 	if err != nil {
 		return err
 	}
-	defer metadata.Close()
+	defer esClient.Close()
 
 	dataClient := objectstream.NewClient(cfg.certs.Peers)
 
 	// Messages and requests carry the store's ID, which keeps other stores out.
-	broker.Store = metadata.Store
-	dataClient.Store = metadata.Store
+	broker.Store = esClient.Store
+	dataClient.Store = esClient.Store
 
 	monitor := heartbeat.NewMonitor(broker).WithRollCall()
-	dataServices := members.New(monitor, metadata.Document("map"), dataClient.Invite, log)
+	dataServices := members.New(monitor, esClient.Document("map"), dataClient.Invite, log)
 	locator := locate.NewLocator(broker, dataServices, dataClient.Client, stats.Locates(), log)
-	indexGate := gate.New(metadata, dataServices)
+	indexGate := gate.New(esClient, dataServices)
 
-	shards, err := erasure.NewClient(dataClient)
+	shardClient, err := erasure.NewClient(dataClient)
 	if err != nil {
 		return err
 	}
-	repairer := erasure.NewRepairer(shards, locator, dataServices, stats.Repaired(), log)
+	repairer := erasure.NewRepairer(shardClient, locator, dataServices, stats.Repaired(), log)
 
-	leased := leases.New(locator, dataServices.Live, dataClient, metadata)
-	blobs := objects.NewBlobs(locator, dataServices, shards, repairer)
-	native := objects.New(blobs, metadata, leased)
-	resumable := uploads.New(blobs, metadata, leased, cfg.uploadAge)
+	leaseClient := leases.New(locator, dataServices.Live, dataClient, esClient)
+	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer)
+	objectService := objects.New(blobs, esClient, leaseClient)
+	uploadService := uploads.New(blobs, esClient, leaseClient, cfg.uploadAge)
 
 	log.Info("starting", "version", service.Version())
 
@@ -165,23 +165,24 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	clients.Go(dataClient.Probe)
 	clients.Go(dataServices.Run)
 
-	// So do the workers. They stop first, because they need the clients.
+	// The workers outlive ctx too. They stop before the clients, because they need them.
 	workers := service.NewGroup(context.WithoutCancel(ctx))
 	defer workers.Stop()
 	workers.Go(repairer.Run)
 	workers.Go(func(ctx context.Context) { accountsFile.Watch(ctx, log) })
 	workers.Go(indexGate.Watch)
 
-	bodies := httpd.Admit(maxBodies, httpd.Routes{
-		"objects": native.Handler(resumable.Creation()),
-		"uploads": resumable.Handler(),
+	// Objects and uploads share one limit.
+	transfers := httpd.Admit(maxBodies, httpd.Routes{
+		"objects": objectService.Handler(uploadService.Creation()),
+		"uploads": uploadService.Handler(),
 	}, log)
 	routes := httpd.Routes{
-		"objects":  bodies,
-		"uploads":  bodies,
-		"versions": httpd.Admit(maxLists, versions.Handler(metadata), log),
+		"objects":  transfers,
+		"uploads":  transfers,
+		"versions": httpd.Admit(maxLists, versions.Handler(esClient), log),
 		"locate":   locate.Handler(locator),
-		"healthz":  httpd.Health(func() error { return metadata.Ready(ctx) }, dataServices.Ready),
+		"healthz":  httpd.Health(func() error { return esClient.Ready(ctx) }, dataServices.Ready),
 	}
 
 	nativeAPI := indexGate.Handler(routes)
@@ -190,16 +191,16 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 	nativeAPI = httpd.CORS(cfg.origins, nativeAPI)
 
-	buckets := &s3.Service{
-		Objects:  native,
-		Uploads:  resumable,
-		Metadata: metadata,
-		Leases:   leased,
+	s3Service := &s3.Service{
+		Objects:  objectService,
+		Uploads:  uploadService,
+		Metadata: esClient,
+		Leases:   leaseClient,
 		Accounts: accountsFile,
 		Domains:  cfg.s3Domains,
 		Admit:    indexGate.Admit,
 	}
-	s3API := httpd.CORS(cfg.origins, buckets.Handler(maxBodies))
+	s3API := httpd.CORS(cfg.origins, s3Service.Handler(maxBodies))
 
 	// Open the port only when ready, because a load balancer sends requests as soon as it can
 	// connect.
@@ -221,8 +222,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	defer s3Listener.Close()
 
 	// If one server fails, the other stops too.
-	servers, serving := errgroup.WithContext(ctx)
-	servers.Go(func() error { return httpd.Serve(serving, listener, nativeAPI, stats, log) })
-	servers.Go(func() error { return httpd.Serve(serving, s3Listener, s3API, stats, log) })
+	servers, serveCtx := errgroup.WithContext(ctx)
+	servers.Go(func() error { return httpd.Serve(serveCtx, listener, nativeAPI, stats, log) })
+	servers.Go(func() error { return httpd.Serve(serveCtx, s3Listener, s3API, stats, log) })
 	return servers.Wait()
 }

@@ -60,8 +60,9 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	clients.Go(broker.Run)
 	clients.Go(dataClient.Probe)
 
+	objectHandler := objects.Handler(locator, dataServices, dataClient)
 	routes := httpd.Routes{
-		"objects": httpd.Admit(maxBodies, objects.Handler(locator, dataServices, dataClient), log),
+		"objects": httpd.Admit(maxBodies, objectHandler, log),
 		"locate":  locate.Handler(locator),
 		"healthz": httpd.Health(dataServices.Ready),
 	}

@@ -61,17 +61,17 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		return err
 	}
 
-	metadata, err := es.New(cfg.metadata, stats, log)
+	esClient, err := es.New(cfg.metadata, stats, log)
 	if err != nil {
 		return err
 	}
-	defer metadata.Close()
+	defer esClient.Close()
 
 	dataClient := objectstream.NewClient(cfg.certs.Peers)
 
 	// Messages and requests carry the store's ID, which keeps other stores out.
-	broker.Store = metadata.Store
-	dataClient.Store = metadata.Store
+	broker.Store = esClient.Store
+	dataClient.Store = esClient.Store
 
 	dataServices := heartbeat.NewMonitor(broker)
 	locator := locate.NewLocator(broker, dataServices.Live, stats.Locates(), log)
@@ -82,11 +82,12 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	clients.Go(broker.Run)
 	clients.Go(dataClient.Probe)
 
+	objectHandler := objects.Handler(locator, dataServices, dataClient, esClient)
 	routes := httpd.Routes{
-		"objects":  httpd.Admit(maxBodies, objects.Handler(locator, dataServices, dataClient, metadata), log),
-		"versions": httpd.Admit(maxLists, versions.Handler(metadata), log),
+		"objects":  httpd.Admit(maxBodies, objectHandler, log),
+		"versions": httpd.Admit(maxLists, versions.Handler(esClient), log),
 		"locate":   locate.Handler(locator),
-		"healthz":  httpd.Health(func() error { return metadata.Ready(ctx) }, dataServices.Ready),
+		"healthz":  httpd.Health(func() error { return esClient.Ready(ctx) }, dataServices.Ready),
 	}
 
 	// Open the port only when ready, because a load balancer sends requests as soon as it can

@@ -59,8 +59,9 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	disk := files.NewWatched(dir)
 	stats.DiskFree(disk.Free)
 
+	// The guard refuses requests of other stores, and detects a running copy of this disk.
 	ownership := guard.NewOwner(cfg.root, dir)
-	guarded := guard.New(broker, cfg.advertised, cfg.root, dir, log).With(ownership) // against operator error
+	diskGuard := guard.New(broker, cfg.advertised, cfg.root, dir, log).With(ownership)
 
 	locate.Answer(broker, cfg.advertised, dir, log)
 
@@ -81,14 +82,14 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers := service.NewGroup(ctx)
 	defer workers.Stop()
 	workers.Go(func(ctx context.Context) {
-		diskID := guarded.Await(ctx) // checks that no copy of the disk is running
+		diskID := diskGuard.Await(ctx) // waits until the guard has found no copy
 		heartbeat.Announce(ctx, broker, cfg.advertised, diskID, disk.Free)
 	})
 	workers.Go(func(ctx context.Context) { disk.Watch(ctx, log) })
 
 	routes := httpd.Routes{
 		"objects": objects.Handler(dir),
-		"healthz": httpd.Health(disk.Ready, broker.Ready, guarded.Ready),
+		"healthz": httpd.Health(disk.Ready, broker.Ready, diskGuard.Ready),
 	}
-	return guarded.Serve(ctx, listener, routes, stats)
+	return diskGuard.Serve(ctx, listener, routes, stats)
 }

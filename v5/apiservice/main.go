@@ -62,26 +62,26 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		return err
 	}
 
-	metadata, err := es.New(cfg.metadata, stats, log)
+	esClient, err := es.New(cfg.metadata, stats, log)
 	if err != nil {
 		return err
 	}
-	defer metadata.Close()
+	defer esClient.Close()
 
 	dataClient := objectstream.NewClient(cfg.certs.Peers)
 
 	// Messages and requests carry the store's ID, which keeps other stores out.
-	broker.Store = metadata.Store
-	dataClient.Store = metadata.Store
+	broker.Store = esClient.Store
+	dataClient.Store = esClient.Store
 
 	dataServices := heartbeat.NewMonitor(broker)
 	locator := locate.NewLocator(broker, dataServices.Live, dataClient.Client, stats.Locates(), log)
 
-	shards, err := erasure.NewClient(dataClient)
+	shardClient, err := erasure.NewClient(dataClient)
 	if err != nil {
 		return err
 	}
-	repairer := erasure.NewRepairer(shards, locator, dataServices, stats.Repaired(), log)
+	repairer := erasure.NewRepairer(shardClient, locator, dataServices, stats.Repaired(), log)
 
 	// Ctrl-C cancels ctx, but the clients keep running until the last request has ended.
 	clients := service.NewGroup(context.WithoutCancel(ctx))
@@ -89,17 +89,18 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	clients.Go(broker.Run)
 	clients.Go(dataClient.Probe)
 
-	// So do the workers. They stop first, because they need the clients.
+	// The workers outlive ctx too. They stop before the clients, because they need them.
 	workers := service.NewGroup(context.WithoutCancel(ctx))
 	defer workers.Stop()
 	workers.Go(repairer.Run)
 	workers.Go(repairer.RunSpread)
 
+	objectHandler := objects.Handler(locator, dataServices, shardClient, repairer, esClient)
 	routes := httpd.Routes{
-		"objects":  httpd.Admit(maxBodies, objects.Handler(locator, dataServices, shards, repairer, metadata), log),
-		"versions": httpd.Admit(maxLists, versions.Handler(metadata), log),
+		"objects":  httpd.Admit(maxBodies, objectHandler, log),
+		"versions": httpd.Admit(maxLists, versions.Handler(esClient), log),
 		"locate":   locate.Handler(locator),
-		"healthz":  httpd.Health(func() error { return metadata.Ready(ctx) }, dataServices.Ready),
+		"healthz":  httpd.Health(func() error { return esClient.Ready(ctx) }, dataServices.Ready),
 	}
 
 	// Open the port only when ready, because a load balancer sends requests as soon as it can

@@ -71,29 +71,29 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		return err
 	}
 
-	metadata, err := es.New(cfg.metadata, stats, log)
+	esClient, err := es.New(cfg.metadata, stats, log)
 	if err != nil {
 		return err
 	}
-	defer metadata.Close()
+	defer esClient.Close()
 
 	dataClient := objectstream.NewClient(cfg.certs.Peers)
 
 	// Messages and requests carry the store's ID, which keeps other stores out.
-	broker.Store = metadata.Store
-	dataClient.Store = metadata.Store
+	broker.Store = esClient.Store
+	dataClient.Store = esClient.Store
 
 	dataServices := heartbeat.NewMonitor(broker)
 	locator := locate.NewLocator(broker, dataServices.Live, dataClient.Client, stats.Locates(), log)
 
-	shards, err := erasure.NewClient(dataClient)
+	shardClient, err := erasure.NewClient(dataClient)
 	if err != nil {
 		return err
 	}
-	repairer := erasure.NewRepairer(shards, locator, dataServices, stats.Repaired(), log)
+	repairer := erasure.NewRepairer(shardClient, locator, dataServices, stats.Repaired(), log)
 
-	blobs := objects.NewBlobs(locator, dataServices, shards, repairer)
-	resumable := uploads.New(blobs, metadata, cfg.uploadAge)
+	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer)
+	uploadService := uploads.New(blobs, esClient, cfg.uploadAge)
 
 	// Ctrl-C cancels ctx, but the clients keep running until the last request has ended.
 	clients := service.NewGroup(context.WithoutCancel(ctx))
@@ -101,22 +101,23 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	clients.Go(broker.Run)
 	clients.Go(dataClient.Probe)
 
-	// So do the workers. They stop first, because they need the clients.
+	// The workers outlive ctx too. They stop before the clients, because they need them.
 	workers := service.NewGroup(context.WithoutCancel(ctx))
 	defer workers.Stop()
 	workers.Go(repairer.Run)
 	workers.Go(repairer.RunSpread)
 
-	bodies := httpd.Admit(maxBodies, httpd.Routes{
-		"objects": objects.Handler(blobs, metadata, resumable.Creation()),
-		"uploads": resumable.Handler(),
+	// Objects and uploads share one limit.
+	transfers := httpd.Admit(maxBodies, httpd.Routes{
+		"objects": objects.Handler(blobs, esClient, uploadService.Creation()),
+		"uploads": uploadService.Handler(),
 	}, log)
 	routes := httpd.Routes{
-		"objects":  bodies,
-		"uploads":  bodies,
-		"versions": httpd.Admit(maxLists, versions.Handler(metadata), log),
+		"objects":  transfers,
+		"uploads":  transfers,
+		"versions": httpd.Admit(maxLists, versions.Handler(esClient), log),
 		"locate":   locate.Handler(locator),
-		"healthz":  httpd.Health(func() error { return metadata.Ready(ctx) }, dataServices.Ready),
+		"healthz":  httpd.Health(func() error { return esClient.Ready(ctx) }, dataServices.Ready),
 	}
 
 	// Open the port only when ready, because a load balancer sends requests as soon as it can

@@ -61,16 +61,17 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	disk := files.NewWatched(dir)
 	stats.DiskFree(disk.Free)
 
-	content, err := store.Open(dir, stats)
+	fileStore, err := store.Open(dir, stats)
 	if err != nil {
 		return err
 	}
-	uploads := temp.NewUploads(content)
+	uploads := temp.NewUploads(fileStore)
 
+	// The guard refuses requests of other stores, and detects a running copy of this disk.
 	ownership := guard.NewOwner(cfg.root, dir)
-	guarded := guard.New(broker, cfg.advertised, cfg.root, dir, log).With(ownership) // against operator error
+	diskGuard := guard.New(broker, cfg.advertised, cfg.root, dir, log).With(ownership)
 
-	locate.Answer(broker, cfg.advertised, content, log)
+	locate.Answer(broker, cfg.advertised, fileStore, log)
 
 	listener, err := cfg.address.Listen(cfg.certs.Mutual)
 	if err != nil {
@@ -89,17 +90,17 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers := service.NewGroup(ctx)
 	defer workers.Stop()
 	workers.Go(func(ctx context.Context) {
-		diskID := guarded.Await(ctx) // checks that no copy of the disk is running
+		diskID := diskGuard.Await(ctx) // waits until the guard has found no copy
 		heartbeat.Announce(ctx, broker, cfg.advertised, diskID, disk.Free)
 	})
 	workers.Go(func(ctx context.Context) { disk.Watch(ctx, log) })
-	workers.Go(func(ctx context.Context) { disk.Follow(ctx, content.Refresh) })
+	workers.Go(func(ctx context.Context) { disk.Follow(ctx, fileStore.Refresh) })
 	workers.Go(func(ctx context.Context) { uploads.Sweep(ctx, log) })
 
 	routes := httpd.Routes{
-		"objects": objects.Handler(content),
+		"objects": objects.Handler(fileStore),
 		"temp":    temp.Handler(uploads),
-		"healthz": httpd.Health(disk.Ready, broker.Ready, guarded.Ready),
+		"healthz": httpd.Health(disk.Ready, broker.Ready, diskGuard.Ready),
 	}
-	return guarded.Serve(ctx, listener, routes, stats)
+	return diskGuard.Serve(ctx, listener, routes, stats)
 }

@@ -51,7 +51,6 @@ type Monitor struct {
 
 	mu   sync.Mutex
 	last map[string]Beat // by address
-
 }
 
 // Beat is the last heartbeat of a data service.

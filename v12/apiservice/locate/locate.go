@@ -49,7 +49,7 @@ type Locator struct {
 }
 
 // NewLocator returns a Locator. It asks homes through dataClient, and everybody through broker.
-// dataClient knows which of them are slow.
+// dataClient knows which data services are slow.
 // It also carries the requests while the broker accepts no messages.
 func NewLocator(broker *rabbitmq.Client, dataServices *members.Members, dataClient *peer.Client,
 	counts metrics.Locates, log *slog.Logger) *Locator {
@@ -236,7 +236,7 @@ func (l *Locator) collectHolders(ctx context.Context, replies <-chan rabbitmq.Me
 	return locations, slowReplies, true
 }
 
-// removeCopies removes each shard from the answer for which unwanted names this data service.
+// removeCopies removes a shard from the answer if unwanted has the same address for that shard.
 func (a *answer) removeCopies(unwanted placement.Locations) {
 	a.Shards = slices.DeleteFunc(a.Shards, func(shard int) bool {
 		isValid := shard >= 0 && shard < rs.Shards

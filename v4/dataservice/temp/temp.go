@@ -8,7 +8,7 @@
 //
 // The API service sees the whole object, so it checks the hash, and commits only if the hash is
 // right. The data service drops an upload that is not used for half an hour, and all uploads when
-// it restarts. Chapter 6 adds uploads that clients can resume.
+// it restarts.
 package temp
 
 import (

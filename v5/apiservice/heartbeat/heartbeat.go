@@ -39,7 +39,6 @@ type Monitor struct {
 
 	mu   sync.Mutex
 	last map[string]beat // by address
-
 }
 
 // beat is the last heartbeat of a data service.

@@ -43,7 +43,7 @@ type Locator struct {
 }
 
 // NewLocator returns a Locator that asks the data services in live.
-// dataClient knows which of them are slow.
+// dataClient knows which data services are slow.
 func NewLocator(broker *rabbitmq.Client, live func() ([]string, error), dataClient *peer.Client,
 	counts metrics.Locates, log *slog.Logger) *Locator {
 	return &Locator{

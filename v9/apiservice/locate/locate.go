@@ -46,7 +46,7 @@ type Locator struct {
 }
 
 // NewLocator returns a Locator that asks the data services in live.
-// dataClient knows which of them are slow.
+// dataClient knows which data services are slow.
 // It also carries the requests while the broker accepts no messages.
 func NewLocator(broker *rabbitmq.Client, live func() ([]string, error), dataClient *peer.Client,
 	counts metrics.Locates, log *slog.Logger) *Locator {
@@ -150,7 +150,7 @@ func (l *Locator) collectHolders(ctx context.Context, replies <-chan rabbitmq.Me
 	return locations, slowReplies, true
 }
 
-// removeCopies removes each shard from the answer for which unwanted names this data service.
+// removeCopies removes a shard from the answer if unwanted has the same address for that shard.
 func (a *answer) removeCopies(unwanted placement.Locations) {
 	a.Shards = slices.DeleteFunc(a.Shards, func(shard int) bool {
 		isValid := shard >= 0 && shard < rs.Shards
