@@ -54,7 +54,7 @@ type Store struct {
 
 	mu        sync.Mutex
 	cache     map[string]Bucket
-	cachedAt  time.Time // when the read began that has filled the cache
+	cachedAt  time.Time // start of the read that filled the cache
 	changedAt time.Time // when this service last changed the document
 }
 

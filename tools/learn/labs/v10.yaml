@@ -61,8 +61,8 @@ labs:
         zh: 边读边传的客户端，在给请求头签名时还不知道内容的散列值。所以它把内容分成块，逐块签名。
       - en: Each signature includes the one before it (c.previous). Otherwise somebody could leave out a chunk, or swap two.
         zh: 每个签名都包含前一个签名（c.previous），否则别人可以去掉一块，或者调换两块。
-      - en: "Sign these lines: kind, time, scope, previous signature, those in between, and c.hash in hexadecimal. Then reset the hash for the next chunk. Compare with hmac.Equal, whose running time reveals nothing, and refuse with SignatureDoesNotMatch. Unsigned chunks need no comparison. If want does not have 64 digits, the signature is missing: refuse with IncompleteBody."
-        zh: 依次给这些行签名：kind、时间、范围、前一个签名、between 里的各行、c.hash 的十六进制。然后重置散列，准备下一块。用 hmac.Equal 比较，它花的时间不会泄露任何信息；不一致就用 SignatureDoesNotMatch 拒绝。没有签名的块不用比较。如果 want 不是 64 位十六进制数，说明缺少签名，用 IncompleteBody 拒绝。
+      - en: "Sign these lines: kind, time, scope, previous signature, extraLines, and c.hash in hexadecimal. Then reset the hash for the next chunk. Compare with hmac.Equal, whose running time reveals nothing, and refuse with SignatureDoesNotMatch. Unsigned chunks need no comparison. If want does not have 64 digits, the signature is missing: refuse with IncompleteBody."
+        zh: 依次给这些行签名：kind、时间、范围、前一个签名、extraLines 里的各行、c.hash 的十六进制。然后重置散列，准备下一块。用 hmac.Equal 比较，它花的时间不会泄露任何信息；不一致就用 SignatureDoesNotMatch 拒绝。没有签名的块不用比较。如果 want 不是 64 位十六进制数，说明缺少签名，用 IncompleteBody 拒绝。
     test: {apiservice/signature: [TestPayload, TestChunkSignature, TestChangedByte]}
     wrong:
       - name: the hash is not reset

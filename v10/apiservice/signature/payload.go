@@ -213,8 +213,8 @@ func (c *chunkReader) verifyChunk() error {
 }
 
 // verify signs what was hashed since the last call, and compares the signature with want. The
-// signed text begins with kind, and has the lines in between before the hash.
-func (c *chunkReader) verify(kind, want string, between ...string) error {
+// signed text begins with kind, and ends with extraLines and the hash.
+func (c *chunkReader) verify(kind, want string, extraLines ...string) error {
 	if !c.isSigned {
 		return nil
 	}
@@ -223,7 +223,7 @@ func (c *chunkReader) verify(kind, want string, between ...string) error {
 	}
 
 	lines := []string{kind, c.signature.time, c.signature.scope, c.previous}
-	lines = append(lines, between...)
+	lines = append(lines, extraLines...)
 	lines = append(lines, hex.EncodeToString(c.hash.Sum(nil)))
 	computed := sign(c.signature.key, lines...)
 

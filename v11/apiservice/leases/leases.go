@@ -231,7 +231,7 @@ func (c *Client) findHolders(ctx context.Context, blobs []es.Blob, attempt int) 
 	}
 
 	// Locating many blobs would take long. So ask all data services, at first without the slow ones.
-	live, _ := c.live() // if the list is too incomplete, the lease fails for lack of shards
+	live, _ := c.live() // if too many are missing from the list, too few shards get leased
 	if attempt == 1 {
 		fast := slices.DeleteFunc(slices.Clone(live), c.dataClient.IsSlow)
 		return fast, false, nil

@@ -10,9 +10,9 @@ import (
 	"gostore/chapter11/rs"
 )
 
-// admitted returns the data services that may join: those that name this store, those at the
-// address of a member in down, and as many other empty disks as a new store needs. beats has the
-// newest heartbeat of each ID.
+// admitted returns the data services that may join: those whose heartbeat names this store, those
+// at the address of a member that is down, and as many other empty disks as a new store needs.
+// beats has the newest heartbeat of each ID.
 //
 // An empty disk may be meant for another store on the same broker. If we moved shards there, they
 // would be deleted with that store. So only a new store takes empty disks unasked, until it has six

@@ -57,7 +57,8 @@ func (g *Gate) checkIndex(ctx context.Context) error {
 		return err
 	}
 
-	// Do not wait for the data services to object to a new ID: all of them may be down.
+	// A new ID means that the index was replaced. CheckStore would not notice that while all data
+	// services are down.
 	storeID, _ := g.esClient.Store(ctx)
 	previousID := g.storeID.Swap(storeID)
 	if previousID != storeID {

@@ -10,9 +10,9 @@ import (
 	"gostore/chapter12/rs"
 )
 
-// admitted returns the data services that may join: those that name this store, those at the
-// address of a member in down, and as many other empty disks as a new store needs. beats has the
-// newest heartbeat of each ID.
+// admitted returns the data services that may join: those whose heartbeat names this store, those
+// at the address of a member that is down, and as many other empty disks as a new store needs.
+// beats has the newest heartbeat of each ID.
 //
 // An empty disk may be meant for another store on the same broker. If we moved shards there, they
 // would be deleted with that store. So only a new store takes empty disks unasked, until it has six
@@ -37,7 +37,8 @@ func (m *Members) admitted(beats map[string]heartbeat.Beat, down []placement.Cha
 		return wanted // the store is not new
 	}
 
-	// So few disks may be replacements in a store that has lost its index, and is still starting.
+	// One or two empty disks do not prove that the store is new. They may be replacements in a
+	// store that has lost its index, and whose other data services are still starting.
 	if len(beats) <= rs.ParityShards {
 		return wanted
 	}

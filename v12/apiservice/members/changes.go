@@ -16,7 +16,8 @@ import (
 func (m *Members) updatedChanges(ctx context.Context, heard []string) []placement.Change {
 	beats := m.beatsByID(heard)
 
-	// A disk that has moved needs no new change, because homes do not depend on addresses.
+	// If a disk has a new address, correct its existing changes. That moves no shards, because
+	// their homes do not depend on addresses.
 	changes := slices.Clone(m.Map().Changes)
 	for i, change := range changes {
 		if beat, isUp := beats[change.ID]; isUp {

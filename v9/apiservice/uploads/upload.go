@@ -90,7 +90,7 @@ func (u *upload) offset() int64 {
 	if u.last.Number == 0 { // the upload has just begun
 		return 0
 	}
-	return u.size() // the last record is about the version, so all pieces are stored
+	return u.size() // a record without a piece announces the version, after the last piece
 }
 
 // addRecord creates the record after u.last. It returns es.ErrExists if another request was faster.
@@ -214,11 +214,11 @@ func (u *upload) mergeShortPieces(ctx context.Context, piece []byte, next *es.Pi
 			break
 		}
 
-		// merged and piece share one buffer. Move the new bytes back, to make space at its start.
+		// merged and piece share one buffer. Shift the new bytes to make space in front of them.
 		merged := piece[:previousSize+len(piece)]
 		copy(merged[previousSize:], piece)
 		if err := u.readPiece(ctx, previous.Blob, merged[:previousSize]); err != nil {
-			copy(piece, merged[previousSize:]) // undo the move: the pieces stay separate
+			copy(piece, merged[previousSize:]) // undo the shift: the pieces stay separate
 			break
 		}
 
