@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gostore/chapter12/maintenance/status"
 	"gostore/common/httpd"
 )
 
@@ -25,42 +26,9 @@ const (
 	maxErrorBody = 1 << 10
 )
 
-// report is the part of maintenance's report that admin needs.
+// report is the report of maintenance, with what admin concludes from it.
 type report struct {
-	// The latest count of the shards.
-	Counted   time.Time // zero before the first count
-	Stale     bool      // the count is no longer valid
-	Redundant bool      // every blob is as safe as promised
-	MayFail   int       // how many data services may fail; -1 if a blob is unreadable already
-	Lost      []unsafeBlob
-	AtRisk    []unsafeBlob // least safe first
-
-	DataServices map[string]dataService   // by address
-	Domains      map[string]failureDomain // by name
-	Waiting      []string                 // addresses of empty disks that need STORE_ID to join
-
-	// The work that is left.
-	Moving        int // blobs to repair or move
-	RepairSeconds int
-	MoveSeconds   int
-	PauseSeconds  int
-
-	ScanBegan time.Time
-	ScanEnded time.Time
-	Cursor    string // the hash that the scan in progress has reached, or ""
-
-	// Each of these is "" if all is well.
-	CountStopped string // why the count has stopped
-	ScanStopped  string // why the scan has stopped
-	Stopped      string // why the collector has stopped
-	ExpiryPaused string // why nothing expires by age
-	RolledBack   string // why nothing is removed
-	Blocked      string // why some blobs cannot move
-
-	Journal struct {
-		Complete time.Time // it has all changes before this time
-		Stopped  string    // why it has stopped, or ""
-	}
+	status.Report
 
 	raw     json.RawMessage // the whole report
 	now     time.Time       // by the clock of maintenance, because ours may differ
@@ -225,5 +193,5 @@ func (a *admin) fetchReport(ctx context.Context, r *report) error {
 	if err := json.NewDecoder(response.Body).Decode(&r.raw); err != nil {
 		return err
 	}
-	return json.Unmarshal(r.raw, r)
+	return json.Unmarshal(r.raw, &r.Report)
 }

@@ -11,18 +11,19 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/rs"
 )
 
 // statusCommands returns the commands that answer a question about the store's health.
 func (a *admin) statusCommands() []*cobra.Command {
-	status := question{admin: a, examine: examineHealth, yes: "healthy", no: "NOT HEALTHY"}
+	health := question{admin: a, examine: examineHealth, yes: "healthy", no: "NOT HEALTHY"}
 	okToStop := question{admin: a, examine: examineStop, yes: "yes; ask again before you stop another one", no: "no"}
 	atRisk := question{admin: a, examine: examineRisks, yes: "no object is at risk", no: "objects may be at risk"}
 
 	return []*cobra.Command{
 		newCommand("status",
-			"Show health, space and work in progress; exit with 1 unless healthy", 0, status.run),
+			"Show health, space and work in progress; exit with 1 unless healthy", 0, health.run),
 		newCommand("ok-to-stop NAME",
 			"May this data service (HOST:PORT) or domain be rebooted now? Exit with 1 if not", 1, okToStop.run),
 		newCommand("at-risk",
@@ -95,8 +96,8 @@ func (r *report) describeDataServices() []string {
 			continue
 		}
 
-		used := humanize.IBytes(service.Used)
-		free := humanize.IBytes(service.Free)
+		used := humanize.IBytes(uint64(service.Used))
+		free := humanize.IBytes(uint64(service.Free))
 		row := fmt.Sprintf("%s\t%s\t%s\t%d\t%s\t%s", domain, address, service.State, service.Shards, used, free)
 		rows = append(rows, row)
 	}
@@ -145,11 +146,11 @@ func (r *report) describeScan() []string {
 	}
 
 	secondsSoFar := r.age(r.ScanBegan).Seconds()
-	secondsLeft := int(secondsSoFar * (1/done - 1))
+	secondsLeft := int64(secondsSoFar * (1/done - 1))
 	return []string{fmt.Sprintf("scan\t%.0f%% done, about %v left", 100*done, seconds(secondsLeft))}
 }
 
-func seconds(n int) time.Duration { return time.Duration(n) * time.Second }
+func seconds(n int64) time.Duration { return time.Duration(n) * time.Second }
 
 // examineStop answers "admin ok-to-stop". It refuses if GETs or PUTs would fail without the data
 // service or failure domain that args names.
@@ -208,19 +209,21 @@ func examineRisks(r *report, _ []string) (any, []string) {
 // come first, so a version with several pieces gets the risk of its least safe one.
 func (r *report) objectsAtRisk() []object {
 	objects := []object{} // not null in JSON
-	isListed := map[object]bool{}
+	isListed := map[status.Version]bool{}
 
-	for i, damaged := range slices.Concat(r.Lost, r.AtRisk) {
-		risk := describeRisk(damaged.MayFail)
-		if i < len(r.Lost) {
-			risk = "lost"
-		}
-
-		unlisted := slices.DeleteFunc(damaged.Versions, func(version object) bool { return isListed[version] })
+	addUnlisted := func(versions []status.Version, risk string) {
+		unlisted := slices.DeleteFunc(versions, func(version status.Version) bool { return isListed[version] })
 		for _, version := range unlisted {
 			isListed[version] = true
 			objects = append(objects, object{Name: version.Name, Version: version.Version, Risk: risk})
 		}
+	}
+
+	for _, lost := range r.Lost {
+		addUnlisted(lost.Versions, "lost")
+	}
+	for _, atRisk := range r.AtRisk {
+		addUnlisted(atRisk.Versions, describeRisk(atRisk.MayFail))
 	}
 	return objects
 }
