@@ -35,27 +35,6 @@ type report struct {
 	reasons []string        // why the answer is no
 }
 
-// dataService is what the report says about a data service.
-type dataService struct {
-	State   string // up, down, retiring or empty
-	Domain  string
-	Shards  uint64
-	Used    uint64 // bytes
-	Free    uint64 // bytes
-	CanStop bool   // all objects can be read without it
-}
-
-// failureDomain is what the report says about a failure domain.
-type failureDomain struct {
-	CanStop bool // all objects can be read without it
-}
-
-// unsafeBlob is a blob that is lost or at risk.
-type unsafeBlob struct {
-	MayFail  int      // how many of its data services may still fail
-	Versions []object // some of the versions that need it
-}
-
 // refuse adds a reason why the answer is no.
 func (r *report) refuse(format string, args ...any) {
 	r.reasons = append(r.reasons, fmt.Sprintf(format, args...))
