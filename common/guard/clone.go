@@ -121,7 +121,7 @@ func (d *detector) isAdmitted() bool {
 // have listened long enough, it sends the verdict. A timer must not do that: only a message proves
 // that the broker works.
 func (d *detector) handleMessage(ctx context.Context, message rabbitmq.Message) {
-	listeningSince, err := d.broker.Since()
+	listeningSince, err := d.broker.ListeningSince()
 	if err != nil || time.Since(listeningSince) < staleTime {
 		return
 	}

@@ -25,8 +25,8 @@ func withLog(next http.Handler, log *slog.Logger) http.Handler {
 	})
 }
 
-// Note adds a field to the log line of a request.
-func Note(w http.ResponseWriter, key, value string) {
+// AddLogField adds a field to the log line of a request.
+func AddLogField(w http.ResponseWriter, key, value string) {
 	response := recorderOf(w)
 	response.notes = append(response.notes, slog.String(key, value))
 }

@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// Number returns the query parameter key, which must be a whole number from least to most.
-func Number(r *http.Request, key string, least, most int64) (int64, error) {
+// QueryNumber returns the query parameter key, which must be a whole number from least to most.
+func QueryNumber(r *http.Request, key string, least, most int64) (int64, error) {
 	text := r.URL.Query().Get(key)
 
 	number, err := strconv.ParseInt(text, 10, 64)

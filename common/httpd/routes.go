@@ -34,8 +34,8 @@ func (routes Routes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	handler.ServeHTTP(response, r)
 }
 
-// Name sets the handler name that a request gets in the metrics.
-func Name(w http.ResponseWriter, name string) { recorderOf(w).handler = name }
+// SetRouteName sets the handler name that a request gets in the metrics.
+func SetRouteName(w http.ResponseWriter, name string) { recorderOf(w).handler = name }
 
 // Methods selects a handler by the method of the request. HEAD falls back to GET.
 type Methods map[string]Handler

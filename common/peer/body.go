@@ -15,15 +15,15 @@ import (
 const (
 	// StallTimeout is how long a data service may take to accept or send the next chunk of a body.
 	StallTimeout = 5 * time.Second
-	// diskTimeout is the part of TimeoutOf that does not depend on the size.
-	diskTimeout = 10 * time.Second
+	// minDiskTimeout is the part of DiskTimeout that does not depend on the size.
+	minDiskTimeout = 10 * time.Second
 	// diskRate is the speed of the slowest supported disk, in bytes per second.
 	diskRate = 10 << 20
 )
 
-// TimeoutOf returns how long a data service may take to write size bytes durably, or to read them.
-func TimeoutOf(size int64) time.Duration {
-	return diskTimeout + time.Duration(size/diskRate)*time.Second
+// DiskTimeout returns how long a data service may take to write size bytes durably, or to read them.
+func DiskTimeout(size int64) time.Duration {
+	return minDiskTimeout + time.Duration(size/diskRate)*time.Second
 }
 
 var (
@@ -117,7 +117,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	timeout := u.watchdog.timeout
 	hasEnded := err != nil
 	if hasEnded && u.durable {
-		timeout = TimeoutOf(u.size) // the data service now has to sync all of it
+		timeout = DiskTimeout(u.size) // the data service now has to sync all of it
 	}
 	u.watchdog.timer.Reset(timeout)
 

@@ -198,9 +198,9 @@ func (w *watchdog) errorOfResponse(response *http.Response) error {
 	}
 }
 
-// Refusal combines the errors of all data services after none of them has accepted an object. The
+// JoinRefusals combines the errors of all data services after none of them has accepted an object. The
 // client gets a 507 only if all their disks are full. Otherwise a retry may succeed.
-func Refusal(errs []error) error {
+func JoinRefusals(errs []error) error {
 	// The first error decides the status, so move one that is not a 507 to the front.
 	for i, err := range errs {
 		if !IsFull(err) {

@@ -205,9 +205,9 @@ func (c *Client) currentSession() (*session, error) {
 	return session, nil
 }
 
-// Since returns the time since which the client has missed no message. The error is ErrUnreachable
+// ListeningSince returns the time since which the client has missed no message. The error is ErrUnreachable
 // while there is no connection, and wraps ErrAlarm while other clients cannot send.
-func (c *Client) Since() (time.Time, error) {
+func (c *Client) ListeningSince() (time.Time, error) {
 	session, err := c.currentSession()
 	if err != nil {
 		return time.Time{}, err
@@ -217,6 +217,6 @@ func (c *Client) Since() (time.Time, error) {
 
 // Ready returns an error if the client cannot send messages.
 func (c *Client) Ready() error {
-	_, err := c.Since()
+	_, err := c.ListeningSince()
 	return err
 }

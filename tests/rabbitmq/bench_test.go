@@ -54,7 +54,7 @@ func run(b *testing.B, ctx context.Context, running *sync.WaitGroup, url string,
 		})
 	}
 	running.Go(func() { c.Run(ctx) })
-	require.Eventually(b, func() bool { _, err := c.Since(); return err == nil }, timeout, time.Millisecond)
+	require.Eventually(b, func() bool { _, err := c.ListeningSince(); return err == nil }, timeout, time.Millisecond)
 	return c
 }
 

@@ -81,11 +81,11 @@ func TestExchangeThatIsDurable(t *testing.T) {
 	asker, answerer := newClient(t, b.URL(), "", silent), newClient(t, b.URL(), "", echo(t, "a"))
 	awaitUp(t, asker, answerer)
 	awaitReply(t, asker)
-	up, err := asker.Since()
+	up, err := asker.ListeningSince()
 	require.NoError(t, err)
 	require.NoError(t, asker.Broadcast(t.Context(), "ask", nil))
 	awaitReply(t, asker)
-	still, err := asker.Since()
+	still, err := asker.ListeningSince()
 	require.NoError(t, err)
 	require.Equal(t, up, still, "one connection served all")
 }
@@ -101,7 +101,7 @@ func TestAlarm(t *testing.T) {
 	p.block(t, "low on memory")
 	require.Eventually(t, func() bool { return errors.Is(asker.Ready(), rabbitmq.ErrAlarm) }, timeout, time.Millisecond)
 	const want = "the message broker accepts no messages because of an alarm: low on memory"
-	_, err := asker.Since()
+	_, err := asker.ListeningSince()
 	require.EqualError(t, err, want)
 	require.ErrorIs(t, err, rabbitmq.ErrUnreachable)
 	require.EqualError(t, asker.Broadcast(t.Context(), "ask", nil), want)

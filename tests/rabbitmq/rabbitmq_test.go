@@ -58,7 +58,7 @@ func awaitUpSince(t *testing.T, moment time.Time, clients ...*rabbitmq.Client) {
 	t.Helper()
 	for _, c := range clients {
 		require.Eventually(t, func() bool {
-			since, err := c.Since()
+			since, err := c.ListeningSince()
 			return err == nil && since.After(moment)
 		}, timeout, time.Millisecond)
 	}
@@ -160,7 +160,7 @@ func TestUnreachable(t *testing.T) {
 	c := newClient(t, b.URL(), "", silent)
 	awaitUp(t, c)
 	require.NoError(t, b.Close())
-	require.Eventually(t, func() bool { _, err := c.Since(); return err != nil }, timeout, time.Millisecond)
+	require.Eventually(t, func() bool { _, err := c.ListeningSince(); return err != nil }, timeout, time.Millisecond)
 	require.ErrorIs(t, c.Broadcast(t.Context(), "ask", nil), rabbitmq.ErrUnreachable)
 	_, err := c.Request(t.Context(), "ask", nil)
 	require.ErrorIs(t, err, rabbitmq.ErrUnreachable)

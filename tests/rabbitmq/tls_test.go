@@ -52,7 +52,7 @@ func TestTLS(t *testing.T) {
 	} {
 		c := overTLS(t, url, secure, &log)
 		require.Eventually(t, func() bool { return strings.Contains(log.String(), why) }, timeout, time.Millisecond, why)
-		_, err := c.Since()
+		_, err := c.ListeningSince()
 		require.ErrorIs(t, err, rabbitmq.ErrUnreachable)
 	}
 	require.NotContains(t, log.String(), "guest:guest")

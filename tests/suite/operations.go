@@ -302,7 +302,7 @@ func requestIDInMessages(t *testing.T, s *Store) {
 	defer running.Wait()
 	defer stop()
 	Eventually(t, countsTimeout, func() error {
-		_, err := listener.Since() // fails until the listener is connected
+		_, err := listener.ListeningSince() // fails until the listener is connected
 		return err
 	})
 

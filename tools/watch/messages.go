@@ -104,7 +104,7 @@ func (m *messages) age(address string) *beat {
 
 // state returns the state of the broker. A page that was just opened may not be connected yet.
 func (m *messages) state() string {
-	switch _, err := m.broker.Since(); {
+	switch _, err := m.broker.ListeningSince(); {
 	case err == nil:
 		return alive
 	case time.Since(m.opened) < 2*time.Second:

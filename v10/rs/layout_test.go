@@ -47,7 +47,7 @@ func TestPadding(t *testing.T) {
 	for size, want := range map[int64]int{0: 1, 1: 1, 4096: 1, 4097: 2, 8192: 2, 8193: 3, 12288: 3, 12289: 4,
 		StripeSize + 1: 4} {
 		l := NewLayout(size)
-		require.Equal(t, []int{want, want + 2}, []int{l.Needed(), l.Stored()}, "%d bytes", size)
+		require.Equal(t, []int{want, want + 2}, []int{l.NeededShards(), l.StoredShards()}, "%d bytes", size)
 		for shard := range Shards {
 			require.Equal(t, shard >= want && shard < DataShards, l.IsPadding(shard), "shard %d of %d bytes", shard, size)
 		}

@@ -71,7 +71,7 @@ func (h *History) IsVisible(version es.Metadata) bool {
 		*h = History{name: version.Name, latest: version.Version}
 	}
 
-	if h.Replaces(version) {
+	if h.IsReplaced(version) {
 		return false
 	}
 	if IsNull(version) {
@@ -80,9 +80,9 @@ func (h *History) IsVisible(version es.Metadata) bool {
 	return !hidesObject(version)
 }
 
-// Replaces reports whether a version has the ID "null", and IsVisible has seen a newer one with the
+// IsReplaced reports whether a version has the ID "null", and IsVisible has seen a newer one with the
 // same ID.
-func (h *History) Replaces(version es.Metadata) bool {
+func (h *History) IsReplaced(version es.Metadata) bool {
 	return version.Name == h.name && h.seenNull && IsNull(version)
 }
 

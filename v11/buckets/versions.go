@@ -80,8 +80,8 @@ func (s *Store) NullVersion(ctx context.Context, name string) (es.Metadata, erro
 // Replaces reports whether a version replaces an older one of the same name.
 func Replaces(newer, older es.Metadata) bool { return IsNull(newer) && IsNull(older) }
 
-// Now returns the header Last-Modified for a new version.
-func Now() string { return time.Now().UTC().Format(http.TimeFormat) }
+// LastModifiedNow returns the header Last-Modified for a new version.
+func LastModifiedNow() string { return time.Now().UTC().Format(http.TimeFormat) }
 
 // Modified returns when a version was stored, or the start of 1970 if that is unknown.
 func Modified(version es.Metadata) time.Time {
@@ -95,7 +95,7 @@ func Modified(version es.Metadata) time.Time {
 // NewMarker returns the version that deletes an object. In a bucket that has never had versioning,
 // clients do not see it.
 func NewMarker(name string, bucket Bucket) es.Metadata {
-	headers := map[string]string{"Last-Modified": Now()}
+	headers := map[string]string{"Last-Modified": LastModifiedNow()}
 	if bucket.Versioning != "" {
 		headers[MarkerHeader] = "true"
 	}

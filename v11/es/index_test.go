@@ -30,7 +30,7 @@ const lostAdvice = `see "A lost index" in docs/deploy.md`
 func storeOf(t *testing.T, client *es.Client) string {
 	t.Helper()
 
-	storeID, err := client.Store(t.Context())
+	storeID, err := client.StoreID(t.Context())
 	require.NoError(t, err)
 	return storeID
 }

@@ -70,8 +70,8 @@ func shortenName(name string) string {
 	return start + padding + hexHash
 }
 
-// Blob returns the hash of the content, or an error if Hash is invalid or contradicts Size.
-func (m Metadata) Blob() (hash.Hash, error) {
+// BlobHash returns the hash of the content, or an error if Hash is invalid or contradicts Size.
+func (m Metadata) BlobHash() (hash.Hash, error) {
 	blobHash, err := hash.Parse(m.Hash)
 	if err != nil || !sizeFitsHash(m.Size, blobHash) {
 		return hash.Hash{}, fmt.Errorf("document %q: no content of %d bytes has the hash %q", m.id(), m.Size, m.Hash)

@@ -84,7 +84,7 @@ func TestMaintenanceOfLostIndex(t *testing.T) {
 	s.send(t, http.MethodDelete, "/@", "")
 	requireUnavailable(t, c.RemoveVersions(ctx, numbered("x", 1, 2)...), lostAdvice)
 	requireUnavailable(t, errorOf(c.References().Removed(ctx, hashesOf("h"))), lostAdvice)
-	requireUnavailable(t, errorOf(c.Exist(ctx, numbered("x", 1, 2))), lostAdvice)
+	requireUnavailable(t, errorOf(c.AllExist(ctx, numbered("x", 1, 2))), lostAdvice)
 	requireUnavailable(t, errorOf(c.References().Referrers(ctx, hash.Hash{}, 1)), lostAdvice)
 	require.JSONEq(t, "{}", s.send(t, http.MethodGet, "/@*", ""))
 }
@@ -120,7 +120,7 @@ func TestExist(t *testing.T) {
 	c := s.client(t)
 	s.createVersions(t, "x", "h", 300)
 	exist := func(first, last int64) bool {
-		found, err := c.Exist(t.Context(), numbered("x", first, last))
+		found, err := c.AllExist(t.Context(), numbered("x", first, last))
 		require.NoError(t, err)
 		return found
 	}

@@ -58,7 +58,7 @@ func (a *admin) sendCommand(ctx context.Context, name string, duration time.Dura
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	document := metadata.Maintenance(name)
+	document := metadata.MaintenanceDocument(name)
 	command := map[string]any{"id": rand.Text(), "left": duration}
 	if err := document.Overwrite(ctx, command); err != nil {
 		return err

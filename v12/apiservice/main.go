@@ -137,8 +137,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	dataClient := objectstream.NewClient(cfg.certs.Peers)
 
 	// Messages and requests carry the store's ID, which keeps other stores out.
-	broker.Store = esClient.Store
-	dataClient.Store = esClient.Store
+	broker.Store = esClient.StoreID
+	dataClient.Store = esClient.StoreID
 
 	monitor := heartbeat.NewMonitor(broker).WithRollCall()
 	dataServices := members.New(monitor, esClient.Document("map"), dataClient.Invite, log)

@@ -30,7 +30,7 @@ const lostAdvice = `see "The metadata is lost" in docs/operations.md`
 func storeOf(t *testing.T, client *es.Client) string {
 	t.Helper()
 
-	storeID, err := client.Store(t.Context())
+	storeID, err := client.StoreID(t.Context())
 	require.NoError(t, err)
 	return storeID
 }

@@ -67,7 +67,7 @@ func (c *Client) segmentsIndex() string {
 // OpenSegments creates the index of the journal's segments if it is missing, or left over from
 // another store. The journal fills it again.
 func (ix Indices) OpenSegments(ctx context.Context) error {
-	storeID, err := ix.client.Store(ctx)
+	storeID, err := ix.client.StoreID(ctx)
 	if err != nil {
 		return err
 	}

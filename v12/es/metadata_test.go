@@ -43,7 +43,7 @@ func FuzzDocument(f *testing.F) {
 			require.Equal(t, id, version.id())
 		}
 
-		blobHash, err := version.Blob()
+		blobHash, err := version.BlobHash()
 		if err != nil {
 			require.Contains(t, err.Error(), "document")
 			return

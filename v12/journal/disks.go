@@ -69,12 +69,12 @@ func (d *Disks) storeSegment(ctx context.Context, ref es.Blob, content []byte) (
 	}
 
 	var stored placement.Locations
-	allShards := blob.Stored()
+	allShards := blob.StoredShards()
 	needed := erasure.WriteQuorum(blob.Layout)
 
 	for stored.NumShards() < allShards {
 		targets := stored.PlanWrite(blob.Layout, order)
-		encoded := d.shardClient.Encoded(ctx, blob, bytes.NewReader(content), stored)
+		encoded := d.shardClient.EncodeStripes(ctx, blob, bytes.NewReader(content), stored)
 		stored, _, err = d.shardClient.Write(ctx, blob, encoded, targets, order, needed)
 		if stored.NumShards() > 0 {
 			hasShards = true

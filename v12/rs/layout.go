@@ -72,10 +72,10 @@ func usedDataBlocks(stripeLen int) int {
 	return (stripeLen + length - 1) / length // rounded up
 }
 
-// Needed returns how many shards a read needs. That is four, unless the blob has at most 12 KiB:
+// NeededShards returns how many shards a read needs. That is four, unless the blob has at most 12 KiB:
 // then some data shards contain only padding, and a reader knows them without reading. An empty
 // blob needs one shard.
-func (l Layout) Needed() int {
+func (l Layout) NeededShards() int {
 	if l.size == 0 {
 		return 1
 	}
@@ -84,11 +84,11 @@ func (l Layout) Needed() int {
 
 // IsPadding reports whether a shard contains only padding. Such a shard is neither stored nor read.
 func (l Layout) IsPadding(shard int) bool {
-	return l.Needed() <= shard && shard < DataShards
+	return l.NeededShards() <= shard && shard < DataShards
 }
 
-// Stored returns how many shards are stored: two more than a read needs.
-func (l Layout) Stored() int { return l.Needed() + ParityShards }
+// StoredShards returns how many shards are stored: two more than a read needs.
+func (l Layout) StoredShards() int { return l.NeededShards() + ParityShards }
 
 // TableSize returns the size in bytes of the table at the end of each shard file.
 func (l Layout) TableSize() int64 {

@@ -139,8 +139,8 @@ const (
 
 // runSearch sends a search to Elasticsearch. An incomplete result is an error.
 func (c *Client) runSearch(ctx context.Context, search *elastic.SearchService) (*elastic.SearchResult, error) {
-	// If Elasticsearch was down when the service started, Store creates or checks the index now.
-	if _, err := c.Store(ctx); err != nil {
+	// If Elasticsearch was down when the service started, StoreID creates or checks the index now.
+	if _, err := c.StoreID(ctx); err != nil {
 		return nil, err
 	}
 

@@ -71,8 +71,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	dataClient := objectstream.NewClient(cfg.certs.Peers)
 
 	// Messages and requests carry the store's ID, which keeps other stores out.
-	broker.Store = esClient.Store
-	dataClient.Store = esClient.Store
+	broker.Store = esClient.StoreID
+	dataClient.Store = esClient.StoreID
 
 	dataServices := heartbeat.NewMonitor(broker)
 	locator := locate.NewLocator(broker, dataServices.Live, dataClient.Client, stats.Locates(), log)

@@ -46,9 +46,9 @@ func (c *Client) Ready(ctx context.Context) error {
 	return nil
 }
 
-// Store returns the identity of the store, which is created with the index. Until it is known,
+// StoreID returns the identity of the store, which is created with the index. Until it is known,
 // Store calls Ready.
-func (c *Client) Store(ctx context.Context) (string, error) {
+func (c *Client) StoreID(ctx context.Context) (string, error) {
 	if c.storeID.Load() == nil {
 		if err := c.Ready(ctx); err != nil {
 			return "", err

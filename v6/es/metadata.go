@@ -36,8 +36,8 @@ func versionID(name string, number int64) string {
 	return fmt.Sprintf("%s_%d", name, number)
 }
 
-// Blob returns the hash of the content, or an error if Hash is invalid or contradicts Size.
-func (m Metadata) Blob() (hash.Hash, error) {
+// BlobHash returns the hash of the content, or an error if Hash is invalid or contradicts Size.
+func (m Metadata) BlobHash() (hash.Hash, error) {
 	blobHash, err := hash.Parse(m.Hash)
 	if err != nil || !sizeFitsHash(m.Size, blobHash) {
 		return hash.Hash{}, fmt.Errorf("document %q: no content of %d bytes has the hash %q", m.id(), m.Size, m.Hash)

@@ -36,7 +36,7 @@ func FuzzDocument(f *testing.F) {
 		require.Positive(t, version.Version)
 		require.Equal(t, id, version.id())
 
-		blobHash, err := version.Blob()
+		blobHash, err := version.BlobHash()
 		if err != nil {
 			require.Contains(t, err.Error(), "document")
 			return

@@ -147,8 +147,8 @@ func (r References) rewriteWithoutLists(ctx context.Context, hits []*elastic.Sea
 	return err
 }
 
-// Exist reports whether all these versions of one name still exist. There must be at least one.
-func (c *Client) Exist(ctx context.Context, versions []Metadata) (bool, error) {
+// AllExist reports whether all these versions of one name still exist. There must be at least one.
+func (c *Client) AllExist(ctx context.Context, versions []Metadata) (bool, error) {
 	var numbers []int64
 	for _, version := range versions {
 		numbers = append(numbers, version.Version)

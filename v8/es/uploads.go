@@ -57,7 +57,7 @@ const recordFields = `{
 func (u Uploads) BeginUpload(ctx context.Context, record Record) error {
 	// Store creates the index of the versions. That must come first: a store that has only the
 	// index of the uploads looks as if it had lost its versions.
-	if _, err := u.client.Store(ctx); err != nil {
+	if _, err := u.client.StoreID(ctx); err != nil {
 		return err
 	}
 	if err := u.openIndex(ctx); err != nil {

@@ -26,9 +26,9 @@ type Document struct {
 	primaryTerm *int64
 }
 
-// Maintenance returns a document of the maintenance program, such as its report. These documents
+// MaintenanceDocument returns a document of the maintenance program, such as its report. These documents
 // have an index of their own, which survives if the versions are lost.
-func (c *Client) Maintenance(id string) *Document {
+func (c *Client) MaintenanceDocument(id string) *Document {
 	return &Document{client: c, index: c.maintenanceIndex(), id: id}
 }
 
@@ -94,7 +94,7 @@ func (d *Document) Save(ctx context.Context, value any) error {
 
 // openIndex checks that the document's index can be used, and creates it if it has never existed.
 func (d *Document) openIndex(ctx context.Context) error {
-	if _, err := d.client.Store(ctx); err != nil { // opens the index of the versions, once
+	if _, err := d.client.StoreID(ctx); err != nil { // opens the index of the versions, once
 		return err
 	}
 

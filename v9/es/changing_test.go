@@ -14,7 +14,7 @@ type report struct{ Pass int }
 // TestDocumentChangesOnlyFromWhatWasRead checks that no process overwrites a change that it has not seen.
 func TestDocumentChangesOnlyFromWhatWasRead(t *testing.T) {
 	c, ctx := newServer(t).client(t), t.Context()
-	one, other := c.Maintenance("report"), c.Maintenance("report")
+	one, other := c.MaintenanceDocument("report"), c.MaintenanceDocument("report")
 	var got report
 	require.NoError(t, one.Load(ctx, &got))
 	require.NoError(t, one.Save(ctx, report{1}))
@@ -25,18 +25,18 @@ func TestDocumentChangesOnlyFromWhatWasRead(t *testing.T) {
 	require.NoError(t, other.Load(ctx, &got))
 	require.Equal(t, report{3}, got)
 	require.NoError(t, other.Save(ctx, report{5}))
-	require.NoError(t, c.Maintenance("another").Save(ctx, report{6}))
+	require.NoError(t, c.MaintenanceDocument("another").Save(ctx, report{6}))
 }
 
 // TestReportIsDeleted checks that a lost report is not taken for a store that has never had maintenance.
 func TestReportIsDeleted(t *testing.T) {
 	s := newServer(t)
 	running := s.client(t)
-	require.NoError(t, running.Maintenance("report").Save(t.Context(), report{1}))
+	require.NoError(t, running.MaintenanceDocument("report").Save(t.Context(), report{1}))
 	s.send(t, http.MethodDelete, "/@-maintenance", "")
 	for _, c := range []*es.Client{running, s.client(t)} {
-		requireUnavailable(t, c.Maintenance("report").Load(t.Context(), &report{}), lostAdvice)
-		requireUnavailable(t, c.Maintenance("report").Save(t.Context(), report{2}), lostAdvice)
+		requireUnavailable(t, c.MaintenanceDocument("report").Load(t.Context(), &report{}), lostAdvice)
+		requireUnavailable(t, c.MaintenanceDocument("report").Save(t.Context(), report{2}), lostAdvice)
 	}
 	s.requireMissing(t, "/@-maintenance")
 }

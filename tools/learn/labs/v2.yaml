@@ -15,7 +15,7 @@ labs:
         names: [lifetime, Monitor, beat, parse, Monitor.forgetDead]
         why: {en: the list of live data services, zh: 存活的数据服务名单}
       - file: common/rabbitmq/rabbitmq.go
-        names: [Client.Broadcast, Client.Since]
+        names: [Client.Broadcast, Client.ListeningSince]
         why: {en: what you need of the broker, zh: 要用到的消息队列功能}
     hints:
       - en: A data service calls broker.Broadcast once a second with "HOST:PORT FREE ID". An API service notes in m.last when it heard that, and how much is free.
@@ -24,8 +24,8 @@ labs:
         zh: Announce 立即发送第一次心跳；ctx 一结束就返回，即使正在等待。sendHeartbeat 每次都先调用 free，出错就不发。它返回要等多久：Broadcast 失败时是 retryPause，其他情况是 interval。
       - en: hear ignores a message that is longer than maxMessage or that parse refuses. It calls forgetDead, and then ignores a new address if m.last still has maxServices. hear and Live run at the same time, so both need m.mu.
         zh: hear 要忽略超过 maxMessage 的消息和 parse 不接受的消息。它先调用 forgetDead；如果 m.last 里仍然有 maxServices 个地址，新地址也要忽略。hear 和 Live 会同时运行，所以都要用 m.mu 加锁。
-      - en: "Live calls forgetDead first, and returns the addresses even with an error. That is the error of broker.Since if it has one. It is a 503 (httpd.Unavailable) if the list is empty, or if roundTime has not passed since then: Live may not have heard everybody yet."
-        zh: Live 先调用 forgetDead；即使有错误，也要同时返回已知的地址。broker.Since 出错就返回那个错误；名单是空的，或者从那时起还不到 roundTime，就返回 503（httpd.Unavailable），因为可能还没有听到所有的数据服务。
+      - en: "Live calls forgetDead first, and returns the addresses even with an error. That is the error of broker.ListeningSince if it has one. It is a 503 (httpd.Unavailable) if the list is empty, or if roundTime has not passed since then: Live may not have heard everybody yet."
+        zh: Live 先调用 forgetDead；即使有错误，也要同时返回已知的地址。broker.ListeningSince 出错就返回那个错误；名单是空的，或者从那时起还不到 roundTime，就返回 503（httpd.Unavailable），因为可能还没有听到所有的数据服务。
     test:
       dataservice/heartbeat: [TestAnnounceEveryInterval, TestFailedDiskIsSilent, TestAnnounceAfterOutage]
       apiservice/heartbeat:

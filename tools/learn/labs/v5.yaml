@@ -120,15 +120,15 @@ labs:
         names: [Locations.NumShards, Locations.NumNodes]
         why: {en: how to count shards and data services, zh: 怎样数分片和数据服务}
       - file: common/peer/peer.go
-        names: [Refusal, IsFull]
+        names: [JoinRefusals, IsFull]
         why: {en: whether all disks are full, zh: 磁盘是不是都满了}
     hints:
       - en: Count the shards of writers without an error, and the data services that they are on. Locations has methods for both.
         zh: 数一数没有出错的分片，以及它们在几个数据服务上。Locations 有现成的方法。
       - en: Five shards on three data services are not enough, because losing one service may cost two or three shards. So there must be writers.quorum shards, on one data service fewer at least.
         zh: 五个分片放在三个数据服务上是不够的：坏掉一个服务，可能一下丢两三个分片。所以分片至少要有 writers.quorum 个，数据服务最多只能比它少一个。
-      - en: If peer.Refusal of the errors is full, return it. Otherwise return a 503 that says how many shards there are. httpd.Unavailable makes one, and works like fmt.Errorf.
-        zh: 把错误交给 peer.Refusal，结果是磁盘已满就返回它。否则返回 503，并写明有几个分片。用 httpd.Unavailable，它的用法和 fmt.Errorf 一样。
+      - en: If peer.JoinRefusals of the errors is full, return it. Otherwise return a 503 that says how many shards there are. httpd.Unavailable makes one, and works like fmt.Errorf.
+        zh: 把错误交给 peer.JoinRefusals，结果是磁盘已满就返回它。否则返回 503，并写明有几个分片。用 httpd.Unavailable，它的用法和 fmt.Errorf 一样。
     test: {apiservice/erasure: [TestQuorum, TestOtherQuorums]}
     wrong:
       - name: data services are not counted

@@ -88,11 +88,11 @@ labs:
         names: [Client]
         why: {en: "the client, and the pool of memory", zh: 客户端和内存池}
       - file: rs/layout.go
-        names: [Layout.Needed]
+        names: [Layout.NeededShards]
         why: {en: how many shards are enough, zh: 需要几个分片}
     hints:
-      - en: Choose the first blob.Needed() shards that have a location and whose data service is not slow (c.dataClient.IsSlow). For a tiny object that is fewer than four. If there are not enough, return rs.ErrTooFewShards.
-        zh: 选出前 blob.Needed() 个知道位置、而且数据服务不慢（c.dataClient.IsSlow）的分片。极小的对象用不了四个。不够就返回 rs.ErrTooFewShards。
+      - en: Choose the first blob.NeededShards() shards that have a location and whose data service is not slow (c.dataClient.IsSlow). For a tiny object that is fewer than four. If there are not enough, return rs.ErrTooFewShards.
+        zh: 选出前 blob.NeededShards() 个知道位置、而且数据服务不慢（c.dataClient.IsSlow）的分片。极小的对象用不了四个。不够就返回 rs.ErrTooFewShards。
       - en: readShardFiles needs memory for six files of blob.MaxShardSize(). Get it from c.filePool, and Put it back after decodeShardFiles, or after an error.
         zh: readShardFiles 需要六个 blob.MaxShardSize() 大小的内存。从 c.filePool 里 Get，decodeShardFiles 之后再 Put 回去，出错时也一样。
       - en: If anything is wrong, return the error. The regular path then takes over.
@@ -107,9 +107,9 @@ labs:
         - TestReadSmallConcurrently
     wrong:
       - name: it asks all data services
-        replace: ["chosen.NumShards() == blob.Needed()", "false"]
+        replace: ["chosen.NumShards() == blob.NeededShards()", "false"]
       - name: it always needs four shards
-        replace: ["if chosen.NumShards() < blob.Needed() {", "if chosen.NumShards() < rs.DataShards {"]
+        replace: ["if chosen.NumShards() < blob.NeededShards() {", "if chosen.NumShards() < rs.DataShards {"]
       - name: a damaged shard goes unnoticed
         replace: ["return c.decodeShardFiles(blob, files, into)", "_ = c.decodeShardFiles(blob, files, into); return nil"]
       - name: a slow data service is asked

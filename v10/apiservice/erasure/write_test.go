@@ -74,7 +74,7 @@ func TestWriteSomeShards(t *testing.T) {
 	for _, test := range tests {
 		to, recorder := serveUploads(t, test.shards...)
 		body := strings.NewReader(greeting)
-		stripes := client.Encoded(t.Context(), blob, body, placement.Locations{})
+		stripes := client.EncodeStripes(t.Context(), blob, body, placement.Locations{})
 
 		stored, written, err := client.Write(t.Context(), blob, stripes, to, nil, test.quorum)
 		if test.wantWritten >= test.quorum {
@@ -99,7 +99,7 @@ func TestEncodedKeepsStoredEncoding(t *testing.T) {
 	b := rs.NewBlob(int64(len(content)), sha256.Sum256(content))
 	raw := filesBy(t, b, content, (*rs.Coder).EncodeParity)
 	table := rs.NewTable(b)
-	for stripe, err := range newTestClient(t).Encoded(t.Context(), b, bytes.NewReader(content), serveFiles(t, &raw)) {
+	for stripe, err := range newTestClient(t).EncodeStripes(t.Context(), b, bytes.NewReader(content), serveFiles(t, &raw)) {
 		require.NoError(t, err)
 		table.Add(stripe)
 	}

@@ -26,6 +26,6 @@ func TestDateConditions(t *testing.T) {
 		{http.Header{"If-Unmodified-Since": {"yesterday"}}, nil},
 		{http.Header{"If-Unmodified-Since": {before}, "If-Match": {`"hash"`}}, nil},
 	} {
-		require.Equal(t, test.want, Precondition(test.header, m), test.header)
+		require.Equal(t, test.want, CheckConditions(test.header, m), test.header)
 	}
 }

@@ -20,7 +20,7 @@ func (h *Service) get(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	blobHash, err := version.Blob()
+	blobHash, err := version.BlobHash()
 	if err != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func (h *Service) get(w http.ResponseWriter, r *http.Request) error {
 // Serve sends a version in response to a GET or HEAD. The caller must have set the headers that
 // describe it. HEAD reads only the metadata. Conditions and ranges follow RFC 9110.
 func (h *Service) Serve(w http.ResponseWriter, r *http.Request, version es.Metadata) error {
-	if err := Precondition(r.Header, version); err != nil {
+	if err := CheckConditions(r.Header, version); err != nil {
 		return handleUnmetCondition(w, err)
 	}
 	if r.Method == http.MethodHead {
@@ -43,7 +43,7 @@ func (h *Service) Serve(w http.ResponseWriter, r *http.Request, version es.Metad
 	if err != nil {
 		return err
 	}
-	blobHash, err := version.Blob()
+	blobHash, err := version.BlobHash()
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (h *Service) Serve(w http.ResponseWriter, r *http.Request, version es.Metad
 		}
 	}
 
-	body, err := h.Read(r.Context(), version, requested.from, requested.to)
+	body, err := h.OpenRange(r.Context(), version, requested.from, requested.to)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (h *Service) Serve(w http.ResponseWriter, r *http.Request, version es.Metad
 // Head handles HEAD for S3, where a range changes the headers as it does for GET. In plain HTTP,
 // HEAD ignores ranges.
 func Head(w http.ResponseWriter, r *http.Request, version es.Metadata) error {
-	if err := Precondition(r.Header, version); err != nil {
+	if err := CheckConditions(r.Header, version); err != nil {
 		return handleUnmetCondition(w, err)
 	}
 
@@ -89,13 +89,13 @@ func Head(w http.ResponseWriter, r *http.Request, version es.Metadata) error {
 	return nil
 }
 
-// Read returns a reader for the byte range [from, to) of a version. The caller must close it.
-func (h *Service) Read(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
+// OpenRange returns a reader for the byte range [from, to) of a version. The caller must close it.
+func (h *Service) OpenRange(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
 	if version.Pieces > 0 {
 		return h.openPieces(ctx, version, from, to)
 	}
 
-	blobHash, err := version.Blob()
+	blobHash, err := version.BlobHash()
 	if err != nil {
 		return nil, err
 	}

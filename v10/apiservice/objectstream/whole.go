@@ -29,7 +29,7 @@ func (c *Client) Put(ctx context.Context, address, name string, file []byte) (ti
 		return newTrackedBody(file, &reading), nil
 	}
 
-	response, err := c.Do(request, peer.TimeoutOf(request.ContentLength))
+	response, err := c.Do(request, peer.DiskTimeout(request.ContentLength))
 	reading.Wait() // net/http may still be reading file, even after an error
 	if err != nil {
 		return 0, err
@@ -43,8 +43,8 @@ func (c *Client) Put(ctx context.Context, address, name string, file []byte) (ti
 	return time.ParseDuration(string(leasedFor))
 }
 
-// Whole reads a whole shard file into buffer, and returns the part of buffer that it fills.
-func (c *Client) Whole(ctx context.Context, address, name string, buffer []byte,
+// ReadWhole reads a whole shard file into buffer, and returns the part of buffer that it fills.
+func (c *Client) ReadWhole(ctx context.Context, address, name string, buffer []byte,
 	timeout time.Duration) ([]byte, error) {
 	maxSize := int64(len(buffer))
 	body, err := c.Get(ctx, address, name, 0, maxSize, timeout)

@@ -214,7 +214,7 @@ func (s *Service) setPieces(ctx context.Context, version *es.Metadata, parts []e
 func checkPieces(version es.Metadata, parts []es.Metadata) error {
 	count := 0
 	for _, part := range parts {
-		if _, err := part.Blob(); err != nil { // a part with corrupt metadata would be left out
+		if _, err := part.BlobHash(); err != nil { // a part with corrupt metadata would be left out
 			return err
 		}
 		count += max(part.Pieces, 1) // Pieces is 0 for a part that is a single blob

@@ -282,7 +282,7 @@ func (f *form) skipRest() error {
 	rest := form{fields: http.Header{}, parts: f.parts}
 
 	err := rest.readFields()
-	if err == io.EOF { //nolint:errorlint // a wrapped io.EOF means that the form is cut off
+	if err == io.EOF {
 		return nil
 	}
 	if err != nil {

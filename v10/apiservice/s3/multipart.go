@@ -61,7 +61,7 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 		w.Header().Set(checksumTypeHeader, checksumType)
 	}
 
-	if _, err := s.Leases.Check(r.Context(), r.objectName(), r.writeCondition()); err != nil {
+	if _, err := s.Leases.CheckCondition(r.Context(), r.objectName(), r.writeCondition()); err != nil {
 		return err
 	}
 
@@ -130,7 +130,7 @@ func (s *Service) uploadPart(w http.ResponseWriter, r *request) error {
 
 	part := es.Metadata{
 		Name:    buckets.PartName(r.uploadID(), number),
-		Headers: map[string]string{buckets.VersionHeader: buckets.NullID, "Last-Modified": buckets.Now()},
+		Headers: map[string]string{buckets.VersionHeader: buckets.NullID, "Last-Modified": buckets.LastModifiedNow()},
 	}
 	if r.isCopy() {
 		return s.copyPart(w, r, part)
@@ -183,7 +183,7 @@ func (s *Service) copyPart(w http.ResponseWriter, r *request, part es.Metadata) 
 			"X-Amz-Copy-Source-Range must be bytes=FIRST-LAST of the %d bytes of the source", source.Size)
 	}
 
-	content, err := s.Objects.Read(r.Context(), source, start, end)
+	content, err := s.Objects.OpenRange(r.Context(), source, start, end)
 	if err != nil {
 		return err
 	}

@@ -170,7 +170,7 @@ func (s *Service) serve(w http.ResponseWriter, httpRequest *http.Request) error 
 	r := &request{Request: httpRequest, began: time.Now()}
 
 	err := s.parseAndAuthenticate(w, r)
-	httpd.Note(w, "account", cmp.Or(r.account.Key, "-")) // refused requests are logged too
+	httpd.AddLogField(w, "account", cmp.Or(r.account.Key, "-")) // refused requests are logged too
 	if err != nil {
 		return err
 	}
@@ -179,7 +179,7 @@ func (s *Service) serve(w http.ResponseWriter, httpRequest *http.Request) error 
 	if err != nil {
 		return err
 	}
-	httpd.Name(w, r.operation.name)
+	httpd.SetRouteName(w, r.operation.name)
 	w.Header().Set("X-Amz-Request-Id", w.Header().Get("X-Request-Id"))
 
 	releasePermits, err := httpd.Enter(w, httpRequest, s.shares.Of(r.account.Key), s.permits)

@@ -49,7 +49,7 @@ func (c *counter) raise(_ http.ResponseWriter, r *http.Request) error {
 	if store == "" {
 		return httpd.Errorf(http.StatusBadRequest, "the request names no store")
 	}
-	number, err := httpd.Number(r, "n", 1, maxNumber)
+	number, err := httpd.QueryNumber(r, "n", 1, maxNumber)
 	if err != nil {
 		return err
 	}

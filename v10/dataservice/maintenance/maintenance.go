@@ -93,7 +93,7 @@ func (h *handler) scrub(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	rate, err := httpd.Number(r, "rate", 1, maxNumber)
+	rate, err := httpd.QueryNumber(r, "rate", 1, maxNumber)
 	if err != nil {
 		return err
 	}

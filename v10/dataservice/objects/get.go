@@ -55,14 +55,14 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 func requestedRange(r *http.Request, size int64) (from, to int64, err error) {
 	to = size
 	if r.URL.Query().Has("to") {
-		requestedEnd, err := httpd.Number(r, "to", 0, math.MaxInt64)
+		requestedEnd, err := httpd.QueryNumber(r, "to", 0, math.MaxInt64)
 		if err != nil {
 			return 0, 0, err
 		}
 		to = min(requestedEnd, size)
 	}
 
-	from, err = httpd.Number(r, "from", math.MinInt64, to)
+	from, err = httpd.QueryNumber(r, "from", math.MinInt64, to)
 	if err != nil {
 		return 0, 0, err
 	}

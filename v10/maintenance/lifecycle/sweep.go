@@ -199,7 +199,7 @@ func (sw *Sweeper) removeHidden(ctx context.Context) error {
 			hiding = nil
 		}
 
-		if history.Replaces(version) {
+		if history.IsReplaced(version) {
 			replaced = append(replaced, version)
 		} else if !history.IsVisible(version) {
 			hiding = append(hiding, version)

@@ -207,7 +207,7 @@ type planner struct {
 func newPlanner(b Blob, services []*Service) *planner {
 	p := &planner{
 		Blob:       b,
-		canRebuild: !b.Undecodable && b.countShards(isUp) >= b.Needed(),
+		canRebuild: !b.Undecodable && b.countShards(isUp) >= b.NeededShards(),
 	}
 
 	// The first of two equally good files wins, so sort them like their data services.

@@ -64,7 +64,7 @@ type shardClient interface {
 
 // stripeReader is implemented by erasure.Reader.
 type stripeReader interface {
-	Stripe() (*rs.Stripe, error)
+	NextStripe() (*rs.Stripe, error)
 	Damaged() bool
 	Close()
 }

@@ -94,7 +94,7 @@ func (s *stripeSource) stripes(ctx context.Context, count int64) erasure.Stripes
 				s.pacer.pace(ctx, rs.BlockSize)
 			}
 
-			stripe, err := s.reader.Stripe()
+			stripe, err := s.reader.NextStripe()
 			s.readErr = err
 			if !yield(stripe, err) {
 				return

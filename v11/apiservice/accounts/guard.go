@@ -56,7 +56,7 @@ func (f *File) admit(w http.ResponseWriter, r *http.Request, shares *Shares) (re
 			"%v. Try: curl --aws-sigv4 aws:amz:us-east-1:s3 --user KEY:SECRET "+
 				"-H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'", err)
 	}
-	httpd.Note(w, "account", account.Key)
+	httpd.AddLogField(w, "account", account.Key)
 
 	checkPermission := func() error { return authorize(f.Current(account), r) }
 	if err := checkPermission(); err != nil {

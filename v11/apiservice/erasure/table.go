@@ -22,13 +22,13 @@ func (r *Reader) findTable() error {
 
 	r.readTables(false) // not from slow data services
 	count := r.chooseTable()
-	if count >= r.blob.Needed() {
+	if count >= r.blob.NeededShards() {
 		return nil
 	}
 
 	r.readTables(true) // from the slow ones
 	count = r.chooseTable()
-	if count < r.blob.Needed() {
+	if count < r.blob.NeededShards() {
 		return fmt.Errorf("%w: %d of one encoding", rs.ErrTooFewShards, count)
 	}
 	return nil
@@ -91,7 +91,7 @@ func (r *Reader) chooseTable() int {
 	}
 
 	chosen, count := mostCommonEncoding(encodings)
-	if count < r.blob.Needed() {
+	if count < r.blob.NeededShards() {
 		return count
 	}
 

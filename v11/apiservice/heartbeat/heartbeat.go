@@ -172,7 +172,7 @@ func (m *Monitor) Last(address string) Beat {
 // broker is unreachable or refuses messages, so it removes none then, and for one lifetime
 // afterwards. The caller must hold mu.
 func (m *Monitor) forgetDead() {
-	listeningSince, err := m.broker.Since()
+	listeningSince, err := m.broker.ListeningSince()
 	if err != nil {
 		return
 	}
@@ -227,7 +227,7 @@ func (m *Monitor) Store(ctx context.Context) (string, error) {
 // Heard returns the addresses of all data services that send heartbeats, sorted, including those
 // that wait to join. If there may be others, it also returns an error for the client.
 func (m *Monitor) Heard() ([]string, error) {
-	listeningSince, brokerErr := m.broker.Since()
+	listeningSince, brokerErr := m.broker.ListeningSince()
 
 	m.mu.Lock()
 	defer m.mu.Unlock()

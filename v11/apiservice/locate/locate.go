@@ -87,7 +87,7 @@ func (l *Locator) locateWithin(ctx context.Context, blob rs.Blob, except placeme
 			atHome[shard] = ""
 		}
 	}
-	if atHome.NumShards() == blob.Stored() {
+	if atHome.NumShards() == blob.StoredShards() {
 		return atHome, true, nil
 	}
 
@@ -102,7 +102,7 @@ func (l *Locator) LocateForWrite(ctx context.Context, blob rs.Blob) (placement.L
 	defer l.counts.Took.UpdateDuration(start)
 
 	atHome, replied := l.askHomes(ctx, blob)
-	allAtHome := atHome.NumShards() == blob.Stored()
+	allAtHome := atHome.NumShards() == blob.StoredShards()
 	looksNew := atHome.NumShards() == 0 && replied
 	if allAtHome || looksNew {
 		return atHome, nil
@@ -186,7 +186,7 @@ func (l *Locator) askEverybody(ctx context.Context, blob rs.Blob, atHome, except
 	}
 
 	if liveErr != nil {
-		if locations.NumShards() < blob.Needed() {
+		if locations.NumShards() < blob.NeededShards() {
 			return locations, false, liveErr // unknown data services may hold more
 		}
 		complete = false

@@ -41,7 +41,7 @@ func (h *Service) putSmall(ctx context.Context, version es.Metadata, blobHash ha
 		return 0, errFallback
 	}
 
-	return h.leaseClient.AddUntil(ctx, version, leasedUntil, allows)
+	return h.leaseClient.AddLeased(ctx, version, leasedUntil, allows)
 }
 
 // readSmallBody fills buffer with the body and verifies its hash. Meanwhile it checks that

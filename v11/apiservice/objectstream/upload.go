@@ -72,7 +72,7 @@ func (u *Upload) Commit(ctx context.Context) (isNew bool, err error) {
 		return false, err
 	}
 
-	status, err := u.client.Finish(request, peer.TimeoutOf(u.size))
+	status, err := u.client.Finish(request, peer.DiskTimeout(u.size))
 	if err != nil {
 		return false, err
 	}

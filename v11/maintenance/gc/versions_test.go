@@ -46,7 +46,7 @@ func (h *history) Each(ctx context.Context, _ string, do func(es.Metadata) error
 	return err
 }
 
-func (h *history) Exist(_ context.Context, versions []es.Metadata) (bool, error) {
+func (h *history) AllExist(_ context.Context, versions []es.Metadata) (bool, error) {
 	return !slices.ContainsFunc(versions, func(m es.Metadata) bool { return !has(h.versions, m) }), nil
 }
 

@@ -220,7 +220,7 @@ func (sw *Sweeper) expire(ctx context.Context, bucket buckets.Bucket, version es
 // removeOld removes an old version, unless a client has just deleted a newer one, perhaps to bring
 // this one back. It reports whether it has removed the version.
 func (sw *Sweeper) removeOld(ctx context.Context, version es.Metadata, newer []es.Metadata) (bool, error) {
-	allExist, err := sw.store.Metadata.Exist(ctx, newer)
+	allExist, err := sw.store.Metadata.AllExist(ctx, newer)
 	if err != nil {
 		return false, err
 	}

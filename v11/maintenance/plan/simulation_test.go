@@ -203,7 +203,7 @@ func (w *world) isInOrder() bool {
 			return false
 		}
 	}
-	isComplete := count(w.Files, isListed) == w.Stored() && len(where(w.Files, isListed)) == w.Stored()
+	isComplete := count(w.Files, isListed) == w.StoredShards() && len(where(w.Files, isListed)) == w.StoredShards()
 	return isComplete && !w.Undecodable && (!w.hasDomains() || w.knownSafety().Domain)
 }
 
@@ -220,7 +220,7 @@ func (w *world) checkRest(last Step) error {
 		return errors.New("a blob is lost if, and only if, it is unreadable while no data service is down")
 	case !isCalm && !w.isReadable() && !saysDown:
 		return errors.New("an unreadable blob does not say that a data service is down")
-	case w.isReadable() && hasSpace && count(w.Files, seemsIntact)+w.numDown() < w.Stored():
+	case w.isReadable() && hasSpace && count(w.Files, seemsIntact)+w.numDown() < w.StoredShards():
 		return errors.New("a shard stays missing or corrupt, although it could be rebuilt")
 	case isCalm && w.isReadable() && w.canReach(w.rank(now)+1, seemsIntact):
 		return fmt.Errorf("the blob could be safer than %v", now)
@@ -263,7 +263,7 @@ func (w *world) isCluttered() bool {
 
 // isPerfectWith reports whether the files that count have every shard, and are as safe as a blob can be.
 func (w *world) isPerfectWith(counts func(File) bool) bool {
-	return count(w.Files, counts) == w.Stored() && w.rank(w.survives(counts)) == w.rank(Safety{2, true})
+	return count(w.Files, counts) == w.StoredShards() && w.rank(w.survives(counts)) == w.rank(Safety{2, true})
 }
 
 func (w *world) isTrue(r Reason) bool {
@@ -336,7 +336,7 @@ func (w *world) rank(s Safety) int {
 func (w *world) canReach(goal int, counts func(File) bool) bool {
 	hasSpace := slices.ContainsFunc(w.services, w.takes)
 	shards := slices.DeleteFunc(w.stored(), func(shard int) bool { return !hasSpace && !w.has(shard, counts) })
-	spare := len(shards) - w.Needed() // at most 2, so the fullest location decides
+	spare := len(shards) - w.NeededShards() // at most 2, so the fullest location decides
 	var onService [maxServices]int
 	var inDomain [maxServices]int
 	var place func(shards []int, first int) bool

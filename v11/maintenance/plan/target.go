@@ -275,7 +275,7 @@ type planner struct {
 func newPlanner(b Blob, services []*Service) *planner {
 	p := &planner{
 		Blob:       b,
-		canRebuild: !b.Undecodable && b.countShards(isUp) >= b.Needed(),
+		canRebuild: !b.Undecodable && b.countShards(isUp) >= b.NeededShards(),
 		hasDomains: HasDomains(services),
 	}
 

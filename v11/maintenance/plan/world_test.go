@@ -64,7 +64,7 @@ func (w *world) decodes(files []File) bool {
 	hasStripe := func(bit int) func(File) bool {
 		return func(f File) bool { return w.damage[key(f)]&bit == 0 }
 	}
-	return count(files, hasStripe(1)) >= w.Needed() && count(files, hasStripe(2)) >= w.Needed()
+	return count(files, hasStripe(1)) >= w.NeededShards() && count(files, hasStripe(2)) >= w.NeededShards()
 }
 
 // settle does the steps until the plan comes to rest, and returns the last one.
@@ -144,7 +144,9 @@ func (w *world) has(shard int, counts func(File) bool) bool {
 	return slices.ContainsFunc(w.Files, func(f File) bool { return f.Shard == shard && counts(f) })
 }
 
-func (w *world) isReadable() bool { return !w.Undecodable && count(w.Files, isListed) >= w.Needed() }
+func (w *world) isReadable() bool {
+	return !w.Undecodable && count(w.Files, isListed) >= w.NeededShards()
+}
 
 // stored returns the numbers of the shards that the blob should have.
 func (w *world) stored() []int {
@@ -180,10 +182,10 @@ func (w *world) survives(counts func(File) bool) Safety {
 		}
 	}
 	n := -1
-	for n < 2 && outlives(byService[:], n+1, 0, w.Needed()) {
+	for n < 2 && outlives(byService[:], n+1, 0, w.NeededShards()) {
 		n++
 	}
-	return Safety{n, outlives(byDomain[:], 1, 0, w.Needed())}
+	return Safety{n, outlives(byDomain[:], 1, 0, w.NeededShards())}
 }
 
 // outlives reports whether enough shards are left, whichever of the holders fail.

@@ -73,7 +73,7 @@ type shardClient interface {
 
 // stripeReader is implemented by erasure.Reader.
 type stripeReader interface {
-	Stripe() (*rs.Stripe, error)
+	NextStripe() (*rs.Stripe, error)
 	Damaged() bool
 	Close()
 }
@@ -93,5 +93,5 @@ type rollbackCounter interface {
 
 // metadata is implemented by es.Client.
 type metadata interface {
-	Store(ctx context.Context) (id string, err error)
+	StoreID(ctx context.Context) (id string, err error)
 }

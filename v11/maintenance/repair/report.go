@@ -36,7 +36,7 @@ func (r *Repairer) Report(ctx context.Context) status.Report {
 		r.markIfStale(ctx, &report, cluster)
 	}
 
-	report.StoreID, _ = r.parts.Metadata.Store(ctx) // cannot fail: the ID is known since the start
+	report.StoreID, _ = r.parts.Metadata.StoreID(ctx) // cannot fail: the ID is known since the start
 	report.Waiting = r.parts.DataServices.Waiting()
 	return report
 }

@@ -59,7 +59,7 @@ func (g *Gate) checkIndex(ctx context.Context) error {
 
 	// A new ID means that the index was replaced. CheckStore would not notice that while all data
 	// services are down.
-	storeID, _ := g.esClient.Store(ctx)
+	storeID, _ := g.esClient.StoreID(ctx)
 	previousID := g.storeID.Swap(storeID)
 	if previousID != storeID {
 		g.isOpen.Store(false)

@@ -68,7 +68,7 @@ func (b *Blobs) storeBlob(ctx context.Context, blob rs.Blob, body io.Reader, loc
 
 	// Stripes that are already stored at locations keep their encoding, so that the old and the new
 	// shards can be decoded together.
-	stripes := b.shardClient.Encoded(ctx, blob, body, locations)
+	stripes := b.shardClient.EncodeStripes(ctx, blob, body, locations)
 	_, _, err = b.shardClient.Write(ctx, blob, stripes, targets, order, erasure.WriteQuorum(blob.Layout))
 	return err
 }
@@ -176,7 +176,7 @@ func (r *repairingReader) Read(p []byte) (int, error) {
 
 // Close queues the blob for repair if it needs one, and closes its shards. It never fails.
 func (r *repairingReader) Close() error {
-	r.repairer.Inspect(r.Reader)
+	r.repairer.QueueIfNeeded(r.Reader)
 	r.Reader.Close()
 	return nil
 }

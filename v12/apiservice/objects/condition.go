@@ -37,7 +37,7 @@ func ConditionOf(header http.Header) leases.Condition {
 			return httpd.Errorf(http.StatusBadRequest, "If-Unmodified-Since must be a date such as %s", http.TimeFormat)
 		}
 
-		return Precondition(header, newest)
+		return CheckConditions(header, newest)
 	}
 }
 
@@ -50,10 +50,10 @@ func checkWriteCondition(header http.Header, version es.Metadata) error {
 	return allows(version)
 }
 
-// Precondition checks the conditional headers of a request against a version, in the order of
+// CheckConditions checks the conditional headers of a request against a version, in the order of
 // RFC 9110, section 13.2.2. If a condition is not met, the error is a 412. "*" matches any existing
 // object.
-func Precondition(header http.Header, version es.Metadata) error {
+func CheckConditions(header http.Header, version es.Metadata) error {
 	exists := version.Hash != ""
 	tag := etag(version)
 	modified := version.Modified()

@@ -30,7 +30,7 @@ func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
 
 	// Check If-Match and If-None-Match early, so that the client does not send the body in vain.
 	allows := ConditionOf(r.Header)
-	if _, err := h.leaseClient.Check(r.Context(), version.Name, allows); err != nil {
+	if _, err := h.leaseClient.CheckCondition(r.Context(), version.Name, allows); err != nil {
 		return err
 	}
 

@@ -324,7 +324,7 @@ func (s *Service) setCopyChecksum(
 
 // computeChecksum reads the content of a version, and returns its checksum in base64.
 func (s *Service) computeChecksum(ctx context.Context, algorithm string, version es.Metadata) (string, error) {
-	content, err := s.Objects.Read(ctx, version, 0, version.Size)
+	content, err := s.Objects.OpenRange(ctx, version, 0, version.Size)
 	if err != nil {
 		return "", err
 	}

@@ -125,7 +125,7 @@ func (s *Service) findSource(w http.ResponseWriter, sourceRequest *request) (es.
 	if err != nil {
 		return es.Metadata{}, err
 	}
-	if _, err := source.Blob(); err != nil { // its metadata is corrupt
+	if _, err := source.BlobHash(); err != nil { // its metadata is corrupt
 		return es.Metadata{}, err
 	}
 	if err := checkSourceConditions(sourceRequest.Header, source); err != nil {
@@ -167,7 +167,7 @@ func checkSourceConditions(header http.Header, source es.Metadata) error {
 	}
 	quoteETags(conditions)
 
-	if objects.Precondition(conditions, withETag(source)) != nil {
+	if objects.CheckConditions(conditions, withETag(source)) != nil {
 		return refuse("PreconditionFailed", "the source is not what the conditions ask for")
 	}
 	return nil

@@ -27,7 +27,7 @@ func (s *Service) putObject(w http.ResponseWriter, r *request) error {
 	}
 
 	condition := r.writeCondition()
-	if _, err := s.Leases.Check(r.Context(), version.Name, condition); err != nil {
+	if _, err := s.Leases.CheckCondition(r.Context(), version.Name, condition); err != nil {
 		return err // so the client need not send the body
 	}
 
@@ -72,7 +72,7 @@ func (r *request) parseMetadata() (es.Metadata, error) {
 		return es.Metadata{}, err
 	}
 	dropChunkedEncoding(headers)
-	headers["Last-Modified"] = buckets.Now()
+	headers["Last-Modified"] = buckets.LastModifiedNow()
 
 	if tags := r.Header.Get(taggingHeader); tags != "" {
 		if _, err := parseTags(tags); err != nil {

@@ -132,7 +132,7 @@ func (s *Service) readPartChecksums(ctx context.Context, version es.Metadata, sk
 	sumSize := newHash(algorithm).Size()
 	start := version.Size + int64(skip*sumSize) // the checksums follow the object's last byte
 	end := start + int64(count*sumSize)
-	stored, err := s.Objects.Read(ctx, version, start, end)
+	stored, err := s.Objects.OpenRange(ctx, version, start, end)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +154,7 @@ func (s *Service) setBodyChecksum(w http.ResponseWriter, r *request, version es.
 	if r.Header.Get("X-Amz-Checksum-Mode") != "ENABLED" {
 		return nil
 	}
-	if objects.Precondition(r.Header, withETag(version)) != nil {
+	if objects.CheckConditions(r.Header, withETag(version)) != nil {
 		return nil // the content will not be sent
 	}
 

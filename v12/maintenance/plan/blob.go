@@ -99,7 +99,7 @@ func (b Blob) Safety() Safety {
 
 // survivesAnyDomain reports whether enough shards remain, whichever failure domain fails.
 func (b Blob) survivesAnyDomain() bool {
-	needed := b.Needed()
+	needed := b.NeededShards()
 	for _, failed := range b.Files {
 		remains := func(f File) bool { return isIntact(f) && !sameDomain(failed.On, f.On) }
 		if b.countShards(remains) < needed {
@@ -163,7 +163,7 @@ func (b Blob) toleratedFailures() int {
 // may be nil.
 func (b Blob) isReadableWithout(first, second *Service) bool {
 	remains := func(f File) bool { return isIntact(f) && f.On != first && f.On != second }
-	return b.countShards(remains) >= b.Needed()
+	return b.countShards(remains) >= b.NeededShards()
 }
 
 // Without returns the blob without the files that drop selects. The caller's files do not change.

@@ -62,7 +62,7 @@ func Next(b Blob, services []*Service) Step {
 // isSpread reports whether the blob has one intact file per shard, each on its own data service,
 // and no other file.
 func (b Blob) isSpread() bool {
-	if len(b.Files) != b.Stored() || b.Undecodable {
+	if len(b.Files) != b.StoredShards() || b.Undecodable {
 		return false
 	}
 
@@ -160,7 +160,7 @@ func (p *planner) splitSurplus(target []File) (staying, surplus []File) {
 
 // explainShortage returns the reasons why the target is less safe than it should be, if it is.
 func (p *planner) explainShortage(target []File, targetLimit limit) []Reason {
-	isSpread := len(target) == p.Stored() && targetLimit.perService == 1
+	isSpread := len(target) == p.StoredShards() && targetLimit.perService == 1
 	if p.canRebuild && isSpread {
 		if targetLimit.perDomain > rs.ParityShards {
 			return []Reason{{Why: TooFewDomains}}

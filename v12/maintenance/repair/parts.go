@@ -78,7 +78,7 @@ type shardClient interface {
 
 // stripeReader is implemented by erasure.Reader.
 type stripeReader interface {
-	Stripe() (*rs.Stripe, error)
+	NextStripe() (*rs.Stripe, error)
 	Damaged() bool
 	Close()
 }
@@ -98,7 +98,7 @@ type rollbackCounter interface {
 
 // metadata is implemented by es.Client.
 type metadata interface {
-	Store(ctx context.Context) (id string, err error)
+	StoreID(ctx context.Context) (id string, err error)
 	Ready(ctx context.Context) error
 }
 

@@ -41,7 +41,7 @@ func (r *Repairer) Report(ctx context.Context) status.Report {
 	}
 	r.updateFreeSpace(&report)
 
-	report.StoreID, _ = r.parts.Metadata.Store(ctx) // cannot fail: the ID is known since the start
+	report.StoreID, _ = r.parts.Metadata.StoreID(ctx) // cannot fail: the ID is known since the start
 	report.Waiting = r.parts.DataServices.Waiting()
 	report.PauseSeconds = int64(math.Ceil(r.parts.Commands.PauseLeft().Seconds()))
 	return report

@@ -286,7 +286,7 @@ func (r fakeReader) count(content string) int {
 	return r.store.only(content, r.locations).NumShards()
 }
 
-func (r fakeReader) Stripe() (*rs.Stripe, error) {
+func (r fakeReader) NextStripe() (*rs.Stripe, error) {
 	if err := r.store.request("read"); err != nil {
 		return nil, err
 	}
@@ -352,10 +352,10 @@ func (s *fakeStore) Last(address string) heartbeat.Beat {
 	return heartbeat.Beat{}
 }
 
-func (s *fakeStore) Map() *placement.Map                   { return s.memberMap }
-func (s *fakeStore) Waiting() []string                     { return nil }
-func (s *fakeStore) Sync(context.Context) error            { return nil }
-func (s *fakeStore) Store(context.Context) (string, error) { return "store", nil }
+func (s *fakeStore) Map() *placement.Map                     { return s.memberMap }
+func (s *fakeStore) Waiting() []string                       { return nil }
+func (s *fakeStore) Sync(context.Context) error              { return nil }
+func (s *fakeStore) StoreID(context.Context) (string, error) { return "store", nil }
 
 func (s *fakeStore) Get(_ context.Context, address, name string, _, _ int64,
 	_ time.Duration) (*objectstream.Download, error) {

@@ -203,7 +203,7 @@ func TestTargets(t *testing.T) {
 
 // requireNewNameAfterSilence checks that a name counts as new if a search for it gets no reply.
 func requireNewNameAfterSilence(t *testing.T, f *fixture) {
-	connectedAt, err := f.onlineClient.Since()
+	connectedAt, err := f.onlineClient.ListeningSince()
 	require.NoError(t, err)
 
 	synctest.Test(t, func(t *testing.T) {

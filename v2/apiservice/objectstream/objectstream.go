@@ -37,7 +37,7 @@ func (c *Client) Put(ctx context.Context, addresses []string, name string, body 
 		// A data service that refuses has read nothing, so the next one gets the whole body.
 		refusals = append(refusals, err)
 	}
-	return peer.Refusal(refusals)
+	return peer.JoinRefusals(refusals)
 }
 
 // putTo stores body as name on the data service at address.

@@ -109,7 +109,7 @@ func (h *handler) beginUpload(ctx context.Context, blobHash hash.Hash, size int6
 		}
 		refusals = append(refusals, err)
 	}
-	return nil, peer.Refusal(refusals)
+	return nil, peer.JoinRefusals(refusals)
 }
 
 // sendAndCommit stores the whole body or nothing. A body with the wrong hash never returns its last

@@ -44,7 +44,7 @@ func (c *Client) Get(ctx context.Context, address, name string) (*Download, erro
 // The error wraps peer.ErrNotFound if the object is missing or corrupt.
 func (c *Client) Check(ctx context.Context, address, name string, size int64) error {
 	path := "objects/" + names.Segment(name)
-	response, err := c.Ask(ctx, http.MethodPost, address, path, peer.TimeoutOf(size))
+	response, err := c.Ask(ctx, http.MethodPost, address, path, peer.DiskTimeout(size))
 	if err != nil {
 		return err
 	}

@@ -71,7 +71,7 @@ func (u *Upload) Commit(ctx context.Context) error {
 		return err
 	}
 
-	_, err = u.client.Finish(request, peer.TimeoutOf(u.size))
+	_, err = u.client.Finish(request, peer.DiskTimeout(u.size))
 	return err
 }
 

@@ -69,7 +69,7 @@ func (r *repairingReader) Read(p []byte) (int, error) {
 
 // Close queues the blob for repair if it needs one, and closes its shards. It never fails.
 func (r *repairingReader) Close() error {
-	r.repairer.Inspect(r.Reader)
+	r.repairer.QueueIfNeeded(r.Reader)
 	r.Reader.Close()
 	return nil
 }

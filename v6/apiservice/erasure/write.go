@@ -136,7 +136,7 @@ func (writers *shardWriters) checkQuorum() error {
 		return nil
 	}
 
-	refusal := peer.Refusal(failures)
+	refusal := peer.JoinRefusals(failures)
 	if peer.IsFull(refusal) {
 		return refusal
 	}

@@ -151,7 +151,7 @@ func (r *Reader) fillUnread() error {
 func (r *Reader) Stripes() Stripes {
 	return func(yield func(*rs.Stripe, error) bool) {
 		for r.nextStripe < r.endStripe {
-			stripe, err := r.Stripe()
+			stripe, err := r.NextStripe()
 			if !yield(stripe, err) {
 				return
 			}
@@ -159,9 +159,9 @@ func (r *Reader) Stripes() Stripes {
 	}
 }
 
-// Stripe reads the next stripe and computes its parity blocks and checksums. The result is valid
+// NextStripe reads the next stripe and computes its parity blocks and checksums. The result is valid
 // until the next read.
-func (r *Reader) Stripe() (*rs.Stripe, error) {
+func (r *Reader) NextStripe() (*rs.Stripe, error) {
 	if err := r.loadStripe(); err != nil {
 		return nil, err
 	}

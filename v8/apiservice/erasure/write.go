@@ -23,10 +23,10 @@ const WriteQuorum = rs.DataShards + 1
 // error.
 type Stripes = iter.Seq2[*rs.Stripe, error]
 
-// Encoded returns the encoded stripes of the blob in body. It keeps the stored encoding of each
+// EncodeStripes returns the encoded stripes of the blob in body. It keeps the stored encoding of each
 // stripe that it can read from locations, because blocks from different compressor versions cannot
 // be decoded together.
-func (c *Client) Encoded(ctx context.Context, blob rs.Blob, body io.Reader, locations placement.Locations) Stripes {
+func (c *Client) EncodeStripes(ctx context.Context, blob rs.Blob, body io.Reader, locations placement.Locations) Stripes {
 	return func(yield func(*rs.Stripe, error) bool) {
 		stored := c.Open(ctx, blob, locations)
 		defer stored.Close()
@@ -194,7 +194,7 @@ func (writers *shardWriters) checkQuorum() error {
 		return nil
 	}
 
-	refusal := peer.Refusal(failures)
+	refusal := peer.JoinRefusals(failures)
 	if peer.IsFull(refusal) {
 		return refusal
 	}

@@ -25,7 +25,7 @@ func (c *Client) Add(ctx context.Context, version es.Metadata, allows Condition)
 	}
 
 	for {
-		lastNumber, err := c.Check(ctx, version.Name, allows)
+		lastNumber, err := c.CheckCondition(ctx, version.Name, allows)
 		if err != nil {
 			return 0, err
 		}
@@ -42,9 +42,9 @@ func (c *Client) Add(ctx context.Context, version es.Metadata, allows Condition)
 	}
 }
 
-// Check returns the highest version number of an object, or an error if the condition is not met.
+// CheckCondition returns the highest version number of an object, or an error if the condition is not met.
 // Without a condition it does nothing.
-func (c *Client) Check(ctx context.Context, name string, allows Condition) (int64, error) {
+func (c *Client) CheckCondition(ctx context.Context, name string, allows Condition) (int64, error) {
 	if allows == nil {
 		return 0, nil
 	}

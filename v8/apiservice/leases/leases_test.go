@@ -178,6 +178,6 @@ func TestFailedAddIsReported(t *testing.T) {
 	allows := func(es.Metadata) error { cancel(); return nil }
 	_, err := c.Add(ctx, es.Metadata{Name: "name"}, allows)
 	require.Error(t, err)
-	_, err = c.Check(ctx, "name", allows)
+	_, err = c.CheckCondition(ctx, "name", allows)
 	require.Error(t, err)
 }

@@ -20,7 +20,7 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	blobHash, err := version.Blob()
+	blobHash, err := version.BlobHash()
 	if err != nil {
 		return err
 	}

@@ -75,7 +75,7 @@ func (c *Client) Shards(ctx context.Context, address string, blobHash hash.Hash)
 // error wraps peer.ErrNotFound if there is no such shard.
 func (c *Client) Scrub(ctx context.Context, address, name string, size, rate int64) (int64, string, error) {
 	secondsToRead := float64(size) / float64(rate)
-	timeout := peer.TimeoutOf(size) + time.Duration(secondsToRead*float64(time.Second))
+	timeout := peer.DiskTimeout(size) + time.Duration(secondsToRead*float64(time.Second))
 
 	path := fmt.Sprintf("maintenance/%s?rate=%d", name, rate)
 	_, header, err := c.requestText(ctx, http.MethodGet, address, path, timeout)
@@ -160,7 +160,7 @@ func (c *Client) Counter(ctx context.Context, address string) (int64, error) {
 // SetCounter stores a number durably on a data service, unless that has a higher one.
 func (c *Client) SetCounter(ctx context.Context, address string, number int64) error {
 	path := fmt.Sprintf("counter/?n=%d", number)
-	_, _, err := c.requestText(ctx, http.MethodPatch, address, path, peer.TimeoutOf(0))
+	_, _, err := c.requestText(ctx, http.MethodPatch, address, path, peer.DiskTimeout(0))
 	return err
 }
 

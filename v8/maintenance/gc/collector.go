@@ -185,7 +185,7 @@ type dataClient interface {
 
 // metadata is implemented by es.Client.
 type metadata interface {
-	Exist(ctx context.Context, versions []es.Metadata) (bool, error)
+	AllExist(ctx context.Context, versions []es.Metadata) (bool, error)
 	Each(ctx context.Context, name string, do func(es.Metadata) error) error
 	RemoveVersions(ctx context.Context, versions ...es.Metadata) error
 }

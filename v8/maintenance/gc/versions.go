@@ -53,7 +53,7 @@ func (c *Collector) removeOld(ctx context.Context, old, kept []es.Metadata) erro
 		return nil
 	}
 
-	allExist, err := c.metadata.Exist(ctx, kept)
+	allExist, err := c.metadata.AllExist(ctx, kept)
 	if err != nil {
 		return err
 	}

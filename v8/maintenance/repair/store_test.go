@@ -275,7 +275,7 @@ func (r fakeReader) count(content string) int {
 	return r.store.only(content, r.locations).NumShards()
 }
 
-func (r fakeReader) Stripe() (*rs.Stripe, error) {
+func (r fakeReader) NextStripe() (*rs.Stripe, error) {
 	if err := r.store.request("read"); err != nil {
 		return nil, err
 	}

@@ -206,7 +206,7 @@ func (c *cluster) open(ctx context.Context, t *testing.T, locations placement.Lo
 // write writes all six shards, as a PUT does.
 func (c *cluster) write(ctx context.Context, body io.Reader) (stored placement.Locations, written int, err error) {
 	order := slices.Concat(c.locations[:], c.spares)
-	stripes := c.client.Encoded(ctx, c.blob, body, placement.Locations{})
+	stripes := c.client.EncodeStripes(ctx, c.blob, body, placement.Locations{})
 	return c.client.Write(ctx, c.blob, stripes, c.locations, order, WriteQuorum(c.blob.Layout))
 }
 

@@ -57,7 +57,7 @@ func writeGreeting(t *testing.T, body io.Reader, refusing int, method string) (i
 
 	client := newTestClient(t)
 	blob := greetingBlob()
-	stripes := client.Encoded(t.Context(), blob, body, placement.Locations{})
+	stripes := client.EncodeStripes(t.Context(), blob, body, placement.Locations{})
 	stored, written, err := client.Write(t.Context(), blob, stripes, to, to[:], WriteQuorum(wideBlob().Layout))
 
 	committed := int(commits.Load())

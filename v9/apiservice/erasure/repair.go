@@ -97,9 +97,9 @@ func (r *Repairer) rewriteShards(ctx context.Context, blob rs.Blob, from, to pla
 	return err
 }
 
-// Inspect queues a blob for repair if the reader found damage, or if a shard has a better location.
+// QueueIfNeeded queues a blob for repair if the reader found damage, or if a shard has a better location.
 // It does not wait for the repair.
-func (r *Repairer) Inspect(reader *Reader) {
+func (r *Repairer) QueueIfNeeded(reader *Reader) {
 	if r.hasBetterLocation(reader.blob, reader.locations) || reader.Damaged() {
 		r.queue.Add(reader.ctx, reader.blob)
 	}

@@ -106,7 +106,7 @@ func parse(message string) (address string, free int64, ok bool) {
 // broker is unreachable or refuses messages, so it removes none then, and for one lifetime
 // afterwards. The caller must hold mu.
 func (m *Monitor) forgetDead() {
-	listeningSince, err := m.broker.Since()
+	listeningSince, err := m.broker.ListeningSince()
 	if err != nil {
 		return
 	}
@@ -125,7 +125,7 @@ func (m *Monitor) forgetDead() {
 // the known ones together with an error for the client, because an object on one of the others
 // would look missing.
 func (m *Monitor) Live() ([]string, error) {
-	listeningSince, brokerErr := m.broker.Since()
+	listeningSince, brokerErr := m.broker.ListeningSince()
 
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -43,7 +43,7 @@ func runInBackground(t *testing.T, run func(context.Context)) {
 func afterConnecting(t *testing.T, brokerClient *rabbitmq.Client, test func(t *testing.T)) {
 	isConnected := func() bool { return brokerClient.Ready() == nil }
 	require.Eventually(t, isConnected, 10*time.Second, time.Millisecond)
-	connectedAt, err := brokerClient.Since()
+	connectedAt, err := brokerClient.ListeningSince()
 	require.NoError(t, err)
 
 	synctest.Test(t, func(t *testing.T) {

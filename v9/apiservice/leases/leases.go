@@ -69,19 +69,19 @@ func writeQuorum(layout rs.Layout, leased placement.Locations) bool {
 // readQuorum requires only enough shards to read the blob. That will do if another document already
 // names the blob, because maintenance restores its redundancy anyway.
 func readQuorum(layout rs.Layout, leased placement.Locations) bool {
-	return leased.NumShards() >= layout.Needed()
+	return leased.NumShards() >= layout.NeededShards()
 }
 
 // AddVersion leases the new blob of a PUT and adds a version that names it, if the condition allows
 // that. It returns the version's number. The error is a 503 if too few shards of the blob are left.
 func (c *Client) AddVersion(ctx context.Context, version es.Metadata, allows Condition) (int64, error) {
-	return c.AddUntil(ctx, version, time.Time{}, allows)
+	return c.AddLeased(ctx, version, time.Time{}, allows)
 }
 
-// AddUntil is like AddVersion for a blob that is already leased until the given time. It takes a
+// AddLeased is like AddVersion for a blob that is already leased until the given time. It takes a
 // lease only if that time is zero. The PUT of a small object needs no separate lease: a data
 // service that receives a whole shard in one request also protects it, and says until when.
-func (c *Client) AddUntil(ctx context.Context, version es.Metadata, until time.Time, allows Condition) (int64, error) {
+func (c *Client) AddLeased(ctx context.Context, version es.Metadata, until time.Time, allows Condition) (int64, error) {
 	blobHash, err := hash.Parse(version.Hash)
 	if err != nil {
 		return 0, err

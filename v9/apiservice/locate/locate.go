@@ -101,7 +101,7 @@ func (l *Locator) locateWithin(ctx context.Context, blob rs.Blob, except placeme
 	}
 
 	if liveErr != nil {
-		if locations.NumShards() < blob.Needed() {
+		if locations.NumShards() < blob.NeededShards() {
 			return locations, false, liveErr // unknown data services may hold more
 		}
 		complete = false

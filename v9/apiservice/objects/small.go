@@ -53,7 +53,7 @@ func (h *handler) putSmall(w http.ResponseWriter, r *http.Request, version es.Me
 		return 0, errFallback
 	}
 
-	return h.leaseClient.AddUntil(r.Context(), version, leasedUntil, conditionOf(r.Header))
+	return h.leaseClient.AddLeased(r.Context(), version, leasedUntil, conditionOf(r.Header))
 }
 
 // readSmallBody fills buffer with the body and verifies its hash. Meanwhile it checks that

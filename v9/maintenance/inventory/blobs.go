@@ -194,5 +194,5 @@ func (l *shardList) advance() {
 
 // isBroken reports whether the list has ended before its last shard.
 func (l *shardList) isBroken() bool {
-	return l.err != nil && l.err != io.EOF //nolint:errorlint // an error that wraps io.EOF is a broken connection
+	return l.err != nil && l.err != io.EOF
 }

@@ -109,7 +109,7 @@ func (b Blob) toleratedFailures() int {
 // may be nil.
 func (b Blob) isReadableWithout(first, second *Service) bool {
 	remains := func(f File) bool { return isIntact(f) && f.On != first && f.On != second }
-	return b.countShards(remains) >= b.Needed()
+	return b.countShards(remains) >= b.NeededShards()
 }
 
 // Without returns the blob without the files that drop selects. The caller's files do not change.

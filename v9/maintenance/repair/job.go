@@ -49,7 +49,7 @@ func (j *job) numHolders() int {
 		holders[file.On] = true
 	}
 
-	numPadding := rs.Shards - j.Stored() // these shards are not stored, so they cannot be lost
+	numPadding := rs.Shards - j.StoredShards() // these shards are not stored, so they cannot be lost
 	return min(len(shards), len(holders)) + numPadding
 }
 
@@ -59,7 +59,7 @@ func (j *job) filesUsedBy(step plan.Step) []plan.File {
 	if step.Action == plan.Rebuild { // it reads the lowest shards, and no more than it needs
 		read = slices.Clone(read)
 		slices.SortFunc(read, func(a, b plan.File) int { return a.Shard - b.Shard })
-		read = read[:min(len(read), j.Needed())]
+		read = read[:min(len(read), j.NeededShards())]
 	}
 	return slices.Concat(read, step.Files)
 }
