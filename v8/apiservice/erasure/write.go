@@ -26,7 +26,9 @@ type Stripes = iter.Seq2[*rs.Stripe, error]
 // EncodeStripes returns the encoded stripes of the blob in body. It keeps the stored encoding of each
 // stripe that it can read from locations, because blocks from different compressor versions cannot
 // be decoded together.
-func (c *Client) EncodeStripes(ctx context.Context, blob rs.Blob, body io.Reader, locations placement.Locations) Stripes {
+func (c *Client) EncodeStripes(
+	ctx context.Context, blob rs.Blob, body io.Reader, locations placement.Locations,
+) Stripes {
 	return func(yield func(*rs.Stripe, error) bool) {
 		stored := c.Open(ctx, blob, locations)
 		defer stored.Close()
