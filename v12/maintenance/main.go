@@ -1,6 +1,6 @@
 // Command maintenance removes blobs that nothing refers to, restores redundancy, and repairs damage
-// before a client notices it. It also moves shards to their homes.
-// And it writes the journal, from which the metadata can be recovered.
+// before a client notices it. It also moves shards to their homes, and writes the journal, from
+// which the metadata can be recovered.
 //
 // Run one for each store. A second one does no harm, but repeats the work.
 //

@@ -130,7 +130,8 @@ func (c *Collector) findOrphans(ctx context.Context, addresses []string) (candid
 	}
 	found := candidates{firstSeen: firstSeen}
 
-	// The clock was confirmed before the index was refreshed, however long the refresh took.
+	// The search may miss deletions since the index was refreshed, so searched must be a time before
+	// that. The check of the clock is one, however long the refresh took.
 	c.leftovers = leftovers{searched: c.clock.confirmed}
 
 	for page, err := range inventory.Blobs(ctx, c.dataClient, addresses, inventory.Start) {
@@ -149,8 +150,10 @@ func (c *Collector) findOrphans(ctx context.Context, addresses []string) (candid
 		}
 
 		for _, held := range page.Blobs {
+			// checkLimit compares the orphans with numBlobs. If that included the segments of the
+			// journal, a small store could lose all its versions and still be under the limit.
 			if referenced[held.Hash].IsSegment {
-				continue // if the journal counted, a small store would never have too many orphans
+				continue
 			}
 
 			found.numBlobs++

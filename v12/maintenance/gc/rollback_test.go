@@ -23,13 +23,13 @@ func TestRollbackRemovesNothing(t *testing.T) {
 	}
 	snapshot := h.counter
 	_, err := run()
-	require.NoError(t, err)
+	require.NoError(t, err, "the pass fails although nothing is wrong")
 
 	h.counter, h.versions = snapshot, numbered("x", 1, 2)
 	h.add(1, expected)
 	for range 2 {
 		got, err := run()
-		require.Error(t, err)
+		require.Error(t, err, "the pass does not notice that the metadata has gone back, as c.refresh would")
 		require.Contains(t, got.RolledBack, "admin recover")
 		require.Equal(t, 2*rs.Shards, h.count(), "an orphan is removed although the metadata has gone back")
 		require.Len(t, h.versions, 2, "a version is removed although the metadata has gone back")

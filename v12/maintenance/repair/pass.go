@@ -18,7 +18,7 @@ const (
 	// maxWorkers limits the memory of all workers.
 	maxWorkers = 64
 	// removalDelay is the time from seeing a shard to removing another copy of it. An API service
-	// that locates a blob takes the replies of one second at most. So if the new holder has said
+	// that locates a blob collects replies for one second at most. So if the new holder has said
 	// "not here yet", the old one still says "here", even with two maintenance programs.
 	removalDelay = 2 * time.Second
 )

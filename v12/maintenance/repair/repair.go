@@ -67,6 +67,7 @@ func New(cfg Config, parts Parts, log *slog.Logger) *Repairer {
 }
 
 // Run makes passes until ctx is done: every few minutes, and immediately after a change or a scan.
+// The end of a pause or of a recovery also starts one.
 func (r *Repairer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		scansBefore := r.parts.State.Get().Scans

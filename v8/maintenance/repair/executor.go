@@ -96,8 +96,8 @@ func (e *executor) addFile(job *job, file plan.File) {
 	job.Files = append(job.Files, file)
 }
 
-// forgetFile takes a file out of a job. If file.Corrupt is set, later passes take a file in that
-// location for corrupt, and otherwise for intact.
+// forgetFile takes a file out of a job. If file.Corrupt is set, later passes treat a file in that
+// location as corrupt, and otherwise as intact.
 func (e *executor) forgetFile(job *job, file plan.File) {
 	job.Blob = job.Without(func(other plan.File) bool {
 		return other.Shard == file.Shard && other.On == file.On

@@ -70,7 +70,9 @@ func (s *State) Load(ctx context.Context) error {
 
 	s.Update(func(r *Report) {
 		saved.Health = r.Health
-		if !r.Counted.IsZero() { // our count relies on these two
+
+		// Once this process has counted, its health rests on the damage and rollback that it knows.
+		if !r.Counted.IsZero() {
 			saved.Damaged = r.Damaged
 			saved.RolledBack = r.RolledBack
 		}

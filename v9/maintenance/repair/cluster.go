@@ -61,7 +61,8 @@ func (o *observer) observe(ctx context.Context) (*clusterState, error) {
 	cluster.clocks = clocks
 	up := clocks.Addresses()
 
-	// No shard has this name, so only a data service that can delete nothing refuses.
+	// Ask about a name that no shard has, and so is never in use. A refusal then means that the
+	// data service cannot delete at all.
 	canDelete := task.FanOut(up, func(address string) (bool, error) {
 		err := o.dataClient.MayRemove(ctx, address, "unused")
 		return err == nil, nil

@@ -162,9 +162,9 @@ func (b *healthBuilder) addFiles(job *job) {
 	}
 }
 
-// restrictStop takes from allowed what would harm a blob. isAffected selects the files that the
-// stop would take away. knownToSurvive says that the blob is readable without them, which saves
-// computing that.
+// restrictStop returns allowed, but with CanStop or CanRemove false if that would harm the blob.
+// isAffected selects the files that the stop would take away. knownToSurvive says that the blob is
+// readable without them, which saves computing that.
 func restrictStop(allowed metrics.StopSafety, job *job, isAffected func(plan.File) bool,
 	knownToSurvive bool) metrics.StopSafety {
 	stopIsHarmless := knownToSurvive || job.isLost

@@ -66,7 +66,7 @@ func (t *throttle) reserve(files []plan.File, size int64) time.Duration {
 
 // limiter returns the limiter of a data service, and creates it on first use.
 func (t *throttle) limiter(address string) *rate.Limiter {
-	unused := rate.NewLimiter(rate.Limit(t.rate), minCost)
-	limiter, _ := t.limiters.LoadOrStore(address, unused)
+	fresh := rate.NewLimiter(rate.Limit(t.rate), minCost)
+	limiter, _ := t.limiters.LoadOrStore(address, fresh)
 	return limiter.(*rate.Limiter)
 }
