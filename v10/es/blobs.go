@@ -15,8 +15,9 @@ import (
 // maxEntries is the number of blobs per request.
 const maxEntries = 10_000
 
-// References finds out which blobs the versions and the records of uploads refer to. It searches,
-// and a search misses recent writes, so call Refresh first. It is safe for concurrent use.
+// References finds out which blobs the versions and the records of uploads refer to. A record is
+// one step of an upload, such as a piece of the object that has arrived. It searches, and a search
+// misses recent writes, so call Refresh first. It is safe for concurrent use.
 type References struct {
 	client *Client
 }
@@ -26,7 +27,8 @@ func (c *Client) References() References {
 	return References{client: c}
 }
 
-// Reference is what the documents say about a blob.
+// Reference is what the documents say about a blob. Those include tombstones, the placeholders for
+// removed versions.
 type Reference struct {
 	Size      int64 // bytes
 	ByVersion bool  // a version or its tombstone refers to it, not just a record of an upload

@@ -9,8 +9,9 @@ import (
 )
 
 // A search costs about as much as five reads by ID, so a client remembers the highest version
-// numbers of the objects it has used. It never trusts them: another service may have added or
-// removed a version, and after a restore a number may be free again, or belong to another version.
+// numbers of the objects it has used. It never trusts these numbers: another service may have added
+// or removed a version, and after a restore a number may be free again, or belong to another
+// version.
 
 // cacheSize is the number of objects whose highest version number is kept in memory.
 const cacheSize = 10_000

@@ -19,9 +19,9 @@ func (c *Client) Uploads() Uploads {
 	return Uploads{client: c}
 }
 
-// Record is one step of an upload: its start, a piece, the version it tries to add, or its end.
-// Records are numbered from 0 and created like versions: if two API services continue the same
-// upload, one gets the next number and the other fails.
+// Record is one step of an upload: its start, a piece of the object's bytes, the version it tries
+// to add, or its end. Records are numbered from 0 and created like versions: if two API services
+// continue the same upload, one gets the next number and the other fails.
 type Record struct {
 	Upload string `json:"upload"` // ID of the upload
 	Number int64  `json:"number"`
@@ -55,7 +55,7 @@ const recordFields = `{
 
 // BeginUpload creates record 0 of an upload, and the index if necessary.
 func (u Uploads) BeginUpload(ctx context.Context, record Record) error {
-	// Store creates the index of the versions. That must come first: a store that has only the
+	// StoreID creates the index of the versions. That must come first: a store that has only the
 	// index of the uploads looks as if it had lost its versions.
 	if _, err := u.client.StoreID(ctx); err != nil {
 		return err

@@ -83,8 +83,8 @@ func (c *Client) Version(ctx context.Context, name string, number int64) (Metada
 	return version, nil
 }
 
-// VersionOrTombstone returns one version of an object, its tombstone if it was removed, or
-// ErrNotFound.
+// VersionOrTombstone returns one version of an object, or ErrNotFound. For a removed version it
+// returns the tombstone, the placeholder that keeps the number in use.
 func (c *Client) VersionOrTombstone(ctx context.Context, name string, number int64) (Metadata, error) {
 	id := versionID(name, number)
 	request := c.es.Get().Index(c.index).Id(id).FetchSourceContext(withoutBlobLists())
@@ -125,7 +125,8 @@ func (c *Client) searchHighestNumber(ctx context.Context, name string, below ...
 
 // Each calls do for every version of an object, or of all objects if name is "", sorted by name and
 // version. It stops at the first error and returns it. It includes all versions that were added
-// before the call.
+// before the call. It logs and skips a damaged document, unless that belongs to the named object:
+// then it returns an error.
 func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error) error {
 	if err := c.Ready(ctx); err != nil {
 		return err

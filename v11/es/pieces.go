@@ -27,7 +27,7 @@ func (b Blob) MarshalText() ([]byte, error) {
 // UnmarshalText implements encoding.TextUnmarshaler. If one half of the text is damaged, it returns
 // an error but still sets the other half, so that a damaged size does not hide which blob is meant.
 func (b *Blob) UnmarshalText(text []byte) error {
-	hexHash, digits, _ := strings.Cut(string(text), ":")
+	hexHash, digits, _ := strings.Cut(string(text), ":") // without a colon, digits is empty and invalid
 
 	blobHash, hashErr := hash.ParseHex(hexHash)
 	size, sizeErr := strconv.ParseUint(digits, 10, 63) // 63 bits fit into an int64
@@ -50,8 +50,9 @@ type document struct {
 	Writer  string `json:"writer,omitempty"` // random, and unique to one call of Create
 }
 
-// newDocument returns the document of a version. An ordinary object lists one blob, an object with
-// pieces one for each piece, and a delete marker none.
+// newDocument returns the document of a version. An ordinary object lists one blob, and an object
+// that was uploaded in pieces lists one for each piece. A version that deletes the object lists
+// none.
 func newDocument(version Metadata) document {
 	doc := document{Metadata: version, BlobList: version.Blobs}
 
@@ -72,8 +73,8 @@ func withoutBlobLists() *elastic.FetchSourceContext {
 	return elastic.NewFetchSourceContext(true).Exclude("blobs", "removedBlobs", "summary")
 }
 
-// Blobs returns the blobs of a version, in order. A version without pieces is one blob, even if
-// chapter 5 added it and stored no list.
+// Blobs returns the blobs of a version, in order. A version without pieces is one blob, which
+// follows from its hash. So this also works for documents from chapter 5, which have no list.
 func (c *Client) Blobs(ctx context.Context, version Metadata) ([]Blob, error) {
 	if version.Pieces == 0 {
 		return newDocument(version).BlobList, nil
@@ -150,7 +151,9 @@ func decodeBlobList(version Metadata, source json.RawMessage) ([]Blob, error) {
 	}
 	err := json.Unmarshal(source, &doc)
 
-	if doc.Removed { // the version has just been removed, and its tombstone may still have the list
+	if doc.Removed {
+		// The version has just been removed. Its placeholder, the tombstone, may still have the
+		// list.
 		if len(doc.RemovedBlobs) != version.Pieces {
 			return nil, errRemoved
 		}

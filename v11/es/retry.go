@@ -15,8 +15,9 @@ const (
 	maxPause   = time.Second
 )
 
-// retryRead repeats a read for about a second while Elasticsearch cannot find a shard of the index.
-// That happens for a moment when an operator replaces the index with an alias of a larger one.
+// retryRead repeats a read for about a second while Elasticsearch cannot find a shard (a part) of
+// the index. That happens for a moment when an operator replaces the index with an alias of a
+// larger one.
 func retryRead[T any](ctx context.Context, read func(context.Context) (T, error)) (T, error) {
 	indexWasMissing := false
 	for pause := firstPause; ; pause *= 2 {

@@ -15,16 +15,17 @@ import (
 
 // accountCommand returns the command account, with its subcommands.
 func (a *admin) accountCommand() *cobra.Command {
-	set := newCommand("set KEY BUCKET[:read|:admin]...", "Create an account, or replace its rights", 2, a.runAccount)
+	set := newCommand("set KEY BUCKET[:read|:admin]...",
+		"Create an account, or replace its rights", twoArgs, a.runAccount)
 	set.Args = cobra.MinimumNArgs(2)
 	set.Example = "  admin account set alice photos:read backup\n" +
 		"  admin account set root '*:admin'"
 
-	rotate := newCommand("rotate KEY", "Add a second secret", 1, a.runAccount)
-	revoke := newCommand("revoke KEY", "Remove the older secret", 1, a.runAccount)
-	remove := newCommand("remove KEY", "Remove an account", 1, a.runAccount)
+	rotate := newCommand("rotate KEY", "Add a second secret", oneArg, a.runAccount)
+	revoke := newCommand("revoke KEY", "Remove the older secret", oneArg, a.runAccount)
+	remove := newCommand("remove KEY", "Remove an account", oneArg, a.runAccount)
 
-	account := newCommand("account [set|rotate|revoke|remove]", "List or edit the accounts", 0, a.runAccount)
+	account := newCommand("account [set|rotate|revoke|remove]", "List or edit the accounts", noArgs, a.runAccount)
 	account.PersistentFlags().StringP("file", "f", os.Getenv("S3_ACCOUNTS"), "accounts file, instead of S3_ACCOUNTS")
 	account.AddCommand(set, rotate, revoke, remove)
 	return account
@@ -97,8 +98,8 @@ func isMalformed(arg string) bool {
 	return hasRight && right != "read" && right != "admin"
 }
 
-// setRights replaces the list of buckets that an account may use. It creates the account if there
-// is none.
+// setRights replaces the list of buckets that an account may use. If there is no such account, it
+// creates one with this secret.
 func setRights(list []accounts.Account, key string, buckets []string, secret string) ([]accounts.Account, error) {
 	bucketsByRight := map[string][]string{}
 	for _, arg := range buckets {
@@ -116,7 +117,7 @@ func setRights(list []accounts.Account, key string, buckets []string, secret str
 	}
 
 	list[i].Read = bucketsByRight["read"]
-	list[i].Write = bucketsByRight[""]
+	list[i].Write = bucketsByRight[""] // a bucket without a suffix
 	list[i].Admin = bucketsByRight["admin"]
 	return list, nil
 }

@@ -15,11 +15,12 @@ const pollInterval = 100 * time.Millisecond
 
 // controlCommands returns the commands that tell maintenance what to do.
 func (a *admin) controlCommands() []*cobra.Command {
-	pause := newCommand("pause [--for DURATION]", "Stop repairs, moves, removals and scans for a while", 0, a.runPause)
+	pause := newCommand("pause [--for DURATION]",
+		"Stop repairs, moves, removals and scans for a while", noArgs, a.runPause)
 	pause.Flags().Duration("for", time.Hour, "how long, at most 24h")
 
-	resume := newCommand("resume", "End a pause", 0, a.runResume)
-	scan := newCommand("scan", "Verify all shards now", 0, a.runScan)
+	resume := newCommand("resume", "End a pause", noArgs, a.runResume)
+	scan := newCommand("scan", "Verify all shards now", noArgs, a.runScan)
 	return []*cobra.Command{pause, resume, scan}
 }
 
@@ -44,7 +45,8 @@ func (a *admin) runResume(cmd *cobra.Command, _ []string) error {
 
 // runScan asks maintenance to verify all shards.
 func (a *admin) runScan(cmd *cobra.Command, _ []string) error {
-	return a.sendCommand(cmd.Context(), "scan", 0, "a scan begins now, or after the current scan or pause")
+	const noDuration = 0 // only a pause has one
+	return a.sendCommand(cmd.Context(), "scan", noDuration, "a scan begins now, or after the current scan or pause")
 }
 
 // sendCommand writes a command to a document that maintenance polls. It waits until maintenance has

@@ -69,7 +69,7 @@ func main() {
 		_ = a.print(map[string]string{"error": err.Error()}) // standard error gets it too
 	}
 	if !a.hasStarted {
-		service.Exit(2, err)
+		service.Exit(2, err) // the exit code for invalid arguments
 	}
 	service.Exit(1, err)
 }
@@ -132,6 +132,13 @@ func (a *admin) root() *cobra.Command {
 	return root
 }
 
+// How many arguments a command takes, for newCommand.
+const (
+	noArgs  = 0
+	oneArg  = 1
+	twoArgs = 2
+)
+
 // action is the function that runs a command.
 type action = func(cmd *cobra.Command, args []string) error
 
@@ -176,8 +183,13 @@ func (a *admin) print(result any, lines ...string) error {
 		return json.NewEncoder(a.stdout).Encode(result)
 	}
 
-	const spacesBetweenColumns = 2
-	table := tabwriter.NewWriter(a.stdout, 0, 0, spacesBetweenColumns, ' ', 0)
+	const (
+		minWidth             = 0
+		tabWidth             = 0
+		spacesBetweenColumns = 2
+		noFlags              = 0
+	)
+	table := tabwriter.NewWriter(a.stdout, minWidth, tabWidth, spacesBetweenColumns, ' ', noFlags)
 	for _, line := range lines {
 		_, _ = fmt.Fprintln(table, line) // if this fails, Flush fails too
 	}

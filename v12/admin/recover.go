@@ -21,7 +21,8 @@ import (
 	"gostore/common/service"
 )
 
-// recovery is the command recover, with its flags.
+// recovery is the command recover, with its flags. It rebuilds the index from the journal, a log of
+// the index's changes. The data services store that log as blobs, called segments.
 type recovery struct {
 	*admin
 	store          string
@@ -32,7 +33,7 @@ type recovery struct {
 
 func (a *admin) recoverCommand() *cobra.Command {
 	r := &recovery{admin: a}
-	cmd := newCommand("recover", "Rebuild a lost or outdated index from the journal", 0, r.run)
+	cmd := newCommand("recover", "Rebuild a lost or outdated index from the journal", noArgs, r.run)
 
 	flags := cmd.Flags()
 	flags.BoolVar(&r.dryRun, "dry-run", false, "only say what there is")
@@ -59,7 +60,7 @@ func (r *recovery) run(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	monitor := heartbeat.NewMonitor(broker)
-	dataServices := members.New(monitor, nil, nil, quiet)
+	dataServices := members.New(monitor, nil, nil, quiet) // loads no saved members, and invites none
 	peerClient := peer.New(r.certs.Peers)
 	peerClient.Store = func(context.Context) (string, error) { return r.store, nil }
 

@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// maxJournalLag is how far the journal of a healthy store may be behind.
+	// maxJournalLag is how far the journal of a healthy store may be behind. The journal is the log
+	// from which a lost index is rebuilt.
 	maxJournalLag = time.Minute
 	// maxErrorBody is how many bytes of an error response are shown.
 	maxErrorBody = 1 << 10
@@ -56,8 +57,9 @@ type question struct {
 	examine func(r *report, args []string) (details any, lines []string)
 }
 
-// run prints the answer, and returns errNo if it is no. It is always no unless the count of the
-// shards is valid and the metadata is safe.
+// run prints the answer, and returns errNo if it is no. The answer is always no unless the metadata
+// is safe, and maintenance has a valid count: an up-to-date survey of which data service has which
+// shards.
 func (q question) run(cmd *cobra.Command, args []string) error {
 	r := &report{reasons: []string{}}
 
@@ -74,7 +76,7 @@ func (q question) run(cmd *cobra.Command, args []string) error {
 	}
 
 	r.checkJournalAndCount()
-	if r.Counted.IsZero() {
+	if r.Counted.IsZero() { // without any count, there are no details to print
 		return q.printAnswer(r.reasons, nil, nil)
 	}
 

@@ -23,16 +23,17 @@ func (a *admin) statusCommands() []*cobra.Command {
 
 	return []*cobra.Command{
 		newCommand("status",
-			"Show health, space and work in progress; exit with 1 unless healthy", 0, health.run),
+			"Show health, space and work in progress; exit with 1 unless healthy", noArgs, health.run),
 		newCommand("ok-to-stop NAME",
-			"May this data service (HOST:PORT) or domain be rebooted now? Exit with 1 if not", 1, okToStop.run),
+			"May this data service (HOST:PORT) or domain be rebooted now? Exit with 1 if not", oneArg, okToStop.run),
 		newCommand("at-risk",
-			"List the objects that are lost or least safe; exit with 1 unless all are safe", 0, atRisk.run),
+			"List the objects that are lost or least safe; exit with 1 unless all are safe", noArgs, atRisk.run),
 	}
 }
 
-// examineHealth answers "admin status". It refuses if anything needs the operator's attention, and
-// returns the whole report for JSON, and a summary as text.
+// examineHealth answers "admin status". It refuses, which means that it adds a reason for the
+// answer no, if anything needs the operator's attention. It returns the whole report for JSON, and
+// a summary as text.
 func examineHealth(r *report, _ []string) (any, []string) {
 	r.checkRedundancy(`: "admin at-risk" lists them`)
 	if len(r.Waiting) > 0 {
@@ -55,7 +56,7 @@ func (r *report) checkRedundancy(hint string) {
 	}
 }
 
-// checkWorkers refuses if the collector or the scan has stopped.
+// checkWorkers refuses if the garbage collector has stopped, or the scan that verifies all shards.
 func (r *report) checkWorkers() {
 	if r.Stopped != "" {
 		r.refuse("the collector has stopped: %s", r.Stopped)
@@ -82,7 +83,8 @@ func (r *report) checkDataServices() {
 	}
 }
 
-// describeDataServices returns a table of the data services, sorted by domain and address.
+// describeDataServices returns a table of the data services, sorted by domain and address. A domain
+// is a group of data services that may fail together, such as a rack.
 func (r *report) describeDataServices() []string {
 	var rows []string
 	for address, service := range r.DataServices {
@@ -106,7 +108,8 @@ func (r *report) describeDataServices() []string {
 	return slices.Insert(rows, 0, "\nDOMAIN\tDATA SERVICE\tSTATE\tSHARDS\tUSED\tFREE")
 }
 
-// describeWork returns lines about the count of the shards, the journal, and the repairs.
+// describeWork returns lines about maintenance: its last count of the shards, the journal (the log
+// of the index's changes), a pause, and the repairs.
 func (r *report) describeWork() []string {
 	count := fmt.Sprintf("\ncount\t%v ago", r.age(r.Counted))
 	if r.Stale {
@@ -191,7 +194,8 @@ type object struct {
 // examineRisks answers "admin at-risk". It refuses unless all objects are safe, and returns the
 // least safe ones, for JSON and as a table.
 func examineRisks(r *report, _ []string) (any, []string) {
-	r.checkRedundancy("")
+	const noHint = ""
+	r.checkRedundancy(noHint)
 
 	objects := r.objectsAtRisk()
 	if len(objects) == 0 {
@@ -206,7 +210,7 @@ func examineRisks(r *report, _ []string) (any, []string) {
 }
 
 // objectsAtRisk returns the versions that use a blob that is lost or at risk. The least safe blobs
-// come first, so a version with several pieces gets the risk of its least safe one.
+// come first, so a version that consists of several blobs gets the risk of its least safe one.
 func (r *report) objectsAtRisk() []object {
 	objects := []object{} // not null in JSON
 	isListed := map[status.Version]bool{}

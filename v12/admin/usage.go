@@ -30,7 +30,7 @@ type bucketUsage struct {
 }
 
 func (a *admin) usageCommand() *cobra.Command {
-	return newCommand("usage", "Count objects and bytes by bucket", 0, a.runUsage)
+	return newCommand("usage", "Count objects and bytes by bucket", noArgs, a.runUsage)
 }
 
 // runUsage prints the objects and bytes of each bucket.
@@ -63,7 +63,7 @@ func (a *admin) runUsage(cmd *cobra.Command, _ []string) error {
 // of buckets.
 func (a *admin) countUsage(ctx context.Context, metadata *es.Client) (map[string]*bucketUsage, error) {
 	store := buckets.Store{Metadata: metadata}
-	allBuckets, _, err := store.All(ctx)
+	allBuckets, _, err := store.All(ctx) // the second result is only for saving changes
 	if err != nil {
 		return nil, err
 	}
@@ -76,9 +76,10 @@ func (a *admin) countUsage(ctx context.Context, metadata *es.Client) (map[string
 		byBucket[name] = &bucketUsage{}
 	}
 
+	const anyPrefix = ""
 	afterUploads := &es.Position{Name: "\x01"} // the names of multipart uploads sort before this
 	numRead := 0
-	for version, err := range store.Versions(ctx, "", afterUploads) {
+	for version, err := range store.Versions(ctx, anyPrefix, afterUploads) {
 		if err != nil {
 			return nil, err
 		}

@@ -10,9 +10,9 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-// Each shard of an index numbers its writes, and a document carries the number of its last write,
-// _seq_no. So a search finds all documents that have changed since some number. It does not find
-// deleted ones, so we never delete any.
+// Elasticsearch divides an index into shards. Each shard numbers its writes, and a document carries
+// the number of its last write, _seq_no. So a search finds all documents that have changed since
+// some number. It does not find deleted ones, so we never delete any.
 
 const (
 	maxChanges    = 1000    // documents in a page or a bulk request
@@ -23,15 +23,15 @@ const (
 	fallbackChanges = maxChanges / 20 // documents in a page after a search has timed out
 )
 
-// Change is the new state of a document. A version without pieces lacks its list of blobs, which
-// follows from its hash.
+// Change is the new state of a document. If a version is a single blob and not several pieces,
+// Source lacks the list of blobs, which follows from the hash.
 type Change struct {
 	ID     string          `json:"id"`
 	Source json.RawMessage `json:"source"`
 }
 
-// Changes returns a page of the documents in a shard with after < _seq_no ≤ upTo, and the last of
-// these numbers. The page is empty if there are none. Call RefreshVersions first.
+// Changes returns a page of the documents in a shard with after < _seq_no ≤ upTo, and the highest
+// _seq_no in that page. The page is empty if there are none. Call RefreshVersions first.
 func (s State) Changes(ctx context.Context, shard int, after, upTo int64) (page []Change, last int64, err error) {
 	// Try a narrow range first, or Elasticsearch would sort all later documents for each page.
 	windowEnd := after + searchWindow
@@ -49,7 +49,9 @@ func (s State) Changes(ctx context.Context, shard int, after, upTo int64) (page 
 }
 
 // searchChanges returns the same as Changes, but searches the whole range in one request.
-func (s State) searchChanges(ctx context.Context, shard int, after, upTo int64) ([]Change, int64, error) {
+func (s State) searchChanges(
+	ctx context.Context, shard int, after, upTo int64,
+) (page []Change, last int64, err error) {
 	// Ask the primary copy of the shard, because a replica may be behind.
 	onlyPrimary := fmt.Sprintf("_shards:%d|_only_nodes:%s", shard, s.primaryNodes[shard])
 	search := s.client.es.Search(s.client.index).
@@ -127,9 +129,9 @@ type State struct {
 // IndexMeta is what the store notes in the mapping of an index.
 type IndexMeta struct {
 	Store    string `json:"store"`              // the identity of the store
-	Epoch    int64  `json:"epoch,omitempty"`    // rises with every recovery
+	Epoch    int64  `json:"epoch,omitempty"`    // rises with every recovery of the index
 	Outdated bool   `json:"outdated,omitempty"` // it has gone back in time, and must not be used
-	Accepted bool   `json:"accepted,omitempty"` // the epoch began with an accepted rollback
+	Accepted bool   `json:"accepted,omitempty"` // the operator has chosen to keep an outdated index
 	Staging  bool   `json:"draft,omitempty"`    // a recovery is filling it
 }
 

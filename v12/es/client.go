@@ -30,7 +30,8 @@ const (
 
 	maxConnections = 32 // more requests at a time would only wait in Elasticsearch
 
-	// The list of an object's pieces can be long, so only a few lists are in memory at a time.
+	// An object that was uploaded in pieces has a list of them. That list can be long, so only a
+	// few lists are in memory at a time.
 	maxListReads  = 4 // decoding the longest list takes 15 MB
 	maxListWrites = 2
 )
@@ -150,13 +151,15 @@ func newElasticClient(address string, httpClient *http.Client) (*elastic.Client,
 }
 
 // retryIfMarkedDead tells the library to retry immediately if it considers the only server dead
-// because an earlier request failed. It retries nothing else.
+// because an earlier request failed. It retries nothing else, not even a failed connection: despite
+// its name, elastic.IsConnErr matches only ErrNoClient, "no server is available".
 func retryIfMarkedDead(
 	_ context.Context, attempt int, _ *http.Request, _ *http.Response, err error,
-) (time.Duration, bool, error) {
+) (pause time.Duration, retry bool, fatalErr error) {
 	const maxRetries = 3
 
-	retry := elastic.IsConnErr(err) && attempt <= maxRetries
+	isMarkedDead := elastic.IsConnErr(err)
+	retry = isMarkedDead && attempt <= maxRetries
 	return 0, retry, nil
 }
 

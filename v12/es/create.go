@@ -42,7 +42,8 @@ func (c *Client) createIndexIfNew(ctx context.Context, name, fields string) erro
 	}
 
 	storeID := rand.Text()
-	return c.createIndex(ctx, name, fields, IndexMeta{Store: storeID}, 1)
+	const numShards = 1
+	return c.createIndex(ctx, name, fields, IndexMeta{Store: storeID}, numShards)
 }
 
 // createIndex creates an index in which these fields are searchable, unless it exists.

@@ -10,7 +10,7 @@ import (
 	"gostore/common/httpd"
 )
 
-// ErrUnreachable and ErrNotFound can be sent to clients.
+// ErrUnreachable and ErrNotFound carry an HTTP status, so a handler can respond with them.
 var (
 	ErrUnreachable = httpd.Unavailable("the metadata service cannot be reached")
 	ErrNotFound    = httpd.Errorf(http.StatusNotFound, "there is no such object or version")
@@ -19,7 +19,8 @@ var (
 // ErrExists means that another writer has created the document first.
 var ErrExists = errors.New("this version already exists")
 
-// ErrLost and ErrOutdated mean that the store needs a recovery. They can be sent to clients.
+// ErrLost and ErrOutdated mean that the index is missing, or lacks writes that it once had, and
+// must be rebuilt. They carry an HTTP status too.
 var (
 	ErrLost     = httpd.Unavailable("the metadata is missing: " + recoveryAdvice)
 	ErrOutdated = httpd.Unavailable("the metadata has gone back in time: " + recoveryAdvice)
@@ -33,7 +34,8 @@ var errAddTimeout = httpd.Unavailable("the version could not be added in time: t
 // ErrRemoved means that a version and its list of pieces were removed after the caller read it.
 var ErrRemoved = httpd.Unavailable("the version has been removed meanwhile: try again")
 
-// errPartial means that a result may be incomplete, because a shard of the index has failed.
+// errPartial means that a result may be incomplete, because a shard (a part) of the index has
+// failed.
 var errPartial = httpd.Unavailable("Elasticsearch returned a partial result")
 
 // unusableIndex returns the error for an index that can never be used. Unlike the other 503s it has

@@ -6,9 +6,9 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-// Indices works on a client's index as a whole, and on the indices beside it. The journal uses it
-// to follow the changes of the index, and a recovery to build a new one. No request handler needs
-// it. It is safe for concurrent use.
+// Indices works on a client's index as a whole, and on the indices beside it. The journal, a log of
+// the index's changes, reads them through Indices. A recovery uses Indices to build a new index
+// from that log. No request handler needs Indices. It is safe for concurrent use.
 type Indices struct {
 	client *Client
 }
@@ -47,15 +47,15 @@ func (ix Indices) SetMeta(ctx context.Context, meta IndexMeta) error {
 	return convertError("label the index "+ix.Name(), err)
 }
 
-// AddTombstone adds a tombstone that belongs to no version. It tells the collector that some blobs
-// were given up on purpose.
+// AddTombstone adds a tombstone, a document like those that replace removed versions, but without a
+// version. It tells the garbage collector that these blobs were given up on purpose.
 func (ix Indices) AddTombstone(ctx context.Context, id string, blobs []Blob) error {
 	doc := newTombstone(Metadata{}, blobs)
 	return ix.client.Document(id).Overwrite(ctx, doc)
 }
 
-// Segments returns a client of the index whose versions refer to the segments of the journal. Call
-// OpenSegments before using it.
+// Segments returns a client of the index whose versions refer to the segments, the blobs in which
+// the journal is stored. Call OpenSegments before using it.
 func (ix Indices) Segments() *Client {
 	return ix.WithIndex(ix.client.segmentsIndex())
 }
@@ -109,7 +109,8 @@ func (ix Indices) ensureIndex(ctx context.Context, name, fields, storeID string)
 		_, _ = ix.client.es.DeleteIndex(name).Do(ctx) // fails if another process is faster
 	}
 
-	if err := ix.client.createIndex(ctx, name, fields, IndexMeta{Store: storeID}, 1); err != nil {
+	const numShards = 1
+	if err := ix.client.createIndex(ctx, name, fields, IndexMeta{Store: storeID}, numShards); err != nil {
 		return convertError("create the index "+name, err)
 	}
 	ix.client.prepareIndex(ctx, name)

@@ -21,7 +21,7 @@ type Position struct {
 
 // Page reads up to limit versions after a position, of names that begin with prefix. after.Name
 // must not sort before prefix. Page also returns the position for the next call, or nil at the end.
-// It may miss changes after the last RefreshVersions.
+// It logs and skips damaged documents, and may miss changes after the last RefreshVersions.
 func (c *Client) Page(ctx context.Context, prefix string, after Position, limit int) ([]Metadata, *Position, error) {
 	nameRange := elastic.NewRangeQuery("name").Gte(after.Name)
 	if prefix != "" {
@@ -55,9 +55,10 @@ func (c *Client) Page(ctx context.Context, prefix string, after Position, limit 
 // searchRange returns the versions in a range of names that follow a position, in order. Only the
 // first limit hits are guaranteed to have no gaps.
 //
-// To return any part of a document, Elasticsearch unpacks all of it, including a list of 32,768
-// pieces. But it can return a doc value alone, a field that it stores apart from the document. So a
-// version with pieces has a summary in a doc value, and a second search reads those.
+// To return any part of a document, Elasticsearch unpacks all of it, including a list of up to
+// 32,768 pieces, the blobs that a large object consists of. But it can return a doc value alone, a
+// field that it stores apart from the document. So a version with pieces has a summary in a doc
+// value, and a second search reads the summaries.
 func (c *Client) searchRange(
 	ctx context.Context, nameRange elastic.Query, after Position, limit int,
 ) ([]*elastic.SearchHit, error) {
@@ -105,6 +106,7 @@ func positionOf(hit *elastic.SearchHit) Position {
 		return Position{}
 	}
 
+	// A value of another type becomes the zero value.
 	name, _ := hit.Sort[0].(string)
 	digits, _ := hit.Sort[1].(json.Number)
 	number, _ := digits.Int64() // the mapping makes the field a 64-bit integer
@@ -113,7 +115,7 @@ func positionOf(hit *elastic.SearchHit) Position {
 
 // summaryOrSource returns the JSON of a hit's version: its summary if it has one, or its document.
 func summaryOrSource(hit *elastic.SearchHit) json.RawMessage {
-	summaries, _ := hit.Fields.Strings("summary")
+	summaries, _ := hit.Fields.Strings("summary") // empty if the hit has no such field
 	if len(summaries) == 0 {
 		return hit.Source
 	}

@@ -25,7 +25,8 @@ type Metadata struct {
 
 	Added int64 `json:"added,omitempty"` // when, in milliseconds since 1970; 0 if unknown
 
-	// Set only if an upload added this version.
+	// Set only if an upload added this version. An upload sends an object in pieces, and each piece
+	// is stored as a blob.
 	Upload string `json:"upload,omitempty"` // the SHA-256 of the upload's ID, which is a secret
 	Pieces int    `json:"pieces,omitempty"` // number of pieces; 0 if the object is a single blob
 	Blobs  []Blob `json:"-"`                // the pieces, for Create; only Client.Blobs reads them
@@ -34,7 +35,8 @@ type Metadata struct {
 	// not the hash of the content, which is unknown.
 	Assembled bool `json:"assembled,omitempty"`
 
-	// Removed means that this is a tombstone: only Version, Upload and Added are set.
+	// Removed means that this is a tombstone, the placeholder for a removed version: only Version,
+	// Upload and Added are set.
 	Removed bool `json:"removed,omitempty"`
 }
 

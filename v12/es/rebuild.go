@@ -12,9 +12,10 @@ import (
 	"github.com/olivere/elastic/v7"
 )
 
-// CreateStaging creates an empty index that no service uses before Publish, and returns a client of
-// it. It deletes the staging indices of other recoveries, which makes those fail if they are still
-// running. old is the real name of the index that the services use now, or "".
+// CreateStaging creates a staging index, and returns a client of it. That is an empty index which a
+// recovery fills, and which no service uses before Publish. CreateStaging deletes the staging
+// indices of other recoveries, which makes those recoveries fail if they are still running. old is
+// the real name of the index that the services use now, or "".
 func (ix Indices) CreateStaging(ctx context.Context, meta IndexMeta, shards int, old string) (*Client, error) {
 	prefix := ix.Name() + "-recovered"
 	pattern := prefix + "-*"
@@ -103,7 +104,8 @@ func completeDocument(change Change) any {
 }
 
 // Publish makes the name that the services use an alias of a staging index, in one step. old is the
-// real name of the index that they use now, or "". If that is not behind an alias, it is deleted.
+// real name of the index that they use now, or "". If old itself has the name that the alias needs,
+// Publish deletes that index.
 func (ix Indices) Publish(ctx context.Context, staging *Client, old string) error {
 	if err := staging.RefreshVersions(ctx); err != nil {
 		return err
@@ -125,12 +127,13 @@ func (ix Indices) Publish(ctx context.Context, staging *Client, old string) erro
 	return convertError("publish "+staging.index, err)
 }
 
-// Gap is the value of Added in a tombstone from FillGaps.
+// Gap is the value of Added in a tombstone from FillGaps. A tombstone is a placeholder that keeps
+// the number of a removed or lost version in use.
 const Gap = -1
 
 // FillGaps creates tombstones for the missing numbers below the changed versions, because Latest
-// would stop at a gap. It skips numbers above limit, which were written by hand. It returns how
-// many tombstones it has created, even with an error.
+// would stop at a gap. It skips numbers above limit, which only a document written by hand can
+// have. It returns how many tombstones it has created, even with an error.
 //
 // It simply tries to create the predecessor of each version. Where that succeeds, the number was
 // missing, and its own predecessor is tried next.

@@ -24,12 +24,14 @@ import (
 	"gostore/common/rabbitmq"
 )
 
+// A segment is a blob with some changes of the index. A pointer is what a data service stores so
+// that the journal can be found: the Head of the newest segment that the data service knows.
+
 // quorum is how many data services must have a pointer, so that any two may fail.
 const quorum = rs.ParityShards + 1
 
-// Disks reads and writes segments and pointers on the data services. A pointer is the Head of the
-// newest segment that a data service knows. Disks needs no Elasticsearch, and is safe for
-// concurrent use.
+// Disks reads and writes segments and pointers on the data services. It needs no Elasticsearch, and
+// is safe for concurrent use.
 type Disks struct {
 	dataServices *members.Members
 	dataClient   *objectstream.Client
@@ -41,8 +43,8 @@ type Disks struct {
 func NewDisks(
 	broker *rabbitmq.Client, dataServices *members.Members, peerClient *peer.Client, log *slog.Logger,
 ) (*Disks, error) {
-	// The journal may use the reserved space: even on full disks, nothing can be deleted without
-	// it.
+	// The journal may use the reserved space: full disks cannot be cleaned up until the journal has
+	// recorded the deletions.
 	dataClient := &objectstream.Client{Client: peerClient, UsesReserve: true}
 	shardClient, err := erasure.NewClient(dataClient)
 	if err != nil {
@@ -75,6 +77,8 @@ func (d *Disks) storeSegment(ctx context.Context, ref es.Blob, content []byte) (
 	for stored.NumShards() < allShards {
 		targets := stored.PlanWrite(blob.Layout, order)
 		encoded := d.shardClient.EncodeStripes(ctx, blob, bytes.NewReader(content), stored)
+
+		// The second result, the number of new shards, is not needed.
 		stored, _, err = d.shardClient.Write(ctx, blob, encoded, targets, order, needed)
 		if stored.NumShards() > 0 {
 			hasShards = true
@@ -159,11 +163,15 @@ func highestPointer(pointers map[string]Head) Head {
 // hasSpace reports whether a full segment fits on the disks without using their reserved space.
 func (d *Disks) hasSpace() bool {
 	const shardSize = maxBytes / rs.DataShards
-	candidates, _ := d.dataServices.Choose(shardSize, 0) // after an error there are none
+
+	// With a higher number, Choose might return data services without space too.
+	const needed = 0
+	candidates, _ := d.dataServices.Choose(shardSize, needed) // after an error there are none
 	return len(candidates) >= rs.DataShards
 }
 
-// readPointers returns the pointers of the data services that respond, by address.
+// readPointers returns the pointers of the data services that respond, by address. It returns an
+// error if fewer than the quorum respond.
 func (d *Disks) readPointers(ctx context.Context) (map[string]Head, error) {
 	return fanOut(d, "read the pointer", func(address string) (Head, error) {
 		var head Head
@@ -172,8 +180,8 @@ func (d *Disks) readPointers(ctx context.Context) (map[string]Head, error) {
 	})
 }
 
-// advancePointers moves the pointers to head. It skips those that have reached it according to
-// known, which may be nil.
+// advancePointers moves the pointers to head. known has the pointers that the caller has read, by
+// address, or is nil. Data services that are known to have reached head get no request.
 func (d *Disks) advancePointers(ctx context.Context, head Head, known map[string]Head) error {
 	_, err := fanOut(d, "move the pointer", func(address string) (any, error) {
 		if known[address].Number >= head.Number {

@@ -30,6 +30,8 @@ const (
 )
 
 // Head describes the journal as of one segment. It is all that a writer needs to continue.
+// Elasticsearch divides an index into shards, and each shard gives its writes a rising number,
+// _seq_no.
 type Head struct {
 	Number   int64     `json:"number"`
 	Blob     es.Blob   `json:"blob,omitzero"`     // of this segment
@@ -50,13 +52,15 @@ type Head struct {
 // Copy is a checkpoint in progress.
 type Copy struct {
 	First   int     `json:"first"`   // position of its first segment in the list
-	Cursors []int64 `json:"cursors"` // by shard
+	Cursors []int64 `json:"cursors"` // by shard: the _seq_no up to which the documents are copied
 	Ends    []int64 `json:"ends"`    // documents after these are changes, so they need no copy
 }
 
 // follow checks that the journal can continue in an index. It returns es.ErrOutdated if the index
-// may lack something that the journal has. After a recovery or a split, h starts again at the
-// index's GlobalCheckpoints, and needs a new checkpoint of its own.
+// may lack something that the journal has. After a recovery, or a split of the index into more
+// shards, follow changes h: the cursors move to the writes that are known to be done, and the
+// journal needs a new checkpoint. (GlobalCheckpoints is Elasticsearch's term, and unrelated to
+// ours.)
 func (h *Head) follow(index es.State) error {
 	if index.Outdated || index.Epoch < h.Epoch {
 		return es.ErrOutdated

@@ -13,9 +13,10 @@ import (
 	"gostore/chapter12/es"
 )
 
-// Until maintenance notices that an index has gone back in time, clients write to it, and their
-// versions take numbers that the journal has used already. The journal wins. But those PUTs were
-// acknowledged, so they get new numbers.
+// A recovery builds a new index from the segments of the journal, the blobs that record the
+// changes. The old index is the one that it replaces. Until maintenance notices that an index has
+// gone back in time, clients write to it, and their versions take numbers that the journal has used
+// already. The journal wins. But those PUTs were acknowledged, so they get new numbers.
 
 // Readded is a version that only the old index had.
 type Readded struct {
@@ -33,7 +34,8 @@ func isMissing(version, journaled es.Metadata, end time.Time) bool {
 	}
 
 	if journaled.Added == 0 {
-		// The tombstone does not say which version it has replaced, so only the time can tell.
+		// journaled is a tombstone, the placeholder for a removed version. It does not say which
+		// version it has replaced, so only the time can tell.
 		return version.Added > end.UnixMilli()
 	}
 	return version.Added != journaled.Added
@@ -57,8 +59,8 @@ func (r *Recovery) mergeVersions(ctx context.Context, from, to *buckets.Store) e
 	err := from.Metadata.Each(ctx, "", func(version es.Metadata) error {
 		r.progress("comparing with the old index, at %q", version.Name)
 		if r.old.Epoch < r.newest.Epoch && r.predatesLastSegment(version) {
-			// An earlier recovery has kept it or given it up. It must not hide what was written
-			// since.
+			// An earlier recovery has kept this version or given it up. The version must not hide
+			// what was written since.
 			return nil
 		}
 
@@ -130,7 +132,7 @@ func (r *Recovery) predatesLastSegment(version es.Metadata) bool {
 // mergeBuckets adds the buckets of the old index that the new one needs. Call it after
 // mergeVersions.
 func (r *Recovery) mergeBuckets(ctx context.Context, from, to *buckets.Store) error {
-	oldBuckets, _, err := from.All(ctx)
+	oldBuckets, _, err := from.All(ctx) // the second result is only for saving changes
 	if err != nil {
 		return err
 	}
@@ -224,7 +226,8 @@ func copyDocument(ctx context.Context, from, to *es.Document) error {
 }
 
 // retireOldIndex takes the index with the store's name out of service, and returns a client for
-// reading it. It returns nil if there is nothing to keep.
+// reading it. It marks the index as outdated, and blocks writes to it. It returns nil if there is
+// no such index, or if that belongs to another store.
 func (r *Recovery) retireOldIndex(ctx context.Context) (*es.Client, error) {
 	if r.old.Name == "" || r.oldIsOfOtherStore() {
 		return nil, nil

@@ -13,9 +13,10 @@ import (
 	"gostore/common/hash"
 )
 
-// A blob that no document names is an orphan, and the collector removes it. So the journal is an
-// object, in an index of its own that is not journaled. Version N lists segment N and the earlier
-// ones as its pieces. To name a segment is to create that version.
+// The journal is stored as blobs, its segments. A blob that no document names is an orphan, and the
+// garbage collector removes it. So the journal is an object, in an index of its own that is not
+// journaled. Version N lists segment N and the earlier ones as its pieces, the blobs that it
+// consists of. To name a segment is to create that version.
 //
 // If two writers try, only one gets the number. And maintenance repairs, scans and moves the
 // segments like the pieces of any other object.
@@ -23,13 +24,15 @@ import (
 // Name is the name of the object whose pieces are the segments.
 const Name = "(journal)"
 
-// readAttempts is how many rounds try to read the newest segment before it counts as lost.
+// readAttempts is how many rounds of the Writer try to read the newest segment before it counts as
+// lost.
 const readAttempts = 5
 
-// IDs of documents in the store's main index.
+// IDs of documents in the store's main index. A tombstone is a document that lists blobs which were
+// given up on purpose.
 const (
-	counterID     = "counter"  // the counter that reveals a rollback
-	droppedPrefix = "dropped:" // tombstones for segments that a checkpoint has replaced
+	counterID     = "counter"  // a rising number, which reveals that the index has gone back in time
+	droppedPrefix = "dropped:" // tombstones for segments that a checkpoint (a full copy) has replaced
 	unnamedPrefix = "unnamed:" // tombstones for the segments of failed rounds
 )
 
@@ -54,7 +57,8 @@ func (w *Writer) addSegment(ctx context.Context, s *segment) error {
 		return err
 	}
 
-	// The lease keeps the collector from removing the shards before the segment has its name.
+	// Reuse takes a lease, which protects the shards from the collector for a while, until the
+	// segment has its name. Reuse needs no client of Elasticsearch, hence the nil.
 	leaseClient := leases.New(w.Disks.locator, w.Disks.dataServices.Live, w.Disks.dataClient, nil)
 	err = leaseClient.Reuse(ctx, []es.Blob{s.Blob}, func(ctx context.Context) error {
 		return w.nameSegment(ctx, *s)
@@ -88,7 +92,7 @@ func (w *Writer) abandon(ctx context.Context, blob es.Blob) {
 }
 
 // tombstoneUnnamed adds a tombstone for w.unnamed, if it is set. That tells the collector to expect
-// this orphan. Many unexpected ones would stop it.
+// this orphan. The collector stops if it finds many unexpected orphans.
 func (w *Writer) tombstoneUnnamed(ctx context.Context) error {
 	if w.unnamed == (es.Blob{}) {
 		return nil
@@ -111,10 +115,11 @@ func (w *Writer) tombstoneUnnamed(ctx context.Context) error {
 }
 
 // findNewest returns the newest segment, usually without its changes. It makes sure that a document
-// names it, and that the pointers on the data services have reached it.
+// names it, and that the pointers on the data services have reached it. A pointer is the Head of
+// the newest segment that a data service knows.
 //
-// isForked means that a data service points to another segment with the same number, because it was
-// down during a recovery.
+// isForked means that a data service points to another segment with the same number, because that
+// data service was down during a recovery.
 func (w *Writer) findNewest(ctx context.Context) (newest segment, isForked bool, err error) {
 	if err := w.Metadata.Ready(ctx); err != nil {
 		return segment{}, false, err
@@ -168,8 +173,10 @@ func (w *Writer) newestNamed(ctx context.Context) (segment, error) {
 	return newest, nil
 }
 
-// nameAgain names the segments that the pointers lead to, and returns the newest. If that one is
-// lost, the journal needs a new checkpoint.
+// nameAgain names the segments that the pointers lead to, and returns the newest. If the newest
+// cannot be read, nameAgain returns an error. After readAttempts such calls, and if enough data
+// services respond, it marks that segment as lost instead, so that the journal gets a new
+// checkpoint.
 func (w *Writer) nameAgain(ctx context.Context, pointers map[string]Head, highest Head) (segment, error) {
 	s, unreadable := w.Disks.readNewest(ctx, pointers)
 

@@ -10,6 +10,10 @@ import (
 	"gostore/chapter12/es"
 )
 
+// A segment is one blob of the journal, with the documents that have changed. Its cursors say up to
+// which write it has read each shard of the index. A checkpoint is a copy of the unchanged
+// documents too, spread over one or more segments, which makes all earlier segments unnecessary.
+
 const (
 	// maxBytes is how many bytes of changes make a segment full. A checkpoint may use half of them.
 	maxBytes = 8 << 20
@@ -26,7 +30,8 @@ type source interface {
 	Changes(ctx context.Context, shard int, after, upTo int64) (page []es.Change, last int64, err error)
 }
 
-// next returns the empty segment after s. The two share their cursors.
+// next returns the empty segment after s. The two share Cursors and Copy, so filling the new
+// segment also moves the cursors of s.
 func (s *segment) next(now time.Time) segment {
 	head := s.Head
 	head.Number++

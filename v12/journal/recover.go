@@ -10,7 +10,15 @@ import (
 	"gostore/chapter12/es"
 )
 
-// counterStep puts the counter of a recovered index above those of data services that are down.
+// A recovery replays the segments of the journal, the blobs that record the changes of the index.
+// It finds them through the pointers: each data service notes the newest segment that it knows. The
+// old index is the one that has the store's name now. The staging index is the new one that
+// replaces it.
+
+// counterStep is how far a recovery raises the counter, enough to pass the copies on data services
+// that are down. The counter is a rising number, stored first in the index and then on the data
+// services. So an index with a lower counter than theirs has gone back in time: a rollback. The
+// value to which a recovery raises the counter is the epoch of the new index.
 const counterStep = 1000
 
 // maxPendingWrites is more than the number of writes that are in progress at any time.
@@ -125,9 +133,10 @@ func (r *Recovery) replay(ctx context.Context, staging *es.Client) ([]es.Blob, e
 	return replayed, nil
 }
 
-// fillGaps adds tombstones for lost versions that have a successor. The writer reads the shards of
-// the index one after the other, so the last segment may have version 8, but not version 7. The
-// other segments can have gaps only if the journal is incomplete.
+// fillGaps adds tombstones, placeholders that keep a number in use, for lost versions that have a
+// successor. The writer reads the shards of the index one after the other, so the last segment may
+// have version 8, but not version 7. The other segments can have gaps only if the journal is
+// incomplete.
 func (r *Recovery) fillGaps(ctx context.Context, staging *es.Client, replayed []es.Blob) error {
 	toCheck := replayed
 	isComplete := len(r.Unreadable) == 0 && r.newest.Complete.Equal(r.newest.Time)
@@ -171,7 +180,7 @@ func (r *Recovery) checkReplaceable(ctx context.Context, acceptLoss bool) error 
 	}
 
 	if r.oldIsOfOtherStore() {
-		// It may be replaced only if it is empty, so fail at its first version.
+		// The old index may be replaced only if it is empty, so fail at its first version.
 		oldClient := r.metadata.Indices().WithIndex(r.old.Name)
 		return oldClient.Each(ctx, "", func(es.Metadata) error {
 			return fmt.Errorf("index %s has versions of another store: check ES_SERVER, or delete that index", r.old.Name)
@@ -240,13 +249,14 @@ func (r *Recovery) examineOldIndex(ctx context.Context, head Head, diskCounters 
 	r.newMeta = es.IndexMeta{Store: storeID, Epoch: highest + counterStep}
 
 	r.hasNewestCounter = !isLost && r.old.Store == storeID && indexCounter == highest
-	outdatedErr := head.follow(r.old)
+	outdatedErr := head.follow(r.old) // fails if the index may lack something that the journal has
 	r.Needed = !r.hasNewestCounter || outdatedErr != nil
 	return nil
 }
 
-// loadOldIndex sets r.old, and returns the counter in that index. The error wraps es.ErrLost if
-// there is no index.
+// loadOldIndex sets r.old to the state of the index that has the store's name now. It returns the
+// rollback counter in that index, or 0 if none is saved. The error wraps es.ErrLost if there is no
+// index.
 func (r *Recovery) loadOldIndex(ctx context.Context) (int64, error) {
 	var err error
 	r.old, err = r.metadata.Indices().State(ctx)
@@ -263,7 +273,7 @@ func (r *Recovery) loadOldIndex(ctx context.Context) (int64, error) {
 }
 
 // AcceptRollback declares the outdated index valid. Its new epoch makes the journal begin again
-// with a checkpoint.
+// with a checkpoint, a copy of all documents.
 func (r *Recovery) AcceptRollback(ctx context.Context) error {
 	if r.old.Name == "" || r.old.Store != r.newMeta.Store {
 		return errors.New("Elasticsearch has no index of this store, so there is no rollback to accept")

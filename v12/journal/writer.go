@@ -13,6 +13,10 @@ import (
 	"gostore/common/requestid"
 )
 
+// In each round, the writer stores the changes of the index as a blob: a segment. Then it moves the
+// pointers, with which the data services remember the newest segment. A checkpoint is a run of
+// segments that copies all documents, and so replaces the segments before it.
+
 // interval is the time from one segment to the next. It is half as long during a checkpoint.
 const interval = 2 * time.Second
 
@@ -39,7 +43,9 @@ type Writer struct {
 	lost     []es.Blob // those of them that can no longer be read
 }
 
-// round adds a segment if something has changed.
+// round adds a segment if something has changed, or if the pointers disagree about the newest one
+// (isForked). It then releases the segments that are no longer needed. If the index has gone back
+// in time, round marks it as outdated instead.
 func (w *Writer) round(ctx context.Context) error {
 	began := time.Now()
 
@@ -79,7 +85,7 @@ func (w *Writer) round(ctx context.Context) error {
 	if err := w.addSegment(ctx, &next); err != nil {
 		return err
 	}
-	if err := w.Disks.advancePointers(ctx, next.Head, nil); err != nil {
+	if err := w.Disks.advancePointers(ctx, next.Head, nil); err != nil { // nil: skip no data service
 		return err
 	}
 
@@ -91,7 +97,8 @@ func (w *Writer) round(ctx context.Context) error {
 // date. It reports whether the segment is worth storing.
 func (w *Writer) readIndex(ctx context.Context, s *segment, index es.State) (bool, error) {
 	if index.Accepted && index.Epoch > s.Epoch {
-		// The operator has accepted a rollback, and has given up what the segments so far contain.
+		// The operator has chosen to keep an index that went back in time, and has given up what
+		// the segments so far contain.
 		s.Complete = time.Time{}
 	}
 	if err := s.follow(index); err != nil {
@@ -112,8 +119,8 @@ func (w *Writer) readIndex(ctx context.Context, s *segment, index es.State) (boo
 	return hasChanges, nil
 }
 
-// checkIndex returns an error if the index has gone back in time, or has been replaced since it had
-// the state before.
+// checkIndex returns an error if the index has gone back in time, or has been replaced since the
+// caller read the state before. If hasChanges is set, it also raises the counter.
 func (w *Writer) checkIndex(ctx context.Context, before es.State, hasChanges bool) error {
 	counterErr := w.checkCounter(ctx, hasChanges)
 
@@ -184,7 +191,8 @@ func (w *Writer) Run(ctx context.Context) {
 }
 
 // Sync waits until the journal has all changes that were made before the call, and returns the
-// epoch of the index. If a round fails, it returns the last known epoch with the error.
+// epoch of the index, a number that rises with every recovery. If a round fails, it returns the
+// last known epoch with the error.
 func (w *Writer) Sync(ctx context.Context) (epoch int64, err error) {
 	for ctx.Err() == nil {
 		status := w.runRound(ctx)
@@ -203,8 +211,8 @@ func (w *Writer) runRound(ctx context.Context) Status {
 	w.writing.Lock()
 	defer w.writing.Unlock()
 
-	// Half a round would leave an orphan. So when ctx is done, the round gets one interval to
-	// finish.
+	// Half a round would leave a blob that no document refers to. So when ctx is done, the round
+	// gets one interval to finish.
 	roundCtx := requestid.With(context.WithoutCancel(ctx), "journal")
 	roundCtx, cancel := context.WithCancel(roundCtx)
 	defer cancel()

@@ -107,13 +107,15 @@ func newElasticClient(address string, httpClient *http.Client) (*elastic.Client,
 }
 
 // retryIfMarkedDead tells the library to retry immediately if it considers the only server dead
-// because an earlier request failed. It retries nothing else.
+// because an earlier request failed. It retries nothing else, not even a failed connection: despite
+// its name, elastic.IsConnErr matches only ErrNoClient, "no server is available".
 func retryIfMarkedDead(
 	_ context.Context, attempt int, _ *http.Request, _ *http.Response, err error,
-) (time.Duration, bool, error) {
+) (pause time.Duration, retry bool, fatalErr error) {
 	const maxRetries = 3
 
-	retry := elastic.IsConnErr(err) && attempt <= maxRetries
+	isMarkedDead := elastic.IsConnErr(err)
+	retry = isMarkedDead && attempt <= maxRetries
 	return 0, retry, nil
 }
 

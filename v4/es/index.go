@@ -29,7 +29,7 @@ func (info indexInfo) hasField(name string) bool {
 }
 
 // Ready returns nil if the index exists and has the right mapping. It creates the index if the
-// store is new.
+// store is new, and remembers the store's identity for StoreID.
 func (c *Client) Ready(ctx context.Context) error {
 	info, err := c.openIndex(ctx, c.index, versionFields)
 	if err != nil {
@@ -42,7 +42,7 @@ func (c *Client) Ready(ctx context.Context) error {
 }
 
 // StoreID returns the identity of the store, which is created with the index. Until it is known,
-// Store calls Ready.
+// StoreID calls Ready.
 func (c *Client) StoreID(ctx context.Context) (string, error) {
 	if c.storeID.Load() == nil {
 		if err := c.Ready(ctx); err != nil {

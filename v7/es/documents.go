@@ -65,7 +65,8 @@ func (c *Client) searchNewest(ctx context.Context, name string) (Metadata, error
 
 // Each calls do for every version of an object, or of all objects if name is "", sorted by name and
 // version. It stops at the first error and returns it. It includes all versions that were added
-// before the call.
+// before the call. It logs and skips a damaged document, unless that belongs to the named object:
+// then it returns an error.
 func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error) error {
 	if err := c.Ready(ctx); err != nil {
 		return err

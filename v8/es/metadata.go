@@ -21,12 +21,14 @@ type Metadata struct {
 	Meta    map[string]string `json:"meta,omitempty"`    // set by the user
 	Headers map[string]string `json:"headers,omitempty"` // sent with the PUT, such as Content-Type
 
-	// Set only if an upload added this version.
+	// Set only if an upload added this version. An upload sends an object in pieces, and each piece
+	// is stored as a blob.
 	Upload string `json:"upload,omitempty"` // the SHA-256 of the upload's ID, which is a secret
 	Pieces int    `json:"pieces,omitempty"` // number of pieces; 0 if the object is a single blob
 	Blobs  []Blob `json:"-"`                // the pieces, for Create; only Client.Blobs reads them
 
-	// Removed means that this is a tombstone: only Version and Upload are set.
+	// Removed means that this is a tombstone, the placeholder for a removed version: only Version
+	// and Upload are set.
 	Removed bool `json:"removed,omitempty"`
 }
 

@@ -23,8 +23,8 @@ type tombstone struct {
 	Removed bool   `json:"removed"`
 	Upload  string `json:"upload,omitempty"` // so that a retried upload does not add its version again
 
-	// These tell the collector that the version's blobs were given up on purpose. DropLists clears
-	// them later.
+	// These fields tell the garbage collector that the version's blobs were given up on purpose.
+	// DropLists clears them later.
 	RemovedBlobs []Blob `json:"removedBlobs,omitempty"`
 	RemovedAt    int64  `json:"removedAt,omitempty"` // milliseconds since 1970
 }
@@ -163,8 +163,8 @@ func (c *Client) AllExist(ctx context.Context, versions []Metadata) (bool, error
 	return len(remaining) == len(versions), nil
 }
 
-// Release moves the blob of each record to RemovedBlob, so that the record no longer keeps it from
-// being collected.
+// Release moves the blob of each record (a step of an upload) to RemovedBlob, so that the record no
+// longer protects the blob from the garbage collector.
 func (u Uploads) Release(ctx context.Context, records []Record) error {
 	bulk := u.client.es.Bulk().Index(u.client.uploadsIndex())
 	for _, record := range records {

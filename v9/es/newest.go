@@ -7,7 +7,8 @@ import (
 )
 
 // Newest returns the newest version of an object that was not removed, or ErrNotFound. In both
-// cases, highest is the highest number in use, which may belong to a tombstone.
+// cases, highest is the highest version number that the object has had. That number may now belong
+// to a tombstone, the placeholder for a removed version.
 func (c *Client) Newest(ctx context.Context, name string) (newest Metadata, highest int64, err error) {
 	for {
 		latest, err := c.Latest(ctx, name)
@@ -52,8 +53,9 @@ func (c *Client) newestNumberBelow(ctx context.Context, name string, below int64
 	return 0, nil
 }
 
-// Before yields the versions below a number that is in use, the newest first. It skips tombstones.
-// An error ends the sequence.
+// Before yields the versions of an object whose numbers are less than below, the newest first. It
+// skips removed versions. below must be the number of an existing version or tombstone, because
+// Before counts down from there. An error ends the sequence.
 func (c *Client) Before(ctx context.Context, name string, below int64) iter.Seq2[Metadata, error] {
 	return func(yield func(Metadata, error) bool) {
 		from := below - 1
