@@ -43,8 +43,9 @@ func (b Bucket) Is(other Bucket) bool { return b.Exists() && b.ID == other.ID }
 // time.
 const MaxAge = time.Second
 
-// Store reads and changes buckets and their versions. It caches the document that contains all
-// buckets: there are few of them, and each request needs one.
+// Store reads and changes buckets and their versions. It caches the one Elasticsearch document that
+// contains the settings of all buckets: there are few buckets, and most requests need the settings
+// of one.
 type Store struct {
 	Metadata *es.Client
 
@@ -90,7 +91,7 @@ func (s *Store) All(ctx context.Context) (map[string]Bucket, *es.Document, error
 func (s *Store) Current(ctx context.Context, name string) (Bucket, error) {
 	all, err := s.reads.do(func() (map[string]Bucket, error) {
 		// Other requests share this read, so this request must not cancel it.
-		all, _, err := s.All(context.WithoutCancel(ctx))
+		all, _, err := s.All(context.WithoutCancel(ctx)) // the document is only for saving
 		return all, err
 	})
 	if err != nil {
@@ -99,7 +100,8 @@ func (s *Store) Current(ctx context.Context, name string) (Bucket, error) {
 	return all[name], nil
 }
 
-// Cached returns the settings of a bucket, which may be up to MaxAge old.
+// Cached returns the settings of a bucket, which may be up to MaxAge old. A bucket that is not in
+// the cache is always looked up, so a new one is found at once.
 func (s *Store) Cached(ctx context.Context, name string) (Bucket, error) {
 	s.mu.Lock()
 	bucket := s.cache[name]

@@ -13,8 +13,8 @@ import (
 //	␀parts/ID/00001           a part
 //
 // So parts are as safe as any other object. Completing the upload adds a version that lists the
-// pieces of all parts. No client can use these names, because neither API accepts a NUL (␀) in a
-// name, a bucket or a key.
+// pieces (blobs) of all parts. No client can use these names, because neither API accepts a NUL (␀)
+// in a name, a bucket or a key.
 //
 // BUCKET is the bucket's name followed by its ID, so an upload does not survive its bucket.
 const (
@@ -33,8 +33,8 @@ func PartName(id string, number int) string {
 	return fmt.Sprintf("%s%s/%05d", PartsPrefix, id, number)
 }
 
-// EndUpload ends the upload with this name, by adding a version that hides it. Maintenance removes
-// the parts later.
+// EndUpload ends the upload with this name, by adding a version without content, which replaces the
+// upload's version because both have the ID "null". Maintenance removes the parts later.
 func (s *Store) EndUpload(ctx context.Context, name string) error {
 	version := es.Metadata{Name: name, Headers: map[string]string{VersionHeader: NullID}}
 	_, err := s.Metadata.Add(ctx, version)

@@ -13,8 +13,9 @@ import (
 // Versions never change, but they can be removed. To hide or replace an object, the store adds a
 // version:
 //
-//   - A version without content is a delete marker if it has MarkerHeader or no headers. Otherwise
-//     it hides the object.
+//   - A version without content is a delete marker if it has MarkerHeader or no headers. Clients
+//     see it in lists of versions. Any other version without content "hides" the object: it
+//     deletes it too, but clients never see that version.
 //   - In a bucket without versioning, all versions have the ID "null". Only the newest of them is
 //     visible.
 const (
@@ -34,8 +35,8 @@ func IDOf(version es.Metadata) string {
 // IsNull reports whether a version has the ID "null".
 func IsNull(version es.Metadata) bool { return IDOf(version) == NullID }
 
-// IsMarker reports whether a version is a delete marker. The native API adds delete markers without
-// headers.
+// IsMarker reports whether a version is a delete marker. The native API (the store's own, not S3)
+// adds delete markers without headers.
 func IsMarker(version es.Metadata) bool {
 	if version.Hash != "" {
 		return false // it has content
@@ -52,7 +53,7 @@ func hidesObject(version es.Metadata) bool {
 // Newest returns the newest version, which may be a delete marker. If that version hides the
 // object, Newest returns it together with es.ErrNotFound.
 func (s *Store) Newest(ctx context.Context, name string) (es.Metadata, error) {
-	version, _, err := s.Metadata.Newest(ctx, name)
+	version, _, err := s.Metadata.Newest(ctx, name) // the highest number is not needed
 	if err != nil {
 		return es.Metadata{}, err
 	}
@@ -66,7 +67,7 @@ func (s *Store) Newest(ctx context.Context, name string) (es.Metadata, error) {
 // NullVersion returns the newest version with the ID "null". If that version hides the object,
 // NullVersion returns it together with es.ErrNotFound.
 func (s *Store) NullVersion(ctx context.Context, name string) (es.Metadata, error) {
-	version, _, err := s.Metadata.NewestFunc(ctx, name, IsNull)
+	version, _, err := s.Metadata.NewestFunc(ctx, name, IsNull) // the highest number is not needed
 	if err != nil {
 		return es.Metadata{}, err
 	}

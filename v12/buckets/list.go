@@ -18,11 +18,12 @@ const PageSize = 500
 // the highest number down.
 const beforeNewest = math.MaxInt64
 
-// AllVersions returns the versions of all names with a prefix, including hidden ones. They are
-// sorted by name, the newest version first.
+// AllVersions returns the versions of all names with a prefix, including those that clients do not
+// see. They are sorted by name, the newest version first.
 //
-// It starts after a position, and the caller may move that position to a later name at any time. It
-// then skips ahead within the page that it has read, and asks again only at the end of the page.
+// The list starts after the position *after, which AllVersions advances page by page. During the
+// loop, the caller may move *after to a later name. AllVersions then skips ahead within the page
+// that it has read, before it asks Elasticsearch for the next page.
 func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Position) iter.Seq2[es.Metadata, error] {
 	return func(yield func(es.Metadata, error) bool) {
 		// JSON replaces invalid UTF-8. Do the same, or Elasticsearch would disagree about the order.
@@ -57,7 +58,9 @@ func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Positi
 	}
 }
 
-// History determines which versions of a name are visible. The zero value is ready to use.
+// History determines which versions of a name are visible. Those that S3 adds while versioning is
+// not enabled all have the ID "null", and only the newest of them counts. The zero value is ready
+// to use.
 type History struct {
 	name     string
 	latest   int64 // number of the newest version
@@ -129,7 +132,8 @@ func (s *Store) historyUpTo(ctx context.Context, position es.Position) (History,
 		return History{}, nil
 	}
 
-	// A version that hides the object comes with ErrNotFound, but its number counts here.
+	// If the version is a deletion that clients do not see, both calls return it together with
+	// ErrNotFound. Its number still counts here.
 	newest, err := s.Newest(ctx, position.Name)
 	if err != nil && !errors.Is(err, es.ErrNotFound) {
 		return History{}, err
@@ -165,7 +169,8 @@ type sharedCall[T any] struct {
 	running sync.Mutex // held during a call
 }
 
-// do returns the result of a call of f, or of another request's f, that begins after do was called.
+// do returns the result of f, or of the f of a concurrent request. Either way that call begins
+// after do was called, so it sees all earlier changes.
 func (s *sharedCall[T]) do(f func() (T, error)) (T, error) {
 	s.mu.Lock()
 	if s.next == nil {

@@ -8,8 +8,8 @@ import (
 	"gostore/chapter12/es"
 )
 
-// Lifecycle has the rules of a bucket. It is a document of its own, because every PUT reads the
-// document with the buckets.
+// Lifecycle has the rules of a bucket. It has its own Elasticsearch document, because the one with
+// the settings of all buckets must stay small: every PUT reads it.
 // https://docs.aws.amazon.com/AmazonS3/latest/userguide/intro-lifecycle-rules.html
 type Lifecycle struct {
 	Rules Rules
@@ -59,8 +59,8 @@ type Rule struct {
 	Unknown
 }
 
-// Unknown collects the rest of an XML element. The store would otherwise ignore a filter or a
-// condition in it.
+// Unknown collects the content of an XML element for which its struct has no field. The store would
+// otherwise ignore a filter or a condition in it.
 type Unknown struct {
 	Other []struct{ XMLName xml.Name } `xml:",any" json:"-"`
 	Text  string                       `xml:",chardata" json:"-"`

@@ -12,9 +12,10 @@ import (
 	"gostore/common/httpd"
 )
 
-// Guard protects the native API, which reaches the objects of all buckets. A request needs the
-// signature of an account that may write to all buckets, or for GET and HEAD read them. permits is
-// how many requests next runs at a time: each account gets only a share of them.
+// Guard protects the native API (the store's own, as opposed to S3), which reaches the objects of
+// all buckets. A request needs the signature of an account that may write to all buckets, or for
+// GET and HEAD read them. Only /healthz, OPTIONS and /uploads/ID need no signature. permits is how
+// many requests next runs at a time: each account gets only a share of them.
 func (f *File) Guard(permits int, next http.Handler) http.Handler {
 	shares := NewShares(permits)
 
@@ -74,14 +75,16 @@ func (f *File) admit(w http.ResponseWriter, r *http.Request, shares *Shares) (re
 
 // authenticateHeader returns the account whose signature is in the headers of a request.
 //
-// It accepts no presigned URLs. An application that signs them for names of its users' choice would
-// open the whole store: in a URL for S3, /objects/NAME is just a key.
+// It accepts no presigned URLs. An application may presign S3 URLs for keys that its users choose.
+// The URL for the key objects/NAME would then also be valid here, where it reaches any object in
+// the store.
 func (f *File) authenticateHeader(r *http.Request) (Account, signature.Signature, error) {
 	if r.Header.Get("Authorization") == "" || r.URL.Query().Has("X-Amz-Signature") {
 		return Account{}, signature.Signature{}, errors.New("the request needs a signature in its headers")
 	}
 
-	// curl 7 signs the hash of the body, but does not send this header. The Digest has the same hash.
+	// curl 7 signs the hash of the body, but does not send X-Amz-Content-Sha256. The header Digest
+	// has the same hash.
 	if r.ContentLength > 0 && r.Header.Get("X-Amz-Content-Sha256") == "" {
 		if digest, err := hash.FromHeader(r.Header); err == nil {
 			r.Header.Set("X-Amz-Content-Sha256", digest.Hex())
@@ -117,7 +120,7 @@ func signedBody(r *http.Request, signed signature.Signature) (io.Reader, error) 
 
 	verified := hash.NewReader(r.Body, wantHash, r.ContentLength)
 	if r.ContentLength == 0 { // no handler would read an empty body, so verify it now
-		_, _ = verified.Read(nil)
+		_, _ = verified.Read(nil) // verified.Err reports a failure
 	}
 	if err := verified.Err(); err != nil {
 		return nil, err

@@ -10,7 +10,8 @@ import (
 )
 
 // authenticate verifies the signature, and sets r.account and r.signature. A request without a
-// signature is no error: it just has no account.
+// signature is no error: it just has no account. In a signed request, the fields of a form or the
+// query parameters x-amz-* then become headers.
 func (s *Service) authenticate(r *request) error {
 	var err error
 	r.account, r.signature, err = s.Accounts.Authenticate(r.verifySignature)
@@ -51,7 +52,7 @@ func (s *Service) authorize(r *request) error {
 	}
 	r.account = s.Accounts.Current(r.account)
 
-	needsBucket := r.operation.access != anyone && r.operation.name != "CreateBucket"
+	needsBucket := r.operation.access != anyAccount && r.operation.name != "CreateBucket"
 	if needsBucket && !r.settings.Exists() {
 		return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
 	}
@@ -65,8 +66,8 @@ func (s *Service) authorize(r *request) error {
 	return r.checkObjectACL()
 }
 
-// loadSettings returns the settings of the request's bucket. Most requests are plain ones for a
-// single object, so these use the cache.
+// loadSettings returns the settings of the request's bucket. Requests for a single object are the
+// most frequent, so they use the cache, unless they belong to a multipart upload.
 func (s *Service) loadSettings(r *request) (buckets.Bucket, error) {
 	isMultipart := r.query.Has("uploads") || r.query.Has("uploadId")
 	if r.key != "" && !isMultipart {
@@ -90,7 +91,7 @@ func (r *request) checkRights() error {
 		return r.requireAdmin("use " + r.operation.name)
 	case needed == write && !r.account.MayWrite(r.bucket):
 		return refuse("AccessDenied", "account %s may not write to bucket %s", r.account.Key, r.bucket)
-	case needed != anyone && !mayRead:
+	case needed != anyAccount && !mayRead:
 		return refuse("AccessDenied", "account %s may not read bucket %s", r.account.Key, r.bucket)
 	}
 	return nil
@@ -112,8 +113,9 @@ func (s *Service) reauthorize(r *request) error {
 	return nil
 }
 
-// requireAdmin returns an error unless the account administers the bucket. Without that right, a
-// stolen key can neither publish a bucket nor remove a version from one with versioning.
+// requireAdmin returns an error unless the account administers the bucket. action completes the
+// error message. Without the right admin, a stolen key can neither publish a bucket nor remove a
+// version from one with versioning.
 func (r *request) requireAdmin(action string) error {
 	if r.account.MayAdminister(r.bucket) {
 		return nil

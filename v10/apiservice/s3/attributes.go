@@ -19,7 +19,8 @@ type attributesResult struct {
 	ObjectSize   *int64
 }
 
-// getAttributes returns the ETag, checksum, parts and size of an object.
+// getAttributes sends the attributes of an object that the client asks for, such as its ETag or its
+// size.
 func (s *Service) getAttributes(w http.ResponseWriter, r *request) error {
 	// A mistake in the request takes precedence over a missing object, so findErr has to wait until
 	// the attributes have been checked.
@@ -75,7 +76,7 @@ func checksumAttribute(version es.Metadata) *checksum {
 		return nil
 	}
 
-	sum.Elements[0].Value = withoutPartCount(sum.Elements[0].Value) // S3 omits it here
+	sum.Elements[0].Value = withoutPartCount(sum.Elements[0].Value) // here S3 omits a suffix like "-3"
 	return &sum
 }
 

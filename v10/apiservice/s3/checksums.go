@@ -210,8 +210,9 @@ func algorithmOf(version es.Metadata) (algorithm, checksumType string) {
 // object needs it.
 const fullCRCHeader = "X-Amz-Mp-Whole"
 
-// setMultipartChecksum computes the checksum of a multipart object from those of its parts. headers
-// come with the algorithm and the type that the client has chosen, and get the result.
+// setMultipartChecksum computes the checksum of a multipart object from those of its parts. It
+// reads the algorithm and the type that the client has chosen from headers, and writes the result
+// there.
 func setMultipartChecksum(headers map[string]string, parts []es.Metadata) error {
 	algorithm := http.CanonicalHeaderKey(headers["X-Amz-Checksum-Algorithm"])
 	delete(headers, "X-Amz-Checksum-Algorithm")
@@ -283,13 +284,14 @@ func concatChecksums(algorithm string, parts []es.Metadata) ([]byte, error) {
 	return sums, nil
 }
 
-// maxRehashedSize is the size of the largest object that a copy reads although its client has not
-// asked for a checksum.
+// maxRehashedSize limits the bytes that a copy reads to compute a checksum that its client has not
+// asked for. The copy of a larger object keeps the source's composite checksum.
 const maxRehashedSize = 256 << 20
 
 // setCopyChecksum gives a copy the checksum of the whole object, as S3 does. headers come with the
-// source's checksum, and chosen is the algorithm that the client asks for, or "". It reads the
-// content only for another algorithm, or if the source has just a hash of its parts' hashes.
+// source's checksum, and chosen is the algorithm that the client asks for, or "". The content is
+// read only if chosen differs from the source's algorithm, or if the source has just a composite
+// checksum.
 func (s *Service) setCopyChecksum(
 	ctx context.Context, chosen string, source es.Metadata, headers map[string]string,
 ) error {

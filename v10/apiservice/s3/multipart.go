@@ -31,6 +31,7 @@ const (
 func (r *request) uploadID() string { return r.query.Get("uploadId") }
 
 // uploadName returns the name of the hidden object that stands for an upload to the request's key.
+// Hidden objects are outside all buckets, so no client can name them.
 func (r *request) uploadName(id string) string {
 	return buckets.UploadsOf(r.bucket, r.settings) + "/" + r.key + buckets.IDSeparator + id
 }
@@ -61,6 +62,7 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 		w.Header().Set(checksumTypeHeader, checksumType)
 	}
 
+	// Check If-Match and the like now, so that the client sends no parts in vain.
 	if _, err := s.Leases.CheckCondition(r.Context(), r.objectName(), r.writeCondition()); err != nil {
 		return err
 	}
@@ -78,7 +80,7 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 	}
 	upload.Name = r.uploadName(id)
 	upload.Headers[buckets.VersionHeader] = buckets.NullID
-	upload.Headers[buckets.MarkerHeader] = "true" // a version without content is visible only as a marker
+	upload.Headers[buckets.MarkerHeader] = "true" // lists skip other versions without content
 	if _, err := s.Metadata.Add(r.Context(), upload); err != nil {
 		return err
 	}
@@ -128,6 +130,7 @@ func (s *Service) uploadPart(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
+	// With the version ID "null", a part that is sent again replaces the earlier one.
 	part := es.Metadata{
 		Name:    buckets.PartName(r.uploadID(), number),
 		Headers: map[string]string{buckets.VersionHeader: buckets.NullID, "Last-Modified": buckets.LastModifiedNow()},
@@ -136,7 +139,7 @@ func (s *Service) uploadPart(w http.ResponseWriter, r *request) error {
 		return s.copyPart(w, r, part)
 	}
 
-	part, err = s.storeRequestBody(w, r, part, nil)
+	part, err = s.storeRequestBody(w, r, part, nil) // nil: a part has no precondition
 	if err != nil {
 		return err
 	}
@@ -149,7 +152,7 @@ func (s *Service) uploadPart(w http.ResponseWriter, r *request) error {
 // adoptAlgorithmOf makes the request for a part use the checksum algorithm of its upload, so that
 // we compute the checksum even if the client sends none. It refuses any other algorithm.
 func (r *request) adoptAlgorithmOf(upload es.Metadata) error {
-	algorithm, _, err := parseChecksum(r.Header)
+	algorithm, _, err := parseChecksum(r.Header) // the checksum itself is verified with the body
 	if err != nil {
 		return err
 	}
@@ -197,7 +200,7 @@ func (s *Service) copyPart(w http.ResponseWriter, r *request, part es.Metadata) 
 		return err
 	}
 
-	part, err = s.storeBody(r, part, body, nil)
+	part, err = s.storeBody(r, part, body, nil) // nil: a part has no precondition
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // policy is the one kind of bucket policy that the store has: it lets everybody read some keys.
-// Unlike a public bucket, it can do so without a public list.
+// Unlike a public bucket, it need not let everybody list the keys too.
 // https://docs.aws.amazon.com/AmazonS3/latest/userguide/example-bucket-policies.html
 type policy struct {
 	Version   string

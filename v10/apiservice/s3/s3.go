@@ -36,7 +36,7 @@ type Service struct {
 	Accounts *accounts.File
 	Domains  []string // in lower case; BUCKET.DOMAIN is the host name of a bucket
 
-	permits    chan struct{}    // a semaphore for all requests
+	permits    chan struct{}    // a semaphore: each permit lets one request run
 	shares     *accounts.Shares // limits how many of the permits one account can take
 	buckets    buckets.Store
 	operations map[string]operation // by route, such as "GET /bucket?tagging"
@@ -54,18 +54,18 @@ type operation struct {
 type access int
 
 const (
-	read   access = iota // reads a bucket
-	public               // like read, but needs no account if the bucket's ACL or policy allows it
-	write                // changes a bucket
-	admin                // may publish a bucket or destroy its old versions
-	anyone               // needs an account, but no bucket
+	read       access = iota // reads a bucket
+	public                   // like read, but needs no account if the bucket's ACL or policy allows it
+	write                    // changes a bucket
+	admin                    // may publish a bucket or destroy its old versions
+	anyAccount               // needs an account, but no bucket
 )
 
 // supportedOperations returns the operations by route: the method, the kind of path, and the query
 // parameter that selects the operation.
 func (s *Service) supportedOperations() map[string]operation {
 	return map[string]operation{
-		"GET /": {"ListBuckets", anyone, s.listBuckets},
+		"GET /": {"ListBuckets", anyAccount, s.listBuckets},
 
 		"PUT /bucket":            {"CreateBucket", write, s.createBucket},
 		"HEAD /bucket":           {"HeadBucket", public, s.headBucket},
@@ -145,7 +145,7 @@ func (r *request) objectURL() string {
 }
 
 // Handler returns a handler for all paths of a server. It runs at most maxRequests requests at a
-// time, and lets the others wait.
+// time, and lets the others wait. HEAD and DELETE requests do not count.
 func (s *Service) Handler(maxRequests int) http.Handler {
 	s.permits = make(chan struct{}, maxRequests)
 	s.shares = accounts.NewShares(maxRequests)
@@ -245,8 +245,9 @@ func (s *Service) parseURL(r *request) error {
 	return checkKey(r.key)
 }
 
-// bucketInHost returns the bucket in a host name, or "" if the bucket is in the path. It refuses a
-// host that might be either, because a wrong guess would put the object into another bucket.
+// bucketInHost returns the bucket in a host name, or "" if the bucket is in the path. It refuses an
+// unknown host, which may or may not begin with a bucket: a wrong guess would put the object into
+// another bucket.
 func (s *Service) bucketInHost(hostAndPort string) (string, error) {
 	address := url.URL{Host: hostAndPort}
 	host := strings.ToLower(address.Hostname())

@@ -8,7 +8,8 @@ import (
 )
 
 // VerifyForm checks the signature in the fields of an HTML form. It covers only the field Policy,
-// which says what the other fields may be, and when the form expires. The caller must check that.
+// which says what the other fields may be, and when the form expires. The caller must check the
+// fields and the time against the policy.
 // https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-authentication-HTTPPOST.html
 func VerifyForm(fields http.Header, expires time.Time, secrets Secrets, now time.Time) (Signature, error) {
 	isV4 := fields.Get("X-Amz-Signature") != ""
@@ -60,7 +61,8 @@ func parseFormV4(fields http.Header, now time.Time) (authorization, error) {
 		return authorization{}, malformedFormError()
 	}
 
-	// The key for one day must not be able to sign forms forever.
+	// A signing key is derived from the secret for one date. It must not be able to sign forms
+	// forever.
 	dayEnd := dayStart.AddDate(0, 0, 1)
 	if now.Before(dayStart.Add(-maxSkew)) || now.After(dayEnd.Add(maxExpiry)) {
 		return authorization{}, refuse("AccessDenied", "the form is valid only on %s and the next seven days", date)

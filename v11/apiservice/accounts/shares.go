@@ -2,9 +2,9 @@ package accounts
 
 import "sync"
 
-// Shares divides the permits for requests, so that slow clients cannot take them all. Anonymous
-// clients together get at most a quarter, and an account three quarters. It is safe for concurrent
-// use.
+// Shares divides the permits (each lets one request run), so that slow clients cannot take them
+// all. Anonymous clients together get at most a quarter, and an account three quarters. It is safe
+// for concurrent use.
 type Shares struct {
 	permits    int
 	semaphores sync.Map // a chan struct{} for each access key
@@ -20,6 +20,7 @@ func (s *Shares) Of(key string) chan struct{} {
 		permits = s.permits / 4
 	}
 
+	// The first call for a key stores the new channel, and later calls get that same channel.
 	semaphore, _ := s.semaphores.LoadOrStore(key, make(chan struct{}, permits))
 	return semaphore.(chan struct{})
 }

@@ -49,7 +49,7 @@ func acceptedInputs() map[string]inputs {
 		listing   = "prefix delimiter encoding-type metadata unsorted allow-unordered "
 		listingV2 = "list-type start-after continuation-token fetch-owner"
 
-		// These change nothing in a store without archives and locks.
+		// These two headers change nothing in a store without archives and locks.
 		archives = "X-Amz-Optional-Object-Attributes"
 		locks    = "X-Amz-Bypass-Governance-Retention"
 	)
@@ -146,7 +146,7 @@ func (in inputs) acceptsParameter(r *request, name string) bool {
 	return r.isRead() && r.key != ""
 }
 
-// mayIgnoreHeader reports whether it does no harm if the operation does not know this header.
+// mayIgnoreHeader reports whether an operation can safely ignore this header.
 func (r *request) mayIgnoreHeader(name string) bool {
 	switch {
 	case strings.HasPrefix(name, "X-Amz-"):

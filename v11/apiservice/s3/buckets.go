@@ -17,8 +17,8 @@ import (
 // validBucketName matches valid names of buckets. They are valid host names too.
 var validBucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
 
-// createBucket never changes a bucket that exists. rclone sends this request before it uploads a
-// file, with the ACL that is meant for the file.
+// createBucket creates a bucket. If the bucket exists, it succeeds and changes nothing: rclone
+// sends this request before it uploads a file, with the ACL that is meant for the file.
 func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 	if !validBucketName.MatchString(r.bucket) || strings.Contains(r.bucket, "..") {
 		return refuse("InvalidBucketName",
@@ -93,7 +93,7 @@ func (s *Service) changeBucket(r *request, change func(*buckets.Bucket)) error {
 	})
 }
 
-// headBucket has nothing to do: authorize has checked that the bucket exists.
+// headBucket only sends the region: authorize has checked that the bucket exists.
 func (s *Service) headBucket(w http.ResponseWriter, _ *request) error {
 	w.Header().Set("X-Amz-Bucket-Region", region)
 	return nil
@@ -104,7 +104,7 @@ func (s *Service) headBucket(w http.ResponseWriter, _ *request) error {
 // PUT adds its version, and then reads the bucket in confirmBucket. So either the listing has the
 // version, or the PUT sees the mark and cancels the deletion.
 func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
-	if r.settings.Versioning != "" { // the next bucket with this name would have none
+	if r.settings.Versioning != "" { // the next bucket with this name would have no versioning
 		if err := r.requireAdmin("delete it, because it has versioning"); err != nil {
 			return err
 		}
@@ -146,6 +146,7 @@ func (s *Service) checkBucketEmpty(r *request) error {
 		return err
 	}
 
+	// The loop runs at most once. The zero Position is the start of the list.
 	for _, err := range s.buckets.Versions(r.Context(), r.bucket+"/", &es.Position{}) {
 		if err != nil {
 			return err
@@ -254,7 +255,7 @@ func (s *Service) listBuckets(w http.ResponseWriter, r *request) error {
 		return refuse("InvalidArgument", "max-buckets must be at least 1")
 	}
 
-	all, _, err := s.buckets.All(r.Context())
+	all, _, err := s.buckets.All(r.Context()) // their document is needed only to save changes
 	if err != nil {
 		return err
 	}

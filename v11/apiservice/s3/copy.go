@@ -12,9 +12,10 @@ import (
 	"gostore/common/httpd"
 )
 
-// copyObject adds a version that lists the same blobs as another one. It moves no data.
+// copyObject adds a version that lists the same blobs (stored contents) as the source. It copies no
+// data, but may read it to compute a checksum.
 func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
-	algorithm, _, err := parseChecksumChoice(r.Header)
+	algorithm, _, err := parseChecksumChoice(r.Header) // a copy ignores the chosen checksum type
 	if err != nil {
 		return err
 	}
@@ -67,7 +68,8 @@ func (s *Service) addCopy(r *request, version, source es.Metadata) (es.Metadata,
 	version.Pieces = source.Pieces
 	version.Assembled = source.Assembled
 
-	// A client that has hung up will try again, and may write something newer first.
+	// A client that has hung up will try again, and may then write something newer. This copy must
+	// not arrive late and replace that.
 	clientStillWaits := func(es.Metadata) error {
 		if httpd.HasHungUp(r.Request) {
 			return refuse("RequestTimeout", "the client has closed the connection")

@@ -86,7 +86,7 @@ func statusOf(code string) int {
 }
 
 // toS3Error converts any error to an S3 error, and returns its HTTP status too.
-func toS3Error(err error) (*Error, int) {
+func toS3Error(err error) (converted *Error, status int) {
 	if s3Err, ok := errors.AsType[*Error](err); ok {
 		return s3Err, statusOf(s3Err.Code)
 	}
@@ -119,7 +119,7 @@ func toXMLError(r *http.Request, err error) error {
 	s3Err, status := toS3Error(err)
 	response := httpd.Errorf(status, "%v", s3Err)
 	if status == http.StatusServiceUnavailable {
-		response.RetryAfter = 1
+		response.RetryAfter = 1 // second
 	}
 
 	requestID := requestid.Of(r.Context())

@@ -28,8 +28,8 @@ type form struct {
 	parts *multipart.Reader // reads body
 
 	file         *multipart.Part
-	fileSize     int64 // bytes read so far
-	skipRestOnce func() error
+	fileSize     int64        // bytes read so far
+	skipRestOnce func() error // calls skipRest once, and then repeats its result
 }
 
 type postObjectResult struct {
@@ -124,7 +124,8 @@ func (r *request) readForm(w http.ResponseWriter) error {
 	return nil
 }
 
-// readFields reads fields until it finds a file. It returns io.EOF if there is none.
+// readFields adds fields to f.fields, except those named x-ignore-*, until it finds the file and
+// sets f.file. It returns io.EOF if there is no file.
 func (f *form) readFields() error {
 	for {
 		part, err := f.parts.NextRawPart()
@@ -207,7 +208,8 @@ func (f *form) expandFilename() error {
 	return nil
 }
 
-// copyFields copies the fields of a form that stand for headers to header.
+// copyFields fills header with those fields of a form that stand for headers. It refuses a repeated
+// field, and an invalid header.
 func copyFields(header, fields http.Header) error {
 	for name, values := range fields {
 		isRepeated := len(values) > 1

@@ -15,7 +15,7 @@ const (
 	maxRuleIDSize = 255 // bytes
 
 	// minimumHeader says how large an object must be to move to another storage class. We never
-	// move one, but Terraform waits until it gets its value back.
+	// move objects, but Terraform waits until a GET returns the value that it has sent.
 	minimumHeader  = "X-Amz-Transition-Default-Minimum-Object-Size"
 	defaultMinimum = "all_storage_classes_128K"
 )
@@ -112,14 +112,14 @@ func checkRule(rule buckets.Rule) error {
 	}
 
 	numbers := numbersIn(rule)
-	mentionsMarkers := rule.Expiration != nil && rule.Expiration.ExpiredObjectDeleteMarker != nil
-	if len(numbers) == 0 && !mentionsMarkers {
+	mentionsDeleteMarkers := rule.Expiration != nil && rule.Expiration.ExpiredObjectDeleteMarker != nil
+	if len(numbers) == 0 && !mentionsDeleteMarkers {
 		return refuse("InvalidRequest", "rule %.80q does nothing", rule.ID)
 	}
 
-	tooSmall := len(numbers) > 0 && slices.Min(numbers) < 1
+	hasNumberBelowOne := len(numbers) > 0 && slices.Min(numbers) < 1
 	tooLarge := rule.Kept() > buckets.MaxKept || len(rule.ID) > maxRuleIDSize
-	if tooSmall || tooLarge {
+	if hasNumberBelowOne || tooLarge {
 		return refuse("InvalidArgument", "rule %.80q: days must be positive, versions 1 to %d, and the ID at most %d bytes",
 			rule.ID, buckets.MaxKept, maxRuleIDSize)
 	}

@@ -90,7 +90,8 @@ func (l listing) afterKey(key string) es.Position {
 func (l listing) afterFolder(folder string) es.Position {
 	name := l.bucket + "/" + folder
 
-	// An object may have exactly the following name, so stop before its newest version.
+	// es.Following returns the first name after the folder. An object may have exactly that name,
+	// so the position is before its highest possible version.
 	return es.Position{Name: es.Following(name), Version: math.MaxInt64}
 }
 
@@ -150,13 +151,14 @@ func (s *Service) listPage(
 			return items, true, nil
 		}
 
-		// The name of a multipart upload ends with its ID. A delimiter in there makes no folder.
+		// In a list of multipart uploads, each name ends with the upload's ID. Cut it off, so that
+		// a delimiter in the ID makes no folder.
 		key, _, _ := strings.Cut(entry.Key(listing.bucket), buckets.IDSeparator)
 		folder := listing.folderOf(key)
 		items = append(items, listItem{Entry: entry, folder: folder})
 
 		if folder != "" {
-			position = listing.afterFolder(folder) // the iterator sees this, and skips ahead
+			position = listing.afterFolder(folder) // the iterator has &position, and skips ahead
 		}
 	}
 	return items, false, nil
@@ -339,7 +341,7 @@ func parseNumberUpTo(name, text string, limit int) (int, error) {
 		return limit, nil
 	}
 
-	n, err := strconv.ParseUint(text, 10, 31)
+	n, err := strconv.ParseUint(text, 10, 31) // 31 bits fit into any int
 	if err != nil {
 		return 0, refuse("InvalidArgument", "%s=%.40s is not a number from 0 to 2147483647", name, text)
 	}

@@ -71,7 +71,7 @@ type grant struct {
 	Permission string
 }
 
-// getACL returns the ACL of a bucket. Its objects have the same one.
+// getACL sends the ACL of a bucket. Its objects have the same one.
 func (s *Service) getACL(w http.ResponseWriter, r *request) error {
 	if r.key != "" {
 		if _, err := s.findVersion(r); err != nil {
@@ -90,8 +90,8 @@ func (s *Service) getACL(w http.ResponseWriter, r *request) error {
 	return sendXML(w, aclResult{Owner: r.bucketOwner(), Grants: grants})
 }
 
-// putACL makes a bucket public or private. For an object it only checks that the object exists: a
-// request for another ACL than its bucket's has been refused before.
+// putACL makes a bucket public or private. For an object it only checks that the object exists:
+// checkObjectACL has already refused an ACL that differs from the bucket's.
 func (s *Service) putACL(_ http.ResponseWriter, r *request) error {
 	acl, err := parseACL(r.Header, r.settings.Owner)
 	if err != nil {

@@ -30,8 +30,8 @@ const (
 	maxTrailers = 16      // lines after the last chunk
 )
 
-// Payload is the body of a request without its framing. Do not use the content before Read returns
-// io.EOF: only then are all signatures verified.
+// Payload is the body of a request without the sizes and signatures of its chunks, if it has any.
+// Do not use the content before Read returns io.EOF: only then are all signatures verified.
 type Payload struct {
 	io.Reader
 	Size    int64       // in bytes, −1 if unknown
@@ -75,7 +75,7 @@ func payloadHash(r *http.Request) string {
 // chunkedPayload returns the content of a body in chunks. isSigned says whether they have
 // signatures.
 func (s Signature) chunkedPayload(r *http.Request, body io.Reader, isSigned bool) (*Payload, error) {
-	size, err := strconv.ParseUint(r.Header.Get("X-Amz-Decoded-Content-Length"), 10, 63)
+	size, err := strconv.ParseUint(r.Header.Get("X-Amz-Decoded-Content-Length"), 10, 63) // fits into an int64
 	if err != nil {
 		return nil, refuse("MissingContentLength", "X-Amz-Decoded-Content-Length must be the length of the content")
 	}
@@ -183,7 +183,7 @@ func (c *chunkReader) readChunkHeader() error {
 	}
 
 	hexSize, extension, _ := strings.Cut(line, ";")
-	size, err := strconv.ParseUint(hexSize, 16, 63)
+	size, err := strconv.ParseUint(hexSize, 16, 63) // 63 bits fit into an int64
 	if err != nil || int64(size) > c.contentLeft {
 		return refuse("IncompleteBody", "the chunk size %.20q is malformed or exceeds the rest of the content", hexSize)
 	}
@@ -213,7 +213,8 @@ func (c *chunkReader) verifyChunk() error {
 }
 
 // verify signs what was hashed since the last call, and compares the signature with want. The
-// signed text begins with kind, and ends with extraLines and the hash.
+// signed text begins with kind, and ends with extraLines and the hash. verify does nothing if the
+// chunks are not signed.
 func (c *chunkReader) verify(kind, want string, extraLines ...string) error {
 	if !c.isSigned {
 		return nil

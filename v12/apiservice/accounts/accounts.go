@@ -28,7 +28,8 @@ type Account struct {
 	Secret    string `json:"secret"`
 	OldSecret string `json:"oldSecret,omitempty"` // also valid, until clients have the new one
 
-	// The buckets for which the account has each right. A right includes those above it.
+	// The buckets for which the account has each right. Write includes Read, and Admin includes
+	// both.
 	Read  []string `json:"read,omitempty"`
 	Write []string `json:"write,omitempty"` // create the bucket, and change it
 	Admin []string `json:"admin,omitempty"` // publish it, and destroy its old versions
@@ -78,7 +79,7 @@ func Open(path string) (*File, error) {
 }
 
 // find returns the account with an access key, and whether there is one.
-func (f *File) find(key string) (Account, bool) {
+func (f *File) find(key string) (account Account, known bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
@@ -91,8 +92,8 @@ func (f *File) find(key string) (Account, bool) {
 }
 
 // Authenticate returns the account that has signed a request, or the zero value for an anonymous
-// request. It calls verify with the account's secret, and if that fails with its old one. The
-// result has the matching one as its Secret.
+// request. It calls verify with the account's secret, and if that fails with its old one. In the
+// returned account, Secret is the secret that matched.
 func (f *File) Authenticate(verify func(signature.Secrets) (signature.Signature, error)) (
 	Account, signature.Signature, error) {
 	// Only verify can read the access key from the request. We learn it when verify asks for the
@@ -116,8 +117,8 @@ func (f *File) Authenticate(verify func(signature.Secrets) (signature.Signature,
 	return account, signed, nil
 }
 
-// Current returns an account with the permissions that it has now. It has none if its secret is no
-// longer valid.
+// Current returns an account with the permissions that it has now. The result has no permissions if
+// the account was removed, or if account.Secret is no longer valid.
 func (f *File) Current(account Account) Account {
 	current, known := f.find(account.Key)
 	if !known || !current.hasSecret(account.Secret) {
@@ -149,7 +150,8 @@ func (f *File) Watch(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-// reload reads the file again. It logs an error unless the previous read had the same one.
+// reload reads the file again. If that fails, it keeps the old accounts, and logs the error unless
+// the previous read had the same error.
 func (f *File) reload(log *slog.Logger) {
 	accounts, err := Read(f.path)
 	if err != nil {

@@ -64,8 +64,8 @@ func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
 }
 
 // completeOnce adds the version of an upload, and ends the upload. A client that gets no response
-// in time repeats the request, perhaps while the first one is still running. It gets the first
-// result, as long as that version exists.
+// in time repeats the request, perhaps while the first one is still running. The repeated request
+// returns the version that the first one added, as long as that version exists.
 func (s *Service) completeOnce(r *request, requested []requestedPart) (es.Metadata, error) {
 	upload, err := s.findUpload(r)
 	if err != nil {
@@ -107,8 +107,8 @@ func (s *Service) firstResultOr(r *request, requested []requestedPart, requestEr
 	return first, nil
 }
 
-// assemble adds a version that lists the pieces of the requested parts. It fails if the upload has
-// already added a version.
+// assemble adds a version that lists the pieces of the requested parts: the blobs that hold their
+// bytes. It fails if the upload has already added a version.
 func (s *Service) assemble(r *request, upload es.Metadata, requested []requestedPart) (es.Metadata, error) {
 	ctx := r.Context()
 	stored, err := s.storedParts(ctx, r.uploadID())
@@ -181,8 +181,9 @@ func (r *request) takeConditionsFrom(headers map[string]string) {
 	}
 }
 
-// setPieces gives a version the pieces of all parts, in order. The hash of the whole object is
-// unknown, so the version gets the hash of that list, unless there is only one piece.
+// setPieces gives a version the pieces of all parts, in order, and perhaps one more with the parts'
+// checksums. The hash of the whole object is unknown, so the version gets the hash of the list of
+// pieces, unless there is only one piece.
 func (s *Service) setPieces(ctx context.Context, version *es.Metadata, parts []es.Metadata) error {
 	if err := checkPieces(*version, parts); err != nil {
 		return err
@@ -220,7 +221,7 @@ func checkPieces(version es.Metadata, parts []es.Metadata) error {
 		count += max(part.Pieces, 1) // Pieces is 0 for a part that is a single blob
 	}
 	if version.Headers[partChecksumsHeader] != "" {
-		count++
+		count++ // the piece with the checksums of the parts
 	}
 
 	if count > objects.MaxPieces {
@@ -257,6 +258,7 @@ func (s *Service) findCompletedVersion(r *request) (es.Metadata, error) {
 		return isFromUpload(version) || version.Version <= numberAtStart
 	}
 
+	// Search from the newest version down. The unused result is the highest version number.
 	version, _, err := s.Metadata.NewestFunc(r.Context(), r.objectName(), endsSearch)
 	if err != nil {
 		return es.Metadata{}, err

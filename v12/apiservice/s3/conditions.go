@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// formPolicy says what a form may contain.
+// formPolicy says what an upload from an HTML form may contain.
 // https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-HTTPPOSTConstructPolicy.html
 type formPolicy struct {
 	expires    time.Time
@@ -31,8 +31,9 @@ type fieldCondition struct {
 // fail.
 const needNoCondition = "Policy X-Amz-Signature Signature Awsaccesskeyid X-Amz-Checksum-*"
 
-// checkFields returns an error unless the fields meet all conditions. A field without a condition
-// is an error too: otherwise a visitor could add one, and upload a web page instead of an image.
+// checkFields returns an error if the policy has expired, or if the fields do not meet all
+// conditions. A field without a condition is an error too: otherwise a visitor could add
+// Content-Type, and upload a web page instead of an image.
 func (p formPolicy) checkFields(fields http.Header, now time.Time) error {
 	if now.After(p.expires) {
 		return refuse("AccessDenied", "the policy expired at %s", p.expires.Format(time.RFC3339))
@@ -114,9 +115,9 @@ func errMalformedFormPolicy() error {
 
 // addCondition adds a condition such as ["eq", "$acl", "private"], and reports whether it is valid.
 func (p *formPolicy) addCondition(condition any) bool {
-	// {"acl": "private"} is a short form of the same.
+	// {"acl": "private"} is short for ["eq", "$acl", "private"].
 	if short, ok := condition.(map[string]any); ok && len(short) == 1 {
-		for field, value := range short {
+		for field, value := range short { // runs once
 			condition = []any{"eq", "$" + field, value}
 		}
 	}
@@ -168,7 +169,7 @@ func (p *formPolicy) addSizeRange(minText, maxText string) bool {
 // asText formats a JSON value. Some SDKs quote numbers, and others don't.
 func asText(value any) string {
 	if number, ok := value.(float64); ok {
-		return strconv.FormatFloat(number, 'f', -1, 64)
+		return strconv.FormatFloat(number, 'f', -1, 64) // no exponent, and only the digits needed
 	}
 	return fmt.Sprint(value)
 }

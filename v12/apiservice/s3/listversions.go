@@ -43,7 +43,8 @@ type listedDeleteMarker struct {
 	Owner        *owner
 }
 
-// listVersions sends a page of a bucket's versions, delete markers and folders.
+// listVersions sends a page of a bucket's versions, folders and delete markers (versions which say
+// that the object was deleted).
 func (s *Service) listVersions(w http.ResponseWriter, r *request) error {
 	listing, err := r.parseListing("max-keys")
 	if err != nil {
@@ -114,15 +115,16 @@ func (r *request) versionElement(listing listing, entry buckets.Entry) any {
 	}
 }
 
-// markerNumber returns the number of the version after which a list continues. That version may
-// have been deleted since the last page, so our markers are numbers, even for the version "null".
-// If a client sends "null" and there is no such version, the list repeats the key rather than skip
-// a part of it.
+// markerNumber returns the number of the version after which a list continues. id is the client's
+// version-id-marker. The version may have been deleted since the last page, so we send its number
+// as the marker, even if its ID is "null" (it was added while versioning was off). If a client
+// sends "null" and there is no such version, the list repeats the key rather than skip a part of
+// it.
 func (s *Service) markerNumber(r *request, key, id string) (int64, error) {
 	if id == buckets.NullID {
 		version, err := s.buckets.NullVersion(r.Context(), r.bucket+"/"+key)
 		if errors.Is(err, es.ErrNotFound) {
-			return math.MaxInt64, nil
+			return math.MaxInt64, nil // before all versions: the highest number is listed first
 		}
 		if err != nil {
 			return 0, err

@@ -43,11 +43,11 @@ func (s *Service) putObject(w http.ResponseWriter, r *request) error {
 	return nil
 }
 
-// writeCondition returns the request's condition for the version that it replaces, or nil. It is
-// evaluated when the new version gets its number, so only one of several concurrent requests
-// succeeds.
+// writeCondition returns the check of headers such as If-Match against the object's newest version,
+// or nil if the request has none. The check runs when the new version gets its number, so only one
+// of several concurrent requests succeeds.
 func (r *request) writeCondition() leases.Condition {
-	nativeCondition := objects.ConditionOf(r.Header)
+	nativeCondition := objects.ConditionOf(r.Header) // as the store's own API checks it
 	if nativeCondition == nil {
 		return nil
 	}
@@ -126,7 +126,7 @@ const metaPrefix = "X-Amz-Meta-"
 // maxMetaSize is the largest size of an object's user metadata, names and values, in bytes.
 const maxMetaSize = 2 << 10
 
-// parseUserMeta returns the headers X-Amz-Meta-*, which the native API calls X-Object-Meta-*.
+// parseUserMeta returns the headers X-Amz-Meta-*, which the store's own API calls X-Object-Meta-*.
 func parseUserMeta(header http.Header) (map[string]string, error) {
 	meta := map[string]string{}
 	size := 0
@@ -188,8 +188,8 @@ func (s *Service) storeWithKnownHash(
 	blobHash := hash.Hash(body.SHA256)
 	version.Hash = blobHash.String()
 
-	// The blobs of a multipart upload become pieces of an object, and the size of a piece is
-	// limited. So a large part is split. Any other body is stored as one blob.
+	// An object from a multipart upload is a list of pieces: the blobs of its parts. The size of a
+	// piece is limited, so Uploads.Store splits a large part. Any other body is stored as one blob.
 	isPart := strings.HasPrefix(version.Name, buckets.PartsPrefix)
 	var err error
 	if isPart && version.Size > objects.MaxPiece {
@@ -218,7 +218,8 @@ func (s *Service) storeWithUnknownHash(
 		return s.Uploads.Store(ctx, version, body, condition)
 	}
 
-	// The file in a form is shorter than the buffer, so ReadFull may fail for a complete body.
+	// The file in a form is shorter than the buffer, so ReadFull may fail for a complete body. Its
+	// error counts only if the body was not verified.
 	n, err := io.ReadFull(body, buffer)
 	if !body.isVerified() {
 		return es.Metadata{}, err
@@ -237,8 +238,9 @@ func (s *Service) storeWithUnknownHash(
 }
 
 // prepareToAdd is the last step before a version with these headers is added. It authorizes the
-// request again, and gives the version the ID "null" unless versioning is enabled by now. With the
-// old setting, the version might replace one that the bucket is meant to keep.
+// request again, and gives the version the ID "null" unless versioning is enabled by now. A version
+// "null" replaces the previous one with that ID, so an outdated setting could destroy a version
+// that the bucket is meant to keep.
 func (s *Service) prepareToAdd(r *request, headers map[string]string) error {
 	if err := s.reauthorize(r); err != nil {
 		return err

@@ -13,10 +13,11 @@ import (
 	"gostore/chapter12/es"
 )
 
-// formatPartSizes writes the sizes of parts with repeat counts, because nearly all are equal:
+// formatPartSizes returns the sizes of parts with repeat counts, because nearly all are equal:
 // 8388608x9999,17x1.
 func formatPartSizes(parts []es.Metadata) string {
 	var runs []string
+	// Each round takes one run of parts with the same size, parts[first:end].
 	for first := 0; first < len(parts); {
 		end := first
 		for end < len(parts) && parts[end].Size == parts[first].Size {
@@ -92,9 +93,9 @@ func (r *request) setRangeToPart(w http.ResponseWriter, version es.Metadata, num
 }
 
 // The checksums of 10,000 parts would make a version too large. So they are stored as one more
-// piece, after the last byte of the object. No GET reaches that piece, and it is repaired, copied
-// and removed with the others. The header partChecksumsHeader says that it exists, and names the
-// algorithm.
+// piece (a blob in the list that makes up the object), after the last byte of the object. No GET
+// reaches that piece, and it is repaired, copied and removed with the others. The header
+// partChecksumsHeader says that it exists, and names the algorithm.
 const partChecksumsHeader = "X-Amz-Mp-Checksums"
 
 // appendChecksumPiece stores the checksums of the parts as a blob, and appends it to pieces. If the
@@ -120,8 +121,8 @@ func (s *Service) appendChecksumPiece(
 	return append(pieces, es.Blob{Hash: blobHash, Size: int64(len(sums))}), nil
 }
 
-// readPartChecksums returns the checksums of count parts, after skipping some. They are zero values
-// if they were not stored.
+// readPartChecksums returns the checksums of the count parts that follow the first skip parts. They
+// are zero values if they were not stored.
 func (s *Service) readPartChecksums(ctx context.Context, version es.Metadata, skip, count int) ([]checksum, error) {
 	sums := make([]checksum, count)
 	algorithm := version.Headers[partChecksumsHeader]
@@ -178,12 +179,14 @@ func (s *Service) setPartChecksum(w http.ResponseWriter, r *request, version es.
 		return nil
 	}
 
-	sums, err := s.readPartChecksums(r.Context(), version, partNumber-1, 1)
+	const count = 1
+	skip := partNumber - 1
+	sums, err := s.readPartChecksums(r.Context(), version, skip, count)
 	if err != nil {
 		return err
 	}
 
-	for _, sum := range sums[0].Elements {
+	for _, sum := range sums[0].Elements { // at most one
 		w.Header().Set(checksumPrefix+algorithm, sum.Value)
 	}
 	w.Header().Set(checksumTypeHeader, version.Headers[checksumTypeHeader])

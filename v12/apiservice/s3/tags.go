@@ -66,8 +66,8 @@ func (s *Service) deleteTags(w http.ResponseWriter, r *request) error {
 	return nil
 }
 
-// changeTags replaces the tags of the version that the request names. They are encoded like a
-// query.
+// changeTags replaces the tags of the version that the request names. tags is encoded like a query:
+// a=1&b=2.
 func (s *Service) changeTags(w http.ResponseWriter, r *request, tags string) error {
 	version, err := s.findVersion(r)
 	if err != nil {
@@ -87,8 +87,8 @@ type tagDocument struct {
 	Tags string `json:"tags"`
 }
 
-// markRetagged records that the bucket has tag documents, so that a GET looks for them. It returns
-// only when all API services know, which means a wait the first time.
+// markRetagged records that the bucket has tag documents, so that a GET looks for them. The first
+// time, it waits until no API service has the old settings in its cache.
 func (s *Service) markRetagged(r *request) error {
 	since := r.settings.Retagged
 	if since.IsZero() {
@@ -118,7 +118,8 @@ func (s *Service) loadTags(r *request, version es.Metadata) (string, error) {
 	return current.Tags, nil
 }
 
-// setTagCount tells the client how many tags a version has, unless it has no right to see them.
+// setTagCount tells the client how many tags a version has, if it has any and the client may see
+// them.
 func (s *Service) setTagCount(w http.ResponseWriter, r *request, version es.Metadata) error {
 	tags := version.Headers[taggingHeader]
 

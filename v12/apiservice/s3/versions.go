@@ -16,8 +16,8 @@ import (
 	"gostore/chapter12/es"
 )
 
-// findVersion returns the version with the request's versionId, or else the newest one. A delete
-// marker is an error.
+// findVersion returns the version with the request's versionId, or else the newest one. It is an
+// error if that is a delete marker: a version which says that the object was deleted.
 func (s *Service) findVersion(r *request) (es.Metadata, error) {
 	id := r.query.Get("versionId")
 
@@ -56,7 +56,8 @@ func errDeleteMarker(marker es.Metadata, requestedID string) error {
 	}
 }
 
-// versionByID returns a version or a delete marker. Its ID is "null", or else its number.
+// versionByID returns a version or a delete marker. The ID is "null" for a version that S3 added
+// while versioning was not enabled, and otherwise the version's number.
 func (s *Service) versionByID(ctx context.Context, name, id string) (es.Metadata, error) {
 	if strings.ContainsFunc(id, isInvalidInID) {
 		return es.Metadata{}, refuse("InvalidArgument", "%.80q is not the ID of a version", id)
@@ -161,13 +162,13 @@ func (s *Service) addDeleteMarker(r *request, marker es.Metadata) (deletion, err
 }
 
 // deleteUnversioned deletes an object in a bucket without versioning. It adds an invisible marker,
-// which replaces the version "null". Then it removes the versions that the native API has added,
-// because nothing replaces those.
+// which replaces the version "null". Then it removes the versions that the native API (the store's
+// own, not S3) has added, because nothing replaces those.
 func (s *Service) deleteUnversioned(r *request, marker es.Metadata) error {
 	newest, err := s.buckets.Newest(r.Context(), marker.Name)
 	if errors.Is(err, es.ErrNotFound) {
-		// An earlier request may have failed between the two steps. Then Newest has returned that
-		// request's invisible marker along with the error.
+		// An earlier request may have failed after it added its marker. Then Newest has returned
+		// that request's invisible marker along with the error.
 		marker.Version = newest.Version
 		return s.buckets.RemoveOlder(r.Context(), marker, buckets.IsNative)
 	}
@@ -293,7 +294,7 @@ func (s *Service) deleteConcurrently(r *request, listed []objectToDelete) delete
 			continue
 		}
 
-		s3Err, _ := toS3Error(errs[i])
+		s3Err, _ := toS3Error(errs[i]) // the HTTP status is not sent for single objects
 		result.Errors = append(result.Errors, failedDeletion{
 			Key:       object.Key,
 			VersionId: object.VersionId,
@@ -314,7 +315,7 @@ func (s *Service) deleteListed(r *request, object objectToDelete) (deletion, err
 		return deletion{}, err
 	}
 
-	single := *r
+	single := *r // a copy
 	single.Request = r.Clone(r.Context())
 	single.key = object.Key
 	if object.ETag != nil {

@@ -55,7 +55,8 @@ type Signature struct {
 }
 
 // Verify checks the signature of a request. It does not read the body, which Payload verifies. The
-// signature covers the query, and all headers that begin with x-amz-.
+// signature covers the query, and all headers that begin with x-amz-. For a request without a
+// signature, Verify returns the zero value and no error.
 func Verify(r *http.Request, secrets Secrets, now time.Time) (Signature, error) {
 	query := r.URL.Query()
 	isPresigned := query.Has("X-Amz-Signature") || query.Has("X-Amz-Algorithm") || query.Has("X-Amz-Credential")
@@ -291,10 +292,11 @@ func canonical(r *http.Request, query url.Values, headers []string, payload stri
 // canonicalQuery returns the query, escaped and sorted by name and then by value. Sorting the
 // NAME=VALUE pairs would not do: "a-b=1" would come before "a=1".
 func canonicalQuery(query url.Values) string {
+	const keepNothing = "" // escape slashes too
 	escaped := url.Values{}
 	for name, values := range query {
 		for _, value := range values {
-			escaped.Add(escape(name, ""), escape(value, ""))
+			escaped.Add(escape(name, keepNothing), escape(value, keepNothing))
 		}
 	}
 
@@ -378,10 +380,10 @@ func mac(key []byte, text string) []byte {
 func (a authorization) canonicalVariants(r *http.Request, query url.Values, payload string) []string {
 	// curl signs the path as it sends it: it does not decode a %2F.
 	standard := canonical(r, query, a.headers, payload)
-	rawPath := strings.Replace(standard, escape(r.URL.Path, "/"), r.URL.EscapedPath(), 1)
+	textWithRawPath := strings.Replace(standard, escape(r.URL.Path, "/"), r.URL.EscapedPath(), 1)
 
-	plainSpaces := canonical(withPlainSpaces(r), query, a.headers, payload)
-	return []string{rawPath, plainSpaces}
+	textWithPlainSpaces := canonical(withPlainSpaces(r), query, a.headers, payload)
+	return []string{textWithRawPath, textWithPlainSpaces}
 }
 
 // withPlainSpaces returns a request as aws-cli and mc sign it: they treat tabs and Unicode spaces
