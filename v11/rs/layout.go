@@ -21,6 +21,8 @@ const (
 // Layout describes how a blob is cut into stripes.
 // Stripes are numbered from 0. Methods that take the number of a stripe expect it to be less than
 // Stripes().
+//
+// A stripe is up to StripeSize bytes of the blob, stored as six blocks: one in each shard.
 type Layout struct {
 	size int64
 }
@@ -48,8 +50,8 @@ func (l Layout) StripeLen(stripe int64) int {
 	return int(min(remaining, StripeSize))
 }
 
-// MaxBlockLen returns the length in bytes of each of the six blocks of a raw stripe. Zeros pad the
-// data blocks.
+// MaxBlockLen returns the length in bytes of each of the six blocks of an uncompressed stripe.
+// Zeros pad the data blocks.
 func (l Layout) MaxBlockLen(stripe int64) int {
 	return blockLen(l.StripeLen(stripe))
 }
@@ -90,7 +92,8 @@ func (l Layout) IsPadding(shard int) bool {
 // StoredShards returns how many shards are stored: two more than a read needs.
 func (l Layout) StoredShards() int { return l.NeededShards() + ParityShards }
 
-// TableSize returns the size in bytes of the table at the end of each shard file.
+// TableSize returns the size in bytes of the table at the end of each shard file. The table says
+// how each stripe is encoded.
 func (l Layout) TableSize() int64 {
 	return l.Stripes()*entrySize + ChecksumSize
 }

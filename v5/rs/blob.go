@@ -36,6 +36,8 @@ const (
 
 // Blob identifies a blob by its size and its SHA-256. The header of each shard file contains both.
 // Blobs are immutable, and can be compared with ==. Shards are numbered from 0 to Shards-1.
+//
+// After the header, a shard file has one block for each stripe (up to 512 KiB of the blob).
 type Blob struct {
 	Layout
 	hash            [sha256.Size]byte

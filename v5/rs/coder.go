@@ -13,6 +13,9 @@ var ErrTooFewShards = errors.New("too few shards")
 
 // Coder encodes and decodes stripes. It is safe for concurrent use, if every goroutine has its own
 // stripe.
+//
+// A stripe is up to 512 KiB of a blob. It is stored as four data blocks and two parity blocks, from
+// which missing data blocks can be computed.
 type Coder struct {
 	reedSolomon reedsolomon.Encoder
 }

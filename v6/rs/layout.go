@@ -19,6 +19,8 @@ const (
 // Layout describes where the bytes of a blob are in its shard files, which all have the same size.
 // Stripes are numbered from 0. Methods that take the number of a stripe expect it to be less than
 // Stripes().
+//
+// A stripe is up to StripeSize bytes of the blob, stored as six blocks: one in each shard.
 type Layout struct {
 	size int64
 }

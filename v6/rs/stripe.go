@@ -7,6 +7,7 @@ import (
 
 // Stripe is a reusable buffer for one stripe of a blob: six blocks and their checksums. Call Reset
 // to begin the next stripe.
+// A stripe is up to 512 KiB of the blob. Each shard stores one of its blocks.
 //
 // Stripe is not safe for concurrent use, except that each goroutine may fill, verify or read a
 // different block.

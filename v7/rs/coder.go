@@ -19,6 +19,9 @@ var ErrUndecodable = errors.New("blocks of different stripes")
 
 // Coder encodes and decodes stripes. It is safe for concurrent use, if every goroutine has its own
 // stripe.
+//
+// A stripe is up to 512 KiB of a blob. It is stored as four data blocks and two parity blocks, from
+// which missing data blocks can be computed.
 type Coder struct {
 	reedSolomon  reedsolomon.Encoder
 	compressor   *zstd.Encoder

@@ -19,6 +19,8 @@ const (
 // Layout describes how a blob is cut into stripes.
 // Stripes are numbered from 0. Methods that take the number of a stripe expect it to be less than
 // Stripes().
+//
+// A stripe is up to StripeSize bytes of the blob, stored as six blocks: one in each shard.
 type Layout struct {
 	size int64
 }
@@ -52,7 +54,8 @@ func (l Layout) MaxBlockLen(stripe int64) int {
 	return (l.StripeLen(stripe) + DataShards - 1) / DataShards
 }
 
-// TableSize returns the size in bytes of the table at the end of each shard file.
+// TableSize returns the size in bytes of the table at the end of each shard file. The table says
+// how each stripe is encoded.
 func (l Layout) TableSize() int64 {
 	return l.Stripes()*entrySize + ChecksumSize
 }

@@ -7,13 +7,14 @@ import (
 
 // Stripe is a reusable buffer for one stripe of a blob. It has the blob's bytes, and the six blocks
 // that store them, with their checksums. Call Reset or Expect to begin the next stripe.
+// A stripe is up to 512 KiB of the blob. Each shard stores one of its blocks.
 //
 // Stripe is not safe for concurrent use, except that each goroutine may fill, verify or read a
 // different block.
 type Stripe struct {
 	blob   Blob
 	number int64
-	entry  entry // how the stripe is encoded
+	entry  entry // the stripe's encoding: its stored length and checksum, and whether it is compressed
 
 	memory     []byte // the blob's bytes, followed by the parity if the stripe is not compressed
 	compressed []byte // all blocks in a row if the stripe is compressed; nil until it is needed

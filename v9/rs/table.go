@@ -15,6 +15,7 @@ const (
 )
 
 // entry describes the encoding of a stripe.
+// A stripe is up to 512 KiB of the blob, stored as six blocks: one in each shard.
 type entry struct {
 	length int    // of the encoded stripe, in bytes
 	raw    bool   // not compressed; otherwise it is a zstd frame

@@ -13,12 +13,13 @@ import (
 // cause that, people do. The blob's hash reveals that there is a mismatched shard, but not which
 // one it is.
 
-// FindValid returns up to four shards that decode to a blob with the right hash, or none.
+// FindValid returns the locations of up to four shards that decode to a blob with the right hash.
+// If it finds no such shards, all locations in the result are "".
 // It reads the blob up to fifteen times, leaving out a different pair of shards each time.
 func (c *Client) FindValid(ctx context.Context, blob rs.Blob, locations placement.Locations) placement.Locations {
 	for first := range rs.Shards {
-		for second := range first {
-			others := locations // a copy, because Locations is an array
+		for second := range first { // only lower numbers, so each pair comes up once
+			others := locations // copies the array, so locations stays unchanged
 			others[first] = ""
 			others[second] = ""
 
@@ -40,6 +41,6 @@ func (c *Client) Verify(ctx context.Context, blob rs.Blob, locations placement.L
 		return err
 	}
 
-	// The reader checks the hash at the last stripe, but an empty blob has no stripes.
+	// The reader checks the hash when it loads the last bytes, but an empty blob has none.
 	return hash.Check(reader.hasher, blob.Hash())
 }

@@ -24,13 +24,13 @@ const MaxSmall = 1 << 20
 // WriteSmall stores a small blob whose hash is already verified. Therefore each data service
 // publishes its shard immediately, without a separate commit. A data service that already has the
 // shard keeps its file. If a data service fails, another one from order gets its shard. WriteSmall
-// needs the write quorum.
+// must store at least one shard more than a read needs.
 //
-// Maintenance does not remove the shards before leasedUntil, so the caller has that long to add a
-// version that refers to them.
+// Each data service grants a lease: a promise not to remove the shard for a while. All leases last
+// at least until leasedUntil, so the caller has that long to add a version that refers to the blob.
 //
 // After an error, some shards may already be stored, although no version refers to them. The error
-// is ErrOtherEncoding if a data service holds an intact shard in another encoding.
+// is ErrOtherEncoding if a data service holds an intact shard that is compressed differently.
 func (c *Client) WriteSmall(ctx context.Context, blob rs.Blob, content []byte, to placement.Locations,
 	order []string) (stored placement.Locations, leasedUntil time.Time, err error) {
 	memory := c.filePool.Get(rs.Shards * int(blob.MaxShardSize()))
@@ -58,12 +58,15 @@ func (c *Client) WriteSmall(ctx context.Context, blob rs.Blob, content []byte, t
 		}
 	}
 
-	stored, _ = writers.results()
+	stored, _ = writers.results() // failures matter only if checkQuorum fails
 	return stored, start.Add(shortestLease), writers.checkQuorum()
 }
 
-// encodeShardFiles encodes a blob and returns its shard files. They are slices of memory, which
-// must have space for six files of the maximum size.
+// encodeShardFiles encodes a blob and returns its shard files. They point into the buffer memory,
+// which must have space for six files of the maximum size.
+//
+// A file has a header, one block with its checksum for each stripe (up to 512 KiB of the blob), and
+// a table that says how the stripes are encoded.
 func (c *Client) encodeShardFiles(blob rs.Blob, content, memory []byte) ([rs.Shards][]byte, error) {
 	stripe := c.newStripe(blob)
 	defer c.recycle(stripe)
@@ -129,7 +132,8 @@ func (w *shardWriter) putFile(ctx context.Context, dataClient *objectstream.Clie
 }
 
 // ReadSmall reads the blob at locations into a buffer that has exactly the blob's size. It requests
-// as many shards as a read needs. It does not retry: after an error, use a Reader.
+// as many shards as a read needs, and none from slow data services. It does not retry: after an
+// error, use a Reader.
 func (c *Client) ReadSmall(ctx context.Context, blob rs.Blob, locations placement.Locations, into []byte) error {
 	var chosen placement.Locations
 	for shard, address := range locations {
@@ -154,8 +158,8 @@ func (c *Client) ReadSmall(ctx context.Context, blob rs.Blob, locations placemen
 	return c.decodeShardFiles(blob, files, into)
 }
 
-// readShardFiles reads the whole shard files at locations concurrently. It returns slices of
-// memory, and nil for a shard without a location.
+// readShardFiles reads the whole shard files at locations concurrently. The results point into the
+// buffer memory. The file of a shard without a location is nil.
 func (c *Client) readShardFiles(ctx context.Context, blob rs.Blob, locations placement.Locations,
 	memory []byte) ([rs.Shards][]byte, error) {
 	var files [rs.Shards][]byte
@@ -203,8 +207,8 @@ func (c *Client) decodeShardFiles(blob rs.Blob, files [rs.Shards][]byte, into []
 		filled += copy(into[filled:], stripe.Data())
 	}
 
-	// Among four shards, a wrong one is noticed because it does not match the others. A tiny blob
-	// is read from fewer, so verify its hash.
+	// Among four shards, a wrong one is noticed because it does not match the others. A blob of at
+	// most 12 KiB is read from fewer, so verify its hash.
 	if blob.NeededShards() < rs.DataShards {
 		if sum := hash.Of(into); sum != hash.Hash(blob.Hash()) {
 			return fmt.Errorf("%w: the content has %s", hash.ErrMismatch, sum)

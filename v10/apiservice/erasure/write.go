@@ -16,7 +16,7 @@ import (
 )
 
 // WriteQuorum returns how many shards must be durable before a PUT is acknowledged: one more than a
-// read needs. That is five of six shards, or two of the three copies of a tiny blob.
+// read needs. That is five of six shards, or two of the three copies of a blob of at most 4 KiB.
 func WriteQuorum(layout rs.Layout) int { return layout.NeededShards() + 1 }
 
 // HasQuorum reports whether stored has a quorum of shards, on enough data services.
@@ -30,11 +30,12 @@ func nodesForQuorum(quorum int) int { return min(quorum, rs.DataShards) }
 
 // Stripes iterates over the encoded stripes of a blob, in order. The caller must stop at the first
 // error.
+// A stripe is up to 512 KiB of the blob, stored as six blocks: one in each shard.
 type Stripes = iter.Seq2[*rs.Stripe, error]
 
-// EncodeStripes returns the encoded stripes of the blob in body. It keeps the stored encoding of each
-// stripe that it can read from locations, because blocks from different compressor versions cannot
-// be decoded together.
+// EncodeStripes returns the encoded stripes of the blob in body. The blob may already be stored at
+// locations. A stripe with the same bytes there is not compressed again, because blocks from
+// different compressor versions cannot be decoded together.
 func (c *Client) EncodeStripes(
 	ctx context.Context, blob rs.Blob, body io.Reader, locations placement.Locations,
 ) Stripes {
@@ -114,7 +115,7 @@ func (c *Client) Write(ctx context.Context, blob rs.Blob, stripes Stripes, to pl
 	}
 	writers.each(func(w *shardWriter) { w.commit(ctx) })
 
-	stored, _ = writers.results()
+	stored, _ = writers.results() // failures matter only if checkQuorum fails
 	for _, w := range writers.all {
 		if w.isNew {
 			written++
@@ -125,7 +126,8 @@ func (c *Client) Write(ctx context.Context, blob rs.Blob, stripes Stripes, to pl
 	return stored, written, writers.checkQuorum()
 }
 
-// send sends the headers, then one stripe at a time, then the tables.
+// send sends the headers, then one stripe at a time, then the table that ends each shard file and
+// says how the stripes are encoded.
 // After each stripe it waits for the slowest data service, so only one stripe is in memory.
 func (writers *shardWriters) send(ctx context.Context, blob rs.Blob, stripes Stripes) error {
 	// If too few uploads have begun, fail before the client has to send the blob.

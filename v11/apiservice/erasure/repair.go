@@ -36,7 +36,8 @@ type Repairer struct {
 	// locate finds the shards of a blob. complete means that all data services have replied.
 	locate func(ctx context.Context, blob rs.Blob) (locations placement.Locations, complete bool, err error)
 
-	// findCandidates returns the live data services that can take a shard.
+	// findCandidates returns the live data services with space for a shard. If fewer than atLeast
+	// have space, it returns all live ones.
 	findCandidates func(blob rs.Blob, atLeast int) (placement.Order, error)
 }
 
@@ -65,7 +66,7 @@ func (r *Repairer) Repair(ctx context.Context, blob rs.Blob) error {
 		return errUnanswered
 	}
 
-	candidates, err := r.findCandidates(blob, 1)
+	candidates, err := r.findCandidates(blob, repairQuorum)
 	if err != nil {
 		return err
 	}
@@ -103,10 +104,10 @@ func (r *Repairer) QueueIfNeeded(reader *Reader) {
 	}
 }
 
-// hasBetterLocation reports whether a data service without a shard could take one that is missing,
-// or that shares a disk with another.
+// hasBetterLocation reports whether a data service without a shard could take a missing shard, or a
+// shard that shares its disk with another shard.
 func (r *Repairer) hasBetterLocation(blob rs.Blob, locations placement.Locations) bool {
-	candidates, err := r.findCandidates(blob, 1)
+	candidates, err := r.findCandidates(blob, repairQuorum)
 	if err != nil {
 		return false
 	}
@@ -114,6 +115,7 @@ func (r *Repairer) hasBetterLocation(blob rs.Blob, locations placement.Locations
 }
 
 // Run repairs queued blobs until ctx is done, which also cancels a repair in progress.
+// A failed repair is logged, and retried only if some data services did not reply.
 func (r *Repairer) Run(ctx context.Context) {
 	r.queue.Run(ctx, func(ctx context.Context, blob rs.Blob) (retry bool) {
 		err := r.Repair(ctx, blob)

@@ -41,8 +41,9 @@ const (
 
 // Monitor listens to heartbeats. It is safe for concurrent use.
 type Monitor struct {
-	// IsMember reports whether the cluster map has the disk with this ID. If IsMember is nil, all
-	// disks count as members. Set it before the broker runs.
+	// IsMember reports whether the disk with this ID is in the cluster map, the shared record of
+	// the store's data services. If IsMember is nil, all disks count as members. Set it before the
+	// broker runs.
 	IsMember func(id string) bool
 
 	broker *rabbitmq.Client
@@ -62,8 +63,8 @@ type Beat struct {
 	IsOurs bool  // the disk is bound to this store, or STORE_ID names it
 }
 
-// IsRetiring reports whether the operator has set the weight to 0. Such a data service accepts
-// nothing new.
+// IsRetiring reports whether the operator has set the weight, the data service's share of all
+// shards, to 0. Such a data service accepts nothing new.
 func (b Beat) IsRetiring() bool {
 	return b.ID != "" && b.Weight == 0
 }
@@ -144,7 +145,7 @@ func parseChange(address, message string) placement.Change {
 		return placement.Change{Address: address}
 	}
 
-	weight, err := strconv.ParseUint(fields[3], 10, 63)
+	weight, err := strconv.ParseUint(fields[3], 10, 63) // 63 bits fit into an int64
 	if err != nil {
 		return placement.Change{Address: address}
 	}
@@ -157,8 +158,8 @@ func parseChange(address, message string) placement.Change {
 	}
 }
 
-// Last returns the last heartbeat from an address. If no data service is alive there, only Address
-// is set in the result.
+// Last returns the last heartbeat from an address. If none is remembered, only Address is set in
+// the result.
 func (m *Monitor) Last(address string) Beat {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -187,9 +188,9 @@ func (m *Monitor) forgetDead() {
 	}
 }
 
-// Live returns the addresses of the live data services, sorted. If there may be others, it returns
-// the known ones together with an error for the client, because an object on one of the others
-// would look missing.
+// Live returns the addresses of the live data services, sorted. If the list may be incomplete, it
+// returns the list together with an error, because an object on an unknown data service would look
+// missing. An empty list is an error too.
 func (m *Monitor) Live() ([]string, error) {
 	heard, err := m.Heard()
 	live := slices.DeleteFunc(heard, m.isWaiting)
@@ -203,7 +204,7 @@ func (m *Monitor) Live() ([]string, error) {
 }
 
 // Waiting returns the addresses of the empty disks that have not joined, sorted. They must get no
-// request except an invitation, because any write would bind them to this store.
+// request except an invitation to join, because any write would bind them to this store.
 func (m *Monitor) Waiting() []string {
 	heard, _ := m.Heard() // an incomplete list will do
 	hasJoined := func(address string) bool { return !m.isWaiting(address) }
@@ -225,7 +226,7 @@ func (m *Monitor) Store(ctx context.Context) (string, error) {
 }
 
 // Heard returns the addresses of all data services that send heartbeats, sorted, including those
-// that wait to join. If there may be others, it also returns an error for the client.
+// that wait to join. If the list may be incomplete, it also returns an error.
 func (m *Monitor) Heard() ([]string, error) {
 	listeningSince, brokerErr := m.broker.ListeningSince()
 
@@ -266,7 +267,7 @@ func (m *Monitor) timeToHearAll() time.Duration {
 	return roundTime
 }
 
-// Ready returns an error if Live may not know all data services.
+// Ready returns an error if Live may not know all data services, or knows none.
 func (m *Monitor) Ready() error {
 	_, err := m.Live()
 	return err
@@ -283,6 +284,7 @@ func (m *Monitor) Free(address string) int64 {
 // Choose returns the data services with space for size bytes (-1: unknown), in random order. If
 // there are fewer than needed, it returns all live ones. A data service without space then refuses
 // the content itself.
+// A retiring data service counts as having no space.
 func (m *Monitor) Choose(size int64, needed int) ([]string, error) {
 	live, err := m.Live()
 	if err != nil {

@@ -12,13 +12,14 @@ import (
 
 // admitted returns the data services that may join: those whose heartbeat names this store, those
 // at the address of a member that is down, and as many other empty disks as a new store needs.
-// beats has the newest heartbeat of each ID.
+// beats has the newest heartbeat of each disk, by its ID. down has the members without a heartbeat.
+// A disk with weight 0 wants no shards, and never joins.
 //
 // An empty disk may be meant for another store on the same broker. If we moved shards there, they
 // would be deleted with that store. So only a new store takes empty disks unasked, until it has six
 // members. Other empty disks wait, and do not count as live.
 func (m *Members) admitted(beats map[string]heartbeat.Beat, down []placement.Change) []placement.Change {
-	// All processes prefer the lowest addresses, so they invite the same disks.
+	// All processes prefer the lowest addresses, so they admit the same disks.
 	var wanted, others []placement.Change
 	for _, beat := range sortedByAddress(beats) {
 		if beat.Weight == 0 || m.isMember(beat.ID) {

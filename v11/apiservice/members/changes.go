@@ -13,11 +13,14 @@ import (
 
 // updatedChanges returns the changes in the map, followed by those that the heartbeats call for. It
 // invites the data services that may join. heard has the addresses that send heartbeats.
+//
+// The map is the history of the store's members. Each change sets the weight of a data service: its
+// share of all shards, or 0 if it leaves.
 func (m *Members) updatedChanges(ctx context.Context, heard []string) []placement.Change {
 	beats := m.beatsByID(heard)
 
 	// If a disk has a new address, correct its existing changes. That moves no shards, because
-	// their homes do not depend on addresses.
+	// the ID of a disk decides which shards it gets, not its address.
 	changes := slices.Clone(m.Map().Changes)
 	for i, change := range changes {
 		if beat, isUp := beats[change.ID]; isUp {
@@ -30,7 +33,7 @@ func (m *Members) updatedChanges(ctx context.Context, heard []string) []placemen
 		beat, isUp := beats[member.ID]
 		if !isUp {
 			down = append(down, member)
-		} else if beat.Differs(member) { // in its weight or its failure domain
+		} else if beat.Differs(member) { // in its weight or its failure domain, such as its rack
 			changes = append(changes, beat.Change)
 		}
 	}
@@ -41,8 +44,9 @@ func (m *Members) updatedChanges(ctx context.Context, heard []string) []placemen
 	return slices.Concat(changes, departures, joins)
 }
 
-// beatsByID returns the newest heartbeat of each disk at these addresses. Our data services of an
-// earlier chapter all have the ID "".
+// beatsByID returns the newest heartbeat of each disk at these addresses. Data services that still
+// run an earlier chapter's code send no ID. They share the key "" if they belong to this store, and
+// are left out otherwise.
 func (m *Members) beatsByID(addresses []string) map[string]heartbeat.Beat {
 	beats := map[string]heartbeat.Beat{}
 	for _, address := range addresses {
@@ -86,7 +90,7 @@ func (m *Members) inviteAll(ctx context.Context, candidates []placement.Change) 
 
 // departures returns a change with weight 0 for each member in down that will not come back: a new
 // disk joins at its address, or it has been down for DeadAge. DeadAge applies only if at least six
-// members are up, and more than half. Otherwise the network has probably failed.
+// members are up, and more are up than down. Otherwise the network has probably failed.
 //
 // It records in m.downSince when it first saw each member in down, and forgets those that are back.
 func (m *Members) departures(down, joins []placement.Change) []placement.Change {

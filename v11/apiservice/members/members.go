@@ -1,7 +1,7 @@
 // Package members gives all processes of a store the same map of its data services. The map is a
 // document in Elasticsearch. Every API service and maintenance program reads it every two seconds,
 // and adds what the heartbeats say. An old map costs time, but loses nothing: a shard that is not
-// at home is found by asking all data services.
+// at home (on the data service where the map wants it) is found by asking all data services.
 package members
 
 import (
@@ -66,8 +66,8 @@ func New(dataServices *heartbeat.Monitor, document *es.Document,
 // Map returns the map. The pointer changes only if the map does.
 func (m *Members) Map() *placement.Map { return m.current.Load() }
 
-// Homes returns the addresses at which the map wants a blob's shards. A shard has "" if it is only
-// padding, has no home, or its home is down.
+// Homes returns the addresses at which the map wants a blob's shards. A shard has "" if it has no
+// home, if its home is down, or if the blob is too short to need that shard.
 func (m *Members) Homes(blob rs.Blob) placement.Locations {
 	blobHash := hash.Hash(blob.Hash())
 
@@ -95,7 +95,8 @@ func (m *Members) Order(blob rs.Blob, needed int) (placement.Order, error) {
 
 	candidates := make([]placement.Change, len(addresses))
 	for i, address := range addresses {
-		// The heartbeat may name a new failure domain. Use the one in the map, as the homes do.
+		// The heartbeat may name a new failure domain, such as a rack. Use the one in the map, as
+		// the homes do.
 		candidate := m.Last(address).Change
 		candidate.Domain = m.Map().Member(candidate.ID).Domain
 		candidates[i] = candidate
@@ -131,8 +132,8 @@ func (m *Members) Run(ctx context.Context) {
 	}
 }
 
-// Sync reads the map, and adds what the heartbeats say. It returns es.ErrConflict if another
-// process was faster.
+// Sync reads the map, adds what the heartbeats say, and saves the map if it has changed. It returns
+// es.ErrConflict if another process has saved the map in the meantime.
 func (m *Members) Sync(ctx context.Context) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

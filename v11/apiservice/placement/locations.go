@@ -7,12 +7,16 @@ import (
 )
 
 // Locations maps each shard of a blob to the data service that holds it or should get it, or to ""
-// if there is none. Shards that contain only padding have no location.
+// if there is none. In a very short blob, some shards are only padding (zeros). They have no
+// location.
+//
+// It is an array, so its methods work on a copy and never change the caller's value.
 type Locations [rs.Shards]string
 
 // PlanRepair assigns shards to the data services in order that have none yet. Each gets at most
 // one: first the missing shards, then shards that share a data service with another one, because
-// both would be lost together. A shard goes to its home if it can.
+// both would be lost together. If it can, a shard goes to its home: the data service where readers
+// look first.
 func (locs Locations) PlanRepair(layout rs.Layout, order Order) Locations {
 	if len(order.Addresses) == 0 {
 		return locs
@@ -28,7 +32,7 @@ func (locs Locations) PlanRepair(layout rs.Layout, order Order) Locations {
 			break // every shard has a data service of its own
 		}
 
-		address := order.leastLoaded(locs, 0)
+		address := order.leastLoaded(locs, 0) // 0: search from the first address
 		if locs.ShardsOn(address) > 0 {
 			break // every data service has a shard
 		}

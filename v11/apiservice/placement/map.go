@@ -8,8 +8,8 @@ import (
 )
 
 // Change says that a data service has joined the store or, with weight 0, has left it. A data
-// service is identified by its STORE_ROOT, not by its address, so a disk keeps its shards if it
-// moves to another machine.
+// service is identified by its directory (STORE_ROOT), not by its address, so a disk keeps its
+// shards if it moves to another machine.
 type Change struct {
 	ID      string `json:"id"`      // from the file STORE_ROOT/id
 	Address string `json:"address"` // where it was last heard
@@ -17,8 +17,8 @@ type Change struct {
 	Weight  int64  `json:"weight"`  // its share of all shards, relative to the others
 }
 
-// Map is the history of a store's data services. Processes with the same map compute the same homes
-// without talking to each other. A Map is immutable.
+// Map is the history of a store's data services. Processes with the same map agree on where each
+// shard belongs, without talking to each other. A Map is immutable.
 type Map struct {
 	Changes []Change
 	Peak    int // the most members that the store has ever had
@@ -77,9 +77,9 @@ func NewMap(changes []Change) *Map {
 	return m
 }
 
-// pruneFormerMembers returns the list without the members that have left. Events share the list, so
-// that takes a copy. To save memory, it does nothing while there is at most one former member for
-// every eight current ones.
+// pruneFormerMembers returns the list without the members that have left. It has to copy the list,
+// because earlier events share it. To save memory, it returns the list unchanged while there is at
+// most one former member for every eight current ones.
 func pruneFormerMembers(list []*member, numCurrent int) []*member {
 	numFormer := len(list) - numCurrent
 	if numFormer <= numCurrent/8 {

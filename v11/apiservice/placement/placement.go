@@ -1,5 +1,6 @@
-// Package placement chooses the data services that store an object. Every shard has a home,
-// computed from the map of the store. If a home is down or full, a handoff node gets the shard.
+// Package placement chooses the data services that store an object. Every shard has a home: the
+// data service that should hold it, computed from the map of the store. If a home is down or full,
+// another data service gets the shard.
 package placement
 
 import (
@@ -12,12 +13,13 @@ import (
 // Order has the data services that can store the shards of a blob now. In the zero value there are
 // none.
 type Order struct {
-	Addresses []string // best first
+	Addresses []string // highest score first
 	homes     Locations
-	domains   map[string]string // by address
+	domains   map[string]string // by address: its failure domain, such as its rack
 }
 
-// NewOrder sorts the available data services by their score for a blob.
+// NewOrder sorts the available data services by their score for a blob: a number that looks random,
+// but depends only on the blob and on the data service's ID and weight.
 //
 // All API services compute the same order without talking to each other, so equal objects that are
 // uploaded at the same time end up in the same place.

@@ -7,14 +7,17 @@ import (
 )
 
 // Usable returns what percentage of each member's disk can be filled, by ID. A data service gets
-// one shard of a blob, and a domain two if there are enough. So a disk or a domain that is much
-// larger than the others stays partly empty.
+// one shard of a blob, and a failure domain two if there are enough domains. So a disk or a domain
+// that is much larger than the others stays partly empty.
+//
+// A failure domain is a group of data services that may fail together, such as a rack. A member's
+// weight stands for the size of its disk.
 func (m *Map) Usable() map[string]int {
 	members := m.Members()
 
 	// If not even one blob fits, there are too few domains, and their limit does not apply.
 	perDomain := float64(MaxPerDomain)
-	capacities := domainCapacities(members, 1)
+	capacities := domainCapacities(members, 1) // for one blob
 	if totalCapacity(capacities, perDomain) < rs.Shards {
 		perDomain = rs.Shards
 	}

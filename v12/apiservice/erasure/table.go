@@ -9,7 +9,9 @@ import (
 	"gostore/chapter12/rs"
 )
 
-// ErrOtherEncoding means that a shard cannot be decoded together with the others.
+// ErrOtherEncoding means that a shard cannot be decoded together with the others, because its table
+// differs. The table ends each shard file, and says how each stripe (up to 512 KiB of the blob) is
+// compressed.
 var ErrOtherEncoding = errors.New("another encoding")
 
 // findTable sets r.table, which says how each stripe is encoded, unless it is set already. It reads
@@ -34,15 +36,15 @@ func (r *Reader) findTable() error {
 	return nil
 }
 
-// readTables concurrently reads the tables that are still unknown, either from slow data services
-// or from all others.
-func (r *Reader) readTables(slow bool) {
+// readTables concurrently reads the tables that are still unknown, only from slow data services if
+// fromSlow is true, and only from the others if not.
+func (r *Reader) readTables(fromSlow bool) {
 	var errs [rs.Shards]error
 	var reading sync.WaitGroup
 	for shard := range r.sources {
 		src := &r.sources[shard]
 		needsTable := src.address != "" && src.table == nil
-		if needsTable && src.slow == slow {
+		if needsTable && src.slow == fromSlow {
 			reading.Go(func() { errs[shard] = r.readTable(src) })
 		}
 	}
@@ -83,7 +85,7 @@ func (r *Reader) readTable(src *source) error {
 }
 
 // chooseTable returns how many shards share the most common table. If they are enough for a read,
-// it sets r.table and gives up the other shards.
+// it sets r.table and gives up the other shards, except slow ones whose table is still unread.
 func (r *Reader) chooseTable() int {
 	var encodings [rs.Shards]string
 	for shard := range r.sources {

@@ -1,5 +1,5 @@
-// Package gate refuses all requests while the index is lost or outdated. An empty index would say
-// that no object exists, and an old one that a private bucket is public.
+// Package gate refuses all requests while the metadata index in Elasticsearch is lost or outdated.
+// An empty index would say that no object exists, and an old one that a private bucket is public.
 package gate
 
 import (
@@ -28,7 +28,8 @@ func New(esClient *es.Client, dataServices *members.Members) *Gate {
 	return &Gate{esClient: esClient, dataServices: dataServices}
 }
 
-// Admit returns an error for the client if the gate is closed, and another check does not open it.
+// Admit returns nil if the gate is open. Otherwise it checks the index again, and returns the error
+// of that check.
 func (g *Gate) Admit(ctx context.Context) error {
 	if g.isOpen.Load() {
 		return nil
@@ -59,7 +60,7 @@ func (g *Gate) checkIndex(ctx context.Context) error {
 
 	// A new ID means that the index was replaced. CheckStore would not notice that while all data
 	// services are down.
-	storeID, _ := g.esClient.StoreID(ctx)
+	storeID, _ := g.esClient.StoreID(ctx) // cannot fail after Ready has succeeded
 	previousID := g.storeID.Swap(storeID)
 	if previousID != storeID {
 		g.isOpen.Store(false)

@@ -13,15 +13,15 @@ import (
 // CheckStore returns es.ErrLost if the data services belong to a store whose metadata is lost.
 //
 // A service that finds Elasticsearch empty creates a new store, with a new ID. Only the data
-// services can tell that this was a mistake: their heartbeats name a store with the same ES_INDEX,
-// but another ID.
+// services can tell that this was a mistake: their heartbeats name a store with the same index name
+// (ES_INDEX), but another ID.
 func (m *Monitor) CheckStore(ctx context.Context) error {
 	ourStore, err := m.Store(ctx)
 	if err != nil {
 		return err
 	}
 
-	index, _, _ := strings.Cut(ourStore, "/")
+	index, _, _ := strings.Cut(ourStore, "/") // "INDEX/ID"
 	servicesByStore := m.Stores(index)
 
 	// Up to two empty disks may have joined a store that was created by mistake.

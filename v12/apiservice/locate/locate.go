@@ -66,22 +66,24 @@ func NewLocator(broker *rabbitmq.Client, dataServices *members.Members, dataClie
 // Locate returns which data services hold the shards of a blob. If some shards are not at home, it
 // asks all live data services.
 //
-// If one has just died or is overloaded, Locate waits for the whole timeout. complete is false
-// then, because that data service may hold the missing shards. The error can be returned to the
-// client. Even with an error, locations has the shards that were found.
+// If a data service has just died or is overloaded, Locate waits for the whole timeout. complete is
+// false then, because that data service may hold the missing shards. An HTTP handler can return the
+// error as it is. Even with an error, locations has the shards that were found.
 func (l *Locator) Locate(ctx context.Context, blob rs.Blob) (
 	locations placement.Locations, complete bool, err error) {
 	return l.locateWithin(ctx, blob, placement.Locations{}, timeout)
 }
 
-// locateWithin is like Locate, but the caller says how long to wait for the replies.
-// It ignores the copies of shards in except.
-func (l *Locator) locateWithin(ctx context.Context, blob rs.Blob, except placement.Locations, wait time.Duration) (
-	locations placement.Locations, complete bool, err error) {
+// locateWithin is like Locate, but waits up to broadcastWait for the replies after it has asked all
+// data services.
+// except has the addresses at which the caller could not read a shard. Those copies are left out,
+// so that another copy of the shard can be found.
+func (l *Locator) locateWithin(ctx context.Context, blob rs.Blob, except placement.Locations,
+	broadcastWait time.Duration) (locations placement.Locations, complete bool, err error) {
 	start := time.Now()
 	defer l.counts.Took.UpdateDuration(start)
 
-	atHome, _ := l.askHomes(ctx, blob)
+	atHome, _ := l.askHomes(ctx, blob) // has its own timeout; whether any home replied is irrelevant
 	for shard := range atHome {
 		if atHome[shard] == except[shard] {
 			atHome[shard] = ""
@@ -91,7 +93,7 @@ func (l *Locator) locateWithin(ctx context.Context, blob rs.Blob, except placeme
 		return atHome, true, nil
 	}
 
-	return l.askEverybody(ctx, blob, atHome, except, wait)
+	return l.askEverybody(ctx, blob, atHome, except, broadcastWait)
 }
 
 // LocateForWrite returns where the shards of a blob are, before a PUT. If no home has a shard, the
@@ -108,6 +110,7 @@ func (l *Locator) LocateForWrite(ctx context.Context, blob rs.Blob) (placement.L
 		return atHome, nil
 	}
 
+	// A PUT goes ahead even if some data services have not replied.
 	locations, _, err := l.askEverybody(ctx, blob, atHome, placement.Locations{}, timeout)
 	return locations, err
 }
@@ -159,10 +162,10 @@ func (l *Locator) askHome(ctx context.Context, home, hexHash string) answer {
 	return reply
 }
 
-// askEverybody adds the shards that all live data services hold to those at home. Its results are
-// like those of Locate.
+// askEverybody asks all live data services, and returns their shards together with those in atHome.
+// Its other parameters and its results are like those of locateWithin.
 func (l *Locator) askEverybody(ctx context.Context, blob rs.Blob, atHome, except placement.Locations,
-	wait time.Duration) (locations placement.Locations, complete bool, err error) {
+	broadcastWait time.Duration) (locations placement.Locations, complete bool, err error) {
 	ctx, endRequest := context.WithCancel(ctx)
 	defer endRequest()
 
@@ -175,7 +178,7 @@ func (l *Locator) askEverybody(ctx context.Context, blob rs.Blob, atHome, except
 		return atHome, false, err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, wait) // starts when the request has been sent
+	ctx, cancel := context.WithTimeout(ctx, broadcastWait) // starts when the request has been sent
 	defer cancel()
 
 	locations, slowReplies, complete := l.collectHolders(ctx, replies, live, atHome, except)
@@ -195,7 +198,7 @@ func (l *Locator) askEverybody(ctx context.Context, blob rs.Blob, atHome, except
 }
 
 // collectHolders reads replies until all data services in live have replied, or ctx is done.
-// complete is false only in the last case. The replies of data services that were slow recently,
+// complete is false if ctx ended the wait. The replies of data services that were slow recently,
 // perhaps because a disk hangs, go into slowReplies instead of locations.
 //
 // It ignores malformed replies. It also ignores replies from addresses that are not in live:
@@ -246,7 +249,8 @@ func (a *answer) removeCopies(unwanted placement.Locations) {
 
 // Retrying returns a function that locates a blob for a reader. The reader can call it again if it
 // finds too few intact shards, and pass the copies that it could not use as except. After the third
-// call, or two equal results, the function returns rs.ErrTooFewShards.
+// call, or once all data services have replied and nothing has changed, further calls return
+// rs.ErrTooFewShards.
 func (l *Locator) Retrying(blob rs.Blob) func(context.Context, placement.Locations) (placement.Locations, error) {
 	// The first call waits only half as long: if one data service has just stopped, the others
 	// usually have enough shards.
@@ -257,10 +261,10 @@ func (l *Locator) Retrying(blob rs.Blob) func(context.Context, placement.Locatio
 		if len(waits) == 0 {
 			return placement.Locations{}, rs.ErrTooFewShards
 		}
-		wait := waits[0]
+		broadcastWait := waits[0]
 		waits = waits[1:]
 
-		locations, complete, err := l.locateWithin(ctx, blob, except, wait)
+		locations, complete, err := l.locateWithin(ctx, blob, except, broadcastWait)
 		if complete && locations == previous {
 			waits = nil // another call would find nothing new
 		}

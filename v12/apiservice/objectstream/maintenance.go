@@ -24,11 +24,11 @@ const (
 	// maxTextBytes limits the length of a response. The shard names of 1,000 blobs fit.
 	maxTextBytes = 1 << 20
 
-	// listTimeout is how long a data service may take to read one partition.
+	// listTimeout is how long a data service may take to read one subdirectory of shards.
 	listTimeout = 20 * time.Second
 )
 
-// Clock returns the current time of a data service. Pass it to Remove.
+// Clock returns the current time of a data service. The text is only meant to be passed to Remove.
 func (c *Client) Clock(ctx context.Context, address string) (string, error) {
 	clock, _, err := c.requestText(ctx, http.MethodGet, address, "maintenance/clock", peer.StallTimeout)
 	return clock, err
@@ -72,9 +72,11 @@ func (c *Client) Shards(ctx context.Context, address string, blobHash hash.Hash)
 }
 
 // Scrub tells a data service to verify a shard of about size bytes, at rate bytes per second. It
-// returns how many bytes were read, and the shard's encoding, or "" if the shard is corrupt. The
-// error wraps peer.ErrNotFound if there is no such shard.
-func (c *Client) Scrub(ctx context.Context, address, name string, size, rate int64) (int64, string, error) {
+// returns how many bytes were read, and the shard's encoding: a hash that is equal for shards that
+// can be decoded together, or "" if the shard is corrupt. The error wraps peer.ErrNotFound if there
+// is no such shard.
+func (c *Client) Scrub(ctx context.Context, address, name string, size, rate int64) (
+	bytesRead int64, encoding string, err error) {
 	secondsToRead := float64(size) / float64(rate)
 	timeout := peer.DiskTimeout(size) + time.Duration(secondsToRead*float64(time.Second))
 
@@ -84,7 +86,7 @@ func (c *Client) Scrub(ctx context.Context, address, name string, size, rate int
 		return 0, "", err
 	}
 
-	bytesRead, err := strconv.ParseInt(header.Get("Bytes"), 10, 64)
+	bytesRead, err = strconv.ParseInt(header.Get("Bytes"), 10, 64)
 	if err != nil {
 		return 0, "", err
 	}
@@ -150,6 +152,8 @@ func (c *Client) MayRemove(ctx context.Context, address, name string) error {
 }
 
 // Counter returns the highest number that SetCounter has stored on a data service, or 0.
+// The metadata index keeps this counter too. A lower number there reveals that the index is
+// outdated.
 func (c *Client) Counter(ctx context.Context, address string) (int64, error) {
 	text, _, err := c.requestText(ctx, http.MethodGet, address, "counter/", peer.StallTimeout)
 	if err != nil {
@@ -158,7 +162,7 @@ func (c *Client) Counter(ctx context.Context, address string) (int64, error) {
 	return strconv.ParseInt(text, 10, 64)
 }
 
-// SetCounter stores a number durably on a data service, unless that has a higher one.
+// SetCounter stores a number durably on a data service, unless its counter is already higher.
 func (c *Client) SetCounter(ctx context.Context, address string, number int64) error {
 	path := fmt.Sprintf("counter/?n=%d", number)
 	_, _, err := c.requestText(ctx, http.MethodPatch, address, path, peer.DiskTimeout(0))
@@ -166,7 +170,7 @@ func (c *Client) SetCounter(ctx context.Context, address string, number int64) e
 }
 
 // Invite binds a data service to this store, unless it belongs to another one. It returns the ID of
-// the data service's STORE_ROOT.
+// the data service's directory (STORE_ROOT).
 func (c *Client) Invite(ctx context.Context, address string) (string, error) {
 	response, err := c.Ask(ctx, http.MethodPost, address, "join/", peer.StallTimeout)
 	if err != nil {
@@ -210,6 +214,9 @@ func (c *Client) Used(ctx context.Context, address string) (int64, error) {
 
 // Pointer reads a data service's pointer to the journal, and decodes that JSON into result. If the
 // data service has no pointer, result stays unchanged.
+//
+// The journal is a log of the metadata's changes, stored as blobs. The pointer is a small file that
+// names the newest of those blobs.
 func (c *Client) Pointer(ctx context.Context, address string, result any) error {
 	text, _, err := c.requestText(ctx, http.MethodGet, address, "pointer/", peer.StallTimeout)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"gostore/common/peer"
 )
 
-// Client sends requests to data services. It is safe for concurrent use. An API service can pass
-// the errors of its methods on to its own clients.
+// Client sends requests to data services. It is safe for concurrent use. An HTTP handler can return
+// the errors of its methods as they are.
 type Client struct {
 	*peer.Client
 	UsesReserve bool // its uploads may use the space that data services keep free

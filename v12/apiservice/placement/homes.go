@@ -10,10 +10,11 @@ import (
 
 // MaxPerDomain is how many shards of a blob a failure domain gets if there are enough domains: as
 // many as the blob can lose.
+// A failure domain is a group of data services that may fail together, such as a rack.
 const MaxPerDomain = rs.ParityShards
 
 // Homes returns the data service that should hold each shard of a blob. With fewer than six
-// members, some are empty.
+// members, some entries are the zero Change.
 //
 // A blob has six slots, one per shard. Homes replays the history of the store: a data service that
 // joins may win a slot, and one that leaves passes its slot on. Nobody else changes slots, so an
@@ -105,9 +106,9 @@ func (s *slots) join(m *member) {
 	}
 }
 
-// loser returns which of seven candidates gets no slot: the first free slot, or else the candidate
-// with the lowest score. If some domains have more than MaxPerDomain candidates, the loser is one
-// of theirs.
+// loser returns the index of the candidate to drop, out of six slots and a newcomer: the first free
+// slot, or else the candidate with the lowest score. If some domains have more than MaxPerDomain
+// candidates, only their scores are compared.
 func loser(candidates []slot) int {
 	for i, candidate := range candidates {
 		if candidate.member == nil {
@@ -132,9 +133,9 @@ func loser(candidates []slot) int {
 	return worst
 }
 
-// leave frees the slot of a member that leaves in event number now, and passes it on. It goes to
-// the highest score among the members at that time whose domain is under its limit, or among all if
-// there is none.
+// leave frees the slot of a member that leaves in event e, and passes it on. Of the members at that
+// time that have no slot, the one with the highest score gets it. Members whose domain is under its
+// limit come before all others. now is the position of e in the history.
 func (s *slots) leave(e *event, now int) {
 	freed := s.indexOf(e.member)
 	if freed < 0 {

@@ -10,19 +10,21 @@ import (
 // Targets records which data service gets each shard of a blob. If a data service refuses a shard,
 // perhaps because it has just died, another one replaces it. Targets is safe for concurrent use.
 type Targets struct {
-	mu        sync.Mutex
-	locations Locations
-	order     Order    // data services that can replace others
-	refused   []string // addresses of the data services that have refused a shard
+	mu         sync.Mutex
+	locations  Locations
+	candidates Order    // data services that can replace others
+	refused    []string // addresses of the data services that have refused a shard
 }
 
-// NewTargets returns targets that start with locations. Replacements come from order.
-func NewTargets(locations Locations, order Order) *Targets {
-	return &Targets{locations: locations, order: order}
+// NewTargets returns targets that start with locations. Replacements come from candidates. Their
+// order only breaks ties.
+func NewTargets(locations Locations, candidates Order) *Targets {
+	return &Targets{locations: locations, candidates: candidates}
 }
 
 // Replace returns the data service that gets a shard after another one has refused it. It returns
 // "" if fewer than four data services are left, because a PUT needs four.
+// It chooses the candidate with the fewest shards, and never again the one that refused.
 func (t *Targets) Replace(shard int, refused string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -30,13 +32,13 @@ func (t *Targets) Replace(shard int, refused string) string {
 	t.locations[shard] = ""
 	t.refused = append(t.refused, refused)
 
-	t.order = t.order.Without(func(address string) bool { return address == refused })
-	t.skipDomainIfDown(t.order.domains[refused])
-	if len(t.order.Addresses) < rs.DataShards {
+	t.candidates = t.candidates.Without(func(address string) bool { return address == refused })
+	t.skipDomainIfDown(t.candidates.domains[refused])
+	if len(t.candidates.Addresses) < rs.DataShards {
 		return ""
 	}
 
-	replacement := t.order.leastLoaded(t.locations, 0)
+	replacement := t.candidates.leastLoaded(t.locations, 0) // 0: search from the first candidate
 	t.locations[shard] = replacement
 	return replacement
 }
@@ -44,33 +46,35 @@ func (t *Targets) Replace(shard int, refused string) string {
 // skipDomainIfDown stops using a failure domain after more than MaxPerDomain refusals, if six data
 // services remain. The whole rack seems to be down, and each of its data services could cost a
 // timeout. The caller holds t.mu.
+//
+// A failure domain is a group of data services that may fail together, such as a rack.
 func (t *Targets) skipDomainIfDown(domain string) {
-	if t.order.countInDomain(t.refused, domain) <= MaxPerDomain {
+	if t.candidates.countInDomain(t.refused, domain) <= MaxPerDomain {
 		return
 	}
 
-	others := t.order.Without(func(address string) bool { return t.order.domains[address] == domain })
+	others := t.candidates.Without(func(address string) bool { return t.candidates.domains[address] == domain })
 	if len(others.Addresses) >= rs.Shards {
-		t.order = others
+		t.candidates = others
 	}
 }
 
-// ViolatesDomains reports whether a write has reached its quorum only by putting more than
-// MaxPerDomain shards in one failure domain. It returns false if the data services that have not
-// failed are in too few domains to do better.
+// ViolatesDomains reports whether a write has reached its quorum, the number of shards it must
+// store, only by putting more than MaxPerDomain shards in one failure domain. It returns false if
+// the data services that have not failed are in too few domains to do better.
 func (t *Targets) ViolatesDomains(stored Locations, quorum int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
 	holders := slices.Clone(stored[:])
 	holders = slices.DeleteFunc(holders, func(address string) bool { return address == "" })
-	if t.order.countWithinLimit(holders) >= quorum {
+	if t.candidates.countWithinLimit(holders) >= quorum {
 		return false
 	}
 
-	usable := t.order.Without(func(address string) bool {
+	usable := t.candidates.Without(func(address string) bool {
 		hasFailed := t.locations.ShardsOn(address) > stored.ShardsOn(address)
-		notInMapYet := t.order.domains[address] == ""
+		notInMapYet := t.candidates.domains[address] == ""
 		return hasFailed || notInMapYet
 	})
 	return usable.countWithinLimit(usable.Addresses) >= quorum

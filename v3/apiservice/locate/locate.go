@@ -56,8 +56,8 @@ func NewLocator(broker *rabbitmq.Client, live func() ([]string, error),
 // has it, or "". Normally that takes about a millisecond.
 //
 // If none has it and some do not reply, Locate waits for the whole timeout. complete is false if a
-// data service that is silent or still unknown may have the object. The error can be returned to
-// the client.
+// data service that is silent or still unknown may have the object. An HTTP handler can return the
+// error as it is.
 func (l *Locator) Locate(ctx context.Context, name string) (address string, complete bool, err error) {
 	start := time.Now()
 	defer l.counts.Took.UpdateDuration(start)
@@ -88,7 +88,7 @@ func (l *Locator) Locate(ctx context.Context, name string) (address string, comp
 }
 
 // firstHolder reads replies until a data service in live has the object, all have replied, or ctx
-// is done. complete is false only in the last case.
+// is done. complete is false if ctx ended the wait.
 //
 // It ignores malformed replies. It also ignores replies from addresses that are not in live:
 // without heartbeats, nothing shows that they are data services.

@@ -43,7 +43,8 @@ type Repairer struct {
 	// locate finds the shards of a blob. complete means that all data services have replied.
 	locate func(ctx context.Context, hexHash string) (locations placement.Locations, complete bool, err error)
 
-	// findCandidates returns the live data services that can take a shard.
+	// findCandidates returns the live data services with space for a shard. If fewer than atLeast
+	// have space, it returns all live ones.
 	findCandidates func(shardSize int64, atLeast int) ([]string, error)
 
 	mu         sync.Mutex // guards the map; only RunSpread uses its values
@@ -77,7 +78,7 @@ func (r *Repairer) Repair(ctx context.Context, blob rs.Blob) error {
 		return errUnanswered
 	}
 
-	candidates, err := r.findCandidates(blob.ShardSize(), 1)
+	candidates, err := r.findCandidates(blob.ShardSize(), repairQuorum)
 	if err != nil {
 		return err
 	}
@@ -116,10 +117,10 @@ func (r *Repairer) QueueIfNeeded(reader *Reader) {
 	}
 }
 
-// hasBetterLocation reports whether a data service without a shard could take one that is missing,
-// or that shares a disk with another.
+// hasBetterLocation reports whether a data service without a shard could take a missing shard, or a
+// shard that shares its disk with another shard.
 func (r *Repairer) hasBetterLocation(blob rs.Blob, locations placement.Locations) bool {
-	candidates, err := r.findCandidates(blob.ShardSize(), 1)
+	candidates, err := r.findCandidates(blob.ShardSize(), repairQuorum)
 	if err != nil {
 		return false
 	}
@@ -127,6 +128,7 @@ func (r *Repairer) hasBetterLocation(blob rs.Blob, locations placement.Locations
 }
 
 // Run repairs queued blobs until ctx is done, which also cancels a repair in progress.
+// A failed repair is logged, and retried only if some data services did not reply.
 func (r *Repairer) Run(ctx context.Context) {
 	r.queue.Run(ctx, func(ctx context.Context, blob rs.Blob) (retry bool) {
 		err := r.Repair(ctx, blob)
@@ -197,9 +199,10 @@ func (r *Repairer) forget(blob rs.Blob, state *spreadState) {
 
 // spread repairs a blob if there is a better location for a shard. The next call checks the result.
 // done means that the blob is on six data services, or was removed.
+// After each attempt, calls do nothing until state.pause has passed.
 func (r *Repairer) spread(ctx context.Context, blob rs.Blob, state *spreadState) (done bool) {
 	// These checks run every second, so they send no request.
-	candidates, err := r.findCandidates(blob.ShardSize(), 0)
+	candidates, err := r.findCandidates(blob.ShardSize(), 0) // 0: never fall back to full disks
 	if err != nil {
 		return false
 	}

@@ -44,7 +44,7 @@ func (c *Client) Write(ctx context.Context, blob rs.Blob, body io.Reader, to pla
 	}
 	writers.each(func(w *shardWriter) { w.commit(ctx) })
 
-	stored, _ = writers.results()
+	stored, _ = writers.results() // failures matter only if checkQuorum fails
 	for _, w := range writers.all {
 		if w.isNew {
 			written++
@@ -57,6 +57,7 @@ func (c *Client) Write(ctx context.Context, blob rs.Blob, body io.Reader, to pla
 
 // encodeAndSend sends the headers, then encodes and sends one stripe at a time.
 // After each stripe it waits for the slowest data service, so only one stripe is in memory.
+// A stripe is up to 512 KiB of the blob, stored as six blocks: one in each shard.
 func (c *Client) encodeAndSend(ctx context.Context, blob rs.Blob, body io.Reader, writers *shardWriters) error {
 	// If too few uploads have begun, fail before the client has to send the blob.
 	if err := writers.checkQuorum(); err != nil {

@@ -59,16 +59,17 @@ func NewLocator(broker *rabbitmq.Client, live func() ([]string, error), dataClie
 // Locate asks all live data services which shards of a blob they hold. complete reports whether all
 // data services are known and have replied, which normally takes about a millisecond.
 //
-// If one has just died or is overloaded, Locate waits for the whole timeout. complete is false
-// then, because that data service may hold the missing shards. The error can be returned to the
-// client. Even with an error, locations has the shards that were found.
+// If a data service has just died or is overloaded, Locate waits for the whole timeout. complete is
+// false then, because that data service may hold the missing shards. An HTTP handler can return the
+// error as it is. Even with an error, locations has the shards that were found.
 func (l *Locator) Locate(ctx context.Context, hexHash string) (
 	locations placement.Locations, complete bool, err error) {
 	return l.locateWithin(ctx, hexHash, timeout)
 }
 
-// locateWithin is like Locate, but the caller says how long to wait for the replies.
-func (l *Locator) locateWithin(ctx context.Context, hexHash string, wait time.Duration) (
+// locateWithin is like Locate, but waits up to broadcastWait for the replies after it has asked all
+// data services.
+func (l *Locator) locateWithin(ctx context.Context, hexHash string, broadcastWait time.Duration) (
 	locations placement.Locations, complete bool, err error) {
 	start := time.Now()
 	defer l.counts.Took.UpdateDuration(start)
@@ -84,7 +85,7 @@ func (l *Locator) locateWithin(ctx context.Context, hexHash string, wait time.Du
 		return placement.Locations{}, false, err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, wait) // starts when the request has been sent
+	ctx, cancel := context.WithTimeout(ctx, broadcastWait) // starts when the request has been sent
 	defer cancel()
 
 	locations, slowReplies, complete := l.collectHolders(ctx, replies, live)
@@ -104,7 +105,7 @@ func (l *Locator) locateWithin(ctx context.Context, hexHash string, wait time.Du
 }
 
 // collectHolders reads replies until all data services in live have replied, or ctx is done.
-// complete is false only in the last case. The replies of data services that were slow recently,
+// complete is false if ctx ended the wait. The replies of data services that were slow recently,
 // perhaps because a disk hangs, go into slowReplies instead of locations.
 //
 // It ignores malformed replies. It also ignores replies from addresses that are not in live:
@@ -144,8 +145,8 @@ func (l *Locator) collectHolders(ctx context.Context, replies <-chan rabbitmq.Me
 }
 
 // Retrying returns a function that locates a blob for a reader. The reader can call it again if it
-// finds too few shards. After the third call, or once all data services have replied, the function
-// returns rs.ErrTooFewShards.
+// finds too few shards. After the third call, or once all data services have replied, further calls
+// return rs.ErrTooFewShards.
 func (l *Locator) Retrying(hexHash string) func(context.Context) (placement.Locations, error) {
 	// The first call waits only half as long: if one data service has just stopped, the others
 	// usually have enough shards.
@@ -155,10 +156,10 @@ func (l *Locator) Retrying(hexHash string) func(context.Context) (placement.Loca
 		if len(waits) == 0 {
 			return placement.Locations{}, rs.ErrTooFewShards
 		}
-		wait := waits[0]
+		broadcastWait := waits[0]
 		waits = waits[1:]
 
-		locations, complete, err := l.locateWithin(ctx, hexHash, wait)
+		locations, complete, err := l.locateWithin(ctx, hexHash, broadcastWait)
 		if complete {
 			waits = nil // another call would find nothing new
 		}

@@ -29,16 +29,19 @@ const blockTimeout = 500 * time.Millisecond
 //
 // A Reader of the whole blob verifies its hash before it returns the last stripe. A Reader of a
 // range verifies only the checksums of blocks and stripes.
+//
+// A stripe is up to 512 KiB of the blob, stored as six blocks: one in each shard. Four blocks have
+// the data and two have parity, from which missing data can be computed.
 type Reader struct {
 	// Search locates the shards again. The reader calls it if a stripe has too few intact blocks: a
 	// data service may have been too slow to reply the first time, or have another copy of a shard
-	// that has failed. It returns an error when it is no use to search again. May be nil.
+	// that has failed. Search returns an error when it is no use to search again. May be nil.
 	Search func(ctx context.Context, failed placement.Locations) (placement.Locations, error)
 
 	ctx    context.Context
 	client *Client
 	blob   rs.Blob
-	table  *rs.Table // the one that most shards share; nil until the first read
+	table  *rs.Table // how each stripe is encoded, according to most shards; nil until the first read
 
 	from, to  int64 // the byte range [from, to)
 	endStripe int64 // number of the first stripe after the range
@@ -92,8 +95,9 @@ func (c *Client) OpenRange(ctx context.Context, blob rs.Blob, locations placemen
 	return reader
 }
 
-// addLocations makes the reader use the shards at locations too. A shard that it has already given
-// up gets another chance.
+// addLocations starts afresh with each shard that has an address in locations: it closes the
+// shard's download and replaces its address, even if the reader had given the shard up. The other
+// shards stay as they are.
 func (r *Reader) addLocations(locations placement.Locations) {
 	for shard, address := range locations {
 		if address == "" {
@@ -325,8 +329,8 @@ func (r *Reader) readBlock(src *source) error {
 }
 
 // startDownload requests the blocks of a shard, starting at the next stripe. Before stripe 0 it
-// also reads the header. A wrong header or size counts as damage, but is no error, because the
-// blocks may still be intact.
+// also reads the header. A wrong header or size marks the blob as damaged, but is no error, because
+// the blocks may still be intact.
 func (r *Reader) startDownload(src *source) error {
 	src.closeDownload()
 

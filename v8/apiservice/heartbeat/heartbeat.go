@@ -114,9 +114,9 @@ func (m *Monitor) forgetDead() {
 	}
 }
 
-// Live returns the addresses of the live data services, sorted. If there may be others, it returns
-// the known ones together with an error for the client, because an object on one of the others
-// would look missing.
+// Live returns the addresses of the live data services, sorted. If the list may be incomplete, it
+// returns the list together with an error, because an object on an unknown data service would look
+// missing. An empty list is an error too.
 func (m *Monitor) Live() ([]string, error) {
 	listeningSince, brokerErr := m.broker.ListeningSince()
 
@@ -142,7 +142,7 @@ func (m *Monitor) Live() ([]string, error) {
 	return addresses, nil
 }
 
-// Ready returns an error if Live may not know all data services.
+// Ready returns an error if Live may not know all data services, or knows none.
 func (m *Monitor) Ready() error {
 	_, err := m.Live()
 	return err

@@ -1,6 +1,6 @@
 // Package erasure stores blobs as six shards on data services, and reads them back from any four.
-// Package rs does the encoding; this package adds the network. It streams large blobs one stripe at
-// a time.
+// Package rs does the encoding; this package adds the network. It streams large blobs one stripe
+// (512 KiB) at a time.
 package erasure
 
 import (

@@ -7,7 +7,10 @@ import (
 )
 
 // Locations maps each shard of a blob to the data service that holds it or should get it, or to ""
-// if there is none. Shards that contain only padding have no location.
+// if there is none. In a very short blob, some shards are only padding (zeros). They have no
+// location.
+//
+// It is an array, so its methods work on a copy and never change the caller's value.
 type Locations [rs.Shards]string
 
 // PlanRepair assigns shards to the data services that have none yet, in the given order. Each gets
