@@ -23,7 +23,7 @@ import (
 )
 
 func main() {
-	debug.SetGCPercent(50) // most of the heap is the index: garbage should not double it
+	debug.SetGCPercent(50) // most of the heap is the index of files: garbage should not double it
 	service.Main(readSettings, run)
 }
 

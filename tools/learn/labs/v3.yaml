@@ -97,7 +97,7 @@ labs:
           - "10))\n\treturn nil"
           - "10))\n\treturn h.storeBlob(w, r, blobHash, holder)"
       - name: the condition is checked only before the body
-        replace: ["version, allows)", "version, nil)"]
+        replace: ["version, precondition)", "version, nil)"]
       - name: the error of locateBlob is ignored
         replace: ["holder, err := h.locateBlob(", "holder, _ := h.locateBlob("]
 
@@ -106,7 +106,7 @@ labs:
     write: {apiservice/objects: [handler.delete]}
     read:
       - file: apiservice/objects/condition.go
-        names: [condition, handler.addVersion, precondition]
+        names: [condition, handler.addVersion, checkConditions]
         why: {en: how a version is added under a condition, zh: 怎样按条件添加版本}
       - file: apiservice/objects/version.go
         names: [refuseVersion]
@@ -117,8 +117,8 @@ labs:
     hints:
       - en: Nothing is removed. Add a version that has only the name.
         zh: 什么也不删除，只添加一个只有名字的版本。
-      - en: "Pass h.addVersion a condition. It checks precondition first, and then returns es.ErrNotFound if the newest version has no hash: the object does not exist, or is deleted already. After a success respond with 204."
-        zh: 给 h.addVersion 传一个条件：先检查 precondition；最新版本没有散列值，说明对象不存在或者已经删除，就返回 es.ErrNotFound。成功时返回 204。
+      - en: "Pass h.addVersion a condition. It calls checkConditions first, and then returns es.ErrNotFound if the newest version has no hash: the object does not exist, or is deleted already. After a success respond with 204."
+        zh: 给 h.addVersion 传一个条件：先调用 checkConditions；最新版本没有散列值，说明对象不存在或者已经删除，就返回 es.ErrNotFound。成功时返回 204。
       - en: DELETE ?version=1 looks as if it removed one version, but would delete the object. refuseVersion refuses it.
         zh: DELETE ?version=1 看起来只删一个版本，实际上会删掉整个对象。用 refuseVersion 拒绝它。
     test:
@@ -136,4 +136,4 @@ labs:
       - name: the status is 200
         replace: ["w.WriteHeader(http.StatusNoContent)", ""]
       - name: If-Match is ignored
-        replace: ["precondition(r.Header, newest)", "error(nil)"]
+        replace: ["checkConditions(r.Header, newest)", "error(nil)"]

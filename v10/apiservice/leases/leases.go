@@ -1,10 +1,10 @@
-// Package leases protects blobs until a document names them.
+// Package leases protects blobs until a document in Elasticsearch, such as a version, names them.
 //
 // A PUT stores its blob first and adds the version later. In between nothing refers to the blob,
-// and maintenance would take it for an orphan. So there is one rule: before you create a document,
-// take a lease on every blob that it names. Data services protect the shards for a while, and the
-// document is created within that time, or not at all. So either maintenance finds the document, or
-// the data services refuse to remove the shards.
+// and the maintenance program would remove it as unused. So there is one rule: before you create a
+// document, take a lease on every blob that it names. A lease is the data services' promise to keep
+// the shards for a while. The document is created within that time, or not at all. So either
+// maintenance finds the document, or the data services refuse to remove the shards.
 //
 // maintenance/gc/orphans.go has the full argument.
 package leases
@@ -35,6 +35,9 @@ const (
 	// forever is longer than any lease.
 	forever = time.Duration(math.MaxInt64)
 )
+
+// notLeased is the zero time. As the end of a lease, it means that none has been taken yet.
+var notLeased time.Time
 
 // Client takes leases on blobs, and then creates the document that names them. It is safe for
 // concurrent use.
@@ -74,14 +77,15 @@ func readQuorum(layout rs.Layout, leased placement.Locations) bool {
 
 // AddVersion leases the new blob of a PUT and adds a version that names it, if the condition allows
 // that. It returns the version's number. The error is a 503 if too few shards of the blob are left.
-func (c *Client) AddVersion(ctx context.Context, version es.Metadata, allows Condition) (int64, error) {
-	return c.AddLeased(ctx, version, time.Time{}, allows)
+func (c *Client) AddVersion(ctx context.Context, version es.Metadata, precondition Condition) (int64, error) {
+	return c.AddLeased(ctx, version, notLeased, precondition)
 }
 
 // AddLeased is like AddVersion for a blob that is already leased until the given time. It takes a
 // lease only if that time is zero. The PUT of a small object needs no separate lease: a data
 // service that receives a whole shard in one request also protects it, and says until when.
-func (c *Client) AddLeased(ctx context.Context, version es.Metadata, until time.Time, allows Condition) (int64, error) {
+func (c *Client) AddLeased(ctx context.Context, version es.Metadata, until time.Time,
+	precondition Condition) (int64, error) {
 	blobHash, err := hash.Parse(version.Hash)
 	if err != nil {
 		return 0, err
@@ -91,7 +95,7 @@ func (c *Client) AddLeased(ctx context.Context, version es.Metadata, until time.
 	var number int64
 	add := func(ctx context.Context) error {
 		var err error
-		number, err = c.Add(ctx, version, allows)
+		number, err = c.Add(ctx, version, precondition)
 		return err
 	}
 	if err := c.withLease(ctx, blobs, writeQuorum, until, add); err != nil {
@@ -100,7 +104,8 @@ func (c *Client) AddLeased(ctx context.Context, version es.Metadata, until time.
 	return number, nil
 }
 
-// AddRecord leases the new piece that a record names, if any, and creates the record. From then on
+// AddRecord creates a record, the document for one step of a resumable upload. If the step adds a
+// piece (a blob with some of the object's bytes), AddRecord leases the piece first. From then on
 // the record protects the piece, until its upload ends.
 func (c *Client) AddRecord(ctx context.Context, record es.Record) error {
 	add := func(ctx context.Context) error {
@@ -110,20 +115,20 @@ func (c *Client) AddRecord(ctx context.Context, record es.Record) error {
 	if record.Piece == nil {
 		return add(ctx)
 	}
-	return c.withLease(ctx, []es.Blob{record.Blob}, writeQuorum, time.Time{}, add)
+	return c.withLease(ctx, []es.Blob{record.Blob}, writeQuorum, notLeased, add)
 }
 
 // Reuse leases blobs that other documents already name, and calls add to create one more document
 // that names them.
 func (c *Client) Reuse(ctx context.Context, blobs []es.Blob, add func(context.Context) error) error {
-	return c.withLease(ctx, blobs, readQuorum, time.Time{}, add)
+	return c.withLease(ctx, blobs, readQuorum, notLeased, add)
 }
 
 // AddCopy adds a version whose Blobs other versions already name, if the condition allows that. It
 // returns the version's number.
-func (c *Client) AddCopy(ctx context.Context, version es.Metadata, allows Condition) (int64, error) {
+func (c *Client) AddCopy(ctx context.Context, version es.Metadata, precondition Condition) (int64, error) {
 	// A copy of any size needs as many live data services as a PUT.
-	live, _ := c.live()
+	live, _ := c.live() // the error only says that the list may be incomplete
 	if len(live) < rs.DataShards {
 		return 0, httpd.Unavailable("%d data services are alive, need %d: try again", len(live), rs.DataShards)
 	}
@@ -131,7 +136,7 @@ func (c *Client) AddCopy(ctx context.Context, version es.Metadata, allows Condit
 	var number int64
 	add := func(ctx context.Context) error {
 		var err error
-		number, err = c.Add(ctx, version, allows)
+		number, err = c.Add(ctx, version, precondition)
 		return err
 	}
 	if err := c.Reuse(ctx, version.Blobs, add); err != nil {
@@ -140,15 +145,16 @@ func (c *Client) AddCopy(ctx context.Context, version es.Metadata, allows Condit
 	return number, nil
 }
 
-// withLease leases blobs, and calls add to create a document that names them. That must succeed
-// before the lease ends.
+// withLease leases blobs, and calls add to create a document that names them. The context of add
+// ends with the lease. If add succeeds later than that, withLease checks that the blobs still
+// exist.
 //
 // If the blobs are leased already, until says when that lease ends. Otherwise it is zero.
-func (c *Client) withLease(ctx context.Context, blobs []es.Blob, enough quorum, until time.Time,
+func (c *Client) withLease(ctx context.Context, blobs []es.Blob, hasQuorum quorum, until time.Time,
 	add func(context.Context) error) error {
 	var err error
 	if until.IsZero() {
-		until, err = c.lease(ctx, blobs, enough)
+		until, err = c.lease(ctx, blobs, hasQuorum)
 		if err != nil {
 			return err
 		}
@@ -167,18 +173,18 @@ func (c *Client) withLease(ctx context.Context, blobs []es.Blob, enough quorum, 
 
 	// The document exists, but the response came after the lease had ended. Another lease shows
 	// whether the blobs are still there.
-	_, err = c.lease(ctx, blobs, enough)
+	_, err = c.lease(ctx, blobs, hasQuorum)
 	return err
 }
 
-// lease protects enough shards of each blob. It returns the time at which the first of them may
-// lose its protection.
-func (c *Client) lease(ctx context.Context, blobs []es.Blob, enough quorum) (time.Time, error) {
+// lease protects enough shards of each blob. It returns the time at which the first of these shards
+// may lose its protection.
+func (c *Client) lease(ctx context.Context, blobs []es.Blob, hasQuorum quorum) (time.Time, error) {
 	start := time.Now() // before the requests, so that a slow response cannot extend the lease
 	shortest := forever
 
 	for batch := range slices.Chunk(blobs, batchSize) {
-		granted, err := c.leaseBatch(ctx, batch, enough)
+		granted, err := c.leaseBatch(ctx, batch, hasQuorum)
 		if err != nil {
 			return time.Time{}, err
 		}
@@ -189,7 +195,7 @@ func (c *Client) lease(ctx context.Context, blobs []es.Blob, enough quorum) (tim
 }
 
 // leaseBatch protects enough shards of up to batchSize blobs, and returns for how long.
-func (c *Client) leaseBatch(ctx context.Context, blobs []es.Blob, enough quorum) (time.Duration, error) {
+func (c *Client) leaseBatch(ctx context.Context, blobs []es.Blob, hasQuorum quorum) (time.Duration, error) {
 	for attempt := 1; attempt <= maxAttempts; attempt++ {
 		addresses, complete, err := c.findHolders(ctx, blobs, attempt)
 		if err != nil {
@@ -197,7 +203,7 @@ func (c *Client) leaseBatch(ctx context.Context, blobs []es.Blob, enough quorum)
 		}
 
 		leased, granted := c.leaseShards(ctx, addresses, blobs)
-		if allHaveQuorum(blobs, leased, enough) {
+		if allHaveQuorum(blobs, leased, hasQuorum) {
 			return granted, nil
 		}
 		if complete {
@@ -209,9 +215,9 @@ func (c *Client) leaseBatch(ctx context.Context, blobs []es.Blob, enough quorum)
 }
 
 // allHaveQuorum reports whether enough shards of every blob are leased.
-func allHaveQuorum(blobs []es.Blob, leased map[hash.Hash]placement.Locations, enough quorum) bool {
+func allHaveQuorum(blobs []es.Blob, leased map[hash.Hash]placement.Locations, hasQuorum quorum) bool {
 	for _, blob := range blobs {
-		if !enough(rs.NewLayout(blob.Size), leased[blob.Hash]) {
+		if !hasQuorum(rs.NewLayout(blob.Size), leased[blob.Hash]) {
 			return false
 		}
 	}
@@ -231,7 +237,8 @@ func (c *Client) findHolders(ctx context.Context, blobs []es.Blob, attempt int) 
 	}
 
 	// Locating many blobs would take long. So ask all data services, at first without the slow ones.
-	live, _ := c.live() // if too many are missing from the list, too few shards get leased
+	// The error only says that the list may be incomplete. At worst, too few shards get leased.
+	live, _ := c.live()
 	if attempt == 1 {
 		fast := slices.DeleteFunc(slices.Clone(live), c.dataClient.IsSlow)
 		return fast, false, nil

@@ -54,7 +54,8 @@ func (h *Service) deleteVersion(w http.ResponseWriter, r *http.Request, name str
 		return err
 	}
 
-	// This also removes the older versions that S3 hides behind this one, or they would reappear.
+	// Remove also removes the older versions that S3 clients see as overwritten by this version.
+	// Otherwise they would reappear.
 	bucketStore := &buckets.Store{Metadata: h.esClient}
 	if err := bucketStore.Remove(r.Context(), version); err != nil {
 		return err

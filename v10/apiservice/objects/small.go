@@ -22,8 +22,9 @@ import (
 // A small object fits in memory. Each of its shards has a home: a data service that the API service
 // computes from the hash, so it need not ask where the shards are. Each shard takes one request.
 //
-// If anything goes wrong, the object takes the regular path instead. A GET can still do that,
-// because the client gets no byte before the whole object is verified.
+// If anything goes wrong, the object takes the regular path instead, which locates the shards and
+// streams them. A GET can still do that, because the client gets no byte before the whole object is
+// verified.
 
 // errFallback means that an object has to take the regular path.
 var errFallback = errors.New("not a small object, or not at its home")
@@ -31,7 +32,7 @@ var errFallback = errors.New("not a small object, or not at its home")
 // putSmall stores a small object, adds the version, and returns its number. It returns errFallback
 // if the object is large, if its homes are unknown, or if too few shards can be stored.
 func (h *Service) putSmall(ctx context.Context, version es.Metadata, blobHash hash.Hash, content []byte,
-	allows leases.Condition) (int64, error) {
+	precondition leases.Condition) (int64, error) {
 	blob := rs.NewBlob(version.Size, blobHash)
 	homes, err := h.homes.Of(blob)
 	if err != nil {
@@ -46,7 +47,7 @@ func (h *Service) putSmall(ctx context.Context, version es.Metadata, blobHash ha
 		return 0, errFallback
 	}
 
-	return h.leaseClient.AddLeased(ctx, version, leasedUntil, allows)
+	return h.leaseClient.AddLeased(ctx, version, leasedUntil, precondition)
 }
 
 // readSmallBody fills buffer with the body and verifies its hash. Meanwhile it checks that
@@ -65,8 +66,8 @@ func (h *Service) readSmallBody(ctx context.Context, body io.Reader, blobHash ha
 	return <-esReady
 }
 
-// storeSmall stores a blob at its homes. If one refuses a shard, another data service gets it. The
-// shards are protected from removal until the returned time.
+// storeSmall stores a blob at its homes. If a home refuses a shard, another data service gets it.
+// The shards are protected from removal until the returned time.
 func (h *Service) storeSmall(ctx context.Context, blob rs.Blob, content []byte,
 	homes placement.Locations) (time.Time, error) {
 	order, err := h.placementOrder(blob)
@@ -75,6 +76,7 @@ func (h *Service) storeSmall(ctx context.Context, blob rs.Blob, content []byte,
 	}
 	targets := homes.PlanWrite(blob.Layout, order)
 
+	// The ignored result says where the shards are.
 	_, leasedUntil, err := h.shardClient.WriteSmall(ctx, blob, content, targets, order)
 	return leasedUntil, err
 }
@@ -108,7 +110,7 @@ const (
 	maxMemory = 24 << 20
 
 	// memoryPerByte is the memory needed per byte of a small object: one byte for the object
-	// itself, the rest for its shards and a stripe.
+	// itself, the rest for its shards and for encoding or decoding them.
 	memoryPerByte = 3
 )
 

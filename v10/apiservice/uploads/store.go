@@ -12,13 +12,13 @@ import (
 // like an upload in one request, so the hash need not be known in advance. The caller may add to
 // version.Headers until the body has ended.
 func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader,
-	allows leases.Condition) (es.Metadata, error) {
+	precondition leases.Condition) (es.Metadata, error) {
 	upload, err := s.begin(ctx, es.Record{Object: &version})
 	if err != nil {
 		return es.Metadata{}, err
 	}
 	defer upload.end(ctx)
-	upload.allows = allows
+	upload.precondition = precondition
 
 	if err := upload.append(ctx, body, version.Size); err != nil {
 		return es.Metadata{}, err
@@ -29,12 +29,14 @@ func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader
 		}
 	}
 
-	return *upload.last.Object, nil
+	added := *upload.last.Object // the last step of the upload has recorded the version
+	return added, nil
 }
 
 // finishShort adds the version with the bytes received so far, although the upload expected more.
 // The body must have reached its end: one that has broken off is an error.
 func (u *upload) finishShort(ctx context.Context, body io.Reader) error {
+	// A read into an empty buffer consumes nothing. It only shows how the body has ended.
 	if _, err := body.Read(nil); err != io.EOF {
 		return io.ErrUnexpectedEOF
 	}
@@ -43,8 +45,8 @@ func (u *upload) finishShort(ctx context.Context, body io.Reader) error {
 	return u.finish(ctx)
 }
 
-// end ends an upload. Otherwise maintenance would keep its pieces until it expires, even if it
-// failed or if its version is deleted earlier.
+// end marks an upload as ended. Otherwise the maintenance program would keep the uploaded blobs
+// until the upload expires, even if the upload failed or its version is deleted earlier.
 func (u *upload) end(ctx context.Context) {
 	// If this fails, the upload expires later.
 	_ = u.addRecord(context.WithoutCancel(ctx), es.Record{Ended: true})

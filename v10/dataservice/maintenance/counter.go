@@ -17,8 +17,9 @@ import (
 )
 
 // counter is a number that only rises. Maintenance stores it outside Elasticsearch, to notice if
-// the metadata goes back in time. The file has the line "NUMBER STORE": it names the store, because
-// a disk may be handed over to another one.
+// the metadata goes back in time, as when an old backup is restored. The file has the line "NUMBER
+// STORE": it names the store (the whole installation), because a disk may be handed over to another
+// store.
 type counter struct {
 	mu   sync.Mutex
 	path string

@@ -1,6 +1,6 @@
 // Package maintenance handles requests of the maintenance program. It lists shards, verifies them,
-// and removes orphans that the program has found, unless they have been used since. API services
-// also lease shards here.
+// and removes those that the program has found to be unneeded, unless they have been used since.
+// API services also lease shards here, which protects them from removal for a while.
 //
 //	GET    /maintenance/clock                            returns the time
 //	GET    /maintenance/?after=TEXT                      lists all shards after TEXT, sorted, one name per line
@@ -9,8 +9,9 @@
 //	POST   /maintenance/                                 leases the shards or hashes in the body, and lists the shards
 //	DELETE /maintenance/NAME?decided=CLOCK&reason=TEXT   removes a shard, or returns 409 if it was in use then
 //
-// The header Bytes is the number of bytes read or removed. The header Encoding is missing if a
-// shard is corrupt. The header Leased says for how long the listed shards are leased.
+// The header Bytes is the number of bytes read or removed. The header Encoding identifies how a
+// shard's blob was compressed, and is missing if the shard is corrupt. The header Leased says for
+// how long the listed shards are leased.
 package maintenance
 
 import (
@@ -31,7 +32,8 @@ import (
 	"gostore/common/httpd"
 )
 
-// quarantineAge is how long a quarantined file is kept, so that an operator can look at it.
+// quarantineAge is how long a corrupt file is kept after it was set aside (quarantined), so that an
+// operator can look at it.
 const quarantineAge = 24 * time.Hour
 
 const (
@@ -131,7 +133,8 @@ func (h *handler) lease(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// remove deletes a shard, unless it was in use when maintenance decided to remove it.
+// remove deletes a shard, unless it was in use when maintenance decided to remove it, or has been
+// used since.
 func (h *handler) remove(w http.ResponseWriter, r *http.Request) error {
 	name, err := objects.NameOf(r)
 	if err != nil {

@@ -48,7 +48,8 @@ func (h *Service) Serve(w http.ResponseWriter, r *http.Request, version es.Metad
 		return err
 	}
 
-	// Try the fast path first, which is for objects that consist of one small blob.
+	// Try the fast path first, which is for small objects. Pieces is 0 if the object is stored as a
+	// single blob.
 	if version.Pieces == 0 {
 		blob := rs.NewBlob(version.Size, blobHash)
 		err := h.sendSmall(w, r, blob, requested)
@@ -66,7 +67,8 @@ func (h *Service) Serve(w http.ResponseWriter, r *http.Request, version es.Metad
 	if requested.partial {
 		requested.writeHeader(w, version.Size)
 	}
-	// The reader of a blob has a WriteTo method, so io.Copy sends a whole stripe at a time.
+	// The reader of a blob has a WriteTo method, so io.Copy sends a whole stripe (the bytes that
+	// are decoded together) at a time.
 	_, err = io.Copy(httpd.Stream(w, r), body)
 	return err
 }
@@ -119,7 +121,7 @@ func (h *Service) findVersion(r *http.Request) (es.Metadata, error) {
 	if number > 0 {
 		version, err = h.esClient.Version(r.Context(), name, number)
 	} else {
-		version, _, err = h.esClient.Newest(r.Context(), name)
+		version, _, err = h.esClient.Newest(r.Context(), name) // _ is the highest version number in use
 	}
 	if err != nil {
 		return es.Metadata{}, err

@@ -19,7 +19,8 @@ const (
 	slowChunk = 200 * time.Millisecond
 )
 
-// cutter cuts bodies into pieces. It is safe for concurrent use.
+// cutter cuts bodies into pieces, each small enough to hold in memory and store as one blob. It is
+// safe for concurrent use.
 type cutter struct {
 	buffers chan struct{} // a semaphore with one permit for each buffer
 	slow    chan struct{} // a semaphore: only one slow request at a time waits for a buffer
@@ -79,8 +80,8 @@ func (c *cutter) cut(body io.Reader, store func(piece []byte) error) error {
 	}
 }
 
-// readChunk reads like io.ReadFull. It calls giveWay if that takes long while other requests wait
-// for a buffer.
+// readChunk reads like io.ReadFull. Each time slowChunk passes during the read, it calls giveWay if
+// other requests wait for a buffer.
 func (c *cutter) readChunk(body io.Reader, chunk []byte, giveWay func()) (int, error) {
 	var n int
 	var err error

@@ -11,8 +11,8 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// exchange reaches all API services. Each message is an address, the number of free bytes and an
-// Identity.
+// exchange is the RabbitMQ exchange that reaches all API services. Each message is an address, the
+// number of free bytes and an Identity.
 const exchange = "apiServers"
 
 // rollCall is the exchange on which an API service that has just connected asks for heartbeats.
@@ -29,10 +29,10 @@ const (
 // Announce sends a heartbeat every second, until ctx is done. A heartbeat has the address, free
 // space and Identity of this data service.
 // A value from asked triggers an extra heartbeat.
-func Announce(ctx context.Context, broker *rabbitmq.Client, address, id string, free func() (int64, error),
+func Announce(ctx context.Context, broker *rabbitmq.Client, address, identity string, free func() (int64, error),
 	asked <-chan struct{}) {
 	for ctx.Err() == nil {
-		pause := sendHeartbeat(ctx, broker, address, id, free)
+		pause := sendHeartbeat(ctx, broker, address, identity, free)
 
 		select {
 		case <-ctx.Done():
@@ -44,14 +44,14 @@ func Announce(ctx context.Context, broker *rabbitmq.Client, address, id string, 
 
 // sendHeartbeat broadcasts one heartbeat, and returns how long to wait before the next. If free
 // returns an error it sends nothing, so that API services use other data services.
-func sendHeartbeat(ctx context.Context, broker *rabbitmq.Client, address, id string,
+func sendHeartbeat(ctx context.Context, broker *rabbitmq.Client, address, identity string,
 	free func() (int64, error)) time.Duration {
 	freeBytes, err := free()
 	if err != nil {
 		return interval
 	}
 
-	message := fmt.Appendf(nil, "%s %d %s", address, freeBytes, id)
+	message := fmt.Appendf(nil, "%s %d %s", address, freeBytes, identity)
 	if err := broker.Broadcast(ctx, exchange, message); err != nil {
 		return retryPause
 	}
@@ -71,13 +71,14 @@ func RollCalls(broker *rabbitmq.Client) <-chan struct{} {
 	return asked
 }
 
-// BySize is the weight of a data service whose operator has set none.
+// BySize is the weight of a data service whose operator has set none. A weight determines the data
+// service's share of all shards.
 const BySize = -1
 
 const bytesPerGiB = 1 << 30
 
-// IsValidDomain reports whether a heartbeat can carry this name of a failure domain. The empty name
-// is valid.
+// IsValidDomain reports whether a heartbeat can carry this name of a failure domain: a group of
+// disks that may fail together, such as a rack. The empty name is valid.
 func IsValidDomain(name string) bool {
 	return regexp.MustCompile(`^[\w.-]{0,64}$`).MatchString(name)
 }
@@ -93,7 +94,7 @@ func Identity(id, root string, weight int64, domain string) (string, error) {
 		}
 
 		size := disk.Blocks * uint64(disk.Bsize)
-		weight = max(int64(size/bytesPerGiB), 1) // 0 would retire the disk
+		weight = max(int64(size/bytesPerGiB), 1) // with 0, the disk would get no shards
 	}
 
 	if domain == "" {

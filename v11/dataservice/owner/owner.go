@@ -1,6 +1,6 @@
-// Package owner reserves an empty disk for the store that STORE_ID names. Its heartbeats name that
-// store, so all others ignore it. Nothing is written until the store accepts the disk, so the
-// operator can still correct a typo.
+// Package owner reserves an empty disk for the store that STORE_ID names. A store is one whole
+// installation. The disk's heartbeats name that store, so all other stores ignore the disk. Nothing
+// is written until the store accepts the disk, so the operator can still correct a typo.
 package owner
 
 import (
@@ -22,8 +22,8 @@ type Guard struct {
 	reservedFor string       // STORE_ID, or ""
 }
 
-// Open opens a root, and guards it for the store reservedFor. If that is "", the first store that
-// writes gets the disk. The caller closes the directory.
+// Open opens the directory root, and guards it for the store reservedFor. If reservedFor is "", the
+// first store that writes gets the disk. The caller closes the directory.
 func Open(ctx context.Context, root, reservedFor string) (*files.Dir, *Guard, error) {
 	dir, err := files.Open(root)
 	if err != nil {

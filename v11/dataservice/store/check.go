@@ -10,7 +10,8 @@ import (
 )
 
 // verifyShard reads a whole shard file. It returns an error if a byte has changed, or if the file
-// is not the shard called name. Otherwise it returns the hash that identifies the shard's encoding.
+// is not the shard called name. Otherwise it returns the hash that identifies the shard's encoding:
+// how its blob was compressed.
 func verifyShard(file io.ReaderAt, size int64, name string) (encoding hash.Hash, err error) {
 	blob, shard, err := verifyHeader(file, name)
 	if err != nil {
@@ -30,7 +31,7 @@ func verifyShard(file io.ReaderAt, size int64, name string) (encoding hash.Hash,
 }
 
 // readTable reads the stripe table at the end of a shard file, and checks the size of the file
-// against it.
+// against it. The table gives the length of each block.
 func readTable(file io.ReaderAt, size int64, blob rs.Blob, shard int) (*rs.Table, error) {
 	if size < rs.HeaderSize+blob.TableSize() {
 		return nil, fmt.Errorf("%w: %d bytes are too few", rs.ErrCorrupt, size)
@@ -51,8 +52,8 @@ func readTable(file io.ReaderAt, size int64, blob rs.Blob, shard int) (*rs.Table
 	return table, nil
 }
 
-// verifyBlocks reads the blocks of a shard, and compares each with the checksum that follows it. It
-// stops at the first error.
+// verifyBlocks reads the blocks of a shard, one for each stripe (section) of the blob, and compares
+// each with the checksum that follows it. It stops at the first error.
 func verifyBlocks(blocks io.Reader, blob rs.Blob, shard int, table *rs.Table) error {
 	var buffer []byte // reused for all blocks
 	for n := range blob.Stripes() {

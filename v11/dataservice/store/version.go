@@ -30,13 +30,13 @@ func (s *Store) newVersionCheck() func(name string) error {
 // hasOurVersion reports whether a file is a shard in this chapter's format. The error wraps
 // rs.ErrVersion if a chapter with another format wrote it.
 func (s *Store) hasOurVersion(name string) (bool, error) {
-	file, _, err := s.dir.Open(name)
+	file, _, err := s.dir.Open(name) // _ is the size
 	if err != nil {
 		return false, nil // a later read reports it
 	}
 	defer file.Close() // opened for reading
 
-	_, _, err = ReadHeader(file)
+	_, _, err = ReadHeader(file) // only the error matters
 	if errors.Is(err, rs.ErrVersion) {
 		return false, fmt.Errorf("STORE_ROOT has shards of another chapter: %s: %w", name, err)
 	}

@@ -26,12 +26,12 @@ func (c Condition) And(other Condition) Condition {
 	}
 }
 
-// Add adds a version that needs no lease, because it has no blob or its blob is already protected.
+// Add adds a version that has no blob, or whose blob is already protected from removal.
 // It returns the version's number.
 //
 // With a condition, it checks the newest version and then creates the version with the next number.
 // If another request takes that number first, it starts again.
-func (c *Client) Add(ctx context.Context, version es.Metadata, allows Condition) (int64, error) {
+func (c *Client) Add(ctx context.Context, version es.Metadata, precondition Condition) (int64, error) {
 	ctx, cancel := es.WithAddTimeout(ctx)
 	defer cancel()
 
@@ -42,12 +42,12 @@ func (c *Client) Add(ctx context.Context, version es.Metadata, allows Condition)
 	defer unlock()
 
 	version.Added = time.Now().UnixMilli()
-	if allows == nil {
+	if precondition == nil {
 		return c.esClient.Add(ctx, version)
 	}
 
 	for {
-		lastNumber, err := c.CheckCondition(ctx, version.Name, allows)
+		lastNumber, err := c.CheckCondition(ctx, version.Name, precondition)
 		if err != nil {
 			return 0, err
 		}
@@ -64,10 +64,10 @@ func (c *Client) Add(ctx context.Context, version es.Metadata, allows Condition)
 	}
 }
 
-// CheckCondition returns the highest version number of an object, or an error if the condition is not met.
-// Without a condition it does nothing.
-func (c *Client) CheckCondition(ctx context.Context, name string, allows Condition) (int64, error) {
-	if allows == nil {
+// CheckCondition returns the highest version number of an object, or an error if its newest version
+// does not meet the condition. Without a condition it reads nothing and returns 0.
+func (c *Client) CheckCondition(ctx context.Context, name string, precondition Condition) (int64, error) {
+	if precondition == nil {
 		return 0, nil
 	}
 
@@ -77,7 +77,7 @@ func (c *Client) CheckCondition(ctx context.Context, name string, allows Conditi
 		return 0, err
 	}
 
-	if err := allows(newest); err != nil {
+	if err := precondition(newest); err != nil {
 		return 0, err
 	}
 	return lastNumber, nil

@@ -19,9 +19,9 @@ import (
 )
 
 // put stores the body, checks that it has the announced hash, and then adds a version to the
-// metadata. So every visible version has its blob.
+// metadata. So every visible version has its blob: the stored bytes, named by their hash.
 //
-// If put cannot add the version, maintenance removes the blob later.
+// If put cannot add the version, the maintenance program later removes the unused blob.
 func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
 	version, blobHash, err := ParsePut(r)
 	if err != nil {
@@ -29,12 +29,13 @@ func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	// Check If-Match and If-None-Match early, so that the client does not send the body in vain.
-	allows := ConditionOf(r.Header)
-	if _, err := h.leaseClient.CheckCondition(r.Context(), version.Name, allows); err != nil {
+	// They are checked again when the version is added.
+	precondition := ConditionOf(r.Header)
+	if _, err := h.leaseClient.CheckCondition(r.Context(), version.Name, precondition); err != nil {
 		return err
 	}
 
-	number, err := h.Put(r.Context(), version, blobHash, httpd.NewBody(w, r), allows)
+	number, err := h.Put(r.Context(), version, blobHash, httpd.NewBody(w, r), precondition)
 	if err != nil {
 		return err
 	}
@@ -46,7 +47,7 @@ func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
 // Put stores a body whose hash and size are known, adds the version, and returns its number. The
 // caller may add to version.Headers until the last byte of the body has been read.
 func (h *Service) Put(ctx context.Context, version es.Metadata, blobHash hash.Hash, body io.Reader,
-	allows leases.Condition) (int64, error) {
+	precondition leases.Condition) (int64, error) {
 	// A hash is checked while the body is read, but an empty body is never read.
 	if version.Size == 0 && blobHash != hash.Of(nil) {
 		return 0, fmt.Errorf("%w: no body of 0 bytes has %s", hash.ErrMismatch, blobHash)
@@ -55,22 +56,23 @@ func (h *Service) Put(ctx context.Context, version es.Metadata, blobHash hash.Ha
 	buffer, release := h.memory.take(version.Size)
 	defer release()
 	if buffer == nil { // the object is large, or memory is short
-		return h.putRegular(ctx, version, blobHash, body, allows)
+		return h.putRegular(ctx, version, blobHash, body, precondition)
 	}
 
 	if err := h.readSmallBody(ctx, body, blobHash, buffer); err != nil {
 		return 0, err
 	}
-	return h.PutBytes(ctx, version, blobHash, buffer, allows)
+	return h.PutBytes(ctx, version, blobHash, buffer, precondition)
 }
 
 // PutBytes stores a body that is in memory, adds the version, and returns its number. The caller
-// must have checked that blobHash is the hash of body.
+// must have checked that blobHash is the hash of body. PutBytes first tries the fast path for small
+// objects, which takes one request per shard.
 func (h *Service) PutBytes(ctx context.Context, version es.Metadata, blobHash hash.Hash, body []byte,
-	allows leases.Condition) (int64, error) {
-	number, err := h.putSmall(ctx, version, blobHash, body, allows)
+	precondition leases.Condition) (int64, error) {
+	number, err := h.putSmall(ctx, version, blobHash, body, precondition)
 	if errors.Is(err, errFallback) {
-		return h.putRegular(ctx, version, blobHash, bytes.NewReader(body), allows)
+		return h.putRegular(ctx, version, blobHash, bytes.NewReader(body), precondition)
 	}
 	return number, err
 }
@@ -78,7 +80,7 @@ func (h *Service) PutBytes(ctx context.Context, version es.Metadata, blobHash ha
 // putRegular streams a body of any size to the data services, adds the version, and returns its
 // number.
 func (h *Service) putRegular(ctx context.Context, version es.Metadata, blobHash hash.Hash, unverified io.Reader,
-	allows leases.Condition) (int64, error) {
+	precondition leases.Condition) (int64, error) {
 	blob := rs.NewBlob(version.Size, blobHash)
 	locations, err := h.locateShards(ctx, blob)
 	if err != nil {
@@ -93,7 +95,7 @@ func (h *Service) putRegular(ctx context.Context, version es.Metadata, blobHash 
 		return 0, err
 	}
 
-	return h.leaseClient.AddVersion(ctx, version, allows)
+	return h.leaseClient.AddVersion(ctx, version, precondition)
 }
 
 // locateShards returns the data services that already hold shards of the blob.

@@ -20,8 +20,9 @@ import (
 
 const maxPointerSize = 1 << 20 // bytes
 
-// pointer leads to the newest segment of the journal. It is a JSON object, of which a data service
-// knows only the number. In the file it follows a line with its checksum.
+// pointer says where to find the newest part of the journal, the log from which lost metadata is
+// rebuilt. The pointer is a JSON object, of which a data service reads only the number: a newer
+// pointer has a higher one. In the file, the JSON follows a line with its checksum.
 type pointer struct {
 	mu   sync.Mutex
 	path string
@@ -29,7 +30,7 @@ type pointer struct {
 }
 
 // Pointer serves GET /pointer/ and PATCH /pointer/. A PATCH has no effect unless its number is
-// higher.
+// higher than the stored one.
 func Pointer(root string, dir *files.Dir) http.Handler {
 	p := &pointer{path: filepath.Join(root, "pointer"), dir: dir}
 	return httpd.Methods{http.MethodGet: p.get, http.MethodPatch: p.advance}
@@ -85,7 +86,7 @@ func (p *pointer) read(store string) ([]byte, error) {
 		return nil, err
 	}
 
-	firstLine, body, _ := bytes.Cut(content, []byte("\n"))
+	firstLine, body, _ := bytes.Cut(content, []byte("\n")) // the checksum reveals a damaged file
 	if string(firstLine) != checksum(store, body) {
 		return []byte("{}"), nil
 	}

@@ -38,7 +38,7 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 // chooseTargets returns the data services that may store an object of size bytes: the one that
 // holds the name or, for a new name, those with enough space in random order.
 func (h *handler) chooseTargets(ctx context.Context, name string, size int64) ([]string, error) {
-	holder, _, err := h.locator.Find(ctx, name)
+	holder, _, err := h.locator.Find(ctx, name) // _ says whether the result is certain
 	if err != nil {
 		return nil, err
 	}

@@ -13,9 +13,9 @@ import (
 )
 
 // put streams the body to a data service, under the announced hash, and then adds a version to the
-// metadata. So every visible version has its blob.
+// metadata. So every visible version has its blob: the stored bytes, named by their hash.
 //
-// If put cannot add the version, the blob stays on disk until chapter 8 removes it.
+// If put cannot add the version, the blob stays on disk, unused. Nothing removes such blobs yet.
 // Chapter 4 adds a check that the body really has the hash that the client announced.
 func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 	version, blobHash, err := parsePut(r)
@@ -24,8 +24,9 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	// Check If-Match and If-None-Match early, so that the client does not send the body in vain.
-	allows := conditionOf(r.Header)
-	if _, err := h.checkPrecondition(r.Context(), version.Name, allows); err != nil {
+	// They are checked again when the version is added.
+	precondition := conditionOf(r.Header)
+	if _, err := h.checkPrecondition(r.Context(), version.Name, precondition); err != nil {
 		return err
 	}
 
@@ -38,7 +39,7 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	number, err := h.addVersion(r.Context(), version, allows)
+	number, err := h.addVersion(r.Context(), version, precondition)
 	if err != nil {
 		return err
 	}
@@ -57,7 +58,7 @@ func (h *handler) locateBlob(ctx context.Context, blobHash hash.Hash) (string, e
 		esReady <- h.esClient.Ready(ctx)
 	}()
 
-	holder, _, locateErr := h.locator.Locate(ctx, blobHash.Hex())
+	holder, _, locateErr := h.locator.Locate(ctx, blobHash.Hex()) // _ says whether the result is certain
 
 	// Wait even if locating has failed, so that the goroutine does not outlive the request.
 	if err := <-esReady; err != nil {

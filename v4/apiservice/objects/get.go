@@ -69,7 +69,7 @@ func (h *handler) reportCorrupt(ctx context.Context, holder string, blobHash has
 // findHolder returns the address of the data service that holds a blob. The metadata says that the
 // blob exists, so if no data service reports it, the one that holds it is probably down.
 func (h *handler) findHolder(ctx context.Context, blobHash hash.Hash) (string, error) {
-	holder, _, err := h.locator.Find(ctx, blobHash.Hex())
+	holder, _, err := h.locator.Find(ctx, blobHash.Hex()) // _ says whether the result is certain
 	if err != nil {
 		return "", err
 	}

@@ -81,7 +81,8 @@ func (s *Store) Create(size int64) (*files.Temp, error) {
 // Commit durably stores temp as name. The caller must not use temp afterwards.
 //
 // If the store already has the same content, intact, Commit keeps the old file. If the old file is
-// corrupt or unreadable, Commit quarantines and replaces it.
+// corrupt or unreadable, Commit replaces the old file, and keeps it in quarantine/ for the
+// operator.
 func (s *Store) Commit(temp *files.Temp, name string) error {
 	unlock := s.lock(name)
 	defer unlock()

@@ -13,7 +13,8 @@ import (
 )
 
 // openBlob returns a reader for the bytes of a blob. The caller must close it.
-// The first stripe is loaded immediately, so most errors occur before the response starts.
+// The first stripe (the bytes that are decoded together) is loaded immediately, so most errors
+// occur before the response starts.
 func (h *handler) openBlob(ctx context.Context, blob rs.Blob) (io.ReadCloser, error) {
 	hexHash := hash.Hash(blob.Hash()).Hex()
 	search := h.locator.Retrying(hexHash)
@@ -29,8 +30,8 @@ func (h *handler) openBlob(ctx context.Context, blob rs.Blob) (io.ReadCloser, er
 	// A wrong hash means that a shard belongs to other content. If the blob has only one stripe, we
 	// learn that before the response starts, and can try again with the valid shards.
 	if errors.Is(err, hash.ErrMismatch) && blob.Stripes() == 1 {
-		valid := h.shardClient.FindValid(ctx, blob, decoder.Locations())
-		decoder = h.shardClient.Open(ctx, blob, valid)
+		validLocations := h.shardClient.FindValid(ctx, blob, decoder.Locations())
+		decoder = h.shardClient.Open(ctx, blob, validLocations)
 		return startReading(decoder, h.repairer)
 	}
 	return reader, err

@@ -23,8 +23,8 @@ func verifyShard(file io.ReaderAt, size int64, name string) error {
 	return verifyBlocks(blocks, blob, shard)
 }
 
-// verifyBlocks reads the blocks of a shard, and compares each with the checksum that follows it. It
-// stops at the first error.
+// verifyBlocks reads the blocks of a shard, one for each stripe (section) of the blob, and compares
+// each with the checksum that follows it. It stops at the first error.
 func verifyBlocks(blocks io.Reader, blob rs.Blob, shard int) error {
 	stripe := rs.NewStripe(blob)
 	for n := range blob.Stripes() {

@@ -90,7 +90,7 @@ func (s *Store) Create(size int64) (*files.Temp, error) {
 //
 // If name already exists with the same bytes, Commit keeps the old file. If the bytes differ, the
 // old file must be corrupt, because the API service has verified the new one. Then Commit
-// quarantines and replaces it.
+// replaces the old file, and keeps it in quarantine/ for the operator.
 func (s *Store) Commit(temp *files.Temp, name string) (isNew bool, err error) {
 	unlock := s.lock(name)
 	defer unlock()
@@ -130,7 +130,7 @@ func (s *Store) Commit(temp *files.Temp, name string) (isNew bool, err error) {
 
 // hasSameBytes reports whether the file called name has the same bytes as newFile.
 func (s *Store) hasSameBytes(name string, newFile io.Reader) (bool, error) {
-	oldFile, _, err := s.dir.Open(name)
+	oldFile, _, err := s.dir.Open(name) // _ is the size
 	if err != nil {
 		return false, err
 	}

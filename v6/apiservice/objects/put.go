@@ -15,9 +15,9 @@ import (
 )
 
 // put stores the body, checks that it has the announced hash, and then adds a version to the
-// metadata. So every visible version has its blob.
+// metadata. So every visible version has its blob: the stored bytes, named by their hash.
 //
-// If put cannot add the version, the blob stays on disk until chapter 8 removes it.
+// If put cannot add the version, the blob stays on disk, unused. Nothing removes such blobs yet.
 func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 	version, blobHash, err := ParsePut(r)
 	if err != nil {
@@ -25,8 +25,9 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	// Check If-Match and If-None-Match early, so that the client does not send the body in vain.
-	allows := conditionOf(r.Header)
-	if _, err := h.checkPrecondition(r.Context(), version.Name, allows); err != nil {
+	// They are checked again when the version is added.
+	precondition := conditionOf(r.Header)
+	if _, err := h.checkPrecondition(r.Context(), version.Name, precondition); err != nil {
 		return err
 	}
 
@@ -44,7 +45,7 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	number, err := h.addVersion(r.Context(), version, allows)
+	number, err := h.addVersion(r.Context(), version, precondition)
 	if err != nil {
 		return err
 	}
@@ -63,6 +64,7 @@ func (h *handler) locateShards(ctx context.Context, blobHash hash.Hash) (placeme
 		esReady <- h.esClient.Ready(ctx)
 	}()
 
+	// The ignored result says whether all data services have replied.
 	locations, _, locateErr := h.locator.Locate(ctx, blobHash.Hex())
 
 	// Wait even if locating has failed, so that the goroutine does not outlive the request.

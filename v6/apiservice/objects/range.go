@@ -89,7 +89,7 @@ func parseSuffix(lengthText string, size int64) (part, error) {
 
 // parsePosition parses a byte position, which consists only of digits. If the number is too large
 // for an int64, it returns the maximum, which is beyond the end of any object.
-func parsePosition(text string) (int64, bool) {
+func parsePosition(text string) (position int64, ok bool) {
 	onlyDigits := strings.Trim(text, "0123456789") == ""
 	if text == "" || !onlyDigits {
 		return 0, false

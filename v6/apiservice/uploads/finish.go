@@ -10,11 +10,13 @@ import (
 	"gostore/common/hash"
 )
 
-// pageSize is the number of records per request to Elasticsearch.
+// pageSize is the number of records per request to Elasticsearch. A record is a numbered document
+// for one step of an upload: its start, a piece, the version it tries to add, or its end.
 const pageSize = 1000
 
-// finish adds the version of a complete upload, which lists its pieces. If the received bytes have
-// the wrong hash, finish ends the upload instead and returns an error.
+// finish adds the version of a complete upload, unless it was already added. The version lists the
+// pieces: the blobs that hold the object's bytes. If the received bytes have the wrong hash, finish
+// ends the upload instead and returns an error.
 func (u *upload) finish(ctx context.Context) error {
 	if u.last.Number == 0 { // nothing was received, but an empty object needs a piece too
 		if err := u.addPiece(ctx, nil); err != nil {
@@ -139,9 +141,9 @@ func (u *upload) prepareVersion() (es.Metadata, error) {
 	return version, nil
 }
 
-// listPieces returns the pieces of the object in order. It starts from the last one, because each
-// record has the number of the piece before it. So it skips pieces that were merged into later
-// ones.
+// listPieces returns the pieces of the object in order. It walks backwards through the records, a
+// page at a time: Before is the number of the previous piece's record. Following Before skips
+// pieces that were merged into later ones.
 func (u *upload) listPieces(ctx context.Context) ([]es.Blob, error) {
 	var pieces []es.Blob
 

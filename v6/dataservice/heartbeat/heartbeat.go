@@ -9,8 +9,8 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// exchange reaches all API services. Each message is an address, the number of free bytes and the
-// ID of a disk.
+// exchange is the RabbitMQ exchange that reaches all API services. Each message is an address, the
+// number of free bytes and the ID of a disk.
 const exchange = "apiServers"
 
 const (

@@ -42,6 +42,7 @@ func (b *Blobs) Put(ctx context.Context, content []byte) (hash.Hash, error) {
 	blobHash := hash.Of(content)
 	blob := rs.NewBlob(int64(len(content)), blobHash)
 
+	// The ignored result says whether all data services have replied.
 	locations, _, err := b.locator.Locate(ctx, blobHash.Hex())
 	if err != nil {
 		return hash.Hash{}, err
@@ -68,9 +69,10 @@ func (b *Blobs) storeBlob(ctx context.Context, blob rs.Blob, body io.Reader, loc
 	order := placement.Order(hexHash, candidates)
 	targets := locations.PlanWrite(order)
 
-	// Stripes that are already stored at locations keep their encoding, so that the old and the new
-	// shards can be decoded together.
+	// Stripes that are already stored at locations keep their encoding (how they are compressed),
+	// so that the old and the new shards can be decoded together.
 	stripes := b.shardClient.EncodeStripes(ctx, blob, body, locations)
+	// The ignored result is the number of shards that are new.
 	stored, _, err := b.shardClient.Write(ctx, blob, stripes, targets, order, erasure.WriteQuorum)
 	if err != nil {
 		return err
@@ -88,13 +90,14 @@ func (b *Blobs) CheckSpace(size int64) error {
 		return err
 	}
 
-	// A large object has many pieces, spread over all n data services. So each data service stores
-	// about 6/n times the size of a shard.
+	// A large object is stored as many blobs, spread over all n data services. So each data service
+	// stores about 6/n times the size of a shard.
 	shardSize := rs.NewLayout(size).MaxShardSize()
 	numServices := int64(max(len(live), rs.Shards))
 	bytesPerService := shardSize / numServices * rs.Shards
 
-	candidates, err := b.dataServices.Choose(bytesPerService, 0)
+	const needed = 0 // so that Choose never falls back to data services without space
+	candidates, err := b.dataServices.Choose(bytesPerService, needed)
 	if err != nil {
 		return err
 	}
@@ -105,7 +108,8 @@ func (b *Blobs) CheckSpace(size int64) error {
 }
 
 // Open returns a reader for the byte range [from, to) of a blob. The caller must close it.
-// The first stripe is loaded immediately, so most errors occur before the response starts.
+// The first stripe (the bytes that are decoded together) is loaded immediately, so most errors
+// occur before the response starts.
 func (b *Blobs) Open(ctx context.Context, blob rs.Blob, from, to int64) (io.ReadCloser, error) {
 	hexHash := hash.Hash(blob.Hash()).Hex()
 	search := b.locator.Retrying(hexHash)
@@ -121,8 +125,8 @@ func (b *Blobs) Open(ctx context.Context, blob rs.Blob, from, to int64) (io.Read
 	// A wrong hash means that a shard belongs to other content. If the blob has only one stripe, we
 	// learn that before the response starts, and can try again with the valid shards.
 	if errors.Is(err, hash.ErrMismatch) && blob.Stripes() == 1 {
-		valid := b.shardClient.FindValid(ctx, blob, decoder.Locations())
-		decoder = b.shardClient.OpenRange(ctx, blob, valid, from, to)
+		validLocations := b.shardClient.FindValid(ctx, blob, decoder.Locations())
+		decoder = b.shardClient.OpenRange(ctx, blob, validLocations, from, to)
 		return startReading(decoder, b.repairer)
 	}
 	return reader, err

@@ -22,7 +22,8 @@ var (
 // object has no version, newest is the zero value. A nil condition allows everything.
 type condition func(newest es.Metadata) error
 
-// conditionOf returns the condition in the headers of a write, or nil if they have none.
+// conditionOf returns a function that checks a version against the conditional headers of a write,
+// or nil if there are no such headers.
 func conditionOf(header http.Header) condition {
 	hasETags := len(header.Values("If-Match")) > 0 || len(header.Values("If-None-Match")) > 0
 	if !hasETags {
@@ -30,22 +31,22 @@ func conditionOf(header http.Header) condition {
 	}
 
 	return func(newest es.Metadata) error {
-		return precondition(header, newest)
+		return checkConditions(header, newest)
 	}
 }
 
 // addVersion adds a version and returns its number. With a condition, it checks the newest version
 // and then creates the version with the next number.
-func (h *handler) addVersion(ctx context.Context, version es.Metadata, allows condition) (int64, error) {
+func (h *handler) addVersion(ctx context.Context, version es.Metadata, precondition condition) (int64, error) {
 	ctx, cancel := es.WithAddTimeout(ctx)
 	defer cancel()
 
-	if allows == nil {
+	if precondition == nil {
 		return h.esClient.Add(ctx, version)
 	}
 
 	for {
-		newest, err := h.checkPrecondition(ctx, version.Name, allows)
+		newest, err := h.checkPrecondition(ctx, version.Name, precondition)
 		if err != nil {
 			return 0, err
 		}
@@ -64,8 +65,8 @@ func (h *handler) addVersion(ctx context.Context, version es.Metadata, allows co
 
 // checkPrecondition returns the newest version of an object, or an error if that does not meet the
 // condition. It returns the zero value if the object has no version, or if the condition is nil.
-func (h *handler) checkPrecondition(ctx context.Context, name string, allows condition) (es.Metadata, error) {
-	if allows == nil {
+func (h *handler) checkPrecondition(ctx context.Context, name string, precondition condition) (es.Metadata, error) {
+	if precondition == nil {
 		return es.Metadata{}, nil
 	}
 
@@ -74,17 +75,17 @@ func (h *handler) checkPrecondition(ctx context.Context, name string, allows con
 		return es.Metadata{}, err
 	}
 
-	if err := allows(newest); err != nil {
+	if err := precondition(newest); err != nil {
 		return es.Metadata{}, err
 	}
 	return newest, nil
 }
 
-// precondition checks the conditional headers of a request against a version, in the order of
+// checkConditions checks the conditional headers of a request against a version, in the order of
 // RFC 9110, section 13.2.2. If a condition is not met, the error is a 412. "*" matches any existing
 // object.
-func precondition(header http.Header, version es.Metadata) error {
-	exists := version.Hash != ""
+func checkConditions(header http.Header, version es.Metadata) error {
+	exists := version.Hash != "" // a missing or deleted object has no hash
 	tag := etag(version)
 
 	ifMatch := header.Values("If-Match")

@@ -19,7 +19,7 @@ func (h *handler) delete(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	canDelete := func(newest es.Metadata) error {
-		if err := precondition(r.Header, newest); err != nil {
+		if err := checkConditions(r.Header, newest); err != nil {
 			return err
 		}
 		if newest.Hash == "" {

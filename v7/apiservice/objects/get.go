@@ -26,7 +26,7 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	setHeaders(w, version, blobHash)
-	if err := precondition(r.Header, version); err != nil {
+	if err := checkConditions(r.Header, version); err != nil {
 		return handleUnmetCondition(w, err)
 	}
 	if r.Method == http.MethodHead {

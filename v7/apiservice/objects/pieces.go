@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// MaxPiece is the maximum size of a piece, in bytes.
+	// MaxPiece is the maximum size in bytes of a piece: one of the blobs that an upload is cut
+	// into.
 	MaxPiece = 8 << 20
 
 	// MaxPieces is the maximum number of pieces in an object. Their list must fit into the document

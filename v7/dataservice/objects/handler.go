@@ -36,7 +36,7 @@ func nameOf(r *http.Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if _, _, err := rs.ParseName(name); err != nil {
+	if _, _, err := rs.ParseName(name); err != nil { // only checks the form HASH.N
 		return "", err
 	}
 	return name, nil

@@ -25,7 +25,7 @@ func verifyShard(file io.ReaderAt, size int64, name string) error {
 }
 
 // readTable reads the stripe table at the end of a shard file, and checks the size of the file
-// against it.
+// against it. The table gives the length of each block.
 func readTable(file io.ReaderAt, size int64, blob rs.Blob, shard int) (*rs.Table, error) {
 	if size < rs.HeaderSize+blob.TableSize() {
 		return nil, fmt.Errorf("%w: %d bytes are too few", rs.ErrCorrupt, size)
@@ -46,8 +46,8 @@ func readTable(file io.ReaderAt, size int64, blob rs.Blob, shard int) (*rs.Table
 	return table, nil
 }
 
-// verifyBlocks reads the blocks of a shard, and compares each with the checksum that follows it. It
-// stops at the first error.
+// verifyBlocks reads the blocks of a shard, one for each stripe (section) of the blob, and compares
+// each with the checksum that follows it. It stops at the first error.
 func verifyBlocks(blocks io.Reader, blob rs.Blob, shard int, table *rs.Table) error {
 	stripe := rs.NewStripe(blob)
 	for n := range blob.Stripes() {

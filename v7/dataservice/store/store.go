@@ -89,8 +89,9 @@ func (s *Store) Create(size int64) (*files.Temp, error) {
 // afterwards. The error is a 400 or 409 if temp cannot be the shard called name.
 //
 // If name already exists with the same bytes, Commit keeps the old file. If the bytes differ, the
-// old file is corrupt or has another encoding, because the API service has verified the new one.
-// Then Commit quarantines and replaces it.
+// old file is corrupt or is compressed differently, because the API service has verified the new
+// one.
+// Then Commit replaces the old file, and keeps it in quarantine/ for the operator.
 func (s *Store) Commit(temp *files.Temp, name string) (isNew bool, err error) {
 	unlock := s.lock(name)
 	defer unlock()
@@ -130,7 +131,7 @@ func (s *Store) Commit(temp *files.Temp, name string) (isNew bool, err error) {
 
 // hasSameBytes reports whether the file called name has the same bytes as newFile.
 func (s *Store) hasSameBytes(name string, newFile io.Reader) (bool, error) {
-	oldFile, _, err := s.dir.Open(name)
+	oldFile, _, err := s.dir.Open(name) // _ is the size
 	if err != nil {
 		return false, err
 	}

@@ -24,7 +24,7 @@ func (h *handler) delete(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	canDelete := func(newest es.Metadata) error {
-		if err := precondition(r.Header, newest); err != nil {
+		if err := checkConditions(r.Header, newest); err != nil {
 			return err
 		}
 		if newest.Hash == "" {
@@ -49,7 +49,7 @@ func (h *handler) deleteVersion(w http.ResponseWriter, r *http.Request, name str
 	if err != nil {
 		return err
 	}
-	if err := precondition(r.Header, version); err != nil {
+	if err := checkConditions(r.Header, version); err != nil {
 		return err
 	}
 

@@ -26,7 +26,7 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	setHeaders(w, version, blobHash)
-	if err := precondition(r.Header, version); err != nil {
+	if err := checkConditions(r.Header, version); err != nil {
 		return handleUnmetCondition(w, err)
 	}
 	if r.Method == http.MethodHead {
@@ -77,7 +77,7 @@ func (h *handler) findVersion(r *http.Request) (es.Metadata, error) {
 	if number > 0 {
 		version, err = h.esClient.Version(r.Context(), name, number)
 	} else {
-		version, _, err = h.esClient.Newest(r.Context(), name)
+		version, _, err = h.esClient.Newest(r.Context(), name) // _ is the highest version number in use
 	}
 	if err != nil {
 		return es.Metadata{}, err

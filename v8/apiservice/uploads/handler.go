@@ -8,10 +8,10 @@
 //	DELETE  /uploads/ID     ends the upload
 //	OPTIONS                 returns what is supported
 //
-// An upload is a list of pieces. The API service stores each piece like the body of a PUT, and then
-// creates a numbered document that records it. If two requests append at the same offset, only one
-// can create the document with the next number, and the other fails. API services need no other
-// coordination: any of them can continue an upload.
+// An upload cuts the object into consecutive pieces. The API service stores each piece like the
+// body of a PUT, and then creates a numbered document that records it. If two requests append at
+// the same offset, only one can create the document with the next number, and the other fails. API
+// services need no other coordination: any of them can continue an upload.
 package uploads
 
 import (
@@ -125,7 +125,8 @@ func (u *upload) setHeaders(w http.ResponseWriter) {
 	}
 }
 
-// head tells the client the offset to resume from.
+// head tells the client the offset to resume from. If all bytes have arrived but the version is
+// missing, head adds it.
 func (s *Service) head(w http.ResponseWriter, r *http.Request) error {
 	id, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {

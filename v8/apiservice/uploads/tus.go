@@ -64,7 +64,7 @@ func tusError(method string, err error) error {
 		return err
 	}
 
-	response := *original
+	response := *original // a copy, because other requests may share the original
 	response.Header = http.Header{"Tus-Resumable": {tusVersion}}
 	for key, values := range original.Header {
 		response.Header[key] = values
@@ -77,8 +77,9 @@ func tusError(method string, err error) error {
 	return errors.Join(&response, err)
 }
 
-// parseCreation returns the first record of an upload. A tus client sends Upload-Length and
-// Upload-Metadata instead of the headers of a PUT, so parseCreation builds that PUT and parses it.
+// parseCreation returns the first record of an upload: the document that describes the object to
+// come. A tus client sends Upload-Length and Upload-Metadata instead of the headers of a PUT, so
+// parseCreation builds that PUT and parses it.
 func parseCreation(r *http.Request) (es.Record, error) {
 	unsupported := []string{
 		"Upload-Defer-Length",
@@ -112,7 +113,7 @@ func parseCreation(r *http.Request) (es.Record, error) {
 
 	// The digest is optional. ParsePut requires one, and adds it to the metadata.
 	if r.Header.Get("Digest") != "" || r.Header.Get("Repr-Digest") != "" {
-		version, _, err = objects.ParsePut(put)
+		version, _, err = objects.ParsePut(put) // _ is the hash, which version has too
 		if err != nil {
 			return es.Record{}, err
 		}
@@ -136,7 +137,7 @@ func parseByteCount(header http.Header, name string) (int64, error) {
 // becomes user metadata.
 func setMetadataHeaders(header http.Header, uploadMetadata string) error {
 	for pair := range strings.SplitSeq(uploadMetadata, ",") {
-		key, encoded, _ := strings.Cut(strings.TrimSpace(pair), " ")
+		key, encoded, _ := strings.Cut(strings.TrimSpace(pair), " ") // a key may have no value
 		value, err := base64.StdEncoding.DecodeString(encoded)
 		if err != nil || !isValidHeader(key, string(value)) {
 			return httpd.Errorf(http.StatusBadRequest,

@@ -20,7 +20,9 @@ import (
 	"gostore/common/httpd"
 )
 
-// upload is the state of an upload according to its records. It lives for one request.
+// upload is the state of an upload according to its records: numbered documents in Elasticsearch,
+// one for each step. Most steps add a piece, a blob with the next bytes of the object. The struct
+// lives for one request.
 type upload struct {
 	*Service
 	first es.Record    // record 0, which describes the object
@@ -28,9 +30,11 @@ type upload struct {
 	sum   stdhash.Hash // SHA-256 of the bytes received so far
 }
 
-// begin starts an upload with a new ID. It refuses one that cannot fit.
+// begin starts an upload with a new ID. It refuses an object that needs too many pieces, or more
+// space than the disks have.
 func (s *Service) begin(ctx context.Context, first es.Record) (*upload, error) {
-	if err := checkPieceLimit(0, first.Object.Size); err != nil {
+	const usedPieces = 0
+	if err := checkPieceLimit(usedPieces, first.Object.Size); err != nil {
 		return nil, err
 	}
 	if err := s.blobs.CheckSpace(first.Object.Size); err != nil {
@@ -130,7 +134,7 @@ func (u *upload) append(ctx context.Context, body io.Reader, length int64) error
 	}
 
 	// A body of unknown length may be too long. Only reading one more byte can tell.
-	extra, _ := io.CopyN(io.Discard, body, 1)
+	extra, _ := io.CopyN(io.Discard, body, 1) // an error, normally io.EOF, means no extra byte
 	if extra > 0 {
 		return httpd.Errorf(http.StatusBadRequest,
 			"the body has more than the %d bytes that were missing: the rest was ignored", missing)

@@ -15,7 +15,8 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// exchange receives the requests of API services. The body of a message is a name.
+// exchange is the RabbitMQ exchange that receives the requests of API services. The body of a
+// message is a hash in hex.
 const exchange = "dataServers"
 
 // timeout is how long an API service waits for a reply.

@@ -17,7 +17,7 @@ import (
 // format. It is a 409 if an intact shard of that name states another size for the blob, because one
 // hash has only one size.
 func (s *Store) admitShard(name string, newFile io.ReaderAt) error {
-	blob, _, err := verifyHeader(newFile, name)
+	blob, _, err := verifyHeader(newFile, name) // _ is the shard's number
 	if err != nil {
 		return wrongShardError(name, err)
 	}
@@ -43,7 +43,7 @@ func (s *Store) hasOtherSize(name string, newBlob rs.Blob) (bool, error) {
 	}
 	defer oldFile.Close() // opened for reading
 
-	oldBlob, _, err := verifyHeader(oldFile, name)
+	oldBlob, _, err := verifyHeader(oldFile, name) // _ is the shard's number
 	if err != nil {
 		return false, err
 	}

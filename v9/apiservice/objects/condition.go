@@ -18,7 +18,8 @@ var (
 		"If-None-Match: the object already exists")
 )
 
-// conditionOf returns the condition in the headers of a write, or nil if they have none.
+// conditionOf returns a function that checks a version against the conditional headers of a write,
+// or nil if there are no such headers.
 func conditionOf(header http.Header) leases.Condition {
 	hasETags := len(header.Values("If-Match")) > 0 || len(header.Values("If-None-Match")) > 0
 	if !hasETags {
@@ -26,15 +27,15 @@ func conditionOf(header http.Header) leases.Condition {
 	}
 
 	return func(newest es.Metadata) error {
-		return precondition(header, newest)
+		return checkConditions(header, newest)
 	}
 }
 
-// precondition checks the conditional headers of a request against a version, in the order of
+// checkConditions checks the conditional headers of a request against a version, in the order of
 // RFC 9110, section 13.2.2. If a condition is not met, the error is a 412. "*" matches any existing
 // object.
-func precondition(header http.Header, version es.Metadata) error {
-	exists := version.Hash != ""
+func checkConditions(header http.Header, version es.Metadata) error {
+	exists := version.Hash != "" // a missing or deleted object has no hash
 	tag := etag(version)
 
 	ifMatch := header.Values("If-Match")

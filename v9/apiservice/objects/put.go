@@ -16,9 +16,9 @@ import (
 )
 
 // put stores the body, checks that it has the announced hash, and then adds a version to the
-// metadata. So every visible version has its blob.
+// metadata. So every visible version has its blob: the stored bytes, named by their hash.
 //
-// If put cannot add the version, maintenance removes the blob later.
+// If put cannot add the version, the maintenance program later removes the unused blob.
 func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 	version, blobHash, err := ParsePut(r)
 	if err != nil {
@@ -26,8 +26,9 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	// Check If-Match and If-None-Match early, so that the client does not send the body in vain.
-	allows := conditionOf(r.Header)
-	if _, err := h.leaseClient.CheckCondition(r.Context(), version.Name, allows); err != nil {
+	// They are checked again when the version is added.
+	precondition := conditionOf(r.Header)
+	if _, err := h.leaseClient.CheckCondition(r.Context(), version.Name, precondition); err != nil {
 		return err
 	}
 
@@ -77,6 +78,7 @@ func (h *handler) locateShards(ctx context.Context, blob rs.Blob) (placement.Loc
 		esReady <- h.esClient.Ping(ctx)
 	}()
 
+	// The ignored result says whether all data services have replied.
 	locations, _, locateErr := h.locator.Locate(ctx, blob)
 
 	// Wait even if locating has failed, so that the goroutine does not outlive the request.

@@ -21,8 +21,9 @@ import (
 // A small object fits in memory. Each of its shards has a home: a data service that the API service
 // computes from the hash, so it need not ask where the shards are. Each shard takes one request.
 //
-// If anything goes wrong, the object takes the regular path instead. A GET can still do that,
-// because the client gets no byte before the whole object is verified.
+// If anything goes wrong, the object takes the regular path instead, which locates the shards and
+// streams them. A GET can still do that, because the client gets no byte before the whole object is
+// verified.
 
 // errFallback means that an object has to take the regular path.
 var errFallback = errors.New("not a small object, or not at its home")
@@ -72,8 +73,8 @@ func (h *handler) readSmallBody(ctx context.Context, body io.Reader, blobHash ha
 	return <-esReady
 }
 
-// storeSmall stores a blob at its homes. If one refuses a shard, another data service gets it. The
-// shards are protected from removal until the returned time.
+// storeSmall stores a blob at its homes. If a home refuses a shard, another data service gets it.
+// The shards are protected from removal until the returned time.
 func (h *handler) storeSmall(ctx context.Context, blob rs.Blob, content []byte,
 	homes placement.Locations) (time.Time, error) {
 	order, err := h.placementOrder(blob)
@@ -82,6 +83,7 @@ func (h *handler) storeSmall(ctx context.Context, blob rs.Blob, content []byte,
 	}
 	targets := homes.PlanWrite(blob.Layout, order)
 
+	// The ignored result says where the shards are.
 	_, leasedUntil, err := h.shardClient.WriteSmall(ctx, blob, content, targets, order)
 	return leasedUntil, err
 }
@@ -115,7 +117,7 @@ const (
 	maxMemory = 24 << 20
 
 	// memoryPerByte is the memory needed per byte of a small object: one byte for the object
-	// itself, the rest for its shards and a stripe.
+	// itself, the rest for its shards and for encoding or decoding them.
 	memoryPerByte = 3
 )
 

@@ -4,6 +4,8 @@
 //	GET /objects/NAME?from=FIRST&to=END   returns the bytes [FIRST, END); NAME is HASH.N
 //	GET /objects/NAME?from=-N&to=END      returns the last N bytes
 //	PUT /objects/NAME                     stores the body, a whole shard, and leases it
+//
+// A leased shard is safe from removal for a while.
 package objects
 
 import (
@@ -39,7 +41,7 @@ func NameOf(r *http.Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if _, _, err := rs.ParseName(name); err != nil {
+	if _, _, err := rs.ParseName(name); err != nil { // only checks the form HASH.N
 		return "", err
 	}
 	return name, nil

@@ -13,8 +13,8 @@ import (
 // an object of 1 MiB. Larger shards are streamed to /temp/ and then committed.
 const maxPutSize = 264 << 10
 
-// put stores a shard that arrives in one request, and responds with the duration of its lease. It
-// keeps the shard in memory until it is verified.
+// put stores a shard that arrives in one request, and responds with the duration of its lease: how
+// long the shard is safe from removal. put keeps the shard in memory until it is verified.
 func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 	name, err := NameOf(r)
 	if err != nil {

@@ -11,14 +11,15 @@ import (
 )
 
 // ErrOtherEncoding is returned by Put if the store has an intact shard that cannot be decoded
-// together with the new one.
+// together with the new one, because it has another encoding: its blob was compressed differently.
 var ErrOtherEncoding = errors.New("the store has an intact shard of another encoding")
 
-// Put durably stores a whole shard as name and grants a lease on it. It returns how long the caller
-// may rely on the lease. The error is a 400 if content is not the shard called name.
+// Put durably stores a whole shard as name and grants a lease on it: a promise not to remove it for
+// a while. Put returns how long the caller may rely on the lease. The error is a 400 if content is
+// not the shard called name.
 //
 // If the store already has the same bytes, Put writes nothing. If it has a corrupt file, Put
-// quarantines and replaces it.
+// replaces that file, and keeps it in quarantine/ for the operator.
 func (s *Store) Put(name string, content []byte) (time.Duration, error) {
 	encoding, err := verifyShard(bytes.NewReader(content), int64(len(content)), name)
 	if err != nil {

@@ -38,7 +38,8 @@ type Store struct {
 //
 // The error wraps rs.ErrVersion if the directory has shards in another chapter's format.
 // Otherwise Open moves each shard into its partition, a subdirectory, unless it is already there.
-// A shard is not removed for at least age after it was stored or leased.
+// A shard is not removed for at least age after it was stored or leased (reserved for a new
+// reference to it).
 func Open(dir *files.Dir, age time.Duration, stats *metrics.Set) (*Store, error) {
 	s := &Store{
 		dir:    dir,
@@ -121,13 +122,14 @@ func (s *Store) Create(size int64) (*files.Temp, error) {
 // afterwards. The error is a 400 or 409 if temp cannot be the shard called name.
 //
 // If name already exists with the same bytes, Commit keeps the old file. If the bytes differ, the
-// old file is corrupt or has another encoding, because the API service has verified the new one.
-// Then Commit quarantines and replaces it.
+// old file is corrupt or is compressed differently, because the API service has verified the new
+// one.
+// Then Commit replaces the old file, and keeps it in quarantine/ for the operator.
 func (s *Store) Commit(temp *files.Temp, name string) (isNew bool, err error) {
 	unlock := s.lock(name)
 	defer unlock()
 
-	s.uses.record(name)
+	s.uses.record(name) // protects the shard from removal for a while
 
 	newFile, size, err := temp.Written()
 	if err != nil {
@@ -164,7 +166,7 @@ func (s *Store) Commit(temp *files.Temp, name string) (isNew bool, err error) {
 
 // hasSameBytes reports whether the file called name has the same bytes as newFile.
 func (s *Store) hasSameBytes(name string, newFile io.Reader) (bool, error) {
-	oldFile, _, err := s.dir.Open(name)
+	oldFile, _, err := s.dir.Open(name) // _ is the size
 	if err != nil {
 		return false, err
 	}
@@ -183,7 +185,7 @@ func (s *Store) hasSameBytes(name string, newFile io.Reader) (bool, error) {
 	return bytes.Equal(oldHasher.Sum(nil), newHasher.Sum(nil)), nil
 }
 
-// Refresh indexes the files in a partition that something other than the store has created.
+// Refresh indexes files that something other than the store has created in one partition.
 func (s *Store) Refresh(partition string) error {
 	return s.dir.NamesIn(partition, s.indexIfPresent)
 }

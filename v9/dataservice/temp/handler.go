@@ -28,7 +28,7 @@ func (us *Uploads) post(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if _, _, err := rs.ParseName(name); err != nil {
+	if _, _, err := rs.ParseName(name); err != nil { // only checks the form HASH.N
 		return err
 	}
 
