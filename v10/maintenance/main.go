@@ -90,7 +90,7 @@ type program struct {
 	metadata     *es.Client
 	dataServices *heartbeat.Monitor
 	state        *status.State
-	counter      *rollback.Counter
+	counter      *rollback.Counter // notices if the metadata goes back to an older state
 	collector    *gc.Collector
 	repairer     *repair.Repairer
 	scrubber     *repair.Scrubber

@@ -1,6 +1,6 @@
 // Command maintenance removes blobs that nothing refers to, restores redundancy, and repairs damage
-// before a client notices it. It also moves shards to their homes, and writes the journal, from
-// which the metadata can be recovered.
+// before a client notices it. It also moves shards to their homes, the data services where they
+// belong, and writes the journal, a log of changes from which the metadata can be recovered.
 //
 // Run one for each store. A second one does no harm, but repeats the work.
 //
@@ -90,7 +90,7 @@ type program struct {
 	metadata     *es.Client
 	dataServices *members.Members
 	state        *status.State
-	counter      *rollback.Counter
+	counter      *rollback.Counter // notices if the metadata goes back to an older state
 	commands     *control.Commands
 	journal      *journal.Writer
 	collector    *gc.Collector
@@ -246,7 +246,8 @@ func (p *program) runOnce(ctx context.Context) error {
 		return err
 	}
 
-	// The journal is written even during a pause. The collector syncs it again, and reports errors.
+	// The journal is written even during a pause. An error can be ignored here: the collector syncs
+	// the journal again, and reports errors.
 	_, _ = p.journal.Sync(ctx)
 
 	return p.commands.RunSteps(ctx, p.collector.RunOnce, p.scrubber.RunOnce, p.repairer.RunOnce)

@@ -95,8 +95,8 @@ func (c *Collector) pass(ctx context.Context) error {
 	return nil
 }
 
-// refresh makes all versions visible to a search. It returns an error if the metadata has gone
-// back in time.
+// refresh makes all versions visible to a search. It then raises the counter that reveals a
+// restored index, and returns an error if the metadata has gone back in time.
 func (c *Collector) refresh(ctx context.Context) error {
 	if err := c.references.Refresh(ctx); err != nil {
 		return err

@@ -11,10 +11,11 @@ import (
 	"gostore/common/hash"
 )
 
-// An orphan is expected if a tombstone or an upload's record lists it as removed: somebody has
-// removed it on purpose. An unexpected one belongs to a PUT that has failed or is still running, or
-// Elasticsearch has lost its version. So the collector waits until it has seen such an orphan for
-// UPLOAD_AGE, and keeps them all if there are too many.
+// An orphan is a blob that nothing refers to. It is expected if a tombstone (the document that
+// replaces a removed version) or an upload's record lists it as removed: somebody has removed it on
+// purpose. An unexpected one belongs to a PUT that has failed or is still running, or Elasticsearch
+// has lost its version. So the collector waits until it has seen such an orphan for UPLOAD_AGE, and
+// keeps them all if there are too many.
 
 const (
 	// maxFirstSeen limits the document with the unexpected orphans to 7 MB.
@@ -52,7 +53,7 @@ type firstSeen struct {
 }
 
 // record notes that this pass has seen an unexpected orphan. The orphan counts toward the limit of
-// checkLimit if it was first seen OrphanAge ago, or if the table is full. It is old enough to be
+// checkLimit if it was first seen OrphanAge ago, or if s.Current is full. It is old enough to be
 // removed when UploadAge has passed too.
 func (s *firstSeen) record(orphan hash.Hash, cfg Config) (countsTowardLimit, isOld bool) {
 	if s.now.IsZero() {
@@ -114,7 +115,7 @@ type leftovers struct {
 }
 
 // add adds the leftovers of a page. isComplete is false if a data service is down, and may have
-// more.
+// more. In that case, or if there are too many, add empties l, which marks it as incomplete.
 func (l *leftovers) add(removed, referenced es.BlobSet, isComplete bool) {
 	for blobHash, reference := range removed {
 		if reference.ByVersion && !referenced[blobHash].ByVersion {

@@ -10,8 +10,8 @@ import (
 )
 
 // Other processes note when an upload was used or a version was added, so only a wall clock can
-// tell the age. If ours were a year ahead, everything would expire. So each pass first compares it
-// with those of the data services.
+// tell the age. If ours were a year ahead, everything would expire. So each pass first compares our
+// clock with those of the data services.
 
 const (
 	// maxSkew is how much two clocks may differ and still agree.
@@ -39,7 +39,8 @@ func (w *WallClock) Now() time.Time {
 	return w.confirmed.Add(time.Since(w.confirmed))
 }
 
-// check returns an error unless most of the live data services agree with this machine's clock.
+// check returns an error unless most of the live data services agree with this machine's clock, and
+// at least minAgreeing do. The result decides whether Now tells the time.
 func (w *WallClock) check(ctx context.Context) error {
 	w.confirmed = time.Time{}
 
@@ -71,7 +72,8 @@ func (w *WallClock) check(ctx context.Context) error {
 	return nil
 }
 
-// checkClock checks the wall clock, and puts the result into the report. An error wraps errRemain.
+// checkClock checks the wall clock, and puts the result into the report. An error wraps errRemain,
+// because the rest of the pass can go on.
 func (c *Collector) checkClock(ctx context.Context) error {
 	if err := c.clock.check(ctx); err != nil {
 		c.log.Warn("nothing expires by age", "error", err)
@@ -84,8 +86,9 @@ func (c *Collector) checkClock(ctx context.Context) error {
 }
 
 // CheckDownSince forgets since when data services have been down, if the clock is wrong or was
-// wrong when the report was saved. Then their waits for DEAD_AGE start again. Call it once, after
-// loading the report. From then on the waits use the monotonic clock.
+// wrong when the report was saved. Then repairs wait the full DEAD_AGE again for each to come back.
+// Call CheckDownSince once, after loading the report. From then on the waits use the monotonic
+// clock.
 func (c *Collector) CheckDownSince(ctx context.Context) {
 	wasRight := c.state.Get().ExpiryPaused == ""
 	err := c.checkClock(ctx)

@@ -76,7 +76,8 @@ func (sw *Sweeper) loadBucket(ctx context.Context, name string) (buckets.Bucket,
 }
 
 // appendNewer appends a version to a list of an object's versions, newest first. To limit memory,
-// it drops those in the middle: rules need only the ones that they can keep, and the last one.
+// it drops those in the middle: rules need only the newest versions, which they may keep, and the
+// last in the list, which has replaced the next version to be checked.
 func appendNewer(newer []es.Metadata, version es.Metadata) []es.Metadata {
 	const maxNewest = buckets.MaxKept + 1 // the old versions that a rule can keep, and the latest
 	if len(newer) > maxNewest {
@@ -125,8 +126,8 @@ func (sw *Sweeper) applyToVersion(
 	return false, nil
 }
 
-// oldVersionExpires reports whether a rule removes a version that has these newer versions. Its
-// days count from when the last of them, its direct successor, was added.
+// oldVersionExpires reports whether a rule removes a version that has these newer versions. The
+// rule's days count from when the version was replaced, by the last one in newer.
 func (sw *Sweeper) oldVersionExpires(rule buckets.Rule, newer []es.Metadata) bool {
 	if rule.Old == nil || len(newer) == 0 {
 		return false
@@ -157,7 +158,8 @@ func (sw *Sweeper) latestVersionExpires(rule buckets.Rule, entry buckets.Entry) 
 	return sw.daysHavePassed(addedAt(entry.Metadata), expiration.Days)
 }
 
-// addedAt returns when a version was added, or the zero value if an earlier chapter has added it.
+// addedAt returns when a version was added, or the zero value if it has no time because an earlier
+// chapter has added it.
 func addedAt(version es.Metadata) time.Time {
 	if version.Added != 0 {
 		return time.UnixMilli(version.Added)
@@ -181,7 +183,8 @@ func (sw *Sweeper) daysHavePassed(since time.Time, days *int) bool {
 	return int64(age/sw.day) >= int64(*days)
 }
 
-// expire deletes an object if version is still its newest one, and reports whether it has done so.
+// expire deletes an object if version is still its newest one, by adding a marker: a version
+// without content. It reports whether it has done so.
 func (sw *Sweeper) expire(ctx context.Context, bucket buckets.Bucket, version es.Metadata) (bool, error) {
 	newest, lastNumber, err := sw.store.Metadata.Newest(ctx, version.Name)
 	if errors.Is(err, es.ErrNotFound) {
@@ -207,8 +210,8 @@ func (sw *Sweeper) expire(ctx context.Context, bucket buckets.Bucket, version es
 		return false, err
 	}
 
-	// In a bucket without versioning, the marker replaces the older versions, except those of the
-	// native API. Remove these here.
+	// In a bucket without versioning, the marker is hidden from clients, so IsMarker is false. It
+	// replaces the older versions that were added through S3. Remove the other, native ones here.
 	if !buckets.IsMarker(marker) {
 		if err := sw.store.RemoveOlder(ctx, marker, buckets.IsNative); err != nil {
 			return false, err

@@ -39,7 +39,7 @@ func NewSweeper(metadata *es.Client, now func() time.Time, uploadAge, day time.D
 // longer see: the parts of ended uploads, and those that were replaced in a bucket without
 // versioning.
 func (sw *Sweeper) Sweep(ctx context.Context) error {
-	all, _, err := sw.store.All(ctx)
+	all, _, err := sw.store.All(ctx) // the second result is only for saving changes
 	if err != nil {
 		return err
 	}
@@ -87,8 +87,8 @@ func (sw *Sweeper) isDue(lifecycle buckets.Lifecycle) bool {
 // endUploads ends old multipart uploads, and removes the parts of all that have ended.
 // rulesByPrefix has each bucket's rules, under the prefix of the names of its uploads.
 func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]buckets.Rules) error {
-	// Read the clock first, or after a long pause we would miss the parts that have arrived
-	// meanwhile.
+	// Read the clock before the lists. Otherwise, if this process stalled in between, an
+	// upload that has received parts meanwhile would look idle.
 	now := sw.now()
 
 	// List the parts before the uploads. An upload is stored before its parts, so if it is missing
@@ -230,8 +230,8 @@ func (sw *Sweeper) removeBatch(ctx context.Context, replaced, hiding []es.Metada
 	return sw.store.Metadata.RemoveVersions(ctx, useless...)
 }
 
-// hasOlder reports whether an older version of the same object is left. It reads by ID, because a
-// listing may miss a recent version.
+// hasOlder reports whether an older version of the same object is left. It reads the versions by
+// their numbers, because a listing may miss a recent version.
 func (sw *Sweeper) hasOlder(ctx context.Context, version es.Metadata) (bool, error) {
 	for _, err := range sw.store.Metadata.Before(ctx, version.Name, version.Version) {
 		if err != nil {

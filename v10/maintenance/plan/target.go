@@ -13,7 +13,8 @@ type limit struct {
 }
 
 // target returns where the shards should be: the cheapest choice of one file per shard, within the
-// strictest limit that can be met. It leaves out a shard that has no options.
+// strictest limit that can be met. It also returns that limit. It leaves out a shard that has no
+// file to choose from.
 func (p *planner) target() ([]File, limit) {
 	limits := []limit{
 		{perService: 1},         // two data services may fail
@@ -26,7 +27,7 @@ func (p *planner) target() ([]File, limit) {
 		s.limit = limit
 
 		chosen := make([]File, 0, rs.Shards)
-		s.try(chosen, 0)
+		s.try(chosen, 0) // no files yet, so no cost
 		if s.bestCost < math.MaxInt {
 			break // this limit can be met
 		}
@@ -73,7 +74,7 @@ func (p *planner) allOptions() [][]File {
 }
 
 // options returns the intact files that a shard has or can get. In the last one, On may be nil: it
-// stands for any of the spare data services.
+// stands for any of the spares, the data services that can take a new file.
 func (p *planner) options(shard int) []File {
 	var files []File
 	for _, existing := range where(p.Files, isShard(shard)) {
@@ -203,7 +204,8 @@ type planner struct {
 	spares     []*Service // the first data services that accept a shard
 }
 
-// newPlanner collects the facts about a blob. services lists the data services, best first.
+// newPlanner collects the facts about a blob. services lists the data services in the order that
+// decides between equally good ones.
 func newPlanner(b Blob, services []*Service) *planner {
 	p := &planner{
 		Blob:       b,

@@ -5,10 +5,11 @@ import (
 	"time"
 )
 
-// undecodablePause is the time until an undecodable blob is read again.
+// undecodablePause is the time until a blob is read again whose files could not be decoded.
 const undecodablePause = time.Hour
 
-// failures remembers for the next pass which jobs have failed. It is safe for concurrent use.
+// failures remembers for the next pass which jobs (repairs of one blob) have failed. It is safe for
+// concurrent use.
 type failures struct {
 	byHash sync.Map // a *failure for each hash.Hash
 }
@@ -16,7 +17,7 @@ type failures struct {
 // failure says how a job has failed.
 type failure struct {
 	when        time.Time
-	numFiles    int    // with more or fewer, a new attempt may succeed
+	numFiles    int    // of the blob; with more or fewer, a new attempt may succeed
 	refusedBy   string // address of a data service, or ""
 	undecodable bool
 }

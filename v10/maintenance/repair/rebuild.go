@@ -45,13 +45,13 @@ func (e *executor) rebuild(ctx context.Context, job *job, step plan.Step) error 
 
 	var verifyErr error
 	if reader.Damaged() {
-		_, verifyErr = e.verify(ctx, job, job.Files, e.repairThrottle)
+		_, verifyErr = e.verify(ctx, job, job.Files, e.repairThrottle) // notes the damage in job
 	}
 	return errors.Join(writeErr, refusalErr, verifyErr)
 }
 
 // recordRebuild notes in job and in the report which of the wanted files are stored now. written is
-// how many of those are new. The error names the data services that have refused the others.
+// how many of the stored files are new. The error names the data services that have refused a file.
 func (e *executor) recordRebuild(job *job, wanted []plan.File, stored placement.Locations, written int) error {
 	var refusals []error
 	var wereMissing int64

@@ -58,8 +58,9 @@ func (e *executor) removableNow(ctx context.Context, job *job, files []plan.File
 }
 
 // removeFile removes one surplus copy of a shard. It first reads the data service's clock, and then
-// leases the copies that stay. A data service refuses to remove a file that was leased after that
-// reading. So if two programs want to keep different copies, at least one removal fails.
+// leases the copies that stay, which marks them as in use. A data service refuses to remove a file
+// that was leased after that reading. So if two programs want to keep different copies, at least
+// one removal fails.
 func (e *executor) removeFile(ctx context.Context, job *job, file plan.File, staying []plan.File) error {
 	const reason = "another data service has it"
 	name := rs.Name(job.hash, file.Shard)
@@ -73,6 +74,8 @@ func (e *executor) removeFile(ctx context.Context, job *job, file plan.File, sta
 		if other.Shard != file.Shard {
 			continue
 		}
+
+		// Only the error matters: Lease fails if the data service does not have the file.
 		if _, _, err := e.dataClient.Lease(ctx, other.On.Address, name); err != nil {
 			return err
 		}

@@ -1,11 +1,12 @@
 // Package repair keeps every blob as safe as promised.
 //
 // A repair pass compares the shards that the data services hold with the blobs that the metadata
-// refers to, and asks package plan about each blob. The answers become the health in the report,
-// and the jobs of the executor. The Scrubber finds corrupt files for the next pass.
+// refers to, and asks package plan about each blob. This is called the count. The answers become
+// the health in the report, and the jobs of the executor. The Scrubber finds corrupt files for the
+// next pass.
 //
 // The garbage collector makes passes of its own, because a repair must not wait until a million
-// orphans are removed.
+// unreferenced blobs are removed.
 package repair
 
 import (
@@ -71,7 +72,7 @@ func (r *Repairer) Run(ctx context.Context) {
 	}
 }
 
-// RunOnce makes passes until one changes nothing.
+// RunOnce makes passes until one changes nothing, or fails.
 func (r *Repairer) RunOnce(ctx context.Context) error {
 	for {
 		changesBefore := r.executor.changes.Load()
@@ -92,7 +93,8 @@ func (r *Repairer) RunOnce(ctx context.Context) error {
 // awaitNextPass returns when the next pass is due, or when ctx is done. scansBefore is how many
 // scans had ended before the last pass, and passErr is the result of that pass.
 func (r *Repairer) awaitNextPass(ctx context.Context, scansBefore int64, passErr error) {
-	// With problems, look again soon: a disk may get space, or DEAD_AGE may end.
+	// With problems, look again soon: a disk may get space, or the wait for a data service that is
+	// down (DEAD_AGE) may end.
 	wait := max(retryPause, countSpacing*r.countTook)
 	if passErr == nil && len(r.parts.State.Get().Problems) == 0 {
 		wait *= healthySpacing

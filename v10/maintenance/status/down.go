@@ -9,6 +9,7 @@ import (
 // down. It forgets those that have been down for deadAge.
 func (s *State) NoteUp(addresses []string, deadAge time.Duration) {
 	s.Update(func(r *Report) {
+		// First all get a time, which means down. Then nil marks those that are up.
 		r.DownSince = r.Expected(deadAge)
 		for _, address := range addresses {
 			r.DownSince[address] = nil

@@ -9,9 +9,10 @@ import (
 	"gostore/chapter11/es"
 )
 
-// The records of an upload protect its pieces only until it ends. Then maintenance releases them:
-// the pieces that the upload's version lists stay, and the next pass finds that the others are
-// orphans. UPLOAD_AGE after the end, the records are removed.
+// An upload stores its object in pieces, each a blob, and notes every step in a numbered record.
+// The records protect the pieces only until the upload ends. Then maintenance releases the pieces:
+// those that the upload's version lists stay, and the next pass finds that the others are orphans,
+// which nothing refers to. UPLOAD_AGE after the end, the records are removed.
 
 // cleanUploads ends expired uploads, and releases or removes the records of those that have ended.
 // If only some of that fails, it does the rest, and wraps the first error with errRemain.
@@ -45,8 +46,8 @@ func (w *uploadWalk) noteError(err error) {
 	}
 }
 
-// cleanRecords cleans up one batch of records. It notes errors in walk and goes on, so that one
-// upload cannot hold up all others.
+// cleanRecords does the work of cleanUploads for one batch of records. It notes errors in walk and
+// goes on, so that one upload cannot hold up all others.
 func (c *Collector) cleanRecords(ctx context.Context, walk *uploadWalk, records []es.Record) {
 	var toRelease, toRemove []es.Record
 	for _, record := range records {
@@ -57,7 +58,7 @@ func (c *Collector) cleanRecords(ctx context.Context, walk *uploadWalk, records 
 				last = record
 			}
 			walk.last = last
-			walk.nextInVersion = 0
+			walk.nextInVersion = 0 // none yet: record 0 never has a piece
 		}
 		if !walk.last.Ended {
 			continue
@@ -69,7 +70,8 @@ func (c *Collector) cleanRecords(ctx context.Context, walk *uploadWalk, records 
 				"reason", "its upload has ended")
 
 			// Release lists the blob as removed. A piece of the version must not be listed: if
-			// Elasticsearch loses the version, the piece has to be an unexpected orphan.
+			// Elasticsearch loses the version, the piece must not look as if it was removed on
+			// purpose.
 			if record.Number == walk.nextInVersion && record.Piece != nil {
 				record.Blob = es.Blob{}
 				walk.nextInVersion = record.Before
@@ -117,7 +119,8 @@ func (c *Collector) endIfExpired(ctx context.Context, last es.Record) (es.Record
 }
 
 // mayRemoveRecords reports whether the records of an upload that has ended may go. They stay if the
-// last pass has missed a data service, because they explain the orphans that it may still have.
+// last pass has missed a data service, because they show that the pieces still on that disk were
+// given up on purpose.
 func (c *Collector) mayRemoveRecords(last es.Record) bool {
 	return c.hasExpired(last) && c.leftovers.areComplete()
 }

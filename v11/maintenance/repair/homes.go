@@ -13,6 +13,10 @@ import (
 	"gostore/common/metrics"
 )
 
+// The map lists the store's members, and gives each shard a home: the data service where it
+// belongs. A member's weight is its share of all shards, and its failure domain is what may fail
+// together with it, such as its rack. A retiring member is giving up all its shards.
+
 // addMap adds the map of the members, and what the heartbeats say about weights and domains.
 func (c *clusterState) addMap(dataServices dataServices) {
 	c.memberMap = dataServices.Map()
@@ -38,7 +42,7 @@ func (c *clusterState) addMap(dataServices dataServices) {
 }
 
 // addHeartbeat replaces what the map says about a data service by its last heartbeat, which may be
-// newer. A beat without an ID means that there is none.
+// newer. A beat without an ID means that no heartbeat is known.
 func (c *clusterState) addHeartbeat(dataService *plan.Service, beat heartbeat.Beat) {
 	isInMap := c.members[dataService.Address].ID != ""
 	if beat.ID == "" && isInMap {
@@ -86,7 +90,8 @@ func hasNamedDomain(member placement.Change) bool {
 	return member.Domain != member.ID
 }
 
-// newBalance returns the balance of an empty store, in which any failure domain may stop.
+// newBalance returns the report's part on homes and domains for an empty store, in which any
+// failure domain may stop.
 func newBalance(cluster *clusterState) status.Balance {
 	domains := map[string]metrics.StopSafety{}
 	for _, member := range cluster.members {

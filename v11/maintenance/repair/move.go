@@ -33,7 +33,8 @@ func (e *executor) copyFiles(ctx context.Context, job *job, step plan.Step) erro
 func (e *executor) copyFile(ctx context.Context, name string, from, to plan.File) error {
 	pacer := e.moveThrottle.newPacer(from, to)
 
-	download, err := e.dataClient.Get(ctx, from.On.Address, name, 0, math.MaxInt64, peer.StallTimeout)
+	const endOfFile = math.MaxInt64
+	download, err := e.dataClient.Get(ctx, from.On.Address, name, 0, endOfFile, peer.StallTimeout)
 	if err != nil {
 		return err
 	}

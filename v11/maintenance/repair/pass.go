@@ -107,7 +107,7 @@ func (r *Repairer) countPage(ctx context.Context, builder *healthBuilder, page i
 		size, referenced := sizes[held.Hash]
 		builder.addShards(held, referenced)
 		if !referenced {
-			continue // orphans are left to the collector
+			continue // the garbage collector deals with it
 		}
 
 		if err := r.countBlob(ctx, builder, held, size); err != nil {
@@ -144,7 +144,7 @@ func (r *Repairer) countBlob(ctx context.Context, builder *healthBuilder, held i
 
 	step := cluster.nextStep(job)
 	if versions == nil && builder.needsNames(job, step) {
-		versions, err = r.parts.References.Referrers(ctx, held.Hash, 1)
+		versions, err = r.parts.References.Referrers(ctx, held.Hash, 1) // one version is enough
 		if err != nil {
 			return err
 		}
@@ -172,6 +172,7 @@ func (r *Repairer) doJobs(ctx context.Context, cluster *clusterState, jobs []*jo
 	nextCount := counted.Add(max(time.Minute, countSpacing*r.countTook))
 	nextCheck := counted.Add(r.countTook)
 
+	// Nothing may be removed if the metadata was rolled back to an older state.
 	checkRollback := r.parts.Counter.PerPartition()
 	beforeRemoval := func(blobHash hash.Hash) error {
 		task.Sleep(ctx, time.Until(counted.Add(removalDelay)))

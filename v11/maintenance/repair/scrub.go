@@ -103,7 +103,8 @@ func (s *Scrubber) RunOnce(ctx context.Context) error {
 }
 
 // scanPage verifies the referenced blobs of the page that starts at from, and returns where the
-// next one starts. A page takes minutes, so the data services are asked again for each.
+// next one starts. A page is a range of blobs, sorted by their hashes in hex. A page takes minutes,
+// so the data services are asked again for each.
 func (s *Scrubber) scanPage(ctx context.Context, from string) (string, error) {
 	cluster, err := s.observer.observe(ctx)
 	if err != nil {
@@ -129,12 +130,13 @@ func (s *Scrubber) scanPage(ctx context.Context, from string) (string, error) {
 // listPage returns only the first page of the blobs that start at from.
 func (s *Scrubber) listPage(ctx context.Context, addresses []string, from string) (inventory.Page, error) {
 	for page, err := range inventory.Blobs(ctx, s.dataClient, addresses, from) {
-		return page, err
+		return page, err // leaving the loop ends the listing
 	}
 	return inventory.Page{From: from, To: inventory.End}, nil
 }
 
-// scrubBlobs verifies the referenced blobs of a page, and moves the cursor in the report along.
+// scrubBlobs verifies the referenced blobs of a page, and advances the report's cursor, the hash at
+// which an interrupted scan continues. It fails if too many corrupt files await repair.
 func (s *Scrubber) scrubBlobs(ctx context.Context, cluster *clusterState, page inventory.Page,
 	referenced es.BlobSet) error {
 	// Blobs are spread evenly, so with a worker per data service all disks read at the same time.

@@ -10,7 +10,9 @@ import (
 	"gostore/common/metrics"
 )
 
-// Report is the response to GET /report. Its counters cover all passes and scans so far.
+// Report is the response to GET /report. Its counters cover all passes and scans so far. A pass
+// goes through all blobs, to repair them or to remove orphans, which nothing refers to. A scan
+// reads all shards, to find corrupt ones.
 type Report struct {
 	Health
 	DownSince  map[string]*time.Time `json:"downSince"`  // by the address of a data service; nil while it is up
@@ -43,7 +45,7 @@ type Report struct {
 	BytesMoved int64 `json:"bytesMoved"`
 
 	StoreID string   `json:"storeID"` // for STORE_ID
-	Waiting []string `json:"waiting"` // addresses of empty disks that need it to join
+	Waiting []string `json:"waiting"` // addresses of empty disks that need STORE_ID to join
 }
 
 // Health says how safe the blobs are, as counted by the latest repair pass.
@@ -64,11 +66,12 @@ type Health struct {
 	Lost         []Blob                 `json:"lost"` // can no longer be read
 }
 
-// Balance is what the latest repair pass has counted about homes and failure domains.
+// Balance is what the latest repair pass has counted about homes (the data services where shards
+// belong) and failure domains (data services that may fail together).
 type Balance struct {
 	DomainMayFail bool                          `json:"domainMayFail"` // any one, and all blobs stay readable
 	AtHome        bool                          `json:"atHome"`        // redundant, and every shard is only at home
-	Moving        int64                         `json:"moving"`        // blobs of which that is not true
+	Moving        int64                         `json:"moving"`        // blobs that are not yet as they should be
 	MoveSeconds   int64                         `json:"moveSeconds"`   // for the next step of each, at MOVE_RATE
 	Blocked       string                        `json:"blocked"`       // why some cannot move, or ""
 	Domains       map[string]metrics.StopSafety `json:"domains"`       // those that have a name

@@ -52,8 +52,8 @@ func (s *State) Update(change func(r *Report)) {
 	s.unsaved = true
 }
 
-// Load replaces the report by the saved one, if there is one. It keeps the health, because only
-// what this process has counted is known to be current.
+// Load replaces the report by the saved one, if there is one. It keeps the health (how safe the
+// blobs are), because only what this process has counted is known to be current.
 func (s *State) Load(ctx context.Context) error {
 	var saved *Report
 	if err := s.document.Load(ctx, &saved); err != nil {

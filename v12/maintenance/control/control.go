@@ -1,5 +1,6 @@
-// Package control lets an operator pause maintenance, and start a scan. The program admin writes
-// each command into a document in Elasticsearch, and maintenance polls these documents.
+// Package control lets an operator pause maintenance, and start a scan for corrupt shards. The
+// program admin writes each command into a document in Elasticsearch, and maintenance polls these
+// documents.
 package control
 
 import (
@@ -50,8 +51,8 @@ func (c *Commands) Run(ctx context.Context) {
 			return
 		}
 
-		// A pause ends even if polls fail. The report is saved in the same index, so a failure of
-		// that index is logged already.
+		// The error is ignored. A pause ends even if polls fail, and a failure of the index is
+		// logged when maintenance saves its report there.
 		_ = c.Poll(ctx)
 	}
 }
@@ -72,7 +73,7 @@ func (c *Commands) isPaused() bool {
 
 // UntilPause runs work, and cancels it when a pause begins. It returns false if the work was
 // canceled or never began.
-func (c *Commands) UntilPause(ctx context.Context, work func(context.Context)) bool {
+func (c *Commands) UntilPause(ctx context.Context, work func(context.Context)) (finished bool) {
 	if c.isPaused() {
 		return false
 	}

@@ -1,5 +1,5 @@
-// Package gc collects garbage: it removes blobs that nothing refers to, old versions, and what is
-// left of uploads. When in doubt, it removes nothing.
+// Package gc collects garbage: it removes orphans (blobs that nothing refers to), old versions, and
+// what is left of uploads. When in doubt, it removes nothing.
 package gc
 
 import (
@@ -24,7 +24,7 @@ type Config struct {
 	OrphanAge    time.Duration // how long data services protect a used shard; also the time between passes
 	UploadAge    time.Duration // how long an idle upload can be resumed
 	KeepVersions int64         // how many versions a name keeps; 0 means all
-	Force        int64         // how many unexpected orphans a pass may remove in any case
+	Force        int64         // how many orphans that no deletion explains a pass may remove in any case
 }
 
 // Parts are the other parts of the program that a Collector uses.
@@ -36,13 +36,14 @@ type Parts struct {
 	Uploads    uploadRecords
 	FirstSeen  document // stores when each unexpected orphan was first seen
 	Clock      *WallClock
-	Counter    *rollback.Counter
+	Counter    *rollback.Counter // notices if the metadata goes back to an older state
 	State      *status.State
 
 	// Sweep applies lifecycle rules, and removes the versions that S3 clients cannot see.
 	Sweep func(context.Context) error
 
-	// SyncJournal returns when the journal has all changes so far.
+	// SyncJournal returns when the journal, the log from which the metadata can be recovered, has
+	// all changes so far. epoch rises with every recovery.
 	SyncJournal func(context.Context) (epoch int64, err error)
 }
 
@@ -66,7 +67,7 @@ type Collector struct {
 	syncJournal func(context.Context) (epoch int64, err error)
 
 	resume    string    // hash in hex from which the next pass removes orphans; "" for all
-	leftovers leftovers // found by the last pass
+	leftovers leftovers // blobs of removed versions that the last pass has found on disk
 }
 
 // New returns a Collector.
@@ -186,6 +187,7 @@ func (c *Collector) cleanMetadata(ctx context.Context) error {
 }
 
 // mustStop reports whether a step has failed before its end, so that it is not safe to go on.
+// errRemain only means that the step has left some garbage behind.
 func mustStop(err error) bool {
 	return err != nil && !errors.Is(err, errRemain)
 }

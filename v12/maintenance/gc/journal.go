@@ -8,10 +8,12 @@ import (
 	"gostore/common/peer"
 )
 
-// findJournaled finds orphans, and waits until the journal has the deletions that made them
-// orphans. Otherwise a recovery could bring back a version whose blob is removed.
+// findJournaled finds orphans (blobs that nothing refers to), and waits until the journal, the log
+// of the metadata's changes, has the deletions that made them orphans. Otherwise a recovery from
+// the journal could bring back a version whose blob is removed.
 func (c *Collector) findJournaled(ctx context.Context, addresses []string) (candidates, error) {
-	// The journal's own segments look like orphans until it has added documents for them.
+	// The blobs that hold the journal look like orphans until its writer has added documents for
+	// them.
 	epochBefore, err := c.awaitJournal(ctx)
 	if err != nil {
 		return candidates{}, err
@@ -36,7 +38,8 @@ func (c *Collector) findJournaled(ctx context.Context, addresses []string) (cand
 }
 
 // awaitJournal waits until the journal has all changes so far. It returns the epoch of the index,
-// which rises with every recovery.
+// which rises with every recovery. If the disks are too full for the journal, it gives up without
+// an error.
 func (c *Collector) awaitJournal(ctx context.Context) (int64, error) {
 	epoch, err := c.syncJournal(ctx)
 	if peer.IsFull(err) {

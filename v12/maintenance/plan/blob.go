@@ -14,7 +14,7 @@ type Service struct {
 	Free      int64  // bytes; 0 if it is full or read-only
 	CanDelete bool   // false if it is read-only or has just started, or if removals are stopped
 	Retiring  bool   // it gets no shards, and should lose those that it has
-	Domain    string // its failure domain; "" is a domain of its own
+	Domain    string // failure domain: what may fail with it, such as its rack; "" is a domain of its own
 }
 
 // File is a shard on a data service. It counts as intact until a read shows that it is corrupt.
@@ -30,7 +30,7 @@ type Blob struct {
 	Files       []File
 	Refused     []*Service          // these have just refused a shard of the blob, and count as full
 	Undecodable bool                // decoding has failed, and has found no corrupt file that was not known before
-	Homes       [rs.Shards]*Service // nil for a shard without a home
+	Homes       [rs.Shards]*Service // where each shard belongs; nil for a shard without a home
 }
 
 // Step is what to do next. It has at least one reason, unless the action is Nothing.
@@ -109,8 +109,8 @@ func (b Blob) survivesAnyDomain() bool {
 	return true
 }
 
-// HasDomains reports whether there are three failure domains or more. With fewer, six shards cannot
-// survive one.
+// HasDomains reports whether there are three failure domains or more. With fewer, some domain has
+// at least three of six shards, and a blob cannot lose that many.
 func HasDomains(services []*Service) bool {
 	var second *Service // a data service in another domain than the first one
 	for _, service := range services {
@@ -137,7 +137,7 @@ func sameDomain(a, b *Service) bool {
 // toleratedFailures returns how many data services may fail in the worst case: 0, 1, 2, or
 // unreadable. It tries the failure of every data service that has a file, and of every pair.
 func (b Blob) toleratedFailures() int {
-	if b.isSpread() {
+	if b.isSpread() { // every shard is intact, and on its own data service
 		return rs.ParityShards
 	}
 	if b.Undecodable || !b.isReadableWithout(nil, nil) {
@@ -159,8 +159,8 @@ func (b Blob) toleratedFailures() int {
 	return failures
 }
 
-// isReadableWithout reports whether enough intact shards remain if two data services fail. Either
-// may be nil.
+// isReadableWithout reports whether enough intact shards remain if two data services fail. nil
+// stands for no failure, so with two nils it reports whether the blob is readable now.
 func (b Blob) isReadableWithout(first, second *Service) bool {
 	remains := func(f File) bool { return isIntact(f) && f.On != first && f.On != second }
 	return b.countShards(remains) >= b.NeededShards()

@@ -79,7 +79,8 @@ func (b Blob) isSpread() bool {
 	return true
 }
 
-// isAtHome reports whether every file is at the home of its shard, and may stay there.
+// isAtHome reports whether every file is at its home, the data service where its shard belongs, and
+// no home is retiring (giving up all its shards).
 func (b Blob) isAtHome() bool {
 	for _, file := range b.Files {
 		if file.On != b.Homes[file.Shard] || file.On.Retiring {
@@ -89,8 +90,8 @@ func (b Blob) isAtHome() bool {
 	return true
 }
 
-// usesEnoughDomains reports whether the blob survives the loss of any one failure domain, or the
-// store has too few domains for that.
+// usesEnoughDomains reports whether the blob survives the loss of any one failure domain (data
+// services that may fail together), or the store has too few domains for that.
 func (b Blob) usesEnoughDomains(services []*Service) bool {
 	return b.Safety().Domain || !HasDomains(services)
 }
@@ -138,7 +139,8 @@ func (p *planner) splitSurplus(target []File) (staying, surplus []File) {
 			continue
 		}
 
-		// An unreadable blob keeps its corrupt files: they may only be of another encoding.
+		// An unreadable blob keeps its corrupt files: they may be undamaged, and count as corrupt
+		// only because they were encoded differently from the other shards.
 		failures := current.toleratedFailures()
 		if file.Corrupt && failures == unreadable {
 			continue
@@ -158,7 +160,8 @@ func (p *planner) splitSurplus(target []File) (staying, surplus []File) {
 	return current.Files, surplus
 }
 
-// explainShortage returns the reasons why the target is less safe than it should be, if it is.
+// explainShortage returns the reasons why even the target, the best choice of files, is less safe
+// than it should be. It returns nil if the target is safe enough.
 func (p *planner) explainShortage(target []File, targetLimit limit) []Reason {
 	isSpread := len(target) == p.StoredShards() && targetLimit.perService == 1
 	if p.canRebuild && isSpread {

@@ -10,11 +10,12 @@ import (
 // limit is the most shards that a target puts in one location.
 type limit struct {
 	perService int
-	perDomain  int
+	perDomain  int // in a failure domain: data services that may fail together
 }
 
 // target returns where the shards should be: the cheapest choice of one file per shard, within the
-// strictest limit that can be met. It leaves out a shard that has no options.
+// strictest limit that can be met. It also returns that limit. It leaves out a shard that has no
+// file to choose from.
 func (p *planner) target() ([]File, limit) {
 	limits := []limit{
 		{perService: 1, perDomain: 2},                 // two data services may fail, or a domain
@@ -37,7 +38,7 @@ func (p *planner) target() ([]File, limit) {
 		}
 
 		chosen := make([]File, 0, rs.Shards)
-		s.try(chosen, 0)
+		s.try(chosen, 0) // no files yet, so no cost
 		if s.bestCost < math.MaxInt {
 			break // this limit can be met
 		}
@@ -47,9 +48,9 @@ func (p *planner) target() ([]File, limit) {
 
 // What a target should avoid. Each cost outweighs the following ones for all shards together.
 const (
-	retiringCost = 1_000_000 // a file on a retiring data service
+	retiringCost = 1_000_000 // a file on a data service that is giving up all its shards
 	sharingCost  = 10_000    // two files on one data service
-	awayCost     = 100       // a file away from its home
+	awayCost     = 100       // a file away from its home, the data service where it belongs
 	writeCost    = 1         // a file that has to be written
 )
 
@@ -91,7 +92,7 @@ func (p *planner) allOptions() [][]File {
 }
 
 // options returns the intact files that a shard has or can get. In the last one, On may be nil: it
-// stands for any of the spare data services.
+// stands for any of the spares, the data services that can take a new file.
 func (p *planner) options(shard int) []File {
 	var files []File
 
@@ -131,7 +132,7 @@ type search struct {
 }
 
 // hasCapacity reports whether the limit leaves space for all shards. If it does not, the search can
-// be skipped.
+// be skipped. Otherwise the search may still find no target.
 func (s *search) hasCapacity() bool {
 	candidates := slices.Concat(s.choices...)
 	for _, spare := range s.spares {
@@ -271,7 +272,8 @@ type planner struct {
 	hasDomains bool       // the store has at least three failure domains
 }
 
-// newPlanner collects the facts about a blob. services lists the data services, best first.
+// newPlanner collects the facts about a blob. services lists the data services in the order that
+// decides between equally good ones.
 func newPlanner(b Blob, services []*Service) *planner {
 	p := &planner{
 		Blob:       b,

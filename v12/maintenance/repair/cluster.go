@@ -16,9 +16,9 @@ import (
 )
 
 // clusterState is what a pass knows about the data services. The plan and the report both start
-// from it. It does not change once the pass has counted.
+// from it. It does not change once the pass has gone through all blobs.
 type clusterState struct {
-	clocks     inventory.Clocks // of the data services that were up when the pass began
+	clocks     inventory.Clocks // of the data services that were up when the pass began; they reveal restarts
 	services   []*plan.Service
 	byAddress  map[string]*plan.Service // also has those that were dropped from services
 	expected   map[string]*time.Time    // those that the plan waits for if they are down
@@ -26,7 +26,7 @@ type clusterState struct {
 	numCorrupt int64            // files found before the pass began
 	usedBytes  map[string]int64 // by address
 
-	memberMap *placement.Map
+	memberMap *placement.Map              // the store's members, and where each shard belongs
 	members   map[string]placement.Change // by address; from the heartbeat, or else from the map
 	isMapOld  bool                        // a heartbeat differs from the map
 }
@@ -111,7 +111,7 @@ func (o *observer) locate(ctx context.Context, cluster *clusterState, blobHash h
 // changesSince reports whether anything has changed since cluster was observed. failures counts the
 // data services that have stopped or restarted, and the files that were found corrupt.
 func (o *observer) changesSince(ctx context.Context, cluster *clusterState) (failures int, changed bool) {
-	// After an error there are no clocks: no data service is known to be up.
+	// The error is ignored, because it leaves clocks empty: no data service is known to be up.
 	clocks, _ := inventory.ReadClocks(ctx, o.dataServices.Live, o.dataClient)
 
 	newlyCorrupt := max(o.state.Get().Corrupt-cluster.numCorrupt, 0)
@@ -145,7 +145,7 @@ func (c *clusterState) newJob(held inventory.Blob, size int64) *job {
 			continue
 		}
 		if job.IsPadding(file.Number) {
-			continue // padding is never stored, so the metadata has a wrong size
+			continue // a blob of this size has no such file, so the size in the metadata is wrong
 		}
 
 		corrupt := slices.Contains(corruptFiles, status.File{Shard: file.Number, Address: file.Address})
@@ -171,7 +171,8 @@ func (c *clusterState) inPlacementOrder(blobHash hash.Hash) []*plan.Service {
 	for _, dataService := range c.services {
 		candidates = append(candidates, c.members[dataService.Address])
 	}
-	addresses := placement.NewOrder(blobHash, placement.Locations{}, candidates).Addresses
+	var noHomes placement.Locations
+	addresses := placement.NewOrder(blobHash, noHomes, candidates).Addresses
 
 	var ordered []*plan.Service
 	for _, address := range addresses {

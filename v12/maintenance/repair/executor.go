@@ -54,12 +54,13 @@ func newExecutor(cfg Config, parts Parts, log *slog.Logger) *executor {
 	}
 }
 
-// doSteps does the plan's steps for one blob, until none is left. A step that fails notes the cause
-// in job, so the plan may find another way. Therefore doSteps goes on, and returns only the errors
-// of the last write and of the removal. It removes nothing if beforeRemoval returns an error.
+// doSteps does the plan's steps for one blob, until none is left or maxSteps are done. A step that
+// fails notes the cause in job, so the plan may find another way. Therefore doSteps goes on, and
+// returns only the errors of the last write and of the removal. It removes nothing if beforeRemoval
+// returns an error.
 func (e *executor) doSteps(ctx context.Context, job *job, services []*plan.Service,
 	beforeRemoval func(hash.Hash) error) error {
-	countedFiles := job.Files
+	filesAtStart := job.Files
 	triedRemoval := false
 
 	var stepErr error
@@ -76,7 +77,7 @@ func (e *executor) doSteps(ctx context.Context, job *job, services []*plan.Servi
 		case plan.Remove:
 			// A reader may not have noticed a file that was just written, and still needs the old
 			// copy. So after any change, the removal is left to the next pass.
-			if triedRemoval || !slices.Equal(job.Files, countedFiles) {
+			if triedRemoval || !slices.Equal(job.Files, filesAtStart) {
 				return stepErr
 			}
 			if err := beforeRemoval(job.hash); err != nil {

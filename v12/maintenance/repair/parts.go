@@ -91,7 +91,8 @@ type references interface {
 	Referrers(ctx context.Context, blobHash hash.Hash, limit int) ([]es.Metadata, error)
 }
 
-// rollbackCounter is implemented by rollback.Counter.
+// rollbackCounter notices if the metadata has gone back to an older state. It is implemented by
+// rollback.Counter.
 type rollbackCounter interface {
 	PerPartition() func(context.Context, hash.Hash) error
 }

@@ -110,7 +110,7 @@ func (r *Repairer) countPage(ctx context.Context, builder *healthBuilder, page i
 		size, referenced := sizes[held.Hash]
 		builder.addShards(held, referenced)
 		if !referenced {
-			continue // orphans are left to the collector
+			continue // the garbage collector deals with it
 		}
 
 		if err := r.countBlob(ctx, builder, held, size); err != nil {
@@ -155,7 +155,7 @@ func (r *Repairer) countBlob(ctx context.Context, builder *healthBuilder, held i
 
 	builder.addBlob(job, step, versions)
 	if job.isLost {
-		r.parts.Journal.NoteLost(held.Hash) // it may be a segment of the journal
+		r.parts.Journal.NoteLost(held.Hash) // it may hold a part of the metadata's journal
 	}
 	return nil
 }
@@ -164,10 +164,11 @@ func (r *Repairer) countBlob(ctx context.Context, builder *healthBuilder, held i
 func (r *Repairer) noteResponding(cluster *clusterState) {
 	up := cluster.responding()
 
-	// If half seem to be down although all members of the map respond, the disks have new
-	// addresses. Forget the old ones immediately, or the journal would wait for them.
+	// If half of the known addresses are silent although all the store's members respond, the disks
+	// have new addresses. Forget the old addresses immediately, or the journal would wait for them.
 	if r.parts.State.NumDown(up) >= len(up) && cluster.allMembersRespond() {
-		r.parts.State.NoteUp(up, 0)
+		const noWait = 0
+		r.parts.State.NoteUp(up, noWait)
 		return
 	}
 
@@ -186,6 +187,7 @@ func (r *Repairer) doJobs(ctx context.Context, cluster *clusterState, jobs []*jo
 	nextCount := counted.Add(max(time.Minute, countSpacing*r.countTook))
 	nextCheck := counted.Add(r.countTook)
 
+	// Nothing may be removed if the metadata was rolled back to an older state.
 	checkRollback := r.parts.Counter.PerPartition()
 	beforeRemoval := func(blobHash hash.Hash) error {
 		task.Sleep(ctx, time.Until(counted.Add(removalDelay)))

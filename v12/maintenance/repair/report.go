@@ -24,7 +24,8 @@ func (r *Repairer) ServeReport(w http.ResponseWriter, request *http.Request) err
 }
 
 // Report returns the report for an operator, who may have replaced a disk a moment ago. So it says
-// that a data service may be stopped only if the last count is still valid.
+// that a data service may be stopped only if the last count, in which a repair pass has checked how
+// safe each blob is, is still valid.
 func (r *Repairer) Report(ctx context.Context) status.Report {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -34,7 +35,7 @@ func (r *Repairer) Report(ctx context.Context) status.Report {
 	cluster := r.countedCluster
 	r.mu.Unlock()
 
-	report.Damaged = nil
+	report.Damaged = nil // the list of corrupt files is only for later passes
 	r.addJournalStatus(&report)
 	if cluster != nil {
 		r.markIfStale(ctx, &report, cluster)
@@ -55,7 +56,8 @@ func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, clust
 		report.CountStopped = "the next count is overdue"
 	}
 
-	// After a rollback, the count leaves out the blobs that the metadata has lost.
+	// After the metadata has gone back to an older state, the count leaves out the blobs that the
+	// metadata has lost.
 	isIncomplete := report.CountStopped != "" || report.RolledBack != ""
 
 	failures, changed := r.observer.changesSince(ctx, cluster)
@@ -64,8 +66,8 @@ func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, clust
 	}
 }
 
-// addJournalStatus adds the status of the journal, which is often the first to notice that the
-// metadata is outdated or lost.
+// addJournalStatus adds the status of the journal, the log of the metadata's changes. Its writer is
+// often the first to notice that the metadata is outdated or lost.
 func (r *Repairer) addJournalStatus(report *status.Report) {
 	report.Journal = r.parts.Journal.Status()
 

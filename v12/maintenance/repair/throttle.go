@@ -38,8 +38,8 @@ func (t *throttle) newPacer(files ...plan.File) *pacer {
 }
 
 // pace pauses after size bytes of each file were read or written, until their data services are
-// back under the rate. Whatever the rate, it pauses twice as long as the work took, up to a second.
-// So when clients keep the disks busy, maintenance backs off.
+// back under the rate. Whatever the rate, it pauses at least twice as long as the work took, or a
+// second if that is less. So when clients keep the disks busy, maintenance backs off.
 func (p *pacer) pace(ctx context.Context, size int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

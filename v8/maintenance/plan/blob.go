@@ -83,7 +83,7 @@ func (b Blob) Safety() Safety {
 // toleratedFailures returns how many data services may fail in the worst case: 0, 1, 2, or
 // unreadable. It tries the failure of every data service that has a file, and of every pair.
 func (b Blob) toleratedFailures() int {
-	if b.isSpread() {
+	if b.isSpread() { // every shard is intact, and on its own data service
 		return rs.ParityShards
 	}
 	if b.Undecodable || !b.isReadableWithout(nil, nil) {
@@ -105,8 +105,8 @@ func (b Blob) toleratedFailures() int {
 	return failures
 }
 
-// isReadableWithout reports whether enough intact shards remain if two data services fail. Either
-// may be nil.
+// isReadableWithout reports whether enough intact shards remain if two data services fail. nil
+// stands for no failure, so with two nils it reports whether the blob is readable now.
 func (b Blob) isReadableWithout(first, second *Service) bool {
 	remains := func(f File) bool { return isIntact(f) && f.On != first && f.On != second }
 	return b.countShards(remains) >= rs.DataShards

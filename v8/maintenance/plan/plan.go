@@ -94,7 +94,8 @@ func (p *planner) splitSurplus(target []File) (staying, surplus []File) {
 			continue
 		}
 
-		// An unreadable blob keeps its corrupt files: they may only be of another encoding.
+		// An unreadable blob keeps its corrupt files: they may be undamaged, and count as corrupt
+		// only because they were encoded differently from the other shards.
 		failures := current.toleratedFailures()
 		if file.Corrupt && failures == unreadable {
 			continue
@@ -111,7 +112,8 @@ func (p *planner) splitSurplus(target []File) (staying, surplus []File) {
 	return current.Files, surplus
 }
 
-// explainShortage returns the reasons why the target is less safe than it should be, if it is.
+// explainShortage returns the reasons why even the target, the best choice of files, is less safe
+// than it should be. It returns nil if the target is safe enough.
 func (p *planner) explainShortage(target []File, targetLimit limit) []Reason {
 	isSpread := len(target) == rs.Shards && targetLimit.perService == 1
 	if p.canRebuild && isSpread {

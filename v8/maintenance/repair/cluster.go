@@ -16,9 +16,9 @@ import (
 )
 
 // clusterState is what a pass knows about the data services. The plan and the report both start
-// from it. It does not change once the pass has counted.
+// from it. It does not change once the pass has gone through all blobs.
 type clusterState struct {
-	clocks     inventory.Clocks // of the data services that were up when the pass began
+	clocks     inventory.Clocks // of the data services that were up when the pass began; they reveal restarts
 	services   []*plan.Service
 	byAddress  map[string]*plan.Service // also has those that were dropped from services
 	expected   map[string]*time.Time    // those that the plan waits for if they are down
@@ -101,7 +101,7 @@ func (o *observer) locate(ctx context.Context, cluster *clusterState, blobHash h
 // changesSince reports whether anything has changed since cluster was observed. failures counts the
 // data services that have stopped or restarted, and the files that were found corrupt.
 func (o *observer) changesSince(ctx context.Context, cluster *clusterState) (failures int, changed bool) {
-	// After an error there are no clocks: no data service is known to be up.
+	// The error is ignored, because it leaves clocks empty: no data service is known to be up.
 	clocks, _ := inventory.ReadClocks(ctx, o.dataServices.Live, o.dataClient)
 
 	newlyCorrupt := max(o.state.Get().Corrupt-cluster.numCorrupt, 0)

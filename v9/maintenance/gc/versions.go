@@ -10,8 +10,8 @@ import (
 // batchSize is the number of versions that one request removes.
 const batchSize = 1000
 
-// removeVersions removes all but the newest KeepVersions versions of each name. The next pass finds
-// that their blobs are orphans.
+// removeVersions removes all but the newest KeepVersions versions of each name. The next pass
+// removes their blobs, if nothing else needs them.
 func (c *Collector) removeVersions(ctx context.Context) error {
 	if c.cfg.KeepVersions == 0 {
 		return nil
@@ -20,7 +20,8 @@ func (c *Collector) removeVersions(ctx context.Context) error {
 	// The versions arrive name by name, oldest first.
 	var kept []es.Metadata // the newest versions of the current name so far
 	var old []es.Metadata  // its other versions, until they are removed
-	err := c.metadata.Each(ctx, "", func(version es.Metadata) error {
+	const allNames = ""
+	err := c.metadata.Each(ctx, allNames, func(version es.Metadata) error {
 		isNewName := len(kept) > 0 && kept[0].Name != version.Name
 		if isNewName || len(old) == batchSize {
 			if err := c.removeOld(ctx, old, kept); err != nil {
@@ -47,7 +48,7 @@ func (c *Collector) removeVersions(ctx context.Context) error {
 }
 
 // removeOld removes the old versions of a name. If a client has deleted one of kept since the
-// search, it leaves them to the next pass.
+// search, it leaves the old versions to the next pass.
 func (c *Collector) removeOld(ctx context.Context, old, kept []es.Metadata) error {
 	if len(old) == 0 {
 		return nil

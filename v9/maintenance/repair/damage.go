@@ -18,8 +18,8 @@ import (
 
 // verify asks data services to read some files of a blob, and reports whether all are there and
 // intact. It updates job with those that are missing, corrupt, or intact again. A file also counts
-// as corrupt if most shards have another encoding. If a request fails, verify still notes the other
-// results, and returns the first error.
+// as corrupt if most shards have another encoding, so that it cannot be decoded together with them.
+// If a request fails, verify still notes the other results, and returns the first error.
 func (e *executor) verify(ctx context.Context, job *job, files []plan.File, throttle *throttle) (bool, error) {
 	results := task.FanOut(files, func(file plan.File) (scrubResult, error) {
 		result := e.scrubFile(ctx, job, file, throttle)
@@ -99,21 +99,22 @@ func (e *executor) diagnose(ctx context.Context, job *job, sources []plan.File, 
 	wasReadable := isReadable(job.Safety())
 	intactBefore := len(job.intactFiles())
 
+	// verify notes its findings in job.
 	if _, err := e.verify(ctx, job, job.Files, e.repairThrottle); err != nil {
 		return err
 	}
 
 	switch {
 	case !wasReadable:
-		// Even the corrupt files were tried. But if another file has turned out to be corrupt, a
-		// copy of that one gets a try.
+		// Even the corrupt files were tried. But if verify has just found one more corrupt file,
+		// its shard may have another copy that is worth a try.
 		job.Undecodable = len(job.intactFiles()) == intactBefore
 	case errors.Is(readErr, hash.ErrMismatch):
 		e.markMismatched(ctx, job, sources)
 	}
 
 	if job.Undecodable {
-		e.changes.Add(1)
+		e.changes.Add(1) // so that another pass follows, and reports it
 	}
 	return nil
 }

@@ -61,7 +61,8 @@ func newHealthBuilder(cluster *clusterState, began time.Time) *healthBuilder {
 	}
 }
 
-// addShards counts the files of a blob for the data services that hold them.
+// addShards counts the files of a blob for the data services that hold them. Unless the metadata
+// refers to the blob, they also count as orphans.
 func (b *healthBuilder) addShards(held inventory.Blob, referenced bool) {
 	for _, file := range held.Shards {
 		entry := b.health.DataServices[file.Address]
@@ -74,7 +75,7 @@ func (b *healthBuilder) addShards(held inventory.Blob, referenced bool) {
 }
 
 // addBlob counts a referenced blob, and queues its job if its next step writes or removes files.
-// versions are some that refer to it, if the pass has looked for them.
+// versions are some that refer to the blob, if the pass has looked for them.
 func (b *healthBuilder) addBlob(job *job, step plan.Step, versions []es.Metadata) {
 	job.safety = job.Safety()
 	job.action = step.Action
@@ -197,7 +198,8 @@ func (b *healthBuilder) addProblems(job *job, step plan.Step, versions []es.Meta
 	}
 }
 
-// addExample lists the name of an object with a problem, unless that has enough examples.
+// addExample lists the name of an object with a problem, unless the problem has this example
+// already, or enough others.
 func addExample(problem *status.Problem, name string) {
 	if len(problem.Objects) < maxExamples && !slices.Contains(problem.Objects, name) {
 		problem.Objects = append(problem.Objects, name)

@@ -15,7 +15,7 @@ type job struct {
 	hash    hash.Hash
 	failure *failure // of the previous pass, or nil
 
-	// What the count has found. The executor does not update these.
+	// What the pass has found before any repair. The executor does not update these.
 	safety plan.Safety
 	action plan.Action
 	isLost bool
@@ -40,7 +40,8 @@ func (j *job) hasShard(shard int) bool {
 	return slices.ContainsFunc(j.Files, func(file plan.File) bool { return file.Shard == shard })
 }
 
-// numHolders returns on how many data services the blob has different intact shards.
+// numHolders returns on how many data services the blob has different intact shards. It is an upper
+// bound: the number of such shards or of their data services, whichever is lower.
 func (j *job) numHolders() int {
 	shards := map[int]bool{}
 	holders := map[*plan.Service]bool{}
@@ -49,7 +50,7 @@ func (j *job) numHolders() int {
 		holders[file.On] = true
 	}
 
-	numPadding := rs.Shards - j.StoredShards() // these shards are not stored, so they cannot be lost
+	numPadding := rs.Shards - j.StoredShards() // a small blob leaves shards empty: they cannot be lost
 	return min(len(shards), len(holders)) + numPadding
 }
 

@@ -21,7 +21,8 @@ func (r *Repairer) ServeReport(w http.ResponseWriter, request *http.Request) err
 }
 
 // Report returns the report for an operator, who may have replaced a disk a moment ago. So it says
-// that a data service may be stopped only if the last count is still valid.
+// that a data service may be stopped only if the last count, in which a repair pass has checked how
+// safe each blob is, is still valid.
 func (r *Repairer) Report(ctx context.Context) status.Report {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -31,7 +32,7 @@ func (r *Repairer) Report(ctx context.Context) status.Report {
 	cluster := r.countedCluster
 	r.mu.Unlock()
 
-	report.Damaged = nil
+	report.Damaged = nil // the list of corrupt files is only for later passes
 	if cluster != nil {
 		r.markIfStale(ctx, &report, cluster)
 	}
@@ -42,7 +43,8 @@ func (r *Repairer) Report(ctx context.Context) status.Report {
 // markIfStale takes back the promises of a report if its count is no longer valid. cluster is the
 // state of the data services at that count.
 func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, cluster *clusterState) {
-	// After a rollback, the count leaves out the blobs that the metadata has lost.
+	// After the metadata has gone back to an older state, the count leaves out the blobs that the
+	// metadata has lost.
 	isIncomplete := report.CountStopped != "" || report.RolledBack != ""
 
 	failures, changed := r.observer.changesSince(ctx, cluster)

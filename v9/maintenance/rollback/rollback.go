@@ -1,9 +1,10 @@
 // Package rollback notices when the metadata has gone back in time.
 //
-// If Elasticsearch is restored from a snapshot, all newer blobs look like orphans. To notice that,
-// maintenance raises a counter in the index, and then stores it on the data services. An index with
-// a lower counter than a data service has gone back in time. Then the counter is not raised, so it
-// stays lower, even after a restart, until an operator agrees.
+// If Elasticsearch is restored from a snapshot, all newer blobs look like orphans: no version
+// refers to them, so they would be removed. To notice that, maintenance raises a counter in the
+// index, and then stores it on the data services. An index with a lower counter than a data service
+// has gone back in time. Then the counter is not raised, so it stays lower, even after a restart,
+// until an operator agrees.
 package rollback
 
 import (
@@ -86,7 +87,8 @@ func (c *Counter) Raise(ctx context.Context) error {
 	next := current + 1
 	err = c.document.Save(ctx, savedCounter{Counter: next})
 	if errors.Is(err, es.ErrConflict) {
-		// Another program has raised it, which is as good. Or the index has just been restored.
+		// Another program has raised the counter, which is as good. Or the index has just been
+		// restored, so check again.
 		_, _, err = c.readAndCheck(ctx)
 		return err
 	}
@@ -104,8 +106,9 @@ func (c *Counter) Raise(ctx context.Context) error {
 }
 
 // readAndCheck returns the counter, and the data services that have responded. It fails unless the
-// index is known to be up to date. The caller must hold c.mu.
-func (c *Counter) readAndCheck(ctx context.Context) (int64, []string, error) {
+// index is known to be up to date. It notes in the report whether it has found a rollback. The
+// caller must hold c.mu.
+func (c *Counter) readAndCheck(ctx context.Context) (counter int64, responding []string, err error) {
 	addresses, err := c.live()
 	if err != nil {
 		return 0, nil, err
@@ -115,7 +118,7 @@ func (c *Counter) readAndCheck(ctx context.Context) (int64, []string, error) {
 	onDisks := task.FanOut(addresses, func(address string) (int64, error) {
 		return c.dataClient.Counter(ctx, address)
 	})
-	responding := slices.Collect(maps.Keys(onDisks))
+	responding = slices.Collect(maps.Keys(onDisks))
 	if len(responding) <= c.state.NumDown(responding) {
 		return 0, nil, errors.New("too few data services respond to confirm that the metadata is up to date")
 	}
