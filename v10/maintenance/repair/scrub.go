@@ -169,6 +169,7 @@ func (s *Scrubber) scrubBlobs(ctx context.Context, cluster *clusterState, page i
 		})
 	}
 
+	_ = workers.Wait() // ctx may still end while they read the last blobs
 	return ctx.Err()
 }
 

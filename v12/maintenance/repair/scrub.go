@@ -182,7 +182,7 @@ func (s *Scrubber) scrubBlobs(ctx context.Context, cluster *clusterState, page i
 		})
 	}
 
-	_ = workers.Wait() // a pause may still interrupt the last blobs
+	_ = workers.Wait() // ctx may still end while they read the last blobs
 	return ctx.Err()
 }
 

@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,6 +27,21 @@ func TestScanStartsRepair(t *testing.T) {
 		require.Equal(t, intact, s.content(at(2, 2)))
 		require.EqualValues(t, 1, s.state.Get().Scans)
 		require.EqualValues(t, 1, s.state.Get().Unchecked)
+	})
+}
+
+// TestScanStoppedInLastBlob checks that such a scan does not count as complete. Otherwise the rest
+// of the blob would stay unread until the next scan.
+func TestScanStoppedInLastBlob(t *testing.T) {
+	withStore(t, func(t *testing.T, s *fakeStore) {
+		scrubber := NewScrubber(ScrubConfig{Interval: time.Hour, Rate: 1}, s.repairer)
+		require.NoError(t, scrubber.RunOnce(t.Context())) // uses up the rate, so the next scan is slow
+		time.Sleep(2 * time.Hour)
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.ErrorIs(t, scrubber.RunOnce(ctx), context.DeadlineExceeded)
+		require.EqualValues(t, 1, s.state.Get().Scans)
 	})
 }
 
