@@ -85,7 +85,8 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		highestNumbers: highestNumbers,
 	}
 
-	// Only an error without Retry-After is permanent. After any other, a later request tries again.
+	// Ready creates the index of a new store, or checks the existing one. If it fails for a reason
+	// that may pass, its error has a RetryAfter, and a later request tries again.
 	err = c.Ready(context.Background())
 	if httpErr, ok := errors.AsType[*httpd.Error](err); ok && httpErr.RetryAfter == 0 {
 		return nil, httpErr

@@ -24,7 +24,7 @@ func retryRead[T any](ctx context.Context, read func(context.Context) (T, error)
 		result, err := read(ctx)
 
 		refusal, isRefusal := errors.AsType[*elastic.Error](err)
-		if !isRefusal || !isShardMissing(refusal) {
+		if !isRefusal || !isIndexUnavailable(refusal) {
 			return result, err // success, or an error that waiting does not fix
 		}
 		if pause > maxPause {
@@ -41,8 +41,9 @@ func retryRead[T any](ctx context.Context, read func(context.Context) (T, error)
 	}
 }
 
-// isShardMissing reports whether Elasticsearch could not find the index, or a part of it.
-func isShardMissing(refusal *elastic.Error) bool {
+// isIndexUnavailable reports whether Elasticsearch could not find the index (404), or cannot reach
+// a part of it (503).
+func isIndexUnavailable(refusal *elastic.Error) bool {
 	if refusal.Details == nil { // the 404 for a missing document has no details
 		return false
 	}

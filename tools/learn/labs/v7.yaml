@@ -113,7 +113,7 @@ labs:
     write: {apiservice/erasure: [Reader.chooseTable]}
     read:
       - file: apiservice/erasure/table.go
-        names: [ErrOtherEncoding, Reader.findTable, source.encoding, mostCommonEncoding]
+        names: [ErrOtherEncoding, Reader.findTable, source.tableHash, mostCommonEncoding]
         why: {en: "who calls chooseTable, and two helpers", zh: 谁调用 chooseTable，以及两个辅助函数}
       - file: apiservice/erasure/read.go
         names: [Reader, source, Reader.handleFailure]

@@ -55,7 +55,7 @@ func (b *Blobs) Put(ctx context.Context, content []byte) (hash.Hash, error) {
 
 // storeBlob splits the body into shards and writes them to the data services. Equal content is
 // stored once: each shard goes to its home, a data service that is computed from the blob's hash.
-// The home keeps its old file if it has one.
+// The home keeps its old file if it has an intact one.
 //
 // It reads the whole body even if the blob is already stored, because the body returns an error if
 // its hash is wrong. Otherwise a client could send the hash of somebody else's blob and then read

@@ -16,8 +16,8 @@ type Targets struct {
 	refused    []string // addresses of the data services that have refused a shard
 }
 
-// NewTargets returns targets that start with locations. Replacements come from candidates. Their
-// order only breaks ties.
+// NewTargets returns targets that start with locations. Replacements come from candidates. If
+// several of them would spread the shards equally well, the first is chosen.
 func NewTargets(locations Locations, candidates Order) *Targets {
 	return &Targets{locations: locations, candidates: candidates}
 }

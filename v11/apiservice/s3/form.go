@@ -69,6 +69,7 @@ func (s *Service) postObject(w http.ResponseWriter, r *request) error {
 // redirectURL returns the page that the form wants the browser to show next, with the result of the
 // upload in its query. It returns "" if the form names no valid, absolute URL.
 func (r *request) redirectURL(objectETag string) string {
+	// adoptFormFields has copied the fields of the form into r.Header.
 	text := r.Header.Get("success_action_redirect")
 	if text == "" {
 		text = r.Header.Get("redirect")
@@ -79,7 +80,10 @@ func (r *request) redirectURL(objectETag string) string {
 	}
 
 	result := "bucket=" + r.bucket + "&key=" + url.QueryEscape(r.key) + "&etag=" + url.QueryEscape(objectETag)
-	target.RawQuery = strings.TrimPrefix(target.RawQuery+"&"+result, "&")
+	if target.RawQuery != "" {
+		target.RawQuery += "&"
+	}
+	target.RawQuery += result
 	return target.String()
 }
 

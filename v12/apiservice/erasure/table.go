@@ -89,7 +89,7 @@ func (r *Reader) readTable(src *source) error {
 func (r *Reader) chooseTable() int {
 	var encodings [rs.Shards]string
 	for shard := range r.sources {
-		encodings[shard] = r.sources[shard].encoding()
+		encodings[shard] = r.sources[shard].tableHash()
 	}
 
 	chosen, count := mostCommonEncoding(encodings)
@@ -113,8 +113,8 @@ func (r *Reader) chooseTable() int {
 	return count
 }
 
-// encoding returns the hash of the shard's table, or "" if the table has not been read.
-func (s *source) encoding() string {
+// tableHash returns the hash of the shard's table, or "" if the table has not been read.
+func (s *source) tableHash() string {
 	if s.table == nil {
 		return ""
 	}

@@ -102,8 +102,8 @@ func (e *executor) addFile(job *job, file plan.File) {
 	job.Files = append(job.Files, file)
 }
 
-// forgetFile takes a file out of a job. If file.Corrupt is set, later passes treat a file in that
-// location as corrupt, and otherwise as intact.
+// forgetFile takes a file out of a job. It also updates the list of corrupt files, which outlasts
+// the job: the file is added to it if file.Corrupt is set, and otherwise taken off it.
 func (e *executor) forgetFile(job *job, file plan.File) {
 	job.Blob = job.Without(func(other plan.File) bool {
 		return other.Shard == file.Shard && other.On == file.On

@@ -71,7 +71,8 @@ func (h *handler) locateShards(ctx context.Context, blobHash hash.Hash) (placeme
 }
 
 // storeBlob splits the body into shards and writes them to the data services. Equal content is
-// stored once: each shard goes to the data service that already holds it, which keeps its old file.
+// stored once: each shard goes to the data service that already holds it, which keeps its old file
+// unless that is corrupt.
 //
 // It always checks that the body has the announced hash. Otherwise a client could send the hash of
 // somebody else's content and then read it.

@@ -182,7 +182,7 @@ func (r *Reader) loadStripe() error {
 	for r.Search != nil && errors.Is(err, rs.ErrTooFewShards) {
 		locations, searchErr := r.Search(r.ctx)
 		if searchErr != nil {
-			return err
+			return err // Search has given up, so the read's error is final
 		}
 
 		r.addLocations(locations)

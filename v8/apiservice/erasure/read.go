@@ -183,10 +183,10 @@ func (r *Reader) loadStripe() error {
 	for r.Search != nil && errors.Is(err, rs.ErrTooFewShards) {
 		locations, searchErr := r.Search(r.ctx, r.failed)
 		if searchErr != nil {
-			return err
+			return err // Search has given up, so the read's error is final
 		}
 
-		// Try the failed shards again, except where the search has found another copy.
+		// Try the failed shards again. A copy that the search has found replaces the failed one.
 		r.addLocations(r.failed)
 		r.addLocations(locations)
 		err = r.loadFromLocated()

@@ -16,7 +16,7 @@ type Targets struct {
 }
 
 // NewTargets returns targets that start with locations. Replacements come from candidates, which
-// may be nil. Their order only breaks ties.
+// may be nil. The candidate with the fewest shards is chosen, and among equals the first.
 func NewTargets(locations Locations, candidates []string) *Targets {
 	return &Targets{locations: locations, candidates: slices.Clone(candidates)}
 }
