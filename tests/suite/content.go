@@ -171,6 +171,8 @@ func (s *Store) contentFiles(t *testing.T, body []byte) []string {
 // putRepairsCorruptFile corrupts a file, then puts the same body again before a GET notices. Both
 // objects must be readable.
 func putRepairsCorruptFile(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
+
 	oldName := NewName()
 	body := NewBody(1000)
 	s.Put(t, oldName, body)
