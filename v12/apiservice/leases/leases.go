@@ -36,9 +36,6 @@ const (
 	forever = time.Duration(math.MaxInt64)
 )
 
-// notLeased is the zero time. As the end of a lease, it means that none has been taken yet.
-var notLeased time.Time
-
 // Client takes leases on blobs, and then creates the document that names them. It is safe for
 // concurrent use.
 type Client struct {
@@ -78,7 +75,7 @@ func readQuorum(layout rs.Layout, leased placement.Locations) bool {
 // AddVersion leases the new blob of a PUT and adds a version that names it, if the condition allows
 // that. It returns the version's number. The error is a 503 if too few shards of the blob are left.
 func (c *Client) AddVersion(ctx context.Context, version es.Metadata, precondition Condition) (int64, error) {
-	return c.AddLeased(ctx, version, notLeased, precondition)
+	return c.AddLeased(ctx, version, time.Time{}, precondition) // no lease yet
 }
 
 // AddLeased is like AddVersion for a blob that is already leased until the given time. It takes a
@@ -115,13 +112,13 @@ func (c *Client) AddRecord(ctx context.Context, record es.Record) error {
 	if record.Piece == nil {
 		return add(ctx)
 	}
-	return c.withLease(ctx, []es.Blob{record.Blob}, writeQuorum, notLeased, add)
+	return c.withLease(ctx, []es.Blob{record.Blob}, writeQuorum, time.Time{}, add) // no lease yet
 }
 
 // Reuse leases blobs that other documents already name, and calls add to create one more document
 // that names them.
 func (c *Client) Reuse(ctx context.Context, blobs []es.Blob, add func(context.Context) error) error {
-	return c.withLease(ctx, blobs, readQuorum, notLeased, add)
+	return c.withLease(ctx, blobs, readQuorum, time.Time{}, add) // no lease yet
 }
 
 // AddCopy adds a version whose Blobs other versions already name, if the condition allows that. It
