@@ -113,7 +113,7 @@ labs:
     hints:
       - en: "The signature has been verified. What is left is the PUT of chapter 3: describe the version, store the body, and answer."
         zh: 签名已经核对过了，剩下的就是第 3 章的 PUT：描述版本，保存内容，返回响应。
-      - en: Check the condition first (s.Leases.CheckCondition), so that the client need not send its body in vain, and pass it to storeRequestBody too. Then call confirmBucket. setPutHeaders sets the ETag, which clients compare with their own MD5. Return the error of every step.
+      - en: Check the condition first (s.Leases.CheckCondition), so that a refused client need not send its body, and pass it to storeRequestBody too. Then call confirmBucket. setPutHeaders sets the ETag, which clients compare with their own MD5. Return the error of every step.
         zh: 先检查条件（s.Leases.CheckCondition），免得客户端白传一遍，再把它传给 storeRequestBody。存好之后调用 confirmBucket。setPutHeaders 设置 ETag，客户端会拿它和自己算的 MD5 比较。每一步的错误都要返回。
     test:
       .:

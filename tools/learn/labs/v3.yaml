@@ -77,7 +77,7 @@ labs:
         zh: 内容存好以后再添加版本，不能反过来。这样就不会有只有名字、没有内容的对象。
       - en: parsePut says what the client wants, locateBlob finds a data service that has the blob, storeBlob sends it there, addVersion gives it a name. Return the number in the header X-Object-Version.
         zh: parsePut 读出客户端的要求，locateBlob 找到已有这份内容的数据服务，storeBlob 把内容发过去，addVersion 给它名字。版本号放在响应头 X-Object-Version 里。
-      - en: A request may have a condition (conditionOf). Call checkPrecondition before you store anything, so that the client need not send its body in vain. addVersion needs the condition too, because the object may change meanwhile.
+      - en: A request may have a condition (conditionOf). Call checkPrecondition before you store anything, so that a refused client need not send its body. addVersion needs the condition too, because the object may change meanwhile.
         zh: 请求可能带有条件（conditionOf）。保存之前先调用 checkPrecondition，免得客户端白传一遍。addVersion 也需要这个条件，因为对象在此期间可能变了。
     test:
       .:

@@ -62,7 +62,7 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 		w.Header().Set(checksumTypeHeader, checksumType)
 	}
 
-	// Check If-Match and the like now, so that the client sends no parts in vain.
+	// Check If-Match and the like now, before the client sends any parts.
 	if _, err := s.Leases.CheckCondition(r.Context(), r.objectName(), r.writeCondition()); err != nil {
 		return err
 	}
