@@ -121,7 +121,8 @@ func summaryOrSource(hit *elastic.SearchHit) json.RawMessage {
 	}
 
 	// A damaged summary results in invalid JSON, which the caller reports.
-	summary, _ := base64.StdEncoding.DecodeString(summaries[0])
+	unpadded := strings.TrimRight(summaries[0], "=") // Elasticsearch pads it, OpenSearch does not
+	summary, _ := base64.RawStdEncoding.DecodeString(unpadded)
 	return summary
 }
 
