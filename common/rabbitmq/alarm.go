@@ -14,9 +14,6 @@ import (
 // none. Returned errors wrap ErrAlarm.
 var ErrAlarm = errors.New("broker alarm")
 
-// unusedKey is a routing key that no queue has.
-const unusedKey = "nobody"
-
 // alarmError contains the broker's reason for the alarm.
 type alarmError struct{ reason string }
 
@@ -44,6 +41,10 @@ func (s *session) watchAlarm(log *slog.Logger) {
 				s.setAlarm(nil)
 			}
 		}
+
+		// The library does not report a lost connection to our AMQP channel while a write is
+		// blocked, and during an alarm no deadline would end that write.
+		_ = s.socket.Close()
 	})
 }
 
@@ -63,20 +64,4 @@ func (s *session) state() (since time.Time, alarm error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.since, s.alarm
-}
-
-// checkBroker looks for two problems that a broker does not report by itself: an alarm, and an
-// exchange that an operator has deleted. An error ends the session.
-func (s *session) checkBroker() error {
-	if _, alarm := s.state(); alarm != nil {
-		return nil // a broker in an alarm does not respond
-	}
-
-	// A broker reports an alarm only to clients that send, so send a message that no queue gets.
-	if err := s.channel.Publish(defaultExchange, unusedKey, mandatory, immediate, amqp.Publishing{}); err != nil {
-		return err
-	}
-
-	// Binding the queues again fails if an exchange has been deleted.
-	return s.bind()
 }

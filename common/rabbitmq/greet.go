@@ -14,6 +14,5 @@ func (s *session) greet(exchange string) error {
 		return nil
 	}
 
-	declaredExchanges := map[string]bool{}
-	return s.sendOne(publication{exchange: exchange}, declaredExchanges)
+	return s.sendOne(publication{exchange: exchange})
 }

@@ -11,10 +11,7 @@ package rabbitmq
 import (
 	"context"
 	"crypto/tls"
-	"errors"
-	"fmt"
 	"log/slog"
-	"net/url"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -58,8 +55,7 @@ type Client struct {
 	// nil.
 	Overhear func(Message)
 
-	url           string
-	redactedURL   string // without the password
+	nodes         []node // in the order of preference
 	prefix        string // of the names of exchanges
 	secure        *tls.Config
 	log           *slog.Logger
@@ -83,28 +79,25 @@ type subscription struct {
 	handle   func(context.Context, Message)
 }
 
-// New returns a client of the broker at brokerURL (amqp://user:password@host:port/vhost). prefix
-// precedes the names of exchanges, so that several stores can share one broker; it may be empty.
-// secure is used for amqps://; nil trusts the system's CAs. Errors and log lines never contain the
-// password of the URL.
-func New(brokerURL, prefix string, secure *tls.Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
-	parsed, err := url.Parse(brokerURL)
-	if err != nil || parsed.Fragment != "" {
-		// Show neither the error nor the fragment: they may contain a part of the password.
-		return nil, errors.New("broker URL: it is not a URL: escape special characters in the password, / as %2F")
-	}
-	if _, err := amqp.ParseURI(brokerURL); err != nil {
-		return nil, fmt.Errorf("broker URL %s: %w", parsed.Redacted(), err)
+// New returns a client of the broker at urls (amqp://user:password@host:port/vhost). For a cluster,
+// urls lists its nodes, as for SplitURLs. The client uses the first that works, until that fails.
+//
+// prefix precedes the names of exchanges, so that several stores can share one broker; it may be
+// empty. secure is used for amqps://; nil trusts the system's CAs. Errors and log lines never
+// contain a password.
+func New(urls, prefix string, secure *tls.Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
+	nodes, err := parseNodes(urls)
+	if err != nil {
+		return nil, err
 	}
 
 	return &Client{
-		url:         brokerURL,
-		redactedURL: parsed.Redacted(),
-		prefix:      prefix,
-		secure:      secure,
-		log:         log,
-		reconnects:  stats.BrokerReconnects(),
-		ignored:     map[string]bool{},
+		nodes:      nodes,
+		prefix:     prefix,
+		secure:     secure,
+		log:        log,
+		reconnects: stats.BrokerReconnects(),
+		ignored:    map[string]bool{},
 	}, nil
 }
 

@@ -2,6 +2,7 @@ package rabbitmq
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -14,11 +15,10 @@ import (
 )
 
 const (
-	dialTimeout    = 2 * time.Second // for TCP and the AMQP handshake together
+	dialTimeout    = 2 * time.Second // for each of DNS, TCP and the AMQP handshake
 	heartbeat      = 2 * time.Second // a broker that is silent for three of them counts as dead
 	publishTimeout = 5 * time.Second
 	closeTimeout   = time.Second // for the broker's response to a close
-	checkInterval  = time.Second // between two checks for alarms and deleted exchanges
 
 	// defaultExchange always exists. It delivers a message to the queue that its key names.
 	defaultExchange = ""
@@ -32,9 +32,12 @@ const (
 
 // session is one connection to the broker, with everything declared on it.
 type session struct {
+	node     node
 	socket   net.Conn // the TCP connection under conn
 	conn     *amqp.Connection
-	channel  *amqp.Channel
+	channel  *amqp.Channel   // for messages
+	control  *amqp.Channel   // for bindings and checks: a call that hangs blocks its whole channel
+	declared map[string]bool // the exchanges that are known to exist
 	bindings []binding
 	replyTo  string // the queue for replies to our requests
 
@@ -63,32 +66,36 @@ type publication struct {
 	message  amqp.Publishing
 }
 
-// dial connects to the broker, and sets up the subscriptions of client.
-func dial(ctx context.Context, client *Client) (*session, error) {
+// dial connects to a node at one of its addresses, and sets up the subscriptions of client.
+func dial(ctx context.Context, client *Client, n node, address string) (*session, error) {
+	dialer := net.Dialer{Timeout: dialTimeout}
+	socket, err := dialer.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+
+	// The broker may not respond to the calls below. Only closing the socket interrupts them.
+	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
+	defer stop()
+
+	conn, err := handshake(socket, n.url, client.secure)
+	if err != nil {
+		_ = socket.Close() // the library may have closed it
+		return nil, fmt.Errorf("handshake: %w", err)
+	}
+
 	s := &session{
+		node:         n,
+		socket:       socket,
+		conn:         conn,
+		declared:     map[string]bool{defaultExchange: true},
 		ended:        make(chan struct{}, 1),
 		publications: make(chan publication),
 		closed:       make(chan struct{}),
 	}
 
-	conn, err := amqp.DialConfig(client.url, amqp.Config{
-		Heartbeat:       heartbeat,
-		Locale:          "en_US",
-		TLSClientConfig: client.secure.Clone(), // the library modifies it
-		Dial: func(network, address string) (net.Conn, error) {
-			return s.openSocket(ctx, network, address)
-		},
-	})
-	if err != nil {
-		return nil, fmt.Errorf("dial: %w", err)
-	}
-	s.conn = conn
-
-	// The broker may not respond to the calls below. Only closing the socket interrupts them.
-	stop := context.AfterFunc(ctx, func() { _ = s.socket.Close() })
-	defer stop()
-
-	if err := s.declare(client); err != nil {
+	declare := func() error { return s.declare(client) }
+	if err := s.withDeadline(declare); err != nil {
 		s.close()
 		return nil, fmt.Errorf("declare: %w", err)
 	}
@@ -101,25 +108,27 @@ func dial(ctx context.Context, client *Client) (*session, error) {
 	return s, nil
 }
 
-// openSocket opens the session's TCP connection, and sets a deadline for the handshake. The library
-// removes the deadline afterwards.
-func (s *session) openSocket(ctx context.Context, network, address string) (net.Conn, error) {
-	dialer := net.Dialer{Timeout: dialTimeout}
-	socket, err := dialer.DialContext(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	s.socket = socket
+// handshake logs in to the broker at the other end of socket.
+func handshake(socket net.Conn, url string, secure *tls.Config) (*amqp.Connection, error) {
+	// The library would extend a deadline of the socket with every frame that it receives.
+	forceClose := time.AfterFunc(dialTimeout, func() { _ = socket.Close() })
 
-	if err := socket.SetDeadline(time.Now().Add(dialTimeout)); err != nil {
-		return nil, err
+	conn, err := amqp.DialConfig(url, amqp.Config{
+		Heartbeat:       heartbeat,
+		Locale:          "en_US",
+		TLSClientConfig: secure.Clone(), // the library modifies it
+		Dial:            func(_, _ string) (net.Conn, error) { return socket, nil },
+	})
+
+	inTime := forceClose.Stop()
+	if !inTime {
+		return nil, fmt.Errorf("%v has not responded for %v", socket.RemoteAddr(), dialTimeout)
 	}
-	return socket, nil
+	return conn, err
 }
 
-// declare declares the exchanges and queues and starts the consumers, all on one AMQP channel. If
-// the channel fails, a declaration is wrong or the broker has lost its state. In both cases the
-// client reconnects.
+// declare declares the exchanges and queues and starts the consumers. If an AMQP channel fails, a
+// declaration is wrong or the broker has lost its state. In both cases the client reconnects.
 func (s *session) declare(client *Client) error {
 	s.watchAlarm(client.log)
 
@@ -130,6 +139,11 @@ func (s *session) declare(client *Client) error {
 	s.channel = channel
 	s.lost = channel.NotifyClose(make(chan *amqp.Error, 1))
 
+	s.control, err = s.conn.Channel()
+	if err != nil {
+		return err
+	}
+
 	for _, subscription := range client.subscriptions {
 		queue, err := s.consume(client.onlyOwnStore(subscription.handle))
 		if err != nil {
@@ -138,6 +152,7 @@ func (s *session) declare(client *Client) error {
 		if err := s.declareExchange(subscription.exchange); err != nil {
 			return err
 		}
+		s.declared[subscription.exchange] = true
 		s.bindings = append(s.bindings, binding{queue: queue, exchange: subscription.exchange})
 	}
 
@@ -153,7 +168,7 @@ func (s *session) declare(client *Client) error {
 // bind binds the queues to their exchanges. Existing bindings do not change.
 func (s *session) bind() error {
 	for _, b := range s.bindings {
-		if err := s.channel.QueueBind(b.queue, "", b.exchange, noWait, nil); err != nil {
+		if err := s.control.QueueBind(b.queue, "", b.exchange, noWait, nil); err != nil {
 			return fmt.Errorf("bind to %s: %w", b.exchange, err)
 		}
 	}
@@ -236,17 +251,17 @@ func contextOf(delivery amqp.Delivery) context.Context {
 	return requestid.With(context.Background(), id)
 }
 
-// serve sends publications until the session ends or ctx is done, then closes the session.
+// serve sends publications and checks the broker, until the session fails or ctx is done. The
+// caller must then close the session.
 func (s *session) serve(ctx context.Context) error {
-	defer s.close()
-
-	sendFailed := make(chan error, 1)
-	s.workers.Go(func() { sendFailed <- s.sendLoop() })
+	failed := make(chan error, 2)
+	s.workers.Go(func() { failed <- s.sendLoop() })
+	s.workers.Go(func() { failed <- s.checkLoop() })
 
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case err := <-sendFailed:
+	case err := <-failed:
 		return err
 	case err := <-s.lost:
 		return fmt.Errorf("connection lost: %v", err) // nil after an orderly close by the broker
@@ -268,20 +283,12 @@ func (s *session) whyEnded() error {
 // sendLoop sends publications until the session is closed. It has its own goroutine, because it
 // blocks while the broker does not read.
 func (s *session) sendLoop() error {
-	declaredExchanges := map[string]bool{defaultExchange: true}
-	ticker := time.NewTicker(checkInterval)
-	defer ticker.Stop()
-
 	for {
 		select {
 		case <-s.closed:
 			return nil
 		case outgoing := <-s.publications:
-			if err := s.sendOne(outgoing, declaredExchanges); err != nil {
-				return fmt.Errorf("send: %w", err)
-			}
-		case <-ticker.C:
-			if err := s.checkBroker(); err != nil {
+			if err := s.sendOne(outgoing); err != nil {
 				return fmt.Errorf("send: %w", err)
 			}
 		}
@@ -290,12 +297,13 @@ func (s *session) sendLoop() error {
 
 // sendOne sends a message. Before the first one to an exchange it declares that exchange, because
 // there may be no subscriber yet.
-func (s *session) sendOne(outgoing publication, declaredExchanges map[string]bool) error {
-	if !declaredExchanges[outgoing.exchange] {
-		if err := s.declareExchange(outgoing.exchange); err != nil {
+func (s *session) sendOne(outgoing publication) error {
+	if !s.declared[outgoing.exchange] {
+		declare := func() error { return s.declareExchange(outgoing.exchange) }
+		if err := s.withDeadline(declare); err != nil {
 			return err
 		}
-		declaredExchanges[outgoing.exchange] = true
+		s.declared[outgoing.exchange] = true
 	}
 
 	return s.channel.Publish(outgoing.exchange, outgoing.key, mandatory, immediate, outgoing.message)

@@ -22,6 +22,9 @@ type proxy struct {
 	toClient net.Conn
 	tags     []string      // of the consumers on the current connection
 	held     chan struct{} // nil, or closed when the client's frames may pass again
+
+	hangs func(frame []byte) bool // which of the client's calls get no response; nil for none
+	hung  map[uint16]bool         // the channels of the current connection that such a call blocks
 }
 
 // startProxy runs a proxy in front of the broker at url until the end of the test.
@@ -55,6 +58,7 @@ func (p *proxy) serve(client net.Conn, address string) {
 	}
 	p.mu.Lock()
 	p.toClient, p.tags = client, nil
+	p.hung = map[uint16]bool{}
 	p.mu.Unlock()
 	hangUp := func() { _, _ = client.Close(), broker.Close() } // one of them may be closed already
 	var copying sync.WaitGroup
@@ -80,6 +84,9 @@ func (p *proxy) fromClient(client io.Reader, broker io.Writer) {
 		p.mu.Unlock()
 		if isMethod(frame, 20, 41) {
 			continue // for the broker, the channel is still open
+		}
+		if p.isBlocked(frame) {
+			frame = []byte{frameHeartbeat, 0, 0, 0, 0, 0, 0, frameEnd} // the client is still alive
 		}
 		if held != nil {
 			err = p.hold(held, broker)
@@ -116,6 +123,9 @@ func (p *proxy) fromBroker(broker io.Reader) {
 		if err != nil {
 			return
 		}
+		if p.isBlocked(frame) {
+			continue
+		}
 		if p.say(frame) != nil {
 			return
 		}
@@ -128,6 +138,32 @@ func (p *proxy) say(frame []byte) error {
 	defer p.mu.Unlock()
 	_, err := p.toClient.Write(frame)
 	return err
+}
+
+// hang makes all further calls of a method hang. As in RabbitMQ, such a call blocks its channel in both directions,
+// while the connection and its other channels work.
+func (p *proxy) hang(class, number uint32) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.hangs = func(frame []byte) bool { return isMethod(frame, class, number) }
+}
+
+// isBlocked reports whether a frame is a call that hangs, or is on the channel of one.
+func (p *proxy) isBlocked(frame []byte) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	channel := binary.BigEndian.Uint16(frame[1:])
+	if p.hangs != nil && p.hangs(frame) {
+		p.hung[channel] = true
+	}
+	return p.hung[channel]
+}
+
+func (p *proxy) hasHungCall() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.hung) > 0
 }
 
 // cancelConsumer ends the client's first consumer.

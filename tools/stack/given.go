@@ -8,8 +8,6 @@ import (
 	"os"
 	"strings"
 	"time"
-
-	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // given is a running pair whose addresses come from the environment. It cannot be stopped.
@@ -73,7 +71,7 @@ func AskVersions(ctx context.Context, urls URLs) (string, error) {
 }
 
 func rabbitMQVersion(url string) (string, error) {
-	conn, err := amqp.DialConfig(url, amqp.Config{Dial: amqp.DefaultDial(5 * time.Second)})
+	conn, err := dialBroker(url)
 	if err != nil {
 		return "", fmt.Errorf("RabbitMQ: %w", err)
 	}
@@ -110,7 +108,7 @@ func elasticsearchVersion(ctx context.Context, url string) (string, error) {
 
 // DeleteExchanges deletes exchanges of the broker at url. It ignores missing ones.
 func DeleteExchanges(url string, names ...string) error {
-	conn, err := amqp.DialConfig(url, amqp.Config{Dial: amqp.DefaultDial(5 * time.Second)})
+	conn, err := dialBroker(url)
 	if err != nil {
 		return fmt.Errorf("delete exchanges: %w", err)
 	}
