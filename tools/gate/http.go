@@ -27,7 +27,8 @@ const (
 const delay = 300 * time.Millisecond
 
 // HTTP starts a proxy in front of a server. The proxy runs until the end of the test. set changes the fault; nil means
-// none. The fault may be called concurrently.
+// none. The fault may be called concurrently. It does not see the checks that chapter 12 sends to Elasticsearch
+// nodes in the background.
 func HTTP(t testing.TB, server string) (address string, set func(Fault)) {
 	target, err := url.Parse(server)
 	require.NoError(t, err)
@@ -55,7 +56,7 @@ func (p *httpProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fault := p.fault
 	p.mu.Unlock()
 	status, answer := 0, ""
-	if fault != nil {
+	if fault != nil && r.Header.Get("X-Opaque-Id") != "node-check" {
 		body, _ := io.ReadAll(r.Body) // the server refuses an incomplete body
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		status, answer = fault(r, string(body))

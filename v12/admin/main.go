@@ -165,7 +165,7 @@ func newCommand(use, short string, numArgs int, run action) *cobra.Command {
 // that were read before.
 func (a *admin) openMetadata() (*es.Client, error) {
 	cfg := es.Config{Admin: true}
-	cfg.URL = a.env.Required("ES_SERVER", "URL or host:port of Elasticsearch")
+	cfg.URL = a.env.Required("ES_SERVER", "Elasticsearch nodes (URL or host:port), separated by commas")
 	cfg.Index = a.env.OrElse("ES_INDEX", "metadata", "index with the metadata")
 	cfg.TLS = a.certs.Servers
 	if err := a.env.Err(); err != nil {

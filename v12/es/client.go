@@ -4,12 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,6 +14,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/olivere/elastic/v7"
 
+	"gostore/chapter12/es/nodes"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/requestid"
@@ -38,7 +36,7 @@ const (
 
 // Config says where the metadata is stored.
 type Config struct {
-	URL   string      // http://host:port, https://user:password@host:port, or host:port
+	URL   string      // a list of nodes: http://host:port, https://user:password@host:port, or host:port
 	TLS   *tls.Config // for https; nil trusts the system's CAs
 	Index string      // an index, or an alias of one index
 	Admin bool        // for the operator's command: never create a store, and wait longer
@@ -50,6 +48,7 @@ type Client struct {
 	index      string // name of the index of the versions
 	role       role
 	log        *slog.Logger
+	cluster    *nodes.Transport
 	httpClient *http.Client
 	es         *elastic.Client
 
@@ -80,20 +79,30 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		timeout = adminResponseTimeout
 	}
 
-	httpClient := newHTTPClient(cfg.TLS, timeout, stats)
-	elasticClient, err := newElasticClient(cfg.URL, httpClient)
+	highestNumbers, err := lru.New[string, int64](cacheSize)
 	if err != nil {
 		return nil, err
 	}
 
-	highestNumbers, err := lru.New[string, int64](cacheSize)
+	cluster, err := nodes.New(cfg.URL, newBaseTransport(cfg.TLS, timeout), log)
 	if err != nil {
+		return nil, err
+	}
+
+	httpClient := &http.Client{
+		Transport: &transport{Transport: cluster, counts: stats.Elasticsearch()},
+		Timeout:   4 * timeout, // includes waiting for a connection, and reading the body
+	}
+	elasticClient, err := newElasticClient(httpClient)
+	if err != nil {
+		cluster.Close()
 		return nil, err
 	}
 
 	c := &Client{
 		index:      cfg.Index,
 		log:        log,
+		cluster:    cluster,
 		httpClient: httpClient,
 		es:         elasticClient,
 
@@ -111,6 +120,7 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 	// that may pass, its error has a RetryAfter, and a later request tries again.
 	err = c.Ready(context.Background())
 	if httpErr, ok := errors.AsType[*httpd.Error](err); ok && httpErr.RetryAfter == 0 {
+		c.Close()
 		return nil, httpErr
 	}
 	return c, nil
@@ -122,33 +132,20 @@ func WithAddTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, addTimeout, errAddTimeout)
 }
 
-// Close closes idle connections.
+// Close stops checking the nodes, and closes idle connections.
 func (c *Client) Close() {
-	c.httpClient.CloseIdleConnections()
+	c.cluster.Close()
 }
 
-// newElasticClient returns the library's client for a URL or a host:port. It sends no request.
-func newElasticClient(address string, httpClient *http.Client) (*elastic.Client, error) {
-	if !strings.Contains(address, "://") {
-		address = "http://" + address
-	}
-	server, err := url.Parse(address)
-	if err != nil || server.Host == "" || server.Fragment != "" {
-		// The error leaves out the address, which may contain a password.
-		return nil, errors.New("Elasticsearch: its address is neither a URL nor host:port")
-	}
-
-	elasticClient, err := elastic.NewSimpleClient(
-		elastic.SetURL(address),
+// newElasticClient returns the library's client. It sends no request.
+func newElasticClient(httpClient *http.Client) (*elastic.Client, error) {
+	return elastic.NewSimpleClient(
+		elastic.SetURL("http://ES_SERVER"), // package nodes replaces it
 		elastic.SetHttpClient(httpClient),
 		elastic.SetRetrier(elastic.RetrierFunc(retryIfMarkedDead)),
 		// The default decoder uses float64, which would round the version at which a page ends.
 		elastic.SetDecoder(&elastic.NumberDecoder{}),
 	)
-	if err != nil {
-		return nil, fmt.Errorf("Elasticsearch at %s: %w", server.Redacted(), err)
-	}
-	return elasticClient, nil
 }
 
 // retryIfMarkedDead tells the library to retry immediately if it considers the only server dead
@@ -164,28 +161,23 @@ func retryIfMarkedDead(
 	return 0, retry, nil
 }
 
-// newHTTPClient returns a client that counts its requests in stats, and waits up to timeout for the
-// header of a response.
-func newHTTPClient(tlsConfig *tls.Config, timeout time.Duration, stats *metrics.Set) *http.Client {
+// newBaseTransport returns a transport that waits up to timeout for the header of a response.
+func newBaseTransport(tlsConfig *tls.Config, timeout time.Duration) *http.Transport {
 	dialer := &net.Dialer{Timeout: 2 * time.Second}
-	base := &http.Transport{
+	return &http.Transport{
 		DialContext:           dialer.DialContext,
 		TLSClientConfig:       tlsConfig,
+		TLSHandshakeTimeout:   timeout,
 		ResponseHeaderTimeout: timeout,
 		IdleConnTimeout:       10 * time.Second,
 		MaxConnsPerHost:       maxConnections,
 		MaxIdleConnsPerHost:   maxConnections,
 	}
-
-	return &http.Client{
-		Transport: &transport{Transport: base, counts: stats.Elasticsearch()},
-		Timeout:   4 * timeout, // includes waiting for a connection, and reading the body
-	}
 }
 
 // transport counts requests, and marks each with the ID of the request that the service is serving.
 type transport struct {
-	*http.Transport
+	*nodes.Transport
 	counts metrics.Elasticsearch
 }
 

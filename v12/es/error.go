@@ -7,6 +7,7 @@ import (
 
 	"github.com/olivere/elastic/v7"
 
+	"gostore/chapter12/es/nodes"
 	"gostore/common/httpd"
 )
 
@@ -49,6 +50,11 @@ func unusableIndex(format string, args ...any) error {
 func convertError(action string, err error) error {
 	if err == nil {
 		return nil
+	}
+
+	if reason, ok := errors.AsType[nodes.Refusal](err); ok {
+		unavailable := httpd.Unavailable("the metadata service cannot be used: %v", reason)
+		return fmt.Errorf("%s: %w: %w", action, unavailable, err)
 	}
 
 	refusal, isRefusal := errors.AsType[*elastic.Error](err)

@@ -30,6 +30,7 @@ func (ix Indices) WithIndex(index string) *Client {
 		index:            index,
 		role:             trustsIndex,
 		log:              ix.client.log,
+		cluster:          ix.client.cluster,
 		httpClient:       ix.client.httpClient,
 		es:               ix.client.es,
 		listReadPermits:  ix.client.listReadPermits,

@@ -69,7 +69,7 @@ func readSettings(env *service.Env, once bool) settings {
 	cfg.brokerURL = env.Required("RABBITMQ_SERVER", "URL of the broker, such as amqp://user:password@host:5672")
 	cfg.brokerPrefix = env.Optional("RABBITMQ_PREFIX", "prefix of exchange names, so that stores can share a broker")
 
-	cfg.elasticsearch.URL = env.Required("ES_SERVER", "URL or host:port of Elasticsearch")
+	cfg.elasticsearch.URL = env.Required("ES_SERVER", "Elasticsearch nodes (URL or host:port), separated by commas")
 	cfg.elasticsearch.Index = env.OrElse("ES_INDEX", "metadata", "index with the metadata")
 	cfg.elasticsearch.TLS = cfg.certs.Servers
 

@@ -40,6 +40,7 @@ func TestElasticsearch(t *testing.T) {
 
 func testElasticsearch(t *testing.T, url string) {
 	t.Run("Answers", func(t *testing.T) { answers(t, newElasticsearch(t, url)) })
+	t.Run("Cluster", func(t *testing.T) { describesCluster(t, newElasticsearch(t, url)) })
 	t.Run("Shards", func(t *testing.T) { shards(t, newElasticsearch(t, url)) })
 	t.Run("RefreshComesByItself", func(t *testing.T) { refreshComesByItself(t, newElasticsearch(t, url)) })
 }
@@ -151,6 +152,15 @@ func refusesTheRest(t *testing.T, e *elasticsearch) {
 		require.Contains(t, answer, "the embedded Elasticsearch does not know", line)
 		require.Contains(t, answer, "see STACK=docker", line)
 	}
+}
+
+// describesCluster sends the requests with which chapter 12 checks a node.
+func describesCluster(t *testing.T, e *elasticsearch) {
+	_, health := e.send(t, `GET /_cluster/health?timeout=1s`)
+	require.Regexp(t, `"number_of_nodes":[1-9]`, health)
+
+	_, state := e.send(t, `GET /_cluster/state/version`)
+	require.Regexp(t, `"cluster_uuid":"[^"]+"`, state)
 }
 
 func refreshComesByItself(t *testing.T, e *elasticsearch) {

@@ -245,3 +245,12 @@ func (s *Server) health(c *call) (any, error) {
 	}
 	return object{"cluster_name": "go-store", "status": "green", "timed_out": false}, nil
 }
+
+func (s *Server) clusterHealth(*call) (any, error) {
+	return object{"cluster_name": "go-store", "status": "green", "timed_out": false, "number_of_nodes": 1}, nil
+}
+
+// clusterState identifies the cluster by the address of its only node.
+func (s *Server) clusterState(*call) (any, error) {
+	return object{"cluster_name": "go-store", "cluster_uuid": s.Addr()}, nil
+}

@@ -26,6 +26,8 @@ func (s *Server) routes() http.Handler {
 		{"PUT /{index}/{name}", "", s.putDefinition}, // /_index_template/NAME, /INDEX/_mapping, /INDEX/_settings
 		{"GET /{index}", "", s.getIndex},
 		{"GET /_cluster/health/{index}", "wait_for_active_shards=1 wait_for_status timeout", s.health},
+		{"GET /_cluster/health", "timeout", s.clusterHealth},
+		{"GET /_cluster/state/version", "", s.clusterState},
 		{"PUT /_cluster/settings", "", s.putSettings},
 		{"PUT /{index}", "", s.createIndex},
 		{"DELETE /{index}", "", s.deleteIndices},

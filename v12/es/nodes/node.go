@@ -1,0 +1,72 @@
+package nodes
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+)
+
+// errAddress leaves out the address, which may contain a password.
+var errAddress = errors.New("Elasticsearch: an address is neither a URL nor host:port")
+
+// node is one entry of the list.
+type node struct {
+	url  *url.URL
+	wake chan struct{} // asks for a check
+	last result        // guarded by Transport.mu
+}
+
+func parseList(list string) ([]*node, error) {
+	var nodes []*node
+	for address := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
+		if !strings.Contains(address, "://") {
+			address = "http://" + address
+		}
+
+		server, err := url.Parse(strings.TrimRight(address, "/"))
+		if err != nil || server.Host == "" || server.Fragment != "" {
+			return nil, errAddress
+		}
+		if server.Scheme != "http" && server.Scheme != "https" {
+			return nil, errAddress
+		}
+		nodes = append(nodes, &node{url: server, wake: make(chan struct{}, 1)})
+	}
+
+	if len(nodes) == 0 {
+		return nil, errAddress
+	}
+	return nodes, nil
+}
+
+// direct returns a copy of r that goes to this node, with its password.
+func (n *node) direct(r *http.Request) *http.Request {
+	directed := r.Clone(r.Context())
+	directed.Host = n.url.Host
+	directed.URL.Scheme = n.url.Scheme
+	directed.URL.Host = n.url.Host
+	directed.URL.Path = n.url.Path + r.URL.Path
+	directed.URL.RawPath = n.url.EscapedPath() + r.URL.EscapedPath() // an ID may contain %2F
+
+	// After a failed connection the body must be open and unread, for the next node.
+	if r.Body != nil {
+		directed.Body = io.NopCloser(r.Body)
+		directed.GetBody = nil
+	}
+
+	if user := n.url.User; user != nil {
+		password, _ := user.Password() // "" if there is none
+		directed.SetBasicAuth(user.Username(), password)
+	}
+	return directed
+}
+
+// checkSoon makes the next check begin without a pause.
+func (n *node) checkSoon() {
+	select {
+	case n.wake <- struct{}{}:
+	default: // another request has asked already
+	}
+}

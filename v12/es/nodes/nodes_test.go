@@ -1,0 +1,219 @@
+package nodes
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// fault says what is wrong with a fake node. The zero value is a healthy node in a cluster of three.
+type fault struct {
+	isDown      bool
+	hangsUp     bool // after it has read a request that is not a check
+	hasNoMaster bool
+	unreachable int           // voters that do not respond to it
+	removed     int           // nodes that the master no longer counts
+	delay       time.Duration // of the master's response
+	cluster     string
+}
+
+// network connects to fake nodes in memory, so that the tests need no real time.
+type network struct {
+	*Transport
+	t      *testing.T
+	faults sync.Map // by host:port
+}
+
+func simulate(t *testing.T, list string, test func(*testing.T, *network)) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &network{t: t}
+		base := &http.Transport{DialContext: n.dial, DisableKeepAlives: true}
+
+		var err error
+		n.Transport, err = New(list, base, slog.New(slog.DiscardHandler))
+		require.NoError(t, err)
+		defer n.Close()
+
+		test(t, n)
+	})
+}
+
+// set changes the fault of a node, and lets some time pass.
+func (n *network) set(host string, f fault, wait time.Duration) {
+	n.faults.Store(host+":80", f)
+	time.Sleep(wait + time.Millisecond)
+}
+
+func (n *network) dial(_ context.Context, _, address string) (net.Conn, error) {
+	stored, _ := n.faults.LoadOrStore(address, fault{})
+	f := stored.(fault)
+	if f.isDown {
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	}
+
+	client, server := net.Pipe()
+	go f.serve(n.t.Context(), server) // synctest waits for it
+	return client, nil
+}
+
+func (f fault) serve(ctx context.Context, conn net.Conn) {
+	defer conn.Close()
+	r, err := http.ReadRequest(bufio.NewReader(conn))
+	if err != nil {
+		return
+	}
+
+	status := http.StatusOK
+	var text string
+	switch r.RequestURI[strings.LastIndex(r.RequestURI, "/_"):] {
+	case healthPath:
+		select {
+		case <-time.After(f.delay):
+		case <-ctx.Done():
+		}
+		text = fmt.Sprintf(`{"number_of_nodes":%d}`, 3-f.removed)
+		if f.hasNoMaster {
+			status = http.StatusServiceUnavailable
+			text = `{"error":{"type":"master_not_discovered_exception","reason":null}}`
+		}
+	case votersPath:
+		text = fmt.Sprintf(`{"_nodes":{"total":3,"successful":%d}}`, 3-f.unreachable)
+	case statePath:
+		text = fmt.Sprintf(`{"cluster_uuid":%q}`, cmp.Or(f.cluster, "ours"))
+	default:
+		body, err := io.ReadAll(r.Body)
+		if err != nil || f.hangsUp {
+			return
+		}
+		_, password, _ := r.BasicAuth()
+		text = fmt.Sprintf("%s%s %s %s", r.Host, r.RequestURI, body, password)
+	}
+	_, _ = fmt.Fprintf(conn, "HTTP/1.1 %d\r\n\r\n%s", status, text) // the client may have left
+}
+
+// put sends a request, and returns what the node has received.
+func (n *network) put() (string, error) {
+	request, err := http.NewRequest(http.MethodPut, "http://any/_doc/x%2Fy", strings.NewReader("body"))
+	require.NoError(n.t, err)
+
+	response, err := n.RoundTrip(request)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+
+	text, err := io.ReadAll(response.Body)
+	return string(text), err
+}
+
+func (n *network) requireUses(host string) {
+	n.t.Helper()
+	received, err := n.put()
+	require.NoError(n.t, err)
+	require.Equal(n.t, host+"/_doc/x%2Fy body ", received)
+}
+
+func (n *network) requireFails(reason string) {
+	n.t.Helper()
+	_, err := n.put()
+	require.ErrorContains(n.t, err, reason)
+}
+
+// TestOnlyTheMajorityIsUsed breaks one node and then both, and repairs them again.
+func TestOnlyTheMajorityIsUsed(t *testing.T) {
+	faults := map[string]fault{
+		"connection refused":    {isDown: true},
+		"master_not_discovered": {hasNoMaster: true},
+		"cut off":               {unreachable: 2},
+		"outdated view":         {removed: 1},
+		"deadline exceeded":     {delay: time.Hour},
+		"timeout awaiting":      {delay: trustPeriod + time.Second}, // passes, but proves nothing
+	}
+	for reason, f := range faults {
+		t.Run(reason, func(t *testing.T) {
+			simulate(t, "a, b", func(_ *testing.T, n *network) {
+				n.requireUses("a")
+
+				n.set("b", fault{unreachable: 1}, 0)
+				n.set("a", f, trustPeriod)
+				n.requireUses("b")
+
+				n.set("b", f, trustPeriod)
+				n.requireFails(reason)
+
+				n.set("b", fault{}, checkTimeout)
+				n.set("a", fault{}, checkTimeout)
+				n.requireUses("a")
+			})
+		})
+	}
+}
+
+// TestRestart checks that a request neither waits for a node that is down, nor fails when it is back.
+func TestRestart(t *testing.T) {
+	simulate(t, "a", func(t *testing.T, n *network) {
+		began := time.Now()
+		n.set("a", fault{isDown: true}, 0)
+		n.requireFails("connection refused")
+
+		n.set("a", fault{}, 0)
+		n.requireUses("a")
+		require.Less(t, time.Since(began), checkInterval)
+	})
+}
+
+// TestSlowSingleNode checks that a cluster of one node stays usable on a busy machine.
+func TestSlowSingleNode(t *testing.T) {
+	simulate(t, "a", func(_ *testing.T, n *network) {
+		for range 20 {
+			n.set("a", fault{removed: 2, delay: trustPeriod + time.Second}, checkInterval)
+			n.requireUses("a")
+		}
+	})
+}
+
+// TestRequestIsSentOnce lets a node fail between two checks.
+func TestRequestIsSentOnce(t *testing.T) {
+	simulate(t, "a,b,c", func(_ *testing.T, n *network) {
+		n.set("a", fault{isDown: true}, 0)
+		n.requireUses("b")
+
+		n.set("b", fault{hangsUp: true}, 0)
+		n.requireFails("EOF")
+		n.requireUses("c")
+	})
+}
+
+func TestTwoClusters(t *testing.T) {
+	simulate(t, "a,b", func(_ *testing.T, n *network) {
+		n.set("b", fault{cluster: "another"}, checkInterval)
+		n.requireFails("different clusters: a and b")
+
+		n.set("b", fault{}, 0)
+		n.requireUses("a")
+	})
+}
+
+func TestEachNodeHasItsPathAndPassword(t *testing.T) {
+	simulate(t, "http://me:se%2Ccret@a/es/,b", func(t *testing.T, n *network) {
+		received, err := n.put()
+		require.NoError(t, err)
+		require.Equal(t, "a/es/_doc/x%2Fy body se,cret", received)
+
+		n.set("a", fault{isDown: true}, 0)
+		n.requireUses("b")
+	})
+}
