@@ -122,3 +122,16 @@ func TestReportNoticesStop(t *testing.T) {
 		require.True(t, s.state.Get().DataServices["0"].CanStop, "Report has modified a map that others read")
 	})
 }
+
+// TestReportNoticesSilence ends the heartbeats of a data service after the count. Without them it
+// has no free space, and must not look like a full disk.
+func TestReportNoticesSilence(t *testing.T) {
+	withStore(t, func(t *testing.T, s *fakeStore) {
+		require.NoError(t, s.repairer.RunOnce(t.Context()))
+		s.faults["heartbeat 2"] = errFault
+
+		report := s.repairer.Report(t.Context())
+		require.Equal(t, "down", report.DataServices["2"].State)
+		require.Equal(t, "up", report.DataServices["0"].State)
+	})
+}

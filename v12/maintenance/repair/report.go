@@ -41,7 +41,7 @@ func (r *Repairer) Report(ctx context.Context) status.Report {
 	if cluster != nil {
 		r.markIfStale(ctx, &report, cluster)
 	}
-	r.updateFreeSpace(&report)
+	r.applyHeartbeats(&report)
 
 	report.StoreID, _ = r.parts.Metadata.StoreID(ctx) // cannot fail: the ID is known since the start
 	report.Waiting = r.parts.DataServices.Waiting()
@@ -80,12 +80,16 @@ func (r *Repairer) addJournalStatus(report *status.Report) {
 	}
 }
 
-// updateFreeSpace takes the free space from the latest heartbeats, because a disk may fill up
-// between two counts.
-func (r *Repairer) updateFreeSpace(report *status.Report) {
+// applyHeartbeats updates the data services from their latest heartbeats, because a disk may fill
+// up or go silent between two counts.
+func (r *Repairer) applyHeartbeats(report *status.Report) {
 	report.DataServices = maps.Clone(report.DataServices) // other reports share the map
 	for address, entry := range report.DataServices {
-		entry.Free = r.parts.DataServices.Free(address)
+		last := r.parts.DataServices.Last(address)
+		entry.Free = last.Free
+		if last.Heard.IsZero() {
+			entry.State = "down"
+		}
 		report.DataServices[address] = entry
 	}
 }

@@ -344,9 +344,14 @@ func mapWithHomesInOrder(blobHash hash.Hash) *placement.Map {
 }
 
 func (s *fakeStore) Last(address string) heartbeat.Beat {
+	err := s.request("heartbeat " + address)
+	if err != nil {
+		return heartbeat.Beat{}
+	}
+
 	for _, member := range s.memberMap.Members() {
 		if member.Address == address {
-			return heartbeat.Beat{Change: member}
+			return heartbeat.Beat{Change: member, Heard: time.Now(), Free: s.Free(address)}
 		}
 	}
 	return heartbeat.Beat{}
