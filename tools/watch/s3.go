@@ -26,8 +26,7 @@ type s3State struct {
 
 // allMultipart finds the versions of multipart uploads, see docs/format.md. GET /versions/ leaves them out.
 const allMultipart = `{"size": 10000,
-	"query": {"range": {"name": {
-		"from": "\u0000uploads/", "include_lower": true, "to": "\u0000uploads0", "include_upper": false}}}}`
+	"query": {"range": {"name": {"gte": "\u0000uploads/", "lt": "\u0000uploads0"}}}}`
 
 // changed returns the state, or nil if it has not changed.
 func (c *s3) changed(ctx context.Context, s *stream) *s3State {

@@ -23,9 +23,9 @@ type Position struct {
 // must not sort before prefix. Page also returns the position for the next call, or nil at the end.
 // It logs and skips damaged documents, and may miss changes after the last RefreshVersions.
 func (c *Client) Page(ctx context.Context, prefix string, after Position, limit int) ([]Metadata, *Position, error) {
-	nameRange := elastic.NewRangeQuery("name").Gte(after.Name)
+	nameRange := rangeQuery{Field: "name", AtLeast: after.Name}
 	if prefix != "" {
-		nameRange.Lt(Following(prefix))
+		nameRange.Below = Following(prefix)
 	}
 
 	hits, err := c.searchRange(ctx, nameRange, after, limit)

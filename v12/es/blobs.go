@@ -169,7 +169,7 @@ func entriesBetween(first, last hash.Hash) entryRange {
 
 // query selects the documents in which a field has at least one entry in the range.
 func (e entryRange) query(field string) elastic.Query {
-	return elastic.NewRangeQuery(field).Gte(e.from).Lt(e.to)
+	return rangeQuery{Field: field, AtLeast: e.from, Below: e.to}
 }
 
 // eachBlobInField calls do for the blobs that a field lists within bounds, in order.

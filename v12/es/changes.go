@@ -55,7 +55,7 @@ func (s State) searchChanges(
 	// Ask the primary copy of the shard, because a replica may be behind.
 	onlyPrimary := fmt.Sprintf("_shards:%d|_only_nodes:%s", shard, s.primaryNodes[shard])
 	search := s.client.es.Search(s.client.index).
-		Query(elastic.NewRangeQuery("_seq_no").Gt(after).Lte(upTo)).
+		Query(rangeQuery{Field: "_seq_no", Above: after, AtMost: upTo}).
 		Preference(onlyPrimary).
 		Sort("_seq_no", ascending).
 		SeqNoAndPrimaryTerm(true).

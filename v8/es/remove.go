@@ -95,7 +95,7 @@ func (r References) DropLists(ctx context.Context, before time.Time, keep []Blob
 		keepTerms[i] = blob
 	}
 	query := elastic.NewBoolQuery().
-		Filter(elastic.NewRangeQuery("removedAt").Lt(before.UnixMilli())).
+		Filter(rangeQuery{Field: "removedAt", Below: before.UnixMilli()}).
 		MustNot(elastic.NewTermsQuery("removedBlobs", keepTerms...))
 
 	for {

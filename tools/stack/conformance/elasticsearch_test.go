@@ -135,7 +135,7 @@ func refusesTheRest(t *testing.T, e *elasticsearch) {
 	for _, line := range []string{
 		`GET /_cat/indices`, `PUT /@a/_settings {"index.codec":"x"}`, `POST /@a/_pit`, `POST /@a/_count`,
 		`POST /@a/_search {"aggs":{}}`, `POST /@a/_search {"query":{"range":{"version":{"gt":1}}}}`,
-		`POST /@a/_search {"query":{"term":{"t":"x"}}}`,
+		`POST /@a/_search {"query":{"term":{"t":"x"}}}`, `POST /@a/_search {"query":{"range":{"name":{"from":"a"}}}}`,
 		`POST /@a/_search {"from":1}`, `POST /@a/_search {"_source":["t"]}`, `POST /@a/_search {"sort":[{"t":"asc"}]}`,
 		`POST /@a/_search?scroll=1m`, `PUT /@b {"mappings":{"properties":{"n":{"type":"double"}}}}`,
 		`PUT /@b {"settings":{"index.codec":"x"}}`, `PUT /@a/_doc/1?refresh=true {}`, `GET /@a/_stats`, `PUT /@a/_close`,

@@ -50,7 +50,7 @@ func (e *elasticsearch) follow(t *testing.T, index string) (histories, ids []str
 			Hits struct{ Hits []map[string]any }
 		}
 		require.NoError(t, json.Unmarshal(e.must(t, `POST /%s/_search?preference=_shards:%d%%7C_only_nodes:%s {"size":1000,`+
-			`"query":{"range":{"_seq_no":{"to":%d,"include_upper":true}}}}`,
+			`"query":{"range":{"_seq_no":{"lte":%d}}}}`,
 			index, n, all[n][0].Routing.Node, all[n][0].Seq.Max), &found))
 		require.NotEmpty(t, found.Hits.Hits)
 		for _, hit := range found.Hits.Hits {

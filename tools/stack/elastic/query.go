@@ -30,10 +30,9 @@ func (c *clauses) UnmarshalJSON(text []byte) error {
 }
 
 // between is a range. It must include its lower bound and exclude its upper one. For _seq_no it is the reverse.
+// Like Elasticsearch 9, this server does not know the older form with "from" and "to".
 type between struct {
-	From, To     json.RawMessage // a text, a number or null
-	IncludeLower bool            `json:"include_lower"`
-	IncludeUpper bool            `json:"include_upper"`
+	Gt, Gte, Lt, Lte json.RawMessage // a text, a number or null
 }
 
 // conditions is a query in the form that an index uses.
@@ -89,13 +88,16 @@ func (c *conditions) addRange(field string, b between) bool {
 	if field == "_seq_no" {
 		return c.addSequence(b)
 	}
-	if field == "removedAt" {
-		return isOpen(b.From) && !isOpen(b.To) && !b.IncludeUpper && decode(b.To, &c.before) == nil
-	}
-	if isOpen(b.From) || !b.IncludeLower || decode(b.From, &c.from) != nil {
+	if !isOpen(b.Gt) || !isOpen(b.Lte) {
 		return false
 	}
-	return isOpen(b.To) || !b.IncludeUpper && decode(b.To, &c.to) == nil
+	if field == "removedAt" {
+		return isOpen(b.Gte) && !isOpen(b.Lt) && decode(b.Lt, &c.before) == nil
+	}
+	if isOpen(b.Gte) || decode(b.Gte, &c.from) != nil {
+		return false
+	}
+	return isOpen(b.Lt) || decode(b.Lt, &c.to) == nil
 }
 
 // parse sets the conditions, or refuses the query.

@@ -67,8 +67,10 @@ func (r *searchRequest) prefer(preference string) (err error) {
 // addSequence sets the range of sequence numbers, and reports whether it is supported.
 func (c *conditions) addSequence(b between) bool {
 	c.above, c.upTo = -1, math.MaxInt64
-	return (isOpen(b.From) || !b.IncludeLower) && (isOpen(b.To) || b.IncludeUpper) &&
-		decode(b.From, &c.above) == nil && decode(b.To, &c.upTo) == nil
+	if !isOpen(b.Gte) || !isOpen(b.Lt) {
+		return false
+	}
+	return decode(b.Gt, &c.above) == nil && decode(b.Lte, &c.upTo) == nil
 }
 
 func isOpen(bound json.RawMessage) bool { return bound == nil || string(bound) == "null" }
