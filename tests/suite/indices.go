@@ -238,7 +238,9 @@ func (s *Store) DeleteIndex(t *testing.T) (createEmpty func()) {
 	require.NoError(t, json.Unmarshal(s.Send(t, http.MethodGet, s.IndexURL(), nil).Body, &indices))
 	s.deleteFromElasticsearch(t, "/"+s.Cluster.Index())
 	return func() {
-		definition := fmt.Appendf(nil, `{"mappings":%s}`, indices[s.Cluster.Index()].Mappings)
+		// Like a snapshot, the index takes no setting from the template.
+		const format = `{"settings":{"default_pipeline":"_none"},"mappings":%s}`
+		definition := fmt.Appendf(nil, format, indices[s.Cluster.Index()].Mappings)
 		require.Equal(t, http.StatusOK, s.putJSON(t, s.IndexURL(), definition), "%s", definition)
 	}
 }

@@ -20,10 +20,20 @@ import (
 // index has existed, and stops Elasticsearch from creating it for the next write.
 const (
 	indexFormat = `{
-		"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-1"},
+		"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-1", "default_pipeline": "_none"},
 		"mappings": {"_meta": {"store": %q}, "dynamic": false, "properties": %s}
 	}`
 	templateFormat = `{"index_patterns": [%q], "priority": 1000, "allow_auto_create": false}`
+)
+
+// OpenSearch does not know allow_auto_create. There the template sends writes through a pipeline
+// that does not exist, so they fail before they can create the index. indexFormat overrides this
+// setting, and a restored snapshot brings its own.
+const (
+	missingPipeline          = "gostore-index-is-lost"
+	openSearchTemplateFormat = `{
+		"index_patterns": [%q], "priority": 1000, "template": {"settings": {"default_pipeline": %q}}
+	}`
 )
 
 // createAttempts limits how often a request to create an index is sent.
@@ -104,6 +114,11 @@ func (c *Client) prepareIndex(ctx context.Context, name string) {
 func (c *Client) putTemplate(ctx context.Context, name, pattern string) error {
 	body := fmt.Sprintf(templateFormat, pattern)
 	_, err := c.es.IndexPutIndexTemplate(name).BodyString(body).Do(ctx)
+
+	if err != nil && strings.Contains(err.Error(), "unknown field [allow_auto_create]") {
+		body = fmt.Sprintf(openSearchTemplateFormat, pattern, missingPipeline)
+		_, err = c.es.IndexPutIndexTemplate(name).BodyString(body).Do(ctx)
+	}
 	return err
 }
 

@@ -21,7 +21,7 @@ func TestCacheAfterRestore(t *testing.T) {
 		require.NoError(t, errorOf(reader.Latest(t.Context(), name)))
 	}
 	s.send(t, http.MethodDelete, "/@", "")
-	s.send(t, http.MethodPut, "/@", "{"+mappings+"}")
+	s.restoreEmpty(t)
 	for name, last := range restored {
 		if last > 0 {
 			s.createVersions(t, name, "", int(last))

@@ -2,6 +2,7 @@ package es_test
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"strings"
 	"sync"
@@ -32,6 +33,23 @@ func storeOf(t *testing.T, client *es.Client) string {
 	storeID, err := client.StoreID(t.Context())
 	require.NoError(t, err)
 	return storeID
+}
+
+// indices returns the descriptions of the test's indices, by name.
+func (s *server) indices(t *testing.T) map[string]any {
+	t.Helper()
+
+	var indices map[string]any
+	body := s.send(t, http.MethodGet, "/@*", "")
+	require.NoError(t, json.Unmarshal([]byte(body), &indices))
+	return indices
+}
+
+// restoreEmpty brings a deleted index back without documents. Like a snapshot, it takes no setting
+// from the template.
+func (s *server) restoreEmpty(t *testing.T) {
+	t.Helper()
+	s.send(t, http.MethodPut, "/@", `{"settings":{"default_pipeline":"_none"},`+mappings+"}")
 }
 
 // requireMissing checks that an index or a template does not exist.
@@ -120,7 +138,9 @@ func TestIndexIsDeleted(t *testing.T) {
 	runningClient := s.client(t)
 	addVersion(t, runningClient, es.Metadata{Name: "x"})
 
-	s.send(t, http.MethodDelete, "/@*", "")
+	for name := range s.indices(t) {
+		s.send(t, http.MethodDelete, "/"+name, "")
+	}
 	clients := []*es.Client{runningClient, s.client(t)}
 	for _, client := range clients {
 		requireUnavailable(t, errorOf(client.Add(ctx, es.Metadata{Name: "new"})), lostAdvice)
@@ -130,11 +150,9 @@ func TestIndexIsDeleted(t *testing.T) {
 		requireUnavailable(t, client.Each(ctx, "", nil), lostAdvice)
 		requireUnavailable(t, client.Ready(ctx), lostAdvice)
 	}
-	indices := s.send(t, http.MethodGet, "/@*", "")
-	require.JSONEq(t, "{}", indices, "an empty index has replaced the lost one")
+	require.Empty(t, s.indices(t), "an empty index has replaced the lost one")
 
-	// Restore the index.
-	s.send(t, http.MethodPut, "/@", "{"+mappings+"}")
+	s.restoreEmpty(t)
 	s.createVersions(t, "x", "", 1)
 	for i, client := range clients {
 		require.EqualValues(t, 2+i, addVersion(t, client, es.Metadata{Name: "x"}))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/olivere/elastic/v7"
 
@@ -59,9 +60,14 @@ func convertError(action string, err error) error {
 	}
 }
 
-// isIndexMissing tells a missing index from a missing document. Both have the status 404.
+// isIndexMissing tells a missing index from a missing document. Both can have the status 404.
 func isIndexMissing(refusal *elastic.Error) bool {
-	return refusal.Details != nil && refusal.Details.Type == "index_not_found_exception"
+	if refusal.Details == nil {
+		return false
+	}
+
+	stoppedByTemplate := strings.Contains(refusal.Details.Reason, "pipeline with id ["+missingPipeline+"]")
+	return refusal.Details.Type == "index_not_found_exception" || stoppedByTemplate
 }
 
 // withRootCause adds the root cause of a refusal to err, for the log. Without it, a refused search

@@ -36,6 +36,7 @@ func (o options) apply(d *definition) (err error) {
 	for name, value := range o {
 		switch short, text := strings.TrimPrefix(name, "index."), fmt.Sprint(value); {
 		case short == "auto_expand_replicas":
+		case short == "default_pipeline" && text == "_none":
 		case short == "number_of_shards":
 			if d.Shards, err = strconv.Atoi(text); err != nil || d.Shards < 1 {
 				return illegalArgument("Failed to parse value [%s] for setting [index.number_of_shards]", text)
@@ -208,14 +209,20 @@ func (s *Server) createIndex(c *call) (any, error) {
 	return object{"acknowledged": true, "shards_acknowledged": true, "index": name}, err
 }
 
+// deleteIndices deletes a list of indices in one step.
 func (s *Server) deleteIndices(c *call) (any, error) {
 	return s.acknowledge(func() (change, error) {
-		list, err := s.store.matching(c.PathValue("index"))
 		gone := map[string]*definition{}
-		for _, x := range list {
-			gone[x.name] = nil
+		for name := range strings.SplitSeq(c.PathValue("index"), ",") {
+			list, err := s.store.matching(name)
+			if err != nil && !c.query.Has("ignore_unavailable") {
+				return change{}, err
+			}
+			for _, x := range list {
+				gone[x.name] = nil
+			}
 		}
-		return change{Indices: gone}, err
+		return change{Indices: gone}, nil
 	})
 }
 
