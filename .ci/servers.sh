@@ -126,6 +126,7 @@ run_search() {
 		discovery.type: single-node
 		http.port: $port
 		transport.port: $((port + 1))
+		path.repo: /tmp/backup
 		cluster.routing.allocation.disk.threshold_enabled: false
 	END
 

@@ -65,7 +65,7 @@ services:
     volumes: ["metadata:/usr/share/elasticsearch/data"]
     healthcheck: # the image may have no curl
       <<: *healthcheck
-      test: [CMD, bash, -c, "exec 3<>/dev/tcp/localhost/9200 && printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3 && grep -q '200 OK' <&3"]
+      test: [CMD, bash, -c, "exec 3<>/dev/tcp/localhost/9200 && printf 'GET /_cluster/health HTTP/1.0\\r\\n\\r\\n' >&3 && grep -q '200 OK' <&3"]
 
   # A service listens on the address of its own name, so that is also what it announces.
   data-1:

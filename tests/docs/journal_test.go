@@ -12,6 +12,7 @@ import (
 
 	"gostore/tests/suite"
 	"gostore/tools/console"
+	"gostore/tools/stack"
 )
 
 // restoreByMistake restores a snapshot, and writes before maintenance notices. A recovery must keep the versions of the
@@ -57,10 +58,7 @@ func (s *store) rollBack(t *testing.T, backup, restore []console.Step) (name str
 // loseAndRecover deletes all indices and templates of the running store, and recovers it.
 func (s *store) loseAndRecover(t *testing.T) {
 	s.awaitJournal(t)
-	s.run(t, []console.Step{
-		{Command: `curl -fsS -o /dev/null -X DELETE "$ES_SERVER/metadata*"`},
-		{Command: `curl -fsS -o /dev/null -X DELETE "$ES_SERVER/_index_template/metadata*"`},
-	})
+	require.NoError(t, stack.DeleteIndices(s.Servers.URLs().Elasticsearch, s.Cluster.Index()))
 	s.recoverIndex(t)
 }
 

@@ -205,8 +205,8 @@ type store struct {
 
 // onRealServers runs a test on a store of each chapter.
 func onRealServers(t *testing.T, chapters []string, test func(t *testing.T, s *store)) {
-	if os.Getenv("STACK") != string(stack.Docker) {
-		t.Skip("the embedded Elasticsearch has no splits and no snapshots: only with STACK=docker")
+	if way := stack.Way(os.Getenv("STACK")); way != stack.Docker && way != stack.Given {
+		t.Skip("the embedded Elasticsearch has no splits and no snapshots: only with STACK=docker or given")
 	}
 	servers, err := stack.Acquire(t.Context(), stack.Request{Ways: stack.ForTests(), Log: func(l string) { t.Log(l) }})
 	require.NoError(t, err)
@@ -244,6 +244,7 @@ func startStore(t *testing.T, chapter string, servers stack.Servers) *store {
 	number, err := strconv.Atoi(strings.TrimPrefix(chapter, "v"))
 	require.NoError(t, err)
 	s := &store{terminal: terminal, Store: suite.Attach(number, c), hasJournal: cluster.HasAdmin(dir)}
+	s.Servers = servers
 	if s.hasJournal {
 		_, err := terminal.Run(t.Context(), "admin() { "+c.AdminCommand()+` "$@"; }`, func(string) {})
 		require.NoError(t, err)

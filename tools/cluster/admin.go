@@ -33,7 +33,8 @@ func (c *Cluster) admin() *Process {
 	return p
 }
 
-// DeleteMetadataCommand returns a shell command that does what stack.DeleteIndices does for this store.
+// DeleteMetadataCommand returns a shell command that does what stack.DeleteIndices does for this store. It is
+// for the servers that package stack starts: Elasticsearch 8 and later would refuse its pattern.
 func (c *Cluster) DeleteMetadataCommand() string {
 	url, pattern := c.cfg.Servers.URLs().Elasticsearch, c.Index()+"*"
 	return `curl -sS -w '\n' -X DELETE ` + Quote(url+"/"+pattern) + " " + Quote(url+"/_index_template/"+pattern)

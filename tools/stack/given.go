@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"time"
 )
@@ -45,7 +47,7 @@ func (g *given) Close(context.Context) error              { return nil }
 
 func (g *given) Counts(context.Context) (Counts, error) { return Counts{}, ErrUnsupported }
 
-// EmbeddedFlavor is version.build_flavor of the embedded Elasticsearch. That server reports the version number of the
+// EmbeddedFlavor is the build_flavor of the embedded Elasticsearch. That server reports the version number of the
 // real one, because clients check it.
 const EmbeddedFlavor = "go-store embedded"
 
@@ -82,7 +84,9 @@ func rabbitMQVersion(url string) (string, error) {
 func elasticsearchVersion(ctx context.Context, url string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+
+	url = strings.TrimSuffix(url, "/")
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/_nodes/_local", nil)
 	if err != nil {
 		return "", fmt.Errorf("Elasticsearch: %w", err)
 	}
@@ -91,19 +95,33 @@ func elasticsearchVersion(ctx context.Context, url string) (string, error) {
 		return "", fmt.Errorf("Elasticsearch: %w", err)
 	}
 	defer response.Body.Close() // the rest is not needed
-	var root struct {
-		Version struct {
-			Number string
-			Flavor string `json:"build_flavor"`
-		}
-	}
-	if err := json.NewDecoder(response.Body).Decode(&root); err != nil {
+
+	var info struct{ Nodes map[string]nodeInfo }
+	if err := json.NewDecoder(response.Body).Decode(&info); err != nil {
 		return "", fmt.Errorf("Elasticsearch: %w", err)
 	}
-	if root.Version.Flavor == EmbeddedFlavor {
-		return EmbeddedFlavor + " Elasticsearch " + root.Version.Number, nil
+	for _, node := range info.Nodes { // there is one
+		return node.product() + " " + node.Version, nil
 	}
-	return "Elasticsearch " + root.Version.Number, nil
+	return "Elasticsearch", nil // it responds, but may want a password
+}
+
+// nodeInfo is what a node of Elasticsearch or OpenSearch says about itself.
+type nodeInfo struct {
+	Version string
+	Flavor  string `json:"build_flavor"`
+	Type    string `json:"build_type"`
+}
+
+func (n nodeInfo) product() string {
+	switch {
+	case n.Flavor == EmbeddedFlavor:
+		return EmbeddedFlavor + " Elasticsearch"
+	case n.Flavor == "" && n.Type != "": // Elasticsearch has both or neither
+		return "OpenSearch"
+	default:
+		return "Elasticsearch"
+	}
 }
 
 // DeleteExchanges deletes exchanges of the broker at url. It ignores missing ones.
@@ -129,21 +147,52 @@ func DeleteExchanges(url string, names ...string) error {
 // DeleteIndices deletes all indices of the Elasticsearch at url whose names begin with name, and their templates.
 // It ignores missing ones.
 func DeleteIndices(url, name string) error {
-	for _, path := range []string{"/" + name + "*", "/_index_template/" + name + "*"} {
-		request, err := http.NewRequest(http.MethodDelete, url+path, nil)
-		if err != nil {
-			return fmt.Errorf("delete indices: %w", err)
+	// From version 8 on, Elasticsearch refuses to delete indices by a pattern.
+	names, err := listIndices(url, name+"*")
+	if err != nil {
+		return fmt.Errorf("list indices: %w", err)
+	}
+
+	if len(names) > 0 {
+		if err := deletePath(url, "/"+strings.Join(names, ",")+"?ignore_unavailable=true"); err != nil {
+			return err
 		}
-		response, err := http.DefaultClient.Do(request)
-		if err != nil {
-			return fmt.Errorf("delete indices: %w", err)
-		}
-		if err := response.Body.Close(); err != nil {
-			return fmt.Errorf("delete indices: %w", err)
-		}
-		if response.StatusCode != http.StatusOK && response.StatusCode != http.StatusNotFound {
-			return fmt.Errorf("delete %s: %s", path, response.Status)
-		}
+	}
+	return deletePath(url, "/_index_template/"+name+"*")
+}
+
+// listIndices returns the names of the indices that match a pattern.
+func listIndices(url, pattern string) ([]string, error) {
+	response, err := http.Get(url + "/" + pattern)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close() // the rest is not needed
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("GET /%s: %s", pattern, response.Status)
+	}
+
+	var indices map[string]any
+	if err := json.NewDecoder(response.Body).Decode(&indices); err != nil {
+		return nil, err
+	}
+	return slices.Sorted(maps.Keys(indices)), nil
+}
+
+// deletePath sends a DELETE. A 404 is not an error.
+func deletePath(url, path string) error {
+	request, err := http.NewRequest(http.MethodDelete, url+path, nil)
+	if err != nil {
+		return fmt.Errorf("delete %s: %w", path, err)
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return fmt.Errorf("delete %s: %w", path, err)
+	}
+	defer response.Body.Close() // the status is enough
+
+	if response.StatusCode != http.StatusOK && response.StatusCode != http.StatusNotFound {
+		return fmt.Errorf("delete %s: %s", path, response.Status)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,27 +24,39 @@ func checkMetadata(ctx context.Context, servers stack.Servers) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	url, name := servers.URLs().Elasticsearch, "gostore-"+strings.ToLower(rand.Text()[:8])
-	root, err := ask(ctx, http.MethodGet, url+"/", "")
-	if err != nil {
+	if err := checkVersion(ctx, url); err != nil {
 		return err
-	}
-	if !strings.HasPrefix(root.Version.Number, "7.") {
-		return fmt.Errorf("Elasticsearch has version %s, but 7 is required", root.Version.Number)
 	}
 	created, err := ask(ctx, http.MethodPut, url+"/"+name, "")
 	if err == nil && !created.Started {
 		err = fmt.Errorf("Elasticsearch cannot allocate the new index %s: its disk may be full", name)
 	}
 	if err == nil {
-		template := fmt.Sprintf(`{"index_patterns": [%q], "priority": 1000, "allow_auto_create": false}`, name)
+		template := fmt.Sprintf(`{"index_patterns": [%q], "priority": 1000}`, name)
 		_, err = ask(ctx, http.MethodPut, url+"/_index_template/"+name, template)
 	}
 	return cmp.Or(err, stack.DeleteIndices(url, name))
 }
 
+// checkVersion returns an error unless the server has a major version that the chapters support.
+func checkVersion(ctx context.Context, url string) error {
+	info, err := ask(ctx, http.MethodGet, url+"/_nodes/_local", "")
+	if err != nil {
+		return err
+	}
+
+	for _, node := range info.Nodes {
+		major, _, _ := strings.Cut(node.Version, ".")
+		if !slices.Contains([]string{"7", "8", "9", "2", "3"}, major) {
+			return fmt.Errorf("ES_SERVER has version %s: use Elasticsearch 7 to 9, or OpenSearch 2 or 3", node.Version)
+		}
+	}
+	return nil
+}
+
 // reply has the parts of Elasticsearch's responses that checkMetadata needs.
 type reply struct {
-	Version struct{ Number string }
+	Nodes   map[string]struct{ Version string }
 	Started bool `json:"shards_acknowledged"`
 	Error   struct{ Reason string }
 }

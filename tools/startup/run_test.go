@@ -24,8 +24,8 @@ func TestElasticsearchThatWillNotDo(t *testing.T) {
 		fault gate.Fault
 		want  string
 	}{
-		"version 8": {version("8.11.1"), "Elasticsearch has version 8.11.1, but 7 is required"},
-		"version 6": {version("6.8.23"), "Elasticsearch has version 6.8.23, but 7 is required"},
+		"version 10": {version("10.0.0"), "ES_SERVER has version 10.0.0: use Elasticsearch 7 to 9"},
+		"version 6":  {version("6.8.23"), "ES_SERVER has version 6.8.23: use Elasticsearch 7 to 9"},
 		"a password": {refusing("/", 401, "security_exception", "missing authentication credentials"),
 			"missing authentication credentials"},
 		"a template of another owner": {refusing("/_index_template/", 400, "illegal_argument_exception",
@@ -42,6 +42,15 @@ func TestElasticsearchThatWillNotDo(t *testing.T) {
 			set(test.fault)
 			requireRefused(t, test.want)
 		})
+	}
+}
+
+// TestSupportedVersions checks that startup.sh accepts each server that the manual names.
+func TestSupportedVersions(t *testing.T) {
+	url, set := useServers(t)
+	for _, number := range []string{"7.17.28", "8.19.4", "9.2.0", "2.19.6", "3.6.0"} {
+		set(version(number))
+		require.NoError(t, checkVersion(t.Context(), url))
 	}
 }
 
@@ -105,7 +114,7 @@ func useServers(t *testing.T) (url string, set func(gate.Fault)) {
 
 func version(number string) gate.Fault {
 	return func(*http.Request, string) (int, string) {
-		return http.StatusOK, `{"version":{"number":"` + number + `"}}`
+		return http.StatusOK, `{"nodes":{"x":{"version":"` + number + `"}}}`
 	}
 }
 

@@ -2,10 +2,7 @@ package es
 
 import (
 	"context"
-	"net/http"
 	"time"
-
-	"github.com/olivere/elastic/v7"
 )
 
 // A search costs about as much as five reads by ID, so a client remembers the highest version
@@ -67,7 +64,7 @@ func (c *Client) addFirst(ctx context.Context, metadata Metadata) error {
 // only once a second.
 func (c *Client) Ping(ctx context.Context) error {
 	if c.indexCheckedRecently() {
-		_, err := c.es.PerformRequest(ctx, elastic.PerformRequestOptions{Method: http.MethodHead, Path: "/"})
+		_, err := c.es.IndexExists(c.index).Do(ctx)
 		return convertError("respond", err)
 	}
 

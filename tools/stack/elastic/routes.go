@@ -20,7 +20,7 @@ func (s *Server) routes() http.Handler {
 		pattern, params string
 		handle          func(*call) (any, error)
 	}{
-		{"GET /{$}", "", s.root}, // also for HEAD, like every GET
+		{"GET /_nodes/_local", "", s.node}, // also for HEAD, like every GET
 		{"DELETE /_index_template/{name}", "", s.deleteTemplate},
 		{"GET /_index_template/{name}", "", s.getTemplate},
 		{"PUT /{index}/{name}", "", s.putDefinition}, // /_index_template/NAME, /INDEX/_mapping, /INDEX/_settings
@@ -30,7 +30,7 @@ func (s *Server) routes() http.Handler {
 		{"GET /_cluster/state/version", "", s.clusterState},
 		{"PUT /_cluster/settings", "", s.putSettings},
 		{"PUT /{index}", "", s.createIndex},
-		{"DELETE /{index}", "", s.deleteIndices},
+		{"DELETE /{index}", "ignore_unavailable=true", s.deleteIndices},
 		{"POST /_aliases", "", s.changeAliases},
 		{"POST /{index}/_split/{name}", "", s.split},
 		{"PUT /{index}/_split/{name}", "", s.split},
@@ -111,7 +111,8 @@ func decode(body []byte, into any) error {
 	return nil
 }
 
-func (s *Server) root(*call) (any, error) {
-	return object{"name": "embedded", "cluster_name": "go-store", "tagline": "You Know, for Search",
-		"version": object{"number": "7.17.28", "build_flavor": stack.EmbeddedFlavor}}, nil
+// node describes this server. It has no path "/", because some builds of the real one have none.
+func (s *Server) node(*call) (any, error) {
+	node := object{"version": "7.17.28", "build_flavor": stack.EmbeddedFlavor}
+	return object{"cluster_name": "go-store", "nodes": object{"embedded": node}}, nil
 }
