@@ -24,6 +24,10 @@ const beforeNewest = math.MaxInt64
 // The list starts after the position *after, which AllVersions advances page by page. During the
 // loop, the caller may move *after to a later name. AllVersions then skips ahead within the page
 // that it has read, before it asks Elasticsearch for the next page.
+//
+// A damaged version comes with es.ErrDamaged, and has only its name and number. A caller that goes
+// on gets the next name, because nothing says whether clients see the older versions. Any other
+// error ends the list.
 func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Position) iter.Seq2[es.Metadata, error] {
 	return func(yield func(es.Metadata, error) bool) {
 		// JSON replaces invalid UTF-8. Do the same, or Elasticsearch would disagree about the order.
@@ -43,8 +47,11 @@ func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Positi
 				if version.Name < after.Name {
 					continue // the caller has skipped it
 				}
-				if !yield(version, nil) {
+				if !yield(version.Metadata, version.Err) {
 					return
+				}
+				if version.Err != nil {
+					*after = es.Position{Name: version.Name + "\x00", Version: beforeNewest}
 				}
 			}
 
@@ -108,16 +115,12 @@ func (s *Store) Versions(ctx context.Context, prefix string, after *es.Position)
 		}
 
 		for version, err := range s.AllVersions(ctx, prefix, after) {
-			if err != nil {
-				yield(Entry{}, err)
-				return
-			}
-			if !history.IsVisible(version) {
+			if err == nil && !history.IsVisible(version) {
 				continue
 			}
 
 			entry := Entry{Metadata: version, IsLatest: version.Version == history.latest}
-			if !yield(entry, nil) {
+			if !yield(entry, err) {
 				return
 			}
 		}

@@ -125,8 +125,9 @@ func (c *Client) searchHighestNumber(ctx context.Context, name string, below ...
 
 // Each calls do for every version of an object, or of all objects if name is "", sorted by name and
 // version. It stops at the first error and returns it. It includes all versions that were added
-// before the call. It logs and skips a damaged document, unless that belongs to the named object:
-// then it returns an error.
+// before the call.
+//
+// Each logs a damaged document and goes on. At the end it then returns ErrIncomplete.
 func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error) error {
 	if err := c.Ready(ctx); err != nil {
 		return err
@@ -135,6 +136,7 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 		return err
 	}
 
+	var damageErr error
 	var after []any // where the previous page ended
 	for {
 		hits, err := c.searchVersions(ctx, name, after)
@@ -145,10 +147,10 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 		for _, hit := range hits {
 			version, err := decodeVersion(hit.Id, hit.Source)
 			if err != nil {
-				if name != "" && strings.HasPrefix(hit.Id, name+"_") {
-					return err // a version of the requested object is damaged
+				c.log.WarnContext(ctx, "a list has a damaged document", "error", err)
+				if name == "" || strings.HasPrefix(hit.Id, name+"_") { // the ID says whose it is
+					damageErr = fmt.Errorf("%w: %w", ErrIncomplete, err)
 				}
-				c.log.WarnContext(ctx, "the list skips a document that is not a version", "error", err)
 				continue
 			}
 
@@ -158,7 +160,7 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 		}
 
 		if len(hits) < pageSize {
-			return nil
+			return damageErr
 		}
 		after = hits[len(hits)-1].Sort
 	}

@@ -114,13 +114,13 @@ func (m Metadata) CheckNumber() error {
 		"metadata document %q has the highest possible version number: an operator must delete it", previousID)
 }
 
-// decodeVersion returns the version in a document. It returns an error if the document is not a
+// decodeVersion returns the version in a document. It returns ErrDamaged if the document is not a
 // version or does not match its ID.
 func decodeVersion(id string, source json.RawMessage) (Metadata, error) {
 	var version Metadata
 	err := json.Unmarshal(source, &version)
 	if err != nil || !version.matchesID(id) {
-		return Metadata{}, fmt.Errorf("document %q is not a version of an object: %.200s", id, source)
+		return Metadata{}, fmt.Errorf("document %q is %w: %.200s", id, ErrDamaged, source)
 	}
 	return version, nil
 }

@@ -21,6 +21,12 @@ var (
 // ErrExists means that another writer has created the document first.
 var ErrExists = errors.New("this version already exists")
 
+// ErrIncomplete means that a list has reached its end, but has left out a damaged document.
+var ErrIncomplete = errors.New("the list is incomplete")
+
+// ErrDamaged means that a document cannot be decoded, or does not match its ID.
+var ErrDamaged = errors.New("not a version of an object")
+
 // ErrLost and ErrOutdated mean that the index is missing, or lacks writes that it once had, and
 // must be rebuilt. They carry an HTTP status too.
 var (

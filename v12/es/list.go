@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -19,10 +20,17 @@ type Position struct {
 	Version int64
 }
 
+// Listed is a version in a page. If its document is damaged, Err wraps ErrDamaged, and only Name
+// and Version are set.
+type Listed struct {
+	Metadata
+	Err error
+}
+
 // Page reads up to limit versions after a position, of names that begin with prefix. after.Name
 // must not sort before prefix. Page also returns the position for the next call, or nil at the end.
-// It logs and skips damaged documents, and may miss changes after the last RefreshVersions.
-func (c *Client) Page(ctx context.Context, prefix string, after Position, limit int) ([]Metadata, *Position, error) {
+// It may miss changes after the last RefreshVersions.
+func (c *Client) Page(ctx context.Context, prefix string, after Position, limit int) ([]Listed, *Position, error) {
 	nameRange := rangeQuery{Field: "name", AtLeast: after.Name}
 	if prefix != "" {
 		nameRange.Below = Following(prefix)
@@ -40,16 +48,19 @@ func (c *Client) Page(ctx context.Context, prefix string, after Position, limit 
 		next = &last
 	}
 
-	var versions []Metadata
+	var page []Listed
 	for _, hit := range hits {
-		version, err := decodeVersion(hit.Id, summaryOrSource(hit))
-		if err != nil {
-			c.log.WarnContext(ctx, "the list skips a document that is not a version", "error", err)
-			continue
+		version, err := c.versionOf(ctx, hit)
+		if errors.Is(err, ErrDamaged) {
+			c.log.WarnContext(ctx, "a list has a damaged document", "error", err)
+			position := positionOf(hit)
+			version = Metadata{Name: position.Name, Version: position.Version}
+		} else if err != nil {
+			return nil, nil, err
 		}
-		versions = append(versions, version)
+		page = append(page, Listed{Metadata: version, Err: err})
 	}
-	return versions, next, nil
+	return page, next, nil
 }
 
 // searchRange returns the versions in a range of names that follow a position, in order. Only the
@@ -113,6 +124,26 @@ func positionOf(hit *elastic.SearchHit) Position {
 	return Position{Name: name, Version: number}
 }
 
+// versionOf returns the version that a search has found. If the hit has no usable summary, it reads
+// the document itself.
+func (c *Client) versionOf(ctx context.Context, hit *elastic.SearchHit) (Metadata, error) {
+	version, hitErr := decodeVersion(hit.Id, summaryOrSource(hit))
+	if hitErr == nil {
+		return version, nil
+	}
+
+	position := positionOf(hit)
+	if hit.Id != versionID(position.Name, position.Version) {
+		return Metadata{}, hitErr
+	}
+
+	version, err := c.Version(ctx, position.Name, position.Version)
+	if errors.Is(err, ErrNotFound) {
+		return Metadata{}, ErrRemoved // the search may have missed the version that replaces it
+	}
+	return version, err
+}
+
 // summaryOrSource returns the JSON of a hit's version: its summary if it has one, or its document.
 func summaryOrSource(hit *elastic.SearchHit) json.RawMessage {
 	summaries, _ := hit.Fields.Strings("summary") // empty if the hit has no such field
@@ -120,7 +151,7 @@ func summaryOrSource(hit *elastic.SearchHit) json.RawMessage {
 		return hit.Source
 	}
 
-	// A damaged summary results in invalid JSON, which the caller reports.
+	// A damaged summary results in invalid JSON, which the caller notices.
 	unpadded := strings.TrimRight(summaries[0], "=") // Elasticsearch pads it, OpenSearch does not
 	summary, _ := base64.RawStdEncoding.DecodeString(unpadded)
 	return summary

@@ -77,7 +77,10 @@ func TestPageOfBothKinds(t *testing.T) {
 	for after := new(es.Position); after != nil; {
 		page, next, err := c.Page(ctx, "", *after, 3)
 		require.NoError(t, err)
-		got, after = append(got, page...), next
+		for _, listed := range page {
+			got = append(got, listed.Metadata)
+		}
+		after = next
 	}
 	require.Equal(t, want, got)
 	blobs, err := c.JoinBlobs(ctx, want[1:4])
@@ -95,7 +98,24 @@ func TestPageReadsSummaries(t *testing.T) {
 	require.NoError(t, c.RefreshVersions(t.Context()))
 	page, _, err := c.Page(t.Context(), "x", es.Position{Name: "x", Version: 2}, 1)
 	require.NoError(t, err)
-	require.Equal(t, []es.Metadata{{Name: "x", Version: 1, Size: 7}}, page)
+	require.Equal(t, []es.Listed{{Metadata: es.Metadata{Name: "x", Version: 1, Size: 7}}}, page)
+}
+
+// TestPageLeavesNothingOut has a damaged summary, which the document makes up for, and a damaged
+// document, which must keep its place in the page.
+func TestPageLeavesNothingOut(t *testing.T) {
+	s := newServer(t)
+	client := s.client(t)
+	s.send(t, http.MethodPut, "/@/_doc/a_1", `{"name":"a","version":1,"size":"7"}`)
+	s.send(t, http.MethodPut, "/@/_doc/b_1", `{"name":"b","version":1,"size":7,"summary":"YQ=="}`)
+	require.NoError(t, client.RefreshVersions(t.Context()))
+
+	page, _, err := client.Page(t.Context(), "", es.Position{}, 10)
+	require.NoError(t, err)
+	require.Len(t, page, 2)
+	require.Equal(t, "a", page[0].Name)
+	require.ErrorIs(t, page[0].Err, es.ErrDamaged)
+	require.Equal(t, es.Listed{Metadata: es.Metadata{Name: "b", Version: 1, Size: 7}}, page[1])
 }
 
 // TestHalfDamagedBlob checks that damage to one half of "HEX:SIZE" does not hide the other half.

@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"reflect"
 	"slices"
@@ -73,7 +74,7 @@ func (r *Recovery) mergeVersions(ctx context.Context, from, to *buckets.Store) e
 		batch = nil
 		return err
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, es.ErrIncomplete) { // Each has logged what cannot be copied
 		return err
 	}
 

@@ -20,6 +20,9 @@ var (
 // ErrExists means that another writer has created the document first.
 var ErrExists = errors.New("this version already exists")
 
+// ErrIncomplete means that a list has reached its end, but has left out a damaged document.
+var ErrIncomplete = errors.New("the list is incomplete")
+
 // errAddTimeout means that the deadline of WithAddTimeout has passed.
 var errAddTimeout = httpd.Unavailable("the version could not be added in time: try again")
 

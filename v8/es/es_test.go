@@ -247,7 +247,8 @@ func addAndReadBack(t *testing.T, writeClient, readClient *es.Client, writer int
 	return nil
 }
 
-// TestEachGoesThroughPages lists several pages. Each must skip documents that are not versions.
+// TestEachGoesThroughPages lists several pages. Each must go on after a damaged document, and
+// then report that the list is incomplete.
 func TestEachGoesThroughPages(t *testing.T) {
 	s := newServer(t)
 	client := s.client(t)
@@ -256,11 +257,17 @@ func TestEachGoesThroughPages(t *testing.T) {
 	s.send(t, http.MethodPut, "/@/_doc/invalid_1", `{"name":7,"version":"1"}`)
 	s.send(t, http.MethodPut, "/@/_doc/invalid_2", `{"name":"x","version":9999}`)
 
-	for _, name := range []string{"", "x"} {
-		versions := listVersions(t, client, name)
-		require.Len(t, versions, count)
-		require.EqualValues(t, count, versions[count-1].Version)
-	}
+	listed := 0
+	err := client.Each(t.Context(), "", func(es.Metadata) error {
+		listed++
+		return nil
+	})
+	require.ErrorIs(t, err, es.ErrIncomplete, "an incomplete list looks complete")
+	require.Equal(t, count, listed)
+
+	versions := listVersions(t, client, "x")
+	require.Len(t, versions, count)
+	require.EqualValues(t, count, versions[count-1].Version)
 	require.EqualValues(t, count+1, addVersion(t, client, es.Metadata{Name: "x"}))
 
 	// An invalid document is an error for the name in its ID, but not for the name in its content.
@@ -270,7 +277,7 @@ func TestEachGoesThroughPages(t *testing.T) {
 	require.Empty(t, listVersions(t, client, "7"))
 
 	errEnough := errors.New("enough")
-	err := client.Each(t.Context(), "x", func(es.Metadata) error { return errEnough })
+	err = client.Each(t.Context(), "x", func(es.Metadata) error { return errEnough })
 	require.ErrorIs(t, err, errEnough, "Each does not return the error of its callback")
 }
 

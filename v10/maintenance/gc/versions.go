@@ -2,6 +2,7 @@ package gc
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"gostore/chapter10/buckets"
@@ -49,7 +50,7 @@ func (c *Collector) removeVersions(ctx context.Context) error {
 		}
 		return nil
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, es.ErrIncomplete) { // a damaged version stays, uncounted
 		return err
 	}
 

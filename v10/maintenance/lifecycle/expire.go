@@ -25,6 +25,9 @@ func (sw *Sweeper) applyToBucket(
 	var lastReload time.Time
 	var newer []es.Metadata // the versions of an object are listed newest first
 	for entry, err := range sw.store.Versions(ctx, name+"/", &es.Position{}) {
+		if errors.Is(err, es.ErrDamaged) {
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -46,7 +49,7 @@ func (sw *Sweeper) applyToBucket(
 		}
 
 		removed, err := sw.applyToVersion(ctx, bucket, lifecycle.Rules, entry, newer)
-		if err != nil {
+		if err != nil && !errors.Is(err, es.ErrDamaged) { // one object must not hold up the others
 			return err
 		}
 		if !removed || entry.IsLatest {

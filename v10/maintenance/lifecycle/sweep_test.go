@@ -90,3 +90,38 @@ func TestSweepGoesOnAfterFailure(t *testing.T) {
 	require.Error(t, sw.Sweep(t.Context()))
 	require.EqualValues(t, 4, refreshes.Load(), "Sweep must try both buckets, the uploads and the hidden versions")
 }
+
+// TestSweepWithDamagedVersions checks that a damaged version neither stops the sweeper, nor makes it
+// remove what that version may need.
+func TestSweepWithDamagedVersions(t *testing.T) {
+	ctx := t.Context()
+	server, err := elastic.Listen("127.0.0.1:0", t.TempDir())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, server.Close()) })
+
+	log := slog.New(slog.DiscardHandler)
+	metadata, err := es.New(es.Config{URL: server.URL(), Index: "metadata"}, metrics.New(), log)
+	require.NoError(t, err)
+	t.Cleanup(metadata.Close)
+
+	part := buckets.PartName("id", 1)
+	headers := map[string]string{buckets.VersionHeader: buckets.NullID}
+	for _, name := range []string{part, "photos/a", "photos/a", "photos/b", "photos/b"} {
+		_, err := metadata.Add(ctx, es.Metadata{Name: name, Hash: "any", Headers: headers})
+		require.NoError(t, err)
+	}
+
+	upload := buckets.UploadsPrefix + "photos/film" + buckets.IDSeparator + "id"
+	for id, name := range map[string]string{"first": upload, "second": "photos/a"} {
+		require.NoError(t, metadata.Document(id).Overwrite(ctx, es.Metadata{Name: name, Version: 3}))
+	}
+
+	require.NoError(t, NewSweeper(metadata, time.Now, time.Hour, time.Hour, log).Sweep(ctx))
+
+	_, err = metadata.Version(ctx, part, 1)
+	require.NoError(t, err, "a damaged upload counts as ended")
+	_, err = metadata.Version(ctx, "photos/a", 1)
+	require.NoError(t, err, "a version below a damaged one is removed")
+	_, err = metadata.Version(ctx, "photos/b", 1)
+	require.ErrorIs(t, err, es.ErrNotFound, "the sweeper stops at a damaged version")
+}

@@ -37,7 +37,7 @@ func NewSweeper(metadata *es.Client, now func() time.Time, uploadAge, day time.D
 
 // Sweep applies lifecycle rules and ends old uploads. It then removes versions that clients can no
 // longer see: the parts of ended uploads, and those that were replaced in a bucket without
-// versioning.
+// versioning. It leaves a damaged version alone, and all that depends on it.
 func (sw *Sweeper) Sweep(ctx context.Context) error {
 	all, _, err := sw.store.All(ctx) // the second result is only for saving changes
 	if err != nil {
@@ -131,7 +131,8 @@ func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]buck
 		}
 
 		parts := sw.store.AllVersions(ctx, buckets.PartsPrefix+id+"/", &es.Position{})
-		if err := sw.store.RemoveEach(ctx, parts, buckets.IsNull); err != nil {
+		err := sw.store.RemoveEach(ctx, parts, buckets.IsNull)
+		if err != nil && !errors.Is(err, es.ErrDamaged) {
 			errs = append(errs, err) // the parts of other uploads can still be removed
 		}
 	}
@@ -163,6 +164,10 @@ func (sw *Sweeper) lastModified(
 
 	last := map[string]time.Time{}
 	for entry, err := range sw.store.Versions(ctx, prefix, &es.Position{}) {
+		if errors.Is(err, es.ErrDamaged) {
+			last[uploadOf(entry.Name)] = sw.now() // the upload may be in use
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -187,6 +192,9 @@ func (sw *Sweeper) removeHidden(ctx context.Context) error {
 	var history buckets.History
 	var replaced, hiding []es.Metadata
 	for version, err := range sw.store.AllVersions(ctx, "", &es.Position{}) {
+		if errors.Is(err, es.ErrDamaged) {
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -234,7 +242,7 @@ func (sw *Sweeper) removeBatch(ctx context.Context, replaced, hiding []es.Metada
 // their numbers, because a listing may miss a recent version.
 func (sw *Sweeper) hasOlder(ctx context.Context, version es.Metadata) (bool, error) {
 	for _, err := range sw.store.Metadata.Before(ctx, version.Name, version.Version) {
-		if err != nil {
+		if err != nil && !errors.Is(err, es.ErrDamaged) { // a damaged version counts too
 			return false, err
 		}
 		return true, nil // one is enough

@@ -2,6 +2,7 @@ package gc
 
 import (
 	"context"
+	"errors"
 
 	"gostore/chapter9/es"
 	"gostore/chapter9/maintenance/status"
@@ -40,7 +41,7 @@ func (c *Collector) removeVersions(ctx context.Context) error {
 		}
 		return nil
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, es.ErrIncomplete) { // a damaged version stays, uncounted
 		return err
 	}
 
