@@ -47,8 +47,8 @@ func (c *Client) createWithRetry(ctx context.Context, id string, doc document) e
 
 	// The request may still be on its way, so repeat it before reading the document back. At most
 	// one of the two requests creates it.
-	if _, retryErr := request.Do(ctx); retryErr == nil {
-		return nil
+	if _, retryErr := request.Do(ctx); !elastic.IsConflict(retryErr) {
+		return retryErr
 	}
 	if c.hasWritten(ctx, doc) {
 		return nil
@@ -56,19 +56,16 @@ func (c *Client) createWithRetry(ctx context.Context, id string, doc document) e
 	return err
 }
 
-// hasWritten reports whether doc is known to be in the index. It compares the random Writer, not
+// hasWritten reports whether doc is durably in the index. It compares the random Writer, not
 // the content: two clients that compete for a lock may send the same content.
 func (c *Client) hasWritten(ctx context.Context, doc document) bool {
-	found, err := c.es.Get().Index(c.index).Id(doc.id()).FetchSourceContext(withoutBlobLists()).Do(ctx)
-	if err != nil {
-		return false
+	isOurs := func(source []byte) bool {
+		var stored struct{ Writer string }
+		err := json.Unmarshal(source, &stored)
+		return err == nil && stored.Writer == doc.Writer
 	}
 
-	var stored document
-	if err := json.Unmarshal(found.Source, &stored); err != nil {
-		return false
-	}
-	return stored.Writer == doc.Writer
+	return c.confirm(ctx, c.index, doc.id(), isOurs) == nil
 }
 
 // Version returns one version of an object, or ErrNotFound.

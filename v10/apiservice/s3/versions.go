@@ -169,6 +169,13 @@ func (s *Service) deleteUnversioned(r *request, marker es.Metadata) error {
 	if errors.Is(err, es.ErrNotFound) {
 		// An earlier request may have failed after it added its marker. Then Newest has returned
 		// that request's invisible marker along with the error.
+		if newest.Version == 0 {
+			return nil
+		}
+		if err := s.Metadata.Confirm(r.Context(), marker.Name, newest); err != nil {
+			return err
+		}
+
 		marker.Version = newest.Version
 		return s.buckets.RemoveOlder(r.Context(), marker, buckets.IsNative)
 	}
@@ -193,7 +200,7 @@ func (s *Service) deleteVersion(r *request, id string) (deletion, error) {
 	}
 
 	deleted := deletion{Key: r.key, VersionId: id}
-	version, err := s.versionByID(r.Context(), r.objectName(), id)
+	version, err := s.versionToDelete(r.Context(), r.objectName(), id)
 	if hasCode(err, "NoSuchVersion") {
 		return deleted, nil
 	}
@@ -215,6 +222,41 @@ func (s *Service) deleteVersion(r *request, id string) (deletion, error) {
 		return deletion{}, err
 	}
 	return deleted, nil
+}
+
+// versionToDelete is like versionByID. But a version may be missing because of a DELETE that has
+// failed, and whose tombstone is not durable. So it confirms the tombstone, and then looks again.
+func (s *Service) versionToDelete(ctx context.Context, name, id string) (es.Metadata, error) {
+	version, err := s.versionByID(ctx, name, id)
+	if !hasCode(err, "NoSuchVersion") {
+		return version, err
+	}
+
+	if err := s.confirmRemoval(ctx, name, id); err != nil {
+		return es.Metadata{}, err
+	}
+	return s.versionByID(ctx, name, id)
+}
+
+// confirmRemoval confirms the document that is in the place of a missing version, if there is one.
+// The ID "null" names no number, so it stands for the latest one.
+func (s *Service) confirmRemoval(ctx context.Context, name, id string) error {
+	var found es.Metadata
+	var err error
+	if id == buckets.NullID {
+		found, err = s.Metadata.Latest(ctx, name)
+	} else {
+		number, _ := strconv.ParseInt(id, 10, 64) // 0 if malformed, which no version has
+		found, err = s.Metadata.VersionOrTombstone(ctx, name, number)
+	}
+
+	if errors.Is(err, es.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return s.Metadata.Confirm(ctx, name, found)
 }
 
 // Limits for one request to delete several objects.

@@ -45,7 +45,11 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 	w.Header().Set("Location", "/"+r.bucket)
 	w.Header().Set("X-Amz-Bucket-Arn", arnPrefix+r.bucket)
 	if r.settings.Exists() {
-		return nil
+		// The request that created it may have failed. Only a write shows that the bucket will stay.
+		err := s.changeBucket(r, func(*buckets.Bucket) {})
+		if !hasCode(err, "NoSuchBucket") {
+			return err
+		}
 	}
 	return s.addBucket(r, wanted.Tags)
 }

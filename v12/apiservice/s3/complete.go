@@ -104,6 +104,9 @@ func (s *Service) firstResultOr(r *request, requested []requestedPart, requestEr
 	if etag(first) != etagOfParts(requested) {
 		return es.Metadata{}, requestErr
 	}
+	if err := s.Metadata.Confirm(r.Context(), first.Name, first); err != nil {
+		return es.Metadata{}, err
+	}
 	return first, nil
 }
 

@@ -103,7 +103,7 @@ func (u *upload) recordAndCreate(ctx context.Context, version es.Metadata) error
 	return u.esClient.Create(ctx, version)
 }
 
-// hasAdded reports whether the version in the last record exists, and belongs to this upload.
+// hasAdded reports whether the version in the last record is durable, and belongs to this upload.
 func (u *upload) hasAdded(ctx context.Context) (bool, error) {
 	recorded := u.last.Object
 	if recorded == nil {
@@ -117,7 +117,14 @@ func (u *upload) hasAdded(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return found.Upload == recorded.Upload, nil
+	if found.Upload != recorded.Upload {
+		return false, nil
+	}
+
+	if err := u.esClient.Confirm(ctx, recorded.Name, found); err != nil {
+		return false, err
+	}
+	return true, nil
 }
 
 // prepareVersion returns the version to add, or an error if the received bytes do not have the hash

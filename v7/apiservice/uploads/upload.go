@@ -67,6 +67,12 @@ func (s *Service) find(ctx context.Context, id string) (*upload, error) {
 		return nil, notFoundError()
 	}
 
+	// The request that wrote the last record may have failed. Callers report its offset, or add the
+	// next record, so it must stay.
+	if err := s.esClient.Uploads().Confirm(ctx, last); err != nil {
+		return nil, err
+	}
+
 	// Continue the SHA-256 from the state that was saved with the last piece.
 	u := &upload{Service: s, first: first, last: last, sum: sha256.New()}
 	if last.Piece != nil {
