@@ -28,6 +28,7 @@ func resumeTests() []suite.Test {
 		{Name: "DataServicesGoneInMidUpload", Run: dataServicesGoneInMidUpload, Needs: suite.Exclusive},
 		{Name: "OffsetNeedsShards", Run: offsetNeedsShards, Needs: suite.Exclusive},
 		{Name: "OffsetNeedsItsRecord", Run: offsetNeedsItsRecord, Needs: suite.Exclusive},
+		{Name: "UnacknowledgedUpload", Run: unacknowledgedUpload, Needs: suite.Exclusive},
 		{Name: "FrozenAPIServiceWakesUp", Run: frozenAPIServiceWakesUp, Needs: suite.Exclusive},
 		{Name: "OneVersionWhoeverFreezes", Run: oneVersionWhoeverFreezes, Needs: suite.Exclusive},
 		{Name: "LargeUpload", Run: largeUpload, Needs: suite.Exclusive},
@@ -139,6 +140,25 @@ func offsetNeedsItsRecord(t *testing.T, s *suite.Store) {
 	require.Equal(t, http.StatusServiceUnavailable, got.Status, "PATCH returns %d instead of 503 if the version cannot be added", got.Status)
 	refuse("none")
 	s.RequirePatch(t, s.API[0], u, 2000, 2000)
+	s.RequireUploaded(t, u)
+}
+
+// unacknowledgedUpload makes Elasticsearch show a record, and then a version, that it has not acknowledged. It may
+// discard both, so a HEAD must not report them.
+func unacknowledgedUpload(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	u := s.BeginUpload(t, s.NewBody(2000))
+
+	for i, index := range []string{s.Cluster.Index() + "-uploads", s.Cluster.Index()} {
+		from := i * 1000
+		set(gate.Unacknowledged(index))
+		suite.RequireError(t, http.StatusServiceUnavailable, s.Patch(t, s.API[0], u, from, from+1000))
+		_, err := s.TryOffset(t, s.API[1], u)
+		require.Error(t, err, "HEAD reports a write to %s that it has only read", index)
+
+		set(nil)
+		require.Equal(t, from+1000, s.Offset(t, s.API[1], u))
+	}
 	s.RequireUploaded(t, u)
 }
 

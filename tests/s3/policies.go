@@ -25,6 +25,8 @@ func policyTests() []suite.Test {
 		{Name: "S3TwoSecrets", Run: s3TwoSecrets},
 		{Name: "S3BehindProxy", Run: s3BehindProxy},
 		{Name: "S3LostResponse", Run: s3LostResponse, Needs: suite.Exclusive},
+		{Name: "S3Unacknowledged", Run: s3Unacknowledged, Needs: suite.Exclusive},
+		{Name: "S3DamagedListing", Run: s3DamagedListing, Needs: suite.Exclusive},
 	}
 }
 
@@ -231,4 +233,59 @@ func s3LostResponse(t *testing.T, s *suite.Store) {
 	})
 	u.want(t, "503 ServiceUnavailable", "PUT /lock", "same", "If-None-Match", "*")
 	require.Equal(t, "200", <-won)
+}
+
+// s3Unacknowledged makes Elasticsearch show writes that it has not acknowledged, and may discard. No request may succeed
+// because it reads one of them, not even a client's second attempt.
+func s3Unacknowledged(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	require.NoError(t, s.Cluster.Maintenance.Stop()) // it would remove hidden versions
+	plain := newBucket(t, s).owner(t, 0)
+	versioned := newVersionedBucket(t, s).owner(t, 0)
+	plain.want(t, "200", "PUT /a", "body")
+	plain.want(t, "200", "PUT /b", "body")
+	versioned.want(t, "200", "PUT /c", "body")
+	upload, complete := beginUpload(t, plain, "/d", "part")
+
+	for _, test := range []struct {
+		user                user
+		request, body, want string
+	}{
+		{plain, "PUT /new", "body", "200"},
+		{plain, "PUT ", "", "200"},
+		{plain, "DELETE /a", "", "204"},
+		{plain, "DELETE /b?versionId=null", "", "204"},
+		{versioned, "DELETE /c?versionId=1", "", "204"},
+		{plain, "POST " + upload, complete, "200"},
+		{plain, "POST " + upload, complete, "200"}, // the upload has ended
+	} {
+		set(gate.Unacknowledged(s.Cluster.Index()))
+		for range 2 {
+			test.user.want(t, "503 ServiceUnavailable", test.request, test.body)
+		}
+
+		set(nil)
+		test.user.want(t, test.want, test.request, test.body)
+	}
+}
+
+// s3DamagedListing damages the document of an object. A listing that should have the object must fail, or a client that
+// mirrors the bucket would delete its copy. Other listings must work, and a tombstone must end the failure.
+func s3DamagedListing(t *testing.T, s *suite.Store) {
+	s = s.Another(t, func(*cluster.Config) {})
+	b := newBucket(t, s)
+	u := b.owner(t, 0)
+	u.want(t, "200", "PUT /a/intact", "body")
+	action := fmt.Sprintf(`{"index":{"_id":"%s/b/damaged_1"}}`+"\n", b.name)
+	damaged := fmt.Sprintf(`{"name":"%s/b/damaged","version":1,"size":"4"}`+"\n", b.name)
+	require.NoError(t, s.Bulk(t.Context(), action+damaged))
+
+	for _, query := range []string{"", "?list-type=2", "?versions", "?delimiter=/"} {
+		u.want(t, "500 InternalError", "GET "+query, "")
+	}
+	suite.RequireError(t, http.StatusInternalServerError, s.Send(t, http.MethodGet, s.API[0]+"/versions/", nil))
+	require.Equal(t, "a/intact", field(u.want(t, "200", "GET ?prefix=a/", ""), "Key"))
+
+	require.NoError(t, s.Bulk(t.Context(), action+`{"version":1,"removed":true}`+"\n"))
+	u.want(t, "200", "GET ", "")
 }

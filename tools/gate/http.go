@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -87,4 +88,16 @@ func (p *httpProxy) slow(r *http.Request) (status int, answer string) {
 	case <-time.After(delay):
 	}
 	return answered.Code, answered.Body.String()
+}
+
+// Unacknowledged is the fault of an Elasticsearch primary that is cut off from its replica: it carries out writes to
+// an index, and shows them to reads, but acknowledges none.
+func Unacknowledged(index string) Fault {
+	return func(r *http.Request, _ string) (int, string) {
+		isWrite := r.Method == http.MethodPut || strings.HasSuffix(r.URL.Path, "/_bulk")
+		if isWrite && strings.HasPrefix(r.URL.Path, "/"+index+"/") {
+			return Lost, ""
+		}
+		return 0, ""
+	}
 }
