@@ -203,7 +203,7 @@ func s3OverwrittenStays(t *testing.T, s *suite.Store) {
 			return strings.HasSuffix(r.URL.Path, "/_mget") && strings.Contains(body, "/key_1") && r.Header.Get("X-Opaque-Id") == ""
 		},
 		func(r *http.Request, body string) bool { // at the last moment
-			return strings.Contains(r.URL.Path, "/key_") && strings.Contains(body, `"hash":""`)
+			return strings.Contains(r.URL.Path+body, "/key_") && strings.Contains(body, `"hash":""`)
 		},
 	} {
 		u.want(t, "200", "PUT /key", "old")

@@ -15,7 +15,10 @@ import (
 )
 
 // createsVersion reports whether a request to Elasticsearch creates a version of a name from NewName.
-func createsVersion(r *http.Request) bool {
+func createsVersion(r *http.Request, body string) bool {
+	if strings.HasSuffix(r.URL.Path, "/_bulk") {
+		return strings.HasPrefix(body, `{"create":{"_id":"suite-`)
+	}
 	return r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/_doc/suite-")
 }
 
@@ -27,8 +30,8 @@ func writerGivesUp(t *testing.T, s *Store) {
 	s, set := s.Interfere(t)
 	name := NewName()
 	s.Put(t, name, NewBody(10))
-	set(func(r *http.Request, _ string) (int, string) {
-		if !createsVersion(r) {
+	set(func(r *http.Request, body string) (int, string) {
+		if !createsVersion(r, body) {
 			return 0, ""
 		}
 		time.Sleep(300 * time.Millisecond) // without the pause, other tests would starve
@@ -54,8 +57,8 @@ func writerGivesUp(t *testing.T, s *Store) {
 func writersQueue(t *testing.T, s *Store) {
 	s, set := s.Interfere(t)
 	var attempts atomic.Int64
-	set(func(r *http.Request, _ string) (int, string) {
-		if createsVersion(r) && attempts.Add(1) == 1 {
+	set(func(r *http.Request, body string) (int, string) {
+		if createsVersion(r, body) && attempts.Add(1) == 1 {
 			return gate.Slow, "" // the others catch up
 		}
 		return 0, ""

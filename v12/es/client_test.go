@@ -116,7 +116,12 @@ func TestReadOnly(t *testing.T) {
 
 	faults := map[string]gate.Fault{
 		"index write (api)": nil, // Elasticsearch itself refuses
-		"cluster read-only": refusing("PUT", http.StatusForbidden, "cluster read-only"),
+		"cluster read-only": func(r *http.Request, body string) (int, string) {
+			if r.Method != http.MethodPut && !strings.HasSuffix(r.URL.Path, "/_bulk") {
+				return passOn, ""
+			}
+			return refusing("", http.StatusForbidden, "cluster read-only")(r, body)
+		},
 	}
 	for reason, fault := range faults {
 		setFault(fault)

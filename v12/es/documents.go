@@ -16,7 +16,7 @@ import (
 const pageSize = 250 // documents per request
 
 // Create adds the version with exactly the number metadata.Version, or returns ErrExists. The
-// previous version must exist.
+// caller must have seen the previous version.
 func (c *Client) Create(ctx context.Context, metadata Metadata) error {
 	if err := metadata.CheckNumber(); err != nil {
 		return err
@@ -26,7 +26,7 @@ func (c *Client) Create(ctx context.Context, metadata Metadata) error {
 	defer release()
 
 	id := metadata.id()
-	if err := c.createWithRetry(ctx, id, newDocument(metadata)); err != nil {
+	if err := c.createWithRetry(ctx, newDocument(metadata)); err != nil {
 		return convertError("create "+id, err)
 	}
 
@@ -36,18 +36,17 @@ func (c *Client) Create(ctx context.Context, metadata Metadata) error {
 
 // createWithRetry creates a document, and reports success even if the first response is lost.
 // Otherwise a client would repeat its conditional PUT, which would fail because of its own version.
-func (c *Client) createWithRetry(ctx context.Context, id string, doc document) error {
+func (c *Client) createWithRetry(ctx context.Context, doc document) error {
 	doc.Writer = rand.Text()
-	request := c.es.Index().Index(c.index).Id(id).OpType("create").BodyJson(doc)
 
-	_, err := request.Do(ctx)
+	err := c.createAfter(ctx, doc, 1)
 	if err == nil || elastic.IsConflict(err) {
 		return err // a clear answer
 	}
 
 	// The request may still be on its way, so repeat it before reading the document back. At most
-	// one of the two requests creates it.
-	if _, retryErr := request.Do(ctx); !elastic.IsConflict(retryErr) {
+	// one of the two requests creates it. The first one may have met a gap, so look further back.
+	if retryErr := c.createAfter(ctx, doc, maxGap); !elastic.IsConflict(retryErr) {
 		return retryErr
 	}
 	if c.hasWritten(ctx, doc) {

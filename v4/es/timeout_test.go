@@ -37,7 +37,7 @@ func (a alwaysTaken) RoundTrip(r *http.Request) (*http.Response, error) {
 	case strings.HasSuffix(r.URL.Path, "/_search"):
 		status = http.StatusOK
 		body = `{"hits":{"hits":[]}}`
-	case r.Method == http.MethodPut:
+	case r.Method == http.MethodPut, strings.HasSuffix(r.URL.Path, "/_bulk"):
 		status = http.StatusConflict
 	}
 

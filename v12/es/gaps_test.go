@@ -1,0 +1,50 @@
+package es_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/es"
+	"gostore/tools/gate"
+)
+
+// TestCreateAfterDiscarded creates a version whose predecessors a new primary does not have. A
+// service that has never seen them must find the version, also if the writer's first response is
+// lost. Without a gap, one request must do.
+func TestCreateAfterDiscarded(t *testing.T) {
+	direct := newServer(t)
+	reader := direct.client(t)
+	s, setFault := direct.behindProxy(t)
+	writer := s.client(t)
+
+	for _, discarded := range []int64{0, 1, 5} {
+		for _, firstResponse := range []int{passOn, gate.Lost} {
+			name := fmt.Sprintf("%d discarded, fault %d", discarded, firstResponse)
+			addVersion(t, reader, es.Metadata{Name: name})
+
+			var requests atomic.Int64
+			setFault(func(r *http.Request, _ string) (int, string) {
+				if strings.Contains(r.URL.Path, s.index) && requests.Add(1) == 1 {
+					return firstResponse, ""
+				}
+				return passOn, ""
+			})
+
+			version := es.Metadata{Name: name, Version: 2 + discarded}
+			require.NoError(t, writer.Create(t.Context(), version), name)
+			if discarded == 0 && firstResponse == passOn {
+				require.EqualValues(t, 1, requests.Load())
+			}
+
+			latest, err := reader.Latest(t.Context(), name)
+			require.NoError(t, err)
+			require.Equal(t, version, latest, "a gap hides an acknowledged version")
+			require.Len(t, listVersions(t, reader, name), 2)
+		}
+	}
+}
