@@ -3,12 +3,14 @@ package es_test
 import (
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter10/es"
+	"gostore/tools/gate"
 )
 
 // TestConfirm checks that concurrent calls all succeed and change nothing, and that a version must
@@ -48,4 +50,23 @@ func TestConfirmDiscarded(t *testing.T) {
 
 	requireUnavailable(t, client.Confirm(t.Context(), "x", version), "could not be confirmed")
 	require.ErrorIs(t, errorOf(client.Version(t.Context(), "x", 1)), es.ErrNotFound)
+}
+
+// TestCreateNeedsAcknowledgment loses the first response, so that the second attempt gets a conflict.
+// Create can read its version then, but must fail unless it can also write it back.
+func TestCreateNeedsAcknowledgment(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+
+	var writes atomic.Int64
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if r.Method == http.MethodPut && writes.Add(1) != 2 {
+			return gate.Lost, ""
+		}
+		return passOn, ""
+	})
+
+	err := client.Create(t.Context(), es.Metadata{Name: "x", Version: 1})
+	require.ErrorIs(t, err, es.ErrUnreachable)
+	require.NoError(t, errorOf(client.Version(t.Context(), "x", 1)))
 }
