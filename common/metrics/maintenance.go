@@ -40,14 +40,18 @@ type StopSafety struct {
 }
 
 // Maintenance exports the interval between passes, and the state, which it reads once for each
-// scrape. Scrapes may call state concurrently, and read its maps after it has returned. Call
-// Maintenance at most once.
+// scrape. Scrapes may call state concurrently, and read its maps after it has returned.
 func (s *Set) Maintenance(interval time.Duration, state func() Maintenance) {
 	write := func(w io.Writer) {
 		gauges := state().gauges(interval)
 		gauges.WritePrometheus(w)
 	}
 	s.maintenance.Store(&write)
+}
+
+// DropMaintenance stops exporting what Maintenance has added.
+func (s *Set) DropMaintenance() {
+	s.maintenance.Store(nil)
 }
 
 // gauges returns the state as a new set of gauges, so that series disappear when they no longer

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"strconv"
 )
 
@@ -112,6 +113,14 @@ func (a Address) isWildcard() bool {
 	return a.host == "" || net.ParseIP(a.host).IsUnspecified()
 }
 
+// OrHostName returns a, with the name of this machine if a stands for all its interfaces.
+func (a Address) OrHostName() Address {
+	if a.isWildcard() {
+		a.host, _ = os.Hostname() // after an error it is "", which still means all interfaces
+	}
+	return a
+}
+
 // Advertised returns the host:port at which others reach this service: ADVERTISE_ADDRESS, or listen
 // if that is not set. An address that others cannot use is invalid, such as ":8888".
 func (e *Env) Advertised(listen Address) string {
@@ -121,13 +130,13 @@ func (e *Env) Advertised(listen Address) string {
 	needsZone := ip.Is6() && ip.IsLinkLocalUnicast()
 	unreachable := address.isWildcard() || address.port == "0" || needsZone
 	if address.IsSet() && unreachable {
-		e.Invalidf("API services cannot reach %s: set ADVERTISE_ADDRESS=HOST:PORT", address)
+		e.Invalidf("other programs cannot reach %s: set ADVERTISE_ADDRESS=HOST:PORT", address)
 	}
 	return address.String()
 }
 
 func (e *Env) advertised(listen Address) Address {
-	text := e.read("ADVERTISE_ADDRESS", "default LISTEN_ADDRESS", "host:port at which API services reach this service")
+	text := e.read("ADVERTISE_ADDRESS", "default LISTEN_ADDRESS", "host:port at which other programs reach this one")
 	if text == "" {
 		return listen
 	}

@@ -68,14 +68,7 @@ func adminPauses(t *testing.T, s *suite.Store) {
 // adminPausesTwoPrograms checks that two maintenance programs both obey a pause, and that it ends by itself.
 func adminPausesTwoPrograms(t *testing.T, s *suite.Store) {
 	s = s.Collected(t)
-	ports, err := cluster.ReservePorts()
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = ports.Release() })
-	addresses, err := ports.Take(1)
-	require.NoError(t, err)
-	second := s.Cluster.Maintenance.Second(addresses[0])
-	require.NoError(t, second.Start())
-	t.Cleanup(second.Kill)
+	second := s.SecondMaintenance(t)
 
 	body := suite.NewBody(suite.Wide)
 	_, files, contents := s.PutShards(t, body)

@@ -23,6 +23,7 @@ func Tests() []suite.Test {
 		{Name: "AdminCountsUsage", Run: adminCountsUsage, Needs: suite.Exclusive},
 		{Name: "AdminPauses", Run: adminPauses, Needs: suite.Exclusive},
 		{Name: "AdminPausesTwoPrograms", Run: adminPausesTwoPrograms, Needs: suite.Exclusive},
+		{Name: "StandbyTakesOver", Run: standbyTakesOver, Needs: suite.Exclusive},
 	})
 }
 

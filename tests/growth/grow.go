@@ -298,9 +298,7 @@ func hideMap(t *testing.T, s *suite.Store, api *cluster.Process) (show func()) {
 // the map. While shards move, it kills a process of each kind.
 func storeGrowsInChaos(t *testing.T, s *suite.Store) {
 	s, l := inThreeRacks(t, s, forKills(s, "MOVE_RATE=8000000")...)
-	second := s.Cluster.Maintenance.Second(newAddress(t))
-	require.NoError(t, second.Start())
-	t.Cleanup(second.Kill)
+	second := s.SecondMaintenance(t)
 	l.killing[1].Lock()
 	showMap := hideMap(t, s, s.Cluster.API[1])
 	l.killing[1].Unlock()

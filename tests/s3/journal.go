@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tests/suite"
-	"gostore/tools/cluster"
 )
 
 // journalTests are about chapter 12. They are in this package because they use both APIs.
@@ -112,15 +111,7 @@ func checkpointIsKilled(t *testing.T, s *suite.Store) {
 // twoJournalWriters runs two maintenance programs. They must continue each other's segments.
 func twoJournalWriters(t *testing.T, s *suite.Store) {
 	j := often(t, s.Maintained(t))
-	ports, err := cluster.ReservePorts()
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, ports.Release()) })
-	addresses, err := ports.Take(1)
-	require.NoError(t, err)
-	second := j.Cluster.Maintenance.Second(addresses[0])
-	require.NoError(t, second.Start())
-	t.Cleanup(second.Kill)
-	j.awaitHealthy(second)
+	j.SecondMaintenance(t)
 	l := j.startLoad()
 	l.addBallast(400) // enough for a checkpoint
 	l.awaitMore()

@@ -79,6 +79,29 @@ func (s *Store) RestartMaintenance(t *testing.T, setting string) {
 	s.restartWith(t, []*cluster.Process{s.Cluster.Maintenance}, setting)
 }
 
+// StartStandby starts another maintenance program with these settings, and waits until it is healthy.
+func (s *Store) StartStandby(t *testing.T, settings ...string) *cluster.Process {
+	t.Helper()
+	second := s.Cluster.Maintenance.Second(takePorts(t, 1)[0])
+	second.Env = append(second.Env, settings...)
+
+	require.NoError(t, second.Start())
+	t.Cleanup(second.Kill)
+	require.NoError(t, second.AwaitHealthy(t.Context()))
+	return second
+}
+
+// SecondMaintenance starts a maintenance program that works at the same time as the first. It advertises the same
+// address, so in chapter 12 both take the lease for their own.
+func (s *Store) SecondMaintenance(t *testing.T) *cluster.Process {
+	t.Helper()
+	second := s.StartStandby(t, "ADVERTISE_ADDRESS="+s.Cluster.Maintenance.Address)
+
+	got := s.Send(t, http.MethodGet, second.URL()+"/report", nil)
+	require.Equal(t, http.StatusOK, got.Status, "the second program does not work: %s", got.Body)
+	return second
+}
+
 // Maintenance returns the report of the maintenance program.
 func (s *Store) Maintenance(ctx context.Context) (m Maintenance, err error) {
 	got, err := s.Do(ctx, http.MethodGet, s.Cluster.Maintenance.URL()+"/report", nil)

@@ -27,9 +27,6 @@ func (c *Cluster) AdminCommand() string { return c.admin().Command() }
 func (c *Cluster) admin() *Process {
 	p := c.process("admin", "admin", "")
 	p.Env = append(p.Env[1:], "S3_ACCOUNTS="+c.accountsFile()) // without LISTEN_ADDRESS
-	if c.Maintenance != nil {
-		p.Env = append(p.Env, "MAINTENANCE_ADDRESS="+c.Maintenance.Address)
-	}
 	return p
 }
 

@@ -112,8 +112,8 @@ func (a *admin) root() *cobra.Command {
 
 	flags := root.PersistentFlags()
 	flags.BoolVar(&a.asJSON, "json", false, "print the result as JSON")
-	flags.StringVar(&a.maintenanceAddress, "maintenance", os.Getenv("MAINTENANCE_ADDRESS"),
-		"`HOST:PORT` of maintenance, instead of MAINTENANCE_ADDRESS")
+	flags.StringVar(&a.maintenanceAddress, "maintenance", "",
+		"ask the maintenance program at `HOST:PORT`, instead of the active one")
 
 	root.AddCommand(a.statusCommands()...)
 	root.AddCommand(a.controlCommands()...)

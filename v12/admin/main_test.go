@@ -31,7 +31,7 @@ func TestBadInput(t *testing.T) {
 	for args, want := range map[string]string{
 		"stauts": "unknown command", "ok-to-stop": "usage: admin ok-to-stop NAME", "ok-to-stop a b": "usage:",
 		"pause 5m": "usage: admin pause [--for", "pause --for 0s": "from 1s to 24h", "pause --for 25h": "from 1s to 24h",
-		"status": "MAINTENANCE_ADDRESS", "usage": "ES_SERVER", "usage --json": `{"error":"`,
+		"status": "ES_SERVER", "usage": "ES_SERVER", "usage --json": `{"error":"`,
 		"account": "S3_ACCOUNTS", "account -f x remvoe a": "usage:",
 	} {
 		out, err := execute(strings.Fields(args)...)

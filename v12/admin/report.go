@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gostore/chapter12/maintenance/standby"
 	"gostore/chapter12/maintenance/status"
 	"gostore/common/httpd"
 )
@@ -31,6 +31,7 @@ const (
 type report struct {
 	status.Report
 
+	address string          // of the program that has sent it
 	raw     json.RawMessage // the whole report
 	now     time.Time       // by the clock of maintenance, because ours may differ
 	reasons []string        // why the answer is no
@@ -139,6 +140,26 @@ func (a *admin) checkMetadata(ctx context.Context) error {
 	return metadata.Ready(ctx)
 }
 
+// findMaintenance returns the address in the flag --maintenance, or that of the active program.
+func (a *admin) findMaintenance(ctx context.Context) (string, error) {
+	if a.maintenanceAddress != "" {
+		return a.maintenanceAddress, nil
+	}
+
+	metadata, err := a.openMetadata()
+	if err != nil {
+		return "", err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	// This client reads the lease even if the index of the versions needs a recovery.
+	indices := metadata.Indices()
+	unchecked := indices.WithIndex(indices.Name())
+	return standby.ActiveAddress(ctx, unchecked.MaintenanceDocument(standby.DocumentID))
+}
+
 // fetchReport fills r with the report of maintenance. It asks maintenance itself, because the copy
 // in Elasticsearch would not show what has failed since it was saved.
 func (a *admin) fetchReport(ctx context.Context, r *report) error {
@@ -146,10 +167,16 @@ func (a *admin) fetchReport(ctx context.Context, r *report) error {
 		return err
 	}
 
-	url := httpd.Scheme(a.certs.Peers) + "://" + a.maintenanceAddress + "/report"
+	address, err := a.findMaintenance(ctx)
+	if err != nil {
+		return err
+	}
+	r.address = address
+
+	url := httpd.Scheme(a.certs.Peers) + "://" + address + "/report"
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil || a.maintenanceAddress == "" {
-		return errors.New("set MAINTENANCE_ADDRESS or --maintenance to its HOST:PORT")
+	if err != nil {
+		return fmt.Errorf("%q is not HOST:PORT", address)
 	}
 
 	httpClient := &http.Client{
@@ -158,7 +185,7 @@ func (a *admin) fetchReport(ctx context.Context, r *report) error {
 	}
 	response, err := httpClient.Do(request)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w; if the active program is down, start it or wait for a standby", err)
 	}
 	defer response.Body.Close() // only read
 

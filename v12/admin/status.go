@@ -108,16 +108,16 @@ func (r *report) describeDataServices() []string {
 	return slices.Insert(rows, 0, "\nDOMAIN\tDATA SERVICE\tSTATE\tSHARDS\tUSED\tFREE")
 }
 
-// describeWork returns lines about maintenance: its last count of the shards, the journal (the log
-// of the index's changes), a pause, and the repairs.
+// describeWork returns lines about maintenance: its address, its last count of the shards, the
+// journal (the log of the index's changes), a pause, and the repairs.
 func (r *report) describeWork() []string {
-	count := fmt.Sprintf("\ncount\t%v ago", r.age(r.Counted))
+	count := fmt.Sprintf("count\t%v ago", r.age(r.Counted))
 	if r.Stale {
 		count += ", and no longer valid"
 	} else {
 		count += fmt.Sprintf("; data services that may fail: %d", max(r.MayFail, 0))
 	}
-	lines := []string{count}
+	lines := []string{"\nactive\t" + r.address + " (maintenance)", count}
 
 	if !r.Journal.Complete.IsZero() {
 		lines = append(lines, fmt.Sprintf("journal\tcomplete up to %v ago", r.age(r.Journal.Complete)))

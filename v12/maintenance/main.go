@@ -2,7 +2,7 @@
 // before a client notices it. It also moves shards to their homes, the data services where they
 // belong, and writes the journal, a log of changes from which the metadata can be recovered.
 //
-// Run one for each store. A second one does no harm, but repeats the work.
+// Run one on each machine. One of them is active, and the others stand by.
 //
 // It serves a report at /report and metrics at /metrics. With -once it makes one pass, scans the
 // store if that is due, and exits.
@@ -10,6 +10,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"log/slog"
 	"net/http"
@@ -26,6 +27,7 @@ import (
 	"gostore/chapter12/maintenance/lifecycle"
 	"gostore/chapter12/maintenance/repair"
 	"gostore/chapter12/maintenance/rollback"
+	"gostore/chapter12/maintenance/standby"
 	"gostore/chapter12/maintenance/startup"
 	"gostore/chapter12/maintenance/status"
 	"gostore/common/httpd"
@@ -40,13 +42,14 @@ const onceTimeout = 15 * time.Second
 
 func main() {
 	once := flag.Bool("once", false, "make one pass, scan the store if that is due, and exit")
-	service.Main(func(env *service.Env) settings { return readSettings(env, *once) }, run)
+	service.Main(func(env *service.Env) settings { return readSettings(env, *once) }, runAgainIfReplaced)
 }
 
 type settings struct {
-	once    bool
-	address service.Address
-	certs   service.TLS
+	once       bool
+	address    service.Address
+	advertised string
+	certs      service.TLS
 
 	brokerURL    string
 	brokerPrefix string
@@ -63,6 +66,7 @@ func readSettings(env *service.Env, once bool) settings {
 	cfg := settings{once: once}
 	if !once {
 		cfg.address = env.Address("LISTEN_ADDRESS", "host:port to listen on; -once needs none")
+		cfg.advertised = env.Advertised(cfg.address.OrHostName())
 	}
 	cfg.certs = env.TLS()
 
@@ -103,6 +107,18 @@ type program struct {
 	scrubber     *repair.Scrubber
 	startup      *startup.Gate
 	clients      *service.Group // goroutines that the workers rely on
+}
+
+// runAgainIfReplaced starts from scratch whenever another program has become the active one. So this
+// one stands by, and keeps nothing that would be outdated when it takes over again.
+func runAgainIfReplaced(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
+	for {
+		err := run(ctx, cfg, stats, log)
+		if !errors.Is(err, standby.ErrReplaced) {
+			return err
+		}
+		log.Info("starting again as a standby", "reason", err)
+	}
 }
 
 func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
@@ -185,7 +201,6 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	defer clients.Stop()
 	clients.Go(broker.Run)
 	clients.Go(dataClient.Probe)
-	clients.Go(dataServices.Run)
 
 	p := &program{
 		metadata:     metadata,
@@ -206,7 +221,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	return p.serve(ctx, cfg, stats, log)
 }
 
-// serve runs all workers and answers HTTP requests, until ctx is done.
+// serve answers HTTP requests, and works once this program is active. It returns when ctx is done,
+// or with standby.ErrReplaced.
 func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
 	listener, err := cfg.address.Listen(cfg.certs.Public)
 	if err != nil {
@@ -214,32 +230,73 @@ func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, l
 	}
 	defer listener.Close()
 
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+
+	document := p.metadata.MaintenanceDocument(standby.DocumentID)
+	lease := standby.NewLease(document, cfg.advertised, p.checkServers, log)
+
 	// Start in the background, so that the server can say what maintenance is waiting for.
-	workers := service.NewGroup(ctx)
-	defer workers.Stop()
-	workers.Go(func(ctx context.Context) {
-		if err := p.start(ctx); err != nil {
+	background := service.NewGroup(ctx)
+	defer background.Stop()
+	background.Go(func(ctx context.Context) {
+		if err := p.startup.Await(ctx, lease.Take); err != nil {
 			return // told to stop
 		}
 
-		workers.Go(p.repairer.Run)
-		workers.Go(p.commands.Pausable(p.collector.Run))
-		workers.Go(p.commands.Pausable(p.scrubber.Run))
-		workers.Go(p.counter.Run)
-		workers.Go(p.journal.Run)
-
-		stats.Maintenance(cfg.gc.OrphanAge, func() metrics.Maintenance {
-			return p.repairer.Report(ctx).Metrics()
-		})
-		p.startup.Finish()
+		background.Go(func(ctx context.Context) { p.work(ctx, cfg, stats) })
+		err := lease.Hold(ctx)
+		stop(err)
 	})
 
+	if err := httpd.Serve(ctx, listener, p.handler(ctx, lease, stats), stats, log); err != nil {
+		return err
+	}
+	if err := context.Cause(ctx); errors.Is(err, standby.ErrReplaced) {
+		return err
+	}
+	return nil
+}
+
+// work runs all workers and exports their metrics, until ctx is done.
+func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
+	if err := p.start(ctx); err != nil {
+		return // told to stop
+	}
+
+	workers := service.NewGroup(ctx)
+	defer workers.Stop()
+	workers.Go(p.repairer.Run)
+	workers.Go(p.commands.Pausable(p.collector.Run))
+	workers.Go(p.commands.Pausable(p.scrubber.Run))
+	workers.Go(p.counter.Run)
+	workers.Go(p.journal.Run)
+
+	stats.Maintenance(cfg.gc.OrphanAge, func() metrics.Maintenance {
+		return p.repairer.Report(ctx).Metrics()
+	})
+	defer stats.DropMaintenance()
+
+	p.startup.Finish()
+	<-ctx.Done()
+}
+
+// handler returns the HTTP API. It refuses requests until the workers run. A standby refuses only
+// those for the report.
+func (p *program) handler(ctx context.Context, lease *standby.Lease, stats *metrics.Set) http.Handler {
+	report := httpd.Methods{http.MethodGet: p.repairer.ServeReport}
 	routes := httpd.Routes{
-		"report":  httpd.Methods{http.MethodGet: p.repairer.ServeReport},
+		"report":  httpd.Checked(report, p.startup.Admit),
 		"metrics": stats,
 		"healthz": httpd.Health(func() error { return p.checkReady(ctx) }),
 	}
-	return httpd.Serve(ctx, listener, httpd.Checked(routes, p.startup.Admit), stats, log)
+
+	return httpd.Checked(routes, func(r *http.Request) error {
+		if lease.IsStandby() {
+			return nil
+		}
+		return p.startup.Admit(r)
+	})
 }
 
 // runOnce collects garbage, scans the store if that is due, and repairs it. These jobs do not
@@ -261,6 +318,7 @@ func (p *program) runOnce(ctx context.Context) error {
 // start waits for the rest of the store, and prepares what the workers need. It fails only if ctx
 // is done first.
 func (p *program) start(ctx context.Context) error {
+	p.clients.Go(p.dataServices.Run) // it edits the map, which a standby must not do
 	if err := p.startup.Await(ctx, p.loadState); err != nil {
 		return err
 	}
@@ -287,11 +345,22 @@ func (p *program) loadState(ctx context.Context) error {
 
 // checkReady returns an error unless the metadata and the data services can be used.
 func (p *program) checkReady(ctx context.Context) error {
+	if err := p.checkServers(ctx); err != nil {
+		return err
+	}
+	return p.dataServices.Ready()
+}
+
+// checkServers returns an error unless the metadata and the broker can be used. That is enough to
+// become active: the disks of a new store may be waiting for maintenance to invite them.
+func (p *program) checkServers(ctx context.Context) error {
 	if err := p.metadata.Ready(ctx); err != nil {
 		return err
 	}
 	if err := p.dataServices.CheckStore(ctx); err != nil {
 		return err
 	}
-	return p.dataServices.Ready()
+
+	_, err := p.dataServices.Heard()
+	return err
 }
