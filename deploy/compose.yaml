@@ -102,7 +102,7 @@ services:
     environment: {<<: *metadata, LISTEN_ADDRESS: "api-2:12351", S3_ADDRESS: "api-2:9000"}
     ports: ["127.0.0.1:${API_2_PORT:-12352}:12351", "127.0.0.1:${S3_2_PORT:-9001}:9000"]
 
-  maintenance: # from chapter 8 on; one for each store
+  maintenance: # from chapter 8 on; one machine needs no standby
     <<: *service
     command: [/maintenance]
     healthcheck:
@@ -116,7 +116,7 @@ services:
     profiles: [admin]
     restart: "no"
     entrypoint: [/admin]
-    environment: {<<: *metadata, MAINTENANCE_ADDRESS: "maintenance:12360"}
+    environment: *metadata
     volumes: ["accounts:/accounts"]
 
 volumes: {metadata: , accounts: , data-1: , data-2: , data-3: , data-4: , data-5: , data-6: }

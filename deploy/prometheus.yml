@@ -1,5 +1,6 @@
 # For a Prometheus on the same machine as the services: debug addresses are on loopback. The ports are those of the
-# systemd units. Leave out the last job where maintenance does not run.
+# systemd units. With several machines, load the rules only on the server that gets the metrics of all: a machine
+# whose maintenance stands by has no gostore_maintenance_* series.
 global:
   scrape_interval: 15s
 rule_files:

@@ -150,6 +150,7 @@ func (a *admin) findMaintenance(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	defer metadata.Close()
 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
