@@ -3,6 +3,7 @@ package stack
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -20,6 +21,10 @@ type given struct {
 
 func connectGiven(ctx context.Context) (Servers, error) {
 	urls := URLs{RabbitMQ: os.Getenv("RABBITMQ_SERVER"), Elasticsearch: withScheme(os.Getenv("ES_SERVER"))}
+	if strings.ContainsAny(urls.Elasticsearch, ", ") {
+		return nil, errors.New("ES_SERVER is a list, but tools and tests need the address of one node")
+	}
+
 	versions, err := AskVersions(ctx, urls)
 	if err != nil {
 		return nil, err

@@ -85,6 +85,10 @@ func (c *Client) Close() {
 
 // newElasticClient returns the library's client for a URL or a host:port. It sends no request.
 func newElasticClient(address string, httpClient *http.Client) (*elastic.Client, error) {
+	if strings.ContainsAny(address, ", ") {
+		return nil, errors.New("Elasticsearch: a list of addresses needs chapter 12; a comma in a password is %2C")
+	}
+
 	if !strings.Contains(address, "://") {
 		address = "http://" + address
 	}

@@ -207,6 +207,7 @@ func TestPasswordIsNotShown(t *testing.T) {
 		"http://me:se/cret@host",
 		"https://me:1#secret@host",
 		"://me:secret@host",
+		"http://me:se,cret@host", // a comma separates addresses
 	}
 	for _, invalidURL := range invalidURLs {
 		invalid := &server{url: invalidURL, index: "x"}
