@@ -188,6 +188,7 @@ func versionTests() []Test {
 		{"LostIndex", versioning(), lostIndex, Exclusive},
 		{"ElasticsearchRestart", versioning(), elasticsearchRestart, OwnServers},
 		{"ElasticsearchSilent", versioning(), elasticsearchSilent, Shared},
+		{"NodeIsCutOff", journaling(), nodeIsCutOff, Exclusive},
 		{"LinearizableVersions", versioning(), linearizableVersions, Shared},
 		{"HalfAList", versioning(), halfAList, Exclusive},
 		{"RefusedSearch", versioning(), refusedSearch, Exclusive},
