@@ -56,6 +56,7 @@ func (a *admin) sendCommand(ctx context.Context, name string, duration time.Dura
 	if err != nil {
 		return err
 	}
+	defer metadata.Close()
 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

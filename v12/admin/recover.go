@@ -53,6 +53,7 @@ func (r *recovery) run(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
+	defer metadata.Close()
 
 	quiet := slog.New(slog.DiscardHandler)
 	broker, err := rabbitmq.New(brokerURL, brokerPrefix, r.certs.Servers, metrics.New(), quiet)

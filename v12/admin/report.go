@@ -134,6 +134,7 @@ func (a *admin) checkMetadata(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer metadata.Close()
 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

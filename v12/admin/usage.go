@@ -39,6 +39,8 @@ func (a *admin) runUsage(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
+	defer metadata.Close()
+
 	byBucket, err := a.countUsage(cmd.Context(), metadata)
 	if err != nil {
 		return err
