@@ -136,15 +136,16 @@ run_search() {
 		echo "xpack.security.enabled: false" >>config/elasticsearch.yml
 	fi
 
-	# Without its optimizing compiler, Java starts in half the time.
-	as_nobody "${prefix}_JAVA_HOME=$home/jdk" "${prefix}_JAVA_OPTS=-Xms512m -Xmx512m -XX:TieredStopAtLevel=1" "bin/$product"
+	local options="-Xms512m -Xmx512m -XX:TieredStopAtLevel=1" # the optimizing compiler would take a core from the tests
+	as_nobody "${prefix}_JAVA_HOME=$home/jdk" "${prefix}_JAVA_OPTS=$options" "bin/$product"
 }
 
 # as_nobody [NAME=VALUE...] COMMAND runs a server until it ends or this script gets a signal. A namespace for its
-# processes ends those that would outlive it, such as Erlang's epmd.
+# processes ends those that would outlive it, such as Erlang's epmd. It has its own /tmp, for snapshots.
 as_nobody() {
 	chown -R nobody "$state"
 	unshare --fork --pid --kill-child --mount-proc \
+		sh -c 'mount -t tmpfs tmpfs /tmp && exec "$@"' sh \
 		setpriv --reuid nobody --regid nogroup --clear-groups --pdeathsig KILL \
 		env HOME="$state" TMPDIR="$state" "$@" &
 
@@ -152,4 +153,4 @@ as_nobody() {
 	wait $!
 }
 
-main "$@"; exit
+main "$@"

@@ -40,4 +40,6 @@ jobs:
           cache-dependency-path: "**/go.sum"
       - run: docker pull debian:bookworm-slim # else .ci/full builds one, which needs a Debian host
         if: contains(matrix.step, 'real')
+      - uses: mamba-org/setup-micromamba@v2 # the runner has a recent Java
+        if: matrix.step == 'newer-servers'
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/full ${{ matrix.step }}
