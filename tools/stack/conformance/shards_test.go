@@ -55,6 +55,11 @@ func (e *elasticsearch) follow(t *testing.T, index string) (histories, ids []str
 		require.NotEmpty(t, found.Hits.Hits)
 		for _, hit := range found.Hits.Hits {
 			ids = append(ids, hit["_id"].(string))
+
+			var routed struct{ Shards [][]struct{ Shard int } }
+			require.NoError(t, json.Unmarshal(e.must(t, "POST /%s/_search_shards?routing=%s", index, hit["_id"]), &routed))
+			require.Len(t, routed.Shards, 1)
+			require.Equal(t, n, routed.Shards[0][0].Shard)
 		}
 	}
 	return histories, ids

@@ -40,11 +40,19 @@ func (x *index) mark(marked []bool, field, from, to string) {
 	}
 }
 
-// withEntries returns the visible writes that have an entry in the range, sorted by key.
-func (x *index) withEntries(c conditions) (found []int32) {
+// matching marks the visible writes that have an entry in the range, or one of c.also.
+func (x *index) matching(c conditions) []bool {
 	marked := make([]bool, x.visible)
 	x.mark(marked, c.field, c.from, c.to)
-	for seq, is := range marked {
+	for _, text := range c.also {
+		x.mark(marked, c.field, text, text+"\x00")
+	}
+	return marked
+}
+
+// withEntries returns the visible writes that have an entry in the range, sorted by key.
+func (x *index) withEntries(c conditions) (found []int32) {
+	for seq, is := range x.matching(c) {
 		if is {
 			found = append(found, int32(seq))
 		}
@@ -67,7 +75,8 @@ func (x *index) removedBefore(c conditions) (found []int32) {
 	return found
 }
 
-// aggregations has one composite aggregation with one source. The names are fixed.
+// aggregations has one composite aggregation with one source, and may count the documents with one entry. The
+// names are fixed.
 type aggregations struct {
 	Blobs struct {
 		Composite struct {
@@ -78,10 +87,16 @@ type aggregations struct {
 			After struct{ Blob string }
 		}
 	}
+	Markers *struct {
+		Filter struct{ Terms map[string][]string }
+	}
 }
 
 // isOver reports whether the aggregation is supported, and counts the entries of a field.
 func (a *aggregations) isOver(field string) bool {
+	if a.Markers != nil && len(a.Markers.Filter.Terms[field]) != 1 {
+		return false
+	}
 	c := a.Blobs.Composite
 	return hasEntries(field) && len(c.Sources) == 1 && c.Sources[0].Blob.Terms.Field == field &&
 		c.Size > 0 && c.Size <= maxBuckets
@@ -98,8 +113,7 @@ type bucketKey struct {
 
 // aggregate counts all entries of the documents that match, also those outside the range of the query.
 func (x *index) aggregate(r *searchRequest) object {
-	matches, composite, buckets := make([]bool, x.visible), r.Aggregations.Blobs.Composite, []bucket{}
-	x.mark(matches, r.field, r.from, r.to)
+	matches, composite, buckets := x.matching(r.conditions), r.Aggregations.Blobs.Composite, []bucket{}
 	for _, e := range x.entriesFrom(r.field, composite.After.Blob+"\x00") {
 		if !matches[e.seq] {
 			continue
@@ -116,5 +130,25 @@ func (x *index) aggregate(r *searchRequest) object {
 	if len(buckets) > 0 {
 		result["after_key"] = buckets[len(buckets)-1].Key
 	}
-	return object{"blobs": result}
+
+	results := object{"blobs": result}
+	if markers := r.Aggregations.Markers; markers != nil {
+		text := markers.Filter.Terms[r.field][0]
+		results["markers"] = object{"doc_count": x.countWithEntry(matches, r.field, text)}
+	}
+	return results
+}
+
+// countWithEntry returns how many of the marked writes have an entry.
+func (x *index) countWithEntry(marked []bool, field, text string) int {
+	count := 0
+	for _, e := range x.entriesFrom(field, text) {
+		if e.text != text {
+			break
+		}
+		if marked[e.seq] {
+			count++
+		}
+	}
+	return count
 }

@@ -15,6 +15,7 @@ type query struct {
 	Range    map[string]between
 	Bool     *struct {
 		Filter  clauses
+		Should  clauses
 		MustNot clauses `json:"must_not"`
 	}
 }
@@ -43,6 +44,7 @@ type conditions struct {
 	above, upTo int64    // the range of _seq_no
 	exists      string   // a field that hits must have
 	lacks       string   // a field that hits must not have
+	also        []string // entries that make a document a hit even outside the range
 	except      []string // entries of removedBlobs that hits must not have
 }
 
@@ -73,6 +75,11 @@ func (c *conditions) add(q query) (form string) {
 	form += "bool "
 	for _, inner := range q.Bool.Filter {
 		form += c.add(inner)
+	}
+	for _, inner := range q.Bool.Should {
+		form += "or " + c.add(inner)
+		c.also = c.except
+		c.except = nil
 	}
 	for _, inner := range q.Bool.MustNot {
 		var not conditions
@@ -105,6 +112,10 @@ func (c *conditions) parse(q query) error {
 	switch form := c.add(q); form {
 	case "exists name;":
 		c.field, c.to = "name", missing
+	case "exists upload;":
+		c.field = "upload"
+		c.to = missing
+	case "bool or range blobs;or terms blobs;", "bool or range blob;or terms blob;":
 	case "", "all;", "term name;", "range name;", "range blobs;", "range removedBlobs;", "range blob;",
 		"range removedBlob;", "bool range name;exists summary;", "bool range name;not exists summary;",
 		"bool range removedAt;not terms removedBlobs;", "range _seq_no;":

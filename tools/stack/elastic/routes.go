@@ -42,6 +42,7 @@ func (s *Server) routes() http.Handler {
 		{"GET /{index}/_doc/{id}", "_source_excludes", s.getDoc},
 		{"POST /{index}/_bulk", "", s.bulk},
 		{"GET /_mget", "", s.mget},
+		{"POST /{index}/_search_shards", "routing", s.searchShards},
 		{"POST /{index}/_refresh", "", s.refresh},
 		{"POST /{index}/_search", "allow_partial_search_results preference seq_no_primary_term=true", s.search},
 		{"/", "", func(c *call) (any, error) { return nil, unknown("%s %s", c.Method, c.URL.EscapedPath()) }},

@@ -115,6 +115,7 @@ func (r *searchRequest) shown(h hit) []any {
 // result is what a search has found.
 type result struct {
 	index        string
+	shards       int // how many were searched
 	hits         []hit
 	total        int // complete only if the request asks for it
 	aggregations object
@@ -158,7 +159,7 @@ func (s *Server) search(c *call) (any, error) {
 		hits["total"] = object{"value": found.total, "relation": "eq"}
 	}
 	body := object{"timed_out": false, "hits": hits,
-		"_shards": object{"total": 1, "successful": 1, "skipped": 0, "failed": 0}}
+		"_shards": object{"total": found.shards, "successful": found.shards, "skipped": 0, "failed": 0}}
 	if found.aggregations != nil {
 		body["aggregations"] = found.aggregations
 	}
@@ -180,7 +181,10 @@ func (s *store) search(name string, r *searchRequest) (result, error) {
 		return result{}, unknown("shard %d of index [%s]", r.shard, x.name)
 	}
 	x.refreshIfDue(time.Now())
-	found := result{index: x.name}
+	found := result{index: x.name, shards: 1}
+	if r.shard == allShards {
+		found.shards = x.shards()
+	}
 	if r.Aggregations != nil {
 		found.aggregations = x.aggregate(r)
 		return found, nil
@@ -236,7 +240,7 @@ func (x *index) candidates(c conditions) []int32 {
 		list = &x.summarized
 	}
 	found := list.visible(x, func(seq int32) int32 { return seq }, x.byKey)
-	if c.field == "name" {
+	if c.field == "name" || c.field == "upload" {
 		found = found[x.firstFrom(found, c.from):]
 		found = found[:x.firstFrom(found, c.to)]
 	}

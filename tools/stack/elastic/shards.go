@@ -48,6 +48,24 @@ func (s *Server) stats(c *call) (any, error) {
 		"indices": object{x.name: object{"shards": shards}}}, nil
 }
 
+// searchShards lists the shards of an index. With the parameter routing, it lists only the one that holds this ID.
+func (s *Server) searchShards(c *call) (any, error) {
+	s.store.mu.Lock()
+	defer s.store.mu.Unlock()
+	x, err := s.store.one(c.PathValue("index"))
+	if err != nil {
+		return nil, err
+	}
+
+	var shards [][]object
+	for n := range x.shards() {
+		if !c.query.Has("routing") || x.holds(n, c.query.Get("routing")) {
+			shards = append(shards, []object{{"index": x.name, "shard": n}})
+		}
+	}
+	return object{"shards": shards}, nil
+}
+
 // prefer sets the shard from a preference such as _shards:2|_local. The text after the bar chooses among replicas.
 func (r *searchRequest) prefer(preference string) (err error) {
 	if r.shard = allShards; !strings.HasPrefix(preference, "_") {
