@@ -29,6 +29,7 @@ func maintenanceTests() []suite.Test {
 		{Name: "UploadAwaitsItsVersion", Run: uploadAwaitsItsVersion, Needs: suite.Exclusive},
 		{Name: "UploadNeverAddsItsVersion", Run: uploadNeverAddsItsVersion, Needs: suite.Exclusive},
 		{Name: "DoubtRemovesNothing", Run: doubtRemovesNothing, Needs: suite.Exclusive},
+		{Name: "StaleSearchesRemoveNothing", Run: staleSearchesRemoveNothing, Needs: suite.Exclusive},
 		{Name: "OrphansGoInTheEnd", Run: orphansGoInTheEnd, Needs: suite.Exclusive},
 		{Name: "CollectorUnderLoad", Run: collectorUnderLoad, Needs: suite.Exclusive},
 	}
