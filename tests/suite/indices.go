@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -262,7 +263,7 @@ func (s *Store) Bulk(ctx context.Context, lines string) error {
 }
 
 // AwaitDocuments waits until exactly n documents have a field, and returns them. index is the URL of a small index.
-// The tombstones of the journal's segments do not count.
+// The tombstones of the journal's segments and the collector's markers do not count.
 func (s *Store) AwaitDocuments(t *testing.T, index, field string, n int) (documents []map[string]any) {
 	t.Helper()
 	header, search := http.Header{"Content-Type": {"application/json"}}, []byte(`{"size":1000}`)
@@ -281,7 +282,8 @@ func (s *Store) AwaitDocuments(t *testing.T, index, field string, n int) (docume
 		require.NoError(t, json.Unmarshal(got.Body, &found))
 		documents = nil
 		for _, hit := range found.Hits.Hits {
-			if hit.Source[field] != nil && !explainsSegments(hit.ID) {
+			isMarker := strings.HasPrefix(hit.ID, "marker:")
+			if hit.Source[field] != nil && !explainsSegments(hit.ID) && !isMarker {
 				documents = append(documents, hit.Source)
 			}
 		}

@@ -13,9 +13,11 @@ import (
 )
 
 const (
-	uploadsInterval = time.Second       // a search finds a document after about a second
-	maxUploads      = 50                // to show
-	allRecords      = `{"size": 10000}` // enough for a store that somebody watches
+	uploadsInterval = time.Second // a search finds a document after about a second
+	maxUploads      = 50          // to show
+
+	// allRecords asks for enough records for a store that somebody watches.
+	allRecords = `{"size": 10000, "query": {"exists": {"field": "upload"}}}`
 )
 
 // upload is an upload in progress, as HEAD would describe it.

@@ -59,7 +59,7 @@ func (r References) Refresh(ctx context.Context) error {
 }
 
 // Referenced takes sorted hashes, and returns those that a version or a record of an upload refers
-// to. Call Refresh first.
+// to. Call Refresh first. The result may be stale, so ask ReferencedNow before removing a blob.
 func (r References) Referenced(ctx context.Context, sorted []hash.Hash) (BlobSet, error) {
 	return r.findInFields(ctx, sorted, r.referenceFields())
 }
@@ -83,8 +83,9 @@ func (r References) EachBlob(ctx context.Context, from, to string, do func(Blob)
 
 // blobField is a field in which the documents of an index list blobs. Each entry is "HEX:SIZE".
 type blobField struct {
-	index string
-	name  string
+	index   string
+	name    string
+	markers *markers // if set, every response must have them
 }
 
 // referenceFields returns the fields that list the blobs that are needed.
@@ -203,11 +204,10 @@ func (r References) searchEntries(ctx context.Context, field blobField, bounds e
 		AggregateAfter(map[string]any{"blob": bounds.from}).
 		Size(maxEntries)
 	search := r.client.es.Search(field.index).
-		Query(bounds.query(field.name)).
 		Aggregation("blobs", aggregation).
 		Size(0)
 
-	found, err := r.client.runSearch(ctx, search)
+	found, err := r.searchField(ctx, field, search, bounds.query(field.name))
 	if err != nil {
 		return nil, err
 	}

@@ -412,10 +412,15 @@ func TestIsMissingComparesEverything(t *testing.T) {
 	require.False(t, isMissing(version(), tombstone, end), "a version of an upload that chapter 11 has removed comes back")
 }
 
+// TestMarkersNeedNoSegment checks that the collector does not keep the journal of an idle store busy.
+func TestMarkersNeedNoSegment(t *testing.T) {
+	require.False(t, needsSegment(es.Change{ID: es.MarkerPrefix + "0"}))
+}
+
 // TestNamesForgeNothing checks that no name of an object adds a line to a segment, or is taken for the counter.
 func TestNamesForgeNothing(t *testing.T) {
 	s := new(segment).next(time.Time{})
-	for _, name := range []string{"\"}\n{\"id\":\"buckets", counterID, unnamedPrefix} {
+	for _, name := range []string{"\"}\n{\"id\":\"buckets", counterID, unnamedPrefix, es.MarkerPrefix} {
 		s.add([]es.Change{{ID: name + "_1", Source: []byte("{}")}})
 		require.True(t, needsSegment(s.changes[len(s.changes)-1]))
 	}

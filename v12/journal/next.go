@@ -146,6 +146,9 @@ func needsSegment(change es.Change) bool {
 	if strings.Contains(change.ID, "_") {
 		return true
 	}
+	if strings.HasPrefix(change.ID, es.MarkerPrefix) {
+		return false // the collector writes markers to remove old segments too
+	}
 	return change.ID != counterID && !strings.HasPrefix(change.ID, unnamedPrefix)
 }
 

@@ -138,7 +138,8 @@ func (u Uploads) FirstAndLast(ctx context.Context, uploadID string) (first, last
 // EachRecord calls do for pages of the records of all uploads. The last record of an upload comes
 // first. It stops at the first error and returns it.
 func (u Uploads) EachRecord(ctx context.Context, do func([]Record) error) error {
-	return u.eachMatchingRecord(ctx, elastic.NewMatchAllQuery(), do)
+	isRecord := elastic.NewExistsQuery("upload") // skips markers
+	return u.eachMatchingRecord(ctx, isRecord, do)
 }
 
 // eachMatchingRecord calls do for pages of the records that match a query, sorted by upload.

@@ -123,41 +123,44 @@ labs:
         replace: ["u.mu.Lock()\n\tdefer u.mu.Unlock()\n\tsinceDecision", "sinceDecision"]
 
   - title: {en: "when in doubt, remove nothing", zh: 有疑问就不删}
-    minutes: 20
+    minutes: 25
     task:
-      - en: Write Collector.pass. It runs one pass of garbage collection, which finds orphans and removes them.
-        zh: 实现 Collector.pass：执行一轮垃圾回收，找出孤儿数据并删除。
-      - en: Call inventory.ReadClocks, c.refresh, c.findOrphans and c.removeOrphans in this order, once each. Every step gets ctx, so that the pass can be canceled.
-        zh: 依次调用 inventory.ReadClocks、c.refresh、c.findOrphans 和 c.removeOrphans，各一次。每一步都要传入 ctx，这样回收才能取消。
-      - en: If one of the first three fails, return its error without errRemain. Remove nothing, save nothing, and leave c.resume as it is.
-        zh: 前三步中任何一步失败，就返回它的错误，不包装 errRemain。这时不删除、不保存，也不修改 c.resume。
+      - en: Write Collector.pass, which runs one pass of garbage collection, and its helper Collector.removeBatch. Every step gets ctx, so that the pass can be canceled.
+        zh: 实现 Collector.pass 和它的辅助函数 Collector.removeBatch，执行一轮垃圾回收。每一步都要传入 ctx，这样回收才能取消。
+      - en: pass calls c.refresh, then c.findOrphans, and then c.removeBatch for each of the result's batches.
+        zh: pass 先调用 c.refresh，再调用 c.findOrphans，然后对结果里的每一批（batches）调用 c.removeBatch。
+      - en: removeBatch calls inventory.ReadClocks, c.confirmOrphans and c.removeOrphans in this order, once each. It removes only confirmed orphans.
+        zh: removeBatch 依次调用 inventory.ReadClocks、c.confirmOrphans 和 c.removeOrphans，各一次。只删除确认过的孤儿。
+      - en: If c.refresh, c.findOrphans, ReadClocks or c.confirmOrphans fails, the pass returns that error without errRemain. Remove nothing more, save nothing, and leave c.resume as it is.
+        zh: c.refresh、c.findOrphans、ReadClocks 或 c.confirmOrphans 失败时，pass 返回它的错误，不包装 errRemain。这时不再删除、不保存，也不修改 c.resume。
       - en: Remove the expected and the unexpected orphans. If c.checkLimit returns an error, remove only the expected ones.
         zh: 预期内和预期外的孤儿都要删除。如果 c.checkLimit 返回错误，就只删预期内的。
       - en: For the next pass, put the field next of the search result into c.resume, and save its firstSeen with c.saveFirstSeen. Do both even if there is nothing to remove.
         zh: 为下一轮做好准备：把查找结果的 next 存入 c.resume，用 c.saveFirstSeen 保存它的 firstSeen。即使没有可删的，这两件事也要做。
       - en: An error of c.checkLimit, c.removeOrphans or c.saveFirstSeen stops no other step. At the end, return an error that wraps both it and errRemain.
         zh: c.checkLimit、c.removeOrphans 或 c.saveFirstSeen 出错时，其余步骤照常执行。最后返回的错误要同时包装这个错误和 errRemain。
-      - en: If it takes more than maxPass from the start of the pass to the end of c.removeOrphans, finish all steps and return an error that wraps errRemain. Data services refuse such late removals, and c.removeOrphans does not report that.
-        zh: 如果从本轮开始到 c.removeOrphans 结束超过了 maxPass，也要做完所有步骤，再返回包装了 errRemain 的错误。数据服务会拒绝这么晚的删除，而 c.removeOrphans 不会为此报错。
-    write: {maintenance/gc: [Collector.pass]}
+    write: {maintenance/gc: [Collector.pass, Collector.removeBatch]}
     read:
       - file: maintenance/gc/collector.go
-        names: [Collector]
+        names: [Collector, mustStop]
         why: {en: what a pass works with, zh: 一轮回收要用到的东西}
       - file: maintenance/gc/orphans.go
-        names: [maxPass, errRemain, Collector.refresh, candidates, Collector.findOrphans, Collector.removeOrphans]
+        names: [errRemain, Collector.refresh, candidates, Collector.findOrphans, Collector.confirmOrphans, Collector.removeOrphans]
         why: {en: the steps of a pass, zh: 一轮回收的各个步骤}
+      - file: maintenance/gc/batches.go
+        names: [candidates.batches]
+        why: {en: which orphans are removed in one batch, zh: 哪些孤儿归为一批}
       - file: maintenance/inventory/clocks.go
-        names: [Clocks, ReadClocks, Clocks.Addresses]
+        names: [Clocks, ReadClocks]
         why: {en: the time of each data service, zh: 各个数据服务的时间}
       - file: maintenance/gc/unexpected.go
         names: [Collector.checkLimit, Collector.saveFirstSeen]
         why: {en: orphans that nobody expected, zh: 预期之外的孤儿}
     hints:
-      - en: The clocks come first for a reason. A version that the refresh has missed was leased just before that time, or after it, so the data service refuses to remove its shards.
-        zh: 为什么先问时间？刷新时漏掉的版本，一定是在那个时间前不久或者之后取得租约的，所以数据服务会拒绝删除它的分片。
-      - en: ReadClocks needs c.live and c.dataClient. Search only the data services that have answered, clocks.Addresses().
-        zh: ReadClocks 需要 c.live 和 c.dataClient。只在有响应的数据服务上查找，也就是 clocks.Addresses()。
+      - en: The clocks come first for a reason. A version that c.confirmOrphans has missed was leased just before that time, or after it, so the data service refuses to remove its shards.
+        zh: 为什么先问时间？c.confirmOrphans 漏掉的版本，一定是在那个时间前不久或者之后取得租约的，所以数据服务会拒绝删除它的分片。
+      - en: ReadClocks needs c.live and c.dataClient. Let removeBatch wrap the error of c.removeOrphans with errRemain. Then mustStop tells pass whether to go on.
+        zh: ReadClocks 需要 c.live 和 c.dataClient。让 removeBatch 用 errRemain 包装 c.removeOrphans 的错误，pass 就可以用 mustStop 判断要不要继续。
       - en: Keep the last three errors in variables, and look at them at the end. fmt.Errorf accepts %w more than once.
         zh: 把后三个错误先存进变量，最后再判断。fmt.Errorf 里可以有多个 %w。
     test:
@@ -171,16 +174,16 @@ labs:
         - TestCollectorKeepsUp
         - TestPassReachesItsEnd
         - TestResumesAfterTooMany
-        - TestSlowPassSaysSo
+        - TestCandidateIsStoredAgain
         - TestCanceledPassStops
         - TestRollbackRemovesNothing
     wrong:
-      - name: the refresh comes before the clocks
+      - name: the clocks are read after the search
         replace:
-          - "clocks, err :="
-          - "if err := c.refresh(ctx); err != nil { return err }; clocks, err :="
-          - "err := c.refresh(ctx);"
-          - "err := error(nil);"
+          - "if err := c.removeOrphans("
+          - "clocks, _ = inventory.ReadClocks(ctx, c.live, c.dataClient); if err := c.removeOrphans("
+      - name: candidates are removed without confirmation
+        replace: ["if err := c.removeOrphans(", "orphans = batch; if err := c.removeOrphans("]
       - name: a failed refresh is ignored
         replace: ["err := c.refresh(ctx); err != nil", "c.refresh(ctx); false"]
       - name: too many orphans are only reported

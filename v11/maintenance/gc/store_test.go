@@ -47,7 +47,7 @@ type store struct {
 // doubt says what is wrong with the responses.
 type doubt struct {
 	live, refresh, referenced, removed error
-	secondSearch                       error
+	secondSearch, referencedNow        error
 	clocks, lists, inUse               bool   // no data service responds, or all refuse removals
 	readOnly                           string // a data service that cannot remove
 }
@@ -205,6 +205,14 @@ func (s *store) Referenced(_ context.Context, hashes []hash.Hash) (es.BlobSet, e
 		d.referenced = d.secondSearch
 	}
 	return pick(s.referenced, hashes), d.referenced
+}
+
+func (s *store) ReferencedNow(_ context.Context, hashes []hash.Hash) (es.BlobSet, error) {
+	defer s.mu.Unlock()
+	if err := s.ask("referenced now").referencedNow; err != nil {
+		return nil, err
+	}
+	return pick(s.referenced, hashes), nil
 }
 
 func (s *store) Removed(_ context.Context, hashes []hash.Hash) (es.BlobSet, error) {

@@ -5,36 +5,46 @@ import (
 	"errors"
 	"fmt"
 
+	"gostore/chapter12/maintenance/inventory"
 	"gostore/common/peer"
 )
 
-// findJournaled finds orphans (blobs that nothing refers to), and waits until the journal, the log
-// of the metadata's changes, has the deletions that made them orphans. Otherwise a recovery from
-// the journal could bring back a version whose blob is removed.
-func (c *Collector) findJournaled(ctx context.Context, addresses []string) (candidates, error) {
-	// The blobs that hold the journal look like orphans until its writer has added documents for
-	// them.
-	epochBefore, err := c.awaitJournal(ctx)
+// findJournaled finds orphans (blobs that nothing refers to). It first waits for the journal, the
+// log of the metadata's changes, whose own blobs look like orphans until its writer has added
+// documents for them.
+func (c *Collector) findJournaled(ctx context.Context) (candidates, error) {
+	epoch, err := c.awaitJournal(ctx)
 	if err != nil {
 		return candidates{}, err
 	}
 
-	found, err := c.findOrphans(ctx, addresses)
+	found, err := c.findOrphans(ctx)
 	if err != nil {
 		return candidates{}, err
 	}
-	if found.numListed() == 0 {
-		return found, nil
+
+	found.epoch = epoch
+	return found, nil
+}
+
+// confirmJournaled confirms orphans, and waits until the journal has the deletions that made them
+// orphans. Otherwise a recovery from the journal could bring back a version whose blob is removed.
+func (c *Collector) confirmJournaled(
+	ctx context.Context, batch []inventory.Blob, epochBefore int64,
+) ([]inventory.Blob, error) {
+	orphans, err := c.confirmOrphans(ctx, batch)
+	if err != nil {
+		return nil, err
 	}
 
 	epochAfter, err := c.awaitJournal(ctx)
 	if err != nil {
-		return candidates{}, err
+		return nil, err
 	}
 	if epochAfter != epochBefore {
-		return candidates{}, errors.New("the metadata was recovered during the pass")
+		return nil, errors.New("the metadata was recovered during the pass")
 	}
-	return found, nil
+	return orphans, nil
 }
 
 // awaitJournal waits until the journal has all changes so far. It returns the epoch of the index,

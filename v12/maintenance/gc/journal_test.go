@@ -12,7 +12,7 @@ import (
 	"gostore/common/httpd"
 )
 
-// TestRemovalsWaitForTheJournal lets the journal fail after a pass has found an orphan. If the pass removed it, a
+// TestRemovalsWaitForTheJournal lets the journal fail after a pass has confirmed an orphan. If it removed it, a
 // recovery would bring back a version without its blob. But full disks must not stop the collector.
 func TestRemovalsWaitForTheJournal(t *testing.T) {
 	for _, test := range []struct {
@@ -22,9 +22,9 @@ func TestRemovalsWaitForTheJournal(t *testing.T) {
 	}{{0, nil, 0}, {0, errors.New("down"), 1}, {7, nil, 1}, {0, httpd.Errorf(http.StatusInsufficientStorage, "full"), 0}} {
 		s := newStore(0)
 		s.add(1, expected)
-		c, calls := s.collector(), 0
+		c := s.collector()
 		c.syncJournal = func(context.Context) (int64, error) {
-			if calls++; calls == 1 {
+			if s.asked["referenced now"] == 0 {
 				return 0, nil
 			}
 			return test.epoch, test.err

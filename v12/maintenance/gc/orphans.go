@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"time"
 
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/maintenance/inventory"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/rs"
+	"gostore/common/hash"
 	"gostore/common/peer"
 )
 
@@ -21,78 +20,111 @@ import (
 //   - A PUT leases its blob before it adds the version, and data services note the time of the
 //     lease. A lease is valid for half of ORPHAN_AGE: the PUT sends the version to Elasticsearch
 //     within that time, or never.
-//   - A pass of the collector first asks each data service for its time, then refreshes
-//     Elasticsearch, and only then looks for orphans. Each removal request contains that time. The
-//     data service refuses the request if the shard was stored or leased less than ORPHAN_AGE
-//     before that time.
+//   - Before the collector removes orphans, it asks each data service for its time, and then
+//     searches for their versions again. Each removal request contains that time. The data service
+//     refuses the request if the shard was stored or leased less than ORPHAN_AGE before that time.
 //
-// So the last lease on a removed shard was made at least ORPHAN_AGE before the pass. If a PUT had
-// added a version, it would have sent it in the first half of that time. Elasticsearch would have
-// stored it in the second half, and the refresh would have made it visible. So the pass would have
-// found the version, and kept the blob. A PUT that leases a blob after its removal finds too few
-// shards, and returns 503.
+// So the last lease on a removed shard was made at least ORPHAN_AGE before that search. If a PUT had
+// added a version, it would have sent it in the first half of that time, and Elasticsearch would
+// have stored it in the second half. The search proves that it has seen all earlier writes, so it
+// would have found the version. A PUT that leases a blob after its removal finds too few shards,
+// and returns 503.
 //
 // Correctness does not depend on anything else. A data service compares only times from its own
 // clock. A collector may be frozen for a day, and several may run concurrently. Data services
 // forget leases when they stop, so a start counts as a lease on every shard. All API services must
 // run chapter 8 or later, because earlier ones lease nothing.
 
-const (
-	// maxFound limits the orphans that a pass keeps in memory. The next pass starts immediately
-	// and does the rest.
-	maxFound = 20_000
-	// maxPass is how long a data service accepts a reading of its clock.
-	maxPass = time.Hour
-)
+// maxFound limits the orphans that a pass keeps in memory. The next pass starts immediately and
+// does the rest.
+const maxFound = 20_000
 
 // errRemain means that a pass has reached its end, but has not removed everything.
 var errRemain = errors.New("some orphans remain")
 
-// pass removes orphans. If it cannot be sure what is an orphan, it returns an error and removes
-// nothing. Other errors wrap errRemain.
+// pass removes orphans. If it cannot be sure what is an orphan, it stops and returns an error.
+// Other errors wrap errRemain.
 func (c *Collector) pass(ctx context.Context) error {
-	began := time.Now()
-
-	clocks, err := inventory.ReadClocks(ctx, c.live, c.dataClient)
-	if err != nil {
-		return err
-	}
-
 	if err := c.refresh(ctx); err != nil {
 		return err
 	}
 
-	found, err := c.findJournaled(ctx, clocks.Addresses())
+	found, err := c.findJournaled(ctx)
 	if err != nil {
 		return err
 	}
-	c.resume = found.next
 
-	// From here on, every step runs even if another one fails. Expected orphans must go, or the
-	// disks fill up. Unexpected ones never get old enough unless their times are saved.
+	// From here on, only doubt stops the pass. Expected orphans must go, or the disks fill up.
+	// Unexpected ones never get old enough unless their times are saved.
 	limitErr := c.checkLimit(found)
 	if limitErr != nil {
 		found.unexpected = nil
 	}
 
-	orphans := slices.Concat(found.expected, found.unexpected)
-	removeErr := c.removeOrphans(ctx, orphans, clocks)
-	took := time.Since(began)
+	var removeErr error
+	for _, batch := range found.batches() {
+		err := c.removeBatch(ctx, batch, found.epoch)
+		if mustStop(err) {
+			return err
+		}
+		if err != nil {
+			removeErr = err
+		}
+	}
 
+	c.resume = found.next
 	saveErr := c.saveFirstSeen(ctx, found.firstSeen)
 
 	switch {
-	case took > maxPass:
-		return fmt.Errorf("%w: the pass took more than %v, and data services refuse removals after that",
-			errRemain, maxPass)
 	case limitErr != nil:
 		return fmt.Errorf("%w: %w", errRemain, limitErr)
 	case removeErr != nil:
-		return fmt.Errorf("%w: %w", errRemain, removeErr)
+		return removeErr
 	case saveErr != nil:
 		return fmt.Errorf("%w: %w", errRemain, saveErr)
 	}
 	return nil
+}
+
+// removeBatch removes the blobs of a batch that are still orphans. If it cannot be sure which those
+// are, it returns an error and removes nothing. Other errors wrap errRemain.
+func (c *Collector) removeBatch(ctx context.Context, batch []inventory.Blob, epoch int64) error {
+	clocks, err := inventory.ReadClocks(ctx, c.live, c.dataClient)
+	if err != nil {
+		return err
+	}
+
+	orphans, err := c.confirmJournaled(ctx, batch, epoch)
+	if err != nil {
+		return err
+	}
+
+	if err := c.removeOrphans(ctx, orphans, clocks); err != nil {
+		return fmt.Errorf("%w: %w", errRemain, err)
+	}
+	return nil
+}
+
+// confirmOrphans returns the blobs of a sorted batch that nothing refers to. Unlike findOrphans, it
+// never misses a version that was added before the call.
+func (c *Collector) confirmOrphans(ctx context.Context, batch []inventory.Blob) ([]inventory.Blob, error) {
+	var hashes []hash.Hash
+	for _, candidate := range batch {
+		hashes = append(hashes, candidate.Hash)
+	}
+
+	referenced, err := c.references.ReferencedNow(ctx, hashes)
+	if err != nil {
+		return nil, err
+	}
+
+	var orphans []inventory.Blob
+	for _, candidate := range batch {
+		if !referenced.Has(candidate.Hash) {
+			orphans = append(orphans, candidate)
+		}
+	}
+	return orphans, nil
 }
 
 // refresh makes all versions visible to a search. It then raises the counter that reveals a
@@ -114,6 +146,7 @@ type candidates struct {
 	numBlobs      int64
 	numUnexpected int64      // without the newest, which may belong to running PUTs
 	firstSeen     *firstSeen // of the unexpected orphans
+	epoch         int64      // of the index that was searched; it rises with every recovery
 }
 
 // numListed returns how many orphans the two lists have.
@@ -121,9 +154,14 @@ func (c candidates) numListed() int {
 	return len(c.expected) + len(c.unexpected)
 }
 
-// findOrphans finds the blobs on the data services at addresses that neither a version nor an
-// upload refers to.
-func (c *Collector) findOrphans(ctx context.Context, addresses []string) (candidates, error) {
+// findOrphans finds the blobs on the data services that neither a version nor an upload refers to.
+// They are only candidates, because its searches may be stale.
+func (c *Collector) findOrphans(ctx context.Context) (candidates, error) {
+	addresses, err := c.live()
+	if err != nil {
+		return candidates{}, err
+	}
+
 	firstSeen, err := c.loadFirstSeen(ctx)
 	if err != nil {
 		return candidates{}, err
@@ -238,8 +276,14 @@ func (c *Collector) removeShards(ctx context.Context, orphan inventory.Blob, clo
 	var freed int64
 	var lastErr error
 	for _, file := range orphan.Shards {
+		clock, ok := clocks[file.Address]
+		if !ok {
+			lastErr = fmt.Errorf("cannot read the clock of %s", file.Address)
+			continue
+		}
+
 		name := rs.Name(orphan.Hash, file.Number)
-		size, err := c.dataClient.Remove(ctx, file.Address, name, clocks[file.Address], reason)
+		size, err := c.dataClient.Remove(ctx, file.Address, name, clock, reason)
 		if objectstream.IsInUse(err) {
 			return freed, err
 		}

@@ -27,7 +27,7 @@ func TestDoubtRemovesNothing(t *testing.T) {
 		want  string
 	}{
 		"data services are unknown":        {doubt{live: failure}, "failure"},
-		"no data service tells the time":   {doubt{clocks: true}, ""},
+		"a response is stale":              {doubt{referencedNow: es.ErrStale}, "stale"},
 		"no data service lists its shards": {doubt{lists: true}, "no data service"},
 		"versions may be invisible":        {doubt{refresh: failure}, "failure"},
 		"a search fails":                   {doubt{referenced: failure}, "failure"},
@@ -107,9 +107,9 @@ func TestCollectorKeepsUp(t *testing.T) {
 				s.add(many, test.first)
 				s.add(1, expected)
 				s.set(test.doubt)
-				c, passes := s.collector(), 0
+				c := s.collector()
 				c.live = func() ([]string, error) {
-					if passes++; passes > 2 {
+					if s.asked["refresh"] > 2 {
 						return nil, errors.New("a busy loop") // it would hang the test
 					}
 					return s.live()
@@ -120,7 +120,8 @@ func TestCollectorKeepsUp(t *testing.T) {
 				require.Equal(t, test.removals, s.asked["remove"], "the passes do not try each orphan exactly once")
 				time.Sleep(orphanAge - time.Second)
 				synctest.Wait()
-				require.Equal(t, 1+test.removals/maxFound, passes, "the collector does not pause: is c.resume empty at the end?")
+				require.Equal(t, 1+test.removals/maxFound, s.asked["refresh"],
+					"the collector does not pause: is c.resume empty at the end?")
 			})
 		})
 	}
@@ -188,6 +189,11 @@ func (s *spy) Referenced(ctx context.Context, hashes []hash.Hash) (es.BlobSet, e
 	return s.store.Referenced(ctx, hashes)
 }
 
+func (s *spy) ReferencedNow(ctx context.Context, hashes []hash.Hash) (es.BlobSet, error) {
+	s.see(ctx, "confirm")
+	return s.store.ReferencedNow(ctx, hashes)
+}
+
 func (s *spy) Remove(ctx context.Context, address, name, clock, reason string) (int64, error) {
 	s.see(ctx, "remove")
 	return s.store.Remove(ctx, address, name, clock, reason)
@@ -203,17 +209,17 @@ func (s *spy) Save(ctx context.Context, v any) error {
 	return s.firstSeen.Save(ctx, v)
 }
 
-// TestClocksComeFirst checks the order of a pass. If it were frozen between the refresh and the clocks, it would miss
-// new versions, and their leases would look old.
+// TestClocksComeFirst checks the order of a pass. If it were frozen between the last search and the clocks, it would
+// miss new versions, and their leases would look old. Each batch needs its own clocks, because they expire.
 func TestClocksComeFirst(t *testing.T) {
 	s := &spy{store: newStore(1)}
-	s.add(1, expected)
+	s.add(batchOrphans+1, expected)
 	s.add(1, unexpected)
 	c, ctx := spyOn(t, s)
 	require.NoError(t, c.pass(ctx), "the pass fails although nothing is wrong")
 	steps := slices.DeleteFunc(s.steps, func(step string) bool { return step == "save" })
-	require.Equal(t, []string{"clocks", "refresh", "search", "remove"}, steps,
-		"the pass must ask for the time, refresh the index, search and remove, in this order and once each")
+	require.Equal(t, []string{"refresh", "search", "clocks", "confirm", "remove", "clocks", "confirm", "remove"}, steps,
+		"the pass must refresh and search, and then for each batch ask for the time, confirm and remove")
 	require.False(t, s.foreign, "a step of the pass does not get ctx, so it cannot be canceled")
 }
 
@@ -223,6 +229,7 @@ func TestDoubtEndsPass(t *testing.T) {
 	failure := errors.New("failure")
 	for step, d := range map[string]doubt{
 		"inventory.ReadClocks": {live: failure}, "c.refresh": {refresh: failure}, "c.findOrphans": {removed: failure},
+		"c.confirmOrphans": {referencedNow: failure},
 	} {
 		s := &spy{store: newStore(1)}
 		s.add(1, unexpected)
@@ -230,11 +237,14 @@ func TestDoubtEndsPass(t *testing.T) {
 		require.NoError(t, c.pass(ctx), "the pass fails although nothing is wrong")
 		s.add(1, expected)
 		c.resume, s.steps = "00", nil
-		c.live = func() ([]string, error) { // the counter still gets an answer
+		c.live = func() ([]string, error) { // the counter and the search still get an answer
 			addresses, _ := s.live()
+			if !slices.Contains(s.steps, "search") {
+				return addresses, nil
+			}
 			return addresses, d.live
 		}
-		s.set(doubt{refresh: d.refresh, removed: d.removed})
+		s.set(doubt{refresh: d.refresh, removed: d.removed, referencedNow: d.referencedNow})
 		err := c.pass(ctx)
 		require.ErrorContains(t, err, "failure", "the pass does not return the error of %s", step)
 		require.NotErrorIs(t, err, errRemain, "the error of %s wraps errRemain, but the pass has not reached its end", step)
@@ -293,20 +303,43 @@ func TestResumesAfterTooMany(t *testing.T) {
 	})
 }
 
-// TestSlowPassSaysSo checks that an operator learns why the data services have refused all removals.
-func TestSlowPassSaysSo(t *testing.T) {
-	for _, step := range []string{"clocks", "refresh", "remove"} {
-		for takes, want := range map[time.Duration]error{maxPass: nil, maxPass + 1: errRemain} {
-			synctest.Test(t, func(t *testing.T) {
-				s := &spy{store: newStore(0), during: map[string]func(){step: func() { time.Sleep(takes) }}}
-				s.add(1, expected)
-				s.add(1, unexpected)
-				c, ctx := spyOn(t, s)
-				require.ErrorIs(t, c.pass(ctx), want,
-					"a pass must return errRemain if, and only if, it takes more than maxPass: %q took %v", step, takes)
-				require.Contains(t, s.steps, "save", "a slow pass does not call c.saveFirstSeen")
-			})
-		}
+// TestCandidateIsStoredAgain adds a version after the first search. Its lease may be over when the clocks are read, so
+// only the second search protects its blob.
+func TestCandidateIsStoredAgain(t *testing.T) {
+	s := &spy{store: newStore(0)}
+	s.add(2, expected)
+	storedAgain, _, err := rs.ParseName(s.shards["0"][0])
+	require.NoError(t, err)
+	addVersion := func() { s.referenced[storedAgain] = es.Reference{ByVersion: true} }
+	s.during = map[string]func(){"clocks": addVersion}
+
+	c, ctx := spyOn(t, s)
+	require.NoError(t, c.pass(ctx), "the pass fails although nothing is wrong")
+	require.Equal(t, []string{rs.Name(storedAgain, 0)}, s.shards["0"],
+		"the pass does not remove exactly the orphans that c.confirmOrphans returns")
+}
+
+// TestNoClockNoRemoval has data services that list their shards, and then stop responding.
+func TestNoClockNoRemoval(t *testing.T) {
+	s := newStore(0)
+	s.add(1, expected)
+	s.set(doubt{clocks: true})
+
+	require.ErrorContains(t, s.collector().pass(t.Context()), "cannot read the clock")
+	require.NotContains(t, s.asked, "remove")
+}
+
+// TestBatches has an orphan in each partition. The larger the store, the fewer of them share a search.
+func TestBatches(t *testing.T) {
+	var orphans []inventory.Blob
+	for partition := range numPartitions {
+		orphans = append(orphans, inventory.Blob{Hash: hash.Hash{byte(partition)}})
+	}
+
+	for numBlobs, want := range map[int64]int{1000: 1, 4 * batchBlobs: 4, 1000 * batchBlobs: numPartitions} {
+		batches := candidates{expected: orphans[100:], unexpected: orphans[:100], numBlobs: numBlobs}.batches()
+		require.Len(t, batches, want)
+		require.Equal(t, orphans, slices.Concat(batches...), "the batches must have each orphan once, sorted")
 	}
 }
 

@@ -195,6 +195,7 @@ type metadata interface {
 type references interface {
 	Refresh(ctx context.Context) error
 	Referenced(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
+	ReferencedNow(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	Removed(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	DropLists(ctx context.Context, before time.Time, keep []es.Blob) error
 }

@@ -1,7 +1,7 @@
 // Lesson 8: a PUT and the collector take turns. v8/maintenance/gc/orphans.go has the rules that this follows.
 "use strict";
 figure((t) => {
-const orphanAge = 60, leaseAge = orphanAge / 2, maxPass = 60, sleep = 120; // minutes
+const orphanAge = 60, leaseAge = orphanAge / 2, maxDecisionAge = 60, sleep = 120; // minutes
 const leases = element("input", {type: "checkbox", role: "switch", onchange: restart});
 let s; // the state
 
@@ -43,7 +43,7 @@ const collector = {
 	},
 	remove() {
 		if (!s.orphan) return t("skipped");
-		if (leases.checked && s.now - s.asked > maxPass) return t("stale", time(s.asked));
+		if (leases.checked && s.now - s.asked > maxDecisionAge) return t("stale", time(s.asked));
 		if (leases.checked && s.asked - s.lastUse <= orphanAge) return t("refused", time(s.asked - orphanAge));
 		s.stored = false;
 		return t("removed");
