@@ -27,7 +27,7 @@ const (
 // store is everything that runs on the three machines.
 type store struct {
 	group   *cluster.Group // never stopped: its processes end with the namespace
-	logs    string         // a directory
+	logs    string         // a directory, which go test -artifacts keeps
 	http    *suite.Store   // only its client is set
 	certs   map[machine]certs.Files
 	brokers []*cluster.Process
@@ -42,11 +42,15 @@ func startStore(t *testing.T) *store {
 	s := &store{group: group, logs: t.ArtifactDir()}
 	s.issueCertificates(t)
 
+	var nodes []*cluster.Process
 	for _, m := range allMachines() {
-		s.startElasticsearch(t, m)
-		s.startBroker(t, m)
+		nodes = append(nodes, s.startElasticsearch(t, m))
+		s.brokers = append(s.brokers, s.startBroker(t, m))
 	}
-	suite.Eventually(t, 2*timeout, func() error { return s.checkElasticsearch(t.Context()) })
+	suite.Eventually(t, 2*timeout, func() error {
+		requireRunning(t, slices.Concat(nodes, s.brokers))
+		return s.checkElasticsearch(t.Context())
+	})
 
 	var disks []*cluster.Process
 	for _, m := range allMachines() {
@@ -67,6 +71,16 @@ func startStore(t *testing.T) *store {
 
 	s.awaitHealthy(t)
 	return s
+}
+
+func requireRunning(t *testing.T, processes []*cluster.Process) {
+	for _, p := range processes {
+		select {
+		case <-p.Exited():
+			t.Fatalf("%s has exited", p.Name)
+		default:
+		}
+	}
 }
 
 func (s *store) awaitID(t *testing.T) (id string) {
@@ -103,11 +117,12 @@ func (s *store) issueCertificates(t *testing.T) {
 }
 
 // startElasticsearch starts a copy of the distribution, because a node writes into its directory.
-func (s *store) startElasticsearch(t *testing.T, m machine) {
+func (s *store) startElasticsearch(t *testing.T, m machine) *cluster.Process {
 	program := os.Getenv(elasticsearchVariable)
 	product := filepath.Base(program)
 	home := m.path(product)
 	mustRun(t, "cp", "-rH", filepath.Dir(filepath.Dir(program)), home)
+	require.NoError(t, os.MkdirAll(home+"/tmp", 0o755))
 
 	settings := shipped(t, "elasticsearch.yml")
 	prefix := "OPENSEARCH"
@@ -117,24 +132,25 @@ func (s *store) startElasticsearch(t *testing.T, m machine) {
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(home, "config", product+".yml"), []byte(settings), 0o644))
 
-	s.startServer(t, m, home, filepath.Join(home, "bin", product),
+	return s.startServer(t, m, home, filepath.Join(home, "bin", product),
 		prefix+"_JAVA_HOME="+home+"/jdk",
 		prefix+"_JAVA_OPTS=-Xms256m -Xmx256m -XX:TieredStopAtLevel=1 -XX:-UsePerfData",
-		prefix+"_TMPDIR="+home,
+		prefix+"_TMPDIR="+home+"/tmp",
 	)
 }
 
-func (s *store) startBroker(t *testing.T, m machine) {
+func (s *store) startBroker(t *testing.T, m machine) *cluster.Process {
 	home := m.path("rabbitmq")
 	settings := shipped(t, "rabbitmq.conf") + "default_user = gostore\ndefault_pass = password\n"
 	require.NoError(t, os.Mkdir(home, 0o755))
 	require.NoError(t, os.WriteFile(home+"/rabbitmq.conf", []byte(settings), 0o644))
+	require.NoError(t, os.WriteFile(home+"/rabbitmq-env.conf", []byte(shipped(t, "rabbitmq-env.conf")), 0o644))
 	require.NoError(t, os.WriteFile(home+"/.erlang.cookie", []byte("cookie"), 0o400))
 
 	program := os.Getenv(rabbitmqVariable)
-	broker := s.startServer(t, m, home, program,
+	return s.startServer(t, m, home, program,
 		"PATH="+filepath.Dir(program)+":"+os.Getenv("PATH"), // it may bring its own Erlang
-		"RABBITMQ_CONF_ENV_FILE=/dev/null",
+		"RABBITMQ_CONF_ENV_FILE="+home+"/rabbitmq-env.conf",
 		"RABBITMQ_CONFIG_FILE="+home+"/rabbitmq.conf",
 		"RABBITMQ_ENABLED_PLUGINS_FILE="+home+"/plugins",
 		"RABBITMQ_MNESIA_BASE="+home+"/data",
@@ -142,7 +158,6 @@ func (s *store) startBroker(t *testing.T, m machine) {
 		"RABBITMQ_LOGS=-",
 		"RUNNING_UNDER_SYSTEMD=true", // no shell in between, so Kill reaches the server
 	)
-	s.brokers = append(s.brokers, broker)
 }
 
 // startServer starts a program as the user nobody, who gets the directory home.

@@ -67,7 +67,7 @@ func TestThreeMachines(t *testing.T) {
 // run runs a subtest with new clients. fault causes a fault and ends it. Then the store must become
 // healthy, and the clients' history must be correct.
 func (s *store) run(t *testing.T, name string, fault func(*testing.T, *clients)) {
-	t.Run(name, func(t *testing.T) {
+	passed := t.Run(name, func(t *testing.T) {
 		c := startClients(t, s.http)
 		c.awaitService(t)
 
@@ -86,6 +86,9 @@ func (s *store) run(t *testing.T, name string, fault func(*testing.T, *clients))
 			s.stored = append(s.stored, versions...)
 		}
 	})
+	if !passed {
+		t.FailNow() // the next fault would not be the only one
+	}
 }
 
 // survive keeps up a partition until the survivors serve requests and the journal has moved.
