@@ -185,7 +185,7 @@ labs:
       - name: candidates are removed without confirmation
         replace: ["if err := c.removeOrphans(", "orphans = batch; if err := c.removeOrphans("]
       - name: a failed refresh is ignored
-        replace: ["err := c.refresh(ctx); err != nil", "c.refresh(ctx); false"]
+        replace: ["err := c.refresh(ctx); err != nil", "err := c.refresh(ctx); false"]
       - name: too many orphans are only reported
         replace: ["found.unexpected = nil", ""]
       - name: the refresh does not notice a rollback
