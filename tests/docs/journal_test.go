@@ -15,19 +15,14 @@ import (
 	"gostore/tools/stack"
 )
 
-// restoreByMistake restores a snapshot, and writes before maintenance notices. A recovery must keep the versions of the
-// journal, and add the new ones after them.
+// restoreByMistake restores a snapshot. A recovery must bring back the versions of the journal.
 func (s *store) restoreByMistake(t *testing.T, backup, restore []console.Step) {
 	name := s.rollBack(t, backup, restore)
-	s.put(t, name, "meanwhile")
-	s.put(t, name+"-new", "meanwhile")
-	s.requireVersions(t, name, "saved", "meanwhile")
 	require.NoError(t, s.Cluster.Maintenance.Start())
 	s.recoverIndex(t)
 	s.put(t, name, "after")
 	s.AwaitPasses(t, 2)
-	s.requireVersions(t, name, "saved", "2", "3", "meanwhile", "after")
-	s.requireVersions(t, name+"-new", "meanwhile")
+	s.requireVersions(t, name, "saved", "2", "3", "after")
 }
 
 // restoreOnPurpose accepts a snapshot. A later recovery must not bring back the versions that were given up.
@@ -51,7 +46,13 @@ func (s *store) rollBack(t *testing.T, backup, restore []console.Step) (name str
 	s.awaitJournal(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop())
 	s.run(t, restore)
-	s.awaitStatus(t, name, http.StatusOK)
+	suite.Eventually(t, time.Minute, func() error {
+		got := s.Send(t, http.MethodGet, suite.ObjectURL(s.API[0], name), nil)
+		if !strings.Contains(string(got.Body), "gone back in time") {
+			return fmt.Errorf("the API service has not noticed the restore: %d %s", got.Status, got.Body)
+		}
+		return nil
+	})
 	return name
 }
 

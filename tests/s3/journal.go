@@ -28,6 +28,12 @@ func journalTests() []suite.Test {
 		{Name: "JournalBeatsSnapshot", Run: journalBeatsSnapshot, Needs: suite.Exclusive},
 		{Name: "SnapshotFromBeforeRecovery", Run: snapshotFromBeforeRecovery, Needs: suite.Exclusive},
 		{Name: "RollbackOnPurpose", Run: rollbackOnPurpose, Needs: suite.Exclusive},
+		{Name: "RehearsalChangesNothing", Run: rehearsalChangesNothing, Needs: suite.Exclusive},
+		{Name: "JournalHasMovedOn", Run: journalHasMovedOn, Needs: suite.Exclusive},
+		{Name: "OldServerIsRefused", Run: oldServerIsRefused, Needs: suite.Exclusive},
+		{Name: "RestoreWithoutMaintenance", Run: restoreWithoutMaintenance, Needs: suite.Exclusive},
+		{Name: "StaleCounterDoesNotLatch", Run: staleCounterDoesNotLatch, Needs: suite.Exclusive},
+		{Name: "OneDiskIsWrong", Run: oneDiskIsWrong, Needs: suite.Exclusive},
 		{Name: "EmptyElasticsearch", Run: emptyElasticsearch, Needs: suite.Exclusive},
 		{Name: "StoreIsReplaced", Run: storeIsReplaced, Needs: suite.Exclusive},
 		{Name: "RecoveryIsKilled", Run: recoveryIsKilled, Needs: suite.Exclusive},
@@ -118,10 +124,11 @@ func twoJournalWriters(t *testing.T, s *suite.Store) {
 	l.survive(l.sync().Complete)
 }
 
-// journalBeatsSnapshot restores a snapshot, and writes before maintenance notices. Nothing that was acknowledged may be
+// journalBeatsSnapshot restores a snapshot, and writes before any service notices. Nothing that was acknowledged may be
 // lost, nothing deleted may come back, and the bucket must be private again.
 func journalBeatsSnapshot(t *testing.T, s *suite.Store) {
-	j := journaled{s.Maintained(t), t}
+	s, set := s.Interfere(t)
+	j := journaled{s, t}
 	b, deleted := newVersionedBucket(t, j.Store), newBucket(t, j.Store).owner(t, 0)
 	u := b.owner(t, 0)
 	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
@@ -136,15 +143,19 @@ func journalBeatsSnapshot(t *testing.T, s *suite.Store) {
 	j.sync()
 
 	require.NoError(t, j.Cluster.Maintenance.Stop())
+	set(showCounter(absurd)) // prolongs the second until the API services notice
 	restore()
+	j.awaitHealthy(j.Cluster.API...)
 	u.want(t, "200", "PUT /key", "meanwhile")
 	upload, parts := beginUpload(t, u, "/key", "in parts")
 	u.want(t, "200", "POST "+upload, parts)
 	u.want(t, "200", "PUT /key?tagging", oneTag)
 	_, created := newClient(t, j.Store, 0)
 	before := j.pointer()
-	require.NoError(t, j.Cluster.Maintenance.Start())
+	set(nil)
 	j.awaitRefusal(b)
+	require.NoError(t, j.Cluster.Maintenance.Start())
+	j.await(func(r journalReport) bool { return strings.Contains(r.Stopped, goneBack) })
 	require.Equal(t, before, j.pointer(), "the old index was journaled")
 
 	for _, p := range j.Cluster.Data[4:] {

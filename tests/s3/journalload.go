@@ -79,7 +79,6 @@ func (j journaled) snapshot() (restore func()) {
 	return func() {
 		j.elastic("DELETE /@", "")
 		j.elastic("POST /@-snapshot/_clone/@", `{"settings":{"index.blocks.write":null}}`)
-		j.awaitHealthy(j.Cluster.API...)
 	}
 }
 

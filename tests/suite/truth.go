@@ -281,7 +281,7 @@ func rollbackRemovesNothing(t *testing.T, s *Store) {
 		s.PutSix(t, name, body)
 	}
 	require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, 1, nil)) // an orphan that a deletion explains
-	forgotten := s.rollBack(t)
+	forgotten, restoreCounter := s.rollBack(t)
 	for range 3 { // now there are more versions than ever
 		s.PutShards(t, NewBody(Wide))
 	}
@@ -292,8 +292,11 @@ func rollbackRemovesNothing(t *testing.T, s *Store) {
 	program := s.Cluster.Maintenance
 	program.Env = append(program.Env, "KEEP_VERSIONS=1", "UPLOAD_AGE=1ms", "MAINTENANCE_FORCE=100")
 	if journaling().has(s.chapter) {
-		s.acceptByCommand(t, name)
+		versions := len(s.versionsOf(t, ""))
+		restoreCounter()
+		s.acceptByCommand(t, name, versions)
 	} else {
+		restoreCounter()
 		s.acceptBySetting(t, name)
 	}
 	for _, body := range [][]byte{forgotten, bodies[0], bodies[1]} {
@@ -328,10 +331,10 @@ func (s *Store) acceptBySetting(t *testing.T, name string) {
 }
 
 // acceptByCommand does the same from chapter 12 on, where no service uses the index until the operator has decided.
-func (s *Store) acceptByCommand(t *testing.T, name string) {
+func (s *Store) acceptByCommand(t *testing.T, name string, versions int) {
 	t.Helper()
-	before, versions := s.shardsOnDisk(t), len(s.versionsOf(t, ""))
-	for _, p := range s.Cluster.Data { // not hurry, because maintenance will not become healthy
+	before := s.shardsOnDisk(t)
+	for _, p := range s.Cluster.Data { // not hurry, because the API services will not become healthy
 		p.Env = append(p.Env, "ORPHAN_AGE=200ms")
 		require.NoError(t, errors.Join(p.Stop(), p.Start(), p.AwaitHealthy(t.Context())))
 	}
@@ -339,9 +342,9 @@ func (s *Store) acceptByCommand(t *testing.T, name string) {
 	s.awaitOutdated(t)
 	s.requireNothingRemoved(t, s.AwaitPasses(t, 2), before)
 	s.restartOnlyMaintenance(t)
-	AwaitLine(t, s.Cluster.Maintenance.LogFile(), "msg=waiting .*gone back in time")
+	s.awaitOutdated(t)
+	s.requireNothingRemoved(t, s.AwaitPasses(t, 1), before)
 	s.requireLost(t, name)
-	require.Equal(t, before, s.shardsOnDisk(t))
 	s.AwaitDocuments(t, s.IndexURL(), "name", versions)
 	s.runRecover(t, "--accept-rollback")
 }
@@ -370,9 +373,9 @@ func (s *Store) requireNothingRemoved(t *testing.T, m Maintenance, before map[st
 	s.RequireGauges(t, "rolled_back 1")
 }
 
-// rollBack lets the stopped maintenance make a pass, and puts an object. Then it undoes both in the index of the
-// versions, and returns the body that the index has forgotten.
-func (s *Store) rollBack(t *testing.T) (forgotten []byte) {
+// rollBack lets the stopped maintenance make a pass, and puts an object. Then it deletes that version from the index,
+// and returns its body. restoreCounter undoes the pass. From chapter 12 on, requests fail after that.
+func (s *Store) rollBack(t *testing.T) (forgotten []byte, restoreCounter func()) {
 	t.Helper()
 	counter := s.IndexURL() + "/_doc/counter"
 	var snapshot struct {
@@ -385,6 +388,5 @@ func (s *Store) rollBack(t *testing.T) (forgotten []byte) {
 	forgotten = NewBody(Wide)
 	name, _, _ := s.PutShards(t, forgotten)
 	require.NoError(t, s.Bulk(t.Context(), fmt.Sprintf(`{"delete":{"_id":"%s_1"}}`+"\n", name)))
-	require.Equal(t, http.StatusOK, s.putJSON(t, counter, snapshot.Source))
-	return forgotten
+	return forgotten, func() { require.Equal(t, http.StatusOK, s.putJSON(t, counter, snapshot.Source)) }
 }

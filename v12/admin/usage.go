@@ -41,6 +41,14 @@ func (a *admin) runUsage(cmd *cobra.Command, _ []string) error {
 	}
 	defer metadata.Close()
 
+	counter, err := metadata.Counter().Load(cmd.Context())
+	if err != nil {
+		return err
+	}
+	if err := counter.Check(nil); err != nil { // notices a restored snapshot without asking the disks
+		return err
+	}
+
 	byBucket, err := a.countUsage(cmd.Context(), metadata)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"runtime/debug"
 	"time"
@@ -97,6 +98,11 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		return err
 	}
 
+	// Heartbeats carry the counter, so that each API service can tell whether its index is current.
+	storeID, _ := ownership.Store(ctx) // the broker's client gets the same error, and reports it
+	counterHandler, counter := maintenance.Counter(cfg.root, dir, storeID)
+	describe := func() string { return fmt.Sprintf("%s %d", identity, counter()) }
+
 	rollCalls := heartbeat.RollCalls(broker)
 	locate.Answer(broker, cfg.advertised, fileStore, log)
 
@@ -119,7 +125,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	defer workers.Stop()
 	workers.Go(func(ctx context.Context) {
 		diskGuard.Await(ctx) // waits until the guard has found no copy
-		heartbeat.Announce(ctx, broker, cfg.advertised, identity, disk.Free, rollCalls)
+		heartbeat.Announce(ctx, broker, cfg.advertised, describe, disk.Free, rollCalls)
 	})
 	workers.Go(func(ctx context.Context) { disk.Watch(ctx, log) })
 	workers.Go(func(ctx context.Context) { disk.FollowPartitions(ctx, fileStore.Refresh) })
@@ -133,7 +139,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		"healthz": httpd.Health(disk.Ready, broker.Ready, diskGuard.Ready),
 
 		"maintenance": maintenance.Handler(fileStore, cfg.advertised, log),
-		"counter":     maintenance.Counter(cfg.root, dir),
+		"counter":     counterHandler,
 		"used":        maintenance.Used(cfg.root),
 		"pointer":     maintenance.Pointer(cfg.root, dir),
 		"join":        maintenance.Join(diskGuard.DiskID()),

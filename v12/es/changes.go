@@ -130,7 +130,7 @@ type State struct {
 type IndexMeta struct {
 	Store    string `json:"store"`              // the identity of the store
 	Epoch    int64  `json:"epoch,omitempty"`    // rises with every recovery of the index
-	Outdated bool   `json:"outdated,omitempty"` // it has gone back in time, and must not be used
+	Outdated bool   `json:"outdated,omitempty"` // a recovery has taken it out of service
 	Accepted bool   `json:"accepted,omitempty"` // the operator has chosen to keep an outdated index
 	Staging  bool   `json:"draft,omitempty"`    // a recovery is filling it
 }

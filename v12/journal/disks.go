@@ -180,6 +180,32 @@ func (d *Disks) readPointers(ctx context.Context) (map[string]Head, error) {
 	})
 }
 
+// dropUnconfirmed replaces the highest pointer by the zero value, unless a second data service or
+// its own segment confirms it. It returns an error if it could not read that segment.
+func (d *Disks) dropUnconfirmed(ctx context.Context, pointers map[string]Head) error {
+	highest := highestPointer(pointers)
+
+	var holders []string
+	for address, head := range pointers {
+		if newestFirst(head, highest) == 0 {
+			holders = append(holders, address)
+		}
+	}
+	if len(holders) != 1 {
+		return nil
+	}
+
+	s, err := d.readSegment(ctx, highest.Blob)
+	if err != nil {
+		pointers[holders[0]] = Head{}
+		return fmt.Errorf("what only %s points to: %w", holders[0], err)
+	}
+	if newestFirst(s.Head, highest) != 0 {
+		pointers[holders[0]] = Head{}
+	}
+	return nil
+}
+
 // advancePointers moves the pointers to head. known has the pointers that the caller has read, by
 // address, or is nil. Data services that are known to have reached head get no request.
 func (d *Disks) advancePointers(ctx context.Context, head Head, known map[string]Head) error {

@@ -420,7 +420,7 @@ func TestMarkersNeedNoSegment(t *testing.T) {
 // TestNamesForgeNothing checks that no name of an object adds a line to a segment, or is taken for the counter.
 func TestNamesForgeNothing(t *testing.T) {
 	s := new(segment).next(time.Time{})
-	for _, name := range []string{"\"}\n{\"id\":\"buckets", counterID, unnamedPrefix, es.MarkerPrefix} {
+	for _, name := range []string{"\"}\n{\"id\":\"buckets", es.CounterID, unnamedPrefix, es.MarkerPrefix} {
 		s.add([]es.Change{{ID: name + "_1", Source: []byte("{}")}})
 		require.True(t, needsSegment(s.changes[len(s.changes)-1]))
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // A recovery builds a new index from the segments of the journal, the blobs that record the
-// changes. The old index is the one that it replaces. Until maintenance notices that an index has
+// changes. The old index is the one that it replaces. Until API services notice that an index has
 // gone back in time, clients write to it, and their versions take numbers that the journal has used
 // already. The journal wins. But those PUTs were acknowledged, so they get new numbers.
 

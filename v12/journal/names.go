@@ -31,7 +31,6 @@ const readAttempts = 5
 // IDs of documents in the store's main index. A tombstone is a document that lists blobs which were
 // given up on purpose.
 const (
-	counterID     = "counter"  // a rising number, which reveals that the index has gone back in time
 	droppedPrefix = "dropped:" // tombstones for segments that a checkpoint (a full copy) has replaced
 	unnamedPrefix = "unnamed:" // tombstones for the segments of failed rounds
 )
@@ -116,7 +115,7 @@ func (w *Writer) tombstoneUnnamed(ctx context.Context) error {
 
 // findNewest returns the newest segment, usually without its changes. It makes sure that a document
 // names it, and that the pointers on the data services have reached it. A pointer is the Head of
-// the newest segment that a data service knows.
+// the newest segment that a data service knows. A recovered index is adopted first.
 //
 // isForked means that a data service points to another segment with the same number, because that
 // data service was down during a recovery.
@@ -130,12 +129,19 @@ func (w *Writer) findNewest(ctx context.Context) (newest segment, isForked bool,
 	if err != nil {
 		return segment{}, false, err
 	}
+	_ = w.Disks.dropUnconfirmed(ctx, pointers) // one disk must not stop the journal
+	highest := highestPointer(pointers)
+
+	if err := w.adoptIfRecovered(ctx, highest); err != nil {
+		return segment{}, false, err
+	}
+
 	newest, err = w.newestNamed(ctx)
 	if err != nil {
 		return segment{}, false, err
 	}
 
-	if highest := highestPointer(pointers); newest.Number < highest.Number {
+	if newest.Number < highest.Number {
 		// The documents were lost, or have gone back in time.
 		newest, err = w.nameAgain(ctx, pointers, highest)
 		if err != nil {

@@ -149,7 +149,7 @@ func needsSegment(change es.Change) bool {
 	if strings.HasPrefix(change.ID, es.MarkerPrefix) {
 		return false // the collector writes markers to remove old segments too
 	}
-	return change.ID != counterID && !strings.HasPrefix(change.ID, unnamedPrefix)
+	return change.ID != es.CounterID && !strings.HasPrefix(change.ID, unnamedPrefix)
 }
 
 // add appends a page of documents to s, and counts their bytes.

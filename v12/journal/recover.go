@@ -15,10 +15,10 @@ import (
 // old index is the one that has the store's name now. The staging index is the new one that
 // replaces it.
 
-// counterStep is how far a recovery raises the counter, enough to pass the copies on data services
-// that are down. The counter is a rising number, stored first in the index and then on the data
-// services. So an index with a lower counter than theirs has gone back in time: a rollback. The
-// value to which a recovery raises the counter is the epoch of the new index.
+// counterStep is how far the counter jumps when maintenance adopts the new index, enough to pass
+// the copies on data services that are down. The counter is a rising number, stored first in the
+// index and then on the data services. So an index with a lower counter than theirs has gone back
+// in time: a rollback. The value after the jump is the epoch of the new index.
 const counterStep = 1000
 
 // maxPendingWrites is more than the number of writes that are in progress at any time.
@@ -52,6 +52,7 @@ type Recovery struct {
 	newest   segment
 	old      es.State     // of the index that has the store's name; the zero value if there is none
 	newMeta  es.IndexMeta // the store and the epoch of the new index
+	counter  es.Counter   // of the new index
 
 	hasNewestCounter bool // the counter in the old index shows no rollback
 }
@@ -209,7 +210,13 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string) 
 		return nil, err
 	}
 
+	droppedErr := disks.dropUnconfirmed(ctx, pointers)
 	newest, unreadable := disks.readNewest(ctx, pointers)
+	if droppedErr != nil {
+		// The pointer may be right, and the other data services that have it may be down.
+		unreadable = append(unreadable, droppedErr.Error())
+	}
+
 	r := &Recovery{
 		Store:        store,
 		DataServices: len(pointers),
@@ -238,38 +245,36 @@ func (r *Recovery) examineOldIndex(ctx context.Context, head Head, diskCounters 
 		return err
 	}
 
-	highest := max(indexCounter, head.Epoch)
-	for _, counter := range diskCounters {
-		highest = max(highest, counter)
-	}
+	onDisks := max(es.ConfirmedCounter(diskCounters), head.Epoch)
+	epoch := max(onDisks, indexCounter.Value, r.old.Epoch) + counterStep
+	r.counter = es.Counter{Value: onDisks, Recovered: &es.Recovered{Segment: head.Number, Epoch: epoch}}
 
 	// The index records only the part of the store's ID after the last slash.
 	lastSlash := strings.LastIndex(r.Store, "/")
 	storeID := r.Store[lastSlash+1:]
-	r.newMeta = es.IndexMeta{Store: storeID, Epoch: highest + counterStep}
+	r.newMeta = es.IndexMeta{Store: storeID, Epoch: epoch}
 
-	r.hasNewestCounter = !isLost && r.old.Store == storeID && indexCounter == highest
-	outdatedErr := head.follow(r.old) // fails if the index may lack something that the journal has
-	r.Needed = !r.hasNewestCounter || outdatedErr != nil
+	isBehind := indexCounter.Value < onDisks || head.hasMovedOn(indexCounter)
+	r.hasNewestCounter = !isLost && r.old.Store == storeID && !isBehind
+
+	// A recovery is needed whenever a service would refuse the index.
+	counterErr := indexCounter.Check(diskCounters)
+	journalErr := head.follow(r.old)
+	r.Needed = !r.hasNewestCounter || counterErr != nil || journalErr != nil
 	return nil
 }
 
 // loadOldIndex sets r.old to the state of the index that has the store's name now. It returns the
-// rollback counter in that index, or 0 if none is saved. The error wraps es.ErrLost if there is no
-// index.
-func (r *Recovery) loadOldIndex(ctx context.Context) (int64, error) {
+// counter in that index. The error wraps es.ErrLost if there is no index.
+func (r *Recovery) loadOldIndex(ctx context.Context) (es.Counter, error) {
 	var err error
 	r.old, err = r.metadata.Indices().State(ctx)
 	if err != nil {
-		return 0, err
+		return es.Counter{}, err
 	}
 
-	var saved struct{ Counter int64 }
 	oldClient := r.metadata.Indices().WithIndex(r.old.Name)
-	if err := oldClient.Document(counterID).Load(ctx, &saved); err != nil {
-		return 0, err
-	}
-	return saved.Counter, nil
+	return oldClient.Counter().Load(ctx)
 }
 
 // AcceptRollback declares the outdated index valid. Its new epoch makes the journal begin again
@@ -295,18 +300,15 @@ func (r *Recovery) AcceptRollback(ctx context.Context) error {
 	return oldClient.Indices().SetMeta(ctx, r.newMeta)
 }
 
-// setCounter raises the counter in an index and on the data services to the new epoch. Every other
-// index then has a lower counter than the data services, and counts as outdated.
+// setCounter gives an index the counter that the disks had when the recovery began. So API services
+// accept the index, unless the store goes on with another one.
 func (r *Recovery) setCounter(ctx context.Context, indexClient *es.Client) error {
-	epoch := r.newMeta.Epoch
-	if err := indexClient.Document(counterID).Overwrite(ctx, map[string]int64{"counter": epoch}); err != nil {
-		return fmt.Errorf("raise the counter: %w", err)
+	document := indexClient.Counter()
+	if _, err := document.Load(ctx); err != nil {
+		return fmt.Errorf("read the counter: %w", err)
 	}
-
-	// Ignore failures, because the disks may be read-only.
-	_, _ = fanOut(r.disks, "raise the counter", func(address string) (any, error) {
-		err := r.disks.dataClient.SetCounter(ctx, address, epoch)
-		return nil, err
-	})
+	if err := document.Save(ctx, r.counter); err != nil {
+		return fmt.Errorf("set the counter: %w", err)
+	}
 	return nil
 }

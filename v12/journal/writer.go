@@ -32,6 +32,8 @@ type Writer struct {
 	Raise func(context.Context) error
 	// Check returns es.ErrOutdated if the index has gone back to before a Raise.
 	Check func(context.Context) error
+	// Adopt raises the counter of a recovered index so far that every other index is outdated.
+	Adopt func(context.Context) error
 
 	writing     sync.Mutex // held during a round
 	unnamed     es.Blob    // a segment that was stored, but that no document refers to
@@ -45,7 +47,7 @@ type Writer struct {
 
 // round adds a segment if something has changed, or if the pointers disagree about the newest one
 // (isForked). It then releases the segments that are no longer needed. If the index has gone back
-// in time, round marks it as outdated instead.
+// in time, round returns es.ErrOutdated.
 func (w *Writer) round(ctx context.Context) error {
 	began := time.Now()
 
@@ -66,10 +68,6 @@ func (w *Writer) round(ctx context.Context) error {
 	next := newest.next(began)
 	w.applyLosses(&next)
 	hasChanges, err := w.readIndex(ctx, &next, index)
-	if errors.Is(err, es.ErrOutdated) {
-		markErr := w.markOutdated(ctx, index)
-		return errors.Join(err, markErr)
-	}
 	if err != nil {
 		return err
 	}
@@ -150,21 +148,6 @@ func (w *Writer) checkCounter(ctx context.Context, hasChanges bool) error {
 	return nil
 }
 
-// markOutdated makes all services stop using an index, unless a recovery has replaced it meanwhile.
-func (w *Writer) markOutdated(ctx context.Context, index es.State) error {
-	now, err := w.Metadata.Indices().State(ctx)
-	if err != nil {
-		return err
-	}
-	if now.IndexMeta != index.IndexMeta {
-		return nil
-	}
-
-	now.Outdated = true
-	indexClient := w.Metadata.Indices().WithIndex(now.Name)
-	return indexClient.Indices().SetMeta(ctx, now.IndexMeta)
-}
-
 // Run writes segments until ctx is done.
 func (w *Writer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
@@ -233,7 +216,7 @@ func (w *Writer) recordResult(err error) Status {
 	w.status.Err = nil
 	w.status.Stopped = ""
 
-	if errors.Is(err, es.ErrExists) || errors.Is(err, es.ErrRemoved) {
+	if errors.Is(err, es.ErrExists) || errors.Is(err, es.ErrRemoved) || errors.Is(err, es.ErrConflict) {
 		w.status.isCurrent = false // another program was faster, which is not a failure
 	} else if err != nil {
 		w.status.Err = err

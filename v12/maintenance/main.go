@@ -148,7 +148,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 
 	state := status.NewState(metadata.MaintenanceDocument("report"), log)
-	counter := rollback.NewCounter(metadata.Document("counter"), dataServices.Live, dataClient, state, log)
+	counter := rollback.NewCounter(metadata.Counter(), dataServices.Live, dataClient, state, log)
 	commands := control.New(metadata.MaintenanceDocument("pause"), metadata.MaintenanceDocument("scan"), log)
 
 	disks, err := journal.NewDisks(broker, dataServices, dataClient.Client, log)
@@ -160,6 +160,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Metadata: metadata,
 		Check:    counter.Check,
 		Raise:    counter.Raise,
+		Adopt:    counter.Adopt,
 		Log:      log,
 	}
 

@@ -11,6 +11,7 @@ import (
 
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/es"
+	"gostore/chapter12/rs"
 	"gostore/common/httpd"
 )
 
@@ -20,6 +21,7 @@ type Gate struct {
 	esClient     *es.Client
 	dataServices *members.Members
 	isOpen       atomic.Bool
+	wasOutdated  atomic.Bool  // at the last comparison with the disks
 	storeID      atomic.Value // a string: the ID that the index had at the last check
 }
 
@@ -51,8 +53,8 @@ func (g *Gate) openOrClose(ctx context.Context) error {
 	return nil
 }
 
-// checkIndex returns nil if the index is usable, and the data services belong to the same store. It
-// closes the gate if the index has another ID than at the last check.
+// checkIndex returns nil if the index is usable and up to date, and the data services belong to the
+// same store. It closes the gate if the index has another ID than at the last check.
 func (g *Gate) checkIndex(ctx context.Context) error {
 	if err := g.esClient.Ready(ctx); err != nil {
 		return err
@@ -69,7 +71,34 @@ func (g *Gate) checkIndex(ctx context.Context) error {
 	if err := g.dataServices.CheckStore(ctx); err != nil {
 		return err
 	}
-	return g.dataServices.Ready()
+
+	// A few heartbeats are enough to close the gate, but opening it needs the complete list.
+	listErr := g.dataServices.Ready()
+	if err := g.checkCounter(ctx); err != nil {
+		return err
+	}
+	return listErr
+}
+
+// checkCounter compares the counter in the index with those in the heartbeats.
+func (g *Gate) checkCounter(ctx context.Context) error {
+	onDisks := g.dataServices.Counters()
+	counter, err := g.esClient.Counter().Load(ctx)
+	if err != nil {
+		return err
+	}
+
+	if err := counter.Check(onDisks); err != nil {
+		g.wasOutdated.Store(true)
+		return err
+	}
+
+	// An index does not become current because the disks that know better fall silent.
+	if g.wasOutdated.Load() && len(onDisks) < rs.DataShards {
+		return httpd.Unavailable("too few data services are alive to confirm that the metadata is up to date")
+	}
+	g.wasOutdated.Store(false)
+	return nil
 }
 
 // Watch checks the index every second, until ctx is done.

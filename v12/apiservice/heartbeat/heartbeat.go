@@ -36,7 +36,7 @@ const (
 	maxServices = 1000
 	// maxMessage is the maximum length of a heartbeat, in bytes. A DNS name has at most 253 bytes,
 	// a number 19, an ID 26, a domain 64.
-	maxMessage = 400
+	maxMessage = 420
 )
 
 // Monitor listens to heartbeats. It is safe for concurrent use.
@@ -63,6 +63,8 @@ type Beat struct {
 	Heard  time.Time
 	Free   int64 // bytes
 	IsOurs bool  // the disk is bound to this store, or STORE_ID names it
+
+	counter int64 // see es.Counter
 }
 
 // IsRetiring reports whether the operator has set the weight, the data service's share of all
@@ -120,6 +122,8 @@ func (m *Monitor) hear(body []byte, isOurs bool) {
 		Heard:  time.Now(),
 		Free:   free,
 		IsOurs: isOurs,
+
+		counter: parseCounter(string(body)),
 	}
 }
 

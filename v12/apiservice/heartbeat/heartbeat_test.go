@@ -63,7 +63,7 @@ func TestHeartbeats(t *testing.T) {
 	for address, freeBytes := range map[string]int64{"localhost:1": 10, "localhost:2": 1000} {
 		free := func() (int64, error) { return freeBytes, nil }
 		runInBackground(t, func(ctx context.Context) {
-			heartbeat.Announce(ctx, brokerClient, address, "ID", free, nil)
+			heartbeat.Announce(ctx, brokerClient, address, func() string { return "ID" }, free, nil)
 		})
 	}
 

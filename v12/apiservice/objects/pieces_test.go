@@ -54,7 +54,7 @@ func newBlobs(t *testing.T) (c *Blobs, root string) {
 		address, shards := serveStore(t, root)
 		datalocate.Answer(client, address, shards, log)
 		free := func() (int64, error) { return 1 << 30, nil }
-		running.Go(func() { databeat.Announce(t.Context(), client, address, "disk", free, nil) })
+		running.Go(func() { databeat.Announce(t.Context(), client, address, func() string { return "disk" }, free, nil) })
 	}
 	running.Go(func() { client.Run(t.Context()) })
 	require.Eventually(t, func() bool {

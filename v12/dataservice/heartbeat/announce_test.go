@@ -100,7 +100,7 @@ func announce(t *testing.T, diskFails, brokerFails period) []time.Duration {
 		ctx, cancel := context.WithTimeout(ctx, duration)
 		defer cancel()
 
-		Announce(ctx, brokerClient, "localhost:12345", "ID", free, nil)
+		Announce(ctx, brokerClient, "localhost:12345", func() string { return "ID" }, free, nil)
 		require.Error(t, ctx.Err(), "Announce returns after %v, although ctx is not done", time.Since(start))
 		require.Equal(t, duration, time.Since(start), "Announce does not end its pause when ctx is done")
 	})

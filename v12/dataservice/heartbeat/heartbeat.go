@@ -12,7 +12,7 @@ import (
 )
 
 // exchange is the RabbitMQ exchange that reaches all API services. Each message is an address, the
-// number of free bytes and an Identity.
+// number of free bytes, an Identity and the disk's counter.
 const exchange = "apiServers"
 
 // rollCall is the exchange on which an API service that has just connected asks for heartbeats.
@@ -26,13 +26,13 @@ const (
 	retryPause = interval / 10
 )
 
-// Announce sends a heartbeat every second, until ctx is done. A heartbeat has the address, free
-// space and Identity of this data service.
+// Announce sends a heartbeat every second, until ctx is done. A heartbeat has the address and free
+// space of this data service, and then the fields from describe, which must not block.
 // A value from asked triggers an extra heartbeat.
-func Announce(ctx context.Context, broker *rabbitmq.Client, address, identity string, free func() (int64, error),
-	asked <-chan struct{}) {
+func Announce(ctx context.Context, broker *rabbitmq.Client, address string, describe func() string,
+	free func() (int64, error), asked <-chan struct{}) {
 	for ctx.Err() == nil {
-		pause := sendHeartbeat(ctx, broker, address, identity, free)
+		pause := sendHeartbeat(ctx, broker, address, describe(), free)
 
 		select {
 		case <-ctx.Done():
@@ -44,14 +44,14 @@ func Announce(ctx context.Context, broker *rabbitmq.Client, address, identity st
 
 // sendHeartbeat broadcasts one heartbeat, and returns how long to wait before the next. If free
 // returns an error it sends nothing, so that API services use other data services.
-func sendHeartbeat(ctx context.Context, broker *rabbitmq.Client, address, identity string,
+func sendHeartbeat(ctx context.Context, broker *rabbitmq.Client, address, description string,
 	free func() (int64, error)) time.Duration {
 	freeBytes, err := free()
 	if err != nil {
 		return interval
 	}
 
-	message := fmt.Appendf(nil, "%s %d %s", address, freeBytes, identity)
+	message := fmt.Appendf(nil, "%s %d %s", address, freeBytes, description)
 	if err := broker.Broadcast(ctx, exchange, message); err != nil {
 		return retryPause
 	}

@@ -32,7 +32,7 @@ func TestAnnounceBeforeConnected(t *testing.T) {
 		defer cancel()
 
 		disk := &countingDisk{}
-		Announce(ctx, broker, "localhost:12345", "ID", disk.free, nil)
+		Announce(ctx, broker, "localhost:12345", func() string { return "ID" }, disk.free, nil)
 		require.EqualValues(t, interval/retryPause, disk.calls,
 			"a heartbeat that could not be sent is not tried again after retryPause")
 	})
@@ -51,7 +51,7 @@ func TestAnnounceWhenAsked(t *testing.T) {
 		time.AfterFunc(retryPause/4, func() { asked <- struct{}{} })
 
 		disk := &countingDisk{}
-		Announce(ctx, broker, "localhost:12345", "ID", disk.free, asked)
+		Announce(ctx, broker, "localhost:12345", func() string { return "ID" }, disk.free, asked)
 		require.Equal(t, 2, disk.calls, "a value from asked does not end the pause")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"gostore/common/files"
 	"gostore/common/httpd"
@@ -24,13 +25,20 @@ type counter struct {
 	mu   sync.Mutex
 	path string
 	dir  *files.Dir
+	last atomic.Int64 // the number that was last read or written
 }
 
 // Counter serves GET /counter/ and PATCH /counter/?n=N. It uses PATCH, because a PUT would bind an
 // empty disk to the sender's store.
-func Counter(root string, dir *files.Dir) http.Handler {
+//
+// last returns the number without waiting for the disk. owner is the disk's store, or "".
+func Counter(root string, dir *files.Dir, owner string) (handler http.Handler, last func() int64) {
 	c := &counter{path: filepath.Join(root, "counter"), dir: dir}
-	return httpd.Methods{http.MethodGet: c.get, http.MethodPatch: c.raise}
+
+	number, _ := c.read(owner) // 0 after an error, which requests will report
+	c.last.Store(number)
+
+	return httpd.Methods{http.MethodGet: c.get, http.MethodPatch: c.raise}, c.last.Load
 }
 
 func (c *counter) get(w http.ResponseWriter, r *http.Request) error {
@@ -38,6 +46,9 @@ func (c *counter) get(w http.ResponseWriter, r *http.Request) error {
 	number, err := c.read(store)
 	if err != nil {
 		return err
+	}
+	if store != "" {
+		c.last.Store(number) // heartbeats must say what maintenance and a recovery see
 	}
 
 	_, err = fmt.Fprint(w, number)
@@ -67,7 +78,11 @@ func (c *counter) raise(_ http.ResponseWriter, r *http.Request) error {
 	}
 
 	line := fmt.Appendf(nil, "%d %s\n", number, store)
-	return c.dir.Write(c.path, line)
+	if err := c.dir.Write(c.path, line); err != nil {
+		return err
+	}
+	c.last.Store(number)
+	return nil
 }
 
 // read returns the number, or 0 if the file is missing, is damaged or belongs to another store.

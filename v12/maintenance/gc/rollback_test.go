@@ -41,6 +41,19 @@ func TestRollbackRemovesNothing(t *testing.T) {
 	require.Equal(t, rs.Shards, h.count())
 }
 
+// counterDocument stands for es.CounterDocument.
+type counterDocument struct{ saved *savedDocument }
+
+func (d counterDocument) Load(ctx context.Context) (es.Counter, error) {
+	var counter es.Counter
+	err := d.saved.Load(ctx, &counter)
+	return counter, err
+}
+
+func (d counterDocument) Save(ctx context.Context, counter es.Counter) error {
+	return d.saved.Save(ctx, counter)
+}
+
 // restoring restores an old counter during the first removal.
 type restoring struct{ *store }
 

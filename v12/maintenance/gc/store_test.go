@@ -85,7 +85,7 @@ func (s *store) collector() *Collector {
 		Uploads:    s,
 		FirstSeen:  &s.firstSeen,
 		Clock:      clockAmong(0, 0, 0),
-		Counter:    rollback.NewCounter(&s.counter, s.live, s, state, log),
+		Counter:    rollback.NewCounter(counterDocument{&s.counter}, s.live, s, state, log),
 		State:      state,
 		Sweep:      func(context.Context) error { return nil },
 

@@ -2,15 +2,14 @@
 //
 // If Elasticsearch is restored from a snapshot, all newer blobs look like orphans: no version
 // refers to them, so they would be removed. To notice that, maintenance raises a counter in the
-// index, and then stores it on the data services. An index with a lower counter than a data service
-// has gone back in time. Then the counter is not raised, so it stays lower, even after a restart,
-// until a recovery.
+// index, and then stores it on the data services. An index with a lower counter than two data
+// services has gone back in time. Then the counter is not raised, so it stays lower, even after a
+// restart, until a recovery.
 package rollback
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -33,7 +32,6 @@ type Counter struct {
 
 	mu       sync.Mutex
 	document document
-	highest  int64 // the highest counter that a data service has had
 }
 
 // dataClient is implemented by objectstream.Client.
@@ -42,15 +40,10 @@ type dataClient interface {
 	SetCounter(ctx context.Context, address string, n int64) error
 }
 
-// document is implemented by es.Document.
+// document is implemented by es.CounterDocument.
 type document interface {
-	Load(ctx context.Context, v any) error
-	Save(ctx context.Context, v any) error
-}
-
-// savedCounter is the content of the document.
-type savedCounter struct {
-	Counter int64 `json:"counter"`
+	Load(ctx context.Context) (es.Counter, error)
+	Save(ctx context.Context, counter es.Counter) error
 }
 
 // NewCounter returns the counter in document, which must be in the same index as the versions.
@@ -70,7 +63,7 @@ func (c *Counter) Check(ctx context.Context) error {
 }
 
 // Raise checks the index, and raises the counter. From then on, Check notices a return to any
-// earlier state.
+// earlier state. The counter of a recovered index stays as it is until Adopt.
 func (c *Counter) Raise(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -79,23 +72,53 @@ func (c *Counter) Raise(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if current.Recovered != nil {
+		return nil // the store may be using another index, which would fall behind the disks
+	}
 
-	next := current + 1
-	err = c.document.Save(ctx, savedCounter{Counter: next})
+	err = c.save(ctx, es.Counter{Value: current.Value + 1}, responding)
 	if errors.Is(err, es.ErrConflict) {
 		// Another program has raised the counter, which is as good. Or the index has just been
 		// restored, so check again.
 		_, _, err = c.readAndCheck(ctx)
 		return err
 	}
+	return err
+}
+
+// Adopt checks a recovered index, and raises the counter to its epoch. From then on, every other
+// index is outdated. Adopt returns es.ErrConflict if another program is doing the same.
+func (c *Counter) Adopt(ctx context.Context) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	current, responding, err := c.readAndCheck(ctx)
 	if err != nil {
 		return err
 	}
-	c.highest = next
+	if current.Recovered == nil {
+		return nil
+	}
+
+	current.Value = current.Recovered.Epoch
+	if err := c.save(ctx, current, responding); err != nil {
+		return err
+	}
+
+	// The note goes last, so that an adoption which is interrupted begins again with its checks.
+	current.Recovered = nil
+	return c.document.Save(ctx, current)
+}
+
+// save stores the counter in the index, and then on some data services. The caller must hold c.mu.
+func (c *Counter) save(ctx context.Context, counter es.Counter, addresses []string) error {
+	if err := c.document.Save(ctx, counter); err != nil {
+		return err
+	}
 
 	// Errors are ignored: a read-only disk keeps an older number.
-	task.FanOut(responding, func(address string) (any, error) {
-		err := c.dataClient.SetCounter(ctx, address, next)
+	task.FanOut(addresses, func(address string) (any, error) {
+		err := c.dataClient.SetCounter(ctx, address, counter.Value)
 		return nil, err
 	})
 	return nil
@@ -104,10 +127,10 @@ func (c *Counter) Raise(ctx context.Context) error {
 // readAndCheck returns the counter, and the data services that have responded. It fails unless the
 // index is known to be up to date. It notes in the report whether it has found a rollback. The
 // caller must hold c.mu.
-func (c *Counter) readAndCheck(ctx context.Context) (counter int64, responding []string, err error) {
+func (c *Counter) readAndCheck(ctx context.Context) (counter es.Counter, responding []string, err error) {
 	addresses, err := c.live()
 	if err != nil {
-		return 0, nil, err
+		return es.Counter{}, nil, err
 	}
 
 	// Ask the data services before the index, because another program may be raising the counter.
@@ -116,25 +139,21 @@ func (c *Counter) readAndCheck(ctx context.Context) (counter int64, responding [
 	})
 	responding = slices.Collect(maps.Keys(onDisks))
 	if len(responding) <= c.state.NumDown(responding) {
-		return 0, nil, errors.New("too few data services respond to confirm that the metadata is up to date")
-	}
-	for _, onDisk := range onDisks {
-		c.highest = max(c.highest, onDisk)
+		return es.Counter{}, nil, errors.New("too few data services respond to confirm that the metadata is up to date")
 	}
 
-	var saved savedCounter
-	if err := c.document.Load(ctx, &saved); err != nil {
-		return 0, nil, err
+	counter, err = c.document.Load(ctx)
+	if err != nil {
+		return es.Counter{}, nil, err
 	}
 
-	if saved.Counter < c.highest {
-		err := fmt.Errorf("%w (from counter %d to %d)", es.ErrOutdated, c.highest, saved.Counter)
+	if err := counter.Check(onDisks); err != nil {
 		c.reportRollback(err.Error())
-		return 0, nil, err
+		return es.Counter{}, nil, err
 	}
 
 	c.reportRollback("")
-	return max(saved.Counter, c.highest), responding, nil
+	return counter, responding, nil
 }
 
 // reportRollback shows message in the report. "" means that there is no rollback.
