@@ -48,6 +48,7 @@ func TestManual(t *testing.T) {
 		m.rotate(t)
 		m.task(t, "Renew a certificate", 0)
 		m.recover(t)
+		m.rehearseAndMove(t)
 		m.task(t, "Alerts", 0)
 		m.sh(t, "systemctl stop gostore-data@{8001,8002,8003}")
 		m.requireObjects(t)
@@ -117,6 +118,16 @@ func (m *machine) recover(t *testing.T) {
 	m.task(t, "The metadata is lost", 0, 1)
 }
 
+// rehearseAndMove rehearses a recovery in a second Elasticsearch, and moves the store to a third.
+func (m *machine) rehearseAndMove(t *testing.T) {
+	m.sh(t, "SPARE=$("+m.runServers(t)+"; echo $ES_SERVER)")
+	m.task(t, "Rehearse a recovery", 0, 1)
+
+	m.do(t, operating, "Move to another Elasticsearch", 0, 1, 2)
+	m.sh(t, "echo "+cluster.Quote(m.runServers(t))+" | grep ES_SERVER >>/etc/gostore/store.env")
+	m.task(t, "Move to another Elasticsearch", 3, 4)
+}
+
 // machine is the shell of root on host1, in a copy of the directory deploy.
 type machine struct {
 	dir      string
@@ -149,15 +160,19 @@ func login() []string {
 	return []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "TZ=UTC"}
 }
 
-// startServers starts the embedded servers, and writes store.env. They share only the machine's network, because they
-// need the repository and the go command, which the machine may hide.
+// startServers starts the embedded servers, and writes store.env.
 func (m *machine) startServers(t *testing.T) {
 	m.build(t, "tools", "bin", "./servers")
+	m.sh(t, "echo "+cluster.Quote(m.runServers(t))+" | cat store.env.example - >store.env")
+}
+
+// runServers starts a pair of servers, and returns their settings. They share only the machine's network, because they
+// need the repository and the go command, which the machine may hide.
+func (m *machine) runServers(t *testing.T) string {
 	exports := keepRunning(t, 2, "nsenter", "--net", "--target", m.pid, "sh", "-c",
 		`STACK=embedded "$0" -d "$1" & exec >&-; cat >/dev/null; kill $!; wait $!`,
 		filepath.Join(m.dir, "bin/servers"), t.TempDir())
-	settings := strings.ReplaceAll(strings.Join(exports, "\n"), "export ", "")
-	m.sh(t, "echo "+cluster.Quote(settings)+" | cat store.env.example - >store.env")
+	return strings.ReplaceAll(strings.Join(exports, "\n"), "export ", "")
 }
 
 // keepRunning starts a program, and returns the first n lines that it prints. The program must stop when its input
