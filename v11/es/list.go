@@ -139,7 +139,7 @@ func (c *Client) versionOf(ctx context.Context, hit *elastic.SearchHit) (Metadat
 
 	version, err := c.Version(ctx, position.Name, position.Version)
 	if errors.Is(err, ErrNotFound) {
-		return Metadata{}, ErrRemoved // the search may have missed the version that replaces it
+		return Metadata{}, errRemoved // the search may have missed the version that replaces it
 	}
 	return version, err
 }
