@@ -118,6 +118,28 @@ func TestPageLeavesNothingOut(t *testing.T) {
 	require.Equal(t, es.Listed{Metadata: es.Metadata{Name: "b", Version: 1, Size: 7}}, page[1])
 }
 
+// TestPageWithReplacedObject replaces a version with pieces by one without, between the two searches.
+func TestPageWithReplacedObject(t *testing.T) {
+	direct := newServer(t)
+	s, setFault := direct.behindProxy(t)
+	client := s.client(t)
+	addVersion(t, client, inPieces("x", "a", "b"))
+	require.NoError(t, client.RefreshVersions(t.Context()))
+
+	setFault(func(_ *http.Request, body string) (int, string) {
+		if strings.Contains(body, "docvalue_fields") {
+			direct.send(t, http.MethodPut, "/@/_doc/x_2", `{"name":"x","version":2,"size":7}`)
+			direct.send(t, http.MethodPut, "/@/_doc/x_1", `{"version":1,"removed":true}`)
+			direct.send(t, http.MethodPost, "/@/_refresh", "")
+		}
+		return passOn, ""
+	})
+
+	page, _, err := client.Page(t.Context(), "", es.Position{}, 10)
+	require.NoError(t, err)
+	require.Equal(t, []es.Listed{{Metadata: es.Metadata{Name: "x", Version: 2, Size: 7}}}, page)
+}
+
 // TestHalfDamagedBlob checks that damage to one half of "HEX:SIZE" does not hide the other half.
 func TestHalfDamagedBlob(t *testing.T) {
 	want := blobOf("abc")

@@ -1,12 +1,10 @@
 package es
 
 import (
-	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -42,8 +40,7 @@ func (c *Client) Page(ctx context.Context, prefix string, after Position, limit 
 	}
 
 	var next *Position
-	if len(hits) >= limit {
-		hits = hits[:limit]
+	if len(hits) == limit {
 		last := positionOf(hits[limit-1])
 		next = &last
 	}
@@ -63,52 +60,45 @@ func (c *Client) Page(ctx context.Context, prefix string, after Position, limit 
 	return page, next, nil
 }
 
-// searchRange returns the versions in a range of names that follow a position, in order. Only the
-// first limit hits are guaranteed to have no gaps.
+// searchRange returns up to limit versions in a range of names that follow a position, in order.
 //
 // To return any part of a document, Elasticsearch unpacks all of it, including a list of up to
 // 32,768 pieces, the blobs that a large object consists of. But it can return a doc value alone, a
 // field that it stores apart from the document. So a version with pieces has a summary in a doc
-// value, and a second search reads the summaries.
+// value, and only the other documents are fetched, with a search of their own.
+//
+// The second search alone decides which versions are listed. If each search contributed its own, an
+// object that is replaced in between could be missing from both.
 func (c *Client) searchRange(
 	ctx context.Context, nameRange elastic.Query, after Position, limit int,
 ) ([]*elastic.SearchHit, error) {
-	hasSummary := elastic.NewExistsQuery("summary")
-	withoutSummary := c.es.Search(c.index).
-		Query(elastic.NewBoolQuery().Filter(nameRange).MustNot(hasSummary)).
-		FetchSourceContext(withoutBlobLists())
-	withSummary := c.es.Search(c.index).
-		Query(elastic.NewBoolQuery().Filter(nameRange, hasSummary)).
-		FetchSource(false).
-		DocvalueField("summary")
-
-	var hits []*elastic.SearchHit
-	for _, search := range []*elastic.SearchService{withoutSummary, withSummary} {
-		search.Sort("name", ascending).
+	newSearch := func(query elastic.Query) *elastic.SearchService {
+		return c.es.Search(c.index).
+			Query(query).
+			Sort("name", ascending).
 			Sort("version", descending).
 			SearchAfter(after.Name, after.Version).
 			Size(limit)
-
-		found, err := c.runSearch(ctx, search)
-		if err != nil {
-			return nil, err
-		}
-		hits = append(hits, found.Hits.Hits...)
 	}
 
-	slices.SortFunc(hits, compareHits)
-	return hits, nil
-}
-
-// compareHits sorts by name, with the newest version of each name first.
-func compareHits(hitA, hitB *elastic.SearchHit) int {
-	a := positionOf(hitA)
-	b := positionOf(hitB)
-
-	if a.Name != b.Name {
-		return strings.Compare(a.Name, b.Name)
+	withoutSummary := elastic.NewBoolQuery().Filter(nameRange).MustNot(elastic.NewExistsQuery("summary"))
+	small, err := c.runSearch(ctx, newSearch(withoutSummary).FetchSourceContext(withoutBlobLists()))
+	if err != nil {
+		return nil, err
 	}
-	return cmp.Compare(b.Version, a.Version)
+	sources := map[string]json.RawMessage{}
+	for _, hit := range small.Hits.Hits {
+		sources[hit.Id] = hit.Source
+	}
+
+	all, err := c.runSearch(ctx, newSearch(nameRange).FetchSource(false).DocvalueField("summary"))
+	if err != nil {
+		return nil, err
+	}
+	for _, hit := range all.Hits.Hits {
+		hit.Source = sources[hit.Id]
+	}
+	return all.Hits.Hits, nil
 }
 
 // positionOf returns the position of a hit from a search that sorts by name and version.
@@ -124,8 +114,8 @@ func positionOf(hit *elastic.SearchHit) Position {
 	return Position{Name: name, Version: number}
 }
 
-// versionOf returns the version that a search has found. If the hit has no usable summary, it reads
-// the document itself.
+// versionOf returns the version that a search has found. If the hit has neither a source nor a
+// usable summary, it reads the document itself.
 func (c *Client) versionOf(ctx context.Context, hit *elastic.SearchHit) (Metadata, error) {
 	version, hitErr := decodeVersion(hit.Id, summaryOrSource(hit))
 	if hitErr == nil {

@@ -19,11 +19,10 @@ type index struct {
 	visible int              // number of writes that searches see
 	due     time.Time        // time of the next refresh; zero if none is due
 
-	all        sortedList[int32]             // by key
-	summarized sortedList[int32]             // the writes with a summary, by key
-	summaries  map[int32]string              // by write
-	entries    map[string]*sortedList[entry] // by field
-	removals   []removal
+	all       sortedList[int32]             // by key
+	summaries map[int32]string              // by write
+	entries   map[string]*sortedList[entry] // by field
+	removals  []removal
 }
 
 // removal is the removedAt of a write.
@@ -82,7 +81,6 @@ func (x *index) add(r record, at int64, size int) {
 func (x *index) addValues(d indexed, seq int32) {
 	x.all.add(seq)
 	if len(d.summary) > 0 {
-		x.summarized.add(seq)
 		x.summaries[seq] = d.summary[0]
 	}
 	if len(d.removedAt) > 0 {

@@ -117,7 +117,7 @@ func (c *conditions) parse(q query) error {
 		c.to = missing
 	case "bool or range blobs;or terms blobs;", "bool or range blob;or terms blob;":
 	case "", "all;", "term name;", "range name;", "range blobs;", "range removedBlobs;", "range blob;",
-		"range removedBlob;", "bool range name;exists summary;", "bool range name;not exists summary;",
+		"range removedBlob;", "bool range name;not exists summary;",
 		"bool range removedAt;not terms removedBlobs;", "range _seq_no;":
 	default:
 		return unknown("a query of the form [%s]", form)

@@ -48,8 +48,8 @@ func (r *searchRequest) prepare() error {
 		return unknown("how to sort this by [%s]", r.by)
 	case r.Aggregations != nil && (!r.Aggregations.isOver(r.field) || r.Size != 0 || r.Total):
 		return unknown("an aggregation like this")
-	case r.DocValues != nil && (fmt.Sprint(r.DocValues) != "[summary]" || r.exists != "summary"):
-		return unknown("the doc values of %v for this query", r.DocValues)
+	case r.DocValues != nil && fmt.Sprint(r.DocValues) != "[summary]":
+		return unknown("the doc values of %v", r.DocValues)
 	case r.Size < 0:
 		return unknown("a size of %d", r.Size)
 	case r.Size > maxWindow:
@@ -146,7 +146,7 @@ func (s *Server) search(c *call) (any, error) {
 		if r.SeqNo {
 			shown["_seq_no"], shown["_primary_term"] = h.seq, primaryTerm
 		}
-		if r.DocValues != nil {
+		if r.DocValues != nil && h.summary != "" {
 			shown["fields"] = object{"summary": []string{h.summary}}
 		}
 		if err := s.store.show(shown, &h.write, r.Source); err != nil {
@@ -230,16 +230,13 @@ func (m *mapping) supports(r *searchRequest) bool {
 // candidates returns the visible writes that meet the conditions, except lacks. They are sorted by key if the query
 // allows a sort.
 func (x *index) candidates(c conditions) []int32 {
-	list := &x.all
 	switch {
 	case hasEntries(c.field):
 		return x.withEntries(c)
 	case c.field == "removedAt":
 		return x.removedBefore(c)
-	case c.exists == "summary":
-		list = &x.summarized
 	}
-	found := list.visible(x, func(seq int32) int32 { return seq }, x.byKey)
+	found := x.all.visible(x, func(seq int32) int32 { return seq }, x.byKey)
 	if c.field == "name" || c.field == "upload" {
 		found = found[x.firstFrom(found, c.from):]
 		found = found[:x.firstFrom(found, c.to)]

@@ -149,7 +149,7 @@ func (s *Server) copyIndex(c *call, allowed func(from, to int) bool) (any, error
 func (x *index) copyWrites(from *index) {
 	x.writes, x.removals = slices.Clone(from.writes), slices.Clone(from.removals)
 	x.last, x.summaries = maps.Clone(from.last), maps.Clone(from.summaries)
-	x.all, x.summarized = from.all.clone(), from.summarized.clone()
+	x.all = from.all.clone()
 	for field, list := range from.entries {
 		x.entries[field] = new(list.clone())
 	}
