@@ -25,6 +25,7 @@ func policyTests() []suite.Test {
 		{Name: "S3TwoSecrets", Run: s3TwoSecrets},
 		{Name: "S3BehindProxy", Run: s3BehindProxy},
 		{Name: "S3LostResponse", Run: s3LostResponse, Needs: suite.Exclusive},
+		{Name: "S3RepeatedWrite", Run: s3RepeatedWrite, Needs: suite.Exclusive},
 		{Name: "S3Unacknowledged", Run: s3Unacknowledged, Needs: suite.Exclusive},
 		{Name: "S3DamagedListing", Run: s3DamagedListing, Needs: suite.Exclusive},
 	}
@@ -233,6 +234,31 @@ func s3LostResponse(t *testing.T, s *suite.Store) {
 	})
 	u.want(t, "503 ServiceUnavailable", "PUT /lock", "same", "If-None-Match", "*")
 	require.Equal(t, "200", <-won)
+}
+
+// s3RepeatedWrite makes a write conflict with itself, as when Elasticsearch repeats it on a new primary. A PUT must
+// neither add a second version, nor fail its condition because of its own.
+func s3RepeatedWrite(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	b := newVersionedBucket(t, s)
+	u := b.owner(t, 0)
+	repeatNextCreate := func() {
+		var creates atomic.Int64
+		set(func(r *http.Request, body string) (int, string) {
+			isCreate := r.URL.Query().Get("op_type") == "create" || strings.HasSuffix(r.URL.Path, "/_bulk")
+			if isCreate && strings.Contains(body, b.name) && creates.Add(1) == 1 {
+				return gate.Twice, ""
+			}
+			return 0, ""
+		})
+	}
+
+	repeatNextCreate()
+	u.want(t, "200", "PUT /key", "first", "If-None-Match", "*")
+
+	repeatNextCreate()
+	got := u.want(t, "200", "PUT /key", "second")
+	require.Equal(t, "2", got.Header.Get("X-Amz-Version-Id"))
 }
 
 // s3Unacknowledged makes Elasticsearch show writes that it has not acknowledged, and may discard. No request may succeed

@@ -23,6 +23,7 @@ const (
 	HangUp = -1 // closes the connection
 	Slow   = -2 // delays the server's response by delay
 	Lost   = -3 // lets the server do the request, and closes the connection instead of passing on its response
+	Twice  = -4 // lets the server do the request twice, and passes on the second response
 )
 
 const delay = 300 * time.Millisecond
@@ -66,6 +67,9 @@ func (p *httpProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case 0:
 		p.next.ServeHTTP(w, r)
 		return
+	case Twice:
+		p.twice(w, r)
+		return
 	case Lost:
 		p.next.ServeHTTP(httptest.NewRecorder(), r)
 		fallthrough
@@ -77,6 +81,15 @@ func (p *httpProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_, _ = io.WriteString(w, answer) // the client may have left
+}
+
+func (p *httpProxy) twice(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body) // it is in memory
+	for _, to := range []http.ResponseWriter{httptest.NewRecorder(), w} {
+		again := r.Clone(r.Context())
+		again.Body = io.NopCloser(bytes.NewReader(body))
+		p.next.ServeHTTP(to, again)
+	}
 }
 
 func (p *httpProxy) slow(r *http.Request) (status int, answer string) {

@@ -41,31 +41,50 @@ func (c *Client) createWithRetry(ctx context.Context, id string, doc document) e
 	request := c.es.Index().Index(c.index).Id(id).OpType("create").BodyJson(doc)
 
 	_, err := request.Do(ctx)
-	if err == nil || elastic.IsConflict(err) {
-		return err // a clear answer
+	if err == nil {
+		return nil
 	}
 
 	// The request may still be on its way, so repeat it before reading the document back. At most
 	// one of the two requests creates it.
-	if _, retryErr := request.Do(ctx); !elastic.IsConflict(retryErr) {
-		return retryErr
+	if !elastic.IsConflict(err) {
+		if _, retryErr := request.Do(ctx); !elastic.IsConflict(retryErr) {
+			return retryErr
+		}
 	}
-	if c.hasWritten(ctx, doc) {
-		return nil
+
+	// The document exists. It may be ours even after one request, because Elasticsearch itself
+	// repeats a write when another node takes over.
+	isOurs, readErr := c.hasWritten(ctx, doc)
+	if readErr != nil {
+		return readErr
+	}
+	if isOurs {
+		return c.confirm(ctx, c.index, doc.id(), doc.hasSameWriter)
 	}
 	return err
 }
 
-// hasWritten reports whether doc is durably in the index. It compares the random Writer, not
-// the content: two clients that compete for a lock may send the same content.
-func (c *Client) hasWritten(ctx context.Context, doc document) bool {
-	isOurs := func(source []byte) bool {
-		var stored struct{ Writer string }
-		err := json.Unmarshal(source, &stored)
-		return err == nil && stored.Writer == doc.Writer
-	}
+// hasWritten reports whether a read finds doc in the index.
+func (c *Client) hasWritten(ctx context.Context, doc document) (bool, error) {
+	request := c.es.Get().Index(c.index).Id(doc.id()).FetchSourceContext(withoutBlobLists())
 
-	return c.confirm(ctx, c.index, doc.id(), isOurs) == nil
+	found, err := retryRead(ctx, request.Do)
+	if elastic.IsNotFound(err) {
+		return false, nil // another writer's document has not reached this replica yet
+	}
+	if err != nil {
+		return false, err
+	}
+	return doc.hasSameWriter(found.Source), nil
+}
+
+// hasSameWriter compares the random Writer, not the content: two clients that compete for a lock
+// may send the same content.
+func (d document) hasSameWriter(source []byte) bool {
+	var stored struct{ Writer string }
+	err := json.Unmarshal(source, &stored)
+	return err == nil && stored.Writer == d.Writer
 }
 
 // Version returns one version of an object, or ErrNotFound.
