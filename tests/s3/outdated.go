@@ -71,10 +71,13 @@ func journalHasMovedOn(t *testing.T, s *suite.Store) {
 }
 
 // oldServerIsRefused moves the store to another Elasticsearch, and forgets an API service. That one
-// must refuse requests, also after a restart of everything, and when the disks fall silent.
+// must refuse requests even before it can read the old counter again, after a restart of everything,
+// and when the disks fall silent.
 func oldServerIsRefused(t *testing.T, s *suite.Store) {
-	j, body := withObject(t, s.Maintained(t))
+	s, set := s.Interfere(t)
+	j, body := withObject(t, s)
 	require.NoError(t, j.Cluster.Maintenance.Stop())
+	set(failCounter) // prolongs the second between the return of the old server and the next check
 
 	spare := startSpare(t)
 	j.recoverInto(spare)
@@ -82,6 +85,9 @@ func oldServerIsRefused(t *testing.T, s *suite.Store) {
 	j.restart(j.Cluster.Maintenance, spare)
 	j.sync()
 	j.awaitObject(j.API[1], body)
+	j.awaitUnavailable(j.API[0], "")
+
+	set(nil)
 	j.awaitUnavailable(j.API[0], goneBack)
 	require.ErrorContains(t, j.TryPut(t.Context(), j.API[0], "name", body), goneBack)
 
@@ -99,7 +105,7 @@ func oldServerIsRefused(t *testing.T, s *suite.Store) {
 }
 
 // restoreWithoutMaintenance takes and restores a snapshot while maintenance is down, so that it has
-// the newest counter. The API services must notice that by themselves.
+// the newest counter. The API services and admin must notice that by themselves.
 func restoreWithoutMaintenance(t *testing.T, s *suite.Store) {
 	j, body := withObject(t, s.Maintained(t))
 	require.NoError(t, j.Cluster.Maintenance.Stop())
@@ -111,16 +117,18 @@ func restoreWithoutMaintenance(t *testing.T, s *suite.Store) {
 		j.awaitUnavailable(api, goneBack)
 	}
 
-	out, err := j.Cluster.Admin(t.Context(), "usage").CombinedOutput()
-	require.Error(t, err)
-	require.Contains(t, string(out), goneBack)
+	for _, command := range []string{"usage", "status"} {
+		out, err := j.Cluster.Admin(t.Context(), command).CombinedOutput()
+		require.Error(t, err)
+		require.Contains(t, string(out), goneBack)
+	}
 
 	j.recover("--accept-rollback")
 	j.RequireObject(t, "name", body)
 }
 
 // staleCounterDoesNotLatch answers with an old counter for a while. Afterwards the store must work
-// again, without an operator.
+// again, without an operator, even if half of the disks are down.
 func staleCounterDoesNotLatch(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 	j, body := withObject(t, s)
@@ -133,6 +141,16 @@ func staleCounterDoesNotLatch(t *testing.T, s *suite.Store) {
 	j.RequireWorks(t, "name", body)
 	j.sync()
 	j.RequireGauges(t, "rolled_back 0")
+
+	for _, p := range j.Cluster.Data[3:] {
+		p.Kill()
+	}
+	set(showCounter(0))
+	j.restart(j.Cluster.API[0]) // so that it forgets those disks
+	j.awaitUnavailable(j.API[0], goneBack)
+
+	set(nil)
+	j.awaitAnswer(j.API[0], http.StatusNotFound, "")
 }
 
 // oneDiskIsWrong gives a disk an absurd counter, and absurd pointers with valid checksums. They must
@@ -189,6 +207,14 @@ func showCounter(value int64) gate.Fault {
 		}
 		return 0, ""
 	}
+}
+
+// failCounter fails all requests for the index's counter.
+func failCounter(r *http.Request, _ string) (int, string) {
+	if strings.HasSuffix(r.URL.Path, "/_doc/counter") {
+		return http.StatusServiceUnavailable, "{}"
+	}
+	return 0, ""
 }
 
 // startSpare starts an empty Elasticsearch, and returns the setting that selects it.
@@ -249,12 +275,18 @@ func (j journaled) awaitObject(api string, body []byte) {
 // awaitUnavailable waits until an API service refuses to say that an object does not exist.
 func (j journaled) awaitUnavailable(api, reason string) {
 	j.t.Helper()
+	j.awaitAnswer(api, http.StatusServiceUnavailable, reason)
+}
+
+// awaitAnswer waits until an API service gives this answer for an object that does not exist.
+func (j journaled) awaitAnswer(api string, status int, reason string) {
+	j.t.Helper()
 	suite.Eventually(j.t, suite.MaintenanceTimeout, func() error {
 		got, err := j.Do(j.t.Context(), http.MethodGet, suite.ObjectURL(api, "missing"), nil)
 		if err != nil {
 			return err
 		}
-		if got.Status != http.StatusServiceUnavailable || !strings.Contains(string(got.Body), reason) {
+		if got.Status != status || !strings.Contains(string(got.Body), reason) {
 			return fmt.Errorf("%d %s", got.Status, got.Body)
 		}
 		return nil

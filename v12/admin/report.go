@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/standby"
 	"gostore/chapter12/maintenance/status"
 	"gostore/common/httpd"
@@ -138,7 +139,21 @@ func (a *admin) checkMetadata(ctx context.Context) error {
 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return metadata.Ready(ctx)
+	return checkIndex(ctx, metadata)
+}
+
+// checkIndex returns an error if the index is lost, is out of service, or was restored from a
+// snapshot. It does not ask the disks.
+func checkIndex(ctx context.Context, metadata *es.Client) error {
+	if err := metadata.Ready(ctx); err != nil {
+		return err
+	}
+
+	counter, err := metadata.Counter().Load(ctx)
+	if err != nil {
+		return err
+	}
+	return counter.Check(nil)
 }
 
 // findMaintenance returns the address in the flag --maintenance, or that of the active program.

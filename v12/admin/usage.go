@@ -41,11 +41,7 @@ func (a *admin) runUsage(cmd *cobra.Command, _ []string) error {
 	}
 	defer metadata.Close()
 
-	counter, err := metadata.Counter().Load(cmd.Context())
-	if err != nil {
-		return err
-	}
-	if err := counter.Check(nil); err != nil { // notices a restored snapshot without asking the disks
+	if err := checkIndex(cmd.Context(), metadata); err != nil {
 		return err
 	}
 

@@ -15,14 +15,20 @@ import (
 	"gostore/common/httpd"
 )
 
+// maxLag is how far the disks' counter may get ahead while the index cannot be checked. Maintenance
+// takes minutes to raise it that far, unless it adopts a recovered index.
+const maxLag = 100
+
 // Gate admits or refuses requests. An open gate costs a request nothing. It is safe for concurrent
 // use.
 type Gate struct {
 	esClient     *es.Client
 	dataServices *members.Members
 	isOpen       atomic.Bool
-	wasOutdated  atomic.Bool  // at the last comparison with the disks
 	storeID      atomic.Value // a string: the ID that the index had at the last check
+
+	acceptedCounter atomic.Int64 // of the index, when it was last up to date
+	missedCounter   atomic.Int64 // of the disks, when the index was last outdated
 }
 
 // New returns a closed gate. It opens at the first check that succeeds.
@@ -40,10 +46,10 @@ func (g *Gate) Admit(ctx context.Context) error {
 }
 
 // openOrClose opens the gate once data services have confirmed the index, and closes it if the
-// index is known to be wrong. Other errors, such as a server that is down, do not close it.
+// index is wrong or left behind. Other errors, such as a server that is down, do not close it.
 func (g *Gate) openOrClose(ctx context.Context) error {
 	if err := g.checkIndex(ctx); err != nil {
-		if errors.Is(err, es.ErrLost) || errors.Is(err, es.ErrOutdated) {
+		if errors.Is(err, es.ErrLost) || errors.Is(err, es.ErrOutdated) || g.isLeftBehind() {
 			g.isOpen.Store(false)
 		}
 		return err
@@ -51,6 +57,13 @@ func (g *Gate) openOrClose(ctx context.Context) error {
 
 	g.isOpen.Store(true)
 	return nil
+}
+
+// isLeftBehind reports whether the store has gone on without us, perhaps on another Elasticsearch.
+// If ours is down and returns, no request may reach it before the next check.
+func (g *Gate) isLeftBehind() bool {
+	onDisks := es.ConfirmedCounter(g.dataServices.Counters())
+	return onDisks > g.acceptedCounter.Load()+maxLag
 }
 
 // checkIndex returns nil if the index is usable and up to date, and the data services belong to the
@@ -89,15 +102,16 @@ func (g *Gate) checkCounter(ctx context.Context) error {
 	}
 
 	if err := counter.Check(onDisks); err != nil {
-		g.wasOutdated.Store(true)
+		g.missedCounter.Store(es.ConfirmedCounter(onDisks))
 		return err
 	}
 
 	// An index does not become current because the disks that know better fall silent.
-	if g.wasOutdated.Load() && len(onDisks) < rs.DataShards {
+	if counter.Value < g.missedCounter.Load() && len(onDisks) < rs.DataShards {
 		return httpd.Unavailable("too few data services are alive to confirm that the metadata is up to date")
 	}
-	g.wasOutdated.Store(false)
+
+	g.acceptedCounter.Store(counter.Value)
 	return nil
 }
 
