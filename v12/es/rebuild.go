@@ -127,8 +127,8 @@ func (ix Indices) Publish(ctx context.Context, staging *Client, old string) erro
 	return convertError("publish "+staging.index, err)
 }
 
-// Gap is the value of Added in a tombstone from FillGaps. A tombstone is a placeholder that keeps
-// the number of a removed or lost version in use.
+// Gap is the value of Added in a tombstone that fills a gap. A tombstone is a placeholder that
+// keeps the number of a removed or lost version in use.
 const Gap = -1
 
 // FillGaps creates tombstones for the missing numbers below the changed versions, because Latest

@@ -1,7 +1,7 @@
 // Package es stores the metadata of objects in Elasticsearch. Each version of an object is a
 // document of its own: version 3 of the object x has the ID x_3.
 //
-// Documents are created and never overwritten, so if two writers want the same version, one of them
+// Documents are created and never changed, so if two writers want the same version, one of them
 // fails and takes the next. Version 3 is only created after version 2, so there are no gaps.
 package es
 

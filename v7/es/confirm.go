@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"reflect"
 	"time"
 
@@ -56,7 +57,7 @@ func (c *Client) confirm(ctx context.Context, index, id string, isExpected func(
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		err := c.rewrite(ctx, index, id, isExpected)
 		if errors.Is(err, ErrNotFound) {
-			return errUnconfirmed
+			return fmt.Errorf("document %q is missing: %w", id, errUnconfirmed)
 		}
 		if !errors.Is(err, ErrExists) {
 			return err // success, or a real error
@@ -75,7 +76,7 @@ func (c *Client) rewrite(ctx context.Context, index, id string, isExpected func(
 		return convertError("get "+id, err)
 	}
 	if !isExpected(found.Source) {
-		return errUnconfirmed
+		return fmt.Errorf("document %q has changed: %w", id, errUnconfirmed)
 	}
 
 	request := c.es.Index().Index(index).Id(id).BodyString(string(found.Source))

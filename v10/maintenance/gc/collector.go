@@ -194,6 +194,7 @@ type dataClient interface {
 // metadata is implemented by es.Client.
 type metadata interface {
 	AllExist(ctx context.Context, versions []es.Metadata) (bool, error)
+	Confirm(ctx context.Context, name string, version es.Metadata) error
 	Each(ctx context.Context, name string, do func(es.Metadata) error) error
 	RemoveVersions(ctx context.Context, versions ...es.Metadata) error
 }

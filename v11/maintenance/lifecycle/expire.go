@@ -226,6 +226,11 @@ func (sw *Sweeper) expire(ctx context.Context, bucket buckets.Bucket, version es
 // removeOld removes an old version, unless a client has just deleted a newer one, perhaps to bring
 // this one back. It reports whether it has removed the version.
 func (sw *Sweeper) removeOld(ctx context.Context, version es.Metadata, newer []es.Metadata) (bool, error) {
+	// The newest version may come from a PUT that has failed, and Elasticsearch may yet discard it.
+	if err := sw.store.Metadata.Confirm(ctx, version.Name, newer[0]); err != nil {
+		return false, err
+	}
+
 	allExist, err := sw.store.Metadata.AllExist(ctx, newer)
 	if err != nil {
 		return false, err

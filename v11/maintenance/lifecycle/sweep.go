@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -190,7 +191,8 @@ func (sw *Sweeper) removeHidden(ctx context.Context) error {
 	}
 
 	var history buckets.History
-	var replaced, hiding []es.Metadata
+	var newestNull es.Metadata // of the current name
+	var found batch
 	for version, err := range sw.store.AllVersions(ctx, "", &es.Position{}) {
 		if errors.Is(err, es.ErrDamaged) {
 			continue
@@ -199,33 +201,55 @@ func (sw *Sweeper) removeHidden(ctx context.Context) error {
 			return err
 		}
 
-		if len(replaced)+len(hiding) == buckets.PageSize {
-			if err := sw.removeBatch(ctx, replaced, hiding); err != nil {
+		if len(found.replaced)+len(found.hiding) == buckets.PageSize {
+			if err := sw.removeBatch(ctx, found); err != nil {
 				return err
 			}
-			replaced = nil
-			hiding = nil
+			found = batch{}
 		}
 
 		if history.IsReplaced(version) {
-			replaced = append(replaced, version)
-		} else if !history.IsVisible(version) {
-			hiding = append(hiding, version)
+			found.replaced = append(found.replaced, version)
+			found.successors = append(found.successors, newestNull)
+			continue
+		}
+
+		if buckets.IsNull(version) {
+			newestNull = version
+		}
+		if !history.IsVisible(version) {
+			found.hiding = append(found.hiding, version)
 		}
 	}
 
-	return sw.removeBatch(ctx, replaced, hiding)
+	return sw.removeBatch(ctx, found)
+}
+
+// batch has versions that no client can see, sorted by name.
+type batch struct {
+	replaced   []es.Metadata
+	successors []es.Metadata // for each replaced version, the one that has replaced it
+	hiding     []es.Metadata
 }
 
 // removeBatch removes the replaced versions. Each version in hiding marks its object as deleted, so
 // it is removed only if no older version is left that would reappear.
-func (sw *Sweeper) removeBatch(ctx context.Context, replaced, hiding []es.Metadata) error {
-	if err := sw.store.Metadata.RemoveVersions(ctx, replaced...); err != nil {
+func (sw *Sweeper) removeBatch(ctx context.Context, found batch) error {
+	// A successor may come from a PUT that has failed. If Elasticsearch discarded it after the
+	// removal, the object would be lost.
+	sameName := func(a, b es.Metadata) bool { return a.Name == b.Name }
+	for _, successor := range slices.CompactFunc(found.successors, sameName) {
+		if err := sw.store.Metadata.Confirm(ctx, successor.Name, successor); err != nil {
+			return err
+		}
+	}
+
+	if err := sw.store.Metadata.RemoveVersions(ctx, found.replaced...); err != nil {
 		return err
 	}
 
 	var useless []es.Metadata
-	for _, version := range hiding {
+	for _, version := range found.hiding {
 		hasOlder, err := sw.hasOlder(ctx, version)
 		if err != nil {
 			return err

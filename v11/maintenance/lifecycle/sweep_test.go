@@ -17,6 +17,7 @@ import (
 	"gostore/chapter11/buckets"
 	"gostore/chapter11/es"
 	"gostore/common/metrics"
+	"gostore/tools/gate"
 	"gostore/tools/stack/elastic"
 )
 
@@ -89,6 +90,42 @@ func TestSweepGoesOnAfterFailure(t *testing.T) {
 
 	require.Error(t, sw.Sweep(t.Context()))
 	require.EqualValues(t, 4, refreshes.Load(), "Sweep must try both buckets, the uploads and the hidden versions")
+}
+
+// TestSuccessorIsNotDurable shows the sweeper a new version whose writes are never acknowledged, so
+// that a new primary may lack it. The old version must stay, although removing it would work.
+func TestSuccessorIsNotDurable(t *testing.T) {
+	ctx := t.Context()
+	server, err := elastic.Listen("127.0.0.1:0", t.TempDir())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, server.Close()) })
+	proxyURL, setFault := gate.HTTP(t, server.URL())
+
+	log := slog.New(slog.DiscardHandler)
+	metadata, err := es.New(es.Config{URL: proxyURL, Index: "metadata"}, metrics.New(), log)
+	require.NoError(t, err)
+	t.Cleanup(metadata.Close)
+
+	headers := map[string]string{buckets.VersionHeader: buckets.NullID}
+	old := es.Metadata{Name: "photos/a", Version: 1, Hash: "old", Headers: headers}
+	successor := es.Metadata{Name: "photos/a", Version: 2, Hash: "new", Headers: headers}
+	require.NoError(t, metadata.Create(ctx, old))
+	require.NoError(t, metadata.Create(ctx, successor))
+
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "a_2") {
+			return gate.Lost, ""
+		}
+		return 0, ""
+	})
+
+	sw := NewSweeper(metadata, time.Now, time.Hour, time.Hour, log)
+	require.ErrorIs(t, sw.removeHidden(ctx), es.ErrUnreachable)
+	_, err = sw.removeOld(ctx, old, []es.Metadata{successor})
+	require.ErrorIs(t, err, es.ErrUnreachable)
+
+	_, err = metadata.Version(ctx, old.Name, old.Version)
+	require.NoError(t, err)
 }
 
 // TestSweepWithDamagedVersions checks that a damaged version neither stops the sweeper, nor makes it

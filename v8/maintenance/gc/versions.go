@@ -55,6 +55,12 @@ func (c *Collector) removeOld(ctx context.Context, old, kept []es.Metadata) erro
 		return nil
 	}
 
+	// The newest version may come from a PUT that has failed, and Elasticsearch may yet discard it.
+	newest := kept[len(kept)-1]
+	if err := c.metadata.Confirm(ctx, newest.Name, newest); err != nil {
+		return err
+	}
+
 	allExist, err := c.metadata.AllExist(ctx, kept)
 	if err != nil {
 		return err

@@ -16,6 +16,8 @@ type history struct {
 	versions []es.Metadata // sorted by name and number
 	deleted  []es.Metadata // a client deletes these right after the search
 	largest  int           // the most versions that one request has removed
+
+	confirmErr error
 }
 
 func numbered(name string, numbers ...int64) (list []es.Metadata) {
@@ -50,6 +52,10 @@ func (h *history) AllExist(_ context.Context, versions []es.Metadata) (bool, err
 	return !slices.ContainsFunc(versions, func(m es.Metadata) bool { return !has(h.versions, m) }), nil
 }
 
+func (h *history) Confirm(context.Context, string, es.Metadata) error {
+	return h.confirmErr
+}
+
 func (h *history) RemoveVersions(_ context.Context, versions ...es.Metadata) error {
 	h.largest = max(h.largest, len(versions))
 	h.versions = slices.DeleteFunc(h.versions, func(m es.Metadata) bool { return has(versions, m) })
@@ -78,6 +84,13 @@ func TestKeptVersionIsDeleted(t *testing.T) {
 		require.NoError(t, c.RunOnce(t.Context()))
 		require.Equal(t, slices.Concat(numbered("a", 2, other), numbered("b", 2, 3)), h.versions)
 	}
+}
+
+// TestKeptVersionIsNotDurable checks that a version does not make way for one that may be discarded.
+func TestKeptVersionIsNotDurable(t *testing.T) {
+	h := &history{store: newStore(0), versions: numbered("a", 1, 2), confirmErr: es.ErrUnreachable}
+	require.ErrorIs(t, h.keeping(1).RunOnce(t.Context()), es.ErrUnreachable)
+	require.Equal(t, numbered("a", 1, 2), h.versions)
 }
 
 // TestManyOldVersions checks that one pass removes all old versions of a name, with requests of limited size.
