@@ -61,7 +61,7 @@ must_pass() {
 	local chapter=$1 name pattern passed
 	shift
 
-	pattern=$(printf '|^TestChapter$/%s$' "$@")
+	pattern=$(printf '|^TestChapter$/^%s$' "$@")
 	suite "$chapter" "-run=${pattern#|}" -args
 
 	passed=$(jq -r 'select(.Action == "pass") | .Test' "$on_disk/suite.json")

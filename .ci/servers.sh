@@ -126,6 +126,7 @@ run_search() {
 		discovery.type: single-node
 		http.port: $port
 		transport.port: $((port + 1))
+		path.data: /tmp/data
 		path.repo: /tmp/backup
 		cluster.routing.allocation.disk.threshold_enabled: false
 	END
@@ -141,7 +142,7 @@ run_search() {
 }
 
 # as_nobody [NAME=VALUE...] COMMAND runs a server until it ends or this script gets a signal. A namespace for its
-# processes ends those that would outlive it, such as Erlang's epmd. It has its own /tmp, for snapshots.
+# processes ends those that would outlive it, such as Erlang's epmd. Its own /tmp is in memory, where syncs are fast.
 as_nobody() {
 	chown -R nobody "$state"
 	unshare --fork --pid --kill-child --mount-proc \
