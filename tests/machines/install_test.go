@@ -156,7 +156,8 @@ func (s *store) startBroker(t *testing.T, m machine) *cluster.Process {
 		"RABBITMQ_MNESIA_BASE="+home+"/data",
 		"RABBITMQ_LOG_BASE="+home,
 		"RABBITMQ_LOGS=-",
-		"RUNNING_UNDER_SYSTEMD=true", // no shell in between, so Kill reaches the server
+		"ERL_FLAGS=+S 1 +sbwt none +sbwtdcpu none +sbwtdio none", // no spinning: all machines share a few cores
+		"RUNNING_UNDER_SYSTEMD=true",                             // no shell in between, so Kill reaches the server
 	)
 }
 
