@@ -2,6 +2,7 @@ package machines
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -108,6 +109,19 @@ func (c *clients) history() history {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.finished)
+}
+
+// awaitObjects waits until every object has an acknowledged version, which a fault could lose.
+func (c *clients) awaitObjects(t *testing.T) {
+	for _, name := range c.names {
+		suite.Eventually(t, timeout, func() error {
+			h := c.history().where(func(r request) bool { return r.name == name })
+			if _, ok := h.firstSuccess(http.MethodPut); !ok {
+				return fmt.Errorf("no PUT of %s has succeeded", name)
+			}
+			return nil
+		})
+	}
 }
 
 // awaitService waits until every machine has served a new PUT and a new GET.

@@ -69,6 +69,7 @@ func TestThreeMachines(t *testing.T) {
 func (s *store) run(t *testing.T, name string, fault func(*testing.T, *clients)) {
 	passed := t.Run(name, func(t *testing.T) {
 		c := startClients(t, s.http)
+		c.awaitObjects(t)
 		c.awaitService(t)
 
 		fault(t, c)
