@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"sync"
 	"time"
 
@@ -64,7 +65,9 @@ func (t *Transport) send(r *http.Request) (*http.Response, error) {
 		if r.Context().Err() == nil {
 			t.distrust(n)
 		}
-		return nil, fmt.Errorf("%s: %w", n.url.Host, err)
+
+		// With fmt.Errorf, the error of http.Client would no longer say that it is a timeout.
+		return nil, &url.Error{Op: "node", URL: n.url.Host, Err: err}
 	}
 	return response, nil
 }
