@@ -249,8 +249,8 @@ func emptyElasticsearch(t *testing.T, s *suite.Store) {
 	j.awaitHealthy(j.Cluster.Data...)
 	j.awaitRefusal(b)
 	require.Empty(t, j.recover().OldIndex)
+	j.AwaitSix(t) // the only copy may be on the disk whose next heartbeat comes last
 	b.requireBody(t, "key", "body")
-	j.AwaitSix(t)
 	j.sync()
 }
 
