@@ -249,8 +249,20 @@ func emptyElasticsearch(t *testing.T, s *suite.Store) {
 	j.awaitHealthy(j.Cluster.Data...)
 	j.awaitRefusal(b)
 	require.Empty(t, j.recover().OldIndex)
-	j.AwaitSix(t) // the only copy may be on the disk whose next heartbeat comes last
+
+	// The only copy may be on the disk whose next heartbeat comes last.
+	for _, api := range j.API {
+		suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+			got := j.Send(t, http.MethodGet, suite.ObjectURL(api, b.name+"/key"), nil)
+			if got.Status == http.StatusServiceUnavailable {
+				return fmt.Errorf("%d %s", got.Status, got.Body)
+			}
+			require.Equal(t, http.StatusOK, got.Status)
+			return nil
+		})
+	}
 	b.requireBody(t, "key", "body")
+	j.AwaitSix(t)
 	j.sync()
 }
 
