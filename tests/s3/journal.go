@@ -89,8 +89,8 @@ func checkpointIsKilled(t *testing.T, s *suite.Store) {
 	l := often(t, s).startLoad()
 	l.sync()
 
-	beginsCopy := regexp.MustCompile(`"_seq_no":\{"from":-1,`)
-	continuesCopy := regexp.MustCompile(`"_seq_no":\{"from":\d+,[^}]*"to":\d{1,9}\}`)
+	beginsCopy := regexp.MustCompile(`"_seq_no":\{"gt":-1,`)
+	continuesCopy := regexp.MustCompile(`"_seq_no":\{"gt":\d+,"lte":\d{1,9}\}`)
 	set(func(_ *http.Request, body string) (int, string) {
 		if beginsCopy.MatchString(body) {
 			time.Sleep(slowSearch)
@@ -101,7 +101,8 @@ func checkpointIsKilled(t *testing.T, s *suite.Store) {
 		return 0, ""
 	})
 	var last journalReport
-	for !strings.Contains(last.Stopped, "in mid copy") {
+	for round := 0; !strings.Contains(last.Stopped, "in mid copy"); round++ {
+		require.Less(t, round, 50, "no search has continued a checkpoint")
 		l.addBallast(markers)
 		last = l.await(func(r journalReport) bool {
 			return r.Segment > last.Segment+1 || strings.Contains(r.Stopped, "in mid copy")
