@@ -34,7 +34,7 @@ test_on() (
 	suite v12 -args
 
 	must_pass v5 LostIndex
-	must_pass v12 LostIndex IndexForUploads shared/S3Listing shared/S3Multipart S3ListingOfLongLists \
+	must_pass v12 LostIndex IndexForUploads shared/S3Listing shared/S3Multipart S3DamagedListing \
 		KeepVersions UploadsAreFreed StaleSearchesRemoveNothing RecoveryAfterSplit
 	tests ./tests/docs -run '^Test(Split|Restore)$/^v12$' # the manual's commands
 )
