@@ -214,7 +214,9 @@ func TestCheck(t *testing.T) {
 		"deleted object is served":   {history{at(1, deleted), at(6, read)}, []version{a, marker}, false},
 		"discarded PUT is served":    {history{at(1, failedPut), at(6, readB)}, []version{a}, false},
 		"failures without effect":    {history{at(1, failedPut), at(2, failedDelete), at(6, read)}, []version{a}, true},
-		"failure with a late effect": {history{at(1, failedDelete), at(6, read), at(7, notFound)}, []version{a, marker}, true},
+		"failure with a late effect": {
+			history{at(1, failedDelete), at(6, read), at(7, notFound)}, []version{a, marker}, true,
+		},
 	} {
 		put := at(-2, request{method: "PUT", status: 200, version: 1, hash: "a"})
 		err := append(history{put}, c.afterPut...).check("", c.versions, partitioned)

@@ -170,7 +170,8 @@ func oneDiskIsWrong(t *testing.T, s *suite.Store) {
 		checksum := hash.Of(append([]byte(store), head...)).Hex()
 
 		require.NoError(t, disk.Stop())
-		require.NoError(t, os.WriteFile(filepath.Join(disk.Root, "pointer"), fmt.Appendf(nil, "%s\n%s", checksum, head), 0o600))
+		pointer := fmt.Appendf(nil, "%s\n%s", checksum, head)
+		require.NoError(t, os.WriteFile(filepath.Join(disk.Root, "pointer"), pointer, 0o600))
 		require.NoError(t, os.WriteFile(filepath.Join(disk.Root, "counter"), fmt.Appendln(nil, absurd, store), 0o600))
 		require.NoError(t, disk.Start())
 		j.awaitHealthy(disk)

@@ -261,8 +261,8 @@ func s3RepeatedWrite(t *testing.T, s *suite.Store) {
 	require.Equal(t, "2", got.Header.Get("X-Amz-Version-Id"))
 }
 
-// s3Unacknowledged makes Elasticsearch show writes that it has not acknowledged, and may discard. No request may succeed
-// because it reads one of them, not even a client's second attempt.
+// s3Unacknowledged makes Elasticsearch show writes that it has not acknowledged, and may discard. No request
+// may succeed because it reads one of them, not even a client's second attempt.
 func s3Unacknowledged(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // it would remove hidden versions

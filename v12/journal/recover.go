@@ -301,7 +301,7 @@ func (r *Recovery) AcceptRollback(ctx context.Context) error {
 }
 
 // setCounter gives an index the counter that the disks had when the recovery began. So API services
-// accept the index, unless the store goes on with another one.
+// accept the index, unless another index has raised the counter since then.
 func (r *Recovery) setCounter(ctx context.Context, indexClient *es.Client) error {
 	document := indexClient.Counter()
 	if _, err := document.Load(ctx); err != nil {
