@@ -96,6 +96,7 @@ func readSettings(env *service.Env, once bool) settings {
 
 // program has the parts of maintenance that need to be started.
 type program struct {
+	cfg          settings
 	metadata     *es.Client
 	dataServices *members.Members
 	state        *status.State
@@ -204,6 +205,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	clients.Go(dataClient.Probe)
 
 	p := &program{
+		cfg:          cfg,
 		metadata:     metadata,
 		dataServices: dataServices,
 		state:        state,
@@ -274,7 +276,7 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	workers.Go(p.journal.Run)
 
 	stats.Maintenance(cfg.gc.OrphanAge, func() metrics.Maintenance {
-		return p.repairer.Report(ctx).Metrics()
+		return p.report(ctx).Metrics()
 	})
 	defer stats.DropMaintenance()
 
@@ -285,7 +287,7 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 // handler returns the HTTP API. It refuses requests until the workers run. A standby refuses only
 // those for the report.
 func (p *program) handler(ctx context.Context, lease *standby.Lease, stats *metrics.Set) http.Handler {
-	report := httpd.Methods{http.MethodGet: p.repairer.ServeReport}
+	report := httpd.Methods{http.MethodGet: p.serveReport}
 	routes := httpd.Routes{
 		"report":  httpd.Checked(report, p.startup.Admit),
 		"metrics": stats,

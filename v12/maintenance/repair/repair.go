@@ -39,7 +39,7 @@ type Config struct {
 	MoveRate    int64         // bytes per second and data service
 }
 
-// Repairer makes repair passes. Only Report and ServeReport may be called while it runs.
+// Repairer makes repair passes. Only Report may be called while it runs.
 type Repairer struct {
 	cfg      Config
 	parts    Parts

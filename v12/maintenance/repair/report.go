@@ -2,27 +2,15 @@ package repair
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"maps"
 	"math"
-	"net/http"
 	"time"
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/status"
 	"gostore/common/hash"
 )
-
-// ServeReport handles GET /report.
-func (r *Repairer) ServeReport(w http.ResponseWriter, request *http.Request) error {
-	report := r.Report(request.Context())
-
-	w.Header().Set("Content-Type", "application/json")
-	encoder := json.NewEncoder(w)
-	encoder.SetIndent("", "  ")
-	return encoder.Encode(report)
-}
 
 // Report returns the report for an operator, who may have replaced a disk a moment ago. So it says
 // that a data service may be stopped only if the last count, in which a repair pass has checked how
@@ -87,8 +75,11 @@ func (r *Repairer) applyHeartbeats(report *status.Report) {
 	for address, entry := range report.DataServices {
 		last := r.parts.DataServices.Last(address)
 		entry.Free = last.Free
+		entry.Heard = last.Heard
 		if last.Heard.IsZero() {
 			entry.State = "down"
+		} else if entry.State == "up" && last.IsRetiring() {
+			entry.State = "retiring"
 		}
 		report.DataServices[address] = entry
 	}

@@ -15,6 +15,12 @@ import (
 // goes through all blobs, to repair them or to remove orphans, which nothing refers to. A scan
 // reads all shards, to find corrupt ones.
 type Report struct {
+	Time   time.Time `json:"time"`   // of this report
+	Checks []Check   `json:"checks"` // the verdicts on the facts below
+
+	ScanInterval time.Duration `json:"-"` // SCAN_INTERVAL
+	PassInterval time.Duration `json:"-"` // of the collector
+
 	Health
 	DownSince  map[string]*time.Time `json:"downSince"`  // by the address of a data service; nil while it is up
 	RolledBack string                `json:"rolledBack"` // why nothing is removed, or ""
@@ -97,6 +103,8 @@ type DataService struct {
 	Free    int64  `json:"free"`    // bytes
 	Used    int64  `json:"used"`    // bytes, of the whole file system
 	metrics.StopSafety
+
+	Heard time.Time `json:"heard,omitzero"` // its last heartbeat
 }
 
 // Problem counts the blobs that are not as they should be, for one reason.
@@ -123,6 +131,11 @@ type BlobAtRisk struct {
 type Version struct {
 	Name    string `json:"name"`
 	Version int64  `json:"version"`
+}
+
+// Age returns how long before the report something happened, in whole seconds.
+func (r Report) Age(t time.Time) time.Duration {
+	return max(r.Time.Sub(t), 0).Truncate(time.Second)
 }
 
 // ListsAsLost reports whether h.Lost has a blob with the same hash as lost.

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"time"
+
+	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/maintenance/verdict"
+)
+
+// report gathers the facts about the store, and adds the verdicts on them. It takes at most about a
+// second, whatever hangs: slow questions are asked in the background.
+func (p *program) report(ctx context.Context) status.Report {
+	report := p.repairer.Report(ctx)
+	report.ScanInterval = p.cfg.scrub.Interval
+	report.PassInterval = p.cfg.gc.OrphanAge
+
+	report.Time = time.Now()
+	report.Checks = verdict.Judge(report)
+	return report
+}
+
+// serveReport handles GET /report.
+func (p *program) serveReport(w http.ResponseWriter, request *http.Request) error {
+	report := p.report(request.Context())
+
+	w.Header().Set("Content-Type", "application/json")
+	encoder := json.NewEncoder(w)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(report)
+}

@@ -1,0 +1,102 @@
+package verdict
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/rs"
+)
+
+const (
+	// maxHeartbeatAge is how long a heartbeat is evidence. Maintenance remembers older ones only
+	// while it cannot listen to the broker.
+	maxHeartbeatAge = 10 * time.Second
+	// writeSize is the size of the PUT that must succeed: the largest piece of an upload. A disk
+	// that has filled up still has a few bytes free, so 0 would be no test.
+	writeSize = 8 << 20
+)
+
+// checkDisks says whether all data services are up and take shards.
+func checkDisks(r status.Report) status.Check {
+	c := newHeartbeatCheck(Disks, r)
+	if len(r.Waiting) > 0 {
+		c.fail("empty disks need STORE_ID to join: %s", r.Waiting)
+	}
+
+	numUp := 0
+	for _, address := range slices.Sorted(maps.Keys(r.DataServices)) {
+		service := r.DataServices[address]
+		if service.State == "down" {
+			c.fail("%s is down", address)
+		} else {
+			numUp++
+		}
+
+		if service.State == "up" && shardsThatFit(service) == 0 {
+			c.fail("%s is full or read-only", address)
+		}
+	}
+
+	if len(r.DataServices) > 0 {
+		c.Detail = fmt.Sprintf("%d of %d data services are up", numUp, len(r.DataServices))
+	}
+	return c.Check
+}
+
+// checkWrites says whether a PUT would succeed now.
+func checkWrites(r status.Report) status.Check {
+	c := newHeartbeatCheck(Writes, r)
+	if len(r.DataServices) > 0 {
+		c.requireSpace(r)
+	}
+	return c.Check
+}
+
+// requireSpace fails unless the disks have space for a PUT.
+func (c *check) requireSpace(r status.Report) {
+	withSpace := 0
+	for _, service := range r.DataServices {
+		if shardsThatFit(service) > 0 {
+			withSpace++
+		}
+	}
+
+	c.Detail = fmt.Sprintf("data services with space: %d", withSpace)
+	if withSpace < rs.DataShards {
+		c.fail("a PUT needs %d data services with space, and finds %d", rs.DataShards, withSpace)
+	}
+}
+
+// shardsThatFit returns how many shards of a PUT of writeSize a data service would accept.
+func shardsThatFit(service status.DataService) int64 {
+	if service.State != "up" {
+		return 0 // down or retiring
+	}
+	return service.Free / rs.NewLayout(writeSize).MaxShardSize()
+}
+
+// newHeartbeatCheck returns a check whose evidence is the heartbeats of the data services that are
+// not down. It is unknown if they are missing or old.
+func newHeartbeatCheck(name string, r status.Report) *check {
+	if len(r.DataServices) == 0 {
+		c := newCheck(name, time.Time{})
+		c.unknown("the data services are not known before the first count")
+		return c
+	}
+
+	oldest := r.Time
+	for _, service := range r.DataServices {
+		if service.State != "down" && service.Heard.Before(oldest) {
+			oldest = service.Heard
+		}
+	}
+
+	c := newCheck(name, oldest)
+	if r.Age(oldest) > maxHeartbeatAge {
+		c.unknown("the heartbeats of the data services do not arrive")
+	}
+	return c
+}
