@@ -28,6 +28,8 @@ func (s *Server) routes() http.Handler {
 		{"GET /_cluster/health/{index}", "wait_for_active_shards=1 wait_for_status timeout", s.health},
 		{"GET /_cluster/health", "timeout", s.clusterHealth},
 		{"GET /_cluster/state/version", "", s.clusterState},
+		{"GET /_cluster/state/nodes,metadata,routing_table,blocks/{indices}",
+			"filter_path=nodes,metadata.cluster_coordination,routing_table,blocks", s.clusterDetails},
 		{"PUT /_cluster/settings", "", s.putSettings},
 		{"PUT /{index}", "", s.createIndex},
 		{"DELETE /{index}", "ignore_unavailable=true", s.deleteIndices},

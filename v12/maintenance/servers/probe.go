@@ -1,0 +1,162 @@
+package servers
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/task"
+	"gostore/common/rabbitmq"
+)
+
+const (
+	probeTimeout = 6 * time.Second
+
+	// A broker logs every connection, so a healthy cluster of brokers is probed less often.
+	probeInterval  = time.Second
+	brokerInterval = 5 * time.Second
+)
+
+// Prober examines both servers. Set all exported fields. It is safe for concurrent use.
+type Prober struct {
+	Metadata *es.Client
+	Broker   *rabbitmq.Client
+	Address  string // of this program; it says which machine "localhost" is
+
+	mu            sync.Mutex
+	elasticsearch Facts
+	rabbitMQ      Facts
+}
+
+// Latest returns the last results of Run, without waiting.
+func (p *Prober) Latest() (elasticsearch, rabbitMQ Facts) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.elasticsearch, p.rabbitMQ
+}
+
+// Run probes both servers regularly, until ctx is done. One that hangs does not delay the other.
+func (p *Prober) Run(ctx context.Context) {
+	var loops sync.WaitGroup
+	loops.Go(func() { p.repeat(ctx, p.probeElasticsearch, &p.elasticsearch, probeInterval) })
+	loops.Go(func() { p.repeat(ctx, p.probeRabbitMQ, &p.rabbitMQ, brokerInterval) })
+	loops.Wait()
+}
+
+// repeat stores the results of probe in latest. interval is the pause for a healthy cluster.
+func (p *Prober) repeat(ctx context.Context, probe func(context.Context) Facts, latest *Facts, interval time.Duration) {
+	for ctx.Err() == nil {
+		facts := probe(ctx)
+
+		p.mu.Lock()
+		*latest = facts
+		p.mu.Unlock()
+
+		if facts.Nodes > 1 && len(facts.Problems()) == 0 {
+			task.Sleep(ctx, interval)
+		} else {
+			task.Sleep(ctx, probeInterval)
+		}
+	}
+}
+
+func (p *Prober) probeRabbitMQ(ctx context.Context) Facts {
+	began := time.Now()
+	probing, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+
+	// AMQP does not list the nodes of a cluster, so we know only those in our own list.
+	nodes := p.listedNodes(ctx, "RabbitMQ", p.Broker.Probe(probing))
+	listed := quorum{name: "nodes in RABBITMQ_SERVER", nodes: nodes, need: majority(len(nodes))}
+
+	return Facts{Checked: began, Nodes: len(nodes), Err: p.Broker.Ready(), quorums: []quorum{listed}}
+}
+
+func (p *Prober) probeElasticsearch(ctx context.Context) Facts {
+	began := time.Now()
+	probing, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+
+	// A silent node of the list uses up the whole timeout, so ask the cluster meanwhile.
+	var nodes []node
+	var listing sync.WaitGroup
+	listing.Go(func() { nodes = p.listedNodes(ctx, "Elasticsearch", p.Metadata.ProbeNodes(probing)) })
+	cluster, err := p.Metadata.Cluster(probing)
+	listing.Wait()
+
+	// The list may name only two nodes of three, so half of it is enough.
+	listed := quorum{name: "nodes in ES_SERVER", nodes: nodes, need: (len(nodes) + 1) / 2}
+	facts := Facts{Checked: began, Nodes: len(nodes), Err: err, quorums: []quorum{listed}}
+	if err == nil {
+		facts.addCluster(cluster)
+	}
+	return facts
+}
+
+// listedNodes converts the results of probes, by address, to nodes.
+func (p *Prober) listedNodes(ctx context.Context, server string, results map[string]error) []node {
+	addresses := slices.Sorted(maps.Keys(results))
+	hosts := resolveAll(ctx, append(addresses, p.Address))
+
+	var nodes []node
+	for _, address := range addresses {
+		n := node{hosts: hosts[address]}
+		if slices.Contains(n.hosts, "127.0.0.1") || slices.Contains(n.hosts, "::1") {
+			n.hosts = slices.Concat(n.hosts, hosts[p.Address])
+		}
+		if err := results[address]; err != nil {
+			n.problem = fmt.Sprintf("the %s node %s is not usable: %v", server, address, err)
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes
+}
+
+// addCluster adds what Elasticsearch needs: most of its voters, and one copy of each shard.
+func (f *Facts) addCluster(cluster es.Cluster) {
+	f.Nodes = max(f.Nodes, len(cluster.Members), len(cluster.Voters))
+
+	// A dead node remains one of three voters, even when the cluster is green again.
+	voters := membersOf(cluster, cluster.Voters)
+	f.quorums = append(f.quorums, quorum{name: "voting nodes", nodes: voters, need: majority(len(voters))})
+
+	wantedCopies := min(2, len(cluster.Members))
+	for _, shard := range slices.Sorted(maps.Keys(cluster.Copies)) {
+		copies := membersOf(cluster, cluster.Copies[shard])
+		for len(copies) < wantedCopies {
+			copies = append(copies, node{problem: "a copy of " + shard + " is missing in Elasticsearch"})
+		}
+		f.quorums = append(f.quorums, quorum{name: "copies of " + shard, nodes: copies, need: 1})
+	}
+
+	for _, block := range cluster.Blocks {
+		f.Blocks = append(f.Blocks, block.Reason)
+		if block.StopsPuts {
+			f.PutBlocks = append(f.PutBlocks, block.Reason)
+		}
+	}
+}
+
+// membersOf returns the nodes with these IDs.
+func membersOf(cluster es.Cluster, ids []string) []node {
+	var nodes []node
+	for _, id := range ids {
+		member, ok := cluster.Members[id]
+		if !ok {
+			nodes = append(nodes, node{problem: "the Elasticsearch node with the ID " + id + " has left its cluster"})
+			continue
+		}
+
+		// By default a node is named after its machine.
+		n := node{hosts: []string{member.Name, hostOf(member.Address)}}
+		if member.IsSilent {
+			n.problem = "the Elasticsearch node " + member.Name + " does not respond"
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes
+}
