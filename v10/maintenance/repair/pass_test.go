@@ -108,6 +108,23 @@ func TestFailedCountPromisesNothing(t *testing.T) {
 	}
 }
 
+// TestOldCountPromisesNothing lets three days go by without a count, as if a pass hung.
+func TestOldCountPromisesNothing(t *testing.T) {
+	withStore(t, func(t *testing.T, s *fakeStore) {
+		require.NoError(t, s.repairer.RunOnce(t.Context()))
+		time.Sleep(72 * time.Hour)
+
+		report := s.repairer.Report(t.Context())
+		require.Contains(t, report.CountStopped, "overdue")
+		require.False(t, report.Redundant)
+		require.False(t, report.Metrics().Redundant)
+		require.Zero(t, report.DataServices["6"].StopSafety)
+
+		require.NoError(t, s.repairer.RunOnce(t.Context()))
+		require.True(t, s.repairer.Report(t.Context()).Redundant)
+	})
+}
+
 // TestReportNoticesStop stops a data service after the count.
 func TestReportNoticesStop(t *testing.T) {
 	withStore(t, func(t *testing.T, s *fakeStore) {

@@ -44,6 +44,10 @@ func (r *Repairer) Report(ctx context.Context) status.Report {
 // markIfStale takes back the promises of a report if its count is no longer valid. cluster is the
 // state of the data services at that count.
 func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, cluster *clusterState) {
+	if report.CountStopped == "" && r.isOverdue(report.Counted) {
+		report.CountStopped = "the next count is overdue"
+	}
+
 	// After the metadata has gone back to an older state, the count leaves out the blobs that the
 	// metadata has lost.
 	isIncomplete := report.CountStopped != "" || report.RolledBack != ""
@@ -52,6 +56,14 @@ func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, clust
 	if changed || isIncomplete {
 		report.MarkStale(failures)
 	}
+}
+
+// isOverdue reports whether a count is too old to rely on. It asks both clocks: the monotonic one
+// stands still while the machine is suspended, and the wall clock can be set back.
+func (r *Repairer) isOverdue(counted time.Time) bool {
+	maxAge := 3 * max(r.cfg.MaxInterval, time.Hour)
+	onWallClock := counted.Round(0) // strips the monotonic reading
+	return time.Since(counted) > maxAge || time.Since(onWallClock) > maxAge
 }
 
 // publish puts a finished count into the report, and logs the blobs that are newly lost.
