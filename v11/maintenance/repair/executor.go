@@ -72,6 +72,9 @@ func (e *executor) doSteps(ctx context.Context, job *job, services []*plan.Servi
 			stepErr = e.rebuild(ctx, job, step)
 
 		case plan.Copy:
+			if job.isRepair() && stepErr == nil {
+				return nil // other repairs are waiting, so the next pass moves the blob
+			}
 			stepErr = e.copyFiles(ctx, job, step)
 
 		case plan.Remove:

@@ -27,25 +27,39 @@ const (
 func (r *Repairer) pass(ctx context.Context) error {
 	began := time.Now()
 
-	cluster, err := r.observer.observe(ctx)
-	r.lastCluster = cluster // even after an error, so that Run notices when data services are back
-	if err != nil {
-		return err
-	}
-
-	builder, err := r.count(ctx, cluster, began)
+	builder, err := r.countAndPublish(ctx)
 	if err != nil {
 		return err
 	}
 	r.countTook = time.Since(began)
+	r.executor.failures.expire()
+
+	r.repairThenMove(ctx, builder)
+	return ctx.Err()
+}
+
+// countAndPublish counts how safe the blobs are now, and puts that into the report.
+func (r *Repairer) countAndPublish(ctx context.Context) (*healthBuilder, error) {
+	began := time.Now()
+
+	cluster, err := r.observer.observe(ctx)
+	r.lastCluster = cluster // even after an error, so that Run notices when data services are back
+	if err != nil {
+		return nil, err
+	}
+
+	builder, err := r.count(ctx, cluster, began)
+	if err != nil {
+		return nil, err
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err // a canceled request looks like a data service that is down
+	}
 
 	builder.finish(r.cfg)
-	r.executor.failures.expire()
 	r.noteResponding(cluster)
 	r.publish(builder)
-
-	r.doJobs(ctx, cluster, builder.mostUrgentJobs())
-	return ctx.Err()
+	return builder, nil
 }
 
 // count adds up the health of all blobs. If a data service fails halfway, count starts again
@@ -162,8 +176,8 @@ func (r *Repairer) noteResponding(cluster *clusterState) {
 
 // doJobs does jobs, several at a time, until it is time for a new count or the data services
 // change. It works at least as long as the count took, so a data service that keeps restarting
-// cannot stop all repairs.
-func (r *Repairer) doJobs(ctx context.Context, cluster *clusterState, jobs []*job) {
+// cannot stop all repairs. It reports whether it got to the last job.
+func (r *Repairer) doJobs(ctx context.Context, cluster *clusterState, jobs []*job) bool {
 	var workers errgroup.Group
 	workers.SetLimit(min(workersPerService*len(cluster.services), maxWorkers))
 	defer workers.Wait() //nolint:errcheck // they return no errors
@@ -184,10 +198,10 @@ func (r *Repairer) doJobs(ctx context.Context, cluster *clusterState, jobs []*jo
 		if now.After(nextCheck) || ctx.Err() != nil {
 			if now.After(nextCount) {
 				r.executor.changes.Add(1) // so that the next pass begins immediately
-				return
+				return false
 			}
 			if r.observer.hasChanged(ctx, cluster) {
-				return
+				return false
 			}
 			nextCheck = time.Now().Add(time.Second)
 		}
@@ -201,4 +215,5 @@ func (r *Repairer) doJobs(ctx context.Context, cluster *clusterState, jobs []*jo
 			return nil
 		})
 	}
+	return true
 }

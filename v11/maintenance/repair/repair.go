@@ -48,6 +48,8 @@ type Repairer struct {
 	lastCluster *clusterState // as the last pass saw it, even if that pass has failed
 	countTook   time.Duration // by the last count
 
+	movesInterrupted bool // a repair has interrupted the last moves
+
 	// mu makes countedCluster and the health in the report change together.
 	mu             sync.Mutex
 	countedCluster *clusterState // that the health was counted on; nil before the first count
@@ -82,10 +84,7 @@ func (r *Repairer) RunOnce(ctx context.Context) error {
 
 		changesBefore := r.executor.changes.Load()
 		if err := r.pass(ctx); err != nil {
-			if ctx.Err() == nil {
-				r.log.Warn("repair pass stopped", "error", err)
-				r.parts.State.Update(func(report *status.Report) { report.CountStopped = err.Error() })
-			}
+			r.noteStopped(ctx, err)
 			return err
 		}
 
@@ -93,6 +92,16 @@ func (r *Repairer) RunOnce(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// noteStopped logs and reports why a count has failed, unless it was canceled.
+func (r *Repairer) noteStopped(ctx context.Context, err error) {
+	if ctx.Err() != nil {
+		return
+	}
+
+	r.log.Warn("repair pass stopped", "error", err)
+	r.parts.State.Update(func(report *status.Report) { report.CountStopped = err.Error() })
 }
 
 // awaitNextPass returns when the next pass is due, or when ctx is done. scansBefore is how many

@@ -47,8 +47,9 @@ func (p *pacer) pace(ctx context.Context, size int64) {
 	rest := min(2*time.Since(p.workBegan), time.Second)
 	restEnds := time.Now().Add(rest)
 
-	// Reserve a little at a time, or other workers would have to wait for all of it.
-	for left := size; left > 0; left -= minCost {
+	// Reserve a little at a time, or other workers would have to wait for all of it. An
+	// interrupted move reserves no more, so it leaves no debt to the next one.
+	for left := size; left > 0 && ctx.Err() == nil; left -= minCost {
 		delay := p.throttle.reserve(p.files, min(left, minCost))
 		task.Sleep(ctx, delay)
 	}

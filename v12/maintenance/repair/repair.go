@@ -51,6 +51,8 @@ type Repairer struct {
 	countTook   time.Duration // by the last count
 	wasPaused   bool          // a pause has kept the last pass from its jobs
 
+	movesInterrupted bool // a repair has interrupted the last moves
+
 	// mu makes countedCluster and the health in the report change together.
 	mu             sync.Mutex
 	countedCluster *clusterState // that the health was counted on; nil before the first count
@@ -86,10 +88,7 @@ func (r *Repairer) RunOnce(ctx context.Context) error {
 
 		changesBefore := r.executor.changes.Load()
 		if err := r.pass(ctx); err != nil {
-			if ctx.Err() == nil {
-				r.log.Warn("repair pass stopped", "error", err)
-				r.parts.State.Update(func(report *status.Report) { report.CountStopped = err.Error() })
-			}
+			r.noteStopped(ctx, err)
 			return err
 		}
 
@@ -97,6 +96,16 @@ func (r *Repairer) RunOnce(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// noteStopped logs and reports why a count has failed, unless it was canceled.
+func (r *Repairer) noteStopped(ctx context.Context, err error) {
+	if ctx.Err() != nil {
+		return
+	}
+
+	r.log.Warn("repair pass stopped", "error", err)
+	r.parts.State.Update(func(report *status.Report) { report.CountStopped = err.Error() })
 }
 
 // awaitNextPass returns when the next pass is due, or when ctx is done. scansBefore is how many

@@ -215,7 +215,10 @@ func (s *fakeStore) Lease(_ context.Context, address string, names ...string) ([
 	return names, time.Hour, err
 }
 
-func (s *fakeStore) Remove(_ context.Context, address, name, clock, _ string) (int64, error) {
+func (s *fakeStore) Remove(ctx context.Context, address, name, clock, _ string) (int64, error) {
+	if err := ctx.Err(); err != nil {
+		return 0, err
+	}
 	if err := s.request("remove " + address); err != nil {
 		return 0, err
 	}
@@ -375,13 +378,16 @@ func (s *fakeStore) Get(_ context.Context, address, name string, _, _ int64,
 	return &objectstream.Download{ReadCloser: io.NopCloser(strings.NewReader(content)), Size: fileSize}, nil
 }
 
-func (s *fakeStore) Copy(_ context.Context, address, name string, file io.Reader, _ int64) error {
+func (s *fakeStore) Copy(ctx context.Context, address, name string, file io.Reader, _ int64) error {
 	if err := s.request("copy " + address); err != nil {
 		return err
 	}
 
 	content, err := io.ReadAll(file)
 	if err != nil {
+		return err
+	}
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 	if string(content) == corrupt {
