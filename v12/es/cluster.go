@@ -43,8 +43,13 @@ func (c *Client) ProbeNodes(ctx context.Context) map[string]error {
 	return c.cluster.Probe(ctx)
 }
 
-// Cluster returns the present state of the cluster. It writes nothing.
+// Cluster returns the present state of the cluster. It fails if the store's index cannot be used.
+// It writes no document, so an idle journal stays idle.
 func (c *Client) Cluster(ctx context.Context) (Cluster, error) {
+	if err := c.Ready(ctx); err != nil {
+		return Cluster{}, err
+	}
+
 	indices := []string{c.index, c.uploadsIndex(), c.maintenanceIndex(), c.segmentsIndex()}
 	path := fmt.Sprintf(clusterStateFormat, strings.Join(indices, ","))
 
@@ -52,11 +57,8 @@ func (c *Client) Cluster(ctx context.Context) (Cluster, error) {
 	if err := c.cluster.Get(ctx, path, &state); err != nil {
 		return Cluster{}, convertError("show the cluster", err)
 	}
-	if len(state.Metadata.Coordination.Voters) == 0 {
-		return Cluster{}, errors.New("Elasticsearch does not say which nodes elect its master")
-	}
-	if len(state.Routing.Indices) == 0 {
-		return Cluster{}, ErrLost
+	if len(state.Metadata.Coordination.Voters) == 0 || len(state.Routing.Indices) == 0 {
+		return Cluster{}, errors.New("Elasticsearch does not list its voting nodes, or the store's shards")
 	}
 
 	if err := c.markSilent(ctx, state.Nodes); err != nil {
@@ -136,14 +138,22 @@ func holdersOf(copies []shardCopy) []string {
 	return ids
 }
 
-// writeBlocks returns the blocks of the cluster and of the store's indices, sorted.
+// writeBlocks returns the blocks of the cluster and of the store's indices, sorted. A shard without
+// any copy counts as one.
 func (c *Client) writeBlocks(state clusterState) []Block {
 	const stopsAllPuts = true
 	blocks := state.Blocks.Global.ofWrites("the cluster", stopsAllPuts)
 
-	for name := range state.Routing.Indices {
+	for name, index := range state.Routing.Indices {
 		stopsPuts := name != c.maintenanceIndex() && name != c.segmentsIndex()
 		blocks = append(blocks, state.Blocks.Indices[name].ofWrites("the index "+name, stopsPuts)...)
+
+		for number, copies := range index.Shards {
+			if len(holdersOf(copies)) == 0 {
+				reason := "no node has shard " + number + " of " + name
+				blocks = append(blocks, Block{Reason: reason, StopsPuts: stopsPuts})
+			}
+		}
 	}
 
 	slices.SortFunc(blocks, func(a, b Block) int { return strings.Compare(a.Reason, b.Reason) })

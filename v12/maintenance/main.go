@@ -27,6 +27,7 @@ import (
 	"gostore/chapter12/maintenance/lifecycle"
 	"gostore/chapter12/maintenance/repair"
 	"gostore/chapter12/maintenance/rollback"
+	"gostore/chapter12/maintenance/servers"
 	"gostore/chapter12/maintenance/standby"
 	"gostore/chapter12/maintenance/startup"
 	"gostore/chapter12/maintenance/status"
@@ -106,6 +107,7 @@ type program struct {
 	collector    *gc.Collector
 	repairer     *repair.Repairer
 	scrubber     *repair.Scrubber
+	prober       *servers.Prober
 	startup      *startup.Gate
 	clients      *service.Group // goroutines that the workers rely on
 }
@@ -215,6 +217,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		collector:    collector,
 		repairer:     repairer,
 		scrubber:     repair.NewScrubber(cfg.scrub, repairer),
+		prober:       &servers.Prober{Metadata: metadata, Broker: broker, Address: cfg.advertised},
 		startup:      startup.NewGate(log),
 		clients:      clients,
 	}
@@ -272,6 +275,7 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	workers.Go(p.repairer.Run)
 	workers.Go(p.commands.Pausable(p.collector.Run))
 	workers.Go(p.commands.Pausable(p.scrubber.Run))
+	workers.Go(p.prober.Run)
 	workers.Go(p.counter.Run)
 	workers.Go(p.journal.Run)
 

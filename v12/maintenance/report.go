@@ -16,6 +16,7 @@ func (p *program) report(ctx context.Context) status.Report {
 	report := p.repairer.Report(ctx)
 	report.ScanInterval = p.cfg.scrub.Interval
 	report.PassInterval = p.cfg.gc.OrphanAge
+	report.Elasticsearch, report.RabbitMQ = p.prober.Latest()
 
 	report.Time = time.Now()
 	report.Checks = verdict.Judge(report)

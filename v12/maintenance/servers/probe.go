@@ -136,7 +136,7 @@ func (f *Facts) addCluster(cluster es.Cluster) {
 	for _, block := range cluster.Blocks {
 		f.Blocks = append(f.Blocks, block.Reason)
 		if block.StopsPuts {
-			f.PutBlocks = append(f.PutBlocks, block.Reason)
+			f.BlocksPuts = true
 		}
 	}
 }

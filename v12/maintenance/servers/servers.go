@@ -12,11 +12,11 @@ import (
 
 // Facts is what a probe has found out about one server. The zero value means that none has ended.
 type Facts struct {
-	Checked   time.Time // when the probe began
-	Nodes     int       // how many nodes the server is known to have
-	Err       error     // why the server cannot be used or examined; the rest is then incomplete
-	Blocks    []string  // why it refuses writes
-	PutBlocks []string  // those of Blocks that make PUTs fail
+	Checked    time.Time // when the probe began
+	Nodes      int       // how many nodes the server is known to have
+	Err        error     // why the server cannot be used or examined; the rest is then incomplete
+	Blocks     []string  // why it refuses writes
+	BlocksPuts bool      // one of Blocks makes PUTs fail
 
 	quorums []quorum
 }

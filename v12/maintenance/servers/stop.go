@@ -87,12 +87,17 @@ func (q quorum) assumesLoss(machines layout) bool {
 	if len(q.nodes) == q.need {
 		return false // it never has a node to spare, so no machine could ever stop
 	}
-	if machines.isDown && len(q.problems()) > 0 {
-		return false // the machine has probably taken its node down already
-	}
 
-	isHere := func(n node) bool { return machines.locate(n) == here }
-	return !slices.ContainsFunc(q.nodes, isHere)
+	for _, n := range q.nodes {
+		where := machines.locate(n)
+		if where == here {
+			return false // we have found the machine's node
+		}
+		if where == unknown && n.problem != "" && machines.isDown {
+			return false // this one has probably died with the machine
+		}
+	}
+	return true
 }
 
 func (q quorum) refusal(server string, left int) string {

@@ -8,6 +8,7 @@ import (
 
 	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/plan"
+	"gostore/chapter12/maintenance/servers"
 	"gostore/common/metrics"
 )
 
@@ -20,6 +21,9 @@ type Report struct {
 
 	ScanInterval time.Duration `json:"-"` // SCAN_INTERVAL
 	PassInterval time.Duration `json:"-"` // of the collector
+
+	Elasticsearch servers.Facts `json:"-"`
+	RabbitMQ      servers.Facts `json:"-"`
 
 	Health
 	DownSince  map[string]*time.Time `json:"downSince"`  // by the address of a data service; nil while it is up

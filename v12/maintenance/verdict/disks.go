@@ -52,6 +52,9 @@ func checkWrites(r status.Report) status.Check {
 	if len(r.DataServices) > 0 {
 		c.requireSpace(r)
 	}
+
+	c.requireServer(r, Elasticsearch, r.Elasticsearch)
+	c.requireServer(r, RabbitMQ, r.RabbitMQ)
 	return c.Check
 }
 

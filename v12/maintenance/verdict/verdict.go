@@ -33,6 +33,8 @@ func Judge(r status.Report) []status.Check {
 		checkScan(r),
 		checkCollector(r),
 		checkJournal(r),
+		checkServer(r, Elasticsearch, r.Elasticsearch),
+		checkServer(r, RabbitMQ, r.RabbitMQ),
 		checkWrites(r),
 	}
 }

@@ -1,0 +1,40 @@
+package verdict
+
+import (
+	"fmt"
+	"time"
+
+	"gostore/chapter12/maintenance/servers"
+	"gostore/chapter12/maintenance/status"
+)
+
+// maxProbeAge is how long the probe of a server is evidence. It allows for two that time out.
+const maxProbeAge = 30 * time.Second
+
+// checkServer says whether Elasticsearch or RabbitMQ has all its nodes, and accepts writes.
+func checkServer(r status.Report, name string, facts servers.Facts) status.Check {
+	c := newCheck(name, facts.Checked)
+	c.requireProbe(r, name, facts)
+	for _, problem := range facts.Problems() {
+		c.fail("%s", problem)
+	}
+
+	if facts.Nodes > 0 {
+		c.Detail = fmt.Sprintf("nodes: %d", facts.Nodes)
+	}
+	return c.Check
+}
+
+// requireServer fails if a server would make a PUT fail. One dead node of three does not.
+func (c *check) requireServer(r status.Report, name string, facts servers.Facts) {
+	c.requireProbe(r, name, facts)
+	if facts.Err != nil || facts.BlocksPuts {
+		c.fail("a PUT needs %s, which accepts no writes", name)
+	}
+}
+
+func (c *check) requireProbe(r status.Report, name string, facts servers.Facts) {
+	if facts.Checked.IsZero() || r.Age(facts.Checked) > maxProbeAge {
+		c.unknown("%s has not been checked recently", name)
+	}
+}
