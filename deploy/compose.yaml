@@ -3,7 +3,8 @@
 # docs/deploy.md tells how to start it. For an earlier chapter, from the second on, build that one and set CHAPTER=v5.
 # Before chapter 8, add --scale maintenance=0. Chapters 10 and 11 edit accounts with "exec api-1 /account".
 #
-# No service waits for another to start: each tries until it reaches what it needs.
+# No service waits until another is ready: each tries until it reaches what it needs. depends_on is for stopping: the
+# journal's last round follows the last write, and needs the disks and both servers.
 version: "3.8"
 
 x-service: &service
@@ -31,6 +32,7 @@ x-data: &data
 x-api: &api
   <<: *service
   command: [/apiservice]
+  depends_on: [maintenance]
   volumes: ["accounts:/accounts"]
   healthcheck:
     <<: *healthcheck
@@ -105,6 +107,7 @@ services:
   maintenance: # from chapter 8 on; one machine needs no standby
     <<: *service
     command: [/maintenance]
+    depends_on: [rabbitmq, elasticsearch, data-1, data-2, data-3, data-4, data-5, data-6]
     healthcheck:
       <<: *healthcheck
       test: [CMD, /maintenance, -health]

@@ -89,7 +89,7 @@ func (s *Store) IsCount(t *testing.T, got int64, want, perSegment int) bool {
 
 // explainsSegments reports whether a document in the index of the versions is a tombstone for segments.
 func explainsSegments(id string) bool {
-	return strings.HasPrefix(id, "dropped:") || strings.HasPrefix(id, "unnamed:")
+	return strings.HasPrefix(id, "dropped:") || strings.HasPrefix(id, "absorbed:") || strings.HasPrefix(id, "unnamed:")
 }
 
 // AwaitJournal waits until the journal has all changes so far. Then it writes nothing before the next change.

@@ -321,11 +321,12 @@ func (c *Cluster) All() []*Process {
 	return all
 }
 
-// Stop stops the data services last, because requests need them. It kills services that do not stop within 15 s, and
-// returns an error for them. It deletes the cluster's exchanges, and its index unless Config.Index names one. When it
-// returns, no process of the cluster is left.
+// Stop stops the API services, then maintenance, whose journal records their last writes, and then the data services,
+// which both need. It kills services that do not stop within 15 s, and returns an error for them. It deletes the
+// cluster's exchanges, and its index unless Config.Index names one. When it returns, no process of the cluster is left.
 func (c *Cluster) Stop() error {
-	return errors.Join(stopAll(c.All()[len(c.Data):]), stopAll(c.Data), c.leash.kill(), c.cleanServers())
+	maintenance := c.All()[len(c.Data)+len(c.API):] // none before chapter 8
+	return errors.Join(stopAll(c.API), stopAll(maintenance), stopAll(c.Data), c.leash.kill(), c.cleanServers())
 }
 
 func (c *Cluster) cleanServers() error {

@@ -30,6 +30,12 @@ type Change struct {
 	Source json.RawMessage `json:"source"`
 }
 
+// TombstoneChange returns the change that Indices.AddTombstone makes.
+func TombstoneChange(id string, blobs []Blob) Change {
+	source, _ := json.Marshal(newTombstone(Metadata{}, blobs)) // never fails
+	return Change{ID: id, Source: source}
+}
+
 // Changes returns a page of the documents in a shard with after < _seq_no ≤ upTo, and the highest
 // _seq_no in that page. The page is empty if there are none. Call RefreshVersions first.
 func (s State) Changes(ctx context.Context, shard int, after, upTo int64) (page []Change, last int64, err error) {

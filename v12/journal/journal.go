@@ -4,9 +4,9 @@
 // segment. Each segment lists the earlier ones, and each data service has a pointer to the newest.
 // Recovery follows the pointer, and replays the segments in order.
 //
-// The list must not grow forever. So from time to time the writer also copies the documents that
-// have not changed, some into each segment. These segments are a checkpoint. When it is complete,
-// the ones before it are dropped.
+// The list must not grow forever. So a segment absorbs small predecessors. And from time to time
+// the writer also copies the documents that have not changed, some into each segment. These
+// segments are a checkpoint. When it is complete, the ones before it are dropped.
 package journal
 
 import (
@@ -22,8 +22,6 @@ import (
 const (
 	// format is the version of the segments' format. docs/format.md describes it.
 	format = 1
-	// maxSegmentsAfter is how many segments may follow a checkpoint.
-	maxSegmentsAfter = 1000
 	// minBytesAfter is how many bytes may always follow a checkpoint. Otherwise a tiny store would
 	// write nothing but checkpoints.
 	minBytesAfter = 64 << 10
@@ -99,10 +97,10 @@ func (h *Head) needsCheckpoint(segments []es.Blob) bool {
 		return true
 	}
 
-	checkpoint := segments[:h.Checkpoint]
-	after := segments[h.Checkpoint:]
-	allowedBytes := max(totalSize(checkpoint), minBytesAfter)
-	return len(after) >= maxSegmentsAfter || totalSize(after) > allowedBytes
+	sizes := sizesWithoutLists(segments)
+	checkpoint := sum(sizes[:h.Checkpoint])
+	after := sum(sizes[h.Checkpoint:])
+	return after > max(checkpoint, minBytesAfter)
 }
 
 // markLost notes that the segment at a position in the list is lost. The journal is incomplete
@@ -125,6 +123,28 @@ func totalSize(segments []es.Blob) int64 {
 	return size
 }
 
+// sizesWithoutLists returns the size of each segment in a journal, less the bytes with which it
+// lists those before it.
+func sizesWithoutLists(segments []es.Blob) []int64 {
+	var sizes []int64
+	var listSize int64
+	for _, blob := range segments {
+		sizes = append(sizes, max(blob.Size-listSize, 0))
+
+		entry, _ := json.Marshal(blob) // never fails
+		listSize += int64(len(entry) + len(","))
+	}
+	return sizes
+}
+
+func sum(sizes []int64) int64 {
+	var total int64
+	for _, size := range sizes {
+		total += size
+	}
+	return total
+}
+
 // segment is stored as lines of JSON: the exported fields, and then one line for each change.
 type segment struct {
 	Format int    `json:"format"`
@@ -132,8 +152,11 @@ type segment struct {
 	Head
 	Earlier []es.Blob `json:"earlier"` // the checkpoint and all segments since, oldest first
 
+	// Absorbed are the predecessors whose changes this segment repeats. They are not in Earlier.
+	Absorbed []es.Blob `json:"absorbed,omitempty"`
+
 	changes []es.Change
-	bytes   int // of the changes
+	bytes   int // of the changes that were read from the index
 }
 
 // all returns a new slice with the segments that a recovery needs, including s.
@@ -142,6 +165,11 @@ func (s *segment) all() []es.Blob {
 		return nil // there is no journal yet
 	}
 	return slices.Concat(s.Earlier, []es.Blob{s.Blob})
+}
+
+// named returns a new slice with the segments that must stay on the disks while s is the newest.
+func (s *segment) named() []es.Blob {
+	return slices.Concat(s.Absorbed, s.all())
 }
 
 // encode returns the segment as lines of JSON.

@@ -117,8 +117,8 @@ func TestReadChanges(t *testing.T) {
 // TestSimulation writes to the index between any two searches. After each segment, a replay must have every document
 // at least as new as it was at the time up to which the journal claims to be complete.
 func TestSimulation(t *testing.T) {
-	padding := make([]byte, maxBytes/16)
 	for seed := range uint64(ci.Size(20, 300)) {
+		padding := make([]byte, maxBytes/16>>(seed%3)) // smaller segments are absorbed more often
 		random, x, acknowledged := rand.New(rand.NewPCG(seed, 0)), &index{padding: padding}, map[string]int{}
 		x.meanwhile = func() {
 			shard := random.IntN(2)
@@ -134,6 +134,13 @@ func TestSimulation(t *testing.T) {
 		}
 		s := segment{Head: Head{Cursors: x.settled()}}
 		stored, promised := map[es.Blob][]es.Change{}, map[time.Time]map[string]int{}
+		read := func(_ context.Context, blob es.Blob) (segment, error) {
+			changes, found := stored[blob]
+			if !found {
+				return segment{}, errors.New("lost")
+			}
+			return segment{changes: changes}, nil
+		}
 		for round := range 100 {
 			s = s.next(time.Unix(int64(round), 0))
 			promised[s.Time] = maps.Clone(acknowledged)
@@ -144,7 +151,8 @@ func TestSimulation(t *testing.T) {
 			}
 			_, err := s.fill(t.Context(), x, x.settled(), random.IntN(5) > 0)
 			require.NoError(t, err)
-			s.Blob = es.Blob{Hash: [32]byte{byte(round)}, Size: int64(s.bytes)}
+			s.absorb(t.Context(), read, true)
+			s.Blob = es.Blob{Hash: [32]byte{byte(round)}, Size: int64(len(s.changes) * len(padding))}
 			stored[s.Blob] = s.changes
 			replayed := map[string]int{}
 			for _, blob := range s.all() {
@@ -349,8 +357,13 @@ func TestFollowRefusesRollback(t *testing.T) {
 func TestNeedsCheckpoint(t *testing.T) {
 	h, checkpoint := Head{Checkpoint: 1}, []es.Blob{{Size: 1 << 20}}
 	require.False(t, h.needsCheckpoint(append(checkpoint, es.Blob{Size: 1 << 20})))
-	require.True(t, h.needsCheckpoint(append(checkpoint, es.Blob{Size: 1<<20 + 1})))
-	require.True(t, h.needsCheckpoint(append(checkpoint, make([]es.Blob, maxSegmentsAfter)...)))
+	require.True(t, h.needsCheckpoint(append(checkpoint, es.Blob{Size: 1<<20 + 100})))
+
+	segments := checkpoint
+	for i := range int64(2000) {
+		segments = append(segments, es.Blob{Size: 300 + 72*i})
+	}
+	require.False(t, h.needsCheckpoint(segments), "neither the number of segments nor their lists may count")
 }
 
 // TestIsMissing checks that a recovery keeps what was written after a rollback, and brings back nothing removed.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 
 	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/es"
@@ -31,8 +32,9 @@ const readAttempts = 5
 // IDs of documents in the store's main index. A tombstone is a document that lists blobs which were
 // given up on purpose.
 const (
-	droppedPrefix = "dropped:" // tombstones for segments that a checkpoint (a full copy) has replaced
-	unnamedPrefix = "unnamed:" // tombstones for the segments of failed rounds
+	droppedPrefix  = "dropped:"  // tombstones for segments that a checkpoint (a full copy) has replaced
+	absorbedPrefix = "absorbed:" // tombstones for small segments that a later one has absorbed
+	unnamedPrefix  = "unnamed:"  // tombstones for the segments of failed rounds
 )
 
 // addSegment stores a segment, sets s.Blob, and names it. It returns es.ErrExists if another writer
@@ -72,12 +74,12 @@ func (w *Writer) addSegment(ctx context.Context, s *segment) error {
 // nameSegment creates the version of the journal that lists s and the segments before it.
 func (w *Writer) nameSegment(ctx context.Context, s segment) error {
 	head, _ := json.Marshal(s.Head) // never fails
-	pieces := s.all()
+	pieces := s.named()
 
 	return w.Metadata.Indices().Segments().Create(ctx, es.Metadata{
 		Name:    Name,
 		Version: s.Number,
-		Meta:    map[string]string{"head": string(head)},
+		Meta:    map[string]string{"head": string(head), "absorbed": strconv.Itoa(len(s.Absorbed))},
 		Pieces:  len(pieces),
 		Blobs:   pieces,
 	})
@@ -215,15 +217,19 @@ func (w *Writer) eachNamed(ctx context.Context, do func(segment) error) error {
 			return err
 		}
 
+		absorbed, _ := strconv.Atoi(version.Meta["absorbed"]) // 0 if it is missing
+
 		var s segment
 		err = json.Unmarshal([]byte(version.Meta["head"]), &s.Head)
-		if err != nil || s.Checkpoint > len(pieces) {
+		countsFit := 0 <= absorbed && absorbed <= len(pieces)-s.Checkpoint
+		if err != nil || !countsFit {
 			return fmt.Errorf("version %d of the journal is damaged: delete the index %s",
 				version.Version, segmentsClient.Indices().Name())
 		}
 
-		if len(pieces) > 0 {
-			s.Earlier = pieces[:len(pieces)-1] // the last piece is s itself
+		if len(pieces) > absorbed {
+			s.Absorbed = pieces[:absorbed]
+			s.Earlier = pieces[absorbed : len(pieces)-1] // the last piece is s itself
 		}
 		return do(s)
 	})
@@ -233,7 +239,7 @@ func (w *Writer) eachNamed(ctx context.Context, do func(segment) error) error {
 // Segments that only those versions list become orphans.
 func (w *Writer) releaseOlder(ctx context.Context, newest segment) error {
 	isNeeded := map[es.Blob]bool{}
-	for _, blob := range newest.all() {
+	for _, blob := range newest.named() {
 		isNeeded[blob] = true
 	}
 
@@ -242,17 +248,33 @@ func (w *Writer) releaseOlder(ctx context.Context, newest segment) error {
 			return nil
 		}
 
-		// A tombstone tells the collector to expect the orphans. It goes into the main index, so
-		// that it survives a recovery.
 		dropped := slices.DeleteFunc(old.all(), func(blob es.Blob) bool { return isNeeded[blob] })
-		if len(dropped) > 0 {
-			id := droppedPrefix + old.Blob.Hash.Hex()
-			if err := w.Metadata.Indices().AddTombstone(ctx, id, dropped); err != nil {
-				return err
-			}
+		if err := w.addTombstone(ctx, droppedPrefix+old.Blob.Hash.Hex(), dropped); err != nil {
+			return err
+		}
+		if err := w.addTombstone(ctx, absorbedPrefix+old.Blob.Hash.Hex(), old.Absorbed); err != nil {
+			return err
 		}
 
 		version := es.Metadata{Name: Name, Version: old.Number}
 		return w.Metadata.Indices().Segments().RemoveVersions(ctx, version)
 	})
+}
+
+// addTombstone tells the collector to expect these orphans, if there are any. The tombstone goes
+// into the main index, so that it survives a recovery.
+func (w *Writer) addTombstone(ctx context.Context, id string, orphans []es.Blob) error {
+	if len(orphans) == 0 {
+		return nil
+	}
+	return w.Metadata.Indices().AddTombstone(ctx, id, orphans)
+}
+
+// explainAbsorbed adds to s the tombstone that releaseOlder will write for the segments that
+// previous has absorbed. So that tombstone needs no segment of its own.
+func (s *segment) explainAbsorbed(previous segment) {
+	if len(previous.Absorbed) > 0 {
+		id := absorbedPrefix + previous.Blob.Hash.Hex()
+		s.changes = append(s.changes, es.TombstoneChange(id, previous.Absorbed))
+	}
 }

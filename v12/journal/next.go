@@ -149,6 +149,9 @@ func needsSegment(change es.Change) bool {
 	if strings.HasPrefix(change.ID, es.MarkerPrefix) {
 		return false // the collector writes markers to remove old segments too
 	}
+	if strings.HasPrefix(change.ID, absorbedPrefix) {
+		return false // the journal has it already: see explainAbsorbed
+	}
 	return change.ID != es.CounterID && !strings.HasPrefix(change.ID, unnamedPrefix)
 }
 

@@ -20,6 +20,10 @@ import (
 // interval is the time from one segment to the next. It is half as long during a checkpoint.
 const interval = 2 * time.Second
 
+// finishTimeout limits Finish. Its last round gets one more interval, and Docker kills a program
+// ten seconds after SIGTERM.
+const finishTimeout = 5 * time.Second
+
 // Writer writes the journal. It is safe for concurrent use. Every round begins at the newest
 // segment, whichever program has written it. So a writer may be killed at any time, and several may
 // run.
@@ -41,7 +45,7 @@ type Writer struct {
 
 	mu       sync.Mutex
 	status   Status
-	segments []es.Blob // all that a recovery needs
+	segments []es.Blob // all that the newest one names
 	lost     []es.Blob // those of them that can no longer be read
 }
 
@@ -79,6 +83,9 @@ func (w *Writer) round(ctx context.Context) error {
 		w.updateStatus(newest)
 		return w.releaseOlder(ctx, newest)
 	}
+
+	next.explainAbsorbed(newest)
+	next.absorb(ctx, w.Disks.readSegment, w.Disks.hasSpace())
 
 	if err := w.addSegment(ctx, &next); err != nil {
 		return err
@@ -189,6 +196,19 @@ func (w *Writer) Sync(ctx context.Context) (epoch int64, err error) {
 	return 0, ctx.Err()
 }
 
+// Finish records the last changes before the program exits, even if ctx is done. It gives up after
+// a few seconds, and logs the result.
+func (w *Writer) Finish(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
+	defer cancel()
+
+	if _, err := w.Sync(ctx); err != nil {
+		w.Log.Warn("the journal may lack the last changes", "complete", w.Status().Complete, "error", err)
+		return
+	}
+	w.Log.Info("the journal has all changes", "complete", w.Status().Complete)
+}
+
 // runRound runs one round, after any that is in progress, and returns the status after it.
 func (w *Writer) runRound(ctx context.Context) Status {
 	w.writing.Lock()
@@ -256,7 +276,7 @@ func (w *Writer) updateStatus(s segment) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	w.segments = s.all()
+	w.segments = s.named()
 
 	// A lost segment no longer matters once a checkpoint has replaced it.
 	isReplaced := func(blob es.Blob) bool { return !slices.Contains(w.segments, blob) }
@@ -265,8 +285,8 @@ func (w *Writer) updateStatus(s segment) {
 	w.status = Status{
 		Complete:      s.Complete,
 		Segment:       s.Number,
-		Segments:      len(w.segments),
-		Bytes:         totalSize(w.segments),
+		Segments:      len(s.all()),
+		Bytes:         totalSize(s.all()),
 		Checkpointing: s.Copy != nil,
 		epoch:         s.Epoch,
 		isCurrent:     s.Complete.Equal(s.Time),
@@ -292,8 +312,7 @@ func (w *Writer) applyLosses(s *segment) {
 	defer w.mu.Unlock()
 
 	for _, blob := range w.lost {
-		if position := slices.Index(s.Earlier, blob); position >= 0 {
-			s.markLost(position)
-		}
+		position := slices.Index(s.Earlier, blob) // -1 for an absorbed one, which no copy needs
+		s.markLost(position)
 	}
 }

@@ -286,6 +286,11 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 
 	p.startup.Finish()
 	<-ctx.Done()
+
+	isReplaced := errors.Is(context.Cause(ctx), standby.ErrReplaced)
+	if !isReplaced { // otherwise the active program continues the journal
+		p.journal.Finish(ctx)
+	}
 }
 
 // handler returns the HTTP API. It refuses requests until the workers run. A standby refuses only
@@ -318,6 +323,7 @@ func (p *program) runOnce(ctx context.Context) error {
 	// The journal is written even during a pause. An error can be ignored here: the collector syncs
 	// the journal again, and reports errors.
 	_, _ = p.journal.Sync(ctx)
+	defer p.journal.Finish(ctx) // the steps may take hours
 
 	return p.commands.RunSteps(ctx, p.collector.RunOnce, p.scrubber.RunOnce, p.repairer.RunOnce)
 }
