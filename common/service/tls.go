@@ -11,10 +11,11 @@ import (
 
 // TLS holds the TLS configurations of a service. Without TLS, all of them are nil.
 type TLS struct {
-	Public  *tls.Config // for servers that accept all clients
-	Mutual  *tls.Config // for servers that only accept clients with a certificate from the store's own CA
-	Peers   *tls.Config // for clients of data services, whose certificates come from the store's own CA
-	Servers *tls.Config // for clients of RabbitMQ and Elasticsearch, which may use a public CA
+	Public   *tls.Config // for servers that accept all clients
+	Mutual   *tls.Config // for servers that only accept clients with a certificate from the store's own CA
+	Optional *tls.Config // like Public, but verifies the certificate of a client that has one
+	Peers    *tls.Config // for clients of data services, whose certificates come from the store's own CA
+	Servers  *tls.Config // for clients of RabbitMQ and Elasticsearch, which may use a public CA
 }
 
 // RemindIfOff logs what it means for a data service to run without TLS.
@@ -79,10 +80,11 @@ func readTLS(certFile, keyFile, caFile string) (TLS, error) {
 
 	certs := []tls.Certificate{cert}
 	return TLS{
-		Public:  &tls.Config{Certificates: certs},
-		Peers:   &tls.Config{Certificates: certs, RootCAs: ownCA},
-		Servers: &tls.Config{Certificates: certs, RootCAs: allCAs},
-		Mutual:  &tls.Config{Certificates: certs, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: ownCA},
+		Public:   &tls.Config{Certificates: certs},
+		Peers:    &tls.Config{Certificates: certs, RootCAs: ownCA},
+		Servers:  &tls.Config{Certificates: certs, RootCAs: allCAs},
+		Mutual:   &tls.Config{Certificates: certs, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: ownCA},
+		Optional: &tls.Config{Certificates: certs, ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: ownCA},
 	}, nil
 }
 

@@ -43,19 +43,19 @@ func adminSeesFailures(t *testing.T, s *suite.Store) {
 	s.PutSix(t, "photo", suite.NewBody(suite.Wide))
 	await(t, s, yes(`(?s)^healthy.*rack1 +`+data[1].Address+` +up +\d+ +[\d.]+ .iB +[\d.]+ .iB`), "status")
 	await(t, s, yes("no object"), "at-risk")
-	await(t, s, yes("^yes"), "ok-to-stop", "rack1")
+	await(t, s, yes("(?m)^yes"), "ok-to-stop", "rack1")
 	run(t, s, no("neither"), "ok-to-stop", "rack3")
 
 	data[0].Kill()
-	run(t, s, no("^no"), "ok-to-stop", "rack1")
+	run(t, s, no("(?m)^no"), "ok-to-stop", "rack1")
 	run(t, s, no(`"ok":false`), "status", "--json")
 	await(t, s, no(data[0].Address+" is down"), "status")
-	await(t, s, no("cannot be read without rack1"), "ok-to-stop", "rack1")
+	await(t, s, no("3 would be left"), "ok-to-stop", "rack1")
 	await(t, s, no(`survives one failure +1 +"photo"`), "at-risk")
-	await(t, s, yes("^yes"), "ok-to-stop", data[3].Address)
+	await(t, s, yes("(?m)^yes"), "ok-to-stop", data[3].Address)
 
 	s.Cluster.Maintenance.Kill()
-	run(t, s, no("no report from maintenance"), "ok-to-stop", data[3].Address)
+	run(t, s, no("no answer from maintenance"), "ok-to-stop", data[3].Address)
 	run(t, s, no("has not seen it"), "pause")
 }
 
@@ -63,11 +63,11 @@ func adminSeesFailures(t *testing.T, s *suite.Store) {
 func adminSeesFullDisks(t *testing.T, s *suite.Store) {
 	s = s.OnSmallDisks(t)
 	data := s.Cluster.Data
-	await(t, s, yes("^yes"), "ok-to-stop", data[0].Address)
+	await(t, s, yes("(?m)^yes"), "ok-to-stop", data[0].Address)
 	for _, p := range data[4:] {
 		suite.Fill(t, p)
 	}
-	await(t, s, no("3 would be left"), "ok-to-stop", data[0].Address)
+	run(t, s, no("3 would be left"), "ok-to-stop", data[0].Address)
 }
 
 // adminListsLeastSafe damages more objects than the report lists. The worst must come first, whatever their hashes.

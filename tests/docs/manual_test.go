@@ -243,7 +243,8 @@ func (m *machine) run(t *testing.T, step console.Step) {
 	isCut := slices.Contains([]string{"admin status", "admin recover"}, command) // the page shows only one line
 	if command == "admin status" || strings.HasPrefix(command, "admin ok-to-stop ") {
 		// The answer is no while maintenance counts, so ask again, as an operator would.
-		command = fmt.Sprintf("until %s >answer; do sleep 0.5; done; cat answer", command)
+		command = fmt.Sprintf("until %s >answer 2>/dev/null; do sleep 0.5; done; cat answer", command)
+		isCut = true
 	}
 	printed, err := m.terminal.Run(ctx, command, func(string) {})
 	if err != nil || !m.names.Learn(step.Want, printed, isCut) {

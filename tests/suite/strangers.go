@@ -71,6 +71,13 @@ func strangersAreRefused(t *testing.T, s *Store) {
 		require.Equal(t, kept, own.allFiles(t), why)
 		stranger.Send(t, http.MethodGet, stranger.API[0]+"/healthz", nil) // API services do not check client certificates
 	}
+	if s.chapter >= 12 { // anybody may read the report, but not start a count
+		stranger := own.as(t, &tls.Config{RootCAs: own.TLS.RootCAs})
+		maintenance := own.Cluster.Maintenance.URL()
+		require.Equal(t, http.StatusOK, stranger.Send(t, http.MethodGet, maintenance+"/report", nil).Status)
+		require.Equal(t, http.StatusForbidden, stranger.Send(t, http.MethodPost, maintenance+"/ok-to-stop", nil).Status)
+		require.Equal(t, http.StatusOK, own.Send(t, http.MethodPost, maintenance+"/ok-to-stop", nil).Status)
+	}
 	for _, p := range []*cluster.Process{own.Cluster.Data[0], own.Cluster.API[0]} {
 		got := own.Send(t, http.MethodGet, "http://"+p.Address+"/objects/x", nil)
 		require.Equal(t, http.StatusBadRequest, got.Status)

@@ -116,6 +116,7 @@ func (a *admin) root() *cobra.Command {
 		"ask the maintenance program at `HOST:PORT`, instead of the active one")
 
 	root.AddCommand(a.statusCommands()...)
+	root.AddCommand(a.stopCommand())
 	root.AddCommand(a.controlCommands()...)
 	root.AddCommand(a.usageCommand())
 	root.AddCommand(a.accountCommand())

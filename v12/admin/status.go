@@ -12,20 +12,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"gostore/chapter12/maintenance/status"
-	"gostore/chapter12/rs"
 )
 
 // statusCommands returns the commands that answer a question about the store's health.
 func (a *admin) statusCommands() []*cobra.Command {
 	health := question{admin: a, examine: examineHealth, yes: "healthy", no: "NOT HEALTHY"}
-	okToStop := question{admin: a, examine: examineStop, yes: "yes; ask again before you stop another one", no: "no"}
 	atRisk := question{admin: a, examine: examineRisks, yes: "no object is at risk", no: "objects may be at risk"}
 
 	return []*cobra.Command{
 		newCommand("status",
 			"Show health, space and work in progress; exit with 1 unless healthy", noArgs, health.run),
-		newCommand("ok-to-stop NAME",
-			"May this data service (HOST:PORT) or domain be rebooted now? Exit with 1 if not", oneArg, okToStop.run),
 		newCommand("at-risk",
 			"List the objects that are lost or least safe; exit with 1 unless all are safe", noArgs, atRisk.run),
 	}
@@ -154,35 +150,6 @@ func (r *report) describeScan() []string {
 }
 
 func seconds(n int64) time.Duration { return time.Duration(n) * time.Second }
-
-// examineStop answers "admin ok-to-stop". It refuses if GETs or PUTs would fail without the data
-// service or failure domain that args names.
-func examineStop(r *report, args []string) (any, []string) {
-	name := args[0]
-	service, isService := r.DataServices[name]
-	domain, isDomain := r.Domains[name]
-
-	canStop := service.CanStop || domain.CanStop
-	if !isService && !isDomain {
-		r.refuse(`%q is neither a data service nor a domain: "admin status" lists them`, name)
-	} else if !canStop && !r.Stale {
-		r.refuse("some objects cannot be read without %s", name)
-	}
-
-	left := 0
-	for address, other := range r.DataServices {
-		isWritable := other.State == "up" && other.Free > 0
-		wouldStop := address == name || other.Domain == name
-		if isWritable && !wouldStop {
-			left++
-		}
-	}
-	if left < rs.DataShards {
-		r.refuse("a PUT needs %d data services with space, and %d would be left", rs.DataShards, left)
-	}
-
-	return name, nil
-}
 
 // object is a version of an object that is at risk.
 type object struct {

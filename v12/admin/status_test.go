@@ -35,24 +35,11 @@ func TestDoubts(t *testing.T) {
 		`"journal": {"complete": "0001-01-01T00:00:00Z"}`: "journal is behind",
 		`broken`: "no report",
 	} {
-		for _, args := range [][]string{{"status"}, {"at-risk"}, {"ok-to-stop", "a"}} {
+		for _, args := range [][]string{{"status"}, {"at-risk"}} {
 			out, err := execute(append(args, "--json", serve(t, fields))...)
 			require.Contains(t, out, want, args)
 			require.Equal(t, want == `"ok":true`, err == nil, "exit code of %s: %s", args, out)
 		}
-	}
-}
-
-// TestOKToStop checks that a reboot may break neither GETs nor PUTs.
-func TestOKToStop(t *testing.T) {
-	for services, want := range map[string]string{
-		`{"a": {"state": "up"}}`:            "cannot be read without a",
-		`{"b": {"state": "down"}}`:          "3 would be left",
-		`{"b": {"state": "up", "free": 0}}`: "3 would be left",
-	} {
-		out, err := execute("ok-to-stop", "a", serve(t, `"dataServices": `+services))
-		require.Error(t, err)
-		require.Contains(t, out, want)
 	}
 }
 

@@ -51,6 +51,23 @@ func (r References) ReferencedNow(ctx context.Context, sorted []hash.Hash) (Blob
 	return r.findInFields(ctx, sorted, fields)
 }
 
+// EachBlobNow is like EachBlob, with the promise and the errors of ReferencedNow.
+func (r References) EachBlobNow(ctx context.Context, from, to string, do func(Blob) error) error {
+	// The uploads come first, so a piece that passes from an upload to a version is not missed.
+	for _, field := range slices.Backward(r.referenceFields()) {
+		written, err := r.writeMarkers(ctx, field)
+		if err != nil {
+			return err
+		}
+		field.markers = written
+
+		if err := r.eachBlobInField(ctx, field, entryRange{from: from, to: to}, do); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // markers describes the markers of an index, one in each shard.
 type markers struct {
 	token string

@@ -91,6 +91,30 @@ func TestEachPageMustBeFresh(t *testing.T) {
 	require.ErrorIs(t, err, es.ErrStale)
 }
 
+// TestEachBlobNow checks that "admin ok-to-stop" misses neither the newest writes nor a stale response.
+func TestEachBlobNow(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+	references := referencesOf(t, client)
+	addVersion(t, client, whole("x", "version"))
+	addRecords(t, client, "upload", es.Record{Blob: blobOf("piece")})
+
+	found := es.BlobSet{}
+	add := func(blob es.Blob) error {
+		found[blob.Hash] = es.Reference{Size: blob.Size}
+		return nil
+	}
+	require.NoError(t, references.EachBlobNow(t.Context(), "0", "g", add))
+	require.Equal(t, sizesOf("version", "piece"), sizesIn(found))
+
+	const searchOfVersions = 3
+	setFault(beforeSearch(searchOfVersions, func() {
+		s.send(t, http.MethodPut, "/@/_doc/marker:0", `{"blobs":["marker:OLD"]}`)
+		s.send(t, http.MethodPost, "/@/_refresh", "")
+	}))
+	require.ErrorIs(t, references.EachBlobNow(t.Context(), "0", "g", add), es.ErrStale)
+}
+
 // TestSplitAfterMarkers splits the index just before the search. The response has the one marker
 // that was written, which says nothing about the other shards.
 func TestSplitAfterMarkers(t *testing.T) {

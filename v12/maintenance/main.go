@@ -31,6 +31,7 @@ import (
 	"gostore/chapter12/maintenance/standby"
 	"gostore/chapter12/maintenance/startup"
 	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/maintenance/stop"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -230,7 +231,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 // serve answers HTTP requests, and works once this program is active. It returns when ctx is done,
 // or with standby.ErrReplaced.
 func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
-	listener, err := cfg.address.Listen(cfg.certs.Public)
+	listener, err := cfg.address.Listen(cfg.certs.Optional)
 	if err != nil {
 		return err
 	}
@@ -294,13 +295,16 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 }
 
 // handler returns the HTTP API. It refuses requests until the workers run. A standby refuses only
-// those for the report.
+// those for the report and for ok-to-stop.
 func (p *program) handler(ctx context.Context, lease *standby.Lease, stats *metrics.Set) http.Handler {
 	report := httpd.Methods{http.MethodGet: p.serveReport}
+	checker := stop.New(p.repairer, p.dataServices, p.prober, p.report)
+	okToStop := httpd.Methods{http.MethodPost: checker.Serve}
 	routes := httpd.Routes{
-		"report":  httpd.Checked(report, p.startup.Admit),
-		"metrics": stats,
-		"healthz": httpd.Health(func() error { return p.checkReady(ctx) }),
+		"ok-to-stop": httpd.Checked(okToStop, p.startup.Admit),
+		"report":     httpd.Checked(report, p.startup.Admit),
+		"metrics":    stats,
+		"healthz":    httpd.Health(func() error { return p.checkReady(ctx) }),
 	}
 
 	return httpd.Checked(routes, func(r *http.Request) error {

@@ -88,6 +88,8 @@ type references interface {
 	Refresh(ctx context.Context) error
 	EachBlob(ctx context.Context, from, to string, do func(es.Blob) error) error
 	Referenced(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
+	EachBlobNow(ctx context.Context, from, to string, do func(es.Blob) error) error
+	ReferencedNow(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	Referrers(ctx context.Context, blobHash hash.Hash, limit int) ([]es.Metadata, error)
 }
 

@@ -1,0 +1,130 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gostore/chapter12/maintenance/stop"
+	"gostore/common/httpd"
+)
+
+// stopCommand returns the command that says whether a reboot is safe.
+func (a *admin) stopCommand() *cobra.Command {
+	return newCommand("ok-to-stop NAME",
+		"May this data service (HOST:PORT) or domain be rebooted now? Exit with 1 if not", oneArg, a.runOKToStop)
+}
+
+// runOKToStop prints the answer, and returns errNo if it is no.
+func (a *admin) runOKToStop(cmd *cobra.Command, args []string) error {
+	answer := a.answerStop(cmd.Context(), args[0])
+	ok := len(answer.Reasons) == 0
+
+	result := map[string]any{
+		"ok":      ok,
+		"reasons": append([]string{}, answer.Reasons...), // not null in JSON
+		"notes":   append([]string{}, answer.Notes...),
+	}
+	if err := a.print(result, describeAnswer(answer)...); err != nil {
+		return err
+	}
+	if !ok {
+		return errNo
+	}
+	return nil
+}
+
+// describeAnswer returns a no with its reasons, or a yes with its notes.
+func describeAnswer(answer stop.Answer) []string {
+	if len(answer.Reasons) > 0 {
+		return []string{"no", "  - " + strings.Join(answer.Reasons, "\n  - ")}
+	}
+	return append([]string{"yes; ask again before you stop another one"}, answer.Notes...)
+}
+
+// answerStop says whether name may be stopped. After any error, the answer is no.
+func (a *admin) answerStop(ctx context.Context, name string) stop.Answer {
+	// While the index is missing, maintenance may not answer. Elasticsearch can tell us why.
+	if os.Getenv("ES_SERVER") != "" {
+		if err := a.checkMetadata(ctx); err != nil {
+			return stop.Answer{Reasons: []string{err.Error()}}
+		}
+	}
+
+	answer, err := a.askToStop(ctx, name)
+	if err != nil {
+		return stop.Answer{Reasons: []string{"no answer from maintenance: " + err.Error()}}
+	}
+	return answer
+}
+
+// askToStop asks maintenance, and prints its progress. It waits as long as maintenance keeps
+// sending lines.
+func (a *admin) askToStop(ctx context.Context, name string) (stop.Answer, error) {
+	if err := a.env.Err(); err != nil {
+		return stop.Answer{}, err
+	}
+	address, err := a.findMaintenance(ctx)
+	if err != nil {
+		return stop.Answer{}, err
+	}
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watchdog := time.AfterFunc(timeout, func() { cancel(fmt.Errorf("silent for %v", timeout)) })
+	defer watchdog.Stop()
+
+	body, err := a.sendQuestion(ctx, address, name)
+	if err != nil {
+		return stop.Answer{}, err
+	}
+	defer body.Close() // only read
+
+	lines := json.NewDecoder(body)
+	shown := ""
+	for {
+		var line stop.Line
+		if err := lines.Decode(&line); err != nil {
+			return stop.Answer{}, fmt.Errorf("the response broke off: %w", err)
+		}
+		if line.Answer != nil {
+			return *line.Answer, nil
+		}
+
+		watchdog.Reset(timeout)
+		if line.Progress != shown {
+			_, _ = fmt.Fprintln(a.stderr, line.Progress) // the answer does not depend on it
+			shown = line.Progress
+		}
+	}
+}
+
+// sendQuestion sends the request, and returns the body of the response. The caller must close it.
+func (a *admin) sendQuestion(ctx context.Context, address, name string) (io.ReadCloser, error) {
+	target := httpd.Scheme(a.certs.Peers) + "://" + address + "/ok-to-stop?name=" + url.QueryEscape(name)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, target, nil)
+	if err != nil {
+		return nil, fmt.Errorf("%q is not HOST:PORT", address)
+	}
+
+	httpClient := &http.Client{Transport: &http.Transport{TLSClientConfig: a.certs.Peers}}
+	response, err := httpClient.Do(request)
+	if err != nil {
+		return nil, fmt.Errorf("%w; if the active program is down, start it or wait for a standby", err)
+	}
+
+	if response.StatusCode != http.StatusOK {
+		defer response.Body.Close()
+		body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBody)) // the status alone is enough
+		return nil, fmt.Errorf("%s returns %s: %s", request.URL, response.Status, strings.TrimSpace(string(body)))
+	}
+	return response.Body, nil
+}

@@ -1,0 +1,188 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/inventory"
+	"gostore/chapter12/maintenance/plan"
+	"gostore/common/hash"
+)
+
+var errChanged = errors.New("a data service has stopped, started or failed during the count: ask again")
+
+// Outage finds out what would happen if a data service or a failure domain stopped. It makes a
+// count of its own and changes no shard, so it waits neither for a repair pass nor for the end of a
+// pause. It is not safe for concurrent use.
+type Outage struct {
+	Stopping []string // addresses of the data services that would stop, even if they seem to be down
+	Staying  []string // addresses of the others that respond
+	Down     []string // addresses of all that do not respond
+
+	name          string
+	cluster       *clusterState
+	numResponding int // at the start
+	observer      *observer
+	references    references
+}
+
+// NewOutage asks the data services about their state. name is the address of one, or a failure
+// domain. NewOutage may be called while the Repairer runs.
+func (r *Repairer) NewOutage(ctx context.Context, name string) (*Outage, error) {
+	cluster, err := r.observer.observe(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	o := &Outage{
+		name:          name,
+		cluster:       cluster,
+		numResponding: len(cluster.responding()),
+		observer:      r.observer,
+		references:    r.parts.References,
+	}
+	for _, dataService := range cluster.services {
+		dataService.CanDelete = true // what cannot be removed yet may be removed in a moment
+
+		if dataService.Down {
+			o.Down = append(o.Down, dataService.Address)
+		}
+		if dataService.Address == name || dataService.Domain == name {
+			o.Stopping = append(o.Stopping, dataService.Address)
+		} else if !dataService.Down {
+			o.Staying = append(o.Staying, dataService.Address)
+		}
+	}
+
+	if len(o.Stopping) == 0 {
+		return nil, fmt.Errorf(`%q is neither a data service nor a domain: "admin status" lists them`, name)
+	}
+	return o, nil
+}
+
+// Stops reports whether the data service at address would stop.
+func (o *Outage) Stops(address string) bool {
+	return slices.Contains(o.Stopping, address)
+}
+
+// Count returns nil if every blob that was acknowledged before the call would stay readable. It
+// stops at the first one that would not. After each page, it calls progress with the last hash. The
+// result is valid as long as CheckUnchanged returns nil.
+func (o *Outage) Count(ctx context.Context, progress func(reached hash.Hash)) error {
+	if err := o.references.Refresh(ctx); err != nil {
+		return err
+	}
+
+	for page, err := range inventory.Blobs(ctx, o.observer.dataClient, o.cluster.responding(), inventory.Start) {
+		if err != nil {
+			return err
+		}
+		if len(page.Addresses) != o.numResponding {
+			return errChanged
+		}
+
+		if err := o.checkPage(ctx, page); err != nil {
+			return err
+		}
+		if len(page.Blobs) > 0 {
+			progress(page.Blobs[len(page.Blobs)-1].Hash)
+		}
+	}
+	return nil
+}
+
+// CheckUnchanged returns an error if, since NewOutage, a data service has stopped, restarted, joined
+// or failed to respond, or a file was found corrupt.
+func (o *Outage) CheckUnchanged(ctx context.Context) error {
+	if len(o.cluster.responding()) != o.numResponding || o.observer.hasChanged(ctx, o.cluster) {
+		return errChanged
+	}
+	return nil
+}
+
+// checkPage checks the referenced blobs in a page's range of hashes, even those without a shard.
+func (o *Outage) checkPage(ctx context.Context, page inventory.Page) error {
+	shardsOf := map[hash.Hash][]inventory.Shard{}
+	for _, held := range page.Blobs {
+		shardsOf[held.Hash] = held.Shards
+	}
+
+	return o.references.EachBlobNow(ctx, page.From, page.To, func(blob es.Blob) error {
+		held := inventory.Blob{Hash: blob.Hash, Shards: shardsOf[blob.Hash]}
+		if o.risk(held, blob.Size) == "" {
+			return nil
+		}
+		return o.recheck(ctx, blob)
+	})
+}
+
+// recheck returns an error if a blob is really at risk. A PUT, a move or the collector may have
+// been at work while the shards were listed.
+func (o *Outage) recheck(ctx context.Context, blob es.Blob) error {
+	held := o.observer.locate(ctx, o.cluster, blob.Hash)
+	risk := o.risk(held, blob.Size)
+	if risk == "" {
+		return nil
+	}
+
+	referenced, err := o.references.ReferencedNow(ctx, []hash.Hash{blob.Hash})
+	if err != nil {
+		return err
+	}
+	if !referenced.Has(blob.Hash) {
+		return nil // the remains of a removed object
+	}
+
+	example := "the blob " + blob.Hash.Hex()
+	versions, _ := o.references.Referrers(ctx, blob.Hash, 1) // after an error, the hash will do
+	if len(versions) > 0 {
+		example = fmt.Sprintf("%q", versions[0].Name)
+	}
+	return fmt.Errorf("some objects %s, such as %s", risk, example)
+}
+
+// risk says why a blob of size bytes would be unreadable during the outage, or returns "".
+func (o *Outage) risk(held inventory.Blob, size int64) string {
+	job := o.cluster.newJob(held, size)
+	if !isReadable(job.Safety()) {
+		return "cannot be read even now"
+	}
+	if !o.survives(job.Blob) {
+		return "cannot be read without " + o.name
+	}
+
+	// Moves go on after the answer. They never lower a blob's safety, but a blob that depends on
+	// one domain may come to depend on another. So play through the steps that the plan has left.
+	for range maxSteps {
+		step := o.cluster.nextStep(job)
+		if len(step.Files) == 0 {
+			break
+		}
+
+		job.Blob = afterStep(job.Blob, step)
+		if !o.survives(job.Blob) {
+			return "are moving, and will need " + o.name
+		}
+	}
+	return ""
+}
+
+// survives reports whether a blob is readable without the data services that would stop.
+func (o *Outage) survives(blob plan.Blob) bool {
+	rest := blob.Without(func(file plan.File) bool { return o.Stops(file.On.Address) })
+	return isReadable(rest.Safety())
+}
+
+// afterStep returns a blob as it will be if a step succeeds.
+func afterStep(blob plan.Blob, step plan.Step) plan.Blob {
+	for _, file := range step.Files {
+		blob = blob.Without(func(other plan.File) bool { return other.Shard == file.Shard && other.On == file.On })
+	}
+	if step.Action != plan.Remove {
+		blob.Files = slices.Concat(blob.Files, step.Files)
+	}
+	return blob
+}

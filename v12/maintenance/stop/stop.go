@@ -1,0 +1,163 @@
+// Package stop answers "admin ok-to-stop": may a data service or a failure domain be stopped now?
+//
+// The report cannot tell, because clients have stored objects since its count. So a yes rests only
+// on evidence that is newer than the question. Whatever cannot be checked is a reason for a no.
+package stop
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gostore/chapter12/apiservice/heartbeat"
+	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/maintenance/repair"
+	"gostore/chapter12/maintenance/servers"
+	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/maintenance/verdict"
+	"gostore/chapter12/rs"
+	"gostore/common/hash"
+)
+
+const (
+	// measureInterval is how often a data service measures the free space for its heartbeats.
+	measureInterval = time.Second
+	// heartbeatTimeout is how long a question waits for new heartbeats.
+	heartbeatTimeout = 6 * time.Second
+)
+
+// Answer is yes if it has no reasons.
+type Answer struct {
+	Reasons []string `json:"reasons"` // why not
+	Notes   []string `json:"notes"`   // what a yes does not cover
+}
+
+// no returns the answer with err as its reason.
+func no(err error) Answer {
+	return Answer{Reasons: []string{err.Error()}}
+}
+
+// dataServices is implemented by members.Members.
+type dataServices interface {
+	Last(address string) heartbeat.Beat
+	Order(blob rs.Blob, needed int) (placement.Order, error)
+}
+
+// Checker answers questions. It is safe for concurrent use.
+type Checker struct {
+	repairer     *repair.Repairer
+	dataServices dataServices
+	prober       *servers.Prober
+	report       func(context.Context) status.Report
+
+	counting chan struct{} // a semaphore: many questions load the store no more than one
+}
+
+// New returns a Checker. report returns the current report, with its checks.
+func New(repairer *repair.Repairer, dataServices dataServices, prober *servers.Prober,
+	report func(context.Context) status.Report) *Checker {
+	return &Checker{
+		repairer:     repairer,
+		dataServices: dataServices,
+		prober:       prober,
+		report:       report,
+		counting:     make(chan struct{}, 1),
+	}
+}
+
+// answer says whether name may be stopped. It calls progress with what it is doing.
+func (c *Checker) answer(ctx context.Context, name string, progress func(string)) Answer {
+	outage, err := c.repairer.NewOutage(ctx, name)
+	if err != nil {
+		return no(err)
+	}
+	if answer := c.checkQuickly(ctx, name, outage); len(answer.Reasons) > 0 {
+		return answer
+	}
+
+	if err := c.count(ctx, outage, progress); err != nil {
+		return no(err)
+	}
+
+	// The count may have taken minutes, so check the rest again.
+	progress("all shards are counted; checking that nothing has changed")
+	if err := c.awaitHeartbeats(ctx, outage.Staying); err != nil {
+		return no(err)
+	}
+	answer := c.checkQuickly(ctx, name, outage)
+	if err := outage.CheckUnchanged(ctx); err != nil {
+		return no(err)
+	}
+	return answer
+}
+
+// checkQuickly makes the checks that need no count.
+func (c *Checker) checkQuickly(ctx context.Context, name string, outage *repair.Outage) Answer {
+	ofServers := c.prober.CheckStop(ctx, describeStop(outage))
+	answer := Answer{Reasons: ofServers.Refusals, Notes: ofServers.Caveats}
+
+	answer.addReport(c.report(ctx))
+	if err := c.checkWrites(name, outage); err != nil {
+		answer.Reasons = append(answer.Reasons, err.Error())
+	}
+	return answer
+}
+
+// addReport refuses unless the metadata is safe. It ignores the other checks: a reboot may be the
+// cure for what they have found.
+func (a *Answer) addReport(report status.Report) {
+	for _, check := range report.Checks {
+		if check.Name == verdict.Journal {
+			a.Reasons = append(a.Reasons, check.Reasons...)
+		}
+	}
+}
+
+// describeStop returns an outage in the form that package servers needs.
+func describeStop(outage *repair.Outage) servers.Stop {
+	othersDown := slices.DeleteFunc(slices.Clone(outage.Down), outage.Stops)
+	numStopped := len(outage.Down) - len(othersDown)
+
+	return servers.Stop{
+		Stopping: outage.Stopping,
+		Staying:  slices.Concat(outage.Staying, othersDown),
+		IsDown:   numStopped == len(outage.Stopping),
+	}
+}
+
+// count waits until no other question is counting, and then checks all blobs.
+func (c *Checker) count(ctx context.Context, outage *repair.Outage, progress func(string)) error {
+	progress("waiting for the count of an earlier question")
+	select {
+	case c.counting <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	defer func() { <-c.counting }()
+
+	progress("counting the shards: 0%")
+	return outage.Count(ctx, func(reached hash.Hash) {
+		percent := 100 * int(reached[0]) / 256 // hashes are spread evenly
+		progress(fmt.Sprintf("counting the shards: %d%%", percent))
+	})
+}
+
+// awaitHeartbeats waits until each data service has looked at its disk again, and has sent the
+// result. An earlier heartbeat would hide a disk that has just filled up or failed.
+func (c *Checker) awaitHeartbeats(ctx context.Context, addresses []string) error {
+	ctx, cancel := context.WithTimeout(ctx, heartbeatTimeout)
+	defer cancel()
+
+	measured := time.Now().Add(measureInterval)
+	for _, address := range addresses {
+		for c.dataServices.Last(address).Heard.Before(measured) {
+			if ctx.Err() != nil {
+				return fmt.Errorf("no new heartbeat from %s: ask again", address)
+			}
+			task.Sleep(ctx, 50*time.Millisecond)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,65 @@
+package stop
+
+import (
+	"fmt"
+	"slices"
+
+	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/maintenance/repair"
+	"gostore/chapter12/rs"
+	"gostore/common/hash"
+)
+
+const (
+	// largestSample is the size in bytes of the pieces of an upload.
+	largestSample = 8 << 20
+	// samplesPerSize is how many hashes are tried with each size.
+	samplesPerSize = 256
+)
+
+// checkWrites returns an error if PUTs would fail during the outage, or if an object that is stored
+// just before it would be unreadable. It places imaginary blobs as a PUT would. Their sizes differ,
+// because a disk that is nearly full gets only the small ones.
+func (c *Checker) checkWrites(name string, outage *repair.Outage) error {
+	for size := int64(largestSample); size >= rs.MinBlock; size /= 2 {
+		for sample := range samplesPerSize {
+			blobHash := hash.Of(fmt.Append(nil, size, sample))
+			if err := c.checkWrite(rs.NewBlob(size, blobHash), name, outage); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkWrite is checkWrites for one blob.
+func (c *Checker) checkWrite(blob rs.Blob, name string, outage *repair.Outage) error {
+	const needed = 0 // with a higher number, Order might return data services without space too
+	order, err := c.dataServices.Order(blob, needed)
+	if err != nil {
+		return err
+	}
+
+	// Heartbeats show a failure only after some seconds.
+	order = order.Without(func(address string) bool {
+		return !outage.Stops(address) && !slices.Contains(outage.Staying, address)
+	})
+
+	left := len(order.Without(outage.Stops).Addresses)
+	if left < rs.DataShards {
+		return fmt.Errorf("a PUT needs %d data services with space, and %d would be left", rs.DataShards, left)
+	}
+
+	var nowhere placement.Locations
+	locations := nowhere.PlanWrite(blob.Layout, order)
+
+	unavailable := 0
+	for _, address := range outage.Stopping {
+		unavailable += locations.ShardsOn(address)
+	}
+	if unavailable > rs.ParityShards {
+		return fmt.Errorf("new objects cannot be read without %s: it gets %d of their shards, "+
+			"because too few data services elsewhere are up and have space", name, unavailable)
+	}
+	return nil
+}
