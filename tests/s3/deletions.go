@@ -41,6 +41,7 @@ type testBucket struct {
 	store   *suite.Store
 	name    string
 	clients [2]*minio.Core
+	ids     sync.Map // the version IDs that send has received, by "KEY NUMBER"
 }
 
 func newBucket(t *testing.T, s *suite.Store) *testBucket {
@@ -67,13 +68,33 @@ func (b *testBucket) send(ctx context.Context, api int, r suite.Request) (suite.
 	if r.Version == null {
 		query.Set("versionId", "null")
 	} else if r.Version > 0 {
-		query.Set("versionId", fmt.Sprint(r.Version))
+		id, err := b.awaitID(ctx, r.Name, r.Version)
+		if err != nil {
+			return suite.Answer{}, err
+		}
+		query.Set("versionId", id)
 	}
 	signed, err := b.clients[api].Presign(ctx, r.Method, b.name, r.Name, time.Hour, query)
 	if err != nil {
 		return suite.Answer{}, err
 	}
-	return b.store.DoWith(ctx, r.Method, signed.String(), http.Header{}, r.Body)
+
+	got, err := b.store.DoWith(ctx, r.Method, signed.String(), http.Header{}, r.Body)
+	b.ids.Store(r.Name+" "+numberOf(idOf(got)), idOf(got))
+	return got, err
+}
+
+// awaitID returns the ID of a version that send has added. The response with that ID may still be on its way.
+func (b *testBucket) awaitID(ctx context.Context, key string, number int64) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, suite.MaintenanceTimeout)
+	defer cancel()
+
+	for pace := time.Tick(time.Millisecond); ctx.Err() == nil; <-pace {
+		if id, found := b.ids.Load(fmt.Sprint(key, " ", number)); found {
+			return id.(string), nil
+		}
+	}
+	return "", fmt.Errorf("no response had the ID of version %d of %s", number, key)
 }
 
 // putVersions puts a key n times, with the bodies "1", "2" and so on.
@@ -215,10 +236,10 @@ func s3KilledInMidDeletion(t *testing.T, s *suite.Store) {
 	require.Error(t, b.delete(t.Context(), "key", 3))
 	restart(t, s.Cluster.API[0])
 	b.requireBody(t, "key", "2")
-	require.Equal(t, []string{"1", "2"}, listVersions(t, b.clients[1], b.name))
+	require.Equal(t, []string{"1", "2"}, numbersOf(listVersions(t, b.clients[1], b.name)))
 	require.NoError(t, b.delete(t.Context(), "key", 3), "the client tries again")
 	b.requireBody(t, "key", "2")
-	require.Equal(t, "4", put(t, b.clients[0], b.name, "key", nil).VersionID)
+	require.Equal(t, "4", numberOf(put(t, b.clients[0], b.name, "key", nil).VersionID))
 }
 
 // s3NullStaysReplaced interrupts the deletion of a version "null" that has replaced two others. Neither may reappear.
@@ -294,13 +315,13 @@ func s3ManyTombstones(t *testing.T, s *suite.Store) {
 
 	b.requireBody(t, "key", "1")
 	require.Equal(t, []string{"key"}, pages(t, b.clients[0], b.name, "", "", 10))
-	require.Equal(t, []string{"1"}, listVersions(t, b.clients[1], b.name))
+	require.Equal(t, []string{"1"}, numbersOf(listVersions(t, b.clients[1], b.name)))
 	require.NoError(t, b.delete(t.Context(), "key", 1))
 	b.requireBody(t, "key", "")
 	require.Empty(t, pages(t, b.clients[0], b.name, "", "", 10))
 
 	restart(t, s.Cluster.API[0]) // now neither its cache nor a search knows a number
-	require.Equal(t, "10002", put(t, b.clients[0], b.name, "key", []byte("new")).VersionID)
+	require.Equal(t, "10002", numberOf(put(t, b.clients[0], b.name, "key", []byte("new")).VersionID))
 	b.requireBody(t, "key", "new")
 	t.Logf("%d requests to Elasticsearch", requests.Load())
 	require.Less(t, requests.Load(), int64(250))
@@ -331,5 +352,5 @@ func s3KeepVersions(t *testing.T, s *suite.Store) {
 	s.RestartMaintenance(t, "KEEP_VERSIONS=5")
 	s.AwaitDocuments(t, s.IndexURL(), "name", 5)
 	s.AwaitPasses(t, 1)
-	require.Equal(t, []string{"2", "3", "4", "5", "7"}, listVersions(t, b.clients[1], b.name))
+	require.Equal(t, []string{"2", "3", "4", "5", "7"}, numbersOf(listVersions(t, b.clients[1], b.name)))
 }

@@ -112,7 +112,7 @@ func s3Form(t *testing.T, s *suite.Store) {
 	u.post(t, "200", form.with("success_action_status", "200").encode(""))
 	got = u.post(t, "201", form.with("success_action_status", "201").encode("new"),
 		"X-Amz-Meta-Unsigned", "1", "Content-Disposition", "unsigned")
-	require.Equal(t, []string{"in/file", "3"}, []string{field(got, "Key"), got.Header.Get("X-Amz-Version-Id")})
+	require.Equal(t, []string{"in/file", "3"}, []string{field(got, "Key"), numberOf(idOf(got))})
 	b.requireBody(t, "in/file", "new")
 	stored := u.want(t, "200", "HEAD /in/file", "").Header
 	for name, want := range map[string]string{

@@ -39,6 +39,7 @@ func journalTests() []suite.Test {
 		{Name: "RecoveryIsKilled", Run: recoveryIsKilled, Needs: suite.Exclusive},
 		{Name: "TwoRecoveries", Run: twoRecoveries, Needs: suite.Exclusive},
 		{Name: "SegmentsAreLost", Run: segmentsAreLost, Needs: suite.Exclusive},
+		{Name: "VersionIDsAreNotReused", Run: versionIDsAreNotReused, Needs: suite.Exclusive},
 		{Name: "LastRound", Run: lastRound, Needs: suite.Exclusive},
 		{Name: "SegmentsAreAbsorbed", Run: segmentsAreAbsorbed, Needs: suite.Exclusive},
 		{Name: "AbsorbingSegmentIsLost", Run: absorbingSegmentIsLost, Needs: suite.Exclusive},
@@ -136,13 +137,13 @@ func journalBeatsSnapshot(t *testing.T, s *suite.Store) {
 	b, deleted := newVersionedBucket(t, j.Store), newBucket(t, j.Store).owner(t, 0)
 	u := b.owner(t, 0)
 	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
-	u.want(t, "200", "PUT /key", "removed after the snapshot")
+	first := idOf(u.want(t, "200", "PUT /key", "removed after the snapshot"))
 	restore := j.snapshot()
 	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
-	u.want(t, "200", "PUT /key", "removed too")
+	second := idOf(u.want(t, "200", "PUT /key", "removed too"))
 	u.want(t, "200", "PUT /key", "journaled")
-	u.want(t, "204", "DELETE /key?versionId=1", "")
-	u.want(t, "204", "DELETE /key?versionId=2", "")
+	u.want(t, "204", "DELETE /key?versionId="+first, "")
+	u.want(t, "204", "DELETE /key?versionId="+second, "")
 	deleted.want(t, "204", "DELETE ", "")
 	j.sync()
 
@@ -169,10 +170,11 @@ func journalBeatsSnapshot(t *testing.T, s *suite.Store) {
 	require.Subset(t, r.Versions, []readded{{b.name + "/key", 2, 4}, {b.name + "/key", 3, 5}})
 	require.Equal(t, []string{created}, r.Buckets)
 	require.Contains(t, j.elastic("GET /"+r.OldIndex+"/_doc/buckets", ""), `"Public":true`)
-	for version, body := range map[int]string{3: "journaled", 4: "meanwhile", 5: "in parts"} {
-		require.Equal(t, body, string(u.want(t, "200", fmt.Sprint("GET /key?versionId=", version), "").Body))
+	ids := listVersions(t, b.clients[0], b.name)
+	require.Equal(t, []string{"3", "4", "5"}, numbersOf(ids))
+	for i, body := range []string{"journaled", "meanwhile", "in parts"} {
+		require.Equal(t, body, string(u.want(t, "200", "GET /key?versionId="+ids[i], "").Body))
 	}
-	require.Len(t, listVersions(t, b.clients[0], b.name), 3)
 	require.Equal(t, "new", field(u.want(t, "200", "GET /key?tagging", ""), "Value"))
 	user{store: j.Store, url: u.url}.want(t, "403 AccessDenied", "GET /key", "")
 	deleted.want(t, "404 NoSuchBucket", "GET ", "")
@@ -401,7 +403,7 @@ func segmentsAreLost(t *testing.T, s *suite.Store) {
 	j.awaitRefusal(b)
 	require.Equal(t, 1, j.recover("--accept-loss").Gaps)
 	b.requireBody(t, "key", "third")
-	require.Equal(t, "4", b.owner(t, 1).want(t, "200", "PUT /key", "new").Header.Get("X-Amz-Version-Id"))
+	require.Equal(t, "4", numberOf(idOf(b.owner(t, 1).want(t, "200", "PUT /key", "new"))))
 	require.NoError(t, j.Cluster.Maintenance.Start())
 	j.sync()
 }

@@ -203,20 +203,26 @@ func (l *mixedLoad) awaitMore() {
 // useBucket creates a bucket, and changes everything that the journal must keep.
 func useBucket(ctx context.Context, u user, n int) (check func() error, err error) {
 	u.url += fmt.Sprint(n)
+	ids := map[string]string{} // by number
+	expand := func(path string) string { return os.Expand(path, func(number string) string { return ids[number] }) }
 	for _, r := range [][]string{
 		{"PUT", "", "", "X-Amz-Acl", "public-read"}, {"PUT", "/gone", "x"}, {"DELETE", "/gone", ""},
 		{"PUT", "?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"},
 		{"PUT", "/key", suite.NewName(), "X-Amz-Meta-A", "b"}, {"PUT", "/key", suite.NewName()},
-		{"DELETE", "/key?versionId=2", ""}, {"PUT", "/key?tagging", oneTag}, {"DELETE", "/key", ""},
+		{"DELETE", "/key?versionId=$2", ""}, {"PUT", "/key?tagging", oneTag}, {"DELETE", "/key", ""},
 		{"PUT", "?lifecycle", configuration(rule("logs/", afterADay))}, {"PUT", "?acl", "", "X-Amz-Acl", "private"},
 	} {
-		if got, err := u.do(ctx, r[0], r[1], r[2], r[3:]...); err != nil || got.Status >= 300 {
+		got, err := u.do(ctx, r[0], expand(r[1]), r[2], r[3:]...)
+		if err != nil || got.Status >= 300 {
 			return nil, fmt.Errorf("%v: %s: %w", r, got.Body, err)
 		}
+		ids[numberOf(idOf(got))] = idOf(got)
 	}
 	look := func() (seen string, err error) {
-		for _, path := range []string{"?acl", "?versioning", "?lifecycle", "?versions", "/key?versionId=1", "/key?tagging&versionId=1"} {
-			got, err := u.do(ctx, http.MethodGet, path, "")
+		for _, path := range []string{
+			"?acl", "?versioning", "?lifecycle", "?versions", "/key?versionId=$1", "/key?tagging&versionId=$1",
+		} {
+			got, err := u.do(ctx, http.MethodGet, expand(path), "")
 			if err != nil || got.Status != http.StatusOK {
 				return "", fmt.Errorf("%s: %s: %w", u.url+path, got.Body, err)
 			}

@@ -85,7 +85,7 @@ func awaitVersions(t *testing.T, b *testBucket, want ...string) {
 			if v.Err != nil {
 				return v.Err
 			}
-			got = append(got, v.Key+" "+v.VersionID+map[bool]string{true: " marker"}[v.IsDeleteMarker])
+			got = append(got, v.Key+" "+numberOf(v.VersionID)+map[bool]string{true: " marker"}[v.IsDeleteMarker])
 		}
 		if slices.Sort(got); !slices.Equal(want, got) {
 			return fmt.Errorf("versions %q, want %q", got, want)

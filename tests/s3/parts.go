@@ -94,16 +94,17 @@ func s3CompleteAgain(t *testing.T, s *suite.Store) {
 		completing.Go(func() {
 			got, err := users[i%2].do(t.Context(), http.MethodPost, upload, parts)
 			assert.NoError(t, err)
-			assert.Equal(t, "2", got.Header.Get("X-Amz-Version-Id"), "%s", got.Body)
+			assert.Equal(t, "2", numberOf(idOf(got)), "%s", got.Body)
 		})
 	}
 	completing.Wait()
-	users[0].want(t, "200", "PUT /key", "", "X-Amz-Copy-Source", b.name+"/key?versionId=2")
+	id := idOf(users[0].want(t, "200", "HEAD /key", ""))
+	users[0].want(t, "200", "PUT /key", "", "X-Amz-Copy-Source", b.name+"/key?versionId="+id)
 	s.AwaitDocuments(t, s.IndexURL(), "name", 3)
-	require.Equal(t, "2", users[1].want(t, "200", "POST "+upload, parts).Header.Get("X-Amz-Version-Id"))
+	require.Equal(t, id, idOf(users[1].want(t, "200", "POST "+upload, parts)))
 	users[1].want(t, "404 NoSuchUpload", "POST "+upload, strings.Replace(parts, `<ETag>"`, `<ETag>"00`, 1))
-	require.Equal(t, []string{"1", "2", "3"}, listVersions(t, b.clients[0], b.name))
-	require.NoError(t, b.delete(t.Context(), "key", 2))
+	require.Equal(t, []string{"1", "2", "3"}, numbersOf(listVersions(t, b.clients[0], b.name)))
+	users[0].want(t, "204", "DELETE /key?versionId="+id, "")
 	users[1].want(t, "404 NoSuchUpload", "POST "+upload, parts)
 }
 
@@ -298,7 +299,7 @@ func s3CopyWaits(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t, "ORPHAN_AGE=6s")
 	b := newVersionedBucket(t, s)
 	u, body := b.owner(t, 0), suite.NewText(suite.MaxPiece+1000)
-	put(t, b.clients[0], b.name, "original", body)
+	id := put(t, b.clients[0], b.name, "original", body).VersionID
 	s.RestartMaintenance(t, "ORPHAN_AGE=50ms") // the pause between two passes
 	awaitCollection(t, newBucket(t, s))        // from now on, only a new lease protects the pieces
 	await, release := hold(t, set, func(r *http.Request, _ string) bool {
@@ -312,7 +313,7 @@ func s3CopyWaits(t *testing.T, s *suite.Store) {
 		assert.NoError(t, err)
 	})
 	await()
-	require.NoError(t, b.delete(t.Context(), "original", 1))
+	u.want(t, "204", "DELETE /original?versionId="+id, "")
 	s.AwaitDocuments(t, s.IndexURL()+"-uploads", "blob", 0)
 	s.AwaitPasses(t, 2)
 	release()

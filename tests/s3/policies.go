@@ -218,8 +218,8 @@ func s3LostResponse(t *testing.T, s *suite.Store) {
 			key := fmt.Sprint("/lock", i, sum)
 			got := u.want(t, "200", "PUT "+key, body, "If-None-Match", "*", "X-Amz-Content-Sha256", sum)
 			require.Positive(t, creates.Load())
-			require.Equal(t, "1", got.Header.Get("X-Amz-Version-Id"))
-			u.want(t, "404 NoSuchVersion", "GET "+key+"?versionId=2", "")
+			require.Equal(t, "1", numberOf(idOf(got)))
+			require.Equal(t, idOf(got), idOf(u.want(t, "200", "HEAD "+key, "")), "there is a second version")
 		}
 	}
 
@@ -258,7 +258,7 @@ func s3RepeatedWrite(t *testing.T, s *suite.Store) {
 
 	repeatNextCreate()
 	got := u.want(t, "200", "PUT /key", "second")
-	require.Equal(t, "2", got.Header.Get("X-Amz-Version-Id"))
+	require.Equal(t, "2", numberOf(idOf(got)))
 }
 
 // s3Unacknowledged makes Elasticsearch show writes that it has not acknowledged, and may discard. No request
@@ -270,7 +270,7 @@ func s3Unacknowledged(t *testing.T, s *suite.Store) {
 	versioned := newVersionedBucket(t, s).owner(t, 0)
 	plain.want(t, "200", "PUT /a", "body")
 	plain.want(t, "200", "PUT /b", "body")
-	versioned.want(t, "200", "PUT /c", "body")
+	id := idOf(versioned.want(t, "200", "PUT /c", "body"))
 	upload, complete := beginUpload(t, plain, "/d", "part")
 
 	for _, test := range []struct {
@@ -281,7 +281,7 @@ func s3Unacknowledged(t *testing.T, s *suite.Store) {
 		{plain, "PUT ", "", "200"},
 		{plain, "DELETE /a", "", "204"},
 		{plain, "DELETE /b?versionId=null", "", "204"},
-		{versioned, "DELETE /c?versionId=1", "", "204"},
+		{versioned, "DELETE /c?versionId=" + id, "", "204"},
 		{plain, "POST " + upload, complete, "200"},
 		{plain, "POST " + upload, complete, "200"}, // the upload has ended
 	} {

@@ -142,9 +142,10 @@ func s3ObjectACLs(t *testing.T, s *suite.Store) {
 
 // s3ConditionalDeletes deletes objects and versions with the ETag of other content. They must stay.
 func s3ConditionalDeletes(t *testing.T, s *suite.Store) {
-	for version, b := range map[string]*testBucket{"null": newBucket(t, s), "1": newVersionedBucket(t, s)} {
+	for _, b := range []*testBucket{newBucket(t, s), newVersionedBucket(t, s)} {
 		u := b.owner(t, 0)
 		etag := u.want(t, "200", "PUT /key", "body").Header.Get("ETag")
+		version := listVersions(t, b.clients[0], b.name)[0]
 		deleteIf := func(want, etag, id string) {
 			u.want(t, want, "POST ?delete", fmt.Sprintf(
 				"<Delete><Object><Key>key</Key><VersionId>%s</VersionId><ETag>%s</ETag></Object></Delete>", id, etag))
@@ -157,8 +158,8 @@ func s3ConditionalDeletes(t *testing.T, s *suite.Store) {
 		deleteIf("200", strings.Trim(etag, `"`), "")
 		b.requireBody(t, "key", "")
 		if version != "null" { // the condition is about that version, not about the newest
-			u.want(t, "204", "DELETE /key?versionId=1", "", "If-Match", etag)
-			u.want(t, "404 NoSuchVersion", "GET /key?versionId=1", "")
+			u.want(t, "204", "DELETE /key?versionId="+version, "", "If-Match", etag)
+			u.want(t, "404 NoSuchVersion", "GET /key?versionId="+version, "")
 		}
 	}
 }
@@ -225,7 +226,7 @@ func s3MarkerIsDeleted(t *testing.T, s *suite.Store) {
 		u.want(t, "204", "DELETE /key?versionId="+page.IDs[1], "")
 		after = "&key-marker=key&version-id-marker=" + page.NextVersionIdMarker
 	}
-	require.Equal(t, []string{"5", "null", "3", "2", "1"}, listed)
-	require.Equal(t, "5", field(u.want(t, "200", "GET ?versions&key-marker=key&version-id-marker=null", ""), "VersionId"))
+	require.Equal(t, []string{"5", "null", "3", "2", "1"}, numbersOf(listed))
+	require.Equal(t, listed[0], field(u.want(t, "200", "GET ?versions&key-marker=key&version-id-marker=null", ""), "VersionId"))
 	u.want(t, "400 InvalidArgument", "GET ?versions&key-marker=key&version-id-marker=x", "")
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -33,7 +34,7 @@ type Workload struct {
 	Requests        int // per client, at least
 	Keep            int // KEEP_VERSIONS of the store
 	DeletesVersions bool
-	VersionHeader   string // the header of a response that has the version's number
+	VersionHeader   string // the header of a response that begins with the version's number
 	// Send sends a request to one of the API services, without retries.
 	Send func(ctx context.Context, api int, r Request) (Answer, error)
 }
@@ -131,7 +132,8 @@ func (w Workload) record(ctx context.Context, api int, r Request, start time.Tim
 	case err != nil, got.Status == http.StatusNotFound:
 	case got.Status == http.StatusMethodNotAllowed && r.Version > 0: // S3's response for a delete marker
 	case got.Status/100 == 2:
-		version, _ := strconv.ParseInt(got.Header.Get(w.VersionHeader), 10, 64) // 0 if there is none
+		number, _, _ := strings.Cut(got.Header.Get(w.VersionHeader), "-")
+		version, _ := strconv.ParseInt(number, 10, 64) // 0 if there is none
 		op.Output = result{true, version, hash.Of(got.Body)}
 	default:
 		err = fmt.Errorf("%s %s: %d %s", r.Method, r.Name, got.Status, got.Body)
@@ -146,7 +148,7 @@ const workloadBodies = 32
 // choose returns a random request. seen is the version in the client's last response, which is often the newest.
 func (w Workload) choose(seen int64) Request {
 	switch n := rand.IntN(12); {
-	case n < 3:
+	case n < 3, n < 5 && seen == 0:
 		return Request{Method: http.MethodGet}
 	case n < 5:
 		return Request{Method: http.MethodGet, Version: max(seen-rand.Int64N(4), 1)}

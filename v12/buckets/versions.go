@@ -2,12 +2,15 @@ package buckets
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/common/hash"
 )
 
 // Versions never change, but they can be removed. To hide or replace an object, the store adds a
@@ -24,16 +27,39 @@ const (
 	NullID        = "null"
 )
 
-// IDOf returns the version ID for clients: the number, or "null".
+// IDOf returns the version ID for clients: its NumberedID, or "null".
 func IDOf(version es.Metadata) string {
 	if id := version.Headers[VersionHeader]; id != "" {
 		return id
 	}
-	return strconv.FormatInt(version.Version, 10)
+	return NumberedID(version)
+}
+
+// NumberedID returns NUMBER-FINGERPRINT. The number alone would not do: if a recovery of the
+// metadata loses a version, the next one gets its number.
+func NumberedID(version es.Metadata) string {
+	return fmt.Sprintf("%d-%s", version.Version, Fingerprint(version))
+}
+
+// Fingerprint returns 16 hex digits that follow from the content and the time of a version. Clients
+// store IDs, so the formula must never change.
+func Fingerprint(version es.Metadata) string {
+	text := fmt.Appendf(nil, "%s %d", version.Hash, Modified(version).Unix())
+	return hash.Of(text).Hex()[:16]
+}
+
+// NumberOf returns the number in a NumberedID, or 0 if it has none.
+func NumberOf(id string) int64 {
+	digits, _, _ := strings.Cut(id, "-")
+	number, err := strconv.ParseInt(digits, 10, 64)
+	if err != nil {
+		return 0
+	}
+	return number
 }
 
 // IsNull reports whether a version has the ID "null".
-func IsNull(version es.Metadata) bool { return IDOf(version) == NullID }
+func IsNull(version es.Metadata) bool { return version.Headers[VersionHeader] == NullID }
 
 // IsMarker reports whether a version is a delete marker. The native API (the store's own, not S3)
 // adds delete markers without headers.
@@ -107,8 +133,8 @@ func NewMarker(name string, bucket Bucket) es.Metadata {
 	return es.Metadata{Name: name, Headers: headers}
 }
 
-// IsNative reports whether a version was added through the native API, not through S3. It has a
-// number as its ID, so nothing replaces it.
+// IsNative reports whether a version was added through the native API, not through S3. Its ID
+// is not "null", so nothing replaces it.
 func IsNative(version es.Metadata) bool {
 	return version.Headers["Last-Modified"] == "" && !IsNull(version)
 }

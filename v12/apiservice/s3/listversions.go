@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 	"net/http"
-	"strconv"
 
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
@@ -87,7 +86,7 @@ func (s *Service) listVersions(w http.ResponseWriter, r *request) error {
 		last := items[len(items)-1]
 		result.NextKeyMarker = listing.encodeKey(last.keyOrFolder(r.bucket))
 		if !last.isFolder() {
-			result.NextVersionIdMarker = strconv.FormatInt(last.Version, 10)
+			result.NextVersionIdMarker = buckets.NumberedID(last.Metadata)
 		}
 	}
 	return sendXML(w, result)
@@ -117,7 +116,7 @@ func (r *request) versionElement(listing listing, entry buckets.Entry) any {
 
 // markerNumber returns the number of the version after which a list continues. id is the client's
 // version-id-marker. The version may have been deleted since the last page, so we send its number
-// as the marker, even if its ID is "null" (it was added while versioning was off). If a client
+// in the marker, even if its ID is "null" (it was added while versioning was off). If a client
 // sends "null" and there is no such version, the list repeats the key rather than skip a part of
 // it.
 func (s *Service) markerNumber(r *request, key, id string) (int64, error) {
@@ -132,9 +131,12 @@ func (s *Service) markerNumber(r *request, key, id string) (int64, error) {
 		return version.Version, nil
 	}
 
-	number, err := strconv.ParseUint(id, 10, 63) // 63 bits fit into an int64
-	if err != nil {
+	number := buckets.NumberOf(id)
+	if number == 0 {
 		return 0, refuse("InvalidArgument", "version-id-marker=%.80q is not the ID of a version", id)
 	}
-	return int64(number), nil
+	if err := s.checkFingerprint(r.Context(), r.bucket+"/"+key, id); err != nil {
+		return 0, err
+	}
+	return number, nil
 }

@@ -78,13 +78,18 @@ func (s *Service) changeTags(w http.ResponseWriter, r *request, tags string) err
 	if err := s.markRetagged(r); err != nil {
 		return err
 	}
-	return s.buckets.TagDocument(version).Overwrite(r.Context(), tagDocument{Tags: tags})
+
+	document := tagDocument{Tags: tags, Fingerprint: buckets.Fingerprint(version)}
+	return s.buckets.TagDocument(version).Overwrite(r.Context(), document)
 }
 
 // tagDocument stores tags that are set after the PUT. The tags of the PUT itself are in the headers
 // of its version, which never changes.
 type tagDocument struct {
 	Tags string `json:"tags"`
+
+	// Fingerprint is that of the version, or "" if an earlier chapter has stored the tags.
+	Fingerprint string `json:"fingerprint"`
 }
 
 // markRetagged records that the bucket has tag documents, so that a GET looks for them. The first
@@ -114,6 +119,11 @@ func (s *Service) loadTags(r *request, version es.Metadata) (string, error) {
 	current := tagDocument{Tags: version.Headers[taggingHeader]} // stays if there is no document
 	if err := s.buckets.TagDocument(version).Load(r.Context(), &current); err != nil {
 		return "", err
+	}
+
+	// A recovery may have kept the tags of a lost version, whose number this one has got.
+	if current.Fingerprint != "" && current.Fingerprint != buckets.Fingerprint(version) {
+		return version.Headers[taggingHeader], nil
 	}
 	return current.Tags, nil
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/xml"
 	"errors"
 	"net/http"
-	"strconv"
 	"strings"
 	"unicode"
 
@@ -57,7 +56,7 @@ func errDeleteMarker(marker es.Metadata, requestedID string) error {
 }
 
 // versionByID returns a version or a delete marker. The ID is "null" for a version that S3 added
-// while versioning was not enabled, and otherwise the version's number.
+// while versioning was not enabled, and otherwise a buckets.NumberedID.
 func (s *Service) versionByID(ctx context.Context, name, id string) (es.Metadata, error) {
 	if strings.ContainsFunc(id, isInvalidInID) {
 		return es.Metadata{}, refuse("InvalidArgument", "%.80q is not the ID of a version", id)
@@ -84,10 +83,10 @@ func isInvalidInID(c rune) bool {
 	return !unicode.IsLetter(c) && !unicode.IsDigit(c) && c != '-'
 }
 
-// numberedVersion returns the version that has the number id as its ID, or es.ErrNotFound.
+// numberedVersion returns the version with an ID other than "null", or es.ErrNotFound.
 func (s *Service) numberedVersion(ctx context.Context, name, id string) (es.Metadata, error) {
-	number, _ := strconv.ParseInt(id, 10, 64) // 0 if malformed
-	if number <= 0 {
+	number := buckets.NumberOf(id)
+	if number == 0 {
 		return es.Metadata{}, es.ErrNotFound
 	}
 
@@ -96,12 +95,34 @@ func (s *Service) numberedVersion(ctx context.Context, name, id string) (es.Meta
 		return es.Metadata{}, err
 	}
 
-	hasOtherID := buckets.IDOf(version) != id // such as "null"
+	hasOtherID := buckets.IDOf(version) != id // "null", or another fingerprint
 	isVisible := version.Hash != "" || buckets.IsMarker(version)
 	if hasOtherID || !isVisible {
 		return es.Metadata{}, es.ErrNotFound
 	}
 	return version, nil
+}
+
+// checkFingerprint returns NoSuchVersion if the number in an ID belongs to another version. It
+// accepts a number that no version has.
+func (s *Service) checkFingerprint(ctx context.Context, name, id string) error {
+	number := buckets.NumberOf(id)
+	if number == 0 {
+		return nil
+	}
+
+	version, err := s.Metadata.Version(ctx, name, number)
+	if errors.Is(err, es.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	if buckets.NumberedID(version) != id {
+		return refuse("NoSuchVersion", "the object has no version %.80q", id)
+	}
+	return nil
 }
 
 func (s *Service) deleteObject(w http.ResponseWriter, r *request) error {
@@ -190,7 +211,8 @@ func (s *Service) deleteUnversioned(r *request, marker es.Metadata) error {
 	return s.buckets.RemoveOlder(r.Context(), marker, buckets.IsNative)
 }
 
-// deleteVersion removes a version permanently. It is no error if the version does not exist.
+// deleteVersion removes a version permanently. It is no error if the version does not exist,
+// unless another one has its number.
 func (s *Service) deleteVersion(r *request, id string) (deletion, error) {
 	isLikePlainDelete := r.settings.Versioning == "" && id == buckets.NullID
 	if !isLikePlainDelete {
@@ -202,6 +224,9 @@ func (s *Service) deleteVersion(r *request, id string) (deletion, error) {
 	deleted := deletion{Key: r.key, VersionId: id}
 	version, err := s.versionToDelete(r.Context(), r.objectName(), id)
 	if hasCode(err, "NoSuchVersion") {
+		if err := s.checkFingerprint(r.Context(), r.objectName(), id); err != nil {
+			return deletion{}, err
+		}
 		return deleted, nil
 	}
 	if err != nil {
@@ -246,7 +271,7 @@ func (s *Service) confirmRemoval(ctx context.Context, name, id string) error {
 	if id == buckets.NullID {
 		found, err = s.Metadata.Latest(ctx, name)
 	} else {
-		number, _ := strconv.ParseInt(id, 10, 64) // 0 if malformed, which no version has
+		number := buckets.NumberOf(id) // 0 if malformed, which no version has
 		found, err = s.Metadata.VersionOrTombstone(ctx, name, number)
 	}
 
