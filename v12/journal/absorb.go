@@ -116,7 +116,28 @@ func readBackwards(ctx context.Context, read readFunc, blobs []es.Blob) []segmen
 	return segments
 }
 
-// withoutOverwritten returns the last change of each document.
+// readAhead reads the small segments at the end of the journal now, and returns a function like
+// read that has them in memory. The store goes on during a rehearsal, and might absorb and remove
+// them before the replay gets there.
+func (s *segment) readAhead(ctx context.Context, read readFunc) readFunc {
+	next := s.next(s.Time)
+	small := lastOf(next.Earlier, len(next.smallSizes(maxAbsorbed)))
+
+	inMemory := map[es.Blob]segment{}
+	for _, found := range readBackwards(ctx, read, small) {
+		inMemory[found.Blob] = found
+	}
+
+	return func(ctx context.Context, blob es.Blob) (segment, error) {
+		if found, ok := inMemory[blob]; ok {
+			return found, nil
+		}
+		return read(ctx, blob)
+	}
+}
+
+// withoutOverwritten returns the last change of each document, but all changes of versions: one
+// that was deleted by hand can be brought back even if another has taken its number.
 func withoutOverwritten(changes []es.Change) []es.Change {
 	lastByID := map[string]int{}
 	for i, change := range changes {
@@ -125,7 +146,7 @@ func withoutOverwritten(changes []es.Change) []es.Change {
 
 	var kept []es.Change
 	for i, change := range changes {
-		if lastByID[change.ID] == i {
+		if lastByID[change.ID] == i || isVersion(change) {
 			kept = append(kept, change)
 		}
 	}

@@ -32,13 +32,15 @@ func (c *chain) read(_ context.Context, blob es.Blob) (segment, error) {
 	if c.stored[blob] == nil {
 		return segment{}, fs.ErrNotExist
 	}
-	return decode(c.stored[blob])
+	s, err := decode(c.stored[blob])
+	s.Blob = blob
+	return s, err
 }
 
 // add adds a segment with one document of about size bytes.
 func (c *chain) add(id, size int) {
 	s := c.newest.next(time.Time{})
-	s.add([]es.Change{{ID: fmt.Sprint(id, "_1"), Source: fmt.Appendf(nil, `"%*d"`, size, s.Number)}})
+	s.add([]es.Change{{ID: fmt.Sprint(id), Source: fmt.Appendf(nil, `"%*d"`, size, s.Number)}})
 	s.explainAbsorbed(c.newest)
 	s.absorb(c.t.Context(), c.read, c.hasSpace)
 
@@ -88,7 +90,7 @@ func TestHotDocument(t *testing.T) {
 		c.add(0, 10_000)
 		require.False(t, c.newest.needsCheckpoint(c.newest.all()))
 	}
-	require.Contains(t, c.replay()["0_1"], " 151")
+	require.Contains(t, c.replay()["0"], " 151")
 }
 
 // TestUnreadablePredecessor checks that such a segment stays in the list, and that later ones are absorbed as usual.
@@ -118,4 +120,26 @@ func TestAbsorbOnFullDisks(t *testing.T) {
 		require.Less(t, c.newest.Blob.Size, int64(maxAbsorbedIfFull+2*size))
 	}
 	require.Less(t, c.longest, 15)
+}
+
+// TestAbsorbKeepsVersions checks that a version stays in the journal if another one takes its number.
+func TestAbsorbKeepsVersions(t *testing.T) {
+	changes := []es.Change{{ID: "buckets"}, {ID: "a_1", Source: []byte("1")}, {ID: "buckets"}, {ID: "a_1"}}
+	require.Equal(t, changes[1:], withoutOverwritten(changes))
+}
+
+// TestReadAhead removes the small segments after a rehearsal has begun. It must still get their changes.
+func TestReadAhead(t *testing.T) {
+	c := newChain(t)
+	for id := range 40 {
+		c.add(id, 200)
+	}
+	read := c.newest.readAhead(t.Context(), c.read)
+	clear(c.stored)
+
+	for _, blob := range c.newest.all()[1:] {
+		s, err := read(t.Context(), blob)
+		require.NoError(t, err)
+		require.NotEmpty(t, s.changes)
+	}
 }

@@ -142,9 +142,8 @@ func (s *segment) fill(ctx context.Context, from source, settled []int64, hasSpa
 // needsSegment reports whether a change is a reason to write a segment. It is false for the
 // documents that change because of a segment. Otherwise each segment would cause another.
 func needsSegment(change es.Change) bool {
-	// A version has the ID NAME_NUMBER. A client chooses the name, so it may have any prefix.
-	if strings.Contains(change.ID, "_") {
-		return true
+	if isVersion(change) {
+		return true // a client chooses the name, so it may have any prefix
 	}
 	if strings.HasPrefix(change.ID, es.MarkerPrefix) {
 		return false // the collector writes markers to remove old segments too
@@ -153,6 +152,12 @@ func needsSegment(change es.Change) bool {
 		return false // the journal has it already: see explainAbsorbed
 	}
 	return change.ID != es.CounterID && !strings.HasPrefix(change.ID, unnamedPrefix)
+}
+
+// isVersion reports whether a change is that of a version or its tombstone. Only those have a "_"
+// in their ID, which is NAME_NUMBER.
+func isVersion(change es.Change) bool {
+	return strings.Contains(change.ID, "_")
 }
 
 // add appends a page of documents to s, and counts their bytes.
