@@ -48,6 +48,7 @@ func TestManual(t *testing.T) {
 		m.rotate(t)
 		m.task(t, "Renew a certificate", 0)
 		m.recover(t)
+		m.undelete(t)
 		m.rehearseAndMove(t)
 		m.task(t, "Alerts", 0)
 		m.sh(t, "systemctl stop gostore-data@{8001,8002,8003}")
@@ -116,6 +117,19 @@ func (m *machine) recover(t *testing.T) {
 		. ./store.env; curl -fsS -o /dev/null -X DELETE "$ES_SERVER/{metadata*,_index_template/metadata*}" >/dev/null
 		until admin status | grep -q 'the metadata is missing'; do sleep 0.5; done`)
 	m.task(t, "The metadata is lost", 0, 1)
+}
+
+// undelete deletes the document of an object, and follows the manual. It stops maintenance first, so
+// that no checkpoint comes in between.
+func (m *machine) undelete(t *testing.T) {
+	const heading = "Documents were deleted by hand"
+
+	m.sh(t, `now=$(date -u +%FT%T.%N)
+		until [[ $(admin status --json | jq -r '.details.journal.complete // 0') > $now ]]; do sleep 0.5; done`)
+	m.do(t, operating, heading, 0)
+	m.sh(t, `. ./store.env; curl -fsS -o /dev/null "$ES_SERVER/metadata/_bulk" -H Content-Type:application/json \
+		--data-binary $'{"delete":{"_id":"photos/1_1"}}\n'`)
+	m.task(t, heading, 1, 2)
 }
 
 // rehearseAndMove rehearses a recovery in a second Elasticsearch, and moves the store to a third.
@@ -240,7 +254,7 @@ func (m *machine) run(t *testing.T, step console.Step) {
 	defer cancel()
 	command, err := m.names.Fill(step.Command)
 	require.NoError(t, err)
-	isCut := slices.Contains([]string{"admin status", "admin recover"}, command) // the page shows only one line
+	isCut := slices.Contains([]string{"admin status", "admin recover", "admin recover --undelete"}, command) // the page shows only one line
 	if command == "admin status" || strings.HasPrefix(command, "admin ok-to-stop ") {
 		// The answer is no while maintenance counts, so ask again, as an operator would.
 		command = fmt.Sprintf("until %s >answer 2>/dev/null; do sleep 0.5; done; cat answer", command)

@@ -27,6 +27,12 @@ func journalTests() []suite.Test {
 		{Name: "TwoJournalWriters", Run: twoJournalWriters, Needs: suite.Exclusive},
 		{Name: "JournalBeatsSnapshot", Run: journalBeatsSnapshot, Needs: suite.Exclusive},
 		{Name: "SnapshotFromBeforeRecovery", Run: snapshotFromBeforeRecovery, Needs: suite.Exclusive},
+		{Name: "RecoveryAdmitsLoss", Run: recoveryAdmitsLoss, Needs: suite.Exclusive},
+		{Name: "RollbackIsPrivate", Run: rollbackIsPrivate, Needs: suite.Exclusive},
+		{Name: "ReturnToOldServer", Run: returnToOldServer, Needs: suite.Exclusive},
+		{Name: "StoreMovesOnDuringRecovery", Run: storeMovesOnDuringRecovery, Needs: suite.Exclusive},
+		{Name: "Undelete", Run: undelete, Needs: suite.Exclusive},
+		{Name: "UndeleteKeepsNewer", Run: undeleteKeepsNewer, Needs: suite.Exclusive},
 		{Name: "RollbackOnPurpose", Run: rollbackOnPurpose, Needs: suite.Exclusive},
 		{Name: "RehearsalChangesNothing", Run: rehearsalChangesNothing, Needs: suite.Exclusive},
 		{Name: "JournalHasMovedOn", Run: journalHasMovedOn, Needs: suite.Exclusive},
@@ -201,7 +207,9 @@ func snapshotFromBeforeRecovery(t *testing.T, s *suite.Store) {
 
 	j.elastic("DELETE /"+first.Index, "")
 	j.elastic("POST /@-snapshot/_clone/@", `{"settings":{"index.blocks.write":null}}`)
-	require.Equal(t, []string{b.name}, j.recover().Opened)
+	second := j.recover()
+	require.Equal(t, []access{{b.name}}, second.Private)
+	require.Equal(t, []loss{{b.name + "/gone", 1}, {b.name + "/key", 1}}, second.Losses)
 	b.requireBody(t, "key", "newest")
 	u.want(t, "404 NoSuchKey", "GET /gone", "")
 }

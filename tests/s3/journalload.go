@@ -108,11 +108,22 @@ func (j journaled) awaitRefusal(b *testBucket) {
 }
 
 type recovered struct {
-	Needed                      bool
-	Index, OldIndex             string
-	Gaps                        int
-	Unreadable, Buckets, Opened []string
-	Versions                    []readded
+	Needed                              bool
+	Index, OldIndex                     string
+	MovedOn                             bool
+	Gaps, Undeleted                     int
+	Unreadable, Buckets, LeftOutBuckets []string
+	Warnings, Expiring, Silent          []string
+	Private, Public                     []access
+	Versions                            []readded
+	Losses                              []loss
+}
+
+type access struct{ Bucket string }
+
+type loss struct {
+	Name    string
+	Version int
 }
 
 type readded struct {

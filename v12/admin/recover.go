@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -29,6 +28,8 @@ type recovery struct {
 	dryRun         bool
 	acceptLoss     bool
 	acceptRollback bool
+	keepPublic     bool
+	undelete       bool
 }
 
 func (a *admin) recoverCommand() *cobra.Command {
@@ -39,8 +40,12 @@ func (a *admin) recoverCommand() *cobra.Command {
 	flags.BoolVar(&r.dryRun, "dry-run", false, "only say what there is")
 	flags.BoolVar(&r.acceptLoss, "accept-loss", false, "go on if the journal is incomplete, or older than the index")
 	flags.BoolVar(&r.acceptRollback, "accept-rollback", false, "keep the outdated index, and discard the journal")
+	flags.BoolVar(&r.keepPublic, "keep-public", false, "do not make public buckets private")
+	flags.BoolVar(&r.undelete, "undelete", false, "bring back documents that were deleted directly in Elasticsearch")
 	flags.StringVar(&r.store, "store", "", "`ID` of the store, if several on this broker have this ES_INDEX")
 	cmd.MarkFlagsMutuallyExclusive("accept-loss", "accept-rollback")
+	cmd.MarkFlagsMutuallyExclusive("undelete", "accept-rollback")
+	cmd.MarkFlagsMutuallyExclusive("undelete", "dry-run")
 
 	return cmd
 }
@@ -80,7 +85,8 @@ func (r *recovery) run(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	found, err := journal.Find(ctx, disks, metadata, r.store)
+	options := journal.Options{AcceptLoss: r.acceptLoss, KeepPublic: r.keepPublic, Progress: r.progress, Log: r.log}
+	found, err := journal.Find(ctx, disks, metadata, r.store, options)
 	if err != nil {
 		return err
 	}
@@ -119,34 +125,40 @@ func (r *recovery) chooseStore(dataServices *members.Members, index string) erro
 func (r *recovery) printSummary(found *journal.Recovery) {
 	summary := fmt.Sprintf("store %s, %d data services\n", found.Store, found.DataServices)
 	summary += fmt.Sprintf("segments in the journal: %d, up to number %d\n", found.Segments, found.Segment)
-	if !found.Complete.IsZero() {
-		age := time.Since(found.Complete).Round(time.Second)
-		summary += fmt.Sprintf("it is complete up to %s, %v ago; an idle store writes no segments\n",
-			found.Complete.Format(time.RFC3339), age)
-	}
 
 	_, _ = fmt.Fprint(r.stderr, summary) // the recovery can go on without it
 }
 
 // recoverIndex does what the flags ask for, and prints the outcome.
 func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) error {
+	warnings := r.describeEnd(found)
+
 	var lines []string
 	var err error
 	switch {
+	case !found.Needed && r.undelete:
+		err = found.Undelete(ctx)
+		lines = append(lines, fmt.Sprintf("documents brought back: %d", found.Undeleted))
 	case !found.Needed:
-		lines = append(lines, "the index is up to date: there is nothing to recover")
+		err = found.FindPrivate(ctx)
+		lines = append(lines, "the index is neither lost nor outdated: there is nothing to recover")
+		lines = append(lines, "if documents were deleted directly in Elasticsearch, add --undelete")
 	case r.dryRun:
+		if !r.keepPublic {
+			warnings = append(warnings, "public buckets will come back private, unless you add --keep-public")
+		}
 		lines = append(lines, "the index is lost or outdated: run this without --dry-run")
 	case r.acceptRollback:
 		err = found.AcceptRollback(ctx)
 	default:
-		err = found.Run(ctx, r.acceptLoss, r.progress)
+		err = found.Run(ctx)
 	}
 
 	// Print the outcome after a failure too: the operator needs to know which segments are
 	// unreadable.
-	lines = append(lines, describeOutcome(found)...)
-	printErr := r.print(found, lines...)
+	warnings = slices.Concat(warnings, describeLosses(found), describeBuckets(found))
+	lines = slices.Concat(warnings, lines, describeIndex(found))
+	printErr := r.print(outcome{Recovery: found, Warnings: warnings}, lines...)
 
 	if errors.Is(err, journal.ErrIncomplete) {
 		return fmt.Errorf("%w: start the missing data services and try again, or add --accept-loss", err)
@@ -155,33 +167,4 @@ func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) er
 		return err
 	}
 	return printErr
-}
-
-// describeOutcome returns lines that say what a recovery has done, and what it could not read.
-func describeOutcome(result *journal.Recovery) []string {
-	var lines []string
-	for _, why := range result.Unreadable {
-		lines = append(lines, "cannot read "+why)
-	}
-	if result.Index == "" {
-		return lines // no index was put into service
-	}
-
-	for _, v := range result.Versions {
-		lines = append(lines, fmt.Sprintf("added again: %q, version %d is now %d", v.Name, v.Was, v.Version))
-	}
-	for _, name := range result.Buckets {
-		lines = append(lines, "kept bucket "+name)
-	}
-	for _, name := range result.Opened {
-		lines = append(lines, "check who may use bucket "+name+": the journal may allow more than the old index did")
-	}
-
-	if result.OldIndex != "" {
-		lines = append(lines, "the old index is kept as "+result.OldIndex+": delete it when you no longer need it")
-	}
-	if result.Changes > 0 {
-		lines = append(lines, fmt.Sprintf("changes replayed: %d, gaps filled: %d", result.Changes, result.Gaps))
-	}
-	return append(lines, "the store now uses index "+result.Index)
 }

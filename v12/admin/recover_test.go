@@ -18,5 +18,6 @@ func TestFailedRecoveryPrintsOutcome(t *testing.T) {
 	err := r.recoverIndex(t.Context(), found)
 
 	require.ErrorContains(t, err, "no segment of a journal can be read")
-	require.Equal(t, "cannot read segment 1234\n", out.String())
+	require.Contains(t, out.String(), "cannot read segment 1234\n")
+	require.NotContains(t, out.String(), "now uses")
 }

@@ -58,12 +58,7 @@ func (r *Recovery) merge(ctx context.Context, old, staging *es.Client) error {
 func (r *Recovery) mergeVersions(ctx context.Context, from, to *buckets.Store) error {
 	var batch []es.Metadata
 	err := from.Metadata.Each(ctx, "", func(version es.Metadata) error {
-		r.progress("comparing with the old index, at %q", version.Name)
-		if r.old.Epoch < r.newest.Epoch && r.predatesLastSegment(version) {
-			// An earlier recovery has kept this version or given it up. The version must not hide
-			// what was written since.
-			return nil
-		}
+		r.options.Progress("comparing with the old index, at %q", version.Name)
 
 		batch = append(batch, version)
 		if len(batch) < buckets.PageSize {
@@ -74,7 +69,8 @@ func (r *Recovery) mergeVersions(ctx context.Context, from, to *buckets.Store) e
 		batch = nil
 		return err
 	})
-	if err != nil && !errors.Is(err, es.ErrIncomplete) { // Each has logged what cannot be copied
+	r.HasDamaged = errors.Is(err, es.ErrIncomplete) // Each has logged what cannot be copied
+	if err != nil && !r.HasDamaged {
 		return err
 	}
 
@@ -93,8 +89,15 @@ func (r *Recovery) mergeBatch(ctx context.Context, from, to *buckets.Store, batc
 			continue
 		}
 
-		isGap := journaled[i].Added == es.Gap
-		if err := r.addAgain(ctx, from, to, version, isGap); err != nil {
+		if r.old.Epoch < r.newest.Epoch && r.predatesLastSegment(version) {
+			// An earlier recovery has replaced the old index. The version must not hide what was
+			// written since.
+			err = r.leaveOut(ctx, to.Metadata, version)
+		} else {
+			isGap := journaled[i].Added == es.Gap
+			err = r.addAgain(ctx, from, to, version, isGap)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -160,9 +163,6 @@ func (r *Recovery) mergeBucket(
 	switch {
 	case journaled.Is(old):
 		// Both have the bucket, and the journal's settings win.
-		if mayAllowMore(journaled, old) {
-			r.Opened = append(r.Opened, name)
-		}
 		if journaled.Retagged.IsZero() {
 			journaled.Retagged = old.Retagged // or a GET would not count the tags that were added again
 		}
@@ -179,25 +179,16 @@ func (r *Recovery) mergeBucket(
 	case r.hasAddedVersionsTo(name):
 		// The journal has deleted the bucket, and may have another one with its name. The new
 		// versions need a bucket, but we cannot know who may read them, so it becomes private.
-		private := old
-		if journaled.Exists() {
-			private = journaled
+		if !journaled.Exists() {
+			merged[name] = old
 		}
-		private.Public = false
-		private.Policy = ""
-
-		merged[name] = private
+		r.mixedBuckets = append(r.mixedBuckets, name)
 		r.Buckets = append(r.Buckets, name)
+
+	default:
+		r.LeftOutBuckets = append(r.LeftOutBuckets, name)
 	}
 	return nil
-}
-
-// mayAllowMore reports whether the journal's settings of a bucket may allow more access than those
-// in the old index.
-func mayAllowMore(journaled, old buckets.Bucket) bool {
-	becomesPublic := journaled.Public && !old.Public
-	hasOtherPolicy := journaled.Policy != "" && journaled.Policy != old.Policy
-	return becomesPublic || hasOtherPolicy
 }
 
 // hasAddedVersionsTo reports whether a version of the old index was added again in a bucket.
@@ -233,7 +224,7 @@ func (r *Recovery) retireOldIndex(ctx context.Context) (*es.Client, error) {
 	if r.old.Name == "" || r.oldIsOfOtherStore() {
 		return nil, nil
 	}
-	r.progress("putting the old index aside")
+	r.options.Progress("putting the old index aside")
 
 	r.old.Outdated = true
 	r.old.Staging = false

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"time"
 
@@ -27,6 +28,17 @@ const maxPendingWrites = 1000
 // ErrIncomplete means that a recovery would lose more than the last seconds.
 var ErrIncomplete = errors.New("the journal is incomplete")
 
+var errNoJournal = errors.New("no segment of a journal can be read: are the data services running?")
+
+// Options are the operator's choices for a recovery, and where it reports while it runs.
+type Options struct {
+	AcceptLoss bool // go on although the journal is incomplete, or may be older than the index
+	KeepPublic bool // do not make public buckets private
+
+	Progress func(format string, args ...any)
+	Log      *slog.Logger
+}
+
 // Recovery rebuilds an index. Its exported fields say what it has found and done.
 type Recovery struct {
 	Store        string    `json:"store"`
@@ -42,27 +54,38 @@ type Recovery struct {
 	Gaps       int       `json:"gaps"`       // how many missing versions got a tombstone
 	Versions   []Readded `json:"versions"`   // versions that only the old index had
 	Buckets    []string  `json:"buckets"`    // buckets that were kept because of the old index
-	Opened     []string  `json:"opened"`     // buckets that may now allow more access
+	Undeleted  int       `json:"undeleted"`  // how many documents Undelete has brought back
 	Index      string    `json:"index"`      // the new one, once it has the store's name
 	OldIndex   string    `json:"oldIndex"`   // kept for the operator, or ""
 
+	Losses         []Loss   `json:"losses"`
+	MoreLosses     int      `json:"moreLosses"`     // how many are only in the log
+	LeftOutBuckets []string `json:"leftOutBuckets"` // only the old index has them
+	HasDamaged     bool     `json:"hasDamaged"`     // the old index has unreadable documents
+	Silent         []string `json:"silent"`         // data services that may have a newer pointer
+	MovedOn        bool     `json:"movedOn"`        // the store has gone on with another index
+
+	Private  []Access `json:"private"`  // buckets that were made private, and what they allowed
+	Public   []Access `json:"public"`   // buckets that stay public
+	Expiring []string `json:"expiring"` // buckets with lifecycle rules
+
 	disks    *Disks
 	metadata *es.Client
-	progress func(format string, args ...any)
+	options  Options
 	newest   segment
 	old      es.State     // of the index that has the store's name; the zero value if there is none
 	newMeta  es.IndexMeta // the store and the epoch of the new index
 	counter  es.Counter   // of the new index
 
-	hasNewestCounter bool // the counter in the old index shows no rollback
+	hasNewestCounter bool     // the counter in the old index shows no rollback
+	mixedBuckets     []string // they have got versions of another bucket with their name
 }
 
 // Run fills a new index, and gives it the store's name last. So it can be killed and run again.
-// Unless acceptLoss is set, it stops with ErrIncomplete before that last step if something is
+// Unless AcceptLoss is set, it stops with ErrIncomplete before that last step if something is
 // missing.
-func (r *Recovery) Run(ctx context.Context, acceptLoss bool, progress func(format string, args ...any)) error {
-	r.progress = progress
-	if err := r.checkReplaceable(ctx, acceptLoss); err != nil {
+func (r *Recovery) Run(ctx context.Context) error {
+	if err := r.checkReplaceable(ctx); err != nil {
 		return err
 	}
 
@@ -83,7 +106,7 @@ func (r *Recovery) Run(ctx context.Context, acceptLoss bool, progress func(forma
 		return err
 	}
 	isIncomplete := len(r.Unreadable) > 0 || r.Complete.IsZero()
-	if isIncomplete && !acceptLoss {
+	if isIncomplete && !r.options.AcceptLoss {
 		return ErrIncomplete
 	}
 
@@ -94,6 +117,13 @@ func (r *Recovery) Run(ctx context.Context, acceptLoss bool, progress func(forma
 		if err := r.merge(ctx, old, staging); err != nil {
 			return err
 		}
+	}
+
+	if err := r.secureBuckets(ctx, staging); err != nil {
+		return err
+	}
+	if err := r.checkEnd(ctx, staging); err != nil {
+		return err
 	}
 
 	if err := r.setCounter(ctx, staging); err != nil {
@@ -129,7 +159,7 @@ func (r *Recovery) replay(ctx context.Context, staging *es.Client) ([]es.Blob, e
 
 		replayed = append(replayed, blob)
 		r.Changes += len(s.changes)
-		r.progress("replaying segment %d of %d", i+1, r.Segments)
+		r.options.Progress("replaying segment %d of %d", i+1, r.Segments)
 	}
 	return replayed, nil
 }
@@ -152,7 +182,7 @@ func (r *Recovery) fillGaps(ctx context.Context, staging *es.Client, replayed []
 	}
 
 	for i, blob := range toCheck {
-		r.progress("looking for gaps in segment %d of %d", i+1, len(toCheck))
+		r.options.Progress("looking for gaps in segment %d of %d", i+1, len(toCheck))
 		s, err := r.disks.readSegment(ctx, blob)
 		if err != nil {
 			return err
@@ -169,12 +199,12 @@ func (r *Recovery) fillGaps(ctx context.Context, staging *es.Client, replayed []
 }
 
 // checkReplaceable returns an error if the journal should not replace the index.
-func (r *Recovery) checkReplaceable(ctx context.Context, acceptLoss bool) error {
+func (r *Recovery) checkReplaceable(ctx context.Context) error {
 	if r.newest.Number == 0 {
-		return errors.New("no segment of a journal can be read: are the data services running?")
+		return errNoJournal
 	}
 
-	if r.hasNewestCounter && !acceptLoss {
+	if r.hasNewestCounter && !r.options.AcceptLoss {
 		// The index was moved to another Elasticsearch, or has lost only a shard's last writes.
 		return errors.New("the index has been restored, but may be newer than the journal: " +
 			"keep it with --accept-rollback, or let the journal win with --accept-loss")
@@ -198,14 +228,12 @@ func (r *Recovery) oldIsOfOtherStore() bool {
 
 // Find looks at the journal and the index of a store, and decides whether a recovery is needed. It
 // changes nothing.
-func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string) (*Recovery, error) {
+func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string, options Options) (*Recovery, error) {
 	pointers, err := disks.readPointers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	diskCounters, err := fanOut(disks, "read the counter", func(address string) (int64, error) {
-		return disks.dataClient.Counter(ctx, address)
-	})
+	diskCounters, err := disks.readCounters(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -227,6 +255,7 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string) 
 		Unreadable:   unreadable,
 		disks:        disks,
 		metadata:     metadata,
+		options:      options,
 		newest:       newest,
 	}
 
@@ -234,6 +263,13 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string) 
 		return nil, err
 	}
 	return r, nil
+}
+
+// readCounters returns the counters of the data services that respond, by address.
+func (d *Disks) readCounters(ctx context.Context) (map[string]int64, error) {
+	return fanOut(d, "read the counter", func(address string) (int64, error) {
+		return d.dataClient.Counter(ctx, address)
+	})
 }
 
 // examineOldIndex compares the index with the newest pointer and the counters of the data services.
@@ -289,6 +325,9 @@ func (r *Recovery) AcceptRollback(ctx context.Context) error {
 
 	oldClient := r.metadata.Indices().WithIndex(r.old.Name)
 	if err := oldClient.Indices().UnblockWrites(ctx); err != nil {
+		return err
+	}
+	if err := r.secureBuckets(ctx, oldClient); err != nil {
 		return err
 	}
 	if err := r.setCounter(ctx, oldClient); err != nil {

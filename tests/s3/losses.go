@@ -1,0 +1,291 @@
+package s3
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/hash"
+	"gostore/tests/suite"
+)
+
+// recoveryAdmitsLoss loses 30 objects, and the change that made a bucket private. The command must
+// say that changes are lost, publish nothing, and print commands that publish the buckets again.
+func recoveryAdmitsLoss(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	byACL := newBucket(t, j.Store)
+	byPolicy := newBucket(t, j.Store)
+	owners := map[string]user{byACL.name: byACL.owner(t, 0), byPolicy.name: byPolicy.owner(t, 0)}
+	requireAnonymous := func(want int) {
+		for _, owner := range owners {
+			j.awaitAnonymous(owner, want)
+		}
+	}
+
+	for _, owner := range owners {
+		owner.want(t, "200", "PUT /key", "body")
+	}
+	u := owners[byACL.name]
+	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	u.want(t, "200", "PUT ?lifecycle", configuration(rule("logs/", afterADay)))
+	owners[byPolicy.name].want(t, "204", "PUT ?policy", `{"Statement": {"Sid": "it's $(quoted)", "Effect": "Allow",
+		"Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::`+byPolicy.name+`/*"}}`)
+	j.sync()
+
+	require.NoError(t, j.Cluster.Maintenance.Stop())
+	for i := range 30 {
+		u.want(t, "200", fmt.Sprint("PUT /", i), "lost")
+	}
+	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
+	j.loseMetadata()
+
+	const admission = `the journal ends at \d{4}-.*any later changes are lost`
+	for _, flags := range [][]string{{"--dry-run"}, {"--dry-run", "--json"}, nil} {
+		out := j.printRecover(flags...)
+		require.Regexp(t, admission, out)
+		require.Contains(t, out, "private")
+		require.NotContains(t, out, "idle")
+	}
+	requireAnonymous(http.StatusForbidden)
+
+	// The first output may be lost, so a second run must print the commands too.
+	for line := range strings.Lines(j.printRecover()) {
+		if strings.HasPrefix(line, "  aws ") {
+			publish(t, owners, line)
+		}
+	}
+	requireAnonymous(http.StatusOK)
+	require.Empty(t, j.recover().Private)
+
+	j.loseMetadata()
+	kept := j.recover("--keep-public")
+	require.ElementsMatch(t, []access{{byACL.name}, {byPolicy.name}}, kept.Public)
+	require.Equal(t, []string{byACL.name}, kept.Expiring)
+	requireAnonymous(http.StatusOK)
+}
+
+// publish lets a shell split a command of the AWS CLI, and sends its request.
+func publish(t *testing.T, owners map[string]user, command string) {
+	out, err := exec.Command("sh", "-c", `aws() { printf '%s\n' "$2" "$4" "$6"; };`+command).Output()
+	require.NoError(t, err)
+
+	words := strings.Split(string(out), "\n")
+	owner := owners[words[1]]
+	if words[0] == "put-bucket-acl" {
+		owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", words[2])
+	} else {
+		owner.want(t, "204", "PUT ?policy", words[2])
+	}
+}
+
+// rollbackIsPrivate accepts a snapshot from the time when a bucket was public. Neither its ACL nor,
+// with --undelete, a version that was given up may come back.
+func rollbackIsPrivate(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	b := newBucket(t, j.Store)
+	u := b.owner(t, 0)
+	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	restore := j.snapshot()
+	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
+	u.want(t, "200", "PUT /key", "given up")
+	j.sync()
+
+	require.NoError(t, j.Cluster.Maintenance.Stop())
+	restore()
+	require.Equal(t, []access{{b.name}}, j.recover("--accept-rollback").Private)
+	j.awaitAnonymous(u, http.StatusForbidden)
+
+	_, err := j.tryRecover("--undelete")
+	require.ErrorContains(t, err, "older than the last recovery")
+	u.want(t, "404 NoSuchKey", "GET /key", "")
+}
+
+// returnToOldServer moves the store to a spare Elasticsearch and back. The second recovery must
+// list exactly what only the first server has, and warn that three pointers are missing.
+func returnToOldServer(t *testing.T, s *suite.Store) {
+	j, _ := withObject(t, s.Maintained(t))
+	require.NoError(t, j.Cluster.Maintenance.Stop())
+
+	b := newBucket(t, j.Store)
+	var want []loss
+	for i := range 10 {
+		name := fmt.Sprint("only-", i)
+		j.Put(t, name, suite.NewBody(10))
+		want = append(want, loss{name, 1})
+	}
+	require.Less(t, j.Send(t, http.MethodDelete, suite.ObjectURL(j.API[0], "name"), nil).Status, 300)
+	want = append(want, loss{"name", 2})
+
+	spare := startSpare(t)
+	j.recoverInto(spare)
+	j.restart(j.Cluster.Maintenance, spare)
+	j.sync()
+	require.NoError(t, j.Cluster.Maintenance.Stop())
+
+	for _, disk := range j.Cluster.Data[:3] {
+		require.NoError(t, os.Remove(filepath.Join(disk.Root, "pointer")))
+		j.restart(disk)
+	}
+	j.awaitHealthy(j.Cluster.Data...)
+
+	r := j.recover()
+	require.Len(t, r.Silent, 3)
+	require.ElementsMatch(t, want, r.Losses)
+	require.Contains(t, r.LeftOutBuckets, b.name)
+	require.False(t, r.MovedOn)
+	require.Contains(t, strings.Join(r.Warnings, "\n"), `delete marker 2 of "name" is left out`)
+	j.elastic("GET /"+r.OldIndex+"/_doc/only-0_1", "")
+}
+
+// storeMovesOnDuringRecovery lets the store go on with a spare Elasticsearch while a recovery runs.
+// The command must say that its index is outdated already.
+func storeMovesOnDuringRecovery(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	j, _ := withObject(t, s)
+	require.NoError(t, j.Cluster.Maintenance.Stop())
+	j.loseMetadata()
+	spare := startSpare(t)
+	j.recoverInto(spare)
+
+	// The request that creates an index is repeated after a timeout, so it can wait longest.
+	await, release := hold(t, set, func(r *http.Request, _ string) bool {
+		return r.Method == http.MethodPut && strings.Contains(r.URL.Path, "-recovered-")
+	})
+	var out strings.Builder
+	cmd := j.Cluster.Admin(t.Context(), "recover")
+	cmd.Stdout = &out
+	require.NoError(t, cmd.Start())
+	await()
+
+	j.restart(j.Cluster.Maintenance, spare)
+	j.sync()
+	set(nil)
+	release()
+	require.NoError(t, cmd.Wait())
+	require.Contains(t, out.String(), "the store has moved on")
+}
+
+// undelete deletes 20 of 60 versions directly in Elasticsearch, and the shards of one. Then it
+// deletes a version in pieces, its tags, and the buckets.
+func undelete(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	var bodies [60][]byte
+	for i := range bodies {
+		bodies[i] = suite.NewBody(100)
+		j.Put(t, fmt.Sprint(i), bodies[i])
+	}
+	b := newBucket(t, j.Store)
+	u := b.owner(t, 0)
+	upload, parts := beginUpload(t, u, "/key", "in parts")
+	u.want(t, "200", "POST "+upload, parts)
+	u.want(t, "200", "PUT /key?tagging", oneTag)
+	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	j.sync()
+	j.Cluster.Maintenance.Kill()
+
+	for i := range 20 {
+		j.deleteDocuments(fmt.Sprint(i, "_1"))
+	}
+	j.destroy(pointer{Blob: hash.Of(bodies[0]).Hex()})
+	suite.RequireError(t, http.StatusNotFound, j.Get(t, "1"))
+	require.Contains(t, j.printRecover(), "--undelete")
+
+	r := j.recover("--undelete")
+	require.Equal(t, 20, r.Undeleted)
+	require.Equal(t, []loss{{"0", 1}}, r.Losses)
+	for i := 1; i < len(bodies); i++ {
+		j.RequireObject(t, fmt.Sprint(i), bodies[i])
+	}
+	require.Contains(t, j.elastic("GET /@/_doc/1_1", ""), hash.Of(bodies[1]).Hex(), "the collector needs the list of blobs")
+	j.awaitAnonymous(u, http.StatusOK)
+
+	j.deleteDocuments("buckets", b.name+"/key_1", firstTags(b.name+"/key"))
+	r = j.recover("--undelete")
+	require.Equal(t, 3, r.Undeleted)
+	require.Equal(t, []access{{b.name}}, r.Private)
+	b.requireBody(t, "key", "in parts")
+	require.Equal(t, "new", field(u.want(t, "200", "GET /key?tagging", ""), "Value"))
+	j.awaitAnonymous(u, http.StatusForbidden)
+}
+
+// undeleteKeepsNewer lets clients go on after documents were deleted. All that they do must stay,
+// although the journal lacks it. A removed version must not return, even if its tombstone is deleted.
+func undeleteKeepsNewer(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	b := newVersionedBucket(t, j.Store)
+	u := b.owner(t, 0)
+	replaced := newBucket(t, j.Store)
+	replaced.owner(t, 0).want(t, "200", "PUT /key", "secret")
+	u.want(t, "200", "PUT /reused", "first")
+	u.want(t, "200", "PUT /reused?tagging", oneTag)
+	u.want(t, "200", "PUT /reused", "second")
+	early := u.want(t, "200", "PUT /early", "removed").Header.Get("X-Amz-Version-Id")
+	late := u.want(t, "200", "PUT /late", "removed").Header.Get("X-Amz-Version-Id")
+	j.sync()
+	u.want(t, "204", "DELETE /early?versionId="+early, "")
+	j.sync()
+	j.Cluster.Maintenance.Kill()
+
+	reused := b.name + "/reused"
+	j.deleteDocuments(reused+"_1", reused+"_2", firstTags(reused), b.name+"/early_1", replaced.name+"/key_1")
+	u.want(t, "200", "PUT /reused", "newest")
+	u.want(t, "204", "DELETE /late?versionId="+late, "")
+	replaced.owner(t, 0).want(t, "204", "DELETE ", "")
+	replaced.owner(t, 0).want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
+
+	r := j.recover("--undelete")
+	require.ElementsMatch(t, []loss{{reused, 1}, {reused, 2}, {replaced.name + "/key", 1}}, r.Losses)
+	require.Equal(t, 1, r.Undeleted, "only the tombstone")
+	b.requireBody(t, "reused", "newest")
+	require.Len(t, listVersions(t, b.clients[0], b.name), 1)
+	j.awaitAnonymous(replaced.owner(t, 0), http.StatusNotFound)
+
+	j.destroy(j.pointer())
+	j.deleteDocuments(b.name + "/early_1")
+	_, err := j.tryRecover("--undelete")
+	require.Error(t, err)
+	u.want(t, "404 NoSuchKey", "GET /early", "")
+}
+
+// firstTags returns the ID of the document with the tags of an object's version 1.
+func firstTags(name string) string {
+	return "tags:" + hash.Of([]byte(name)).Hex() + ":1"
+}
+
+// deleteDocuments deletes documents directly in Elasticsearch.
+func (j journaled) deleteDocuments(ids ...string) {
+	for _, id := range ids {
+		require.NoError(j.t, j.Bulk(j.t.Context(), `{"delete":{"_id":"`+id+`"}}`+"\n"))
+	}
+	j.elastic("POST /@/_refresh", "")
+}
+
+// printRecover runs the command, and returns all that it prints.
+func (j journaled) printRecover(flags ...string) string {
+	j.t.Helper()
+	out, err := j.Cluster.Admin(j.t.Context(), append([]string{"recover"}, flags...)...).CombinedOutput()
+	require.NoError(j.t, err, "%s", out)
+	return string(out)
+}
+
+// awaitAnonymous waits until a client without an account gets a status for "key" in a bucket. API
+// services cache the buckets for a second.
+func (j journaled) awaitAnonymous(owner user, want int) {
+	j.t.Helper()
+	suite.Eventually(j.t, suite.MaintenanceTimeout, func() error {
+		got, err := j.Do(j.t.Context(), http.MethodGet, owner.url+"/key", nil)
+		if err != nil {
+			return err
+		}
+		if got.Status != want {
+			return fmt.Errorf("a client without an account gets %d instead of %d", got.Status, want)
+		}
+		return nil
+	})
+}

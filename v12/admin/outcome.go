@@ -1,0 +1,134 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"gostore/chapter12/journal"
+)
+
+// outcome is the result of recover. Its warnings are the same sentences in text and in JSON.
+type outcome struct {
+	*journal.Recovery
+	Warnings []string `json:"warnings"`
+}
+
+// describeEnd says what the operator gives up. The journal cannot tell an idle store from one whose
+// maintenance was down, so this never claims that nothing is lost.
+func (r *recovery) describeEnd(found *journal.Recovery) []string {
+	end := "the journal is not complete up to any time"
+	if !found.Complete.IsZero() {
+		age := time.Since(found.Complete).Round(time.Second)
+		end = fmt.Sprintf("the journal ends at %s, %v ago", found.Complete.Format(time.RFC3339), age)
+	}
+
+	switch {
+	case !found.Needed && r.undelete:
+		return []string{end + ": any later changes to the deleted documents are lost"}
+	case !found.Needed:
+		return nil
+	case r.acceptRollback:
+		return []string{end + ": all changes that the outdated index lacks are lost"}
+	case found.Complete.IsZero():
+		return []string{end + ": changes of any age may be lost"}
+	}
+	return []string{end + ": any later changes are lost, and so are unfinished uploads"}
+}
+
+// describeLosses returns a line for everything that a recovery knows to be missing.
+func describeLosses(result *journal.Recovery) []string {
+	var lines []string
+	for _, why := range result.Unreadable {
+		lines = append(lines, "cannot read "+why)
+	}
+	if len(result.Silent) > 0 {
+		lines = append(lines, "the journal may have a later end on "+strings.Join(result.Silent, ", "))
+	}
+	if result.MovedOn {
+		lines = append(lines, "the store has moved on meanwhile, and will refuse this index: "+
+			"unless this is a rehearsal, stop maintenance on the old servers, and recover again")
+	}
+	if result.Gaps > 0 {
+		lines = append(lines, fmt.Sprintf("versions that the journal lacks, although it has later ones: %d", result.Gaps))
+	}
+
+	for _, loss := range result.Losses {
+		kind := "version"
+		if loss.Hash == "" {
+			kind = "delete marker"
+		}
+		lines = append(lines, fmt.Sprintf("%s %d of %q is %s", kind, loss.Version, loss.Name, loss.Why))
+	}
+	if result.MoreLosses > 0 {
+		lines = append(lines, fmt.Sprintf("standard error lists %d more versions", result.MoreLosses))
+	}
+
+	for _, name := range result.LeftOutBuckets {
+		lines = append(lines, "bucket "+name+" of the old index is left out: the journal has deleted it, or never had it")
+	}
+	if result.HasDamaged {
+		lines = append(lines, "damaged documents of the old index are left out: standard error lists them")
+	}
+	if result.OldIndex != "" {
+		lines = append(lines, "removals, and changes of tags and settings, are lost if only the old index has them")
+	}
+	return lines
+}
+
+// describeBuckets returns lines about the buckets whose settings their owners should check.
+func describeBuckets(result *journal.Recovery) []string {
+	var lines []string
+	for _, name := range result.Expiring {
+		lines = append(lines, "bucket "+name+" has lifecycle rules: check that its owner has not withdrawn them")
+	}
+	for _, access := range result.Public {
+		lines = append(lines, "bucket "+access.Bucket+" stays public: check that its owner has not made it private")
+	}
+
+	for _, access := range result.Private {
+		lines = append(lines, fmt.Sprintf("a recovery has made bucket %s of %s private; to publish it again:",
+			access.Bucket, access.Owner))
+		if access.ACL {
+			lines = append(lines, "  aws s3api put-bucket-acl --bucket "+access.Bucket+" --acl public-read")
+		}
+		if access.Policy != "" {
+			policy := quotePolicy(access.Policy)
+			lines = append(lines, "  aws s3api put-bucket-policy --bucket "+access.Bucket+" --policy "+policy)
+		}
+	}
+	return lines
+}
+
+// quotePolicy returns a policy in one line, as one word for a shell. A client has chosen its text.
+func quotePolicy(policy string) string {
+	var line bytes.Buffer
+	_ = json.Compact(&line, []byte(policy)) // the API stores only valid JSON
+
+	return "'" + strings.ReplaceAll(line.String(), "'", `'\''`) + "'"
+}
+
+// describeIndex returns lines about the index that a recovery has put into service, if any.
+func describeIndex(result *journal.Recovery) []string {
+	if result.Index == "" {
+		return nil
+	}
+
+	var lines []string
+	for _, v := range result.Versions {
+		lines = append(lines, fmt.Sprintf("added again: %q, version %d is now %d", v.Name, v.Was, v.Version))
+	}
+	for _, name := range result.Buckets {
+		lines = append(lines, "kept bucket "+name)
+	}
+
+	if result.OldIndex != "" {
+		lines = append(lines, "the old index is kept as "+result.OldIndex+": delete it when you no longer need it")
+	}
+	if result.Changes > 0 {
+		lines = append(lines, fmt.Sprintf("changes replayed: %d, gaps filled: %d", result.Changes, result.Gaps))
+	}
+	return append(lines, "the store now uses index "+result.Index)
+}

@@ -1,0 +1,92 @@
+package journal
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/es"
+)
+
+// maxLosses limits the memory for Recovery.Losses. Further losses go to the log.
+const maxLosses = 10_000
+
+// Loss is a version that a recovery knows of, but that clients do not get back.
+type Loss struct {
+	Name    string `json:"name"`
+	Version int64  `json:"version"`
+	Hash    string `json:"hash"` // empty if the version deletes the object
+	Why     string `json:"why"`
+}
+
+// noteLoss tells the operator about a version.
+func (r *Recovery) noteLoss(version es.Metadata, why string) {
+	if len(r.Losses) == maxLosses {
+		r.MoreLosses++
+		r.options.Log.Warn(why, "name", version.Name, "version", version.Version, "hash", version.Hash)
+		return
+	}
+
+	r.Losses = append(r.Losses, Loss{Name: version.Name, Version: version.Version, Hash: version.Hash, Why: why})
+}
+
+// leaveOut notes the loss of a version of the old index, unless an earlier recovery has added it
+// again under another number.
+func (r *Recovery) leaveOut(ctx context.Context, staging *es.Client, version es.Metadata) error {
+	isSame := func(other es.Metadata) bool {
+		return other.Added == version.Added && other.Hash == version.Hash
+	}
+
+	_, _, err := staging.NewestFunc(ctx, version.Name, isSame) // only its existence matters
+	if errors.Is(err, es.ErrNotFound) || errors.Is(err, es.ErrDamaged) {
+		r.noteLoss(version, "left out, because the store has gone on without it; only the old index has it")
+		return nil
+	}
+	return err
+}
+
+// checkEnd looks for signs that the journal does not end where the recovery has found its end. It
+// sets r.MovedOn and r.Silent. Call it before maintenance can adopt the new index.
+func (r *Recovery) checkEnd(ctx context.Context, staging *es.Client) error {
+	pointers, err := r.disks.readPointers(ctx)
+	if err != nil {
+		return err
+	}
+	counters, err := r.disks.readCounters(ctx)
+	if err != nil {
+		return err
+	}
+
+	numbers := map[string]int64{}
+	for address, head := range pointers {
+		numbers[address] = head.Number
+	}
+	hasNewSegment := es.ConfirmedCounter(numbers) > r.counter.Recovered.Segment
+	r.MovedOn = hasNewSegment || es.ConfirmedCounter(counters) > r.counter.Value
+
+	r.Silent, err = silentMembers(ctx, staging, pointers)
+	return err
+}
+
+// silentMembers returns the addresses in the map of an index from which no pointer has come. It
+// returns none if they are fewer than the quorum, because another one then has the newest pointer.
+func silentMembers(ctx context.Context, index *es.Client, pointers map[string]Head) ([]string, error) {
+	var saved struct{ Changes []placement.Change }
+	if err := index.Document("map").Load(ctx, &saved); err != nil {
+		return nil, err
+	}
+
+	var silent []string
+	for _, member := range placement.NewMap(saved.Changes).Members() {
+		if pointers[member.Address].Number == 0 {
+			silent = append(silent, member.Address)
+		}
+	}
+	if len(silent) < quorum {
+		return nil, nil
+	}
+
+	slices.Sort(silent)
+	return silent, nil
+}

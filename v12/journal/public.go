@@ -1,0 +1,126 @@
+package journal
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"gostore/chapter12/buckets"
+	"gostore/chapter12/es"
+)
+
+// A recovery loses the last changes, and one of them may have made a bucket private. An owner can
+// publish a bucket again, but cannot take back what strangers have read. So public buckets come
+// back private.
+
+// Access says how a bucket lets clients read without an account.
+type Access struct {
+	Bucket string `json:"bucket"`
+	ID     string `json:"id"` // of the bucket
+	Owner  string `json:"owner"`
+	ACL    bool   `json:"acl"`    // the ACL is public-read
+	Policy string `json:"policy"` // in JSON, or ""
+}
+
+// withheldID is the ID of the document that has what recoveries took away from buckets. Without it,
+// a policy would be lost with the command's output.
+const withheldID = "withheld"
+
+// withheld is the content of that document.
+type withheld struct {
+	Private []Access `json:"private"`
+}
+
+// secureBuckets applies reviewBuckets to an index that no service uses yet.
+func (r *Recovery) secureBuckets(ctx context.Context, index *es.Client) error {
+	store := &buckets.Store{Metadata: index}
+	return store.Change(ctx, func(all map[string]buckets.Bucket) error {
+		return r.reviewBuckets(ctx, store, all)
+	})
+}
+
+// reviewBuckets makes the public buckets in all private, unless the operator keeps them public. It
+// sets r.Private, r.Public and r.Expiring. The caller saves all.
+func (r *Recovery) reviewBuckets(ctx context.Context, store *buckets.Store, all map[string]buckets.Bucket) error {
+	private, err := loadWithheld(ctx, store.Metadata, all)
+	if err != nil {
+		return err
+	}
+
+	var public []Access
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		bucket := all[name]
+		if !isPublic(bucket) {
+			continue
+		}
+
+		access := Access{Bucket: name, ID: bucket.ID, Owner: bucket.Owner, ACL: bucket.Public, Policy: bucket.Policy}
+		if r.options.KeepPublic && !slices.Contains(r.mixedBuckets, name) {
+			public = append(public, access)
+			continue
+		}
+
+		private = append(private, access)
+		bucket.Public = false
+		bucket.Policy = ""
+		all[name] = bucket
+	}
+
+	if err := store.Metadata.Document(withheldID).Overwrite(ctx, withheld{Private: private}); err != nil {
+		return err
+	}
+	r.Private = private
+	r.Public = public
+
+	r.Expiring, err = withLifecycle(ctx, store, all)
+	return err
+}
+
+// FindPrivate sets r.Private to the buckets of a current index that earlier recoveries have made
+// private.
+func (r *Recovery) FindPrivate(ctx context.Context) error {
+	store := &buckets.Store{Metadata: r.metadata}
+	all, _, err := store.All(ctx) // the second result is only for saving changes
+	if err != nil {
+		return err
+	}
+
+	r.Private, err = loadWithheld(ctx, r.metadata, all)
+	return err
+}
+
+// loadWithheld returns what recoveries took away from those buckets in all that are private now.
+func loadWithheld(ctx context.Context, index *es.Client, all map[string]buckets.Bucket) ([]Access, error) {
+	var saved withheld
+	if err := index.Document(withheldID).Load(ctx, &saved); err != nil {
+		return nil, err
+	}
+
+	isObsolete := func(access Access) bool {
+		bucket := all[access.Bucket]
+		return bucket.ID != access.ID || isPublic(bucket)
+	}
+	return slices.DeleteFunc(saved.Private, isObsolete), nil
+}
+
+// isPublic reports whether a client without an account may read something in a bucket. That is all
+// that a policy can allow.
+func isPublic(bucket buckets.Bucket) bool {
+	return bucket.Public || bucket.Policy != ""
+}
+
+// withLifecycle returns the names of the buckets that have lifecycle rules. A lost change may have
+// withdrawn a rule, which then removes objects again.
+func withLifecycle(ctx context.Context, store *buckets.Store, all map[string]buckets.Bucket) ([]string, error) {
+	var names []string
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		var lifecycle buckets.Lifecycle
+		if err := store.LifecycleOf(name, all[name]).Load(ctx, &lifecycle); err != nil {
+			return nil, err
+		}
+		if len(lifecycle.Rules) > 0 {
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}

@@ -1,0 +1,238 @@
+package journal
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gostore/chapter12/buckets"
+	"gostore/chapter12/es"
+	"gostore/chapter12/rs"
+)
+
+// The store never deletes a document: it replaces a removed version with a tombstone. So if a
+// current index lacks a document of the journal, an operator has deleted it. The journal keeps it
+// until the next checkpoint.
+
+// undeletion is the state of one call of Undelete.
+type undeletion struct {
+	*Recovery
+	store    *buckets.Store
+	existing map[string]es.Change // what the index has under the IDs of the current segment
+	skipTags map[string]bool      // IDs of the tag documents of versions that were left out
+}
+
+// Undelete creates the documents of the journal that a current index lacks. It reads the newest
+// change first, and overwrites nothing. So each document returns in its last state, and Undelete can
+// be killed and run again.
+func (r *Recovery) Undelete(ctx context.Context) error {
+	if r.newest.Number == 0 {
+		return errNoJournal
+	}
+	if err := r.metadata.RefreshVersions(ctx); err != nil {
+		return err
+	}
+
+	u := &undeletion{
+		Recovery: r,
+		store:    &buckets.Store{Metadata: r.metadata},
+		skipTags: map[string]bool{},
+	}
+
+	// Versions come first, because they decide which tags may return.
+	if err := u.eachChange(ctx, u.restoreVersion); err != nil {
+		return err
+	}
+	if err := u.eachChange(ctx, u.restoreSettings); err != nil {
+		return err
+	}
+	return r.metadata.RefreshVersions(ctx)
+}
+
+// eachChange calls do for all changes in the journal, the newest first. Without AcceptLoss it stops
+// at an unreadable segment, which may have the tombstone of an earlier version.
+func (u *undeletion) eachChange(ctx context.Context, do func(context.Context, es.Change) error) error {
+	for i, blob := range slices.Backward(u.newest.all()) {
+		u.options.Progress("comparing the index with segment %d of %d", i+1, u.Segments)
+
+		s, err := u.disks.readSegment(ctx, blob)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil && !slices.Contains(u.Unreadable, err.Error()) {
+			u.Unreadable = append(u.Unreadable, err.Error())
+		}
+		if len(u.Unreadable) > 0 && !u.options.AcceptLoss {
+			return ErrIncomplete
+		}
+		if err != nil {
+			continue
+		}
+
+		if s.Epoch != u.old.Epoch {
+			return fmt.Errorf("segment %d is older than the last recovery, and may have what that has given up", s.Number)
+		}
+		u.existing, err = u.metadata.Indices().Existing(ctx, s.changes)
+		if err != nil {
+			return err
+		}
+
+		for _, change := range slices.Backward(s.changes) {
+			if err := do(ctx, change); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// restoreVersion brings back a version or a tombstone, unless it conflicts with a newer write. It
+// ignores other documents.
+func (u *undeletion) restoreVersion(ctx context.Context, change es.Change) error {
+	version, isVersion := change.Version()
+	if !isVersion {
+		return nil
+	}
+
+	if existing, ok := u.existing[change.ID]; ok {
+		current, _ := existing.Version() // a damaged document differs from every version
+		if !version.Removed && isMissing(version, current, u.newest.Time) {
+			u.skip(version, "its number is in use again")
+		}
+		return nil
+	}
+	if version.Removed {
+		return u.create(ctx, change)
+	}
+
+	conflict, err := u.findConflict(ctx, version)
+	if err != nil {
+		return err
+	}
+	if conflict != "" {
+		u.skip(version, conflict)
+		return nil
+	}
+
+	if err := u.create(ctx, change); err != nil {
+		return err
+	}
+	return u.checkShards(ctx, version)
+}
+
+// findConflict returns why a version must not come back, or "". While it was missing, clients may
+// have used lower numbers again, or replaced a bucket that looked empty.
+func (u *undeletion) findConflict(ctx context.Context, version es.Metadata) (string, error) {
+	if version.Modified().IsZero() && version.Hash == "" {
+		return "", nil // a deletion without a time, such as the end of a multipart upload
+	}
+
+	latest, err := u.metadata.Latest(ctx, version.Name)
+	if err != nil && !errors.Is(err, es.ErrNotFound) {
+		return "", err
+	}
+	if latest.Version < version.Version && latest.Added > version.Added {
+		return "it would hide a newer version", nil
+	}
+
+	if buckets.IsNative(version) || version.Added == 0 {
+		return "", nil // it may be older than its bucket
+	}
+	name, _, _ := strings.Cut(version.Name, "/")
+	bucket, err := u.store.Cached(ctx, name)
+	if err != nil {
+		return "", err
+	}
+	if bucket.Created.UnixMilli() > version.Added {
+		return "a newer bucket has the name of its bucket", nil
+	}
+	return "", nil
+}
+
+// skip leaves out a version and its tags, which the next version with that number would inherit.
+func (u *undeletion) skip(version es.Metadata, why string) {
+	id := u.store.TagDocument(version).ID()
+	if u.skipTags[id] {
+		return // several segments have the version
+	}
+
+	u.skipTags[id] = true
+	u.noteLoss(version, "left out, because "+why)
+}
+
+// checkShards notes a loss if the data services have too few shards to read a version.
+func (u *undeletion) checkShards(ctx context.Context, version es.Metadata) error {
+	refs, err := u.metadata.Blobs(ctx, version)
+	if err != nil {
+		return err
+	}
+
+	for _, ref := range refs {
+		if ref.Size == 0 {
+			continue
+		}
+
+		blob := rs.NewBlob(ref.Size, ref.Hash)
+		locations, _, err := u.disks.locator.Locate(ctx, blob) // a silent data service counts as down
+		if err != nil {
+			return err
+		}
+		if locations.NumShards() < blob.NeededShards() {
+			u.noteLoss(version, "back but unreadable, because its shards are removed, or their disks are down")
+			return nil
+		}
+	}
+	return nil
+}
+
+// restoreSettings brings back a document that is no version: tags, lifecycle rules, or the buckets.
+func (u *undeletion) restoreSettings(ctx context.Context, change es.Change) error {
+	_, isVersion := change.Version()
+	_, exists := u.existing[change.ID]
+	if isVersion || exists || u.skipTags[change.ID] {
+		return nil
+	}
+	if strings.Contains(change.ID, "_") || !needsSegment(change) {
+		return nil // a damaged version, or what maintenance notes for itself
+	}
+
+	if change.ID == "buckets" {
+		return u.restoreBuckets(ctx, change)
+	}
+	return u.create(ctx, change)
+}
+
+// restoreBuckets brings back the document with the settings of all buckets. As in any recovery,
+// its last change may be lost, so the public ones become private first.
+func (u *undeletion) restoreBuckets(ctx context.Context, change es.Change) error {
+	var content struct {
+		Buckets map[string]buckets.Bucket `json:"buckets"`
+	}
+	if err := json.Unmarshal(change.Source, &content); err != nil {
+		return fmt.Errorf("decode the buckets: %w", err)
+	}
+	if err := u.reviewBuckets(ctx, u.store, content.Buckets); err != nil {
+		return err
+	}
+
+	change.Source, _ = json.Marshal(content) // never fails
+	return u.create(ctx, change)
+}
+
+// create writes a missing document.
+func (u *undeletion) create(ctx context.Context, change es.Change) error {
+	err := u.metadata.Indices().Recreate(ctx, change)
+	if errors.Is(err, es.ErrConflict) {
+		return fmt.Errorf("document %q has just been written: stop the API services, and try again", change.ID)
+	}
+	if err != nil {
+		return err
+	}
+
+	u.existing[change.ID] = change
+	u.Undeleted++
+	return nil
+}
