@@ -18,13 +18,19 @@ type failures struct {
 type failure struct {
 	when        time.Time
 	numFiles    int    // of the blob; with more or fewer, a new attempt may succeed
+	numIntact   int    // of these files; a PUT may replace the corrupt ones
 	refusedBy   string // address of a data service, or ""
 	undecodable bool
 }
 
 // add records that a job has just failed.
 func (f *failures) add(job *job) {
-	last := &failure{when: time.Now(), numFiles: len(job.Files), undecodable: job.Undecodable}
+	last := &failure{
+		when:        time.Now(),
+		numFiles:    len(job.Files),
+		numIntact:   len(job.intactFiles()),
+		undecodable: job.Undecodable,
+	}
 	if len(job.Refused) > 0 {
 		last.refusedBy = job.Refused[0].Address
 	}
@@ -32,7 +38,7 @@ func (f *failures) add(job *job) {
 }
 
 // attachTo tells a new job how the last one for its blob has failed, unless the blob has gained or
-// lost files since then.
+// lost files since then, or has more intact ones.
 func (f *failures) attachTo(job *job) {
 	value, found := f.byHash.Load(job.hash)
 	if !found {
@@ -40,7 +46,7 @@ func (f *failures) attachTo(job *job) {
 	}
 
 	last := value.(*failure)
-	if last.numFiles == len(job.Files) {
+	if last.numFiles == len(job.Files) && last.numIntact >= len(job.intactFiles()) {
 		job.failure = last
 		job.Undecodable = last.undecodable
 	}
