@@ -27,6 +27,8 @@ func helpTexts() map[string]string {
 		"elasticsearch_requests_total": "Requests to Elasticsearch by status; 0 means no response.",
 		"elasticsearch_errors_total":   "Failed requests to Elasticsearch, without 404 and 409.",
 		"shards_repaired_total":        "Rebuilt shards.",
+		"degraded_writes_total":        "Blobs stored with a shard missing, or too many on one disk or in one domain.",
+		"failed_reads_total":           "Reads of a blob that found too few intact shards.",
 		"accounts_invalid":             "1 while the file with the accounts has an error, and the old ones stay valid.",
 		"maintenance_interval_seconds": "Time from one pass of maintenance to the next.",
 		"maintenance_pass_age_seconds": "Time since the last complete pass.",

@@ -98,6 +98,12 @@ func (s *Set) BrokerReconnects() *Counter { return s.counter("broker_reconnects_
 // Repaired counts rebuilt shards.
 func (s *Set) Repaired() *Counter { return s.counter("shards_repaired_total") }
 
+// DegradedWrites counts the blobs that an API service has stored less safely than promised.
+func (s *Set) DegradedWrites() *Counter { return s.counter("degraded_writes_total") }
+
+// FailedReads counts the reads of a blob for which an API service has found too few intact shards.
+func (s *Set) FailedReads() *Counter { return s.counter("failed_reads_total") }
+
 // Locates measures how API services locate objects.
 type Locates struct {
 	Took    *Histogram

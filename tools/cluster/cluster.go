@@ -334,7 +334,9 @@ func (c *Cluster) cleanServers() error {
 		return nil
 	}
 	urls := c.cfg.Servers.URLs()
-	exchanges := []string{c.prefix + "apiServers", c.prefix + "dataServers", c.prefix + "rollCall"}
+	exchanges := []string{
+		c.prefix + "apiServers", c.prefix + "dataServers", c.prefix + "rollCall", c.prefix + "maintenance",
+	}
 	for _, p := range c.Data {
 		if id, err := os.ReadFile(filepath.Join(p.Root, "id")); err == nil { // a test may have removed the root
 			exchanges = append(exchanges, c.prefix+"disk-"+strings.Trim(string(id), "\n"))

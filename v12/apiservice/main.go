@@ -23,6 +23,7 @@ import (
 	"gostore/chapter12/apiservice/s3"
 	"gostore/chapter12/apiservice/uploads"
 	"gostore/chapter12/apiservice/versions"
+	"gostore/chapter12/apiservice/vitals"
 	"gostore/chapter12/es"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
@@ -144,15 +145,17 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	dataServices := members.New(monitor, esClient.Document("map"), dataClient.Invite, log)
 	locator := locate.NewLocator(broker, dataServices, dataClient.Client, stats.Locates(), log)
 	indexGate := gate.New(esClient, dataServices)
+	reporter := vitals.NewReporter(broker, cfg.address.OrHostName().String(), indexGate.Problem, stats)
 
 	shardClient, err := erasure.NewClient(dataClient, log)
 	if err != nil {
 		return err
 	}
 	repairer := erasure.NewRepairer(shardClient, locator, dataServices, stats.Repaired(), log)
+	repairer.OnFailure = reporter.AddSuspect
 
 	leaseClient := leases.New(locator, dataServices.Live, dataClient, esClient)
-	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer)
+	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer, reporter)
 	objectService := objects.New(blobs, esClient, leaseClient)
 	uploadService := uploads.New(blobs, esClient, leaseClient, cfg.uploadAge)
 
@@ -210,6 +213,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		return err
 	}
 	defer listener.Close()
+	workers.Go(reporter.Run) // only now, because a heartbeat says that clients can connect
 
 	if !cfg.s3Address.IsSet() {
 		return httpd.Serve(ctx, listener, nativeAPI, stats, log)

@@ -20,6 +20,7 @@ import (
 	"gostore/chapter12/apiservice/heartbeat"
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/apiservice/objectstream"
+	"gostore/chapter12/apiservice/vitals"
 	"gostore/chapter12/es"
 	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/control"
@@ -189,6 +190,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		DataServices: dataServices,
 		DataClient:   dataClient,
 		ShardClient:  shardClient,
+		APIServices:  vitals.NewMonitor(broker),
 		References:   metadata.References(),
 		Metadata:     metadata,
 		Indices:      metadata.Indices(),
@@ -274,6 +276,8 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	workers := service.NewGroup(ctx)
 	defer workers.Stop()
 	workers.Go(p.repairer.Run)
+	workers.Go(p.repairer.VerifySuspects)
+	workers.Go(p.commands.Pausable(p.repairer.VerifyLost))
 	workers.Go(p.commands.Pausable(p.collector.Run))
 	workers.Go(p.commands.Pausable(p.scrubber.Run))
 	workers.Go(p.prober.Run)

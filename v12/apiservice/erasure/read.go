@@ -56,6 +56,7 @@ type Reader struct {
 	failed    placement.Locations // where the read of a shard has failed
 	sources   [rs.Shards]source
 	damaged   atomic.Bool // a shard needs repair
+	hasFailed bool
 
 	stripe     *rs.Stripe
 	nextStripe int64        // number of the stripe to load next
@@ -135,6 +136,12 @@ func (r *Reader) Locations() placement.Locations { return r.locations }
 // corrupt, or does not match the others.
 func (r *Reader) Damaged() bool { return r.damaged.Load() }
 
+// Failed reports whether Read or WriteTo could not load a stripe, although it was not canceled.
+func (r *Reader) Failed() bool { return r.hasFailed }
+
+// Hash returns the hash of the blob.
+func (r *Reader) Hash() hash.Hash { return hash.Hash(r.blob.Hash()) }
+
 // Close ends all requests to data services and returns the stripe buffer to the pool.
 func (r *Reader) Close() {
 	for shard := range r.sources {
@@ -185,7 +192,12 @@ func (r *Reader) fillUnread() error {
 	if r.nextStripe == r.endStripe {
 		return io.EOF
 	}
-	return r.loadStripe()
+
+	err := r.loadStripe()
+	if err != nil && r.ctx.Err() == nil {
+		r.hasFailed = true
+	}
+	return err
 }
 
 // Stripes returns an iterator over the stripes of the blob, in their stored encoding.

@@ -28,6 +28,9 @@ var errUnanswered = errors.New("not all data services replied")
 // Repairer restores missing and corrupt shards in the background, one blob at a time. It learns of
 // damage only when a client reads the blob.
 type Repairer struct {
+	// OnFailure is called if a blob may still be damaged after its repair. Set it before Run.
+	OnFailure func(hash.Hash)
+
 	client   *Client
 	queue    *queue.Queue[rs.Blob]
 	repaired *metrics.Counter // counts restored shards
@@ -45,6 +48,7 @@ type Repairer struct {
 func NewRepairer(client *Client, locator *locate.Locator, dataServices *members.Members,
 	repaired *metrics.Counter, log *slog.Logger) *Repairer {
 	return &Repairer{
+		OnFailure:      func(hash.Hash) {},
 		client:         client,
 		queue:          queue.New[rs.Blob](maxQueued),
 		repaired:       repaired,
@@ -88,10 +92,13 @@ func (r *Repairer) rewriteShards(ctx context.Context, blob rs.Blob, from, to pla
 	defer reader.Close()
 
 	var noReplacements placement.Order // a replacement could end up with two shards
-	_, written, err := r.client.Write(ctx, blob, reader.Stripes(), to, noReplacements, repairQuorum)
+	stored, written, err := r.client.Write(ctx, blob, reader.Stripes(), to, noReplacements, repairQuorum)
 	if written > 0 {
 		r.repaired.Add(written)
 		r.log.InfoContext(ctx, "repaired", "hash", hash.Hash(blob.Hash()).Hex(), "shards", written)
+	}
+	if err == nil && stored != to { // a read-only disk keeps its corrupt file
+		r.OnFailure(hash.Hash(blob.Hash()))
 	}
 	return err
 }
@@ -121,6 +128,7 @@ func (r *Repairer) Run(ctx context.Context) {
 		err := r.Repair(ctx, blob)
 		if err != nil {
 			r.log.WarnContext(ctx, "repair failed", "hash", hash.Hash(blob.Hash()).Hex(), "error", err)
+			r.OnFailure(hash.Hash(blob.Hash()))
 		}
 		return errors.Is(err, errUnanswered)
 	})

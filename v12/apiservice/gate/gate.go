@@ -5,6 +5,7 @@ package gate
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -25,7 +26,8 @@ type Gate struct {
 	esClient     *es.Client
 	dataServices *members.Members
 	isOpen       atomic.Bool
-	storeID      atomic.Value // a string: the ID that the index had at the last check
+	storeID      atomic.Value          // a string: the ID that the index had at the last check
+	lastResult   atomic.Pointer[error] // of Watch
 
 	acceptedCounter atomic.Int64 // of the index, when it was last up to date
 	missedCounter   atomic.Int64 // of the disks, when the index was last outdated
@@ -118,13 +120,35 @@ func (g *Gate) checkCounter(ctx context.Context) error {
 // Watch checks the index every second, until ctx is done.
 func (g *Gate) Watch(ctx context.Context) {
 	for ctx.Err() == nil {
-		_ = g.openOrClose(ctx) // requests report the error
+		err := g.openOrClose(ctx)
+		g.lastResult.Store(&err)
 
 		select {
 		case <-ctx.Done():
 		case <-time.After(time.Second):
 		}
 	}
+}
+
+// Problem returns why this API service cannot serve clients, or nil. It sends no request, but relies
+// on Watch.
+func (g *Gate) Problem() error {
+	result := g.lastResult.Load()
+	if result == nil {
+		return errors.New("it has not reached Elasticsearch yet")
+	}
+	if *result != nil {
+		return *result
+	}
+
+	live, err := g.dataServices.Live()
+	if err != nil {
+		return err
+	}
+	if len(live) < rs.DataShards {
+		return fmt.Errorf("it knows only %d live data services", len(live))
+	}
+	return nil
 }
 
 // Handler passes the requests that the gate admits to next.

@@ -12,6 +12,7 @@ import (
 	"gostore/chapter12/apiservice/locate"
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/apiservice/vitals"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/httpd"
@@ -24,16 +25,18 @@ type Blobs struct {
 	dataServices *members.Members
 	shardClient  *erasure.Client
 	repairer     *erasure.Repairer
+	reporter     *vitals.Reporter
 }
 
 // NewBlobs returns the blobs on the data services known to dataServices.
 func NewBlobs(locator *locate.Locator, dataServices *members.Members, shardClient *erasure.Client,
-	repairer *erasure.Repairer) *Blobs {
+	repairer *erasure.Repairer, reporter *vitals.Reporter) *Blobs {
 	return &Blobs{
 		locator:      locator,
 		dataServices: dataServices,
 		shardClient:  shardClient,
 		repairer:     repairer,
+		reporter:     reporter,
 	}
 }
 
@@ -71,9 +74,14 @@ func (b *Blobs) storeBlob(ctx context.Context, blob rs.Blob, body io.Reader, loc
 	// so that the old and the new shards can be decoded together.
 	stripes := b.shardClient.EncodeStripes(ctx, blob, body, locations)
 
-	// The ignored results say where the shards are, and how many of them are new.
-	_, _, err = b.shardClient.Write(ctx, blob, stripes, targets, order, erasure.WriteQuorum(blob.Layout))
-	return err
+	// The ignored result says how many shards are new.
+	stored, _, err := b.shardClient.Write(ctx, blob, stripes, targets, order, erasure.WriteQuorum(blob.Layout))
+	if err != nil {
+		return err
+	}
+
+	b.reportWrite(ctx, blob, stored, order)
+	return nil
 }
 
 // placementOrder returns the data services that may store a blob, in the order to try them. The
@@ -137,22 +145,22 @@ func (b *Blobs) Open(ctx context.Context, blob rs.Blob, from, to int64) (io.Read
 
 	decoder := b.shardClient.OpenRange(ctx, blob, locations, from, to)
 	decoder.Search = search // called again if too few shards can be read
-	reader, err := startReading(decoder, b.repairer)
+	reader, err := startReading(decoder, b)
 
 	// A wrong hash means that a shard belongs to other content. If the blob has only one stripe, we
 	// learn that before the response starts, and can try again with the valid shards.
 	if errors.Is(err, hash.ErrMismatch) && blob.Stripes() == 1 {
 		validLocations := b.shardClient.FindValid(ctx, blob, decoder.Locations())
 		decoder = b.shardClient.OpenRange(ctx, blob, validLocations, from, to)
-		return startReading(decoder, b.repairer)
+		return startReading(decoder, b)
 	}
 	return reader, err
 }
 
 // startReading wraps decoder in a repairingReader and loads the first stripe. If that fails, it
 // closes decoder.
-func startReading(decoder *erasure.Reader, repairer *erasure.Repairer) (io.ReadCloser, error) {
-	reader := &repairingReader{Reader: decoder, repairer: repairer}
+func startReading(decoder *erasure.Reader, blobs *Blobs) (io.ReadCloser, error) {
+	reader := &repairingReader{Reader: decoder, blobs: blobs}
 
 	// A read into an empty buffer loads a stripe, but consumes no bytes.
 	_, err := reader.Read(nil)
@@ -166,7 +174,7 @@ func startReading(decoder *erasure.Reader, repairer *erasure.Repairer) (io.ReadC
 // repairingReader reads a blob, and queues it for repair if it finds damage.
 type repairingReader struct {
 	*erasure.Reader
-	repairer *erasure.Repairer
+	blobs *Blobs
 }
 
 // Read returns a 503 if it can read too few shards. The metadata says that the blob exists, so some
@@ -182,7 +190,8 @@ func (r *repairingReader) Read(p []byte) (int, error) {
 
 // Close queues the blob for repair if it needs one, and closes its shards. It never fails.
 func (r *repairingReader) Close() error {
-	r.repairer.QueueIfNeeded(r.Reader)
+	r.blobs.repairer.QueueIfNeeded(r.Reader)
+	r.blobs.reportRead(r.Reader)
 	r.Reader.Close()
 	return nil
 }

@@ -23,6 +23,7 @@ import (
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/apiservice/vitals"
 	databeat "gostore/chapter12/dataservice/heartbeat"
 	datalocate "gostore/chapter12/dataservice/locate"
 	dataobjects "gostore/chapter12/dataservice/objects"
@@ -66,7 +67,8 @@ func newBlobs(t *testing.T) (c *Blobs, root string) {
 	locator := locate.NewLocator(client, all, dataClient.Client, stats.Locates(), log)
 	shards, err := erasure.NewClient(dataClient, log)
 	require.NoError(t, err)
-	return NewBlobs(locator, all, shards, erasure.NewRepairer(shards, locator, all, stats.Repaired(), log)), root
+	reporter := vitals.NewReporter(nil, "", nil, stats)
+	return NewBlobs(locator, all, shards, erasure.NewRepairer(shards, locator, all, stats.Repaired(), log), reporter), root
 }
 
 func serveStore(t *testing.T, root string) (address string, shards *store.Store) {
@@ -183,7 +185,7 @@ func TestNothingIsStoredWithoutBroker(t *testing.T) {
 	client, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
 	require.NoError(t, err)
 	monitor := members.New(heartbeat.NewMonitor(client), nil, nil, log)
-	c := NewBlobs(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil)
+	c := NewBlobs(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil, nil)
 	_, err = c.Put(t.Context(), []byte("content"))
 	require.Error(t, err)
 	require.Error(t, c.storeBlob(t.Context(), rs.Blob{}, nil, placement.Locations{}))

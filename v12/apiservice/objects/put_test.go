@@ -31,7 +31,7 @@ func handlerWithoutServers(t *testing.T) *Service {
 
 	dataServices := members.New(heartbeat.NewMonitor(brokerClient), nil, nil, log)
 	locator := locate.NewLocator(brokerClient, dataServices, nil, stats.Locates(), log)
-	return &Service{Blobs: NewBlobs(locator, dataServices, nil, nil), esClient: esClient}
+	return &Service{Blobs: NewBlobs(locator, dataServices, nil, nil, nil), esClient: esClient}
 }
 
 // TestLocateWaitsForElasticsearch checks that a PUT waits for its check of Elasticsearch even if

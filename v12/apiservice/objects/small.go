@@ -70,9 +70,13 @@ func (h *Service) storeSmall(ctx context.Context, blob rs.Blob, content []byte) 
 	}
 	targets := planTargets(blob, order)
 
-	// The ignored result says where the shards are.
-	_, leasedUntil, err := h.shardClient.WriteSmall(ctx, blob, content, targets, order)
-	return leasedUntil, err
+	stored, leasedUntil, err := h.shardClient.WriteSmall(ctx, blob, content, targets, order)
+	if err != nil {
+		return time.Time{}, err
+	}
+
+	h.reportWrite(ctx, blob, stored, order)
+	return leasedUntil, nil
 }
 
 // sendSmall sends a small object, or returns errFallback before it has sent anything.

@@ -9,6 +9,7 @@ import (
 	"gostore/chapter12/apiservice/heartbeat"
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/apiservice/vitals"
 	"gostore/chapter12/es"
 	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/status"
@@ -22,6 +23,7 @@ type Parts struct {
 	DataServices dataServices
 	DataClient   dataClient
 	ShardClient  shardClient
+	APIServices  apiServices
 	References   references
 	Metadata     metadata
 	Indices      indices
@@ -40,6 +42,14 @@ type dataServices interface {
 	Waiting() []string
 	Map() *placement.Map
 	Sync(ctx context.Context) error
+}
+
+// apiServices is implemented by vitals.Monitor.
+type apiServices interface {
+	Summary() vitals.Summary
+	LastDegraded() time.Time
+	TakeSuspects() map[string][]hash.Hash
+	MarkVerified(process string, blobHash hash.Hash)
 }
 
 // dataClient is implemented by objectstream.Client.

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gostore/chapter12/es"
@@ -52,6 +53,8 @@ type Repairer struct {
 	wasPaused   bool          // a pause has kept the last pass from its jobs
 
 	movesInterrupted bool // a repair has interrupted the last moves
+
+	lastFinding atomic.Pointer[time.Time] // when a suspect last turned out to be damaged
 
 	// mu makes countedCluster and the health in the report change together.
 	mu             sync.Mutex
@@ -118,6 +121,7 @@ func (r *Repairer) awaitNextPass(ctx context.Context, scansBefore int64, passErr
 		wait *= healthySpacing
 	}
 	due := time.Now().Add(min(wait, r.cfg.MaxInterval))
+	earliest := time.Now().Add(countSpacing * r.countTook) // degraded writes may never stop
 
 	for ctx.Err() == nil && time.Now().Before(due) {
 		task.Sleep(ctx, min(time.Second, r.cfg.MaxInterval))
@@ -126,6 +130,9 @@ func (r *Repairer) awaitNextPass(ctx context.Context, scansBefore int64, passErr
 			return
 		}
 		if r.observer.hasChanged(ctx, r.lastCluster) {
+			return
+		}
+		if passErr == nil && time.Now().After(earliest) && r.isDoubted(r.parts.State.Get().Counted) {
 			return
 		}
 		if r.mayResume(ctx, passErr) {

@@ -9,6 +9,7 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/rs"
 	"gostore/common/hash"
 )
 
@@ -19,12 +20,16 @@ func (r *Repairer) Report(ctx context.Context) status.Report {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 
+	// Read this first: once a suspect is no longer listed, its damage is in the state.
+	apiServices := r.parts.APIServices.Summary()
+
 	r.mu.Lock()
 	report := r.parts.State.Get()
 	cluster := r.countedCluster
 	r.mu.Unlock()
 
 	report.Damaged = nil // the list of corrupt files is only for later passes
+	report.API = apiServices
 	r.addJournalStatus(&report)
 	if cluster != nil {
 		r.markIfStale(ctx, &report, cluster)
@@ -51,6 +56,11 @@ func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, clust
 	failures, changed := r.observer.changesSince(ctx, cluster)
 	if changed || isIncomplete {
 		report.MarkStale(failures)
+	}
+
+	if r.isDoubted(report.Counted) {
+		report.MarkStale(0)
+		report.MayFail = min(report.MayFail, rs.ParityShards-1)
 	}
 }
 

@@ -50,6 +50,7 @@ type fakeStore struct {
 	shardClient // nil: the executor calls openBlob instead of Open
 
 	repairer  *Repairer
+	api       fakeAPI
 	state     *status.State
 	hash      hash.Hash
 	isOrphan  bool
@@ -92,6 +93,7 @@ func newFakeStore() *fakeStore {
 		DataServices: s,
 		DataClient:   s,
 		ShardClient:  s,
+		APIServices:  &s.api,
 		References:   s,
 		Metadata:     s,
 		Indices:      s,

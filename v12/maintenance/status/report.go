@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gostore/chapter12/apiservice/vitals"
 	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/plan"
 	"gostore/chapter12/maintenance/servers"
@@ -59,6 +60,7 @@ type Report struct {
 	ScanCommand  string `json:"scanOrder"`    // ID of the last "admin scan" that has begun
 
 	Journal journal.Status `json:"journal"`
+	API     vitals.Summary `json:"api"`
 
 	StoreID string   `json:"storeID"` // for STORE_ID
 	Waiting []string `json:"waiting"` // addresses of empty disks that need STORE_ID to join

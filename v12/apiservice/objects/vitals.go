@@ -1,0 +1,31 @@
+package objects
+
+import (
+	"context"
+
+	"gostore/chapter12/apiservice/erasure"
+	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/rs"
+)
+
+// reportWrite tells maintenance if a blob was stored less safely than promised. ctx is that of the
+// client's request.
+func (b *Blobs) reportWrite(ctx context.Context, blob rs.Blob, stored placement.Locations, order placement.Order) {
+	isSpread := stored.NumNodes() == blob.StoredShards()
+	dependsOnOneDomain := order.ExceedsDomainLimit(stored) && b.dataServices.Map().HasDomains()
+	if isSpread && !dependsOnOneDomain {
+		return
+	}
+
+	// Wait for the end of the request. Nothing refers to the blob yet, so a count that began now
+	// would skip it.
+	context.AfterFunc(ctx, b.reporter.CountDegradedWrite)
+}
+
+// reportRead tells maintenance if a read has failed.
+func (b *Blobs) reportRead(decoder *erasure.Reader) {
+	if decoder.Failed() {
+		b.reporter.CountFailedRead()
+		b.reporter.AddSuspect(decoder.Hash())
+	}
+}

@@ -1,0 +1,145 @@
+package repair
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/rs"
+	"gostore/common/hash"
+)
+
+// A count sees only the names of files, and the next scan may be a month away. But the API services
+// know which reads have met damage. Maintenance does not take their word for it: it verifies these
+// suspects, and notes the results as a scan would.
+
+const (
+	// suspectsPause is the pause between two looks at the heartbeats.
+	suspectsPause = 200 * time.Millisecond
+	// The pause between two reads of the lost blobs doubles from minLostPause to maxLostPause.
+	minLostPause = 2 * time.Second
+	maxLostPause = 5 * time.Minute
+)
+
+// VerifySuspects verifies the blobs that API services name, until ctx is done. It changes no file,
+// so it goes on during a pause. It may run concurrently with Run.
+func (r *Repairer) VerifySuspects(ctx context.Context) {
+	for ctx.Err() == nil {
+		for process, suspects := range r.parts.APIServices.TakeSuspects() {
+			verified, err := r.verifyBlobs(ctx, suspects)
+			if err != nil && ctx.Err() == nil {
+				r.log.Warn("cannot verify the damage that an API service has met", "error", err)
+			}
+
+			for _, blobHash := range verified {
+				r.parts.APIServices.MarkVerified(process, blobHash)
+			}
+		}
+
+		task.Sleep(ctx, suspectsPause)
+	}
+}
+
+// verifyBlobs verifies the files of some blobs, except those that nothing refers to. Even with an
+// error, it returns the blobs that it is done with. It sorts hashes.
+func (r *Repairer) verifyBlobs(ctx context.Context, hashes []hash.Hash) ([]hash.Hash, error) {
+	if err := r.parts.References.Refresh(ctx); err != nil {
+		return nil, err
+	}
+
+	slices.SortFunc(hashes, func(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) })
+	referenced, err := r.parts.References.Referenced(ctx, hashes)
+	if err != nil {
+		return nil, err
+	}
+
+	cluster, err := r.observer.observe(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	var done []hash.Hash
+	var errs []error
+	for _, blobHash := range hashes {
+		if referenced.Has(blobHash) {
+			blob := es.Blob{Hash: blobHash, Size: referenced[blobHash].Size}
+			if err := r.verifyBlob(ctx, cluster, blob); err != nil {
+				errs = append(errs, err)
+				continue
+			}
+		}
+		done = append(done, blobHash)
+	}
+	return done, errors.Join(errs...)
+}
+
+// verifyBlob notes which files of a blob are corrupt, and asks for a new count if the blob is
+// less safe than promised.
+func (r *Repairer) verifyBlob(ctx context.Context, cluster *clusterState, blob es.Blob) error {
+	if len(r.parts.State.Get().Damaged) >= maxDamaged {
+		return errDamaged
+	}
+
+	held := r.observer.locate(ctx, cluster, blob.Hash)
+	job := cluster.newJob(held, blob.Size)
+	if _, err := r.executor.verify(ctx, job, job.Files, r.executor.repairThrottle); err != nil {
+		return err
+	}
+
+	report := r.parts.State.Get()
+	isKnown := report.ListsAsLost(describeBlob(job, nil))
+	if job.Safety().Services < rs.ParityShards && !isKnown {
+		now := time.Now()
+		r.lastFinding.Store(&now)
+	}
+	return nil
+}
+
+// isDoubted reports whether a count that began at this time may have missed a degraded write, or
+// the damage of a suspect.
+func (r *Repairer) isDoubted(began time.Time) bool {
+	if found := r.lastFinding.Load(); found != nil && found.After(began) {
+		return true
+	}
+	return r.parts.APIServices.LastDegraded().After(began)
+}
+
+// VerifyLost reads the blobs that were lost to corruption from time to time, until ctx is done. A
+// PUT of the same bytes replaces their files, and no count can see that. It may run concurrently
+// with Run.
+func (r *Repairer) VerifyLost(ctx context.Context) {
+	pause := minLostPause
+	for ctx.Err() == nil {
+		task.Sleep(ctx, pause)
+
+		lost := r.lostToCorruption()
+		if len(lost) == 0 {
+			pause = minLostPause
+			continue
+		}
+
+		began := time.Now()
+		_, _ = r.verifyBlobs(ctx, lost) // after an error they stay lost
+
+		pause = min(2*pause, maxLostPause)
+		pause = max(pause, countSpacing*time.Since(began))
+	}
+}
+
+// lostToCorruption returns the lost blobs in the report that have corrupt files.
+func (r *Repairer) lostToCorruption() []hash.Hash {
+	report := r.parts.State.Get()
+
+	var hashes []hash.Hash
+	for _, lost := range report.Lost {
+		blobHash, _ := hash.Parse(lost.Hash) // never fails: describeBlob has encoded it
+		if len(report.Damaged[blobHash.Hex()]) > 0 {
+			hashes = append(hashes, blobHash)
+		}
+	}
+	return hashes
+}
