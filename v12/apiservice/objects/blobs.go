@@ -140,6 +140,9 @@ func (b *Blobs) Open(ctx context.Context, blob rs.Blob, from, to int64) (io.Read
 	search := b.locator.Retrying(blob)
 	locations, err := search(ctx, placement.Locations{}) // no copies to exclude yet
 	if err != nil {
+		if ctx.Err() == nil {
+			b.reporter.CountFailedRead()
+		}
 		return nil, err
 	}
 

@@ -25,7 +25,7 @@ const (
 
 // Summary is what maintenance knows about the API services.
 type Summary struct {
-	Unknown  string    `json:"unknown"`  // why heartbeats may be missing, or ""
+	Complete bool      `json:"complete"` // the broker has worked long enough to hear from all
 	Services []Service `json:"services"` // sorted by address
 	Suspects int       `json:"suspects"` // of all API services
 }
@@ -147,11 +147,7 @@ func (m *Monitor) Summary() Summary {
 	summary := Summary{Services: []Service{}} // [] in JSON, not null
 
 	since, err := m.broker.ListeningSince()
-	if err != nil {
-		summary.Unknown = err.Error()
-	} else if time.Since(since) < roundTime {
-		summary.Unknown = "just connected to the message broker"
-	}
+	summary.Complete = err == nil && time.Since(since) >= roundTime
 
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -58,7 +58,7 @@ func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, clust
 		report.MarkStale(failures)
 	}
 
-	if r.isDoubted(report.Counted) {
+	if report.API.Suspects > 0 || r.isDoubted(report.Counted) {
 		report.MarkStale(0)
 		report.MayFail = min(report.MayFail, rs.ParityShards-1)
 	}

@@ -55,6 +55,7 @@ func checkWrites(r status.Report) status.Check {
 
 	c.requireServer(r, Elasticsearch, r.Elasticsearch)
 	c.requireServer(r, RabbitMQ, r.RabbitMQ)
+	c.requireAPIService(r)
 	return c.Check
 }
 

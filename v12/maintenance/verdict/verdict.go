@@ -35,6 +35,7 @@ func Judge(r status.Report) []status.Check {
 		checkJournal(r),
 		checkServer(r, Elasticsearch, r.Elasticsearch),
 		checkServer(r, RabbitMQ, r.RabbitMQ),
+		checkAPIServices(r),
 		checkWrites(r),
 	}
 }
