@@ -56,7 +56,7 @@ type Reader struct {
 	failed    placement.Locations // where the read of a shard has failed
 	sources   [rs.Shards]source
 	damaged   atomic.Bool // a shard needs repair
-	hasFailed bool
+	hasFailed bool        // see Failed
 
 	stripe     *rs.Stripe
 	nextStripe int64        // number of the stripe to load next

@@ -58,6 +58,7 @@ func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, clust
 		report.MarkStale(failures)
 	}
 
+	// Some blob is probably less safe than promised. Only the next count can tell by how much.
 	if report.API.Suspects > 0 || r.isDoubted(report.Counted) {
 		report.MarkStale(0)
 		report.MayFail = min(report.MayFail, rs.ParityShards-1)
