@@ -40,7 +40,8 @@ type Config struct {
 	MoveRate    int64         // bytes per second and data service
 }
 
-// Repairer makes repair passes. Only Report may be called while it runs.
+// Repairer makes repair passes. Run and RunOnce exclude each other; all other exported methods may be
+// called while they run.
 type Repairer struct {
 	cfg      Config
 	parts    Parts
