@@ -71,6 +71,7 @@ func stopCountsAfterQuestion(t *testing.T, s *suite.Store) {
 	require.NoError(t, os.Remove(files[1]))
 
 	run(t, s, no(`cannot be read without .*"photo"`), "ok-to-stop", s.OwnerOf(t, files[2]).Address)
+	run(t, s, no("NOT HEALTHY"), "status")
 	await(t, s, yes(`"ok":true,"reasons":\[\]`), "ok-to-stop", "--json", s.OwnerOf(t, files[0]).Address)
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/inventory"
@@ -25,7 +26,7 @@ type Outage struct {
 	name          string
 	cluster       *clusterState
 	numResponding int // at the start
-	observer      *observer
+	repairer      *Repairer
 	references    references
 }
 
@@ -41,7 +42,7 @@ func (r *Repairer) NewOutage(ctx context.Context, name string) (*Outage, error) 
 		name:          name,
 		cluster:       cluster,
 		numResponding: len(cluster.responding()),
-		observer:      r.observer,
+		repairer:      r,
 		references:    r.parts.References,
 	}
 	for _, dataService := range cluster.services {
@@ -76,7 +77,8 @@ func (o *Outage) Count(ctx context.Context, progress func(reached hash.Hash)) er
 		return err
 	}
 
-	for page, err := range inventory.Blobs(ctx, o.observer.dataClient, o.cluster.responding(), inventory.Start) {
+	addresses := o.cluster.responding()
+	for page, err := range inventory.Blobs(ctx, o.repairer.parts.DataClient, addresses, inventory.Start) {
 		if err != nil {
 			return err
 		}
@@ -97,7 +99,7 @@ func (o *Outage) Count(ctx context.Context, progress func(reached hash.Hash)) er
 // CheckUnchanged returns an error if, since NewOutage, a data service has stopped, restarted, joined
 // or failed to respond, or a file was found corrupt.
 func (o *Outage) CheckUnchanged(ctx context.Context) error {
-	if len(o.cluster.responding()) != o.numResponding || o.observer.hasChanged(ctx, o.cluster) {
+	if len(o.cluster.responding()) != o.numResponding || o.repairer.observer.hasChanged(ctx, o.cluster) {
 		return errChanged
 	}
 	return nil
@@ -122,7 +124,7 @@ func (o *Outage) checkPage(ctx context.Context, page inventory.Page) error {
 // recheck returns an error if a blob is really at risk. A PUT, a move or the collector may have
 // been at work while the shards were listed.
 func (o *Outage) recheck(ctx context.Context, blob es.Blob) error {
-	held := o.observer.locate(ctx, o.cluster, blob.Hash)
+	held := o.repairer.observer.locate(ctx, o.cluster, blob.Hash)
 	risk := o.risk(held, blob.Size)
 	if risk == "" {
 		return nil
@@ -136,12 +138,26 @@ func (o *Outage) recheck(ctx context.Context, blob es.Blob) error {
 		return nil // the remains of a removed object
 	}
 
+	o.repairer.doubtIfWorse(o.cluster.newJob(held, blob.Size).Safety())
+
 	example := "the blob " + blob.Hash.Hex()
 	versions, _ := o.references.Referrers(ctx, blob.Hash, 1) // after an error, the hash will do
 	if len(versions) > 0 {
 		example = fmt.Sprintf("%q", versions[0].Name)
 	}
 	return fmt.Errorf("some objects %s, such as %s", risk, example)
+}
+
+// doubtIfWorse makes the report stale, and so starts a repair pass, if a blob is less safe than the
+// report says.
+func (r *Repairer) doubtIfWorse(safety plan.Safety) {
+	report := r.parts.State.Get()
+	needsDomain := report.DomainMayFail && !safety.Domain
+
+	if safety.Services < report.MayFail || needsDomain {
+		now := time.Now()
+		r.lastFinding.Store(&now)
+	}
 }
 
 // risk says why a blob of size bytes would be unreadable during the outage, or returns "".

@@ -15,6 +15,17 @@ type Stop struct {
 	IsDown   bool     // all of Stopping are down already
 }
 
+// TakesAll reports whether there are addresses, and all are known to be on machines that would stop.
+func (s Stop) TakesAll(ctx context.Context, addresses ...string) bool {
+	machines := newLayout(ctx, s)
+	for _, hosts := range resolveAll(ctx, addresses) {
+		if machines.locate(node{hosts: hosts}) != here {
+			return false
+		}
+	}
+	return len(addresses) > 0
+}
+
 // Answer says whether the servers would survive a stop.
 type Answer struct {
 	Refusals []string // none means yes

@@ -6,12 +6,14 @@ package stop
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"gostore/chapter12/apiservice/heartbeat"
 	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/apiservice/vitals"
 	"gostore/chapter12/maintenance/repair"
 	"gostore/chapter12/maintenance/servers"
 	"gostore/chapter12/maintenance/status"
@@ -95,24 +97,58 @@ func (c *Checker) answer(ctx context.Context, name string, progress func(string)
 
 // checkQuickly makes the checks that need no count.
 func (c *Checker) checkQuickly(ctx context.Context, name string, outage *repair.Outage) Answer {
-	ofServers := c.prober.CheckStop(ctx, describeStop(outage))
+	machines := describeStop(outage)
+	ofServers := c.prober.CheckStop(ctx, machines)
 	answer := Answer{Reasons: ofServers.Refusals, Notes: ofServers.Caveats}
 
-	answer.addReport(c.report(ctx))
+	report := c.report(ctx)
+	answer.Reasons = append(answer.Reasons, journalProblems(report)...)
+
+	if err := checkAPIServices(ctx, report.API, machines); err != nil {
+		answer.Reasons = append(answer.Reasons, err.Error())
+	}
 	if err := c.checkWrites(name, outage); err != nil {
 		answer.Reasons = append(answer.Reasons, err.Error())
+	}
+
+	if machines.TakesAll(ctx, c.prober.Address) {
+		answer.Notes = append(answer.Notes,
+			"not checked: whether a standby will replace this machine's maintenance. Without one, the journal stops")
 	}
 	return answer
 }
 
-// addReport refuses unless the metadata is safe. It ignores the other checks: a reboot may be the
-// cure for what they have found.
-func (a *Answer) addReport(report status.Report) {
+// journalProblems returns why the metadata is not safe. The store need not be healthy otherwise: a
+// reboot may be the cure.
+func journalProblems(report status.Report) []string {
 	for _, check := range report.Checks {
 		if check.Name == verdict.Journal {
-			a.Reasons = append(a.Reasons, check.Reasons...)
+			return check.Reasons
 		}
 	}
+	return []string{"the journal was not checked"}
+}
+
+// checkAPIServices returns an error if they may know of damage that a count cannot see, or if the
+// last ones would stop.
+func checkAPIServices(ctx context.Context, api vitals.Summary, machines servers.Stop) error {
+	if !api.Complete {
+		return errors.New("the API services are not known yet: ask again")
+	}
+	if api.Suspects > 0 {
+		return errors.New("reads have met damage that maintenance has not verified yet: ask again")
+	}
+
+	var ready []string
+	for _, service := range api.Services {
+		if service.Problem == "" {
+			ready = append(ready, service.Address)
+		}
+	}
+	if machines.TakesAll(ctx, ready...) {
+		return errors.New("no API service would be left: start one on another machine")
+	}
+	return nil
 }
 
 // describeStop returns an outage in the form that package servers needs.

@@ -1,0 +1,41 @@
+package stop
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/apiservice/vitals"
+	"gostore/chapter12/maintenance/servers"
+	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/maintenance/verdict"
+)
+
+// TestAPIServices checks that a stop neither takes the last API service, nor ignores what they know.
+func TestAPIServices(t *testing.T) {
+	machines := servers.Stop{Stopping: []string{"192.0.2.1:7001"}, Staying: []string{"192.0.2.2:7001"}}
+	check := func(api vitals.Summary) error { return checkAPIServices(t.Context(), api, machines) }
+
+	api := vitals.Summary{Complete: true, Services: []vitals.Service{
+		{State: vitals.State{Address: "192.0.2.1:9000"}},
+		{State: vitals.State{Address: "192.0.2.2:9000"}},
+	}}
+	require.NoError(t, check(api))
+
+	api.Services[1].Problem = "not ready"
+	require.ErrorContains(t, check(api), "no API service would be left")
+	require.ErrorContains(t, check(vitals.Summary{}), "not known")
+	require.ErrorContains(t, check(vitals.Summary{Complete: true, Suspects: 1}), "damage")
+}
+
+// TestJournal checks that no machine may stop while a recovery would lose changes.
+func TestJournal(t *testing.T) {
+	for _, lag := range []time.Duration{time.Second, time.Hour} {
+		report := status.Report{Time: time.Now()}
+		report.Journal.Complete = report.Time.Add(-lag)
+		report.Checks = verdict.Judge(report)
+
+		require.Equal(t, lag == time.Hour, len(journalProblems(report)) > 0, lag)
+	}
+}
