@@ -241,7 +241,8 @@ func undeleteKeepsNewer(t *testing.T, s *suite.Store) {
 
 	r := j.recover("--undelete")
 	require.ElementsMatch(t, []loss{{reused, 1}, {reused, 2}, {replaced.name + "/key", 1}}, r.Losses)
-	require.Equal(t, 1, r.Undeleted, "only the tombstone")
+	require.Equal(t, 2, r.Undeleted, "only the tombstone and the old tags")
+	require.NotContains(t, string(u.want(t, "200", "GET /reused?tagging", "").Body), "<Value>")
 	b.requireBody(t, "reused", "newest")
 	require.Len(t, listVersions(t, b.clients[0], b.name), 1)
 	j.awaitAnonymous(replaced.owner(t, 0), http.StatusNotFound)

@@ -36,8 +36,3 @@ func (ix Indices) Existing(ctx context.Context, changes []Change) (map[string]Ch
 func (ix Indices) Recreate(ctx context.Context, change Change) error {
 	return ix.client.Document(change.ID).Save(ctx, completeDocument(change))
 }
-
-// ID returns the ID of the document.
-func (d *Document) ID() string {
-	return d.id
-}

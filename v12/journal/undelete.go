@@ -22,7 +22,6 @@ type undeletion struct {
 	*Recovery
 	store    *buckets.Store
 	existing map[string]es.Change // what the index has under the IDs of the current segment
-	skipTags map[string]bool      // IDs of the tag documents of versions that were left out
 }
 
 // Undelete creates the documents of the journal that a current index lacks. It reads the newest
@@ -36,25 +35,16 @@ func (r *Recovery) Undelete(ctx context.Context) error {
 		return err
 	}
 
-	u := &undeletion{
-		Recovery: r,
-		store:    &buckets.Store{Metadata: r.metadata},
-		skipTags: map[string]bool{},
-	}
-
-	// Versions come first, because they decide which tags may return.
-	if err := u.eachChange(ctx, u.restoreVersion); err != nil {
-		return err
-	}
-	if err := u.eachChange(ctx, u.restoreSettings); err != nil {
+	u := &undeletion{Recovery: r, store: &buckets.Store{Metadata: r.metadata}}
+	if err := u.restoreAll(ctx); err != nil {
 		return err
 	}
 	return r.metadata.RefreshVersions(ctx)
 }
 
-// eachChange calls do for all changes in the journal, the newest first. Without AcceptLoss it stops
-// at an unreadable segment, which may have the tombstone of an earlier version.
-func (u *undeletion) eachChange(ctx context.Context, do func(context.Context, es.Change) error) error {
+// restoreAll goes through the segments, the newest first. Without AcceptLoss it stops at an
+// unreadable one, which may have the tombstone of an earlier version.
+func (u *undeletion) restoreAll(ctx context.Context) error {
 	for i, blob := range slices.Backward(u.newest.all()) {
 		u.options.Progress("comparing the index with segment %d of %d", i+1, u.Segments)
 
@@ -62,7 +52,7 @@ func (u *undeletion) eachChange(ctx context.Context, do func(context.Context, es
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err != nil && !slices.Contains(u.Unreadable, err.Error()) {
+		if err != nil {
 			u.Unreadable = append(u.Unreadable, err.Error())
 		}
 		if len(u.Unreadable) > 0 && !u.options.AcceptLoss {
@@ -72,31 +62,41 @@ func (u *undeletion) eachChange(ctx context.Context, do func(context.Context, es
 			continue
 		}
 
-		if s.Epoch != u.old.Epoch {
-			return fmt.Errorf("segment %d is older than the last recovery, and may have what that has given up", s.Number)
-		}
-		u.existing, err = u.metadata.Indices().Existing(ctx, s.changes)
-		if err != nil {
+		if err := u.restoreSegment(ctx, s); err != nil {
 			return err
-		}
-
-		for _, change := range slices.Backward(s.changes) {
-			if err := do(ctx, change); err != nil {
-				return err
-			}
 		}
 	}
 	return nil
 }
 
-// restoreVersion brings back a version or a tombstone, unless it conflicts with a newer write. It
-// ignores other documents.
-func (u *undeletion) restoreVersion(ctx context.Context, change es.Change) error {
-	version, isVersion := change.Version()
-	if !isVersion {
-		return nil
+// restoreSegment brings back the missing documents of a segment, the last change first.
+func (u *undeletion) restoreSegment(ctx context.Context, s segment) error {
+	if s.Epoch != u.old.Epoch {
+		return fmt.Errorf("segment %d is older than the last recovery, and may have what that has given up", s.Number)
 	}
 
+	var err error
+	u.existing, err = u.metadata.Indices().Existing(ctx, s.changes)
+	if err != nil {
+		return err
+	}
+
+	for _, change := range slices.Backward(s.changes) {
+		if version, ok := change.Version(); ok {
+			err = u.restoreVersion(ctx, change, version)
+		} else {
+			err = u.restoreSettings(ctx, change)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoreVersion brings back the version or tombstone in a change, unless it conflicts with a newer
+// write.
+func (u *undeletion) restoreVersion(ctx context.Context, change es.Change, version es.Metadata) error {
 	if existing, ok := u.existing[change.ID]; ok {
 		current, _ := existing.Version() // a damaged document differs from every version
 		if !version.Removed && isMissing(version, current, u.newest.Time) {
@@ -152,14 +152,14 @@ func (u *undeletion) findConflict(ctx context.Context, version es.Metadata) (str
 	return "", nil
 }
 
-// skip leaves out a version and its tags, which the next version with that number would inherit.
+// skip notes that a version is left out.
 func (u *undeletion) skip(version es.Metadata, why string) {
-	id := u.store.TagDocument(version).ID()
-	if u.skipTags[id] {
-		return // several segments have the version
+	for _, loss := range u.Losses {
+		if loss.Name == version.Name && loss.Version == version.Version && loss.Hash == version.Hash {
+			return // several segments have the version
+		}
 	}
 
-	u.skipTags[id] = true
 	u.noteLoss(version, "left out, because "+why)
 }
 
@@ -190,9 +190,7 @@ func (u *undeletion) checkShards(ctx context.Context, version es.Metadata) error
 
 // restoreSettings brings back a document that is no version: tags, lifecycle rules, or the buckets.
 func (u *undeletion) restoreSettings(ctx context.Context, change es.Change) error {
-	_, isVersion := change.Version()
-	_, exists := u.existing[change.ID]
-	if isVersion || exists || u.skipTags[change.ID] {
+	if _, exists := u.existing[change.ID]; exists {
 		return nil
 	}
 	if strings.Contains(change.ID, "_") || !needsSegment(change) {
