@@ -59,7 +59,9 @@ func versionIDsAreNotReused(t *testing.T, s *suite.Store) {
 
 	// Tags may outlive their version, because they can be in another shard of the index.
 	u.want(t, "200", "PUT /key?tagging", oneTag)
-	j.elastic(fmt.Sprintf("DELETE /@/_doc/%s%%2Fkey_%s?refresh=true", b.name, numberOf(lost)), "")
+	deletion := fmt.Sprintf(`{"delete":{"_id":"%s/key_%s"}}`+"\n", b.name, numberOf(lost))
+	require.NoError(t, j.Bulk(t.Context(), deletion))
+	j.elastic("POST /@/_refresh", "")
 	require.Equal(t, numberOf(lost), numberOf(idOf(u.want(t, "200", "PUT /key", "untagged"))))
 	require.NotContains(t, string(u.want(t, "200", "GET /key?tagging", "").Body), "<Tag>")
 }

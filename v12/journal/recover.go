@@ -77,6 +77,8 @@ type Recovery struct {
 	newMeta  es.IndexMeta // the store and the epoch of the new index
 	counter  es.Counter   // of the new index
 
+	readSegment readFunc // set by Run
+
 	hasNewestCounter bool     // the counter in the old index shows no rollback
 	mixedBuckets     []string // they have got versions of another bucket with their name
 }
@@ -88,6 +90,8 @@ func (r *Recovery) Run(ctx context.Context) error {
 	if err := r.checkReplaceable(ctx); err != nil {
 		return err
 	}
+
+	r.readSegment = r.newest.readAhead(ctx, r.disks.readSegment)
 
 	// CreateStaging comes first, because it stops another recovery that is still reading the old
 	// index.
@@ -144,7 +148,7 @@ func (r *Recovery) Run(ctx context.Context) error {
 func (r *Recovery) replay(ctx context.Context, staging *es.Client) ([]es.Blob, error) {
 	var replayed []es.Blob
 	for i, blob := range r.newest.all() {
-		s, err := r.disks.readSegment(ctx, blob)
+		s, err := r.readSegment(ctx, blob)
 		if err != nil {
 			if ctx.Err() != nil {
 				return nil, err
@@ -183,7 +187,7 @@ func (r *Recovery) fillGaps(ctx context.Context, staging *es.Client, replayed []
 
 	for i, blob := range toCheck {
 		r.options.Progress("looking for gaps in segment %d of %d", i+1, len(toCheck))
-		s, err := r.disks.readSegment(ctx, blob)
+		s, err := r.readSegment(ctx, blob)
 		if err != nil {
 			return err
 		}
