@@ -1,3 +1,5 @@
+# From chapter 12 on, gostore_maintenance_check has the verdicts of "admin status". An expression with
+# "unless on (instance) gostore_maintenance_check" is for earlier chapters.
 groups:
   - name: gostore
     rules:
@@ -22,7 +24,8 @@ groups:
           summary: "{{ $labels.instance }} has found {{ $value | humanize }} corrupt shards on its disk within an hour"
       - alert: GostoreMaintenanceIsLate # from chapter 8 on
         expr: |
-          gostore_maintenance_pass_age_seconds > 3 * gostore_maintenance_interval_seconds
+          (gostore_maintenance_pass_age_seconds > 3 * gostore_maintenance_interval_seconds
+            unless on (instance) gostore_maintenance_check)
             or absent(gostore_maintenance_pass_age_seconds)
         for: 5m
         annotations:
@@ -32,7 +35,9 @@ groups:
         annotations:
           summary: "{{ $value }} blobs cannot be read any more: see /report of the maintenance program"
       - alert: GostoreRedundancyIsReduced
-        expr: gostore_maintenance_redundant == 0
+        expr: |
+          gostore_maintenance_check{check="redundancy"} < 1
+            or (gostore_maintenance_redundant == 0 unless on (instance) gostore_maintenance_check)
         for: 20m # longer than DEAD_AGE, so that a reboot does not fire it
         annotations:
           summary: "the store is not fully redundant: do not replace a working disk"
@@ -53,10 +58,20 @@ groups:
         annotations:
           summary: "the metadata has gone back in time, so nothing is removed: run admin recover (before chapter 12, see /report)"
       - alert: GostoreJournalIsBehind # from chapter 12 on
-        expr: gostore_maintenance_journal_age_seconds > 60
+        expr: gostore_maintenance_check{check="journal"} < 1 unless on (instance) gostore_maintenance_rolled_back > 0
         for: 5m
         annotations:
           summary: "the journal is behind, so a recovery would lose the latest changes: run admin status"
+      - alert: GostoreWritesFail # from chapter 12 on
+        expr: gostore_maintenance_check{check="writes"} < 1 unless on (instance) gostore_maintenance_rolled_back > 0
+        for: 2m
+        annotations:
+          summary: "a PUT would fail, or that cannot be checked: run admin status"
+      - alert: GostoreIsNotHealthy # from chapter 12 on; all checks without an alert of their own
+        expr: gostore_maintenance_check{check!~"redundancy|journal|writes"} < 1
+        for: 20m # so that a reboot does not fire it
+        annotations:
+          summary: "the check {{ $labels.check }} is not ok: run admin status"
       - alert: GostoreAccountsAreInvalid # from chapter 10 on
         expr: gostore_accounts_invalid > 0
         for: 1m

@@ -19,7 +19,8 @@ type Maintenance struct {
 	RepairSeconds int64     // estimated time to repair them
 	RolledBack    bool      // the metadata has gone back in time
 
-	Journaled *time.Time // up to when the journal is complete; nil before chapter 12
+	Journaled *time.Time       // up to when the journal is complete; nil before chapter 12
+	Checks    map[string]int64 // by name: 1 ok, 0 failed, -1 unknown; from chapter 12 on
 
 	// Counted is the end of the last count. While it is zero, the fields below are not exported.
 	Counted time.Time
@@ -73,6 +74,9 @@ func (m Maintenance) gauges(interval time.Duration) *metrics.Set {
 	set("rolled_back", oneIf(m.RolledBack))
 	if m.Journaled != nil {
 		set("journal_age_seconds", int64(time.Since(*m.Journaled).Seconds()))
+	}
+	for name, result := range m.Checks {
+		set("check"+label("check", name), result)
 	}
 
 	if m.Counted.IsZero() {

@@ -38,7 +38,7 @@ func awaitRounds(t *testing.T, p *cluster.Process, s *suite.Store) suite.Mainten
 // even after a restart, and all of it after resume. It must keep counting, and writing the journal.
 func adminPauses(t *testing.T, s *suite.Store) {
 	s = s.Collected(t, "KEEP_VERSIONS=1")
-	await(t, s, yes("scan +ended"), "status")
+	await(t, s, yes("scan +ok .* ended"), "status")
 	await(t, s, yes("paused for 1h"), "pause")
 	before := awaitRounds(t, s.Cluster.Maintenance, s)
 	old, body := suite.NewBody(suite.Wide), suite.NewBody(suite.Wide)

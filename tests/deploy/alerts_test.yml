@@ -66,16 +66,50 @@ tests:
   - name: a journal that stays behind is an alert, a restart of Elasticsearch is not
     interval: 1m
     input_series:
-      - {series: gostore_maintenance_journal_age_seconds, values: 2+60x3 2x5 62+60x9 2x5}
+      - {series: 'gostore_maintenance_check{check="journal"}', values: 1 0x2 1x5 0x9 1x5}
     alert_rule_test:
       - {alertname: GostoreJournalIsBehind, eval_time: 3m}
       - {alertname: GostoreJournalIsBehind, eval_time: 14m}
       - alertname: GostoreJournalIsBehind
         eval_time: 15m
         exp_alerts:
-          - exp_annotations:
+          - exp_labels: {check: journal}
+            exp_annotations:
               summary: "the journal is behind, so a recovery would lose the latest changes: run admin status"
       - {alertname: GostoreJournalIsBehind, eval_time: 20m}
+
+  - name: each check fires one alert, whether it has failed or is unknown, and the older rules stay quiet
+    interval: 1m
+    input_series:
+      - {series: 'gostore_maintenance_check{check="disks"}', values: 0x14 1x15}
+      - {series: 'gostore_maintenance_check{check="collector"}', values: 0x9 -1x20}
+      - {series: 'gostore_maintenance_check{check="redundancy"}', values: -1x9 0x20}
+      - {series: 'gostore_maintenance_check{check="writes"}', values: 0x30}
+      - {series: gostore_maintenance_redundant, values: 0x30}
+      - {series: gostore_maintenance_pass_age_seconds, values: 20000x30}
+      - {series: gostore_maintenance_interval_seconds, values: 3600x30}
+    promql_expr_test:
+      - expr: count by (alertname, check) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples:
+          - {labels: '{alertname="GostoreWritesFail",check="writes"}', value: 1}
+      - expr: count by (alertname, check) (ALERTS{alertstate="firing"})
+        eval_time: 21m
+        exp_samples:
+          - {labels: '{alertname="GostoreWritesFail",check="writes"}', value: 1}
+          - {labels: '{alertname="GostoreIsNotHealthy",check="collector"}', value: 1}
+          - {labels: '{alertname="GostoreRedundancyIsReduced",check="redundancy"}', value: 1}
+
+  - name: before chapter 12, the age of the last pass tells that the collector is late
+    interval: 1m
+    input_series:
+      - {series: gostore_maintenance_pass_age_seconds, values: 20000x10}
+      - {series: gostore_maintenance_interval_seconds, values: 3600x10}
+    alert_rule_test:
+      - alertname: GostoreMaintenanceIsLate
+        eval_time: 5m
+        exp_alerts:
+          - exp_annotations: {summary: "maintenance has completed no pass for three intervals, or is not running"}
 
   - name: without maintenance nothing counts the shards, so its absence is an alert
     interval: 1m

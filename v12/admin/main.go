@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -122,15 +123,27 @@ func (a *admin) root() *cobra.Command {
 	root.AddCommand(a.accountCommand())
 	root.AddCommand(a.recoverCommand())
 
-	// For an unknown shell, cobra would print the help and succeed. It checks arguments only if a
-	// command can run.
+	// For an unknown shell or topic, cobra would print the help and succeed.
+	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	for _, cmd := range root.Commands() {
-		if cmd.Name() == "completion" {
-			cmd.Run = cmd.HelpFunc()
+		switch cmd.Name() {
+		case "completion":
+			cmd.Run = cmd.HelpFunc() // cobra checks arguments only if a command can run
+		case "help":
+			cmd.Args = checkTopic
 		}
 	}
 	return root
+}
+
+// checkTopic returns an error unless the arguments of "admin help" name a command.
+func checkTopic(help *cobra.Command, args []string) error {
+	_, rest, err := help.Root().Find(args)
+	if err != nil || len(rest) > 0 {
+		return fmt.Errorf("unknown help topic %q", strings.Join(args, " "))
+	}
+	return nil
 }
 
 // How many arguments a command takes, for newCommand.

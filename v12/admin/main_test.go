@@ -50,7 +50,9 @@ func TestExitCodes(t *testing.T) {
 		"status":     1,
 		"usage":      1,
 
-		"completion bsah": 2,
+		"completion bsah":    2,
+		"help bogus":         2,
+		"help account bogus": 2,
 
 		"recover --accept-loss --accept-rollback": 2,
 	} {
@@ -61,8 +63,8 @@ func TestExitCodes(t *testing.T) {
 		require.Equal(t, want, exit.ExitCode(), "admin %s: %s", args, out)
 	}
 
-	for _, arg := range []string{"-help", "--help", "-version", "--version"} {
-		out, err := execute(arg)
+	for _, arg := range []string{"help", "help account set", "-help", "--help", "-version", "--version"} {
+		out, err := execute(strings.Fields(arg)...)
 		require.NoError(t, err, "admin %s: %s", arg, out)
 	}
 }

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,13 +17,13 @@ import (
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/standby"
 	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/maintenance/verdict"
 	"gostore/common/httpd"
 )
 
 const (
-	// maxJournalLag is how far the journal of a healthy store may be behind. The journal is the log
-	// from which a lost index is rebuilt.
-	maxJournalLag = time.Minute
+	// reportTimeout is how long admin waits for the check of the index, and then for the report.
+	reportTimeout = 5 * time.Second
 	// maxErrorBody is how many bytes of an error response are shown.
 	maxErrorBody = 1 << 10
 )
@@ -33,20 +33,22 @@ type report struct {
 	status.Report
 
 	address string          // of the program that has sent it
-	raw     json.RawMessage // the whole report
-	now     time.Time       // by the clock of maintenance, because ours may differ
+	raw     json.RawMessage // the whole report, or nil
 	reasons []string        // why the answer is no
 }
 
-// refuse adds a reason why the answer is no.
-func (r *report) refuse(format string, args ...any) {
-	r.reasons = append(r.reasons, fmt.Sprintf(format, args...))
+// refuse adds a reason why the answer is no, unless it has that reason already.
+func (r *report) refuse(reason string) {
+	if !slices.Contains(r.reasons, reason) {
+		r.reasons = append(r.reasons, reason)
+	}
 }
 
-// age returns how long before the report something happened, in whole seconds.
-func (r *report) age(t time.Time) time.Duration {
-	age := max(r.now.Sub(t), 0)
-	return age.Round(time.Second)
+// require refuses unless a check is OK. Any other result comes with reasons.
+func (r *report) require(check status.Check) {
+	for _, reason := range check.Reasons {
+		r.refuse(reason)
+	}
 }
 
 // question is a command that answers yes or no, from the report of maintenance.
@@ -55,51 +57,26 @@ type question struct {
 	yes string // the first line of each answer
 	no  string
 
-	// examine calls r.refuse for each reason to say no. It returns details, for JSON and as text.
-	examine func(r *report, args []string) (details any, lines []string)
+	// examine calls r.require for each check that matters. It returns details, for JSON and as text.
+	examine func(r *report) (details any, lines []string)
 }
 
-// run prints the answer, and returns errNo if it is no. The answer is always no unless the metadata
-// is safe, and maintenance has a valid count: an up-to-date survey of which data service has which
-// shards.
-func (q question) run(cmd *cobra.Command, args []string) error {
-	r := &report{reasons: []string{}}
+// run prints the answer, and returns errNo if it is no.
+func (q question) run(cmd *cobra.Command, _ []string) error {
+	r := q.gatherReport(cmd.Context())
+	details, lines := q.examine(r)
 
-	// While the index is missing, maintenance has no report. Elasticsearch can tell us why.
-	if os.Getenv("ES_SERVER") != "" {
-		if err := q.checkMetadata(cmd.Context()); err != nil {
-			r.refuse("%v", err)
-		}
-	}
-
-	if err := q.fetchReport(cmd.Context(), r); err != nil {
-		r.refuse("no report from maintenance: %v", err)
-		return q.printAnswer(r.reasons, nil, nil)
-	}
-
-	r.checkJournalAndCount()
-	if r.Counted.IsZero() { // without any count, there are no details to print
-		return q.printAnswer(r.reasons, nil, nil)
-	}
-
-	details, lines := q.examine(r, args)
-	return q.printAnswer(r.reasons, details, lines)
-}
-
-// printAnswer prints yes if there are no reasons against it. Otherwise it prints no with the
-// reasons, and returns errNo. details and lines may be nil.
-func (q question) printAnswer(reasons []string, details any, lines []string) error {
-	ok := len(reasons) == 0
-	result := map[string]any{"ok": ok, "reasons": reasons}
+	ok := len(r.reasons) == 0
+	result := map[string]any{"ok": ok, "reasons": r.reasons, "checks": r.Checks}
 	if details != nil {
 		result["details"] = details
 	}
 
-	verdict := q.yes
+	answer := q.yes
 	if !ok {
-		verdict = q.no + "\n  - " + strings.Join(reasons, "\n  - ")
+		answer = q.no + "\n  - " + strings.Join(r.reasons, "\n  - ")
 	}
-	lines = slices.Insert(lines, 0, verdict)
+	lines = slices.Insert(lines, 0, answer)
 
 	if err := q.print(result, lines...); err != nil {
 		return err
@@ -110,23 +87,22 @@ func (q question) printAnswer(reasons []string, details any, lines []string) err
 	return nil
 }
 
-// checkJournalAndCount refuses if the metadata is not safe, or the count of the shards is not
-// valid.
-func (r *report) checkJournalAndCount() {
-	if r.RolledBack != "" {
-		r.refuse("%s", r.RolledBack)
-	}
-	if r.Journal.Stopped != "" {
-		r.refuse("the journal has stopped: %s", r.Journal.Stopped)
-	}
-	if r.age(r.Journal.Complete) > maxJournalLag {
-		r.refuse("the journal is behind: recovery would lose changes")
+// gatherReport returns the report of maintenance. If there is none, all checks are unknown.
+func (a *admin) gatherReport(ctx context.Context) *report {
+	r := &report{reasons: []string{}}
+
+	// While the index is missing, maintenance has no report. Elasticsearch can tell us why.
+	if os.Getenv("ES_SERVER") != "" {
+		if err := a.checkMetadata(ctx); err != nil {
+			r.refuse(err.Error())
+		}
 	}
 
-	if r.Stale || r.Counted.IsZero() {
-		why := cmp.Or(r.CountStopped, "something has stopped, started or changed, so wait for the next one")
-		r.refuse("there is no valid count of the shards: %s", why)
+	if err := a.fetchReport(ctx, r); err != nil {
+		r.raw = nil
+		r.Report = status.Report{Checks: verdict.AllUnknown("no report from maintenance: " + err.Error())}
 	}
+	return r
 }
 
 // checkMetadata returns an error if the store's index cannot be used.
@@ -137,7 +113,7 @@ func (a *admin) checkMetadata(ctx context.Context) error {
 	}
 	defer metadata.Close()
 
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	return checkIndex(ctx, metadata)
 }
@@ -184,6 +160,9 @@ func (a *admin) fetchReport(ctx context.Context, r *report) error {
 		return err
 	}
 
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+
 	address, err := a.findMaintenance(ctx)
 	if err != nil {
 		return err
@@ -196,10 +175,7 @@ func (a *admin) fetchReport(ctx context.Context, r *report) error {
 		return fmt.Errorf("%q is not HOST:PORT", address)
 	}
 
-	httpClient := &http.Client{
-		Timeout:   timeout,
-		Transport: &http.Transport{TLSClientConfig: a.certs.Peers},
-	}
+	httpClient := &http.Client{Transport: &http.Transport{TLSClientConfig: a.certs.Peers}}
 	response, err := httpClient.Do(request)
 	if err != nil {
 		return fmt.Errorf("%w; if the active program is down, start it or wait for a standby", err)
@@ -211,12 +187,14 @@ func (a *admin) fetchReport(ctx context.Context, r *report) error {
 		return fmt.Errorf("%s returns %s: %s", request.URL, response.Status, strings.TrimSpace(string(body)))
 	}
 
-	r.now, err = http.ParseTime(response.Header.Get("Date"))
-	if err != nil {
-		return err
-	}
 	if err := json.NewDecoder(response.Body).Decode(&r.raw); err != nil {
 		return err
 	}
-	return json.Unmarshal(r.raw, &r.Report)
+	if err := json.Unmarshal(r.raw, &r.Report); err != nil {
+		return err
+	}
+	if len(r.Checks) == 0 {
+		return errors.New("its response has no checks: is it of an earlier chapter?")
+	}
+	return nil
 }

@@ -1,10 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/maintenance/verdict"
 )
 
 // statusCommands returns the commands that answer a question about the store's health.
@@ -28,55 +28,31 @@ func (a *admin) statusCommands() []*cobra.Command {
 }
 
 // examineHealth answers "admin status". It refuses, which means that it adds a reason for the
-// answer no, if anything needs the operator's attention. It returns the whole report for JSON, and
+// answer no, unless every check of maintenance is OK. It returns the whole report for JSON, and
 // a summary as text.
-func examineHealth(r *report, _ []string) (any, []string) {
-	r.checkRedundancy(`: "admin at-risk" lists them`)
-	if len(r.Waiting) > 0 {
-		r.refuse("empty disks need STORE_ID to join: %s", r.Waiting)
+func examineHealth(r *report) (any, []string) {
+	for _, check := range r.Checks {
+		r.require(check)
 	}
-	r.checkWorkers()
-	r.checkDataServices()
+	if r.raw == nil {
+		return nil, r.describeChecks()
+	}
 
-	lines := slices.Concat(r.describeDataServices(), r.describeWork(), r.describeScan())
+	lines := slices.Concat(r.describeChecks(), r.describeDataServices(), r.describeWork())
 	return r.raw, lines
 }
 
-// checkRedundancy refuses if some objects are less safe than they should be. It appends hint to the
-// reason.
-func (r *report) checkRedundancy(hint string) {
-	if r.MayFail < 0 {
-		r.refuse("some objects cannot be read%s", hint)
-	} else if !r.Redundant && !r.Stale {
-		r.refuse("some objects are not fully redundant%s", hint)
-	}
-}
-
-// checkWorkers refuses if the garbage collector has stopped, or the scan that verifies all shards.
-func (r *report) checkWorkers() {
-	if r.Stopped != "" {
-		r.refuse("the collector has stopped: %s", r.Stopped)
-	} else if r.ExpiryPaused != "" {
-		r.refuse("the collector has stopped: %s", r.ExpiryPaused)
-	}
-
-	if r.ScanStopped != "" {
-		r.refuse("the scan has stopped: %s", r.ScanStopped)
-	}
-}
-
-// checkDataServices refuses if a data service is down, or takes no shards.
-func (r *report) checkDataServices() {
-	addresses := slices.Sorted(maps.Keys(r.DataServices))
-	for _, address := range addresses {
-		service := r.DataServices[address]
-		if service.State == "down" {
-			r.refuse("%s is down", address)
+// describeChecks returns a table of the checks, with the age of their evidence.
+func (r *report) describeChecks() []string {
+	rows := []string{"\nCHECK\tRESULT\tAGE\tDETAIL"}
+	for _, check := range r.Checks {
+		age := "-"
+		if !check.Observed.IsZero() {
+			age = r.Age(check.Observed).String()
 		}
-		if service.State == "up" && service.Free == 0 {
-			r.refuse("%s is full or read-only", address)
-		}
+		rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%s", check.Name, check.Result, age, cmp.Or(check.Detail, "-")))
 	}
+	return rows
 }
 
 // describeDataServices returns a table of the data services, sorted by domain and address. A domain
@@ -104,20 +80,10 @@ func (r *report) describeDataServices() []string {
 	return slices.Insert(rows, 0, "\nDOMAIN\tDATA SERVICE\tSTATE\tSHARDS\tUSED\tFREE")
 }
 
-// describeWork returns lines about maintenance: its address, its last count of the shards, the
-// journal (the log of the index's changes), a pause, and the repairs.
+// describeWork returns lines about maintenance: its address, a pause, and the repairs.
 func (r *report) describeWork() []string {
-	count := fmt.Sprintf("count\t%v ago", r.age(r.Counted))
-	if r.Stale {
-		count += ", and no longer valid"
-	} else {
-		count += fmt.Sprintf("; data services that may fail: %d", max(r.MayFail, 0))
-	}
-	lines := []string{"\nactive\t" + r.address + " (maintenance)", count}
+	lines := []string{"\nactive\t" + r.address + " (maintenance)"}
 
-	if !r.Journal.Complete.IsZero() {
-		lines = append(lines, fmt.Sprintf("journal\tcomplete up to %v ago", r.age(r.Journal.Complete)))
-	}
 	if r.PauseSeconds > 0 {
 		lines = append(lines, fmt.Sprintf("paused\tfor another %v", seconds(r.PauseSeconds)))
 	}
@@ -131,24 +97,6 @@ func (r *report) describeWork() []string {
 	return lines
 }
 
-// describeScan returns a line about the current or the last scan, if there is something to say.
-func (r *report) describeScan() []string {
-	if r.Cursor == "" && !r.ScanEnded.IsZero() {
-		return []string{fmt.Sprintf("scan\tended %v ago", r.age(r.ScanEnded))}
-	}
-
-	// The cursor is the hash that the scan has reached, and hashes are spread evenly. So read it as
-	// a hexadecimal fraction: "40" becomes 0x0.40, which is a quarter.
-	done, err := strconv.ParseFloat("0x0."+r.Cursor+"p0", 64)
-	if err != nil || done == 0 {
-		return nil
-	}
-
-	secondsSoFar := r.age(r.ScanBegan).Seconds()
-	secondsLeft := int64(secondsSoFar * (1/done - 1))
-	return []string{fmt.Sprintf("scan\t%.0f%% done, about %v left", 100*done, seconds(secondsLeft))}
-}
-
 func seconds(n int64) time.Duration { return time.Duration(n) * time.Second }
 
 // object is a version of an object that is at risk.
@@ -160,9 +108,15 @@ type object struct {
 
 // examineRisks answers "admin at-risk". It refuses unless all objects are safe, and returns the
 // least safe ones, for JSON and as a table.
-func examineRisks(r *report, _ []string) (any, []string) {
-	const noHint = ""
-	r.checkRedundancy(noHint)
+func examineRisks(r *report) (any, []string) {
+	for _, check := range r.Checks {
+		if check.Name == verdict.Redundancy || check.Name == verdict.Journal {
+			r.require(check)
+		}
+	}
+	if r.Counted.IsZero() {
+		return nil, nil // an empty list would look like good news
+	}
 
 	objects := r.objectsAtRisk()
 	if len(objects) == 0 {

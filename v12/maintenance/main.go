@@ -25,6 +25,7 @@ import (
 	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/control"
 	"gostore/chapter12/maintenance/gc"
+	"gostore/chapter12/maintenance/inventory"
 	"gostore/chapter12/maintenance/lifecycle"
 	"gostore/chapter12/maintenance/repair"
 	"gostore/chapter12/maintenance/rollback"
@@ -110,6 +111,7 @@ type program struct {
 	repairer     *repair.Repairer
 	scrubber     *repair.Scrubber
 	prober       *servers.Prober
+	restarts     *inventory.Restarts
 	startup      *startup.Gate
 	clients      *service.Group // goroutines that the workers rely on
 }
@@ -221,6 +223,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		repairer:     repairer,
 		scrubber:     repair.NewScrubber(cfg.scrub, repairer),
 		prober:       &servers.Prober{Metadata: metadata, Broker: broker, Address: cfg.advertised},
+		restarts:     inventory.NewRestarts(dataServices.Live, dataClient),
 		startup:      startup.NewGate(log),
 		clients:      clients,
 	}
@@ -281,6 +284,7 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	workers.Go(p.commands.Pausable(p.collector.Run))
 	workers.Go(p.commands.Pausable(p.scrubber.Run))
 	workers.Go(p.prober.Run)
+	workers.Go(p.restarts.Run)
 	workers.Go(p.counter.Run)
 	workers.Go(p.journal.Run)
 
@@ -308,7 +312,7 @@ func (p *program) handler(ctx context.Context, lease *standby.Lease, stats *metr
 		"ok-to-stop": httpd.Checked(okToStop, p.startup.Admit),
 		"report":     httpd.Checked(report, p.startup.Admit),
 		"metrics":    stats,
-		"healthz":    httpd.Health(func() error { return p.checkReady(ctx) }),
+		"healthz":    httpd.Health(func() error { return p.checkHealth(ctx) }),
 	}
 
 	return httpd.Checked(routes, func(r *http.Request) error {
@@ -362,6 +366,21 @@ func (p *program) loadState(ctx context.Context) error {
 		return err
 	}
 	return p.state.Load(ctx)
+}
+
+// checkHealth answers /healthz. Maintenance starts on an outdated index, so that its report can say
+// what is wrong, but it is not healthy there.
+func (p *program) checkHealth(ctx context.Context) error {
+	if err := p.checkReady(ctx); err != nil {
+		return err
+	}
+
+	onDisks := p.dataServices.Counters() // first, because the counter may be rising
+	counter, err := p.metadata.Counter().Load(ctx)
+	if err != nil {
+		return err
+	}
+	return counter.Check(onDisks)
 }
 
 // checkReady returns an error unless the metadata and the data services can be used.

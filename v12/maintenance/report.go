@@ -17,6 +17,7 @@ func (p *program) report(ctx context.Context) status.Report {
 	report.ScanInterval = p.cfg.scrub.Interval
 	report.PassInterval = p.cfg.gc.OrphanAge
 	report.Elasticsearch, report.RabbitMQ = p.prober.Latest()
+	report.Restarts = p.restarts.Latest()
 
 	report.Time = time.Now()
 	report.Checks = verdict.Judge(report)

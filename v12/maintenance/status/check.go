@@ -12,6 +12,18 @@ const (
 	Unknown Result = "unknown" // the evidence is missing or too old
 )
 
+// gauge returns the result as the value of a metric.
+func (r Result) gauge() int64 {
+	switch r {
+	case OK:
+		return 1
+	case Failed:
+		return 0
+	default:
+		return -1
+	}
+}
+
 // Check is the verdict on one part of the store. Package verdict computes it.
 type Check struct {
 	Name     string    `json:"name"`

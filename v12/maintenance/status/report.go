@@ -30,6 +30,8 @@ type Report struct {
 	DownSince  map[string]*time.Time `json:"downSince"`  // by the address of a data service; nil while it is up
 	RolledBack string                `json:"rolledBack"` // why nothing is removed, or ""
 
+	Restarts map[string][]time.Time `json:"restarts"` // the latest of each data service, oldest first
+
 	Passes          int64     `json:"passes"`       // of the collector
 	LastPass        time.Time `json:"lastPass"`     // end of the last complete pass
 	Stopped         string    `json:"stopped"`      // why the latest pass stopped early, or ""
@@ -189,7 +191,13 @@ func (r Report) Metrics() metrics.Maintenance {
 		domainMayFail = &r.DomainMayFail
 	}
 
+	checks := map[string]int64{}
+	for _, check := range r.Checks {
+		checks[check.Name] = check.Result.gauge()
+	}
+
 	return metrics.Maintenance{
+		Checks:        checks,
 		LastPass:      r.LastPass,
 		Counted:       r.Counted,
 		Redundant:     r.Redundant,

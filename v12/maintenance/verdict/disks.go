@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"gostore/chapter12/apiservice/erasure"
+	"gostore/chapter12/maintenance/plan"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/rs"
 )
@@ -17,6 +19,10 @@ const (
 	// writeSize is the size of the PUT that must succeed: the largest piece of an upload. A disk
 	// that has filled up still has a few bytes free, so 0 would be no test.
 	writeSize = 8 << 20
+
+	// A data service keeps crashing if it has restarted crashRestarts times within crashWindow.
+	crashRestarts = 3
+	crashWindow   = 15 * time.Minute
 )
 
 // checkDisks says whether all data services are up and take shards.
@@ -38,12 +44,27 @@ func checkDisks(r status.Report) status.Check {
 		if service.State == "up" && shardsThatFit(service) == 0 {
 			c.fail("%s is full or read-only", address)
 		}
+		if keepsCrashing(r.Restarts[address], r.Time) {
+			c.fail("%s keeps restarting: see its log", address)
+		}
 	}
 
 	if len(r.DataServices) > 0 {
 		c.Detail = fmt.Sprintf("%d of %d data services are up", numUp, len(r.DataServices))
 	}
 	return c.Check
+}
+
+// keepsCrashing reports whether a data service with these restarts, oldest first, is likely to crash
+// again. That ends when it has run for twice as long as the last restarts took together.
+func keepsCrashing(restarts []time.Time, now time.Time) bool {
+	if len(restarts) < crashRestarts {
+		return false
+	}
+
+	first := restarts[len(restarts)-crashRestarts]
+	last := restarts[len(restarts)-1]
+	return now.Sub(first) < crashWindow && now.Sub(last) < 2*last.Sub(first)
 }
 
 // checkWrites says whether a PUT would succeed now.
@@ -59,19 +80,38 @@ func checkWrites(r status.Report) status.Check {
 	return c.Check
 }
 
-// requireSpace fails unless the disks have space for a PUT.
+// requireSpace fails unless the disks have space for a PUT: for its quorum of shards, on four data
+// services.
 func (c *check) requireSpace(r status.Report) {
-	withSpace := 0
+	var numServices, numShards int64
 	for _, service := range r.DataServices {
-		if shardsThatFit(service) > 0 {
-			withSpace++
+		fit := shardsThatFit(service)
+		if fit > 0 {
+			numServices++
+			numShards += fit
 		}
 	}
+	c.Detail = fmt.Sprintf("data services with space: %d", numServices)
 
-	c.Detail = fmt.Sprintf("data services with space: %d", withSpace)
-	if withSpace < rs.DataShards {
-		c.fail("a PUT needs %d data services with space, and finds %d", rs.DataShards, withSpace)
+	quorum := int64(erasure.WriteQuorum(rs.NewLayout(writeSize)))
+	switch {
+	case numServices < rs.DataShards:
+		c.fail("a PUT needs %d data services with space, and finds %d", rs.DataShards, numServices)
+	case numShards < quorum:
+		c.fail("a PUT needs space for %d shards, and finds it for %d", quorum, numShards)
+	default:
+		return
 	}
+
+	if slices.ContainsFunc(r.Problems, freesSpaceLater) {
+		c.fail("moves free no space yet: old copies are kept for ORPHAN_AGE (%v) after their last use, "+
+			"and after a restart of their data service", r.PassInterval)
+	}
+}
+
+// freesSpaceLater reports whether a problem is about shards that move, or have left old copies.
+func freesSpaceLater(problem *status.Problem) bool {
+	return slices.Contains([]string{plan.NeedsCopy, plan.HasSurplus, plan.CannotDelete}, problem.Reason)
 }
 
 // shardsThatFit returns how many shards of a PUT of writeSize a data service would accept.

@@ -40,6 +40,15 @@ func Judge(r status.Report) []status.Check {
 	}
 }
 
+// AllUnknown returns the checks of a store that has no report, for the given reason.
+func AllUnknown(reason string) []status.Check {
+	checks := Judge(status.Report{}) // for their names
+	for i, check := range checks {
+		checks[i] = status.Check{Name: check.Name, Result: status.Unknown, Reasons: []string{reason}}
+	}
+	return checks
+}
+
 // check builds a status.Check.
 type check struct {
 	status.Check
