@@ -90,14 +90,22 @@ func New(cfg Config, parts Parts, log *slog.Logger) *Collector {
 	}
 }
 
-// Run collects garbage every OrphanAge, until ctx is done.
+// Run collects garbage every OrphanAge, until ctx is done. It repeats an incomplete pass sooner,
+// because the store is not healthy until one is complete.
 func (c *Collector) Run(ctx context.Context) {
+	backoff := retryPause
 	for ctx.Err() == nil {
 		err := c.RunOnce(ctx)
 
 		pause := c.cfg.OrphanAge
-		if mustStop(err) {
+		switch {
+		case mustStop(err):
 			pause = min(pause, retryPause)
+		case err != nil: // such a pass has gone through the whole store, so back off
+			pause = min(pause, backoff)
+			backoff = 2 * pause
+		default:
+			backoff = retryPause
 		}
 		task.Sleep(ctx, pause)
 	}
