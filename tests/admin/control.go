@@ -69,6 +69,8 @@ func adminPauses(t *testing.T, s *suite.Store) {
 func adminPausesTwoPrograms(t *testing.T, s *suite.Store) {
 	s = s.Collected(t)
 	second := s.SecondMaintenance(t)
+	await(t, s, yes("^healthy"), "status")
+	await(t, s, yes("^healthy"), "status", "--maintenance", second.Address)
 
 	body := suite.NewBody(suite.Wide)
 	_, files, contents := s.PutShards(t, body)

@@ -353,6 +353,12 @@ func (s *Store) acceptByCommand(t *testing.T, name string, versions int) {
 func (s *Store) awaitOutdated(t *testing.T) {
 	t.Helper()
 	s.awaitReport(t, "the rollback", func(m Maintenance) bool { return cluster.NeedsRecovery(m.RolledBack) })
+	Eventually(t, MaintenanceTimeout, func() error {
+		if got := s.Send(t, http.MethodGet, s.Cluster.Maintenance.URL()+"/healthz", nil); !cluster.NeedsRecovery(string(got.Body)) {
+			return fmt.Errorf("/healthz of maintenance: %d %s", got.Status, got.Body)
+		}
+		return nil
+	})
 	for _, api := range s.API {
 		Eventually(t, MaintenanceTimeout, func() error {
 			if got := s.Send(t, http.MethodGet, api+"/", nil); !strings.Contains(string(got.Body), "gone back in time") {
