@@ -118,7 +118,7 @@ func TestCollectorKeepsUp(t *testing.T) {
 				synctest.Wait()
 				require.Equal(t, test.left, s.count(), "the next pass does not continue at found.next")
 				require.Equal(t, test.removals, s.asked["remove"], "the passes do not try each orphan exactly once")
-				time.Sleep(orphanAge - time.Second)
+				time.Sleep(retryPause - time.Second)
 				synctest.Wait()
 				require.Equal(t, 1+test.removals/maxFound, s.asked["refresh"],
 					"the collector does not pause: is c.resume empty at the end?")
