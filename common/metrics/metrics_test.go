@@ -97,7 +97,7 @@ func TestMaintenance(t *testing.T) {
 func fullState(name string) Maintenance {
 	return Maintenance{
 		RolledBack:    true,
-		Checks:        map[string]int64{"a": 1},
+		Checks:        map[string]int64{name: 1},
 		Journaled:     new(time.Time),
 		Counted:       time.Now(),
 		MayFail:       -1,
