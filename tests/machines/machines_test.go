@@ -58,6 +58,9 @@ func TestThreeMachines(t *testing.T) {
 
 	s.run(t, "AllBrokersStop", s.restartBrokers)
 
+	s.run(t, "AdminMissesElasticsearchNode", s.askWithoutElasticsearchNode)
+	s.run(t, "AdminMissesBroker", s.askWithoutBroker)
+
 	for _, v := range s.stored {
 		s.requireVersion(t, v)
 	}

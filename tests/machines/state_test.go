@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -81,12 +79,8 @@ func (s *store) awaitHealthy(t *testing.T) {
 
 	for _, m := range allMachines() {
 		suite.Eventually(t, timeout, func() error {
-			admin := exec.Command("nsenter", m.enter(filepath.Join(programs, "admin"), "status")...)
-			admin.Env = s.storeEnv(t, m)
-			if out, err := admin.CombinedOutput(); err != nil {
-				return fmt.Errorf("admin status on %s: %w: %s", m, err, out)
-			}
-			return nil
+			_, err := s.admin(t, m, "status")
+			return err
 		})
 	}
 }

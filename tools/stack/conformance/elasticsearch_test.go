@@ -154,13 +154,22 @@ func refusesTheRest(t *testing.T, e *elasticsearch) {
 	}
 }
 
-// describesCluster sends the requests with which chapter 12 checks a node.
+// describesCluster sends the requests with which chapter 12 checks a node and its cluster.
 func describesCluster(t *testing.T, e *elasticsearch) {
 	_, health := e.send(t, `GET /_cluster/health?timeout=1s`)
 	require.Regexp(t, `"number_of_nodes":[1-9]`, health)
 
 	_, state := e.send(t, `GET /_cluster/state/version`)
 	require.Regexp(t, `"cluster_uuid":"[^"]+"`, state)
+
+	e.send(t, `PUT /@a-1 {"aliases":{"@a":{}}}`)
+	e.send(t, `PUT /@a/_block/write`)
+	_, state = e.send(t, `GET /_cluster/state/nodes,metadata,routing_table,blocks/@a,@missing`+
+		`?filter_path=nodes,metadata.cluster_coordination,routing_table,blocks`)
+	require.Contains(t, state, `"transport_address":"`)
+	require.Contains(t, state, `"last_committed_config":["`)
+	require.Regexp(t, `"@a-1":{"shards":{"0":\[[^]]*"state":"STARTED"`, state)
+	require.Regexp(t, `"@a-1":{"8":{[^}]*"levels":\["write"]`, state)
 }
 
 func refreshComesByItself(t *testing.T, e *elasticsearch) {
