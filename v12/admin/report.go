@@ -169,25 +169,13 @@ func (a *admin) fetchReport(ctx context.Context, r *report) error {
 	}
 	r.address = address
 
-	url := httpd.Scheme(a.certs.Peers) + "://" + address + "/report"
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	body, err := a.askMaintenance(ctx, http.MethodGet, address, "/report")
 	if err != nil {
-		return fmt.Errorf("%q is not HOST:PORT", address)
+		return err
 	}
+	defer body.Close() // only read
 
-	httpClient := &http.Client{Transport: &http.Transport{TLSClientConfig: a.certs.Peers}}
-	response, err := httpClient.Do(request)
-	if err != nil {
-		return fmt.Errorf("%w; if the active program is down, start it or wait for a standby", err)
-	}
-	defer response.Body.Close() // only read
-
-	if response.StatusCode != http.StatusOK {
-		body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBody)) // the status alone is enough
-		return fmt.Errorf("%s returns %s: %s", request.URL, response.Status, strings.TrimSpace(string(body)))
-	}
-
-	if err := json.NewDecoder(response.Body).Decode(&r.raw); err != nil {
+	if err := json.NewDecoder(body).Decode(&r.raw); err != nil {
 		return err
 	}
 	if err := json.Unmarshal(r.raw, &r.Report); err != nil {
@@ -197,4 +185,26 @@ func (a *admin) fetchReport(ctx context.Context, r *report) error {
 		return errors.New("its response has no checks: is it of an earlier chapter?")
 	}
 	return nil
+}
+
+// askMaintenance sends a request, and returns the body of the response. The caller must close it.
+func (a *admin) askMaintenance(ctx context.Context, method, address, path string) (io.ReadCloser, error) {
+	target := httpd.Scheme(a.certs.Peers) + "://" + address + path
+	request, err := http.NewRequestWithContext(ctx, method, target, nil)
+	if err != nil {
+		return nil, fmt.Errorf("%q is not HOST:PORT", address)
+	}
+
+	httpClient := &http.Client{Transport: &http.Transport{TLSClientConfig: a.certs.Peers}}
+	response, err := httpClient.Do(request)
+	if err != nil {
+		return nil, fmt.Errorf("%w; if the active program is down, start it or wait for a standby", err)
+	}
+
+	if response.StatusCode != http.StatusOK {
+		defer response.Body.Close()
+		body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBody)) // the status alone is enough
+		return nil, fmt.Errorf("%s returns %s: %s", request.URL, response.Status, strings.TrimSpace(string(body)))
+	}
+	return response.Body, nil
 }

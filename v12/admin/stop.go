@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"os"
@@ -14,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"gostore/chapter12/maintenance/stop"
-	"gostore/common/httpd"
 )
 
 // stopCommand returns the command that says whether a reboot is safe.
@@ -82,7 +80,7 @@ func (a *admin) askToStop(ctx context.Context, name string) (stop.Answer, error)
 	watchdog := time.AfterFunc(timeout, func() { cancel(fmt.Errorf("silent for %v", timeout)) })
 	defer watchdog.Stop()
 
-	body, err := a.sendQuestion(ctx, address, name)
+	body, err := a.askMaintenance(ctx, http.MethodPost, address, "/ok-to-stop?name="+url.QueryEscape(name))
 	if err != nil {
 		return stop.Answer{}, err
 	}
@@ -105,26 +103,4 @@ func (a *admin) askToStop(ctx context.Context, name string) (stop.Answer, error)
 			shown = line.Progress
 		}
 	}
-}
-
-// sendQuestion sends the request, and returns the body of the response. The caller must close it.
-func (a *admin) sendQuestion(ctx context.Context, address, name string) (io.ReadCloser, error) {
-	target := httpd.Scheme(a.certs.Peers) + "://" + address + "/ok-to-stop?name=" + url.QueryEscape(name)
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, target, nil)
-	if err != nil {
-		return nil, fmt.Errorf("%q is not HOST:PORT", address)
-	}
-
-	httpClient := &http.Client{Transport: &http.Transport{TLSClientConfig: a.certs.Peers}}
-	response, err := httpClient.Do(request)
-	if err != nil {
-		return nil, fmt.Errorf("%w; if the active program is down, start it or wait for a standby", err)
-	}
-
-	if response.StatusCode != http.StatusOK {
-		defer response.Body.Close()
-		body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBody)) // the status alone is enough
-		return nil, fmt.Errorf("%s returns %s: %s", request.URL, response.Status, strings.TrimSpace(string(body)))
-	}
-	return response.Body, nil
 }
