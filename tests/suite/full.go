@@ -78,9 +78,9 @@ func Fill(t *testing.T, p *cluster.Process) (free func()) {
 	return func() { require.NoError(t, os.Remove(ballast)) }
 }
 
-// putRefused sends a PUT that the server may answer before it has read the body. The server then closes the
+// PutRefused sends a PUT that the server may answer before it has read the body. The server then closes the
 // connection, so net/http would return the error of its next write, if that comes first, instead of the response.
-func (s *Store) putRefused(t *testing.T, name string, body []byte) Answer {
+func (s *Store) PutRefused(t *testing.T, name string, body []byte) Answer {
 	t.Helper()
 	p := s.BeginPut(t, s.API[0], name, body, 0)
 	_, _ = p.conn.Write(body) // fails if the response came first
@@ -112,7 +112,7 @@ func fullDisks(t *testing.T, s *Store) {
 	for range 2 {
 		name := NewName()
 		start := time.Now()
-		got := s.putRefused(t, name, NewBody(3<<20))
+		got := s.PutRefused(t, name, NewBody(3<<20))
 		RequireError(t, http.StatusInsufficientStorage, got)
 		require.Equal(t, "the disk is full\n", string(got.Body))
 		require.Less(t, time.Since(start), 5*time.Second, "no timeout is waited for")
