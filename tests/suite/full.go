@@ -33,10 +33,11 @@ func (s *Store) OnSmallDisks(t *testing.T) *Store {
 
 // OnNineSmallDisks is like OnSmallDisks, with three data services in each of three failure domains. The first three are
 // in host0, the next in host1, and the last in host2.
-func (s *Store) OnNineSmallDisks(t *testing.T) *Store {
+func (s *Store) OnNineSmallDisks(t *testing.T, settings ...string) *Store {
 	t.Helper()
 	return s.Another(t, func(cfg *cluster.Config) {
 		cfg.DataServices = takePorts(t, 9)
+		cfg.Env = append(cfg.Env, settings...)
 		for i := range cfg.DataServices {
 			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)))
 			cfg.DataEnv = append(cfg.DataEnv, []string{"FAILURE_DOMAIN=host" + strconv.Itoa(i/3)})

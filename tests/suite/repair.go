@@ -30,6 +30,7 @@ func RepairTests(ways Ways) []Test {
 		{"LostPieces", maintaining(), ways.lostPieces, Exclusive},
 		{"IndexOfUploadsIsLost", maintaining(), ways.indexOfUploadsIsLost, Exclusive},
 		{"Storm", maintaining(), ways.storm, Alone},
+		{"StormWithStops", journaling(), ways.stormWithStops, Alone},
 	}
 }
 

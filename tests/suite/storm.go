@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/common/hash"
+	"gostore/common/service"
 	"gostore/tools/cluster"
 )
 
@@ -42,8 +44,7 @@ func (ways Ways) storm(t *testing.T, s *Store) {
 		}
 	})
 	s.RestartMaintenance(t, "ORPHAN_AGE=2s") // the pause between two passes
-	w := &weather{Store: s, ways: ways(t, s), flipped: map[string]flipped{}, kept: map[string]hash.Hash{}}
-	w.keptBy = make([]int, len(w.ways))
+	w := ways.newWeather(t, s)
 	w.rage(t)
 	t.Logf("objects kept in each way: %v; %d failed writes; %d flipped bits", w.keptBy, w.failed, len(w.flipped))
 	require.NotContains(t, w.keptBy, 0)
@@ -64,6 +65,7 @@ func (ways Ways) storm(t *testing.T, s *Store) {
 type weather struct {
 	*Store
 	ways    []Way
+	maxSize int                // of most objects
 	flipped map[string]flipped // by hash in hex
 
 	mu     sync.Mutex
@@ -78,14 +80,17 @@ type flipped struct {
 	corrupt []byte
 }
 
-// rage runs the clients, and injects up to three faults at a time.
-func (w *weather) rage(t *testing.T) {
-	var clients sync.WaitGroup
-	defer clients.Wait()
-	ctx, cancel := context.WithTimeout(t.Context(), stormTime)
-	defer cancel()
-	for range stormClients {
-		clients.Go(func() {
+func (ways Ways) newWeather(t *testing.T, s *Store) *weather {
+	w := &weather{Store: s, ways: ways(t, s), maxSize: 3100, flipped: map[string]flipped{}, kept: map[string]hash.Hash{}}
+	w.keptBy = make([]int, len(w.ways))
+	return w
+}
+
+// startClients lets n clients use the store. stop waits for them, and may be called again.
+func (w *weather) startClients(t *testing.T, n int) (stop func()) {
+	clients := service.NewGroup(t.Context())
+	for range n {
+		clients.Go(func(ctx context.Context) {
 			for ; ctx.Err() == nil; pauseUpTo(ctx, 400*time.Millisecond) {
 				if err := w.use(ctx); err != nil {
 					t.Error(err)
@@ -93,10 +98,19 @@ func (w *weather) rage(t *testing.T) {
 			}
 		})
 	}
+	return clients.Stop
+}
+
+// rage runs the clients, and injects up to three faults at a time.
+func (w *weather) rage(t *testing.T) {
+	stopClients := w.startClients(t, stormClients)
+	defer stopClients()
+
+	ctx, cancel := context.WithTimeout(t.Context(), stormTime)
+	defer cancel()
 	for round := 0; ctx.Err() == nil; round++ {
 		w.flipBits(t)
-		all := w.Cluster.All()
-		rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+		all := shuffled(w.Cluster.All())
 		t.Logf("%s: kill %s, freeze %s", time.Now().Format(time.TimeOnly), all[0].Name, all[1].Name)
 		all[0].Kill()
 		pauseUpTo(ctx, time.Second)
@@ -117,15 +131,34 @@ func (w *weather) rage(t *testing.T) {
 func (w *weather) thirdFault(t *testing.T, round int) (end func()) {
 	switch round % 4 {
 	case 1:
-		Inject(t, w.Servers.StopBroker(t.Context()))
-		return func() { require.NoError(t, w.Servers.StartBroker(t.Context())) }
+		return w.stopBroker(t)
 	case 3:
-		Inject(t, w.Servers.StopElasticsearch(t.Context()))
-		return func() { require.NoError(t, w.Servers.StartElasticsearch(t.Context())) }
+		return w.stopElasticsearch(t)
+	default:
+		return w.fillDisks(t)
 	}
+}
+
+func (w *weather) stopBroker(t *testing.T) (end func()) {
+	Inject(t, w.Servers.StopBroker(t.Context()))
+	return func() { require.NoError(t, w.Servers.StartBroker(t.Context())) }
+}
+
+func (w *weather) stopElasticsearch(t *testing.T) (end func()) {
+	Inject(t, w.Servers.StopElasticsearch(t.Context()))
+	return func() { require.NoError(t, w.Servers.StartElasticsearch(t.Context())) }
+}
+
+// fillDisks fills up to three random disks.
+func (w *weather) fillDisks(t *testing.T) (end func()) {
+	return fillAll(t, shuffled(w.Cluster.Data)[:1+rand.IntN(3)])
+}
+
+func fillAll(t *testing.T, disks []*cluster.Process) (end func()) {
 	var frees []func()
-	for _, i := range rand.Perm(len(w.Cluster.Data))[:1+rand.IntN(3)] {
-		frees = append(frees, Fill(t, w.Cluster.Data[i]))
+	for _, p := range disks {
+		t.Logf("fill %s", p.Name)
+		frees = append(frees, Fill(t, p))
 	}
 	return func() {
 		for _, free := range frees {
@@ -136,7 +169,7 @@ func (w *weather) thirdFault(t *testing.T, round int) (end func()) {
 
 // use stores an object, and either keeps it, or reads and deletes it. A failed request is not an error.
 func (w *weather) use(ctx context.Context) error {
-	body, way, keep := NewBody(100+rand.IntN(3000)), rand.IntN(len(w.ways)), rand.IntN(5) == 0
+	body, way, keep := NewBody(100+rand.IntN(w.maxSize-100)), rand.IntN(len(w.ways)), rand.IntN(5) == 0
 	if rand.IntN(40) == 0 {
 		body = newLargeBody()
 	}
@@ -214,4 +247,11 @@ func pauseUpTo(ctx context.Context, d time.Duration) {
 	case <-ctx.Done():
 	case <-time.After(rand.N(d)):
 	}
+}
+
+// shuffled returns the processes in a random order.
+func shuffled(processes []*cluster.Process) []*cluster.Process {
+	all := slices.Clone(processes)
+	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all
 }
