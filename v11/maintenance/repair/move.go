@@ -18,7 +18,7 @@ func (e *executor) copyFiles(ctx context.Context, job *job, step plan.Step) erro
 	var errs []error
 	for i, to := range step.Files {
 		from := step.Read[i]
-		if err := e.copyFile(ctx, rs.Name(job.hash, to.Shard), from, to); err != nil {
+		if err := e.copyFile(ctx, job, from, to); err != nil {
 			diagnoseErr := e.diagnoseCopy(ctx, job, from, to)
 			errs = append(errs, err, diagnoseErr)
 			continue
@@ -29,9 +29,10 @@ func (e *executor) copyFiles(ctx context.Context, job *job, step plan.Step) erro
 	return errors.Join(errs...)
 }
 
-// copyFile streams the shard file name from one data service to another, at a limited rate.
-func (e *executor) copyFile(ctx context.Context, name string, from, to plan.File) error {
-	pacer := e.moveThrottle.newPacer(from, to)
+// copyFile streams a shard file from one data service to another, at a limited rate.
+func (e *executor) copyFile(ctx context.Context, job *job, from, to plan.File) error {
+	name := rs.Name(job.hash, to.Shard)
+	pacer := e.copyThrottle(job).newPacer(from, to)
 
 	const endOfFile = math.MaxInt64
 	download, err := e.dataClient.Get(ctx, from.On.Address, name, 0, endOfFile, peer.StallTimeout)
@@ -56,7 +57,7 @@ func (e *executor) copyFile(ctx context.Context, name string, from, to plan.File
 // diagnoseCopy finds out why a copy has failed, and notes that in job: either the original is
 // corrupt or missing, or the receiver has refused it.
 func (e *executor) diagnoseCopy(ctx context.Context, job *job, from, to plan.File) error {
-	isIntact, err := e.verify(ctx, job, []plan.File{from}, e.moveThrottle)
+	isIntact, err := e.verify(ctx, job, []plan.File{from}, e.copyThrottle(job))
 	if err != nil {
 		return err
 	}

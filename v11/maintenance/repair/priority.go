@@ -2,6 +2,7 @@ package repair
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"gostore/chapter11/maintenance/plan"
@@ -84,7 +85,7 @@ func (r *Repairer) awaitRepairs(ctx context.Context) (*clusterState, []*job) {
 // splitJobs divides jobs into repairs and moves, and keeps their order.
 func splitJobs(jobs []*job) (repairs, moves []*job) {
 	for _, job := range jobs {
-		if job.isRepair() {
+		if job.isRepair {
 			repairs = append(repairs, job)
 		} else {
 			moves = append(moves, job)
@@ -93,8 +94,22 @@ func splitJobs(jobs []*job) (repairs, moves []*job) {
 	return repairs, moves
 }
 
-// isRepair reports whether the count has found a shard to rebuild. Any other job is a part of a
-// move: it copies a file, or removes a surplus one.
-func (j *job) isRepair() bool {
-	return j.action == plan.Rebuild
+// isRepairedBy reports whether a step rebuilds a shard, or separates shards that share a data
+// service. Any other copy or removal is a part of a move.
+func (j *job) isRepairedBy(step plan.Step) bool {
+	if step.Action != plan.Copy {
+		return step.Action == plan.Rebuild
+	}
+
+	after := j.Blob
+	after.Files = slices.Concat(j.Files, step.Files)
+	return after.Safety().Services > j.Safety().Services
+}
+
+// copyThrottle returns the throttle for a job's copies. MOVE_RATE must not slow a repair down.
+func (e *executor) copyThrottle(job *job) *throttle {
+	if job.isRepair {
+		return e.repairThrottle
+	}
+	return e.moveThrottle
 }

@@ -72,7 +72,7 @@ func (e *executor) doSteps(ctx context.Context, job *job, services []*plan.Servi
 			stepErr = e.rebuild(ctx, job, step)
 
 		case plan.Copy:
-			if job.isRepair() && stepErr == nil {
+			if job.isRepair && !job.isRepairedBy(step) && stepErr == nil {
 				return nil // other repairs are waiting, so the next pass moves the blob
 			}
 			stepErr = e.copyFiles(ctx, job, step)

@@ -85,6 +85,7 @@ func (b *healthBuilder) addBlob(job *job, step plan.Step, versions []es.Metadata
 	job.safety = job.Safety()
 	job.action = step.Action
 	job.isLost = b.isLost(job)
+	job.isRepair = job.isRepairedBy(step)
 
 	if job.isLost {
 		lost := describeBlob(job, versions)

@@ -19,6 +19,8 @@ type job struct {
 	safety plan.Safety
 	action plan.Action
 	isLost bool
+
+	isRepair bool // otherwise it is a move
 }
 
 // isReadable reports whether a blob with this safety has enough intact shards to be read.

@@ -69,6 +69,17 @@ func TestRepairInterruptsMove(t *testing.T) {
 	}
 }
 
+// TestSpreadingIsRepair has two shards on one data service. Their copy must not wait for MOVE_RATE.
+func TestSpreadingIsRepair(t *testing.T) {
+	withStore(t, func(t *testing.T, s *fakeStore) {
+		s.deleteFile(at(2, 2))
+		s.setContent(at(2, 3), intact)
+
+		s.startSlowly(t)
+		require.Equal(t, intact, s.content(at(2, 2)))
+	})
+}
+
 // TestMoveEndsDespiteRepairs loses a shard again and again. Only the first repair may interrupt.
 func TestMoveEndsDespiteRepairs(t *testing.T) {
 	withStore(t, func(t *testing.T, s *fakeStore) {
