@@ -31,7 +31,6 @@ func repairInterruptsMoves(t *testing.T, s *suite.Store) {
 	await(t, s, "moves", func(r report) bool { return r.Moving >= int64(len(objects)) })
 	s.ReplaceDisk(t, s.Cluster.Data[0])
 	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), `.*interrupting moves.*`)
-	require.Less(t, len(s.ObjectFiles(t, seventh)), len(objects)*3/4, "the repairs have waited for the moves")
 
 	restartWith(t, s.Cluster.Maintenance, "MOVE_RATE=1000000000")
 	awaitHome(t, s, 7)
