@@ -43,6 +43,8 @@ func TestHelp(t *testing.T) {
 	stats.AccountsInvalid(func() error { return nil })
 	stats.BrokerReconnects()
 	stats.Repaired()
+	stats.DegradedWrites()
+	stats.FailedReads()
 	stats.Maintenance(time.Hour, func() Maintenance { return fullState("a") })
 	stats.Locates().Took.Update(1)
 	stats.Shards()
@@ -97,7 +99,7 @@ func TestMaintenance(t *testing.T) {
 func fullState(name string) Maintenance {
 	return Maintenance{
 		RolledBack:    true,
-		Checks:        map[string]int64{name: 1},
+		Checks:        map[string]int64{"scan": 1}, // exported even before the first count
 		Journaled:     new(time.Time),
 		Counted:       time.Now(),
 		MayFail:       -1,
