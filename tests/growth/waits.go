@@ -90,7 +90,6 @@ func oneDiskJoinsFullStore(t *testing.T, s *suite.Store) {
 			if !regexp.MustCompile(`(?s)a PUT needs 4 .*old copies`).Match(out) {
 				return fmt.Errorf("admin does not explain the wait: %s", out)
 			}
-			t.Logf("%s", out)
 			return nil
 		})
 	}
