@@ -112,21 +112,27 @@ func (r *Repairer) isDoubted(began time.Time) bool {
 // PUT of the same bytes replaces their files, and no count can see that. It may run concurrently
 // with Run.
 func (r *Repairer) VerifyLost(ctx context.Context) {
-	pause := minLostPause
 	for ctx.Err() == nil {
-		task.Sleep(ctx, pause)
+		r.rereadLost(ctx, r.lostToCorruption())
+	}
+}
 
-		lost := r.lostToCorruption()
-		if len(lost) == 0 {
-			pause = minLostPause
+// rereadLost verifies the lost blobs at growing intervals, until their list changes.
+func (r *Repairer) rereadLost(ctx context.Context, lost []hash.Hash) {
+	pause := minLostPause
+	due := time.Now().Add(pause)
+
+	for ctx.Err() == nil && slices.Equal(lost, r.lostToCorruption()) {
+		task.Sleep(ctx, time.Second)
+		if len(lost) == 0 || time.Now().Before(due) {
 			continue
 		}
 
 		began := time.Now()
-		_, _ = r.verifyBlobs(ctx, lost) // after an error they stay lost
+		_, _ = r.verifyBlobs(ctx, slices.Clone(lost)) // after an error they stay lost
 
 		pause = min(2*pause, maxLostPause)
-		pause = max(pause, countSpacing*time.Since(began))
+		due = time.Now().Add(max(pause, countSpacing*time.Since(began)))
 	}
 }
 
