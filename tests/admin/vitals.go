@@ -95,6 +95,7 @@ func statusSeesFailedRepair(t *testing.T, s *suite.Store) {
 	name, files, _ := s.PutShards(t, body)
 	require.NoError(t, suite.Flip(files[0], 1000))
 	suite.RestartReadOnly(t, s.OwnerOf(t, files[0]))
+	await(t, s, yes("no object"), "at-risk") // a count cannot see the damage
 
 	suite.Eventually(t, suite.MaintenanceTimeout, func() error { // a GET skips a slow data service
 		if err := s.TryGet(t.Context(), s.API[0], name, body); err != nil {
