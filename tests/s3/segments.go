@@ -53,12 +53,13 @@ func segmentsAreAbsorbed(t *testing.T, s *suite.Store) {
 	j.RequireObject(t, "name", body)
 }
 
-// absorbingSegmentIsLost destroys the newest segment. The collector must have left those that it has absorbed.
+// absorbingSegmentIsLost destroys the newest segment. Those that it has absorbed must still have a name.
 func absorbingSegmentIsLost(t *testing.T, s *suite.Store) {
 	j := journaled{s.Collected(t), t}
 	body := suite.NewBody(10)
-	j.absorbOne("name", body)
-	j.AwaitPasses(t, 3)
+	small := j.absorbOne("name", body)
+	version := j.elastic(fmt.Sprint("GET /@-journal/_doc/(journal)_", j.pointer().Number), "")
+	require.Regexp(t, `"blobs":\[[^\]]*`+small.Blob, version, "the absorbed segment is an orphan")
 
 	j.Cluster.Maintenance.Kill()
 	j.destroy(j.pointer())
