@@ -33,6 +33,7 @@ func journalTests() []suite.Test {
 		{Name: "StoreMovesOnDuringRecovery", Run: storeMovesOnDuringRecovery, Needs: suite.Exclusive},
 		{Name: "Undelete", Run: undelete, Needs: suite.Exclusive},
 		{Name: "UndeleteKeepsNewer", Run: undeleteKeepsNewer, Needs: suite.Exclusive},
+		{Name: "UndeleteAmongTombstones", Run: undeleteAmongTombstones, Needs: suite.Exclusive},
 		{Name: "RollbackOnPurpose", Run: rollbackOnPurpose, Needs: suite.Exclusive},
 		{Name: "RehearsalChangesNothing", Run: rehearsalChangesNothing, Needs: suite.Exclusive},
 		{Name: "JournalHasMovedOn", Run: journalHasMovedOn, Needs: suite.Exclusive},

@@ -55,7 +55,9 @@ func recoveryAdmitsLoss(t *testing.T, s *suite.Store) {
 	requireAnonymous(http.StatusForbidden)
 
 	// The first output may be lost, so a second run must print the commands too.
-	for line := range strings.Lines(j.printRecover()) {
+	again := j.printRecover()
+	require.Regexp(t, `the recovery at 2\S+ made bucket`, again)
+	for line := range strings.Lines(again) {
 		if strings.HasPrefix(line, "  aws ") {
 			publish(t, owners, line)
 		}
@@ -252,6 +254,53 @@ func undeleteKeepsNewer(t *testing.T, s *suite.Store) {
 	_, err := j.tryRecover("--undelete")
 	require.Error(t, err)
 	u.want(t, "404 NoSuchKey", "GET /early", "")
+}
+
+// undeleteAmongTombstones deletes objects of which some versions were removed, and lets clients use
+// the names again. The tombstones come back first, and must neither mask those writes nor leave gaps.
+func undeleteAmongTombstones(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	b := newVersionedBucket(t, j.Store)
+	u := b.owner(t, 0)
+	other := b.owner(t, 1) // its API service remembers the old numbers
+	deleted := newBucket(t, j.Store)
+	deleted.owner(t, 0).want(t, "200", "PUT /key", "secret")
+	replaced := newBucket(t, j.Store)
+	j.Put(t, replaced.name+"/key", []byte("a secret of the native API"))
+
+	documents := []string{deleted.name + "/key_1", replaced.name + "/key_1"}
+	for key, removed := range map[string]int{"/written": 2, "/removed": 2, "/gap": 3, "/damaged": 2} {
+		ids := map[int]string{}
+		for number := 1; number <= 3; number++ {
+			ids[number] = idOf(other.want(t, "200", "PUT "+key, "old"))
+			documents = append(documents, fmt.Sprint(b.name, key, "_", number))
+		}
+		other.want(t, "204", "DELETE "+key+"?versionId="+ids[removed], "")
+	}
+	j.sync()
+	j.Cluster.Maintenance.Kill()
+
+	j.deleteDocuments(documents...)
+	u.want(t, "200", "PUT /written", "new")
+	u.want(t, "200", "PUT /gap", "new")
+	id := idOf(u.want(t, "200", "PUT /removed", "new"))
+	u.want(t, "204", "DELETE /removed?versionId="+id, "")
+	deleted.owner(t, 0).want(t, "204", "DELETE ", "")
+	replaced.owner(t, 0).want(t, "204", "DELETE ", "")
+	replaced.owner(t, 0).want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
+	require.NoError(t, j.Bulk(t.Context(), `{"index":{"_id":"`+b.name+`/damaged_1"}}`+"\n{}\n"))
+
+	out := j.printRecover("--undelete")
+	b.requireBody(t, "written", "new")
+	u.want(t, "404 NoSuchKey", "GET /removed", "")
+	other.want(t, "200", "PUT /gap", "newest")
+	require.Equal(t, "newest", string(u.want(t, "200", "GET /gap", "").Body))
+	require.Contains(t, out, "another version of it is damaged")
+	require.Contains(t, out, "bucket "+deleted.name+" does not exist")
+
+	j.awaitAnonymous(replaced.owner(t, 0), http.StatusNotFound)
+	require.Equal(t, 1, j.recover("--undelete", "--keep-public").Undeleted)
+	j.awaitAnonymous(replaced.owner(t, 0), http.StatusOK)
 }
 
 // firstTags returns the ID of the document with the tags of an object's version 1.

@@ -44,6 +44,9 @@ func describeLosses(result *journal.Recovery) []string {
 	for _, why := range result.Unreadable {
 		lines = append(lines, "cannot read "+why)
 	}
+	if len(result.Unreadable) > 0 {
+		lines = append(lines, "without those segments, changes of any age may be lost, and removed versions may return")
+	}
 	if len(result.Silent) > 0 {
 		lines = append(lines, "the journal may have a later end on "+strings.Join(result.Silent, ", "))
 	}
@@ -69,6 +72,9 @@ func describeLosses(result *journal.Recovery) []string {
 	for _, name := range result.LeftOutBuckets {
 		lines = append(lines, "bucket "+name+" of the old index is left out: the journal has deleted it, or never had it")
 	}
+	for _, name := range result.MissingBuckets {
+		lines = append(lines, "bucket "+name+" does not exist, but objects of it are back: whoever creates it gets them")
+	}
 	if result.HasDamaged {
 		lines = append(lines, "damaged documents of the old index are left out: standard error lists them")
 	}
@@ -89,8 +95,8 @@ func describeBuckets(result *journal.Recovery) []string {
 	}
 
 	for _, access := range result.Private {
-		lines = append(lines, fmt.Sprintf("a recovery has made bucket %s of %s private; to publish it again:",
-			access.Bucket, access.Owner))
+		lines = append(lines, fmt.Sprintf("the recovery at %s made bucket %s of %s private; to publish it again:",
+			access.Time.Format(time.RFC3339), access.Bucket, access.Owner))
 		if access.ACL {
 			lines = append(lines, "  aws s3api put-bucket-acl --bucket "+access.Bucket+" --acl public-read")
 		}

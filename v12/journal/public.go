@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
@@ -20,6 +21,10 @@ type Access struct {
 	Owner  string `json:"owner"`
 	ACL    bool   `json:"acl"`    // the ACL is public-read
 	Policy string `json:"policy"` // in JSON, or ""
+
+	// Time is when a recovery took the access away. The owner may have published the bucket since,
+	// and made it private on purpose.
+	Time time.Time `json:"time,omitzero"`
 }
 
 // withheldID is the ID of the document that has what recoveries took away from buckets. Without it,
@@ -60,6 +65,7 @@ func (r *Recovery) reviewBuckets(ctx context.Context, store *buckets.Store, all 
 			continue
 		}
 
+		access.Time = time.Now()
 		private = append(private, access)
 		bucket.Public = false
 		bucket.Policy = ""

@@ -61,6 +61,7 @@ type Recovery struct {
 	Losses         []Loss   `json:"losses"`
 	MoreLosses     int      `json:"moreLosses"`     // how many are only in the log
 	LeftOutBuckets []string `json:"leftOutBuckets"` // only the old index has them
+	MissingBuckets []string `json:"missingBuckets"` // Undelete has brought back only their objects
 	HasDamaged     bool     `json:"hasDamaged"`     // the old index has unreadable documents
 	Silent         []string `json:"silent"`         // data services that may have a newer pointer
 	MovedOn        bool     `json:"movedOn"`        // the store has gone on with another index

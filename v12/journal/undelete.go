@@ -107,8 +107,25 @@ func (u *undeletion) restoreVersion(ctx context.Context, change es.Change, versi
 	if version.Removed {
 		return u.create(ctx, change)
 	}
+	if version.Modified().IsZero() && version.Hash == "" {
+		return u.create(ctx, change) // a deletion without a time, such as the end of a multipart upload
+	}
 
-	conflict, err := u.findConflict(ctx, version)
+	// While the version was missing, clients may have used lower numbers again.
+	hides, err := u.metadata.Indices().WouldHide(ctx, version)
+	if errors.Is(err, es.ErrDamaged) {
+		u.skip(version, "another version of it is damaged")
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if hides {
+		u.skip(version, "it would hide a newer version")
+		return u.metadata.Indices().CloseGap(ctx, version)
+	}
+
+	conflict, err := u.checkBucket(ctx, version)
 	if err != nil {
 		return err
 	}
@@ -123,31 +140,32 @@ func (u *undeletion) restoreVersion(ctx context.Context, change es.Change, versi
 	return u.checkShards(ctx, version)
 }
 
-// findConflict returns why a version must not come back, or "". While it was missing, clients may
-// have used lower numbers again, or replaced a bucket that looked empty.
-func (u *undeletion) findConflict(ctx context.Context, version es.Metadata) (string, error) {
-	if version.Modified().IsZero() && version.Hash == "" {
-		return "", nil // a deletion without a time, such as the end of a multipart upload
+// checkBucket returns why a version must not come back into its bucket, or "". A client may have
+// deleted or replaced a bucket that looked empty. It adds a missing bucket to u.MissingBuckets.
+func (u *undeletion) checkBucket(ctx context.Context, version es.Metadata) (string, error) {
+	name, _, hasSlash := strings.Cut(version.Name, "/")
+	isUpload := name+"/" == buckets.UploadsPrefix || name+"/" == buckets.PartsPrefix
+	if !hasSlash || isUpload {
+		return "", nil
 	}
 
-	latest, err := u.metadata.Latest(ctx, version.Name)
-	if err != nil && !errors.Is(err, es.ErrNotFound) {
-		return "", err
-	}
-	if latest.Version < version.Version && latest.Added > version.Added {
-		return "it would hide a newer version", nil
-	}
-
-	if buckets.IsNative(version) || version.Added == 0 {
-		return "", nil // it may be older than its bucket
-	}
-	name, _, _ := strings.Cut(version.Name, "/")
 	bucket, err := u.store.Cached(ctx, name)
 	if err != nil {
 		return "", err
 	}
-	if bucket.Created.UnixMilli() > version.Added {
+	isOfS3 := !buckets.IsNative(version)
+	if isOfS3 && !bucket.Exists() && !slices.Contains(u.MissingBuckets, name) {
+		u.MissingBuckets = append(u.MissingBuckets, name)
+	}
+
+	switch {
+	case bucket.Created.UnixMilli() <= version.Added:
+		return "", nil
+	case isOfS3 && version.Added != 0:
 		return "a newer bucket has the name of its bucket", nil
+	case isPublic(bucket) && !u.options.KeepPublic:
+		// A native version may be older than its own bucket, and one without a time seems so.
+		return "its bucket is public, and may be newer: add --keep-public to publish it", nil
 	}
 	return "", nil
 }
@@ -215,6 +233,9 @@ func (u *undeletion) restoreBuckets(ctx context.Context, change es.Change) error
 	if err := u.reviewBuckets(ctx, u.store, content.Buckets); err != nil {
 		return err
 	}
+
+	isBack := func(name string) bool { return content.Buckets[name].Exists() }
+	u.MissingBuckets = slices.DeleteFunc(u.MissingBuckets, isBack)
 
 	change.Source, _ = json.Marshal(content) // never fails
 	return u.create(ctx, change)
