@@ -38,6 +38,8 @@ type Scrubber struct {
 	commands   commands
 	state      *status.State
 	log        *slog.Logger
+
+	gapFailed time.Time // when closeGap last got no further
 }
 
 // NewScrubber returns a Scrubber that finds corrupt files for repairer. The two may run
@@ -73,7 +75,8 @@ func (s *Scrubber) Run(ctx context.Context) {
 	}
 }
 
-// RunOnce continues an interrupted scan, or starts one if that is due.
+// RunOnce continues an interrupted scan, or starts one if that is due. Otherwise it reads what
+// the last scan has left unread.
 func (s *Scrubber) RunOnce(ctx context.Context) error {
 	report := s.state.Get()
 	if report.Cursor == "" { // no scan is in progress
@@ -81,7 +84,7 @@ func (s *Scrubber) RunOnce(ctx context.Context) error {
 		commandID := s.commands.ScanID()
 		hasNewCommand := commandID != "" && commandID != report.ScanCommand
 		if !isDue && !hasNewCommand {
-			return nil
+			return s.closeGap(ctx)
 		}
 
 		s.state.Update(func(r *status.Report) {
@@ -134,10 +137,15 @@ func (s *Scrubber) scanPage(ctx context.Context, from string) (string, error) {
 		return "", err
 	}
 
-	if err := s.scrubBlobs(ctx, cluster, page, referenced); err != nil {
-		return "", err
+	uncheckedBefore := s.state.Get().Unchecked
+	err = s.scrubBlobs(ctx, cluster, page, referenced)
+
+	// Even an interrupted page can leave a gap, because the scan continues at its cursor.
+	hasReadAll := cluster.isEveryone(page.Addresses) && s.state.Get().Unchecked == uncheckedBefore
+	if err == nil || !hasReadAll {
+		s.state.Update(func(r *status.Report) { r.ScanGap = r.ScanGap.After(page.From, page.To, hasReadAll) })
 	}
-	return page.To, nil
+	return page.To, err
 }
 
 // listPage returns only the first page of the blobs that start at from.
@@ -177,7 +185,9 @@ func (s *Scrubber) scrubBlobs(ctx context.Context, cluster *clusterState, page i
 		// The workers have the latest numWorkers blobs, unless an earlier one is much larger.
 		oldestInProgress := page.Blobs[max(i+1-numWorkers, 0)]
 		s.state.Update(func(r *status.Report) {
-			r.Cursor = oldestInProgress.Hash.Hex()
+			if r.Cursor != "" { // closeGap has no cursor
+				r.Cursor = oldestInProgress.Hash.Hex()
+			}
 			r.ScanStopped = ""
 		})
 	}

@@ -26,7 +26,7 @@ func TestScanStartsRepair(t *testing.T) {
 
 		require.Equal(t, intact, s.content(at(2, 2)))
 		require.EqualValues(t, 1, s.state.Get().Scans)
-		require.EqualValues(t, 1, s.state.Get().Unchecked)
+		require.EqualValues(t, 2, s.state.Get().Unchecked, "by the scan, and by closeGap")
 	})
 }
 

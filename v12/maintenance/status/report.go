@@ -55,6 +55,8 @@ type Report struct {
 	Surplus     int64     `json:"surplus"`
 	Damaged     Damaged   `json:"damaged,omitempty"` // saved, but not served
 
+	ScanGap Gap `json:"scanGap,omitzero"`
+
 	Moved      int64 `json:"moved"` // shards copied to other data services
 	BytesMoved int64 `json:"bytesMoved"`
 

@@ -52,6 +52,7 @@ func TestScan(t *testing.T) {
 		"^failed.*overdue.*paused":     {ScanBegan: ago(34 * day), ScanEnded: ago(33 * day), PauseSeconds: 1},
 		"^failed.*overdue.*SCAN_RATE":  {ScanBegan: ago(34 * day), Cursor: "40"},
 		"^failed.*overdue.*begun late": {ScanBegan: ago(time.Hour), ScanEnded: ago(90 * day), Cursor: "40"},
+		"^unknown.*could not read":     {ScanBegan: ago(time.Hour), ScanGap: status.Gap{From: "0", To: "4"}},
 		"^failed.*stopped: why":        {ScanBegan: ago(time.Hour), ScanStopped: "why"},
 	} {
 		r.Time = ago(0)

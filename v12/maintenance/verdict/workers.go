@@ -49,6 +49,9 @@ func checkScan(r status.Report) status.Check {
 	if r.ScanStopped != "" {
 		c.fail("the scan has stopped: %s", r.ScanStopped)
 	}
+	if r.ScanGap.IsOpen() && r.Cursor == "" {
+		c.unknown("the scan could not read some shards, and tries again while all data services are up")
+	}
 	if isScanOverdue(r) {
 		c.fail("the scan is overdue: %s", orPause(r, "it has begun late, or SCAN_RATE is too low for SCAN_INTERVAL"))
 	}
