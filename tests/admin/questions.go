@@ -50,7 +50,7 @@ func adminSeesFailures(t *testing.T, s *suite.Store) {
 	run(t, s, no("(?m)^no"), "ok-to-stop", "rack1")
 	run(t, s, no(`"ok":false`), "status", "--json")
 	await(t, s, no(data[0].Address+" is down"), "status")
-	await(t, s, no("3 would be left"), "ok-to-stop", "rack1")
+	await(t, s, no("and finds 3"), "ok-to-stop", "rack1")
 	await(t, s, no(`survives one failure +1 +"photo"`), "at-risk")
 	await(t, s, yes("(?m)^yes"), "ok-to-stop", data[3].Address)
 
@@ -67,7 +67,7 @@ func adminSeesFullDisks(t *testing.T, s *suite.Store) {
 	for _, p := range data[4:] {
 		suite.Fill(t, p)
 	}
-	run(t, s, no("3 would be left"), "ok-to-stop", data[0].Address)
+	run(t, s, no("and finds 3"), "ok-to-stop", data[0].Address)
 }
 
 // adminListsLeastSafe damages more objects than the report lists. The worst must come first, whatever their hashes.

@@ -6,7 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter12/apiservice/heartbeat"
 	"gostore/chapter12/apiservice/vitals"
+	"gostore/chapter12/maintenance/repair"
 	"gostore/chapter12/maintenance/servers"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/maintenance/verdict"
@@ -27,6 +29,22 @@ func TestAPIServices(t *testing.T) {
 	require.ErrorContains(t, check(api), "no API service would be left")
 	require.ErrorContains(t, check(vitals.Summary{}), "not known")
 	require.ErrorContains(t, check(vitals.Summary{Complete: true, Suspects: 1}), "damage")
+}
+
+// nearlyFull stands for data services that have space for one large shard each.
+type nearlyFull struct{ dataServices }
+
+func (nearlyFull) Last(string) heartbeat.Beat {
+	beat := heartbeat.Beat{Free: 3 << 20}
+	beat.Weight = 1
+	return beat
+}
+
+// TestSpace checks that four data services are not enough if none has space for a second shard.
+func TestSpace(t *testing.T) {
+	checker := Checker{dataServices: nearlyFull{}}
+	err := checker.checkWrites("e", &repair.Outage{Staying: []string{"a", "b", "c", "d"}})
+	require.ErrorContains(t, err, "without e, a PUT needs space for 5 shards")
 }
 
 // TestJournal checks that no machine may stop while a recovery would lose changes.

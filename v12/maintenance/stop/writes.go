@@ -1,27 +1,29 @@
 package stop
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
 	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/maintenance/repair"
+	"gostore/chapter12/maintenance/verdict"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 )
 
-const (
-	// largestSample is the size in bytes of the pieces of an upload.
-	largestSample = 8 << 20
-	// samplesPerSize is how many hashes are tried with each size.
-	samplesPerSize = 256
-)
+// samplesPerSize is how many hashes are tried with each size.
+const samplesPerSize = 256
 
 // checkWrites returns an error if PUTs would fail during the outage, or if an object that is stored
 // just before it would be unreadable. It places imaginary blobs as a PUT would. Their sizes differ,
 // because a disk that is nearly full gets only the small ones.
 func (c *Checker) checkWrites(name string, outage *repair.Outage) error {
-	for size := int64(largestSample); size >= rs.MinBlock; size /= 2 {
+	if err := c.checkSpace(outage.Staying); err != nil {
+		return fmt.Errorf("without %s, %w", name, err)
+	}
+
+	for size := int64(verdict.WriteSize); size >= rs.MinBlock; size /= 2 {
 		for sample := range samplesPerSize {
 			blobHash := hash.Of(fmt.Append(nil, size, sample))
 			if err := c.checkWrite(rs.NewBlob(size, blobHash), name, outage); err != nil {
@@ -30,6 +32,17 @@ func (c *Checker) checkWrites(name string, outage *repair.Outage) error {
 		}
 	}
 	return nil
+}
+
+// checkSpace returns an error unless these data services alone have space for a PUT.
+func (c *Checker) checkSpace(addresses []string) error {
+	var free []int64
+	for _, address := range addresses {
+		if last := c.dataServices.Last(address); !last.IsRetiring() {
+			free = append(free, last.Free)
+		}
+	}
+	return verdict.CheckSpace(free)
 }
 
 // checkWrite is checkWrites for one blob.
@@ -44,10 +57,8 @@ func (c *Checker) checkWrite(blob rs.Blob, name string, outage *repair.Outage) e
 	order = order.Without(func(address string) bool {
 		return !outage.Stops(address) && !slices.Contains(outage.Staying, address)
 	})
-
-	left := len(order.Without(outage.Stops).Addresses)
-	if left < rs.DataShards {
-		return fmt.Errorf("a PUT needs %d data services with space, and %d would be left", rs.DataShards, left)
+	if len(order.Addresses) == 0 {
+		return errors.New("no data service has space any more")
 	}
 
 	var nowhere placement.Locations

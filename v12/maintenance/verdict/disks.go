@@ -16,9 +16,9 @@ const (
 	// maxHeartbeatAge is how long a heartbeat is evidence. Maintenance remembers older ones only
 	// while it cannot listen to the broker.
 	maxHeartbeatAge = 10 * time.Second
-	// writeSize is the size of the PUT that must succeed: the largest piece of an upload. A disk
+	// WriteSize is the size of the PUT that must succeed: the largest piece of an upload. A disk
 	// that has filled up still has a few bytes free, so 0 would be no test.
-	writeSize = 8 << 20
+	WriteSize = 8 << 20
 
 	// A data service keeps crashing if it has restarted crashRestarts times within crashWindow.
 	crashRestarts = 3
@@ -41,7 +41,7 @@ func checkDisks(r status.Report) status.Check {
 			numUp++
 		}
 
-		if service.State == "up" && shardsThatFit(service) == 0 {
+		if service.State == "up" && shardsThatFit(service.Free) == 0 {
 			c.fail("%s is full or read-only", address)
 		}
 		if keepsCrashing(r.Restarts[address], r.Time) {
@@ -80,29 +80,22 @@ func checkWrites(r status.Report) status.Check {
 	return c.Check
 }
 
-// requireSpace fails unless the disks have space for a PUT: for its quorum of shards, on four data
-// services.
+// requireSpace fails unless the disks have space for a PUT.
 func (c *check) requireSpace(r status.Report) {
-	var numServices, numShards int64
+	var free []int64
 	for _, service := range r.DataServices {
-		fit := shardsThatFit(service)
-		if fit > 0 {
-			numServices++
-			numShards += fit
+		if service.State == "up" && shardsThatFit(service.Free) > 0 {
+			free = append(free, service.Free)
 		}
 	}
-	c.Detail = fmt.Sprintf("data services with space: %d", numServices)
+	c.Detail = fmt.Sprintf("data services with space: %d", len(free))
 
-	quorum := int64(erasure.WriteQuorum(rs.NewLayout(writeSize)))
-	switch {
-	case numServices < rs.DataShards:
-		c.fail("a PUT needs %d data services with space, and finds %d", rs.DataShards, numServices)
-	case numShards < quorum:
-		c.fail("a PUT needs space for %d shards, and finds it for %d", quorum, numShards)
-	default:
+	err := CheckSpace(free)
+	if err == nil {
 		return
 	}
 
+	c.fail("%v", err)
 	if slices.ContainsFunc(r.Problems, freesSpaceLater) {
 		c.fail("moves free no space yet: old copies are kept for ORPHAN_AGE (%v) after their last use, "+
 			"and after a restart of their data service", r.PassInterval)
@@ -114,12 +107,29 @@ func freesSpaceLater(problem *status.Problem) bool {
 	return slices.Contains([]string{plan.NeedsCopy, plan.HasSurplus, plan.CannotDelete}, problem.Reason)
 }
 
-// shardsThatFit returns how many shards of a PUT of writeSize a data service would accept.
-func shardsThatFit(service status.DataService) int64 {
-	if service.State != "up" {
-		return 0 // down or retiring
+// CheckSpace returns an error unless data services with these numbers of free bytes can take a PUT
+// of WriteSize: its quorum of shards, on four of them.
+func CheckSpace(free []int64) error {
+	var numServices, numShards int64
+	for _, bytes := range free {
+		if fit := shardsThatFit(bytes); fit > 0 {
+			numServices++
+			numShards += fit
+		}
 	}
-	return service.Free / rs.NewLayout(writeSize).MaxShardSize()
+
+	if numServices < rs.DataShards {
+		return fmt.Errorf("a PUT needs %d data services with space, and finds %d", rs.DataShards, numServices)
+	}
+	if quorum := erasure.WriteQuorum(rs.NewLayout(WriteSize)); numShards < int64(quorum) {
+		return fmt.Errorf("a PUT needs space for %d shards, and finds it for %d", quorum, numShards)
+	}
+	return nil
+}
+
+// shardsThatFit returns how many shards of a PUT of WriteSize fit into free bytes.
+func shardsThatFit(free int64) int64 {
+	return free / rs.NewLayout(WriteSize).MaxShardSize()
 }
 
 // newHeartbeatCheck returns a check whose evidence is the heartbeats of the data services that are
