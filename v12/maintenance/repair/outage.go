@@ -138,14 +138,28 @@ func (o *Outage) recheck(ctx context.Context, blob es.Blob) error {
 		return nil // the remains of a removed object
 	}
 
-	o.repairer.doubtIfWorse(o.cluster.newJob(held, blob.Size).Safety())
+	safety := o.cluster.newJob(held, blob.Size).Safety()
+	o.repairer.doubtIfWorse(safety)
 
 	example := "the blob " + blob.Hash.Hex()
 	versions, _ := o.references.Referrers(ctx, blob.Hash, 1) // after an error, the hash will do
 	if len(versions) > 0 {
-		example = fmt.Sprintf("%q", versions[0].Name)
+		example = fmt.Sprintf("%q (version %d)", versions[0].Name, versions[0].Version)
 	}
-	return fmt.Errorf("some objects %s, such as %s", risk, example)
+	return fmt.Errorf("some objects %s, such as %s: %s", risk, example, o.advice(safety))
+}
+
+// advice says how to get to a yes, if a blob with this safety is in the way.
+func (o *Outage) advice(safety plan.Safety) string {
+	switch {
+	case !o.cluster.isEveryone(o.cluster.responding()):
+		return "start the data services that are down"
+	case isReadable(safety):
+		return `"admin status" shows whether repairs and moves are under way, or blocked`
+	default:
+		return `"admin at-risk" lists them. If no disk can come back, store the same bytes again, ` +
+			"or remove those versions"
+	}
 }
 
 // doubtIfWorse makes the report stale, and so starts a repair pass, if a blob is less safe than the

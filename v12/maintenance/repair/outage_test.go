@@ -48,6 +48,12 @@ func TestOutageCountsAgain(t *testing.T) {
 		// Clients may still reach a data service that maintenance cannot.
 		s.faults["clock 0"] = errFault
 		require.ErrorContains(t, s.countWithout(t, "0", func() {}), "cannot be read even now")
+		require.ErrorContains(t, s.countWithout(t, "1", func() {}), "start the data services")
+
+		// No wait ends this no, so it must say what does.
+		delete(s.faults, "clock 0")
+		s.deleteFile(at(0, 0))
+		require.ErrorContains(t, s.countWithout(t, "1", func() {}), "remove those versions")
 	})
 }
 
