@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"gostore/tests/suite"
+	"gostore/tools/ci"
 	"gostore/tools/gate"
 )
 
@@ -32,6 +34,31 @@ func statusSeesAPIServices(t *testing.T, s *suite.Store) {
 	await(t, s, no("API service "+api.Address+" is not ready"), "status")
 	setFault(nil)
 	await(t, s, yes("^healthy"), "status")
+}
+
+// statusSeesFailedWrites limits the size of files, like a quota. The disks refuse shards, but report free space.
+func statusSeesFailedWrites(t *testing.T, s *suite.Store) {
+	s = s.Maintained(t)
+	await(t, s, yes("^healthy"), "status")
+
+	limitFiles := func(size string) {
+		for _, p := range s.Cluster.Data {
+			out, err := exec.Command("prlimit", "--fsize="+size+":", "--pid", fmt.Sprint(p.PID())).CombinedOutput()
+			if err != nil {
+				ci.Missing(t, "not tested: a limit on the size of files needs prlimit: %v: %s", err, out)
+			}
+		}
+	}
+
+	limitFiles("500000")
+	body := suite.NewBody(3_000_000)
+	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+		require.Error(t, s.TryPut(t.Context(), s.API[0], "name", body))
+		return check(t, s, no("the latest write of API service"), "status")
+	})
+
+	limitFiles("unlimited")
+	await(t, s, yes("^healthy"), "status") // even without another write
 }
 
 // statusSeesFailedReads breaks objects a month before the next scan. Once their GETs have failed, the store is not

@@ -77,6 +77,7 @@ func (b *Blobs) storeBlob(ctx context.Context, blob rs.Blob, body io.Reader, loc
 	// The ignored result says how many shards are new.
 	stored, _, err := b.shardClient.Write(ctx, blob, stripes, targets, order, erasure.WriteQuorum(blob.Layout))
 	if err != nil {
+		b.reportFailedWrite(ctx, err)
 		return err
 	}
 

@@ -72,6 +72,7 @@ func (h *Service) storeSmall(ctx context.Context, blob rs.Blob, content []byte) 
 
 	stored, leasedUntil, err := h.shardClient.WriteSmall(ctx, blob, content, targets, order)
 	if err != nil {
+		h.reportFailedWrite(ctx, err)
 		return time.Time{}, err
 	}
 

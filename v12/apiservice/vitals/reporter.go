@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"sync"
+	"time"
 
 	"gostore/common/hash"
 	"gostore/common/metrics"
@@ -22,9 +23,10 @@ type Reporter struct {
 	degradedWrites *metrics.Counter
 	failedReads    *metrics.Counter
 
-	mu       sync.Mutex
-	suspects map[hash.Hash]bool
-	urgent   chan struct{} // the first suspect does not wait for the next heartbeat
+	mu          sync.Mutex
+	writeFailed time.Time // zero if the latest write has succeeded
+	suspects    map[hash.Hash]bool
+	urgent      chan struct{} // the first suspect does not wait for the next heartbeat
 }
 
 // requester is implemented by rabbitmq.Client.
@@ -90,6 +92,8 @@ func (r *Reporter) nextHeartbeat() heartbeat {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
+	beat.WriteFailed = time.Since(r.writeFailed) < failedWriteAge
+
 	// The order of a map varies, so suspects that cannot be verified do not hide the others.
 	beat.Suspects = len(r.suspects)
 	for blobHash := range r.suspects {
@@ -113,6 +117,19 @@ func (r *Reporter) forgetVerified(reply []byte) {
 
 	for _, blobHash := range verified {
 		delete(r.suspects, blobHash)
+	}
+}
+
+// NoteWrite records whether the data services have stored a blob. They may refuse it although their
+// heartbeats show nothing wrong, for example because of a quota or a firewall.
+func (r *Reporter) NoteWrite(isStored bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if isStored {
+		r.writeFailed = time.Time{}
+	} else {
+		r.writeFailed = time.Now()
 	}
 }
 

@@ -19,6 +19,8 @@ const exchange = "maintenance"
 const (
 	// interval is the time from one heartbeat to the next.
 	interval = time.Second
+	// failedWriteAge is how long heartbeats report a failed write, unless a later one succeeds.
+	failedWriteAge = 10 * time.Second
 	// maxSuspects is how many suspects an API service remembers. Further damage is left to the next
 	// read, or to the scan.
 	maxSuspects = 10_000
@@ -39,6 +41,7 @@ type heartbeat struct {
 type State struct {
 	Address        string `json:"address"`
 	Problem        string `json:"problem"`        // why it cannot serve clients, or ""
+	WriteFailed    bool   `json:"writeFailed"`    // the disks have just refused its latest write
 	DegradedWrites uint64 `json:"degradedWrites"` // blobs that were stored less safely than promised
 	FailedReads    uint64 `json:"failedReads"`    // of blobs that the metadata refers to
 	Suspects       int    `json:"suspects"`       // that are not verified yet

@@ -77,6 +77,12 @@ func checkWrites(r status.Report) status.Check {
 	c.requireServer(r, Elasticsearch, r.Elasticsearch)
 	c.requireServer(r, RabbitMQ, r.RabbitMQ)
 	c.requireAPIService(r)
+
+	for _, service := range r.API.Services {
+		if service.WriteFailed {
+			c.fail("the latest write of API service %s has failed: see its log", service.Address)
+		}
+	}
 	return c.Check
 }
 
