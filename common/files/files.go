@@ -253,6 +253,10 @@ func (d *Dir) Remove(name string) (int64, error) {
 // Write durably stores a small file at any path on the same file system. It works even if Create
 // returns ENOSPC, because it may use the space that Create leaves free.
 func (d *Dir) Write(path string, content []byte) error {
+	if err := d.checkRoot(); err != nil {
+		return err
+	}
+
 	temp, err := d.createWithoutSpaceCheck()
 	if err != nil {
 		return err

@@ -415,6 +415,7 @@ func requireGone(t *testing.T, dir *Dir) {
 	_, err = dir.Create(-1)
 	require.ErrorIs(t, err, ErrGone)
 	require.ErrorIs(t, dir.Writable(), ErrGone)
+	require.ErrorIs(t, dir.Write(filepath.Join(dir.objects, "small"), nil), ErrGone)
 }
 
 // TestReadyUsesTheLastProbe removes the root between two probes. If Ready notices that, it has
