@@ -55,7 +55,8 @@ func describeLosses(result *journal.Recovery) []string {
 			"unless this is a rehearsal, stop maintenance on the old servers, and recover again")
 	}
 	if result.Gaps > 0 {
-		lines = append(lines, fmt.Sprintf("versions that the journal lacks, although it has later ones: %d", result.Gaps))
+		lines = append(lines,
+			fmt.Sprintf("versions that the journal lacks, although it has later ones: %d", result.Gaps))
 	}
 
 	for _, loss := range result.Losses {
@@ -70,10 +71,12 @@ func describeLosses(result *journal.Recovery) []string {
 	}
 
 	for _, name := range result.LeftOutBuckets {
-		lines = append(lines, "bucket "+name+" of the old index is left out: the journal has deleted it, or never had it")
+		lines = append(lines,
+			"bucket "+name+" of the old index is left out: the journal has deleted it, or never had it")
 	}
 	for _, name := range result.MissingBuckets {
-		lines = append(lines, "bucket "+name+" does not exist, but objects of it are back: whoever creates it gets them")
+		lines = append(lines,
+			"bucket "+name+" does not exist, but objects of it are back: anyone who creates it gets them")
 	}
 	if result.HasDamaged {
 		lines = append(lines, "damaged documents of the old index are left out: standard error lists them")

@@ -7,7 +7,7 @@ import (
 	"gostore/chapter12/maintenance/status"
 )
 
-// A scan takes days, so a machine may reboot meanwhile. The scan goes on without its shards, but
+// A scan takes days, so a machine may reboot meanwhile. The scan skips its shards, but
 // they must not stay unread for another month. So it notes the gap, and comes back after its end.
 
 // gapPause is the pause after an attempt that has left shards unread again.
