@@ -53,6 +53,35 @@ func (e *Env) OrElse(name, fallback, usage string) string {
 	return cmp.Or(value, fallback)
 }
 
+// List returns the items of an optional variable, or nil if it is not set. Commas separate the
+// items, and may have spaces around them. The error does not show the value, which may be a secret.
+func (e *Env) List(name, usage string) []string {
+	text := e.Optional(name, usage+", separated by commas")
+
+	items, err := SplitList(text)
+	if err != nil {
+		e.Invalidf("%s: %w", name, err)
+	}
+	return items
+}
+
+// SplitList returns the items of a list that is written as for [Env.List].
+func SplitList(text string) ([]string, error) {
+	if text == "" {
+		return nil, nil
+	}
+
+	var items []string
+	for item := range strings.SplitSeq(text, ",") {
+		words := strings.Fields(item)
+		if len(words) != 1 {
+			return nil, fmt.Errorf("item %d is empty or contains a space: write a list as a,b,c", len(items)+1)
+		}
+		items = append(items, words[0])
+	}
+	return items, nil
+}
+
 // Duration returns a variable that must be a positive duration, such as 24h, or fallback if it is
 // not set.
 func (e *Env) Duration(name string, fallback time.Duration, usage string) time.Duration {
@@ -85,13 +114,16 @@ func (e *Env) Number(name string, fallback, minimum int64, usage string) int64 {
 	return number
 }
 
-// Directory returns a path from a variable that must be set. If NAME_MUST_EXIST is set to anything
-// but 0, the directory must exist. Without that setting, a service whose disk is not mounted would
-// create an empty directory.
+// Directory returns a path from a variable that must be set. If NAME_MUST_EXIST is 1, the
+// directory must exist. Without that setting, a service whose disk is not mounted would create an
+// empty directory.
 func (e *Env) Directory(name, usage string) string {
 	path := e.Required(name, usage)
 	mustExist := e.OrElse(name+"_MUST_EXIST", "0", "1: refuse to start if the directory is missing")
-	if path == "" || mustExist == "0" {
+	if mustExist != "0" && mustExist != "1" {
+		e.Invalidf("%s_MUST_EXIST=%.40q is neither 0 nor 1", name, mustExist)
+	}
+	if path == "" || mustExist != "1" {
 		return path
 	}
 
