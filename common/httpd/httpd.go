@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"gostore/common/metrics"
@@ -20,22 +21,28 @@ const (
 	headerTimeout  = 10 * time.Second // for the whole header of a request
 	idleTimeout    = 2 * time.Minute  // between two requests on one connection
 	drainTimeout   = 10 * time.Second // for requests in flight during a shutdown
+	cutOffTimeout  = 4 * time.Second  // for their handlers, after the connections were closed
 	maxHeaderBytes = 32 << 10
 )
 
 // Serve serves HTTP on listener until ctx is done. Then it closes the listener, gives requests in
-// progress up to 10 s to finish, and returns nil. It returns an error if the listener fails.
+// progress up to 10 s to finish, and returns nil. The handlers of requests that it cuts off get 4 s
+// more, to save what they have received. It returns an error if the listener fails.
 func Serve(ctx context.Context, listener net.Listener, handler http.Handler, stats *metrics.Set,
 	log *slog.Logger) error {
 	// Requests outlive ctx, so that they can finish during the shutdown.
 	requestsCtx, cancelRequests := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancelRequests()
 
+	var running atomic.Int64
+	defer awaitHandlers(&running)
+
 	// A request passes through these from the last to the first.
 	handler = withMetrics(handler, stats.HTTP())
 	handler = withLog(handler, log)
 	handler = withRequestID(handler)
 	handler = withContext(requestsCtx, handler)
+	handler = withCount(&running, handler)
 
 	log.Info("listening", "address", listener.Addr().String())
 	server := &http.Server{
@@ -79,6 +86,25 @@ func shutDown(server *http.Server, log *slog.Logger) error {
 		return server.Close()
 	}
 	return err
+}
+
+// withCount counts the handlers that are running.
+func withCount(running *atomic.Int64, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		running.Add(1)
+		defer running.Add(-1)
+
+		next.ServeHTTP(w, r)
+	})
+}
+
+// awaitHandlers waits until no handler is running. It gives up after cutOffTimeout, because a
+// handler may hang on a disk.
+func awaitHandlers(running *atomic.Int64) {
+	deadline := time.Now().Add(cutOffTimeout)
+	for running.Load() > 0 && time.Now().Before(deadline) {
+		time.Sleep(10 * time.Millisecond)
+	}
 }
 
 // withContext gives each request a context that lasts until the handler returns or parent is

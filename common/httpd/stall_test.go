@@ -236,7 +236,7 @@ func TestStopCutsOffRequestsThatDoNotFinish(t *testing.T) {
 
 		stop()
 		require.NoError(t, <-ended)
-		require.Equal(t, drainTimeout, c.elapsed())
+		require.Equal(t, drainTimeout+cutOffTimeout, c.elapsed())
 		c.requireClosed()
 		require.NoError(t, c.conn.Close())
 	})
