@@ -58,6 +58,7 @@ type settings struct {
 
 	metadata es.Config
 
+	spoolDir  string
 	uploadAge time.Duration
 	origins   string
 
@@ -81,6 +82,7 @@ func readSettings(env *service.Env) settings {
 	cfg.metadata.Index = env.OrElse("ES_INDEX", "metadata", "index with the metadata")
 	cfg.metadata.TLS = cfg.certs.Servers
 
+	cfg.spoolDir = env.OrElse("SPOOL_DIR", "/var/tmp", "directory on a disk, for pieces of uploads that are arriving")
 	cfg.uploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
 	cfg.origins = env.Optional("ALLOWED_ORIGINS", "origins whose web pages may use the store, or * for all")
 
@@ -124,6 +126,10 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 	stats.AccountsInvalid(accountsFile.Err)
 
+	if err := uploads.CheckSpool(cfg.spoolDir); err != nil {
+		return err
+	}
+
 	broker, err := rabbitmq.New(cfg.brokerURL, cfg.brokerPrefix, cfg.certs.Servers, stats, log)
 	if err != nil {
 		return err
@@ -157,7 +163,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	leaseClient := leases.New(locator, dataServices.Live, dataClient, esClient)
 	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer, reporter)
 	objectService := objects.New(blobs, esClient, leaseClient)
-	uploadService := uploads.New(blobs, esClient, leaseClient, cfg.uploadAge)
+	uploadService := uploads.New(blobs, esClient, leaseClient, cfg.uploadAge, cfg.spoolDir)
 
 	log.Info("starting", "version", service.Version())
 

@@ -51,6 +51,7 @@ type settings struct {
 
 	metadata es.Config
 
+	spoolDir  string
 	uploadAge time.Duration
 	origins   string
 
@@ -69,6 +70,7 @@ func readSettings(env *service.Env) settings {
 	cfg.metadata.Index = env.OrElse("ES_INDEX", "metadata", "index with the metadata")
 	cfg.metadata.TLS = cfg.certs.Servers
 
+	cfg.spoolDir = env.OrElse("SPOOL_DIR", "/var/tmp", "directory on a disk, for pieces of uploads that are arriving")
 	cfg.uploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
 	cfg.origins = env.Optional("ALLOWED_ORIGINS", "origins whose web pages may use the store, or * for all")
 
@@ -80,6 +82,10 @@ func readSettings(env *service.Env) settings {
 func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
 	if !cfg.hasMemoryLimit {
 		debug.SetMemoryLimit(memoryLimit)
+	}
+
+	if err := uploads.CheckSpool(cfg.spoolDir); err != nil {
+		return err
 	}
 
 	broker, err := rabbitmq.New(cfg.brokerURL, cfg.brokerPrefix, cfg.certs.Servers, stats, log)
@@ -111,7 +117,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	leaseClient := leases.New(locator, dataServices.Live, dataClient, esClient)
 	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer)
 	homes := placement.NewHomes(dataServices.Live)
-	uploadService := uploads.New(blobs, esClient, leaseClient, cfg.uploadAge)
+	uploadService := uploads.New(blobs, esClient, leaseClient, cfg.uploadAge, cfg.spoolDir)
 
 	// Ctrl-C cancels ctx, but the clients keep running until the last request has ended.
 	clients := service.NewGroup(context.WithoutCancel(ctx))

@@ -27,7 +27,8 @@ func hopeless(t *testing.T, size int64) *upload {
 	log, stats := slog.New(slog.DiscardHandler), metrics.New()
 	client, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
 	require.NoError(t, err)
-	monitor, s := members.New(heartbeat.NewMonitor(client), nil, nil, log), newService()
+	monitor := members.New(heartbeat.NewMonitor(client), nil, nil, log)
+	s := &Service{cutter: newCutter(t.TempDir())}
 	s.blobs = objects.NewBlobs(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil)
 	s.esClient, err = es.New(es.Config{URL: "127.0.0.1:1", Index: "none"}, stats, log) // refuses connections
 	require.NoError(t, err)

@@ -46,12 +46,13 @@ type Service struct {
 	runningPatches sync.Map // by upload ID: a channel that is closed when the PATCH ends
 }
 
-// New returns a Service. An upload expires if it receives nothing for maxIdle.
-func New(blobs *objects.Blobs, esClient *es.Client, maxIdle time.Duration) *Service {
+// New returns a Service. An upload expires if it stores nothing for maxIdle. Pieces without a
+// buffer wait in spoolDir.
+func New(blobs *objects.Blobs, esClient *es.Client, maxIdle time.Duration, spoolDir string) *Service {
 	return &Service{
 		blobs:    blobs,
 		esClient: esClient,
-		cutter:   newCutter(),
+		cutter:   newCutter(spoolDir),
 		maxIdle:  maxIdle,
 	}
 }

@@ -187,7 +187,7 @@ func checkPieceLimit(usedPieces int, missingBytes int64) error {
 
 	return httpd.Errorf(http.StatusRequestEntityTooLarge,
 		"an object has at most %d pieces of 8 MiB, which is 256 GiB, "+
-			"but %d bytes would be left after %d pieces: short or slow requests make shorter pieces",
+			"but %d bytes would be left after %d pieces: short requests make shorter pieces",
 		objects.MaxPieces, missingBytes, usedPieces)
 }
 

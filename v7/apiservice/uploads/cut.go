@@ -1,121 +1,116 @@
 package uploads
 
 import (
+	"bufio"
 	"errors"
 	"io"
-	"sync/atomic"
-	"time"
 
 	"gostore/chapter7/apiservice/objects"
-	"gostore/chapter7/rs"
 )
 
 const (
-	// maxBuffers is how many requests can hold a piece in memory at the same time. The others wait.
-	maxBuffers = 4
-	// slowChunk is how long a request waits for the next 512 KiB of its body before it lets others
-	// have its buffer.
-	slowChunk = 200 * time.Millisecond
+	// maxReceiving is how many pieces can arrive in memory at the same time. Others arrive in files.
+	maxReceiving = 4
+	// maxLoaded is how many pieces from files can be in memory while they are stored. Others wait.
+	maxLoaded = 4
 )
 
 // cutter cuts bodies into pieces, each small enough to hold in memory and store as one blob. It is
 // safe for concurrent use.
-type cutter struct {
-	buffers chan struct{} // a semaphore with one permit for each buffer
-	slow    chan struct{} // a semaphore: only one slow request at a time waits for a buffer
-	waiting atomic.Int64  // number of requests that wait for a buffer
-}
-
-func newCutter() *cutter {
-	return &cutter{
-		buffers: make(chan struct{}, maxBuffers),
-		slow:    make(chan struct{}, 1),
-	}
-}
-
-// cut reads a body and calls store for each piece, which has objects.MaxPiece bytes of capacity. If
-// the body breaks off, cut stores what has arrived and returns the error.
 //
-// Only the last piece is short, unless the client is slow while other requests wait for a buffer. A
-// request takes a buffer only when it has a chunk to put there, so slow clients rarely hold one.
-func (c *cutter) cut(body io.Reader, store func(piece []byte) error) error {
-	var piece []byte // nil while the request has no buffer
-	var storeErr error
-	flush := func() {
-		if piece == nil {
-			return
-		}
-		storeErr = store(piece)
-		c.releaseBuffer()
-		piece = nil
-	}
+// Each buffer needs a permit from one of two semaphores. A slow client can hold one of the first
+// for hours, so no request waits for those.
+type cutter struct {
+	receiving chan struct{}
+	loaded    chan struct{}
+	spoolDir  string
+}
 
-	chunk := make([]byte, rs.StripeSize)
+func newCutter(spoolDir string) *cutter {
+	return &cutter{
+		receiving: make(chan struct{}, maxReceiving),
+		loaded:    make(chan struct{}, maxLoaded),
+		spoolDir:  spoolDir,
+	}
+}
+
+// storeFunc stores a piece. It may use the whole capacity of the slice, until it returns.
+type storeFunc func(piece []byte) error
+
+// cut reads a body and calls store for each piece. All but the last have objects.MaxPiece bytes,
+// however slow the client is. If the body breaks off, cut stores what has arrived and returns the
+// error.
+func (c *cutter) cut(body io.Reader, store storeFunc) error {
+	reader := bufio.NewReader(body)
 	for {
-		began := time.Now()
-		n, readErr := c.readChunk(body, chunk, flush) // may call flush, which sets storeErr
-		isSlow := time.Since(began) > slowChunk
-
-		if n > 0 && storeErr == nil {
-			if piece == nil {
-				piece = c.takeBuffer(isSlow)
-			}
-			piece = append(piece, chunk[:n]...)
+		_, err := reader.Peek(1) // a piece begins with its first byte, so none is empty
+		if err == io.EOF {
+			return nil
 		}
-		if len(piece) == objects.MaxPiece || readErr != nil {
-			flush()
+		if err != nil {
+			return err
 		}
 
-		// io.ReadFull reports the end with these two. An error that only wraps one is a failure.
-		atEnd := readErr == io.EOF || readErr == io.ErrUnexpectedEOF
-		if atEnd {
-			return storeErr
-		}
-		if storeErr != nil || readErr != nil {
-			return errors.Join(storeErr, readErr)
+		if err := c.cutPiece(reader, store); err != nil {
+			return err
 		}
 	}
 }
 
-// readChunk reads like io.ReadFull. Each time slowChunk passes during the read, it calls giveWay if
-// other requests wait for a buffer.
-func (c *cutter) readChunk(body io.Reader, chunk []byte, giveWay func()) (int, error) {
-	var n int
-	var err error
-	done := make(chan struct{})
-	go func() {
-		n, err = io.ReadFull(body, chunk)
-		close(done)
-	}()
+// cutPiece receives and stores the next piece. It uses a file only if no buffer is free.
+func (c *cutter) cutPiece(body io.Reader, store storeFunc) error {
+	select {
+	case c.receiving <- struct{}{}:
+		defer func() { <-c.receiving }()
+		return c.throughMemory(body, store)
+	default:
+		return c.throughFile(body, store)
+	}
+}
 
-	for {
-		select {
-		case <-done:
-			return n, err
-		case <-time.After(slowChunk):
-			if c.waiting.Load() > 0 {
-				giveWay()
-			}
+// throughMemory reads a piece into a buffer, and stores it. The caller holds a permit.
+func (c *cutter) throughMemory(source io.Reader, store storeFunc) error {
+	buffer := make([]byte, objects.MaxPiece)
+
+	size, readErr := fill(buffer, source)
+	if size == 0 {
+		return readErr
+	}
+
+	storeErr := store(buffer[:size])
+	return errors.Join(storeErr, readErr)
+}
+
+// throughFile receives a piece in a temporary file. Only then does it wait for a buffer.
+func (c *cutter) throughFile(body io.Reader, store storeFunc) error {
+	file, err := newSpoolFile(c.spoolDir)
+	if err != nil {
+		return err
+	}
+	defer file.Close() // its bytes are no longer needed
+
+	size, copyErr := io.Copy(file, io.LimitReader(body, objects.MaxPiece))
+
+	c.loaded <- struct{}{}
+	defer func() { <-c.loaded }()
+
+	storeErr := c.throughMemory(io.NewSectionReader(file, 0, size), store)
+	return errors.Join(storeErr, copyErr)
+}
+
+// fill reads until the buffer is full or the source ends, and returns the number of bytes. Unlike
+// io.ReadFull, it returns an error only if the source fails.
+func fill(buffer []byte, source io.Reader) (int, error) {
+	size := 0
+	for size < len(buffer) {
+		n, err := source.Read(buffer[size:])
+		size += n
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return size, err
 		}
 	}
-}
-
-// takeBuffer waits for an empty buffer. Slow requests first queue among themselves, so a fast
-// request finds at most one of them ahead of it.
-func (c *cutter) takeBuffer(isSlow bool) []byte {
-	c.waiting.Add(1)
-	defer c.waiting.Add(-1)
-
-	if isSlow {
-		c.slow <- struct{}{}
-		defer func() { <-c.slow }()
-	}
-
-	c.buffers <- struct{}{}
-	return make([]byte, 0, objects.MaxPiece)
-}
-
-// releaseBuffer lets the next request take a buffer.
-func (c *cutter) releaseBuffer() {
-	<-c.buffers
+	return size, nil
 }

@@ -2,11 +2,16 @@ package uploads
 
 import (
 	"bytes"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -16,93 +21,135 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter7/apiservice/objects"
+	"gostore/common/httpd"
 )
 
-// slowBody sends so many bytes at once, and then pauses.
-type slowBody struct {
-	burst, left int
-	pause       time.Duration
-	sent        int
+// slowBody sends at most 1 MiB a second.
+type slowBody struct{ io.Reader }
+
+func (b slowBody) Read(p []byte) (int, error) {
+	time.Sleep(time.Second)
+	return b.Reader.Read(p[:min(len(p), 1<<20)])
 }
 
-func (b *slowBody) Read(p []byte) (int, error) {
-	if b.left == 0 {
-		return 0, io.EOF
+func discard([]byte) error { return nil }
+
+// busyCutter returns a cutter in which slow clients hold all the buffers that they can get.
+func busyCutter(dir string) *cutter {
+	c := newCutter(dir)
+	for range maxReceiving {
+		c.receiving <- struct{}{}
 	}
-	if b.sent == b.burst {
-		b.sent = 0
-		time.Sleep(b.pause)
-	}
-	n := min(len(p), b.left, b.burst-b.sent)
-	b.left, b.sent = b.left-n, b.sent+n
-	return n, nil
+	return c
 }
 
-// sizesOf returns the sizes of the pieces of a body. Storing a piece takes 50 ms.
-func sizesOf(t *testing.T, s *Service, body io.Reader) (sizes []int) {
-	assert.NoError(t, s.cutter.cut(body, func(piece []byte) error {
-		sizes = append(sizes, len(piece))
-		time.Sleep(50 * time.Millisecond)
-		return nil
-	}))
-	return sizes
+// inMemoryAndFile runs a test with a free buffer, and without one.
+func inMemoryAndFile(t *testing.T, test func(t *testing.T, c *cutter)) {
+	t.Run("memory", func(t *testing.T) { test(t, newCutter(filepath.Join(t.TempDir(), "missing"))) })
+	t.Run("file", func(t *testing.T) { test(t, busyCutter(t.TempDir())) })
 }
 
-func newService() *Service { return New(nil, nil, time.Hour) }
-
-// TestFullPieces checks that requests wait for a buffer, and that a slow one keeps it while nobody waits.
+// TestFullPieces has more slow clients than buffers. Their pieces must be full, and a fast client
+// must not wait for them.
 func TestFullPieces(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, want := newService(), []int{objects.MaxPiece, 1}
-		var requests sync.WaitGroup
-		for range 3 * maxBuffers {
-			requests.Go(func() {
-				assert.Equal(t, want, sizesOf(t, s, &slowBody{burst: 1 << 30, left: objects.MaxPiece + 1}))
-			})
-		}
-		requests.Wait()
-		assert.Equal(t, want, sizesOf(t, s, &slowBody{burst: 1 << 20, left: objects.MaxPiece + 1, pause: time.Second}))
-	})
-}
+	content := make([]byte, objects.MaxPiece+1)
+	_, _ = rand.Read(content) // never fails
 
-// TestSlowClientsGiveWay has more slow clients than the buffers can serve. A fast one must not wait for them all.
-func TestSlowClientsGiveWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newService()
+		c := newCutter(t.TempDir())
+		send := func(body io.Reader) {
+			var sizes []int
+			assert.NoError(t, c.cut(body, func(piece []byte) error {
+				assert.True(t, bytes.HasPrefix(content[len(sizes)*objects.MaxPiece:], piece))
+				sizes = append(sizes, len(piece))
+				return nil
+			}))
+			assert.Equal(t, []int{objects.MaxPiece, 1}, sizes)
+		}
+
 		var requests sync.WaitGroup
 		defer requests.Wait()
-		for range 24 {
-			requests.Go(func() { sizesOf(t, s, &slowBody{burst: 300_000, left: 2_000_000, pause: time.Second / 4}) })
+		for range maxReceiving + maxLoaded + 1 {
+			requests.Go(func() { send(slowBody{bytes.NewReader(content)}) })
 		}
-		time.Sleep(time.Second / 3)
+		time.Sleep(2 * time.Second)
+
 		began := time.Now()
-		require.Equal(t, []int{objects.MaxPiece}, sizesOf(t, s, &slowBody{burst: 1 << 30, left: objects.MaxPiece}))
-		require.Less(t, time.Since(began), time.Second/2)
+		send(bytes.NewReader(content))
+		require.Zero(t, time.Since(began), "a fast client waits for slow ones")
 	})
 }
 
-// TestCutAfterErrors checks that the bytes before a break are stored, and none after a piece that has failed.
-func TestCutAfterErrors(t *testing.T) {
-	c, broken, stored := newService().cutter, errors.New("broken"), ""
-	body := io.MultiReader(strings.NewReader("abc"), iotest.ErrReader(broken))
-	require.ErrorIs(t, c.cut(body, func(piece []byte) error { stored += string(piece); return nil }), broken)
-	require.Equal(t, "abc", stored)
-	long := bytes.NewReader(make([]byte, objects.MaxPiece+1))
-	require.ErrorIs(t, c.cut(long, func([]byte) error { return broken }), broken)
-	require.Equal(t, 1, long.Len())
-	require.Empty(t, c.buffers)
+// TestPiecesWaitInFiles lets no piece be stored. Only a few may be in memory, and the files of the
+// others must have no names.
+func TestPiecesWaitInFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCutter(t.TempDir())
+		proceed := make(chan struct{})
+		var inMemory atomic.Int64
+		store := func([]byte) error {
+			inMemory.Add(1)
+			<-proceed
+			return nil
+		}
+
+		var requests sync.WaitGroup
+		defer requests.Wait()
+		defer close(proceed)
+		for range 20 {
+			requests.Go(func() { assert.NoError(t, c.cut(strings.NewReader("abc"), store)) })
+		}
+		synctest.Wait()
+
+		require.EqualValues(t, maxReceiving+maxLoaded, inMemory.Load())
+		names, err := os.ReadDir(c.spoolDir)
+		require.NoError(t, err)
+		require.Empty(t, names)
+	})
 }
 
-// TestWrappedEOFIsAFailure checks that cut does not take a broken connection for the end of the
-// body, although its error wraps one of those with which io.ReadFull reports the end.
-func TestWrappedEOFIsAFailure(t *testing.T) {
-	discard := func([]byte) error { return nil }
+// TestBrokenBody checks that the bytes before a break are stored, and that only io.EOF itself
+// counts as the end of the body.
+func TestBrokenBody(t *testing.T) {
+	inMemoryAndFile(t, func(t *testing.T, c *cutter) {
+		for _, broken := range []error{io.ErrUnexpectedEOF, fmt.Errorf("connection lost: %w", io.EOF)} {
+			body := io.MultiReader(strings.NewReader("abc"), iotest.ErrReader(broken))
 
-	for _, cause := range []error{io.EOF, io.ErrUnexpectedEOF} {
-		broken := fmt.Errorf("connection lost: %w", cause)
-		body := io.MultiReader(strings.NewReader("abc"), iotest.ErrReader(broken))
+			stored := ""
+			err := c.cut(body, func(piece []byte) error {
+				stored += string(piece)
+				return nil
+			})
+			require.ErrorIs(t, err, broken)
+			require.Equal(t, "abc", stored)
+		}
+	})
+}
 
-		err := newService().cutter.cut(body, discard)
-		require.ErrorIs(t, err, broken, "an error that wraps %q counts as the end of the body", cause)
-	}
+// TestFailedPiece checks that cut stops at a piece that is not stored, and frees its buffer.
+func TestFailedPiece(t *testing.T) {
+	inMemoryAndFile(t, func(t *testing.T, c *cutter) {
+		permits := len(c.receiving)
+		failed := errors.New("failed")
+		body := bytes.NewReader(make([]byte, objects.MaxPiece+1))
+
+		require.ErrorIs(t, c.cut(body, func([]byte) error { return failed }), failed)
+		require.Equal(t, 1, body.Len())
+		require.Len(t, c.receiving, permits)
+		require.Empty(t, c.loaded)
+	})
+}
+
+// TestMissingSpool checks that the errors name the setting, and that clients are told to try again.
+func TestMissingSpool(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "missing")
+	require.ErrorContains(t, CheckSpool(dir), "SPOOL_DIR")
+
+	c := busyCutter(dir)
+	err := c.cut(strings.NewReader("abc"), discard)
+	require.ErrorContains(t, err, "SPOOL_DIR")
+	require.Equal(t, http.StatusServiceUnavailable, httpd.AsError(err).Status)
+
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	require.NoError(t, c.cut(strings.NewReader("abc"), discard))
 }
