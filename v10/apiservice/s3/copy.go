@@ -95,7 +95,7 @@ func (r *request) parseCopySource() (*request, error) {
 		return nil, errMalformedSource()
 	}
 	bucket, key, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	if key == "" {
+	if key == "" || !isText(path) {
 		return nil, errMalformedSource()
 	}
 
@@ -113,7 +113,7 @@ func (r *request) parseCopySource() (*request, error) {
 }
 
 func errMalformedSource() error {
-	return refuse("InvalidArgument", "X-Amz-Copy-Source must be BUCKET/KEY, escaped like a URL")
+	return refuse("InvalidArgument", "X-Amz-Copy-Source must be BUCKET/KEY in UTF-8, escaped like a URL")
 }
 
 // findSource returns the version to copy, if the account may read it and the conditions hold. It

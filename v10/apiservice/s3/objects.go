@@ -121,30 +121,6 @@ func dropChunkedEncoding(headers map[string]string) {
 	headers["Content-Encoding"] = strings.Join(encodings, ", ")
 }
 
-const metaPrefix = "X-Amz-Meta-"
-
-// maxMetaSize is the largest size of an object's user metadata, names and values, in bytes.
-const maxMetaSize = 2 << 10
-
-// parseUserMeta returns the headers X-Amz-Meta-*, which the store's own API calls X-Object-Meta-*.
-func parseUserMeta(header http.Header) (map[string]string, error) {
-	meta := map[string]string{}
-	size := 0
-	for name, values := range header {
-		key, isMeta := strings.CutPrefix(name, metaPrefix)
-		if isMeta && key != "" {
-			meta[key] = strings.Join(values, ",")
-			size += len(key) + len(meta[key])
-		}
-	}
-
-	if size > maxMetaSize || len(meta) > objects.MaxMetaHeaders {
-		return nil, refuse("MetadataTooLarge", "%d headers %s* with %d bytes: at most %d headers with %d bytes are allowed",
-			len(meta), metaPrefix, size, objects.MaxMetaHeaders, maxMetaSize)
-	}
-	return meta, nil
-}
-
 // storeRequestBody stores the body of a request, and adds the version if the condition allows it.
 // It returns the version with its size, hash, number and ETag.
 func (s *Service) storeRequestBody(
@@ -338,7 +314,7 @@ func (r *request) setGetHeaders(w http.ResponseWriter, version es.Metadata) {
 	}
 	for key, value := range version.Meta {
 		// header.Set would capitalize the name, and boto3 would pass it on like that.
-		header[strings.ToLower(metaPrefix+key)] = []string{value}
+		header[strings.ToLower(metaPrefix+key)] = []string{encodeMetaValue(value)}
 	}
 
 	header.Set("Last-Modified", buckets.Modified(version).Format(http.TimeFormat))

@@ -246,7 +246,7 @@ func checkTags(tags []buckets.Tag, limit int) error {
 
 // isTagText reports whether text has at most maxLength characters, all of them allowed in a tag.
 func isTagText(text string, maxLength int) bool {
-	if utf8.RuneCountInString(text) > maxLength {
+	if !utf8.ValidString(text) || utf8.RuneCountInString(text) > maxLength {
 		return false
 	}
 

@@ -247,6 +247,10 @@ func decodeStrictJSON(text []byte, v any) error {
 // checkJSON refuses text after the value, and repeated fields, of which package json would take the
 // last. Every field has a colon. So a field is repeated if decoding and encoding loses a colon.
 func checkJSON(text []byte) error {
+	if !isText(string(text)) {
+		return errors.New("it is not UTF-8") // package json would replace such bytes
+	}
+
 	// Package json ignores the case of field names, and encodes an escaped colon as a plain one.
 	text = bytes.ToLower(text)
 	text = bytes.ReplaceAll(text, []byte(`\u003a`), []byte(":"))
