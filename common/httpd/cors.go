@@ -6,21 +6,26 @@ import (
 	"strings"
 )
 
-// CORS lets web pages from other origins use next. origins is a space-separated list; "*" allows
-// all.
-func CORS(origins string, next http.Handler) http.Handler {
-	allowed := strings.Fields(origins)
+// CORS lets web pages from the allowed origins use next. "*" allows all, but only an origin that is
+// listed by name may send credentials, such as the cookie for a proxy in front of the store.
+func CORS(allowed []string, next http.Handler) http.Handler {
 	if len(allowed) == 0 {
 		return next
 	}
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		header := w.Header()
+		response := recorderOf(w)
+		header := response.Header()
 		header.Set("Vary", "Origin")
 
 		origin := r.Header.Get("Origin")
-		isAllowed := slices.Contains(allowed, origin) || slices.Contains(allowed, "*")
-		if origin != "" && isAllowed {
+		switch {
+		case origin == "" || origin == "*": // not from a web page
+		case slices.Contains(allowed, origin):
+			header.Set("Access-Control-Allow-Origin", origin)
+			header.Set("Access-Control-Allow-Credentials", "true")
+			response.finishHeader = exposeByName
+		case slices.Contains(allowed, "*"):
 			header.Set("Access-Control-Allow-Origin", origin)
 			header.Set("Access-Control-Expose-Headers", "*")
 		}
@@ -29,13 +34,26 @@ func CORS(origins string, next http.Handler) http.Handler {
 		method := r.Header.Get("Access-Control-Request-Method")
 		isPreflight := r.Method == http.MethodOptions && method != ""
 		if !isPreflight {
-			next.ServeHTTP(w, r)
+			next.ServeHTTP(response, r)
+			response.markBegun() // an empty response has headers too
 			return
 		}
 
 		// The browser ignores this response if the origin is not allowed.
 		header.Set("Access-Control-Allow-Methods", method)
 		header.Set("Access-Control-Allow-Headers", r.Header.Get("Access-Control-Request-Headers"))
-		w.WriteHeader(http.StatusNoContent)
+		response.WriteHeader(http.StatusNoContent)
 	})
+}
+
+// exposeByName lets a page read all fields of header. For a request with credentials, browsers do
+// not take "*" as a wildcard.
+func exposeByName(header http.Header) {
+	names := []string{"Date"} // net/http adds it later
+	for _, name := range sortedKeys(header) {
+		if !strings.HasPrefix(name, "Access-Control-") {
+			names = append(names, name)
+		}
+	}
+	header.Set("Access-Control-Expose-Headers", strings.Join(names, ","))
 }

@@ -46,6 +46,8 @@ type recorder struct {
 	handler string         // name of the route, or ""
 	notes   []slog.Attr    // more fields for the log line
 
+	finishHeader func(http.Header) // if not nil, it runs just before the header is sent
+
 	status   int          // 0 until the header has been written
 	sent     int64        // bytes of the response's body
 	received atomic.Int64 // bytes of the request's body
@@ -55,7 +57,7 @@ type recorder struct {
 
 func (rec *recorder) WriteHeader(status int) {
 	if status >= http.StatusOK { // 1xx responses are not final
-		rec.status = status
+		rec.begin(status)
 	}
 	rec.ResponseWriter.WriteHeader(status)
 }
@@ -91,7 +93,14 @@ func (rec *recorder) Unwrap() http.ResponseWriter { return rec.ResponseWriter }
 // markBegun records the 200 that net/http sends if the handler has not chosen a status.
 func (rec *recorder) markBegun() {
 	if rec.status == 0 {
-		rec.status = http.StatusOK
+		rec.begin(http.StatusOK)
+	}
+}
+
+func (rec *recorder) begin(status int) {
+	rec.status = status
+	if rec.finishHeader != nil {
+		rec.finishHeader(rec.Header())
 	}
 }
 
@@ -128,7 +137,7 @@ func (rec *recorder) log(r *http.Request, log *slog.Logger, took time.Duration) 
 // levelAndMessage returns how to log a finished request.
 func (rec *recorder) levelAndMessage(r *http.Request) (slog.Level, string) {
 	switch {
-	case isRoutine(r, rec.status):
+	case rec.isRoutine(r):
 		return slog.LevelDebug, "request"
 	case rec.clientLeft():
 		return slog.LevelInfo, "client left"
@@ -140,14 +149,20 @@ func (rec *recorder) levelAndMessage(r *http.Request) (slog.Level, string) {
 }
 
 // isRoutine reports whether such a request arrives every few seconds, and would flood the log.
-func isRoutine(r *http.Request, status int) bool {
+func (rec *recorder) isRoutine(r *http.Request) bool {
+	if len(rec.notes) > 0 {
+		return false // in S3, which notes the account, the paths below are buckets and keys
+	}
+
 	switch r.URL.Path {
+	case "/":
+		return rec.handler == "healthz"
 	case "/healthz":
 		return r.Method == http.MethodGet || r.Method == http.MethodHead
 	case "/metrics":
-		return r.Method == http.MethodGet && status == http.StatusOK
+		return r.Method == http.MethodGet && rec.status == http.StatusOK
 	case "/maintenance/clock":
-		return status == http.StatusOK
+		return rec.status == http.StatusOK
 	default:
 		return false
 	}

@@ -8,9 +8,10 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/streadway/amqp"
+
+	"gostore/common/service"
 )
 
 // node is a broker, or one node of a cluster of brokers.
@@ -21,15 +22,15 @@ type node struct {
 	port        string
 }
 
-// SplitURLs returns the URLs in a list that has commas or spaces between them.
-func SplitURLs(list string) []string {
-	return strings.Fields(strings.ReplaceAll(list, ",", " "))
-}
-
 // parseNodes returns the nodes in a list of URLs. There is at least one.
 func parseNodes(list string) ([]node, error) {
+	urls, err := service.SplitList(list)
+	if err != nil {
+		return nil, fmt.Errorf("broker URLs: %w", err)
+	}
+
 	var nodes []node
-	for i, rawURL := range SplitURLs(list) {
+	for i, rawURL := range urls {
 		n, ok := parseNode(rawURL)
 		if !ok {
 			// Show nothing of the URL: any part of it may belong to the password.
@@ -47,7 +48,7 @@ func parseNodes(list string) ([]node, error) {
 
 func parseNode(rawURL string) (n node, ok bool) {
 	parsed, err := url.Parse(rawURL)
-	if err != nil || parsed.Fragment != "" {
+	if err != nil || parsed.Fragment != "" || parsed.RawQuery != "" { // the library would ignore both
 		return node{}, false
 	}
 

@@ -11,8 +11,10 @@ package rabbitmq
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"log/slog"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -80,7 +82,7 @@ type subscription struct {
 }
 
 // New returns a client of the broker at urls (amqp://user:password@host:port/vhost). For a cluster,
-// urls lists its nodes, as for SplitURLs. The client uses the first that works, until that fails.
+// urls lists its nodes, separated by commas. The client uses the first that works, until it fails.
 //
 // prefix precedes the names of exchanges, so that several stores can share one broker; it may be
 // empty. secure is used for amqps://; nil trusts the system's CAs. Errors and log lines never
@@ -89,6 +91,12 @@ func New(urls, prefix string, secure *tls.Config, stats *metrics.Set, log *slog.
 	nodes, err := parseNodes(urls)
 	if err != nil {
 		return nil, err
+	}
+
+	// The broker reserves amq.*, and the library cuts a name of more than 255 bytes short.
+	const maxPrefixBytes = 200
+	if strings.HasPrefix(prefix, "amq.") || len(prefix) > maxPrefixBytes {
+		return nil, fmt.Errorf(`RABBITMQ_PREFIX must not begin with "amq." or have over %d bytes`, maxPrefixBytes)
 	}
 
 	return &Client{

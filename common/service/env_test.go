@@ -104,3 +104,47 @@ func TestAdvertised(t *testing.T) {
 func envOf(values map[string]string) *Env {
 	return NewEnv(func(name string) string { return values[name] })
 }
+
+func TestList(t *testing.T) {
+	env := envOf(map[string]string{"LIST": " a,b , c"})
+	require.Equal(t, []string{"a", "b", "c"}, env.List("LIST", ""))
+	require.Nil(t, env.List("UNSET", ""))
+	require.NoError(t, env.Err())
+
+	for _, text := range []string{"secret other", "secret,", "secret,,other", " "} {
+		env := envOf(map[string]string{"LIST": text})
+		env.List("LIST", "")
+		require.ErrorContains(t, env.Err(), "LIST", text)
+		require.NotContains(t, env.Err().Error(), "secret")
+	}
+}
+
+// An origin that differs from what browsers send would match nothing.
+func TestOrigins(t *testing.T) {
+	for text, want := range map[string]string{
+		"*":                        "*",
+		"HTTPS://App.example:443/": "https://app.example",
+		"http://app.example:80":    "http://app.example",
+		"http://[::1]:443":         "http://[::1]:443",
+		"capacitor://localhost":    "capacitor://localhost",
+	} {
+		env := envOf(map[string]string{"ORIGINS": text})
+		require.Equal(t, []string{want}, env.Origins("ORIGINS", ""))
+		require.NoError(t, env.Err())
+	}
+
+	for _, text := range []string{
+		"null", "app.example", "https://*.example", "https://app.example/page", "https://app.example?",
+		"https://me@app.example", "https://猫.example", "http://a:*", "http://a http://b", "http://a;http://b",
+	} {
+		env := envOf(map[string]string{"ORIGINS": text})
+		env.Origins("ORIGINS", "")
+		require.ErrorContains(t, env.Err(), "ORIGINS", text)
+	}
+}
+
+func TestMustExistIsZeroOrOne(t *testing.T) {
+	env := envOf(map[string]string{"ROOT": t.TempDir(), "ROOT_MUST_EXIST": "false"})
+	env.Directory("ROOT", "")
+	require.ErrorContains(t, env.Err(), "ROOT_MUST_EXIST")
+}

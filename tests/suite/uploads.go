@@ -588,7 +588,7 @@ func otherOrigins(t *testing.T, s *Store) {
 	const page = "https://app.example"
 	open := s.Another(t, func(cfg *cluster.Config) {
 		cfg.Env = append(cfg.Env,
-			"ALLOWED_ORIGINS=https://x.example "+page)
+			"ALLOWED_ORIGINS=https://x.example, "+page+"/")
 	})
 	ask := func(s *Store, method, path, origin string) http.Header {
 		return s.SendWith(t, method, s.API[0]+path, http.Header{
@@ -602,7 +602,9 @@ func otherOrigins(t *testing.T, s *Store) {
 	require.Equal(t, "tus-resumable,upload-offset", allowed.Get("Access-Control-Allow-Headers"))
 	missing := ask(open, http.MethodGet, "/objects/missing", page)
 	require.Equal(t, page, missing.Get("Access-Control-Allow-Origin"))
-	require.Equal(t, "*", missing.Get("Access-Control-Expose-Headers"))
+	require.Equal(t, "true", allowed.Get("Access-Control-Allow-Credentials"))
+	require.Equal(t, "true", missing.Get("Access-Control-Allow-Credentials"))
+	require.Contains(t, missing.Get("Access-Control-Expose-Headers"), "X-Request-Id")
 	require.Equal(t, "Origin", missing.Get("Vary"))
 	for _, refused := range []http.Header{ask(open, http.MethodOptions, "/objects/x", "https://evil.example"),
 		ask(s, http.MethodOptions, "/objects/x", page)} {

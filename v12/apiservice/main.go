@@ -6,7 +6,6 @@ import (
 	"context"
 	"log/slog"
 	"runtime/debug"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -60,7 +59,7 @@ type settings struct {
 
 	spoolDir  string
 	uploadAge time.Duration
-	origins   string
+	origins   []string
 
 	hasMemoryLimit bool
 
@@ -84,12 +83,12 @@ func readSettings(env *service.Env) settings {
 
 	cfg.spoolDir = env.OrElse("SPOOL_DIR", "/var/tmp", "directory on a disk, for pieces of uploads that are arriving")
 	cfg.uploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
-	cfg.origins = env.Optional("ALLOWED_ORIGINS", "origins whose web pages may use the store, or * for all")
+	cfg.origins = env.Origins("ALLOWED_ORIGINS", "origins whose web pages may use the store (* for all)")
 
 	cfg.hasMemoryLimit = env.Optional("GOMEMLIMIT", "Go's soft memory limit; 56MiB if not set") != ""
 
 	cfg.s3Address = env.OptionalAddress("S3_ADDRESS", "host:port for the S3 API; without it there is none")
-	cfg.s3Domains = readDomains(env)
+	cfg.s3Domains = readDomains(env, cfg.s3Address)
 	cfg.accountsFile = env.Optional("S3_ACCOUNTS", "file with the accounts; without it the native API is open")
 
 	native := env.Optional("NATIVE_API", "open: anyone may use the native API, despite S3_ACCOUNTS")
@@ -101,16 +100,15 @@ func readSettings(env *service.Env) settings {
 	return cfg
 }
 
-func readDomains(env *service.Env) []string {
-	list := env.Optional("S3_DOMAIN", "the store's host names, separated by commas")
-	if strings.ContainsAny(list, ":/*") {
-		env.Invalidf("S3_DOMAIN=%.80q is not a list of domains, such as s3.example.com: omit the port", list)
+func readDomains(env *service.Env, s3Address service.Address) []string {
+	items := env.List("S3_DOMAIN", "* if the bucket is always in the path, or the store's host names")
+	if len(items) > 0 && !s3Address.IsSet() {
+		env.Invalidf("S3_DOMAIN needs S3_ADDRESS")
 	}
 
-	var domains []string
-	for domain := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
-		domain = strings.Trim(domain, ".")
-		domains = append(domains, strings.ToLower(domain))
+	domains, err := s3.ParseDomains(items)
+	if err != nil {
+		env.Invalidf("S3_DOMAIN: %w", err)
 	}
 	return domains
 }
@@ -181,6 +179,12 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers.Go(func(ctx context.Context) { accountsFile.Watch(ctx, log) })
 	workers.Go(indexGate.Watch)
 
+	healthChecks := []func() error{
+		func() error { return indexGate.Admit(ctx) },
+		func() error { return esClient.Ready(ctx) },
+		dataServices.Ready,
+	}
+
 	// Objects and uploads share one limit.
 	transfers := httpd.Admit(maxBodies, httpd.Routes{
 		"objects": objectService.Handler(uploadService.Creation()),
@@ -191,7 +195,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		"uploads":  transfers,
 		"versions": httpd.Admit(maxLists, versions.Handler(esClient), log),
 		"locate":   locate.Handler(locator),
-		"healthz":  httpd.Health(func() error { return esClient.Ready(ctx) }, dataServices.Ready),
+		"healthz":  httpd.Health(healthChecks...),
 	}
 
 	nativeAPI := indexGate.Handler(routes)
@@ -208,6 +212,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Accounts: accountsFile,
 		Domains:  cfg.s3Domains,
 		Admit:    indexGate.Admit,
+
+		HealthChecks: healthChecks,
 	}
 	s3API := httpd.CORS(cfg.origins, s3Service.Handler(maxBodies))
 

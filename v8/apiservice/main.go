@@ -46,7 +46,7 @@ type settings struct {
 
 	spoolDir  string
 	uploadAge time.Duration
-	origins   string
+	origins   []string
 }
 
 func readSettings(env *service.Env) settings {
@@ -63,7 +63,7 @@ func readSettings(env *service.Env) settings {
 
 	cfg.spoolDir = env.OrElse("SPOOL_DIR", "/var/tmp", "directory on a disk, for pieces of uploads that are arriving")
 	cfg.uploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
-	cfg.origins = env.Optional("ALLOWED_ORIGINS", "origins whose web pages may use the store, or * for all")
+	cfg.origins = env.Origins("ALLOWED_ORIGINS", "origins whose web pages may use the store (* for all)")
 
 	return cfg
 }

@@ -53,7 +53,7 @@ type settings struct {
 
 	spoolDir  string
 	uploadAge time.Duration
-	origins   string
+	origins   []string
 
 	hasMemoryLimit bool
 }
@@ -72,7 +72,7 @@ func readSettings(env *service.Env) settings {
 
 	cfg.spoolDir = env.OrElse("SPOOL_DIR", "/var/tmp", "directory on a disk, for pieces of uploads that are arriving")
 	cfg.uploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
-	cfg.origins = env.Optional("ALLOWED_ORIGINS", "origins whose web pages may use the store, or * for all")
+	cfg.origins = env.Origins("ALLOWED_ORIGINS", "origins whose web pages may use the store (* for all)")
 
 	cfg.hasMemoryLimit = env.Optional("GOMEMLIMIT", "Go's soft memory limit; 56MiB if not set") != ""
 

@@ -2,10 +2,13 @@ package nodes
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"strings"
+
+	"gostore/common/service"
 )
 
 // errAddress leaves out the address, which may contain a password.
@@ -19,14 +22,19 @@ type node struct {
 }
 
 func parseList(list string) ([]*node, error) {
+	addresses, err := service.SplitList(list)
+	if err != nil {
+		return nil, fmt.Errorf("Elasticsearch: its addresses: %w", err)
+	}
+
 	var nodes []*node
-	for address := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
+	for _, address := range addresses {
 		if !strings.Contains(address, "://") {
 			address = "http://" + address
 		}
 
 		server, err := url.Parse(strings.TrimRight(address, "/"))
-		if err != nil || server.Host == "" || server.Fragment != "" {
+		if err != nil || server.Host == "" || strings.ContainsAny(address, "?#") {
 			return nil, errAddress
 		}
 		if server.Scheme != "http" && server.Scheme != "https" {

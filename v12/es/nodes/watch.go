@@ -9,7 +9,7 @@ import (
 	"gostore/common/service"
 )
 
-// New starts to check the nodes in list: URLs or host:port, separated by commas or spaces. It
+// New starts to check the nodes in list: URLs or host:port, separated by commas. It
 // returns an error only if the list is invalid. Errors and log lines never contain a password. The
 // caller must call Close.
 func New(list string, base *http.Transport, log *slog.Logger) (*Transport, error) {
