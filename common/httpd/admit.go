@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// admitTimeout is how long a request waits for its permits.
+// admitTimeout is how long a request waits for its permit.
 const admitTimeout = 30 * time.Second
 
 // memoryBudgetMB is how much memory the admitted requests of a server may need.
@@ -23,45 +23,33 @@ func Admit(limit int, next http.Handler, log *slog.Logger) http.Handler {
 	semaphore := make(chan struct{}, limit)
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		leave, err := Enter(w, r, semaphore)
-		if err != nil {
-			AsError(err).write(w)
-			return
+		if needsPermit(r) {
+			if err := takePermit(w, r, semaphore); err != nil {
+				AsError(err).write(w)
+				return
+			}
+			defer func() { <-semaphore }()
 		}
-		defer leave()
 
 		next.ServeHTTP(w, r)
 	})
 }
 
-// Enter waits until the request has a permit from each semaphore, and returns a 503 after 30 s.
-// HEAD, DELETE and OPTIONS need none. leave frees the permits.
-func Enter(w http.ResponseWriter, r *http.Request, semaphores ...chan struct{}) (leave func(), err error) {
-	if !needsPermit(r) {
-		return func() {}, nil
-	}
-
+// takePermit waits until the request has a permit, and returns a 503 after 30 s.
+func takePermit(w http.ResponseWriter, r *http.Request, semaphore chan struct{}) error {
 	waiting := recorderOf(w).waiting
 	waiting.Inc()
 	defer waiting.Dec()
 
-	timeout := time.After(admitTimeout)
-	var entered []chan struct{}
-	for _, semaphore := range semaphores {
-		select {
-		case semaphore <- struct{}{}:
-			entered = append(entered, semaphore)
-		case <-r.Context().Done(): // in our servers, only a shutdown cancels a running request
-			freePermits(entered)
-			return nil, Unavailable("this server is shutting down: try another one, or try again")
-		case <-timeout:
-			freePermits(entered)
-			return nil, Unavailable("%d requests are in progress, and this one has waited for %v: try again",
-				cap(semaphore), admitTimeout)
-		}
+	select {
+	case semaphore <- struct{}{}:
+		return nil
+	case <-r.Context().Done(): // in our servers, only a shutdown cancels a running request
+		return Unavailable("this server is shutting down: try another one, or try again")
+	case <-time.After(admitTimeout):
+		return Unavailable("%d requests are in progress, and this one has waited for %v: try again",
+			cap(semaphore), admitTimeout)
 	}
-
-	return func() { freePermits(entered) }, nil
 }
 
 // needsPermit reports whether a request may transfer an object, and so need much memory.
@@ -72,12 +60,5 @@ func needsPermit(r *http.Request) bool {
 		return r.ContentLength != 0
 	default:
 		return true
-	}
-}
-
-// freePermits frees one permit of each semaphore.
-func freePermits(semaphores []chan struct{}) {
-	for _, semaphore := range semaphores {
-		<-semaphore
 	}
 }

@@ -102,7 +102,7 @@ func dropBodyHeaders(header http.Header) {
 }
 
 // Health handles GET /healthz. It returns 503 with the error of the first failing check, or 200 and
-// the number of requests that are waiting in Admit.
+// the number of requests that are waiting for others to finish.
 func Health(checks ...func() error) http.Handler {
 	get := func(w http.ResponseWriter, _ *http.Request) error {
 		for _, check := range checks {

@@ -173,6 +173,19 @@ func (s *Set) HTTP() HTTP {
 	}
 }
 
+// Budget counts the requests that find no free memory.
+type Budget struct {
+	Waiting *Gauge
+	Refused *Counter
+}
+
+// Budget exports the size and the used part of the memory for requests, in bytes.
+func (s *Set) Budget(size int64, used func() int64) Budget {
+	s.gauge("budget_bytes", func() (int64, error) { return size, nil })
+	s.gauge("budget_used_bytes", func() (int64, error) { return used(), nil })
+	return Budget{Waiting: s.HTTP().Waiting, Refused: s.counter("budget_refused_total")}
+}
+
 // Request is a finished request.
 type Request struct {
 	Handler        string // name of the route; there are only a few

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	// Packages that services are built from; see showInputs.
+	_ "gostore/common/budget"
 	_ "gostore/common/files"
 	_ "gostore/common/guard"
 	_ "gostore/common/hash"

@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"log/slog"
-	"runtime/debug"
 	"time"
 
 	"gostore/chapter9/apiservice/erasure"
@@ -18,25 +17,12 @@ import (
 	"gostore/chapter9/apiservice/uploads"
 	"gostore/chapter9/apiservice/versions"
 	"gostore/chapter9/es"
+	"gostore/common/budget"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
 )
-
-// maxBodies is the maximum number of objects transferred at the same time. Each request buffers one
-// stripe, plain and compressed, about 2 MB. With more at the same time, requests to data services
-// would time out.
-const maxBodies = 64
-
-// maxLists is the maximum number of version lists sent at the same time. Each takes up to 3 MB of
-// memory.
-const maxLists = 16
-
-// memoryLimit makes the garbage collector run more often when the process uses nearly this much
-// memory. Without a limit, the heap may grow to twice the size of the data in it, including unused
-// buffers. GOMEMLIMIT overrides it.
-const memoryLimit = 56 << 20
 
 func main() {
 	service.Main(readSettings, run)
@@ -55,7 +41,7 @@ type settings struct {
 	uploadAge time.Duration
 	origins   []string
 
-	hasMemoryLimit bool
+	memoryLimit string
 }
 
 func readSettings(env *service.Env) settings {
@@ -74,15 +60,18 @@ func readSettings(env *service.Env) settings {
 	cfg.uploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
 	cfg.origins = env.Origins("ALLOWED_ORIGINS", "origins whose web pages may use the store (* for all)")
 
-	cfg.hasMemoryLimit = env.Optional("GOMEMLIMIT", "Go's soft memory limit; 56MiB if not set") != ""
+	cfg.memoryLimit = env.Optional("GOMEMLIMIT", "memory to use; 1GiB, or half of the machine or container if less")
 
 	return cfg
 }
 
 func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
-	if !cfg.hasMemoryLimit {
-		debug.SetMemoryLimit(memoryLimit)
+	memoryLimit, err := budget.ApplyLimit(cfg.memoryLimit)
+	if err != nil {
+		return err
 	}
+	memory := budget.New(memoryLimit, stats)
+	log.Info("memory is bounded", "MiB", memoryLimit>>20)
 
 	if err := uploads.CheckSpool(cfg.spoolDir); err != nil {
 		return err
@@ -128,17 +117,13 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	// The workers outlive ctx too. They stop before the clients, because they need them.
 	workers := service.NewGroup(context.WithoutCancel(ctx))
 	defer workers.Stop()
+	workers.Go(memory.Trim)
 	workers.Go(repairer.Run)
 
-	// Objects and uploads share one limit.
-	transfers := httpd.Admit(maxBodies, httpd.Routes{
-		"objects": objects.Handler(blobs, esClient, leaseClient, homes, uploadService.Creation()),
-		"uploads": uploadService.Handler(),
-	}, log)
 	routes := httpd.Routes{
-		"objects":  transfers,
-		"uploads":  transfers,
-		"versions": httpd.Admit(maxLists, versions.Handler(esClient), log),
+		"objects":  objects.Handler(blobs, esClient, leaseClient, homes, uploadService.Creation()),
+		"uploads":  uploadService.Handler(),
+		"versions": versions.Handler(esClient),
 		"locate":   locate.Handler(locator),
 		"healthz":  httpd.Health(func() error { return esClient.Ready(ctx) }, dataServices.Ready),
 	}
@@ -152,5 +137,5 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 	defer listener.Close()
 
-	return httpd.Serve(ctx, listener, httpd.CORS(cfg.origins, routes), stats, log)
+	return httpd.Serve(ctx, listener, httpd.CORS(cfg.origins, memory.Handler(routes)), stats, log)
 }

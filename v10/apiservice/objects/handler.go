@@ -25,7 +25,7 @@ type Service struct {
 	esClient    *es.Client
 	leaseClient *leases.Client
 	homes       *placement.Homes
-	memory      memoryBudget
+	pool        *buffers.Pool // for small objects
 }
 
 // New returns a service that stores the bytes of objects in blobs, and their versions in
@@ -36,7 +36,7 @@ func New(blobs *Blobs, esClient *es.Client, leaseClient *leases.Client, homes *p
 		esClient:    esClient,
 		leaseClient: leaseClient,
 		homes:       homes,
-		memory:      memoryBudget{pool: buffers.New(erasure.MaxSmall)},
+		pool:        buffers.New(erasure.MaxSmall),
 	}
 }
 

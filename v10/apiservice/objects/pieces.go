@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 
 	"gostore/chapter10/es"
@@ -79,6 +80,10 @@ func (r *pieceReader) openNext() error {
 	}
 	piece := r.pieces[0]
 
+	// Close the previous piece first, so that the next one can reuse its memory.
+	_ = r.Close() // never fails
+	r.current = http.NoBody
+
 	// from and to count from the start of the piece.
 	from := r.next - r.offset
 	to := min(r.to-r.offset, piece.Size)
@@ -86,8 +91,6 @@ func (r *pieceReader) openNext() error {
 	if err != nil {
 		return err
 	}
-
-	_ = r.Close() // closes only the previous piece, and never fails
 	r.current = reader
 
 	r.next = r.offset + to

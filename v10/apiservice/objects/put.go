@@ -13,6 +13,7 @@ import (
 	"gostore/chapter10/apiservice/placement"
 	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -35,6 +36,12 @@ func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
+	releaseMemory, err := budget.Take(r.Context(), PutCost(version.Size))
+	if err != nil {
+		return err
+	}
+	defer releaseMemory()
+
 	number, err := h.Put(r.Context(), version, blobHash, httpd.NewBody(w, r), precondition)
 	if err != nil {
 		return err
@@ -53,9 +60,9 @@ func (h *Service) Put(ctx context.Context, version es.Metadata, blobHash hash.Ha
 		return 0, fmt.Errorf("%w: no body of 0 bytes has %s", hash.ErrMismatch, blobHash)
 	}
 
-	buffer, release := h.memory.take(version.Size)
+	buffer, release := h.Buffer(version.Size)
 	defer release()
-	if buffer == nil { // the object is large, or memory is short
+	if buffer == nil { // the object is large
 		return h.putRegular(ctx, version, blobHash, body, precondition)
 	}
 

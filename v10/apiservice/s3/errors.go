@@ -10,6 +10,7 @@ import (
 
 	"gostore/chapter10/apiservice/signature"
 	"gostore/chapter10/es"
+	"gostore/common/budget"
 	"gostore/common/httpd"
 	"gostore/common/requestid"
 )
@@ -93,6 +94,9 @@ func toS3Error(err error) (converted *Error, status int) {
 	if signatureErr, ok := errors.AsType[*signature.Error](err); ok {
 		return &Error{Code: signatureErr.Code, Message: signatureErr.Message}, statusOf(signatureErr.Code)
 	}
+	if errors.Is(err, budget.ErrExhausted) {
+		return &Error{Code: "SlowDown", Message: err.Error()}, http.StatusServiceUnavailable
+	}
 	if errors.Is(err, es.ErrNotFound) {
 		return &Error{Code: "NoSuchKey", Message: "there is no such object"}, http.StatusNotFound
 	}
@@ -152,9 +156,8 @@ func encodeXML(v any) string {
 
 // sendXML sends v as the body of the response.
 func sendXML(w http.ResponseWriter, v any) error {
-	text := encodeXML(v)
+	text := strings.NewReader(encodeXML(v))
 
 	w.Header().Set("Content-Type", "application/xml")
-	_, err := w.Write([]byte(text))
-	return err
+	return httpd.Send(w, text, text.Size())
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gostore/chapter10/buckets"
+	"gostore/common/httpd"
 )
 
 // policy is the one kind of bucket policy that the store has: it lets everybody read some keys.
@@ -128,8 +129,8 @@ func (s *Service) getPolicy(w http.ResponseWriter, r *request) error {
 	}
 
 	w.Header().Set("Content-Type", "application/json")
-	_, err := w.Write([]byte(r.settings.Policy))
-	return err
+	policy := strings.NewReader(r.settings.Policy)
+	return httpd.Send(w, policy, policy.Size())
 }
 
 func (s *Service) deletePolicy(w http.ResponseWriter, r *request) error {

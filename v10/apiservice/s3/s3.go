@@ -22,6 +22,7 @@ import (
 	"gostore/chapter10/apiservice/uploads"
 	"gostore/chapter10/buckets"
 	"gostore/chapter10/es"
+	"gostore/common/budget"
 	"gostore/common/httpd"
 )
 
@@ -37,8 +38,6 @@ type Service struct {
 	// HealthChecks all return nil while the service is ready.
 	HealthChecks []func() error
 
-	permits    chan struct{}    // a semaphore: each permit lets one request run
-	shares     *accounts.Shares // limits how many of the permits one account can take
 	buckets    buckets.Store
 	operations map[string]operation // by route, such as "GET /bucket?tagging"
 	accepted   map[string]inputs    // by the name of the operation
@@ -145,11 +144,8 @@ func (r *request) objectURL() string {
 	return address.String()
 }
 
-// Handler returns a handler for all paths of a server. It runs at most maxRequests requests at a
-// time, and lets the others wait. HEAD and DELETE requests do not count.
-func (s *Service) Handler(maxRequests int) http.Handler {
-	s.permits = make(chan struct{}, maxRequests)
-	s.shares = accounts.NewShares(maxRequests)
+// Handler returns a handler for all paths of a server.
+func (s *Service) Handler() http.Handler {
 	s.buckets.Metadata = s.Metadata
 
 	s.operations = s.supportedOperations()
@@ -187,11 +183,12 @@ func (s *Service) serve(w http.ResponseWriter, httpRequest *http.Request) error 
 	httpd.SetRouteName(w, r.operation.name)
 	w.Header().Set("X-Amz-Request-Id", w.Header().Get("X-Request-Id"))
 
-	releasePermits, err := httpd.Enter(w, httpRequest, s.shares.Of(r.account.Key), s.permits)
+	budget.SetOwner(r.Context(), r.account.Key)
+	releaseMemory, err := r.takeMemory()
 	if err != nil {
 		return err
 	}
-	defer releasePermits()
+	defer releaseMemory()
 
 	if err := s.authorize(r); err != nil {
 		return err

@@ -66,7 +66,7 @@ func New(blobs *objects.Blobs, esClient *es.Client, leaseClient *leases.Client, 
 // Creation returns the methods of /objects/NAME that start uploads.
 func (s *Service) Creation() httpd.Methods {
 	return httpd.Methods{
-		http.MethodPost:    withTusVersion(s.create),
+		http.MethodPost:    withTusVersion(withMemory(s.create)),
 		http.MethodOptions: options,
 	}
 }
@@ -75,7 +75,7 @@ func (s *Service) Creation() httpd.Methods {
 func (s *Service) Handler() http.Handler {
 	return withMethodOverride(httpd.Methods{
 		http.MethodHead:    withTusVersion(s.head),
-		http.MethodPatch:   withTusVersion(s.patch),
+		http.MethodPatch:   withTusVersion(withMemory(s.patch)),
 		http.MethodDelete:  withTusVersion(s.delete),
 		http.MethodOptions: options,
 	})

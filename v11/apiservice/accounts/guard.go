@@ -8,17 +8,15 @@ import (
 	"time"
 
 	"gostore/chapter11/apiservice/signature"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
 
 // Guard protects the native API (the store's own, as opposed to S3), which reaches the objects of
 // all buckets. A request needs the signature of an account that may write to all buckets, or for
-// GET and HEAD read them. Only /healthz, OPTIONS and /uploads/ID need no signature. permits is how
-// many requests next runs at a time: each account gets only a share of them.
-func (f *File) Guard(permits int, next http.Handler) http.Handler {
-	shares := NewShares(permits)
-
+// GET and HEAD read them. Only /healthz, OPTIONS and /uploads/ID need no signature.
+func (f *File) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		isPublic := r.URL.EscapedPath() == "/healthz" || r.Method == http.MethodOptions
 		if isPublic {
@@ -26,12 +24,10 @@ func (f *File) Guard(permits int, next http.Handler) http.Handler {
 			return
 		}
 
-		release, err := f.admit(w, r, shares)
-		if err != nil {
+		if err := f.admit(w, r); err != nil {
 			sendError(w, r, err)
 			return
 		}
-		defer release()
 
 		next.ServeHTTP(w, r)
 	})
@@ -44,16 +40,16 @@ func sendError(w http.ResponseWriter, r *http.Request, err error) {
 }
 
 // admit checks the signature and the permission of a request, and replaces its body by one that
-// keeps checking. Then it takes a permit from the account's share, which the caller must release.
-func (f *File) admit(w http.ResponseWriter, r *http.Request, shares *Shares) (release func(), err error) {
-	// The ID of an upload is a secret, so its URL needs no signature. All uploads have one share.
+// keeps checking. The request's memory then counts for its account.
+func (f *File) admit(w http.ResponseWriter, r *http.Request) error {
+	// The ID of an upload is a secret, so its URL needs no signature.
 	if strings.HasPrefix(r.URL.EscapedPath(), "/uploads/") {
-		return httpd.Enter(w, r, shares.Of("/uploads/"))
+		return nil
 	}
 
 	account, signed, err := f.authenticateHeader(r)
 	if err != nil {
-		return nil, httpd.Errorf(http.StatusForbidden,
+		return httpd.Errorf(http.StatusForbidden,
 			"%v. Try: curl --aws-sigv4 aws:amz:us-east-1:s3 --user KEY:SECRET "+
 				"-H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'", err)
 	}
@@ -61,16 +57,17 @@ func (f *File) admit(w http.ResponseWriter, r *http.Request, shares *Shares) (re
 
 	checkPermission := func() error { return authorize(f.Current(account), r) }
 	if err := checkPermission(); err != nil {
-		return nil, err
+		return err
 	}
 
 	body, err := signedBody(r, signed)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	r.Body = &guardedBody{body: body, Closer: r.Body, checkPermission: checkPermission}
 
-	return httpd.Enter(w, r, shares.Of(account.Key))
+	budget.SetOwner(r.Context(), account.Key)
+	return nil
 }
 
 // authenticateHeader returns the account whose signature is in the headers of a request.

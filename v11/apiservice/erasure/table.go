@@ -101,7 +101,10 @@ func (r *Reader) chooseTable() int {
 		src := &r.sources[shard]
 		switch {
 		case encodings[shard] == chosen:
-			r.table = src.table
+			if r.table == nil {
+				r.table = src.table
+			}
+			src.table = r.table // they are equal, so one copy in memory is enough
 		case src.address == "":
 		// The shard is missing anyway.
 		case src.slow && src.table == nil:

@@ -6,12 +6,10 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"gostore/chapter11/apiservice/erasure"
 	"gostore/chapter11/apiservice/leases"
-	"gostore/chapter11/buffers"
 	"gostore/chapter11/es"
 	"gostore/chapter11/rs"
 	"gostore/common/hash"
@@ -77,9 +75,9 @@ func (h *Service) storeSmall(ctx context.Context, blob rs.Blob, content []byte) 
 
 // sendSmall sends a small object, or returns errFallback before it has sent anything.
 func (h *Service) sendSmall(w http.ResponseWriter, r *http.Request, blob rs.Blob, requested part) error {
-	buffer, release := h.memory.take(blob.Size())
+	buffer, release := h.Buffer(blob.Size())
 	defer release()
-	if buffer == nil { // the object is large, or memory is short
+	if buffer == nil { // the object is large
 		return errFallback
 	}
 
@@ -95,46 +93,13 @@ func (h *Service) sendSmall(w http.ResponseWriter, r *http.Request, blob rs.Blob
 	return httpd.Send(w, body, body.Size())
 }
 
-const (
-	// maxMemory is how many bytes all small objects together may use.
-	maxMemory = 24 << 20
-
-	// memoryPerByte is the memory needed per byte of a small object: one byte for the object
-	// itself, the rest for its shards and for encoding or decoding them.
-	memoryPerByte = 3
-)
-
-// memoryBudget limits the memory for small objects. An object that does not fit takes the regular
-// path instead of waiting.
-type memoryBudget struct {
-	used atomic.Int64 // bytes
-	pool *buffers.Pool
-}
-
-// take returns a buffer of size bytes for a small object, and the function that releases it. The
-// buffer is nil if the object is large, or if too much memory is in use.
-func (m *memoryBudget) take(size int64) (buffer []byte, release func()) {
+// Buffer returns a buffer of size bytes for a small object, and the function that releases it. The
+// buffer is nil if the object is large.
+func (h *Service) Buffer(size int64) (buffer []byte, release func()) {
 	if size > erasure.MaxSmall {
 		return nil, func() {}
 	}
 
-	needed := memoryPerByte * size
-	used := m.used.Add(needed)
-	if used > maxMemory {
-		m.used.Add(-needed)
-		return nil, func() {}
-	}
-
-	buffer = m.pool.Get(int(size))
-	release = func() {
-		m.pool.Put(buffer)
-		m.used.Add(-needed)
-	}
-	return buffer, release
-}
-
-// Buffer returns a buffer of size bytes for a small body, and the function that releases it. The
-// buffer is nil if the body is large, or if too much memory is in use.
-func (h *Service) Buffer(size int64) (buffer []byte, release func()) {
-	return h.memory.take(size)
+	buffer = h.pool.Get(int(size))
+	return buffer, func() { h.pool.Put(buffer) }
 }

@@ -15,6 +15,7 @@ import (
 	"gostore/chapter11/apiservice/objects"
 	"gostore/chapter11/buckets"
 	"gostore/chapter11/es"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
@@ -130,6 +131,13 @@ func (s *Service) storeRequestBody(
 	if err != nil {
 		return es.Metadata{}, err
 	}
+
+	release, err := budget.Take(r.Context(), body.cost())
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	defer release()
+
 	return s.storeBody(r, version, body, condition)
 }
 
@@ -183,8 +191,8 @@ func (s *Service) storeWithKnownHash(
 	return version, nil
 }
 
-// storeWithUnknownHash reads a small body into memory to compute its SHA-256. If the body is large
-// or memory is short, it stores the body piece by piece.
+// storeWithUnknownHash reads a small body into memory to compute its SHA-256. It stores a large
+// body piece by piece.
 func (s *Service) storeWithUnknownHash(
 	ctx context.Context, version es.Metadata, body *verifyingBody, condition leases.Condition,
 ) (es.Metadata, error) {

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"gostore/chapter11/es"
+	"gostore/common/budget"
 	"gostore/common/httpd"
 	"gostore/common/names"
 )
@@ -21,6 +22,9 @@ import (
 // bufferSize is how many bytes of a list are buffered. If Elasticsearch fails before the buffer is
 // full, the client gets an error instead of a truncated list.
 const bufferSize = 256 << 10
+
+// listMemory is how many bytes a list needs, for that buffer and one page of versions.
+const listMemory = 3 << 20
 
 // internalPrefix starts the names under which the S3 API stores multipart uploads and their parts.
 // They are not objects, so the list leaves them out.
@@ -42,6 +46,12 @@ func list(w http.ResponseWriter, r *http.Request, esClient *es.Client) error {
 	if err != nil {
 		return err
 	}
+
+	release, err := budget.Take(r.Context(), budget.Cost{Bytes: listMemory, Short: name != ""})
+	if err != nil {
+		return err
+	}
+	defer release()
 
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	buffer := bufio.NewWriterSize(httpd.Stream(w, r), bufferSize)

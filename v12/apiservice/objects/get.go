@@ -9,6 +9,7 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -47,6 +48,12 @@ func (h *Service) Serve(w http.ResponseWriter, r *http.Request, version es.Metad
 	if err != nil {
 		return err
 	}
+
+	release, err := budget.Take(r.Context(), getCost(version, requested))
+	if err != nil {
+		return err
+	}
+	defer release()
 
 	// Try the fast path first, which is for small objects. Pieces is 0 if the object is stored as a
 	// single blob.

@@ -23,7 +23,7 @@ type Service struct {
 	*Blobs
 	esClient    *es.Client
 	leaseClient *leases.Client
-	memory      memoryBudget
+	pool        *buffers.Pool // for small objects
 }
 
 // New returns a service that stores the bytes of objects in blobs, and their versions in
@@ -33,7 +33,7 @@ func New(blobs *Blobs, esClient *es.Client, leaseClient *leases.Client) *Service
 		Blobs:       blobs,
 		esClient:    esClient,
 		leaseClient: leaseClient,
-		memory:      memoryBudget{pool: buffers.New(erasure.MaxSmall)},
+		pool:        buffers.New(erasure.MaxSmall),
 	}
 }
 

@@ -23,6 +23,7 @@ import (
 	"gostore/chapter12/apiservice/uploads"
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/common/budget"
 	"gostore/common/httpd"
 )
 
@@ -41,8 +42,6 @@ type Service struct {
 	// Admit returns an error while the metadata must not be used.
 	Admit func(context.Context) error
 
-	permits    chan struct{}    // a semaphore: each permit lets one request run
-	shares     *accounts.Shares // limits how many of the permits one account can take
 	buckets    buckets.Store
 	operations map[string]operation // by route, such as "GET /bucket?tagging"
 	accepted   map[string]inputs    // by the name of the operation
@@ -149,11 +148,8 @@ func (r *request) objectURL() string {
 	return address.String()
 }
 
-// Handler returns a handler for all paths of a server. It runs at most maxRequests requests at a
-// time, and lets the others wait. HEAD and DELETE requests do not count.
-func (s *Service) Handler(maxRequests int) http.Handler {
-	s.permits = make(chan struct{}, maxRequests)
-	s.shares = accounts.NewShares(maxRequests)
+// Handler returns a handler for all paths of a server.
+func (s *Service) Handler() http.Handler {
 	s.buckets.Metadata = s.Metadata
 
 	s.operations = s.supportedOperations()
@@ -191,11 +187,12 @@ func (s *Service) serve(w http.ResponseWriter, httpRequest *http.Request) error 
 	httpd.SetRouteName(w, r.operation.name)
 	w.Header().Set("X-Amz-Request-Id", w.Header().Get("X-Request-Id"))
 
-	releasePermits, err := httpd.Enter(w, httpRequest, s.shares.Of(r.account.Key), s.permits)
+	budget.SetOwner(r.Context(), r.account.Key)
+	releaseMemory, err := r.takeMemory()
 	if err != nil {
 		return err
 	}
-	defer releasePermits()
+	defer releaseMemory()
 
 	if err := s.Admit(httpRequest.Context()); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 
 	"gostore/chapter9/es"
 	"gostore/chapter9/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -38,6 +39,12 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+
+	release, err := budget.Take(r.Context(), getCost(version, requested))
+	if err != nil {
+		return err
+	}
+	defer release()
 
 	// Try the fast path first, which is for small objects. Pieces is 0 if the object is stored as a
 	// single blob.

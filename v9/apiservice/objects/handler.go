@@ -24,7 +24,7 @@ type handler struct {
 	esClient    *es.Client
 	leaseClient *leases.Client
 	homes       *placement.Homes
-	memory      memoryBudget
+	pool        *buffers.Pool // for small objects
 }
 
 // Handler serves /objects/NAME.
@@ -36,7 +36,7 @@ func Handler(blobs *Blobs, esClient *es.Client, leaseClient *leases.Client, home
 		esClient:    esClient,
 		leaseClient: leaseClient,
 		homes:       homes,
-		memory:      memoryBudget{pool: buffers.New(erasure.MaxSmall)},
+		pool:        buffers.New(erasure.MaxSmall),
 	}
 
 	methods := httpd.Methods{

@@ -10,6 +10,7 @@ import (
 	"gostore/chapter9/apiservice/placement"
 	"gostore/chapter9/es"
 	"gostore/chapter9/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -32,7 +33,13 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	buffer, release := h.memory.take(version.Size)
+	releaseMemory, err := budget.Take(r.Context(), PutCost(version.Size))
+	if err != nil {
+		return err
+	}
+	defer releaseMemory()
+
+	buffer, release := h.buffer(version.Size)
 	defer release()
 
 	number, err := h.putSmall(w, r, version, blobHash, buffer)

@@ -6,12 +6,10 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"gostore/chapter9/apiservice/erasure"
 	"gostore/chapter9/apiservice/placement"
-	"gostore/chapter9/buffers"
 	"gostore/chapter9/es"
 	"gostore/chapter9/rs"
 	"gostore/common/hash"
@@ -95,9 +93,9 @@ func (h *handler) sendSmall(w http.ResponseWriter, r *http.Request, blob rs.Blob
 		return errFallback
 	}
 
-	buffer, release := h.memory.take(blob.Size())
+	buffer, release := h.buffer(blob.Size())
 	defer release()
-	if buffer == nil { // the object is large, or memory is short
+	if buffer == nil { // the object is large
 		return errFallback
 	}
 
@@ -112,40 +110,13 @@ func (h *handler) sendSmall(w http.ResponseWriter, r *http.Request, blob rs.Blob
 	return httpd.Send(w, body, body.Size())
 }
 
-const (
-	// maxMemory is how many bytes all small objects together may use.
-	maxMemory = 24 << 20
-
-	// memoryPerByte is the memory needed per byte of a small object: one byte for the object
-	// itself, the rest for its shards and for encoding or decoding them.
-	memoryPerByte = 3
-)
-
-// memoryBudget limits the memory for small objects. An object that does not fit takes the regular
-// path instead of waiting.
-type memoryBudget struct {
-	used atomic.Int64 // bytes
-	pool *buffers.Pool
-}
-
-// take returns a buffer of size bytes for a small object, and the function that releases it. The
-// buffer is nil if the object is large, or if too much memory is in use.
-func (m *memoryBudget) take(size int64) (buffer []byte, release func()) {
+// buffer returns a buffer of size bytes for a small object, and the function that releases it. The
+// buffer is nil if the object is large.
+func (h *handler) buffer(size int64) (buffer []byte, release func()) {
 	if size > erasure.MaxSmall {
 		return nil, func() {}
 	}
 
-	needed := memoryPerByte * size
-	used := m.used.Add(needed)
-	if used > maxMemory {
-		m.used.Add(-needed)
-		return nil, func() {}
-	}
-
-	buffer = m.pool.Get(int(size))
-	release = func() {
-		m.pool.Put(buffer)
-		m.used.Add(-needed)
-	}
-	return buffer, release
+	buffer = h.pool.Get(int(size))
+	return buffer, func() { h.pool.Put(buffer) }
 }

@@ -13,6 +13,7 @@ import (
 	"strconv"
 
 	"gostore/chapter9/es"
+	"gostore/common/budget"
 	"gostore/common/httpd"
 	"gostore/common/names"
 )
@@ -20,6 +21,9 @@ import (
 // bufferSize is how many bytes of a list are buffered. If Elasticsearch fails before the buffer is
 // full, the client gets an error instead of a truncated list.
 const bufferSize = 256 << 10
+
+// listMemory is how many bytes a list needs, for that buffer and one page of versions.
+const listMemory = 3 << 20
 
 // Handler serves /versions/ and /versions/NAME. It streams the list, so a long list takes no more
 // memory than a short one.
@@ -37,6 +41,12 @@ func list(w http.ResponseWriter, r *http.Request, esClient *es.Client) error {
 	if err != nil {
 		return err
 	}
+
+	release, err := budget.Take(r.Context(), budget.Cost{Bytes: listMemory, Short: name != ""})
+	if err != nil {
+		return err
+	}
+	defer release()
 
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	buffer := bufio.NewWriterSize(httpd.Stream(w, r), bufferSize)

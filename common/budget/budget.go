@@ -1,0 +1,126 @@
+// Package budget divides the memory of an API service among its requests. A request takes the bytes
+// that it needs before it uses them, and waits if they are not free.
+//
+// A slow client holds its bytes for a long time. Two rules keep it from blocking others: a part of
+// the budget is reserved for short requests, and no owner may take more than three quarters of
+// either part. An owner is an account, or all anonymous clients together.
+package budget
+
+import (
+	"context"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"gostore/common/httpd"
+	"gostore/common/metrics"
+)
+
+const (
+	// maxWait is how long a request waits for memory. A burst of fast clients is over sooner.
+	maxWait = 30 * time.Second
+
+	// fixedMemory is for what belongs to no request, such as caches and the buffers for pieces.
+	fixedMemory = 32 << 20
+)
+
+// ErrExhausted means that a request has waited for memory in vain. The client gets a 503.
+var ErrExhausted error = httpd.Unavailable("too many requests are in progress: slow down, and try again")
+
+// Cost is what a request needs.
+type Cost struct {
+	Bytes int64 // of memory
+	Short bool  // the request transfers little, so it may use the reserve
+}
+
+// Budget is the memory for all requests of a service. It is safe for concurrent use.
+type Budget struct {
+	general *pool // for all requests
+	reserve *pool // for short requests that do not fit into general
+	stats   metrics.Budget
+
+	used    atomic.Int64 // bytes
+	wasBusy atomic.Bool  // see Trim
+}
+
+// New returns the budget of a process that may use limit bytes, which must be at least 64 MiB.
+func New(limit int64, stats *metrics.Set) *Budget {
+	garbage := limit / 8
+	size := limit - garbage - fixedMemory
+	reserved := size / 8
+
+	b := &Budget{general: newPool(size - reserved), reserve: newPool(reserved)}
+	b.stats = stats.Budget(size, b.used.Load)
+	return b
+}
+
+// Take waits until the request of ctx has the memory that it needs, or returns ErrExhausted after
+// 30 s. The caller must call release when it no longer uses the memory.
+//
+// A request must take all its memory in one call. Requests that hold some and wait for more could
+// block each other. If ctx does not come from Handler, there is no limit.
+func Take(ctx context.Context, cost Cost) (release func(), err error) {
+	c, ok := ctx.Value(clientKey{}).(*client)
+	if !ok {
+		return func() {}, nil
+	}
+
+	source, err := c.budget.acquire(ctx, c.owner, cost)
+	if err != nil {
+		return nil, err
+	}
+	c.budget.addUsed(cost.Bytes)
+
+	release = func() {
+		c.budget.addUsed(-cost.Bytes)
+		source.release(cost.Bytes)
+	}
+	return release, nil
+}
+
+// acquire takes cost from one of the owner's shares, and returns that share.
+func (b *Budget) acquire(ctx context.Context, owner string, cost Cost) (*share, error) {
+	source := b.general.shareOf(owner)
+	if source.tryAcquire(cost.Bytes) {
+		return source, nil
+	}
+	if cost.Short {
+		source = b.reserve.shareOf(owner)
+	}
+
+	b.stats.Waiting.Inc()
+	defer b.stats.Waiting.Dec()
+
+	ctx, cancel := context.WithTimeout(ctx, maxWait)
+	defer cancel()
+
+	if err := source.acquire(ctx, cost.Bytes); err != nil {
+		b.stats.Refused.Inc()
+		return nil, ErrExhausted
+	}
+	return source, nil
+}
+
+// client says where a request takes its memory from. The request's context has it under clientKey.
+type client struct {
+	budget *Budget
+	owner  string // "" for anonymous clients
+}
+
+type clientKey struct{}
+
+// Handler lets the requests of next take memory from b. They are anonymous until SetOwner is called.
+func (b *Budget) Handler(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx := context.WithValue(r.Context(), clientKey{}, &client{budget: b})
+		next.ServeHTTP(w, r.WithContext(ctx))
+	})
+}
+
+// SetOwner says whose share the request of ctx uses. Call it before Take, and only with an
+// authenticated name: the budget remembers every owner.
+func SetOwner(ctx context.Context, owner string) {
+	if c, ok := ctx.Value(clientKey{}).(*client); ok {
+		c.owner = owner
+	}
+}

@@ -1,0 +1,52 @@
+package objects
+
+import (
+	"gostore/chapter10/apiservice/erasure"
+	"gostore/chapter10/es"
+	"gostore/common/budget"
+)
+
+// How much memory a transfer needs, in bytes.
+const (
+	// connectionMemory is for the buffers and goroutines of the connections to data services.
+	connectionMemory = 256 << 10
+
+	// stripeMemory is for six blocks of 128 KiB, plain and compressed.
+	stripeMemory = 1536 << 10
+
+	// copyMemory is for the buffers through which a PUT streams its body and its six shards.
+	copyMemory = 768 << 10
+)
+
+// getCost returns what a GET needs to send a part of a version.
+func getCost(version es.Metadata, requested part) budget.Cost {
+	isOneBlob := version.Pieces == 0
+	if isOneBlob && version.Size <= erasure.MaxSmall {
+		return smallCost(version.Size)
+	}
+
+	length := requested.to - requested.from
+	cost := budget.Cost{Bytes: connectionMemory + stripeMemory, Short: length <= erasure.MaxSmall}
+	if isOneBlob {
+		cost.Bytes += tableMemory(version.Size)
+	}
+	return cost
+}
+
+// PutCost returns what a PUT needs to store size bytes as one blob.
+func PutCost(size int64) budget.Cost {
+	if size <= erasure.MaxSmall {
+		return smallCost(size)
+	}
+	return budget.Cost{Bytes: connectionMemory + stripeMemory + copyMemory}
+}
+
+// smallCost returns what a small object needs, which is in memory together with its shards.
+func smallCost(size int64) budget.Cost {
+	buffer := min(8*size, erasure.MaxSmall) // a buffer from a pool may be eight times too large
+	shards := buffer * 3 / 2
+	return budget.Cost{Bytes: connectionMemory + buffer + shards, Short: true}
+}
+
+// tableMemory returns the memory for the table of a blob's stripes: 64 KiB for each GiB.
+func tableMemory(size int64) int64 { return size / (16 << 10) }
