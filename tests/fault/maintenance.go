@@ -117,38 +117,27 @@ func frozenBeforeItsVersion(t *testing.T, s *suite.Store) {
 	}
 }
 
-// leasedContentStays puts a body whose shards are orphans. A proxy in front of Elasticsearch holds the new version
-// back until maintenance has made two passes. The shards must stay. On a busy machine the passes take longer than the
-// lease lasts: then the PUT may fail, but it must not leave an object without shards.
+// leasedContentStays puts a body whose shards are orphans. Its version does not reach Elasticsearch, but might still
+// be on its way. So the shards must stay for another ORPHAN_AGE.
 func leasedContentStays(t *testing.T, s *suite.Store) {
-	s, set := s.Interfere(t, collecting("ORPHAN_AGE=6s")...)
+	const orphanAge = 6 * time.Second
+	s, set := s.Interfere(t, collecting("ORPHAN_AGE="+orphanAge.String(), "UPLOAD_AGE=1ms")...)
 	s.RestartMaintenance(t, "ORPHAN_AGE=200ms") // the pause between two passes
-	for attempt := 0; ; attempt++ {
-		require.Less(t, attempt, 10, "the PUT fails although its lease has not expired")
-		old, name, body := suite.NewName(), suite.NewName(), suite.NewBody(1000)
-		s.Put(t, old, body)
-		s.Put(t, old, suite.NewBody(10))
-		stored := time.Now()
-		set(func(r *http.Request, _ string) (int, string) {
-			if r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/_doc/"+name) {
-				awaitTwoPasses(t.Context(), s)
-			}
-			return 0, ""
+
+	old := suite.NewName()
+	body := suite.NewBody(1000)
+	for _, version := range [][]byte{body, suite.NewBody(10)} {
+		suite.Eventually(t, suite.MaintenanceTimeout, func() error { // on a busy machine, the lease may end first
+			return s.TryPut(t.Context(), s.API[0], old, version)
 		})
-		pause(t.Context(), 5900*time.Millisecond-time.Since(stored)) // the shards are about to be removed
-		began := time.Now()
-		got, err := s.Do(t.Context(), http.MethodPut, suite.ObjectURL(s.API[0], name), body)
-		require.NoError(t, err)
-		set(nil)
-		if got.Status != http.StatusOK && time.Since(began) < 3*time.Second { // a lease lasts half of ORPHAN_AGE
-			continue // the shards were gone already
-		}
-		s.AwaitPasses(t, 2)
-		if got.Status == http.StatusOK || s.Get(t, name).Status != http.StatusNotFound {
-			s.RequireObject(t, name, body)
-		}
-		return
 	}
+	pause(t.Context(), orphanAge/2) // without a new lease, the shards would go this much too early
+
+	name := suite.NewName()
+	began := suite.LeaseWithoutVersion(t, set, name, func() {
+		require.Error(t, s.TryPut(t.Context(), s.API[0], name, body))
+	})
+	s.RequireKeptUntil(t, began.Add(orphanAge), body)
 }
 
 // uploadAwaitsItsVersion completes an upload, but keeps its version from being added for longer than ORPHAN_AGE. The
@@ -195,14 +184,6 @@ func uploadNeverAddsItsVersion(t *testing.T, s *suite.Store) {
 	suite.RequireError(t, http.StatusNotFound, s.Get(t, u.Name))
 	s.Put(t, u.Name, u.Body)
 	s.RequireObject(t, u.Name, u.Body)
-}
-
-// awaitTwoPasses waits for two passes that start after the call.
-func awaitTwoPasses(ctx context.Context, s *suite.Store) {
-	first, err := s.Maintenance(ctx)
-	for now := first; err == nil && now.Passes < first.Passes+3 && ctx.Err() == nil; pause(ctx, 20*time.Millisecond) {
-		now, err = s.Maintenance(ctx)
-	}
 }
 
 // doubtRemovesNothing adds orphans while Elasticsearch gives incomplete or wrong responses. Maintenance must remove

@@ -293,32 +293,23 @@ func awaitCollection(t *testing.T, b *testBucket) {
 	b.store.AwaitPasses(t, 1)
 }
 
-// s3CopyWaits holds a copy after it has leased the pieces. Meanwhile the original is deleted, and maintenance makes two
-// passes. The pieces must stay, although no document names them.
+// s3CopyWaits deletes the original while the version of its copy has not reached Elasticsearch. The pieces must stay
+// for ORPHAN_AGE, although no document names them.
 func s3CopyWaits(t *testing.T, s *suite.Store) {
-	s, set := s.Interfere(t, "ORPHAN_AGE=6s")
+	const orphanAge = 6 * time.Second
+	s, set := s.Interfere(t, "ORPHAN_AGE="+orphanAge.String())
 	b := newVersionedBucket(t, s)
 	u, body := b.owner(t, 0), suite.NewText(suite.MaxPiece+1000)
 	id := put(t, b.clients[0], b.name, "original", body).VersionID
 	s.RestartMaintenance(t, "ORPHAN_AGE=50ms") // the pause between two passes
 	awaitCollection(t, newBucket(t, s))        // from now on, only a new lease protects the pieces
-	await, release := hold(t, set, func(r *http.Request, _ string) bool {
-		return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/copy_1")
-	})
-	var copying sync.WaitGroup
-	defer copying.Wait()
-	defer release()
-	copying.Go(func() { // on a busy machine it may time out, but Elasticsearch still gets the version
+
+	began := suite.LeaseWithoutVersion(t, set, b.name+"/copy", func() {
 		_, err := u.do(t.Context(), http.MethodPut, "/copy", "", "X-Amz-Copy-Source", b.name+"/original")
-		assert.NoError(t, err)
+		require.NoError(t, err)
 	})
-	await()
 	u.want(t, "204", "DELETE /original?versionId="+id, "")
-	s.AwaitDocuments(t, s.IndexURL()+"-uploads", "blob", 0)
-	s.AwaitPasses(t, 2)
-	release()
-	s.AwaitDocuments(t, s.IndexURL(), "name", 1)
-	requireS3Object(t, b.clients[1], b.name, "copy", body)
+	s.RequireKeptUntil(t, began.Add(orphanAge), body[:suite.MaxPiece], body[suite.MaxPiece:])
 }
 
 // s3CopyWithoutClient closes the connection while a copy reads its source. The copy must add no version.
