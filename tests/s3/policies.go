@@ -23,6 +23,7 @@ func policyTests() []suite.Test {
 		{Name: "S3OtherPolicies", Run: s3OtherPolicies},
 		{Name: "S3BackupKey", Run: s3BackupKey},
 		{Name: "S3TwoSecrets", Run: s3TwoSecrets},
+		{Name: "S3BodyPauses", Run: s3BodyPauses, Needs: suite.Exclusive},
 		{Name: "S3BehindProxy", Run: s3BehindProxy},
 		{Name: "S3LostResponse", Run: s3LostResponse, Needs: suite.Exclusive},
 		{Name: "S3RepeatedWrite", Run: s3RepeatedWrite, Needs: suite.Exclusive},
@@ -193,6 +194,13 @@ func s3BehindProxy(t *testing.T, s *suite.Store) {
 	r := u.request(t.Context(), http.MethodPut, "/key", nil, "X-Amz-Meta-File_name", "a")
 	r.Header.Del("X-Amz-Meta-File_name")
 	require.Regexp(t, "x-amz-meta-file_name.* did not arrive", field(answerTo(s, r), "Message"))
+
+	for name, value := range map[string]string{"Expect": "100-continue", "Transfer-Encoding": "chunked"} {
+		r = u.request(t.Context(), http.MethodPut, "/key", strings.NewReader("body"), name, value)
+		require.Contains(t, r.Header.Get("Authorization"), strings.ToLower(name), "the header is not signed")
+		r.Header.Del(name)
+		require.Equal(t, "200", outcome(answerTo(s, r)), "without the signed header %s", name)
+	}
 }
 
 // s3LostResponse loses one response of Elasticsearch to a conditional PUT. If the PUT then failed although it has

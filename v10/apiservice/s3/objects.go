@@ -17,7 +17,6 @@ import (
 	"gostore/chapter10/es"
 	"gostore/common/budget"
 	"gostore/common/hash"
-	"gostore/common/httpd"
 )
 
 // putObject stores the body of the request as a new version of the object.
@@ -127,7 +126,7 @@ func dropChunkedEncoding(headers map[string]string) {
 func (s *Service) storeRequestBody(
 	w http.ResponseWriter, r *request, version es.Metadata, condition leases.Condition,
 ) (es.Metadata, error) {
-	body, err := r.newVerifyingBody(httpd.NewBody(w, r.Request), version.Headers)
+	body, err := r.newVerifyingBody(r.newBody(w), version.Headers)
 	if err != nil {
 		return es.Metadata{}, err
 	}

@@ -100,7 +100,7 @@ func (r *request) isForm() bool {
 func (r *request) readForm(w http.ResponseWriter) error {
 	r.form = &form{
 		fields: http.Header{},
-		body:   io.LimitedReader{R: httpd.NewBody(w, r.Request), N: maxFieldsSize},
+		body:   io.LimitedReader{R: r.newBody(w), N: maxFieldsSize},
 	}
 	r.Request = r.Clone(r.Context()) // a handler must not change the original
 	r.Body = io.NopCloser(&r.form.body)

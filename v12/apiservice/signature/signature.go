@@ -321,8 +321,14 @@ func headerValue(r *http.Request, name string) string {
 		return r.Host
 	case "content-length":
 		return strconv.FormatInt(r.ContentLength, 10)
-	case "transfer-encoding":
-		return strings.Join(r.TransferEncoding, ",")
+	}
+
+	// A proxy may handle these two itself, and drop them. Each has only one possible value.
+	if name == "transfer-encoding" {
+		return "chunked"
+	}
+	if name == "expect" && r.Header.Get(name) == "" {
+		return "100-continue"
 	}
 
 	isSpace := func(c rune) bool { return c == ' ' }
