@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -119,7 +120,7 @@ func (rec *recorder) log(r *http.Request, log *slog.Logger, took time.Duration) 
 
 	attrs := []slog.Attr{
 		slog.String("method", r.Method),
-		slog.String("path", r.URL.EscapedPath()),
+		slog.String("path", withoutToken(r.URL.EscapedPath())), // the query may have a signature
 		slog.Int("status", rec.status),
 		slog.Int64("bytes", rec.sent),
 		slog.Duration("took", took),
@@ -132,6 +133,23 @@ func (rec *recorder) log(r *http.Request, log *slog.Logger, took time.Duration) 
 
 	level, message := rec.levelAndMessage(r)
 	log.LogAttrs(r.Context(), level, message, attrs...)
+}
+
+// withoutToken shortens the secret token in the path of a resumable upload (chapter 6). What is left
+// tells uploads apart. It goes by the token's form, because the request may have reached no route.
+func withoutToken(path string) string {
+	const (
+		route       = "/uploads/"
+		tokenDigits = 64
+		shownDigits = 8
+	)
+
+	prefix, token, _ := strings.Cut(path, route)
+	afterDigits := strings.TrimLeft(token, "0123456789abcdef")
+	if len(token)-len(afterDigits) < tokenDigits {
+		return path
+	}
+	return prefix + route + token[:shownDigits] + "..."
 }
 
 // levelAndMessage returns how to log a finished request.

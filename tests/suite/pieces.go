@@ -42,8 +42,9 @@ func uploadTooLarge(t *testing.T, s *Store) {
 func (s *Store) forgeUpload(t *testing.T, size int64, begun time.Time) Upload {
 	t.Helper()
 	s.NeedProcesses(t)
-	id := hash.Of(NewBody(32)).Hex()
-	u := Upload{Name: NewName(), ID: "/uploads/" + id}
+	token := hash.Of(NewBody(32)).Hex()
+	id := hash.Of([]byte(token)).Hex()
+	u := Upload{Name: NewName(), ID: "/uploads/" + token}
 	s.BeginUpload(t, nil) // creates the index
 	record := fmt.Appendf(nil, `{"upload":%q,"number":0,"time":%d,"object":{"name":%q,"size":%d}}`,
 		id, begun.UnixMilli(), u.Name, size)

@@ -263,6 +263,7 @@ func resumeTests() []Test {
 		{"StoreOfChapter5", capability{since: 6, until: 6}, storeOfChapter5, Exclusive},
 		{"OtherOrigins", resuming(), otherOrigins, Exclusive},
 		{"UploadsExpire", resuming(), uploadsExpire, Exclusive},
+		{"UploadTokenStaysSecret", resuming(), uploadTokenStaysSecret, Exclusive},
 		{"IndexForUploads", resuming(), indexForUploads, Exclusive},
 		{"UploadAfterRestore", resuming(), uploadAfterRestore, Exclusive},
 		{"UploadsOverRestarts", resuming(), uploadsOverRestarts, Exclusive},

@@ -30,7 +30,7 @@ func tus(more ...string) http.Header {
 
 // Upload is an upload that has started.
 type Upload struct {
-	ID   string // its path: /uploads/ID
+	ID   string // its path: /uploads/TOKEN
 	Name string
 	Body []byte
 }

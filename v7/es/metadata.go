@@ -22,7 +22,7 @@ type Metadata struct {
 
 	// Set only if an upload added this version. An upload sends an object in pieces, and each piece
 	// is stored as a blob.
-	Upload string `json:"upload,omitempty"` // the SHA-256 of the upload's ID, which is a secret
+	Upload string `json:"upload,omitempty"` // ID of the upload that has added the version
 	Pieces int    `json:"pieces,omitempty"` // number of pieces; 0 if the object is a single blob
 	Blobs  []Blob `json:"-"`                // the pieces, for Create; only Client.Blobs reads them
 }

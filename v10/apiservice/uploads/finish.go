@@ -161,7 +161,7 @@ func (u *upload) prepareVersion() (es.Metadata, error) {
 	}
 
 	version.Hash = hash.Hash(u.sum.Sum(nil)).String()
-	version.Upload = hash.Of([]byte(u.id())).Hex() // versions are public, but the ID is a secret
+	version.Upload = u.id()
 	return version, nil
 }
 

@@ -13,7 +13,7 @@ import (
 // version.Headers until the body has ended.
 func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader,
 	precondition leases.Condition) (es.Metadata, error) {
-	upload, err := s.begin(ctx, es.Record{Object: &version})
+	upload, err := s.begin(ctx, newToken(), es.Record{Object: &version})
 	if err != nil {
 		return es.Metadata{}, err
 	}

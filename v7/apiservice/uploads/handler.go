@@ -2,10 +2,10 @@
 // (https://tus.io/protocols/resumable-upload) with the extensions creation, creation-with-upload,
 // expiration and termination.
 //
-//	POST    /objects/NAME   starts an upload; Location in the response is /uploads/ID
-//	HEAD    /uploads/ID     returns the offset to resume from
-//	PATCH   /uploads/ID     appends the body at that offset; the last byte adds the version
-//	DELETE  /uploads/ID     ends the upload
+//	POST    /objects/NAME   starts an upload; Location in the response is /uploads/TOKEN
+//	HEAD    /uploads/TOKEN  returns the offset to resume from
+//	PATCH   /uploads/TOKEN  appends the body at that offset; the last byte adds the version
+//	DELETE  /uploads/TOKEN  ends the upload
 //	OPTIONS                 returns what is supported
 //
 // An upload cuts the object into consecutive pieces. The API service stores each piece like the
@@ -25,7 +25,6 @@ import (
 	"gostore/chapter7/apiservice/objects"
 	"gostore/chapter7/es"
 	"gostore/common/httpd"
-	"gostore/common/names"
 )
 
 const (
@@ -65,7 +64,7 @@ func (s *Service) Creation() httpd.Methods {
 	}
 }
 
-// Handler serves /uploads/ID.
+// Handler serves /uploads/TOKEN.
 func (s *Service) Handler() http.Handler {
 	return withMethodOverride(httpd.Methods{
 		http.MethodHead:    withTusVersion(s.head),
@@ -82,14 +81,15 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	upload, err := s.begin(r.Context(), first)
+	token := newToken()
+	upload, err := s.begin(r.Context(), token, first)
 	if err != nil {
 		return err
 	}
 
 	// The URL is relative, so that no header of the client or a proxy can make it point to another
 	// server.
-	w.Header().Set("Location", "/uploads/"+upload.id())
+	w.Header().Set("Location", "/uploads/"+token)
 
 	if r.Header.Get("Content-Type") == contentType {
 		body := httpd.NewBody(w, r)
@@ -124,7 +124,7 @@ func (u *upload) setHeaders(w http.ResponseWriter) {
 // head tells the client the offset to resume from. If all bytes have arrived but the version is
 // missing, head adds it.
 func (s *Service) head(w http.ResponseWriter, r *http.Request) error {
-	id, err := names.FromPath(r.URL.EscapedPath())
+	id, err := requestedID(r)
 	if err != nil {
 		return err
 	}
@@ -176,7 +176,7 @@ func (s *Service) patch(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	id, err := names.FromPath(r.URL.EscapedPath())
+	id, err := requestedID(r)
 	if err != nil {
 		return err
 	}
@@ -207,7 +207,7 @@ func (s *Service) patch(w http.ResponseWriter, r *http.Request) error {
 
 // delete ends an upload. This works even if the disks are full. It does not remove the pieces.
 func (s *Service) delete(w http.ResponseWriter, r *http.Request) error {
-	id, err := names.FromPath(r.URL.EscapedPath())
+	id, err := requestedID(r)
 	if err != nil {
 		return err
 	}

@@ -2,10 +2,8 @@ package uploads
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	stdhash "hash"
@@ -30,9 +28,9 @@ type upload struct {
 	sum   stdhash.Hash // SHA-256 of the bytes received so far
 }
 
-// begin starts an upload with a new ID. It refuses an object that needs too many pieces, or more
+// begin starts an upload with a new token. It refuses an object that needs too many pieces, or more
 // space than the disks have.
-func (s *Service) begin(ctx context.Context, first es.Record) (*upload, error) {
+func (s *Service) begin(ctx context.Context, token string, first es.Record) (*upload, error) {
 	const usedPieces = 0
 	if err := checkPieceLimit(usedPieces, first.Object.Size); err != nil {
 		return nil, err
@@ -41,9 +39,7 @@ func (s *Service) begin(ctx context.Context, first es.Record) (*upload, error) {
 		return nil, err
 	}
 
-	var id [32]byte
-	_, _ = rand.Read(id[:]) // never fails
-	first.Upload = hex.EncodeToString(id[:])
+	first.Upload = idOf(token)
 	first.Time = time.Now().UnixMilli()
 
 	if err := s.esClient.Uploads().BeginUpload(ctx, first); err != nil {
