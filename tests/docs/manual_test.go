@@ -254,7 +254,8 @@ func (m *machine) run(t *testing.T, step console.Step) {
 	defer cancel()
 	command, err := m.names.Fill(step.Command)
 	require.NoError(t, err)
-	isCut := slices.Contains([]string{"admin status", "admin recover", "admin recover --undelete"}, command) // the page shows only one line
+	// The page shows only one line of these.
+	isCut := slices.Contains([]string{"admin status", "admin recover", "admin recover --undelete"}, command)
 	if command == "admin status" || strings.HasPrefix(command, "admin ok-to-stop ") {
 		// The answer is no while maintenance counts, so ask again, as an operator would.
 		command = fmt.Sprintf("until %s >answer 2>/dev/null; do sleep 0.5; done; cat answer", command)

@@ -39,7 +39,8 @@ func versionIDsAreNotReused(t *testing.T, s *suite.Store) {
 		idOf(u.want(t, "200", "PUT /key", "small")),
 		idOf(u.want(t, "200", "PUT /key", "signed", "X-Amz-Content-Sha256", hash.Of([]byte("signed")).Hex())),
 		idOf(u.want(t, "200", "PUT /key", string(suite.NewBody(9<<20)))),
-		idOf(u.want(t, "200", "PUT /key", "", "X-Amz-Copy-Source", b.name+"/key", "X-Amz-Metadata-Directive", "REPLACE")),
+		idOf(u.want(t, "200", "PUT /key", "",
+			"X-Amz-Copy-Source", b.name+"/key", "X-Amz-Metadata-Directive", "REPLACE")),
 		idOf(u.want(t, "200", "POST "+upload, parts)),
 		idOf(u.want(t, "204", "DELETE /key", "")),
 	}

@@ -204,7 +204,8 @@ func undelete(t *testing.T, s *suite.Store) {
 	for i := 1; i < len(bodies); i++ {
 		j.RequireObject(t, fmt.Sprint(i), bodies[i])
 	}
-	require.Contains(t, j.elastic("GET /@/_doc/1_1", ""), hash.Of(bodies[1]).Hex(), "the collector needs the list of blobs")
+	require.Contains(t, j.elastic("GET /@/_doc/1_1", ""), hash.Of(bodies[1]).Hex(),
+		"the collector needs the list of blobs")
 	j.awaitAnonymous(u, http.StatusOK)
 
 	j.deleteDocuments("buckets", b.name+"/key_1", firstTags(b.name+"/key"))

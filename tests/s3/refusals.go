@@ -37,7 +37,8 @@ func s3UnknownInputs(t *testing.T, s *suite.Store) {
 	u.want(t, "200", "PUT /key?x-id=PutObject", "body", "X-Amz-User-Agent", "sdk", "Amz-Sdk-Request", "attempt=1")
 	u.want(t, "200", "PUT /other", "other", "X-Amz-Grant-Read", "", "X-Amz-Website-Redirect-Location", "")
 	u.want(t, "200", "POST /other?uploads", "", "X-Amz-Metadata-Directive", "COPY") // s3cmd
-	for _, request := range [][]string{                                             // the request, its body, and headers
+	// Each has the request, its body, and headers.
+	for _, request := range [][]string{
 		{"PUT /key?annotation&annotationName=a", "note"}, {"DELETE /key?annotation", ""}, {"GET /key?annotation", ""},
 		{"PUT /key?invented", ""}, {"DELETE /key?versionid=7", ""}, {"PUT /key?versionId=null", ""},
 		{"DELETE ?invented", ""}, {"GET ?invented", ""}, {"POST /key?invented", ""}, {"PUT /key?tagging&acl", ""},
@@ -90,7 +91,8 @@ func s3BucketInHost(t *testing.T, s *suite.Store) {
 		require.Equal(t, "logo", string(send("GET", host, key, "").Body), host)
 		require.Equal(t, key[1:], field(send("GET", host, "/?list-type=2", ""), "Key"), host)
 	}
-	for _, host := range []string{"example.com", "s3.example.com:9000", "store", "192.0.2.1:9000", "[::ffff:192.0.2.1]"} {
+	pathHosts := []string{"example.com", "s3.example.com:9000", "store", "192.0.2.1:9000", "[::ffff:192.0.2.1]"}
+	for _, host := range pathHosts {
 		require.Equal(t, "logo", string(send("GET", host, "/my.site"+key, "").Body), host)
 	}
 	for _, host := range []string{"my.site.example.org", "badexample.com", "site.store", ".example.com"} {
@@ -122,7 +124,8 @@ func s3ObjectACLs(t *testing.T, s *suite.Store) {
 			{"X-Amz-Acl", "private"}: ofBucket == "private", {"X-Amz-Acl", "public-read"}: ofBucket != "private",
 			{"X-Amz-Acl", "bucket-owner-full-control"}: true, {"X-Amz-Acl", "authenticated-read"}: false,
 			{"X-Amz-Grant-Read", everybody}: ofBucket != "private", {"X-Amz-Grant-Read", "id=bob"}: false,
-			{"X-Amz-Grant-Full-Control", "id=" + u.key}: ofBucket == "private", {"X-Amz-Grant-Write-Acp", everybody}: false,
+			{"X-Amz-Grant-Full-Control", "id=" + u.key}: ofBucket == "private",
+			{"X-Amz-Grant-Write-Acp", everybody}:        false,
 		} {
 			want, key := "501 NotImplemented", "/refused"
 			if fits {
@@ -175,7 +178,8 @@ func s3DateConditions(t *testing.T, s *suite.Store) {
 		for _, method := range []string{"GET", "PUT", "DELETE"} {
 			u.want(t, "412 PreconditionFailed", method+" "+key, "", "If-Unmodified-Since", past)
 		}
-		u.want(t, "412 PreconditionFailed", "PUT /copy", "", "X-Amz-Copy-Source", b.name+key, "X-Amz-Copy-Source-If-None-Match", "*")
+		u.want(t, "412 PreconditionFailed", "PUT /copy", "",
+			"X-Amz-Copy-Source", b.name+key, "X-Amz-Copy-Source-If-None-Match", "*")
 		u.want(t, "400 InvalidRequest", "DELETE "+key, "", "If-Unmodified-Since", "2006-01-02")
 		native := s.API[0] + "/objects/" + url.PathEscape(b.name+key)
 		suite.RequireError(t, http.StatusPreconditionFailed,
@@ -194,7 +198,8 @@ func s3ConditionOfUpload(t *testing.T, s *suite.Store) {
 	for i := range completions {
 		upload := "/key?uploadId=" + field(u.want(t, "200", "POST /key?uploads", "", "If-None-Match", "*"), "UploadId")
 		etag := u.want(t, "200", "PUT "+upload+"&partNumber=1", fmt.Sprint(i)).Header.Get("ETag")
-		completions[i] = [2]string{"POST " + upload, "<C><Part><PartNumber>1</PartNumber><ETag>" + etag + "</ETag></Part></C>"}
+		list := "<C><Part><PartNumber>1</PartNumber><ETag>" + etag + "</ETag></Part></C>"
+		completions[i] = [2]string{"POST " + upload, list}
 	}
 	u.want(t, "200", completions[0][0], completions[0][1])
 	u.want(t, "412 PreconditionFailed", completions[1][0], completions[1][1])
@@ -227,6 +232,7 @@ func s3MarkerIsDeleted(t *testing.T, s *suite.Store) {
 		after = "&key-marker=key&version-id-marker=" + page.NextVersionIdMarker
 	}
 	require.Equal(t, []string{"5", "null", "3", "2", "1"}, numbersOf(listed))
-	require.Equal(t, listed[0], field(u.want(t, "200", "GET ?versions&key-marker=key&version-id-marker=null", ""), "VersionId"))
+	require.Equal(t, listed[0],
+		field(u.want(t, "200", "GET ?versions&key-marker=key&version-id-marker=null", ""), "VersionId"))
 	u.want(t, "400 InvalidArgument", "GET ?versions&key-marker=key&version-id-marker=x", "")
 }

@@ -51,7 +51,9 @@ func (ways Ways) storm(t *testing.T, s *Store) {
 
 	s.stopAPIServices(t) // only maintenance repairs
 	require.NoError(t, s.Cluster.Resume(t.Context()))
-	Eventually(t, stormTime, func() error { return errors.Join(s.checkApart(t), s.checkNoSurplus(t), w.checkFlipped()) })
+	Eventually(t, stormTime, func() error {
+		return errors.Join(s.checkApart(t), s.checkNoSurplus(t), w.checkFlipped())
+	})
 	t.Logf("%+v", s.awaitReport(t, "calm", func(m Maintenance) bool { return m.Redundant && m.Stopped == "" }))
 	for name, want := range w.kept {
 		got := s.Get(t, name)
@@ -81,7 +83,13 @@ type flipped struct {
 }
 
 func (ways Ways) newWeather(t *testing.T, s *Store) *weather {
-	w := &weather{Store: s, ways: ways(t, s), maxSize: 3100, flipped: map[string]flipped{}, kept: map[string]hash.Hash{}}
+	w := &weather{
+		Store:   s,
+		ways:    ways(t, s),
+		maxSize: 3100,
+		flipped: map[string]flipped{},
+		kept:    map[string]hash.Hash{},
+	}
 	w.keptBy = make([]int, len(w.ways))
 	return w
 }
@@ -187,7 +195,8 @@ func (w *weather) use(ctx context.Context) error {
 	}
 	url := ObjectURL(w.API[rand.IntN(len(w.API))], name)
 	if got, err := w.Do(ctx, http.MethodGet, url, nil); err == nil && got.Status < 500 && !bytes.Equal(got.Body, body) {
-		return fmt.Errorf("GET %s: %d with %d bytes, not the %d that were put", name, got.Status, len(got.Body), len(body))
+		return fmt.Errorf("GET %s: %d with %d bytes, not the %d that were put",
+			name, got.Status, len(got.Body), len(body))
 	}
 	_, _ = w.Do(ctx, http.MethodDelete, url, nil) // if this fails, requireNoOrphans deletes the object
 	return nil

@@ -309,7 +309,8 @@ func rollbackRemovesNothing(t *testing.T, s *Store) {
 	s.RequireObject(t, name, bodies[2])
 }
 
-// acceptBySetting checks that maintenance keeps all files, and the two versions of a name. Then it accepts the rollback.
+// acceptBySetting checks that maintenance keeps all files, and the two versions of a name. Then it accepts the
+// rollback.
 func (s *Store) acceptBySetting(t *testing.T, name string) {
 	t.Helper()
 	before := s.shardsOnDisk(t)
@@ -354,14 +355,16 @@ func (s *Store) awaitOutdated(t *testing.T) {
 	t.Helper()
 	s.awaitReport(t, "the rollback", func(m Maintenance) bool { return cluster.NeedsRecovery(m.RolledBack) })
 	Eventually(t, MaintenanceTimeout, func() error {
-		if got := s.Send(t, http.MethodGet, s.Cluster.Maintenance.URL()+"/healthz", nil); !cluster.NeedsRecovery(string(got.Body)) {
+		got := s.Send(t, http.MethodGet, s.Cluster.Maintenance.URL()+"/healthz", nil)
+		if !cluster.NeedsRecovery(string(got.Body)) {
 			return fmt.Errorf("/healthz of maintenance: %d %s", got.Status, got.Body)
 		}
 		return nil
 	})
 	for _, api := range s.API {
 		Eventually(t, MaintenanceTimeout, func() error {
-			if got := s.Send(t, http.MethodGet, api+"/", nil); !strings.Contains(string(got.Body), "gone back in time") {
+			got := s.Send(t, http.MethodGet, api+"/", nil)
+			if !strings.Contains(string(got.Body), "gone back in time") {
 				return fmt.Errorf("GET /: %d %s", got.Status, got.Body)
 			}
 			return nil

@@ -55,7 +55,9 @@ func newBlobs(t *testing.T) (c *Blobs, root string) {
 		address, shards := serveStore(t, root)
 		datalocate.Answer(client, address, shards, log)
 		free := func() (int64, error) { return 1 << 30, nil }
-		running.Go(func() { databeat.Announce(t.Context(), client, address, func() string { return "disk" }, free, nil) })
+		running.Go(func() {
+			databeat.Announce(t.Context(), client, address, func() string { return "disk" }, free, nil)
+		})
 	}
 	running.Go(func() { client.Run(t.Context()) })
 	require.Eventually(t, func() bool {
@@ -68,7 +70,8 @@ func newBlobs(t *testing.T) (c *Blobs, root string) {
 	shards, err := erasure.NewClient(dataClient, log)
 	require.NoError(t, err)
 	reporter := vitals.NewReporter(nil, "", nil, stats)
-	return NewBlobs(locator, all, shards, erasure.NewRepairer(shards, locator, all, stats.Repaired(), log), reporter), root
+	repairer := erasure.NewRepairer(shards, locator, all, stats.Repaired(), log)
+	return NewBlobs(locator, all, shards, repairer, reporter), root
 }
 
 func serveStore(t *testing.T, root string) (address string, shards *store.Store) {
@@ -171,11 +174,13 @@ func testNextPiece(t *testing.T, c *Blobs, pieces []es.Blob) {
 			return pieces, nil
 		}
 		got, err := io.ReadAll(iotest.OneByteReader(r))
-		require.Equal(t, test.want, string(got), "the reader returns %q instead of %q if %s", got, test.want, test.situation)
+		require.Equal(t, test.want, string(got),
+			"the reader returns %q instead of %q if %s", got, test.want, test.situation)
 		require.Equal(t, test.want == "", err != nil, "the error of the reader is %v if %s", err, test.situation)
 		require.LessOrEqual(t, lists, test.lists, "the list is read again, although r.pieces is not empty")
 		require.NoError(t, r.Close())
-		require.Equal(t, 1, first.closed, "a piece is closed %d times instead of once if %s", first.closed, test.situation)
+		require.Equal(t, 1, first.closed,
+			"a piece is closed %d times instead of once if %s", first.closed, test.situation)
 	}
 }
 

@@ -63,7 +63,8 @@ func newBlobs(t *testing.T) (c *Blobs, root string) {
 	locator := locate.NewLocator(client, monitor.Live, dataClient.Client, stats.Locates(), log)
 	shards, err := erasure.NewClient(dataClient, log)
 	require.NoError(t, err)
-	return NewBlobs(locator, monitor, shards, erasure.NewRepairer(shards, locator, monitor, stats.Repaired(), log)), root
+	repairer := erasure.NewRepairer(shards, locator, monitor, stats.Repaired(), log)
+	return NewBlobs(locator, monitor, shards, repairer), root
 }
 
 func serveStore(t *testing.T, root string) (address string, shards *store.Store) {
@@ -166,11 +167,13 @@ func testNextPiece(t *testing.T, c *Blobs, pieces []es.Blob) {
 			return pieces, nil
 		}
 		got, err := io.ReadAll(iotest.OneByteReader(r))
-		require.Equal(t, test.want, string(got), "the reader returns %q instead of %q if %s", got, test.want, test.situation)
+		require.Equal(t, test.want, string(got),
+			"the reader returns %q instead of %q if %s", got, test.want, test.situation)
 		require.Equal(t, test.want == "", err != nil, "the error of the reader is %v if %s", err, test.situation)
 		require.LessOrEqual(t, lists, test.lists, "the list is read again, although r.pieces is not empty")
 		require.NoError(t, r.Close())
-		require.Equal(t, 1, first.closed, "a piece is closed %d times instead of once if %s", first.closed, test.situation)
+		require.Equal(t, 1, first.closed,
+			"a piece is closed %d times instead of once if %s", first.closed, test.situation)
 	}
 }
 
