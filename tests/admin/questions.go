@@ -132,7 +132,8 @@ func adminCountsUsage(t *testing.T, s *suite.Store) {
 	out, err := s.Cluster.Admin(t.Context(), "usage", "--json").Output()
 	require.NoError(t, err)
 	require.JSONEq(t, `{
-		"":       {"objects": 2, "bytes": 20, "oldVersions": 0, "oldBytes": 0},
-		"empty":  {"objects": 0, "bytes": 0, "oldVersions": 0, "oldBytes": 0},
-		"photos": {"objects": 1200, "bytes": 12000, "oldVersions": 2, "oldBytes": 20}}`, string(out))
+		"":       {"objects": 2, "bytes": 20, "oldVersions": 0, "oldBytes": 0, "uploads": 0, "uploadBytes": 0},
+		"empty":  {"objects": 0, "bytes": 0, "oldVersions": 0, "oldBytes": 0, "uploads": 0, "uploadBytes": 0},
+		"photos": {"objects": 1200, "bytes": 12000, "oldVersions": 2, "oldBytes": 20, "uploads": 0, "uploadBytes": 0}
+	}`, string(out))
 }

@@ -47,6 +47,8 @@ func journalTests() []suite.Test {
 		{Name: "TwoRecoveries", Run: twoRecoveries, Needs: suite.Exclusive},
 		{Name: "SegmentsAreLost", Run: segmentsAreLost, Needs: suite.Exclusive},
 		{Name: "VersionIDsAreNotReused", Run: versionIDsAreNotReused, Needs: suite.Exclusive},
+		{Name: "ManyBucketsAreRecovered", Run: manyBucketsAreRecovered, Needs: suite.Exclusive},
+		{Name: "UsageCountsUploads", Run: usageCountsUploads, Needs: suite.Exclusive},
 		{Name: "LastRound", Run: lastRound, Needs: suite.Exclusive},
 		{Name: "SegmentsAreAbsorbed", Run: segmentsAreAbsorbed, Needs: suite.Exclusive},
 		{Name: "AbsorbingSegmentIsLost", Run: absorbingSegmentIsLost, Needs: suite.Exclusive},

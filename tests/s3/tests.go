@@ -15,6 +15,6 @@ import (
 // Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
 	return append(suite.Since(10, slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
-		refusalTests(), permissionTests(), lifecycleTests(), formTests(), policyTests())),
+		refusalTests(), permissionTests(), lifecycleTests(), formTests(), policyTests(), bucketTests())),
 		suite.Since(12, journalTests())...)
 }

@@ -1,7 +1,9 @@
 package buckets
 
 import (
+	"context"
 	"encoding/xml"
+	"slices"
 	"strings"
 	"time"
 
@@ -9,7 +11,7 @@ import (
 )
 
 // Lifecycle has the rules of a bucket. It has its own Elasticsearch document, because the one with
-// the settings of all buckets must stay small: every PUT reads it.
+// the settings of all buckets must stay small: every API service has it in memory.
 // https://docs.aws.amazon.com/AmazonS3/latest/userguide/intro-lifecycle-rules.html
 type Lifecycle struct {
 	Rules Rules
@@ -108,5 +110,31 @@ func (rules Rules) ForUpload(key string) *Rule {
 
 // LifecycleOf returns the document with the Lifecycle of a bucket.
 func (s *Store) LifecycleOf(name string, bucket Bucket) *es.Document {
-	return s.Metadata.Document("lifecycle:" + name + ":" + bucket.ID)
+	return s.Metadata.Document(lifecycleID(name, bucket))
+}
+
+func lifecycleID(name string, bucket Bucket) string {
+	return "lifecycle:" + name + ":" + bucket.ID
+}
+
+// WithLifecycle returns the sorted names of those buckets in all that have a Lifecycle, which may
+// be empty. That saves a request for each of the others.
+func (s *Store) WithLifecycle(ctx context.Context, all map[string]Bucket) ([]string, error) {
+	var ids []string
+	for name, bucket := range all {
+		ids = append(ids, lifecycleID(name, bucket))
+	}
+	exists, err := s.Metadata.ExistingDocuments(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+
+	var names []string
+	for name, bucket := range all {
+		if exists[lifecycleID(name, bucket)] {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names, nil
 }

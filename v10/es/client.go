@@ -50,6 +50,7 @@ type Client struct {
 	es         *elastic.Client
 
 	storeID       atomic.Value // the identity of the store: a string, once it is known
+	indexID       atomic.Value // a string that changes if another index takes the place of ours
 	openedIndices sync.Map     // its keys are the names of the indices that this client has used
 
 	listReadPermits  chan struct{} // a semaphore for reading lists of pieces

@@ -44,18 +44,17 @@ func (b Bucket) Is(other Bucket) bool { return b.Exists() && b.ID == other.ID }
 const MaxAge = time.Second
 
 // Store reads and changes buckets and their versions. It caches the one Elasticsearch document that
-// contains the settings of all buckets: there are few buckets, and most requests need the settings
-// of one.
+// contains the settings of all buckets, and fetches it again only when it has changed.
 type Store struct {
 	Metadata *es.Client
 
 	changing  sync.Mutex // one change at a time, because concurrent ones would fail and retry
-	reads     sharedCall[map[string]Bucket]
+	reads     sharedCall[snapshot]
 	refreshes sharedCall[struct{}]
 
 	mu        sync.Mutex
-	cache     map[string]Bucket
-	cachedAt  time.Time // start of the read that filled the cache
+	cache     snapshot
+	cachedAt  time.Time // start of the last read that filled or confirmed the cache
 	changedAt time.Time // when this service last changed the document
 }
 
@@ -64,36 +63,22 @@ type allBuckets struct {
 	Buckets map[string]Bucket `json:"buckets"`
 }
 
-// All reads the buckets from Elasticsearch, and updates the cache. It also returns their document,
-// for a caller that wants to save changes.
-func (s *Store) All(ctx context.Context) (map[string]Bucket, *es.Document, error) {
-	start := time.Now()
-
-	var content allBuckets
-	document := s.Metadata.Document("buckets")
-	if err := document.Load(ctx, &content); err != nil {
-		return nil, nil, err
-	}
-
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	// A change or a later read may have overtaken this read. Then its result is too old to cache.
-	if start.After(s.changedAt) && start.After(s.cachedAt) {
-		s.cache = maps.Clone(content.Buckets)
-		s.cachedAt = start
-	}
-	return content.Buckets, document, nil
+// snapshot is one state of the document. Requests share it, so it is never modified.
+type snapshot struct {
+	buckets  map[string]Bucket
+	document *es.Document // nil before the first read
 }
 
-// Current reads the settings of a bucket from Elasticsearch. It returns the zero value if there is
-// no such bucket.
+// All returns the buckets that Elasticsearch has now. The caller must not modify them.
+func (s *Store) All(ctx context.Context) (map[string]Bucket, error) {
+	current, err := s.read(ctx)
+	return current.buckets, err
+}
+
+// Current returns the settings that a bucket has in Elasticsearch now, or the zero value if there
+// is no such bucket.
 func (s *Store) Current(ctx context.Context, name string) (Bucket, error) {
-	all, err := s.reads.do(func() (map[string]Bucket, error) {
-		// Other requests share this read, so this request must not cancel it.
-		all, _, err := s.All(context.WithoutCancel(ctx)) // the document is only for saving
-		return all, err
-	})
+	all, err := s.All(ctx)
 	if err != nil {
 		return Bucket{}, err
 	}
@@ -104,14 +89,59 @@ func (s *Store) Current(ctx context.Context, name string) (Bucket, error) {
 // the cache is always looked up, so a new one is found at once.
 func (s *Store) Cached(ctx context.Context, name string) (Bucket, error) {
 	s.mu.Lock()
-	bucket := s.cache[name]
-	isFresh := time.Since(s.cachedAt) < MaxAge
+	bucket := s.cache.buckets[name]
+	isFresh := time.Since(s.cachedAt) < MaxAge && s.cachedAt.After(s.changedAt)
 	s.mu.Unlock()
 
 	if isFresh && bucket.Exists() {
 		return bucket, nil
 	}
 	return s.Current(ctx, name)
+}
+
+// read brings the cache up to date, and returns it.
+func (s *Store) read(ctx context.Context) (snapshot, error) {
+	return s.reads.do(func() (snapshot, error) {
+		start := time.Now()
+
+		s.mu.Lock()
+		cached := s.cache
+		s.mu.Unlock()
+
+		// Other requests share this read, so this request must not cancel it.
+		current, err := s.loadIfChanged(context.WithoutCancel(ctx), cached)
+		if err != nil {
+			return snapshot{}, err
+		}
+
+		s.mu.Lock()
+		defer s.mu.Unlock()
+
+		s.cache = current
+		s.cachedAt = start
+		return current, nil
+	})
+}
+
+// loadIfChanged returns the current state of the document, which is usually the cached one. Every
+// PUT asks for it, and decoding thousands of buckets would cost far more than the PUT itself.
+func (s *Store) loadIfChanged(ctx context.Context, cached snapshot) (snapshot, error) {
+	if cached.document != nil {
+		changed, err := cached.document.HasChanged(ctx)
+		if err != nil {
+			return snapshot{}, err
+		}
+		if !changed {
+			return cached, nil
+		}
+	}
+
+	var content allBuckets
+	document := s.Metadata.Document("buckets")
+	if err := document.Load(ctx, &content); err != nil {
+		return snapshot{}, err
+	}
+	return snapshot{buckets: content.Buckets, document: document}, nil
 }
 
 // Change calls edit with all buckets and stores the result. If another API service has changed them
@@ -121,13 +151,15 @@ func (s *Store) Change(ctx context.Context, edit func(map[string]Bucket) error) 
 	defer s.changing.Unlock()
 
 	for {
-		all, document, err := s.All(ctx)
+		current, err := s.read(ctx)
 		if err != nil {
 			return err
 		}
-		if all == nil {
-			all = map[string]Bucket{}
-		}
+
+		// edit and Save work on copies.
+		document := *current.document
+		all := make(map[string]Bucket, len(current.buckets))
+		maps.Copy(all, current.buckets)
 
 		if err := edit(all); err != nil {
 			return err
@@ -147,7 +179,6 @@ func (s *Store) invalidateCache() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	s.cachedAt = time.Time{}
 	s.changedAt = time.Now()
 }
 

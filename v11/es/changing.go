@@ -24,6 +24,8 @@ type Document struct {
 	// loaded or saved. They are nil if the document did not exist.
 	seqNo       *int64
 	primaryTerm *int64
+
+	indexID string // the client's, at the last Load
 }
 
 // MaintenanceDocument returns a document of the maintenance program, such as its report. These documents
@@ -48,6 +50,7 @@ func (d *Document) Load(ctx context.Context, value any) error {
 	if err := d.openIndex(ctx); err != nil {
 		return err
 	}
+	d.indexID = d.client.currentIndexID()
 
 	request := d.client.es.Get().Index(d.index).Id(d.id)
 	found, err := retryRead(ctx, request.Do)

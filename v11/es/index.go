@@ -19,6 +19,11 @@ const versionFields = `{
 
 // indexInfo is the part of Elasticsearch's description of an index that this package needs.
 type indexInfo struct {
+	Settings struct {
+		Index struct {
+			UUID string
+		}
+	}
 	Mappings struct {
 		Meta       struct{ Store string } `json:"_meta"`
 		Properties map[string]struct{ Type string }
@@ -41,6 +46,8 @@ func (c *Client) Ready(ctx context.Context) error {
 	if c.storeID.Load() == nil { // the service is starting
 		c.Uploads().createIndexEarly(ctx)
 	}
+
+	c.indexID.Store(info.Settings.Index.UUID)
 
 	storeID := fmt.Sprintf("%.200s/%s", c.index, info.Mappings.Meta.Store)
 	c.storeID.Store(storeID)

@@ -21,12 +21,26 @@ const (
 	progressEvery = 1000
 )
 
-// bucketUsage is what clients can read in a bucket, before compression, deduplication and parity.
+// bucketUsage is what clients have stored in a bucket, before compression, deduplication and parity.
 type bucketUsage struct {
 	Objects     uint64 `json:"objects"`
 	Bytes       uint64 `json:"bytes"`
 	OldVersions uint64 `json:"oldVersions"`
 	OldBytes    uint64 `json:"oldBytes"`
+	Uploads     uint64 `json:"uploads"` // begun, but neither completed nor ended
+	UploadBytes uint64 `json:"uploadBytes"`
+}
+
+// storeUsage has the usage of each bucket, and of noBucket.
+type storeUsage map[string]*bucketUsage
+
+// of returns the usage of the bucket that an object belongs to.
+func (u storeUsage) of(objectName string) *bucketUsage {
+	bucket, _, hasSlash := strings.Cut(objectName, "/")
+	if !hasSlash || u[bucket] == nil {
+		return u[noBucket]
+	}
+	return u[bucket]
 }
 
 func (a *admin) usageCommand() *cobra.Command {
@@ -50,7 +64,7 @@ func (a *admin) runUsage(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 
-	lines := []string{"BUCKET\tOBJECTS\tSIZE\tOLD VERSIONS\tOLD SIZE"}
+	lines := []string{"BUCKET\tOBJECTS\tSIZE\tOLD VERSIONS\tOLD SIZE\tOPEN UPLOADS\tUPLOADED"}
 	names := slices.Sorted(maps.Keys(byBucket))
 	for _, name := range names {
 		usage := byBucket[name]
@@ -58,18 +72,20 @@ func (a *admin) runUsage(cmd *cobra.Command, _ []string) error {
 			name = "(no bucket)"
 		}
 
-		size := humanize.IBytes(usage.Bytes)
-		oldSize := humanize.IBytes(usage.OldBytes)
-		lines = append(lines, fmt.Sprintf("%s\t%d\t%s\t%d\t%s", name, usage.Objects, size, usage.OldVersions, oldSize))
+		line := fmt.Sprintf("%s\t%d\t%s\t%d\t%s\t%d\t%s", name,
+			usage.Objects, humanize.IBytes(usage.Bytes),
+			usage.OldVersions, humanize.IBytes(usage.OldBytes),
+			usage.Uploads, humanize.IBytes(usage.UploadBytes))
+		lines = append(lines, line)
 	}
 	return a.print(byBucket, lines...)
 }
 
 // countUsage reads all versions, and adds them up by bucket. Its memory grows only with the number
-// of buckets.
-func (a *admin) countUsage(ctx context.Context, metadata *es.Client) (map[string]*bucketUsage, error) {
-	store := buckets.Store{Metadata: metadata}
-	allBuckets, _, err := store.All(ctx) // the second result is only for saving changes
+// of buckets and of open multipart uploads.
+func (a *admin) countUsage(ctx context.Context, metadata *es.Client) (storeUsage, error) {
+	store := &buckets.Store{Metadata: metadata}
+	allBuckets, err := store.All(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -77,9 +93,16 @@ func (a *admin) countUsage(ctx context.Context, metadata *es.Client) (map[string
 		return nil, err
 	}
 
-	byBucket := map[string]*bucketUsage{noBucket: {}}
+	byBucket := storeUsage{noBucket: {}}
 	for name := range allBuckets {
 		byBucket[name] = &bucketUsage{}
+	}
+
+	if err := byBucket.countMultipart(ctx, store, allBuckets); err != nil {
+		return nil, err
+	}
+	if err := byBucket.countResumable(ctx, metadata.Uploads()); err != nil {
+		return nil, err
 	}
 
 	const anyPrefix = ""
@@ -90,11 +113,7 @@ func (a *admin) countUsage(ctx context.Context, metadata *es.Client) (map[string
 			return nil, err
 		}
 
-		bucket, _, hasSlash := strings.Cut(version.Name, "/")
-		if !hasSlash || byBucket[bucket] == nil {
-			bucket = noBucket
-		}
-		byBucket[bucket].add(version)
+		byBucket.of(version.Name).add(version)
 
 		numRead++
 		if numRead%progressEvery == 0 {

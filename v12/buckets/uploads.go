@@ -3,6 +3,7 @@ package buckets
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"gostore/chapter12/es"
 )
@@ -31,6 +32,20 @@ func UploadsOf(name string, bucket Bucket) string {
 // PartName returns the name of the object that stores a part of the upload with this ID.
 func PartName(id string, number int) string {
 	return fmt.Sprintf("%s%s/%05d", PartsPrefix, id, number)
+}
+
+// SplitUploadName splits the name under which an upload is stored: into the prefix of all uploads
+// of its bucket, the object's key, and the upload's ID.
+func SplitUploadName(name string) (prefix, key, id string) {
+	name = strings.TrimPrefix(name, UploadsPrefix)
+	object, id, _ := strings.Cut(name, IDSeparator)
+	bucket, key, _ := strings.Cut(object, "/")
+	return UploadsPrefix + bucket, key, id
+}
+
+// UploadIDOfPart returns the ID in the name of a part, which has the form PREFIX/ID/NUMBER.
+func UploadIDOfPart(name string) string {
+	return strings.Split(name, "/")[1]
 }
 
 // EndUpload ends the upload with this name, by adding a version without content, which replaces the

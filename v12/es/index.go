@@ -22,6 +22,7 @@ type indexInfo struct {
 	Aliases  map[string]any
 	Settings struct {
 		Index struct {
+			UUID   string
 			Shards int `json:"number_of_shards,string"`
 		}
 	}
@@ -62,6 +63,9 @@ func (c *Client) Ready(ctx context.Context) error {
 	if c.storeID.Load() == nil { // the service is starting
 		c.Uploads().createIndexEarly(ctx)
 	}
+
+	// An index from a copy of the disk has the same UUID, but accepting it raises the epoch.
+	c.indexID.Store(fmt.Sprintf("%s/%d", info.Settings.Index.UUID, info.Mappings.Meta.Epoch))
 
 	storeID := fmt.Sprintf("%.200s/%s", c.index, info.Mappings.Meta.Store)
 	c.storeID.Store(storeID)

@@ -135,6 +135,11 @@ func (u Uploads) FirstAndLast(ctx context.Context, uploadID string) (first, last
 	return first, last, nil
 }
 
+// Refresh makes all earlier records visible to EachRecord.
+func (u Uploads) Refresh(ctx context.Context) error {
+	return u.client.refresh(ctx, u.client.uploadsIndex())
+}
+
 // EachRecord calls do for pages of the records of all uploads. The last record of an upload comes
 // first. It stops at the first error and returns it.
 func (u Uploads) EachRecord(ctx context.Context, do func([]Record) error) error {

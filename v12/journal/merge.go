@@ -136,7 +136,7 @@ func (r *Recovery) predatesLastSegment(version es.Metadata) bool {
 // mergeBuckets adds the buckets of the old index that the new one needs. Call it after
 // mergeVersions.
 func (r *Recovery) mergeBuckets(ctx context.Context, from, to *buckets.Store) error {
-	oldBuckets, _, err := from.All(ctx) // the second result is only for saving changes
+	oldBuckets, err := from.All(ctx)
 	if err != nil {
 		return err
 	}

@@ -86,7 +86,7 @@ func (r *Recovery) reviewBuckets(ctx context.Context, store *buckets.Store, all 
 // private.
 func (r *Recovery) FindPrivate(ctx context.Context) error {
 	store := &buckets.Store{Metadata: r.metadata}
-	all, _, err := store.All(ctx) // the second result is only for saving changes
+	all, err := store.All(ctx)
 	if err != nil {
 		return err
 	}
@@ -118,8 +118,13 @@ func isPublic(bucket buckets.Bucket) bool {
 // withLifecycle returns the names of the buckets that have lifecycle rules. A lost change may have
 // withdrawn a rule, which then removes objects again.
 func withLifecycle(ctx context.Context, store *buckets.Store, all map[string]buckets.Bucket) ([]string, error) {
+	candidates, err := store.WithLifecycle(ctx, all)
+	if err != nil {
+		return nil, err
+	}
+
 	var names []string
-	for _, name := range slices.Sorted(maps.Keys(all)) {
+	for _, name := range candidates {
 		var lifecycle buckets.Lifecycle
 		if err := store.LifecycleOf(name, all[name]).Load(ctx, &lifecycle); err != nil {
 			return nil, err

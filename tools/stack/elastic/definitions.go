@@ -190,7 +190,7 @@ func (s *Server) getIndex(c *call) (any, error) {
 	list, err := s.store.resolve(c.PathValue("index"))
 	body := object{}
 	for _, x := range list {
-		own := object{"number_of_shards": strconv.Itoa(x.shards())}
+		own := object{"number_of_shards": strconv.Itoa(x.shards()), "uuid": x.History}
 		if x.Blocked {
 			own["blocks"] = object{"write": "true"}
 		}

@@ -180,7 +180,8 @@ func parseAction(line []byte) (op operation, err error) {
 
 func (s *Server) getDoc(c *call) (any, error) {
 	excludes := strings.FieldsFunc(c.query.Get("_source_excludes"), func(r rune) bool { return r == ',' })
-	body, err := s.store.document(c.PathValue("index"), c.PathValue("id"), sourceFilter{Excludes: excludes})
+	filter := sourceFilter{Excludes: excludes, none: c.query.Has("_source")}
+	body, err := s.store.document(c.PathValue("index"), c.PathValue("id"), filter)
 	if body["found"] == false {
 		c.status = http.StatusNotFound
 	}

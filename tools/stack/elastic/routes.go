@@ -41,7 +41,7 @@ func (s *Server) routes() http.Handler {
 		{"GET /{index}/_stats/docs", "level=shards", s.stats},
 		{"PUT /{index}/_block/write", "", s.block},
 		{"PUT /{index}/_doc/{id}", "op_type=create if_seq_no if_primary_term", s.putDoc},
-		{"GET /{index}/_doc/{id}", "_source_excludes", s.getDoc},
+		{"GET /{index}/_doc/{id}", "_source=false _source_excludes", s.getDoc},
 		{"POST /{index}/_bulk", "", s.bulk},
 		{"GET /_mget", "", s.mget},
 		{"POST /{index}/_search_shards", "routing", s.searchShards},

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/xml"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,15 +13,11 @@ import (
 	"gostore/common/httpd"
 )
 
-// validBucketName matches valid names of buckets. They are valid host names too.
-var validBucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
-
 // createBucket creates a bucket. If the bucket exists, it succeeds and changes nothing: rclone
 // sends this request before it uploads a file, with the ACL that is meant for the file.
 func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
-	if !validBucketName.MatchString(r.bucket) || strings.Contains(r.bucket, "..") {
-		return refuse("InvalidBucketName",
-			"%.80q is not the name of a bucket: use 3 to 63 lower-case letters, digits, dots and hyphens", r.bucket)
+	if err := checkBucketName(r.bucket); err != nil {
+		return err
 	}
 	if strings.EqualFold(r.Header.Get("X-Amz-Bucket-Object-Lock-Enabled"), "true") {
 		return refuse("NotImplemented", "objects cannot be locked")
@@ -71,14 +66,14 @@ func (s *Service) addBucket(r *request, tags []buckets.Tag) error {
 			return nil
 		}
 
-		all[r.bucket] = buckets.Bucket{
+		bucket := buckets.Bucket{
 			ID:      rand.Text(),
 			Created: time.Now().UTC(),
 			Owner:   r.account.Key,
 			Public:  acl == aclPublicRead,
 			Tags:    tags,
 		}
-		return nil
+		return setBucket(all, r.bucket, bucket)
 	})
 }
 
@@ -92,8 +87,7 @@ func (s *Service) changeBucket(r *request, change func(*buckets.Bucket)) error {
 		}
 
 		change(&bucket)
-		all[r.bucket] = bucket
-		return nil
+		return setBucket(all, r.bucket, bucket)
 	})
 }
 
@@ -259,7 +253,7 @@ func (s *Service) listBuckets(w http.ResponseWriter, r *request) error {
 		return refuse("InvalidArgument", "max-buckets must be at least 1")
 	}
 
-	all, _, err := s.buckets.All(r.Context()) // their document is needed only to save changes
+	all, err := s.buckets.All(r.Context())
 	if err != nil {
 		return err
 	}

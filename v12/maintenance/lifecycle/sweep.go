@@ -7,7 +7,6 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"gostore/chapter12/buckets"
@@ -40,14 +39,20 @@ func NewSweeper(metadata *es.Client, now func() time.Time, uploadAge, day time.D
 // longer see: the parts of ended uploads, and those that were replaced in a bucket without
 // versioning. It leaves a damaged version alone, and all that depends on it.
 func (sw *Sweeper) Sweep(ctx context.Context) error {
-	all, _, err := sw.store.All(ctx) // the second result is only for saving changes
+	all, err := sw.store.All(ctx)
+	if err != nil {
+		return err
+	}
+	names, err := sw.store.WithLifecycle(ctx, all)
 	if err != nil {
 		return err
 	}
 
 	var rulesErr error
 	rulesByPrefix := map[string]buckets.Rules{}
-	for name, bucket := range all {
+	for _, name := range names {
+		bucket := all[name]
+
 		var lifecycle buckets.Lifecycle
 		document := sw.store.LifecycleOf(name, bucket)
 		if err := document.Load(ctx, &lifecycle); err != nil {
@@ -94,7 +99,7 @@ func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]buck
 
 	// List the parts before the uploads. An upload is stored before its parts, so if it is missing
 	// from the second list, it has ended.
-	lastPartByID, err := sw.lastModified(ctx, buckets.PartsPrefix, uploadIDOfPart)
+	lastPartByID, err := sw.lastModified(ctx, buckets.PartsPrefix, buckets.UploadIDOfPart)
 	if err != nil {
 		return err
 	}
@@ -105,7 +110,7 @@ func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]buck
 
 	isLive := map[string]bool{}
 	for name, begun := range begunByName {
-		prefix, key, id := splitUploadName(name)
+		prefix, key, id := buckets.SplitUploadName(name)
 
 		rule := rulesByPrefix[prefix].ForUpload(key)
 		if rule != nil {
@@ -138,20 +143,6 @@ func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]buck
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// splitUploadName splits the name under which an upload is stored: into the prefix of all uploads
-// of its bucket, the object's key, and the upload's ID.
-func splitUploadName(name string) (prefix, key, id string) {
-	name = strings.TrimPrefix(name, buckets.UploadsPrefix)
-	object, id, _ := strings.Cut(name, buckets.IDSeparator)
-	bucket, key, _ := strings.Cut(object, "/")
-	return buckets.UploadsPrefix + bucket, key, id
-}
-
-// uploadIDOfPart returns the ID in the name of a part, which has the form PREFIX/ID/NUMBER.
-func uploadIDOfPart(name string) string {
-	return strings.Split(name, "/")[1]
 }
 
 // lastModified reads the versions of all names with a prefix, groups them by uploadOf(name), and

@@ -1,0 +1,164 @@
+package s3
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/suite"
+)
+
+func bucketTests() []suite.Test {
+	return []suite.Test{
+		{Name: "S3BucketLikeAddress", Run: s3BucketLikeAddress},
+		{Name: "S3ManyBuckets", Run: s3ManyBuckets, Needs: suite.Exclusive},
+	}
+}
+
+// in returns the same user for another bucket, or for the whole store if that is "".
+func (u user) in(bucket string) user {
+	u.url = u.url[:strings.LastIndex(u.url, "/")+1] + bucket
+	return u
+}
+
+// s3BucketLikeAddress asks for a bucket that clients would refuse to use.
+func s3BucketLikeAddress(t *testing.T, s *suite.Store) {
+	u := newBucket(t, s).owner(t, 0).in("192.168.5.4")
+	u.want(t, "400 InvalidBucketName", "PUT ", "")
+}
+
+// fillBuckets adds buckets with the longest names to the document, until the store has count.
+func fillBuckets(t *testing.T, s *suite.Store, count int) {
+	var document struct {
+		Source map[string]map[string]any `json:"_source"`
+	}
+	got := s.Send(t, http.MethodGet, s.IndexURL()+"/_doc/buckets", nil)
+	require.NoError(t, json.Unmarshal(got.Body, &document))
+
+	all := document.Source["buckets"]
+	for len(all) < count {
+		name := fmt.Sprintf("%063d", len(all))
+		all[name] = map[string]any{"ID": suite.NewName(), "Created": time.Now(), "Owner": "other"}
+	}
+
+	source, err := json.Marshal(document.Source)
+	require.NoError(t, err)
+	require.NoError(t, s.Bulk(t.Context(), `{"index":{"_id":"buckets"}}`+"\n"+string(source)+"\n"))
+}
+
+// putConcurrently sends a PUT without a body for each user, and counts the outcomes.
+func putConcurrently(t *testing.T, path string, users ...user) map[string]int {
+	outcomes := make([]string, len(users))
+	var group sync.WaitGroup
+	for i, u := range users {
+		group.Go(func() {
+			got, err := u.do(t.Context(), http.MethodPut, path, "")
+			assert.NoError(t, err)
+			outcomes[i] = outcome(got)
+		})
+	}
+	group.Wait()
+
+	counts := map[string]int{}
+	for _, result := range outcomes {
+		counts[result]++
+	}
+	return counts
+}
+
+// s3ManyBuckets lets two API services race for the last of 10,000 buckets. After that, requests
+// must not fetch all buckets, except once after a change.
+func s3ManyBuckets(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	require.NoError(t, s.Cluster.Maintenance.Stop()) // its requests would be counted
+	b := newBucket(t, s)
+	u := b.owner(t, 0)
+	other := b.owner(t, 1)
+
+	fillBuckets(t, s, 9_997)
+	outcomes := putConcurrently(t, "", u.in("one"), u.in("two"), other.in("three"), other.in("four"))
+	require.Equal(t, map[string]int{"200": 3, "400 TooManyBuckets": 1}, outcomes)
+	u.want(t, "200", "PUT ", "") // it exists
+	u.want(t, "200", "HEAD ", "")
+	other.want(t, "204", "PUT ?tagging", oneTag)
+
+	var fetches atomic.Int64
+	set(func(r *http.Request, _ string) (int, string) {
+		if strings.HasSuffix(r.URL.Path, "/buckets") && r.URL.Query().Get("_source") != "false" {
+			fetches.Add(1)
+		}
+		return 0, ""
+	})
+
+	require.Equal(t, map[string]int{"200": 4}, putConcurrently(t, "/key", u, u, u, u))
+	require.Equal(t, "new", field(u.want(t, "200", "GET ?tagging", ""), "Value"))
+	u.want(t, "204", "DELETE /key", "")
+	u.in("missing").want(t, "404 NoSuchBucket", "GET /key", "")
+
+	first := u.in("").want(t, "200", "GET ?max-buckets=6000", "")
+	rest := u.in("").want(t, "200", "GET ?continuation-token="+field(first, "ContinuationToken"), "")
+	require.Equal(t, 6000, strings.Count(string(first.Body), "<Bucket>"))
+	require.Equal(t, 4000, strings.Count(string(rest.Body), "<Bucket>"))
+	require.EqualValues(t, 1, fetches.Load(), "requests fetch all buckets, although none has changed")
+}
+
+// manyBucketsAreRecovered checks that the journal copes with a document of several megabytes.
+func manyBucketsAreRecovered(t *testing.T, s *suite.Store) {
+	j := journaled{s, t}
+	u := newBucket(t, s).owner(t, 0)
+	fillBuckets(t, s, 10_000)
+	j.sync()
+
+	j.loseMetadata()
+	j.recover()
+	listed := u.in("").want(t, "200", "GET ", "")
+	require.Equal(t, 10_000, strings.Count(string(listed.Body), "<Bucket>"))
+}
+
+// usageCountsUploads checks that admin usage shows the bytes of open uploads, and of no others.
+func usageCountsUploads(t *testing.T, s *suite.Store) {
+	s = s.Quiet(t)
+	b := newBucket(t, s)
+	u := b.owner(t, 0)
+
+	open, _ := beginUpload(t, u, "/dir/open", "replaced", "123")
+	u.want(t, "200", "PUT "+open+"&partNumber=1", "1234")
+	beginUpload(t, u, "/empty")
+	aborted, _ := beginUpload(t, u, "/aborted", "part")
+	u.want(t, "204", "DELETE "+aborted, "")
+	completed, parts := beginUpload(t, u, "/completed", "12345")
+	u.want(t, "200", "POST "+completed, parts)
+
+	replaced := u.in("replaced")
+	replaced.want(t, "200", "PUT ", "")
+	beginUpload(t, replaced, "/key", "12")
+	replaced.want(t, "204", "DELETE ", "")
+	replaced.want(t, "200", "PUT ", "")
+
+	resumable := s.BeginUpload(t, suite.NewBody(100))
+	s.RequirePatch(t, s.API[0], resumable, 0, 10)
+	s.RequirePatch(t, s.API[0], resumable, 10, 30)
+	s.RequirePatch(t, s.API[0], s.BeginUpload(t, suite.NewBody(100)), 0, 100)
+	s.BeginUpload(t, suite.NewBody(100))
+
+	type usage struct{ Bytes, Uploads, UploadBytes int }
+	var got map[string]usage
+	out, err := s.Cluster.Admin(t.Context(), "usage", "--json").Output()
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(out, &got))
+	require.Equal(t, usage{Bytes: 5, Uploads: 2, UploadBytes: 7}, got[b.name])
+	require.Equal(t, usage{Bytes: 100, Uploads: 3, UploadBytes: 32}, got[""])
+	require.Zero(t, got["replaced"])
+
+	out, err = s.Cluster.Admin(t.Context(), "usage").Output()
+	require.NoError(t, err)
+	require.Regexp(t, b.name+` +1 +5 B +0 +0 B +2 +7 B\n`, string(out))
+}
