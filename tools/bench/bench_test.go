@@ -96,6 +96,25 @@ func TestServicesAreProfiledAndServersCounted(t *testing.T) {
 	require.True(t, bytes.HasPrefix(content, []byte{0x1f, 0x8b}), "a profile is gzip")
 }
 
+// TestGetIsCold stops the API service that has written an object. The load get must not need it.
+func TestGetIsCold(t *testing.T) {
+	ci.Only(t)
+	t.Setenv("STACK", "embedded")
+	const name = "s3:../../v12"
+	o := optionsFor(t, name)
+	store, err := openTarget(t.Context(), name, o.dir, o)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, store.close()) }()
+
+	object := newBodies(false).make(1, 1000)[0]
+	_, err = putOp(t.Context(), store.clientFor(loadPut), "key", object)
+	require.NoError(t, err)
+	require.NoError(t, store.api.Stop())
+
+	_, err = getOp(t.Context(), store.clientFor(loadGet), "key", 1000, &object.digest, make([]byte, 1000))
+	require.NoError(t, err)
+}
+
 // TestGrow measures a store that already has many objects, and draws a plot.
 func TestGrow(t *testing.T) {
 	ci.Only(t) // it waits until a store has settled, twice

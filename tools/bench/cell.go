@@ -80,7 +80,7 @@ type load string
 
 const (
 	loadPut      load = "put"      // new objects
-	loadGet      load = "get"      // each object for the first time
+	loadGet      load = "get"      // each object for the first time, with a cold cache of versions
 	loadRepeat   load = "repeat"   // each object once more
 	loadMixed    load = "mixed"    // three gets, one put, repeated
 	loadDegraded load = "degraded" // gets with two data services stopped

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,7 +53,7 @@ func startChapter(ctx context.Context, name, dir string, o options) (t *target, 
 		return nil, err
 	}
 	if overS3 {
-		if cfg.S3, err = ports.Take(1); err != nil {
+		if cfg.S3, err = ports.Take(len(cfg.APIServices)); err != nil {
 			return nil, err
 		}
 	}
@@ -69,18 +70,34 @@ func startChapter(ctx context.Context, name, dir string, o options) (t *target, 
 	release = append(release, c.Stop)
 	t = chapterTarget(filepath.Clean(name), c, cfg, stop)
 	if overS3 {
-		t.client, err = chapterS3Client(ctx, c, o)
+		err = t.useS3(ctx, c, o)
 	}
 	return t, err
 }
 
-func chapterS3Client(ctx context.Context, c *cluster.Cluster, o options) (*s3Client, error) {
+// useS3 replaces the clients of a chapter with S3 clients that share a new bucket.
+func (t *target) useS3(ctx context.Context, c *cluster.Cluster, o options) error {
 	account, err := c.Account()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	keys := credentials.NewStaticV4(account.Key, account.Secret, "")
-	return newS3Client(ctx, &url.URL{Scheme: "http", Host: c.API[0].S3}, keys, o.unsigned)
+
+	writer, err := newS3Client(ctx, &url.URL{Scheme: "http", Host: c.API[0].S3}, keys, o.unsigned)
+	if err != nil {
+		return err
+	}
+	t.client = writer
+	if t.coldClient == nil {
+		return nil
+	}
+
+	core, err := newS3Core(&url.URL{Scheme: "http", Host: c.API[1].S3}, keys)
+	if err != nil {
+		return err
+	}
+	t.coldClient = &s3Client{core: core, bucket: writer.bucket}
+	return nil
 }
 
 // settingsOf splits a name into settings and the directory.
@@ -100,8 +117,13 @@ func chapterTarget(name string, c *cluster.Cluster, cfg cluster.Config, stop fun
 	for _, p := range c.All() {
 		t.processes = append(t.processes, process{name: p.Name, pid: p.PID})
 	}
+	apiServices := "one API service"
+	if len(c.API) > 1 {
+		apiServices = "two API services"
+		t.coldClient = newStoreClient(c.API[1].URL())
+	}
 	if cfg.Servers != nil {
-		t.about = fmt.Sprintf("%d data services, one API service, %s", len(c.Data), cfg.Servers.Versions())
+		t.about = fmt.Sprintf("%d data services, %s, %s", len(c.Data), apiServices, cfg.Servers.Versions())
 		t.processes = append(t.processes, serverProcesses(cfg.Servers.URLs())...)
 	}
 	if _, err := os.Stat(filepath.Join(cfg.Chapter, "rs")); err == nil { // objects survive the loss of data services
@@ -118,7 +140,11 @@ func chapterTarget(name string, c *cluster.Cluster, cfg cluster.Config, stop fun
 }
 
 func addresses(cfg *cluster.Config, ports *cluster.Ports, o options) (err error) {
-	services := o.services + 1
+	apiServices := 1
+	if cachesVersions(cfg.Chapter) && slices.Contains(o.loads, loadGet) {
+		apiServices = 2
+	}
+	services := o.services + apiServices
 	if cluster.Single(cfg.Chapter) {
 		services = 1
 	}
@@ -126,7 +152,8 @@ func addresses(cfg *cluster.Config, ports *cluster.Ports, o options) (err error)
 	if err != nil {
 		return err
 	}
-	cfg.DataServices, cfg.APIServices = taken[:services-1], taken[services-1:services]
+	cfg.DataServices = taken[:services-apiServices]
+	cfg.APIServices = taken[services-apiServices : services]
 	if o.profile != "" {
 		cfg.DebugAddresses = taken[services:]
 	} else if (o.maintain || o.withMaintenance() > 0) && cluster.HasMaintenance(cfg.Chapter) {
@@ -137,6 +164,12 @@ func addresses(cfg *cluster.Config, ports *cluster.Ports, o options) (err error)
 		cfg.Maintenance = taken[0]
 	}
 	return nil
+}
+
+// cachesVersions reports whether the API services of a chapter remember what they have written.
+func cachesVersions(chapter string) bool {
+	_, err := os.Stat(filepath.Join(chapter, "es", "cache.go"))
+	return err == nil
 }
 
 // acquire returns a pair of servers for this chapter only: embedded ones, unless STACK in the

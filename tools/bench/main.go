@@ -21,6 +21,8 @@
 // with a drive each; seaweedfs as a master, six volume servers, a filer and an S3 gateway. With -compare, two targets
 // run at the same time and are measured in turns, so that other activity on the machine affects both. The output is
 // Markdown. docs/performance.md describes the method and how to read the output.
+//
+// From chapter 9 on, the load get reads through a second API service, whose cache does not know the objects.
 package main
 
 import (

@@ -201,7 +201,7 @@ func (b *bench) one(ctx context.Context, t *target, memory *memory, s step) (mea
 	profiling := startProfiles(ctx, t, b.o.profile, s)
 	memory.restart()
 	before := cpuSeconds(t.processes)
-	m := drive(ctx, s.cell.Clients, s.cell.ops(b.o.volume), b.operation(t.client, s))
+	m := drive(ctx, s.cell.Clients, s.cell.ops(b.o.volume), b.operation(t.clientFor(s.load), s))
 	m.CPU = cpuSeconds(t.processes) - before
 	m.Peak = memory.restart()
 	return m, errors.Join(profiling.finish(), ctx.Err())

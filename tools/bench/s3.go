@@ -27,14 +27,7 @@ type s3Client struct {
 
 func newS3Client(ctx context.Context, endpoint *url.URL, keys *credentials.Credentials,
 	unsigned bool) (*s3Client, error) {
-	core, err := minio.NewCore(endpoint.Host, &minio.Options{
-		Creds:        keys,
-		Secure:       endpoint.Scheme == "https",
-		Region:       "us-east-1", // otherwise it queries the bucket's location
-		BucketLookup: minio.BucketLookupPath,
-		Transport:    newTransport(),
-		MaxRetries:   1, // a failure is counted, not hidden
-	})
+	core, err := newS3Core(endpoint, keys)
 	if err != nil {
 		return nil, err
 	}
@@ -43,6 +36,17 @@ func newS3Client(ctx context.Context, endpoint *url.URL, keys *credentials.Crede
 		return nil, fmt.Errorf("make a bucket on %s: %w", endpoint, err)
 	}
 	return c, nil
+}
+
+func newS3Core(endpoint *url.URL, keys *credentials.Credentials) (*minio.Core, error) {
+	return minio.NewCore(endpoint.Host, &minio.Options{
+		Creds:        keys,
+		Secure:       endpoint.Scheme == "https",
+		Region:       "us-east-1", // otherwise it queries the bucket's location
+		BucketLookup: minio.BucketLookupPath,
+		Transport:    newTransport(),
+		MaxRetries:   1, // a failure is counted, not hidden
+	})
 }
 
 // put sends an object in one request. A header announces its SHA-256, which the server checks, as with a chapter. By

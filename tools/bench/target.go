@@ -37,6 +37,8 @@ type target struct {
 	profiled  []*cluster.Process // services with /debug/pprof
 	stop      func() error
 
+	coldClient client // of a second API service, which has written nothing; may be nil
+
 	api, maintenance *cluster.Process // of a chapter; maintenance runs only where it is measured
 
 	admin func(ctx context.Context, args ...string) *exec.Cmd // nil without a journal
@@ -110,6 +112,15 @@ func (t *target) restartStopped(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// clientFor returns the client for a load. The first GET of an object must not profit from what its
+// PUT has left in a cache.
+func (t *target) clientFor(l load) client {
+	if l == loadGet && t.coldClient != nil {
+		return t.coldClient
+	}
+	return t.client
 }
 
 // can reports whether a store supports a load.
