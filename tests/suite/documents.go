@@ -101,9 +101,12 @@ func highestVersion(t *testing.T, s *Store) {
 	}
 
 	s.Put(t, NewName(), body)
-	s.addDocument(t, name, math.MaxInt64, int64(len(body)), hash.Of(body).String())
+	numbers := []int64{1, 2, 3, 4, math.MaxInt64} // chapter 9 searches only if there are more than three
+	for _, number := range numbers {
+		s.addDocument(t, name, number, int64(len(body)), hash.Of(body).String())
+	}
 	// Listing the versions also makes the document visible to searches.
-	require.Len(t, s.versionsOf(t, name), 1, "the version with the highest number is not listed")
+	require.Len(t, s.versionsOf(t, name), len(numbers), "the version with the highest number is not listed")
 	s.RequireObject(t, name, body)
 
 	url := ObjectURL(s.API[0], name)
@@ -118,7 +121,7 @@ func highestVersion(t *testing.T, s *Store) {
 		RequireError(t, http.StatusInternalServerError, got, "a", method, "after the highest version")
 		require.Contains(t, string(got.Body), name+"_9223372036854775807", "the error does not name the document")
 	}
-	require.Len(t, s.versionsOf(t, name), 1, "a version was added after the highest one")
+	require.Len(t, s.versionsOf(t, name), len(numbers), "a version was added after the highest one")
 }
 
 // addDocument adds a version of an object directly to Elasticsearch.

@@ -457,11 +457,31 @@ func elasticsearchRestart(t *testing.T, s *Store) {
 	got := s.Send(t, http.MethodGet, s.API[0]+"/versions/", nil)
 	RequireError(t, http.StatusServiceUnavailable, got, "listing versions while Elasticsearch is down")
 	require.Less(t, time.Since(start), 5*time.Second, "requests wait for Elasticsearch instead of failing immediately")
-	s.RequireFiles(t, 0, refusedBody[:prefixLen])
+	if cachesChecks().has(s.chapter) {
+		s.awaitPutsLeaveNoFile(t)
+	} else {
+		s.RequireFiles(t, 0, refusedBody[:prefixLen])
+	}
 
 	require.NoError(t, s.Servers.StartElasticsearch(t.Context()))
 	s.RequireWorks(t, name, body)
 	require.Len(t, s.versionsOf(t, name), 1, "the restart of Elasticsearch has changed an object's versions")
+}
+
+// awaitPutsLeaveNoFile waits until a small and a large PUT are refused before they store anything.
+func (s *Store) awaitPutsLeaveNoFile(t *testing.T) {
+	t.Helper()
+	for _, size := range []int{1000, 2 << 20} {
+		Eventually(t, recoveryTimeout, func() error {
+			body := NewBody(size)
+			require.Error(t, s.TryPut(t.Context(), s.API[0], NewName(), body))
+
+			if files := s.contentFiles(t, body); len(files) > 0 {
+				return fmt.Errorf("a refused PUT has left files: %v", files)
+			}
+			return nil
+		})
+	}
 }
 
 // elasticsearchSilent uses an Elasticsearch that accepts requests and never responds. Clients must

@@ -62,6 +62,7 @@ func compressing() capability  { return capability{since: 7} }  // text takes le
 func queueing() capability     { return capability{since: 9} }  // writers of one name wait for each other
 func partitioned() capability  { return capability{since: 8} }  // a shard is in objects/ab/
 func skipsPadding() capability { return capability{since: 9} }  // tiny objects have fewer than six shards
+func cachesChecks() capability { return capability{since: 9} }  // PUTs check the index once a second
 func rollCall() capability     { return capability{since: 9} }  // a new API service asks for heartbeats
 func growing() capability      { return capability{since: 11} } // data services join a map, and shards move
 func journaling() capability   { return capability{since: 12} } // the index can be rebuilt from the disks

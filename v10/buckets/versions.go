@@ -44,9 +44,9 @@ func IsMarker(version es.Metadata) bool {
 	return len(version.Headers) == 0 || version.Headers[MarkerHeader] != ""
 }
 
-// hidesObject reports whether a version deletes its object without being a delete marker. Clients
+// HidesObject reports whether a version deletes its object without being a delete marker. Clients
 // never see such a version.
-func hidesObject(version es.Metadata) bool {
+func HidesObject(version es.Metadata) bool {
 	return version.Hash == "" && !IsMarker(version)
 }
 
@@ -58,7 +58,7 @@ func (s *Store) Newest(ctx context.Context, name string) (es.Metadata, error) {
 		return es.Metadata{}, err
 	}
 
-	if hidesObject(version) {
+	if HidesObject(version) {
 		return version, es.ErrNotFound
 	}
 	return version, nil
@@ -72,7 +72,7 @@ func (s *Store) NullVersion(ctx context.Context, name string) (es.Metadata, erro
 		return es.Metadata{}, err
 	}
 
-	if hidesObject(version) {
+	if HidesObject(version) {
 		return version, es.ErrNotFound
 	}
 	return version, nil

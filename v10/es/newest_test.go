@@ -50,7 +50,7 @@ func TestStaleSearchHit(t *testing.T) {
 // TestNewestChecksAgain changes an object between the requests of Newest. At first it has the versions 1 and 2, and the
 // tombstone 3. Without its second look, Newest would return a version that has never been the newest, or none.
 func TestNewestChecksAgain(t *testing.T) {
-	const downwards, secondLook = `_1"`, `_4"` // only these requests have such an ID in their body
+	const downwards, secondLook = `_1"`, `_4"` // after Latest, only these requests have such an ID
 	s := newServer(t)
 	proxy, set := s.behindProxy(t)
 	reader, writer := proxy.client(t), s.client(t)
@@ -71,7 +71,8 @@ func TestNewestChecksAgain(t *testing.T) {
 			require.NoError(t, writer.RemoveVersions(t.Context(), numbered(name, 3, 3)...))
 			s.send(t, http.MethodPost, "/@/_refresh", "")
 			set(func(_ *http.Request, body string) (int, string) {
-				if strings.Contains(body, test.before) {
+				isOfLatest := strings.Contains(body, `_3"`)
+				if strings.Contains(body, test.before) && !isOfLatest {
 					set(nil)
 					for _, m := range numbered(name, 4, test.last) {
 						assert.NoError(t, writer.Create(t.Context(), m))

@@ -87,7 +87,7 @@ func (h *History) IsVisible(version es.Metadata) bool {
 	if IsNull(version) {
 		h.seenNull = true
 	}
-	return !hidesObject(version)
+	return !HidesObject(version)
 }
 
 // IsReplaced reports whether a version has the ID "null", and IsVisible has seen a newer one with the

@@ -68,21 +68,19 @@ func small(name string) es.Metadata {
 	return es.Metadata{Name: name, Size: 4096, Hash: "ypeBEsobvcr6wjGzmiPcTaeG7/gUfE5yuYB3ha/uSLs="}
 }
 
-func ping(b *testing.B) func(*es.Client, int64) error {
-	return func(c *es.Client, _ int64) error { return c.Ping(b.Context()) }
+func checkIndex(b *testing.B) func(*es.Client, int64) error {
+	return func(c *es.Client, _ int64) error { return c.RecentlyReady(b.Context()) }
 }
 
-func BenchmarkPing(b *testing.B) { benchmark(b, ping(b), ping(b)) }
-
 func BenchmarkAddFirst(b *testing.B) {
-	benchmark(b, ping(b), func(c *es.Client, i int64) error {
+	benchmark(b, checkIndex(b), func(c *es.Client, i int64) error {
 		_, err := c.Add(b.Context(), small(fmt.Sprint("object-", i)))
 		return err
 	})
 }
 
 func BenchmarkAddNext(b *testing.B) {
-	benchmark(b, ping(b), func(c *es.Client, i int64) error {
+	benchmark(b, checkIndex(b), func(c *es.Client, i int64) error {
 		_, err := c.Add(b.Context(), small(fmt.Sprint("object-", i%100)))
 		return err
 	})

@@ -60,7 +60,7 @@ type Client struct {
 	listWritePermits chan struct{} // a semaphore for writing long lists of pieces
 
 	highestNumbers *lru.Cache[string, int64] // version numbers by object name; may be out of date
-	indexCheckedAt atomic.Pointer[time.Time] // when Ping last checked the index
+	indexCheckedAt atomic.Pointer[time.Time] // when RecentlyReady last checked the index
 }
 
 // role says what a client does before it uses its index.

@@ -271,7 +271,7 @@ func TestEachGoesThroughPages(t *testing.T) {
 	require.EqualValues(t, count+1, addVersion(t, client, es.Metadata{Name: "x"}))
 
 	// An invalid document is an error for the name in its ID, but not for the name in its content.
-	require.ErrorContains(t, errorOf(client.Latest(t.Context(), "invalid")), "invalid_1")
+	require.ErrorContains(t, errorOf(client.Latest(t.Context(), "invalid")), "invalid_")
 	require.ErrorContains(t, errorOf(client.Version(t.Context(), "invalid", 2)), "invalid_2")
 	require.ErrorIs(t, errorOf(client.Latest(t.Context(), "7")), es.ErrNotFound)
 	require.Empty(t, listVersions(t, client, "7"))

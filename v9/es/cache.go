@@ -3,6 +3,8 @@ package es
 import (
 	"context"
 	"time"
+
+	"github.com/olivere/elastic/v7"
 )
 
 // A search costs about as much as five reads by ID, so a client remembers the highest version
@@ -10,38 +12,100 @@ import (
 // or removed a version, and after a restore a number may be free again, or belong to another
 // version.
 
-// cacheSize is the number of objects whose highest version number is kept in memory.
-const cacheSize = 10_000
+const (
+	// cacheSize is the number of objects whose highest version number is kept in memory.
+	cacheSize = 10_000
 
-// startingVersion returns the version from which Latest reads forward, or the zero value. It takes
-// a number from the cache or from a search, and reads that version and the next with one request.
-// Usually there is no next one, and then isLatest is true.
+	// fewVersions is how many versions an object may have to be found without the cache or a search.
+	// Elasticsearch loads each of them, so a higher number would make that read expensive.
+	fewVersions = 3
+)
+
+// startingVersion returns the version from which Latest reads forward, or the zero value. Usually
+// one request finds the version and shows that the next one is missing. Then isLatest is true.
+//
+// Such a request is not a snapshot, but the order of its reads does not matter. Numbers stay in
+// use, so if 2 was found and 3 was not, 2 was the highest at some time during the request.
 func (c *Client) startingVersion(ctx context.Context, name string) (version Metadata, isLatest bool, err error) {
 	number, cached := c.highestNumbers.Get(name)
 	if !cached {
-		number, err = c.searchHighestNumber(ctx, name)
-		if err != nil {
-			return Metadata{}, false, err
-		}
+		return c.startWithoutCache(ctx, name)
 	}
 
-	found, err := c.getVersions(ctx, name, number, number+1)
+	version, isLatest, err = c.startAt(ctx, name, number)
 	if err != nil {
 		return Metadata{}, false, err
 	}
-	if cached && len(found) == 0 { // the index was restored from an older snapshot
+	if version.Version == 0 { // the index was restored from an older snapshot
 		c.highestNumbers.Remove(name)
-		return c.startingVersion(ctx, name)
+		return c.startWithoutCache(ctx, name)
+	}
+	return version, isLatest, nil
+}
+
+// startAt reads the version with a number and the next one, and returns the later of them.
+func (c *Client) startAt(ctx context.Context, name string, number int64) (version Metadata, isLatest bool, err error) {
+	found, err := c.getVersions(ctx, name, number, number+1)
+	if err != nil {
+		return Metadata{}, false, err
 	}
 
 	if len(found) > 0 {
 		version = found[len(found)-1]
 	}
-	isLatest = version.Version == number
-	return version, isLatest, nil
+	return version, version.Version == number, nil
 }
 
-// addFirst creates version 1 without a search, because most PUTs have a new name. It returns
+// startWithoutCache reads the first few IDs, because most objects have few versions. It searches
+// only if there may be more.
+func (c *Client) startWithoutCache(ctx context.Context, name string) (version Metadata, isLatest bool, err error) {
+	docs, err := c.getFirstDocuments(ctx, name)
+	if err != nil {
+		return Metadata{}, false, err
+	}
+	if len(docs) == 0 {
+		return Metadata{}, true, nil
+	}
+
+	// Decode only the last document, so that a damaged older one does no harm.
+	last := docs[len(docs)-1]
+	hasGap := last.Id != versionID(name, int64(len(docs)))
+	if len(docs) <= fewVersions && !hasGap {
+		version, err = decodeVersion(last.Id, last.Source)
+		return version, true, err
+	}
+
+	number, err := c.searchHighestNumber(ctx, name)
+	if err != nil {
+		return Metadata{}, false, err
+	}
+
+	// A search misses tombstones and new versions, so it may know less than we do.
+	return c.startAt(ctx, name, max(number, int64(len(docs))))
+}
+
+// getFirstDocuments returns the documents of an object up to the number fewVersions+2. One more ID
+// than fewVersions would show the end, but then a single lost document could hide all later ones.
+// The last two come without their source.
+func (c *Client) getFirstDocuments(ctx context.Context, name string) ([]*elastic.GetResult, error) {
+	// If Elasticsearch was down when the service started, StoreID creates or checks the index now.
+	if _, err := c.StoreID(ctx); err != nil {
+		return nil, err
+	}
+
+	var items []*elastic.MultiGetItem
+	for number := int64(1); number <= fewVersions+2; number++ {
+		source := withoutBlobLists()
+		if number > fewVersions {
+			source = elastic.NewFetchSourceContext(false)
+		}
+		item := elastic.NewMultiGetItem().Index(c.index).Id(versionID(name, number)).FetchSource(source)
+		items = append(items, item)
+	}
+	return c.multiGet(ctx, items)
+}
+
+// addFirst creates version 1 without a read, because most PUTs have a new name. It returns
 // ErrExists if the name is not new.
 func (c *Client) addFirst(ctx context.Context, metadata Metadata) error {
 	if c.highestNumbers.Contains(metadata.Name) {
@@ -50,22 +114,19 @@ func (c *Client) addFirst(ctx context.Context, metadata Metadata) error {
 
 	// If Elasticsearch has restarted with an empty disk, this write would create an empty index:
 	// the template that forbids that is lost too. So make sure that the index still exists.
-	if !c.indexCheckedRecently() {
-		if err := c.Ping(ctx); err != nil {
-			return err
-		}
+	if err := c.RecentlyReady(ctx); err != nil {
+		return err
 	}
 
 	metadata.Version = 1
 	return c.Create(ctx, metadata)
 }
 
-// Ping returns nil if Elasticsearch responds. It is cheaper than Ready, because it checks the index
-// only once a second.
-func (c *Client) Ping(ctx context.Context) error {
-	if c.indexCheckedRecently() {
-		_, err := c.es.IndexExists(c.index).Do(ctx)
-		return convertError("respond", err)
+// RecentlyReady is like Ready, but a success counts for a second. So most calls send no request.
+func (c *Client) RecentlyReady(ctx context.Context) error {
+	checkedAt := c.indexCheckedAt.Load()
+	if checkedAt != nil && !IsPast(checkedAt.Add(time.Second)) {
+		return nil
 	}
 
 	if err := c.Ready(ctx); err != nil {
@@ -75,10 +136,4 @@ func (c *Client) Ping(ctx context.Context) error {
 	now := time.Now()
 	c.indexCheckedAt.Store(&now)
 	return nil
-}
-
-// indexCheckedRecently reports whether Ping has checked the index within the last second.
-func (c *Client) indexCheckedRecently() bool {
-	checkedAt := c.indexCheckedAt.Load()
-	return checkedAt != nil && time.Since(*checkedAt) < time.Second
 }

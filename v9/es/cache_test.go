@@ -1,7 +1,9 @@
 package es_test
 
 import (
+	"fmt"
 	"net/http"
+	"path"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -44,5 +46,60 @@ func TestCacheSavesSearches(t *testing.T) {
 		}
 		last += more
 		requireNewest(t, c, "x", last, last)
+	}
+}
+
+// TestColdCache counts the requests for objects that the client has never used.
+func TestColdCache(t *testing.T) {
+	direct := newServer(t)
+	s, setFault := direct.behindProxy(t)
+	client := s.client(t)
+
+	requests := make(chan string, 100)
+	setFault(func(r *http.Request, _ string) (int, string) {
+		requests <- path.Base(r.URL.Path)
+		return passOn, ""
+	})
+
+	for versions := range int64(8) {
+		name := fmt.Sprint("x", versions)
+		if versions > 0 {
+			direct.createVersions(t, name, "", int(versions))
+			direct.send(t, http.MethodPost, "/@/_refresh", "")
+		}
+		requireNewest(t, client, name, versions, versions)
+
+		var got []string
+		for len(requests) > 0 {
+			got = append(got, <-requests)
+		}
+		want := []string{"_mget"}
+		if versions > 3 {
+			want = []string{"_mget", "_search", "_mget"}
+		}
+		require.Equal(t, want, got, "the requests for an object with %d versions", versions)
+	}
+}
+
+// TestColdCacheWithDamage deletes or damages each older version in turn. The newest must be found.
+func TestColdCacheWithDamage(t *testing.T) {
+	s := newServer(t)
+	client := s.client(t)
+	faults := map[string]string{
+		"deleted": `{"delete":{"_id":"%s_%d"}}` + "\n",
+		"damaged": `{"index":{"_id":"%s_%d"}}` + "\n{}\n",
+	}
+
+	for fault, action := range faults {
+		for _, newest := range []int64{3, 6} {
+			for older := int64(1); older < newest; older++ {
+				name := fmt.Sprintf("%s-%d-of-%d", fault, older, newest)
+				s.createVersions(t, name, "", int(newest))
+				s.send(t, http.MethodPost, "/@/_bulk", fmt.Sprintf(action, name, older))
+				s.send(t, http.MethodPost, "/@/_refresh", "")
+
+				requireNewest(t, client, name, newest, newest)
+			}
+		}
 	}
 }

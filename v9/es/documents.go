@@ -195,18 +195,24 @@ func anyFailed(shards *elastic.ShardsInfo) bool {
 func (c *Client) getNumbered(
 	ctx context.Context, index string, numbers []int64, idOf func(int64) string,
 ) ([]*elastic.GetResult, error) {
+	items := make([]*elastic.MultiGetItem, len(numbers))
+	for i, number := range numbers {
+		items[i] = elastic.NewMultiGetItem().Index(index).Id(idOf(number)).FetchSource(withoutBlobLists())
+	}
+	return c.multiGet(ctx, items)
+}
+
+// multiGet reads documents, many per request. It returns those that exist, in order.
+func (c *Client) multiGet(ctx context.Context, items []*elastic.MultiGetItem) ([]*elastic.GetResult, error) {
 	var found []*elastic.GetResult
-	for batch := range slices.Chunk(numbers, pageSize) {
-		request := c.es.Mget()
-		for _, number := range batch {
-			request.Add(elastic.NewMultiGetItem().Index(index).Id(idOf(number)).FetchSource(withoutBlobLists()))
-		}
+	for batch := range slices.Chunk(items, pageSize) {
+		request := c.es.Mget().Add(batch...)
 
 		docs, err := retryRead(ctx, func(ctx context.Context) ([]*elastic.GetResult, error) {
 			return sendMultiGet(ctx, request)
 		})
 		if err != nil {
-			return nil, convertError("get "+idOf(batch[0]), err)
+			return nil, convertError("get documents", err)
 		}
 
 		for _, doc := range docs {

@@ -165,29 +165,41 @@ func (s *Service) addDeleteMarker(r *request, marker es.Metadata) (deletion, err
 // which replaces the version "null". Then it removes the versions that the native API (the store's
 // own, not S3) has added, because nothing replaces those.
 func (s *Service) deleteUnversioned(r *request, marker es.Metadata) error {
-	newest, err := s.buckets.Newest(r.Context(), marker.Name)
-	if errors.Is(err, es.ErrNotFound) {
-		// An earlier request may have failed after it added its marker. Then Newest has returned
-		// that request's invisible marker along with the error.
-		if newest.Version == 0 {
-			return nil
+	// Add reads the newest version anyway, so a condition sees it without another request.
+	var newest es.Metadata
+	exists := func(version es.Metadata) error {
+		newest = version
+		if version.Version == 0 || buckets.HidesObject(version) {
+			return errNothingToDelete
 		}
-		if err := s.Metadata.Confirm(r.Context(), marker.Name, newest); err != nil {
-			return err
-		}
+		return nil
+	}
 
-		marker.Version = newest.Version
-		return s.buckets.RemoveOlder(r.Context(), marker, buckets.IsNative)
+	number, err := s.Leases.Add(r.Context(), marker, r.writeCondition().And(exists))
+	if errors.Is(err, errNothingToDelete) {
+		return s.finishDeletion(r.Context(), newest)
 	}
 	if err != nil {
 		return err
 	}
 
-	marker.Version, err = s.Leases.Add(r.Context(), marker, r.writeCondition())
-	if err != nil {
-		return err
-	}
+	marker.Version = number
 	return s.buckets.RemoveOlder(r.Context(), marker, buckets.IsNative)
+}
+
+var errNothingToDelete = errors.New("the object does not exist")
+
+// finishDeletion does the rest for an earlier request, which may have failed after it added its
+// invisible marker. marker is the zero value if the object has no version.
+func (s *Service) finishDeletion(ctx context.Context, marker es.Metadata) error {
+	if marker.Version == 0 {
+		return nil
+	}
+
+	if err := s.Metadata.Confirm(ctx, marker.Name, marker); err != nil {
+		return err
+	}
+	return s.buckets.RemoveOlder(ctx, marker, buckets.IsNative)
 }
 
 // deleteVersion removes a version permanently. It is no error if the version does not exist.

@@ -43,20 +43,16 @@ func (h *Service) putSmall(ctx context.Context, version es.Metadata, blobHash ha
 	return h.leaseClient.AddLeased(ctx, version, leasedUntil, precondition)
 }
 
-// readSmallBody fills buffer with the body and verifies its hash. Meanwhile it checks that
+// readSmallBody fills buffer with the body and verifies its hash. First it checks that
 // Elasticsearch responds, so that the caller does not store a blob that cannot get a version.
 func (h *Service) readSmallBody(ctx context.Context, body io.Reader, blobHash hash.Hash, buffer []byte) error {
-	esReady := make(chan error, 1)
-	go func() {
-		esReady <- h.esClient.Ping(ctx)
-	}()
-
-	verified := hash.NewReader(body, blobHash, int64(len(buffer)))
-	if _, err := io.ReadFull(verified, buffer); err != nil {
+	if err := h.esClient.RecentlyReady(ctx); err != nil {
 		return err
 	}
 
-	return <-esReady
+	verified := hash.NewReader(body, blobHash, int64(len(buffer)))
+	_, err := io.ReadFull(verified, buffer)
+	return err
 }
 
 // storeSmall stores a blob at its homes. If a home refuses a shard, another data service gets it.

@@ -131,6 +131,9 @@ func (s *Service) loadTags(r *request, version es.Metadata) (string, error) {
 // setTagCount tells the client how many tags a version has, if it has any and the client may see
 // them.
 func (s *Service) setTagCount(w http.ResponseWriter, r *request, version es.Metadata) error {
+	if !r.account.MayRead(r.bucket) {
+		return nil
+	}
 	tags := version.Headers[taggingHeader]
 
 	// In a bucket where no tags were ever changed, we save the request to Elasticsearch.
@@ -142,7 +145,7 @@ func (s *Service) setTagCount(w http.ResponseWriter, r *request, version es.Meta
 		tags = current
 	}
 
-	if tags != "" && r.account.MayRead(r.bucket) {
+	if tags != "" {
 		count := strings.Count(tags, "&") + 1 // tags look like a=1&b=2
 		w.Header().Set("X-Amz-Tagging-Count", strconv.Itoa(count))
 	}

@@ -82,7 +82,7 @@ func (h *handler) putRegular(w http.ResponseWriter, r *http.Request, version es.
 func (h *handler) locateShards(ctx context.Context, blob rs.Blob) (placement.Locations, error) {
 	esReady := make(chan error, 1)
 	go func() {
-		esReady <- h.esClient.Ping(ctx)
+		esReady <- h.esClient.RecentlyReady(ctx)
 	}()
 
 	// The ignored result says whether all data services have replied.

@@ -1,0 +1,67 @@
+package s3
+
+import (
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gostore/common/hash"
+	"gostore/tests/suite"
+)
+
+// s3MetadataRequests counts all requests that an S3 request sends to Elasticsearch.
+func s3MetadataRequests(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	requests := countRequests(set)
+
+	t.Run("unversioned", func(t *testing.T) { requireCosts(t, newBucket(t, s), requests) })
+	t.Run("versioned", func(t *testing.T) { requireCosts(t, newVersionedBucket(t, s), requests) })
+}
+
+func requireCosts(t *testing.T, b *testBucket, requests *atomic.Int64) {
+	writer := b.owner(t, 0)
+	stranger := b.owner(t, 1) // its API service does not have the key in its cache
+	costs := []struct {
+		versions int // that the key has before
+		client   user
+		method   string
+		outcome  string
+		requests int64
+	}{
+		{0, stranger, http.MethodGet, "404 NoSuchKey", 1},
+		{1, stranger, http.MethodGet, "200", 1},
+		{3, stranger, http.MethodHead, "200", 1},
+		{5, writer, http.MethodGet, "200", 1},
+		{0, writer, http.MethodPut, "200", 2},
+		{1, writer, http.MethodPut, "200", 3},
+		{1, writer, http.MethodDelete, "204", 3},
+	}
+
+	for _, cost := range costs {
+		// Once a second, a request also checks the index or the buckets. Then try another key.
+		suite.Eventually(t, time.Minute, func() error {
+			key := "/" + suite.NewName()
+			for range cost.versions {
+				writer.want(t, "200", "PUT "+key, "body")
+			}
+			cost.client.want(t, "200", "PUT /other", "body") // does the checks that are due
+
+			body := ""
+			if cost.method == http.MethodPut {
+				body = "new body"
+			}
+			bodyHash := hash.Of([]byte(body)).Hex()
+
+			requests.Store(0)
+			cost.client.want(t, cost.outcome, cost.method+" "+key, body, "X-Amz-Content-Sha256", bodyHash)
+
+			if got := requests.Load(); got != cost.requests {
+				return fmt.Errorf("a %s of a key with %d versions takes %d requests instead of %d",
+					cost.method, cost.versions, got, cost.requests)
+			}
+			return nil
+		})
+	}
+}
