@@ -32,7 +32,7 @@ func TestListOfNodes(t *testing.T) {
 	first := startBroker(t, "127.0.0.1:0")
 	second := startBroker(t, "127.0.0.1:0")
 	third := startBroker(t, "127.0.0.1:0")
-	list := "amqp://127.0.0.1:1," + first.URL() + " " + second.URL() + ", " + third.URL()
+	list := "amqp://127.0.0.1:1," + first.URL() + " ," + second.URL() + ", " + third.URL()
 
 	c := newClient(t, list, "", echo(t, "a"))
 	awaitNode(t, c, first)

@@ -303,10 +303,7 @@ func (s *Store) PutOrphan(t *testing.T, other *Store) (body []byte) {
 func badMaintenanceSettings(t *testing.T, s *Store) {
 	settings := []string{
 		"KEEP_VERSIONS=0", "KEEP_VERSIONS=five", "ORPHAN_AGE=1", "SCAN_INTERVAL=-1h", "SCAN_RATE=fast",
-		"MAINTENANCE_FORCE=yes", "DEAD_AGE=15", "REPAIR_RATE=1",
-	}
-	if !journaling().has(s.chapter) { // then it is a flag of "admin recover"
-		settings = append(settings, "ACCEPT_ROLLBACK=yes")
+		"MAINTENANCE_FORCE=yes", "DEAD_AGE=15", "REPAIR_RATE=1", "ACCEPT_ROLLBACK=yes",
 	}
 	for _, bad := range settings {
 		out, err := exec.Command("sh", "-c", bad+" "+s.Cluster.Maintenance.Command()).CombinedOutput()

@@ -60,6 +60,35 @@ func portTaken(t *testing.T, s *Store) {
 	}
 }
 
+// uselessSettings checks that an API service refuses settings that cannot do what they say.
+func uselessSettings(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
+
+	for _, test := range []struct {
+		needs   capability
+		setting string
+		want    string
+	}{
+		{spreading(), "RABBITMQ_SERVER=amqp://a amqp://b", "a,b,c"},
+		{spreading(), "RABBITMQ_SERVER=amqp://a/?heartbeat=5", "broker URL"},
+		{spreading(), "RABBITMQ_PREFIX=amq.", "RABBITMQ_PREFIX"},
+		{versioning(), "ES_SERVER=a:1 b:1", "list"},
+		{versioning(), "ES_SERVER=tcp://a:1", "URL"},
+		{versioning(), "ES_SERVER=http://a:1?sniff=true", "URL"},
+		{versioning(), "ES_INDEX=meta*", "ES_INDEX"},
+		{versioning(), "ES_INDEX=Metadata", "ES_INDEX"},
+		{resuming(), "ALLOWED_ORIGINS=https://*.example", "ALLOWED_ORIGINS"},
+		{twoAPIs(), "S3_DOMAIN=s3.example", "needs S3_ADDRESS"},
+		{twoAPIs(), "S3_DOMAIN=*,s3.example", "not a domain"},
+		{twoAPIs(), "S3_DOMAIN=a.example;b.example", "not a domain"},
+	} {
+		if test.needs.has(s.chapter) {
+			command := secondCommand(t, s.Cluster.API[0], test.setting)
+			require.Contains(t, requireExit(t, 1, command), test.want, test.setting)
+		}
+	}
+}
+
 // oneAddressForTwoAPIs checks that S3 cannot silently replace the native API.
 func oneAddressForTwoAPIs(t *testing.T, s *Store) {
 	s.NeedProcesses(t)

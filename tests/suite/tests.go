@@ -349,6 +349,7 @@ func faultTests() []Test {
 		{"PortTaken", starting(), portTaken, Shared},
 		{"RunMainFile", spreading(), runMainFile, Shared},
 		{"OnceGivesUp", maintaining(), onceGivesUp, Shared},
+		{"UselessSettings", starting(), uselessSettings, Exclusive},
 		{"OneAddressForTwoAPIs", twoAPIs(), oneAddressForTwoAPIs, Shared},
 		{"StoreRootInUse", durability(), storeRootInUse, Exclusive},
 		{"FullDisks", fullness(), fullDisks, Exclusive},

@@ -4,9 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,6 +35,10 @@ const (
 	maxListReads  = 4 // decoding the longest list takes 15 MB
 	maxListWrites = 2
 )
+
+// validIndex matches the name of one index. In a URL, other characters would make it a pattern, a
+// list or a query.
+var validIndex = regexp.MustCompile(`^[a-z0-9][a-z0-9_.-]*$`)
 
 // Config says where the metadata is stored.
 type Config struct {
@@ -75,6 +81,10 @@ const (
 // New returns a client. It returns an error if the URL is invalid or the index can never be used,
 // but not if Elasticsearch is unreachable. Errors and log lines never contain the URL's password.
 func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
+	if !validIndex.MatchString(cfg.Index) {
+		return nil, fmt.Errorf("ES_INDEX=%.80q is not a name: use lower-case letters, digits, _, . and -", cfg.Index)
+	}
+
 	timeout := responseTimeout
 	if cfg.Admin {
 		timeout = adminResponseTimeout

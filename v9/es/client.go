@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -32,6 +33,10 @@ const (
 	// few lists are in memory at a time.
 	maxListReads = 4 // decoding the longest list takes 15 MB
 )
+
+// validIndex matches the name of one index. In a URL, other characters would make it a pattern, a
+// list or a query.
+var validIndex = regexp.MustCompile(`^[a-z0-9][a-z0-9_.-]*$`)
 
 // Config says where the metadata is stored.
 type Config struct {
@@ -60,6 +65,10 @@ type Client struct {
 // New returns a client. It returns an error if the URL is invalid or the index can never be used,
 // but not if Elasticsearch is unreachable. Errors and log lines never contain the URL's password.
 func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
+	if !validIndex.MatchString(cfg.Index) {
+		return nil, fmt.Errorf("ES_INDEX=%.80q is not a name: use lower-case letters, digits, _, . and -", cfg.Index)
+	}
+
 	httpClient := newHTTPClient(cfg.TLS, responseTimeout, stats)
 	elasticClient, err := newElasticClient(cfg.URL, httpClient)
 	if err != nil {
@@ -111,8 +120,10 @@ func newElasticClient(address string, httpClient *http.Client) (*elastic.Client,
 	if !strings.Contains(address, "://") {
 		address = "http://" + address
 	}
+	isHTTP := strings.HasPrefix(address, "http://") || strings.HasPrefix(address, "https://")
+	isPlain := isHTTP && !strings.ContainsAny(address, "?#")
 	server, err := url.Parse(address)
-	if err != nil || server.Host == "" || server.Fragment != "" {
+	if err != nil || server.Host == "" || !isPlain {
 		// The error leaves out the address, which may contain a password.
 		return nil, errors.New("Elasticsearch: its address is neither a URL nor host:port")
 	}
