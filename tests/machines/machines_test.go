@@ -129,13 +129,17 @@ func (s *store) survive(t *testing.T, c *clients, p partition, survivors []machi
 
 // restartBrokers kills all brokers, and starts them again when every API service has noticed.
 func (s *store) restartBrokers(t *testing.T, _ *clients) {
+	for _, m := range allMachines() {
+		s.awaitGet(t, m.health())
+	}
+
 	for _, broker := range s.brokers {
 		broker.Kill()
 	}
 
 	for _, m := range allMachines() {
 		suite.Eventually(t, timeout, func() error {
-			if _, err := s.get(t.Context(), m.api()+"/healthz"); err == nil {
+			if _, err := s.get(t.Context(), m.health()); err == nil {
 				return fmt.Errorf("%s is healthy without a broker", m)
 			}
 			return nil
