@@ -32,7 +32,7 @@ func helpTexts() map[string]string {
 		"shards_repaired_total":        "Rebuilt shards.",
 		"degraded_writes_total":        "Blobs stored with a shard missing, or too many on one disk or in one domain.",
 		"failed_reads_total":           "Reads of a blob that found too few intact shards.",
-		"accounts_invalid":             "1 while the file with the accounts has an error, and the old ones stay valid.",
+		"accounts_invalid":             "1 while the accounts cannot be read or opened, and their requests get 503.",
 		"maintenance_interval_seconds": "Time from one pass of maintenance to the next.",
 		"maintenance_pass_age_seconds": "Time since the last complete pass.",
 		"maintenance_lost_contents":    "Blobs that can no longer be read.",

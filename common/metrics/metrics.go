@@ -81,7 +81,7 @@ func (s *Set) ObjectsKnown(count func() int) {
 	s.gauge("objects_known", func() (int64, error) { return int64(count()), nil })
 }
 
-// AccountsInvalid exports 1 while check says that the file with the accounts cannot be used, and
+// AccountsInvalid exports 1 while check says that the copy of the accounts cannot be used, and
 // otherwise 0.
 func (s *Set) AccountsInvalid(check func() error) {
 	s.gauge("accounts_invalid", func() (int64, error) {

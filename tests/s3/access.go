@@ -4,18 +4,14 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptrace"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -160,40 +156,36 @@ func addStranger(t *testing.T, owner user) (stranger user) {
 
 // addAccount adds an account with the permissions of a, and returns it as a user of the same bucket as u.
 func addAccount(t *testing.T, u user, a cluster.Account) user {
-	a.Key, a.Secret = cmp.Or(a.Key, rand.Text()), rand.Text()
-	changeAccounts(t, u.store, func(all []cluster.Account) []cluster.Account { return append(all, a) })
-	u.key, u.secret = a.Key, a.Secret
+	u.key = cmp.Or(a.Key, rand.Text())
+	args := append([]string{"set", u.key, "no-such-bucket"}, a.Write...) // set needs at least one right
+	for _, bucket := range a.Read {
+		args = append(args, bucket+":read")
+	}
+	for _, bucket := range a.Admin {
+		args = append(args, bucket+":admin")
+	}
+
+	u.secret = runAccount(t, u.store, args...)
 	u.awaitOutcome(t, "200")
 	return u
 }
 
 // removeAccount removes the account of u.
 func removeAccount(t *testing.T, u user) {
-	changeAccounts(t, u.store, func(all []cluster.Account) []cluster.Account {
-		return slices.DeleteFunc(all, func(a cluster.Account) bool { return a.Key == u.key })
-	})
+	runAccount(t, u.store, "remove", u.key)
 	u.awaitOutcome(t, "403 InvalidAccessKeyId")
 }
 
-func changeAccounts(t *testing.T, s *suite.Store, change func([]cluster.Account) []cluster.Account) {
-	lock, err := os.Open(filepath.Dir(accountsFile(s)))
-	require.NoError(t, err)
-	defer lock.Close() // that unlocks it
-	require.NoError(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX), "tests share the file")
-	content, err := os.ReadFile(accountsFile(s))
-	require.NoError(t, err)
-	var all []cluster.Account
-	require.NoError(t, json.Unmarshal(content, &all))
-	content, err = json.Marshal(change(all))
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(accountsFile(s)+".new", content, 0o600))
-	require.NoError(t, os.Rename(accountsFile(s)+".new", accountsFile(s)))
-}
+// runAccount runs the command account, which must succeed. It returns the new secret, or the list of accounts.
+func runAccount(t *testing.T, s *suite.Store, args ...string) string {
+	t.Helper()
 
-func accountsFile(s *suite.Store) string {
-	env := s.Cluster.API[0].Env
-	_, file, _ := strings.Cut(env[slices.IndexFunc(env, func(s string) bool { return strings.HasPrefix(s, "S3_ACCOUNTS=") })], "=")
-	return file
+	var stderr strings.Builder
+	cmd := s.Cluster.AccountCommand(t.Context(), args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	require.NoError(t, err, stderr.String())
+	return strings.TrimSpace(strings.TrimPrefix(string(out), "secret:"))
 }
 
 // awaitOutcome waits until ListBuckets has an outcome.

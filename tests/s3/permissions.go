@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -28,7 +27,6 @@ func permissionTests() []suite.Test {
 		{Name: "S3AccountRemovedInMidBody", Run: s3AccountRemovedInMidBody},
 		{Name: "S3SettingsChangeInMidPut", Run: s3SettingsChangeInMidPut},
 		{Name: "NativeAPINeedsAccount", Run: nativeAPINeedsAccount, Needs: suite.Exclusive},
-		{Name: "AccountsFileIsBroken", Run: accountsFileIsBroken, Needs: suite.Exclusive},
 		{Name: "S3SlowReaders", Run: s3SlowReaders, Needs: suite.Exclusive},
 	}
 }
@@ -160,27 +158,6 @@ func nativeAPINeedsAccount(t *testing.T, s *suite.Store) {
 	require.NoError(t, err, "%s", out)
 	require.Empty(t, string(out))
 	b.requireBody(t, "key", "curl")
-}
-
-// accountsFileIsBroken removes a key and leaves a syntax error. The key still works, so the operator has to be told.
-func accountsFileIsBroken(t *testing.T, s *suite.Store) {
-	u, api := newBucket(t, s).owner(t, 0), s.Cluster.API[0]
-	awaitMetric := func(line string) {
-		suite.Eventually(t, time.Minute, func() error {
-			return hasText(s, "http://"+api.Debug+"/metrics", "\ngostore_accounts_invalid "+line+"\n")
-		})
-	}
-	intact, err := os.ReadFile(accountsFile(s))
-	require.NoError(t, err)
-	awaitMetric("0")
-	func() {
-		defer func() { require.NoError(t, os.WriteFile(accountsFile(s), intact, 0o600)) }()
-		require.NoError(t, os.WriteFile(accountsFile(s), []byte("[,]"), 0o600))
-		awaitMetric("1")
-		suite.AwaitLine(t, api.LogFile(), "level=ERROR .*accounts.json: invalid character")
-		u.want(t, "200", "HEAD ", "")
-	}()
-	awaitMetric("0")
 }
 
 // hasText returns an error unless a page contains a text.

@@ -1,10 +1,8 @@
 package s3
 
 import (
-	"crypto/rand"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -163,21 +161,13 @@ func s3TwoSecrets(t *testing.T, s *suite.Store) {
 	b := newBucket(t, s)
 	old := addAccount(t, b.owner(t, 0), cluster.Account{Write: []string{b.name}})
 	rotated := old
-	rotated.secret = rand.Text()
-	setOld := func(secret string) {
-		changeAccounts(t, s, func(all []cluster.Account) []cluster.Account {
-			a := &all[slices.IndexFunc(all, func(a cluster.Account) bool { return a.Key == old.key })]
-			a.Secret, a.OldSecret = rotated.secret, secret
-			return all
-		})
-	}
 	before := old.begin(t, "PUT /key", "before")
-	setOld(old.secret)
+	rotated.secret = runAccount(t, s, "rotate", old.key)
 	rotated.awaitOutcome(t, "200")
 	require.Equal(t, "200", outcome(before()))
 	old.post(t, "204", old.newForm("").encode("body"))
 	stolen, kept := old.begin(t, "PUT /key", "stolen"), rotated.begin(t, "PUT /key", "kept")
-	setOld("")
+	runAccount(t, s, "revoke", old.key)
 	old.awaitOutcome(t, "403 SignatureDoesNotMatch")
 	require.Equal(t, "200", outcome(kept()))
 	require.Equal(t, "403 AccessDenied", outcome(stolen()))

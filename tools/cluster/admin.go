@@ -14,7 +14,11 @@ func HasAdmin(chapter string) bool { return has(chapter, "admin") }
 
 // Admin returns the operator's command with the settings of this store. The caller runs it.
 func (c *Cluster) Admin(ctx context.Context, args ...string) *exec.Cmd {
-	p := c.admin()
+	return c.command(ctx, "admin", args)
+}
+
+func (c *Cluster) command(ctx context.Context, program string, args []string) *exec.Cmd {
+	p := c.tool(program)
 	cmd := exec.CommandContext(ctx, p.program, args...)
 	cmd.Env = append(os.Environ(), p.Env...)
 	cmd.SysProcAttr = c.leash.attr()
@@ -22,11 +26,13 @@ func (c *Cluster) Admin(ctx context.Context, args ...string) *exec.Cmd {
 }
 
 // AdminCommand returns the shell command that Admin runs, without arguments.
-func (c *Cluster) AdminCommand() string { return c.admin().Command() }
+func (c *Cluster) AdminCommand() string { return c.tool("admin").Command() }
 
-func (c *Cluster) admin() *Process {
-	p := c.process("admin", "admin", "")
-	p.Env = append(p.Env[1:], "S3_ACCOUNTS="+c.accountsFile()) // without LISTEN_ADDRESS
+// tool returns a program of the operator.
+func (c *Cluster) tool(program string) *Process {
+	p := c.process(program, program, "")
+	p.Env[0] = "ACCOUNTS_KEY=" + AccountsKey // in place of LISTEN_ADDRESS
+	p.Env = append(p.Env, "S3_ROOT_KEY="+rootKey)
 	return p
 }
 

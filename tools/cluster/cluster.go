@@ -173,7 +173,7 @@ func (c *Cluster) plan() (err error) {
 	for i, address := range c.cfg.DebugAddresses {
 		c.All()[i].Debug = address
 	}
-	return nil
+	return c.planS3()
 }
 
 func (c *Cluster) planServices() {
@@ -189,11 +189,6 @@ func (c *Cluster) planServices() {
 	}
 	for i, address := range c.cfg.APIServices {
 		p := c.process("apiservice-"+strconv.Itoa(i+1), "apiservice", address)
-		if len(c.cfg.S3) > 0 {
-			p.S3 = c.cfg.S3[i]
-			p.Env = slices.Concat([]string{"NATIVE_API=open"}, p.Env, // Config.Env may close it
-				[]string{"S3_ADDRESS=" + p.S3, "S3_ACCOUNTS=" + c.accountsFile()})
-		}
 		c.API = append(c.API, p)
 	}
 	if c.cfg.Maintenance != "" {
@@ -265,11 +260,6 @@ func (c *Cluster) process(name, program, address string) *Process {
 func (c *Cluster) startAll(ctx context.Context) error {
 	if err := os.MkdirAll(filepath.Join(c.cfg.Dir, "log"), 0o755); err != nil {
 		return err
-	}
-	if len(c.cfg.S3) > 0 {
-		if _, err := c.Account(); err != nil {
-			return err
-		}
 	}
 	if err := c.nameStore(ctx); err != nil {
 		return err

@@ -1,47 +1,81 @@
 package cluster
 
 import (
+	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
 // HasS3 reports whether a chapter's API services speak S3 too.
 func HasS3(chapter string) bool { return has(chapter, "apiservice/s3") }
 
+// AccountsKey is the ACCOUNTS_KEY of all clusters, unless Config.Env has another. It is no secret: their native API
+// is open anyway.
+const AccountsKey = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+
+// rootKey is the S3_ROOT_KEY of all clusters.
+const rootKey = "gostore"
+
 // Account is an account for S3 requests.
 type Account struct {
-	Key       string   `json:"key"`
-	Secret    string   `json:"secret"`
-	OldSecret string   `json:"oldSecret,omitempty"`
-	Read      []string `json:"read,omitempty"` // buckets
-	Write     []string `json:"write,omitempty"`
-	Admin     []string `json:"admin,omitempty"`
+	Key    string
+	Secret string
+	Read   []string // buckets
+	Write  []string
+	Admin  []string
 }
 
-// Account returns an account with all permissions. The first start in a directory creates it, and later ones keep
-// it.
+// Account returns the root account, which has all permissions. The first start in a directory writes its secret to
+// the file root-secret, and later ones keep it.
 func (c *Cluster) Account() (Account, error) {
-	file := c.accountsFile()
-	content, err := os.ReadFile(file)
+	if err := os.MkdirAll(c.cfg.Dir, 0o755); err != nil {
+		return Account{}, err
+	}
+
+	file := filepath.Join(c.cfg.Dir, "root-secret")
+	secret, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		all := []Account{{Key: "gostore", Secret: strings.ToLower(rand.Text()), Admin: []string{"*"}}}
-		if content, err = json.Marshal(all); err == nil {
-			err = os.WriteFile(file, content, 0o600)
-		}
+		secret = []byte(strings.ToLower(rand.Text()))
+		err = os.WriteFile(file, secret, 0o600)
 	}
-	var all []Account
-	if err == nil {
-		err = json.Unmarshal(content, &all)
+	if err != nil {
+		return Account{}, err
 	}
-	if err != nil || len(all) == 0 {
-		return Account{}, errors.Join(err, errors.New("no account in "+file))
-	}
-	return all[0], nil
+	return Account{Key: rootKey, Secret: strings.TrimSpace(string(secret)), Admin: []string{"*"}}, nil
 }
 
-func (c *Cluster) accountsFile() string { return filepath.Join(c.cfg.Dir, "accounts.json") }
+// AccountCommand returns "admin account", or in earlier chapters "account", with the settings of this store. The
+// caller runs it.
+func (c *Cluster) AccountCommand(ctx context.Context, args ...string) *exec.Cmd {
+	if HasAdmin(c.cfg.Chapter) {
+		return c.Admin(ctx, append([]string{"account"}, args...)...)
+	}
+	return c.command(ctx, "account", args)
+}
+
+// planS3 gives the API services their S3 addresses and accounts.
+func (c *Cluster) planS3() error {
+	if len(c.cfg.S3) == 0 {
+		return nil
+	}
+
+	root, err := c.Account()
+	if err != nil {
+		return err
+	}
+	defaults := []string{ // Config.Env may replace them
+		"NATIVE_API=open", "ACCOUNTS_KEY=" + AccountsKey, "S3_ROOT_KEY=" + root.Key, "S3_ROOT_SECRET=" + root.Secret,
+	}
+
+	for i, p := range c.API {
+		p.S3 = c.cfg.S3[i]
+		p.Env = slices.Concat(defaults, p.Env, []string{"S3_ADDRESS=" + p.S3})
+	}
+	return nil
+}

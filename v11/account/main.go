@@ -1,104 +1,146 @@
-// Command account manages the accounts of the S3 API. API services notice a change within a second.
+// Command account manages the accounts of a store. Set ES_SERVER, ES_INDEX and ACCOUNTS_KEY as for
+// its API services, which notice a change within about a second.
 //
-//	go run ./v10/account -f FILE                                list the accounts
-//	go run ./v10/account -f FILE set alice photos:read backup   alice reads photos and writes backup
-//	go run ./v10/account -f FILE set root '*:admin'             root may do everything
-//	go run ./v10/account -f FILE rotate alice                   add a second secret
-//	go run ./v10/account -f FILE revoke alice                   remove the older secret
-//	go run ./v10/account -f FILE remove alice
-//
-// A secret is printed when it is created, and never again.
+// A random secret is printed when it is created, and never again.
 package main
 
 import (
-	"crypto/rand"
+	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
 
 	"gostore/chapter11/apiservice/accounts"
+	"gostore/chapter11/es"
+	"gostore/common/metrics"
+	"gostore/common/service"
 )
 
-var errUsage = errors.New(
-	"usage: account -f FILE [set KEY BUCKET[:read|:admin]… | rotate KEY | revoke KEY | remove KEY]")
+const usage = `usage: account [COMMAND]
+
+Lists or changes the accounts. Set ES_SERVER, ES_INDEX and ACCOUNTS_KEY as for the API services.
+
+  set [--secret-stdin] KEY BUCKET[:read|:admin]...
+              create an account, or replace its rights; BUCKET may end in *
+  rotate KEY  add a second secret
+  revoke KEY  remove the older secret
+  remove KEY  remove an account
+  reseal      seal the accounts with the first key in ACCOUNTS_KEY
+  reset       discard all accounts, if ACCOUNTS_KEY cannot open them`
+
+var errUsage = errors.New("unknown command, or wrong number of arguments: see account -help")
 
 func main() {
-	file := flag.String("f", os.Getenv("S3_ACCOUNTS"), "file with the accounts")
+	flag.Usage = func() { fmt.Fprintln(os.Stderr, usage) }
 	flag.Parse()
 
-	if err := run(*file, flag.Args()); err != nil {
-		fmt.Fprintln(os.Stderr, "error:", err)
-		if errors.Is(err, errUsage) {
-			os.Exit(2)
-		}
-		os.Exit(1)
+	err := run(service.UntilSignal(), flag.Args())
+	if errors.Is(err, errUsage) {
+		service.Exit(2, err)
+	}
+	if err != nil {
+		service.Exit(1, err)
 	}
 }
 
-// run applies the command in args to the accounts in a file. Without a command, it lists them.
-func run(file string, args []string) error {
-	if file == "" {
-		return errUsage
-	}
+// run applies the command in args to the accounts. Without a command, it lists them.
+func run(ctx context.Context, args []string) error {
+	env := service.NewEnv(os.Getenv)
+	cfg := accounts.CommandConfig(env)
 
-	list, err := accounts.Read(file)
+	metadata, err := openMetadata(env)
 	if err != nil {
 		return err
 	}
+	defer metadata.Close()
+
+	vault := accounts.NewVault(metadata, cfg)
 	if len(args) == 0 {
-		for _, account := range list {
-			fmt.Println(describe(account))
-		}
-		return nil
+		return list(ctx, vault)
 	}
 
-	secret := rand.Text() // in case the command needs a new one
-	list, err = applyCommand(list, args, secret)
+	newSecret, err := change(ctx, vault, args[0], args[1:])
 	if err != nil {
 		return err
 	}
-	if err := accounts.Write(file, list); err != nil {
-		return err
-	}
-
-	// Print a new secret only once it is saved, or the operator might hand out an invalid one.
-	for _, account := range list {
-		if account.Secret == secret {
-			fmt.Println("secret:", secret)
-		}
+	if newSecret != "" {
+		fmt.Println("secret:", newSecret)
 	}
 	return nil
 }
 
-// applyCommand returns the accounts as the command in args leaves them. An account that is created
-// or rotated gets secret.
-func applyCommand(list []accounts.Account, args []string, secret string) ([]accounts.Account, error) {
-	if len(args) < 2 {
-		return nil, errUsage
+// openMetadata returns a client of the store's index. It also returns the errors of all settings
+// that were read before.
+func openMetadata(env *service.Env) (*es.Client, error) {
+	var cfg es.Config
+	cfg.URL = env.Required("ES_SERVER", "URL or host:port of Elasticsearch")
+	cfg.Index = env.OrElse("ES_INDEX", "metadata", "index with the metadata")
+	cfg.TLS = env.TLS().Servers
+	if err := env.Err(); err != nil {
+		return nil, err
 	}
-	command := args[0]
-	key := args[1]
-	buckets := args[2:]
 
-	switch command {
-	case "set":
-		if key == "" || len(buckets) == 0 || slices.ContainsFunc(buckets, isMalformed) {
-			return nil, errUsage
-		}
-		return setRights(list, key, buckets, secret), nil
+	return es.New(cfg, metrics.New(), slog.Default())
+}
 
-	case "rotate", "revoke", "remove":
-		if len(buckets) > 0 {
-			return nil, errUsage
-		}
-		return changeAccount(list, command, key, secret)
-
+// change runs a command, and returns the secret that it has created, if any.
+func change(ctx context.Context, vault *accounts.Vault, command string, args []string) (string, error) {
+	switch {
+	case command == "set":
+		return set(ctx, vault, args)
+	case command == "rotate" && len(args) == 1:
+		return vault.Rotate(ctx, args[0])
+	case command == "revoke" && len(args) == 1:
+		return "", vault.Revoke(ctx, args[0])
+	case command == "remove" && len(args) == 1:
+		return "", vault.Remove(ctx, args[0])
+	case command == "reseal" && len(args) == 0:
+		return "", vault.Reseal(ctx)
+	case command == "reset" && len(args) == 0:
+		return "", vault.Reset(ctx)
 	default:
-		return nil, errUsage
+		return "", errUsage
 	}
+}
+
+// set runs the command set. A secret is never an argument, because other users can see those.
+func set(ctx context.Context, vault *accounts.Vault, args []string) (string, error) {
+	flagIndex := slices.Index(args, "--secret-stdin")
+	if flagIndex >= 0 {
+		args = slices.Delete(args, flagIndex, flagIndex+1)
+	}
+	if len(args) < 2 {
+		return "", errUsage
+	}
+
+	account, err := accounts.Parse(args[0], args[1:])
+	if err != nil {
+		return "", err
+	}
+	if flagIndex >= 0 {
+		account.Secret, err = accounts.ReadSecret(os.Stdin)
+		if err != nil {
+			return "", err
+		}
+	}
+
+	return vault.Set(ctx, account)
+}
+
+func list(ctx context.Context, vault *accounts.Vault) error {
+	all, err := vault.Load(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, account := range all {
+		fmt.Println(describe(account))
+	}
+	return nil
 }
 
 // describe returns a line with the rights of an account, but not its secrets.
@@ -111,64 +153,4 @@ func describe(account accounts.Account) string {
 		line += "\thas two secrets"
 	}
 	return line
-}
-
-// isMalformed reports whether an argument is not BUCKET, BUCKET:read or BUCKET:admin.
-func isMalformed(arg string) bool {
-	_, right, hasRight := strings.Cut(arg, ":")
-	return hasRight && right != "read" && right != "admin"
-}
-
-// setRights replaces the list of buckets that an account may use. It creates the account if there
-// is none.
-func setRights(list []accounts.Account, key string, buckets []string, secret string) []accounts.Account {
-	bucketsByRight := map[string][]string{}
-	for _, arg := range buckets {
-		bucket, right, _ := strings.Cut(arg, ":")
-		bucketsByRight[right] = append(bucketsByRight[right], bucket)
-	}
-
-	i := indexOf(list, key)
-	if i < 0 {
-		i = len(list)
-		list = append(list, accounts.Account{Key: key, Secret: secret})
-	}
-
-	list[i].Read = bucketsByRight["read"]
-	list[i].Write = bucketsByRight[""]
-	list[i].Admin = bucketsByRight["admin"]
-	return list
-}
-
-// changeAccount applies the command rotate, revoke or remove to an account that exists.
-func changeAccount(list []accounts.Account, command, key, secret string) ([]accounts.Account, error) {
-	i := indexOf(list, key)
-	if i < 0 {
-		return nil, fmt.Errorf("there is no account %q", key)
-	}
-	account := &list[i]
-
-	switch command {
-	case "rotate":
-		if account.OldSecret != "" {
-			return nil, fmt.Errorf("%s has two secrets: revoke the older one first", key)
-		}
-		account.OldSecret = account.Secret
-		account.Secret = secret
-
-	case "revoke":
-		if account.OldSecret == "" {
-			return nil, fmt.Errorf("%s has only one secret: rotate it first, or remove the account", key)
-		}
-		account.OldSecret = ""
-
-	case "remove":
-		list = slices.Delete(list, i, i+1)
-	}
-	return list, nil
-}
-
-// indexOf returns the position of the account with a key, or -1.
-func indexOf(list []accounts.Account, key string) int {
-	return slices.IndexFunc(list, func(account accounts.Account) bool { return account.Key == key })
 }

@@ -1,16 +1,13 @@
 package main
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"os"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"gostore/chapter12/apiservice/accounts"
+	"gostore/chapter12/es"
 )
 
 // accountCommand returns the command account, with its subcommands.
@@ -18,53 +15,105 @@ func (a *admin) accountCommand() *cobra.Command {
 	set := newCommand("set KEY BUCKET[:read|:admin]...",
 		"Create an account, or replace its rights", twoArgs, a.runAccount)
 	set.Args = cobra.MinimumNArgs(2)
-	set.Example = "  admin account set alice photos:read backup\n" +
-		"  admin account set root '*:admin'"
+	set.Flags().Bool("secret-stdin", false, "read the account's only secret from standard input")
+	set.Example = "  admin account set alice photos:read backup 'app*'\n" +
+		"  admin account set --secret-stdin bob '*:admin' < secret.txt"
 
-	rotate := newCommand("rotate KEY", "Add a second secret", oneArg, a.runAccount)
-	revoke := newCommand("revoke KEY", "Remove the older secret", oneArg, a.runAccount)
-	remove := newCommand("remove KEY", "Remove an account", oneArg, a.runAccount)
-
-	account := newCommand("account [set|rotate|revoke|remove]", "List or edit the accounts", noArgs, a.runAccount)
-	account.PersistentFlags().StringP("file", "f", os.Getenv("S3_ACCOUNTS"), "accounts file, instead of S3_ACCOUNTS")
-	account.AddCommand(set, rotate, revoke, remove)
+	account := newCommand("account [COMMAND]", "List or edit the accounts; needs ACCOUNTS_KEY", noArgs, a.runAccount)
+	account.AddCommand(
+		set,
+		newCommand("rotate KEY", "Add a second secret", oneArg, a.runAccount),
+		newCommand("revoke KEY", "Remove the older secret", oneArg, a.runAccount),
+		newCommand("remove KEY", "Remove an account", oneArg, a.runAccount),
+		newCommand("reseal", "Seal the accounts with the first key in ACCOUNTS_KEY", noArgs, a.runAccount),
+		newCommand("reset", "Discard all accounts, if ACCOUNTS_KEY cannot open them", noArgs, a.runAccount),
+	)
 	return account
 }
 
-// runAccount runs all account commands. A secret is printed when it is created, and never again.
+// runAccount runs all account commands.
 func (a *admin) runAccount(cmd *cobra.Command, args []string) error {
-	file := cmd.Flag("file").Value.String()
-	if file == "" {
-		return errors.New("name the accounts file with -f or S3_ACCOUNTS")
-	}
-
-	list, err := accounts.Read(file)
+	cfg := accounts.CommandConfig(a.env)
+	metadata, err := a.openMetadata()
 	if err != nil {
 		return err
 	}
-	if len(args) == 0 {
+	defer metadata.Close()
+
+	err = metadata.Ready(cmd.Context())
+	if errors.Is(err, es.ErrLost) {
+		return fmt.Errorf("if the store is new, start an API service first; otherwise %w", err)
+	}
+	if err != nil {
+		return err
+	}
+
+	vault := accounts.NewVault(metadata, cfg)
+	if cmd.Name() == "account" {
+		list, err := vault.Load(cmd.Context())
+		if err != nil {
+			return err
+		}
 		return a.printAccounts(list)
 	}
 
-	key := args[0]
-	secret := rand.Text() // in case the command needs a new one
-	if cmd.Name() == "set" {
-		list, err = setRights(list, key, args[1:], secret)
-	} else {
-		list, err = changeAccount(list, cmd.Name(), key, secret)
-	}
+	newSecret, err := changeAccounts(cmd, vault, args)
 	if err != nil {
 		return err
 	}
+	return a.printChange(args, newSecret)
+}
 
-	if err := accounts.Write(file, list); err != nil {
-		return err
+// changeAccounts runs a subcommand, and returns the secret that it has created, if any.
+func changeAccounts(cmd *cobra.Command, vault *accounts.Vault, args []string) (string, error) {
+	ctx := cmd.Context()
+
+	switch cmd.Name() {
+	case "set":
+		return setAccount(cmd, vault, args)
+	case "rotate":
+		return vault.Rotate(ctx, args[0])
+	case "revoke":
+		return "", vault.Revoke(ctx, args[0])
+	case "remove":
+		return "", vault.Remove(ctx, args[0])
+	case "reset":
+		return "", vault.Reset(ctx)
+	default:
+		return "", vault.Reseal(ctx)
+	}
+}
+
+// setAccount runs the subcommand set. A secret is never an argument, because other users can see
+// those.
+func setAccount(cmd *cobra.Command, vault *accounts.Vault, args []string) (string, error) {
+	account, err := accounts.Parse(args[0], args[1:])
+	if err != nil {
+		return "", err
 	}
 
-	if i := indexOf(list, key); i >= 0 && list[i].Secret == secret {
-		return a.print(map[string]string{"key": key, "secret": secret}, "secret: "+secret)
+	if cmd.Flag("secret-stdin").Value.String() == "true" {
+		account.Secret, err = accounts.ReadSecret(cmd.InOrStdin())
+		if err != nil {
+			return "", err
+		}
 	}
-	return a.print(map[string]string{"key": key})
+
+	return vault.Set(cmd.Context(), account)
+}
+
+// printChange prints the result of a subcommand. A new secret is printed now, and never again.
+func (a *admin) printChange(args []string, newSecret string) error {
+	result := map[string]string{}
+	if len(args) > 0 {
+		result["key"] = args[0]
+	}
+	if newSecret == "" {
+		return a.print(result)
+	}
+
+	result["secret"] = newSecret
+	return a.print(result, "secret: "+newSecret)
 }
 
 // printAccounts prints the rights of each account, but not its secrets.
@@ -90,67 +139,4 @@ func (a *admin) printAccounts(list []accounts.Account) error {
 	}
 
 	return a.print(result, lines...)
-}
-
-// isMalformed reports whether an argument is not BUCKET, BUCKET:read or BUCKET:admin.
-func isMalformed(arg string) bool {
-	_, right, hasRight := strings.Cut(arg, ":")
-	return hasRight && right != "read" && right != "admin"
-}
-
-// setRights replaces the list of buckets that an account may use. If there is no such account, it
-// creates one with this secret.
-func setRights(list []accounts.Account, key string, buckets []string, secret string) ([]accounts.Account, error) {
-	bucketsByRight := map[string][]string{}
-	for _, arg := range buckets {
-		if key == "" || isMalformed(arg) {
-			return nil, fmt.Errorf("%q %q is not KEY BUCKET[:read|:admin]", key, arg)
-		}
-		bucket, right, _ := strings.Cut(arg, ":")
-		bucketsByRight[right] = append(bucketsByRight[right], bucket)
-	}
-
-	i := indexOf(list, key)
-	if i < 0 {
-		i = len(list)
-		list = append(list, accounts.Account{Key: key, Secret: secret})
-	}
-
-	list[i].Read = bucketsByRight["read"]
-	list[i].Write = bucketsByRight[""] // a bucket without a suffix
-	list[i].Admin = bucketsByRight["admin"]
-	return list, nil
-}
-
-// changeAccount applies the command rotate, revoke or remove to an account that exists.
-func changeAccount(list []accounts.Account, command, key, secret string) ([]accounts.Account, error) {
-	i := indexOf(list, key)
-	if i < 0 {
-		return nil, fmt.Errorf("there is no account %q", key)
-	}
-	account := &list[i]
-
-	switch command {
-	case "rotate":
-		if account.OldSecret != "" {
-			return nil, fmt.Errorf("%s has two secrets: revoke the older one first", key)
-		}
-		account.OldSecret = account.Secret
-		account.Secret = secret
-
-	case "revoke":
-		if account.OldSecret == "" {
-			return nil, fmt.Errorf("%s has only one secret: rotate it first, or remove the account", key)
-		}
-		account.OldSecret = ""
-
-	case "remove":
-		list = slices.Delete(list, i, i+1)
-	}
-	return list, nil
-}
-
-// indexOf returns the position of the account with a key, or -1.
-func indexOf(list []accounts.Account, key string) int {
-	return slices.IndexFunc(list, func(account accounts.Account) bool { return account.Key == key })
 }

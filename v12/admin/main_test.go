@@ -32,7 +32,7 @@ func TestBadInput(t *testing.T) {
 		"stauts": "unknown command", "ok-to-stop": "usage: admin ok-to-stop NAME", "ok-to-stop a b": "usage:",
 		"pause 5m": "usage: admin pause [--for", "pause --for 0s": "from 1s to 24h", "pause --for 25h": "from 1s to 24h",
 		"status": "ES_SERVER", "usage": "ES_SERVER", "usage --json": `{"error":"`,
-		"account": "S3_ACCOUNTS", "account -f x remvoe a": "usage:",
+		"account": "ACCOUNTS_KEY", "account remvoe a": "usage:",
 	} {
 		out, err := execute(strings.Fields(args)...)
 		require.Error(t, err, args)

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -49,10 +50,9 @@ type settings struct {
 
 	memoryLimit string
 
-	s3Address    service.Address
-	s3Domains    []string
-	accountsFile string
-	nativeIsOpen bool // the native API needs no signature
+	s3Address service.Address
+	s3Domains []string
+	accounts  accounts.Config
 }
 
 func readSettings(env *service.Env) settings {
@@ -75,13 +75,11 @@ func readSettings(env *service.Env) settings {
 
 	cfg.s3Address = env.OptionalAddress("S3_ADDRESS", "host:port for the S3 API; without it there is none")
 	cfg.s3Domains = readDomains(env, cfg.s3Address)
-	cfg.accountsFile = env.Optional("S3_ACCOUNTS", "file with the accounts; without it the native API is open")
 
-	native := env.Optional("NATIVE_API", "open: anyone may use the native API, despite S3_ACCOUNTS")
-	if native != "" && native != "open" {
-		env.Invalidf("NATIVE_API=%.40q is not known: set it to open, or leave it unset", native)
+	cfg.accounts = accounts.ServiceConfig(env)
+	if cfg.s3Address.IsSet() && !cfg.accounts.HasAccounts() {
+		env.Invalidf("S3_ADDRESS needs accounts: set ACCOUNTS_KEY, or S3_ROOT_KEY and S3_ROOT_SECRET")
 	}
-	cfg.nativeIsOpen = cfg.accountsFile == "" || native == "open"
 
 	return cfg
 }
@@ -106,12 +104,6 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 	memory := budget.New(memoryLimit, stats)
 	log.Info("memory is bounded", "MiB", memoryLimit>>20)
-
-	accountsFile, err := accounts.Open(cfg.accountsFile)
-	if err != nil {
-		return err
-	}
-	stats.AccountsInvalid(accountsFile.Err)
 
 	if err := uploads.CheckSpool(cfg.spoolDir); err != nil {
 		return err
@@ -138,7 +130,24 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	dataServices := members.New(monitor, esClient.Document("map"), dataClient.Invite, log)
 	locator := locate.NewLocator(broker, dataServices, dataClient.Client, stats.Locates(), log)
 	indexGate := gate.New(esClient, dataServices)
-	reporter := vitals.NewReporter(broker, cfg.address.OrHostName().String(), indexGate.Problem, stats)
+
+	vault := accounts.NewVault(esClient, cfg.accounts)
+	directory := accounts.NewDirectory(cfg.accounts, func(ctx context.Context) ([]accounts.Account, error) {
+		if err := indexGate.Admit(ctx); errors.Is(err, es.ErrOutdated) {
+			return nil, err // its accounts may include revoked ones
+		}
+		return vault.Load(ctx)
+	})
+	accountsReady := func() error { return directory.Ready(ctx) }
+	stats.AccountsInvalid(directory.Err)
+
+	problem := func() error {
+		if err := indexGate.Problem(); err != nil {
+			return err
+		}
+		return directory.Err()
+	}
+	reporter := vitals.NewReporter(broker, cfg.address.OrHostName().String(), problem, stats)
 
 	shardClient, err := erasure.NewClient(dataClient, log)
 	if err != nil {
@@ -166,13 +175,14 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	defer workers.Stop()
 	workers.Go(memory.Trim)
 	workers.Go(repairer.Run)
-	workers.Go(func(ctx context.Context) { accountsFile.Watch(ctx, log) })
+	workers.Go(func(ctx context.Context) { directory.Watch(ctx, log) })
 	workers.Go(indexGate.Watch)
 
 	healthChecks := []func() error{
 		func() error { return indexGate.Admit(ctx) },
 		func() error { return esClient.Ready(ctx) },
 		dataServices.Ready,
+		accountsReady,
 	}
 
 	routes := httpd.Routes{
@@ -183,10 +193,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		"healthz":  httpd.Health(healthChecks...),
 	}
 
-	nativeAPI := indexGate.Handler(routes)
-	if !cfg.nativeIsOpen {
-		nativeAPI = accountsFile.Guard(nativeAPI)
-	}
+	nativeAPI := directory.Guard(indexGate.Handler(routes))
 	nativeAPI = httpd.CORS(cfg.origins, memory.Handler(nativeAPI))
 
 	s3Service := &s3.Service{
@@ -194,7 +201,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Uploads:  uploadService,
 		Metadata: esClient,
 		Leases:   leaseClient,
-		Accounts: accountsFile,
+		Accounts: directory,
 		Domains:  cfg.s3Domains,
 		Admit:    indexGate.Admit,
 
@@ -205,6 +212,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	// Open the port only when ready, because a load balancer sends requests as soon as it can
 	// connect.
 	httpd.AwaitReady(ctx, dataServices.CheckMap)
+	_ = accountsReady() // Watch logs the error, and tries again
 	listener, err := cfg.address.Listen(cfg.certs.Public)
 	if err != nil {
 		return err

@@ -16,15 +16,17 @@ import (
 // Guard protects the native API (the store's own, as opposed to S3), which reaches the objects of
 // all buckets. A request needs the signature of an account that may write to all buckets, or for
 // GET and HEAD read them. Only /healthz, OPTIONS and /uploads/ID need no signature.
-func (f *File) Guard(next http.Handler) http.Handler {
+//
+// With NATIVE_API=open, or if there are no accounts at all, no request needs a signature.
+func (d *Directory) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		isPublic := r.URL.EscapedPath() == "/healthz" || r.Method == http.MethodOptions
-		if isPublic {
+		if isPublic || d.cfg.OpenNative {
 			next.ServeHTTP(w, r)
 			return
 		}
 
-		if err := f.admit(w, r); err != nil {
+		if err := d.admit(w, r); err != nil {
 			sendError(w, r, err)
 			return
 		}
@@ -41,13 +43,21 @@ func sendError(w http.ResponseWriter, r *http.Request, err error) {
 
 // admit checks the signature and the permission of a request, and replaces its body by one that
 // keeps checking. The request's memory then counts for its account.
-func (f *File) admit(w http.ResponseWriter, r *http.Request) error {
+func (d *Directory) admit(w http.ResponseWriter, r *http.Request) error {
+	// Ready fails if the store has accounts: a service that lacks the settings must not open it.
+	if !d.cfg.HasAccounts() {
+		return d.Ready(r.Context())
+	}
+
 	// The ID of an upload is a secret, so its URL needs no signature.
 	if strings.HasPrefix(r.URL.EscapedPath(), "/uploads/") {
 		return nil
 	}
 
-	account, signed, err := f.authenticateHeader(r)
+	account, signed, err := d.authenticateHeader(r)
+	if err != nil && httpd.AsError(err).Status == http.StatusServiceUnavailable {
+		return err // the signature may well be valid
+	}
 	if err != nil {
 		return httpd.Errorf(http.StatusForbidden,
 			"%v. Try: curl --aws-sigv4 aws:amz:us-east-1:s3 --user KEY:SECRET "+
@@ -55,7 +65,13 @@ func (f *File) admit(w http.ResponseWriter, r *http.Request) error {
 	}
 	httpd.AddLogField(w, "account", account.Key)
 
-	checkPermission := func() error { return authorize(f.Current(account), r) }
+	checkPermission := func() error {
+		current, err := d.Current(account)
+		if err != nil {
+			return err
+		}
+		return authorize(current, r)
+	}
 	if err := checkPermission(); err != nil {
 		return err
 	}
@@ -75,7 +91,7 @@ func (f *File) admit(w http.ResponseWriter, r *http.Request) error {
 // It accepts no presigned URLs. An application may presign S3 URLs for keys that its users choose.
 // The URL for the key objects/NAME would then also be valid here, where it reaches any object in
 // the store.
-func (f *File) authenticateHeader(r *http.Request) (Account, signature.Signature, error) {
+func (d *Directory) authenticateHeader(r *http.Request) (Account, signature.Signature, error) {
 	if r.Header.Get("Authorization") == "" || r.URL.Query().Has("X-Amz-Signature") {
 		return Account{}, signature.Signature{}, errors.New("the request needs a signature in its headers")
 	}
@@ -88,7 +104,7 @@ func (f *File) authenticateHeader(r *http.Request) (Account, signature.Signature
 		}
 	}
 
-	return f.Authenticate(func(secrets signature.Secrets) (signature.Signature, error) {
+	return d.Authenticate(func(secrets signature.Secrets) (signature.Signature, error) {
 		return signature.Verify(r, secrets, time.Now())
 	})
 }

@@ -50,7 +50,12 @@ func (s *Service) authorize(r *request) error {
 		}
 		r.settings = settings
 	}
-	r.account = s.Accounts.Current(r.account)
+
+	account, err := s.Accounts.Current(r.account)
+	if err != nil {
+		return err
+	}
+	r.account = account
 
 	needsBucket := r.operation.access != anyAccount && r.operation.name != "CreateBucket"
 	if needsBucket && !r.settings.Exists() {

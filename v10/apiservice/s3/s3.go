@@ -32,7 +32,7 @@ type Service struct {
 	Uploads  *uploads.Service
 	Metadata *es.Client
 	Leases   *leases.Client
-	Accounts *accounts.File
+	Accounts *accounts.Directory
 	Domains  []string // from ParseDomains; BUCKET.DOMAIN is the host name of a bucket
 
 	// HealthChecks all return nil while the service is ready.

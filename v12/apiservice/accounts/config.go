@@ -1,0 +1,73 @@
+package accounts
+
+import "gostore/common/service"
+
+// Config has the settings that concern accounts.
+type Config struct {
+	Keys       Keys
+	Root       Account // an administrator that is not stored, or the zero value
+	OpenNative bool    // the native API needs no signature, despite accounts
+}
+
+// HasAccounts reports whether anybody can sign a request with these settings.
+func (c Config) HasAccounts() bool { return len(c.Keys) > 0 || c.Root.Key != "" }
+
+// ServiceConfig reads the settings of an API service. Its errors show no keys or secrets.
+func ServiceConfig(env *service.Env) Config {
+	cfg := Config{Keys: readKeys(env), Root: readRoot(env)}
+
+	native := env.Optional("NATIVE_API", "open: anyone may use the native API, despite accounts")
+	if native != "" && native != "open" {
+		env.Invalidf("NATIVE_API=%.40q is not known: set it to open, or leave it unset", native)
+	}
+	cfg.OpenNative = native == "open"
+
+	return cfg
+}
+
+// CommandConfig reads the settings of a command that lists or changes the accounts.
+func CommandConfig(env *service.Env) Config {
+	cfg := Config{Keys: readKeys(env)}
+	if len(cfg.Keys) == 0 {
+		env.Invalidf("set ACCOUNTS_KEY as for the API services")
+	}
+
+	cfg.Root.Key = env.Optional("S3_ROOT_KEY", "access key that no stored account may have")
+	return cfg
+}
+
+func readKeys(env *service.Env) Keys {
+	var keys Keys
+	for i, text := range env.List("ACCOUNTS_KEY", "keys for the stored accounts (the first seals, any opens)") {
+		key, err := parseKey(text)
+		if err != nil {
+			env.Invalidf("ACCOUNTS_KEY: key %d: %w", i+1, err)
+			continue
+		}
+		keys = append(keys, key)
+	}
+
+	// If we ignored this setting, a store that relies on it would be open.
+	if env.Optional("S3_ACCOUNTS", "refused: use ACCOUNTS_KEY") != "" {
+		env.Invalidf("S3_ACCOUNTS is not supported, because accounts are kept in the store: " +
+			`replace it with ACCOUNTS_KEY, and see "Accounts" in docs/v10.md`)
+	}
+	return keys
+}
+
+func readRoot(env *service.Env) Account {
+	key := env.Optional("S3_ROOT_KEY", "access key of an account with all rights")
+	secret := env.Optional("S3_ROOT_SECRET", "secret of that account")
+
+	switch {
+	case key == "" && secret == "":
+		return Account{}
+	case key == "" || secret == "":
+		env.Invalidf("set both S3_ROOT_KEY and S3_ROOT_SECRET, or neither")
+	case !validKey.MatchString(key):
+		env.Invalidf("S3_ROOT_KEY: %w", errInvalidKey)
+	case !validSecret.MatchString(secret):
+		env.Invalidf("S3_ROOT_SECRET: %w", errInvalidSecret)
+	}
+	return Account{Key: key, Secret: secret, Admin: []string{All}}
+}
