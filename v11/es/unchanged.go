@@ -12,10 +12,8 @@ import (
 // one. It does not modify d.
 func (d *Document) HasChanged(ctx context.Context) (bool, error) {
 	// An index that was restored or rebuilt gives the same numbers to other writes.
-	if !d.client.indexCheckedRecently() {
-		if err := d.client.Ping(ctx); err != nil {
-			return false, err
-		}
+	if err := d.client.RecentlyReady(ctx); err != nil {
+		return false, err
 	}
 	if d.indexID != d.client.currentIndexID() {
 		return true, nil
