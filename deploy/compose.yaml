@@ -33,7 +33,8 @@ x-api: &api
   <<: *service
   command: [/apiservice]
   depends_on: [maintenance]
-  volumes: ["accounts:/accounts"]
+  volumes: ["accounts:/accounts", "spool:/var/tmp"] # pieces of uploads wait in /var/tmp
+  stop_grace_period: 20s # to store what has arrived of slow uploads
   healthcheck:
     <<: *healthcheck
     test: [CMD, /apiservice, -health]
@@ -122,4 +123,4 @@ services:
     environment: *metadata
     volumes: ["accounts:/accounts"]
 
-volumes: {metadata: , accounts: , data-1: , data-2: , data-3: , data-4: , data-5: , data-6: }
+volumes: {metadata: , spool: , accounts: , data-1: , data-2: , data-3: , data-4: , data-5: , data-6: }

@@ -179,6 +179,8 @@ func (s *store) startUnit(t *testing.T, m machine, unit, instance string) *clust
 		switch key {
 		case "ExecStart":
 			program = filepath.Join(programs, filepath.Base(value))
+		case "StateDirectory":
+			require.NoError(t, os.MkdirAll(m.path("/var/lib/"+value), 0o755))
 		case "Environment":
 			env = append(env, strings.Fields(expand.Replace(value))...)
 		}
