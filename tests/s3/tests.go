@@ -15,6 +15,7 @@ import (
 // Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
 	return append(suite.Since(10, slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
+		viewerTests(),
 		refusalTests(), permissionTests(), lifecycleTests(), formTests(), policyTests(), bucketTests())),
 		suite.Since(12, journalTests())...)
 }

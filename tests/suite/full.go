@@ -24,9 +24,15 @@ const diskSize = 24
 // them.
 func (s *Store) OnSmallDisks(t *testing.T) *Store {
 	t.Helper()
+	return s.OnDisksOf(t, diskSize)
+}
+
+// OnDisksOf is like OnSmallDisks, with disks of so many MiB.
+func (s *Store) OnDisksOf(t *testing.T, mib int) *Store {
+	t.Helper()
 	return s.Another(t, func(cfg *cluster.Config) {
 		for i := range cfg.DataServices {
-			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)))
+			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)), mib)
 		}
 	})
 }
@@ -39,16 +45,16 @@ func (s *Store) OnNineSmallDisks(t *testing.T, settings ...string) *Store {
 		cfg.DataServices = takePorts(t, 9)
 		cfg.Env = append(cfg.Env, settings...)
 		for i := range cfg.DataServices {
-			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)))
+			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)), diskSize)
 			cfg.DataEnv = append(cfg.DataEnv, []string{"FAILURE_DOMAIN=host" + strconv.Itoa(i/3)})
 		}
 	})
 }
 
-func mountTmpfs(t *testing.T, dir string) {
+func mountTmpfs(t *testing.T, dir string, mib int) {
 	t.Helper()
 	require.NoError(t, os.Mkdir(dir, 0o755))
-	size := "size=" + strconv.Itoa(diskSize) + "m"
+	size := "size=" + strconv.Itoa(mib) + "m"
 	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", size, "gostore", dir).CombinedOutput(); err != nil {
 		ci.Missing(t, "not tested: full disks need the right to mount a tmpfs: %v: %s", err, out)
 	}

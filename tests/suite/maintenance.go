@@ -379,7 +379,7 @@ func fullDisksAreFreed(t *testing.T, s *Store) {
 	s = s.Another(t, func(cfg *cluster.Config) {
 		cfg.Env = append(cfg.Env, "ORPHAN_AGE=6s")
 		for i := range cfg.DataServices {
-			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)))
+			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)), diskSize)
 		}
 	})
 	name, old, newest := NewName(), NewBody(32<<20), NewBody(1000)

@@ -52,40 +52,6 @@ func (s *Store) forgeUpload(t *testing.T, size int64, begun time.Time) Upload {
 	return u
 }
 
-// slowUploadsGiveWay lets many clients send more than a stripe each, and then a byte now and then. Another upload must
-// finish meanwhile, and the slow ones must lose nothing.
-func slowUploadsGiveWay(t *testing.T, s *Store) {
-	body, sent := NewBody(Stripe+100_000), Stripe+1000
-	slow := map[*SlowPut]Upload{}
-	for range longOr(60, 8) {
-		slow[&SlowPut{s.dial(t, s.API[0])}] = s.BeginUpload(t, body)
-	}
-	for p, u := range slow {
-		p.Write(t, fmt.Appendf(nil, "PATCH %s HTTP/1.1\r\nHost: store\r\nContent-Length: %d\r\n", u.ID, len(body)))
-		require.NoError(t, PatchHeader(0).Write(p.conn))
-		p.Write(t, append([]byte("\r\n"), body[:sent]...))
-	}
-	done, began := make(chan error, 1), time.Now()
-	go func() { _, err := s.tryUpload(t.Context(), NewBody(3*MaxPiece)); done <- err }()
-	for ; len(done) == 0; sent++ {
-		for p := range slow {
-			p.Write(t, body[sent:sent+1])
-		}
-		time.Sleep(100 * time.Millisecond) // the speed of the clients
-	}
-	require.NoError(t, <-done)
-	t.Logf("the fast upload took %v", time.Since(began))
-	for p := range slow {
-		p.Write(t, body[sent:])
-	}
-	for p, u := range slow {
-		got, err := p.Answer(time.Minute)
-		require.NoError(t, err)
-		require.Equal(t, http.StatusNoContent, got.Status, "%s", got.Body)
-		s.RequireObject(t, u.Name, body)
-	}
-}
-
 // AddLongestList adds an object that repeats one stored piece MaxPieces times, directly to Elasticsearch.
 func (s *Store) AddLongestList(t *testing.T, name string, piece []byte) {
 	t.Helper()

@@ -40,7 +40,7 @@ func (ways Ways) storm(t *testing.T, s *Store) {
 		addDataService(t, cfg, "ORPHAN_AGE=6s", "UPLOAD_AGE=15s", "DEAD_AGE=3s", "KEEP_VERSIONS=1",
 			"SCAN_INTERVAL=20s", "SCAN_RATE=1000000000", "MAINTENANCE_FORCE=1000000")
 		for i := range cfg.DataServices {
-			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)))
+			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)), diskSize)
 		}
 	})
 	s.RestartMaintenance(t, "ORPHAN_AGE=2s") // the pause between two passes

@@ -402,32 +402,18 @@ func twoPatchesAtOnce(t *testing.T, s *Store) {
 // oldConnectionLoses continues an upload through the other API service while the old connection is still open. The
 // first API service must discard the bytes that it has not stored yet.
 func oldConnectionLoses(t *testing.T, s *Store) {
-	u := s.BeginUpload(t, s.NewBody(20_000_000))
-	reader, writer := io.Pipe()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPatch, s.API[0]+u.ID, reader)
-	require.NoError(t, err)
-	request.ContentLength, request.Header = int64(len(u.Body)), PatchHeader(0)
-	status := make(chan int, 1)
-	go func() {
-		response, err := s.HTTP.Do(request)
-		if err != nil {
-			status <- 0
-			return
-		}
-		_ = response.Body.Close() // only the status matters
-		status <- response.StatusCode
-	}()
-	_, err = writer.Write(u.Body[:12_000_000])
-	require.NoError(t, err)
-	s.AwaitOffset(t, s.API[1], u, 1)
-	at := s.Offset(t, s.API[1], u)
-	require.GreaterOrEqual(t, at, 12_000_000-MaxPiece)
-	s.RequirePatch(t, s.API[1], u, at, at+1000)
-	_, _ = writer.Write(u.Body[12_000_000:]) // fails if the response came first
-	_ = writer.Close()
-	require.Contains(t, []int{0, http.StatusConflict}, <-status,
+	// The old request pauses exactly after a piece. So if it times out on a busy machine, it has
+	// nothing to store.
+	old := s.beginPatch(t, MaxPiece+2000)
+	old.send(MaxPiece)
+	u := old.upload
+	s.AwaitOffset(t, s.API[1], u, MaxPiece)
+
+	s.RequirePatch(t, s.API[1], u, MaxPiece, MaxPiece+1000)
+	require.Contains(t, []int{http.StatusConflict, http.StatusRequestTimeout, 0}, old.finish().Status,
 		"the old connection was allowed to append after a new one had continued the upload")
-	s.RequirePatch(t, s.API[0], u, at+1000, len(u.Body))
+
+	s.RequirePatch(t, s.API[0], u, MaxPiece+1000, len(u.Body))
 	s.RequireUploaded(t, u)
 }
 

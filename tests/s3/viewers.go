@@ -1,0 +1,186 @@
+package s3
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+)
+
+func viewerTests() []suite.Test {
+	return []suite.Test{
+		{Name: "S3SlowPutsFit", Run: s3SlowPutsFit, Needs: suite.Exclusive},
+		{Name: "S3Viewers", Run: s3Viewers, Needs: suite.Alone},
+	}
+}
+
+// s3SlowPutsFit sends 16 slow PUTs of 8 MiB without a hash. Their shards take 192 MiB, and the
+// disks have little more.
+func s3SlowPutsFit(t *testing.T, s *suite.Store) {
+	s = s.OnDisksOf(t, 36)
+	owner := newBucket(t, s).owner(t, 0)
+
+	const clients = 16
+	var uploads errgroup.Group
+	for i := range clients {
+		uploads.Go(func() error { return newFilm(i, 8<<20).put(t.Context(), owner, 512<<10) })
+	}
+	require.NoError(t, uploads.Wait())
+	s.RequireStoredOnce(t, clients*8<<20)
+}
+
+// s3Viewers lets 300 anonymous viewers and 100 uploads without a hash use one API service with
+// default settings. Each transfers 32 MiB at 256 KiB/s. All must finish without a retry, small
+// requests must work meanwhile, and no byte may be stored twice.
+func s3Viewers(t *testing.T, s *suite.Store) {
+	if !suite.IsLong() {
+		t.Skip("it takes minutes, and 5 GiB of disk space: .ci/full viewers")
+	}
+	const (
+		viewers = 300
+		uploads = 100
+		size    = 32 << 20
+		slow    = 256 << 10 // bytes a second
+		fast    = 1 << 40
+	)
+
+	s = s.Another(t, func(*cluster.Config) {})
+	s.HTTP.Timeout = 10 * time.Minute // a transfer takes 128 s
+	owner := newBucket(t, s).owner(t, 0)
+	anonymous := user{store: s, url: owner.url}
+	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+
+	var films []film
+	for i := range uploads {
+		films = append(films, newFilm(i, size))
+	}
+	public := newFilm(uploads, size)
+	require.NoError(t, public.put(t.Context(), owner, fast))
+
+	began := time.Now()
+	transfers, ctx := errgroup.WithContext(t.Context())
+	for range viewers {
+		transfers.Go(func() error { return public.get(ctx, anonymous, slow) })
+	}
+	for _, f := range films {
+		transfers.Go(func() error { return f.put(ctx, owner, slow) })
+	}
+	done := make(chan error, 1)
+	go func() { done <- transfers.Wait() }()
+
+	var slowest time.Duration
+	for len(done) == 0 {
+		slowest = max(slowest, timeSmallRequests(t, owner, anonymous))
+		time.Sleep(time.Second) // the speed of this client
+	}
+	t.Logf("the transfers took %v, and the slowest small request %v", time.Since(began), slowest)
+	t.Logf("peak memory: API service %d MiB, a data service %d MiB",
+		suite.PeakMemory(t, s.Cluster.API[0])>>10, suite.PeakMemory(t, s.Cluster.Data[0])>>10)
+	require.NoError(t, <-done)
+
+	s.RequireStoredOnce(t, (uploads+1)*size)
+	for _, f := range films {
+		require.NoError(t, f.get(t.Context(), owner, fast))
+	}
+}
+
+// timeSmallRequests writes, reads and lists a small object, and returns the longest of the times.
+func timeSmallRequests(t *testing.T, owner, anonymous user) time.Duration {
+	send := func(u user, method, path, body string) time.Duration {
+		began := time.Now()
+		got, err := u.do(t.Context(), method, path, body)
+		assert.NoError(t, err)
+		assert.Equal(t, "200", outcome(got), "%s %s: %s", method, path, got.Body)
+		return time.Since(began)
+	}
+
+	return max(
+		send(owner, http.MethodPut, "/small", "tiny"),
+		send(anonymous, http.MethodGet, "/small", ""),
+		send(owner, http.MethodGet, "?list-type=2", ""),
+	)
+}
+
+// film is an object whose random bytes follow from its number, so that a test need not keep them.
+type film struct {
+	number   int // below 256
+	size     int64
+	checksum uint32
+}
+
+func newFilm(number int, size int64) film {
+	f := film{number: number, size: size}
+
+	sum := crc32.NewIEEE()
+	_, _ = io.Copy(sum, f.content()) // never fails
+	f.checksum = sum.Sum32()
+	return f
+}
+
+func (f film) path() string { return "/film-" + strconv.Itoa(f.number) }
+
+func (f film) content() io.Reader {
+	return io.LimitReader(rand.NewChaCha8([32]byte{byte(f.number)}), f.size)
+}
+
+// put uploads the film without its hash, at rate bytes a second.
+func (f film) put(ctx context.Context, u user, rate float64) error {
+	request := u.request(ctx, http.MethodPut, f.path(), &pacedReader{source: f.content(), rate: rate})
+	request.ContentLength = f.size
+
+	if got := answerTo(u.store, request); got.Status != http.StatusOK {
+		return fmt.Errorf("PUT %s: %d %s", f.path(), got.Status, got.Body)
+	}
+	return nil
+}
+
+// get downloads the film at rate bytes a second, and verifies it.
+func (f film) get(ctx context.Context, u user, rate float64) error {
+	response, err := u.store.HTTP.Do(u.request(ctx, http.MethodGet, f.path(), nil))
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close() // only read
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("GET %s: %s", f.path(), response.Status)
+	}
+
+	got := crc32.NewIEEE()
+	if _, err := io.Copy(got, &pacedReader{source: response.Body, rate: rate}); err != nil {
+		return fmt.Errorf("GET %s: %w", f.path(), err)
+	}
+	if got.Sum32() != f.checksum {
+		return fmt.Errorf("GET %s: wrong bytes", f.path())
+	}
+	return nil
+}
+
+// pacedReader reads at most rate bytes a second, on average since its first Read.
+type pacedReader struct {
+	source io.Reader
+	rate   float64
+	next   time.Time // of the next Read
+}
+
+func (r *pacedReader) Read(p []byte) (int, error) {
+	if r.next.IsZero() {
+		r.next = time.Now()
+	}
+	time.Sleep(time.Until(r.next))
+
+	n, err := r.source.Read(p)
+	r.next = r.next.Add(time.Duration(float64(n) / r.rate * float64(time.Second)))
+	return n, err
+}
