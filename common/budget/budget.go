@@ -37,6 +37,7 @@ type Cost struct {
 type Budget struct {
 	general *pool // for all requests
 	reserve *pool // for short requests that do not fit into general
+	spool   *pool // of disk space
 	stats   metrics.Budget
 
 	used    atomic.Int64 // bytes
@@ -88,17 +89,25 @@ func (b *Budget) acquire(ctx context.Context, owner string, cost Cost) (*share, 
 		source = b.reserve.shareOf(owner)
 	}
 
+	if err := b.await(ctx, source, cost.Bytes); err != nil {
+		return nil, err
+	}
+	return source, nil
+}
+
+// await takes n bytes from source, or returns ErrExhausted after maxWait.
+func (b *Budget) await(ctx context.Context, source *share, n int64) error {
 	b.stats.Waiting.Inc()
 	defer b.stats.Waiting.Dec()
 
 	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
 
-	if err := source.acquire(ctx, cost.Bytes); err != nil {
+	if err := source.acquire(ctx, n); err != nil {
 		b.stats.Refused.Inc()
-		return nil, ErrExhausted
+		return ErrExhausted
 	}
-	return source, nil
+	return nil
 }
 
 // client says where a request takes its memory from. The request's context has it under clientKey.

@@ -22,6 +22,7 @@ import (
 func viewerTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3SlowPutsFit", Run: s3SlowPutsFit, Needs: suite.Exclusive},
+		{Name: "S3SpoolIsShared", Run: s3SpoolIsShared, Needs: suite.Exclusive},
 		{Name: "S3Viewers", Run: s3Viewers, Needs: suite.Alone},
 	}
 }
@@ -39,6 +40,30 @@ func s3SlowPutsFit(t *testing.T, s *suite.Store) {
 	}
 	require.NoError(t, uploads.Wait())
 	s.RequireStoredOnce(t, clients*8<<20)
+}
+
+// s3SpoolIsShared lets an account take its share of SPOOL_SIZE. Its next large PUT must wait, but
+// neither its small PUT nor another account.
+func s3SpoolIsShared(t *testing.T, s *suite.Store) {
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "SPOOL_SIZE="+strconv.Itoa(32<<20)) })
+	owner := newBucket(t, s).owner(t, 0)
+	greedy := addAccount(t, owner, cluster.Account{})
+	body := string(make([]byte, 8<<20))
+
+	greedy.begin(t, "PUT /1", body)
+	greedy.begin(t, "PUT /2", body)
+	finish := greedy.begin(t, "PUT /3", body)
+	greedy.want(t, "200", "PUT /small", "body")
+	owner.want(t, "200", "PUT /other", body)
+
+	var fourth errgroup.Group
+	fourth.Go(func() error { return newFilm(4, 2<<20).put(t.Context(), greedy, 1<<30) })
+	suite.Eventually(t, time.Minute, func() error {
+		return hasText(s, "http://"+s.Cluster.API[0].Debug+"/metrics", "\ngostore_http_waiting 1\n")
+	})
+
+	require.Equal(t, "200", outcome(finish()))
+	require.NoError(t, fourth.Wait())
 }
 
 // s3Viewers lets 300 anonymous viewers and 100 uploads without a hash use one API service with

@@ -131,7 +131,7 @@ func (s *Store) RequireStoredOnce(t *testing.T, uploaded int64) {
 // What has arrived must be stored, from buffers and from files.
 func stopInMidPatch(t *testing.T, s *Store) {
 	s = s.Quiet(t)
-	const size = 20_000
+	const size = 4 * Stripe
 	slow := s.beginPatches(t, receivingBuffers+1, size)
 
 	require.NoError(t, trickleDuring(slow, s.Cluster.API[0].Stop))
@@ -150,7 +150,7 @@ func spoolIsFull(t *testing.T, s *Store) {
 	mountTmpfs(t, dir, diskSize)
 	err := os.WriteFile(filepath.Join(dir, "ballast"), make([]byte, (diskSize+1)<<20), 0o644)
 	require.ErrorIs(t, err, syscall.ENOSPC)
-	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "SPOOL_DIR="+dir) })
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "SPOOL_DIR="+dir, "GOMEMLIMIT=1GiB") })
 
 	const size = 4 * Stripe
 	slow := s.beginPatches(t, receivingBuffers+1, size)

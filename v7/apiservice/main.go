@@ -99,7 +99,10 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	repairer := erasure.NewRepairer(shardClient, locator, dataServices, stats.Repaired(), log)
 
 	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer)
-	uploadService := uploads.New(blobs, esClient, cfg.uploadAge, cfg.spoolDir)
+	uploadService := uploads.New(blobs, esClient, uploads.Config{
+		MaxIdle:  cfg.uploadAge,
+		SpoolDir: cfg.spoolDir,
+	})
 
 	// Ctrl-C cancels ctx, but the clients keep running until the last request has ended.
 	clients := service.NewGroup(context.WithoutCancel(ctx))

@@ -101,7 +101,10 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 	leaseClient := leases.New(locator, dataServices.Live, dataClient, esClient)
 	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer)
-	uploadService := uploads.New(blobs, esClient, leaseClient, cfg.uploadAge, cfg.spoolDir)
+	uploadService := uploads.New(blobs, esClient, leaseClient, uploads.Config{
+		MaxIdle:  cfg.uploadAge,
+		SpoolDir: cfg.spoolDir,
+	})
 
 	// Ctrl-C cancels ctx, but the clients keep running until the last request has ended.
 	clients := service.NewGroup(context.WithoutCancel(ctx))

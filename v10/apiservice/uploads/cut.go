@@ -9,12 +9,9 @@ import (
 	"gostore/chapter10/buffers"
 )
 
-const (
-	// maxReceiving is how many pieces can arrive in memory at the same time. Others arrive in files.
-	maxReceiving = 4
-	// maxLoaded is how many pieces from files can be in memory while they are stored. Others wait.
-	maxLoaded = 4
-)
+// maxBuffers is how many pieces can arrive in memory at the same time. Others arrive in files, and
+// the same number of those can be loaded into memory to be stored.
+const maxBuffers = 4
 
 // cutter cuts bodies into pieces, each small enough to hold in memory and store as one blob. It is
 // safe for concurrent use.
@@ -28,10 +25,10 @@ type cutter struct {
 	memory    *buffers.Pool
 }
 
-func newCutter(spoolDir string) *cutter {
+func newCutter(spoolDir string, permits int) *cutter {
 	return &cutter{
-		receiving: make(chan struct{}, maxReceiving),
-		loaded:    make(chan struct{}, maxLoaded),
+		receiving: make(chan struct{}, permits),
+		loaded:    make(chan struct{}, permits),
 		spoolDir:  spoolDir,
 		memory:    buffers.New(objects.MaxPiece),
 	}
@@ -76,6 +73,11 @@ func (c *cutter) throughMemory(source io.Reader, store storeFunc) error {
 	buffer := c.memory.Get(objects.MaxPiece)
 	defer c.memory.Put(buffer)
 
+	return fillAndStore(buffer, source, store)
+}
+
+// fillAndStore reads into buffer, and stores what has arrived, even if the source fails.
+func fillAndStore(buffer []byte, source io.Reader, store storeFunc) error {
 	size, readErr := fill(buffer, source)
 	if size == 0 {
 		return readErr

@@ -36,8 +36,8 @@ func discard([]byte) error { return nil }
 
 // busyCutter returns a cutter in which slow clients hold all the buffers that they can get.
 func busyCutter(dir string) *cutter {
-	c := newCutter(dir)
-	for range maxReceiving {
+	c := newCutter(dir, maxBuffers)
+	for range maxBuffers {
 		c.receiving <- struct{}{}
 	}
 	return c
@@ -45,7 +45,7 @@ func busyCutter(dir string) *cutter {
 
 // inMemoryAndFile runs a test with a free buffer, and without one.
 func inMemoryAndFile(t *testing.T, test func(t *testing.T, c *cutter)) {
-	t.Run("memory", func(t *testing.T) { test(t, newCutter(filepath.Join(t.TempDir(), "missing"))) })
+	t.Run("memory", func(t *testing.T) { test(t, newCutter(filepath.Join(t.TempDir(), "missing"), maxBuffers)) })
 	t.Run("file", func(t *testing.T) { test(t, busyCutter(t.TempDir())) })
 }
 
@@ -56,7 +56,7 @@ func TestFullPieces(t *testing.T) {
 	_, _ = rand.Read(content) // never fails
 
 	synctest.Test(t, func(t *testing.T) {
-		c := newCutter(t.TempDir())
+		c := newCutter(t.TempDir(), maxBuffers)
 		send := func(body io.Reader) {
 			var sizes []int
 			assert.NoError(t, c.cut(body, func(piece []byte) error {
@@ -69,7 +69,7 @@ func TestFullPieces(t *testing.T) {
 
 		var requests sync.WaitGroup
 		defer requests.Wait()
-		for range maxReceiving + maxLoaded + 1 {
+		for range 2*maxBuffers + 1 {
 			requests.Go(func() { send(slowBody{bytes.NewReader(content)}) })
 		}
 		time.Sleep(2 * time.Second)
@@ -84,7 +84,7 @@ func TestFullPieces(t *testing.T) {
 // others must have no names.
 func TestPiecesWaitInFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCutter(t.TempDir())
+		c := newCutter(t.TempDir(), maxBuffers)
 		proceed := make(chan struct{})
 		var inMemory atomic.Int64
 		store := func([]byte) error {
@@ -101,7 +101,7 @@ func TestPiecesWaitInFiles(t *testing.T) {
 		}
 		synctest.Wait()
 
-		require.EqualValues(t, maxReceiving+maxLoaded, inMemory.Load())
+		require.EqualValues(t, 2*maxBuffers, inMemory.Load())
 		names, err := os.ReadDir(c.spoolDir)
 		require.NoError(t, err)
 		require.Empty(t, names)

@@ -13,6 +13,12 @@ import (
 // version.Headers until the body has ended.
 func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader,
 	precondition leases.Condition) (es.Metadata, error) {
+	releaseSpool, err := takeSpool(ctx, version.Size) // the caller has taken the memory
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	defer releaseSpool()
+
 	upload, err := s.begin(ctx, newToken(), es.Record{Object: &version})
 	if err != nil {
 		return es.Metadata{}, err

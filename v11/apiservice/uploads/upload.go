@@ -124,7 +124,7 @@ func (u *upload) append(ctx context.Context, body io.Reader, length int64) error
 			"the body has %d bytes, but only %d are missing: nothing was stored", length, missing)
 	}
 
-	err := u.cutter.cut(io.LimitReader(body, missing), func(piece []byte) error {
+	err := u.cut(io.LimitReader(body, missing), func(piece []byte) error {
 		return u.addPiece(ctx, piece)
 	})
 	if err != nil {

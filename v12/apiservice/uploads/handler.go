@@ -48,15 +48,21 @@ type Service struct {
 	runningPatches sync.Map // by upload ID: a channel that is closed when the PATCH ends
 }
 
-// New returns a Service. An upload expires if it stores nothing for maxIdle. Pieces without a
-// buffer wait in spoolDir.
-func New(blobs *objects.Blobs, esClient *es.Client, leaseClient *leases.Client, maxIdle time.Duration,
-	spoolDir string) *Service {
+// Config has the settings of a Service.
+type Config struct {
+	MaxIdle  time.Duration // an upload expires if it stores nothing for so long
+	SpoolDir string        // pieces without a buffer wait in this directory
+
+	MemoryLimit int64 // of the process, in bytes
+}
+
+// New returns a Service.
+func New(blobs *objects.Blobs, esClient *es.Client, leaseClient *leases.Client, cfg Config) *Service {
 	return &Service{
 		blobs:    blobs,
 		esClient: esClient,
-		cutter:   newCutter(spoolDir),
-		maxIdle:  maxIdle,
+		cutter:   newCutter(cfg.SpoolDir, buffersFor(cfg.MemoryLimit)),
+		maxIdle:  cfg.MaxIdle,
 
 		leaseClient: leaseClient,
 	}
@@ -65,7 +71,7 @@ func New(blobs *objects.Blobs, esClient *es.Client, leaseClient *leases.Client, 
 // Creation returns the methods of /objects/NAME that start uploads.
 func (s *Service) Creation() httpd.Methods {
 	return httpd.Methods{
-		http.MethodPost:    withTusVersion(withMemory(s.create)),
+		http.MethodPost:    withTusVersion(s.create),
 		http.MethodOptions: options,
 	}
 }
@@ -74,7 +80,7 @@ func (s *Service) Creation() httpd.Methods {
 func (s *Service) Handler() http.Handler {
 	return withMethodOverride(httpd.Methods{
 		http.MethodHead:    withTusVersion(s.head),
-		http.MethodPatch:   withTusVersion(withMemory(s.patch)),
+		http.MethodPatch:   withTusVersion(s.patch),
 		http.MethodDelete:  withTusVersion(s.delete),
 		http.MethodOptions: options,
 	})
@@ -99,7 +105,7 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 
 	if r.Header.Get("Content-Type") == contentType {
 		body := httpd.NewBody(w, r)
-		if err := upload.append(r.Context(), body, r.ContentLength); err != nil {
+		if err := upload.appendWithinBudget(r.Context(), body, r.ContentLength); err != nil {
 			return err
 		}
 	} else if upload.size() == 0 { // no PATCH will follow
@@ -202,7 +208,7 @@ func (s *Service) patch(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	body := httpd.NewBody(w, r)
-	if err := upload.append(r.Context(), body, r.ContentLength); err != nil {
+	if err := upload.appendWithinBudget(r.Context(), body, r.ContentLength); err != nil {
 		return err
 	}
 

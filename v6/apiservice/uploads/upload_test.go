@@ -27,7 +27,7 @@ func hopeless(t *testing.T, size int64) *upload {
 	client, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
 	require.NoError(t, err)
 	monitor := heartbeat.NewMonitor(client)
-	s := &Service{cutter: newCutter(t.TempDir())}
+	s := &Service{cutter: newCutter(t.TempDir(), maxBuffers)}
 	s.blobs = objects.NewBlobs(locate.NewLocator(client, monitor.Live, nil, stats.Locates(), log), monitor, nil, nil)
 	s.esClient, err = es.New(es.Config{URL: "127.0.0.1:1", Index: "none"}, stats, log) // refuses connections
 	require.NoError(t, err)

@@ -8,12 +8,9 @@ import (
 	"gostore/chapter7/apiservice/objects"
 )
 
-const (
-	// maxReceiving is how many pieces can arrive in memory at the same time. Others arrive in files.
-	maxReceiving = 4
-	// maxLoaded is how many pieces from files can be in memory while they are stored. Others wait.
-	maxLoaded = 4
-)
+// maxBuffers is how many pieces can arrive in memory at the same time. Others arrive in files, and
+// the same number of those can be loaded into memory to be stored.
+const maxBuffers = 4
 
 // cutter cuts bodies into pieces, each small enough to hold in memory and store as one blob. It is
 // safe for concurrent use.
@@ -26,10 +23,10 @@ type cutter struct {
 	spoolDir  string
 }
 
-func newCutter(spoolDir string) *cutter {
+func newCutter(spoolDir string, permits int) *cutter {
 	return &cutter{
-		receiving: make(chan struct{}, maxReceiving),
-		loaded:    make(chan struct{}, maxLoaded),
+		receiving: make(chan struct{}, permits),
+		loaded:    make(chan struct{}, permits),
 		spoolDir:  spoolDir,
 	}
 }
@@ -71,7 +68,11 @@ func (c *cutter) cutPiece(body io.Reader, store storeFunc) error {
 // throughMemory reads a piece into a buffer, and stores it. The caller holds a permit.
 func (c *cutter) throughMemory(source io.Reader, store storeFunc) error {
 	buffer := make([]byte, objects.MaxPiece)
+	return fillAndStore(buffer, source, store)
+}
 
+// fillAndStore reads into buffer, and stores what has arrived, even if the source fails.
+func fillAndStore(buffer []byte, source io.Reader, store storeFunc) error {
 	size, readErr := fill(buffer, source)
 	if size == 0 {
 		return readErr

@@ -48,15 +48,19 @@ type Service struct {
 	runningPatches sync.Map // by upload ID: a channel that is closed when the PATCH ends
 }
 
-// New returns a Service. An upload expires if it stores nothing for maxIdle. Pieces without a
-// buffer wait in spoolDir.
-func New(blobs *objects.Blobs, esClient *es.Client, leaseClient *leases.Client, maxIdle time.Duration,
-	spoolDir string) *Service {
+// Config has the settings of a Service.
+type Config struct {
+	MaxIdle  time.Duration // an upload expires if it stores nothing for so long
+	SpoolDir string        // pieces without a buffer wait in this directory
+}
+
+// New returns a Service.
+func New(blobs *objects.Blobs, esClient *es.Client, leaseClient *leases.Client, cfg Config) *Service {
 	return &Service{
 		blobs:    blobs,
 		esClient: esClient,
-		cutter:   newCutter(spoolDir),
-		maxIdle:  maxIdle,
+		cutter:   newCutter(cfg.SpoolDir, maxBuffers),
+		maxIdle:  cfg.MaxIdle,
 
 		leaseClient: leaseClient,
 	}
