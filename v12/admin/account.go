@@ -40,7 +40,7 @@ func (a *admin) runAccount(cmd *cobra.Command, args []string) error {
 	}
 	defer metadata.Close()
 
-	err = metadata.Ready(cmd.Context())
+	err = checkIndex(cmd.Context(), metadata) // a recovery would discard a change to an outdated index
 	if errors.Is(err, es.ErrLost) {
 		return fmt.Errorf("if the store is new, start an API service first; otherwise %w", err)
 	}

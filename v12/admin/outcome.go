@@ -38,6 +38,15 @@ func (r *recovery) describeEnd(found *journal.Recovery) []string {
 	return []string{end + ": any later changes are lost, and so are unfinished uploads"}
 }
 
+// describeAccounts warns if the accounts go back to an earlier state. It cannot name any: their
+// document is sealed, and a lost change leaves no trace.
+func describeAccounts(result *journal.Recovery) []string {
+	if !result.Needed && !result.UndeletedAccounts {
+		return nil
+	}
+	return []string{`revocations may be undone: after the recovery, repeat recent changes with "admin account"`}
+}
+
 // describeLosses returns a line for everything that a recovery knows to be missing.
 func describeLosses(result *journal.Recovery) []string {
 	var lines []string

@@ -156,7 +156,7 @@ func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) er
 
 	// Print the outcome after a failure too: the operator needs to know which segments are
 	// unreadable.
-	warnings = slices.Concat(warnings, describeLosses(found), describeBuckets(found))
+	warnings = slices.Concat(warnings, describeAccounts(found), describeLosses(found), describeBuckets(found))
 	lines = slices.Concat(warnings, lines, describeIndex(found))
 	printErr := r.print(outcome{Recovery: found, Warnings: warnings}, lines...)
 

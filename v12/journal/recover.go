@@ -70,6 +70,8 @@ type Recovery struct {
 	Public   []Access `json:"public"`   // buckets that stay public
 	Expiring []string `json:"expiring"` // buckets with lifecycle rules
 
+	UndeletedAccounts bool `json:"undeletedAccounts"` // Undelete has brought back their document
+
 	disks    *Disks
 	metadata *es.Client
 	options  Options

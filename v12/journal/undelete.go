@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"gostore/chapter12/apiservice/accounts"
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
@@ -206,7 +207,8 @@ func (u *undeletion) checkShards(ctx context.Context, version es.Metadata) error
 	return nil
 }
 
-// restoreSettings brings back a document that is no version: tags, lifecycle rules, or the buckets.
+// restoreSettings brings back a document that is no version: tags, lifecycle rules, the accounts, or
+// the buckets.
 func (u *undeletion) restoreSettings(ctx context.Context, change es.Change) error {
 	if _, exists := u.existing[change.ID]; exists {
 		return nil
@@ -215,6 +217,9 @@ func (u *undeletion) restoreSettings(ctx context.Context, change es.Change) erro
 		return nil // a damaged version, or what maintenance notes for itself
 	}
 
+	if change.ID == accounts.DocumentID {
+		u.UndeletedAccounts = true // before the write, which may succeed despite an error
+	}
 	if change.ID == "buckets" {
 		return u.restoreBuckets(ctx, change)
 	}
