@@ -24,7 +24,7 @@ import (
 const formPage = `<!doctype html><meta charset="utf-8">
 <form action="%s" method="post" enctype="multipart/form-data">
 	<input name="key" value="in/${filename}"><input name="success_action_redirect">
-	<input name="AWSAccessKeyId" value="app"><input name="policy" value="%s"><input name="signature" value="%s">
+	<input name="AWSAccessKeyId" value="gostore"><input name="policy" value="%s"><input name="signature" value="%s">
 	<input name="file" type="file"><button name="go">Upload</button>
 </form>
 <p id="result"></p>
@@ -48,13 +48,13 @@ func TestForm(t *testing.T) {
 	ci.Only(t)
 	t.Setenv("ALLOWED_ORIGINS", "*")
 	s, dir, first, secret := newSetup(t), t.TempDir(), reserve(t), rand.Text()
-	accounts := fmt.Appendf(nil, `[{"key": "app", "secret": %q, "write": ["photos"]}]`, secret)
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "accounts.json"), accounts, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "root-secret"), []byte(secret), 0o600))
 	s.startAt(t, "../../v11", dir, first)
 	bucket := fmt.Sprintf("http://localhost:%d/photos", first+s3Offset)
 	curl := func(method, path string) string {
-		out, err := exec.CommandContext(t.Context(), "curl", "-fsS", "--noproxy", "*", "-X", method, "--user", "app:"+secret,
-			"--aws-sigv4", "aws:amz:us-east-1:s3", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", bucket+path).CombinedOutput()
+		out, err := exec.CommandContext(t.Context(), "curl", "-fsS", "--noproxy", "*", "-X", method,
+			"--user", "gostore:"+secret, "--aws-sigv4", "aws:amz:us-east-1:s3",
+			"-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", bucket+path).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		return string(out)
 	}

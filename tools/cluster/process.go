@@ -48,6 +48,8 @@ type Process struct {
 	leash   *leash
 	secure  *tls.Config // for clients of the service; nil for plain HTTP
 
+	secretFile string // has the value of S3_ROOT_SECRET; empty for a service without
+
 	mu     sync.Mutex
 	cmd    *exec.Cmd     // of the latest run; nil before the first
 	exited chan struct{} // closed when that run has ended
@@ -259,7 +261,11 @@ func (p *Process) Command() string {
 	var words []string
 	for _, setting := range p.Env {
 		name, value, _ := strings.Cut(setting, "=")
-		words = append(words, name+"="+Quote(value))
+		value = Quote(value)
+		if name == "S3_ROOT_SECRET" && p.secretFile != "" { // the live page shows the command
+			value = "$(cat " + Quote(p.secretFile) + ")"
+		}
+		words = append(words, name+"="+value)
 	}
 	for _, word := range append([]string{p.program}, p.args...) {
 		words = append(words, Quote(word))

@@ -38,7 +38,7 @@ func (c *Cluster) Account() (Account, error) {
 		return Account{}, err
 	}
 
-	file := filepath.Join(c.cfg.Dir, "root-secret")
+	file := c.secretFile()
 	secret, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		secret = []byte(strings.ToLower(rand.Text()))
@@ -50,6 +50,8 @@ func (c *Cluster) Account() (Account, error) {
 	return Account{Key: rootKey, Secret: strings.TrimSpace(string(secret)), Admin: []string{"*"}}, nil
 }
 
+func (c *Cluster) secretFile() string { return filepath.Join(c.cfg.Dir, "root-secret") }
+
 // AccountCommand returns "admin account", or in earlier chapters "account", with the settings of this store. The
 // caller runs it.
 func (c *Cluster) AccountCommand(ctx context.Context, args ...string) *exec.Cmd {
@@ -58,6 +60,9 @@ func (c *Cluster) AccountCommand(ctx context.Context, args ...string) *exec.Cmd 
 	}
 	return c.command(ctx, "account", args)
 }
+
+// AccountShellCommand returns the shell command that runs the program account, without arguments.
+func (c *Cluster) AccountShellCommand() string { return c.tool("account").Command() }
 
 // planS3 gives the API services their S3 addresses and accounts.
 func (c *Cluster) planS3() error {
@@ -75,6 +80,7 @@ func (c *Cluster) planS3() error {
 
 	for i, p := range c.API {
 		p.S3 = c.cfg.S3[i]
+		p.secretFile = c.secretFile()
 		p.Env = slices.Concat(defaults, p.Env, []string{"S3_ADDRESS=" + p.S3})
 	}
 	return nil
