@@ -76,4 +76,4 @@ groups:
         expr: gostore_accounts_invalid > 0
         for: 1m
         annotations:
-          summary: "{{ $labels.instance }} cannot read its accounts: removed keys may still work"
+          summary: "{{ $labels.instance }} cannot read the accounts: their requests get 503"

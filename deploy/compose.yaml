@@ -33,7 +33,7 @@ x-api: &api
   <<: *service
   command: [/apiservice]
   depends_on: [maintenance]
-  volumes: ["accounts:/accounts", "spool:/var/tmp"] # pieces of uploads wait in /var/tmp
+  volumes: ["spool:/var/tmp"] # pieces of uploads wait in /var/tmp
   stop_grace_period: 20s # to store what has arrived of slow uploads
   healthcheck:
     <<: *healthcheck
@@ -45,7 +45,10 @@ x-broker: &broker
 x-metadata: &metadata
   <<: *broker
   ES_SERVER: "http://elasticsearch:9200"
-  S3_ACCOUNTS: /accounts/accounts.json # from chapter 10 on; both APIs then need an account
+  # From chapter 10 on. Both APIs then need an account. There are no defaults, because everybody would know them.
+  ACCOUNTS_KEY: ${ACCOUNTS_KEY:?put it into deploy/.env, see docs/deploy.md}
+  S3_ROOT_KEY: ${S3_ROOT_KEY:-}
+  S3_ROOT_SECRET: ${S3_ROOT_SECRET:-}
 
 services:
   rabbitmq: # without a volume: no message outlives a request
@@ -121,6 +124,5 @@ services:
     restart: "no"
     entrypoint: [/admin]
     environment: *metadata
-    volumes: ["accounts:/accounts"]
 
-volumes: {metadata: , spool: , accounts: , data-1: , data-2: , data-3: , data-4: , data-5: , data-6: }
+volumes: {metadata: , spool: , data-1: , data-2: , data-3: , data-4: , data-5: , data-6: }

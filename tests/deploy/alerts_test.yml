@@ -119,7 +119,7 @@ tests:
         exp_alerts:
           - exp_annotations: {summary: "maintenance has completed no pass for three intervals, or is not running"}
 
-  - name: a broken file of accounts is an alert until it is fixed
+  - name: accounts that cannot be read are an alert until they can
     interval: 1m
     input_series:
       - {series: 'gostore_accounts_invalid{instance="api"}', values: 0 1x4 0x4}
@@ -128,5 +128,5 @@ tests:
         eval_time: 3m
         exp_alerts:
           - exp_labels: {instance: api}
-            exp_annotations: {summary: "api cannot read its accounts: removed keys may still work"}
+            exp_annotations: {summary: "api cannot read the accounts: their requests get 503"}
       - {alertname: GostoreAccountsAreInvalid, eval_time: 7m}

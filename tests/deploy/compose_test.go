@@ -33,7 +33,7 @@ const (
 
 // TestCompose starts the whole store in containers. An object must stay readable with two data services stopped,
 // and after two others were replaced by new containers with the old volumes. Before that, admin must bring it back
-// after Elasticsearch has lost its volume.
+// with the account, after Elasticsearch has lost its volume.
 func TestCompose(t *testing.T) {
 	if os.Getenv("STACK") != "docker" {
 		t.Skip("it runs the real servers in containers: only with STACK=docker")
@@ -160,7 +160,7 @@ func newCompose(t *testing.T, chapter string) *compose {
 	c := &compose{project: project, command: append(command(t), "-p", project, "-f", filepath.Join(deploy, "compose.yaml")),
 		env: append(os.Environ(), "CHAPTER="+chapter, "ES_JAVA_OPTS=-Xms256m -Xmx256m")}
 	_, port, _ := strings.Cut(addresses[2], ":")
-	c.env = append(c.env, "MAINTENANCE_PORT="+port)
+	c.env = append(c.env, "MAINTENANCE_PORT="+port, "ACCOUNTS_KEY="+cluster.AccountsKey)
 	for i, address := range addresses[:2] {
 		_, port, _ := strings.Cut(address, ":")
 		_, s3Port, _ := strings.Cut(addresses[3+i], ":")

@@ -46,6 +46,9 @@ func TestManual(t *testing.T) {
 		m.task(t, "Retire a disk or a machine", 0, 1)
 		m.task(t, "Accounts and keys", 0)
 		m.rotate(t)
+		m.importAccounts(t)
+		m.task(t, "Change the sealing key", 0, 1, 2, 3)
+		m.loseSealingKey(t)
 		m.task(t, "Renew a certificate", 0)
 		m.recover(t)
 		m.undelete(t)
@@ -76,6 +79,7 @@ func install(t *testing.T, chapter string) *machine {
 	m := boot(t)
 	m.build(t, chapter, "bin/v12", "./...")
 	m.startServers(t)
+	m.do(t, installing, "Build", 2)
 	m.do(t, installing, "Certificates", 0, 1)
 	m.do(t, installing, "Install the programs", 0)
 	m.sh(t, "systemd-analyze verify /etc/systemd/system/gostore-*.service") // a warning fails the test too
@@ -108,6 +112,21 @@ func (m *machine) rotate(t *testing.T) {
 	m.do(t, operating, "Rotate a key", 2)
 	m.names["secret"] = m.names["new secret"]
 	m.requireObjects(t)
+}
+
+// importAccounts imports an account that may read all buckets. The shell must not expand its "*".
+func (m *machine) importAccounts(t *testing.T) {
+	m.sh(t, `echo '[{"key": "carol", "secret": "her/old+secret", "read": ["*"], "write": ["backup"]}]' >accounts.json`)
+	m.do(t, operating, "Import accounts", 0)
+	m.sh(t, `until s3 -u carol:her/old+secret -o got https://host1:9000/photos/1 >/dev/null; do sleep 0.1; done`)
+}
+
+// loseSealingKey overwrites ACCOUNTS_KEY, and follows the manual.
+func (m *machine) loseSealingKey(t *testing.T) {
+	m.sh(t, `sed -i "s/^ACCOUNTS_KEY=.*/ACCOUNTS_KEY=$(openssl rand -hex 32)/" /etc/gostore/store.env
+		systemctl restart gostore-api
+		until admin status | grep -q ACCOUNTS_KEY; do sleep 0.5; done`)
+	m.task(t, "The sealing key is lost", 0)
 }
 
 // recover waits for the journal, deletes all indices, and follows the manual.

@@ -200,6 +200,8 @@ func (s *store) storeEnv(t *testing.T, m machine) []string {
 			env = append(env, ownNodeFirst.Replace(setting))
 		}
 	}
+
+	env = append(env, "ACCOUNTS_KEY="+cluster.AccountsKey)
 	return slices.Concat(env, s.certs[m].Env(), []string{"NATIVE_API=open"}) // our clients do not sign
 }
 
