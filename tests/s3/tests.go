@@ -16,6 +16,7 @@ import (
 func Tests() []suite.Test {
 	return append(suite.Since(10, slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
 		viewerTests(),
+		accountTests(),
 		refusalTests(), permissionTests(), lifecycleTests(), formTests(), policyTests(), bucketTests())),
 		suite.Since(12, journalTests())...)
 }

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"gostore/chapter10/buckets"
 	"gostore/common/service"
 )
 
@@ -14,8 +15,6 @@ var (
 	// A signature separates the key from its other parts with "/", "," or a space.
 	validKey    = regexp.MustCompile(`^\w[\w.@-]{0,127}$`)
 	validSecret = regexp.MustCompile(`^[[:graph:]]{8,128}$`)
-
-	validBucket = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
 )
 
 var (
@@ -76,10 +75,10 @@ func (a *Account) addRights(list string) error {
 // canMatch reports whether a pattern includes any valid bucket name.
 func canMatch(pattern string) bool {
 	prefix, isPrefix := strings.CutSuffix(pattern, "*")
-	if isPrefix && validBucket.MatchString(prefix+"abc") {
+	if isPrefix && buckets.CheckName(prefix+"abc") == nil {
 		return true
 	}
-	return validBucket.MatchString(prefix)
+	return buckets.CheckName(prefix) == nil
 }
 
 // ReadSecret reads a secret, which may be followed by a line break.

@@ -1,0 +1,93 @@
+package accounts
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter10/es"
+	"gostore/common/httpd"
+)
+
+// respond returns a load function that takes some time, and finds the account alice.
+func respond(after time.Duration, err error) func(context.Context) ([]Account, error) {
+	return func(context.Context) ([]Account, error) {
+		time.Sleep(after)
+		return []Account{{Key: "alice", Secret: "secret"}}, err
+	}
+}
+
+// requireOnlyRoot requires a 503 for all requests that depend on the copy.
+func requireOnlyRoot(t *testing.T, d *Directory) {
+	t.Helper()
+
+	for _, key := range []string{"alice", "unknown"} {
+		_, err := d.Find(key)
+		require.Error(t, err, key)
+		require.Equal(t, http.StatusServiceUnavailable, httpd.AsError(err).Status)
+	}
+	for _, account := range []Account{d.cfg.Root, {}} {
+		current, err := d.Current(account)
+		require.NoError(t, err)
+		require.Equal(t, account, current)
+	}
+}
+
+// TestCopyExpires checks that a copy counts for five seconds from when it was asked for.
+func TestCopyExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		root := Account{Key: "root", Secret: "secret", Admin: []string{All}}
+		d := NewDirectory(Config{Root: root}, respond(3*time.Second, nil))
+		requireOnlyRoot(t, d)
+		require.NoError(t, d.Ready(t.Context()))
+
+		d.load = respond(2*time.Second, es.ErrUnreachable)
+		d.reload(t.Context())
+		require.NoError(t, d.Err())
+
+		time.Sleep(time.Millisecond)
+		requireOnlyRoot(t, d)
+		require.ErrorContains(t, d.Err(), "cannot be reached")
+
+		d.load = respond(0, nil)
+		go d.Watch(t.Context(), slog.New(slog.DiscardHandler))
+		time.Sleep(time.Second)
+		synctest.Wait()
+		require.NoError(t, d.Err())
+	})
+}
+
+// TestLateResponse checks that a slow read does not bring back accounts that have changed since.
+func TestLateResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := NewDirectory(Config{}, respond(time.Second, nil))
+		require.NoError(t, d.Ready(t.Context()))
+		go d.reload(t.Context())
+		time.Sleep(time.Millisecond)
+		synctest.Wait()
+
+		d.load = respond(0, ErrUnreadable)
+		d.reload(t.Context())
+		requireOnlyRoot(t, d)
+
+		time.Sleep(time.Second)
+		requireOnlyRoot(t, d)
+	})
+}
+
+// TestRootHidesAccount checks that the secret of a stored account never gets the rights of root.
+func TestRootHidesAccount(t *testing.T) {
+	root := Account{Key: "alice", Secret: "another", Admin: []string{All}}
+	d := NewDirectory(Config{Root: root}, respond(0, nil))
+	require.NoError(t, d.Ready(t.Context()))
+
+	current, err := d.Current(Account{Key: "alice", Secret: "secret"})
+	require.NoError(t, err)
+	require.False(t, current.MayRead("photos"))
+	require.Contains(t, d.problem(), "S3_ROOT_KEY hides the account alice")
+}

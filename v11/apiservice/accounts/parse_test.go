@@ -1,0 +1,48 @@
+package accounts
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestRights checks that a right works or is refused.
+func TestRights(t *testing.T) {
+	account, err := Parse("alice", []string{"photos:read, backup,a*", "app-*:admin"})
+	require.NoError(t, err)
+	require.Equal(t, []string{"photos"}, account.Read)
+	require.Equal(t, []string{"backup", "a*"}, account.Write)
+
+	require.True(t, account.MayAdminister("app-one"))
+	require.False(t, account.MayAdminister("apple"))
+	for _, bucket := range []string{"photos2", "my-app-one", "", All} {
+		require.False(t, account.MayRead(bucket), bucket)
+	}
+
+	for _, right := range []string{
+		"", ":read", "photos:", "photos:raed", "photos:read:admin", "Photos", "ab", "s3://photos",
+		"app-one/*", "app-one/", "*app", "a*p", "**", "app?", "-*", "a..*", "192.168.0.1",
+		"a,b", "photos,", "photos backup", "photos,backup:read",
+	} {
+		_, err := Parse("alice", []string{right})
+		require.Error(t, err, right)
+	}
+}
+
+// TestCredentials checks that keys and secrets are refused unless clients can sign with them.
+func TestCredentials(t *testing.T) {
+	for _, key := range []string{"", "-", "-f", "a/b", "a,b", "a b", "a:b"} {
+		_, err := Parse(key, []string{All})
+		require.Error(t, err, key)
+	}
+
+	for _, input := range []string{"", "\n", "short\n", "two words", "password\nmore\n", strings.Repeat("x", 129)} {
+		_, err := ReadSecret(strings.NewReader(input))
+		require.Error(t, err, input)
+	}
+
+	secret, err := ReadSecret(strings.NewReader("pass/w+rd\r\n"))
+	require.NoError(t, err)
+	require.Equal(t, "pass/w+rd", secret)
+}
