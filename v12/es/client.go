@@ -183,6 +183,7 @@ func newBaseTransport(tlsConfig *tls.Config, timeout time.Duration) *http.Transp
 		IdleConnTimeout:       10 * time.Second,
 		MaxConnsPerHost:       maxConnections,
 		MaxIdleConnsPerHost:   maxConnections,
+		DisableCompression:    true, // or Elasticsearch would gzip even the smallest response
 	}
 }
 

@@ -165,6 +165,7 @@ func newHTTPClient(tlsConfig *tls.Config, timeout time.Duration, stats *metrics.
 		IdleConnTimeout:       10 * time.Second,
 		MaxConnsPerHost:       maxConnections,
 		MaxIdleConnsPerHost:   maxConnections,
+		DisableCompression:    true, // or Elasticsearch would gzip even the smallest response
 	}
 
 	return &http.Client{
