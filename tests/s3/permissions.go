@@ -26,6 +26,8 @@ func permissionTests() []suite.Test {
 		{Name: "S3NextOwner", Run: s3NextOwner},
 		{Name: "S3AccountRemovedInMidBody", Run: s3AccountRemovedInMidBody},
 		{Name: "S3SettingsChangeInMidPut", Run: s3SettingsChangeInMidPut},
+		{Name: "UploadEndsWithAccount", Run: uploadEndsWithAccount, Needs: suite.Exclusive},
+		{Name: "LogsShowNoSecrets", Run: logsShowNoSecrets, Needs: suite.Exclusive},
 		{Name: "NativeAPINeedsAccount", Run: nativeAPINeedsAccount, Needs: suite.Exclusive},
 		{Name: "S3SlowReaders", Run: s3SlowReaders, Needs: suite.Exclusive},
 	}

@@ -22,6 +22,7 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter10/apiservice/accounts"
 	"gostore/chapter10/apiservice/leases"
 	"gostore/chapter10/apiservice/objects"
 	"gostore/chapter10/es"
@@ -93,7 +94,7 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	token := newToken()
+	token := accounts.SignToken(r.Context(), newToken())
 	upload, err := s.begin(r.Context(), token, first)
 	if err != nil {
 		return err

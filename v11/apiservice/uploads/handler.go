@@ -22,6 +22,7 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter11/apiservice/accounts"
 	"gostore/chapter11/apiservice/leases"
 	"gostore/chapter11/apiservice/objects"
 	"gostore/chapter11/es"
@@ -93,7 +94,7 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	token := newToken()
+	token := accounts.SignToken(r.Context(), newToken())
 	upload, err := s.begin(r.Context(), token, first)
 	if err != nil {
 		return err

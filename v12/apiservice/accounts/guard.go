@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -15,23 +16,23 @@ import (
 
 // Guard protects the native API (the store's own, as opposed to S3), which reaches the objects of
 // all buckets. A request needs the signature of an account that may write to all buckets, or for
-// GET and HEAD read them. Only /healthz, OPTIONS and /uploads/ID need no signature.
+// GET and HEAD read them. Only /healthz and OPTIONS need none. An upload has it in its token.
 //
 // With NATIVE_API=open, or if there are no accounts at all, no request needs a signature.
 func (d *Directory) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		isPublic := r.URL.EscapedPath() == "/healthz" || r.Method == http.MethodOptions
-		if isPublic || d.cfg.OpenNative {
+		if isPublic(r) || d.cfg.OpenNative {
 			next.ServeHTTP(w, r)
 			return
 		}
 
-		if err := d.admit(w, r); err != nil {
-			sendError(w, r, err)
+		admitted, err := d.admit(w, r)
+		if err != nil {
+			sendError(w, r, forTusClient(r, err))
 			return
 		}
 
-		next.ServeHTTP(w, r)
+		next.ServeHTTP(w, admitted)
 	})
 }
 
@@ -41,27 +42,25 @@ func sendError(w http.ResponseWriter, r *http.Request, err error) {
 	failing.ServeHTTP(w, r)
 }
 
-// admit checks the signature and the permission of a request, and replaces its body by one that
-// keeps checking. The request's memory then counts for its account.
-func (d *Directory) admit(w http.ResponseWriter, r *http.Request) error {
+// isPublic reports whether a request needs no account.
+func isPublic(r *http.Request) bool {
+	if r.Header.Get("X-HTTP-Method-Override") != "" {
+		return false // it may be a PATCH
+	}
+	return r.URL.EscapedPath() == "/healthz" || r.Method == http.MethodOptions
+}
+
+// admit checks the signature and the permission of a request. It returns the request with its
+// account, and with a body that keeps checking. The request's memory then counts for that account.
+func (d *Directory) admit(w http.ResponseWriter, r *http.Request) (*http.Request, error) {
 	// Ready fails if the store has accounts: a service that lacks the settings must not open it.
 	if !d.cfg.HasAccounts() {
-		return d.Ready(r.Context())
+		return r, d.Ready(r.Context())
 	}
 
-	// The ID of an upload is a secret, so its URL needs no signature.
-	if strings.HasPrefix(r.URL.EscapedPath(), "/uploads/") {
-		return nil
-	}
-
-	account, signed, err := d.authenticateHeader(r)
-	if err != nil && httpd.AsError(err).Status == http.StatusServiceUnavailable {
-		return err // the signature may well be valid
-	}
+	account, signed, err := d.authenticateNative(r)
 	if err != nil {
-		return httpd.Errorf(http.StatusForbidden,
-			"%v. Try: curl --aws-sigv4 aws:amz:us-east-1:s3 --user KEY:SECRET "+
-				"-H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'", err)
+		return nil, err
 	}
 	httpd.AddLogField(w, "account", account.Key)
 
@@ -73,17 +72,34 @@ func (d *Directory) admit(w http.ResponseWriter, r *http.Request) error {
 		return authorize(current, r)
 	}
 	if err := checkPermission(); err != nil {
-		return err
+		return nil, err
 	}
 
 	body, err := signedBody(r, signed)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	r.Body = &guardedBody{body: body, Closer: r.Body, checkPermission: checkPermission}
 
 	budget.SetOwner(r.Context(), account.Key)
-	return nil
+	ctx := context.WithValue(r.Context(), accountKey{}, account)
+	return r.WithContext(ctx), nil
+}
+
+// authenticateNative returns the account of a request to the native API. The error is a 403, or a
+// 503 while the accounts cannot be read.
+func (d *Directory) authenticateNative(r *http.Request) (Account, signature.Signature, error) {
+	if isForUpload(r) {
+		return d.authenticateToken(r)
+	}
+
+	account, signed, err := d.authenticateHeader(r)
+	if err != nil && !httpd.IsUnavailable(err) {
+		err = httpd.Errorf(http.StatusForbidden,
+			"%v. Try: curl --aws-sigv4 aws:amz:us-east-1:s3 --user KEY:SECRET "+
+				"-H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'", err)
+	}
+	return account, signed, err
 }
 
 // authenticateHeader returns the account whose signature is in the headers of a request.
@@ -149,6 +165,9 @@ func unsupportedPayloadError() error {
 // authorize returns a 403 unless the account may send this request to the native API.
 func authorize(account Account, r *http.Request) error {
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
+	if isForUpload(r) {
+		isRead = false // even a HEAD can add the version
+	}
 	if isRead && account.MayRead(All) {
 		return nil
 	}

@@ -1,0 +1,91 @@
+package s3
+
+import (
+	"net/http"
+	"path"
+	"strings"
+	"testing"
+
+	"github.com/minio/minio-go/v7/pkg/signer"
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+)
+
+// beginTus starts a resumable upload of four bytes to a key, and returns its path.
+func (b *testBucket) beginTus(t *testing.T, u user, key string) string {
+	u.url = b.store.API[0]
+	got := u.want(t, "201", "POST /objects/"+b.name+"%2F"+key, "", "Tus-Resumable", "1.0.0", "Upload-Length", "4")
+	return got.Header.Get("Location")
+}
+
+// patchAt returns the headers of a PATCH, and more.
+func patchAt(offset string, more ...string) []string {
+	return append(more,
+		"Tus-Resumable", "1.0.0", "Upload-Offset", offset, "Content-Type", "application/offset+octet-stream")
+}
+
+// uploadEndsWithAccount removes an account in the middle of its resumable upload. No request may continue the upload,
+// even if another account gets the same key.
+func uploadEndsWithAccount(t *testing.T, s *suite.Store) {
+	s = s.Maintained(t, "NATIVE_API=")
+	b := newBucket(t, s)
+	owner := b.owner(t, 0)
+	nobody := user{store: s, url: s.API[0]}
+	account := cluster.Account{Key: "leaving", Write: []string{allBuckets}}
+	leaving := addAccount(t, owner, account)
+
+	upload := b.beginTus(t, leaving, "key")
+	nobody.want(t, "204", "PATCH "+upload, "bo", patchAt("0")...)
+	finish := nobody.begin(t, "PATCH "+upload, "dy", patchAt("2")...)
+	removeAccount(t, leaving)
+	require.Equal(t, "403", outcome(finish()))
+
+	for _, method := range []string{"PATCH", "HEAD", "DELETE"} {
+		nobody.want(t, "403", method+" "+upload, "", patchAt("2")...)
+	}
+	for _, method := range []string{"POST", "GET", "OPTIONS"} {
+		nobody.want(t, "403", method+" "+upload, "dy", patchAt("2", "X-HTTP-Method-Override", "PATCH")...)
+	}
+	nobody.want(t, "204", "OPTIONS "+upload, "")
+
+	successor := addAccount(t, owner, account)
+	nobody.want(t, "403", "PATCH "+upload, "dy", patchAt("2")...)
+	b.requireBody(t, "key", "")
+
+	nobody.want(t, "204", "PATCH "+b.beginTus(t, successor, "key"), "body", patchAt("0")...)
+	b.requireBody(t, "key", "body")
+}
+
+// logsShowNoSecrets sends accepted and refused requests with each kind of signature. No log may help to repeat them.
+func logsShowNoSecrets(t *testing.T, s *suite.Store) {
+	s = s.Maintained(t, "NATIVE_API=", "LOG_LEVEL=debug")
+	b := newBucket(t, s)
+	owner := b.owner(t, 0)
+	u := addAccount(t, owner, cluster.Account{Write: []string{allBuckets}})
+	nobody := user{store: s, url: owner.url}
+	native := user{store: s, url: s.API[0]}
+
+	upload := b.beginTus(t, u, "key")
+	token := strings.Split(path.Base(upload), ".")
+	form := u.newForm("")
+	v4 := signer.PreSignV4(*nobody.request(t.Context(), http.MethodGet, "/key", nil), u.key, u.secret, "", "any", 600)
+	v2 := signer.PreSignV2(*nobody.request(t.Context(), http.MethodGet, "/key", nil), u.key, u.secret, 600, false)
+	signed := u.request(t.Context(), http.MethodGet, "/key", nil)
+	_, inHeader, _ := strings.Cut(signed.Header.Get("Authorization"), "Signature=")
+
+	native.want(t, "204", "PATCH "+upload, "body", patchAt("0")...)
+	u.post(t, "204", form.encode("body"))
+	for _, r := range []*http.Request{v4, v2, signed} {
+		require.Equal(t, "200", outcome(answerTo(s, r)))
+		r.Method = http.MethodDelete
+		require.Equal(t, "403 SignatureDoesNotMatch", outcome(answerTo(s, r)))
+	}
+	u.post(t, "403 AccessDenied", form.with("key", "other").encode("body"))
+	native.want(t, "403", "PATCH "+upload+"x", "", patchAt("4")...)
+
+	suite.AwaitLine(t, s.Cluster.API[0].LogFile(), "method=PATCH .* status=403")
+	s.RequireNotShown(t, owner.secret, u.secret, cluster.AccountsKey, token[0], token[1], inHeader,
+		form["x-amz-signature"], v4.URL.Query().Get("X-Amz-Signature"), v2.URL.Query().Get("Signature"))
+}
