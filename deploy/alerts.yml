@@ -10,6 +10,10 @@ groups:
         for: 10m
         annotations:
           summary: "{{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests"
+      - alert: GostoreRequestsAreRefused # from chapter 9 on
+        expr: increase(gostore_budget_refused_total[10m]) > 0
+        annotations:
+          summary: "{{ $labels.instance }} has too little memory for its clients: raise GOMEMLIMIT"
       - alert: GostoreDiskIsFilling
         expr: |
           predict_linear(gostore_disk_free_bytes[6h], 86400) < 0

@@ -6,11 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/minio/minio-go/v7/pkg/signer"
 	"github.com/stretchr/testify/require"
@@ -169,33 +166,4 @@ func hasText(s *suite.Store, url, text string) error {
 		err = fmt.Errorf("%s has no %q: %.200s", url, text, got.Body)
 	}
 	return err
-}
-
-// s3SlowReaders opens a large object 64 times and reads nothing. Other accounts must still be served.
-func s3SlowReaders(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	owner := b.owner(t, 0)
-	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
-	owner.want(t, "200", "PUT /large", string(slices.Repeat([]byte("large"), 4<<20)))
-	nobody, greedy := user{store: s, url: owner.url}, addAccount(t, owner, cluster.Account{})
-	for u, permits := range map[user]int{nobody: 16, greedy: 48} {
-		ctx, cancel := context.WithCancel(t.Context())
-		var reading sync.WaitGroup
-		for range 64 {
-			reading.Go(func() {
-				if response, err := s.HTTP.Do(u.request(ctx, http.MethodGet, "/large", nil)); err == nil {
-					<-ctx.Done()
-					_ = response.Body.Close() // it has been cut off
-				}
-			})
-		}
-		awaitHealth := func(text string) {
-			suite.Eventually(t, time.Minute, func() error { return hasText(s, s.API[0]+"/healthz", text) })
-		}
-		awaitHealth(fmt.Sprintf("but %d requests are waiting", 64-permits))
-		owner.want(t, "200", "PUT /small", "body")
-		cancel()
-		reading.Wait()
-		awaitHealth("ok\n")
-	}
 }

@@ -19,6 +19,7 @@ const maxMemory = 256 << 10
 // and some send nothing. Every complete PUT must get 200, or 503 with Retry-After. The memory of the API service must
 // stay within its limit, and the store must work afterwards.
 func manyClients(t *testing.T, s *Store) {
+	s = s.withMaxMemory(t)
 	crowd := 60
 	if IsLong() {
 		crowd = 2000

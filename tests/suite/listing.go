@@ -127,6 +127,12 @@ func (s *Store) countVersions(t *testing.T) (n int) {
 // has exited, or if the race detector is on, because that triples the memory.
 func PeakMemory(t *testing.T, p *cluster.Process) (kib int) {
 	t.Helper()
+	return memoryOf(t, p, "VmHWM:")
+}
+
+// memoryOf is like PeakMemory, for any field of the status of a process.
+func memoryOf(t *testing.T, p *cluster.Process, field string) (kib int) {
+	t.Helper()
 	if cluster.RaceEnabled {
 		return 0
 	}
@@ -135,7 +141,7 @@ func PeakMemory(t *testing.T, p *cluster.Process) (kib int) {
 		return 0
 	}
 	require.NoError(t, err)
-	_, line, _ := strings.Cut(string(status), "VmHWM:")
+	_, line, _ := strings.Cut(string(status), field)
 	_, err = fmt.Sscan(line, &kib)
 	require.NoError(t, err)
 	return kib
@@ -175,7 +181,7 @@ func halfAList(t *testing.T, s *Store) {
 
 // slowLists lets 100 clients request a long list and read only its start. The API service must use less than maxMemory.
 func slowLists(t *testing.T, s *Store) {
-	s = s.Another(t, func(*cluster.Config) {}) // with its own index
+	s = s.withMaxMemory(t)
 	s.Put(t, NewName(), NewBody(10))
 	s.fill(t, 8_000, strings.Repeat("r", 2000))
 	var reading sync.WaitGroup

@@ -148,7 +148,7 @@ func waitingTests() []string {
 		"ScanRate", "DoubtRemovesNothing", "PutStallsOverAPass", "S3Maintenance", "NothingIsLeaked", "BrokerAlarm",
 		"OrphansGo", "LeasedContentStays", "ScanRepairs", "TinyObjectsTwoDown", "DataServiceKilled", "TwoDataServicesDown",
 		"CorruptShardsMove", "OnlyWhatMustMoves", "DeadAge", "ThreeDisksReplaced", "OneOfSevenNeverReturns",
-		"JournalBeatsSnapshot", "MetadataAndTwoDisksLost", "OnceGivesUp", "S3BodyPauses",
+		"JournalBeatsSnapshot", "MetadataAndTwoDisksLost", "OnceGivesUp", "S3BodyPauses", "S3SlowReaders",
 	}
 }
 

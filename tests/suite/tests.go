@@ -63,6 +63,7 @@ func queueing() capability     { return capability{since: 9} }  // writers of on
 func partitioned() capability  { return capability{since: 8} }  // a shard is in objects/ab/
 func skipsPadding() capability { return capability{since: 9} }  // tiny objects have fewer than six shards
 func cachesChecks() capability { return capability{since: 9} }  // PUTs check the index once a second
+func budgeting() capability    { return capability{since: 9} }  // requests share a budget of memory
 func rollCall() capability     { return capability{since: 9} }  // a new API service asks for heartbeats
 func growing() capability      { return capability{since: 11} } // data services join a map, and shards move
 func journaling() capability   { return capability{since: 12} } // the index can be rebuilt from the disks
@@ -341,6 +342,8 @@ func faultTests() []Test {
 		{"Restart", durability(), restart, Exclusive},
 		{"StopFinishesRequests", durability(), stopFinishesRequests, Exclusive},
 		{"ManyClients", objects(), manyClients, Exclusive},
+		{"SlowCrowd", budgeting(), slowCrowd, Alone},
+		{"Burst", budgeting(), burst, Alone},
 		{"FsyncBeforeAnswer", durability(), fsyncBeforeAnswer, Exclusive},
 		{"FsyncOfRepair", redundancy(), fsyncOfRepair, Exclusive},
 		{"FsyncBeforeOffset", resuming(), fsyncBeforeOffset, Exclusive},

@@ -1,0 +1,94 @@
+package budget
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/metrics"
+)
+
+const mib = 1 << 20
+
+// newBudget returns a budget of 168 MiB and a reserve of 24 MiB.
+func newBudget() *Budget { return New(256*mib, metrics.New()) }
+
+func requestOf(t *testing.T, b *Budget, owner string) context.Context {
+	return context.WithValue(t.Context(), clientKey{}, &client{budget: b, owner: owner})
+}
+
+// fill takes cost until it is refused, and returns how often it has succeeded.
+func fill(ctx context.Context, cost Cost) int {
+	for count := 0; ; count++ {
+		if _, err := Take(ctx, cost); err != nil {
+			return count
+		}
+	}
+}
+
+// TestShares checks that one owner can exhaust neither part of the budget, and that long requests
+// leave the reserve alone.
+func TestShares(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBudget()
+		long := Cost{Bytes: mib}
+		short := Cost{Bytes: mib, Short: true}
+
+		require.Equal(t, 126, fill(requestOf(t, b, ""), long))
+		require.Equal(t, 42, fill(requestOf(t, b, "ann"), long))
+		require.Equal(t, 18, fill(requestOf(t, b, ""), short))
+		require.Equal(t, 6, fill(requestOf(t, b, "ann"), short))
+		require.EqualValues(t, 4, b.stats.Refused.Get())
+
+		require.Equal(t, 126+18, fill(requestOf(t, newBudget(), ""), short), "short requests may use both parts")
+	})
+}
+
+// TestWaitingBlocksNoOthers lets a long request wait for its share. Other owners and short requests
+// must pass it, and it must run as soon as memory is free.
+func TestWaitingBlocksNoOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBudget()
+		began := time.Now()
+		release, err := Take(requestOf(t, b, "ann"), Cost{Bytes: 1000 * mib})
+		require.NoError(t, err, "a request that is larger than the share runs alone")
+
+		go func() {
+			_, err := Take(requestOf(t, b, "ann"), Cost{Bytes: 100 * mib})
+			assert.NoError(t, err)
+		}()
+		synctest.Wait()
+		require.EqualValues(t, 1, b.stats.Waiting.Get())
+
+		_, err = Take(requestOf(t, b, "ann"), Cost{Bytes: mib, Short: true})
+		require.NoError(t, err)
+		_, err = Take(requestOf(t, b, "bob"), Cost{Bytes: mib})
+		require.NoError(t, err)
+
+		release()
+		synctest.Wait()
+		require.EqualValues(t, 102*mib, b.used.Load())
+		require.Zero(t, time.Since(began))
+	})
+}
+
+// TestRefusalLeaksNothing refuses a request that fits into its share, but not into the budget.
+func TestRefusalLeaksNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBudget()
+		release, err := Take(requestOf(t, b, "ann"), Cost{Bytes: 100 * mib})
+		require.NoError(t, err)
+
+		began := time.Now()
+		_, err = Take(requestOf(t, b, "bob"), Cost{Bytes: 100 * mib})
+		require.ErrorIs(t, err, ErrExhausted)
+		require.Equal(t, maxWait, time.Since(began))
+
+		release()
+		require.Equal(t, 126, fill(requestOf(t, b, "bob"), Cost{Bytes: mib}))
+	})
+}

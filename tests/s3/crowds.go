@@ -1,0 +1,62 @@
+package s3
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+)
+
+// viewersPerShare is how many GETs of an object in pieces one owner may run with GOMEMLIMIT=256MiB.
+const viewersPerShare = 72
+
+// s3SlowReaders fills the share of anonymous clients with viewers that read nothing, and then that of an account
+// with readers of a presigned link. Their own short requests must still work, and so must the long ones of others.
+// One more viewer must get SlowDown.
+func s3SlowReaders(t *testing.T, s *suite.Store) {
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "GOMEMLIMIT=256MiB") })
+	b := newBucket(t, s)
+	owner := b.owner(t, 0)
+	anonymous := user{store: s, url: owner.url}
+	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	owner.want(t, "200", "PUT /film", strings.Repeat("large", 4<<20))
+	owner.want(t, "200", "PUT /small", "body")
+	awaitMetric := func(t *testing.T, line string) {
+		suite.Eventually(t, time.Minute, func() error {
+			return hasText(s, "http://"+s.Cluster.API[0].Debug+"/metrics", "\n"+line+"\n")
+		})
+	}
+
+	t.Run("anonymous", func(t *testing.T) {
+		s.OpenViewers(t, viewersPerShare, owner.url+"/film")
+		oneMore := make(chan suite.Answer, 1)
+		go func() { oneMore <- answerTo(s, anonymous.request(t.Context(), http.MethodGet, "/film", nil)) }()
+		awaitMetric(t, "gostore_http_waiting 1")
+
+		anonymous.want(t, "200", "GET /small", "")
+		anonymous.want(t, "206", "GET /film", "", "Range", "bytes=-1000")
+		owner.want(t, "200", "GET /film", "")
+
+		refused := <-oneMore
+		require.Equal(t, "503 SlowDown", outcome(refused))
+		require.NotEmpty(t, refused.Header.Get("Retry-After"))
+		awaitMetric(t, "gostore_budget_refused_total 1")
+	})
+	awaitMetric(t, "gostore_budget_used_bytes 0")
+
+	t.Run("presigned", func(t *testing.T) {
+		link, err := b.clients[0].Presign(t.Context(), http.MethodGet, b.name, "film", time.Hour, nil)
+		require.NoError(t, err)
+		s.OpenViewers(t, viewersPerShare, link.String())
+
+		owner.want(t, "200", "PUT /small", strings.Repeat("x", 1<<20))
+		owner.want(t, "200", "GET ?list-type=2", "")
+		anonymous.want(t, "200", "GET /film", "")
+	})
+	awaitMetric(t, "gostore_budget_used_bytes 0")
+}

@@ -1,0 +1,100 @@
+package suite
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"gostore/tools/cluster"
+)
+
+// slowCrowd lets 300 clients stall in a GET, and then 200 in a PUT. With 1 GiB, an API service must serve them
+// concurrently, and small requests too. It must give the memory back when they have left.
+func slowCrowd(t *testing.T, s *Store) {
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "GOMEMLIMIT=1GiB") })
+	api := s.Cluster.API[0]
+	s.Put(t, "film", NewText(16<<20)) // compressed stripes need the most memory
+	requireServing := func(t *testing.T) {
+		name := NewName()
+		s.Put(t, name, []byte("body"))
+		s.RequireObject(t, name, []byte("body"))
+
+		now := countsOf(t, s.Cluster.API[:1])
+		require.Zero(t, now["gostore_http_waiting"])
+		t.Logf("taken: %.0f KiB, resident: %d KiB", now["gostore_budget_used_bytes"]/1024, memoryOf(t, api, "VmRSS:"))
+	}
+
+	t.Run("GET", func(t *testing.T) {
+		s.OpenViewers(t, 300, ObjectURL(s.API[0], "film"))
+		requireServing(t)
+	})
+	awaitLittleMemory(t, api)
+
+	t.Run("PUT", func(t *testing.T) {
+		body := NewText(3 * Stripe)
+		for range 200 {
+			_, err := fmt.Fprint(s.dial(t, s.API[0]), halfPut(append([]byte(NewName()), body...)))
+			require.NoError(t, err)
+		}
+		requireServing(t)
+	})
+	awaitLittleMemory(t, api)
+
+	require.Less(t, PeakMemory(t, api), 1<<20)
+	t.Logf("peak of a data service: %d KiB", PeakMemory(t, s.Cluster.Data[0]))
+}
+
+// OpenViewers begins n GETs, and reads none of their bodies. They end with the test.
+func (s *Store) OpenViewers(t *testing.T, n int, url string) {
+	t.Helper()
+	for i := range n {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+		require.NoError(t, err)
+
+		response, err := s.HTTP.Do(request)
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = response.Body.Close() }) // it has been cut off
+		require.Equal(t, http.StatusOK, response.StatusCode, "viewer %d", i+1)
+	}
+}
+
+func awaitLittleMemory(t *testing.T, p *cluster.Process) {
+	t.Helper()
+	Eventually(t, time.Minute, func() error {
+		if kib := memoryOf(t, p, "VmRSS:"); kib > 96<<10 {
+			return fmt.Errorf("%s is idle, but has %d KiB", p.Name, kib)
+		}
+		return nil
+	})
+}
+
+// burst sends far more fast requests at the same time than the budget allows. They must wait, not fail.
+func burst(t *testing.T, s *Store) {
+	const clients = 1000
+	s = s.withMaxMemory(t)
+	_, refused := s.putAtOnce(t, clients, 4<<10)
+	require.Zero(t, refused)
+
+	body := NewBody(200 << 10)
+	s.Put(t, "photo", body)
+	var reading errgroup.Group
+	for range clients {
+		reading.Go(func() error { return s.TryGet(t.Context(), s.API[0], "photo", body) })
+	}
+	require.NoError(t, reading.Wait())
+	require.Less(t, PeakMemory(t, s.Cluster.API[0]), maxMemory)
+}
+
+// withMaxMemory runs another store, whose API services must stay below maxMemory.
+func (s *Store) withMaxMemory(t *testing.T) *Store {
+	t.Helper()
+	return s.Another(t, func(cfg *cluster.Config) {
+		if budgeting().has(s.chapter) {
+			cfg.Env = append(cfg.Env, "GOMEMLIMIT=128MiB")
+		}
+	})
+}
