@@ -8,8 +8,7 @@ import (
 )
 
 // HasChanged reports whether a document in the index of the versions may have changed since Load.
-// It asks only for the numbers of the last write, so a large document costs no more than a small
-// one. It does not modify d.
+// It asks only for the numbers of the last write, not for the content. It does not modify d.
 func (d *Document) HasChanged(ctx context.Context) (bool, error) {
 	// An index that was restored or rebuilt gives the same numbers to other writes.
 	if err := d.client.RecentlyReady(ctx); err != nil {
@@ -42,8 +41,8 @@ func (c *Client) currentIndexID() string {
 	return id
 }
 
-// ExistingDocuments returns the set of those IDs for which Document has a document. It asks for
-// many in one request.
+// ExistingDocuments returns the set of those IDs that exist in the index of the versions. It asks
+// for many in one request.
 func (c *Client) ExistingDocuments(ctx context.Context, ids []string) (map[string]bool, error) {
 	noSource := elastic.NewFetchSourceContext(false)
 	items := make([]*elastic.MultiGetItem, len(ids))
