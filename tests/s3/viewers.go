@@ -47,7 +47,7 @@ func s3SlowPutsFit(t *testing.T, s *suite.Store) {
 func s3SpoolIsShared(t *testing.T, s *suite.Store) {
 	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "SPOOL_SIZE="+strconv.Itoa(32<<20)) })
 	owner := newBucket(t, s).owner(t, 0)
-	greedy := addAccount(t, owner, cluster.Account{})
+	greedy := addAccount(t, owner, cluster.Account{Write: []string{"*"}})
 	body := string(make([]byte, 8<<20))
 
 	greedy.begin(t, "PUT /1", body)
