@@ -13,7 +13,7 @@ groups:
       - alert: GostoreRequestsAreRefused # from chapter 9 on
         expr: increase(gostore_budget_refused_total[10m]) > 0
         annotations:
-          summary: "{{ $labels.instance }} has too little memory for its clients: raise GOMEMLIMIT"
+          summary: "{{ $labels.instance }} has too many clients for its GOMEMLIMIT or SPOOL_SIZE"
       - alert: GostoreDiskIsFilling
         expr: |
           predict_linear(gostore_disk_free_bytes[6h], 86400) < 0
