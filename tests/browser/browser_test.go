@@ -90,16 +90,19 @@ func (s *setup) start(t *testing.T, chapter string) (url string) {
 	return s.startAt(t, chapter, t.TempDir(), reserve(t))
 }
 
-// s3Offset is the distance from the first port to that of S3.
-const s3Offset = 10
+// The distances from the first port to those of the native API and of S3.
+const (
+	apiOffset = 7
+	s3Offset  = 10
+)
 
 // startAt is start with a directory for the store, and the first of its ports.
 func (s *setup) startAt(t *testing.T, chapter, dir string, first int) (url string) {
 	t.Helper()
 	cmd := exec.Command(s.startup, "-chapter", chapter, "-d", dir, "-watch-port",
 		strconv.Itoa(first),
-		"-data-port", strconv.Itoa(first+1), "-api-port", strconv.Itoa(first+7), "-maintenance-port", strconv.Itoa(first+9),
-		"-s3-port", strconv.Itoa(first+s3Offset))
+		"-data-port", strconv.Itoa(first+1), "-api-port", strconv.Itoa(first+apiOffset),
+		"-maintenance-port", strconv.Itoa(first+9), "-s3-port", strconv.Itoa(first+s3Offset))
 	out, err := cmd.StdoutPipe()
 	require.NoError(t, err)
 	var problems strings.Builder
