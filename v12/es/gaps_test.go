@@ -48,3 +48,16 @@ func TestCreateAfterDiscarded(t *testing.T) {
 		}
 	}
 }
+
+// TestWouldHideBeyondGap has lost the versions 1 to 7 of an object, and a client has used the
+// number 6 again. Version 7 would hide that write, although the first IDs show no object at all.
+func TestWouldHideBeyondGap(t *testing.T) {
+	s := newServer(t)
+	client := s.client(t)
+	s.send(t, http.MethodPut, "/@/_doc/x_6", `{"name":"x","version":6,"added":200}`)
+	require.NoError(t, client.RefreshVersions(t.Context()))
+
+	hides, err := client.Indices().WouldHide(t.Context(), es.Metadata{Name: "x", Version: 7, Added: 100})
+	require.NoError(t, err)
+	require.True(t, hides)
+}

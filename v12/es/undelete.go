@@ -41,6 +41,13 @@ func (ix Indices) Recreate(ctx context.Context, change Change) error {
 // WouldHide reports whether a missing version would become the newest of its object, although a
 // lower number was written after it. That write counts even if it is a tombstone by now.
 func (ix Indices) WouldHide(ctx context.Context, missing Metadata) (bool, error) {
+	// Any number of documents may be missing, so Latest must not rely on the first few IDs.
+	highest, err := ix.client.searchHighestNumber(ctx, missing.Name)
+	if err != nil {
+		return false, err
+	}
+	ix.client.highestNumbers.ContainsOrAdd(missing.Name, highest)
+
 	latest, err := ix.client.Latest(ctx, missing.Name)
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return false, err
