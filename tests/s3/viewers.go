@@ -105,12 +105,12 @@ func s3Viewers(t *testing.T, s *suite.Store) {
 	done := make(chan error, 1)
 	go func() { done <- transfers.Wait() }()
 
-	var slowest time.Duration
+	var small []time.Duration
 	for len(done) == 0 {
-		slowest = max(slowest, timeSmallRequests(t, owner, anonymous))
+		small = append(small, timeSmallRequests(t, owner, anonymous).Round(time.Millisecond))
 		time.Sleep(time.Second) // the speed of this client
 	}
-	t.Logf("the transfers took %v, and the slowest small request %v", time.Since(began), slowest)
+	t.Logf("the transfers took %v, and small requests meanwhile %v", time.Since(began), small)
 	t.Logf("peak memory: API service %d MiB, a data service %d MiB",
 		suite.PeakMemory(t, s.Cluster.API[0])>>10, suite.PeakMemory(t, s.Cluster.Data[0])>>10)
 	require.NoError(t, <-done)
