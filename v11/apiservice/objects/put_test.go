@@ -49,7 +49,6 @@ func TestLocateWaitsForElasticsearch(t *testing.T) {
 // other object.
 func TestEmptyBodyWithOtherHash(t *testing.T) {
 	var h Service
-	h.memory.used.Store(maxMemory + 1)
 
 	_, err := h.Put(t.Context(), es.Metadata{Name: "empty"}, hash.Of([]byte("victim")), http.NoBody, nil)
 	require.ErrorIs(t, err, hash.ErrMismatch)
