@@ -43,9 +43,8 @@ func TestLocateWaitsForElasticsearch(t *testing.T) {
 	require.ErrorIs(t, err, es.ErrUnreachable, "the error is %v instead of that of Elasticsearch", err)
 }
 
-// TestEmptyBodyWithOtherHash announces somebody else's hash for an empty body, while the memory for
-// small objects is used up. If Put gets as far as the data services, it replaces the shards of the
-// other object.
+// TestEmptyBodyWithOtherHash announces somebody else's hash for an empty body. If Put gets as far
+// as the data services, it replaces the shards of the other object.
 func TestEmptyBodyWithOtherHash(t *testing.T) {
 	var h Service
 
