@@ -23,13 +23,13 @@ func accountsAreRecovered(t *testing.T, s *suite.Store) {
 	early := j.newAccount("early")
 	late := j.newAccount("late")
 	j.sync()
-	j.account("remove", early.key)
+	runAccount(t, j.Store, "remove", early.key)
 	j.sync()
 	require.NotContains(t, j.printRecover(), undoneWarning)
 	j.requireSealed(late.secret)
 
 	require.NoError(t, j.Cluster.Maintenance.Stop())
-	j.account("remove", late.key)
+	runAccount(t, j.Store, "remove", late.key)
 	late.awaitOutcome(t, unknownKey)
 	j.loseMetadata()
 	require.Contains(t, j.printRecover("--dry-run"), undoneWarning)
@@ -44,7 +44,7 @@ func accountsAreRecovered(t *testing.T, s *suite.Store) {
 	early.awaitOutcome(t, unknownKey)
 	j.requireSealed(late.secret) // this index is what a thief can get from the disks
 
-	j.account("remove", late.key)
+	runAccount(t, j.Store, "remove", late.key)
 	late.awaitOutcome(t, unknownKey)
 }
 
@@ -54,7 +54,7 @@ func accountsInSnapshot(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
 	removed := j.newAccount("removed")
 	restore := j.snapshot()
-	j.account("remove", removed.key)
+	runAccount(t, j.Store, "remove", removed.key)
 	added := j.newAccount("added")
 	j.sync()
 
@@ -96,27 +96,18 @@ func accountsAreUndeleted(t *testing.T, s *suite.Store) {
 	require.Contains(t, j.printRecover("--undelete"), undoneWarning)
 	u.awaitOutcome(t, "200")
 
-	j.account("remove", u.key)
+	runAccount(t, j.Store, "remove", u.key)
 	require.NotContains(t, j.printRecover("--undelete"), undoneWarning)
-	require.NotContains(t, j.account(), u.key)
-}
-
-// account runs "admin account", and returns what it prints.
-func (j journaled) account(args ...string) string {
-	j.t.Helper()
-	out, err := j.Cluster.Admin(j.t.Context(), append([]string{"account"}, args...)...).CombinedOutput()
-	require.NoError(j.t, err, "%s", out)
-	return string(out)
+	require.NotContains(t, runAccount(t, j.Store), u.key)
 }
 
 // newAccount creates an account with a bucket, and waits until the first API service knows it.
 func (j journaled) newAccount(key string) user {
 	b := newBucket(j.t, j.Store)
-	_, secret, _ := strings.Cut(j.account("set", key, b.name), "secret: ")
 
 	u := b.owner(j.t, 0)
 	u.key = key
-	u.secret = strings.TrimSpace(secret)
+	u.secret = runAccount(j.t, j.Store, "set", key, b.name)
 	u.awaitOutcome(j.t, "200")
 	return u
 }
