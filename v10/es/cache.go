@@ -84,9 +84,9 @@ func (c *Client) startWithoutCache(ctx context.Context, name string) (version Me
 	return c.startAt(ctx, name, max(number, int64(len(docs))))
 }
 
-// getFirstDocuments returns the documents of an object up to the number fewVersions+2. One more ID
-// than fewVersions would show the end, but then a single lost document could hide all later ones.
-// The last two come without their source.
+// getFirstDocuments returns those of an object's first fewVersions+2 documents that exist. The two
+// extra ones only show whether there are more versions, so they come without their source. With just
+// one, a single lost document could hide all later ones.
 func (c *Client) getFirstDocuments(ctx context.Context, name string) ([]*elastic.GetResult, error) {
 	// If Elasticsearch was down when the service started, StoreID creates or checks the index now.
 	if _, err := c.StoreID(ctx); err != nil {

@@ -25,7 +25,7 @@ type Document struct {
 	seqNo       *int64
 	primaryTerm *int64
 
-	indexID string // the client's, at the last Load
+	indexID string // identity of the index at the last Load; see HasChanged
 }
 
 // MaintenanceDocument returns a document of the maintenance program, such as its report. These documents

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -134,21 +135,11 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	indexGate := gate.New(esClient, dataServices)
 
 	vault := accounts.NewVault(esClient, cfg.accounts)
-	directory := accounts.NewDirectory(cfg.accounts, func(ctx context.Context) ([]accounts.Account, error) {
-		if err := indexGate.Admit(ctx); errors.Is(err, es.ErrOutdated) {
-			return nil, err // its accounts may include revoked ones
-		}
-		return vault.Load(ctx)
-	})
+	directory := accounts.NewDirectory(cfg.accounts, loadUnlessOutdated(vault, indexGate))
 	accountsReady := func() error { return directory.Ready(ctx) }
 	stats.AccountsInvalid(directory.Err)
 
-	problem := func() error {
-		if err := indexGate.Problem(); err != nil {
-			return err
-		}
-		return directory.Err()
-	}
+	problem := func() error { return cmp.Or(indexGate.Problem(), directory.Err()) }
 	reporter := vitals.NewReporter(broker, cfg.address.OrHostName().String(), problem, stats)
 
 	shardClient, err := erasure.NewClient(dataClient, log)
@@ -242,4 +233,15 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	servers.Go(func() error { return httpd.Serve(serveCtx, listener, nativeAPI, stats, log) })
 	servers.Go(func() error { return httpd.Serve(serveCtx, s3Listener, s3API, stats, log) })
 	return servers.Wait()
+}
+
+// loadUnlessOutdated returns a function like vault.Load that refuses an outdated index, whose
+// accounts may include revoked ones.
+func loadUnlessOutdated(vault *accounts.Vault, indexGate *gate.Gate) func(context.Context) ([]accounts.Account, error) {
+	return func(ctx context.Context) ([]accounts.Account, error) {
+		if err := indexGate.Admit(ctx); errors.Is(err, es.ErrOutdated) {
+			return nil, err
+		}
+		return vault.Load(ctx)
+	}
 }

@@ -39,7 +39,7 @@ func (c *Client) Confirm(ctx context.Context, name string, version Metadata) err
 // Confirm returns nil if a record, which the caller has read, is durable.
 func (u Uploads) Confirm(ctx context.Context, record Record) error {
 	if record.Number == 0 {
-		return nil // no client learns the upload's ID before this record is acknowledged
+		return nil // no client learns the upload's URL before this record is acknowledged
 	}
 
 	id := recordID(record.Upload, record.Number)

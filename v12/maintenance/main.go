@@ -96,7 +96,7 @@ func readSettings(env *service.Env, once bool) settings {
 	cfg.scrub.Rate = env.Number("SCAN_RATE", 8<<20, 1, "bytes to scan per second and data service")
 
 	if value := env.Optional("ACCEPT_ROLLBACK", "refused: use admin recover --accept-rollback"); value != "" {
-		env.Invalidf("ACCEPT_ROLLBACK=%.40q ends with chapter 11: use admin recover --accept-rollback", value)
+		env.Invalidf("ACCEPT_ROLLBACK=%.40q is not supported: use admin recover --accept-rollback", value)
 	}
 
 	return cfg

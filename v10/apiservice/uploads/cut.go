@@ -16,11 +16,11 @@ const maxBuffers = 4
 // cutter cuts bodies into pieces, each small enough to hold in memory and store as one blob. It is
 // safe for concurrent use.
 //
-// Each buffer needs a permit from one of two semaphores. A slow client can hold one of the first
-// for hours, so no request waits for those.
+// Each buffer needs a permit from one of two semaphores. A slow client can hold a permit of
+// receiving for hours, so requests wait only for those of loaded.
 type cutter struct {
-	receiving chan struct{}
-	loaded    chan struct{}
+	receiving chan struct{} // for pieces that are arriving from a client
+	loaded    chan struct{} // for pieces that have arrived in a file
 	spoolDir  string
 	memory    *buffers.Pool
 }

@@ -51,7 +51,7 @@ type Service struct {
 
 // Config has the settings of a Service.
 type Config struct {
-	MaxIdle  time.Duration // an upload expires if it stores nothing for so long
+	MaxIdle  time.Duration // an upload expires if it stores nothing for this long
 	SpoolDir string        // pieces without a buffer wait in this directory
 
 	MemoryLimit int64 // of the process, in bytes

@@ -44,7 +44,7 @@ func (h *Service) putSmall(ctx context.Context, version es.Metadata, blobHash ha
 }
 
 // readSmallBody fills buffer with the body and verifies its hash. First it checks that
-// Elasticsearch responds, so that the caller does not store a blob that cannot get a version.
+// Elasticsearch has responded recently, so that an outage does not fill the disks with orphans.
 func (h *Service) readSmallBody(ctx context.Context, body io.Reader, blobHash hash.Hash, buffer []byte) error {
 	if err := h.esClient.RecentlyReady(ctx); err != nil {
 		return err

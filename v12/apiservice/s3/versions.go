@@ -210,7 +210,7 @@ func (s *Service) deleteUnversioned(r *request, marker es.Metadata) error {
 
 var errNothingToDelete = errors.New("the object does not exist")
 
-// finishDeletion does the rest for an earlier request, which may have failed after it added its
+// finishDeletion completes an earlier DELETE, which may have failed after it added its
 // invisible marker. marker is the zero value if the object has no version.
 func (s *Service) finishDeletion(ctx context.Context, marker es.Metadata) error {
 	if marker.Version == 0 {

@@ -56,7 +56,7 @@ func (h *handler) putSmall(w http.ResponseWriter, r *http.Request, version es.Me
 }
 
 // readSmallBody fills buffer with the body and verifies its hash. First it checks that
-// Elasticsearch responds, so that the caller does not store a blob that cannot get a version.
+// Elasticsearch has responded recently, so that an outage does not fill the disks with orphans.
 func (h *handler) readSmallBody(ctx context.Context, body io.Reader, blobHash hash.Hash, buffer []byte) error {
 	if err := h.esClient.RecentlyReady(ctx); err != nil {
 		return err
