@@ -173,7 +173,7 @@ func (rec *recorder) isRoutine(r *http.Request) bool {
 	}
 
 	switch r.URL.Path {
-	case "/":
+	case "/_health":
 		return rec.handler == "healthz"
 	case "/healthz":
 		return r.Method == http.MethodGet || r.Method == http.MethodHead

@@ -68,7 +68,7 @@ func (m machine) address() string { return "127.77.0." + strings.TrimPrefix(stri
 func (m machine) api() string { return "https://" + string(m) + ":12351" }
 
 // health returns the URL that a load balancer asks.
-func (m machine) health() string { return "https://" + string(m) + ":9000/?healthz" }
+func (m machine) health() string { return "https://" + string(m) + ":9000/_health" }
 
 // path returns where the machine has a file. All its files are in memory.
 func (m machine) path(name string) string { return filepath.Join("/run", string(m), name) }

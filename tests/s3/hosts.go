@@ -43,16 +43,16 @@ func s3AnyHost(t *testing.T, s *suite.Store) {
 func s3Health(t *testing.T, s *suite.Store) {
 	s, setFault := s.Interfere(t)
 
-	for _, host := range []string{"192.0.2.1:9000", "unknown.example.org", "photos.localhost"} {
-		require.Equal(t, "ok\n", string(askHost(t, s, http.MethodGet, host, "/?healthz").Body), host)
-		require.Equal(t, http.StatusOK, askHost(t, s, http.MethodHead, host, "/?healthz").Status, host)
+	for _, host := range []string{"192.0.2.1:9000", "unknown.example.org", "localhost"} {
+		require.Equal(t, "ok\n", string(askHost(t, s, http.MethodGet, host, "/_health").Body), host)
+		require.Equal(t, http.StatusOK, askHost(t, s, http.MethodHead, host, "/_health").Status, host)
 	}
-	require.Equal(t, "body", string(askHost(t, s, http.MethodGet, "store", publishObject(t, s)+"?healthz").Body))
+	require.Equal(t, "404 NoSuchBucket", outcome(askHost(t, s, http.MethodGet, "photos.localhost", "/_health")))
 
 	setFault(func(*http.Request, string) (int, string) { return http.StatusServiceUnavailable, "{}" })
 	defer setFault(nil)
 	suite.Eventually(t, time.Minute, func() error {
-		got := askHost(t, s, http.MethodGet, "store", "/?healthz")
+		got := askHost(t, s, http.MethodGet, "store", "/_health")
 		require.NotContains(t, string(got.Body), "Elasticsearch")
 		if got.Status != http.StatusServiceUnavailable {
 			return fmt.Errorf("status %d without Elasticsearch", got.Status)

@@ -7,11 +7,16 @@ import (
 	"gostore/common/httpd"
 )
 
-// isHealthCheck reports whether r asks for /?healthz. No path would do: if the bucket is in the
-// host name, every path is a key.
-func isHealthCheck(r *http.Request) bool {
+// isHealthCheck reports whether r asks for /_health, which is not a valid name for a bucket. But
+// if the bucket is in the host name, every path is a key.
+func (s *Service) isHealthCheck(r *http.Request) bool {
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-	return isRead && r.URL.Path == "/" && r.URL.Query().Has("healthz")
+	if !isRead || r.URL.Path != "/_health" {
+		return false
+	}
+
+	bucket, _ := s.bucketInHost(r.Host) // a load balancer may send a host that we do not know
+	return bucket == ""
 }
 
 // serveHealth tells a load balancer whether the service is ready. Anyone may ask, so the response
