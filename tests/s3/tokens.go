@@ -83,6 +83,10 @@ func logsShowNoSecrets(t *testing.T, s *suite.Store) {
 		require.Equal(t, "403 SignatureDoesNotMatch", outcome(answerTo(s, r)))
 	}
 	u.post(t, "403 AccessDenied", form.with("key", "other").encode("body"))
+
+	swapped := user{store: s, url: u.url, key: u.secret, secret: u.key}
+	swapped.want(t, "403 InvalidAccessKeyId", "GET /key", "")
+	swapped.post(t, "403 InvalidAccessKeyId", swapped.newForm("").encode("body"))
 	native.want(t, "403", "PATCH "+upload+"x", "", patchAt("4")...)
 
 	suite.AwaitLine(t, s.Cluster.API[0].LogFile(), "method=PATCH .* status=403")

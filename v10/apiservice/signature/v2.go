@@ -40,7 +40,7 @@ func VerifyV2(r *http.Request, bucket, key string, secrets Secrets, now time.Tim
 	accessKey := query.Get("AWSAccessKeyId")
 	secret, known := secrets(accessKey)
 	if !known {
-		return Signature{}, refuse("InvalidAccessKeyId", "there is no access key %.64q", accessKey)
+		return Signature{}, unknownKeyError()
 	}
 
 	lines := []string{r.Method, r.Header.Get("Content-MD5"), r.Header.Get("Content-Type"), query.Get("Expires")}

@@ -27,7 +27,7 @@ func VerifyForm(fields http.Header, expires time.Time, secrets Secrets, now time
 
 	secret, known := secrets(auth.accessKey)
 	if !known {
-		return Signature{}, refuse("InvalidAccessKeyId", "there is no access key %.64q", auth.accessKey)
+		return Signature{}, unknownKeyError()
 	}
 
 	var computed string

@@ -41,6 +41,12 @@ func refuse(code, format string, args ...any) error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
+// unknownKeyError does not quote the key. Errors are logged, and the client may have swapped its key
+// and its secret.
+func unknownKeyError() error {
+	return refuse("InvalidAccessKeyId", "there is no account with this access key")
+}
+
 // Secrets returns the secret of an access key.
 type Secrets func(accessKey string) (secret string, known bool)
 
@@ -235,7 +241,7 @@ func (a authorization) verify(r *http.Request, query url.Values, payload string,
 
 	secret, known := secrets(a.accessKey)
 	if !known {
-		return Signature{}, refuse("InvalidAccessKeyId", "there is no access key %.64q", a.accessKey)
+		return Signature{}, unknownKeyError()
 	}
 	key := signingKey(secret, a.scope)
 
