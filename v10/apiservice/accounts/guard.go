@@ -79,7 +79,7 @@ func (d *Directory) admit(w http.ResponseWriter, r *http.Request) (*http.Request
 	if err != nil {
 		return nil, err
 	}
-	r.Body = &guardedBody{body: body, Closer: r.Body, checkPermission: checkPermission}
+	r.Body = &guardedBody{body: body, Closer: r.Body, request: r, checkPermission: checkPermission}
 
 	budget.SetOwner(r.Context(), account.Key)
 	ctx := context.WithValue(r.Context(), accountKey{}, account)
@@ -196,14 +196,25 @@ func authorize(account Account, r *http.Request) error {
 type guardedBody struct {
 	io.Closer
 	body            io.Reader
+	request         *http.Request
 	checkPermission func() error
+	received        int64
 }
 
 func (b *guardedBody) Read(p []byte) (int, error) {
 	n, readErr := b.body.Read(p)
+	b.received += int64(n)
+	isEnd := readErr != nil || b.received == b.request.ContentLength
 
 	// Check afterwards, because the read may have waited for a long time.
-	if err := b.checkPermission(); err != nil {
+	err := b.checkPermission()
+
+	// A PUT cannot be resumed, and adds no version before its end. So until then it may outlast a
+	// time in which the accounts cannot be read.
+	if httpd.IsUnavailable(err) && b.request.Method == http.MethodPut && !isEnd {
+		return n, nil
+	}
+	if err != nil {
 		return 0, err
 	}
 	return n, readErr
