@@ -123,9 +123,7 @@ func (m *machine) importAccounts(t *testing.T) {
 
 // loseSealingKey overwrites ACCOUNTS_KEY, and follows the manual.
 func (m *machine) loseSealingKey(t *testing.T) {
-	m.sh(t, `sed -i "s/^ACCOUNTS_KEY=.*/ACCOUNTS_KEY=$(openssl rand -hex 32)/" /etc/gostore/store.env
-		systemctl restart gostore-api
-		until admin status | grep -q ACCOUNTS_KEY; do sleep 0.5; done`)
+	m.sh(t, `sed -i "s/^ACCOUNTS_KEY=.*/ACCOUNTS_KEY=$(openssl rand -hex 32)/" /etc/gostore/store.env`)
 	m.task(t, "The sealing key is lost", 0)
 }
 

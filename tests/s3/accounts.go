@@ -185,18 +185,31 @@ func s3BucketPatterns(t *testing.T, s *suite.Store) {
 	require.Equal(t, 2, strings.Count(string(list.Body), "<Name>"))
 }
 
-// restartFirstAPI restarts the first API service with more settings, and waits until /healthz contains a text.
-func restartFirstAPI(t *testing.T, s *suite.Store, health string, settings ...string) {
+// restartFirstAPI restarts the first API service with more settings, and waits until it is healthy.
+func restartFirstAPI(t *testing.T, s *suite.Store, settings ...string) {
 	t.Helper()
 
 	api := s.Cluster.API[0]
 	api.Kill()
 	api.Env = slices.Concat(api.Env, settings)
 	require.NoError(t, api.Start())
-	suite.Eventually(t, time.Minute, func() error { return hasText(s, api.URL()+"/healthz", health) })
+	suite.Eventually(t, time.Minute, func() error { return hasText(s, api.URL()+"/healthz", "ok\n") })
 }
 
-// accountsKeyChanges replaces ACCOUNTS_KEY as planned, and then loses the new key.
+// requireAPIRefuses requires that an API service with this setting exits with an error, before it tries to listen.
+func requireAPIRefuses(t *testing.T, s *suite.Store, setting, want string) {
+	t.Helper()
+
+	api := s.Cluster.API[0]
+	refused := api.Second(api.Address)
+	refused.Env = append(refused.Env, setting)
+	out, err := exec.CommandContext(t.Context(), "sh", "-c", refused.Command()).CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), want)
+	require.NotContains(t, string(out), "in use")
+}
+
+// accountsKeyChanges replaces ACCOUNTS_KEY as planned, and then seals with a key that the service lacks.
 func accountsKeyChanges(t *testing.T, s *suite.Store) {
 	oldKey := cluster.AccountsKey
 	newKey := strings.Repeat("5e", 32)
@@ -211,15 +224,19 @@ func accountsKeyChanges(t *testing.T, s *suite.Store) {
 	}
 	_, err := tryAccount(t, s, "reseal", "ACCOUNTS_KEY="+newKey+","+oldKey)
 	require.NoError(t, err)
-	restartFirstAPI(t, s, "ok\n", "ACCOUNTS_KEY="+newKey)
+	restartFirstAPI(t, s, "ACCOUNTS_KEY="+newKey)
 	u.want(t, "200", "GET ", "")
 
-	restartFirstAPI(t, s, wrongKey, "ACCOUNTS_KEY="+oldKey)
+	_, err = tryAccount(t, s, "reseal", "ACCOUNTS_KEY="+oldKey+","+newKey)
+	require.NoError(t, err)
+	u.awaitOutcome(t, "503 ServiceUnavailable")
+	require.NoError(t, hasText(s, s.API[0]+"/healthz", wrongKey))
+	requireAPIRefuses(t, s, "ACCOUNTS_KEY="+newKey, wrongKey)
 	require.Contains(t, field(u.want(t, "503 ServiceUnavailable", "GET ", ""), "Message"), wrongKey)
 	suite.AwaitLine(t, s.Cluster.API[0].LogFile(), "level=ERROR .*"+wrongKey)
 	root.want(t, "200", "GET ", "")
 
-	_, err = tryAccount(t, s, "reset", "ACCOUNTS_KEY="+oldKey)
+	_, err = tryAccount(t, s, "reset", "ACCOUNTS_KEY="+newKey)
 	require.NoError(t, err)
 	u.awaitOutcome(t, "403 InvalidAccessKeyId")
 }
@@ -280,22 +297,13 @@ func accountsCloseTheStore(t *testing.T, s *suite.Store) {
 	nobody.want(t, "403", "GET /versions/", "")
 
 	withKey := "ACCOUNTS_KEY=" + cluster.AccountsKey
-	restartFirstAPI(t, s, "ok\n", withKey, "S3_ROOT_KEY=", "S3_ROOT_SECRET=")
+	restartFirstAPI(t, s, withKey, "S3_ROOT_KEY=", "S3_ROOT_SECRET=")
 	nobody.want(t, "403", "GET /versions/", "")
 
-	api := s.Cluster.API[0]
-	for setting, want := range map[string]string{
-		"S3_ACCOUNTS=accounts.json": "S3_ACCOUNTS is not supported",
-		"ACCOUNTS_KEY=":             "S3_ADDRESS needs accounts",
-	} {
-		refused := api.Second(api.Address)
-		refused.Env = append(refused.Env, setting)
-		out, err := exec.CommandContext(t.Context(), "sh", "-c", refused.Command()).CombinedOutput()
-		require.Error(t, err)
-		require.Contains(t, string(out), want)
-	}
+	requireAPIRefuses(t, s, "S3_ACCOUNTS=accounts.json", "S3_ACCOUNTS is not supported")
+	requireAPIRefuses(t, s, "ACCOUNTS_KEY=", "S3_ADDRESS needs accounts")
 
-	restartFirstAPI(t, s, "ok\n", "ACCOUNTS_KEY=", "S3_ADDRESS=")
+	restartFirstAPI(t, s, "ACCOUNTS_KEY=", "S3_ADDRESS=")
 	nobody.want(t, "200", "GET /versions/", "")
 
 	_, err := tryAccount(t, s, "set alice photos", withKey)

@@ -136,7 +136,6 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 	vault := accounts.NewVault(esClient, cfg.accounts)
 	directory := accounts.NewDirectory(cfg.accounts, loadUnlessOutdated(vault, indexGate))
-	accountsReady := func() error { return directory.Ready(ctx) }
 	stats.AccountsInvalid(directory.Err)
 
 	problem := func() error { return cmp.Or(indexGate.Problem(), directory.Err()) }
@@ -180,7 +179,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		func() error { return indexGate.Admit(ctx) },
 		func() error { return esClient.Ready(ctx) },
 		dataServices.Ready,
-		accountsReady,
+		func() error { return directory.Ready(ctx) },
 	}
 
 	routes := httpd.Routes{
@@ -210,7 +209,10 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	// Open the port only when ready, because a load balancer sends requests as soon as it can
 	// connect.
 	httpd.AwaitReady(ctx, dataServices.CheckMap)
-	_ = accountsReady() // Watch logs the error, and tries again
+	if err := directory.CheckKeys(ctx); err != nil {
+		return err
+	}
+
 	listener, err := cfg.address.Listen(cfg.certs.Public)
 	if err != nil {
 		return err

@@ -31,7 +31,7 @@ type Directory struct {
 }
 
 // NewDirectory returns a directory that gets the accounts from load, such as [Vault.Load]. Until
-// Ready or Watch has called that, it knows only the root account.
+// it has called that, it knows only the root account.
 func NewDirectory(cfg Config, load func(context.Context) ([]Account, error)) *Directory {
 	return &Directory{cfg: cfg, load: load}
 }
@@ -109,6 +109,20 @@ func (d *Directory) Ready(ctx context.Context) error {
 		d.reload(ctx)
 	}
 	return d.Err()
+}
+
+// CheckKeys reads the accounts, and returns an error if ACCOUNTS_KEY cannot open them. It is no error
+// if Elasticsearch is down: Watch tries again.
+func (d *Directory) CheckKeys(ctx context.Context) error {
+	d.reload(ctx)
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	if errors.Is(d.readErr, ErrUnreadable) {
+		return d.readErr
+	}
+	return nil
 }
 
 // Watch reads the accounts every second, until ctx is done. It logs each problem once.
