@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -31,8 +32,8 @@ func (c *Cluster) AdminCommand() string { return c.tool("admin").Command() }
 // tool returns a program of the operator.
 func (c *Cluster) tool(program string) *Process {
 	p := c.process(program, program, "")
-	p.Env[0] = "ACCOUNTS_KEY=" + AccountsKey // in place of LISTEN_ADDRESS
-	p.Env = append(p.Env, "S3_ROOT_KEY="+rootKey)
+	p.Env[0] = "ACCOUNTS_KEY=" + cmp.Or(c.cfg.AccountsKey, AccountsKey) // in place of LISTEN_ADDRESS
+	p.Env = append(p.Env, "S3_ROOT_KEY="+cmp.Or(c.cfg.RootKey, rootKey))
 	return p
 }
 

@@ -249,3 +249,23 @@ func TestCommand(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "STORE_ROOT=/a reader's/$HOME\n")
 }
+
+// TestCommandShowsNoSecrets takes one secret from a file, and one from the environment.
+func TestCommandShowsNoSecrets(t *testing.T) {
+	t.Setenv("S3_ROOT_SECRET", "her-secret")
+	dir := t.TempDir()
+	key, err := OwnAccountsKey(dir)
+	require.NoError(t, err)
+
+	p := &Process{program: "/usr/bin/env"}
+	cfg := Config{Dir: dir, S3: []string{":9000"}, AccountsKey: key, RootKey: "alice", RootSecret: "her-secret"}
+	c := &Cluster{API: []*Process{p}, cfg: cfg}
+	require.NoError(t, c.planS3())
+
+	out, err := exec.CommandContext(t.Context(), "sh", "-c", p.Command()).Output()
+	require.NoError(t, err)
+	for _, secret := range []string{key, cfg.RootSecret} {
+		require.NotContains(t, p.Command(), secret)
+		require.Contains(t, string(out), "="+secret+"\n")
+	}
+}

@@ -48,7 +48,7 @@ type Process struct {
 	leash   *leash
 	secure  *tls.Config // for clients of the service; nil for plain HTTP
 
-	secretFile string // has the value of S3_ROOT_SECRET; empty for a service without
+	secretFiles map[string]string // by the name of a setting: the file that may have its value
 
 	mu     sync.Mutex
 	cmd    *exec.Cmd     // of the latest run; nil before the first
@@ -261,11 +261,7 @@ func (p *Process) Command() string {
 	var words []string
 	for _, setting := range p.Env {
 		name, value, _ := strings.Cut(setting, "=")
-		value = Quote(value)
-		if name == "S3_ROOT_SECRET" && p.secretFile != "" { // the live page shows the command
-			value = "$(cat " + Quote(p.secretFile) + ")"
-		}
-		words = append(words, name+"="+value)
+		words = append(words, name+"="+p.shellValue(name, value))
 	}
 	for _, word := range append([]string{p.program}, p.args...) {
 		words = append(words, Quote(word))

@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/hex"
 	"errors"
 	"io/fs"
 	"os"
@@ -15,12 +17,17 @@ import (
 // HasS3 reports whether a chapter's API services speak S3 too.
 func HasS3(chapter string) bool { return has(chapter, "apiservice/s3") }
 
-// AccountsKey is the ACCOUNTS_KEY of all clusters, unless Config.Env has another. It is no secret: their native API
-// is open anyway.
+// AccountsKey is the default of Config.AccountsKey. Everybody knows it, so it is only for tests.
 const AccountsKey = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 
-// rootKey is the S3_ROOT_KEY of all clusters.
+// rootKey is the default S3_ROOT_KEY.
 const rootKey = "gostore"
+
+// Files with secrets, in the directory of a cluster.
+const (
+	rootSecretFile  = "root-secret"
+	accountsKeyFile = "accounts-key"
+)
 
 // Account is an account for S3 requests.
 type Account struct {
@@ -31,26 +38,61 @@ type Account struct {
 	Admin  []string
 }
 
-// Account returns the root account, which has all permissions. The first start in a directory writes its secret to
-// the file root-secret, and later ones keep it.
+// Account returns the root account, which has all permissions.
 func (c *Cluster) Account() (Account, error) {
-	if err := os.MkdirAll(c.cfg.Dir, 0o755); err != nil {
-		return Account{}, err
+	if c.cfg.RootKey != "" {
+		return Account{Key: c.cfg.RootKey, Secret: c.cfg.RootSecret, Admin: []string{"*"}}, nil
 	}
 
-	file := c.secretFile()
-	secret, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		secret = []byte(strings.ToLower(rand.Text()))
-		err = os.WriteFile(file, secret, 0o600)
-	}
+	secret, err := keepSecret(c.cfg.Dir, rootSecretFile, strings.ToLower(rand.Text()))
 	if err != nil {
 		return Account{}, err
 	}
-	return Account{Key: rootKey, Secret: strings.TrimSpace(string(secret)), Admin: []string{"*"}}, nil
+	return Account{Key: rootKey, Secret: secret, Admin: []string{"*"}}, nil
 }
 
-func (c *Cluster) secretFile() string { return filepath.Join(c.cfg.Dir, "root-secret") }
+// OwnAccountsKey returns a random ACCOUNTS_KEY, which stays the same for the directory of a cluster.
+func OwnAccountsKey(dir string) (string, error) {
+	key := make([]byte, 32)
+	rand.Read(key) // never fails
+	return keepSecret(dir, accountsKeyFile, hex.EncodeToString(key))
+}
+
+// keepSecret returns the secret in a file. If the file is missing, it gets newSecret.
+func keepSecret(dir, name, newSecret string) (string, error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", err
+	}
+
+	file := filepath.Join(dir, name)
+	secret, err := readSecret(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return newSecret, os.WriteFile(file, []byte(newSecret), 0o600)
+	}
+	return secret, err
+}
+
+func readSecret(file string) (string, error) {
+	content, err := os.ReadFile(file)
+	return strings.TrimSpace(string(content)), err
+}
+
+// shellValue returns the value of a setting for a shell. The live page shows it, so a secret is replaced by the file
+// or the variable that it came from.
+func (p *Process) shellValue(name, value string) string {
+	file, isSecret := p.secretFiles[name]
+	if !isSecret {
+		return Quote(value)
+	}
+
+	if stored, err := readSecret(file); err == nil && stored == value {
+		return "$(cat " + Quote(file) + ")"
+	}
+	if os.Getenv(name) == value {
+		return `"$` + name + `"`
+	}
+	return Quote(value) // a test has set it
+}
 
 // AccountCommand returns "admin account", or in earlier chapters "account", with the settings of this store. The
 // caller runs it.
@@ -75,12 +117,16 @@ func (c *Cluster) planS3() error {
 		return err
 	}
 	defaults := []string{ // Config.Env may replace them
-		"NATIVE_API=open", "ACCOUNTS_KEY=" + AccountsKey, "S3_ROOT_KEY=" + root.Key, "S3_ROOT_SECRET=" + root.Secret,
+		"NATIVE_API=open", "ACCOUNTS_KEY=" + cmp.Or(c.cfg.AccountsKey, AccountsKey),
+		"S3_ROOT_KEY=" + root.Key, "S3_ROOT_SECRET=" + root.Secret,
 	}
 
 	for i, p := range c.API {
 		p.S3 = c.cfg.S3[i]
-		p.secretFile = c.secretFile()
+		p.secretFiles = map[string]string{
+			"S3_ROOT_SECRET": filepath.Join(c.cfg.Dir, rootSecretFile),
+			"ACCOUNTS_KEY":   filepath.Join(c.cfg.Dir, accountsKeyFile),
+		}
 		p.Env = slices.Concat(defaults, p.Env, []string{"S3_ADDRESS=" + p.S3})
 	}
 	return nil

@@ -54,7 +54,14 @@ func run(ctx context.Context, o options) (err error) {
 	if err := checkMetadata(starting, servers); err != nil {
 		return err
 	}
-	cfg := configOf(o, index, servers)
+	return runCluster(ctx, starting, o, configOf(o, index, servers))
+}
+
+// runCluster runs the services until ctx is done. They must be healthy before starting is done.
+func runCluster(ctx, starting context.Context, o options, cfg cluster.Config) (err error) {
+	if err := setKeys(&cfg); err != nil {
+		return err
+	}
 	services := slices.Concat(cfg.DataServices, cfg.APIServices)
 	if cfg.Maintenance != "" {
 		services = append(services, cfg.Maintenance)
@@ -76,7 +83,7 @@ func run(ctx context.Context, o options) (err error) {
 	for _, p := range c.All() {
 		report(ctx, p)
 	}
-	return show(ctx, o, c, servers)
+	return show(ctx, o, c, cfg.Servers)
 }
 
 // show tells the reader about a running store, and serves its page until ctx is done.
@@ -222,7 +229,7 @@ func announce(o options, c *cluster.Cluster, notes ...string) {
 		fmt.Fprintf(&text, "\n%s", withAddresses(string(steps), c))
 	}
 	if account, err := c.Account(); err == nil && c.API[0].S3 != "" {
-		values := strings.NewReplacer("{s3}", c.API[0].S3, "{key}", account.Key, "{secret}", account.Secret)
+		values := strings.NewReplacer("{s3}", c.API[0].S3, "{key}", account.Key, "{secret}", shownSecret(account))
 		text.WriteString(values.Replace(s3Steps))
 	}
 	for _, note := range notes {

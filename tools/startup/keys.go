@@ -1,0 +1,38 @@
+package main
+
+import (
+	"errors"
+	"os"
+
+	"gostore/tools/cluster"
+)
+
+// setKeys takes the sealing key and the root key from the environment. Without them, the store gets random ones.
+func setKeys(cfg *cluster.Config) (err error) {
+	if !cluster.HasS3(cfg.Chapter) {
+		return nil
+	}
+	if os.Getenv("S3_ACCOUNTS") != "" {
+		return errors.New(`S3_ACCOUNTS is not supported: unset it, and see "Accounts" in docs/v10.md`)
+	}
+
+	cfg.RootKey = os.Getenv("S3_ROOT_KEY")
+	cfg.RootSecret = os.Getenv("S3_ROOT_SECRET")
+	if (cfg.RootKey == "") != (cfg.RootSecret == "") {
+		return errors.New("set both S3_ROOT_KEY and S3_ROOT_SECRET, or neither")
+	}
+
+	cfg.AccountsKey = os.Getenv("ACCOUNTS_KEY")
+	if cfg.AccountsKey == "" {
+		cfg.AccountsKey, err = cluster.OwnAccountsKey(cfg.Dir)
+	}
+	return err
+}
+
+// shownSecret returns the root secret for the first steps. One that the reader has chosen is not printed.
+func shownSecret(root cluster.Account) string {
+	if os.Getenv("S3_ROOT_SECRET") != "" {
+		return `"$S3_ROOT_SECRET"`
+	}
+	return root.Secret
+}

@@ -1,0 +1,39 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tools/cluster"
+)
+
+// TestKeys checks that each directory keeps a sealing key of its own, and that no setting is ignored.
+func TestKeys(t *testing.T) {
+	for _, name := range []string{"ACCOUNTS_KEY", "S3_ROOT_KEY", "S3_ROOT_SECRET", "S3_ACCOUNTS"} {
+		t.Setenv(name, "")
+	}
+	cfg := cluster.Config{Chapter: "../../v10"}
+	keyOf := func(dir string) string {
+		cfg.Dir = dir
+		require.NoError(t, setKeys(&cfg))
+		return cfg.AccountsKey
+	}
+
+	dir := t.TempDir()
+	own := keyOf(dir)
+	require.NotEqual(t, own, keyOf(t.TempDir()))
+	t.Setenv("ACCOUNTS_KEY", "given")
+	require.Equal(t, "given", keyOf(dir))
+	t.Setenv("ACCOUNTS_KEY", "")
+	require.Equal(t, own, keyOf(dir))
+
+	t.Setenv("S3_ROOT_SECRET", "her-secret")
+	require.ErrorContains(t, setKeys(&cfg), "set both")
+	t.Setenv("S3_ROOT_KEY", "alice")
+	require.NoError(t, setKeys(&cfg))
+	require.Equal(t, "alice:her-secret", cfg.RootKey+":"+cfg.RootSecret)
+
+	t.Setenv("S3_ACCOUNTS", "accounts.json")
+	require.ErrorContains(t, setKeys(&cfg), "S3_ACCOUNTS is not supported")
+}
