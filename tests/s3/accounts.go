@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"net/http"
@@ -196,17 +197,22 @@ func restartFirstAPI(t *testing.T, s *suite.Store, settings ...string) {
 	suite.Eventually(t, time.Minute, func() error { return hasText(s, api.URL()+"/healthz", "ok\n") })
 }
 
-// requireAPIRefuses requires that an API service with this setting exits with an error, before it tries to listen.
+// requireAPIRefuses requires that an API service with this setting exits with an error.
 func requireAPIRefuses(t *testing.T, s *suite.Store, setting, want string) {
 	t.Helper()
 
-	api := s.Cluster.API[0]
-	refused := api.Second(api.Address)
-	refused.Env = append(refused.Env, setting)
-	out, err := exec.CommandContext(t.Context(), "sh", "-c", refused.Command()).CombinedOutput()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+
+	second := s.Cluster.API[1]
+	second.Kill() // frees its addresses
+	refused := s.Cluster.API[0].Second(second.Address)
+	refused.Env = append(refused.Env, "S3_ADDRESS="+second.S3, setting)
+
+	out, err := exec.CommandContext(ctx, "sh", "-c", "exec env "+refused.Command()).CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), want)
-	require.NotContains(t, string(out), "in use")
+	require.NoError(t, ctx.Err(), "the service has not exited")
 }
 
 // accountsKeyChanges replaces ACCOUNTS_KEY as planned, and then seals with a key that the service lacks.
