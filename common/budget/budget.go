@@ -3,7 +3,7 @@
 //
 // A slow client holds its bytes for a long time. Two rules keep it from blocking others: a part of
 // the budget is reserved for short requests, and no owner may take more than three quarters of
-// either part. An owner is an account, or all anonymous clients together.
+// any part. An owner is an account, or all anonymous clients together.
 package budget
 
 import (
@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"gostore/common/httpd"
 	"gostore/common/metrics"
@@ -22,6 +24,10 @@ const (
 
 	// fixedMemory is for what belongs to no request, such as caches and the buffers for pieces.
 	fixedMemory = 32 << 20
+
+	// maxTiny is the highest cost of a tiny request. Its response fits into the kernel's buffers, so
+	// not even a slow reader holds its memory for long.
+	maxTiny = 1 << 20
 )
 
 // ErrExhausted means that a request has waited for memory in vain. The client gets a 503.
@@ -37,8 +43,12 @@ type Cost struct {
 type Budget struct {
 	general *pool // for all requests
 	reserve *pool // for short requests that do not fit into general
+	tiny    *pool // the part of the reserve that is for tiny requests
 	spool   *pool // of disk space
 	stats   metrics.Budget
+
+	shortTurns *semaphore.Weighted // see TakeTurn
+	longTurns  *semaphore.Weighted
 
 	used    atomic.Int64 // bytes
 	wasBusy atomic.Bool  // see Trim
@@ -49,8 +59,15 @@ func New(limit int64, stats *metrics.Set) *Budget {
 	garbage := limit / 8
 	size := limit - garbage - fixedMemory
 	reserved := size / 8
+	forTiny := reserved / 4
 
-	b := &Budget{general: newPool(size - reserved), reserve: newPool(reserved)}
+	b := &Budget{
+		general:    newPool(size - reserved),
+		reserve:    newPool(reserved - forTiny),
+		tiny:       newPool(forTiny),
+		shortTurns: semaphore.NewWeighted(shortTurns),
+		longTurns:  semaphore.NewWeighted(longTurns),
+	}
 	b.stats = stats.Budget(size, b.used.Load)
 	return b
 }
@@ -72,6 +89,11 @@ func Take(ctx context.Context, cost Cost) (release func(), err error) {
 	}
 	c.budget.addUsed(cost.Bytes)
 
+	c.turns = c.budget.longTurns
+	if cost.Short {
+		c.turns = c.budget.shortTurns
+	}
+
 	release = func() {
 		c.budget.addUsed(-cost.Bytes)
 		source.release(cost.Bytes)
@@ -85,14 +107,24 @@ func (b *Budget) acquire(ctx context.Context, owner string, cost Cost) (*share, 
 	if source.tryAcquire(cost.Bytes) {
 		return source, nil
 	}
-	if cost.Short {
-		source = b.reserve.shareOf(owner)
-	}
 
+	source = b.poolToAwait(cost).shareOf(owner)
 	if err := b.await(ctx, source, cost.Bytes); err != nil {
 		return nil, err
 	}
 	return source, nil
+}
+
+// poolToAwait returns where a request waits if it does not fit into the general pool.
+func (b *Budget) poolToAwait(cost Cost) *pool {
+	switch {
+	case !cost.Short:
+		return b.general
+	case cost.Bytes > maxTiny:
+		return b.reserve
+	default:
+		return b.tiny
+	}
 }
 
 // await takes n bytes from source, or returns ErrExhausted after maxWait.
@@ -113,7 +145,8 @@ func (b *Budget) await(ctx context.Context, source *share, n int64) error {
 // client says where a request takes its memory from. The request's context has it under clientKey.
 type client struct {
 	budget *Budget
-	owner  string // "" for anonymous clients
+	owner  string              // "" for anonymous clients
+	turns  *semaphore.Weighted // nil before Take
 }
 
 type clientKey struct{}

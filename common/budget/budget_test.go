@@ -30,21 +30,24 @@ func fill(ctx context.Context, cost Cost) int {
 	}
 }
 
-// TestShares checks that one owner can exhaust neither part of the budget, and that long requests
-// leave the reserve alone.
+// TestShares checks that one owner can exhaust no part of the budget, and that larger requests
+// leave the reserve of smaller ones alone.
 func TestShares(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBudget()
 		long := Cost{Bytes: mib}
-		short := Cost{Bytes: mib, Short: true}
+		short := Cost{Bytes: 2 * mib, Short: true}
+		tiny := Cost{Bytes: mib / 2, Short: true}
 
 		require.Equal(t, 126, fill(requestOf(t, b, ""), long))
 		require.Equal(t, 42, fill(requestOf(t, b, "ann"), long))
-		require.Equal(t, 18, fill(requestOf(t, b, ""), short))
-		require.Equal(t, 6, fill(requestOf(t, b, "ann"), short))
-		require.EqualValues(t, 4, b.stats.Refused.Get())
+		require.Equal(t, 6, fill(requestOf(t, b, ""), short))
+		require.Equal(t, 3, fill(requestOf(t, b, "ann"), short))
+		require.Equal(t, 9, fill(requestOf(t, b, ""), tiny))
+		require.Equal(t, 3, fill(requestOf(t, b, "ann"), tiny))
+		require.EqualValues(t, 6, b.stats.Refused.Get())
 
-		require.Equal(t, 126+18, fill(requestOf(t, newBudget(), ""), short), "short requests may use both parts")
+		require.Equal(t, 63+6, fill(requestOf(t, newBudget(), ""), short), "short requests may use both parts")
 	})
 }
 

@@ -14,7 +14,7 @@ const (
 	stallTimeout = 15 * time.Second
 
 	// sendTimeout is how long a client may take to accept the next chunk of a response. It is long
-	// because the kernels at both ends buffer megabytes: a slow client can look stalled for
+	// because the client's kernel may buffer megabytes: a slow client can look stalled for
 	// minutes.
 	sendTimeout = 5 * time.Minute
 

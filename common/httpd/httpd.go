@@ -51,6 +51,7 @@ func Serve(ctx context.Context, listener net.Listener, handler http.Handler, sta
 		ReadTimeout:       stallTimeout, // also for bodies, until a Body sets other deadlines
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
+		ConnState:         limitUnsent,
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
 	return serveUntilDone(ctx, server, listener, log)

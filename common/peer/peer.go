@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"gostore/common/httpd"
@@ -29,6 +30,9 @@ const (
 	maxIdlePerHost = 64
 	// writeBufferSize lets a chunk of 32 KiB and its length fit into one packet.
 	writeBufferSize = 40 << 10
+	// receiveBufferSize is how far the kernel reads ahead of us. That is enough for a local network.
+	// By itself, it would keep megabytes on each connection while our own client is slow.
+	receiveBufferSize = 192 << 10
 )
 
 // StoreHeader carries the identity of the store that sends a request.
@@ -54,7 +58,7 @@ type Client struct {
 
 // New returns a client with its own connection pool. If secure is nil, it uses plain HTTP.
 func New(secure *tls.Config) *Client {
-	dialer := &net.Dialer{Timeout: dialTimeout}
+	dialer := &net.Dialer{Timeout: dialTimeout, Control: limitReceiveBuffer}
 	transport := &http.Transport{
 		DialContext:         dialer.DialContext,
 		TLSClientConfig:     secure,
@@ -73,6 +77,14 @@ func New(secure *tls.Config) *Client {
 		scheme:     httpd.Scheme(secure),
 		breaker:    breaker{circuits: map[string]*circuit{}},
 	}
+}
+
+// limitReceiveBuffer applies receiveBufferSize to a socket that is about to connect.
+func limitReceiveBuffer(_, _ string, socket syscall.RawConn) error {
+	return socket.Control(func(fd uintptr) {
+		// If this fails, the connection still works.
+		_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, receiveBufferSize)
+	})
 }
 
 func followNoRedirect(*http.Request, []*http.Request) error {

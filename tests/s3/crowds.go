@@ -49,6 +49,17 @@ func s3SlowReaders(t *testing.T, s *suite.Store) {
 	})
 	awaitMetric(t, "gostore_budget_used_bytes 0")
 
+	t.Run("photos", func(t *testing.T) {
+		owner.want(t, "200", "PUT /photo", strings.Repeat("x", 1<<20))
+		s.OpenViewers(t, viewersPerShare, owner.url+"/film")
+		s.StallReaders(t, 20, owner.url+"/photo")
+		awaitMetric(t, "gostore_http_waiting 16") // four fit into the reserve
+
+		anonymous.want(t, "200", "GET /small", "")
+		awaitMetric(t, "gostore_http_waiting 16")
+	})
+	awaitMetric(t, "gostore_budget_used_bytes 0")
+
 	t.Run("presigned", func(t *testing.T) {
 		link, err := b.clients[0].Presign(t.Context(), http.MethodGet, b.name, "film", time.Hour, nil)
 		require.NoError(t, err)

@@ -62,6 +62,18 @@ func (s *Store) OpenViewers(t *testing.T, n int, url string) {
 	}
 }
 
+// StallReaders is like OpenViewers, but does not wait for the responses to begin.
+func (s *Store) StallReaders(t *testing.T, n int, url string) {
+	t.Helper()
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+	require.NoError(t, err)
+
+	for range n {
+		conn := s.dial(t, request.URL.Scheme+"://"+request.URL.Host)
+		require.NoError(t, request.Write(conn))
+	}
+}
+
 func awaitLittleMemory(t *testing.T, p *cluster.Process) {
 	t.Helper()
 	Eventually(t, time.Minute, func() error {
@@ -87,6 +99,18 @@ func burst(t *testing.T, s *Store) {
 	}
 	require.NoError(t, reading.Wait())
 	require.Less(t, PeakMemory(t, s.Cluster.API[0]), maxMemory)
+}
+
+// burstOfLargePuts sends hundreds of fast PUTs, for which the default budget has enough memory. They must not
+// overload the data services: each must store all its shards.
+func burstOfLargePuts(t *testing.T, s *Store) {
+	const clients = 400
+	s = s.Quiet(t)
+	_, refused := s.putAtOnce(t, clients, 3*Stripe)
+	require.Zero(t, refused)
+
+	shards := len(s.ObjectFiles(t, s.Cluster.Data...))
+	require.Equal(t, clients*6, shards)
 }
 
 // withMaxMemory runs another store, whose API services must stay below maxMemory.

@@ -344,6 +344,7 @@ func faultTests() []Test {
 		{"ManyClients", objects(), manyClients, Exclusive},
 		{"SlowCrowd", budgeting(), slowCrowd, Alone},
 		{"Burst", budgeting(), burst, Alone},
+		{"BurstOfLargePuts", budgeting(), burstOfLargePuts, Alone},
 		{"FsyncBeforeAnswer", durability(), fsyncBeforeAnswer, Exclusive},
 		{"FsyncOfRepair", redundancy(), fsyncOfRepair, Exclusive},
 		{"FsyncBeforeOffset", resuming(), fsyncBeforeOffset, Exclusive},

@@ -13,6 +13,7 @@ import (
 	"gostore/chapter10/apiservice/placement"
 	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
@@ -88,7 +89,10 @@ func (h *Service) sendSmall(w http.ResponseWriter, r *http.Request, blob rs.Blob
 		return errFallback
 	}
 
-	if err := h.shardClient.ReadSmall(r.Context(), blob, homes, buffer); err != nil {
+	endTurn := budget.TakeTurn(r.Context())
+	err = h.shardClient.ReadSmall(r.Context(), blob, homes, buffer)
+	endTurn()
+	if err != nil {
 		return errFallback
 	}
 

@@ -12,6 +12,7 @@ import (
 	"gostore/chapter11/apiservice/leases"
 	"gostore/chapter11/es"
 	"gostore/chapter11/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
@@ -78,7 +79,10 @@ func (h *Service) sendSmall(w http.ResponseWriter, r *http.Request, blob rs.Blob
 	}
 
 	homes := h.dataServices.Homes(blob)
-	if err := h.shardClient.ReadSmall(r.Context(), blob, homes, buffer); err != nil {
+	endTurn := budget.TakeTurn(r.Context())
+	err := h.shardClient.ReadSmall(r.Context(), blob, homes, buffer)
+	endTurn()
+	if err != nil {
 		return errFallback
 	}
 

@@ -16,6 +16,7 @@ import (
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/peer"
 )
@@ -245,6 +246,9 @@ func (r *Reader) loadStripe() error {
 // loadFromLocated reads the next stripe into r.unread, from the shards whose locations are known.
 // It computes the data blocks that it cannot read.
 func (r *Reader) loadFromLocated() error {
+	endTurn := budget.TakeTurn(r.ctx)
+	defer endTurn()
+
 	if err := r.findTable(); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/metrics"
 	"gostore/common/peer"
@@ -118,6 +119,9 @@ func (l *Locator) LocateForWrite(ctx context.Context, blob rs.Blob) (placement.L
 // askHomes returns the shards that are at home, and whether any home has replied. It skips homes
 // that were slow recently.
 func (l *Locator) askHomes(ctx context.Context, blob rs.Blob) (atHome placement.Locations, replied bool) {
+	endTurn := budget.TakeTurn(ctx)
+	defer endTurn()
+
 	ctx, cancel := context.WithTimeout(ctx, timeout/2)
 	defer cancel()
 

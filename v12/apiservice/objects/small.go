@@ -12,6 +12,7 @@ import (
 	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
@@ -83,7 +84,10 @@ func (h *Service) sendSmall(w http.ResponseWriter, r *http.Request, blob rs.Blob
 	}
 
 	homes := h.dataServices.Homes(blob)
-	if err := h.shardClient.ReadSmall(r.Context(), blob, homes, buffer); err != nil {
+	endTurn := budget.TakeTurn(r.Context())
+	err := h.shardClient.ReadSmall(r.Context(), blob, homes, buffer)
+	endTurn()
+	if err != nil {
 		return errFallback
 	}
 

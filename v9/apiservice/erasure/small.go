@@ -13,6 +13,7 @@ import (
 	"gostore/chapter9/apiservice/objectstream"
 	"gostore/chapter9/apiservice/placement"
 	"gostore/chapter9/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
@@ -33,6 +34,9 @@ const MaxSmall = 1 << 20
 // is ErrOtherEncoding if a data service holds an intact shard that is compressed differently.
 func (c *Client) WriteSmall(ctx context.Context, blob rs.Blob, content []byte, to placement.Locations,
 	order []string) (stored placement.Locations, leasedUntil time.Time, err error) {
+	endTurn := budget.TakeTurn(ctx)
+	defer endTurn()
+
 	memory := c.filePool.Get(rs.Shards * int(blob.MaxShardSize()))
 	defer c.filePool.Put(memory)
 

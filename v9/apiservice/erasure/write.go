@@ -10,6 +10,7 @@ import (
 	"gostore/chapter9/apiservice/objectstream"
 	"gostore/chapter9/apiservice/placement"
 	"gostore/chapter9/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/peer"
@@ -75,6 +76,9 @@ func (c *Client) encodeStripe(number int64, body io.Reader, stored *Reader) (*rs
 		return nil, err
 	}
 
+	endTurn := budget.TakeTurn(stored.ctx)
+	defer endTurn()
+
 	if readable && hash.Of(stripe.Data()) == storedHash {
 		if err := c.coder.EncodeParity(stripe); err != nil {
 			return nil, err
@@ -101,19 +105,19 @@ func (c *Client) Write(ctx context.Context, blob rs.Blob, stripes Stripes, to pl
 	writers := newShardWriters(to, order, quorum)
 
 	// First upload the shards to temporary files.
-	writers.each(func(w *shardWriter) { w.begin(ctx, c.dataClient, blob, writers.targets) })
+	writers.eachInTurn(ctx, func(w *shardWriter) { w.begin(ctx, c.dataClient, blob, writers.targets) })
 	sendErr := writers.send(ctx, blob, stripes)
-	writers.each(func(w *shardWriter) { w.end(ctx, sendErr) })
+	writers.eachInTurn(ctx, func(w *shardWriter) { w.end(ctx, sendErr) })
 	if sendErr != nil {
 		return placement.Locations{}, 0, sendErr // end has dropped the uploads
 	}
 
 	// Commit them only if enough have arrived.
 	if err := writers.checkQuorum(); err != nil {
-		writers.each(func(w *shardWriter) { w.upload.Drop(ctx) })
+		writers.eachInTurn(ctx, func(w *shardWriter) { w.upload.Drop(ctx) })
 		return placement.Locations{}, 0, err
 	}
-	writers.each(func(w *shardWriter) { w.commit(ctx) })
+	writers.eachInTurn(ctx, func(w *shardWriter) { w.commit(ctx) })
 
 	stored, _ = writers.results() // failures matter only if checkQuorum fails
 	for _, w := range writers.all {
@@ -135,7 +139,7 @@ func (writers *shardWriters) send(ctx context.Context, blob rs.Blob, stripes Str
 		return err
 	}
 
-	writers.each(func(w *shardWriter) { w.write(ctx, blob.Header(w.shard)) })
+	writers.eachInTurn(ctx, func(w *shardWriter) { w.write(ctx, blob.Header(w.shard)) })
 
 	table := rs.NewTable(blob)
 	for stripe, err := range stripes {
@@ -144,13 +148,13 @@ func (writers *shardWriters) send(ctx context.Context, blob rs.Blob, stripes Str
 		}
 		table.Add(stripe)
 
-		writers.each(func(w *shardWriter) {
+		writers.eachInTurn(ctx, func(w *shardWriter) {
 			block, sum := stripe.Buffers(w.shard)
 			w.write(ctx, block, sum)
 		})
 	}
 
-	writers.each(func(w *shardWriter) { w.write(ctx, table.Trailer(w.shard)) })
+	writers.eachInTurn(ctx, func(w *shardWriter) { w.write(ctx, table.Trailer(w.shard)) })
 	return nil
 }
 
@@ -183,6 +187,14 @@ func (writers *shardWriters) each(step func(w *shardWriter)) {
 		}
 	}
 	working.Wait()
+}
+
+// eachInTurn is like each, but first waits for the turn of the request.
+func (writers *shardWriters) eachInTurn(ctx context.Context, step func(w *shardWriter)) {
+	endTurn := budget.TakeTurn(ctx)
+	defer endTurn()
+
+	writers.each(step)
 }
 
 // results returns the locations of the shards that have not failed, and the errors of the others.

@@ -12,6 +12,7 @@ import (
 	"gostore/chapter9/apiservice/placement"
 	"gostore/chapter9/es"
 	"gostore/chapter9/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
@@ -95,7 +96,10 @@ func (h *handler) sendSmall(w http.ResponseWriter, r *http.Request, blob rs.Blob
 		return errFallback
 	}
 
-	if err := h.shardClient.ReadSmall(r.Context(), blob, homes, buffer); err != nil {
+	endTurn := budget.TakeTurn(r.Context())
+	err = h.shardClient.ReadSmall(r.Context(), blob, homes, buffer)
+	endTurn()
+	if err != nil {
 		return errFallback
 	}
 
