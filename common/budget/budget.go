@@ -47,8 +47,8 @@ type Budget struct {
 	spool   *pool // of disk space
 	stats   metrics.Budget
 
-	shortTurns *semaphore.Weighted // see TakeTurn
-	longTurns  *semaphore.Weighted
+	shortPermits *semaphore.Weighted // see TakePermit
+	longPermits  *semaphore.Weighted
 
 	used    atomic.Int64 // bytes
 	wasBusy atomic.Bool  // see Trim
@@ -62,11 +62,11 @@ func New(limit int64, stats *metrics.Set) *Budget {
 	forTiny := reserved / 4
 
 	b := &Budget{
-		general:    newPool(size - reserved),
-		reserve:    newPool(reserved - forTiny),
-		tiny:       newPool(forTiny),
-		shortTurns: semaphore.NewWeighted(shortTurns),
-		longTurns:  semaphore.NewWeighted(longTurns),
+		general:      newPool(size - reserved),
+		reserve:      newPool(reserved - forTiny),
+		tiny:         newPool(forTiny),
+		shortPermits: semaphore.NewWeighted(shortPermits),
+		longPermits:  semaphore.NewWeighted(longPermits),
 	}
 	b.stats = stats.Budget(size, b.used.Load)
 	return b
@@ -89,9 +89,9 @@ func Take(ctx context.Context, cost Cost) (release func(), err error) {
 	}
 	c.budget.addUsed(cost.Bytes)
 
-	c.turns = c.budget.longTurns
+	c.permits = c.budget.longPermits
 	if cost.Short {
-		c.turns = c.budget.shortTurns
+		c.permits = c.budget.shortPermits
 	}
 
 	release = func() {
@@ -144,9 +144,9 @@ func (b *Budget) await(ctx context.Context, source *share, n int64) error {
 
 // client says where a request takes its memory from. The request's context has it under clientKey.
 type client struct {
-	budget *Budget
-	owner  string              // "" for anonymous clients
-	turns  *semaphore.Weighted // nil before Take
+	budget  *Budget
+	owner   string              // "" for anonymous clients
+	permits *semaphore.Weighted // nil before Take
 }
 
 type clientKey struct{}

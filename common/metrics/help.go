@@ -23,7 +23,7 @@ func helpTexts() map[string]string {
 		"http_waiting":                 "Requests that wait for their turn.",
 		"budget_bytes":                 "Memory for all requests; follows from GOMEMLIMIT.",
 		"budget_used_bytes":            "The part of the budget that requests have taken.",
-		"budget_refused_total":         "Requests that got 503 SlowDown, because they found no free memory.",
+		"budget_refused_total":         "Requests that got 503 SlowDown, for lack of memory or spool space.",
 		"broker_reconnects_total":      "Connections to RabbitMQ after the first.",
 		"locate_seconds":               "How long it takes to locate an object.",
 		"locate_answers_missing_total": "Replies of live data services that did not arrive in time.",

@@ -234,8 +234,8 @@ func (r *Reader) loadStripe() error {
 // loadFromLocated reads the next stripe into r.unread, from the shards whose locations are known.
 // It computes the data blocks that it cannot read.
 func (r *Reader) loadFromLocated() error {
-	endTurn := budget.TakeTurn(r.ctx)
-	defer endTurn()
+	freePermit := budget.TakePermit(r.ctx)
+	defer freePermit()
 
 	if err := r.findTable(); err != nil {
 		return err

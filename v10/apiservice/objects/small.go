@@ -89,9 +89,9 @@ func (h *Service) sendSmall(w http.ResponseWriter, r *http.Request, blob rs.Blob
 		return errFallback
 	}
 
-	endTurn := budget.TakeTurn(r.Context())
+	freePermit := budget.TakePermit(r.Context())
 	err = h.shardClient.ReadSmall(r.Context(), blob, homes, buffer)
-	endTurn()
+	freePermit()
 	if err != nil {
 		return errFallback
 	}

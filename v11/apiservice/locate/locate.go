@@ -119,8 +119,8 @@ func (l *Locator) LocateForWrite(ctx context.Context, blob rs.Blob) (placement.L
 // askHomes returns the shards that are at home, and whether any home has replied. It skips homes
 // that were slow recently.
 func (l *Locator) askHomes(ctx context.Context, blob rs.Blob) (atHome placement.Locations, replied bool) {
-	endTurn := budget.TakeTurn(ctx)
-	defer endTurn()
+	freePermit := budget.TakePermit(ctx)
+	defer freePermit()
 
 	ctx, cancel := context.WithTimeout(ctx, timeout/2)
 	defer cancel()

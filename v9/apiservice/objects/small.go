@@ -96,9 +96,9 @@ func (h *handler) sendSmall(w http.ResponseWriter, r *http.Request, blob rs.Blob
 		return errFallback
 	}
 
-	endTurn := budget.TakeTurn(r.Context())
+	freePermit := budget.TakePermit(r.Context())
 	err = h.shardClient.ReadSmall(r.Context(), blob, homes, buffer)
-	endTurn()
+	freePermit()
 	if err != nil {
 		return errFallback
 	}

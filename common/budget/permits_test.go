@@ -1,0 +1,47 @@
+package budget
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func takePermit(t *testing.T, b *Budget, cost Cost) (free func()) {
+	t.Helper()
+	ctx := requestOf(t, b, "")
+	_, err := Take(ctx, cost)
+	require.NoError(t, err)
+	return TakePermit(ctx)
+}
+
+// TestPermits uses up the permits of long requests. The next long one must wait, but not a short one.
+func TestPermits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBudget()
+		began := time.Now()
+		for range longPermits {
+			time.AfterFunc(time.Millisecond, takePermit(t, b, Cost{}))
+		}
+
+		takePermit(t, b, Cost{Short: true})
+		require.Zero(t, time.Since(began))
+
+		takePermit(t, b, Cost{})
+		require.Equal(t, time.Millisecond, time.Since(began))
+	})
+}
+
+// TestHungSteps checks that steps which hang give up their permits, and only once.
+func TestHungSteps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBudget()
+		began := time.Now()
+		for range longPermits + 1 {
+			free := takePermit(t, b, Cost{})
+			defer free() // the semaphore panics if it gets too many permits back
+		}
+		require.Equal(t, maxLongStep, time.Since(began))
+	})
+}
