@@ -44,16 +44,15 @@ func (h *Service) putSmall(ctx context.Context, version es.Metadata, blobHash ha
 	return h.leaseClient.AddLeased(ctx, version, leasedUntil, precondition)
 }
 
-// readSmallBody fills buffer with the body and verifies its hash. First it checks that
+// readSmallBody fills buffer with the body and verifies its hash. Then it checks that
 // Elasticsearch has responded recently, so that an outage does not fill the disks with orphans.
 func (h *Service) readSmallBody(ctx context.Context, body io.Reader, blobHash hash.Hash, buffer []byte) error {
-	if err := h.esClient.RecentlyReady(ctx); err != nil {
+	verified := hash.NewReader(body, blobHash, int64(len(buffer)))
+	if _, err := io.ReadFull(verified, buffer); err != nil {
 		return err
 	}
 
-	verified := hash.NewReader(body, blobHash, int64(len(buffer)))
-	_, err := io.ReadFull(verified, buffer)
-	return err
+	return h.esClient.RecentlyReady(ctx)
 }
 
 // storeSmall stores a blob at its homes. If a home refuses a shard, another data service gets it.
