@@ -55,7 +55,7 @@ func s3PartsAreUnreachable(t *testing.T, s *suite.Store) {
 	suite.RequireError(t, http.StatusBadRequest, s.SendWith(t, http.MethodPost, native, tus, nil))
 	_, err = client.CopyObject(t.Context(), "\x00parts", key, bucket, "copy", nil, minio.CopySrcOptions{},
 		minio.PutObjectOptions{})
-	require.Equal(t, "NoSuchBucket", minio.ToErrorResponse(err).Code)
+	require.Equal(t, "InvalidArgument", minio.ToErrorResponse(err).Code)
 
 	complete()
 	requireS3Object(t, client, bucket, "key", body)

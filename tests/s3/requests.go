@@ -82,7 +82,8 @@ func s3Headers(t *testing.T, s *suite.Store) {
 	const value = "a\tb\u00a0c"
 	u.want(t, "200", "PUT /key", "body", "X-Amz-Meta-A", value, "Content-Disposition", value)
 	got := u.want(t, "200", "HEAD /key", "").Header
-	require.Equal(t, []string{value, value}, []string{got.Get("X-Amz-Meta-A"), got.Get("Content-Disposition")})
+	require.Equal(t, "=?UTF-8?b?YQliwqBj?=", got.Get("X-Amz-Meta-A"), "RFC 2047")
+	require.Equal(t, value, got.Get("Content-Disposition"))
 }
 
 // s3HeadersInQuery presigns PUTs as the JavaScript SDK does.
