@@ -36,7 +36,7 @@ test_on() (
 	must_pass v5 LostIndex
 	must_pass v12 LostIndex IndexForUploads shared/S3Listing shared/S3Multipart S3DamagedListing \
 		KeepVersions UploadsAreFreed StaleSearchesRemoveNothing RecoveryAfterSplit AdminSeesDeadNodes AdminSeesBlockedIndex \
-		AccountsChangeAtOnce AccountsAreRecovered S3ManyBuckets
+		shared/AccountsChangeAtOnce AccountsAreRecovered S3ManyBuckets
 	tests ./tests/docs -run '^Test(Split|Restore)$/^v12$' # the manual's commands
 )
 
