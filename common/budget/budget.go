@@ -30,7 +30,7 @@ const (
 	maxTiny = 1 << 20
 )
 
-// ErrExhausted means that a request has waited for memory in vain. The client gets a 503.
+// ErrExhausted means that a request has waited too long for memory. The client gets a 503.
 var ErrExhausted error = httpd.Unavailable("too many requests are in progress: slow down, and try again")
 
 // Cost is what a request needs.
