@@ -1,9 +1,9 @@
 # Shortcuts. README.md and CONTRIBUTING.md say what the commands do.
 newest := $(shell ls -d v[0-9]* | sort -V | tail -n 1)
 
-.PHONY: help test lint bench docs site step run
+.PHONY: help test lint bench docs site release step run
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-6s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-7s %s\n", $$1, $$2 }' Makefile
 
 test: ## run the tests; docs/README.md says which
 	go test work
@@ -19,6 +19,9 @@ docs: ## check the pages against the code
 
 site: ## build the website in site/
 	go run ./tools/site -o site
+
+release: ## build the archives and packages of chapter 12 in dist/
+	deploy/package/release.sh
 
 step: ## print the size of the step between chapters
 	go run ./tools/chapterdiff

@@ -1,0 +1,28 @@
+#!/bin/sh
+# The package installs this as gostore-admin. It runs the program with the settings of the services, and as their user.
+set -e
+program=/usr/lib/gostore/gostore-admin
+settings=/etc/gostore/store.env
+
+# Help, completion and the version need no settings, so they work for every user.
+case ${1:-help} in
+help | completion | __complete*) exec $program "$@" ;;
+esac
+for argument in "$@"; do
+	case $argument in
+	-h | -help | --help | -v | -version | --version) exec $program "$@" ;;
+	esac
+done
+
+if [ ! -r $settings ]; then
+	echo "error: cannot read $settings: it must exist, and you must be root or in the group gostore" >&2
+	exit 1
+fi
+set -a
+# shellcheck source=/dev/null
+. $settings
+
+if [ "$(id -u)" = 0 ]; then
+	exec setpriv --reuid gostore --regid gostore --init-groups $program "$@"
+fi
+exec $program "$@"

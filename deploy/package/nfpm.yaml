@@ -1,0 +1,53 @@
+# The .deb and the .rpm. release.sh sets the variables, and runs nfpm in the root of the repository.
+name: gostore
+version: ${VERSION}
+arch: ${ARCH}
+section: net
+maintainer: the go-store authors
+license: MIT
+description: |-
+  Distributed object store with an S3 API
+  It needs RabbitMQ, and Elasticsearch or OpenSearch, on this or other machines.
+
+# For useradd and setpriv.
+overrides:
+  deb:
+    depends: [passwd, util-linux]
+  rpm:
+    depends: [/usr/sbin/useradd, /usr/bin/setpriv]
+
+scripts:
+  postinstall: deploy/package/postinstall.sh
+  preremove: deploy/package/preremove.sh
+  postremove: deploy/package/postremove.sh
+
+# Each file has a mode, because those in a clone depend on the umask.
+contents:
+  - src: ${PROGRAMS}/gostore-{apiservice,dataservice,maintenance}
+    dst: /usr/bin/
+    expand: true
+    file_info: {mode: 0755}
+  - src: ${PROGRAMS}/gostore-admin
+    dst: /usr/lib/gostore/gostore-admin
+    expand: true
+    file_info: {mode: 0755}
+  - src: deploy/package/admin.sh
+    dst: /usr/bin/gostore-admin
+    file_info: {mode: 0755}
+  - src: deploy/*.service
+    dst: /usr/lib/systemd/system/
+    file_info: {mode: 0644}
+  # Not in /usr/share/doc, which minimal systems leave out.
+  - src: deploy/{store.env.example,elasticsearch.yml,rabbitmq.conf,rabbitmq-env.conf}
+    dst: /usr/share/gostore/
+    file_info: {mode: 0644}
+  - src: deploy/{alerts.yml,prometheus.yml,grafana.json}
+    dst: /usr/share/gostore/
+    file_info: {mode: 0644}
+  - src: LICENSE
+    dst: /usr/share/doc/gostore/copyright
+    file_info: {mode: 0644}
+  # rpm removes only the directories that are listed.
+  - {dst: /usr/lib/gostore, type: dir}
+  - {dst: /usr/share/gostore, type: dir}
+  - {dst: /usr/share/doc/gostore, type: dir}
