@@ -1,4 +1,4 @@
-# From chapter 12 on, gostore_maintenance_check has the verdicts of "admin status". An expression with
+# From chapter 12 on, gostore_maintenance_check has the verdicts of "gostore-admin status". An expression with
 # "unless on (instance) gostore_maintenance_check" is for earlier chapters.
 groups:
   - name: gostore
@@ -60,22 +60,22 @@ groups:
       - alert: GostoreMetadataHasGoneBack
         expr: gostore_maintenance_rolled_back > 0
         annotations:
-          summary: "the metadata has gone back in time, so nothing is removed: run admin recover (before chapter 12, see /report)"
+          summary: "the metadata has gone back in time, so nothing is removed: run gostore-admin recover (before chapter 12, see /report)"
       - alert: GostoreJournalIsBehind # from chapter 12 on
         expr: gostore_maintenance_check{check="journal"} < 1 unless on (instance) gostore_maintenance_rolled_back > 0
         for: 5m
         annotations:
-          summary: "the journal is behind, so a recovery would lose the latest changes: run admin status"
+          summary: "the journal is behind, so a recovery would lose the latest changes: run gostore-admin status"
       - alert: GostoreWritesFail # from chapter 12 on
         expr: gostore_maintenance_check{check="writes"} < 1 unless on (instance) gostore_maintenance_rolled_back > 0
         for: 2m
         annotations:
-          summary: "a PUT would fail, or that cannot be checked: run admin status"
+          summary: "a PUT would fail, or that cannot be checked: run gostore-admin status"
       - alert: GostoreIsNotHealthy # from chapter 12 on; all checks without an alert of their own
         expr: gostore_maintenance_check{check!~"redundancy|journal|writes"} < 1
         for: 20m # so that a reboot does not fire it
         annotations:
-          summary: "the check {{ $labels.check }} is not ok: run admin status"
+          summary: "the check {{ $labels.check }} is not ok: run gostore-admin status"
       - alert: GostoreAccountsAreInvalid # from chapter 10 on
         expr: gostore_accounts_invalid > 0
         for: 1m

@@ -23,7 +23,7 @@ func programsPrintVersion(t *testing.T, s *suite.Store) {
 		for _, flag := range []string{"-version", "--version"} {
 			out, err := exec.CommandContext(t.Context(), filepath.Join(dir, program), flag).CombinedOutput()
 			require.NoError(t, err, "%s", out)
-			require.Regexp(t, "^"+program+` version chapter\d+ \S+ go.*\n$`, string(out))
+			require.Regexp(t, "^(gostore-)?"+program+` version chapter\d+ \S+ go.*\n$`, string(out))
 		}
 	}
 	for _, p := range []*cluster.Process{s.Cluster.API[0], s.Cluster.Data[0], s.Cluster.Maintenance} {
@@ -95,15 +95,15 @@ func adminNamesRecover(t *testing.T, s *suite.Store) {
 	s.DeleteIndex(t)
 	ask := func() {
 		for _, args := range [][]string{{"status"}, {"at-risk"}, {"usage"}, {"ok-to-stop", s.Cluster.Data[0].Address}} {
-			run(t, s, no(`(?m)^(  - |error: ).*run "admin recover"`), args...)
+			run(t, s, no(`(?m)^(  - |error: ).*run "gostore-admin recover"`), args...)
 		}
 	}
 	ask()
 	s.Cluster.Maintenance.Kill()
 	require.NoError(t, s.Cluster.Maintenance.Start())
-	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), ".*msg=waiting.*admin recover.*")
+	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), ".*msg=waiting.*gostore-admin recover.*")
 	ask()
-	run(t, s, no(`maintenance is waiting: .*admin recover`), "status")
+	run(t, s, no(`maintenance is waiting: .*gostore-admin recover`), "status")
 	require.Equal(t, http.StatusNotFound, s.Send(t, http.MethodGet, s.IndexURL(), nil).Status, "an index was created")
 }
 

@@ -45,7 +45,7 @@ func TestRecovery(t *testing.T) {
 		p.journaled()
 		require.Equal(t, "{\"acknowledged\":true}\n{\"acknowledged\":true}\n", script(t, "delete-metadata"))
 		p.sees("#journal-state", "The metadata is lost")
-		script(t, "admin", "recover")
+		script(t, "gostore-admin", "recover")
 		p.reads("second")
 	}))
 	require.NoFileExists(t, filepath.Join(dir, "delete-metadata"), "it could hit another store")
@@ -53,7 +53,7 @@ func TestRecovery(t *testing.T) {
 	t.Run("LostWhileStopped", func(t *testing.T) {
 		p := open(t)
 		p.sees("#journal-state", "The metadata is lost")
-		script(t, "admin", "recover")
+		script(t, "gostore-admin", "recover")
 		p.reads("photo")
 		p.journaled()
 	})

@@ -60,7 +60,7 @@ tests:
         eval_time: 1m
         exp_alerts:
           - exp_annotations:
-              summary: "the metadata has gone back in time, so nothing is removed: run admin recover (before chapter 12, see /report)"
+              summary: "the metadata has gone back in time, so nothing is removed: run gostore-admin recover (before chapter 12, see /report)"
       - {alertname: GostoreMetadataHasGoneBack, eval_time: 2m}
 
   - name: a journal that stays behind is an alert, a restart of Elasticsearch is not
@@ -75,7 +75,7 @@ tests:
         exp_alerts:
           - exp_labels: {check: journal}
             exp_annotations:
-              summary: "the journal is behind, so a recovery would lose the latest changes: run admin status"
+              summary: "the journal is behind, so a recovery would lose the latest changes: run gostore-admin status"
       - {alertname: GostoreJournalIsBehind, eval_time: 20m}
 
   - name: each check fires one alert, whether it has failed or is unknown, and the older rules stay quiet

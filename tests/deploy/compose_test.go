@@ -85,7 +85,7 @@ func (c *compose) loseAndRecover(t *testing.T) {
 	c.run(t, "up", "-d", "elasticsearch")
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		out, _ := c.admin("status")
-		require.Contains(t, out, `run "admin recover"`)
+		require.Contains(t, out, `run "gostore-admin recover"`)
 	}, timeout, time.Second)
 	out, err := c.admin("recover")
 	require.NoError(t, err, out)

@@ -13,7 +13,7 @@ import (
 // Scripts in the directory of a store. They contain its addresses, so they work in any terminal.
 const (
 	accountScript = "account"
-	adminScript   = "admin"
+	adminScript   = "gostore-admin"
 	deleteScript  = "delete-metadata"
 )
 

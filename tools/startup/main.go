@@ -84,7 +84,8 @@ From chapter 11 on, a button on the page adds a data service. Or start one in an
 directory of the store. Shards move to it within seconds:
   . DIR/settings; LISTEN_ADDRESS=localhost:12353 STORE_ROOT=DIR/7 DIR/bin/dataservice
 
-While chapter 12 runs, DIR/admin is the operator's command for this store, and DIR/delete-metadata deletes its indices.
+While chapter 12 runs, DIR/gostore-admin is the operator's command for this store.
+DIR/delete-metadata deletes its indices.
 `
 
 // hasRoot reports whether the directory has the STORE_ROOT of data service n.

@@ -32,7 +32,7 @@ func (p *Page) recoverMetadata(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
 	defer cancel()
 	printed, err := p.cfg.Cluster.Admin(ctx, "recover").CombinedOutput()
-	script := filepath.Join(filepath.Dir(p.cfg.Logs), "admin") // startup.sh writes it
+	script := filepath.Join(filepath.Dir(p.cfg.Logs), "gostore-admin") // startup.sh writes it
 	done := result{Typed: cluster.Quote(script) + " recover", Printed: string(printed)}
 	if err != nil {
 		done.Error = errors.Join(ctx.Err(), err).Error()

@@ -16,8 +16,8 @@ func (a *admin) accountCommand() *cobra.Command {
 		"Create an account, or replace its rights", twoArgs, a.runAccount)
 	set.Args = cobra.MinimumNArgs(2)
 	set.Flags().Bool("secret-stdin", false, "read the account's only secret from standard input")
-	set.Example = "  admin account set alice photos:read backup 'app*'\n" +
-		"  admin account set --secret-stdin bob '*:admin' < secret.txt"
+	set.Example = "  gostore-admin account set alice photos:read backup 'app*'\n" +
+		"  gostore-admin account set --secret-stdin bob '*:admin' < secret.txt"
 
 	account := newCommand("account [COMMAND]", "List or edit the accounts; needs ACCOUNTS_KEY", noArgs, a.runAccount)
 	account.AddCommand(

@@ -100,7 +100,7 @@ func (a *admin) start(cmd *cobra.Command, _ []string) error {
 // root returns the command admin, with its flags and all subcommands.
 func (a *admin) root() *cobra.Command {
 	root := &cobra.Command{
-		Use:               "admin",
+		Use:               "gostore-admin",
 		Long:              "Operates a store. Set ES_SERVER, ES_INDEX, RABBITMQ_SERVER and TLS_* as for its services.",
 		Version:           service.Version(),
 		PersistentPreRunE: a.start,

@@ -29,8 +29,9 @@ func execute(args ...string) (string, error) {
 // TestBadInput checks that a script cannot take a mistake for a success.
 func TestBadInput(t *testing.T) {
 	for args, want := range map[string]string{
-		"stauts": "unknown command", "ok-to-stop": "usage: admin ok-to-stop NAME", "ok-to-stop a b": "usage:",
-		"pause 5m": "usage: admin pause [--for", "pause --for 0s": "from 1s to 24h", "pause --for 25h": "from 1s to 24h",
+		"stauts": "unknown command", "ok-to-stop": "usage: gostore-admin ok-to-stop NAME", "ok-to-stop a b": "usage:",
+		"pause 5m":       "usage: gostore-admin pause [--for",
+		"pause --for 0s": "from 1s to 24h", "pause --for 25h": "from 1s to 24h",
 		"status": "ES_SERVER", "usage": "ES_SERVER", "usage --json": `{"error":"`,
 		"account": "ACCOUNTS_KEY", "account remvoe a": "usage:",
 	} {

@@ -44,7 +44,7 @@ func describeAccounts(result *journal.Recovery) []string {
 	if !result.Needed && !result.UndeletedAccounts {
 		return nil
 	}
-	return []string{`revocations may be undone: after the recovery, repeat recent changes with "admin account"`}
+	return []string{`revocations may be undone: after the recovery, repeat recent changes with "gostore-admin account"`}
 }
 
 // describeLosses returns a line for everything that a recovery knows to be missing.

@@ -34,7 +34,7 @@ var (
 	ErrOutdated = httpd.Unavailable("the metadata has gone back in time: " + recoveryAdvice)
 )
 
-const recoveryAdvice = `run "admin recover", see "The metadata is lost" in docs/operations.md`
+const recoveryAdvice = `run "gostore-admin recover", see "The metadata is lost" in docs/operations.md`
 
 // errAddTimeout means that the deadline of WithAddTimeout has passed.
 var errAddTimeout = httpd.Unavailable("the version could not be added in time: try again")

@@ -95,8 +95,8 @@ func readSettings(env *service.Env, once bool) settings {
 	cfg.scrub.Interval = env.Duration("SCAN_INTERVAL", 30*24*time.Hour, "time between the starts of two scans")
 	cfg.scrub.Rate = env.Number("SCAN_RATE", 8<<20, 1, "bytes to scan per second and data service")
 
-	if value := env.Optional("ACCEPT_ROLLBACK", "refused: use admin recover --accept-rollback"); value != "" {
-		env.Invalidf("ACCEPT_ROLLBACK=%.40q is not supported: use admin recover --accept-rollback", value)
+	if value := env.Optional("ACCEPT_ROLLBACK", "refused: use gostore-admin recover --accept-rollback"); value != "" {
+		env.Invalidf("ACCEPT_ROLLBACK=%.40q is not supported: use gostore-admin recover --accept-rollback", value)
 	}
 
 	return cfg

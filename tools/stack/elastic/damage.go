@@ -48,7 +48,7 @@ type damageError struct {
 func (e *damageError) Error() string {
 	text := fmt.Sprintf("%s is damaged at offset %d, and was left unchanged. ", e.path, e.offset) +
 		"Restore the store's directory from a backup, or start an empty store in another directory. " +
-		`In chapter 12, move the file away, start again, and run "admin recover".`
+		`In chapter 12, move the file away, start again, and run "gostore-admin recover".`
 	if !e.hasWrites {
 		return text // a cut would save nothing, and might remove the index that the data services belong to
 	}

@@ -137,7 +137,7 @@ func (c *Commands) awaitPause(ctx context.Context) {
 // awaitResume returns when there is no pause, or when ctx is done.
 func (c *Commands) awaitResume(ctx context.Context) {
 	if c.isPaused() {
-		c.log.Info("waiting", "for", `the end of the pause, or "admin resume"`)
+		c.log.Info("waiting", "for", `the end of the pause, or "gostore-admin resume"`)
 	}
 
 	for c.isPaused() && ctx.Err() == nil {

@@ -30,7 +30,7 @@ func TestRollbackRemovesNothing(t *testing.T) {
 	for range 2 {
 		got, err := run()
 		require.Error(t, err, "the pass does not notice that the metadata has gone back, as c.refresh would")
-		require.Contains(t, got.RolledBack, "admin recover")
+		require.Contains(t, got.RolledBack, "gostore-admin recover")
 		require.Equal(t, 2*rs.Shards, h.count(), "an orphan is removed although the metadata has gone back")
 		require.Len(t, h.versions, 2, "a version is removed although the metadata has gone back")
 	}

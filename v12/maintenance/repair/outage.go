@@ -59,7 +59,7 @@ func (r *Repairer) NewOutage(ctx context.Context, name string) (*Outage, error) 
 	}
 
 	if len(o.Stopping) == 0 {
-		return nil, fmt.Errorf(`%q is neither a data service nor a domain: "admin status" lists them`, name)
+		return nil, fmt.Errorf(`%q is neither a data service nor a domain: "gostore-admin status" lists them`, name)
 	}
 	return o, nil
 }
@@ -155,9 +155,9 @@ func (o *Outage) advice(safety plan.Safety) string {
 	case !o.cluster.isEveryone(o.cluster.responding()):
 		return "start the data services that are down"
 	case isReadable(safety):
-		return `"admin status" shows whether repairs and moves are under way, or blocked`
+		return `"gostore-admin status" shows whether repairs and moves are under way, or blocked`
 	default:
-		return `"admin at-risk" lists them. If no disk can come back, store the same bytes again, ` +
+		return `"gostore-admin at-risk" lists them. If no disk can come back, store the same bytes again, ` +
 			"or remove those versions"
 	}
 }

@@ -28,7 +28,7 @@ func checkAPIServices(r status.Report) status.Check {
 			c.fail("API service %s is not ready: %s", service.Address, service.Problem)
 		}
 		if r.Age(service.ReadFailed) < failedReadAge {
-			c.fail(`API service %s has just failed to read an object: see its log, and "admin at-risk"`,
+			c.fail(`API service %s has just failed to read an object: see its log, and "gostore-admin at-risk"`,
 				service.Address)
 		}
 	}

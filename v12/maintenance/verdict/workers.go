@@ -30,9 +30,9 @@ func checkRedundancy(r status.Report) status.Check {
 	}
 
 	if r.MayFail < 0 {
-		c.fail(`some objects cannot be read: "admin at-risk" lists them`)
+		c.fail(`some objects cannot be read: "gostore-admin at-risk" lists them`)
 	} else if isValid && !r.Redundant {
-		c.fail(`some objects are not fully redundant: "admin at-risk" lists them`)
+		c.fail(`some objects are not fully redundant: "gostore-admin at-risk" lists them`)
 	}
 	return c.Check
 }
@@ -106,7 +106,7 @@ func checkCollector(r status.Report) status.Check {
 // orPause returns why a worker is late: because of a pause if there is one, or else for cause.
 func orPause(r status.Report, cause string) string {
 	if r.PauseSeconds > 0 {
-		return `maintenance is paused, and "admin resume" ends that`
+		return `maintenance is paused, and "gostore-admin resume" ends that`
 	}
 	return cause
 }
