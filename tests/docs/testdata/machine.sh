@@ -1,6 +1,6 @@
 #!/bin/bash
 # Boots systemd in namespaces of its own, as a machine without a network. What it changes in /etc, /run, /srv,
-# /usr/local, /var/lib and /var/log stays in its memory. It needs root.
+# /usr, /var/cache, /var/lib and /var/log stays in its memory. It needs root.
 #
 #	machine.sh HOSTNAME    prints the process ID for nsenter, and runs until its input ends
 set -euo pipefail
@@ -24,7 +24,7 @@ boot() {
 	mount -t proc proc /proc
 	mount -t cgroup2 none /sys/fs/cgroup
 	mount -t tmpfs -o mode=755 none /run
-	for dir in /etc /srv /usr/local /var/lib /var/log; do
+	for dir in /etc /srv /usr /var/cache /var/lib /var/log; do
 		mkdir -p /run/changes$dir /run/work$dir
 		mount -t overlay -o lowerdir=$dir,upperdir=/run/changes$dir,workdir=/run/work$dir none $dir
 	done
@@ -39,8 +39,10 @@ boot() {
 	cp /lib/systemd/system/systemd-journald{.service,.socket,-dev-log.socket} /run/units
 	for target in sysinit basic network-online multi-user; do echo '[Unit]' >/run/units/$target.target; done
 	echo 'Wants=systemd-journald.service' >>/run/units/multi-user.target
+	mount --bind /run/units /usr/lib/systemd/system
 	echo "$pid"
-	exec env -i container=gostore SYSTEMD_UNIT_PATH=/etc/systemd/system:/run/units SYSTEMD_GENERATOR_PATH=/run/none \
+	exec env -i container=gostore SYSTEMD_GENERATOR_PATH=/run/none \
+		SYSTEMD_UNIT_PATH=/etc/systemd/system:/usr/lib/systemd/system \
 		/lib/systemd/systemd --unit=multi-user.target >&2
 }
 
