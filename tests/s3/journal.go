@@ -45,6 +45,8 @@ func journalTests() []suite.Test {
 		{Name: "StaleCounterDoesNotLatch", Run: staleCounterDoesNotLatch, Needs: suite.Exclusive},
 		{Name: "OneDiskIsWrong", Run: oneDiskIsWrong, Needs: suite.Exclusive},
 		{Name: "EmptyElasticsearch", Run: emptyElasticsearch, Needs: suite.Exclusive},
+		{Name: "InitialBuckets", Run: initialBuckets, Needs: suite.Exclusive},
+		{Name: "InitialBucketsAwaitRecovery", Run: initialBucketsAwaitRecovery, Needs: suite.Exclusive},
 		{Name: "StoreIsReplaced", Run: storeIsReplaced, Needs: suite.Exclusive},
 		{Name: "RecoveryIsKilled", Run: recoveryIsKilled, Needs: suite.Exclusive},
 		{Name: "TwoRecoveries", Run: twoRecoveries, Needs: suite.Exclusive},

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -24,6 +23,7 @@ import (
 	"gostore/chapter12/apiservice/uploads"
 	"gostore/chapter12/apiservice/versions"
 	"gostore/chapter12/apiservice/vitals"
+	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/common/budget"
 	"gostore/common/httpd"
@@ -54,6 +54,7 @@ type settings struct {
 
 	s3Address service.Address
 	s3Domains []string
+	s3Buckets []string
 	accounts  accounts.Config
 }
 
@@ -83,6 +84,7 @@ func readSettings(env *service.Env) settings {
 	if cfg.s3Address.IsSet() && !cfg.accounts.HasAccounts() {
 		env.Invalidf("S3_ADDRESS needs accounts: set ACCOUNTS_KEY, or S3_ROOT_KEY and S3_ROOT_SECRET")
 	}
+	cfg.s3Buckets = readBuckets(env, cfg.s3Address, cfg.accounts.Root)
 
 	return cfg
 }
@@ -98,6 +100,27 @@ func readDomains(env *service.Env, s3Address service.Address) []string {
 		env.Invalidf("S3_DOMAIN: %w", err)
 	}
 	return domains
+}
+
+func readBuckets(env *service.Env, s3Address service.Address, root accounts.Account) []string {
+	names := env.List("S3_BUCKETS", "buckets to create at the start if they are missing")
+	if len(names) == 0 {
+		return nil
+	}
+
+	if !s3Address.IsSet() {
+		env.Invalidf("S3_BUCKETS needs S3_ADDRESS")
+	}
+	if root.Key == "" {
+		env.Invalidf("S3_BUCKETS needs S3_ROOT_KEY, which will own the buckets")
+	}
+
+	for _, name := range names {
+		if err := buckets.CheckName(name); err != nil {
+			env.Invalidf("S3_BUCKETS: %w", err)
+		}
+	}
+	return names
 }
 
 func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
@@ -138,7 +161,14 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	directory := accounts.NewDirectory(cfg.accounts, loadUnlessOutdated(vault, indexGate))
 	stats.AccountsInvalid(directory.Err)
 
-	problem := func() error { return cmp.Or(indexGate.Problem(), directory.Err()) }
+	initialBuckets := &s3.InitialBuckets{
+		Names: cfg.s3Buckets,
+		Owner: cfg.accounts.Root.Key,
+		Store: &buckets.Store{Metadata: esClient},
+		Admit: indexGate.Admit,
+	}
+
+	problem := firstError(indexGate.Problem, directory.Err, initialBuckets.Ready)
 	reporter := vitals.NewReporter(broker, cfg.address.OrHostName().String(), problem, stats)
 
 	shardClient, err := erasure.NewClient(dataClient, log)
@@ -174,12 +204,14 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers.Go(repairer.Run)
 	workers.Go(func(ctx context.Context) { directory.Watch(ctx, log) })
 	workers.Go(indexGate.Watch)
+	workers.Go(initialBuckets.Create)
 
 	healthChecks := []func() error{
 		func() error { return indexGate.Admit(ctx) },
 		func() error { return esClient.Ready(ctx) },
 		dataServices.Ready,
 		func() error { return directory.Ready(ctx) },
+		initialBuckets.Ready,
 	}
 
 	routes := httpd.Routes{
@@ -235,6 +267,18 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	servers.Go(func() error { return httpd.Serve(serveCtx, listener, nativeAPI, stats, log) })
 	servers.Go(func() error { return httpd.Serve(serveCtx, s3Listener, s3API, stats, log) })
 	return servers.Wait()
+}
+
+// firstError returns a function that runs the checks until one fails, and returns its error.
+func firstError(checks ...func() error) func() error {
+	return func() error {
+		for _, check := range checks {
+			if err := check(); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 }
 
 // loadUnlessOutdated returns a function like vault.Load that refuses an outdated index, whose
