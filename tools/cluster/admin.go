@@ -26,8 +26,8 @@ func (c *Cluster) command(ctx context.Context, program string, args []string) *e
 	return cmd
 }
 
-// AdminCommand returns the shell command that Admin runs, without arguments.
-func (c *Cluster) AdminCommand() string { return c.tool("admin").Command() }
+// AdminCommand returns the shell command that Admin runs, without arguments. It contains secrets.
+func (c *Cluster) AdminCommand() string { return c.tool("admin").commandWithSecrets() }
 
 // tool returns a program of the operator.
 func (c *Cluster) tool(program string) *Process {

@@ -269,3 +269,21 @@ func TestCommandShowsNoSecrets(t *testing.T) {
 		require.Contains(t, string(out), "="+secret+"\n")
 	}
 }
+
+// TestCommandShowsNoPasswords uses the reader's own servers. The scripts must still work in any terminal.
+func TestCommandShowsNoPasswords(t *testing.T) {
+	t.Setenv("RABBITMQ_SERVER", "amqp://me:hunter2@broker")
+	t.Setenv("ES_SERVER", "me:hunter2@index:9200")
+	settings := []string{"RABBITMQ_SERVER=amqp://me:hunter2@broker", "ES_SERVER=http://me:hunter2@index:9200"}
+
+	p := &Process{Env: settings, program: "/usr/bin/env"}
+	require.NotContains(t, p.Command(), "hunter2")
+	out, err := exec.CommandContext(t.Context(), "sh", "-c", p.Command()).Output()
+	require.NoError(t, err)
+
+	c := &Cluster{cfg: Config{Env: settings}}
+	for _, setting := range settings {
+		require.Contains(t, string(out), setting+"\n")
+		require.Contains(t, c.AdminCommand(), setting)
+	}
+}

@@ -257,11 +257,18 @@ func (p *Process) signal(s os.Signal) error {
 }
 
 // Command returns the shell command that starts the process. It leaves out Debug to stay short.
-func (p *Process) Command() string {
+func (p *Process) Command() string { return p.commandWith(p.shellValue) }
+
+// commandWithSecrets is Command for a private script, which needs nothing from the environment.
+func (p *Process) commandWithSecrets() string {
+	return p.commandWith(func(_, value string) string { return Quote(value) })
+}
+
+func (p *Process) commandWith(shellValue func(name, value string) string) string {
 	var words []string
 	for _, setting := range p.Env {
 		name, value, _ := strings.Cut(setting, "=")
-		words = append(words, name+"="+p.shellValue(name, value))
+		words = append(words, name+"="+shellValue(name, value))
 	}
 	for _, word := range append([]string{p.program}, p.args...) {
 		words = append(words, Quote(word))

@@ -17,6 +17,9 @@ import (
 // HasS3 reports whether a chapter's API services speak S3 too.
 func HasS3(chapter string) bool { return has(chapter, "apiservice/s3") }
 
+// CreatesBuckets reports whether a chapter's API services create the buckets of S3_BUCKETS.
+func CreatesBuckets(chapter string) bool { return has(chapter, "apiservice/s3/initial.go") }
+
 // AccountsKey is the default of Config.AccountsKey. Everybody knows it, so it is only for tests.
 const AccountsKey = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 
@@ -80,6 +83,10 @@ func readSecret(file string) (string, error) {
 // shellValue returns the value of a setting for a shell. The live page shows it, so a secret is replaced by the file
 // or the variable that it came from.
 func (p *Process) shellValue(name, value string) string {
+	if name == "RABBITMQ_SERVER" || name == "ES_SERVER" {
+		return shellURL(name, value)
+	}
+
 	file, isSecret := p.secretFiles[name]
 	if !isSecret {
 		return Quote(value)
@@ -94,6 +101,16 @@ func (p *Process) shellValue(name, value string) string {
 	return Quote(value) // a test has set it
 }
 
+// shellURL returns a server's URL for a shell. If it has a password from the environment, the variable stands for it.
+func shellURL(name, url string) string {
+	given := os.Getenv(name)
+	addedScheme, isGiven := strings.CutSuffix(url, given)
+	if isGiven && strings.Contains(given, "@") {
+		return addedScheme + `"$` + name + `"`
+	}
+	return Quote(url)
+}
+
 // AccountCommand returns "admin account", or in earlier chapters "account", with the settings of this store. The
 // caller runs it.
 func (c *Cluster) AccountCommand(ctx context.Context, args ...string) *exec.Cmd {
@@ -103,8 +120,8 @@ func (c *Cluster) AccountCommand(ctx context.Context, args ...string) *exec.Cmd 
 	return c.command(ctx, "account", args)
 }
 
-// AccountShellCommand returns the shell command that runs the program account, without arguments.
-func (c *Cluster) AccountShellCommand() string { return c.tool("account").Command() }
+// AccountShellCommand returns the shell command that runs the program account, like AdminCommand.
+func (c *Cluster) AccountShellCommand() string { return c.tool("account").commandWithSecrets() }
 
 // planS3 gives the API services their S3 addresses and accounts.
 func (c *Cluster) planS3() error {

@@ -10,7 +10,7 @@ import (
 // setKeys takes the sealing key and the root key from the environment. Without them, the store gets random ones.
 func setKeys(cfg *cluster.Config) (err error) {
 	if !cluster.HasS3(cfg.Chapter) {
-		return nil
+		return refuseS3Settings()
 	}
 	if os.Getenv("S3_ACCOUNTS") != "" {
 		return errors.New(`S3_ACCOUNTS is not supported: unset it, and see "Accounts" in docs/v10.md`)
@@ -27,6 +27,15 @@ func setKeys(cfg *cluster.Config) (err error) {
 		cfg.AccountsKey, err = cluster.OwnAccountsKey(cfg.Dir)
 	}
 	return err
+}
+
+// refuseS3Settings returns an error if the environment asks for S3. A reader who has set a key would think that it
+// protects the store.
+func refuseS3Settings() error {
+	if os.Getenv("S3_ROOT_KEY")+os.Getenv("S3_ROOT_SECRET")+os.Getenv("S3_BUCKETS") != "" {
+		return errors.New("S3 begins in chapter 10: for this one, unset S3_ROOT_KEY S3_ROOT_SECRET S3_BUCKETS")
+	}
+	return nil
 }
 
 // shownSecret returns the root secret for the first steps. One that the reader has chosen is not printed.

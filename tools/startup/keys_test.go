@@ -37,3 +37,13 @@ func TestKeys(t *testing.T) {
 	t.Setenv("S3_ACCOUNTS", "accounts.json")
 	require.ErrorContains(t, setKeys(&cfg), "S3_ACCOUNTS is not supported")
 }
+
+// TestChapterWithoutS3 checks that a chapter does not ignore a key, and so seem to be protected by it.
+func TestChapterWithoutS3(t *testing.T) {
+	for _, name := range []string{"S3_ROOT_KEY", "S3_ROOT_SECRET", "S3_BUCKETS"} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv(name, "photos")
+			require.ErrorContains(t, setKeys(&cluster.Config{Chapter: "../../v9"}), "S3 begins in chapter 10")
+		})
+	}
+}

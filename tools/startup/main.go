@@ -80,6 +80,9 @@ func parse(args []string) (options, error) {
 
 // moreHelp ends the output of -h.
 const moreHelp = `
+From chapter 10 on, the environment may have a key, its secret, and buckets to create:
+  S3_ROOT_KEY=my-key S3_ROOT_SECRET=my-long-secret S3_BUCKETS=photos,backup startup.sh
+
 From chapter 11 on, a button on the page adds a data service. Or start one in another terminal, where DIR is the
 directory of the store. Shards move to it within seconds:
   . DIR/settings; LISTEN_ADDRESS=localhost:12353 STORE_ROOT=DIR/7 DIR/bin/dataservice

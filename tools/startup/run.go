@@ -77,6 +77,9 @@ func runCluster(ctx, starting context.Context, o options, cfg cluster.Config) (e
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Stop()) }()
+	if err := createBuckets(starting, o, c); err != nil {
+		return err
+	}
 	if err := writeSettings(o, c); err != nil {
 		return err
 	}
@@ -97,10 +100,20 @@ func show(ctx context.Context, o options, c *cluster.Cluster, servers stack.Serv
 		return err
 	}
 	page, closePage := openPage(ctx, o, c, servers)
-	announce(o, c, admin, page, advice)
+	announce(o, c, embeddedNote(servers), admin, page, advice)
 	<-ctx.Done()
 	fmt.Println(locale.Say("\nStopping.", "\n正在停止。"))
 	return errors.Join(closePage(), removeScripts(o))
+}
+
+// embeddedNote returns a warning if the store runs on embedded servers, and otherwise "".
+func embeddedNote(servers stack.Servers) string {
+	if servers == nil || !strings.Contains(servers.Versions(), stack.EmbeddedFlavor) {
+		return ""
+	}
+	return locale.Say(
+		"The embedded servers are for learning, development and tests. For data that matters, see docs/deploy.md.",
+		"内置服务器只适合学习、开发和测试。要保存重要的数据，请看 docs/zh/deploy.md。")
 }
 
 // serversFor returns nil for a chapter that is a single program: it needs no servers.
