@@ -63,7 +63,7 @@ func initialBucketsAwaitRecovery(t *testing.T, s *suite.Store) {
 		j.restartWithBuckets(i, "added,"+old.name)
 	}
 	j.awaitRefusal(old)
-	require.NotContains(t, j.elastic("POST /_mget", `{"docs":[{"_index":"@","_id":"buckets"}]}`), "added")
+	require.NotContains(t, j.elastic("GET /_mget", `{"docs":[{"_index":"@","_id":"buckets"}]}`), "added")
 
 	require.Empty(t, j.recover().OldIndex)
 	j.awaitHealthy(j.Cluster.API...)
