@@ -158,7 +158,7 @@ func (s *Store) Commit(temp *files.Temp, name string) (isNew bool, err error) {
 	}
 
 	same, err := s.hasSameBytes(name, io.NewSectionReader(newFile, 0, size))
-	if httpd.IsUnavailable(err) { // the old file cannot be read now, but it may be intact
+	if httpd.IsUnavailable(err) { // they cannot be compared now, and the old file may be intact
 		return false, errors.Join(err, temp.Drop())
 	}
 	if same {
@@ -209,7 +209,7 @@ func (s *Store) hasSameBytes(name string, newFile io.Reader) (bool, error) {
 
 	newHasher := sha256.New()
 	if _, err := io.Copy(newHasher, newFile); err != nil {
-		return false, err
+		return false, readBackError(name, err)
 	}
 
 	return bytes.Equal(oldHasher.Sum(nil), newHasher.Sum(nil)), nil

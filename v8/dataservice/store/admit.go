@@ -1,8 +1,10 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 
 	"gostore/chapter8/rs"
@@ -15,9 +17,12 @@ import (
 //
 // The error is a 400 if newFile lacks the header of the shard called name, in this chapter's
 // format. It is a 409 if an intact shard of that name states another size for the blob, because one
-// hash has only one size.
+// hash has only one size. It is a 503 if the disk cannot read newFile.
 func (s *Store) admitShard(name string, newFile io.ReaderAt) error {
 	blob, _, err := verifyHeader(newFile, name) // _ is the shard's number
+	if _, isDiskError := errors.AsType[*fs.PathError](err); isDiskError {
+		return readBackError(name, err)
+	}
 	if err != nil {
 		return wrongShardError(name, err)
 	}
@@ -71,6 +76,12 @@ func verifyHeader(file io.ReaderAt, name string) (blob rs.Blob, shard int, err e
 		return rs.Blob{}, 0, fmt.Errorf("%w: it belongs to another file", rs.ErrHeader)
 	}
 	return blob, shard, nil
+}
+
+// readBackError returns the 503 for a new file that the disk cannot read. That is no fault of the
+// sender, and says nothing about an old file of that name.
+func readBackError(name string, err error) error {
+	return httpd.Unavailable("read back the new file for %.80q: %v", name, err)
 }
 
 // wrongShardError returns the 400 for a file that is not the shard called name.
