@@ -3,6 +3,7 @@ package suite
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -215,6 +216,22 @@ func (s *Store) run(t testing.TB, cfg cluster.Config) {
 func (s *Store) withProcesses(t *testing.T) *Store {
 	t.Cleanup(func() { require.NoError(t, s.Cluster.Resume(context.Background())) })
 	return s
+}
+
+// restoreServers starts the servers that a failed test has left stopped. Otherwise all later tests
+// on this store would fail too.
+func (s *Store) restoreServers(t *testing.T) {
+	if !t.Failed() || s.Servers == nil {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
+	defer cancel()
+	for _, start := range []func(context.Context) error{s.Servers.StartBroker, s.Servers.StartElasticsearch} {
+		if err := start(ctx); !errors.Is(err, stack.ErrUnsupported) {
+			require.NoError(t, err)
+		}
+	}
 }
 
 // NeedProcesses skips the test with -api.

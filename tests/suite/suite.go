@@ -213,7 +213,10 @@ func (b *build) runOneByOne(parent *testing.T, tests <-chan Test, servers func(t
 			}
 
 			if store == nil {
-				store = b.start(outliving{T: t, until: parent}, servers)
+				store = b.start(&outliving{T: t, starter: t, until: parent}, servers)
+			}
+			if test.Needs == OwnServers {
+				defer store.restoreServers(t)
 			}
 			test.Run(t, store.withProcesses(t))
 		})
@@ -224,13 +227,22 @@ func (b *build) runOneByOne(parent *testing.T, tests <-chan Test, servers func(t
 // starts the store. The store's files are removed, and the store stops, at the end of the test in
 // until.
 type outliving struct {
-	*testing.T
-	until *testing.T
+	*testing.T // gets the errors
+
+	starter *testing.T
+	until   *testing.T
 }
 
-func (o outliving) Cleanup(f func())         { o.until.Cleanup(f) }
-func (o outliving) Context() context.Context { return o.until.Context() }
-func (o outliving) TempDir() string          { return o.until.TempDir() }
+func (o *outliving) Cleanup(f func()) {
+	o.until.Cleanup(func() {
+		o.T = o.until // the starter has ended, and failing it now would panic
+		f()
+	})
+}
+
+func (o *outliving) Failed() bool             { return o.starter.Failed() }
+func (o *outliving) Context() context.Context { return o.until.Context() }
+func (o *outliving) TempDir() string          { return o.until.TempDir() }
 
 // isExternal reports whether the tests run against a server that they did not start (-api).
 func isExternal() bool { return len(externalAddresses()) > 0 }
