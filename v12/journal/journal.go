@@ -13,6 +13,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -172,6 +173,21 @@ func (s *segment) named() []es.Blob {
 	return slices.Concat(s.Absorbed, s.all())
 }
 
+// positionsFit reports whether the head refers only to segments and shards that s lists.
+func (s *segment) positionsFit() bool {
+	count := len(s.all())
+	if s.Checkpoint < 0 || s.Checkpoint > count {
+		return false
+	}
+	if s.Copy == nil {
+		return true
+	}
+
+	followsCheckpoint := s.Checkpoint <= s.Copy.First && s.Copy.First <= count
+	hasAllShards := len(s.Copy.Cursors) == len(s.Cursors) && len(s.Copy.Ends) == len(s.Cursors)
+	return followsCheckpoint && hasAllShards
+}
+
 // encode returns the segment as lines of JSON.
 func (s *segment) encode() ([]byte, error) {
 	var content bytes.Buffer
@@ -200,12 +216,15 @@ func decode(content []byte) (segment, error) {
 		return segment{}, fmt.Errorf("the segment has format %d, want %d", s.Format, format)
 	}
 
-	for decoder.More() {
+	for {
 		var change es.Change
-		if err := decoder.Decode(&change); err != nil {
+		err := decoder.Decode(&change)
+		if err == io.EOF {
+			return s, nil
+		}
+		if err != nil {
 			return segment{}, err
 		}
 		s.changes = append(s.changes, change)
 	}
-	return s, nil
 }

@@ -152,6 +152,7 @@ func TestSimulation(t *testing.T) {
 			_, err := s.fill(t.Context(), x, x.settled(), random.IntN(5) > 0)
 			require.NoError(t, err)
 			s.absorb(t.Context(), read, true)
+			require.True(t, s.positionsFit(), "seed %d, round %d: the writer would refuse its own head", seed, round)
 			s.Blob = es.Blob{Hash: [32]byte{byte(round)}, Size: int64(len(s.changes) * len(padding))}
 			stored[s.Blob] = s.changes
 			replayed := map[string]int{}

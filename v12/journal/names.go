@@ -217,22 +217,32 @@ func (w *Writer) eachNamed(ctx context.Context, do func(segment) error) error {
 			return err
 		}
 
-		absorbed, _ := strconv.Atoi(version.Meta["absorbed"]) // 0 if it is missing
-
-		var s segment
-		err = json.Unmarshal([]byte(version.Meta["head"]), &s.Head)
-		countsFit := 0 <= absorbed && absorbed <= len(pieces)-s.Checkpoint
-		if err != nil || !countsFit {
+		s, ok := parseNamed(version, pieces)
+		if !ok {
 			return fmt.Errorf("version %d of the journal is damaged: delete the index %s",
 				version.Version, segmentsClient.Indices().Name())
 		}
-
-		if len(pieces) > absorbed {
-			s.Absorbed = pieces[:absorbed]
-			s.Earlier = pieces[absorbed : len(pieces)-1] // the last piece is s itself
-		}
 		return do(s)
 	})
+}
+
+// parseNamed is the reverse of nameSegment. It returns false if the version is damaged.
+func parseNamed(version es.Metadata, pieces []es.Blob) (segment, bool) {
+	var s segment
+	if err := json.Unmarshal([]byte(version.Meta["head"]), &s.Head); err != nil {
+		return segment{}, false
+	}
+
+	absorbed, _ := strconv.Atoi(version.Meta["absorbed"]) // 0 if it is missing
+	if absorbed < 0 || absorbed > len(pieces)-s.Checkpoint {
+		return segment{}, false
+	}
+
+	if len(pieces) > absorbed {
+		s.Absorbed = pieces[:absorbed]
+		s.Earlier = pieces[absorbed : len(pieces)-1] // the last piece is s itself
+	}
+	return s, s.positionsFit()
 }
 
 // releaseOlder removes the journal's versions before newest, which the pointers must have reached.
