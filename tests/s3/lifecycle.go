@@ -48,6 +48,7 @@ func s3Rules(t *testing.T, s *suite.Store) {
 		"501 NotImplemented": {
 			changed("</Prefix>", "</Prefix><Tag><Key>a</Key><Value>b</Value></Tag>"),
 			changed("<Prefix>logs/</Prefix>", "<And><Prefix>a</Prefix><ObjectSizeLessThan>9</ObjectSizeLessThan></And>"),
+			changed("<Prefix>logs/</Prefix>", "<Prefix><Value>logs/</Value></Prefix>"),
 			changed("<Prefix>logs/</Prefix>", "<ObjectSizeGreaterThan>9</ObjectSizeGreaterThan>"),
 			rule("a", "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays><Keep>5</Keep></NoncurrentVersionExpiration>"),
 			rule("a", afterADay+"<Transition><Days>1</Days><StorageClass>GLACIER</StorageClass></Transition>"),

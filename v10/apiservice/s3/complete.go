@@ -35,12 +35,14 @@ type completeUploadResult struct {
 	checksum
 }
 
+type completeUploadBody struct {
+	Parts []requestedPart `xml:"Part"`
+	unknownXML
+}
+
 // completeUpload turns the parts that the client lists into a new version of the object.
 func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
-	var body struct {
-		Parts []requestedPart `xml:"Part"`
-		unknownXML
-	}
+	var body completeUploadBody
 	if err := s.readXML(w, r, &body); err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func (p formPolicy) checkFields(fields http.Header, now time.Time) error {
 	for _, condition := range p.conditions {
 		value := fields.Get(condition.field)
 		if !condition.allows(value) {
-			return refuse("AccessDenied", "%s is %.200q, but the policy says %s %q",
+			return refuse("AccessDenied", "%.80s is %.200q, but the policy says %s %.200q",
 				condition.field, value, condition.operator, condition.value)
 		}
 	}
@@ -81,6 +81,9 @@ func parseFormPolicy(encoded string) (formPolicy, error) {
 	text, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil {
 		return formPolicy{}, errMalformedFormPolicy()
+	}
+	if err := checkJSON(text); err != nil {
+		return formPolicy{}, refuse("InvalidPolicyDocument", "the policy is not valid JSON: %.200v", err)
 	}
 
 	var elements map[string]json.RawMessage // a struct would also accept names in upper case

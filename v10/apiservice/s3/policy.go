@@ -234,8 +234,18 @@ func (l *list[T]) UnmarshalJSON(text []byte) error {
 		text = slices.Concat([]byte("["), text, []byte("]"))
 	}
 
-	plainSlice := (*[]T)(l) // decoding into l would call this method again
-	return decodeStrictJSON(text, plainSlice)
+	var elements []*T
+	if err := decodeStrictJSON(text, &elements); err != nil {
+		return err
+	}
+
+	for _, element := range elements {
+		if element == nil { // as a prefix it would be "", which lists the whole bucket
+			return errors.New("a value is null")
+		}
+		*l = append(*l, *element)
+	}
+	return nil
 }
 
 // decodeStrictJSON decodes text into v. It refuses unknown fields, such as NotResource.
@@ -246,24 +256,51 @@ func decodeStrictJSON(text []byte, v any) error {
 }
 
 // checkJSON refuses text after the value, and repeated fields, of which package json would take the
-// last. Every field has a colon. So a field is repeated if decoding and encoding loses a colon.
+// last.
 func checkJSON(text []byte) error {
 	if !isText(string(text)) {
 		return errors.New("it is not UTF-8") // package json would replace such bytes
 	}
 
-	// Package json ignores the case of field names, and encodes an escaped colon as a plain one.
-	text = bytes.ToLower(text)
-	text = bytes.ReplaceAll(text, []byte(`\u003a`), []byte(":"))
-
-	var value any
+	var value json.RawMessage
 	if err := json.Unmarshal(text, &value); err != nil {
 		return err
 	}
-	encoded, _ := json.Marshal(value) // never fails
+	return checkUniqueFields(json.NewDecoder(bytes.NewReader(value)))
+}
 
-	if bytes.Count(encoded, []byte(":")) != bytes.Count(text, []byte(":")) {
-		return errors.New("a field is repeated")
+// checkUniqueFields reads one value, and returns an error if any object in it repeats a field.
+func checkUniqueFields(decoder *json.Decoder) error {
+	first, err := decoder.Token()
+	if err != nil {
+		return err
 	}
-	return nil
+	isObject := first == json.Delim('{')
+	if !isObject && first != json.Delim('[') {
+		return nil
+	}
+
+	seen := map[string]bool{}
+	for decoder.More() {
+		if isObject {
+			name, err := decoder.Token()
+			if err != nil {
+				return err
+			}
+
+			// Package json ignores case. Both steps are needed for letters with three forms: S, s and ſ.
+			folded := strings.ToUpper(strings.ToLower(asText(name)))
+			if seen[folded] {
+				return fmt.Errorf("the field %.80q is repeated", name)
+			}
+			seen[folded] = true
+		}
+
+		if err := checkUniqueFields(decoder); err != nil {
+			return err
+		}
+	}
+
+	_, err = decoder.Token() // the closing bracket
+	return err
 }

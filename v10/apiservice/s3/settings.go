@@ -17,12 +17,14 @@ func (s *Service) getVersioning(w http.ResponseWriter, r *request) error {
 	return sendXML(w, versioningResult{Status: r.settings.Versioning})
 }
 
+type versioningBody struct {
+	Status    string
+	MfaDelete string
+	unknownXML
+}
+
 func (s *Service) putVersioning(w http.ResponseWriter, r *request) error {
-	var wanted struct {
-		Status    string
-		MfaDelete string
-		unknownXML
-	}
+	var wanted versioningBody
 	if err := s.readXML(w, r, &wanted); err != nil {
 		return err
 	}

@@ -298,13 +298,15 @@ type failedDeletion struct {
 	Message   string
 }
 
+type deleteObjectsBody struct {
+	Quiet   bool             // report only the failures
+	Objects []objectToDelete `xml:"Object"`
+	unknownXML
+}
+
 // deleteObjects deletes the objects that the body lists, and sends a result for each.
 func (s *Service) deleteObjects(w http.ResponseWriter, r *request) error {
-	var body struct {
-		Quiet   bool             // report only the failures
-		Objects []objectToDelete `xml:"Object"`
-		unknownXML
-	}
+	var body deleteObjectsBody
 	if err := s.readXML(w, r, &body); err != nil {
 		return err
 	}

@@ -206,8 +206,14 @@ func (f *form) expandFilename() error {
 		return err
 	}
 
+	size := 0
 	for _, values := range f.fields {
 		values[0] = strings.ReplaceAll(values[0], "${filename}", filename)
+
+		size += len(values[0])
+		if size > maxFieldsSize {
+			return errMalformedForm(errors.New("the fields are too long with the name of the file in them"))
+		}
 	}
 	return nil
 }
@@ -243,12 +249,11 @@ func setTaggingHeader(header http.Header, tagsXML string) error {
 	}
 
 	var body tagBody
-	err := xml.Unmarshal([]byte(tagsXML), &body)
-	if err != nil || body.TagSet == nil {
-		return refuse("MalformedXML", "the field tagging is not XML with a TagSet")
-	}
-	if err := body.refuseUnknown(); err != nil {
+	if err := decodeXML([]byte(tagsXML), &body); err != nil {
 		return err
+	}
+	if body.TagSet == nil {
+		return refuse("MalformedXML", "the field tagging has no TagSet")
 	}
 	if err := body.TagSet.refuseUnknown(); err != nil {
 		return err

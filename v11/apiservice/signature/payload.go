@@ -114,19 +114,17 @@ type chunkReader struct {
 	contentLeft int64 // bytes of content not read yet
 	chunkLeft   int64 // how many of them are in the current chunk
 	started     bool  // the first chunk has begun
-	done        bool  // the last chunk is verified
+	err         error // from nextChunk; every later Read returns it too
 }
 
 // Read returns bytes of the current chunk. A later call verifies them, when it starts the next
 // chunk.
 func (c *chunkReader) Read(p []byte) (int, error) {
-	if c.chunkLeft == 0 && !c.done {
-		if err := c.nextChunk(); err != nil {
-			return 0, err
-		}
+	if c.chunkLeft == 0 && c.err == nil {
+		c.err = c.nextChunk()
 	}
-	if c.done {
-		return 0, io.EOF
+	if c.err != nil {
+		return 0, c.err
 	}
 
 	limit := min(int64(len(p)), c.chunkLeft)
@@ -148,7 +146,7 @@ func incompleteError() error {
 }
 
 // nextChunk finishes the current chunk and starts the next one. If that is the last one, nextChunk
-// also reads the rest of the body.
+// also verifies the rest of the body, and returns io.EOF.
 func (c *chunkReader) nextChunk() error {
 	if c.started {
 		if err := c.finishChunk(); err != nil {
@@ -171,8 +169,10 @@ func (c *chunkReader) nextChunk() error {
 	if err := c.verifyChunk(); err != nil {
 		return err
 	}
-	c.done = true
-	return c.readTrailers()
+	if err := c.readTrailers(); err != nil {
+		return err
+	}
+	return io.EOF
 }
 
 // readChunkHeader reads the line with the size and the signature of a chunk.

@@ -13,6 +13,12 @@ import (
 	"gostore/common/httpd"
 )
 
+type createBucketBody struct {
+	LocationConstraint string        // any region will do
+	Tags               []buckets.Tag `xml:"Tags>Tag"`
+	unknownXML
+}
+
 // createBucket creates a bucket. If the bucket exists, it succeeds and changes nothing: rclone
 // sends this request before it uploads a file, with the ACL that is meant for the file.
 func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
@@ -23,11 +29,7 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 		return refuse("NotImplemented", "objects cannot be locked")
 	}
 
-	var wanted struct {
-		LocationConstraint string        // any region will do
-		Tags               []buckets.Tag `xml:"Tags>Tag"`
-		unknownXML
-	}
+	var wanted createBucketBody
 	if r.ContentLength != 0 {
 		if err := s.readXML(w, r, &wanted); err != nil {
 			return err

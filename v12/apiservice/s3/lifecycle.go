@@ -39,12 +39,14 @@ func (s *Service) getLifecycle(w http.ResponseWriter, r *request) error {
 	return sendXML(w, lifecycleResult{Rules: lifecycle.Rules})
 }
 
+type lifecycleBody struct {
+	Rules buckets.Rules `xml:"Rule"`
+	unknownXML
+}
+
 // putLifecycle replaces the rules that say when the bucket's objects expire.
 func (s *Service) putLifecycle(w http.ResponseWriter, r *request) error {
-	var body struct {
-		Rules buckets.Rules `xml:"Rule"`
-		unknownXML
-	}
+	var body lifecycleBody
 	if err := s.readXML(w, r, &body); err != nil {
 		return err
 	}

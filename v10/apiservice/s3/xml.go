@@ -1,0 +1,96 @@
+package s3
+
+import (
+	"bytes"
+	"encoding/xml"
+	"io"
+)
+
+// xmlBody is a pointer to a struct that embeds unknownXML.
+type xmlBody interface {
+	refuseUnknown() error
+}
+
+// decodeXML decodes a client's document into target.
+func decodeXML(content []byte, target xmlBody) error {
+	if err := checkXML(content); err != nil {
+		return err
+	}
+	if err := xml.Unmarshal(content, target); err != nil {
+		return errMalformedXML(err)
+	}
+	return target.refuseUnknown()
+}
+
+const (
+	// parentElements may contain other elements, as the root does. All others have only text.
+	parentElements = "Object Part Tag Tags TagSet " +
+		"Rule Filter Expiration NoncurrentVersionExpiration AbortIncompleteMultipartUpload"
+
+	// repeatedElements may occur more than once in their parent.
+	repeatedElements = "Object Part Tag Rule"
+
+	// A tiny element needs far more memory than bytes. These limits are well above any valid body.
+	maxXMLDepth    = 8
+	maxXMLChildren = 2 * maxParts
+)
+
+// checkXML refuses what xml.Unmarshal would silently drop: a second root, all but the last of a
+// repeated element, and an element where it expects text. A lifecycle rule that lost its prefix in
+// this way would delete all objects.
+func checkXML(content []byte) error {
+	decoder := xml.NewDecoder(bytes.NewReader(content))
+	return checkChildren(decoder, "", 0)
+}
+
+// checkChildren reads to the end of the element parent. The document has depth 0, and its root 1.
+func checkChildren(decoder *xml.Decoder, parent string, depth int) error {
+	seen := map[string]bool{}
+	for count := 1; ; count++ {
+		name, err := nextChild(decoder)
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return errMalformedXML(err)
+		}
+
+		switch {
+		case depth == 0 && count > 1:
+			return refuse("MalformedXML", "there is a second root element, %.80s", name)
+		case depth >= maxXMLDepth || count > maxXMLChildren:
+			return refuse("MalformedXML", "%.80s has too many elements, or is nested too deeply", parent)
+		case depth > 1 && !listHas(parentElements, parent):
+			return refuse("NotImplemented", "the element %.80s is not supported with %.80s in it", parent, name)
+		case seen[name] && !listHas(repeatedElements, name):
+			return refuse("MalformedXML", "the element %.80s is repeated", name)
+		}
+		seen[name] = true
+
+		if err := checkChildren(decoder, name, depth+1); err != nil {
+			return err
+		}
+	}
+}
+
+// nextChild reads the next start tag, and returns its name. It returns io.EOF at the end of the
+// current element, or of the document.
+func nextChild(decoder *xml.Decoder) (string, error) {
+	for {
+		token, err := decoder.Token()
+		if err != nil {
+			return "", err
+		}
+
+		switch tag := token.(type) {
+		case xml.StartElement:
+			return tag.Name.Local, nil
+		case xml.EndElement:
+			return "", io.EOF
+		}
+	}
+}
+
+func errMalformedXML(err error) error {
+	return refuse("MalformedXML", "this is not the XML that is expected: %.200v", err)
+}
