@@ -22,6 +22,26 @@ jobs:
           steps=$(.ci/full -list | jq --raw-input --null-input --compact-output '[inputs]')
           echo "steps=$steps" >>"$GITHUB_OUTPUT"
 
+  # This is no step of .ci/full, because it needs an online database.
+  govulncheck:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable # go.work names the oldest Go that works, which lacks later fixes
+          cache-dependency-path: "**/go.sum"
+      - run: go install golang.org/x/vuln/cmd/govulncheck@v1.11.0
+      - run: |
+          modules=$(go list -m -f '{{.Dir}}')
+          status=0
+          for module in $modules; do
+            echo "=== $module"
+            govulncheck -C "$module" -tags docker ./... || status=1
+          done
+          exit "$status"
+
   # Each step of .ci/full has a machine to itself.
   full:
     needs: list
