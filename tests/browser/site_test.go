@@ -123,6 +123,7 @@ func kinds() (addresses []string) {
 // pages opens every page but most source files. Only code may scroll sideways, and links must lead somewhere.
 func (s *site) pages() {
 	addresses := append(kinds(), "code/CONTRIBUTING.md.html", "code/CHANGELOG.md.html", "code/tests/README.md.html")
+	addresses = append(addresses, "code/SECURITY.md.html", "zh/code/SECURITY.zh.md.html")
 	for _, pattern := range []string{"*.html", "zh/*.html"} {
 		files, err := filepath.Glob(filepath.Join(s.dir, pattern))
 		require.NoError(s.t, err)

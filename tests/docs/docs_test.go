@@ -40,8 +40,8 @@ const withoutTwin = "CONTRIBUTING.md"
 func pages(t *testing.T) (list []*Page) {
 	t.Helper()
 	patterns := []string{
-		"README.md", withoutTwin, "docs/*.md", "v*/README.md",
-		"README.zh.md", "docs/zh/*.md", "v*/README.zh.md",
+		"README.md", "SECURITY.md", withoutTwin, "docs/*.md", "v*/README.md",
+		"README.zh.md", "SECURITY.zh.md", "docs/zh/*.md", "v*/README.zh.md",
 	}
 	for _, pattern := range patterns {
 		found, err := filepath.Glob(filepath.Join(repository, pattern))
