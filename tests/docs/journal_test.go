@@ -30,7 +30,10 @@ func (s *store) restoreOnPurpose(t *testing.T, backup, restore []console.Step) {
 	name := s.rollBack(t, backup, restore)
 	require.NoError(t, s.Cluster.Maintenance.Start())
 	s.awaitStatus(t, name, http.StatusServiceUnavailable)
-	s.run(t, []console.Step{{Command: "admin recover --accept-rollback", Want: []string{"the store now uses index <name>"}}})
+	s.run(t, []console.Step{{
+		Command: "gostore-admin recover --accept-rollback",
+		Want:    []string{"the store now uses index <name>"},
+	}})
 	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
 	s.put(t, name, "after")
 	s.loseAndRecover(t)

@@ -8,7 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -31,63 +31,65 @@ const (
 func TestManual(t *testing.T) {
 	ci.Only(t)
 	skipOnDocker(t)
-	watch(t, "deploy", "v11", "v12", "common")
-	t.Run("Tasks", func(t *testing.T) {
-		m := install(t, "v12")
-		m.do(t, installing, "Start", 1, 2, 3)
-		m.storeObjects(t)
-		m.task(t, "Is it healthy", 0)
-		m.task(t, "Follow one request", 0)
-		m.task(t, "Reboot a machine", 0, 1)
-		m.task(t, "Replace a disk", 0)
-		m.sh(t, "umount /srv/gostore/7002 && mount -t tmpfs none /srv/gostore/7002")
-		m.task(t, "Replace a disk", 1)
-		m.task(t, "Add a disk or a machine", 0)
-		m.task(t, "Retire a disk or a machine", 0, 1)
-		m.task(t, "Accounts and keys", 0)
-		m.rotate(t)
-		m.importAccounts(t)
-		m.task(t, "Change the sealing key", 0, 1, 2, 3)
-		m.loseSealingKey(t)
-		m.task(t, "Renew a certificate", 0)
-		m.recover(t)
-		m.undelete(t)
-		m.rehearseAndMove(t)
-		m.task(t, "Alerts", 0)
-		m.sh(t, "systemctl stop gostore-data@{8001,8002,8003}")
-		m.requireObjects(t)
-	})
-	t.Run("Upgrade", func(t *testing.T) {
-		m := install(t, "v11")
-		m.build(t, "v12", "bin/next", "./...")
-		// Chapter 11 gets its account from the next admin.
-		m.sh(t, `install bin/next/admin /usr/local/lib/gostore; systemctl start gostore-maintenance
-			until id=$(curl -fs --cacert ca.pem https://host1:12360/report | jq -r .storeID | grep .)
-			do sleep 0.5; done
-			echo STORE_ID=$id >>/etc/gostore/store.env; systemctl restart 'gostore-data@*'`)
-		m.do(t, operating, "Upgrade from chapter 11", 0)
-		m.storeObjects(t)
-		m.sh(t, "rm -r bin/v12 /usr/local/lib/gostore/admin && mv bin/next bin/v12")
-		m.task(t, "Upgrade from chapter 11", 0, 1, 0, 2)
-		m.recover(t)
-	})
+	watch(t, "deploy", "v12", "common")
+
+	m := boot(t)
+	m.build(t)
+	m.install(t)
+	m.storeObjects(t)
+	m.task(t, "Is it healthy", 0)
+	m.task(t, "Follow one request", 0)
+	m.task(t, "Reboot a machine", 0, 1)
+	m.task(t, "Upgrade", 0)
+	m.reinstall(t)
+
+	m.task(t, "Replace a disk", 0)
+	m.sh(t, "umount /srv/gostore/7002 && mount -t tmpfs none /srv/gostore/7002")
+	m.task(t, "Replace a disk", 1)
+	m.task(t, "Add a disk or a machine", 0)
+	m.task(t, "Retire a disk or a machine", 0, 1)
+
+	m.task(t, "Accounts and keys", 0)
+	m.rotate(t)
+	m.task(t, "Change the sealing key", 0, 1, 2, 3)
+	m.loseSealingKey(t)
+	m.task(t, "Renew a certificate", 0)
+
+	m.recover(t)
+	m.undelete(t)
+	m.rehearseAndMove(t)
+	m.task(t, "Alerts", 0)
+
+	m.sh(t, "systemctl stop gostore-data@{8001,8002,8003}")
+	m.requireObjects(t)
 }
 
-// install follows the manual on host1 until its data services run, with the programs of a chapter. Six more data
-// services stand for host2 and host3.
-func install(t *testing.T, chapter string) *machine {
-	m := boot(t)
-	m.build(t, chapter, "bin/v12", "./...")
-	m.startServers(t)
-	m.do(t, installing, "Build", 2)
+// install follows the manual on host1. Six more data services stand for host2 and host3.
+func (m *machine) install(t *testing.T) {
+	m.do(t, installing, "Install the package", 0)
+	m.sh(t, "echo "+cluster.Quote(m.runServers(t))+" >>/etc/gostore/store.env")
+	m.do(t, installing, "Settings", 0)
 	m.do(t, installing, "Certificates", 0, 1)
-	m.do(t, installing, "Install the programs", 0)
-	m.sh(t, "systemd-analyze verify /etc/systemd/system/gostore-*.service") // a warning fails the test too
+
 	m.sh(t, `for port in {8,9}00{1,2,3}; do echo FAILURE_DOMAIN=host$((port / 1000 - 6)) >/etc/gostore/$port.env
 		install -d -o gostore /srv/gostore/$port/store; systemctl start gostore-data@$port; done`)
 	m.sh(t, "for disk in /srv/gostore/700{1,2,3,4}; do mkdir $disk && mount -t tmpfs none $disk; done")
+	m.do(t, installing, "Start", 0, 1)
+	m.do(t, operating, "Is it healthy", 0)
+}
+
+// reinstall removes the package and installs it again. The settings and the objects must survive.
+func (m *machine) reinstall(t *testing.T) {
+	m.sh(t, "cp -r /etc/gostore settings")
+	m.do(t, operating, "Remove the package", 0)
+	m.sh(t, "find /usr/bin -name 'gostore-*'; systemctl list-units --no-legend --state=running 'gostore-*'")
+	m.sh(t, "diff -r settings /etc/gostore")
+
+	m.do(t, installing, "Install the package", 0)
+	m.sh(t, "diff -r settings /etc/gostore")
+	m.sh(t, "systemctl start gostore-data@{8,9}00{1,2,3}")
 	m.do(t, installing, "Start", 0)
-	return m
+	m.task(t, "Is it healthy", 0)
 }
 
 // storeObjects stores 20 objects, from 5 KB to 2 MB.
@@ -114,13 +116,6 @@ func (m *machine) rotate(t *testing.T) {
 	m.requireObjects(t)
 }
 
-// importAccounts imports an account that may read all buckets. The shell must not expand its "*".
-func (m *machine) importAccounts(t *testing.T) {
-	m.sh(t, `echo '[{"key": "carol", "secret": "her/old+secret", "read": ["*"], "write": ["backup"]}]' >accounts.json`)
-	m.do(t, operating, "Import accounts", 0)
-	m.sh(t, `until s3 -u carol:her/old+secret -o got https://host1:9000/photos/1 >/dev/null; do sleep 0.1; done`)
-}
-
 // loseSealingKey overwrites ACCOUNTS_KEY, and follows the manual.
 func (m *machine) loseSealingKey(t *testing.T) {
 	m.sh(t, `sed -i "s/^ACCOUNTS_KEY=.*/ACCOUNTS_KEY=$(openssl rand -hex 32)/" /etc/gostore/store.env`)
@@ -130,9 +125,11 @@ func (m *machine) loseSealingKey(t *testing.T) {
 // recover waits for the journal, deletes all indices, and follows the manual.
 func (m *machine) recover(t *testing.T) {
 	m.sh(t, `now=$(date -u +%FT%T.%N)
-		until [[ $(admin status --json | jq -r '.details.journal.complete // 0') > $now ]]; do sleep 0.5; done
-		. ./store.env; curl -fsS -o /dev/null -X DELETE "$ES_SERVER/{metadata*,_index_template/metadata*}" >/dev/null
-		until admin status | grep -q 'the metadata is missing'; do sleep 0.5; done`)
+		until [[ $(gostore-admin status --json | jq -r '.details.journal.complete // 0') > $now ]]
+		do sleep 0.5; done
+		. /etc/gostore/store.env
+		curl -fsS -o /dev/null -X DELETE "$ES_SERVER/{metadata*,_index_template/metadata*}" >/dev/null
+		until gostore-admin status | grep -q 'the metadata is missing'; do sleep 0.5; done`)
 	m.task(t, "The metadata is lost", 0, 1)
 }
 
@@ -142,9 +139,11 @@ func (m *machine) undelete(t *testing.T) {
 	const heading = "Documents were deleted by hand"
 
 	m.sh(t, `now=$(date -u +%FT%T.%N)
-		until [[ $(admin status --json | jq -r '.details.journal.complete // 0') > $now ]]; do sleep 0.5; done`)
+		until [[ $(gostore-admin status --json | jq -r '.details.journal.complete // 0') > $now ]]
+		do sleep 0.5; done`)
 	m.do(t, operating, heading, 0)
-	m.sh(t, `. ./store.env; curl -fsS -o /dev/null "$ES_SERVER/metadata/_bulk" -H Content-Type:application/json \
+	m.sh(t, `. /etc/gostore/store.env
+		curl -fsS -o /dev/null "$ES_SERVER/metadata/_bulk" -H Content-Type:application/json \
 		--data-binary $'{"delete":{"_id":"photos/1_1"}}\n'`)
 	m.task(t, heading, 1, 2)
 }
@@ -159,7 +158,7 @@ func (m *machine) rehearseAndMove(t *testing.T) {
 	m.task(t, "Move to another Elasticsearch", 3, 4)
 }
 
-// machine is the shell of root on host1, in a copy of the directory deploy.
+// machine is the shell of root on host1, in a temporary directory.
 type machine struct {
 	dir      string
 	pid      string // of its systemd
@@ -168,17 +167,15 @@ type machine struct {
 }
 
 func boot(t *testing.T) *machine {
-	for _, tool := range []string{"systemd-analyze", "nsenter", "ip", "jq", "curl", "openssl"} {
+	for _, tool := range []string{"systemd-analyze", "dpkg", "nsenter", "ip", "jq", "curl", "openssl"} {
 		if _, err := exec.LookPath(tool); err != nil || os.Geteuid() != 0 {
 			ci.Missing(t, "it needs root and %s: apt-get install systemd iproute2 jq curl openssl", tool)
 		}
 	}
 	m := &machine{dir: t.TempDir(), names: console.Names{}}
-	files, err := filepath.Glob(filepath.Join(repository, "deploy/*.*"))
-	require.NoError(t, err)
-	require.NoError(t, exec.Command("cp", append(files, m.dir)...).Run())
 	m.pid = keepRunning(t, 1, "testdata/machine.sh", "host1")[0]
 
+	var err error
 	m.terminal, err = console.Open(m.dir, login(), "nsenter", "--all", "--wdns="+m.dir, "--target", m.pid)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, m.terminal.Close()) })
@@ -191,18 +188,12 @@ func login() []string {
 	return []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "TZ=UTC"}
 }
 
-// startServers starts the embedded servers, and writes store.env.
-func (m *machine) startServers(t *testing.T) {
-	m.build(t, "tools", "bin", "./servers")
-	m.sh(t, "echo "+cluster.Quote(m.runServers(t))+" | cat store.env.example - >store.env")
-}
-
 // runServers starts a pair of servers, and returns their settings. They share only the machine's network, because they
 // need the repository and the go command, which the machine may hide.
 func (m *machine) runServers(t *testing.T) string {
 	exports := keepRunning(t, 2, "nsenter", "--net", "--target", m.pid, "sh", "-c",
 		`STACK=embedded "$0" -d "$1" & exec >&-; cat >/dev/null; kill $!; wait $!`,
-		filepath.Join(m.dir, "bin/servers"), t.TempDir())
+		filepath.Join(m.dir, "servers"), t.TempDir())
 	return strings.ReplaceAll(strings.Join(exports, "\n"), "export ", "")
 }
 
@@ -231,15 +222,21 @@ func keepRunning(t *testing.T, n int, program string, args ...string) (lines []s
 // explain returns what an operator would look at after a command has failed.
 func (m *machine) explain() string {
 	cmd := exec.Command("timeout", "30", "nsenter", "--all", "--target", m.pid, "sh", "-c",
-		"admin status; journalctl -o short | grep -v msg=request | tail -n 40")
+		"gostore-admin status; journalctl -o short | grep -v msg=request | tail -n 40")
 	cmd.Env = login()
 	out, _ := cmd.CombinedOutput() // out has the error too
 	return string(out)
 }
 
-func (m *machine) build(t *testing.T, module, to, packages string) {
-	out := shell(t, fmt.Sprintf("go build -C %s -o %s/ %s", module, filepath.Join(m.dir, to), packages), "", "")
-	require.Empty(t, out)
+// build puts gostore.deb and the embedded servers into the machine's directory.
+func (m *machine) build(t *testing.T) {
+	release := exec.CommandContext(t.Context(), filepath.Join(repository, "deploy/package/release.sh"), m.dir)
+	release.Env = append(os.Environ(), "TARGETS=linux/"+runtime.GOARCH)
+	out, err := release.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	m.sh(t, "mv gostore_*.deb gostore.deb")
+
+	require.Empty(t, shell(t, "go build -o "+cluster.Quote(m.dir)+" ./tools/servers", "", ""))
 }
 
 // task types some blocks of a section of docs/operations.md. No object may be lost.
@@ -272,8 +269,8 @@ func (m *machine) run(t *testing.T, step console.Step) {
 	command, err := m.names.Fill(step.Command)
 	require.NoError(t, err)
 	// The page shows only one line of these.
-	isCut := slices.Contains([]string{"admin status", "admin recover", "admin recover --undelete"}, command)
-	if command == "admin status" || strings.HasPrefix(command, "admin ok-to-stop ") {
+	isCut := strings.HasPrefix(command, "gostore-admin recover")
+	if command == "gostore-admin status" || strings.HasPrefix(command, "gostore-admin ok-to-stop ") {
 		// The answer is no while maintenance counts, so ask again, as an operator would.
 		command = fmt.Sprintf("until %s >answer 2>/dev/null; do sleep 0.5; done; cat answer", command)
 		isCut = true

@@ -246,7 +246,7 @@ func startStore(t *testing.T, chapter string, servers stack.Servers) *store {
 	s := &store{terminal: terminal, Store: suite.Attach(number, c), hasJournal: cluster.HasAdmin(dir)}
 	s.Servers = servers
 	if s.hasJournal {
-		_, err := terminal.Run(t.Context(), "admin() { "+c.AdminCommand()+` "$@"; }`, func(string) {})
+		_, err := terminal.Run(t.Context(), "gostore-admin() { "+c.AdminCommand()+` "$@"; }`, func(string) {})
 		require.NoError(t, err)
 	}
 	if c.Maintenance != nil {
@@ -287,7 +287,7 @@ func (s *store) run(t *testing.T, steps []console.Step) {
 		printed, err := s.terminal.Run(ctx, own.Replace(step.Command), func(string) {})
 		require.NoError(t, err, "$ %s\n%s", step.Command, printed)
 		printed = strings.ReplaceAll(printed, s.Cluster.Index(), "metadata")
-		hasProgress := strings.HasPrefix(step.Command, "admin ") // the page leaves it out
+		hasProgress := strings.HasPrefix(step.Command, "gostore-admin ") // the page leaves it out
 		require.True(t, names.Learn(step.Want, printed, hasProgress), "$ %s\nthe page says: %s\nit prints: %s",
 			step.Command, step.Want, printed)
 	}

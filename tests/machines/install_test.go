@@ -178,7 +178,7 @@ func (s *store) startUnit(t *testing.T, m machine, unit, instance string) *clust
 		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		switch key {
 		case "ExecStart":
-			program = filepath.Join(programs, filepath.Base(value))
+			program = filepath.Join(programs, strings.TrimPrefix(value, "/usr/bin/gostore-"))
 		case "StateDirectory":
 			require.NoError(t, os.MkdirAll(m.path("/var/lib/"+value), 0o755))
 		case "Environment":

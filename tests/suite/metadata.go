@@ -413,7 +413,7 @@ func ownMetadataTooLarge(t *testing.T, s *Store) {
 
 // ownMetadataFitsClients puts an object with as much metadata as the store allows. The response
 // must stay within the limits of clients: fewer than 100 headers for Python's HTTP client, and 12
-// KiB for nginx with the settings of docs/deploy.md.
+// KiB for nginx with the settings of deploy/nginx.conf.
 func ownMetadataFitsClients(t *testing.T, s *Store) {
 	body := NewBody(1000)
 	header := http.Header{"Digest": {digest(body)}}
