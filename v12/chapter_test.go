@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"gostore/tests/admin"
+	"gostore/tests/compat"
 	"gostore/tests/encoding"
 	"gostore/tests/fault"
 	"gostore/tests/growth"
@@ -16,5 +17,5 @@ func TestMain(m *testing.M) { suite.Main(m) }
 
 func TestChapter(t *testing.T) {
 	suite.Run(t, 12, suite.RepairTests(s3.AllWays), fault.Tests(), encoding.Tests(), speed.Tests(), s3.Tests(),
-		growth.Tests(), admin.Tests())
+		growth.Tests(), admin.Tests(), compat.Tests())
 }

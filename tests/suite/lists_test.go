@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tests/admin"
+	"gostore/tests/compat"
 	"gostore/tests/encoding"
 	"gostore/tests/fault"
 	"gostore/tests/growth"
@@ -17,7 +18,7 @@ import (
 
 func TestSelection(t *testing.T) {
 	all := slices.Concat(suite.OwnTests(), suite.RepairTests(nil), fault.Tests(), encoding.Tests(), speed.Tests(),
-		s3.Tests(), growth.Tests(), admin.Tests())
+		s3.Tests(), growth.Tests(), admin.Tests(), compat.Tests())
 
 	require.Empty(t, suite.CheckSelection(all))
 }

@@ -1,0 +1,168 @@
+package compat
+
+import (
+	"archive/zip"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+)
+
+// storesOfReleases fails if this code cannot take over a store that a release wrote.
+func storesOfReleases(t *testing.T, s *suite.Store) {
+	archives, err := filepath.Glob(filepath.Join(testdata, "*", "disks.zip"))
+	require.NoError(t, err)
+	require.NotEmpty(t, archives)
+
+	for _, archive := range archives {
+		saved := filepath.Dir(archive)
+		t.Run(filepath.Base(saved), func(t *testing.T) { takeOver(t, s, saved) })
+	}
+}
+
+// takeOver runs a copy of the store in the directory saved.
+func takeOver(t *testing.T, parent *suite.Store, saved string) {
+	var exchanges []exchange
+	var settings facts
+	readJSON(t, filepath.Join(saved, "responses.json"), &exchanges)
+	readJSON(t, filepath.Join(saved, "settings.json"), &settings)
+
+	s := start(t, parent, unzip(t, filepath.Join(saved, "disks.zip")))
+	require.True(t, s.Cluster.StartedLost())
+	assert.Equal(t, settings, s.settings().limitedTo(settings))
+
+	s.recover()
+	s.requireSameHomes()
+	s.replay(exchanges)
+	s.requireAdminFields()
+
+	// In the end, reads need the repaired shards and the old ones, even if the encoder has changed.
+	s.replaceDisk(s.Cluster.Data[0])
+	s.storeAgain(exchanges)
+	s.RestartMaintenance(t, "ORPHAN_AGE=1s")
+	s.RequireNoUnexpected(t) // the collector understands which blobs the old documents need
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	s.Cluster.Data[4].Kill()
+	s.Cluster.Data[5].Kill()
+	s.replay(exchanges)
+
+	require.NoError(t, s.Cluster.Resume(t.Context()))
+	s.continueWriting()
+}
+
+// recover rebuilds the metadata from the journal, and waits until the store uses it.
+func (s store) recover() {
+	s.admin("recover", "--keep-public")
+	s.awaitAccount(owner)
+	s.awaitHealthy()
+}
+
+// requireSameHomes fails if this code computes other homes from the map, so that an upgrade would
+// move shards.
+func (s store) requireSameHomes() {
+	status := jsonFacts(s.t, s.awaitHealthy())
+	require.Equal(s.t, "true", status[".details.atHome"], "shards are not at their homes")
+}
+
+// replaceDisk empties a disk, and waits for its repair. The suite's ReplaceDisk would expect the
+// shards of orphans too.
+func (s store) replaceDisk(p *cluster.Process) {
+	require.NoError(s.t, p.Stop())
+	require.NoError(s.t, os.RemoveAll(p.Root))
+	require.NoError(s.t, p.Start())
+
+	s.AwaitMaintenance(s.t, func(m suite.Maintenance) error {
+		if m.Repaired == 0 || !m.Redundant {
+			return fmt.Errorf("the disk is not repaired: %+v", m)
+		}
+		return nil
+	})
+}
+
+// replay sends the saved requests. A response may have new headers and fields, but no other change.
+func (s store) replay(exchanges []exchange) {
+	for _, saved := range exchanges {
+		got := responseFacts(s.t, s.send(saved.request, nil))
+		assert.Equal(s.t, saved.Response, got.limitedTo(saved.Response), "%+v", saved.request)
+	}
+}
+
+// requireAdminFields checks the outer fields of "admin --json". TestJSONFields has the others.
+func (s store) requireAdminFields() {
+	for command, fields := range map[string]string{
+		"status":                ".ok .reasons .checks.name .details.redundant",
+		"at-risk":               ".ok .reasons .checks.name .details",
+		"ok-to-stop a":          ".ok .reasons .notes",
+		"usage":                 ".plain.objects",
+		"resume":                ".seen",
+		"account":               ".key .read .write .admin .secrets",
+		"account set new plain": ".key .secret",
+		"account rotate none":   ".error",
+		"recover":               ".needed",
+	} {
+		output, _ := s.tryAdmin(strings.Fields(command)...) // a no has these fields too
+		got := jsonFacts(s.t, output)
+		for field := range strings.FieldsSeq(fields) {
+			assert.Contains(s.t, got, field, "admin --json %s", command)
+		}
+	}
+}
+
+// storeAgain stores the old content under new names, so that new shards meet the old ones.
+func (s store) storeAgain(exchanges []exchange) {
+	for _, saved := range exchanges {
+		if strings.HasPrefix(saved.Line, "GET /objects/") && saved.Response["status"] == "200" {
+			s.putNative(suite.NewName(), s.send(saved.request, nil).Body)
+		}
+	}
+}
+
+// continueWriting adds a version to an old object, and completes the open upload. Both must survive
+// another recovery.
+func (s store) continueWriting() {
+	added := s.putNative("native", []byte("after the upgrade"))
+	require.Equal(s.t, "5", added.Header.Get("X-Object-Version"), "the removed version 4 keeps its number")
+
+	upload := s.openUpload()
+	etag := xmlFacts(s.t, s.must("GET "+upload, nil).Body)[".Part.ETag"]
+	s.complete(upload, "<Part><PartNumber>1</PartNumber><ETag>"+etag+"</ETag></Part>")
+
+	s.AwaitJournal(s.t)
+	s.deleteMetadata()
+	s.recover()
+
+	require.Equal(s.t, "after the upgrade", string(s.must("GET /objects/native", nil).Body))
+	require.Equal(s.t, "first", string(s.must("GET /objects/native?version=1", nil).Body))
+	require.Equal(s.t, "the only part", string(s.must("GET /plain/open", nil).Body))
+
+	refused := s.send(request{Account: guest, Line: "PUT /plain/new"}, nil)
+	require.Equal(s.t, http.StatusForbidden, refused.Status)
+	allowed := s.send(request{Account: guest, Line: "PUT /suspended/new"}, nil)
+	require.Equal(s.t, http.StatusOK, allowed.Status)
+}
+
+// unzip extracts an archive to a temporary directory, and returns that.
+func unzip(t *testing.T, path string) string {
+	archive, err := zip.OpenReader(path)
+	require.NoError(t, err)
+	defer archive.Close() // only read
+
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, archive))
+	return dir
+}
+
+func readJSON(t *testing.T, path string, into any) {
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(content, into))
+}

@@ -1,0 +1,73 @@
+// Package compat tests what docs/format.md promises for all releases 1.x. Each directory in testdata
+// is a small store that a release wrote:
+//
+//	disks.zip       the six STORE_ROOTs, with the journal, but without Elasticsearch
+//	responses.json  requests that read everything, and how that release responded
+//	settings.json   the settings and flags of its services, with their defaults
+//
+// Never change these files: if a test fails, the code has broken a promise. If a release stores
+// something new, add that to fill.go, and save a store of that release beside the others:
+//
+//	SAVE_STORE=1.1 go test ./v12 -run TestChapter/SampleStore
+package compat
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+	"gostore/tools/stack"
+)
+
+// testdata is relative to the chapter, in whose directory the tests run.
+const testdata = "../tests/compat/testdata"
+
+// The saved stores depend on these values. The keys protect nothing else.
+const (
+	index       = "compat"
+	accountsKey = "7e577e577e577e577e577e577e577e577e577e577e577e577e577e577e577e57"
+	secret      = "only-for-tests" // of both accounts
+	owner       = "owner"          // administers all buckets
+	guest       = "guest"          // reads one bucket, and writes another
+	anonymous   = ""
+)
+
+// Tests lists the tests. They need their own servers, because the disks dictate the index's name.
+func Tests() []suite.Test {
+	return suite.Since(12, []suite.Test{
+		{Name: "StoresOfReleases", Run: storesOfReleases, Needs: suite.OwnServers},
+		{Name: "SampleStore", Run: sampleStore, Needs: suite.OwnServers},
+	})
+}
+
+// store is a running store, and the test that fails if one of its methods does.
+type store struct {
+	*suite.Store
+	t *testing.T
+}
+
+// start runs a store on the disks in dir until the end of the test. Elasticsearch has no metadata.
+func start(t *testing.T, s *suite.Store, dir string) store {
+	t.Cleanup(store{s, t}.deleteMetadata)
+
+	started := s.Another(t, func(cfg *cluster.Config) {
+		cfg.Dir = dir
+		cfg.Index = index
+		cfg.AccountsKey = accountsKey
+		cfg.MayBeLost = true
+		cfg.Env = append(cfg.Env,
+			"WEIGHT=100",         // by default, it depends on the machine's disk
+			"UPLOAD_AGE=400000h", // so that the open upload does not expire
+		)
+		for _, domain := range []string{"a", "a", "b", "b", "c", "c"} {
+			cfg.DataEnv = append(cfg.DataEnv, []string{"FAILURE_DOMAIN=" + domain})
+		}
+	})
+	return store{started, t}
+}
+
+func (s store) deleteMetadata() {
+	require.NoError(s.t, stack.DeleteIndices(s.Servers.URLs().Elasticsearch, index))
+}
