@@ -1,128 +1,148 @@
-# A whole store on one machine: RabbitMQ, Elasticsearch, six data services, two API services and the
-# maintenance program, on one network that only the ports of the last three lead into, from this machine.
-# docs/deploy.md tells how to start it. For an earlier chapter, from the second on, build that one and set CHAPTER=v5.
-# Before chapter 8, add --scale maintenance=0. Chapters 10 and 11 edit accounts with "exec api-1 /account".
+# A whole store on one machine, with S3 on localhost:9000. Set S3_ROOT_KEY, S3_ROOT_SECRET and S3_BUCKETS, and run
+# "docker compose up --wait". docs/compose.md has the other variables, and says which faults the store survives.
 #
 # No service waits until another is ready: each tries until it reaches what it needs. depends_on is for stopping: the
 # journal's last round follows the last write, and needs the disks and both servers.
-version: "3.8"
+name: gostore
 
-x-service: &service
-  image: gostore/${CHAPTER:-v12}
-  build:
-    context: .
-    dockerfile: Containerfile
-    args:
-      CHAPTER: ${CHAPTER:-v12}
+x-container: &container
   restart: unless-stopped
-  read_only: true
-  # What is left is a root that owns its volume and may do nothing else.
+  networks: [private]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
+  logging: {driver: local} # it rotates the logs, unlike the default
+
+x-program: &program
+  <<: *container
+  image: ${COMPOSE_PROJECT_NAME}-programs
+  pull_policy: never # the service api builds it
+  read_only: true
+
+x-healthcheck: &healthcheck
+  interval: 5s
+  timeout: 10s
+  start_period: 10m # it ends with the first success
 
 x-data: &data
-  <<: *service
-  command: [/dataservice]
-  healthcheck: &healthcheck
-    test: [CMD, /dataservice, -health]
-    interval: 5s
-    timeout: 10s
-    start_period: 60s
-
-x-api: &api
-  <<: *service
-  command: [/apiservice]
-  depends_on: [maintenance]
-  volumes: ["spool:/var/tmp"] # pieces of uploads wait in /var/tmp
-  stop_grace_period: 20s # to store what has arrived of slow uploads
+  <<: *program
+  command: [gostore-dataservice]
   healthcheck:
     <<: *healthcheck
-    test: [CMD, /apiservice, -health]
+    test: [CMD, gostore-dataservice, -health]
 
 x-broker: &broker
-  RABBITMQ_SERVER: amqp://gostore:${RABBITMQ_PASSWORD:-gostore}@rabbitmq:5672/
+  RABBITMQ_SERVER: amqp://gostore:gostore@rabbitmq:5672/
 
-x-metadata: &metadata
+x-servers: &servers
   <<: *broker
-  ES_SERVER: "http://elasticsearch:9200"
-  # From chapter 10 on. Both APIs then need an account. There are no defaults, because everybody would know them.
-  ACCOUNTS_KEY: ${ACCOUNTS_KEY:?put it into deploy/.env, see docs/deploy.md}
-  S3_ROOT_KEY: ${S3_ROOT_KEY:-}
-  S3_ROOT_SECRET: ${S3_ROOT_SECRET:-}
+  ES_SERVER: http://opensearch:9200
+
+x-disk: &disk
+  <<: *broker
+  STORE_ROOT: /disk/store
+  STORE_ROOT_MUST_EXIST: "1" # it is missing if the disk is not mounted
+
+x-accounts: &accounts
+  <<: *servers
+  S3_ROOT_KEY: ${S3_ROOT_KEY:?choose an access key, see docs/compose.md}
+  ACCOUNTS_KEY: ${ACCOUNTS_KEY:-}
 
 services:
-  rabbitmq: # without a volume: no message outlives a request
-    image: ${RABBITMQ_IMAGE:-rabbitmq:3.13}
-    restart: unless-stopped
+  api:
+    <<: *program
+    build:
+      context: ..
+      dockerfile: deploy/Containerfile
+      args: [GO_IMAGE, GOPROXY]
+    command: [gostore-apiservice]
+    hostname: api
     environment:
-      RABBITMQ_DEFAULT_USER: gostore
-      RABBITMQ_DEFAULT_PASS: ${RABBITMQ_PASSWORD:-gostore}
-    healthcheck:
+      <<: *accounts
+      S3_ROOT_SECRET: ${S3_ROOT_SECRET:?choose a secret, see docs/compose.md}
+      S3_BUCKETS: ${S3_BUCKETS:-}
+      S3_DOMAIN: ${S3_DOMAIN:-}
+      S3_ADDRESS: ":9000"
+      LISTEN_ADDRESS: ":12351"
+    networks: [default, private]
+    ports: ["${S3_PUBLISH:-127.0.0.1:9000}:9000", "${NATIVE_PUBLISH:-127.0.0.1:12351}:12351"]
+    volumes: ["spool:/var/tmp"] # pieces of uploads wait there
+    depends_on: [maintenance]
+    stop_grace_period: 20s # to store what has arrived of slow uploads
+    healthcheck: # it fails until the buckets exist
       <<: *healthcheck
-      test: [CMD, bash, -c, "</dev/tcp/localhost/5672"]
-
-  elasticsearch:
-    image: ${ES_IMAGE:-docker.elastic.co/elasticsearch/elasticsearch:7.17.28}
-    restart: unless-stopped
-    environment:
-      discovery.type: single-node
-      xpack.security.enabled: "false"
-      ES_JAVA_OPTS: ${ES_JAVA_OPTS:--Xms512m -Xmx512m}
-    volumes: ["metadata:/usr/share/elasticsearch/data"]
-    healthcheck: # the image may have no curl
-      <<: *healthcheck
-      test: [CMD, bash, -c, "exec 3<>/dev/tcp/localhost/9200 && printf 'GET /_cluster/health HTTP/1.0\\r\\n\\r\\n' >&3 && grep -q '200 OK' <&3"]
+      test: [CMD, gostore-apiservice, -health]
 
   # A service listens on the address of its own name, so that is also what it announces.
   data-1:
     <<: *data
-    environment: {<<: *broker, LISTEN_ADDRESS: "data-1:12345", STORE_ROOT: /data}
-    volumes: ["data-1:/data"]
+    environment: {<<: *disk, LISTEN_ADDRESS: "data-1:12345"}
+    volumes: ["${DISK_1:-data-1}:/disk"]
   data-2:
     <<: *data
-    environment: {<<: *broker, LISTEN_ADDRESS: "data-2:12345", STORE_ROOT: /data}
-    volumes: ["data-2:/data"]
+    environment: {<<: *disk, LISTEN_ADDRESS: "data-2:12345"}
+    volumes: ["${DISK_2:-data-2}:/disk"]
   data-3:
     <<: *data
-    environment: {<<: *broker, LISTEN_ADDRESS: "data-3:12345", STORE_ROOT: /data}
-    volumes: ["data-3:/data"]
+    environment: {<<: *disk, LISTEN_ADDRESS: "data-3:12345"}
+    volumes: ["${DISK_3:-data-3}:/disk"]
   data-4:
     <<: *data
-    environment: {<<: *broker, LISTEN_ADDRESS: "data-4:12345", STORE_ROOT: /data}
-    volumes: ["data-4:/data"]
+    environment: {<<: *disk, LISTEN_ADDRESS: "data-4:12345"}
+    volumes: ["${DISK_4:-data-4}:/disk"]
   data-5:
     <<: *data
-    environment: {<<: *broker, LISTEN_ADDRESS: "data-5:12345", STORE_ROOT: /data}
-    volumes: ["data-5:/data"]
+    environment: {<<: *disk, LISTEN_ADDRESS: "data-5:12345"}
+    volumes: ["${DISK_5:-data-5}:/disk"]
   data-6:
     <<: *data
-    environment: {<<: *broker, LISTEN_ADDRESS: "data-6:12345", STORE_ROOT: /data}
-    volumes: ["data-6:/data"]
+    environment: {<<: *disk, LISTEN_ADDRESS: "data-6:12345"}
+    volumes: ["${DISK_6:-data-6}:/disk"]
 
-  api-1:
-    <<: *api
-    environment: {<<: *metadata, LISTEN_ADDRESS: "api-1:12351", S3_ADDRESS: "api-1:9000"}
-    ports: ["127.0.0.1:${API_1_PORT:-12351}:12351", "127.0.0.1:${S3_1_PORT:-9000}:9000"]
-  api-2:
-    <<: *api
-    environment: {<<: *metadata, LISTEN_ADDRESS: "api-2:12351", S3_ADDRESS: "api-2:9000"}
-    ports: ["127.0.0.1:${API_2_PORT:-12352}:12351", "127.0.0.1:${S3_2_PORT:-9001}:9000"]
-
-  maintenance: # from chapter 8 on; one machine needs no standby
-    <<: *service
-    command: [/maintenance]
-    depends_on: [rabbitmq, elasticsearch, data-1, data-2, data-3, data-4, data-5, data-6]
+  maintenance:
+    <<: *program
+    command: [gostore-maintenance]
+    environment: {<<: *servers, LISTEN_ADDRESS: "maintenance:12360"}
+    depends_on: [rabbitmq, opensearch, data-1, data-2, data-3, data-4, data-5, data-6]
     healthcheck:
       <<: *healthcheck
-      test: [CMD, /maintenance, -health]
-    environment: {<<: *broker, LISTEN_ADDRESS: "maintenance:12360", ES_SERVER: "http://elasticsearch:9200"}
-    ports: ["127.0.0.1:${MAINTENANCE_PORT:-12360}:12360"]
+      test: [CMD, gostore-maintenance, -health]
 
-  admin: # from chapter 12 on; "up" does not start it: docker compose run --rm admin status
-    <<: *service
+  admin: # "up" does not start it: docker compose run --rm admin status
+    <<: *program
     profiles: [admin]
     restart: "no"
-    entrypoint: [/admin]
-    environment: *metadata
+    entrypoint: [gostore-admin]
+    environment: *accounts
+
+  rabbitmq:
+    <<: *container
+    image: ${RABBITMQ_IMAGE:-rabbitmq:4} # only the newest 4.x gets fixes
+    user: rabbitmq # or the entrypoint and the health check run as root
+    environment:
+      RABBITMQ_DEFAULT_USER: gostore
+      RABBITMQ_DEFAULT_PASS: gostore
+    tmpfs: ["/var/lib/rabbitmq:mode=1777"] # no message outlives a request
+    healthcheck:
+      <<: *healthcheck
+      test: [CMD, bash, -c, "</dev/tcp/localhost/5672"]
+
+  opensearch:
+    <<: *container
+    image: ${OPENSEARCH_IMAGE:-opensearchproject/opensearch:3.6.0}
+    environment:
+      discovery.type: single-node
+      DISABLE_INSTALL_DEMO_CONFIG: "true"
+      DISABLE_SECURITY_PLUGIN: "true"
+      OPENSEARCH_JAVA_OPTS: ${OPENSEARCH_JAVA_OPTS:--Xms1g -Xmx1g}
+    volumes: ["metadata:/usr/share/opensearch/data"]
+    healthcheck:
+      <<: *healthcheck
+      test: [CMD, bash, -c, "</dev/tcp/localhost/9200"]
+
+networks:
+  # Everything on this network is trusted. So it has no route out, and even the host has no address on it.
+  private:
+    internal: true
+    driver_opts: {com.docker.network.bridge.inhibit_ipv4: "true"}
 
 volumes: {metadata: , spool: , data-1: , data-2: , data-3: , data-4: , data-5: , data-6: }

@@ -59,7 +59,7 @@ jobs:
           go-version-file: go.work
           cache-dependency-path: "**/go.sum"
       - run: docker pull debian:bookworm-slim # else .ci/full builds one, which needs a Debian host
-        if: contains(matrix.step, 'real')
+        if: contains(matrix.step, 'real') || matrix.step == 'compose'
       - uses: mamba-org/setup-micromamba@v2 # the runner has a recent Java
-        if: matrix.step == 'newer-servers'
+        if: matrix.step == 'newer-servers' || matrix.step == 'compose'
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/full ${{ matrix.step }}

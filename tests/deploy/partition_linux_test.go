@@ -3,6 +3,7 @@ package deploy
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -14,12 +15,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/hash"
 	"gostore/tests/suite"
+	"gostore/tools/chapterdiff/step"
 	"gostore/tools/ci"
 	"gostore/tools/cluster"
 	"gostore/tools/stack/broker"
 	"gostore/tools/stack/elastic"
 )
+
+// timeout is how long the store may take to start.
+const timeout = 90 * time.Second
 
 // recovery is how long the effects of a cut may last after its end.
 const recovery = 10 * time.Second
@@ -270,4 +276,31 @@ func (s *machines) shards(t *testing.T, name string) int {
 	files, err := filepath.Glob(filepath.Join(s.dir, name, "objects", "??", "*"))
 	require.NoError(t, err)
 	return len(files)
+}
+
+// newest returns the name of the newest chapter.
+func newest(t *testing.T) string {
+	chapter, err := step.Newest("../..")
+	require.NoError(t, err)
+	return chapter
+}
+
+// send sends a request and returns the response body. Any status but 200 is an error.
+func send(t *testing.T, client *http.Client, method, url string, body []byte) ([]byte, error) {
+	request, err := http.NewRequestWithContext(t.Context(), method, url, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Expect", "100-continue") // or the connection may break before the client has read an error
+	request.Header.Set("Digest", "SHA-256="+hash.Of(body).String())
+	response, err := client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close() // ignore the error: ReadAll reads the whole body
+	got, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s", response.Status, got)
+	}
+	return got, err
 }

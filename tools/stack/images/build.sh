@@ -4,17 +4,23 @@
 #
 #	eval "$(tools/stack/images/build.sh)"
 #
+# With the argument "compose" it builds the images for deploy/compose.yaml instead: Go, and newer
+# servers. That needs what .ci/servers.sh needs.
+#
 # BASE is the name of the image to build on. The default is debian:bookworm-slim if it is present,
 # otherwise one that this script builds with debootstrap (as root). An image that is up to date is
 # not built again.
 set -euo pipefail
 cd "$(dirname "$0")"
-exec 3>&1 1>&2 # only the last two lines go to stdout
+exec 3>&1 1>&2 # only the lines for eval go to stdout
 PATH=$PATH:/usr/sbin:/sbin # where debootstrap is
 
 readonly RABBITMQ_NAME=gostore/rabbitmq:3.10
 readonly ES_VERSION=7.17.28
 readonly ES_NAME=gostore/elasticsearch:$ES_VERSION
+readonly RABBITMQ4_VERSION=4.2.5
+readonly OPENSEARCH_VERSION=3.6.0
+readonly REPOSITORY=../../..
 readonly SUITE=bookworm
 readonly OWN_BASE=gostore/debian:$SUITE
 
@@ -23,10 +29,30 @@ main() {
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
 	base=${BASE:-$(present debian:$SUITE-slim && echo debian:$SUITE-slim || echo $OWN_BASE)}
+	case ${1:-} in
+	"") build_for_tests ;;
+	compose) build_for_compose ;;
+	*) fail "usage: $0 [compose]" ;;
+	esac
+}
+
+build_for_tests() {
 	build $RABBITMQ_NAME rabbitmq true
 	build $ES_NAME elasticsearch add_elasticsearch
 	echo "export RABBITMQ_IMAGE=$RABBITMQ_NAME" >&3
 	echo "export ES_IMAGE=$ES_NAME" >&3
+}
+
+build_for_compose() {
+	local golang # its name changes with the modules
+	golang=gostore/golang:$(go env GOVERSION)-$(sha256sum $REPOSITORY/v12/go.sum | cut -c 1-8)
+
+	build "$golang" golang add_go
+	build gostore/rabbitmq:$RABBITMQ4_VERSION rabbitmq4 add_rabbitmq4
+	build gostore/opensearch:$OPENSEARCH_VERSION opensearch add_opensearch
+	echo "export GO_IMAGE=$golang" >&3
+	echo "export RABBITMQ_IMAGE=gostore/rabbitmq:$RABBITMQ4_VERSION" >&3
+	echo "export OPENSEARCH_IMAGE=gostore/opensearch:$OPENSEARCH_VERSION" >&3
 }
 
 fail() {
@@ -70,6 +96,31 @@ add_elasticsearch() { # directory
 		fail "Maven cannot get Elasticsearch $ES_VERSION"
 }
 
+add_go() { # directory
+	cp -rL "$(go env GOROOT)" "$1/go"
+	cp /etc/ssl/certs/ca-certificates.crt "$1"
+
+	local sources
+	sources=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
+	GOPROXY=$sources GOMODCACHE=$1/modules GOWORK=off go list -C $REPOSITORY/v12 -deps ./... > /dev/null
+}
+
+add_rabbitmq4() { # directory
+	local home
+	home=$($REPOSITORY/.ci/servers.sh install rabbitmq-$RABBITMQ4_VERSION)
+	mkdir -p "$1/root/opt" "$1/root$home"
+	cp -a "$home/." "$1/root$home"
+	ln -s "$home" "$1/root/opt/rabbitmq"
+}
+
+add_opensearch() { # directory
+	local home
+	home=$($REPOSITORY/.ci/servers.sh install opensearch-$OPENSEARCH_VERSION)
+	mkdir "$1/server"
+	# Java is a link to the host's, which may have dangling links of its own.
+	tar -C "$home" -c --dereference --ignore-failed-read . | tar -C "$1/server" -x
+}
+
 # make_base builds a minimal Debian image if that is the base and it is not present.
 make_base() {
 	if [ "$base" != $OWN_BASE ] || present "$base"; then return; fi
@@ -105,4 +156,4 @@ host_sources() {
 		grep -E " $SUITE(-updates|-security)?$" | sort -u || true
 }
 
-main
+main "$@"
