@@ -21,6 +21,18 @@ jobs:
           cache-dependency-path: "**/go.sum"
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/full long
 
+  # An hour of writes and deletions, to find leaks.
+  soak:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.work
+          cache-dependency-path: "**/go.sum"
+      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/full soak
+
   # Readers who have Docker get the official images, not those that .ci/docker.sh builds.
   official-images:
     runs-on: ubuntu-latest

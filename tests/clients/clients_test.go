@@ -33,11 +33,17 @@ const (
 // store is a running store. Clients reach it through a gate, which is also a load balancer.
 type store struct {
 	*cluster.Cluster
-	gate *gate.Gate
+	servers stack.Servers
+	gate    *gate.Gate
 }
 
 // start runs a chapter until the end of the test.
 func start(t *testing.T, chapter string) *store {
+	return startWith(t, chapter, func(*cluster.Config, *cluster.Ports) {})
+}
+
+// startWith is like start, but lets change modify the configuration and take more ports.
+func startWith(t *testing.T, chapter string, change func(*cluster.Config, *cluster.Ports)) *store {
 	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
 	servers, err := stack.Acquire(ctx, stack.Request{Ways: stack.ForTests(), Log: func(line string) { t.Log(line) }})
@@ -58,6 +64,7 @@ func start(t *testing.T, chapter string) *store {
 	if cluster.HasS3(chapter) {
 		cfg.S3 = addresses[8:]
 	}
+	change(&cfg, ports)
 	c, err := cluster.Start(ctx, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() {
@@ -66,7 +73,7 @@ func start(t *testing.T, chapter string) *store {
 		}
 		require.NoError(t, c.Stop())
 	})
-	return &store{Cluster: c}
+	return &store{Cluster: c, servers: servers}
 }
 
 // newest returns the directory of the newest chapter.
@@ -80,7 +87,7 @@ func newest(t *testing.T) string {
 
 // behindGate returns the store with a gate for this test only.
 func (s *store) behindGate(t *testing.T) *store {
-	return &store{s.Cluster, gate.New(t, s.API[0].Address, s.API[1].Address)}
+	return &store{s.Cluster, s.servers, gate.New(t, s.API[0].Address, s.API[1].Address)}
 }
 
 func (s *store) url(name string) string { return "http://" + s.gate.Address + "/objects/" + name }
