@@ -8,7 +8,7 @@ help: ## list the targets
 test: ## run the tests; docs/README.md says which
 	go test work
 
-lint: ## run gofmt, go vet and golangci-lint
+lint: ## run gofmt, go vet, golangci-lint and actionlint
 	.ci/lint.sh
 
 bench: ## measure the newest chapter

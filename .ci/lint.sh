@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs gofmt, and golangci-lint with .golangci.yml, which includes go vet.
+# Runs gofmt, actionlint, and golangci-lint with .golangci.yml, which includes go vet.
 # Exits with 1 after printing the findings.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -19,6 +19,10 @@ if [ -n "$unformatted" ]; then
 	printf 'gofmt would change:\n%s\n' "$unformatted" >&2
 	failed+=(gofmt)
 fi
+
+# Without the two flags, the findings would depend on which other linters the machine has.
+GOWORK=off go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes= .github/workflows/*.yml ||
+	failed+=(actionlint)
 
 # A chapter that is missing in these lists would not be checked.
 for chapter in v[0-9]*; do
