@@ -30,8 +30,9 @@ func (u *user) explain(mine *workCopy, l lab, output string) string {
 	printed := outputOf(test, output)
 	sentence, place := sentenceOf(printed), u.placeOfFailure(filepath.Join(mine.dir, dir), printed)
 	message, stack := findPanic(output)
-	if sentence != "" && strings.HasPrefix(message, "deadlock: ") {
-		message = "" // synctest panics if a failed check leaves a goroutine waiting
+	isDeadlock := strings.HasPrefix(message, "deadlock: ") // synctest panics if a failed check leaves a goroutine
+	if sentence != "" && (isDeadlock || panicsAfterFailure(output, printed)) {
+		message = ""
 	}
 	compiler := regexp.MustCompile(`(?m)^\s*(\S+\.go:\d+):\d+: (.*)`).FindStringSubmatch(printed)
 	if _, report, found := strings.Cut(output, dataRace); found {
@@ -105,7 +106,10 @@ func (l lab) failed(output string) (dir, test string) {
 			case strings.Contains(output, "--- PASS: "+name+" "):
 				continue
 			case strings.Contains(output, "--- FAIL: "+name+" "):
-				suspicion = 2
+				suspicion = 3
+				if isCrashOnly(outputOf(name, output)) {
+					suspicion = 2 // a panic ends the process, so any other failure came before it
+				}
 			case strings.Contains(output, "=== RUN   "+name+"\n"):
 				suspicion = 1
 			}
@@ -142,6 +146,27 @@ func findPanic(output string) (message, stack string) {
 	message, stack, _ = strings.Cut(stack, "\n")
 	return strings.TrimSuffix(message, " [recovered, repanicked]"), stack
 }
+
+// panicsAfterFailure reports whether the first panic in output is one of the test process, and follows a failed check
+// in printed. The panic of a service is different: its log is printed after the failure that it has caused.
+func panicsAfterFailure(output, printed string) bool {
+	before, _, found := strings.Cut(output, "\npanic: ")
+	if !found || strings.Contains(before, "panic serving ") {
+		return false
+	}
+
+	// The log of a service is under a heading such as "--- apiservice-1 (127.0.0.1:20006)".
+	lastHeading := max(0, strings.LastIndex(before, "\n--- "), strings.LastIndex(before, "\n=== "))
+	isInLog := regexp.MustCompile(`^\n--- [a-z]`).MatchString(before[lastHeading:])
+	return !isInLog && hasFailedCheck(printed)
+}
+
+// isCrashOnly reports whether a test has panicked before any of its checks failed.
+func isCrashOnly(printed string) bool {
+	return strings.Contains(printed, "\npanic: ") && !hasFailedCheck(printed)
+}
+
+func hasFailedCheck(printed string) bool { return strings.Contains(printed, "\tError Trace:") }
 
 // firstPlace returns the first FILE:LINE of a stack that is in the copy, or "". With -trimpath, a stack has the
 // name of the module instead of its directory.

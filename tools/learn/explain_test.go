@@ -114,6 +114,23 @@ func TestPanicOfAService(t *testing.T) {
 	require.Contains(t, u.explain(mine, l, withoutPanic), "SixShards, tests/suite/redundancy.go:18\n")
 }
 
+// TestPanicAfterFailure checks that a later panic hides the first failure only if it may be its cause.
+func TestPanicAfterFailure(t *testing.T) {
+	u := &user{root: "/store", language: "en"}
+	mine := &workCopy{dir: "/store/mine/v5", chapter: "v5"}
+	l := lab{Test: map[string][]string{".": {"TestSecond", "TestFirst"}}}
+
+	const failure = "=== RUN   TestFirst\n  \tError Trace:\ta_test.go:7\n  \tMessages:   \tshard 3 is missing\n"
+	const end = "--- FAIL: TestFirst (0.00s)\n"
+	const second = "=== RUN   TestSecond\n--- FAIL: TestSecond (0.00s)\n"
+	const service = "--- apiservice-1 (127.0.0.1:20006)\n"
+	const crash = "panic: nil\n\ngoroutine 9:\n"
+
+	require.Regexp(t, "^ +shard 3 is missing\n +TestFirst", u.explain(mine, l, failure+end+crash))
+	require.Regexp(t, "^ +shard 3 is missing\n +TestFirst", u.explain(mine, l, failure+end+second+crash))
+	require.Regexp(t, "^ +panic: nil\n +TestFirst", u.explain(mine, l, failure+service+crash+end))
+}
+
 // TestSentence checks what a reader is told first: the message of the check, or else what the test is about.
 func TestSentence(t *testing.T) {
 	u := &user{root: rootOfRepository(t), language: "en"}
