@@ -22,6 +22,7 @@ import (
 	"gostore/chapter7/apiservice/placement"
 	"gostore/chapter7/rs"
 	"gostore/common/hash"
+	"gostore/tools/ci"
 )
 
 // shardFiles encodes content as shard files of the blob, even if the blob has another hash.
@@ -295,7 +296,9 @@ func TestEncodingsAreNotMixed(t *testing.T) {
 	raw := filesBy(t, b, content, (*rs.Coder).EncodeParity)
 	files := packed
 	locations := serveFiles(t, &files)
-	for chosen := range uint(1 << rs.Shards) {
+
+	step := uint(ci.Size(5, 1)) // every fifth combination still has all three outcomes
+	for chosen := uint(0); chosen < 1<<rs.Shards; chosen += step {
 		for i := range files {
 			files[i] = [][]byte{packed[i], raw[i]}[chosen>>i&1]
 		}
