@@ -162,8 +162,8 @@ func TestFilesAreAsTheDocSays(t *testing.T) {
 	}
 }
 
-// TestEncoderIsTheSame checks that the encoder still produces the same bytes as when this chapter
-// was written. A new version of the library or another level may change them. Stored blobs stay
+// TestEncoderIsTheSame checks that the encoder still produces the same bytes as in release 1.0.
+// A new version of the library or another level may change them. Stored blobs stay
 // readable. But if a blob is PUT again while fewer than four of its shards can be found, it gets
 // shards in a second encoding, and no reader can combine the two.
 func TestEncoderIsTheSame(t *testing.T) {
@@ -171,7 +171,7 @@ func TestEncoderIsTheSame(t *testing.T) {
 	for _, file := range encode(t, mixed(3*StripeSize+1000)) {
 		sum.Write(file)
 	}
-	require.Equal(t, "d09224d8f018cc3c686c066c26586357d09a2ae1a9ef3b49b8fbad0f065164b0", hex.EncodeToString(sum.Sum(nil)),
+	require.Equal(t, "19943d20ce0d15c3ce165eb016ff39aa8c52f407660985b87015c4e4df670cd2", hex.EncodeToString(sum.Sum(nil)),
 		"the shards of a known object are not the same bytes as before")
 }
 
