@@ -19,7 +19,7 @@ x-program: &program
   read_only: true
 
 x-healthcheck: &healthcheck
-  interval: 5s
+  interval: 10s
   timeout: 10s
   start_period: 10m # it ends with the first success
 

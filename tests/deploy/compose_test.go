@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,6 +36,7 @@ func TestCompose(t *testing.T) {
 		{"FirstStart", firstStart},
 		{"NoRoot", noRoot},
 		{"OnlySignedRequests", onlySignedRequests},
+		{"PrivateNetwork", privateNetwork},
 		{"OtherContainer", otherContainer},
 		{"OwnDisk", ownDisk},
 		{"TwoDisksDown", twoDisksDown},
@@ -85,27 +87,37 @@ func onlySignedRequests(t *testing.T, p *project) {
 		require.NoError(t, response.Body.Close())
 		require.Equal(t, http.StatusForbidden, response.StatusCode, url)
 	}
+}
 
-	for _, address := range p.privateAddresses(t) {
-		dialer := net.Dialer{Timeout: time.Second}
-		_, err := dialer.DialContext(t.Context(), "tcp", address)
-		require.Error(t, err, "the host reaches %s", address)
+// privateNetwork checks that the host has no way to the services that trust their callers. Dialing
+// would prove nothing, because the default route may lead to another machine with that address.
+func privateNetwork(t *testing.T, p *project) {
+	network := p.name + "_private"
+	api := p.run(t, "ps", "-q", "api")
+	for id := range strings.FieldsSeq(p.run(t, "ps", "-q")) {
+		if id != api {
+			require.Equal(t, "0", inspect(t, id, "{{len .HostConfig.PortBindings}}"))
+			require.Equal(t, network, inspect(t, id, "{{range $n, $_ := .NetworkSettings.Networks}}{{$n}}{{end}}"))
+		}
+	}
+	require.Equal(t, "true", inspect(t, network, "{{.Internal}}"))
+
+	subnet := netip.MustParsePrefix(inspect(t, network, "{{(index .IPAM.Config 0).Subnet}}"))
+	addresses, err := net.InterfaceAddrs()
+	require.NoError(t, err)
+	for _, address := range addresses {
+		ip := netip.MustParsePrefix(address.String()).Addr()
+		require.False(t, subnet.Contains(ip), "the host is on the private network, as %s", ip)
 	}
 }
 
-// otherContainer checks that an application on the default network reaches only the API service.
 func otherContainer(t *testing.T, p *project) {
 	imageWithBash := inspect(t, p.run(t, "ps", "-q", "opensearch"), "{{.Image}}")
-	connect := func(address, seconds string) error {
-		_, err := docker("run", "--rm", "--network", p.name+"_default", "--entrypoint", "timeout", imageWithBash,
-			seconds, "bash", "-c", "</dev/tcp/"+strings.Replace(address, ":", "/", 1))
-		return err
-	}
+	script := `exec 3<>/dev/tcp/api/9000; printf 'GET /photos HTTP/1.0\r\nHost: api:9000\r\n\r\n' >&3; cat <&3`
 
-	require.NoError(t, connect("api:9000", "60"))
-	for _, address := range p.privateAddresses(t) {
-		require.Error(t, connect(address, "1"), "another container reaches %s", address)
-	}
+	out, err := docker("run", "--rm", "--network", p.name+"_default", "--entrypoint=bash", imageWithBash, "-c", script)
+	require.NoError(t, err)
+	require.Contains(t, out, "AccessDenied")
 }
 
 // ownDisk replaces a volume by a directory of the host, which is an empty mount point at first.
@@ -174,22 +186,6 @@ func lostMetadata(t *testing.T, p *project) {
 	eventually(t, func(t *assert.CollectT) { p.run(t, "run", "--rm", "admin", "recover") })
 	p.awaitJournal(t)
 	eventually(t, func(t *assert.CollectT) { p.requireObject(t) })
-}
-
-// privateAddresses returns an address of each kind of service that trusts its callers.
-func (p *project) privateAddresses(t *testing.T) []string {
-	ports := map[string]string{"rabbitmq": "5672", "opensearch": "9200", "maintenance": "12360", "data-1": "12345"}
-
-	var addresses []string
-	for service, port := range ports {
-		id := p.run(t, "ps", "-q", service)
-		require.Equal(t, "0", inspect(t, id, "{{len .HostConfig.PortBindings}}"), "%s publishes a port", service)
-
-		ip := inspect(t, id, "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}")
-		require.NotNil(t, net.ParseIP(ip), "%s must be on one network", service)
-		addresses = append(addresses, net.JoinHostPort(ip, port))
-	}
-	return addresses
 }
 
 // awaitJournal waits until the store is healthy, and the journal has all changes so far.

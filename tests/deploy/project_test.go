@@ -126,8 +126,8 @@ func (p *project) try(args ...string) (string, error) {
 	return docker(append(compose, args...)...)
 }
 
-func inspect(t *testing.T, container, format string) string {
-	out, err := docker("inspect", "-f", format, container)
+func inspect(t *testing.T, object, format string) string {
+	out, err := docker("inspect", "-f", format, object)
 	require.NoError(t, err)
 	return out
 }
