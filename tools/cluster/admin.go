@@ -45,7 +45,9 @@ func (c *Cluster) DeleteMetadataCommand() string {
 }
 
 // NeedsRecovery reports whether a service's message says that the metadata is lost or outdated.
-func NeedsRecovery(message string) bool { return strings.Contains(message, `run "gostore-admin recover"`) }
+func NeedsRecovery(message string) bool {
+	return strings.Contains(message, `run "gostore-admin recover"`)
+}
 
 // StartedLost reports whether the services were waiting for a recovery when Start returned. See Config.MayBeLost.
 func (c *Cluster) StartedLost() bool { return c.lost }
