@@ -60,7 +60,7 @@ func (c *Client) Ready(ctx context.Context) error {
 		return err
 	}
 
-	if c.storeID.Load() == nil { // the service is starting
+	if c.role == createsIndex && c.storeID.Load() == nil { // the service is starting
 		c.Uploads().createIndexEarly(ctx)
 	}
 

@@ -226,3 +226,16 @@ func TestUnusableIndex(t *testing.T) {
 		s.requireRefused(t, "@ is an alias of 2 indices: it must have exactly one")
 	})
 }
+
+// TestAdminInNewStore opens a store that has created only its first index so far. A warning would
+// tell the operator to recover the metadata, in the middle of the installation.
+func TestAdminInNewStore(t *testing.T) {
+	s := newServer(t)
+	s.client(t)
+	s.send(t, http.MethodDelete, "/@-uploads", "")
+
+	var log strings.Builder
+	admin := clientWithLog(t, es.Config{URL: s.url, Index: s.index, Admin: true}, &log)
+	require.NoError(t, admin.Ready(t.Context()))
+	require.Empty(t, log.String())
+}
