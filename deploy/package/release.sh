@@ -67,7 +67,7 @@ build() (
 	if [ "$os" = linux ]; then
 		for format in deb rpm; do
 			ARCH=$arch PROGRAMS=$work/$name GOWORK=off go run "$nfpm" package --config deploy/package/nfpm.yaml \
-				--target "$work/files/gostore_${VERSION}_$arch.$format" >/dev/null
+				--target "$work/files/gostore_${VERSION}_$arch.$format"
 		done
 	fi
 )
