@@ -30,15 +30,24 @@ const (
 	// repeatedElements may occur more than once in their parent.
 	repeatedElements = "Object Part Tag Rule"
 
-	// A tiny element needs far more memory than bytes. These limits are well above any valid body.
+	// A tiny element or attribute needs far more memory than bytes. These limits are well above any
+	// valid body.
 	maxXMLDepth    = 8
 	maxXMLChildren = 2 * maxParts
+	maxXMLTagSize  = 64 << 10 // bytes, including the text after the tag
 )
 
 // checkXML refuses what xml.Unmarshal would silently drop: a second root, all but the last of a
 // repeated element, and an element where it expects text. A lifecycle rule that lost its prefix in
 // this way would delete all objects.
 func checkXML(content []byte) error {
+	// The decoder collects all attributes of a tag before it returns.
+	for tag := range bytes.SplitSeq(content, []byte("<")) {
+		if len(tag) > maxXMLTagSize {
+			return refuse("MalformedXML", "an element is longer than %d bytes", maxXMLTagSize)
+		}
+	}
+
 	decoder := xml.NewDecoder(bytes.NewReader(content))
 	return checkChildren(decoder, "", 0)
 }

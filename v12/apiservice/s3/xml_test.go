@@ -227,3 +227,8 @@ func TestXMLOfTinyElements(t *testing.T) {
 		require.Error(t, err, element)
 	}
 }
+
+func TestXMLOfManyAttributes(t *testing.T) {
+	content := []byte("<Body" + strings.Repeat(` a=">"`, maxXMLSize/8) + "/>")
+	require.ErrorContains(t, decodeXML(content, &lifecycleBody{}), "is longer than")
+}
