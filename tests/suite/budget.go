@@ -3,6 +3,7 @@ package suite
 import (
 	"fmt"
 	"net/http"
+	"os/exec"
 	"testing"
 	"time"
 
@@ -104,26 +105,30 @@ func burst(t *testing.T, s *Store) {
 // burstOfLargePuts sends hundreds of fast PUTs, for which the default budget has enough memory. They must not
 // overload the data services: each must store all its shards.
 //
-// A permit expires after a second. So this holds only on a machine that serves the holders of all permits in that time.
+// A permit expires after a second, so this does not hold while other programs take most of the CPU.
 func burstOfLargePuts(t *testing.T, s *Store) {
 	const clients = 400
-	const permits = 16
-	quiet := s.Quiet(t)
-	isTooBusy := func() bool { // asks another store, which the burst has not harmed
-		return timeOf(func() { s.putAtOnce(t, permits, 3*Stripe) }) > time.Second
-	}
+	wasBusy := isMachineBusy(t)
+	s = s.Quiet(t)
 
-	wasTooBusy := isTooBusy()
-	stored, refused := quiet.putAtOnce(t, clients, 3*Stripe)
-	shards := len(quiet.ObjectFiles(t, quiet.Cluster.Data...))
+	stored, refused := s.putAtOnce(t, clients, 3*Stripe)
+	shards := len(s.ObjectFiles(t, s.Cluster.Data...))
 	require.GreaterOrEqual(t, shards, int(stored)*5, "a PUT got 200 with fewer than five shards")
 
 	isComplete := refused == 0 && shards == clients*6
-	if !isComplete && (wasTooBusy || isTooBusy()) {
-		t.Skipf("the machine is too busy even for %d PUTs; the burst had %d refusals", permits, refused)
+	if !isComplete && wasBusy {
+		t.Skipf("the machine is busy, and the burst had %d refusals", refused)
 	}
 	require.Zero(t, refused)
 	require.Equal(t, clients*6, shards)
+}
+
+// isMachineBusy reports whether a process that only computes gets less than half a core. It does not time the store,
+// because then a slow store would excuse itself.
+func isMachineBusy(t *testing.T) bool {
+	loop := exec.CommandContext(t.Context(), "awk", "BEGIN { while (i < 5000000) i++ }")
+	took := timeOf(func() { require.NoError(t, loop.Run()) })
+	return loop.ProcessState.UserTime() < took/2
 }
 
 // withMaxMemory runs another store, whose API services must stay below maxMemory.
