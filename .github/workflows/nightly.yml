@@ -22,7 +22,7 @@ jobs:
           steps=$(.ci/full -list | jq --raw-input --null-input --compact-output '[inputs]')
           echo "steps=$steps" >>"$GITHUB_OUTPUT"
 
-  # This is no step of .ci/full, because it needs an online database.
+  # This is not a step of .ci/full, because it needs an online database.
   govulncheck:
     runs-on: ubuntu-latest
     timeout-minutes: 30

@@ -31,6 +31,7 @@ jobs:
         with:
           go-version-file: go.work
           cache-dependency-path: "**/go.sum"
+      - run: docker pull debian:bookworm-slim # else .ci/full builds one, which needs a Debian host
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/full soak
 
   # Readers who have Docker get the official images, not those that .ci/docker.sh builds.
