@@ -58,7 +58,7 @@ services:
     hostname: api
     environment:
       <<: *accounts
-      S3_ROOT_SECRET: ${S3_ROOT_SECRET:?choose a secret, see docs/compose.md}
+      S3_ROOT_SECRET: ${S3_ROOT_SECRET:?choose a secret of at least 8 characters, see docs/compose.md}
       S3_BUCKETS: ${S3_BUCKETS:-}
       S3_DOMAIN: ${S3_DOMAIN:-}
       S3_ADDRESS: ":9000"
@@ -131,6 +131,10 @@ services:
     image: ${OPENSEARCH_IMAGE:-opensearchproject/opensearch:3.6.0}
     environment:
       discovery.type: single-node
+      # By default it creates no index on a disk that is 90 % full, however large the disk is.
+      cluster.routing.allocation.disk.watermark.low: 3gb
+      cluster.routing.allocation.disk.watermark.high: 2gb
+      cluster.routing.allocation.disk.watermark.flood_stage: 1gb
       DISABLE_INSTALL_DEMO_CONFIG: "true"
       DISABLE_SECURITY_PLUGIN: "true"
       OPENSEARCH_JAVA_OPTS: ${OPENSEARCH_JAVA_OPTS:--Xms1g -Xmx1g}

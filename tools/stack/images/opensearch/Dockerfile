@@ -9,9 +9,7 @@ COPY entrypoint.sh /
 WORKDIR /usr/share/opensearch
 USER 1000
 
-# With the threshold, it refuses to write on a machine whose disk is nearly full.
 RUN mkdir data \
-    && echo 'network.host: 0.0.0.0' > config/opensearch.yml \
-    && echo 'cluster.routing.allocation.disk.threshold_enabled: false' >> config/opensearch.yml
+    && echo 'network.host: 0.0.0.0' > config/opensearch.yml
 ENV JAVA_HOME=/usr/share/opensearch/jdk
 ENTRYPOINT ["/bin/bash", "/entrypoint.sh"]
