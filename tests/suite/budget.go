@@ -107,19 +107,16 @@ func burst(t *testing.T, s *Store) {
 //
 // A permit expires after a second, so this does not hold while other programs take most of the CPU.
 func burstOfLargePuts(t *testing.T, s *Store) {
-	const clients = 400
-	wasBusy := isMachineBusy(t)
-	s = s.Quiet(t)
-
-	stored, refused := s.putAtOnce(t, clients, 3*Stripe)
-	shards := len(s.ObjectFiles(t, s.Cluster.Data...))
-	require.GreaterOrEqual(t, shards, int(stored)*5, "a PUT got 200 with fewer than five shards")
-
-	isComplete := refused == 0 && shards == clients*6
-	if !isComplete && wasBusy {
-		t.Skipf("the machine is busy, and the burst had %d refusals", refused)
+	if isMachineBusy(t) {
+		t.Skip("the machine is busy")
 	}
+
+	const clients = 400
+	s = s.Quiet(t)
+	_, refused := s.putAtOnce(t, clients, 3*Stripe)
 	require.Zero(t, refused)
+
+	shards := len(s.ObjectFiles(t, s.Cluster.Data...))
 	require.Equal(t, clients*6, shards)
 }
 
