@@ -26,7 +26,7 @@ check_files() (
 	for archive in *.tar.gz; do
 		name=${archive%.tar.gz}
 		tar -xzf "$archive"
-		test -s "$name/LICENSE"
+		grep -q klauspost/reedsolomon "$name/LICENSE"
 
 		for program in apiservice dataservice maintenance admin; do
 			build=$(go version -m "$name/gostore-$program")

@@ -44,8 +44,9 @@ contents:
   - src: deploy/{alerts.yml,prometheus.yml,grafana.json}
     dst: /usr/share/gostore/
     file_info: {mode: 0644}
-  - src: LICENSE
+  - src: ${PROGRAMS}/LICENSE
     dst: /usr/share/doc/gostore/copyright
+    expand: true
     file_info: {mode: 0644}
   # rpm removes only the directories that are listed.
   - {dst: /usr/lib/gostore, type: dir}

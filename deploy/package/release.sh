@@ -61,7 +61,7 @@ build() (
 		GOOS=$os GOARCH=$arch go build -trimpath -ldflags "-w -X gostore/common/service.version=$VERSION" \
 			-o "$work/$name/gostore-$program" "./v12/$program"
 	done
-	install -m 644 LICENSE "$work/$name"
+	GOOS=$os GOARCH=$arch deploy/package/licenses.sh >"$work/$name/LICENSE"
 	archive "$name"
 
 	if [ "$os" = linux ]; then
