@@ -53,6 +53,6 @@ func helpTexts() map[string]string {
 		"maintenance_can_remove":        "1 if no blob is less safe without this data service or domain.",
 
 		"maintenance_journal_age_seconds": "Time since the journal was last complete.",
-		"maintenance_check":               "A check of admin status: 1 if ok, 0 if failed, -1 if unknown.",
+		"maintenance_check":               "A check of gostore-admin status: 1 if ok, 0 if failed, -1 if unknown.",
 	}
 }
