@@ -164,7 +164,7 @@ func (s *stream) servers(ctx context.Context) []server {
 		list = append(list, server{broker, s.messages.state()})
 	}
 	if s.page.has.Versions {
-		url := s.page.cfg.Servers.URLs().Elasticsearch
+		url := s.page.cfg.Servers.URLs().Elasticsearch + "/_nodes/_local"
 		list = append(list, server{elasticsearch, aliveIf(health(ctx, s.client, url) == nil)})
 	}
 	return list
