@@ -14,6 +14,5 @@ echo "$libraries" | grep -v '^gostore/' | sort -u | while read -r library dir; d
 	fi
 
 	printf '\n\n=== %s\n\n' "$library"
-	cat "$dir"/LICENSE*
-	find "$dir" -maxdepth 1 -name 'NOTICE*' -exec cat {} +
+	find "$dir" -maxdepth 1 -type f \( -iname 'LICENSE*' -o -iname 'NOTICE*' \) -exec cat {} +
 done
