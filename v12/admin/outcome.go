@@ -35,7 +35,7 @@ func (r *recovery) describeEnd(found *journal.Recovery) []string {
 	case found.Complete.IsZero():
 		return []string{end + ": changes of any age may be lost"}
 	}
-	return []string{end + ": any later changes are lost, and so are unfinished uploads"}
+	return []string{end + ": any later changes are lost, and so are unfinished tus uploads"}
 }
 
 // describeAccounts warns if the accounts go back to an earlier state. It cannot name any: their
