@@ -107,3 +107,16 @@ func TestWrongClockEndsNoWait(t *testing.T) {
 		require.Equal(t, test.numDown, state.NumDown(nil), name)
 	}
 }
+
+// TestCanceledCheckIsNoWrongClock stops maintenance while it asks for the time. If the report then called the clock
+// wrong, the next start would wait the full DEAD_AGE again.
+func TestCanceledCheckIsNoWrongClock(t *testing.T) {
+	c := newStore(0).collector()
+	c.clock = clockAmong(silent, silent, silent)
+
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	require.Error(t, c.checkClock(ctx))
+	require.Empty(t, c.state.Get().ExpiryPaused)
+}

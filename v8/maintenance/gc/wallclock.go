@@ -73,9 +73,13 @@ func (w *WallClock) check(ctx context.Context) error {
 }
 
 // checkClock checks the wall clock, and puts the result into the report. An error wraps errRemain,
-// because the rest of the pass can go on.
+// because the rest of the pass can go on, unless ctx is done.
 func (c *Collector) checkClock(ctx context.Context) error {
-	if err := c.clock.check(ctx); err != nil {
+	err := c.clock.check(ctx)
+	if ctx.Err() != nil { // a canceled check says nothing about the clock
+		return ctx.Err()
+	}
+	if err != nil {
 		c.log.Warn("nothing expires by age", "error", err)
 		c.state.Update(func(r *status.Report) { r.ExpiryPaused = err.Error() })
 		return fmt.Errorf("%w: nothing expires by age: %w", errRemain, err)
