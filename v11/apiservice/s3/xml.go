@@ -23,8 +23,8 @@ func decodeXML(content []byte, target xmlBody) error {
 }
 
 const (
-	// parentElements may contain other elements, as the root does. All others have only text.
-	parentElements = "Object Part Tag Tags TagSet " +
+	// parentElements may contain any element, as the root does. Their structs collect unknown ones.
+	parentElements = "Object Part TagSet " +
 		"Rule Filter Expiration NoncurrentVersionExpiration AbortIncompleteMultipartUpload"
 
 	// repeatedElements may occur more than once in their parent.
@@ -69,7 +69,7 @@ func checkChildren(decoder *xml.Decoder, parent string, depth int) error {
 			return refuse("MalformedXML", "there is a second root element, %.80s", name)
 		case depth >= maxXMLDepth || count > maxXMLChildren:
 			return refuse("MalformedXML", "%.80s has too many elements, or is nested too deeply", parent)
-		case depth > 1 && !listHas(parentElements, parent):
+		case depth > 1 && !mayContain(parent, name):
 			return refuse("NotImplemented", "the element %.80s is not supported with %.80s in it", parent, name)
 		case seen[name] && !listHas(repeatedElements, name):
 			return refuse("MalformedXML", "the element %.80s is repeated", name)
@@ -79,6 +79,18 @@ func checkChildren(decoder *xml.Decoder, parent string, depth int) error {
 		if err := checkChildren(decoder, name, depth+1); err != nil {
 			return err
 		}
+	}
+}
+
+// mayContain reports whether an element below the root may have this child.
+func mayContain(parent, child string) bool {
+	switch parent {
+	case "Tags":
+		return child == "Tag"
+	case "Tag":
+		return child == "Key" || child == "Value"
+	default:
+		return listHas(parentElements, parent)
 	}
 }
 

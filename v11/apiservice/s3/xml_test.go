@@ -232,3 +232,13 @@ func TestXMLOfManyAttributes(t *testing.T) {
 	content := []byte("<Body" + strings.Repeat(` a=">"`, maxXMLSize/8) + "/>")
 	require.ErrorContains(t, decodeXML(content, &lifecycleBody{}), "is longer than")
 }
+
+func TestXMLOfMisspelledTags(t *testing.T) {
+	for _, tag := range []string{
+		"<Tag><Key>a</Key><value>b</value></Tag>",
+		"<tag><Key>a</Key><Value>b</Value></tag>",
+	} {
+		content := []byte("<Body><Tags>" + tag + "</Tags></Body>")
+		require.ErrorContains(t, decodeXML(content, &createBucketBody{}), "is not supported", tag)
+	}
+}
