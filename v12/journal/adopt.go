@@ -28,6 +28,20 @@ func (w *Writer) adoptIfRecovered(ctx context.Context, head Head) error {
 	return w.Adopt(ctx)
 }
 
+// checkAdopted returns an error that wraps es.ErrConflict if a recovery has ended since
+// adoptIfRecovered. The round must not add a segment then: the journal would seem to have moved on,
+// and the index could never be adopted.
+func (w *Writer) checkAdopted(ctx context.Context) error {
+	counter, err := w.Metadata.Counter().Load(ctx)
+	if err != nil {
+		return err
+	}
+	if counter.Recovered != nil {
+		return fmt.Errorf("the index was recovered while the journal read it: %w", es.ErrConflict)
+	}
+	return nil
+}
+
 // hasMovedOn reports whether counter is that of a recovered index which lacks the newest segments.
 // The store has then gone on with another index.
 func (h *Head) hasMovedOn(counter es.Counter) bool {

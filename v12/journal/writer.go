@@ -125,7 +125,8 @@ func (w *Writer) readIndex(ctx context.Context, s *segment, index es.State) (boo
 }
 
 // checkIndex returns an error if the index has gone back in time, or has been replaced since the
-// caller read the state before. If hasChanges is set, it also raises the counter.
+// caller read the state before. If hasChanges is set, it also raises the counter, and refuses an
+// index that is not adopted yet.
 func (w *Writer) checkIndex(ctx context.Context, before es.State, hasChanges bool) error {
 	counterErr := w.checkCounter(ctx, hasChanges)
 
@@ -138,7 +139,14 @@ func (w *Writer) checkIndex(ctx context.Context, before es.State, hasChanges boo
 	if now.IndexMeta != before.IndexMeta || !slices.Equal(now.Histories, before.Histories) {
 		return errors.New("the index was replaced while the journal read it")
 	}
-	return counterErr
+	if counterErr != nil {
+		return counterErr
+	}
+
+	if hasChanges {
+		return w.checkAdopted(ctx)
+	}
+	return nil
 }
 
 // checkCounter returns es.ErrOutdated if the index has gone back in time. After changes it also

@@ -47,6 +47,25 @@ func TestReplacedIndexIsNoRollback(t *testing.T) {
 	require.NotErrorIs(t, err, es.ErrOutdated)
 }
 
+// TestNoSegmentBeforeAdoption ends a recovery in the middle of a round: after the writer has looked
+// for an index to adopt, and before it reads the index.
+func TestNoSegmentBeforeAdoption(t *testing.T) {
+	ctx := t.Context()
+	w := newWriter(t)
+	w.Raise = func(context.Context) error { return nil }
+
+	recovery := Recovery{counter: es.Counter{Recovered: &es.Recovered{Segment: 7, Epoch: counterStep}}}
+	require.NoError(t, recovery.setCounter(ctx, w.Metadata))
+	index, err := w.Metadata.Indices().State(ctx)
+	require.NoError(t, err)
+
+	require.ErrorIs(t, w.checkIndex(ctx, index, true), es.ErrConflict)
+
+	adopted := Recovery{counter: es.Counter{Value: counterStep}}
+	require.NoError(t, adopted.setCounter(ctx, w.Metadata))
+	require.NoError(t, w.checkIndex(ctx, index, true))
+}
+
 // TestAbandonedSegmentGetsTombstone checks that a failed round leaves no unexpected orphan.
 func TestAbandonedSegmentGetsTombstone(t *testing.T) {
 	w := newWriter(t)
