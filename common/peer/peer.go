@@ -23,8 +23,9 @@ import (
 
 const (
 	dialTimeout = 2 * time.Second
-	// idleTimeout is how long a connection waits for the next request.
-	idleTimeout = 10 * time.Second
+	// idleTimeout is how long a connection waits for the next request. A server closes one that
+	// was never used after ten seconds, and a request that is sent just then fails. So we close first.
+	idleTimeout = 5 * time.Second
 	// maxIdlePerHost is how many connections wait. With the default of two, a busy client would
 	// dial all the time.
 	maxIdlePerHost = 64

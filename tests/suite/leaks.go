@@ -94,7 +94,7 @@ func limitBuffer(t *testing.T, conn net.Conn) {
 func (s *Store) countIdle(t *testing.T) map[string]int {
 	t.Helper()
 	s.HTTP.CloseIdleConnections()
-	time.Sleep(12 * time.Second) // services close a connection after ten idle seconds
+	time.Sleep(12 * time.Second) // services close a connection after at most ten idle seconds
 	most := map[string]int{}
 	for range 10 {
 		for what, n := range s.count(t) {

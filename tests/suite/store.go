@@ -303,7 +303,12 @@ func acquire(t testing.TB, want stack.Request) (stack.Servers, error) {
 // newHTTP returns a client that keeps up to 1,000 idle connections to each server until the end of
 // the test.
 func newHTTP(t testing.TB, secure *tls.Config) *http.Client {
-	transport := &http.Transport{MaxIdleConnsPerHost: 1000, DisableCompression: true, TLSClientConfig: secure}
+	transport := &http.Transport{
+		MaxIdleConnsPerHost: 1000,
+		IdleConnTimeout:     5 * time.Second, // before the server closes an unused connection
+		DisableCompression:  true,
+		TLSClientConfig:     secure,
+	}
 	t.Cleanup(transport.CloseIdleConnections)
 	return &http.Client{Transport: transport, Timeout: 2 * time.Minute}
 }

@@ -25,7 +25,12 @@ const opTimeout = time.Minute
 
 // newTransport returns the transport for every store, so that the client's cost is the same.
 func newTransport() *http.Transport {
-	return &http.Transport{MaxIdleConnsPerHost: 1000, DisableCompression: true, ResponseHeaderTimeout: opTimeout}
+	return &http.Transport{
+		MaxIdleConnsPerHost:   1000,
+		IdleConnTimeout:       5 * time.Second, // before the server closes an unused connection
+		DisableCompression:    true,
+		ResponseHeaderTimeout: opTimeout,
+	}
 }
 
 // storeClient accesses a chapter.
