@@ -26,22 +26,26 @@ const (
 )
 
 // Serve serves HTTP on listener until ctx is done. Then it closes the listener, gives requests in
-// progress up to 10 s to finish, and returns nil. The handlers of requests that it cuts off get 4 s
+// progress up to 10 s to finish, and returns nil. The handlers of uploads that it cuts off get 4 s
 // more, to save what they have received. It returns an error if the listener fails.
 func Serve(ctx context.Context, listener net.Listener, handler http.Handler, stats *metrics.Set,
 	log *slog.Logger) error {
 	// Requests outlive ctx, so that they can finish during the shutdown.
-	requestsCtx, cancelRequests := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancelRequests()
+	uploadsCtx, cancelUploads := context.WithCancel(context.WithoutCancel(ctx))
+	othersCtx, cancelOthers := context.WithCancel(context.WithoutCancel(ctx))
 
 	var running atomic.Int64
-	defer awaitHandlers(&running)
+	defer func() {
+		cancelOthers() // they have nothing to save
+		awaitHandlers(&running)
+		cancelUploads()
+	}()
 
 	// A request passes through these from the last to the first.
 	handler = withMetrics(handler, stats.HTTP())
 	handler = withLog(handler, log)
 	handler = withRequestID(handler)
-	handler = withContext(requestsCtx, handler)
+	handler = withContext(uploadsCtx, othersCtx, handler)
 	handler = withCount(&running, handler)
 
 	log.Info("listening", "address", listener.Addr().String())
@@ -108,14 +112,19 @@ func awaitHandlers(running *atomic.Int64) {
 	}
 }
 
-// withContext gives each request a context that lasts until the handler returns or parent is
-// canceled.
+// withContext gives each request a context that lasts until the handler returns or its parent is
+// canceled. The parent is uploadsCtx if the request has a body, and otherwise othersCtx.
 //
 // The context of net/http ends too early: at the read deadline, or when the client closes its half
 // of the connection, even if it still waits for the response. If a client has really left, reading
 // its body or writing the response fails. Everything else in a handler has its own timeout.
-func withContext(parent context.Context, next http.Handler) http.Handler {
+func withContext(uploadsCtx, othersCtx context.Context, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		parent := othersCtx
+		if r.ContentLength != 0 {
+			parent = uploadsCtx
+		}
+
 		ctx, cancel := context.WithCancel(parent)
 		defer cancel()
 

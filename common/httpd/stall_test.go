@@ -219,6 +219,12 @@ func TestHeaderThatStallsAndIdleConnection(t *testing.T) {
 }
 
 func TestStopCutsOffRequestsThatDoNotFinish(t *testing.T) {
+	requireStopsAfter(t, drainTimeout, "GET / HTTP/1.1\r\nHost: x\r\n\r\n")
+	requireStopsAfter(t, drainTimeout+cutOffTimeout, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n")
+}
+
+// requireStopsAfter stops a server during a request that ends only when it is canceled.
+func requireStopsAfter(t *testing.T, want time.Duration, request string) {
 	forever := Handler(func(_ http.ResponseWriter, r *http.Request) error {
 		<-r.Context().Done()
 		return r.Context().Err()
@@ -231,12 +237,12 @@ func TestStopCutsOffRequestsThatDoNotFinish(t *testing.T) {
 		go func() { ended <- Serve(ctx, network, forever, metrics.New(), slog.New(slog.DiscardHandler)) }()
 
 		c := network.dial(t)
-		c.send("GET / HTTP/1.1\r\nHost: x\r\n\r\n")
+		c.send(request)
 		synctest.Wait()
 
 		stop()
 		require.NoError(t, <-ended)
-		require.Equal(t, drainTimeout+cutOffTimeout, c.elapsed())
+		require.Equal(t, want, c.elapsed().Round(time.Second))
 		c.requireClosed()
 		require.NoError(t, c.conn.Close())
 	})

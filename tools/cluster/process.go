@@ -89,6 +89,9 @@ func (p *Process) Start() error {
 	if p.Debug != "" {
 		cmd.Env = append(cmd.Env, "DEBUG_ADDRESS="+p.Debug)
 	}
+	if RaceEnabled { // by default, the race detector delays every exit by a second
+		cmd.Env = append(cmd.Env, "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"))
+	}
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = p.leash.attr()
 	if err := cmd.Start(); err != nil {
