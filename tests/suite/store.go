@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/cluster"
@@ -202,7 +203,7 @@ func (s *Store) run(t testing.TB, cfg cluster.Config) {
 		if t.Failed() || err != nil {
 			started.WriteLogs(os.Stderr)
 		}
-		require.NoError(t, err)
+		assert.NoError(t, err)
 	})
 
 	s.Cluster = started
@@ -251,7 +252,7 @@ func workingDir(t testing.TB) string {
 func takePorts(t testing.TB, n int) []string {
 	ports, err := cluster.ReservePorts()
 	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, ports.Release()) })
+	t.Cleanup(func() { assert.NoError(t, ports.Release()) })
 
 	addresses, err := ports.Take(n)
 	require.NoError(t, err)
@@ -295,7 +296,7 @@ func acquire(t testing.TB, want stack.Request) (stack.Servers, error) {
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 		defer cancel()
-		require.NoError(t, servers.Close(ctx))
+		assert.NoError(t, servers.Close(ctx))
 	})
 	return servers, nil
 }

@@ -200,8 +200,11 @@ func (b *build) runOnStores(t *testing.T, n int, tests []Test, servers func(t te
 }
 
 // runOneByOne runs tests one after the other on one store. The first test that is not skipped
-// starts the store.
+// starts the store. It stops after the last one, because even an idle store slows other tests down.
 func (b *build) runOneByOne(parent *testing.T, tests <-chan Test, servers func(t testing.TB) stack.Servers) {
+	owner := &outliving{parent: parent}
+	defer owner.cleanUp()
+
 	var store *Store
 	for test := range tests {
 		parent.Run(test.Name, func(t *testing.T) {
@@ -213,7 +216,9 @@ func (b *build) runOneByOne(parent *testing.T, tests <-chan Test, servers func(t
 			}
 
 			if store == nil {
-				store = b.start(&outliving{T: t, starter: t, until: parent}, servers)
+				owner.T = t
+				owner.starter = t
+				store = b.start(owner, servers)
 			}
 			if test.Needs == OwnServers {
 				defer store.restoreServers(t)
@@ -224,25 +229,29 @@ func (b *build) runOneByOne(parent *testing.T, tests <-chan Test, servers func(t
 }
 
 // outliving lets a test start a store that later tests also use. An error fails the test that
-// starts the store. The store's files are removed, and the store stops, at the end of the test in
-// until.
+// starts the store. The store runs until cleanUp, and its files stay until the end of parent.
 type outliving struct {
 	*testing.T // gets the errors
 
-	starter *testing.T
-	until   *testing.T
+	starter  *testing.T
+	parent   *testing.T
+	cleanups []func()
 }
 
-func (o *outliving) Cleanup(f func()) {
-	o.until.Cleanup(func() {
-		o.T = o.until // the starter has ended, and failing it now would panic
-		f()
-	})
-}
-
+func (o *outliving) Cleanup(f func())         { o.cleanups = append(o.cleanups, f) }
 func (o *outliving) Failed() bool             { return o.starter.Failed() }
-func (o *outliving) Context() context.Context { return o.until.Context() }
-func (o *outliving) TempDir() string          { return o.until.TempDir() }
+func (o *outliving) Context() context.Context { return o.parent.Context() }
+func (o *outliving) TempDir() string          { return o.parent.TempDir() }
+
+// cleanUp calls the functions that were passed to Cleanup, the last one first. It may run in any
+// goroutine, so they must report errors with assert, not with require.
+func (o *outliving) cleanUp() {
+	o.T = o.parent // the starter has ended, and failing it now would panic
+
+	for _, cleanup := range slices.Backward(o.cleanups) {
+		cleanup()
+	}
+}
 
 // isExternal reports whether the tests run against a server that they did not start (-api).
 func isExternal() bool { return len(externalAddresses()) > 0 }
