@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,7 +30,7 @@ type Request struct {
 // Workload describes clients that use a few names while maintenance removes old versions.
 type Workload struct {
 	Clients, Names  int
-	Requests        int // per client, at least
+	Requests        int // per client and round
 	Keep            int // KEEP_VERSIONS of the store
 	DeletesVersions bool
 	VersionHeader   string // the header of a response that begins with the version's number
@@ -57,46 +56,73 @@ func versionsWhileTheyGo(t *testing.T, s *Store) {
 	s.RequireLinearizable(t, w)
 }
 
-// RequireLinearizable runs a workload on a new store, and checks the history of each name. The clients go on until
-// maintenance has made three passes and removed versions.
+// RequireLinearizable runs a workload on a new store, and checks the history of each name.
 func (s *Store) RequireLinearizable(t *testing.T, w Workload) {
 	t.Helper()
-	before, err := s.Maintenance(t.Context())
-	require.NoError(t, err)
-	histories, errs := make([][]porcupine.Operation, w.Clients), make([]error, w.Clients)
-	var enough atomic.Bool
-	var working sync.WaitGroup
 	start := time.Now()
-	for c := range w.Clients {
-		working.Go(func() { histories[c], errs[c] = w.run(t.Context(), c, start, &enough) })
+	all := s.runDuringRemovals(t, w, start)
+	t.Logf("%d requests", len(all))
+
+	byName := map[string][]porcupine.Operation{}
+	for _, op := range all {
+		name := op.Input.(Request).Name
+		byName[name] = append(byName[name], op)
 	}
-	err = poll(MaintenanceTimeout, func() error {
-		m, err := s.Maintenance(t.Context())
-		if err == nil && (m.Passes < before.Passes+3 || m.VersionsRemoved < int64(w.Clients)) {
-			err = fmt.Errorf("maintenance has removed %d versions in %d passes", m.VersionsRemoved, m.Passes)
-		}
-		return err
-	})
-	enough.Store(true)
-	working.Wait()
-	require.NoError(t, errors.Join(append(errs, err)...))
-	ofName := make([][]porcupine.Operation, w.Names)
-	for c, history := range histories {
-		ofName[c%w.Names] = append(ofName[c%w.Names], history...)
-	}
-	t.Logf("%d requests", len(slices.Concat(histories...)))
+
 	s.AwaitPasses(t, 1)
-	for _, history := range ofName {
+	for _, history := range byName {
 		history = append(history, w.readRest(t, history, start)...)
 		require.Equal(t, porcupine.Ok, porcupine.CheckOperationsTimeout(keeping(w.Keep), history, time.Minute))
 	}
 }
 
+// runDuringRemovals repeats a workload until maintenance has made three passes and removed versions.
+func (s *Store) runDuringRemovals(t *testing.T, w Workload, start time.Time) []porcupine.Operation {
+	// Each request of a pass waits behind those of the clients. So on a busy machine, only their
+	// progress tells whether maintenance is late.
+	const enoughRounds = 20
+
+	before, err := s.Maintenance(t.Context())
+	require.NoError(t, err)
+
+	var history []porcupine.Operation
+	for round := 1; ; round++ {
+		history = append(history, w.runRound(t, start)...)
+
+		report, err := s.Maintenance(t.Context())
+		require.NoError(t, err)
+		passes := report.Passes - before.Passes
+		if passes >= 3 && report.VersionsRemoved >= int64(w.Clients) {
+			return history
+		}
+
+		if round >= enoughRounds && time.Since(start) > MaintenanceTimeout {
+			t.Fatalf("after %d rounds, maintenance has removed %d versions in %d passes",
+				round, report.VersionsRemoved, passes)
+		}
+	}
+}
+
+// runRound runs all clients concurrently, and returns their operations.
+func (w Workload) runRound(t *testing.T, start time.Time) []porcupine.Operation {
+	histories := make([][]porcupine.Operation, w.Clients)
+	errs := make([]error, w.Clients)
+
+	var clients sync.WaitGroup
+	for c := range w.Clients {
+		clients.Go(func() { histories[c], errs[c] = w.run(t.Context(), c, start) })
+	}
+	clients.Wait()
+
+	require.NoError(t, errors.Join(errs...))
+	return slices.Concat(histories...)
+}
+
 // run sends the requests of one client, through the API services in turn.
-func (w Workload) run(ctx context.Context, client int, start time.Time, enough *atomic.Bool) (
-	history []porcupine.Operation, err error) {
+func (w Workload) run(ctx context.Context, client int, start time.Time) ([]porcupine.Operation, error) {
+	var history []porcupine.Operation
 	var seen int64
-	for i := 0; i < w.Requests || !enough.Load(); i++ {
+	for i := range w.Requests {
 		r := w.choose(seen)
 		r.Name = fmt.Sprint("object-", client%w.Names)
 		op, err := w.record(ctx, (client+i)%apiServices, r, start)
