@@ -71,13 +71,15 @@ func (q *questions) check(body []byte, want int) error {
 // requests counts the requests for an object in the logs of data services, by method and first path segment.
 func requests(t *testing.T, s *suite.Store, body []byte) map[string]int {
 	t.Helper()
+	hexHash := hash.Of(body).Hex()
+
 	counts := map[string]int{}
 	for _, p := range s.Cluster.Data {
 		log, err := os.ReadFile(p.LogFile())
 		require.NoError(t, err)
 		for line := range strings.SplitSeq(string(log), "\n") {
 			_, method, is := strings.Cut(line, "msg=request method=")
-			if before, _, ours := strings.Cut(method, "/"+hash.Of(body).Hex()); is && ours {
+			if before, _, ours := strings.Cut(method, "/"+hexHash); is && ours {
 				counts[before]++
 			}
 		}
