@@ -22,6 +22,7 @@ start() {
 boot() {
 	read -r pid _ </proc/self/stat # still the /proc of the real machine
 	mount -t proc proc /proc
+	mount -t tmpfs none /sys/fs/cgroup # Linux refuses to mount cgroup2 directly on cgroup2
 	mount -t cgroup2 none /sys/fs/cgroup
 	mount -t tmpfs -o mode=755 none /run
 	for dir in /etc /srv /usr /var/cache /var/lib /var/log; do
