@@ -242,3 +242,14 @@ func TestXMLOfMisspelledTags(t *testing.T) {
 		require.ErrorContains(t, decodeXML(content, &createBucketBody{}), "is not supported", tag)
 	}
 }
+
+func TestXMLOfParts(t *testing.T) {
+	decodePart := func(extra string) error {
+		content := "<Body><Part><PartNumber>1</PartNumber><ETag>ab</ETag>" + extra + "</Part></Body>"
+		return decodeXML([]byte(content), &completeUploadBody{})
+	}
+
+	require.NoError(t, decodePart("<ChecksumCRC32>AAAAAA==</ChecksumCRC32>"))
+	require.NoError(t, decodePart("<Size>5</Size><LastModified>2026-01-01T00:00:00Z</LastModified>"))
+	require.ErrorContains(t, decodePart("<checksumCRC32>AAAAAA==</checksumCRC32>"), "is not supported")
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/xml"
 	"io"
+	"strings"
 )
 
 // xmlBody is a pointer to a struct that embeds unknownXML.
@@ -24,7 +25,7 @@ func decodeXML(content []byte, target xmlBody) error {
 
 const (
 	// parentElements may contain any element, as the root does. Their structs collect unknown ones.
-	parentElements = "Object Part TagSet " +
+	parentElements = "Object TagSet " +
 		"Rule Filter Expiration NoncurrentVersionExpiration AbortIncompleteMultipartUpload"
 
 	// repeatedElements may occur more than once in their parent.
@@ -89,6 +90,9 @@ func mayContain(parent, child string) bool {
 		return child == "Tag"
 	case "Tag":
 		return child == "Key" || child == "Value"
+	case "Part":
+		// A client that resumes an upload may copy whole entries from the list of its parts.
+		return listHas("PartNumber ETag Size LastModified", child) || strings.HasPrefix(child, "Checksum")
 	default:
 		return listHas(parentElements, parent)
 	}
