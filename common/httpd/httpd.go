@@ -17,8 +17,11 @@ import (
 	"gostore/common/requestid"
 )
 
+// HeaderTimeout is how long a server waits for the whole header of a request. It also closes a new
+// connection on which nothing arrives for that long.
+const HeaderTimeout = 10 * time.Second
+
 const (
-	headerTimeout  = 10 * time.Second // for the whole header of a request
 	idleTimeout    = 2 * time.Minute  // between two requests on one connection
 	drainTimeout   = 10 * time.Second // for requests in flight during a shutdown
 	cutOffTimeout  = 4 * time.Second  // for their handlers, after the connections were closed
@@ -51,7 +54,7 @@ func Serve(ctx context.Context, listener net.Listener, handler http.Handler, sta
 	log.Info("listening", "address", listener.Addr().String())
 	server := &http.Server{
 		Handler:           handler,
-		ReadHeaderTimeout: headerTimeout,
+		ReadHeaderTimeout: HeaderTimeout,
 		ReadTimeout:       stallTimeout, // also for bodies, until a Body sets other deadlines
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,

@@ -208,7 +208,7 @@ func TestHeaderThatStallsAndIdleConnection(t *testing.T) {
 	withFakeClock(t, echo(), func(t *testing.T, c *client) {
 		c.send("GET /echo HTTP/1.1\r\nHo")
 		c.requireClosed()
-		require.Equal(t, headerTimeout, c.elapsed())
+		require.Equal(t, HeaderTimeout, c.elapsed())
 	})
 	withFakeClock(t, echo(), func(t *testing.T, c *client) {
 		c.send("GET /nothing HTTP/1.1\r\nHost: x\r\n\r\n")

@@ -23,9 +23,9 @@ import (
 
 const (
 	dialTimeout = 2 * time.Second
-	// idleTimeout is how long a connection waits for the next request. A server closes one that
-	// was never used after ten seconds, and a request that is sent just then fails. So we close first.
-	idleTimeout = 5 * time.Second
+	// idleTimeout is how long a connection waits for the next request. A request fails if the
+	// server closes its unused connection just then, so we close first.
+	idleTimeout = httpd.HeaderTimeout / 2
 	// maxIdlePerHost is how many connections wait. With the default of two, a busy client would
 	// dial all the time.
 	maxIdlePerHost = 64
