@@ -55,7 +55,10 @@ func listen(addr string, f file) (*Server, error) {
 		return nil, errors.Join(fmt.Errorf("elastic: %w", err), f.Close())
 	}
 	s := &Server{listener: listener, store: store}
-	s.http = &http.Server{Handler: s.routes(), ReadHeaderTimeout: 10 * time.Second}
+
+	// The timeout also closes connections that were never used. It is longer than the services keep
+	// one, because a request that is sent just then fails.
+	s.http = &http.Server{Handler: s.routes(), ReadHeaderTimeout: time.Minute}
 	s.running.Go(func() { _ = s.http.Serve(listener) }) // it returns when the listener is closed
 	return s, nil
 }
