@@ -24,6 +24,7 @@ func sampleStore(t *testing.T, parent *suite.Store) {
 	s := start(t, parent, disks)
 	s.awaitHealthy()
 	s.fill()
+	s.requireDocumentFields()
 	writeJSON(t, filepath.Join(saved, "responses.json"), s.record())
 	writeJSON(t, filepath.Join(saved, "settings.json"), s.settings())
 
