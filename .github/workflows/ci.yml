@@ -18,7 +18,7 @@ jobs:
   # Docker daemon, so they run as root.
   linux:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
