@@ -31,6 +31,7 @@ type store struct {
 	http    *suite.Store   // only its client is set
 	certs   map[machine]certs.Files
 	brokers []*cluster.Process
+	id      string    // STORE_ID, once the store has one
 	stored  []version // by the subtests so far
 }
 
@@ -44,7 +45,7 @@ func startStore(t *testing.T) *store {
 
 	var nodes []*cluster.Process
 	for _, m := range allMachines() {
-		nodes = append(nodes, s.startElasticsearch(t, m))
+		nodes = append(nodes, s.startElasticsearch(t, m, shipped(t, "elasticsearch.yml")))
 		s.brokers = append(s.brokers, s.startBroker(t, m))
 	}
 	suite.Eventually(t, 2*timeout, func() error {
@@ -54,23 +55,31 @@ func startStore(t *testing.T) *store {
 
 	var disks []*cluster.Process
 	for _, m := range allMachines() {
-		for _, port := range []string{"7001", "7002", "7003"} {
-			require.NoError(t, os.MkdirAll(m.path("/srv/gostore/"+port+"/store"), 0o755))
-			disks = append(disks, s.startUnit(t, m, "gostore-data@", port))
-		}
-		s.startUnit(t, m, "gostore-api", "")
-		s.startUnit(t, m, "gostore-maintenance", "")
+		disks = append(disks, s.startServices(t, m)...)
 	}
 
-	id := s.awaitID(t)
+	s.id = s.awaitID(t)
 	for _, disk := range disks {
 		require.NoError(t, disk.Stop())
-		disk.Env = append(disk.Env, "STORE_ID="+id)
+		disk.Env = append(disk.Env, "STORE_ID="+s.id)
 		require.NoError(t, disk.Start())
 	}
 
 	s.awaitHealthy(t)
 	return s
+}
+
+// startServices starts all units of a machine on empty disks, and returns its data services.
+func (s *store) startServices(t *testing.T, m machine) []*cluster.Process {
+	var disks []*cluster.Process
+	for _, port := range []string{"7001", "7002", "7003"} {
+		require.NoError(t, os.MkdirAll(m.path("/srv/gostore/"+port+"/store"), 0o755))
+		disks = append(disks, s.startUnit(t, m, "gostore-data@", port))
+	}
+
+	s.startUnit(t, m, "gostore-api", "")
+	s.startUnit(t, m, "gostore-maintenance", "")
+	return disks
 }
 
 func requireRunning(t *testing.T, processes []*cluster.Process) {
@@ -117,14 +126,13 @@ func (s *store) issueCertificates(t *testing.T) {
 }
 
 // startElasticsearch starts a copy of the distribution, because a node writes into its directory.
-func (s *store) startElasticsearch(t *testing.T, m machine) *cluster.Process {
+func (s *store) startElasticsearch(t *testing.T, m machine, settings string) *cluster.Process {
 	program := os.Getenv(elasticsearchVariable)
 	product := filepath.Base(program)
 	home := m.path(product)
 	mustRun(t, "cp", "-rH", filepath.Dir(filepath.Dir(program)), home)
 	require.NoError(t, os.MkdirAll(home+"/tmp", 0o755))
 
-	settings := shipped(t, "elasticsearch.yml")
 	prefix := "OPENSEARCH"
 	if product == "elasticsearch" {
 		prefix = "ES"
@@ -201,6 +209,9 @@ func (s *store) storeEnv(t *testing.T, m machine) []string {
 		}
 	}
 
+	if s.id != "" {
+		env = append(env, "STORE_ID="+s.id)
+	}
 	env = append(env, "ACCOUNTS_KEY="+cluster.AccountsKey)
 	return slices.Concat(env, s.certs[m].Env(), []string{"NATIVE_API=open"}) // our clients do not sign
 }

@@ -61,6 +61,8 @@ func TestThreeMachines(t *testing.T) {
 	s.run(t, "AdminMissesElasticsearchNode", s.askWithoutElasticsearchNode)
 	s.run(t, "AdminMissesBroker", s.askWithoutBroker)
 
+	s.run(t, "MachineIsReplaced", s.replaceMachine)
+
 	for _, v := range s.stored {
 		s.requireVersion(t, v)
 	}
