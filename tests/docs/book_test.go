@@ -54,12 +54,12 @@ func TestBook(t *testing.T) {
 // TestOurNamesExist checks the tables that map the book's code to ours, so that they notice a renamed function.
 func TestOurNamesExist(t *testing.T) {
 	for _, cell := range ourCells(t, "docs/book.md") {
-		checkNames(t, cell, nil)
+		checkNames(t, "docs", cell, nil)
 	}
 	walkthroughs(t, func(t *testing.T, chapter int, file string) {
 		others := goFiles(t, fmt.Sprint("v", chapter), "common") // a walkthrough need not link every file
 		for _, cell := range ourCells(t, file) {
-			checkNames(t, cell, others)
+			checkNames(t, path.Dir(file), cell, others)
 		}
 	})
 }
@@ -78,11 +78,12 @@ func ourCells(t *testing.T, file string) (cells []string) {
 }
 
 // checkNames checks that each identifier in a cell is declared in a file that the cell links, or in one of the others.
-func checkNames(t *testing.T, cell string, others []string) {
+// The links begin at dir.
+func checkNames(t *testing.T, dir, cell string, others []string) {
 	t.Helper()
 	var files []string
 	for _, link := range regexp.MustCompile(`\]\((\S+\.go)\)`).FindAllStringSubmatch(cell, -1) {
-		files = append(files, path.Join("docs", link[1]))
+		files = append(files, path.Join(dir, link[1]))
 	}
 	for _, span := range regexp.MustCompile("`(\\w+(?:\\.\\w+)*)`").FindAllStringSubmatch(cell, -1) {
 		found := slices.ContainsFunc(append(files, others...), func(f string) bool { return declares(t, f, span[1]) })

@@ -4,7 +4,7 @@
 //
 //	go test ./tests/docs -run .                 everything, from the root
 //	go test ./tests/docs                        all but the sessions and bugs
-//	go test ./tests/docs -run 'TestSessions/v3' one page's sessions
+//	go test ./tests/docs -run TestSessions/03   the sessions of one chapter
 //	go test ./tests/docs -run TestQuotes -update  updates quoted code, in both languages
 //
 // The info string of a fenced block says what the block quotes; readers do not see it:

@@ -19,6 +19,7 @@ import (
 
 	"gostore/tools/chapterdiff/step"
 	"gostore/tools/ci"
+	"gostore/tools/docpath"
 	"gostore/tools/gosource"
 	"gostore/tools/stack"
 )
@@ -40,8 +41,8 @@ const withoutTwin = "CONTRIBUTING.md"
 func pages(t *testing.T) (list []*Page) {
 	t.Helper()
 	patterns := []string{
-		"README.md", "SECURITY.md", withoutTwin, "docs/*.md", "v*/README.md",
-		"README.zh.md", "SECURITY.zh.md", "docs/zh/*.md", "v*/README.zh.md",
+		"README.md", "SECURITY.md", withoutTwin, "docs/*.md", "docs/*/[0-9]*.md", "v*/README.md",
+		"README.zh.md", "SECURITY.zh.md", "docs/zh/*.md", "docs/zh/*/*.md", "v*/README.zh.md",
 	}
 	for _, pattern := range patterns {
 		found, err := filepath.Glob(filepath.Join(repository, pattern))
@@ -69,9 +70,9 @@ func twin(path string) string {
 	case !strings.HasPrefix(path, "docs/"):
 		return strings.TrimSuffix(path, ".md") + ".zh.md"
 	case strings.HasPrefix(path, "docs/zh/"):
-		return "docs/" + strings.TrimPrefix(path, "docs/zh/")
+		return docpath.In("en", path)
 	}
-	return "docs/zh/" + strings.TrimPrefix(path, "docs/")
+	return docpath.In("zh", path)
 }
 
 func isChinese(path string) bool {

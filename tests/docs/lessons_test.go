@@ -2,39 +2,29 @@ package docs
 
 import (
 	"cmp"
-	"fmt"
-	"os"
-	"path/filepath"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"gostore/tools/console"
+	"gostore/tools/docpath"
 )
 
 // TestLessons checks that each lesson shows code of its chapter, and leads to the next page.
 func TestLessons(t *testing.T) {
-	found, err := filepath.Glob(filepath.Join(repository, "docs", "lesson*.md"))
-	require.NoError(t, err)
-	require.NotEmpty(t, found)
-	for i := range found {
-		name := fmt.Sprintf("lesson%d.md", i+1)
-		content, err := os.ReadFile(filepath.Join(repository, "docs", name))
-		require.NoError(t, err)
-
-		p := page(t, "docs/"+name)
+	all := chapters(t)
+	for i, chapter := range all {
+		p := page(t, docpath.Lesson(chapter))
 		quoted := slices.DeleteFunc(p.Blocks("go"), func(b Block) bool { return b.Of == "" })
-		assert.NotEmpty(t, quoted, "%s quotes no code of the chapter", name)
+		assert.NotEmpty(t, quoted, "%s quotes no code of the chapter", p.Path)
 
-		next := fmt.Sprintf("lesson%d.md", i+2)
-		if i+1 == len(found) {
-			next = fmt.Sprintf("v%d.md", i+2)
+		if i+1 < len(all) {
+			next := path.Base(docpath.Lesson(all[i+1]))
+			assert.True(t, strings.Contains(string(p.source), "]("+next+")"), "%s does not link to %s", p.Path, next)
 		}
-		assert.True(t, i+1 == len(chapters(t)) || strings.Contains(string(content), "]("+next+")"), "%s does not link to %s",
-			name, next)
 	}
 }
 

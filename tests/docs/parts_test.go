@@ -39,7 +39,7 @@ func TestSteps(t *testing.T) {
 }
 
 func TestRewriteAndRestore(t *testing.T) {
-	s := &Session{page: "docs/v2.md", temp: "/var/x", port: 20040}
+	s := &Session{page: "docs/reference/02-scaling.md", temp: "/var/x", port: 20040}
 	require.Equal(t, "./v2/script/startup.sh -watch-port 20051 -maintenance-port 20052 -s3-port 20053 -data-port 20040 "+
 		"-api-port 20046 -d /var/x/gostore2",
 		s.rewrite("./v2/script/startup.sh -d /tmp/gostore2"))
@@ -51,7 +51,7 @@ func TestRewriteAndRestore(t *testing.T) {
 	require.Equal(t, "maintenance localhost:12301, S3 on localhost:9001",
 		s.restore("maintenance localhost:20052, S3 on localhost:20054"))
 	require.Equal(t, "127.0.0.1:33333", s.restore("127.0.0.1:33333"), "not a port of the session")
-	s.page = "docs/v1.md"
+	s.page = "docs/reference/01-objects.md"
 	require.Equal(t, "./v1/script/startup.sh -watch-port 20051 -api-port 20040", s.rewrite("./v1/script/startup.sh"))
 	require.Equal(t, "localhost:8888", s.restore("localhost:"+strings.TrimPrefix(s.rewrite("localhost:8888"),
 		"localhost:")))

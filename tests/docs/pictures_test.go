@@ -1,13 +1,14 @@
 package docs
 
 import (
-	"fmt"
 	"os"
 	"path"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"testing"
+
+	"gostore/tools/docpath"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -22,8 +23,8 @@ const (
 // phone and in dark mode.
 func TestLessonPictures(t *testing.T) {
 	image := regexp.MustCompile(`!\[[^\]]+\]\(([^)]+\.svg)\)`)
-	for i := range chapters(t) {
-		english := fmt.Sprintf("docs/lesson%d.md", i+1)
+	for _, chapter := range chapters(t) {
+		english := docpath.Lesson(chapter)
 		for _, lesson := range []string{english, twin(english)} {
 			images := image.FindAllStringSubmatch(string(page(t, lesson).source), -1)
 			assert.NotEmpty(t, images, "%s has no picture with an alt text", lesson)

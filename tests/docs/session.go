@@ -14,6 +14,7 @@ import (
 
 	"gostore/tools/cluster"
 	"gostore/tools/console"
+	"gostore/tools/docpath"
 )
 
 // commandTimeout is how long a command may take to end or to print the expected output. startup.sh builds first.
@@ -210,7 +211,7 @@ func (s *Session) restore(printed string) string {
 			return fmt.Sprintf("%s:%d", host, otherPorts()[n-services])
 		case n < 0 || n > services:
 			return address
-		case strings.HasSuffix(s.page, "v1.md"):
+		case s.page == docpath.Reference("v1"):
 			return fmt.Sprintf("%s:%d", host, singlePort)
 		}
 		return fmt.Sprintf("%s:%d", host, firstPort+n)

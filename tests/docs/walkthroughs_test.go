@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/chapterdiff/step"
+	"gostore/tools/docpath"
 	"gostore/tools/gosource"
 )
 
@@ -20,7 +21,7 @@ import (
 func walkthroughs(t *testing.T, test func(t *testing.T, chapter int, file string)) {
 	t.Helper()
 	for i, chapter := range chapters(t) {
-		t.Run(chapter, func(t *testing.T) { test(t, i+1, step.Walkthrough(chapter)) })
+		t.Run(chapter, func(t *testing.T) { test(t, i+1, docpath.Walkthrough(chapter)) })
 	}
 }
 
@@ -34,7 +35,7 @@ func TestWalkthroughs(t *testing.T) {
 		for language, file := range map[string]string{"en": file, "zh": twin(file)} {
 			text := string(page(t, file).source)
 			parts, total := strings.Split(text, "\n## "), 0
-			assert.Contains(t, parts[0], fmt.Sprintf("(lesson%d.md#", chapter), "%s must first point to the labs", file)
+			assert.Contains(t, parts[0], "(../lessons/"+filepath.Base(file)+"#", "%s must first point to the labs", file)
 			require.LessOrEqual(t, len(parts)-1, len(listed), "%s has more parts than %s", file, step.PartsFile)
 			for i, part := range listed[:len(parts)-1] {
 				p := parse(file, []byte("## "+parts[i+1]))

@@ -24,6 +24,7 @@ import (
 	"strings"
 
 	"gostore/tools/chapterdiff/step"
+	"gostore/tools/docpath"
 )
 
 // errUsage is returned for an invalid command line.
@@ -115,12 +116,12 @@ func showAll(s *step.Step, diff bool) string {
 
 // walkthrough names the pages that explain a step. It returns "" if there are none.
 func walkthrough(root string, s *step.Step) string {
-	page := step.Walkthrough(s.To)
+	page := docpath.Walkthrough(s.To)
 	listed, _ := step.Listed(root, s.From, s.To) // Between has reported an error
 	if _, err := os.Stat(filepath.Join(root, page)); err != nil || len(listed) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("Read the walkthrough first: %s (中文: docs/zh/%s)\n\n", page, filepath.Base(page))
+	return fmt.Sprintf("Read the walkthrough first: %s (中文: %s)\n\n", page, docpath.In("zh", page))
 }
 
 // chapter removes the slash that a shell adds when it completes the name of a directory.

@@ -10,7 +10,7 @@ import (
 	"gostore/tools/chapterdiff/step"
 )
 
-const wantSizes = `Read the walkthrough first: docs/walkthrough2.md (中文: docs/zh/walkthrough2.md)
+const wantSizes = `Read the walkthrough first: docs/walkthroughs/02-scaling.md (中文: docs/zh/walkthroughs/02-scaling.md)
 
 Data services. They store.
        +0 −0  v2/data/moved.go (was v1/moved.go)
@@ -107,7 +107,7 @@ func chapters(t *testing.T) string {
 		"v1/moved.go":      "package moved\n\nconst length = 100\n",
 		"v2/data/moved.go": "package moved\n\nconst length = 100\n",
 		"v1/old.go":        "package old\n// removed\n", "v2/new.go": "package v2; import _ \"gostore/common/hash\"\n",
-		"common/hash/hash.go": "package hash\n", "docs/walkthrough2.md": "",
+		"common/hash/hash.go": "package hash\n", "docs/walkthroughs/02-scaling.md": "",
 		step.PartsFile: "v1 v2 data: Data services | 数据服务\nThey store.\n它们负责存储。\ndata/\n",
 		"v1/a_test.go": "package a\n", "v2/a_test.go": "package b\n\n", "v2/start.sh": "one\ntwo\nthree\n",
 		"v1/README.md": "one\n", "v2/README.md": "two\n",

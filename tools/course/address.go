@@ -3,8 +3,12 @@ package course
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"gostore/tools/docpath"
 )
 
 // in returns the address of a page in a language. The name of a page is its English address.
@@ -29,11 +33,55 @@ func nameOf(file string) string {
 		return strings.TrimPrefix(file, "docs/")
 	case path.Dir(file) == "." && languageOf(file) != "":
 		return "about.html"
-	case languageOf(file) != "": // a walkthrough is shown on the page of its step
-		return strings.Replace(strings.TrimSuffix(path.Base(file), ".md"), "walkthrough", "step", 1) + ".html"
+	case languageOf(file) != "":
+		return nameInDocs(twin(file, "en"))
 	}
 	return belowCode(file) + ".html"
 }
+
+// nameInDocs is nameOf for an English page of docs/.
+func nameInDocs(file string) string {
+	chapter := numberIn(path.Base(file))
+	dir := chapterDir(chapter)
+
+	switch file {
+	case docpath.Lesson(dir):
+		return lessonPage(chapter)
+	case docpath.Walkthrough(dir):
+		return stepPage(chapter, false)
+	case docpath.Reference(dir):
+		return referencePage(chapter)
+	}
+	return strings.TrimSuffix(path.Base(file), ".md") + ".html"
+}
+
+// FileOf returns the English file of docs/ behind the page with a name, such as lesson5.html. That
+// file may not exist.
+func FileOf(name string) string {
+	chapter := numberIn(name)
+	dir := chapterDir(chapter)
+
+	switch name {
+	case lessonPage(chapter):
+		return docpath.Lesson(dir)
+	case stepPage(chapter, false):
+		return docpath.Walkthrough(dir)
+	case referencePage(chapter):
+		return docpath.Reference(dir)
+	}
+	return "docs/" + strings.TrimSuffix(name, ".html") + ".md"
+}
+
+// numberIn returns the first number in a name, or 0.
+func numberIn(name string) int {
+	digits := regexp.MustCompile(`\d+`).FindString(name)
+	number, _ := strconv.Atoi(digits) // 0 without digits
+	return number
+}
+
+func lessonPage(chapter int) string { return fmt.Sprintf("lesson%d.html", chapter) }
+
+func referencePage(chapter int) string { return fmt.Sprintf("v%d.html", chapter) }
 
 func directoryPage(dir string) string { return belowCode(dir) + "/index.html" }
 
@@ -76,10 +124,10 @@ func languageOf(file string) string {
 	switch {
 	case path.Ext(file) != ".md":
 		return ""
-	case file == "README.md" || path.Dir(file) == "docs":
-		return "en"
-	case file == "README.zh.md" || path.Dir(file) == "docs/zh":
+	case file == "README.zh.md" || strings.HasPrefix(file, "docs/zh/"):
 		return "zh"
+	case file == "README.md" || strings.HasPrefix(file, "docs/"):
+		return "en"
 	}
 	return ""
 }
@@ -87,7 +135,7 @@ func languageOf(file string) string {
 // twin returns the same Markdown file in another language. file must have a language.
 func twin(file, language string) string {
 	if path.Dir(file) != "." {
-		return path.Join("docs", in(language, path.Base(file)))
+		return docpath.In(language, file)
 	}
 	if language == "zh" {
 		return "README.zh.md"

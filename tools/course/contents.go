@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"gostore/tools/docpath"
 )
 
 // weekend is the number of chapters that the start page offers for a weekend. The others are optional.
@@ -128,7 +130,7 @@ func pagesIn(markdown string) (pages []link) {
 
 func (c *contents) addChapter(p *page, n int) (err error) {
 	var pages [3]*source
-	for i, file := range []string{"README.md", fmt.Sprintf("docs/lesson%d.md", n), fmt.Sprintf("docs/v%d.md", n)} {
+	for i, file := range []string{"README.md", docpath.Lesson(chapterDir(n)), docpath.Reference(chapterDir(n))} {
 		if pages[i], err = p.site.source(twin(file, p.Language)); err != nil {
 			return err
 		}

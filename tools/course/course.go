@@ -4,9 +4,11 @@
 // An address is a path in the site. English pages are at the top, and their Chinese twins below zh/:
 //
 //	index.html         the start page
-//	lesson5.html       docs/lesson5.md and the tasks of its labs; and so on for all of docs/
-//	step5.html         docs/walkthrough5.md, and all that chapter 5 adds to chapter 4
+//	lesson5.html       docs/lessons/05-redundancy.md and the tasks of its labs
+//	step5.html         docs/walkthroughs/05-redundancy.md, and all that chapter 5 adds to chapter 4
 //	step5-tests.html   the tests of that step
+//	v5.html            docs/reference/05-redundancy.md
+//	api.html           docs/api.md, and so on for the other pages
 //	code/v5/index.html a directory
 //	code/v5/rs/doc.go.html
 //	search.html
@@ -34,6 +36,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gostore/tools/chapterdiff/step"
+	"gostore/tools/docpath"
 	"gostore/tools/locale"
 )
 
@@ -193,8 +196,8 @@ func published(ctx context.Context, root string) ([]string, error) {
 // chapters returns the directories of the chapters, up to the first that has no lesson yet.
 func (s *Site) chapters() ([]string, error) {
 	dirs, err := step.Chapters(s.root)
-	for i := range dirs {
-		if !s.publishes(fmt.Sprintf("docs/lesson%d.md", i+1)) {
+	for i, dir := range dirs {
+		if !s.publishes(docpath.Lesson(dir)) {
 			return dirs[:i], nil
 		}
 	}

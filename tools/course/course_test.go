@@ -91,7 +91,7 @@ func check(t *testing.T, body io.ReadCloser, pool *sync.Pool) {
 	time.Sleep(wait)
 }
 `
-	lesson2 = "# Lesson 2: shards\n\n[中文](zh/lesson2.md) · 20 minutes\n\n## Put it\n\nIt is\n**new**.\n\n" +
+	lesson2 = "# Lesson 2: shards\n\n[中文](../zh/lessons/02-scaling.md) · 20 minutes\n\n## Put it\n\nIt is\n**new**.\n\n" +
 		"```go v2/store/store.go Put\nfunc Put(c rs.Coder) { c.Encode(); same() }\n```\n\n" +
 		"```console 1\n$ kill <pid of x>\nkilled\n```\n\n```console\n$ ls\n```\n\n" +
 		"```sh\ngit clone URL go-store   # URL: the address\n```\n"
@@ -100,7 +100,7 @@ func check(t *testing.T, body io.ReadCloser, pool *sync.Pool) {
 // twoChapters returns a repository with the files that the site needs, and with more.
 func twoChapters(t *testing.T, more map[string]string) string {
 	t.Helper()
-	readme := "# go-store\n\n| [1](docs/lesson1.md) | files |\n| [2](docs/lesson2.md) | parity |\n"
+	readme := "# go-store\n\n| [1](docs/lessons/01-objects.md) | files |\n| [2](docs/lessons/02-scaling.md) | parity |\n"
 	files := map[string]string{
 		"go.work":   "go 1.26.0\nuse (\n./v1\n./v2\n./common\n)\n",
 		"v1/go.mod": "module gostore/chapter1\n", "v1/store/store.go": storeBefore,
@@ -109,11 +109,12 @@ func twoChapters(t *testing.T, more map[string]string) string {
 		"common/go.mod": "module gostore/common\n", "common/doc.go": "package common\n",
 		step.PartsFile: "v1 v2 rs: Parity | 校验\nIt is new.\n这是新的。\nrs/\n",
 		"README.md":    readme, "README.zh.md": readme,
-		"docs/lesson1.md": "# Lesson 1: files\n\n[中文](zh/lesson1.md) · 5 minutes\n", "docs/lesson2.md": lesson2,
-		"docs/zh/lesson1.md": "# 第 1 课：文件\n\n[English](../lesson1.md) · 5 分钟\n",
-		"docs/zh/lesson2.md": "# 第 2 课：分片\n\n[English](../lesson2.md) · 20 分钟\n\n## 存进去\n\n先写，\n再读。\n",
+		"docs/lessons/01-objects.md":    "# Lesson 1: files\n\n[中文](../zh/lessons/01-objects.md) · 5 minutes\n",
+		"docs/lessons/02-scaling.md":    lesson2,
+		"docs/zh/lessons/01-objects.md": "# 第 1 课：文件\n\n[English](../../lessons/01-objects.md) · 5 分钟\n",
+		"docs/zh/lessons/02-scaling.md": "# 第 2 课：分片\n\n[English](../../lessons/02-scaling.md) · 20 分钟\n\n## 存进去\n\n先写，\n再读。\n",
 	}
-	for _, name := range []string{"README", "v1", "v2"} {
+	for _, name := range []string{"README", "reference/01-objects", "reference/02-scaling"} {
 		files["docs/"+name+".md"], files["docs/zh/"+name+".md"] = "# "+name+"\n", "# "+name+"\n"
 	}
 	maps.Copy(files, more)
@@ -292,11 +293,11 @@ func TestWalkthrough(t *testing.T) {
 	const blocks = "```go v2/store/store.go in Get\n\t// …\n\t\treturn errors.New(\"<new>\") // 总是\n```\n\n" +
 		"```diff v2/store/store.go in Get\n-\tif true {\n+\tif false {\n```\n\n```console broken\n$ go test\n```\n"
 	s := New(t.Context(), twoChapters(t, map[string]string{
-		"docs/walkthrough2.md": "# Walkthrough 2\n\n[中文](zh/walkthrough2.md) · 70 minutes\n\n## Parity\n\n9 minutes\n",
-		"docs/zh/walkthrough2.md": "# 导读 2\n\n[English](../walkthrough2.md) · 70 分钟\n\n## 校验\n\n9 分钟\n\n" +
+		"docs/walkthroughs/02-scaling.md": "# Walkthrough 2\n\n[中文](../zh/walkthroughs/02-scaling.md) · 70 minutes\n\n## Parity\n\n9 minutes\n",
+		"docs/zh/walkthroughs/02-scaling.md": "# 导读 2\n\n[English](../../walkthroughs/02-scaling.md) · 70 分钟\n\n## 校验\n\n9 分钟\n\n" +
 			blocks,
-		"docs/v2.md":               "# v2\n\n[there](walkthrough2.md#parity)\n",
-		"tools/learn/labs/v2.yaml": "labs:\n  - minutes: 30\n  - minutes: 45\n",
+		"docs/reference/02-scaling.md": "# v2\n\n[there](../walkthroughs/02-scaling.md#parity)\n",
+		"tools/learn/labs/v2.yaml":     "labs:\n  - minutes: 30\n  - minutes: 45\n",
 	}))
 	page := get(t, s, "zh/step2.html")
 	require.Contains(t, page, `<h2 id="rs" tabindex="-1"><span id="parity"></span><span id="校验"></span>校验`)
@@ -327,7 +328,7 @@ func TestEmbedNeedsNothingButThePage(t *testing.T) {
 	root := twoChapters(t, nil)
 	s := New(t.Context(), root)
 	embed := func() string {
-		html, err := s.Embed("docs/lesson2.md", lesson2, Host{
+		html, err := s.Embed("docs/lessons/02-scaling.md", lesson2, Host{
 			Link:  func(address string) string { return address },
 			Block: func(string, string) (template.HTML, error) { return "", nil },
 		})
@@ -376,9 +377,9 @@ func TestOnlyTheRepositoryIsPublished(t *testing.T) {
 func TestErrors(t *testing.T) {
 	_, err := New(t.Context(), t.TempDir()).Write(t.TempDir())
 	require.ErrorContains(t, err, "run this in the root")
-	root := twoChapters(t, map[string]string{"docs/lesson2.md": "# Lesson 2: no time\n"})
+	root := twoChapters(t, map[string]string{"docs/lessons/02-scaling.md": "# Lesson 2: no time\n"})
 	_, err = New(t.Context(), root).Write(t.TempDir())
-	require.ErrorContains(t, err, "chapter 2 needs a title and a reading time in docs/lesson2.md")
+	require.ErrorContains(t, err, "chapter 2 needs a title and a reading time in docs/lessons/02-scaling.md")
 	root = twoChapters(t, nil)
 	_, err = New(t.Context(), root).Write(filepath.Join(root, "go.work"))
 	require.ErrorContains(t, err, "not a directory")

@@ -62,8 +62,7 @@ func (s *Site) pageIndex(language string) ([]byte, error) {
 }
 
 func (s *Site) sectionsOf(page link, language string) (sections []section, err error) {
-	name := strings.Replace(strings.TrimSuffix(page.To, ".html"), "step", "walkthrough", 1)
-	src, err := s.source(twin("docs/"+name+".md", language))
+	src, err := s.source(twin(FileOf(page.To), language))
 	if err != nil {
 		return nil, err
 	}

@@ -6,15 +6,15 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/yuin/goldmark/ast"
+	"gostore/tools/docpath"
 
-	"gostore/tools/chapterdiff/step"
+	"github.com/yuin/goldmark/ast"
 )
 
 // walkthrough returns the page that explains a chapter's step, or nil if there is none. Its sections are the parts of
 // the step, in the same order.
 func (s *Site) walkthrough(chapter int, language string) (*source, error) {
-	if file := twin(step.Walkthrough(chapterDir(chapter)), language); s.publishes(file) {
+	if file := twin(docpath.Walkthrough(chapterDir(chapter)), language); s.publishes(file) {
 		return s.source(file)
 	}
 	return nil, nil

@@ -113,8 +113,9 @@ func checkTestComments(t *testing.T, chapter string, c course, l lab) {
 // TestLessonsKeepAnswers checks that a lesson shows at most two thirds of a function that a lab asks for. TestTwins
 // checks that the Chinese lessons show the same.
 func TestLessonsKeepAnswers(t *testing.T) {
-	files, err := filepath.Glob(filepath.Join(repository, "docs/lesson*.md"))
+	files, err := filepath.Glob(filepath.Join(repository, "docs/lessons/*.md"))
 	require.NoError(t, err)
+	require.NotEmpty(t, files)
 	shown := map[[2]string]int{} // lines, by file and name
 	for _, file := range files {
 		lesson, err := os.ReadFile(file)

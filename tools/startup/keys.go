@@ -13,7 +13,7 @@ func setKeys(cfg *cluster.Config) (err error) {
 		return refuseS3Settings()
 	}
 	if os.Getenv("S3_ACCOUNTS") != "" {
-		return errors.New(`S3_ACCOUNTS is not supported: unset it, and see "Accounts" in docs/v10.md`)
+		return errors.New(`S3_ACCOUNTS is not supported: unset it, and see "Accounts" in docs/reference/10-s3.md`)
 	}
 
 	cfg.RootKey = os.Getenv("S3_ROOT_KEY")

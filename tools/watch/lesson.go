@@ -14,6 +14,7 @@ import (
 	"gostore/tools/cluster"
 	"gostore/tools/console"
 	"gostore/tools/course"
+	"gostore/tools/docpath"
 )
 
 // lesson is a page of docs/ as the browser shows it.
@@ -34,32 +35,27 @@ type command struct {
 	Free   bool // the lesson does not show the output
 }
 
-// docsIn returns the directory of the pages in a language.
-func docsIn(language string) string {
-	if language == "zh" {
-		return "docs/zh"
-	}
-	return "docs"
-}
-
-// lessonOf returns the file name of a chapter's lesson.
+// lessonOf returns the name of a chapter's lesson on the website.
 func lessonOf(chapter string) string {
-	return "lesson" + strings.TrimPrefix(filepath.Base(chapter), "v") + ".md"
+	return "lesson" + strings.TrimPrefix(filepath.Base(chapter), "v") + ".html"
 }
 
 // rootOf returns the root of go-store. It is not always the chapter's parent: the chapter may be a reader's copy in
 // mine/.
 func rootOf(chapter string) string {
 	dir := chapter
-	for !has(dir, "docs/"+lessonOf(chapter)) && dir != filepath.Dir(dir) {
+	for !has(dir, docpath.Lesson(filepath.Base(chapter))) && dir != filepath.Dir(dir) {
 		dir = filepath.Dir(dir)
 	}
 	return dir
 }
 
-// lesson returns a page of docs/ in a language. Its commands use the addresses and the directory of this store.
+// lesson returns a page of docs/ in a language, given its name on the website. Its commands use the
+// addresses and the directory of this store.
 func (p *Page) lesson(language, page string) (*lesson, error) {
-	l, file := &lesson{runs: page == lessonOf(p.cfg.Chapter)}, path.Join(docsIn(language), path.Base(page))
+	l := &lesson{runs: page == lessonOf(p.cfg.Chapter)}
+	file := docpath.In(language, course.FileOf(path.Base(page)))
+
 	source, err := os.ReadFile(filepath.Join(p.root, file))
 	if err != nil {
 		return nil, err
@@ -79,16 +75,18 @@ func (p *Page) lesson(language, page string) (*lesson, error) {
 	return l, nil
 }
 
-// link returns the link to an address of the course. Other pages of docs/ open in place of the lesson.
+// link returns the link to an address of the course. Other pages of docs/ open in place of the
+// lesson, except walkthroughs: the website shows them with their diffs.
 func (p *Page) link(address string) string {
-	file := path.Join("docs", strings.TrimSuffix(address, ".html")+".md")
-	if !has(p.root, file) {
+	name, isChinese := strings.CutPrefix(address, "zh/")
+	if strings.HasPrefix(name, "step") || !has(p.root, course.FileOf(name)) {
 		return "course/" + address
 	}
-	if path.Dir(file) == docsIn("zh") {
-		return "?lang=zh&page=" + path.Base(file)
+
+	if isChinese {
+		return "?lang=zh&page=" + name
 	}
-	return "?lang=en&page=" + path.Base(file)
+	return "?lang=en&page=" + name
 }
 
 // asHere replaces the directory and the ports in lessons with those of this store.

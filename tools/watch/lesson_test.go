@@ -63,15 +63,15 @@ func TestLessons(t *testing.T) {
 // leads to its step.
 func TestLinks(t *testing.T) {
 	p := withoutStore(t, "v5", &cluster.Process{})
-	l, err := p.lesson("zh", "lesson5.md")
+	l, err := p.lesson("zh", "lesson5.html")
 	require.NoError(t, err)
 	require.Contains(t, l.HTML, `<a href="course/zh/step5.html#v5/rs/coder.go:Coder.Encode">`)
-	require.Contains(t, l.HTML, `<a href="?lang=en&amp;page=lesson5.md">English</a>`)
-	require.Contains(t, l.HTML, `<a href="?lang=zh&amp;page=v5.md">`)
-	l, err = p.lesson("en", "v5.md")
+	require.Contains(t, l.HTML, `<a href="?lang=en&amp;page=lesson5.html">English</a>`)
+	require.Contains(t, l.HTML, `<a href="?lang=zh&amp;page=v5.html">`)
+	l, err = p.lesson("en", "v5.html")
 	require.NoError(t, err)
 	require.NotContains(t, l.HTML, "data-command")
-	_, err = p.lesson("en", "../README.md")
+	_, err = p.lesson("en", "../README.html")
 	require.NoError(t, err)
 	_, err = p.lesson("en", "../../v5/go.mod")
 	require.Error(t, err, "it is not in docs/")
@@ -81,7 +81,7 @@ func TestLinks(t *testing.T) {
 func TestPictures(t *testing.T) {
 	p := withoutStore(t, "v5", &cluster.Process{})
 	for _, language := range []string{"en", "zh"} {
-		l, err := p.lesson(language, "lesson5.md")
+		l, err := p.lesson(language, "lesson5.html")
 		require.NoError(t, err)
 		pictures := regexp.MustCompile(`<img src="([^"]+)"`).FindAllStringSubmatch(string(l.HTML), -1)
 		require.NotEmpty(t, pictures)
@@ -102,7 +102,7 @@ func TestPictures(t *testing.T) {
 // TestRun checks that the page runs the commands of its lesson and refuses everything else.
 func TestRun(t *testing.T) {
 	page, _ := openPage(t, nil)
-	l, err := page.lesson("en", "lesson1.md")
+	l, err := page.lesson("en", "lesson1.html")
 	require.NoError(t, err)
 	find := func(text string) string {
 		for _, c := range l.commands {
@@ -137,10 +137,10 @@ func TestOutputAppearsWhileCommandRuns(t *testing.T) {
 	page.root = t.TempDir()
 	pipe := filepath.Join(page.root, "pipe")
 	require.NoError(t, syscall.Mkfifo(pipe, 0o600))
-	require.NoError(t, os.Mkdir(filepath.Join(page.root, "docs"), 0o755))
+	require.NoError(t, os.MkdirAll(filepath.Join(page.root, "docs/lessons"), 0o755))
 	lesson := "```console\n$ echo first; cat pipe\nfirst\nsecond\n```\n"
-	require.NoError(t, os.WriteFile(filepath.Join(page.root, "docs/lesson1.md"), []byte(lesson), 0o600))
-	l, err := page.lesson("en", "lesson1.md")
+	require.NoError(t, os.WriteFile(filepath.Join(page.root, "docs/lessons/01-objects.md"), []byte(lesson), 0o600))
+	l, err := page.lesson("en", "lesson1.html")
 	require.NoError(t, err)
 	answer := page.request(t, "lesson/"+l.Hash+"/0")
 	defer answer.Body.Close() // ignore the error: the whole body is read

@@ -31,11 +31,6 @@ type Part struct {
 	Files []File   // in the order of Paths
 }
 
-// Walkthrough returns the English page that explains the step to a chapter, part by part. It may not exist yet.
-func Walkthrough(chapter string) string {
-	return "docs/walkthrough" + strings.TrimPrefix(chapter, "v") + ".md"
-}
-
 // Listed returns the parts that [PartsFile] lists for a step, without their files.
 func Listed(root, from, to string) ([]Part, error) {
 	parts, _, err := partsOf(root, from, to)
