@@ -2,10 +2,13 @@
 //
 //	go run ./tools/chapterdiff v4 v5         the step, part by part in reading order
 //	go run ./tools/chapterdiff v4 v5 write   one part
+//	go run ./tools/chapterdiff -tests v4 v5  with the tests, which are otherwise left out
 //	go run ./tools/chapterdiff -stat v4 v5   only the parts and the sizes of their files
 //	go run ./tools/chapterdiff -o DIR v4 v5  writes DIR/v4 and DIR/v5, to compare in an editor
 //	go run ./tools/chapterdiff v0 v1         all of chapter 1
 //	go run ./tools/chapterdiff               the sizes of all steps
+//
+// Titles and summaries are in the language of the locale; -lang en or -lang zh selects one.
 //
 // A step has two sizes: what there is to read, and what it only uses from common. parts.txt says what the parts
 // are. Module paths are normalised and go.sum is left out: see package step.
@@ -20,16 +23,31 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	"gostore/tools/chapterdiff/step"
 	"gostore/tools/docpath"
+	"gostore/tools/locale"
 )
 
 // errUsage is returned for an invalid command line.
-var errUsage = errors.New("usage: chapterdiff [[-stat] CHAPTER CHAPTER [PART] | -o DIR CHAPTER CHAPTER], " +
-	"like chapterdiff v1 v2; -stat prints only the sizes, and -o writes two folders for an editor")
+var errUsage = errors.New("usage: chapterdiff [-tests] [-lang en|zh] [-stat | -o DIR] CHAPTER CHAPTER [PART], " +
+	"like chapterdiff v1 v2; -tests adds the tests, -stat prints only the sizes, " +
+	"and -o writes two folders for an editor")
+
+// view says what to show of a step.
+type view struct {
+	stat     bool // only the sizes, no changes
+	tests    bool
+	language string // en or zh
+}
+
+// say formats the text that is in the reader's language.
+func (v view) say(en, zh string, args ...any) string {
+	return fmt.Sprintf(locale.Text{En: en, Zh: zh}.In(v.language), args...)
+}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -50,7 +68,10 @@ func main() {
 func run(ctx context.Context, root string, args []string) (string, error) {
 	flags := flag.NewFlagSet("chapterdiff", flag.ContinueOnError)
 	flags.SetOutput(io.Discard) // errUsage is the message, in one line
-	stat := flags.Bool("stat", false, "")
+	var v view
+	flags.BoolVar(&v.stat, "stat", false, "")
+	flags.BoolVar(&v.tests, "tests", false, "")
+	flags.StringVar(&v.language, "lang", locale.Language(), "")
 	dir := flags.String("o", "", "")
 
 	err := flags.Parse(args)
@@ -61,8 +82,12 @@ func run(ctx context.Context, root string, args []string) (string, error) {
 		return "", fmt.Errorf("%w: %v", errUsage, err)
 	}
 
-	if len(args) == 0 {
-		return overview(ctx, root)
+	if v.language != "en" && v.language != "zh" {
+		return "", errUsage
+	}
+
+	if flags.NArg() == 0 && !v.stat && *dir == "" {
+		return v.overview(ctx, root)
 	}
 	if flags.NArg() != 2 && flags.NArg() != 3 {
 		return "", errUsage
@@ -73,10 +98,10 @@ func run(ctx context.Context, root string, args []string) (string, error) {
 	partName := flags.Arg(2)
 
 	if *dir != "" {
-		if *stat || partName != "" {
+		if v.stat || partName != "" {
 			return "", errUsage
 		}
-		return writeFolders(ctx, root, from, to, *dir)
+		return v.writeFolders(ctx, root, from, to, *dir)
 	}
 
 	s, err := step.Between(ctx, root, from, to)
@@ -84,89 +109,109 @@ func run(ctx context.Context, root string, args []string) (string, error) {
 		return "", err
 	}
 	if partName == "" {
-		return walkthrough(root, s) + showAll(s, !*stat), nil
+		return v.walkthrough(root, s) + v.showAll(s), nil
 	}
 
 	part, err := s.Part(partName)
 	if err != nil {
 		return "", err
 	}
-	return walkthrough(root, s) + show(s, part, !*stat), nil
+	return v.walkthrough(root, s) + v.show(s, part), nil
 }
 
 // writeFolders copies two chapters into dir, and returns what to do with them.
-func writeFolders(ctx context.Context, root, from, to, dir string) (string, error) {
-	if err := step.WriteFolders(ctx, root, from, to, dir); err != nil {
+func (v view) writeFolders(ctx context.Context, root, from, to, dir string) (string, error) {
+	if err := step.WriteFolders(ctx, root, from, to, dir, v.tests); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("Compare %s with %s\n", filepath.Join(dir, from), filepath.Join(dir, to)), nil
+	return v.say("Compare %s with %s\n", "请比较 %s 和 %s\n", filepath.Join(dir, from), filepath.Join(dir, to)), nil
 }
 
-// showAll describes all parts of a step, with their changes if diff is set.
-func showAll(s *step.Step, diff bool) string {
+// showAll describes all parts of a step.
+func (v view) showAll(s *step.Step) string {
 	var b strings.Builder
 	for i, part := range s.Parts {
 		if part.Group.En != "" && (i == 0 || part.Group != s.Parts[i-1].Group) {
-			fmt.Fprintf(&b, "== %s (%s) ==\n\n", part.Group.En, plusMinus(step.Total(s.Group(part.Group), step.Code)))
+			size := step.Total(s.Group(part.Group), step.Code)
+			fmt.Fprintf(&b, "== %s (%s) ==\n\n", part.Group.In(v.language), plusMinus(size))
 		}
-		b.WriteString(show(s, part, diff) + "\n")
+		if len(v.filesOf(part)) > 0 {
+			b.WriteString(v.show(s, part) + "\n")
+		}
 	}
-	return b.String() + sizes(s)
+	return b.String() + v.sizes(s)
 }
 
-// walkthrough names the pages that explain a step. It returns "" if there are none.
-func walkthrough(root string, s *step.Step) string {
+// walkthrough names the page that explains a step. It returns "" if there is none.
+func (v view) walkthrough(root string, s *step.Step) string {
 	page := docpath.Walkthrough(s.To)
 	listed, _ := step.Listed(root, s.From, s.To) // Between has reported an error
 	if _, err := os.Stat(filepath.Join(root, page)); err != nil || len(listed) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("Read the walkthrough first: %s (中文: %s)\n\n", page, docpath.In("zh", page))
+	return v.say("Read the walkthrough first: %s (中文: %s)\n\n", "请先读导读：%[2]s\n\n", page, docpath.In("zh", page))
 }
 
 // chapter removes the slash that a shell adds when it completes the name of a directory.
 func chapter(arg string) string { return strings.TrimSuffix(arg, "/") }
 
-// show describes a part: its files, the command that prints only this part and, if diff is set, the changes.
-func show(s *step.Step, part step.Part, diff bool) string {
+// show describes a part: its Go files, the command that prints only this part, and the changes.
+func (v view) show(s *step.Step, part step.Part) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s. %s\n", part.Title.En, part.About.En)
-	for _, f := range part.Files {
-		if f.Kind() == step.Code {
-			fmt.Fprintf(&b, "%12s  %s%s\n", plusMinus(f.Lines), f.Name(), remark(f))
+	b.WriteString(v.say("%s. %s\n", "%s。%s\n", part.Title.In(v.language), part.About.In(v.language)))
+
+	files := v.filesOf(part)
+	for _, f := range files {
+		if f.Kind() != step.Other {
+			b.WriteString(sizeLine(plusMinus(f.Lines), f.Name()+v.remark(f)))
 		}
 	}
-	fmt.Fprintf(&b, "%12s  go run ./tools/chapterdiff %s %s %s\n", plusMinus(step.Total(part.Files, step.Code)), s.From,
-		s.To, part.Name)
-	for _, f := range part.Files {
-		if diff {
+	command := fmt.Sprintf("go run ./tools/chapterdiff %s %s %s", s.From, s.To, part.Name)
+	b.WriteString(sizeLine(plusMinus(step.Total(files, step.Code)), command))
+
+	if !v.stat {
+		for _, f := range files {
 			b.WriteString("\n" + f.Diff)
 		}
 	}
 	return b.String()
 }
 
-func sizes(s *step.Step) string {
-	var b strings.Builder
-	files := s.Taught()
-	fmt.Fprintf(&b, "%12s  to read in %s → %s, Go without tests\n", plusMinus(step.Total(files, step.Code)), s.From, s.To)
-	fmt.Fprintf(&b, "%12d  only used from common\n", step.Total(s.Used(), step.Code).Added)
-	fmt.Fprintf(&b, "%12s  tests\n", plusMinus(step.Total(files, step.Test)))
-	fmt.Fprintf(&b, "%12s  other files\n", plusMinus(step.Total(files, step.Other)))
-	fmt.Fprintf(&b, "%d of the %d files of %s are unchanged\n", s.Unchanged, s.Before, s.From)
-	return b.String()
+// filesOf returns the files of a part that the view shows.
+func (v view) filesOf(part step.Part) []step.File {
+	if v.tests {
+		return part.Files
+	}
+	return slices.DeleteFunc(slices.Clone(part.Files), func(f step.File) bool { return f.Kind() == step.Test })
 }
+
+func (v view) sizes(s *step.Step) string {
+	files := s.Taught()
+	code := plusMinus(step.Total(files, step.Code))
+	used := strconv.Itoa(step.Total(s.Used(), step.Code).Added)
+	tests := plusMinus(step.Total(files, step.Test))
+	other := plusMinus(step.Total(files, step.Other))
+
+	text := sizeLine(code, v.say("to read in %s → %s, Go without tests", "%s → %s 要读的 Go 代码，不含测试", s.From, s.To))
+	text += sizeLine(used, v.say("only used from common", "只是用到的 common 代码"))
+	text += sizeLine(tests, v.say("tests, which -tests shows", "测试，加上 -tests 才显示"))
+	text += sizeLine(other, v.say("other files", "其他文件"))
+	return text + v.say("%d of the %d files of %s are unchanged\n", "%[3]s 的 %[2]d 个文件中，有 %[1]d 个没有改动\n",
+		s.Unchanged, s.Before, s.From)
+}
+
+func sizeLine(size, what string) string { return fmt.Sprintf("%12s  %s\n", size, what) }
 
 func plusMinus(l step.Lines) string { return fmt.Sprintf("+%d −%d", l.Added, l.Removed) }
 
-func remark(f step.File) string {
+func (v view) remark(f step.File) string {
 	switch {
 	case f.Old == "":
-		return " (new)"
+		return v.say(" (new)", "（新增）")
 	case f.New == "":
-		return " (gone)"
+		return v.say(" (gone)", "（删除）")
 	case f.Moved():
-		return " (was " + f.Old + ")"
+		return v.say(" (was %s)", "（原为 %s）", f.Old)
 	}
 	return ""
 }
@@ -174,16 +219,19 @@ func remark(f step.File) string {
 const row = "%-13s  %11s  %9s  %11s  %11s"
 
 // overview returns the table of all steps with their parts.
-func overview(ctx context.Context, root string) (string, error) {
+func (v view) overview(ctx context.Context, root string) (string, error) {
 	steps, err := step.All(ctx, root)
 	if err != nil {
 		return "", err
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, row+"  unchanged files\n", "step", "Go to read", "only used", step.Test, step.Other)
+	b.WriteString(v.say( // aligned by hand, because a Chinese character takes two columns
+		"step            Go to read  only used      test Go        other  unchanged files\n",
+		"步骤            要读的代码   只是用到         测试         其他  未改动的文件\n"))
 	for _, s := range steps {
 		used := strconv.Itoa(step.Total(s.Used(), step.Code).Added)
-		fmt.Fprintf(&b, "%s  %d of %d\n", totals(s.From+" → "+s.To, s.Taught(), used), s.Unchanged, s.Before)
+		b.WriteString(totals(s.From+" → "+s.To, s.Taught(), used))
+		b.WriteString(v.say("  %d of %d\n", "  %d/%d\n", s.Unchanged, s.Before))
 		for _, part := range s.Parts {
 			if part.Name != step.Used {
 				fmt.Fprintln(&b, totals("  "+part.Name, part.Files, ""))

@@ -28,7 +28,7 @@ Only used from common. The chapter calls this code, but you can skip it.
 
        +2 −3  to read in v1 → v2, Go without tests
            1  only used from common
-       +2 −1  tests
+       +2 −1  tests, which -tests shows
        +3 −0  other files
 2 of the 5 files of v1 are unchanged
 `
@@ -42,6 +42,7 @@ v1 → v2              +2 −3          1        +2 −1        +3 −0  2 of 5
 `
 
 func TestOutput(t *testing.T) {
+	t.Setenv("LC_ALL", "C")
 	root := chapters(t)
 	for _, args := range [][]string{{"-stat", "v1", "v2"}, {"-stat", "v1/", "v2/"}} {
 		out, err := run(t.Context(), root, args)
@@ -61,6 +62,38 @@ func TestOutput(t *testing.T) {
 	require.Equal(t, wantTable, out)
 }
 
+func TestTestsNeedAFlag(t *testing.T) {
+	root := chapters(t)
+	for _, args := range [][]string{{"v1", "v2"}, {"v1", "v2", "rest"}, {"-stat", "v1", "v2"}} {
+		out, err := run(t.Context(), root, args)
+		require.NoError(t, err)
+		require.NotContains(t, out, "a_test.go")
+
+		out, err = run(t.Context(), root, append([]string{"-tests"}, args...))
+		require.NoError(t, err)
+		require.Contains(t, out, "a_test.go")
+	}
+
+	dir := t.TempDir()
+	_, err := run(t.Context(), root, []string{"-tests", "-o", dir, "v1", "v2"})
+	require.NoError(t, err)
+	require.FileExists(t, filepath.Join(dir, "v2", "a_test.go"))
+}
+
+func TestChinese(t *testing.T) {
+	t.Setenv("LC_ALL", "zh_CN.UTF-8")
+
+	out, err := run(t.Context(), chapters(t), []string{"-stat", "v1", "v2"})
+	require.NoError(t, err)
+	require.Contains(t, out, "请先读导读：docs/zh/walkthroughs/02-scaling.md\n\n数据服务。它们负责存储。\n")
+	require.Contains(t, out, "v1 的 5 个文件中，有 2 个没有改动\n")
+	require.NotContains(t, out, "%!")
+
+	out, err = run(t.Context(), chapters(t), []string{"-lang", "en", "-stat", "v1", "v2"})
+	require.NoError(t, err)
+	require.Equal(t, wantSizes, out)
+}
+
 // TestFolders checks that the folders for an editor show the step, and no noise.
 func TestFolders(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new")
@@ -72,6 +105,7 @@ func TestFolders(t *testing.T) {
 	require.Contains(t, diff, "+package v2")
 	require.NotContains(t, diff, "gostore/chapter")
 	require.NotContains(t, diff, "README")
+	require.NotContains(t, diff, "_test.go")
 }
 
 // TestFoldersOverwriteNothing checks that "-o ." does not destroy the chapters.
@@ -87,7 +121,7 @@ func TestFoldersOverwriteNothing(t *testing.T) {
 
 func TestUsage(t *testing.T) {
 	for _, args := range [][]string{
-		{"v1"}, {"v1", "v2", "data", "more"}, {"-stat"}, {"-colour", "v1", "v2"},
+		{"v1"}, {"v1", "v2", "data", "more"}, {"-stat"}, {"-colour", "v1", "v2"}, {"-lang", "fr", "v1", "v2"},
 		{"-o", t.TempDir()}, {"-o", t.TempDir(), "v1", "v2", "data"},
 	} {
 		_, err := run(t.Context(), chapters(t), args)

@@ -76,13 +76,15 @@ func inChapter(path string) string {
 // Kind classifies the file by its name.
 func (f File) Kind() Kind {
 	switch name := f.Name(); {
-	case strings.HasSuffix(name, "_test.go"):
+	case isTest(name):
 		return Test
 	case strings.HasSuffix(name, ".go"):
 		return Code
 	}
 	return Other
 }
+
+func isTest(path string) bool { return strings.HasSuffix(path, "_test.go") }
 
 // Step is the difference between two chapters.
 type Step struct {
@@ -166,13 +168,13 @@ func Between(ctx context.Context, root, from, to string) (s *Step, err error) {
 		return nil, err
 	}
 	s = &Step{From: from, To: to}
-	if s.Before, err = copyFiles(ctx, root, from, tmp); err != nil {
+	if s.Before, err = copyFiles(ctx, root, from, tmp, IsLeftOut); err != nil {
 		return nil, err
 	}
-	if _, err = copyFiles(ctx, root, to, tmp); err != nil {
+	if _, err = copyFiles(ctx, root, to, tmp, IsLeftOut); err != nil {
 		return nil, err
 	}
-	if _, err = copyFiles(ctx, root, "common", tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if _, err = copyFiles(ctx, root, "common", tmp, IsLeftOut); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	return s, s.compare(ctx, tmp, parts, func(f File) bool {
@@ -283,7 +285,7 @@ func All(ctx context.Context, root string) ([]*Step, error) {
 // WriteFolders copies two chapters of root into dir, for an editor that compares folders. Files
 // that differ only in import paths are equal in the copies. It overwrites nothing: if dir has a
 // folder with the name of either chapter, it fails.
-func WriteFolders(ctx context.Context, root, from, to, dir string) error {
+func WriteFolders(ctx context.Context, root, from, to, dir string, withTests bool) error {
 	chapters := []string{from, to}
 	for _, chapter := range chapters {
 		if err := Check(root, chapter); err != nil {
@@ -296,8 +298,9 @@ func WriteFolders(ctx context.Context, root, from, to, dir string) error {
 		}
 	}
 
+	skip := func(path string) bool { return IsLeftOut(path) || isTest(path) && !withTests }
 	for _, chapter := range chapters {
-		if _, err := copyFiles(ctx, root, chapter, dir); err != nil {
+		if _, err := copyFiles(ctx, root, chapter, dir, skip); err != nil {
 			return err
 		}
 	}
@@ -315,8 +318,8 @@ func IsReadme(path string) bool {
 }
 
 // copyFiles copies the files below a directory of root, with normalised import paths, to the same place
-// in dst. It returns their number.
-func copyFiles(ctx context.Context, root, dir, dst string) (files int, err error) {
+// in dst, except those to skip. It returns their number.
+func copyFiles(ctx context.Context, root, dir, dst string, skip func(path string) bool) (files int, err error) {
 	if dir == Nothing {
 		return 0, nil
 	}
@@ -325,7 +328,7 @@ func copyFiles(ctx context.Context, root, dir, dst string) (files int, err error
 	if err != nil {
 		return 0, fmt.Errorf("list the files of %s: %w", dir, err)
 	}
-	paths = slices.DeleteFunc(paths, IsLeftOut)
+	paths = slices.DeleteFunc(paths, skip)
 	if err := os.MkdirAll(filepath.Join(dst, dir), 0o755); err != nil { // it may be empty
 		return 0, err
 	}
