@@ -26,6 +26,7 @@ func (s *site) play(lesson string) {
 	s.visit(lesson + "#play")
 	s.waits(inView(byID("play")) + ` && !document.querySelector("#play img")`)
 	s.waits(byID("play") + ".getBoundingClientRect().bottom <= innerHeight")
+	s.waits(byID("play") + `.previousElementSibling.querySelector("img").naturalWidth > 0`) // the picture stays
 	s.run(`document.querySelector("#play a").focus()`)
 }
 

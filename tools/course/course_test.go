@@ -398,7 +398,7 @@ func readTexts(t *testing.T, name string) (texts map[string]locale.Text) {
 	return texts
 }
 
-// TestFigures checks that a figure has its texts, a script, and a picture to replace.
+// TestFigures checks that a figure has its texts, a script, and a picture to follow.
 func TestFigures(t *testing.T) {
 	files, err := fs.Glob(assets, "assets/figures/*.json")
 	require.NoError(t, err)

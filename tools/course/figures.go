@@ -13,7 +13,7 @@ import (
 )
 
 // picture links a picture to itself, so that it can be enlarged on a phone. If assets/figures has a script with the
-// picture's name, a lesson loads it, and the script replaces the picture by a figure to play with.
+// picture's name, a lesson loads it, and the script adds a figure to play with below the picture.
 func (d *document) picture(node ast.Node) (template.HTML, error) {
 	p, file := d.page, string(node.(*ast.Image).Destination)
 	data := map[string]string{"Title": d.textOf(node), "To": d.resolve(file)}
