@@ -10,8 +10,8 @@ import (
 	"gostore/tools/docpath"
 )
 
-// weekend is the number of chapters that the start page offers for a weekend. The others are optional.
-const weekend = 5
+// core is the number of chapters that the start page recommends to everyone. The others are optional.
+const core = 5
 
 // designPage is the page that ends the course.
 const designPage = "design.html"
@@ -40,15 +40,15 @@ type chapter struct {
 	Pages       []link  // lesson, code, tests, reference
 }
 
-// Weekend returns the chapters of the weekend.
-func (c *contents) Weekend() []*chapter { return c.Chapters[:min(weekend, len(c.Chapters))] }
+// Core returns the chapters that everyone should read.
+func (c *contents) Core() []*chapter { return c.Chapters[:min(core, len(c.Chapters))] }
 
-// Optional returns the chapters after the weekend.
-func (c *contents) Optional() []*chapter { return c.Chapters[len(c.Weekend()):] }
+// Optional returns the chapters after the core.
+func (c *contents) Optional() []*chapter { return c.Chapters[len(c.Core()):] }
 
-// weekendMinutes returns the time for the lessons and walkthroughs of the weekend, with one lab each.
-func (c *contents) weekendMinutes() (sum int) {
-	for _, chapter := range c.Weekend() {
+// coreMinutes returns the time for the lessons and walkthroughs of the core, with one lab each.
+func (c *contents) coreMinutes() (sum int) {
+	for _, chapter := range c.Core() {
 		sum += chapter.Minutes + chapter.Lab + chapter.walkthroughMinutes()
 	}
 	return sum

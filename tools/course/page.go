@@ -125,8 +125,8 @@ func (p *page) start() error {
 	}
 	var err error
 	p.Body, err = p.execute("start", map[string]any{
-		"Weekend": rows[:len(p.Contents.Weekend())], "Optional": rows[len(p.Contents.Weekend()):],
-		"Hours": (p.Contents.weekendMinutes() + 59) / 60, "Repository": p.site.Repository,
+		"Core": rows[:len(p.Contents.Core())], "Optional": rows[len(p.Contents.Core()):],
+		"Hours": (p.Contents.coreMinutes() + 59) / 60, "Repository": p.site.Repository,
 	})
 	return err
 }

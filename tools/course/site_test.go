@@ -41,10 +41,10 @@ func TestWholeSite(t *testing.T) {
 	}))
 
 	t.Run("Links", func(t *testing.T) { checkLinks(t, files) })
-	t.Run("Weekend", func(t *testing.T) {
+	t.Run("Core", func(t *testing.T) {
 		c, err := s.contents("en")
 		require.NoError(t, err)
-		for _, chapter := range c.Weekend() {
+		for _, chapter := range c.Core() {
 			assert.True(t, chapter.Lab > 0 && chapter.walkthroughMinutes() > 0, "chapter %d", chapter.Number)
 		}
 	})
