@@ -78,16 +78,21 @@ tests() {
 suite() {
 	local chapter=$1
 	local log=$on_disk/suite.json
+	local status=0
 	shift
 
 	"$on_disk/gotestsum" --format pkgname --hide-summary skipped --jsonfile "$log" \
-		--rerun-fails=1 --packages "./$chapter" -- -count=1 -vet=off -timeout 50m "$@"
+		--rerun-fails=1 --packages "./$chapter" -- -count=1 -vet=off -timeout 50m "$@" || status=$?
+
+	# A failed test shows only the last warnings, and clean_up removes the file with the other lines.
+	sed -n 's/.*The logs are in \(.*\.log\).*/\1/p' "$log" | sort -u | xargs -r tail -v -n 500
 
 	# gotestsum overlooks these in the log of a service. A program exits with 66 after a data race.
 	if grep -E 'DATA RACE|exit status 66|panic: |panic serving|fatal error: ' "$log"; then
 		echo "error: a data race or a panic gets no second chance" >&2
 		return 1
 	fi
+	return $status
 }
 
 # since START prints the time since $SECONDS was START.

@@ -268,11 +268,12 @@ func damagedShards(t *testing.T, s *suite.Store) {
 	for round, firstDamage := range allDamages {
 		for _, pair := range somePairs(round) {
 			secondDamage := allDamages[(round+pair[0])%len(allDamages)]
-			t.Logf("shard %d: %s; shard %d: %s", pair[0], firstDamage.name, pair[1], secondDamage.name)
 			require.NoError(t, firstDamage.applyTo(files[pair[0]]))
 			require.NoError(t, secondDamage.applyTo(files[pair[1]]))
 
-			s.RequireRepaired(t, name, body, contents)
+			err := s.AwaitRepair(t.Context(), name, body, contents)
+			require.NoError(t, err, "an object is not read and repaired after shard %d was %s, and shard %d %s",
+				pair[0], firstDamage.name, pair[1], secondDamage.name)
 			files = s.ShardFiles(body) // a repair may choose other data services
 		}
 	}

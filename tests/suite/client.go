@@ -16,6 +16,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 
@@ -28,6 +29,15 @@ type Answer struct {
 	Status int
 	Header http.Header
 	Body   []byte
+}
+
+// Excerpt returns the beginning of the body, for the message of a failure. Of a body that is not
+// text, it returns only the size.
+func (a Answer) Excerpt() string {
+	if !utf8.Valid(a.Body) {
+		return fmt.Sprintf("(%d bytes)", len(a.Body))
+	}
+	return fmt.Sprintf("%.400s", bytes.TrimSpace(a.Body))
 }
 
 // Do sends a request and reads the whole response. It adds the Digest header to a PUT.
@@ -89,10 +99,10 @@ func (s *Store) SendWith(t *testing.T, method, url string, header http.Header, b
 func (s *Store) TryPut(ctx context.Context, api, name string, body []byte) error {
 	got, err := s.Do(ctx, http.MethodPut, ObjectURL(api, name), body)
 	if err != nil {
-		return err
+		return fmt.Errorf("PUT %s gets no complete response: %w", name, err)
 	}
 	if got.Status != http.StatusOK {
-		return fmt.Errorf("PUT %s: %d %s", name, got.Status, got.Body)
+		return fmt.Errorf("PUT %s gets %d instead of 200: %s", name, got.Status, got.Excerpt())
 	}
 	return nil
 }
@@ -105,7 +115,7 @@ func RequireStatus(t *testing.T, status int, got Answer, request ...string) {
 	if subject == "" {
 		subject = "the request"
 	}
-	require.Equal(t, status, got.Status, "%s gets %d instead of %d: %.200s", subject, got.Status, status, got.Body)
+	require.Equal(t, status, got.Status, "%s gets %d instead of %d: %s", subject, got.Status, status, got.Excerpt())
 }
 
 // TryGet gets an object. It returns an error unless the status is 200 and the body is want.
@@ -113,11 +123,11 @@ func (s *Store) TryGet(ctx context.Context, api, name string, want []byte) error
 	got, err := s.Do(ctx, http.MethodGet, ObjectURL(api, name), nil)
 	switch {
 	case err != nil:
-		return err
+		return fmt.Errorf("GET %s gets no complete response: %w", name, err)
 	case got.Status != http.StatusOK:
-		return fmt.Errorf("GET %s: %d %s", name, got.Status, got.Body)
+		return fmt.Errorf("GET %s gets %d instead of 200: %s", name, got.Status, got.Excerpt())
 	case !bytes.Equal(got.Body, want):
-		return fmt.Errorf("GET %s: %d bytes, different from the %d that were put", name, len(got.Body), len(want))
+		return fmt.Errorf("GET %s returns %d bytes, different from the %d that were put", name, len(got.Body), len(want))
 	}
 	return nil
 }
@@ -180,7 +190,7 @@ func poll(timeout time.Duration, check func() error) error {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("after %v: %w", timeout, err)
+			return fmt.Errorf("%w (waited %v)", err, timeout)
 		}
 
 		time.Sleep(pause)

@@ -19,19 +19,15 @@ import (
 func damageIsLogged(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 
-	t.Run("two stripes", func(t *testing.T) {
-		s.requireDamageLogged(t, "shard 0, stripe", func(file string) {
-			flip(t, file, 1000)
-			flip(t, file, 140_000)
-		})
+	s.requireDamageLogged(t, "shard 0, stripe", func(file string) { // in two stripes
+		flip(t, file, 1000)
+		flip(t, file, 140_000)
 	})
-	t.Run("header", func(t *testing.T) {
-		s.requireDamageLogged(t, "header", func(file string) { flip(t, file, 10) })
-	})
-	t.Run("truncated", func(t *testing.T) {
-		const anyCause = "error=" // the size, or from chapter 7 on the table
-		s.requireDamageLogged(t, anyCause, func(file string) { require.NoError(t, os.Truncate(file, 1000)) })
-	})
+
+	s.requireDamageLogged(t, "header", func(file string) { flip(t, file, 10) })
+
+	const anyCause = "error=" // the size, or from chapter 7 on the table
+	s.requireDamageLogged(t, anyCause, func(file string) { require.NoError(t, os.Truncate(file, 1000)) })
 }
 
 // requireDamageLogged stores an object, damages shard 0 and a block of shard 5, and checks the logs
@@ -49,6 +45,9 @@ func (s *Store) requireDamageLogged(t *testing.T, cause string, damage func(file
 	header := http.Header{"X-Request-Id": {id}}
 	Eventually(t, RepairTimeout, func() error { // a GET skips the shard if its data service is slow
 		if _, err := s.DoWith(t.Context(), http.MethodGet, ObjectURL(s.API[0], name), header, nil); err != nil {
+			return err
+		}
+		if err := s.checkShardFiles(body, contents); err != nil {
 			return err
 		}
 		return hasLine(api, "msg=repaired", "hash="+hash.Of(body).Hex(), "request_id="+id)

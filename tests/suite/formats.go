@@ -83,7 +83,7 @@ func (s *Store) requireOtherFormatsRefused(t *testing.T) {
 func requireClientError(t *testing.T, got Answer, sent string) {
 	t.Helper()
 	isClientError := 400 <= got.Status && got.Status < 500
-	require.True(t, isClientError, "%s gets %d instead of 4xx: %s", sent, got.Status, got.Body)
+	require.True(t, isClientError, "%s gets %d instead of 4xx: %s", sent, got.Status, got.Excerpt())
 }
 
 // shardOfAnotherSize sends valid shards that give a stored hash another size, as an API service

@@ -253,7 +253,8 @@ func (s *Store) putAndRead(ctx context.Context, name string, writer, puts int) e
 			return err
 		}
 		if !bytes.Equal(got.Body, body) {
-			return fmt.Errorf("version %s has another body: %d %.100s", number, got.Status, got.Body)
+			return fmt.Errorf("version %s does not have the body of the PUT that got this number: %d %s",
+				number, got.Status, got.Excerpt())
 		}
 
 		newest, err := s.Do(ctx, http.MethodHead, getURL, nil)

@@ -136,7 +136,7 @@ func (s *Store) CheckUnavailable(t *testing.T, name string) error {
 			return err
 		}
 		if got.Status != http.StatusServiceUnavailable {
-			return fmt.Errorf("a %s gets %d instead of 503: %.200s", method, got.Status, got.Body)
+			return fmt.Errorf("a %s gets %d instead of 503: %s", method, got.Status, got.Excerpt())
 		}
 		if got.Header.Get("Retry-After") == "" {
 			return fmt.Errorf("a %s gets 503 without Retry-After: %s", method, got.Body)

@@ -125,7 +125,7 @@ func (s *Store) checkShardFiles(body []byte, want [Shards][]byte) error {
 			continue
 		}
 		if file == "" {
-			return fmt.Errorf("shard %d is missing", shard)
+			return fmt.Errorf("shard %d was not repaired: its file should be back, but is missing", shard)
 		}
 
 		content, err := os.ReadFile(file)
@@ -133,7 +133,7 @@ func (s *Store) checkShardFiles(body []byte, want [Shards][]byte) error {
 			return err
 		}
 		if !bytes.Equal(content, want[shard]) {
-			return fmt.Errorf("shard %d differs from the original", shard)
+			return fmt.Errorf("shard %d was not repaired: its file should have the original bytes, but has others", shard)
 		}
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"net/http"
-	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -34,6 +33,8 @@ type build struct {
 	acquireShared func() (stack.Servers, error) // acquires the servers that all concurrent test binaries share, once
 	starting      chan struct{}                 // limits how many stores start at a time
 
+	report  *report // nil after Attach
+	logs    failureLogs
 	repairs tally // counted by AwaitRepair
 }
 
@@ -52,6 +53,7 @@ func buildChapter(t *testing.T, number int) *build {
 	b := &build{
 		chapter:       number,
 		onReal:        onReal,
+		report:        newReport(number),
 		acquireShared: sync.OnceValues(func() (stack.Servers, error) { return acquire(t, want) }),
 		starting:      make(chan struct{}, maxStarting),
 	}
@@ -187,7 +189,7 @@ func assignAddresses(t testing.TB, cfg *cluster.Config) {
 	}
 }
 
-// run starts the store's processes. At the end of the test it stops them, and prints their logs if
+// run starts the store's processes. At the end of the test it stops them, and shows their logs if
 // anything has failed.
 func (s *Store) run(t testing.TB, cfg cluster.Config) {
 	s.starting <- struct{}{} // waits while too many other stores start
@@ -199,11 +201,14 @@ func (s *Store) run(t testing.TB, cfg cluster.Config) {
 	require.NoError(t, err)
 
 	t.Cleanup(func() {
-		err := started.Stop()
-		if t.Failed() || err != nil {
-			started.WriteLogs(os.Stderr)
+		if t.Failed() && !s.logs.wereShown(started) {
+			s.logs.show(t, started, time.Time{})
 		}
-		assert.NoError(t, err)
+
+		err := started.Stop()
+		if !assert.NoError(t, err) {
+			s.logs.show(t, started, time.Time{})
+		}
 	})
 
 	s.Cluster = started
@@ -281,7 +286,11 @@ func serversRequest(t testing.TB) stack.Request {
 	return stack.Request{
 		Ways:       stack.ForTests(),
 		BrokerOnly: cluster.BrokerOnly(workingDir(t)),
-		Log:        func(line string) { t.Log(line) },
+		Log: func(line string) {
+			if testing.Verbose() { // otherwise every failure would begin with these lines
+				t.Log(line)
+			}
+		},
 	}
 }
 

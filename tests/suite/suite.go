@@ -5,7 +5,7 @@
 //	func TestMain(m *testing.M)     { suite.Main(m) }
 //	func TestChapter(t *testing.T)  { suite.Run(t, 2) }
 //
-// A running server can be tested too. Tests that need its processes or files are skipped:
+// A running server can be tested too. Tests that need its processes or files are left out:
 //
 //	go test ./v2 -api localhost:12351
 //
@@ -14,7 +14,7 @@
 //
 //	go test ./v2 -tls -timeout 1h
 //
-// Without flags, a chapter runs the core tests and those of its own idea (selection.go). This runs
+// Without flags, a chapter runs the core tests and those of its promises (promises.go). This runs
 // all of them:
 //
 //	go test ./v2 -all -timeout 1h
@@ -25,6 +25,7 @@ package suite
 import (
 	"context"
 	"flag"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -42,13 +43,21 @@ const (
 	ownServersLanes = 2
 )
 
-// Main is the TestMain of a chapter. It adds the flags -all, -api, -long and -tls.
+// summary is what Main prints after the tests. Whatever a test prints itself comes before the long
+// list of results.
+var summary string //nolint:gochecknoglobals // package testing passes nothing from a test to TestMain
+
+// Main is the TestMain of a chapter. It adds the flags -all, -api, -long and -tls. After the tests
+// it prints the chapter's promises with their results.
 func Main(m *testing.M) {
 	flag.Bool("all", false, "run the whole suite, not only the core tests and the chapter's own; add -timeout 1h")
 	flag.String("api", "", "test the running server at `HOST:PORT[,HOST:PORT]` instead of a cluster started by the tests")
 	flag.Bool("long", false, "run the long form of tests that have one")
 	flag.Bool("tls", false, "run the services with certificates, and the tests over TLS")
-	os.Exit(m.Run())
+
+	exitCode := m.Run()
+	fmt.Print(summary)
+	os.Exit(exitCode)
 }
 
 // IsLong reports whether tests run in their long form.
@@ -60,7 +69,7 @@ func isFlagSet(name string) bool {
 }
 
 // Run builds the chapter in the working directory. It runs the suite's tests for this chapter and
-// those in more, except what selectTests leaves out. Tests are grouped by isolation. The groups
+// those in more, as far as the flags select them. Tests are grouped by isolation. The groups
 // share no store and run concurrently; the tests that depend on timing follow, one at a time. In
 // the long form all tests run one at a time, because they load the whole machine.
 func Run(t *testing.T, number int, more ...[]Test) {
@@ -68,15 +77,18 @@ func Run(t *testing.T, number int, more ...[]Test) {
 
 	all := slices.Concat(more...)
 	all = append(all, tests()...)
-	selected, leftOut := selectTests(number, forChapter(number, all))
-	skipLeftOut(t, leftOut)
+	all = forChapter(number, all)
+	selected := slices.DeleteFunc(slices.Clone(all), func(test Test) bool { return !test.isSelected(number) })
+	t.Cleanup(func() { summary += b.report.summary(len(all)-len(selected), t.Failed()) })
 
 	b.runAllButAlone(t, selected)
-	t.Run("alone", func(t *testing.T) {
-		b.runOnStores(t, 1, withIsolation(selected, Alone), ownServers)
-	})
+	if alone := withIsolation(selected, Alone); len(alone) > 0 {
+		t.Run("alone", func(t *testing.T) { b.runOnStores(t, 1, alone, ownServers) })
+	}
 
-	b.repairs.requireFew(t, "GETs until a repair")
+	if !t.Failed() { // a repair that never came was counted too
+		b.repairs.requireFew(t, "GETs until a repair")
+	}
 }
 
 // runAllButAlone runs the Shared, Exclusive and OwnServers tests in list, as many at a time as the
@@ -177,7 +189,11 @@ func (b *build) runShared(t *testing.T, tests []Test) {
 	pending := queue(tests)
 	runLanes(sharedLanes, func() {
 		for test := range pending {
-			t.Run(test.Name, func(t *testing.T) { test.Run(t, store) })
+			t.Run(test.Name, func(t *testing.T) {
+				b.report.begin(t, test.Name)
+				store.showLogsIfFailed(t)
+				test.Run(t, store)
+			})
 		}
 	})
 }
@@ -199,7 +215,7 @@ func (b *build) runOnStores(t *testing.T, n int, tests []Test, servers func(t te
 	runLanes(stores, func() { b.runOneByOne(t, pending, servers) })
 }
 
-// runOneByOne runs tests one after the other on one store. The first test that is not skipped
+// runOneByOne runs tests one after the other on one store. The first test that -run selects
 // starts the store. It stops after the last one, because even an idle store slows other tests down.
 func (b *build) runOneByOne(parent *testing.T, tests <-chan Test, servers func(t testing.TB) stack.Servers) {
 	owner := &outliving{parent: parent}
@@ -208,18 +224,13 @@ func (b *build) runOneByOne(parent *testing.T, tests <-chan Test, servers func(t
 	var store *Store
 	for test := range tests {
 		parent.Run(test.Name, func(t *testing.T) {
-			if isExternal() {
-				t.Skip("needs the store's processes; only its address is known")
-			}
-			if testing.Short() {
-				t.Skip("slow: it has a store to itself")
-			}
-
 			if store == nil {
 				owner.T = t
-				owner.starter = t
 				store = b.start(owner, servers)
 			}
+
+			b.report.begin(t, test.Name)
+			store.showLogsIfFailed(t)
 			if test.Needs == OwnServers {
 				defer store.restoreServers(t)
 			}
@@ -233,20 +244,19 @@ func (b *build) runOneByOne(parent *testing.T, tests <-chan Test, servers func(t
 type outliving struct {
 	*testing.T // gets the errors
 
-	starter  *testing.T
 	parent   *testing.T
 	cleanups []func()
 }
 
 func (o *outliving) Cleanup(f func())         { o.cleanups = append(o.cleanups, f) }
-func (o *outliving) Failed() bool             { return o.starter.Failed() }
+func (o *outliving) Failed() bool             { return false } // each test shows the logs of its own failure
 func (o *outliving) Context() context.Context { return o.parent.Context() }
 func (o *outliving) TempDir() string          { return o.parent.TempDir() }
 
 // cleanUp calls the functions that were passed to Cleanup, the last one first. It may run in any
 // goroutine, so they must report errors with assert, not with require.
 func (o *outliving) cleanUp() {
-	o.T = o.parent // the starter has ended, and failing it now would panic
+	o.T = o.parent // the test that started the store has ended, and failing it now would panic
 
 	for _, cleanup := range slices.Backward(o.cleanups) {
 		cleanup()

@@ -15,6 +15,8 @@ const maxLines = 8
 const (
 	dataRace      = "WARNING: DATA RACE\n"
 	concurrentMap = "fatal error: concurrent map "
+	// serviceCrash is what the suite prints before the panic of a service.
+	serviceCrash = " reports a bug:\n"
 	// racePass begins the output of tests that have run with the race detector.
 	racePass = "go test -race\n"
 )
@@ -138,12 +140,11 @@ func outputOf(test, output string) string {
 
 // findPanic returns the message and the stack of the first panic, of a test or in the log of a service.
 func findPanic(output string) (message, stack string) {
-	start := regexp.MustCompile(`(?m)^(?:panic|time=.*panic serving \S+): `).FindStringIndex(output)
+	start := regexp.MustCompile(`(?m)^ *(?:panic|http: panic serving \S+): `).FindStringIndex(output)
 	if start == nil {
 		return "", ""
 	}
-	stack = strings.NewReplacer(`\n`, "\n", `\t`, "\t").Replace(output[start[1]:]) // a log has the whole stack in one line
-	message, stack, _ = strings.Cut(stack, "\n")
+	message, stack, _ = strings.Cut(output[start[1]:], "\n")
 	return strings.TrimSuffix(message, " [recovered, repanicked]"), stack
 }
 
@@ -151,14 +152,7 @@ func findPanic(output string) (message, stack string) {
 // in printed. The panic of a service is different: its log is printed after the failure that it has caused.
 func panicsAfterFailure(output, printed string) bool {
 	before, _, found := strings.Cut(output, "\npanic: ")
-	if !found || strings.Contains(before, "panic serving ") {
-		return false
-	}
-
-	// The log of a service is under a heading such as "--- apiservice-1 (127.0.0.1:20006)".
-	lastHeading := max(0, strings.LastIndex(before, "\n--- "), strings.LastIndex(before, "\n=== "))
-	isInLog := regexp.MustCompile(`^\n--- [a-z]`).MatchString(before[lastHeading:])
-	return !isInLog && hasFailedCheck(printed)
+	return found && !strings.Contains(before, serviceCrash) && hasFailedCheck(printed)
 }
 
 // isCrashOnly reports whether a test has panicked before any of its checks failed.
@@ -194,11 +188,13 @@ func (u *user) placeOfFailure(dir, printed string) string {
 // essence returns the first useful lines of a failed test's output, except those that repeat the sentence.
 func essence(output, sentence string) string {
 	noise := regexp.MustCompile(`^\s*$|^=== |^\s*--- |^(ok|PASS|FAIL|exit status|\?)\b|^\s+(Error Trace|Test):|` +
-		`^\s+\S+\.(go|s):\d+:?\s*$|^#|^panic: |^\[signal |^time=.*(level=INFO|panic serving)|` +
+		`^\s+\S+\.(go|s):\d+:?\s*$|^#|^panic: |^\[signal |^\s+(Promise of chapter|The last warnings|The logs are in) |` +
 		`\tShould be (true|false)\s*$`)
 	var lines []string
 	for line := range strings.Lines(output) {
-		if strings.HasPrefix(line, "goroutine ") || len(lines) == maxLines {
+		beginsStack := strings.HasPrefix(line, "goroutine ") || strings.HasSuffix(line, serviceCrash)
+		isEnd := line == "FAIL\n" // the chapter's promises follow
+		if beginsStack || isEnd || len(lines) == maxLines {
 			break
 		}
 		_, said, _ := strings.Cut(strings.TrimSpace(line), ": ")

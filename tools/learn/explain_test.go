@@ -87,16 +87,19 @@ const logOfPanic = `=== RUN   TestChapter
 === RUN   TestChapter/shared
     store.go:183: stack: embedded
 === RUN   TestChapter/shared/SixShards
+    Promise of chapter 5: Six shards on six data services take one and a half times the space.
     redundancy.go:18: 
         	Error Trace:	/store/tests/suite/client.go:108
         	            				/store/tests/suite/redundancy.go:18
         	Error:      	EOF
         	Test:       	TestChapter/shared/SixShards
---- dataservice-1 (127.0.0.1:20000)
-time=2026-12-23 level=INFO msg=listening address=127.0.0.1:20008
---- apiservice-1 (127.0.0.1:20006)
-time=2026-12-23 level=WARN msg="http: panic serving 127.0.0.1: nil\ngoroutine 9:\n\t/go/panic.go:8 +0x1` +
-	`\n\t/store/mine/v5/rs/stripe.go:31\n\t/store/mine/v5/apiservice/main.go:60 +0x1"
+    The log of apiservice-1 reports a bug:
+    http: panic serving 127.0.0.1: nil
+    goroutine 9:
+    	/go/panic.go:8 +0x1
+    	/store/mine/v5/rs/stripe.go:31
+    	/store/mine/v5/apiservice/main.go:60 +0x1"
+    The logs are in /tmp/gostore-failure-1.log
 --- FAIL: TestChapter (4.62s)
     --- FAIL: TestChapter/shared (2.55s)
         --- FAIL: TestChapter/shared/SixShards (0.03s)
@@ -123,7 +126,7 @@ func TestPanicAfterFailure(t *testing.T) {
 	const failure = "=== RUN   TestFirst\n  \tError Trace:\ta_test.go:7\n  \tMessages:   \tshard 3 is missing\n"
 	const end = "--- FAIL: TestFirst (0.00s)\n"
 	const second = "=== RUN   TestSecond\n--- FAIL: TestSecond (0.00s)\n"
-	const service = "--- apiservice-1 (127.0.0.1:20006)\n"
+	const service = "    The log of apiservice-1 reports a bug:\n    "
 	const crash = "panic: nil\n\ngoroutine 9:\n"
 
 	require.Regexp(t, "^ +shard 3 is missing\n +TestFirst", u.explain(mine, l, failure+end+crash))

@@ -1,0 +1,50 @@
+package suite
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestSummary checks that a promise is "ok" only if all its tests have passed.
+func TestSummary(t *testing.T) {
+	r := newReport(5)
+	r.results = map[string]testResult{
+		"DataServicesKilledInMidPut": passed,
+		"TwoDataServicesDown":        passed,
+		"ThreeDataServicesDown":      skipped,
+		"SixShards":                  passed,
+		"DamagedShards":              failed,
+		"Restart":                    failed,
+		"WithoutPromise":             passed,
+	}
+
+	text := r.summary(99, true)
+	require.Regexp(t, `ok +1/1 +A PUT needs five shards`, text)
+	require.Regexp(t, `- +1/2 +Any two .*\n +skipped: ThreeDataServicesDown\n`, text)
+	require.Regexp(t, `- +1/\d +Six shards`, text)
+	require.Regexp(t, `FAIL +0/\d +A GET .*\n +failed: DamagedShards\n`, text)
+	require.Regexp(t, `FAIL +0/1 .* earlier chapters .*\n +failed: Restart\n`, text)
+	require.Regexp(t, `ok +1/1 +The rest`, text)
+	require.Regexp(t, `\n99 tests were left out.* -all `, text)
+	require.NotContains(t, text, "see above")
+
+	require.Contains(t, newReport(5).summary(0, true), "see above", "a store that does not start fails no test")
+}
+
+// TestReadmeShowsPromises checks the output that the README quotes.
+func TestReadmeShowsPromises(t *testing.T) {
+	r := newReport(5)
+	for _, p := range promises()[5] {
+		for _, test := range p.tests {
+			r.results[test] = passed
+		}
+	}
+	want := r.summary(0, false)
+
+	readme, err := os.ReadFile("../../README.md")
+	require.NoError(t, err)
+	require.True(t, strings.Contains(string(readme), want), "README.md should show:%s", want)
+}
