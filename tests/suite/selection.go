@@ -63,7 +63,7 @@ func coreTests() []string {
 		"Versions", "ConcurrentVersions", "DeleteObject", // 3
 		"WrongBody", "EqualContentAtOnce", // 4
 		"SixShards", "TwoShardsMissing", // 5
-		"Ranges", "UploadInPieces", "UploadBreaksOff", // 6
+		"Ranges", "UploadInPieces", "ShortPiecesAreMerged", "UploadBreaksOff", // 6
 		"TextTakesAQuarter", "OtherEncoding", // 7
 		"OrphansGo",         // 8
 		"SmallObjectForged", // 9

@@ -239,6 +239,7 @@ func resumeTests() []Test {
 		{"Conditions", resuming(), conditions, Shared},
 		{"RangesAroundStripes", resuming(), rangesAroundStripes, Shared},
 		{"UploadInPieces", resuming(), uploadInPieces, Shared},
+		{"ShortPiecesAreMerged", resuming(), shortPiecesAreMerged, Shared},
 		{"UploadInTinyPieces", resuming(), uploadInTinyPieces, Shared},
 		{"UploadBreaksOff", resuming(), uploadBreaksOff, Shared},
 		{"UploadOfNothing", resuming(), uploadOfNothing, Shared},

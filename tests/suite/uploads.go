@@ -168,16 +168,38 @@ func (s *Store) AwaitOffset(t *testing.T, api string, u Upload, least int) {
 // uploadInPieces sends objects in several PATCH requests, through both API services in turn.
 func uploadInPieces(t *testing.T, s *Store) {
 	for _, size := range []int{1, 999, Stripe, Stripe + 1, 3*Stripe + 12_345} {
-		u := s.BeginUpload(t, s.NewBody(size))
-		piece := max(1, size/3)
-		for from := 0; from < size; from += piece {
-			api := s.API[from/piece%len(s.API)]
-			require.Equal(t, from, s.Offset(t, api, u))
-			s.RequirePatch(t, api, u, from, min(from+piece, size))
-		}
+		u := s.uploadInThirds(t, size)
 		s.RequireUploaded(t, u)
+	}
+}
+
+// shortPiecesAreMerged sends small objects in several PATCH requests. Each must be stored as one
+// blob, as after a PUT.
+func shortPiecesAreMerged(t *testing.T, s *Store) {
+	for _, size := range []int{999, Stripe + 1} {
+		u := s.uploadInThirds(t, size)
+		s.RequireUploaded(t, u)
+
+		pieces := s.piecesOf(t, u)
+		require.Equal(t, 1, pieces, "the %d short pieces of an object of %d bytes are not merged", pieces, size)
 		s.RequireLocated(t, u.Body, s.ShardCount(u.Body))
 	}
+}
+
+// uploadInThirds uploads a new object, a third at a time, through the API services in turn.
+func (s *Store) uploadInThirds(t *testing.T, size int) Upload {
+	t.Helper()
+	u := s.BeginUpload(t, s.NewBody(size))
+	third := max(1, size/3)
+
+	for from := 0; from < size; from += third {
+		api := s.API[from/third%len(s.API)]
+		offset := s.Offset(t, api, u)
+		require.Equal(t, from, offset, "the upload has the offset %d after %d bytes", offset, from)
+
+		s.RequirePatch(t, api, u, from, min(from+third, size))
+	}
+	return u
 }
 
 // uploadInTinyPieces sends requests of 1,000 bytes, and then of 1 byte. The upload must complete.

@@ -128,8 +128,8 @@ labs:
         zh: append 用 io.LimitReader 把请求体限制为还缺的字节数，再让 u.cutter.cut 把每一段交给 addPiece。u.finish 之后试着再读一个字节，就知道有没有多余的数据。
       - en: addPiece first stores the bytes (u.blobs.Put), and then creates the record (u.addRecord). In the other order the client might hear of an offset whose bytes are not on disk.
         zh: addPiece 先存内容（u.blobs.Put），再创建记录（u.addRecord）。反过来的话，告诉客户端的偏移量可能还没有落盘。
-      - en: For Sum, write the bytes to u.sum and marshal it; find does the reverse. u.last is the previous record, and its Piece may be nil. You may leave out mergeShortPieces and checkPieceLimit.
-        zh: 把字节写进 u.sum 再序列化，就得到 Sum；find 做的正好相反。u.last 是上一条记录，它的 Piece 可能是 nil。mergeShortPieces 和 checkPieceLimit 可以不调用。
+      - en: For Sum, write the bytes to u.sum and marshal it; find does the reverse. u.last is the previous record, and its Piece may be nil. You may leave out mergeShortPieces and checkPieceLimit. The tests of this lab do not need them.
+        zh: 把字节写进 u.sum 再序列化，就得到 Sum；find 做的正好相反。u.last 是上一条记录，它的 Piece 可能是 nil。mergeShortPieces 和 checkPieceLimit 可以不调用，本实验的测试用不到它们。
     test:
       apiservice/uploads: [TestAppendStreams, TestAppendChecksTheBody]
       .:
