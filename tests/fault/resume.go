@@ -115,7 +115,9 @@ func offsetNeedsShards(t *testing.T, s *suite.Store) {
 	for _, p := range s.Cluster.Data[:3] {
 		p.Kill()
 	}
-	suite.RequireError(t, http.StatusServiceUnavailable, s.Patch(t, s.API[0], u, 0, 100_000))
+
+	got := s.Patch(t, s.API[0], u, 0, 100_000)
+	suite.RequireError(t, http.StatusServiceUnavailable, got, "a PATCH whose piece cannot be stored")
 	require.Zero(t, s.Offset(t, s.API[1], u), "the offset has moved, although the piece could not be stored")
 }
 
@@ -140,6 +142,8 @@ func offsetNeedsItsRecord(t *testing.T, s *suite.Store) {
 	require.Equal(t, http.StatusServiceUnavailable, got.Status, "PATCH returns %d instead of 503 if the version cannot be added", got.Status)
 	refuse("none")
 	s.RequirePatch(t, s.API[0], u, 2000, 2000)
+	got = s.Get(t, u.Name)
+	require.NotEqual(t, http.StatusNotFound, got.Status, "an empty PATCH does not finish an upload that has all bytes")
 	s.RequireUploaded(t, u)
 }
 

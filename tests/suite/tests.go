@@ -240,6 +240,7 @@ func resumeTests() []Test {
 		{"RangesAroundStripes", resuming(), rangesAroundStripes, Shared},
 		{"UploadInPieces", resuming(), uploadInPieces, Shared},
 		{"ShortPiecesAreMerged", resuming(), shortPiecesAreMerged, Shared},
+		{"PiecesAreRecorded", resuming(), piecesAreRecorded, Shared},
 		{"UploadInTinyPieces", resuming(), uploadInTinyPieces, Shared},
 		{"UploadBreaksOff", resuming(), uploadBreaksOff, Shared},
 		{"UploadOfNothing", resuming(), uploadOfNothing, Shared},

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"gostore/common/hash"
 	"gostore/tools/cluster"
 )
 
@@ -131,7 +134,9 @@ func (s *Store) RequirePatch(t *testing.T, api string, u Upload, from, to int) {
 // RequireUploaded checks that the object has the uploaded body and one version.
 func (s *Store) RequireUploaded(t *testing.T, u Upload) {
 	t.Helper()
-	s.RequireObject(t, u.Name, u.Body)
+	err := s.TryGet(t.Context(), s.API[0], u.Name, u.Body)
+	require.NoError(t, err, "all bytes of an upload were sent, but the object cannot be read: %v", err)
+
 	versions := s.versionsOf(t, u.Name)
 	require.Len(t, versions, 1, "one upload has added %d versions", len(versions))
 	require.Equal(t, len(u.Body), s.Offset(t, s.API[0], u), "the last answer may be asked for again")
@@ -200,6 +205,35 @@ func (s *Store) uploadInThirds(t *testing.T, size int) Upload {
 		s.RequirePatch(t, api, u, from, min(from+third, size))
 	}
 	return u
+}
+
+// piecesAreRecorded checks what the records of an upload say about its pieces. Each piece is less
+// than half as long as the one before it, so none is merged.
+func piecesAreRecorded(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
+	u := s.BeginUpload(t, s.NewBody(2000))
+	token := path.Base(u.ID)
+	id := hash.Of([]byte(token)).Hex()
+
+	type piece struct{ Offset, Before, Count int }
+	from := 0
+	for i, to := range []int{900, 1200, 1300} {
+		s.RequirePatch(t, s.API[0], u, from, to)
+
+		number := i + 1
+		url := fmt.Sprintf("%s-uploads/_doc/%s_%d", s.IndexURL(), id, number)
+		got := s.Send(t, http.MethodGet, url, nil)
+		RequireStatus(t, http.StatusOK, got, "reading the record of a piece")
+
+		var record struct {
+			Piece piece `json:"_source"`
+		}
+		require.NoError(t, json.Unmarshal(got.Body, &record))
+
+		want := piece{Offset: from, Before: number - 1, Count: number}
+		require.Equal(t, want, record.Piece, "record %d has %+v instead of %+v", number, record.Piece, want)
+		from = to
+	}
 }
 
 // uploadInTinyPieces sends requests of 1,000 bytes, and then of 1 byte. The upload must complete.
@@ -362,7 +396,7 @@ func uploadOfWrongContent(t *testing.T, s *Store) {
 	s.RequirePatch(t, s.API[0], u, 0, 600_000)
 	u.Body[650_000] ^= 1
 	got := s.Patch(t, s.API[0], u, 600_000, 700_000)
-	RequireError(t, http.StatusBadRequest, got)
+	RequireError(t, http.StatusBadRequest, got, "the last PATCH of an upload with the wrong hash")
 	require.Equal(t, http.StatusNotFound, s.Get(t, u.Name).Status)
 	s.requireGone(t, u)
 }

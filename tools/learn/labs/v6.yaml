@@ -133,6 +133,7 @@ labs:
     test:
       apiservice/uploads: [TestAppendStreams, TestAppendChecksTheBody]
       .:
+        - TestChapter/shared/PiecesAreRecorded
         - TestChapter/shared/UploadInPieces
         - TestChapter/shared/UploadBreaksOff
         - TestChapter/shared/UploadWithMore
@@ -156,5 +157,9 @@ labs:
         replace:
           - "err := u.cutter.cut(io.LimitReader(body, missing),"
           - "all, _ := io.ReadAll(io.LimitReader(body, missing)); from, to := io.Pipe(); go func() { to.Write(all); to.Close() }(); err := u.cutter.cut(from,"
+      - name: the pieces are not counted
+        replace: ["u.last.Count + 1", "1"]
+      - name: an empty body finishes nothing
+        replace: ["u.offset() < u.size()", "length == 0 || u.offset() < u.size()"]
       - name: every error is a conflict
         replace: ["errors.Is(err, es.ErrExists)", "err != nil"]
