@@ -153,8 +153,8 @@ labs:
     task:
       - en: Write the data service's side of an upload. patch appends a body to the temporary file, and commit hands that file to the store under upload.name.
         zh: 实现上传在数据服务一侧的两个阶段：patch 把请求体追加到临时文件，commit 把这个文件以 upload.name 为名交给 store。
-      - en: An upload may have several PATCHes, and may be empty. Its blob is visible only after the commit.
-        zh: 一次上传可以有多个 PATCH，内容也可以为空。提交以后，内容才可见。
+      - en: An upload may have several PATCHes, and may be empty. Its blob is visible only after the commit. A PATCH or commit that succeeds gets 200.
+        zh: 一次上传可以有多个 PATCH，内容也可以为空。提交以后，内容才可见。PATCH 和提交成功时都返回 200。
       - en: patch streams the body. It has a timeout, but allows pauses of more than a minute.
         zh: patch 流式写入请求体。读取要有超时，但必须允许超过一分钟的停顿。
       - en: A PATCH gets 400 if its body breaks off, or if the total exceeds upload.size, also without a Content-Length. A commit gets 400 if bytes are missing.
@@ -229,8 +229,8 @@ labs:
         zh: 校验交给实验 1 的 Reader：用它包住 httpd.NewBody，大小是 r.ContentLength。散列值不对时，它的错误会自动变成 400。sendAndCommit 先调用 Send，没有错误才 Commit，否则 Drop。
       - en: Ask the holder with h.dataClient.Check, with blobHash.Hex() as the name. To verify the body without storing it, copy it to io.Discard.
         zh: 用 h.dataClient.Check 询问 holder，名字是 blobHash.Hex()。只校验、不保存时，把请求体复制到 io.Discard 即可。
-      - en: body.Err tells whether it was the client's fault. Return that error first.
-        zh: body.Err 说明是不是客户端的错。是的话，先返回它。
+      - en: body.Err tells whether it was the client's fault. If so, return that error alone. Joined with the error of Send, it would no longer be a 400.
+        zh: body.Err 能看出是不是客户端的错。如果是，就只返回这个错误；和 Send 的错误合并后，状态码就不是 400 了。
     test:
       .:
         - TestChapter/shared/WrongBody

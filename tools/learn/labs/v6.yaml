@@ -17,8 +17,8 @@ labs:
         zh: 只要请求头不是恰好一个格式正确的字节范围，就返回 wholeObject(size)，不报错。这包括：没有 Range 头、单位不对、有多个范围、缺少连字符、位置不是纯数字、终点小于起点。
       - en: For a well-formed range that begins at or after the end of the object, and for bytes=-0, return the error unsatisfiable(size), a 416.
         zh: 格式正确但起点不小于对象大小的范围，以及 bytes=-0，返回错误 unsatisfiable(size)，即 416。
-      - en: If the object is empty, a request for its last bytes, such as bytes=-5, gets wholeObject(size).
-        zh: 对空对象请求最后若干字节（如 bytes=-5）时，返回 wholeObject(size)。
+      - en: If the object is empty, a request for its last bytes, such as bytes=-5, gets wholeObject(size). But bytes=-0 is still a 416.
+        zh: 对空对象请求最后若干字节（如 bytes=-5）时，返回 wholeObject(size)。但 bytes=-0 仍然返回 416。
       - en: If there is an If-Range header and it is not exactly etag, the object may have changed. Return wholeObject(size), whatever the range is.
         zh: 如果有 If-Range 头，而它和 etag 不完全相同，对象就可能已经变了。这时不管范围是什么，都返回 wholeObject(size)。
     write: {apiservice/objects: [partOf, parseRange, parseSuffix]}
@@ -74,8 +74,8 @@ labs:
     hints:
       - en: Read is a loop. It reads from r.current until err == io.EOF. Then the range has ended if r.next is r.to. Otherwise it calls openNext.
         zh: Read 是一个循环：从 r.current 读到 err == io.EOF 为止。这时如果 r.next 等于 r.to，范围就读完了，否则调用 openNext。
-      - en: openNext opens r.pieces[0], and then moves r.next, r.pieces and r.offset past it. Close the previous piece only after the new one is open, so that it is not closed twice after an error.
-        zh: openNext 打开 r.pieces[0]，再把 r.next、r.pieces 和 r.offset 移到它后面。新的段打开成功后再关闭前一段，出错时就不会重复关闭。
+      - en: openNext opens r.pieces[0], and then moves r.next, r.pieces and r.offset past it. r.next stops at r.to. Close the previous piece only after the new one is open, so that it is not closed twice after an error.
+        zh: openNext 打开 r.pieces[0]，再把 r.next、r.pieces 和 r.offset 移到它后面，但 r.next 不超过 r.to。新的段打开成功后再关闭前一段，出错时就不会重复关闭。
       - en: A piece is the object rs.NewBlob(piece.Size, piece.Hash). Open counts from the start of the piece; r.next and r.to count from the start of the whole object.
         zh: 一个段就是对象 rs.NewBlob(piece.Size, piece.Hash)。Open 的位置从段的开头算起，r.next 和 r.to 从整个对象的开头算起。
     test: {apiservice/objects: [TestPieces]}

@@ -80,7 +80,7 @@ func TestSend(t *testing.T) {
 
 		if test.blobHash != rightHash {
 			require.Equal(t, http.StatusBadRequest, httpd.AsError(err).Status,
-				"a wrong hash is reported as the fault of the data service: return body.Err() first")
+				"a wrong hash is reported as the fault of the data service: return body.Err() alone")
 		}
 	}
 }
