@@ -143,6 +143,8 @@ labs:
         replace: ["commit = temp.Replace", ""]
       - name: the index is not updated
         replace: ["s.addToIndex(name)", ""]
+      - name: a failed commit is counted
+        replace: ["if err := commit(name); err != nil {", "if err := commit(name); err != nil { s.counts.Written.Inc();"]
       - name: no lock
         replace: ["unlock := s.lock(name)\n\tdefer unlock()", ""]
       - name: verify leaves the file open

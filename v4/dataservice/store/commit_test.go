@@ -42,6 +42,7 @@ func TestCommitThatFails(t *testing.T) {
 	err := commitWithoutDescriptors(t, s, temp, name)
 	require.ErrorIs(t, err, syscall.EMFILE, "Commit does not return the error of the disk")
 	require.NoFileExists(t, pathOf(root, name), "a failed commit leaves its file: use CommitOrUndo")
+	require.Zero(t, s.counts.Written.Get(), "s.counts.Written counts a commit that has failed")
 	requireHas(t, s, name, false)
 }
 

@@ -50,7 +50,8 @@ func tempWith(t *testing.T, s *Store, content string) *files.Temp {
 // commit stores content as name.
 func commit(t *testing.T, s *Store, name, content string) {
 	temp := tempWith(t, s, content)
-	require.NoError(t, s.Commit(temp, name))
+	err := s.Commit(temp, name)
+	require.NoError(t, err, "Commit fails, although the new file can be stored: %v", err)
 }
 
 func nameOf(content string) string {
