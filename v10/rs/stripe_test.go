@@ -150,6 +150,20 @@ func compressed(t *testing.T, c *Coder, content []byte) *Stripe {
 	return s
 }
 
+// TestGarbageAfterFrame checks that unpack reports an error of the decompressor, even if that has
+// produced the right number of bytes.
+func TestGarbageAfterFrame(t *testing.T) {
+	c := newCoder(t)
+	s := compressed(t, c, text(20_000))
+
+	encoded := append(s.encoded(), "garbage"...)
+	s.divideIntoBlocks(entry{length: len(encoded)})
+	copy(s.encoded(), encoded)
+	require.NoError(t, c.EncodeParity(s)) // makes the checksums valid
+
+	require.ErrorIs(t, c.unpack(s), ErrUndecodable, "an error of DecodeAll is not reported as ErrUndecodable")
+}
+
 // TestFrameHasItsChecksum has a valid frame of the right length that is not the one in the table.
 func TestFrameHasItsChecksum(t *testing.T) {
 	c := newCoder(t)

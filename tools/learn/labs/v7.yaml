@@ -127,6 +127,7 @@ labs:
         - TestStripeHasItsChecksum
         - TestFrameHasItsChecksum
         - TestBomb
+        - TestGarbageAfterFrame
         - TestUnpackStaysInData
         - TestUnpackConcurrently
     wrong:
@@ -134,6 +135,8 @@ labs:
         replace: ["checksum(0, encoded) != stripe.entry.sum", "false"]
       - name: a frame may be too long
         replace: ["stripe.memory[:0:wantLen]", "stripe.memory[:0]"]
+      - name: only the length of the result is checked
+        replace: ["err != nil", "len(data) > wantLen"]
       - name: a frame may be too short
         replace: ["len(data) < wantLen", "len(data) == 0"]
       - name: the length is checked only afterwards
@@ -171,6 +174,8 @@ labs:
     wrong:
       - name: the other shards are read too
         replace: ["r.handleFailure(src, ErrOtherEncoding)", ""]
+      - name: a shard is given up for another reason
+        replace: ["ErrOtherEncoding", "rs.ErrUndecodable"]
       - name: any table will do
         replace: ["encodings[shard] == chosen", 'encodings[shard] != "" && chosen != ""']
       - name: a slow shard is given up unread

@@ -360,8 +360,15 @@ func TestOtherEncodingIsGivenUp(t *testing.T) {
 	b := rs.NewBlob(int64(len(content)), sha256.Sum256(content))
 	files := shardFiles(t, b, content)
 	files[0] = filesBy(t, b, content, (*rs.Coder).EncodeParity)[0]
-	reader := newTestClient(t).Open(t.Context(), b, serveFiles(t, &files))
+
+	var logged bytes.Buffer
+	client := newTestClient(t)
+	client.damageLog.log = slog.New(slog.NewTextHandler(&logged, nil))
+	reader := client.Open(t.Context(), b, serveFiles(t, &files))
 	defer reader.Close()
+
 	require.NoError(t, reader.findTable())
 	require.Empty(t, reader.sources[0].address, "a shard of another encoding is not given up")
+	require.Contains(t, logged.String(), ErrOtherEncoding.Error(),
+		"the log does not say why a shard is given up: pass ErrOtherEncoding to handleFailure")
 }
