@@ -65,6 +65,22 @@ func TestRenameThatFails(t *testing.T) {
 	requireContent(t, dir, "name", "old")
 }
 
+// TestErrorAfterRename checks that the new file stays if its directory cannot be synced. The old
+// file is gone by then, so removing the new one would lose both.
+func TestErrorAfterRename(t *testing.T) {
+	root := t.TempDir()
+	dir := openRoot(t, root)
+
+	// The rename follows the link, and arrives at objects/name. filepath.Dir just drops "link/..",
+	// and returns objects/objects, which does not exist.
+	link := filepath.Join(root, "objects", "link")
+	require.NoError(t, os.Symlink(".", link))
+	temp := tempWith(t, dir, "new")
+	_ = temp.commitTo(link + "/../objects/name") // TestCommitSyncsDirectoryLast checks the error
+
+	require.FileExists(t, dir.path("name"), "commitTo removes the new file when SyncDir fails")
+}
+
 // TestSyncDirCloses checks that SyncDir leaves no directory open, and reports one that it cannot
 // open.
 func TestSyncDirCloses(t *testing.T) {

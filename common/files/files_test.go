@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -111,8 +112,11 @@ func TestCommitSyncsFirst(t *testing.T) {
 	defer func() { require.NoError(t, syscall.Close(pipe[0])) }()
 	require.NoError(t, temp.file.Close())
 	temp.file = os.NewFile(uintptr(pipe[1]), temp.file.Name())
+	cause := errors.Unwrap(temp.file.Sync()) // it depends on the operating system
 
-	require.Error(t, temp.Commit("unsynced"), "the file was not fsynced before the rename")
+	err := temp.Commit("unsynced")
+	require.Error(t, err, "the file was not fsynced before the rename")
+	require.ErrorIs(t, err, cause, "commitTo does not return the error of Sync, or does not wrap it with %w")
 	requireHas(t, dir, "unsynced", false)
 	require.Empty(t, listDir(t, root, "temp"), "the file is left in temp/ after the commit failed")
 }
@@ -132,12 +136,16 @@ func TestCommitSyncsDirectoryLast(t *testing.T) {
 	require.Error(t, err, "the directory of path was not fsynced after the rename")
 
 	info, err := os.Lstat(link)
-	require.NoError(t, err)
+	require.NoError(t, err, "commitTo removes the file at path: only the rename may replace it")
 	require.True(t, info.Mode().IsRegular(), "the file was not renamed to path")
 }
 
 // TestSyncDir syncs a directory, and then a pipe, which cannot be synced.
 func TestSyncDir(t *testing.T) {
+	// Turn off the garbage collector, which would close forgotten files.
+	gcPercent := debug.SetGCPercent(-1)
+	defer debug.SetGCPercent(gcPercent)
+
 	require.NoError(t, SyncDir(t.TempDir()))
 
 	readEnd, writeEnd, err := os.Pipe()
@@ -146,7 +154,11 @@ func TestSyncDir(t *testing.T) {
 	defer func() { require.NoError(t, writeEnd.Close()) }()
 
 	pipePath := fmt.Sprint("/dev/fd/", readEnd.Fd())
-	require.Error(t, SyncDir(pipePath), "SyncDir does not call Sync, or ignores its error")
+	before := freeDescriptor(t)
+	for range 10 {
+		require.Error(t, SyncDir(pipePath), "SyncDir does not call Sync, or ignores its error")
+	}
+	require.Less(t, freeDescriptor(t), before+5, "SyncDir does not close the directory after Sync has failed")
 }
 
 func TestDirectoryInPlaceOfFile(t *testing.T) {

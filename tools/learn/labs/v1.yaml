@@ -8,8 +8,8 @@ labs:
     task:
       - en: Write commitTo, which turns a temporary file into the file at path, and SyncDir, which makes the names in a directory durable.
         zh: 实现 commitTo 和 SyncDir：前者把临时文件变成 path 处的正式文件，后者让目录里的文件名落盘。
-      - en: The content is on disk (fsync) before the file is renamed. The new name is on disk before commitTo returns nil.
-        zh: 内容先落盘（fsync），文件才能改名。新名字也落盘以后，commitTo 才能返回 nil。
+      - en: The content is on disk (fsync) before the file is renamed. After the rename, commitTo calls SyncDir, so that the new name is on disk before it returns nil.
+        zh: 内容先落盘（fsync），文件才能改名。改名以后调用 SyncDir，等新名字也落盘，commitTo 才能返回 nil。
       - en: commitTo closes the file, also after an error.
         zh: 无论成败，commitTo 都要关闭文件。
       - en: If the rename or an earlier step fails, the temporary file is removed, and an old file at path stays as it was. After the rename, the new file stays even if an error follows.
@@ -31,7 +31,14 @@ labs:
       - en: A directory is synced like a file. os.Open it, call Sync, close it.
         zh: 目录和文件一样同步：用 os.Open 打开，调用 Sync，然后关闭。
     test:
-      files: [TestCommitSyncsFirst, TestSyncDir, TestCommitSyncsDirectoryLast, TestCommitCloses, TestRenameThatFails, TestSyncDirCloses]
+      files:
+        - TestCommitSyncsFirst
+        - TestSyncDir
+        - TestCommitSyncsDirectoryLast
+        - TestCommitCloses
+        - TestRenameThatFails
+        - TestErrorAfterRename
+        - TestSyncDirCloses
     wrong:
       - name: no fsync of the directory
         replace: ["return SyncDir(filepath.Dir(path))", "return nil"]
@@ -49,6 +56,14 @@ labs:
         replace: ["path); err != nil {\n\t\treturn t.abortCommit(path, err)", "path); err != nil {\n\t\treturn err"]
       - name: the directory stays open
         replace: ["dir.Close()", "error(nil)"]
+      - name: the new file is removed after a late error
+        replace:
+          - "return SyncDir(filepath.Dir(path))"
+          - "err := SyncDir(filepath.Dir(path))\nif err != nil { os.Remove(path) }\nreturn err"
+      - name: the error of Sync is not wrapped
+        replace: ["closeErr); err != nil {", "closeErr); err != nil {\nerr = fmt.Errorf(\"sync: %v\", err)"]
+      - name: the directory stays open after an error
+        replace: ["dir.Sync()", "dir.Sync()\nif syncErr != nil { return syncErr }"]
 
   - title: {en: all or nothing, zh: 要么全部，要么没有}
     minutes: 5
@@ -97,8 +112,8 @@ labs:
     task:
       - en: Write put, which stores the body of a request in the file that fileOf names.
         zh: 实现 put：把请求体存进文件，文件名由 fileOf 给出。
-      - en: put returns nil only when the file is durable.
-        zh: 文件落盘以后，put 才能返回 nil。
+      - en: put returns nil only when the file is durable. The status is then 200, also for a new object.
+        zh: 文件落盘以后，put 才能返回 nil。这时状态码是 200，新建的对象也一样。
       - en: It streams the body to disk, with a timeout for a client that stalls.
         zh: 请求体要流式写盘，不能整个读进内存。读取要有超时，以防客户端卡住。
       - en: An invalid name, a Content-Range header and a body that breaks off each get 400. The old object stays as it was.
