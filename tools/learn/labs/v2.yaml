@@ -42,7 +42,7 @@ labs:
       - en: In Live, build the sorted list first, and choose the error last. Until roundTime has passed, the monitor may not have heard every data service.
         zh: 在 Live 里先生成排好序的名单，最后再决定返回什么错误。不到 roundTime 时，可能还有数据服务的心跳没有收到。
     test:
-      dataservice/heartbeat: [TestAnnounceEveryInterval, TestFailedDiskIsSilent, TestAnnounceAfterOutage]
+      dataservice/heartbeat: [TestAnnounceEveryInterval, TestFailedDiskIsSilent, TestPauseAfterFailedDisk, TestAnnounceAfterOutage]
       apiservice/heartbeat:
         - TestHeartbeats
         - TestLongestMessage
@@ -68,6 +68,10 @@ labs:
         replace: ["case <-ctx.Done():", ""]
       - name: the list has no limit
         replace: ["len(m.last) >= maxServices", "false"]
+      - name: the error of the broker is replaced
+        replace: ["addresses, brokerErr", "addresses, httpd.Unavailable(\"try again\")"]
+      - name: a failed disk gets a quick retry
+        replace: ["return interval\n\t}", "return retryPause\n\t}"]
 
   - title: {en: here it is, zh: 在我这里}
     minutes: 5
@@ -140,6 +144,10 @@ labs:
         replace: ["err)\n\t\t\t\tcontinue", "err)"]
       - name: ctx is ignored
         replace: ["<-ctx.Done()", "<-context.Background().Done()"]
+      - name: a reply without found is ignored
+        replace:
+          - "delete(silent, reply.Address)"
+          - "if strings.Contains(string(message.Body), \"found\") { delete(silent, reply.Address) }"
 
   - title: {en: to the right data service, zh: 交给正确的数据服务}
     minutes: 15
@@ -148,8 +156,8 @@ labs:
         zh: 实现 chooseTargets 和 findObject：前者返回可以接收 PUT 的数据服务，后者返回请求里的对象名和持有该对象的数据服务。
       - en: Both search with h.locator.Find, which asks silent data services again. The search ends when the request is canceled.
         zh: 两个函数都用 h.locator.Find 查找，它会重新询问没有回答的数据服务。请求取消时，查找也要结束。
-      - en: If a data service has the name already, it is the only target, however much space it has.
-        zh: 某个数据服务已经有这个名字时，它就是唯一的目标，不管它还剩多少空间。
+      - en: If a data service has the name already, it is the only target, however much space it has, and even if Choose would fail.
+        zh: 某个数据服务已经有这个名字时，它就是唯一的目标，不管它还剩多少空间，也不管 Choose 会不会出错。
       - en: Otherwise the targets are all data services with space for size bytes (-1 if unknown), even if some have not replied.
         zh: 否则，目标是所有放得下 size 字节（-1 表示未知）的数据服务，即使有的服务没有回答也是如此。
       - en: findObject returns 404 only if all data services have said no. If it finds no holder and some are silent, it returns a 503 from httpd.Unavailable.

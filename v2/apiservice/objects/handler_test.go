@@ -147,7 +147,7 @@ func TestTargets(t *testing.T) {
 	}{
 		{when: "a data service has the name", name: storedName, size: 100, want: []string{holderAddress}},
 		{
-			when:   "a data service has the name, and others are unknown",
+			when:   "a data service has the name, so that the error of Choose does not matter",
 			name:   storedName,
 			size:   1,
 			faults: faults{listIncomplete: true, monitorUnready: true},

@@ -171,7 +171,7 @@ func TestLiveWithoutBroker(t *testing.T) {
 		time.Sleep(2 * lifetime)
 
 		addresses, err := checkedLive(t, monitor)
-		require.True(t, httpd.IsUnavailable(err), "Live returns %v instead of the error of ListeningSince", err)
+		require.ErrorIs(t, err, rabbitmq.ErrUnreachable, "Live returns %v instead of the error of ListeningSince", err)
 		require.Equal(t, []string{"localhost:1"}, addresses,
 			"Live does not return the known addresses while the broker is unreachable")
 	})

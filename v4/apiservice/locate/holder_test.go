@@ -108,6 +108,12 @@ func TestFirstHolder(t *testing.T) {
 			live:    []string{a, b},
 			replies: []string{yes(stranger), `{"address":"a:1"}`},
 		},
+		{
+			when:         "the only reply does not have the field found",
+			live:         []string{a},
+			replies:      []string{`{"address":"a:1"}`},
+			wantComplete: true,
+		},
 	}
 
 	for _, s := range searches {

@@ -165,6 +165,16 @@ func TestFailedDiskIsSilent(t *testing.T) {
 	}
 }
 
+// TestPauseAfterFailedDisk checks that only a failed broadcast gets a quick retry.
+func TestPauseAfterFailedDisk(t *testing.T) {
+	brokerClient, _ := connect(t)
+	free := func() (int64, error) { return 0, syscall.EIO }
+
+	pause := sendHeartbeat(t.Context(), brokerClient, "localhost:12345", "ID", free)
+
+	require.Equal(t, interval, pause, "sendHeartbeat returns %v instead of interval when free fails", pause)
+}
+
 // TestAnnounceAfterOutage makes the broker fail for a while. The next heartbeat must come soon, and
 // the later ones at the usual pace.
 func TestAnnounceAfterOutage(t *testing.T) {
