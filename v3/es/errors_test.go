@@ -53,11 +53,35 @@ func TestLatestAfterErrors(t *testing.T) {
 	latest, err := client.Latest(t.Context(), "x")
 	require.NoError(t, err, "Latest does not return a version that deletes the object")
 	require.Equal(t, deletion, latest, "Latest does not return the newest version, which deletes the object")
+}
 
-	canceled, cancel := context.WithCancel(t.Context())
-	cancel()
-	_, err = client.Latest(canceled, "x")
-	require.Error(t, err, "Latest does not pass its ctx on")
+// TestLatestIsCanceled cancels ctx during the first read by ID. From then on, Latest must neither
+// read nor search.
+func TestLatestIsCanceled(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+	require.NoError(t, client.Create(t.Context(), es.Metadata{Name: "x", Version: 1}))
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+
+	var searches atomic.Int64
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if strings.HasSuffix(r.URL.Path, "/_search") {
+			searches.Add(1)
+			return http.StatusOK, `{"hits":{"hits":[]}}`
+		}
+		cancel()
+		return passOn, ""
+	})
+
+	_, err := client.Latest(ctx, "x")
+	require.Error(t, err, "Latest does not pass its ctx to the reads by ID")
+
+	searches.Store(0)
+	_, err = client.Latest(ctx, "x")
+	require.Error(t, err, "Latest succeeds although its ctx is canceled")
+	require.Zero(t, searches.Load(), "Latest does not pass its ctx to the search")
 }
 
 // TestAddAfterErrors makes the requests of Add fail. It must return the error, and try another

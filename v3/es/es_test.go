@@ -166,11 +166,11 @@ func TestAddAndRead(t *testing.T) {
 
 	latest, err := client.Latest(t.Context(), "x")
 	require.NoError(t, err)
-	require.Equal(t, second, latest)
+	require.Equal(t, second, latest, "Add does not store all fields of the metadata")
 
 	old, err := otherClient.Version(t.Context(), "x", 1)
 	require.NoError(t, err)
-	require.Equal(t, first, old)
+	require.Equal(t, first, old, "Add does not store all fields of the metadata")
 
 	_, err = client.Version(t.Context(), "x", 3)
 	require.ErrorIs(t, err, es.ErrNotFound)
