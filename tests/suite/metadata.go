@@ -200,6 +200,11 @@ func deleteObject(t *testing.T, s *Store) {
 
 	got := s.Send(t, http.MethodDelete, s.API[0]+"/objects/..", nil)
 	RequireError(t, http.StatusBadRequest, got, "the DELETE of an invalid name")
+
+	escaped := NewName() + "/%41"
+	s.Put(t, escaped, body)
+	got = s.Send(t, http.MethodDelete, ObjectURL(s.API[0], escaped), nil)
+	RequireStatus(t, http.StatusNoContent, got, "the DELETE of a name with an escaped slash and percent sign")
 }
 
 // requireNoObject checks that GET and DELETE of a name return 404.
@@ -247,6 +252,9 @@ func (s *Store) putAndRead(ctx context.Context, name string, writer, puts int) e
 			return fmt.Errorf("a concurrent PUT gets %d instead of 200: %s", put.Status, put.Body)
 		}
 		number := put.Header.Get("X-Object-Version")
+		if number == "" {
+			return errors.New("a successful PUT does not get the header X-Object-Version")
+		}
 
 		got, err := s.Do(ctx, http.MethodGet, getURL+"?version="+number, nil)
 		if err != nil {

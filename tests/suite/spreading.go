@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
 	"testing"
 	"time"
 
@@ -117,14 +118,24 @@ func allDataServicesAreUsed(t *testing.T, s *Store) {
 }
 
 // equalBodyGoesToHolder stores one body under several names. Each PUT must go to the data service
-// that has the blob.
+// that has the blob, and replace its file: chapter 3 cannot tell whether that is intact.
 func equalBodyGoesToHolder(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	body := NewBody(1000)
 	for range 8 {
 		s.Put(t, NewName(), body)
 	}
-	s.RequireFiles(t, 1, body[:prefixLen])
+
+	files, err := s.filesWithPrefix(body[:prefixLen])
+	require.NoError(t, err)
+	require.Len(t, files, 1, "a PUT does not go to the data service that has the blob already")
+
+	require.NoError(t, os.WriteFile(files[0], NewBody(len(body)), 0o644))
+	s.Put(t, NewName(), body)
+
+	stored, err := os.ReadFile(files[0])
+	require.NoError(t, err)
+	require.True(t, bytes.Equal(body, stored), "a PUT does not store its body if a data service has the hash already")
 }
 
 // overwriteGoesToHolder puts one name repeatedly through both API services. There must never be

@@ -186,6 +186,8 @@ func versionTests() []Test {
 		{"ConditionalWrites", versioning(), conditionalWrites, Shared},
 		{"ConditionBeforeBody", versioning(), conditionBeforeBody, Shared},
 		{"ConditionAfterBody", versioning(), conditionAfterBody, Shared},
+		{"PutLosesRace", versioning(), putLosesRace, Shared},
+		{"DeleteLosesRace", versioning(), deleteLosesRace, Shared},
 		{"NamesAreNoPatterns", versioning(), namesAreNoPatterns, Shared},
 		{"LostIndex", versioning(), lostIndex, Exclusive},
 		{"ElasticsearchRestart", versioning(), elasticsearchRestart, OwnServers},

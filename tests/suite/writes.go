@@ -4,13 +4,16 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
 	"gostore/common/hash"
+	"gostore/tools/gate"
 )
 
 // putIfVersion lets 16 clients replace the same version. Only one may succeed.
@@ -223,4 +226,59 @@ func newBodies(n int) [][]byte {
 		bodies = append(bodies, NewBody(1000))
 	}
 	return bodies
+}
+
+// putLosesRace deletes an object just before a PUT with If-Match adds its version. The PUT must
+// check its condition again.
+func putLosesRace(t *testing.T, s *Store) {
+	s, setFault := s.Interfere(t)
+	body := NewBody(10)
+	header := http.Header{"If-Match": {"*"}, "Digest": {digest(body)}}
+
+	url := s.objectWithRival(t, setFault)
+	got := s.SendWith(t, http.MethodPut, url, header, body)
+
+	RequireError(t, http.StatusPreconditionFailed, got,
+		"a PUT whose condition stops holding just before its version is added")
+}
+
+// deleteLosesRace deletes an object just before a DELETE adds its version. The DELETE must check
+// again that its condition holds, and that the object exists.
+func deleteLosesRace(t *testing.T, s *Store) {
+	s, setFault := s.Interfere(t)
+
+	url := s.objectWithRival(t, setFault)
+	got := s.SendWith(t, http.MethodDelete, url, http.Header{"If-Match": {"*"}}, nil)
+	RequireError(t, http.StatusPreconditionFailed, got,
+		"a DELETE whose condition stops holding just before its version is added")
+
+	url = s.objectWithRival(t, setFault)
+	got = s.Send(t, http.MethodDelete, url, nil)
+	RequireError(t, http.StatusNotFound, got, "the slower of two concurrent DELETEs")
+}
+
+// objectWithRival stores an object, and returns its URL. The next write loses a race: while its
+// version is on the way to Elasticsearch, a deletion takes that number.
+func (s *Store) objectWithRival(t *testing.T, setFault func(gate.Fault)) string {
+	t.Helper()
+	name := NewName()
+	s.Put(t, name, NewBody(10))
+
+	id := name + "_2"
+	header := http.Header{"Content-Type": {"application/json"}}
+	deletion := fmt.Appendf(nil, `{"name":%q,"version":2,"size":0,"hash":""}`, name)
+
+	setFault(func(r *http.Request, body string) (int, string) {
+		creates := r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, id)
+		createsInBulk := strings.HasSuffix(r.URL.Path, "/_bulk") && strings.Contains(body, id) // chapter 12
+		if !creates && !createsInBulk {
+			return 0, ""
+		}
+
+		got, err := s.DoWith(t.Context(), http.MethodPut, s.IndexURL()+"/_doc/"+id, header, deletion)
+		assert.NoError(t, err)
+		assert.Less(t, got.Status, http.StatusBadRequest, "Elasticsearch refuses the deletion: %s", got.Body)
+		return 0, ""
+	})
+	return ObjectURL(s.API[0], name)
 }

@@ -7,8 +7,8 @@ labs:
     task:
       - en: Write Latest, which returns the metadata of the newest version of an object. Versions are numbered from 1, without gaps.
         zh: 实现 Latest：返回对象最新版本的元数据。版本号从 1 开始，连续递增。
-      - en: It also finds versions that no search has seen yet, however many there are.
-        zh: 刚写入、还搜索不到的版本也要找到，不管有多少个。
+      - en: It starts with a search, so that old versions cost no requests. It also finds versions that no search has seen yet, however many there are.
+        zh: 先搜索一次，这样就不必再读旧版本。刚写入、还搜索不到的版本也要找到，不管有多少个。
       - en: A version that deletes the object counts like any other. Only an object without versions gets ErrNotFound.
         zh: 删除标记也是一个版本，照常返回。对象一个版本都没有时，才返回 ErrNotFound。
       - en: All requests use ctx. If a search or a read fails, Latest returns that error, and does not take it for a missing version.
@@ -28,7 +28,7 @@ labs:
         zh: 从 searchNewest 返回的版本开始，往后读，直到下一个版本是 ErrNotFound。一个一个读是对的，但是有几千个新版本时会很慢。
       - en: Double the step while versions exist, and halve it when one is missing. When even the very next version is missing, you have the newest. If that is version 0, return ErrNotFound.
         zh: 版本存在时步长加倍，不存在时减半。连紧接着的那个版本都不存在时，手里的就是最新版本。如果它的版本号是 0，就返回 ErrNotFound。
-    test: {es: [TestLatestOfManyNewVersions, TestLatestAfterErrors]}
+    test: {es: [TestLatestOfManyNewVersions, TestLatestAfterErrors, TestLatestIsCanceled]}
     wrong:
       - name: the search is believed
         replace: ["step := int64(1)", "step := int64(0)"]
@@ -38,6 +38,10 @@ labs:
         replace: ["return Metadata{}, ErrNotFound", "return Metadata{}, nil"]
       - name: an error counts as a missing version
         replace: ["errors.Is(err, ErrNotFound)", "err != nil"]
+      - name: the reads ignore ctx
+        replace: ["c.Version(ctx,", "c.Version(context.Background(),"]
+      - name: the search ignores ctx
+        replace: ["searchNewest(ctx,", "searchNewest(context.Background(),"]
 
   - title: {en: the next version number, zh: 下一个版本号}
     minutes: 10
@@ -77,18 +81,24 @@ labs:
         replace: ["err != nil && !errors.Is(err, ErrNotFound)", "err != nil"]
       - name: there is no timeout
         replace: ["WithAddTimeout(ctx)", "context.WithCancel(ctx)"]
+      - name: fields are lost
+        replace:
+          - "metadata.Version = newest.Version + 1"
+          - "metadata = Metadata{Name: metadata.Name, Version: newest.Version + 1, Size: metadata.Size, Hash: metadata.Hash}"
 
   - title: {en: the blob first, zh: 先存内容}
     minutes: 15
     task:
       - en: Write put, which stores the body as a blob on a data service, and adds a version that refers to it.
         zh: 实现 put：把请求体的内容存到数据服务，并添加一个指向这份内容的版本。
-      - en: A version appears only after its blob is stored. If a data service has the blob already, the body goes to that one.
-        zh: 内容存好以后，版本才能出现。某个数据服务已经有这份内容时，请求体就发给它。
-      - en: Each successful PUT returns the number of its own version in the header X-Object-Version. A failed PUT does not set that header.
-        zh: PUT 成功时，在响应头 X-Object-Version 里返回本次写入的版本号；失败时不设置这个头。
-      - en: If If-Match or If-None-Match does not hold, the request gets 412 before its body is read. It also gets 412 if the condition stops holding while the body arrives.
-        zh: If-Match 或 If-None-Match 不成立时，不读请求体就返回 412。条件在上传过程中变得不成立，同样返回 412。
+      - en: A version appears only after its blob is stored.
+        zh: 内容存好以后，版本才能出现。
+      - en: If a data service has the blob already, put still reads the body, and sends it to that one. Nothing has checked that the stored bytes are right.
+        zh: 即使某个数据服务已经有这份内容，也要读取请求体并发给它，因为已有的内容没有校验过，不一定正确。
+      - en: Each successful PUT gets 200, with the number of its own version in the header X-Object-Version. A failed PUT does not set that header.
+        zh: PUT 成功时返回 200，并在响应头 X-Object-Version 里给出本次写入的版本号；失败时不设置这个头。
+      - en: If If-Match or If-None-Match does not hold, the request gets 412 before its body is read. It also gets 412 if the condition stops holding at any time before the version is added.
+        zh: If-Match 或 If-None-Match 不成立时，不读请求体就返回 412。只要版本还没添加成功，条件一旦不再成立，同样返回 412。
       - en: put stops at the first step that fails, and returns its error. An invalid request gets the error of parsePut before any server is asked.
         zh: 任何一步失败都立即返回该步的错误。请求不合法时，直接返回 parsePut 的错误，不访问其他服务。
     write: {apiservice/objects: [handler.put]}
@@ -111,6 +121,7 @@ labs:
         - TestChapter/shared/BodyCutShort
         - TestChapter/shared/ConditionBeforeBody
         - TestChapter/shared/ConditionAfterBody
+        - TestChapter/shared/PutLosesRace
         - TestChapter/shared/ConcurrentVersions
         - TestChapter/shared/EqualBodyGoesToHolder
       apiservice/objects: [TestPutStopsAtAnError]
@@ -125,6 +136,14 @@ labs:
         replace: ["version, precondition)", "version, nil)"]
       - name: the error of locateBlob is ignored
         replace: ["holder, err := h.locateBlob(", "holder, _ := h.locateBlob("]
+      - name: the body is not read if a data service has the hash
+        replace: ["if err := h.storeBlob(", "if holder != \"\" {\n} else if err := h.storeBlob("]
+      - name: the condition is checked only before addVersion
+        replace:
+          - "number, err :="
+          - "if _, err := h.checkPrecondition(r.Context(), version.Name, precondition); err != nil { return err }\nnumber, err :="
+          - "version, precondition)"
+          - "version, nil)"
 
   - title: {en: a deletion is a version, zh: 删除也是一个版本}
     minutes: 10
@@ -137,6 +156,8 @@ labs:
         zh: 名字不合法、查询串格式错误或者带有 version 参数，都返回 400。
       - en: If If-Match or If-None-Match does not hold, the status is 412, even for a missing object. Otherwise an object that never existed or is already deleted gets 404.
         zh: If-Match 或 If-None-Match 不成立时返回 412，即使对象不存在。除此之外，对象从未存在或者已经删除时返回 404。
+      - en: If another writer adds a version between these checks and the deletion, the checks apply to that version. So of two concurrent DELETEs, only one gets 204.
+        zh: 如果检查之后、删除之前，别的写入方抢先添加了版本，就要按那个版本重新检查。所以两个并发的 DELETE 只有一个返回 204。
       - en: A refused request adds no version. If Elasticsearch fails, delete returns that error.
         zh: 被拒绝的请求不能添加版本。Elasticsearch 出错时返回该错误。
     write: {apiservice/objects: [handler.delete]}
@@ -163,6 +184,7 @@ labs:
         - TestChapter/shared/OldVersions
         - TestChapter/shared/BadQueries
         - TestChapter/shared/ConditionalWrites
+        - TestChapter/shared/DeleteLosesRace
       apiservice/objects: [TestDeleteWithoutMetadata]
     wrong:
       - name: a deleted object can be deleted again
@@ -173,3 +195,17 @@ labs:
         replace: ["w.WriteHeader(http.StatusNoContent)", ""]
       - name: If-Match is ignored
         replace: ["checkConditions(r.Header, newest)", "error(nil)"]
+      - name: the condition is checked only before addVersion
+        replace:
+          - "marker :="
+          - "if _, err := h.checkPrecondition(r.Context(), name, canDelete); err != nil { return err }\nmarker :="
+          - "marker, canDelete)"
+          - "marker, nil)"
+      - name: only the headers are checked again
+        replace:
+          - "marker :="
+          - "if _, err := h.checkPrecondition(r.Context(), name, canDelete); err != nil { return err }\nmarker :="
+          - "marker, canDelete)"
+          - "marker, conditionOf(r.Header))"
+      - name: the name is decoded twice
+        replace: ["r.URL.EscapedPath()", "r.URL.Path"]
