@@ -66,6 +66,7 @@ func promises() map[int][]promise {
 			}},
 			{"A conditional write succeeds only if its condition still holds.", []string{
 				"PutIfVersion", "PutIfAbsent", "ConditionBeforeBody", "ConditionAfterBody",
+				"PutLosesRace", "DeleteLosesRace",
 			}},
 			{"A PUT stores the bytes first, and the version last.", []string{
 				"BodyCutShort", "ElasticsearchRestart",
@@ -130,6 +131,9 @@ func promises() map[int][]promise {
 			}},
 			{"Once reported, an offset is durable and never decreases.", []string{
 				"FsyncBeforeOffset", "OffsetNeedsShards",
+			}},
+			{"Each piece has a record, and short pieces are merged.", []string{
+				"PiecesAreRecorded", "ShortPiecesAreMerged",
 			}},
 			{"A complete upload becomes exactly one version, unless its hash is wrong.", []string{
 				"UploadOfNothing", "UploadInOneRequest", "UploadWithMetadata", "UploadWithoutAnswer",
