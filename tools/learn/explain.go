@@ -175,6 +175,8 @@ func (c *workCopy) firstPlace(stack string) string {
 
 // placeOfFailure returns the FILE:LINE of the check that failed. dir contains the test.
 func (u *user) placeOfFailure(dir, printed string) string {
+	printed = strings.ReplaceAll(printed, "\tgostore/tests/", "\t"+u.root+"/tests/") // undoes -trimpath
+
 	// testify prints the place on its own line. A place with a message after it may also come from a log.
 	for _, pattern := range []string{`(?m)^ +(\S+\.go:\d+): *$`, `(?m)^ +(\S+\.go:\d+): `} {
 		if check := regexp.MustCompile(pattern).FindStringSubmatch(printed); check != nil {

@@ -115,6 +115,9 @@ func TestPanicOfAService(t *testing.T) {
 
 	withoutPanic := strings.Replace(logOfPanic, "panic serving", "served", 1)
 	require.Contains(t, u.explain(mine, l, withoutPanic), "SixShards, tests/suite/redundancy.go:18\n")
+
+	trimmed := strings.ReplaceAll(withoutPanic, "/store/tests/", "gostore/tests/")
+	require.Contains(t, u.explain(mine, l, trimmed), "SixShards, tests/suite/redundancy.go:18\n")
 }
 
 // TestPanicAfterFailure checks that a later panic hides the first failure only if it may be its cause.
