@@ -196,6 +196,19 @@ func TestServiceThatExits(t *testing.T) {
 	require.ErrorContains(t, err, `DEBUG_ADDRESS="nonsense"`)
 }
 
+// TestLastMessage checks that a service that panics at its start is not explained by the last line
+// of its stack, and that an older panic explains nothing.
+func TestLastMessage(t *testing.T) {
+	const crash = "panic: nil\n\ngoroutine 1:\n\tmain.go:3"
+	p := &Process{logFile: filepath.Join(t.TempDir(), "log")}
+
+	require.NoError(t, os.WriteFile(p.logFile, []byte(crash+"\n"), 0o600))
+	require.Equal(t, crash, p.lastMessage())
+
+	require.NoError(t, os.WriteFile(p.logFile, []byte(crash+"\ntime=1 msg=later\n"), 0o600))
+	require.Equal(t, "time=1 msg=later", p.lastMessage())
+}
+
 func TestWriteLogs(t *testing.T) {
 	c := startCluster(t)
 	var logs bytes.Buffer

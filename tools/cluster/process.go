@@ -149,7 +149,7 @@ func (p *Process) AwaitHealthy(ctx context.Context) error {
 		}
 	})
 	if err != nil {
-		return fmt.Errorf("%s on %s is not healthy: %w: its log ends with: %s", p.Name, p.Address, err, p.lastLine())
+		return fmt.Errorf("%s on %s is not healthy: %w: its log ends with: %s", p.Name, p.Address, err, p.lastMessage())
 	}
 	return nil
 }
@@ -290,8 +290,15 @@ func Quote(word string) string {
 // LogFile returns the path of the log, which all runs share.
 func (p *Process) LogFile() string { return p.logFile }
 
-func (p *Process) lastLine() string {
-	tail := p.LogTail()
+// lastMessage returns the last line of the log, or the whole panic that ends it.
+func (p *Process) lastMessage() string {
+	tail := "\n" + p.LogTail()
+
+	lastPanic := strings.LastIndex(tail, "\npanic: ")
+	lastEntry := strings.LastIndex(tail, "\ntime=")
+	if lastPanic > lastEntry {
+		return tail[lastPanic+1:]
+	}
 	return tail[strings.LastIndexByte(tail, '\n')+1:]
 }
 
