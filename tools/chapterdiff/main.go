@@ -155,16 +155,14 @@ func (v view) walkthrough(root string, s *step.Step) string {
 // chapter removes the slash that a shell adds when it completes the name of a directory.
 func chapter(arg string) string { return strings.TrimSuffix(arg, "/") }
 
-// show describes a part: its Go files, the command that prints only this part, and the changes.
+// show describes a part: its files, the command that prints only this part, and the changes.
 func (v view) show(s *step.Step, part step.Part) string {
 	var b strings.Builder
 	b.WriteString(v.say("%s. %s\n", "%s。%s\n", part.Title.In(v.language), part.About.In(v.language)))
 
 	files := v.filesOf(part)
 	for _, f := range files {
-		if f.Kind() != step.Other {
-			b.WriteString(sizeLine(plusMinus(f.Lines), f.Name()+v.remark(f)))
-		}
+		b.WriteString(sizeLine(plusMinus(f.Lines), f.Name()+v.remark(f)))
 	}
 	command := fmt.Sprintf("go run ./tools/chapterdiff %s %s %s", s.From, s.To, part.Name)
 	b.WriteString(sizeLine(plusMinus(step.Total(files, step.Code)), command))

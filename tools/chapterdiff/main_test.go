@@ -18,6 +18,7 @@ Data services. They store.
 
 The rest. What follows from the parts above.
        +1 −0  v2/new.go (new)
+       +3 −0  v2/start.sh (new)
        +1 −1  v2/a.go
        +0 −2  v1/old.go (gone)
        +2 −3  go run ./tools/chapterdiff v1 v2 rest
