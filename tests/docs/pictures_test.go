@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"testing"
 
-	"gostore/tools/docpath"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/docpath"
 )
 
 const (

@@ -37,8 +37,11 @@ func promises() map[int][]promise {
 			{"Any API service finds an object by asking the data services.", []string{
 				"Locate", "LocateUnknown", "EitherAPIService", "FileComesBack",
 			}},
-			{"An object is one file on one data service, even after an overwrite.", []string{
-				"FileOnDisk", "PutOfUnknownLength", "OverwriteGoesToHolder",
+			{"An API service passes a body on to a data service, which stores it as a file.", []string{
+				"FileOnDisk", "PutOfUnknownLength",
+			}},
+			{"An overwrite goes to the data service that has the object, if that one replies.", []string{
+				"OverwriteGoesToHolder",
 			}},
 			{"Services find each other through the broker, even after it restarts.", []string{
 				"AllDataServicesAreUsed", "BrokerRestart",
@@ -106,7 +109,7 @@ func promises() map[int][]promise {
 			{"Any two data services may be down, but not three.", []string{
 				"TwoDataServicesDown", "ThreeDataServicesDown",
 			}},
-			{"A PUT needs five shards, and the sixth is repaired later.", []string{
+			{"A PUT may lose one shard on the way, which is repaired later.", []string{
 				"DataServicesKilledInMidPut",
 			}},
 			{"A GET survives damaged shards, and repairs them.", []string{
@@ -145,7 +148,7 @@ func promises() map[int][]promise {
 			}},
 		},
 		7: {
-			{"Text shrinks, photos do not grow, and clients see no difference.", []string{
+			{"Text shrinks, photos hardly grow, and clients see no difference.", []string{
 				"TextTakesAQuarter", "CompressionIsInvisible", "LastStripeOfAByte", "FramesOfTheClient",
 				// Also TestSampleDecides.
 			}},
@@ -184,7 +187,7 @@ func promises() map[int][]promise {
 				"SmallObjectTakesOneRequestAShard", "SmallObjectsElsewhere", "SmallObjectForged",
 				"SmallObjectOfOtherEncoding",
 			}},
-			{"A tiny object has three copies.", []string{
+			{"A tiny object survives the loss of any two data services.", []string{
 				"TinyObjectsTwoDown",
 			}},
 			{"A data service lets the kernel copy large files.", []string{
@@ -192,12 +195,12 @@ func promises() map[int][]promise {
 			}},
 		},
 		10: {
-			{"Requests must be signed.", []string{
+			{"Signed requests work, also behind a proxy, and the native API needs an account too.", []string{
 				"S3Objects", "NativeAPINeedsAccount", "S3BehindProxy", "S3ContainerHosts",
 				// Also TestChangedByte and TestTime.
 			}},
 			{"A body is verified before it becomes an object.", []string{
-				"S3Put", "S3PutSteps", "S3AnnouncedHash", "S3EmptyPutContinues", "S3PartChecksums",
+				"S3PutSteps", "S3AnnouncedHash", "S3PartChecksums",
 				"S3ChecksumOfXML",
 			}},
 			{"A listing shows every write, and skips a folder in one step.", []string{
@@ -207,12 +210,12 @@ func promises() map[int][]promise {
 			{"Parts may come in any order, and appear only as a complete object.", []string{
 				"S3Multipart", "S3EmptyMultipart", "S3PartsAreUnreachable",
 			}},
-			{"A conditional request succeeds only if its condition holds.", []string{
-				"S3ConditionalWrites", "S3ConditionalDeletes", "S3DateConditions", "S3ConditionOfUpload",
+			{"A PUT returns an ETag, and a conditional request succeeds only if its condition holds.", []string{
+				"S3Put", "S3ConditionalWrites", "S3ConditionalDeletes", "S3DateConditions", "S3ConditionOfUpload",
 			}},
 			{"Versions, headers and tags work as in S3.", []string{
 				"S3Versions", "S3NativeDeleteOfNull", "S3MarkerIsDeleted", "S3CurrentTags", "S3Headers",
-				"S3HeadersInQuery", "S3TextIsUTF8", "S3MetadataIsEncoded",
+				"S3HeadersInQuery", "S3TextIsUTF8", "S3MetadataIsEncoded", "S3EmptyPutContinues",
 			}},
 			{"A bucket keeps its settings, and nothing in it outlives it.", []string{
 				"S3CreateBucketAgain", "S3Unconfigured", "S3Rules", "S3SettingsChangeInMidPut",

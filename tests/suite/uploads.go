@@ -428,7 +428,7 @@ func uploadOfStoredContent(t *testing.T, s *Store) {
 	s.RequirePatch(t, s.API[0], u, 0, len(body))
 	s.RequireUploaded(t, u)
 	require.Equal(t, files, s.ShardFiles(body))
-	require.NoError(t, s.checkShardFiles(body, contents))
+	require.NoError(t, s.checkShardFiles(body, contents), "an upload has changed the shards of a stored object")
 }
 
 // twoPatchesAtOnce sends different bytes at the same offset through both API services. One request must succeed, and

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strconv"
 
-	"gostore/tools/docpath"
-
 	"github.com/yuin/goldmark/ast"
+
+	"gostore/tools/docpath"
 )
 
 // walkthrough returns the page that explains a chapter's step, or nil if there is none. Its sections are the parts of
