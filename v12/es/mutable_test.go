@@ -9,6 +9,38 @@ import (
 	"gostore/chapter12/es"
 )
 
+type report struct{ Pass int }
+
+// TestDocumentChangesOnlyFromWhatWasRead checks that no process overwrites a change that it has not seen.
+func TestDocumentChangesOnlyFromWhatWasRead(t *testing.T) {
+	c, ctx := newServer(t).client(t), t.Context()
+	one, other := c.MaintenanceDocument("report"), c.MaintenanceDocument("report")
+	var got report
+	require.NoError(t, one.Load(ctx, &got))
+	require.NoError(t, one.Save(ctx, report{1}))
+	require.ErrorIs(t, other.Save(ctx, report{2}), es.ErrConflict)
+	require.NoError(t, other.Load(ctx, &got))
+	require.NoError(t, one.Save(ctx, report{3}))
+	require.ErrorIs(t, other.Save(ctx, report{4}), es.ErrConflict)
+	require.NoError(t, other.Load(ctx, &got))
+	require.Equal(t, report{3}, got)
+	require.NoError(t, other.Save(ctx, report{5}))
+	require.NoError(t, c.MaintenanceDocument("another").Save(ctx, report{6}))
+}
+
+// TestReportIsDeleted checks that a lost report is not taken for a store that has never had maintenance.
+func TestReportIsDeleted(t *testing.T) {
+	s := newServer(t)
+	running := s.client(t)
+	require.NoError(t, running.MaintenanceDocument("report").Save(t.Context(), report{1}))
+	s.send(t, http.MethodDelete, "/@-maintenance", "")
+	for _, c := range []*es.Client{running, s.client(t)} {
+		requireUnavailable(t, c.MaintenanceDocument("report").Load(t.Context(), &report{}), lostAdvice)
+		requireUnavailable(t, c.MaintenanceDocument("report").Save(t.Context(), report{2}), lostAdvice)
+	}
+	s.requireMissing(t, "/@-maintenance")
+}
+
 // requireChanged checks that a document has changed, and that it has not after another Load.
 func requireChanged(t *testing.T, document *es.Document) {
 	t.Helper()

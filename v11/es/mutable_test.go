@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter10/es"
+	"gostore/chapter11/es"
 )
 
 type report struct{ Pass int }
@@ -39,4 +39,50 @@ func TestReportIsDeleted(t *testing.T) {
 		requireUnavailable(t, c.MaintenanceDocument("report").Save(t.Context(), report{2}), lostAdvice)
 	}
 	s.requireMissing(t, "/@-maintenance")
+}
+
+// requireChanged checks that a document has changed, and that it has not after another Load.
+func requireChanged(t *testing.T, document *es.Document) {
+	t.Helper()
+	changed, err := document.HasChanged(t.Context())
+	require.NoError(t, err)
+	require.True(t, changed)
+
+	require.NoError(t, document.Load(t.Context(), &report{}))
+	changed, err = document.HasChanged(t.Context())
+	require.NoError(t, err)
+	require.False(t, changed)
+}
+
+// TestHasChanged checks that a cache misses no change, even if a restored index has given the
+// numbers of the cached write to another one.
+func TestHasChanged(t *testing.T) {
+	s := newServer(t)
+	c := s.client(t)
+	ctx := t.Context()
+	s.send(t, http.MethodPut, "/@/_block/write", "")
+	s.send(t, http.MethodPut, "/@/_clone/@-snapshot", "")
+
+	cached := c.Document("settings")
+	for pass := range 2 {
+		s.send(t, http.MethodDelete, "/@", "")
+		s.send(t, http.MethodPut, "/@-snapshot/_clone/@", "")
+		s.send(t, http.MethodPut, "/@/_settings", `{"index.blocks.write":null}`)
+		require.NoError(t, c.Ready(ctx))
+
+		require.NoError(t, c.Document("settings").Overwrite(ctx, report{pass}))
+		requireChanged(t, cached)
+	}
+
+	s.send(t, http.MethodPost, "/@/_bulk", `{"delete":{"_id":"settings"}}`+"\n")
+	requireChanged(t, cached)
+
+	for pass := range 2 {
+		require.NoError(t, c.Document("settings").Overwrite(ctx, report{pass}))
+		requireChanged(t, cached)
+	}
+
+	exists, err := c.ExistingDocuments(ctx, []string{"other", "settings"})
+	require.NoError(t, err)
+	require.Equal(t, map[string]bool{"settings": true}, exists)
 }
