@@ -14,10 +14,12 @@ import (
 const saveInterval = 2 * time.Second
 
 // State holds the report in memory and saves it in Elasticsearch, so that counters and scans
-// continue after a restart. It is safe for concurrent use, but Load must return before Run begins.
+// continue after a restart. It is safe for concurrent use once Load has returned.
 type State struct {
+	log *slog.Logger
+
+	saving   sync.Mutex // one Save at a time
 	document document
-	log      *slog.Logger
 
 	mu      sync.Mutex
 	report  Report
@@ -94,15 +96,18 @@ func (s *State) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		task.Sleep(ctx, saveInterval)
 
-		if err := s.save(context.WithoutCancel(ctx)); err != nil {
+		if err := s.Save(context.WithoutCancel(ctx)); err != nil {
 			s.log.Warn("cannot save the maintenance report", "error", err)
 		}
 	}
 }
 
-// save writes the report if it has changed. If another maintenance program has written its own
-// report, save loads that one instead.
-func (s *State) save(ctx context.Context) error {
+// Save writes the report if it has changed. If another maintenance program has written its own
+// report, Save loads that one instead.
+func (s *State) Save(ctx context.Context) error {
+	s.saving.Lock()
+	defer s.saving.Unlock()
+
 	s.mu.Lock()
 	report := s.report
 	unsaved := s.unsaved

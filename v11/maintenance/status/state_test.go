@@ -31,7 +31,7 @@ func TestConflictKeepsOwnCount(t *testing.T) {
 	})
 	before := state.Get()
 
-	require.NoError(t, state.save(t.Context()))
+	require.NoError(t, state.Save(t.Context()))
 
 	after := state.Get()
 	require.EqualValues(t, 7, after.Passes)
