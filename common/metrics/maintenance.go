@@ -10,14 +10,18 @@ import (
 
 // Maintenance is the state of the store according to the maintenance program.
 type Maintenance struct {
-	LastPass      time.Time // end of the last complete pass
-	Lost          int       // blobs that can no longer be read
-	Redundant     bool      // every shard is on a data service of its own
-	OnFive        int64     // blobs on five data services
-	OnFour        int64     // blobs on four
-	OnFewer       int64     // blobs on fewer than four
-	RepairSeconds int64     // estimated time to repair them
-	RolledBack    bool      // the metadata has gone back in time
+	LastPass   time.Time // end of the last complete pass
+	Lost       int       // blobs that can no longer be read
+	Redundant  bool      // every shard is on a data service of its own
+	RolledBack bool      // the metadata has gone back in time
+
+	// NoDetails says that the fields below are unknown, as in chapters 8 to 10. They are not exported.
+	NoDetails bool
+
+	OnFive        int64 // blobs on five data services
+	OnFour        int64 // blobs on four
+	OnFewer       int64 // blobs on fewer than four
+	RepairSeconds int64 // estimated time to repair them
 
 	Journaled *time.Time       // up to when the journal is complete; nil before chapter 12
 	Checks    map[string]int64 // by name: 1 ok, 0 failed, -1 unknown; from chapter 12 on
@@ -67,11 +71,15 @@ func (m Maintenance) gauges(interval time.Duration) *metrics.Set {
 	set("pass_age_seconds", int64(time.Since(m.LastPass).Seconds()))
 	set("lost_contents", int64(m.Lost))
 	set("redundant", oneIf(m.Redundant))
+	set("rolled_back", oneIf(m.RolledBack))
+	if m.NoDetails {
+		return gauges
+	}
+
 	set(`degraded_contents{holders="five"}`, m.OnFive)
 	set(`degraded_contents{holders="four"}`, m.OnFour)
 	set(`degraded_contents{holders="fewer"}`, m.OnFewer)
 	set("repair_seconds", m.RepairSeconds)
-	set("rolled_back", oneIf(m.RolledBack))
 	if m.Journaled != nil {
 		set("journal_age_seconds", int64(time.Since(*m.Journaled).Seconds()))
 	}

@@ -96,6 +96,15 @@ func TestMaintenance(t *testing.T) {
 	}
 }
 
+// A chapter that does not count degraded blobs must not claim that there are none.
+func TestMaintenanceWithoutDetails(t *testing.T) {
+	stats := New()
+	stats.Maintenance(time.Hour, func() Maintenance { return Maintenance{NoDetails: true} })
+
+	require.Contains(t, scrape(stats), "\ngostore_maintenance_redundant 0\n")
+	require.NotRegexp(t, `degraded_contents|repair_seconds|may_fail`, scrape(stats))
+}
+
 // fullState returns a state in which every gauge applies, and every label has the value name.
 func fullState(name string) Maintenance {
 	return Maintenance{

@@ -17,11 +17,12 @@ import (
 
 	"gostore/chapter8/apiservice/erasure"
 	"gostore/chapter8/apiservice/heartbeat"
+	"gostore/chapter8/apiservice/locate"
 	"gostore/chapter8/apiservice/objectstream"
 	"gostore/chapter8/es"
 	"gostore/chapter8/maintenance/gc"
-	"gostore/chapter8/maintenance/repair"
 	"gostore/chapter8/maintenance/rollback"
+	"gostore/chapter8/maintenance/scan"
 	"gostore/chapter8/maintenance/startup"
 	"gostore/chapter8/maintenance/status"
 	"gostore/common/httpd"
@@ -49,9 +50,8 @@ type settings struct {
 
 	elasticsearch es.Config
 
-	gc     gc.Config
-	repair repair.Config
-	scrub  repair.ScrubConfig
+	gc   gc.Config
+	scan scan.Config
 
 	acceptRollback int64
 }
@@ -77,12 +77,11 @@ func readSettings(env *service.Env, once bool) settings {
 
 	cfg.acceptRollback = env.Number("ACCEPT_ROLLBACK", 0, 1, "confirms a restore of the metadata; see the report")
 
-	cfg.repair.MaxInterval = cfg.gc.OrphanAge
-	cfg.repair.DeadAge = env.Duration("DEAD_AGE", 15*time.Minute, "how long to wait for a data service that is down")
-	cfg.repair.RepairRate = env.Number("REPAIR_RATE", 32<<20, 128<<10, "bytes to repair per second and data service")
+	cfg.scan.CountInterval = min(cfg.gc.OrphanAge, 2*time.Minute)
+	cfg.scan.DeadAge = env.Duration("DEAD_AGE", 15*time.Minute, "how long to wait for a data service that is down")
 
-	cfg.scrub.Interval = env.Duration("SCAN_INTERVAL", 30*24*time.Hour, "time between the starts of two scans")
-	cfg.scrub.Rate = env.Number("SCAN_RATE", 8<<20, 1, "bytes to scan per second and data service")
+	cfg.scan.Interval = env.Duration("SCAN_INTERVAL", 30*24*time.Hour, "time between the starts of two scans")
+	cfg.scan.Rate = env.Number("SCAN_RATE", 8<<20, 1, "bytes to scan per second and data service")
 
 	return cfg
 }
@@ -94,8 +93,7 @@ type program struct {
 	state        *status.State
 	counter      *rollback.Counter // notices if the metadata goes back to an older state
 	collector    *gc.Collector
-	repairer     *repair.Repairer
-	scrubber     *repair.Scrubber
+	scanner      *scan.Scanner
 	startup      *startup.Gate
 	clients      *service.Group // goroutines that the workers rely on
 }
@@ -142,14 +140,14 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		State:      state,
 	}, log)
 
-	repairer := repair.New(cfg.repair, repair.Parts{
+	locator := locate.NewLocator(broker, dataServices.Live, dataClient.Client, stats.Locates(), log)
+	repairer := erasure.NewRepairer(shardClient, locator, dataServices, stats.Repaired(), log)
+	scanner := scan.New(cfg.scan, scan.Parts{
 		DataServices: dataServices,
 		DataClient:   dataClient,
-		ShardClient:  shardClient,
 		References:   metadata.References(),
-		Counter:      counter,
+		Repairer:     repairer,
 		State:        state,
-		Repaired:     stats.Repaired(),
 	}, log)
 
 	// The clients stop last, because the workers need them to finish.
@@ -164,8 +162,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		state:        state,
 		counter:      counter,
 		collector:    collector,
-		repairer:     repairer,
-		scrubber:     repair.NewScrubber(cfg.scrub, repairer),
+		scanner:      scanner,
 		startup:      startup.NewGate(log),
 		clients:      clients,
 	}
@@ -191,19 +188,19 @@ func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, l
 			return // told to stop
 		}
 
-		workers.Go(p.repairer.Run)
+		workers.Go(p.scanner.RunCounts)
 		workers.Go(p.collector.Run)
-		workers.Go(p.scrubber.Run)
+		workers.Go(p.scanner.RunScans)
 		workers.Go(p.counter.Run)
 
 		stats.Maintenance(cfg.gc.OrphanAge, func() metrics.Maintenance {
-			return p.repairer.Report(ctx).Metrics()
+			return p.scanner.Report(ctx).Metrics()
 		})
 		p.startup.Finish()
 	})
 
 	routes := httpd.Routes{
-		"report":  httpd.Methods{http.MethodGet: p.repairer.ServeReport},
+		"report":  httpd.Methods{http.MethodGet: p.scanner.ServeReport},
 		"metrics": stats,
 		"healthz": httpd.Health(func() error { return p.checkReady(ctx) }),
 	}
@@ -220,8 +217,8 @@ func (p *program) runOnce(ctx context.Context) error {
 	}
 
 	collectErr := p.collector.RunOnce(ctx)
-	scanErr := p.scrubber.RunOnce(ctx)
-	repairErr := p.repairer.RunOnce(ctx)
+	scanErr := p.scanner.Scan(ctx)
+	repairErr := p.scanner.Count(ctx)
 	return errors.Join(collectErr, scanErr, repairErr)
 }
 

@@ -83,14 +83,6 @@ func (p Page) Hashes() []hash.Hash {
 	return hashes
 }
 
-// Has reports whether the page has the blob with this hash.
-func (p Page) Has(blobHash hash.Hash) bool {
-	_, found := slices.BinarySearchFunc(p.Blobs, blobHash, func(held Blob, want hash.Hash) int {
-		return bytes.Compare(held.Hash[:], want[:])
-	})
-	return found
-}
-
 // takePage reads the next PageSize blobs from the lists, or all that are left.
 func takePage(lists []*shardList, from string) Page {
 	page := Page{From: from, To: End}
@@ -160,7 +152,7 @@ func openLists(ctx context.Context, dataClient lister, addresses []string, from 
 		return dataClient.List(ctx, address, from)
 	})
 
-	// In a fixed order, so that every repair pass keeps the same one of two copies.
+	// In a fixed order, so that two copies of a shard always come in the same order.
 	responding := slices.Sorted(maps.Keys(bodies))
 
 	var lists []*shardList

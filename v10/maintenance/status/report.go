@@ -2,11 +2,9 @@
 package status
 
 import (
-	"maps"
 	"slices"
 	"time"
 
-	"gostore/chapter10/maintenance/plan"
 	"gostore/common/metrics"
 )
 
@@ -35,44 +33,18 @@ type Report struct {
 	Shards      int64     `json:"shards"`      // read
 	Bytes       int64     `json:"bytes"`       // read
 	Unchecked   int64     `json:"unchecked"`   // blobs with a file that a scan could not read
-	Missing     int64     `json:"missing"`     // shards, like the next three
+	Missing     int64     `json:"missing"`     // shards, like the next two
 	Corrupt     int64     `json:"corrupt"`
 	Repaired    int64     `json:"repaired"`
-	Surplus     int64     `json:"surplus"`
 	Damaged     Damaged   `json:"damaged,omitempty"` // saved, but not served
 }
 
-// Health says how safe the blobs are, as counted by the latest repair pass.
+// Health says how safe the blobs are, according to the latest count.
 type Health struct {
-	Redundant     bool      `json:"redundant"` // every blob is as safe as promised: a disk may be replaced
-	MayFail       int       `json:"mayFail"`   // data services; −1 if a blob is unreadable already
-	OnFive        int64     `json:"onFive"`    // blobs on five data services
-	OnFour        int64     `json:"onFour"`
-	OnFewer       int64     `json:"onFewer"`
-	RepairSeconds int64     `json:"repairSeconds"` // for all rebuilds at REPAIR_RATE, without any wait
-	Counted       time.Time `json:"counted"`       // zero until this process has counted
-	CountStopped  string    `json:"countStopped"`  // why a later pass has stopped, or ""
-
-	DataServices map[string]DataService `json:"dataServices"` // by address
-	Problems     []*Problem             `json:"problems"`
-	Lost         []Blob                 `json:"lost"` // can no longer be read
-}
-
-// DataService describes one data service.
-type DataService struct {
-	State   string `json:"state"` // up or down
-	Shards  int64  `json:"shards"`
-	Orphans int64  `json:"orphans"` // of these shards
-	Free    int64  `json:"free"`    // bytes
-	metrics.StopSafety
-}
-
-// Problem counts the blobs that are not as they should be, for one reason.
-type Problem struct {
-	Reason  string   `json:"reason"`
-	Address string   `json:"address"` // of the data service that it is about, or ""
-	Blobs   int64    `json:"blobs"`
-	Objects []string `json:"objects"` // some that need these blobs
+	Redundant    bool      `json:"redundant"`    // every blob is as safe as promised: a disk may be replaced
+	Counted      time.Time `json:"counted"`      // zero until this process has counted
+	CountStopped string    `json:"countStopped"` // why a later count has stopped, or ""
+	Lost         []Blob    `json:"lost"`         // can no longer be read
 }
 
 // Blob is the hash of a blob, with some of the versions that refer to it.
@@ -92,45 +64,13 @@ func (h *Health) ListsAsLost(lost Blob) bool {
 	return slices.ContainsFunc(h.Lost, func(listed Blob) bool { return listed.Hash == lost.Hash })
 }
 
-// MarkStale takes back what an outdated count has promised. failures is how many data services or
-// files may have failed since then. MarkStale replaces maps, so other copies of h stay unchanged.
-func (h *Health) MarkStale(failures int) {
-	h.Redundant = false
-	if h.MayFail > 0 {
-		h.MayFail = max(h.MayFail-failures, 0) // only a count can tell that a blob is unreadable
-	}
-
-	h.DataServices = maps.Clone(h.DataServices)
-	for address, entry := range h.DataServices {
-		entry.StopSafety = metrics.StopSafety{}
-		h.DataServices[address] = entry
-	}
-}
-
 // Metrics returns the parts of the report that GET /metrics shows.
 func (r Report) Metrics() metrics.Maintenance {
-	blobsByReason := map[string]int64{}
-	for _, problem := range r.Problems {
-		blobsByReason[problem.Reason] += problem.Blobs
-	}
-
-	stopSafety := map[string]metrics.StopSafety{}
-	for address, entry := range r.DataServices {
-		stopSafety[address] = entry.StopSafety
-	}
-
 	return metrics.Maintenance{
-		LastPass:      r.LastPass,
-		Counted:       r.Counted,
-		Redundant:     r.Redundant,
-		MayFail:       r.MayFail,
-		RolledBack:    r.RolledBack != "",
-		OnFive:        r.OnFive,
-		OnFour:        r.OnFour,
-		OnFewer:       r.OnFewer,
-		RepairSeconds: r.RepairSeconds,
-		Lost:          int(blobsByReason[plan.IsLost]),
-		Problems:      blobsByReason,
-		DataServices:  stopSafety,
+		LastPass:   r.LastPass,
+		Redundant:  r.Redundant,
+		RolledBack: r.RolledBack != "",
+		Lost:       len(r.Lost),
+		NoDetails:  true,
 	}
 }

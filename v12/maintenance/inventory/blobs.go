@@ -160,7 +160,7 @@ func openLists(ctx context.Context, dataClient lister, addresses []string, from 
 		return dataClient.List(ctx, address, from)
 	})
 
-	// In a fixed order, so that every repair pass keeps the same one of two copies.
+	// In a fixed order, so that two copies of a shard always come in the same order.
 	responding := slices.Sorted(maps.Keys(bodies))
 
 	var lists []*shardList

@@ -142,14 +142,6 @@ func IsInUse(err error) bool {
 	return errors.As(err, &refusal) && refusal.Status == http.StatusConflict
 }
 
-// MayRemove returns nil if the data service would remove a shard now: it is not in use, and the
-// disk is writable.
-func (c *Client) MayRemove(ctx context.Context, address, name string) error {
-	path := "maintenance/" + name + "?removable"
-	_, _, err := c.requestText(ctx, http.MethodGet, address, path, peer.StallTimeout)
-	return err
-}
-
 // Counter returns the highest number that SetCounter has stored on a data service, or 0.
 // The metadata index keeps this counter too. A lower number there reveals that the index is
 // outdated.

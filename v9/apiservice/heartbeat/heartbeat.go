@@ -173,14 +173,6 @@ func (m *Monitor) Ready() error {
 	return err
 }
 
-// Free returns how many bytes a data service has free, according to its last heartbeat.
-func (m *Monitor) Free(address string) int64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	return m.last[address].free
-}
-
 // Choose returns the data services with space for size bytes (-1: unknown), in random order. If
 // there are fewer than needed, it returns all live ones. A data service without space then refuses
 // the content itself.

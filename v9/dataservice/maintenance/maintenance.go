@@ -5,7 +5,6 @@
 //	GET    /maintenance/clock                            returns the time
 //	GET    /maintenance/?after=TEXT                      lists all shards after TEXT, sorted, one name per line
 //	GET    /maintenance/NAME?rate=R                      verifies a shard, reading R bytes per second
-//	GET    /maintenance/NAME?removable                   returns an error if a DELETE would be refused now
 //	POST   /maintenance/                                 leases the shards or hashes in the body, and lists the shards
 //	DELETE /maintenance/NAME?decided=CLOCK&reason=TEXT   removes a shard, or returns 409 if it was in use then
 //
@@ -22,7 +21,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
-	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -59,15 +57,12 @@ func Handler(store *store.Store, address string, log *slog.Logger) http.Handler 
 }
 
 func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
-	switch {
-	case r.URL.Path == "/maintenance/clock":
+	switch r.URL.Path {
+	case "/maintenance/clock":
 		_, err := io.WriteString(w, h.store.Clock())
 		return err
-	case r.URL.Path == "/maintenance/":
+	case "/maintenance/":
 		return h.list(w, r)
-	case r.URL.Query().Has("removable"):
-		err := h.store.MayRemove(path.Base(r.URL.Path))
-		return conflictIfInUse(err)
 	default:
 		return h.scrub(w, r)
 	}

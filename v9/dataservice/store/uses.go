@@ -180,15 +180,6 @@ func (s *Store) Remove(name, clock string) (size int64, err error) {
 	return s.dir.Remove(name)
 }
 
-// MayRemove returns an error if a shard cannot be removed now. The error wraps ErrInUse, even if
-// the reason is a read-only disk.
-func (s *Store) MayRemove(name string) error {
-	if err := s.dir.Writable(); err != nil {
-		return fmt.Errorf("%w: %w", ErrInUse, err)
-	}
-	return s.uses.checkUnused(name, s.Clock())
-}
-
 // SweepQuarantine removes files that were quarantined (set aside as corrupt) before the given time,
 // and returns their names.
 func (s *Store) SweepQuarantine(before time.Time) ([]string, error) {

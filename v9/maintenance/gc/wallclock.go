@@ -103,7 +103,7 @@ func (c *Collector) CheckDownSince(ctx context.Context) {
 	c.state.Update(func(r *status.Report) {
 		downSince := map[string]*time.Time{}
 		for address := range r.DownSince {
-			downSince[address] = nil // the next repair pass sets the time, if it is still down
+			downSince[address] = nil // the next count sets the time, if it is still down
 		}
 		r.DownSince = downSince
 	})
