@@ -56,6 +56,7 @@ func visits() []visitOf {
 		{"Saving", "rs/table.go", saving},
 		{"Maintenance", "maintenance", maintenance},
 		{"Redundancy", "maintenance", redundancy},
+		{"MayFail", "maintenance/plan", mayFail},
 		{"Languages", ".", languages},
 		{"Drop", ".", drop},
 	}

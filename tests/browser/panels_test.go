@@ -94,6 +94,27 @@ func reported(term string) string {
 func redundancy(p *tab) {
 	const yes = "You may replace a disk"
 	p.sees("#replace", yes)
+	p.waits(`!/undefined|NaN/.test(document.getElementById("upkeep-panel").textContent)`)
+	p.act("dataservice-1", "kill")
+	p.sees("#replace", "Full redundancy is not confirmed")
+	p.follow("zh")
+	p.sees("#replace", "尚未确认冗余完整")
+	p.follow("en")
+	p.act("dataservice-2", "kill")
+	startTwo(p)
+	p.sees("#replace", yes)
+
+	p.act("maintenance", "freeze")
+	p.sees("#replace", "There is no report")
+	p.waits(`document.getElementById("switches").hidden`)
+	p.act("maintenance", "thaw")
+	p.sees("#replace", yes)
+}
+
+// mayFail checks that the page says how many data services may still fail, and which may be switched off.
+func mayFail(p *tab) {
+	const yes = "You may replace a disk"
+	p.sees("#replace", yes)
 	p.sees("#may-fail", "may still fail: 2")
 	p.sees("#switch-list td:nth-child(3)", "yes")
 	p.act("dataservice-1", "kill")
@@ -104,16 +125,7 @@ func redundancy(p *tab) {
 	p.waits(reported("four") + " > 0 && " + reported("fewer") + " === 0")
 	p.sees("#may-fail", "may still fail: 0")
 	p.sees("#switch-list", "up✕ no") // a data service that is up must stay up
-	p.follow("zh")
-	p.sees("#replace", "尚未确认冗余完整")
-	p.follow("en")
 	startTwo(p)
 	p.sees("#replace", yes)
 	p.waits(reported("four") + " === 0 && " + reported("estimate") + " === 0")
-
-	p.act("maintenance", "freeze")
-	p.sees("#replace", "There is no report")
-	p.waits(`document.getElementById("switches").hidden`)
-	p.act("maintenance", "thaw")
-	p.sees("#replace", yes)
 }

@@ -161,7 +161,9 @@ func (r *restore) awaitRedundant(ctx context.Context) error {
 		r.progress.say("maintenance has rebuilt", report.Repaired, "of", r.objects)
 	}
 	r.figures.add("seconds until the report says redundant", number(time.Since(began).Seconds()))
-	r.figures.add("the report's first estimate, seconds", strconv.Itoa(estimate))
+	if estimate > 0 { // chapters 8 to 10 make none
+		r.figures.add("the report's first estimate, seconds", strconv.Itoa(estimate))
+	}
 	return nil
 }
 

@@ -215,6 +215,13 @@ func (s *scale) pass(ctx context.Context, objects int) error {
 	}
 	s.figures.add(strconv.Itoa(objects), number(repair.Seconds()), number(collect.Seconds()),
 		number(float64(used.restart())/mib))
+	if r.DataServices == nil { // chapters 8 to 10 do not count the shards
+		if !r.Redundant {
+			return errors.New("the pass has not found all shards")
+		}
+		return nil
+	}
+
 	named := 0
 	for _, d := range r.DataServices {
 		named += d.Shards - d.Orphans

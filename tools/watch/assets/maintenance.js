@@ -21,8 +21,13 @@ const duration = (s) => s < 120 ? t("upkeep_seconds", s) : t("upkeep_minutes", M
 
 const redundancy = [
 	["upkeep_five", (r) => r.onFive], ["upkeep_four", (r) => r.onFour], ["upkeep_fewer", (r) => r.onFewer],
-	["upkeep_estimate", (r) => duration(r.repairSeconds)], ["upkeep_counted", (r) => when(r.counted)],
+	["upkeep_estimate", (r) => duration(r.repairSeconds)],
 ];
+
+const countedAt = ["upkeep_counted", (r) => when(r.counted)];
+
+// hasPlan is true from chapter 11 on. Earlier reports say only whether the store is redundant.
+const hasPlan = (report) => "mayFail" in report;
 
 const answers = {yes: t("replace_yes"), no: t("replace_no"), unknown: t("replace_unknown")};
 
@@ -74,13 +79,13 @@ function replaceChanged(id, children) {
 
 // maintenance shows a report. Without one the numbers stay, but an old "yes" must not.
 export function maintenance(report) {
-	const counted = report && !report.counted.startsWith("0001") ? report : null;
+	const counted = report && hasPlan(report) && !report.counted.startsWith("0001") ? report : null;
 	mayFail(counted);
 	switches(counted);
 	if (!report) return mayReplace("unknown");
 	mayReplace(report.redundant ? "yes" : "no");
-	showTerms("redundancy", redundancy, report);
-	showTerms("upkeep", terms, report);
+	showTerms("redundancy", hasPlan(report) ? [...redundancy, countedAt] : [countedAt], report);
+	showTerms("upkeep", terms.filter(([, value]) => value(report) !== undefined), report);
 	replaceChanged("upkeep-problems", problems(report).map((text) => element("li", {}, text)));
 }
 
