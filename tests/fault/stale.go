@@ -2,27 +2,26 @@ package fault
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/common/hash"
 	"gostore/tests/suite"
 	"gostore/tools/gate"
 )
+
+const staleOrphanAge = 6 * time.Second
 
 // staleSearchesRemoveNothing removes a version, and stores its content again. One shard of an index
 // answers the collector's searches from the time in between, like a node that is cut off. The
 // content must stay, and real orphans must go once the shard has caught up.
 func staleSearchesRemoveNothing(t *testing.T, s *suite.Store) {
-	s, setFault := s.Interfere(t, "ORPHAN_AGE=6s")
+	s, setFault := s.Interfere(t, "ORPHAN_AGE="+staleOrphanAge.String())
 	s.RestartMaintenance(t, "ORPHAN_AGE=300ms") // the pause between two passes
 	server := elasticsearch{t: t, store: s}
 	index := s.Cluster.Index()
@@ -74,7 +73,7 @@ func (c *staleCopy) requireStays(t *testing.T, setFault func(gate.Fault), body [
 
 	require.NoError(t, c.copyShard(c.staleShard))
 	storeAgain()
-	awaitLeasesEnd(t, s, body)
+	awaitLeasesEnd(t, s)
 
 	setFault(c.answer)
 	defer setFault(nil)
@@ -101,26 +100,32 @@ func putAndRemove(t *testing.T, s *suite.Store, body []byte) {
 	require.Less(t, got.Status, http.StatusMultipleChoices, "%s", got.Body)
 }
 
-// awaitLeasesEnd waits until no data service protects a shard of body.
-func awaitLeasesEnd(t *testing.T, s *suite.Store, body []byte) {
+// awaitLeasesEnd waits until the leases that were taken so far have ended on every data service.
+func awaitLeasesEnd(t *testing.T, s *suite.Store) {
+	ends := map[string]time.Duration{}
 	for _, data := range s.Cluster.Data {
-		storeID, err := os.ReadFile(filepath.Join(data.Root, "store"))
-		if errors.Is(err, os.ErrNotExist) {
-			continue // it has no shards yet
-		}
-		require.NoError(t, err)
-		header := http.Header{"Gostore-Store": {strings.TrimSpace(string(storeID))}}
-
-		for shard := range suite.Shards {
-			url := fmt.Sprintf("%s/maintenance/%s.%d?removable", data.URL(), hash.Of(body).Hex(), shard)
-			suite.Eventually(t, suite.MaintenanceTimeout, func() error {
-				if got := s.SendWith(t, http.MethodGet, url, header, nil); got.Status != http.StatusOK {
-					return fmt.Errorf("%d %s", got.Status, got.Body)
-				}
-				return nil
-			})
-		}
+		ends[data.URL()] = readClock(t, s, data.URL()) + staleOrphanAge
 	}
+
+	for url, end := range ends {
+		suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+			if now := readClock(t, s, url); now <= end {
+				return fmt.Errorf("the leases on %s last for another %v", url, end-now)
+			}
+			return nil
+		})
+	}
+}
+
+// readClock returns the time by which the data service at url ends its leases.
+func readClock(t *testing.T, s *suite.Store, url string) time.Duration {
+	got := s.Send(t, http.MethodGet, url+"/maintenance/clock", nil)
+
+	var runID string
+	var sinceStart time.Duration
+	_, err := fmt.Sscan(string(got.Body), &runID, &sinceStart)
+	require.NoError(t, err, "%d %s", got.Status, got.Body)
+	return sinceStart
 }
 
 // answer is a gate.Fault. It sends the searches for blobs to the copy, after it has brought the

@@ -178,6 +178,9 @@ func promises() map[int][]promise {
 			{"Damage is found and repaired before a reader runs into it.", []string{
 				"ThreeDisksReplaced", "ScanRepairs",
 			}},
+			{"Damage that is not repaired keeps the report from saying redundant.", []string{
+				"DamageIsRemembered",
+			}},
 			{"A store of chapter 7 keeps working.", []string{
 				"StoreOfChapter7",
 			}},

@@ -198,7 +198,9 @@ func redundantDuringPuts(t *testing.T, s *Store) {
 	set(func(*http.Request, string) (int, string) { return http.StatusServiceUnavailable, "" })
 	m := s.awaitCounts(t, 2)
 	require.False(t, m.Redundant)
-	require.Positive(t, m.OnFive)
+	if planning().has(s.chapter) {
+		require.Positive(t, m.OnFive)
+	}
 }
 
 // repairAvoidsRefusal has a data service that sends heartbeats but accepts no shards. The spare one must get them.
@@ -293,8 +295,10 @@ func (ways Ways) lostPieces(t *testing.T, s *Store) {
 	putBack := s.takeAway(t, half)
 	s.RestartMaintenance(t, "ORPHAN_AGE=500ms") // the pause between two passes
 	require.False(t, s.awaitLost(t, halved).Redundant)
-	s.RequireGauges(t, fmt.Sprint("lost_contents ", len(halved)),
-		fmt.Sprint(`degraded_contents{holders="fewer"} `, len(halved)))
+	s.RequireGauges(t, fmt.Sprint("lost_contents ", len(halved)))
+	if planning().has(s.chapter) {
+		s.RequireGauges(t, fmt.Sprint(`degraded_contents{holders="fewer"} `, len(halved)))
+	}
 	putBack()
 	s.awaitLost(t, nil)
 
@@ -519,7 +523,12 @@ func (s *Store) checkApart(t *testing.T) error {
 	return nil
 }
 
+// checkNoSurplus returns an error if a shard has two copies, in the chapters that remove the second.
 func (s *Store) checkNoSurplus(t *testing.T) error {
+	if !planning().has(s.chapter) {
+		return nil
+	}
+
 	for _, files := range s.shardsOnDisk(t) {
 		size, err := objectSize(files[0])
 		if err != nil {

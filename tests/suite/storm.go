@@ -52,7 +52,7 @@ func (ways Ways) storm(t *testing.T, s *Store) {
 	s.stopAPIServices(t) // only maintenance repairs
 	require.NoError(t, s.Cluster.Resume(t.Context()))
 	Eventually(t, stormTime, func() error {
-		return errors.Join(s.checkApart(t), s.checkNoSurplus(t), w.checkFlipped())
+		return errors.Join(s.checkApart(t), s.checkNoSurplus(t), w.checkFlipped(t))
 	})
 	t.Logf("%+v", s.awaitReport(t, "calm", func(m Maintenance) bool { return m.Redundant && m.Stopped == "" }))
 	for name, want := range w.kept {
@@ -221,9 +221,18 @@ func (w *weather) flipBits(t *testing.T) {
 	}
 }
 
-// checkFlipped returns nil if every damaged file has been replaced or removed.
-func (w *weather) checkFlipped() error {
+// checkFlipped returns nil if every damaged file has been replaced or removed. Without a plan, a surplus
+// copy stays even if it is corrupt.
+func (w *weather) checkFlipped(t *testing.T) error {
+	copies := map[string]int{}
+	for _, file := range w.ObjectFiles(t, w.Cluster.Data...) {
+		copies[filepath.Base(file)]++
+	}
+
 	for _, f := range w.flipped {
+		if copies[filepath.Base(f.file)] > 1 && !planning().has(w.chapter) {
+			continue
+		}
 		if now, err := os.ReadFile(f.file); err == nil && bytes.Equal(now, f.corrupt) {
 			return fmt.Errorf("%s is still corrupt", f.file)
 		}

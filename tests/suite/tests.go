@@ -56,6 +56,9 @@ func takingOver() capability { return capability{since: 8, until: 8} } // uses a
 
 func maintaining() capability { return capability{since: 8} } // orphans are removed, damage is found before a read
 
+// repairs follow a plan: they have an order and a rate, surplus copies go, and the report says what may still fail
+func planning() capability { return capability{since: 11} }
+
 func locatesOverHTTP() capability { return capability{since: 8} } // while the broker has an alarm
 
 func compressing() capability  { return capability{since: 7} }  // text takes less space
@@ -308,20 +311,22 @@ func maintenanceTests() []Test {
 		{"ScanRepairs", maintaining(), scanRepairs, Exclusive},
 		{"ScanReportsLost", maintaining(), scanReportsLost, Exclusive},
 		{"ScanRate", maintaining(), scanRate, Exclusive},
-		{"SurplusGoes", maintaining(), surplusGoes, Exclusive},
+		{"SurplusGoes", planning(), surplusGoes, Exclusive},
 		{"AllDisksAreEmpty", maintaining(), allDisksAreEmpty, Exclusive},
-		{"LostContentIsLeftAlone", maintaining(), lostContentIsLeftAlone, Exclusive},
-		{"RepairAvoidsRefusal", maintaining(), repairAvoidsRefusal, Exclusive},
+		{"LostContentIsLeftAlone", planning(), lostContentIsLeftAlone, Exclusive},
+		{"RepairAvoidsRefusal", planning(), repairAvoidsRefusal, Exclusive},
 		{"StoredWhileTwoWereDown", maintaining(), storedWhileTwoWereDown, Exclusive},
 		{"RepairMeetsCorruptShard", maintaining(), repairMeetsCorruptShard, Exclusive},
-		{"DeadAge", maintaining(), deadAge, Exclusive},
-		{"FewestFirst", maintaining(), fewestFirst, Exclusive},
+		{"DeadAge", planning(), deadAge, Exclusive},
+		{"FewestFirst", planning(), fewestFirst, Exclusive},
 		{"RedundantDuringPuts", maintaining(), redundantDuringPuts, Exclusive},
-		{"CorruptOnReadOnlyDisk", maintaining(), corruptOnReadOnlyDisk, Exclusive},
+		{"DamageIsRemembered", maintaining(), damageIsRemembered, Exclusive},
+		{"CorruptOnReadOnlyDisk", planning(), corruptOnReadOnlyDisk, Exclusive},
 		{"RefusalIsReported", maintaining(), refusalIsReported, Exclusive},
 		{"CorruptionEndsPromises", maintaining(), corruptionEndsPromises, Exclusive},
+		{"CorruptionIsALoss", maintaining(), corruptionIsALoss, Exclusive},
 		{"LossNeedsNoScan", maintaining(), lossNeedsNoScan, Exclusive},
-		{"CorruptCopiesAreNoLoss", maintaining(), corruptCopiesAreNoLoss, Exclusive},
+		{"CorruptCopiesAreNoLoss", planning(), corruptCopiesAreNoLoss, Exclusive},
 		{"LostObjectIsGivenUp", maintaining(), lostObjectIsGivenUp, Exclusive},
 		{"RollbackRemovesNothing", maintaining(), rollbackRemovesNothing, Exclusive},
 	}

@@ -106,6 +106,35 @@ func (s *Store) hurry(t *testing.T) {
 	s.restartWith(t, append([]*cluster.Process{s.Cluster.Maintenance}, s.Cluster.Data...), "ORPHAN_AGE=200ms")
 }
 
+// damageIsRemembered corrupts a shard on a disk that cannot replace it. People replace disks when the report says
+// redundant, so it must not say that until another disk has the shard, even if no scan finds the file again.
+func damageIsRemembered(t *testing.T, s *Store) {
+	s = s.paused(t)
+	readOnly, body := s.Cluster.Data[0], NewBody(Wide)
+	_, files, _ := s.PutShards(t, body)
+	flip(t, s.fileOn(t, readOnly, files), 100)
+	RestartReadOnly(t, readOnly)
+
+	s.restartOnlyMaintenance(t, "ORPHAN_AGE=200ms", "SCAN_INTERVAL=200ms")
+	m := s.awaitReport(t, "the corrupt file", func(m Maintenance) bool { return m.Corrupt > 0 })
+	require.False(t, m.Redundant, "a scan has found a corrupt file")
+	require.False(t, s.awaitCounts(t, 2).Redundant, "a count has forgotten the corrupt file")
+
+	s.restartOnlyMaintenance(t, "SCAN_INTERVAL=1h")
+	m = s.awaitCounts(t, 2)
+	require.False(t, m.Redundant, "a restart has forgotten the corrupt file")
+	require.EqualValues(t, 1, m.Corrupt)
+	s.RequireGauges(t, "redundant 0")
+
+	readOnly.Kill()
+	seventh, err := s.Cluster.AddData(takePorts(t, 1)[0])
+	require.NoError(t, err)
+	t.Cleanup(seventh.Kill) // before its port is released
+	s.restartOnlyMaintenance(t, "DEAD_AGE=1ms")
+	s.awaitReport(t, "redundancy", func(m Maintenance) bool { return m.Redundant })
+	require.Len(t, s.hashesIn(t, seventh), 1)
+}
+
 // corruptOnReadOnlyDisk corrupts shards on a disk that can neither replace nor quarantine them. They must not count,
 // even after a restart of maintenance, and must not be repaired again and again. A seventh disk restores redundancy.
 func corruptOnReadOnlyDisk(t *testing.T, s *Store) {
@@ -149,7 +178,7 @@ func corruptOnReadOnlyDisk(t *testing.T, s *Store) {
 }
 
 // refusalIsReported takes a shard from one of six data services, which then refuses to store it again. The report must
-// name that data service, and must not promise redundancy until it works again.
+// not promise redundancy until it works again. With a plan, it must also name that data service.
 func refusalIsReported(t *testing.T, s *Store) {
 	var set func(gate.Fault)
 	var address string
@@ -166,11 +195,14 @@ func refusalIsReported(t *testing.T, s *Store) {
 	require.NoError(t, os.Remove(s.fileOn(t, s.Cluster.Data[0], files)))
 	set(refuseShards)
 	s.restartOnlyMaintenance(t, "ORPHAN_AGE=200ms")
-	m := s.awaitReport(t, "the refusal", func(m Maintenance) bool {
-		return m.Repaired > 0 && len(m.Problems) == 1 && m.Problems[0].Address != ""
-	})
-	require.False(t, m.Redundant)
-	s.RequireProblem(t, m.Problems, "has failed", address, name)
+	if planning().has(s.chapter) {
+		m := s.awaitReport(t, "the refusal", func(m Maintenance) bool {
+			return m.Repaired > 0 && len(m.Problems) == 1 && m.Problems[0].Address != ""
+		})
+		require.False(t, m.Redundant)
+		s.RequireProblem(t, m.Problems, "has failed", address, name)
+	}
+	require.False(t, s.awaitCounts(t, 2).Redundant)
 	set(nil)
 	s.requireRedundant(t)
 	require.NoError(t, s.checkShardFiles(body, contents))
@@ -196,6 +228,22 @@ func corruptionEndsPromises(t *testing.T, s *Store) {
 	}
 }
 
+// corruptionIsALoss has a blob with one missing and two corrupt shards. Only the repair finds out that it is lost. The
+// report must name it, and its files must stay.
+func corruptionIsALoss(t *testing.T, s *Store) {
+	s = s.paused(t)
+	body := NewBody(Wide)
+	name, files, _ := s.PutShards(t, body)
+	require.NoError(t, os.Remove(files[0]))
+	flip(t, files[1], 100)
+	flip(t, files[2], 100)
+
+	s.restartOnlyMaintenance(t, "ORPHAN_AGE=200ms")
+	s.awaitLost(t, map[string][]string{hash.Of(body).Hex(): {name}})
+	require.False(t, s.awaitCounts(t, 2).Redundant)
+	require.ElementsMatch(t, files[1:], s.contentFiles(t, body))
+}
+
 // lossNeedsNoScan removes all shards of one object. The next pass must report it, although no data service lists it.
 func lossNeedsNoScan(t *testing.T, s *Store) {
 	s = s.paused(t)
@@ -208,12 +256,22 @@ func lossNeedsNoScan(t *testing.T, s *Store) {
 	s.restartOnlyMaintenance(t, "ORPHAN_AGE=200ms")
 	m := s.awaitLost(t, map[string][]string{hash.Of(body).Hex(): {name}})
 	require.EqualValues(t, 1, m.Scans)
-	require.False(t, m.Redundant)
-	require.Equal(t, -1, m.MayFail)
-	s.RequireProblem(t, m.Problems, "too few shards", "", name)
-	s.RequireGauges(t, "redundant 0", "may_fail -1", "lost_contents 1")
+	s.requireOneLoss(t, m, name)
 	RequireError(t, http.StatusServiceUnavailable, s.Get(t, name))
 	s.RequireObject(t, kept, intact)
+}
+
+// requireOneLoss checks what the report and the metrics say about a store that has lost one object.
+func (s *Store) requireOneLoss(t *testing.T, m Maintenance, name string) {
+	t.Helper()
+	require.False(t, m.Redundant)
+	s.RequireGauges(t, "redundant 0", "lost_contents 1")
+
+	if planning().has(s.chapter) {
+		require.Equal(t, -1, m.MayFail)
+		s.RequireProblem(t, m.Problems, "too few shards", "", name)
+		s.RequireGauges(t, "may_fail -1")
+	}
 }
 
 // corruptCopiesAreNoLoss adds a corrupt copy of every shard, on the disk of another one. Whichever copies maintenance
@@ -255,9 +313,7 @@ func lostObjectIsGivenUp(t *testing.T, s *Store) {
 	s.hurry(t)
 	m := s.awaitLost(t, map[string][]string{hash.Of(body).Hex(): {name}})
 	require.Equal(t, []Version{{Name: name, Version: 2}}, m.Lost[0].Versions)
-	require.False(t, m.Redundant)
-	require.Equal(t, -1, m.MayFail)
-	s.RequireProblem(t, m.Problems, "too few shards", "", name)
+	s.requireOneLoss(t, m, name)
 	s.AwaitPasses(t, 1)
 	require.ElementsMatch(t, files[3:], s.contentFiles(t, body))
 	RequireError(t, http.StatusServiceUnavailable, s.Get(t, name))
@@ -265,10 +321,13 @@ func lostObjectIsGivenUp(t *testing.T, s *Store) {
 	require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, 2, nil))
 	s.RequireGone(t, body)
 	m = s.requireRedundant(t)
-	require.Equal(t, 2, m.MayFail)
 	require.Empty(t, m.Lost)
-	require.Empty(t, m.Problems)
-	s.RequireGauges(t, "redundant 1", "may_fail 2", "lost_contents 0")
+	s.RequireGauges(t, "redundant 1", "lost_contents 0")
+	if planning().has(s.chapter) {
+		require.Equal(t, 2, m.MayFail)
+		require.Empty(t, m.Problems)
+		s.RequireGauges(t, "may_fail 2")
+	}
 	Eventually(t, recoveryTimeout, func() error { return s.TryGet(t.Context(), s.API[0], name, older) })
 }
 
