@@ -156,8 +156,8 @@ labs:
   - title: {en: where a shard may go, zh: 分片可以放在哪里}
     minutes: 15
     task:
-      - en: Write planner.options and planner.cost. options lists the intact files that a shard has or can get. cost returns what one of them costs. The search then chooses the cheapest combination.
-        zh: 实现 planner.options 和 planner.cost。options 列出一个分片已有的或者能写出的完好文件，cost 返回其中一个选项的代价。搜索会据此选出总代价最低的组合。
+      - en: Write planner.options and planner.cost, from which the plan computes its target. options lists the intact files that a shard has or can get. cost returns what one of them costs. The search then chooses the cheapest combination.
+        zh: 实现 planner.options 和 planner.cost，计划靠它们算出目标。options 列出一个分片已有的或者能写出的完好文件，cost 返回其中一个选项的代价。搜索会据此选出总代价最低的组合。
       - en: The first option is the file at the shard's home, if p.Homes[shard] is not nil and p.canWrite allows that file.
         zh: 第一个选项是归属位置上的文件，前提是 p.Homes[shard] 不为 nil，而且 p.canWrite 允许写这个文件。
       - en: The shard's files in p.Files follow, in their order. An intact one is always an option. A corrupt one counts only if p.canWrite allows an intact file in its place.
@@ -183,15 +183,7 @@ labs:
         zh: where(p.Files, isShard(shard)) 返回一个分片的所有文件。为每个文件新建一个 File，只填 Shard 和 On。
       - en: Files can be compared with ==, and a corrupt file differs from an intact one. So slices.Contains finds duplicates, and also tells whether a file must be written.
         zh: File 可以用 == 比较，损坏的和完好的不相等。所以 slices.Contains 既能查重，也能判断文件是否需要写入。
-    test:
-      maintenance/plan:
-        - TestOptions
-        - TestCost
-        - TestOnlyWhatMustMoveMoves
-        - TestRetiringDiskIsEmptied
-        - TestRetiringDiskSaysWhyNot
-        - TestCorruptShardOnReadOnlyDisk
-        - TestThreeShardsInOneRack
+    test: {maintenance/plan: [TestOptions, TestCost]}
     wrong:
       - name: a full home gets the shard
         replace: [" && p.canWrite(atHome)", ""]
@@ -201,6 +193,89 @@ labs:
         replace: ["cost += retiringCost", "cost += 0"]
       - name: the home is listed twice
         replace: ["slices.Contains(files, intact)", "false"]
+
+  - title: {en: the next step, zh: 下一步做什么}
+    minutes: 25
+    task:
+      - en: Write Next. It returns the next step in the repair or the move of a blob. Of the six actions below, the first that applies wins, so a blob gains files before it loses any.
+        zh: 实现 Next：返回修复或迁移一份内容（blob）的下一步。下面六种动作按顺序判断，取第一个适用的，这样总是先写新文件，后删旧文件。
+      - en: Files on data services that are down do not count. Next must not change the caller's b.Files or services.
+        zh: 宕机的数据服务上的文件不算数。Next 不能修改调用方的 b.Files 和 services。
+      - en: Nothing, if b.isSpread, b.isAtHome and b.usesEnoughDomains all say yes. A healthy blob must not cost an allocation.
+        zh: Nothing：b.isSpread、b.isAtHome 和 b.usesEnoughDomains 都为真。处理健康的内容时不能分配内存。
+      - en: A file of the planner's target is unwritten if it is not in b.Files, and its data service is not down.
+        zh: planner 的目标（target）里的文件，如果不在 b.Files 里，所在的数据服务也没有宕机，就是待写的文件。
+      - en: Rebuild, if there are unwritten files that b.canCopy rejects. Files lists only those, Read is b.sources(), and the reason is NeedsRebuild.
+        zh: Rebuild：有待写的文件无法复制（b.canCopy）。Files 只包含这些文件，Read 是 b.sources()，原因是 NeedsRebuild。
+      - en: Copy, if there are unwritten files. Files lists them, Read has their b.originals, and the reason is NeedsCopy.
+        zh: Copy：有待写的文件。Files 是这些文件，Read 是它们的来源（b.originals），原因是 NeedsCopy。
+      - en: Remove, if there are surplus files on data services with CanDelete. Files lists them all, and the reason is HasSurplus. Read lists the intact files that are not surplus, because the executor must verify them first.
+        zh: Remove：有多余的文件，而且所在的数据服务能删除（CanDelete）。Files 是所有这样的文件，原因是 HasSurplus。Read 是不算多余的完好文件，执行器要先校验它们。
+      - en: Lost, if the planner's isLost says so. The reasons are IsLost and those from explainLeftovers, each only once.
+        zh: Lost：planner 的 isLost 为真。原因是 IsLost，再加上 explainLeftovers 给出的，不能重复。
+      - en: Wait, in all other cases. The reasons are those from explainShortage, explainLeftovers and explainAwayFromHome, each only once.
+        zh: Wait：其余所有情况。原因依次来自 explainShortage、explainLeftovers 和 explainAwayFromHome，不能重复。
+      - en: The other fields of a step stay empty.
+        zh: Step 里没有提到的字段都留空。
+    write: {maintenance/plan: [Next]}
+    read:
+      - file: maintenance/plan/blob.go
+        names: [Service, File, Blob, Step, Reason, Blob.Without, isIntact, where]
+        why: {en: the facts and the answer, zh: 已知的事实和要给出的答案}
+      - file: maintenance/plan/plan.go
+        names:
+          - Blob.isSpread
+          - Blob.isAtHome
+          - Blob.usesEnoughDomains
+          - Blob.canCopy
+          - Blob.originals
+          - Blob.sources
+          - planner.splitSurplus
+          - planner.explainShortage
+          - planner.explainLeftovers
+          - planner.explainAwayFromHome
+          - unique
+        why: {en: the parts of the rules, zh: 各条规则要用的函数}
+      - file: maintenance/plan/target.go
+        names: [planner.target, newPlanner, planner.isLost]
+        why: {en: where the shards should be, zh: 分片应该放在哪里}
+    hints:
+      - en: Drop files with b.Without, which leaves the caller's slice alone. Call newPlanner only after the rule for Nothing, because it allocates.
+        zh: 用 b.Without 去掉文件，它不会改动调用方的切片。newPlanner 会分配内存，所以要放在 Nothing 的判断之后。
+      - en: p.splitSurplus(target) returns the files that stay and the surplus ones. where filters files, and unique joins lists of reasons without duplicates.
+        zh: p.splitSurplus(target) 返回要保留的文件和多余的文件。where 用来筛选文件，unique 用来合并原因并去重。
+    test:
+      maintenance/plan:
+        - TestHealthyBlobCostsNothing
+        - TestMissingShardIsRebuilt
+        - TestCorruptShards
+        - TestCorruptShardOnReadOnlyDisk
+        - TestCorruptCopiesDoNotMakeABlobLost
+        - TestTwoShardsOnOneDataService
+        - TestWaitsForDataServicesThatAreDown
+        - TestOnlyWhatMustMoveMoves
+        - TestRetiringDiskIsEmptied
+        - TestRetiringDiskSaysWhyNot
+        - TestThreeShardsInOneRack
+        - TestWholeSteps
+        - TestSomeHistories
+    wrong:
+      - name: a blob with six shards stays away from home
+        replace: [" && b.isAtHome()", ""]
+      - name: a shard is rebuilt although it can be copied
+        replace: ["!b.canCopy(f)", "true"]
+      - name: a shard is written to a home that is down
+        replace: ["!f.On.Down && ", ""]
+      - name: the files that stay are not verified
+        replace: ["where(staying, isIntact)", "staying[:0]"]
+      - name: a read-only disk is asked to delete
+        replace: ["f.On.CanDelete", "true"]
+      - name: a blob is lost while data services are down
+        replace: ["p.isLost()", "!p.canRebuild"]
+      - name: a reason is given twice
+        replace: ["unique(p.explainShortage", "slices.Concat(p.explainShortage"]
+      - name: the caller's files are changed
+        replace: ["b = b.Without(", "b.Files = slices.DeleteFunc(b.Files, "]
 
 finish:
   en: |
