@@ -80,7 +80,8 @@ func TestKeptVersionIsDeleted(t *testing.T) {
 		}
 		c := h.keeping(2)
 		require.NoError(t, c.RunOnce(t.Context()))
-		require.Equal(t, slices.Concat(numbered("a", 1, 2, other), numbered("b", 2, 3)), h.versions)
+		require.Equal(t, slices.Concat(numbered("a", 1, 2, other), numbered("b", 2, 3)), h.versions,
+			"old versions are removed although a client has deleted a newer one")
 		require.NoError(t, c.RunOnce(t.Context()))
 		require.Equal(t, slices.Concat(numbered("a", 2, other), numbered("b", 2, 3)), h.versions)
 	}
