@@ -234,3 +234,58 @@ labs:
           - ""
           - "seconds * float64(time.Second)"
           - "r.bytesRead * int64(time.Second) / r.rate"
+
+  - title: {en: repair and look again, zh: 修完再看一眼}
+    minutes: 15
+    task:
+      - en: Write Scanner.repair. A count calls it for a blob that looks damaged in the lists of files. It returns what the data services hold in the end.
+        zh: 实现 Scanner.repair。统计时，从文件清单看有损坏的内容都会交给它。它返回数据服务上最终的实际情况。
+      - en: The lists may be out of date. So decide from what s.inspect finds now, not from listed.
+        zh: 清单可能已经过时，所以要根据 s.inspect 现在查到的结果来判断，不能只看 listed。
+      - en: Repair nothing if the blob is redundant, or has files of fewer than rs.DataShards different shards. Corrupt files count for that number, because they may be damaged in different stripes.
+        zh: 内容的冗余是完整的，或者现有文件凑不够 rs.DataShards 个不同的分片，就不修。数分片时损坏的文件也算，因为它们坏的可能是不同的条带。
+      - en: Otherwise call s.repairer.Repair once. While it runs, the report must not say redundant.
+        zh: 否则调用一次 s.repairer.Repair。在它运行期间，报告里的 redundant 不能为真。
+      - en: Repair may return nil although a shard is still missing. Whatever it returns, inspect the blob again. Log a warning if it is still not redundant.
+        zh: 即使还缺分片，Repair 也可能返回 nil。不管它返回什么，都要再检查一遍。冗余仍不完整，就记一条警告日志。
+      - en: Add what the repair has changed to the report's totals. Compare the results of the two inspections for that.
+        zh: 比较前后两次检查的结果，把修复带来的变化累加到报告里。
+    write: {maintenance/scan: [Scanner.repair]}
+    read:
+      - file: maintenance/scan/blob.go
+        names: [storedBlob, storedBlob.isRedundant, shardFiles.numShards]
+        why: {en: what is known about a blob, zh: 一份内容的已知情况}
+      - file: maintenance/scan/scanner.go
+        names: [Scanner, repairer]
+        why: {en: the repairer and the log, zh: 修复器和日志}
+      - file: maintenance/scan/repair.go
+        names: [Scanner.inspect, Scanner.addToTotals]
+        why: {en: the steps before and after a repair, zh: 修复前后的步骤}
+      - file: maintenance/scan/report.go
+        names: [Scanner.reportDamage]
+        why: {en: how to warn the operator, zh: 怎样提醒运维人员}
+    hints:
+      - en: A repair may take long, and meanwhile the report still has the result of the last count. So call s.reportDamage first.
+        zh: 修复可能要很久，这期间报告里还是上一次统计的结果。所以要先调用 s.reportDamage。
+      - en: Name the results of s.inspect before and after. before.files includes the corrupt files, and Repair needs before.Blob.
+        zh: 把 s.inspect 的两次结果叫做 before 和 after。before.files 包含损坏的文件，Repair 需要的是 before.Blob。
+    test:
+      maintenance/scan:
+        - TestRepairRestoresMissingAndCorruptShards
+        - TestRepairIsCheckedOnTheDisks
+        - TestRepairEndsTheLastPromise
+        - TestRepairLeavesAPutAlone
+        - TestRepairNeedsFourFiles
+    wrong:
+      - name: a blob that a PUT has completed is repaired
+        replace: ["before.isRedundant() || ", ""]
+      - name: the old list is trusted
+        replace: ["s.inspect(ctx, listed)", "listed"]
+      - name: corrupt files are not worth a try
+        replace: ["before.files.numShards()", "before.intact.numShards()"]
+      - name: the report says redundant during the repair
+        replace: ["s.reportDamage()", ""]
+      - name: the state before the repair is returned
+        replace: ["return after", "return before"]
+      - name: the totals are not updated
+        replace: ["s.addToTotals(before, after)", ""]
