@@ -8,6 +8,7 @@ import (
 	"gostore/chapter10/rs"
 )
 
+// TestRepairRestoresMissingAndCorruptShards checks a repair and its totals in the report.
 func TestRepairRestoresMissingAndCorruptShards(t *testing.T) {
 	store := newFakeStore()
 	store.put("intact")
@@ -25,6 +26,7 @@ func TestRepairRestoresMissingAndCorruptShards(t *testing.T) {
 	require.Equal(t, 1, store.repairs, "an intact blob was repaired")
 }
 
+// TestRepairIsCheckedOnTheDisks has a disk refuse its shard, although Repair succeeds.
 func TestRepairIsCheckedOnTheDisks(t *testing.T) {
 	store := newFakeStore()
 	store.remove(store.put("a"), 0, 1)
@@ -36,6 +38,7 @@ func TestRepairIsCheckedOnTheDisks(t *testing.T) {
 	require.True(t, count(t, scanner).Redundant, "the count does not see that its repair has worked")
 }
 
+// TestRepairEndsTheLastPromise checks that the report does not say redundant during a repair.
 func TestRepairEndsTheLastPromise(t *testing.T) {
 	store := newFakeStore()
 	blobHash := store.put("a")
@@ -50,6 +53,7 @@ func TestRepairEndsTheLastPromise(t *testing.T) {
 	require.Equal(t, 1, store.repairs, "the blob was not repaired")
 }
 
+// TestRepairLeavesAPutAlone lets the missing shards arrive after the files were listed.
 func TestRepairLeavesAPutAlone(t *testing.T) {
 	store := newFakeStore()
 	store.remove(store.put("a"), 0, 1)
