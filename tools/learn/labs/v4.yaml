@@ -127,7 +127,7 @@ labs:
         - TestDamagedContentIsReplaced
         - TestDoubtReplacesNothing
         - TestCommitCounts
-        - TestCommitThatFails
+        - TestFailedCommitIsReported
         - TestFailedDiskConfirmsNothing
         - TestCommitWaitsForLock
         - TestConcurrentCommits

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -200,6 +201,7 @@ func TestFailedCommitIsReported(t *testing.T) {
 
 	_, err := s.Commit(temp, name)
 	require.ErrorIs(t, err, fs.ErrNotExist)
+	require.Zero(t, s.counts.Written.Get(), "s.counts.Written counts a commit that has failed")
 	requireHas(t, s, name, false)
 }
 
@@ -432,4 +434,32 @@ func TestRootIsGone(t *testing.T) {
 
 	require.NoError(t, os.Rename(root+".gone", root))
 	requireHas(t, s, name, true)
+}
+
+// TestDoubtReplacesNothing commits a stored shard while the process cannot open any more files. The
+// old file cannot be compared, but that does not make it corrupt.
+func TestDoubtReplacesNothing(t *testing.T) {
+	root := t.TempDir()
+	s := openStore(t, root)
+	name, content := firstShard(t, "hello, world")
+	commit(t, s, name, content)
+	temp := tempWith(t, s, content)
+
+	err := commitWithoutDescriptors(t, s, temp, name)
+	require.NoFileExists(t, filepath.Join(root, "quarantine", name),
+		"an intact file is quarantined because the process is out of file descriptors")
+	require.ErrorIs(t, err, syscall.EMFILE, "Commit succeeds, although it could not compare the file")
+	requireTempIsEmpty(t, root)
+}
+
+// commitWithoutDescriptors calls Commit while the process cannot open any more files.
+func commitWithoutDescriptors(t *testing.T, s *Store, temp *files.Temp, name string) error {
+	var oldLimit syscall.Rlimit
+	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &oldLimit))
+	noFiles := syscall.Rlimit{Cur: 0, Max: oldLimit.Max}
+
+	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &noFiles))
+	_, err := s.Commit(temp, name)
+	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &oldLimit))
+	return err
 }

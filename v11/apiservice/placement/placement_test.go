@@ -23,6 +23,62 @@ func TestOrderDoesNotDependOnTheListsOrder(t *testing.T) {
 	}
 }
 
+// TestOrderOfTheOthersStays checks that the order of the other data services stays the same when
+// one leaves.
+func TestOrderOfTheOthersStays(t *testing.T) {
+	list := equalDisks(6)
+	before := NewOrder(blob(0), Locations{}, list).Addresses
+
+	for i, disk := range list {
+		isLeaving := func(address string) bool { return address == disk.Address }
+		others := slices.Delete(slices.Clone(list), i, i+1)
+		want := slices.DeleteFunc(slices.Clone(before), isLeaving)
+
+		got := NewOrder(blob(0), Locations{}, others).Addresses
+		require.Equal(t, want, got, "the others change their order when a data service leaves")
+	}
+}
+
+// TestContentSpreads checks that each of six data services comes first for about a sixth of all
+// objects.
+func TestContentSpreads(t *testing.T) {
+	const (
+		blobs     = 6000
+		fairShare = blobs / 6
+		tolerance = fairShare / 5
+	)
+
+	disks := equalDisks(6)
+	timesFirst := map[string]int{}
+	for i := range blobs {
+		order := NewOrder(blob(i), Locations{}, disks).Addresses
+		timesFirst[order[0]]++
+	}
+
+	require.Len(t, timesFirst, 6, "some data services never come first")
+	for address, n := range timesFirst {
+		require.InDelta(t, fairShare, n, tolerance, "%s comes first for %d of %d blobs", address, n, blobs)
+	}
+}
+
+// TestHighestWeightFirst checks the order itself. API services of different versions must agree on
+// it.
+func TestHighestWeightFirst(t *testing.T) {
+	disks := equalDisks(300)
+	order := NewOrder(blob(0), Locations{}, disks).Addresses
+
+	members := map[string]*member{}
+	for _, disk := range disks {
+		members[disk.Address] = newMember(&disk)
+	}
+
+	for i := 1; i < len(order); i++ {
+		previous := members[order[i-1]].score(keyOf(blob(0)))
+		current := members[order[i]].score(keyOf(blob(0)))
+		require.GreaterOrEqual(t, previous, current, "the addresses are not sorted by their score, the highest first")
+	}
+}
+
 // TestHandoffNodeIsTheNextHome checks that a shard need not move again if it is on a handoff node
 // and its home leaves.
 func TestHandoffNodeIsTheNextHome(t *testing.T) {

@@ -102,6 +102,8 @@ func TestHomesComeFirst(t *testing.T) {
 // TestPaddingHasNoLocation checks that a replacement is a data service without a copy.
 func TestPaddingHasNoLocation(t *testing.T) {
 	one, three := rs.NewLayout(1), rs.NewLayout(10<<10)
+	require.Equal(t, Locations{0: "a", 4: "b", 5: "c"}, Locations{}.PlanWrite(one, order("abcdef")))
+	require.Equal(t, Locations{"a", "b", "c", "", "d", "e"}, Locations{}.PlanWrite(three, order("abcdef")))
 	require.Equal(t, Locations{0: "a", 4: "b", 5: "c"}, Locations{}.PlanWrite(one, order("abcd")))
 	require.Equal(t, Locations{"a", "b", "c", "", "d", "b"}, Locations{}.PlanWrite(three, order("abcd")))
 	require.Equal(t, Locations{0: "b", 4: "e", 5: "f"}, Locations{4: "e", 5: "f"}.PlanRepair(one, order("bcdef")))

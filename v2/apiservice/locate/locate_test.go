@@ -64,8 +64,8 @@ func FuzzAnswer(f *testing.F) {
 	})
 }
 
-// BenchmarkFirstHolder reads the replies of six data services that do not have the object.
-func BenchmarkFirstHolder(b *testing.B) {
+// BenchmarkHolders reads the replies of six data services that do not have the object.
+func BenchmarkHolders(b *testing.B) {
 	const services = 6
 	var live []string
 	var messages []rabbitmq.Message

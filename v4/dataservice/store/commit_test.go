@@ -30,10 +30,10 @@ func TestCommitCounts(t *testing.T) {
 		"s.counts.Written does not count the files that Commit has stored")
 }
 
-// TestCommitThatFails commits a new blob while the process cannot open any more files, so the
-// directory cannot be synced after the rename. Nothing may stay, or a retry would rely on a file
-// that is not durable.
-func TestCommitThatFails(t *testing.T) {
+// TestFailedCommitIsReported commits a new blob while the process cannot open any more files, so
+// the directory cannot be synced after the rename. Nothing may stay, or a retry would rely on a
+// file that is not durable.
+func TestFailedCommitIsReported(t *testing.T) {
 	root := t.TempDir()
 	s := openStore(t, root)
 	name := nameOf("content")

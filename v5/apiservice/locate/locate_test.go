@@ -1,9 +1,11 @@
 package locate
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -91,4 +93,26 @@ func BenchmarkHolders(b *testing.B) {
 		require.True(b, complete)
 		require.Equal(b, services, locations.NumShards())
 	}
+}
+
+// TestSilenceIsNotNo checks that an object counts as missing only after all live data services have
+// said so.
+func TestSilenceIsNotNo(t *testing.T) {
+	oneService := []string{"localhost:2"}
+	twoServices := []string{"localhost:2", "localhost:3"}
+
+	synctest.Test(t, func(t *testing.T) {
+		for _, live := range [][]string{oneService, twoServices} {
+			replies := queuedReplies(no("localhost:2"), no("localhost:2"))
+
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			locations, _, complete := newTestLocator().collectHolders(ctx, replies, live)
+			cancel()
+
+			require.Zero(t, locations, "there is a result, although no data service has said yes")
+			allHaveReplied := len(live) == 1
+			require.Equal(t, allHaveReplied, complete,
+				"complete is %t after 1 of %d data services has said no", complete, len(live))
+		}
+	})
 }

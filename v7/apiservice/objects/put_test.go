@@ -2,6 +2,9 @@ package objects
 
 import (
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,6 +13,7 @@ import (
 	"gostore/chapter7/apiservice/locate"
 	"gostore/chapter7/es"
 	"gostore/common/hash"
+	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
 )
@@ -37,4 +41,24 @@ func TestLocateWaitsForElasticsearch(t *testing.T) {
 	_, err := h.locateShards(t.Context(), hash.Of(nil))
 
 	require.ErrorIs(t, err, es.ErrUnreachable, "the error is %v instead of that of Elasticsearch", err)
+}
+
+// TestPutStopsAtAnError checks that put returns the errors of the steps before the body, and does
+// not go on.
+func TestPutStopsAtAnError(t *testing.T) {
+	h := handlerWithoutServers(t)
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodPut, "/objects/name", strings.NewReader("body"))
+
+	// The request has no Digest.
+	err := h.put(w, r)
+	require.Error(t, err, "put ignores the error of ParsePut")
+	require.Equal(t, http.StatusBadRequest, httpd.AsError(err).Status,
+		"put returns %v instead of the error of ParsePut", err)
+
+	// Now the request is valid, but the servers are down.
+	r.Header.Set("Digest", "SHA-256="+hash.Of([]byte("body")).String())
+	err = h.put(w, r)
+	require.ErrorIs(t, err, es.ErrUnreachable, "put returns %v instead of the error of Elasticsearch", err)
+	require.Empty(t, w.Header().Get("X-Object-Version"), "a PUT that has failed gets a version number")
 }

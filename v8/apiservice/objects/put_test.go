@@ -2,14 +2,19 @@ package objects
 
 import (
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter8/apiservice/heartbeat"
+	"gostore/chapter8/apiservice/leases"
 	"gostore/chapter8/apiservice/locate"
 	"gostore/chapter8/es"
 	"gostore/common/hash"
+	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
 )
@@ -26,7 +31,9 @@ func handlerWithoutServers(t *testing.T) *handler {
 
 	dataServices := heartbeat.NewMonitor(brokerClient)
 	locator := locate.NewLocator(brokerClient, dataServices.Live, nil, stats.Locates(), log)
-	return &handler{Blobs: NewBlobs(locator, dataServices, nil, nil), esClient: esClient}
+	blobs := NewBlobs(locator, dataServices, nil, nil)
+	leaseClient := leases.New(locator, dataServices.Live, nil, esClient)
+	return &handler{Blobs: blobs, esClient: esClient, leaseClient: leaseClient}
 }
 
 // TestLocateWaitsForElasticsearch checks that a PUT waits for its check of Elasticsearch even if
@@ -37,4 +44,24 @@ func TestLocateWaitsForElasticsearch(t *testing.T) {
 	_, err := h.locateShards(t.Context(), hash.Of(nil))
 
 	require.ErrorIs(t, err, es.ErrUnreachable, "the error is %v instead of that of Elasticsearch", err)
+}
+
+// TestPutStopsAtAnError checks that put returns the errors of the steps before the body, and does
+// not go on.
+func TestPutStopsAtAnError(t *testing.T) {
+	h := handlerWithoutServers(t)
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodPut, "/objects/name", strings.NewReader("body"))
+
+	// The request has no Digest.
+	err := h.put(w, r)
+	require.Error(t, err, "put ignores the error of ParsePut")
+	require.Equal(t, http.StatusBadRequest, httpd.AsError(err).Status,
+		"put returns %v instead of the error of ParsePut", err)
+
+	// Now the request is valid, but the servers are down.
+	r.Header.Set("Digest", "SHA-256="+hash.Of([]byte("body")).String())
+	err = h.put(w, r)
+	require.ErrorIs(t, err, es.ErrUnreachable, "put returns %v instead of the error of Elasticsearch", err)
+	require.Empty(t, w.Header().Get("X-Object-Version"), "a PUT that has failed gets a version number")
 }
