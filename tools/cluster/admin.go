@@ -15,11 +15,7 @@ func HasAdmin(chapter string) bool { return has(chapter, "admin") }
 
 // Admin returns the operator's command with the settings of this store. The caller runs it.
 func (c *Cluster) Admin(ctx context.Context, args ...string) *exec.Cmd {
-	return c.command(ctx, "admin", args)
-}
-
-func (c *Cluster) command(ctx context.Context, program string, args []string) *exec.Cmd {
-	p := c.tool(program)
+	p := c.adminProcess()
 	cmd := exec.CommandContext(ctx, p.program, args...)
 	cmd.Env = append(os.Environ(), p.Env...)
 	cmd.SysProcAttr = c.leash.attr()
@@ -27,11 +23,10 @@ func (c *Cluster) command(ctx context.Context, program string, args []string) *e
 }
 
 // AdminCommand returns the shell command that Admin runs, without arguments. It contains secrets.
-func (c *Cluster) AdminCommand() string { return c.tool("admin").commandWithSecrets() }
+func (c *Cluster) AdminCommand() string { return c.adminProcess().commandWithSecrets() }
 
-// tool returns a program of the operator.
-func (c *Cluster) tool(program string) *Process {
-	p := c.process(program, program, "")
+func (c *Cluster) adminProcess() *Process {
+	p := c.process("admin", "admin", "")
 	p.Env[0] = "ACCOUNTS_KEY=" + cmp.Or(c.cfg.AccountsKey, AccountsKey) // in place of LISTEN_ADDRESS
 	p.Env = append(p.Env, "S3_ROOT_KEY="+cmp.Or(c.cfg.RootKey, rootKey))
 	return p

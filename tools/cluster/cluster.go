@@ -37,7 +37,7 @@ type Config struct {
 	Maintenance string
 	// S3 are the addresses for S3 requests, in the order of APIServices (see HasS3). If empty, there is no S3.
 	S3 []string
-	// AccountsKey is ACCOUNTS_KEY.
+	// AccountsKey is ACCOUNTS_KEY (see HasAccounts).
 	AccountsKey string
 	// RootKey and RootSecret are the root account. If RootKey is empty, the secret is random, and is kept in Dir.
 	RootKey, RootSecret string

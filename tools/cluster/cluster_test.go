@@ -271,7 +271,10 @@ func TestCommandShowsNoSecrets(t *testing.T) {
 	require.NoError(t, err)
 
 	p := &Process{program: "/usr/bin/env"}
-	cfg := Config{Dir: dir, S3: []string{":9000"}, AccountsKey: key, RootKey: "alice", RootSecret: "her-secret"}
+	cfg := Config{
+		Chapter: "../../v12", Dir: dir, S3: []string{":9000"},
+		AccountsKey: key, RootKey: "alice", RootSecret: "her-secret",
+	}
 	c := &Cluster{API: []*Process{p}, cfg: cfg}
 	require.NoError(t, c.planS3())
 

@@ -17,6 +17,10 @@ import (
 // HasS3 reports whether a chapter's API services speak S3 too.
 func HasS3(chapter string) bool { return has(chapter, "apiservice/s3") }
 
+// HasAccounts reports whether a chapter stores accounts besides the root account. The operator's
+// command manages them.
+func HasAccounts(chapter string) bool { return HasAdmin(chapter) }
+
 // CreatesBuckets reports whether a chapter's API services create the buckets of S3_BUCKETS.
 func CreatesBuckets(chapter string) bool { return has(chapter, "apiservice/s3/initial.go") }
 
@@ -111,17 +115,10 @@ func shellURL(name, url string) string {
 	return Quote(url)
 }
 
-// AccountCommand returns "admin account", or in earlier chapters "account", with the settings of this store. The
-// caller runs it.
+// AccountCommand returns "admin account" with the settings of this store. The caller runs it.
 func (c *Cluster) AccountCommand(ctx context.Context, args ...string) *exec.Cmd {
-	if HasAdmin(c.cfg.Chapter) {
-		return c.Admin(ctx, append([]string{"account"}, args...)...)
-	}
-	return c.command(ctx, "account", args)
+	return c.Admin(ctx, append([]string{"account"}, args...)...)
 }
-
-// AccountShellCommand returns the shell command that runs the program account, like AdminCommand.
-func (c *Cluster) AccountShellCommand() string { return c.tool("account").commandWithSecrets() }
 
 // planS3 gives the API services their S3 addresses and accounts.
 func (c *Cluster) planS3() error {
@@ -134,8 +131,10 @@ func (c *Cluster) planS3() error {
 		return err
 	}
 	defaults := []string{ // Config.Env may replace them
-		"NATIVE_API=open", "ACCOUNTS_KEY=" + cmp.Or(c.cfg.AccountsKey, AccountsKey),
-		"S3_ROOT_KEY=" + root.Key, "S3_ROOT_SECRET=" + root.Secret,
+		"NATIVE_API=open", "S3_ROOT_KEY=" + root.Key, "S3_ROOT_SECRET=" + root.Secret,
+	}
+	if HasAccounts(c.cfg.Chapter) {
+		defaults = append(defaults, "ACCOUNTS_KEY="+cmp.Or(c.cfg.AccountsKey, AccountsKey))
 	}
 
 	for i, p := range c.API {

@@ -12,18 +12,14 @@ import (
 
 // Scripts in the directory of a store. They contain its addresses, so they work in any terminal.
 const (
-	accountScript = "account"
-	adminScript   = "gostore-admin"
-	deleteScript  = "delete-metadata"
+	adminScript  = "gostore-admin"
+	deleteScript = "delete-metadata"
 )
 
 // writeScripts writes the scripts, and returns a note on how to use them.
 func writeScripts(o options, c *cluster.Cluster, servers stack.Servers) (note string, err error) {
-	if !cluster.HasS3(o.chapter) {
-		return "", nil
-	}
 	if !cluster.HasAdmin(o.chapter) {
-		return writeAccountScript(o, c)
+		return "", nil
 	}
 
 	admin, accident := filepath.Join(o.dir, adminScript), filepath.Join(o.dir, deleteScript)
@@ -44,18 +40,6 @@ func writeScripts(o options, c *cluster.Cluster, servers stack.Servers) (note st
 	return note, err
 }
 
-// writeAccountScript is writeScripts for the chapters that have accounts, but no admin.
-func writeAccountScript(o options, c *cluster.Cluster) (note string, err error) {
-	if err := removeScripts(o); err != nil {
-		return "", err
-	}
-
-	script := filepath.Join(o.dir, accountScript)
-	note = locale.Say("Add an account that may write to one bucket:\n  %s set alice photos",
-		"添加一个只能写某个桶的账户：\n  %s set alice photos", cluster.Quote(script))
-	return note, writeScript(script, c.AccountShellCommand()+` "$@"`)
-}
-
 // writeScript writes a script that only its owner can read, because it may contain passwords.
 func writeScript(path, command string) error {
 	return os.WriteFile(path, []byte("#!/bin/sh\n"+command+"\n"), 0o700)
@@ -63,10 +47,10 @@ func writeScript(path, command string) error {
 
 // removeScripts removes the scripts. Once the store has stopped, their ports may belong to another one.
 func removeScripts(o options) error {
-	if !cluster.HasS3(o.chapter) {
+	if !cluster.HasAdmin(o.chapter) {
 		return nil
 	}
-	for _, name := range []string{accountScript, adminScript, deleteScript} {
+	for _, name := range []string{adminScript, deleteScript} {
 		if err := os.Remove(filepath.Join(o.dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}

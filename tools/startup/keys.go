@@ -12,14 +12,18 @@ func setKeys(cfg *cluster.Config) (err error) {
 	if !cluster.HasS3(cfg.Chapter) {
 		return refuseS3Settings()
 	}
-	if os.Getenv("S3_ACCOUNTS") != "" {
-		return errors.New(`S3_ACCOUNTS is not supported: unset it, and see "Accounts" in docs/reference/10-s3.md`)
-	}
 
 	cfg.RootKey = os.Getenv("S3_ROOT_KEY")
 	cfg.RootSecret = os.Getenv("S3_ROOT_SECRET")
 	if (cfg.RootKey == "") != (cfg.RootSecret == "") {
 		return errors.New("set both S3_ROOT_KEY and S3_ROOT_SECRET, or neither")
+	}
+
+	if !cluster.HasAccounts(cfg.Chapter) {
+		return nil // its services refuse the settings of accounts
+	}
+	if os.Getenv("S3_ACCOUNTS") != "" {
+		return errors.New(`S3_ACCOUNTS is not supported: unset it, and see "Accounts" in docs/reference/10-s3.md`)
 	}
 
 	cfg.AccountsKey = os.Getenv("ACCOUNTS_KEY")

@@ -13,7 +13,7 @@ func TestKeys(t *testing.T) {
 	for _, name := range []string{"ACCOUNTS_KEY", "S3_ROOT_KEY", "S3_ROOT_SECRET", "S3_ACCOUNTS"} {
 		t.Setenv(name, "")
 	}
-	cfg := cluster.Config{Chapter: "../../v10"}
+	cfg := cluster.Config{Chapter: "../../v12"}
 	keyOf := func(dir string) string {
 		cfg.Dir = dir
 		require.NoError(t, setKeys(&cfg))
@@ -36,6 +36,17 @@ func TestKeys(t *testing.T) {
 
 	t.Setenv("S3_ACCOUNTS", "accounts.json")
 	require.ErrorContains(t, setKeys(&cfg), "S3_ACCOUNTS is not supported")
+}
+
+// TestChapterWithoutAccounts checks that chapter 10 gets the root key, but no sealing key.
+func TestChapterWithoutAccounts(t *testing.T) {
+	t.Setenv("S3_ROOT_KEY", "alice")
+	t.Setenv("S3_ROOT_SECRET", "her-secret")
+
+	cfg := cluster.Config{Chapter: "../../v10", Dir: t.TempDir()}
+	require.NoError(t, setKeys(&cfg))
+	require.Equal(t, "alice", cfg.RootKey)
+	require.Empty(t, cfg.AccountsKey)
 }
 
 // TestChapterWithoutS3 checks that a chapter does not ignore a key, and so seem to be protected by it.
