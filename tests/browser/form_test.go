@@ -49,7 +49,7 @@ func TestForm(t *testing.T) {
 	t.Setenv("ALLOWED_ORIGINS", "*")
 	s, dir, first, secret := newSetup(t), t.TempDir(), reserve(t), rand.Text()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "root-secret"), []byte(secret), 0o600))
-	s.startAt(t, "../../v11", dir, first)
+	s.startAt(t, "../../v12", dir, first)
 	bucket := fmt.Sprintf("http://localhost:%d/photos", first+s3Offset)
 	curl := func(method, path string) string {
 		out, err := exec.CommandContext(t.Context(), "curl", "-fsS", "--noproxy", "*", "-X", method,

@@ -26,11 +26,15 @@ import (
 
 func accessTests() []suite.Test {
 	return []suite.Test{
-		{Name: "S3PublicBucket", Run: s3PublicBucket, Needs: suite.Exclusive},
 		{Name: "S3UploadEndsWithBucket", Run: s3UploadEndsWithBucket},
 		{Name: "S3BucketDeletedInMidPut", Run: s3BucketDeletedInMidPut},
 		{Name: "S3PutIsConfirmed", Run: s3PutIsConfirmed, Needs: suite.Exclusive},
 		{Name: "S3PutInMidBucketDeletion", Run: s3PutInMidBucketDeletion, Needs: suite.Exclusive},
+		{Name: "S3SettingsChangeInMidPut", Run: s3SettingsChangeInMidPut},
+		{Name: "LogsShowNoSecrets", Run: logsShowNoSecrets, Needs: suite.Exclusive},
+		{Name: "NativeAPINeedsAccount", Run: nativeAPINeedsAccount, Needs: suite.Exclusive},
+		{Name: "S3BucketReplacedInMidBody", Run: s3BucketReplacedInMidBody},
+		{Name: "S3WrongSignature", Run: s3WrongSignature},
 	}
 }
 
@@ -292,6 +296,23 @@ func s3BucketDeletedInMidPut(t *testing.T, s *suite.Store) {
 	}
 }
 
+// s3BucketReplacedInMidBody holds back the bodies of requests until their bucket was deleted and
+// created again. They must not touch an object of the new bucket.
+func s3BucketReplacedInMidBody(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	u := b.owner(t, 0)
+	finishDelete := u.begin(t, "POST ?delete", deleteKey)
+	finishPut := u.begin(t, "PUT /key", "replaced")
+
+	u.want(t, "204", "DELETE ", "")
+	u.want(t, "200", "PUT ", "")
+	u.want(t, "200", "PUT /key", "body")
+
+	require.Equal(t, "404 NoSuchBucket", outcome(finishDelete()))
+	require.Equal(t, "404 NoSuchBucket", outcome(finishPut()))
+	require.Equal(t, "body", string(u.want(t, "200", "GET /key", "").Body))
+}
+
 // s3PutIsConfirmed deletes a bucket after a PUT has sent its body, but before Elasticsearch has its version. The client
 // must not hear that the object is stored.
 func s3PutIsConfirmed(t *testing.T, s *suite.Store) {
@@ -335,4 +356,37 @@ func s3PutInMidBucketDeletion(t *testing.T, s *suite.Store) {
 	deleting.Wait()
 	second.want(t, "200", "HEAD ", "")
 	b.requireBody(t, "key", "kept")
+}
+
+// s3WrongSignature sends requests without a signature, with a wrong one, and with that of another
+// request. None may read, store or delete anything.
+func s3WrongSignature(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	owner := b.owner(t, 0)
+	owner.want(t, "200", "PUT /key", "body")
+
+	const mismatch = "403 SignatureDoesNotMatch"
+	for refusal, u := range map[string]user{
+		mismatch:                 {store: s, url: owner.url, key: owner.key, secret: "guess"},
+		"403 InvalidAccessKeyId": {store: s, url: owner.url, key: "unknown", secret: owner.secret},
+		"403 AccessDenied":       {store: s, url: owner.url},
+	} {
+		u.want(t, refusal, "PUT /new", "forged")
+		u.want(t, refusal, "PUT /key", "forged")
+		u.want(t, refusal, "DELETE /key", "")
+		u.want(t, refusal, "GET /key", "")
+		u.want(t, refusal, "GET ?list-type=2", "")
+	}
+
+	redirected := owner.request(t.Context(), http.MethodPut, "/key", strings.NewReader("forged"))
+	redirected.URL.Path += "2"
+	require.Equal(t, mismatch, outcome(answerTo(s, redirected)), "a signature is valid for another key")
+
+	link, err := b.clients[0].Presign(t.Context(), http.MethodGet, b.name, "key", time.Hour, nil)
+	require.NoError(t, err)
+	got := s.SendWith(t, http.MethodPut, link.String(), http.Header{}, []byte("forged"))
+	require.Equal(t, mismatch, outcome(got), "a link for a GET allows a PUT")
+
+	require.Equal(t, []string{"key"}, pages(t, b.clients[0], b.name, "", "", 10))
+	b.requireBody(t, "key", "body")
 }

@@ -31,6 +31,7 @@ func accountTests() []suite.Test {
 		{Name: "AccountsKeyChanges", Run: accountsKeyChanges, Needs: suite.Exclusive},
 		{Name: "AccountsGoStale", Run: accountsGoStale, Needs: suite.Exclusive},
 		{Name: "AccountsCloseTheStore", Run: accountsCloseTheStore, Needs: suite.Exclusive},
+		{Name: "S3StoreOfChapter11", Run: s3StoreOfChapter11, Needs: suite.Exclusive},
 	}
 }
 
@@ -74,9 +75,7 @@ func accountCommands(t *testing.T, s *suite.Store) {
 	requireAccountError(t, s, "need no reset", "reset")
 	requireAccountError(t, s, "S3_ACCOUNTS", "remove "+key, "S3_ACCOUNTS=accounts.json")
 	requireAccountError(t, s, "ACCOUNTS_KEY", "remove "+key, "ACCOUNTS_KEY=")
-	if s.Chapter() >= 12 {
-		requireAccountError(t, s, "start an API service first", "set alice photos", "ES_INDEX="+b.name)
-	}
+	requireAccountError(t, s, "start an API service first", "set alice photos", "ES_INDEX="+b.name)
 
 	second := first
 	second.secret = runAccount(t, s, "rotate", key)
@@ -86,9 +85,7 @@ func accountCommands(t *testing.T, s *suite.Store) {
 	addAccount(t, root, cluster.Account{}) // when that one works, the service has seen all earlier changes
 	list := runAccount(t, s)
 	require.Contains(t, list, key)
-	if s.Chapter() >= 12 {
-		list += runAccount(t, s, "--json")
-	}
+	list += runAccount(t, s, "--json")
 	for _, u := range []user{first, second} {
 		u.want(t, "200", "HEAD ", "")
 		u.want(t, "403 AccessDenied", "PUT /key", "")
@@ -201,18 +198,24 @@ func restartFirstAPI(t *testing.T, s *suite.Store, settings ...string) {
 func requireAPIRefuses(t *testing.T, s *suite.Store, setting, want string) {
 	t.Helper()
 
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-
 	second := s.Cluster.API[1]
 	second.Kill() // frees its addresses
 	refused := s.Cluster.API[0].Second(second.Address)
-	refused.Env = append(refused.Env, "S3_ADDRESS="+second.S3, setting)
+	require.Contains(t, failedStart(t, refused, "S3_ADDRESS="+second.S3, setting), want)
+}
 
-	out, err := exec.CommandContext(ctx, "sh", "-c", "exec env "+refused.Command()).CombinedOutput()
+// failedStart adds settings to p, and runs it. It must exit with an error. The result is its output.
+func failedStart(t *testing.T, p *cluster.Process, settings ...string) string {
+	t.Helper()
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+
+	p.Env = append(p.Env, settings...)
+	out, err := exec.CommandContext(ctx, "sh", "-c", "exec env "+p.Command()).CombinedOutput()
 	require.Error(t, err)
-	require.Contains(t, string(out), want)
 	require.NoError(t, ctx.Err(), "the service has not exited")
+	return string(out)
 }
 
 // accountsKeyChanges replaces ACCOUNTS_KEY as planned, and then seals with a key that the service lacks.
@@ -286,11 +289,10 @@ func accountsGoStale(t *testing.T, s *suite.Store) {
 	u.awaitOutcome(t, "200")
 	require.NoError(t, hasText(s, metrics, "\ngostore_accounts_invalid 0\n"))
 
-	if s.Chapter() >= 12 { // an outdated index may have revoked keys, so it must not refresh the copy
-		journaled{s, t}.sync()
-		setFault(showCounter(0))
-		suite.Eventually(t, time.Minute, func() error { return hasText(s, metrics, "\ngostore_accounts_invalid 1\n") })
-	}
+	// An outdated index may have revoked keys, so it must not refresh the copy.
+	journaled{s, t}.sync()
+	setFault(showCounter(0))
+	suite.Eventually(t, time.Minute, func() error { return hasText(s, metrics, "\ngostore_accounts_invalid 1\n") })
 }
 
 // accountsCloseTheStore checks that no missing or leftover setting opens the native API of a store with accounts.
@@ -317,4 +319,34 @@ func accountsCloseTheStore(t *testing.T, s *suite.Store) {
 	suite.Eventually(t, time.Minute, func() error {
 		return hasText(s, nobody.url+"/versions/", "the store has accounts, but ACCOUNTS_KEY is not set")
 	})
+}
+
+// s3StoreOfChapter11 starts chapter 12 on a store of chapter 11. An old bucket must stay private, and
+// accounts, tags, rules and policies must work with it.
+func s3StoreOfChapter11(t *testing.T, s *suite.Store) {
+	old, dir := s.PreviousChapter(t)
+	b := newVersionedBucket(t, old)
+	b.owner(t, 0).want(t, "200", "PUT /key", "body")
+	upload, parts := beginUpload(t, b.owner(t, 0), "/parts", "part")
+	for _, p := range old.Cluster.All() {
+		require.NoError(t, p.Stop())
+	}
+
+	s = s.Another(t, func(cfg *cluster.Config) {
+		cfg.Dir = dir
+		cfg.Index = old.Cluster.Index()
+	})
+	s.RequireWorks(t, b.name+"/key", []byte("body"))
+	root := newBucket(t, s).owner(t, 0).in(b.name)
+	nobody := user{store: s, url: root.url}
+	nobody.want(t, "403 AccessDenied", "GET /key", "")
+	root.want(t, "200", "POST "+upload, parts, "X-Amz-Expected-Bucket-Owner", root.key)
+
+	u := addAccount(t, root, cluster.Account{Admin: []string{b.name}})
+	require.Equal(t, "Enabled", field(u.want(t, "200", "GET ?versioning", ""), "Status"))
+	u.want(t, "200", "PUT /key?tagging", oneTag)
+	require.Equal(t, "new", field(u.want(t, "200", "GET /key?tagging", ""), "Value"))
+	u.want(t, "200", "PUT ?lifecycle", expiry)
+	u.want(t, "204", "PUT ?policy", policyOf(b.allow("GetObject", "/*", "")))
+	require.Equal(t, "body", string(nobody.want(t, "200", "GET /key", "").Body))
 }

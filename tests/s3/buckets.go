@@ -23,6 +23,13 @@ func bucketTests() []suite.Test {
 	}
 }
 
+func operatorTests() []suite.Test {
+	return []suite.Test{
+		{Name: "InitialBuckets", Run: initialBuckets, Needs: suite.Exclusive},
+		{Name: "UsageCountsUploads", Run: usageCountsUploads, Needs: suite.Exclusive},
+	}
+}
+
 // in returns the same user for another bucket, or for the whole store if that is "".
 func (u user) in(bucket string) user {
 	u.url = u.url[:strings.LastIndex(u.url, "/")+1] + bucket
@@ -88,7 +95,7 @@ func s3ManyBuckets(t *testing.T, s *suite.Store) {
 	require.Equal(t, map[string]int{"200": 3, "400 TooManyBuckets": 1}, outcomes)
 	u.want(t, "200", "PUT ", "") // it exists
 	u.want(t, "200", "HEAD ", "")
-	other.want(t, "204", "PUT ?tagging", oneTag)
+	other.want(t, "200", "PUT ?versioning", enable)
 
 	var fetches atomic.Int64
 	set(func(r *http.Request, _ string) (int, string) {
@@ -99,7 +106,7 @@ func s3ManyBuckets(t *testing.T, s *suite.Store) {
 	})
 
 	require.Equal(t, map[string]int{"200": 4}, putConcurrently(t, "/key", u, u, u, u))
-	require.Equal(t, "new", field(u.want(t, "200", "GET ?tagging", ""), "Value"))
+	require.Equal(t, "Enabled", field(u.want(t, "200", "GET ?versioning", ""), "Status"))
 	u.want(t, "204", "DELETE /key", "")
 	u.in("missing").want(t, "404 NoSuchBucket", "GET /key", "")
 

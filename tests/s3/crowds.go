@@ -26,17 +26,12 @@ func s3SlowReaders(t *testing.T, s *suite.Store) {
 	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
 	owner.want(t, "200", "PUT /film", strings.Repeat("large", 4<<20))
 	owner.want(t, "200", "PUT /small", "body")
-	awaitMetric := func(t *testing.T, line string) {
-		suite.Eventually(t, time.Minute, func() error {
-			return hasText(s, "http://"+s.Cluster.API[0].Debug+"/metrics", "\n"+line+"\n")
-		})
-	}
 
 	t.Run("anonymous", func(t *testing.T) {
 		s.OpenViewers(t, viewersPerShare, owner.url+"/film")
 		oneMore := make(chan suite.Answer, 1)
 		go func() { oneMore <- answerTo(s, anonymous.request(t.Context(), http.MethodGet, "/film", nil)) }()
-		awaitMetric(t, "gostore_http_waiting 1")
+		awaitMetric(t, s, "gostore_http_waiting 1")
 
 		anonymous.want(t, "200", "GET /small", "")
 		anonymous.want(t, "206", "GET /film", "", "Range", "bytes=-1000")
@@ -45,20 +40,20 @@ func s3SlowReaders(t *testing.T, s *suite.Store) {
 		refused := <-oneMore
 		require.Equal(t, "503 SlowDown", outcome(refused))
 		require.NotEmpty(t, refused.Header.Get("Retry-After"))
-		awaitMetric(t, "gostore_budget_refused_total 1")
+		awaitMetric(t, s, "gostore_budget_refused_total 1")
 	})
-	awaitMetric(t, "gostore_budget_used_bytes 0")
+	awaitMetric(t, s, "gostore_budget_used_bytes 0")
 
 	t.Run("photos", func(t *testing.T) {
 		owner.want(t, "200", "PUT /photo", strings.Repeat("x", 1<<20))
 		s.OpenViewers(t, viewersPerShare, owner.url+"/film")
 		s.StallReaders(t, 20, owner.url+"/photo")
-		awaitMetric(t, "gostore_http_waiting 16") // four fit into the reserve
+		awaitMetric(t, s, "gostore_http_waiting 16") // four fit into the reserve
 
 		anonymous.want(t, "200", "GET /small", "")
-		awaitMetric(t, "gostore_http_waiting 16")
+		awaitMetric(t, s, "gostore_http_waiting 16")
 	})
-	awaitMetric(t, "gostore_budget_used_bytes 0")
+	awaitMetric(t, s, "gostore_budget_used_bytes 0")
 
 	t.Run("presigned", func(t *testing.T) {
 		link, err := b.clients[0].Presign(t.Context(), http.MethodGet, b.name, "film", time.Hour, nil)
@@ -69,5 +64,34 @@ func s3SlowReaders(t *testing.T, s *suite.Store) {
 		owner.want(t, "200", "GET ?list-type=2", "")
 		anonymous.want(t, "200", "GET /film", "")
 	})
-	awaitMetric(t, "gostore_budget_used_bytes 0")
+	awaitMetric(t, s, "gostore_budget_used_bytes 0")
+}
+
+// s3SlowLinkReaders fills the share of the root key with viewers of a presigned link that read
+// nothing. Short requests must still work, and one more viewer must get SlowDown.
+func s3SlowLinkReaders(t *testing.T, s *suite.Store) {
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "GOMEMLIMIT=256MiB") })
+	b := newBucket(t, s)
+	owner := b.owner(t, 0)
+	owner.want(t, "200", "PUT /film", strings.Repeat("large", 4<<20))
+	link, err := b.clients[0].Presign(t.Context(), http.MethodGet, b.name, "film", time.Hour, nil)
+	require.NoError(t, err)
+
+	t.Run("viewers", func(t *testing.T) { // they leave at its end
+		s.OpenViewers(t, viewersPerShare, link.String())
+		owner.want(t, "200", "PUT /small", strings.Repeat("x", 1<<20))
+		owner.want(t, "200", "GET ?list-type=2", "")
+		owner.want(t, "206", "GET /film", "", "Range", "bytes=-1000")
+
+		refused := owner.want(t, "503 SlowDown", "GET /film", "")
+		require.NotEmpty(t, refused.Header.Get("Retry-After"))
+	})
+	awaitMetric(t, s, "gostore_budget_used_bytes 0")
+}
+
+// awaitMetric waits until the metrics of the first API service have a line.
+func awaitMetric(t *testing.T, s *suite.Store, line string) {
+	suite.Eventually(t, time.Minute, func() error {
+		return hasText(s, "http://"+s.Cluster.API[0].Debug+"/metrics", "\n"+line+"\n")
+	})
 }

@@ -27,6 +27,8 @@ func formTests() []suite.Test {
 		{Name: "S3FormSizes", Run: s3FormSizes},
 		{Name: "S3FormMisused", Run: s3FormMisused},
 		{Name: "S3FormMalformed", Run: s3FormMalformed},
+		{Name: "S3FormIsUTF8", Run: s3FormIsUTF8},
+		{Name: "S3FormPauses", Run: s3FormPauses, Needs: suite.Exclusive},
 	}
 }
 

@@ -20,8 +20,6 @@ import (
 	"gostore/tools/stack"
 )
 
-const oneTag = "<Tagging><TagSet><Tag><Key>a</Key><Value>new</Value></Tag></TagSet></Tagging>"
-
 // journaled is a store whose metadata a test destroys.
 type journaled struct {
 	*suite.Store

@@ -41,25 +41,22 @@ func partTests() []suite.Test {
 		{Name: "S3CopyOutlivesOriginal", Run: s3CopyOutlivesOriginal, Needs: suite.Exclusive},
 		{Name: "S3CopyWaits", Run: s3CopyWaits, Needs: suite.Exclusive},
 		{Name: "S3CopyWithoutClient", Run: s3CopyWithoutClient, Needs: suite.Exclusive},
+		{Name: "S3AbandonedUpload", Run: s3AbandonedUpload, Needs: suite.Exclusive},
+	}
+}
+
+func attributeTests() []suite.Test {
+	return []suite.Test{
+		{Name: "S3ObjectAttributes", Run: s3ObjectAttributes},
 	}
 }
 
 // s3PartChecksums asks for the parts of an object and of its copy. The native API does not know the hash of either.
 func s3PartChecksums(t *testing.T, s *suite.Store) {
 	b := newBucket(t, s)
-	u, parts := b.owner(t, 0), [][]byte{suite.NewText(5 << 20), suite.NewBody(10)}
-	id := field(u.want(t, "200", "POST /key?uploads", "", "X-Amz-Checksum-Algorithm", "MD5"), "UploadId")
-	var sums []string
-	var sent []minio.CompletePart
-	for i, body := range parts {
-		sum := md5.Sum(body)
-		sums = append(sums, base64.StdEncoding.EncodeToString(sum[:]))
-		got := u.want(t, "200", fmt.Sprintf("PUT /key?uploadId=%s&partNumber=%d", id, i+1), string(body), "X-Amz-Checksum-Md5", sums[i])
-		sent = append(sent, minio.CompletePart{PartNumber: i + 1, ETag: got.Header.Get("ETag"), ChecksumMD5: sums[i]})
-	}
-	_, err := b.clients[0].CompleteMultipartUpload(t.Context(), b.name, "key", id, sent, minio.PutObjectOptions{})
-	require.NoError(t, err)
-	u.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key")
+	u := b.owner(t, 0)
+	parts, sums := putPartsWithChecksums(t, b)
+
 	whole := md5.Sum(slices.Concat(parts...))
 	require.Equal(t, base64.StdEncoding.EncodeToString(whole[:]),
 		u.want(t, "200", "HEAD /copy", "", "X-Amz-Checksum-Mode", "ENABLED").Header.Get("X-Amz-Checksum-Md5"))
@@ -70,15 +67,66 @@ func s3PartChecksums(t *testing.T, s *suite.Store) {
 				require.Equal(t, sums[i], got.Header.Get("X-Amz-Checksum-Md5"))
 				require.True(t, method == "HEAD" || bytes.Equal(body, got.Body))
 			}
-			got, err := b.clients[1].GetObjectAttributes(t.Context(), b.name, key, minio.ObjectAttributesOptions{PartNumberMarker: i, MaxParts: 1})
-			require.NoError(t, err)
-			require.Equal(t, []*minio.ObjectAttributePart{{PartNumber: i + 1, Size: len(body), ChecksumMD5: sums[i]}}, got.ObjectParts.Parts)
-			require.Equal(t, i == 0, got.ObjectParts.IsTruncated)
 		}
 		got := s.Get(t, b.name+"/"+key)
 		require.True(t, bytes.Equal(slices.Concat(parts...), got.Body))
 		require.Empty(t, got.Header.Get("Digest")+got.Header.Get("Repr-Digest"))
 	}
+}
+
+// s3ObjectAttributes lists the parts of an object and of its copy, one on each page.
+func s3ObjectAttributes(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	parts, sums := putPartsWithChecksums(t, b)
+
+	for _, key := range []string{"key", "copy"} {
+		for i, body := range parts {
+			got, err := b.clients[1].GetObjectAttributes(t.Context(), b.name, key, minio.ObjectAttributesOptions{PartNumberMarker: i, MaxParts: 1})
+			require.NoError(t, err)
+			require.Equal(t, []*minio.ObjectAttributePart{{PartNumber: i + 1, Size: len(body), ChecksumMD5: sums[i]}}, got.ObjectParts.Parts)
+			require.Equal(t, i == 0, got.ObjectParts.IsTruncated)
+		}
+	}
+}
+
+// putPartsWithChecksums uploads "key" in two parts with MD5 checksums, and copies it to "copy".
+func putPartsWithChecksums(t *testing.T, b *testBucket) (parts [][]byte, sums []string) {
+	u := b.owner(t, 0)
+	parts = [][]byte{suite.NewText(5 << 20), suite.NewBody(10)}
+	id := field(u.want(t, "200", "POST /key?uploads", "", "X-Amz-Checksum-Algorithm", "MD5"), "UploadId")
+
+	var sent []minio.CompletePart
+	for i, body := range parts {
+		sum := md5.Sum(body)
+		sums = append(sums, base64.StdEncoding.EncodeToString(sum[:]))
+		got := u.want(t, "200", fmt.Sprintf("PUT /key?uploadId=%s&partNumber=%d", id, i+1), string(body), "X-Amz-Checksum-Md5", sums[i])
+		sent = append(sent, minio.CompletePart{PartNumber: i + 1, ETag: got.Header.Get("ETag"), ChecksumMD5: sums[i]})
+	}
+
+	_, err := b.clients[0].CompleteMultipartUpload(t.Context(), b.name, "key", id, sent, minio.PutObjectOptions{})
+	require.NoError(t, err)
+	u.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key")
+	return parts, sums
+}
+
+// s3AbandonedUpload checks that maintenance aborts an upload after UPLOAD_AGE, but neither before
+// nor while its clock is wrong.
+func s3AbandonedUpload(t *testing.T, s *suite.Store) {
+	s, setClocks := s.WithClocks(t)
+	u := newBucket(t, s).owner(t, 0)
+	upload, _ := beginUpload(t, u, "/key", "body")
+	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
+	s.AwaitPasses(t, 2)
+	u.want(t, "200", "GET "+upload, "")
+
+	setClocks(6, -suite.Year)
+	s.RestartMaintenance(t, "UPLOAD_AGE=1ms")
+	s.AwaitPasses(t, 2)
+	u.want(t, "200", "GET "+upload, "")
+
+	setClocks(0, 0)
+	s.AwaitPasses(t, 2)
+	u.want(t, "404 NoSuchUpload", "GET "+upload, "")
 }
 
 // s3CompleteAgain completes an upload many times at once, and again after maintenance has removed all traces of the

@@ -27,30 +27,46 @@ func (s silence) Read([]byte) (int, error) {
 func s3BodyPauses(t *testing.T, s *suite.Store) {
 	b := newBucket(t, s)
 	owner := b.owner(t, 0)
-	nobody := user{store: s, url: owner.url}
 	upload, _ := beginUpload(t, owner, "/parts", "part")
 	large := string(suite.NewBody(3 << 20))
 
 	var sending sync.WaitGroup
-	send := func(u user, want, request, body string, header ...string) {
-		method, path, _ := strings.Cut(request, " ")
-		before := strings.NewReader(body[:len(body)/2])
-		after := strings.NewReader(body[len(body)/2:])
-		r := u.request(t.Context(), method, path, io.MultiReader(before, silence(45*time.Second), after), header...)
-		r.ContentLength = int64(len(body))
+	send := func(want, request, body string, header ...string) {
+		r := owner.pausingRequest(t, request, body, header...)
 		sending.Go(func() { assert.Equal(t, want, outcome(answerTo(s, r)), request) })
 	}
 
-	send(owner, "200", "PUT /small", "body")
-	send(owner, "200", "PUT /unsigned", large)
-	send(owner, "200", "PUT /signed", large, "X-Amz-Content-Sha256", hash.Of([]byte(large)).Hex())
-	send(owner, "200", "PUT "+upload+"&partNumber=2", large)
-	send(owner, "200", "POST ?delete", deleteKey)
-	form := owner.newForm("").encode(large)
-	send(nobody, "204", http.MethodPost, form, "Content-Type", "multipart/form-data; boundary="+boundary)
+	send("200", "PUT /small", "body")
+	send("200", "PUT /unsigned", large)
+	send("200", "PUT /signed", large, "X-Amz-Content-Sha256", hash.Of([]byte(large)).Hex())
+	send("200", "PUT "+upload+"&partNumber=2", large)
+	send("200", "POST ?delete", deleteKey)
 	sending.Wait()
 
-	for _, key := range []string{"unsigned", "signed", "in/file"} {
+	for _, key := range []string{"unsigned", "signed"} {
 		b.requireBody(t, key, large)
 	}
+}
+
+// s3FormPauses is s3BodyPauses for a form.
+func s3FormPauses(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	owner := b.owner(t, 0)
+	nobody := user{store: s, url: owner.url}
+	large := string(suite.NewBody(3 << 20))
+
+	form := owner.newForm("").encode(large)
+	r := nobody.pausingRequest(t, http.MethodPost, form, "Content-Type", "multipart/form-data; boundary="+boundary)
+	assert.Equal(t, "204", outcome(answerTo(s, r)))
+	b.requireBody(t, "in/file", large)
+}
+
+// pausingRequest returns a request such as "PUT /key" that pauses in the middle of its body.
+func (u user) pausingRequest(t *testing.T, request, body string, header ...string) *http.Request {
+	method, path, _ := strings.Cut(request, " ")
+	before := strings.NewReader(body[:len(body)/2])
+	after := strings.NewReader(body[len(body)/2:])
+	r := u.request(t.Context(), method, path, io.MultiReader(before, silence(45*time.Second), after), header...)
+	r.ContentLength = int64(len(body))
+	return r
 }

@@ -22,11 +22,11 @@ func permissionTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3NextOwner", Run: s3NextOwner},
 		{Name: "S3AccountRemovedInMidBody", Run: s3AccountRemovedInMidBody},
-		{Name: "S3SettingsChangeInMidPut", Run: s3SettingsChangeInMidPut},
 		{Name: "UploadEndsWithAccount", Run: uploadEndsWithAccount, Needs: suite.Exclusive},
-		{Name: "LogsShowNoSecrets", Run: logsShowNoSecrets, Needs: suite.Exclusive},
-		{Name: "NativeAPINeedsAccount", Run: nativeAPINeedsAccount, Needs: suite.Exclusive},
-		{Name: "S3SlowReaders", Run: s3SlowReaders, Needs: suite.Exclusive},
+		{Name: "LogsShowNoAccountSecrets", Run: logsShowNoAccountSecrets, Needs: suite.Exclusive},
+		{Name: "NativeAPIChecksRights", Run: nativeAPIChecksRights, Needs: suite.Exclusive},
+		{Name: "S3OthersCreateBucketAgain", Run: s3OthersCreateBucketAgain},
+		{Name: "S3SpoolIsShared", Run: s3SpoolIsShared, Needs: suite.Exclusive},
 	}
 }
 
@@ -91,12 +91,22 @@ func s3SettingsChangeInMidPut(t *testing.T, s *suite.Store) {
 	u := b.owner(t, 0)
 	u.want(t, "200", "PUT /key", "kept")
 	small, large := u.begin(t, "PUT /key", "small"), u.begin(t, "PUT /key", strings.Repeat("x", 2<<20))
-	secret := u.begin(t, "PUT /secret", "body", "X-Amz-Acl", "private")
 	u.want(t, "200", "PUT ?versioning", "<V><Status>Enabled</Status></V>")
-	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
 	require.Equal(t, "2", numberOf(idOf(small())))
 	require.Equal(t, "3", numberOf(idOf(large())))
 	require.Equal(t, "kept", string(u.want(t, "200", "GET /key?versionId=null", "").Body))
+}
+
+// s3PublishedInMidPut makes a bucket public while the PUT of a private object waits for its body.
+// Only that PUT must fail.
+func s3PublishedInMidPut(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	u := b.owner(t, 0)
+	plain := u.begin(t, "PUT /key", "body")
+	secret := u.begin(t, "PUT /secret", "body", "X-Amz-Acl", "private")
+	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+
+	require.Equal(t, "200", outcome(plain()))
 	require.Equal(t, "501 NotImplemented", outcome(secret()))
 	b.requireBody(t, "secret", "")
 }
@@ -109,21 +119,11 @@ func nativeAPINeedsAccount(t *testing.T, s *suite.Store) {
 	owner.want(t, "200", "PUT /key", "body")
 	native := func(u user) user { u.url = s.API[0]; return u }
 	admin, nobody := native(owner), native(user{store: s})
-	reader := native(addAccount(t, owner, cluster.Account{Read: []string{allBuckets}}))
-	tenant := native(addAccount(t, owner, cluster.Account{Write: []string{b.name}}))
 	forger := native(user{store: s, key: owner.key, secret: "guess"})
 
 	object, sum := "/objects/"+b.name+"%2Fkey", hash.Of([]byte("new"))
-	put := []string{"Digest", "SHA-256=" + sum.String(), "Tus-Resumable", "1.0.0", "Upload-Length", "3"}
-	for _, u := range []user{nobody, forger, tenant, reader} {
-		for _, method := range []string{"PUT", "POST", "DELETE"} {
-			u.want(t, "403", method+" "+object, "new", put...)
-		}
-		u.want(t, "403", "DELETE "+object+"?version=1", "")
-		for _, read := range []string{"GET " + object, "HEAD " + object, "GET /versions/"} {
-			u.want(t, map[bool]string{true: "200", false: "403"}[u == reader], read, "")
-		}
-	}
+	requireNoNativeWrites(t, nobody, object, "403")
+	requireNoNativeWrites(t, forger, object, "403")
 	nobody.want(t, "403", "GET /locate/"+sum.Hex(), "")
 	nobody.want(t, "200", "GET /healthz", "")
 	nobody.want(t, "204", "OPTIONS "+object, "")
@@ -133,17 +133,9 @@ func nativeAPINeedsAccount(t *testing.T, s *suite.Store) {
 		admin.want(t, "400", "PUT "+object, body, "Digest", "SHA-256="+hash.Of([]byte(body)).String(),
 			"X-Amz-Content-Sha256", hash.Of([]byte("old")).Hex())
 	}
-	leaving := addAccount(t, owner, cluster.Account{Write: []string{allBuckets}})
-	native(leaving).want(t, "403", "DELETE "+object+"?version=1", "")
-	tenantAdmin := native(addAccount(t, owner, cluster.Account{Write: []string{allBuckets}, Admin: []string{b.name}}))
-	tenantAdmin.want(t, "404", "DELETE "+object+"?version=9", "")
-	tenantAdmin.want(t, "403", "DELETE /objects/"+b.name+"?version=9", "")
-	finish := native(leaving).begin(t, "PUT "+object, "new", put...)
-	removeAccount(t, leaving)
-	require.Equal(t, "403", outcome(finish()))
 	b.requireBody(t, "key", "body")
 
-	upload := admin.want(t, "201", "POST "+object, "", put...).Header.Get("Location")
+	upload := admin.want(t, "201", "POST "+object, "", nativeHeaders()...).Header.Get("Location")
 	nobody.want(t, "204", "PATCH "+upload, "new", "Tus-Resumable", "1.0.0", "Upload-Offset", "0",
 		"Content-Type", "application/offset+octet-stream")
 	b.requireBody(t, "key", "new")
@@ -157,6 +149,53 @@ func nativeAPINeedsAccount(t *testing.T, s *suite.Store) {
 	require.NoError(t, err, "%s", out)
 	require.Empty(t, string(out))
 	b.requireBody(t, "key", "curl")
+}
+
+// nativeAPIChecksRights checks that the native API gives no account more than its rights.
+func nativeAPIChecksRights(t *testing.T, s *suite.Store) {
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "NATIVE_API=", "ALLOWED_ORIGINS=*") })
+	b := newBucket(t, s)
+	owner := b.owner(t, 0)
+	owner.want(t, "200", "PUT /key", "body")
+	native := func(u user) user { u.url = s.API[0]; return u }
+	object := "/objects/" + b.name + "%2Fkey"
+
+	reader := native(addAccount(t, owner, cluster.Account{Read: []string{allBuckets}}))
+	tenant := native(addAccount(t, owner, cluster.Account{Write: []string{b.name}}))
+	requireNoNativeWrites(t, reader, object, "200")
+	requireNoNativeWrites(t, tenant, object, "403")
+
+	leaving := addAccount(t, owner, cluster.Account{Write: []string{allBuckets}})
+	native(leaving).want(t, "403", "DELETE "+object+"?version=1", "")
+	tenantAdmin := native(addAccount(t, owner, cluster.Account{Write: []string{allBuckets}, Admin: []string{b.name}}))
+	tenantAdmin.want(t, "404", "DELETE "+object+"?version=9", "")
+	tenantAdmin.want(t, "403", "DELETE /objects/"+b.name+"?version=9", "")
+
+	finish := native(leaving).begin(t, "PUT "+object, "new", nativeHeaders()...)
+	removeAccount(t, leaving)
+	require.Equal(t, "403", outcome(finish()))
+	b.requireBody(t, "key", "body")
+}
+
+// nativeHeaders returns the headers of a native PUT or upload with the body "new".
+func nativeHeaders() []string {
+	sum := hash.Of([]byte("new"))
+	return []string{"Digest", "SHA-256=" + sum.String(), "Tus-Resumable", "1.0.0", "Upload-Length", "3"}
+}
+
+// requireNoNativeWrites requires that the native API refuses the writes of u, and answers its
+// reads with readStatus.
+func requireNoNativeWrites(t *testing.T, u user, object, readStatus string) {
+	t.Helper()
+
+	for _, method := range []string{"PUT", "POST", "DELETE"} {
+		u.want(t, "403", method+" "+object, "new", nativeHeaders()...)
+	}
+	u.want(t, "403", "DELETE "+object+"?version=1", "")
+
+	for _, read := range []string{"GET " + object, "HEAD " + object, "GET /versions/"} {
+		u.want(t, readStatus, read, "")
+	}
 }
 
 // hasText returns an error unless a page contains a text.

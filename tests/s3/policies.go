@@ -21,6 +21,20 @@ func policyTests() []suite.Test {
 		{Name: "S3OtherPolicies", Run: s3OtherPolicies},
 		{Name: "S3BackupKey", Run: s3BackupKey},
 		{Name: "S3TwoSecrets", Run: s3TwoSecrets},
+		{Name: "S3PublicBucket", Run: s3PublicBucket, Needs: suite.Exclusive},
+		{Name: "S3PublicObjectACLs", Run: s3PublicObjectACLs},
+		{Name: "S3PublishedInMidPut", Run: s3PublishedInMidPut},
+		{Name: "S3PublicHosts", Run: s3PublicHosts, Needs: suite.Exclusive},
+		{Name: "S3NoPolicyOrRules", Run: s3NoPolicyOrRules},
+		{Name: "S3PolicyIsUTF8", Run: s3PolicyIsUTF8},
+		{Name: "S3SlowReaders", Run: s3SlowReaders, Needs: suite.Exclusive},
+		{Name: "S3Viewers", Run: s3Viewers, Needs: suite.Alone},
+	}
+}
+
+// faultTests disturb the way from the client to Elasticsearch.
+func faultTests() []suite.Test {
+	return []suite.Test{
 		{Name: "S3BodyPauses", Run: s3BodyPauses, Needs: suite.Exclusive},
 		{Name: "S3BehindProxy", Run: s3BehindProxy},
 		{Name: "S3LostResponse", Run: s3LostResponse, Needs: suite.Exclusive},

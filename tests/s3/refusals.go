@@ -121,31 +121,42 @@ func s3BucketInHost(t *testing.T, s *suite.Store) {
 func s3ObjectACLs(t *testing.T, s *suite.Store) {
 	b := newBucket(t, s)
 	u := b.owner(t, 0)
-	u.want(t, "200", "PUT /source", "body")
-	const everybody = `uri="http://acs.amazonaws.com/groups/global/AllUsers"`
-	for _, ofBucket := range []string{"private", "public-read"} {
-		u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", ofBucket)
-		for header, fits := range map[[2]string]bool{
-			{"X-Amz-Acl", "private"}: ofBucket == "private", {"X-Amz-Acl", "public-read"}: ofBucket != "private",
-			{"X-Amz-Acl", "bucket-owner-full-control"}: true, {"X-Amz-Acl", "authenticated-read"}: false,
-			{"X-Amz-Grant-Read", everybody}: ofBucket != "private", {"X-Amz-Grant-Read", "id=bob"}: false,
-			{"X-Amz-Grant-Full-Control", "id=" + u.key}: ofBucket == "private",
-			{"X-Amz-Grant-Write-Acp", everybody}:        false,
-		} {
-			want, key := "501 NotImplemented", "/refused"
-			if fits {
-				want, key = "200", "/key"
-			}
-			u.want(t, want, "PUT "+key, "body", header[:]...)
-			u.want(t, want, "PUT "+key, "", header[0], header[1], "X-Amz-Copy-Source", b.name+"/source")
-			u.want(t, want, "POST "+key+"?uploads", "", header[:]...)
-			u.want(t, want, "PUT /source?acl", "", header[:]...)
-		}
-	}
-	b.requireBody(t, "refused", "")
+	requireObjectACLs(t, b, "private")
+
 	u.url += "2"
 	u.want(t, "501 NotImplemented", "PUT ", "", "X-Amz-Acl", "public-read-write")
 	u.want(t, "404", "HEAD ", "")
+}
+
+// s3PublicObjectACLs is s3ObjectACLs for a public bucket.
+func s3PublicObjectACLs(t *testing.T, s *suite.Store) {
+	requireObjectACLs(t, newBucket(t, s), "public-read")
+}
+
+// requireObjectACLs gives a bucket an ACL, and asks for each ACL of an object in each way.
+func requireObjectACLs(t *testing.T, b *testBucket, ofBucket string) {
+	u := b.owner(t, 0)
+	u.want(t, "200", "PUT /source", "body")
+	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", ofBucket)
+
+	const everybody = `uri="http://acs.amazonaws.com/groups/global/AllUsers"`
+	for header, fits := range map[[2]string]bool{
+		{"X-Amz-Acl", "private"}: ofBucket == "private", {"X-Amz-Acl", "public-read"}: ofBucket != "private",
+		{"X-Amz-Acl", "bucket-owner-full-control"}: true, {"X-Amz-Acl", "authenticated-read"}: false,
+		{"X-Amz-Grant-Read", everybody}: ofBucket != "private", {"X-Amz-Grant-Read", "id=bob"}: false,
+		{"X-Amz-Grant-Full-Control", "id=" + u.key}: ofBucket == "private",
+		{"X-Amz-Grant-Write-Acp", everybody}:        false,
+	} {
+		want, key := "501 NotImplemented", "/refused"
+		if fits {
+			want, key = "200", "/key"
+		}
+		u.want(t, want, "PUT "+key, "body", header[:]...)
+		u.want(t, want, "PUT "+key, "", header[0], header[1], "X-Amz-Copy-Source", b.name+"/source")
+		u.want(t, want, "POST "+key+"?uploads", "", header[:]...)
+		u.want(t, want, "PUT /source?acl", "", header[:]...)
+	}
+	b.requireBody(t, "refused", "")
 }
 
 // s3ConditionalDeletes deletes objects and versions with the ETag of other content. They must stay.

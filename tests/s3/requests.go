@@ -20,7 +20,6 @@ import (
 func requestTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3NoObjectLock", Run: s3NoObjectLock},
-		{Name: "S3CurrentTags", Run: s3CurrentTags},
 		{Name: "S3Headers", Run: s3Headers},
 		{Name: "S3HeadersInQuery", Run: s3HeadersInQuery},
 		{Name: "S3CreateBucketAgain", Run: s3CreateBucketAgain},
@@ -48,24 +47,6 @@ func s3NoObjectLock(t *testing.T, s *suite.Store) {
 		u.want(t, "400 InvalidRequest", "POST "+upload, parts, name, value)
 	}
 	b.requireBody(t, "key", "")
-}
-
-// s3CurrentTags changes the tags of an object through one API service, and counts and copies them through the other.
-func s3CurrentTags(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	first, second := b.owner(t, 0), b.owner(t, 1)
-	count := func(path string) string {
-		return second.want(t, "200", "HEAD "+path, "").Header.Get("X-Amz-Tagging-Count")
-	}
-	first.want(t, "200", "PUT /key", "body", "X-Amz-Tagging", "a=old&b=old")
-	require.Equal(t, "2", count("/key"))
-	first.want(t, "200", "PUT /key?tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>new</Value></Tag></TagSet></Tagging>")
-	require.Equal(t, "1", count("/key"))
-	second.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key")
-	require.Equal(t, "new", field(second.want(t, "200", "GET /copy?tagging", ""), "Value"))
-	first.want(t, "204", "DELETE /key?tagging", "")
-	second.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key")
-	require.Empty(t, count("/key")+count("/copy"))
 }
 
 // s3Headers sends as many headers as Python clients can read, one more, and headers with unusual spaces.
@@ -104,10 +85,10 @@ func s3HeadersInQuery(t *testing.T, s *suite.Store) {
 	require.Equal(t, "200", put(url.Values{"x-amz-checksum-crc32": {"AAAAAA=="}, "x-amz-sdk-checksum-algorithm": {"CRC32"}}))
 	require.Equal(t, "200", put(url.Values{
 		"x-amz-checksum-crc32": {base64.StdEncoding.EncodeToString(crc.Sum(nil))},
-		"x-amz-meta-color":     {"blue"}, "x-amz-tagging": {"a=1&b=2"},
+		"x-amz-meta-color":     {"blue"},
 	}))
 	got := b.owner(t, 1).want(t, "200", "HEAD /key", "").Header
-	require.Equal(t, []string{"blue", "2"}, []string{got.Get("X-Amz-Meta-Color"), got.Get("X-Amz-Tagging-Count")})
+	require.Equal(t, "blue", got.Get("X-Amz-Meta-Color"))
 }
 
 // s3CreateBucketAgain checks that a bucket keeps its objects and settings when an account creates it again, as rclone
@@ -116,12 +97,31 @@ func s3CreateBucketAgain(t *testing.T, s *suite.Store) {
 	b := newVersionedBucket(t, s)
 	u := b.owner(t, 0)
 	u.want(t, "200", "PUT /key", "body")
+
+	u.want(t, "200", "PUT ", "", "X-Amz-Acl", "private")
+	u.want(t, "200", "PUT ", inEurope)
+	requireSameBucket(t, b)
+}
+
+// s3OthersCreateBucketAgain checks that no account takes over or publishes a bucket by creating it.
+func s3OthersCreateBucketAgain(t *testing.T, s *suite.Store) {
+	b := newVersionedBucket(t, s)
+	u := b.owner(t, 0)
+	u.want(t, "200", "PUT /key", "body")
+
 	for _, u := range []user{u, addAccount(t, u, cluster.Account{Write: []string{b.name}})} {
 		u.want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
-		u.want(t, "200", "PUT ",
-			"<CreateBucketConfiguration><LocationConstraint>eu-west-1</LocationConstraint></CreateBucketConfiguration>")
+		u.want(t, "200", "PUT ", inEurope)
 	}
 	addAccount(t, u, cluster.Account{Read: []string{b.name}}).want(t, "403 AccessDenied", "PUT ", "")
+	requireSameBucket(t, b)
+}
+
+const inEurope = "<CreateBucketConfiguration><LocationConstraint>eu-west-1</LocationConstraint></CreateBucketConfiguration>"
+
+// requireSameBucket requires that a private bucket still has its object, versioning and owner.
+func requireSameBucket(t *testing.T, b *testBucket) {
+	u := b.owner(t, 0)
 	b.requireBody(t, "key", "body")
 	require.Equal(t, "Enabled", field(u.want(t, "200", "GET ?versioning", ""), "Status"))
 	acl := u.want(t, "200", "GET ?acl", "")
@@ -150,7 +150,7 @@ func s3OddListings(t *testing.T, s *suite.Store) {
 func s3Unconfigured(t *testing.T, s *suite.Store) {
 	u := newBucket(t, s).owner(t, 0)
 	for setting, code := range map[string]string{
-		"policy": "NoSuchBucketPolicy", "lifecycle": "NoSuchLifecycleConfiguration", "cors": "NoSuchCORSConfiguration",
+		"cors":       "NoSuchCORSConfiguration",
 		"encryption": "ServerSideEncryptionConfigurationNotFoundError", "object-lock": "ObjectLockConfigurationNotFoundError",
 	} {
 		u.want(t, "404 "+code, "GET ?"+setting, "")
@@ -162,6 +162,13 @@ func s3Unconfigured(t *testing.T, s *suite.Store) {
 		require.Equal(t, []string{u.key, "FULL_CONTROL"}, []string{field(got, "ID"), field(got, "Permission")})
 		require.NotContains(t, string(got.Body), "AllUsers")
 	}
+}
+
+// s3NoPolicyOrRules asks a new bucket for its policy and its lifecycle rules.
+func s3NoPolicyOrRules(t *testing.T, s *suite.Store) {
+	u := newBucket(t, s).owner(t, 0)
+	u.want(t, "404 NoSuchBucketPolicy", "GET ?policy", "")
+	u.want(t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
 }
 
 // s3DeletesNativeObjects stores objects natively in a bucket without versioning. An S3 DELETE must free all versions.

@@ -4,6 +4,7 @@
 //	go test ./v10 -run TestChapter/shared/S3Put
 //
 // To add a test, write a function of (*testing.T, *suite.Store), and list it at the top of its file.
+// [Tests] says which chapters run each list.
 package s3
 
 import (
@@ -14,9 +15,10 @@ import (
 
 // Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
-	return append(suite.Since(10, slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
-		viewerTests(),
-		accountTests(),
-		refusalTests(), permissionTests(), lifecycleTests(), formTests(), policyTests(), bucketTests())),
-		suite.Since(12, journalTests())...)
+	withRootKey := slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
+		viewerTests(), refusalTests(), faultTests(), bucketTests())
+	rest := slices.Concat(accountTests(), permissionTests(), policyTests(), formTests(), tagTests(),
+		attributeTests(), lifecycleTests(), operatorTests(), journalTests())
+
+	return slices.Concat(suite.Since(10, withRootKey), suite.Between(10, 11, leftOutTests()), suite.Since(12, rest))
 }

@@ -11,24 +11,20 @@ import (
 	"gostore/tests/suite"
 )
 
-// s3TextIsUTF8 sends GBK and Latin-1 wherever the store takes text. JSON would turn them into U+FFFD.
+// notUTF8 returns a text in GBK, and one in Latin-1.
+func notUTF8() []string { return []string{"\xd6\xd0\xce\xc4", "caf\xe9"} }
+
+// s3TextIsUTF8 sends GBK and Latin-1 as metadata and as a key. JSON would turn them into U+FFFD.
 func s3TextIsUTF8(t *testing.T, s *suite.Store) {
 	b := newBucket(t, s)
 	u := b.owner(t, 0)
 	u.want(t, "200", "PUT /source", "body")
-	form := u.newForm(`, ["starts-with", "$x-amz-meta-a", ""]`)
 
-	for _, text := range []string{"\xd6\xd0\xce\xc4", "caf\xe9"} {
+	for _, text := range notUTF8() {
 		u.want(t, "400 InvalidArgument", "PUT /key", "body", "X-Amz-Meta-A", text)
 		u.want(t, "400 InvalidArgument", "POST /key?uploads", "", "X-Amz-Meta-A", text)
 		u.want(t, "400 InvalidArgument", "PUT /key", "", "X-Amz-Meta-A", text,
 			"X-Amz-Copy-Source", b.name+"/source", "X-Amz-Metadata-Directive", "REPLACE")
-		u.post(t, "400 InvalidArgument", form.with("x-amz-meta-a", text).encode("body"))
-
-		u.want(t, "400 InvalidTag", "PUT /key", "body", "X-Amz-Tagging", "a="+text)
-		u.want(t, "400 MalformedXML", "PUT /source?tagging",
-			"<Tagging><TagSet><Tag><Key>a</Key><Value>"+text+"</Value></Tag></TagSet></Tagging>")
-		u.want(t, "400 MalformedPolicy", "PUT ?policy", policyOf(b.allow("GetObject", "/"+text, "")))
 		u.want(t, "400 InvalidArgument", "PUT /key", "", "X-Amz-Copy-Source", b.name+"/"+text)
 	}
 
@@ -36,6 +32,39 @@ func s3TextIsUTF8(t *testing.T, s *suite.Store) {
 		u.want(t, "400 InvalidArgument", "PUT /key?"+query, "body")
 	}
 	u.want(t, "404 NoSuchKey", "GET /key", "")
+}
+
+// s3FormIsUTF8 is s3TextIsUTF8 for the fields of a form.
+func s3FormIsUTF8(t *testing.T, s *suite.Store) {
+	u := newBucket(t, s).owner(t, 0)
+	form := u.newForm(`, ["starts-with", "$x-amz-meta-a", ""]`)
+
+	for _, text := range notUTF8() {
+		u.post(t, "400 InvalidArgument", form.with("x-amz-meta-a", text).encode("body"))
+	}
+}
+
+// s3TagsAreUTF8 is s3TextIsUTF8 for tags.
+func s3TagsAreUTF8(t *testing.T, s *suite.Store) {
+	u := newBucket(t, s).owner(t, 0)
+	u.want(t, "200", "PUT /source", "body")
+
+	for _, text := range notUTF8() {
+		u.want(t, "400 InvalidTag", "PUT /key", "body", "X-Amz-Tagging", "a="+text)
+		u.want(t, "400 MalformedXML", "PUT /source?tagging",
+			"<Tagging><TagSet><Tag><Key>a</Key><Value>"+text+"</Value></Tag></TagSet></Tagging>")
+	}
+	u.want(t, "404 NoSuchKey", "GET /key", "")
+}
+
+// s3PolicyIsUTF8 is s3TextIsUTF8 for a policy.
+func s3PolicyIsUTF8(t *testing.T, s *suite.Store) {
+	b := newBucket(t, s)
+	u := b.owner(t, 0)
+
+	for _, text := range notUTF8() {
+		u.want(t, "400 MalformedPolicy", "PUT ?policy", policyOf(b.allow("GetObject", "/"+text, "")))
+	}
 }
 
 // s3MetadataIsEncoded checks that S3 returns metadata in ASCII, and that a client can send that back, although it is

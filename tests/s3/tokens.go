@@ -62,34 +62,51 @@ func uploadEndsWithAccount(t *testing.T, s *suite.Store) {
 func logsShowNoSecrets(t *testing.T, s *suite.Store) {
 	s = s.Maintained(t, "NATIVE_API=", "LOG_LEVEL=debug")
 	b := newBucket(t, s)
+	requireSignaturesNotShown(t, b, b.owner(t, 0))
+}
+
+// logsShowNoAccountSecrets is logsShowNoSecrets for a stored account, which also signs forms.
+func logsShowNoAccountSecrets(t *testing.T, s *suite.Store) {
+	s = s.Maintained(t, "NATIVE_API=", "LOG_LEVEL=debug")
+	b := newBucket(t, s)
 	owner := b.owner(t, 0)
 	u := addAccount(t, owner, cluster.Account{Write: []string{allBuckets}})
-	nobody := user{store: s, url: owner.url}
+
+	form := u.newForm("")
+	u.post(t, "204", form.encode("body"))
+	u.post(t, "403 AccessDenied", form.with("key", "other").encode("body"))
+	swapped := user{store: s, url: u.url, key: u.secret, secret: u.key}
+	swapped.post(t, "403 InvalidAccessKeyId", swapped.newForm("").encode("body"))
+
+	requireSignaturesNotShown(t, b, u)
+	s.RequireNotShown(t, owner.secret, cluster.AccountsKey, form["x-amz-signature"])
+}
+
+// requireSignaturesNotShown sends requests as u, and searches the logs for their secrets.
+func requireSignaturesNotShown(t *testing.T, b *testBucket, u user) {
+	s := b.store
+	nobody := user{store: s, url: u.url}
 	native := user{store: s, url: s.API[0]}
 
 	upload := b.beginTus(t, u, "key")
 	token := strings.Split(path.Base(upload), ".")
-	form := u.newForm("")
 	v4 := signer.PreSignV4(*nobody.request(t.Context(), http.MethodGet, "/key", nil), u.key, u.secret, "", "any", 600)
 	v2 := signer.PreSignV2(*nobody.request(t.Context(), http.MethodGet, "/key", nil), u.key, u.secret, 600, false)
 	signed := u.request(t.Context(), http.MethodGet, "/key", nil)
 	_, inHeader, _ := strings.Cut(signed.Header.Get("Authorization"), "Signature=")
 
 	native.want(t, "204", "PATCH "+upload, "body", patchAt("0")...)
-	u.post(t, "204", form.encode("body"))
 	for _, r := range []*http.Request{v4, v2, signed} {
 		require.Equal(t, "200", outcome(answerTo(s, r)))
 		r.Method = http.MethodDelete
 		require.Equal(t, "403 SignatureDoesNotMatch", outcome(answerTo(s, r)))
 	}
-	u.post(t, "403 AccessDenied", form.with("key", "other").encode("body"))
 
 	swapped := user{store: s, url: u.url, key: u.secret, secret: u.key}
 	swapped.want(t, "403 InvalidAccessKeyId", "GET /key", "")
-	swapped.post(t, "403 InvalidAccessKeyId", swapped.newForm("").encode("body"))
 	native.want(t, "403", "PATCH "+upload+"x", "", patchAt("4")...)
 
 	suite.AwaitLine(t, s.Cluster.API[0].LogFile(), "method=PATCH .* status=403")
-	s.RequireNotShown(t, owner.secret, u.secret, cluster.AccountsKey, token[0], token[1], inHeader,
-		form["x-amz-signature"], v4.URL.Query().Get("X-Amz-Signature"), v2.URL.Query().Get("Signature"))
+	s.RequireNotShown(t, u.secret, token[0], token[1], inHeader,
+		v4.URL.Query().Get("X-Amz-Signature"), v2.URL.Query().Get("Signature"))
 }

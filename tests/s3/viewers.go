@@ -22,8 +22,8 @@ import (
 func viewerTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3SlowPutsFit", Run: s3SlowPutsFit, Needs: suite.Exclusive},
-		{Name: "S3SpoolIsShared", Run: s3SpoolIsShared, Needs: suite.Exclusive},
-		{Name: "S3Viewers", Run: s3Viewers, Needs: suite.Alone},
+		{Name: "S3SpoolIsLimited", Run: s3SpoolIsLimited, Needs: suite.Exclusive},
+		{Name: "S3SlowLinkReaders", Run: s3SlowLinkReaders, Needs: suite.Exclusive},
 	}
 }
 
@@ -42,25 +42,47 @@ func s3SlowPutsFit(t *testing.T, s *suite.Store) {
 	s.RequireStoredOnce(t, clients*8<<20)
 }
 
+// s3SpoolIsLimited lets the root key take its share of SPOOL_SIZE. Its next large PUT must wait, but
+// not its small PUT.
+func s3SpoolIsLimited(t *testing.T, s *suite.Store) {
+	s = s.Another(t, withSmallSpool)
+	owner := newBucket(t, s).owner(t, 0)
+
+	finish := fillSpool(t, owner)
+	owner.want(t, "200", "PUT /small", "body")
+	requireLargePutWaits(t, owner, finish)
+}
+
 // s3SpoolIsShared lets an account take its share of SPOOL_SIZE. Its next large PUT must wait, but
 // neither its small PUT nor another account.
 func s3SpoolIsShared(t *testing.T, s *suite.Store) {
-	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "SPOOL_SIZE="+strconv.Itoa(32<<20)) })
+	s = s.Another(t, withSmallSpool)
 	owner := newBucket(t, s).owner(t, 0)
 	greedy := addAccount(t, owner, cluster.Account{Write: []string{"*"}})
-	body := string(make([]byte, 8<<20))
 
+	finish := fillSpool(t, greedy)
+	greedy.want(t, "200", "PUT /small", "body")
+	owner.want(t, "200", "PUT /other", string(make([]byte, 8<<20)))
+	requireLargePutWaits(t, greedy, finish)
+}
+
+func withSmallSpool(cfg *cluster.Config) {
+	cfg.Env = append(cfg.Env, "SPOOL_SIZE="+strconv.Itoa(32<<20))
+}
+
+// fillSpool begins three PUTs, which take an account's share of the small spool. finish ends one.
+func fillSpool(t *testing.T, greedy user) (finish func() suite.Answer) {
+	body := string(make([]byte, 8<<20))
 	greedy.begin(t, "PUT /1", body)
 	greedy.begin(t, "PUT /2", body)
-	finish := greedy.begin(t, "PUT /3", body)
-	greedy.want(t, "200", "PUT /small", "body")
-	owner.want(t, "200", "PUT /other", body)
+	return greedy.begin(t, "PUT /3", body)
+}
 
+// requireLargePutWaits requires that one more PUT waits, and succeeds after finish has ended another.
+func requireLargePutWaits(t *testing.T, greedy user, finish func() suite.Answer) {
 	var fourth errgroup.Group
 	fourth.Go(func() error { return newFilm(4, 2<<20).put(t.Context(), greedy, 1<<30) })
-	suite.Eventually(t, time.Minute, func() error {
-		return hasText(s, "http://"+s.Cluster.API[0].Debug+"/metrics", "\ngostore_http_waiting 1\n")
-	})
+	awaitMetric(t, greedy.store, "gostore_http_waiting 1")
 
 	require.Equal(t, "200", outcome(finish()))
 	require.NoError(t, fourth.Wait())

@@ -143,7 +143,7 @@ func uploadAfterRestore(t *testing.T, s *Store) {
 // storeOfChapter7 starts chapter 8 on the files and the index of chapter 7. Versions and uploads must continue. From
 // then on chapter 7 must refuse to start: it leases nothing, so maintenance could delete the content of its PUTs.
 func storeOfChapter7(t *testing.T, s *Store) {
-	old, dir := s.previousChapter(t)
+	old, dir := s.PreviousChapter(t)
 	name := NewName()
 	bodies := old.putVersions(t, name, 3)
 	u := old.BeginUpload(t, NewBody(1000))
@@ -172,7 +172,7 @@ func storeOfChapter7(t *testing.T, s *Store) {
 
 // storeOfChapter5 starts chapter 6 on the files and the index of chapter 5, whose versions list no blobs.
 func storeOfChapter5(t *testing.T, s *Store) {
-	old, dir := s.previousChapter(t)
+	old, dir := s.PreviousChapter(t)
 	name, body := NewName(), NewBody(Wide)
 	old.Put(t, name, body)
 	for _, p := range old.Cluster.All() {
@@ -186,8 +186,8 @@ func storeOfChapter5(t *testing.T, s *Store) {
 	s.RequireUploaded(t, u)
 }
 
-// previousChapter starts a store of the chapter before this one, and returns its directory too.
-func (s *Store) previousChapter(t *testing.T) (old *Store, dir string) {
+// PreviousChapter starts a store of the chapter before this one, and returns its directory too.
+func (s *Store) PreviousChapter(t *testing.T) (old *Store, dir string) {
 	if testing.Short() {
 		t.Skip("slow: it builds another chapter")
 	}

@@ -198,8 +198,8 @@ func promises() map[int][]promise {
 			}},
 		},
 		10: {
-			{"Signed requests work, also behind a proxy, and the native API needs an account too.", []string{
-				"S3Objects", "NativeAPINeedsAccount", "S3BehindProxy", "S3ContainerHosts",
+			{"Only signed requests work, also behind a proxy and on the native API.", []string{
+				"S3Objects", "S3WrongSignature", "NativeAPINeedsAccount", "S3BehindProxy", "S3ContainerHosts",
 				// Also TestChangedByte and TestTime.
 			}},
 			{"A body is verified before it becomes an object.", []string{
@@ -216,24 +216,17 @@ func promises() map[int][]promise {
 			{"A PUT returns an ETag, and a conditional request succeeds only if its condition holds.", []string{
 				"S3Put", "S3ConditionalWrites", "S3ConditionalDeletes", "S3DateConditions", "S3ConditionOfUpload",
 			}},
-			{"Versions, headers and tags work as in S3.", []string{
-				"S3Versions", "S3NativeDeleteOfNull", "S3MarkerIsDeleted", "S3CurrentTags", "S3Headers",
+			{"Versions and headers work as in S3.", []string{
+				"S3Versions", "S3NativeDeleteOfNull", "S3MarkerIsDeleted", "S3Headers",
 				"S3HeadersInQuery", "S3TextIsUTF8", "S3MetadataIsEncoded", "S3EmptyPutContinues",
 			}},
 			{"A bucket keeps its settings, and nothing in it outlives it.", []string{
-				"S3CreateBucketAgain", "S3Unconfigured", "S3Rules", "S3SettingsChangeInMidPut",
-				"S3UploadEndsWithBucket", "S3BucketDeletedInMidPut", "S3NextOwner",
-			}},
-			{"A client can do only what its account or the bucket's policy allows.", []string{
-				"AccountCommands", "AccountsChangeAtOnce", "S3BucketPatterns", "S3AccountRemovedInMidBody",
-				"S3BackupKey", "S3TwoSecrets", "S3PublicFiles",
-			}},
-			{"A form uploads only what its signer has allowed.", []string{
-				"S3Form", "S3FormSizes", "S3FormMisused", "S3FormMalformed",
+				"S3CreateBucketAgain", "S3Unconfigured", "S3SettingsChangeInMidPut",
+				"S3UploadEndsWithBucket", "S3BucketDeletedInMidPut", "S3BucketReplacedInMidBody",
 			}},
 			{"The store refuses what it does not support.", []string{
-				"S3UnknownInputs", "S3NoObjectLock", "S3ObjectACLs", "S3OtherPolicies", "S3BucketLikeAddress",
-				"OneAddressForTwoAPIs",
+				"S3UnknownInputs", "S3NoObjectLock", "S3ObjectACLs", "S3BucketLikeAddress",
+				"OneAddressForTwoAPIs", "S3LeftOutRequests", "S3NoTags",
 			}},
 		},
 		11: {
@@ -259,6 +252,16 @@ func promises() map[int][]promise {
 			}},
 			{"The journal wins over a snapshot, and later writes are kept.", []string{
 				"JournalBeatsSnapshot",
+			}},
+			{"A client can do only what its account or the bucket's policy allows.", []string{
+				"AccountCommands", "AccountsChangeAtOnce", "S3BucketPatterns", "S3AccountRemovedInMidBody",
+				"S3BackupKey", "S3TwoSecrets", "S3PublicFiles", "S3OtherPolicies", "S3NextOwner",
+			}},
+			{"A form uploads only what its signer has allowed.", []string{
+				"S3Form", "S3FormSizes", "S3FormMisused", "S3FormMalformed",
+			}},
+			{"An object keeps its tags, and a bucket its lifecycle rules.", []string{
+				"S3CurrentTags", "S3Rules",
 			}},
 			{"Every program can print its version.", []string{
 				"ProgramsPrintVersion",

@@ -121,7 +121,7 @@ func (s *Store) rebuildIndex(t *testing.T) {
 // documents, or a recovery would lose everything from before the upgrade. All data services get new addresses, and the
 // journal must not wait for the old ones.
 func storeOfChapter11(t *testing.T, s *Store) {
-	old, dir := s.previousChapter(t)
+	old, dir := s.PreviousChapter(t)
 	old.awaitFirstPasses(t) // now it has a counter and a report
 	name, deleted, u := NewName(), NewName(), old.BeginUpload(t, newLargeBody())
 	old.RequirePatch(t, old.API[0], u, 0, len(u.Body))

@@ -80,9 +80,12 @@ type Test struct {
 }
 
 // Since returns the tests of another package as those of a chapter and all later ones.
-func Since(chapter int, tests []Test) []Test {
+func Since(chapter int, tests []Test) []Test { return Between(chapter, 0, tests) }
+
+// Between is Since for tests that end with the chapter last. If that is 0, they never end.
+func Between(first, last int, tests []Test) []Test {
 	for i := range tests {
-		tests[i].chapters = capability{since: chapter}
+		tests[i].chapters = capability{since: first, until: last}
 	}
 	return tests
 }
