@@ -8,6 +8,7 @@ import (
 	"gostore/tests/encoding"
 	"gostore/tests/fault"
 	"gostore/tests/growth"
+	"gostore/tests/journal"
 	"gostore/tests/s3"
 	"gostore/tests/speed"
 	"gostore/tests/suite"
@@ -17,5 +18,5 @@ func TestMain(m *testing.M) { suite.Main(m) }
 
 func TestChapter(t *testing.T) {
 	suite.Run(t, 12, suite.RepairTests(s3.AllWays), fault.Tests(), encoding.Tests(), speed.Tests(), s3.Tests(),
-		growth.Tests(), admin.Tests(), compat.Tests())
+		growth.Tests(), journal.Tests(), admin.Tests(), compat.Tests())
 }

@@ -57,7 +57,9 @@ func TestBugsFitTheCode(t *testing.T) {
 func TestBugs(t *testing.T) {
 	t.Parallel()
 	skipOnDocker(t)
-	suites := []string{"tests/suite", "tests/fault", "tests/encoding", "tests/speed", "tests/s3", "tests/growth"}
+	suites := []string{
+		"tests/suite", "tests/fault", "tests/encoding", "tests/speed", "tests/s3", "tests/growth", "tests/journal",
+	}
 	watch(t, slices.Concat(suites, chapters(t), []string{"common"})...)
 	for _, p := range pages(t) {
 		if isChinese(p.Path) { // TestTwins compares it

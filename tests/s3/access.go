@@ -38,23 +38,23 @@ func accessTests() []suite.Test {
 	}
 }
 
-// user sends requests for a bucket to one API service, and never retries them. Without a key it does not sign them.
-type user struct {
-	store       *suite.Store
-	url         string // of the bucket
-	key, secret string
+// User sends requests for a bucket to one API service, and never retries them. Without a key it does not sign them.
+type User struct {
+	Store       *suite.Store
+	URL         string // of the bucket
+	Key, Secret string
 }
 
-// owner returns the account that has created the bucket.
-func (b *testBucket) owner(t *testing.T, api int) user {
+// Owner returns the account that has created the bucket.
+func (b *Bucket) Owner(t *testing.T, api int) User {
 	account, err := b.store.Cluster.Account()
 	require.NoError(t, err)
-	return user{b.store, b.clients[api].EndpointURL().String() + "/" + b.name, account.Key, account.Secret}
+	return User{b.store, b.Clients[api].EndpointURL().String() + "/" + b.Name, account.Key, account.Secret}
 }
 
 // request returns a request for a path such as "/key?tagging". header has names and values in turn.
-func (u user) request(ctx context.Context, method, path string, body io.Reader, header ...string) *http.Request {
-	r, err := http.NewRequestWithContext(ctx, method, u.url+path, body)
+func (u User) request(ctx context.Context, method, path string, body io.Reader, header ...string) *http.Request {
+	r, err := http.NewRequestWithContext(ctx, method, u.URL+path, body)
 	if err != nil {
 		panic(err) // a mistake in the test
 	}
@@ -62,26 +62,27 @@ func (u user) request(ctx context.Context, method, path string, body io.Reader, 
 		r.Header.Set(field[0], field[1])
 	}
 	r.Header.Set("X-Amz-Content-Sha256", cmp.Or(r.Header.Get("X-Amz-Content-Sha256"), "UNSIGNED-PAYLOAD"))
-	return signer.SignV4(*r, u.key, u.secret, "", "us-east-1")
+	return signer.SignV4(*r, u.Key, u.Secret, "", "us-east-1")
 }
 
-func (u user) do(ctx context.Context, method, path, body string, header ...string) (suite.Answer, error) {
+// Do sends a request for a path such as "/key?tagging". header has names and values in turn.
+func (u User) Do(ctx context.Context, method, path, body string, header ...string) (suite.Answer, error) {
 	r := u.request(ctx, method, path, nil, header...)
-	return u.store.DoWith(ctx, method, r.URL.String(), r.Header, []byte(body))
+	return u.Store.DoWith(ctx, method, r.URL.String(), r.Header, []byte(body))
 }
 
-// want sends a request such as "GET /key". The outcome must be "200" or "404 NoSuchKey", for example.
-func (u user) want(t *testing.T, want, request, body string, header ...string) suite.Answer {
+// Want sends a request such as "GET /key". The outcome must be "200" or "404 NoSuchKey", for example.
+func (u User) Want(t *testing.T, want, request, body string, header ...string) suite.Answer {
 	t.Helper()
 	method, path, _ := strings.Cut(request, " ")
-	got, err := u.do(t.Context(), method, path, body, header...)
+	got, err := u.Do(t.Context(), method, path, body, header...)
 	require.NoError(t, err)
 	require.Equal(t, want, outcome(got), "%s %v: %.500s", request, header, got.Body)
 	return got
 }
 
 // begin sends a request without its body, and returns when the store asks for that. finish sends it.
-func (u user) begin(t *testing.T, request, body string, header ...string) (finish func() suite.Answer) {
+func (u User) begin(t *testing.T, request, body string, header ...string) (finish func() suite.Answer) {
 	method, path, _ := strings.Cut(request, " ")
 	asked, answered := make(chan struct{}), make(chan suite.Answer, 1)
 	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{Got100Continue: func() { close(asked) }})
@@ -89,7 +90,7 @@ func (u user) begin(t *testing.T, request, body string, header ...string) (finis
 	t.Cleanup(func() { _ = pipe.Close() }) // never fails
 	r := u.request(ctx, method, path, from, append(header, "Expect", "100-continue")...)
 	r.ContentLength = int64(len(body))
-	go func() { answered <- answerTo(u.store, r) }()
+	go func() { answered <- answerTo(u.Store, r) }()
 	select {
 	case <-asked:
 	case got := <-answered:
@@ -114,20 +115,20 @@ func answerTo(s *suite.Store, r *http.Request) suite.Answer {
 }
 
 func outcome(got suite.Answer) string {
-	return strings.TrimSpace(fmt.Sprint(got.Status, " ", field(got, "Code")))
+	return strings.TrimSpace(fmt.Sprint(got.Status, " ", Field(got, "Code")))
 }
 
-// field returns the text of the first XML element with a name.
-func field(got suite.Answer, name string) string {
+// Field returns the text of the first XML element with a name.
+func Field(got suite.Answer, name string) string {
 	if found := regexp.MustCompile("<" + name + "(?: [^>]*)?>([^<]*)").FindSubmatch(got.Body); found != nil {
 		return string(found[1])
 	}
 	return ""
 }
 
-// hold delays the requests to Elasticsearch that match. It returns funcs that wait for the first, and let all go on.
+// Hold delays the requests to Elasticsearch that match. It returns funcs that wait for the first, and let all go on.
 // Elasticsearch gets them even if their sender no longer waits.
-func hold(t *testing.T, set func(gate.Fault), match func(r *http.Request, body string) bool) (await, release func()) {
+func Hold(t *testing.T, set func(gate.Fault), match func(r *http.Request, body string) bool) (await, release func()) {
 	arrived, released := make(chan struct{}), make(chan struct{})
 	arrive, release := sync.OnceFunc(func() { close(arrived) }), sync.OnceFunc(func() { close(released) })
 	t.Cleanup(release)
@@ -151,17 +152,17 @@ func hold(t *testing.T, set func(gate.Fault), match func(r *http.Request, body s
 const allBuckets = "*"
 
 // addStranger adds an account that may use only the bucket "strangers".
-func addStranger(t *testing.T, owner user) (stranger user) {
+func addStranger(t *testing.T, owner User) (stranger User) {
 	stranger = addAccount(t, owner, cluster.Account{Key: "stranger", Write: []string{"strangers"}})
-	stranger.url = owner.url[:strings.LastIndex(owner.url, "/")] + "/strangers"
-	stranger.want(t, "200", "PUT ", "")
+	stranger.URL = owner.URL[:strings.LastIndex(owner.URL, "/")] + "/strangers"
+	stranger.Want(t, "200", "PUT ", "")
 	return stranger
 }
 
 // addAccount adds an account with the permissions of a, and returns it as a user of the same bucket as u.
-func addAccount(t *testing.T, u user, a cluster.Account) user {
-	u.key = cmp.Or(a.Key, rand.Text())
-	args := append([]string{"set", u.key, "no-such-bucket"}, a.Write...) // set needs at least one right
+func addAccount(t *testing.T, u User, a cluster.Account) User {
+	u.Key = cmp.Or(a.Key, rand.Text())
+	args := append([]string{"set", u.Key, "no-such-bucket"}, a.Write...) // set needs at least one right
 	for _, bucket := range a.Read {
 		args = append(args, bucket+":read")
 	}
@@ -169,19 +170,19 @@ func addAccount(t *testing.T, u user, a cluster.Account) user {
 		args = append(args, bucket+":admin")
 	}
 
-	u.secret = runAccount(t, u.store, args...)
-	u.awaitOutcome(t, "200")
+	u.Secret = RunAccount(t, u.Store, args...)
+	u.AwaitOutcome(t, "200")
 	return u
 }
 
 // removeAccount removes the account of u.
-func removeAccount(t *testing.T, u user) {
-	runAccount(t, u.store, "remove", u.key)
-	u.awaitOutcome(t, "403 InvalidAccessKeyId")
+func removeAccount(t *testing.T, u User) {
+	RunAccount(t, u.Store, "remove", u.Key)
+	u.AwaitOutcome(t, "403 InvalidAccessKeyId")
 }
 
-// runAccount runs the command account, which must succeed. It returns the new secret, or the list of accounts.
-func runAccount(t *testing.T, s *suite.Store, args ...string) string {
+// RunAccount runs the command account, which must succeed. It returns the new secret, or the list of accounts.
+func RunAccount(t *testing.T, s *suite.Store, args ...string) string {
 	t.Helper()
 
 	var stderr strings.Builder
@@ -192,11 +193,11 @@ func runAccount(t *testing.T, s *suite.Store, args ...string) string {
 	return strings.TrimSpace(strings.TrimPrefix(string(out), "secret:"))
 }
 
-// awaitOutcome waits until ListBuckets has an outcome.
-func (u user) awaitOutcome(t *testing.T, want string) {
-	u.url = u.url[:strings.LastIndex(u.url, "/")]
+// AwaitOutcome waits until ListBuckets has an outcome.
+func (u User) AwaitOutcome(t *testing.T, want string) {
+	u.URL = u.URL[:strings.LastIndex(u.URL, "/")]
 	suite.Eventually(t, time.Minute, func() error {
-		got, err := u.do(t.Context(), http.MethodGet, "/", "")
+		got, err := u.Do(t.Context(), http.MethodGet, "/", "")
 		if err == nil && outcome(got) != want {
 			err = fmt.Errorf("%s", got.Body)
 		}
@@ -206,47 +207,47 @@ func (u user) awaitOutcome(t *testing.T, want string) {
 
 // s3PublicBucket checks that a public bucket shows only its newest versions, and only until it is private again.
 func s3PublicBucket(t *testing.T, s *suite.Store) {
-	b := newVersionedBucket(t, s.Maintained(t))
-	owner := b.owner(t, 0)
-	nobody, stranger := user{store: b.store, url: owner.url}, addStranger(t, owner)
-	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
-	require.Contains(t, string(owner.want(t, "200", "GET ?acl", "").Body), "AllUsers")
-	owner.want(t, "200", "PUT /key", "secret")
-	owner.want(t, "200", "PUT /key", "public", "X-Amz-Tagging", "a=secret")
-	id := field(owner.want(t, "200", "POST /key?uploads", ""), "UploadId")
+	b := NewVersionedBucket(t, s.Maintained(t))
+	owner := b.Owner(t, 0)
+	nobody, stranger := User{Store: b.store, URL: owner.URL}, addStranger(t, owner)
+	owner.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	require.Contains(t, string(owner.Want(t, "200", "GET ?acl", "").Body), "AllUsers")
+	owner.Want(t, "200", "PUT /key", "secret")
+	owner.Want(t, "200", "PUT /key", "public", "X-Amz-Tagging", "a=secret")
+	id := Field(owner.Want(t, "200", "POST /key?uploads", ""), "UploadId")
 
 	visitor := stranger
-	visitor.url = owner.url
-	for _, u := range []user{nobody, visitor} {
-		got := u.want(t, "200", "GET /key", "")
+	visitor.URL = owner.URL
+	for _, u := range []User{nobody, visitor} {
+		got := u.Want(t, "200", "GET /key", "")
 		require.Equal(t, "public", string(got.Body))
 		require.Empty(t, got.Header.Get("X-Amz-Tagging-Count"))
-		u.want(t, "200", "HEAD /key", "")
-		require.Equal(t, "key", field(u.want(t, "200", "GET ?list-type=2", ""), "Key"))
+		u.Want(t, "200", "HEAD /key", "")
+		require.Equal(t, "key", Field(u.Want(t, "200", "GET ?list-type=2", ""), "Key"))
 		for _, path := range []string{
 			"?versions", "?uploads", "?tagging", "?acl", "?lifecycle", "?versioning",
 			"/key?versionId=1", "/key?tagging", "/key?attributes", "/key?uploadId=" + id,
 		} {
-			u.want(t, "403 AccessDenied", "GET "+path, "")
+			u.Want(t, "403 AccessDenied", "GET "+path, "")
 		}
-		u.want(t, "403", "HEAD /key?versionId=1", "")
-		u.want(t, "403 AccessDenied", "PUT ?acl", "", "X-Amz-Acl", "private")
+		u.Want(t, "403", "HEAD /key?versionId=1", "")
+		u.Want(t, "403 AccessDenied", "PUT ?acl", "", "X-Amz-Acl", "private")
 	}
-	stranger.want(t, "403 AccessDenied", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key?versionId=1")
-	stranger.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key")
-	require.Empty(t, field(stranger.want(t, "200", "GET /copy?tagging", ""), "Value"))
+	stranger.Want(t, "403 AccessDenied", "PUT /copy", "", "X-Amz-Copy-Source", b.Name+"/key?versionId=1")
+	stranger.Want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.Name+"/key")
+	require.Empty(t, Field(stranger.Want(t, "200", "GET /copy?tagging", ""), "Value"))
 
-	owner.want(t, "501 NotImplemented", "PUT ?acl", "", "X-Amz-Acl", "public-read-write")
-	owner.want(t, "501 NotImplemented", "PUT /key?acl", "", "X-Amz-Acl", "private")
-	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
-	nobody.want(t, "403 AccessDenied", "GET /key", "")
-	require.Equal(t, "public", string(owner.want(t, "200", "GET /key", "").Body))
+	owner.Want(t, "501 NotImplemented", "PUT ?acl", "", "X-Amz-Acl", "public-read-write")
+	owner.Want(t, "501 NotImplemented", "PUT /key?acl", "", "X-Amz-Acl", "private")
+	owner.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
+	nobody.Want(t, "403 AccessDenied", "GET /key", "")
+	require.Equal(t, "public", string(owner.Want(t, "200", "GET /key", "").Body))
 
 	forger := owner
-	forger.secret = "guess"
-	forger.want(t, "403 SignatureDoesNotMatch", "GET /forged", "")
+	forger.Secret = "guess"
+	forger.Want(t, "403 SignatureDoesNotMatch", "GET /forged", "")
 	for _, line := range []string{
-		"/key status=200 .* account=" + owner.key, "/key status=200 .* account=stranger", "/key status=200 .* account=-",
+		"/key status=200 .* account=" + owner.Key, "/key status=200 .* account=stranger", "/key status=200 .* account=-",
 		"/forged status=403 .* account=-",
 	} {
 		suite.AwaitLine(t, b.store.Cluster.API[0].LogFile(), line)
@@ -255,24 +256,24 @@ func s3PublicBucket(t *testing.T, s *suite.Store) {
 
 // s3UploadEndsWithBucket deletes a bucket with an upload, and creates it again. The upload must not be in the new one.
 func s3UploadEndsWithBucket(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	first, second := b.owner(t, 0), b.owner(t, 1)
-	upload, parts := beginUpload(t, second, "/key", "secret")
-	first.want(t, "204", "DELETE ", "")
-	first.want(t, "200", "PUT ", "")
-	for _, u := range []user{second, first} {
-		u.want(t, "404 NoSuchUpload", "POST "+upload, parts)
-		u.want(t, "404 NoSuchUpload", "GET "+upload, "")
-		require.Empty(t, field(u.want(t, "200", "GET ?uploads", ""), "Key"))
+	b := NewBucket(t, s)
+	first, second := b.Owner(t, 0), b.Owner(t, 1)
+	upload, parts := BeginUpload(t, second, "/key", "secret")
+	first.Want(t, "204", "DELETE ", "")
+	first.Want(t, "200", "PUT ", "")
+	for _, u := range []User{second, first} {
+		u.Want(t, "404 NoSuchUpload", "POST "+upload, parts)
+		u.Want(t, "404 NoSuchUpload", "GET "+upload, "")
+		require.Empty(t, Field(u.Want(t, "200", "GET ?uploads", ""), "Key"))
 	}
 }
 
-// beginUpload starts an upload and sends its parts. It returns the path and the body of the request to complete it.
-func beginUpload(t *testing.T, u user, path string, parts ...string) (upload, complete string) {
+// BeginUpload starts an upload and sends its parts. It returns the path and the body of the request to complete it.
+func BeginUpload(t *testing.T, u User, path string, parts ...string) (upload, complete string) {
 	t.Helper()
-	upload = path + "?uploadId=" + field(u.want(t, "200", "POST "+path+"?uploads", ""), "UploadId")
+	upload = path + "?uploadId=" + Field(u.Want(t, "200", "POST "+path+"?uploads", ""), "UploadId")
 	for i, body := range parts {
-		got := u.want(t, "200", fmt.Sprintf("PUT %s&partNumber=%d", upload, i+1), body)
+		got := u.Want(t, "200", fmt.Sprintf("PUT %s&partNumber=%d", upload, i+1), body)
 		complete += fmt.Sprintf("<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", i+1, got.Header.Get("ETag"))
 	}
 	return upload, "<CompleteMultipartUpload>" + complete + "</CompleteMultipartUpload>"
@@ -283,15 +284,15 @@ func beginUpload(t *testing.T, u user, path string, parts ...string) (upload, co
 func s3BucketDeletedInMidPut(t *testing.T, s *suite.Store) {
 	for api := range 2 {
 		for _, again := range []bool{false, true} {
-			b := newBucket(t, s)
-			owner := b.owner(t, 0)
-			finish := b.owner(t, api).begin(t, "PUT /key", "secret")
-			owner.want(t, "204", "DELETE ", "")
+			b := NewBucket(t, s)
+			owner := b.Owner(t, 0)
+			finish := b.Owner(t, api).begin(t, "PUT /key", "secret")
+			owner.Want(t, "204", "DELETE ", "")
 			if again {
-				owner.want(t, "200", "PUT ", "")
+				owner.Want(t, "200", "PUT ", "")
 			}
 			require.Equal(t, "404 NoSuchBucket", outcome(finish()), "a PUT into a bucket that is gone does not fail")
-			suite.RequireError(t, http.StatusNotFound, s.Get(t, b.name+"/key"))
+			suite.RequireError(t, http.StatusNotFound, s.Get(t, b.Name+"/key"))
 		}
 	}
 }
@@ -299,94 +300,94 @@ func s3BucketDeletedInMidPut(t *testing.T, s *suite.Store) {
 // s3BucketReplacedInMidBody holds back the bodies of requests until their bucket was deleted and
 // created again. They must not touch an object of the new bucket.
 func s3BucketReplacedInMidBody(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
 	finishDelete := u.begin(t, "POST ?delete", deleteKey)
 	finishPut := u.begin(t, "PUT /key", "replaced")
 
-	u.want(t, "204", "DELETE ", "")
-	u.want(t, "200", "PUT ", "")
-	u.want(t, "200", "PUT /key", "body")
+	u.Want(t, "204", "DELETE ", "")
+	u.Want(t, "200", "PUT ", "")
+	u.Want(t, "200", "PUT /key", "body")
 
 	require.Equal(t, "404 NoSuchBucket", outcome(finishDelete()))
 	require.Equal(t, "404 NoSuchBucket", outcome(finishPut()))
-	require.Equal(t, "body", string(u.want(t, "200", "GET /key", "").Body))
+	require.Equal(t, "body", string(u.Want(t, "200", "GET /key", "").Body))
 }
 
 // s3PutIsConfirmed deletes a bucket after a PUT has sent its body, but before Elasticsearch has its version. The client
 // must not hear that the object is stored.
 func s3PutIsConfirmed(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
-	u := newBucket(t, s).owner(t, 0)
-	await, release := hold(t, set, func(r *http.Request, _ string) bool {
+	u := NewBucket(t, s).Owner(t, 0)
+	await, release := Hold(t, set, func(r *http.Request, _ string) bool {
 		return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/key_1")
 	})
 	var putting sync.WaitGroup
 	defer putting.Wait()
 	defer release()
 	putting.Go(func() {
-		got, err := u.do(t.Context(), http.MethodPut, "/key", "body")
+		got, err := u.Do(t.Context(), http.MethodPut, "/key", "body")
 		assert.NoError(t, err)
 		assert.Contains(t, []string{"404 NoSuchBucket", "503 ServiceUnavailable"}, outcome(got), // 503: held too long
 			"a PUT whose bucket is deleted meanwhile does not get the error of confirmBucket")
 	})
 	await()
-	u.want(t, "204", "DELETE ", "")
+	u.Want(t, "204", "DELETE ", "")
 }
 
 // s3PutInMidBucketDeletion puts an object after a deletion has found the bucket empty. The bucket must stay.
 func s3PutInMidBucketDeletion(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
-	b := newBucket(t, s)
-	await, release := hold(t, set, func(r *http.Request, body string) bool {
-		return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/buckets") && !strings.Contains(body, b.name)
+	b := NewBucket(t, s)
+	await, release := Hold(t, set, func(r *http.Request, body string) bool {
+		return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/buckets") && !strings.Contains(body, b.Name)
 	})
-	first, second := b.owner(t, 0), b.owner(t, 1)
+	first, second := b.Owner(t, 0), b.Owner(t, 1)
 	var deleting sync.WaitGroup
 	defer deleting.Wait()
 	defer release()
 	deleting.Go(func() {
-		got, err := first.do(t.Context(), http.MethodDelete, "", "")
+		got, err := first.Do(t.Context(), http.MethodDelete, "", "")
 		assert.NoError(t, err)
 		assert.Contains(t, []string{"409 BucketNotEmpty", "503 ServiceUnavailable"}, outcome(got)) // 503: held too long
 	})
 	await()
-	second.want(t, "200", "PUT /key", "kept")
+	second.Want(t, "200", "PUT /key", "kept")
 	release()
 	deleting.Wait()
-	second.want(t, "200", "HEAD ", "")
-	b.requireBody(t, "key", "kept")
+	second.Want(t, "200", "HEAD ", "")
+	b.RequireBody(t, "key", "kept")
 }
 
 // s3WrongSignature sends requests without a signature, with a wrong one, and with that of another
 // request. None may read, store or delete anything.
 func s3WrongSignature(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	owner := b.owner(t, 0)
-	owner.want(t, "200", "PUT /key", "body")
+	b := NewBucket(t, s)
+	owner := b.Owner(t, 0)
+	owner.Want(t, "200", "PUT /key", "body")
 
 	const mismatch = "403 SignatureDoesNotMatch"
-	for refusal, u := range map[string]user{
-		mismatch:                 {store: s, url: owner.url, key: owner.key, secret: "guess"},
-		"403 InvalidAccessKeyId": {store: s, url: owner.url, key: "unknown", secret: owner.secret},
-		"403 AccessDenied":       {store: s, url: owner.url},
+	for refusal, u := range map[string]User{
+		mismatch:                 {Store: s, URL: owner.URL, Key: owner.Key, Secret: "guess"},
+		"403 InvalidAccessKeyId": {Store: s, URL: owner.URL, Key: "unknown", Secret: owner.Secret},
+		"403 AccessDenied":       {Store: s, URL: owner.URL},
 	} {
-		u.want(t, refusal, "PUT /new", "forged")
-		u.want(t, refusal, "PUT /key", "forged")
-		u.want(t, refusal, "DELETE /key", "")
-		u.want(t, refusal, "GET /key", "")
-		u.want(t, refusal, "GET ?list-type=2", "")
+		u.Want(t, refusal, "PUT /new", "forged")
+		u.Want(t, refusal, "PUT /key", "forged")
+		u.Want(t, refusal, "DELETE /key", "")
+		u.Want(t, refusal, "GET /key", "")
+		u.Want(t, refusal, "GET ?list-type=2", "")
 	}
 
 	redirected := owner.request(t.Context(), http.MethodPut, "/key", strings.NewReader("forged"))
 	redirected.URL.Path += "2"
 	require.Equal(t, mismatch, outcome(answerTo(s, redirected)), "a signature is valid for another key")
 
-	link, err := b.clients[0].Presign(t.Context(), http.MethodGet, b.name, "key", time.Hour, nil)
+	link, err := b.Clients[0].Presign(t.Context(), http.MethodGet, b.Name, "key", time.Hour, nil)
 	require.NoError(t, err)
 	got := s.SendWith(t, http.MethodPut, link.String(), http.Header{}, []byte("forged"))
 	require.Equal(t, mismatch, outcome(got), "a link for a GET allows a PUT")
 
-	require.Equal(t, []string{"key"}, pages(t, b.clients[0], b.name, "", "", 10))
-	b.requireBody(t, "key", "body")
+	require.Equal(t, []string{"key"}, pages(t, b.Clients[0], b.Name, "", "", 10))
+	b.RequireBody(t, "key", "body")
 }

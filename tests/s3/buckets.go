@@ -30,20 +30,20 @@ func operatorTests() []suite.Test {
 	}
 }
 
-// in returns the same user for another bucket, or for the whole store if that is "".
-func (u user) in(bucket string) user {
-	u.url = u.url[:strings.LastIndex(u.url, "/")+1] + bucket
+// In returns the same user for another bucket, or for the whole store if that is "".
+func (u User) In(bucket string) User {
+	u.URL = u.URL[:strings.LastIndex(u.URL, "/")+1] + bucket
 	return u
 }
 
 // s3BucketLikeAddress asks for a bucket that clients would refuse to use.
 func s3BucketLikeAddress(t *testing.T, s *suite.Store) {
-	u := newBucket(t, s).owner(t, 0).in("192.168.5.4")
-	u.want(t, "400 InvalidBucketName", "PUT ", "")
+	u := NewBucket(t, s).Owner(t, 0).In("192.168.5.4")
+	u.Want(t, "400 InvalidBucketName", "PUT ", "")
 }
 
-// fillBuckets adds buckets with the longest names to the document, until the store has count.
-func fillBuckets(t *testing.T, s *suite.Store, count int) {
+// FillBuckets adds buckets with the longest names to the document, until the store has count.
+func FillBuckets(t *testing.T, s *suite.Store, count int) {
 	var document struct {
 		Source map[string]map[string]any `json:"_source"`
 	}
@@ -62,12 +62,12 @@ func fillBuckets(t *testing.T, s *suite.Store, count int) {
 }
 
 // putConcurrently sends a PUT without a body for each user, and counts the outcomes.
-func putConcurrently(t *testing.T, path string, users ...user) map[string]int {
+func putConcurrently(t *testing.T, path string, users ...User) map[string]int {
 	outcomes := make([]string, len(users))
 	var group sync.WaitGroup
 	for i, u := range users {
 		group.Go(func() {
-			got, err := u.do(t.Context(), http.MethodPut, path, "")
+			got, err := u.Do(t.Context(), http.MethodPut, path, "")
 			assert.NoError(t, err)
 			outcomes[i] = outcome(got)
 		})
@@ -86,16 +86,16 @@ func putConcurrently(t *testing.T, path string, users ...user) map[string]int {
 func s3ManyBuckets(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // its requests would be counted
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
-	other := b.owner(t, 1)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	other := b.Owner(t, 1)
 
-	fillBuckets(t, s, 9_997)
-	outcomes := putConcurrently(t, "", u.in("one"), u.in("two"), other.in("three"), other.in("four"))
+	FillBuckets(t, s, 9_997)
+	outcomes := putConcurrently(t, "", u.In("one"), u.In("two"), other.In("three"), other.In("four"))
 	require.Equal(t, map[string]int{"200": 3, "400 TooManyBuckets": 1}, outcomes)
-	u.want(t, "200", "PUT ", "") // it exists
-	u.want(t, "200", "HEAD ", "")
-	other.want(t, "200", "PUT ?versioning", enable)
+	u.Want(t, "200", "PUT ", "") // it exists
+	u.Want(t, "200", "HEAD ", "")
+	other.Want(t, "200", "PUT ?versioning", enable)
 
 	var fetches atomic.Int64
 	set(func(r *http.Request, _ string) (int, string) {
@@ -106,49 +106,36 @@ func s3ManyBuckets(t *testing.T, s *suite.Store) {
 	})
 
 	require.Equal(t, map[string]int{"200": 4}, putConcurrently(t, "/key", u, u, u, u))
-	require.Equal(t, "Enabled", field(u.want(t, "200", "GET ?versioning", ""), "Status"))
-	u.want(t, "204", "DELETE /key", "")
-	u.in("missing").want(t, "404 NoSuchBucket", "GET /key", "")
+	require.Equal(t, "Enabled", Field(u.Want(t, "200", "GET ?versioning", ""), "Status"))
+	u.Want(t, "204", "DELETE /key", "")
+	u.In("missing").Want(t, "404 NoSuchBucket", "GET /key", "")
 
-	first := u.in("").want(t, "200", "GET ?max-buckets=6000", "")
-	rest := u.in("").want(t, "200", "GET ?continuation-token="+field(first, "ContinuationToken"), "")
+	first := u.In("").Want(t, "200", "GET ?max-buckets=6000", "")
+	rest := u.In("").Want(t, "200", "GET ?continuation-token="+Field(first, "ContinuationToken"), "")
 	require.Equal(t, 6000, strings.Count(string(first.Body), "<Bucket>"))
 	require.Equal(t, 4000, strings.Count(string(rest.Body), "<Bucket>"))
 	require.EqualValues(t, 1, fetches.Load(), "requests fetch all buckets, although none has changed")
 }
 
-// manyBucketsAreRecovered checks that the journal copes with a document of several megabytes.
-func manyBucketsAreRecovered(t *testing.T, s *suite.Store) {
-	j := journaled{s, t}
-	u := newBucket(t, s).owner(t, 0)
-	fillBuckets(t, s, 10_000)
-	j.sync()
-
-	j.loseMetadata()
-	j.recover()
-	listed := u.in("").want(t, "200", "GET ", "")
-	require.Equal(t, 10_000, strings.Count(string(listed.Body), "<Bucket>"))
-}
-
 // usageCountsUploads checks that admin usage shows the bytes of open uploads, and of no others.
 func usageCountsUploads(t *testing.T, s *suite.Store) {
 	s = s.Quiet(t)
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
 
-	open, _ := beginUpload(t, u, "/dir/open", "replaced", "123")
-	u.want(t, "200", "PUT "+open+"&partNumber=1", "1234")
-	beginUpload(t, u, "/empty")
-	aborted, _ := beginUpload(t, u, "/aborted", "part")
-	u.want(t, "204", "DELETE "+aborted, "")
-	completed, parts := beginUpload(t, u, "/completed", "12345")
-	u.want(t, "200", "POST "+completed, parts)
+	open, _ := BeginUpload(t, u, "/dir/open", "replaced", "123")
+	u.Want(t, "200", "PUT "+open+"&partNumber=1", "1234")
+	BeginUpload(t, u, "/empty")
+	aborted, _ := BeginUpload(t, u, "/aborted", "part")
+	u.Want(t, "204", "DELETE "+aborted, "")
+	completed, parts := BeginUpload(t, u, "/completed", "12345")
+	u.Want(t, "200", "POST "+completed, parts)
 
-	replaced := u.in("replaced")
-	replaced.want(t, "200", "PUT ", "")
-	beginUpload(t, replaced, "/key", "12")
-	replaced.want(t, "204", "DELETE ", "")
-	replaced.want(t, "200", "PUT ", "")
+	replaced := u.In("replaced")
+	replaced.Want(t, "200", "PUT ", "")
+	BeginUpload(t, replaced, "/key", "12")
+	replaced.Want(t, "204", "DELETE ", "")
+	replaced.Want(t, "200", "PUT ", "")
 
 	resumable := s.BeginUpload(t, suite.NewBody(100))
 	s.RequirePatch(t, s.API[0], resumable, 0, 10)
@@ -161,11 +148,11 @@ func usageCountsUploads(t *testing.T, s *suite.Store) {
 	out, err := s.Cluster.Admin(t.Context(), "usage", "--json").Output()
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(out, &got))
-	require.Equal(t, usage{Bytes: 5, Uploads: 2, UploadBytes: 7}, got[b.name])
+	require.Equal(t, usage{Bytes: 5, Uploads: 2, UploadBytes: 7}, got[b.Name])
 	require.Equal(t, usage{Bytes: 100, Uploads: 3, UploadBytes: 32}, got[""])
 	require.Zero(t, got["replaced"])
 
 	out, err = s.Cluster.Admin(t.Context(), "usage").Output()
 	require.NoError(t, err)
-	require.Regexp(t, b.name+` +1 +5 B +0 +0 B +2 +7 B\n`, string(out))
+	require.Regexp(t, b.Name+` +1 +5 B +0 +0 B +2 +7 B\n`, string(out))
 }

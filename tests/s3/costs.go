@@ -16,16 +16,16 @@ func s3MetadataRequests(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 	requests := countRequests(set)
 
-	t.Run("unversioned", func(t *testing.T) { requireCosts(t, newBucket(t, s), requests) })
-	t.Run("versioned", func(t *testing.T) { requireCosts(t, newVersionedBucket(t, s), requests) })
+	t.Run("unversioned", func(t *testing.T) { requireCosts(t, NewBucket(t, s), requests) })
+	t.Run("versioned", func(t *testing.T) { requireCosts(t, NewVersionedBucket(t, s), requests) })
 }
 
-func requireCosts(t *testing.T, b *testBucket, requests *atomic.Int64) {
-	writer := b.owner(t, 0)
-	stranger := b.owner(t, 1) // its API service does not have the key in its cache
+func requireCosts(t *testing.T, b *Bucket, requests *atomic.Int64) {
+	writer := b.Owner(t, 0)
+	stranger := b.Owner(t, 1) // its API service does not have the key in its cache
 	costs := []struct {
 		versions int // that the key has before
-		client   user
+		client   User
 		method   string
 		outcome  string
 		requests int64
@@ -44,9 +44,9 @@ func requireCosts(t *testing.T, b *testBucket, requests *atomic.Int64) {
 		suite.Eventually(t, time.Minute, func() error {
 			key := "/" + suite.NewName()
 			for range cost.versions {
-				writer.want(t, "200", "PUT "+key, "body")
+				writer.Want(t, "200", "PUT "+key, "body")
 			}
-			cost.client.want(t, "200", "PUT /other", "body") // does the checks that are due
+			cost.client.Want(t, "200", "PUT /other", "body") // does the checks that are due
 
 			body := ""
 			if cost.method == http.MethodPut {
@@ -55,7 +55,7 @@ func requireCosts(t *testing.T, b *testBucket, requests *atomic.Int64) {
 			bodyHash := hash.Of([]byte(body)).Hex()
 
 			requests.Store(0)
-			cost.client.want(t, cost.outcome, cost.method+" "+key, body, "X-Amz-Content-Sha256", bodyHash)
+			cost.client.Want(t, cost.outcome, cost.method+" "+key, body, "X-Amz-Content-Sha256", bodyHash)
 
 			if got := requests.Load(); got != cost.requests {
 				return fmt.Errorf("a %s of a key with %d versions takes %d requests instead of %d",

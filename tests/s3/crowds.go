@@ -20,22 +20,22 @@ const viewersPerShare = 72
 // One more viewer must get SlowDown.
 func s3SlowReaders(t *testing.T, s *suite.Store) {
 	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "GOMEMLIMIT=256MiB") })
-	b := newBucket(t, s)
-	owner := b.owner(t, 0)
-	anonymous := user{store: s, url: owner.url}
-	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
-	owner.want(t, "200", "PUT /film", strings.Repeat("large", 4<<20))
-	owner.want(t, "200", "PUT /small", "body")
+	b := NewBucket(t, s)
+	owner := b.Owner(t, 0)
+	anonymous := User{Store: s, URL: owner.URL}
+	owner.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	owner.Want(t, "200", "PUT /film", strings.Repeat("large", 4<<20))
+	owner.Want(t, "200", "PUT /small", "body")
 
 	t.Run("anonymous", func(t *testing.T) {
-		s.OpenViewers(t, viewersPerShare, owner.url+"/film")
+		s.OpenViewers(t, viewersPerShare, owner.URL+"/film")
 		oneMore := make(chan suite.Answer, 1)
 		go func() { oneMore <- answerTo(s, anonymous.request(t.Context(), http.MethodGet, "/film", nil)) }()
 		awaitMetric(t, s, "gostore_http_waiting 1")
 
-		anonymous.want(t, "200", "GET /small", "")
-		anonymous.want(t, "206", "GET /film", "", "Range", "bytes=-1000")
-		owner.want(t, "200", "GET /film", "")
+		anonymous.Want(t, "200", "GET /small", "")
+		anonymous.Want(t, "206", "GET /film", "", "Range", "bytes=-1000")
+		owner.Want(t, "200", "GET /film", "")
 
 		refused := <-oneMore
 		require.Equal(t, "503 SlowDown", outcome(refused))
@@ -45,24 +45,24 @@ func s3SlowReaders(t *testing.T, s *suite.Store) {
 	awaitMetric(t, s, "gostore_budget_used_bytes 0")
 
 	t.Run("photos", func(t *testing.T) {
-		owner.want(t, "200", "PUT /photo", strings.Repeat("x", 1<<20))
-		s.OpenViewers(t, viewersPerShare, owner.url+"/film")
-		s.StallReaders(t, 20, owner.url+"/photo")
+		owner.Want(t, "200", "PUT /photo", strings.Repeat("x", 1<<20))
+		s.OpenViewers(t, viewersPerShare, owner.URL+"/film")
+		s.StallReaders(t, 20, owner.URL+"/photo")
 		awaitMetric(t, s, "gostore_http_waiting 16") // four fit into the reserve
 
-		anonymous.want(t, "200", "GET /small", "")
+		anonymous.Want(t, "200", "GET /small", "")
 		awaitMetric(t, s, "gostore_http_waiting 16")
 	})
 	awaitMetric(t, s, "gostore_budget_used_bytes 0")
 
 	t.Run("presigned", func(t *testing.T) {
-		link, err := b.clients[0].Presign(t.Context(), http.MethodGet, b.name, "film", time.Hour, nil)
+		link, err := b.Clients[0].Presign(t.Context(), http.MethodGet, b.Name, "film", time.Hour, nil)
 		require.NoError(t, err)
 		s.OpenViewers(t, viewersPerShare, link.String())
 
-		owner.want(t, "200", "PUT /small", strings.Repeat("x", 1<<20))
-		owner.want(t, "200", "GET ?list-type=2", "")
-		anonymous.want(t, "200", "GET /film", "")
+		owner.Want(t, "200", "PUT /small", strings.Repeat("x", 1<<20))
+		owner.Want(t, "200", "GET ?list-type=2", "")
+		anonymous.Want(t, "200", "GET /film", "")
 	})
 	awaitMetric(t, s, "gostore_budget_used_bytes 0")
 }
@@ -71,19 +71,19 @@ func s3SlowReaders(t *testing.T, s *suite.Store) {
 // nothing. Short requests must still work, and one more viewer must get SlowDown.
 func s3SlowLinkReaders(t *testing.T, s *suite.Store) {
 	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "GOMEMLIMIT=256MiB") })
-	b := newBucket(t, s)
-	owner := b.owner(t, 0)
-	owner.want(t, "200", "PUT /film", strings.Repeat("large", 4<<20))
-	link, err := b.clients[0].Presign(t.Context(), http.MethodGet, b.name, "film", time.Hour, nil)
+	b := NewBucket(t, s)
+	owner := b.Owner(t, 0)
+	owner.Want(t, "200", "PUT /film", strings.Repeat("large", 4<<20))
+	link, err := b.Clients[0].Presign(t.Context(), http.MethodGet, b.Name, "film", time.Hour, nil)
 	require.NoError(t, err)
 
 	t.Run("viewers", func(t *testing.T) { // they leave at its end
 		s.OpenViewers(t, viewersPerShare, link.String())
-		owner.want(t, "200", "PUT /small", strings.Repeat("x", 1<<20))
-		owner.want(t, "200", "GET ?list-type=2", "")
-		owner.want(t, "206", "GET /film", "", "Range", "bytes=-1000")
+		owner.Want(t, "200", "PUT /small", strings.Repeat("x", 1<<20))
+		owner.Want(t, "200", "GET ?list-type=2", "")
+		owner.Want(t, "206", "GET /film", "", "Range", "bytes=-1000")
 
-		refused := owner.want(t, "503 SlowDown", "GET /film", "")
+		refused := owner.Want(t, "503 SlowDown", "GET /film", "")
 		require.NotEmpty(t, refused.Header.Get("Retry-After"))
 	})
 	awaitMetric(t, s, "gostore_budget_used_bytes 0")

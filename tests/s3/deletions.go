@@ -36,26 +36,28 @@ func deletionTests() []suite.Test {
 	}
 }
 
-// testBucket is a bucket with a client for each API service. Unlike minio-go, its methods never retry a request.
-type testBucket struct {
+// Bucket is a bucket with a client for each API service. Unlike minio-go, its methods never retry a request.
+type Bucket struct {
 	store   *suite.Store
-	name    string
-	clients [2]*minio.Core
+	Name    string
+	Clients [2]*minio.Core
 	ids     sync.Map // the version IDs that send has received, by "KEY NUMBER"
 }
 
-func newBucket(t *testing.T, s *suite.Store) *testBucket {
-	b := &testBucket{store: s}
-	for api := range b.clients {
-		b.clients[api], b.name = newClient(t, s, api)
+// NewBucket creates a bucket with a random name, as the root account.
+func NewBucket(t *testing.T, s *suite.Store) *Bucket {
+	b := &Bucket{store: s}
+	for api := range b.Clients {
+		b.Clients[api], b.Name = NewClient(t, s, api)
 	}
 	return b
 }
 
-func newVersionedBucket(t *testing.T, s *suite.Store) *testBucket {
-	b := newBucket(t, s)
-	for _, client := range b.clients { // each API service caches the setting
-		require.NoError(t, client.EnableVersioning(t.Context(), b.name))
+// NewVersionedBucket is NewBucket with versioning.
+func NewVersionedBucket(t *testing.T, s *suite.Store) *Bucket {
+	b := NewBucket(t, s)
+	for _, client := range b.Clients { // each API service caches the setting
+		require.NoError(t, client.EnableVersioning(t.Context(), b.Name))
 	}
 	return b
 }
@@ -63,7 +65,7 @@ func newVersionedBucket(t *testing.T, s *suite.Store) *testBucket {
 // null stands for the version "null" in a request.
 const null = -1
 
-func (b *testBucket) send(ctx context.Context, api int, r suite.Request) (suite.Answer, error) {
+func (b *Bucket) send(ctx context.Context, api int, r suite.Request) (suite.Answer, error) {
 	query := url.Values{}
 	if r.Version == null {
 		query.Set("versionId", "null")
@@ -74,18 +76,18 @@ func (b *testBucket) send(ctx context.Context, api int, r suite.Request) (suite.
 		}
 		query.Set("versionId", id)
 	}
-	signed, err := b.clients[api].Presign(ctx, r.Method, b.name, r.Name, time.Hour, query)
+	signed, err := b.Clients[api].Presign(ctx, r.Method, b.Name, r.Name, time.Hour, query)
 	if err != nil {
 		return suite.Answer{}, err
 	}
 
 	got, err := b.store.DoWith(ctx, r.Method, signed.String(), http.Header{}, r.Body)
-	b.ids.Store(r.Name+" "+numberOf(idOf(got)), idOf(got))
+	b.ids.Store(r.Name+" "+NumberOf(IDOf(got)), IDOf(got))
 	return got, err
 }
 
 // awaitID returns the ID of a version that send has added. The response with that ID may still be on its way.
-func (b *testBucket) awaitID(ctx context.Context, key string, number int64) (string, error) {
+func (b *Bucket) awaitID(ctx context.Context, key string, number int64) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, suite.MaintenanceTimeout)
 	defer cancel()
 
@@ -98,7 +100,7 @@ func (b *testBucket) awaitID(ctx context.Context, key string, number int64) (str
 }
 
 // putVersions puts a key n times, with the bodies "1", "2" and so on.
-func (b *testBucket) putVersions(t *testing.T, key string, n int) {
+func (b *Bucket) putVersions(t *testing.T, key string, n int) {
 	t.Helper()
 	for i := 1; i <= n; i++ {
 		got, err := b.send(t.Context(), i%2, suite.Request{Method: http.MethodPut, Name: key, Body: fmt.Append(nil, i)})
@@ -108,7 +110,7 @@ func (b *testBucket) putVersions(t *testing.T, key string, n int) {
 }
 
 // delete deletes a version, or the object if version is 0, through the first API service.
-func (b *testBucket) delete(ctx context.Context, key string, version int64) error {
+func (b *Bucket) delete(ctx context.Context, key string, version int64) error {
 	got, err := b.send(ctx, 0, suite.Request{Method: http.MethodDelete, Name: key, Version: version})
 	if err == nil && got.Status != http.StatusNoContent {
 		err = fmt.Errorf("DELETE %s: %d %s", key, got.Status, got.Body)
@@ -116,10 +118,10 @@ func (b *testBucket) delete(ctx context.Context, key string, version int64) erro
 	return err
 }
 
-// requireBody gets a key through both API services. If want is empty, the object must not exist.
-func (b *testBucket) requireBody(t *testing.T, key, want string) {
+// RequireBody gets a key through both API services. If want is empty, the object must not exist.
+func (b *Bucket) RequireBody(t *testing.T, key, want string) {
 	t.Helper()
-	for api := range b.clients {
+	for api := range b.Clients {
 		got, err := b.send(t.Context(), api, suite.Request{Method: http.MethodGet, Name: key})
 		require.NoError(t, err)
 		if want == "" {
@@ -133,31 +135,31 @@ func (b *testBucket) requireBody(t *testing.T, key, want string) {
 // s3NativeDeleteOfNull removes the newest version through the native API. The versions that it has replaced must not
 // reappear, also if it hides a deleted object. With versioning, the previous version must.
 func s3NativeDeleteOfNull(t *testing.T, s *suite.Store) {
-	remove := func(b *testBucket, key string) {
-		got := s.Send(t, http.MethodDelete, suite.ObjectURL(s.API[0], b.name+"/"+key)+"?version=3", nil)
+	remove := func(b *Bucket, key string) {
+		got := s.Send(t, http.MethodDelete, suite.ObjectURL(s.API[0], b.Name+"/"+key)+"?version=3", nil)
 		if key != "deleted" || got.Status != http.StatusNotFound { // maintenance may have been faster
 			require.Equal(t, http.StatusNoContent, got.Status, "%s", got.Body)
 		}
 	}
-	b := newBucket(t, s)
+	b := NewBucket(t, s)
 	b.putVersions(t, "replaced", 3)
 	b.putVersions(t, "deleted", 2)
 	require.NoError(t, b.delete(t.Context(), "deleted", 0))
 	for _, key := range []string{"replaced", "deleted"} {
 		remove(b, key)
-		b.requireBody(t, key, "")
+		b.RequireBody(t, key, "")
 	}
-	b = newVersionedBucket(t, s)
+	b = NewVersionedBucket(t, s)
 	b.putVersions(t, "kept", 3)
 	remove(b, "kept")
-	b.requireBody(t, "kept", "2")
+	b.RequireBody(t, "kept", "2")
 }
 
 // s3GetsDuringDeletions deletes versions one by one, the newest first. Each GET must return a version that was the
 // newest at some time during the request.
 func s3GetsDuringDeletions(t *testing.T, s *suite.Store) {
 	const versions = 60
-	b := newVersionedBucket(t, s)
+	b := NewVersionedBucket(t, s)
 	b.putVersions(t, "key", versions)
 	for newest := versions; newest > 1 && !t.Failed(); newest-- {
 		var deleted atomic.Bool
@@ -229,24 +231,24 @@ func restart(t *testing.T, p *cluster.Process) {
 // deletion must be complete: GETs return the version before it, and its number stays in use.
 func s3KilledInMidDeletion(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
-	b := newVersionedBucket(t, s)
+	b := NewVersionedBucket(t, s)
 	b.putVersions(t, "key", 3)
-	b.requireBody(t, "key", "3")
+	b.RequireBody(t, "key", "3")
 	set(interruption{request: 1, written: []int{3}, killed: true}.fault(t, s))
 	require.Error(t, b.delete(t.Context(), "key", 3))
 	restart(t, s.Cluster.API[0])
-	b.requireBody(t, "key", "2")
-	require.Equal(t, []string{"1", "2"}, numbersOf(listVersions(t, b.clients[1], b.name)))
+	b.RequireBody(t, "key", "2")
+	require.Equal(t, []string{"1", "2"}, NumbersOf(ListVersions(t, b.Clients[1], b.Name)))
 	require.NoError(t, b.delete(t.Context(), "key", 3), "the client tries again")
-	b.requireBody(t, "key", "2")
-	require.Equal(t, "4", numberOf(put(t, b.clients[0], b.name, "key", nil).VersionID))
+	b.RequireBody(t, "key", "2")
+	require.Equal(t, "4", NumberOf(put(t, b.Clients[0], b.Name, "key", nil).VersionID))
 }
 
 // s3NullStaysReplaced interrupts the deletion of a version "null" that has replaced two others. Neither may reappear.
 func s3NullStaysReplaced(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // it would remove the replaced versions
-	b := newBucket(t, s)
+	b := NewBucket(t, s)
 	for _, test := range []struct {
 		key string
 		interruption
@@ -265,10 +267,10 @@ func s3NullStaysReplaced(t *testing.T, s *suite.Store) {
 		if test.killed {
 			restart(t, s.Cluster.API[0])
 		}
-		b.requireBody(t, test.key, test.want)
+		b.RequireBody(t, test.key, test.want)
 		require.NoError(t, b.delete(t.Context(), test.key, null), "the client tries again")
-		b.requireBody(t, test.key, "")
-		require.Empty(t, listVersions(t, b.clients[1], b.name), test.key)
+		b.RequireBody(t, test.key, "")
+		require.Empty(t, ListVersions(t, b.Clients[1], b.Name), test.key)
 	}
 }
 
@@ -276,27 +278,27 @@ func s3NullStaysReplaced(t *testing.T, s *suite.Store) {
 // listings would have to skip it forever.
 func s3DeletedNamesGo(t *testing.T, s *suite.Store) {
 	s = s.Collected(t, "ORPHAN_AGE=1m")
-	b := newBucket(t, s)
+	b := NewBucket(t, s)
 	b.putVersions(t, "kept", 2)
 	for i, key := range []string{"a", "b/c", "z"} {
 		b.putVersions(t, key, i+1)
 		require.NoError(t, b.delete(t.Context(), key, 0))
 	}
-	client := b.clients[0]
-	id, err := client.NewMultipartUpload(t.Context(), b.name, "parts", minio.PutObjectOptions{})
+	client := b.Clients[0]
+	id, err := client.NewMultipartUpload(t.Context(), b.Name, "parts", minio.PutObjectOptions{})
 	require.NoError(t, err)
-	_, err = client.PutObjectPart(t.Context(), b.name, "parts", id, 1, strings.NewReader("x"), 1,
+	_, err = client.PutObjectPart(t.Context(), b.Name, "parts", id, 1, strings.NewReader("x"), 1,
 		minio.PutObjectPartOptions{})
 	require.NoError(t, err)
-	require.NoError(t, client.AbortMultipartUpload(t.Context(), b.name, "parts", id))
+	require.NoError(t, client.AbortMultipartUpload(t.Context(), b.Name, "parts", id))
 
 	named := s.AwaitDocuments(t, s.IndexURL(), "name", 1)
-	require.Equal(t, b.name+"/kept", named[0]["name"])
-	b.requireBody(t, "kept", "2")
-	b.requireBody(t, "z", "")
+	require.Equal(t, b.Name+"/kept", named[0]["name"])
+	b.RequireBody(t, "kept", "2")
+	b.RequireBody(t, "z", "")
 	b.putVersions(t, "z", 1)
-	b.requireBody(t, "z", "1")
-	require.Equal(t, "5", s.Get(t, b.name+"/z").Header.Get("X-Object-Version"))
+	b.RequireBody(t, "z", "1")
+	require.Equal(t, "5", s.Get(t, b.Name+"/z").Header.Get("X-Object-Version"))
 }
 
 // s3ManyTombstones adds 10,000 tombstones after the only version of a key. GETs, listings and PUTs must get past them
@@ -304,25 +306,25 @@ func s3DeletedNamesGo(t *testing.T, s *suite.Store) {
 func s3ManyTombstones(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // its requests would be counted
-	b := newVersionedBucket(t, s)
+	b := NewVersionedBucket(t, s)
 	b.putVersions(t, "key", 1)
 	var tombstones strings.Builder
 	for version := 2; version <= 10_001; version++ {
-		fmt.Fprintf(&tombstones, `{"create":{"_id":"%s/key_%d"}}`+"\n"+`{"version":%[2]d,"removed":true}`+"\n", b.name, version)
+		fmt.Fprintf(&tombstones, `{"create":{"_id":"%s/key_%d"}}`+"\n"+`{"version":%[2]d,"removed":true}`+"\n", b.Name, version)
 	}
 	require.NoError(t, s.Bulk(t.Context(), tombstones.String()))
 	requests := countRequests(set)
 
-	b.requireBody(t, "key", "1")
-	require.Equal(t, []string{"key"}, pages(t, b.clients[0], b.name, "", "", 10))
-	require.Equal(t, []string{"1"}, numbersOf(listVersions(t, b.clients[1], b.name)))
+	b.RequireBody(t, "key", "1")
+	require.Equal(t, []string{"key"}, pages(t, b.Clients[0], b.Name, "", "", 10))
+	require.Equal(t, []string{"1"}, NumbersOf(ListVersions(t, b.Clients[1], b.Name)))
 	require.NoError(t, b.delete(t.Context(), "key", 1))
-	b.requireBody(t, "key", "")
-	require.Empty(t, pages(t, b.clients[0], b.name, "", "", 10))
+	b.RequireBody(t, "key", "")
+	require.Empty(t, pages(t, b.Clients[0], b.Name, "", "", 10))
 
 	restart(t, s.Cluster.API[0]) // now neither its cache nor a search knows a number
-	require.Equal(t, "10002", numberOf(put(t, b.clients[0], b.name, "key", []byte("new")).VersionID))
-	b.requireBody(t, "key", "new")
+	require.Equal(t, "10002", NumberOf(put(t, b.Clients[0], b.Name, "key", []byte("new")).VersionID))
+	b.RequireBody(t, "key", "new")
 	t.Logf("%d requests to Elasticsearch", requests.Load())
 	require.Less(t, requests.Load(), int64(250))
 }
@@ -334,7 +336,7 @@ func s3Linearizable(t *testing.T, s *suite.Store) {
 	s.RestartMaintenance(t, "ORPHAN_AGE=50ms") // the pause between two passes
 	w := suite.Workload{
 		Clients: 12, Names: 3, Requests: 100, Keep: 2, DeletesVersions: true,
-		VersionHeader: "X-Amz-Version-Id", Send: newVersionedBucket(t, s).send,
+		VersionHeader: "X-Amz-Version-Id", Send: NewVersionedBucket(t, s).send,
 	}
 	if suite.IsLong() {
 		w.Clients, w.Names, w.Requests = 40, 10, 500
@@ -345,12 +347,12 @@ func s3Linearizable(t *testing.T, s *suite.Store) {
 // s3KeepVersions deletes two of eight versions. KEEP_VERSIONS=5 must leave five versions, not five numbers.
 func s3KeepVersions(t *testing.T, s *suite.Store) {
 	s = s.Collected(t, "ORPHAN_AGE=1m")
-	b := newVersionedBucket(t, s)
+	b := NewVersionedBucket(t, s)
 	b.putVersions(t, "key", 8)
 	require.NoError(t, b.delete(t.Context(), "key", 6))
 	require.NoError(t, b.delete(t.Context(), "key", 8))
 	s.RestartMaintenance(t, "KEEP_VERSIONS=5")
 	s.AwaitDocuments(t, s.IndexURL(), "name", 5)
 	s.AwaitPasses(t, 1)
-	require.Equal(t, []string{"2", "3", "4", "5", "7"}, numbersOf(listVersions(t, b.clients[1], b.name)))
+	require.Equal(t, []string{"2", "3", "4", "5", "7"}, NumbersOf(ListVersions(t, b.Clients[1], b.Name)))
 }

@@ -42,34 +42,34 @@ func (f fields) with(name, value string) fields {
 	return f
 }
 
-func (u user) formPolicy(expires time.Time, conditions string) string {
+func (u User) formPolicy(expires time.Time, conditions string) string {
 	return base64.StdEncoding.EncodeToString(fmt.Appendf(nil,
 		`{"expiration": %q, "conditions": [{"bucket": %q}, ["starts-with", "$key", "in/"] %s]}`,
-		expires.UTC().Format(time.RFC3339), u.url[strings.LastIndex(u.url, "/")+1:], conditions))
+		expires.UTC().Format(time.RFC3339), u.URL[strings.LastIndex(u.URL, "/")+1:], conditions))
 }
 
 // signForm returns a form for the folder in/. More conditions begin with a comma.
-func (u user) signForm(signed, expires time.Time, conditions string) fields {
+func (u User) signForm(signed, expires time.Time, conditions string) fields {
 	signed = signed.UTC()
-	credential := signer.GetCredential(u.key, "us-east-1", signed, "s3")
+	credential := signer.GetCredential(u.Key, "us-east-1", signed, "s3")
 	policy := u.formPolicy(expires,
 		fmt.Sprintf(`, {"x-amz-algorithm": "AWS4-HMAC-SHA256"}, {"x-amz-credential": %q} %s`, credential, conditions))
 	return fields{
 		"key": "in/${filename}", "policy": policy, "x-amz-algorithm": "AWS4-HMAC-SHA256", "x-amz-credential": credential,
-		"x-amz-signature": signer.PostPresignSignatureV4(policy, signed, u.secret, "us-east-1"),
+		"x-amz-signature": signer.PostPresignSignatureV4(policy, signed, u.Secret, "us-east-1"),
 	}
 }
 
 // newForm returns a form that is valid for an hour.
-func (u user) newForm(conditions string) fields {
+func (u User) newForm(conditions string) fields {
 	return u.signForm(time.Now(), time.Now().Add(time.Hour), conditions)
 }
 
-func (u user) signFormV2(lifetime time.Duration) fields {
-	policy, sum := u.formPolicy(time.Now().Add(lifetime), ""), hmac.New(sha1.New, []byte(u.secret))
+func (u User) signFormV2(lifetime time.Duration) fields {
+	policy, sum := u.formPolicy(time.Now().Add(lifetime), ""), hmac.New(sha1.New, []byte(u.Secret))
 	sum.Write([]byte(policy))
 	return fields{
-		"key": "in/${filename}", "policy": policy, "AWSAccessKeyId": u.key,
+		"key": "in/${filename}", "policy": policy, "AWSAccessKeyId": u.Key,
 		"signature": base64.StdEncoding.EncodeToString(sum.Sum(nil)),
 	}
 }
@@ -92,19 +92,19 @@ func (f fields) encode(file string) string {
 }
 
 // post sends the body of a form, without a signature in the headers.
-func (u user) post(t *testing.T, want, body string, header ...string) suite.Answer {
+func (u User) post(t *testing.T, want, body string, header ...string) suite.Answer {
 	t.Helper()
-	u.key, u.secret = "", ""
-	return u.want(t, want, "POST ", body, append(header, "Content-Type", "multipart/form-data; boundary="+boundary)...)
+	u.Key, u.Secret = "", ""
+	return u.Want(t, want, "POST ", body, append(header, "Content-Type", "multipart/form-data; boundary="+boundary)...)
 }
 
 // s3Form uploads files with both kinds of signatures, with metadata, and with each kind of response.
 func s3Form(t *testing.T, s *suite.Store) {
-	b := newVersionedBucket(t, s)
-	u := b.owner(t, 0)
+	b := NewVersionedBucket(t, s)
+	u := b.Owner(t, 0)
 	got := u.post(t, "204", u.signFormV2(7*24*time.Hour).encode("old"), "X-Forwarded-Proto", "https")
-	require.Regexp(t, "^https://[^/]+/"+b.name+"/in/file$", got.Header.Get("Location"))
-	b.requireBody(t, "in/file", "old")
+	require.Regexp(t, "^https://[^/]+/"+b.Name+"/in/file$", got.Header.Get("Location"))
+	b.RequireBody(t, "in/file", "old")
 
 	form := u.newForm(`, ["starts-with", "$Content-Type", "image/"], ["eq", "$x-amz-meta-from", "file"],
 		["starts-with", "$success_action_status", ""], ["starts-with", "$tagging", ""], ["eq", "$Content-MD5", ""]`)
@@ -114,9 +114,9 @@ func s3Form(t *testing.T, s *suite.Store) {
 	u.post(t, "200", form.with("success_action_status", "200").encode(""))
 	got = u.post(t, "201", form.with("success_action_status", "201").encode("new"),
 		"X-Amz-Meta-Unsigned", "1", "Content-Disposition", "unsigned")
-	require.Equal(t, []string{"in/file", "3"}, []string{field(got, "Key"), numberOf(idOf(got))})
-	b.requireBody(t, "in/file", "new")
-	stored := u.want(t, "200", "HEAD /in/file", "").Header
+	require.Equal(t, []string{"in/file", "3"}, []string{Field(got, "Key"), NumberOf(IDOf(got))})
+	b.RequireBody(t, "in/file", "new")
+	stored := u.Want(t, "200", "HEAD /in/file", "").Header
 	for name, want := range map[string]string{
 		"Content-Type": "image/png", "X-Amz-Meta-From": "file", "X-Amz-Tagging-Count": "1",
 		"X-Amz-Meta-Unsigned": "", "Content-Disposition": "",
@@ -126,14 +126,14 @@ func s3Form(t *testing.T, s *suite.Store) {
 
 	const next = "https://app.example/done?id=7"
 	form = u.newForm(`, {"success_action_redirect": "`+next+`"}`).with("success_action_redirect", next)
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, u.url, strings.NewReader(form.encode("x")))
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, u.URL, strings.NewReader(form.encode("x")))
 	require.NoError(t, err)
 	r.Header.Set("Content-Type", "multipart/form-data; boundary="+boundary)
 	response, err := s.HTTP.Transport.RoundTrip(r) // does not follow the redirect
 	require.NoError(t, err)
 	require.NoError(t, response.Body.Close())
 	require.Equal(t, http.StatusSeeOther, response.StatusCode)
-	require.Equal(t, fmt.Sprintf("%s&bucket=%s&key=in%%2Ffile&etag=%%22%x%%22", next, b.name, md5.Sum([]byte("x"))),
+	require.Equal(t, fmt.Sprintf("%s&bucket=%s&key=in%%2Ffile&etag=%%22%x%%22", next, b.Name, md5.Sum([]byte("x"))),
 		response.Header.Get("Location"))
 }
 
@@ -141,27 +141,27 @@ func s3Form(t *testing.T, s *suite.Store) {
 // end of a file, when it may have stored pieces. They must not become a version.
 func s3FormSizes(t *testing.T, s *suite.Store) {
 	for _, size := range []int{1, 100_000, 2 << 20, 8 << 20, 9 << 20}[:suite.Size(3, 5)] {
-		b := newBucket(t, s)
-		u, file := b.owner(t, 0), string(suite.NewBody(size))
+		b := NewBucket(t, s)
+		u, file := b.Owner(t, 0), string(suite.NewBody(size))
 		form := u.newForm(fmt.Sprintf(`, ["content-length-range", %d, "%[1]d"]`, size))
 		u.post(t, "400 EntityTooLarge", form.encode(file+"x"))
 		u.post(t, "400 EntityTooSmall", form.encode(file[1:]))
 		u.post(t, "400 BadDigest", form.with("x-amz-checksum-crc32", "AAAAAA==").encode(file))
 		cut := u.newForm("").encode(file)
 		u.post(t, "400 MalformedPOSTRequest", cut[:strings.LastIndex(cut, file+"\r\n--")+size])
-		require.Empty(t, field(u.want(t, "200", "GET ?versions", ""), "Key"), "a refused file of %d bytes is stored", size)
+		require.Empty(t, Field(u.Want(t, "200", "GET ?versions", ""), "Key"), "a refused file of %d bytes is stored", size)
 		got := u.post(t, "204", form.encode(file))
 		require.Equal(t, fmt.Sprintf(`"%x"`, md5.Sum([]byte(file))), got.Header.Get("ETag"))
-		s.RequireObject(t, b.name+"/in/file", []byte(file))
+		s.RequireObject(t, b.Name+"/in/file", []byte(file))
 	}
 }
 
 // s3FormMisused changes signed forms as a visitor could. None of them may store anything.
 func s3FormMisused(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u, now, week := b.owner(t, 0), time.Now(), 7*24*time.Hour
+	b := NewBucket(t, s)
+	u, now, week := b.Owner(t, 0), time.Now(), 7*24*time.Hour
 	image := u.newForm(`, ["starts-with", "$Content-Type", "image/"]`).with("Content-Type", "image/png")
-	reader := addAccount(t, u, cluster.Account{Read: []string{b.name}})
+	reader := addAccount(t, u, cluster.Account{Read: []string{b.Name}})
 	for what, form := range map[string]fields{
 		"a key outside the prefix":  image.with("key", "out/file"),
 		"another type":              image.with("Content-Type", "text/html"),
@@ -184,17 +184,17 @@ func s3FormMisused(t *testing.T, s *suite.Store) {
 	u.post(t, "403 SignatureDoesNotMatch", u.signFormV2(time.Hour).with("policy", other).encode("body"))
 	u.post(t, "403 InvalidAccessKeyId", u.signFormV2(time.Hour).with("AWSAccessKeyId", "nobody").encode("body"))
 	u.post(t, "400 InvalidArgument", image.with("Key", "out/file").encode("body"))
-	newBucket(t, s).owner(t, 0).post(t, "403 AccessDenied", image.with("bucket", b.name).encode("body"))
+	NewBucket(t, s).Owner(t, 0).post(t, "403 AccessDenied", image.with("bucket", b.Name).encode("body"))
 	for name, value := range map[string]string{"acl": "public-read", "x-amz-server-side-encryption": "AES256"} {
 		u.post(t, "501 NotImplemented", u.newForm(fmt.Sprintf(", {%q: %q}", name, value)).with(name, value).encode("body"))
 	}
-	require.Empty(t, field(u.want(t, "200", "GET ?versions", ""), "Key"))
+	require.Empty(t, Field(u.Want(t, "200", "GET ?versions", ""), "Key"))
 	u.post(t, "204", image.encode("body"))
 }
 
 // s3FormMalformed sends forms and policies that the store must not guess about.
 func s3FormMalformed(t *testing.T, s *suite.Store) {
-	u := newBucket(t, s).owner(t, 0)
+	u := NewBucket(t, s).Owner(t, 0)
 	form := u.newForm("")
 	for _, body := range []string{
 		"", "key=in/file", form.with("x-ignore-me", strings.Repeat("x", 30<<10)).encode("body"),
@@ -211,5 +211,5 @@ func s3FormMalformed(t *testing.T, s *suite.Store) {
 	}
 	u.post(t, "400 InvalidURI", form.with("key", "in/\xff").encode("body"))
 	u.post(t, "400 InvalidArgument", u.newForm(`, ["starts-with", "$x-amz-meta-a", ""]`).with("x-amz-meta-a", "b\r\nc: d").encode(""))
-	require.Empty(t, field(u.want(t, "200", "GET ?versions", ""), "Key"))
+	require.Empty(t, Field(u.Want(t, "200", "GET ?versions", ""), "Key"))
 }

@@ -20,7 +20,7 @@ func s3ContainerHosts(t *testing.T, s *suite.Store) {
 	requireContainerHosts(t, owner, path)
 }
 
-func requireContainerHosts(t *testing.T, u user, path string) {
+func requireContainerHosts(t *testing.T, u User, path string) {
 	for _, host := range []string{"Host.Docker.Internal:9000", "store.prod.svc", "store.prod.svc.cluster.local.:80"} {
 		require.Equal(t, "body", string(u.askHost(t, http.MethodGet, host, path).Body), host)
 	}
@@ -40,7 +40,7 @@ func s3AnyHost(t *testing.T, s *suite.Store) {
 
 func withAnyHost(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "S3_DOMAIN=*") }
 
-func requireAnyHost(t *testing.T, u user, path string) {
+func requireAnyHost(t *testing.T, u User, path string) {
 	for _, host := range []string{"files.example.org", "photos.localhost:9000", "pod.store.prod.svc"} {
 		require.Equal(t, "body", string(u.askHost(t, http.MethodGet, host, path).Body), host)
 	}
@@ -48,17 +48,17 @@ func requireAnyHost(t *testing.T, u user, path string) {
 
 // s3PublicHosts checks that host names mean the same in requests without a signature.
 func s3PublicHosts(t *testing.T, s *suite.Store) {
-	requireContainerHosts(t, user{store: s}, publishObject(t, s))
+	requireContainerHosts(t, User{Store: s}, publishObject(t, s))
 
 	s = s.Another(t, withAnyHost)
-	requireAnyHost(t, user{store: s}, publishObject(t, s))
+	requireAnyHost(t, User{Store: s}, publishObject(t, s))
 }
 
 // s3Health asks like a load balancer: without a signature, and under any name. The check must hide no bucket or key,
 // and must not tell strangers what is wrong.
 func s3Health(t *testing.T, s *suite.Store) {
 	s, setFault := s.Interfere(t)
-	nobody := user{store: s}
+	nobody := User{Store: s}
 
 	for _, host := range []string{"192.0.2.1:9000", "unknown.example.org", "localhost"} {
 		require.Equal(t, "ok\n", string(nobody.askHost(t, http.MethodGet, host, "/_health").Body), host)
@@ -79,30 +79,30 @@ func s3Health(t *testing.T, s *suite.Store) {
 }
 
 // storeObject stores "body" in a new bucket. The path is /BUCKET/KEY.
-func storeObject(t *testing.T, s *suite.Store) (owner user, path string) {
-	b := newBucket(t, s)
-	owner = b.owner(t, 0)
-	owner.want(t, "200", "PUT /key", "body")
-	return owner, "/" + b.name + "/key"
+func storeObject(t *testing.T, s *suite.Store) (owner User, path string) {
+	b := NewBucket(t, s)
+	owner = b.Owner(t, 0)
+	owner.Want(t, "200", "PUT /key", "body")
+	return owner, "/" + b.Name + "/key"
 }
 
 // publishObject stores "body" in a new public bucket, and returns /BUCKET/KEY.
 func publishObject(t *testing.T, s *suite.Store) string {
 	owner, path := storeObject(t, s)
-	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	owner.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
 	return path
 }
 
 // askHost sends a request with this Host to the first API service.
-func (u user) askHost(t *testing.T, method, host, path string) suite.Answer {
-	scheme, _, _ := strings.Cut(u.store.API[0], "://")
-	r, err := http.NewRequestWithContext(t.Context(), method, scheme+"://"+u.store.Cluster.API[0].S3+path, nil)
+func (u User) askHost(t *testing.T, method, host, path string) suite.Answer {
+	scheme, _, _ := strings.Cut(u.Store.API[0], "://")
+	r, err := http.NewRequestWithContext(t.Context(), method, scheme+"://"+u.Store.Cluster.API[0].S3+path, nil)
 	require.NoError(t, err)
 	r.Host = host
 
-	if u.key != "" {
+	if u.Key != "" {
 		r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
-		r = signer.SignV4(*r, u.key, u.secret, "", "us-east-1")
+		r = signer.SignV4(*r, u.Key, u.Secret, "", "us-east-1")
 	}
-	return answerTo(u.store, r)
+	return answerTo(u.Store, r)
 }

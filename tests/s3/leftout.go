@@ -23,22 +23,22 @@ func leftOutTests() []suite.Test {
 // s3LeftOutRequests asks for each feature of chapter 12. If the store ignored a part of such a
 // request, the client would rely on a tag, a rule or a permission that does not exist.
 func s3LeftOutRequests(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
-	u.want(t, "200", "PUT /key", "body")
-	requireRefusal := func(u user, request, body string, header ...string) {
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT /key", "body")
+	requireRefusal := func(u User, request, body string, header ...string) {
 		t.Helper()
-		got := u.want(t, "501 NotImplemented", request, body, header...)
-		require.Contains(t, field(got, "Message"), "chapter 12", "%s %v", request, header)
+		got := u.Want(t, "501 NotImplemented", request, body, header...)
+		require.Contains(t, Field(got, "Message"), "chapter 12", "%s %v", request, header)
 	}
 
 	policy := policyOf(b.allow("GetObject", "/*", ""))
-	for setting, body := range map[string]string{"?policy": policy, "?lifecycle": expiry, "?tagging": oneTag} {
+	for setting, body := range map[string]string{"?policy": policy, "?lifecycle": expiry, "?tagging": OneTag} {
 		requireRefusal(u, "PUT "+setting, body)
 		requireRefusal(u, "GET "+setting, "")
 		requireRefusal(u, "DELETE "+setting, "")
 	}
-	requireRefusal(u, "PUT /key?tagging", oneTag)
+	requireRefusal(u, "PUT /key?tagging", OneTag)
 	requireRefusal(u, "DELETE /key?tagging", "")
 	requireRefusal(u, "PUT /key?x-amz-tagging=a%3Db", "replaced")
 	requireRefusal(u, "GET /key?attributes", "", "X-Amz-Object-Attributes", "ETag")
@@ -50,25 +50,25 @@ func s3LeftOutRequests(t *testing.T, s *suite.Store) {
 		requireRefusal(u, "PUT /key", "replaced", header...)
 		requireRefusal(u, "POST /key?uploads", "", header...)
 		requireRefusal(u, "PUT /copy", "", header[0], header[1],
-			"X-Amz-Copy-Source", b.name+"/key", "X-Amz-Tagging-Directive", "REPLACE")
+			"X-Amz-Copy-Source", b.Name+"/key", "X-Amz-Tagging-Directive", "REPLACE")
 	}
 
-	inNewBucket := u.in(b.name + "-new")
+	inNewBucket := u.In(b.Name + "-new")
 	for _, header := range [][]string{public, granted} {
 		requireRefusal(u, "PUT ?acl", "", header...)
 		requireRefusal(u, "PUT /key?acl", "", header...)
 		requireRefusal(inNewBucket, "PUT ", "", header...)
 	}
 
-	nobody := user{store: s, url: u.url}
+	nobody := User{Store: s, URL: u.URL}
 	form := u.newForm("").encode("body")
 	requireRefusal(nobody, "POST ", form, "Content-Type", "multipart/form-data; boundary="+boundary)
 
-	b.requireBody(t, "key", "body")
-	require.Equal(t, []string{"key"}, pages(t, b.clients[0], b.name, "", "", 10))
-	require.Empty(t, field(u.want(t, "200", "GET ?uploads", ""), "Key"))
-	inNewBucket.want(t, "404", "HEAD ", "")
-	nobody.want(t, "403 AccessDenied", "GET /key", "")
+	b.RequireBody(t, "key", "body")
+	require.Equal(t, []string{"key"}, pages(t, b.Clients[0], b.Name, "", "", 10))
+	require.Empty(t, Field(u.Want(t, "200", "GET ?uploads", ""), "Key"))
+	inNewBucket.Want(t, "404", "HEAD ", "")
+	nobody.Want(t, "403 AccessDenied", "GET /key", "")
 }
 
 // s3LeftOutSettings starts services with settings of chapter 12. They must not run as if these
@@ -99,12 +99,12 @@ func s3NeedsRootKey(t *testing.T, s *suite.Store) {
 
 // s3NoTags asks for the tags of an object, as the AWS CLI does before it copies a large one.
 func s3NoTags(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
-	u.want(t, "404 NoSuchKey", "GET /key?tagging", "")
-	u.want(t, "200", "PUT /key", "body")
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "404 NoSuchKey", "GET /key?tagging", "")
+	u.Want(t, "200", "PUT /key", "body")
 
-	got := string(u.want(t, "200", "GET /key?tagging", "").Body)
+	got := string(u.Want(t, "200", "GET /key?tagging", "").Body)
 	require.Contains(t, got, "<TagSet")
 	require.NotContains(t, got, "<Tag>")
 }

@@ -24,25 +24,27 @@ func lifecycleTests() []suite.Test {
 	}
 }
 
+// Parts of lifecycle rules.
 const (
-	afterADay = "<Expiration><Days>1</Days></Expiration>"
+	AfterADay = "<Expiration><Days>1</Days></Expiration>"
 	never     = "2000000000" // days
 )
 
-// rule returns an enabled rule. Its ID is its prefix.
-func rule(prefix, action string) string {
+// Rule returns an enabled rule. Its ID is its prefix.
+func Rule(prefix, action string) string {
 	return fmt.Sprintf("<Rule><ID>%s</ID><Status>Enabled</Status><Filter><Prefix>%[1]s</Prefix></Filter>%s</Rule>", prefix, action)
 }
 
-func configuration(rules ...string) string {
+// Configuration returns the body of a request that sets these lifecycle rules.
+func Configuration(rules ...string) string {
 	return "<LifecycleConfiguration>" + strings.Join(rules, "") + "</LifecycleConfiguration>"
 }
 
 // s3Rules sets rules that the store must refuse. If it ignored a part of one, it would remove objects that should stay.
 func s3Rules(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u, valid := b.owner(t, 0), rule("logs/", afterADay)
-	u.want(t, "200", "PUT ?lifecycle", configuration(valid))
+	b := NewBucket(t, s)
+	u, valid := b.Owner(t, 0), Rule("logs/", AfterADay)
+	u.Want(t, "200", "PUT ?lifecycle", Configuration(valid))
 	changed := func(old, replacement string) string { return strings.Replace(valid, old, replacement, 1) }
 	for want, rules := range map[string][]string{
 		"501 NotImplemented": {
@@ -50,43 +52,43 @@ func s3Rules(t *testing.T, s *suite.Store) {
 			changed("<Prefix>logs/</Prefix>", "<And><Prefix>a</Prefix><ObjectSizeLessThan>9</ObjectSizeLessThan></And>"),
 			changed("<Prefix>logs/</Prefix>", "<Prefix><Value>logs/</Value></Prefix>"),
 			changed("<Prefix>logs/</Prefix>", "<ObjectSizeGreaterThan>9</ObjectSizeGreaterThan>"),
-			rule("a", "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays><Keep>5</Keep></NoncurrentVersionExpiration>"),
-			rule("a", afterADay+"<Transition><Days>1</Days><StorageClass>GLACIER</StorageClass></Transition>"),
-			rule("a", "<NoncurrentVersionTransition><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionTransition>"),
+			Rule("a", "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays><Keep>5</Keep></NoncurrentVersionExpiration>"),
+			Rule("a", AfterADay+"<Transition><Days>1</Days><StorageClass>GLACIER</StorageClass></Transition>"),
+			Rule("a", "<NoncurrentVersionTransition><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionTransition>"),
 		},
 		"400 MalformedXML":    {"", changed("<Prefix>logs/</Prefix>", "logs/"), changed("Enabled", "enabled"), changed("<Filter>", "<Prefix>a</Prefix><Filter>")},
-		"400 InvalidRequest":  {rule("a", ""), rule("a", "<NoncurrentVersionExpiration/>")},
+		"400 InvalidRequest":  {Rule("a", ""), Rule("a", "<NoncurrentVersionExpiration/>")},
 		"400 InvalidArgument": {changed(">1<", ">0<"), changed(">1<", ">-1<"), valid + valid},
 	} {
 		for _, invalid := range rules {
-			u.want(t, want, "PUT ?lifecycle", configuration(invalid))
+			u.Want(t, want, "PUT ?lifecycle", Configuration(invalid))
 		}
 	}
-	got, err := b.clients[1].GetBucketLifecycle(t.Context(), b.name)
+	got, err := b.Clients[1].GetBucketLifecycle(t.Context(), b.Name)
 	require.NoError(t, err)
 	require.Len(t, got.Rules, 1)
 	require.Equal(t, "logs/ Enabled 1", fmt.Sprint(got.Rules[0].RuleFilter.Prefix, " ", got.Rules[0].Status, " ", got.Rules[0].Expiration.Days))
-	u.want(t, "204", "DELETE ?lifecycle", "")
-	u.want(t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
+	u.Want(t, "204", "DELETE ?lifecycle", "")
+	u.Want(t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
 
-	u.want(t, "200", "PUT ?lifecycle", configuration(valid))
-	u.want(t, "204", "DELETE ", "")
-	u.want(t, "200", "PUT ", "")
-	u.want(t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
+	u.Want(t, "200", "PUT ?lifecycle", Configuration(valid))
+	u.Want(t, "204", "DELETE ", "")
+	u.Want(t, "200", "PUT ", "")
+	u.Want(t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
 }
 
 // awaitVersions waits until a bucket has exactly these versions, such as "key 2" or "key 3 marker". It checks them again
 // after two more passes.
-func awaitVersions(t *testing.T, b *testBucket, want ...string) {
+func awaitVersions(t *testing.T, b *Bucket, want ...string) {
 	t.Helper()
 	slices.Sort(want)
 	check := func() error {
 		var got []string
-		for v := range b.clients[0].Client.ListObjects(t.Context(), b.name, minio.ListObjectsOptions{WithVersions: true, Recursive: true}) {
+		for v := range b.Clients[0].Client.ListObjects(t.Context(), b.Name, minio.ListObjectsOptions{WithVersions: true, Recursive: true}) {
 			if v.Err != nil {
 				return v.Err
 			}
-			got = append(got, v.Key+" "+numberOf(v.VersionID)+map[bool]string{true: " marker"}[v.IsDeleteMarker])
+			got = append(got, v.Key+" "+NumberOf(v.VersionID)+map[bool]string{true: " marker"}[v.IsDeleteMarker])
 		}
 		if slices.Sort(got); !slices.Equal(want, got) {
 			return fmt.Errorf("versions %q, want %q", got, want)
@@ -101,29 +103,29 @@ func awaitVersions(t *testing.T, b *testBucket, want ...string) {
 // s3ObjectsExpire checks that rules free the objects that they cover, whichever API has stored them, and no others.
 func s3ObjectsExpire(t *testing.T, s *suite.Store) {
 	s = s.Collected(t, "LIFECYCLE_DAY=100ms")
-	b, other := newBucket(t, s), newBucket(t, s)
-	u, native := b.owner(t, 0), suite.NewBody(100)
+	b, other := NewBucket(t, s), NewBucket(t, s)
+	u, native := b.Owner(t, 0), suite.NewBody(100)
 	for _, key := range []string{"logs/a", "logs", "disabled/a", "young/a"} {
 		b.putVersions(t, key, 2)
 	}
 	other.putVersions(t, "logs/a", 1)
-	s.Put(t, b.name+"/logs/native", native)
-	s.Put(t, b.name+"/young/native", suite.NewBody(100))
+	s.Put(t, b.Name+"/logs/native", native)
+	s.Put(t, b.Name+"/young/native", suite.NewBody(100))
 	require.NoError(t, s.Bulk(t.Context(), fmt.Sprintf( // chapter 9 does not store the time
-		`{"create":{"_id":"%s/logs/old_1"}}`+"\n"+`{"name":"%[1]s/logs/old","version":1,"hash":"x"}`+"\n", b.name)))
-	u.want(t, "200", "PUT ?lifecycle", configuration(
-		rule("logs/", afterADay), strings.Replace(rule("disabled/", afterADay), "Enabled", "Disabled", 1),
-		rule("young/", "<Expiration><Days>"+never+"</Days></Expiration>")))
+		`{"create":{"_id":"%s/logs/old_1"}}`+"\n"+`{"name":"%[1]s/logs/old","version":1,"hash":"x"}`+"\n", b.Name)))
+	u.Want(t, "200", "PUT ?lifecycle", Configuration(
+		Rule("logs/", AfterADay), strings.Replace(Rule("disabled/", AfterADay), "Enabled", "Disabled", 1),
+		Rule("young/", "<Expiration><Days>"+never+"</Days></Expiration>")))
 	awaitVersions(t, b, "logs null", "logs/old 1", "disabled/a null", "young/a null", "young/native 1")
-	other.requireBody(t, "logs/a", "1")
-	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), `lifecycle: object expired" rule=logs/ name=`+b.name+"/logs/a version=2")
+	other.RequireBody(t, "logs/a", "1")
+	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), `lifecycle: object expired" rule=logs/ name=`+b.Name+"/logs/a version=2")
 	s.RequireGone(t, native)
 }
 
 // s3VersionsExpire applies each kind of rule in a bucket with versioning.
 func s3VersionsExpire(t *testing.T, s *suite.Store) {
 	s = s.Collected(t, "LIFECYCLE_DAY=100ms", "ORPHAN_AGE=1m")
-	b := newVersionedBucket(t, s)
+	b := NewVersionedBucket(t, s)
 	for _, key := range []string{"expired", "days", "number", "both", "marker", "hidden", "all"} {
 		b.putVersions(t, key, 3)
 	}
@@ -135,10 +137,10 @@ func s3VersionsExpire(t *testing.T, s *suite.Store) {
 	old := func(when string) string {
 		return "<NoncurrentVersionExpiration>" + when + "</NoncurrentVersionExpiration>"
 	}
-	b.owner(t, 0).want(t, "200", "PUT ?lifecycle", configuration(
-		rule("expired", afterADay), rule("days", old(days)), rule("number", old(one)),
-		rule("both", old(one+"<NoncurrentDays>"+never+"</NoncurrentDays>")),
-		rule("marker", markers+old(days)), rule("hidden", markers), rule("all", afterADay+old(days))))
+	b.Owner(t, 0).Want(t, "200", "PUT ?lifecycle", Configuration(
+		Rule("expired", AfterADay), Rule("days", old(days)), Rule("number", old(one)),
+		Rule("both", old(one+"<NoncurrentDays>"+never+"</NoncurrentDays>")),
+		Rule("marker", markers+old(days)), Rule("hidden", markers), Rule("all", AfterADay+old(days))))
 	awaitVersions(t, b, "expired 1", "expired 2", "expired 3", "expired 4 marker", "days 3", "number 2", "number 3",
 		"both 1", "both 2", "both 3", "hidden 1", "hidden 2", "hidden 3", "hidden 4 marker")
 	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), `lifecycle: old version removed" rule=number name=\S+ version=1`)
@@ -147,22 +149,22 @@ func s3VersionsExpire(t *testing.T, s *suite.Store) {
 // s3UploadsExpire checks that a rule replaces UPLOAD_AGE for its prefix, whether it is shorter or longer.
 func s3UploadsExpire(t *testing.T, s *suite.Store) {
 	s = s.Collected(t, "LIFECYCLE_DAY=100ms", "ORPHAN_AGE=1m")
-	u := newBucket(t, s).owner(t, 0)
+	u := NewBucket(t, s).Owner(t, 0)
 	after := func(days string) string {
 		return "<AbortIncompleteMultipartUpload><DaysAfterInitiation>" + days + "</DaysAfterInitiation></AbortIncompleteMultipartUpload>"
 	}
-	short, _ := beginUpload(t, u, "/short", "body")
-	plain, _ := beginUpload(t, u, "/plain", "body")
-	long, parts := beginUpload(t, u, "/long", "body")
-	u.want(t, "200", "PUT ?lifecycle", configuration(rule("short", after("1")), rule("long", after(never))))
+	short, _ := BeginUpload(t, u, "/short", "body")
+	plain, _ := BeginUpload(t, u, "/plain", "body")
+	long, parts := BeginUpload(t, u, "/long", "body")
+	u.Want(t, "200", "PUT ?lifecycle", Configuration(Rule("short", after("1")), Rule("long", after(never))))
 	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), `lifecycle: upload aborted" rule=short`)
-	u.want(t, "404 NoSuchUpload", "GET "+short, "")
-	u.want(t, "200", "GET "+plain, "")
+	u.Want(t, "404 NoSuchUpload", "GET "+short, "")
+	u.Want(t, "200", "GET "+plain, "")
 	s.RestartMaintenance(t, "UPLOAD_AGE=1ms")
 	s.AwaitPasses(t, 1)
-	u.want(t, "404 NoSuchUpload", "GET "+plain, "")
+	u.Want(t, "404 NoSuchUpload", "GET "+plain, "")
 	s.RestartMaintenance(t, "UPLOAD_AGE=1h")
-	u.want(t, "200", "POST "+long, parts)
+	u.Want(t, "200", "POST "+long, parts)
 }
 
 // s3WrongClock checks that neither objects nor uploads expire while the clock of maintenance is wrong. A rule without
@@ -170,35 +172,35 @@ func s3UploadsExpire(t *testing.T, s *suite.Store) {
 func s3WrongClock(t *testing.T, s *suite.Store) {
 	s, setClocks := s.WithClocks(t, "LIFECYCLE_DAY=1ms")
 	setClocks(6, -suite.Year)
-	b := newVersionedBucket(t, s)
-	u := b.owner(t, 0)
+	b := NewVersionedBucket(t, s)
+	u := b.Owner(t, 0)
 	for _, key := range []string{"expired", "days", "number"} {
 		b.putVersions(t, key, 3)
 	}
-	plain, _ := beginUpload(t, u, "/plain", "body")
-	short, _ := beginUpload(t, u, "/short", "body")
-	u.want(t, "200", "PUT ?lifecycle", configuration(rule("expired", afterADay),
-		rule("days", "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>"),
-		rule("number", "<NoncurrentVersionExpiration><NewerNoncurrentVersions>1</NewerNoncurrentVersions></NoncurrentVersionExpiration>"),
-		rule("short", "<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload>")))
+	plain, _ := BeginUpload(t, u, "/plain", "body")
+	short, _ := BeginUpload(t, u, "/short", "body")
+	u.Want(t, "200", "PUT ?lifecycle", Configuration(Rule("expired", AfterADay),
+		Rule("days", "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>"),
+		Rule("number", "<NoncurrentVersionExpiration><NewerNoncurrentVersions>1</NewerNoncurrentVersions></NoncurrentVersionExpiration>"),
+		Rule("short", "<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload>")))
 	s.Cluster.Maintenance.Env = append(s.Cluster.Maintenance.Env, "UPLOAD_AGE=1ms")
 	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
 	awaitVersions(t, b, "expired 1", "expired 2", "expired 3", "days 1", "days 2", "days 3", "number 2", "number 3")
-	u.want(t, "200", "GET "+plain, "")
-	u.want(t, "200", "GET "+short, "")
+	u.Want(t, "200", "GET "+plain, "")
+	u.Want(t, "200", "GET "+short, "")
 
 	setClocks(0, 0)
 	awaitVersions(t, b, "expired 1", "expired 2", "expired 3", "expired 4 marker", "days 3", "number 2", "number 3")
-	u.want(t, "404 NoSuchUpload", "GET "+plain, "")
-	u.want(t, "404 NoSuchUpload", "GET "+short, "")
+	u.Want(t, "404 NoSuchUpload", "GET "+plain, "")
+	u.Want(t, "404 NoSuchUpload", "GET "+short, "")
 }
 
 // s3OverwrittenStays overwrites an object after maintenance has decided that it has expired. The new one must stay.
 func s3OverwrittenStays(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t, "LIFECYCLE_DAY=100ms")
 	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
 	for _, match := range []func(r *http.Request, body string) bool{
 		func(r *http.Request, body string) bool { // after the listing
 			return strings.HasSuffix(r.URL.Path, "/_mget") && strings.Contains(body, "/key_1") && r.Header.Get("X-Opaque-Id") == ""
@@ -207,14 +209,14 @@ func s3OverwrittenStays(t *testing.T, s *suite.Store) {
 			return strings.Contains(r.URL.Path+body, "/key_") && strings.Contains(body, `"hash":""`)
 		},
 	} {
-		u.want(t, "200", "PUT /key", "old")
-		await, release := hold(t, set, match)
-		u.want(t, "200", "PUT ?lifecycle", configuration(rule("key", afterADay)))
+		u.Want(t, "200", "PUT /key", "old")
+		await, release := Hold(t, set, match)
+		u.Want(t, "200", "PUT ?lifecycle", Configuration(Rule("key", AfterADay)))
 		await()
-		u.want(t, "204", "DELETE ?lifecycle", "")
-		u.want(t, "200", "PUT /key", "new")
+		u.Want(t, "204", "DELETE ?lifecycle", "")
+		u.Want(t, "200", "PUT /key", "new")
 		release()
 		s.AwaitPasses(t, 1)
-		b.requireBody(t, "key", "new")
+		b.RequireBody(t, "key", "new")
 	}
 }

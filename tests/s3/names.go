@@ -15,7 +15,7 @@ import (
 // the aborted upload.
 func s3NamesOfClientsStay(t *testing.T, s *suite.Store) {
 	s = s.Collected(t)
-	client, bucket := newClient(t, s, 0)
+	client, bucket := NewClient(t, s, 0)
 	names, body := []string{".parts/a/b", ".uploads/x", "parts/a/b", "uploads/x", "buckets"}, suite.NewBody(100)
 	for _, name := range names {
 		s.Put(t, name, body)
@@ -35,7 +35,7 @@ func s3NamesOfClientsStay(t *testing.T, s *suite.Store) {
 
 // s3PartsAreUnreachable sends the name of a part through both APIs. No client may list, read or replace the part.
 func s3PartsAreUnreachable(t *testing.T, s *suite.Store) {
-	client, bucket := newClient(t, s, 0)
+	client, bucket := NewClient(t, s, 0)
 	body := suite.NewBody(100)
 	complete := putParts(t, client, bucket, "key", body)
 	list, err := client.ListMultipartUploads(t.Context(), bucket, "", "", "", "", 1)

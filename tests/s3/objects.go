@@ -44,8 +44,8 @@ func objectTests() []suite.Test {
 	}
 }
 
-// newClient returns an S3 client for one API service, and the name of a new bucket.
-func newClient(t *testing.T, s *suite.Store, api int) (client *minio.Core, bucket string) {
+// NewClient returns an S3 client for one API service, and the name of a new bucket.
+func NewClient(t *testing.T, s *suite.Store, api int) (client *minio.Core, bucket string) {
 	s.NeedProcesses(t)
 	account, err := s.Cluster.Account()
 	require.NoError(t, err)
@@ -78,7 +78,7 @@ func requireS3Object(t *testing.T, client *minio.Core, bucket, key string, want 
 
 // s3Put stores an object with minio-go, and then tries to replace it with If-None-Match: *.
 func s3Put(t *testing.T, s *suite.Store) {
-	client, bucket := newClient(t, s, 0)
+	client, bucket := NewClient(t, s, 0)
 	body := suite.NewBody(100_000)
 	info := put(t, client, bucket, "cat.jpg", body)
 	require.Equal(t, fmt.Sprintf("%x", md5.Sum(body)), info.ETag, "the response to a PUT does not have the ETag")
@@ -91,9 +91,9 @@ func s3Put(t *testing.T, s *suite.Store) {
 
 // s3PutSteps lets the steps of a PUT fail one by one. A PUT that succeeds must name the version that it has added.
 func s3PutSteps(t *testing.T, s *suite.Store) {
-	u := newVersionedBucket(t, s).owner(t, 0)
+	u := NewVersionedBucket(t, s).Owner(t, 0)
 	send := func(header ...string) suite.Answer {
-		got, err := u.do(t.Context(), http.MethodPut, "/key", "body", header...)
+		got, err := u.Do(t.Context(), http.MethodPut, "/key", "body", header...)
 		require.NoError(t, err)
 		return got
 	}
@@ -105,14 +105,14 @@ func s3PutSteps(t *testing.T, s *suite.Store) {
 	late := u.begin(t, "PUT /key", "late", "If-None-Match", "*")
 	added := send().Header
 	require.Equal(t, "412 PreconditionFailed", outcome(late()), "the condition is not checked again after the body")
-	stored := u.want(t, "200", "HEAD /key", "").Header
+	stored := u.Want(t, "200", "HEAD /key", "").Header
 	require.Equal(t, []string{stored.Get("X-Amz-Version-Id"), "4"},
 		[]string{added.Get("X-Amz-Version-Id"), added.Get("X-Amz-Object-Size")},
 		"the response does not describe the version that storeRequestBody has returned")
 
 	var asked atomic.Bool
 	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{Got100Continue: func() { asked.Store(true) }})
-	got, err := u.do(ctx, http.MethodPut, "/key", "body", "If-None-Match", "*", "Expect", "100-continue")
+	got, err := u.Do(ctx, http.MethodPut, "/key", "body", "If-None-Match", "*", "Expect", "100-continue")
 	require.NoError(t, err)
 	require.Equal(t, "412 PreconditionFailed", outcome(got), "If-None-Match: * does not protect an object")
 	require.False(t, asked.Load(), "the store asks for the body, although the condition has already failed")
@@ -120,7 +120,7 @@ func s3PutSteps(t *testing.T, s *suite.Store) {
 
 // s3Objects checks that each API reads what the other has stored, whatever the key.
 func s3Objects(t *testing.T, s *suite.Store) {
-	client, bucket := newClient(t, s, 0)
+	client, bucket := NewClient(t, s, 0)
 	for _, key := range []string{"plain", "a folder/with spaces+plus", "猫/🐈", "..", "a//b/../c", strings.Repeat("k", 400)} {
 		sizes := []int{0, 1, 100_000, 9 << 20}
 		if key != "plain" {
@@ -150,7 +150,7 @@ func s3Objects(t *testing.T, s *suite.Store) {
 // s3AnnouncedHash announces the hash of one body and sends another. If the store trusted the announced hash, a client
 // could damage other objects with that hash.
 func s3AnnouncedHash(t *testing.T, s *suite.Store) {
-	client, bucket := newClient(t, s, 0)
+	client, bucket := NewClient(t, s, 0)
 	body := suite.NewBody(1000)
 	put(t, client, bucket, "key", body)
 	for _, other := range [][]byte{{}, body[:999], suite.NewBody(1000)} {
@@ -184,7 +184,7 @@ func sendAnnounced(t *testing.T, s *suite.Store, method, url string, sum [sha256
 // s3Listing lists a bucket with small and large pages. If a key is missing between two pages, a program that copies the
 // bucket loses that object.
 func s3Listing(t *testing.T, s *suite.Store) {
-	client, bucket := newClient(t, s, 0)
+	client, bucket := NewClient(t, s, 0)
 	random := rand.New(rand.NewPCG(1, 2))
 	keys := map[string]bool{}
 	for len(keys) < 25 {
@@ -251,7 +251,7 @@ func pages(t *testing.T, client *minio.Core, bucket, prefix, delimiter string, s
 
 // s3Versions deletes versions in random order. After each deletion, a GET must return the newest version that is left.
 func s3Versions(t *testing.T, s *suite.Store) {
-	client, bucket := newClient(t, s, 1)
+	client, bucket := NewClient(t, s, 1)
 	put(t, client, bucket, "key", []byte("before"))
 	require.NoError(t, client.EnableVersioning(t.Context(), bucket))
 	versions := []string{"null"}
@@ -263,7 +263,7 @@ func s3Versions(t *testing.T, s *suite.Store) {
 	}
 	random := rand.New(rand.NewPCG(3, 4))
 	for len(versions) > 0 {
-		require.Equal(t, versions, listVersions(t, client, bucket))
+		require.Equal(t, versions, ListVersions(t, client, bucket))
 		requireS3Object(t, client, bucket, "key", []byte(bodies[versions[len(versions)-1]]))
 		s.RequireObject(t, bucket+"/key", []byte(bodies[versions[len(versions)-1]]))
 		i := random.IntN(len(versions))
@@ -273,11 +273,11 @@ func s3Versions(t *testing.T, s *suite.Store) {
 		require.NoError(t, client.RemoveObject(t.Context(), bucket, "key", minio.RemoveObjectOptions{VersionID: versions[i]}))
 		versions = slices.Delete(versions, i, i+1)
 	}
-	require.Empty(t, listVersions(t, client, bucket))
+	require.Empty(t, ListVersions(t, client, bucket))
 	for i := range 40 {
 		put(t, client, bucket, "key", []byte(fmt.Sprint(i)))
 	}
-	versions = listVersions(t, client, bucket)
+	versions = ListVersions(t, client, bucket)
 	left := versions[17]
 	objects := make(chan minio.ObjectInfo, len(versions)) // one request deletes them concurrently
 	for _, id := range slices.Delete(versions, 17, 18) {
@@ -287,14 +287,14 @@ func s3Versions(t *testing.T, s *suite.Store) {
 	for failed := range client.RemoveObjects(t.Context(), bucket, objects, minio.RemoveObjectsOptions{}) {
 		require.NoError(t, failed.Err)
 	}
-	require.Equal(t, []string{left}, listVersions(t, client, bucket))
+	require.Equal(t, []string{left}, ListVersions(t, client, bucket))
 	requireS3Object(t, client, bucket, "key", []byte("17"))
 	require.NoError(t, client.RemoveObject(t.Context(), bucket, "key", minio.RemoveObjectOptions{VersionID: left}))
 	require.NoError(t, client.RemoveBucket(t.Context(), bucket))
 }
 
-// listVersions returns the IDs of all versions, oldest first.
-func listVersions(t *testing.T, client *minio.Core, bucket string) (ids []string) {
+// ListVersions returns the IDs of all versions, oldest first.
+func ListVersions(t *testing.T, client *minio.Core, bucket string) (ids []string) {
 	for version := range client.Client.ListObjects(t.Context(), bucket, minio.ListObjectsOptions{WithVersions: true, Recursive: true}) {
 		require.NoError(t, version.Err)
 		require.Equal(t, len(ids) == 0, version.IsLatest, "%v", version)
@@ -306,7 +306,7 @@ func listVersions(t *testing.T, client *minio.Core, bucket string) (ids []string
 
 // s3Multipart uploads parts out of order and one of them twice. Then it copies the object and deletes the original.
 func s3Multipart(t *testing.T, s *suite.Store) {
-	client, bucket := newClient(t, s, 0)
+	client, bucket := NewClient(t, s, 0)
 	ctx := t.Context()
 	id, err := client.NewMultipartUpload(ctx, bucket, "key", minio.PutObjectOptions{UserMetadata: map[string]string{"color": "blue"}})
 	require.NoError(t, err)
@@ -345,7 +345,7 @@ func s3Multipart(t *testing.T, s *suite.Store) {
 
 // s3EmptyPutContinues puts an empty object with "Expect: 100-continue". Without the 100, aws-cli hangs for a minute.
 func s3EmptyPutContinues(t *testing.T, s *suite.Store) {
-	client, bucket := newClient(t, s, 0)
+	client, bucket := NewClient(t, s, 0)
 	url, err := client.PresignedPutObject(t.Context(), bucket, "key", time.Hour)
 	require.NoError(t, err)
 	continued := false
@@ -359,7 +359,7 @@ func s3EmptyPutContinues(t *testing.T, s *suite.Store) {
 
 // s3EmptyMultipart uploads one part without bytes, as clients do for an empty stream, and copies the object.
 func s3EmptyMultipart(t *testing.T, s *suite.Store) {
-	client, bucket := newClient(t, s, 0)
+	client, bucket := NewClient(t, s, 0)
 	id, err := client.NewMultipartUpload(t.Context(), bucket, "key", minio.PutObjectOptions{})
 	require.NoError(t, err)
 	url := fmt.Sprintf("%s/%s/key?partNumber=1&uploadId=%s", client.EndpointURL(), bucket, id)
@@ -377,7 +377,7 @@ func s3EmptyMultipart(t *testing.T, s *suite.Store) {
 func s3Maintenance(t *testing.T, s *suite.Store) {
 	s = s.Maintained(t, "ORPHAN_AGE=6s")
 	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
-	client, bucket := newClient(t, s, 0)
+	client, bucket := NewClient(t, s, 0)
 	body, replaced := suite.NewBody(17<<20), suite.NewBody(100_000)
 	put(t, client, bucket, "key", body)
 	put(t, client, bucket, "replaced", replaced)

@@ -53,22 +53,22 @@ func attributeTests() []suite.Test {
 
 // s3PartChecksums asks for the parts of an object and of its copy. The native API does not know the hash of either.
 func s3PartChecksums(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
 	parts, sums := putPartsWithChecksums(t, b)
 
 	whole := md5.Sum(slices.Concat(parts...))
 	require.Equal(t, base64.StdEncoding.EncodeToString(whole[:]),
-		u.want(t, "200", "HEAD /copy", "", "X-Amz-Checksum-Mode", "ENABLED").Header.Get("X-Amz-Checksum-Md5"))
+		u.Want(t, "200", "HEAD /copy", "", "X-Amz-Checksum-Mode", "ENABLED").Header.Get("X-Amz-Checksum-Md5"))
 	for _, key := range []string{"key", "copy"} {
 		for i, body := range parts {
 			for _, method := range []string{"GET", "HEAD"} {
-				got := u.want(t, "206", fmt.Sprintf("%s /%s?partNumber=%d", method, key, i+1), "", "X-Amz-Checksum-Mode", "ENABLED")
+				got := u.Want(t, "206", fmt.Sprintf("%s /%s?partNumber=%d", method, key, i+1), "", "X-Amz-Checksum-Mode", "ENABLED")
 				require.Equal(t, sums[i], got.Header.Get("X-Amz-Checksum-Md5"))
 				require.True(t, method == "HEAD" || bytes.Equal(body, got.Body))
 			}
 		}
-		got := s.Get(t, b.name+"/"+key)
+		got := s.Get(t, b.Name+"/"+key)
 		require.True(t, bytes.Equal(slices.Concat(parts...), got.Body))
 		require.Empty(t, got.Header.Get("Digest")+got.Header.Get("Repr-Digest"))
 	}
@@ -76,12 +76,12 @@ func s3PartChecksums(t *testing.T, s *suite.Store) {
 
 // s3ObjectAttributes lists the parts of an object and of its copy, one on each page.
 func s3ObjectAttributes(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
+	b := NewBucket(t, s)
 	parts, sums := putPartsWithChecksums(t, b)
 
 	for _, key := range []string{"key", "copy"} {
 		for i, body := range parts {
-			got, err := b.clients[1].GetObjectAttributes(t.Context(), b.name, key, minio.ObjectAttributesOptions{PartNumberMarker: i, MaxParts: 1})
+			got, err := b.Clients[1].GetObjectAttributes(t.Context(), b.Name, key, minio.ObjectAttributesOptions{PartNumberMarker: i, MaxParts: 1})
 			require.NoError(t, err)
 			require.Equal(t, []*minio.ObjectAttributePart{{PartNumber: i + 1, Size: len(body), ChecksumMD5: sums[i]}}, got.ObjectParts.Parts)
 			require.Equal(t, i == 0, got.ObjectParts.IsTruncated)
@@ -90,22 +90,22 @@ func s3ObjectAttributes(t *testing.T, s *suite.Store) {
 }
 
 // putPartsWithChecksums uploads "key" in two parts with MD5 checksums, and copies it to "copy".
-func putPartsWithChecksums(t *testing.T, b *testBucket) (parts [][]byte, sums []string) {
-	u := b.owner(t, 0)
+func putPartsWithChecksums(t *testing.T, b *Bucket) (parts [][]byte, sums []string) {
+	u := b.Owner(t, 0)
 	parts = [][]byte{suite.NewText(5 << 20), suite.NewBody(10)}
-	id := field(u.want(t, "200", "POST /key?uploads", "", "X-Amz-Checksum-Algorithm", "MD5"), "UploadId")
+	id := Field(u.Want(t, "200", "POST /key?uploads", "", "X-Amz-Checksum-Algorithm", "MD5"), "UploadId")
 
 	var sent []minio.CompletePart
 	for i, body := range parts {
 		sum := md5.Sum(body)
 		sums = append(sums, base64.StdEncoding.EncodeToString(sum[:]))
-		got := u.want(t, "200", fmt.Sprintf("PUT /key?uploadId=%s&partNumber=%d", id, i+1), string(body), "X-Amz-Checksum-Md5", sums[i])
+		got := u.Want(t, "200", fmt.Sprintf("PUT /key?uploadId=%s&partNumber=%d", id, i+1), string(body), "X-Amz-Checksum-Md5", sums[i])
 		sent = append(sent, minio.CompletePart{PartNumber: i + 1, ETag: got.Header.Get("ETag"), ChecksumMD5: sums[i]})
 	}
 
-	_, err := b.clients[0].CompleteMultipartUpload(t.Context(), b.name, "key", id, sent, minio.PutObjectOptions{})
+	_, err := b.Clients[0].CompleteMultipartUpload(t.Context(), b.Name, "key", id, sent, minio.PutObjectOptions{})
 	require.NoError(t, err)
-	u.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.name+"/key")
+	u.Want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", b.Name+"/key")
 	return parts, sums
 }
 
@@ -113,47 +113,47 @@ func putPartsWithChecksums(t *testing.T, b *testBucket) (parts [][]byte, sums []
 // nor while its clock is wrong.
 func s3AbandonedUpload(t *testing.T, s *suite.Store) {
 	s, setClocks := s.WithClocks(t)
-	u := newBucket(t, s).owner(t, 0)
-	upload, _ := beginUpload(t, u, "/key", "body")
+	u := NewBucket(t, s).Owner(t, 0)
+	upload, _ := BeginUpload(t, u, "/key", "body")
 	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
 	s.AwaitPasses(t, 2)
-	u.want(t, "200", "GET "+upload, "")
+	u.Want(t, "200", "GET "+upload, "")
 
 	setClocks(6, -suite.Year)
 	s.RestartMaintenance(t, "UPLOAD_AGE=1ms")
 	s.AwaitPasses(t, 2)
-	u.want(t, "200", "GET "+upload, "")
+	u.Want(t, "200", "GET "+upload, "")
 
 	setClocks(0, 0)
 	s.AwaitPasses(t, 2)
-	u.want(t, "404 NoSuchUpload", "GET "+upload, "")
+	u.Want(t, "404 NoSuchUpload", "GET "+upload, "")
 }
 
 // s3CompleteAgain completes an upload many times at once, and again after maintenance has removed all traces of the
 // upload. There must be one version, and all requests must return it.
 func s3CompleteAgain(t *testing.T, s *suite.Store) {
 	s = s.Collected(t, "ORPHAN_AGE=1m")
-	b := newVersionedBucket(t, s)
-	users := []user{b.owner(t, 0), b.owner(t, 1)}
+	b := NewVersionedBucket(t, s)
+	users := []User{b.Owner(t, 0), b.Owner(t, 1)}
 	b.putVersions(t, "key", 1)
-	upload, parts := beginUpload(t, users[0], "/key", "uploaded")
+	upload, parts := BeginUpload(t, users[0], "/key", "uploaded")
 	var completing sync.WaitGroup
 	for i := range 6 {
 		completing.Go(func() {
-			got, err := users[i%2].do(t.Context(), http.MethodPost, upload, parts)
+			got, err := users[i%2].Do(t.Context(), http.MethodPost, upload, parts)
 			assert.NoError(t, err)
-			assert.Equal(t, "2", numberOf(idOf(got)), "%s", got.Body)
+			assert.Equal(t, "2", NumberOf(IDOf(got)), "%s", got.Body)
 		})
 	}
 	completing.Wait()
-	id := idOf(users[0].want(t, "200", "HEAD /key", ""))
-	users[0].want(t, "200", "PUT /key", "", "X-Amz-Copy-Source", b.name+"/key?versionId="+id)
+	id := IDOf(users[0].Want(t, "200", "HEAD /key", ""))
+	users[0].Want(t, "200", "PUT /key", "", "X-Amz-Copy-Source", b.Name+"/key?versionId="+id)
 	s.AwaitDocuments(t, s.IndexURL(), "name", 3)
-	require.Equal(t, id, idOf(users[1].want(t, "200", "POST "+upload, parts)))
-	users[1].want(t, "404 NoSuchUpload", "POST "+upload, strings.Replace(parts, `<ETag>"`, `<ETag>"00`, 1))
-	require.Equal(t, []string{"1", "2", "3"}, numbersOf(listVersions(t, b.clients[0], b.name)))
-	users[0].want(t, "204", "DELETE /key?versionId="+id, "")
-	users[1].want(t, "404 NoSuchUpload", "POST "+upload, parts)
+	require.Equal(t, id, IDOf(users[1].Want(t, "200", "POST "+upload, parts)))
+	users[1].Want(t, "404 NoSuchUpload", "POST "+upload, strings.Replace(parts, `<ETag>"`, `<ETag>"00`, 1))
+	require.Equal(t, []string{"1", "2", "3"}, NumbersOf(ListVersions(t, b.Clients[0], b.Name)))
+	users[0].Want(t, "204", "DELETE /key?versionId="+id, "")
+	users[1].Want(t, "404 NoSuchUpload", "POST "+upload, parts)
 }
 
 // s3ManyParts completes an upload of 1,000 parts, or of 10,000 in the long form. That must take few requests. Sending
@@ -165,27 +165,27 @@ func s3ManyParts(t *testing.T, s *suite.Store) {
 	if suite.IsLong() {
 		count = 10_000
 	}
-	u, parts := newBucket(t, s).owner(t, 0), []string{string(suite.NewText(5 << 20)), string(suite.NewText(9 << 20))}
-	upload, _ := beginUpload(t, u, "/key", parts...)
+	u, parts := NewBucket(t, s).Owner(t, 0), []string{string(suite.NewText(5 << 20)), string(suite.NewText(9 << 20))}
+	upload, _ := BeginUpload(t, u, "/key", parts...)
 	complete := repeatParts(t, s, strings.TrimPrefix(upload, "/key?uploadId="), count)
 	requests := countRequests(set)
 	leases, began := countLeases(t, s), time.Now()
-	u.want(t, "200", "POST "+upload, complete)
+	u.Want(t, "200", "POST "+upload, complete)
 	t.Logf("%d parts: %v, %d requests to Elasticsearch", count, time.Since(began), requests.Load())
 	require.Less(t, requests.Load(), int64(30+count/150))
 	require.Less(t, countLeases(t, s)-leases, 5+count/500, "leases at one data service")
 
 	both := parts[0] + parts[1]
 	for _, number := range []int{0, count / 4, count/2 - 1} {
-		got := u.want(t, "206", "GET /key", "", "Range", fmt.Sprintf("bytes=%d-%d", number*len(both), (number+1)*len(both)-1))
+		got := u.Want(t, "206", "GET /key", "", "Range", fmt.Sprintf("bytes=%d-%d", number*len(both), (number+1)*len(both)-1))
 		require.True(t, both == string(got.Body))
 	}
 	requests.Store(0)
 	began = time.Now()
-	u.want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", u.url[strings.LastIndex(u.url, "/"):]+"/key")
+	u.Want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", u.URL[strings.LastIndex(u.URL, "/"):]+"/key")
 	t.Logf("a copy: %v", time.Since(began))
 	require.Less(t, requests.Load(), int64(15))
-	require.Equal(t, both[len(both)-10:], string(u.want(t, "206", "GET /copy", "", "Range", "bytes=-10").Body))
+	require.Equal(t, both[len(both)-10:], string(u.Want(t, "206", "GET /copy", "", "Range", "bytes=-10").Body))
 }
 
 // repeatParts repeats the two parts of an upload. It returns the body of the request to complete it.
@@ -247,8 +247,8 @@ func countLeases(t *testing.T, s *suite.Store) int {
 // s3TooManyPieces completes an upload whose second part alone claims the most pieces there can be. The upload must stay
 // open, so that the client can leave a part out.
 func s3TooManyPieces(t *testing.T, s *suite.Store) {
-	u := newBucket(t, s).owner(t, 0)
-	upload, complete := beginUpload(t, u, "/key", string(suite.NewText(5<<20)), "last")
+	u := NewBucket(t, s).Owner(t, 0)
+	upload, complete := BeginUpload(t, u, "/key", string(suite.NewText(5<<20)), "last")
 	id := idOfPart("\x00parts/" + strings.TrimPrefix(upload, "/key?uploadId=") + "/00002")
 	var part struct {
 		Source json.RawMessage `json:"_source"`
@@ -256,8 +256,8 @@ func s3TooManyPieces(t *testing.T, s *suite.Store) {
 	require.NoError(t, json.Unmarshal(s.Send(t, http.MethodGet, s.IndexURL()+"/_doc/"+url.PathEscape(id), nil).Body, &part))
 	lines := fmt.Sprintf(`{"index":{"_id":%q}}`+"\n"+`{"pieces":%d,%s`+"\n", id, suite.MaxPieces, part.Source[1:])
 	require.NoError(t, s.Bulk(t.Context(), lines))
-	require.Contains(t, string(u.want(t, "400 EntityTooLarge", "POST "+upload, complete).Body), "at most 32768 pieces")
-	u.want(t, "200", "POST "+upload, complete[:strings.LastIndex(complete, "<Part>")]+"</CompleteMultipartUpload>")
+	require.Contains(t, string(u.Want(t, "400 EntityTooLarge", "POST "+upload, complete).Body), "at most 32768 pieces")
+	u.Want(t, "200", "POST "+upload, complete[:strings.LastIndex(complete, "<Part>")]+"</CompleteMultipartUpload>")
 }
 
 // s3ListingOfLongLists compares two pages of 1,000 keys, one of them with 20 objects of the most pieces there can be.
@@ -267,24 +267,24 @@ func s3ListingOfLongLists(t *testing.T, s *suite.Store) {
 	}
 	s = s.Another(t, func(*cluster.Config) {})
 	require.NoError(t, s.Cluster.Maintenance.Stop())
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
-	s.AddLongestList(t, b.name+"/longest", suite.NewBody(suite.Wide))
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	s.AddLongestList(t, b.Name+"/longest", suite.NewBody(suite.Wide))
 	for i := range 1000 {
-		u.want(t, "200", fmt.Sprintf("PUT /without/%03d", i), "body")
+		u.Want(t, "200", fmt.Sprintf("PUT /without/%03d", i), "body")
 		if i%50 == 0 {
-			u.want(t, "200", fmt.Sprintf("PUT /with/%03d", i), "", "X-Amz-Copy-Source", b.name+"/longest")
+			u.Want(t, "200", fmt.Sprintf("PUT /with/%03d", i), "", "X-Amz-Copy-Source", b.Name+"/longest")
 		} else {
-			u.want(t, "200", fmt.Sprintf("PUT /with/%03d", i), "body")
+			u.Want(t, "200", fmt.Sprintf("PUT /with/%03d", i), "body")
 		}
 	}
 	took := map[string][]time.Duration{}
 	for range 31 {
 		for _, prefix := range []string{"with", "without"} {
 			began := time.Now()
-			page := u.want(t, "200", "GET ?list-type=2&prefix="+prefix+"/", "")
+			page := u.Want(t, "200", "GET ?list-type=2&prefix="+prefix+"/", "")
 			took[prefix] = append(took[prefix], time.Since(began))
-			require.Equal(t, "1000", field(page, "KeyCount"))
+			require.Equal(t, "1000", Field(page, "KeyCount"))
 		}
 	}
 	slices.Sort(took["with"])
@@ -297,45 +297,45 @@ func s3ListingOfLongLists(t *testing.T, s *suite.Store) {
 func s3CopyWithTwoDown(t *testing.T, s *suite.Store) {
 	s = s.Another(t, func(*cluster.Config) {})
 	s.AwaitSix(t)
-	b := newBucket(t, s)
+	b := NewBucket(t, s)
 	bodies := map[string][]byte{"tiny": suite.NewBody(10), "whole": suite.NewBody(suite.Wide), "pieces": suite.NewText(9 << 20)}
 	for key, body := range bodies {
-		put(t, b.clients[0], b.name, key, body)
+		put(t, b.Clients[0], b.Name, key, body)
 	}
 	parts := [][]byte{bodies["pieces"], suite.NewBody(suite.Wide)}
-	complete := putParts(t, b.clients[0], b.name, "parts", parts...)
+	complete := putParts(t, b.Clients[0], b.Name, "parts", parts...)
 	s.Cluster.Data[1].Kill()
 	s.Cluster.Data[4].Kill()
 	complete()
 	bodies["parts"] = slices.Concat(parts...)
 	for key, body := range bodies {
-		move(t, b.clients[1], b.name, key, key+" again")
-		requireS3Object(t, b.clients[0], b.name, key+" again", body)
+		move(t, b.Clients[1], b.Name, key, key+" again")
+		requireS3Object(t, b.Clients[0], b.Name, key+" again", body)
 	}
 }
 
 // s3CopyOutlivesOriginal deletes the original of a copy. The pieces must stay as long as the copy, and no longer.
 func s3CopyOutlivesOriginal(t *testing.T, s *suite.Store) {
 	s = s.Collected(t)
-	b := newBucket(t, s)
+	b := NewBucket(t, s)
 	body := suite.NewText(suite.MaxPiece + 1000)
-	put(t, b.clients[0], b.name, "original", body)
-	putParts(t, b.clients[0], b.name, "parts", body[1:5<<20])()
-	move(t, b.clients[1], b.name, "original", "copy")
-	move(t, b.clients[1], b.name, "parts", "copy of parts")
+	put(t, b.Clients[0], b.Name, "original", body)
+	putParts(t, b.Clients[0], b.Name, "parts", body[1:5<<20])()
+	move(t, b.Clients[1], b.Name, "original", "copy")
+	move(t, b.Clients[1], b.Name, "parts", "copy of parts")
 	awaitCollection(t, b)
 	awaitCollection(t, b)
-	requireS3Object(t, b.clients[0], b.name, "copy", body)
-	requireS3Object(t, b.clients[0], b.name, "copy of parts", body[1:5<<20])
+	requireS3Object(t, b.Clients[0], b.Name, "copy", body)
+	requireS3Object(t, b.Clients[0], b.Name, "copy of parts", body[1:5<<20])
 	require.NoError(t, errors.Join(b.delete(t.Context(), "copy", 0), b.delete(t.Context(), "copy of parts", 0)))
 	s.RequireGone(t, body[suite.MaxPiece:])
 	s.RequireGone(t, body[1:5<<20])
 }
 
 // awaitCollection waits until maintenance has removed the orphans that exist now.
-func awaitCollection(t *testing.T, b *testBucket) {
+func awaitCollection(t *testing.T, b *Bucket) {
 	body := suite.NewBody(100)
-	put(t, b.clients[0], b.name, "orphan", body)
+	put(t, b.Clients[0], b.Name, "orphan", body)
 	require.NoError(t, b.delete(t.Context(), "orphan", 0))
 	b.store.RequireGone(t, body)
 	b.store.AwaitPasses(t, 1)
@@ -346,36 +346,36 @@ func awaitCollection(t *testing.T, b *testBucket) {
 func s3CopyWaits(t *testing.T, s *suite.Store) {
 	const orphanAge = 6 * time.Second
 	s, set := s.Interfere(t, "ORPHAN_AGE="+orphanAge.String())
-	b := newVersionedBucket(t, s)
-	u, body := b.owner(t, 0), suite.NewText(suite.MaxPiece+1000)
-	id := put(t, b.clients[0], b.name, "original", body).VersionID
+	b := NewVersionedBucket(t, s)
+	u, body := b.Owner(t, 0), suite.NewText(suite.MaxPiece+1000)
+	id := put(t, b.Clients[0], b.Name, "original", body).VersionID
 	s.RestartMaintenance(t, "ORPHAN_AGE=50ms") // the pause between two passes
-	awaitCollection(t, newBucket(t, s))        // from now on, only a new lease protects the pieces
+	awaitCollection(t, NewBucket(t, s))        // from now on, only a new lease protects the pieces
 
-	began := suite.LeaseWithoutVersion(t, set, b.name+"/copy", func() {
-		_, err := u.do(t.Context(), http.MethodPut, "/copy", "", "X-Amz-Copy-Source", b.name+"/original")
+	began := suite.LeaseWithoutVersion(t, set, b.Name+"/copy", func() {
+		_, err := u.Do(t.Context(), http.MethodPut, "/copy", "", "X-Amz-Copy-Source", b.Name+"/original")
 		require.NoError(t, err)
 	})
-	u.want(t, "204", "DELETE /original?versionId="+id, "")
+	u.Want(t, "204", "DELETE /original?versionId="+id, "")
 	s.RequireKeptUntil(t, began.Add(orphanAge), body[:suite.MaxPiece], body[suite.MaxPiece:])
 }
 
 // s3CopyWithoutClient closes the connection while a copy reads its source. The copy must add no version.
 func s3CopyWithoutClient(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
-	u.want(t, "200", "PUT /original", "body")
-	await, release := hold(t, set, func(r *http.Request, body string) bool {
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT /original", "body")
+	await, release := Hold(t, set, func(r *http.Request, body string) bool {
 		return strings.HasSuffix(r.URL.Path, "/_mget") && strings.Contains(body, "/original_1")
 	})
 	ctx, hangUp := context.WithCancel(t.Context())
 	var copying sync.WaitGroup
-	copying.Go(func() { _, _ = u.do(ctx, http.MethodPut, "/copy", "", "X-Amz-Copy-Source", b.name+"/original") })
+	copying.Go(func() { _, _ = u.Do(ctx, http.MethodPut, "/copy", "", "X-Amz-Copy-Source", b.Name+"/original") })
 	await()
 	hangUp()
 	copying.Wait()
 	release()
 	suite.AwaitLine(t, s.Cluster.API[0].LogFile(), "/copy status=")
-	b.requireBody(t, "copy", "")
+	b.RequireBody(t, "copy", "")
 }

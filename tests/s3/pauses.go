@@ -25,9 +25,9 @@ func (s silence) Read([]byte) (int, error) {
 // s3BodyPauses pauses for 45 s in the middle of each kind of body. Neither the API service nor a data service may
 // give up.
 func s3BodyPauses(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	owner := b.owner(t, 0)
-	upload, _ := beginUpload(t, owner, "/parts", "part")
+	b := NewBucket(t, s)
+	owner := b.Owner(t, 0)
+	upload, _ := BeginUpload(t, owner, "/parts", "part")
 	large := string(suite.NewBody(3 << 20))
 
 	var sending sync.WaitGroup
@@ -44,25 +44,25 @@ func s3BodyPauses(t *testing.T, s *suite.Store) {
 	sending.Wait()
 
 	for _, key := range []string{"unsigned", "signed"} {
-		b.requireBody(t, key, large)
+		b.RequireBody(t, key, large)
 	}
 }
 
 // s3FormPauses is s3BodyPauses for a form.
 func s3FormPauses(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	owner := b.owner(t, 0)
-	nobody := user{store: s, url: owner.url}
+	b := NewBucket(t, s)
+	owner := b.Owner(t, 0)
+	nobody := User{Store: s, URL: owner.URL}
 	large := string(suite.NewBody(3 << 20))
 
 	form := owner.newForm("").encode(large)
 	r := nobody.pausingRequest(t, http.MethodPost, form, "Content-Type", "multipart/form-data; boundary="+boundary)
 	assert.Equal(t, "204", outcome(answerTo(s, r)))
-	b.requireBody(t, "in/file", large)
+	b.RequireBody(t, "in/file", large)
 }
 
 // pausingRequest returns a request such as "PUT /key" that pauses in the middle of its body.
-func (u user) pausingRequest(t *testing.T, request, body string, header ...string) *http.Request {
+func (u User) pausingRequest(t *testing.T, request, body string, header ...string) *http.Request {
 	method, path, _ := strings.Cut(request, " ")
 	before := strings.NewReader(body[:len(body)/2])
 	after := strings.NewReader(body[len(body)/2:])

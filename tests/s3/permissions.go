@@ -40,25 +40,25 @@ func changes() map[string]string {
 }
 
 // requireUnchanged requires that none of the changes has happened.
-func requireUnchanged(t *testing.T, u user) {
+func requireUnchanged(t *testing.T, u User) {
 	t.Helper()
-	require.Equal(t, "body", string(u.want(t, "200", "GET /key", "").Body))
-	require.Empty(t, field(u.want(t, "200", "GET /key?tagging", ""), "Value"))
-	u.want(t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
+	require.Equal(t, "body", string(u.Want(t, "200", "GET /key", "").Body))
+	require.Empty(t, Field(u.Want(t, "200", "GET /key?tagging", ""), "Value"))
+	u.Want(t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
 }
 
 // s3NextOwner holds back the bodies of requests until another account has created a bucket with the same name.
 func s3NextOwner(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	first := b.owner(t, 0)
-	next := addAccount(t, first, cluster.Account{Write: []string{b.name}})
+	b := NewBucket(t, s)
+	first := b.Owner(t, 0)
+	next := addAccount(t, first, cluster.Account{Write: []string{b.Name}})
 	finish := map[string]func() suite.Answer{}
 	for request, body := range changes() {
 		finish[request] = first.begin(t, request, body)
 	}
-	first.want(t, "204", "DELETE ", "")
-	next.want(t, "200", "PUT ", "")
-	next.want(t, "200", "PUT /key", "body")
+	first.Want(t, "204", "DELETE ", "")
+	next.Want(t, "200", "PUT ", "")
+	next.Want(t, "200", "PUT /key", "body")
 	for request := range finish {
 		require.Equal(t, "404 NoSuchBucket", outcome(finish[request]()), request)
 	}
@@ -67,14 +67,14 @@ func s3NextOwner(t *testing.T, s *suite.Store) {
 
 // s3AccountRemovedInMidBody holds back the bodies of requests until their account is removed.
 func s3AccountRemovedInMidBody(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	owner := b.owner(t, 0)
-	owner.want(t, "200", "PUT /key", "body")
+	b := NewBucket(t, s)
+	owner := b.Owner(t, 0)
+	owner.Want(t, "200", "PUT /key", "body")
 	requests := changes()
-	upload, parts := beginUpload(t, owner, "/key", "part")
+	upload, parts := BeginUpload(t, owner, "/key", "part")
 	requests["POST "+upload], requests["PUT "+upload+"&partNumber=2"] = parts, strings.Repeat("x", 2<<20)
 	requests["PUT ?policy"] = policyOf(b.allow("GetObject", "/*", ""))
-	leaving, finish := addAccount(t, owner, cluster.Account{Admin: []string{b.name}}), map[string]func() suite.Answer{}
+	leaving, finish := addAccount(t, owner, cluster.Account{Admin: []string{b.Name}}), map[string]func() suite.Answer{}
 	for request, body := range requests {
 		finish[request] = leaving.begin(t, request, body)
 	}
@@ -87,94 +87,94 @@ func s3AccountRemovedInMidBody(t *testing.T, s *suite.Store) {
 
 // s3SettingsChangeInMidPut checks that a PUT obeys the settings that its bucket has at the end of the body.
 func s3SettingsChangeInMidPut(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
-	u.want(t, "200", "PUT /key", "kept")
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT /key", "kept")
 	small, large := u.begin(t, "PUT /key", "small"), u.begin(t, "PUT /key", strings.Repeat("x", 2<<20))
-	u.want(t, "200", "PUT ?versioning", "<V><Status>Enabled</Status></V>")
-	require.Equal(t, "2", numberOf(idOf(small())))
-	require.Equal(t, "3", numberOf(idOf(large())))
-	require.Equal(t, "kept", string(u.want(t, "200", "GET /key?versionId=null", "").Body))
+	u.Want(t, "200", "PUT ?versioning", "<V><Status>Enabled</Status></V>")
+	require.Equal(t, "2", NumberOf(IDOf(small())))
+	require.Equal(t, "3", NumberOf(IDOf(large())))
+	require.Equal(t, "kept", string(u.Want(t, "200", "GET /key?versionId=null", "").Body))
 }
 
 // s3PublishedInMidPut makes a bucket public while the PUT of a private object waits for its body.
 // Only that PUT must fail.
 func s3PublishedInMidPut(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
 	plain := u.begin(t, "PUT /key", "body")
 	secret := u.begin(t, "PUT /secret", "body", "X-Amz-Acl", "private")
-	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	u.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
 
 	require.Equal(t, "200", outcome(plain()))
 	require.Equal(t, "501 NotImplemented", outcome(secret()))
-	b.requireBody(t, "secret", "")
+	b.RequireBody(t, "secret", "")
 }
 
 // nativeAPINeedsAccount runs a store without NATIVE_API=open. Its native API must not be a way around the accounts.
 func nativeAPINeedsAccount(t *testing.T, s *suite.Store) {
 	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "NATIVE_API=", "ALLOWED_ORIGINS=*") })
-	b := newBucket(t, s)
-	owner := b.owner(t, 0)
-	owner.want(t, "200", "PUT /key", "body")
-	native := func(u user) user { u.url = s.API[0]; return u }
-	admin, nobody := native(owner), native(user{store: s})
-	forger := native(user{store: s, key: owner.key, secret: "guess"})
+	b := NewBucket(t, s)
+	owner := b.Owner(t, 0)
+	owner.Want(t, "200", "PUT /key", "body")
+	native := func(u User) User { u.URL = s.API[0]; return u }
+	admin, nobody := native(owner), native(User{Store: s})
+	forger := native(User{Store: s, Key: owner.Key, Secret: "guess"})
 
-	object, sum := "/objects/"+b.name+"%2Fkey", hash.Of([]byte("new"))
+	object, sum := "/objects/"+b.Name+"%2Fkey", hash.Of([]byte("new"))
 	requireNoNativeWrites(t, nobody, object, "403")
 	requireNoNativeWrites(t, forger, object, "403")
-	nobody.want(t, "403", "GET /locate/"+sum.Hex(), "")
-	nobody.want(t, "200", "GET /healthz", "")
-	nobody.want(t, "204", "OPTIONS "+object, "")
+	nobody.Want(t, "403", "GET /locate/"+sum.Hex(), "")
+	nobody.Want(t, "200", "GET /healthz", "")
+	nobody.Want(t, "204", "OPTIONS "+object, "")
 	r := nobody.request(t.Context(), http.MethodGet, object, nil)
-	require.Equal(t, "403", outcome(answerTo(s, signer.PreSignV4(*r, admin.key, admin.secret, "", "us-east-1", 60))))
+	require.Equal(t, "403", outcome(answerTo(s, signer.PreSignV4(*r, admin.Key, admin.Secret, "", "us-east-1", 60))))
 	for _, body := range []string{"new", ""} { // somebody has replaced the body, and its Digest
-		admin.want(t, "400", "PUT "+object, body, "Digest", "SHA-256="+hash.Of([]byte(body)).String(),
+		admin.Want(t, "400", "PUT "+object, body, "Digest", "SHA-256="+hash.Of([]byte(body)).String(),
 			"X-Amz-Content-Sha256", hash.Of([]byte("old")).Hex())
 	}
-	b.requireBody(t, "key", "body")
+	b.RequireBody(t, "key", "body")
 
-	upload := admin.want(t, "201", "POST "+object, "", nativeHeaders()...).Header.Get("Location")
-	nobody.want(t, "204", "PATCH "+upload, "new", "Tus-Resumable", "1.0.0", "Upload-Offset", "0",
+	upload := admin.Want(t, "201", "POST "+object, "", nativeHeaders()...).Header.Get("Location")
+	nobody.Want(t, "204", "PATCH "+upload, "new", "Tus-Resumable", "1.0.0", "Upload-Offset", "0",
 		"Content-Type", "application/offset+octet-stream")
-	b.requireBody(t, "key", "new")
+	b.RequireBody(t, "key", "new")
 
 	if help, _ := exec.Command("curl", "--help", "all").Output(); !bytes.Contains(help, []byte("--aws-sigv4")) {
 		ci.Missing(t, "there is no curl that can sign")
 	}
 	out, err := exec.CommandContext(t.Context(), "curl", "-sSk", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3",
-		"--user", admin.key+":"+admin.secret, "-X", "PUT", "--data-binary", "curl",
-		"-H", "Digest: SHA-256="+hash.Of([]byte("curl")).String(), admin.url+object).CombinedOutput()
+		"--user", admin.Key+":"+admin.Secret, "-X", "PUT", "--data-binary", "curl",
+		"-H", "Digest: SHA-256="+hash.Of([]byte("curl")).String(), admin.URL+object).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Empty(t, string(out))
-	b.requireBody(t, "key", "curl")
+	b.RequireBody(t, "key", "curl")
 }
 
 // nativeAPIChecksRights checks that the native API gives no account more than its rights.
 func nativeAPIChecksRights(t *testing.T, s *suite.Store) {
 	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "NATIVE_API=", "ALLOWED_ORIGINS=*") })
-	b := newBucket(t, s)
-	owner := b.owner(t, 0)
-	owner.want(t, "200", "PUT /key", "body")
-	native := func(u user) user { u.url = s.API[0]; return u }
-	object := "/objects/" + b.name + "%2Fkey"
+	b := NewBucket(t, s)
+	owner := b.Owner(t, 0)
+	owner.Want(t, "200", "PUT /key", "body")
+	native := func(u User) User { u.URL = s.API[0]; return u }
+	object := "/objects/" + b.Name + "%2Fkey"
 
 	reader := native(addAccount(t, owner, cluster.Account{Read: []string{allBuckets}}))
-	tenant := native(addAccount(t, owner, cluster.Account{Write: []string{b.name}}))
+	tenant := native(addAccount(t, owner, cluster.Account{Write: []string{b.Name}}))
 	requireNoNativeWrites(t, reader, object, "200")
 	requireNoNativeWrites(t, tenant, object, "403")
 
 	leaving := addAccount(t, owner, cluster.Account{Write: []string{allBuckets}})
-	native(leaving).want(t, "403", "DELETE "+object+"?version=1", "")
-	tenantAdmin := native(addAccount(t, owner, cluster.Account{Write: []string{allBuckets}, Admin: []string{b.name}}))
-	tenantAdmin.want(t, "404", "DELETE "+object+"?version=9", "")
-	tenantAdmin.want(t, "403", "DELETE /objects/"+b.name+"?version=9", "")
+	native(leaving).Want(t, "403", "DELETE "+object+"?version=1", "")
+	tenantAdmin := native(addAccount(t, owner, cluster.Account{Write: []string{allBuckets}, Admin: []string{b.Name}}))
+	tenantAdmin.Want(t, "404", "DELETE "+object+"?version=9", "")
+	tenantAdmin.Want(t, "403", "DELETE /objects/"+b.Name+"?version=9", "")
 
 	finish := native(leaving).begin(t, "PUT "+object, "new", nativeHeaders()...)
 	removeAccount(t, leaving)
 	require.Equal(t, "403", outcome(finish()))
-	b.requireBody(t, "key", "body")
+	b.RequireBody(t, "key", "body")
 }
 
 // nativeHeaders returns the headers of a native PUT or upload with the body "new".
@@ -185,16 +185,16 @@ func nativeHeaders() []string {
 
 // requireNoNativeWrites requires that the native API refuses the writes of u, and answers its
 // reads with readStatus.
-func requireNoNativeWrites(t *testing.T, u user, object, readStatus string) {
+func requireNoNativeWrites(t *testing.T, u User, object, readStatus string) {
 	t.Helper()
 
 	for _, method := range []string{"PUT", "POST", "DELETE"} {
-		u.want(t, "403", method+" "+object, "new", nativeHeaders()...)
+		u.Want(t, "403", method+" "+object, "new", nativeHeaders()...)
 	}
-	u.want(t, "403", "DELETE "+object+"?version=1", "")
+	u.Want(t, "403", "DELETE "+object+"?version=1", "")
 
 	for _, read := range []string{"GET " + object, "HEAD " + object, "GET /versions/"} {
-		u.want(t, readStatus, read, "")
+		u.Want(t, readStatus, read, "")
 	}
 }
 

@@ -45,9 +45,9 @@ func faultTests() []suite.Test {
 }
 
 // allow returns a statement for everybody. resource follows the bucket's name, and more begins with a comma.
-func (b *testBucket) allow(action, resource, more string) string {
+func (b *Bucket) allow(action, resource, more string) string {
 	return fmt.Sprintf(`{"Effect": "Allow", "Principal": "*", "Action": "s3:%s", "Resource": "arn:aws:s3:::%s%s" %s}`,
-		action, b.name, resource, more)
+		action, b.Name, resource, more)
 }
 
 func policyOf(statements ...string) string {
@@ -56,57 +56,57 @@ func policyOf(statements ...string) string {
 
 // s3PublicFiles publishes one folder. Everything else must stay private: other keys, old versions, and the list.
 func s3PublicFiles(t *testing.T, s *suite.Store) {
-	b := newVersionedBucket(t, s)
-	owner := b.owner(t, 0)
-	nobody, files := user{store: s, url: owner.url}, b.allow("GetObject", "/pub/*", "")
+	b := NewVersionedBucket(t, s)
+	owner := b.Owner(t, 0)
+	nobody, files := User{Store: s, URL: owner.URL}, b.allow("GetObject", "/pub/*", "")
 	for _, key := range []string{"/pub/key", "/pub/key", "/private", "/pub"} {
-		owner.want(t, "200", "PUT "+key, "body")
+		owner.Want(t, "200", "PUT "+key, "body")
 	}
-	owner.want(t, "204", "PUT ?policy", policyOf(files))
-	require.Equal(t, policyOf(files), string(owner.want(t, "200", "GET ?policy", "").Body))
-	require.Equal(t, "body", string(nobody.want(t, "200", "GET /pub/key", "").Body))
+	owner.Want(t, "204", "PUT ?policy", policyOf(files))
+	require.Equal(t, policyOf(files), string(owner.Want(t, "200", "GET ?policy", "").Body))
+	require.Equal(t, "body", string(nobody.Want(t, "200", "GET /pub/key", "").Body))
 	private := []string{
 		"/private", "/pub", "/private?prefix=pub/", "/pub/key?versionId=1", "/pub/key?versionId=2", "/pub/key?tagging",
 		"/pub/key?attributes", "", "?prefix=pu", "?prefix=&prefix=pub/", "?versions&prefix=pub/", "?uploads&prefix=pub/", "?policy",
 	}
 	for _, path := range append(private, "?prefix=pub/", "?location") {
-		nobody.want(t, "403 AccessDenied", "GET "+path, "")
+		nobody.Want(t, "403 AccessDenied", "GET "+path, "")
 	}
-	nobody.want(t, "404 NoSuchKey", "GET /pub/../private", "")
-	nobody.want(t, "403 AccessDenied", "PUT /pub/key", "other")
-	owner.want(t, "200", "PUT /pub/new", "body", "X-Amz-Acl", "public-read")
-	owner.want(t, "501 NotImplemented", "PUT /private", "body", "X-Amz-Acl", "public-read")
+	nobody.Want(t, "404 NoSuchKey", "GET /pub/../private", "")
+	nobody.Want(t, "403 AccessDenied", "PUT /pub/key", "other")
+	owner.Want(t, "200", "PUT /pub/new", "body", "X-Amz-Acl", "public-read")
+	owner.Want(t, "501 NotImplemented", "PUT /private", "body", "X-Amz-Acl", "public-read")
 
-	own := newBucket(t, s)
-	stranger := addAccount(t, own.owner(t, 0), cluster.Account{Write: []string{own.name}})
+	own := NewBucket(t, s)
+	stranger := addAccount(t, own.Owner(t, 0), cluster.Account{Write: []string{own.Name}})
 	for key, want := range map[string]string{
 		"/pub/key": "200", "/pub/key?versionId=1": "403 AccessDenied", "/private": "403 AccessDenied",
 	} {
-		stranger.want(t, want, "PUT /copy", "", "X-Amz-Copy-Source", b.name+key)
+		stranger.Want(t, want, "PUT /copy", "", "X-Amz-Copy-Source", b.Name+key)
 	}
 
 	for _, condition := range []string{`"StringEquals": {"s3:prefix": ["pub/"]}`, `"StringLike": {"s3:prefix": "pub/*"}`} {
-		owner.want(t, "204", "PUT ?policy",
+		owner.Want(t, "204", "PUT ?policy",
 			policyOf(files, b.allow("GetBucketLocation", "", ""), b.allow("ListBucket", "", `, "Condition": {`+condition+`}`)))
-		nobody.want(t, "200", "GET ?location", "")
-		require.Equal(t, "pub/key", field(nobody.want(t, "200", "GET ?prefix=pub/&marker=a", ""), "Key"))
+		nobody.Want(t, "200", "GET ?location", "")
+		require.Equal(t, "pub/key", Field(nobody.Want(t, "200", "GET ?prefix=pub/&marker=a", ""), "Key"))
 		for _, path := range private {
-			nobody.want(t, "403 AccessDenied", "GET "+path, "")
+			nobody.Want(t, "403 AccessDenied", "GET "+path, "")
 		}
 	}
-	owner.want(t, "204", "DELETE /pub/key", "")
-	nobody.want(t, "404 NoSuchKey", "GET /pub/key", "")
-	owner.want(t, "204", "DELETE ?policy", "")
-	owner.want(t, "404 NoSuchBucketPolicy", "GET ?policy", "")
-	nobody.want(t, "403 AccessDenied", "GET /pub/new", "")
+	owner.Want(t, "204", "DELETE /pub/key", "")
+	nobody.Want(t, "404 NoSuchKey", "GET /pub/key", "")
+	owner.Want(t, "204", "DELETE ?policy", "")
+	owner.Want(t, "404 NoSuchBucketPolicy", "GET ?policy", "")
+	nobody.Want(t, "403 AccessDenied", "GET /pub/new", "")
 }
 
 // s3OtherPolicies sends policies that the store cannot enforce. If it applied only the part that it understands, it
 // would publish too much.
 func s3OtherPolicies(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u, files := b.owner(t, 0), b.allow("GetObject", "/*", "")
-	u.want(t, "200", "PUT /key", "body")
+	b := NewBucket(t, s)
+	u, files := b.Owner(t, 0), b.allow("GetObject", "/*", "")
+	u.Want(t, "200", "PUT /key", "body")
 	for _, statement := range []string{
 		strings.Replace(files, "Allow", "Deny", 1), strings.Replace(files, `"*"`, `{"AWS": "alice"}`, 1),
 		strings.Replace(files, "Resource", "NotResource", 1), strings.Replace(files, "{", `{"Sid": "\u003a", "effect": "Deny",`, 1),
@@ -119,11 +119,11 @@ func s3OtherPolicies(t *testing.T, s *suite.Store) {
 		b.allow("ListBucket", "", `, "Condition": {"StringLike": {"s3:prefix": "*"}, "StringNotLike": {"s3:prefix": "a"}}`),
 		"{}", "null", "]",
 	} {
-		got := u.want(t, "400 MalformedPolicy", "PUT ?policy", policyOf(files, statement))
-		require.Contains(t, field(got, "Message"), "can only allow everybody")
+		got := u.Want(t, "400 MalformedPolicy", "PUT ?policy", policyOf(files, statement))
+		require.Contains(t, Field(got, "Message"), "can only allow everybody")
 	}
-	u.want(t, "400 MalformedPolicy", "PUT ?policy", "{}")
-	user{store: s, url: u.url}.want(t, "403 AccessDenied", "GET /key", "")
+	u.Want(t, "400 MalformedPolicy", "PUT ?policy", "{}")
+	User{Store: s, URL: u.URL}.Want(t, "403 AccessDenied", "GET /key", "")
 }
 
 const (
@@ -133,71 +133,71 @@ const (
 
 // s3BackupKey steals a key that may write, and has even created the bucket. It must destroy and publish nothing.
 func s3BackupKey(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	admin := b.owner(t, 0)
-	thief := addAccount(t, admin, cluster.Account{Write: []string{b.name}, Admin: []string{"another-bucket"}})
-	thief.want(t, "200", "PUT /key", "body")
-	thief.want(t, "204", "DELETE /key?versionId=null", "") // that is how tools empty a bucket
-	thief.want(t, "204", "DELETE ", "")
-	thief.want(t, "403 AccessDenied", "PUT ", "", "X-Amz-Acl", "public-read")
-	thief.want(t, "200", "PUT ", "")
-	thief.want(t, "200", "PUT /key", "first")
-	thief.want(t, "200", "PUT ?versioning", enable)
-	second := thief.want(t, "200", "PUT /key", "second").Header.Get("X-Amz-Version-Id")
-	thief.want(t, "204", "DELETE /key", "")
+	b := NewBucket(t, s)
+	admin := b.Owner(t, 0)
+	thief := addAccount(t, admin, cluster.Account{Write: []string{b.Name}, Admin: []string{"another-bucket"}})
+	thief.Want(t, "200", "PUT /key", "body")
+	thief.Want(t, "204", "DELETE /key?versionId=null", "") // that is how tools empty a bucket
+	thief.Want(t, "204", "DELETE ", "")
+	thief.Want(t, "403 AccessDenied", "PUT ", "", "X-Amz-Acl", "public-read")
+	thief.Want(t, "200", "PUT ", "")
+	thief.Want(t, "200", "PUT /key", "first")
+	thief.Want(t, "200", "PUT ?versioning", enable)
+	second := thief.Want(t, "200", "PUT /key", "second").Header.Get("X-Amz-Version-Id")
+	thief.Want(t, "204", "DELETE /key", "")
 	for request, body := range map[string]string{
 		"PUT ?versioning": "<V><Status>Suspended</Status></V>", "PUT ?lifecycle": expiry, "DELETE ?lifecycle": "",
 		"PUT ?policy": policyOf(b.allow("GetObject", "/*", "")), "DELETE ?policy": "",
 		"DELETE /key?versionId=null": "", "DELETE /key?versionId=" + second: "", "DELETE ": "",
 	} {
-		require.Contains(t, field(thief.want(t, "403 AccessDenied", request, body), "Message"), "the right admin")
+		require.Contains(t, Field(thief.Want(t, "403 AccessDenied", request, body), "Message"), "the right admin")
 	}
-	thief.want(t, "403 AccessDenied", "PUT ?acl", "", "X-Amz-Acl", "public-read")
-	thief.want(t, "403 AccessDenied", "PUT ?acl", "", "X-Amz-Grant-Read", "uri=http://acs.amazonaws.com/groups/global/AllUsers")
-	thief.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
-	thief.want(t, "200 AccessDenied", "POST ?delete",
+	thief.Want(t, "403 AccessDenied", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	thief.Want(t, "403 AccessDenied", "PUT ?acl", "", "X-Amz-Grant-Read", "uri=http://acs.amazonaws.com/groups/global/AllUsers")
+	thief.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
+	thief.Want(t, "200 AccessDenied", "POST ?delete",
 		"<Delete><Object><Key>key</Key><VersionId>"+second+"</VersionId></Object></Delete>")
 	for id, want := range map[string]string{"null": "first", second: "second"} {
-		require.Equal(t, want, string(admin.want(t, "200", "GET /key?versionId="+id, "").Body))
+		require.Equal(t, want, string(admin.Want(t, "200", "GET /key?versionId="+id, "").Body))
 	}
 
-	admin = addAccount(t, admin, cluster.Account{Admin: []string{b.name}})
-	admin.want(t, "204", "DELETE /key?versionId="+second, "")
+	admin = addAccount(t, admin, cluster.Account{Admin: []string{b.Name}})
+	admin.Want(t, "204", "DELETE /key?versionId="+second, "")
 	const minimum = "X-Amz-Transition-Default-Minimum-Object-Size" // Terraform waits for it
 	for sent, want := range map[string]string{"": "all_storage_classes_128K", "varies_by_storage_class": "varies_by_storage_class"} {
-		admin.want(t, "200", "PUT ?lifecycle", expiry, minimum, sent)
-		require.Equal(t, want, thief.want(t, "200", "GET ?lifecycle", "").Header.Get(minimum))
+		admin.Want(t, "200", "PUT ?lifecycle", expiry, minimum, sent)
+		require.Equal(t, want, thief.Want(t, "200", "GET ?lifecycle", "").Header.Get(minimum))
 	}
 }
 
 // s3TwoSecrets gives an account a second secret, and revokes the first one while a request uses it.
 func s3TwoSecrets(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	old := addAccount(t, b.owner(t, 0), cluster.Account{Write: []string{b.name}})
+	b := NewBucket(t, s)
+	old := addAccount(t, b.Owner(t, 0), cluster.Account{Write: []string{b.Name}})
 	rotated := old
 	before := old.begin(t, "PUT /key", "before")
-	rotated.secret = runAccount(t, s, "rotate", old.key)
-	rotated.awaitOutcome(t, "200")
+	rotated.Secret = RunAccount(t, s, "rotate", old.Key)
+	rotated.AwaitOutcome(t, "200")
 	require.Equal(t, "200", outcome(before()))
 	old.post(t, "204", old.newForm("").encode("body"))
 	stolen, kept := old.begin(t, "PUT /key", "stolen"), rotated.begin(t, "PUT /key", "kept")
-	runAccount(t, s, "revoke", old.key)
-	old.awaitOutcome(t, "403 SignatureDoesNotMatch")
+	RunAccount(t, s, "revoke", old.Key)
+	old.AwaitOutcome(t, "403 SignatureDoesNotMatch")
 	require.Equal(t, "200", outcome(kept()))
 	require.Equal(t, "403 AccessDenied", outcome(stolen()))
-	old.secret = ""
+	old.Secret = ""
 	old.post(t, "403 SignatureDoesNotMatch", old.newForm("").encode("body"))
-	b.requireBody(t, "key", "kept")
+	b.RequireBody(t, "key", "kept")
 }
 
 // s3BehindProxy sends requests as they arrive through nginx.
 func s3BehindProxy(t *testing.T, s *suite.Store) {
-	u := newBucket(t, s).owner(t, 0)
-	upload, parts := beginUpload(t, u, "/key", "part")
-	require.Regexp(t, "^https://", field(u.want(t, "200", "POST "+upload, parts, "X-Forwarded-Proto", "https"), "Location"))
+	u := NewBucket(t, s).Owner(t, 0)
+	upload, parts := BeginUpload(t, u, "/key", "part")
+	require.Regexp(t, "^https://", Field(u.Want(t, "200", "POST "+upload, parts, "X-Forwarded-Proto", "https"), "Location"))
 	r := u.request(t.Context(), http.MethodPut, "/key", nil, "X-Amz-Meta-File_name", "a")
 	r.Header.Del("X-Amz-Meta-File_name")
-	require.Regexp(t, "x-amz-meta-file_name.* did not arrive", field(answerTo(s, r), "Message"))
+	require.Regexp(t, "x-amz-meta-file_name.* did not arrive", Field(answerTo(s, r), "Message"))
 
 	for name, value := range map[string]string{"Expect": "100-continue", "Transfer-Encoding": "chunked"} {
 		r = u.request(t.Context(), http.MethodPut, "/key", strings.NewReader("body"), name, value)
@@ -212,9 +212,9 @@ func s3BehindProxy(t *testing.T, s *suite.Store) {
 func s3LostResponse(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // its requests would be counted
-	b := newVersionedBucket(t, s)
-	u, rival := b.owner(t, 0), b.owner(t, 1)
-	isCreate := func(r *http.Request) bool { return strings.Contains(r.URL.Path, b.name) && r.Method == http.MethodPut }
+	b := NewVersionedBucket(t, s)
+	u, rival := b.Owner(t, 0), b.Owner(t, 1)
+	isCreate := func(r *http.Request) bool { return strings.Contains(r.URL.Path, b.Name) && r.Method == http.MethodPut }
 	for i, body := range []string{"small", string(suite.NewBody(2 << 20))} {
 		for _, sum := range []string{"", hash.Of([]byte(body)).Hex()} {
 			var creates, reads atomic.Int64
@@ -228,10 +228,10 @@ func s3LostResponse(t *testing.T, s *suite.Store) {
 				return 0, ""
 			})
 			key := fmt.Sprint("/lock", i, sum)
-			got := u.want(t, "200", "PUT "+key, body, "If-None-Match", "*", "X-Amz-Content-Sha256", sum)
+			got := u.Want(t, "200", "PUT "+key, body, "If-None-Match", "*", "X-Amz-Content-Sha256", sum)
 			require.Positive(t, creates.Load())
-			require.Equal(t, "1", numberOf(idOf(got)))
-			require.Equal(t, idOf(got), idOf(u.want(t, "200", "HEAD "+key, "")), "there is a second version")
+			require.Equal(t, "1", NumberOf(IDOf(got)))
+			require.Equal(t, IDOf(got), IDOf(u.Want(t, "200", "HEAD "+key, "")), "there is a second version")
 		}
 	}
 
@@ -244,7 +244,7 @@ func s3LostResponse(t *testing.T, s *suite.Store) {
 		won <- outcome(answerTo(s, rival.request(t.Context(), http.MethodPut, "/lock", strings.NewReader("same"), "If-None-Match", "*")))
 		return gate.HangUp, ""
 	})
-	u.want(t, "503 ServiceUnavailable", "PUT /lock", "same", "If-None-Match", "*")
+	u.Want(t, "503 ServiceUnavailable", "PUT /lock", "same", "If-None-Match", "*")
 	require.Equal(t, "200", <-won)
 }
 
@@ -252,13 +252,13 @@ func s3LostResponse(t *testing.T, s *suite.Store) {
 // neither add a second version, nor fail its condition because of its own.
 func s3RepeatedWrite(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
-	b := newVersionedBucket(t, s)
-	u := b.owner(t, 0)
+	b := NewVersionedBucket(t, s)
+	u := b.Owner(t, 0)
 	repeatNextCreate := func() {
 		var creates atomic.Int64
 		set(func(r *http.Request, body string) (int, string) {
 			isCreate := r.URL.Query().Get("op_type") == "create" || strings.HasSuffix(r.URL.Path, "/_bulk")
-			if isCreate && strings.Contains(body, b.name) && creates.Add(1) == 1 {
+			if isCreate && strings.Contains(body, b.Name) && creates.Add(1) == 1 {
 				return gate.Twice, ""
 			}
 			return 0, ""
@@ -266,11 +266,11 @@ func s3RepeatedWrite(t *testing.T, s *suite.Store) {
 	}
 
 	repeatNextCreate()
-	u.want(t, "200", "PUT /key", "first", "If-None-Match", "*")
+	u.Want(t, "200", "PUT /key", "first", "If-None-Match", "*")
 
 	repeatNextCreate()
-	got := u.want(t, "200", "PUT /key", "second")
-	require.Equal(t, "2", numberOf(idOf(got)))
+	got := u.Want(t, "200", "PUT /key", "second")
+	require.Equal(t, "2", NumberOf(IDOf(got)))
 }
 
 // s3Unacknowledged makes Elasticsearch show writes that it has not acknowledged, and may discard. No request
@@ -278,15 +278,15 @@ func s3RepeatedWrite(t *testing.T, s *suite.Store) {
 func s3Unacknowledged(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // it would remove hidden versions
-	plain := newBucket(t, s).owner(t, 0)
-	versioned := newVersionedBucket(t, s).owner(t, 0)
-	plain.want(t, "200", "PUT /a", "body")
-	plain.want(t, "200", "PUT /b", "body")
-	id := idOf(versioned.want(t, "200", "PUT /c", "body"))
-	upload, complete := beginUpload(t, plain, "/d", "part")
+	plain := NewBucket(t, s).Owner(t, 0)
+	versioned := NewVersionedBucket(t, s).Owner(t, 0)
+	plain.Want(t, "200", "PUT /a", "body")
+	plain.Want(t, "200", "PUT /b", "body")
+	id := IDOf(versioned.Want(t, "200", "PUT /c", "body"))
+	upload, complete := BeginUpload(t, plain, "/d", "part")
 
 	for _, test := range []struct {
-		user                user
+		user                User
 		request, body, want string
 	}{
 		{plain, "PUT /new", "body", "200"},
@@ -299,11 +299,11 @@ func s3Unacknowledged(t *testing.T, s *suite.Store) {
 	} {
 		set(gate.Unacknowledged(s.Cluster.Index()))
 		for range 2 {
-			test.user.want(t, "503 ServiceUnavailable", test.request, test.body)
+			test.user.Want(t, "503 ServiceUnavailable", test.request, test.body)
 		}
 
 		set(nil)
-		test.user.want(t, test.want, test.request, test.body)
+		test.user.Want(t, test.want, test.request, test.body)
 	}
 }
 
@@ -311,19 +311,19 @@ func s3Unacknowledged(t *testing.T, s *suite.Store) {
 // mirrors the bucket would delete its copy. Other listings must work, and a tombstone must end the failure.
 func s3DamagedListing(t *testing.T, s *suite.Store) {
 	s = s.Another(t, func(*cluster.Config) {})
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
-	u.want(t, "200", "PUT /a/intact", "body")
-	action := fmt.Sprintf(`{"index":{"_id":"%s/b/damaged_1"}}`+"\n", b.name)
-	damaged := fmt.Sprintf(`{"name":"%s/b/damaged","version":1,"size":"4"}`+"\n", b.name)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT /a/intact", "body")
+	action := fmt.Sprintf(`{"index":{"_id":"%s/b/damaged_1"}}`+"\n", b.Name)
+	damaged := fmt.Sprintf(`{"name":"%s/b/damaged","version":1,"size":"4"}`+"\n", b.Name)
 	require.NoError(t, s.Bulk(t.Context(), action+damaged))
 
 	for _, query := range []string{"", "?list-type=2", "?versions", "?delimiter=/"} {
-		u.want(t, "500 InternalError", "GET "+query, "")
+		u.Want(t, "500 InternalError", "GET "+query, "")
 	}
 	suite.RequireError(t, http.StatusInternalServerError, s.Send(t, http.MethodGet, s.API[0]+"/versions/", nil))
-	require.Equal(t, "a/intact", field(u.want(t, "200", "GET ?prefix=a/", ""), "Key"))
+	require.Equal(t, "a/intact", Field(u.Want(t, "200", "GET ?prefix=a/", ""), "Key"))
 
 	require.NoError(t, s.Bulk(t.Context(), action+`{"version":1,"removed":true}`+"\n"))
-	u.want(t, "200", "GET ", "")
+	u.Want(t, "200", "GET ", "")
 }

@@ -22,7 +22,7 @@ import (
 func scanRepairsPieces(t *testing.T, s *suite.Store) {
 	s = s.Maintained(t, "SCAN_RATE=1000000000")
 	s.AwaitSix(t)
-	client, bucket := newClient(t, s, 0)
+	client, bucket := NewClient(t, s, 0)
 	large := func() []byte { return suite.NewText(suite.MaxPiece + 1000) }
 	want := map[string][]byte{"put": large(), "copy": large(), "one part": suite.NewBody(10), "open": large()}
 

@@ -33,45 +33,45 @@ func requestTests() []suite.Test {
 
 // s3NoObjectLock asks for locks. If the store accepted them, the client would believe that nobody can delete its object.
 func s3NoObjectLock(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
-	u.want(t, "200", "PUT /source", "body", "X-Amz-Object-Lock-Legal-Hold", "OFF")
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT /source", "body", "X-Amz-Object-Lock-Legal-Hold", "OFF")
 	for name, value := range map[string]string{
 		"X-Amz-Object-Lock-Mode": "COMPLIANCE", "X-Amz-Object-Lock-Retain-Until-Date": "2100-01-01T00:00:00Z",
 		"X-Amz-Object-Lock-Legal-Hold": "ON",
 	} {
-		u.want(t, "400 InvalidRequest", "PUT /key", "body", name, value)
-		u.want(t, "400 InvalidRequest", "PUT /key", "", name, value, "X-Amz-Copy-Source", b.name+"/source")
-		u.want(t, "400 InvalidRequest", "POST /key?uploads", "", name, value)
-		upload, parts := beginUpload(t, u, "/key", "part")
-		u.want(t, "400 InvalidRequest", "POST "+upload, parts, name, value)
+		u.Want(t, "400 InvalidRequest", "PUT /key", "body", name, value)
+		u.Want(t, "400 InvalidRequest", "PUT /key", "", name, value, "X-Amz-Copy-Source", b.Name+"/source")
+		u.Want(t, "400 InvalidRequest", "POST /key?uploads", "", name, value)
+		upload, parts := BeginUpload(t, u, "/key", "part")
+		u.Want(t, "400 InvalidRequest", "POST "+upload, parts, name, value)
 	}
-	b.requireBody(t, "key", "")
+	b.RequireBody(t, "key", "")
 }
 
 // s3Headers sends as many headers as Python clients can read, one more, and headers with unusual spaces.
 func s3Headers(t *testing.T, s *suite.Store) {
-	u := newBucket(t, s).owner(t, 0)
+	u := NewBucket(t, s).Owner(t, 0)
 	var header []string
 	for i := range 71 {
 		header = append(header, fmt.Sprint("X-Amz-Meta-", i), "x")
 	}
-	u.want(t, "400 MetadataTooLarge", "PUT /key", "body", header...)
-	u.want(t, "200", "PUT /key", "body", header[2:]...)
-	require.Less(t, len(u.want(t, "200", "GET /key", "", "X-Amz-Checksum-Mode", "ENABLED").Header), 100)
+	u.Want(t, "400 MetadataTooLarge", "PUT /key", "body", header...)
+	u.Want(t, "200", "PUT /key", "body", header[2:]...)
+	require.Less(t, len(u.Want(t, "200", "GET /key", "", "X-Amz-Checksum-Mode", "ENABLED").Header), 100)
 
 	const value = "a\tb\u00a0c"
-	u.want(t, "200", "PUT /key", "body", "X-Amz-Meta-A", value, "Content-Disposition", value)
-	got := u.want(t, "200", "HEAD /key", "").Header
+	u.Want(t, "200", "PUT /key", "body", "X-Amz-Meta-A", value, "Content-Disposition", value)
+	got := u.Want(t, "200", "HEAD /key", "").Header
 	require.Equal(t, "=?UTF-8?b?YQliwqBj?=", got.Get("X-Amz-Meta-A"), "RFC 2047")
 	require.Equal(t, value, got.Get("Content-Disposition"))
 }
 
 // s3HeadersInQuery presigns PUTs as the JavaScript SDK does.
 func s3HeadersInQuery(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
+	b := NewBucket(t, s)
 	put := func(query url.Values) string {
-		signed, err := b.clients[0].Presign(t.Context(), http.MethodPut, b.name, "key", time.Hour, query)
+		signed, err := b.Clients[0].Presign(t.Context(), http.MethodPut, b.Name, "key", time.Hour, query)
 		require.NoError(t, err)
 		return outcome(s.SendWith(t, http.MethodPut, signed.String(), http.Header{}, []byte("body")))
 	}
@@ -81,108 +81,108 @@ func s3HeadersInQuery(t *testing.T, s *suite.Store) {
 	require.Equal(t, "400 InvalidRequest", put(url.Values{"x-amz-object-lock-legal-hold": {"ON"}}))
 	require.Equal(t, "400 InvalidArgument", put(url.Values{"x-amz-meta-a": {"b\x00"}}))
 	require.Equal(t, "400 InvalidArgument", put(url.Values{"x-amz-chec\u212asum-crc32": {"AAAAAA=="}}), "a Kelvin sign")
-	b.requireBody(t, "key", "")
+	b.RequireBody(t, "key", "")
 	require.Equal(t, "200", put(url.Values{"x-amz-checksum-crc32": {"AAAAAA=="}, "x-amz-sdk-checksum-algorithm": {"CRC32"}}))
 	require.Equal(t, "200", put(url.Values{
 		"x-amz-checksum-crc32": {base64.StdEncoding.EncodeToString(crc.Sum(nil))},
 		"x-amz-meta-color":     {"blue"},
 	}))
-	got := b.owner(t, 1).want(t, "200", "HEAD /key", "").Header
+	got := b.Owner(t, 1).Want(t, "200", "HEAD /key", "").Header
 	require.Equal(t, "blue", got.Get("X-Amz-Meta-Color"))
 }
 
 // s3CreateBucketAgain checks that a bucket keeps its objects and settings when an account creates it again, as rclone
 // does before an upload.
 func s3CreateBucketAgain(t *testing.T, s *suite.Store) {
-	b := newVersionedBucket(t, s)
-	u := b.owner(t, 0)
-	u.want(t, "200", "PUT /key", "body")
+	b := NewVersionedBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT /key", "body")
 
-	u.want(t, "200", "PUT ", "", "X-Amz-Acl", "private")
-	u.want(t, "200", "PUT ", inEurope)
+	u.Want(t, "200", "PUT ", "", "X-Amz-Acl", "private")
+	u.Want(t, "200", "PUT ", inEurope)
 	requireSameBucket(t, b)
 }
 
 // s3OthersCreateBucketAgain checks that no account takes over or publishes a bucket by creating it.
 func s3OthersCreateBucketAgain(t *testing.T, s *suite.Store) {
-	b := newVersionedBucket(t, s)
-	u := b.owner(t, 0)
-	u.want(t, "200", "PUT /key", "body")
+	b := NewVersionedBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT /key", "body")
 
-	for _, u := range []user{u, addAccount(t, u, cluster.Account{Write: []string{b.name}})} {
-		u.want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
-		u.want(t, "200", "PUT ", inEurope)
+	for _, u := range []User{u, addAccount(t, u, cluster.Account{Write: []string{b.Name}})} {
+		u.Want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
+		u.Want(t, "200", "PUT ", inEurope)
 	}
-	addAccount(t, u, cluster.Account{Read: []string{b.name}}).want(t, "403 AccessDenied", "PUT ", "")
+	addAccount(t, u, cluster.Account{Read: []string{b.Name}}).Want(t, "403 AccessDenied", "PUT ", "")
 	requireSameBucket(t, b)
 }
 
 const inEurope = "<CreateBucketConfiguration><LocationConstraint>eu-west-1</LocationConstraint></CreateBucketConfiguration>"
 
 // requireSameBucket requires that a private bucket still has its object, versioning and owner.
-func requireSameBucket(t *testing.T, b *testBucket) {
-	u := b.owner(t, 0)
-	b.requireBody(t, "key", "body")
-	require.Equal(t, "Enabled", field(u.want(t, "200", "GET ?versioning", ""), "Status"))
-	acl := u.want(t, "200", "GET ?acl", "")
+func requireSameBucket(t *testing.T, b *Bucket) {
+	u := b.Owner(t, 0)
+	b.RequireBody(t, "key", "body")
+	require.Equal(t, "Enabled", Field(u.Want(t, "200", "GET ?versioning", ""), "Status"))
+	acl := u.Want(t, "200", "GET ?acl", "")
 	require.NotContains(t, string(acl.Body), "AllUsers")
-	require.Equal(t, u.key, field(acl, "ID"))
+	require.Equal(t, u.Key, Field(acl, "ID"))
 }
 
 // s3OddListings sends listings that once made an API service loop, panic, or hide an upload.
 func s3OddListings(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
 	var documents strings.Builder
 	for i := range 600 {
-		fmt.Fprintf(&documents, `{"create":{"_id":"%s/🐈%d_1"}}`+"\n"+`{"name":"%[1]s/🐈%[2]d","version":1}`+"\n", b.name, i)
+		fmt.Fprintf(&documents, `{"create":{"_id":"%s/🐈%d_1"}}`+"\n"+`{"name":"%[1]s/🐈%[2]d","version":1}`+"\n", b.Name, i)
 	}
 	require.NoError(t, s.Bulk(t.Context(), documents.String()))
-	u.want(t, "200", "GET ?marker=%FF", "")
-	u.want(t, "400 InvalidArgument", "GET ?prefix=%FF", "")
-	beginUpload(t, u, "/key")
-	require.Equal(t, "key", field(u.want(t, "200", "GET ?uploads&delimiter=.", ""), "Key"))
-	u.url = strings.TrimSuffix(u.url, b.name)
-	u.want(t, "400 InvalidArgument", "GET ?max-buckets=0", "")
+	u.Want(t, "200", "GET ?marker=%FF", "")
+	u.Want(t, "400 InvalidArgument", "GET ?prefix=%FF", "")
+	BeginUpload(t, u, "/key")
+	require.Equal(t, "key", Field(u.Want(t, "200", "GET ?uploads&delimiter=.", ""), "Key"))
+	u.URL = strings.TrimSuffix(u.URL, b.Name)
+	u.Want(t, "400 InvalidArgument", "GET ?max-buckets=0", "")
 }
 
 // s3Unconfigured asks for settings as tools do before they start. A 501 would stop them.
 func s3Unconfigured(t *testing.T, s *suite.Store) {
-	u := newBucket(t, s).owner(t, 0)
+	u := NewBucket(t, s).Owner(t, 0)
 	for setting, code := range map[string]string{
 		"cors":       "NoSuchCORSConfiguration",
 		"encryption": "ServerSideEncryptionConfigurationNotFoundError", "object-lock": "ObjectLockConfigurationNotFoundError",
 	} {
-		u.want(t, "404 "+code, "GET ?"+setting, "")
+		u.Want(t, "404 "+code, "GET ?"+setting, "")
 	}
-	u.want(t, "404 NoSuchKey", "GET /key?acl", "")
-	u.want(t, "200", "PUT /key", "body")
+	u.Want(t, "404 NoSuchKey", "GET /key?acl", "")
+	u.Want(t, "200", "PUT /key", "body")
 	for _, path := range []string{"?acl", "/key?acl"} {
-		got := u.want(t, "200", "GET "+path, "")
-		require.Equal(t, []string{u.key, "FULL_CONTROL"}, []string{field(got, "ID"), field(got, "Permission")})
+		got := u.Want(t, "200", "GET "+path, "")
+		require.Equal(t, []string{u.Key, "FULL_CONTROL"}, []string{Field(got, "ID"), Field(got, "Permission")})
 		require.NotContains(t, string(got.Body), "AllUsers")
 	}
 }
 
 // s3NoPolicyOrRules asks a new bucket for its policy and its lifecycle rules.
 func s3NoPolicyOrRules(t *testing.T, s *suite.Store) {
-	u := newBucket(t, s).owner(t, 0)
-	u.want(t, "404 NoSuchBucketPolicy", "GET ?policy", "")
-	u.want(t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
+	u := NewBucket(t, s).Owner(t, 0)
+	u.Want(t, "404 NoSuchBucketPolicy", "GET ?policy", "")
+	u.Want(t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
 }
 
 // s3DeletesNativeObjects stores objects natively in a bucket without versioning. An S3 DELETE must free all versions.
 func s3DeletesNativeObjects(t *testing.T, s *suite.Store) {
 	s = s.Collected(t)
-	b := newBucket(t, s)
-	u, bodies := b.owner(t, 0), [][]byte{suite.NewBody(100), suite.NewBody(100), suite.NewBody(100)}
-	s.Put(t, b.name+"/twice", bodies[0])
-	s.Put(t, b.name+"/twice", bodies[1])
-	s.Put(t, b.name+"/replaced", bodies[2])
-	u.want(t, "200", "PUT /replaced", "body")
-	u.want(t, "204", "DELETE /twice", "")
-	u.want(t, "204", "DELETE /replaced", "")
-	u.want(t, "204", "DELETE ", "")
+	b := NewBucket(t, s)
+	u, bodies := b.Owner(t, 0), [][]byte{suite.NewBody(100), suite.NewBody(100), suite.NewBody(100)}
+	s.Put(t, b.Name+"/twice", bodies[0])
+	s.Put(t, b.Name+"/twice", bodies[1])
+	s.Put(t, b.Name+"/replaced", bodies[2])
+	u.Want(t, "200", "PUT /replaced", "body")
+	u.Want(t, "204", "DELETE /twice", "")
+	u.Want(t, "204", "DELETE /replaced", "")
+	u.Want(t, "204", "DELETE ", "")
 	for _, body := range bodies {
 		s.RequireGone(t, body)
 	}
@@ -193,14 +193,14 @@ func s3DeletesNativeObjects(t *testing.T, s *suite.Store) {
 func s3ManyFolders(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // its requests would be counted
-	b := newBucket(t, s)
+	b := NewBucket(t, s)
 	var documents strings.Builder
 	keys := map[string]bool{"z": true}
 	for i := range 3000 {
 		keys[fmt.Sprint("075/", i)], keys[fmt.Sprintf("%03d/%d", i%150, i/150%2)] = true, true
 	}
 	for key := range keys {
-		fmt.Fprintf(&documents, `{"create":{"_id":"%s/%s_1"}}`+"\n"+`{"name":"%[1]s/%[2]s","version":1,"hash":"x"}`+"\n", b.name, key)
+		fmt.Fprintf(&documents, `{"create":{"_id":"%s/%s_1"}}`+"\n"+`{"name":"%[1]s/%[2]s","version":1,"hash":"x"}`+"\n", b.Name, key)
 	}
 	require.NoError(t, s.Bulk(t.Context(), documents.String()))
 	var searches atomic.Int64
@@ -210,6 +210,6 @@ func s3ManyFolders(t *testing.T, s *suite.Store) {
 		}
 		return 0, ""
 	})
-	require.Equal(t, list(keys, "", "/"), pages(t, b.clients[0], b.name, "", "/", 1000))
+	require.Equal(t, list(keys, "", "/"), pages(t, b.Clients[0], b.Name, "", "/", 1000))
 	require.EqualValues(t, 4, searches.Load(), "two pages, each of versions with and without pieces")
 }

@@ -4,7 +4,7 @@
 //	go test ./v10 -run TestChapter/shared/S3Put
 //
 // To add a test, write a function of (*testing.T, *suite.Store), and list it at the top of its file.
-// [Tests] says which chapters run each list.
+// [Tests] says which chapters run each list. The exported helpers are for package journal.
 package s3
 
 import (
@@ -18,7 +18,7 @@ func Tests() []suite.Test {
 	withRootKey := slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
 		viewerTests(), refusalTests(), faultTests(), bucketTests())
 	rest := slices.Concat(accountTests(), permissionTests(), policyTests(), formTests(), tagTests(),
-		attributeTests(), lifecycleTests(), operatorTests(), journalTests())
+		attributeTests(), lifecycleTests(), operatorTests())
 
 	return slices.Concat(suite.Since(10, withRootKey), suite.Between(10, 11, leftOutTests()), suite.Since(12, rest))
 }

@@ -16,27 +16,27 @@ func notUTF8() []string { return []string{"\xd6\xd0\xce\xc4", "caf\xe9"} }
 
 // s3TextIsUTF8 sends GBK and Latin-1 as metadata and as a key. JSON would turn them into U+FFFD.
 func s3TextIsUTF8(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
-	u.want(t, "200", "PUT /source", "body")
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT /source", "body")
 
 	for _, text := range notUTF8() {
-		u.want(t, "400 InvalidArgument", "PUT /key", "body", "X-Amz-Meta-A", text)
-		u.want(t, "400 InvalidArgument", "POST /key?uploads", "", "X-Amz-Meta-A", text)
-		u.want(t, "400 InvalidArgument", "PUT /key", "", "X-Amz-Meta-A", text,
-			"X-Amz-Copy-Source", b.name+"/source", "X-Amz-Metadata-Directive", "REPLACE")
-		u.want(t, "400 InvalidArgument", "PUT /key", "", "X-Amz-Copy-Source", b.name+"/"+text)
+		u.Want(t, "400 InvalidArgument", "PUT /key", "body", "X-Amz-Meta-A", text)
+		u.Want(t, "400 InvalidArgument", "POST /key?uploads", "", "X-Amz-Meta-A", text)
+		u.Want(t, "400 InvalidArgument", "PUT /key", "", "X-Amz-Meta-A", text,
+			"X-Amz-Copy-Source", b.Name+"/source", "X-Amz-Metadata-Directive", "REPLACE")
+		u.Want(t, "400 InvalidArgument", "PUT /key", "", "X-Amz-Copy-Source", b.Name+"/"+text)
 	}
 
 	for _, query := range []string{"x-amz-meta-a=%E9", "x-amz-meta-%E9=a", "x-amz-meta-a=%00"} {
-		u.want(t, "400 InvalidArgument", "PUT /key?"+query, "body")
+		u.Want(t, "400 InvalidArgument", "PUT /key?"+query, "body")
 	}
-	u.want(t, "404 NoSuchKey", "GET /key", "")
+	u.Want(t, "404 NoSuchKey", "GET /key", "")
 }
 
 // s3FormIsUTF8 is s3TextIsUTF8 for the fields of a form.
 func s3FormIsUTF8(t *testing.T, s *suite.Store) {
-	u := newBucket(t, s).owner(t, 0)
+	u := NewBucket(t, s).Owner(t, 0)
 	form := u.newForm(`, ["starts-with", "$x-amz-meta-a", ""]`)
 
 	for _, text := range notUTF8() {
@@ -46,35 +46,35 @@ func s3FormIsUTF8(t *testing.T, s *suite.Store) {
 
 // s3TagsAreUTF8 is s3TextIsUTF8 for tags.
 func s3TagsAreUTF8(t *testing.T, s *suite.Store) {
-	u := newBucket(t, s).owner(t, 0)
-	u.want(t, "200", "PUT /source", "body")
+	u := NewBucket(t, s).Owner(t, 0)
+	u.Want(t, "200", "PUT /source", "body")
 
 	for _, text := range notUTF8() {
-		u.want(t, "400 InvalidTag", "PUT /key", "body", "X-Amz-Tagging", "a="+text)
-		u.want(t, "400 MalformedXML", "PUT /source?tagging",
+		u.Want(t, "400 InvalidTag", "PUT /key", "body", "X-Amz-Tagging", "a="+text)
+		u.Want(t, "400 MalformedXML", "PUT /source?tagging",
 			"<Tagging><TagSet><Tag><Key>a</Key><Value>"+text+"</Value></Tag></TagSet></Tagging>")
 	}
-	u.want(t, "404 NoSuchKey", "GET /key", "")
+	u.Want(t, "404 NoSuchKey", "GET /key", "")
 }
 
 // s3PolicyIsUTF8 is s3TextIsUTF8 for a policy.
 func s3PolicyIsUTF8(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
 
 	for _, text := range notUTF8() {
-		u.want(t, "400 MalformedPolicy", "PUT ?policy", policyOf(b.allow("GetObject", "/"+text, "")))
+		u.Want(t, "400 MalformedPolicy", "PUT ?policy", policyOf(b.allow("GetObject", "/"+text, "")))
 	}
 }
 
 // s3MetadataIsEncoded checks that S3 returns metadata in ASCII, and that a client can send that back, although it is
 // longer than the limit.
 func s3MetadataIsEncoded(t *testing.T, s *suite.Store) {
-	b := newBucket(t, s)
-	u := b.owner(t, 0)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
 	putAndGet := func(value string) string {
-		u.want(t, "200", "PUT /key", "body", "X-Amz-Meta-A", value)
-		return u.want(t, "200", "HEAD /key", "").Header.Get("X-Amz-Meta-A")
+		u.Want(t, "200", "PUT /key", "body", "X-Amz-Meta-A", value)
+		return u.Want(t, "200", "HEAD /key", "").Header.Get("X-Amz-Meta-A")
 	}
 
 	for _, text := range []string{"café 猫", strings.Repeat("猫", 680)} {
@@ -85,7 +85,7 @@ func s3MetadataIsEncoded(t *testing.T, s *suite.Store) {
 		require.Equal(t, text, decoded)
 
 		require.Equal(t, encoded, putAndGet(encoded))
-		native := s.Send(t, http.MethodHead, suite.ObjectURL(s.API[0], b.name+"/key"), nil)
+		native := s.Send(t, http.MethodHead, suite.ObjectURL(s.API[0], b.Name+"/key"), nil)
 		require.Equal(t, text, native.Header.Get("X-Object-Meta-A"))
 	}
 

@@ -31,7 +31,7 @@ func viewerTests() []suite.Test {
 // disks have little more.
 func s3SlowPutsFit(t *testing.T, s *suite.Store) {
 	s = s.OnDisksOf(t, 36)
-	owner := newBucket(t, s).owner(t, 0)
+	owner := NewBucket(t, s).Owner(t, 0)
 
 	const clients = 16
 	var uploads errgroup.Group
@@ -46,10 +46,10 @@ func s3SlowPutsFit(t *testing.T, s *suite.Store) {
 // not its small PUT.
 func s3SpoolIsLimited(t *testing.T, s *suite.Store) {
 	s = s.Another(t, withSmallSpool)
-	owner := newBucket(t, s).owner(t, 0)
+	owner := NewBucket(t, s).Owner(t, 0)
 
 	finish := fillSpool(t, owner)
-	owner.want(t, "200", "PUT /small", "body")
+	owner.Want(t, "200", "PUT /small", "body")
 	requireLargePutWaits(t, owner, finish)
 }
 
@@ -57,12 +57,12 @@ func s3SpoolIsLimited(t *testing.T, s *suite.Store) {
 // neither its small PUT nor another account.
 func s3SpoolIsShared(t *testing.T, s *suite.Store) {
 	s = s.Another(t, withSmallSpool)
-	owner := newBucket(t, s).owner(t, 0)
+	owner := NewBucket(t, s).Owner(t, 0)
 	greedy := addAccount(t, owner, cluster.Account{Write: []string{"*"}})
 
 	finish := fillSpool(t, greedy)
-	greedy.want(t, "200", "PUT /small", "body")
-	owner.want(t, "200", "PUT /other", string(make([]byte, 8<<20)))
+	greedy.Want(t, "200", "PUT /small", "body")
+	owner.Want(t, "200", "PUT /other", string(make([]byte, 8<<20)))
 	requireLargePutWaits(t, greedy, finish)
 }
 
@@ -71,7 +71,7 @@ func withSmallSpool(cfg *cluster.Config) {
 }
 
 // fillSpool begins three PUTs, which take an account's share of the small spool. finish ends one.
-func fillSpool(t *testing.T, greedy user) (finish func() suite.Answer) {
+func fillSpool(t *testing.T, greedy User) (finish func() suite.Answer) {
 	body := string(make([]byte, 8<<20))
 	greedy.begin(t, "PUT /1", body)
 	greedy.begin(t, "PUT /2", body)
@@ -79,10 +79,10 @@ func fillSpool(t *testing.T, greedy user) (finish func() suite.Answer) {
 }
 
 // requireLargePutWaits requires that one more PUT waits, and succeeds after finish has ended another.
-func requireLargePutWaits(t *testing.T, greedy user, finish func() suite.Answer) {
+func requireLargePutWaits(t *testing.T, greedy User, finish func() suite.Answer) {
 	var fourth errgroup.Group
 	fourth.Go(func() error { return newFilm(4, 2<<20).put(t.Context(), greedy, 1<<30) })
-	awaitMetric(t, greedy.store, "gostore_http_waiting 1")
+	awaitMetric(t, greedy.Store, "gostore_http_waiting 1")
 
 	require.Equal(t, "200", outcome(finish()))
 	require.NoError(t, fourth.Wait())
@@ -105,9 +105,9 @@ func s3Viewers(t *testing.T, s *suite.Store) {
 
 	s = s.Another(t, func(*cluster.Config) {})
 	s.HTTP.Timeout = 10 * time.Minute // a transfer takes 128 s
-	owner := newBucket(t, s).owner(t, 0)
-	anonymous := user{store: s, url: owner.url}
-	owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	owner := NewBucket(t, s).Owner(t, 0)
+	anonymous := User{Store: s, URL: owner.URL}
+	owner.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
 
 	var films []film
 	for i := range uploads {
@@ -144,10 +144,10 @@ func s3Viewers(t *testing.T, s *suite.Store) {
 }
 
 // timeSmallRequests writes, reads and lists a small object, and returns the longest of the times.
-func timeSmallRequests(t *testing.T, owner, anonymous user) time.Duration {
-	send := func(u user, method, path, body string) time.Duration {
+func timeSmallRequests(t *testing.T, owner, anonymous User) time.Duration {
+	send := func(u User, method, path, body string) time.Duration {
 		began := time.Now()
-		got, err := u.do(t.Context(), method, path, body)
+		got, err := u.Do(t.Context(), method, path, body)
 		assert.NoError(t, err)
 		assert.Equal(t, "200", outcome(got), "%s %s: %s", method, path, got.Body)
 		return time.Since(began)
@@ -183,19 +183,19 @@ func (f film) content() io.Reader {
 }
 
 // put uploads the film without its hash, at rate bytes a second.
-func (f film) put(ctx context.Context, u user, rate float64) error {
+func (f film) put(ctx context.Context, u User, rate float64) error {
 	request := u.request(ctx, http.MethodPut, f.path(), &pacedReader{source: f.content(), rate: rate})
 	request.ContentLength = f.size
 
-	if got := answerTo(u.store, request); got.Status != http.StatusOK {
+	if got := answerTo(u.Store, request); got.Status != http.StatusOK {
 		return fmt.Errorf("PUT %s: %d %s", f.path(), got.Status, got.Body)
 	}
 	return nil
 }
 
 // get downloads the film at rate bytes a second, and verifies it.
-func (f film) get(ctx context.Context, u user, rate float64) error {
-	response, err := u.store.HTTP.Do(u.request(ctx, http.MethodGet, f.path(), nil))
+func (f film) get(ctx context.Context, u User, rate float64) error {
+	response, err := u.Store.HTTP.Do(u.request(ctx, http.MethodGet, f.path(), nil))
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ type s3Writer struct {
 
 // newS3Writer returns a writer that never retries, because a retry would hide what a failed request leaves behind.
 func newS3Writer(t *testing.T, s *suite.Store, api int) s3Writer {
-	_, bucket := newClient(t, s, api)
+	_, bucket := NewClient(t, s, api)
 	account, err := s.Cluster.Account()
 	require.NoError(t, err)
 	client, err := minio.NewCore(s.Cluster.API[api].S3, &minio.Options{

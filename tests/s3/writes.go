@@ -44,8 +44,8 @@ func conditionalWrites() porcupine.Model {
 // owners.
 func s3ConditionalWrites(t *testing.T, s *suite.Store) {
 	const clients, requests = 32, 10
-	first, bucket := newClient(t, s, 0)
-	second, _ := newClient(t, s, 1)
+	first, bucket := NewClient(t, s, 0)
+	second, _ := NewClient(t, s, 1)
 	histories := make([][]porcupine.Operation, clients)
 	start := time.Now()
 	var working errgroup.Group

@@ -11,6 +11,7 @@ import (
 	"gostore/tests/encoding"
 	"gostore/tests/fault"
 	"gostore/tests/growth"
+	"gostore/tests/journal"
 	"gostore/tests/s3"
 	"gostore/tests/speed"
 	"gostore/tests/suite"
@@ -18,7 +19,7 @@ import (
 
 func TestSelection(t *testing.T) {
 	all := slices.Concat(suite.OwnTests(), suite.RepairTests(nil), fault.Tests(), encoding.Tests(), speed.Tests(),
-		s3.Tests(), growth.Tests(), admin.Tests(), compat.Tests())
+		s3.Tests(), growth.Tests(), journal.Tests(), admin.Tests(), compat.Tests())
 
 	require.Empty(t, suite.CheckSelection(all))
 }

@@ -2,6 +2,7 @@ package suite
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/cluster"
+	"gostore/tools/gate"
 	"gostore/tools/stack"
 )
 
@@ -144,4 +146,14 @@ func storeOfChapter11(t *testing.T, s *Store) {
 	s.Put(t, name, NewBody(10))
 	s.requireVersions(t, name, 2, 4)
 	s.AwaitJournal(t)
+}
+
+// ShowCounter answers all reads of the index's counter with value.
+func ShowCounter(value int64) gate.Fault {
+	return func(r *http.Request, _ string) (int, string) {
+		if r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, "/_doc/counter") {
+			return http.StatusOK, fmt.Sprintf(`{"found":true,"_source":{"counter":%d}}`, value)
+		}
+		return 0, ""
+	}
 }

@@ -322,3 +322,12 @@ func newHTTP(t testing.TB, secure *tls.Config) *http.Client {
 	t.Cleanup(transport.CloseIdleConnections)
 	return &http.Client{Transport: transport, Timeout: 2 * time.Minute}
 }
+
+// AwaitHealthy waits until all these services are healthy.
+func AwaitHealthy(t *testing.T, all ...*cluster.Process) {
+	ctx, cancel := context.WithTimeout(t.Context(), MaintenanceTimeout)
+	defer cancel()
+	for _, p := range all {
+		require.NoError(t, p.AwaitHealthy(ctx))
+	}
+}

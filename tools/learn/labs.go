@@ -114,7 +114,7 @@ func fileOf(root, dir, function string) (string, error) {
 func testComment(root, dir, test string) string {
 	dirs := []string{dir}
 	if strings.Contains(test, "/") {
-		for _, name := range []string{"suite", "fault", "encoding", "speed", "s3", "growth"} {
+		for _, name := range []string{"suite", "fault", "encoding", "speed", "s3", "growth", "journal"} {
 			dirs = append(dirs, filepath.Join(root, "tests", name))
 		}
 	}

@@ -1,4 +1,4 @@
-package s3
+package journal
 
 import (
 	"bytes"
@@ -15,51 +15,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/tests/s3"
 	"gostore/tests/suite"
 )
-
-// journalTests are about chapter 12. They are in this package because they use both APIs.
-func journalTests() []suite.Test {
-	return []suite.Test{
-		{Name: "MetadataAndTwoDisksLost", Run: metadataAndTwoDisksLost, Needs: suite.Exclusive},
-		{Name: "RecoveryAfterSplit", Run: recoveryAfterSplit, Needs: suite.Exclusive},
-		{Name: "CheckpointIsKilled", Run: checkpointIsKilled, Needs: suite.Exclusive},
-		{Name: "TwoJournalWriters", Run: twoJournalWriters, Needs: suite.Exclusive},
-		{Name: "JournalBeatsSnapshot", Run: journalBeatsSnapshot, Needs: suite.Exclusive},
-		{Name: "SnapshotFromBeforeRecovery", Run: snapshotFromBeforeRecovery, Needs: suite.Exclusive},
-		{Name: "RecoveryAdmitsLoss", Run: recoveryAdmitsLoss, Needs: suite.Exclusive},
-		{Name: "RollbackIsPrivate", Run: rollbackIsPrivate, Needs: suite.Exclusive},
-		{Name: "AccountsAreRecovered", Run: accountsAreRecovered, Needs: suite.Exclusive},
-		{Name: "AccountsInSnapshot", Run: accountsInSnapshot, Needs: suite.Exclusive},
-		{Name: "AccountsAreUndeleted", Run: accountsAreUndeleted, Needs: suite.Exclusive},
-		{Name: "ReturnToOldServer", Run: returnToOldServer, Needs: suite.Exclusive},
-		{Name: "StoreMovesOnDuringRecovery", Run: storeMovesOnDuringRecovery, Needs: suite.Exclusive},
-		{Name: "Undelete", Run: undelete, Needs: suite.Exclusive},
-		{Name: "UndeleteKeepsNewer", Run: undeleteKeepsNewer, Needs: suite.Exclusive},
-		{Name: "UndeleteAmongTombstones", Run: undeleteAmongTombstones, Needs: suite.Exclusive},
-		{Name: "RollbackOnPurpose", Run: rollbackOnPurpose, Needs: suite.Exclusive},
-		{Name: "RehearsalChangesNothing", Run: rehearsalChangesNothing, Needs: suite.Exclusive},
-		{Name: "JournalHasMovedOn", Run: journalHasMovedOn, Needs: suite.Exclusive},
-		{Name: "OldServerIsRefused", Run: oldServerIsRefused, Needs: suite.Exclusive},
-		{Name: "RestoreWithoutMaintenance", Run: restoreWithoutMaintenance, Needs: suite.Exclusive},
-		{Name: "StaleCounterDoesNotLatch", Run: staleCounterDoesNotLatch, Needs: suite.Exclusive},
-		{Name: "OneDiskIsWrong", Run: oneDiskIsWrong, Needs: suite.Exclusive},
-		{Name: "EmptyElasticsearch", Run: emptyElasticsearch, Needs: suite.Exclusive},
-		{Name: "InitialBucketsAwaitRecovery", Run: initialBucketsAwaitRecovery, Needs: suite.Exclusive},
-		{Name: "StoreIsReplaced", Run: storeIsReplaced, Needs: suite.Exclusive},
-		{Name: "RecoveryIsKilled", Run: recoveryIsKilled, Needs: suite.Exclusive},
-		{Name: "TwoRecoveries", Run: twoRecoveries, Needs: suite.Exclusive},
-		{Name: "SegmentsAreLost", Run: segmentsAreLost, Needs: suite.Exclusive},
-		{Name: "VersionIDsAreNotReused", Run: versionIDsAreNotReused, Needs: suite.Exclusive},
-		{Name: "ManyBucketsAreRecovered", Run: manyBucketsAreRecovered, Needs: suite.Exclusive},
-		{Name: "LastRound", Run: lastRound, Needs: suite.Exclusive},
-		{Name: "SegmentsAreAbsorbed", Run: segmentsAreAbsorbed, Needs: suite.Exclusive},
-		{Name: "AbsorbingSegmentIsLost", Run: absorbingSegmentIsLost, Needs: suite.Exclusive},
-		{Name: "ClientsCannotTouchSegments", Run: clientsCannotTouchSegments, Needs: suite.Exclusive},
-		{Name: "JournalLooksAfterItself", Run: journalLooksAfterItself, Needs: suite.Exclusive},
-		{Name: "JournalUsesReserve", Run: journalUsesReserve, Needs: suite.Exclusive},
-	}
-}
 
 // often returns a store whose collector makes a pass every second.
 func often(t *testing.T, s *suite.Store) journaled {
@@ -146,28 +104,28 @@ func twoJournalWriters(t *testing.T, s *suite.Store) {
 func journalBeatsSnapshot(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 	j := journaled{s, t}
-	b, deleted := newVersionedBucket(t, j.Store), newBucket(t, j.Store).owner(t, 0)
-	u := b.owner(t, 0)
-	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
-	first := idOf(u.want(t, "200", "PUT /key", "removed after the snapshot"))
+	b, deleted := s3.NewVersionedBucket(t, j.Store), s3.NewBucket(t, j.Store).Owner(t, 0)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	first := s3.IDOf(u.Want(t, "200", "PUT /key", "removed after the snapshot"))
 	restore := j.snapshot()
-	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
-	second := idOf(u.want(t, "200", "PUT /key", "removed too"))
-	u.want(t, "200", "PUT /key", "journaled")
-	u.want(t, "204", "DELETE /key?versionId="+first, "")
-	u.want(t, "204", "DELETE /key?versionId="+second, "")
-	deleted.want(t, "204", "DELETE ", "")
+	u.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
+	second := s3.IDOf(u.Want(t, "200", "PUT /key", "removed too"))
+	u.Want(t, "200", "PUT /key", "journaled")
+	u.Want(t, "204", "DELETE /key?versionId="+first, "")
+	u.Want(t, "204", "DELETE /key?versionId="+second, "")
+	deleted.Want(t, "204", "DELETE ", "")
 	j.sync()
 
 	require.NoError(t, j.Cluster.Maintenance.Stop())
-	set(showCounter(absurd)) // prolongs the second until the API services notice
+	set(suite.ShowCounter(absurd)) // prolongs the second until the API services notice
 	restore()
-	j.awaitHealthy(j.Cluster.API...)
-	u.want(t, "200", "PUT /key", "meanwhile")
-	upload, parts := beginUpload(t, u, "/key", "in parts")
-	u.want(t, "200", "POST "+upload, parts)
-	u.want(t, "200", "PUT /key?tagging", oneTag)
-	_, created := newClient(t, j.Store, 0)
+	suite.AwaitHealthy(t, j.Cluster.API...)
+	u.Want(t, "200", "PUT /key", "meanwhile")
+	upload, parts := s3.BeginUpload(t, u, "/key", "in parts")
+	u.Want(t, "200", "POST "+upload, parts)
+	u.Want(t, "200", "PUT /key?tagging", s3.OneTag)
+	_, created := s3.NewClient(t, j.Store, 0)
 	before := j.pointer()
 	set(nil)
 	j.awaitRefusal(b)
@@ -179,17 +137,17 @@ func journalBeatsSnapshot(t *testing.T, s *suite.Store) {
 		p.Kill()
 	}
 	r := j.recover()
-	require.Subset(t, r.Versions, []readded{{b.name + "/key", 2, 4}, {b.name + "/key", 3, 5}})
+	require.Subset(t, r.Versions, []readded{{b.Name + "/key", 2, 4}, {b.Name + "/key", 3, 5}})
 	require.Equal(t, []string{created}, r.Buckets)
 	require.Contains(t, j.elastic("GET /"+r.OldIndex+"/_doc/buckets", ""), `"Public":true`)
-	ids := listVersions(t, b.clients[0], b.name)
-	require.Equal(t, []string{"3", "4", "5"}, numbersOf(ids))
+	ids := s3.ListVersions(t, b.Clients[0], b.Name)
+	require.Equal(t, []string{"3", "4", "5"}, s3.NumbersOf(ids))
 	for i, body := range []string{"journaled", "meanwhile", "in parts"} {
-		require.Equal(t, body, string(u.want(t, "200", "GET /key?versionId="+ids[i], "").Body))
+		require.Equal(t, body, string(u.Want(t, "200", "GET /key?versionId="+ids[i], "").Body))
 	}
-	require.Equal(t, "new", field(u.want(t, "200", "GET /key?tagging", ""), "Value"))
-	user{store: j.Store, url: u.url}.want(t, "403 AccessDenied", "GET /key", "")
-	deleted.want(t, "404 NoSuchBucket", "GET ", "")
+	require.Equal(t, "new", s3.Field(u.Want(t, "200", "GET /key?tagging", ""), "Value"))
+	s3.User{Store: j.Store, URL: u.URL}.Want(t, "403 AccessDenied", "GET /key", "")
+	deleted.Want(t, "404 NoSuchBucket", "GET ", "")
 	j.sync()
 }
 
@@ -197,36 +155,36 @@ func journalBeatsSnapshot(t *testing.T, s *suite.Store) {
 // bucket has become public since, and the command must point that out.
 func snapshotFromBeforeRecovery(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
-	b := newBucket(t, j.Store)
-	u := b.owner(t, 0)
+	b := s3.NewBucket(t, j.Store)
+	u := b.Owner(t, 0)
 	j.sync()
 	require.NoError(t, j.Cluster.Maintenance.Stop())
-	u.want(t, "200", "PUT /key", "lost")
-	u.want(t, "200", "PUT /gone", "lost")
+	u.Want(t, "200", "PUT /key", "lost")
+	u.Want(t, "200", "PUT /gone", "lost")
 	j.snapshot()
 	j.elastic("DELETE /@", "")
 	first := j.recover()
 	require.NoError(t, j.Cluster.Maintenance.Start())
-	u.want(t, "200", "PUT /key", "newest")
-	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	u.Want(t, "200", "PUT /key", "newest")
+	u.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
 	j.sync()
 
 	j.elastic("DELETE /"+first.Index, "")
 	j.elastic("POST /@-snapshot/_clone/@", `{"settings":{"index.blocks.write":null}}`)
 	second := j.recover()
-	require.Equal(t, []access{{b.name}}, second.Private)
-	require.Equal(t, []loss{{b.name + "/gone", 1}, {b.name + "/key", 1}}, second.Losses)
-	b.requireBody(t, "key", "newest")
-	u.want(t, "404 NoSuchKey", "GET /gone", "")
+	require.Equal(t, []access{{b.Name}}, second.Private)
+	require.Equal(t, []loss{{b.Name + "/gone", 1}, {b.Name + "/key", 1}}, second.Losses)
+	b.RequireBody(t, "key", "newest")
+	u.Want(t, "404 NoSuchKey", "GET /gone", "")
 }
 
 // rollbackOnPurpose accepts a snapshot. A later recovery must not bring back what the operator has given up.
 func rollbackOnPurpose(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
-	b := newBucket(t, j.Store)
-	b.owner(t, 0).want(t, "200", "PUT /key", "wanted")
+	b := s3.NewBucket(t, j.Store)
+	b.Owner(t, 0).Want(t, "200", "PUT /key", "wanted")
 	restore := j.snapshot()
-	b.owner(t, 0).want(t, "200", "PUT /key", "unwanted")
+	b.Owner(t, 0).Want(t, "200", "PUT /key", "unwanted")
 	j.sync()
 	require.NoError(t, j.Cluster.Maintenance.Stop())
 	restore()
@@ -236,15 +194,15 @@ func rollbackOnPurpose(t *testing.T, s *suite.Store) {
 	j.sync()
 	j.loseMetadata()
 	j.recover()
-	b.requireBody(t, "key", "wanted")
+	b.RequireBody(t, "key", "wanted")
 }
 
 // emptyElasticsearch restarts everything without the metadata, and with two empty disks. No client may hear that its
 // object does not exist, and the disks must not join the store that the services create by mistake.
 func emptyElasticsearch(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
-	b := newBucket(t, j.Store)
-	b.owner(t, 0).want(t, "200", "PUT /key", "body")
+	b := s3.NewBucket(t, j.Store)
+	b.Owner(t, 0).Want(t, "200", "PUT /key", "body")
 	j.sync()
 	require.False(t, j.recover().Needed)
 	for _, p := range j.Cluster.All() {
@@ -259,21 +217,21 @@ func emptyElasticsearch(t *testing.T, s *suite.Store) {
 	}
 	var got suite.Answer
 	suite.Eventually(t, suite.MaintenanceTimeout, func() (err error) {
-		got, err = j.Do(t.Context(), http.MethodGet, suite.ObjectURL(j.API[0], b.name+"/key"), nil)
+		got, err = j.Do(t.Context(), http.MethodGet, suite.ObjectURL(j.API[0], b.Name+"/key"), nil)
 		return err
 	})
 	suite.RequireError(t, http.StatusServiceUnavailable, got)
 	for _, p := range j.Cluster.Data[:4] {
 		require.NoError(t, p.Start())
 	}
-	j.awaitHealthy(j.Cluster.Data...)
+	suite.AwaitHealthy(t, j.Cluster.Data...)
 	j.awaitRefusal(b)
 	require.Empty(t, j.recover().OldIndex)
 
 	// The only copy may be on the disk whose next heartbeat comes last.
 	for _, api := range j.API {
 		suite.Eventually(t, suite.MaintenanceTimeout, func() error {
-			got := j.Send(t, http.MethodGet, suite.ObjectURL(api, b.name+"/key"), nil)
+			got := j.Send(t, http.MethodGet, suite.ObjectURL(api, b.Name+"/key"), nil)
 			if got.Status == http.StatusServiceUnavailable {
 				return fmt.Errorf("%d %s", got.Status, got.Body)
 			}
@@ -281,7 +239,7 @@ func emptyElasticsearch(t *testing.T, s *suite.Store) {
 			return nil
 		})
 	}
-	b.requireBody(t, "key", "body")
+	b.RequireBody(t, "key", "body")
 	j.AwaitSix(t)
 	j.sync()
 }
@@ -311,7 +269,7 @@ func storeIsReplaced(t *testing.T, s *suite.Store) {
 // also recovers the longest list of pieces, and the map.
 func recoveryIsKilled(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
-	j, b := journaled{s, t}, newBucket(t, s)
+	j, b := journaled{s, t}, s3.NewBucket(t, s)
 	s.AddLongestList(t, "long", suite.NewBody(10))
 	documents := func() (sources [2]any) {
 		for i, id := range []string{"long_1", "map"} {
@@ -332,7 +290,7 @@ func recoveryIsKilled(t *testing.T, s *suite.Store) {
 		require.NoError(t, p.Start())
 	}
 	for _, path := range []string{"/_bulk", "/_doc/counter"} {
-		await, _ := hold(t, set, func(r *http.Request, _ string) bool { return strings.HasSuffix(r.URL.Path, path) })
+		await, _ := s3.Hold(t, set, func(r *http.Request, _ string) bool { return strings.HasSuffix(r.URL.Path, path) })
 		cmd := s.Cluster.Admin(t.Context(), "recover")
 		require.NoError(t, cmd.Start())
 		await()
@@ -349,12 +307,12 @@ func recoveryIsKilled(t *testing.T, s *suite.Store) {
 // twoRecoveries runs a whole recovery just before another one publishes its index. Only one may get the store's name.
 func twoRecoveries(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
-	j, b := journaled{s, t}, newBucket(t, s)
-	b.owner(t, 0).want(t, "200", "PUT /key", "body")
+	j, b := journaled{s, t}, s3.NewBucket(t, s)
+	b.Owner(t, 0).Want(t, "200", "PUT /key", "body")
 	j.sync()
 	j.loseMetadata()
 	publishes := func(r *http.Request, _ string) bool { return strings.HasSuffix(r.URL.Path, "/_aliases") }
-	await, release := hold(t, set, publishes)
+	await, release := s3.Hold(t, set, publishes)
 	first := s.Cluster.Admin(t.Context(), "recover")
 	require.NoError(t, first.Start())
 	await()
@@ -363,7 +321,7 @@ func twoRecoveries(t *testing.T, s *suite.Store) {
 	release()
 	require.Error(t, first.Wait())
 	require.False(t, j.recover().Needed)
-	b.requireBody(t, "key", "body")
+	b.RequireBody(t, "key", "body")
 }
 
 type pointer struct {
@@ -399,11 +357,11 @@ func (j journaled) destroy(p pointer) {
 // segmentsAreLost destroys the newest segment and one in the middle. They must not hide the others.
 func segmentsAreLost(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
-	b := newVersionedBucket(t, j.Store)
+	b := s3.NewVersionedBucket(t, j.Store)
 	j.AwaitSix(t) // or a change of the map would get a segment of its own
 	var segments []pointer
 	for _, body := range []string{"first", "lost", "third", "lost too"} {
-		b.owner(t, 0).want(t, "200", "PUT /key", body)
+		b.Owner(t, 0).Want(t, "200", "PUT /key", body)
 		j.sync()
 		segments = append(segments, j.pointer())
 	}
@@ -416,8 +374,8 @@ func segmentsAreLost(t *testing.T, s *suite.Store) {
 	require.Len(t, r.Unreadable, 2)
 	j.awaitRefusal(b)
 	require.Equal(t, 1, j.recover("--accept-loss").Gaps)
-	b.requireBody(t, "key", "third")
-	require.Equal(t, "4", numberOf(idOf(b.owner(t, 1).want(t, "200", "PUT /key", "new"))))
+	b.RequireBody(t, "key", "third")
+	require.Equal(t, "4", s3.NumberOf(s3.IDOf(b.Owner(t, 1).Want(t, "200", "PUT /key", "new"))))
 	require.NoError(t, j.Cluster.Maintenance.Start())
 	j.sync()
 }
@@ -473,8 +431,8 @@ func journalLooksAfterItself(t *testing.T, s *suite.Store) {
 // journalUsesReserve deletes an object on disks that are too full for a PUT. The journal must record that.
 func journalUsesReserve(t *testing.T, s *suite.Store) {
 	j := journaled{s.OnSmallDisks(t), t}
-	u := newBucket(t, j.Store).owner(t, 0)
-	u.want(t, "200", "PUT /key", "body")
+	u := s3.NewBucket(t, j.Store).Owner(t, 0)
+	u.Want(t, "200", "PUT /key", "body")
 	before := j.sync()
 	for _, p := range j.Cluster.Data {
 		reserve := filepath.Join(p.Root, "reserve")
@@ -483,6 +441,6 @@ func journalUsesReserve(t *testing.T, s *suite.Store) {
 		require.NoError(t, os.Remove(reserve))
 	}
 	require.Error(t, j.TryPut(t.Context(), j.API[0], "more", suite.NewBody(10)))
-	u.want(t, "204", "DELETE /key", "")
+	u.Want(t, "204", "DELETE /key", "")
 	require.Greater(t, j.sync().Segment, before.Segment)
 }

@@ -1,4 +1,4 @@
-package s3
+package journal
 
 import (
 	"bytes"
@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/tests/s3"
 	"gostore/tests/suite"
-	"gostore/tools/cluster"
 	"gostore/tools/stack"
 )
 
@@ -80,21 +80,13 @@ func (j journaled) snapshot() (restore func()) {
 	}
 }
 
-func (j journaled) awaitHealthy(all ...*cluster.Process) {
-	ctx, cancel := context.WithTimeout(j.t.Context(), suite.MaintenanceTimeout)
-	defer cancel()
-	for _, p := range all {
-		require.NoError(j.t, p.AwaitHealthy(ctx))
-	}
-}
-
 // awaitRefusal waits until both APIs of all API services ask for a recovery.
-func (j journaled) awaitRefusal(b *testBucket) {
+func (j journaled) awaitRefusal(b *s3.Bucket) {
 	j.t.Helper()
 	for i, api := range j.API {
 		suite.Eventually(j.t, suite.MaintenanceTimeout, func() error {
 			native, _ := j.Do(j.t.Context(), http.MethodGet, suite.ObjectURL(api, "any"), nil)
-			overS3, _ := b.owner(j.t, i).do(j.t.Context(), http.MethodGet, "/any", "")
+			overS3, _ := b.Owner(j.t, i).Do(j.t.Context(), http.MethodGet, "/any", "")
 			for _, got := range []suite.Answer{native, overS3} {
 				if got.Status != http.StatusServiceUnavailable || !bytes.Contains(got.Body, []byte("admin recover")) {
 					return fmt.Errorf("%d %s", got.Status, got.Body)
@@ -168,7 +160,7 @@ type result struct {
 
 // startLoad keeps a native and an S3 client busy. They forget what has failed.
 func (j journaled) startLoad() *mixedLoad {
-	l, ways, u := &mixedLoad{journaled: j}, AllWays(j.t, j.Store), newBucket(j.t, j.Store).owner(j.t, 1)
+	l, ways, u := &mixedLoad{journaled: j}, s3.AllWays(j.t, j.Store), s3.NewBucket(j.t, j.Store).Owner(j.t, 1)
 	ctx, cancel := context.WithCancel(j.t.Context())
 	var clients sync.WaitGroup
 	l.stop = func() { cancel(); clients.Wait() }
@@ -210,30 +202,30 @@ func (l *mixedLoad) awaitMore() {
 }
 
 // useBucket creates a bucket, and changes everything that the journal must keep.
-func useBucket(ctx context.Context, u user, n int) (check func() error, err error) {
-	u.url += fmt.Sprint(n)
+func useBucket(ctx context.Context, u s3.User, n int) (check func() error, err error) {
+	u.URL += fmt.Sprint(n)
 	ids := map[string]string{} // by number
 	expand := func(path string) string { return os.Expand(path, func(number string) string { return ids[number] }) }
 	for _, r := range [][]string{
 		{"PUT", "", "", "X-Amz-Acl", "public-read"}, {"PUT", "/gone", "x"}, {"DELETE", "/gone", ""},
 		{"PUT", "?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"},
 		{"PUT", "/key", suite.NewName(), "X-Amz-Meta-A", "b"}, {"PUT", "/key", suite.NewName()},
-		{"DELETE", "/key?versionId=$2", ""}, {"PUT", "/key?tagging", oneTag}, {"DELETE", "/key", ""},
-		{"PUT", "?lifecycle", configuration(rule("logs/", afterADay))}, {"PUT", "?acl", "", "X-Amz-Acl", "private"},
+		{"DELETE", "/key?versionId=$2", ""}, {"PUT", "/key?tagging", s3.OneTag}, {"DELETE", "/key", ""},
+		{"PUT", "?lifecycle", s3.Configuration(s3.Rule("logs/", s3.AfterADay))}, {"PUT", "?acl", "", "X-Amz-Acl", "private"},
 	} {
-		got, err := u.do(ctx, r[0], expand(r[1]), r[2], r[3:]...)
+		got, err := u.Do(ctx, r[0], expand(r[1]), r[2], r[3:]...)
 		if err != nil || got.Status >= 300 {
 			return nil, fmt.Errorf("%v: %s: %w", r, got.Body, err)
 		}
-		ids[numberOf(idOf(got))] = idOf(got)
+		ids[s3.NumberOf(s3.IDOf(got))] = s3.IDOf(got)
 	}
 	look := func() (seen string, err error) {
 		for _, path := range []string{
 			"?acl", "?versioning", "?lifecycle", "?versions", "/key?versionId=$1", "/key?tagging&versionId=$1",
 		} {
-			got, err := u.do(ctx, http.MethodGet, expand(path), "")
+			got, err := u.Do(ctx, http.MethodGet, expand(path), "")
 			if err != nil || got.Status != http.StatusOK {
-				return "", fmt.Errorf("%s: %s: %w", u.url+path, got.Body, err)
+				return "", fmt.Errorf("%s: %s: %w", u.URL+path, got.Body, err)
 			}
 			seen += fmt.Sprintln(got.Header.Get("X-Amz-Meta-A"), string(got.Body))
 		}

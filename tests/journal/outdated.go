@@ -1,4 +1,4 @@
-package s3
+package journal
 
 import (
 	"encoding/json"
@@ -14,7 +14,6 @@ import (
 	"gostore/common/hash"
 	"gostore/tests/suite"
 	"gostore/tools/cluster"
-	"gostore/tools/gate"
 	"gostore/tools/stack/elastic"
 )
 
@@ -36,7 +35,7 @@ func rehearsalChangesNothing(t *testing.T, s *suite.Store) {
 	require.Equal(t, before, j.countersAndPointers(), "the rehearsal has written to the disks")
 
 	j.restart(maintenance, "ORPHAN_AGE=1s")
-	j.awaitHealthy(maintenance)
+	suite.AwaitHealthy(t, maintenance)
 	j.AwaitPasses(t, 1) // raises the counter
 	j.requireNotAdopted(spare, goneBack)
 
@@ -133,7 +132,7 @@ func staleCounterDoesNotLatch(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 	j, body := withObject(t, s)
 
-	set(showCounter(0))
+	set(suite.ShowCounter(0))
 	j.await(func(r journalReport) bool { return strings.Contains(r.Stopped, goneBack) })
 	j.awaitUnavailable(j.API[0], goneBack)
 
@@ -145,7 +144,7 @@ func staleCounterDoesNotLatch(t *testing.T, s *suite.Store) {
 	for _, p := range j.Cluster.Data[3:] {
 		p.Kill()
 	}
-	set(showCounter(0))
+	set(suite.ShowCounter(0))
 	j.restart(j.Cluster.API[0]) // so that it forgets those disks
 	j.awaitUnavailable(j.API[0], goneBack)
 
@@ -174,7 +173,7 @@ func oneDiskIsWrong(t *testing.T, s *suite.Store) {
 		require.NoError(t, os.WriteFile(filepath.Join(disk.Root, "pointer"), pointer, 0o600))
 		require.NoError(t, os.WriteFile(filepath.Join(disk.Root, "counter"), fmt.Appendln(nil, absurd, store), 0o600))
 		require.NoError(t, disk.Start())
-		j.awaitHealthy(disk)
+		suite.AwaitHealthy(t, disk)
 		j.sync()
 
 		body = suite.NewBody(10)
@@ -198,16 +197,6 @@ func withObject(t *testing.T, s *suite.Store) (j journaled, body []byte) {
 	j.Put(t, "name", body)
 	j.sync()
 	return j, body
-}
-
-// showCounter answers all reads of the index's counter with value.
-func showCounter(value int64) gate.Fault {
-	return func(r *http.Request, _ string) (int, string) {
-		if r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, "/_doc/counter") {
-			return http.StatusOK, fmt.Sprintf(`{"found":true,"_source":{"counter":%d}}`, value)
-		}
-		return 0, ""
-	}
 }
 
 // failCounter fails all requests for the index's counter.

@@ -1,4 +1,4 @@
-package s3
+package journal
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/common/hash"
+	"gostore/tests/s3"
 	"gostore/tests/suite"
 )
 
@@ -19,9 +20,9 @@ import (
 // say that changes are lost, publish nothing, and print commands that publish the buckets again.
 func recoveryAdmitsLoss(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
-	byACL := newBucket(t, j.Store)
-	byPolicy := newBucket(t, j.Store)
-	owners := map[string]user{byACL.name: byACL.owner(t, 0), byPolicy.name: byPolicy.owner(t, 0)}
+	byACL := s3.NewBucket(t, j.Store)
+	byPolicy := s3.NewBucket(t, j.Store)
+	owners := map[string]s3.User{byACL.Name: byACL.Owner(t, 0), byPolicy.Name: byPolicy.Owner(t, 0)}
 	requireAnonymous := func(want int) {
 		for _, owner := range owners {
 			j.awaitAnonymous(owner, want)
@@ -29,20 +30,20 @@ func recoveryAdmitsLoss(t *testing.T, s *suite.Store) {
 	}
 
 	for _, owner := range owners {
-		owner.want(t, "200", "PUT /key", "body")
+		owner.Want(t, "200", "PUT /key", "body")
 	}
-	u := owners[byACL.name]
-	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
-	u.want(t, "200", "PUT ?lifecycle", configuration(rule("logs/", afterADay)))
-	owners[byPolicy.name].want(t, "204", "PUT ?policy", `{"Statement": {"Sid": "it's $(quoted)", "Effect": "Allow",
-		"Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::`+byPolicy.name+`/*"}}`)
+	u := owners[byACL.Name]
+	u.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	u.Want(t, "200", "PUT ?lifecycle", s3.Configuration(s3.Rule("logs/", s3.AfterADay)))
+	owners[byPolicy.Name].Want(t, "204", "PUT ?policy", `{"Statement": {"Sid": "it's $(quoted)", "Effect": "Allow",
+		"Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::`+byPolicy.Name+`/*"}}`)
 	j.sync()
 
 	require.NoError(t, j.Cluster.Maintenance.Stop())
 	for i := range 30 {
-		u.want(t, "200", fmt.Sprint("PUT /", i), "lost")
+		u.Want(t, "200", fmt.Sprint("PUT /", i), "lost")
 	}
-	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
+	u.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
 	j.loseMetadata()
 
 	const admission = `the journal ends at \d{4}-.*any later changes are lost`
@@ -67,22 +68,22 @@ func recoveryAdmitsLoss(t *testing.T, s *suite.Store) {
 
 	j.loseMetadata()
 	kept := j.recover("--keep-public")
-	require.ElementsMatch(t, []access{{byACL.name}, {byPolicy.name}}, kept.Public)
-	require.Equal(t, []string{byACL.name}, kept.Expiring)
+	require.ElementsMatch(t, []access{{byACL.Name}, {byPolicy.Name}}, kept.Public)
+	require.Equal(t, []string{byACL.Name}, kept.Expiring)
 	requireAnonymous(http.StatusOK)
 }
 
 // publish lets a shell split a command of the AWS CLI, and sends its request.
-func publish(t *testing.T, owners map[string]user, command string) {
+func publish(t *testing.T, owners map[string]s3.User, command string) {
 	out, err := exec.Command("sh", "-c", `aws() { printf '%s\n' "$2" "$4" "$6"; };`+command).Output()
 	require.NoError(t, err)
 
 	words := strings.Split(string(out), "\n")
 	owner := owners[words[1]]
 	if words[0] == "put-bucket-acl" {
-		owner.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", words[2])
+		owner.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", words[2])
 	} else {
-		owner.want(t, "204", "PUT ?policy", words[2])
+		owner.Want(t, "204", "PUT ?policy", words[2])
 	}
 }
 
@@ -90,22 +91,22 @@ func publish(t *testing.T, owners map[string]user, command string) {
 // with --undelete, a version that was given up may come back.
 func rollbackIsPrivate(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
-	b := newBucket(t, j.Store)
-	u := b.owner(t, 0)
-	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	b := s3.NewBucket(t, j.Store)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
 	restore := j.snapshot()
-	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
-	u.want(t, "200", "PUT /key", "given up")
+	u.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "private")
+	u.Want(t, "200", "PUT /key", "given up")
 	j.sync()
 
 	require.NoError(t, j.Cluster.Maintenance.Stop())
 	restore()
-	require.Equal(t, []access{{b.name}}, j.recover("--accept-rollback").Private)
+	require.Equal(t, []access{{b.Name}}, j.recover("--accept-rollback").Private)
 	j.awaitAnonymous(u, http.StatusForbidden)
 
 	_, err := j.tryRecover("--undelete")
 	require.ErrorContains(t, err, "older than the last recovery")
-	u.want(t, "404 NoSuchKey", "GET /key", "")
+	u.Want(t, "404 NoSuchKey", "GET /key", "")
 }
 
 // returnToOldServer moves the store to a spare Elasticsearch and back. The second recovery must
@@ -114,7 +115,7 @@ func returnToOldServer(t *testing.T, s *suite.Store) {
 	j, _ := withObject(t, s.Maintained(t))
 	require.NoError(t, j.Cluster.Maintenance.Stop())
 
-	b := newBucket(t, j.Store)
+	b := s3.NewBucket(t, j.Store)
 	var want []loss
 	for i := range 10 {
 		name := fmt.Sprint("only-", i)
@@ -134,12 +135,12 @@ func returnToOldServer(t *testing.T, s *suite.Store) {
 		require.NoError(t, os.Remove(filepath.Join(disk.Root, "pointer")))
 		j.restart(disk)
 	}
-	j.awaitHealthy(j.Cluster.Data...)
+	suite.AwaitHealthy(t, j.Cluster.Data...)
 
 	r := j.recover()
 	require.Len(t, r.Silent, 3)
 	require.ElementsMatch(t, want, r.Losses)
-	require.Contains(t, r.LeftOutBuckets, b.name)
+	require.Contains(t, r.LeftOutBuckets, b.Name)
 	require.False(t, r.MovedOn)
 	require.Contains(t, strings.Join(r.Warnings, "\n"), `delete marker 2 of "name" is left out`)
 	j.elastic("GET /"+r.OldIndex+"/_doc/only-0_1", "")
@@ -156,7 +157,7 @@ func storeMovesOnDuringRecovery(t *testing.T, s *suite.Store) {
 	j.recoverInto(spare)
 
 	// The request that creates an index is repeated after a timeout, so it can wait longest.
-	await, release := hold(t, set, func(r *http.Request, _ string) bool {
+	await, release := s3.Hold(t, set, func(r *http.Request, _ string) bool {
 		return r.Method == http.MethodPut && strings.Contains(r.URL.Path, "-recovered-")
 	})
 	var out strings.Builder
@@ -182,12 +183,12 @@ func undelete(t *testing.T, s *suite.Store) {
 		bodies[i] = suite.NewBody(100)
 		j.Put(t, fmt.Sprint(i), bodies[i])
 	}
-	b := newBucket(t, j.Store)
-	u := b.owner(t, 0)
-	upload, parts := beginUpload(t, u, "/key", "in parts")
-	u.want(t, "200", "POST "+upload, parts)
-	u.want(t, "200", "PUT /key?tagging", oneTag)
-	u.want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	b := s3.NewBucket(t, j.Store)
+	u := b.Owner(t, 0)
+	upload, parts := s3.BeginUpload(t, u, "/key", "in parts")
+	u.Want(t, "200", "POST "+upload, parts)
+	u.Want(t, "200", "PUT /key?tagging", s3.OneTag)
+	u.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
 	j.sync()
 	j.Cluster.Maintenance.Kill()
 
@@ -208,12 +209,12 @@ func undelete(t *testing.T, s *suite.Store) {
 		"the collector needs the list of blobs")
 	j.awaitAnonymous(u, http.StatusOK)
 
-	j.deleteDocuments("buckets", b.name+"/key_1", firstTags(b.name+"/key"))
+	j.deleteDocuments("buckets", b.Name+"/key_1", firstTags(b.Name+"/key"))
 	r = j.recover("--undelete")
 	require.Equal(t, 3, r.Undeleted)
-	require.Equal(t, []access{{b.name}}, r.Private)
-	b.requireBody(t, "key", "in parts")
-	require.Equal(t, "new", field(u.want(t, "200", "GET /key?tagging", ""), "Value"))
+	require.Equal(t, []access{{b.Name}}, r.Private)
+	b.RequireBody(t, "key", "in parts")
+	require.Equal(t, "new", s3.Field(u.Want(t, "200", "GET /key?tagging", ""), "Value"))
 	j.awaitAnonymous(u, http.StatusForbidden)
 }
 
@@ -221,87 +222,87 @@ func undelete(t *testing.T, s *suite.Store) {
 // although the journal lacks it. A removed version must not return, even if its tombstone is deleted.
 func undeleteKeepsNewer(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
-	b := newVersionedBucket(t, j.Store)
-	u := b.owner(t, 0)
-	replaced := newBucket(t, j.Store)
-	replaced.owner(t, 0).want(t, "200", "PUT /key", "secret")
-	u.want(t, "200", "PUT /reused", "first")
-	u.want(t, "200", "PUT /reused?tagging", oneTag)
-	u.want(t, "200", "PUT /reused", "second")
-	early := u.want(t, "200", "PUT /early", "removed").Header.Get("X-Amz-Version-Id")
-	late := u.want(t, "200", "PUT /late", "removed").Header.Get("X-Amz-Version-Id")
+	b := s3.NewVersionedBucket(t, j.Store)
+	u := b.Owner(t, 0)
+	replaced := s3.NewBucket(t, j.Store)
+	replaced.Owner(t, 0).Want(t, "200", "PUT /key", "secret")
+	u.Want(t, "200", "PUT /reused", "first")
+	u.Want(t, "200", "PUT /reused?tagging", s3.OneTag)
+	u.Want(t, "200", "PUT /reused", "second")
+	early := u.Want(t, "200", "PUT /early", "removed").Header.Get("X-Amz-Version-Id")
+	late := u.Want(t, "200", "PUT /late", "removed").Header.Get("X-Amz-Version-Id")
 	j.sync()
-	u.want(t, "204", "DELETE /early?versionId="+early, "")
+	u.Want(t, "204", "DELETE /early?versionId="+early, "")
 	j.sync()
 	j.Cluster.Maintenance.Kill()
 
-	reused := b.name + "/reused"
-	j.deleteDocuments(reused+"_1", reused+"_2", firstTags(reused), b.name+"/early_1", replaced.name+"/key_1")
-	u.want(t, "200", "PUT /reused", "newest")
-	u.want(t, "204", "DELETE /late?versionId="+late, "")
-	replaced.owner(t, 0).want(t, "204", "DELETE ", "")
-	replaced.owner(t, 0).want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
+	reused := b.Name + "/reused"
+	j.deleteDocuments(reused+"_1", reused+"_2", firstTags(reused), b.Name+"/early_1", replaced.Name+"/key_1")
+	u.Want(t, "200", "PUT /reused", "newest")
+	u.Want(t, "204", "DELETE /late?versionId="+late, "")
+	replaced.Owner(t, 0).Want(t, "204", "DELETE ", "")
+	replaced.Owner(t, 0).Want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
 
 	r := j.recover("--undelete")
-	require.ElementsMatch(t, []loss{{reused, 1}, {reused, 2}, {replaced.name + "/key", 1}}, r.Losses)
+	require.ElementsMatch(t, []loss{{reused, 1}, {reused, 2}, {replaced.Name + "/key", 1}}, r.Losses)
 	require.Equal(t, 2, r.Undeleted, "only the tombstone and the old tags")
-	require.NotContains(t, string(u.want(t, "200", "GET /reused?tagging", "").Body), "<Value>")
-	b.requireBody(t, "reused", "newest")
-	require.Len(t, listVersions(t, b.clients[0], b.name), 1)
-	j.awaitAnonymous(replaced.owner(t, 0), http.StatusNotFound)
+	require.NotContains(t, string(u.Want(t, "200", "GET /reused?tagging", "").Body), "<Value>")
+	b.RequireBody(t, "reused", "newest")
+	require.Len(t, s3.ListVersions(t, b.Clients[0], b.Name), 1)
+	j.awaitAnonymous(replaced.Owner(t, 0), http.StatusNotFound)
 
 	j.destroy(j.pointer())
-	j.deleteDocuments(b.name + "/early_1")
+	j.deleteDocuments(b.Name + "/early_1")
 	_, err := j.tryRecover("--undelete")
 	require.Error(t, err)
-	u.want(t, "404 NoSuchKey", "GET /early", "")
+	u.Want(t, "404 NoSuchKey", "GET /early", "")
 }
 
 // undeleteAmongTombstones deletes objects of which some versions were removed, and lets clients use
 // the names again. The tombstones come back first, and must neither mask those writes nor leave gaps.
 func undeleteAmongTombstones(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
-	b := newVersionedBucket(t, j.Store)
-	u := b.owner(t, 0)
-	other := b.owner(t, 1) // its API service remembers the old numbers
-	deleted := newBucket(t, j.Store)
-	deleted.owner(t, 0).want(t, "200", "PUT /key", "secret")
-	replaced := newBucket(t, j.Store)
-	j.Put(t, replaced.name+"/key", []byte("a secret of the native API"))
+	b := s3.NewVersionedBucket(t, j.Store)
+	u := b.Owner(t, 0)
+	other := b.Owner(t, 1) // its API service remembers the old numbers
+	deleted := s3.NewBucket(t, j.Store)
+	deleted.Owner(t, 0).Want(t, "200", "PUT /key", "secret")
+	replaced := s3.NewBucket(t, j.Store)
+	j.Put(t, replaced.Name+"/key", []byte("a secret of the native API"))
 
-	documents := []string{deleted.name + "/key_1", replaced.name + "/key_1"}
+	documents := []string{deleted.Name + "/key_1", replaced.Name + "/key_1"}
 	for key, removed := range map[string]int{"/written": 2, "/removed": 2, "/gap": 3, "/damaged": 2} {
 		ids := map[int]string{}
 		for number := 1; number <= 3; number++ {
-			ids[number] = idOf(other.want(t, "200", "PUT "+key, "old"))
-			documents = append(documents, fmt.Sprint(b.name, key, "_", number))
+			ids[number] = s3.IDOf(other.Want(t, "200", "PUT "+key, "old"))
+			documents = append(documents, fmt.Sprint(b.Name, key, "_", number))
 		}
-		other.want(t, "204", "DELETE "+key+"?versionId="+ids[removed], "")
+		other.Want(t, "204", "DELETE "+key+"?versionId="+ids[removed], "")
 	}
 	j.sync()
 	j.Cluster.Maintenance.Kill()
 
 	j.deleteDocuments(documents...)
-	u.want(t, "200", "PUT /written", "new")
-	u.want(t, "200", "PUT /gap", "new")
-	id := idOf(u.want(t, "200", "PUT /removed", "new"))
-	u.want(t, "204", "DELETE /removed?versionId="+id, "")
-	deleted.owner(t, 0).want(t, "204", "DELETE ", "")
-	replaced.owner(t, 0).want(t, "204", "DELETE ", "")
-	replaced.owner(t, 0).want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
-	require.NoError(t, j.Bulk(t.Context(), `{"index":{"_id":"`+b.name+`/damaged_1"}}`+"\n{}\n"))
+	u.Want(t, "200", "PUT /written", "new")
+	u.Want(t, "200", "PUT /gap", "new")
+	id := s3.IDOf(u.Want(t, "200", "PUT /removed", "new"))
+	u.Want(t, "204", "DELETE /removed?versionId="+id, "")
+	deleted.Owner(t, 0).Want(t, "204", "DELETE ", "")
+	replaced.Owner(t, 0).Want(t, "204", "DELETE ", "")
+	replaced.Owner(t, 0).Want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
+	require.NoError(t, j.Bulk(t.Context(), `{"index":{"_id":"`+b.Name+`/damaged_1"}}`+"\n{}\n"))
 
 	out := j.printRecover("--undelete")
-	b.requireBody(t, "written", "new")
-	u.want(t, "404 NoSuchKey", "GET /removed", "")
-	other.want(t, "200", "PUT /gap", "newest")
-	require.Equal(t, "newest", string(u.want(t, "200", "GET /gap", "").Body))
+	b.RequireBody(t, "written", "new")
+	u.Want(t, "404 NoSuchKey", "GET /removed", "")
+	other.Want(t, "200", "PUT /gap", "newest")
+	require.Equal(t, "newest", string(u.Want(t, "200", "GET /gap", "").Body))
 	require.Contains(t, out, "another version of it is damaged")
-	require.Contains(t, out, "bucket "+deleted.name+" does not exist")
+	require.Contains(t, out, "bucket "+deleted.Name+" does not exist")
 
-	j.awaitAnonymous(replaced.owner(t, 0), http.StatusNotFound)
+	j.awaitAnonymous(replaced.Owner(t, 0), http.StatusNotFound)
 	require.Equal(t, 1, j.recover("--undelete", "--keep-public").Undeleted)
-	j.awaitAnonymous(replaced.owner(t, 0), http.StatusOK)
+	j.awaitAnonymous(replaced.Owner(t, 0), http.StatusOK)
 }
 
 // firstTags returns the ID of the document with the tags of an object's version 1.
@@ -327,10 +328,10 @@ func (j journaled) printRecover(flags ...string) string {
 
 // awaitAnonymous waits until a client without an account gets a status for "key" in a bucket. API
 // services cache the buckets for a second.
-func (j journaled) awaitAnonymous(owner user, want int) {
+func (j journaled) awaitAnonymous(owner s3.User, want int) {
 	j.t.Helper()
 	suite.Eventually(j.t, suite.MaintenanceTimeout, func() error {
-		got, err := j.Do(j.t.Context(), http.MethodGet, owner.url+"/key", nil)
+		got, err := j.Do(j.t.Context(), http.MethodGet, owner.URL+"/key", nil)
 		if err != nil {
 			return err
 		}

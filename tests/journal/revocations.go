@@ -1,4 +1,4 @@
-package s3
+package journal
 
 import (
 	"encoding/json"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/tests/s3"
 	"gostore/tests/suite"
 	"gostore/tools/cluster"
 )
@@ -23,14 +24,14 @@ func accountsAreRecovered(t *testing.T, s *suite.Store) {
 	early := j.newAccount("early")
 	late := j.newAccount("late")
 	j.sync()
-	runAccount(t, j.Store, "remove", early.key)
+	s3.RunAccount(t, j.Store, "remove", early.Key)
 	j.sync()
 	require.NotContains(t, j.printRecover(), undoneWarning)
-	j.requireSealed(late.secret)
+	j.requireSealed(late.Secret)
 
 	require.NoError(t, j.Cluster.Maintenance.Stop())
-	runAccount(t, j.Store, "remove", late.key)
-	late.awaitOutcome(t, unknownKey)
+	s3.RunAccount(t, j.Store, "remove", late.Key)
+	late.AwaitOutcome(t, unknownKey)
 	j.loseMetadata()
 	require.Contains(t, j.printRecover("--dry-run"), undoneWarning)
 
@@ -40,12 +41,12 @@ func accountsAreRecovered(t *testing.T, s *suite.Store) {
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), undoneWarning)
 
-	late.awaitOutcome(t, "200")
-	early.awaitOutcome(t, unknownKey)
-	j.requireSealed(late.secret) // this index is what a thief can get from the disks
+	late.AwaitOutcome(t, "200")
+	early.AwaitOutcome(t, unknownKey)
+	j.requireSealed(late.Secret) // this index is what a thief can get from the disks
 
-	runAccount(t, j.Store, "remove", late.key)
-	late.awaitOutcome(t, unknownKey)
+	s3.RunAccount(t, j.Store, "remove", late.Key)
+	late.AwaitOutcome(t, unknownKey)
 }
 
 // accountsInSnapshot restores a snapshot with an account that was removed since. The account may
@@ -54,29 +55,29 @@ func accountsInSnapshot(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
 	removed := j.newAccount("removed")
 	restore := j.snapshot()
-	runAccount(t, j.Store, "remove", removed.key)
+	s3.RunAccount(t, j.Store, "remove", removed.Key)
 	added := j.newAccount("added")
 	j.sync()
 
 	require.NoError(t, j.Cluster.Maintenance.Stop())
 	restore()
-	removed.awaitOutcome(t, "503 ServiceUnavailable")
+	removed.AwaitOutcome(t, "503 ServiceUnavailable")
 
 	// The recovery would discard this change, so the command must not report success.
-	out, err := j.Cluster.Admin(t.Context(), "account", "remove", removed.key).CombinedOutput()
+	out, err := j.Cluster.Admin(t.Context(), "account", "remove", removed.Key).CombinedOutput()
 	require.Error(t, err, "an outdated index was changed")
 	require.Contains(t, string(out), "admin recover")
 
 	first := j.recover()
 	require.Contains(t, strings.Join(first.Warnings, "\n"), undoneWarning)
-	added.awaitOutcome(t, "200")
-	removed.awaitOutcome(t, unknownKey)
+	added.AwaitOutcome(t, "200")
+	removed.AwaitOutcome(t, unknownKey)
 
 	j.elastic("DELETE /"+first.Index, "")
 	j.elastic("POST /@-snapshot/_clone/@", `{"settings":{"index.blocks.write":null}}`)
 	require.Contains(t, j.printRecover("--accept-rollback"), undoneWarning)
-	removed.awaitOutcome(t, "200")
-	added.awaitOutcome(t, unknownKey)
+	removed.AwaitOutcome(t, "200")
+	added.AwaitOutcome(t, unknownKey)
 }
 
 // accountsAreUndeleted splits the index, and deletes the accounts by hand. --undelete must bring them
@@ -92,23 +93,23 @@ func accountsAreUndeleted(t *testing.T, s *suite.Store) {
 	j.Cluster.Maintenance.Kill()
 
 	j.deleteDocuments("accounts")
-	u.awaitOutcome(t, unknownKey)
+	u.AwaitOutcome(t, unknownKey)
 	require.Contains(t, j.printRecover("--undelete"), undoneWarning)
-	u.awaitOutcome(t, "200")
+	u.AwaitOutcome(t, "200")
 
-	runAccount(t, j.Store, "remove", u.key)
+	s3.RunAccount(t, j.Store, "remove", u.Key)
 	require.NotContains(t, j.printRecover("--undelete"), undoneWarning)
-	require.NotContains(t, runAccount(t, j.Store), u.key)
+	require.NotContains(t, s3.RunAccount(t, j.Store), u.Key)
 }
 
 // newAccount creates an account with a bucket, and waits until the first API service knows it.
-func (j journaled) newAccount(key string) user {
-	b := newBucket(j.t, j.Store)
+func (j journaled) newAccount(key string) s3.User {
+	b := s3.NewBucket(j.t, j.Store)
 
-	u := b.owner(j.t, 0)
-	u.key = key
-	u.secret = runAccount(j.t, j.Store, "set", key, b.name)
-	u.awaitOutcome(j.t, "200")
+	u := b.Owner(j.t, 0)
+	u.Key = key
+	u.Secret = s3.RunAccount(j.t, j.Store, "set", key, b.Name)
+	u.AwaitOutcome(j.t, "200")
 	return u
 }
 

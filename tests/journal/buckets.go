@@ -1,0 +1,47 @@
+package journal
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/s3"
+	"gostore/tests/suite"
+)
+
+// manyBucketsAreRecovered checks that the journal copes with a document of several megabytes.
+func manyBucketsAreRecovered(t *testing.T, s *suite.Store) {
+	j := journaled{s, t}
+	u := s3.NewBucket(t, s).Owner(t, 0)
+	s3.FillBuckets(t, s, 10_000)
+	j.sync()
+
+	j.loseMetadata()
+	j.recover()
+	listed := u.In("").Want(t, "200", "GET ", "")
+	require.Equal(t, 10_000, strings.Count(string(listed.Body), "<Bucket>"))
+}
+
+// initialBucketsAwaitRecovery starts API services on an empty Elasticsearch. They must create
+// buckets only after the recovery, and only those that the journal does not have.
+func initialBucketsAwaitRecovery(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	old := s3.NewVersionedBucket(t, j.Store)
+	j.sync()
+
+	for _, api := range j.Cluster.API {
+		api.Kill()
+	}
+	j.loseMetadata()
+	for i := range j.API {
+		s3.RestartWithBuckets(t, j.Store, i, "added,"+old.Name)
+	}
+	j.awaitRefusal(old)
+	require.NotContains(t, j.elastic("GET /_mget", `{"docs":[{"_index":"@","_id":"buckets"}]}`), "added")
+
+	require.Empty(t, j.recover().OldIndex)
+	suite.AwaitHealthy(t, j.Cluster.API...)
+	s3.RootAt(t, j.Store, 0, "added").Want(t, "200", "GET ", "")
+	require.Equal(t, "Enabled", s3.Field(old.Owner(t, 0).Want(t, "200", "GET ?versioning", ""), "Status"))
+}
