@@ -76,8 +76,8 @@ func readSettings(env *service.Env) settings {
 	cfg.s3Domains = readDomains(env, cfg.s3Address)
 
 	cfg.accounts = accounts.ServiceConfig(env)
-	if cfg.s3Address.IsSet() && !cfg.accounts.HasAccounts() {
-		env.Invalidf("S3_ADDRESS needs accounts: set ACCOUNTS_KEY, or S3_ROOT_KEY and S3_ROOT_SECRET")
+	if cfg.s3Address.IsSet() && !cfg.accounts.HasRoot() {
+		env.Invalidf("S3_ADDRESS needs an account: set S3_ROOT_KEY and S3_ROOT_SECRET")
 	}
 
 	return cfg
@@ -128,10 +128,6 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	dataServices := heartbeat.NewMonitor(broker).WithRollCall()
 	locator := locate.NewLocator(broker, dataServices.Live, dataClient.Client, stats.Locates(), log)
 
-	vault := accounts.NewVault(esClient, cfg.accounts)
-	directory := accounts.NewDirectory(cfg.accounts, vault.Load)
-	stats.AccountsInvalid(directory.Err)
-
 	shardClient, err := erasure.NewClient(dataClient, log)
 	if err != nil {
 		return err
@@ -160,12 +156,10 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	defer workers.Stop()
 	workers.Go(memory.Trim)
 	workers.Go(repairer.Run)
-	workers.Go(func(ctx context.Context) { directory.Watch(ctx, log) })
 
 	healthChecks := []func() error{
 		func() error { return esClient.Ready(ctx) },
 		dataServices.Ready,
-		func() error { return directory.Ready(ctx) },
 	}
 
 	routes := httpd.Routes{
@@ -176,7 +170,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		"healthz":  httpd.Health(healthChecks...),
 	}
 
-	nativeAPI := directory.Guard(routes)
+	nativeAPI := cfg.accounts.Guard(routes)
 	nativeAPI = httpd.CORS(cfg.origins, memory.Handler(nativeAPI))
 
 	s3Service := &s3.Service{
@@ -184,7 +178,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Uploads:  uploadService,
 		Metadata: esClient,
 		Leases:   leaseClient,
-		Accounts: directory,
+		Root:     cfg.accounts.Root,
 		Domains:  cfg.s3Domains,
 
 		HealthChecks: healthChecks,
@@ -194,9 +188,6 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	// Open the port only when ready, because a load balancer sends requests as soon as it can
 	// connect.
 	httpd.AwaitReady(ctx, dataServices.Ready)
-	if err := directory.CheckKeys(ctx); err != nil {
-		return err
-	}
 
 	listener, err := cfg.address.Listen(cfg.certs.Public)
 	if err != nil {

@@ -5,13 +5,11 @@ package buckets
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"sync"
 	"time"
 
 	"gostore/chapter10/es"
-	"gostore/common/hash"
 )
 
 // Bucket has the settings of a bucket. The objects in it are those whose names begin with BUCKET/.
@@ -20,13 +18,6 @@ type Bucket struct {
 	Created    time.Time
 	Owner      string
 	Versioning string // "Enabled", "Suspended", or "" if it was never enabled
-	Public     bool   // readable without an account
-	Policy     string `json:",omitempty"` // in JSON; makes parts of the bucket public
-	Tags       []Tag
-
-	// Retagged is when the tags of an object in the bucket were first changed. While it is zero, a
-	// GET need not look for changed tags.
-	Retagged time.Time `json:",omitzero"`
 
 	// Deleting is a random mark, which a request sets before it deletes the bucket. A concurrent PUT
 	// clears the mark, and that cancels the deletion.
@@ -180,14 +171,4 @@ func (s *Store) invalidateCache() {
 	defer s.mu.Unlock()
 
 	s.changedAt = time.Now()
-}
-
-// Tag is a tag of a bucket or an object.
-type Tag struct{ Key, Value string }
-
-// TagDocument returns the document for the tags that a version gets after its PUT.
-func (s *Store) TagDocument(version es.Metadata) *es.Document {
-	nameHash := hash.Of([]byte(version.Name))
-	id := fmt.Sprintf("tags:%s:%d", nameHash.Hex(), version.Version)
-	return s.Metadata.Document(id)
 }

@@ -95,16 +95,6 @@ func (d *Document) Save(ctx context.Context, value any) error {
 	return nil
 }
 
-// Overwrite writes value, whatever the document contains.
-func (d *Document) Overwrite(ctx context.Context, value any) error {
-	if err := d.openIndex(ctx); err != nil {
-		return err
-	}
-
-	_, err := d.client.es.Index().Index(d.index).Id(d.id).BodyJson(value).Do(ctx)
-	return convertError("save "+d.id, err)
-}
-
 // openIndex checks that the document's index can be used, and creates it if it has never existed.
 func (d *Document) openIndex(ctx context.Context) error {
 	if _, err := d.client.StoreID(ctx); err != nil { // opens the index of the versions, once
@@ -150,25 +140,4 @@ func (d *Document) HasChanged(ctx context.Context) (bool, error) {
 func (c *Client) currentIndexID() string {
 	id, _ := c.indexID.Load().(string)
 	return id
-}
-
-// ExistingDocuments returns the set of those IDs that exist in the index of the versions. It asks
-// for many in one request.
-func (c *Client) ExistingDocuments(ctx context.Context, ids []string) (map[string]bool, error) {
-	noSource := elastic.NewFetchSourceContext(false)
-	items := make([]*elastic.MultiGetItem, len(ids))
-	for i, id := range ids {
-		items[i] = elastic.NewMultiGetItem().Index(c.index).Id(id).FetchSource(noSource)
-	}
-
-	docs, err := c.multiGet(ctx, items)
-	if err != nil {
-		return nil, err
-	}
-
-	exists := map[string]bool{}
-	for _, doc := range docs {
-		exists[doc.Id] = true
-	}
-	return exists, nil
 }

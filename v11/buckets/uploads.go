@@ -34,13 +34,10 @@ func PartName(id string, number int) string {
 	return fmt.Sprintf("%s%s/%05d", PartsPrefix, id, number)
 }
 
-// SplitUploadName splits the name under which an upload is stored: into the prefix of all uploads
-// of its bucket, the object's key, and the upload's ID.
-func SplitUploadName(name string) (prefix, key, id string) {
-	name = strings.TrimPrefix(name, UploadsPrefix)
-	object, id, _ := strings.Cut(name, IDSeparator)
-	bucket, key, _ := strings.Cut(object, "/")
-	return UploadsPrefix + bucket, key, id
+// UploadID returns the ID in the name under which an upload is stored.
+func UploadID(name string) string {
+	_, id, _ := strings.Cut(name, IDSeparator)
+	return id
 }
 
 // UploadIDOfPart returns the ID in the name of a part, which has the form PREFIX/ID/NUMBER.

@@ -54,6 +54,13 @@ func requireChanged(t *testing.T, document *es.Document) {
 	require.False(t, changed)
 }
 
+// overwrite saves value, whatever the document contains.
+func overwrite(t *testing.T, document *es.Document, value report) {
+	t.Helper()
+	require.NoError(t, document.Load(t.Context(), &report{}))
+	require.NoError(t, document.Save(t.Context(), value))
+}
+
 // TestHasChanged checks that a cache misses no change, even if a restored index has given the
 // numbers of the cached write to another one.
 func TestHasChanged(t *testing.T) {
@@ -70,7 +77,7 @@ func TestHasChanged(t *testing.T) {
 		s.send(t, http.MethodPut, "/@/_settings", `{"index.blocks.write":null}`)
 		require.NoError(t, c.Ready(ctx))
 
-		require.NoError(t, c.Document("settings").Overwrite(ctx, report{pass}))
+		overwrite(t, c.Document("settings"), report{pass})
 		requireChanged(t, cached)
 	}
 
@@ -78,11 +85,7 @@ func TestHasChanged(t *testing.T) {
 	requireChanged(t, cached)
 
 	for pass := range 2 {
-		require.NoError(t, c.Document("settings").Overwrite(ctx, report{pass}))
+		overwrite(t, c.Document("settings"), report{pass})
 		requireChanged(t, cached)
 	}
-
-	exists, err := c.ExistingDocuments(ctx, []string{"other", "settings"})
-	require.NoError(t, err)
-	require.Equal(t, map[string]bool{"settings": true}, exists)
 }

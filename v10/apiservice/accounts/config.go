@@ -1,62 +1,49 @@
 package accounts
 
-import "gostore/common/service"
+import (
+	"regexp"
+
+	"gostore/common/service"
+)
+
+var (
+	// A signature separates the key from its other parts with "/", "," or a space.
+	validKey    = regexp.MustCompile(`^\w[\w.@-]{0,127}$`)
+	validSecret = regexp.MustCompile(`^[[:graph:]]{8,128}$`)
+)
 
 // Config has the settings that concern accounts.
 type Config struct {
-	Keys       Keys
-	Root       Account // an administrator that is not stored, or the zero value
-	OpenNative bool    // the native API needs no signature, despite accounts
+	Root       Account // the zero value if there is no root key
+	OpenNative bool    // the native API needs no signature, despite the root key
 }
 
-// HasAccounts reports whether anybody can sign a request with these settings.
-func (c Config) HasAccounts() bool { return len(c.Keys) > 0 || c.Root.Key != "" }
+// HasRoot reports whether anybody can sign a request with these settings.
+func (c Config) HasRoot() bool { return c.Root.Key != "" }
 
 // ServiceConfig reads the settings of an API service. Its errors show no keys or secrets.
 func ServiceConfig(env *service.Env) Config {
-	cfg := Config{Keys: readKeys(env), Root: readRoot(env)}
+	cfg := Config{Root: readRoot(env)}
 
-	native := env.Optional("NATIVE_API", "open: anyone may use the native API, despite accounts")
+	native := env.Optional("NATIVE_API", "open: anyone may use the native API, despite the root key")
 	if native != "" && native != "open" {
 		env.Invalidf("NATIVE_API=%.40q is not known: set it to open, or leave it unset", native)
 	}
 	cfg.OpenNative = native == "open"
 
-	return cfg
-}
-
-// CommandConfig reads the settings of a command that lists or changes the accounts.
-func CommandConfig(env *service.Env) Config {
-	cfg := Config{Keys: readKeys(env)}
-	if len(cfg.Keys) == 0 {
-		env.Invalidf("set ACCOUNTS_KEY as for the API services")
-	}
-
-	cfg.Root.Key = env.Optional("S3_ROOT_KEY", "access key that no stored account may have")
-	return cfg
-}
-
-func readKeys(env *service.Env) Keys {
-	var keys Keys
-	for i, text := range env.List("ACCOUNTS_KEY", "keys for the stored accounts (the first seals, any opens)") {
-		key, err := parseKey(text)
-		if err != nil {
-			env.Invalidf("ACCOUNTS_KEY: key %d: %w", i+1, err)
-			continue
+	// If we ignored these settings, a store that relies on them would be open.
+	for _, name := range []string{"ACCOUNTS_KEY", "S3_ACCOUNTS"} {
+		if env.Optional(name, "refused: only chapter 12 has stored accounts") != "" {
+			env.Invalidf("%s is not supported, because only chapter 12 has stored accounts: "+
+				"replace it with S3_ROOT_KEY and S3_ROOT_SECRET", name)
 		}
-		keys = append(keys, key)
 	}
 
-	// If we ignored this setting, a store that relies on it would be open.
-	if env.Optional("S3_ACCOUNTS", "refused: use ACCOUNTS_KEY") != "" {
-		env.Invalidf("S3_ACCOUNTS is not supported, because accounts are kept in the store: " +
-			`replace it with ACCOUNTS_KEY, and see "Accounts" in docs/reference/10-s3.md`)
-	}
-	return keys
+	return cfg
 }
 
 func readRoot(env *service.Env) Account {
-	key := env.Optional("S3_ROOT_KEY", "access key of an account with all rights")
+	key := env.Optional("S3_ROOT_KEY", "access key of the only account")
 	secret := env.Optional("S3_ROOT_SECRET", "secret of that account")
 
 	switch {
@@ -65,9 +52,9 @@ func readRoot(env *service.Env) Account {
 	case key == "" || secret == "":
 		env.Invalidf("set both S3_ROOT_KEY and S3_ROOT_SECRET, or neither")
 	case !validKey.MatchString(key):
-		env.Invalidf("S3_ROOT_KEY: %w", errInvalidKey)
+		env.Invalidf("S3_ROOT_KEY: a key has up to 128 letters, digits and _ . @ -, and begins with none of . @ -")
 	case !validSecret.MatchString(secret):
-		env.Invalidf("S3_ROOT_SECRET: %w", errInvalidSecret)
+		env.Invalidf("S3_ROOT_SECRET: a secret has 8 to 128 printable ASCII characters, and no spaces")
 	}
-	return Account{Key: key, Secret: secret, Admin: []string{All}}
+	return Account{Key: key, Secret: secret}
 }

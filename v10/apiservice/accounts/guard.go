@@ -5,30 +5,28 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"strings"
 	"time"
 
 	"gostore/chapter10/apiservice/signature"
-	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
 
 // Guard protects the native API (the store's own, as opposed to S3), which reaches the objects of
-// all buckets. A request needs the signature of an account that may write to all buckets, or for
-// GET and HEAD read them. Only /healthz and OPTIONS need none. An upload has it in its token.
+// all buckets. A request needs the signature of the root key. Only /healthz and OPTIONS need none.
+// An upload has it in its token.
 //
-// With NATIVE_API=open, or if there are no accounts at all, no request needs a signature.
-func (d *Directory) Guard(next http.Handler) http.Handler {
+// With NATIVE_API=open, or if there is no root key, no request needs a signature.
+func (c Config) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isPublic(r) || d.cfg.OpenNative {
+		if isPublic(r) || c.OpenNative || !c.HasRoot() {
 			next.ServeHTTP(w, r)
 			return
 		}
 
-		admitted, err := d.admit(w, r)
+		admitted, err := c.admit(w, r)
 		if err != nil {
-			sendError(w, r, forTusClient(r, err))
+			sendError(w, r, err)
 			return
 		}
 
@@ -42,7 +40,7 @@ func sendError(w http.ResponseWriter, r *http.Request, err error) {
 	failing.ServeHTTP(w, r)
 }
 
-// isPublic reports whether a request needs no account.
+// isPublic reports whether a request needs no signature.
 func isPublic(r *http.Request) bool {
 	if r.Header.Get("X-HTTP-Method-Override") != "" {
 		return false // it may be a PATCH
@@ -50,66 +48,48 @@ func isPublic(r *http.Request) bool {
 	return r.URL.EscapedPath() == "/healthz" || r.Method == http.MethodOptions
 }
 
-// admit checks the signature and the permission of a request. It returns the request with its
-// account, and with a body that keeps checking. The request's memory then counts for that account.
-func (d *Directory) admit(w http.ResponseWriter, r *http.Request) (*http.Request, error) {
-	// Ready fails if the store has accounts: a service that lacks the settings must not open it.
-	if !d.cfg.HasAccounts() {
-		return r, d.Ready(r.Context())
-	}
-
-	account, signed, err := d.authenticateNative(r)
+// admit checks the signature of a request. It returns the request with its account, and with a body
+// that verifies the signed hash.
+func (c Config) admit(w http.ResponseWriter, r *http.Request) (*http.Request, error) {
+	signed, err := c.authenticateNative(r)
 	if err != nil {
 		return nil, err
 	}
-	httpd.AddLogField(w, "account", account.Key)
-
-	checkPermission := func() error {
-		current, err := d.Current(account)
-		if err != nil {
-			return err
-		}
-		return authorize(current, r)
-	}
-	if err := checkPermission(); err != nil {
-		return nil, err
-	}
+	httpd.AddLogField(w, "account", signed.AccessKey)
 
 	body, err := signedBody(r, signed)
 	if err != nil {
 		return nil, err
 	}
-	r.Body = &guardedBody{body: body, Closer: r.Body, request: r, checkPermission: checkPermission}
+	r.Body = guardedBody{Reader: body, Closer: r.Body}
 
-	budget.SetOwner(r.Context(), account.Key)
-	ctx := context.WithValue(r.Context(), accountKey{}, account)
+	ctx := context.WithValue(r.Context(), accountKey{}, c.Root)
 	return r.WithContext(ctx), nil
 }
 
-// authenticateNative returns the account of a request to the native API. The error is a 403, or a
-// 503 while the accounts cannot be read.
-func (d *Directory) authenticateNative(r *http.Request) (Account, signature.Signature, error) {
+// authenticateNative verifies the signature of a request to the native API. The error is a 403.
+func (c Config) authenticateNative(r *http.Request) (signature.Signature, error) {
 	if isForUpload(r) {
-		return d.authenticateToken(r)
+		return c.authenticateToken(r)
 	}
 
-	account, signed, err := d.authenticateHeader(r)
-	if err != nil && !httpd.IsUnavailable(err) {
-		err = httpd.Errorf(http.StatusForbidden,
+	signed, err := c.authenticateHeader(r)
+	if err != nil {
+		return signature.Signature{}, httpd.Errorf(http.StatusForbidden,
 			"%v. Try: curl --aws-sigv4 aws:amz:us-east-1:s3 --user KEY:SECRET "+
 				"-H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'", err)
 	}
-	return account, signed, err
+	return signed, nil
 }
 
-// authenticateHeader returns the account whose signature is in the headers of a request.
+// authenticateHeader verifies the signature in the headers of a request.
 //
 // It accepts no presigned URLs. An application may presign S3 URLs for keys that its users choose.
 // The URL for the key objects/NAME would then also be valid here, where it reaches any object in
 // the store.
-func (d *Directory) authenticateHeader(r *http.Request) (Account, signature.Signature, error) {
+func (c Config) authenticateHeader(r *http.Request) (signature.Signature, error) {
 	if r.Header.Get("Authorization") == "" || r.URL.Query().Has("X-Amz-Signature") {
-		return Account{}, signature.Signature{}, errors.New("the request needs a signature in its headers")
+		return signature.Signature{}, errors.New("the request needs a signature in its headers")
 	}
 
 	// curl 7 signs the hash of the body, but does not send X-Amz-Content-Sha256. The header Digest
@@ -120,9 +100,7 @@ func (d *Directory) authenticateHeader(r *http.Request) (Account, signature.Sign
 		}
 	}
 
-	return d.Authenticate(func(secrets signature.Secrets) (signature.Signature, error) {
-		return signature.Verify(r, secrets, time.Now())
-	})
+	return signature.Verify(r, c.Root.SecretOf, time.Now())
 }
 
 // signedBody returns a body that fails unless it has the hash that the client has signed, if any.
@@ -162,60 +140,8 @@ func unsupportedPayloadError() error {
 		"X-Amz-Content-Sha256 must be UNSIGNED-PAYLOAD, or the hash of a body with a Content-Length")
 }
 
-// authorize returns a 403 unless the account may send this request to the native API.
-func authorize(account Account, r *http.Request) error {
-	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if isForUpload(r) {
-		isRead = false // even a HEAD can add the version
-	}
-	if isRead && account.MayRead(All) {
-		return nil
-	}
-	if !account.MayWrite(All) {
-		return httpd.Errorf(http.StatusForbidden,
-			"account %s may not %s the objects of all buckets: use S3", account.Key, r.Method)
-	}
-
-	deletesVersion := r.URL.Query().Has("version")
-	if !deletesVersion {
-		return nil
-	}
-
-	name := strings.TrimPrefix(r.URL.Path, "/objects/")
-	bucket, _, isInBucket := strings.Cut(name, "/")
-	if !isInBucket {
-		bucket = All // an object outside the buckets needs the right for all of them
-	}
-	if !account.MayAdminister(bucket) {
-		return httpd.Errorf(http.StatusForbidden, "account %s needs the right admin to delete a version", account.Key)
-	}
-	return nil
-}
-
-// guardedBody is a body that fails as soon as its account loses the permission.
+// guardedBody reads from the result of signedBody, and closes the original body.
 type guardedBody struct {
+	io.Reader
 	io.Closer
-	body            io.Reader
-	request         *http.Request
-	checkPermission func() error
-	received        int64
-}
-
-func (b *guardedBody) Read(p []byte) (int, error) {
-	n, readErr := b.body.Read(p)
-	b.received += int64(n)
-	isEnd := readErr != nil || b.received == b.request.ContentLength
-
-	// Check afterwards, because the read may have waited for a long time.
-	err := b.checkPermission()
-
-	// A PUT cannot be resumed, and adds no version before its end. So until then it may outlast a
-	// time in which the accounts cannot be read.
-	if httpd.IsUnavailable(err) && b.request.Method == http.MethodPut && !isEnd {
-		return n, nil
-	}
-	if err != nil {
-		return 0, err
-	}
-	return n, readErr
 }

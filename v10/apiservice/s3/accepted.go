@@ -1,10 +1,10 @@
 package s3
 
 import (
+	"encoding/xml"
 	"net/http"
 	"strings"
 
-	"gostore/chapter10/buckets"
 	"gostore/common/httpd"
 )
 
@@ -40,7 +40,7 @@ func acceptedInputs() map[string]inputs {
 		directives = "X-Amz-Metadata-Directive X-Amz-Tagging-Directive X-Amz-Object-Annotation-Directive " +
 			"X-Amz-Annotation-Directive X-Amz-Tagging-Count "
 
-		newObject = acl + conditions + directives + "X-Amz-Meta-* X-Amz-Tagging X-Amz-Storage-Class X-Amz-Object-Lock-* "
+		newObject = acl + conditions + directives + "X-Amz-Meta-* X-Amz-Storage-Class X-Amz-Object-Lock-* "
 
 		source = "X-Amz-Copy-Source X-Amz-Copy-Source-If-Match X-Amz-Copy-Source-If-None-Match " +
 			"X-Amz-Copy-Source-If-Modified-Since X-Amz-Copy-Source-If-Unmodified-Since X-Amz-Source-Expected-Bucket-Owner "
@@ -59,26 +59,16 @@ func acceptedInputs() map[string]inputs {
 		"CreateBucket": {headers: acl + "X-Amz-Bucket-Object-Lock-Enabled X-Amz-Object-Ownership"},
 		"PutBucketAcl": {headers: acl},
 
-		// This header changes nothing, because no policy takes a right away here.
-		"PutBucketPolicy": {headers: "X-Amz-Confirm-Remove-Self-Bucket-Access"},
-
-		"PutBucketLifecycleConfiguration": {headers: minimumHeader},
-		"GetBucketLifecycleConfiguration": {parameters: "withUpdatedAt"}, // from minio-go
-
 		"ListObjects":        {parameters: listing + "max-keys marker " + listingV2, headers: archives},
 		"ListObjectVersions": {parameters: listing + "max-keys key-marker version-id-marker", headers: archives},
 		"DeleteObjects":      {headers: locks},
 
-		"PutObject":           {headers: newObject},
-		"PostObject":          {headers: newObject},
-		"CopyObject":          {headers: newObject + source},
-		"GetObject":           {headers: conditions},
-		"HeadObject":          {headers: conditions},
-		"GetObjectAttributes": {headers: "X-Amz-Object-Attributes X-Amz-Max-Parts X-Amz-Part-Number-Marker"},
-		"DeleteObject":        {parameters: "versionId", headers: conditions + locks},
-		"PutObjectAcl":        {parameters: "versionId", headers: acl},
-		"PutObjectTagging":    {parameters: "versionId"},
-		"DeleteObjectTagging": {parameters: "versionId"},
+		"PutObject":    {headers: newObject},
+		"CopyObject":   {headers: newObject + source},
+		"GetObject":    {headers: conditions},
+		"HeadObject":   {headers: conditions},
+		"DeleteObject": {parameters: "versionId", headers: conditions + locks},
+		"PutObjectAcl": {parameters: "versionId", headers: acl},
 
 		"ListMultipartUploads":  {parameters: listing + "max-uploads key-marker upload-id-marker"},
 		"CreateMultipartUpload": {headers: newObject},
@@ -139,7 +129,7 @@ func (in inputs) acceptsParameter(r *request, name string) bool {
 		return true
 	}
 	if strings.HasPrefix(strings.ToLower(name), "x-amz-") {
-		return true // in a signed request it has become a header, and is checked as one
+		return true // it has become a header, and is checked as one
 	}
 
 	// Links to objects carry all sorts of parameters for caches and statistics.
@@ -169,7 +159,15 @@ func isEmptyHeader(values []string) bool { return strings.Join(values, "") == ""
 
 // listHas reports whether name is in a list that is separated by spaces. A * at the end of an entry
 // stands for any text.
-func listHas(list, name string) bool { return matchesAny(strings.Fields(list), name) }
+func listHas(list, name string) bool {
+	for entry := range strings.FieldsSeq(list) {
+		prefix, hasWildcard := strings.CutSuffix(entry, "*")
+		if name == entry || (hasWildcard && strings.HasPrefix(name, prefix)) {
+			return true
+		}
+	}
+	return false
+}
 
 // checkWellFormed refuses the malformed requests for which S3 has an error of its own. For example,
 // a part without an uploadId would overwrite the object.
@@ -194,7 +192,10 @@ func checkWellFormed(r *request) error {
 
 // unknownXML is embedded in a struct that XML is decoded into. It collects the elements and the
 // text for which the struct has no field.
-type unknownXML buckets.Unknown
+type unknownXML struct {
+	Other []struct{ XMLName xml.Name } `xml:",any"`
+	Text  string                       `xml:",chardata"`
+}
 
 // refuseUnknown returns an error if u has collected anything.
 func (u unknownXML) refuseUnknown() error {
@@ -202,7 +203,7 @@ func (u unknownXML) refuseUnknown() error {
 		return refuse("NotImplemented", "the element %.80s is not supported", u.Other[0].XMLName.Local)
 	}
 	if text := strings.TrimSpace(u.Text); text != "" {
-		return refuse("MalformedXML", "%.80q is not inside an element such as Prefix or Status", text)
+		return refuse("MalformedXML", "%.80q is not inside an element such as Key or Status", text)
 	}
 	return nil
 }

@@ -21,8 +21,7 @@ import (
 // has verified the length, the signatures and the checksums.
 type verifyingBody struct {
 	*signature.Payload
-	remaining   int64 // bytes
-	sizeIsLimit bool  // the content is the file in a form, and Size is that of the whole form
+	remaining int64 // bytes
 
 	// What the client has announced in its headers, or "".
 	wantMD5      string
@@ -51,12 +50,9 @@ func (r *request) newBody(w http.ResponseWriter) *httpd.Body {
 // maxPutSize is the largest body of one request, in bytes. Larger objects need a multipart upload.
 const maxPutSize = 5 << 30
 
-// newVerifyingBody returns the content of a PUT, or the file of a form. Reading it to the end adds
-// its ETag and its checksum to versionHeaders.
+// newVerifyingBody returns the content of a PUT. Reading it to the end adds its ETag and its
+// checksum to versionHeaders.
 func (r *request) newVerifyingBody(source io.Reader, versionHeaders map[string]string) (*verifyingBody, error) {
-	if r.form != nil {
-		source = r.form
-	}
 	payload, err := r.signature.Payload(r.Request, source)
 	if err != nil {
 		return nil, err
@@ -78,7 +74,6 @@ func (r *request) newVerifyingBody(source io.Reader, versionHeaders map[string]s
 
 	body := &verifyingBody{
 		Payload:        payload,
-		sizeIsLimit:    r.form != nil,
 		wantMD5:        wantMD5,
 		trailerName:    r.Header.Get("X-Amz-Trailer"),
 		versionHeaders: versionHeaders,
@@ -120,9 +115,6 @@ func (b *verifyingBody) Read(p []byte) (int, error) {
 		return 0, err
 	}
 
-	if atEOF && b.sizeIsLimit {
-		b.remaining = 0
-	}
 	if atEOF && b.remaining > 0 {
 		return 0, refuse("IncompleteBody", "the body ended %d bytes too early", b.remaining)
 	}

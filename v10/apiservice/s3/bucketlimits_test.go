@@ -1,14 +1,10 @@
 package s3
 
 import (
-	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"gostore/chapter10/buckets"
 )
 
 // TestBucketNames checks that no bucket gets a name with which clients cannot reach it.
@@ -23,25 +19,4 @@ func TestBucketNames(t *testing.T) {
 	} {
 		require.ErrorContains(t, checkBucketName(name), "InvalidBucketName", name)
 	}
-}
-
-// TestPoliciesAreLimited checks that policies and tags cannot make the document grow without bound,
-// and that the limit refuses nothing else.
-func TestPoliciesAreLimited(t *testing.T) {
-	plain := buckets.Bucket{Created: time.Now()}
-	tagged := buckets.Bucket{Created: time.Now(), Tags: []buckets.Tag{{Key: "a"}}}
-	escaped := buckets.Bucket{Created: time.Now(), Policy: strings.Repeat("\n", maxPolicySize)}
-
-	all := map[string]buckets.Bucket{}
-	for i := range maxExtrasSize/(2*maxPolicySize) + 1 {
-		all[fmt.Sprint(i)] = escaped
-	}
-
-	require.ErrorContains(t, setBucket(all, "new", tagged), "4 MiB")
-	require.NotContains(t, all, "new")
-	require.NoError(t, setBucket(all, "new", plain))
-	require.ErrorContains(t, setBucket(all, "new", escaped), "4 MiB")
-	require.NoError(t, setBucket(all, "0", escaped))
-	require.NoError(t, setBucket(all, "0", plain))
-	require.NoError(t, setBucket(all, "new", tagged))
 }

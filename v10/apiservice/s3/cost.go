@@ -30,12 +30,12 @@ func (r *request) takeMemory() (release func(), err error) {
 	switch r.operation.name {
 	case "HeadBucket", "HeadObject", "DeleteObject":
 		return func() {}, nil // they need little, and never wait for their client
-	case "GetObject", "PutObject", "PostObject", "UploadPart":
+	case "GetObject", "PutObject", "UploadPart":
 		return func() {}, nil // they take their memory when they know the size of the content
 	case "UploadPartCopy":
 		cost = budget.Cost{Bytes: listMemory}
 	case "ListBuckets", "ListObjects", "ListObjectVersions", "ListMultipartUploads", "ListParts",
-		"CopyObject", "CompleteMultipartUpload", "GetObjectAttributes", "GetBucketLifecycleConfiguration":
+		"CopyObject", "CompleteMultipartUpload":
 		cost.Bytes += listMemory
 	default:
 		cost.Bytes += settingMemory

@@ -74,13 +74,6 @@ func (r *request) parseMetadata() (es.Metadata, error) {
 	dropChunkedEncoding(headers)
 	headers["Last-Modified"] = buckets.LastModifiedNow()
 
-	if tags := r.Header.Get(taggingHeader); tags != "" {
-		if _, err := parseTags(tags); err != nil {
-			return es.Metadata{}, err
-		}
-		headers[taggingHeader] = tags
-	}
-
 	meta, err := parseUserMeta(r.Header)
 	if err != nil {
 		return es.Metadata{}, err
@@ -201,19 +194,15 @@ func (s *Service) storeWithUnknownHash(
 		return s.Uploads.Store(ctx, version, body, condition)
 	}
 
-	// The file in a form is shorter than the buffer, so ReadFull may fail for a complete body. Its
-	// error counts only if the body was not verified.
-	n, err := io.ReadFull(body, buffer)
-	if !body.isVerified() {
+	if _, err := io.ReadFull(body, buffer); err != nil {
 		return es.Metadata{}, err
 	}
-	content := buffer[:n]
 
-	blobHash := hash.Of(content)
+	blobHash := hash.Of(buffer)
 	version.Hash = blobHash.String()
-	version.Size = int64(n)
 
-	version.Version, err = s.Objects.PutBytes(ctx, version, blobHash, content, condition)
+	var err error
+	version.Version, err = s.Objects.PutBytes(ctx, version, blobHash, buffer, condition)
 	if err != nil {
 		return es.Metadata{}, err
 	}
@@ -285,12 +274,7 @@ func (s *Service) getObject(w http.ResponseWriter, r *request) error {
 	}
 
 	r.setGetHeaders(w, version)
-	if err := r.overrideHeaders(w.Header()); err != nil {
-		return err
-	}
-	if err := s.setTagCount(w, r, version); err != nil {
-		return err
-	}
+	r.overrideHeaders(w.Header())
 
 	if partNumber != noPart {
 		if err := r.setRangeToPart(w, version, partNumber); err != nil {
@@ -329,24 +313,18 @@ func (r *request) setGetHeaders(w http.ResponseWriter, version es.Metadata) {
 	r.setVersionHeader(w, version)
 }
 
-// overrideHeaders sets the response headers that the URL asks for. Only a signed URL may do so.
-// Otherwise a link could turn a public image into a web page.
-func (r *request) overrideHeaders(header http.Header) error {
+// overrideHeaders sets the response headers that the URL asks for.
+func (r *request) overrideHeaders(header http.Header) {
 	names := []string{
 		"content-type", "content-language", "expires", "cache-control", "content-disposition", "content-encoding",
 	}
 
 	for _, name := range names {
 		value := r.query.Get("response-" + name)
-		if value == "" {
-			continue
+		if value != "" {
+			header.Set(name, value)
 		}
-		if r.signature.AccessKey == "" {
-			return refuse("InvalidRequest", "response-%s needs a signed request", name)
-		}
-		header.Set(name, value)
 	}
-	return nil
 }
 
 // withETag returns a copy of a version that has the header Etag, even if it was not stored over S3.

@@ -2,8 +2,7 @@
 // https://docs.aws.amazon.com/AmazonS3/latest/API/API_Operations_Amazon_Simple_Storage_Service.html
 //
 // The object s3://BUCKET/KEY is the object BUCKET/KEY of package objects, so each API can read what
-// the other has stored. What only S3 needs, such as ETags and tags, is stored in the headers of the
-// version.
+// the other has stored. What only S3 needs, such as ETags, is stored in the headers of the version.
 package s3
 
 import (
@@ -22,7 +21,6 @@ import (
 	"gostore/chapter10/apiservice/uploads"
 	"gostore/chapter10/buckets"
 	"gostore/chapter10/es"
-	"gostore/common/budget"
 	"gostore/common/httpd"
 )
 
@@ -32,84 +30,59 @@ type Service struct {
 	Uploads  *uploads.Service
 	Metadata *es.Client
 	Leases   *leases.Client
-	Accounts *accounts.Directory
-	Domains  []string // from ParseDomains; BUCKET.DOMAIN is the host name of a bucket
+	Root     accounts.Account // signs all requests
+	Domains  []string         // from ParseDomains; BUCKET.DOMAIN is the host name of a bucket
 
 	// HealthChecks all return nil while the service is ready.
 	HealthChecks []func() error
 
 	buckets    buckets.Store
-	operations map[string]operation // by route, such as "GET /bucket?tagging"
+	operations map[string]operation // by route, such as "GET /bucket?versions"
 	accepted   map[string]inputs    // by the name of the operation
 }
 
 // operation is an operation of the S3 API.
 type operation struct {
 	name   string
-	access access
 	handle func(w http.ResponseWriter, r *request) error
 }
-
-// access is the right that an operation needs.
-type access int
-
-const (
-	read       access = iota // reads a bucket
-	public                   // like read, but needs no account if the bucket's ACL or policy allows it
-	write                    // changes a bucket
-	admin                    // may publish a bucket or destroy its old versions
-	anyAccount               // needs an account, but no bucket
-)
 
 // supportedOperations returns the operations by route: the method, the kind of path, and the query
 // parameter that selects the operation.
 func (s *Service) supportedOperations() map[string]operation {
 	return map[string]operation{
-		"GET /": {"ListBuckets", anyAccount, s.listBuckets},
+		"GET /": {"ListBuckets", s.listBuckets},
 
-		"PUT /bucket":            {"CreateBucket", write, s.createBucket},
-		"HEAD /bucket":           {"HeadBucket", public, s.headBucket},
-		"DELETE /bucket":         {"DeleteBucket", write, s.deleteBucket},
-		"GET /bucket?location":   {"GetBucketLocation", public, s.getLocation},
-		"GET /bucket?versioning": {"GetBucketVersioning", read, s.getVersioning},
-		"PUT /bucket?versioning": {"PutBucketVersioning", write, s.putVersioning},
-		"GET /bucket?tagging":    {"GetBucketTagging", read, s.getBucketTags},
-		"PUT /bucket?tagging":    {"PutBucketTagging", write, s.putBucketTags},
-		"DELETE /bucket?tagging": {"DeleteBucketTagging", write, s.deleteBucketTags},
+		"PUT /bucket":            {"CreateBucket", s.createBucket},
+		"HEAD /bucket":           {"HeadBucket", s.headBucket},
+		"DELETE /bucket":         {"DeleteBucket", s.deleteBucket},
+		"GET /bucket?location":   {"GetBucketLocation", s.getLocation},
+		"GET /bucket?versioning": {"GetBucketVersioning", s.getVersioning},
+		"PUT /bucket?versioning": {"PutBucketVersioning", s.putVersioning},
 
-		"GET /bucket?lifecycle":    {"GetBucketLifecycleConfiguration", read, s.getLifecycle},
-		"PUT /bucket?lifecycle":    {"PutBucketLifecycleConfiguration", admin, s.putLifecycle},
-		"DELETE /bucket?lifecycle": {"DeleteBucketLifecycle", admin, s.deleteLifecycle},
-		"GET /bucket?policy":       {"GetBucketPolicy", read, s.getPolicy},
-		"PUT /bucket?policy":       {"PutBucketPolicy", admin, s.putPolicy},
-		"DELETE /bucket?policy":    {"DeleteBucketPolicy", admin, s.deletePolicy},
-		"GET /bucket?acl":          {"GetBucketAcl", read, s.getACL},
-		"PUT /bucket?acl":          {"PutBucketAcl", write, s.putACL},
-		"GET /bucket/key?acl":      {"GetObjectAcl", read, s.getACL},
-		"PUT /bucket/key?acl":      {"PutObjectAcl", write, s.putACL},
+		"GET /bucket?acl":     {"GetBucketAcl", s.getACL},
+		"PUT /bucket?acl":     {"PutBucketAcl", s.putACL},
+		"GET /bucket/key?acl": {"GetObjectAcl", s.getACL},
+		"PUT /bucket/key?acl": {"PutObjectAcl", s.putACL},
 
-		"GET /bucket":          {"ListObjects", public, s.listObjects},
-		"GET /bucket?versions": {"ListObjectVersions", read, s.listVersions},
-		"POST /bucket?delete":  {"DeleteObjects", write, s.deleteObjects},
+		"GET /bucket":          {"ListObjects", s.listObjects},
+		"GET /bucket?versions": {"ListObjectVersions", s.listVersions},
+		"POST /bucket?delete":  {"DeleteObjects", s.deleteObjects},
 
-		"PUT /bucket/key":            {"PutObject", write, s.putObject},
-		"PUT /bucket/key, copy":      {"CopyObject", write, s.copyObject},
-		"POST /bucket/key, form":     {"PostObject", write, s.postObject},
-		"GET /bucket/key":            {"GetObject", public, s.getObject},
-		"HEAD /bucket/key":           {"HeadObject", public, s.getObject},
-		"GET /bucket/key?attributes": {"GetObjectAttributes", read, s.getAttributes},
-		"DELETE /bucket/key":         {"DeleteObject", write, s.deleteObject},
-		"GET /bucket/key?tagging":    {"GetObjectTagging", read, s.getTags},
-		"PUT /bucket/key?tagging":    {"PutObjectTagging", write, s.putTags},
-		"DELETE /bucket/key?tagging": {"DeleteObjectTagging", write, s.deleteTags},
+		"PUT /bucket/key":         {"PutObject", s.putObject},
+		"PUT /bucket/key, copy":   {"CopyObject", s.copyObject},
+		"GET /bucket/key":         {"GetObject", s.getObject},
+		"HEAD /bucket/key":        {"HeadObject", s.getObject},
+		"DELETE /bucket/key":      {"DeleteObject", s.deleteObject},
+		"GET /bucket/key?tagging": {"GetObjectTagging", s.getTags},
 
-		"GET /bucket?uploads":            {"ListMultipartUploads", read, s.listUploads},
-		"POST /bucket/key?uploads":       {"CreateMultipartUpload", write, s.createUpload},
-		"PUT /bucket/key?uploadId":       {"UploadPart", write, s.uploadPart},
-		"PUT /bucket/key?uploadId, copy": {"UploadPartCopy", write, s.uploadPart},
-		"GET /bucket/key?uploadId":       {"ListParts", read, s.listParts},
-		"POST /bucket/key?uploadId":      {"CompleteMultipartUpload", write, s.completeUpload},
-		"DELETE /bucket/key?uploadId":    {"AbortMultipartUpload", write, s.abortUpload},
+		"GET /bucket?uploads":            {"ListMultipartUploads", s.listUploads},
+		"POST /bucket/key?uploads":       {"CreateMultipartUpload", s.createUpload},
+		"PUT /bucket/key?uploadId":       {"UploadPart", s.uploadPart},
+		"PUT /bucket/key?uploadId, copy": {"UploadPartCopy", s.uploadPart},
+		"GET /bucket/key?uploadId":       {"ListParts", s.listParts},
+		"POST /bucket/key?uploadId":      {"CompleteMultipartUpload", s.completeUpload},
+		"DELETE /bucket/key?uploadId":    {"AbortMultipartUpload", s.abortUpload},
 	}
 }
 
@@ -121,12 +94,9 @@ type request struct {
 	query     url.Values
 	bucket    string
 	key       string
-	form      *form // nil unless the request is an HTML form
 	operation operation
 
-	// authenticate sets these. They stay zero if the request is not signed.
-	account   accounts.Account
-	signature signature.Signature
+	signature signature.Signature // set by authenticate
 
 	// authorize loads the settings of the bucket. They stay zero if it does not exist.
 	settings buckets.Bucket
@@ -166,12 +136,12 @@ func (s *Service) Handler() http.Handler {
 	})
 }
 
-// serve finds out who asks for which operation, and runs it if that account has the right.
+// serve verifies the signature of a request, and runs the operation that it asks for.
 func (s *Service) serve(w http.ResponseWriter, httpRequest *http.Request) error {
 	r := &request{Request: httpRequest, began: time.Now()}
 
-	err := s.parseAndAuthenticate(w, r)
-	httpd.AddLogField(w, "account", cmp.Or(r.account.Key, "-")) // refused requests are logged too
+	err := s.parseAndAuthenticate(r)
+	httpd.AddLogField(w, "account", cmp.Or(r.signature.AccessKey, "-")) // refused requests are logged too
 	if err != nil {
 		return err
 	}
@@ -183,7 +153,6 @@ func (s *Service) serve(w http.ResponseWriter, httpRequest *http.Request) error 
 	httpd.SetRouteName(w, r.operation.name)
 	w.Header().Set("X-Amz-Request-Id", w.Header().Get("X-Request-Id"))
 
-	budget.SetOwner(r.Context(), r.account.Key)
 	releaseMemory, err := r.takeMemory()
 	if err != nil {
 		return err
@@ -198,16 +167,14 @@ func (s *Service) serve(w http.ResponseWriter, httpRequest *http.Request) error 
 	return r.operation.handle(w, r)
 }
 
-// parseAndAuthenticate fills in what the request names, and who has signed it.
-func (s *Service) parseAndAuthenticate(w http.ResponseWriter, r *request) error {
+// parseAndAuthenticate fills in what the request names, and its signature.
+func (s *Service) parseAndAuthenticate(r *request) error {
 	if err := s.parseURL(r); err != nil {
 		return err
 	}
 
 	if r.isForm() { // its signature is in the body
-		if err := r.readForm(w); err != nil {
-			return err
-		}
+		return errOnlyInChapter12("uploads from a form")
 	}
 
 	return s.authenticate(r)
@@ -254,6 +221,10 @@ func (s *Service) findOperation(r *request) (operation, error) {
 		return operation{}, err
 	}
 
+	if feature := r.leftOutFeature(); feature != "" {
+		return operation{}, errOnlyInChapter12(feature)
+	}
+
 	route := r.route()
 	found, ok := s.operations[route]
 	if !ok {
@@ -266,7 +237,7 @@ func (s *Service) findOperation(r *request) (operation, error) {
 	return found, nil
 }
 
-// route returns the request's key in the table of operations, such as "GET /bucket/key?tagging".
+// route returns the request's key in the table of operations, such as "POST /bucket/key?uploads".
 func (r *request) route() string {
 	route := r.Method + " /"
 	switch {
@@ -281,9 +252,6 @@ func (r *request) route() string {
 	}
 	if r.isCopy() {
 		route += ", copy"
-	}
-	if r.form != nil {
-		route += ", form"
 	}
 	return route
 }

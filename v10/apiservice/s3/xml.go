@@ -24,12 +24,8 @@ func decodeXML(content []byte, target xmlBody) error {
 }
 
 const (
-	// parentElements may contain any element, as the root does. Their structs collect unknown ones.
-	parentElements = "Object TagSet " +
-		"Rule Filter Expiration NoncurrentVersionExpiration AbortIncompleteMultipartUpload"
-
 	// repeatedElements may occur more than once in their parent.
-	repeatedElements = "Object Part Tag Rule"
+	repeatedElements = "Object Part"
 
 	// A tiny element or attribute needs far more memory than bytes. These limits are well above any
 	// valid body.
@@ -39,8 +35,8 @@ const (
 )
 
 // checkXML refuses what xml.Unmarshal would silently drop: a second root, all but the last of a
-// repeated element, and an element where it expects text. A lifecycle rule that lost its prefix in
-// this way would delete all objects.
+// repeated element, and an element where it expects text. A deletion that lost its version ID in
+// this way would delete the object instead.
 func checkXML(content []byte) error {
 	// The decoder collects all attributes of a tag before it returns.
 	for tag := range bytes.SplitSeq(content, []byte("<")) {
@@ -70,6 +66,8 @@ func checkChildren(decoder *xml.Decoder, parent string, depth int) error {
 			return refuse("MalformedXML", "there is a second root element, %.80s", name)
 		case depth >= maxXMLDepth || count > maxXMLChildren:
 			return refuse("MalformedXML", "%.80s has too many elements, or is nested too deeply", parent)
+		case name == "Tags": // of a new bucket
+			return errOnlyInChapter12("tags")
 		case depth > 1 && !mayContain(parent, name):
 			return refuse("NotImplemented", "the element %.80s is not supported with %.80s in it", parent, name)
 		case seen[name] && !listHas(repeatedElements, name):
@@ -86,15 +84,13 @@ func checkChildren(decoder *xml.Decoder, parent string, depth int) error {
 // mayContain reports whether an element below the root may have this child.
 func mayContain(parent, child string) bool {
 	switch parent {
-	case "Tags":
-		return child == "Tag"
-	case "Tag":
-		return child == "Key" || child == "Value"
+	case "Object":
+		return true // its struct collects unknown elements, like that of the root
 	case "Part":
 		// A client that resumes an upload may copy whole entries from the list of its parts.
 		return listHas("PartNumber ETag Size LastModified", child) || strings.HasPrefix(child, "Checksum")
 	default:
-		return listHas(parentElements, parent)
+		return false
 	}
 }
 

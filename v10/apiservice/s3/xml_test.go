@@ -2,7 +2,6 @@ package s3
 
 import (
 	"bytes"
-	"encoding/json"
 	"encoding/xml"
 	"net/http"
 	"runtime"
@@ -12,28 +11,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter10/buckets"
 	"gostore/chapter10/es"
 )
 
 // FuzzXML reads a document as each kind of body. What is accepted must have the values that the
 // client wrote. Otherwise the store may delete other objects than the client meant.
 func FuzzXML(f *testing.F) {
-	const rule = "<ID>a</ID><Status>Enabled</Status><Expiration><Days>1</Days></Expiration>"
 	for _, seed := range []string{
 		"<Status>Enabled</Status><MfaDelete>Disabled</MfaDelete>",
-		"<LocationConstraint>eu</LocationConstraint><Tags><Tag><Key>a</Key><Value>b</Value></Tag></Tags>",
-		"<TagSet><Tag><Key>a</Key><Value>猫 +=</Value></Tag><Tag><Key>b</Key><Value/></Tag></TagSet>",
+		"<LocationConstraint>eu</LocationConstraint>",
 		"<Quiet>true</Quiet><Object><Key>a&amp;<![CDATA[<]]><!-- -->b</Key><VersionId>1</VersionId></Object>",
 		"<Part><PartNumber>1</PartNumber><ETag>&#34;ab&#34;</ETag><ChecksumCRC32/></Part>",
-		"<Rule>" + rule + "<Filter><Prefix>logs/</Prefix></Filter></Rule>",
-		"<Rule>" + rule + "<Prefix>logs/</Prefix><NoncurrentVersionExpiration><NoncurrentDays>2</NoncurrentDays>" +
-			"</NoncurrentVersionExpiration><AbortIncompleteMultipartUpload>" +
-			"<DaysAfterInitiation>3</DaysAfterInitiation></AbortIncompleteMultipartUpload></Rule>",
 
 		// xml.Unmarshal drops a part of these.
-		"<Rule>" + rule + "<Filter><Prefix><Value>logs/</Value></Prefix></Filter></Rule>",
-		"<Rule>" + rule + "<Filter><Prefix>logs/</Prefix></Filter><Filter><Prefix/></Filter></Rule>",
 		"<Object><Key>a</Key><VersionId><ID>1</ID></VersionId></Object>",
 		"<Object><Key>a</Key><Key>b</Key></Object>",
 		"<Status>Suspended</Status></Body><Body><Status>Enabled</Status>",
@@ -46,10 +36,8 @@ func FuzzXML(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content []byte) {
 		requireClientError(t, tryVersioning(t, content))
 		requireClientError(t, tryCreateBucket(t, content))
-		requireClientError(t, tryTags(t, content))
 		requireClientError(t, tryDeleteObjects(t, content))
 		requireClientError(t, tryCompleteUpload(t, content))
-		requireClientError(t, tryLifecycle(t, content))
 	})
 }
 
@@ -81,40 +69,8 @@ func tryCreateBucket(t *testing.T, content []byte) error {
 		return err
 	}
 
-	requireTags(t, content, "Tags", body.Tags)
-	return checkTags(body.Tags, maxBucketTags)
-}
-
-func tryTags(t *testing.T, content []byte) error {
-	var body tagBody
-	if err := decodeXML(content, &body); err != nil {
-		return err
-	}
-	if body.TagSet == nil {
-		return nil
-	}
-
-	tags := body.TagSet.Tags
-	requireTags(t, content, "TagSet", tags)
-	if err := checkTags(tags, maxObjectTags); err != nil {
-		return err
-	}
-
-	stored, err := parseTags(formatTags(tags))
-	require.NoError(t, err, "accepted tags cannot be read back")
-	require.ElementsMatch(t, tags, stored)
+	requireTexts(t, content, "LocationConstraint", body.LocationConstraint)
 	return nil
-}
-
-func requireTags(t *testing.T, content []byte, parent string, tags []buckets.Tag) {
-	var keys, values []string
-	for _, tag := range tags {
-		keys = append(keys, tag.Key)
-		values = append(values, tag.Value)
-	}
-
-	requireTexts(t, content, parent+"/Tag/Key", keys...)
-	requireTexts(t, content, parent+"/Tag/Value", values...)
 }
 
 func tryDeleteObjects(t *testing.T, content []byte) error {
@@ -155,32 +111,6 @@ func tryCompleteUpload(t *testing.T, content []byte) error {
 	return nil
 }
 
-func tryLifecycle(t *testing.T, content []byte) error {
-	var body lifecycleBody
-	if err := decodeXML(content, &body); err != nil {
-		return err
-	}
-	if err := checkAndNameRules(body.Rules); err != nil {
-		return err
-	}
-
-	// The rules are stored as JSON, and a GET returns them as XML.
-	document, err := json.Marshal(body.Rules)
-	require.NoError(t, err)
-	var result lifecycleResult
-	require.NoError(t, json.Unmarshal(document, &result.Rules))
-	returned := []byte(encodeXML(result))
-
-	for _, path := range []string{"Rule/Status", "Rule/Prefix", "Rule/Filter/Prefix"} {
-		requireTexts(t, content, path, textAt(returned, path))
-	}
-
-	var again lifecycleBody
-	require.NoError(t, decodeXML(returned, &again), "a client cannot PUT what a GET returns")
-	require.NoError(t, checkAndNameRules(again.Rules), "a client cannot PUT what a GET returns")
-	return nil
-}
-
 // requireTexts requires that the decoded values are all the text that the document has at a path.
 func requireTexts(t *testing.T, content []byte, path string, decoded ...string) {
 	require.Equal(t, textAt(content, path), strings.Join(decoded, ""), "%s is not what the client wrote", path)
@@ -215,12 +145,12 @@ func textAt(content []byte, path string) string {
 // TestXMLOfTinyElements checks that such a body needs no more memory than its request has taken from
 // the budget. The fuzzer makes no inputs of this size.
 func TestXMLOfTinyElements(t *testing.T) {
-	for _, element := range []string{"<a/>", "<a>", "<Rule/>", "<Rule>"} {
+	for _, element := range []string{"<a/>", "<a>", "<Object/>", "<Object>"} {
 		content := []byte("<Body>" + strings.Repeat(element, maxXMLSize/len(element)) + "</Body>")
 
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		err := decodeXML(content, &lifecycleBody{})
+		err := decodeXML(content, &deleteObjectsBody{})
 		runtime.ReadMemStats(&after)
 
 		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(memoryPerXMLByte*maxXMLSize), element)
@@ -230,17 +160,7 @@ func TestXMLOfTinyElements(t *testing.T) {
 
 func TestXMLOfManyAttributes(t *testing.T) {
 	content := []byte("<Body" + strings.Repeat(` a=">"`, maxXMLSize/8) + "/>")
-	require.ErrorContains(t, decodeXML(content, &lifecycleBody{}), "is longer than")
-}
-
-func TestXMLOfMisspelledTags(t *testing.T) {
-	for _, tag := range []string{
-		"<Tag><Key>a</Key><value>b</value></Tag>",
-		"<tag><Key>a</Key><Value>b</Value></tag>",
-	} {
-		content := []byte("<Body><Tags>" + tag + "</Tags></Body>")
-		require.ErrorContains(t, decodeXML(content, &createBucketBody{}), "is not supported", tag)
-	}
+	require.ErrorContains(t, decodeXML(content, &deleteObjectsBody{}), "is longer than")
 }
 
 func TestXMLOfParts(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"gostore/chapter10/es"
 )
 
-// Store stores a body of at most version.Size bytes and returns the version that it adds. It works
+// Store stores a body of version.Size bytes and returns the version that it adds. It works
 // like an upload in one request, so the hash need not be known in advance. The caller may add to
 // version.Headers until the body has ended.
 func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader,
@@ -30,25 +30,11 @@ func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader
 		return es.Metadata{}, err
 	}
 	if upload.offset() < version.Size { // otherwise append has added the version
-		if err := upload.finishShort(ctx, body); err != nil {
-			return es.Metadata{}, err
-		}
+		return es.Metadata{}, io.ErrUnexpectedEOF
 	}
 
 	added := *upload.last.Object // the last step of the upload has recorded the version
 	return added, nil
-}
-
-// finishShort adds the version with the bytes received so far, although the upload expected more.
-// The body must have reached its end: one that has broken off is an error.
-func (u *upload) finishShort(ctx context.Context, body io.Reader) error {
-	// A read into an empty buffer consumes nothing. It only shows how the body has ended.
-	if _, err := body.Read(nil); err != io.EOF {
-		return io.ErrUnexpectedEOF
-	}
-
-	u.first.Object.Size = u.offset()
-	return u.finish(ctx)
 }
 
 // end marks an upload as ended. Otherwise the maintenance program would keep the uploaded blobs

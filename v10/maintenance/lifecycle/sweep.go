@@ -1,5 +1,4 @@
-// Package lifecycle applies the lifecycle rules of buckets, and removes what S3 clients can no
-// longer see.
+// Package lifecycle ends idle multipart uploads, and removes what S3 clients can no longer see.
 package lifecycle
 
 import (
@@ -18,81 +17,32 @@ type Sweeper struct {
 	store     *buckets.Store
 	now       func() time.Time
 	uploadAge time.Duration
-	day       time.Duration
 	log       *slog.Logger
 }
 
-// NewSweeper returns a Sweeper that ends uploads after they have not been used for uploadAge. day
-// is the length of a day in lifecycle rules. While now returns the zero time, nothing is old, and
-// only rules without days apply.
-func NewSweeper(metadata *es.Client, now func() time.Time, uploadAge, day time.Duration, log *slog.Logger) *Sweeper {
+// NewSweeper returns a Sweeper that ends uploads after they have not been used for uploadAge.
+// While now returns the zero time, nothing is old.
+func NewSweeper(metadata *es.Client, now func() time.Time, uploadAge time.Duration, log *slog.Logger) *Sweeper {
 	return &Sweeper{
 		store:     &buckets.Store{Metadata: metadata},
 		now:       now,
 		uploadAge: uploadAge,
-		day:       day,
 		log:       log,
 	}
 }
 
-// Sweep applies lifecycle rules and ends old uploads. It then removes versions that clients can no
-// longer see: the parts of ended uploads, and those that were replaced in a bucket without
-// versioning. It leaves a damaged version alone, and all that depends on it.
+// Sweep ends old uploads. It then removes versions that clients can no longer see: the parts of
+// ended uploads, and those that were replaced in a bucket without versioning. It leaves a damaged
+// version alone, and all that depends on it.
 func (sw *Sweeper) Sweep(ctx context.Context) error {
-	all, err := sw.store.All(ctx)
-	if err != nil {
-		return err
-	}
-	names, err := sw.store.WithLifecycle(ctx, all)
-	if err != nil {
-		return err
-	}
-
-	var rulesErr error
-	rulesByPrefix := map[string]buckets.Rules{}
-	for _, name := range names {
-		bucket := all[name]
-
-		var lifecycle buckets.Lifecycle
-		document := sw.store.LifecycleOf(name, bucket)
-		if err := document.Load(ctx, &lifecycle); err != nil {
-			return err // without its rules, the bucket's uploads might end too early
-		}
-		rulesByPrefix[buckets.UploadsOf(name, bucket)] = lifecycle.Rules
-
-		if !sw.isDue(lifecycle) {
-			continue
-		}
-
-		// One bucket that fails must not hold up the others. Keep the first error, and go on.
-		err := sw.applyToBucket(ctx, name, bucket, lifecycle, document)
-		if rulesErr == nil {
-			rulesErr = err
-		}
-	}
-
 	// Each of these frees space on its own, so it runs even if a step before it has failed.
-	uploadsErr := sw.endUploads(ctx, rulesByPrefix)
+	uploadsErr := sw.endUploads(ctx)
 	hiddenErr := sw.removeHidden(ctx)
-	return errors.Join(rulesErr, uploadsErr, hiddenErr)
-}
-
-// isDue reports whether a bucket has rules that have not been applied for a day.
-func (sw *Sweeper) isDue(lifecycle buckets.Lifecycle) bool {
-	if len(lifecycle.Rules) == 0 {
-		return false
-	}
-	if lifecycle.Applied.IsZero() {
-		return true
-	}
-
-	age := sw.now().Sub(lifecycle.Applied)
-	return age.Abs() >= sw.day // the clock may have gone back
+	return errors.Join(uploadsErr, hiddenErr)
 }
 
 // endUploads ends old multipart uploads, and removes the parts of all that have ended.
-// rulesByPrefix has each bucket's rules, under the prefix of the names of its uploads.
-func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]buckets.Rules) error {
+func (sw *Sweeper) endUploads(ctx context.Context) error {
 	// Read the clock before the lists. Otherwise, if this process stalled in between, an
 	// upload that has received parts meanwhile would look idle.
 	now := sw.now()
@@ -110,23 +60,14 @@ func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]buck
 
 	isLive := map[string]bool{}
 	for name, begun := range begunByName {
-		prefix, key, id := buckets.SplitUploadName(name)
-
-		rule := rulesByPrefix[prefix].ForUpload(key)
-		if rule != nil {
-			isLive[id] = !sw.daysHavePassed(begun, &rule.Upload.DaysAfterInitiation)
-		} else {
-			isLive[id] = now.Sub(begun) < sw.uploadAge || now.Sub(lastPartByID[id]) < sw.uploadAge
-		}
+		id := buckets.UploadID(name)
+		isLive[id] = now.Sub(begun) < sw.uploadAge || now.Sub(lastPartByID[id]) < sw.uploadAge
 		if isLive[id] {
 			continue
 		}
 
 		if err := sw.store.EndUpload(ctx, name); err != nil {
 			return err
-		}
-		if rule != nil {
-			sw.log.Info("lifecycle: upload aborted", "rule", rule.ID, "key", key, "upload", id)
 		}
 	}
 

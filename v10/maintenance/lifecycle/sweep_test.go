@@ -45,7 +45,7 @@ func TestNewPartKeepsUpload(t *testing.T) {
 		add(buckets.PartName("id", 1), later)
 		return later
 	})
-	require.NoError(t, NewSweeper(metadata, now, day, day, log).endUploads(t.Context(), nil))
+	require.NoError(t, NewSweeper(metadata, now, day, log).endUploads(t.Context()))
 	m, _, err := metadata.Newest(t.Context(), upload)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, m.Version, "the sweeper ends an upload that has just received a part")
@@ -76,20 +76,9 @@ func TestSweepGoesOnAfterFailure(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(metadata.Close)
 
-	sw := NewSweeper(metadata, time.Now, time.Hour, time.Hour, log)
-	lifecycle := buckets.Lifecycle{Rules: buckets.Rules{{ID: "any"}}}
-	for _, name := range []string{"photos", "films"} {
-		bucket := buckets.Bucket{Created: time.Now()}
-		err := sw.store.Change(t.Context(), func(all map[string]buckets.Bucket) error {
-			all[name] = bucket
-			return nil
-		})
-		require.NoError(t, err)
-		require.NoError(t, sw.store.LifecycleOf(name, bucket).Save(t.Context(), lifecycle))
-	}
-
+	sw := NewSweeper(metadata, time.Now, time.Hour, log)
 	require.Error(t, sw.Sweep(t.Context()))
-	require.EqualValues(t, 4, refreshes.Load(), "Sweep must try both buckets, the uploads and the hidden versions")
+	require.EqualValues(t, 2, refreshes.Load(), "Sweep must try both the uploads and the hidden versions")
 }
 
 // TestSuccessorIsNotDurable shows the sweeper a new version whose writes are never acknowledged, so
@@ -119,10 +108,8 @@ func TestSuccessorIsNotDurable(t *testing.T) {
 		return 0, ""
 	})
 
-	sw := NewSweeper(metadata, time.Now, time.Hour, time.Hour, log)
+	sw := NewSweeper(metadata, time.Now, time.Hour, log)
 	require.ErrorIs(t, sw.removeHidden(ctx), es.ErrUnreachable)
-	_, err = sw.removeOld(ctx, old, []es.Metadata{successor})
-	require.ErrorIs(t, err, es.ErrUnreachable)
 
 	_, err = metadata.Version(ctx, old.Name, old.Version)
 	require.NoError(t, err)
@@ -150,10 +137,10 @@ func TestSweepWithDamagedVersions(t *testing.T) {
 
 	upload := buckets.UploadsPrefix + "photos/film" + buckets.IDSeparator + "id"
 	for id, name := range map[string]string{"first": upload, "second": "photos/a"} {
-		require.NoError(t, metadata.Document(id).Overwrite(ctx, es.Metadata{Name: name, Version: 3}))
+		require.NoError(t, metadata.Document(id).Save(ctx, es.Metadata{Name: name, Version: 3}))
 	}
 
-	require.NoError(t, NewSweeper(metadata, time.Now, time.Hour, time.Hour, log).Sweep(ctx))
+	require.NoError(t, NewSweeper(metadata, time.Now, time.Hour, log).Sweep(ctx))
 
 	_, err = metadata.Version(ctx, part, 1)
 	require.NoError(t, err, "a damaged upload counts as ended")

@@ -12,13 +12,13 @@ import (
 // TestInvalidSettings checks that mistakes are refused, and that the errors show no values.
 func TestInvalidSettings(t *testing.T) {
 	for want, settings := range map[string]map[string]string{
-		"ACCOUNTS_KEY: key 1":          {"ACCOUNTS_KEY": "my-password"},
-		"ACCOUNTS_KEY: key 2":          {"ACCOUNTS_KEY": strings.Repeat("5e", 32) + "," + strings.Repeat("5e", 16)},
-		"set both":                     {"S3_ROOT_KEY": "my-key"},
-		"or neither":                   {"S3_ROOT_SECRET": "my-password"},
-		"S3_ROOT_KEY: a key":           {"S3_ROOT_KEY": "my/key", "S3_ROOT_SECRET": "my-password"},
-		"S3_ROOT_SECRET: a secret":     {"S3_ROOT_KEY": "my-key", "S3_ROOT_SECRET": "hunter2"},
-		"S3_ACCOUNTS is not supported": {"S3_ACCOUNTS": "accounts.json"},
+		"set both":                 {"S3_ROOT_KEY": "my-key"},
+		"or neither":               {"S3_ROOT_SECRET": "my-password"},
+		"S3_ROOT_KEY: a key":       {"S3_ROOT_KEY": "my/key", "S3_ROOT_SECRET": "my-password"},
+		"S3_ROOT_SECRET: a secret": {"S3_ROOT_KEY": "my-key", "S3_ROOT_SECRET": "hunter2"},
+
+		"ACCOUNTS_KEY is not supported, because only chapter 12": {"ACCOUNTS_KEY": strings.Repeat("5e", 32)},
+		"S3_ACCOUNTS is not supported, because only chapter 12":  {"S3_ACCOUNTS": "accounts.json"},
 	} {
 		env := service.NewEnv(func(name string) string { return settings[name] })
 		ServiceConfig(env)

@@ -10,9 +10,8 @@ import (
 )
 
 // A tus client signs only the POST that starts an upload. So the API service signs the token in the
-// upload's URL with the secret of that POST. Later requests then count as requests of the same
-// account, and end with its secret or its rights. Another account cannot take the upload over:
-// another signature makes another token, which belongs to no upload.
+// upload's URL with the secret of that POST. Later requests then count as signed, until the secret
+// changes.
 
 const uploadsPath = "/uploads/"
 
@@ -34,27 +33,12 @@ func isForUpload(r *http.Request) bool {
 	return strings.HasPrefix(r.URL.EscapedPath(), uploadsPath)
 }
 
-// authenticateToken returns the account that has started the upload in the URL of r.
-func (d *Directory) authenticateToken(r *http.Request) (Account, signature.Signature, error) {
+// authenticateToken verifies the token in the URL of r.
+func (c Config) authenticateToken(r *http.Request) (signature.Signature, error) {
 	token := strings.TrimPrefix(r.URL.Path, uploadsPath)
-	account, signed, err := d.Authenticate(func(secrets signature.Secrets) (signature.Signature, error) {
-		return signature.VerifyToken(token, secrets)
-	})
-	if err != nil && !httpd.IsUnavailable(err) {
-		err = httpd.Errorf(http.StatusForbidden, "%v: start a new one", err)
+	signed, err := signature.VerifyToken(token, c.Root.SecretOf)
+	if err != nil {
+		return signature.Signature{}, httpd.Errorf(http.StatusForbidden, "%v: start a new one", err)
 	}
-	return account, signed, err
-}
-
-// forTusClient turns a 503 for the HEAD of an upload into 423, as package uploads does. After a 503,
-// tus-js-client would start a new upload.
-func forTusClient(r *http.Request, err error) error {
-	asksForOffset := r.Method == http.MethodHead && isForUpload(r)
-	if !asksForOffset || !httpd.IsUnavailable(err) {
-		return err
-	}
-
-	locked := *httpd.AsError(err)
-	locked.Status = http.StatusLocked
-	return &locked
+	return signed, nil
 }

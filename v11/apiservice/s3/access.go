@@ -9,38 +9,31 @@ import (
 	"gostore/chapter11/buckets"
 )
 
-// authenticate verifies the signature, and sets r.account and r.signature. A request without a
-// signature is no error: it just has no account. In a signed request, the fields of a form or the
-// query parameters x-amz-* then become headers.
+// authenticate refuses a request unless the root key has signed it, and sets r.signature. The query
+// parameters x-amz-* then become headers.
 func (s *Service) authenticate(r *request) error {
-	var err error
-	r.account, r.signature, err = s.Accounts.Authenticate(r.verifySignature)
+	signed, err := r.verifySignature(s.Root.SecretOf)
 	if err != nil {
 		return err
 	}
-	if r.account.Key == "" {
-		return nil
+	if signed.AccessKey == "" {
+		return refuse("AccessDenied", "the request is not signed")
 	}
 
-	if r.form != nil {
-		return r.adoptFormFields()
-	}
+	r.signature = signed
 	return r.adoptQueryHeaders()
 }
 
 // verifySignature verifies whichever kind of signature the request has.
 func (r *request) verifySignature(secrets signature.Secrets) (signature.Signature, error) {
-	if r.form != nil {
-		return signature.VerifyForm(r.form.fields, r.form.policy.expires, secrets, r.began)
-	}
 	if signature.IsV2(r.query) {
 		return signature.VerifyV2(r.Request, r.bucket, r.key, secrets, r.began)
 	}
 	return signature.Verify(r.Request, secrets, r.began)
 }
 
-// authorize checks whether the account may do the operation in this bucket. First it brings
-// r.settings and r.account up to date. If the settings cannot be read, r keeps the old ones:
+// authorize checks that the bucket exists, and has the owner and the ACL that the request expects.
+// First it brings r.settings up to date. If the settings cannot be read, r keeps the old ones:
 // zero settings would look like a deleted bucket.
 func (s *Service) authorize(r *request) error {
 	if r.bucket != "" {
@@ -51,20 +44,11 @@ func (s *Service) authorize(r *request) error {
 		r.settings = settings
 	}
 
-	account, err := s.Accounts.Current(r.account)
-	if err != nil {
-		return err
-	}
-	r.account = account
-
-	needsBucket := r.operation.access != anyAccount && r.operation.name != "CreateBucket"
+	needsBucket := r.operation.name != "ListBuckets" && r.operation.name != "CreateBucket"
 	if needsBucket && !r.settings.Exists() {
 		return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
 	}
 
-	if err := r.checkRights(); err != nil {
-		return err
-	}
 	if err := checkOwner(r.Header, "X-Amz-Expected-Bucket-Owner", r.settings); err != nil {
 		return err
 	}
@@ -81,30 +65,8 @@ func (s *Service) loadSettings(r *request) (buckets.Bucket, error) {
 	return s.buckets.Current(r.Context(), r.bucket)
 }
 
-// checkRights returns an error unless the client has the access that the operation needs.
-func (r *request) checkRights() error {
-	needed := r.operation.access
-	mayRead := r.account.MayRead(r.bucket)
-	if needed == public && (mayRead || r.isPublic()) {
-		return nil
-	}
-
-	switch {
-	case r.account.Key == "":
-		return refuse("AccessDenied", "the request is not signed")
-	case needed == admin && !r.account.MayAdminister(r.bucket):
-		return r.requireAdmin("use " + r.operation.name)
-	case needed == write && !r.account.MayWrite(r.bucket):
-		return refuse("AccessDenied", "account %s may not write to bucket %s", r.account.Key, r.bucket)
-	case needed != anyAccount && !mayRead:
-		return refuse("AccessDenied", "account %s may not read bucket %s", r.account.Key, r.bucket)
-	}
-	return nil
-}
-
 // reauthorize repeats authorize before a request changes something, because a client can take hours
-// to send its body. By then the account may be gone, or the bucket may have other settings or
-// another owner.
+// to send its body. By then the bucket may be deleted, or have other settings.
 func (s *Service) reauthorize(r *request) error {
 	before := r.settings
 	if err := s.authorize(r); err != nil {
@@ -118,30 +80,8 @@ func (s *Service) reauthorize(r *request) error {
 	return nil
 }
 
-// requireAdmin returns an error unless the account administers the bucket. action completes the
-// error message. Without the right admin, a stolen key can neither publish a bucket nor remove a
-// version from one with versioning.
-func (r *request) requireAdmin(action string) error {
-	if r.account.MayAdminister(r.bucket) {
-		return nil
-	}
-	return refuse("AccessDenied", "account %s needs the right admin for bucket %s to %s",
-		r.account.Key, r.bucket, action)
-}
-
-// isPublic reports whether everybody may read what the request names.
-func (r *request) isPublic() bool {
-	// Only the newest versions are public, so that deleting an object unpublishes it.
-	if r.query.Has("versionId") {
-		return false
-	}
-
-	aclAllows := r.settings.Public && !r.query.Has("location")
-	return aclAllows || r.policyAllows()
-}
-
 // checkOwner returns an error if the header with this name is set and does not name the bucket's
-// owner. Somebody else may have created a bucket with the name that the client expects.
+// owner, which is the key that created it.
 func checkOwner(header http.Header, name string, bucket buckets.Bucket) error {
 	wantOwner := header.Get(name)
 	if wantOwner == "" || !bucket.Exists() {

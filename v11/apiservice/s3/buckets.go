@@ -14,8 +14,7 @@ import (
 )
 
 type createBucketBody struct {
-	LocationConstraint string        // any region will do
-	Tags               []buckets.Tag `xml:"Tags>Tag"`
+	LocationConstraint string // any region will do
 	unknownXML
 }
 
@@ -29,18 +28,15 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 		return refuse("NotImplemented", "objects cannot be locked")
 	}
 
-	var wanted createBucketBody
 	if r.ContentLength != 0 {
+		var wanted createBucketBody
 		if err := s.readXML(w, r, &wanted); err != nil {
-			return err
-		}
-		if err := checkTags(wanted.Tags, maxBucketTags); err != nil {
 			return err
 		}
 	}
 
 	w.Header().Set("Location", "/"+r.bucket)
-	w.Header().Set("X-Amz-Bucket-Arn", arnPrefix+r.bucket)
+	w.Header().Set("X-Amz-Bucket-Arn", "arn:aws:s3:::"+r.bucket)
 	if r.settings.Exists() {
 		// The request that created it may have failed. Only a write shows that the bucket will stay.
 		err := s.changeBucket(r, func(*buckets.Bucket) {})
@@ -48,19 +44,13 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 			return err
 		}
 	}
-	return s.addBucket(r, wanted.Tags)
+	return s.addBucket(r)
 }
 
-// addBucket stores a new bucket with the request's ACL, unless another request was faster.
-func (s *Service) addBucket(r *request, tags []buckets.Tag) error {
-	acl, err := parseACL(r.Header, r.account.Key)
-	if err != nil {
+// addBucket stores a new bucket, unless another request was faster.
+func (s *Service) addBucket(r *request) error {
+	if _, err := parseACL(r.Header, s.Root.Key); err != nil {
 		return err
-	}
-	if acl == aclPublicRead {
-		if err := r.requireAdmin("publish it"); err != nil {
-			return err
-		}
 	}
 
 	return s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
@@ -71,9 +61,7 @@ func (s *Service) addBucket(r *request, tags []buckets.Tag) error {
 		bucket := buckets.Bucket{
 			ID:      rand.Text(),
 			Created: time.Now().UTC(),
-			Owner:   r.account.Key,
-			Public:  acl == aclPublicRead,
-			Tags:    tags,
+			Owner:   s.Root.Key,
 		}
 		return setBucket(all, r.bucket, bucket)
 	})
@@ -104,12 +92,6 @@ func (s *Service) headBucket(w http.ResponseWriter, _ *request) error {
 // PUT adds its version, and then reads the bucket in confirmBucket. So either the listing has the
 // version, or the PUT sees the mark and cancels the deletion.
 func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
-	if r.settings.Versioning != "" { // the next bucket with this name would have no versioning
-		if err := r.requireAdmin("delete it, because it has versioning"); err != nil {
-			return err
-		}
-	}
-
 	mark, err := s.markForDeletion(r)
 	if err != nil {
 		return err
@@ -243,7 +225,7 @@ type listedBucket struct {
 // maxListedBuckets is the largest number of buckets in one response.
 const maxListedBuckets = 10_000
 
-// listBuckets sends a page of the buckets that the account may read, sorted by name.
+// listBuckets sends a page of the buckets, sorted by name.
 func (s *Service) listBuckets(w http.ResponseWriter, r *request) error {
 	prefix := r.query.Get("prefix")
 	after := r.query.Get("continuation-token")
@@ -261,15 +243,14 @@ func (s *Service) listBuckets(w http.ResponseWriter, r *request) error {
 	}
 	var names []string
 	for name := range all {
-		isWanted := strings.HasPrefix(name, prefix) && name > after
-		if isWanted && r.account.MayRead(name) {
+		if strings.HasPrefix(name, prefix) && name > after {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
 
 	result := listBucketsResult{
-		Owner:  owner{ID: r.account.Key, DisplayName: r.account.Key},
+		Owner:  owner{ID: s.Root.Key, DisplayName: s.Root.Key},
 		Prefix: prefix,
 	}
 	if len(names) > limit {

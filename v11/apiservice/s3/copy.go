@@ -33,9 +33,6 @@ func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	if err := s.copyTags(sourceRequest, source, version.Headers); err != nil {
-		return err
-	}
 	if err := s.setCopyChecksum(r.Context(), algorithm, source, version.Headers); err != nil {
 		return err
 	}
@@ -85,8 +82,7 @@ func (s *Service) addCopy(r *request, version, source es.Metadata) (es.Metadata,
 	return version, nil
 }
 
-// parseCopySource returns a request for the object that r wants to copy. It has the account and the
-// headers of r.
+// parseCopySource returns a request for the object that r wants to copy. It has the headers of r.
 func (r *request) parseCopySource() (*request, error) {
 	escapedPath, rawQuery, _ := strings.Cut(r.Header.Get("X-Amz-Copy-Source"), "?")
 
@@ -109,15 +105,15 @@ func (r *request) parseCopySource() (*request, error) {
 		}
 	}
 
-	return &request{Request: r.Request, query: query, bucket: bucket, key: key, account: r.account}, nil
+	return &request{Request: r.Request, query: query, bucket: bucket, key: key}, nil
 }
 
 func errMalformedSource() error {
 	return refuse("InvalidArgument", "X-Amz-Copy-Source must be BUCKET/KEY in UTF-8, escaped like a URL")
 }
 
-// findSource returns the version to copy, if the account may read it and the conditions hold. It
-// puts the version's ID into the response.
+// findSource returns the version to copy, if the conditions hold. It puts the version's ID into the
+// response.
 func (s *Service) findSource(w http.ResponseWriter, sourceRequest *request) (es.Metadata, error) {
 	if err := s.authorizeSource(sourceRequest); err != nil {
 		return es.Metadata{}, err
@@ -140,7 +136,7 @@ func (s *Service) findSource(w http.ResponseWriter, sourceRequest *request) (es.
 	return source, nil
 }
 
-// authorizeSource loads r.settings, and checks that the account may read the object that r names.
+// authorizeSource loads r.settings, and checks that the bucket exists and has the expected owner.
 func (s *Service) authorizeSource(r *request) error {
 	settings, err := s.buckets.Cached(r.Context(), r.bucket)
 	if err != nil {
@@ -148,9 +144,6 @@ func (s *Service) authorizeSource(r *request) error {
 	}
 	r.settings = settings
 
-	if !r.account.MayRead(r.bucket) && !r.isPublic() {
-		return refuse("AccessDenied", "account %s may not read bucket %s", r.account.Key, r.bucket)
-	}
 	if !settings.Exists() {
 		return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
 	}
@@ -212,7 +205,7 @@ func describesBytes(name string) bool {
 }
 
 // These headers say whether a copy gets the metadata and the tags of its source. By default it
-// does.
+// does. Objects have no tags here, but clients send both.
 const (
 	metadataDirective = "X-Amz-Metadata-Directive"
 	taggingDirective  = "X-Amz-Tagging-Directive"

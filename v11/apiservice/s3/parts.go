@@ -121,32 +121,22 @@ func (s *Service) appendChecksumPiece(
 	return append(pieces, es.Blob{Hash: blobHash, Size: int64(len(sums))}), nil
 }
 
-// readPartChecksums returns the checksums of the count parts that follow the first skip parts. They
-// are zero values if they were not stored.
-func (s *Service) readPartChecksums(ctx context.Context, version es.Metadata, skip, count int) ([]checksum, error) {
-	sums := make([]checksum, count)
-	algorithm := version.Headers[partChecksumsHeader]
-	if !isAlgorithm(algorithm) || count == 0 {
-		return sums, nil
-	}
-
-	sumSize := newHash(algorithm).Size()
-	start := version.Size + int64(skip*sumSize) // the checksums follow the object's last byte
-	end := start + int64(count*sumSize)
+// readPartChecksum returns the stored checksum of a part, in base64.
+func (s *Service) readPartChecksum(ctx context.Context, version es.Metadata, partNumber int) (string, error) {
+	sumSize := newHash(version.Headers[partChecksumsHeader]).Size()
+	start := version.Size + int64((partNumber-1)*sumSize) // the checksums follow the object's last byte
+	end := start + int64(sumSize)
 	stored, err := s.Objects.OpenRange(ctx, version, start, end)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	defer stored.Close() // never fails
 
 	sum := make([]byte, sumSize)
-	for i := range sums {
-		if _, err := io.ReadFull(stored, sum); err != nil {
-			return nil, err
-		}
-		sums[i] = newChecksum(algorithm, base64.StdEncoding.EncodeToString(sum))
+	if _, err := io.ReadFull(stored, sum); err != nil {
+		return "", err
 	}
-	return sums, nil
+	return base64.StdEncoding.EncodeToString(sum), nil
 }
 
 // setBodyChecksum sets the checksum of the object or of one part, if the client asks for it.
@@ -171,7 +161,7 @@ func (s *Service) setBodyChecksum(w http.ResponseWriter, r *request, version es.
 // setPartChecksum tells the client the checksum of one part, if it is known.
 func (s *Service) setPartChecksum(w http.ResponseWriter, r *request, version es.Metadata, partNumber int) error {
 	algorithm := version.Headers[partChecksumsHeader]
-	if algorithm == "" {
+	if !isAlgorithm(algorithm) {
 		partIsWholeObject := version.Headers[partSizesHeader] == ""
 		if partIsWholeObject {
 			setChecksumHeaders(w, version)
@@ -179,16 +169,12 @@ func (s *Service) setPartChecksum(w http.ResponseWriter, r *request, version es.
 		return nil
 	}
 
-	const count = 1
-	skip := partNumber - 1
-	sums, err := s.readPartChecksums(r.Context(), version, skip, count)
+	sum, err := s.readPartChecksum(r.Context(), version, partNumber)
 	if err != nil {
 		return err
 	}
 
-	for _, sum := range sums[0].Elements { // at most one
-		w.Header().Set(checksumPrefix+algorithm, sum.Value)
-	}
+	w.Header().Set(checksumPrefix+algorithm, sum)
 	w.Header().Set(checksumTypeHeader, version.Headers[checksumTypeHeader])
 	return nil
 }

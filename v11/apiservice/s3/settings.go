@@ -35,11 +35,6 @@ func (s *Service) putVersioning(w http.ResponseWriter, r *request) error {
 	if wanted.Status != "Enabled" && wanted.Status != "Suspended" {
 		return refuse("MalformedXML", "the status must be Enabled or Suspended")
 	}
-	if wanted.Status == "Suspended" {
-		if err := r.requireAdmin("suspend versioning"); err != nil {
-			return err
-		}
-	}
 
 	return s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Versioning = wanted.Status })
 }
@@ -47,7 +42,6 @@ func (s *Service) putVersioning(w http.ResponseWriter, r *request) error {
 // The access control lists (ACLs) that the store supports.
 const (
 	aclPrivate       = "private"
-	aclPublicRead    = "public-read"
 	aclOwnerControls = "bucket-owner-full-control" // true of every object here
 )
 
@@ -65,7 +59,6 @@ type grantee struct {
 	Type        string `xml:"xsi:type,attr"`
 	ID          string `xml:",omitempty"`
 	DisplayName string `xml:",omitempty"`
-	URI         string `xml:",omitempty"`
 }
 
 type grant struct {
@@ -84,16 +77,11 @@ func (s *Service) getACL(w http.ResponseWriter, r *request) error {
 	const xsi = "http://www.w3.org/2001/XMLSchema-instance"
 	bucketOwner := grantee{XSI: xsi, Type: "CanonicalUser", ID: r.settings.Owner, DisplayName: r.settings.Owner}
 	grants := []grant{{Grantee: bucketOwner, Permission: "FULL_CONTROL"}}
-	if r.settings.Public {
-		everybody := grantee{XSI: xsi, Type: "Group", URI: allUsersURI}
-		grants = append(grants, grant{Grantee: everybody, Permission: "READ"})
-	}
 
 	return sendXML(w, aclResult{Owner: r.bucketOwner(), Grants: grants})
 }
 
-// putACL makes a bucket public or private. For an object it only checks that the object exists:
-// checkObjectACL has already refused an ACL that differs from the bucket's.
+// putACL changes nothing, because all buckets and objects are private. It only checks the request.
 func (s *Service) putACL(_ http.ResponseWriter, r *request) error {
 	acl, err := parseACL(r.Header, r.settings.Owner)
 	if err != nil {
@@ -107,16 +95,7 @@ func (s *Service) putACL(_ http.ResponseWriter, r *request) error {
 		_, err := s.findVersion(r)
 		return err
 	}
-
-	wantPublic := acl == aclPublicRead
-	if acl == aclOwnerControls || wantPublic == r.settings.Public {
-		return nil // no change
-	}
-
-	if err := r.requireAdmin("change its ACL"); err != nil {
-		return err
-	}
-	return s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Public = wantPublic })
+	return nil
 }
 
 // parseACL returns the ACL that a request names or spells out as grants, or "".
@@ -133,46 +112,29 @@ func parseACL(header http.Header, ownerID string) (string, error) {
 
 		grantees := strings.ReplaceAll(strings.Join(values, ","), `"`, "")
 		line := name + ": " + grantees
-		switch line {
-		case "X-Amz-Grant-Read: uri=" + allUsersURI:
-			acl = aclPublicRead
-		case "X-Amz-Grant-Full-Control: id=" + ownerID:
-			if acl == "" { // public-read has this grant too
-				acl = aclPrivate
-			}
-		default:
-			return "", refuse("NotImplemented", "%.200s is not supported: give the account the bucket instead", line)
+		if line != "X-Amz-Grant-Full-Control: id="+ownerID {
+			return "", refuse("NotImplemented", "%.200s is not supported: only chapter 12 has other accounts", line)
 		}
+		acl = aclPrivate
 	}
 
 	switch acl {
-	case "", aclPrivate, aclPublicRead, aclOwnerControls:
+	case "", aclPrivate, aclOwnerControls:
 		return acl, nil
 	case "public-read-write", "authenticated-read", "aws-exec-read", "bucket-owner-read", "log-delivery-write":
-		return "", refuse("NotImplemented", "the ACL %s is not supported: use private or public-read", acl)
+		return "", refuse("NotImplemented", "the ACL %s is not supported: use private, or public-read in chapter 12", acl)
 	}
-	return "", refuse("InvalidArgument", "%.80q is not an ACL: use private or public-read", acl)
+	return "", refuse("InvalidArgument", "%.80q is not an ACL: use private", acl)
 }
 
-// checkObjectACL refuses an ACL for an object unless its bucket has the same one. Otherwise a
-// private file would be public, or a public one private, and the client would not know. A policy
-// overrides the ACL private, as in S3.
+// checkObjectACL refuses an ACL for an object unless it is private, like its bucket.
 func (r *request) checkObjectACL() error {
 	if r.key == "" {
 		return nil
 	}
 
-	acl, err := parseACL(r.Header, r.settings.Owner)
-	if err != nil {
-		return err
-	}
-
-	wouldBePublic := acl == aclPrivate && r.settings.Public
-	wouldBePrivate := acl == aclPublicRead && !r.settings.Public && !r.policyAllows()
-	if wouldBePublic || wouldBePrivate {
-		return refuse("NotImplemented", "an object cannot be %s in bucket %s: it has the ACL of its bucket", acl, r.bucket)
-	}
-	return nil
+	_, err := parseACL(r.Header, r.settings.Owner)
+	return err
 }
 
 // missingSettingOperations returns the operations that read settings which this store does not
@@ -193,7 +155,7 @@ func missingSettingOperations() map[string]operation {
 		handle := func(http.ResponseWriter, *request) error {
 			return refuse(code, "the bucket has no setting %s", setting)
 		}
-		operations["GET /bucket?"+setting] = operation{name: "GetBucketSetting", access: read, handle: handle}
+		operations["GET /bucket?"+setting] = operation{name: "GetBucketSetting", handle: handle}
 	}
 	return operations
 }

@@ -204,13 +204,6 @@ func (s *Service) finishDeletion(ctx context.Context, marker es.Metadata) error 
 
 // deleteVersion removes a version permanently. It is no error if the version does not exist.
 func (s *Service) deleteVersion(r *request, id string) (deletion, error) {
-	isLikePlainDelete := r.settings.Versioning == "" && id == buckets.NullID
-	if !isLikePlainDelete {
-		if err := r.requireAdmin("delete a version"); err != nil {
-			return deletion{}, err
-		}
-	}
-
 	deleted := deletion{Key: r.key, VersionId: id}
 	version, err := s.versionToDelete(r.Context(), r.objectName(), id)
 	if hasCode(err, "NoSuchVersion") {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// tokenScope gives tokens a signing key of their own, which no request or form can have.
+// tokenScope gives tokens a signing key of their own, which no request can have.
 const tokenScope = "upload"
 
 // SignToken returns RANDOM.SIGNATURE.ACCESSKEY, the token for the URL of a resumable upload. random

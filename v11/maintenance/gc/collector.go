@@ -39,7 +39,7 @@ type Parts struct {
 	Counter    *rollback.Counter // notices if the metadata goes back to an older state
 	State      *status.State
 
-	// Sweep applies lifecycle rules, and removes the versions that S3 clients cannot see.
+	// Sweep ends old multipart uploads, and removes the versions that S3 clients cannot see.
 	Sweep func(context.Context) error
 }
 
