@@ -205,7 +205,7 @@ func describesBytes(name string) bool {
 }
 
 // These headers say whether a copy gets the metadata and the tags of its source. By default it
-// does. Objects have no tags here, but clients send both.
+// does. Objects have no tags here, but clients send that header anyway.
 const (
 	metadataDirective = "X-Amz-Metadata-Directive"
 	taggingDirective  = "X-Amz-Tagging-Directive"

@@ -30,7 +30,7 @@ type Service struct {
 	Uploads  *uploads.Service
 	Metadata *es.Client
 	Leases   *leases.Client
-	Root     accounts.Account // signs all requests
+	Root     accounts.Account // every request needs its signature
 	Domains  []string         // from ParseDomains; BUCKET.DOMAIN is the host name of a bucket
 
 	// HealthChecks all return nil while the service is ready.

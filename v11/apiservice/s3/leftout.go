@@ -11,6 +11,9 @@ func errOnlyInChapter12(feature string) error {
 	return refuse("NotImplemented", "only chapter 12 has %s", feature)
 }
 
+// allUsersURI stands for everybody in a grant.
+const allUsersURI = "http://acs.amazonaws.com/groups/global/AllUsers"
+
 // leftOutFeature returns the feature of chapter 12 that the query or a header asks for, or "".
 func (r *request) leftOutFeature() string {
 	isPublicACL := r.Header.Get("X-Amz-Acl") == "public-read"

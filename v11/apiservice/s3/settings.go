@@ -45,9 +45,6 @@ const (
 	aclOwnerControls = "bucket-owner-full-control" // true of every object here
 )
 
-// allUsersURI stands for everybody in a grant.
-const allUsersURI = "http://acs.amazonaws.com/groups/global/AllUsers"
-
 type aclResult struct {
 	XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ AccessControlPolicy"`
 	Owner   *owner
@@ -88,7 +85,7 @@ func (s *Service) putACL(_ http.ResponseWriter, r *request) error {
 		return err
 	}
 	if acl == "" || r.ContentLength != 0 {
-		return refuse("NotImplemented", "an ACL must be in the header X-Amz-Acl")
+		return refuse("NotImplemented", "an ACL must be in the header X-Amz-Acl, and only chapter 12 has public ones")
 	}
 
 	if r.key != "" {
