@@ -3,6 +3,7 @@
 //	go run ./tools/chapterdiff v4 v5         the step, part by part in reading order
 //	go run ./tools/chapterdiff v4 v5 write   one part
 //	go run ./tools/chapterdiff -tests v4 v5  with the tests, which are otherwise left out
+//	go run ./tools/chapterdiff -all v11 v12  with the later groups, which are otherwise only named
 //	go run ./tools/chapterdiff -stat v4 v5   only the parts and the sizes of their files
 //	go run ./tools/chapterdiff -o DIR v4 v5  writes DIR/v4 and DIR/v5, to compare in an editor
 //	go run ./tools/chapterdiff v0 v1         all of chapter 1
@@ -33,13 +34,14 @@ import (
 )
 
 // errUsage is returned for an invalid command line.
-var errUsage = errors.New("usage: chapterdiff [-tests] [-lang en|zh] [-stat | -o DIR] CHAPTER CHAPTER [PART], " +
-	"like chapterdiff v1 v2; -tests adds the tests, -stat prints only the sizes, " +
+var errUsage = errors.New("usage: chapterdiff [-all] [-tests] [-lang en|zh] [-stat | -o DIR] CHAPTER CHAPTER [PART], " +
+	"like chapterdiff v1 v2; -all prints every group of parts, -tests adds the tests, -stat prints only the sizes, " +
 	"and -o writes two folders for an editor")
 
 // view says what to show of a step.
 type view struct {
 	stat     bool // only the sizes, no changes
+	all      bool // also the changes in the groups after the first
 	tests    bool
 	language string // en or zh
 }
@@ -70,6 +72,7 @@ func run(ctx context.Context, root string, args []string) (string, error) {
 	flags.SetOutput(io.Discard) // errUsage is the message, in one line
 	var v view
 	flags.BoolVar(&v.stat, "stat", false, "")
+	flags.BoolVar(&v.all, "all", false, "")
 	flags.BoolVar(&v.tests, "tests", false, "")
 	flags.StringVar(&v.language, "lang", locale.Language(), "")
 	dir := flags.String("o", "", "")
@@ -127,17 +130,31 @@ func (v view) writeFolders(ctx context.Context, root, from, to, dir string) (str
 	return v.say("Compare %s with %s\n", "请比较 %s 和 %s\n", filepath.Join(dir, from), filepath.Join(dir, to)), nil
 }
 
-// showAll describes all parts of a step.
+// showAll describes all parts of a step. By default it only names those after the first group.
 func (v view) showAll(s *step.Step) string {
 	var b strings.Builder
+	hasSkipped := false
 	for i, part := range s.Parts {
-		if part.Group.En != "" && (i == 0 || part.Group != s.Parts[i-1].Group) {
+		isNewGroup := i == 0 || part.Group != s.Parts[i-1].Group
+		if isNewGroup && part.Group.En != "" {
 			size := step.Total(s.Group(part.Group), step.Code)
 			fmt.Fprintf(&b, "== %s (%s) ==\n\n", part.Group.In(v.language), plusMinus(size))
 		}
-		if len(v.filesOf(part)) > 0 {
-			b.WriteString(v.show(s, part) + "\n")
+		if len(v.filesOf(part)) == 0 {
+			continue
 		}
+
+		if v.all || v.stat || part.Group == s.Parts[0].Group {
+			b.WriteString(v.show(s, part) + "\n")
+		} else {
+			fmt.Fprintf(&b, "%s\n%s\n", part.Title.In(v.language), commandLine(s, part))
+			hasSkipped = true
+		}
+	}
+
+	if hasSkipped {
+		b.WriteString(v.say("To print all groups: ", "显示所有分组："))
+		fmt.Fprintf(&b, "go run ./tools/chapterdiff -all %s %s\n\n", s.From, s.To)
 	}
 	return b.String() + v.sizes(s)
 }
@@ -164,8 +181,7 @@ func (v view) show(s *step.Step, part step.Part) string {
 	for _, f := range files {
 		b.WriteString(sizeLine(plusMinus(f.Lines), f.Name()+v.remark(f)))
 	}
-	command := fmt.Sprintf("go run ./tools/chapterdiff %s %s %s", s.From, s.To, part.Name)
-	b.WriteString(sizeLine(plusMinus(step.Total(files, step.Code)), command))
+	b.WriteString(commandLine(s, part))
 
 	if !v.stat {
 		for _, f := range files {
@@ -173,6 +189,12 @@ func (v view) show(s *step.Step, part step.Part) string {
 		}
 	}
 	return b.String()
+}
+
+// commandLine returns a line with the size of a part, and the command that prints only this part.
+func commandLine(s *step.Step, part step.Part) string {
+	command := fmt.Sprintf("go run ./tools/chapterdiff %s %s %s", s.From, s.To, part.Name)
+	return sizeLine(plusMinus(step.Total(part.Files, step.Code)), command)
 }
 
 // filesOf returns the files of a part that the view shows.

@@ -63,6 +63,44 @@ func TestOutput(t *testing.T) {
 	require.Equal(t, wantTable, out)
 }
 
+const twoGroups = `v1 v2: The lesson | 课程
+
+v1 v2 data: Data services | 数据服务
+They store.
+它们负责存储。
+data/
+
+v1 v2: For later | 以后再读
+
+v1 v2 extra: An extra | 附加功能
+It can wait.
+可以先跳过。
+new.go
+`
+
+// TestLaterGroupsAreOnlyNamed checks that a reader gets the lesson's code, and learns how to get
+// the rest.
+func TestLaterGroupsAreOnlyNamed(t *testing.T) {
+	t.Setenv("LC_ALL", "C")
+	root := chapters(t)
+	require.NoError(t, os.WriteFile(filepath.Join(root, step.PartsFile), []byte(twoGroups), 0o644))
+
+	out, err := run(t.Context(), root, []string{"v1", "v2"})
+	require.NoError(t, err)
+	require.Contains(t, out, "\nrename to v2/data/moved.go\n")
+	require.Contains(t, out, "== For later (+1 −0) ==\n\nAn extra\n")
+	require.Contains(t, out, "chapterdiff v1 v2 extra\n")
+	require.Contains(t, out, "chapterdiff -all v1 v2\n")
+	require.NotContains(t, out, "new.go")
+
+	for _, args := range [][]string{{"-all", "v1", "v2"}, {"-stat", "v1", "v2"}, {"v1", "v2", "extra"}} {
+		out, err := run(t.Context(), root, args)
+		require.NoError(t, err)
+		require.Contains(t, out, "new.go", args)
+		require.NotContains(t, out, "-all", args)
+	}
+}
+
 func TestTestsNeedAFlag(t *testing.T) {
 	root := chapters(t)
 	for _, args := range [][]string{{"v1", "v2"}, {"v1", "v2", "rest"}, {"-stat", "v1", "v2"}} {
