@@ -76,7 +76,7 @@ groups:
         for: 20m # so that a reboot does not fire it
         annotations:
           summary: "the check {{ $labels.check }} is not ok: run gostore-admin status"
-      - alert: GostoreAccountsAreInvalid # from chapter 10 on
+      - alert: GostoreAccountsAreInvalid # from chapter 12 on
         expr: gostore_accounts_invalid > 0
         for: 1m
         annotations:
