@@ -390,4 +390,8 @@ func s3WrongSignature(t *testing.T, s *suite.Store) {
 
 	require.Equal(t, []string{"key"}, pages(t, b.Clients[0], b.Name, "", "", 10))
 	b.RequireBody(t, "key", "body")
+
+	log := s.Cluster.API[0].LogFile()
+	suite.AwaitLine(t, log, b.Name+"/key status=200 .* account="+owner.Key)
+	suite.AwaitLine(t, log, b.Name+"/key2 status=403 .* account=-")
 }

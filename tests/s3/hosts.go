@@ -48,7 +48,9 @@ func requireAnyHost(t *testing.T, u User, path string) {
 
 // s3PublicHosts checks that host names mean the same in requests without a signature.
 func s3PublicHosts(t *testing.T, s *suite.Store) {
-	requireContainerHosts(t, User{Store: s}, publishObject(t, s))
+	nobody := User{Store: s}
+	requireContainerHosts(t, nobody, publishObject(t, s))
+	require.Equal(t, "404 NoSuchBucket", outcome(nobody.askHost(t, http.MethodGet, "photos.localhost", "/_health")))
 
 	s = s.Another(t, withAnyHost)
 	requireAnyHost(t, User{Store: s}, publishObject(t, s))
@@ -64,7 +66,8 @@ func s3Health(t *testing.T, s *suite.Store) {
 		require.Equal(t, "ok\n", string(nobody.askHost(t, http.MethodGet, host, "/_health").Body), host)
 		require.Equal(t, http.StatusOK, nobody.askHost(t, http.MethodHead, host, "/_health").Status, host)
 	}
-	require.Equal(t, "404 NoSuchBucket", outcome(nobody.askHost(t, http.MethodGet, "photos.localhost", "/_health")))
+	root := RootAt(t, s, 0, "photos")
+	require.Equal(t, "404 NoSuchBucket", outcome(root.askHost(t, http.MethodGet, "photos.localhost", "/_health")))
 
 	setFault(func(*http.Request, string) (int, string) { return http.StatusServiceUnavailable, "{}" })
 	defer setFault(nil)
