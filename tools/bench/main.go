@@ -8,7 +8,7 @@
 //	go run ./tools/bench -compare "SCAN_INTERVAL=1s v8" v8   settings of services, as in a shell
 //	go run ./tools/bench -grow 1000,100000 -plot growth.svg v9   with 1,000 and with 100,000 objects stored in advance
 //	go run ./tools/bench -list 100000 s3:v10 minio    a page of 1,000 keys in a bucket of 100,000
-//	go run ./tools/bench -restore 100000 v10      replace a disk in a store with 100,000 objects
+//	go run ./tools/bench -restore 100000 v11      replace a disk in a store with 100,000 objects
 //	go run ./tools/bench -pass 100,100000 v11     time and memory of a pass over 100 and over 100,000 objects
 //	go run ./tools/bench -shards 10000000 v11     one data service with ten million shards
 //	go run ./tools/bench -dead 400 -services 24 "DEAD_AGE=1s v11"   rebuild the 400 shards of a dead data service
