@@ -158,6 +158,9 @@ labs:
       - file: apiservice/s3/objects.go
         names: [request.parseMetadata, request.writeCondition, Service.storeRequestBody, request.setPutHeaders]
         why: {en: the steps of a PUT, zh: PUT 的各个步骤}
+      - file: apiservice/leases/condition.go
+        names: [Client.CheckCondition]
+        why: {en: how s.Leases checks a condition, zh: s.Leases 怎样检查条件}
       - file: apiservice/s3/buckets.go
         names: [Service.confirmBucket]
         why: {en: a bucket that is deleted meanwhile, zh: 桶在此期间被删除怎么办}

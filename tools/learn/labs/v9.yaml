@@ -179,6 +179,12 @@ labs:
       - file: rs/stripe.go
         names: [Stripe.Reset, Stripe.Data, Stripe.Buffers]
         why: {en: one stripe, zh: 一个条带}
+      - file: rs/coder.go
+        names: [Coder.Encode]
+        why: {en: how c.coder encodes a stripe, zh: c.coder 怎样编码条带}
+      - file: rs/blob.go
+        names: [Blob.Header]
+        why: {en: the start of each file, zh: 每个文件的开头}
       - file: rs/table.go
         names: [NewTable, Table.Add, Table.Trailer]
         why: {en: the table at the end of each file, zh: 每个文件末尾的表}
