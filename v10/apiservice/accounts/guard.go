@@ -14,7 +14,7 @@ import (
 
 // Guard protects the native API (the store's own, as opposed to S3), which reaches the objects of
 // all buckets. A request needs the signature of the root key. Only /healthz and OPTIONS need none.
-// An upload has it in its token.
+// After the POST of a resumable upload, the token in its URL counts as the signature.
 //
 // With NATIVE_API=open, or if there is no root key, no request needs a signature.
 func (c Config) Guard(next http.Handler) http.Handler {

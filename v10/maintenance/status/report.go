@@ -9,8 +9,8 @@ import (
 )
 
 // Report is the response to GET /report. Its counters cover all passes and scans so far. A pass
-// goes through all blobs, to repair them or to remove orphans, which nothing refers to. A scan
-// reads all shards, to find corrupt ones.
+// goes through all blobs, to remove orphans, which nothing refers to. A scan reads all shards, to
+// find corrupt ones.
 type Report struct {
 	Health
 	DownSince  map[string]*time.Time `json:"downSince"`  // by the address of a data service; nil while it is up

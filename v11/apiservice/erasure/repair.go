@@ -25,8 +25,8 @@ const repairQuorum = 1
 // hold the missing shards.
 var errUnanswered = errors.New("not all data services replied")
 
-// Repairer restores missing and corrupt shards in the background, one blob at a time. It learns of
-// damage only when a client reads the blob.
+// Repairer restores missing and corrupt shards in the background, one blob at a time. It does not
+// look for damage itself: a caller, such as a GET, hands it the blob.
 type Repairer struct {
 	client   *Client
 	queue    *queue.Queue[rs.Blob]

@@ -90,7 +90,7 @@ func (c *Collector) checkClock(ctx context.Context) error {
 }
 
 // CheckDownSince forgets since when data services have been down, if the clock is wrong or was
-// wrong when the report was saved. Then repairs wait the full DEAD_AGE again for each to come back.
+// wrong when the report was saved. Then each is expected back for the full DEAD_AGE again.
 // Call CheckDownSince once, after loading the report. From then on the waits use the monotonic
 // clock.
 func (c *Collector) CheckDownSince(ctx context.Context) {

@@ -78,8 +78,8 @@ func answerFor(address, hexHash string, holder Holder) ([]byte, error) {
 	return json.Marshal(answer{Address: address, Shards: shards})
 }
 
-// Handler handles GET /locate/HASH with the same reply as Answer. API services use it during a
-// broker alarm, when the broker accepts no messages.
+// Handler handles GET /locate/HASH with the same reply as Answer. It lets maintenance and API
+// services ask one data service directly, even while the broker accepts no messages.
 func Handler(address string, holder Holder) http.Handler {
 	get := func(w http.ResponseWriter, r *http.Request) error {
 		hexHash, err := names.FromPath(r.URL.EscapedPath())
