@@ -73,8 +73,9 @@ func (s *State) Load(ctx context.Context) error {
 	s.Update(func(r *Report) {
 		saved.Health = r.Health
 
-		// Once this process has counted, its health rests on the damage and rollback that it knows.
-		if !r.Counted.IsZero() {
+		// Once this process has counted or found damage, its health rests on what it knows.
+		if !r.Counted.IsZero() || len(r.Damaged) > 0 {
+			saved.Corrupt = max(saved.Corrupt, r.Corrupt)
 			saved.Damaged = r.Damaged
 			saved.RolledBack = r.RolledBack
 		}

@@ -40,3 +40,15 @@ func TestConflictKeepsOwnCount(t *testing.T) {
 	require.Equal(t, "our clock is wrong", after.ExpiryPaused)
 	require.NotContains(t, before.DownSince, "other")
 }
+
+// TestConflictKeepsNewDamage checks that a corrupt file is not forgotten before it is saved. A
+// count learns from the total that it is out of date.
+func TestConflictKeepsNewDamage(t *testing.T) {
+	state := NewState(otherReport(`{"corrupt": 0}`), slog.New(slog.DiscardHandler))
+	state.SetCorrupt("a", File{Shard: 1}, true)
+
+	require.NoError(t, state.Save(t.Context()))
+
+	require.Equal(t, Damaged{"a": {{Shard: 1}}}, state.Get().Damaged)
+	require.EqualValues(t, 1, state.Get().Corrupt)
+}
