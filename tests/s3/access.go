@@ -35,6 +35,7 @@ func accessTests() []suite.Test {
 		{Name: "NativeAPINeedsAccount", Run: nativeAPINeedsAccount, Needs: suite.Exclusive},
 		{Name: "S3BucketReplacedInMidBody", Run: s3BucketReplacedInMidBody},
 		{Name: "S3WrongSignature", Run: s3WrongSignature},
+		{Name: "S3OtherOrigins", Run: s3OtherOrigins, Needs: suite.Exclusive},
 	}
 }
 
@@ -394,4 +395,25 @@ func s3WrongSignature(t *testing.T, s *suite.Store) {
 	log := s.Cluster.API[0].LogFile()
 	suite.AwaitLine(t, log, b.Name+"/key status=200 .* account="+owner.Key)
 	suite.AwaitLine(t, log, b.Name+"/key2 status=403 .* account=-")
+}
+
+// s3OtherOrigins uploads to a presigned URL as a page in a browser does. Its preflight has no valid
+// signature, and must succeed only for a page in ALLOWED_ORIGINS.
+func s3OtherOrigins(t *testing.T, s *suite.Store) {
+	const page = "https://app.example"
+	s = s.Maintained(t, "ALLOWED_ORIGINS="+page)
+	client, bucket := NewClient(t, s, 0)
+	link, err := client.PresignedPutObject(t.Context(), bucket, "key", time.Hour)
+	require.NoError(t, err)
+
+	header := http.Header{"Origin": {page}, "Access-Control-Request-Method": {http.MethodPut}}
+	for _, method := range []string{http.MethodOptions, http.MethodPut} {
+		got := s.SendWith(t, method, link.String(), header, nil)
+		require.Less(t, got.Status, http.StatusMultipleChoices, "%s: %s", method, got.Body)
+		require.Equal(t, page, got.Header.Get("Access-Control-Allow-Origin"), method)
+	}
+
+	header.Set("Origin", "https://other.example")
+	got := s.SendWith(t, http.MethodOptions, link.String(), header, nil)
+	require.Empty(t, got.Header.Get("Access-Control-Allow-Origin"))
 }
