@@ -328,6 +328,7 @@ func maintenanceTests() []Test {
 		{"RefusalIsReported", maintaining(), refusalIsReported, Exclusive},
 		{"CorruptionEndsPromises", maintaining(), corruptionEndsPromises, Exclusive},
 		{"CorruptionIsALoss", maintaining(), corruptionIsALoss, Exclusive},
+		{"RepairFindsIntactCopy", maintaining(), repairFindsIntactCopy, Exclusive},
 		{"LossNeedsNoScan", maintaining(), lossNeedsNoScan, Exclusive},
 		{"CorruptCopiesAreNoLoss", planning(), corruptCopiesAreNoLoss, Exclusive},
 		{"LostObjectIsGivenUp", maintaining(), lostObjectIsGivenUp, Exclusive},

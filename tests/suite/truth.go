@@ -274,6 +274,23 @@ func (s *Store) requireOneLoss(t *testing.T, m Maintenance, name string) {
 	}
 }
 
+// repairFindsIntactCopy leaves four intact shards, two of them on one disk. A locate prefers the corrupt copy that has
+// a disk of its own, but the repair must not give up there.
+func repairFindsIntactCopy(t *testing.T, s *Store) {
+	s = s.paused(t)
+	body := NewBody(Wide)
+	name, files, contents := s.PutShards(t, body)
+	s.PlantShard(t, s.OwnerOf(t, files[1]), body, 0, contents[0])
+	flip(t, files[0], 100)
+	require.NoError(t, os.Remove(files[4]))
+	require.NoError(t, os.Remove(files[5]))
+
+	s.hurry(t)
+	s.requireRedundant(t)
+	s.RequireNeverLost(t)
+	Eventually(t, recoveryTimeout, func() error { return s.TryGet(t.Context(), s.API[0], name, body) })
+}
+
 // corruptCopiesAreNoLoss adds a corrupt copy of every shard, on the disk of another one. Whichever copies maintenance
 // tries first, it must not call a blob lost, and must end with six intact files.
 func corruptCopiesAreNoLoss(t *testing.T, s *Store) {

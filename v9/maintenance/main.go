@@ -142,6 +142,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 	locator := locate.NewLocator(broker, dataServices.Live, dataClient.Client, stats.Locates(), log)
 	repairer := erasure.NewRepairer(shardClient, locator, dataServices, stats.Repaired(), log)
+	repairer.NewSearch = locator.Retrying
+
 	scanner := scan.New(cfg.scan, scan.Parts{
 		DataServices: dataServices,
 		DataClient:   dataClient,

@@ -28,6 +28,10 @@ var errUnanswered = errors.New("not all data services replied")
 // Repairer restores missing and corrupt shards in the background, one blob at a time. It does not
 // look for damage itself: a caller, such as a GET, hands it the blob.
 type Repairer struct {
+	// NewSearch returns a Reader.Search for a blob. Without it, a corrupt copy of a shard may hide an
+	// intact one. May be nil. Set it before the first repair.
+	NewSearch func(hexHash string) func(context.Context, placement.Locations) (placement.Locations, error)
+
 	client   *Client
 	queue    *queue.Queue[rs.Blob]
 	repaired *metrics.Counter // counts restored shards
@@ -88,6 +92,9 @@ func (r *Repairer) Repair(ctx context.Context, blob rs.Blob) error {
 func (r *Repairer) rewriteShards(ctx context.Context, blob rs.Blob, from, to placement.Locations) error {
 	reader := r.client.Open(ctx, blob, from)
 	defer reader.Close()
+	if r.NewSearch != nil {
+		reader.Search = r.NewSearch(hash.Hash(blob.Hash()).Hex())
+	}
 
 	var noReplacements []string // a replacement could end up with two shards
 	_, written, err := r.client.Write(ctx, blob, reader.Stripes(), to, noReplacements, repairQuorum)
