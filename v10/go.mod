@@ -14,7 +14,6 @@ require (
 	github.com/stretchr/testify v1.12.1
 	github.com/zeebo/xxh3 v1.2.1
 	golang.org/x/sync v0.25.0
-	golang.org/x/time v0.16.0
 	gostore/common v0.0.0
 	gostore/tests v0.0.0
 	gostore/tools v0.0.0

@@ -8,8 +8,6 @@ require (
 	github.com/klauspost/reedsolomon v1.15.0
 	github.com/olivere/elastic/v7 v7.0.32
 	github.com/stretchr/testify v1.12.1
-	golang.org/x/sync v0.25.0
-	golang.org/x/time v0.16.0
 	gostore/common v0.0.0
 	gostore/tests v0.0.0
 	gostore/tools v0.0.0
@@ -32,6 +30,7 @@ require (
 	github.com/valyala/histogram v1.2.0 // indirect
 	github.com/zeebo/xxh3 v1.2.1 // indirect
 	go.yaml.in/yaml/v3 v3.0.6 // indirect
+	golang.org/x/sync v0.25.0 // indirect
 	golang.org/x/sys v0.51.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )
