@@ -310,6 +310,8 @@ func (s *site) search() {
 	s.visit("zh/search.html?q=" + url.QueryEscape("即时修复"))
 	s.sees("#sections a", "即时修复")
 	s.visit("zh/search.html?q=" + url.QueryEscape("分片丢失")) // no page has these words side by side
+	s.waits(`document.querySelector("#sections a") !== null`)
+	s.run(`document.querySelector("#sections button")?.click()`) // the first ten change with every edit of a page
 	s.sees("#sections", "第 5 章")
 	s.visit("search.html?q=" + url.QueryEscape("<img src=x onerror=fail()> ("))
 	s.sees("#none", "Nothing was found")
