@@ -312,7 +312,7 @@ func (s *site) search() {
 	s.visit("zh/search.html?q=" + url.QueryEscape("分片丢失")) // no page has these words side by side
 	s.waits(`document.querySelector("#sections a") !== null`)
 	s.run(`document.querySelector("#sections button")?.click()`) // the first ten change with every edit of a page
-	s.sees("#sections", "第 5 章")
+	s.sees("#sections", "第 8 章：数据维护")
 	s.visit("search.html?q=" + url.QueryEscape("<img src=x onerror=fail()> ("))
 	s.sees("#none", "Nothing was found")
 
