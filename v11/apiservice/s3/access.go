@@ -21,7 +21,12 @@ func (s *Service) authenticate(r *request) error {
 	}
 
 	r.signature = signed
-	return r.adoptQueryHeaders()
+	if err := r.adoptQueryHeaders(); err != nil {
+		return err
+	}
+
+	joinAmzHeaders(r.Header)
+	return nil
 }
 
 // verifySignature verifies whichever kind of signature the request has.
@@ -124,4 +129,15 @@ func (r *request) adoptQueryHeaders() error {
 		r.Header.Del("X-Amz-Sdk-Checksum-Algorithm")
 	}
 	return nil
+}
+
+// joinAmzHeaders gives each header x-amz-* the one value that was signed. The values "a" and "b"
+// have the same signature as "a,b". If we read only the first, a link that copies the object a,b
+// could copy the object a.
+func joinAmzHeaders(header http.Header) {
+	for name, values := range header {
+		if strings.HasPrefix(name, "X-Amz-") && len(values) > 1 {
+			header.Set(name, strings.Join(values, ","))
+		}
+	}
 }

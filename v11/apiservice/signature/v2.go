@@ -43,9 +43,18 @@ func VerifyV2(r *http.Request, bucket, key string, secrets Secrets, now time.Tim
 		return Signature{}, unknownKeyError()
 	}
 
-	lines := []string{r.Method, r.Header.Get("Content-MD5"), r.Header.Get("Content-Type"), query.Get("Expires")}
+	resource, err := canonicalResource("/"+bucket+"/"+key, query)
+	if err != nil {
+		return Signature{}, err
+	}
+
+	// Sign all values. Otherwise a second Content-Type could turn an image into a web page.
+	contentMD5 := strings.Join(r.Header.Values("Content-MD5"), ",")
+	contentType := strings.Join(r.Header.Values("Content-Type"), ",")
+
+	lines := []string{r.Method, contentMD5, contentType, query.Get("Expires")}
 	lines = append(lines, amzHeaderLines(r.Header, query)...)
-	lines = append(lines, canonicalResource("/"+bucket+"/"+key, query))
+	lines = append(lines, resource)
 
 	computed := signV2(secret, strings.Join(lines, "\n"))
 	if !hmac.Equal([]byte(computed), []byte(query.Get("Signature"))) {
@@ -62,7 +71,8 @@ func signV2(secret, text string) string {
 }
 
 // amzHeaderLines returns a line name:value for each header x-amz-*, including those that the client
-// has moved to the query. The lines are sorted by name.
+// has moved to the query. The lines are sorted by name. A colon in a name or a line feed in a value
+// would make them ambiguous, so the caller of VerifyV2 must refuse parameters that are no headers.
 func amzHeaderLines(header http.Header, query url.Values) []string {
 	var lines []string
 	for _, fields := range []map[string][]string{header, query} {
@@ -89,26 +99,66 @@ func compareHeaderLines(a, b string) int {
 }
 
 // canonicalResource returns the path with the query parameters that the signature covers.
-func canonicalResource(path string, query url.Values) string {
+func canonicalResource(path string, query url.Values) (string, error) {
 	var covered []string
 	for name, values := range query {
-		switch name {
-		case "acl", "cors", "delete", "lifecycle", "location", "object-lock", "policy", "replication",
-			"tagging", "uploads", "versioning", "versions", "website":
+		if isSignedWithoutValue(name) {
 			covered = append(covered, name)
-		case "partNumber", "uploadId", "versionId":
-			covered = append(covered, name+"="+values[0])
-		default:
-			if strings.HasPrefix(name, "response-") {
-				covered = append(covered, name+"="+values[0])
+		}
+		if !isSignedWithValue(name) {
+			continue
+		}
+
+		for _, value := range values {
+			if hidesParameter(name, value) {
+				return "", refuse("AccessDenied",
+					"the parameter %.80q is ambiguous in Signature Version 2: set the client to Version 4", name)
 			}
+			covered = append(covered, name+"="+value)
 		}
 	}
 	slices.Sort(covered)
 
 	path = escape(path, "/")
 	if len(covered) == 0 {
-		return path
+		return path, nil
 	}
-	return path + "?" + strings.Join(covered, "&")
+	return path + "?" + strings.Join(covered, "&"), nil
+}
+
+// isSignedWithoutValue reports whether Version 2 signs only the name of this parameter.
+func isSignedWithoutValue(name string) bool {
+	switch name {
+	case "acl", "cors", "delete", "lifecycle", "location", "object-lock", "policy", "replication", "restore",
+		"tagging", "torrent", "uploads", "versioning", "versions", "website":
+		return true
+	}
+	return false
+}
+
+// isSignedWithValue reports whether Version 2 signs this parameter as NAME=VALUE.
+func isSignedWithValue(name string) bool {
+	switch name {
+	case "partNumber", "uploadId", "versionId":
+		return true
+	}
+	return strings.HasPrefix(name, "response-")
+}
+
+// hidesParameter reports whether other parameters would be signed as the same text. Version 2 signs
+// them without escaping. So a%26versionId%3D1 has the signature of a&versionId=1, but would return
+// the newest version. Any other & is harmless, as in the file name Q&A.pdf.
+func hidesParameter(name, value string) bool {
+	if strings.ContainsAny(name, "&=") {
+		return true
+	}
+
+	parts := strings.Split(value, "&")
+	for _, part := range parts[1:] {
+		hidden, _, _ := strings.Cut(part, "=")
+		if isSignedWithoutValue(hidden) || isSignedWithValue(hidden) {
+			return true
+		}
+	}
+	return false
 }

@@ -1,0 +1,56 @@
+package signature
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// codeOfV2 sends a query and some Content-Types with the signature of another query and image/png.
+// It returns the error code, or "".
+func codeOfV2(signedQuery, sentQuery string, contentTypes ...string) string {
+	credentials := url.Values{
+		"AWSAccessKeyId": {accessKey},
+		"Expires":        {"60"},
+		"Signature":      {signV2(secretKey, "PUT\n\nimage/png\n60\n/photos/a?"+signedQuery)},
+	}
+	r := httptest.NewRequest(http.MethodPut, "/photos/a?"+sentQuery+"&"+credentials.Encode(), nil)
+	r.Header["Content-Type"] = contentTypes
+
+	_, err := verifyV2(r, secrets, time.Unix(0, 0))
+	return code(err)
+}
+
+// TestV2HiddenParameters moves a signed parameter into its neighbor. If that is accepted, the link
+// to an old version returns the newest one.
+func TestV2HiddenParameters(t *testing.T) {
+	const name = "response-content-disposition"
+	for _, test := range []struct{ signed, sent, want string }{
+		{name + "=a&versionId=1", name + "=a&versionId=1", ""},
+		{name + "=Q&A=terms&policy.pdf", name + "=Q%26A%3Dterms%26policy.pdf", ""},
+		{name + "=policy", name + "=policy", ""},
+
+		{name + "=a&versionId=1", name + "=a%26versionId%3D1", "AccessDenied"},
+		{name + "=Q&A&versionId=1", name + "=Q%26A%26versionId%3D1", "AccessDenied"},
+		{name + "=a&versionId=1", name + "%3Da%26versionId=1", "AccessDenied"},
+		{name + "=a=b", name + "%3Da=b", "AccessDenied"},
+		{name + "=a&tagging", name + "=a%26tagging", "AccessDenied"},
+		{name + "=a&response-expires=0", name + "=a%26response-expires%3D0", "AccessDenied"},
+		{"partNumber=1&uploadId=a", "partNumber=1%26uploadId%3Da", "AccessDenied"},
+
+		{"tagging&versionId=1", "tagging%26versionId=1", "SignatureDoesNotMatch"},
+		{"versionId=1", "versionId=1&versionId=2", "SignatureDoesNotMatch"},
+	} {
+		require.Equal(t, test.want, codeOfV2(test.signed, test.sent, "image/png"), test.sent)
+	}
+}
+
+// TestV2SecondContentType adds a type to the signed one. Both would be stored, and browsers use the
+// last.
+func TestV2SecondContentType(t *testing.T) {
+	require.Equal(t, "SignatureDoesNotMatch", codeOfV2("uploads", "uploads", "image/png", "text/html"))
+}
