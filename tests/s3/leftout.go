@@ -36,6 +36,7 @@ func s3LeftOutRequests(t *testing.T, s *suite.Store) {
 	for setting, body := range map[string]string{"?policy": policy, "?lifecycle": expiry, "?tagging": OneTag} {
 		requireRefusal(u, "PUT "+setting, body)
 		requireRefusal(u, "GET "+setting, "")
+		requireRefusal(u, "GET "+setting+"=1&Version=2006-03-01", "")
 		requireRefusal(u, "DELETE "+setting, "")
 	}
 	requireRefusal(u, "PUT /key?tagging", OneTag)

@@ -18,6 +18,7 @@ import (
 func refusalTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3UnknownInputs", Run: s3UnknownInputs},
+		{Name: "S3Labels", Run: s3Labels},
 		{Name: "S3ChecksumOfXML", Run: s3ChecksumOfXML},
 		{Name: "S3BucketInHost", Run: s3BucketInHost, Needs: suite.Exclusive},
 		{Name: "S3ContainerHosts", Run: s3ContainerHosts},
@@ -29,6 +30,8 @@ func refusalTests() []suite.Test {
 		{Name: "S3ConditionalDeletes", Run: s3ConditionalDeletes},
 		{Name: "S3DateConditions", Run: s3DateConditions},
 		{Name: "S3ConditionOfUpload", Run: s3ConditionOfUpload},
+		{Name: "S3RepeatedConditions", Run: s3RepeatedConditions},
+		{Name: "S3SplitHeader", Run: s3SplitHeader},
 		{Name: "S3MarkerIsDeleted", Run: s3MarkerIsDeleted},
 	}
 }
@@ -66,6 +69,19 @@ func s3UnknownInputs(t *testing.T, s *suite.Store) {
 	require.Empty(t, Field(u.Want(t, "200", "GET ?versioning", ""), "Status"))
 	require.Equal(t, "body", string(u.Want(t, "200", "GET /key?v=2&utm_source=mail", "").Body))
 	u.Want(t, "200", "HEAD /key?v=2", "")
+}
+
+// s3Labels adds parameters that mean nothing to S3, as Apache libcloud does.
+func s3Labels(t *testing.T, s *suite.Store) {
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+
+	u.Want(t, "200", "PUT /key?x-purpose=snapshot", "body")
+	u.Want(t, "501 NotImplemented", "DELETE /key?x-amz-invented=1", "")
+	require.Equal(t, "key", Field(u.Want(t, "200", "GET ?Version=2006-03-01", ""), "Key"))
+
+	u.Want(t, "204", "DELETE /key?Version=2006-03-01", "")
+	b.RequireBody(t, "key", "")
 }
 
 // s3ChecksumOfXML sends a DeleteObjects whose body does not have the checksum that current SDKs send instead of an MD5.
@@ -223,6 +239,49 @@ func s3ConditionOfUpload(t *testing.T, s *suite.Store) {
 	got := u.Want(t, "200", "GET /key", "")
 	require.Equal(t, "0", string(got.Body))
 	require.Empty(t, got.Header.Get("If-None-Match"))
+}
+
+// s3RepeatedConditions sends a condition with each request of an upload, as the CRT client does. It
+// no longer holds, but only the completion may fail.
+func s3RepeatedConditions(t *testing.T, s *suite.Store) {
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT /key", "body")
+
+	for name, value := range map[string]string{"If-Match": `"other"`, "If-None-Match": "*"} {
+		upload := "/key?uploadId=" + Field(u.Want(t, "200", "POST /key?uploads", ""), "UploadId")
+		etag := u.Want(t, "200", "PUT "+upload+"&partNumber=1", "part", name, value).Header.Get("ETag")
+		u.Want(t, "200", "PUT "+upload+"&partNumber=2", "", name, value, "X-Amz-Copy-Source", b.Name+"/key")
+		u.Want(t, "200", "GET "+upload, "", name, value)
+
+		list := "<C><Part><PartNumber>1</PartNumber><ETag>" + etag + "</ETag></Part></C>"
+		u.Want(t, "412 PreconditionFailed", "POST "+upload, list, name, value)
+		u.Want(t, "204", "DELETE "+upload, "", name, value)
+	}
+	b.RequireBody(t, "key", "body")
+}
+
+// s3SplitHeader splits a signed header at its comma. The signature still matches, so the request
+// must still mean the same.
+func s3SplitHeader(t *testing.T, s *suite.Store) {
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT /a", "secret")
+	u.Want(t, "200", "PUT /a,b", "shared")
+
+	newCopy := func() http.Request {
+		r := u.request(t.Context(), http.MethodPut, "/copy", nil)
+		r.Header = http.Header{"X-Amz-Copy-Source": {b.Name + "/a,b"}}
+		return *r
+	}
+	for _, r := range []*http.Request{
+		signer.PreSignV4(newCopy(), u.Key, u.Secret, "", "us-east-1", 600),
+		signer.PreSignV2(newCopy(), u.Key, u.Secret, 600, false),
+	} {
+		r.Header["X-Amz-Copy-Source"] = []string{b.Name + "/a", "b"}
+		require.Equal(t, "200", outcome(answerTo(s, r)))
+		b.RequireBody(t, "copy", "shared")
+	}
 }
 
 // s3MarkerIsDeleted deletes the last version of each page before it asks for the next. No version may be skipped.

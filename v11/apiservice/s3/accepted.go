@@ -3,6 +3,8 @@ package s3
 import (
 	"encoding/xml"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 
 	"gostore/common/httpd"
@@ -10,7 +12,8 @@ import (
 
 // S3 gets new operations every year. They differ from a plain PUT or DELETE only by a query
 // parameter or a header, so a server that ignores those overwrites or deletes the object. This file
-// lists what each operation accepts, and everything else gets a 501.
+// lists what each operation accepts, and everything else gets a 501. The exceptions are parameters
+// that clients add for their own purposes: see dropLabels and mayIgnoreParameter.
 
 // inputs has the names of query parameters and of headers, separated by spaces. A * at the end of a
 // name stands for any text.
@@ -49,6 +52,8 @@ func acceptedInputs() map[string]inputs {
 		listing   = "prefix delimiter encoding-type metadata unsorted allow-unordered "
 		listingV2 = "list-type start-after continuation-token fetch-owner"
 
+		download = "versionId partNumber response-*"
+
 		// These two headers change nothing in a store without archives and locks.
 		archives = "X-Amz-Optional-Object-Attributes"
 		locks    = "X-Amz-Bypass-Governance-Retention"
@@ -63,17 +68,24 @@ func acceptedInputs() map[string]inputs {
 		"ListObjectVersions": {parameters: listing + "max-keys key-marker version-id-marker", headers: archives},
 		"DeleteObjects":      {headers: locks},
 
-		"PutObject":    {headers: newObject},
-		"CopyObject":   {headers: newObject + source},
-		"GetObject":    {headers: conditions},
-		"HeadObject":   {headers: conditions},
-		"DeleteObject": {parameters: "versionId", headers: conditions + locks},
-		"PutObjectAcl": {parameters: "versionId", headers: acl},
+		"PutObject":        {headers: newObject},
+		"CopyObject":       {headers: newObject + source},
+		"GetObject":        {parameters: download, headers: conditions},
+		"HeadObject":       {parameters: download, headers: conditions},
+		"DeleteObject":     {parameters: "versionId", headers: conditions + locks},
+		"GetObjectAcl":     {parameters: "versionId"},
+		"PutObjectAcl":     {parameters: "versionId", headers: acl},
+		"GetObjectTagging": {parameters: "versionId"},
 
 		"ListMultipartUploads":  {parameters: listing + "max-uploads key-marker upload-id-marker"},
 		"CreateMultipartUpload": {headers: newObject},
-		"UploadPart":            {parameters: "partNumber"},
-		"UploadPartCopy":        {parameters: "partNumber", headers: source + "X-Amz-Copy-Source-Range"},
+
+		// The CRT client of the AWS SDKs repeats an upload's conditions in each request. These
+		// operations ignore them, because the completion decides.
+		"UploadPart":           {parameters: "partNumber", headers: conditions},
+		"UploadPartCopy":       {parameters: "partNumber", headers: conditions + source + "X-Amz-Copy-Source-Range"},
+		"ListParts":            {parameters: "max-parts part-number-marker", headers: conditions},
+		"AbortMultipartUpload": {headers: conditions},
 
 		// minio-go repeats the object's headers when it completes an upload.
 		"CompleteMultipartUpload": {headers: newObject + "X-Amz-Mp-Object-Size"},
@@ -102,11 +114,18 @@ func (r *request) selector() string {
 }
 
 // checkRequest refuses a request with a parameter, an x-amz- header or a condition that the
-// operation does not accept.
+// operation does not accept. It removes ignored parameters from r.query, so they have no effect.
 func (in inputs) checkRequest(r *request, operationName string) error {
-	for name := range r.query {
-		if !in.acceptsParameter(r, name) {
+	for name, values := range r.query {
+		isAccepted := in.acceptsParameter(r, name)
+		switch {
+		case !isAccepted && r.mayIgnoreParameter(name):
+			r.query.Del(name)
+		case !isAccepted:
 			return refuse("NotImplemented", "%s does not support the parameter %.80q", operationName, name)
+		case slices.Min(values) != slices.Max(values):
+			// No signature covers their order, so the holder of a link could choose the first one.
+			return refuse("InvalidArgument", "the parameter %.80q has different values: send one", name)
 		}
 	}
 
@@ -128,12 +147,30 @@ func (in inputs) acceptsParameter(r *request, name string) bool {
 	if listHas(in.parameters, name) || listHas(commonParameters, name) {
 		return true
 	}
-	if strings.HasPrefix(strings.ToLower(name), "x-amz-") {
-		return true // it has become a header, and is checked as one
-	}
 
-	// Links to objects carry all sorts of parameters for caches and statistics.
-	return r.isRead() && r.key != ""
+	// In a signed request it has become a header, and is checked as one.
+	return strings.HasPrefix(strings.ToLower(name), "x-amz-")
+}
+
+// dropLabels removes the only parameters that a write ignores. Apache libcloud adds Version to all
+// requests, and S3 leaves x-* to its users, for their logs. Any other name may be a mistake: a DELETE
+// with a misspelled versionId must not delete the object.
+func dropLabels(query url.Values) {
+	for name := range query {
+		lowerName := strings.ToLower(name)
+		isCustom := strings.HasPrefix(lowerName, "x-") && !strings.HasPrefix(lowerName, "x-amz-")
+		if isCustom || listHas("Version response-*", name) {
+			query.Del(name)
+		}
+	}
+}
+
+// mayIgnoreParameter reports whether the request is a read that can ignore this unknown parameter.
+// A name without a value may select an operation that we do not know. Links to objects are exempt,
+// because they carry all sorts of parameters for caches and statistics.
+func (r *request) mayIgnoreParameter(name string) bool {
+	hasValue := r.query.Get(name) != ""
+	return r.isRead() && (hasValue || r.key != "")
 }
 
 // mayIgnoreHeader reports whether an operation can safely ignore this header.

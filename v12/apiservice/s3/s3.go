@@ -122,7 +122,7 @@ type request struct {
 	*http.Request
 	began time.Time
 
-	query     url.Values
+	query     url.Values // without the parameters that we ignore
 	bucket    string
 	key       string
 	form      *form // nil unless the request is an HTML form
@@ -239,6 +239,9 @@ func (s *Service) parseURL(r *request) error {
 		return refuse("InvalidArgument", "the query of the URL is malformed: %v", err)
 	}
 	r.query = query
+	if !r.isRead() {
+		dropLabels(r.query)
+	}
 
 	bucket, err := s.bucketInHost(r.Host)
 	if err != nil {
