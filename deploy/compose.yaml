@@ -61,6 +61,7 @@ services:
       S3_ROOT_SECRET: ${S3_ROOT_SECRET:?choose a secret of at least 8 characters, see docs/compose.md}
       S3_BUCKETS: ${S3_BUCKETS:-}
       S3_DOMAIN: ${S3_DOMAIN:-}
+      ALLOWED_ORIGINS: ${ALLOWED_ORIGINS:-}
       S3_ADDRESS: ":9000"
       LISTEN_ADDRESS: ":12351"
     networks: [default, private]

@@ -8,15 +8,14 @@ import (
 
 // CORS lets web pages from the allowed origins use next. "*" allows all, but only an origin that is
 // listed by name may send credentials, such as the cookie for a proxy in front of the store.
+// allowed is the setting ALLOWED_ORIGINS.
 func CORS(allowed []string, next http.Handler) http.Handler {
-	if len(allowed) == 0 {
-		return next
-	}
-
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		response := recorderOf(w)
 		header := response.Header()
-		header.Set("Vary", "Origin")
+		if len(allowed) > 0 {
+			header.Set("Vary", "Origin")
+		}
 
 		origin := r.Header.Get("Origin")
 		switch {
@@ -39,11 +38,21 @@ func CORS(allowed []string, next http.Handler) http.Handler {
 			return
 		}
 
-		// The browser ignores this response if the origin is not allowed.
+		if header.Get("Access-Control-Allow-Origin") == "" {
+			Handler(refuseOrigin).ServeHTTP(response, r)
+			return
+		}
+
 		header.Set("Access-Control-Allow-Methods", method)
 		header.Set("Access-Control-Allow-Headers", r.Header.Get("Access-Control-Request-Headers"))
 		response.WriteHeader(http.StatusNoContent)
 	})
+}
+
+// refuseOrigin answers the preflight request of a page that may not use the store.
+func refuseOrigin(_ http.ResponseWriter, r *http.Request) error {
+	return Errorf(http.StatusForbidden,
+		"web pages from %.200q may not use the store: add that origin to ALLOWED_ORIGINS", r.Header.Get("Origin"))
 }
 
 // exposeByName lets a page read all fields of header. For a request with credentials, browsers do

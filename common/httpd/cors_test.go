@@ -1,8 +1,10 @@
 package httpd
 
 import (
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,5 +36,24 @@ func TestCredentialsNeedNamedOrigin(t *testing.T) {
 		other := ask("https://other.example")
 		require.Empty(t, other.Get("Access-Control-Allow-Credentials"), name)
 		require.Equal(t, "*", other.Get("Access-Control-Expose-Headers"), name)
+	}
+}
+
+// A browser hides the response to a preflight from the page, so the log must name the setting too.
+func TestRefusedPreflightNamesSetting(t *testing.T) {
+	for _, allowed := range [][]string{nil, {"https://other.example"}} {
+		r := httptest.NewRequest(http.MethodOptions, "/", nil)
+		r.Header.Set("Origin", "https://app.example")
+		r.Header.Set("Access-Control-Request-Method", http.MethodPut)
+
+		var logged strings.Builder
+		log := slog.New(slog.NewTextHandler(&logged, nil))
+		w := httptest.NewRecorder()
+		withLog(CORS(allowed, http.NotFoundHandler()), log).ServeHTTP(w, r)
+
+		require.Equal(t, http.StatusForbidden, w.Code)
+		require.Empty(t, w.Header().Get("Access-Control-Allow-Origin"))
+		require.Regexp(t, "app.example.*ALLOWED_ORIGINS", w.Body.String())
+		require.Regexp(t, "app.example.*ALLOWED_ORIGINS", logged.String())
 	}
 }

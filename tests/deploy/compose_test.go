@@ -160,12 +160,16 @@ func crash(t *testing.T, p *project) {
 func downAndUp(t *testing.T, p *project) {
 	p.run(t, "down")
 	p.set(t, "S3_BUCKETS", "photos,logs")
+	p.set(t, "ALLOWED_ORIGINS", "https://app.example")
 	p.set(t, "ACCOUNTS_KEY", cluster.AccountsKey)
 	p.run(t, "up", "--wait")
 
 	p.requireObject(t)
 	p.put(t, "logs")
 	p.put(t, "backup")
+
+	api := strings.TrimSpace(p.run(t, "ps", "-q", "api"))
+	require.Contains(t, inspect(t, api, "{{.Config.Env}}"), "ALLOWED_ORIGINS=https://app.example")
 }
 
 // lostMetadata reads as a stored account, because that must come back too.

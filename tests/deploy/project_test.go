@@ -91,7 +91,7 @@ func unsetSettings(t *testing.T) {
 		prefix, _, _ := strings.Cut(name, "_")
 
 		switch prefix {
-		case "S3", "NATIVE", "DISK", "ACCOUNTS":
+		case "S3", "NATIVE", "DISK", "ACCOUNTS", "ALLOWED":
 			t.Setenv(name, "") // restores it after the test
 			require.NoError(t, os.Unsetenv(name))
 		}
