@@ -32,6 +32,21 @@ func Unavailable(format string, args ...any) *Error {
 	return &Error{Status: http.StatusServiceUnavailable, Message: fmt.Sprintf(format, args...), RetryAfter: 1}
 }
 
+// WithCause returns an error for which the client gets response, and the log the text of cause.
+func WithCause(response *Error, cause error) error {
+	return causedError{response: response, cause: cause}
+}
+
+type causedError struct {
+	response *Error
+	cause    error
+}
+
+func (e causedError) Error() string { return e.cause.Error() }
+
+// Unwrap returns the response first, so that AsError finds it before any that the cause has.
+func (e causedError) Unwrap() []error { return []error{e.response, e.cause} }
+
 // withStatus is an error of another package that has its own status. The client gets the whole
 // message, including the text that other errors have wrapped around it.
 type withStatus interface{ HTTPStatus() int }

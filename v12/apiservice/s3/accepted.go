@@ -133,7 +133,7 @@ func (in inputs) checkRequest(r *request, operationName string) error {
 		case !isAccepted && r.mayIgnoreParameter(name):
 			r.query.Del(name)
 		case !isAccepted:
-			return refuse("NotImplemented", "%s does not support the parameter %.80q", operationName, name)
+			return errUnknownParameter(operationName, name)
 		case slices.Min(values) != slices.Max(values):
 			// No signature covers their order, so the holder of a link could choose the first one.
 			return refuse("InvalidArgument", "the parameter %.80q has different values: send one", name)
@@ -145,7 +145,7 @@ func (in inputs) checkRequest(r *request, operationName string) error {
 			continue
 		}
 		if !listHas(in.headers, name) && !listHas(commonHeaders, name) {
-			return refuse("NotImplemented", "%s does not support the header %.80s", operationName, name)
+			return errUnsupported(name, "%s does not support the header %.80s", operationName, name)
 		}
 	}
 	return nil
@@ -237,7 +237,8 @@ type unknownXML buckets.Unknown
 // refuseUnknown returns an error if u has collected anything.
 func (u unknownXML) refuseUnknown() error {
 	if len(u.Other) > 0 {
-		return refuse("NotImplemented", "the element %.80s is not supported", u.Other[0].XMLName.Local)
+		name := u.Other[0].XMLName.Local
+		return errUnsupported(name, "the element %.80s is not supported", name)
 	}
 	if text := strings.TrimSpace(u.Text); text != "" {
 		return refuse("MalformedXML", "%.80q is not inside an element such as Prefix or Status", text)

@@ -26,7 +26,7 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if strings.EqualFold(r.Header.Get("X-Amz-Bucket-Object-Lock-Enabled"), "true") {
-		return refuse("NotImplemented", "objects cannot be locked")
+		return refuse("NotImplemented", "objects cannot be locked: %s", useVersioning)
 	}
 
 	var wanted createBucketBody

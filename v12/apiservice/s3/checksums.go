@@ -106,7 +106,7 @@ func parseChecksum(header http.Header) (algorithm, value string, err error) {
 
 	algorithm = http.CanonicalHeaderKey(algorithm)
 	if !isAlgorithm(algorithm) {
-		return "", "", refuse("InvalidRequest", "the checksum algorithm %.40q is not known", algorithm)
+		return "", "", refuse("InvalidRequest", "the checksum algorithm %.40q is not known: use CRC32", algorithm)
 	}
 	if inHeader && !isBase64OfSize(withoutPartCount(value), newHash(algorithm).Size()) {
 		return "", "", refuse("InvalidRequest", "%s%s is not a checksum of that kind in base64",
@@ -147,7 +147,7 @@ func parseChecksumChoice(header http.Header) (algorithm, checksumType string, er
 
 	canonical := http.CanonicalHeaderKey(algorithm)
 	if !isAlgorithm(canonical) {
-		return "", "", refuse("InvalidRequest", "the checksum algorithm %.40q is not known", algorithm)
+		return "", "", refuse("InvalidRequest", "the checksum algorithm %.40q is not known: use CRC32", algorithm)
 	}
 
 	possibleTypes := checksumTypesFor(canonical)

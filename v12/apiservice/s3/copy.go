@@ -105,7 +105,7 @@ func (r *request) parseCopySource() (*request, error) {
 	}
 	for name := range query {
 		if name != "versionId" {
-			return nil, refuse("NotImplemented", "X-Amz-Copy-Source cannot have the parameter %.80q", name)
+			return nil, refuse("NotImplemented", "X-Amz-Copy-Source can have the parameter versionId, not %.80q", name)
 		}
 	}
 

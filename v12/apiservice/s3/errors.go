@@ -139,7 +139,10 @@ func toXMLError(r *http.Request, err error) error {
 		})
 	}
 
-	return errors.Join(response, err) // the client gets the response, and the log also the cause
+	if !strings.Contains(err.Error(), s3Err.Code) { // it is from a package that knows no S3
+		err = fmt.Errorf("%s: %w", s3Err.Code, err)
+	}
+	return httpd.WithCause(response, err)
 }
 
 // namespace of the XML in all responses except errors.

@@ -99,9 +99,9 @@ func checkLockAndStorageClass(header http.Header) error {
 	for name := range header {
 		switch {
 		case strings.HasPrefix(name, "X-Amz-Object-Lock-") && header.Get(name) != "OFF":
-			return refuse("InvalidRequest", "the bucket has no object lock: %s is not supported", name)
+			return refuse("InvalidRequest", "the bucket has no object lock for %.80s: %s", name, useVersioning)
 		case name == "X-Amz-Storage-Class" && !validStorageClass.MatchString(header.Get(name)):
-			return refuse("InvalidStorageClass", "there is no storage class %.80q", header.Get(name))
+			return refuse("InvalidStorageClass", "there is no storage class %.80q: use STANDARD", header.Get(name))
 		}
 	}
 	return nil

@@ -107,8 +107,8 @@ func (s *Service) putPolicy(w http.ResponseWriter, r *request) error {
 
 	if err := checkPolicy(text, r.bucket); err != nil {
 		return refuse("MalformedPolicy", "%.300v. A policy can only allow everybody (*) %s on %s%s/PREFIX*, and %s and %s "+
-			"on the bucket, the last with one optional condition for s3:prefix",
-			err, getAction, arnPrefix, r.bucket, locationAction, listAction)
+			"on the bucket, the last with one optional condition for s3:prefix. For other rights, %s",
+			err, getAction, arnPrefix, r.bucket, locationAction, listAction, useAccounts)
 	}
 	if err := s.reauthorize(r); err != nil {
 		return err

@@ -305,9 +305,13 @@ func (s *Service) errNoOperation(r *request, route string) error {
 		return refuse("InvalidRequest", "there is no operation %s, only one for the whole bucket", route)
 	}
 
-	mayExistInS3 := len(r.query) > 0 || r.isCopy() || route == "POST /bucket"
+	if route == "POST /bucket" {
+		return refuse("NotImplemented", "%s is supported only for forms: send multipart/form-data, and no query", route)
+	}
+
+	mayExistInS3 := len(r.query) > 0 || r.isCopy()
 	if mayExistInS3 {
-		return refuse("NotImplemented", "%s is not supported", route)
+		return errUnsupported(r.selector(), "%s is not supported", route)
 	}
 	return refuse("MethodNotAllowed", "there is no operation %s", route)
 }

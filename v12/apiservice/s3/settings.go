@@ -30,7 +30,7 @@ func (s *Service) putVersioning(w http.ResponseWriter, r *request) error {
 	}
 
 	if wanted.MfaDelete != "" && wanted.MfaDelete != "Disabled" {
-		return refuse("NotImplemented", "MfaDelete is not supported: a deletion needs no second factor")
+		return refuse("NotImplemented", "MfaDelete is not supported: %s", useVersioning)
 	}
 	if wanted.Status != "Enabled" && wanted.Status != "Suspended" {
 		return refuse("MalformedXML", "the status must be Enabled or Suspended")
@@ -100,7 +100,8 @@ func (s *Service) putACL(_ http.ResponseWriter, r *request) error {
 		return err
 	}
 	if acl == "" || r.ContentLength != 0 {
-		return refuse("NotImplemented", "an ACL must be in the header X-Amz-Acl")
+		return refuse("NotImplemented", "an ACL must be in the header X-Amz-Acl, without a body: "+
+			"set private or public-read for the bucket, or %s", usePolicy)
 	}
 
 	if r.key != "" {
@@ -141,7 +142,7 @@ func parseACL(header http.Header, ownerID string) (string, error) {
 				acl = aclPrivate
 			}
 		default:
-			return "", refuse("NotImplemented", "%.200s is not supported: give the account the bucket instead", line)
+			return "", refuse("NotImplemented", "%.200s is not supported: %s", line, useAccounts)
 		}
 	}
 
@@ -149,7 +150,8 @@ func parseACL(header http.Header, ownerID string) (string, error) {
 	case "", aclPrivate, aclPublicRead, aclOwnerControls:
 		return acl, nil
 	case "public-read-write", "authenticated-read", "aws-exec-read", "bucket-owner-read", "log-delivery-write":
-		return "", refuse("NotImplemented", "the ACL %s is not supported: use private or public-read", acl)
+		return "", refuse("NotImplemented",
+			"the ACL %s is not supported: use private or public-read, or %s", acl, useAccounts)
 	}
 	return "", refuse("InvalidArgument", "%.80q is not an ACL: use private or public-read", acl)
 }
@@ -167,10 +169,13 @@ func (r *request) checkObjectACL() error {
 		return err
 	}
 
-	wouldBePublic := acl == aclPrivate && r.settings.Public
-	wouldBePrivate := acl == aclPublicRead && !r.settings.Public && !r.policyAllows()
-	if wouldBePublic || wouldBePrivate {
-		return refuse("NotImplemented", "an object cannot be %s in bucket %s: it has the ACL of its bucket", acl, r.bucket)
+	if acl == aclPrivate && r.settings.Public {
+		return refuse("NotImplemented", "an object cannot be private in the public bucket %s: "+
+			"send no ACL if it may be public, or else use a private bucket", r.bucket)
+	}
+	if acl == aclPublicRead && !r.settings.Public && !r.policyAllows() {
+		return refuse("NotImplemented", "an object cannot be public-read in the private bucket %s: "+
+			"send no ACL, or first %s", r.bucket, usePolicy)
 	}
 	return nil
 }
@@ -191,7 +196,7 @@ func missingSettingOperations() map[string]operation {
 	operations := map[string]operation{}
 	for setting, code := range codeBySetting {
 		handle := func(http.ResponseWriter, *request) error {
-			return refuse(code, "the bucket has no setting %s", setting)
+			return refuse(code, "the bucket has no setting %s%s", setting, wayOut(setting))
 		}
 		operations["GET /bucket?"+setting] = operation{name: "GetBucketSetting", access: read, handle: handle}
 	}

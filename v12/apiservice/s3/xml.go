@@ -71,7 +71,7 @@ func checkChildren(decoder *xml.Decoder, parent string, depth int) error {
 		case depth >= maxXMLDepth || count > maxXMLChildren:
 			return refuse("MalformedXML", "%.80s has too many elements, or is nested too deeply", parent)
 		case depth > 1 && !mayContain(parent, name):
-			return refuse("NotImplemented", "the element %.80s is not supported with %.80s in it", parent, name)
+			return errUnsupported(parent, "the element %.80s is not supported with %.80s in it", parent, name)
 		case seen[name] && !listHas(repeatedElements, name):
 			return refuse("MalformedXML", "the element %.80s is repeated", name)
 		}

@@ -216,7 +216,11 @@ func parseCredential(credential string) (accessKey, scope string, err error) {
 
 	service := parts[len(parts)-2]
 	if service == "s3express" || service == "s3-object-lambda" {
-		return "", "", refuse("NotImplemented", "the service %s is not supported", service)
+		return "", "", refuse("NotImplemented", "the service %s is not supported: use an ordinary bucket", service)
+	}
+	if service == "iam" || service == "sts" {
+		return "", "", refuse("AuthorizationHeaderMalformed",
+			"the service %s is not supported: sign for s3, with a key from gostore-admin account set", service)
 	}
 	if !strings.HasSuffix(credential, "/s3/aws4_request") {
 		return "", "", refuse("AuthorizationHeaderMalformed", malformed)

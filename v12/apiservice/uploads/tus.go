@@ -73,8 +73,7 @@ func tusError(method string, err error) error {
 		response.Status = http.StatusLocked
 	}
 
-	// The client gets the first error. The second one has the cause, for the log.
-	return errors.Join(&response, err)
+	return httpd.WithCause(&response, err)
 }
 
 // parseCreation returns the first record of an upload: the document that describes the object to
