@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// routeLine finds the operation for a line such as "GET /bucket?acl".
+// routeLine finds the operation for a signed request such as "GET /bucket?acl".
 func routeLine(t *testing.T, line string, header http.Header) (*request, error) {
 	service := &Service{accepted: acceptedInputs()}
 	service.operations = service.supportedOperations()
@@ -17,6 +17,7 @@ func routeLine(t *testing.T, line string, header http.Header) (*request, error) 
 	method, target, _ := strings.Cut(line, " ")
 	r := &request{Request: httptest.NewRequest(method, "http://localhost"+target, nil)}
 	r.Header = header
+	r.signature.AccessKey = "alice"
 	require.NoError(t, service.parseURL(r))
 
 	_, err := service.findOperation(r)

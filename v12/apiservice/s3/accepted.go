@@ -127,6 +127,7 @@ func (r *request) selector() string {
 // checkRequest refuses a request with a parameter, an x-amz- header or a condition that the
 // operation does not accept. It removes ignored parameters from r.query, so they have no effect.
 func (in inputs) checkRequest(r *request, operationName string) error {
+	isSigned := r.signature.AccessKey != ""
 	for name, values := range r.query {
 		isAccepted := in.acceptsParameter(r, name)
 		switch {
@@ -134,7 +135,7 @@ func (in inputs) checkRequest(r *request, operationName string) error {
 			r.query.Del(name)
 		case !isAccepted:
 			return errUnknownParameter(operationName, name)
-		case slices.Min(values) != slices.Max(values):
+		case isSigned && slices.Min(values) != slices.Max(values):
 			// No signature covers their order, so the holder of a link could choose the first one.
 			return refuse("InvalidArgument", "the parameter %.80q has different values: send one", name)
 		}
@@ -164,8 +165,8 @@ func (in inputs) acceptsParameter(r *request, name string) bool {
 }
 
 // dropLabels removes the only parameters that a write ignores. Apache libcloud adds Version to all
-// requests, and S3 leaves x-* to its users, for their logs. Any other name may be a mistake: a DELETE
-// with a misspelled versionId must not delete the object.
+// requests, and S3 leaves x-* to its users, for their logs. Any other name may be a mistake: a
+// DELETE with a misspelled versionId must not delete the object.
 func dropLabels(query url.Values) {
 	for name := range query {
 		lowerName := strings.ToLower(name)
