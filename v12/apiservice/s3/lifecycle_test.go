@@ -1,0 +1,61 @@
+package s3
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// TestAcceptedRules checks that a rule is refused if maintenance would delete more than it says.
+func TestAcceptedRules(t *testing.T) {
+	const (
+		enabled = "<Status>Enabled</Status>"
+		oneDay  = "<Expiration><Days>1</Days></Expiration>"
+	)
+	element := func(name, content string) string { return "<" + name + ">" + content + "</" + name + ">" }
+	latest := func(name, value string) string { return element("Expiration", element(name, value)) }
+	old := func(name, value string) string { return element("NoncurrentVersionExpiration", element(name, value)) }
+	upload := func(name, value string) string {
+		return element("AbortIncompleteMultipartUpload", element(name, value))
+	}
+
+	for _, test := range []struct{ rule, want string }{
+		{enabled + oneDay, allowed},
+		{"<Status>Disabled</Status>" + oneDay, allowed},
+		{"<Status>enabled</Status>" + oneDay, "MalformedXML"},
+		{enabled, "InvalidRequest"},
+		{enabled + oneDay + "<Transition/>", "NotImplemented"},
+		{enabled + oneDay + "<ID>rule-2</ID></Rule><Rule>" + enabled + oneDay, "InvalidArgument"},
+
+		{enabled + oneDay + "<Prefix>a</Prefix>", allowed},
+		{enabled + oneDay + "<Filter><Prefix>a</Prefix></Filter>", allowed},
+		{enabled + oneDay + "<Prefix>a</Prefix><Filter/>", "MalformedXML"},
+		{enabled + oneDay + "<Filter>a</Filter>", "MalformedXML"},
+		{enabled + oneDay + "<Filter><Tag><Key>a</Key></Tag></Filter>", "NotImplemented"},
+
+		{enabled + latest("Days", "0"), "InvalidArgument"},
+		{enabled + latest("Days", "-1") + old("NoncurrentDays", "1"), "InvalidArgument"},
+		{enabled + latest("ExpiredObjectDeleteMarker", "true"), allowed},
+		{enabled + latest("Date", "2030-01-01"), "NotImplemented"},
+
+		{enabled + old("NoncurrentDays", "1"), allowed},
+		{enabled + old("NoncurrentDays", "0"), "InvalidArgument"},
+		{enabled + old("NewerNoncurrentVersions", "0"), "InvalidArgument"},
+		{enabled + old("NewerNoncurrentVersions", "100"), allowed},
+		{enabled + old("NewerNoncurrentVersions", "101"), "InvalidArgument"},
+		{enabled + old("NewerVersions", "1"), "NotImplemented"},
+
+		{enabled + upload("DaysAfterInitiation", "1"), allowed},
+		{enabled + upload("DaysAfterInitiation", "0"), "InvalidArgument"},
+		{enabled + upload("Days", "1"), "NotImplemented"},
+	} {
+		text := element("LifecycleConfiguration", element("Rule", test.rule))
+
+		var body lifecycleBody
+		err := decodeXML([]byte(text), &body)
+		if err == nil {
+			err = checkAndNameRules(body.Rules)
+		}
+		assert.Equal(t, test.want, outcomeOf(err), test.rule)
+	}
+}
