@@ -8,6 +8,7 @@ package budget
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -32,6 +33,10 @@ const (
 
 // ErrExhausted means that a request has waited too long for memory. The client gets a 503.
 var ErrExhausted error = httpd.Unavailable("too many requests are in progress: slow down, and try again")
+
+// ErrOverShare is the ErrExhausted of a request whose owner has used up their own share. It does not
+// mean that the service refuses others.
+var ErrOverShare = fmt.Errorf("this account's share is used up: %w", ErrExhausted)
 
 // Cost is what a request needs.
 type Cost struct {
@@ -137,7 +142,7 @@ func (b *Budget) await(ctx context.Context, source *share, n int64) error {
 
 	if err := source.acquire(ctx, n); err != nil {
 		b.stats.Refused.Inc()
-		return ErrExhausted
+		return err
 	}
 	return nil
 }

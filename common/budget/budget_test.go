@@ -79,7 +79,8 @@ func TestWaitingBlocksNoOthers(t *testing.T) {
 	})
 }
 
-// TestRefusalLeaksNothing refuses a request that fits into its share, but not into the budget.
+// TestRefusalLeaksNothing refuses a request that fits into its share, but not into the budget, and
+// one that does not fit into its share.
 func TestRefusalLeaksNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBudget()
@@ -89,7 +90,12 @@ func TestRefusalLeaksNothing(t *testing.T) {
 		began := time.Now()
 		_, err = Take(requestOf(t, b, "bob"), Cost{Bytes: 100 * mib})
 		require.ErrorIs(t, err, ErrExhausted)
+		require.NotErrorIs(t, err, ErrOverShare)
 		require.Equal(t, maxWait, time.Since(began))
+
+		_, err = Take(requestOf(t, b, "ann"), Cost{Bytes: 100 * mib})
+		require.ErrorIs(t, err, ErrOverShare)
+		require.ErrorIs(t, err, ErrExhausted)
 
 		release()
 		require.Equal(t, 126, fill(requestOf(t, b, "bob"), Cost{Bytes: mib}))

@@ -41,16 +41,17 @@ type share struct {
 }
 
 // acquire waits for n bytes, first come first served. The owner's semaphore comes first, so that
-// requests beyond a share do not queue in front of other owners.
+// requests beyond a share do not queue in front of other owners. If ctx ends first, acquire returns
+// ErrOverShare or ErrExhausted, depending on what it was waiting for.
 func (s *share) acquire(ctx context.Context, n int64) error {
 	n = min(n, s.size)
 	if err := s.own.Acquire(ctx, n); err != nil {
-		return err
+		return ErrOverShare
 	}
 
 	if err := s.total.Acquire(ctx, n); err != nil {
 		s.own.Release(n)
-		return err
+		return ErrExhausted
 	}
 	return nil
 }
