@@ -171,3 +171,9 @@ func SetOwner(ctx context.Context, owner string) {
 		c.owner = owner
 	}
 }
+
+// HasOwner reports whether SetOwner has given the request of ctx an authenticated name.
+func HasOwner(ctx context.Context) bool {
+	c, ok := ctx.Value(clientKey{}).(*client)
+	return ok && c.owner != ""
+}

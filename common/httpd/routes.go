@@ -136,6 +136,16 @@ func Checked(next http.Handler, check func(*http.Request) error) http.Handler {
 	})
 }
 
+// Observed calls observe after next has responded, with the status that next has sent, or 0, and
+// the error of its Handler. It skips responses that were cut off.
+func Observed(next http.Handler, observe func(r *http.Request, status int, err error)) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		response := recorderOf(w)
+		next.ServeHTTP(response, r)
+		observe(r, response.status, response.err)
+	})
+}
+
 // AwaitReady waits until check returns nil. It gives up after 5 s, so that the server can start,
 // and /healthz can say what is wrong.
 func AwaitReady(ctx context.Context, check func() error) {

@@ -23,6 +23,7 @@ func Tests() []suite.Test {
 		{Name: "StopWaitsForSlowCount", Run: stopWaitsForSlowCount, Needs: suite.Exclusive},
 		{Name: "AdminListsLeastSafe", Run: adminListsLeastSafe, Needs: suite.Exclusive},
 		{Name: "StatusSeesAPIServices", Run: statusSeesAPIServices, Needs: suite.Exclusive},
+		{Name: "StatusSeesServerErrors", Run: statusSeesServerErrors, Needs: suite.Exclusive},
 		{Name: "StatusSeesFailedWrites", Run: statusSeesFailedWrites, Needs: suite.Exclusive},
 		{Name: "StatusSeesFailedReads", Run: statusSeesFailedReads, Needs: suite.Exclusive},
 		{Name: "StatusSeesFailedRepair", Run: statusSeesFailedRepair, Needs: suite.Exclusive},

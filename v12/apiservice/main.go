@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/http"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -222,7 +223,10 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		"healthz":  httpd.Health(healthChecks...),
 	}
 
-	nativeAPI := directory.Guard(indexGate.Handler(routes))
+	// Behind the guard, such a request is signed, or the operator trusts all clients of this API.
+	isGuarded := func(r *http.Request) bool { return !accounts.IsPublic(r) }
+	nativeAPI := reporter.Watch(indexGate.Handler(routes), isGuarded)
+	nativeAPI = directory.Guard(nativeAPI)
 	nativeAPI = httpd.CORS(cfg.origins, memory.Handler(nativeAPI))
 
 	s3Service := &s3.Service{
@@ -236,7 +240,10 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 		HealthChecks: healthChecks,
 	}
-	s3API := httpd.CORS(cfg.origins, memory.Handler(s3Service.Handler()))
+
+	isSigned := func(r *http.Request) bool { return budget.HasOwner(r.Context()) }
+	s3API := reporter.Watch(s3Service.Handler(), isSigned)
+	s3API = httpd.CORS(cfg.origins, memory.Handler(s3API))
 
 	// Open the port only when ready, because a load balancer sends requests as soon as it can
 	// connect.

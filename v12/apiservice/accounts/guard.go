@@ -21,7 +21,7 @@ import (
 // With NATIVE_API=open, or if there are no accounts at all, no request needs a signature.
 func (d *Directory) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isPublic(r) || d.cfg.OpenNative {
+		if IsPublic(r) || d.cfg.OpenNative {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -42,8 +42,8 @@ func sendError(w http.ResponseWriter, r *http.Request, err error) {
 	failing.ServeHTTP(w, r)
 }
 
-// isPublic reports whether a request needs no account.
-func isPublic(r *http.Request) bool {
+// IsPublic reports whether a request to the native API needs no account.
+func IsPublic(r *http.Request) bool {
 	if r.Header.Get("X-HTTP-Method-Override") != "" {
 		return false // it may be a PATCH
 	}

@@ -25,6 +25,7 @@ type Reporter struct {
 
 	mu          sync.Mutex
 	writeFailed time.Time // zero if the latest write has succeeded
+	failures    failures
 	suspects    map[hash.Hash]bool
 	urgent      chan struct{} // the first suspect does not wait for the next heartbeat
 }
@@ -93,6 +94,7 @@ func (r *Reporter) nextHeartbeat() heartbeat {
 	defer r.mu.Unlock()
 
 	beat.WriteFailed = time.Since(r.writeFailed) < failedWriteAge
+	beat.FailingWith = r.failures.ongoing()
 
 	// The order of a map varies, so suspects that cannot be verified do not hide the others.
 	beat.Suspects = len(r.suspects)

@@ -42,6 +42,7 @@ type State struct {
 	Address        string `json:"address"`
 	Problem        string `json:"problem"`        // why it cannot serve clients, or ""
 	WriteFailed    bool   `json:"writeFailed"`    // the disks have just refused its latest write
+	FailingWith    int    `json:"failingWith"`    // the 5xx that its clients keep getting, or 0
 	DegradedWrites uint64 `json:"degradedWrites"` // blobs that were stored less safely than promised
 	FailedReads    uint64 `json:"failedReads"`    // of blobs that the metadata refers to
 	Suspects       int    `json:"suspects"`       // that are not verified yet

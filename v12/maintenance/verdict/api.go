@@ -27,6 +27,10 @@ func checkAPIServices(r status.Report) status.Check {
 		if service.Problem != "" {
 			c.fail("API service %s is not ready: %s", service.Address, service.Problem)
 		}
+		if service.FailingWith != 0 {
+			c.fail("API service %s keeps answering requests with %d: level=WARN in its log names the cause",
+				service.Address, service.FailingWith)
+		}
 		if r.Age(service.ReadFailed) < failedReadAge {
 			c.fail(`API service %s has just failed to read an object: see its log, and "gostore-admin at-risk"`,
 				service.Address)
