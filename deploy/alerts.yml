@@ -81,3 +81,7 @@ groups:
         for: 1m
         annotations:
           summary: "{{ $labels.instance }} cannot read the accounts: their requests get 503"
+      - alert: GostoreCertificateExpires
+        expr: gostore_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        annotations:
+          summary: "a certificate in {{ $labels.setting }} of {{ $labels.instance }} has less than 30 days left: renew it"

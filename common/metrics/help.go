@@ -42,6 +42,8 @@ func helpTexts() map[string]string {
 		"shards_read_total":            "Reads of a shard, or of a part of it, by API services.",
 		"shards_corrupt_total":         "Shards found corrupt or unreadable.",
 
+		"certificate_expiry_timestamp_seconds": "When the first certificate loaded from this setting expires.",
+
 		"maintenance_redundant":         "1 if every shard of every object is on a data service of its own.",
 		"maintenance_degraded_contents": "Blobs on five, four or fewer data services.",
 		"maintenance_repair_seconds":    "Estimated time to repair the degraded blobs.",

@@ -92,6 +92,12 @@ func (s *Set) AccountsInvalid(check func() error) {
 	})
 }
 
+// CertificateExpiry exports when the first certificate expires in the file that a setting names.
+func (s *Set) CertificateExpiry(setting string, end time.Time) {
+	seconds := func() (int64, error) { return end.Unix(), nil }
+	s.gauge(`certificate_expiry_timestamp_seconds{setting="`+setting+`"}`, seconds)
+}
+
 // BrokerReconnects counts connections to the broker after the first.
 func (s *Set) BrokerReconnects() *Counter { return s.counter("broker_reconnects_total") }
 

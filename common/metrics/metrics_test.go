@@ -41,6 +41,7 @@ func TestHelp(t *testing.T) {
 	stats.DiskFree(func() (int64, error) { return 0, nil })
 	stats.ObjectsKnown(func() int { return 0 })
 	stats.AccountsInvalid(func() error { return nil })
+	stats.CertificateExpiry("TLS_CA", time.Now())
 	stats.Budget(1, func() int64 { return 0 })
 	stats.BrokerReconnects()
 	stats.Repaired()

@@ -17,6 +17,7 @@ type Env struct {
 	lookup    func(name string) string
 	settings  []setting // all that were read
 	addresses []Address // those of them that the service listens on
+	expiries  []Expiry  // of the certificates that they name
 	missing   []string
 	invalid   []error
 }

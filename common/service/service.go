@@ -68,6 +68,10 @@ func runService[Settings any](readSettings func(*Env) Settings, run RunFunc[Sett
 	stats := metrics.New()
 	log := slog.New(requestid.Logged(slog.NewTextHandler(os.Stderr, nil)))
 
+	for _, expiry := range env.expiries {
+		stats.CertificateExpiry(expiry.Setting, expiry.Time)
+	}
+
 	if debug.IsSet() {
 		listener, err := debug.Listen(nil)
 		if err != nil {

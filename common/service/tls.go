@@ -16,6 +16,8 @@ type TLS struct {
 	Optional *tls.Config // like Public, but verifies the certificate of a client that has one
 	Peers    *tls.Config // for clients of data services, whose certificates come from the store's own CA
 	Servers  *tls.Config // for clients of RabbitMQ and Elasticsearch, which may use a public CA
+
+	Expiries []Expiry // of TLS_CERT and TLS_CA
 }
 
 // RemindIfOff logs what it means for a data service to run without TLS.
@@ -40,6 +42,8 @@ func (e *Env) TLS() TLS {
 	if err != nil {
 		e.invalid = append(e.invalid, err)
 	}
+
+	e.expiries = configs.Expiries
 	return configs
 }
 
@@ -85,6 +89,8 @@ func readTLS(certFile, keyFile, caFile string) (TLS, error) {
 		Servers:  &tls.Config{Certificates: certs, RootCAs: allCAs},
 		Mutual:   &tls.Config{Certificates: certs, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: ownCA},
 		Optional: &tls.Config{Certificates: certs, ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: ownCA},
+
+		Expiries: []Expiry{firstExpiry("TLS_CERT", cert.Certificate), firstExpiry("TLS_CA", decodePEM(caPEM))},
 	}, nil
 }
 

@@ -37,6 +37,7 @@ func Tests() []suite.Test {
 		{Name: "StatusSeesRefusedWrites", Run: statusSeesRefusedWrites, Needs: suite.Exclusive},
 		{Name: "StatusSeesOverdueScan", Run: statusSeesOverdueScan, Needs: suite.Exclusive},
 		{Name: "StatusSeesCrashes", Run: statusSeesCrashes, Needs: suite.Exclusive},
+		{Name: "StatusWarnsOfCertificates", Run: statusWarnsOfCertificates, Needs: suite.Exclusive},
 		{Name: "StatusAfterPowerFailure", Run: statusAfterPowerFailure, Needs: suite.Exclusive},
 		{Name: "AdminCountsUsage", Run: adminCountsUsage, Needs: suite.Exclusive},
 		{Name: "AdminPauses", Run: adminPauses, Needs: suite.Exclusive},

@@ -130,3 +130,24 @@ tests:
           - exp_labels: {instance: api}
             exp_annotations: {summary: "api cannot read the accounts: their requests get 503"}
       - {alertname: GostoreAccountsAreInvalid, eval_time: 7m}
+
+  - name: a certificate is an alert from 30 days before its end, and beyond that end, until it is renewed
+    interval: 1m
+    input_series: # 2592300 is 30 days and five minutes
+      - series: 'gostore_certificate_expiry_timestamp_seconds{instance="api",setting="TLS_CERT"}'
+        values: 2592300x8 31536000x8
+      - series: 'gostore_certificate_expiry_timestamp_seconds{instance="data",setting="TLS_CA"}'
+        values: _x12 60x4
+    alert_rule_test:
+      - {alertname: GostoreCertificateExpires, eval_time: 4m}
+      - alertname: GostoreCertificateExpires
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {instance: api, setting: TLS_CERT}
+            exp_annotations: {summary: "a certificate in TLS_CERT of api has less than 30 days left: renew it"}
+      - {alertname: GostoreCertificateExpires, eval_time: 10m}
+      - alertname: GostoreCertificateExpires
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: {instance: data, setting: TLS_CA}
+            exp_annotations: {summary: "a certificate in TLS_CA of data has less than 30 days left: renew it"}

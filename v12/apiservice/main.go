@@ -26,6 +26,7 @@ import (
 	"gostore/chapter12/apiservice/vitals"
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/expiry"
 	"gostore/common/budget"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
@@ -170,7 +171,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 
 	problem := firstError(indexGate.Problem, directory.Err, initialBuckets.Ready)
-	reporter := vitals.NewReporter(broker, cfg.address.OrHostName().String(), problem, stats)
+	address := cfg.address.OrHostName().String()
+	reporter := vitals.NewReporter(broker, address, problem, stats)
 
 	shardClient, err := erasure.NewClient(dataClient, log)
 	if err != nil {
@@ -206,6 +208,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers.Go(func(ctx context.Context) { directory.Watch(ctx, log) })
 	workers.Go(indexGate.Watch)
 	workers.Go(initialBuckets.Create)
+	workers.Go(func(ctx context.Context) { expiry.Announce(ctx, broker, address, cfg.certs) })
 
 	healthChecks := []func() error{
 		func() error { return indexGate.Admit(ctx) },

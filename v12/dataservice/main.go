@@ -16,6 +16,7 @@ import (
 	"gostore/chapter12/dataservice/owner"
 	"gostore/chapter12/dataservice/store"
 	"gostore/chapter12/dataservice/temp"
+	"gostore/chapter12/expiry"
 	"gostore/common/files"
 	"gostore/common/guard"
 	"gostore/common/httpd"
@@ -131,6 +132,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers.Go(func(ctx context.Context) { disk.FollowPartitions(ctx, fileStore.Refresh) })
 	workers.Go(func(ctx context.Context) { uploads.Sweep(ctx, log) })
 	workers.Go(func(ctx context.Context) { maintenance.SweepQuarantine(ctx, fileStore, cfg.orphanAge, log) })
+	workers.Go(func(ctx context.Context) { expiry.Announce(ctx, broker, cfg.advertised, cfg.certs) })
 
 	routes := httpd.Routes{
 		"objects": objects.Handler(fileStore),

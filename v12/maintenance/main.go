@@ -22,6 +22,7 @@ import (
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/apiservice/vitals"
 	"gostore/chapter12/es"
+	"gostore/chapter12/expiry"
 	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/control"
 	"gostore/chapter12/maintenance/gc"
@@ -116,6 +117,7 @@ type program struct {
 	scrubber     *repair.Scrubber
 	prober       *servers.Prober
 	restarts     *inventory.Restarts
+	certificates *expiry.Monitor
 	startup      *startup.Gate
 	clients      *service.Group // goroutines that the workers rely on
 }
@@ -207,6 +209,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Repaired:     stats.Repaired(),
 	}, log)
 
+	certificates := expiry.NewMonitor(broker)
+
 	log.Info("starting", "version", service.Version())
 
 	// The clients stop last, because the workers need them to finish.
@@ -228,12 +232,15 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		scrubber:     repair.NewScrubber(cfg.scrub, repairer),
 		prober:       &servers.Prober{Metadata: metadata, Broker: broker, Address: cfg.advertised},
 		restarts:     inventory.NewRestarts(dataServices.Live, dataClient),
+		certificates: certificates,
 		startup:      startup.NewGate(log),
 		clients:      clients,
 	}
 	if cfg.once {
 		return p.runOnce(ctx)
 	}
+
+	clients.Go(func(ctx context.Context) { expiry.Announce(ctx, broker, cfg.advertised, cfg.certs) })
 	return p.serve(ctx, cfg, stats, log)
 }
 

@@ -18,6 +18,7 @@ func (p *program) report(ctx context.Context) status.Report {
 	report.PassInterval = p.cfg.gc.OrphanAge
 	report.Elasticsearch, report.RabbitMQ = p.prober.Latest()
 	report.Restarts = p.restarts.Latest()
+	report.Warnings = p.certificates.Warnings()
 
 	report.Time = time.Now()
 	report.Checks = verdict.Judge(report)

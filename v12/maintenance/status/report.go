@@ -20,6 +20,8 @@ type Report struct {
 	Time   time.Time `json:"time"`   // of this report
 	Checks []Check   `json:"checks"` // the verdicts on the facts below
 
+	Warnings []string `json:"warnings"` // what needs attention soon, but fails no check
+
 	ScanInterval time.Duration `json:"-"` // SCAN_INTERVAL
 	PassInterval time.Duration `json:"-"` // of the collector
 
