@@ -27,6 +27,7 @@ func permissionTests() []suite.Test {
 		{Name: "NativeAPIChecksRights", Run: nativeAPIChecksRights, Needs: suite.Exclusive},
 		{Name: "S3OthersCreateBucketAgain", Run: s3OthersCreateBucketAgain},
 		{Name: "S3SpoolIsShared", Run: s3SpoolIsShared, Needs: suite.Exclusive},
+		{Name: "PreflightNamesSetting", Run: preflightNamesSetting},
 	}
 }
 
@@ -205,4 +206,23 @@ func hasText(s *suite.Store, url, text string) error {
 		err = fmt.Errorf("%s has no %q: %.200s", url, text, got.Body)
 	}
 	return err
+}
+
+// preflightNamesSetting sends a browser's preflight to a store without ALLOWED_ORIGINS. Each API keeps
+// the status of 1.0, and names the setting in its response and in the log.
+func preflightNamesSetting(t *testing.T, s *suite.Store) {
+	client, bucket := NewClient(t, s, 0)
+	header := http.Header{"Origin": {"https://app.example"}, "Access-Control-Request-Method": {http.MethodPut}}
+	logFile := s.Cluster.API[0].LogFile()
+
+	got := s.SendWith(t, http.MethodOptions, client.EndpointURL().String()+"/"+bucket+"/key", header, nil)
+	require.Equal(t, http.StatusForbidden, got.Status)
+	require.Contains(t, string(got.Body), "ALLOWED_ORIGINS")
+	suite.AwaitLine(t, logFile, bucket+"/key status=403 .*ALLOWED_ORIGINS")
+
+	got = s.SendWith(t, http.MethodOptions, s.API[0]+"/objects/"+bucket, header, nil)
+	require.Equal(t, http.StatusNoContent, got.Status)
+	require.Empty(t, got.Header.Get("Access-Control-Allow-Origin"))
+	require.Contains(t, got.Header.Get("X-Hint"), "ALLOWED_ORIGINS")
+	suite.AwaitLine(t, logFile, bucket+" status=204 .*ALLOWED_ORIGINS")
 }

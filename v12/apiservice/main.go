@@ -230,7 +230,10 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	isGuarded := func(r *http.Request) bool { return !accounts.IsPublic(r) }
 	nativeAPI := reporter.Watch(indexGate.Handler(routes), isGuarded)
 	nativeAPI = directory.Guard(nativeAPI)
-	nativeAPI = httpd.CORS(cfg.origins, memory.Handler(nativeAPI))
+	nativeAPI = memory.Handler(nativeAPI)
+	if len(cfg.origins) > 0 { // otherwise a preflight gets the 204 of tus, as in 1.0
+		nativeAPI = httpd.CORS(cfg.origins, nativeAPI)
+	}
 
 	s3Service := &s3.Service{
 		Objects:  objectService,

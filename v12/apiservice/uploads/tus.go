@@ -16,7 +16,15 @@ import (
 const tusVersion = "1.0.0"
 
 // options handles OPTIONS requests, which do not need a Tus-Resumable header.
-func options(w http.ResponseWriter, _ *http.Request) error {
+func options(w http.ResponseWriter, r *http.Request) error {
+	// A browser's preflight gets here only if no origin is allowed. It must not fail, because a
+	// proxy may add the CORS headers.
+	if r.Header.Get("Access-Control-Request-Method") != "" {
+		const hint = "web pages of other origins need ALLOWED_ORIGINS"
+		w.Header().Set("X-Hint", hint)
+		httpd.AddLogField(w, "hint", hint)
+	}
+
 	w.Header().Set("Tus-Resumable", tusVersion)
 	w.Header().Set("Tus-Version", tusVersion)
 	w.Header().Set("Tus-Max-Size", strconv.FormatInt(objects.MaxPieces*objects.MaxPiece, 10))
