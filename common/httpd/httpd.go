@@ -30,7 +30,8 @@ const (
 
 // Serve serves HTTP on listener until ctx is done. Then it closes the listener, gives requests in
 // progress up to 10 s to finish, and returns nil. The handlers of uploads that it cuts off get 4 s
-// more, to save what they have received. It returns an error if the listener fails.
+// more, to save what they have received. It returns an error if the listener fails. For TLS, the
+// listener must come from NewTLSListener.
 func Serve(ctx context.Context, listener net.Listener, handler http.Handler, stats *metrics.Set,
 	log *slog.Logger) error {
 	// Requests outlive ctx, so that they can finish during the shutdown.
@@ -45,6 +46,7 @@ func Serve(ctx context.Context, listener net.Listener, handler http.Handler, sta
 	}()
 
 	// A request passes through these from the last to the first.
+	handler = withFieldLimit(handler)
 	handler = withMetrics(handler, stats.HTTP())
 	handler = withLog(handler, log)
 	handler = withRequestID(handler)
@@ -55,13 +57,12 @@ func Serve(ctx context.Context, listener net.Listener, handler http.Handler, sta
 	server := &http.Server{
 		Handler:           handler,
 		ReadHeaderTimeout: HeaderTimeout,
-		ReadTimeout:       stallTimeout, // also for bodies, until a Body sets other deadlines
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
-		ConnState:         limitUnsent,
+		ConnState:         trackState,
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
-	return serveUntilDone(ctx, server, listener, log)
+	return serveUntilDone(ctx, server, limitingListener{Listener: listener, log: log}, log)
 }
 
 // serveUntilDone runs server until ctx is done or the listener fails, and then shuts it down.

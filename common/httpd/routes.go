@@ -25,7 +25,7 @@ func (routes Routes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	handler, ok := routes[route]
 	if !ok {
 		known := strings.Join(sortedKeys(routes), ", /")
-		Errorf(http.StatusNotFound, "there is no /%s here: try /%s", route, known).write(w)
+		Errorf(http.StatusNotFound, "there is no /%.80s here: try /%s", route, known).write(w)
 		return
 	}
 
@@ -49,7 +49,7 @@ func (methods Methods) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		allowed := methods.allowed()
 		w.Header().Set("Allow", allowed)
-		Errorf(http.StatusMethodNotAllowed, "%s is not supported here: use %s", r.Method, allowed).write(w)
+		Errorf(http.StatusMethodNotAllowed, "%.80s is not supported here: use %s", r.Method, allowed).write(w)
 		return
 	}
 

@@ -1,9 +1,7 @@
 package httpd
 
 import (
-	"crypto/tls"
 	"net"
-	"net/http"
 
 	"golang.org/x/sys/unix"
 )
@@ -14,13 +12,7 @@ import (
 const maxUnsent = 256 << 10
 
 // limitUnsent applies maxUnsent to a new connection. If that fails, the connection still works.
-func limitUnsent(conn net.Conn, state http.ConnState) {
-	if state != http.StateNew {
-		return
-	}
-	if secure, ok := conn.(*tls.Conn); ok {
-		conn = secure.NetConn()
-	}
+func limitUnsent(conn net.Conn) {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
 		return

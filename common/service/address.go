@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"os"
 	"strconv"
+
+	"gostore/common/httpd"
 )
 
 // Address is a host and a port to listen on.
@@ -16,7 +18,8 @@ type Address struct {
 	port    string
 }
 
-// Listen opens the port, with TLS unless secure is nil. The caller closes the listener.
+// Listen opens the port for httpd.Serve, with TLS unless secure is nil. The caller closes the
+// listener.
 func (a Address) Listen(secure *tls.Config) (net.Listener, error) {
 	listener, err := net.Listen("tcp", a.String())
 	if err != nil {
@@ -26,7 +29,7 @@ func (a Address) Listen(secure *tls.Config) (net.Listener, error) {
 	if secure == nil {
 		return listener, nil
 	}
-	return tls.NewListener(listener, secure), nil
+	return httpd.NewTLSListener(listener, secure), nil
 }
 
 // IsSet reports whether the variable was set to an address.
