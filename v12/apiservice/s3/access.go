@@ -36,7 +36,7 @@ func (s *Service) authenticate(r *request) error {
 // verifySignature verifies whichever kind of signature the request has.
 func (r *request) verifySignature(secrets signature.Secrets) (signature.Signature, error) {
 	if r.form != nil {
-		return signature.VerifyForm(r.form.fields, r.form.policy.expires, secrets, r.began)
+		return signature.VerifyForm(r.form.fields, secrets, r.began)
 	}
 	if signature.IsV2(r.query) {
 		return signature.VerifyV2(r.Request, r.bucket, r.key, secrets, r.began)

@@ -133,8 +133,8 @@ func toXMLError(r *http.Request, err error) error {
 	if r.Method != http.MethodHead {
 		response.Body = encodeXML(errorResult{
 			Code:      s3Err.Code,
-			Message:   s3Err.Message,
-			Resource:  r.URL.Path,
+			Message:   shorten(s3Err.Message),
+			Resource:  shorten(r.URL.Path),
 			RequestId: requestID,
 		})
 	}
@@ -144,6 +144,10 @@ func toXMLError(r *http.Request, err error) error {
 	}
 	return httpd.WithCause(response, err)
 }
+
+// shorten cuts a text that may repeat much of a request. Every valid path fits. An error stays in
+// memory until the client has read it, and the budget does not count it.
+func shorten(text string) string { return fmt.Sprintf("%.1100s", text) }
 
 // namespace of the XML in all responses except errors.
 const namespace = "http://s3.amazonaws.com/doc/2006-03-01/"

@@ -3,8 +3,8 @@ package s3
 import (
 	"encoding/xml"
 	"errors"
+	"fmt"
 	"io"
-	"math"
 	"mime/multipart"
 	"net/http"
 	"net/url"
@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/apiservice/signature"
 	"gostore/common/httpd"
 )
 
@@ -24,7 +25,7 @@ type form struct {
 	policy formPolicy
 	fields http.Header
 
-	body  io.LimitedReader  // limits what comes before and after the file, but not the file
+	body  *formBody
 	parts *multipart.Reader // reads body
 
 	file         *multipart.Part
@@ -87,9 +88,6 @@ func (r *request) redirectURL(objectETag string) string {
 	return target.String()
 }
 
-// maxFieldsSize limits the bytes before the file, and again those after it.
-const maxFieldsSize = 20 << 10
-
 func (r *request) isForm() bool {
 	isMultipart := strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), "multipart/form-data")
 	namesOnlyBucket := r.bucket != "" && r.key == "" && len(r.query) == 0
@@ -98,12 +96,17 @@ func (r *request) isForm() bool {
 
 // readForm reads the fields before the file, and sets r.form. It checks no signature yet.
 func (r *request) readForm(w http.ResponseWriter) error {
+	if err := http.NewResponseController(w).SetReadDeadline(r.began.Add(fieldsTimeout)); err != nil {
+		return fmt.Errorf("set read deadline: %w", err)
+	}
+
+	rest := r.newBody(w)
 	r.form = &form{
 		fields: http.Header{},
-		body:   io.LimitedReader{R: r.newBody(w), N: maxFieldsSize},
+		body:   &formBody{source: leadingFields{r.Body}, bytesLeft: maxFieldsSize},
 	}
 	r.Request = r.Clone(r.Context()) // a handler must not change the original
-	r.Body = io.NopCloser(&r.form.body)
+	r.Body = io.NopCloser(r.form.body)
 
 	parts, err := r.MultipartReader()
 	if err != nil {
@@ -114,16 +117,13 @@ func (r *request) readForm(w http.ResponseWriter) error {
 		return errMalformedForm(err)
 	}
 
-	encodedPolicy := r.form.fields.Get("Policy")
-	if encodedPolicy == "" {
+	if r.form.fields.Get("Policy") == "" {
 		return refuse("AccessDenied", "the form has no signed policy")
 	}
-	r.form.policy, err = parseFormPolicy(encodedPolicy)
-	if err != nil {
-		return err
-	}
 
-	r.form.body.N = math.MaxInt64 // the file comes next, and the policy limits its size
+	// The file comes next. It may be slow, and the policy limits its size.
+	r.form.body.source = rest
+	r.form.body.inFile = true
 	r.form.skipRestOnce = sync.OnceValue(r.form.skipRest)
 	return nil
 }
@@ -132,7 +132,7 @@ func (r *request) readForm(w http.ResponseWriter) error {
 // sets f.file. It returns io.EOF if there is no file.
 func (f *form) readFields() error {
 	for {
-		part, err := f.parts.NextRawPart()
+		part, err := f.nextPart()
 		if err != nil {
 			return err
 		}
@@ -153,6 +153,15 @@ func (f *form) readFields() error {
 	}
 }
 
+// nextPart reads the header of the next part, and lets f.body limit it.
+func (f *form) nextPart() (*multipart.Part, error) {
+	f.body.headerItems = 0
+	f.body.inHeader = true
+	defer func() { f.body.inHeader = false }()
+
+	return f.parts.NextRawPart()
+}
+
 // errMalformedForm returns the error for a client whose form could not be read.
 func errMalformedForm(err error) error {
 	if _, ok := errors.AsType[*httpd.Error](err); ok { // the client has timed out or left
@@ -165,6 +174,9 @@ func errMalformedForm(err error) error {
 // adoptFormFields checks the fields against the signed policy, and turns them into the key and the
 // headers of the request. It drops the real headers, because they are not signed.
 func (r *request) adoptFormFields() error {
+	if err := r.loadFormPolicy(); err != nil {
+		return err
+	}
 	if err := r.form.expandFilename(); err != nil {
 		return err
 	}
@@ -194,6 +206,18 @@ func (r *request) adoptFormFields() error {
 	r.Header = header
 	r.URL.Path = strings.TrimSuffix(r.URL.Path, "/") + "/" + r.key
 	return setTaggingHeader(header, fields.Get("Tagging"))
+}
+
+// loadFormPolicy sets the policy of the form. Verify its signature first: a stranger's JSON could
+// take megabytes to parse.
+func (r *request) loadFormPolicy() error {
+	parsed, err := parseFormPolicy(r.form.fields.Get("Policy"))
+	if err != nil {
+		return err
+	}
+
+	r.form.policy = parsed
+	return signature.CheckFormLifetime(r.form.fields, parsed.expires, r.began)
 }
 
 // expandFilename replaces ${filename} in all fields by the name of the uploaded file.
@@ -289,8 +313,9 @@ func (f *form) Read(p []byte) (int, error) {
 
 // skipRest ignores the fields after the file, as S3 does. Another file is an error.
 func (f *form) skipRest() error {
-	f.body.N = maxFieldsSize
-	rest := form{fields: http.Header{}, parts: f.parts}
+	f.body.inFile = false
+	f.body.bytesLeft = maxFieldsSize
+	rest := form{fields: http.Header{}, body: f.body, parts: f.parts}
 
 	err := rest.readFields()
 	if err == io.EOF {

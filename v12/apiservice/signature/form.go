@@ -9,17 +9,17 @@ import (
 
 // VerifyForm checks the signature in the fields of an HTML form. It covers only the field Policy,
 // which says what the other fields may be, and when the form expires. The caller must check the
-// fields and the time against the policy.
+// fields and the time against the policy, and call CheckFormLifetime.
 // https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-authentication-HTTPPOST.html
-func VerifyForm(fields http.Header, expires time.Time, secrets Secrets, now time.Time) (Signature, error) {
-	isV4 := fields.Get("X-Amz-Signature") != ""
+func VerifyForm(fields http.Header, secrets Secrets, now time.Time) (Signature, error) {
+	isV4 := isFormV4(fields)
 
 	var auth authorization
 	var err error
 	if isV4 {
 		auth, err = parseFormV4(fields, now)
 	} else {
-		auth, err = parseFormV2(fields, expires, now)
+		auth, err = parseFormV2(fields)
 	}
 	if err != nil {
 		return Signature{}, err
@@ -42,6 +42,17 @@ func VerifyForm(fields http.Header, expires time.Time, secrets Secrets, now time
 
 	return Signature{AccessKey: auth.accessKey}, nil
 }
+
+// CheckFormLifetime refuses a form of Version 2 whose policy expires too late. In Version 4, the
+// date of the signature limits the lifetime.
+func CheckFormLifetime(fields http.Header, expires, now time.Time) error {
+	if !isFormV4(fields) && expires.After(now.Add(maxExpiry+maxSkew)) {
+		return refuse("AccessDenied", "a form with Signature Version 2 may be valid for at most seven days")
+	}
+	return nil
+}
+
+func isFormV4(fields http.Header) bool { return fields.Get("X-Amz-Signature") != "" }
 
 // parseFormV4 reads a form's signature of Version 4, and checks its date.
 func parseFormV4(fields http.Header, now time.Time) (authorization, error) {
@@ -75,15 +86,11 @@ func malformedFormError() error {
 		"X-Amz-Algorithm must be %s, and X-Amz-Credential KEY/DATE/REGION/s3/aws4_request", algorithm)
 }
 
-// parseFormV2 reads a form's signature of Version 2, and checks that the form expires soon enough.
-func parseFormV2(fields http.Header, expires, now time.Time) (authorization, error) {
+// parseFormV2 reads a form's signature of Version 2.
+func parseFormV2(fields http.Header) (authorization, error) {
 	signature := fields.Get("Signature")
 	if signature == "" {
 		return authorization{}, refuse("InvalidArgument", "the form has a policy, but no signature")
-	}
-	if expires.After(now.Add(maxExpiry + maxSkew)) {
-		return authorization{}, refuse("AccessDenied",
-			"a form with Signature Version 2 may be valid for at most seven days")
 	}
 
 	return authorization{accessKey: fields.Get("AWSAccessKeyId"), signature: signature}, nil
