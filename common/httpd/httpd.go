@@ -46,12 +46,12 @@ func Serve(ctx context.Context, listener net.Listener, handler http.Handler, sta
 	}()
 
 	// A request passes through these from the last to the first.
-	handler = withFieldLimit(handler)
 	handler = withMetrics(handler, stats.HTTP())
 	handler = withLog(handler, log)
 	handler = withRequestID(handler)
 	handler = withContext(uploadsCtx, othersCtx, handler)
 	handler = withCount(&running, handler)
+	handler = withFieldLimit(handler) // first, so that huge requests do not queue for the log
 
 	log.Info("listening", "address", listener.Addr().String())
 	server := &http.Server{

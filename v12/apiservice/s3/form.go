@@ -105,7 +105,11 @@ func (r *request) readForm(w http.ResponseWriter) error {
 		fields: http.Header{},
 		body:   &formBody{source: leadingFields{r.Body}, bytesLeft: maxFieldsSize},
 	}
-	r.Request = r.Clone(r.Context()) // a handler must not change the original
+
+	// A handler must not change the original. Clone would copy all headers too.
+	address := *r.URL
+	r.Request = r.WithContext(r.Context())
+	r.URL = &address
 	r.Body = io.NopCloser(r.form.body)
 
 	parts, err := r.MultipartReader()
