@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tests/suite"
+	"gostore/tools/certs"
 	"gostore/tools/cluster"
 )
 
@@ -53,6 +55,70 @@ func standbyTakesOver(t *testing.T, s *suite.Store) {
 
 	run(t, s, yes(""), "resume")
 	s.RequireShards(t, body, contents)
+}
+
+// cutOffHolderHandsOver gives the active program a certificate that the data services refuse. It
+// still reaches both servers. It must answer admin until a standby continues the journal.
+func cutOffHolderHandsOver(t *testing.T, s *suite.Store) {
+	ca, err := certs.NewCA(t.TempDir(), "ca")
+	require.NoError(t, err)
+	valid, err := ca.Issue("valid", func(*x509.Certificate) {})
+	require.NoError(t, err)
+	refused, err := ca.Issue("refused", func(template *x509.Certificate) {
+		template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	})
+	require.NoError(t, err)
+
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.TLS = &valid })
+	first := s.Cluster.Maintenance
+	require.NoError(t, first.Stop())
+	first.Env = append(first.Env, refused.Env()...)
+	require.NoError(t, first.Start())
+
+	s.Put(t, "meanwhile", suite.NewBody(100))
+	await(t, s, no("active +"+first.Address), "status")
+
+	second := s.StartStandby(t, valid.Env()...)
+	awaitJournal(t, s, second)
+	awaitStandby(t, s, first, second)
+	await(t, s, yes("active +"+second.Address), "status")
+}
+
+// holderKeepsRenewing adds faults that another program could not cure, one after the other.
+func holderKeepsRenewing(t *testing.T, s *suite.Store) {
+	s = s.OnSmallDisks(t)
+	s.Put(t, "photo", suite.NewBody(100))
+	awaitJournal(t, s, s.Cluster.Maintenance)
+
+	run(t, s, yes(""), "pause")
+	for _, p := range s.Cluster.Data {
+		suite.Fill(t, p)
+	}
+	awaitRenewals(t, s)
+
+	require.NoError(t, s.Bulk(t.Context(), `{"index":{"_id":"counter"}}`+"\n"+`{"counter":0}`+"\n"))
+	await(t, s, no("gostore-admin recover"), "status")
+	awaitRenewals(t, s)
+}
+
+// awaitRenewals waits for two renewals of the lease. The first may have begun before the call.
+func awaitRenewals(t *testing.T, s *suite.Store) {
+	t.Helper()
+	seen := map[string]bool{}
+	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+		got := s.Send(t, http.MethodGet, s.IndexURL()+"-maintenance/_doc/active", nil)
+
+		var lease struct {
+			Source struct{ Renewal string } `json:"_source"`
+		}
+		require.NoError(t, json.Unmarshal(got.Body, &lease))
+
+		seen[lease.Source.Renewal] = true
+		if len(seen) <= 2 {
+			return fmt.Errorf("the lease is not renewed: %s", got.Body)
+		}
+		return nil
+	})
 }
 
 // awaitStandby waits until p stands by. It must then be healthy, and say nothing about the store.

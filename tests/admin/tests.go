@@ -43,6 +43,8 @@ func Tests() []suite.Test {
 		{Name: "AdminPauses", Run: adminPauses, Needs: suite.Exclusive},
 		{Name: "AdminPausesTwoPrograms", Run: adminPausesTwoPrograms, Needs: suite.Exclusive},
 		{Name: "StandbyTakesOver", Run: standbyTakesOver, Needs: suite.Exclusive},
+		{Name: "CutOffHolderHandsOver", Run: cutOffHolderHandsOver, Needs: suite.Exclusive},
+		{Name: "HolderKeepsRenewing", Run: holderKeepsRenewing, Needs: suite.Exclusive},
 	})
 }
 

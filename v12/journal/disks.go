@@ -180,6 +180,28 @@ func (d *Disks) readPointers(ctx context.Context) (map[string]Head, error) {
 	})
 }
 
+// CheckReachable returns an error if this program reaches too few data services to write the
+// journal. It only reads their pointers, so neither free space nor the state of the index matters.
+func (d *Disks) CheckReachable(ctx context.Context) error {
+	pointers, err := d.readPointers(ctx)
+	if err != nil {
+		return err
+	}
+
+	live, _ := d.dataServices.Live() // while the broker is down, the known ones will do
+	return checkReached(len(pointers), len(live))
+}
+
+// checkReached returns an error unless the reached data services can hold a segment, and are the
+// majority that must confirm the counter.
+func checkReached(reached, live int) error {
+	needed := max(rs.DataShards, live/2+1)
+	if reached < needed {
+		return fmt.Errorf("%d data services respond, and the journal needs %d", reached, needed)
+	}
+	return nil
+}
+
 // dropUnconfirmed replaces the highest pointer by the zero value, unless a second data service or
 // its own segment confirms it. It returns an error if it could not read that segment.
 func (d *Disks) dropUnconfirmed(ctx context.Context, pointers map[string]Head) error {

@@ -257,7 +257,8 @@ func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, l
 	defer stop(nil)
 
 	document := p.metadata.MaintenanceDocument(standby.DocumentID)
-	lease := standby.NewLease(document, cfg.advertised, p.checkServers, log)
+	checks := standby.Checks{Servers: p.checkServers, DataServices: p.journal.Disks.CheckReachable}
+	lease := standby.NewLease(document, cfg.advertised, checks, log)
 
 	// Start in the background, so that the server can say what maintenance is waiting for.
 	background := service.NewGroup(ctx)

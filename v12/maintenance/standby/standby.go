@@ -1,8 +1,12 @@
 // Package standby chooses which of a store's maintenance programs is active. The others stand by.
 //
 // The active program holds the maintenance lease: a document with its address, which it keeps
-// changing. A standby takes the lease when the changes stop. It measures that time itself, so the
+// renewing. A standby takes the lease when the renewals stop. It measures that time itself, so the
 // machines' clocks need not agree.
+//
+// A program is cut off if it reaches too few data services to write the journal. Such a holder stops
+// renewing, and only shows that it is alive. Such a standby replaces only a dead holder. So the
+// lease goes to a program that can work, and stays where it is if there is none.
 //
 // Unlike a lease on a blob, this one protects nothing. It only saves work: two active programs do
 // no harm, but without one nothing is repaired. So in case of doubt, a program works.
@@ -28,8 +32,11 @@ const DocumentID = "active"
 const (
 	// interval is the pause between two renewals, and between two reads by a standby.
 	interval = 2 * time.Second
-	// expiry is how long a standby must see the lease unchanged.
+	// expiry is how long a standby must see no renewal.
 	expiry = 20 * time.Second
+	// expiryIfCutOff is how long a standby that is cut off must see no change at all. It is longer,
+	// so that the other standbys come first.
+	expiryIfCutOff = 2 * expiry
 )
 
 // ErrReplaced means that another program has taken the lease.
@@ -38,7 +45,20 @@ var ErrReplaced = errors.New("another maintenance program is active")
 // record is the content of the document.
 type record struct {
 	Holder  string `json:"holder"`  // host:port
-	Renewal string `json:"renewal"` // random, so that each write is a change
+	Renewal string `json:"renewal"` // random, so that each renewal is a change
+
+	// Alive is random too. A holder that is cut off changes only this field. Release 1.0 ignores it,
+	// so its standbys take over as well.
+	Alive string `json:"alive,omitempty"`
+}
+
+// Checks say whether this program can work.
+type Checks struct {
+	// Servers fails if it cannot use Elasticsearch or RabbitMQ. It then never writes the lease.
+	Servers func(context.Context) error
+	// DataServices fails if it is cut off. That must not depend on whether it is active, or the
+	// programs would pass the lease around forever.
+	DataServices func(context.Context) error
 }
 
 // document is implemented by es.Document.
@@ -50,20 +70,20 @@ type document interface {
 // Lease is one program's view of the maintenance lease. Call Take until it succeeds, and then Hold.
 // Only IsStandby may be called concurrently.
 type Lease struct {
-	document   document
-	address    string
-	checkReady func(context.Context) error
-	log        *slog.Logger
+	document document
+	address  string
+	checks   Checks
+	log      *slog.Logger
 
 	seen      record        // what Take has read last
 	unchanged time.Duration // how long Take has seen it
+	unrenewed time.Duration // how long Take has seen no renewal, and has not been cut off
 	isStandby atomic.Bool
 }
 
-// NewLease returns the lease in document, for the program at address. While checkReady fails, the
-// program neither takes nor renews the lease, so that one that is able to work gets it.
-func NewLease(document document, address string, checkReady func(context.Context) error, log *slog.Logger) *Lease {
-	return &Lease{document: document, address: address, checkReady: checkReady, log: log}
+// NewLease returns the lease in document, for the program at address.
+func NewLease(document document, address string, checks Checks, log *slog.Logger) *Lease {
+	return &Lease{document: document, address: address, checks: checks, log: log}
 }
 
 // Take returns nil if this program is active now, and otherwise the reason. A standby first pauses
@@ -76,7 +96,7 @@ func (l *Lease) Take(ctx context.Context) error {
 	// A standby does not rush for a lease that was lost: its holder will write it again.
 	isFree := l.seen.Holder == "" && !l.IsStandby()
 	isOurs := l.seen.Holder == l.address // since before a restart
-	hasExpired := l.unchanged >= expiry
+	hasExpired := l.unrenewed >= expiry || l.unchanged >= expiryIfCutOff
 	if !isFree && !isOurs && !hasExpired {
 		l.isStandby.Store(true)
 		return fmt.Errorf("this is a standby, and the lease names %q", l.seen.Holder)
@@ -100,11 +120,15 @@ func (l *Lease) Take(ctx context.Context) error {
 // not count: if a server was down, the holder could not renew the lease either.
 func (l *Lease) watch(ctx context.Context) error {
 	began := time.Now()
+	isCutOff := false
 	if l.IsStandby() {
 		task.Sleep(ctx, interval)
+
+		// This may take seconds. After the read, it would make our write conflict with the holder's.
+		isCutOff = l.checks.DataServices(ctx) != nil
 	}
 
-	if err := l.checkReady(ctx); err != nil {
+	if err := l.checks.Servers(ctx); err != nil {
 		return err
 	}
 	current, err := read(ctx, l.document)
@@ -112,8 +136,15 @@ func (l *Lease) watch(ctx context.Context) error {
 		return err
 	}
 
+	elapsed := time.Since(began)
+	if current.Renewal == l.seen.Renewal && !isCutOff {
+		l.unrenewed += elapsed
+	} else {
+		l.unrenewed = 0
+	}
+
 	if current == l.seen {
-		l.unchanged += time.Since(began)
+		l.unchanged += elapsed
 	} else {
 		l.seen = current
 		l.unchanged = 0
@@ -143,7 +174,8 @@ func (l *Lease) Hold(ctx context.Context) error {
 	}
 }
 
-// renew writes the lease again, unless another program has written it.
+// renew writes the lease again, unless another program has written it. If this program is cut
+// off, renew only shows that it is alive, and returns the reason.
 func (l *Lease) renew(ctx context.Context) error {
 	current, err := read(ctx, l.document)
 	if err != nil {
@@ -156,8 +188,14 @@ func (l *Lease) renew(ctx context.Context) error {
 		return fmt.Errorf("%w: %s", ErrReplaced, current.Holder)
 	}
 
-	if err := l.checkReady(ctx); err != nil {
+	if err := l.checks.Servers(ctx); err != nil {
 		return err
+	}
+
+	if err := l.checks.DataServices(ctx); err != nil {
+		alive := record{Holder: l.address, Renewal: current.Renewal, Alive: rand.Text()}
+		saveErr := l.document.Save(ctx, alive)
+		return errors.Join(err, saveErr)
 	}
 	return l.write(ctx)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,8 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/startup"
+	"gostore/chapter12/maintenance/task"
+	"gostore/common/peer"
 	"gostore/common/service"
 )
 
@@ -42,6 +45,9 @@ type program struct {
 
 	isCutOff, isUnready, isActive atomic.Bool
 	terms                         atomic.Int64 // how often it has become active
+
+	lacksDisks atomic.Bool // it reaches too few data services
+	isSlow     atomic.Bool // one data service times out
 }
 
 func (p *program) Load(_ context.Context, v any) error {
@@ -83,6 +89,16 @@ func (p *program) checkReady(context.Context) error {
 	return nil
 }
 
+func (p *program) checkDisks(ctx context.Context) error {
+	if p.isSlow.Load() {
+		task.Sleep(ctx, peer.StallTimeout)
+	}
+	if p.lacksDisks.Load() {
+		return errors.New("no data service")
+	}
+	return nil
+}
+
 func start(t *testing.T, ix *index, address string) *program {
 	p := &program{Group: service.NewGroup(t.Context()), index: ix}
 	t.Cleanup(p.Stop)
@@ -90,7 +106,7 @@ func start(t *testing.T, ix *index, address string) *program {
 	log := slog.New(slog.DiscardHandler)
 	p.Go(func(ctx context.Context) {
 		for ctx.Err() == nil {
-			lease := NewLease(p, address, p.checkReady, log)
+			lease := NewLease(p, address, Checks{Servers: p.checkReady, DataServices: p.checkDisks}, log)
 			if err := startup.NewGate(log).Await(ctx, lease.Take); err != nil {
 				return
 			}
@@ -210,5 +226,121 @@ func TestWritesAreBlocked(t *testing.T) {
 		a.index.isBlocked.Store(false)
 		time.Sleep(3 * interval)
 		require.NotEqual(t, a.isActive.Load(), b.isActive.Load(), "exactly one must stay active")
+	})
+}
+
+// TestHandover checks that the lease goes straight to the standby that reaches the data services,
+// even if that one is slower, and that it stays there.
+func TestHandover(t *testing.T) {
+	for name, fail := range map[string]func(*program){
+		"the holder lacks disks": func(a *program) { a.lacksDisks.Store(true) },
+		"the holder is dead":     func(a *program) { a.Stop() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withPair(t, func(t *testing.T, a, b *program) {
+				b.lacksDisks.Store(true)
+				c := start(t, a.index, "c")
+				c.isSlow.Store(true)
+				requireNoTakeover(t, a, c)
+
+				fail(a)
+				time.Sleep(35 * time.Second)
+				require.True(t, c.isActive.Load(), "the lease was not taken")
+				require.False(t, a.isActive.Load(), "two programs keep working")
+
+				requireNoTakeover(t, c, b)
+				a.lacksDisks.Store(false)
+				requireNoTakeover(t, c, b)
+			})
+		})
+	}
+}
+
+// If the lease went around, each program would start from scratch before admin gets an answer.
+func TestNoProgramReachesDisks(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *program) {
+		a.lacksDisks.Store(true)
+		a.isSlow.Store(true)
+		b.lacksDisks.Store(true)
+		time.Sleep(5 * time.Minute)
+		requireNoTakeover(t, a, b)
+
+		b.lacksDisks.Store(false)
+		time.Sleep(5 * interval) // the standby reaches them first
+		a.lacksDisks.Store(false)
+		requireNoTakeover(t, a, b)
+	})
+}
+
+func TestStandbyWithoutDisksReplacesDeadHolder(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *program) {
+		b.lacksDisks.Store(true)
+		b.isSlow.Store(true)
+		a.Stop()
+		time.Sleep(time.Minute)
+		require.True(t, b.isActive.Load(), "no program answers admin")
+
+		a = start(t, a.index, "a")
+		time.Sleep(expiry + 6*interval)
+		require.True(t, a.isActive.Load(), "a program that can work stands by")
+		require.False(t, b.isActive.Load())
+	})
+}
+
+// The disks of a new store may be waiting for maintenance to invite them.
+func TestStartNeedsNoDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &program{index: &index{}}
+		p.lacksDisks.Store(true)
+		checks := Checks{Servers: p.checkReady, DataServices: p.checkDisks}
+
+		for _, event := range []string{"the first start", "a restart"} {
+			lease := NewLease(p, "a", checks, slog.New(slog.DiscardHandler))
+			require.NoError(t, lease.Take(t.Context()), event)
+		}
+	})
+}
+
+// Neither the short faults of a holder nor the good moments of a standby may add up.
+func TestFlakyNetworkCausesNoHandover(t *testing.T) {
+	flap := func(p *program) {
+		for range 10 {
+			p.lacksDisks.Store(false)
+			time.Sleep(expiry / 2)
+			p.lacksDisks.Store(true)
+			time.Sleep(expiry / 2)
+		}
+	}
+
+	withPair(t, func(t *testing.T, a, b *program) {
+		flap(a)
+		b.lacksDisks.Store(true)
+		requireNoTakeover(t, a, b)
+
+		flap(b)
+		requireNoTakeover(t, a, b)
+	})
+}
+
+// TestHandoverToFirstRelease plays a standby of release 1.0, which knows only two fields.
+func TestHandoverToFirstRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := start(t, &index{}, "a")
+		a.lacksDisks.Store(true)
+		old := &program{index: a.index}
+
+		var before, after struct{ Holder, Renewal string }
+		time.Sleep(time.Second)
+		require.NoError(t, old.Load(t.Context(), &before))
+		time.Sleep(expiry)
+		require.NoError(t, old.Load(t.Context(), &after))
+		require.Equal(t, before, after, "release 1.0 sees a renewal")
+
+		for renewal := range 30 {
+			a.index.replace(fmt.Appendf(nil, `{"holder":"old","renewal":"%d"}`, renewal))
+			time.Sleep(2 * interval)
+			require.False(t, a.isActive.Load())
+			a.lacksDisks.Store(false)
+		}
 	})
 }
