@@ -48,10 +48,9 @@ func helpTexts() map[string]string {
 		"maintenance_degraded_contents": "Blobs on five, four or fewer data services.",
 		"maintenance_repair_seconds":    "Estimated time to repair the degraded blobs.",
 		"maintenance_may_fail":          "How many more data services may fail; -1 if a blob is unreadable now.",
-		"maintenance_domain_may_fail":   "1 if any one failure domain may fail.",
+		"maintenance_domain_may_fail":   "1 if the shards of every blob survive the loss of any one failure domain.",
 		"maintenance_rolled_back":       "1 if the metadata has gone back in time, so nothing is removed.",
 		"maintenance_problem_contents":  "Blobs that are not as they should be, by reason.",
-		"maintenance_can_stop":          "1 if every blob stays readable without this data service or domain.",
 		"maintenance_can_remove":        "1 if no blob is less safe without this data service or domain.",
 
 		"maintenance_journal_age_seconds": "Time since the journal was last complete.",

@@ -37,8 +37,8 @@ type Maintenance struct {
 	Domains      map[string]StopSafety // by name
 }
 
-// StopSafety says whether an operator may switch off a data service or a failure domain. Each
-// answer assumes that everything else stays as it is, so switch off one at a time.
+// StopSafety says whether the blobs needed a data service or a failure domain at the last count.
+// Each answer assumes that everything else stays as it is. It says nothing about the servers.
 type StopSafety struct {
 	CanStop   bool `json:"canStop"`   // for now: every blob stays readable
 	CanRemove bool `json:"canRemove"` // for good: no blob is less safe without it
@@ -100,11 +100,9 @@ func (m Maintenance) gauges(interval time.Duration) *metrics.Set {
 	}
 
 	for address, safety := range m.DataServices {
-		set("can_stop"+label("address", address), oneIf(safety.CanStop))
 		set("can_remove"+label("address", address), oneIf(safety.CanRemove))
 	}
 	for domain, safety := range m.Domains {
-		set("can_stop"+label("domain", domain), oneIf(safety.CanStop))
 		set("can_remove"+label("domain", domain), oneIf(safety.CanRemove))
 	}
 

@@ -132,14 +132,13 @@ func TestSeriesOfMaintenanceDisappear(t *testing.T) {
 		"domain_may_fail 0",
 		"rolled_back 1",
 		`problem_contents{reason="a"} 7`,
-		`can_stop{address="a"} 1`,
 		`can_remove{address="a"} 0`,
-		`can_stop{domain="a"} 0`,
 		`can_remove{domain="a"} 1`,
 	}
 	for _, line := range wantLines {
 		require.Contains(t, scrape(stats), "\ngostore_maintenance_"+line+"\n")
 	}
+	require.NotContains(t, scrape(stats), "can_stop", "only ok-to-stop knows whether a stop is safe")
 
 	state = fullState("b")
 	state.DomainMayFail = nil

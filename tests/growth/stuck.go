@@ -87,7 +87,7 @@ func threeShardsInOneRack(t *testing.T, s *suite.Store) {
 	require.False(t, r.Redundant || r.AtHome || r.DomainMayFail, "%+v", r)
 	require.Equal(t, map[string]suite.StopSafety{"rack0": {}, "rack1": {CanStop: true}, "rack2": {CanStop: true}}, r.Domains)
 	s.RequireProblem(t, r.Problems, "other failure domains", "", name)
-	s.RequireGauges(t, "redundant 0", "domain_may_fail 0", `can_stop{domain="rack0"} 0`, `can_stop{domain="rack2"} 1`)
+	s.RequireGauges(t, "redundant 0", "domain_may_fail 0", `can_remove{domain="rack0"} 0`)
 
 	require.NoError(t, s.Cluster.Maintenance.Stop())
 	data[2].Kill()

@@ -1,4 +1,4 @@
-// The report of the maintenance program, as terms, a table of what may be switched off, and a list of problems.
+// The report of the maintenance program, as terms, a table of whose shards are needed, and a list of problems.
 import {element, size, t} from "./text.js";
 
 const byID = (id) => document.getElementById(id);
@@ -59,7 +59,7 @@ function mayFail(report) {
 
 const states = {up: t("switch_up"), down: t("switch_down"), retiring: t("switch_retiring"), empty: t("switch_empty")};
 
-// switches says for each data service and failure domain whether it may be switched off.
+// switches says for each data service and failure domain whether the blobs need its shards.
 function switches(report) {
 	const answer = (yes) => yes ? t("switch_yes") : t("switch_no");
 	const row = (name, s) => element("tr", {},
