@@ -28,9 +28,26 @@ func repairInterruptsMoves(t *testing.T, s *suite.Store) {
 	settle(t, s, 6)
 
 	seventh := add(t, s, heavy)
-	await(t, s, "moves", func(r report) bool { return r.Moving >= int64(len(objects)) })
-	s.ReplaceDisk(t, s.Cluster.Data[0])
+	count := int64(len(objects))
+	before := await(t, s, "moves", func(r report) bool { return r.Moving >= count })
+
+	replaced := s.Cluster.Data[0]
+	require.NoError(t, replaced.Stop())
+	require.NoError(t, os.RemoveAll(replaced.Root))
+	require.NoError(t, replaced.Start())
 	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), `.*interrupting moves.*`)
+
+	// Each report has both counts, so it shows the order however late it is read. A few copies may
+	// end just as they are interrupted.
+	interrupted := await(t, s, "a report", func(report) bool { return true })
+	await(t, s, "repairs", func(r report) bool {
+		if r.Repaired-before.Repaired >= count || r.Redundant {
+			return true
+		}
+		require.Less(t, r.Moved-interrupted.Moved, count/4, "the repairs have waited for the moves")
+		return false
+	})
+	s.RequireRedundant(t)
 
 	restartWith(t, s.Cluster.Maintenance, "MOVE_RATE=1000000000")
 	awaitHome(t, s, 7)

@@ -55,7 +55,7 @@ func (ways Ways) oneOfSevenNeverReturns(t *testing.T, s *Store) {
 	stored := ways.storeMany(t, s)
 	s.Cluster.Data[6].Kill()
 	require.NoError(t, os.RemoveAll(s.Cluster.Data[6].Root))
-	s.requireRedundant(t)
+	s.RequireRedundant(t)
 	for _, p := range s.Cluster.Data[:3] {
 		s.ReplaceDisk(t, p)
 	}
@@ -71,7 +71,7 @@ func storedWhileTwoWereDown(t *testing.T, s *Store) {
 	stored := s.putSmall(t, 24)
 	s.stopAPIServices(t)
 	require.NoError(t, s.Cluster.Resume(t.Context()))
-	s.requireRedundant(t)
+	s.RequireRedundant(t)
 	s.AwaitSix(t)
 	s.Cluster.Data[2].Kill()
 	s.Cluster.Data[3].Kill()
@@ -112,11 +112,11 @@ func deadAge(t *testing.T, s *Store) {
 	require.Equal(t, before, s.shardsOnDisk(t))
 
 	s.restartOnlyMaintenance(t, "DEAD_AGE="+time.Since(*first.DownSince[down.Address]).String())
-	s.requireRedundant(t)
+	s.RequireRedundant(t)
 	require.Len(t, s.contentFiles(t, body), s.ShardCount(body)+1)
 	require.NoError(t, down.Start())
 	Eventually(t, MaintenanceTimeout, func() error { return s.checkNoSurplus(t) })
-	require.EqualValues(t, 1, s.requireRedundant(t).Scans)
+	require.EqualValues(t, 1, s.RequireRedundant(t).Scans)
 	require.NoError(t, s.checkShardFiles(body, contents))
 }
 
@@ -154,7 +154,7 @@ func fewestFirst(t *testing.T, s *Store) {
 	require.GreaterOrEqual(t, time.Since(m.Counted), 2*time.Second, "three workers have not waited for the rate")
 
 	s.restartOnlyMaintenance(t, "REPAIR_RATE=1000000000")
-	s.requireRedundant(t)
+	s.RequireRedundant(t)
 	s.RequireGauges(t, "redundant 1", "repair_seconds 0", `degraded_contents{holders="four"} 0`)
 
 	log, err := os.ReadFile(s.Cluster.Maintenance.LogFile())
@@ -175,7 +175,7 @@ func redundantDuringPuts(t *testing.T, s *Store) {
 	s = s.Another(t, func(cfg *cluster.Config) { set = gateFirstDataService(t, cfg) })
 	s.awaitFirstPasses(t)
 	s.RestartMaintenance(t, "ORPHAN_AGE=100ms") // the pause between two passes
-	s.requireRedundant(t)
+	s.RequireRedundant(t)
 	var puts atomic.Int64
 	set(func(r *http.Request, _ string) (int, string) {
 		isList := r.Method == http.MethodGet && r.URL.Path == "/maintenance/"
@@ -309,7 +309,7 @@ func (ways Ways) lostPieces(t *testing.T, s *Store) {
 		s.delete(t, name)
 	}
 	s.awaitLost(t, nil)
-	s.requireRedundant(t)
+	s.RequireRedundant(t)
 }
 
 // storeDuplicates stores two equal, large objects in each way. owners has their sorted names for each blob, by hash in
@@ -435,11 +435,11 @@ func (s *Store) ReplaceDisk(t *testing.T, p *cluster.Process) {
 	require.NoError(t, p.Stop())
 	require.NoError(t, os.RemoveAll(p.Root))
 	require.NoError(t, p.Start())
-	s.requireRedundant(t)
+	s.RequireRedundant(t)
 }
 
-// requireRedundant waits until the report calls the store redundant. The disks must agree immediately.
-func (s *Store) requireRedundant(t *testing.T) Maintenance {
+// RequireRedundant waits until the report calls the store redundant. The disks must agree immediately.
+func (s *Store) RequireRedundant(t *testing.T) Maintenance {
 	t.Helper()
 	m := s.awaitReport(t, "redundancy", func(m Maintenance) bool { return m.Redundant })
 	require.NoError(t, s.checkApart(t), "%+v", m)

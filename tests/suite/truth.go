@@ -204,7 +204,7 @@ func refusalIsReported(t *testing.T, s *Store) {
 	}
 	require.False(t, s.awaitCounts(t, 2).Redundant)
 	set(nil)
-	s.requireRedundant(t)
+	s.RequireRedundant(t)
 	require.NoError(t, s.checkShardFiles(body, contents))
 }
 
@@ -219,7 +219,7 @@ func corruptionEndsPromises(t *testing.T, s *Store) {
 	s = s.paused(t)
 	_, files, _ := s.PutShards(t, NewBody(Wide))
 	s.restartOnlyMaintenance(t, "SCAN_INTERVAL=300ms")
-	s.requireRedundant(t)
+	s.RequireRedundant(t)
 	flip(t, files[0], 100)
 	m := s.awaitReport(t, "the corrupt file", func(m Maintenance) bool { return m.Corrupt > 0 })
 	if m.Repaired == 0 {
@@ -286,7 +286,7 @@ func repairFindsIntactCopy(t *testing.T, s *Store) {
 	require.NoError(t, os.Remove(files[5]))
 
 	s.hurry(t)
-	s.requireRedundant(t)
+	s.RequireRedundant(t)
 	s.RequireNeverLost(t)
 	Eventually(t, recoveryTimeout, func() error { return s.TryGet(t.Context(), s.API[0], name, body) })
 }
@@ -337,7 +337,7 @@ func lostObjectIsGivenUp(t *testing.T, s *Store) {
 
 	require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, 2, nil))
 	s.RequireGone(t, body)
-	m = s.requireRedundant(t)
+	m = s.RequireRedundant(t)
 	require.Empty(t, m.Lost)
 	s.RequireGauges(t, "redundant 1", "lost_contents 0")
 	if planning().has(s.chapter) {
@@ -380,7 +380,7 @@ func rollbackRemovesNothing(t *testing.T, s *Store) {
 	}
 	s.requireVersions(t, name, 3, 3)
 	Eventually(t, MaintenanceTimeout, func() error { return s.checkNoSurplus(t) })
-	require.Empty(t, s.requireRedundant(t).RolledBack)
+	require.Empty(t, s.RequireRedundant(t).RolledBack)
 	s.RequireGauges(t, "rolled_back 0")
 	s.RequireObject(t, name, bodies[2])
 }
