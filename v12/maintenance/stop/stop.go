@@ -51,9 +51,11 @@ type dataServices interface {
 type Checker struct {
 	repairer     *repair.Repairer
 	dataServices dataServices
-	prober       *servers.Prober
+	checkServers func(context.Context, servers.Stop) servers.Answer
+	address      string // of this program
 	report       func(context.Context) status.Report
 
+	samples  int           // how many hashes checkWrites tries with each size
 	counting chan struct{} // a semaphore: many questions load the store no more than one
 }
 
@@ -63,8 +65,10 @@ func New(repairer *repair.Repairer, dataServices dataServices, prober *servers.P
 	return &Checker{
 		repairer:     repairer,
 		dataServices: dataServices,
-		prober:       prober,
+		checkServers: prober.CheckStop,
+		address:      prober.Address,
 		report:       report,
+		samples:      samplesPerSize,
 		counting:     make(chan struct{}, 1),
 	}
 }
@@ -98,7 +102,7 @@ func (c *Checker) answer(ctx context.Context, name string, progress func(string)
 // checkQuickly makes the checks that need no count.
 func (c *Checker) checkQuickly(ctx context.Context, name string, outage *repair.Outage) Answer {
 	machines := describeStop(outage)
-	ofServers := c.prober.CheckStop(ctx, machines)
+	ofServers := c.checkServers(ctx, machines)
 	answer := Answer{Reasons: ofServers.Refusals, Notes: ofServers.Caveats}
 
 	report := c.report(ctx)
@@ -111,7 +115,7 @@ func (c *Checker) checkQuickly(ctx context.Context, name string, outage *repair.
 		answer.Reasons = append(answer.Reasons, err.Error())
 	}
 
-	if machines.TakesAll(ctx, c.prober.Address) {
+	if machines.TakesAll(ctx, c.address) {
 		answer.Notes = append(answer.Notes,
 			"not checked: whether a standby will replace this machine's maintenance. Without one, the journal stops")
 	}

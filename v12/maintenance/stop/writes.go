@@ -24,7 +24,7 @@ func (c *Checker) checkWrites(name string, outage *repair.Outage) error {
 	}
 
 	for size := int64(verdict.WriteSize); size >= rs.MinBlock; size /= 2 {
-		for sample := range samplesPerSize {
+		for sample := range c.samples {
 			blobHash := hash.Of(fmt.Append(nil, size, sample))
 			if err := c.checkWrite(rs.NewBlob(size, blobHash), name, outage); err != nil {
 				return err
