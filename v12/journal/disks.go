@@ -37,6 +37,10 @@ type Disks struct {
 	dataClient   *objectstream.Client
 	shardClient  *erasure.Client
 	locator      *locate.Locator
+
+	// Tests replace these.
+	live        func() ([]string, error)
+	readSegment readFunc
 }
 
 // NewDisks returns the disks of the live data services.
@@ -51,12 +55,15 @@ func NewDisks(
 		return nil, err
 	}
 
-	return &Disks{
+	d := &Disks{
 		dataServices: dataServices,
 		dataClient:   dataClient,
 		shardClient:  shardClient,
 		locator:      locate.NewLocator(broker, dataServices, peerClient, metrics.New().Locates(), log),
-	}, nil
+		live:         dataServices.Live,
+	}
+	d.readSegment = d.readFromShards
+	return d, nil
 }
 
 // storeSegment stores a segment. Unlike a PUT it needs all shards, because the whole store will
@@ -97,8 +104,8 @@ func (d *Disks) storeSegment(ctx context.Context, ref es.Blob, content []byte) (
 	return hasShards, nil
 }
 
-// readSegment reads a segment, and verifies its hash.
-func (d *Disks) readSegment(ctx context.Context, ref es.Blob) (segment, error) {
+// readFromShards reads a segment, and verifies its hash.
+func (d *Disks) readFromShards(ctx context.Context, ref es.Blob) (segment, error) {
 	blob := rs.NewBlob(ref.Size, ref.Hash)
 	reader := d.shardClient.Open(ctx, blob, placement.Locations{})
 	defer reader.Close()
@@ -188,7 +195,7 @@ func (d *Disks) CheckReachable(ctx context.Context) error {
 		return err
 	}
 
-	live, _ := d.dataServices.Live() // while the broker is down, the known ones will do
+	live, _ := d.live() // while the broker is down, the known ones will do
 	return checkReached(len(pointers), len(live))
 }
 
@@ -244,7 +251,7 @@ func (d *Disks) advancePointers(ctx context.Context, head Head, known map[string
 // fanOut calls do concurrently for all live data services, and returns the successful results by
 // address. If there are fewer than the quorum, it returns an error that begins with what.
 func fanOut[T any](d *Disks, what string, do func(address string) (T, error)) (map[string]T, error) {
-	live, _ := d.dataServices.Live() // while the broker is down, the known ones will do
+	live, _ := d.live() // while the broker is down, the known ones will do
 
 	results := make([]T, len(live))
 	errs := make([]error, len(live))

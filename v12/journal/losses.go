@@ -58,35 +58,41 @@ func (r *Recovery) checkEnd(ctx context.Context, staging *es.Client) error {
 		return err
 	}
 
+	var saved struct{ Changes []placement.Change }
+	if err := staging.Document("map").Load(ctx, &saved); err != nil {
+		return err
+	}
+
+	r.MovedOn = r.isBehind(pointers, counters)
+	r.Silent = silentMembers(placement.NewMap(saved.Changes).Members(), pointers)
+	return nil
+}
+
+// isBehind reports whether two data services have a newer pointer, or a higher counter, than the
+// recovery has found at its start.
+func (r *Recovery) isBehind(pointers map[string]Head, counters map[string]int64) bool {
 	numbers := map[string]int64{}
 	for address, head := range pointers {
 		numbers[address] = head.Number
 	}
-	hasNewSegment := es.ConfirmedCounter(numbers) > r.counter.Recovered.Segment
-	r.MovedOn = hasNewSegment || es.ConfirmedCounter(counters) > r.counter.Value
 
-	r.Silent, err = silentMembers(ctx, staging, pointers)
-	return err
+	hasNewSegment := es.ConfirmedCounter(numbers) > r.counter.Recovered.Segment
+	return hasNewSegment || es.ConfirmedCounter(counters) > r.counter.Value
 }
 
-// silentMembers returns the addresses in the map of an index from which no pointer has come. It
-// returns none if they are fewer than the quorum, because another one then has the newest pointer.
-func silentMembers(ctx context.Context, index *es.Client, pointers map[string]Head) ([]string, error) {
-	var saved struct{ Changes []placement.Change }
-	if err := index.Document("map").Load(ctx, &saved); err != nil {
-		return nil, err
-	}
-
+// silentMembers returns the addresses of the members from which no pointer has come. It returns
+// none if they are fewer than the quorum, because another one then has the newest pointer.
+func silentMembers(members []placement.Change, pointers map[string]Head) []string {
 	var silent []string
-	for _, member := range placement.NewMap(saved.Changes).Members() {
+	for _, member := range members {
 		if pointers[member.Address].Number == 0 {
 			silent = append(silent, member.Address)
 		}
 	}
 	if len(silent) < quorum {
-		return nil, nil
+		return nil
 	}
 
 	slices.Sort(silent)
-	return silent, nil
+	return silent
 }

@@ -89,13 +89,10 @@ func (r *Recovery) mergeBatch(ctx context.Context, from, to *buckets.Store, batc
 			continue
 		}
 
-		if r.old.Epoch < r.newest.Epoch && r.predatesLastSegment(version) {
-			// An earlier recovery has replaced the old index. The version must not hide what was
-			// written since.
+		if r.wasLeftBehind(version) {
 			err = r.leaveOut(ctx, to.Metadata, version)
 		} else {
-			isGap := journaled[i].Added == es.Gap
-			err = r.addAgain(ctx, from, to, version, isGap)
+			err = r.addAgain(ctx, from, to, version, journaled[i])
 		}
 		if err != nil {
 			return err
@@ -104,10 +101,20 @@ func (r *Recovery) mergeBatch(ctx context.Context, from, to *buckets.Store, batc
 	return nil
 }
 
-// addAgain copies a version and its tags to the new index, where it gets the next free number.
-// isGap says that the journal has skipped its old number. If that is because a segment is lost, the
-// version keeps its number.
-func (r *Recovery) addAgain(ctx context.Context, from, to *buckets.Store, original es.Metadata, isGap bool) error {
+// wasLeftBehind reports whether an earlier recovery has replaced the old index, and the store has
+// gone on without this version of it. The version must not hide what was written since.
+func (r *Recovery) wasLeftBehind(version es.Metadata) bool {
+	return r.old.Epoch < r.newest.Epoch && r.predatesLastSegment(version)
+}
+
+// keepsNumber reports whether the journal has skipped a version's number because a segment is lost.
+func (r *Recovery) keepsNumber(version, journaled es.Metadata) bool {
+	return journaled.Added == es.Gap && r.predatesLastSegment(version)
+}
+
+// addAgain copies a version and its tags to the new index, usually under the next free number.
+// journaled is what the journal has under its old number.
+func (r *Recovery) addAgain(ctx context.Context, from, to *buckets.Store, original, journaled es.Metadata) error {
 	pieces, err := from.Metadata.Blobs(ctx, original)
 	if err != nil {
 		return err
@@ -115,7 +122,7 @@ func (r *Recovery) addAgain(ctx context.Context, from, to *buckets.Store, origin
 	added := original
 	added.Blobs = pieces
 
-	if isGap && r.predatesLastSegment(original) {
+	if r.keepsNumber(original, journaled) {
 		err = to.Metadata.Indices().Overwrite(ctx, added)
 	} else {
 		added.Version, err = to.Metadata.Add(ctx, added)
@@ -144,7 +151,11 @@ func (r *Recovery) mergeBuckets(ctx context.Context, from, to *buckets.Store) er
 
 	return to.Change(ctx, func(merged map[string]buckets.Bucket) error {
 		for _, name := range names {
-			if err := r.mergeBucket(ctx, from, to, merged, name, oldBuckets[name]); err != nil {
+			old := oldBuckets[name]
+			if needsRules := r.mergeBucket(merged, name, old); !needsRules {
+				continue
+			}
+			if err := copyDocument(ctx, from.LifecycleOf(name, old), to.LifecycleOf(name, old)); err != nil {
 				return err
 			}
 		}
@@ -154,10 +165,8 @@ func (r *Recovery) mergeBuckets(ctx context.Context, from, to *buckets.Store) er
 
 // mergeBucket decides what becomes of one bucket of the old index. merged has the buckets of the
 // journal, and gets the result. A bucket that the journal has deleted stays deleted, unless it has
-// got new versions.
-func (r *Recovery) mergeBucket(
-	ctx context.Context, from, to *buckets.Store, merged map[string]buckets.Bucket, name string, old buckets.Bucket,
-) error {
+// got new versions. needsRules says that the bucket's lifecycle rules must be copied too.
+func (r *Recovery) mergeBucket(merged map[string]buckets.Bucket, name string, old buckets.Bucket) (needsRules bool) {
 	journaled := merged[name]
 
 	switch {
@@ -170,11 +179,9 @@ func (r *Recovery) mergeBucket(
 
 	case !journaled.Exists() && old.Created.After(r.newest.Time):
 		// The bucket was created after the last segment.
-		if err := copyDocument(ctx, from.LifecycleOf(name, old), to.LifecycleOf(name, old)); err != nil {
-			return err
-		}
 		merged[name] = old
 		r.Buckets = append(r.Buckets, name)
+		return true
 
 	case r.hasAddedVersionsTo(name):
 		// The journal has deleted the bucket, and may have another one with its name. The new
@@ -188,7 +195,7 @@ func (r *Recovery) mergeBucket(
 	default:
 		r.LeftOutBuckets = append(r.LeftOutBuckets, name)
 	}
-	return nil
+	return false
 }
 
 // hasAddedVersionsTo reports whether a version of the old index was added again in a bucket.

@@ -145,8 +145,11 @@ func (w *Writer) findNewest(ctx context.Context) (newest segment, isForked bool,
 
 	if newest.Number < highest.Number {
 		// The documents were lost, or have gone back in time.
-		newest, err = w.nameAgain(ctx, pointers, highest)
+		newest, err = w.readOrGiveUp(ctx, pointers, highest)
 		if err != nil {
+			return segment{}, false, err
+		}
+		if err := w.nameSegment(ctx, newest); err != nil {
 			return segment{}, false, err
 		}
 	}
@@ -155,12 +158,17 @@ func (w *Writer) findNewest(ctx context.Context) (newest segment, isForked bool,
 		return segment{}, false, err
 	}
 
+	return newest, hasFork(pointers, newest.Head), nil
+}
+
+// hasFork reports whether a pointer leads to another segment with the number of newest.
+func hasFork(pointers map[string]Head, newest Head) bool {
 	for _, pointer := range pointers {
 		if pointer.Number == newest.Number && pointer.Blob != newest.Blob {
-			return newest, true, nil
+			return true
 		}
 	}
-	return newest, false, nil
+	return false
 }
 
 // newestNamed returns the newest segment that a document names, or the zero value. It creates the
@@ -181,11 +189,10 @@ func (w *Writer) newestNamed(ctx context.Context) (segment, error) {
 	return newest, nil
 }
 
-// nameAgain names the segments that the pointers lead to, and returns the newest. If the newest
-// cannot be read, nameAgain returns an error. After readAttempts such calls, and if enough data
-// services respond, it marks that segment as lost instead, so that the journal gets a new
-// checkpoint.
-func (w *Writer) nameAgain(ctx context.Context, pointers map[string]Head, highest Head) (segment, error) {
+// readOrGiveUp returns the newest segment that the pointers lead to, or an error if that cannot be
+// read. After readAttempts such calls, and if enough data services respond, it marks that segment
+// as lost instead, so that the journal gets a new checkpoint.
+func (w *Writer) readOrGiveUp(ctx context.Context, pointers map[string]Head, highest Head) (segment, error) {
 	s, unreadable := w.Disks.readNewest(ctx, pointers)
 
 	if s.Number < highest.Number {
@@ -198,10 +205,6 @@ func (w *Writer) nameAgain(ctx context.Context, pointers map[string]Head, highes
 
 		s = segment{Head: highest, Earlier: s.all()}
 		s.markLost(math.MaxInt) // the lost segment comes after all others
-	}
-
-	if err := w.nameSegment(ctx, s); err != nil {
-		return segment{}, err
 	}
 	return s, nil
 }
@@ -248,17 +251,12 @@ func parseNamed(version es.Metadata, pieces []es.Blob) (segment, bool) {
 // releaseOlder removes the journal's versions before newest, which the pointers must have reached.
 // Segments that only those versions list become orphans.
 func (w *Writer) releaseOlder(ctx context.Context, newest segment) error {
-	isNeeded := map[es.Blob]bool{}
-	for _, blob := range newest.named() {
-		isNeeded[blob] = true
-	}
-
 	return w.eachNamed(ctx, func(old segment) error {
-		if old.Number >= newest.Number {
+		dropped, isReplaced := newest.replaces(old)
+		if !isReplaced {
 			return nil
 		}
 
-		dropped := slices.DeleteFunc(old.all(), func(blob es.Blob) bool { return isNeeded[blob] })
 		if err := w.addTombstone(ctx, droppedPrefix+old.Blob.Hash.Hex(), dropped); err != nil {
 			return err
 		}
@@ -269,6 +267,22 @@ func (w *Writer) releaseOlder(ctx context.Context, newest segment) error {
 		version := es.Metadata{Name: Name, Version: old.Number}
 		return w.Metadata.Indices().Segments().RemoveVersions(ctx, version)
 	})
+}
+
+// replaces reports whether s is newer than old. If so, it also returns the segments that a recovery
+// from old needs, but that s no longer names.
+func (s *segment) replaces(old segment) (dropped []es.Blob, ok bool) {
+	if old.Number >= s.Number {
+		return nil, false
+	}
+
+	isNeeded := map[es.Blob]bool{}
+	for _, blob := range s.named() {
+		isNeeded[blob] = true
+	}
+
+	dropped = slices.DeleteFunc(old.all(), func(blob es.Blob) bool { return isNeeded[blob] })
+	return dropped, true
 }
 
 // addTombstone tells the collector to expect these orphans, if there are any. The tombstone goes

@@ -52,7 +52,22 @@ func (r *Recovery) reviewBuckets(ctx context.Context, store *buckets.Store, all 
 		return err
 	}
 
-	var public []Access
+	closed, public := r.makePrivate(all)
+	private = append(private, closed...)
+
+	if err := store.Metadata.Document(withheldID).Overwrite(ctx, withheld{Private: private}); err != nil {
+		return err
+	}
+	r.Private = private
+	r.Public = public
+
+	r.Expiring, err = withLifecycle(ctx, store, all)
+	return err
+}
+
+// makePrivate changes the buckets in all. It returns the access that it has taken away, and the
+// access that stays.
+func (r *Recovery) makePrivate(all map[string]buckets.Bucket) (private, public []Access) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		bucket := all[name]
 		if !isPublic(bucket) {
@@ -71,15 +86,7 @@ func (r *Recovery) reviewBuckets(ctx context.Context, store *buckets.Store, all 
 		bucket.Policy = ""
 		all[name] = bucket
 	}
-
-	if err := store.Metadata.Document(withheldID).Overwrite(ctx, withheld{Private: private}); err != nil {
-		return err
-	}
-	r.Private = private
-	r.Public = public
-
-	r.Expiring, err = withLifecycle(ctx, store, all)
-	return err
+	return private, public
 }
 
 // FindPrivate sets r.Private to the buckets of a current index that earlier recoveries have made

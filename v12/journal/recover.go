@@ -112,9 +112,8 @@ func (r *Recovery) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	isIncomplete := len(r.Unreadable) > 0 || r.Complete.IsZero()
-	if isIncomplete && !r.options.AcceptLoss {
-		return ErrIncomplete
+	if err := r.checkComplete(); err != nil {
+		return err
 	}
 
 	if err := r.fillGaps(ctx, staging, replayed); err != nil {
@@ -171,16 +170,22 @@ func (r *Recovery) replay(ctx context.Context, staging *es.Client) ([]es.Blob, e
 	return replayed, nil
 }
 
+// checkComplete returns ErrIncomplete if the replay has missed something, unless the operator
+// accepts that.
+func (r *Recovery) checkComplete() error {
+	isIncomplete := len(r.Unreadable) > 0 || r.Complete.IsZero()
+	if isIncomplete && !r.options.AcceptLoss {
+		return ErrIncomplete
+	}
+	return nil
+}
+
 // fillGaps adds tombstones, placeholders that keep a number in use, for lost versions that have a
 // successor. The writer reads the shards of the index one after the other, so the last segment may
 // have version 8, but not version 7. The other segments can have gaps only if the journal is
 // incomplete.
 func (r *Recovery) fillGaps(ctx context.Context, staging *es.Client, replayed []es.Blob) error {
-	toCheck := replayed
-	isComplete := len(r.Unreadable) == 0 && r.newest.Complete.Equal(r.newest.Time)
-	if isComplete {
-		toCheck = replayed[len(replayed)-1:]
-	}
+	toCheck := r.mayHaveGaps(replayed)
 
 	// No object can have more versions than the index has had writes.
 	maxWrites := int64(r.Changes) + maxPendingWrites
@@ -203,6 +208,15 @@ func (r *Recovery) fillGaps(ctx context.Context, staging *es.Client, replayed []
 	}
 
 	return staging.RefreshVersions(ctx)
+}
+
+// mayHaveGaps returns those of the replayed segments that fillGaps must check.
+func (r *Recovery) mayHaveGaps(replayed []es.Blob) []es.Blob {
+	isComplete := len(r.Unreadable) == 0 && r.newest.Complete.Equal(r.newest.Time)
+	if isComplete {
+		return lastOf(replayed, 1)
+	}
+	return replayed
 }
 
 // checkReplaceable returns an error if the journal should not replace the index.
@@ -266,9 +280,13 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string, 
 		newest:       newest,
 	}
 
-	if err := r.examineOldIndex(ctx, highestPointer(pointers), diskCounters); err != nil {
+	indexCounter, err := r.loadOldIndex(ctx)
+	isLost := errors.Is(err, es.ErrLost)
+	if err != nil && !isLost {
 		return nil, err
 	}
+
+	r.examineOldIndex(highestPointer(pointers), diskCounters, indexCounter, isLost)
 	return r, nil
 }
 
@@ -281,13 +299,7 @@ func (d *Disks) readCounters(ctx context.Context) (map[string]int64, error) {
 
 // examineOldIndex compares the index with the newest pointer and the counters of the data services.
 // It decides whether a recovery is needed, and chooses the next epoch.
-func (r *Recovery) examineOldIndex(ctx context.Context, head Head, diskCounters map[string]int64) error {
-	indexCounter, err := r.loadOldIndex(ctx)
-	isLost := errors.Is(err, es.ErrLost)
-	if err != nil && !isLost {
-		return err
-	}
-
+func (r *Recovery) examineOldIndex(head Head, diskCounters map[string]int64, indexCounter es.Counter, isLost bool) {
 	onDisks := max(es.ConfirmedCounter(diskCounters), head.Epoch)
 	epoch := max(onDisks, indexCounter.Value, r.old.Epoch) + counterStep
 	r.counter = es.Counter{Value: onDisks, Recovered: &es.Recovered{Segment: head.Number, Epoch: epoch}}
@@ -304,7 +316,6 @@ func (r *Recovery) examineOldIndex(ctx context.Context, head Head, diskCounters 
 	counterErr := indexCounter.Check(diskCounters)
 	journalErr := head.follow(r.old)
 	r.Needed = !r.hasNewestCounter || counterErr != nil || journalErr != nil
-	return nil
 }
 
 // loadOldIndex sets r.old to the state of the index that has the store's name now. It returns the

@@ -159,16 +159,21 @@ func (u *undeletion) checkBucket(ctx context.Context, version es.Metadata) (stri
 		u.MissingBuckets = append(u.MissingBuckets, name)
 	}
 
+	return u.conflictWith(bucket, version), nil
+}
+
+// conflictWith returns why a version must not come back into this bucket, or "".
+func (u *undeletion) conflictWith(bucket buckets.Bucket, version es.Metadata) string {
 	switch {
 	case bucket.Created.UnixMilli() <= version.Added:
-		return "", nil
-	case isOfS3 && version.Added != 0:
-		return "a newer bucket has the name of its bucket", nil
+		return ""
+	case !buckets.IsNative(version) && version.Added != 0:
+		return "a newer bucket has the name of its bucket"
 	case isPublic(bucket) && !u.options.KeepPublic:
 		// A native version may be older than its own bucket, and one without a time seems so.
-		return "its bucket is public, and may be newer: add --keep-public to publish it", nil
+		return "its bucket is public, and may be newer: add --keep-public to publish it"
 	}
-	return "", nil
+	return ""
 }
 
 // skip notes that a version is left out.
