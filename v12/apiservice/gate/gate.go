@@ -20,14 +20,30 @@ import (
 // takes minutes to raise it that far, unless it adopts a recovered index.
 const maxLag = 100
 
+// index is what a gate needs of an es.Client.
+type index interface {
+	Ready(ctx context.Context) error
+	StoreID(ctx context.Context) (string, error)
+}
+
+// heartbeats is what a gate needs of members.Members.
+type heartbeats interface {
+	Ready() error
+	Live() ([]string, error)
+	CheckStore(ctx context.Context) error
+	Counters() map[string]int64
+}
+
 // Gate admits or refuses requests. An open gate costs a request nothing. It is safe for concurrent
 // use.
 type Gate struct {
-	esClient     *es.Client
-	dataServices *members.Members
-	isOpen       atomic.Bool
-	storeID      atomic.Value          // a string: the ID that the index had at the last check
-	lastResult   atomic.Pointer[error] // of Watch
+	index        index
+	loadCounter  func(context.Context) (es.Counter, error)
+	dataServices heartbeats
+
+	isOpen     atomic.Bool
+	storeID    atomic.Value          // a string: the ID that the index had at the last check
+	lastResult atomic.Pointer[error] // of Watch
 
 	acceptedCounter atomic.Int64 // of the index, when it was last up to date
 	missedCounter   atomic.Int64 // of the disks, when the index was last outdated
@@ -35,7 +51,10 @@ type Gate struct {
 
 // New returns a closed gate. It opens at the first check that succeeds.
 func New(esClient *es.Client, dataServices *members.Members) *Gate {
-	return &Gate{esClient: esClient, dataServices: dataServices}
+	loadCounter := func(ctx context.Context) (es.Counter, error) {
+		return esClient.Counter().Load(ctx) // concurrent checks must not share a document
+	}
+	return &Gate{index: esClient, loadCounter: loadCounter, dataServices: dataServices}
 }
 
 // Admit returns nil if the gate is open. Otherwise it checks the index again, and returns the error
@@ -71,13 +90,13 @@ func (g *Gate) isLeftBehind() bool {
 // checkIndex returns nil if the index is usable and up to date, and the data services belong to the
 // same store. It closes the gate if the index has another ID than at the last check.
 func (g *Gate) checkIndex(ctx context.Context) error {
-	if err := g.esClient.Ready(ctx); err != nil {
+	if err := g.index.Ready(ctx); err != nil {
 		return err
 	}
 
 	// A new ID means that the index was replaced. CheckStore would not notice that while all data
 	// services are down.
-	storeID, _ := g.esClient.StoreID(ctx) // cannot fail after Ready has succeeded
+	storeID, _ := g.index.StoreID(ctx) // cannot fail after Ready has succeeded
 	previousID := g.storeID.Swap(storeID)
 	if previousID != storeID {
 		g.isOpen.Store(false)
@@ -98,7 +117,7 @@ func (g *Gate) checkIndex(ctx context.Context) error {
 // checkCounter compares the counter in the index with those in the heartbeats.
 func (g *Gate) checkCounter(ctx context.Context) error {
 	onDisks := g.dataServices.Counters()
-	counter, err := g.esClient.Counter().Load(ctx)
+	counter, err := g.loadCounter(ctx)
 	if err != nil {
 		return err
 	}

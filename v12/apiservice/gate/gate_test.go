@@ -1,0 +1,185 @@
+package gate
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/es"
+	"gostore/common/httpd"
+)
+
+var errDown = errors.New("down")
+
+// facts are what a gate can find out. The zero value is a healthy store with six disks.
+type facts struct {
+	storeID string
+	inIndex int64 // the counter
+	onDisks int64
+	silent  int // disks
+
+	indexErr   error
+	counterErr error
+	storeErr   error
+	listErr    error
+	liveErr    error
+}
+
+type fakeIndex struct{ *facts }
+
+func (f fakeIndex) Ready(context.Context) error             { return f.indexErr }
+func (f fakeIndex) StoreID(context.Context) (string, error) { return f.storeID, nil }
+
+type fakeDisks struct{ *facts }
+
+func (f fakeDisks) Ready() error                     { return f.listErr }
+func (f fakeDisks) CheckStore(context.Context) error { return f.storeErr }
+func (f fakeDisks) Live() ([]string, error)          { return make([]string, 6-f.silent), f.liveErr }
+
+func (f fakeDisks) Counters() map[string]int64 {
+	counters := map[string]int64{}
+	for disk := range 6 - f.silent {
+		counters[strconv.Itoa(disk)] = f.onDisks
+	}
+	return counters
+}
+
+func newGate(f *facts) *Gate {
+	load := func(context.Context) (es.Counter, error) { return es.Counter{Value: f.inIndex}, f.counterErr }
+	return &Gate{index: fakeIndex{f}, dataServices: fakeDisks{f}, loadCounter: load}
+}
+
+// TestAdmit lets a gate check each of the facts in turn, and then asks it to admit a request.
+func TestAdmit(t *testing.T) {
+	healthy := facts{inIndex: 7, onDisks: 7}
+	outdated := facts{inIndex: 6, onDisks: 7}
+	errTooFew := errors.New("too few data services")
+
+	tests := map[string]struct {
+		history []facts
+		want    error
+	}{
+		"healthy":               {[]facts{healthy}, nil},
+		"index is ahead":        {[]facts{{inIndex: 8, onDisks: 7}}, nil},
+		"only one disk ahead":   {[]facts{{onDisks: 999, silent: 5}}, nil},
+		"start without index":   {[]facts{{indexErr: errDown}}, errDown},
+		"start without counter": {[]facts{{counterErr: errDown}}, errDown},
+		"start without list":    {[]facts{{listErr: errDown}}, errDown},
+
+		"index goes down":    {[]facts{healthy, {indexErr: errDown}}, nil},
+		"counter unreadable": {[]facts{healthy, {counterErr: errDown, onDisks: 7}}, nil},
+		"broker goes down":   {[]facts{healthy, {listErr: errDown}}, nil},
+
+		"index is lost":          {[]facts{healthy, {indexErr: es.ErrLost}}, es.ErrLost},
+		"disks of another store": {[]facts{healthy, {storeErr: es.ErrLost}}, es.ErrLost},
+		"replaced, unconfirmed":  {[]facts{healthy, {storeID: "new", listErr: errDown}}, errDown},
+		"replaced, confirmed":    {[]facts{healthy, {storeID: "new"}}, nil},
+
+		"outdated":                 {[]facts{healthy, outdated}, es.ErrOutdated},
+		"outdated, partial list":   {[]facts{healthy, {onDisks: 7, silent: 4, listErr: errDown}}, es.ErrOutdated},
+		"outdated, then down":      {[]facts{healthy, outdated, {indexErr: errDown}}, errDown},
+		"outdated, then recovered": {[]facts{outdated, healthy}, nil},
+		"recovered, three disks":   {[]facts{outdated, {inIndex: 7, onDisks: 7, silent: 3}}, nil},
+		"three disks agree":        {[]facts{outdated, {inIndex: 6, onDisks: 6, silent: 3}}, errTooFew},
+		"four disks agree":         {[]facts{outdated, {inIndex: 6, onDisks: 6, silent: 2}}, nil},
+
+		"down, disks 100 ahead": {[]facts{healthy, {indexErr: errDown, onDisks: 107}}, nil},
+		"down, disks 101 ahead": {[]facts{healthy, {indexErr: errDown, onDisks: 108}}, errDown},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			var now facts
+			g := newGate(&now)
+			for _, now = range test.history {
+				_ = g.openOrClose(t.Context()) // Admit shows the effect
+			}
+
+			err := g.Admit(t.Context())
+			if test.want == nil {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, test.want.Error())
+			}
+		})
+	}
+}
+
+// TestCounterRisesDuringCheck checks that maintenance does not make a current index look outdated.
+func TestCounterRisesDuringCheck(t *testing.T) {
+	now := facts{onDisks: 7}
+	g := newGate(&now)
+	g.loadCounter = func(context.Context) (es.Counter, error) {
+		now.onDisks = 8
+		return es.Counter{Value: 7}, nil
+	}
+
+	require.NoError(t, g.Admit(t.Context()))
+}
+
+// TestProblem checks that a gate reports each fault, and its end a second later.
+func TestProblem(t *testing.T) {
+	problems := map[string]facts{
+		"down":                      {indexErr: errDown},
+		"from counter 1 to 0":       {onDisks: 1},
+		"no broker":                 {liveErr: errors.New("no broker")},
+		"only 3 live data services": {silent: 3},
+	}
+
+	for want, faulty := range problems {
+		synctest.Test(t, func(t *testing.T) {
+			now := faulty
+			g := newGate(&now)
+			require.ErrorContains(t, g.Problem(), "not reached Elasticsearch")
+
+			// Watch has the facts to itself, except while it waits for the next step.
+			step := make(chan struct{})
+			g.index = steppedIndex{index: g.index, step: step}
+			go g.Watch(t.Context())
+
+			step <- struct{}{}
+			synctest.Wait()
+			require.ErrorContains(t, g.Problem(), want)
+
+			began := time.Now()
+			now = facts{silent: 2}
+			step <- struct{}{}
+			synctest.Wait()
+			require.NoError(t, g.Problem())
+			require.Equal(t, time.Second, time.Since(began))
+		})
+	}
+}
+
+// steppedIndex lets each check wait for the test.
+type steppedIndex struct {
+	index
+	step chan struct{}
+}
+
+func (s steppedIndex) Ready(ctx context.Context) error {
+	<-s.step
+	return s.index.Ready(ctx)
+}
+
+// TestHandler checks that no request passes a closed gate, and that a request can open it.
+func TestHandler(t *testing.T) {
+	now := facts{indexErr: httpd.Unavailable("down")}
+	handler := newGate(&now).Handler(http.NotFoundHandler())
+	status := func() int {
+		response := httptest.NewRecorder()
+		handler.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/", nil))
+		return response.Code
+	}
+
+	require.Equal(t, http.StatusServiceUnavailable, status())
+
+	now = facts{}
+	require.Equal(t, http.StatusNotFound, status())
+}
