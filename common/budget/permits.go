@@ -12,9 +12,9 @@ const (
 	longPermits  = 16
 )
 
-// maxLongStep is how long a long transfer keeps its permit. When a data service hangs, each transfer
-// that is connected to it waits for a timeout. They must not do that one after the other.
-const maxLongStep = time.Second
+// maxStep is how long a step keeps its permit. When a data service hangs or its disk is slow, each
+// step that uses it waits. They must not do that one after the other, nor hold up other requests.
+const maxStep = time.Second
 
 // TakePermit waits until the request of ctx may do one step of its work with the data services, such
 // as reading a stripe. Short requests have permits of their own. The caller must call free after the
@@ -33,11 +33,7 @@ func TakePermit(ctx context.Context) (free func()) {
 	}
 
 	release := func() { permits.Release(1) }
-	if permits == c.budget.shortPermits {
-		return release
-	}
-
-	expiry := time.AfterFunc(maxLongStep, release)
+	expiry := time.AfterFunc(maxStep, release)
 	return func() {
 		if expiry.Stop() {
 			release()

@@ -35,13 +35,15 @@ func TestPermits(t *testing.T) {
 
 // TestHungSteps checks that steps which hang give up their permits, and only once.
 func TestHungSteps(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := newBudget()
-		began := time.Now()
-		for range longPermits + 1 {
-			free := takePermit(t, b, Cost{})
-			defer free() // the semaphore panics if it gets too many permits back
-		}
-		require.Equal(t, maxLongStep, time.Since(began))
-	})
+	for cost, permits := range map[Cost]int{{Short: false}: longPermits, {Short: true}: shortPermits} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBudget()
+			began := time.Now()
+			for range permits + 1 {
+				free := takePermit(t, b, cost)
+				defer free() // the semaphore panics if it gets too many permits back
+			}
+			require.Equal(t, maxStep, time.Since(began))
+		})
+	}
 }
