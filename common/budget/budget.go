@@ -1,9 +1,10 @@
 // Package budget divides the memory of an API service among its requests. A request takes the bytes
 // that it needs before it uses them, and waits if they are not free.
 //
-// A slow client holds its bytes for a long time. Two rules keep it from blocking others: a part of
-// the budget is reserved for short requests, and no owner may take more than three quarters of
-// any part. An owner is an account, or all anonymous clients together.
+// A slow client holds its bytes for a long time. Three rules keep it from blocking others. A part of
+// the budget is reserved for short requests. No client may hold bytes of that reserve for more than
+// five minutes. And an owner may take only a quarter of the reserve, and three quarters of the rest.
+// An owner is an account, or all anonymous clients together.
 package budget
 
 import (
@@ -25,10 +26,6 @@ const (
 
 	// fixedMemory is for what belongs to no request, such as caches and the buffers for pieces.
 	fixedMemory = 32 << 20
-
-	// maxTiny is the highest cost of a tiny request. Its response fits into the kernel's buffers, so
-	// not even a slow reader holds its memory for long.
-	maxTiny = 1 << 20
 )
 
 // ErrExhausted means that a request has waited too long for memory. The client gets a 503.
@@ -46,10 +43,9 @@ type Cost struct {
 
 // Budget is the memory for all requests of a service. It is safe for concurrent use.
 type Budget struct {
-	general *pool // for all requests
-	reserve *pool // for short requests that do not fit into general
-	tiny    *pool // the part of the reserve that is for tiny requests
-	spool   *pool // of disk space
+	general *pool          // for all requests
+	reserve map[kind]*pool // for short requests that do not fit into general
+	spool   *pool          // of disk space
 	stats   metrics.Budget
 
 	shortPermits *semaphore.Weighted // see TakePermit
@@ -64,12 +60,10 @@ func New(limit int64, stats *metrics.Set) *Budget {
 	garbage := limit / 8
 	size := limit - garbage - fixedMemory
 	reserved := size / 8
-	forTiny := reserved / 4
 
 	b := &Budget{
-		general:      newPool(size - reserved),
-		reserve:      newPool(reserved - forTiny),
-		tiny:         newPool(forTiny),
+		general:      newPool(size-reserved, 3),
+		reserve:      newReserve(reserved),
 		shortPermits: semaphore.NewWeighted(shortPermits),
 		longPermits:  semaphore.NewWeighted(longPermits),
 	}
@@ -78,7 +72,8 @@ func New(limit int64, stats *metrics.Set) *Budget {
 }
 
 // Take waits until the request of ctx has the memory that it needs, or returns ErrExhausted after
-// 30 s. The caller must call release when it no longer uses the memory.
+// 30 s. The caller must call release when it no longer uses the memory. If the memory is from the
+// reserve, reading the body and writing the response fail after five minutes.
 //
 // A request must take all its memory in one call. Requests that hold some and wait for more could
 // block each other. If ctx does not come from Handler, there is no limit.
@@ -88,7 +83,7 @@ func Take(ctx context.Context, cost Cost) (release func(), err error) {
 		return func() {}, nil
 	}
 
-	source, err := c.budget.acquire(ctx, c.owner, cost)
+	giveBack, err := c.acquire(ctx, cost)
 	if err != nil {
 		return nil, err
 	}
@@ -101,57 +96,64 @@ func Take(ctx context.Context, cost Cost) (release func(), err error) {
 
 	release = func() {
 		c.budget.addUsed(-cost.Bytes)
-		source.release(cost.Bytes)
+		giveBack()
 	}
 	return release, nil
 }
 
-// acquire takes cost from one of the owner's shares, and returns that share.
-func (b *Budget) acquire(ctx context.Context, owner string, cost Cost) (*share, error) {
-	source := b.general.shareOf(owner)
-	if source.tryAcquire(cost.Bytes) {
-		return source, nil
+// acquire takes cost from one of the owner's shares.
+func (c *client) acquire(ctx context.Context, cost Cost) (release func(), err error) {
+	general := c.budget.general.shareOf(c.owner)
+	if general.tryAcquire(cost.Bytes) {
+		return func() { general.release(cost.Bytes) }, nil
 	}
 
-	source = b.poolToAwait(cost).shareOf(owner)
-	if err := b.await(ctx, source, cost.Bytes); err != nil {
+	var reserved *share
+	if cost.Short {
+		requestKind := kind{isTiny: cost.Bytes <= maxTiny, hasBody: c.hasBody}
+		reserved = c.budget.reserve[requestKind].shareOf(c.owner)
+	}
+
+	source, err := c.budget.await(ctx, general, reserved, cost.Bytes)
+	if err != nil {
 		return nil, err
 	}
-	return source, nil
-}
-
-// poolToAwait returns where a request waits if it does not fit into the general pool.
-func (b *Budget) poolToAwait(cost Cost) *pool {
-	switch {
-	case !cost.Short:
-		return b.general
-	case cost.Bytes > maxTiny:
-		return b.reserve
-	default:
-		return b.tiny
+	if source == general {
+		return func() { general.release(cost.Bytes) }, nil
 	}
+
+	liftLimit := httpd.LimitTransfer(c.response, maxReserveTime)
+	release = func() {
+		liftLimit()
+		reserved.release(cost.Bytes)
+	}
+	return release, nil
 }
 
-// await takes n bytes from source, or returns ErrExhausted after maxWait.
-func (b *Budget) await(ctx context.Context, source *share, n int64) error {
+// await takes n bytes from one of two shares and returns that share, or ErrExhausted after maxWait.
+// reserved may be nil.
+func (b *Budget) await(ctx context.Context, general, reserved *share, n int64) (*share, error) {
 	b.stats.Waiting.Inc()
 	defer b.stats.Waiting.Dec()
 
 	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
 
-	if err := source.acquire(ctx, n); err != nil {
+	source, err := acquireEither(ctx, general, reserved, n)
+	if err != nil {
 		b.stats.Refused.Inc()
-		return err
+		return nil, err
 	}
-	return nil
+	return source, nil
 }
 
 // client says where a request takes its memory from. The request's context has it under clientKey.
 type client struct {
-	budget  *Budget
-	owner   string              // "" for anonymous clients
-	permits *semaphore.Weighted // nil before Take
+	budget   *Budget
+	response http.ResponseWriter
+	hasBody  bool
+	owner    string              // "" for anonymous clients
+	permits  *semaphore.Weighted // nil before Take
 }
 
 type clientKey struct{}
@@ -159,7 +161,9 @@ type clientKey struct{}
 // Handler lets the requests of next take memory from b. They are anonymous until SetOwner is called.
 func (b *Budget) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ctx := context.WithValue(r.Context(), clientKey{}, &client{budget: b})
+		// The method does not matter: net/http waits even for the body of a GET before it responds.
+		c := &client{budget: b, response: w, hasBody: r.ContentLength != 0}
+		ctx := context.WithValue(r.Context(), clientKey{}, c)
 		next.ServeHTTP(w, r.WithContext(ctx))
 	})
 }

@@ -2,6 +2,9 @@ package budget
 
 import (
 	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,7 +21,18 @@ const mib = 1 << 20
 func newBudget() *Budget { return New(256*mib, metrics.New()) }
 
 func requestOf(t *testing.T, b *Budget, owner string) context.Context {
-	return context.WithValue(t.Context(), clientKey{}, &client{budget: b, owner: owner})
+	return requestWithBody(t, b, owner, "")
+}
+
+// requestWithBody returns the context that b gives to a request.
+func requestWithBody(t *testing.T, b *Budget, owner, body string) context.Context {
+	var ctx context.Context
+	keepContext := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { ctx = r.Context() })
+	request := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", strings.NewReader(body))
+	b.Handler(keepContext).ServeHTTP(httptest.NewRecorder(), request)
+
+	SetOwner(ctx, owner)
+	return ctx
 }
 
 // fill takes cost until it is refused, and returns how often it has succeeded.
@@ -37,17 +51,17 @@ func TestShares(t *testing.T) {
 		b := newBudget()
 		long := Cost{Bytes: mib}
 		short := Cost{Bytes: 2 * mib, Short: true}
-		tiny := Cost{Bytes: mib / 2, Short: true}
+		tiny := Cost{Bytes: mib / 4, Short: true}
 
 		require.Equal(t, 126, fill(requestOf(t, b, ""), long))
 		require.Equal(t, 42, fill(requestOf(t, b, "ann"), long))
-		require.Equal(t, 6, fill(requestOf(t, b, ""), short))
-		require.Equal(t, 3, fill(requestOf(t, b, "ann"), short))
-		require.Equal(t, 9, fill(requestOf(t, b, ""), tiny))
+		require.Equal(t, 1, fill(requestOf(t, b, ""), short))
+		require.Equal(t, 1, fill(requestOf(t, b, "ann"), short))
+		require.Equal(t, 3, fill(requestOf(t, b, ""), tiny))
 		require.Equal(t, 3, fill(requestOf(t, b, "ann"), tiny))
 		require.EqualValues(t, 6, b.stats.Refused.Get())
 
-		require.Equal(t, 63+6, fill(requestOf(t, newBudget(), ""), short), "short requests may use both parts")
+		require.Equal(t, 63+1, fill(requestOf(t, newBudget(), ""), short), "short requests may use both parts")
 	})
 }
 

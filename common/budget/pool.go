@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// pool is a number of bytes, of which each owner may take three quarters.
+// pool is a number of bytes, of which each owner may take a share.
 type pool struct {
 	total     *semaphore.Weighted
 	shareSize int64
@@ -16,8 +16,9 @@ type pool struct {
 	shares map[string]*share // by owner
 }
 
-func newPool(size int64) *pool {
-	return &pool{total: semaphore.NewWeighted(size), shareSize: size / 4 * 3, shares: map[string]*share{}}
+// newPool returns a pool of size bytes, of which each owner may take so many quarters.
+func newPool(size, quarters int64) *pool {
+	return &pool{total: semaphore.NewWeighted(size), shareSize: size / 4 * quarters, shares: map[string]*share{}}
 }
 
 func (p *pool) shareOf(owner string) *share {

@@ -8,7 +8,7 @@ import (
 // WithSpool lets b also divide size bytes of disk space, for temporary files. It returns b. Call it
 // before the first request.
 func (b *Budget) WithSpool(size int64) *Budget {
-	b.spool = newPool(size)
+	b.spool = newPool(size, 3)
 	return b
 }
 
@@ -21,7 +21,7 @@ func TakeSpool(ctx context.Context, size int64) (release func(), err error) {
 	}
 
 	source := c.budget.spool.shareOf(c.owner)
-	if err := c.budget.await(ctx, source, size); err != nil {
+	if _, err := c.budget.await(ctx, source, nil, size); err != nil {
 		return nil, fmt.Errorf("SPOOL_SIZE: %w", err)
 	}
 	return func() { source.release(size) }, nil

@@ -26,7 +26,7 @@ const (
 // ends early. It is not safe for concurrent use.
 type Body struct {
 	request  *http.Request
-	control  *http.ResponseController
+	response *recorder
 	timeout  time.Duration // for each Read
 	received int64         // bytes so far
 	err      error         // once it is set, every Read returns it
@@ -41,7 +41,7 @@ func NewBody(w http.ResponseWriter, r *http.Request) *Body {
 // services use it, because an API service may have to wait for its own client before it can send
 // more.
 func NewBodyWithin(w http.ResponseWriter, r *http.Request, timeout time.Duration) *Body {
-	return &Body{request: r, control: http.NewResponseController(w), timeout: timeout}
+	return &Body{request: r, response: recorderOf(w), timeout: timeout}
 }
 
 // Read implements io.Reader. Each call gives the client the whole timeout again.
@@ -50,7 +50,7 @@ func (b *Body) Read(p []byte) (int, error) {
 		return 0, b.err
 	}
 
-	if err := b.control.SetReadDeadline(time.Now().Add(b.timeout)); err != nil {
+	if err := b.response.SetReadDeadline(time.Now().Add(b.timeout)); err != nil {
 		return 0, fmt.Errorf("set read deadline: %w", err)
 	}
 
@@ -69,6 +69,8 @@ func (b *Body) explain(err error) error {
 		return io.EOF
 	case errors.As(err, new(*Error)): // from a handler that has wrapped the body
 		return err
+	case b.response.isOverdueAt(time.Now()):
+		return Errorf(http.StatusRequestTimeout, "the body is too slow for a busy server, after %d bytes", b.received)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return Errorf(http.StatusRequestTimeout, "the body stalled for %v, after %d bytes", b.timeout, b.received)
 	case errors.Is(err, io.ErrUnexpectedEOF) && b.request.ContentLength >= 0:

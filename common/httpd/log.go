@@ -48,6 +48,7 @@ type recorder struct {
 	notes   []slog.Attr    // more fields for the log line
 
 	finishHeader func(http.Header) // if not nil, it runs just before the header is sent
+	deadline     time.Time         // of the whole transfer, or zero: see LimitTransfer
 
 	status   int          // 0 until the header has been written
 	sent     int64        // bytes of the response's body

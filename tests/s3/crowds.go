@@ -48,10 +48,10 @@ func s3SlowReaders(t *testing.T, s *suite.Store) {
 		owner.Want(t, "200", "PUT /photo", strings.Repeat("x", 1<<20))
 		s.OpenViewers(t, viewersPerShare, owner.URL+"/film")
 		s.StallReaders(t, 20, owner.URL+"/photo")
-		awaitMetric(t, s, "gostore_http_waiting 16") // four fit into the reserve
+		awaitMetric(t, s, "gostore_http_waiting 19") // one fits into the reserve
 
 		anonymous.Want(t, "200", "GET /small", "")
-		awaitMetric(t, s, "gostore_http_waiting 16")
+		awaitMetric(t, s, "gostore_http_waiting 19")
 	})
 	awaitMetric(t, s, "gostore_budget_used_bytes 0")
 
@@ -87,6 +87,31 @@ func s3SlowLinkReaders(t *testing.T, s *suite.Store) {
 		require.NotEmpty(t, refused.Header.Get("Retry-After"))
 	})
 	awaitMetric(t, s, "gostore_budget_used_bytes 0")
+}
+
+// s3IdleBodies fills the signer's shares with PUTs to a presigned link that send no body. The signer
+// must still read and list, also after anonymous readers have taken all that they can.
+func s3IdleBodies(t *testing.T, s *suite.Store) {
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "GOMEMLIMIT=256MiB") })
+	b := NewBucket(t, s)
+	owner := b.Owner(t, 0)
+	owner.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
+	owner.Want(t, "200", "PUT /small", "body")
+	owner.Want(t, "200", "PUT /photo", strings.Repeat("x", 1<<20))
+	link, err := b.Clients[0].Presign(t.Context(), http.MethodPut, b.Name, "upload", time.Hour, nil)
+	require.NoError(t, err)
+
+	s.StallWriters(t, 50, link.String(), 1<<20)
+	awaitMetric(t, s, "gostore_http_waiting 4") // 45 run, and one more in the reserve
+	s.StallWriters(t, 30, link.String(), 1)
+	awaitMetric(t, s, "gostore_http_waiting 32") // two run in the reserve
+	s.StallReaders(t, 25, owner.URL+"/photo")
+	awaitMetric(t, s, "gostore_http_waiting 40") // 16 run, and one more in the reserve
+
+	owner.Want(t, "200", "GET /small", "")
+	owner.Want(t, "200", "GET /photo", "")
+	owner.Want(t, "200", "GET ?list-type=2", "")
+	awaitMetric(t, s, "gostore_http_waiting 40")
 }
 
 // awaitMetric waits until the metrics of the first API service have a line.

@@ -28,6 +28,7 @@ func policyTests() []suite.Test {
 		{Name: "S3NoPolicyOrRules", Run: s3NoPolicyOrRules},
 		{Name: "S3PolicyIsUTF8", Run: s3PolicyIsUTF8},
 		{Name: "S3SlowReaders", Run: s3SlowReaders, Needs: suite.Exclusive},
+		{Name: "S3IdleBodies", Run: s3IdleBodies, Needs: suite.Exclusive},
 		{Name: "S3Viewers", Run: s3Viewers, Needs: suite.Alone},
 	}
 }

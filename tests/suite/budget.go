@@ -75,6 +75,20 @@ func (s *Store) StallReaders(t *testing.T, n int, url string) {
 	}
 }
 
+// StallWriters begins n PUTs of size bytes, and sends none of their bodies. They end with the test.
+func (s *Store) StallWriters(t *testing.T, n int, url string, size int) {
+	t.Helper()
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, url, nil)
+	require.NoError(t, err)
+
+	for range n {
+		conn := s.dial(t, url)
+		_, err := fmt.Fprintf(conn, "PUT %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n",
+			request.URL.RequestURI(), request.Host, size)
+		require.NoError(t, err)
+	}
+}
+
 func awaitLittleMemory(t *testing.T, p *cluster.Process) {
 	t.Helper()
 	Eventually(t, time.Minute, func() error {

@@ -25,7 +25,7 @@ func (r *request) takeMemory() (release func(), err error) {
 	if xmlSize < 0 || xmlSize > maxXMLSize {
 		xmlSize = maxXMLSize
 	}
-	cost := budget.Cost{Bytes: memoryPerXMLByte * xmlSize, Short: true}
+	cost := budget.Cost{Bytes: memoryPerXMLByte * xmlSize, Short: xmlSize <= erasure.MaxSmall}
 
 	switch r.operation.name {
 	case "HeadBucket", "HeadObject", "DeleteObject":
