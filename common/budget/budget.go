@@ -50,6 +50,7 @@ type Budget struct {
 
 	shortPermits *semaphore.Weighted // see TakePermit
 	longPermits  *semaphore.Weighted
+	writePermits *pool
 
 	used    atomic.Int64 // bytes
 	wasBusy atomic.Bool  // see Trim
@@ -66,6 +67,7 @@ func New(limit int64, stats *metrics.Set) *Budget {
 		reserve:      newReserve(reserved),
 		shortPermits: semaphore.NewWeighted(shortPermits),
 		longPermits:  semaphore.NewWeighted(longPermits),
+		writePermits: newPool(writePermits, 2),
 	}
 	b.stats = stats.Budget(size, b.used.Load)
 	return b

@@ -1,6 +1,7 @@
 package budget
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,4 +47,29 @@ func TestHungSteps(t *testing.T) {
 			require.Equal(t, maxStep, time.Since(began))
 		})
 	}
+}
+
+// TestSlowWrites lets the small PUTs of one owner wait for a slow disk. They must hold back that
+// owner's next PUT, but no GET, and no other owner.
+func TestSlowWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBudget()
+		began := time.Now()
+		beginStep := func(ctx context.Context) (free func()) {
+			_, err := Take(ctx, Cost{Short: true})
+			require.NoError(t, err)
+			return TakePermit(ctx)
+		}
+		for range writePermits / 2 {
+			time.AfterFunc(5*maxStep, beginStep(requestWithBody(t, b, "ann", "body")))
+		}
+
+		beginStep(requestOf(t, b, "ann"))
+		beginStep(requestOf(t, b, "bob"))
+		beginStep(requestWithBody(t, b, "bob", "body"))
+		require.Zero(t, time.Since(began))
+
+		beginStep(requestWithBody(t, b, "ann", "body"))
+		require.Equal(t, 5*maxStep, time.Since(began))
+	})
 }

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// pool is a number of bytes, of which each owner may take a share.
+// pool is a number of bytes or permits, of which each owner may take a share.
 type pool struct {
 	total     *semaphore.Weighted
 	shareSize int64
