@@ -2,6 +2,7 @@ package buckets
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -165,6 +166,30 @@ func TestListingSkipsDamagedObject(t *testing.T) {
 	require.NoError(t, store.Metadata.Document("wrong").Overwrite(t.Context(), es.Metadata{Name: "a", Version: 3}))
 
 	assert.Equal(t, "damaged 1*", listed(t, store, "", es.Position{}))
+}
+
+// TestListingAfterInvalidName checks that a listing drops no name that the index sorts after it.
+func TestListingAfterInvalidName(t *testing.T) {
+	store := newStore(t, startIndex(t))
+	addHistory(t, store, "\U0001F408", "numbered")
+
+	assert.Equal(t, "1*", listed(t, store, "", es.Position{Name: "\xff"}))
+}
+
+// TestFailedListing checks that a listing that fails does not look empty. The store deletes an
+// empty bucket, and the parts of an upload that is not listed.
+func TestFailedListing(t *testing.T) {
+	store := newStore(t, startIndex(t))
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	for _, after := range []es.Position{{}, {Name: "cat", Version: 2}} {
+		var errs []error
+		for _, err := range store.Versions(canceled, "", &after) {
+			errs = append(errs, err)
+		}
+		assert.Error(t, errors.Join(errs...), "%+v", after)
+	}
 }
 
 // TestRemove checks that a removal takes no other visible version, and uncovers no replaced one.

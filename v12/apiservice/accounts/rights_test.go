@@ -2,6 +2,7 @@ package accounts
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -13,7 +14,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter12/apiservice/signature"
+	"gostore/common/budget"
 	"gostore/common/hash"
+	"gostore/common/metrics"
 )
 
 // TestWhatRightsAllow checks that a right includes the lower ones, and only for its buckets.
@@ -50,6 +54,33 @@ func directoryWith(t *testing.T, stored ...Account) *Directory {
 	d := NewDirectory(Config{Root: root}, func(context.Context) ([]Account, error) { return stored, nil })
 	require.NoError(t, d.Ready(t.Context()))
 	return d
+}
+
+// TestWhichSecretsSign checks that a missing secret does not count as an empty one.
+func TestWhichSecretsSign(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := directoryWith(t, Account{Key: "alice", Secret: "new", OldSecret: "old"})
+
+		for _, test := range []struct {
+			key, secret string
+			want        bool
+		}{
+			{"alice", "new", true},
+			{"alice", "old", true},
+			{"alice", "", false},
+			{"root", "", false},
+			{"unknown", "", false},
+		} {
+			_, _, err := d.Authenticate(func(secrets signature.Secrets) (signature.Signature, error) {
+				secret, ok := secrets(test.key)
+				if !ok || secret != test.secret {
+					return signature.Signature{}, errors.New("wrong signature")
+				}
+				return signature.Signature{}, nil
+			})
+			assert.Equal(t, test.want, err == nil, "%+v", test)
+		}
+	})
 }
 
 // nativeRequest returns the request "METHOD TARGET". It is signed, unless key is "anonymous".
@@ -222,5 +253,61 @@ func TestBodyMustBeSigned(t *testing.T) {
 			isAccepted = err == nil
 		}
 		assert.Equal(t, test.want, isAccepted, "%+v", test)
+	}
+}
+
+// TestBodyMustBeVerifiable checks that a signed body is refused if the native API cannot verify it.
+func TestBodyMustBeVerifiable(t *testing.T) {
+	for _, test := range []struct {
+		payload string
+		length  int64
+		want    bool
+	}{
+		{"UNSIGNED-PAYLOAD", -1, true},
+		{hash.Of([]byte("meow")).Hex(), -1, false},
+		{"STREAMING-AWS4-HMAC-SHA256-PAYLOAD", 4, false},
+		{"STREAMING-UNSIGNED-PAYLOAD-TRAILER", 4, false},
+		{"unknown", 4, false},
+	} {
+		r := httptest.NewRequest(http.MethodPut, "http://localhost/objects/cat", strings.NewReader("meow"))
+		r.ContentLength = test.length
+		r.Header.Set("X-Amz-Content-Sha256", test.payload)
+		r.Header.Set("X-Amz-Decoded-Content-Length", "4")
+
+		admitted := throughGuard(directoryWith(t), signer.SignV4(*r, "root", "secret", "", "us-east-1"))
+		assert.Equal(t, test.want, admitted != nil, "%+v", test)
+	}
+}
+
+// TestDigestStandsForSignedHash signs the hash of "meow", but omits its header, as curl 7 does.
+func TestDigestStandsForSignedHash(t *testing.T) {
+	for _, test := range []struct {
+		body, digestOf string
+		want           bool
+	}{
+		{"meow", "meow", true},
+		{"woof", "woof", false},
+		{"", "meow", false},
+	} {
+		r := httptest.NewRequest(http.MethodPut, "http://localhost/objects/cat", strings.NewReader(test.body))
+		r.Header.Set("X-Amz-Content-Sha256", hash.Of([]byte("meow")).Hex())
+		r = signer.SignV4(*r, "root", "secret", "", "us-east-1")
+
+		r.Header.Del("X-Amz-Content-Sha256")
+		r.Header.Set("Digest", "SHA-256="+hash.Of([]byte(test.digestOf)).String())
+		assert.Equal(t, test.want, throughGuard(directoryWith(t), r) != nil, "%+v", test)
+	}
+}
+
+// TestOnlySignedRequestHasOwner checks which requests may use an account's share of the memory.
+func TestOnlySignedRequestHasOwner(t *testing.T) {
+	for secret, want := range map[string]bool{"secret": true, "a guess": false} {
+		check := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			throughGuard(directoryWith(t), r)
+			assert.Equal(t, want, budget.HasOwner(r.Context()), secret)
+		})
+
+		handler := budget.New(1<<30, metrics.New()).Handler(check)
+		handler.ServeHTTP(httptest.NewRecorder(), nativeRequest("GET /objects/cat", "root", secret))
 	}
 }

@@ -96,6 +96,22 @@ func TestWhatIsDeleted(t *testing.T) {
 	}
 }
 
+// TestHidingVersionHasNoID checks that no ID removes a version that clients do not see. That would
+// bring a deleted object back.
+func TestHidingVersionHasNoID(t *testing.T) {
+	store := newTestStore(t)
+	bucket := store.newBucket("photos", buckets.Bucket{}, "numbered")
+
+	hiding := versionOfKind("hiding")
+	hiding.Name = bucket + "/cat"
+	delete(hiding.Headers, buckets.VersionHeader)
+	_, err := store.Metadata.Add(t.Context(), hiding)
+	require.NoError(t, err)
+
+	assert.Equal(t, allowed, store.deleteAlone("admin", bucket, numberedIDOf("hiding", 2), ""))
+	assert.Equal(t, "numbered hiding", store.historyOf(hiding.Name))
+}
+
 // TestRepeatedDeletion checks that a DELETE relies on an earlier one only if that is durable.
 func TestRepeatedDeletion(t *testing.T) {
 	proxyURL, setFault := gate.HTTP(t, startIndex(t))
@@ -139,6 +155,17 @@ func TestBatches(t *testing.T) {
 		assert.Equal(t, test.want, store.send("writer", text), test.name)
 		assert.Equal(t, test.after, store.historyOf(bucket+"/cat"), test.name)
 	}
+}
+
+// TestBatchOfEmptyKeys checks that the largest batch is accepted, and that an empty key gets no
+// delete marker.
+func TestBatchOfEmptyKeys(t *testing.T) {
+	store := newTestStore(t)
+	bucket := store.newBucket("photos", buckets.Bucket{Versioning: "Enabled"}, "")
+	body := "<Delete>" + strings.Repeat("<Object><Key/></Object>", 1000) + "</Delete>"
+
+	require.Equal(t, allowed, store.send("writer", "POST /"+bucket+"?delete | "+body))
+	assert.Empty(t, store.historyOf(bucket+"/"))
 }
 
 // TestEachDeletionIsAuthorized checks that a batch ends with its account, and that the condition of
@@ -206,6 +233,16 @@ func TestWhatIsReplaced(t *testing.T) {
 	}
 }
 
+// TestConditionOfCopyIsForTarget checks that If-None-Match does not apply to the source.
+func TestConditionOfCopyIsForTarget(t *testing.T) {
+	store := newTestStore(t)
+	bucket := store.newBucket("photos", buckets.Bucket{}, "null")
+	text := inBucket(bucket, "PUT /BUCKET/dog | X-Amz-Copy-Source: BUCKET/cat | If-None-Match: *")
+
+	assert.Equal(t, allowed, store.send("writer", text))
+	assert.Equal(t, "PreconditionFailed", store.send("writer", text))
+}
+
 // TestUploadBelongsToItsObject checks that the ID of an upload is useless elsewhere, and that the
 // upload adds at most one version.
 func TestUploadBelongsToItsObject(t *testing.T) {
@@ -269,6 +306,28 @@ func TestWriteMeetsDeletionOfBucket(t *testing.T) {
 	remove := func() { require.NoError(t, store.removeMarkedBucket(r, mark)) }
 	require.Equal(t, "NoSuchBucket", store.sendInterrupted("writer", "DELETE /"+bucket+"/dog", remove))
 	require.Equal(t, "-", store.historyOf(bucket+"/dog"))
+	require.NoError(t, store.removeMarkedBucket(r, mark), "the slower of two deletions fails")
+}
+
+// TestDeletionOfBucketWinsLate removes a bucket after a write has seen the mark, but before it has
+// cleared it. The version must not stay behind for the next bucket of that name.
+func TestDeletionOfBucketWinsLate(t *testing.T) {
+	indexURL := startIndex(t)
+	proxyURL, setFault := gate.HTTP(t, indexURL)
+	store := newTestStoreAt(t, proxyURL)
+	other := newTestStoreAt(t, indexURL)
+	bucket := store.newBucket("photos", buckets.Bucket{Versioning: "Enabled", Deleting: "mark"}, "")
+	deleteBucket := routedRequest(t, "DELETE /"+bucket)
+
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/buckets") {
+			assert.NoError(t, other.removeMarkedBucket(deleteBucket, "mark"))
+		}
+		return 0, ""
+	})
+
+	assert.Equal(t, "NoSuchBucket", store.send("writer", "DELETE /"+bucket+"/cat"))
+	assert.Equal(t, "-", store.historyOf(bucket+"/cat"))
 }
 
 // TestTagsLeaveObjectAlone checks that a PUT or DELETE of tags changes only the tags.

@@ -46,6 +46,7 @@ func TestConditionsOfForm(t *testing.T) {
 		{``, "Acl=public-read", denied},
 		{``, "X-Amz-Meta-A=b", denied},
 		{`{"key":"cat"}`, "Key=cat&Content-Type=text/html", denied},
+		{`["content-length-range",0,5000000000]`, "", allowed},
 
 		{`["ends-with","$key",".png"]`, "", invalid},
 		{`],"more":[{"key":"cat"}`, "", invalid},

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -24,6 +25,9 @@ func TestAcceptedRules(t *testing.T) {
 		{"<Status>Disabled</Status>" + oneDay, allowed},
 		{"<Status>enabled</Status>" + oneDay, "MalformedXML"},
 		{enabled, "InvalidRequest"},
+		{enabled + "<Expiration/>", "InvalidRequest"},
+		{enabled + oneDay + element("ID", strings.Repeat("a", 255)), allowed},
+		{enabled + oneDay + element("ID", strings.Repeat("a", 256)), "InvalidArgument"},
 		{enabled + oneDay + "<Transition/>", "NotImplemented"},
 		{enabled + oneDay + "<ID>rule-2</ID></Rule><Rule>" + enabled + oneDay, "InvalidArgument"},
 

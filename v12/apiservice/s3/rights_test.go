@@ -362,3 +362,20 @@ func TestHeadersOfLink(t *testing.T) {
 	require.NoError(t, r.adoptQueryHeaders())
 	assert.Equal(t, want, r.Header)
 }
+
+// TestChecksumOfLink checks that only the checksum that an SDK adds for a missing body is ignored.
+func TestChecksumOfLink(t *testing.T) {
+	const bySDK = "&x-amz-sdk-checksum-algorithm=CRC32"
+
+	for _, test := range []struct{ query, checksum, algorithm string }{
+		{emptyCRC32 + bySDK, "", ""},
+		{emptyCRC32, emptyCRC32, ""},
+		{"NSRBwg==" + bySDK, "NSRBwg==", "CRC32"},
+	} {
+		r := routedRequest(t, "PUT /photos/cat?x-amz-checksum-crc32="+test.query)
+
+		require.NoError(t, r.adoptQueryHeaders())
+		assert.Equal(t, test.checksum, r.Header.Get("X-Amz-Checksum-Crc32"), test.query)
+		assert.Equal(t, test.algorithm, r.Header.Get("X-Amz-Sdk-Checksum-Algorithm"), test.query)
+	}
+}

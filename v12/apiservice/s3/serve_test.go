@@ -49,6 +49,7 @@ func TestRequestsAreAuthorized(t *testing.T) {
 		{"reader", private, "HEAD /BUCKET | X-Amz-Expected-Bucket-Owner: alice", allowed},
 		{"reader", private, "HEAD /BUCKET | X-Amz-Expected-Bucket-Owner: reader", denied},
 		{"reader", private, "HEAD /BUCKET?x-amz-expected-bucket-owner=bob", denied},
+		{"anonymous", published, "HEAD /BUCKET?x-amz-expected-bucket-owner=bob", allowed}, // ignored unless signed
 		{"writer", "photos-new", "PUT /BUCKET | X-Amz-Expected-Bucket-Owner: writer", allowed},
 		{"reader", private, "HEAD /BUCKET?x-amz-expected-bucket-owner%20=bob", "InvalidArgument"},
 		{"reader", private, "HEAD /BUCKET?x-amz-expected-bucket-owner=%0A", "InvalidArgument"},
@@ -140,6 +141,7 @@ func TestSourceOfCopy(t *testing.T) {
 		{"stranger", published + "/cat", allowed},
 		{"stranger", published + first, denied},
 		{"stranger", published + "/../" + private + "/cat", "NoSuchKey"},
+		{"reader", private + "/cat | X-Amz-Copy-Source: dog", "NoSuchKey"}, // the signature is for "cat,dog"
 		{"reader", "photos-deleted/cat", "NoSuchBucket"},
 		{"reader", "%00parts/id/00001", "InvalidArgument"},
 		{"reader", private, "InvalidArgument"},
@@ -147,6 +149,7 @@ func TestSourceOfCopy(t *testing.T) {
 		{"reader", private + "/cat | X-Amz-Source-Expected-Bucket-Owner: alice", allowed},
 		{"reader", private + "/cat | X-Amz-Source-Expected-Bucket-Owner: bob", denied},
 		{"reader", private + "/cat | X-Amz-Copy-Source-If-Match: tag", allowed},
+		{"reader", private + "/cat | X-Amz-Copy-Source-If-Match: ", allowed},
 		{"reader", private + "/cat | X-Amz-Copy-Source-If-Match: other", "PreconditionFailed"},
 	} {
 		header := " | X-Amz-Copy-Source: " + test.source

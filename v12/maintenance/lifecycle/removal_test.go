@@ -1,9 +1,11 @@
 package lifecycle
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -15,6 +17,7 @@ import (
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/common/metrics"
+	"gostore/tools/gate"
 	"gostore/tools/stack/elastic"
 )
 
@@ -25,13 +28,19 @@ type testSweeper struct {
 	t *testing.T
 }
 
-func newTestSweeper(t *testing.T) testSweeper {
+// startIndex returns the URL of an empty index.
+func startIndex(t *testing.T) string {
 	index, err := elastic.Listen("127.0.0.1:0", t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, index.Close()) })
+	return index.URL()
+}
 
+func newTestSweeper(t *testing.T) testSweeper { return newTestSweeperAt(t, startIndex(t)) }
+
+func newTestSweeperAt(t *testing.T, indexURL string) testSweeper {
 	log := slog.New(slog.DiscardHandler)
-	metadata, err := es.New(es.Config{URL: index.URL(), Index: "metadata"}, metrics.New(), log)
+	metadata, err := es.New(es.Config{URL: indexURL, Index: "metadata"}, metrics.New(), log)
 	require.NoError(t, err)
 	t.Cleanup(metadata.Close)
 	return testSweeper{Sweeper: NewSweeper(metadata, today, 2*oneDay, oneDay, log), t: t}
@@ -179,13 +188,14 @@ func TestObjectChangesDuringPass(t *testing.T) {
 		removed    int // the number of the version that the client removes, or 0
 		added      string
 		after      string
+		applies    bool
 	}{
-		{"no change", keep1, 1, 0, "", "- v v"},
-		{"latest removed", keep1, 1, 3, "", "v v -"},
-		{"kept one removed", keep1, 1, 2, "", "v - v"},
-		{"expired one removed", expireAfter3, 3, 3, "", "v v -"},
-		{"overwritten", expireAfter3, 3, 0, "v", "v v v v"},
-		{"overwritten and restored", expireAfter3, 3, 4, "v", "v v v - marker"},
+		{"no change", keep1, 1, 0, "", "- v v", true},
+		{"latest removed", keep1, 1, 3, "", "v v -", false},
+		{"kept one removed", keep1, 1, 2, "", "v - v", false},
+		{"expired one removed", expireAfter3, 3, 3, "", "v v -", false},
+		{"overwritten", expireAfter3, 3, 0, "v", "v v v v", false},
+		{"overwritten and restored", expireAfter3, 3, 4, "v", "v v v - marker", true},
 	} {
 		versions := sw.add(test.name, "v:9 v:9 v:9")
 		entry := buckets.Entry{Metadata: versions[test.checked-1], IsLatest: test.checked == 3}
@@ -200,8 +210,9 @@ func TestObjectChangesDuringPass(t *testing.T) {
 		}
 
 		bucket := buckets.Bucket{Versioning: "Enabled"}
-		_, err := sw.applyToVersion(t.Context(), bucket, parseRules(t, test.rule), entry, newer)
+		applied, err := sw.applyToVersion(t.Context(), bucket, parseRules(t, test.rule), entry, newer)
 		require.NoError(t, err, test.name)
+		assert.Equal(t, test.applies, applied, test.name)
 		assert.Equal(t, test.after, sw.historyOf(test.name), test.name)
 	}
 }
@@ -219,6 +230,30 @@ func TestPutIsFasterThanExpiry(t *testing.T) {
 	require.NoError(t, err)
 	assert.False(t, expired)
 	assert.Equal(t, "native null", sw.historyOf("cat"))
+}
+
+// TestRemovalIsFasterThanExpiry checks that an object that is gone does not end the pass.
+func TestRemovalIsFasterThanExpiry(t *testing.T) {
+	sw := newTestSweeper(t)
+	version := sw.add("cat", "v:9")[0]
+	require.NoError(t, sw.store.Remove(t.Context(), version))
+
+	expired, err := sw.expire(t.Context(), buckets.Bucket{}, version)
+	require.NoError(t, err)
+	assert.False(t, expired)
+	assert.Equal(t, "-", sw.historyOf("cat"))
+}
+
+// TestTimeOfExpiry checks the time of a marker. The days of the expired version count from it.
+func TestTimeOfExpiry(t *testing.T) {
+	sw := newTestSweeper(t)
+	_, err := sw.expire(t.Context(), buckets.Bucket{Versioning: "Enabled"}, sw.add("cat", "v:9")[0])
+	require.NoError(t, err)
+
+	marker, err := sw.store.Newest(t.Context(), "cat")
+	require.NoError(t, err)
+	assert.Equal(t, today().UnixMilli(), marker.Added)
+	assert.Equal(t, today(), buckets.Modified(marker).UTC())
 }
 
 // TestWhichUploadsEnd checks that an upload keeps its parts until it is idle, or a rule ends it.
@@ -290,4 +325,89 @@ func TestMarkerAboveUnknownVersion(t *testing.T) {
 	cancel()
 	_, err = sw.hasOlder(canceled, marker)
 	assert.Error(t, err)
+}
+
+// TestDamageStaysLocal checks that a damaged version changes nothing for the names after it.
+func TestDamageStaysLocal(t *testing.T) {
+	sw := newTestSweeper(t)
+	bucket := sw.setBucket("photos", "ID", "Enabled", expireAfter3)
+	upload := buckets.UploadsOf("photos", bucket) + "/cat" + buckets.IDSeparator
+	sw.add(upload+"live", "null:9")
+	sw.add(buckets.PartName("live", 1), "null")
+	sw.add("photos/a", "v:9")
+	sw.add("photos/b", "v:9")
+
+	for id, name := range map[string]string{
+		"upload":     upload + "damaged",
+		"part":       buckets.PartName("stopped", 1),
+		"photos/a_2": "elsewhere", // the listing of the bucket does not show this one
+	} {
+		damaged := es.Metadata{Name: name, Version: 7}
+		require.NoError(t, sw.store.Metadata.Document(id).Overwrite(t.Context(), damaged))
+	}
+
+	require.NoError(t, sw.Sweep(t.Context()))
+	assert.Equal(t, "null", sw.historyOf(upload+"live"))
+	assert.Equal(t, "null", sw.historyOf(buckets.PartName("live", 1)))
+	assert.Equal(t, "v marker", sw.historyOf("photos/b"))
+}
+
+// TestFailedRemovalIsReported checks that each step of a pass reports what it could not remove, and
+// that the next pass makes up for it.
+func TestFailedRemovalIsReported(t *testing.T) {
+	refuseRemovals := func(r *http.Request, _ string) (int, string) {
+		if strings.HasSuffix(r.URL.Path, "/_bulk") {
+			return http.StatusBadRequest, "{}"
+		}
+		return 0, ""
+	}
+
+	proxyURL, setFault := gate.HTTP(t, startIndex(t))
+	sw := newTestSweeperAt(t, proxyURL)
+	sw.setBucket("films", "ID", "Enabled", keep1)
+	sw.setBucket("photos", "ID", "Enabled", keep1) // its success must not hide the error
+
+	for _, test := range []struct{ name, before, after string }{
+		{"films/cat", "v v v", "- v v"},
+		{buckets.PartName("ended", 1), "null", "-"},
+		{"logs/cat", "null null", "- null"},
+	} {
+		sw.add(test.name, test.before)
+		setFault(refuseRemovals)
+		assert.Error(t, sw.Sweep(t.Context()), test.name)
+
+		setFault(nil)
+		require.NoError(t, sw.Sweep(t.Context()))
+		assert.Equal(t, test.after, sw.historyOf(test.name), test.name)
+	}
+}
+
+// TestMoreHiddenVersionsThanOneBatch lets a batch end within a deleted object. The version that
+// hides it must stay until the next pass, or the object would reappear between the two batches.
+func TestMoreHiddenVersionsThanOneBatch(t *testing.T) {
+	const numReplaced = buckets.PageSize + 1
+	indexURL := startIndex(t)
+	sw := newTestSweeperAt(t, indexURL)
+
+	var bulk bytes.Buffer // one request is much faster than one for each version
+	for number := 1; number <= numReplaced; number++ {
+		fmt.Fprintf(&bulk, `{"index":{"_id":"cat_%d"}}`+"\n", number)
+		fmt.Fprintf(&bulk, `{"name":"cat","version":%d,"hash":"any","headers":{%q:"null"}}`+"\n",
+			number, buckets.VersionHeader)
+	}
+	response, err := http.Post(indexURL+"/metadata/_bulk", "application/x-ndjson", &bulk)
+	require.NoError(t, err)
+	require.NoError(t, response.Body.Close())
+	hiding := sw.add("cat", "hiding")[0]
+	sw.add("dog", "null null")
+
+	require.NoError(t, sw.removeHidden(t.Context()))
+	assert.Equal(t, "- null", sw.historyOf("dog"))
+
+	hasOlder, err := sw.hasOlder(t.Context(), hiding)
+	require.NoError(t, err)
+	assert.False(t, hasOlder)
+
+	_, err = sw.store.Metadata.Version(t.Context(), "cat", numReplaced+1)
+	assert.NoError(t, err, "the first batch uncovers the versions of the second")
 }
