@@ -112,7 +112,7 @@ func (c *client) acquire(ctx context.Context, cost Cost) (release func(), err er
 
 	var reserved *share
 	if cost.Short {
-		requestKind := kind{isTiny: cost.Bytes <= maxTiny, hasBody: c.hasBody}
+		requestKind := kindOf(cost.Bytes, c.hasBody)
 		reserved = c.budget.reserve[requestKind].shareOf(c.owner)
 	}
 

@@ -11,6 +11,9 @@ const (
 	// not even a slow reader holds its memory for long.
 	maxTiny = 1 << 20
 
+	// minList is the lowest cost of a listing. The GET of a small object costs less.
+	minList = 3 << 20
+
 	// maxReserveTime is how long a client may hold a part of the reserve. A short request transfers
 	// about 1 MiB at most, so 4 KiB/s are enough.
 	maxReserveTime = 5 * time.Minute
@@ -18,20 +21,42 @@ const (
 
 // kind selects a pool of the reserve. Shares alone would not protect an owner from strangers who have
 // a presigned link. With a pool for each kind, idle bodies block no GET, and slow readers block
-// neither a PUT nor a tiny GET.
-type kind struct {
-	isTiny  bool
-	hasBody bool
+// no PUT, listing or tiny GET.
+type kind int
+
+const (
+	tinyRead kind = iota
+	tinyWrite
+	shortRead
+	shortWrite
+	listRead
+)
+
+// kindOf returns the kind of a short request that needs n bytes.
+func kindOf(n int64, hasBody bool) kind {
+	switch {
+	case hasBody && n <= maxTiny:
+		return tinyWrite
+	case hasBody:
+		return shortWrite
+	case n <= maxTiny:
+		return tinyRead
+	case n < minList:
+		return shortRead
+	default:
+		return listRead
+	}
 }
 
 // newReserve divides size bytes among the kinds. An owner may take a quarter of each pool.
 func newReserve(size int64) map[kind]*pool {
 	eighth := size / 8
 	return map[kind]*pool{
-		{isTiny: true, hasBody: false}:  newPool(eighth, 1),
-		{isTiny: true, hasBody: true}:   newPool(eighth, 1),
-		{isTiny: false, hasBody: false}: newPool(3*eighth, 1),
-		{isTiny: false, hasBody: true}:  newPool(3*eighth, 1),
+		tinyRead:   newPool(eighth, 1),
+		tinyWrite:  newPool(eighth, 1),
+		shortRead:  newPool(3*eighth, 1),
+		shortWrite: newPool(2*eighth, 1),
+		listRead:   newPool(eighth, 1),
 	}
 }
 

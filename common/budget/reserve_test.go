@@ -64,6 +64,23 @@ func TestBodiesBlockNoReads(t *testing.T) {
 	})
 }
 
+// TestReadersBlockNoListings checks that slow readers of an owner's links cannot keep that owner from
+// listing, nor slow readers of listings from reading.
+func TestReadersBlockNoListings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBudget()
+		photo := Cost{Bytes: 2 * mib, Short: true}
+		listing := Cost{Bytes: 8 * mib, Short: true}
+
+		fill(requestOf(t, b, "ann"), photo)
+		require.Positive(t, fill(requestOf(t, b, "ann"), listing))
+
+		fill(requestOf(t, b, "bob"), Cost{Bytes: mib})
+		fill(requestOf(t, b, "bob"), listing)
+		require.Positive(t, fill(requestOf(t, b, "bob"), photo))
+	})
+}
+
 // TestBurstUsesBothPools sends more short requests than the reserve alone could serve in time.
 func TestBurstUsesBothPools(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
