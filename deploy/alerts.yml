@@ -5,7 +5,7 @@ groups:
     rules:
       - alert: GostoreRequestsFail
         expr: |
-          sum by (instance) (rate(gostore_http_requests_total{job="gostore-api",handler!="healthz",status=~"5.."}[5m]))
+          sum by (instance) (rate(gostore_http_requests_total{job="gostore-api",handler!="healthz",status=~"5..",status!~"501|505"}[5m]))
             / sum by (instance) (rate(gostore_http_requests_total{job="gostore-api",handler!="healthz"}[5m])) > 0.01
         for: 10m
         annotations:

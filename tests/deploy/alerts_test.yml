@@ -13,6 +13,19 @@ tests:
           - exp_annotations: {summary: "the store is not fully redundant: do not replace a working disk"}
       - {alertname: GostoreRedundancyIsReduced, eval_time: 75m}
 
+  - name: a request for something unsupported is no failure, because anyone can send one
+    interval: 1m
+    input_series:
+      - {series: 'gostore_http_requests_total{job="gostore-api",instance="a",status="501"}', values: 0+60x20}
+      - {series: 'gostore_http_requests_total{job="gostore-api",instance="a",status="505"}', values: 0+60x20}
+      - {series: 'gostore_http_requests_total{job="gostore-api",instance="b",status="503"}', values: 0+60x20}
+    alert_rule_test:
+      - alertname: GostoreRequestsFail
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: b}
+            exp_annotations: {summary: "b fails 100% of its requests"}
+
   - name: content on five data services is not at risk
     interval: 1m
     input_series:
