@@ -119,7 +119,8 @@ func parseACL(header http.Header, ownerID string) (string, error) {
 	case "", aclPrivate, aclOwnerControls:
 		return acl, nil
 	case "public-read-write", "authenticated-read", "aws-exec-read", "bucket-owner-read", "log-delivery-write":
-		return "", refuse("NotImplemented", "the ACL %s is not supported: use private, or public-read in chapter 12", acl)
+		return "", refuse("NotImplemented",
+			"the ACL %s is not supported: use private, or public-read in chapter 12", acl)
 	}
 	return "", refuse("InvalidArgument", "%.80q is not an ACL: use private", acl)
 }

@@ -56,7 +56,10 @@ func addressOf(n int) string { return fmt.Sprintf("192.0.2.%d:700%d", n/2, n) }
 
 func newStore() *store {
 	s := &store{disks: map[string]*disk{}, blob: es.Blob{Hash: hash.Hash{128}, Size: 1 << 20}}
-	s.report.Checks = []status.Check{{Name: "other", Reasons: []string{"a reboot may cure it"}}, {Name: verdict.Journal}}
+	s.report.Checks = []status.Check{
+		{Name: "other", Reasons: []string{"a reboot may cure it"}},
+		{Name: verdict.Journal},
+	}
 	s.report.API.Complete = true
 	s.report.API.Services = []vitals.Service{{State: vitals.State{Address: "192.0.2.1:9000"}}}
 
