@@ -270,8 +270,17 @@ func lostContentIsLeftAlone(t *testing.T, s *Store) {
 		return 0, ""
 	})
 	defer set(nil)
-	require.Len(t, s.awaitCounts(t, 3).Lost, 1)
-	require.Zero(t, reads.Load())
+
+	// Chapter 12 also rereads lost blobs by the clock, at growing intervals. That is not a pass.
+	Eventually(t, MaintenanceTimeout, func() error {
+		reads.Store(0)
+		require.Len(t, s.awaitCounts(t, 3).Lost, 1)
+		if n := reads.Load(); n > 0 {
+			return fmt.Errorf("the lost blob was read %d times during three counts", n)
+		}
+		return nil
+	})
+
 	s.delete(t, name)
 	s.awaitLost(t, nil)
 }
