@@ -52,6 +52,16 @@ func startChapter(ctx context.Context, name, dir string, o options) (t *target, 
 	if err := addresses(&cfg, ports, o); err != nil {
 		return nil, err
 	}
+	var simulated *simulation
+	if len(o.scale) > 0 {
+		overS3 = true
+		simulated, cfg.Advertise = simulate(cfg.DataServices)
+		release = append(release, simulated.close)
+
+		// Let the collector remove what is deleted during the run. Maintenance keeps the default,
+		// which is also the time between its passes.
+		cfg.DataEnv = slices.Repeat([][]string{{"ORPHAN_AGE=1m"}}, dataServices)
+	}
 	if overS3 {
 		if cfg.S3, err = ports.Take(len(cfg.APIServices)); err != nil {
 			return nil, err
@@ -69,6 +79,7 @@ func startChapter(ctx context.Context, name, dir string, o options) (t *target, 
 	}
 	release = append(release, c.Stop)
 	t = chapterTarget(filepath.Clean(name), c, cfg, stop)
+	t.simulation = simulated
 	if overS3 {
 		err = t.useS3(ctx, c, o)
 	}

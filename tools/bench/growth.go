@@ -153,18 +153,11 @@ func shardsIn(objects string, n int) (paths []string, err error) {
 
 // addVersions adds the first version of each object, thousands in a request.
 func addVersions(ctx context.Context, t *target, from, to int, content func(int) hash.Hash) error {
-	for part := from; part < to; part += bulk {
-		var lines strings.Builder
-		for i := part; i < min(part+bulk, to); i++ {
-			fmt.Fprintf(&lines, `{"create":{"_id":"grow-%d_1"}}`+"\n", i)
-			fmt.Fprintf(&lines, `{"name":"grow-%d","version":1,"size":%d,"hash":%q,"blobs":["%s:%[2]d"]}`+"\n",
-				i, sixShards, content(i).String(), content(i).Hex())
-		}
-		if err := post(ctx, t.metadata+"/_bulk", lines.String()); err != nil {
-			return err
-		}
-	}
-	return nil
+	return addDocuments(ctx, t, from, to, func(w io.Writer, i int) {
+		printTo(w, `{"create":{"_id":"grow-%d_1"}}`+"\n", i)
+		printTo(w, `{"name":"grow-%d","version":1,"size":%d,"hash":%q,"blobs":["%s:%[2]d"]}`+"\n",
+			i, sixShards, content(i).String(), content(i).Hex())
+	})
 }
 
 func post(ctx context.Context, url, body string) error {

@@ -13,6 +13,7 @@
 //	go run ./tools/bench -shards 10000000 v11     one data service with ten million shards
 //	go run ./tools/bench -dead 400 -services 24 "DEAD_AGE=1s v11"   rebuild the 400 shards of a dead data service
 //	go run ./tools/bench -recover 1000000 v12     the lag of the journal, and a recovery of a million documents
+//	go run ./tools/bench -scale 200000,2000000 v12   CPU time of listings and passes; see .ci/scale.sh
 //	go run ./tools/bench http://localhost:9000    an S3 endpoint
 //
 // For an S3 endpoint, set the account in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
@@ -34,7 +35,9 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
+	"time"
 
 	"gostore/common/service"
 )
@@ -81,6 +84,11 @@ type options struct {
 	seaweed  string
 	unsigned bool
 	text     bool // objects contain text, not random bytes
+
+	scale    []int // numbers of blobs at which to measure costs
+	shapes   []shape
+	limit    time.Duration // for one pass
+	commands bool          // also measure usage and ok-to-stop
 }
 
 const defaultCells = "4KiBx1,4KiBx16,1KiBx64,1MiBx1,1MiBx8,64MiBx1,64MiBx4"
@@ -123,6 +131,13 @@ func parse(args []string) (o options, err error) {
 	flags.IntVar(&o.shards, "shards", 0, "start, use and list one data service with this `number` of shards instead")
 	flags.IntVar(&o.dead, "dead", 0, "kill one of the data services, each with this `number` of shards, instead")
 	flags.IntVar(&o.recover, "recover", 0, "journal and recover this `number` of documents instead")
+	flags.Func("scale", "measure the CPU time of listings and passes instead, for a `list` of numbers of blobs",
+		listOf(&o.scale, parseCount))
+	o.shapes = []shape{shapeSmall, shapePieces}
+	flags.Func("shapes", "for -scale: `list` of small, pieces, deleted (default small,pieces)",
+		listOf(&o.shapes, parseShape))
+	flags.DurationVar(&o.limit, "limit", 30*time.Minute, "for -scale: `time` for a pass; a checkpoint gets four times that")
+	flags.BoolVar(&o.commands, "commands", false, "for -scale: also measure the commands usage and ok-to-stop")
 	flags.BoolVar(&o.maintain, "maintenance", false, "run a chapter's maintenance program too, and so its journal")
 	flags.StringVar(&o.plot, "plot", "", "`file` for a plot of -grow, SVG")
 	flags.IntVar(&o.services, "services", dataServices, "data services of a chapter, six or more")
@@ -147,18 +162,22 @@ func (o options) check() error {
 		return errors.New("-compare takes two targets")
 	case len(o.grow) > 0 && len(o.targets) != 1:
 		return errors.New("-grow takes one target")
-	case !ascending(o.grow) || !ascending(o.pass):
-		return errors.New("-pass or -grow: more objects each time")
+	case !ascending(o.grow) || !ascending(o.pass) || !ascending(o.scale):
+		return errors.New("-pass, -grow or -scale: more objects each time")
+	case slices.ContainsFunc(o.scale, func(n int) bool { return n%piecesPerObject != 0 }):
+		return fmt.Errorf("-scale: multiples of %d", piecesPerObject)
 	case o.plot != "" && len(o.grow) < 2:
 		return errors.New("-plot: there is nothing to plot without -grow and two numbers")
 	case o.list != 0 && o.list <= pageKeys:
 		return fmt.Errorf("-list: more than %d objects", pageKeys)
 	case o.withMaintenance() > 1:
-		return errors.New("only one of -restore, -pass, -shards, -dead and -recover")
+		return errors.New("only one of -restore, -pass, -shards, -dead, -recover and -scale")
 	case o.withMaintenance() > 0 && (len(o.targets) != 1 || o.profile != "" || o.json != ""):
-		return errors.New("-restore, -pass, -shards, -dead and -recover take one target, and no -profile or -json")
+		return errors.New("-restore, -pass, -shards, -dead, -recover and -scale take one target, no -profile or -json")
 	case (o.restore > 0 || o.shards > 0) && o.services != dataServices:
 		return errors.New("-restore and -shards take no -services")
+	case len(o.scale) > 0 && o.services != dataServices:
+		return errors.New("-scale takes no -services")
 	case o.dead > 0 && o.services == dataServices:
 		return fmt.Errorf("-dead: more than %d -services", dataServices)
 	case o.rounds < 1:
@@ -171,7 +190,7 @@ func (o options) check() error {
 
 // withMaintenance returns how many of the measurements that need a maintenance program are asked for.
 func (o options) withMaintenance() (n int) {
-	for _, size := range []int{o.restore, len(o.pass), o.shards, o.dead, o.recover} {
+	for _, size := range []int{o.restore, len(o.pass), o.shards, o.dead, o.recover, len(o.scale)} {
 		if size > 0 {
 			n++
 		}
@@ -195,6 +214,8 @@ func run(ctx context.Context, o options, w io.Writer) (err error) {
 		err = r.grow(ctx, o, dir, w)
 	case o.list > 0:
 		err = r.measureListing(ctx, o, dir, w)
+	case len(o.scale) > 0:
+		err = measureCosts(ctx, o, dir, w)
 	case o.restore > 0:
 		err = measureRestore(ctx, o, dir, w)
 	case o.withMaintenance() > 0:

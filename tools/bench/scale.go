@@ -38,14 +38,26 @@ type scale struct {
 type maintenanceReport struct {
 	Redundant               bool
 	Counted                 time.Time
+	CountStopped, Stopped   string
 	Passes, Scans, Repaired int
+	Moving, Contents        int
 	Problems                []struct{ Reason string }
 	DataServices            map[string]struct{ Shards, Orphans int }
 	Journal                 struct {
 		Complete      time.Time
 		Segment       int
+		Bytes         int64
 		Checkpointing bool
+		Stopped       string
 	}
+}
+
+// referencedShards returns how many shards the count has found that are not orphans.
+func (r maintenanceReport) referencedShards() (n int) {
+	for _, d := range r.DataServices {
+		n += d.Shards - d.Orphans
+	}
+	return n
 }
 
 func measureScale(ctx context.Context, o options, dir string, w io.Writer) error {
@@ -54,8 +66,7 @@ func measureScale(ctx context.Context, o options, dir string, w io.Writer) error
 		if s.maintenance == nil {
 			return fmt.Errorf("%s has no maintenance program", s.name)
 		}
-		// The first scan would find the links corrupt. The next one is due in a month.
-		_, err := s.await(ctx, func(r maintenanceReport) bool { return r.Scans > 0 && r.Passes > 0 && r.Redundant })
+		err := s.awaitFirstScan(ctx)
 		if err != nil {
 			return err
 		}
@@ -76,12 +87,29 @@ func measureScale(ctx context.Context, o options, dir string, w io.Writer) error
 	})
 }
 
+// awaitFirstScan waits for the scan of a new store, which would find links and simulated shards
+// corrupt. The next one is due in a month.
+func (s *scale) awaitFirstScan(ctx context.Context) error {
+	_, err := s.await(ctx, func(r maintenanceReport) bool { return r.Scans > 0 && r.Passes > 0 && r.Redundant })
+	return err
+}
+
+func (s *scale) report(ctx context.Context) (maintenanceReport, error) {
+	text, err := fetchPage(ctx, s.maintenance.URL()+"/report")
+	if err != nil {
+		return maintenanceReport{}, err
+	}
+
+	var r maintenanceReport
+	err = json.Unmarshal(text, &r)
+	return r, err
+}
+
 // await polls the report until done returns true. It adds an error of 10 ms and 2% at most to the time that takes.
 func (s *scale) await(ctx context.Context, done func(maintenanceReport) bool) (maintenanceReport, error) {
 	for began := time.Now(); ; {
-		var r maintenanceReport
-		text, err := fetchPage(ctx, s.maintenance.URL()+"/report")
-		if err := cmp.Or(err, json.Unmarshal(text, &r)); err != nil || done(r) {
+		r, err := s.report(ctx)
+		if err != nil || done(r) {
 			s.collected = r.Passes
 			return r, err
 		}
@@ -115,7 +143,7 @@ func (s *scale) killOne(ctx context.Context, n int) error {
 
 // holdMany measures how one data service with n shards starts, stores another one, and lists them all.
 func (s *scale) holdMany(ctx context.Context, n int) error {
-	s.figures.add("shards listed", "start s", "start MiB", "PUT ms", "list s")
+	s.figures.add("shards listed", "start s", "start MiB", "PUT ms", "list s", "idle MiB")
 	if err := errors.Join(s.maintenance.Stop(), s.seed(ctx, n), s.data[0].Stop()); err != nil {
 		return err
 	}
@@ -134,12 +162,28 @@ func (s *scale) holdMany(ctx context.Context, n int) error {
 	put := time.Since(began)
 	listed, err := countLines(ctx, s.data[0].URL()+"/maintenance/?after=0")
 	list := time.Since(began) - put
+	idle := idleMemory(ctx, s.data[0])
 	s.figures.add(strconv.Itoa(listed), number(g.Start), number(float64(g.Memory)/mib), number(put.Seconds()*1e3),
-		number(list.Seconds()))
+		number(list.Seconds()), number(float64(idle)/mib))
 	if err == nil && (listed < n+1 || listed > n+1 && s.admin == nil) { // a journal has shards too
 		err = fmt.Errorf("the data service lists %d shards instead of %d", listed, n+1)
 	}
 	return err
+}
+
+// idleMemory waits until a service has ended its work in the background, such as reading the names
+// of its shards. It returns the resident memory then, in bytes.
+func idleMemory(ctx context.Context, p *cluster.Process) uint64 {
+	const maxIdle = 0.05 // seconds of CPU time, in two seconds
+	watched := []process{{p.Name, p.PID}}
+
+	for {
+		before := cpuSeconds(watched)
+		err := sleep(ctx, 2*time.Second)
+		if err != nil || cpuSeconds(watched)-before < maxIdle {
+			return watchMemory(watched).restart()
+		}
+	}
 }
 
 func countLines(ctx context.Context, url string) (n int, err error) {
@@ -222,10 +266,7 @@ func (s *scale) pass(ctx context.Context, objects int) error {
 		return nil
 	}
 
-	named := 0
-	for _, d := range r.DataServices {
-		named += d.Shards - d.Orphans
-	}
+	named := r.referencedShards()
 	ofJournal := named - objects*allShards
 	if ofJournal < 0 || ofJournal > 0 && s.admin == nil || len(r.Problems) > 0 {
 		return fmt.Errorf("the pass has found %d of %d shards; problems: %v", named, objects*allShards, r.Problems)

@@ -41,6 +41,8 @@ type target struct {
 
 	api, maintenance *cluster.Process // of a chapter; maintenance runs only where it is measured
 
+	simulation *simulation // only for -scale
+
 	admin func(ctx context.Context, args ...string) *exec.Cmd // nil without a journal
 }
 

@@ -1,0 +1,201 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gostore/tools/stack"
+)
+
+// shape is the kind of objects that fill a store.
+type shape string
+
+const (
+	shapeSmall   shape = "small"   // each key has its own blob
+	shapePieces  shape = "pieces"  // each key has piecesPerObject blobs
+	shapeDeleted shape = "deleted" // each key has left two tombstones, and no blob
+)
+
+const (
+	piecesPerObject = 1000
+	pieceSize       = 8 * mib
+	keysPerFolder   = 1000
+	firstAdded      = 1_767_225_600_000 // when the first object was added, in milliseconds since 1970
+)
+
+func parseShape(text string) (shape, error) {
+	switch s := shape(text); s {
+	case shapeSmall, shapePieces, shapeDeleted:
+		return s, nil
+	}
+	return "", fmt.Errorf("%q is not small, pieces or deleted", text)
+}
+
+// folderOf returns the folder of the i-th key. New folders lie between the old ones.
+func folderOf(i int) string {
+	return content(i / keysPerFolder).Hex()[:12] + "/"
+}
+
+// writeDocuments writes the lines of a bulk request for the i-th blob, or the i-th deleted key. The
+// documents have the fields that S3 requests leave in a bucket without versioning.
+func (s shape) writeDocuments(w io.Writer, i int) {
+	const create = `{"create":{"_id":"%s_%d"}}` + "\n"
+	name := largeBucket + "/" + folderOf(i) + keyOf(i)
+
+	switch {
+	case s == shapeSmall:
+		printTo(w, create, name, 1)
+		printTo(w, `{%s,"blobs":["%s:%d"],"writer":"%.26s"}`+"\n",
+			versionFields(name, i, sixShards), content(i).Hex(), sixShards, content(-i).String())
+
+	case s == shapeDeleted:
+		for version := 1; version <= 2; version++ {
+			printTo(w, create, name, version)
+			printTo(w, `{"version":%d,"removed":true,"added":%d}`+"\n", version, firstAdded+int64(i*version))
+		}
+
+	case i%piecesPerObject == 0: // the other pieces have no document of their own
+		var blobs []string
+		for piece := range piecesPerObject {
+			blobs = append(blobs, fmt.Sprintf(`"%s:%d"`, content(i+piece).Hex(), pieceSize))
+		}
+		fields := fmt.Sprintf(`%s,"pieces":%d`, versionFields(name, i, piecesPerObject*pieceSize), piecesPerObject)
+		summary := base64.StdEncoding.EncodeToString([]byte("{" + fields + "}"))
+
+		printTo(w, create, name, 1)
+		printTo(w, `{%s,"blobs":[%s],"summary":%q}`+"\n", fields, strings.Join(blobs, ","), summary)
+	}
+}
+
+// versionFields returns the fields that all versions have, as JSON without the braces.
+func versionFields(name string, i int, size int64) string {
+	const format = `"name":"%s","version":1,"size":%d,"hash":"%s","headers":{"Content-Type":"binary/octet-stream",` +
+		`"Etag":"\"%.32s\"","Last-Modified":"%s","X-Amz-Version-Id":"null"},"added":%d`
+
+	added := firstAdded + int64(i)
+	modified := time.UnixMilli(added).UTC().Format(http.TimeFormat)
+	return fmt.Sprintf(format, name, size, content(i).String(), content(-i).Hex(), modified, added)
+}
+
+// addDocuments adds what write produces for each number in a range, thousands in a request.
+func addDocuments(ctx context.Context, t *target, from, to int, write func(w io.Writer, i int)) error {
+	requests, inTime := errgroup.WithContext(ctx)
+	requests.SetLimit(2) // the server has one thread for each
+
+	for part := from; part < to && inTime.Err() == nil; part += bulk {
+		var lines strings.Builder
+		for i := part; i < min(part+bulk, to); i++ {
+			write(&lines, i)
+		}
+		requests.Go(func() error { return post(inTime, t.metadata+"/_bulk", lines.String()) })
+	}
+
+	if err := requests.Wait(); err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// askIndex sends a request for a path below the index, and decodes the response into result.
+func (t *target) askIndex(ctx context.Context, method, path string, body []byte, result any) error {
+	request, err := http.NewRequestWithContext(ctx, method, t.metadata+path, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/json")
+
+	response, err := (&storeClient{http: http.DefaultClient}).do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close() // only read
+
+	return json.NewDecoder(response.Body).Decode(result)
+}
+
+// hasRealIndex is false for the embedded server, which has no segments and no caches.
+func (t *target) hasRealIndex() bool {
+	return !strings.Contains(t.about, stack.EmbeddedFlavor+" Elasticsearch")
+}
+
+// settleIndex waits until the server has merged the segments of a load, and returns the bytes of
+// the index. It forces no merge: an index in use has many segments too.
+func (t *target) settleIndex(ctx context.Context) (int64, error) {
+	if !t.hasRealIndex() {
+		return 0, nil
+	}
+
+	var lastSize int64
+	for {
+		for _, path := range []string{"/_flush", "/_refresh"} { // they release the merged segments
+			if err := t.askIndex(ctx, http.MethodPost, path, nil, new(any)); err != nil {
+				return 0, err
+			}
+		}
+
+		var stats indexStats
+		if err := t.askIndex(ctx, http.MethodGet, "/_stats/merge,store", nil, &stats); err != nil {
+			return 0, err
+		}
+		now := stats.All.Primaries
+		if now.Merges.Current == 0 && now.Store.Bytes == lastSize {
+			return lastSize, nil
+		}
+		lastSize = now.Store.Bytes
+
+		if err := sleep(ctx, time.Second); err != nil {
+			return 0, err
+		}
+	}
+}
+
+type indexStats struct {
+	All struct {
+		Primaries struct {
+			Merges struct{ Current int }
+			Store  struct {
+				Bytes int64 `json:"size_in_bytes"`
+			}
+		}
+	} `json:"_all"`
+}
+
+// forgetQueries empties the server's cache of queries, so that a repeated search is not cheaper.
+func (t *target) forgetQueries(ctx context.Context) error {
+	if !t.hasRealIndex() {
+		return nil
+	}
+	return t.askIndex(ctx, http.MethodPost, "/_cache/clear?query=true", nil, new(any))
+}
+
+// raiseEpoch makes the index look recovered. The journal then begins a checkpoint immediately, and
+// does not first record the loaded documents as changes.
+func (t *target) raiseEpoch(ctx context.Context) error {
+	var indices map[string]struct {
+		Mappings struct {
+			Meta struct {
+				Store string
+				Epoch int64
+			} `json:"_meta"`
+		}
+	}
+	if err := t.askIndex(ctx, http.MethodGet, "", nil, &indices); err != nil {
+		return err
+	}
+
+	var body []byte
+	for _, index := range indices { // there is one
+		meta := index.Mappings.Meta
+		body = fmt.Appendf(nil, `{"_meta":{"store":%q,"epoch":%d}}`, meta.Store, meta.Epoch+1)
+	}
+	return t.askIndex(ctx, http.MethodPut, "/_mapping", body, new(any))
+}
