@@ -6,6 +6,9 @@
 #
 # SERVER is a name and a version, such as elasticsearch-9.2.0, opensearch-3.6.0 or rabbitmq-4.2.5. The first two come
 # from Maven Central, and need Java. RabbitMQ comes from conda-forge, and needs micromamba.
+#
+# A search server is set up for short tests. With SEARCH_HEAP, such as 1g, it is set up for measurements instead: it has
+# that heap and the optimizing compiler, and its data is on disk.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source .ci/lib.sh
@@ -121,12 +124,20 @@ run_broker() {
 
 # run_search runs Elasticsearch or OpenSearch from a copy, because they write to their own directory.
 run_search() {
+	local data=/tmp/data
+	local options="-Xms512m -Xmx512m -XX:TieredStopAtLevel=1" # the optimizing compiler would take a core from the tests
+	if [ -n "${SEARCH_HEAP:-}" ]; then
+		data=$state/data
+		# tools/bench subtracts the CPU time of the compiler's threads, so they must not end.
+		options="-Xms$SEARCH_HEAP -Xmx$SEARCH_HEAP -XX:-UseDynamicNumberOfCompilerThreads"
+	fi
+
 	cp -a "$home/." .
 	cat >"config/$product.yml" <<-END
 		discovery.type: single-node
 		http.port: $port
 		transport.port: $((port + 1))
-		path.data: /tmp/data
+		path.data: $data
 		path.repo: /tmp/backup
 		cluster.routing.allocation.disk.threshold_enabled: false
 	END
@@ -137,7 +148,6 @@ run_search() {
 		echo "xpack.security.enabled: false" >>config/elasticsearch.yml
 	fi
 
-	local options="-Xms512m -Xmx512m -XX:TieredStopAtLevel=1" # the optimizing compiler would take a core from the tests
 	as_nobody "${prefix}_JAVA_HOME=$home/jdk" "${prefix}_JAVA_OPTS=$options" "bin/$product"
 }
 
