@@ -93,9 +93,12 @@ func writeFindings(w io.Writer, findings []finding) error {
 		before = f
 
 		ratioText := number(ratio)
+		if f.err != nil && !math.IsNaN(ratio) {
+			ratioText = "> " + ratioText
+		}
+
 		remark := f.note
 		if f.err != nil {
-			ratioText = "> " + ratioText
 			remark = "FAILED " + remark
 			errs = append(errs, fmt.Errorf("%s at %d: %w", f.name, f.size, f.err))
 		} else if ratio > maxRatio {

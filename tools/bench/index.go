@@ -134,39 +134,56 @@ func (t *target) settleIndex(ctx context.Context) (int64, error) {
 		return 0, nil
 	}
 
-	var lastSize int64
-	for {
-		for _, path := range []string{"/_flush", "/_refresh"} { // they release the merged segments
-			if err := t.askIndex(ctx, http.MethodPost, path, nil, new(any)); err != nil {
-				return 0, err
-			}
-		}
-
-		var stats indexStats
-		if err := t.askIndex(ctx, http.MethodGet, "/_stats/merge,store", nil, &stats); err != nil {
+	for isMerging := true; isMerging; {
+		if err := t.askIndex(ctx, http.MethodPost, "/_flush", nil, new(any)); err != nil {
 			return 0, err
 		}
-		now := stats.All.Primaries
-		if now.Merges.Current == 0 && now.Store.Bytes == lastSize {
-			return lastSize, nil
-		}
-		lastSize = now.Store.Bytes
-
 		if err := sleep(ctx, time.Second); err != nil {
 			return 0, err
 		}
+
+		var stats struct {
+			All struct {
+				Primaries struct{ Merges struct{ Current int } }
+			} `json:"_all"`
+		}
+		if err := t.askIndex(ctx, http.MethodGet, "/_stats/merge", nil, &stats); err != nil {
+			return 0, err
+		}
+		isMerging = stats.All.Primaries.Merges.Current > 0
 	}
+
+	if err := t.askIndex(ctx, http.MethodPost, "/_refresh", nil, new(any)); err != nil {
+		return 0, err
+	}
+	return t.indexBytes(ctx)
 }
 
-type indexStats struct {
-	All struct {
-		Primaries struct {
-			Merges struct{ Current int }
-			Store  struct {
-				Bytes int64 `json:"size_in_bytes"`
+// indexBytes adds up the segments that searches use, without replicas. The server's own total lags
+// behind, and includes segments that a merge has replaced.
+func (t *target) indexBytes(ctx context.Context) (int64, error) {
+	type shardCopy struct {
+		Segments map[string]struct {
+			Search bool
+			Bytes  int64 `json:"size_in_bytes"`
+		}
+	}
+	var response struct {
+		Indices map[string]struct{ Shards map[int][1]shardCopy }
+	}
+	if err := t.askIndex(ctx, http.MethodGet, "/_segments", nil, &response); err != nil {
+		return 0, err
+	}
+
+	var sum int64
+	for _, index := range response.Indices { // there is one, with one shard
+		for _, segment := range index.Shards[0][0].Segments {
+			if segment.Search {
+				sum += segment.Bytes
 			}
 		}
-	} `json:"_all"`
+	}
+	return sum, nil
 }
 
 // forgetQueries empties the server's cache of queries, so that a repeated search is not cheaper.

@@ -136,7 +136,7 @@ func parse(args []string) (o options, err error) {
 	o.shapes = []shape{shapeSmall, shapePieces}
 	flags.Func("shapes", "for -scale: `list` of small, pieces, deleted (default small,pieces)",
 		listOf(&o.shapes, parseShape))
-	flags.DurationVar(&o.limit, "limit", 30*time.Minute, "for -scale: `time` for a pass; a checkpoint gets four times that")
+	flags.DurationVar(&o.limit, "limit", 30*time.Minute, "for -scale: `time` for a pass, or a quarter of a checkpoint")
 	flags.BoolVar(&o.commands, "commands", false, "for -scale: also measure the commands usage and ok-to-stop")
 	flags.BoolVar(&o.maintain, "maintenance", false, "run a chapter's maintenance program too, and so its journal")
 	flags.StringVar(&o.plot, "plot", "", "`file` for a plot of -grow, SVG")
