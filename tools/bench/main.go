@@ -166,6 +166,8 @@ func (o options) check() error {
 		return errors.New("-pass, -grow or -scale: more objects each time")
 	case slices.ContainsFunc(o.scale, func(n int) bool { return n%piecesPerObject != 0 }):
 		return fmt.Errorf("-scale: multiples of %d", piecesPerObject)
+	case len(o.scale) > 1 && o.scale[0] < pageFolders*keysPerFolder:
+		return fmt.Errorf("-scale: a ratio needs full pages, so at least %d", pageFolders*keysPerFolder)
 	case o.plot != "" && len(o.grow) < 2:
 		return errors.New("-plot: there is nothing to plot without -grow and two numbers")
 	case o.list != 0 && o.list <= pageKeys:
