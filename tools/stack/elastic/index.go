@@ -50,6 +50,8 @@ type write struct {
 	version  int32 // number of writes to the document, including this one
 	replaced int32 // number of the write that replaced it, or never
 	deletes  bool
+
+	objectSize int64 // the field "size", or 0
 }
 
 const never = math.MaxInt32
@@ -60,6 +62,7 @@ func (x *index) add(r record, at int64, size int) {
 	x.refreshIfDue(now)
 	d, seq := x.Mapping.read(r.Source), int32(len(x.writes))
 	w := write{key: d.key, id: r.ID, at: at, size: uint32(size), version: 1, replaced: never, deletes: r.Source == nil}
+	w.objectSize = d.size
 	if last, found := x.last[r.ID]; found {
 		w.version = x.writes[last].version + 1
 		x.writes[last].replaced = seq

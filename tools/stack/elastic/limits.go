@@ -11,6 +11,7 @@ const (
 	maxTerms   = 65_536  // of a terms query: index.max_terms_count
 	maxWindow  = 10_000  // hits of a search: index.max_result_window
 	maxBuckets = 65_536  // of an aggregation: search.max_buckets
+	maxClauses = 1024    // of a bool query: indices.query.bool.max_clause_count
 	maxID      = 512     // bytes
 	maxLine    = 4 << 10 // bytes of a request's first line: http.max_initial_line_length
 	maxHeader  = 8 << 10 // bytes of all headers: http.max_header_size

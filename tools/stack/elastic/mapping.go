@@ -75,6 +75,7 @@ type indexed struct {
 	entries   map[string][]string // by field
 	summary   []string            // at most one value, like removedAt
 	removedAt []string
+	size      int64
 }
 
 // read returns the values of an accepted document. It ignores fields that are not mapped yet.
@@ -88,13 +89,16 @@ func (m *mapping) read(source []byte) indexed {
 		return list
 	}
 	d := indexed{key{missing, math.MaxInt64}, map[string][]string{}, values("summary", "binary"),
-		values("removedAt", "long")}
+		values("removedAt", "long"), 0}
 	name, version := m.keyFields()
 	if names := values(name, "keyword"); len(names) > 0 {
 		d.name = names[0]
 	}
 	if versions := values(version, "long"); len(versions) > 0 {
 		d.version, _ = strconv.ParseInt(versions[0], 10, 64) // it was accepted
+	}
+	if sizes := values("size", "long"); len(sizes) > 0 {
+		d.size, _ = strconv.ParseInt(sizes[0], 10, 64) // it was accepted
 	}
 	for field := range document {
 		if hasEntries(field) {

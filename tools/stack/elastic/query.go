@@ -24,10 +24,15 @@ type query struct {
 type clauses []query
 
 func (c *clauses) UnmarshalJSON(text []byte) error {
-	if !bytes.HasPrefix(text, []byte("[")) {
-		text = slices.Concat([]byte("["), text, []byte("]"))
+	return decode(asList(text), (*[]query)(c))
+}
+
+// asList puts a JSON value into a list, unless it is one.
+func asList(text []byte) []byte {
+	if bytes.HasPrefix(text, []byte("[")) {
+		return text
 	}
-	return decode(text, (*[]query)(c))
+	return slices.Concat([]byte("["), text, []byte("]"))
 }
 
 // between is a range. It must include its lower bound and exclude its upper one. For _seq_no it is the reverse.

@@ -46,7 +46,10 @@ func (s *Server) routes() http.Handler {
 		{"GET /_mget", "", s.mget},
 		{"POST /{index}/_search_shards", "routing", s.searchShards},
 		{"POST /{index}/_refresh", "", s.refresh},
-		{"POST /{index}/_search", "allow_partial_search_results preference seq_no_primary_term=true", s.search},
+		{"POST /{index}/_search", "allow_partial_search_results preference seq_no_primary_term=true scroll=2m",
+			s.search},
+		{"POST /_search/scroll", "", s.continueScroll},
+		{"DELETE /_search/scroll", "", s.clearScroll},
 		{"/", "", func(c *call) (any, error) { return nil, unknown("%s %s", c.Method, c.URL.EscapedPath()) }},
 	} {
 		mux.Handle(r.pattern, route{strings.Fields(r.params), r.handle})

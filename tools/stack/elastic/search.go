@@ -129,6 +129,10 @@ type hit struct {
 
 // search finds documents as of the last refresh.
 func (s *Server) search(c *call) (any, error) {
+	if isUnsorted(c) {
+		return s.searchUnsorted(c)
+	}
+
 	r := &searchRequest{Size: 10, Total: true, SeqNo: c.query.Has("seq_no_primary_term")}
 	if err := errors.Join(decode(c.body, r), r.prepare(), r.prefer(c.query.Get("preference"))); err != nil {
 		return nil, err

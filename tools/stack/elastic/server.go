@@ -14,6 +14,7 @@
 //
 // Reading order: routes.go, documents.go, store.go and log.go for a write; index.go, query.go, search.go and entries.go
 // for a search; then source.go, definitions.go (indices and templates), mapping.go, aliases.go and shards.go.
+// unsorted.go and scroll.go have the searches for references of chapter 12.
 package elastic
 
 import (
@@ -30,6 +31,7 @@ type Server struct {
 	listener net.Listener
 	http     *http.Server
 	store    *store
+	scrolls  scrolls
 	running  sync.WaitGroup // the accept loop
 	handling sync.RWMutex   // read-locked by each request
 }
@@ -54,7 +56,7 @@ func listen(addr string, f file) (*Server, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("elastic: %w", err), f.Close())
 	}
-	s := &Server{listener: listener, store: store}
+	s := &Server{listener: listener, store: store, scrolls: scrolls{byID: map[string]*cursor{}}}
 
 	// The timeout also closes connections that were never used. It is longer than the services keep
 	// one, because a request that is sent just then fails.

@@ -10,6 +10,7 @@ import (
 // sourceFilter says which part of a source a response shows. The zero value shows all of it.
 type sourceFilter struct {
 	Excludes []string // top-level fields
+	Includes []string // if set, only these
 	none     bool
 }
 
@@ -27,19 +28,26 @@ func (s *store) show(body object, w *write, f sourceFilter) error {
 	if f.none {
 		return nil
 	}
-	if slices.ContainsFunc(f.Excludes, func(field string) bool { return strings.ContainsAny(field, ".*") }) {
-		return unknown("how to exclude %v", f.Excludes)
+	fields := slices.Concat(f.Excludes, f.Includes)
+	if slices.ContainsFunc(fields, func(field string) bool { return strings.ContainsAny(field, ".*") }) {
+		return unknown("how to filter by %v", fields)
 	}
 	r, err := s.log.read(w.at, w.size)
 	if err == nil {
-		body["_source"], err = without(r.Source, f.Excludes)
+		body["_source"], err = f.apply(r.Source)
 	}
 	return err
 }
 
-// without removes fields from a source from the log, which is a compact JSON object. The others stay in order.
-func without(source json.RawMessage, fields []string) (json.RawMessage, error) {
-	if !slices.ContainsFunc(fields, func(field string) bool { return bytes.Contains(source, []byte(field)) }) {
+func (f sourceFilter) shows(field string) bool {
+	isIncluded := f.Includes == nil || slices.Contains(f.Includes, field)
+	return isIncluded && !slices.Contains(f.Excludes, field)
+}
+
+// apply removes fields from a source from the log, which is a compact JSON object. The others stay in order.
+func (f sourceFilter) apply(source json.RawMessage) (json.RawMessage, error) {
+	mayHave := func(field string) bool { return bytes.Contains(source, []byte(field)) }
+	if f.Includes == nil && !slices.ContainsFunc(f.Excludes, mayHave) {
 		return source, nil
 	}
 	var rest [][]byte
@@ -54,7 +62,7 @@ func without(source json.RawMessage, fields []string) (json.RawMessage, error) {
 		if err != nil {
 			return nil, err
 		}
-		if name, _ := token.(string); !slices.Contains(fields, name) {
+		if name, _ := token.(string); f.shows(name) {
 			rest = append(rest, source[start:decoder.InputOffset()])
 		}
 	}

@@ -1,0 +1,197 @@
+package elastic
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Chapter 12 searches for references in the order of the index, "_doc". Such a search needs no sorted list of names,
+// so its query may combine clauses freely.
+
+// unsortedRequest is the body of such a search.
+type unsortedRequest struct {
+	Query clause
+	Sort  []struct {
+		Doc struct{ Order string } `json:"_doc"`
+	}
+	Size   int
+	Total  bool         `json:"track_total_hits"`
+	Source sourceFilter `json:"_source"`
+}
+
+// clause is its query, or a part of that. The maps are by field.
+type clause struct {
+	Exists *struct{ Field string }
+	Terms  map[string][]string
+	Prefix map[string]struct {
+		Value string
+		Name  string `json:"_name"`
+	}
+	Range *struct{ Size struct{ Gte int64 } }
+	Bool  *struct {
+		Filter  *clause
+		MustNot *clause `json:"must_not"`
+		Should  alternatives
+	}
+}
+
+// alternatives is one clause or a list of them.
+type alternatives []clause
+
+func (a *alternatives) UnmarshalJSON(text []byte) error {
+	return decode(asList(text), (*[]clause)(a))
+}
+
+func isUnsorted(c *call) bool {
+	return c.query.Has("scroll") || bytes.Contains(c.body, []byte(`"sort":[{"_doc":`))
+}
+
+// searchUnsorted returns the first page of the hits. A scroll keeps the others.
+func (s *Server) searchUnsorted(c *call) (any, error) {
+	var r unsortedRequest
+	if err := decode(c.body, &r); err != nil {
+		return nil, err
+	}
+
+	isInOrder := len(r.Sort) == 1 && r.Sort[0].Doc.Order == "asc"
+	hasValidSize := r.Size > 0 && r.Size <= maxWindow
+	if !isInOrder || !hasValidSize || c.query.Has("preference") {
+		return nil, unknown("a scroll or a search by _doc like this")
+	}
+
+	found, err := s.store.findUnsorted(c.PathValue("index"), r)
+	if err != nil {
+		return nil, err
+	}
+	if c.query.Has("scroll") {
+		s.scrolls.add(found)
+	}
+	return s.store.nextPage(found)
+}
+
+// findUnsorted returns a cursor before the first hit.
+func (s *store) findUnsorted(name string, r unsortedRequest) (*cursor, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	x, err := s.one(name)
+	if err != nil {
+		return nil, err
+	}
+	x.refreshIfDue(time.Now())
+
+	m := matcher{index: x, names: map[int32][]string{}}
+	hits, err := m.match(r.Query)
+	if err != nil {
+		return nil, err
+	}
+	return &cursor{matcher: m, request: r, rest: hits, total: len(hits)}, nil
+}
+
+// matcher evaluates clauses.
+type matcher struct {
+	index *index
+	names map[int32][]string // of the clauses that each write has matched
+}
+
+// match returns the numbers of the visible writes that match a clause, sorted.
+func (m matcher) match(c clause) ([]int32, error) {
+	found, err := m.collect(c)
+	if err != nil {
+		return nil, err
+	}
+
+	found = slices.DeleteFunc(found, func(seq int32) bool { return !m.index.sees(seq) })
+	slices.Sort(found)
+	return slices.Compact(found), nil
+}
+
+// collect is like match, but its result is in any order, and may have duplicates and invisible writes.
+func (m matcher) collect(c clause) ([]int32, error) {
+	for field, prefix := range c.Prefix {
+		found, err := m.withEntry(field, prefix.Value, prefix.Value+missing)
+		for _, seq := range found {
+			m.names[seq] = append(m.names[seq], prefix.Name)
+		}
+		return found, err
+	}
+	for field, values := range c.Terms {
+		if len(values) == 1 {
+			return m.withEntry(field, values[0], values[0]+"\x00")
+		}
+	}
+
+	switch {
+	case c.Exists != nil && c.Exists.Field == "summary":
+		return slices.Collect(maps.Keys(m.index.summaries)), nil
+	case c.Exists != nil:
+		return m.withEntry(c.Exists.Field, "", missing)
+	case c.Range != nil && c.Range.Size.Gte > 0:
+		return m.withSize(c.Range.Size.Gte), nil
+	case c.Bool == nil:
+	case c.Bool.Should != nil && c.Bool.Filter == nil && c.Bool.MustNot == nil:
+		return m.anyOf(c.Bool.Should)
+	case c.Bool.Should == nil && c.Bool.Filter != nil && c.Bool.MustNot != nil:
+		return m.butNot(*c.Bool.Filter, *c.Bool.MustNot)
+	}
+	return nil, unknown("this query in a search by _doc")
+}
+
+func (m matcher) withEntry(field, from, to string) ([]int32, error) {
+	if !hasEntries(field) {
+		return nil, unknown("the field %s in a search by _doc", field)
+	}
+
+	var found []int32
+	for _, e := range m.index.entriesFrom(field, from) {
+		if e.text >= to {
+			break
+		}
+		found = append(found, e.seq)
+	}
+	return found, nil
+}
+
+func (m matcher) withSize(atLeast int64) []int32 {
+	var found []int32
+	for seq, w := range m.index.writes {
+		if w.objectSize >= atLeast {
+			found = append(found, int32(seq))
+		}
+	}
+	return found
+}
+
+func (m matcher) anyOf(should alternatives) ([]int32, error) {
+	if len(should) > maxClauses {
+		return nil, searchFailed("maxClauseCount is set to %d", maxClauses)
+	}
+
+	var all []int32
+	for _, c := range should {
+		found, err := m.collect(c)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found...)
+	}
+	return all, nil
+}
+
+func (m matcher) butNot(filter, mustNot clause) ([]int32, error) {
+	found, err := m.collect(filter)
+	if err != nil {
+		return nil, err
+	}
+	excluded, err := m.match(mustNot)
+	if err != nil {
+		return nil, err
+	}
+
+	return slices.DeleteFunc(found, func(seq int32) bool {
+		_, isExcluded := slices.BinarySearch(excluded, seq)
+		return isExcluded
+	}), nil
+}
