@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"path"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -217,7 +219,8 @@ func doubtRemovesNothing(t *testing.T, s *suite.Store) {
 			onSearch(`{"timed_out":true,"_shards":{"total":2,"successful":2,"failed":0},"hits":{"hits":[]}}`)},
 		{"returned a partial result",
 			onSearch(`{"timed_out":false,"_shards":{"total":1,"successful":1,"failed":0},"hits":{"hits":[]}}`)},
-		{"orphans that no deletion explains", onSearch(`{"hits":{"hits":[]},"aggregations":{"blobs":{"buckets":[]}}}`)},
+		{"orphans that no deletion explains", onSearch(`{"_shards":{"total":1},` +
+			`"hits":{"total":{"value":0},"hits":[]},"aggregations":{"blobs":{"buckets":[]}}}`)},
 	} {
 		set(doubt.fault)
 		orphan := s.PutOrphan(t, other)
@@ -248,10 +251,17 @@ func doubtRemovesNothing(t *testing.T, s *suite.Store) {
 	require.Equal(t, suite.Shards*len(bodies), countShards(t, s))
 }
 
+// isSearchForBlobs reports whether a request asks which blobs the documents name. Chapter 12 scrolls, or
+// searches for some hashes. Earlier chapters use an aggregation.
+func isSearchForBlobs(r *http.Request, query string) bool {
+	isScroll := r.URL.Query().Has("scroll")
+	return isScroll || strings.Contains(query, `"prefix":{"blob`) || strings.Contains(query, `"composite"`)
+}
+
 // onSearch responds to the searches for the blobs that documents name.
 func onSearch(answer string) gate.Fault {
 	return func(r *http.Request, query string) (int, string) {
-		if strings.HasSuffix(r.URL.Path, "/_search") && strings.Contains(query, `"composite"`) {
+		if isSearchForBlobs(r, query) {
 			return http.StatusOK, answer
 		}
 		return 0, ""
@@ -268,7 +278,7 @@ func always(status int) gate.Fault {
 // writes responds to the requests that change something.
 func writes(status int, answer string) gate.Fault {
 	return func(r *http.Request, _ string) (int, string) {
-		isSearch := strings.HasSuffix(r.URL.Path, "/_search") || strings.HasSuffix(r.URL.Path, "/_mget")
+		isSearch := slices.Contains([]string{"_search", "scroll", "_mget"}, path.Base(r.URL.Path))
 		if isSearch || r.Method == http.MethodGet {
 			return 0, ""
 		}
@@ -341,7 +351,7 @@ func collectorUnderLoad(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t, collecting()...)
 	s.RestartMaintenance(t, "ORPHAN_AGE=100ms") // the pause between two passes
 	set(func(r *http.Request, query string) (int, string) {
-		if strings.Contains(query, `"composite"`) {
+		if isSearchForBlobs(r, query) {
 			return gate.Slow, ""
 		}
 		return 0, ""

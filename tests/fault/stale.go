@@ -131,7 +131,7 @@ func readClock(t *testing.T, s *suite.Store, url string) time.Duration {
 // answer is a gate.Fault. It sends the searches for blobs to the copy, after it has brought the
 // other shards up to date.
 func (c *staleCopy) answer(r *http.Request, query string) (int, string) {
-	if r.URL.Path != "/"+c.original+"/_search" || !strings.Contains(query, `"composite"`) {
+	if r.URL.Path != "/"+c.original+"/_search" || !isSearchForBlobs(r, query) {
 		return 0, ""
 	}
 

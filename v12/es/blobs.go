@@ -1,19 +1,13 @@
 package es
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"slices"
 
 	"github.com/olivere/elastic/v7"
 
 	"gostore/common/hash"
 )
-
-// maxEntries is the number of blobs per request.
-const maxEntries = 10_000
 
 // References finds out which blobs the versions and the records of uploads refer to. A record is
 // one step of an upload, such as a piece of the object that has arrived. It searches, and a search
@@ -44,6 +38,38 @@ func (s BlobSet) Has(blobHash hash.Hash) bool {
 	return ok
 }
 
+// add notes that a document lists a blob. A damaged size is 0, so the largest one counts.
+func (s BlobSet) add(origin Origin, blob Blob) {
+	reference := s[blob.Hash]
+	reference.Size = max(reference.Size, blob.Size)
+
+	switch origin {
+	case InVersion, RemovedVersion:
+		reference.ByVersion = true
+	case InSegment, RemovedSegment:
+		reference.IsSegment = true
+	}
+	s[blob.Hash] = reference
+}
+
+// Origin says what kind of document lists a blob.
+type Origin int
+
+// The first three need their blobs. The others have given them up on purpose.
+const (
+	InUpload Origin = iota
+	InSegment
+	InVersion
+	RemovedUpload
+	RemovedSegment
+	RemovedVersion
+	numOrigins
+)
+
+func (o Origin) isRemoved() bool {
+	return o >= RemovedUpload
+}
+
 // Refresh makes all earlier writes visible to searches. It returns an error if an index is missing.
 // The exception is the index of the journal's segments, which it creates again.
 func (r References) Refresh(ctx context.Context) error {
@@ -67,183 +93,111 @@ func (r References) Refresh(ctx context.Context) error {
 	return r.client.refresh(ctx, r.client.segmentsIndex())
 }
 
-// Referenced takes sorted hashes, and returns those that a version or a record of an upload refers
-// to. Call Refresh first. The result may be stale, so ask ReferencedNow before removing a blob.
-func (r References) Referenced(ctx context.Context, sorted []hash.Hash) (BlobSet, error) {
-	return r.findInFields(ctx, sorted, r.referenceFields())
-}
-
-// Removed takes sorted hashes, and returns those that were given up on purpose, according to a
-// tombstone or a record of an upload.
-func (r References) Removed(ctx context.Context, sorted []hash.Hash) (BlobSet, error) {
-	return r.findInFields(ctx, sorted, r.removalFields())
-}
-
-// EachBlob calls do for every referenced blob with from ≤ hash < to, in hex, once for each index
-// that refers to it. It stops at the first error and returns it. Call Refresh first.
-func (r References) EachBlob(ctx context.Context, from, to string, do func(Blob) error) error {
-	for _, field := range r.referenceFields() {
-		if err := r.eachBlobInField(ctx, field, entryRange{from: from, to: to}, do); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// blobField is a field in which the documents of an index list blobs. Each entry is "HEX:SIZE".
-type blobField struct {
-	index   string
-	name    string
-	markers *markers // if set, every response must have them
-}
-
-// referenceFields returns the fields that list the blobs that are needed.
-func (r References) referenceFields() []blobField {
-	return []blobField{
-		{index: r.client.index, name: "blobs"},
-		{index: r.client.segmentsIndex(), name: "blobs"},
-		{index: r.client.uploadsIndex(), name: "blob"},
-	}
-}
-
-// removalFields returns the fields that list the blobs that were given up.
-func (r References) removalFields() []blobField {
-	return []blobField{
-		{index: r.client.index, name: "removedBlobs"},
-		{index: r.client.segmentsIndex(), name: "removedBlobs"},
-		{index: r.client.uploadsIndex(), name: "removedBlob"},
-	}
-}
-
-// findInFields takes sorted hashes, and returns those that are listed in any of the fields.
-func (r References) findInFields(ctx context.Context, sorted []hash.Hash, fields []blobField) (BlobSet, error) {
+// Referenced returns those of the hashes that a version or a record of an upload refers to. Call
+// Refresh first. The result may be stale, so ask ReferencedNow before removing a blob.
+//
+// It searches for each hash, and reads a document for each that it finds. To go through the store,
+// take a Snapshot instead.
+func (r References) Referenced(ctx context.Context, hashes []hash.Hash) (BlobSet, error) {
 	found := BlobSet{}
-	if len(sorted) == 0 {
-		return found, nil
-	}
-
-	bounds := entriesBetween(sorted[0], sorted[len(sorted)-1])
-	for _, field := range fields {
-		err := r.eachBlobInField(ctx, field, bounds, func(blob Blob) error {
-			if _, wanted := slices.BinarySearchFunc(sorted, blob.Hash, compareHashes); wanted {
-				r.addReference(found, blob, field.index)
-			}
-			return nil
-		})
-		if err != nil {
+	for _, field := range r.referenceFields() {
+		if err := r.findInField(ctx, field, hashes, found); err != nil {
 			return nil, err
 		}
 	}
 	return found, nil
 }
 
-// addReference notes in set that a document in an index refers to a blob.
-func (r References) addReference(set BlobSet, blob Blob, index string) {
-	reference := set[blob.Hash]
-	reference.Size = max(reference.Size, blob.Size)
-	if index == r.client.index {
-		reference.ByVersion = true
+// Removed returns those of the hashes that were given up on purpose.
+func (r References) Removed(ctx context.Context, hashes []hash.Hash) (BlobSet, error) {
+	found := BlobSet{}
+	for origin := RemovedUpload; origin < numOrigins; origin++ {
+		if err := r.findInField(ctx, r.fieldOf(origin), hashes, found); err != nil {
+			return nil, err
+		}
 	}
-	if index == r.client.segmentsIndex() {
-		reference.IsSegment = true
-	}
-	set[blob.Hash] = reference
+	return found, nil
 }
 
-func compareHashes(a, b hash.Hash) int {
-	return bytes.Compare(a[:], b[:])
-}
-
-// entryRange is a range of the entries "HEX:SIZE" in a field: from ≤ entry < to.
-type entryRange struct {
-	from string
-	to   string
-}
-
-// entriesBetween returns the range of the entries with hashes from first to last, inclusive.
-func entriesBetween(first, last hash.Hash) entryRange {
-	return entryRange{
-		from: first.Hex(),
-		to:   last.Hex() + ";", // ";" sorts right after the ":" of "HEX:SIZE"
-	}
-}
-
-// query selects the documents in which a field has at least one entry in the range.
-func (e entryRange) query(field string) elastic.Query {
-	return rangeQuery{Field: field, AtLeast: e.from, Below: e.to}
-}
-
-// eachBlobInField calls do for the blobs that a field lists within bounds, in order.
-func (r References) eachBlobInField(
-	ctx context.Context, field blobField, bounds entryRange, do func(Blob) error,
-) error {
-	for {
-		entries, err := r.searchEntries(ctx, field, bounds)
+// EachBlob calls do for every referenced blob with from ≤ hash < to, in hex. It stops at the first
+// error and returns it. Call Refresh first.
+func (r References) EachBlob(ctx context.Context, from, to string, do func(Blob) error) error {
+	for from < to {
+		snapshot, err := r.Snapshot(ctx, Scope{From: from, To: to})
 		if err != nil {
 			return err
 		}
 
-		for _, entry := range entries {
-			if entry >= bounds.to {
-				return nil
-			}
-
-			// Skip an entry only if it has no hash. With a damaged size it still protects its blob.
-			var blob Blob
-			err := blob.UnmarshalText([]byte(entry))
-			if err != nil && blob.Hash == (hash.Hash{}) {
-				continue
-			}
-
-			if err := do(blob); err != nil {
+		referenced, _ := snapshot.Between(from, snapshot.To)
+		for blobHash, reference := range referenced {
+			if err := do(Blob{Hash: blobHash, Size: reference.Size}); err != nil {
 				return err
 			}
 		}
+		from = snapshot.To
+	}
+	return nil
+}
 
-		if len(entries) < maxEntries {
-			return nil
+// blobField is a field in which the documents of an index list blobs. Each entry is "HEX:SIZE".
+type blobField struct {
+	origin  Origin
+	index   string
+	name    string
+	markers markers // if set, a result must have them
+}
+
+// fieldOf returns the field in which the documents of an origin list their blobs.
+func (r References) fieldOf(origin Origin) blobField {
+	fields := [numOrigins]blobField{
+		InUpload:       {index: r.client.uploadsIndex(), name: "blob"},
+		InSegment:      {index: r.client.segmentsIndex(), name: "blobs"},
+		InVersion:      {index: r.client.index, name: "blobs"},
+		RemovedUpload:  {index: r.client.uploadsIndex(), name: "removedBlob"},
+		RemovedSegment: {index: r.client.segmentsIndex(), name: "removedBlobs"},
+		RemovedVersion: {index: r.client.index, name: "removedBlobs"},
+	}
+
+	field := fields[origin]
+	field.origin = origin
+	return field
+}
+
+// referenceFields returns the fields that list the blobs that are needed. The uploads come first, so
+// a piece that passes from an upload to a version is not missed.
+func (r References) referenceFields() []blobField {
+	return []blobField{r.fieldOf(InUpload), r.fieldOf(InSegment), r.fieldOf(InVersion)}
+}
+
+// eachEntry calls do for each text in the decoded value of a field. Like Elasticsearch, it accepts a
+// single text as well as lists, so a damaged document still protects its blobs.
+func eachEntry(value any, do func(entry string)) {
+	switch value := value.(type) {
+	case string:
+		do(value)
+	case []any:
+		for _, element := range value {
+			eachEntry(element, do)
 		}
-		bounds.from = entries[len(entries)-1]
 	}
 }
 
-// searchEntries returns up to maxEntries entries of a field after bounds.from, in order. Some may
-// lie beyond bounds.to, because the query selects documents with all their entries.
-//
-// A composite aggregation returns the entries without reading the documents. A sorted search would
-// not do, because it returns only one entry of each document.
-func (r References) searchEntries(ctx context.Context, field blobField, bounds entryRange) ([]string, error) {
-	aggregation := elastic.NewCompositeAggregation().
-		Sources(elastic.NewCompositeAggregationTermsValuesSource("blob").Field(field.name)).
-		AggregateAfter(map[string]any{"blob": bounds.from}).
-		Size(maxEntries)
-	search := r.client.es.Search(field.index).
-		Aggregation("blobs", aggregation).
-		Size(0)
-
-	found, err := r.searchField(ctx, field, search, bounds.query(field.name))
-	if err != nil {
-		return nil, err
-	}
-
-	var page struct {
-		Buckets []struct {
-			Key struct{ Blob string }
-		}
-	}
-	if err := json.Unmarshal(found.Aggregations["blobs"], &page); err != nil || page.Buckets == nil {
-		return nil, errPartial
-	}
-
-	entries := make([]string, len(page.Buckets))
-	for i, bucket := range page.Buckets {
-		entries[i] = bucket.Key.Blob
-	}
-	return entries, nil
+// parseEntry returns false only if an entry has no hash. With a damaged size it still protects its
+// blob.
+func parseEntry(entry string) (Blob, bool) {
+	var blob Blob
+	err := blob.UnmarshalText([]byte(entry))
+	return blob, err == nil || blob.Hash != hash.Hash{}
 }
 
-// Referrers returns up to limit versions that need a blob. An upload in progress counts as version
-// 0. With an error, Referrers returns the versions that it has found so far.
+// listsBlob selects the documents in which a field has an entry for a blob.
+func listsBlob(field string, blobHash hash.Hash) elastic.Query {
+	// ";" sorts right after the ":" of "HEX:SIZE".
+	return rangeQuery{Field: field, AtLeast: blobHash.Hex(), Below: blobHash.Hex() + ";"}
+}
+
+// Referrers returns the names and numbers of up to limit versions that need a blob. An upload in
+// progress counts as version 0. With an error, Referrers returns those that it has found so far.
 func (r References) Referrers(ctx context.Context, blobHash hash.Hash, limit int) ([]Metadata, error) {
 	versions, err := r.referringVersions(ctx, r.client.index, blobHash, limit)
 	if err != nil {
@@ -265,11 +219,11 @@ func (r References) Referrers(ctx context.Context, blobHash hash.Hash, limit int
 func (r References) referringVersions(
 	ctx context.Context, index string, blobHash hash.Hash, limit int,
 ) ([]Metadata, error) {
-	search := r.client.es.Search(index).
-		Query(entriesBetween(blobHash, blobHash).query("blobs")).
+	search := r.client.slow.Search(index).
+		Query(listsBlob("blobs", blobHash)).
 		Sort("name", ascending).
 		Sort("version", ascending).
-		FetchSourceContext(withoutBlobLists()).
+		FetchSource(false). // or Elasticsearch would unpack each list of pieces
 		Size(limit)
 
 	found, err := r.client.runSearch(ctx, search)
@@ -279,22 +233,29 @@ func (r References) referringVersions(
 
 	versions := make([]Metadata, len(found.Hits.Hits))
 	for i, hit := range found.Hits.Hits {
-		_ = json.Unmarshal(hit.Source, &versions[i]) // a damaged version needs its blob too
+		position := positionOf(hit)
+		versions[i] = Metadata{Name: position.Name, Version: position.Version}
 	}
 	return versions, nil
 }
+
+// errEnough ends a walk through the records early.
+var errEnough = errors.New("enough uploads were found")
 
 // referringUploads returns the objects of up to limit uploads in progress that have a blob as a
 // piece. With an error, it returns those that it has found so far.
 func (r References) referringUploads(ctx context.Context, blobHash hash.Hash, limit int) ([]Metadata, error) {
 	uploads := r.client.Uploads()
-	query := entriesBetween(blobHash, blobHash).query("blob")
+	query := listsBlob("blob", blobHash)
 
 	var objects []Metadata
 	previousUpload := "" // the records of one upload come in a row
 	err := uploads.eachMatchingRecord(ctx, query, func(records []Record) error {
 		for _, record := range records {
-			if record.Upload == previousUpload || len(objects) == limit {
+			if len(objects) == limit {
+				return errEnough
+			}
+			if record.Upload == previousUpload {
 				continue
 			}
 			previousUpload = record.Upload
@@ -309,6 +270,9 @@ func (r References) referringUploads(ctx context.Context, blobHash hash.Hash, li
 		}
 		return nil
 	})
+	if errors.Is(err, errEnough) {
+		return objects, nil
+	}
 	return objects, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -58,9 +59,9 @@ func addRecords(t *testing.T, c *es.Client, name string, records ...es.Record) {
 	}
 }
 
-// TestReferenced has more blobs than fit into one response, nearly all in one version.
+// TestReferenced has more blobs than fit into one search, nearly all in one version.
 func TestReferenced(t *testing.T) {
-	c, pieces := newServer(t).client(t), make([]string, 10_100)
+	c, pieces := newServer(t).client(t), make([]string, 1100)
 	for i := range pieces {
 		pieces[i] = fmt.Sprint(i)
 	}
@@ -72,11 +73,10 @@ func TestReferenced(t *testing.T) {
 	require.Equal(t, sizesOf("7", "77"), named(t, c, "7", "77", "orphan"))
 	require.Empty(t, named(t, c))
 
-	var each []hash.Hash
-	add := func(b es.Blob) error { each = append(each, b.Hash); return nil }
 	middle := blobOf("small").Hash.Hex()
-	require.NoError(t, c.References().EachBlob(t.Context(), "0", middle, add))
-	require.NoError(t, c.References().EachBlob(t.Context(), middle, "g", add))
+	low, _ := snapshotOf(t, c.References(), es.Scope{From: "0", To: middle})
+	high, _ := snapshotOf(t, c.References(), es.Scope{From: middle, To: "g"})
+	each := slices.AppendSeq(slices.Collect(maps.Keys(low)), maps.Keys(high))
 	slices.SortFunc(each, func(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) })
 	require.True(t, slices.Equal(hashesOf(want...), each), "two ranges do not list each blob once")
 }
@@ -88,6 +88,9 @@ func TestReferencedByDamagedDocuments(t *testing.T) {
 	s.send(t, http.MethodPut, "/@/_doc/wrong", `{"version":"1","blobs":"`+blobOf("g").Hash.Hex()+`:1"}`)
 	s.send(t, http.MethodPut, "/@/_doc/y_1", `{"name":"y","version":1,"blobs":["9","`+blobOf("").Hash.Hex()+`:x"]}`)
 	require.Equal(t, sizesOf("g", ""), named(t, c, "g", "", "a", "b"))
+
+	referenced, _ := snapshotOf(t, c.References(), everything())
+	require.Equal(t, sizesOf("g", ""), sizesIn(referenced))
 }
 
 // TestPartialNamed checks that content does not look like an orphan because a shard of the index has failed.

@@ -1,6 +1,7 @@
 package es
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -26,6 +27,10 @@ const (
 	responseTimeout = 5 * time.Second  // until the header of a response arrives
 	addTimeout      = 20 * time.Second // for all attempts to add one version
 
+	// slowResponseTimeout is for the searches of a pass. The first page of a scroll counts all hits,
+	// and one late page would waste all earlier ones.
+	slowResponseTimeout = time.Minute
+
 	adminResponseTimeout = 2 * time.Minute
 
 	maxConnections = 32 // more requests at a time would only wait in Elasticsearch
@@ -46,10 +51,13 @@ type Config struct {
 	TLS   *tls.Config // for https; nil trusts the system's CAs
 	Index string      // an index, or an alias of one index
 	Admin bool        // for the operator's command: never create a store, and wait longer
+
+	SnapshotBytes int64 // memory for one Snapshot; 256 MiB if 0
 }
 
 // Client stores metadata. It is safe for concurrent use. Its methods return ErrUnreachable if
-// Elasticsearch does not respond to a request within 5 seconds.
+// Elasticsearch does not respond to a request within 5 seconds, or to a search for references
+// within a minute.
 type Client struct {
 	index      string // name of the index of the versions
 	role       role
@@ -57,6 +65,9 @@ type Client struct {
 	cluster    *nodes.Transport
 	httpClient *http.Client
 	es         *elastic.Client
+	slow       *elastic.Client // waits for slowResponseTimeout
+
+	maxSnapshotBlobs int
 
 	storeID       atomic.Value // the identity of the store: a string, once it is known
 	indexID       atomic.Value // a string that changes if another index takes the place of ours
@@ -101,10 +112,19 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 	}
 
 	httpClient := &http.Client{
-		Transport: &transport{Transport: cluster, counts: stats.Elasticsearch()},
+		Transport: &transport{next: cluster, counts: stats.Elasticsearch()},
 		Timeout:   4 * timeout, // includes waiting for a connection, and reading the body
 	}
 	elasticClient, err := newElasticClient(httpClient)
+	if err != nil {
+		cluster.Close()
+		return nil, err
+	}
+
+	slowClient, err := newElasticClient(&http.Client{
+		Transport: &transport{next: cluster.WithoutTimeout(), counts: stats.Elasticsearch()},
+		Timeout:   max(timeout, slowResponseTimeout),
+	})
 	if err != nil {
 		cluster.Close()
 		return nil, err
@@ -116,6 +136,9 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		cluster:    cluster,
 		httpClient: httpClient,
 		es:         elasticClient,
+		slow:       slowClient,
+
+		maxSnapshotBlobs: int(cmp.Or(cfg.SnapshotBytes, defaultSnapshotBytes) / bytesPerBlob),
 
 		listReadPermits:  make(chan struct{}, maxListReads),
 		listWritePermits: make(chan struct{}, maxListWrites),
@@ -189,7 +212,7 @@ func newBaseTransport(tlsConfig *tls.Config, timeout time.Duration) *http.Transp
 
 // transport counts requests, and marks each with the ID of the request that the service is serving.
 type transport struct {
-	*nodes.Transport
+	next   http.RoundTripper
 	counts metrics.Elasticsearch
 }
 
@@ -201,7 +224,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r.Header.Set("X-Opaque-Id", requestid.Of(r.Context()))
 	expireBodyAtDeadline(r)
 
-	response, err := t.Transport.RoundTrip(r)
+	response, err := t.next.RoundTrip(r)
 	if err != nil {
 		t.counts.Answered(0) // status 0 stands for no response
 		return nil, causeIfTimedOut(r.Context(), err)

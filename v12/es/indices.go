@@ -33,6 +33,8 @@ func (ix Indices) WithIndex(index string) *Client {
 		cluster:          ix.client.cluster,
 		httpClient:       ix.client.httpClient,
 		es:               ix.client.es,
+		slow:             ix.client.slow,
+		maxSnapshotBlobs: ix.client.maxSnapshotBlobs,
 		listReadPermits:  ix.client.listReadPermits,
 		listWritePermits: ix.client.listWritePermits,
 		highestNumbers:   ix.client.highestNumbers,

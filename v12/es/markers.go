@@ -24,7 +24,7 @@ import (
 // that were acknowledged before. So a response is fresh if it has found the token in every shard.
 
 // MarkerPrefix begins the IDs of markers, and their tokens. A marker lists its tokens where other
-// documents list blobs. They sort after all hashes in hex, so they are never taken for blobs.
+// documents list blobs. They are not hashes in hex, so they are never taken for blobs.
 const MarkerPrefix = "marker:"
 
 const (
@@ -39,33 +39,20 @@ var ErrStale = errors.New("the response may be stale: check that all Elasticsear
 // ReferencedNow is like Referenced, but it never misses a write that was acknowledged before the
 // call. If it cannot prove that, the error wraps ErrStale. It writes to each index, so it fails
 // while one refuses writes.
-func (r References) ReferencedNow(ctx context.Context, sorted []hash.Hash) (BlobSet, error) {
-	fields := r.referenceFields()
-	for i, field := range fields {
+func (r References) ReferencedNow(ctx context.Context, hashes []hash.Hash) (BlobSet, error) {
+	found := BlobSet{}
+	for _, field := range r.referenceFields() {
 		written, err := r.writeMarkers(ctx, field)
 		if err != nil {
 			return nil, err
 		}
-		fields[i].markers = written
-	}
-	return r.findInFields(ctx, sorted, fields)
-}
-
-// EachBlobNow is like EachBlob, with the promise and the errors of ReferencedNow.
-func (r References) EachBlobNow(ctx context.Context, from, to string, do func(Blob) error) error {
-	// The uploads come first, so a piece that passes from an upload to a version is not missed.
-	for _, field := range slices.Backward(r.referenceFields()) {
-		written, err := r.writeMarkers(ctx, field)
-		if err != nil {
-			return err
-		}
 		field.markers = written
 
-		if err := r.eachBlobInField(ctx, field, entryRange{from: from, to: to}, do); err != nil {
-			return err
+		if err := r.findInField(ctx, field, hashes, found); err != nil {
+			return nil, err
 		}
 	}
-	return nil
+	return found, nil
 }
 
 // markers describes the markers of an index, one in each shard.
@@ -75,56 +62,45 @@ type markers struct {
 }
 
 // writeMarkers writes a new token to each shard of an index, and makes it visible to searches.
-func (r References) writeMarkers(ctx context.Context, field blobField) (*markers, error) {
+func (r References) writeMarkers(ctx context.Context, field blobField) (markers, error) {
 	ids, err := r.markerIDs(ctx, field.index)
 	if err != nil {
-		return nil, err
+		return markers{}, err
 	}
 
 	token := MarkerPrefix + rand.Text()
 	for _, id := range ids {
 		if err := r.addToken(ctx, field, id, token); err != nil {
-			return nil, err
+			return markers{}, err
 		}
 	}
 
 	if err := r.client.refresh(ctx, field.index); err != nil {
-		return nil, err
+		return markers{}, err
 	}
-	return &markers{token: token, count: len(ids)}, nil
+	return markers{token: token, count: len(ids)}, nil
 }
 
-// searchField runs a search with a query. If the field has markers, the same request counts them,
-// and the response is an error unless it has them all.
-func (r References) searchField(
-	ctx context.Context, field blobField, search *elastic.SearchService, query elastic.Query,
-) (*elastic.SearchResult, error) {
-	if field.markers == nil {
-		return r.client.runSearch(ctx, search.Query(query))
-	}
-
-	hasToken := elastic.NewTermsQuery(field.name, field.markers.token)
-	search.Query(elastic.NewBoolQuery().Should(query, hasToken))
-	search.Aggregation("markers", elastic.NewFilterAggregation().Filter(hasToken))
-
-	found, err := r.client.runSearch(ctx, search)
-	if err != nil {
-		return nil, err
-	}
-	if !field.markers.areAllIn(found) {
-		return nil, fmt.Errorf("search %s: %w", field.index, ErrStale)
-	}
-	return found, nil
+func (f blobField) hasMarkers() bool {
+	return f.markers.count > 0
 }
 
-// areAllIn reports whether each shard that was searched has shown the token.
-func (m *markers) areAllIn(found *elastic.SearchResult) bool {
-	if found.Shards == nil || found.Shards.Total != m.count {
-		return false // the index was split, so some shards have no marker
+// orMarkers returns a query that also selects the field's markers, if it has any.
+func (f blobField) orMarkers(query elastic.Query) elastic.Query {
+	if !f.hasMarkers() {
+		return query
 	}
+	return elastic.NewBoolQuery().Should(query, elastic.NewTermsQuery(f.name, f.markers.token))
+}
 
-	withToken, ok := found.Aggregations.Filter("markers")
-	return ok && withToken.DocCount == int64(m.count)
+// checkMarkers returns an error if the field has markers, and a search of numShards shards has not
+// found the token in each. After a split, some shards have no marker.
+func (f blobField) checkMarkers(numShards, numFound int) error {
+	hasAll := numShards == f.markers.count && numFound == f.markers.count
+	if f.hasMarkers() && !hasAll {
+		return fmt.Errorf("search %s: %w", f.index, ErrStale)
+	}
+	return nil
 }
 
 // addToken adds a token to the marker with this ID, and drops the oldest one if the marker is full.

@@ -1,7 +1,6 @@
 package es_test
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -15,15 +14,33 @@ import (
 	"gostore/tools/gate"
 )
 
-// beforeSearch calls do before it passes on the nth search.
+// beforeSearch calls do before it passes on the nth search of the versions.
 func beforeSearch(n int64, do func()) gate.Fault {
 	var searches atomic.Int64
 	return func(r *http.Request, _ string) (int, string) {
-		if strings.HasSuffix(r.URL.Path, "/_search") && searches.Add(1) == n {
+		if isSearchOfVersions(r) && searches.Add(1) == n {
 			do()
 		}
 		return passOn, ""
 	}
+}
+
+func isSearchOfVersions(r *http.Request) bool {
+	index, isSearch := strings.CutSuffix(r.URL.Path, "/_search")
+	return isSearch && !strings.HasSuffix(index, "-uploads") && !strings.HasSuffix(index, "-journal")
+}
+
+// everything is the scope of a count.
+func everything() es.Scope {
+	return es.Scope{From: "0", To: "g"}
+}
+
+// snapshotOf returns the contents of a snapshot.
+func snapshotOf(t *testing.T, references es.References, scope es.Scope) (referenced, removed es.BlobSet) {
+	t.Helper()
+	snapshot, err := references.Snapshot(t.Context(), scope)
+	require.NoError(t, err)
+	return snapshot.Between(snapshot.From, snapshot.To)
 }
 
 // referencesOf returns the References of a client, after it has opened all indices.
@@ -53,10 +70,8 @@ func TestReferencedNow(t *testing.T) {
 	all := s.send(t, http.MethodPost, "/@/_search", "{}")
 	require.Equal(t, 1, strings.Count(all, `"_id":"`+es.MarkerPrefix), "markers pile up")
 
-	require.NoError(t, references.EachBlob(ctx, "0", "g", func(blob es.Blob) error {
-		require.Contains(t, hashesOf("version", "piece"), blob.Hash)
-		return nil
-	}))
+	referenced, _ := snapshotOf(t, references, everything())
+	require.Equal(t, sizesOf("version", "piece"), sizesIn(referenced))
 	require.NoError(t, client.Each(ctx, "", func(version es.Metadata) error {
 		require.Equal(t, "x", version.Name)
 		return nil
@@ -73,46 +88,40 @@ func TestEachPageMustBeFresh(t *testing.T) {
 	s, setFault := newServer(t).behindProxy(t)
 	client := s.client(t)
 	references := referencesOf(t, client)
-	pieces := make([]string, 10_100)
-	for i := range pieces {
-		pieces[i] = fmt.Sprint(i)
-	}
-	addVersion(t, client, inPieces("large", pieces...))
+	addVersion(t, client, inPieces("large", "a", "b"))
 
-	found, err := references.ReferencedNow(t.Context(), hashesOf(pieces...))
+	found, err := references.ReferencedNow(t.Context(), hashesOf("a", "b", "orphan"))
 	require.NoError(t, err)
-	require.Len(t, found, len(pieces))
+	require.Equal(t, sizesOf("a", "b"), sizesIn(found))
 
 	setFault(beforeSearch(2, func() {
 		s.send(t, http.MethodPut, "/@/_doc/marker:0", `{"blobs":["marker:OLD"]}`)
 		s.send(t, http.MethodPost, "/@/_refresh", "")
 	}))
-	_, err = references.ReferencedNow(t.Context(), hashesOf(pieces...))
+	_, err = references.ReferencedNow(t.Context(), hashesOf("a", "b", "orphan"))
 	require.ErrorIs(t, err, es.ErrStale)
 }
 
-// TestEachBlobNow checks that "admin ok-to-stop" misses neither the newest writes nor a stale response.
-func TestEachBlobNow(t *testing.T) {
+// TestFreshSnapshot checks that "admin ok-to-stop" misses neither the newest writes nor a stale response.
+func TestFreshSnapshot(t *testing.T) {
 	s, setFault := newServer(t).behindProxy(t)
 	client := s.client(t)
 	references := referencesOf(t, client)
 	addVersion(t, client, whole("x", "version"))
 	addRecords(t, client, "upload", es.Record{Blob: blobOf("piece")})
 
-	found := es.BlobSet{}
-	add := func(blob es.Blob) error {
-		found[blob.Hash] = es.Reference{Size: blob.Size}
-		return nil
-	}
-	require.NoError(t, references.EachBlobNow(t.Context(), "0", "g", add))
+	scope := everything()
+	scope.Fresh = true
+	found, _ := snapshotOf(t, references, scope)
 	require.Equal(t, sizesOf("version", "piece"), sizesIn(found))
 
-	const searchOfVersions = 3
-	setFault(beforeSearch(searchOfVersions, func() {
-		s.send(t, http.MethodPut, "/@/_doc/marker:0", `{"blobs":["marker:OLD"]}`)
-		s.send(t, http.MethodPost, "/@/_refresh", "")
-	}))
-	require.ErrorIs(t, references.EachBlobNow(t.Context(), "0", "g", add), es.ErrStale)
+	for _, scroll := range []int64{1, 2} { // each may reach another node
+		setFault(beforeSearch(scroll, func() {
+			s.send(t, http.MethodPut, "/@/_doc/marker:0", `{"blobs":["marker:OLD"]}`)
+			s.send(t, http.MethodPost, "/@/_refresh", "")
+		}))
+		require.ErrorIs(t, errorOf(references.Snapshot(t.Context(), scope)), es.ErrStale)
+	}
 }
 
 // TestSplitAfterMarkers splits the index just before the search. The response has the one marker

@@ -31,6 +31,7 @@ const (
 type Transport struct {
 	nodes    []*node
 	requests *http.Transport
+	slow     *http.Transport // like requests, but without a timeout for the response
 	checks   *http.Transport // has its own connections, so that a check never waits behind requests
 	watchers *service.Group
 	log      *slog.Logger
@@ -42,25 +43,42 @@ type Transport struct {
 // RoundTrip implements http.RoundTripper. It tries another node only if it could not connect,
 // because a request that was sent may have taken effect.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	return t.roundTrip(r, t.requests)
+}
+
+// WithoutTimeout returns a view of t that waits for a response until the request is canceled.
+func (t *Transport) WithoutTimeout() http.RoundTripper {
+	return slowTransport{cluster: t}
+}
+
+type slowTransport struct {
+	cluster *Transport
+}
+
+func (s slowTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	return s.cluster.roundTrip(r, s.cluster.slow)
+}
+
+func (t *Transport) roundTrip(r *http.Request, base *http.Transport) (*http.Response, error) {
 	if r.Body != nil {
 		defer r.Body.Close() // only read
 	}
 
-	response, err := t.send(r)
+	response, err := t.send(r, base)
 	if isDialError(err) && !errors.Is(err, errNoNode) {
-		return t.send(r)
+		return t.send(r, base)
 	}
 	return response, err
 }
 
 // send sends a request to one node. If that does not respond, it must pass a new check.
-func (t *Transport) send(r *http.Request) (*http.Response, error) {
+func (t *Transport) send(r *http.Request, base *http.Transport) (*http.Response, error) {
 	n, err := t.await(r.Context())
 	if err != nil {
 		return nil, err
 	}
 
-	response, err := t.requests.RoundTrip(n.direct(r))
+	response, err := base.RoundTrip(n.direct(r))
 	if err != nil {
 		if r.Context().Err() == nil {
 			t.distrust(n)

@@ -18,9 +18,13 @@ func New(list string, base *http.Transport, log *slog.Logger) (*Transport, error
 		return nil, err
 	}
 
+	slow := base.Clone()
+	slow.ResponseHeaderTimeout = 0
+
 	t := &Transport{
 		nodes:    nodes,
 		requests: base,
+		slow:     slow,
 		checks:   base.Clone(),
 		watchers: service.NewGroup(context.Background()),
 		log:      log,
@@ -39,6 +43,7 @@ func New(list string, base *http.Transport, log *slog.Logger) (*Transport, error
 func (t *Transport) Close() {
 	t.watchers.Stop()
 	t.checks.CloseIdleConnections()
+	t.slow.CloseIdleConnections()
 	t.requests.CloseIdleConnections()
 }
 

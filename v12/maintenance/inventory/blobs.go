@@ -11,6 +11,7 @@ import (
 	"maps"
 	"slices"
 
+	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/task"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
@@ -25,12 +26,18 @@ const (
 	End   = "g"
 )
 
+var errNoLists = errors.New("no data service lists its shards")
+
 // Page has the blobs whose hashes in hex are at least From, and less than To.
 type Page struct {
 	From      string
 	To        string
 	Blobs     []Blob   // sorted by hash
 	Addresses []string // of the data services whose lists are complete so far
+
+	// Only Join and Walk set these.
+	Referenced es.BlobSet // all in the page's range, even those without a shard
+	Removed    es.BlobSet // those of Blobs that were given up on purpose, if the scope asks for them
 }
 
 // Blob is a hash, with the shards that data services hold for it.
@@ -60,9 +67,9 @@ func Blobs(ctx context.Context, dataClient lister, addresses []string, from stri
 
 		next := from
 		for next != End {
-			page := takePage(lists, next)
+			page := takePage(lists, next, End)
 			if len(page.Addresses) == 0 {
-				yield(Page{}, errors.New("no data service lists its shards"))
+				yield(Page{}, errNoLists)
 				return
 			}
 
@@ -91,12 +98,12 @@ func (p Page) Has(blobHash hash.Hash) bool {
 	return found
 }
 
-// takePage reads the next PageSize blobs from the lists, or all that are left.
-func takePage(lists []*shardList, from string) Page {
-	page := Page{From: from, To: End}
+// takePage reads the next PageSize blobs from the lists, or all that sort before to.
+func takePage(lists []*shardList, from, to string) Page {
+	page := Page{From: from, To: to}
 	for {
 		lowest := withLowestHash(lists)
-		if lowest == nil {
+		if lowest == nil || lowest.hash.Hex() >= to {
 			break
 		}
 		if len(page.Blobs) == PageSize {
@@ -136,7 +143,7 @@ func takeBlob(lists []*shardList, blobHash hash.Hash) Blob {
 	for _, list := range lists {
 		for list.err == nil && list.hash == blobHash {
 			held.Shards = append(held.Shards, Shard{Number: list.shard, Address: list.address})
-			list.advance()
+			list.advanceOrResume()
 		}
 	}
 	return held
@@ -147,6 +154,7 @@ type shardList struct {
 	address string
 	body    io.Closer
 	names   *bufio.Scanner
+	reopen  func(after string) (io.ReadCloser, error)
 
 	// The current shard.
 	hash  hash.Hash
@@ -167,6 +175,9 @@ func openLists(ctx context.Context, dataClient lister, addresses []string, from 
 	for _, address := range responding {
 		body := bodies[address]
 		list := &shardList{address: address, body: body, names: bufio.NewScanner(body)}
+		list.reopen = func(after string) (io.ReadCloser, error) {
+			return dataClient.List(ctx, address, after)
+		}
 		list.advance()
 		lists = append(lists, list)
 	}
@@ -195,4 +206,30 @@ func (l *shardList) advance() {
 // isBroken reports whether the list has ended before its last shard.
 func (l *shardList) isBroken() bool {
 	return l.err != nil && l.err != io.EOF
+}
+
+// advanceOrResume is like advance, but if the list breaks off, it asks once for the rest. A data
+// service hangs up if its list is not read for a while, because the caller is busy with a page or
+// another disk is slow.
+func (l *shardList) advanceOrResume() {
+	previous := *l
+	l.advance()
+	if !l.isBroken() {
+		return
+	}
+
+	after := rs.Name(previous.hash, previous.shard)
+	body, err := l.reopen(after)
+	if err != nil {
+		return // the list stays broken
+	}
+
+	_ = l.body.Close() // the body was only read
+	l.body = body
+	l.names = bufio.NewScanner(body)
+
+	l.advance()
+	if l.err == nil && rs.Name(l.hash, l.shard) <= after {
+		l.err = errors.New("the list does not continue where it broke off")
+	}
 }

@@ -13,6 +13,9 @@ import (
 	"gostore/common/hash"
 )
 
+// recheckBatch is how many blobs that seem to be at risk share one search, and its markers.
+const recheckBatch = 100
+
 var errChanged = errors.New("a data service has stopped, started or failed during the count: ask again")
 
 // Outage finds out what would happen if a data service or a failure domain stopped. It makes a
@@ -78,7 +81,8 @@ func (o *Outage) Count(ctx context.Context, progress func(reached hash.Hash)) er
 	}
 
 	addresses := o.cluster.responding()
-	for page, err := range inventory.Blobs(ctx, o.repairer.parts.DataClient, addresses, inventory.Start) {
+	scope := es.Scope{From: inventory.Start, To: inventory.End, Fresh: true}
+	for page, err := range inventory.Walk(ctx, o.repairer.parts.DataClient, addresses, o.references, scope) {
 		if err != nil {
 			return err
 		}
@@ -107,42 +111,58 @@ func (o *Outage) CheckUnchanged(ctx context.Context) error {
 
 // checkPage checks the referenced blobs in a page's range of hashes, even those without a shard.
 func (o *Outage) checkPage(ctx context.Context, page inventory.Page) error {
-	shardsOf := map[hash.Hash][]inventory.Shard{}
-	for _, held := range page.Blobs {
-		shardsOf[held.Hash] = held.Shards
+	var doubtful []inventory.Blob
+	for _, held := range page.WithMissing() {
+		reference, isReferenced := page.Referenced[held.Hash]
+		if isReferenced && o.risk(held, reference.Size) != "" {
+			doubtful = append(doubtful, held)
+		}
 	}
 
-	return o.references.EachBlobNow(ctx, page.From, page.To, func(blob es.Blob) error {
-		held := inventory.Blob{Hash: blob.Hash, Shards: shardsOf[blob.Hash]}
-		if o.risk(held, blob.Size) == "" {
-			return nil
+	for batch := range slices.Chunk(doubtful, recheckBatch) {
+		if err := o.recheck(ctx, batch, page.Referenced); err != nil {
+			return err
 		}
-		return o.recheck(ctx, blob)
-	})
+	}
+	return nil
 }
 
-// recheck returns an error if a blob is really at risk. A PUT, a move or the collector may have
-// been at work while the shards were listed.
-func (o *Outage) recheck(ctx context.Context, blob es.Blob) error {
-	held := o.repairer.observer.locate(ctx, o.cluster, blob.Hash)
-	risk := o.risk(held, blob.Size)
-	if risk == "" {
+// recheck returns an error if one of the blobs is really at risk. A PUT, a move or the collector may
+// have been at work since the snapshot.
+func (o *Outage) recheck(ctx context.Context, blobs []inventory.Blob, sizes es.BlobSet) error {
+	var atRisk inventory.Page
+	risks := map[hash.Hash]string{}
+	for _, listed := range blobs {
+		held := o.repairer.observer.locate(ctx, o.cluster, listed.Hash)
+		if risk := o.risk(held, sizes[held.Hash].Size); risk != "" {
+			atRisk.Blobs = append(atRisk.Blobs, held)
+			risks[held.Hash] = risk
+		}
+	}
+	if len(atRisk.Blobs) == 0 {
 		return nil
 	}
 
-	referenced, err := o.references.ReferencedNow(ctx, []hash.Hash{blob.Hash})
+	referenced, err := o.references.ReferencedNow(ctx, atRisk.Hashes())
 	if err != nil {
 		return err
 	}
-	if !referenced.Has(blob.Hash) {
-		return nil // the remains of a removed object
-	}
 
-	safety := o.cluster.newJob(held, blob.Size).Safety()
+	for _, held := range atRisk.Blobs {
+		if referenced.Has(held.Hash) {
+			return o.refuse(ctx, held, sizes[held.Hash].Size, risks[held.Hash])
+		}
+	}
+	return nil // the remains of removed objects
+}
+
+// refuse returns the reason for a no, with an object that needs this blob of size bytes.
+func (o *Outage) refuse(ctx context.Context, held inventory.Blob, size int64, risk string) error {
+	safety := o.cluster.newJob(held, size).Safety()
 	o.repairer.doubtIfWorse(safety)
 
-	example := "the blob " + blob.Hash.Hex()
-	versions, _ := o.references.Referrers(ctx, blob.Hash, 1) // after an error, the hash will do
+	example := "the blob " + held.Hash.Hex()
+	versions, _ := o.references.Referrers(ctx, held.Hash, 1) // after an error, the hash will do
 	if len(versions) > 0 {
 		example = fmt.Sprintf("%q (version %d)", versions[0].Name, versions[0].Version)
 	}

@@ -12,11 +12,21 @@ import (
 	"gostore/common/hash"
 )
 
-func (s *fakeStore) EachBlobNow(ctx context.Context, from, to string, do func(es.Blob) error) error {
-	if err := s.request("markers"); err != nil {
-		return err
+func (s *fakeStore) Snapshot(_ context.Context, scope es.Scope) (*es.Snapshot, error) {
+	if scope.Fresh {
+		if err := s.request("markers"); err != nil {
+			return nil, err
+		}
 	}
-	return s.EachBlob(ctx, from, to, do)
+	if err := s.request("search"); err != nil {
+		return nil, err
+	}
+
+	snapshot := es.NewSnapshot(scope, 1)
+	if !s.isOrphan {
+		snapshot.Add(es.InVersion, es.Blob{Hash: s.hash, Size: blobSize})
+	}
+	return snapshot, nil
 }
 
 func (s *fakeStore) ReferencedNow(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error) {

@@ -98,7 +98,7 @@ type references interface {
 	Refresh(ctx context.Context) error
 	EachBlob(ctx context.Context, from, to string, do func(es.Blob) error) error
 	Referenced(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
-	EachBlobNow(ctx context.Context, from, to string, do func(es.Blob) error) error
+	Snapshot(ctx context.Context, scope es.Scope) (*es.Snapshot, error)
 	ReferencedNow(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	Referrers(ctx context.Context, blobHash hash.Hash, limit int) ([]es.Metadata, error)
 }

@@ -123,8 +123,10 @@ func (s *store) List(_ context.Context, address, _ string) (io.ReadCloser, error
 	return io.NopCloser(strings.NewReader(list)), nil
 }
 
-func (s *store) EachBlobNow(_ context.Context, _, _ string, do func(es.Blob) error) error {
-	return do(s.blob)
+func (s *store) Snapshot(_ context.Context, scope es.Scope) (*es.Snapshot, error) {
+	snapshot := es.NewSnapshot(scope, 1)
+	snapshot.Add(es.InVersion, s.blob)
+	return snapshot, nil
 }
 
 func (s *store) ReferencedNow(context.Context, []hash.Hash) (es.BlobSet, error) {

@@ -1,0 +1,121 @@
+package es
+
+import (
+	"context"
+
+	"github.com/olivere/elastic/v7"
+)
+
+// A pass reads all references once, and then compares them with the disks: mark, then sweep. To ask
+// for each page of blobs would cost the whole index each time, because an object with many pieces
+// has some in every range of hashes.
+
+// The size of a scroll's pages is fixed, and a search cannot ask how long a list is. So the documents
+// that may have a long one get a scroll of their own.
+const (
+	shortLists = 2000 // documents in a page, if each lists one blob or a few
+	longLists  = 16   // if each may list 32,768 blobs, in 2.5 MB
+
+	// largeObject is the size from which a version may have a long list even without a summary.
+	// Chapters 6 to 9 write none.
+	largeObject = 256 << 20
+)
+
+// Scope says what a snapshot contains.
+type Scope struct {
+	From string // the hashes in hex are at least From,
+	To   string // and less than To
+
+	Removed bool // also the blobs that were given up on purpose
+	Fresh   bool // with the promise and the errors of ReferencedNow; otherwise nothing is written
+}
+
+// Snapshot reads the references in a scope. If they need too much memory, the snapshot ends before
+// scope.To. It is never incomplete within its range. Each call reads all lists of blobs, however
+// narrow the scope is. Call Refresh first.
+func (r References) Snapshot(ctx context.Context, scope Scope) (*Snapshot, error) {
+	snapshot := NewSnapshot(scope, r.client.maxSnapshotBlobs)
+	for _, group := range documentGroups(scope) {
+		if err := r.readGroup(ctx, group, scope.Fresh, snapshot); err != nil {
+			return nil, err
+		}
+	}
+
+	snapshot.Sort()
+	return snapshot, nil
+}
+
+// documentGroup describes the documents that one scroll reads.
+type documentGroup struct {
+	origin   Origin
+	query    elastic.Query
+	pageSize int
+}
+
+// documentGroups returns the groups in the order in which a blob passes through them: from an upload
+// to a version, from a part to the assembled object, and from there to a tombstone. So a blob that
+// moves on between two scrolls is found by the later one.
+func documentGroups(scope Scope) []documentGroup {
+	has := elastic.NewExistsQuery
+	long := elastic.NewBoolQuery().Should(has("summary"), rangeQuery{Field: "size", AtLeast: largeObject})
+	short := elastic.NewBoolQuery().Filter(has("blobs")).MustNot(long)
+
+	groups := []documentGroup{
+		{InUpload, has("blob"), shortLists},
+		{InSegment, has("blobs"), longLists},
+		{InVersion, short, shortLists},
+		{InVersion, long, longLists},
+	}
+	if !scope.Removed {
+		return groups
+	}
+
+	return append(groups,
+		documentGroup{RemovedUpload, has("removedBlob"), shortLists},
+		documentGroup{RemovedSegment, has("removedBlobs"), longLists},
+		documentGroup{RemovedVersion, has("removedBlobs"), longLists},
+	)
+}
+
+// readGroup adds the blobs of a group to a snapshot. It refreshes the index first, or a blob that
+// has left the previous group might not be visible in this one yet.
+func (r References) readGroup(ctx context.Context, group documentGroup, fresh bool, snapshot *Snapshot) error {
+	field := r.fieldOf(group.origin)
+
+	var err error
+	if fresh {
+		field.markers, err = r.writeMarkers(ctx, field)
+	} else {
+		err = r.client.refresh(ctx, field.index)
+	}
+	if err != nil {
+		return err
+	}
+
+	search := scroll{
+		index:  field.index,
+		query:  field.orMarkers(group.query),
+		fields: []string{field.name},
+		size:   group.pageSize,
+	}
+	var numShards, numMarkers int
+	add := func(entry string) {
+		if blob, ok := parseEntry(entry); ok {
+			snapshot.Add(group.origin, blob)
+		} else if entry == field.markers.token {
+			numMarkers++
+		}
+	}
+
+	err = r.client.eachPage(ctx, search, func(page scrollPage) error {
+		numShards = max(numShards, page.Shards.Total)
+		for _, hit := range page.Hits.Hits {
+			eachEntry(hit.Source[field.name], add)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return field.checkMarkers(numShards, numMarkers)
+}
