@@ -108,7 +108,8 @@ func (r References) Referenced(ctx context.Context, hashes []hash.Hash) (BlobSet
 	return found, nil
 }
 
-// Removed returns those of the hashes that were given up on purpose.
+// Removed is like Referenced, but returns the blobs that were given up on purpose, according to a
+// tombstone or a record of an upload.
 func (r References) Removed(ctx context.Context, hashes []hash.Hash) (BlobSet, error) {
 	found := BlobSet{}
 	for origin := RemovedUpload; origin < numOrigins; origin++ {

@@ -67,13 +67,12 @@ func TestRelease(t *testing.T) {
 func removed(t *testing.T, c *es.Client, contents ...string) map[hash.Hash]int64 {
 	t.Helper()
 	require.NoError(t, c.References().Refresh(t.Context()))
-	_, all := snapshotOf(t, c.References(), es.Scope{From: "0", To: "g", Removed: true})
+	found, err := c.References().Removed(t.Context(), hashesOf(contents...))
+	require.NoError(t, err)
 
-	found := es.BlobSet{}
+	_, inSnapshot := snapshotOf(t, c.References(), es.Scope{From: "0", To: "g", Removed: true})
 	for _, blobHash := range hashesOf(contents...) {
-		if all.Has(blobHash) {
-			found[blobHash] = all[blobHash]
-		}
+		require.Equal(t, found[blobHash], inSnapshot[blobHash])
 	}
 	return sizesIn(found)
 }
@@ -90,6 +89,7 @@ func TestMaintenanceOfLostIndex(t *testing.T) {
 	requireUnavailable(t, errorOf(c.References().Referenced(ctx, hashesOf("h"))), lostAdvice)
 	s.send(t, http.MethodDelete, "/@", "")
 	requireUnavailable(t, c.RemoveVersions(ctx, numbered("x", 1, 2)...), lostAdvice)
+	requireUnavailable(t, errorOf(c.References().Removed(ctx, hashesOf("h"))), lostAdvice)
 	requireUnavailable(t, errorOf(c.References().Snapshot(ctx, everything())), lostAdvice)
 	requireUnavailable(t, errorOf(c.AllExist(ctx, numbered("x", 1, 2))), lostAdvice)
 	requireUnavailable(t, errorOf(c.References().Referrers(ctx, hash.Hash{}, 1)), lostAdvice)

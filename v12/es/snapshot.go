@@ -1,10 +1,13 @@
 package es
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
 	"sort"
+
+	"gostore/common/hash"
 )
 
 const (
@@ -79,7 +82,7 @@ func (s *Snapshot) Sort() {
 }
 
 func compareBlobs(a, b Blob) int {
-	return cmp.Or(slices.Compare(a.Hash[:], b.Hash[:]), cmp.Compare(a.Size, b.Size))
+	return cmp.Or(bytes.Compare(a.Hash[:], b.Hash[:]), cmp.Compare(a.Size, b.Size))
 }
 
 func (s *Snapshot) numBlobsIn(partition int) int {
@@ -110,6 +113,22 @@ func (s *Snapshot) Between(from, to string) (referenced, removed BlobSet) {
 		}
 	}
 	return referenced, removed
+}
+
+// Referenced returns those of the hashes that the snapshot knows as referenced.
+func (s *Snapshot) Referenced(hashes []hash.Hash) BlobSet {
+	found := BlobSet{}
+	for _, blobHash := range hashes {
+		for _, origin := range []Origin{InUpload, InSegment, InVersion} {
+			blobs := s.partitions[blobHash[0]][origin]
+
+			start, _ := slices.BinarySearchFunc(blobs, Blob{Hash: blobHash}, compareBlobs)
+			for i := start; i < len(blobs) && blobs[i].Hash == blobHash; i++ {
+				found.add(origin, blobs[i])
+			}
+		}
+	}
+	return found
 }
 
 // PageEnd returns where a page that begins at from must end, to have at most size blobs of each

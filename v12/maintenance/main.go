@@ -35,6 +35,7 @@ import (
 	"gostore/chapter12/maintenance/startup"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/maintenance/stop"
+	"gostore/common/budget"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -60,6 +61,7 @@ type settings struct {
 	brokerPrefix string
 
 	elasticsearch es.Config
+	memoryLimit   string
 
 	gc     gc.Config
 	repair repair.Config
@@ -81,6 +83,7 @@ func readSettings(env *service.Env, once bool) settings {
 	cfg.elasticsearch.URL = env.Required("ES_SERVER", "Elasticsearch nodes (URL or host:port), separated by commas")
 	cfg.elasticsearch.Index = env.OrElse("ES_INDEX", "metadata", "index with the metadata")
 	cfg.elasticsearch.TLS = cfg.certs.Servers
+	cfg.memoryLimit = env.Optional("GOMEMLIMIT", "memory to use; 1GiB, or half of the machine or container if less")
 
 	cfg.gc.OrphanAge = env.Duration("ORPHAN_AGE", time.Hour, "how long a stored or leased shard is safe from removal")
 	cfg.gc.UploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
@@ -134,12 +137,24 @@ func runAgainIfReplaced(ctx context.Context, cfg settings, stats *metrics.Set, l
 	}
 }
 
+// snapshotBytes limits the memory of this process, and returns the share of one snapshot of the
+// references. A count, the collector and "ok-to-stop" may each hold one.
+func snapshotBytes(memoryLimit string, log *slog.Logger) int64 {
+	limit, err := budget.ApplyLimit(memoryLimit)
+	if err != nil { // not fatal, because version 1.0 accepts any limit
+		log.Warn("snapshots of the references get their default size", "reason", err)
+		return 0
+	}
+	return limit / 4
+}
+
 func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
 	broker, err := rabbitmq.New(cfg.brokerURL, cfg.brokerPrefix, cfg.certs.Servers, stats, log)
 	if err != nil {
 		return err
 	}
 
+	cfg.elasticsearch.SnapshotBytes = snapshotBytes(cfg.memoryLimit, log)
 	metadata, err := es.New(cfg.elasticsearch, stats, log)
 	if err != nil {
 		return err

@@ -35,6 +35,10 @@ func (s *Scrubber) closeGap(ctx context.Context) error {
 			s.gapFailed = time.Now()
 		}
 	}
+
+	if !s.state.Get().ScanGap.IsOpen() {
+		s.snapshot = nil // until then, each attempt would read the whole index
+	}
 	return nil
 }
 

@@ -115,3 +115,20 @@ func TestOutageForeseesMoves(t *testing.T) {
 		require.ErrorContains(t, s.countWithout(t, "new", func() {}), "cannot be read without new")
 	})
 }
+
+// TestOutageAfterManyRemovals has a snapshot with blobs that the collector has removed since. They must
+// neither cause a no, nor hide a lost blob, nor each cost new markers.
+func TestOutageAfterManyRemovals(t *testing.T) {
+	withStore(t, func(t *testing.T, s *fakeStore) {
+		clear(s.files)
+		aged := &agedReferences{references: s, then: oneInEachPartition()}
+		s.repairer.parts.References = aged
+
+		require.NoError(t, s.countWithout(t, "0", func() {}))
+		require.Equal(t, 3, aged.numMarked)
+
+		aged.now = es.BlobSet{hash.Hash{255}: {}}
+		require.ErrorContains(t, s.countWithout(t, "0", func() {}), "cannot be read even now")
+		require.Equal(t, 2, aged.numSnapshots, "each question needs its own snapshot")
+	})
+}

@@ -39,7 +39,8 @@ type Scrubber struct {
 	state      *status.State
 	log        *slog.Logger
 
-	gapFailed time.Time // when closeGap last got no further
+	gapFailed time.Time    // when closeGap last got no further
+	snapshot  *es.Snapshot // of the references around the last page, or nil
 }
 
 // NewScrubber returns a Scrubber that finds corrupt files for repairer. The two may run
@@ -102,6 +103,7 @@ func (s *Scrubber) RunOnce(ctx context.Context) error {
 		}
 		cursor = next
 	}
+	s.snapshot = nil
 
 	s.state.Update(func(r *status.Report) {
 		r.Scans++
@@ -132,7 +134,7 @@ func (s *Scrubber) scanPage(ctx context.Context, from string) (string, error) {
 		return "", err
 	}
 
-	referenced, err := s.references.Referenced(ctx, page.Hashes())
+	referenced, err := s.referencedIn(ctx, page)
 	if err != nil {
 		return "", err
 	}

@@ -1,7 +1,6 @@
 package repair
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -45,13 +44,12 @@ func (r *Repairer) VerifySuspects(ctx context.Context) {
 }
 
 // verifyBlobs verifies the files of some blobs, except those that nothing refers to. Even with an
-// error, it returns the blobs that it is done with. It sorts hashes.
+// error, it returns the blobs that it is done with.
 func (r *Repairer) verifyBlobs(ctx context.Context, hashes []hash.Hash) ([]hash.Hash, error) {
 	if err := r.parts.References.Refresh(ctx); err != nil {
 		return nil, err
 	}
 
-	slices.SortFunc(hashes, func(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) })
 	referenced, err := r.parts.References.Referenced(ctx, hashes)
 	if err != nil {
 		return nil, err
@@ -129,7 +127,7 @@ func (r *Repairer) rereadLost(ctx context.Context, lost []hash.Hash) {
 		}
 
 		began := time.Now()
-		_, _ = r.verifyBlobs(ctx, slices.Clone(lost)) // after an error they stay lost
+		_, _ = r.verifyBlobs(ctx, lost) // after an error they stay lost
 
 		pause = min(2*pause, maxLostPause)
 		due = time.Now().Add(max(pause, countSpacing*time.Since(began)))

@@ -1,0 +1,54 @@
+package es_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tools/ci"
+)
+
+// putDocuments stores n documents with one request. Their IDs begin with name.
+func (s *server) putDocuments(t *testing.T, name string, n int, source func(i int) string) {
+	var bulk strings.Builder
+	for i := range n {
+		fmt.Fprintf(&bulk, `{"index":{"_id":"%s%d_1"}}`+"\n%s\n", name, i, source(i))
+	}
+	require.Contains(t, s.send(t, http.MethodPost, "/@/_bulk", bulk.String()), `"errors":false`)
+}
+
+// entryOf returns the entry for a blob, in JSON.
+func entryOf(content string) string {
+	return fmt.Sprintf(`"%s:%d"`, blobOf(content).Hash.Hex(), len(content))
+}
+
+// TestSharedBlobHidesNoOther stores one candidate again under many keys. If their hits hid the other
+// one, the collector would remove the blob of an object.
+func TestSharedBlobHidesNoOther(t *testing.T) {
+	s := newServer(t)
+	client := s.client(t)
+	references := referencesOf(t, client)
+	s.putDocuments(t, "copy", ci.Size(200, 20_000), func(int) string {
+		return `{"blobs":[` + entryOf("shared") + `]}`
+	})
+	addVersion(t, client, whole("last", "single"))
+
+	found, err := references.ReferencedNow(t.Context(), hashesOf("shared", "single", "orphan"))
+	require.NoError(t, err)
+	require.Equal(t, sizesOf("shared", "single"), sizesIn(found))
+	require.Equal(t, sizesOf("shared", "single"), named(t, client, "shared", "single", "orphan"))
+}
+
+// TestHitsWithoutNames checks that a hit is an error if it does not say which blob it needs.
+func TestHitsWithoutNames(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	references := referencesOf(t, s.client(t))
+
+	setFault(func(*http.Request, string) (int, string) {
+		return http.StatusOK, `{"_shards":{"total":1},"hits":{"hits":[{"_id":"x_1"}]}}`
+	})
+	requireUnavailable(t, errorOf(references.Referenced(t.Context(), hashesOf("a", "b"))), "partial")
+}

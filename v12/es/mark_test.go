@@ -1,0 +1,187 @@
+package es_test
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/es"
+	"gostore/tools/gate"
+)
+
+// threePages is a number of documents that may have long lists.
+const threePages = 40
+
+// withSummary returns the source of a version with pieces.
+func withSummary(i int) string {
+	return `{"summary":"e30=","blobs":[` + entryOf(strconv.Itoa(i)) + `]}`
+}
+
+func opensScroll(r *http.Request) bool {
+	return r.URL.Query().Has("scroll")
+}
+
+func continuesScroll(r *http.Request) bool {
+	return r.Method == http.MethodPost && r.URL.Path == "/_search/scroll"
+}
+
+// TestSnapshotIsCompleteOrFails loses the second page of a scroll. No check would notice the missing
+// references, so a count would call their blobs safe.
+func TestSnapshotIsCompleteOrFails(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	references := referencesOf(t, s.client(t))
+	s.putDocuments(t, "x", threePages, withSummary)
+
+	for _, response := range []struct {
+		status int
+		body   string
+	}{
+		{gate.Twice, ""},
+		{gate.Lost, ""},
+		{http.StatusNotFound, `{"error":{"type":"search_phase_execution_exception"},"status":404}`},
+		{http.StatusServiceUnavailable, `{"error":{"type":"exception"},"status":503}`},
+		{http.StatusOK, `{"_shards":{"total":2,"failed":1},"hits":{"hits":[{}]}}`},
+		{http.StatusOK, `{"hits":{"hits":[]}}`},
+	} {
+		var numPages atomic.Int64
+		setFault(func(r *http.Request, _ string) (int, string) {
+			if continuesScroll(r) && numPages.Add(1) == 1 {
+				return response.status, response.body
+			}
+			return passOn, ""
+		})
+
+		requireUnavailable(t, errorOf(references.Snapshot(t.Context(), everything())), "")
+	}
+
+	var numCleared atomic.Int64
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if r.Method == http.MethodDelete {
+			numCleared.Add(1)
+		}
+		return passOn, ""
+	})
+	referenced, _ := snapshotOf(t, references, everything())
+	require.Len(t, referenced, threePages)
+	require.NotZero(t, numCleared.Load(), "the scrolls stay open")
+}
+
+func TestPartialSnapshot(t *testing.T) {
+	requireNoPartialResult(t, func(c *es.Client) error {
+		if err := c.References().Refresh(t.Context()); err != nil {
+			return err
+		}
+		return errorOf(c.References().Snapshot(t.Context(), everything()))
+	})
+}
+
+// TestSnapshotOfRewrittenDocuments writes all documents again before each page, as Confirm does. That
+// gives them new sequence numbers, and new places in the index.
+func TestSnapshotOfRewrittenDocuments(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	references := referencesOf(t, s.client(t))
+	s.putDocuments(t, "x", threePages, withSummary)
+
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if continuesScroll(r) {
+			s.putDocuments(t, "x", threePages, withSummary)
+			s.send(t, http.MethodPost, "/@/_refresh", "")
+		}
+		return passOn, ""
+	})
+	referenced, _ := snapshotOf(t, references, everything())
+	require.Len(t, referenced, threePages)
+}
+
+// TestSnapshotFollowsMovingBlobs passes a piece from its upload to a version, and a part to its object,
+// before each scroll of a snapshot. All these blobs are needed the whole time.
+func TestSnapshotFollowsMovingBlobs(t *testing.T) {
+	const numMoves = 4
+
+	direct := newServer(t)
+	client := direct.client(t)
+	s, setFault := direct.behindProxy(t)
+	references := referencesOf(t, s.client(t))
+	ctx := t.Context()
+
+	var want []string
+	for i := range numMoves {
+		piece := fmt.Sprint("piece", i)
+		part := fmt.Sprint("part", i)
+		addRecords(t, client, piece, es.Record{Blob: blobOf(piece)})
+		addVersion(t, client, whole(part, part))
+		want = append(want, piece, part)
+	}
+
+	var numScrolls atomic.Int64
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if !opensScroll(r) {
+			return passOn, ""
+		}
+		i := numScrolls.Add(1) - 1
+		piece := fmt.Sprint("piece", i)
+		part := fmt.Sprint("part", i)
+
+		addVersion(t, client, inPieces(fmt.Sprint("assembled", i), part, part))
+		direct.send(t, http.MethodPut, "/@/_doc/"+part+"_1", `{"version":1,"removed":true}`)
+		assert.NoError(t, client.RefreshVersions(ctx))
+
+		// Here the release becomes visible before the version does.
+		addVersion(t, client, whole(piece, piece))
+		assert.NoError(t, client.Uploads().Release(ctx, []es.Record{{Upload: piece, Number: 1}}))
+		assert.NoError(t, client.Uploads().Refresh(ctx))
+		return passOn, ""
+	})
+	referenced, _ := snapshotOf(t, references, everything())
+	require.Equal(t, sizesOf(want...), sizesIn(referenced))
+}
+
+// TestSnapshotOfReadOnlyIndex checks that counts go on while the disk of Elasticsearch is full, and that
+// "ok-to-stop" gets no evidence.
+func TestSnapshotOfReadOnlyIndex(t *testing.T) {
+	s := newServer(t)
+	client := s.client(t)
+	references := referencesOf(t, client)
+	addVersion(t, client, whole("x", "a"))
+	s.send(t, http.MethodPut, "/@/_block/write", "")
+
+	scope := everything()
+	referenced, _ := snapshotOf(t, references, scope)
+	require.Equal(t, sizesOf("a"), sizesIn(referenced))
+
+	scope.Fresh = true
+	require.Error(t, errorOf(references.Snapshot(t.Context(), scope)))
+}
+
+// TestLongListsComeInShortPages counts the pages after the first. Thousands of the longest lists in one
+// response would exhaust the heap of Elasticsearch.
+func TestLongListsComeInShortPages(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	references := referencesOf(t, s.client(t))
+
+	var numPages atomic.Int64
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if continuesScroll(r) {
+			numPages.Add(1)
+		}
+		return passOn, ""
+	})
+
+	list := "[" + entryOf("a") + "]"
+	for source, wantPages := range map[string]int64{
+		`{"size":1,"blobs":` + list + `}`:                  0,
+		`{"size":1,"summary":"e30=","blobs":` + list + `}`: 2,
+		`{"size":9000000000,"blobs":` + list + `}`:         2,
+		`{"removed":true,"removedBlobs":` + list + `}`:     2,
+		`{"removed":true}`:                                 0,
+	} {
+		s.putDocuments(t, "x", threePages, func(int) string { return source })
+		snapshotOf(t, references, es.Scope{From: "0", To: "g", Removed: true})
+		require.Equal(t, wantPages, numPages.Swap(0), source)
+	}
+}
