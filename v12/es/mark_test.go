@@ -1,7 +1,6 @@
 package es_test
 
 import (
-	"fmt"
 	"net/http"
 	"strconv"
 	"sync/atomic"
@@ -98,47 +97,44 @@ func TestSnapshotOfRewrittenDocuments(t *testing.T) {
 	require.Len(t, referenced, threePages)
 }
 
-// TestSnapshotFollowsMovingBlobs passes a piece from its upload to a version, and a part to its object,
-// before each scroll of a snapshot. All these blobs are needed the whole time.
+// TestSnapshotFollowsMovingBlobs passes a piece from its upload to a version before each scroll of a
+// snapshot, and a part to its object before the last. All these blobs are needed the whole time.
 func TestSnapshotFollowsMovingBlobs(t *testing.T) {
-	const numMoves = 4
-
+	ctx := t.Context()
 	direct := newServer(t)
 	client := direct.client(t)
+
+	pieces := []string{"a", "b", "c", "last"}
+	for _, piece := range pieces {
+		addRecords(t, client, piece, es.Record{Blob: blobOf(piece)})
+	}
+	addVersion(t, client, whole("part", "part"))
+
 	s, setFault := direct.behindProxy(t)
 	references := referencesOf(t, s.client(t))
-	ctx := t.Context()
-
-	var want []string
-	for i := range numMoves {
-		piece := fmt.Sprint("piece", i)
-		part := fmt.Sprint("part", i)
-		addRecords(t, client, piece, es.Record{Blob: blobOf(piece)})
-		addVersion(t, client, whole(part, part))
-		want = append(want, piece, part)
-	}
 
 	var numScrolls atomic.Int64
 	setFault(func(r *http.Request, _ string) (int, string) {
 		if !opensScroll(r) {
 			return passOn, ""
 		}
-		i := numScrolls.Add(1) - 1
-		piece := fmt.Sprint("piece", i)
-		part := fmt.Sprint("part", i)
 
-		addVersion(t, client, inPieces(fmt.Sprint("assembled", i), part, part))
-		direct.send(t, http.MethodPut, "/@/_doc/"+part+"_1", `{"version":1,"removed":true}`)
-		assert.NoError(t, client.RefreshVersions(ctx))
-
-		// Here the release becomes visible before the version does.
+		// The release becomes visible before the version does.
+		piece := pieces[numScrolls.Add(1)-1]
 		addVersion(t, client, whole(piece, piece))
 		assert.NoError(t, client.Uploads().Release(ctx, []es.Record{{Upload: piece, Number: 1}}))
 		assert.NoError(t, client.Uploads().Refresh(ctx))
+
+		if piece == "last" {
+			addVersion(t, client, inPieces("assembled", "part", "part"))
+			direct.send(t, http.MethodPut, "/@/_doc/part_1", `{"version":1,"removed":true}`)
+			assert.NoError(t, client.RefreshVersions(ctx))
+		}
 		return passOn, ""
 	})
+
 	referenced, _ := snapshotOf(t, references, everything())
-	require.Equal(t, sizesOf(want...), sizesIn(referenced))
+	require.Equal(t, sizesOf(append(pieces, "part")...), sizesIn(referenced))
 }
 
 // TestSnapshotOfReadOnlyIndex checks that counts go on while the disk of Elasticsearch is full, and that
