@@ -131,6 +131,18 @@ func (o *observer) hasChanged(ctx context.Context, cluster *clusterState) bool {
 	return changed
 }
 
+// hasWaitEnded reports whether cluster expects a data service back that has now been down for
+// DEAD_AGE.
+func (o *observer) hasWaitEnded(cluster *clusterState) bool {
+	stillExpected := o.state.Get().Expected(o.deadAge)
+	for address := range cluster.expected {
+		if stillExpected[address] == nil {
+			return true
+		}
+	}
+	return false
+}
+
 // newJob returns what the plan needs to know about a blob of size bytes.
 func (c *clusterState) newJob(held inventory.Blob, size int64) *job {
 	job := &job{hash: held.Hash}

@@ -14,8 +14,6 @@ import (
 )
 
 const (
-	// maxJobs limits the memory of a pass to about 50 MB. The next pass does the rest.
-	maxJobs = 100_000
 	// maxLost limits the lost blobs in the report, and the versions of each.
 	maxLost = 100
 	// maxExamples limits the names of objects for each problem.
@@ -29,7 +27,7 @@ const (
 type healthBuilder struct {
 	cluster *clusterState
 	health  status.Health
-	jobs    []*job
+	backlog backlog
 
 	problems      map[plan.Reason]*status.Problem  // the elements of health.Problems
 	stuck         []plan.Reason                    // the problems that no step is about to solve
@@ -39,7 +37,7 @@ type healthBuilder struct {
 }
 
 // newHealthBuilder starts with the health of an empty store. Each blob can only make it worse.
-func newHealthBuilder(cluster *clusterState, began time.Time) *healthBuilder {
+func newHealthBuilder(cluster *clusterState, began time.Time, maxQueued int) *healthBuilder {
 	health := status.Health{
 		MayFail:      rs.ParityShards,
 		Counted:      began,
@@ -60,6 +58,7 @@ func newHealthBuilder(cluster *clusterState, began time.Time) *healthBuilder {
 	return &healthBuilder{
 		cluster:      cluster,
 		health:       health,
+		backlog:      backlog{maxQueued: maxQueued},
 		problems:     map[plan.Reason]*status.Problem{},
 		load:         map[plan.Action]map[string]int64{},
 		unseenDamage: maps.Clone(cluster.damaged),
@@ -67,7 +66,7 @@ func newHealthBuilder(cluster *clusterState, began time.Time) *healthBuilder {
 }
 
 // addShards counts the files of a blob for the data services that hold them. Unless the metadata
-// refers to the blob, they also count as orphans.
+// referred to the blob when the count began, they also count as orphans.
 func (b *healthBuilder) addShards(held inventory.Blob, referenced bool) {
 	for _, file := range held.Shards {
 		entry := b.health.DataServices[file.Address]
@@ -82,19 +81,8 @@ func (b *healthBuilder) addShards(held inventory.Blob, referenced bool) {
 // addBlob counts a referenced blob, and queues its job if its next step writes or removes files.
 // versions are some that refer to the blob, if the pass has looked for them.
 func (b *healthBuilder) addBlob(job *job, step plan.Step, versions []es.Metadata) {
-	job.safety = job.Safety()
-	job.action = step.Action
-	job.isLost = b.isLost(job)
-	job.isRepair = job.isRepairedBy(step)
-
-	if job.isLost {
-		lost := describeBlob(job, versions)
-		if b.health.ListsAsLost(lost) {
-			return // counted already, because a version and an upload both refer to it
-		}
-		if len(b.health.Lost) < maxLost {
-			b.health.Lost = append(b.health.Lost, lost)
-		}
+	if job.isLost && len(b.health.Lost) < maxLost {
+		b.health.Lost = append(b.health.Lost, describeBlob(job, versions))
 	}
 
 	b.addSafety(job)
@@ -105,7 +93,7 @@ func (b *healthBuilder) addBlob(job *job, step plan.Step, versions []es.Metadata
 
 	if len(step.Files) > 0 {
 		b.addLoad(job, step)
-		b.addJob(job)
+		b.backlog.add(job)
 	} else if isReadable(job.safety) && job.safety.Services < rs.ParityShards {
 		// Its rebuild has to wait, but will read these files.
 		b.addLoad(job, plan.Step{Action: plan.Rebuild, Read: job.Files})
@@ -258,22 +246,6 @@ func (b *healthBuilder) addLoad(job *job, step plan.Step) {
 	}
 }
 
-// addJob queues a job. If there are too many, it drops the least urgent ones.
-func (b *healthBuilder) addJob(job *job) {
-	const slack = maxJobs / 4 // so that not every further job causes a sort
-
-	b.jobs = append(b.jobs, job)
-	if len(b.jobs) > maxJobs+slack {
-		b.jobs = b.mostUrgentJobs()
-	}
-}
-
-// mostUrgentJobs sorts the jobs, most urgent first, and returns up to maxJobs of them.
-func (b *healthBuilder) mostUrgentJobs() []*job {
-	slices.SortStableFunc(b.jobs, compareUrgency)
-	return b.jobs[:min(len(b.jobs), maxJobs)]
-}
-
 // needsRecheck reports whether a blob would alarm the operator: it is less safe than all before it,
 // or one of the first that cannot be read.
 func (b *healthBuilder) needsRecheck(job *job) bool {
@@ -302,7 +274,9 @@ func (b *healthBuilder) needsNames(job *job, step plan.Step) bool {
 			return true
 		}
 	}
-	return step.Action != plan.Nothing && b.isAmongLeastSafe(job.Safety())
+
+	// Lost blobs never fill the list of the least safe ones, so each would cause a search.
+	return step.Action != plan.Nothing && !job.isLost && b.isAmongLeastSafe(job.safety)
 }
 
 // finish completes the health after the last blob.

@@ -3,6 +3,7 @@ package repair
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"gostore/chapter12/maintenance/plan"
 	"gostore/chapter12/rs"
@@ -13,7 +14,8 @@ import (
 type job struct {
 	plan.Blob
 	hash    hash.Hash
-	failure *failure // of the previous pass, or nil
+	failure *failure  // of the previous pass, or nil
+	listed  time.Time // when its files were seen
 
 	// What the pass has found before any repair. The executor does not update these.
 	safety plan.Safety
@@ -79,14 +81,41 @@ func (j *job) reasons(step plan.Step) []plan.Reason {
 	return reasons
 }
 
-// compareUrgency sorts the least safe blobs first. Among equals, removals come first, because they
-// free space. Jobs that have just failed come last, or they could fill every pass.
-func compareUrgency(a, b *job) int {
+// classify notes what the pass has found, if step is the blob's next step.
+func (j *job) classify(step plan.Step) {
+	j.safety = j.Safety()
+	j.action = step.Action
+	j.isRepair = j.isRepairedBy(step)
+}
+
+// urgency has the facts that decide which job comes first.
+type urgency struct {
+	isRepair  bool
+	hasFailed bool
+	safety    plan.Safety
+	isRemoval bool
+}
+
+// urgency returns the urgency of a job. Call classify first.
+func (j *job) urgency() urgency {
+	return urgency{
+		isRepair:  j.isRepair,
+		hasFailed: j.failure != nil,
+		safety:    j.safety,
+		isRemoval: j.action == plan.Remove,
+	}
+}
+
+// compareUrgency sorts repairs before moves, and in both the least safe blobs first. Among equals,
+// removals come first, because they free space. Jobs that have just failed come last, or they could
+// fill every pass.
+func compareUrgency(a, b urgency) int {
 	return cmp.Or(
-		trueFirst(a.failure == nil, b.failure == nil),
+		trueFirst(a.isRepair, b.isRepair),
+		trueFirst(!a.hasFailed, !b.hasFailed),
 		cmp.Compare(a.safety.Services, b.safety.Services),
 		trueFirst(!a.safety.Domain, !b.safety.Domain),
-		trueFirst(a.action == plan.Remove, b.action == plan.Remove),
+		trueFirst(a.isRemoval, b.isRemoval),
 	)
 }
 

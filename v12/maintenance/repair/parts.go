@@ -96,7 +96,6 @@ type stripeReader interface {
 // references is implemented by es.References.
 type references interface {
 	Refresh(ctx context.Context) error
-	EachBlob(ctx context.Context, from, to string, do func(es.Blob) error) error
 	Referenced(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	Snapshot(ctx context.Context, scope es.Scope) (*es.Snapshot, error)
 	ReferencedNow(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)

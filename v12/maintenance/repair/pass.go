@@ -2,6 +2,7 @@ package repair
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -32,13 +33,14 @@ func (r *Repairer) pass(ctx context.Context) error {
 		return err
 	}
 	r.countTook = time.Since(began)
-	r.executor.failures.expire()
 
 	r.wasPaused = false
 	finished := r.parts.Commands.UntilPause(ctx, func(ctx context.Context) {
 		r.repairThenMove(ctx, builder)
 	})
 	r.wasPaused = !finished
+
+	r.executor.failures.expire(began)
 	return ctx.Err()
 }
 
@@ -72,7 +74,7 @@ func (r *Repairer) count(ctx context.Context, cluster *clusterState, began time.
 	for {
 		numResponding := len(cluster.responding())
 
-		builder := newHealthBuilder(cluster, began)
+		builder := newHealthBuilder(cluster, began, r.maxQueued)
 		if err := r.countPages(ctx, builder); err != nil {
 			return nil, err
 		}
@@ -84,19 +86,24 @@ func (r *Repairer) count(ctx context.Context, cluster *clusterState, began time.
 }
 
 // countPages goes through the store once, and adds every referenced blob to builder. It fails if
-// Elasticsearch gives an incomplete answer.
+// Elasticsearch gives an incomplete answer, and returns early if a data service stops responding.
 func (r *Repairer) countPages(ctx context.Context, builder *healthBuilder) error {
 	if err := r.parts.References.Refresh(ctx); err != nil {
 		return err
 	}
 
 	addresses := builder.cluster.responding()
-	for page, err := range inventory.Blobs(ctx, r.parts.DataClient, addresses, inventory.Start) {
+	everything := es.Scope{From: inventory.Start, To: inventory.End}
+	for page, err := range inventory.Walk(ctx, r.parts.DataClient, addresses, r.parts.References, everything) {
 		if err != nil {
 			return err
 		}
 
 		builder.cluster.markDownExcept(page.Addresses)
+		if len(builder.cluster.responding()) < len(addresses) {
+			return nil
+		}
+
 		if err := r.countPage(ctx, builder, page); err != nil {
 			return err
 		}
@@ -107,39 +114,34 @@ func (r *Repairer) countPages(ctx context.Context, builder *healthBuilder) error
 // countPage adds the referenced blobs in a page's range of hashes to builder, even those that have
 // no shard left.
 func (r *Repairer) countPage(ctx context.Context, builder *healthBuilder, page inventory.Page) error {
-	sizes := map[hash.Hash]int64{} // of the page's referenced blobs
-	err := r.parts.References.EachBlob(ctx, page.From, page.To, func(blob es.Blob) error {
-		if !page.Has(blob.Hash) {
-			withoutShards := inventory.Blob{Hash: blob.Hash}
-			return r.countBlob(ctx, builder, withoutShards, blob.Size)
+	var jobs []*job
+	for _, held := range page.WithMissing() {
+		reference, referenced := page.Referenced[held.Hash]
+		builder.addShards(held, referenced)
+		if referenced { // the garbage collector deals with the others
+			jobs = append(jobs, r.newJob(builder.cluster, held, reference.Size))
 		}
+	}
 
-		sizes[blob.Hash] = max(sizes[blob.Hash], blob.Size)
-		return nil
-	})
+	removed, err := r.findRemoved(ctx, jobs, builder.numUnreadable)
 	if err != nil {
 		return err
 	}
 
-	for _, held := range page.Blobs {
-		size, referenced := sizes[held.Hash]
-		builder.addShards(held, referenced)
-		if !referenced {
-			continue // the garbage collector deals with it
+	for _, job := range jobs {
+		if removed[job.hash] {
+			continue
 		}
-
-		if err := r.countBlob(ctx, builder, held, size); err != nil {
+		if err := r.countBlob(ctx, builder, job); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// countBlob asks the plan for the next step for a blob of size bytes, and adds both to builder.
-func (r *Repairer) countBlob(ctx context.Context, builder *healthBuilder, held inventory.Blob, size int64) error {
+// countBlob asks the plan for the next step for a blob, and adds both to builder.
+func (r *Repairer) countBlob(ctx context.Context, builder *healthBuilder, job *job) error {
 	cluster := builder.cluster
-	job := cluster.newJob(held, size)
-	r.executor.failures.attachTo(job)
 
 	var versions []es.Metadata // some that refer to the blob, for the report
 	var err error
@@ -147,22 +149,29 @@ func (r *Repairer) countBlob(ctx context.Context, builder *healthBuilder, held i
 	// A PUT or the collector may have been at work while the shards were listed. So look again
 	// before reporting that the store is less safe.
 	if builder.needsRecheck(job) {
-		held = r.observer.locate(ctx, cluster, held.Hash)
-		job = cluster.newJob(held, size)
-		r.executor.failures.attachTo(job)
+		held := r.observer.locate(ctx, cluster, job.hash)
+		job = r.newJob(cluster, held, job.Size())
 
-		versions, err = r.parts.References.Referrers(ctx, held.Hash, maxLost)
+		versions, err = r.parts.References.Referrers(ctx, job.hash, maxLost)
 		if err != nil {
 			return err
 		}
-		if len(versions) == 0 && !isReadable(job.Safety()) {
-			return nil // the remains of a removed object
+
+		isRemoved, err := r.isRemoved(ctx, job, versions)
+		if err != nil {
+			return err
+		}
+		if isRemoved {
+			return nil
 		}
 	}
 
 	step := cluster.nextStep(job)
+	job.classify(step)
+	job.isLost = builder.isLost(job)
+
 	if versions == nil && builder.needsNames(job, step) {
-		versions, err = r.parts.References.Referrers(ctx, held.Hash, maxExamples)
+		versions, err = r.parts.References.Referrers(ctx, job.hash, maxExamples)
 		if err != nil {
 			return err
 		}
@@ -170,7 +179,7 @@ func (r *Repairer) countBlob(ctx context.Context, builder *healthBuilder, held i
 
 	builder.addBlob(job, step, versions)
 	if job.isLost {
-		r.parts.Journal.NoteLost(held.Hash) // it may hold a part of the metadata's journal
+		r.parts.Journal.NoteLost(job.hash) // it may hold a part of the metadata's journal
 	}
 	return nil
 }
@@ -190,46 +199,85 @@ func (r *Repairer) noteResponding(cluster *clusterState) {
 	r.parts.State.NoteUp(up, r.cfg.DeadAge)
 }
 
-// doJobs does jobs, several at a time, until it is time for a new count or the data services
-// change. It works at least as long as the count took, so a data service that keeps restarting
-// cannot stop all repairs. It reports whether it got to the last job.
-func (r *Repairer) doJobs(ctx context.Context, cluster *clusterState, jobs []*job) bool {
+// doJobs does the jobs of the queues, several at a time, until it is time for a new count or the
+// data services change. It works at least as long as the count took, so a data service that keeps
+// restarting cannot stop all repairs. It reports whether it got to the last job.
+func (r *Repairer) doJobs(ctx context.Context, cluster *clusterState, queues []*queue) bool {
 	var workers errgroup.Group
 	workers.SetLimit(min(workersPerService*len(cluster.services), maxWorkers))
 	defer workers.Wait() //nolint:errcheck // they return no errors
 
-	counted := time.Now()
-	nextCount := counted.Add(max(time.Minute, countSpacing*r.countTook))
-	nextCheck := counted.Add(r.countTook)
-
 	// Nothing may be removed if the metadata was rolled back to an older state.
 	checkRollback := r.parts.Counter.PerPartition()
-	beforeRemoval := func(blobHash hash.Hash) error {
-		task.Sleep(ctx, time.Until(counted.Add(removalDelay)))
-		return checkRollback(ctx, blobHash)
-	}
 
-	for _, job := range jobs {
-		now := time.Now()
-		if now.After(nextCheck) || ctx.Err() != nil {
-			if now.After(nextCount) {
-				r.executor.changes.Add(1) // so that the next pass begins immediately
+	began := time.Now()
+	untilCheck := r.countTook // the time to find further jobs is no work, and does not count
+
+	for job, err := range r.jobsIn(ctx, cluster, queues) {
+		if ctx.Err() != nil {
+			return false
+		}
+		if err != nil {
+			r.log.Warn("cannot find the remaining jobs, so counting again", "error", err)
+			r.executor.changes.Add(1) // so that the next pass begins immediately
+			return false
+		}
+
+		if untilCheck < 0 {
+			if r.isCountDue(cluster, time.Since(began)) {
+				r.executor.changes.Add(1)
 				return false
 			}
 			if r.observer.hasChanged(ctx, cluster) {
 				return false
 			}
-			nextCheck = time.Now().Add(time.Second)
+			untilCheck = time.Second
 		}
 
-		workers.Go(func() error {
-			err := r.executor.doSteps(ctx, job, cluster.inPlacementOrder(job.hash), beforeRemoval)
-			if err != nil && ctx.Err() == nil {
-				r.log.Warn("repair failed", "hash", job.hash.Hex(), "error", err)
-				r.executor.failures.add(job)
-			}
+		found := time.Now()
+		workers.Go(func() error { // waits for a free worker
+			r.doJob(ctx, cluster, job, checkRollback)
 			return nil
 		})
+		untilCheck -= time.Since(found)
 	}
 	return true
+}
+
+// isCountDue reports whether jobs that have run for some time must make way for a count, even if no
+// data service has changed.
+func (r *Repairer) isCountDue(cluster *clusterState, elapsed time.Duration) bool {
+	if r.observer.hasWaitEnded(cluster) {
+		return true
+	}
+
+	spacing := r.regularSpacing()
+	if r.isDoubted(r.parts.State.Get().Counted) {
+		spacing = countSpacing * r.countTook
+	}
+	return elapsed > max(time.Minute, spacing)
+}
+
+// doJob hands a job to the executor, and notes how it has ended.
+func (r *Repairer) doJob(ctx context.Context, cluster *clusterState, job *job,
+	checkRollback func(context.Context, hash.Hash) error) {
+	beforeRemoval := func(blobHash hash.Hash) error {
+		task.Sleep(ctx, time.Until(job.listed.Add(removalDelay)))
+		return checkRollback(ctx, blobHash)
+	}
+
+	filesBefore := job.Files
+	err := r.executor.doSteps(ctx, job, cluster.inPlacementOrder(job.hash), beforeRemoval)
+	if ctx.Err() != nil {
+		return
+	}
+	if err != nil {
+		r.log.Warn("repair failed", "hash", job.hash.Hex(), "error", err)
+		r.executor.failures.add(job)
+		return
+	}
+
+	if !slices.Equal(job.Files, filesBefore) {
+		r.noteDone(cluster, job)
+	}
 }

@@ -14,7 +14,7 @@ import (
 
 // repairThenMove does the jobs of a count. Nothing moves while a repair is left.
 func (r *Repairer) repairThenMove(ctx context.Context, builder *healthBuilder) {
-	repairs, moves := splitJobs(builder.mostUrgentJobs())
+	repairs, moves := builder.backlog.split()
 
 	triedAll := r.doJobs(ctx, builder.cluster, repairs)
 	if triedAll && len(moves) > 0 {
@@ -24,7 +24,7 @@ func (r *Repairer) repairThenMove(ctx context.Context, builder *healthBuilder) {
 
 // doMoves does moves in the background, and returns when they have ended. If a repair becomes
 // necessary meanwhile, doMoves interrupts them and does the repair.
-func (r *Repairer) doMoves(ctx context.Context, cluster *clusterState, moves []*job) {
+func (r *Repairer) doMoves(ctx context.Context, cluster *clusterState, moves []*queue) {
 	moving, stopMoving := context.WithCancel(ctx)
 	defer stopMoving()
 
@@ -60,10 +60,11 @@ func (r *Repairer) doMoves(ctx context.Context, cluster *clusterState, moves []*
 
 // awaitRepairs counts whenever a pass would be due, until it finds repairs. It returns them with
 // the state of the data services, or nothing once ctx is done.
-func (r *Repairer) awaitRepairs(ctx context.Context) (*clusterState, []*job) {
+func (r *Repairer) awaitRepairs(ctx context.Context) (*clusterState, []*queue) {
 	var countErr error
 	for {
-		r.awaitNextPass(ctx, r.parts.State.Get().Scans, countErr)
+		wait := max(retryPause, r.regularSpacing())
+		r.awaitNextPass(ctx, wait, r.parts.State.Get().Scans, countErr)
 		if ctx.Err() != nil {
 			return nil, nil
 		}
@@ -75,23 +76,11 @@ func (r *Repairer) awaitRepairs(ctx context.Context) (*clusterState, []*job) {
 			continue
 		}
 
-		repairs, _ := splitJobs(builder.mostUrgentJobs())
+		repairs, _ := builder.backlog.split()
 		if len(repairs) > 0 {
 			return builder.cluster, repairs
 		}
 	}
-}
-
-// splitJobs divides jobs into repairs and moves, and keeps their order.
-func splitJobs(jobs []*job) (repairs, moves []*job) {
-	for _, job := range jobs {
-		if job.isRepair {
-			repairs = append(repairs, job)
-		} else {
-			moves = append(moves, job)
-		}
-	}
-	return repairs, moves
 }
 
 // isRepairedBy reports whether a step rebuilds a shard, or separates shards that share a data

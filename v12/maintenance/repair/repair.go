@@ -49,6 +49,8 @@ type Repairer struct {
 	executor *executor
 	log      *slog.Logger
 
+	maxQueued int // lower in tests
+
 	lastCluster *clusterState // as the last pass saw it, even if that pass has failed
 	countTook   time.Duration // by the last count
 	wasPaused   bool          // a pause has kept the last pass from its jobs
@@ -57,19 +59,22 @@ type Repairer struct {
 
 	lastFinding atomic.Pointer[time.Time] // when a suspect last turned out to be damaged
 
-	// mu makes countedCluster and the health in the report change together.
+	// mu makes the fields below and the health in the report change together.
 	mu             sync.Mutex
 	countedCluster *clusterState // that the health was counted on; nil before the first count
+	maxCountAge    time.Duration // after which that count is overdue
+	progress       progress
 }
 
 // New returns a Repairer.
 func New(cfg Config, parts Parts, log *slog.Logger) *Repairer {
 	return &Repairer{
-		cfg:      cfg,
-		parts:    parts,
-		observer: newObserver(cfg, parts),
-		executor: newExecutor(cfg, parts, log),
-		log:      log,
+		cfg:       cfg,
+		parts:     parts,
+		observer:  newObserver(cfg, parts),
+		executor:  newExecutor(cfg, parts, log),
+		log:       log,
+		maxQueued: maxQueued,
 	}
 }
 
@@ -79,7 +84,7 @@ func (r *Repairer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		scansBefore := r.parts.State.Get().Scans
 		err := r.RunOnce(ctx)
-		r.awaitNextPass(ctx, scansBefore, err)
+		r.awaitNextPass(ctx, r.idleWait(), scansBefore, err)
 	}
 }
 
@@ -112,14 +117,28 @@ func (r *Repairer) noteStopped(ctx context.Context, err error) {
 	r.parts.State.Update(func(report *status.Report) { report.CountStopped = err.Error() })
 }
 
-// awaitNextPass returns when the next pass is due, or when ctx is done. scansBefore is how many
-// scans had ended before the last pass, and passErr is the result of that pass.
-func (r *Repairer) awaitNextPass(ctx context.Context, scansBefore int64, passErr error) {
-	// With problems, look again soon: a disk may get space, or the wait for a data service that is
-	// down (DEAD_AGE) may end.
+// idleWait returns the time until the next pass, if the last one has left nothing that it could do.
+func (r *Repairer) idleWait() time.Duration {
 	wait := max(retryPause, countSpacing*r.countTook)
-	if passErr == nil && len(r.parts.State.Get().Problems) == 0 {
-		wait *= healthySpacing
+	if len(r.parts.State.Get().Problems) > 0 {
+		return wait // look again soon: a disk may get space
+	}
+	return healthySpacing * wait
+}
+
+// regularSpacing returns the time between two counts while jobs are running and nothing else
+// happens. The jobs need no further count, so a large store counts no more often than when idle.
+func (r *Repairer) regularSpacing() time.Duration {
+	shortest := countSpacing * r.countTook
+	whenIdle := min(healthySpacing*shortest, r.cfg.MaxInterval)
+	return max(shortest, whenIdle)
+}
+
+// awaitNextPass returns after wait, or earlier if a pass is due or ctx is done. scansBefore is how
+// many scans had ended before the last pass, and passErr is the result of that pass.
+func (r *Repairer) awaitNextPass(ctx context.Context, wait time.Duration, scansBefore int64, passErr error) {
+	if passErr != nil {
+		wait = max(retryPause, r.countTook) // nothing is repaired until a count succeeds
 	}
 	due := time.Now().Add(min(wait, r.cfg.MaxInterval))
 	earliest := time.Now().Add(countSpacing * r.countTook) // degraded writes may never stop
@@ -130,7 +149,7 @@ func (r *Repairer) awaitNextPass(ctx context.Context, scansBefore int64, passErr
 		if r.parts.State.Get().Scans != scansBefore {
 			return
 		}
-		if r.observer.hasChanged(ctx, r.lastCluster) {
+		if r.observer.hasChanged(ctx, r.lastCluster) || r.observer.hasWaitEnded(r.lastCluster) {
 			return
 		}
 		if passErr == nil && time.Now().After(earliest) && r.isDoubted(r.parts.State.Get().Counted) {

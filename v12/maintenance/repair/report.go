@@ -26,12 +26,17 @@ func (r *Repairer) Report(ctx context.Context) status.Report {
 	r.mu.Lock()
 	report := r.parts.State.Get()
 	cluster := r.countedCluster
+	maxCountAge := r.maxCountAge
+	r.progress.subtractFrom(&report.Health)
 	r.mu.Unlock()
 
 	report.Damaged = nil // the list of corrupt files is only for later passes
 	report.API = apiServices
 	r.addJournalStatus(&report)
 	if cluster != nil {
+		if report.CountStopped == "" && isOverdue(report.Counted, maxCountAge) {
+			report.CountStopped = "the next count is overdue"
+		}
 		r.markIfStale(ctx, &report, cluster)
 	}
 	r.applyHeartbeats(&report)
@@ -45,10 +50,6 @@ func (r *Repairer) Report(ctx context.Context) status.Report {
 // markIfStale takes back the promises of a report if its count is no longer valid. cluster is the
 // state of the data services at that count.
 func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, cluster *clusterState) {
-	if report.CountStopped == "" && r.isOverdue(report.Counted) {
-		report.CountStopped = "the next count is overdue"
-	}
-
 	// After the metadata has gone back to an older state, the count leaves out the blobs that the
 	// metadata has lost.
 	isIncomplete := report.CountStopped != "" || report.RolledBack != ""
@@ -67,8 +68,7 @@ func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, clust
 
 // isOverdue reports whether a count is too old to rely on. It asks both clocks: the monotonic one
 // stands still while the machine is suspended, and the wall clock can be set back.
-func (r *Repairer) isOverdue(counted time.Time) bool {
-	maxAge := 3 * max(r.cfg.MaxInterval, time.Hour)
+func isOverdue(counted time.Time, maxAge time.Duration) bool {
 	onWallClock := counted.Round(0) // strips the monotonic reading
 	return time.Since(counted) > maxAge || time.Since(onWallClock) > maxAge
 }
@@ -108,7 +108,11 @@ func (r *Repairer) publish(builder *healthBuilder) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
+	took := time.Since(builder.health.Counted)
+	r.maxCountAge = 3 * max(r.cfg.MaxInterval, time.Hour, countSpacing*took)
 	r.countedCluster = builder.cluster
+	r.progress = progress{numJobs: builder.backlog.numJobs}
+
 	r.parts.State.Update(func(report *status.Report) {
 		for _, lost := range builder.health.Lost {
 			if !report.ListsAsLost(lost) {

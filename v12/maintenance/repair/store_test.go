@@ -310,16 +310,6 @@ func (r fakeReader) Close() { r.store.openReaders-- }
 
 func (s *fakeStore) Refresh(context.Context) error { return s.request("refresh") }
 
-func (s *fakeStore) EachBlob(_ context.Context, _, _ string, do func(es.Blob) error) error {
-	if err := s.request("search"); err != nil {
-		return err
-	}
-	if s.isOrphan {
-		return nil
-	}
-	return do(es.Blob{Hash: s.hash, Size: blobSize})
-}
-
 func (s *fakeStore) Referenced(context.Context, []hash.Hash) (es.BlobSet, error) {
 	err := s.request("search")
 	return es.BlobSet{s.hash: {Size: blobSize}}, err

@@ -1,0 +1,149 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+	"time"
+
+	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/inventory"
+)
+
+// A dead disk leaves millions of jobs, and they don't fit into memory. But they have only a few
+// different urgencies. So the count keeps the first jobs of each urgency, and notes where the rest
+// begins. When those jobs are done, one more walk finds the rest and does it page by page.
+
+// maxQueued limits the jobs that a queue holds to about 5 MB.
+const maxQueued = 10_000
+
+var errListing = errors.New("a data service has stopped listing its shards")
+
+// queue stands for all jobs of one urgency, in the order of their hashes.
+type queue struct {
+	urgency  urgency
+	first    []*job
+	restFrom string // the hash in hex of the first job that did not fit, or ""
+}
+
+// backlog has the jobs that a count has found.
+type backlog struct {
+	maxQueued int
+	queues    []*queue // the most urgent first
+	numJobs   int64    // including those that did not fit
+}
+
+// add puts a job into the queue for its urgency. Call it in the order of the hashes.
+func (b *backlog) add(job *job) {
+	b.numJobs++
+
+	queue := b.queueFor(job.urgency())
+	if len(queue.first) < b.maxQueued {
+		queue.first = append(queue.first, job)
+	} else if queue.restFrom == "" {
+		queue.restFrom = job.hash.Hex()
+	}
+}
+
+// queueFor returns the queue for an urgency, and creates it on first use.
+func (b *backlog) queueFor(wanted urgency) *queue {
+	i, found := slices.BinarySearchFunc(b.queues, wanted, func(q *queue, wanted urgency) int {
+		return compareUrgency(q.urgency, wanted)
+	})
+	if !found {
+		b.queues = slices.Insert(b.queues, i, &queue{urgency: wanted})
+	}
+	return b.queues[i]
+}
+
+// split divides the queues into repairs and moves, and keeps their order.
+func (b *backlog) split() (repairs, moves []*queue) {
+	for _, queue := range b.queues {
+		if queue.urgency.isRepair {
+			repairs = append(repairs, queue)
+		} else {
+			moves = append(moves, queue)
+		}
+	}
+	return repairs, moves
+}
+
+// takes reports whether the walk for a queue does a job. It also takes those that have become more
+// urgent since the count, because their own queue is finished.
+func (q *queue) takes(job *job) bool {
+	return job.isRepair == q.urgency.isRepair && compareUrgency(job.urgency(), q.urgency) <= 0
+}
+
+// jobsIn yields all jobs of the queues, in order. The caller must stop at an error.
+func (r *Repairer) jobsIn(ctx context.Context, cluster *clusterState, queues []*queue) iter.Seq2[*job, error] {
+	return func(yield func(*job, error) bool) {
+		for _, queue := range queues {
+			for _, job := range queue.first {
+				if !yield(job, nil) {
+					return
+				}
+			}
+			if queue.restFrom == "" {
+				continue
+			}
+
+			for job, err := range r.restOf(ctx, cluster, queue) {
+				if !yield(job, err) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// restOf walks through the store, and yields the jobs that did not fit into a queue.
+func (r *Repairer) restOf(ctx context.Context, cluster *clusterState, queue *queue) iter.Seq2[*job, error] {
+	return func(yield func(*job, error) bool) {
+		addresses := cluster.responding()
+		scope := es.Scope{From: queue.restFrom, To: inventory.End}
+
+		for page, err := range inventory.Walk(ctx, r.parts.DataClient, addresses, r.parts.References, scope) {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			if len(page.Addresses) < len(addresses) {
+				yield(nil, errListing) // or we would rebuild all its shards
+				return
+			}
+
+			for _, job := range r.planPage(cluster, page) {
+				if queue.takes(job) && !yield(job, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// planPage returns a job for each referenced blob of a page that has files to write or remove.
+func (r *Repairer) planPage(cluster *clusterState, page inventory.Page) []*job {
+	var jobs []*job
+	for _, held := range page.Blobs {
+		if !page.Referenced.Has(held.Hash) {
+			continue
+		}
+
+		job := r.newJob(cluster, held, page.Referenced[held.Hash].Size)
+		step := cluster.nextStep(job)
+		if len(step.Files) > 0 {
+			job.classify(step)
+			jobs = append(jobs, job)
+		}
+	}
+	return jobs
+}
+
+// newJob returns the job for a blob of size bytes whose files were just listed.
+func (r *Repairer) newJob(cluster *clusterState, held inventory.Blob, size int64) *job {
+	job := cluster.newJob(held, size)
+	job.listed = time.Now()
+	r.executor.failures.attachTo(job)
+	return job
+}
