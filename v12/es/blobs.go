@@ -120,26 +120,6 @@ func (r References) Removed(ctx context.Context, hashes []hash.Hash) (BlobSet, e
 	return found, nil
 }
 
-// EachBlob calls do for every referenced blob with from ≤ hash < to, in hex. It stops at the first
-// error and returns it. Call Refresh first.
-func (r References) EachBlob(ctx context.Context, from, to string, do func(Blob) error) error {
-	for from < to {
-		snapshot, err := r.Snapshot(ctx, Scope{From: from, To: to})
-		if err != nil {
-			return err
-		}
-
-		referenced, _ := snapshot.Between(from, snapshot.To)
-		for blobHash, reference := range referenced {
-			if err := do(Blob{Hash: blobHash, Size: reference.Size}); err != nil {
-				return err
-			}
-		}
-		from = snapshot.To
-	}
-	return nil
-}
-
 // blobField is a field in which the documents of an index list blobs. Each entry is "HEX:SIZE".
 type blobField struct {
 	origin  Origin
