@@ -78,6 +78,7 @@ type Client struct {
 
 	highestNumbers *lru.Cache[string, int64] // version numbers by object name; may be out of date
 	indexCheckedAt atomic.Pointer[time.Time] // when RecentlyReady last checked the index
+	lastRemoval    atomic.Int64              // see LastRemoval; milliseconds since 1970
 }
 
 // role says what a client does before it uses its index.

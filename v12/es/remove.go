@@ -2,9 +2,7 @@ package es
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -69,12 +67,26 @@ func (c *Client) RemoveVersions(ctx context.Context, versions ...Metadata) error
 		bulk.Add(elastic.NewBulkIndexRequest().Id(version.id()).Doc(doc))
 
 		if bulk.EstimatedSizeInBytes() > maxBulkBytes {
-			if err := sendBulk(ctx, "remove versions", bulk); err != nil {
+			if err := c.sendRemovals(ctx, "remove versions", bulk); err != nil {
 				return err
 			}
 		}
 	}
-	return sendBulk(ctx, "remove versions", bulk)
+	return c.sendRemovals(ctx, "remove versions", bulk)
+}
+
+// sendRemovals is like sendBulk, and notes the time for LastRemoval.
+func (c *Client) sendRemovals(ctx context.Context, action string, bulk *elastic.BulkService) error {
+	if bulk.NumberOfActions() > 0 {
+		c.lastRemoval.Store(time.Now().UnixMilli())
+	}
+	return sendBulk(ctx, action, bulk)
+}
+
+// LastRemoval returns when this client last sent a removal of versions, lists or records. It shows
+// that a long pass of the garbage collector makes progress.
+func (c *Client) LastRemoval() time.Time {
+	return time.UnixMilli(c.lastRemoval.Load())
 }
 
 // sendBulk sends and empties a batch of writes. If any of them fails, it returns an error that
@@ -95,67 +107,6 @@ func sendBulk(ctx context.Context, action string, bulk *elastic.BulkService) err
 		}
 	}
 	return nil
-}
-
-// DropLists drops the lists of blobs from the tombstones that were made before a time, except the
-// lists that have a blob in keep. keep may have up to 65,536 blobs.
-func (r References) DropLists(ctx context.Context, before time.Time, keep []Blob) error {
-	keepTerms := make([]any, len(keep))
-	for i, blob := range keep {
-		keepTerms[i] = blob
-	}
-	query := elastic.NewBoolQuery().
-		Filter(rangeQuery{Field: "removedAt", Below: before.UnixMilli()}).
-		MustNot(elastic.NewTermsQuery("removedBlobs", keepTerms...))
-
-	for {
-		search := r.client.es.Search(r.client.index).
-			Query(query).
-			SeqNoAndPrimaryTerm(true).
-			FetchSourceContext(withoutBlobLists()).
-			Size(pageSize)
-
-		found, err := r.client.runSearch(ctx, search)
-		if err != nil {
-			return err
-		}
-		if len(found.Hits.Hits) == 0 {
-			return nil
-		}
-
-		if err := r.rewriteWithoutLists(ctx, found.Hits.Hits); err != nil {
-			return err
-		}
-
-		// Without a refresh, the next search would find the same tombstones.
-		if err := r.client.refresh(ctx, r.client.index); err != nil {
-			return err
-		}
-	}
-}
-
-// rewriteWithoutLists writes back tombstones that a search has returned without their lists. It
-// skips those that have changed since, because a restore may have brought the version back.
-func (r References) rewriteWithoutLists(ctx context.Context, hits []*elastic.SearchHit) error {
-	bulk := r.client.es.Bulk().Index(r.client.index)
-	for _, hit := range hits {
-		var doc tombstone
-		if err := json.Unmarshal(hit.Source, &doc); err != nil || !doc.Removed {
-			return fmt.Errorf("document %q has removedAt, but is not a tombstone", hit.Id)
-		}
-		doc.RemovedAt = 0
-		doc.RemovedPieces = 0
-
-		request := elastic.NewBulkIndexRequest().Id(hit.Id).Doc(doc)
-		request.IfSeqNo(*hit.SeqNo).IfPrimaryTerm(*hit.PrimaryTerm)
-		bulk.Add(request)
-	}
-
-	err := sendBulk(ctx, "drop lists", bulk)
-	if errors.Is(err, ErrExists) { // a document has changed
-		return nil
-	}
-	return err
 }
 
 // AllExist reports whether all these versions of one name still exist. There must be at least one.
@@ -185,7 +136,7 @@ func (u Uploads) Release(ctx context.Context, records []Record) error {
 		id := recordID(record.Upload, record.Number)
 		bulk.Add(elastic.NewBulkIndexRequest().Id(id).Doc(record))
 	}
-	return sendBulk(ctx, "release records", bulk)
+	return u.client.sendRemovals(ctx, "release records", bulk)
 }
 
 // RemoveRecords deletes records. They need no tombstones, because an upload's ID is never reused.
@@ -195,5 +146,5 @@ func (u Uploads) RemoveRecords(ctx context.Context, records []Record) error {
 		id := recordID(record.Upload, record.Number)
 		bulk.Add(elastic.NewBulkDeleteRequest().Id(id))
 	}
-	return sendBulk(ctx, "remove records", bulk)
+	return u.client.sendRemovals(ctx, "remove records", bulk)
 }

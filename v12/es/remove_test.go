@@ -111,11 +111,11 @@ func TestDropLists(t *testing.T) {
 
 	later := time.Now().Add(time.Hour)
 	require.NoError(t, c.References().Refresh(ctx))
-	require.NoError(t, c.References().DropLists(ctx, time.Now().Add(-time.Hour), nil))
+	require.NoError(t, c.References().DropLists(ctx, time.Now().Add(-time.Hour), keeping()))
 	require.Equal(t, sizesOf("a", "b", ""), removed(t, c, "a", "b", "", "unknown"))
-	require.NoError(t, c.References().DropLists(ctx, later, []es.Blob{blobOf("b")}))
+	require.NoError(t, c.References().DropLists(ctx, later, keeping("b")))
 	require.Equal(t, sizesOf("a", "b"), removed(t, c, "a", "b", ""))
-	require.NoError(t, c.References().DropLists(ctx, later, nil))
+	require.NoError(t, c.References().DropLists(ctx, later, keeping()))
 	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/large_1", ""),
 		`"_source":{"version":1,"removed":true,"upload":"u"}`)
 	requireUnavailable(t, errorOf(c.Blobs(ctx, versions[0])), "removed meanwhile")

@@ -34,6 +34,7 @@ type scrollPage struct {
 	Hits     struct {
 		Total *struct{ Value int } // of all pages
 		Hits  []struct {
+			ID     string         `json:"_id"`
 			Source map[string]any `json:"_source"`
 		}
 	}

@@ -19,6 +19,9 @@ func (p *program) report(ctx context.Context) status.Report {
 	report.Elasticsearch, report.RabbitMQ = p.prober.Latest()
 	report.Restarts = p.restarts.Latest()
 	report.Warnings = p.certificates.Warnings()
+	if inIndex := p.metadata.LastRemoval(); inIndex.After(report.LastRemoval) {
+		report.LastRemoval = inIndex
+	}
 
 	report.Time = time.Now()
 	report.Checks = verdict.Judge(report)

@@ -2,47 +2,74 @@ package gc
 
 import (
 	"bytes"
+	"context"
 	"slices"
 
 	"gostore/chapter12/maintenance/inventory"
 )
 
-// A data service accepts a reading of its clock for an hour. These limits keep the time for one
-// batch far below that, however long the pass takes.
 const (
-	batchOrphans = 1000      // to remove
-	batchBlobs   = 1_000_000 // to search: all from the first orphan to the last
+	// batchOrphans is the size of a batch. Each one costs writes to all indices and a round of the
+	// journal, so it is large. But a data service accepts a reading of its clock only for an hour,
+	// and a batch must take far less than that.
+	batchOrphans = 10_000
+	// roundOrphans is how many orphans are removed concurrently, so that many disks work at once.
+	roundOrphans = 8
 )
 
-// numPartitions is the number of partitions. The first byte of a hash is its partition.
-const numPartitions = 256
+// removalQueue collects the orphans of a pass, and removes them whenever it has a batch. So the
+// number of batches depends on the orphans, not on the size of the store.
+type removalQueue struct {
+	collector *Collector
+	epoch     int64 // of the index that was searched; it rises with every recovery
 
-// batches returns the expected and the unexpected orphans in batches, sorted by hash. In a small
-// store a batch may span all partitions, and in a very large one only one.
-func (c candidates) batches() [][]inventory.Blob {
-	orphans := slices.Concat(c.expected, c.unexpected)
-	slices.SortFunc(orphans, func(a, b inventory.Blob) int {
+	batch   []inventory.Blob
+	lastErr error // of a batch that has left some orphans behind; wraps errRemain
+}
+
+// add adds orphans, and removes each batch that they fill. After an error the pass must stop.
+func (q *removalQueue) add(ctx context.Context, orphans []inventory.Blob) error {
+	for _, orphan := range orphans {
+		q.batch = append(q.batch, orphan)
+		if len(q.batch) < q.collector.batchOrphans {
+			continue
+		}
+
+		if err := q.flush(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// flush removes the orphans in the queue. After an error the pass must stop.
+func (q *removalQueue) flush(ctx context.Context) error {
+	if len(q.batch) == 0 {
+		return nil
+	}
+
+	batch := q.batch
+	q.batch = nil
+	slices.SortFunc(batch, func(a, b inventory.Blob) int {
 		return bytes.Compare(a.Hash[:], b.Hash[:])
 	})
 
-	var batches [][]inventory.Blob
-	for len(orphans) > 0 {
-		size := c.firstBatchSize(orphans)
-		batches = append(batches, orphans[:size])
-		orphans = orphans[size:]
+	err := q.collector.removeBatch(ctx, batch, q.epoch)
+	if mustStop(err) {
+		return err
 	}
-	return batches
+	if err != nil {
+		q.lastErr = err
+	}
+	return nil
 }
 
-// firstBatchSize returns how many of the sorted orphans fit into the first batch.
-func (c candidates) firstBatchSize(orphans []inventory.Blob) int {
-	blobsPerPartition := c.numBlobs / numPartitions
-
-	for i, orphan := range orphans {
-		partitionsApart := int64(orphan.Hash[0] - orphans[0].Hash[0])
-		if i == batchOrphans || partitionsApart*blobsPerPartition > batchBlobs {
-			return i
-		}
+// splitIntoRounds cuts sorted orphans into rounds of up to roundOrphans. A round stays within one
+// partition, the first byte of a hash, because each partition begins with a check for a rollback.
+func splitIntoRounds(orphans []inventory.Blob) [][]inventory.Blob {
+	var rounds [][]inventory.Blob
+	for _, partition := range splitByPrefix(orphans, 1) {
+		rounds = slices.AppendSeq(rounds, slices.Chunk(partition, roundOrphans))
 	}
-	return len(orphans)
+	return rounds
 }

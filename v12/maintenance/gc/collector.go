@@ -66,8 +66,10 @@ type Collector struct {
 
 	syncJournal func(context.Context) (epoch int64, err error)
 
-	resume    string    // hash in hex from which the next pass removes orphans; "" for all
-	leftovers leftovers // blobs of removed versions that the last pass has found on disk
+	batchOrphans int // the constants with these names, except in tests
+	maxSingles   int
+
+	leftovers leftovers // blobs of removed versions that the last pass has left on disk
 }
 
 // New returns a Collector.
@@ -87,6 +89,9 @@ func New(cfg Config, parts Parts, log *slog.Logger) *Collector {
 		log:        log,
 
 		syncJournal: parts.SyncJournal,
+
+		batchOrphans: batchOrphans,
+		maxSingles:   maxSingles,
 	}
 }
 
@@ -142,28 +147,18 @@ func (c *Collector) RunOnce(ctx context.Context) error {
 	return nil
 }
 
-// collect makes as many passes as the orphans need, and then cleans up the metadata. It goes on
-// after a pass that could not remove everything, and returns the last error.
+// collect removes the orphans, and then cleans up the metadata, even if some orphans remain. It
+// returns the last error.
 func (c *Collector) collect(ctx context.Context) error {
-	var lastErr error
-	for {
-		err := c.pass(ctx)
-		if mustStop(err) {
-			return err
-		}
-		if err != nil {
-			lastErr = err
-		}
-
-		if c.resume == "" {
-			break
-		}
+	passErr := c.pass(ctx)
+	if mustStop(passErr) {
+		return passErr
 	}
 
 	if err := c.cleanMetadata(ctx); err != nil {
 		return err
 	}
-	return lastErr
+	return passErr
 }
 
 // cleanMetadata removes from Elasticsearch what is no longer needed. It goes on after a step that
@@ -218,10 +213,11 @@ type metadata interface {
 // references is implemented by es.References.
 type references interface {
 	Refresh(ctx context.Context) error
+	Snapshot(ctx context.Context, scope es.Scope) (*es.Snapshot, error)
 	Referenced(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	ReferencedNow(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	Removed(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
-	DropLists(ctx context.Context, before time.Time, keep []es.Blob) error
+	DropLists(ctx context.Context, before time.Time, keep func(hash.Hash) bool) error
 }
 
 // uploadRecords is implemented by es.Uploads.

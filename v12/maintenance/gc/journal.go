@@ -9,26 +9,9 @@ import (
 	"gostore/common/peer"
 )
 
-// findJournaled finds orphans (blobs that nothing refers to). It first waits for the journal, the
-// log of the metadata's changes, whose own blobs look like orphans until its writer has added
-// documents for them.
-func (c *Collector) findJournaled(ctx context.Context) (candidates, error) {
-	epoch, err := c.awaitJournal(ctx)
-	if err != nil {
-		return candidates{}, err
-	}
-
-	found, err := c.findOrphans(ctx)
-	if err != nil {
-		return candidates{}, err
-	}
-
-	found.epoch = epoch
-	return found, nil
-}
-
-// confirmJournaled confirms orphans, and waits until the journal has the deletions that made them
-// orphans. Otherwise a recovery from the journal could bring back a version whose blob is removed.
+// confirmJournaled confirms orphans (blobs that nothing refers to). It then waits until the
+// journal, the log of the metadata's changes, has the deletions that made them orphans. Otherwise a
+// recovery from the journal could bring back a version whose blob is removed.
 func (c *Collector) confirmJournaled(
 	ctx context.Context, batch []inventory.Blob, epochBefore int64,
 ) ([]inventory.Blob, error) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"time"
 
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/maintenance/inventory"
@@ -35,10 +37,6 @@ import (
 // forget leases when they stop, so a start counts as a lease on every shard. All API services must
 // run chapter 8 or later, because earlier ones lease nothing.
 
-// maxFound limits the orphans that a pass keeps in memory. The next pass starts immediately and
-// does the rest.
-const maxFound = 20_000
-
 // errRemain means that a pass has reached its end, but has not removed everything.
 var errRemain = errors.New("some orphans remain")
 
@@ -49,7 +47,18 @@ func (c *Collector) pass(ctx context.Context) error {
 		return err
 	}
 
-	found, err := c.findJournaled(ctx)
+	// The journal's own blobs look like orphans until its writer has added documents for them.
+	epoch, err := c.awaitJournal(ctx)
+	if err != nil {
+		return err
+	}
+
+	// The snapshot may miss deletions since the index was refreshed, so searched must be a time
+	// before that. The check of the clock is one, however long the refresh took.
+	c.leftovers = newLeftovers(c.clock.confirmed)
+
+	queue := &removalQueue{collector: c, epoch: epoch}
+	found, err := c.findOrphans(ctx, queue)
 	if err != nil {
 		return err
 	}
@@ -57,29 +66,22 @@ func (c *Collector) pass(ctx context.Context) error {
 	// From here on, only doubt stops the pass. Expected orphans must go, or the disks fill up.
 	// Unexpected ones never get old enough unless their times are saved.
 	limitErr := c.checkLimit(found)
-	if limitErr != nil {
-		found.unexpected = nil
-	}
-
-	var removeErr error
-	for _, batch := range found.batches() {
-		err := c.removeBatch(ctx, batch, found.epoch)
-		if mustStop(err) {
+	if limitErr == nil {
+		if err := c.queueUnexpected(ctx, found, queue); err != nil {
 			return err
 		}
-		if err != nil {
-			removeErr = err
-		}
+	}
+	if err := queue.flush(ctx); err != nil {
+		return err
 	}
 
-	c.resume = found.next
 	saveErr := c.saveFirstSeen(ctx, found.firstSeen)
 
 	switch {
 	case limitErr != nil:
 		return fmt.Errorf("%w: %w", errRemain, limitErr)
-	case removeErr != nil:
-		return removeErr
+	case queue.lastErr != nil:
+		return queue.lastErr
 	case saveErr != nil:
 		return fmt.Errorf("%w: %w", errRemain, saveErr)
 	}
@@ -99,7 +101,13 @@ func (c *Collector) removeBatch(ctx context.Context, batch []inventory.Blob, epo
 		return err
 	}
 
-	if err := c.removeOrphans(ctx, orphans, clocks); err != nil {
+	gone, err := c.removeOrphans(ctx, orphans, clocks)
+	for _, candidate := range batch {
+		if !gone[candidate.Hash] {
+			c.leftovers.add(candidate.Hash)
+		}
+	}
+	if err != nil {
 		return fmt.Errorf("%w: %w", errRemain, err)
 	}
 	return nil
@@ -108,23 +116,11 @@ func (c *Collector) removeBatch(ctx context.Context, batch []inventory.Blob, epo
 // confirmOrphans returns the blobs of a sorted batch that nothing refers to. Unlike findOrphans, it
 // never misses a version that was added before the call.
 func (c *Collector) confirmOrphans(ctx context.Context, batch []inventory.Blob) ([]inventory.Blob, error) {
-	var hashes []hash.Hash
-	for _, candidate := range batch {
-		hashes = append(hashes, candidate.Hash)
-	}
-
-	referenced, err := c.references.ReferencedNow(ctx, hashes)
+	referenced, err := c.references.ReferencedNow(ctx, hashesOf(batch))
 	if err != nil {
 		return nil, err
 	}
-
-	var orphans []inventory.Blob
-	for _, candidate := range batch {
-		if !referenced.Has(candidate.Hash) {
-			orphans = append(orphans, candidate)
-		}
-	}
-	return orphans, nil
+	return without(batch, referenced), nil
 }
 
 // refresh makes all versions visible to a search. It then raises the counter that reveals a
@@ -136,136 +132,122 @@ func (c *Collector) refresh(ctx context.Context) error {
 	return c.counter.Raise(ctx)
 }
 
-// candidates are the orphans that a pass may remove. The two lists have at most maxFound orphans,
-// but the counts cover the whole store.
+// candidates is what a pass knows about the unexpected orphans, which no deletion explains. It can
+// decide about them only when it has counted the whole store.
 type candidates struct {
-	expected   []inventory.Blob // their versions or uploads were removed on purpose
-	unexpected []inventory.Blob // no deletion explains them
-	next       string           // hash in hex of the first orphan that did not fit, or ""
-
 	numBlobs      int64
-	numUnexpected int64      // without the newest, which may belong to running PUTs
-	firstSeen     *firstSeen // of the unexpected orphans
-	epoch         int64      // of the index that was searched; it rises with every recovery
-}
+	numUnexpected int64 // without the newest, which may belong to running PUTs
+	firstSeen     *firstSeen
 
-// numListed returns how many orphans the two lists have.
-func (c candidates) numListed() int {
-	return len(c.expected) + len(c.unexpected)
+	old    []inventory.Blob // old enough to be removed; at most one batch
+	isFull bool             // there are more old ones
 }
 
 // findOrphans finds the blobs on the data services that neither a version nor an upload refers to.
-// They are only candidates, because its searches may be stale.
-func (c *Collector) findOrphans(ctx context.Context) (candidates, error) {
-	addresses, err := c.live()
-	if err != nil {
-		return candidates{}, err
-	}
-
+// They are only candidates, because the snapshot may be stale. It adds the expected ones to queue.
+func (c *Collector) findOrphans(ctx context.Context, queue *removalQueue) (candidates, error) {
 	firstSeen, err := c.loadFirstSeen(ctx)
 	if err != nil {
 		return candidates{}, err
 	}
 	found := candidates{firstSeen: firstSeen}
 
-	// The search may miss deletions since the index was refreshed, so searched must be a time before
-	// that. The check of the clock is one, however long the refresh took.
-	c.leftovers = leftovers{searched: c.clock.confirmed}
-
-	for page, err := range inventory.Blobs(ctx, c.dataClient, addresses, inventory.Start) {
-		if err != nil {
-			return candidates{}, err
+	err = c.walk(ctx, func(page inventory.Page, unexpected []group) error {
+		if c.state.NumDown(page.Addresses) > 0 {
+			c.leftovers.markIncomplete()
 		}
 
-		hashes := page.Hashes()
-		referenced, err := c.references.Referenced(ctx, hashes)
-		if err != nil {
-			return candidates{}, err
+		found.numBlobs += countBlobs(page)
+		for _, orphans := range unexpected {
+			c.addUnexpected(&found, orphans)
 		}
-		removed, err := c.references.Removed(ctx, hashes)
-		if err != nil {
-			return candidates{}, err
-		}
-
-		for _, held := range page.Blobs {
-			// checkLimit compares the orphans with numBlobs. If that included the segments of the
-			// journal, a small store could lose all its versions and still be under the limit.
-			if referenced[held.Hash].IsSegment {
-				continue
-			}
-
-			found.numBlobs++
-			if !referenced.Has(held.Hash) {
-				c.addOrphan(&found, held, removed.Has(held.Hash))
-			}
-		}
-
-		isComplete := c.state.NumDown(page.Addresses) == 0
-		c.leftovers.add(removed, referenced, isComplete)
+		return c.queueExpected(ctx, page, queue)
+	})
+	if err != nil {
+		return candidates{}, err
 	}
 
 	c.state.Update(func(r *status.Report) { r.Blobs = found.numBlobs })
 	return found, nil
 }
 
-// addOrphan adds an orphan to found, if this pass may remove it. isExpected says that its version
-// or upload was removed on purpose. Any other orphan has to get old enough first.
-func (c *Collector) addOrphan(found *candidates, orphan inventory.Blob, isExpected bool) {
-	if !isExpected {
-		countsTowardLimit, isOld := found.firstSeen.record(orphan.Hash, c.cfg)
-		if countsTowardLimit {
-			found.numUnexpected++
-		}
-		if !isOld {
-			return
+// countBlobs counts the blobs of a page for checkLimit. If that included the segments of the
+// journal, a small store could lose all its versions and still be under the limit.
+func countBlobs(page inventory.Page) int64 {
+	var count int64
+	for _, held := range page.Blobs {
+		if !page.Referenced[held.Hash].IsSegment {
+			count++
 		}
 	}
-
-	hexHash := orphan.Hash.Hex()
-	if hexHash < c.resume {
-		return // the previous pass has tried it
-	}
-	if found.numListed() == maxFound {
-		if found.next == "" {
-			found.next = hexHash
-		}
-		return
-	}
-
-	if isExpected {
-		found.expected = append(found.expected, orphan)
-	} else {
-		found.unexpected = append(found.unexpected, orphan)
-	}
+	return count
 }
 
-// removeOrphans removes the orphans that no PUT has leased. It continues if a removal fails, and
-// returns the last error. It stops if ctx is done, or if the metadata has gone back in time.
-func (c *Collector) removeOrphans(ctx context.Context, orphans []inventory.Blob, clocks inventory.Clocks) error {
-	checkRollback := c.counter.PerPartition()
-
-	var lastErr error
-	for _, orphan := range orphans {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		if err := checkRollback(ctx, orphan.Hash); err != nil {
-			return err
-		}
-
-		freed, err := c.removeShards(ctx, orphan, clocks)
-		c.state.Update(func(r *status.Report) { r.BytesFreed += freed })
-		if objectstream.IsInUse(err) {
-			continue // a PUT needs it
-		}
-		if err != nil {
-			lastErr = fmt.Errorf("remove %s: %w", orphan.Hash.Hex(), err)
+// queueExpected adds the orphans of a page to queue, if they were removed on purpose.
+func (c *Collector) queueExpected(ctx context.Context, page inventory.Page, queue *removalQueue) error {
+	var orphans []inventory.Blob
+	for _, held := range page.Blobs {
+		if !page.Removed.Has(held.Hash) {
 			continue
 		}
 
-		c.state.Update(func(r *status.Report) { r.OrphansRemoved++ })
+		reference, isReferenced := page.Referenced[held.Hash]
+		if !isReferenced {
+			orphans = append(orphans, held)
+		} else if !reference.ByVersion {
+			c.leftovers.add(held.Hash) // an upload may release it without listing it
+		}
 	}
-	return lastErr
+	return queue.add(ctx, orphans)
+}
+
+// removeOrphans removes the sorted orphans that no PUT has leased, and returns those that are gone,
+// even with an error. It continues if a removal fails, and returns the last error. It stops if ctx
+// is done, or if the metadata has gone back in time.
+func (c *Collector) removeOrphans(
+	ctx context.Context, orphans []inventory.Blob, clocks inventory.Clocks,
+) (gone map[hash.Hash]bool, lastErr error) {
+	checkRollback := c.counter.PerPartition()
+
+	gone = map[hash.Hash]bool{}
+	for _, round := range splitIntoRounds(orphans) {
+		if err := ctx.Err(); err != nil {
+			return gone, err
+		}
+		if err := checkRollback(ctx, round[0].Hash); err != nil {
+			return gone, err
+		}
+
+		errs := make([]error, len(round))
+		var removals sync.WaitGroup
+		for i, orphan := range round {
+			removals.Go(func() { errs[i] = c.removeOrphan(ctx, orphan, clocks) })
+		}
+		removals.Wait()
+
+		for i, err := range errs {
+			if err == nil {
+				gone[round[i].Hash] = true
+			} else if !objectstream.IsInUse(err) { // it is no error if a PUT needs the blob
+				lastErr = fmt.Errorf("remove %s: %w", round[i].Hash.Hex(), err)
+			}
+		}
+	}
+	return gone, lastErr
+}
+
+// removeOrphan removes an orphan's shards, and counts that in the report.
+func (c *Collector) removeOrphan(ctx context.Context, orphan inventory.Blob, clocks inventory.Clocks) error {
+	freed, err := c.removeShards(ctx, orphan, clocks)
+
+	c.state.Update(func(r *status.Report) {
+		r.BytesFreed += freed
+		if err == nil {
+			r.OrphansRemoved++
+			r.LastRemoval = time.Now()
+		}
+	})
+	return err
 }
 
 // removeShards removes an orphan's shards. It stops at the first shard that is in use, but

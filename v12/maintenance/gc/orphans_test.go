@@ -30,8 +30,7 @@ func TestDoubtRemovesNothing(t *testing.T) {
 		"a response is stale":              {doubt{referencedNow: es.ErrStale}, "stale"},
 		"no data service lists its shards": {doubt{lists: true}, "no data service"},
 		"versions may be invisible":        {doubt{refresh: failure}, "failure"},
-		"a search fails":                   {doubt{referenced: failure}, "failure"},
-		"a search for tombstones fails":    {doubt{removed: failure}, "failure"},
+		"the snapshot is incomplete":       {doubt{snapshot: failure}, "failure"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -63,8 +62,8 @@ func TestDoubtRemovesNothing(t *testing.T) {
 }
 
 // TestOrphansOfManyPages has more blobs than fit on a page. If a later search fails, the collector
-// must keep the orphans that it found earlier. It must also keep those that data services protect. Then it must remove
-// all of them.
+// must keep the orphans in its queue. It must also keep those that data services protect. Then it
+// must remove all of them, in one batch.
 func TestOrphansOfManyPages(t *testing.T) {
 	const blobs = inventory.PageSize + 1000
 	s := newStore(0)
@@ -73,23 +72,26 @@ func TestOrphansOfManyPages(t *testing.T) {
 		s.add(blobs/100, ofVersion)
 		s.add(1, expected)
 	}
-	s.set(doubt{secondSearch: errors.New("the second search fails")})
+	s.add(1, unexpected) // so that the last page needs a search
+	s.set(doubt{referenced: errors.New("the second search fails")})
 	require.ErrorContains(t, c.pass(t.Context()), "the second search", "the error of a search is not returned")
-	require.Equal(t, rs.Shards*(blobs+100), s.count(), "orphans are removed although a search has failed")
+	require.Equal(t, rs.Shards*(blobs+101), s.count(), "orphans are removed although a search has failed")
 	s.set(doubt{inUse: true})
 	require.NoError(t, c.pass(t.Context()), "it is no error if data services protect an orphan")
-	require.Equal(t, rs.Shards*(blobs+100), s.count(), "orphans are gone although data services protect them")
+	require.Equal(t, rs.Shards*(blobs+101), s.count(), "orphans are gone although data services protect them")
 	s.set(doubt{})
+	clear(s.asked)
 	require.NoError(t, c.pass(t.Context()), "the pass fails although nothing is wrong")
-	require.Equal(t, rs.Shards*blobs, s.count(), "the pass does not remove exactly the orphans")
+	require.Equal(t, 1, s.asked["referenced now"], "the orphans of several pages do not share a batch")
+	require.Equal(t, rs.Shards*(blobs+1), s.count(), "the pass does not remove exactly the orphans")
 	require.EqualValues(t, 100, c.state.Get().OrphansRemoved, "the report does not count each orphan once")
-	require.EqualValues(t, blobs+100, c.state.Get().Blobs, "the report does not count each blob once")
+	require.EqualValues(t, blobs+101, c.state.Get().Blobs, "the report does not count each blob once")
 }
 
-// TestCollectorKeepsUp has more orphans than fit into one pass. The collector must get to the end without a pause, and
-// then pause, even if it could remove nothing. Live uploads must not cause extra passes.
+// TestCollectorKeepsUp has orphans for many batches. The collector must try them all in one walk,
+// and then pause, even if it could remove nothing.
 func TestCollectorKeepsUp(t *testing.T) {
-	const many = maxFound + 10
+	const many = 400
 	for name, test := range map[string]struct {
 		first          kind // of many blobs; one more orphan follows
 		doubt          doubt
@@ -102,12 +104,12 @@ func TestCollectorKeepsUp(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newStore(0)
-				s.shards = map[string][]string{"0": nil} // one data service keeps the test quick
+				s := newOneDiskStore()
 				s.add(many, test.first)
 				s.add(1, expected)
 				s.set(test.doubt)
 				c := s.collector()
+				c.batchOrphans = 10
 				c.live = func() ([]string, error) {
 					if s.asked["refresh"] > 2 {
 						return nil, errors.New("a busy loop") // it would hang the test
@@ -116,12 +118,11 @@ func TestCollectorKeepsUp(t *testing.T) {
 				}
 				go c.Run(t.Context())
 				synctest.Wait()
-				require.Equal(t, test.left, s.count(), "the next pass does not continue at found.next")
+				require.Equal(t, test.left, s.count(), "the pass does not reach the last orphan")
 				require.Equal(t, test.removals, s.asked["remove"], "the passes do not try each orphan exactly once")
 				time.Sleep(retryPause - time.Second)
 				synctest.Wait()
-				require.Equal(t, 1+test.removals/maxFound, s.asked["refresh"],
-					"the collector does not pause: is c.resume empty at the end?")
+				s.requireWalks(t, 1)
 			})
 		})
 	}
@@ -142,6 +143,7 @@ func TestOneCannotRemove(t *testing.T) {
 	s.set(doubt{})
 	require.NoError(t, c.RunOnce(t.Context()))
 	require.Zero(t, s.count())
+	require.NotZero(t, c.state.Get().LastRemoval)
 	require.EqualValues(t, 10, c.state.Get().OrphansRemoved)
 	require.EqualValues(t, 10*rs.Shards, c.state.Get().BytesFreed)
 }
@@ -184,9 +186,9 @@ func (s *spy) Refresh(ctx context.Context) error {
 	return s.store.Refresh(ctx)
 }
 
-func (s *spy) Referenced(ctx context.Context, hashes []hash.Hash) (es.BlobSet, error) {
+func (s *spy) Snapshot(ctx context.Context, scope es.Scope) (*es.Snapshot, error) {
 	s.see(ctx, "search")
-	return s.store.Referenced(ctx, hashes)
+	return s.store.Snapshot(ctx, scope)
 }
 
 func (s *spy) ReferencedNow(ctx context.Context, hashes []hash.Hash) (es.BlobSet, error) {
@@ -213,12 +215,18 @@ func (s *spy) Save(ctx context.Context, v any) error {
 // miss new versions, and their leases would look old. Each batch needs its own clocks, because they expire.
 func TestClocksComeFirst(t *testing.T) {
 	s := &spy{store: newStore(1)}
-	s.add(batchOrphans+1, expected)
+	s.add(11, expected)
 	s.add(1, unexpected)
 	c, ctx := spyOn(t, s)
+	c.batchOrphans = 10
+	c.syncJournal = func(ctx context.Context) (int64, error) {
+		s.see(ctx, "journal")
+		return 0, nil
+	}
 	require.NoError(t, c.pass(ctx), "the pass fails although nothing is wrong")
 	steps := slices.DeleteFunc(s.steps, func(step string) bool { return step == "save" })
-	require.Equal(t, []string{"refresh", "search", "clocks", "confirm", "remove", "clocks", "confirm", "remove"}, steps,
+	batch := []string{"clocks", "confirm", "journal", "remove"}
+	require.Equal(t, slices.Concat([]string{"refresh", "journal", "search"}, batch, batch), steps,
 		"the pass must refresh and search, and then for each batch ask for the time, confirm and remove")
 	require.False(t, s.foreign, "a step of the pass does not get ctx, so it cannot be canceled")
 }
@@ -228,15 +236,16 @@ func TestClocksComeFirst(t *testing.T) {
 func TestDoubtEndsPass(t *testing.T) {
 	failure := errors.New("failure")
 	for step, d := range map[string]doubt{
-		"inventory.ReadClocks": {live: failure}, "c.refresh": {refresh: failure}, "c.findOrphans": {removed: failure},
+		"inventory.ReadClocks": {live: failure}, "c.refresh": {refresh: failure}, "c.walk": {snapshot: failure},
 		"c.confirmOrphans": {referencedNow: failure},
+		"Referenced":       {referenced: failure}, "Removed": {removed: failure},
 	} {
 		s := &spy{store: newStore(1)}
 		s.add(1, unexpected)
 		c, ctx := spyOn(t, s)
 		require.NoError(t, c.pass(ctx), "the pass fails although nothing is wrong")
 		s.add(1, expected)
-		c.resume, s.steps = "00", nil
+		s.steps = nil
 		c.live = func() ([]string, error) { // the counter and the search still get an answer
 			addresses, _ := s.live()
 			if !slices.Contains(s.steps, "search") {
@@ -244,13 +253,14 @@ func TestDoubtEndsPass(t *testing.T) {
 			}
 			return addresses, d.live
 		}
-		s.set(doubt{refresh: d.refresh, removed: d.removed, referencedNow: d.referencedNow})
+		ofMetadata := d
+		ofMetadata.live = nil
+		s.set(ofMetadata)
 		err := c.pass(ctx)
 		require.ErrorContains(t, err, "failure", "the pass does not return the error of %s", step)
 		require.NotErrorIs(t, err, errRemain, "the error of %s wraps errRemain, but the pass has not reached its end", step)
 		require.NotContains(t, s.steps, "remove", "the pass removes orphans although %s has failed", step)
 		require.NotContains(t, s.steps, "save", "the pass calls c.saveFirstSeen although %s has failed", step)
-		require.Equal(t, "00", c.resume, "the pass changes c.resume although %s has failed", step)
 	}
 }
 
@@ -271,35 +281,36 @@ func TestPassReachesItsEnd(t *testing.T) {
 			s := &spy{store: newStore(0)}
 			s.add(test.unexpected, unexpected)
 			c, ctx := spyOn(t, s)
-			c.resume = "00"
 			require.NoError(t, c.pass(ctx), "the pass fails although nothing is wrong")
-			require.Empty(t, c.resume, "a pass that has nothing to remove does not put found.next into c.resume")
 			time.Sleep(orphanAge)
 			s.add(1, expected)
 			s.add(1, unexpected) // too young to go, so there is something to remember
 			s.set(doubt{readOnly: test.readOnly})
-			c.resume, s.steps, s.unsaved = "00", nil, test.unsaved
+			s.steps = nil
+			s.unsaved = test.unsaved
 			err := c.pass(ctx)
 			require.ErrorContains(t, err, test.want, "the pass does not return the error of %s", step)
 			require.ErrorIs(t, err, errRemain, "the error of %s does not wrap errRemain", step)
 			require.Equal(t, test.left, s.count(), "if %s fails, the pass does not remove exactly what it may", step)
 			require.Contains(t, s.steps, "save", "if %s fails, the pass does not call c.saveFirstSeen", step)
-			require.Empty(t, c.resume, "if %s fails, the pass does not put found.next into c.resume", step)
 		})
 	}
 }
 
-// TestResumesAfterTooMany checks that unexpected orphans which fill a pass do not hide the expected ones behind them.
+// TestResumesAfterTooMany checks that unexpected orphans which fill a batch do not hide the expected ones behind them.
 func TestResumesAfterTooMany(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newStore(0)
-		s.shards = map[string][]string{"0": nil} // one data service keeps the test quick
-		s.add(maxFound, unexpected)
-		s.add(1, expected)
+		s := newOneDiskStore()
+		s.add(100, unexpected)
 		c := s.collector()
-		c.cfg.OrphanAge, c.cfg.UploadAge = 0, 0 // the orphans are old enough at once
+		c.batchOrphans = 10
+		require.NoError(t, c.pass(t.Context()))
+
+		time.Sleep(orphanAge)
+		s.add(1, expected)
 		require.ErrorIs(t, c.pass(t.Context()), errRemain, "the error for too many orphans does not wrap errRemain")
-		require.NotEmpty(t, c.resume, "if c.checkLimit fails, the pass does not put found.next into c.resume")
+		require.Equal(t, 100, s.count())
+		s.requireWalks(t, 2)
 	})
 }
 
@@ -329,24 +340,26 @@ func TestNoClockNoRemoval(t *testing.T) {
 	require.NotContains(t, s.asked, "remove")
 }
 
-// TestBatches has an orphan in each partition. The larger the store, the fewer of them share a search.
+// TestBatches has an orphan in each partition, and needs several snapshots. Only the number of
+// orphans may decide how often the collector writes markers and waits for the journal.
 func TestBatches(t *testing.T) {
-	var orphans []inventory.Blob
-	for partition := range numPartitions {
-		orphans = append(orphans, inventory.Blob{Hash: hash.Hash{byte(partition)}})
-	}
+	s := newOneDiskStore()
+	s.step = 1 << 56
+	s.snapshotBlobs = 50
+	s.add(255, expected)
+	c := s.collector()
+	c.batchOrphans = 100
 
-	for numBlobs, want := range map[int64]int{1000: 1, 4 * batchBlobs: 4, 1000 * batchBlobs: numPartitions} {
-		batches := candidates{expected: orphans[100:], unexpected: orphans[:100], numBlobs: numBlobs}.batches()
-		require.Len(t, batches, want)
-		require.Equal(t, orphans, slices.Concat(batches...), "the batches must have each orphan once, sorted")
-	}
+	require.NoError(t, c.pass(t.Context()))
+	require.Zero(t, s.count())
+	require.Greater(t, s.asked["snapshot"], 3)
+	require.Equal(t, 3, s.asked["referenced now"])
 }
 
 // TestCanceledPassStops checks that maintenance can be stopped in the middle of its removals.
 func TestCanceledPassStops(t *testing.T) {
 	s := &spy{store: newStore(0)}
-	s.add(3, expected)
+	s.add(roundOrphans+2, expected)
 	c, ctx := spyOn(t, s)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -30,10 +30,12 @@ type store struct {
 	uploadRecords // likewise
 
 	mu                  sync.Mutex
-	blobs               uint64 // added so far
+	last, step          uint64 // the start of the highest hash, and the distance to the next
+	snapshotBlobs       int    // the most that fit into a snapshot
+	afterSnapshot       func() // is called once
 	referenced, removed es.BlobSet
 	records             []es.Record
-	kept                []es.Blob           // by the last DropLists
+	kept                []hash.Hash         // by the last DropLists
 	droppedBefore       time.Time           // likewise
 	refreshTakes        time.Duration       // after it has made the versions visible
 	shards              map[string][]string // sorted names by address
@@ -47,7 +49,7 @@ type store struct {
 // doubt says what is wrong with the responses.
 type doubt struct {
 	live, refresh, referenced, removed error
-	secondSearch, referencedNow        error
+	snapshot, referencedNow            error
 	clocks, lists, inUse               bool   // no data service responds, or all refuse removals
 	readOnly                           string // a data service that cannot remove
 }
@@ -68,8 +70,16 @@ func newStore(versions int) *store {
 		referenced: es.BlobSet{}, removed: es.BlobSet{}, asked: map[string]int{},
 		shards:    map[string][]string{"0": nil, "1": nil, "2": nil, "3": nil, "4": nil, "5": nil},
 		firstSeen: savedDocument("{}"), counter: savedDocument("{}"),
+		step: 1, snapshotBlobs: 1_000_000,
 	}
 	s.add(versions, ofVersion)
+	return s
+}
+
+// newOneDiskStore returns an empty store with one data service, which keeps a large test quick.
+func newOneDiskStore() *store {
+	s := newStore(0)
+	s.shards = map[string][]string{"0": nil}
 	return s
 }
 
@@ -100,8 +110,8 @@ func (s *store) add(n int, k kind) {
 	addresses := slices.Sorted(maps.Keys(s.shards))
 	for range n {
 		var content hash.Hash
-		s.blobs++
-		binary.BigEndian.PutUint64(content[:], s.blobs)
+		s.last += s.step
+		binary.BigEndian.PutUint64(content[:], s.last)
 		for shard, address := range addresses {
 			s.shards[address] = append(s.shards[address], rs.Name(content, shard))
 		}
@@ -200,12 +210,32 @@ func (s *store) Refresh(context.Context) error {
 	return s.ask("refresh").refresh
 }
 
+func (s *store) Snapshot(_ context.Context, scope es.Scope) (*es.Snapshot, error) {
+	d := s.ask("snapshot")
+	snapshot := es.NewSnapshot(scope, s.snapshotBlobs)
+	for blobHash, reference := range s.referenced {
+		if reference.ByVersion {
+			snapshot.Add(es.InVersion, es.Blob{Hash: blobHash})
+		} else {
+			snapshot.Add(es.InUpload, es.Blob{Hash: blobHash})
+		}
+	}
+	for blobHash := range s.removed {
+		snapshot.Add(es.RemovedVersion, es.Blob{Hash: blobHash})
+	}
+	snapshot.Sort()
+	s.mu.Unlock()
+
+	if do := s.afterSnapshot; do != nil {
+		s.afterSnapshot = nil
+		do()
+	}
+	return snapshot, d.snapshot
+}
+
 func (s *store) Referenced(_ context.Context, hashes []hash.Hash) (es.BlobSet, error) {
 	defer s.mu.Unlock()
 	d := s.ask("referenced")
-	if s.asked["referenced"] > 1 && d.referenced == nil {
-		d.referenced = d.secondSearch
-	}
 	return pick(s.referenced, hashes), d.referenced
 }
 
@@ -233,10 +263,16 @@ func pick(from es.BlobSet, hashes []hash.Hash) es.BlobSet {
 	return found
 }
 
-func (s *store) DropLists(_ context.Context, before time.Time, keep []es.Blob) error {
+func (s *store) DropLists(_ context.Context, before time.Time, keep func(hash.Hash) bool) error {
 	defer s.mu.Unlock()
 	s.ask("drop")
-	s.kept, s.droppedBefore = keep, before
+	s.droppedBefore = before
+	s.kept = nil
+	for blobHash := range s.removed {
+		if keep(blobHash) {
+			s.kept = append(s.kept, blobHash)
+		}
+	}
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/inventory"
 	"gostore/common/hash"
 )
 
@@ -22,8 +23,9 @@ const (
 	maxFirstSeen = 200_000
 	// keyLength is how many hex digits of a hash identify an orphan in that document.
 	keyLength = 16
-	// maxLeftovers limits the memory for leftovers.
-	maxLeftovers = 3 * maxFound
+	// maxSingles is how many orphans get an entry of their own there. The rest of the document has
+	// room for one entry for each group.
+	maxSingles = maxFirstSeen - numGroups
 )
 
 // checkLimit returns an error if there are too many unexpected orphans: so many that failed PUTs
@@ -43,38 +45,104 @@ func (c *Collector) checkLimit(found candidates) error {
 	return nil
 }
 
+// addUnexpected notes that this pass has seen a group of unexpected orphans.
+func (c *Collector) addUnexpected(found *candidates, orphans group) {
+	found.numUnexpected += found.firstSeen.record(orphans, c.cfg)
+
+	old := found.firstSeen.oldAmong(orphans, c.cfg)
+	if len(found.old)+len(old) > c.batchOrphans {
+		found.isFull = true
+		return
+	}
+	found.old = append(found.old, old...)
+}
+
+// queueUnexpected adds the unexpected orphans that are old enough to queue. If they did not fit
+// into found, it walks the store once more. That walk takes only orphans that the first one has
+// counted.
+func (c *Collector) queueUnexpected(ctx context.Context, found candidates, queue *removalQueue) error {
+	if !found.isFull {
+		return queue.add(ctx, found.old)
+	}
+
+	return c.walk(ctx, func(_ inventory.Page, unexpected []group) error {
+		var old []inventory.Blob
+		for _, orphans := range unexpected {
+			old = append(old, found.firstSeen.oldAmong(orphans, c.cfg)...)
+		}
+		return queue.add(ctx, old)
+	})
+}
+
 // firstSeen says when each unexpected orphan was first seen, in milliseconds since 1970, by the
 // start of its hash. Elasticsearch stores these times, because with -once every pass is a new
 // process.
+//
+// If there are too many orphans for that, each further group shares one entry. Its key depends on
+// all members, so a new orphan never inherits the age of the others: the group starts again.
 type firstSeen struct {
-	Current  map[string]int64 `json:"first"` // the orphans that this pass has found
-	previous map[string]int64 // those that the previous pass has found
-	now      time.Time        // zero if the clock is wrong
+	Current    map[string]int64 `json:"first"` // the orphans that this pass has found; 0 for new ones
+	previous   map[string]int64 // those that the previous pass has found
+	now        time.Time        // when the walk began; zero if the clock is wrong
+	maxSingles int
 }
 
-// record notes that this pass has seen an unexpected orphan. The orphan counts toward the limit of
-// checkLimit if it was first seen OrphanAge ago, or if s.Current is full. It is old enough to be
-// removed when UploadAge has passed too.
-func (s *firstSeen) record(orphan hash.Hash, cfg Config) (countsTowardLimit, isOld bool) {
+// record notes that this pass has seen a group, and returns how many of its orphans count toward
+// the limit of checkLimit: those that were first seen OrphanAge ago, or all if they share an entry.
+func (s *firstSeen) record(orphans group, cfg Config) (count int64) {
 	if s.now.IsZero() {
-		return false, false
+		return 0
 	}
-	if len(s.Current) == maxFirstSeen {
-		return true, false
+	if len(s.Current)+len(orphans) > s.maxSingles {
+		s.carryOver(orphans.key())
+		return int64(len(orphans))
 	}
 
-	key := orphan.Hex()[:keyLength]
-	now := s.now.UnixMilli()
+	for _, orphan := range orphans {
+		key := keyOf(orphan.Hash)
+		s.carryOver(key)
+		if s.hasAge(key, cfg.OrphanAge) {
+			count++
+		}
+	}
+	return count
+}
+
+// carryOver adds an entry, with its time from the previous pass if it has one.
+func (s *firstSeen) carryOver(key string) {
 	first := s.previous[key]
-	if first == 0 || first > now {
-		first = now
+	if first > s.now.UnixMilli() {
+		first = 0 // a wrong clock has saved it
 	}
 	s.Current[key] = first
+}
 
-	age := time.Duration(now-first) * time.Millisecond
-	countsTowardLimit = age >= cfg.OrphanAge
-	isOld = age >= max(cfg.OrphanAge, cfg.UploadAge)
-	return countsTowardLimit, isOld
+// hasAge reports whether this pass has recorded an entry that is at least so old.
+func (s *firstSeen) hasAge(key string, age time.Duration) bool {
+	first := s.Current[key]
+	return first != 0 && s.now.Sub(time.UnixMilli(first)) >= age
+}
+
+// oldAmong returns the orphans of a group that this pass has recorded, and that are old enough to
+// be removed.
+func (s *firstSeen) oldAmong(orphans group, cfg Config) []inventory.Blob {
+	minAge := max(cfg.OrphanAge, cfg.UploadAge)
+	if s.hasAge(orphans.key(), minAge) {
+		return orphans
+	}
+
+	var old []inventory.Blob
+	for _, orphan := range orphans {
+		if s.hasAge(keyOf(orphan.Hash), minAge) {
+			old = append(old, orphan)
+		}
+	}
+	return old
+}
+
+// keyOf returns the key of a hash in firstSeen.
+func keyOf(blobHash hash.Hash) string {
+	return blobHash.Hex()[:keyLength]
 }
 
 // loadFirstSeen loads the times at which earlier passes first saw the unexpected orphans.
@@ -85,9 +153,10 @@ func (c *Collector) loadFirstSeen(ctx context.Context) (*firstSeen, error) {
 	}
 
 	return &firstSeen{
-		Current:  map[string]int64{},
-		previous: saved.Current,
-		now:      c.clock.Now(),
+		Current:    map[string]int64{},
+		previous:   saved.Current,
+		now:        c.clock.Now(),
+		maxSingles: c.maxSingles,
 	}, nil
 }
 
@@ -95,6 +164,14 @@ func (c *Collector) loadFirstSeen(ctx context.Context) (*firstSeen, error) {
 func (c *Collector) saveFirstSeen(ctx context.Context, times *firstSeen) error {
 	if times.now.IsZero() {
 		return nil // the clock is wrong, so this pass has recorded nothing
+	}
+
+	// A new orphan may have appeared hours after the pass began, so its age counts from the end.
+	end := c.clock.Now().UnixMilli()
+	for key, first := range times.Current {
+		if first == 0 {
+			times.Current[key] = end
+		}
 	}
 	if maps.Equal(times.Current, times.previous) {
 		return nil
@@ -105,45 +182,4 @@ func (c *Collector) saveFirstSeen(ctx context.Context, times *firstSeen) error {
 		return nil // another maintenance program has just saved its own
 	}
 	return err
-}
-
-// leftovers are the blobs that a pass has found on disk and in tombstones, but in no version. Their
-// tombstones must go on listing them, or they would become unexpected orphans.
-type leftovers struct {
-	blobs    []es.Blob
-	searched time.Time // when the pass began; zero if there may be more leftovers
-}
-
-// add adds the leftovers of a page. isComplete is false if a data service is down, and may have
-// more. In that case, or if there are too many, add empties l, which marks it as incomplete.
-func (l *leftovers) add(removed, referenced es.BlobSet, isComplete bool) {
-	for blobHash, reference := range removed {
-		if reference.ByVersion && !referenced[blobHash].ByVersion {
-			l.blobs = append(l.blobs, es.Blob{Hash: blobHash, Size: reference.Size})
-		}
-	}
-
-	if !isComplete || len(l.blobs) > maxLeftovers {
-		*l = leftovers{}
-	}
-}
-
-// areComplete reports whether the last pass has found all leftovers in the store.
-func (l *leftovers) areComplete() bool {
-	return !l.searched.IsZero()
-}
-
-// dropLists removes the list of blobs from each tombstone that lists no leftover. An error wraps
-// errRemain.
-func (c *Collector) dropLists(ctx context.Context) error {
-	if !c.leftovers.areComplete() {
-		return nil
-	}
-
-	// Recent tombstones keep their lists, because the last pass may still have seen their versions.
-	before := c.leftovers.searched.Add(-c.cfg.OrphanAge)
-	if err := c.references.DropLists(ctx, before, c.leftovers.blobs); err != nil {
-		return fmt.Errorf("%w: %w", errRemain, err)
-	}
-	return nil
 }

@@ -99,10 +99,12 @@ func TestListsAreDropped(t *testing.T) {
 	s := newStore(10)
 	s.add(3, expected)
 	c := s.collector()
+	s.set(doubt{inUse: true})
 	require.NoError(t, c.RunOnce(t.Context()))
 	require.Len(t, s.kept, 3)
+	s.set(doubt{})
 	require.NoError(t, c.RunOnce(t.Context()))
-	require.Empty(t, s.kept)
+	require.Empty(t, s.kept, "blobs that the pass has removed count as leftovers")
 	c.state.NoteUp([]string{"a data service that goes down"}, time.Hour)
 	require.NoError(t, c.RunOnce(t.Context()))
 	require.Equal(t, 2, s.asked["drop"])
@@ -114,6 +116,7 @@ func TestSlowRefreshDropsNoNewList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, began := newStore(10), time.Now()
 		s.refreshTakes = 2 * orphanAge
+		s.afterSnapshot = func() { time.Sleep(time.Hour) }
 		require.NoError(t, s.collector().RunOnce(t.Context()))
 		require.Equal(t, began.Add(-orphanAge), s.droppedBefore)
 	})

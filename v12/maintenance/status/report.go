@@ -36,6 +36,7 @@ type Report struct {
 
 	Passes          int64     `json:"passes"`       // of the collector
 	LastPass        time.Time `json:"lastPass"`     // end of the last complete pass
+	LastRemoval     time.Time `json:"-"`            // of any garbage, by this process
 	Stopped         string    `json:"stopped"`      // why the latest pass stopped early, or ""
 	ExpiryPaused    string    `json:"expiryPaused"` // why nothing expires by age, or ""
 	Blobs           int64     `json:"contents"`

@@ -73,6 +73,15 @@ func TestCollector(t *testing.T) {
 	}
 }
 
+// TestLongPass checks that a pass is not overdue as long as it removes garbage.
+func TestLongPass(t *testing.T) {
+	r := status.Report{Time: ago(0), LastPass: ago(day), LastRemoval: ago(time.Hour)}
+	requireCheck(t, "^ok", checkCollector(r))
+
+	r.LastRemoval = ago(4 * time.Hour)
+	requireCheck(t, "^failed.*overdue", checkCollector(r))
+}
+
 func TestJournal(t *testing.T) {
 	for want, change := range map[string]func(r *status.Report){
 		"^ok":                func(*status.Report) {},

@@ -92,12 +92,15 @@ func checkCollector(r status.Report) status.Check {
 	c := newCheck(Collector, r.LastPass)
 	stopped := cmp.Or(r.Stopped, r.ExpiryPaused)
 
+	// A pass that removes millions of orphans may take a day.
+	idle := min(r.Age(r.LastPass), r.Age(r.LastRemoval))
+
 	switch {
 	case stopped != "":
 		c.fail("the collector has stopped: %s", stopped)
 	case r.LastPass.IsZero():
 		c.unknown("the collector has not completed a pass yet")
-	case r.Age(r.LastPass) > 3*max(r.PassInterval, time.Hour):
+	case idle > 3*max(r.PassInterval, time.Hour):
 		c.fail("the collector is overdue: %s", orPause(r, "its pass has not ended yet"))
 	}
 	return c.Check

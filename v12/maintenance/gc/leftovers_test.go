@@ -1,0 +1,67 @@
+package gc
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/es"
+	"gostore/common/hash"
+)
+
+// TestBusyStoreDropsLists has more leased orphans than a search could exclude by name. The other
+// tombstones must still lose their lists, and old uploads their records.
+func TestBusyStoreDropsLists(t *testing.T) {
+	s := newOneDiskStore()
+	s.add(10, expected)
+	s.removed[hash.Hash{1}] = es.Reference{ByVersion: true} // its shards are gone
+	s.set(doubt{inUse: true})
+	c := s.collector()
+	require.NoError(t, c.pass(t.Context()))
+
+	for i := range 100_000 { // a pass with so many would take a second
+		c.leftovers.add(hash.Hash{2, byte(i >> 16), byte(i >> 8), byte(i)})
+	}
+
+	require.NoError(t, c.cleanMetadata(t.Context()))
+	require.Len(t, s.kept, 10)
+	require.True(t, c.mayRemoveRecords(es.Record{Ended: true}))
+}
+
+// TestLeftoversKeepTheirLists checks each reason for which the blob of a removed version stays on
+// disk. Without its list it could become an unexpected orphan.
+func TestLeftoversKeepTheirLists(t *testing.T) {
+	blob := hash.Hash{7: 1}
+	for name, prepare := range map[string]func(*store){
+		"a removal fails":    func(s *store) { s.set(doubt{readOnly: "2"}) },
+		"a clock is missing": func(s *store) { s.set(doubt{clocks: true}) },
+		"an upload needs it": func(s *store) { s.referenced[blob] = es.Reference{} },
+		"a later upload needs it": func(s *store) {
+			s.afterSnapshot = func() { s.referenced[blob] = es.Reference{} }
+		},
+	} {
+		s := newStore(0)
+		s.add(1, expected)
+		prepare(s)
+
+		require.False(t, mustStop(s.collector().RunOnce(t.Context())), name)
+		require.Equal(t, []hash.Hash{blob}, s.kept, name)
+	}
+}
+
+// TestTooManyLeftovers checks that the limit on memory neither loses a leftover nor stops the
+// cleaning.
+func TestTooManyLeftovers(t *testing.T) {
+	l := newLeftovers(time.Now())
+	l.prefixes = make([]uint64, maxLeftovers)
+	for _, first := range []byte{3, 2, 4} {
+		l.add(hash.Hash{first})
+	}
+
+	require.Equal(t, maxLeftovers, len(l.prefixes))
+	require.True(t, l.areComplete())
+	require.False(t, l.mayHave(hash.Hash{1}))
+	require.True(t, l.mayHave(hash.Hash{2}))
+	require.True(t, l.mayHave(hash.Hash{4}))
+}
