@@ -144,14 +144,14 @@ func (r References) fieldOf(origin Origin) blobField {
 	return field
 }
 
-// referenceFields returns the fields that list the blobs that are needed. The uploads come first, so
-// a piece that passes from an upload to a version is not missed.
+// referenceFields returns the fields that list the blobs that are needed. The uploads come first,
+// so a piece that passes from an upload to a version is not missed.
 func (r References) referenceFields() []blobField {
 	return []blobField{r.fieldOf(InUpload), r.fieldOf(InSegment), r.fieldOf(InVersion)}
 }
 
-// eachEntry calls do for each text in the decoded value of a field. Like Elasticsearch, it accepts a
-// single text as well as lists, so a damaged document still protects its blobs.
+// eachEntry calls do for each text in the decoded value of a field. Like Elasticsearch, it accepts
+// a single text as well as lists, so a damaged document still protects its blobs.
 func eachEntry(value any, do func(entry string)) {
 	switch value := value.(type) {
 	case string:

@@ -11,8 +11,8 @@ import (
 	"gostore/common/hash"
 )
 
-// A snapshot is minutes old when a pass uses it. So before a blob is removed or called lost, a search
-// for just such candidates decides.
+// A snapshot is minutes old when a pass uses it. So before a blob is removed or called lost, a
+// search for just such candidates decides.
 
 // maxCandidates is the number of hashes in one search. Each is a clause, and Elasticsearch allows
 // 1,024.
@@ -47,9 +47,9 @@ func (r References) findInField(ctx context.Context, field blobField, hashes []h
 
 // findDocuments returns the ID of one document for each of the hashes that a field lists.
 //
-// The documents of one blob may fill a response, and hide those of the others. So findDocuments asks
-// again for the hashes that it has not seen. Only a response with nothing but markers shows that no
-// document lists them.
+// The documents of one blob may fill a response, and hide those of the others. So findDocuments
+// asks again for the hashes that it has not seen. Only a response with nothing but markers shows
+// that no document lists them.
 func (r References) findDocuments(
 	ctx context.Context, field blobField, hashes []hash.Hash,
 ) (map[hash.Hash]string, error) {
@@ -118,7 +118,8 @@ func (r References) searchHashes(
 	return found, nil
 }
 
-// readLists calls do for the entries that some documents have in a field, or had until their removal.
+// readLists calls do for the entries that some documents have in a field, or had until their
+// removal.
 func (r References) readLists(ctx context.Context, field blobField, ids []string, do func(string)) error {
 	for batch := range slices.Chunk(ids, longLists) {
 		var items []*elastic.MultiGetItem

@@ -25,8 +25,8 @@ func entryOf(content string) string {
 	return fmt.Sprintf(`"%s:%d"`, blobOf(content).Hash.Hex(), len(content))
 }
 
-// TestSharedBlobHidesNoOther stores one candidate again under many keys. If their hits hid the other
-// one, the collector would remove the blob of an object.
+// TestSharedBlobHidesNoOther stores one candidate again under many keys. If their hits hid the
+// other one, the collector would remove the blob of an object.
 func TestSharedBlobHidesNoOther(t *testing.T) {
 	s := newServer(t)
 	client := s.client(t)

@@ -10,8 +10,8 @@ import (
 // for each page of blobs would cost the whole index each time, because an object with many pieces
 // has some in every range of hashes.
 
-// The size of a scroll's pages is fixed, and a search cannot ask how long a list is. So the documents
-// that may have a long one get a scroll of their own.
+// The size of a scroll's pages is fixed, and a search cannot ask how long a list is. So the
+// documents that may have a long one get a scroll of their own.
 const (
 	shortLists = 2000 // documents in a page, if each lists one blob or a few
 	longLists  = 16   // if each may list 32,768 blobs, in 2.5 MB
@@ -52,9 +52,9 @@ type documentGroup struct {
 	pageSize int
 }
 
-// documentGroups returns the groups in the order in which a blob passes through them: from an upload
-// to a version, from a part to the assembled object, and from there to a tombstone. So a blob that
-// moves on between two scrolls is found by the later one.
+// documentGroups returns the groups in the order in which a blob passes through them: from an
+// upload to a version, from a part to the assembled object, and from there to a tombstone. So a
+// blob that moves on between two scrolls is found by the later one.
 func documentGroups(scope Scope) []documentGroup {
 	has := elastic.NewExistsQuery
 	long := elastic.NewBoolQuery().Should(has("summary"), rangeQuery{Field: "size", AtLeast: largeObject})

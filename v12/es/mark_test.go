@@ -29,8 +29,8 @@ func continuesScroll(r *http.Request) bool {
 	return r.Method == http.MethodPost && r.URL.Path == "/_search/scroll"
 }
 
-// TestSnapshotIsCompleteOrFails loses the second page of a scroll. No check would notice the missing
-// references, so a count would call their blobs safe.
+// TestSnapshotIsCompleteOrFails loses the second page of a scroll. No check would notice the
+// missing references, so a count would call their blobs safe.
 func TestSnapshotIsCompleteOrFails(t *testing.T) {
 	s, setFault := newServer(t).behindProxy(t)
 	references := referencesOf(t, s.client(t))
@@ -79,8 +79,8 @@ func TestPartialSnapshot(t *testing.T) {
 	})
 }
 
-// TestSnapshotOfRewrittenDocuments writes all documents again before each page, as Confirm does. That
-// gives them new sequence numbers, and new places in the index.
+// TestSnapshotOfRewrittenDocuments writes all documents again before each page, as Confirm does.
+// That gives them new sequence numbers, and new places in the index.
 func TestSnapshotOfRewrittenDocuments(t *testing.T) {
 	s, setFault := newServer(t).behindProxy(t)
 	references := referencesOf(t, s.client(t))
@@ -97,8 +97,8 @@ func TestSnapshotOfRewrittenDocuments(t *testing.T) {
 	require.Len(t, referenced, threePages)
 }
 
-// TestSnapshotFollowsMovingBlobs passes a piece from its upload to a version before each scroll of a
-// snapshot, and a part to its object before the last. All these blobs are needed the whole time.
+// TestSnapshotFollowsMovingBlobs passes a piece from its upload to a version before each scroll of
+// a snapshot, and a part to its object before the last. All these blobs are needed the whole time.
 func TestSnapshotFollowsMovingBlobs(t *testing.T) {
 	ctx := t.Context()
 	direct := newServer(t)
@@ -137,8 +137,8 @@ func TestSnapshotFollowsMovingBlobs(t *testing.T) {
 	require.Equal(t, sizesOf(append(pieces, "part")...), sizesIn(referenced))
 }
 
-// TestSnapshotOfReadOnlyIndex checks that counts go on while the disk of Elasticsearch is full, and that
-// "ok-to-stop" gets no evidence.
+// TestSnapshotOfReadOnlyIndex checks that counts go on while the disk of Elasticsearch is full, and
+// that "ok-to-stop" gets no evidence.
 func TestSnapshotOfReadOnlyIndex(t *testing.T) {
 	s := newServer(t)
 	client := s.client(t)
@@ -154,8 +154,8 @@ func TestSnapshotOfReadOnlyIndex(t *testing.T) {
 	require.Error(t, errorOf(references.Snapshot(t.Context(), scope)))
 }
 
-// TestLongListsComeInShortPages counts the pages after the first. Thousands of the longest lists in one
-// response would exhaust the heap of Elasticsearch.
+// TestLongListsComeInShortPages counts the pages after the first. Thousands of the longest lists in
+// one response would exhaust the heap of Elasticsearch.
 func TestLongListsComeInShortPages(t *testing.T) {
 	s, setFault := newServer(t).behindProxy(t)
 	references := referencesOf(t, s.client(t))

@@ -17,8 +17,8 @@ const (
 	clearTimeout   = time.Second // short, because it delays a shutdown
 )
 
-// scroll is a search that returns all its hits, page by page, in the order in which they are stored.
-// All pages come from the same copy of the index, as it was at the first request.
+// scroll is a search that returns all its hits, page by page, in the order in which they are
+// stored. All pages come from the same copy of the index, as it was at the first request.
 type scroll struct {
 	index  string
 	query  elastic.Query
@@ -43,8 +43,8 @@ type scrollPage struct {
 // eachPage calls do for each page of a scroll, at least once. It returns nil only if do has seen
 // every hit.
 //
-// Each request moves the scroll on, so one that is sent twice skips a page. We never repeat one, but
-// a proxy might. That is why eachPage counts the hits.
+// Each request moves the scroll on, so one that is sent twice skips a page. We never repeat one,
+// but a proxy might. That is why eachPage counts the hits.
 func (c *Client) eachPage(ctx context.Context, s scroll, do func(scrollPage) error) error {
 	page, err := c.openScroll(ctx, s)
 	if err != nil {

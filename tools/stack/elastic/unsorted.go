@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Chapter 12 searches for references in the order of the index, "_doc". Such a search needs no sorted list of names,
-// so its query may combine clauses freely.
+// Chapter 12 searches for references in the order of the index, "_doc". Such a search needs no
+// sorted list of names, so its query may combine clauses freely.
 
 // unsortedRequest is the body of such a search.
 type unsortedRequest struct {
@@ -108,7 +108,8 @@ func (m matcher) match(c clause) ([]int32, error) {
 	return slices.Compact(found), nil
 }
 
-// collect is like match, but its result is in any order, and may have duplicates and invisible writes.
+// collect is like match, but its result is in any order, and may have duplicates and invisible
+// writes.
 func (m matcher) collect(c clause) ([]int32, error) {
 	for field, prefix := range c.Prefix {
 		found, err := m.withEntry(field, prefix.Value, prefix.Value+missing)

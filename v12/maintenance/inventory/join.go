@@ -44,9 +44,9 @@ func Walk(
 	}
 }
 
-// Join is like Blobs, but it ends at to, and adds to each page what a snapshot says. from and to must
-// lie within the snapshot's range. The snapshot is older than the lists: a blob that it lacks may be
-// new, and one without shards may have been removed on purpose.
+// Join is like Blobs, but it ends at to, and adds to each page what a snapshot says. from and to
+// must lie within the snapshot's range. The snapshot is older than the lists: a blob that it lacks
+// may be new, and one without shards may have been removed on purpose.
 func Join(
 	ctx context.Context, dataClient lister, addresses []string, snapshot *es.Snapshot, from, to string,
 ) iter.Seq2[Page, error] {

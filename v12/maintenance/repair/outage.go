@@ -100,8 +100,8 @@ func (o *Outage) Count(ctx context.Context, progress func(reached hash.Hash)) er
 	return nil
 }
 
-// CheckUnchanged returns an error if, since NewOutage, a data service has stopped, restarted, joined
-// or failed to respond, or a file was found corrupt.
+// CheckUnchanged returns an error if, since NewOutage, a data service has stopped, restarted,
+// joined or failed to respond, or a file was found corrupt.
 func (o *Outage) CheckUnchanged(ctx context.Context) error {
 	if len(o.cluster.responding()) != o.numResponding || o.repairer.observer.hasChanged(ctx, o.cluster) {
 		return errChanged
@@ -127,8 +127,8 @@ func (o *Outage) checkPage(ctx context.Context, page inventory.Page) error {
 	return nil
 }
 
-// recheck returns an error if one of the blobs is really at risk. A PUT, a move or the collector may
-// have been at work since the snapshot.
+// recheck returns an error if one of the blobs is really at risk. A PUT, a move or the collector
+// may have been at work since the snapshot.
 func (o *Outage) recheck(ctx context.Context, blobs []inventory.Blob, sizes es.BlobSet) error {
 	var atRisk inventory.Page
 	risks := map[hash.Hash]string{}

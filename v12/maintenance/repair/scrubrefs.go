@@ -11,8 +11,8 @@ import (
 
 // referencedIn returns the blobs of a page that the scan has to verify.
 //
-// A scan lasts weeks, so its snapshot may be days old. To verify a blob that was removed since does no
-// harm. But the scan skips a blob only if a new search does not find it either.
+// A scan lasts weeks, so its snapshot may be days old. To verify a blob that was removed since does
+// no harm. But the scan skips a blob only if a new search does not find it either.
 func (s *Scrubber) referencedIn(ctx context.Context, page inventory.Page) (es.BlobSet, error) {
 	if err := s.ensureSnapshot(ctx, page); err != nil {
 		return nil, err
@@ -29,8 +29,8 @@ func (s *Scrubber) referencedIn(ctx context.Context, page inventory.Page) (es.Bl
 	return referenced, nil
 }
 
-// ensureSnapshot takes a snapshot, unless the last one covers the page. It stays in memory for days,
-// so it ends where the first hex digit changes: after about a sixteenth of the store.
+// ensureSnapshot takes a snapshot, unless the last one covers the page. It stays in memory for
+// days, so it ends where the first hex digit changes: after about a sixteenth of the store.
 func (s *Scrubber) ensureSnapshot(ctx context.Context, page inventory.Page) error {
 	if s.snapshot != nil && s.snapshot.From <= page.From && page.To <= s.snapshot.To {
 		return nil
