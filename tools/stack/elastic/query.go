@@ -115,6 +115,7 @@ func (c *conditions) addRange(field string, b between) bool {
 // parse sets the conditions, or refuses the query.
 func (c *conditions) parse(q query) error {
 	switch form := c.add(q); form {
+	case "terms _seq_no;": // see withNumbers
 	case "exists name;":
 		c.field, c.to = "name", missing
 	case "exists upload;":

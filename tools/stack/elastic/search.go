@@ -23,6 +23,7 @@ type searchRequest struct {
 	Source       sourceFilter `json:"_source"`
 	DocValues    []string     `json:"docvalue_fields"`
 	SeqNo        bool         `json:"seq_no_primary_term"`
+	Stored       string       `json:"stored_fields"`
 
 	conditions `json:"-"`
 	by         string // the sort, in words
@@ -50,6 +51,8 @@ func (r *searchRequest) prepare() error {
 		return unknown("an aggregation like this")
 	case r.DocValues != nil && fmt.Sprint(r.DocValues) != "[summary]":
 		return unknown("the doc values of %v", r.DocValues)
+	case r.Stored != "" && r.Stored != "_none_":
+		return unknown("the stored field %s", r.Stored)
 	case r.Size < 0:
 		return unknown("a size of %d", r.Size)
 	case r.Size > maxWindow:
@@ -156,6 +159,10 @@ func (s *Server) search(c *call) (any, error) {
 		if err := s.store.show(shown, &h.write, r.Source); err != nil {
 			return nil, err
 		}
+		if r.Stored == "_none_" {
+			delete(shown, "_id")
+			delete(shown, "_source")
+		}
 		list = append(list, shown)
 	}
 	hits := object{"max_score": nil, "hits": list}
@@ -211,6 +218,9 @@ func (s *store) search(name string, r *searchRequest) (result, error) {
 func (x *index) matches(r *searchRequest) iter.Seq[int32] {
 	if r.field == "_seq_no" {
 		return x.inSequence(r)
+	}
+	if numbers, ok := r.Query.Terms["_seq_no"]; ok {
+		return x.inOrder(x.withNumbers(numbers), r)
 	}
 	return x.inOrder(x.candidates(r.conditions), r)
 }

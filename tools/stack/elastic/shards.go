@@ -105,6 +105,20 @@ func (x *index) inSequence(r *searchRequest) iter.Seq[int32] {
 	}
 }
 
+// withNumbers returns the visible writes that have one of these sequence numbers, sorted by key.
+func (x *index) withNumbers(numbers []string) (found []int32) {
+	for _, digits := range numbers {
+		seq, err := strconv.Atoi(digits)
+		exists := err == nil && seq >= 0 && seq < len(x.writes)
+		if exists && x.sees(int32(seq)) && !x.writes[seq].deletes {
+			found = append(found, int32(seq))
+		}
+	}
+
+	slices.SortFunc(found, x.byKey)
+	return slices.Compact(found)
+}
+
 func (s *Server) split(c *call) (any, error) {
 	return s.copyIndex(c, func(from, to int) bool { return to > from && to%from == 0 })
 }
