@@ -36,17 +36,21 @@ func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Positi
 			*after = es.Position{Name: prefix, Version: beforeNewest}
 		}
 
+		limit := PageSize
 		for {
-			page, pageEnd, err := s.Metadata.Page(ctx, prefix, *after, PageSize)
+			page, pageEnd, err := s.Metadata.Page(ctx, prefix, *after, limit)
 			if err != nil {
 				yield(es.Metadata{}, err)
 				return
 			}
 
+			used := 0
 			for _, version := range page {
 				if version.Name < after.Name {
 					continue // the caller has skipped it
 				}
+
+				used++
 				if !yield(version.Metadata, version.Err) {
 					return
 				}
@@ -61,7 +65,24 @@ func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Positi
 			if pageEnd.Name >= after.Name { // otherwise the caller has skipped even further
 				*after = *pageEnd
 			}
+			limit = nextLimit(limit, len(page), used)
 		}
+	}
+}
+
+// nextLimit returns the size of the next page, after the caller has used some of the versions that
+// were read. A listing of large folders uses only the first of each page, so it gets small pages.
+// They grow again, because the next folders may be small enough to share a page.
+func nextLimit(limit, read, used int) int {
+	const smallPage = 2
+
+	switch {
+	case used > 1:
+		return PageSize
+	case read == PageSize:
+		return smallPage
+	default:
+		return min(2*limit, PageSize)
 	}
 }
 

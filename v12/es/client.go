@@ -79,6 +79,8 @@ type Client struct {
 	highestNumbers *lru.Cache[string, int64] // version numbers by object name; may be out of date
 	indexCheckedAt atomic.Pointer[time.Time] // when RecentlyReady last checked the index
 	lastRemoval    atomic.Int64              // see LastRemoval; milliseconds since 1970
+
+	sample sample // keeps the searches of listings short
 }
 
 // role says what a client does before it uses its index.

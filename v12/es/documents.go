@@ -152,9 +152,9 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 	}
 
 	var damageErr error
-	var after []any // where the previous page ended
+	var after *Position // where the previous page ended
 	for {
-		hits, err := c.searchVersions(ctx, name, after)
+		hits, next, err := c.searchVersions(ctx, name, after)
 		if err != nil {
 			return err
 		}
@@ -174,33 +174,48 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 			}
 		}
 
-		if len(hits) < pageSize {
+		if next == nil {
 			return damageErr
 		}
-		after = hits[len(hits)-1].Sort
+		after = next
 	}
 }
 
-// searchVersions returns a page of the versions of an object, or of all objects if name is "".
-// after is the Sort field of the previous page's last hit, or nil for the first page.
-func (c *Client) searchVersions(ctx context.Context, name string, after []any) ([]*elastic.SearchHit, error) {
+// searchVersions returns a page of the versions of an object, or of all objects if name is "". The
+// page may be short or empty. after is nil for the first page, and next is nil for the last.
+func (c *Client) searchVersions(
+	ctx context.Context, name string, after *Position,
+) (hits []*elastic.SearchHit, next *Position, err error) {
 	search := c.es.Search(c.index).
 		Sort("name", ascending).
 		Sort("version", ascending).
-		SearchAfter(after...).
 		FetchSourceContext(withoutBlobLists()).
 		Size(pageSize)
+
+	var from, end string
+	if after != nil {
+		from = after.Name
+		search.SearchAfter(after.Name, after.Version)
+	}
+
 	if name != "" {
 		search.Query(elastic.NewTermQuery("name", name))
 	} else {
-		search.Query(elastic.NewExistsQuery("name")) // skips tombstones, which have no name
+		end, next = c.rangeEnd(ctx, "", from)
+		search.Query(namesBetween(from, end)) // skips tombstones, which have no name
 	}
 
 	found, err := c.runSearch(ctx, search)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return found.Hits.Hits, nil
+
+	hits = found.Hits.Hits
+	if len(hits) == pageSize {
+		last := positionOf(hits[pageSize-1])
+		next = &last
+	}
+	return hits, next, nil
 }
 
 // refresh makes all earlier writes to an index visible to searches.

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"math"
 	"strings"
 	"unicode/utf8"
 
@@ -27,19 +28,16 @@ type Listed struct {
 
 // Page reads up to limit versions after a position, of names that begin with prefix. after.Name
 // must not sort before prefix. Page also returns the position for the next call, or nil at the end.
-// It may miss changes after the last RefreshVersions.
+// Only that nil ends a list: any page may be short, or empty.
+//
+// Page may miss changes after the last RefreshVersions.
 func (c *Client) Page(ctx context.Context, prefix string, after Position, limit int) ([]Listed, *Position, error) {
-	nameRange := rangeQuery{Field: "name", AtLeast: after.Name}
-	if prefix != "" {
-		nameRange.Below = Following(prefix)
-	}
+	end, next := c.rangeEnd(ctx, prefix, after.Name)
 
-	hits, err := c.searchRange(ctx, nameRange, after, limit)
+	hits, err := c.searchRange(ctx, namesBetween(after.Name, end), after, limit)
 	if err != nil {
 		return nil, nil, err
 	}
-
-	var next *Position
 	if len(hits) == limit {
 		last := positionOf(hits[limit-1])
 		next = &last
@@ -58,6 +56,20 @@ func (c *Client) Page(ctx context.Context, prefix string, after Position, limit 
 		page = append(page, Listed{Metadata: version, Err: err})
 	}
 	return page, next, nil
+}
+
+// rangeEnd returns where a search from a name onwards ends, and the position at which the list goes
+// on from there. That is nil if the search reaches the end of the prefix.
+func (c *Client) rangeEnd(ctx context.Context, prefix, from string) (end string, next *Position) {
+	bound := c.nextBound(ctx, from)
+	if bound != "" && strings.HasPrefix(bound, prefix) {
+		return bound, &Position{Name: bound, Version: math.MaxInt64}
+	}
+
+	if prefix == "" {
+		return "", nil
+	}
+	return Following(prefix), nil
 }
 
 // searchRange returns up to limit versions in a range of names that follow a position, in order.

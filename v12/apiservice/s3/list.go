@@ -143,6 +143,11 @@ func (s *Service) listPage(
 			return nil, false, err
 		}
 
+		if listing.onlyCurrent {
+			// Skip the older versions of this key, which may fill many pages.
+			position = es.Position{Name: entry.Name + "\x00", Version: math.MaxInt64}
+		}
+
 		isCurrent := entry.IsLatest && !buckets.IsMarker(entry.Metadata)
 		if listing.onlyCurrent && !isCurrent {
 			continue
