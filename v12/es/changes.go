@@ -19,8 +19,11 @@ const (
 	maxPageBytes  = 2 << 20 // a page ends when it has reached this size
 	bytesPerPiece = 75      // the approximate size of an entry in a list of pieces
 
-	searchWindow    = 4 * maxChanges  // sequence numbers that Changes searches first
-	fallbackChanges = maxChanges / 20 // documents in a page after a search has timed out
+	firstWindow = 4 * maxChanges // sequence numbers that the first search for a page covers
+	maxWindow   = 256 * firstWindow
+
+	firstLimit  = 4 // documents that the first search for a page asks for
+	limitGrowth = 8 // a later search asks for at most this many times the documents so far
 )
 
 // Change is the new state of a document. If a version is a single blob and not several pieces,
@@ -38,26 +41,70 @@ func TombstoneChange(id string, blobs []Blob) Change {
 
 // Changes returns a page of the documents in a shard with after < _seq_no ≤ upTo, and the highest
 // _seq_no in that page. The page is empty if there are none. Call RefreshVersions first.
-func (s State) Changes(ctx context.Context, shard int, after, upTo int64) (page []Change, last int64, err error) {
-	// Try a narrow range first, or Elasticsearch would sort all later documents for each page.
-	windowEnd := after + searchWindow
-	if windowEnd < min(upTo, s.Highest[shard]) {
-		page, last, err = s.searchChanges(ctx, shard, after, windowEnd)
+//
+// Elasticsearch sorts all documents in the range of a search, however few it returns. So a search
+// covers only a window of numbers. The window grows where later writes have left few documents.
+func (s State) Changes(ctx context.Context, shard int, after, upTo int64) (changes []Change, last int64, err error) {
+	var page changePage
+	window := int64(firstWindow)
+
+	for after < upTo && !page.isFull() {
+		end := min(after+window, upTo)
+		if end >= s.Highest[shard] {
+			end = upTo // this adds only the writes since s was read
+		}
+
+		limit := page.nextLimit()
+		hits, err := s.searchChanges(ctx, shard, after, end, limit)
+		if errors.Is(err, ErrUnreachable) && len(page.changes) > 0 {
+			break // it may have met hundreds of long lists, and the next page asks for fewer
+		}
 		if err != nil {
 			return nil, 0, err
 		}
-		if len(page) > 0 {
-			return page, last, nil
+		if err := s.fillPage(ctx, &page, hits); err != nil {
+			return nil, 0, err
+		}
+
+		if len(hits) == limit {
+			after = page.last
+		} else {
+			after = end
+			window = min(2*window, maxWindow)
 		}
 	}
-
-	return s.searchChanges(ctx, shard, after, upTo)
+	return page.changes, page.last, nil
 }
 
-// searchChanges returns the same as Changes, but searches the whole range in one request.
+// changePage is what Changes has found so far.
+type changePage struct {
+	changes []Change
+	last    int64 // the highest _seq_no
+	bytes   int   // an estimate, with the lists of blobs
+}
+
+func (p *changePage) isFull() bool {
+	return len(p.changes) >= maxChanges || p.bytes >= maxPageBytes
+}
+
+// nextLimit returns how many documents the next search asks for. Elasticsearch unpacks the list of
+// every hit, even of those that do not fit into the page. So the first search asks for few, and
+// their size predicts how many more will fit.
+func (p *changePage) nextLimit() int {
+	count := len(p.changes)
+	if count == 0 {
+		return firstLimit
+	}
+
+	averageBytes := p.bytes/count + 1
+	fitting := (maxPageBytes-p.bytes)/averageBytes + 1
+	return min(fitting, limitGrowth*count, maxChanges-count)
+}
+
+// searchChanges returns the first limit documents in a shard with after < _seq_no ≤ upTo.
 func (s State) searchChanges(
-	ctx context.Context, shard int, after, upTo int64,
-) (page []Change, last int64, err error) {
+	ctx context.Context, shard int, after, upTo int64, limit int,
+) ([]*elastic.SearchHit, error) {
 	// Ask the primary copy of the shard, because a replica may be behind.
 	onlyPrimary := fmt.Sprintf("_shards:%d|_only_nodes:%s", shard, s.primaryNodes[shard])
 	search := s.client.es.Search(s.client.index).
@@ -66,29 +113,21 @@ func (s State) searchChanges(
 		Sort("_seq_no", ascending).
 		SeqNoAndPrimaryTerm(true).
 		FetchSourceContext(withoutBlobLists().Exclude("writer")).
-		Size(maxChanges)
+		Size(limit)
 
 	found, err := s.client.runSearch(ctx, search)
-	if errors.Is(err, ErrUnreachable) {
-		// Elasticsearch takes too long to unpack hundreds of the longest lists, so ask for fewer.
-		search.Size(fallbackChanges)
-		found, err = s.client.runSearch(ctx, search)
-	}
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-
-	return s.fillPage(ctx, found.Hits.Hits)
+	return found.Hits.Hits, nil
 }
 
-// fillPage turns hits into changes until the page is full. last is the _seq_no of the last hit that
-// it has used.
+// fillPage adds hits to a page until it is full.
 //
 // The hits lack their lists of blobs, because a thousand lists may have 2.5 GB. But they say how
 // long the lists are, so fillPage reads only those that fit.
-func (s State) fillPage(ctx context.Context, hits []*elastic.SearchHit) (page []Change, last int64, err error) {
+func (s State) fillPage(ctx context.Context, page *changePage, hits []*elastic.SearchHit) error {
 	var withLists []*elastic.MultiGetItem
-	pageBytes := 0
 	for _, hit := range hits {
 		var doc struct{ Pieces, RemovedPieces, RemovedAt int64 }
 		err := json.Unmarshal(hit.Source, &doc)
@@ -97,24 +136,25 @@ func (s State) fillPage(ctx context.Context, hits []*elastic.SearchHit) (page []
 		if hasList || err != nil { // a damaged document may have a list too
 			withLists = append(withLists, elastic.NewMultiGetItem().Index(s.client.index).Id(hit.Id))
 		} else {
-			page = append(page, Change{ID: hit.Id, Source: hit.Source})
+			page.changes = append(page.changes, Change{ID: hit.Id, Source: hit.Source})
 		}
-		last = *hit.SeqNo
+		page.last = *hit.SeqNo
 
-		pageBytes += len(hit.Source) + bytesPerPiece*int(doc.Pieces+doc.RemovedPieces)
-		if pageBytes >= maxPageBytes {
+		pieces := max(doc.Pieces+doc.RemovedPieces, 0) // a damaged document may have any number
+		page.bytes += len(hit.Source) + bytesPerPiece*int(min(pieces, maxPageBytes))
+		if page.isFull() {
 			break
 		}
 	}
 
 	docs, err := s.client.multiGet(ctx, withLists)
 	if err != nil {
-		return nil, 0, err
+		return err
 	}
 	for _, doc := range docs {
-		page = append(page, Change{ID: doc.Id, Source: doc.Source})
+		page.changes = append(page.changes, Change{ID: doc.Id, Source: doc.Source})
 	}
-	return page, last, nil
+	return nil
 }
 
 // State says how far the writes to an index have got. Its slices have one element for each shard.
