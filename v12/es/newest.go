@@ -6,6 +6,10 @@ import (
 	"slices"
 )
 
+// firstPageSize is how many versions Before reads first. Most callers need only one, and
+// Elasticsearch unpacks the list of pieces of each.
+const firstPageSize = 10
+
 // Newest returns the newest version of an object that was not removed, or ErrNotFound. In both
 // cases, highest is the highest version number that the object has had. That number may now belong
 // to a tombstone, the placeholder for a removed version.
@@ -71,8 +75,9 @@ func (c *Client) newestNumberBelow(
 func (c *Client) Before(ctx context.Context, name string, below int64) iter.Seq2[Metadata, error] {
 	return func(yield func(Metadata, error) bool) {
 		from := below - 1
+		size := int64(firstPageSize)
 		for from > 0 {
-			page, next, err := c.readDownwards(ctx, name, from)
+			page, next, err := c.readDownwards(ctx, name, from, size)
 			if err != nil {
 				yield(Metadata{}, err)
 				return
@@ -84,14 +89,17 @@ func (c *Client) Before(ctx context.Context, name string, below int64) iter.Seq2
 				}
 			}
 			from = next
+			size = pageSize
 		}
 	}
 }
 
-// readDownwards reads a page of the versions from, from-1, and so on, and leaves out tombstones.
+// readDownwards reads size versions: from, from-1, and so on, and leaves out tombstones.
 // next is the number at which the next page begins, or 0 after the last page.
-func (c *Client) readDownwards(ctx context.Context, name string, from int64) (page []Metadata, next int64, err error) {
-	next = max(from-pageSize, 0)
+func (c *Client) readDownwards(
+	ctx context.Context, name string, from, size int64,
+) (page []Metadata, next int64, err error) {
+	next = max(from-size, 0)
 	var numbers []int64
 	for number := from; number > next; number-- {
 		numbers = append(numbers, number)
@@ -102,11 +110,11 @@ func (c *Client) readDownwards(ctx context.Context, name string, from int64) (pa
 		return nil, 0, err
 	}
 	page = slices.DeleteFunc(page, isTombstone)
-	if len(page) > 0 || next == 0 {
+	if len(page) > 0 || next == 0 || size < pageSize {
 		return page, next, nil
 	}
 
-	// The page had only tombstones. A million more may follow, and a search skips them.
+	// A whole page had only tombstones. A million more may follow, and a search skips them.
 	if err := c.refresh(ctx, c.index); err != nil {
 		return nil, 0, err
 	}

@@ -117,7 +117,7 @@ func TestBefore(t *testing.T) {
 	s := startStale(t)
 	c := s.client(t)
 	s.createVersions(t, "x", "", 600)
-	want := []int64{599, 350, 99, 1}
+	want := []int64{590, 589, 340, 89, 1}
 	tombstones := slices.DeleteFunc(numbered("x", 1, 599), func(m es.Metadata) bool { return slices.Contains(want, m.Version) })
 	require.NoError(t, c.RemoveVersions(t.Context(), tombstones...))
 	var got []int64
@@ -126,6 +126,24 @@ func TestBefore(t *testing.T) {
 		got = append(got, m.Version)
 	}
 	require.Equal(t, want, got)
+}
+
+// TestNewestReadsFew removes the newest of many versions. A GET must not read a whole page of the
+// others, because each may have a long list of pieces.
+func TestNewestReadsFew(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+	s.createVersions(t, "x", "", 300)
+	requireNewest(t, client, "x", 300, 300)
+	require.NoError(t, client.RemoveVersions(t.Context(), numbered("x", 300, 300)...))
+
+	var ids atomic.Int64
+	setFault(func(_ *http.Request, body string) (int, string) {
+		ids.Add(int64(strings.Count(body, `"x_`)))
+		return passOn, ""
+	})
+	requireNewest(t, client, "x", 299, 300)
+	require.Less(t, ids.Load(), int64(20))
 }
 
 // TestNewestFunc checks that NewestFunc skips both tombstones and the versions that do not match.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-
-	"github.com/olivere/elastic/v7"
 )
 
 // Uploads stores the records of resumable uploads, in an index of their own. It is safe for
@@ -138,44 +136,6 @@ func (u Uploads) FirstAndLast(ctx context.Context, uploadID string) (first, last
 // Refresh makes all earlier records visible to EachRecord.
 func (u Uploads) Refresh(ctx context.Context) error {
 	return u.client.refresh(ctx, u.client.uploadsIndex())
-}
-
-// EachRecord calls do for pages of the records of all uploads. The last record of an upload comes
-// first. It stops at the first error and returns it.
-func (u Uploads) EachRecord(ctx context.Context, do func([]Record) error) error {
-	isRecord := elastic.NewExistsQuery("upload") // skips markers
-	return u.eachMatchingRecord(ctx, isRecord, do)
-}
-
-// eachMatchingRecord calls do for pages of the records that match a query, sorted by upload.
-func (u Uploads) eachMatchingRecord(ctx context.Context, query elastic.Query, do func([]Record) error) error {
-	var after []any // where the previous page ended
-	for {
-		search := u.client.es.Search(u.client.uploadsIndex()).
-			Query(query).
-			Sort("upload", ascending).
-			Sort("number", descending).
-			SearchAfter(after...).
-			Size(pageSize)
-
-		found, err := u.client.runSearch(ctx, search)
-		if err != nil {
-			return err
-		}
-
-		page := make([]Record, len(found.Hits.Hits))
-		for i, hit := range found.Hits.Hits {
-			_ = json.Unmarshal(hit.Source, &page[i]) // a damaged document must not hide the others
-			after = hit.Sort
-		}
-
-		if err := do(page); err != nil {
-			return err
-		}
-		if len(page) < pageSize {
-			return nil
-		}
-	}
 }
 
 // createIndexEarly creates the index, so that the first upload need not wait for it. A failure must

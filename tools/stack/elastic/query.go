@@ -116,6 +116,7 @@ func (c *conditions) addRange(field string, b between) bool {
 func (c *conditions) parse(q query) error {
 	switch form := c.add(q); form {
 	case "terms _seq_no;": // see withNumbers
+	case "range upload;":
 	case "exists name;":
 		c.field, c.to = "name", missing
 	case "exists upload;":
