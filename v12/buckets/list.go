@@ -93,6 +93,7 @@ type History struct {
 	name     string
 	latest   int64 // number of the newest version
 	seenNull bool  // a version with the ID "null" has been seen
+	resumed  bool  // the listing began below the newest version, and may have missed a "null"
 }
 
 // IsVisible reports whether clients see a version, and remembers it. Call it for all versions,
@@ -136,6 +137,10 @@ func (s *Store) Versions(ctx context.Context, prefix string, after *es.Position)
 		}
 
 		for version, err := range s.AllVersions(ctx, prefix, after) {
+			if err := s.catchUp(ctx, &history, version); err != nil {
+				yield(Entry{}, err)
+				return
+			}
 			if err == nil && !history.IsVisible(version) {
 				continue
 			}
@@ -156,22 +161,30 @@ func (s *Store) historyUpTo(ctx context.Context, position es.Position) (History,
 		return History{}, nil
 	}
 
-	// If the version is a deletion that clients do not see, both calls return it together with
+	// If the version is a deletion that clients do not see, Newest returns it together with
 	// ErrNotFound. Its number still counts here.
 	newest, err := s.Newest(ctx, position.Name)
 	if err != nil && !errors.Is(err, es.ErrNotFound) {
 		return History{}, err
 	}
-	null, err := s.NullVersion(ctx, position.Name)
-	if err != nil && !errors.Is(err, es.ErrNotFound) {
-		return History{}, err
+	return History{name: position.Name, latest: newest.Version, resumed: true}, nil
+}
+
+// catchUp tells a resumed History whether the first version "null" that it meets is out of date.
+// That may read all versions of the name, so a page without such a version does not ask.
+func (s *Store) catchUp(ctx context.Context, history *History, version es.Metadata) error {
+	if !history.resumed || version.Name != history.name || !IsNull(version) {
+		return nil
 	}
 
-	return History{
-		name:     position.Name,
-		latest:   newest.Version,
-		seenNull: null.Version >= position.Version,
-	}, nil
+	null, err := s.NullVersion(ctx, version.Name)
+	if err != nil && !errors.Is(err, es.ErrNotFound) {
+		return err
+	}
+
+	history.seenNull = null.Version != version.Version
+	history.resumed = false
+	return nil
 }
 
 // RefreshListings makes all versions added so far visible to listings.
