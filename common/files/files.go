@@ -16,8 +16,9 @@ import (
 	"syscall"
 )
 
-// namesPerRead is how many names are read from a directory at a time. It may have millions.
-const namesPerRead = 1000
+// namesPerRead is how many names are read from a directory at a time. It may have millions. About
+// this many fit into one system call, so the caller sees each step of a slow disk.
+const namesPerRead = 100
 
 // errNotFile means that the name belongs to a directory, a FIFO or a device.
 var errNotFile = errors.New("not a regular file")

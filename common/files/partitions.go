@@ -304,7 +304,8 @@ func (d *Dir) checkPartitionsWritable() error {
 }
 
 // FollowPartitions calls changed with each partition in which files may have been added or removed.
-// If changed fails, it is called again. FollowPartitions returns when ctx is done.
+// At first that is every partition. If changed fails, it is called again. FollowPartitions returns
+// when ctx is done.
 func (w *Watched) FollowPartitions(ctx context.Context, changed func(partition string) error) {
 	runUntilDone(ctx, func() {
 		var reported map[string]time.Time // modification times, by path
@@ -317,9 +318,13 @@ func (w *Watched) FollowPartitions(ctx context.Context, changed func(partition s
 				next[path] = reportPartitionChange(path, reported[path], changed)
 				return ctx.Err()
 			})
+			took := time.Since(start)
+			if reported == nil {
+				took = 0 // with cold caches, the first round would earn a pause of many hours
+			}
 			reported = next
 
-			sleepAfterListing(ctx, time.Since(start))
+			sleepAfterListing(ctx, took)
 		}
 	})
 }

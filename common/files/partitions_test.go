@@ -128,3 +128,29 @@ func awaitReports(reported *sync.Map) []string {
 	reported.Clear()
 	return partitions
 }
+
+// A slow first round must not delay the next by hours, and a slow read must not delay a shutdown.
+func TestFollowSlowPartitions(t *testing.T) {
+	dir := openRoot(t, t.TempDir())
+	require.NoError(t, usePartitions(dir))
+	writeFiles(t, dir, "ab/ab1.0")
+
+	synctest.Test(t, func(t *testing.T) {
+		const shutdown = 90 * time.Minute
+		ctx, cancel := context.WithTimeout(t.Context(), shutdown)
+		defer cancel()
+
+		start := time.Now()
+		reads := make(chan string, 2)
+		NewWatched(dir).FollowPartitions(ctx, func(partition string) error {
+			reads <- partition
+			time.Sleep(time.Hour)
+			return errors.New("unreadable")
+		})
+		took := time.Since(start)
+		time.Sleep(time.Hour) // lets the last read end
+
+		require.Len(t, reads, 2)
+		require.Equal(t, shutdown+stopTimeout, took)
+	})
+}

@@ -146,13 +146,19 @@ func send(w http.ResponseWriter, to io.Writer, body io.Reader, size int64, timeo
 // write, so keep writes short, for example with a bufio.Writer. Without a Content-Length, an
 // HTTP/1.0 client cannot detect a truncated response, so Write returns a 505 instead.
 func Stream(w http.ResponseWriter, r *http.Request) io.Writer {
-	return &stream{response: w, request: r, control: http.NewResponseController(w)}
+	return StreamWithin(w, r, sendTimeout)
+}
+
+// StreamWithin is like Stream, for a client that may take up to timeout for each write.
+func StreamWithin(w http.ResponseWriter, r *http.Request, timeout time.Duration) io.Writer {
+	return &stream{response: w, request: r, control: http.NewResponseController(w), timeout: timeout}
 }
 
 type stream struct {
 	response http.ResponseWriter
 	request  *http.Request
 	control  *http.ResponseController
+	timeout  time.Duration
 }
 
 func (s *stream) Write(p []byte) (int, error) {
@@ -162,7 +168,7 @@ func (s *stream) Write(p []byte) (int, error) {
 			"this answer is too long for HTTP/1.0: use HTTP/1.1 (in nginx: proxy_http_version 1.1)")
 	}
 
-	if err := s.control.SetWriteDeadline(time.Now().Add(sendTimeout)); err != nil {
+	if err := s.control.SetWriteDeadline(time.Now().Add(s.timeout)); err != nil {
 		return 0, fmt.Errorf("set write deadline: %w", err)
 	}
 	return s.response.Write(p)

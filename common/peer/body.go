@@ -142,17 +142,25 @@ func (u *upload) markIfRefused(err error) error {
 type download struct {
 	io.ReadCloser
 	watchdog *watchdog
+	isStream bool // see Client.Stream
 }
 
 func (d *download) Read(p []byte) (int, error) {
 	d.watchdog.timer.Reset(d.watchdog.timeout)
-	n, err := fill(d.ReadCloser, p)
+	n, err := d.receive(p)
 	d.watchdog.timer.Stop()
 
 	if err != nil && err != io.EOF {
 		return n, d.watchdog.explain(err)
 	}
 	return n, err
+}
+
+func (d *download) receive(p []byte) (int, error) {
+	if d.isStream {
+		return d.ReadCloser.Read(p)
+	}
+	return fill(d.ReadCloser, p)
 }
 
 // Close returns the connection to the pool if the whole body has been read, and closes it

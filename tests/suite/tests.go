@@ -305,6 +305,8 @@ func maintenanceTests() []Test {
 		{"DownloadOfRemovedVersion", maintaining(), downloadOfRemovedVersion, Exclusive},
 		{"UploadOfRemovedVersion", maintaining(), uploadOfRemovedVersion, Exclusive},
 		{"StoreOfChapter7", takingOver(), storeOfChapter7, Shared},
+		{"UnreadPartitionServes", capability{since: 12}, unreadPartitionServes, Exclusive},
+		{"IdleStoreIsSilent", capability{since: 12}, idleStoreIsSilent, Exclusive},
 		{"StoreOfChapter11", capability{since: 12, until: 12}, storeOfChapter11, Exclusive},
 		{"EqualUploadsGoTogether", maintaining(), equalUploadsGoTogether, Exclusive},
 		{"HalfIsDeleted", maintaining(), halfIsDeleted, Exclusive},

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"runtime/debug"
 	"time"
 
@@ -129,7 +130,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		heartbeat.Announce(ctx, broker, cfg.advertised, describe, disk.Free, rollCalls)
 	})
 	workers.Go(func(ctx context.Context) { disk.Watch(ctx, log) })
-	workers.Go(func(ctx context.Context) { disk.FollowPartitions(ctx, fileStore.Refresh) })
+	workers.Go(func(ctx context.Context) { disk.FollowPartitions(ctx, fileStore.Refresh) }) // fills the index
 	workers.Go(func(ctx context.Context) { uploads.Sweep(ctx, log) })
 	workers.Go(func(ctx context.Context) { maintenance.SweepQuarantine(ctx, fileStore, cfg.orphanAge, log) })
 	workers.Go(func(ctx context.Context) { expiry.Announce(ctx, broker, cfg.advertised, cfg.certs) })
@@ -141,9 +142,9 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		"healthz": httpd.Health(disk.Ready, broker.Ready, diskGuard.Ready),
 
 		"maintenance": maintenance.Handler(fileStore, cfg.advertised, log),
-		"counter":     counterHandler,
-		"used":        maintenance.Used(cfg.root),
-		"pointer":     maintenance.Pointer(cfg.root, dir),
+		"counter":     httpd.Routine(counterHandler, http.MethodGet, http.MethodPatch),
+		"used":        httpd.Routine(maintenance.Used(cfg.root), http.MethodGet),
+		"pointer":     httpd.Routine(maintenance.Pointer(cfg.root, dir), http.MethodGet),
 		"join":        maintenance.Join(diskGuard.DiskID()),
 	}
 	return diskGuard.Serve(ctx, listener, routes, stats)

@@ -337,7 +337,7 @@ func (p *program) handler(ctx context.Context, lease *standby.Lease, stats *metr
 	okToStop := httpd.Methods{http.MethodPost: checker.Serve}
 	routes := httpd.Routes{
 		"ok-to-stop": httpd.Checked(okToStop, p.startup.Admit),
-		"report":     httpd.Checked(report, p.startup.Admit),
+		"report":     httpd.Checked(httpd.Routine(report, http.MethodGet), p.startup.Admit),
 		"metrics":    stats,
 		"healthz":    httpd.Health(func() error { return p.checkHealth(ctx) }),
 	}

@@ -24,7 +24,7 @@ const (
 	// maxTextBytes limits the length of a response. The shard names of 1,000 blobs fit.
 	maxTextBytes = 1 << 20
 
-	// listTimeout is how long a data service may take to read one subdirectory of shards.
+	// listTimeout is how long a data service may be silent while it lists its shards.
 	listTimeout = 20 * time.Second
 )
 
@@ -44,13 +44,10 @@ func (c *Client) Date(ctx context.Context, address string) (time.Time, error) {
 }
 
 // List returns the names of a data service's shards that sort after the given text, one per line,
-// sorted. If the list is incomplete, reading it ends with an error. The caller must close it.
+// sorted. Empty lines between them only show that a slow disk makes progress. If the list is
+// incomplete, reading it ends with an error. The caller must close it.
 func (c *Client) List(ctx context.Context, address, after string) (io.ReadCloser, error) {
-	response, err := c.Ask(ctx, http.MethodGet, address, "maintenance/?after="+after, listTimeout)
-	if err != nil {
-		return nil, err
-	}
-	return response.Body, nil
+	return c.Stream(ctx, address, "maintenance/?after="+after+"&progress", listTimeout)
 }
 
 // Shards returns the numbers of the shards that a data service holds of a blob.

@@ -4,6 +4,7 @@
 //
 //	GET    /maintenance/clock                            returns the time
 //	GET    /maintenance/?after=TEXT                      lists all shards after TEXT, sorted, one name per line
+//	GET    /maintenance/?after=TEXT&progress             the same, with empty lines while the disk is being read
 //	GET    /maintenance/NAME?rate=R                      verifies a shard, reading R bytes per second
 //	GET    /maintenance/NAME?removable                   returns an error if a DELETE would be refused now
 //	PUT    /maintenance/NAME                             stores a shard that moves here
@@ -16,7 +17,6 @@
 package maintenance
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"io"
@@ -39,9 +39,8 @@ import (
 const quarantineAge = 24 * time.Hour
 
 const (
-	listBufferSize = 32 << 10
-	maxLeaseBody   = 1 << 20 // bytes: enough for 10,000 names
-	maxNumber      = 1 << 62 // in a query parameter
+	maxLeaseBody = 1 << 20 // bytes: enough for 10,000 names
+	maxNumber    = 1 << 62 // in a query parameter
 )
 
 type handler struct {
@@ -74,22 +73,6 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 	default:
 		return h.scrub(w, r)
 	}
-}
-
-// list streams the names of the shards. After an error the response breaks off, so that it is not
-// taken for a complete list.
-func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
-	after := r.URL.Query().Get("after")
-	lines := bufio.NewWriterSize(httpd.Stream(w, r), listBufferSize)
-
-	err := h.store.List(after, func(name string) error {
-		_, err := lines.WriteString(name + "\n")
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return lines.Flush()
 }
 
 // scrub verifies a shard. For a corrupt or unreadable shard the response is a 200 too, but without

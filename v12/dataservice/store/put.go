@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"io/fs"
 	"time"
 
 	"gostore/common/files"
@@ -33,8 +34,8 @@ func (s *Store) Put(name string, content []byte) (time.Duration, error) {
 	// This is the lease. It comes first, so that it also protects a file that is already here.
 	s.uses.record(name)
 
-	hasOldFile := s.isIndexed(name)
-	if hasOldFile {
+	hasOldFile := false
+	if s.mayHave(name) {
 		same, oldEncoding, err := s.compareWithStored(name, content)
 		if httpd.IsUnavailable(err) { // the old file cannot be read now, but it may be intact
 			return 0, err
@@ -53,7 +54,10 @@ func (s *Store) Put(name string, content []byte) (time.Duration, error) {
 			return 0, ErrOtherEncoding
 		}
 
-		s.logReplacement(name, err)
+		hasOldFile = !errors.Is(err, fs.ErrNotExist)
+		if hasOldFile {
+			s.logReplacement(name, err)
+		}
 	}
 
 	if err := s.writeFile(name, content, hasOldFile); err != nil {

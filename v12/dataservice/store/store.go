@@ -36,13 +36,17 @@ type Store struct {
 	mu    sync.RWMutex
 	index map[indexKey]struct{} // the files that can be read
 
+	// unread has the partitions whose names may be missing from the index: see unread.go. The value
+	// logs the first failure to read one. mu guards it too.
+	unread map[string]*sync.Once
+
 	uses *uses
 
 	seed      maphash.Seed
 	nameLocks [64]sync.Mutex // the hash of a name selects its lock
 }
 
-// Open returns the store in dir.
+// Open returns the store in dir. It leaves the index empty: call Refresh for each partition.
 //
 // The error wraps rs.ErrVersion if the directory has shards in another chapter's format.
 // Otherwise Open moves each shard into its partition, a subdirectory, unless it is already there.
@@ -54,6 +58,7 @@ func Open(dir *files.Dir, age time.Duration, stats *metrics.Set) (*Store, error)
 		dir:    dir,
 		counts: stats.Shards(),
 		index:  map[indexKey]struct{}{},
+		unread: map[string]*sync.Once{},
 		uses:   newUses(age),
 		seed:   maphash.MakeSeed(),
 	}
@@ -62,34 +67,26 @@ func Open(dir *files.Dir, age time.Duration, stats *metrics.Set) (*Store, error)
 	if err := dir.UsePartitions(s.newVersionCheck(), isShard); err != nil {
 		return nil, err
 	}
-	if err := s.buildIndex(); err != nil {
+
+	partitions, err := dir.Partitions()
+	if err != nil {
 		return nil, err
+	}
+	if err := s.checkVersionIn(partitions, versionSearchTime); err != nil {
+		return nil, err
+	}
+
+	for _, partition := range partitions {
+		s.unread[partition] = new(sync.Once)
 	}
 	return s, nil
 }
 
-// buildIndex adds all files on the disk to the index, and checks the version of their format.
-func (s *Store) buildIndex() error {
-	checkVersion := s.newVersionCheck()
-	addFile := func(name string) error {
-		s.addToIndex(name)
-		return checkVersion(name)
-	}
-
-	partitions, err := s.dir.Partitions()
-	if err != nil {
-		return err
-	}
-	for _, partition := range partitions {
-		if err := s.dir.NamesIn(partition, addFile); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // Has reports whether the store has this file.
 func (s *Store) Has(name string) (bool, error) {
+	if err := s.indexIfUnread(name); err != nil {
+		return false, err
+	}
 	if !s.isIndexed(name) {
 		return false, nil
 	}
@@ -215,9 +212,14 @@ func (s *Store) hasSameBytes(name string, newFile io.Reader) (bool, error) {
 	return bytes.Equal(oldHasher.Sum(nil), newHasher.Sum(nil)), nil
 }
 
-// Refresh indexes files that something other than the store has created in one partition.
+// Refresh indexes the files in one partition that were there before Open, or that something other
+// than the store has created.
 func (s *Store) Refresh(partition string) error {
-	return s.dir.NamesIn(partition, s.indexIfPresent)
+	err := s.readPartition(partition, s.indexIfPresent)
+	if err != nil {
+		s.warnUnreadable(partition, err)
+	}
+	return err
 }
 
 // indexIfPresent adds a name to the index if its file is on the disk.

@@ -385,6 +385,9 @@ func BenchmarkOpen(b *testing.B) {
 
 		s, err := Open(dir, time.Hour, metrics.New())
 		require.NoError(b, err)
+		for partition := range 256 {
+			require.NoError(b, s.Refresh(fmt.Sprintf("%02x", partition)))
+		}
 
 		runtime.GC()
 		runtime.ReadMemStats(&after)

@@ -79,6 +79,15 @@ func (u *uses) record(name string) {
 	u.last[maphash.String(u.seed, name)] = now
 }
 
+// isRecorded reports whether a shard was used recently.
+func (u *uses) isRecorded(name string) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	_, used := u.last[maphash.String(u.seed, name)]
+	return used
+}
+
 // checkUnused returns an error if a shard may have been in use when its removal was decided. clock
 // is what Clock returned at that time.
 func (u *uses) checkUnused(name, clock string) error {
@@ -151,8 +160,8 @@ func (s *Store) LeaseAll(wanted []string) ([]string, time.Duration) {
 
 		for shard := range rs.Shards {
 			name := fmt.Sprintf("%s.%d", hexHash, shard)
-			isWanted := strings.HasPrefix(name, nameOrHash)
-			if !isWanted || !s.isIndexed(name) {
+			isWanted := strings.HasPrefix(name, nameOrHash) && isShard(name)
+			if !isWanted || !s.mayHave(name) {
 				continue
 			}
 
@@ -198,7 +207,10 @@ func (s *Store) SweepQuarantine(before time.Time) ([]string, error) {
 // List calls do with each shard name that is greater than after, in sorted order, until do returns
 // an error. It keeps only one partition in memory. It returns an error if it may have missed a
 // shard, so a disk that is gone does not look empty.
-func (s *Store) List(after string, do func(name string) error) error {
+//
+// While it reads a partition, it calls progress whenever the disk has returned something. An error
+// from progress ends the list too.
+func (s *Store) List(after string, progress func() error, do func(name string) error) error {
 	partitions, err := s.dir.Partitions()
 	if err != nil {
 		return err
@@ -210,8 +222,11 @@ func (s *Store) List(after string, do func(name string) error) error {
 			continue
 		}
 
-		names, err := s.sortedShards(partition, after)
+		names, err := s.sortedShards(partition, after, progress)
 		if err != nil {
+			return err
+		}
+		if err := progress(); err != nil { // even an empty directory may be slow to read
 			return err
 		}
 
@@ -229,13 +244,13 @@ func (s *Store) List(after string, do func(name string) error) error {
 }
 
 // sortedShards returns the shard names in a partition that are greater than after.
-func (s *Store) sortedShards(partition, after string) ([]string, error) {
+func (s *Store) sortedShards(partition, after string, progress func() error) ([]string, error) {
 	var names []string
-	err := s.dir.NamesIn(partition, func(name string) error {
+	err := s.readPartition(partition, func(name string) error {
 		if name > after && isShard(name) {
 			names = append(names, name)
 		}
-		return nil
+		return progress()
 	})
 	if err != nil {
 		return nil, err

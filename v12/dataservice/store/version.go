@@ -4,9 +4,46 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"time"
 
 	"gostore/chapter12/rs"
 )
+
+// versionSearchTime is how long a start looks for a shard with an intact header. Normally the first
+// file has one. But a disk may have only damaged files, or huge directories that are empty now.
+const versionSearchTime = 3 * time.Second
+
+// checkVersionIn returns an error if the first intact header in the partitions is of another chapter.
+// After limit it stops looking, but it always tries the first file or empty partition.
+func (s *Store) checkVersionIn(partitions []string, limit time.Duration) error {
+	start := time.Now()
+	checkFile := func(name string) error {
+		isOurs, err := s.hasOurVersion(name)
+		if err != nil {
+			return err
+		}
+		if isOurs || time.Since(start) >= limit {
+			return fs.SkipAll
+		}
+		return nil
+	}
+
+	for _, partition := range partitions {
+		err := s.dir.NamesIn(partition, checkFile)
+		if errors.Is(err, fs.SkipAll) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+
+		if time.Since(start) >= limit {
+			break
+		}
+	}
+	return nil
+}
 
 // newVersionCheck returns a function to call with the name of each file. The function fails for a
 // shard of another chapter. Once it has seen a shard of this chapter, it reads no more files.

@@ -192,7 +192,11 @@ func closeLists(lists []*shardList) {
 
 // advance reads the next shard, or sets l.err.
 func (l *shardList) advance() {
-	if l.names.Scan() {
+	for l.names.Scan() {
+		if len(l.names.Bytes()) == 0 {
+			continue // the data service is still reading its disk
+		}
+
 		l.hash, l.shard, l.err = rs.ParseName(l.names.Text())
 		return
 	}

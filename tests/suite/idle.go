@@ -1,0 +1,72 @@
+package suite
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tools/cluster"
+)
+
+// idleStoreIsSilent monitors a store with default settings and a standby. Once the work of the start
+// is done, no program may log a line during several rounds of the journal.
+func idleStoreIsSilent(t *testing.T, s *Store) {
+	s = s.Maintained(t)
+	s.awaitFirstPasses(t)
+	programs := slices.Concat(s.Cluster.All(), []*cluster.Process{s.StartStandby(t)})
+
+	Eventually(t, MaintenanceTimeout, func() error {
+		start := time.Now()
+		for range 2 {
+			s.monitorOneRound(t, programs)
+		}
+		return checkSilent(programs, start)
+	})
+
+	disk := s.Cluster.Data[0]
+	s.Send(t, http.MethodPatch, disk.URL()+"/counter/", nil)
+	AwaitLine(t, disk.LogFile(), "PATCH path=/counter/ status=400")
+	require.Error(t, hasLine(disk, "path=/counter/", "status=200"), "the counter is raised every minute")
+
+	s.Put(t, "photo", NewBody(Wide))
+	AwaitLine(t, disk.LogFile(), "PUT path=/objects/")
+}
+
+// monitorOneRound checks the health and reads the metrics of all programs. Then it polls the report
+// until the journal has finished a round.
+func (s *Store) monitorOneRound(t *testing.T, programs []*cluster.Process) {
+	start := time.Now()
+	for _, p := range programs {
+		require.NoError(t, p.AwaitHealthy(t.Context()))
+
+		if p.Debug == "" { // the standby
+			s.Send(t, http.MethodGet, p.URL()+"/metrics", nil)
+		} else {
+			debugPage(t, p, "/metrics")
+		}
+	}
+
+	s.awaitReport(t, "the journal", func(m Maintenance) bool { return m.Journal.Complete.After(start) })
+}
+
+// checkSilent returns an error with the lines that programs have logged since a time.
+func checkSilent(programs []*cluster.Process, since time.Time) error {
+	var errs []error
+	for _, p := range programs {
+		log, err := os.ReadFile(p.LogFile())
+		if err != nil {
+			return err
+		}
+
+		for _, line := range linesSince(p.Name, string(log), since) {
+			errs = append(errs, fmt.Errorf("an idle store logs: %s", line))
+		}
+	}
+	return errors.Join(errs...)
+}

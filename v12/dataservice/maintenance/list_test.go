@@ -1,0 +1,55 @@
+package maintenance
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// listResponse records a response and its write deadline.
+type listResponse struct {
+	*httptest.ResponseRecorder
+	deadline time.Time
+}
+
+func (r *listResponse) SetWriteDeadline(deadline time.Time) error {
+	r.deadline = deadline
+	return nil
+}
+
+// listSlowly lists one name, and then reads a partition for three seconds.
+func listSlowly(t *testing.T, query string) (*listWriter, *listResponse) {
+	response := &listResponse{ResponseRecorder: httptest.NewRecorder()}
+	out := newListWriter(response, httptest.NewRequest(http.MethodGet, "/maintenance/?"+query, nil))
+
+	require.NoError(t, out.writeName("first"))
+	for range 30 {
+		time.Sleep(100 * time.Millisecond)
+		require.NoError(t, out.showProgress())
+	}
+	return out, response
+}
+
+func TestOnlyProgressSendsEmptyLines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, response := listSlowly(t, "after=0&progress")
+		require.True(t, response.Flushed)
+		require.Equal(t, time.Hour, time.Until(response.deadline), "a fast disk does not wait for a slow one")
+
+		time.Sleep(time.Minute) // the disk hangs
+		require.Equal(t, "first\n\n\n\n", response.Body.String())
+	})
+}
+
+// Maintenance of version 1.0 would take the data service for down.
+func TestOldReaderGetsNoEmptyLines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		out, response := listSlowly(t, "after=0")
+		require.NoError(t, out.lines.Flush())
+		require.Equal(t, "first\n", response.Body.String())
+	})
+}

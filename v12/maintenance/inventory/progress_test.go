@@ -1,0 +1,30 @@
+package inventory
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/apiservice/objectstream"
+)
+
+// A slow disk must not count as down: maintenance asks for its empty lines, and skips them.
+func TestEmptyLinesAreProgress(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("progress") {
+			_, _ = fmt.Fprintf(w, "\n\n%064x.0\n\n%064x.0\n\n", 1, 2)
+		}
+	}))
+	defer server.Close()
+
+	addresses := []string{server.Listener.Addr().String()}
+	lists := openLists(t.Context(), objectstream.NewClient(nil), addresses, Start)
+	defer closeLists(lists)
+
+	require.Len(t, takePage(lists, Start).Blobs, 2)
+	require.Equal(t, io.EOF, lists[0].err)
+}
