@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -46,7 +47,7 @@ type recorder struct {
 	waiting *metrics.Gauge // the server's requests that wait for a permit
 	handler string         // name of the route, or ""
 	notes   []slog.Attr    // more fields for the log line
-	isPoll  bool           // see Routine
+	routine []int          // statuses that are not logged: see MarkRoutine
 
 	finishHeader func(http.Header) // if not nil, it runs just before the header is sent
 	deadline     time.Time         // of the whole transfer, or zero: see LimitTransfer
@@ -170,8 +171,8 @@ func (rec *recorder) levelAndMessage(r *http.Request) (slog.Level, string) {
 
 // isRoutine reports whether such a request arrives every few seconds, and would flood the log.
 func (rec *recorder) isRoutine(r *http.Request) bool {
-	if rec.isPoll {
-		return rec.status == http.StatusOK && rec.err == nil
+	if slices.Contains(rec.routine, rec.status) {
+		return !rec.wasCut()
 	}
 	if len(rec.notes) > 0 {
 		return false // in S3, which notes the account, the paths below are buckets and keys

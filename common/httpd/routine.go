@@ -10,7 +10,12 @@ import (
 func Routine(next http.Handler, methods ...string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		response := recorderOf(w)
-		response.isPoll = slices.Contains(methods, r.Method)
+		if slices.Contains(methods, r.Method) {
+			MarkRoutine(response, http.StatusOK)
+		}
 		next.ServeHTTP(response, r)
 	})
 }
+
+// MarkRoutine keeps one request out of the log, if it gets a whole response with an expected status.
+func MarkRoutine(w http.ResponseWriter, expected ...int) { recorderOf(w).routine = expected }

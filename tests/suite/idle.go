@@ -29,10 +29,15 @@ func idleStoreIsSilent(t *testing.T, s *Store) {
 		return checkSilent(programs, start)
 	})
 
+	// These polls are minutes apart, but the start has sent each of them.
 	disk := s.Cluster.Data[0]
+	log, err := os.ReadFile(disk.LogFile())
+	require.NoError(t, err)
+	require.NotRegexp(t, `path=/(counter|used)/ status=200|path=/maintenance/unused`, string(log))
+	require.NotContains(t, string(log), "msg=request method=GET path=/maintenance/ ")
+
 	s.Send(t, http.MethodPatch, disk.URL()+"/counter/", nil)
 	AwaitLine(t, disk.LogFile(), "PATCH path=/counter/ status=400")
-	require.Error(t, hasLine(disk, "path=/counter/", "status=200"), "the counter is raised every minute")
 
 	s.Put(t, "photo", NewBody(Wide))
 	AwaitLine(t, disk.LogFile(), "PUT path=/objects/")

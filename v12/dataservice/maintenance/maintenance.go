@@ -66,8 +66,10 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 		_, err := io.WriteString(w, h.store.Clock())
 		return err
 	case r.URL.Path == "/maintenance/":
+		httpd.MarkRoutine(w, http.StatusOK)
 		return h.list(w, r)
 	case r.URL.Query().Has("removable"):
+		httpd.MarkRoutine(w, http.StatusOK, http.StatusConflict) // no is an answer too
 		err := h.store.MayRemove(path.Base(r.URL.Path))
 		return conflictIfInUse(err)
 	default:
