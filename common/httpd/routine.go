@@ -17,5 +17,5 @@ func Routine(next http.Handler, methods ...string) http.Handler {
 	})
 }
 
-// MarkRoutine keeps one request out of the log, if it gets a whole response with an expected status.
+// MarkRoutine keeps a request out of the log if it gets a whole response with an expected status.
 func MarkRoutine(w http.ResponseWriter, expected ...int) { recorderOf(w).routine = expected }

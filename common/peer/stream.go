@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Stream sends a GET like Ask, and returns the body, which the caller closes. A read returns as soon
+// Stream sends a GET, and returns the body, which the caller closes. A read returns as soon
 // as some bytes have arrived. So the data service may be as slow as it likes, unless it sends
 // nothing at all for timeout.
 func (c *Client) Stream(ctx context.Context, address, path string, timeout time.Duration) (io.ReadCloser, error) {

@@ -14,7 +14,7 @@ import (
 	"gostore/tools/cluster"
 )
 
-// idleStoreIsSilent monitors a store with default settings and a standby. Once the work of the start
+// idleStoreIsSilent monitors a store with default settings and a standby. Once its first work
 // is done, no program may log a line during several rounds of the journal.
 func idleStoreIsSilent(t *testing.T, s *Store) {
 	s = s.Maintained(t)

@@ -31,7 +31,7 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 	return out.lines.Flush()
 }
 
-// listWriter lets the reader of a list tell a slow disk from a hung one. The store must read a whole
+// listWriter lets the reader of a list tell a slow disk from a hung one. The store reads a whole
 // partition before it knows the first name, so listWriter sends empty lines meanwhile. It has no
 // timer: if the disk hangs, the lines stop.
 type listWriter struct {

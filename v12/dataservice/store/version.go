@@ -14,7 +14,7 @@ import (
 // file has one. But a disk may have only damaged files, or huge directories that are empty now.
 const versionSearchTime = 3 * time.Second
 
-// checkVersionIn returns an error if the first intact header in the partitions is of another chapter.
+// checkVersionIn fails if the first intact header in the partitions is of another chapter.
 // After limit it stops looking, but it always tries the first file or empty partition.
 func (s *Store) checkVersionIn(partitions []string, limit time.Duration) error {
 	start := time.Now()
