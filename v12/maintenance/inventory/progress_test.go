@@ -25,6 +25,6 @@ func TestEmptyLinesAreProgress(t *testing.T) {
 	lists := openLists(t.Context(), objectstream.NewClient(nil), addresses, Start)
 	defer closeLists(lists)
 
-	require.Len(t, takePage(lists, Start).Blobs, 2)
+	require.Len(t, takePage(lists, Start, End).Blobs, 2)
 	require.Equal(t, io.EOF, lists[0].err)
 }
