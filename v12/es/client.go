@@ -53,6 +53,7 @@ type Config struct {
 	Admin bool        // for the operator's command: never create a store, and wait longer
 
 	SnapshotBytes int64 // memory for one Snapshot; 256 MiB if 0
+	LongListings  bool  // listings go through the whole store, so wait a minute for a page
 }
 
 // Client stores metadata. It is safe for concurrent use. Its methods return ErrUnreachable if
@@ -66,6 +67,7 @@ type Client struct {
 	httpClient *http.Client
 	es         *elastic.Client
 	slow       *elastic.Client // waits for slowResponseTimeout
+	listings   *elastic.Client // one of these two: see Config.LongListings
 
 	maxSnapshotBlobs int
 
@@ -140,6 +142,7 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		httpClient: httpClient,
 		es:         elasticClient,
 		slow:       slowClient,
+		listings:   elasticClient,
 
 		maxSnapshotBlobs: int(cmp.Or(cfg.SnapshotBytes, defaultSnapshotBytes) / bytesPerBlob),
 
@@ -147,6 +150,9 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		listWritePermits: make(chan struct{}, maxListWrites),
 
 		highestNumbers: highestNumbers,
+	}
+	if cfg.LongListings {
+		c.listings = slowClient
 	}
 	if cfg.Admin {
 		c.role = checksIndex

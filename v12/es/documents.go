@@ -186,7 +186,7 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 func (c *Client) searchVersions(
 	ctx context.Context, name string, after *Position,
 ) (hits []*elastic.SearchHit, next *Position, err error) {
-	search := c.es.Search(c.index).
+	search := c.listings.Search(c.index).
 		Sort("name", ascending).
 		Sort("version", ascending).
 		FetchSourceContext(withoutBlobLists()).

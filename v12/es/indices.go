@@ -34,6 +34,7 @@ func (ix Indices) WithIndex(index string) *Client {
 		httpClient:       ix.client.httpClient,
 		es:               ix.client.es,
 		slow:             ix.client.slow,
+		listings:         ix.client.listings,
 		maxSnapshotBlobs: ix.client.maxSnapshotBlobs,
 		listReadPermits:  ix.client.listReadPermits,
 		listWritePermits: ix.client.listWritePermits,

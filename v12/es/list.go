@@ -32,6 +32,23 @@ type Listed struct {
 //
 // Page may miss changes after the last RefreshVersions.
 func (c *Client) Page(ctx context.Context, prefix string, after Position, limit int) ([]Listed, *Position, error) {
+	const maxAttempts = 5
+
+	for attempt := 1; ; attempt++ {
+		page, next, err := c.readPage(ctx, prefix, after, limit)
+		if !errors.Is(err, ErrRemoved) || attempt == maxAttempts {
+			return page, next, err
+		}
+
+		// One client that deletes an object must not end a walk through millions of others.
+		if err := c.RefreshVersions(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
+}
+
+// readPage is one attempt of Page. It returns ErrRemoved if a version that it has found is gone.
+func (c *Client) readPage(ctx context.Context, prefix string, after Position, limit int) ([]Listed, *Position, error) {
 	end, next := c.rangeEnd(ctx, prefix, after.Name)
 
 	hits, err := c.searchRange(ctx, namesBetween(after.Name, end), after, limit)
@@ -85,7 +102,7 @@ func (c *Client) searchRange(
 	ctx context.Context, nameRange elastic.Query, after Position, limit int,
 ) ([]*elastic.SearchHit, error) {
 	newSearch := func(query elastic.Query) *elastic.SearchService {
-		return c.es.Search(c.index).
+		return c.listings.Search(c.index).
 			Query(query).
 			Sort("name", ascending).
 			Sort("version", descending).

@@ -69,7 +69,7 @@ func (w *recordWalk) readPrefix(ctx context.Context, query elastic.Query, length
 
 // readPage reads the next page of the records that match a query. If it is full, more may follow.
 func (w *recordWalk) readPage(ctx context.Context, query elastic.Query) (isFull bool, err error) {
-	search := w.client.es.Search(w.client.uploadsIndex()).
+	search := w.client.listings.Search(w.client.uploadsIndex()).
 		Query(query).
 		Sort("upload", ascending).
 		Sort("number", descending).

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/olivere/elastic/v7"
@@ -34,10 +35,11 @@ const (
 
 // sample is a random sample of the names in an index. The zero value is that of a new index.
 type sample struct {
-	mu        sync.Mutex
-	names     []string // sorted, without duplicates
-	stride    int64    // it has one of this many writes
-	writes    int64    // how many writes the index had when the sample was taken
+	names atomic.Pointer[[]string] // sorted, without duplicates; nil until the first sample
+
+	mu        sync.Mutex // held during an update
+	stride    int64      // it has one of this many writes
+	writes    int64      // how many writes the index had when the sample was taken
 	checkedAt time.Time
 }
 
@@ -70,23 +72,37 @@ func (c *Client) nextBound(ctx context.Context, from string) string {
 
 // sampledNames returns the sample that all listings share. The caller must not modify it.
 func (c *Client) sampledNames(ctx context.Context) []string {
-	c.sample.mu.Lock()
+	if !c.sample.mu.TryLock() {
+		// An update may take seconds, and the old sample will do meanwhile.
+		if names := c.sample.names.Load(); names != nil {
+			return *names
+		}
+		c.sample.mu.Lock()
+	}
 	defer c.sample.mu.Unlock()
 
+	c.updateSampleIfDue(ctx)
+	if names := c.sample.names.Load(); names != nil {
+		return *names
+	}
+	return nil
+}
+
+// updateSampleIfDue calls updateSample every few seconds. The caller must hold c.sample.mu.
+func (c *Client) updateSampleIfDue(ctx context.Context) {
 	if time.Since(c.sample.checkedAt) < sampleCheckInterval {
-		return c.sample.names
+		return
 	}
 
 	err := c.updateSample(ctx)
 	if ctx.Err() != nil {
-		return c.sample.names // this caller has left, so the next one tries again
+		return // this caller has left, so the next one tries again
 	}
 	if err != nil {
 		c.log.WarnContext(ctx, "cannot sample the names, so listings may be slow", "error", err)
 	}
 
 	c.sample.checkedAt = time.Now()
-	return c.sample.names
 }
 
 // updateSample takes a new sample if the index has had many writes since the last one. The caller
@@ -115,7 +131,8 @@ func (c *Client) updateSample(ctx context.Context) error {
 		}
 
 		if len(hits) < maxSampleSize {
-			c.sample.names = distinctNames(hits)
+			names := distinctNames(hits)
+			c.sample.names.Store(&names)
 			c.sample.stride = stride
 			c.sample.writes = writes
 			return nil
@@ -154,7 +171,7 @@ func (c *Client) searchSample(ctx context.Context, writes, stride int64) ([]*ela
 		numbers = append(numbers, strconv.FormatInt(number, 10))
 	}
 
-	search := c.es.Search(c.index).
+	search := c.slow.Search(c.index).
 		Query(elastic.NewTermsQueryFromStrings("_seq_no", numbers...)).
 		Sort("name", ascending).
 		Sort("version", descending).

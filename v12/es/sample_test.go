@@ -9,7 +9,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -231,4 +233,36 @@ func TestRangesStayShort(t *testing.T) {
 		}
 		require.Less(t, end-start, 25000, "the range %q is long", searched) // 2,000 on average
 	}
+}
+
+// TestListingDoesNotWaitForNewSample lists while another listing takes a sample.
+func TestListingDoesNotWaitForNewSample(t *testing.T) {
+	client := newServer(t).client(t)
+	addVersion(t, client, es.Metadata{Name: "a"})
+	client.SetSample("a", "b")
+
+	release := client.HoldSample()
+	giveUp := time.AfterFunc(time.Minute, release)
+
+	assert.Equal(t, []string{"a"}, pagedNames(t, client, "", 10))
+	require.True(t, giveUp.Stop(), "the listing has waited")
+}
+
+// TestListingOutlivesRemoval lets the second search of a page find a version that is gone when Page
+// reads it. That happens beside any client that writes and deletes.
+func TestListingOutlivesRemoval(t *testing.T) {
+	proxy, setFault := newServer(t).behindProxy(t)
+	client := proxy.client(t)
+	addVersion(t, client, es.Metadata{Name: "a"})
+
+	var hasHappened atomic.Bool
+	setFault(func(_ *http.Request, body string) (int, string) {
+		if !strings.Contains(body, "docvalue_fields") || hasHappened.Swap(true) {
+			return passOn, ""
+		}
+		return http.StatusOK, `{"hits":{"hits":[{"_id":"gone_1","sort":["gone",1]}]}}`
+	})
+
+	assert.Equal(t, []string{"a"}, pagedNames(t, client, "", 10))
+	assert.True(t, hasHappened.Load())
 }

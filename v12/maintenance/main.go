@@ -155,6 +155,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 
 	cfg.elasticsearch.SnapshotBytes = snapshotBytes(cfg.memoryLimit, log)
+	cfg.elasticsearch.LongListings = true
 	metadata, err := es.New(cfg.elasticsearch, stats, log)
 	if err != nil {
 		return err
