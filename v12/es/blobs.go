@@ -24,7 +24,7 @@ func (c *Client) References() References {
 // Reference is what the documents say about a blob. Those include tombstones, the placeholders for
 // removed versions.
 type Reference struct {
-	Size      int64 // bytes
+	Size      int64 // bytes; 0 unless it comes from a Snapshot or from ReferencedWithSizes
 	ByVersion bool  // a version or its tombstone refers to it, not just a record of an upload
 	IsSegment bool  // it is a segment: a part of the journal, the log of the index's changes
 }
@@ -96,12 +96,23 @@ func (r References) Refresh(ctx context.Context) error {
 // Referenced returns those of the hashes that a version or a record of an upload refers to. Call
 // Refresh first. The result may be stale, so ask ReferencedNow before removing a blob.
 //
-// It searches for each hash, and reads a document for each that it finds. To go through the store,
+// It searches for each hash and reads no documents, so all sizes are 0. To go through the store,
 // take a Snapshot instead.
 func (r References) Referenced(ctx context.Context, hashes []hash.Hash) (BlobSet, error) {
 	found := BlobSet{}
 	for _, field := range r.referenceFields() {
 		if err := r.findInField(ctx, field, hashes, found); err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}
+
+// ReferencedWithSizes is like Referenced, but reads a whole list of blobs for each that it finds.
+func (r References) ReferencedWithSizes(ctx context.Context, hashes []hash.Hash) (BlobSet, error) {
+	found := BlobSet{}
+	for _, field := range r.referenceFields() {
+		if err := r.findWithSizes(ctx, field, hashes, found); err != nil {
 			return nil, err
 		}
 	}

@@ -36,9 +36,13 @@ func sizesOf(contents ...string) map[hash.Hash]int64 {
 func named(t *testing.T, c *es.Client, contents ...string) map[hash.Hash]int64 {
 	t.Helper()
 	require.NoError(t, c.References().Refresh(t.Context()))
-	found, err := c.References().Referenced(t.Context(), hashesOf(contents...))
+	found, err := c.References().ReferencedWithSizes(t.Context(), hashesOf(contents...))
 	require.NoError(t, err)
 	return sizesIn(found)
+}
+
+func hashesIn(found es.BlobSet) []hash.Hash {
+	return slices.SortedFunc(maps.Keys(found), func(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) })
 }
 
 func sizesIn(found es.BlobSet) map[hash.Hash]int64 {

@@ -18,8 +18,23 @@ import (
 // 1,024.
 const maxCandidates = 100
 
-// findInField adds those of the hashes to found that a field lists.
+// findInField adds those of the hashes to found that a field lists, without their sizes.
 func (r References) findInField(ctx context.Context, field blobField, hashes []hash.Hash, found BlobSet) error {
+	for batch := range slices.Chunk(hashes, maxCandidates) {
+		documents, err := r.findDocuments(ctx, field, batch)
+		if err != nil {
+			return err
+		}
+
+		for blobHash := range documents {
+			found.add(field.origin, Blob{Hash: blobHash})
+		}
+	}
+	return nil
+}
+
+// findWithSizes is like findInField, but also reads the sizes.
+func (r References) findWithSizes(ctx context.Context, field blobField, hashes []hash.Hash, found BlobSet) error {
 	listed := map[hash.Hash]bool{}
 	var ids []string // of one document for each listed blob
 
@@ -127,7 +142,7 @@ func (r References) readLists(ctx context.Context, field blobField, ids []string
 			items = append(items, elastic.NewMultiGetItem().Index(field.index).Id(id))
 		}
 
-		docs, err := r.client.multiGet(ctx, items)
+		docs, err := multiGetWith(ctx, r.client.slow, items)
 		if err != nil {
 			return err
 		}

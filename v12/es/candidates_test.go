@@ -38,7 +38,7 @@ func TestSharedBlobHidesNoOther(t *testing.T) {
 
 	found, err := references.ReferencedNow(t.Context(), hashesOf("shared", "single", "orphan"))
 	require.NoError(t, err)
-	require.Equal(t, sizesOf("shared", "single"), sizesIn(found))
+	require.Equal(t, hashesOf("shared", "single"), hashesIn(found))
 	require.Equal(t, sizesOf("shared", "single"), named(t, client, "shared", "single", "orphan"))
 }
 
@@ -51,4 +51,24 @@ func TestHitsWithoutNames(t *testing.T) {
 		return http.StatusOK, `{"_shards":{"total":1},"hits":{"hits":[{"_id":"x_1"}]}}`
 	})
 	requireUnavailable(t, errorOf(references.Referenced(t.Context(), hashesOf("a", "b"))), "partial")
+}
+
+// TestSearchesReadNoLists checks that a pass does not read a new object's list for each piece.
+func TestSearchesReadNoLists(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+	addVersion(t, client, inPieces("large", "a", "b"))
+	s.createTombstones(t, "a", 1, 1)
+	references := referencesOf(t, client)
+
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if strings.HasSuffix(r.URL.Path, "/_mget") {
+			return http.StatusForbidden, "{}"
+		}
+		return passOn, ""
+	})
+	require.NoError(t, errorOf(references.Referenced(t.Context(), hashesOf("a"))))
+	require.NoError(t, errorOf(references.ReferencedNow(t.Context(), hashesOf("a"))))
+	require.NoError(t, errorOf(references.Removed(t.Context(), hashesOf("a"))))
+	require.Error(t, errorOf(references.ReferencedWithSizes(t.Context(), hashesOf("a"))))
 }

@@ -275,9 +275,16 @@ func (c *Client) getNumbered(
 
 // multiGet reads documents, many per request. It returns those that exist, in order.
 func (c *Client) multiGet(ctx context.Context, items []*elastic.MultiGetItem) ([]*elastic.GetResult, error) {
+	return multiGetWith(ctx, c.es, items)
+}
+
+// multiGetWith is like multiGet, but lets the caller choose the client, and so the timeout.
+func multiGetWith(
+	ctx context.Context, client *elastic.Client, items []*elastic.MultiGetItem,
+) ([]*elastic.GetResult, error) {
 	var found []*elastic.GetResult
 	for batch := range slices.Chunk(items, pageSize) {
-		request := c.es.Mget().Add(batch...)
+		request := client.Mget().Add(batch...)
 
 		docs, err := retryRead(ctx, func(ctx context.Context) ([]*elastic.GetResult, error) {
 			return sendMultiGet(ctx, request)

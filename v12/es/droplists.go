@@ -33,7 +33,7 @@ func (r References) DropLists(ctx context.Context, before time.Time, keep func(h
 	return r.client.eachPage(ctx, search, func(page scrollPage) error {
 		bulk := r.client.es.Bulk().Index(r.client.index)
 		for _, batch := range r.oldTombstones(page, before) {
-			docs, err := r.client.multiGet(ctx, batch)
+			docs, err := multiGetWith(ctx, r.client.slow, batch)
 			if err != nil {
 				return err
 			}

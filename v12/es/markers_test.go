@@ -62,7 +62,7 @@ func TestReferencedNow(t *testing.T) {
 	search := func() {
 		found, err := references.ReferencedNow(ctx, hashesOf("version", "piece", "orphan"))
 		assert.NoError(t, err)
-		assert.Equal(t, sizesOf("version", "piece"), sizesIn(found))
+		assert.Equal(t, hashesOf("version", "piece"), hashesIn(found))
 	}
 	setFault(beforeSearch(1, search))
 	search()
@@ -92,7 +92,7 @@ func TestEachPageMustBeFresh(t *testing.T) {
 
 	found, err := references.ReferencedNow(t.Context(), hashesOf("a", "b", "orphan"))
 	require.NoError(t, err)
-	require.Equal(t, sizesOf("a", "b"), sizesIn(found))
+	require.Equal(t, hashesOf("a", "b"), hashesIn(found))
 
 	setFault(beforeSearch(2, func() {
 		s.send(t, http.MethodPut, "/@/_doc/marker:0", `{"blobs":["marker:OLD"]}`)

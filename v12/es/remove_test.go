@@ -72,6 +72,11 @@ func removed(t *testing.T, c *es.Client, contents ...string) map[hash.Hash]int64
 
 	_, inSnapshot := snapshotOf(t, c.References(), es.Scope{From: "0", To: "g", Removed: true})
 	for _, blobHash := range hashesOf(contents...) {
+		if reference, ok := found[blobHash]; ok {
+			reference.Size = inSnapshot[blobHash].Size // a search reads no sizes
+			found[blobHash] = reference
+		}
+		require.Equal(t, found.Has(blobHash), inSnapshot.Has(blobHash))
 		require.Equal(t, found[blobHash], inSnapshot[blobHash])
 	}
 	return sizesIn(found)

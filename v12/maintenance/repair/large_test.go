@@ -141,6 +141,10 @@ func (s *largeStore) Snapshot(_ context.Context, scope es.Scope) (*es.Snapshot, 
 	return snapshot, nil
 }
 
+func (s *largeStore) ReferencedWithSizes(ctx context.Context, hashes []hash.Hash) (es.BlobSet, error) {
+	return s.Referenced(ctx, hashes)
+}
+
 func (s *largeStore) Referenced(_ context.Context, hashes []hash.Hash) (es.BlobSet, error) {
 	referenced := es.BlobSet{}
 	for _, blobHash := range hashes {

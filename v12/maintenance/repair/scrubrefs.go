@@ -9,6 +9,10 @@ import (
 	"gostore/chapter12/maintenance/inventory"
 )
 
+// maxNewer is how many referenced blobs of a page the snapshot may lack, before the next page takes
+// a new one. Orphans do not count, because a new snapshot would lack them too.
+const maxNewer = inventory.PageSize / 10
+
 // referencedIn returns the blobs of a page that the scan has to verify.
 //
 // A scan lasts weeks, so its snapshot may be days old. To verify a blob that was removed since does
@@ -20,9 +24,13 @@ func (s *Scrubber) referencedIn(ctx context.Context, page inventory.Page) (es.Bl
 	referenced := s.snapshot.Referenced(page.Hashes())
 
 	unknown := slices.DeleteFunc(page.Hashes(), referenced.Has)
-	newer, err := s.references.Referenced(ctx, unknown)
+	newer, err := s.references.ReferencedWithSizes(ctx, unknown)
 	if err != nil {
 		return nil, err
+	}
+
+	if len(newer) > maxNewer {
+		s.snapshot = nil
 	}
 
 	maps.Copy(referenced, newer)

@@ -35,6 +35,10 @@ func (a *agedReferences) Snapshot(_ context.Context, scope es.Scope) (*es.Snapsh
 	return snapshot, nil
 }
 
+func (a *agedReferences) ReferencedWithSizes(ctx context.Context, hashes []hash.Hash) (es.BlobSet, error) {
+	return a.Referenced(ctx, hashes)
+}
+
 func (a *agedReferences) Referenced(_ context.Context, hashes []hash.Hash) (es.BlobSet, error) {
 	a.numSearched += len(hashes)
 	return a.now, nil
@@ -84,4 +88,25 @@ func TestScanSharesSnapshots(t *testing.T) {
 
 	require.Equal(t, 16, aged.numSnapshots)
 	require.Zero(t, aged.numSearched)
+}
+
+// TestScanRenewsOutdatedSnapshot has many blobs that the snapshot lacks: orphans, or newer ones.
+func TestScanRenewsOutdatedSnapshot(t *testing.T) {
+	page := inventory.Page{From: "00", To: "01"}
+	newer := es.BlobSet{}
+	for i := range maxNewer + 1 {
+		blobHash := hash.Hash{0, byte(i / 256), byte(i)}
+		page.Blobs = append(page.Blobs, inventory.Blob{Hash: blobHash})
+		newer[blobHash] = es.Reference{Size: blobSize}
+	}
+
+	for wantSnapshots, now := range map[int]es.BlobSet{1: nil, 2: newer} {
+		aged := &agedReferences{now: now}
+		scrubber := &Scrubber{references: aged}
+		for range 2 {
+			_, err := scrubber.referencedIn(t.Context(), page)
+			require.NoError(t, err)
+		}
+		require.Equal(t, wantSnapshots, aged.numSnapshots)
+	}
 }

@@ -311,6 +311,10 @@ func (r fakeReader) Close() { r.store.openReaders-- }
 func (s *fakeStore) Refresh(context.Context) error { return s.request("refresh") }
 
 func (s *fakeStore) Referenced(context.Context, []hash.Hash) (es.BlobSet, error) {
+	return es.BlobSet{s.hash: {}}, s.request("search")
+}
+
+func (s *fakeStore) ReferencedWithSizes(context.Context, []hash.Hash) (es.BlobSet, error) {
 	err := s.request("search")
 	return es.BlobSet{s.hash: {Size: blobSize}}, err
 }

@@ -50,7 +50,7 @@ func (r *Repairer) verifyBlobs(ctx context.Context, hashes []hash.Hash) ([]hash.
 		return nil, err
 	}
 
-	referenced, err := r.parts.References.Referenced(ctx, hashes)
+	referenced, err := r.parts.References.ReferencedWithSizes(ctx, hashes)
 	if err != nil {
 		return nil, err
 	}
