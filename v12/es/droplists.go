@@ -21,18 +21,19 @@ const (
 // lists with a blob for which keep returns true. The tombstones themselves stay forever: without
 // them, a name's versions would have a gap, and Latest would not look beyond it.
 //
-// It goes through the tombstones that have a list once. The others cost nothing.
+// It goes through the old tombstones that have a list once. The others cost nothing.
 func (r References) DropLists(ctx context.Context, before time.Time, keep func(hash.Hash) bool) error {
+	isOld := rangeQuery{Field: "removedAt", Below: before.UnixMilli()}
 	search := scroll{
 		index:  r.client.index,
-		query:  elastic.NewExistsQuery("removedBlobs"),
-		fields: []string{"removedAt", "removedPieces"},
+		query:  elastic.NewBoolQuery().Filter(elastic.NewExistsQuery("removedBlobs"), isOld),
+		fields: []string{"removedPieces"},
 		size:   pageSize,
 	}
 
 	return r.client.eachPage(ctx, search, func(page scrollPage) error {
 		bulk := r.client.es.Bulk().Index(r.client.index)
-		for _, batch := range r.oldTombstones(page, before) {
+		for _, batch := range tombstoneBatches(search.index, page) {
 			docs, err := multiGetWith(ctx, r.client.slow, batch)
 			if err != nil {
 				return err
@@ -53,18 +54,12 @@ func (r References) DropLists(ctx context.Context, before time.Time, keep func(h
 	})
 }
 
-// oldTombstones returns the tombstones of a page that were made before a time, in batches that list
-// up to maxListedBlobs blobs.
-func (r References) oldTombstones(page scrollPage, before time.Time) [][]*elastic.MultiGetItem {
+// tombstoneBatches divides a page of tombstones into batches that list up to maxListedBlobs blobs.
+func tombstoneBatches(index string, page scrollPage) [][]*elastic.MultiGetItem {
 	var batches [][]*elastic.MultiGetItem
 	var batch []*elastic.MultiGetItem
 	numBlobs := 0
 	for _, hit := range page.Hits.Hits {
-		removedAt, _ := hit.Source["removedAt"].(float64) // addWithoutList checks it again
-		if int64(removedAt) >= before.UnixMilli() {
-			continue
-		}
-
 		length, ok := hit.Source["removedPieces"].(float64)
 		if !ok {
 			length = longestList // chapters 8 to 11 do not note it
@@ -75,7 +70,7 @@ func (r References) oldTombstones(page scrollPage, before time.Time) [][]*elasti
 			numBlobs = 0
 		}
 
-		batch = append(batch, elastic.NewMultiGetItem().Index(r.client.index).Id(hit.ID))
+		batch = append(batch, elastic.NewMultiGetItem().Index(index).Id(hit.ID))
 		numBlobs += int(length)
 	}
 	return append(batches, batch)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
@@ -60,6 +61,27 @@ func TestDropListsSearchesOnce(t *testing.T) {
 	require.InDelta(t, 5, requests["_mget"].Load(), 1) // it depends on the order in the index
 	require.Equal(t, sizesOf("kept"), removed(t, c, "kept", "long"))
 	require.WithinDuration(t, time.Now(), c.LastRemoval(), time.Hour)
+}
+
+// TestDropListsSkipsRecentTombstones has two pages of them, which must cost no request. The scroll
+// must live long enough for a page of the longest lists, at 1 MB a second.
+func TestDropListsSkipsRecentTombstones(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	c := s.client(t)
+	s.createTombstones(t, "x", 251, 1)
+
+	setFault(func(r *http.Request, _ string) (int, string) {
+		assert.False(t, continuesScroll(r))
+		assert.NotEqual(t, "_mget", path.Base(r.URL.Path))
+
+		if opensScroll(r) {
+			lifetime, err := time.ParseDuration(r.URL.Query().Get("scroll"))
+			assert.NoError(t, err)
+			assert.Greater(t, lifetime, 625*time.Second)
+		}
+		return passOn, ""
+	})
+	require.NoError(t, c.References().DropLists(t.Context(), time.UnixMilli(1), keeping()))
 }
 
 // TestDropListsLeavesChanges replaces a tombstone after DropLists has found it, or has read it.

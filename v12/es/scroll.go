@@ -12,9 +12,12 @@ import (
 )
 
 const (
-	scrollPath     = "/_search/scroll"
-	scrollLifetime = "2m"        // Elasticsearch forgets a scroll that is not continued in this time
-	clearTimeout   = time.Second // short, because it delays a shutdown
+	scrollPath   = "/_search/scroll"
+	clearTimeout = time.Second // short, because it delays a shutdown
+
+	// Elasticsearch forgets a scroll that is not continued in this time. Between two pages of
+	// tombstones, we may have to read 625 MB of their lists.
+	scrollLifetime = "15m"
 )
 
 // scroll is a search that returns all its hits, page by page, in the order in which they are

@@ -23,7 +23,7 @@ type unsortedPage struct {
 // references sends the searches with which chapter 12 reads the references to blobs.
 func references(t *testing.T, e *elasticsearch) {
 	const byDoc = `"sort":[{"_doc":{"order":"asc"}}]`
-	const next = `POST /_search/scroll {"scroll":"2m","scroll_id":%q}`
+	const next = `POST /_search/scroll {"scroll":"15m","scroll_id":%q}`
 	search := func(format string, args ...any) (page unsortedPage) {
 		require.NoError(t, json.Unmarshal(e.must(t, format, args...), &page))
 		return page
@@ -45,7 +45,7 @@ func references(t *testing.T, e *elasticsearch) {
 	require.Len(t, named.Hits.Hits, 1)
 	require.ElementsMatch(t, []string{"A", "B"}, named.Hits.Hits[0].Matched)
 
-	first := search(`POST /@a/_search?scroll=2m {%s,"size":1,"track_total_hits":true,"_source":{"includes":["blobs"]},`+
+	first := search(`POST /@a/_search?scroll=15m {%s,"size":1,"track_total_hits":true,"_source":{"includes":["blobs"]},`+
 		`"query":{"bool":{"filter":{"exists":{"field":"blobs"}},"must_not":{"bool":{"should":[`+
 		`{"exists":{"field":"summary"}},{"range":{"size":{"gte":9}}}]}}}}}`, byDoc)
 	require.Equal(t, 2, first.Hits.Total.Value)

@@ -46,7 +46,7 @@ func (s *Server) routes() http.Handler {
 		{"GET /_mget", "", s.mget},
 		{"POST /{index}/_search_shards", "routing", s.searchShards},
 		{"POST /{index}/_refresh", "", s.refresh},
-		{"POST /{index}/_search", "allow_partial_search_results preference seq_no_primary_term=true scroll=2m",
+		{"POST /{index}/_search", "allow_partial_search_results preference seq_no_primary_term=true scroll=15m",
 			s.search},
 		{"POST /_search/scroll", "", s.continueScroll},
 		{"DELETE /_search/scroll", "", s.clearScroll},

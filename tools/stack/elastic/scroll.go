@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// scrollLifetime is how long an unused scroll stays. The only supported value is "2m".
-const scrollLifetime = 2 * time.Minute
+// scrollLifetime is how long an unused scroll stays. The only supported value is "15m".
+const scrollLifetime = 15 * time.Minute
 
 // cursor has the hits of a search. The log keeps every write, so later changes do not affect it.
 type cursor struct {
