@@ -14,7 +14,7 @@ import (
 
 const (
 	longestList    = 32 << 10        // blobs of one version
-	maxListedBlobs = 4 * longestList // in one response to DropLists: about 10 MB
+	maxListedBlobs = 4 * longestList // in one batch of tombstones: about 10 MB
 )
 
 // DropLists drops the lists of blobs from the tombstones that were made before a time, except the
@@ -24,25 +24,13 @@ const (
 // It goes through the old tombstones that have a list once. The others cost nothing.
 func (r References) DropLists(ctx context.Context, before time.Time, keep func(hash.Hash) bool) error {
 	isOld := rangeQuery{Field: "removedAt", Below: before.UnixMilli()}
-	search := scroll{
-		index:  r.client.index,
-		query:  elastic.NewBoolQuery().Filter(elastic.NewExistsQuery("removedBlobs"), isOld),
-		fields: []string{"removedPieces"},
-		size:   pageSize,
-	}
+	query := elastic.NewBoolQuery().Filter(elastic.NewExistsQuery("removedBlobs"), isOld)
 
-	return r.client.eachPage(ctx, search, func(page scrollPage) error {
+	return r.eachTombstoneBatch(ctx, r.client.index, query, func(docs []*elastic.GetResult) error {
 		bulk := r.client.es.Bulk().Index(r.client.index)
-		for _, batch := range tombstoneBatches(search.index, page) {
-			docs, err := multiGetWith(ctx, r.client.slow, batch)
-			if err != nil {
+		for _, doc := range docs {
+			if err := addWithoutList(bulk, doc, before, keep); err != nil {
 				return err
-			}
-
-			for _, doc := range docs {
-				if err := addWithoutList(bulk, doc, before, keep); err != nil {
-					return err
-				}
 			}
 		}
 
@@ -51,6 +39,29 @@ func (r References) DropLists(ctx context.Context, before time.Time, keep func(h
 			return nil
 		}
 		return err
+	})
+}
+
+// eachTombstoneBatch calls do for the tombstones that a query selects. It scrolls through the
+// lengths of their lists, and then reads as many as fit into a response. By then, a document may
+// have changed.
+func (r References) eachTombstoneBatch(
+	ctx context.Context, index string, query elastic.Query, do func([]*elastic.GetResult) error,
+) error {
+	search := scroll{index: index, query: query, fields: []string{"removedPieces"}, size: pageSize}
+
+	return r.client.eachPage(ctx, search, func(page scrollPage) error {
+		for _, batch := range tombstoneBatches(index, page) {
+			docs, err := multiGetWith(ctx, r.client.slow, batch)
+			if err != nil {
+				return err
+			}
+
+			if err := do(docs); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 

@@ -2,6 +2,7 @@ package es
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/olivere/elastic/v7"
 )
@@ -26,7 +27,7 @@ type Scope struct {
 	From string // the hashes in hex are at least From,
 	To   string // and less than To
 
-	Removed bool // also the blobs that were given up on purpose
+	Removed bool // also the blobs that were given up on purpose; Fresh does not cover them
 	Fresh   bool // with the promise and the errors of ReferencedNow; otherwise nothing is written
 }
 
@@ -38,6 +39,14 @@ func (r References) Snapshot(ctx context.Context, scope Scope) (*Snapshot, error
 	for _, group := range documentGroups(scope) {
 		if err := r.readGroup(ctx, group, scope.Fresh, snapshot); err != nil {
 			return nil, err
+		}
+	}
+
+	if scope.Removed { // last, because a blob passes from a version to its tombstone
+		for _, origin := range []Origin{RemovedSegment, RemovedVersion} {
+			if err := r.readTombstones(ctx, origin, snapshot); err != nil {
+				return nil, err
+			}
 		}
 	}
 
@@ -53,8 +62,8 @@ type documentGroup struct {
 }
 
 // documentGroups returns the groups in the order in which a blob passes through them: from an
-// upload to a version, from a part to the assembled object, and from there to a tombstone. So a
-// blob that moves on between two scrolls is found by the later one.
+// upload to a version, and from a part to the assembled object. So a blob that moves on between
+// two scrolls is found by the later one.
 func documentGroups(scope Scope) []documentGroup {
 	has := elastic.NewExistsQuery
 	long := elastic.NewBoolQuery().Should(has("summary"), rangeQuery{Field: "size", AtLeast: largeObject})
@@ -66,15 +75,10 @@ func documentGroups(scope Scope) []documentGroup {
 		{InVersion, short, shortLists},
 		{InVersion, long, longLists},
 	}
-	if !scope.Removed {
-		return groups
+	if scope.Removed {
+		groups = append(groups, documentGroup{RemovedUpload, has("removedBlob"), shortLists})
 	}
-
-	return append(groups,
-		documentGroup{RemovedUpload, has("removedBlob"), shortLists},
-		documentGroup{RemovedSegment, has("removedBlobs"), longLists},
-		documentGroup{RemovedVersion, has("removedBlobs"), longLists},
-	)
+	return groups
 }
 
 // readGroup adds the blobs of a group to a snapshot. It refreshes the index first, or a blob that
@@ -118,4 +122,30 @@ func (r References) readGroup(ctx context.Context, group documentGroup, fresh bo
 		return err
 	}
 	return field.checkMarkers(numShards, numMarkers)
+}
+
+// readTombstones is like readGroup for tombstones, which say how long their lists are.
+func (r References) readTombstones(ctx context.Context, origin Origin, snapshot *Snapshot) error {
+	field := r.fieldOf(origin)
+	if err := r.client.refresh(ctx, field.index); err != nil {
+		return err
+	}
+
+	add := func(entry string) {
+		if blob, ok := parseEntry(entry); ok {
+			snapshot.Add(origin, blob)
+		}
+	}
+
+	query := elastic.NewExistsQuery(field.name)
+	return r.eachTombstoneBatch(ctx, field.index, query, func(docs []*elastic.GetResult) error {
+		for _, doc := range docs {
+			var source struct{ RemovedBlobs any }
+			if err := json.Unmarshal(doc.Source, &source); err != nil {
+				return err
+			}
+			eachEntry(source.RemovedBlobs, add)
+		}
+		return nil
+	})
 }

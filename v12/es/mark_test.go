@@ -173,11 +173,35 @@ func TestLongListsComeInShortPages(t *testing.T) {
 		`{"size":1,"blobs":` + list + `}`:                  0,
 		`{"size":1,"summary":"e30=","blobs":` + list + `}`: 2,
 		`{"size":9000000000,"blobs":` + list + `}`:         2,
-		`{"removed":true,"removedBlobs":` + list + `}`:     2,
 		`{"removed":true}`:                                 0,
 	} {
 		s.putDocuments(t, "x", threePages, func(int) string { return source })
 		snapshotOf(t, references, es.Scope{From: "0", To: "g", Removed: true})
 		require.Equal(t, wantPages, numPages.Swap(0), source)
+	}
+}
+
+// TestTombstonesComeByLength counts the responses with lists. Short lists share one, but long ones
+// and those of unknown length come four at a time.
+func TestTombstonesComeByLength(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	references := referencesOf(t, s.client(t))
+
+	var numReads atomic.Int64
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if continuesScroll(r) || r.URL.Path == "/_mget" {
+			numReads.Add(1)
+		}
+		return passOn, ""
+	})
+
+	for length, wantReads := range map[string]int64{`"removedPieces":1,`: 1, `"removedPieces":32768,`: 10, "": 10} {
+		s.putDocuments(t, "x", 40, func(i int) string {
+			return `{"removed":true,` + length + `"removedBlobs":[` + entryOf(strconv.Itoa(i)) + `]}`
+		})
+
+		_, found := snapshotOf(t, references, es.Scope{From: "0", To: "g", Removed: true})
+		require.Len(t, found, 40)
+		require.Equal(t, wantReads, numReads.Swap(0), length)
 	}
 }
