@@ -64,6 +64,9 @@ type documentGroup struct {
 // documentGroups returns the groups in the order in which a blob passes through them: from an
 // upload to a version, and from a part to the assembled object. So a blob that moves on between
 // two scrolls is found by the later one.
+//
+// A blob also passes from a long list to a short one, if its bytes are stored again and the old
+// object is removed. So the long lists are read both before and after the short ones.
 func documentGroups(scope Scope) []documentGroup {
 	has := elastic.NewExistsQuery
 	long := elastic.NewBoolQuery().Should(has("summary"), rangeQuery{Field: "size", AtLeast: largeObject})
@@ -72,6 +75,7 @@ func documentGroups(scope Scope) []documentGroup {
 	groups := []documentGroup{
 		{InUpload, has("blob"), shortLists},
 		{InSegment, has("blobs"), longLists},
+		{InVersion, long, longLists},
 		{InVersion, short, shortLists},
 		{InVersion, long, longLists},
 	}

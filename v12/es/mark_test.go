@@ -104,7 +104,7 @@ func TestSnapshotFollowsMovingBlobs(t *testing.T) {
 	direct := newServer(t)
 	client := direct.client(t)
 
-	pieces := []string{"a", "b", "c", "last"}
+	pieces := []string{"a", "b", "c", "d", "last"}
 	for _, piece := range pieces {
 		addRecords(t, client, piece, es.Record{Blob: blobOf(piece)})
 	}
@@ -135,6 +135,39 @@ func TestSnapshotFollowsMovingBlobs(t *testing.T) {
 
 	referenced, _ := snapshotOf(t, references, everything())
 	require.Equal(t, sizesOf(append(pieces, "part")...), sizesIn(referenced))
+}
+
+// TestSnapshotFollowsBlobsBetweenVersions passes one blob from a long list to a short one, and
+// another the other way. It tries that before each scroll.
+func TestSnapshotFollowsBlobsBetweenVersions(t *testing.T) {
+	direct := newServer(t)
+	s, setFault := direct.behindProxy(t)
+	references := referencesOf(t, s.client(t))
+
+	store := func(long int) {
+		direct.putDocuments(t, "x", 2, func(i int) string {
+			if i == long {
+				return withSummary(i)
+			}
+			return `{"blobs":[` + entryOf(strconv.Itoa(i)) + `]}`
+		})
+		direct.send(t, http.MethodPost, "/@/_refresh", "")
+	}
+
+	for scroll := range int64(5) {
+		store(0)
+
+		var numScrolls atomic.Int64
+		setFault(func(r *http.Request, _ string) (int, string) {
+			if opensScroll(r) && numScrolls.Add(1) == scroll+1 {
+				store(1)
+			}
+			return passOn, ""
+		})
+
+		referenced, _ := snapshotOf(t, references, everything())
+		require.Equal(t, sizesOf("0", "1"), sizesIn(referenced), "scroll %d", scroll)
+	}
 }
 
 // TestSnapshotOfReadOnlyIndex checks that counts go on while the disk of Elasticsearch is full, and
@@ -171,8 +204,8 @@ func TestLongListsComeInShortPages(t *testing.T) {
 	list := "[" + entryOf("a") + "]"
 	for source, wantPages := range map[string]int64{
 		`{"size":1,"blobs":` + list + `}`:                  0,
-		`{"size":1,"summary":"e30=","blobs":` + list + `}`: 2,
-		`{"size":9000000000,"blobs":` + list + `}`:         2,
+		`{"size":1,"summary":"e30=","blobs":` + list + `}`: 4,
+		`{"size":9000000000,"blobs":` + list + `}`:         4,
 		`{"removed":true}`:                                 0,
 	} {
 		s.putDocuments(t, "x", threePages, func(int) string { return source })

@@ -115,7 +115,7 @@ func TestFreshSnapshot(t *testing.T) {
 	found, _ := snapshotOf(t, references, scope)
 	require.Equal(t, sizesOf("version", "piece"), sizesIn(found))
 
-	for _, scroll := range []int64{1, 2} { // each may reach another node
+	for _, scroll := range []int64{1, 2, 3} { // each may reach another node
 		setFault(beforeSearch(scroll, func() {
 			s.send(t, http.MethodPut, "/@/_doc/marker:0", `{"blobs":["marker:OLD"]}`)
 			s.send(t, http.MethodPost, "/@/_refresh", "")
