@@ -29,6 +29,7 @@ type Outage struct {
 	name          string
 	cluster       *clusterState
 	numResponding int // at the start
+	countBegan    time.Time
 	repairer      *Repairer
 	references    references
 }
@@ -76,6 +77,7 @@ func (o *Outage) Stops(address string) bool {
 // stops at the first one that would not. After each page, it calls progress with the last hash. The
 // result is valid as long as CheckUnchanged returns nil.
 func (o *Outage) Count(ctx context.Context, progress func(reached hash.Hash)) error {
+	o.countBegan = time.Now()
 	if err := o.references.Refresh(ctx); err != nil {
 		return err
 	}
@@ -107,6 +109,11 @@ func (o *Outage) CheckUnchanged(ctx context.Context) error {
 		return errChanged
 	}
 	return nil
+}
+
+// IsDoubted reports whether Count may have missed a degraded write, or the damage of a suspect.
+func (o *Outage) IsDoubted() bool {
+	return o.repairer.isDoubted(o.countBegan)
 }
 
 // checkPage checks the referenced blobs in a page's range of hashes, even those without a shard.

@@ -50,7 +50,15 @@ type store struct {
 	report    status.Report
 	servers   servers.Answer
 	orderErr  error
+	api       apiServices
 }
+
+type apiServices struct {
+	*vitals.Monitor
+	lastDegraded time.Time
+}
+
+func (a *apiServices) LastDegraded() time.Time { return a.lastDegraded }
 
 func addressOf(n int) string { return fmt.Sprintf("192.0.2.%d:700%d", n/2, n) }
 
@@ -139,6 +147,7 @@ func (s *store) Referrers(context.Context, hash.Hash, int) ([]es.Metadata, error
 func (s *store) checker() *Checker {
 	log := slog.New(slog.DiscardHandler)
 	parts := repair.Parts{DataServices: s, DataClient: s, References: s, State: status.NewState(nil, log)}
+	parts.APIServices = &s.api
 	report := func(context.Context) status.Report { return s.report }
 
 	c := New(repair.New(repair.Config{}, parts, log), s, &servers.Prober{Address: "192.0.2.0:6000"}, report)
@@ -167,6 +176,7 @@ func TestAnswerIsNo(t *testing.T) {
 		{during, func(s *store) { s.report.API.Suspects = 1 }, "damage"},
 		{during, func(s *store) { s.disk(5).Free = 0 }, "and finds 3"},
 		{during, func(s *store) { s.disk(5).process = "second" }, "during the count"},
+		{during, func(s *store) { s.api.lastDegraded = time.Now().Add(time.Second) }, "degraded"},
 		{during, func(s *store) { s.disk(5).Heard = time.Now().Add(measureInterval / 2) }, "no new heartbeat"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -192,6 +202,7 @@ func TestAnswerIsYes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
 		s.servers.Caveats = []string{"where the servers run"}
+		s.api.lastDegraded = time.Now().Add(-time.Second) // the count sees that blob
 		c := s.checker()
 
 		for name, notes := range map[string]string{"host0": "servers run.*standby", addressOf(5): "servers run$"} {
@@ -200,6 +211,25 @@ func TestAnswerIsYes(t *testing.T) {
 			require.Regexp(t, notes, strings.Join(answer.Notes, " "), name)
 		}
 	})
+}
+
+// TestYesDespiteDegradedWrites has a steady writer in a store that cannot spread its shards.
+func TestYesDespiteDegradedWrites(t *testing.T) {
+	for name, fault := range map[string]func(*store){
+		"down":           func(s *store) { s.disk(5).process = "" },
+		"full":           func(s *store) { s.disk(5).Free = 0 },
+		"crowded domain": func(s *store) { s.disk(5).Domain = "host0" },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStore()
+			fault(s)
+			s.api.lastDegraded = time.Now().Add(time.Second)
+
+			answer := s.checker().answer(t.Context(), addressOf(4), func(string) {})
+			require.Empty(t, answer.Reasons, name)
+			require.Contains(t, strings.Join(answer.Notes, " "), "during the count", name)
+		})
+	}
 }
 
 // TestNoCountMeansNo asks about an unknown name, and gives up while another question is counting.

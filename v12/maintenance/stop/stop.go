@@ -44,6 +44,7 @@ func no(err error) Answer {
 // dataServices is implemented by members.Members.
 type dataServices interface {
 	Last(address string) heartbeat.Beat
+	Map() *placement.Map
 	Order(blob rs.Blob, needed int) (placement.Order, error)
 }
 
@@ -95,6 +96,16 @@ func (c *Checker) answer(ctx context.Context, name string, progress func(string)
 	answer := c.checkQuickly(ctx, name, outage)
 	if err := outage.CheckUnchanged(ctx); err != nil {
 		return no(err)
+	}
+	if !outage.IsDoubted() {
+		return answer
+	}
+
+	// Where every write may be degraded, a client that keeps writing would prevent every yes.
+	if c.expectsDegradedWrites(outage) {
+		answer.Notes = append(answer.Notes, "not checked: objects that were stored or damaged during the count")
+	} else {
+		answer.Reasons = append(answer.Reasons, "a write was degraded or a read met damage during the count: ask again")
 	}
 	return answer
 }

@@ -74,3 +74,38 @@ func (c *Checker) checkWrite(blob rs.Blob, name string, outage *repair.Outage) e
 	}
 	return nil
 }
+
+// expectsDegradedWrites reports whether a data service is down, or those with space are too few to
+// store a blob as safely as promised.
+func (c *Checker) expectsDegradedWrites(outage *repair.Outage) bool {
+	if len(outage.Down) > 0 {
+		return true
+	}
+
+	for sample := range c.samples {
+		blobHash := hash.Of(fmt.Append(nil, sample))
+		if c.wouldBeDegraded(rs.NewBlob(verdict.WriteSize, blobHash)) {
+			return true
+		}
+	}
+	return false
+}
+
+// wouldBeDegraded reports whether a PUT would crowd a blob's shards on a disk or in a domain.
+func (c *Checker) wouldBeDegraded(blob rs.Blob) bool {
+	const needed = 0 // as in checkWrite
+	order, err := c.dataServices.Order(blob, needed)
+	if err != nil {
+		return false // in doubt, the answer is no
+	}
+	if len(order.Addresses) < blob.StoredShards() {
+		return true
+	}
+
+	var nowhere placement.Locations
+	locations := nowhere.PlanWrite(blob.Layout, order)
+	if locations.NumNodes() < blob.StoredShards() {
+		return true
+	}
+	return order.ExceedsDomainLimit(locations) && c.dataServices.Map().HasDomains()
+}
