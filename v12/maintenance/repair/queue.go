@@ -70,15 +70,21 @@ func (b *backlog) split() (repairs, moves []*queue) {
 }
 
 // takes reports whether the walk for a queue does a job. It also takes those that have become more
-// urgent since the count, because their own queue is finished.
-func (q *queue) takes(job *job) bool {
+// urgent since the count, unless they look like the jobs of an earlier queue. Such a job may still
+// be running, or have failed, or have replaced a file that the count knows as corrupt.
+func (q *queue) takes(job *job, earlier []*queue) bool {
+	for _, other := range earlier {
+		if other.urgency == job.urgency() {
+			return false
+		}
+	}
 	return job.isRepair == q.urgency.isRepair && compareUrgency(job.urgency(), q.urgency) <= 0
 }
 
 // jobsIn yields all jobs of the queues, in order. The caller must stop at an error.
 func (r *Repairer) jobsIn(ctx context.Context, cluster *clusterState, queues []*queue) iter.Seq2[*job, error] {
 	return func(yield func(*job, error) bool) {
-		for _, queue := range queues {
+		for i, queue := range queues {
 			for _, job := range queue.first {
 				if !yield(job, nil) {
 					return
@@ -88,7 +94,7 @@ func (r *Repairer) jobsIn(ctx context.Context, cluster *clusterState, queues []*
 				continue
 			}
 
-			for job, err := range r.restOf(ctx, cluster, queue) {
+			for job, err := range r.restOf(ctx, cluster, queue, queues[:i]) {
 				if !yield(job, err) {
 					return
 				}
@@ -98,7 +104,8 @@ func (r *Repairer) jobsIn(ctx context.Context, cluster *clusterState, queues []*
 }
 
 // restOf walks through the store, and yields the jobs that did not fit into a queue.
-func (r *Repairer) restOf(ctx context.Context, cluster *clusterState, queue *queue) iter.Seq2[*job, error] {
+func (r *Repairer) restOf(ctx context.Context, cluster *clusterState, queue *queue,
+	earlier []*queue) iter.Seq2[*job, error] {
 	return func(yield func(*job, error) bool) {
 		addresses := cluster.responding()
 		scope := es.Scope{From: queue.restFrom, To: inventory.End}
@@ -114,7 +121,7 @@ func (r *Repairer) restOf(ctx context.Context, cluster *clusterState, queue *que
 			}
 
 			for _, job := range r.planPage(cluster, page) {
-				if queue.takes(job) && !yield(job, nil) {
+				if queue.takes(job, earlier) && !yield(job, nil) {
 					return
 				}
 			}

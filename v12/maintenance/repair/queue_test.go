@@ -142,3 +142,14 @@ func TestLongRestoreIsWatched(t *testing.T) {
 		require.Positive(t, s.state.Get().OnFour)
 	})
 }
+
+// TestWalkRepeatsNoJob lets the walk meet a more urgent job that is still running.
+func TestWalkRepeatsNoJob(t *testing.T) {
+	withLargeStore(t, 20, func(t *testing.T, s *largeStore) {
+		s.lose(s.hashes...)
+		s.lose(s.hashes[19])
+
+		require.NoError(t, s.repairer.pass(t.Context()))
+		require.ElementsMatch(t, s.hashes, s.rebuilt)
+	})
+}
