@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"sync"
 	"time"
 
 	"gostore/chapter12/es"
@@ -103,13 +104,58 @@ func (r *Repairer) jobsIn(ctx context.Context, cluster *clusterState, queues []*
 	}
 }
 
-// restOf walks through the store, and yields the jobs that did not fit into a queue.
+// restOf yields the jobs that did not fit into a queue. It begins where the last walk for this
+// urgency was interrupted. Otherwise jobs that always fail could keep it from the higher hashes.
 func (r *Repairer) restOf(ctx context.Context, cluster *clusterState, queue *queue,
 	earlier []*queue) iter.Seq2[*job, error] {
 	return func(yield func(*job, error) bool) {
-		addresses := cluster.responding()
-		scope := es.Scope{From: queue.restFrom, To: inventory.End}
+		start := max(queue.restFrom, r.bookmarks.get(queue.urgency))
+		upper := es.Scope{From: start, To: inventory.End}
+		lower := es.Scope{From: queue.restFrom, To: start} // usually empty
 
+		for _, scope := range []es.Scope{upper, lower} {
+			for job, err := range r.findJobs(ctx, cluster, scope) {
+				if err != nil {
+					yield(nil, err)
+					return
+				}
+				if queue.takes(job, earlier) && !yield(job, nil) {
+					r.bookmarks.set(queue.urgency, job.hash.Hex())
+					return
+				}
+			}
+		}
+		r.bookmarks.set(queue.urgency, "")
+	}
+}
+
+// bookmarks has, for each urgency, the hash in hex at which its walk was interrupted, or "". It is
+// safe for concurrent use.
+type bookmarks struct {
+	mu        sync.Mutex
+	byUrgency map[urgency]string
+}
+
+func (b *bookmarks) get(of urgency) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.byUrgency[of]
+}
+
+func (b *bookmarks) set(of urgency, hexHash string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	if b.byUrgency == nil {
+		b.byUrgency = map[urgency]string{}
+	}
+	b.byUrgency[of] = hexHash
+}
+
+// findJobs walks through a range of hashes, and yields all its jobs.
+func (r *Repairer) findJobs(ctx context.Context, cluster *clusterState, scope es.Scope) iter.Seq2[*job, error] {
+	return func(yield func(*job, error) bool) {
+		addresses := cluster.responding()
 		for page, err := range inventory.Walk(ctx, r.parts.DataClient, addresses, r.parts.References, scope) {
 			if err != nil {
 				yield(nil, err)
@@ -121,7 +167,7 @@ func (r *Repairer) restOf(ctx context.Context, cluster *clusterState, queue *que
 			}
 
 			for _, job := range r.planPage(cluster, page) {
-				if queue.takes(job, earlier) && !yield(job, nil) {
+				if !yield(job, nil) {
 					return
 				}
 			}

@@ -1,10 +1,13 @@
 package repair
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/common/hash"
 )
 
 // TestRestoreTakesThreeWalks expects the count, the walk for the rest, and the count at the end.
@@ -151,5 +154,31 @@ func TestWalkRepeatsNoJob(t *testing.T) {
 
 		require.NoError(t, s.repairer.pass(t.Context()))
 		require.ElementsMatch(t, s.hashes, s.rebuilt)
+	})
+}
+
+// TestInterruptedWalkGoesOn does none of the jobs, as if they had failed and were forgotten.
+func TestInterruptedWalkGoesOn(t *testing.T) {
+	withLargeStore(t, 20, func(t *testing.T, s *largeStore) {
+		s.lose(s.hashes...)
+
+		takeJobs := func(limit int) []hash.Hash {
+			builder, err := s.repairer.countAndPublish(t.Context())
+			require.NoError(t, err)
+
+			var taken []hash.Hash
+			for job, err := range s.repairer.jobsIn(t.Context(), builder.cluster, builder.backlog.queues) {
+				require.NoError(t, err)
+				if len(taken) == limit {
+					break
+				}
+				taken = append(taken, job.hash)
+			}
+			return taken
+		}
+
+		require.Equal(t, s.hashes[:12], takeJobs(12))
+		require.Equal(t, slices.Concat(s.hashes[:testQueued], s.hashes[12:], s.hashes[testQueued:12]), takeJobs(100))
+		require.Equal(t, s.hashes, takeJobs(100))
 	})
 }

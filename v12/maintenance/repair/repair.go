@@ -50,6 +50,7 @@ type Repairer struct {
 	log      *slog.Logger
 
 	maxQueued int // lower in tests
+	bookmarks bookmarks
 
 	lastCluster *clusterState // as the last pass saw it, even if that pass has failed
 	countTook   time.Duration // by the last count
