@@ -211,7 +211,8 @@ func (r *Repairer) doJobs(ctx context.Context, cluster *clusterState, queues []*
 	checkRollback := r.parts.Counter.PerPartition()
 
 	began := time.Now()
-	untilCheck := r.countTook // the time to find further jobs is no work, and does not count
+	lastStarted := began
+	untilCheck := r.countTook
 
 	for job, err := range r.jobsIn(ctx, cluster, queues) {
 		if ctx.Err() != nil {
@@ -239,7 +240,12 @@ func (r *Repairer) doJobs(ctx context.Context, cluster *clusterState, queues []*
 			r.doJob(ctx, cluster, job, checkRollback)
 			return nil
 		})
-		untilCheck -= time.Since(found)
+
+		// The search for jobs counts half. So a snapshot alone does not use up the time, but the
+		// checks go on even if a worker is always free.
+		searched := found.Sub(lastStarted)
+		untilCheck -= time.Since(found) + searched/2
+		lastStarted = time.Now()
 	}
 	return true
 }

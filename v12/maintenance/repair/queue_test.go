@@ -182,3 +182,15 @@ func TestInterruptedWalkGoesOn(t *testing.T) {
 		require.Equal(t, s.hashes, takeJobs(100))
 	})
 }
+
+// TestSlowWalkIsWatched lets a data service fail during a walk that never waits for a worker.
+func TestSlowWalkIsWatched(t *testing.T) {
+	withLargeStore(t, 20, func(t *testing.T, s *largeStore) {
+		s.lose(s.hashes...)
+		s.afterSnapshot[1] = func() { s.snapshotTakes *= 3 }
+		s.afterSnapshot[2] = func() { s.setFault("clock 2", errFault) }
+
+		require.NoError(t, s.repairer.pass(t.Context()))
+		require.Len(t, s.rebuilt, testQueued+1)
+	})
+}
