@@ -11,13 +11,12 @@ import (
 // A count's snapshot of the references may be minutes old. What the collector has removed since
 // then looks lost, so a fresh search decides.
 
-// maxConfirmed is how many unreadable blobs a count confirms. For millions that would take hours,
-// while the blobs that can still be saved wait.
+// maxConfirmed is how many unreadable blobs share a search. While a data service is down, a count
+// confirms no more than that: it calls none of them lost, and the blobs that can be saved wait.
 const maxConfirmed = 1000
 
 // findRemoved returns the unreadable blobs among jobs that nothing refers to any more.
-// numConfirmed is how many blobs on earlier pages are really unreadable.
-func (r *Repairer) findRemoved(ctx context.Context, jobs []*job, numConfirmed int) (map[hash.Hash]bool, error) {
+func (r *Repairer) findRemoved(ctx context.Context, builder *healthBuilder, jobs []*job) (map[hash.Hash]bool, error) {
 	var unreadable []hash.Hash
 	for _, job := range jobs {
 		if !isReadable(job.Safety()) {
@@ -26,8 +25,9 @@ func (r *Repairer) findRemoved(ctx context.Context, jobs []*job, numConfirmed in
 	}
 
 	removed := map[hash.Hash]bool{}
+	numConfirmed := builder.numUnreadable
 	for batch := range slices.Chunk(unreadable, maxConfirmed) {
-		if numConfirmed >= maxConfirmed {
+		if numConfirmed >= maxConfirmed && !builder.cluster.allRespond() {
 			break
 		}
 

@@ -26,9 +26,9 @@ func TestEachCountTakesSnapshot(t *testing.T) {
 }
 
 // TestRemovedBlobsAreNotLost lets the collector remove many blobs after the snapshot. Others are
-// really lost, more than the report lists.
+// really lost, more than one search confirms.
 func TestRemovedBlobsAreNotLost(t *testing.T) {
-	const numLost = maxLost + 1
+	const numLost = maxConfirmed + 1
 
 	withLargeStore(t, 2*maxConfirmed, func(t *testing.T, s *largeStore) {
 		s.afterSnapshot[1] = func() {
@@ -64,9 +64,21 @@ func TestManyLostBlobsNeedFewRequests(t *testing.T) {
 
 		require.NoError(t, s.repairer.pass(t.Context()))
 		require.Equal(t, len(s.hashes), s.state.Get().Metrics().Lost)
-		require.Equal(t, 1, s.numRequests("search"))
+		require.Equal(t, len(s.hashes)/maxConfirmed, s.numRequests("search"))
 		require.Equal(t, maxLost, s.numRequests("referrers"))
 		require.Equal(t, 7*maxLost, s.numRequests("locate"))
+	})
+}
+
+func TestUnreachableBlobsNeedOneSearch(t *testing.T) {
+	withLargeStore(t, 2*maxConfirmed, func(t *testing.T, s *largeStore) {
+		clear(s.held)
+		s.setFault("clock 2", errFault)
+
+		require.NoError(t, s.repairer.pass(t.Context()))
+		require.Empty(t, s.state.Get().Lost)
+		require.Zero(t, s.state.Get().Metrics().Lost)
+		require.Equal(t, 1, s.numRequests("search"))
 	})
 }
 

@@ -123,7 +123,7 @@ func (r *Repairer) countPage(ctx context.Context, builder *healthBuilder, page i
 		}
 	}
 
-	removed, err := r.findRemoved(ctx, jobs, builder.numUnreadable)
+	removed, err := r.findRemoved(ctx, builder, jobs)
 	if err != nil {
 		return err
 	}
