@@ -23,10 +23,9 @@ const (
 //
 // It goes through the old tombstones that have a list once. The others cost nothing.
 func (r References) DropLists(ctx context.Context, before time.Time, keep func(hash.Hash) bool) error {
-	isOld := rangeQuery{Field: "removedAt", Below: before.UnixMilli()}
-	query := elastic.NewBoolQuery().Filter(elastic.NewExistsQuery("removedBlobs"), isOld)
+	isOld := rangeQuery{Field: "removedAt", Below: before.UnixMilli()} // the field is dropped with the list
 
-	return r.eachTombstoneBatch(ctx, r.client.index, query, func(docs []*elastic.GetResult) error {
+	return r.eachTombstoneBatch(ctx, r.client.index, isOld, func(docs []*elastic.GetResult) error {
 		bulk := r.client.es.Bulk().Index(r.client.index)
 		for _, doc := range docs {
 			if err := addWithoutList(bulk, doc, before, keep); err != nil {

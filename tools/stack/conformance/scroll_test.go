@@ -30,10 +30,10 @@ func references(t *testing.T, e *elasticsearch) {
 	}
 
 	e.must(t, `PUT /@a {"mappings":{"properties":{"blobs":{"type":"keyword"},"size":{"type":"long"},`+
-		`"summary":{"type":"binary","doc_values":true}}}}`)
+		`"removedAt":{"type":"long"},"summary":{"type":"binary","doc_values":true}}}}`)
 	for id, source := range []string{
 		`{"blobs":["a:1","b:1"],"size":2}`, `{"blobs":"c:1"}`,
-		`{"blobs":"d:9","size":9}`, `{"blobs":"e:1","summary":"e30="}`, `{}`,
+		`{"blobs":"d:9","size":9}`, `{"blobs":"e:1","summary":"e30="}`, `{}`, `{"removedAt":1}`, `{"removedAt":2}`,
 	} {
 		e.must(t, "PUT /@a/_doc/%d %s", id, source)
 	}
@@ -45,7 +45,11 @@ func references(t *testing.T, e *elasticsearch) {
 	require.Len(t, named.Hits.Hits, 1)
 	require.ElementsMatch(t, []string{"A", "B"}, named.Hits.Hits[0].Matched)
 
-	first := search(`POST /@a/_search?scroll=15m {%s,"size":1,"track_total_hits":true,"_source":{"includes":["blobs"]},`+
+	old := search(`POST /@a/_search {%s,"size":9,"query":{"range":{"removedAt":{"lt":2}}}}`, byDoc)
+	require.Len(t, old.Hits.Hits, 1)
+
+	first := search(`POST /@a/_search?scroll=15m {%s,"size":1,"track_total_hits":true,`+
+		`"_source":{"includes":["blobs"]},`+
 		`"query":{"bool":{"filter":{"exists":{"field":"blobs"}},"must_not":{"bool":{"should":[`+
 		`{"exists":{"field":"summary"}},{"range":{"size":{"gte":9}}}]}}}}}`, byDoc)
 	require.Equal(t, 2, first.Hits.Total.Value)

@@ -29,8 +29,11 @@ type clause struct {
 		Value string
 		Name  string `json:"_name"`
 	}
-	Range *struct{ Size struct{ Gte int64 } }
-	Bool  *struct {
+	Range *struct {
+		Size      struct{ Gte int64 }
+		RemovedAt *struct{ Lt int64 }
+	}
+	Bool *struct {
 		Filter  *clause
 		MustNot *clause `json:"must_not"`
 		Should  alternatives
@@ -131,6 +134,8 @@ func (m matcher) collect(c clause) ([]int32, error) {
 		return m.withEntry(c.Exists.Field, "", missing)
 	case c.Range != nil && c.Range.Size.Gte > 0:
 		return m.withSize(c.Range.Size.Gte), nil
+	case c.Range != nil && c.Range.RemovedAt != nil:
+		return m.index.removedBefore(conditions{before: c.Range.RemovedAt.Lt}), nil
 	case c.Bool == nil:
 	case c.Bool.Should != nil && c.Bool.Filter == nil && c.Bool.MustNot == nil:
 		return m.anyOf(c.Bool.Should)
