@@ -76,7 +76,7 @@ func TestMostFields(t *testing.T) {
 	})
 }
 
-// The server must give up on a response that is not read, whoever writes it.
+// The server must give up on any response that the client does not read.
 func TestRefusalThatIsNotRead(t *testing.T) {
 	for _, request := range []string{
 		"GET /nothing HTTP/1.1\r\nHost: x\r\n\r\n",
