@@ -266,3 +266,21 @@ func TestListingOutlivesRemoval(t *testing.T) {
 	assert.Equal(t, []string{"a"}, pagedNames(t, client, "", 10))
 	assert.True(t, hasHappened.Load())
 }
+
+// TestLongListingWaitsForLatePage delays one search beyond the timeout of a client's request. That
+// must not end a sweep, which may have run for an hour.
+func TestLongListingWaitsForLatePage(t *testing.T) {
+	ci.Only(t)
+	proxy, setFault := newServer(t).behindProxy(t)
+	client := clientWithLog(t, es.Config{URL: proxy.url, Index: proxy.index, LongListings: true}, io.Discard)
+	addVersion(t, client, es.Metadata{Name: "a"})
+
+	setFault(func(_ *http.Request, body string) (int, string) {
+		if strings.Contains(body, "docvalue_fields") {
+			time.Sleep(6 * time.Second)
+		}
+		return passOn, ""
+	})
+
+	assert.Equal(t, []string{"a"}, pagedNames(t, client, "", 10))
+}
