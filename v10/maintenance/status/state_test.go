@@ -52,3 +52,19 @@ func TestConflictKeepsNewDamage(t *testing.T) {
 	require.Equal(t, Damaged{"a": {{Shard: 1}}}, state.Get().Damaged)
 	require.EqualValues(t, 1, state.Get().Corrupt)
 }
+
+// TestConflictKeepsOwnPass checks that a program does not report the failed pass of another one.
+// Its own next pass may be an hour away.
+func TestConflictKeepsOwnPass(t *testing.T) {
+	state := NewState(otherReport(`{"passes": 7, "stopped": "cut off"}`), slog.New(slog.DiscardHandler))
+	ended := time.Now()
+	state.Update(func(r *Report) {
+		r.Passes++
+		r.LastPass = ended
+	})
+
+	require.NoError(t, state.Save(t.Context()))
+
+	require.Empty(t, state.Get().Stopped)
+	require.Equal(t, ended, state.Get().LastPass)
+}

@@ -79,6 +79,13 @@ func (s *State) Load(ctx context.Context) error {
 			saved.Damaged = r.Damaged
 			saved.RolledBack = r.RolledBack
 		}
+
+		// Another program's pass says nothing about our collector.
+		if r.Passes > 0 {
+			saved.Stopped = r.Stopped
+			saved.LastPass = r.LastPass
+		}
+
 		*r = *saved
 	})
 	return nil
