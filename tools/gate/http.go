@@ -57,10 +57,14 @@ func (p *httpProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.mu.Lock()
 	fault := p.fault
 	p.mu.Unlock()
+
+	// Forward a copy of the body. net/http closes the original when the response begins, and a proxy
+	// that has not yet seen its end would then break off the response.
+	body, _ := io.ReadAll(r.Body) // the server refuses an incomplete body
+	r.Body = io.NopCloser(bytes.NewReader(body))
+
 	status, answer := 0, ""
 	if fault != nil && r.Header.Get("X-Opaque-Id") != "node-check" {
-		body, _ := io.ReadAll(r.Body) // the server refuses an incomplete body
-		r.Body = io.NopCloser(bytes.NewReader(body))
 		status, answer = fault(r, string(body))
 	}
 	switch status {
