@@ -100,6 +100,9 @@ func (b *Blobs) CheckSpace(size int64) error {
 	if err != nil {
 		return err
 	}
+	if len(live) < rs.DataShards { // not a 507, after which a client would give up
+		return httpd.Unavailable("%d data services are alive, need %d: try again", len(live), rs.DataShards)
+	}
 
 	// A large object is stored as many blobs, spread over all n data services. So each data service
 	// stores about 6/n times the size of a shard.
