@@ -26,12 +26,12 @@ const peerTimeout = 30 * time.Minute
 
 type handler struct {
 	store   *store.Store
-	buffers *buffers.Pool // for shards that arrive in one request
+	buffers *buffers.Pool // for small shards that arrive in one request
 }
 
 // Handler serves /objects/NAME.
 func Handler(store *store.Store) http.Handler {
-	h := &handler{store: store, buffers: buffers.New(maxPutSize)}
+	h := &handler{store: store, buffers: buffers.New(maxInMemory)}
 	return httpd.Methods{http.MethodGet: h.get, http.MethodPut: h.put}
 }
 

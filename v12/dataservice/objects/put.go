@@ -4,17 +4,24 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"time"
 
 	"gostore/chapter12/dataservice/store"
+	"gostore/chapter12/dataservice/writeback"
 	"gostore/common/httpd"
 )
 
-// maxPutSize is the maximum size in bytes of a shard that is sent in one request. It is enough for
-// an object of 1 MiB. Larger shards are streamed to /temp/ and then committed.
-const maxPutSize = 264 << 10
+const (
+	// maxPutSize is the maximum size in bytes of a shard that is sent in one request. It is enough
+	// for a piece of 8 MiB. Larger shards are streamed to /temp/ and then committed.
+	maxPutSize = 2056 << 10
+
+	// maxInMemory is enough for the shard of an object of 1 MiB.
+	maxInMemory = 264 << 10
+)
 
 // put stores a shard that arrives in one request, and responds with the duration of its lease: how
-// long the shard is safe from removal. put keeps the shard in memory until it is verified.
+// long the shard is safe from removal.
 func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 	name, err := NameOf(r)
 	if err != nil {
@@ -25,13 +32,7 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 			r.ContentLength, maxPutSize)
 	}
 
-	content := h.buffers.Get(int(r.ContentLength))
-	defer h.buffers.Put(content)
-	if _, err := io.ReadFull(httpd.NewBody(w, r), content); err != nil {
-		return err
-	}
-
-	leaseDuration, err := h.store.Put(name, content)
+	leaseDuration, err := h.storeShard(name, httpd.NewBody(w, r), r.ContentLength)
 	if errors.Is(err, store.ErrOtherEncoding) {
 		return httpd.Errorf(http.StatusConflict, "%v", err)
 	}
@@ -41,4 +42,20 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 
 	_, err = io.WriteString(w, leaseDuration.String())
 	return err
+}
+
+// storeShard keeps a small shard in memory until it is verified. A large one goes to the disk as it
+// arrives, so that many requests at once need little memory.
+func (h *handler) storeShard(name string, body io.Reader, size int64) (lease time.Duration, err error) {
+	if size > maxInMemory {
+		return h.store.PutLarge(name, writeback.Reader(body), size)
+	}
+
+	content := h.buffers.Get(int(size))
+	defer h.buffers.Put(content)
+
+	if _, err := io.ReadFull(body, content); err != nil {
+		return 0, err
+	}
+	return h.store.Put(name, content)
 }

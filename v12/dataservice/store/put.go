@@ -120,7 +120,7 @@ func (s *Store) PutIfAbsent(name string, body io.Reader, size int64) error {
 	if err != nil {
 		return err
 	}
-	if err := receiveShard(temp, body, name); err != nil {
+	if _, err := receiveShard(temp, body, name); err != nil {
 		return errors.Join(err, temp.Drop())
 	}
 
@@ -145,17 +145,19 @@ func (s *Store) PutIfAbsent(name string, body io.Reader, size int64) error {
 }
 
 // receiveShard copies body to temp, and checks that it is the intact shard called name.
-func receiveShard(temp *files.Temp, body io.Reader, name string) error {
+func receiveShard(temp *files.Temp, body io.Reader, name string) (encoding hash.Hash, err error) {
 	if _, err := temp.Append(body); err != nil {
-		return err
+		return hash.Hash{}, err
 	}
 
 	newFile, size, err := temp.Written()
 	if err != nil {
-		return wrongShardError(name, err)
+		return hash.Hash{}, wrongShardError(name, err)
 	}
-	if _, err := verifyShard(newFile, size, name); err != nil {
-		return wrongShardError(name, err)
+
+	encoding, err = verifyShard(newFile, size, name)
+	if err != nil {
+		return hash.Hash{}, wrongShardError(name, err)
 	}
-	return nil
+	return encoding, nil
 }

@@ -144,6 +144,11 @@ func (s *Store) Commit(temp *files.Temp, name string) (isNew bool, err error) {
 	unlock := s.lock(name)
 	defer unlock()
 
+	return s.commitLocked(temp, name)
+}
+
+// commitLocked is Commit for a caller that holds the lock of the name.
+func (s *Store) commitLocked(temp *files.Temp, name string) (isNew bool, err error) {
 	s.uses.record(name) // protects the shard from removal for a while
 
 	newFile, size, err := temp.Written()
