@@ -21,6 +21,8 @@ type Client struct {
 
 	stripePool sync.Pool     // unused *rs.Stripe
 	filePool   *buffers.Pool // memory for the six shard files of a small blob
+
+	largeFilePool *buffers.Pool // the same for a blob of up to MaxWhole bytes
 }
 
 // NewClient returns a client that reaches the data services through dataClient. It logs the damaged
@@ -31,10 +33,14 @@ func NewClient(dataClient *objectstream.Client, log *slog.Logger) (*Client, erro
 		return nil, err
 	}
 
-	maxFileSize := int(rs.NewLayout(MaxSmall).MaxShardSize())
-	filePool := buffers.New(rs.Shards * maxFileSize)
-
-	return &Client{dataClient: dataClient, coder: coder, damageLog: newDamageLog(log), filePool: filePool}, nil
+	client := &Client{
+		dataClient:    dataClient,
+		coder:         coder,
+		damageLog:     newDamageLog(log),
+		filePool:      buffers.New(shardFilesSize(MaxSmall)),
+		largeFilePool: buffers.New(shardFilesSize(MaxWhole)),
+	}
+	return client, nil
 }
 
 // newStripe returns a stripe for a blob. It reuses a recycled one if possible.

@@ -130,13 +130,13 @@ func writeSmall(t *testing.T, refusing, status int) (until time.Time, err error)
 		}
 		_, _ = fmt.Fprintf(w, "%dh", service+1) // the writer notices if it is missing
 	})
-	_, until, err = newTestClient(t).WriteSmall(t.Context(), wideBlob(), make([]byte, wideBlob().Size()), to, orderOf(to[:]))
+	_, until, err = newTestClient(t).WriteWhole(t.Context(), wideBlob(), make([]byte, wideBlob().Size()), to, orderOf(to[:]))
 	return until, err
 }
 
-// TestWriteSmall checks that a small blob needs four data services and one encoding, and that its
+// TestWriteWhole checks that a small blob needs four data services and one encoding, and that its
 // lease ends when the first shard loses its protection.
-func TestWriteSmall(t *testing.T) {
+func TestWriteWhole(t *testing.T) {
 	start := time.Now()
 	until, err := writeSmall(t, 2, http.StatusInternalServerError)
 	require.NoError(t, err)
@@ -191,7 +191,7 @@ func TestSmallLeaseCountsFromTheRequest(t *testing.T) {
 		arrived <- time.Now()
 		_, _ = io.WriteString(w, "1h") // the writer notices if it is missing
 	})
-	_, until, err := newTestClient(t).WriteSmall(t.Context(), b, make([]byte, b.Size()), to, orderOf(to[:]))
+	_, until, err := newTestClient(t).WriteWhole(t.Context(), b, make([]byte, b.Size()), to, orderOf(to[:]))
 	require.NoError(t, err)
 	require.False(t, until.After((<-arrived).Add(time.Hour)), "the lease ends after the protection of a shard")
 }

@@ -22,9 +22,9 @@ import (
 // whole, and each of its shards takes one request to write or read.
 const MaxSmall = 1 << 20
 
-// WriteSmall stores a small blob whose hash is already verified. Therefore each data service
+// WriteWhole stores a blob in memory whose hash is already verified. Therefore each data service
 // publishes its shard immediately, without a separate commit. A data service that already has the
-// shard keeps its file. If a data service fails, another one from order gets its shard. WriteSmall
+// shard keeps its file. If a data service fails, another one from order gets its shard. WriteWhole
 // must store at least one shard more than a read needs.
 //
 // Each data service grants a lease: a promise not to remove the shard for a while. All leases last
@@ -32,13 +32,17 @@ const MaxSmall = 1 << 20
 //
 // After an error, some shards may already be stored, although no version refers to them. The error
 // is ErrOtherEncoding if a data service holds an intact shard that is compressed differently.
-func (c *Client) WriteSmall(ctx context.Context, blob rs.Blob, content []byte, to placement.Locations,
+// Write may still succeed: it needs less memory, and data services of version 1.0 take any size.
+func (c *Client) WriteWhole(ctx context.Context, blob rs.Blob, content []byte, to placement.Locations,
 	order placement.Order) (stored placement.Locations, leasedUntil time.Time, err error) {
 	freePermit := budget.TakePermit(ctx)
 	defer freePermit()
 
-	memory := c.filePool.Get(rs.Shards * int(blob.MaxShardSize()))
-	defer c.filePool.Put(memory)
+	memory, release, err := c.takeFileMemory(ctx, blob)
+	if err != nil {
+		return placement.Locations{}, time.Time{}, err
+	}
+	defer release()
 
 	files, err := c.encodeShardFiles(blob, content, memory)
 	if err != nil {
@@ -54,7 +58,7 @@ func (c *Client) WriteSmall(ctx context.Context, blob rs.Blob, content []byte, t
 
 	shortestLease := time.Duration(math.MaxInt64)
 	for _, w := range writers.all {
-		if errors.Is(w.err, ErrOtherEncoding) {
+		if errors.Is(w.err, ErrOtherEncoding) || errors.Is(w.err, errTooLarge) {
 			return placement.Locations{}, time.Time{}, w.err
 		}
 		if w.err == nil {
@@ -126,6 +130,9 @@ func (w *shardWriter) putFile(ctx context.Context, dataClient *objectstream.Clie
 		if ctx.Err() != nil {
 			return 0, err
 		}
+		if mayBeTooLarge(blob, err) { // no reason to store the shard away from its home
+			return 0, errTooLarge
+		}
 
 		replacement := targets.Replace(w.shard, w.address)
 		if replacement == "" {
@@ -152,7 +159,7 @@ func (c *Client) ReadSmall(ctx context.Context, blob rs.Blob, locations placemen
 		return rs.ErrTooFewShards
 	}
 
-	memory := c.filePool.Get(rs.Shards * int(blob.MaxShardSize()))
+	memory := c.filePool.Get(shardFilesSize(blob.Size()))
 	defer c.filePool.Put(memory)
 
 	files, err := c.readShardFiles(ctx, blob, chosen, memory)

@@ -79,7 +79,7 @@ func (c *Client) AddVersion(ctx context.Context, version es.Metadata, preconditi
 }
 
 // AddLeased is like AddVersion for a blob that is already leased until the given time. It takes a
-// lease only if that time is zero. The PUT of a small object needs no separate lease: a data
+// lease only if that time has passed. A blob from memory needs no separate lease: a data
 // service that receives a whole shard in one request also protects it, and says until when.
 func (c *Client) AddLeased(ctx context.Context, version es.Metadata, until time.Time,
 	precondition Condition) (int64, error) {
@@ -102,9 +102,9 @@ func (c *Client) AddLeased(ctx context.Context, version es.Metadata, until time.
 }
 
 // AddRecord creates a record, the document for one step of a resumable upload. If the step adds a
-// piece (a blob with some of the object's bytes), AddRecord leases the piece first. From then on
-// the record protects the piece, until its upload ends.
-func (c *Client) AddRecord(ctx context.Context, record es.Record) error {
+// piece (a blob with some of the object's bytes), AddRecord leases the piece first, unless it is
+// leased until the given time. From then on the record protects the piece, until its upload ends.
+func (c *Client) AddRecord(ctx context.Context, record es.Record, until time.Time) error {
 	add := func(ctx context.Context) error {
 		return c.esClient.Uploads().AddRecord(ctx, record)
 	}
@@ -112,7 +112,7 @@ func (c *Client) AddRecord(ctx context.Context, record es.Record) error {
 	if record.Piece == nil {
 		return add(ctx)
 	}
-	return c.withLease(ctx, []es.Blob{record.Blob}, writeQuorum, time.Time{}, add) // no lease yet
+	return c.withLease(ctx, []es.Blob{record.Blob}, writeQuorum, until, add)
 }
 
 // Reuse leases blobs that other documents already name, and calls add to create one more document
@@ -150,7 +150,7 @@ func (c *Client) AddCopy(ctx context.Context, version es.Metadata, precondition 
 func (c *Client) withLease(ctx context.Context, blobs []es.Blob, hasQuorum quorum, until time.Time,
 	add func(context.Context) error) error {
 	var err error
-	if until.IsZero() {
+	if es.IsPast(until) { // no lease yet, or a slow data service has used it up
 		until, err = c.lease(ctx, blobs, hasQuorum)
 		if err != nil {
 			return err

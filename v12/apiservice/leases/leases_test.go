@@ -101,9 +101,27 @@ func TestLeaseOfCopies(t *testing.T) {
 		c.esClient = metadata
 		_, err := c.AddVersion(ctx, m, nil)
 		require.Equal(t, isEnough, err == nil, "%s: %v", replies, err)
-		err = c.AddRecord(ctx, es.Record{Upload: "id", Blob: es.Blob{Hash: large()[0].Hash, Size: 1}, Piece: &es.Piece{}})
+		record := es.Record{Upload: "id", Blob: es.Blob{Hash: large()[0].Hash, Size: 1}, Piece: &es.Piece{}}
+		err = c.AddRecord(ctx, record, time.Time{})
 		require.Equal(t, isEnough, err == nil, "%s: %v", replies, err)
 	}
+}
+
+// TestLeaseFromWrite checks that the lease from a write needs no further request. If it has ended, a
+// new one needs the write quorum.
+func TestLeaseFromWrite(t *testing.T) {
+	metadata := newMetadata(t)
+	version := es.Metadata{Name: "name", Size: large()[0].Size, Hash: large()[0].Hash.String()}
+	add := func(replies string, left time.Duration) error {
+		c := newClient(t, replies)
+		c.esClient = metadata
+		_, err := c.AddLeased(t.Context(), version, time.Now().Add(left), nil)
+		return err
+	}
+
+	require.NoError(t, add("", time.Hour))
+	require.NoError(t, add(fiveShards, -time.Second))
+	requireUnavailable(t, add(fourShards, -time.Second))
 }
 
 // TestReuse checks that blobs that are already named need four shards, wherever they are. Each blob of each batch counts.
@@ -149,9 +167,9 @@ func TestNothingNamesLostContent(t *testing.T) {
 	require.EqualValues(t, 1, version)
 
 	record := es.Record{Upload: "id", Number: 1, Blob: large()[0], Piece: &es.Piece{}}
-	requireUnavailable(t, lost.AddRecord(ctx, record))
-	require.NoError(t, stored.AddRecord(ctx, record))
-	require.ErrorIs(t, stored.AddRecord(ctx, record), es.ErrExists)
+	requireUnavailable(t, lost.AddRecord(ctx, record, time.Time{}))
+	require.NoError(t, stored.AddRecord(ctx, record, time.Time{}))
+	require.ErrorIs(t, stored.AddRecord(ctx, record, time.Time{}), es.ErrExists)
 }
 
 // TestLeaseEnds checks that the end of a lease cancels the request to Elasticsearch. If the request succeeds anyway,

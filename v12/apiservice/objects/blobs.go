@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"gostore/chapter12/apiservice/erasure"
 	"gostore/chapter12/apiservice/locate"
@@ -40,20 +41,23 @@ func NewBlobs(locator *locate.Locator, dataServices *members.Members, shardClien
 	}
 }
 
-// Put stores content as a blob and returns its hash.
-func (b *Blobs) Put(ctx context.Context, content []byte) (hash.Hash, error) {
-	blobHash := hash.Of(content)
+// Put stores content of at most MaxPiece bytes as a blob. blobHash must be its hash.
+//
+// Normally each shard takes one request, which also leases it until the returned time. If that
+// fails, Put streams the shards instead. Then the time is zero, and the caller needs a lease.
+func (b *Blobs) Put(ctx context.Context, blobHash hash.Hash, content []byte) (leasedUntil time.Time, err error) {
 	blob := rs.NewBlob(int64(len(content)), blobHash)
+
+	leasedUntil, err = b.storeWhole(ctx, blob, content)
+	if err == nil {
+		return leasedUntil, nil
+	}
 
 	locations, err := b.locator.LocateForWrite(ctx, blob)
 	if err != nil {
-		return hash.Hash{}, err
+		return time.Time{}, err
 	}
-
-	if err := b.storeBlob(ctx, blob, bytes.NewReader(content), locations); err != nil {
-		return hash.Hash{}, err
-	}
-	return blobHash, nil
+	return time.Time{}, b.storeBlob(ctx, blob, bytes.NewReader(content), locations)
 }
 
 // storeBlob splits the body into shards and writes them to the data services. Equal content is
@@ -115,6 +119,9 @@ func (b *Blobs) CheckSpace(size int64) error {
 	live, err := b.dataServices.Live()
 	if err != nil {
 		return err
+	}
+	if len(live) < rs.DataShards { // not a 507, after which a client would give up
+		return httpd.Unavailable("%d data services are alive, need %d: try again", len(live), rs.DataShards)
 	}
 
 	// A large object is stored as many blobs, spread over all n data services. So each data service

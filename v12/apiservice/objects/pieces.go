@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 
+	"gostore/chapter12/apiservice/erasure"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
 )
@@ -14,7 +15,7 @@ import (
 const (
 	// MaxPiece is the maximum size in bytes of a piece: one of the blobs that an upload is cut
 	// into.
-	MaxPiece = 8 << 20
+	MaxPiece = erasure.MaxWhole
 
 	// MaxPieces is the maximum number of pieces in an object. Their list must fit into the document
 	// of its version.

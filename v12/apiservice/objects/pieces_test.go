@@ -91,7 +91,8 @@ func TestPieces(t *testing.T) {
 	c, root := newBlobs(t)
 	var pieces []es.Blob
 	for _, content := range []string{"abc", "de"} {
-		sum, err := c.Put(t.Context(), []byte(content))
+		sum := hash.Of([]byte(content))
+		_, err := c.Put(t.Context(), sum, []byte(content))
 		require.NoError(t, err)
 		pieces = append(pieces, es.Blob{Hash: sum, Size: int64(len(content))})
 	}
@@ -134,7 +135,8 @@ func TestPieces(t *testing.T) {
 	t.Run("from piece to piece", func(t *testing.T) { testNextPiece(t, c, pieces[:4]) })
 	t.Run("three data services cannot store a piece", func(t *testing.T) {
 		require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
-		_, err := c.Put(t.Context(), make([]byte, rs.StripeSize))
+		content := make([]byte, rs.StripeSize)
+		_, err := c.Put(t.Context(), hash.Of(content), content)
 		require.ErrorContains(t, err, "need 5 on 4")
 	})
 }
@@ -191,7 +193,7 @@ func TestNothingIsStoredWithoutBroker(t *testing.T) {
 	require.NoError(t, err)
 	monitor := members.New(heartbeat.NewMonitor(client), nil, nil, log)
 	c := NewBlobs(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil, nil)
-	_, err = c.Put(t.Context(), []byte("content"))
+	_, err = c.Put(t.Context(), hash.Of(nil), nil)
 	require.Error(t, err)
 	require.Error(t, c.storeBlob(t.Context(), rs.Blob{}, nil, placement.Locations{}))
 }

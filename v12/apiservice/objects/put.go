@@ -1,9 +1,7 @@
 package objects
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -73,15 +71,14 @@ func (h *Service) Put(ctx context.Context, version es.Metadata, blobHash hash.Ha
 }
 
 // PutBytes stores a body that is in memory, adds the version, and returns its number. The caller
-// must have checked that blobHash is the hash of body. PutBytes first tries the fast path for small
-// objects, which takes one request per shard.
+// must have checked that blobHash is the hash of body.
 func (h *Service) PutBytes(ctx context.Context, version es.Metadata, blobHash hash.Hash, body []byte,
 	precondition leases.Condition) (int64, error) {
-	number, err := h.putSmall(ctx, version, blobHash, body, precondition)
-	if errors.Is(err, errFallback) {
-		return h.putRegular(ctx, version, blobHash, bytes.NewReader(body), precondition)
+	leasedUntil, err := h.Blobs.Put(ctx, blobHash, body)
+	if err != nil {
+		return 0, err
 	}
-	return number, err
+	return h.leaseClient.AddLeased(ctx, version, leasedUntil, precondition)
 }
 
 // putRegular streams a body of any size to the data services, adds the version, and returns its

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"gostore/chapter12/apiservice/erasure"
-	"gostore/chapter12/apiservice/leases"
-	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
 	"gostore/common/budget"
 	"gostore/common/hash"
@@ -27,23 +25,6 @@ import (
 // errFallback means that an object has to take the regular path.
 var errFallback = errors.New("not a small object, or not at its home")
 
-// putSmall stores a small object, adds the version, and returns its number. It returns errFallback
-// if the object is large, or if too few shards can be stored.
-func (h *Service) putSmall(ctx context.Context, version es.Metadata, blobHash hash.Hash, content []byte,
-	precondition leases.Condition) (int64, error) {
-	blob := rs.NewBlob(version.Size, blobHash)
-	if version.Size > erasure.MaxSmall {
-		return 0, errFallback
-	}
-
-	leasedUntil, err := h.storeSmall(ctx, blob, content)
-	if err != nil {
-		return 0, errFallback
-	}
-
-	return h.leaseClient.AddLeased(ctx, version, leasedUntil, precondition)
-}
-
 // readSmallBody fills buffer with the body and verifies its hash. Then it checks that
 // Elasticsearch has responded recently, so that an outage does not fill the disks with orphans.
 func (h *Service) readSmallBody(ctx context.Context, body io.Reader, blobHash hash.Hash, buffer []byte) error {
@@ -55,22 +36,22 @@ func (h *Service) readSmallBody(ctx context.Context, body io.Reader, blobHash ha
 	return h.esClient.RecentlyReady(ctx)
 }
 
-// storeSmall stores a blob at its homes. If a home refuses a shard, another data service gets it.
+// storeWhole stores a blob at its homes. If a home refuses a shard, another data service gets it.
 // The shards are protected from removal until the returned time.
-func (h *Service) storeSmall(ctx context.Context, blob rs.Blob, content []byte) (time.Time, error) {
-	order, err := h.placementOrder(blob)
+func (b *Blobs) storeWhole(ctx context.Context, blob rs.Blob, content []byte) (time.Time, error) {
+	order, err := b.placementOrder(blob)
 	if err != nil {
 		return time.Time{}, err
 	}
 	targets := planTargets(blob, order)
 
-	stored, leasedUntil, err := h.shardClient.WriteSmall(ctx, blob, content, targets, order)
+	stored, leasedUntil, err := b.shardClient.WriteWhole(ctx, blob, content, targets, order)
 	if err != nil {
-		h.reportFailedWrite(ctx, err)
+		b.reportFailedWrite(ctx, err)
 		return time.Time{}, err
 	}
 
-	h.reportWrite(ctx, blob, stored, order)
+	b.reportWrite(ctx, blob, stored, order)
 	return leasedUntil, nil
 }
 

@@ -12,7 +12,7 @@ import (
 	"gostore/common/peer"
 )
 
-// Put stores a shard of a small object durably on the data service at address. It returns for how
+// Put stores a whole shard file durably on the data service at address. It returns for how
 // long the shard is protected from removal. The caller may reuse file afterwards. The error is a
 // 409 if the data service holds an intact shard that is compressed differently.
 func (c *Client) Put(ctx context.Context, address, name string, file []byte) (time.Duration, error) {

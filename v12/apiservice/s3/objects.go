@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gostore/chapter12/apiservice/erasure"
 	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/buckets"
@@ -131,7 +132,7 @@ func (s *Service) storeRequestBody(
 		return es.Metadata{}, err
 	}
 
-	release, err := budget.Take(r.Context(), body.cost())
+	release, err := budget.Take(r.Context(), body.cost(version.Name))
 	if err != nil {
 		return es.Metadata{}, err
 	}
@@ -164,6 +165,18 @@ func (s *Service) storeBody(
 	return s.storeWithUnknownHash(r.Context(), version, body, condition)
 }
 
+// arrivesInPieces reports whether Uploads.Store receives the body of the object with this name. A
+// small body has a buffer of its own. One that exceeds a piece is streamed as one blob if its hash
+// is known, unless it is a part: the blobs of parts become pieces of their object.
+func (b *verifyingBody) arrivesInPieces(name string) bool {
+	if b.Size <= erasure.MaxSmall {
+		return false
+	}
+
+	isPart := strings.HasPrefix(name, buckets.PartsPrefix)
+	return b.Size <= objects.MaxPiece || b.SHA256 == nil || isPart
+}
+
 // storeWithKnownHash stores a body whose SHA-256 the client has announced.
 func (s *Service) storeWithKnownHash(
 	ctx context.Context, version es.Metadata, body *verifyingBody, condition leases.Condition,
@@ -171,11 +184,8 @@ func (s *Service) storeWithKnownHash(
 	blobHash := hash.Hash(body.SHA256)
 	version.Hash = blobHash.String()
 
-	// An object from a multipart upload is a list of pieces: the blobs of its parts. The size of a
-	// piece is limited, so Uploads.Store splits a large part. Any other body is stored as one blob.
-	isPart := strings.HasPrefix(version.Name, buckets.PartsPrefix)
 	var err error
-	if isPart && version.Size > objects.MaxPiece {
+	if body.arrivesInPieces(version.Name) {
 		version, err = s.Uploads.Store(ctx, version, body, condition)
 	} else {
 		version.Version, err = s.Objects.Put(ctx, version, blobHash, body, condition)

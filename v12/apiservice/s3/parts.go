@@ -11,6 +11,7 @@ import (
 
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/es"
+	"gostore/common/hash"
 )
 
 // formatPartSizes returns the sizes of parts with repeat counts, because nearly all are equal:
@@ -114,8 +115,8 @@ func (s *Service) appendChecksumPiece(
 		return nil, err
 	}
 
-	blobHash, err := s.Objects.Blobs.Put(ctx, sums)
-	if err != nil {
+	blobHash := hash.Of(sums)
+	if _, err := s.Objects.Blobs.Put(ctx, blobHash, sums); err != nil { // the caller leases all pieces
 		return nil, err
 	}
 	return append(pieces, es.Blob{Hash: blobHash, Size: int64(len(sums))}), nil

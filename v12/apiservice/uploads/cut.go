@@ -57,23 +57,39 @@ func (c *cutter) cut(body io.Reader, store storeFunc) error {
 	}
 }
 
-// cutPiece receives and stores the next piece. It uses a file only if no buffer is free.
+// cutPiece receives the next piece, and stores what has arrived, even if the body fails.
 func (c *cutter) cutPiece(body io.Reader, store storeFunc) error {
+	piece, release, readErr := c.receive(body)
+	defer release()
+	if len(piece) == 0 {
+		return readErr
+	}
+
+	storeErr := store(piece)
+	return errors.Join(storeErr, readErr)
+}
+
+// receive returns the next piece. It uses a file only if no buffer is free. After an error, the
+// piece has the bytes that have arrived. The caller must always call release.
+func (c *cutter) receive(body io.Reader) (piece []byte, release func(), err error) {
 	select {
 	case c.receiving <- struct{}{}:
-		defer func() { <-c.receiving }()
-		return c.throughMemory(body, store)
+		return c.throughMemory(body, c.receiving)
 	default:
-		return c.throughFile(body, store)
+		return c.throughFile(body)
 	}
 }
 
-// throughMemory reads a piece into a buffer, and stores it. The caller holds a permit.
-func (c *cutter) throughMemory(source io.Reader, store storeFunc) error {
+// throughMemory reads a piece into a buffer. The caller holds one of permits, which release frees.
+func (c *cutter) throughMemory(source io.Reader, permits chan struct{}) (piece []byte, release func(), err error) {
 	buffer := c.memory.Get(objects.MaxPiece)
-	defer c.memory.Put(buffer)
+	release = func() {
+		c.memory.Put(buffer)
+		<-permits
+	}
 
-	return fillAndStore(buffer, source, store)
+	size, err := fill(buffer, source)
+	return buffer[:size], release, err
 }
 
 // fillAndStore reads into buffer, and stores what has arrived, even if the source fails.
@@ -88,20 +104,18 @@ func fillAndStore(buffer []byte, source io.Reader, store storeFunc) error {
 }
 
 // throughFile receives a piece in a temporary file. Only then does it wait for a buffer.
-func (c *cutter) throughFile(body io.Reader, store storeFunc) error {
+func (c *cutter) throughFile(body io.Reader) (piece []byte, release func(), err error) {
 	file, err := newSpoolFile(c.spoolDir)
 	if err != nil {
-		return err
+		return nil, func() {}, err
 	}
 	defer file.Close() // its bytes are no longer needed
 
 	size, copyErr := io.Copy(file, io.LimitReader(body, objects.MaxPiece))
 
 	c.loaded <- struct{}{}
-	defer func() { <-c.loaded }()
-
-	storeErr := c.throughMemory(io.NewSectionReader(file, 0, size), store)
-	return errors.Join(storeErr, copyErr)
+	piece, release, loadErr := c.throughMemory(io.NewSectionReader(file, 0, size), c.loaded)
+	return piece, release, errors.Join(loadErr, copyErr)
 }
 
 // fill reads until the buffer is full or the source ends, and returns the number of bytes. Unlike

@@ -152,12 +152,8 @@ func (u *upload) prepareVersion() (es.Metadata, error) {
 	}
 
 	version := *u.first.Object
-	wantHash, err := hash.Parse(version.Hash)
-	isAnnounced := err == nil // the hash is optional
-	if isAnnounced {
-		if err := hash.Check(u.sum, wantHash); err != nil {
-			return es.Metadata{}, err
-		}
+	if err := checkAnnounced(u.sum, version.Hash); err != nil {
+		return es.Metadata{}, err
 	}
 
 	version.Hash = hash.Hash(u.sum.Sum(nil)).String()

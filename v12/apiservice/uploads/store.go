@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"gostore/chapter12/apiservice/leases"
+	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/es"
 )
 
@@ -18,6 +19,10 @@ func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader
 		return es.Metadata{}, err
 	}
 	defer releaseSpool()
+
+	if version.Size <= objects.MaxPiece {
+		return s.storeOnePiece(ctx, version, body, precondition)
+	}
 
 	upload, err := s.begin(ctx, newToken(), es.Record{Object: &version})
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
+	"gostore/common/hash"
 	"gostore/common/httpd"
 )
 
@@ -104,11 +105,16 @@ func (u *upload) offset() int64 {
 
 // addRecord creates the record after u.last. It returns es.ErrExists if another request was faster.
 func (u *upload) addRecord(ctx context.Context, record es.Record) error {
+	return u.addLeasedRecord(ctx, record, time.Time{})
+}
+
+// addLeasedRecord is like addRecord, for a piece that is leased until the given time.
+func (u *upload) addLeasedRecord(ctx context.Context, record es.Record, until time.Time) error {
 	record.Upload = u.id()
 	record.Number = u.last.Number + 1
 	record.Time = time.Now().UnixMilli()
 
-	if err := u.leaseClient.AddRecord(ctx, record); err != nil {
+	if err := u.leaseClient.AddRecord(ctx, record, until); err != nil {
 		return err
 	}
 	u.last = record
@@ -164,17 +170,27 @@ func (u *upload) addPiece(ctx context.Context, piece []byte) error {
 		return err
 	}
 
-	blobHash, err := u.blobs.Put(ctx, piece)
+	blobHash := u.hashOfPiece(piece)
+	leasedUntil, err := u.blobs.Put(ctx, blobHash, piece)
 	if err != nil {
 		return err
 	}
 
 	blob := es.Blob{Hash: blobHash, Size: size}
-	err = u.addRecord(ctx, es.Record{Blob: blob, Piece: &next})
+	err = u.addLeasedRecord(ctx, es.Record{Blob: blob, Piece: &next}, leasedUntil)
 	if errors.Is(err, es.ErrExists) {
 		return u.conflictError(ctx)
 	}
 	return err
+}
+
+// hashOfPiece returns the hash of the piece that is being added. The first piece is all that u.sum
+// has seen, so it need not be hashed again.
+func (u *upload) hashOfPiece(piece []byte) hash.Hash {
+	if u.offset() == 0 {
+		return hash.Hash(u.sum.Sum(nil))
+	}
+	return hash.Of(piece)
 }
 
 // checkPieceLimit returns a 413 if an object has too few pieces left for its missing bytes.

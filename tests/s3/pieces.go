@@ -1,0 +1,140 @@
+package s3
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/hash"
+	"gostore/common/requestid"
+	"gostore/tests/suite"
+)
+
+// photoSize is more than a small object, and less than a piece.
+const photoSize = 3 << 20
+
+func pieceTests() []suite.Test {
+	return []suite.Test{
+		{Name: "S3RequestsPerPiece", Run: s3RequestsPerPiece, Needs: suite.Exclusive},
+		{Name: "S3OnePieceNeedsNoRecords", Run: s3OnePieceNeedsNoRecords, Needs: suite.Exclusive},
+		{Name: "S3RefusedPiece", Run: s3RefusedPiece, Needs: suite.Exclusive},
+	}
+}
+
+// s3RequestsPerPiece counts the requests to data services for each way to send a piece.
+func s3RequestsPerPiece(t *testing.T, s *suite.Store) {
+	s = s.Quiet(t)
+	b := NewBucket(t, s)
+	owner := b.Owner(t, 0)
+	s.AwaitSix(t)
+
+	uploadID, err := b.Clients[0].NewMultipartUpload(t.Context(), b.Name, "film", minio.PutObjectOptions{})
+	require.NoError(t, err)
+	part := "/film?partNumber=1&uploadId=" + uploadID
+
+	puts := []struct {
+		path     string
+		size     int
+		hasHash  bool
+		requests int
+	}{
+		{"/smallest", 1<<20 + 1, false, suite.Shards},
+		{"/largest", suite.MaxPiece, false, suite.Shards},
+		{"/signed", photoSize, true, suite.Shards},
+		{part, 5 << 20, false, suite.Shards},
+		{part, 5 << 20, true, suite.Shards},
+		{"/pack", 2*suite.MaxPiece + photoSize, false, (3 + 1) * suite.Shards}, // one lease for the version
+	}
+
+	var ids []string
+	for _, put := range puts {
+		body := suite.NewBody(put.size)
+		announced := "UNSIGNED-PAYLOAD"
+		if put.hasHash {
+			announced = hash.Of(body).Hex()
+		}
+
+		got := owner.Want(t, "200", "PUT "+put.path, string(body), "X-Amz-Content-Sha256", announced)
+		ids = append(ids, got.Header.Get(requestid.Header))
+
+		if put.path != part {
+			stored := s.Get(t, b.Name+put.path)
+			require.Equal(t, hash.Of(body), hash.Of(stored.Body), put.path)
+			require.Equal(t, "SHA-256="+hash.Of(body).String(), stored.Header.Get("Digest"), put.path)
+		}
+	}
+
+	logs := finalDataLogs(t, s)
+	for i, put := range puts {
+		require.Equal(t, put.requests, strings.Count(logs, "request_id="+ids[i]), "%+v", put)
+	}
+}
+
+// finalDataLogs stops the data services, so that their logs are complete, and returns the logs.
+func finalDataLogs(t *testing.T, s *suite.Store) string {
+	var logs []byte
+	for _, p := range s.Cluster.Data {
+		require.NoError(t, p.Stop())
+
+		log, err := os.ReadFile(p.LogFile())
+		require.NoError(t, err)
+		logs = append(logs, log...)
+	}
+	return string(logs)
+}
+
+// s3OnePieceNeedsNoRecords checks that a photo without a hash takes as many requests to
+// Elasticsearch as a small PUT.
+func s3OnePieceNeedsNoRecords(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	requests := countRequests(set)
+	owner := NewBucket(t, s).Owner(t, 0)
+	photo := string(suite.NewBody(photoSize))
+
+	// Once a second, a request also checks the index or the buckets. Then try another key.
+	suite.Eventually(t, time.Minute, func() error {
+		owner.Want(t, "200", "PUT /other", "body") // does the checks that are due
+
+		requests.Store(0)
+		owner.Want(t, "200", "PUT /"+suite.NewName(), photo)
+		if got := requests.Load(); got != 2 {
+			return fmt.Errorf("a photo takes %d requests instead of 2", got)
+		}
+		return nil
+	})
+}
+
+// s3RefusedPiece checks that a wrong body leaves no shard, and that a right one needs the write
+// quorum. Too few data services are a reason to try again, also once they are known to be dead.
+func s3RefusedPiece(t *testing.T, s *suite.Store) {
+	s = s.Quiet(t)
+	owner := NewBucket(t, s).Owner(t, 0)
+	photo := string(suite.NewBody(photoSize))
+	before := s.ObjectFiles(t, s.Cluster.Data...)
+
+	otherHash := hash.Of([]byte("other")).Hex()
+	owner.Want(t, "400 XAmzContentSHA256Mismatch", "PUT /photo", photo, "X-Amz-Content-Sha256", otherHash)
+	owner.Want(t, "400 BadDigest", "PUT /photo", photo, "Content-Md5", "AAAAAAAAAAAAAAAAAAAAAA==")
+	require.Equal(t, before, s.ObjectFiles(t, s.Cluster.Data...))
+
+	for _, p := range s.Cluster.Data[:3] {
+		p.Kill()
+	}
+	suite.Eventually(t, time.Minute, func() error {
+		got, err := owner.Do(t.Context(), http.MethodPut, "/photo", photo, "Expect", "100-continue")
+		require.NoError(t, err)
+		require.Equal(t, http.StatusServiceUnavailable, got.Status, "%s", got.Body)
+
+		if !strings.Contains(string(got.Body), "3 data services are alive") {
+			return fmt.Errorf("they are not known to be dead: %s", got.Body)
+		}
+		return nil
+	})
+	owner.Want(t, "404 NoSuchKey", "GET /photo", "")
+}

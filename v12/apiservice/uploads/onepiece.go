@@ -1,0 +1,71 @@
+package uploads
+
+import (
+	"context"
+	"crypto/sha256"
+	stdhash "hash"
+	"io"
+	"time"
+
+	"gostore/chapter12/apiservice/leases"
+	"gostore/chapter12/es"
+	"gostore/common/hash"
+)
+
+// storeOnePiece is Store for a body that fits into one piece. It needs no records: as in the PUT of
+// a small object, the lease protects the blob until the version names it.
+func (s *Service) storeOnePiece(ctx context.Context, version es.Metadata, body io.Reader,
+	precondition leases.Condition) (es.Metadata, error) {
+	// Refuse before the client sends the body, and so that an outage leaves no orphans.
+	if err := s.blobs.CheckSpace(version.Size); err != nil {
+		return es.Metadata{}, err
+	}
+	if err := s.esClient.RecentlyReady(ctx); err != nil {
+		return es.Metadata{}, err
+	}
+
+	blob, leasedUntil, err := s.receiveBlob(ctx, body, version.Hash)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	version.Hash = blob.Hash.String()
+	version.Size = blob.Size
+
+	version.Version, err = s.leaseClient.AddLeased(ctx, version, leasedUntil, precondition)
+	if err != nil {
+		return es.Metadata{}, err
+	}
+	return version, nil
+}
+
+// receiveBlob stores a body of one piece as a blob. It stores nothing if the body breaks off, or
+// lacks the announced hash.
+func (s *Service) receiveBlob(ctx context.Context, body io.Reader, announcedHash string) (es.Blob, time.Time, error) {
+	sum := sha256.New()
+	piece, release, err := s.cutter.receive(io.TeeReader(body, sum))
+	defer release()
+	if err != nil {
+		return es.Blob{}, time.Time{}, err
+	}
+
+	if err := checkAnnounced(sum, announcedHash); err != nil {
+		return es.Blob{}, time.Time{}, err
+	}
+
+	blob := es.Blob{Hash: hash.Hash(sum.Sum(nil)), Size: int64(len(piece))}
+	leasedUntil, err := s.blobs.Put(ctx, blob.Hash, piece)
+	return blob, leasedUntil, err
+}
+
+// checkAnnounced returns an error if the client has announced a hash, and sum has another.
+func checkAnnounced(sum stdhash.Hash, announcedHash string) error {
+	if announcedHash == "" {
+		return nil
+	}
+
+	want, err := hash.Parse(announcedHash)
+	if err != nil {
+		return err
+	}
+	return hash.Check(sum, want)
+}
