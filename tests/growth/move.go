@@ -184,11 +184,13 @@ func racksAreNamed(t *testing.T, s *suite.Store) {
 func moveRate(t *testing.T, s *suite.Store) {
 	s, _ = withObjects(t, s, 0, "MOVE_RATE=131072")
 	s.PutSix(t, suite.NewName(), suite.NewBody(2<<20))
-	start := time.Now()
+	resume := s.HoldEstimates(t)
 	seventh := add(t, s, heavy)
 	await(t, s, "an estimate", func(r report) bool {
 		return s.IsCount(t, r.Moving, 1, 1) && s.IsCount(t, r.MoveSeconds, 5, 1) // just over 512 KiB
 	})
+
+	start := resume()
 	await(t, s, "a copy", func(r report) bool { return r.Moved > 0 && len(s.ObjectFiles(t, seventh)) > 0 })
 	require.Greater(t, time.Since(start), 3*time.Second) // the first 128 KiB need not wait
 }

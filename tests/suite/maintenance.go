@@ -79,6 +79,27 @@ func (s *Store) RestartMaintenance(t *testing.T, setting string) {
 	s.restartWith(t, []*cluster.Process{s.Cluster.Maintenance}, setting)
 }
 
+// HoldEstimates keeps the report's estimates as they were counted, until resume is called. Chapter
+// 12 lowers them with every finished job, so its maintenance is paused, and only counts. resume
+// returns the earliest time at which a job may have begun.
+func (s *Store) HoldEstimates(t *testing.T) (resume func() time.Time) {
+	t.Helper()
+	if !journaling().has(s.chapter) {
+		called := time.Now()
+		return func() time.Time { return called }
+	}
+
+	out, err := s.Cluster.Admin(t.Context(), "pause").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+
+	return func() time.Time {
+		resumed := time.Now()
+		out, err := s.Cluster.Admin(t.Context(), "resume").CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return resumed
+	}
+}
+
 // StartStandby starts another maintenance program with these settings, and waits until it is healthy.
 func (s *Store) StartStandby(t *testing.T, settings ...string) *cluster.Process {
 	t.Helper()

@@ -125,6 +125,7 @@ func fewestFirst(t *testing.T, s *Store) {
 	const onFive, onFour, workers = 3, 23, 18
 	s = s.Maintained(t)
 	s.awaitFirstPasses(t)
+	resume := s.HoldEstimates(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop())
 	var bodies [][]byte
 	repairs := map[*cluster.Process]int64{} // in which each data service takes part
@@ -143,12 +144,15 @@ func fewestFirst(t *testing.T, s *Store) {
 	}
 	s.stopAPIServices(t)
 	s.restartOnlyMaintenance(t, fmt.Sprint("REPAIR_RATE=", Stripe/4)) // one shard a second for each data service
-	m := s.awaitReport(t, "a repair", func(m Maintenance) bool { return m.OnFour > 0 && m.Repaired > 0 })
+	m := s.awaitReport(t, "a count", func(m Maintenance) bool { return m.OnFour > 0 })
+	require.Equal(t, slices.Max(slices.Collect(maps.Values(repairs))), m.RepairSeconds)
+	s.RequireGauges(t, fmt.Sprint("repair_seconds ", m.RepairSeconds))
+
+	resume()
+	m = s.awaitReport(t, "a repair", func(m Maintenance) bool { return m.OnFour > 0 && m.Repaired > 0 })
 	require.False(t, m.Redundant)
 	require.Equal(t, []int64{onFive, onFour, 0}, []int64{m.OnFive, m.OnFour, m.OnFewer})
-	require.Equal(t, slices.Max(slices.Collect(maps.Values(repairs))), m.RepairSeconds)
-	s.RequireGauges(t, "redundant 0", fmt.Sprint("repair_seconds ", m.RepairSeconds),
-		`degraded_contents{holders="five"} 3`, `degraded_contents{holders="four"} 23`)
+	s.RequireGauges(t, "redundant 0", `degraded_contents{holders="five"} 3`, `degraded_contents{holders="four"} 23`)
 
 	s.awaitReport(t, "three more repairs than workers", func(m Maintenance) bool { return m.Repaired >= 2*(workers+3) })
 	require.GreaterOrEqual(t, time.Since(m.Counted), 2*time.Second, "three workers have not waited for the rate")
