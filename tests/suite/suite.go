@@ -41,6 +41,7 @@ const (
 	sharedLanes     = 8
 	exclusiveLanes  = 7
 	ownServersLanes = 2
+	fewLanes        = 3 // if processor time is scarce
 )
 
 // summary is what Main prints after the tests. Whatever a test prints itself comes before the long
@@ -104,7 +105,6 @@ func (b *build) runAllButAlone(t *testing.T, list []Test) {
 		b.runOnStores(t, ownServersLanes, withIsolation(list, OwnServers), ownServers)
 	}
 
-	const fewLanes = 3
 	switch {
 	case cluster.RaceEnabled:
 		// The programs need several times the processor time, and their timeouts stay the same.
@@ -187,8 +187,15 @@ func (b *build) runShared(t *testing.T, tests []Test) {
 	store := b.open(t)
 	t.Cleanup(func() { store.RequireNoTemp(t) })
 
+	// On the real servers these tests wait for the processors. With all lanes, a pass of chapter
+	// 12's collector in another store can take half a minute.
+	lanes := sharedLanes
+	if b.onReal && journaling().has(b.chapter) {
+		lanes = fewLanes
+	}
+
 	pending := queue(tests)
-	runLanes(sharedLanes, func() {
+	runLanes(lanes, func() {
 		for test := range pending {
 			t.Run(test.Name, func(t *testing.T) {
 				b.report.begin(t, test.Name)
