@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"strings"
 	"sync/atomic"
@@ -112,7 +111,7 @@ func playCluster(t *testing.T, s *suite.Store, view *atomic.Pointer[clusterView]
 
 	target, err := url.Parse(s.Servers.URLs().Elasticsearch)
 	require.NoError(t, err)
-	next := httputil.NewSingleHostReverseProxy(target)
+	next := gate.NewProxy(target)
 
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v := view.Load()

@@ -4,7 +4,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"path"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/cluster"
+	"gostore/tools/gate"
 )
 
 // nodeIsCutOff gives the store two Elasticsearch nodes, and cuts off one after the other. The store
@@ -53,7 +53,7 @@ func (s *Store) startNode(t *testing.T) *proxyNode {
 	target, err := url.Parse(s.Servers.URLs().Elasticsearch)
 	require.NoError(t, err)
 
-	node := &proxyNode{next: httputil.NewSingleHostReverseProxy(target)}
+	node := &proxyNode{next: gate.NewProxy(target)}
 	server := httptest.NewServer(node)
 	t.Cleanup(server.Close)
 	node.url = server.URL

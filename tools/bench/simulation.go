@@ -11,7 +11,6 @@ import (
 	"log"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -22,6 +21,7 @@ import (
 
 	"gostore/common/hash"
 	"gostore/tools/cluster"
+	"gostore/tools/gate"
 )
 
 // simulation makes six data services seem to hold millions of blobs, for which even hard links would
@@ -58,7 +58,7 @@ func (s *simulation) close() error {
 
 // newProxy returns a handler that forwards all requests to a server.
 func newProxy(server *url.URL) http.Handler {
-	proxy := httputil.NewSingleHostReverseProxy(server)
+	proxy := gate.NewProxy(server)
 	proxy.Transport = newTransport()
 	proxy.ErrorLog = log.New(io.Discard, "", 0) // services cancel requests all the time
 	return proxy

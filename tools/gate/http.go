@@ -34,10 +34,31 @@ const delay = 300 * time.Millisecond
 func HTTP(t testing.TB, server string) (address string, set func(Fault)) {
 	target, err := url.Parse(server)
 	require.NoError(t, err)
-	p := &httpProxy{next: httputil.NewSingleHostReverseProxy(target)}
+	p := &httpProxy{next: NewProxy(target)}
 	proxy := httptest.NewServer(p)
 	t.Cleanup(func() { proxy.CloseClientConnections(); proxy.Close() })
 	return proxy.URL, p.set
+}
+
+// NewProxy returns a reverse proxy that reads a request's whole body before it forwards it. net/http
+// closes that body when the response begins. A plain proxy may not have seen its end by then, and
+// would break off the response.
+func NewProxy(target *url.URL) *httputil.ReverseProxy {
+	rewrite := func(r *httputil.ProxyRequest) {
+		r.SetURL(target)
+		r.Out.Host = r.In.Host // it may be signed
+		if r.Out.Body != nil {
+			bufferBody(r.Out)
+		}
+	}
+	return &httputil.ReverseProxy{Rewrite: rewrite}
+}
+
+// bufferBody replaces the body of r with a copy in memory, and returns its bytes.
+func bufferBody(r *http.Request) []byte {
+	body, _ := io.ReadAll(r.Body) // the server refuses an incomplete body
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	return body
 }
 
 type httpProxy struct {
@@ -58,13 +79,9 @@ func (p *httpProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fault := p.fault
 	p.mu.Unlock()
 
-	// Forward a copy of the body. net/http closes the original when the response begins, and a proxy
-	// that has not yet seen its end would then break off the response.
-	body, _ := io.ReadAll(r.Body) // the server refuses an incomplete body
-	r.Body = io.NopCloser(bytes.NewReader(body))
-
 	status, answer := 0, ""
 	if fault != nil && r.Header.Get("X-Opaque-Id") != "node-check" {
+		body := bufferBody(r)
 		status, answer = fault(r, string(body))
 	}
 	switch status {

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"strings"
 	"testing"
@@ -250,7 +249,7 @@ func TestTLS(t *testing.T) {
 func startTLSProxy(t *testing.T, serverURL string, credentials chan<- string) *httptest.Server {
 	target, err := url.Parse(serverURL)
 	require.NoError(t, err)
-	forward := httputil.NewSingleHostReverseProxy(target)
+	forward := gate.NewProxy(target)
 
 	proxy := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user, password, _ := r.BasicAuth()

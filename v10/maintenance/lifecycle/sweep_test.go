@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"strings"
 	"sync"
@@ -67,7 +66,7 @@ func TestSweepGoesOnAfterFailure(t *testing.T) {
 			w.WriteHeader(http.StatusBadRequest)
 			return
 		}
-		httputil.NewSingleHostReverseProxy(serverURL).ServeHTTP(w, r)
+		gate.NewProxy(serverURL).ServeHTTP(w, r)
 	}))
 	t.Cleanup(proxy.Close)
 
