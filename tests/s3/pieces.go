@@ -2,6 +2,7 @@ package s3
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"gostore/common/hash"
 	"gostore/common/requestid"
 	"gostore/tests/suite"
+	"gostore/tools/cluster"
 )
 
 // photoSize is more than a small object, and less than a piece.
@@ -23,6 +25,7 @@ func pieceTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3RequestsPerPiece", Run: s3RequestsPerPiece, Needs: suite.Exclusive},
 		{Name: "S3OnePieceNeedsNoRecords", Run: s3OnePieceNeedsNoRecords, Needs: suite.Exclusive},
+		{Name: "S3PieceWithoutBuffer", Run: s3PieceWithoutBuffer, Needs: suite.Exclusive},
 		{Name: "S3RefusedPiece", Run: s3RefusedPiece, Needs: suite.Exclusive},
 	}
 }
@@ -110,6 +113,32 @@ func s3OnePieceNeedsNoRecords(t *testing.T, s *suite.Store) {
 	})
 }
 
+// s3PieceWithoutBuffer lets a slow client hold the only buffer. Then a photo without a hash needs
+// the spool, and one with a hash does not.
+func s3PieceWithoutBuffer(t *testing.T, s *suite.Store) {
+	spool := t.TempDir()
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "SPOOL_DIR="+spool, "GOMEMLIMIT=128MiB") })
+	b := NewBucket(t, s)
+	owner := b.Owner(t, 0)
+	photos := map[string][]byte{}
+	for _, key := range []string{"slow", "spooled", "signed"} {
+		photos[key] = suite.NewBody(photoSize)
+	}
+
+	finishSlow := owner.begin(t, "PUT /slow", string(photos["slow"]))
+	owner.Want(t, "200", "PUT /spooled", string(photos["spooled"]))
+
+	require.NoError(t, os.Remove(spool))
+	signed := photos["signed"]
+	require.Contains(t, owner.wantUnavailable(t, string(signed)), "SPOOL_DIR")
+	owner.Want(t, "200", "PUT /signed", string(signed), "X-Amz-Content-Sha256", hash.Of(signed).Hex())
+	suite.RequireStatus(t, http.StatusOK, finishSlow())
+
+	for key, photo := range photos {
+		s.RequireObject(t, b.Name+"/"+key, photo)
+	}
+}
+
 // s3RefusedPiece checks that a wrong body leaves no shard, and that a right one needs the write
 // quorum. Too few data services are a reason to try again, also once they are known to be dead.
 func s3RefusedPiece(t *testing.T, s *suite.Store) {
@@ -127,14 +156,30 @@ func s3RefusedPiece(t *testing.T, s *suite.Store) {
 		p.Kill()
 	}
 	suite.Eventually(t, time.Minute, func() error {
-		got, err := owner.Do(t.Context(), http.MethodPut, "/photo", photo, "Expect", "100-continue")
-		require.NoError(t, err)
-		require.Equal(t, http.StatusServiceUnavailable, got.Status, "%s", got.Body)
-
-		if !strings.Contains(string(got.Body), "3 data services are alive") {
-			return fmt.Errorf("they are not known to be dead: %s", got.Body)
+		message := owner.wantUnavailable(t, photo)
+		if !strings.Contains(message, "3 data services are alive") {
+			return fmt.Errorf("they are not known to be dead: %s", message)
 		}
 		return nil
 	})
 	owner.Want(t, "404 NoSuchKey", "GET /photo", "")
+}
+
+// wantUnavailable sends a PUT of /photo that must get a 503, and returns the message. It sends the
+// body only if the store asks for it: otherwise a reset could overtake the response.
+func (u User) wantUnavailable(t *testing.T, body string) string {
+	t.Helper()
+	transport := u.Store.HTTP.Transport.(*http.Transport).Clone()
+	transport.ExpectContinueTimeout = time.Minute
+	defer transport.CloseIdleConnections()
+
+	request := u.request(t.Context(), http.MethodPut, "/photo", strings.NewReader(body), "Expect", "100-continue")
+	response, err := transport.RoundTrip(request)
+	require.NoError(t, err)
+	defer response.Body.Close() // ignore the error: ReadAll reads the whole body
+
+	message, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusServiceUnavailable, response.StatusCode, "%s", message)
+	return string(message)
 }

@@ -134,9 +134,9 @@ func writeSmall(t *testing.T, refusing, status int) (until time.Time, err error)
 	return until, err
 }
 
-// TestWriteWhole checks that a small blob needs four data services and one encoding, and that its
+// TestWriteSmall checks that a small blob needs four data services and one encoding, and that its
 // lease ends when the first shard loses its protection.
-func TestWriteWhole(t *testing.T) {
+func TestWriteSmall(t *testing.T) {
 	start := time.Now()
 	until, err := writeSmall(t, 2, http.StatusInternalServerError)
 	require.NoError(t, err)

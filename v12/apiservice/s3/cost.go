@@ -43,9 +43,9 @@ func (r *request) takeMemory() (release func(), err error) {
 	return budget.Take(r.Context(), cost)
 }
 
-// cost returns what storeBody needs to store b under this name.
-func (b *verifyingBody) cost(name string) budget.Cost {
-	if b.arrivesInPieces(name) {
+// cost returns what storeBody needs for b.
+func (b *verifyingBody) cost() budget.Cost {
+	if b.SHA256 == nil && b.Size > erasure.MaxSmall {
 		return uploads.Cost(b.Size)
 	}
 	return objects.PutCost(b.Size)

@@ -14,6 +14,7 @@ import (
 	"gostore/chapter12/apiservice/erasure"
 	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/apiservice/uploads"
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/common/budget"
@@ -132,7 +133,7 @@ func (s *Service) storeRequestBody(
 		return es.Metadata{}, err
 	}
 
-	release, err := budget.Take(r.Context(), body.cost(version.Name))
+	release, err := budget.Take(r.Context(), body.cost())
 	if err != nil {
 		return es.Metadata{}, err
 	}
@@ -165,30 +166,20 @@ func (s *Service) storeBody(
 	return s.storeWithUnknownHash(r.Context(), version, body, condition)
 }
 
-// arrivesInPieces reports whether Uploads.Store receives the body of the object with this name. A
-// small body has a buffer of its own. One that exceeds a piece is streamed as one blob if its hash
-// is known, unless it is a part: the blobs of parts become pieces of their object.
-func (b *verifyingBody) arrivesInPieces(name string) bool {
-	if b.Size <= erasure.MaxSmall {
-		return false
-	}
-
-	isPart := strings.HasPrefix(name, buckets.PartsPrefix)
-	return b.Size <= objects.MaxPiece || b.SHA256 == nil || isPart
-}
-
 // storeWithKnownHash stores a body whose SHA-256 the client has announced.
 func (s *Service) storeWithKnownHash(
 	ctx context.Context, version es.Metadata, body *verifyingBody, condition leases.Condition,
 ) (es.Metadata, error) {
-	blobHash := hash.Hash(body.SHA256)
-	version.Hash = blobHash.String()
+	version.Hash = hash.Hash(body.SHA256).String()
 
+	// An object from a multipart upload is a list of pieces: the blobs of its parts. The size of a
+	// piece is limited, so Uploads.Store splits a large part. Any other body is stored as one blob.
+	isPart := strings.HasPrefix(version.Name, buckets.PartsPrefix)
 	var err error
-	if body.arrivesInPieces(version.Name) {
+	if isPart && version.Size > erasure.MaxSmall {
 		version, err = s.Uploads.Store(ctx, version, body, condition)
 	} else {
-		version.Version, err = s.Objects.Put(ctx, version, blobHash, body, condition)
+		version.Version, err = s.storeOneBlob(ctx, version, body, condition)
 	}
 
 	if errors.Is(err, hash.ErrMismatch) {
@@ -198,6 +189,21 @@ func (s *Service) storeWithKnownHash(
 		return es.Metadata{}, err
 	}
 	return version, nil
+}
+
+// storeOneBlob stores a body with a known hash, and returns the number of its version. The buffer
+// for a piece saves requests. But such a body can also be streamed, so it never waits for one.
+func (s *Service) storeOneBlob(
+	ctx context.Context, version es.Metadata, body *verifyingBody, condition leases.Condition,
+) (int64, error) {
+	if version.Size > erasure.MaxSmall && version.Size <= objects.MaxPiece {
+		added, err := s.Uploads.StoreInBuffer(ctx, version, body, condition)
+		if !errors.Is(err, uploads.ErrNoBuffer) {
+			return added.Version, err
+		}
+	}
+
+	return s.Objects.Put(ctx, version, hash.Hash(body.SHA256), body, condition)
 }
 
 // storeWithUnknownHash reads a small body into memory to compute its SHA-256. It stores a large

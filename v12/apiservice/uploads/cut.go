@@ -69,14 +69,29 @@ func (c *cutter) cutPiece(body io.Reader, store storeFunc) error {
 	return errors.Join(storeErr, readErr)
 }
 
-// receive returns the next piece. It uses a file only if no buffer is free. After an error, the
-// piece has the bytes that have arrived. The caller must always call release.
+// receiveFunc returns the next piece of a body. After an error, the piece has the bytes that have
+// arrived. The caller must always call release.
+type receiveFunc func(body io.Reader) (piece []byte, release func(), err error)
+
+// receive is a receiveFunc that uses a file only if no buffer is free.
 func (c *cutter) receive(body io.Reader) (piece []byte, release func(), err error) {
+	piece, release, err = c.receiveInBuffer(body)
+	if errors.Is(err, ErrNoBuffer) {
+		return c.throughFile(body)
+	}
+	return piece, release, err
+}
+
+// ErrNoBuffer means that no buffer for a piece is free. Nothing of the body was read.
+var ErrNoBuffer = errors.New("no buffer is free")
+
+// receiveInBuffer is a receiveFunc that returns ErrNoBuffer instead of using a file.
+func (c *cutter) receiveInBuffer(body io.Reader) (piece []byte, release func(), err error) {
 	select {
 	case c.receiving <- struct{}{}:
 		return c.throughMemory(body, c.receiving)
 	default:
-		return c.throughFile(body)
+		return nil, func() {}, ErrNoBuffer
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // storeOnePiece is Store for a body that fits into one piece. It needs no records: as in the PUT of
 // a small object, the lease protects the blob until the version names it.
 func (s *Service) storeOnePiece(ctx context.Context, version es.Metadata, body io.Reader,
-	precondition leases.Condition) (es.Metadata, error) {
+	precondition leases.Condition, receive receiveFunc) (es.Metadata, error) {
 	// Refuse before the client sends the body, and so that an outage leaves no orphans.
 	if err := s.blobs.CheckSpace(version.Size); err != nil {
 		return es.Metadata{}, err
@@ -24,7 +24,7 @@ func (s *Service) storeOnePiece(ctx context.Context, version es.Metadata, body i
 		return es.Metadata{}, err
 	}
 
-	blob, leasedUntil, err := s.receiveBlob(ctx, body, version.Hash)
+	blob, leasedUntil, err := s.receiveBlob(ctx, body, version.Hash, receive)
 	if err != nil {
 		return es.Metadata{}, err
 	}
@@ -38,11 +38,19 @@ func (s *Service) storeOnePiece(ctx context.Context, version es.Metadata, body i
 	return version, nil
 }
 
+// StoreInBuffer is like Store for a body of at most one piece, but does not use the spool. It
+// returns ErrNoBuffer instead.
+func (s *Service) StoreInBuffer(ctx context.Context, version es.Metadata, body io.Reader,
+	precondition leases.Condition) (es.Metadata, error) {
+	return s.storeOnePiece(ctx, version, body, precondition, s.cutter.receiveInBuffer)
+}
+
 // receiveBlob stores a body of one piece as a blob. It stores nothing if the body breaks off, or
 // lacks the announced hash.
-func (s *Service) receiveBlob(ctx context.Context, body io.Reader, announcedHash string) (es.Blob, time.Time, error) {
+func (s *Service) receiveBlob(ctx context.Context, body io.Reader, announcedHash string,
+	receive receiveFunc) (es.Blob, time.Time, error) {
 	sum := sha256.New()
-	piece, release, err := s.cutter.receive(io.TeeReader(body, sum))
+	piece, release, err := receive(io.TeeReader(body, sum))
 	defer release()
 	if err != nil {
 		return es.Blob{}, time.Time{}, err

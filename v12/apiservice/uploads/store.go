@@ -21,7 +21,7 @@ func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader
 	defer releaseSpool()
 
 	if version.Size <= objects.MaxPiece {
-		return s.storeOnePiece(ctx, version, body, precondition)
+		return s.storeOnePiece(ctx, version, body, precondition, s.cutter.receive)
 	}
 
 	upload, err := s.begin(ctx, newToken(), es.Record{Object: &version})
