@@ -135,7 +135,11 @@ func chapterTarget(name string, c *cluster.Cluster, cfg cluster.Config, stop fun
 	}
 	if cfg.Servers != nil {
 		t.about = fmt.Sprintf("%d data services, %s, %s", len(c.Data), apiServices, cfg.Servers.Versions())
-		t.processes = append(t.processes, serverProcesses(cfg.Servers.URLs())...)
+		t.servers = serverProcesses(cfg.Servers.URLs())
+		t.processes = append(t.processes, t.servers...)
+		if len(t.servers) == 0 {
+			t.about += "; CPU time and memory without these servers"
+		}
 	}
 	if _, err := os.Stat(filepath.Join(cfg.Chapter, "rs")); err == nil { // objects survive the loss of data services
 		t.data, t.metadata = c.Data, cfg.Servers.URLs().Elasticsearch+"/"+c.Index()
@@ -203,6 +207,10 @@ func closeServers(servers stack.Servers) error {
 // serverProcesses returns the processes of RabbitMQ and Elasticsearch that are visible on this
 // machine.
 func serverProcesses(urls stack.URLs) (found []process) {
+	if os.Getenv("STACK") == "docker" {
+		return nil // Docker's ports belong to proxies, whose CPU time says nothing
+	}
+
 	for name, server := range map[string]string{"rabbitmq": urls.RabbitMQ, "elasticsearch": urls.Elasticsearch} {
 		if u, err := url.Parse(server); err == nil && server != "" {
 			found = append(found, listeners(name, u.Host)...)

@@ -4,6 +4,7 @@
 //	go run ./tools/bench v1 v2 v3 v4 v5           several, one after the other
 //	go run ./tools/bench -minio PATH -compare v5 minio
 //	go run ./tools/bench -compare s3:v10 v10      a chapter's S3 API, and its own
+//	go run ./tools/bench -jobs all s3:v12 minio   rclone, restic and the AWS CLI, in turns
 //	go run ./tools/bench -seaweedfs PATH -compare v5 seaweedfs
 //	go run ./tools/bench -compare "SCAN_INTERVAL=1s v8" v8   settings of services, as in a shell
 //	go run ./tools/bench -grow 1000,100000 -plot growth.svg v9   with 1,000 and with 100,000 objects stored in advance
@@ -36,6 +37,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -65,6 +67,7 @@ type options struct {
 	compare  bool
 	loads    []load
 	cells    []cell
+	jobs     []string
 	rounds   int
 	services int   // data services of a chapter
 	grow     []int // number of objects stored in advance
@@ -76,7 +79,7 @@ type options struct {
 	recover  int   // number of documents to journal and recover, or 0
 	maintain bool  // maintenance runs in any measurement
 	plot     string
-	volume   int64 // bytes per round of a cell
+	volume   int64 // bytes per round of a cell or a job
 	dir      string
 	json     string // file, or empty
 	profile  string // directory, or empty
@@ -109,8 +112,13 @@ func parse(args []string) (o options, err error) {
 	flags.BoolVar(&o.compare, "compare", false, "measure two targets in turns, and print ratios")
 	flags.Func("loads", "`list` of put, get, repeat, mixed, degraded (default all)", setLoads)
 	flags.Func("cells", "`list` of sizes and clients (default "+defaultCells+")", setCells)
+	flags.Func("jobs", "run real programs instead: all, or a `list` of "+strings.Join(allJobs(), ", "),
+		func(s string) (err error) {
+			o.jobs, err = parseJobs(s)
+			return err
+		})
 	flags.IntVar(&o.rounds, "rounds", 5, "measured rounds; a warm-up round precedes them")
-	flags.Func("volume", "approximate `size` of all objects of a cell in one round (default 256MiB)",
+	flags.Func("volume", "approximate `size` of all objects of a cell or a job in one round (default 256MiB)",
 		func(s string) (err error) {
 			o.volume, err = parseSize(s)
 			return err
@@ -158,6 +166,10 @@ func (o options) check() error {
 	switch {
 	case len(o.targets) == 0:
 		return errors.New("no target: see -h")
+	case len(o.jobs) > 0 && len(o.grow)+o.list+o.withMaintenance() > 0:
+		return errors.New("-jobs takes no other measurement")
+	case len(o.jobs) > 0 && (o.text || o.unsigned):
+		return errors.New("-jobs takes no -content or -unsigned")
 	case o.compare && len(o.targets) != 2:
 		return errors.New("-compare takes two targets")
 	case len(o.grow) > 0 && len(o.targets) != 1:
@@ -212,6 +224,8 @@ func run(ctx context.Context, o options, w io.Writer) (err error) {
 	r := newReport(o.args)
 	r.writeHead(w)
 	switch {
+	case len(o.jobs) > 0:
+		err = r.measureJobs(ctx, o, dir, w)
 	case len(o.grow) > 0:
 		err = r.grow(ctx, o, dir, w)
 	case o.list > 0:

@@ -45,8 +45,7 @@ func newMeter(t *target) (*meter, error) {
 		}
 	}
 
-	// Docker's port belongs to a proxy, whose CPU time says nothing.
-	if len(m.server) == 0 || os.Getenv("STACK") == "docker" {
+	if len(m.server) == 0 {
 		return nil, fmt.Errorf("cannot see the process that serves %s: use .ci/full scale", t.metadata)
 	}
 	return m, nil

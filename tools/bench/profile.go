@@ -14,7 +14,8 @@ import (
 )
 
 // profiles records CPU profiles of all services of a store under load. Each file covers one second of one service:
-// DIR/TARGET/LOAD-CELL/SERVICE-ROUND-N.pprof. `go tool pprof` merges the files that it is given.
+// DIR/TARGET/NAME/SERVICE-ROUND-N.pprof, where NAME is LOAD-CELL or a job. `go tool pprof` merges
+// the files that it is given.
 type profiles struct {
 	ended   chan struct{}
 	writing sync.WaitGroup
@@ -23,15 +24,15 @@ type profiles struct {
 
 // startProfiles starts recording until finish. Without a directory, and in the warm-up, it does
 // nothing.
-func startProfiles(ctx context.Context, t *target, dir string, s step) *profiles {
+func startProfiles(ctx context.Context, t *target, dir, name string, round int) *profiles {
 	p := &profiles{ended: make(chan struct{})}
-	if dir == "" || s.round == 0 {
+	if dir == "" || round == 0 {
 		return p
 	}
 	p.errs = make([]error, len(t.profiled))
-	base := filepath.Join(dir, filepath.Base(t.name), fmt.Sprintf("%s-%s", s.load, s.cell))
+	base := filepath.Join(dir, filepath.Base(t.name), name)
 	for i, service := range t.profiled {
-		p.writing.Go(func() { p.errs[i] = p.follow(ctx, service, base, s.round) })
+		p.writing.Go(func() { p.errs[i] = p.follow(ctx, service, base, round) })
 	}
 	return p
 }

@@ -22,6 +22,9 @@ type report struct {
 	Targets []*measured `json:"targets"`
 	Ratios  []ratio     `json:"ratios,omitempty"`
 	Growth  []growth    `json:"growth,omitempty"`
+
+	Programs map[string]string `json:"programs,omitempty"` // versions of those that ran the jobs
+	Jobs     []*jobResult      `json:"jobs,omitempty"`
 }
 
 // measured has the results of one target.

@@ -76,7 +76,7 @@ func (b *bench) measure(ctx context.Context) error {
 // round runs one round. In round 0, the warm-up, clients check the hash of every object that they read.
 func (b *bench) round(ctx context.Context, round int) error {
 	for _, c := range b.o.cells {
-		b.progress.say(b.title(round), c, "preparing")
+		b.progress.say(b.o.title(round), c, "preparing")
 		made := b.bodies.make(b.fresh(c), c.Size)
 		if round == 0 {
 			b.digests[c] = digestsOf(made)
@@ -109,11 +109,11 @@ func (b *bench) fresh(c cell) int {
 	return n
 }
 
-func (b *bench) title(round int) string {
+func (o options) title(round int) string {
 	if round == 0 {
 		return "warm-up"
 	}
-	return fmt.Sprintf("round %d/%d", round, b.o.rounds)
+	return fmt.Sprintf("round %d/%d", round, o.rounds)
 }
 
 // degraded reads the objects of the round while data services are stopped.
@@ -121,7 +121,7 @@ func (b *bench) degraded(ctx context.Context, round int) (err error) {
 	if !slices.ContainsFunc(b.targets, func(t *target) bool { return t.can(loadDegraded) }) {
 		return nil
 	}
-	b.progress.say(b.title(round), "stopping", stoppedServices, "data services")
+	b.progress.say(b.o.title(round), "stopping", stoppedServices, "data services")
 	defer func() { err = errors.Join(err, b.restartStopped(ctx, round)) }()
 	for _, t := range b.targets {
 		if err := t.stopSome(); err != nil {
@@ -143,7 +143,7 @@ func (b *bench) restartStopped(ctx context.Context, round int) error {
 	if round == b.o.rounds || ctx.Err() != nil {
 		return nil // not needed again
 	}
-	b.progress.say(b.title(round), "starting", stoppedServices, "data services again")
+	b.progress.say(b.o.title(round), "starting", stoppedServices, "data services again")
 	for _, t := range b.targets {
 		if err := t.restartStopped(ctx); err != nil {
 			return err
@@ -174,7 +174,7 @@ func (b *bench) onEach(ctx context.Context, round int, c cell, l load, made []bo
 		if !t.can(l) {
 			continue
 		}
-		b.progress.say(b.title(round), l, c, t.name)
+		b.progress.say(b.o.title(round), l, c, t.name)
 		m, err := b.one(ctx, t, b.memories[at], step{round, c, l, made})
 		if err != nil {
 			return err
@@ -198,7 +198,7 @@ type step struct {
 }
 
 func (b *bench) one(ctx context.Context, t *target, memory *memory, s step) (measurement, error) {
-	profiling := startProfiles(ctx, t, b.o.profile, s)
+	profiling := startProfiles(ctx, t, b.o.profile, fmt.Sprintf("%s-%s", s.load, s.cell), s.round)
 	memory.restart()
 	before := cpuSeconds(t.processes)
 	m := drive(ctx, s.cell.Clients, s.cell.ops(b.o.volume), b.operation(t.clientFor(s.load), s))

@@ -1,0 +1,165 @@
+package main
+
+import (
+	"crypto/rand"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+const (
+	smallFileSize      = 16 << 10
+	volumePerSmallFile = 512 << 10 // the whole volume in small files would take minutes
+	photoSize          = 3 * mib
+)
+
+// direction is what a job does with the files of its workload.
+type direction string
+
+const (
+	upload   direction = "up"
+	download direction = "down"
+	resync   direction = "sync" // finds that nothing has changed
+)
+
+// workload is a set of files, and the program that moves them. It has a job for each direction.
+type workload struct {
+	name       string
+	program    string
+	files      int64
+	size       int64 // of each file, in bytes
+	directions []direction
+}
+
+// workloads returns all workloads, for a volume in bytes. rclone sends a file in parts if it has
+// more than 200 MiB.
+func workloads(volume int64) []workload {
+	smallFiles := max(1, volume/volumePerSmallFile)
+	photos := max(1, volume/photoSize)
+	upAndDown := []direction{upload, download}
+
+	return []workload{
+		{"small", rclone, smallFiles, smallFileSize, []direction{upload, download, resync}},
+		{"photos", rclone, photos, photoSize, upAndDown},
+		{"large", rclone, 1, volume, upAndDown},
+		{"restic", restic, photos, photoSize, upAndDown},
+		{"aws", awsCLI, 1, volume, upAndDown},
+	}
+}
+
+func (w workload) job(d direction) string { return w.name + "-" + string(d) }
+
+func allJobs() (names []string) {
+	for _, w := range workloads(0) {
+		for _, d := range w.directions {
+			names = append(names, w.job(d))
+		}
+	}
+	return names
+}
+
+// parseJobs accepts "all", or names with commas between them.
+func parseJobs(s string) ([]string, error) {
+	if s == "all" {
+		return allJobs(), nil
+	}
+
+	names := strings.Split(s, ",")
+	for _, name := range names {
+		if !slices.Contains(allJobs(), name) {
+			return nil, fmt.Errorf("%q is not a job: there are %v", name, allJobs())
+		}
+	}
+	return names, nil
+}
+
+// workloads returns the workloads that have a selected job.
+func (o options) workloads() (list []workload) {
+	for _, w := range workloads(o.volume) {
+		selected := func(d direction) bool { return slices.Contains(o.jobs, w.job(d)) }
+		if slices.ContainsFunc(w.directions, selected) {
+			list = append(list, w)
+		}
+	}
+	return list
+}
+
+// fileSet is a directory with files of random bytes.
+type fileSet struct {
+	dir       string
+	checksums map[string]uint32 // by the file's name
+}
+
+// newFiles creates dir, and fills it with new files.
+func (w workload) newFiles(dir string) (fileSet, error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return fileSet{}, err
+	}
+
+	files := fileSet{dir: dir, checksums: map[string]uint32{}}
+	for i := range w.files {
+		name := fmt.Sprintf("file-%06d", i)
+		checksum, err := writeRandom(filepath.Join(dir, name), w.size)
+		if err != nil {
+			return fileSet{}, err
+		}
+		files.checksums[name] = checksum
+	}
+	return files, nil
+}
+
+// writeRandom returns the checksum of a new file. It syncs the file, because otherwise the kernel
+// would write it during a job.
+func writeRandom(path string, size int64) (uint32, error) {
+	f, err := os.Create(path)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close() // Sync reports a failed write
+
+	checksum := crc32.NewIEEE()
+	if _, err := io.CopyN(io.MultiWriter(f, checksum), rand.Reader, size); err != nil {
+		return 0, err
+	}
+	return checksum.Sum32(), f.Sync()
+}
+
+// verify returns an error unless dir has the same files, and no others.
+func (s fileSet) verify(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	if len(entries) != len(s.checksums) {
+		return fmt.Errorf("downloaded %d files instead of %d", len(entries), len(s.checksums))
+	}
+
+	for name, want := range s.checksums {
+		got, err := checksumOfFile(filepath.Join(dir, name))
+		if err != nil {
+			return err
+		}
+		if got != want {
+			return fmt.Errorf("the download of %s differs from the original", name)
+		}
+	}
+	return nil
+}
+
+func checksumOfFile(path string) (uint32, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close() // nothing was written
+
+	checksum := crc32.NewIEEE()
+	if _, err := io.Copy(checksum, f); err != nil {
+		return 0, err
+	}
+	return checksum.Sum32(), nil
+}
