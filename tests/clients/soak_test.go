@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tests/suite"
+	"gostore/tools/ci"
 	"gostore/tools/cluster"
 )
 
@@ -46,7 +47,7 @@ func TestSoak(t *testing.T) {
 		t.Skip("it takes an hour: .ci/full soak")
 	}
 
-	programs := installS3Clients(t)
+	programs := ci.S3Clients(t)
 	running := startWithShortAges(t)
 	s := suite.Attach(12, running.Cluster)
 	s.Servers = running.servers

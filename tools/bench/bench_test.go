@@ -283,6 +283,9 @@ func TestInvalidOptions(t *testing.T) {
 		{}, {"-compare", "v5"}, {"-compare", "v1", "v2", "v3"}, {"-rounds", "0", "v5"}, {"-loads", "put,take", "v5"},
 		{"-cells", "4", "v5"},
 		{"-volume", "much", "v5"},
+		{"-jobs", "photos", "minio"},
+		{"-jobs", "all", "-list", "5000", "minio"},
+		{"-jobs", "all", "-content", "text", "minio"},
 	} {
 		o, err := parse(args)
 		require.Error(t, err, "%v gives %v", args, o)
