@@ -59,7 +59,9 @@ jobs:
           go-version-file: go.work
           cache-dependency-path: "**/go.sum"
       - run: docker pull debian:bookworm-slim # else .ci/full builds one, which needs a Debian host
-        if: contains(matrix.step, 'real') || matrix.step == 'compose'
+        if: contains(matrix.step, 'real') || matrix.step == 'compose' || matrix.step == 'upgrade'
+      - run: git fetch --depth 1 origin "$(cat .ci/upgrade-from)" # the checkout has only one commit
+        if: matrix.step == 'upgrade'
       - uses: mamba-org/setup-micromamba@v2 # the runner has a recent Java
         if: matrix.step == 'newer-servers' || matrix.step == 'compose'
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/full ${{ matrix.step }}

@@ -69,6 +69,11 @@ func (p *Process) Second(address string) *Process {
 	}
 }
 
+// UsePrograms makes the next start take the program from another directory, as after an upgrade.
+func (p *Process) UsePrograms(dir string) {
+	p.program = filepath.Join(dir, filepath.Base(p.program))
+}
+
 // URL returns the base URL of the service.
 func (p *Process) URL() string { return httpd.Scheme(p.secure) + "://" + p.Address }
 

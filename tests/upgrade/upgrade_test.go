@@ -1,0 +1,141 @@
+// Package upgrade runs the programs of release 1.0 and those of chapter 12 in one store.
+// ".ci/full upgrade" does that on the real servers. On the embedded ones:
+//
+//	STACK=embedded UPGRADE_FROM=$(cat .ci/upgrade-from) go test ./tests/upgrade -v -timeout 30m
+package upgrade
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tools/cluster"
+	"gostore/tools/stack"
+)
+
+// timeout limits each wait. It is far above the times on an idle machine.
+const timeout = 3 * time.Minute
+
+// releases has the directories with the programs.
+type releases struct {
+	old     string
+	current string
+}
+
+func TestUpgrade(t *testing.T) {
+	commit := os.Getenv("UPGRADE_FROM")
+	if commit == "" {
+		t.Skip("it needs the repository's history: .ci/full upgrade")
+	}
+
+	programs := releases{old: t.TempDir(), current: t.TempDir()}
+	require.NoError(t, cluster.Build(t.Context(), extract(t, commit), programs.old))
+	require.NoError(t, cluster.Build(t.Context(), chapter(t), programs.current))
+
+	t.Run("MachineByMachine", func(t *testing.T) { machineByMachine(t, programs) })
+	t.Run("EitherMaintenance", func(t *testing.T) { eitherMaintenance(t, programs) })
+}
+
+func chapter(t *testing.T) string {
+	dir, err := filepath.Abs("../../v12")
+	require.NoError(t, err)
+	return dir
+}
+
+// extract returns a directory with chapter 12 of a commit.
+func extract(t *testing.T, commit string) string {
+	dir := t.TempDir()
+	archive := filepath.Join(dir, "source.tar")
+
+	out, err := exec.Command("git", "-C", "../..", "archive", "-o", archive, commit).CombinedOutput()
+	require.NoError(t, err, "cannot read the old release: try \"git fetch origin %s\"\n%s", commit, out)
+
+	out, err = exec.Command("tar", "-xf", archive, "-C", dir).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return filepath.Join(dir, "v12")
+}
+
+// machineByMachine upgrades a store that clients are using. Maintenance is active on host1, which
+// comes second, so that each release gets to look after the data services of the other.
+func machineByMachine(t *testing.T, programs releases) {
+	s := startStore(t, programs, nil)
+	host1 := s.machines[0]
+	host2 := s.machines[1]
+	host3 := s.machines[2]
+	s.requireWritesGoHome(route{host1, host2})
+
+	s.upgrade(host2)
+	s.requireWritesGoHome(route{host2, host3}, route{host3, host2})
+
+	s.upgrade(host1)
+	s.requireWritesGoHome(route{host1, host3}, route{host3, host1})
+	s.requireObjects(host3)
+
+	s.upgrade(host3)
+	s.requireWritesGoHome(route{host3, host1})
+	s.requireObjects(host3)
+
+	s.recoverMetadata()
+	s.requireObjects(host1)
+}
+
+// upgrade follows "Upgrade" in docs/operations.md, while clients use all machines. The package is
+// installed first, so the new admin asks the old services.
+func (s *store) upgrade(m *machine) {
+	clients := s.startClients()
+	defer clients.stop()
+	clients.awaitProgress()
+
+	for _, p := range m.processes() {
+		p.UsePrograms(s.programs.current)
+	}
+	s.awaitAdmin(s.programs.current, "ok-to-stop", m.name)
+
+	for _, p := range slices.Backward(m.processes()) {
+		require.NoError(s.t, p.Stop())
+	}
+	clients.awaitProgress()
+	s.start(m.processes()...)
+
+	s.awaitAdmin(s.programs.current, "status")
+	s.awaitAdmin(s.programs.old, "status")
+	clients.awaitProgress()
+	s.t.Logf("%s is upgraded; clients have repeated %d attempts", m.name, clients.repeated.Load())
+}
+
+// requireWritesGoHome writes every kind of object on each route, while all services are up. No
+// request may fail, and every shard must go straight to its home.
+//
+// It lists the files while maintenance is paused. If one of them is missing once all shards are at
+// home, it was written somewhere else. If one has been added, a write has left it out.
+func (s *store) requireWritesGoHome(routes ...route) {
+	s.awaitAtHome()
+	s.awaitAdmin(s.programs.current, "pause")
+
+	var objects []object
+	for _, r := range routes {
+		objects = append(objects, s.writeEveryKind(r)...)
+	}
+	written := s.filesOf(objects)
+
+	s.awaitAdmin(s.programs.old, "resume")
+	s.awaitAtHome()
+	require.Equal(s.t, written, s.filesOf(objects), "shards were not written to their homes")
+	s.t.Logf("%d shards of %d objects were written to their homes", len(written), len(objects))
+}
+
+// recoverMetadata deletes the indices, and rebuilds them from the journal of both releases.
+func (s *store) recoverMetadata() {
+	now := time.Now()
+	s.awaitReport("the journal", func(r report) bool { return r.Journal.Complete.After(now) })
+	require.NoError(s.t, stack.DeleteIndices(s.Servers.URLs().Elasticsearch, s.Cluster.Index()))
+
+	_, err := s.admin(s.programs.current, "recover")
+	require.NoError(s.t, err)
+	s.awaitAdmin(s.programs.current, "status")
+}
