@@ -79,15 +79,18 @@ func bucketURL(m *machine) string {
 }
 
 // writeEveryKind writes each size in each way, and then the same bytes on the opposite route.
+// That must add no file.
 func (s *store) writeEveryKind(r route) (originals []object) {
 	for _, w := range ways() {
 		for _, size := range sizes() {
 			o := newObject(w, size)
 			require.NoError(s.t, s.write(r, o))
 			originals = append(originals, o)
+			files := s.filesOf(o)
 
 			o.key += "-again"
 			require.NoError(s.t, s.write(route{r.last, r.first}, o))
+			require.ElementsMatch(s.t, files, s.filesOf(o), "%s: one of the writes has missed a home", o.key)
 		}
 	}
 	return originals

@@ -221,7 +221,7 @@ func (s *store) awaitAtHome() {
 }
 
 // filesOf returns the shard files of objects, whether they are stored whole or in pieces.
-func (s *store) filesOf(objects []object) []string {
+func (s *store) filesOf(objects ...object) []string {
 	var files []string
 	for _, o := range objects {
 		body := o.body()

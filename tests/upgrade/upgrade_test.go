@@ -121,11 +121,11 @@ func (s *store) requireWritesGoHome(routes ...route) {
 	for _, r := range routes {
 		objects = append(objects, s.writeEveryKind(r)...)
 	}
-	written := s.filesOf(objects)
+	written := s.filesOf(objects...)
 
 	s.awaitAdmin(s.programs.old, "resume")
 	s.awaitAtHome()
-	require.Equal(s.t, written, s.filesOf(objects), "shards were not written to their homes")
+	require.Equal(s.t, written, s.filesOf(objects...), "shards were not written to their homes")
 	s.t.Logf("%d shards of %d objects were written to their homes", len(written), len(objects))
 }
 
