@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"sync"
 	"time"
 
 	"gostore/chapter12/apiservice/leases"
@@ -156,7 +157,7 @@ func (u *upload) append(ctx context.Context, body io.Reader, length int64) error
 // addPiece stores the next piece, and only then records it. So an offset that a client has seen is
 // durable.
 func (u *upload) addPiece(ctx context.Context, piece []byte) error {
-	u.sum.Write(piece) // never fails
+	blobHash := u.hashPiece(piece)
 	next := es.Piece{Offset: u.offset(), Before: u.last.Number, Count: 1}
 	next.Sum, _ = u.sum.(encoding.BinaryMarshaler).MarshalBinary() // never fails for SHA-256
 	if u.last.Piece != nil {
@@ -164,13 +165,16 @@ func (u *upload) addPiece(ctx context.Context, piece []byte) error {
 	}
 
 	piece = u.mergeShortPieces(ctx, piece, &next)
+	if next.Offset < u.offset() { // earlier pieces were merged into it
+		blobHash = hash.Of(piece)
+	}
+
 	size := int64(len(piece))
 	missing := u.size() - next.Offset - size
 	if err := checkPieceLimit(next.Count, missing); err != nil {
 		return err
 	}
 
-	blobHash := u.hashOfPiece(piece)
 	leasedUntil, err := u.blobs.Put(ctx, blobHash, piece)
 	if err != nil {
 		return err
@@ -184,12 +188,18 @@ func (u *upload) addPiece(ctx context.Context, piece []byte) error {
 	return err
 }
 
-// hashOfPiece returns the hash of the piece that is being added. The first piece is all that u.sum
-// has seen, so it need not be hashed again.
-func (u *upload) hashOfPiece(piece []byte) hash.Hash {
+// hashPiece adds the next piece to u.sum, and returns the piece's own hash. For the first piece
+// both are the same. For the others it computes them concurrently.
+func (u *upload) hashPiece(piece []byte) hash.Hash {
 	if u.offset() == 0 {
+		u.sum.Write(piece) // never fails
 		return hash.Hash(u.sum.Sum(nil))
 	}
+
+	var summing sync.WaitGroup
+	defer summing.Wait()
+	summing.Go(func() { u.sum.Write(piece) })
+
 	return hash.Of(piece)
 }
 
