@@ -9,9 +9,9 @@ import (
 	"gostore/chapter12/es"
 )
 
-// Store stores a body of at most version.Size bytes and returns the version that it adds. It works
-// like an upload in one request, so the hash need not be known in advance. The caller may add to
-// version.Headers until the body has ended.
+// Store stores a body of at most version.Size bytes and returns the version that it adds. The hash
+// need not be known in advance. A body of several pieces works like an upload in one request. The
+// caller may add to version.Headers until the body has ended.
 func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader,
 	precondition leases.Condition) (es.Metadata, error) {
 	releaseSpool, err := takeSpool(ctx, version.Size) // the caller has taken the memory
