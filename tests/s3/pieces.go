@@ -14,6 +14,7 @@ import (
 
 	"gostore/common/hash"
 	"gostore/common/requestid"
+	"gostore/tests/encoding"
 	"gostore/tests/suite"
 	"gostore/tools/cluster"
 )
@@ -26,6 +27,7 @@ func pieceTests() []suite.Test {
 		{Name: "S3RequestsPerPiece", Run: s3RequestsPerPiece, Needs: suite.Exclusive},
 		{Name: "S3OnePieceNeedsNoRecords", Run: s3OnePieceNeedsNoRecords, Needs: suite.Exclusive},
 		{Name: "S3PieceWithoutBuffer", Run: s3PieceWithoutBuffer, Needs: suite.Exclusive},
+		{Name: "S3PieceKeepsEncoding", Run: s3PieceKeepsEncoding, Needs: suite.Exclusive},
 		{Name: "S3RefusedPiece", Run: s3RefusedPiece, Needs: suite.Exclusive},
 	}
 }
@@ -136,6 +138,30 @@ func s3PieceWithoutBuffer(t *testing.T, s *suite.Store) {
 
 	for key, photo := range photos {
 		s.RequireObject(t, b.Name+"/"+key, photo)
+	}
+}
+
+// s3PieceKeepsEncoding puts a piece that is stored in another encoding, with only half of its
+// shards at home. The other homes accept ours at first, but must end up with the stored encoding.
+func s3PieceKeepsEncoding(t *testing.T, s *suite.Store) {
+	s = s.Quiet(t)
+	body := suite.NewText(photoSize)
+	raw := encoding.Uncompressed(t, s, body)
+	_, files, _ := s.PutShards(t, body)
+
+	encoding.Write(t, files, raw, 0, 1, 2)
+	for shard := 3; shard < suite.Shards; shard++ {
+		require.NoError(t, os.Remove(files[shard]))
+		s.PlantShard(t, s.OwnerOf(t, files[shard-3]), body, shard, raw[shard])
+	}
+	s.RequireLocated(t, body, suite.Shards) // until the data services have noticed the files
+
+	NewBucket(t, s).Owner(t, 0).Want(t, "200", "PUT /text", string(body))
+
+	for shard, file := range files {
+		stored, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.Equal(t, hash.Of(raw[shard]).Hex(), hash.Of(stored).Hex(), "shard %d has a new encoding", shard)
 	}
 }
 

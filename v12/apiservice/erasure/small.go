@@ -32,7 +32,8 @@ const MaxSmall = 1 << 20
 //
 // After an error, some shards may already be stored, although no version refers to them. The error
 // is ErrOtherEncoding if a data service holds an intact shard that is compressed differently.
-// Write may still succeed: it needs less memory, and data services of version 1.0 take any size.
+// For a blob that is not small, WriteWhole also fails if the budget lacks the memory, or if a data
+// service is of version 1.0. In all these cases Write may still succeed.
 func (c *Client) WriteWhole(ctx context.Context, blob rs.Blob, content []byte, to placement.Locations,
 	order placement.Order) (stored placement.Locations, leasedUntil time.Time, err error) {
 	freePermit := budget.TakePermit(ctx)
@@ -55,18 +56,18 @@ func (c *Client) WriteWhole(ctx context.Context, blob rs.Blob, content []byte, t
 	writers.each(func(w *shardWriter) {
 		leases[w.shard], w.err = w.putFile(ctx, c.dataClient, blob, files[w.shard], writers.targets)
 	})
+	stored, _ = writers.results() // failures matter only if checkQuorum fails
 
 	shortestLease := time.Duration(math.MaxInt64)
 	for _, w := range writers.all {
 		if errors.Is(w.err, ErrOtherEncoding) || errors.Is(w.err, errTooLarge) {
-			return placement.Locations{}, time.Time{}, w.err
+			return stored, time.Time{}, w.err
 		}
 		if w.err == nil {
 			shortestLease = min(shortestLease, leases[w.shard])
 		}
 	}
 
-	stored, _ = writers.results() // failures matter only if checkQuorum fails
 	return stored, start.Add(shortestLease), writers.checkQuorum()
 }
 

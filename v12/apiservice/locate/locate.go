@@ -116,6 +116,13 @@ func (l *Locator) LocateForWrite(ctx context.Context, blob rs.Blob) (placement.L
 	return locations, err
 }
 
+// LocateExcept is like Locate, but leaves out the copies at except, and looks for others.
+func (l *Locator) LocateExcept(ctx context.Context, blob rs.Blob, except placement.Locations) (
+	placement.Locations, error) {
+	locations, _, err := l.locateWithin(ctx, blob, except, timeout) // a PUT does not need all replies
+	return locations, err
+}
+
 // askHomes returns the shards that are at home, and whether any home has replied. It skips homes
 // that were slow recently.
 func (l *Locator) askHomes(ctx context.Context, blob rs.Blob) (atHome placement.Locations, replied bool) {

@@ -47,13 +47,25 @@ func NewBlobs(locator *locate.Locator, dataServices *members.Members, shardClien
 // fails, Put streams the shards instead. Then the time is zero, and the caller needs a lease.
 func (b *Blobs) Put(ctx context.Context, blobHash hash.Hash, content []byte) (leasedUntil time.Time, err error) {
 	blob := rs.NewBlob(int64(len(content)), blobHash)
-
-	leasedUntil, err = b.storeWhole(ctx, blob, content)
-	if err == nil {
-		return leasedUntil, nil
+	order, err := b.placementOrder(blob)
+	if err != nil {
+		return time.Time{}, err
 	}
 
-	locations, err := b.locator.LocateForWrite(ctx, blob)
+	stored, leasedUntil, err := b.shardClient.WriteWhole(ctx, blob, content, planTargets(blob, order), order)
+	if err == nil {
+		b.reportWrite(ctx, blob, stored, order)
+		return leasedUntil, nil
+	}
+	b.reportFailedWrite(ctx, err)
+
+	// The stream keeps the encoding that it finds. Our new shards must not hide that of older ones.
+	var locations placement.Locations
+	if stored.NumShards() > 0 {
+		locations, err = b.locator.LocateExcept(ctx, blob, stored)
+	} else {
+		locations, err = b.locator.LocateForWrite(ctx, blob)
+	}
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"time"
 
 	"gostore/chapter12/apiservice/erasure"
 	"gostore/chapter12/rs"
@@ -34,25 +33,6 @@ func (h *Service) readSmallBody(ctx context.Context, body io.Reader, blobHash ha
 	}
 
 	return h.esClient.RecentlyReady(ctx)
-}
-
-// storeWhole stores a blob at its homes. If a home refuses a shard, another data service gets it.
-// The shards are protected from removal until the returned time.
-func (b *Blobs) storeWhole(ctx context.Context, blob rs.Blob, content []byte) (time.Time, error) {
-	order, err := b.placementOrder(blob)
-	if err != nil {
-		return time.Time{}, err
-	}
-	targets := planTargets(blob, order)
-
-	stored, leasedUntil, err := b.shardClient.WriteWhole(ctx, blob, content, targets, order)
-	if err != nil {
-		b.reportFailedWrite(ctx, err)
-		return time.Time{}, err
-	}
-
-	b.reportWrite(ctx, blob, stored, order)
-	return leasedUntil, nil
 }
 
 // sendSmall sends a small object, or returns errFallback before it has sent anything.

@@ -172,8 +172,8 @@ func (s *Service) storeWithKnownHash(
 ) (es.Metadata, error) {
 	version.Hash = hash.Hash(body.SHA256).String()
 
-	// An object from a multipart upload is a list of pieces: the blobs of its parts. The size of a
-	// piece is limited, so Uploads.Store splits a large part. Any other body is stored as one blob.
+	// An object from a multipart upload is a list of pieces: the blobs of its parts. So
+	// Uploads.Store cuts a part into pieces, unless it is small. Any other body becomes one blob.
 	isPart := strings.HasPrefix(version.Name, buckets.PartsPrefix)
 	var err error
 	if isPart && version.Size > erasure.MaxSmall {
