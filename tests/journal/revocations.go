@@ -54,6 +54,7 @@ func accountsAreRecovered(t *testing.T, s *suite.Store) {
 func accountsInSnapshot(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
 	removed := j.newAccount("removed")
+	j.sync() // saves the first counter, without which only the disks can reveal a restore
 	restore := j.snapshot()
 	s3.RunAccount(t, j.Store, "remove", removed.Key)
 	added := j.newAccount("added")
