@@ -153,7 +153,7 @@ func adminSeesBlockedIndex(t *testing.T, s *suite.Store) {
 func adminSeesAlarm(t *testing.T, s *suite.Store) {
 	s = withServers(t, s)
 
-	suite.Inject(t, s.Servers.BeginAlarm(t.Context()))
+	s.Inject(t, s.Servers.BeginAlarm(t.Context()))
 	t.Cleanup(func() { require.NoError(t, s.Servers.EndAlarm(context.Background())) })
 	await(t, s, no("(?s)because of an alarm.*a PUT needs rabbitmq"), "status")
 	run(t, s, no("alarm"), "ok-to-stop", "rack1")

@@ -264,7 +264,7 @@ func restartServers(ctx context.Context, t *testing.T, s *suite.Store) (down tim
 	for ctx.Err() == nil {
 		pause(ctx, 2*time.Second)
 		stopped := time.Now()
-		suite.Inject(t, s.Servers.StopBroker(t.Context()))
+		s.Inject(t, s.Servers.StopBroker(t.Context()))
 		require.NoError(t, s.Servers.StartBroker(t.Context()))
 		down = max(down, time.Since(stopped))
 		pause(ctx, 2*time.Second)

@@ -14,7 +14,6 @@ import (
 
 	"gostore/common/hash"
 	"gostore/tests/suite"
-	"gostore/tools/ci"
 	"gostore/tools/cluster"
 )
 
@@ -142,7 +141,7 @@ func nativeAPINeedsAccount(t *testing.T, s *suite.Store) {
 	b.RequireBody(t, "key", "new")
 
 	if help, _ := exec.Command("curl", "--help", "all").Output(); !bytes.Contains(help, []byte("--aws-sigv4")) {
-		ci.Missing(t, "there is no curl that can sign")
+		s.Missing(t, "there is no curl that can sign")
 	}
 	out, err := exec.CommandContext(t.Context(), "curl", "-sSk", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3",
 		"--user", admin.Key+":"+admin.Secret, "-X", "PUT", "--data-binary", "curl",

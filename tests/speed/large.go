@@ -10,7 +10,7 @@ import (
 // incoming bytes to disk. With sendfile the kernel sends a file without copying it into the process.
 func filesGoThroughTheKernel(t *testing.T, s *suite.Store) {
 	if s.TLS != nil {
-		t.Skip("with TLS, the process has to encrypt the file")
+		s.Skip(t, "with TLS, the process has to encrypt the file")
 	}
 	body, name := suite.NewBody(16<<20), suite.NewName()
 	s.RequireSystemCalls(t, func() {

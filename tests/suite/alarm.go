@@ -17,7 +17,7 @@ import (
 func brokerAlarm(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(100_000)
 	s.Put(t, name, body)
-	Inject(t, s.Servers.BeginAlarm(t.Context()))
+	s.Inject(t, s.Servers.BeginAlarm(t.Context()))
 	t.Cleanup(func() { require.NoError(t, s.Servers.EndAlarm(context.Background())) })
 	refusal := func(method, url string, body []byte) error {
 		got, err := s.Do(t.Context(), method, url, body)
@@ -46,7 +46,7 @@ func brokerAlarm(t *testing.T, s *Store) {
 		s.RequireObject(t, name, body)
 	}
 	s.RequireWorks(t, name, body)
-	Inject(t, s.Servers.BeginAlarm(t.Context()))
+	s.Inject(t, s.Servers.BeginAlarm(t.Context()))
 	Eventually(t, recoveryTimeout, refused)
 	for _, p := range append(s.Cluster.API[:1:1], s.Cluster.Data[0]) {
 		require.NoError(t, p.Stop(), "within 15 s")

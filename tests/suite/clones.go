@@ -45,7 +45,7 @@ func clonesStartTogether(t *testing.T, s *Store) {
 	data := s.Another(t, func(*cluster.Config) {}).Cluster.Data
 	require.NoError(t, data[0].Stop())
 	copyRoot(t, data[0], data[1])
-	Inject(t, s.Servers.StopBroker(t.Context()))
+	s.Inject(t, s.Servers.StopBroker(t.Context()))
 	require.NoError(t, errors.Join(data[0].Start(), data[1].Start(), s.Servers.StartBroker(t.Context())))
 	require.ErrorContains(t, errors.Join(data[0].AwaitHealthy(t.Context()), data[1].AwaitHealthy(t.Context())),
 		"has the same ID")

@@ -31,6 +31,9 @@ func CheckSelection(all []Test) (mistakes []string) {
 			mistakes = append(mistakes, fmt.Sprint("no test checks the promises of lesson ", chapter))
 		}
 		for _, p := range promises()[chapter] {
+			if p.zh == "" {
+				mistakes = append(mistakes, "there is no Chinese for: "+p.en)
+			}
 			for _, name := range p.tests {
 				if test, exists := known[name]; !exists || !test.chapters.has(chapter) || test.Needs == Alone {
 					mistakes = append(mistakes, fmt.Sprintf("chapter %d has no test %s, or it depends on timing", chapter, name))

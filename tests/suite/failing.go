@@ -33,7 +33,7 @@ func failingFsync(t *testing.T, s *Store) {
 	}
 	var repairs []func()
 	for _, p := range failing {
-		repairs = append(repairs, failFsync(t, p))
+		repairs = append(repairs, s.failFsync(t, p))
 	}
 	for _, p := range failing {
 		Eventually(t, countsTimeout, func() error { return s.checkUnhealthy(t, p, diskHasFailed) })
@@ -74,7 +74,7 @@ func failingFsyncOfDirectory(t *testing.T, s *Store) {
 		}
 	}
 	fail := func(p *cluster.Process, by delivery) {
-		failFsync(t, p, "-P", filepath.Dir(s.PathOf(p.Root, name)))
+		s.failFsync(t, p, "-P", filepath.Dir(s.PathOf(p.Root, name)))
 		for range 2 {
 			RequireError(t, http.StatusServiceUnavailable, s.deliver(t, p, by, name, file), by.route)
 		}
@@ -100,10 +100,10 @@ func failingFsyncOfDirectory(t *testing.T, s *Store) {
 
 // failFsync makes the fsyncs of a process return EIO until repair is called or the test ends. The options of strace
 // may select some of them.
-func failFsync(t *testing.T, p *cluster.Process, options ...string) (repair func()) {
+func (s *Store) failFsync(t *testing.T, p *cluster.Process, options ...string) (repair func()) {
 	t.Helper()
 	options = append(options, "-e", "trace=fsync", "-e", "inject=fsync:error=EIO", "-o", os.DevNull)
-	return attachStrace(t, p.PID(), options...)
+	return s.attachStrace(t, p, options...)
 }
 
 func requireFile(t *testing.T, path string, want []byte) {

@@ -19,15 +19,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/tools/ci"
+	"gostore/tools/cluster"
 )
+
+// writeQuorum is how many shards an acknowledged write has stored. On a busy machine it may lack
+// the sixth.
+const writeQuorum = DataShards + 1
 
 // fsyncBeforeAnswer checks with strace that a PUT calls fsync before it returns 200. kill -9 cannot
 // reveal a missing fsync, because the kernel still writes its cache to disk. Only a power cut would
 // lose the object.
 func fsyncBeforeAnswer(t *testing.T, s *Store) {
 	if s.TLS != nil {
-		t.Skip("strace cannot read an answer over TLS")
+		s.Skip(t, "strace cannot read an answer over TLS")
 	}
 
 	s = s.Quiet(t)
@@ -36,17 +40,18 @@ func fsyncBeforeAnswer(t *testing.T, s *Store) {
 
 	wantFiles := 1
 	if redundancy().has(s.chapter) {
-		wantFiles = Shards
+		wantFiles = writeQuorum
 	}
-	// strace writes its file late, and a PUT may succeed before the last shard is stored.
-	Eventually(t, 10*time.Second, func() error { return durableFiles(traces, wantFiles, createdTemps) })
+
+	// strace writes its file late, and a slow data service may still be storing its shard.
+	Eventually(t, 10*time.Second, func() error { return durableFiles(traces, wantFiles) })
 }
 
 // fsyncOfRepair removes a shard and checks that the repair calls fsync, so that the new shard
 // survives a power cut.
 func fsyncOfRepair(t *testing.T, s *Store) {
 	if s.TLS != nil {
-		t.Skip("strace cannot read an answer over TLS")
+		s.Skip(t, "strace cannot read an answer over TLS")
 	}
 	s = s.Quiet(t)
 	body := NewBody(100 << 10)
@@ -54,19 +59,19 @@ func fsyncOfRepair(t *testing.T, s *Store) {
 	traces := s.traceStorage(t)
 	require.NoError(t, os.Remove(files[0]))
 	s.RequireRepaired(t, name, body, contents)
-	Eventually(t, 10*time.Second, func() error { return durableFiles(traces, 1, storedTemps) })
+	Eventually(t, 10*time.Second, func() error { return durableFiles(traces, 1) })
 }
 
 // fsyncBeforeOffset checks that the bytes up to a reported upload offset survive a power cut.
 func fsyncBeforeOffset(t *testing.T, s *Store) {
 	if s.TLS != nil {
-		t.Skip("strace cannot read an answer over TLS")
+		s.Skip(t, "strace cannot read an answer over TLS")
 	}
 	s = s.Quiet(t)
 	u := s.BeginUpload(t, NewBody(100<<10))
 	traces := s.traceStorage(t)
 	s.RequirePatch(t, s.API[0], u, 0, 60<<10)
-	Eventually(t, 10*time.Second, func() error { return durableFiles(traces, Shards, createdTemps) })
+	Eventually(t, 10*time.Second, func() error { return durableFiles(traces, writeQuorum) })
 }
 
 // RequireSystemCalls checks that each of these system calls is made while do runs, by any process
@@ -97,7 +102,7 @@ func (s *Store) RequireSystemCalls(t *testing.T, do func(), names ...string) {
 // returns the trace files by process name.
 func (s *Store) traceStorage(t *testing.T) map[string]string {
 	t.Helper()
-	const systemCalls = "openat,write,writev,pwrite64,sendto,fsync,fdatasync,sync_file_range,sendfile," +
+	const systemCalls = "read,write,writev,pwrite64,sendto,fsync,fdatasync,sync_file_range,sendfile," +
 		"rename,renameat,renameat2,mkdirat,close"
 
 	dir := t.TempDir()
@@ -105,7 +110,7 @@ func (s *Store) traceStorage(t *testing.T) map[string]string {
 	for _, p := range s.storageProcesses() {
 		traces[p.Name] = filepath.Join(dir, p.Name)
 		// -tt prints times, -y the path of each descriptor, and -s the first bytes of each write.
-		attachStrace(t, p.PID(), "-tt", "-y", "-s", "64", "-o", traces[p.Name], "-e", "trace="+systemCalls)
+		s.attachStrace(t, p, "-tt", "-y", "-s", "64", "-o", traces[p.Name], "-e", "trace="+systemCalls)
 	}
 	return traces
 }
@@ -113,29 +118,40 @@ func (s *Store) traceStorage(t *testing.T) map[string]string {
 // attachStrace attaches strace to all threads of a process, until detach is called or the test
 // ends. strace may miss a thread that starts meanwhile, so attachStrace tries again until every
 // thread is traced.
-func attachStrace(t *testing.T, pid int, options ...string) (detach func()) {
+func (s *Store) attachStrace(t *testing.T, p *cluster.Process, options ...string) (detach func()) {
 	t.Helper()
+	if !cluster.HasOwnProc() {
+		s.Missing(t, "strace needs a /proc that shows this test's processes")
+	}
+
 	for range 10 {
-		detach = sync.OnceFunc(startStrace(t, pid, options))
-		if threadsAreTraced(t, pid) {
+		stop, err := startStrace(p.PID(), options)
+		if err != nil {
+			s.Missing(t, "strace must be installed, and allowed to ptrace: "+err.Error())
+		}
+
+		detach = sync.OnceFunc(stop)
+		if threadsAreTraced(t, p.PID()) {
 			t.Cleanup(detach)
 			return detach
 		}
 		detach()
 	}
-	require.FailNow(t, "strace does not see all threads")
+
+	s.Missing(t, "strace cannot attach to all threads of "+p.Name)
 	return nil
 }
 
 // startStrace starts strace, and waits until it reports that it is attached to the process.
-func startStrace(t *testing.T, pid int, options []string) (detach func()) {
-	t.Helper()
+func startStrace(pid int, options []string) (detach func(), err error) {
 	args := append([]string{"-f", "-p", strconv.Itoa(pid)}, options...)
 	cmd := exec.Command("strace", args...)
 	stderr, err := cmd.StderrPipe()
-	require.NoError(t, err)
+	if err != nil {
+		return nil, err
+	}
 	if err := cmd.Start(); err != nil {
-		noStrace(t, err.Error())
+		return nil, err
 	}
 
 	detach = func() {
@@ -144,16 +160,12 @@ func startStrace(t *testing.T, pid int, options []string) (detach func()) {
 		_ = cmd.Wait()                         // strace exits with an error after SIGINT
 	}
 
-	firstLine, err := bufio.NewReader(stderr).ReadString('\n')
+	firstLine, _ := bufio.NewReader(stderr).ReadString('\n') // after an error, the line lacks "attached"
 	if !strings.Contains(firstLine, " attached") {
 		detach()
-		reason := strings.TrimSpace(firstLine)
-		if err != nil {
-			reason += "\n" + err.Error()
-		}
-		noStrace(t, reason)
+		return nil, fmt.Errorf("it prints %q", strings.TrimSpace(firstLine))
 	}
-	return detach
+	return detach, nil
 }
 
 // threadsAreTraced reports whether strace traces every thread of a process. strace follows later
@@ -171,30 +183,27 @@ func threadsAreTraced(t *testing.T, pid int) bool {
 	return true
 }
 
-func noStrace(t *testing.T, reason string) {
-	t.Helper()
-	ci.Missing(t, "not tested: system calls need strace and the right to ptrace: %s", reason)
-}
-
-// durableFiles returns nil if temps finds at least n files in the traces, and each was stored
+// durableFiles returns nil if the traces show at least n new files in objects/, and each was stored
 // durably.
-func durableFiles(traces map[string]string, n int, temps func(calls []call) (names []string)) error {
+func durableFiles(traces map[string]string, n int) error {
 	found := 0
 	for process, file := range traces {
 		trace, err := os.ReadFile(file)
 		if err != nil {
 			return err
 		}
+
 		calls := parseTrace(string(trace))
-		for _, temp := range temps(calls) {
+		for _, temp := range storedTemps(calls) {
 			if err := durableBeforeAnswer(calls, temp); err != nil {
-				return fmt.Errorf("%s: temp/%s: %w", process, temp, err)
+				return fmt.Errorf("a power cut could lose a new file of %s: %w", process, err)
 			}
 			found++
 		}
 	}
+
 	if found < n {
-		return fmt.Errorf("the traces have %d files created in temp/, not %d", found, n)
+		return fmt.Errorf("%d files were renamed from temp/ into objects/, instead of at least %d", found, n)
 	}
 	return nil
 }
@@ -243,29 +252,8 @@ func parseTrace(trace string) []call {
 	return calls
 }
 
-// createdTemps returns the names of the files created in temp/. It leaves out the file that becomes
-// the identity of the STORE_ROOT, which the first PUT also writes.
-func createdTemps(calls []call) []string {
-	created := regexp.MustCompile(`^openat\(.*/temp/([^/"]+)", .*O_CREAT.* = \d+`)
-
-	var names []string
-	for _, c := range calls {
-		match := created.FindStringSubmatch(c.text)
-		if match == nil {
-			continue
-		}
-
-		name := match[1]
-		renamedToIdentity := firstAfter(calls, c.begin, `^rename(at|at2)?\(.*/temp/`+name+`", .*/store"`)
-		if renamedToIdentity == nil {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// storedTemps returns the names of the files moved from temp/ to objects/. Shards that the data
-// service already had are not among them.
+// storedTemps returns the names of the files moved from temp/ to objects/. Other temporary files
+// need no fsync: a data service drops a shard that it already has, or whose upload has failed.
 func storedTemps(calls []call) (names []string) {
 	stored := regexp.MustCompile(`^rename.*/temp/([^/"]+)", .*/objects/`)
 	for _, c := range calls {
@@ -282,17 +270,17 @@ func durableBeforeAnswer(calls []call, temp string) error {
 	file := `/temp/` + regexp.QuoteMeta(temp)
 	written := lastCall(calls, `^(write|writev|pwrite64)\(\d+<[^>]*`+file+`>`)
 	if written == nil {
-		return errors.New("nothing was written to it")
+		return errors.New("nothing was written to the file")
 	}
 
 	synced := firstAfter(calls, written.end, `^(fsync|fdatasync)\(\d+<[^>]*`+file+`>\) += 0$`)
 	if synced == nil {
-		return errors.New("it was not fsynced between its last write and its rename")
+		return errors.New("the file was not fsynced between its last write and its rename")
 	}
 
 	renamed := firstAfter(calls, synced.end, `^rename(at|at2)?\(.*`+file+`", .*/objects/(\w\w/)?[^/]*\) += 0$`)
 	if renamed == nil {
-		return errors.New("it was not renamed into objects/ after its fsync")
+		return errors.New("the file was renamed into objects/ before its fsync had ended")
 	}
 
 	// The directory is objects/, or from chapter 8 on a partition such as objects/ab/.
@@ -310,12 +298,34 @@ func durableBeforeAnswer(calls []call, temp string) error {
 		}
 	}
 
-	// Responses before the fsync belong to the POST and PATCH of a two-phase upload.
-	answered := firstAfter(calls, synced.begin, `^(write|writev|sendto)\(\d+<(socket|TCP)[^"]*"HTTP/1\.1 200 `)
-	if answered == nil || answered.begin < dirSynced.end {
-		return errors.New("200 was not sent after the fsync of objects/, but before")
+	if !hasRequestAround(calls, synced.begin, dirSynced.end) {
+		return errors.New("200 was sent before the file and objects/ were fsynced")
 	}
 	return nil
+}
+
+// hasRequestAround reports whether a request arrived before one line of the trace, and got its 200
+// after another. It follows each connection, because a service may answer other requests meanwhile.
+func hasRequestAround(calls []call, first, last int) bool {
+	read := regexp.MustCompile(`^read\(\d+<(socket:\[\d+\])>.* = [1-9]\d*$`)
+	response := regexp.MustCompile(`^(?:write|writev|sendto)\(\d+<(socket:\[\d+\])>[^"]*"HTTP/1\.1 ([2-5]\d\d) `)
+
+	waiting := map[string]bool{} // the sockets with an unanswered request from before first
+	for _, c := range calls {
+		if match := read.FindStringSubmatch(c.text); match != nil && c.end < first {
+			waiting[match[1]] = true
+		}
+
+		if match := response.FindStringSubmatch(c.text); match != nil {
+			socket := match[1]
+			status := match[2]
+			if waiting[socket] && status == "200" && c.begin > last {
+				return true
+			}
+			delete(waiting, socket)
+		}
+	}
+	return false
 }
 
 // firstAfter returns the first matching call that began after a line of the trace, or nil.

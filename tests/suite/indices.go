@@ -189,11 +189,11 @@ func storeOfChapter5(t *testing.T, s *Store) {
 // PreviousChapter starts a store of the chapter before this one, and returns its directory too.
 func (s *Store) PreviousChapter(t *testing.T) (old *Store, dir string) {
 	if testing.Short() {
-		t.Skip("slow: it builds another chapter")
+		s.Skip(t, "slow: it builds another chapter")
 	}
 	chapter, dir := filepath.Join(workingDir(t), "..", fmt.Sprint("v", s.chapter-1)), t.TempDir()
 	if _, err := os.Stat(chapter); err != nil {
-		t.Skip("needs the previous chapter next to this copy")
+		s.Skip(t, "needs the previous chapter next to this copy")
 	}
 	return s.Another(t, func(cfg *cluster.Config) {
 		cfg.Chapter, cfg.Dir, cfg.Programs, cfg.DebugAddresses = chapter, dir, "", nil

@@ -159,6 +159,10 @@ func goroutines(t *testing.T, p *cluster.Process) (n int) {
 
 // openFiles counts the open files and sockets of a process. It returns 0 if there is no /proc.
 func openFiles(t *testing.T, p *cluster.Process) int {
+	if !cluster.HasOwnProc() {
+		return 0
+	}
+
 	entries, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.PID()))
 	if errors.Is(err, os.ErrNotExist) {
 		return 0

@@ -133,7 +133,7 @@ func PeakMemory(t *testing.T, p *cluster.Process) (kib int) {
 // memoryOf is like PeakMemory, for any field of the status of a process.
 func memoryOf(t *testing.T, p *cluster.Process, field string) (kib int) {
 	t.Helper()
-	if cluster.RaceEnabled {
+	if cluster.RaceEnabled || !cluster.HasOwnProc() {
 		return 0
 	}
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))

@@ -456,7 +456,7 @@ func elasticsearchRestart(t *testing.T, s *Store) {
 	body := NewBody(1000)
 	s.Put(t, name, body)
 
-	Inject(t, s.Servers.StopElasticsearch(t.Context()))
+	s.Inject(t, s.Servers.StopElasticsearch(t.Context()))
 	start := time.Now()
 	refusedBody := NewBody(1000)
 	err := s.TryPut(t.Context(), s.API[0], NewName(), refusedBody)

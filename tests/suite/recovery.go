@@ -208,7 +208,7 @@ func brokerRestart(t *testing.T, s *Store) {
 	body := NewBody(1000)
 	s.Put(t, name, body)
 
-	Inject(t, s.Servers.StopBroker(t.Context()))
+	s.Inject(t, s.Servers.StopBroker(t.Context()))
 	if growing().has(s.chapter) {
 		// From chapter 11 on, a GET computes where the shards are, so only a PUT needs the broker.
 		Eventually(t, recoveryTimeout, func() error {
@@ -233,7 +233,7 @@ func brokerConnectionsDropped(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(1000)
 	s.Put(t, name, body)
 	for range 3 {
-		Inject(t, s.Servers.DropConnections(t.Context()))
+		s.Inject(t, s.Servers.DropConnections(t.Context()))
 		s.RequireWorks(t, name, body)
 	}
 }
@@ -265,10 +265,10 @@ func (s *Store) RequireWorks(t *testing.T, oldName string, body []byte) {
 
 // Inject takes the result of injecting a fault. It skips the test if the servers do not support the
 // fault, and fails it on any other error.
-func Inject(t *testing.T, err error) {
+func (s *Store) Inject(t *testing.T, err error) {
 	t.Helper()
 	if errors.Is(err, stack.ErrUnsupported) {
-		t.Skip("faults cannot be injected into given servers")
+		s.Skip(t, "faults cannot be injected into given servers")
 	}
 	require.NoError(t, err)
 }

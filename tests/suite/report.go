@@ -3,10 +3,14 @@ package suite
 import (
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"gostore/tools/ci"
+	"gostore/tools/locale"
 )
 
 // report collects the results of a chapter's tests. It is safe for concurrent use.
@@ -15,6 +19,7 @@ type report struct {
 
 	mu      sync.Mutex
 	results map[string]testResult // by the name of the test
+	reasons map[string]string     // why a test was skipped, by its name; some are missing
 }
 
 type testResult int
@@ -27,7 +32,7 @@ const (
 )
 
 func newReport(chapter int) *report {
-	return &report{chapter: chapter, results: map[string]testResult{}}
+	return &report{chapter: chapter, results: map[string]testResult{}, reasons: map[string]string{}}
 }
 
 // begin prints the promise that a test checks, and records the result when the test ends.
@@ -49,13 +54,40 @@ func (r *report) printPromise(t *testing.T, test string) {
 	}
 
 	if !testing.Verbose() { // go shows this only if the test fails
-		printf(t, "Broken promise of chapter %d: %s\n", madeIn, sentence)
+		printf(t, "%s\n", locale.Say("Broken promise of chapter %d: %s", "第 %d 章的承诺没有做到：%s", madeIn, sentence))
 		return
 	}
 
 	// Without a newline, go holds the line back until the test logs, fails or ends. So the lines of
 	// other tests do not come between the promise and the failure.
-	printf(t, "Promise of chapter %d: %s", madeIn, sentence)
+	printf(t, "%s", locale.Say("Promise of chapter %d: %s", "第 %d 章的承诺：%s", madeIn, sentence))
+}
+
+// Skip ends a test that cannot check anything in this run. The reason appears below its promise.
+func (s *Store) Skip(t *testing.T, reason string) {
+	t.Helper()
+	s.report.addReason(t, reason)
+	t.Skip(notChecked(reason))
+}
+
+// Missing is like Skip, for a tool or a permission that the machine lacks. In CI the test fails.
+func (s *Store) Missing(t *testing.T, reason string) {
+	t.Helper()
+	s.report.addReason(t, reason)
+	ci.Missing(t, "%s", notChecked(reason))
+}
+
+func notChecked(what string) string { return locale.Say("not checked: %s", "未检查：%s", what) }
+
+// addReason records why a test is skipped. On a nil report it does nothing.
+func (r *report) addReason(t *testing.T, reason string) {
+	if r == nil {
+		return
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reasons[path.Base(t.Name())] = reason
 }
 
 // printf is t.Logf without the name of the source file.
@@ -79,7 +111,7 @@ func (r *report) summary(leftOut int, hasFailed bool) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	text := fmt.Sprintf("\nChapter %d promises:\n", r.chapter)
+	text := locale.Say("\nChapter %d promises:\n", "\n第 %d 章的承诺：\n", r.chapter)
 	for _, p := range promises()[r.chapter] {
 		text += r.row(p)
 	}
@@ -94,14 +126,16 @@ func (r *report) summary(leftOut int, hasFailed bool) string {
 			earlier = append(earlier, test)
 		}
 	}
-	text += r.row(promise{"The promises of earlier chapters still hold.", earlier})
-	text += r.row(promise{"The rest of the suite passes.", others})
+	text += r.row(promise{"The promises of earlier chapters still hold.", "前面各章的承诺仍然成立。", earlier})
+	text += r.row(promise{"The rest of the suite passes.", "其余测试全部通过。", others})
 
 	if hasFailed && len(r.with(failed, finished)) == 0 {
-		text += "A check before or after the tests has failed: see above.\n"
+		text += locale.Say("A check before or after the tests has failed: see above.\n",
+			"测试之前或之后的某项检查没有通过，详见上文。\n")
 	}
 	if leftOut > 0 {
-		text += fmt.Sprintf("%d tests were left out. To run them, %s.\n", leftOut, howToRunAll())
+		text += locale.Say("%d tests were left out. To run them, %s.\n", "还有 %d 个测试没有运行。要运行它们，请%s。\n",
+			leftOut, howToRunAll())
 	}
 	return text
 }
@@ -126,14 +160,34 @@ func (r *report) row(p promise) string {
 
 	const format = "  %-4s %7s  %s\n"
 	count := fmt.Sprintf("%d/%d", len(passes), len(p.tests))
-	row := fmt.Sprintf(format, verdict, count, p.sentence)
+	row := fmt.Sprintf(format, verdict, count, p.sentence())
 	if len(failures) > 0 {
-		row += fmt.Sprintf(format, "", "", "failed: "+strings.Join(failures, ", "))
+		row += fmt.Sprintf(format, "", "", locale.Say("failed: %s", "没有通过：%s", strings.Join(failures, ", ")))
 	}
-	if len(skips) > 0 {
-		row += fmt.Sprintf(format, "", "", "skipped: "+strings.Join(skips, ", "))
+	for _, line := range r.explainSkips(skips) {
+		row += fmt.Sprintf(format, "", "", line)
 	}
 	return row
+}
+
+// explainSkips returns a line for each reason, with the tests that were skipped for it. The caller
+// holds r.mu.
+func (r *report) explainSkips(tests []string) []string {
+	byReason := map[string][]string{}
+	for _, test := range tests {
+		reason := r.reasons[test]
+		byReason[reason] = append(byReason[reason], test)
+	}
+
+	var lines []string
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		line := notChecked(strings.Join(byReason[reason], ", "))
+		if reason != "" {
+			line += " (" + reason + ")"
+		}
+		lines = append(lines, line)
+	}
+	return lines
 }
 
 // with returns the tests that have a result. The caller holds r.mu.

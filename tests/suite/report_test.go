@@ -10,7 +10,9 @@ import (
 
 // TestSummary checks that a promise is "ok" only if all its tests have passed.
 func TestSummary(t *testing.T) {
+	t.Setenv("LC_ALL", "C")
 	r := newReport(5)
+	r.reasons["ThreeDataServicesDown"] = "no strace"
 	r.results = map[string]testResult{
 		"DataServicesKilledInMidPut": passed,
 		"TwoDataServicesDown":        passed,
@@ -23,7 +25,7 @@ func TestSummary(t *testing.T) {
 
 	text := r.summary(99, true)
 	require.Regexp(t, `ok +1/1 +A PUT may lose`, text)
-	require.Regexp(t, `- +1/2 +Any two .*\n +skipped: ThreeDataServicesDown\n`, text)
+	require.Regexp(t, `- +1/2 +Any two .*\n +not checked: ThreeDataServicesDown \(no strace\)\n`, text)
 	require.Regexp(t, `- +1/\d +Six shards`, text)
 	require.Regexp(t, `FAIL +0/\d +A GET .*\n +failed: DamagedShards\n`, text)
 	require.Regexp(t, `FAIL +0/1 .* earlier chapters .*\n +failed: Restart\n`, text)
@@ -34,7 +36,7 @@ func TestSummary(t *testing.T) {
 	require.Contains(t, newReport(5).summary(0, true), "see above", "a store that does not start fails no test")
 }
 
-// TestReadmeShowsPromises checks the output that the README quotes.
+// TestReadmeShowsPromises checks the output that the READMEs quote.
 func TestReadmeShowsPromises(t *testing.T) {
 	r := newReport(5)
 	for _, p := range promises()[5] {
@@ -42,9 +44,13 @@ func TestReadmeShowsPromises(t *testing.T) {
 			r.results[test] = passed
 		}
 	}
-	want := r.summary(0, false)
 
-	readme, err := os.ReadFile("../../README.md")
-	require.NoError(t, err)
-	require.True(t, strings.Contains(string(readme), want), "README.md should show:%s", want)
+	for language, file := range map[string]string{"en_US.UTF-8": "README.md", "zh_CN.UTF-8": "README.zh.md"} {
+		t.Setenv("LC_ALL", language)
+		want := r.summary(0, false)
+
+		readme, err := os.ReadFile("../../" + file)
+		require.NoError(t, err)
+		require.True(t, strings.Contains(string(readme), want), "%s should show:%s", file, want)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gostore/tools/ci"
+	"gostore/tools/locale"
 )
 
 // isSelected reports whether the flags let a chapter run this test.
@@ -23,14 +24,14 @@ func (test Test) isSelected(chapter int) bool {
 
 // howToRunAll says how to run the tests that are not selected.
 func howToRunAll() string {
-	const flags = "add -all -timeout 1h"
+	const flags = "-all -timeout 1h"
 	switch {
 	case isExternal():
-		return "remove -api, and " + flags
+		return locale.Say("remove -api, and add %s", "去掉 -api，再加上 %s", flags)
 	case testing.Short():
-		return "remove -short, and " + flags
+		return locale.Say("remove -short, and add %s", "去掉 -short，再加上 %s", flags)
 	}
-	return flags
+	return locale.Say("add %s", "加上 %s", flags)
 }
 
 // wantsWholeSuite reports whether a flag asks for more than the core tests and those of the

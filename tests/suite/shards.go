@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/common/hash"
+	"gostore/tools/locale"
 )
 
 // Layout of an object from chapter 5 on; package rs documents it.
@@ -162,29 +163,40 @@ func (s *Store) AwaitRepair(ctx context.Context, name string, body []byte, want 
 	if err := s.TryGet(ctx, s.API[0], name, body); err != nil {
 		return err
 	}
-	s.repairs.total.Add(1)
+	s.rereads.total.Add(1)
 	if err := poll(rereadAfter, checkRepaired); err == nil {
 		return nil
 	}
 
 	// The first GET may have read other shards, and missed the damage.
-	s.repairs.repeated.Add(1)
+	s.rereads.repeated.Add(1)
 	if err := s.TryGet(ctx, s.API[0], name, body); err != nil {
 		return err
 	}
 	return poll(RepairTimeout, checkRepaired)
 }
 
-// tally counts operations, and those that a test had to repeat. The store's contract allows a few
-// of these.
-type tally struct{ total, repeated atomic.Int64 }
+// rereads counts the GETs that should start a repair, and those that a test had to repeat. The
+// store's contract allows a few of these, and a busy machine causes more.
+type rereads struct{ total, repeated atomic.Int64 }
 
-// requireFew checks that at most one operation in ten was repeated. A single one is always allowed.
-func (c *tally) requireFew(t *testing.T, what string) {
+// summary returns a line with the counts, or "" if no GET was repeated.
+func (r *rereads) summary() string {
+	repeated := r.repeated.Load()
+	if repeated == 0 {
+		return ""
+	}
+	return locale.Say("%d of %d GETs had to be repeated before the damage was repaired. A busy machine causes that.\n",
+		"有 %d 次 GET（共 %d 次）重发之后，损坏才得到修复。机器繁忙时会出现这种情况。\n", repeated, r.total.Load())
+}
+
+// requireFew checks that at most one GET in ten was repeated. A single one is always allowed.
+func (r *rereads) requireFew(t *testing.T) {
 	t.Helper()
-	total := c.total.Load()
-	repeated := c.repeated.Load()
-	require.LessOrEqual(t, repeated, 1+total/10, "%s: %d of %d had to be repeated", what, repeated, total)
+	total := r.total.Load()
+	repeated := r.repeated.Load()
+	require.LessOrEqual(t, repeated, 1+total/10,
+		"%d of %d GETs had to be repeated before the damage was repaired; -all allows one in ten", repeated, total)
 }
 
 // PutSix puts an object and waits until it has six shards, because a PUT returns after five.

@@ -35,7 +35,7 @@ type build struct {
 
 	report  *report // nil after Attach
 	logs    failureLogs
-	repairs tally // counted by AwaitRepair
+	rereads rereads // counted by AwaitRepair
 }
 
 // buildChapter builds the chapter in the working directory, unless -api names a running server.
@@ -243,7 +243,7 @@ func (s *Store) restoreServers(t *testing.T) {
 // NeedProcesses skips the test with -api.
 func (s *Store) NeedProcesses(t *testing.T) {
 	if s.Cluster == nil {
-		t.Skip("needs the store's processes and files; only its address is known")
+		s.Skip(t, "needs the store's processes and files; only its address is known")
 	}
 }
 

@@ -148,12 +148,12 @@ func (w *weather) thirdFault(t *testing.T, round int) (end func()) {
 }
 
 func (w *weather) stopBroker(t *testing.T) (end func()) {
-	Inject(t, w.Servers.StopBroker(t.Context()))
+	w.Inject(t, w.Servers.StopBroker(t.Context()))
 	return func() { require.NoError(t, w.Servers.StartBroker(t.Context())) }
 }
 
 func (w *weather) stopElasticsearch(t *testing.T) (end func()) {
-	Inject(t, w.Servers.StopElasticsearch(t.Context()))
+	w.Inject(t, w.Servers.StopElasticsearch(t.Context()))
 	return func() { require.NoError(t, w.Servers.StartElasticsearch(t.Context())) }
 }
 

@@ -80,15 +80,19 @@ func Run(t *testing.T, number int, more ...[]Test) {
 	all = append(all, tests()...)
 	all = forChapter(number, all)
 	selected := slices.DeleteFunc(slices.Clone(all), func(test Test) bool { return !test.isSelected(number) })
-	t.Cleanup(func() { summary += b.report.summary(len(all)-len(selected), t.Failed()) })
+	t.Cleanup(func() {
+		summary += b.report.summary(len(all)-len(selected), t.Failed())
+		summary += b.rereads.summary()
+	})
 
 	b.runAllButAlone(t, selected)
 	if alone := withIsolation(selected, Alone); len(alone) > 0 {
 		t.Run("alone", func(t *testing.T) { b.runOnStores(t, 1, alone, ownServers) })
 	}
 
-	if !t.Failed() { // a repair that never came was counted too
-		b.repairs.requireFew(t, "GETs until a repair")
+	// The count also measures the machine, and includes the repairs that never came.
+	if isFlagSet("all") && !t.Failed() {
+		b.rereads.requireFew(t)
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 func unreadPartitionServes(t *testing.T, s *Store) {
 	s = s.Quiet(t)
 	p := s.Cluster.Data[0]
-	detach := attachStrace(t, p.PID(), "-o", os.DevNull) // skips the test if strace cannot work here
+	detach := s.attachStrace(t, p, "-o", os.DevNull) // skips the test if strace cannot work here
 	detach()
 
 	_, files, _ := s.PutShards(t, NewBody(Wide))

@@ -191,7 +191,7 @@ func (u *user) placeOfFailure(dir, printed string) string {
 func essence(output, sentence string) string {
 	noise := regexp.MustCompile(`^\s*$|^=== |^\s*--- |^(ok|PASS|FAIL|exit status|\?)\b|^\s+(Error Trace|Test):|` +
 		`^\s+\S+\.(go|s):\d+:?\s*$|^#|^panic: |^\[signal |^\s+(Promise of chapter|The last warnings|The logs are in) |` +
-		`\tShould be (true|false)\s*$`)
+		`^\s+第 \d+ 章的承诺：|\tShould be (true|false)\s*$`)
 	var lines []string
 	for line := range strings.Lines(output) {
 		beginsStack := strings.HasPrefix(line, "goroutine ") || strings.HasSuffix(line, serviceCrash)
