@@ -52,6 +52,10 @@ func nameInDocs(file string) string {
 	case docpath.Reference(dir):
 		return referencePage(chapter)
 	}
+
+	if slices.Contains(docpath.ProductReferences(dir), file) {
+		return productPage(file)
+	}
 	return strings.TrimSuffix(path.Base(file), ".md") + ".html"
 }
 
@@ -69,6 +73,12 @@ func FileOf(name string) string {
 	case referencePage(chapter):
 		return docpath.Reference(dir)
 	}
+
+	for _, file := range docpath.ProductReferences(dir) {
+		if name == productPage(file) {
+			return file
+		}
+	}
 	return "docs/" + strings.TrimSuffix(name, ".html") + ".md"
 }
 
@@ -82,6 +92,11 @@ func numberIn(name string) int {
 func lessonPage(chapter int) string { return fmt.Sprintf("lesson%d.html", chapter) }
 
 func referencePage(chapter int) string { return fmt.Sprintf("v%d.html", chapter) }
+
+// productPage returns v12-operations.html for docs/reference/12-operations.md.
+func productPage(file string) string {
+	return "v" + strings.TrimSuffix(path.Base(file), ".md") + ".html"
+}
 
 func directoryPage(dir string) string { return belowCode(dir) + "/index.html" }
 

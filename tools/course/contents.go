@@ -37,7 +37,7 @@ type chapter struct {
 	Minutes     int     // for the lesson
 	Lab         int     // minutes for the first lab
 	Walkthrough *source // nil if there is none
-	Pages       []link  // lesson, code, tests, reference
+	Pages       []link  // lesson, code, tests, and the pages of the reference
 }
 
 // Core returns the chapters that everyone should read.
@@ -138,7 +138,7 @@ func (c *contents) addChapter(p *page, n int) (err error) {
 	readme, lesson, reference := pages[0], pages[1], pages[2]
 	chapter := &chapter{
 		Number:  n,
-		Title:   capitalized(lesson.find(`^# .*?(?:: |：)(.*)`)),
+		Title:   lesson.subject(),
 		Idea:    capitalized(readme.find(fmt.Sprintf(`(?m)^\| \[%d\]\(.*?\) \| (.*) \|$`, n))),
 		Minutes: minutesIn(lesson.find(` · (.*)`)),
 		Pages: []link{
@@ -167,11 +167,29 @@ func (c *contents) addChapter(p *page, n int) (err error) {
 	c.course = append(c.course, link{lesson.title(), nameOf(lesson.file)}, code)
 	c.tests = append(c.tests, link{p.stepTitle(n, true), stepPage(n, true)})
 	c.lookup = append(c.lookup, link{reference.title(), nameOf(reference.file)})
+	return c.addProductReferences(p, chapter)
+}
+
+// addProductReferences adds the further pages of a chapter's reference to its menu, and to the
+// reading order that the search follows.
+func (c *contents) addProductReferences(p *page, to *chapter) error {
+	for _, file := range docpath.ProductReferences(chapterDir(to.Number)) {
+		reference, err := p.site.source(twin(file, p.Language))
+		if err != nil {
+			return err
+		}
+
+		to.Pages = append(to.Pages, link{reference.subject(), nameOf(file)})
+		c.lookup = append(c.lookup, link{reference.title(), nameOf(file)})
+	}
 	return nil
 }
 
 // title returns the first heading of a Markdown file.
 func (s *source) title() string { return s.find(`^# (.*)`) }
+
+// subject returns the title after its colon, such as "Operations" for "Chapter 12: operations".
+func (s *source) subject() string { return capitalized(s.find(`^# .*?(?:: |：)(.*)`)) }
 
 // find returns the first group of the first match, or "".
 func (s *source) find(pattern string) string {

@@ -7,7 +7,7 @@
 //	lesson5.html       docs/lessons/05-redundancy.md and the tasks of its labs
 //	step5.html         docs/walkthroughs/05-redundancy.md, and all that chapter 5 adds to chapter 4
 //	step5-tests.html   the tests of that step
-//	v5.html            docs/reference/05-redundancy.md
+//	v5.html            docs/reference/05-redundancy.md; chapter 12 has more, such as v12-operations.html
 //	api.html           docs/api.md, and so on for the other pages
 //	code/v5/index.html a directory
 //	code/v5/rs/doc.go.html

@@ -22,6 +22,40 @@ import (
 
 const repository = "../.."
 
+// TestEveryPageIsFound checks that no page of docs/ is missing from the search, and so from the
+// menu, which has the same pages. The live page must find its file too.
+func TestEveryPageIsFound(t *testing.T) {
+	s := New(t.Context(), repository)
+	files, err := s.files()
+	require.NoError(t, err)
+
+	for _, language := range []string{"en", "zh"} {
+		index := get(t, s, "search/"+language+".js")
+
+		for _, file := range files {
+			if !strings.HasPrefix(file, "docs/") || languageOf(file) != language {
+				continue
+			}
+
+			name := nameOf(file)
+			isFound := strings.Contains(index, `"to":"`+name+"#")
+			assert.True(t, isFound, "the search lacks %s: list it in docs/README.md or in package docpath", file)
+			assert.Equal(t, file, twin(FileOf(name), language), "the file behind %s", name)
+		}
+	}
+}
+
+// TestProductReference checks that a further page of chapter 12's reference is among the chapter's
+// tabs, follows the page before it, and leads to its twin.
+func TestProductReference(t *testing.T) {
+	s := New(t.Context(), repository)
+	page := get(t, s, "zh/v12-operations.html")
+
+	require.Contains(t, page, `<a href="v12-operations.html" aria-current="page">运维功能</a>`)
+	require.Contains(t, page, `<a rel="prev" href="v12-s3-and-accounts.html">`)
+	require.Contains(t, page, `lang="en" href="../v12-operations.html"`)
+}
+
 // TestWholeSite builds the site of this repository and checks every file of it.
 func TestWholeSite(t *testing.T) {
 	chapters, err := step.Chapters(repository)

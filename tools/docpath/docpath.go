@@ -13,6 +13,19 @@ func Walkthrough(chapter string) string { return "docs/walkthroughs/" + fileName
 // Reference returns the English reference of a chapter.
 func Reference(chapter string) string { return "docs/reference/" + fileName(chapter) }
 
+// ProductReferences returns the English pages that follow a chapter's [Reference]. They cover what
+// the chapter has besides its lesson, so only chapter 12 has any.
+func ProductReferences(chapter string) []string {
+	if chapter != "v12" {
+		return nil
+	}
+	return []string{
+		"docs/reference/12-s3-and-accounts.md",
+		"docs/reference/12-operations.md",
+		"docs/reference/12-large-stores.md",
+	}
+}
+
 // In returns a page of docs/ in a language: zh, or else English. page may be in either.
 func In(language, page string) string {
 	name := strings.TrimPrefix(page, "docs/")

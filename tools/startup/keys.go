@@ -23,7 +23,7 @@ func setKeys(cfg *cluster.Config) (err error) {
 		return nil // its services refuse the settings of accounts
 	}
 	if os.Getenv("S3_ACCOUNTS") != "" {
-		return errors.New(`S3_ACCOUNTS is not supported: unset it, and see "Accounts" in docs/reference/12-recovery.md`)
+		return errors.New("S3_ACCOUNTS is not supported: unset it, and see docs/reference/12-s3-and-accounts.md")
 	}
 
 	cfg.AccountsKey = os.Getenv("ACCOUNTS_KEY")

@@ -50,7 +50,7 @@ func readKeys(env *service.Env) Keys {
 	// If we ignored this setting, a store that relies on it would be open.
 	if env.Optional("S3_ACCOUNTS", "refused: use ACCOUNTS_KEY") != "" {
 		env.Invalidf("S3_ACCOUNTS is not supported, because accounts are kept in the store: " +
-			`replace it with ACCOUNTS_KEY, and see "Accounts" in docs/reference/12-recovery.md`)
+			"replace it with ACCOUNTS_KEY, and see docs/reference/12-s3-and-accounts.md")
 	}
 	return keys
 }
