@@ -142,10 +142,15 @@ func lineAt(lines []string, i int) string {
 // TestLinks follows every link within the repository.
 func TestLinks(t *testing.T) {
 	for _, p := range pages(t) {
-		for _, s := range p.Sections {
-			for _, link := range s.Links {
-				assert.NoError(t, follow(p, link.To), "%s:%d: [...](%s)", p.Path, link.Line, link.To)
-			}
+		checkLinks(t, p)
+	}
+}
+
+func checkLinks(t *testing.T, p *Page) {
+	t.Helper()
+	for _, s := range p.Sections {
+		for _, link := range s.Links {
+			assert.NoError(t, follow(p, link.To), "%s:%d: [...](%s)", p.Path, link.Line, link.To)
 		}
 	}
 }
