@@ -239,7 +239,7 @@ labs:
     minutes: 15
     task:
       - en: Write Scanner.repair. A count calls it for a blob that looks damaged in the lists of files. It returns what the data services hold in the end.
-        zh: 实现 Scanner.repair。统计时，从文件清单看有损坏的内容都会交给它。它返回数据服务上最终的实际情况。
+        zh: 实现 Scanner.repair。清点时，从文件清单看有损坏的内容都会交给它。它返回数据服务上最终的实际情况。
       - en: The lists may be out of date. So decide from what s.inspect finds now, not from listed.
         zh: 清单可能已经过时，所以要根据 s.inspect 现在查到的结果来判断，不能只看 listed。
       - en: Repair nothing if the blob is redundant, or has files of fewer than rs.DataShards different shards. Corrupt files count for that number, because they may be damaged in different stripes.
@@ -266,7 +266,7 @@ labs:
         why: {en: how to warn the operator, zh: 怎样提醒运维人员}
     hints:
       - en: A repair may take long, and meanwhile the report still has the result of the last count. So call s.reportDamage first.
-        zh: 修复可能要很久，这期间报告里还是上一次统计的结果。所以要先调用 s.reportDamage。
+        zh: 修复可能要很久，这期间报告里还是上一次清点的结果。所以要先调用 s.reportDamage。
       - en: Name the results of s.inspect before and after. before.files includes the corrupt files, and Repair needs before.Blob.
         zh: 把 s.inspect 的两次结果叫做 before 和 after。before.files 包含损坏的文件，Repair 需要的是 before.Blob。
     test:
