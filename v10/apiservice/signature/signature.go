@@ -243,6 +243,9 @@ func (a authorization) verify(r *http.Request, query url.Values, payload string,
 	if !known {
 		return Signature{}, unknownKeyError()
 	}
+	if err := a.checkUnique(); err != nil {
+		return Signature{}, err
+	}
 	key := signingKey(secret, a.scope)
 
 	matches := func(request string) bool {
@@ -277,6 +280,20 @@ func (a authorization) checkSigned(r *http.Request) error {
 		if mustBeSigned && !slices.Contains(a.headers, name) {
 			return refuse("AccessDenied", "the header %s is not signed", name)
 		}
+	}
+	return nil
+}
+
+// checkUnique refuses a header that is signed twice. The canonical request would repeat its value
+// each time, so a request of 32 KiB could grow to more than 100 MiB.
+func (a authorization) checkUnique() error {
+	seen := map[string]bool{}
+	for _, name := range a.headers {
+		name = strings.ToLower(name)
+		if seen[name] {
+			return refuse("SignatureDoesNotMatch", "the header %.80q is signed twice", name)
+		}
+		seen[name] = true
 	}
 	return nil
 }
