@@ -43,7 +43,7 @@ func (p *Page) events(w http.ResponseWriter, r *http.Request) {
 		s.messages = newMessages(p.cfg.Cluster)
 		background.Go(func() { s.messages.broker.Run(ctx) })
 	}
-	background.Go(func() { s.traffic.run(ctx, client, p.cfg.Cluster.API) })
+	background.Go(func() { s.traffic.run(ctx, client, counted(p.cfg.Cluster)) })
 	w.Header().Set("Content-Type", "text/event-stream")
 	tick := time.NewTicker(interval)
 	defer tick.Stop()

@@ -3,6 +3,7 @@ package watch
 import (
 	"context"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,7 +16,7 @@ const (
 	scrapeTimeout = scrapeEvery / 2
 )
 
-// traffic counts client requests, from the metrics of the API services.
+// traffic counts client requests and repairs, from the metrics of the services.
 type traffic struct {
 	mu   sync.Mutex
 	last map[string]totals // the latest totals of each service
@@ -35,6 +36,17 @@ type counters struct {
 	P50     float64 `json:"p50"` // milliseconds
 	P99     float64 `json:"p99"`
 	Repairs int     `json:"repairs"` // since the page was opened
+}
+
+// counted returns the services whose metrics add up to the counters. API services and maintenance
+// each count the shards that they have rebuilt. Data services are left out: they would count each
+// request of a client again.
+func counted(c *cluster.Cluster) []*cluster.Process {
+	services := slices.Clone(c.API)
+	if c.Maintenance != nil {
+		services = append(services, c.Maintenance)
+	}
+	return services
 }
 
 // run reads the metrics of the services periodically until ctx is done.

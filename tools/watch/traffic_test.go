@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/common/metrics"
+	"gostore/tools/cluster"
 )
 
 // answered records n requests for an object in the metrics of a service.
@@ -70,6 +71,48 @@ func TestTraffic(t *testing.T) {
 	require.Zero(t, got.Puts)
 	require.InDelta(t, .4, got.Gets, .001)
 	require.Equal(t, counters{Repairs: 2}, scraped(2*time.Second+2*window, nil))
+}
+
+// TestRepairsOfMaintenanceCount checks that the page shows the repairs of all programs, and a
+// client's request only once.
+func TestRepairsOfMaintenanceCount(t *testing.T) {
+	api := metrics.New()
+	data := metrics.New()
+	upkeep := metrics.New()
+
+	serve := func(name string, s *metrics.Set) *cluster.Process {
+		server := httptest.NewServer(s)
+		t.Cleanup(server.Close)
+		return &cluster.Process{Name: name, Debug: server.Listener.Addr().String()}
+	}
+	c := &cluster.Cluster{
+		API:         []*cluster.Process{serve("api", api)},
+		Data:        []*cluster.Process{serve("data", data)},
+		Maintenance: serve("maintenance", upkeep),
+	}
+
+	var seen traffic
+	read := func() {
+		answers := map[string]totals{}
+		for _, service := range counted(c) {
+			answer, err := scrape(t.Context(), http.DefaultClient, service)
+			require.NoError(t, err)
+			answers[service.Name] = answer
+		}
+		seen.add(time.Time{}, answers)
+	}
+	read()
+
+	api.Repaired().Inc()
+	upkeep.Repaired().Add(4)
+	answered(api, 10, "GET", time.Millisecond)
+	answered(data, 40, "GET", time.Millisecond)
+	upkeep.HTTP().Answered(metrics.Request{Handler: "report", Method: "GET", Status: 200})
+	read()
+
+	require.Equal(t, 5, seen.counters().Repairs)
+	require.InDelta(t, 1, seen.counters().Gets, .001)
+	require.Empty(t, seen.operations())
 }
 
 func TestQuantiles(t *testing.T) {
