@@ -118,6 +118,12 @@ func (t *Terminal) Run(ctx context.Context, command string, show func(lines stri
 	return ended().ReplaceAllString(t.Output(), ""), err
 }
 
+// Succeeded reports whether the command of the last Run has ended with exit status 0.
+func (t *Terminal) Succeeded() bool {
+	status := ended().FindStringSubmatch(t.Output())
+	return status != nil && status[1] == "0"
+}
+
 // Begin starts a command that runs until Interrupt, such as startup.sh.
 func (t *Terminal) Begin(command string) error {
 	t.forget()

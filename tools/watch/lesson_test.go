@@ -21,6 +21,7 @@ import (
 	"gostore/tools/cluster"
 	"gostore/tools/console"
 	"gostore/tools/course"
+	"gostore/tools/docpath"
 )
 
 // withoutStore returns a page that can render lessons, although nothing runs.
@@ -153,6 +154,61 @@ func TestOutputAppearsWhileCommandRuns(t *testing.T) {
 	require.NoError(t, lines.Decode(&done))
 	require.Equal(t, result{Typed: "echo first; cat pipe", Printed: "first\nsecond", Same: true}, done)
 	require.NoError(t, page.Close())
+}
+
+// withLesson returns a page whose lesson has this text in both languages. No service runs.
+func withLesson(t *testing.T, text string) *Page {
+	t.Helper()
+	p := withoutStore(t, "v1", &cluster.Process{})
+	p.root = t.TempDir()
+	t.Cleanup(func() { require.NoError(t, p.shell.close()) })
+
+	for _, language := range []string{"en", "zh"} {
+		file := filepath.Join(p.root, docpath.In(language, docpath.Lesson("v1")))
+		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	}
+	return p
+}
+
+// runFirst runs the first command of the lesson, as its button on the page in this language does.
+func (p *Page) runFirst(t *testing.T, language string) result {
+	t.Helper()
+	l, err := p.lesson(language, "lesson1.html")
+	require.NoError(t, err)
+
+	request := httptest.NewRequest(http.MethodPost, "/", nil)
+	request.SetPathValue("lesson", l.Hash)
+	request.SetPathValue("number", "0")
+	response := httptest.NewRecorder()
+	p.run(response, request)
+	require.Equal(t, http.StatusOK, response.Code, response.Body)
+
+	var done result
+	lines := strings.Split(strings.TrimSpace(response.Body.String()), "\n")
+	require.NoError(t, json.Unmarshal([]byte(lines[len(lines)-1]), &done))
+	require.Empty(t, done.Error)
+	return done
+}
+
+// TestFailedCommandGetsNoTick checks that the exit status decides if the lesson shows no output.
+func TestFailedCommandGetsNoTick(t *testing.T) {
+	for name, c := range map[string]struct {
+		block  string
+		failed bool
+	}{
+		"any output, succeeds": {"sh\necho started", false},
+		"any output, fails":    {"sh\necho no space; false", true},
+		"no output, succeeds":  {"console\n$ true", false},
+		"no output, fails":     {"console\n$ false", true},
+		"fails on purpose":     {"console\n$ echo refused; false\nrefused", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			done := withLesson(t, "```"+c.block+"\n```\n").runFirst(t, "en")
+			require.Equal(t, !c.failed, done.Same)
+			require.Equal(t, c.failed, done.Failed)
+		})
+	}
 }
 
 // TestStop checks that a canceled command ends together with the processes that it started, and that the next command

@@ -38,8 +38,9 @@ type progress struct {
 type result struct {
 	Typed   string `json:"typed"` // with placeholders filled in
 	Printed string `json:"printed"`
-	Same    bool   `json:"same"`            // the output matches the lesson
-	Error   string `json:"error,omitempty"` // why the command did not run to its end
+	Same    bool   `json:"same"`             // it did what the lesson says
+	Failed  bool   `json:"failed,omitempty"` // it should have ended with exit status 0, but did not
+	Error   string `json:"error,omitempty"`  // why the command did not run to its end
 }
 
 // run runs a command of the lesson. Each line of the response is JSON: output while the command runs, and the result at
@@ -102,6 +103,13 @@ func (p *Page) typeIn(ctx context.Context, c command, show func(lines string)) (
 	if done.Printed, err = s.terminal.Run(ctx, done.Typed, show); err != nil {
 		return result{}, errors.Join(err, s.close())
 	}
+
+	// Some commands fail on purpose, but then the lesson shows their output.
+	if len(c.Want) == 0 && !s.terminal.Succeeded() {
+		done.Failed = true
+		return done, nil
+	}
+
 	done.Same = c.Free || s.names.Learn(c.Want, done.Printed, false)
 	return done, nil
 }

@@ -25,14 +25,19 @@ async function run(button) {
 	try {
 		const path = `lesson/${document.getElementById("lesson").dataset.hash}/${button.dataset.command}`;
 		const answer = await ask("POST", path, {}, undefined, running.signal);
-		const {typed, printed, same, error} = await receive(answer, (more) => {
+		const {typed, printed, same, failed, error} = await receive(answer, (more) => {
 			shown += more;
 			output.textContent = shown;
 		});
 		if (error) throw new Error(error);
 		command.querySelector("code").textContent = typed;
-		result = same ? printed : `${printed}\n${t("lesson_differs", command.promised || "–")}`;
-		command.dataset.result = same ? "same" : "differs";
+		if (failed) {
+			result = `${printed}\n${t("lesson_failed")}`.trimStart();
+			command.dataset.result = "failed";
+		} else {
+			result = same ? printed : `${printed}\n${t("lesson_differs", command.promised || "–")}`;
+			command.dataset.result = same ? "same" : "differs";
+		}
 	} catch (error) {
 		result = shown + (running.signal.aborted ? t("lesson_stopped") : error.message);
 		command.dataset.result = "failed";
