@@ -9,9 +9,14 @@ import (
 	"strings"
 )
 
+// Variable is the environment variable that overrides the locale for our programs alone. Setting
+// LC_ALL would also change the output of other programs, and needs a locale that is installed.
+const Variable = "GOSTORE_LANG"
+
 // Language returns zh if the environment asks for Chinese, else en.
 func Language() string {
-	if strings.HasPrefix(cmp.Or(os.Getenv("LC_ALL"), os.Getenv("LC_MESSAGES"), os.Getenv("LANG")), "zh") {
+	asked := cmp.Or(os.Getenv(Variable), os.Getenv("LC_ALL"), os.Getenv("LC_MESSAGES"), os.Getenv("LANG"))
+	if strings.HasPrefix(asked, "zh") {
 		return "zh"
 	}
 	return "en"

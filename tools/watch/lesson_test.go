@@ -22,6 +22,7 @@ import (
 	"gostore/tools/console"
 	"gostore/tools/course"
 	"gostore/tools/docpath"
+	"gostore/tools/locale"
 )
 
 // withoutStore returns a page that can render lessons, although nothing runs.
@@ -156,19 +157,14 @@ func TestOutputAppearsWhileCommandRuns(t *testing.T) {
 	require.NoError(t, page.Close())
 }
 
-// withLesson returns a page whose lesson has this text in both languages. No service runs.
-func withLesson(t *testing.T, text string) *Page {
+// setLesson replaces the lesson of chapter 1 with this text, in both languages.
+func (p *Page) setLesson(t *testing.T, text string) {
 	t.Helper()
-	p := withoutStore(t, "v1", &cluster.Process{})
-	p.root = t.TempDir()
-	t.Cleanup(func() { require.NoError(t, p.shell.close()) })
-
 	for _, language := range []string{"en", "zh"} {
 		file := filepath.Join(p.root, docpath.In(language, docpath.Lesson("v1")))
 		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	}
-	return p
 }
 
 // runFirst runs the first command of the lesson, as its button on the page in this language does.
@@ -177,15 +173,11 @@ func (p *Page) runFirst(t *testing.T, language string) result {
 	l, err := p.lesson(language, "lesson1.html")
 	require.NoError(t, err)
 
-	request := httptest.NewRequest(http.MethodPost, "/", nil)
-	request.SetPathValue("lesson", l.Hash)
-	request.SetPathValue("number", "0")
-	response := httptest.NewRecorder()
-	p.run(response, request)
-	require.Equal(t, http.StatusOK, response.Code, response.Body)
+	status, body := p.send(t, "lesson/"+l.Hash+"/0")
+	require.Equal(t, http.StatusOK, status, body)
 
 	var done result
-	lines := strings.Split(strings.TrimSpace(response.Body.String()), "\n")
+	lines := strings.Split(strings.TrimSpace(body), "\n")
 	require.NoError(t, json.Unmarshal([]byte(lines[len(lines)-1]), &done))
 	require.Empty(t, done.Error)
 	return done
@@ -193,6 +185,9 @@ func (p *Page) runFirst(t *testing.T, language string) result {
 
 // TestFailedCommandGetsNoTick checks that the exit status decides if the lesson shows no output.
 func TestFailedCommandGetsNoTick(t *testing.T) {
+	page, _ := openPage(t, nil)
+	page.root = t.TempDir()
+
 	for name, c := range map[string]struct {
 		block  string
 		failed bool
@@ -203,12 +198,33 @@ func TestFailedCommandGetsNoTick(t *testing.T) {
 		"no output, fails":     {"console\n$ false", true},
 		"fails on purpose":     {"console\n$ echo refused; false\nrefused", false},
 	} {
-		t.Run(name, func(t *testing.T) {
-			done := withLesson(t, "```"+c.block+"\n```\n").runFirst(t, "en")
-			require.Equal(t, !c.failed, done.Same)
-			require.Equal(t, c.failed, done.Failed)
+		page.setLesson(t, "```"+c.block+"\n```\n")
+		done := page.runFirst(t, "en")
+		require.Equal(t, !c.failed, done.Same, name)
+		require.Equal(t, c.failed, done.Failed, name)
+	}
+	require.NoError(t, page.Close())
+}
+
+// TestProgramsSpeakLanguageOfPage switches the page's language between commands in the same shell.
+// Our programs must follow, whatever the locale is.
+func TestProgramsSpeakLanguageOfPage(t *testing.T) {
+	page, _ := openPage(t, nil)
+	page.root = t.TempDir()
+	page.setLesson(t, "```sh\nprintenv "+locale.Variable+"\n```\n")
+
+	for _, language := range []string{"zh", "en", "zh"} {
+		printed := page.runFirst(t, language).Printed
+
+		t.Run(language, func(t *testing.T) {
+			t.Setenv(locale.Variable, strings.TrimSpace(printed))
+			for _, readersLocale := range []string{"C", "zh_CN.UTF-8"} {
+				t.Setenv("LC_ALL", readersLocale)
+				require.Equal(t, language, locale.Language())
+			}
 		})
 	}
+	require.NoError(t, page.Close())
 }
 
 // TestStop checks that a canceled command ends together with the processes that it started, and that the next command
@@ -220,7 +236,7 @@ func TestStop(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended, ignore := make(chan error, 1), func(string) {}
 	go func() {
-		_, err := page.typeIn(ctx, command{Step: console.Step{Command: "sleep 1000 >" + pipe + " & wait"}}, ignore)
+		_, err := page.typeIn(ctx, command{Step: console.Step{Command: "sleep 1000 >" + pipe + " & wait"}}, "en", ignore)
 		ended <- err
 	}()
 	running, err := os.Open(pipe) // returns when sleep has it open too
@@ -231,7 +247,7 @@ func TestStop(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorIs(t, <-ended, context.Canceled)
 	again := command{Step: console.Step{Command: "echo again", Want: []string{"again"}}}
-	done, err := page.typeIn(t.Context(), again, ignore)
+	done, err := page.typeIn(t.Context(), again, "en", ignore)
 	require.NoError(t, err)
 	require.True(t, done.Same, done.Printed)
 	require.NoError(t, page.Close())

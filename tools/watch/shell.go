@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gostore/tools/console"
+	"gostore/tools/locale"
 )
 
 // commandTimeout is how long a command of a lesson may run. The longest compares two chapters.
@@ -46,7 +47,7 @@ type result struct {
 // run runs a command of the lesson. Each line of the response is JSON: output while the command runs, and the result at
 // the end. If the browser cancels the request, the command and its shell are killed.
 func (p *Page) run(w http.ResponseWriter, r *http.Request) {
-	c, err := p.command(r.PathValue("lesson"), r.PathValue("number"))
+	c, language, err := p.command(r.PathValue("lesson"), r.PathValue("number"))
 	if err == nil && !p.shell.running.TryLock() {
 		err = errBusy
 	}
@@ -62,30 +63,31 @@ func (p *Page) run(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(line) // an error means that the page was closed
 		_ = http.NewResponseController(w).Flush()
 	}
-	done, err := p.typeIn(ctx, c, func(lines string) { send(progress{lines}) })
+	done, err := p.typeIn(ctx, c, language, func(lines string) { send(progress{lines}) })
 	if err != nil {
 		done.Error = err.Error()
 	}
 	send(done)
 }
 
-// command returns the command with this number in the lesson with this hash. The hash differs between languages.
-func (p *Page) command(hash, number string) (command, error) {
+// command returns the command with this number in the lesson with this hash, and the language of
+// that lesson. The hash differs between languages.
+func (p *Page) command(hash, number string) (command, string, error) {
 	for _, language := range []string{"en", "zh"} {
 		l, err := p.lesson(language, lessonOf(p.cfg.Chapter))
 		if err != nil {
-			return command{}, err
+			return command{}, "", err
 		}
 		if n, err := strconv.ParseUint(number, 10, 16); err == nil && l.Hash == hash && int(n) < len(l.commands) &&
 			l.commands[n].Terminal == "" {
-			return l.commands[n], nil
+			return l.commands[n], language, nil
 		}
 	}
-	return command{}, errOtherLesson
+	return command{}, "", errOtherLesson
 }
 
 // typeIn types a command into the shell and returns when it has ended. Meanwhile, show receives the output.
-func (p *Page) typeIn(ctx context.Context, c command, show func(lines string)) (done result, err error) {
+func (p *Page) typeIn(ctx context.Context, c command, language string, show func(lines string)) (done result, err error) {
 	s := &p.shell
 	if s.terminal == nil {
 		s.names = console.Names{}
@@ -100,7 +102,10 @@ func (p *Page) typeIn(ctx context.Context, c command, show func(lines string)) (
 	if done.Typed, err = s.names.Fill(c.Command); err != nil {
 		return result{}, err
 	}
-	if done.Printed, err = s.terminal.Run(ctx, done.Typed, show); err != nil {
+
+	// The shell stays when the reader switches the language, so each command sets it.
+	line := fmt.Sprintf("export %s=%s; %s", locale.Variable, language, done.Typed)
+	if done.Printed, err = s.terminal.Run(ctx, line, show); err != nil {
 		return result{}, errors.Join(err, s.close())
 	}
 

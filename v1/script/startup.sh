@@ -6,7 +6,7 @@ set -eu
 chapter=$(cd "$(dirname "$0")/.." && pwd)
 cd "$chapter/.."
 
-say() { case "${LC_ALL:-${LC_MESSAGES:-${LANG:-}}}" in zh*) echo "$2" ;; *) echo "$1" ;; esac }
+say() { case "${GOSTORE_LANG:-${LC_ALL:-${LC_MESSAGES:-${LANG:-}}}}" in zh*) echo "$2" ;; *) echo "$1" ;; esac }
 
 [ -x .build/startup ] || say "The first start downloads and builds everything, which takes a minute or two." \
 	"第一次启动要下载依赖并编译，大约一两分钟。"
