@@ -112,7 +112,7 @@ labs:
       - file: journal/journal.go
         names: [Head]
         why: {en: what the journal knows about the index, zh: 日志记下了索引的哪些信息}
-      - file: es/changes.go
+      - file: es/journal_changes.go
         names: [State, IndexMeta]
         why: {en: what the index says now, zh: 索引现在的状态}
     hints:
