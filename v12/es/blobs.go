@@ -24,7 +24,7 @@ func (c *Client) References() References {
 // Reference is what the documents say about a blob. Those include tombstones, the placeholders for
 // removed versions.
 type Reference struct {
-	Size      int64 // bytes; 0 unless it comes from a Snapshot or from ReferencedWithSizes
+	Size      int64 // bytes; 0 unless it comes from a ReferenceTable or from ReferencedWithSizes
 	ByVersion bool  // a version or its tombstone refers to it, not just a record of an upload
 	IsSegment bool  // it is a segment: a part of the journal, the log of the index's changes
 }
@@ -97,7 +97,7 @@ func (r References) Refresh(ctx context.Context) error {
 // Refresh first. The result may be stale, so ask ReferencedNow before removing a blob.
 //
 // It searches for each hash and reads no documents, so all sizes are 0. To go through the store,
-// take a Snapshot instead.
+// call ReadTable instead.
 func (r References) Referenced(ctx context.Context, hashes []hash.Hash) (BlobSet, error) {
 	found := BlobSet{}
 	for _, field := range r.referenceFields() {

@@ -22,7 +22,7 @@ const (
 	largeObject = 256 << 20
 )
 
-// Scope says what a snapshot contains.
+// Scope says what a ReferenceTable contains.
 type Scope struct {
 	From string // the hashes in hex are at least From,
 	To   string // and less than To
@@ -31,27 +31,27 @@ type Scope struct {
 	Fresh   bool // with the promise and the errors of ReferencedNow; otherwise nothing is written
 }
 
-// Snapshot reads the references in a scope. If they need too much memory, the snapshot ends before
+// ReadTable reads the references in a scope. If they need too much memory, the table ends before
 // scope.To. It is never incomplete within its range. Each call reads all lists of blobs, however
 // narrow the scope is. Call Refresh first.
-func (r References) Snapshot(ctx context.Context, scope Scope) (*Snapshot, error) {
-	snapshot := NewSnapshot(scope, r.client.maxSnapshotBlobs)
+func (r References) ReadTable(ctx context.Context, scope Scope) (*ReferenceTable, error) {
+	table := NewReferenceTable(scope, r.client.maxTableBlobs)
 	for _, group := range documentGroups(scope) {
-		if err := r.readGroup(ctx, group, scope.Fresh, snapshot); err != nil {
+		if err := r.readGroup(ctx, group, scope.Fresh, table); err != nil {
 			return nil, err
 		}
 	}
 
 	if scope.Removed { // last, because a blob passes from a version to its tombstone
 		for _, origin := range []Origin{RemovedSegment, RemovedVersion} {
-			if err := r.readTombstones(ctx, origin, snapshot); err != nil {
+			if err := r.readTombstones(ctx, origin, table); err != nil {
 				return nil, err
 			}
 		}
 	}
 
-	snapshot.Sort()
-	return snapshot, nil
+	table.Sort()
+	return table, nil
 }
 
 // documentGroup describes the documents that one scroll reads.
@@ -85,9 +85,9 @@ func documentGroups(scope Scope) []documentGroup {
 	return groups
 }
 
-// readGroup adds the blobs of a group to a snapshot. It refreshes the index first, or a blob that
+// readGroup adds the blobs of a group to a table. It refreshes the index first, or a blob that
 // has left the previous group might not be visible in this one yet.
-func (r References) readGroup(ctx context.Context, group documentGroup, fresh bool, snapshot *Snapshot) error {
+func (r References) readGroup(ctx context.Context, group documentGroup, fresh bool, table *ReferenceTable) error {
 	field := r.fieldOf(group.origin)
 
 	var err error
@@ -109,7 +109,7 @@ func (r References) readGroup(ctx context.Context, group documentGroup, fresh bo
 	var numShards, numMarkers int
 	add := func(entry string) {
 		if blob, ok := parseEntry(entry); ok {
-			snapshot.Add(group.origin, blob)
+			table.Add(group.origin, blob)
 		} else if entry == field.markers.token {
 			numMarkers++
 		}
@@ -129,7 +129,7 @@ func (r References) readGroup(ctx context.Context, group documentGroup, fresh bo
 }
 
 // readTombstones is like readGroup for tombstones, which say how long their lists are.
-func (r References) readTombstones(ctx context.Context, origin Origin, snapshot *Snapshot) error {
+func (r References) readTombstones(ctx context.Context, origin Origin, table *ReferenceTable) error {
 	field := r.fieldOf(origin)
 	if err := r.client.refresh(ctx, field.index); err != nil {
 		return err
@@ -137,7 +137,7 @@ func (r References) readTombstones(ctx context.Context, origin Origin, snapshot 
 
 	add := func(entry string) {
 		if blob, ok := parseEntry(entry); ok {
-			snapshot.Add(origin, blob)
+			table.Add(origin, blob)
 		}
 	}
 

@@ -29,9 +29,9 @@ func continuesScroll(r *http.Request) bool {
 	return r.Method == http.MethodPost && r.URL.Path == "/_search/scroll"
 }
 
-// TestSnapshotIsCompleteOrFails loses the second page of a scroll. No check would notice the
+// TestTableIsCompleteOrFails loses the second page of a scroll. No check would notice the
 // missing references, so a count would call their blobs safe.
-func TestSnapshotIsCompleteOrFails(t *testing.T) {
+func TestTableIsCompleteOrFails(t *testing.T) {
 	s, setFault := newServer(t).behindProxy(t)
 	references := referencesOf(t, s.client(t))
 	s.putDocuments(t, "x", threePages, withSummary)
@@ -55,7 +55,7 @@ func TestSnapshotIsCompleteOrFails(t *testing.T) {
 			return passOn, ""
 		})
 
-		requireUnavailable(t, errorOf(references.Snapshot(t.Context(), everything())), "")
+		requireUnavailable(t, errorOf(references.ReadTable(t.Context(), everything())), "")
 	}
 
 	var numCleared atomic.Int64
@@ -65,23 +65,23 @@ func TestSnapshotIsCompleteOrFails(t *testing.T) {
 		}
 		return passOn, ""
 	})
-	referenced, _ := snapshotOf(t, references, everything())
+	referenced, _ := tableOf(t, references, everything())
 	require.Len(t, referenced, threePages)
 	require.NotZero(t, numCleared.Load(), "the scrolls stay open")
 }
 
-func TestPartialSnapshot(t *testing.T) {
+func TestPartialTable(t *testing.T) {
 	requireNoPartialResult(t, func(c *es.Client) error {
 		if err := c.References().Refresh(t.Context()); err != nil {
 			return err
 		}
-		return errorOf(c.References().Snapshot(t.Context(), everything()))
+		return errorOf(c.References().ReadTable(t.Context(), everything()))
 	})
 }
 
-// TestSnapshotOfRewrittenDocuments writes all documents again before each page, as Confirm does.
+// TestTableOfRewrittenDocuments writes all documents again before each page, as Confirm does.
 // That gives them new sequence numbers, and new places in the index.
-func TestSnapshotOfRewrittenDocuments(t *testing.T) {
+func TestTableOfRewrittenDocuments(t *testing.T) {
 	s, setFault := newServer(t).behindProxy(t)
 	references := referencesOf(t, s.client(t))
 	s.putDocuments(t, "x", threePages, withSummary)
@@ -93,13 +93,13 @@ func TestSnapshotOfRewrittenDocuments(t *testing.T) {
 		}
 		return passOn, ""
 	})
-	referenced, _ := snapshotOf(t, references, everything())
+	referenced, _ := tableOf(t, references, everything())
 	require.Len(t, referenced, threePages)
 }
 
-// TestSnapshotFollowsMovingBlobs passes a piece from its upload to a version before each scroll of
-// a snapshot, and a part to its object before the last. All these blobs are needed the whole time.
-func TestSnapshotFollowsMovingBlobs(t *testing.T) {
+// TestTableFollowsMovingBlobs passes a piece from its upload to a version before each scroll of
+// a table, and a part to its object before the last. All these blobs are needed the whole time.
+func TestTableFollowsMovingBlobs(t *testing.T) {
 	ctx := t.Context()
 	direct := newServer(t)
 	client := direct.client(t)
@@ -133,13 +133,13 @@ func TestSnapshotFollowsMovingBlobs(t *testing.T) {
 		return passOn, ""
 	})
 
-	referenced, _ := snapshotOf(t, references, everything())
+	referenced, _ := tableOf(t, references, everything())
 	require.Equal(t, sizesOf(append(pieces, "part")...), sizesIn(referenced))
 }
 
-// TestSnapshotFollowsBlobsBetweenVersions passes one blob from a long list to a short one, and
+// TestTableFollowsBlobsBetweenVersions passes one blob from a long list to a short one, and
 // another the other way. It tries that before each scroll.
-func TestSnapshotFollowsBlobsBetweenVersions(t *testing.T) {
+func TestTableFollowsBlobsBetweenVersions(t *testing.T) {
 	direct := newServer(t)
 	s, setFault := direct.behindProxy(t)
 	references := referencesOf(t, s.client(t))
@@ -165,14 +165,14 @@ func TestSnapshotFollowsBlobsBetweenVersions(t *testing.T) {
 			return passOn, ""
 		})
 
-		referenced, _ := snapshotOf(t, references, everything())
+		referenced, _ := tableOf(t, references, everything())
 		require.Equal(t, sizesOf("0", "1"), sizesIn(referenced), "scroll %d", scroll)
 	}
 }
 
-// TestSnapshotOfReadOnlyIndex checks that counts go on while the disk of Elasticsearch is full, and
+// TestTableOfReadOnlyIndex checks that counts go on while the disk of Elasticsearch is full, and
 // that "ok-to-stop" gets no evidence.
-func TestSnapshotOfReadOnlyIndex(t *testing.T) {
+func TestTableOfReadOnlyIndex(t *testing.T) {
 	s := newServer(t)
 	client := s.client(t)
 	references := referencesOf(t, client)
@@ -180,11 +180,11 @@ func TestSnapshotOfReadOnlyIndex(t *testing.T) {
 	s.send(t, http.MethodPut, "/@/_block/write", "")
 
 	scope := everything()
-	referenced, _ := snapshotOf(t, references, scope)
+	referenced, _ := tableOf(t, references, scope)
 	require.Equal(t, sizesOf("a"), sizesIn(referenced))
 
 	scope.Fresh = true
-	require.Error(t, errorOf(references.Snapshot(t.Context(), scope)))
+	require.Error(t, errorOf(references.ReadTable(t.Context(), scope)))
 }
 
 // TestLongListsComeInShortPages counts the pages after the first. Thousands of the longest lists in
@@ -209,7 +209,7 @@ func TestLongListsComeInShortPages(t *testing.T) {
 		`{"removed":true}`:                                 0,
 	} {
 		s.putDocuments(t, "x", threePages, func(int) string { return source })
-		snapshotOf(t, references, es.Scope{From: "0", To: "g", Removed: true})
+		tableOf(t, references, es.Scope{From: "0", To: "g", Removed: true})
 		require.Equal(t, wantPages, numPages.Swap(0), source)
 	}
 }
@@ -233,7 +233,7 @@ func TestTombstonesComeByLength(t *testing.T) {
 			return `{"removed":true,` + length + `"removedBlobs":[` + entryOf(strconv.Itoa(i)) + `]}`
 		})
 
-		_, found := snapshotOf(t, references, es.Scope{From: "0", To: "g", Removed: true})
+		_, found := tableOf(t, references, es.Scope{From: "0", To: "g", Removed: true})
 		require.Len(t, found, 40)
 		require.Equal(t, wantReads, numReads.Swap(0), length)
 	}

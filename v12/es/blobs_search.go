@@ -11,8 +11,8 @@ import (
 	"gostore/common/hash"
 )
 
-// A snapshot is minutes old when a pass uses it. So before a blob is removed or called lost, a
-// search for just such candidates decides.
+// A ReferenceTable is minutes old when a pass uses it. So before a blob is removed or called lost,
+// a search for just such candidates decides.
 
 // maxCandidates is the number of hashes in one search. Each is a clause, and Elasticsearch allows
 // 1,024.

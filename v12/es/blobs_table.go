@@ -14,12 +14,12 @@ const (
 	numPartitions = 256 // the first byte of a hash is its partition
 	bytesPerBlob  = 40  // of memory
 
-	defaultSnapshotBytes = 256 << 20
+	defaultTableBytes = 256 << 20
 )
 
-// Snapshot holds the references to a range of hashes, in sorted slices. After Sort it is safe for
-// concurrent use.
-type Snapshot struct {
+// ReferenceTable holds the references to a range of hashes, as they were when ReadTable read them.
+// It exists only in memory. After Sort it is safe for concurrent use.
+type ReferenceTable struct {
 	From string // the hashes in hex are at least From,
 	To   string // and less than To
 
@@ -31,53 +31,54 @@ type Snapshot struct {
 	maxBlobs int
 }
 
-// NewSnapshot returns an empty snapshot for up to maxBlobs blobs. Call Add for each, and then Sort.
-func NewSnapshot(scope Scope, maxBlobs int) *Snapshot {
+// NewReferenceTable returns an empty table for up to maxBlobs blobs. Call Add for each, and then
+// Sort.
+func NewReferenceTable(scope Scope, maxBlobs int) *ReferenceTable {
 	first, end := partitionsOf(scope.From, scope.To)
-	return &Snapshot{From: scope.From, To: scope.To, first: first, end: end, maxBlobs: maxBlobs}
+	return &ReferenceTable{From: scope.From, To: scope.To, first: first, end: end, maxBlobs: maxBlobs}
 }
 
-// Add adds a blob, if it is in the range. If the snapshot is full, Add lowers To.
-func (s *Snapshot) Add(origin Origin, blob Blob) {
+// Add adds a blob, if it is in the range. If the table is full, Add lowers To.
+func (t *ReferenceTable) Add(origin Origin, blob Blob) {
 	partition := int(blob.Hash[0])
-	if partition < s.first || partition >= s.end {
+	if partition < t.first || partition >= t.end {
 		return
 	}
 
-	s.partitions[partition][origin] = append(s.partitions[partition][origin], blob)
-	s.numBlobs++
-	if s.numBlobs > s.maxBlobs {
-		s.shrink()
+	t.partitions[partition][origin] = append(t.partitions[partition][origin], blob)
+	t.numBlobs++
+	if t.numBlobs > t.maxBlobs {
+		t.shrink()
 	}
 }
 
-// shrink frees an eighth of the snapshot, so that not every further blob causes a sort. It drops
+// shrink frees an eighth of the table, so that not every further blob causes a sort. It drops
 // duplicates, and then the last partitions.
-func (s *Snapshot) shrink() {
-	s.Sort()
+func (t *ReferenceTable) shrink() {
+	t.Sort()
 
-	target := s.maxBlobs - s.maxBlobs/8
-	for s.numBlobs > target && s.end > s.first+1 {
-		s.end--
-		s.To = partitionStart(s.end)
-		s.numBlobs -= s.numBlobsIn(s.end)
-		clear(s.partitions[s.end][:])
+	target := t.maxBlobs - t.maxBlobs/8
+	for t.numBlobs > target && t.end > t.first+1 {
+		t.end--
+		t.To = partitionStart(t.end)
+		t.numBlobs -= t.numBlobsIn(t.end)
+		clear(t.partitions[t.end][:])
 	}
 
-	if s.numBlobs > target {
-		s.maxBlobs = 2 * s.numBlobs // the first partition must fit, or a pass would get no further
+	if t.numBlobs > target {
+		t.maxBlobs = 2 * t.numBlobs // the first partition must fit, or a pass would get no further
 	}
 }
 
 // Sort sorts the blobs, and drops duplicates.
-func (s *Snapshot) Sort() {
-	s.numBlobs = 0
-	for partition := s.first; partition < s.end; partition++ {
-		for origin, blobs := range s.partitions[partition] {
+func (t *ReferenceTable) Sort() {
+	t.numBlobs = 0
+	for partition := t.first; partition < t.end; partition++ {
+		for origin, blobs := range t.partitions[partition] {
 			slices.SortFunc(blobs, compareBlobs)
-			s.partitions[partition][origin] = slices.Clone(slices.Compact(blobs)) // frees the rest
+			t.partitions[partition][origin] = slices.Clone(slices.Compact(blobs)) // frees the rest
 		}
-		s.numBlobs += s.numBlobsIn(partition)
+		t.numBlobs += t.numBlobsIn(partition)
 	}
 }
 
@@ -85,17 +86,17 @@ func compareBlobs(a, b Blob) int {
 	return cmp.Or(bytes.Compare(a.Hash[:], b.Hash[:]), cmp.Compare(a.Size, b.Size))
 }
 
-func (s *Snapshot) numBlobsIn(partition int) int {
+func (t *ReferenceTable) numBlobsIn(partition int) int {
 	count := 0
-	for _, blobs := range s.partitions[partition] {
+	for _, blobs := range t.partitions[partition] {
 		count += len(blobs)
 	}
 	return count
 }
 
-// Between returns the blobs with from ≤ hash < to, in hex. That must lie within the snapshot's
-// range. A set takes more memory than the snapshot does, so use PageEnd to choose to.
-func (s *Snapshot) Between(from, to string) (referenced, removed BlobSet) {
+// Between returns the blobs with from ≤ hash < to, in hex. That must lie within the table's
+// range. A set takes more memory than the table does, so use PageEnd to choose to.
+func (t *ReferenceTable) Between(from, to string) (referenced, removed BlobSet) {
 	referenced = BlobSet{}
 	removed = BlobSet{}
 
@@ -107,7 +108,7 @@ func (s *Snapshot) Between(from, to string) (referenced, removed BlobSet) {
 				set = removed
 			}
 
-			for _, blob := range blobsBetween(s.partitions[partition][origin], from, to) {
+			for _, blob := range blobsBetween(t.partitions[partition][origin], from, to) {
 				set.add(origin, blob)
 			}
 		}
@@ -115,12 +116,12 @@ func (s *Snapshot) Between(from, to string) (referenced, removed BlobSet) {
 	return referenced, removed
 }
 
-// Referenced returns those of the hashes that the snapshot knows as referenced.
-func (s *Snapshot) Referenced(hashes []hash.Hash) BlobSet {
+// Referenced returns those of the hashes that the table knows as referenced.
+func (t *ReferenceTable) Referenced(hashes []hash.Hash) BlobSet {
 	found := BlobSet{}
 	for _, blobHash := range hashes {
 		for _, origin := range []Origin{InUpload, InSegment, InVersion} {
-			blobs := s.partitions[blobHash[0]][origin]
+			blobs := t.partitions[blobHash[0]][origin]
 
 			start, _ := slices.BinarySearchFunc(blobs, Blob{Hash: blobHash}, compareBlobs)
 			for i := start; i < len(blobs) && blobs[i].Hash == blobHash; i++ {
@@ -133,14 +134,14 @@ func (s *Snapshot) Referenced(hashes []hash.Hash) BlobSet {
 
 // PageEnd returns where a page that begins at from must end, to have at most size blobs of each
 // origin. The result is above from, and at most To.
-func (s *Snapshot) PageEnd(from string, size int) string {
-	to := s.To
+func (t *ReferenceTable) PageEnd(from string, size int) string {
+	to := t.To
 	first, end := partitionsOf(from, to)
 
 	for origin := range numOrigins {
 		left := size
 		for partition := first; partition < end; partition++ {
-			blobs := blobsBetween(s.partitions[partition][origin], from, to)
+			blobs := blobsBetween(t.partitions[partition][origin], from, to)
 			if len(blobs) > left && blobs[left].Hash.Hex() > from {
 				to = blobs[left].Hash.Hex()
 				break

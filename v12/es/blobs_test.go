@@ -78,8 +78,8 @@ func TestReferenced(t *testing.T) {
 	require.Empty(t, named(t, c))
 
 	middle := blobOf("small").Hash.Hex()
-	low, _ := snapshotOf(t, c.References(), es.Scope{From: "0", To: middle})
-	high, _ := snapshotOf(t, c.References(), es.Scope{From: middle, To: "g"})
+	low, _ := tableOf(t, c.References(), es.Scope{From: "0", To: middle})
+	high, _ := tableOf(t, c.References(), es.Scope{From: middle, To: "g"})
 	each := slices.AppendSeq(slices.Collect(maps.Keys(low)), maps.Keys(high))
 	slices.SortFunc(each, func(a, b hash.Hash) int { return bytes.Compare(a[:], b[:]) })
 	require.True(t, slices.Equal(hashesOf(want...), each), "two ranges do not list each blob once")
@@ -93,7 +93,7 @@ func TestReferencedByDamagedDocuments(t *testing.T) {
 	s.send(t, http.MethodPut, "/@/_doc/y_1", `{"name":"y","version":1,"blobs":["9","`+blobOf("").Hash.Hex()+`:x"]}`)
 	require.Equal(t, sizesOf("g", ""), named(t, c, "g", "", "a", "b"))
 
-	referenced, _ := snapshotOf(t, c.References(), everything())
+	referenced, _ := tableOf(t, c.References(), everything())
 	require.Equal(t, sizesOf("g", ""), sizesIn(referenced))
 }
 

@@ -52,8 +52,8 @@ type Config struct {
 	Index string      // an index, or an alias of one index
 	Admin bool        // for the operator's command: never create a store, and wait longer
 
-	SnapshotBytes int64 // memory for one Snapshot; 256 MiB if 0
-	LongListings  bool  // listings go through the whole store, so wait a minute for a page
+	TableBytes   int64 // memory for one ReferenceTable; 256 MiB if 0
+	LongListings bool  // listings go through the whole store, so wait a minute for a page
 }
 
 // Client stores metadata. It is safe for concurrent use. Its methods return ErrUnreachable if
@@ -69,7 +69,7 @@ type Client struct {
 	slow       *elastic.Client // waits for slowResponseTimeout
 	listings   *elastic.Client // one of these two: see Config.LongListings
 
-	maxSnapshotBlobs int
+	maxTableBlobs int
 
 	storeID       atomic.Value // the identity of the store: a string, once it is known
 	indexID       atomic.Value // a string that changes if another index takes the place of ours
@@ -144,7 +144,7 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		slow:       slowClient,
 		listings:   elasticClient,
 
-		maxSnapshotBlobs: int(cmp.Or(cfg.SnapshotBytes, defaultSnapshotBytes) / bytesPerBlob),
+		maxTableBlobs: int(cmp.Or(cfg.TableBytes, defaultTableBytes) / bytesPerBlob),
 
 		listReadPermits:  make(chan struct{}, maxListReads),
 		listWritePermits: make(chan struct{}, maxListWrites),

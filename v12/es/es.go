@@ -13,6 +13,9 @@
 //   - [Uploads] stores the records that say how far a resumable upload has got.
 //   - [References] tells maintenance which blobs are still needed, and by which objects.
 //   - [Indices] works on whole indices, for the journal and for a recovery.
+//
+// Files with the same prefix belong together. blobs_* find the references to blobs, journal_* serve
+// the journal and a recovery, and list_* keep the searches of a listing short.
 package es
 
 import (

@@ -35,7 +35,7 @@ func (ix Indices) WithIndex(index string) *Client {
 		es:               ix.client.es,
 		slow:             ix.client.slow,
 		listings:         ix.client.listings,
-		maxSnapshotBlobs: ix.client.maxSnapshotBlobs,
+		maxTableBlobs:    ix.client.maxTableBlobs,
 		listReadPermits:  ix.client.listReadPermits,
 		listWritePermits: ix.client.listWritePermits,
 		highestNumbers:   ix.client.highestNumbers,

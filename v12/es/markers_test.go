@@ -35,12 +35,12 @@ func everything() es.Scope {
 	return es.Scope{From: "0", To: "g"}
 }
 
-// snapshotOf returns the contents of a snapshot.
-func snapshotOf(t *testing.T, references es.References, scope es.Scope) (referenced, removed es.BlobSet) {
+// tableOf returns the contents of a table.
+func tableOf(t *testing.T, references es.References, scope es.Scope) (referenced, removed es.BlobSet) {
 	t.Helper()
-	snapshot, err := references.Snapshot(t.Context(), scope)
+	table, err := references.ReadTable(t.Context(), scope)
 	require.NoError(t, err)
-	return snapshot.Between(snapshot.From, snapshot.To)
+	return table.Between(table.From, table.To)
 }
 
 // referencesOf returns the References of a client, after it has opened all indices.
@@ -70,7 +70,7 @@ func TestReferencedNow(t *testing.T) {
 	all := s.send(t, http.MethodPost, "/@/_search", "{}")
 	require.Equal(t, 1, strings.Count(all, `"_id":"`+es.MarkerPrefix), "markers pile up")
 
-	referenced, _ := snapshotOf(t, references, everything())
+	referenced, _ := tableOf(t, references, everything())
 	require.Equal(t, sizesOf("version", "piece"), sizesIn(referenced))
 	require.NoError(t, client.Each(ctx, "", func(version es.Metadata) error {
 		require.Equal(t, "x", version.Name)
@@ -102,8 +102,9 @@ func TestEachPageMustBeFresh(t *testing.T) {
 	require.ErrorIs(t, err, es.ErrStale)
 }
 
-// TestFreshSnapshot checks that "admin ok-to-stop" misses neither the newest writes nor a stale response.
-func TestFreshSnapshot(t *testing.T) {
+// TestFreshTable checks that "admin ok-to-stop" misses neither the newest writes nor a stale
+// response.
+func TestFreshTable(t *testing.T) {
 	s, setFault := newServer(t).behindProxy(t)
 	client := s.client(t)
 	references := referencesOf(t, client)
@@ -112,7 +113,7 @@ func TestFreshSnapshot(t *testing.T) {
 
 	scope := everything()
 	scope.Fresh = true
-	found, _ := snapshotOf(t, references, scope)
+	found, _ := tableOf(t, references, scope)
 	require.Equal(t, sizesOf("version", "piece"), sizesIn(found))
 
 	for _, scroll := range []int64{1, 2, 3} { // each may reach another node
@@ -120,7 +121,7 @@ func TestFreshSnapshot(t *testing.T) {
 			s.send(t, http.MethodPut, "/@/_doc/marker:0", `{"blobs":["marker:OLD"]}`)
 			s.send(t, http.MethodPost, "/@/_refresh", "")
 		}))
-		require.ErrorIs(t, errorOf(references.Snapshot(t.Context(), scope)), es.ErrStale)
+		require.ErrorIs(t, errorOf(references.ReadTable(t.Context(), scope)), es.ErrStale)
 	}
 }
 

@@ -70,14 +70,14 @@ func removed(t *testing.T, c *es.Client, contents ...string) map[hash.Hash]int64
 	found, err := c.References().Removed(t.Context(), hashesOf(contents...))
 	require.NoError(t, err)
 
-	_, inSnapshot := snapshotOf(t, c.References(), es.Scope{From: "0", To: "g", Removed: true})
+	_, inTable := tableOf(t, c.References(), es.Scope{From: "0", To: "g", Removed: true})
 	for _, blobHash := range hashesOf(contents...) {
 		if reference, ok := found[blobHash]; ok {
-			reference.Size = inSnapshot[blobHash].Size // a search reads no sizes
+			reference.Size = inTable[blobHash].Size // a search reads no sizes
 			found[blobHash] = reference
 		}
-		require.Equal(t, found.Has(blobHash), inSnapshot.Has(blobHash))
-		require.Equal(t, found[blobHash], inSnapshot[blobHash])
+		require.Equal(t, found.Has(blobHash), inTable.Has(blobHash))
+		require.Equal(t, found[blobHash], inTable[blobHash])
 	}
 	return sizesIn(found)
 }
@@ -95,7 +95,7 @@ func TestMaintenanceOfLostIndex(t *testing.T) {
 	s.send(t, http.MethodDelete, "/@", "")
 	requireUnavailable(t, c.RemoveVersions(ctx, numbered("x", 1, 2)...), lostAdvice)
 	requireUnavailable(t, errorOf(c.References().Removed(ctx, hashesOf("h"))), lostAdvice)
-	requireUnavailable(t, errorOf(c.References().Snapshot(ctx, everything())), lostAdvice)
+	requireUnavailable(t, errorOf(c.References().ReadTable(ctx, everything())), lostAdvice)
 	requireUnavailable(t, errorOf(c.AllExist(ctx, numbered("x", 1, 2))), lostAdvice)
 	requireUnavailable(t, errorOf(c.References().Referrers(ctx, hash.Hash{}, 1)), lostAdvice)
 	s.send(t, http.MethodDelete, "/@-journal", "") // the journal fills this one again

@@ -137,13 +137,13 @@ func runAgainIfReplaced(ctx context.Context, cfg settings, stats *metrics.Set, l
 	}
 }
 
-// snapshotBytes limits the memory of this process, and returns the share of one snapshot of the
-// references. A count or its repairs, the moves, the collector and "ok-to-stop" may each hold one.
-// The fifth share is for the scan's small snapshot, and for everything else.
-func snapshotBytes(memoryLimit string, log *slog.Logger) int64 {
+// tableBytes limits the memory of this process, and returns the share of one reference table.
+// A count or its repairs, the moves, the collector and "ok-to-stop" may each hold one.
+// The fifth share is for the scan's small table, and for everything else.
+func tableBytes(memoryLimit string, log *slog.Logger) int64 {
 	limit, err := budget.ApplyLimit(memoryLimit)
 	if err != nil { // not fatal, because version 1.0 accepts any limit
-		log.Warn("snapshots of the references get their default size", "reason", err)
+		log.Warn("reference tables get their default size", "reason", err)
 		return 0
 	}
 	return limit / 5
@@ -155,7 +155,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		return err
 	}
 
-	cfg.elasticsearch.SnapshotBytes = snapshotBytes(cfg.memoryLimit, log)
+	cfg.elasticsearch.TableBytes = tableBytes(cfg.memoryLimit, log)
 	cfg.elasticsearch.LongListings = true
 	metadata, err := es.New(cfg.elasticsearch, stats, log)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSnapshotsFitIntoMemory(t *testing.T) {
+func TestTablesFitIntoMemory(t *testing.T) {
 	const (
 		limit      = 1 << 30
 		references = 10_000_000 * 40 // bytes
@@ -16,10 +16,10 @@ func TestSnapshotsFitIntoMemory(t *testing.T) {
 	before := debug.SetMemoryLimit(limit)
 	defer debug.SetMemoryLimit(before)
 
-	share := snapshotBytes("1GiB", slog.New(slog.DiscardHandler))
+	share := tableBytes("1GiB", slog.New(slog.DiscardHandler))
 	require.Less(t, 4*share+references/16, int64(limit), "four walks and a scan do not fit")
 
-	// A full snapshot frees an eighth, in whole partitions.
+	// A full table frees an eighth, in whole partitions.
 	firstRange := share*7/8 - references/256
 	require.Greater(t, firstRange+share, int64(references), "ten million blobs need a third range")
 }

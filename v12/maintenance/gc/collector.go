@@ -213,7 +213,7 @@ type metadata interface {
 // references is implemented by es.References.
 type references interface {
 	Refresh(ctx context.Context) error
-	Snapshot(ctx context.Context, scope es.Scope) (*es.Snapshot, error)
+	ReadTable(ctx context.Context, scope es.Scope) (*es.ReferenceTable, error)
 	Referenced(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	ReferencedNow(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	Removed(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)

@@ -38,7 +38,7 @@ func TestLeftoversKeepTheirLists(t *testing.T) {
 		"a clock is missing": func(s *store) { s.set(doubt{clocks: true}) },
 		"an upload needs it": func(s *store) { s.referenced[blob] = es.Reference{} },
 		"a later upload needs it": func(s *store) {
-			s.afterSnapshot = func() { s.referenced[blob] = es.Reference{} }
+			s.afterTable = func() { s.referenced[blob] = es.Reference{} }
 		},
 	} {
 		s := newStore(0)

@@ -53,7 +53,7 @@ func (c *Collector) pass(ctx context.Context) error {
 		return err
 	}
 
-	// The snapshot may miss deletions since the index was refreshed, so searched must be a time
+	// The reference table may miss deletions since the refresh, so searched must be a time
 	// before that. The check of the clock is one, however long the refresh took.
 	c.leftovers = newLeftovers(c.clock.confirmed)
 
@@ -144,7 +144,7 @@ type candidates struct {
 }
 
 // findOrphans finds the blobs on the data services that neither a version nor an upload refers to.
-// They are only candidates, because the snapshot may be stale. It adds the expected ones to queue.
+// They are only candidates: the reference table may be stale. It adds the expected ones to queue.
 func (c *Collector) findOrphans(ctx context.Context, queue *removalQueue) (candidates, error) {
 	firstSeen, err := c.loadFirstSeen(ctx)
 	if err != nil {

@@ -30,7 +30,7 @@ func TestDoubtRemovesNothing(t *testing.T) {
 		"a response is stale":              {doubt{referencedNow: es.ErrStale}, "stale"},
 		"no data service lists its shards": {doubt{lists: true}, "no data service"},
 		"versions may be invisible":        {doubt{refresh: failure}, "failure"},
-		"the snapshot is incomplete":       {doubt{snapshot: failure}, "failure"},
+		"the table is incomplete":          {doubt{table: failure}, "failure"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -186,9 +186,9 @@ func (s *spy) Refresh(ctx context.Context) error {
 	return s.store.Refresh(ctx)
 }
 
-func (s *spy) Snapshot(ctx context.Context, scope es.Scope) (*es.Snapshot, error) {
+func (s *spy) ReadTable(ctx context.Context, scope es.Scope) (*es.ReferenceTable, error) {
 	s.see(ctx, "search")
-	return s.store.Snapshot(ctx, scope)
+	return s.store.ReadTable(ctx, scope)
 }
 
 func (s *spy) ReferencedNow(ctx context.Context, hashes []hash.Hash) (es.BlobSet, error) {
@@ -236,7 +236,7 @@ func TestClocksComeFirst(t *testing.T) {
 func TestDoubtEndsPass(t *testing.T) {
 	failure := errors.New("failure")
 	for step, d := range map[string]doubt{
-		"inventory.ReadClocks": {live: failure}, "c.refresh": {refresh: failure}, "c.walk": {snapshot: failure},
+		"inventory.ReadClocks": {live: failure}, "c.refresh": {refresh: failure}, "c.walk": {table: failure},
 		"c.confirmOrphans": {referencedNow: failure},
 		"Referenced":       {referenced: failure}, "Removed": {removed: failure},
 	} {
@@ -340,19 +340,19 @@ func TestNoClockNoRemoval(t *testing.T) {
 	require.NotContains(t, s.asked, "remove")
 }
 
-// TestBatches has an orphan in each partition, and needs several snapshots. Only the number of
+// TestBatches has an orphan in each partition, and needs several tables. Only the number of
 // orphans may decide how often the collector writes markers and waits for the journal.
 func TestBatches(t *testing.T) {
 	s := newOneDiskStore()
 	s.step = 1 << 56
-	s.snapshotBlobs = 50
+	s.tableBlobs = 50
 	s.add(255, expected)
 	c := s.collector()
 	c.batchOrphans = 100
 
 	require.NoError(t, c.pass(t.Context()))
 	require.Zero(t, s.count())
-	require.Greater(t, s.asked["snapshot"], 3)
+	require.Greater(t, s.asked["table"], 3)
 	require.Equal(t, 3, s.asked["referenced now"])
 }
 

@@ -31,8 +31,8 @@ type store struct {
 
 	mu                  sync.Mutex
 	last, step          uint64 // the start of the highest hash, and the distance to the next
-	snapshotBlobs       int    // the most that fit into a snapshot
-	afterSnapshot       func() // is called once
+	tableBlobs          int    // the most that fit into a table
+	afterTable          func() // is called once
 	referenced, removed es.BlobSet
 	records             []es.Record
 	kept                []hash.Hash         // by the last DropLists
@@ -49,7 +49,7 @@ type store struct {
 // doubt says what is wrong with the responses.
 type doubt struct {
 	live, refresh, referenced, removed error
-	snapshot, referencedNow            error
+	table, referencedNow               error
 	clocks, lists, inUse               bool   // no data service responds, or all refuse removals
 	readOnly                           string // a data service that cannot remove
 }
@@ -70,7 +70,7 @@ func newStore(versions int) *store {
 		referenced: es.BlobSet{}, removed: es.BlobSet{}, asked: map[string]int{},
 		shards:    map[string][]string{"0": nil, "1": nil, "2": nil, "3": nil, "4": nil, "5": nil},
 		firstSeen: savedDocument("{}"), counter: savedDocument("{}"),
-		step: 1, snapshotBlobs: 1_000_000,
+		step: 1, tableBlobs: 1_000_000,
 	}
 	s.add(versions, ofVersion)
 	return s
@@ -210,27 +210,27 @@ func (s *store) Refresh(context.Context) error {
 	return s.ask("refresh").refresh
 }
 
-func (s *store) Snapshot(_ context.Context, scope es.Scope) (*es.Snapshot, error) {
-	d := s.ask("snapshot")
-	snapshot := es.NewSnapshot(scope, s.snapshotBlobs)
+func (s *store) ReadTable(_ context.Context, scope es.Scope) (*es.ReferenceTable, error) {
+	d := s.ask("table")
+	table := es.NewReferenceTable(scope, s.tableBlobs)
 	for blobHash, reference := range s.referenced {
 		if reference.ByVersion {
-			snapshot.Add(es.InVersion, es.Blob{Hash: blobHash})
+			table.Add(es.InVersion, es.Blob{Hash: blobHash})
 		} else {
-			snapshot.Add(es.InUpload, es.Blob{Hash: blobHash})
+			table.Add(es.InUpload, es.Blob{Hash: blobHash})
 		}
 	}
 	for blobHash := range s.removed {
-		snapshot.Add(es.RemovedVersion, es.Blob{Hash: blobHash})
+		table.Add(es.RemovedVersion, es.Blob{Hash: blobHash})
 	}
-	snapshot.Sort()
+	table.Sort()
 	s.mu.Unlock()
 
-	if do := s.afterSnapshot; do != nil {
-		s.afterSnapshot = nil
+	if do := s.afterTable; do != nil {
+		s.afterTable = nil
 		do()
 	}
-	return snapshot, d.snapshot
+	return table, d.table
 }
 
 func (s *store) Referenced(_ context.Context, hashes []hash.Hash) (es.BlobSet, error) {

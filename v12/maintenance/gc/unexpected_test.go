@@ -116,7 +116,7 @@ func TestSlowRefreshDropsNoNewList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, began := newStore(10), time.Now()
 		s.refreshTakes = 2 * orphanAge
-		s.afterSnapshot = func() { time.Sleep(time.Hour) }
+		s.afterTable = func() { time.Sleep(time.Hour) }
 		require.NoError(t, s.collector().RunOnce(t.Context()))
 		require.Equal(t, began.Add(-orphanAge), s.droppedBefore)
 	})

@@ -27,7 +27,7 @@ func (g group) key() string {
 	return keyOf(hash.Of(hashes))
 }
 
-// walk joins the lists of the data services with a snapshot of the references. It calls do with
+// walk joins the lists of the data services with a reference table. It calls do with
 // each page, and with the groups that are complete by then. It stops at the first error.
 func (c *Collector) walk(ctx context.Context, do func(page inventory.Page, unexpected []group) error) error {
 	addresses, err := c.live()
@@ -63,7 +63,7 @@ func (c *Collector) walk(ctx context.Context, do func(page inventory.Page, unexp
 	return nil
 }
 
-// findUnexpected returns the blobs of a page that no document lists. The snapshot lacks everything
+// findUnexpected returns the blobs of a page that no document lists. The reference table lacks all
 // that clients have stored since, and a pass may take hours. So it searches for those blobs again.
 func (c *Collector) findUnexpected(ctx context.Context, page inventory.Page) ([]inventory.Blob, error) {
 	unreferenced := without(page.Blobs, page.Referenced)

@@ -17,7 +17,7 @@ const groupStep = 1 << (64 - 8*groupBytes)
 // requireWalks checks how often the collector has read the references and the disks.
 func (s *store) requireWalks(t *testing.T, want int) {
 	t.Helper()
-	require.Equal(t, want, s.asked["snapshot"], "snapshots")
+	require.Equal(t, want, s.asked["table"], "tables")
 	require.Equal(t, want*len(s.shards), s.asked["list"], "lists")
 }
 
@@ -74,7 +74,7 @@ func TestNewOrphanInOldGroup(t *testing.T) {
 
 			time.Sleep(orphanAge)
 			if betweenWalks {
-				s.afterSnapshot = func() { clear(s.referenced) }
+				s.afterTable = func() { clear(s.referenced) }
 			} else {
 				clear(s.referenced)
 			}
@@ -112,11 +112,11 @@ func TestGroupSpansPages(t *testing.T) {
 	require.Equal(t, 1, s.numFirstSeen(t))
 }
 
-// TestBlobsAfterSnapshot has clients that store and delete objects during a pass. Their blobs must
+// TestBlobsAfterTable has clients that store and delete objects during a pass. Their blobs must
 // not count as unexpected orphans, or a busy store would ask for MAINTENANCE_FORCE.
-func TestBlobsAfterSnapshot(t *testing.T) {
+func TestBlobsAfterTable(t *testing.T) {
 	s := newOneDiskStore()
-	s.afterSnapshot = func() {
+	s.afterTable = func() {
 		s.add(100, ofVersion)
 		s.add(100, ofUpload)
 		s.add(100, expected)
@@ -134,7 +134,7 @@ func TestBlobsAfterSnapshot(t *testing.T) {
 func TestLongPassAddsNoAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newOneDiskStore()
-		s.afterSnapshot = func() {
+		s.afterTable = func() {
 			time.Sleep(time.Hour)
 			s.add(1, unexpected)
 		}

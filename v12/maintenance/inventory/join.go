@@ -11,44 +11,44 @@ import (
 	"gostore/common/hash"
 )
 
-// snapshotter is implemented by es.References.
-type snapshotter interface {
-	Snapshot(ctx context.Context, scope es.Scope) (*es.Snapshot, error)
+// tableReader is implemented by es.References.
+type tableReader interface {
+	ReadTable(ctx context.Context, scope es.Scope) (*es.ReferenceTable, error)
 }
 
-// Walk takes a new snapshot of the references in a scope, and joins it with the shard lists. If the
-// references do not fit into one snapshot, it takes one range of hashes at a time. A data service
+// Walk reads a new reference table for a scope, and joins it with the shard lists. If the
+// references do not fit into one table, it reads one range of hashes at a time. A data service
 // that has failed in one range is left out of the later ones.
 func Walk(
-	ctx context.Context, dataClient lister, addresses []string, references snapshotter, scope es.Scope,
+	ctx context.Context, dataClient lister, addresses []string, references tableReader, scope es.Scope,
 ) iter.Seq2[Page, error] {
 	return func(yield func(Page, error) bool) {
 		rest := scope
 		responding := addresses
 
 		for rest.From < rest.To {
-			snapshot, err := references.Snapshot(ctx, rest)
+			table, err := references.ReadTable(ctx, rest)
 			if err != nil {
 				yield(Page{}, err)
 				return
 			}
 
-			for page, err := range Join(ctx, dataClient, responding, snapshot, snapshot.From, snapshot.To) {
+			for page, err := range Join(ctx, dataClient, responding, table, table.From, table.To) {
 				if !yield(page, err) || err != nil {
 					return
 				}
 				responding = page.Addresses
 			}
-			rest.From = snapshot.To
+			rest.From = table.To
 		}
 	}
 }
 
-// Join is like Blobs, but it ends at to, and adds to each page what a snapshot says. from and to
-// must lie within the snapshot's range. The snapshot is older than the lists: a blob that it lacks
+// Join is like Blobs, but it ends at to, and adds to each page what a reference table says. from
+// and to must lie within the table's range. The table is older than the lists: a blob that it lacks
 // may be new, and one without shards may have been removed on purpose.
 func Join(
-	ctx context.Context, dataClient lister, addresses []string, snapshot *es.Snapshot, from, to string,
+	ctx context.Context, dataClient lister, addresses []string, table *es.ReferenceTable, from, to string,
 ) iter.Seq2[Page, error] {
 	return func(yield func(Page, error) bool) {
 		lists := openLists(ctx, dataClient, addresses, from)
@@ -56,14 +56,14 @@ func Join(
 
 		for next := from; next < to; {
 			// The references limit a page too, because millions of blobs may have no shard.
-			limit := min(to, snapshot.PageEnd(next, PageSize))
+			limit := min(to, table.PageEnd(next, PageSize))
 			page := takePage(lists, next, limit)
 			if len(page.Addresses) == 0 {
 				yield(Page{}, errNoLists)
 				return
 			}
 
-			page.Referenced, page.Removed = snapshot.Between(page.From, page.To)
+			page.Referenced, page.Removed = table.Between(page.From, page.To)
 			maps.DeleteFunc(page.Removed, func(blobHash hash.Hash, _ es.Reference) bool {
 				return !page.Has(blobHash)
 			})

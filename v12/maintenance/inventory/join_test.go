@@ -24,10 +24,10 @@ type joinedStore struct {
 	referenced []hash.Hash
 	removed    []hash.Hash
 
-	maxBlobs     int // of a snapshot
-	hangUpAfter  int // bytes of each list, if not 0
-	badSnapshot  int // the number of the one that fails
-	numSnapshots int
+	maxBlobs    int // of a table
+	hangUpAfter int // bytes of each list, if not 0
+	badTable    int // the number of the one that fails
+	numTables   int
 }
 
 // spread returns n sorted hashes, in 200 partitions.
@@ -58,21 +58,21 @@ func (s *joinedStore) List(_ context.Context, address, after string) (io.ReadClo
 	return io.NopCloser(io.MultiReader(&names, iotest.ErrReader(io.ErrUnexpectedEOF))), nil
 }
 
-func (s *joinedStore) Snapshot(_ context.Context, scope es.Scope) (*es.Snapshot, error) {
-	s.numSnapshots++
-	if s.numSnapshots == s.badSnapshot {
+func (s *joinedStore) ReadTable(_ context.Context, scope es.Scope) (*es.ReferenceTable, error) {
+	s.numTables++
+	if s.numTables == s.badTable {
 		return nil, errInjected
 	}
 
-	snapshot := es.NewSnapshot(scope, s.maxBlobs)
+	table := es.NewReferenceTable(scope, s.maxBlobs)
 	for _, blobHash := range s.referenced {
-		snapshot.Add(es.InVersion, es.Blob{Hash: blobHash})
+		table.Add(es.InVersion, es.Blob{Hash: blobHash})
 	}
 	for _, blobHash := range s.removed {
-		snapshot.Add(es.RemovedVersion, es.Blob{Hash: blobHash})
+		table.Add(es.RemovedVersion, es.Blob{Hash: blobHash})
 	}
-	snapshot.Sort()
-	return snapshot, nil
+	table.Sort()
+	return table, nil
 }
 
 // walk returns all pages, and checks that they leave no gap.
@@ -94,14 +94,14 @@ func (s *joinedStore) walk(t *testing.T) ([]Page, error) {
 	return pages, nil
 }
 
-// TestWalkInRanges checks that the limit on memory changes only the number of snapshots.
+// TestWalkInRanges checks that the limit on memory changes only the number of tables.
 func TestWalkInRanges(t *testing.T) {
 	all := spread(600)
-	for maxBlobs, wantSnapshots := range map[int]int{1200: 1, 400: 3} {
+	for maxBlobs, wantTables := range map[int]int{1200: 1, 400: 3} {
 		s := &joinedStore{onDisk: all[100:], referenced: all[:400], removed: all[:500], maxBlobs: maxBlobs}
 		pages, err := s.walk(t)
 		require.NoError(t, err)
-		require.Equal(t, wantSnapshots, s.numSnapshots)
+		require.Equal(t, wantTables, s.numTables)
 
 		var seen, referenced, removed []hash.Hash
 		for _, page := range pages {
@@ -121,8 +121,8 @@ func TestWalkInRanges(t *testing.T) {
 	}
 }
 
-func TestWalkNeedsEverySnapshot(t *testing.T) {
-	s := &joinedStore{referenced: spread(600), maxBlobs: 400, badSnapshot: 2}
+func TestWalkNeedsEveryTable(t *testing.T) {
+	s := &joinedStore{referenced: spread(600), maxBlobs: 400, badTable: 2}
 	_, err := s.walk(t)
 	require.ErrorIs(t, err, errInjected)
 }

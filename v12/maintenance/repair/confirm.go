@@ -8,7 +8,7 @@ import (
 	"gostore/common/hash"
 )
 
-// A count's snapshot of the references may be minutes old. What the collector has removed since
+// A count's reference table may be minutes old. What the collector has removed since
 // then looks lost, so a fresh search decides.
 
 // maxConfirmed is how many unreadable blobs share a search. While a data service is down, a count

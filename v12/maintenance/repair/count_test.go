@@ -10,8 +10,8 @@ import (
 	"gostore/common/hash"
 )
 
-// TestEachCountTakesSnapshot stores a degraded blob between two counts.
-func TestEachCountTakesSnapshot(t *testing.T) {
+// TestEachCountReadsTable stores a degraded blob between two counts.
+func TestEachCountReadsTable(t *testing.T) {
 	withLargeStore(t, 2, func(t *testing.T, s *largeStore) {
 		s.lose(s.hashes[0])
 		s.deleted[s.hashes[0]] = true
@@ -21,17 +21,17 @@ func TestEachCountTakesSnapshot(t *testing.T) {
 		clear(s.deleted)
 		require.NoError(t, s.repairer.pass(t.Context()))
 		require.False(t, s.state.Get().Redundant)
-		require.Equal(t, []string{"refresh", "snapshot", "refresh", "snapshot"}, s.requestsTo("refresh", "snapshot"))
+		require.Equal(t, []string{"refresh", "table", "refresh", "table"}, s.requestsTo("refresh", "table"))
 	})
 }
 
-// TestRemovedBlobsAreNotLost lets the collector remove many blobs after the snapshot. Others are
+// TestRemovedBlobsAreNotLost lets the collector remove many blobs after ReadTable. Others are
 // really lost, more than one search confirms.
 func TestRemovedBlobsAreNotLost(t *testing.T) {
 	const numLost = maxConfirmed + 1
 
 	withLargeStore(t, 2*maxConfirmed, func(t *testing.T, s *largeStore) {
-		s.afterSnapshot[1] = func() {
+		s.afterTable[1] = func() {
 			clear(s.held)
 			for _, blobHash := range s.hashes[numLost:] {
 				s.deleted[blobHash] = true
@@ -44,10 +44,10 @@ func TestRemovedBlobsAreNotLost(t *testing.T) {
 	})
 }
 
-// TestHalfRemovedBlobIsNotRepaired lets the collector take the first file after the snapshot.
+// TestHalfRemovedBlobIsNotRepaired lets the collector take the first file after ReadTable.
 func TestHalfRemovedBlobIsNotRepaired(t *testing.T) {
 	withLargeStore(t, 1, func(t *testing.T, s *largeStore) {
-		s.afterSnapshot[1] = func() {
+		s.afterTable[1] = func() {
 			s.deleted[s.hashes[0]] = true
 			s.lose(s.hashes[0])
 		}
@@ -84,7 +84,7 @@ func TestUnreachableBlobsNeedOneSearch(t *testing.T) {
 
 // TestIncompleteSearchFailsCount checks that a failed search does not hide a lost blob.
 func TestIncompleteSearchFailsCount(t *testing.T) {
-	for _, request := range []string{"snapshot", "search"} {
+	for _, request := range []string{"table", "search"} {
 		withLargeStore(t, 1, func(t *testing.T, s *largeStore) {
 			clear(s.held)
 			s.setFault(request, errFault)
@@ -98,26 +98,26 @@ func TestIncompleteSearchFailsCount(t *testing.T) {
 // TestSlowCountIsNotOverdue waits until the next count would end during a restore.
 func TestSlowCountIsNotOverdue(t *testing.T) {
 	withLargeStore(t, 1, func(t *testing.T, s *largeStore) {
-		s.snapshotTakes = 20 * time.Minute
+		s.readTakes = 20 * time.Minute
 		require.NoError(t, s.repairer.RunOnce(t.Context()))
 
-		time.Sleep(s.repairer.regularSpacing() + s.snapshotTakes)
+		time.Sleep(s.repairer.regularSpacing() + s.readTakes)
 		require.False(t, s.repairer.Report(t.Context()).Stale)
 	})
 }
 
 func TestSlowCountIsRetriedSoon(t *testing.T) {
 	withLargeStore(t, 1, func(t *testing.T, s *largeStore) {
-		s.snapshotTakes = time.Minute
+		s.readTakes = time.Minute
 		require.NoError(t, s.repairer.RunOnce(t.Context()))
-		s.setFault("snapshot", errFault)
+		s.setFault("table", errFault)
 		s.start(t)
 
 		time.Sleep(time.Second)
 		require.NotEmpty(t, s.state.Get().CountStopped)
-		s.setFault("snapshot", nil)
+		s.setFault("table", nil)
 
-		time.Sleep(3 * s.snapshotTakes)
+		time.Sleep(3 * s.readTakes)
 		require.Empty(t, s.state.Get().CountStopped)
 	})
 }
@@ -125,7 +125,7 @@ func TestSlowCountIsRetriedSoon(t *testing.T) {
 // TestDeadAgeStartsCount checks that a restore does not wait for the next regular count.
 func TestDeadAgeStartsCount(t *testing.T) {
 	withLargeStore(t, testQueued, func(t *testing.T, s *largeStore) {
-		s.snapshotTakes = time.Minute
+		s.readTakes = time.Minute
 		s.repairer.cfg.DeadAge = time.Minute
 		s.repairer.observer.deadAge = time.Minute
 		require.NoError(t, s.repairer.RunOnce(t.Context()))

@@ -37,7 +37,7 @@ func (s *Scrubber) closeGap(ctx context.Context) error {
 	}
 
 	if !s.state.Get().ScanGap.IsOpen() {
-		s.snapshot = nil // until then, each attempt would read the whole index
+		s.table = nil // until then, each attempt would read the whole index
 	}
 	return nil
 }

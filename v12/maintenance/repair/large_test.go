@@ -31,19 +31,19 @@ type largeStore struct {
 	deleted map[hash.Hash]bool // nothing refers to them
 	rebuilt []hash.Hash        // in order
 
-	snapshotTakes time.Duration
-	afterSnapshot map[int]func() // by the number of the snapshot, from 1
+	readTakes  time.Duration
+	afterTable map[int]func() // by the number of the table, from 1
 }
 
 // withLargeStore runs test with a new store, and with fake time.
 func withLargeStore(t *testing.T, numBlobs int, test func(t *testing.T, s *largeStore)) {
 	withStore(t, func(t *testing.T, small *fakeStore) {
 		s := &largeStore{
-			fakeStore:     small,
-			held:          map[hash.Hash][]status.File{},
-			deleted:       map[hash.Hash]bool{},
-			snapshotTakes: 5 * time.Second,
-			afterSnapshot: map[int]func(){},
+			fakeStore:  small,
+			held:       map[hash.Hash][]status.File{},
+			deleted:    map[hash.Hash]bool{},
+			readTakes:  5 * time.Second,
+			afterTable: map[int]func(){},
 		}
 		for i := range numBlobs {
 			blobHash := hash.Of([]byte(strconv.Itoa(i)))
@@ -118,27 +118,27 @@ func (s *largeStore) List(_ context.Context, address, after string) (io.ReadClos
 	return io.NopCloser(strings.NewReader(names.String())), s.request("list " + address)
 }
 
-func (s *largeStore) Snapshot(_ context.Context, scope es.Scope) (*es.Snapshot, error) {
+func (s *largeStore) ReadTable(_ context.Context, scope es.Scope) (*es.ReferenceTable, error) {
 	if scope.Fresh {
 		return nil, errFault // the index is read-only
 	}
-	if err := s.request("snapshot"); err != nil {
+	if err := s.request("table"); err != nil {
 		return nil, err
 	}
 
-	snapshot := es.NewSnapshot(scope, 10*len(s.hashes))
+	table := es.NewReferenceTable(scope, 10*len(s.hashes))
 	for _, blobHash := range s.hashes {
 		if !s.deleted[blobHash] {
-			snapshot.Add(es.InVersion, es.Blob{Hash: blobHash, Size: blobSize})
+			table.Add(es.InVersion, es.Blob{Hash: blobHash, Size: blobSize})
 		}
 	}
-	snapshot.Sort()
+	table.Sort()
 
-	time.Sleep(s.snapshotTakes)
-	if do := s.afterSnapshot[s.numRequests("snapshot")]; do != nil {
+	time.Sleep(s.readTakes)
+	if do := s.afterTable[s.numRequests("table")]; do != nil {
 		do()
 	}
-	return snapshot, nil
+	return table, nil
 }
 
 func (s *largeStore) ReferencedWithSizes(ctx context.Context, hashes []hash.Hash) (es.BlobSet, error) {

@@ -135,7 +135,7 @@ func (o *Outage) checkPage(ctx context.Context, page inventory.Page) error {
 }
 
 // recheck returns an error if one of the blobs is really at risk. A PUT, a move or the collector
-// may have been at work since the snapshot.
+// may have been at work since the reference table was read.
 func (o *Outage) recheck(ctx context.Context, blobs []inventory.Blob, sizes es.BlobSet) error {
 	var atRisk inventory.Page
 	risks := map[hash.Hash]string{}

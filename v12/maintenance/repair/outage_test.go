@@ -12,7 +12,7 @@ import (
 	"gostore/common/hash"
 )
 
-func (s *fakeStore) Snapshot(_ context.Context, scope es.Scope) (*es.Snapshot, error) {
+func (s *fakeStore) ReadTable(_ context.Context, scope es.Scope) (*es.ReferenceTable, error) {
 	if scope.Fresh {
 		if err := s.request("markers"); err != nil {
 			return nil, err
@@ -22,11 +22,11 @@ func (s *fakeStore) Snapshot(_ context.Context, scope es.Scope) (*es.Snapshot, e
 		return nil, err
 	}
 
-	snapshot := es.NewSnapshot(scope, 1)
+	table := es.NewReferenceTable(scope, 1)
 	if !s.isOrphan {
-		snapshot.Add(es.InVersion, es.Blob{Hash: s.hash, Size: blobSize})
+		table.Add(es.InVersion, es.Blob{Hash: s.hash, Size: blobSize})
 	}
-	return snapshot, nil
+	return table, nil
 }
 
 func (s *fakeStore) ReferencedNow(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error) {
@@ -116,8 +116,8 @@ func TestOutageForeseesMoves(t *testing.T) {
 	})
 }
 
-// TestOutageAfterManyRemovals has a snapshot with blobs that the collector has removed since. They must
-// neither cause a no, nor hide a lost blob, nor each cost new markers.
+// TestOutageAfterManyRemovals has a table with blobs that the collector has removed since.
+// They must neither cause a no, nor hide a lost blob, nor each cost new markers.
 func TestOutageAfterManyRemovals(t *testing.T) {
 	withStore(t, func(t *testing.T, s *fakeStore) {
 		clear(s.files)
@@ -129,6 +129,6 @@ func TestOutageAfterManyRemovals(t *testing.T) {
 
 		aged.now = es.BlobSet{hash.Hash{255}: {}}
 		require.ErrorContains(t, s.countWithout(t, "0", func() {}), "cannot be read even now")
-		require.Equal(t, 2, aged.numSnapshots, "each question needs its own snapshot")
+		require.Equal(t, 2, aged.numTables, "each question needs its own table")
 	})
 }

@@ -98,7 +98,7 @@ type references interface {
 	Refresh(ctx context.Context) error
 	Referenced(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	ReferencedWithSizes(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
-	Snapshot(ctx context.Context, scope es.Scope) (*es.Snapshot, error)
+	ReadTable(ctx context.Context, scope es.Scope) (*es.ReferenceTable, error)
 	ReferencedNow(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	Referrers(ctx context.Context, blobHash hash.Hash, limit int) ([]es.Metadata, error)
 }

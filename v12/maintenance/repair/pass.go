@@ -241,8 +241,8 @@ func (r *Repairer) doJobs(ctx context.Context, cluster *clusterState, queues []*
 			return nil
 		})
 
-		// The search for jobs counts half. So a snapshot alone does not use up the time, but the
-		// checks go on even if a worker is always free.
+		// The search for jobs counts half. So reading the references alone does not use up the
+		// time, but the checks go on even if a worker is always free.
 		searched := found.Sub(lastStarted)
 		untilCheck -= time.Since(found) + searched/2
 		lastStarted = time.Now()

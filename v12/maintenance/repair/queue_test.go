@@ -19,7 +19,7 @@ func TestRestoreTakesThreeWalks(t *testing.T) {
 			require.NoError(t, s.repairer.RunOnce(t.Context()))
 			require.True(t, s.state.Get().Redundant)
 			require.Len(t, s.rebuilt, len(s.hashes))
-			require.Equal(t, 3, s.numRequests("snapshot"), "%d times the limit", multiple)
+			require.Equal(t, 3, s.numRequests("table"), "%d times the limit", multiple)
 			require.Equal(t, 3*7, s.numRequests("list"))
 			require.Equal(t, 7, s.numRequests("locate"))
 		})
@@ -37,7 +37,7 @@ func TestRebalanceTakesFiveWalks(t *testing.T) {
 
 			require.NoError(t, s.repairer.RunOnce(t.Context()))
 			require.True(t, s.state.Get().AtHome)
-			require.Equal(t, 5, s.numRequests("snapshot"), "%d times the limit", multiple)
+			require.Equal(t, 5, s.numRequests("table"), "%d times the limit", multiple)
 		})
 	}
 }
@@ -48,7 +48,7 @@ func TestFewJobsNeedNoWalk(t *testing.T) {
 
 		require.NoError(t, s.repairer.pass(t.Context()))
 		require.Len(t, s.rebuilt, testQueued)
-		require.Equal(t, 1, s.numRequests("snapshot"))
+		require.Equal(t, 1, s.numRequests("table"))
 	})
 }
 
@@ -57,11 +57,11 @@ func TestLeastSafeBlobsComeFirst(t *testing.T) {
 		leastSafe := s.hashes[70:]
 		s.lose(s.hashes...)
 		s.lose(leastSafe...)
-		s.snapshotTakes = time.Minute
+		s.readTakes = time.Minute
 
 		require.NoError(t, s.repairer.RunOnce(t.Context()))
 		require.Subset(t, s.rebuilt[:len(leastSafe)+testQueued], leastSafe)
-		require.Equal(t, 4, s.numRequests("snapshot"))
+		require.Equal(t, 4, s.numRequests("table"))
 	})
 }
 
@@ -89,8 +89,8 @@ func TestFailedJobsComeLast(t *testing.T) {
 func TestWalkSeesChanges(t *testing.T) {
 	withLargeStore(t, 20, func(t *testing.T, s *largeStore) {
 		s.lose(s.hashes...)
-		s.afterSnapshot[1] = func() { s.deleted[s.hashes[19]] = true }
-		s.afterSnapshot[2] = func() { s.lose(s.hashes[18]) }
+		s.afterTable[1] = func() { s.deleted[s.hashes[19]] = true }
+		s.afterTable[2] = func() { s.lose(s.hashes[18]) }
 
 		require.NoError(t, s.repairer.pass(t.Context()))
 		require.ElementsMatch(t, s.hashes[:19], s.rebuilt)
@@ -101,8 +101,8 @@ func TestWalkSeesChanges(t *testing.T) {
 func TestFailedWalkIsRetried(t *testing.T) {
 	withLargeStore(t, 40, func(t *testing.T, s *largeStore) {
 		s.lose(s.hashes[:20]...)
-		s.afterSnapshot[2] = func() { s.setFault("list 2", errFault) }
-		s.afterSnapshot[3] = func() { s.setFault("list 2", nil) }
+		s.afterTable[2] = func() { s.setFault("list 2", errFault) }
+		s.afterTable[3] = func() { s.setFault("list 2", nil) }
 
 		require.NoError(t, s.repairer.RunOnce(t.Context()))
 		require.True(t, s.state.Get().Redundant)
@@ -118,7 +118,7 @@ func TestWalkWaitsForReaders(t *testing.T) {
 		}
 		s.start(t)
 
-		time.Sleep(2*s.snapshotTakes + removalDelay - time.Millisecond)
+		time.Sleep(2*s.readTakes + removalDelay - time.Millisecond)
 		require.EqualValues(t, testQueued, s.state.Get().Surplus)
 
 		time.Sleep(time.Second)
@@ -187,8 +187,8 @@ func TestInterruptedWalkGoesOn(t *testing.T) {
 func TestSlowWalkIsWatched(t *testing.T) {
 	withLargeStore(t, 20, func(t *testing.T, s *largeStore) {
 		s.lose(s.hashes...)
-		s.afterSnapshot[1] = func() { s.snapshotTakes *= 3 }
-		s.afterSnapshot[2] = func() { s.setFault("clock 2", errFault) }
+		s.afterTable[1] = func() { s.readTakes *= 3 }
+		s.afterTable[2] = func() { s.setFault("clock 2", errFault) }
 
 		require.NoError(t, s.repairer.pass(t.Context()))
 		require.Len(t, s.rebuilt, testQueued+1)

@@ -39,8 +39,8 @@ type Scrubber struct {
 	state      *status.State
 	log        *slog.Logger
 
-	gapFailed time.Time    // when closeGap last got no further
-	snapshot  *es.Snapshot // of the references around the last page, or nil
+	gapFailed time.Time          // when closeGap last got no further
+	table     *es.ReferenceTable // of the references around the last page, or nil
 }
 
 // NewScrubber returns a Scrubber that finds corrupt files for repairer. The two may run
@@ -103,7 +103,7 @@ func (s *Scrubber) RunOnce(ctx context.Context) error {
 		}
 		cursor = next
 	}
-	s.snapshot = nil
+	s.table = nil
 
 	s.state.Update(func(r *status.Report) {
 		r.Scans++

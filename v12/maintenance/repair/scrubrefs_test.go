@@ -14,25 +14,25 @@ import (
 	"gostore/common/hash"
 )
 
-// agedReferences has snapshots that differ from what a search finds now.
+// agedReferences has tables that differ from what a search finds now.
 type agedReferences struct {
 	references
 	then es.BlobSet
 	now  es.BlobSet
 
-	numSnapshots int
-	numSearched  int // hashes
-	numMarked    int // calls that write markers
+	numTables   int
+	numSearched int // hashes
+	numMarked   int // calls that write markers
 }
 
-func (a *agedReferences) Snapshot(_ context.Context, scope es.Scope) (*es.Snapshot, error) {
-	a.numSnapshots++
-	snapshot := es.NewSnapshot(scope, len(a.then))
+func (a *agedReferences) ReadTable(_ context.Context, scope es.Scope) (*es.ReferenceTable, error) {
+	a.numTables++
+	table := es.NewReferenceTable(scope, len(a.then))
 	for blobHash := range a.then {
-		snapshot.Add(es.InVersion, es.Blob{Hash: blobHash, Size: blobSize})
+		table.Add(es.InVersion, es.Blob{Hash: blobHash, Size: blobSize})
 	}
-	snapshot.Sort()
-	return snapshot, nil
+	table.Sort()
+	return table, nil
 }
 
 func (a *agedReferences) ReferencedWithSizes(ctx context.Context, hashes []hash.Hash) (es.BlobSet, error) {
@@ -58,20 +58,20 @@ func oneInEachPartition() es.BlobSet {
 	return blobs
 }
 
-// TestScanReadsBlobsNewerThanItsSnapshot checks that such a blob does not stay unread for a month.
-func TestScanReadsBlobsNewerThanItsSnapshot(t *testing.T) {
+// TestScanReadsBlobsNewerThanItsTable checks that such a blob does not stay unread for a month.
+func TestScanReadsBlobsNewerThanItsTable(t *testing.T) {
 	withStore(t, func(t *testing.T, s *fakeStore) {
 		scrubber := NewScrubber(ScrubConfig{Interval: time.Hour, Rate: testRate}, s.repairer)
 		scrubber.references = &agedReferences{now: es.BlobSet{s.hash: {Size: blobSize}}}
 
 		require.NoError(t, scrubber.RunOnce(t.Context()))
 		require.EqualValues(t, rs.Shards, s.state.Get().Shards)
-		require.Nil(t, scrubber.snapshot, "it stays in memory until the next scan")
+		require.Nil(t, scrubber.table, "it stays in memory until the next scan")
 	})
 }
 
-// TestScanSharesSnapshots checks that a page costs neither a snapshot nor a search for its blobs.
-func TestScanSharesSnapshots(t *testing.T) {
+// TestScanSharesTables checks that a page costs neither a table nor a search for its blobs.
+func TestScanSharesTables(t *testing.T) {
 	aged := &agedReferences{then: oneInEachPartition()}
 	scrubber := &Scrubber{references: aged}
 
@@ -86,12 +86,12 @@ func TestScanSharesSnapshots(t *testing.T) {
 		require.EqualValues(t, blobSize, referenced[hash.Hash{partition}].Size)
 	}
 
-	require.Equal(t, 16, aged.numSnapshots)
+	require.Equal(t, 16, aged.numTables)
 	require.Zero(t, aged.numSearched)
 }
 
-// TestScanRenewsOutdatedSnapshot has many blobs that the snapshot lacks: orphans, or newer ones.
-func TestScanRenewsOutdatedSnapshot(t *testing.T) {
+// TestScanRenewsOutdatedTable has many blobs that the table lacks: orphans, or newer ones.
+func TestScanRenewsOutdatedTable(t *testing.T) {
 	page := inventory.Page{From: "00", To: "01"}
 	newer := es.BlobSet{}
 	for i := range maxNewer + 1 {
@@ -100,13 +100,13 @@ func TestScanRenewsOutdatedSnapshot(t *testing.T) {
 		newer[blobHash] = es.Reference{Size: blobSize}
 	}
 
-	for wantSnapshots, now := range map[int]es.BlobSet{1: nil, 2: newer} {
+	for wantTables, now := range map[int]es.BlobSet{1: nil, 2: newer} {
 		aged := &agedReferences{now: now}
 		scrubber := &Scrubber{references: aged}
 		for range 2 {
 			_, err := scrubber.referencedIn(t.Context(), page)
 			require.NoError(t, err)
 		}
-		require.Equal(t, wantSnapshots, aged.numSnapshots)
+		require.Equal(t, wantTables, aged.numTables)
 	}
 }

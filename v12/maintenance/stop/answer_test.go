@@ -131,10 +131,10 @@ func (s *store) List(_ context.Context, address, _ string) (io.ReadCloser, error
 	return io.NopCloser(strings.NewReader(list)), nil
 }
 
-func (s *store) Snapshot(_ context.Context, scope es.Scope) (*es.Snapshot, error) {
-	snapshot := es.NewSnapshot(scope, 1)
-	snapshot.Add(es.InVersion, s.blob)
-	return snapshot, nil
+func (s *store) ReadTable(_ context.Context, scope es.Scope) (*es.ReferenceTable, error) {
+	table := es.NewReferenceTable(scope, 1)
+	table.Add(es.InVersion, s.blob)
+	return table, nil
 }
 
 func (s *store) ReferencedNow(context.Context, []hash.Hash) (es.BlobSet, error) {
