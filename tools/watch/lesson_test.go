@@ -21,6 +21,8 @@ import (
 	"gostore/tools/cluster"
 	"gostore/tools/console"
 	"gostore/tools/course"
+	"gostore/tools/docpath"
+	"gostore/tools/locale"
 )
 
 // withoutStore returns a page that can render lessons, although nothing runs.
@@ -155,6 +157,76 @@ func TestOutputAppearsWhileCommandRuns(t *testing.T) {
 	require.NoError(t, page.Close())
 }
 
+// setLesson replaces the lesson of chapter 1 with this text, in both languages.
+func (p *Page) setLesson(t *testing.T, text string) {
+	t.Helper()
+	for _, language := range []string{"en", "zh"} {
+		file := filepath.Join(p.root, docpath.In(language, docpath.Lesson("v1")))
+		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	}
+}
+
+// runFirst runs the first command of the lesson, as its button on the page in this language does.
+func (p *Page) runFirst(t *testing.T, language string) result {
+	t.Helper()
+	l, err := p.lesson(language, "lesson1.html")
+	require.NoError(t, err)
+
+	status, body := p.send(t, "lesson/"+l.Hash+"/0")
+	require.Equal(t, http.StatusOK, status, body)
+
+	var done result
+	lines := strings.Split(strings.TrimSpace(body), "\n")
+	require.NoError(t, json.Unmarshal([]byte(lines[len(lines)-1]), &done))
+	require.Empty(t, done.Error)
+	return done
+}
+
+// TestFailedCommandGetsNoTick checks that the exit status decides if the lesson shows no output.
+func TestFailedCommandGetsNoTick(t *testing.T) {
+	page, _ := openPage(t, nil)
+	page.root = t.TempDir()
+
+	for name, c := range map[string]struct {
+		block  string
+		failed bool
+	}{
+		"any output, succeeds": {"sh\necho started", false},
+		"any output, fails":    {"sh\necho no space; false", true},
+		"no output, succeeds":  {"console\n$ true", false},
+		"no output, fails":     {"console\n$ false", true},
+		"fails on purpose":     {"console\n$ echo refused; false\nrefused", false},
+	} {
+		page.setLesson(t, "```"+c.block+"\n```\n")
+		done := page.runFirst(t, "en")
+		require.Equal(t, !c.failed, done.Same, name)
+		require.Equal(t, c.failed, done.Failed, name)
+	}
+	require.NoError(t, page.Close())
+}
+
+// TestProgramsSpeakLanguageOfPage switches the page's language between commands in the same shell.
+// Our programs must follow, whatever the locale is.
+func TestProgramsSpeakLanguageOfPage(t *testing.T) {
+	page, _ := openPage(t, nil)
+	page.root = t.TempDir()
+	page.setLesson(t, "```sh\nprintenv "+locale.Variable+"\n```\n")
+
+	for _, language := range []string{"zh", "en", "zh"} {
+		printed := page.runFirst(t, language).Printed
+
+		t.Run(language, func(t *testing.T) {
+			t.Setenv(locale.Variable, strings.TrimSpace(printed))
+			for _, readersLocale := range []string{"C", "zh_CN.UTF-8"} {
+				t.Setenv("LC_ALL", readersLocale)
+				require.Equal(t, language, locale.Language())
+			}
+		})
+	}
+	require.NoError(t, page.Close())
+}
+
 // TestStop checks that a canceled command ends together with the processes that it started, and that the next command
 // gets a new shell.
 func TestStop(t *testing.T) {
@@ -164,7 +236,7 @@ func TestStop(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended, ignore := make(chan error, 1), func(string) {}
 	go func() {
-		_, err := page.typeIn(ctx, command{Step: console.Step{Command: "sleep 1000 >" + pipe + " & wait"}}, ignore)
+		_, err := page.typeIn(ctx, command{Step: console.Step{Command: "sleep 1000 >" + pipe + " & wait"}}, "en", ignore)
 		ended <- err
 	}()
 	running, err := os.Open(pipe) // returns when sleep has it open too
@@ -175,7 +247,7 @@ func TestStop(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorIs(t, <-ended, context.Canceled)
 	again := command{Step: console.Step{Command: "echo again", Want: []string{"again"}}}
-	done, err := page.typeIn(t.Context(), again, ignore)
+	done, err := page.typeIn(t.Context(), again, "en", ignore)
 	require.NoError(t, err)
 	require.True(t, done.Same, done.Printed)
 	require.NoError(t, page.Close())
