@@ -16,13 +16,16 @@ import (
 // beat is the interval at which a slow gate forwards bytes.
 const beat = 20 * time.Millisecond
 
+// noLimit is the value of Gate.left while any number of bytes may pass.
+const noLimit = -1
+
 // Gate forwards bytes in both directions. Its methods may be called by several goroutines
 // concurrently; they apply to existing and future connections.
 type Gate struct {
 	Address string // where it listens, host:port
 
 	servers []string
-	done    chan struct{} // closed at the end
+	done    chan struct{} // closed at the end of the test
 
 	mu      sync.Mutex
 	rate    int           // bytes a second per connection and direction; 0: unlimited
@@ -51,8 +54,14 @@ func listen(t *testing.T) net.Listener {
 }
 
 func open(t *testing.T, listener net.Listener, servers []string) *Gate {
-	g := &Gate{Address: listener.Addr().String(), servers: servers, done: make(chan struct{}), left: -1,
-		changed: make(chan struct{})}
+	g := &Gate{
+		Address: listener.Addr().String(),
+		servers: servers,
+		done:    make(chan struct{}),
+		left:    noLimit,
+		changed: make(chan struct{}),
+	}
+
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		for {
@@ -63,6 +72,7 @@ func open(t *testing.T, listener net.Listener, servers []string) *Gate {
 			serving.Go(func() { g.pass(client) })
 		}
 	})
+
 	t.Cleanup(func() {
 		require.NoError(t, listener.Close())
 		close(g.done)
@@ -72,10 +82,10 @@ func open(t *testing.T, listener net.Listener, servers []string) *Gate {
 }
 
 // Open forwards everything, including what was held back while the gate was shut.
-func (g *Gate) Open() { g.set(0, -1, false) }
+func (g *Gate) Open() { g.set(0, noLimit, false) }
 
 // Slow limits each connection and direction to rate bytes a second.
-func (g *Gate) Slow(rate int) { g.set(rate, -1, false) }
+func (g *Gate) Slow(rate int) { g.set(rate, noLimit, false) }
 
 // CutAfter forwards n more bytes and then cuts every connection that receives data.
 func (g *Gate) CutAfter(n int64) { g.set(0, n, true) }
@@ -83,8 +93,8 @@ func (g *Gate) CutAfter(n int64) { g.set(0, n, true) }
 // ShutAfter forwards n more bytes and then none. Connections are still accepted.
 func (g *Gate) ShutAfter(n int64) { g.set(0, n, false) }
 
-// Traffic returns how many connections clients have opened, and how many bytes have passed in both directions. Bytes
-// that could not be forwarded do not count.
+// Traffic returns how many connections clients have opened, and how many bytes have passed in both
+// directions. Bytes that could not be forwarded do not count.
 func (g *Gate) Traffic() (connections int, bytes int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -94,29 +104,42 @@ func (g *Gate) Traffic() (connections int, bytes int64) {
 func (g *Gate) set(rate int, left int64, cuts bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.rate, g.left, g.cuts = rate, left, cuts
-	close(g.changed)
+
+	g.rate = rate
+	g.left = left
+	g.cuts = cuts
+
+	close(g.changed) // wakes the connections that have stalled
 	g.changed = make(chan struct{})
 }
 
 // pass forwards a connection until either side closes it, or the gate is closed.
 func (g *Gate) pass(client net.Conn) {
-	g.mu.Lock()
-	g.opened++
-	g.mu.Unlock()
+	g.countConnection()
+
 	upstream := g.dial()
 	if upstream == nil {
 		_ = client.Close() // the client sees a closed connection too
 		return
 	}
+
 	over := make(chan struct{})
-	hangUp := sync.OnceFunc(func() {
+	hangUp := sync.OnceFunc(func() { // ends both copies
 		close(over)
-		_, _ = client.Close(), upstream.Close() // ends both copies
+		_ = client.Close()
+		_ = upstream.Close()
 	})
+
 	var copying sync.WaitGroup
-	copying.Go(func() { defer hangUp(); g.copy(upstream, client, over) })
-	copying.Go(func() { defer hangUp(); g.copy(client, upstream, over) })
+	copying.Go(func() {
+		defer hangUp()
+		g.copy(upstream, client, over)
+	})
+	copying.Go(func() {
+		defer hangUp()
+		g.copy(client, upstream, over)
+	})
+
 	select {
 	case <-g.done:
 		hangUp()
@@ -135,6 +158,7 @@ func (g *Gate) dial() net.Conn {
 	return nil
 }
 
+// copy forwards one direction of a connection, until it ends or the gate cuts it.
 func (g *Gate) copy(to io.Writer, from io.Reader, over <-chan struct{}) {
 	buffer := make([]byte, 256<<10)
 	for {
@@ -142,37 +166,44 @@ func (g *Gate) copy(to io.Writer, from io.Reader, over <-chan struct{}) {
 		if err != nil {
 			return
 		}
-		for rest := buffer[:n]; len(rest) > 0; {
-			n, cut := g.admit(len(rest), over)
-			if cut {
-				return
-			}
-			written, err := to.Write(rest[:n])
-			g.count(written)
-			if err != nil {
-				return
-			}
-			rest = rest[n:]
+		if !g.forward(to, buffer[:n], over) {
+			return
 		}
 	}
 }
 
-// admit waits until some of n bytes may pass, and returns how many. If cut is true, the connection must be closed
-// instead.
+// forward writes data as fast as the gate allows. It reports whether all of it has passed.
+func (g *Gate) forward(to io.Writer, data []byte, over <-chan struct{}) bool {
+	for len(data) > 0 {
+		admitted, cut := g.admit(len(data), over)
+		if cut {
+			return false
+		}
+
+		written, err := to.Write(data[:admitted])
+		g.countBytes(written)
+		if err != nil {
+			return false
+		}
+		data = data[admitted:]
+	}
+	return true
+}
+
+// admit waits until some of n bytes may pass, and returns how many.
+// If cut is true, the connection must be closed instead.
 func (g *Gate) admit(n int, over <-chan struct{}) (admitted int, cut bool) {
 	for {
-		if rate := g.pace(); rate > 0 {
-			start := time.Now()
-			select {
-			case <-time.After(beat):
-			case <-over:
-			}
-			return min(n, int(max(1, int64(rate)*int64(time.Since(start))/int64(time.Second)))), false
+		if rate := g.currentRate(); rate > 0 {
+			allowed := awaitBeat(rate, over)
+			return min(n, allowed), false
 		}
+
 		admitted, cut, changed := g.take(n)
 		if admitted > 0 || cut {
 			return admitted, cut
 		}
+
 		select {
 		case <-changed:
 		case <-over:
@@ -181,26 +212,50 @@ func (g *Gate) admit(n int, over <-chan struct{}) (admitted int, cut bool) {
 	}
 }
 
-func (g *Gate) count(n int) {
+// awaitBeat waits for one beat. It returns how many bytes the rate allows for the time that has
+// really passed, but at least one.
+func awaitBeat(rate int, over <-chan struct{}) int {
+	start := time.Now()
+	select {
+	case <-time.After(beat):
+	case <-over:
+	}
+	waited := time.Since(start)
+
+	allowed := int64(rate) * int64(waited) / int64(time.Second)
+	return int(max(1, allowed))
+}
+
+func (g *Gate) countConnection() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.opened++
+}
+
+func (g *Gate) countBytes(n int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.passed += int64(n)
 }
 
-func (g *Gate) pace() (rate int) {
+func (g *Gate) currentRate() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.rate
 }
 
-// take returns how many of n bytes may pass now. After 0 and false, wait until changed is closed.
+// take returns how many of n bytes may pass now.
+// If none may pass and cut is false, the caller waits until changed is closed.
 func (g *Gate) take(n int) (taken int, cut bool, changed <-chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	if g.left < 0 {
 		return n, false, g.changed
 	}
+
 	taken = int(min(int64(n), g.left))
 	g.left -= int64(taken)
-	return taken, taken == 0 && g.cuts, g.changed
+	cut = taken == 0 && g.cuts
+	return taken, cut, g.changed
 }

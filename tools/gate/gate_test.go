@@ -25,6 +25,7 @@ func newEcho(t *testing.T) *Gate {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = listener.Close() }) // for this test only
+
 	go func() {
 		for {
 			conn, err := listener.Accept()
@@ -61,9 +62,11 @@ func TestShutAfterAcceptsAndHolds(t *testing.T) {
 	g := newEcho(t)
 	g.ShutAfter(5)
 	conn := dial(t, g)
+
 	say(t, conn, 10)
 	require.NoError(t, conn.SetReadDeadline(time.Now().Add(50*time.Millisecond)))
 	require.ErrorIs(t, hears(conn, 1), os.ErrDeadlineExceeded)
+
 	g.Open()
 	require.NoError(t, conn.SetReadDeadline(time.Now().Add(10*time.Second)))
 	require.NoError(t, hears(conn, 10))
@@ -72,7 +75,9 @@ func TestShutAfterAcceptsAndHolds(t *testing.T) {
 func TestSlow(t *testing.T) {
 	g := newEcho(t)
 	g.Slow(10_000)
-	conn, start := dial(t, g), time.Now()
+	conn := dial(t, g)
+
+	start := time.Now()
 	say(t, conn, 2000)
 	require.NoError(t, hears(conn, 2000))
 	require.Greater(t, time.Since(start), 150*time.Millisecond)
@@ -80,13 +85,17 @@ func TestSlow(t *testing.T) {
 
 func TestCutAfter(t *testing.T) {
 	g := newEcho(t)
-	conn, later := dial(t, g), dial(t, g)
+	conn := dial(t, g)
+	later := dial(t, g)
+
 	g.CutAfter(150) // 100 bytes to the server, and 50 back
 	say(t, conn, 100)
 	require.NoError(t, hears(conn, 50))
 	require.Error(t, hears(conn, 1))
+
 	say(t, later, 1)
 	require.Error(t, hears(later, 1))
+
 	g.Open()
 	conn = dial(t, g)
 	say(t, conn, 1)

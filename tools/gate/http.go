@@ -28,21 +28,25 @@ const (
 
 const delay = 300 * time.Millisecond
 
-// HTTP starts a proxy in front of a server. The proxy runs until the end of the test. set changes the fault; nil means
-// none. The fault may be called concurrently. It does not see the checks that chapter 12 sends to Elasticsearch
-// nodes in the background.
+// HTTP starts a proxy in front of a server. The proxy runs until the end of the test. set changes
+// the fault; nil means none. The fault may be called concurrently. It does not see the checks that
+// chapter 12 sends to Elasticsearch nodes in the background.
 func HTTP(t testing.TB, server string) (address string, set func(Fault)) {
 	target, err := url.Parse(server)
 	require.NoError(t, err)
+
 	p := &httpProxy{next: NewProxy(target)}
 	proxy := httptest.NewServer(p)
-	t.Cleanup(func() { proxy.CloseClientConnections(); proxy.Close() })
+	t.Cleanup(func() {
+		proxy.CloseClientConnections()
+		proxy.Close()
+	})
 	return proxy.URL, p.set
 }
 
-// NewProxy returns a reverse proxy that reads a request's whole body before it forwards it. net/http
-// closes that body when the response begins. A plain proxy may not have seen its end by then, and
-// would break off the response.
+// NewProxy returns a reverse proxy that reads a request's whole body before it forwards it.
+// net/http closes that body when the response begins.
+// A plain proxy may not have seen its end by then, and would break off the response.
 func NewProxy(target *url.URL) *httputil.ReverseProxy {
 	rewrite := func(r *httputil.ProxyRequest) {
 		r.SetURL(target)
@@ -75,36 +79,41 @@ func (p *httpProxy) set(f Fault) {
 }
 
 func (p *httpProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	status, answer := p.askFault(r)
+
+	switch status {
+	case 0:
+		p.next.ServeHTTP(w, r)
+	case Twice:
+		p.serveTwice(w, r)
+	case Lost:
+		p.next.ServeHTTP(httptest.NewRecorder(), r)
+		panic(http.ErrAbortHandler)
+	case HangUp:
+		panic(http.ErrAbortHandler)
+	case Slow:
+		p.serveSlowly(w, r)
+	default:
+		writeAnswer(w, status, answer)
+	}
+}
+
+// askFault returns the current fault's answer to a request. Without a fault, the status is 0.
+func (p *httpProxy) askFault(r *http.Request) (status int, answer string) {
 	p.mu.Lock()
 	fault := p.fault
 	p.mu.Unlock()
 
-	status, answer := 0, ""
-	if fault != nil && r.Header.Get("X-Opaque-Id") != "node-check" {
-		body := bufferBody(r)
-		status, answer = fault(r, string(body))
+	isNodeCheck := r.Header.Get("X-Opaque-Id") == "node-check"
+	if fault == nil || isNodeCheck {
+		return 0, ""
 	}
-	switch status {
-	case 0:
-		p.next.ServeHTTP(w, r)
-		return
-	case Twice:
-		p.twice(w, r)
-		return
-	case Lost:
-		p.next.ServeHTTP(httptest.NewRecorder(), r)
-		fallthrough
-	case HangUp:
-		panic(http.ErrAbortHandler)
-	case Slow:
-		status, answer = p.slow(r)
-	}
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_, _ = io.WriteString(w, answer) // the client may have left
+
+	body := bufferBody(r)
+	return fault(r, string(body))
 }
 
-func (p *httpProxy) twice(w http.ResponseWriter, r *http.Request) {
+func (p *httpProxy) serveTwice(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body) // it is in memory
 	for _, to := range []http.ResponseWriter{httptest.NewRecorder(), w} {
 		again := r.Clone(r.Context())
@@ -113,19 +122,26 @@ func (p *httpProxy) twice(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (p *httpProxy) slow(r *http.Request) (status int, answer string) {
-	answered := httptest.NewRecorder()
+func (p *httpProxy) serveSlowly(w http.ResponseWriter, r *http.Request) {
+	response := httptest.NewRecorder()
 	r.Header.Del("Accept-Encoding") // the proxy decompresses
-	p.next.ServeHTTP(answered, r)
+	p.next.ServeHTTP(response, r)
+
 	select {
 	case <-r.Context().Done():
 	case <-time.After(delay):
 	}
-	return answered.Code, answered.Body.String()
+	writeAnswer(w, response.Code, response.Body.String())
 }
 
-// Unacknowledged is the fault of an Elasticsearch primary that is cut off from its replica: it carries out writes to
-// an index, and shows them to reads, but acknowledges none.
+func writeAnswer(w http.ResponseWriter, status int, answer string) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_, _ = io.WriteString(w, answer) // the client may have left
+}
+
+// Unacknowledged is the fault of an Elasticsearch primary that is cut off from its replica: it
+// carries out writes to an index, and shows them to reads, but acknowledges none.
 func Unacknowledged(index string) Fault {
 	return func(r *http.Request, _ string) (int, string) {
 		isWrite := r.Method == http.MethodPut || strings.HasSuffix(r.URL.Path, "/_bulk")
