@@ -32,11 +32,16 @@ func (c *Cluster) adminProcess() *Process {
 	return p
 }
 
-// DeleteMetadataCommand returns a shell command that does what stack.DeleteIndices does for this store. It is
-// for the servers that package stack starts: Elasticsearch 8 and later would refuse its pattern.
+// DeleteMetadataCommand returns a shell command that does what stack.DeleteIndices does for this
+// store. It is for the servers that package stack starts:
+// Elasticsearch 8 and later would refuse its pattern.
 func (c *Cluster) DeleteMetadataCommand() string {
-	url, pattern := c.cfg.Servers.URLs().Elasticsearch, c.Index()+"*"
-	return `curl -sS -w '\n' -X DELETE ` + Quote(url+"/"+pattern) + " " + Quote(url+"/_index_template/"+pattern)
+	url := c.cfg.Servers.URLs().Elasticsearch
+	pattern := c.Index() + "*"
+
+	indices := Quote(url + "/" + pattern)
+	templates := Quote(url + "/_index_template/" + pattern)
+	return `curl -sS -w '\n' -X DELETE ` + indices + " " + templates
 }
 
 // NeedsRecovery reports whether a service's message says that the metadata is lost or outdated.
@@ -44,27 +49,33 @@ func NeedsRecovery(message string) bool {
 	return strings.Contains(message, `run "gostore-admin recover"`)
 }
 
-// StartedLost reports whether the services were waiting for a recovery when Start returned. See Config.MayBeLost.
+// StartedLost reports whether the services were waiting for a recovery when Start returned.
+// See Config.MayBeLost.
 func (c *Cluster) StartedLost() bool { return c.lost }
 
-// resumeUnlessLost is Resume, but stops waiting as soon as an API service asks for a recovery.
-func (c *Cluster) resumeUnlessLost(ctx context.Context) error {
-	return c.resume(ctx, func(ctx context.Context, group []*Process) error {
-		ctx, cancel := context.WithCancel(ctx)
-		var asking sync.WaitGroup
-		asking.Go(func() {
-			defer cancel()
-			c.lost = c.API[0].awaitLost(ctx) == nil
-		})
-		err := awaitHealthy(ctx, group)
-		cancel()
-		if asking.Wait(); c.lost {
-			return nil
-		}
-		return err
+// awaitHealthyOrLost is like awaitHealthy, but it also succeeds as soon as the first API service
+// asks for a recovery. It records that in c.lost.
+func (c *Cluster) awaitHealthyOrLost(ctx context.Context, processes []*Process) error {
+	ctx, cancel := context.WithCancel(ctx)
+
+	var asking sync.WaitGroup
+	asking.Go(func() {
+		defer cancel()
+		err := c.API[0].awaitLost(ctx)
+		c.lost = err == nil
 	})
+
+	err := awaitHealthy(ctx, processes)
+	cancel()
+	asking.Wait()
+
+	if c.lost {
+		return nil
+	}
+	return err
 }
 
+// awaitLost waits until the service reports that the metadata needs a recovery.
 func (p *Process) awaitLost(ctx context.Context) error {
 	return poll(ctx, func() (again bool, err error) {
 		if err := p.healthy(ctx); err != nil && NeedsRecovery(err.Error()) {

@@ -1,5 +1,5 @@
-// Package cluster runs a chapter's programs as separate processes, each with its own port and STORE_ROOT. Tests,
-// and the page that startup.sh serves, stop, kill and freeze them.
+// Package cluster runs a chapter's programs as separate processes, each with its own port and
+// STORE_ROOT. Tests, and the page that startup.sh serves, stop, kill and freeze them.
 package cluster
 
 import (
@@ -30,37 +30,47 @@ const healthTimeout = 30 * time.Second
 type Config struct {
 	Chapter string // directory of the chapter's module
 	Dir     string // STORE_ROOTs are Dir/1, Dir/2, …; logs are in Dir/log
-	// DataServices and APIServices are the addresses to listen on, host:port, one per service. A chapter that is one
-	// program (see Single) uses the first of APIServices.
+
+	// DataServices and APIServices are the addresses to listen on, host:port, one per service. A
+	// chapter that is one program (see Single) uses the first of APIServices.
 	DataServices, APIServices []string
-	// Maintenance is the address of the maintenance program (see HasMaintenance). If empty, it does not run.
+	// Maintenance is the address of the maintenance program (see HasMaintenance).
+	// If empty, it does not run.
 	Maintenance string
-	// S3 are the addresses for S3 requests, in the order of APIServices (see HasS3). If empty, there is no S3.
+	// S3 are the addresses for S3 requests, in the order of APIServices (see HasS3).
+	// If empty, there is no S3.
 	S3 []string
+
 	// AccountsKey is ACCOUNTS_KEY (see HasAccounts).
 	AccountsKey string
-	// RootKey and RootSecret are the root account. If RootKey is empty, the secret is random, and is kept in Dir.
+	// RootKey and RootSecret are the root account.
+	// If RootKey is empty, the secret is random, and is kept in Dir.
 	RootKey, RootSecret string
-	// Advertise are the addresses that data services announce, in the order of DataServices. If empty, they announce
-	// DataServices.
+
+	// Advertise are the addresses that data services announce, in the order of DataServices.
+	// If empty, they announce DataServices.
 	Advertise []string
-	// DebugAddresses are the addresses for /metrics and /debug/pprof, in the order of All. If empty, services do
-	// not serve them.
+	// DebugAddresses are the addresses for /metrics and /debug/pprof, in the order of All.
+	// If empty, services do not serve them.
 	DebugAddresses []string
+
 	// Servers are RabbitMQ and Elasticsearch; nil for a chapter that needs none (see Single).
 	Servers stack.Servers
 	// Index is the name of the metadata index. If empty, the cluster uses an index of its own and
 	// deletes it when it stops.
 	Index string
+
 	// Programs is the directory with the programs from Build. If empty, Start builds them.
 	Programs string
 	Env      []string   // more settings, NAME=VALUE; they override those of the cluster
 	DataEnv  [][]string // still more for the first data services, in their order
+
 	// DebugInfo makes Start build programs in which a debugger can set breakpoints.
 	DebugInfo bool
 	// TLS holds the certificates of the services and of the health checks; nil for plain HTTP.
 	TLS *certs.Files
-	// MayBeLost lets Start succeed if the services are not healthy because they wait for a recovery of the metadata.
+	// MayBeLost lets Start succeed if the services are not healthy because they wait for a recovery
+	// of the metadata.
 	MayBeLost bool
 }
 
@@ -68,15 +78,17 @@ type Config struct {
 type Cluster struct {
 	API, Data   []*Process // while AddData may run, use DataServices instead of Data
 	Maintenance *Process   // nil if none runs
-	cfg         Config
-	prefix      string      // of the cluster's exchanges and index
-	secure      *tls.Config // for clients of the services; nil for plain HTTP
-	leash       *leash
-	lost        bool       // see StartedLost
-	growing     sync.Mutex // guards Data
+
+	cfg     Config
+	prefix  string      // of the cluster's exchanges and index
+	secure  *tls.Config // for clients of the services; nil for plain HTTP
+	leash   *leash
+	lost    bool       // see StartedLost
+	growing sync.Mutex // guards Data
 }
 
-// Single reports whether a chapter is one program, without API and data services. It needs no servers.
+// Single reports whether a chapter is one program, without API and data services.
+// It needs no servers.
 func Single(chapter string) bool { return !has(chapter, "apiservice") }
 
 // BrokerOnly reports whether a chapter works without Elasticsearch.
@@ -93,8 +105,8 @@ func has(chapter, dir string) bool {
 	return err == nil
 }
 
-// Start builds the chapter, starts its services and returns when all are healthy. After an error, none is left
-// running.
+// Start builds the chapter, starts its services and returns when all are healthy.
+// After an error, none is left running.
 func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	addresses := slices.Concat(cfg.DataServices, cfg.APIServices, cfg.S3)
 	if cfg.Maintenance != "" {
@@ -103,17 +115,21 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	if err := checkFree(addresses); err != nil {
 		return nil, err
 	}
+
 	if cfg.Programs == "" {
 		cfg.Programs = filepath.Join(cfg.Dir, "bin")
 		if err := buildPrograms(ctx, cfg); err != nil {
 			return nil, err
 		}
 	}
+
 	leash, err := newLeash()
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{cfg: cfg, prefix: "gostore-" + strings.ToLower(rand.Text()[:8]) + "-", leash: leash}
+	prefix := "gostore-" + strings.ToLower(rand.Text()[:8]) + "-"
+	c := &Cluster{cfg: cfg, prefix: prefix, leash: leash}
+
 	if err := c.plan(); err != nil {
 		return nil, errors.Join(err, leash.kill())
 	}
@@ -123,7 +139,7 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	return c, nil
 }
 
-// checkFree returns an error if a port is in use or wanted twice, before anything is started.
+// checkFree returns an error if an address is in use, or occurs twice in the list.
 func checkFree(addresses []string) error {
 	for i, address := range addresses {
 		if slices.Contains(addresses[:i], address) { // one service would answer the health checks of both
@@ -136,12 +152,13 @@ func checkFree(addresses []string) error {
 	return nil
 }
 
-// Build compiles a chapter's programs: dir/apiservice, dir/dataservice and so on, or dir/chapterN for a single
-// program. Callers that start several clusters of a chapter build it once.
+// Build compiles a chapter's programs: dir/apiservice, dir/dataservice and so on, or dir/chapterN
+// for a single program. Callers that start several clusters of a chapter build it once.
 func Build(ctx context.Context, chapter, dir string) error {
 	if err := showInputs(chapter); err != nil {
 		return err
 	}
+
 	name := filepath.Base(chapter)
 	if RaceEnabled {
 		return programs.Build(ctx, chapter, name+"-race", dir, programs.NoDebugInfo, "-race", "./...")
@@ -160,24 +177,33 @@ func buildPrograms(ctx context.Context, cfg Config) error {
 }
 
 // plan creates the processes without starting them.
-func (c *Cluster) plan() (err error) {
+func (c *Cluster) plan() error {
 	if c.cfg.TLS != nil {
-		if c.secure, err = c.cfg.TLS.Config(); err != nil {
+		secure, err := c.cfg.TLS.Config()
+		if err != nil {
 			return err
 		}
+		c.secure = secure
 		c.cfg.Env = append(c.cfg.Env, c.cfg.TLS.Env()...)
 	}
+
 	if Single(c.cfg.Chapter) {
-		p := c.process("server", "chapter*", c.cfg.APIServices[0])
-		p.setRoot(filepath.Join(c.cfg.Dir, "1"))
-		c.API = []*Process{p}
+		c.planSingle()
 	} else {
 		c.planServices()
 	}
+
+	all := c.All()
 	for i, address := range c.cfg.DebugAddresses {
-		c.All()[i].Debug = address
+		all[i].Debug = address
 	}
 	return c.planS3()
+}
+
+func (c *Cluster) planSingle() {
+	p := c.process("server", "chapter*", c.cfg.APIServices[0])
+	p.setRoot(filepath.Join(c.cfg.Dir, "1"))
+	c.API = []*Process{p}
 }
 
 func (c *Cluster) planServices() {
@@ -191,10 +217,12 @@ func (c *Cluster) planServices() {
 		}
 		c.Data = append(c.Data, p)
 	}
+
 	for i, address := range c.cfg.APIServices {
 		p := c.process("apiservice-"+strconv.Itoa(i+1), "apiservice", address)
 		c.API = append(c.API, p)
 	}
+
 	if c.cfg.Maintenance != "" {
 		c.Maintenance = c.process("maintenance", "maintenance", c.cfg.Maintenance)
 	}
@@ -206,28 +234,37 @@ func (c *Cluster) dataService(n int, address string) *Process {
 	return p
 }
 
-// AddData starts one more data service of this store, with more settings. It does not wait until the service is
-// healthy.
+// AddData starts one more data service of this store, with more settings.
+// It does not wait until the service is healthy.
 func (c *Cluster) AddData(address string, env ...string) (*Process, error) {
 	c.growing.Lock()
 	defer c.growing.Unlock()
+
 	if err := checkFree([]string{address}); err != nil {
 		return nil, err
 	}
-	n := len(c.Data) + 1
-	for has(c.cfg.Dir, strconv.Itoa(n)) { // somebody may have started a data service by hand
-		n++
-	}
-	p := c.dataService(n, address)
+
+	p := c.dataService(c.nextDataNumber(), address)
+	p.Env = slices.Concat(p.Env, c.joinSettings(), env)
 	if err := os.Mkdir(p.Root, 0o755); err != nil { // so that the next call sees it
 		return nil, err
 	}
-	p.Env = slices.Concat(p.Env, c.joining(), env)
+
 	if err := p.Start(); err != nil {
 		return nil, err
 	}
 	c.Data = append(c.Data, p)
 	return p, nil
+}
+
+// nextDataNumber returns the number for a new data service. It skips numbers that have a directory,
+// because somebody may have started a data service by hand.
+func (c *Cluster) nextDataNumber() int {
+	n := len(c.Data) + 1
+	for has(c.cfg.Dir, strconv.Itoa(n)) {
+		n++
+	}
+	return n
 }
 
 // DataServices returns the data services.
@@ -249,6 +286,7 @@ func (c *Cluster) process(name, program, address string) *Process {
 			env = append(env, "ES_SERVER="+urls.Elasticsearch, "ES_INDEX="+c.Index())
 		}
 	}
+
 	return &Process{
 		Name:    name,
 		Address: address,
@@ -268,25 +306,29 @@ func (c *Cluster) startAll(ctx context.Context) error {
 	if err := c.nameStore(ctx); err != nil {
 		return err
 	}
+
 	if c.cfg.MayBeLost {
-		return c.resumeUnlessLost(ctx)
+		return c.resume(ctx, c.awaitHealthyOrLost)
 	}
 	return c.Resume(ctx)
 }
 
-// Resume starts or thaws every service that is not running, and waits until all are healthy. Data services come first,
-// so that the others know all of them from the start.
+// Resume starts or thaws every service that is not running, and waits until all are healthy. Data
+// services come first, so that the others know all of them from the start.
 func (c *Cluster) Resume(ctx context.Context) error { return c.resume(ctx, awaitHealthy) }
 
 func (c *Cluster) resume(ctx context.Context, await func(context.Context, []*Process) error) error {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	for _, group := range [][]*Process{c.Data, c.All()[len(c.Data):]} {
+
+	others := c.All()[len(c.Data):]
+	for _, group := range [][]*Process{c.Data, others} {
 		for _, p := range group {
 			if err := p.Resume(); err != nil {
 				return err
 			}
 		}
+
 		if err := await(ctx, group); err != nil {
 			return err
 		}
@@ -315,32 +357,56 @@ func (c *Cluster) All() []*Process {
 	return all
 }
 
-// Stop stops the API services, then maintenance, whose journal records their last writes, and then the data services,
-// which both need. It kills services that do not stop within 15 s, and returns an error for them. It deletes the
-// cluster's exchanges, and its index unless Config.Index names one. When it returns, no process of the cluster is left.
+// Stop stops the API services, then maintenance, whose journal records their last writes, and then
+// the data services, which both need. It kills services that do not stop within 15 s, and returns
+// an error for them. It deletes the cluster's exchanges, and its index unless Config.Index names
+// one. When it returns, no process of the cluster is left.
 func (c *Cluster) Stop() error {
 	maintenance := c.All()[len(c.Data)+len(c.API):] // none before chapter 8
-	return errors.Join(stopAll(c.API), stopAll(maintenance), stopAll(c.Data), c.leash.kill(), c.cleanServers())
+
+	// Every step runs even after an error, so that nothing is left behind.
+	apiErr := stopAll(c.API)
+	maintenanceErr := stopAll(maintenance)
+	dataErr := stopAll(c.Data)
+	killErr := c.leash.kill()
+	cleanErr := c.cleanServers()
+	return errors.Join(apiErr, maintenanceErr, dataErr, killErr, cleanErr)
 }
 
+// cleanServers deletes the cluster's exchanges, and its index unless Config.Index names one.
 func (c *Cluster) cleanServers() error {
 	if c.cfg.Servers == nil {
 		return nil
 	}
 	urls := c.cfg.Servers.URLs()
-	exchanges := []string{
-		c.prefix + "apiServers", c.prefix + "dataServers", c.prefix + "rollCall", c.prefix + "maintenance",
+
+	exchangesErr := stack.DeleteExchanges(urls.RabbitMQ, c.exchanges()...)
+
+	ownsIndex := urls.Elasticsearch != "" && c.cfg.Index == ""
+	if !ownsIndex {
+		return exchangesErr
 	}
+	indicesErr := stack.DeleteIndices(urls.Elasticsearch, c.Index())
+	return errors.Join(exchangesErr, indicesErr)
+}
+
+// exchanges returns the names of all exchanges that the services may have declared.
+func (c *Cluster) exchanges() []string {
+	names := []string{
+		c.prefix + "apiServers",
+		c.prefix + "dataServers",
+		c.prefix + "rollCall",
+		c.prefix + "maintenance",
+	}
+
 	for _, p := range c.Data {
-		if id, err := os.ReadFile(filepath.Join(p.Root, "id")); err == nil { // a test may have removed the root
-			exchanges = append(exchanges, c.prefix+"disk-"+strings.Trim(string(id), "\n"))
+		id, err := os.ReadFile(filepath.Join(p.Root, "id"))
+		if err != nil {
+			continue // a test may have removed the root
 		}
+		names = append(names, c.prefix+"disk-"+strings.Trim(string(id), "\n"))
 	}
-	err := stack.DeleteExchanges(urls.RabbitMQ, exchanges...)
-	if urls.Elasticsearch == "" || c.cfg.Index != "" {
-		return err
-	}
-	return errors.Join(err, stack.DeleteIndices(urls.Elasticsearch, c.Index()))
+	return names
 }
 
 func stopAll(processes []*Process) error {
@@ -367,6 +433,7 @@ func poll(ctx context.Context, ready func() (again bool, err error)) error {
 		if err == nil || !again {
 			return err
 		}
+
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", ctx.Err(), err)

@@ -20,8 +20,8 @@ import (
 	"gostore/tools/ci"
 )
 
-// childDir is an environment variable. If it is set, this test binary starts a cluster in that directory and waits to
-// be killed.
+// childDir is an environment variable.
+// If it is set, this test binary starts a cluster in that directory and waits to be killed.
 const childDir = "CLUSTER_TEST_CHILD_DIR"
 
 func TestMain(m *testing.M) {
@@ -41,15 +41,19 @@ func chapter1() string {
 
 func runChild(dir string) {
 	ports, err := ReservePorts()
-	if err == nil {
-		var c *Cluster
-		if c, err = Start(context.Background(), configIn(dir, ports)); err == nil {
-			fmt.Println(c.API[0].Address)
-			select {}
-		}
+	if err != nil {
+		fmt.Println(err)
+		os.Exit(1)
 	}
-	fmt.Println(err)
-	os.Exit(1)
+
+	c, err := Start(context.Background(), configIn(dir, ports))
+	if err != nil {
+		fmt.Println(err)
+		os.Exit(1)
+	}
+
+	fmt.Println(c.API[0].Address)
+	select {}
 }
 
 // configIn configures chapter 1, the simplest.
@@ -78,10 +82,11 @@ func startCluster(t *testing.T) *Cluster {
 
 func listens(address string) bool {
 	conn, err := net.Dial("tcp", address)
-	if err == nil {
-		_ = conn.Close() // nothing was sent
+	if err != nil {
+		return false
 	}
-	return err == nil
+	_ = conn.Close() // nothing was sent
+	return true
 }
 
 func eventually(t *testing.T, check func() bool) {
@@ -94,12 +99,14 @@ func TestStopLeavesNothing(t *testing.T) {
 	require.NoError(t, err)
 	p := c.API[0]
 	require.True(t, listens(p.Address))
+
 	require.NoError(t, c.Stop())
 	require.False(t, listens(p.Address))
 	require.ErrorIs(t, syscall.Kill(p.PID(), 0), syscall.ESRCH)
 }
 
-// TestDebugInfo checks that a program has the table of lines, which a debugger needs for breakpoints.
+// TestDebugInfo checks that a program has the table of lines,
+// which a debugger needs for breakpoints.
 func TestDebugInfo(t *testing.T) {
 	cfg := newConfig(t)
 	cfg.Programs = cfg.Dir
@@ -116,6 +123,7 @@ func TestDirectoryIsNoPattern(t *testing.T) {
 	cfg.Dir = filepath.Join(cfg.Dir, "store [1]")
 	c, err := Start(t.Context(), cfg)
 	require.NoError(t, err)
+
 	require.NoError(t, c.API[0].Stop())
 	require.NoError(t, c.Resume(t.Context()))
 	require.NoError(t, c.Stop())
@@ -130,15 +138,18 @@ func TestOnePortForTwoServices(t *testing.T) {
 
 func TestKilledTestLeavesNothing(t *testing.T) {
 	ci.Only(t) // it builds and starts a store
+
 	child := exec.Command(os.Args[0])
 	child.Env = append(os.Environ(), childDir+"="+t.TempDir())
 	out, err := child.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, child.Start())
+
 	line, err := bufio.NewReader(out).ReadString('\n')
 	require.NoError(t, err)
 	address := strings.TrimSpace(line)
 	require.True(t, listens(address), line)
+
 	require.NoError(t, child.Process.Kill())
 	require.Error(t, child.Wait())
 	eventually(t, func() bool { return !listens(address) })
@@ -147,6 +158,7 @@ func TestKilledTestLeavesNothing(t *testing.T) {
 func TestKilledFrozenAndResumed(t *testing.T) {
 	c := startCluster(t)
 	p := c.API[0]
+
 	first := p.PID()
 	p.Kill()
 	require.Error(t, p.healthy(t.Context()))
@@ -173,6 +185,7 @@ func TestPortInUse(t *testing.T) {
 	listener, err := net.Listen("tcp", cfg.APIServices[0])
 	require.NoError(t, err)
 	defer listener.Close() // for this test only
+
 	_, err = Start(t.Context(), cfg)
 	require.ErrorContains(t, err, "cannot listen on "+cfg.APIServices[0])
 }
@@ -181,9 +194,10 @@ func TestChapterThatDoesNotBuild(t *testing.T) {
 	cfg := newConfig(t)
 	cfg.Chapter = t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(cfg.Chapter, "go.mod"), []byte("module broken\n"), 0o644))
-	require.NoError(t, os.WriteFile(filepath.Join(cfg.Chapter, "main.go"), []byte("package main\nfunc main() { x }\n"),
-		0o644))
+	code := []byte("package main\nfunc main() { x }\n")
+	require.NoError(t, os.WriteFile(filepath.Join(cfg.Chapter, "main.go"), code, 0o644))
 	t.Setenv("GOWORK", "off")
+
 	_, err := Start(t.Context(), cfg)
 	require.ErrorContains(t, err, "undefined: x")
 }
@@ -222,7 +236,8 @@ func TestPortsAreReservedOnce(t *testing.T) {
 	for range 2 {
 		ports, err := ReservePorts()
 		require.NoError(t, err)
-		defer ports.Release()                       //nolint:errcheck // they are also released at the end of the process
+		defer ports.Release() //nolint:errcheck // they are also released at the end of the process
+
 		addresses, err := ports.Take(blockSize + 1) // more than one block has
 		require.NoError(t, err)
 		for _, address := range addresses {
@@ -232,8 +247,8 @@ func TestPortsAreReservedOnce(t *testing.T) {
 	}
 }
 
-// TestDebugAddress checks that a service still serves its debug address after a restart, and that Command leaves it
-// out.
+// TestDebugAddress checks that a service still serves its debug address after a restart,
+// and that Command leaves it out.
 func TestDebugAddress(t *testing.T) {
 	cfg := newConfig(t)
 	ports, err := ReservePorts()
@@ -241,23 +256,29 @@ func TestDebugAddress(t *testing.T) {
 	t.Cleanup(func() { require.NoError(t, ports.Release()) })
 	cfg.DebugAddresses, err = ports.Take(1)
 	require.NoError(t, err)
+
 	c, err := Start(t.Context(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.Stop()) })
 	p := c.API[0]
 	eventually(t, func() bool { return listens(p.Debug) })
+
 	p.Kill()
 	require.NoError(t, p.Resume())
 	require.NoError(t, c.AwaitHealthy(t.Context()))
 	eventually(t, func() bool { return listens(p.Debug) })
+
 	require.NotContains(t, p.Command(), "DEBUG_ADDRESS")
 }
 
 // TestCommand runs the output of Command in a shell.
 func TestCommand(t *testing.T) {
-	p := &Process{Env: []string{"STORE_ROOT=/a reader's/$HOME", "ES_SERVER=http://localhost:9200"},
-		program: "/usr/bin/env"}
+	p := &Process{
+		Env:     []string{"STORE_ROOT=/a reader's/$HOME", "ES_SERVER=http://localhost:9200"},
+		program: "/usr/bin/env",
+	}
 	require.Contains(t, p.Command(), " ES_SERVER=http://localhost:9200 /usr/bin/env")
+
 	out, err := exec.CommandContext(t.Context(), "sh", "-c", p.Command()).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "STORE_ROOT=/a reader's/$HOME\n")
@@ -286,7 +307,8 @@ func TestCommandShowsNoSecrets(t *testing.T) {
 	}
 }
 
-// TestCommandShowsNoPasswords uses the reader's own servers. The scripts must still work in any terminal.
+// TestCommandShowsNoPasswords uses the reader's own servers.
+// The scripts must still work in any terminal.
 func TestCommandShowsNoPasswords(t *testing.T) {
 	t.Setenv("RABBITMQ_SERVER", "amqp://me:hunter2@broker")
 	t.Setenv("ES_SERVER", "me:hunter2@index:9200")

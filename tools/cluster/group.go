@@ -21,20 +21,32 @@ type Program struct {
 // NewGroup returns an empty group. The caller must Stop it.
 func NewGroup() (*Group, error) {
 	leash, err := newLeash()
-	return &Group{leash: leash}, err
+	if err != nil {
+		return nil, err
+	}
+	return &Group{leash: leash}, nil
 }
 
 // Add adds a process to the group and returns it. The caller starts it.
-func (g *Group) Add(of Program) *Process {
+func (g *Group) Add(program Program) *Process {
 	p := &Process{
-		Name: of.Name, Address: of.Address, Env: of.Env,
-		program: of.Path, args: of.Args, health: of.Health, logFile: of.LogFile, leash: g.leash,
+		Name:    program.Name,
+		Address: program.Address,
+		Env:     program.Env,
+		program: program.Path,
+		args:    program.Args,
+		health:  program.Health,
+		logFile: program.LogFile,
+		leash:   g.leash,
 	}
+
 	g.processes = append(g.processes, p)
 	return p
 }
 
 // Stop stops all processes. When it returns, none of them is left.
 func (g *Group) Stop() error {
-	return errors.Join(stopAll(g.processes), g.leash.kill())
+	stopErr := stopAll(g.processes)
+	killErr := g.leash.kill() // even after an error, so that nothing is left behind
+	return errors.Join(stopErr, killErr)
 }

@@ -19,9 +19,10 @@ import (
 	_ "gostore/common/service"
 )
 
-// showInputs makes `go test` run again after a service was changed, instead of printing "(cached)". The go command
-// reuses a test result until the code of the test changes, or a file that the test has read in its own module. So
-// showInputs reads the chapter's directory. The shared packages are in another module, so they are imported above.
+// showInputs makes `go test` run again after a service was changed, instead of printing "(cached)".
+// The go command reuses a test result until the code of the test changes, or a file that the test
+// has read in its own module. So showInputs reads the chapter's directory. The shared packages are
+// in another module, so they are imported above.
 func showInputs(chapter string) error {
 	return filepath.WalkDir(chapter, func(_ string, _ fs.DirEntry, err error) error { return err })
 }

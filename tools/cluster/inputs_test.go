@@ -14,6 +14,7 @@ func TestAllOfCommonIsShown(t *testing.T) {
 	require.NoError(t, err)
 	imported, err := exec.Command("go", "list", "-f", `{{join .Imports "\n"}}`, ".").Output()
 	require.NoError(t, err)
+
 	require.NotEmpty(t, all)
 	require.Subset(t, strings.Fields(string(imported)), strings.Fields(string(all)))
 }

@@ -8,8 +8,9 @@ import (
 	"syscall"
 )
 
-// leash is a process group that is killed when this process ends, even after kill -9. A shell in the group waits
-// for the end of its input, which only this process keeps open, and then kills the group.
+// leash is a process group that is killed when this process ends, even after kill -9. A shell in
+// the group waits for the end of its input, which only this process keeps open,
+// and then kills the group.
 type leash struct {
 	shell *exec.Cmd
 	input io.Closer
@@ -22,10 +23,11 @@ func newLeash() (*leash, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if err := shell.Start(); err != nil {
 		return nil, fmt.Errorf("start leash: %w", err)
 	}
-	return &leash{shell, input}, nil
+	return &leash{shell: shell, input: input}, nil
 }
 
 // attr makes a process start in the leash's group.
@@ -38,6 +40,7 @@ func (l *leash) kill() error {
 	if err := l.input.Close(); err != nil {
 		return err
 	}
+
 	var killed *exec.ExitError
 	if err := l.shell.Wait(); !errors.As(err, &killed) {
 		return fmt.Errorf("leash: %w", err) // normally the shell is killed with the group

@@ -28,8 +28,8 @@ const stopTimeout = 15 * time.Second
 // freezeTimeout is longer than the kernel needs to stop all threads.
 const freezeTimeout = 10 * time.Second
 
-// logTail is the maximum number of bytes that LogTail returns. A panic is logged as one line of 4 KiB, and several
-// requests may cause it.
+// logTail is the maximum number of bytes that LogTail returns.
+// A panic is logged as one line of 4 KiB, and several requests may cause it.
 const logTail = 16 << 10
 
 // Process is one service. It can be stopped and started again any number of times.
@@ -60,12 +60,18 @@ func (p *Process) setRoot(dir string) {
 	p.Env = append(p.Env, "STORE_ROOT="+dir)
 }
 
-// Second returns another process of the same program, with the same settings, for another address. The caller starts
-// it, and stops it before the cluster.
+// Second returns another process of the same program, with the same settings, for another address.
+// The caller starts it, and stops it before the cluster.
 func (p *Process) Second(address string) *Process {
 	return &Process{
-		Name: p.Name + "-second", Address: address, Env: append(slices.Clone(p.Env), "LISTEN_ADDRESS="+address),
-		program: p.program, health: p.health, logFile: p.logFile + ".second", leash: p.leash, secure: p.secure,
+		Name:    p.Name + "-second",
+		Address: address,
+		Env:     append(slices.Clone(p.Env), "LISTEN_ADDRESS="+address),
+		program: p.program,
+		health:  p.health,
+		logFile: p.logFile + ".second",
+		leash:   p.leash,
+		secure:  p.secure,
 	}
 }
 
@@ -83,38 +89,50 @@ func (p *Process) Start() error {
 	if err != nil {
 		return err
 	}
+
 	log, err := os.OpenFile(p.logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
 	defer log.Close() // the process has a copy
+
 	p.program = program
 	cmd := exec.Command(program, p.args...)
-	cmd.Env = append(os.Environ(), p.Env...)
-	if p.Debug != "" {
-		cmd.Env = append(cmd.Env, "DEBUG_ADDRESS="+p.Debug)
-	}
-	if RaceEnabled { // by default, the race detector delays every exit by a second
-		cmd.Env = append(cmd.Env, "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"))
-	}
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Env = p.environment()
+	cmd.Stdout = log
+	cmd.Stderr = log
 	cmd.SysProcAttr = p.leash.attr()
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", p.Name, err)
 	}
+
 	exited := make(chan struct{})
 	go func() {
 		defer close(exited)
 		_ = cmd.Wait() // the result is in cmd.ProcessState
 	}()
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.cmd, p.exited = cmd, exited
+	p.cmd = cmd
+	p.exited = exited
 	return nil
 }
 
-// onlyMatch returns the single file that matches. If a chapter is one program, its name contains the chapter's
-// number, so the caller passes a pattern. The directory is taken literally.
+// environment returns our own environment with the settings of the process added.
+func (p *Process) environment() []string {
+	env := append(os.Environ(), p.Env...)
+	if p.Debug != "" {
+		env = append(env, "DEBUG_ADDRESS="+p.Debug)
+	}
+	if RaceEnabled { // by default, the race detector delays every exit by a second
+		env = append(env, "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"))
+	}
+	return env
+}
+
+// onlyMatch returns the single file that matches. If a chapter is one program, its name contains
+// the chapter's number, so the caller passes a pattern. The directory is taken literally.
 func onlyMatch(pattern string) (string, error) {
 	dir := filepath.Dir(pattern)
 	found, err := fs.Glob(os.DirFS(dir), filepath.Base(pattern))
@@ -146,44 +164,52 @@ func (p *Process) latest() (*exec.Cmd, <-chan struct{}) {
 // service has exited.
 func (p *Process) AwaitHealthy(ctx context.Context) error {
 	err := poll(ctx, func() (again bool, err error) {
-		select {
-		case <-p.Exited():
+		if hasEnded(p.Exited()) {
 			return false, errors.New("it exited")
-		default:
-			return true, p.healthy(ctx)
 		}
+		return true, p.healthy(ctx)
 	})
 	if err != nil {
-		return fmt.Errorf("%s on %s is not healthy: %w: its log ends with: %s", p.Name, p.Address, err, p.lastMessage())
+		return fmt.Errorf("%s on %s is not healthy: %w: its log ends with: %s",
+			p.Name, p.Address, err, p.lastMessage())
 	}
 	return nil
 }
 
+// healthy asks the service once, and returns an error unless it is ready.
 func (p *Process) healthy(ctx context.Context) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, p.URL()+p.health, nil)
 	if err != nil {
 		return err
 	}
 	request.Close = true // an idle connection would change what tests count
-	response, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: p.secure}}).Do(request)
+
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: p.secure}}
+	response, err := client.Do(request)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close() // the error does not matter: the body has been read by then
+
 	line, err := io.ReadAll(io.LimitReader(response.Body, 1<<10))
-	if err == nil && response.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s: %s", response.Status, strings.TrimSpace(string(line)))
+	if err != nil {
+		return err
 	}
-	return err
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", response.Status, strings.TrimSpace(string(line)))
+	}
+	return nil
 }
 
-// Stop sends SIGTERM and waits for the process to exit. After 15 s it kills the process and returns an error. An
-// exit status other than 0 is also an error. If the process is not running, Stop does nothing.
+// Stop sends SIGTERM and waits for the process to exit. After 15 s it kills the process and returns
+// an error. An exit status other than 0 is also an error.
+// If the process is not running, Stop does nothing.
 func (p *Process) Stop() error {
 	cmd, exited := p.latest()
 	if cmd == nil || hasEnded(exited) {
 		return nil
 	}
+
 	_ = cmd.Process.Signal(syscall.SIGCONT) // a frozen process would not handle SIGTERM
 	_ = cmd.Process.Signal(syscall.SIGTERM) // it may just have exited
 	select {
@@ -192,6 +218,7 @@ func (p *Process) Stop() error {
 		p.Kill()
 		return fmt.Errorf("%s did not stop within %v: killed", p.Name, stopTimeout)
 	}
+
 	if !cmd.ProcessState.Success() {
 		return fmt.Errorf("%s: %s", p.Name, cmd.ProcessState)
 	}
@@ -209,18 +236,22 @@ func hasEnded(exited <-chan struct{}) bool {
 
 // Kill sends SIGKILL and waits until the process has ended.
 func (p *Process) Kill() {
-	if cmd, exited := p.latest(); cmd != nil {
-		_ = cmd.Process.Kill() // it may have ended already
-		<-exited
+	cmd, exited := p.latest()
+	if cmd == nil {
+		return
 	}
+
+	_ = cmd.Process.Kill() // it may have ended already
+	<-exited
 }
 
-// Freeze sends SIGSTOP: the process's ports accept connections, but nothing responds. On systems with /proc it
-// waits until all threads have stopped, which takes a while on a busy machine.
+// Freeze sends SIGSTOP: the process's ports accept connections, but nothing responds. On systems
+// with /proc it waits until all threads have stopped, which takes a while on a busy machine.
 func (p *Process) Freeze() error {
 	if err := p.signal(syscall.SIGSTOP); err != nil {
 		return err
 	}
+
 	deadline := time.Now().Add(freezeTimeout)
 	for p.runs() {
 		if time.Now().After(deadline) {
@@ -233,16 +264,21 @@ func (p *Process) Freeze() error {
 
 // runs reports whether any thread is neither stopped nor dead.
 func (p *Process) runs() bool {
-	cmd, _ := p.latest()
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", cmd.Process.Pid)) // none without /proc
-	for _, thread := range threads {
-		stat, _ := os.ReadFile(thread) // "" if it has ended
-		_, state, _ := bytes.Cut(stat, []byte(") "))
-		if len(state) > 0 && !bytes.ContainsAny(state[:1], "TZX") {
-			return true
-		}
+	pattern := fmt.Sprintf("/proc/%d/task/*/stat", p.PID())
+	threads, _ := filepath.Glob(pattern) // none without /proc
+	return slices.ContainsFunc(threads, threadRuns)
+}
+
+// threadRuns reports whether a thread is neither stopped nor dead.
+func threadRuns(statFile string) bool {
+	stat, err := os.ReadFile(statFile)
+	if err != nil {
+		return false // the thread has ended
 	}
-	return false
+
+	// The file begins with "ID (NAME) STATE". T means stopped; Z and X mean dead.
+	_, state, _ := bytes.Cut(stat, []byte(") "))
+	return len(state) > 0 && !bytes.ContainsAny(state[:1], "TZX")
 }
 
 // Thaw sends SIGCONT.
@@ -250,7 +286,8 @@ func (p *Process) Thaw() error { return p.signal(syscall.SIGCONT) }
 
 // Resume starts the process, or thaws it after Freeze. If it is running, Resume does nothing.
 func (p *Process) Resume() error {
-	if cmd, exited := p.latest(); cmd == nil || hasEnded(exited) {
+	cmd, exited := p.latest()
+	if cmd == nil || hasEnded(exited) {
 		return p.Start()
 	}
 	return p.Thaw()
@@ -278,15 +315,18 @@ func (p *Process) commandWith(shellValue func(name, value string) string) string
 		name, value, _ := strings.Cut(setting, "=")
 		words = append(words, name+"="+shellValue(name, value))
 	}
-	for _, word := range append([]string{p.program}, p.args...) {
-		words = append(words, Quote(word))
+
+	words = append(words, Quote(p.program))
+	for _, arg := range p.args {
+		words = append(words, Quote(arg))
 	}
 	return strings.Join(words, " ")
 }
 
 // Quote returns a word as a shell needs it, in quotes if necessary.
 func Quote(word string) string {
-	if special := regexp.MustCompile(`[^\w@%+=:,./-]`); word != "" && !special.MatchString(word) {
+	special := regexp.MustCompile(`[^\w@%+=:,./-]`)
+	if word != "" && !special.MatchString(word) {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
@@ -307,7 +347,8 @@ func (p *Process) lastMessage() string {
 	return tail[strings.LastIndexByte(tail, '\n')+1:]
 }
 
-// LogTail returns the last lines of the log. If the log reports a data race, that report comes first.
+// LogTail returns the last lines of the log.
+// If the log reports a data race, that report comes first.
 func (p *Process) LogTail() string {
 	log, err := os.ReadFile(p.logFile)
 	if err != nil {

@@ -58,14 +58,15 @@ func (c *Cluster) Account() (Account, error) {
 	return Account{Key: rootKey, Secret: secret, Admin: []string{"*"}}, nil
 }
 
-// OwnAccountsKey returns a random ACCOUNTS_KEY, which stays the same for the directory of a cluster.
+// OwnAccountsKey returns a random ACCOUNTS_KEY,
+// which stays the same for the directory of a cluster.
 func OwnAccountsKey(dir string) (string, error) {
 	key := make([]byte, 32)
 	rand.Read(key) // never fails
 	return keepSecret(dir, accountsKeyFile, hex.EncodeToString(key))
 }
 
-// keepSecret returns the secret in a file. If the file is missing, it gets newSecret.
+// keepSecret returns the secret in a file. If the file is missing, it first writes newSecret to it.
 func keepSecret(dir, name, newSecret string) (string, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
@@ -84,8 +85,8 @@ func readSecret(file string) (string, error) {
 	return strings.TrimSpace(string(content)), err
 }
 
-// shellValue returns the value of a setting for a shell. The live page shows it, so a secret is replaced by the file
-// or the variable that it came from.
+// shellValue returns the value of a setting for a shell. The live page shows it, so a secret is
+// replaced by the file or the variable that it came from.
 func (p *Process) shellValue(name, value string) string {
 	if name == "RABBITMQ_SERVER" || name == "ES_SERVER" {
 		return shellURL(name, value)
@@ -96,7 +97,8 @@ func (p *Process) shellValue(name, value string) string {
 		return Quote(value)
 	}
 
-	if stored, err := readSecret(file); err == nil && stored == value {
+	stored, err := readSecret(file)
+	if err == nil && stored == value {
 		return "$(cat " + Quote(file) + ")"
 	}
 	if os.Getenv(name) == value {
@@ -105,7 +107,8 @@ func (p *Process) shellValue(name, value string) string {
 	return Quote(value) // a test has set it
 }
 
-// shellURL returns a server's URL for a shell. If it has a password from the environment, the variable stands for it.
+// shellURL returns a server's URL for a shell.
+// If it has a password from the environment, the variable stands for it.
 func shellURL(name, url string) string {
 	given := os.Getenv(name)
 	addedScheme, isGiven := strings.CutSuffix(url, given)
@@ -131,7 +134,9 @@ func (c *Cluster) planS3() error {
 		return err
 	}
 	defaults := []string{ // Config.Env may replace them
-		"NATIVE_API=open", "S3_ROOT_KEY=" + root.Key, "S3_ROOT_SECRET=" + root.Secret,
+		"NATIVE_API=open",
+		"S3_ROOT_KEY=" + root.Key,
+		"S3_ROOT_SECRET=" + root.Secret,
 	}
 	if HasAccounts(c.cfg.Chapter) {
 		defaults = append(defaults, "ACCOUNTS_KEY="+cmp.Or(c.cfg.AccountsKey, AccountsKey))
