@@ -11,8 +11,8 @@
 //
 // Titles and summaries are in the language of the locale; -lang en or -lang zh selects one.
 //
-// A step has two sizes: what there is to read, and what it only uses from common. parts.txt says what the parts
-// are. Module paths are normalised and go.sum is left out: see package step.
+// A step has two sizes: what there is to read, and what it only uses from common. parts.txt says
+// what the parts are. Module paths are normalised and go.sum is left out: see package step.
 package main
 
 import (
@@ -54,59 +54,91 @@ func (v view) say(en, zh string, args ...any) string {
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
+
 	out, err := run(ctx, ".", os.Args[1:])
-	switch {
-	case errors.Is(err, errUsage):
+	if errors.Is(err, errUsage) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
-	case err != nil:
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "error:", strings.ReplaceAll(err.Error(), "\n", "; "))
 		os.Exit(1)
 	}
+
 	fmt.Print(out)
+}
+
+// command is a parsed command line.
+type command struct {
+	view     view
+	overview bool   // print the sizes of all steps; then the fields below are empty
+	from, to string // chapters
+	part     string // empty for all parts
+	dir      string // of -o; empty to print the step
+}
+
+// parse reads a command line. It returns flag.ErrHelp for -h, and errUsage for invalid arguments.
+func parse(args []string) (command, error) {
+	var c command
+	flags := flag.NewFlagSet("chapterdiff", flag.ContinueOnError)
+	flags.SetOutput(io.Discard) // errUsage is the message, in one line
+	flags.BoolVar(&c.view.stat, "stat", false, "")
+	flags.BoolVar(&c.view.all, "all", false, "")
+	flags.BoolVar(&c.view.tests, "tests", false, "")
+	flags.StringVar(&c.view.language, "lang", locale.Language(), "")
+	flags.StringVar(&c.dir, "o", "", "")
+
+	err := flags.Parse(args)
+	if errors.Is(err, flag.ErrHelp) {
+		return command{}, err
+	}
+	if err != nil {
+		return command{}, fmt.Errorf("%w: %v", errUsage, err)
+	}
+	if c.view.language != "en" && c.view.language != "zh" {
+		return command{}, errUsage
+	}
+
+	c.overview = flags.NArg() == 0 && !c.view.stat && c.dir == ""
+	if c.overview {
+		return c, nil
+	}
+
+	if flags.NArg() != 2 && flags.NArg() != 3 {
+		return command{}, errUsage
+	}
+	c.from = chapter(flags.Arg(0))
+	c.to = chapter(flags.Arg(1))
+	c.part = flags.Arg(2)
+
+	if c.dir != "" && (c.view.stat || c.part != "") {
+		return command{}, errUsage
+	}
+	return c, nil
 }
 
 // run returns the output for a command line.
 func run(ctx context.Context, root string, args []string) (string, error) {
-	flags := flag.NewFlagSet("chapterdiff", flag.ContinueOnError)
-	flags.SetOutput(io.Discard) // errUsage is the message, in one line
-	var v view
-	flags.BoolVar(&v.stat, "stat", false, "")
-	flags.BoolVar(&v.all, "all", false, "")
-	flags.BoolVar(&v.tests, "tests", false, "")
-	flags.StringVar(&v.language, "lang", locale.Language(), "")
-	dir := flags.String("o", "", "")
-
-	err := flags.Parse(args)
+	c, err := parse(args)
 	if errors.Is(err, flag.ErrHelp) {
 		return errUsage.Error() + "\n", nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("%w: %v", errUsage, err)
+		return "", err
 	}
 
-	if v.language != "en" && v.language != "zh" {
-		return "", errUsage
+	switch {
+	case c.overview:
+		return c.view.overview(ctx, root)
+	case c.dir != "":
+		return c.view.writeFolders(ctx, root, c.from, c.to, c.dir)
+	default:
+		return c.view.showStep(ctx, root, c.from, c.to, c.part)
 	}
+}
 
-	if flags.NArg() == 0 && !v.stat && *dir == "" {
-		return v.overview(ctx, root)
-	}
-	if flags.NArg() != 2 && flags.NArg() != 3 {
-		return "", errUsage
-	}
-
-	from := chapter(flags.Arg(0))
-	to := chapter(flags.Arg(1))
-	partName := flags.Arg(2)
-
-	if *dir != "" {
-		if v.stat || partName != "" {
-			return "", errUsage
-		}
-		return v.writeFolders(ctx, root, from, to, *dir)
-	}
-
+// showStep describes one part of a step, or all parts if partName is empty.
+func (v view) showStep(ctx context.Context, root, from, to, partName string) (string, error) {
 	s, err := step.Between(ctx, root, from, to)
 	if err != nil {
 		return "", err
@@ -127,7 +159,10 @@ func (v view) writeFolders(ctx context.Context, root, from, to, dir string) (str
 	if err := step.WriteFolders(ctx, root, from, to, dir, v.tests); err != nil {
 		return "", err
 	}
-	return v.say("Compare %s with %s\n", "请比较 %s 和 %s\n", filepath.Join(dir, from), filepath.Join(dir, to)), nil
+
+	before := filepath.Join(dir, from)
+	after := filepath.Join(dir, to)
+	return v.say("Compare %s with %s\n", "请比较 %s 和 %s\n", before, after), nil
 }
 
 // showAll describes all parts of a step. By default it only names those after the first group.
@@ -144,7 +179,8 @@ func (v view) showAll(s *step.Step) string {
 			continue
 		}
 
-		if v.all || v.stat || part.Group == s.Parts[0].Group {
+		inFirstGroup := part.Group == s.Parts[0].Group
+		if v.all || v.stat || inFirstGroup {
 			b.WriteString(v.show(s, part) + "\n")
 		} else {
 			fmt.Fprintf(&b, "%s\n%s\n", part.Title.In(v.language), commandLine(s, part))
@@ -161,12 +197,17 @@ func (v view) showAll(s *step.Step) string {
 
 // walkthrough names the page that explains a step. It returns "" if there is none.
 func (v view) walkthrough(root string, s *step.Step) string {
-	page := docpath.Walkthrough(s.To)
-	listed, _ := step.Listed(root, s.From, s.To) // Between has reported an error
-	if _, err := os.Stat(filepath.Join(root, page)); err != nil || len(listed) == 0 {
+	listed, _ := step.Listed(root, s.From, s.To) // Between would have reported an error
+	if len(listed) == 0 {
 		return ""
 	}
-	return v.say("Read the walkthrough first: %s (中文: %s)\n\n", "请先读导读：%[2]s\n\n", page, docpath.In("zh", page))
+
+	page := docpath.Walkthrough(s.To)
+	if _, err := os.Stat(filepath.Join(root, page)); err != nil {
+		return ""
+	}
+	return v.say("Read the walkthrough first: %s (中文: %s)\n\n", "请先读导读：%[2]s\n\n",
+		page, docpath.In("zh", page))
 }
 
 // chapter removes the slash that a shell adds when it completes the name of a directory.
@@ -202,7 +243,9 @@ func (v view) filesOf(part step.Part) []step.File {
 	if v.tests {
 		return part.Files
 	}
-	return slices.DeleteFunc(slices.Clone(part.Files), func(f step.File) bool { return f.Kind() == step.Test })
+
+	isTest := func(f step.File) bool { return f.Kind() == step.Test }
+	return slices.DeleteFunc(slices.Clone(part.Files), isTest)
 }
 
 func (v view) sizes(s *step.Step) string {
@@ -212,12 +255,14 @@ func (v view) sizes(s *step.Step) string {
 	tests := plusMinus(step.Total(files, step.Test))
 	other := plusMinus(step.Total(files, step.Other))
 
-	text := sizeLine(code, v.say("to read in %s → %s, Go without tests", "%s → %s 要读的 Go 代码，不含测试", s.From, s.To))
+	text := sizeLine(code, v.say("to read in %s → %s, Go without tests",
+		"%s → %s 要读的 Go 代码，不含测试", s.From, s.To))
 	text += sizeLine(used, v.say("only used from common", "只是用到的 common 代码"))
 	text += sizeLine(tests, v.say("tests, which -tests shows", "测试，加上 -tests 才显示"))
 	text += sizeLine(other, v.say("other files", "其他文件"))
-	return text + v.say("%d of the %d files of %s are unchanged\n", "%[3]s 的 %[2]d 个文件中，有 %[1]d 个没有改动\n",
-		s.Unchanged, s.Before, s.From)
+	text += v.say("%d of the %d files of %s are unchanged\n",
+		"%[3]s 的 %[2]d 个文件中，有 %[1]d 个没有改动\n", s.Unchanged, s.Before, s.From)
+	return text
 }
 
 func sizeLine(size, what string) string { return fmt.Sprintf("%12s  %s\n", size, what) }
@@ -244,14 +289,17 @@ func (v view) overview(ctx context.Context, root string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	var b strings.Builder
 	b.WriteString(v.say( // aligned by hand, because a Chinese character takes two columns
 		"step            Go to read  only used      test Go        other  unchanged files\n",
 		"步骤            要读的代码   只是用到         测试         其他  未改动的文件\n"))
+
 	for _, s := range steps {
 		used := strconv.Itoa(step.Total(s.Used(), step.Code).Added)
 		b.WriteString(totals(s.From+" → "+s.To, s.Taught(), used))
 		b.WriteString(v.say("  %d of %d\n", "  %d/%d\n", s.Unchanged, s.Before))
+
 		for _, part := range s.Parts {
 			if part.Name != step.Used {
 				fmt.Fprintln(&b, totals("  "+part.Name, part.Files, ""))
@@ -261,7 +309,10 @@ func (v view) overview(ctx context.Context, root string) (string, error) {
 	return b.String(), nil
 }
 
+// totals returns a row of the overview.
 func totals(name string, files []step.File, used string) string {
-	return fmt.Sprintf(row, name, plusMinus(step.Total(files, step.Code)), used,
-		plusMinus(step.Total(files, step.Test)), plusMinus(step.Total(files, step.Other)))
+	code := plusMinus(step.Total(files, step.Code))
+	tests := plusMinus(step.Total(files, step.Test))
+	other := plusMinus(step.Total(files, step.Other))
+	return fmt.Sprintf(row, name, code, used, tests, other)
 }

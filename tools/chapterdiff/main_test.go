@@ -45,19 +45,23 @@ v1 → v2              +2 −3          1        +2 −1        +3 −0  2 of 5
 func TestOutput(t *testing.T) {
 	t.Setenv("LC_ALL", "C")
 	root := chapters(t)
+
 	for _, args := range [][]string{{"-stat", "v1", "v2"}, {"-stat", "v1/", "v2/"}} {
 		out, err := run(t.Context(), root, args)
 		require.NoError(t, err)
 		require.Equal(t, wantSizes, out)
 	}
+
 	out, err := run(t.Context(), root, []string{"v1", "v2"})
 	require.NoError(t, err)
 	require.Regexp(t,
 		`(?s)\nData services.*\ndiff --git .*\nThe rest.*\n\+package v2.*\n-// removed\n.* are unchanged\n$`, out)
+
 	out, err = run(t.Context(), root, []string{"v1", "v2", "data"})
 	require.NoError(t, err)
 	require.Contains(t, out, "\nrename to v2/data/moved.go\n")
 	require.NotContains(t, out, "new.go")
+
 	out, err = run(t.Context(), root, nil)
 	require.NoError(t, err)
 	require.Equal(t, wantTable, out)
@@ -167,6 +171,7 @@ func TestUsage(t *testing.T) {
 		require.ErrorIs(t, err, errUsage, args)
 		require.NotContains(t, err.Error(), "\n")
 	}
+
 	out, err := run(t.Context(), ".", []string{"-h"})
 	require.NoError(t, err)
 	require.Contains(t, out, "usage: chapterdiff")
@@ -175,17 +180,28 @@ func TestUsage(t *testing.T) {
 func chapters(t *testing.T) string {
 	t.Helper()
 	root := t.TempDir()
-	for path, content := range map[string]string{
-		"v1/a.go": "package a\n", "v2/a.go": "package b\n",
-		"v1/moved.go":      "package moved\n\nconst length = 100\n",
+	files := map[string]string{
+		"v1/README.md": "one\n",
+		"v1/a.go":      "package a\n",
+		"v1/a_test.go": "package a\n",
+		"v1/go.mod":    "module gostore/chapter1\n",
+		"v1/moved.go":  "package moved\n\nconst length = 100\n",
+		"v1/old.go":    "package old\n// removed\n",
+
+		"v2/README.md":     "two\n",
+		"v2/a.go":          "package b\n",
+		"v2/a_test.go":     "package b\n\n",
 		"v2/data/moved.go": "package moved\n\nconst length = 100\n",
-		"v1/old.go":        "package old\n// removed\n", "v2/new.go": "package v2; import _ \"gostore/common/hash\"\n",
-		"common/hash/hash.go": "package hash\n", "docs/walkthroughs/02-scaling.md": "",
-		step.PartsFile: "v1 v2 data: Data services | 数据服务\nThey store.\n它们负责存储。\ndata/\n",
-		"v1/a_test.go": "package a\n", "v2/a_test.go": "package b\n\n", "v2/start.sh": "one\ntwo\nthree\n",
-		"v1/README.md": "one\n", "v2/README.md": "two\n",
-		"v1/go.mod": "module gostore/chapter1\n", "v2/go.mod": "module gostore/chapter2\n",
-	} {
+		"v2/go.mod":        "module gostore/chapter2\n",
+		"v2/new.go":        "package v2; import _ \"gostore/common/hash\"\n",
+		"v2/start.sh":      "one\ntwo\nthree\n",
+
+		"common/hash/hash.go":             "package hash\n",
+		"docs/walkthroughs/02-scaling.md": "",
+		step.PartsFile:                    "v1 v2 data: Data services | 数据服务\nThey store.\n它们负责存储。\ndata/\n",
+	}
+
+	for path, content := range files {
 		full := filepath.Join(root, path)
 		require.NoError(t, os.MkdirAll(filepath.Dir(full), 0o755))
 		require.NoError(t, os.WriteFile(full, []byte(content), 0o644))

@@ -37,42 +37,87 @@ func Listed(root, from, to string) ([]Part, error) {
 	return parts, err
 }
 
-// partsOf returns the parts that PartsFile lists for a step, still without files, and the paths that it lists for
-// later steps. A tree without that file has none.
+// partsOf returns the parts that PartsFile lists for a step, still without files, and the paths
+// that it lists for later steps. A tree without that file has none.
 func partsOf(root, from, to string) (parts []Part, later []string, err error) {
+	entries, err := readEntries(root)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	chapter, _ := number(to)
+	var group locale.Text
+	for _, e := range entries {
+		isThisStep := e.from == from && e.to == to
+		entryChapter, _ := number(e.to)
+
+		switch {
+		case isThisStep && e.isHeading:
+			group = e.part.Title
+		case isThisStep:
+			e.part.Group = group
+			parts = append(parts, e.part)
+		case entryChapter > chapter:
+			later = append(later, e.part.Paths...)
+		}
+	}
+	return parts, later, nil
+}
+
+// entry is a paragraph of PartsFile: a part, or the heading of a group of parts.
+type entry struct {
+	from, to  string
+	isHeading bool
+	part      Part // a heading has only the Title
+}
+
+// readEntries returns the entries of PartsFile, or none if the file does not exist.
+func readEntries(root string) ([]entry, error) {
 	content, err := os.ReadFile(filepath.Join(root, PartsFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil, nil
+		return nil, nil
 	}
-	var group locale.Text
-	chapter, _ := number(to)
-	for block := range strings.SplitSeq(string(content), "\n\n") {
-		block = strings.TrimSpace(block)
-		if block == "" || strings.HasPrefix(block, "#") {
+	if err != nil {
+		return nil, err
+	}
+
+	var entries []entry
+	for paragraph := range strings.SplitSeq(string(content), "\n\n") {
+		paragraph = strings.TrimSpace(paragraph)
+		if paragraph == "" || strings.HasPrefix(paragraph, "#") {
 			continue
 		}
-		lines := strings.SplitN(block, "\n", 4)
-		command, titles, _ := strings.Cut(lines[0], ": ")
-		var title locale.Text
-		title.En, title.Zh, _ = strings.Cut(titles, " | ")
-		args := strings.Fields(command)
-		if len(lines) == 1 && len(args) == 2 && title.Zh != "" {
-			if args[0] == from && args[1] == to {
-				group = title
-			}
-			continue
+
+		e, ok := parseEntry(paragraph)
+		if !ok {
+			return nil, fmt.Errorf("%s: this is not a part: %q", PartsFile, paragraph)
 		}
-		if len(lines) < 4 || len(args) != 3 || title.Zh == "" {
-			return nil, nil, fmt.Errorf("%s: this is not a part: %q", PartsFile, block)
-		}
-		if args[0] == from && args[1] == to {
-			about := locale.Text{En: lines[1], Zh: lines[2]}
-			parts = append(parts, Part{Name: args[2], Group: group, Title: title, About: about, Paths: strings.Fields(lines[3])})
-		} else if n, _ := number(args[1]); n > chapter {
-			later = append(later, strings.Fields(lines[3])...)
-		}
+		entries = append(entries, e)
 	}
-	return parts, later, err
+	return entries, nil
+}
+
+// parseEntry reads a paragraph of PartsFile. A heading is the single line "FROM TO: TITLE | 标题". A
+// part begins with "FROM TO NAME: TITLE | 标题". Then come a summary in each language, and the paths.
+func parseEntry(paragraph string) (e entry, ok bool) {
+	lines := strings.SplitN(paragraph, "\n", 4)
+	command, titles, _ := strings.Cut(lines[0], ": ")
+	args := strings.Fields(command)
+
+	english, chinese, _ := strings.Cut(titles, " | ")
+	isHeading := len(lines) == 1 && len(args) == 2
+	isPart := len(lines) == 4 && len(args) == 3
+	if chinese == "" || (!isHeading && !isPart) {
+		return entry{}, false
+	}
+
+	part := Part{Title: locale.Text{En: english, Zh: chinese}}
+	if isPart {
+		part.Name = args[2]
+		part.About = locale.Text{En: lines[1], Zh: lines[2]}
+		part.Paths = strings.Fields(lines[3])
+	}
+	return entry{from: args[0], to: args[1], isHeading: isHeading, part: part}, true
 }
 
 // Group returns the files of all parts in a group.
@@ -85,34 +130,48 @@ func (s *Step) Group(title locale.Text) (files []File) {
 	return files
 }
 
-// split gives each file to the first part that names it, and the chapter's other files to the part Rest. Other files
-// of common go to the part Used if isUsed says so, and are dropped otherwise.
+// split gives each file to the first part that names it, and the chapter's other files to the part
+// Rest. Other files of common go to the part Used if isUsed says so, and are dropped otherwise.
 func split(files []File, parts []Part, isUsed func(File) bool) []Part {
 	for i := range parts {
 		for _, wanted := range parts[i].Paths {
-			var found []File
-			found, files = cut(files, wanted)
+			found, others := cut(files, wanted)
 			parts[i].Files = append(parts[i].Files, found...)
+			files = others
 		}
 	}
-	used, files := cut(files, "common/")
-	if len(files) > 0 {
-		parts = append(parts, Part{
-			Name:  Rest,
-			Title: locale.Text{En: "The rest", Zh: "其余改动"},
-			About: locale.Text{En: "What follows from the parts above.", Zh: "由上面各部分带来的改动。"},
-			Files: files,
-		})
+
+	common, rest := cut(files, "common/")
+	if len(rest) > 0 {
+		parts = append(parts, restPart(rest))
 	}
-	if used = slices.DeleteFunc(used, func(f File) bool { return !isUsed(f) }); len(used) > 0 {
-		parts = append(parts, Part{
-			Name:  Used,
-			Title: locale.Text{En: "Only used from common", Zh: "只是用到的 common 代码"},
-			About: locale.Text{En: "The chapter calls this code, but you can skip it.", Zh: "本章会调用这些代码，但你可以跳过不读。"},
-			Files: used,
-		})
+
+	used := slices.DeleteFunc(common, func(f File) bool { return !isUsed(f) })
+	if len(used) > 0 {
+		parts = append(parts, usedPart(used))
 	}
 	return parts
+}
+
+func restPart(files []File) Part {
+	return Part{
+		Name:  Rest,
+		Title: locale.Text{En: "The rest", Zh: "其余改动"},
+		About: locale.Text{En: "What follows from the parts above.", Zh: "由上面各部分带来的改动。"},
+		Files: files,
+	}
+}
+
+func usedPart(files []File) Part {
+	return Part{
+		Name:  Used,
+		Title: locale.Text{En: "Only used from common", Zh: "只是用到的 common 代码"},
+		About: locale.Text{
+			En: "The chapter calls this code, but you can skip it.",
+			Zh: "本章会调用这些代码，但你可以跳过不读。",
+		},
+		Files: files,
+	}
 }
 
 // cut separates the files that a path names from the others.
@@ -127,13 +186,15 @@ func cut(files []File, wanted string) (found, others []File) {
 	return found, others
 }
 
-// Named reports whether a path of a part stands for this file. The path may be that of the file, of the code that it
-// tests, or of a directory above it.
+// Named reports whether a path of a part stands for this file. The path may be that of the file, of
+// the code that it tests, or of a directory above it.
 func (f File) Named(wanted string) bool {
 	if strings.HasSuffix(wanted, "/") {
 		return strings.HasPrefix(f.path(), wanted)
 	}
-	return wanted == f.path() || wanted == strings.Replace(f.path(), "_test.go", ".go", 1)
+
+	tested := strings.Replace(f.path(), "_test.go", ".go", 1)
+	return wanted == f.path() || wanted == tested
 }
 
 // path returns the name as a part gives it: relative to the chapter, or common/….

@@ -4,8 +4,9 @@
 // chapter's own module (gostore/chapter1, gostore/chapter2) are normalised first, so a file that
 // differs in nothing else is unchanged. go.sum, READMEs and ignored files are left out.
 //
-// A step teaches the changes in the chapter, and the files of common that [PartsFile] names for it. It only uses
-// the other files in the packages of common that it is the first to import, unless a later step teaches them.
+// A step teaches the changes in the chapter, and the files of common that [PartsFile] names for it.
+// It only uses the other files in the packages of common that it is the first to import,
+// unless a later step teaches them.
 package step
 
 import (
@@ -56,7 +57,21 @@ func (f File) Moved() bool {
 	return f.Old != "" && f.New != "" && inChapter(f.Old) != inChapter(f.New)
 }
 
-// rank is for the reading order. New files have the idea, so they come first, and removed ones last.
+// isChanged reports whether a file of the earlier chapter was edited or removed.
+// A file that has only moved is unchanged.
+func (f File) isChanged() bool {
+	if f.Old == "" {
+		return false
+	}
+
+	isRemoved := f.New == ""
+	hasChangedLines := f.Lines != Lines{}
+	hasChangedBytes := strings.Contains(f.Diff, "\nBinary files ")
+	return isRemoved || hasChangedLines || hasChangedBytes
+}
+
+// rank returns the file's position in the reading order.
+// New files have the idea, so they come first. Removed files come last.
 func (f File) rank() int {
 	switch {
 	case f.Old == "":
@@ -74,11 +89,13 @@ func inChapter(path string) string {
 }
 
 // Kind classifies the file by its name.
-func (f File) Kind() Kind {
-	switch name := f.Name(); {
-	case isTest(name):
+func (f File) Kind() Kind { return kindOf(f.Name()) }
+
+func kindOf(path string) Kind {
+	switch {
+	case isTest(path):
 		return Test
-	case strings.HasSuffix(name, ".go"):
+	case strings.HasSuffix(path, ".go"):
 		return Code
 	}
 	return Other
@@ -102,13 +119,14 @@ func (s *Step) Files() (files []File) {
 	return files
 }
 
-// Taught returns the files that there are to read: those of all parts but [Used].
+// Taught returns the files to read: those of all parts except [Used].
 func (s *Step) Taught() []File {
 	files := s.Files()
 	return files[:len(files)-len(s.Used())]
 }
 
-// Used returns the files of common that the step uses but does not teach. They are the last of Files.
+// Used returns the files of common that the step uses but does not teach.
+// They are the last of Files.
 func (s *Step) Used() []File {
 	part, _ := s.Part(Used) // empty if there is none
 	return part.Files
@@ -123,7 +141,9 @@ func (s *Step) Part(name string) (Part, error) {
 		}
 		names = append(names, part.Name)
 	}
-	return Part{}, fmt.Errorf("%s → %s has no part %q: there are %s", s.From, s.To, name, strings.Join(names, ", "))
+
+	known := strings.Join(names, ", ")
+	return Part{}, fmt.Errorf("%s → %s has no part %q: there are %s", s.From, s.To, name, known)
 }
 
 // Total adds up the lines of all files of a kind.
@@ -140,26 +160,19 @@ func Total(files []File, kind Kind) (sum Lines) {
 // Nothing is the empty chapter before the first. Packages of common are compared with it too.
 const Nothing = "v0"
 
-// Between measures the step between two chapters, which are directories of root; from may be [Nothing].
-// It runs git. If root is no repository, no file is ignored.
+// Between measures the step between two chapters, which are directories of root; from may be
+// [Nothing]. It runs git. If root is no repository, no file is ignored.
 func Between(ctx context.Context, root, from, to string) (s *Step, err error) {
-	tmp, err := os.MkdirTemp("", "chapterdiff-")
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
-	for _, dir := range []string{Nothing, "common"} {
-		if err := os.Mkdir(filepath.Join(tmp, dir), 0o755); err != nil {
+	if from != Nothing {
+		if err := Check(root, from); err != nil {
 			return nil, err
 		}
-	}
-	if err := Check(root, from); err != nil && from != Nothing {
-		return nil, err
 	}
 	if err := Check(root, to); err != nil {
 		return nil, err
 	}
-	parts, later, err := partsOf(root, from, to)
+
+	parts, taughtLater, err := partsOf(root, from, to)
 	if err != nil {
 		return nil, err
 	}
@@ -167,19 +180,50 @@ func Between(ctx context.Context, root, from, to string) (s *Step, err error) {
 	if err != nil {
 		return nil, err
 	}
+	isUsed := func(f File) bool {
+		isFirstUsed := slices.Contains(packages, path.Dir(f.New))
+		return isFirstUsed && !slices.ContainsFunc(taughtLater, f.Named)
+	}
+
+	tmp, err := os.MkdirTemp("", "chapterdiff-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
+
 	s = &Step{From: from, To: to}
-	if s.Before, err = copyFiles(ctx, root, from, tmp, IsLeftOut); err != nil {
+	if err := s.copyTo(ctx, root, tmp); err != nil {
 		return nil, err
 	}
-	if _, err = copyFiles(ctx, root, to, tmp, IsLeftOut); err != nil {
+	if err := s.compare(ctx, tmp, parts, isUsed); err != nil {
 		return nil, err
 	}
-	if _, err = copyFiles(ctx, root, "common", tmp, IsLeftOut); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
+	return s, nil
+}
+
+// copyTo copies both chapters and common from root to dir, and sets s.Before.
+func (s *Step) copyTo(ctx context.Context, root, dir string) error {
+	for _, name := range []string{Nothing, "common"} { // git needs them even if they stay empty
+		if err := os.Mkdir(filepath.Join(dir, name), 0o755); err != nil {
+			return err
+		}
 	}
-	return s, s.compare(ctx, tmp, parts, func(f File) bool {
-		return slices.Contains(packages, path.Dir(f.New)) && !slices.ContainsFunc(later, f.Named)
-	})
+
+	before, err := copyFiles(ctx, root, s.From, dir, IsLeftOut)
+	if err != nil {
+		return err
+	}
+	s.Before = before
+
+	if _, err := copyFiles(ctx, root, s.To, dir, IsLeftOut); err != nil {
+		return err
+	}
+
+	_, err = copyFiles(ctx, root, "common", dir, IsLeftOut)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // a tree without common
+	}
+	return err
 }
 
 // compare fills s from the copies of the chapters and of common in dir.
@@ -188,17 +232,20 @@ func (s *Step) compare(ctx context.Context, dir string, parts []Part, isUsed fun
 	if err != nil {
 		return err
 	}
+
 	s.Unchanged = s.Before
 	for _, f := range files {
-		if f.Old != "" && (f.New == "" || f.Lines != Lines{} || strings.Contains(f.Diff, "\nBinary files ")) {
+		if f.isChanged() {
 			s.Unchanged--
 		}
 	}
+
 	common, err := changes(ctx, dir, Nothing, "common")
 	if err != nil {
 		return err
 	}
 	files = append(files, common...)
+
 	slices.SortFunc(files, func(a, b File) int {
 		return cmp.Or(cmp.Compare(a.rank(), b.rank()), strings.Compare(a.Name(), b.Name()))
 	})
@@ -207,7 +254,7 @@ func (s *Step) compare(ctx context.Context, dir string, parts []Part, isUsed fun
 }
 
 // changes compares two directories in dir.
-func changes(ctx context.Context, dir, from, to string) (files []File, err error) {
+func changes(ctx context.Context, dir, from, to string) ([]File, error) {
 	diff, err := Diff(ctx, dir, "--no-prefix", from, to)
 	if err != nil {
 		return nil, err
@@ -216,14 +263,27 @@ func changes(ctx context.Context, dir, from, to string) (files []File, err error
 	if err != nil {
 		return nil, err
 	}
-	const header = "diff --git "
-	diffs := strings.Split("\n"+strings.TrimSuffix(diff, "\n"), "\n"+header)[1:]
-	for record := range records(sizes) { // in the same order
-		f := parse(record)
-		f.Diff = header + diffs[len(files)] + "\n"
-		files = append(files, f)
+
+	// Both outputs have the files in the same order.
+	files := parseNumstat(sizes)
+	diffs := splitDiff(diff)
+	for i := range files {
+		files[i].Diff = diffs[i]
 	}
 	return files, nil
+}
+
+// splitDiff splits the output of git diff into one piece for each file.
+func splitDiff(diff string) []string {
+	const header = "diff --git "
+	text := "\n" + strings.TrimSuffix(diff, "\n")
+	pieces := strings.Split(text, "\n"+header)
+
+	var diffs []string
+	for _, piece := range pieces[1:] { // nothing comes before the first header
+		diffs = append(diffs, header+piece+"\n")
+	}
+	return diffs
 }
 
 // Chapters returns the chapters in root, v1 first. It is an error if there are none.
@@ -232,27 +292,33 @@ func Chapters(root string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var numbers []int
 	for _, entry := range entries {
-		if n, ok := number(entry.Name()); ok && entry.IsDir() {
+		n, isChapter := number(entry.Name())
+		if isChapter && entry.IsDir() {
 			numbers = append(numbers, n)
 		}
 	}
+	if len(numbers) == 0 {
+		return nil, errors.New("there are no chapters v1, v2, … here: run this in the root of go-store")
+	}
 	slices.Sort(numbers)
+
 	chapters := make([]string, len(numbers))
 	for i, n := range numbers {
 		chapters[i] = "v" + strconv.Itoa(n)
 	}
-	if len(chapters) == 0 {
-		return nil, errors.New("there are no chapters v1, v2, … here: run this in the root of go-store")
-	}
 	return chapters, nil
 }
 
-func number(name string) (int, bool) {
-	digits, isChapter := strings.CutPrefix(name, "v")
-	n, err := strconv.Atoi(digits)
-	return n, isChapter && err == nil && "v"+strconv.Itoa(n) == name
+// number returns 5 for "v5". Names such as "5" and "v05" are not chapters.
+func number(name string) (n int, isChapter bool) {
+	n, err := strconv.Atoi(strings.TrimPrefix(name, "v"))
+	if err != nil {
+		return 0, false
+	}
+	return n, name == "v"+strconv.Itoa(n)
 }
 
 // Newest returns the last chapter in root.
@@ -271,6 +337,7 @@ func All(ctx context.Context, root string) ([]*Step, error) {
 		return nil, err
 	}
 	chapters = slices.Insert(chapters, 0, Nothing)
+
 	var steps []*Step
 	for i := 1; i < len(chapters); i++ {
 		s, err := Between(ctx, root, chapters[i-1], chapters[i])
@@ -298,7 +365,7 @@ func WriteFolders(ctx context.Context, root, from, to, dir string, withTests boo
 		}
 	}
 
-	skip := func(path string) bool { return IsLeftOut(path) || isTest(path) && !withTests }
+	skip := func(path string) bool { return IsLeftOut(path) || (isTest(path) && !withTests) }
 	for _, chapter := range chapters {
 		if _, err := copyFiles(ctx, root, chapter, dir, skip); err != nil {
 			return err
@@ -307,7 +374,8 @@ func WriteFolders(ctx context.Context, root, from, to, dir string, withTests boo
 	return nil
 }
 
-// IsLeftOut reports whether a file is neither compared nor ported, because each chapter has its own.
+// IsLeftOut reports whether a file is neither compared nor ported,
+// because each chapter has its own.
 func IsLeftOut(path string) bool {
 	return filepath.Base(path) == "go.sum" || IsReadme(path)
 }
@@ -317,18 +385,20 @@ func IsReadme(path string) bool {
 	return path == "README.md" || path == "README.zh.md"
 }
 
-// copyFiles copies the files below a directory of root, with normalised import paths, to the same place
-// in dst, except those to skip. It returns their number.
+// copyFiles copies the files below a directory of root, with normalised import paths, to the same
+// place in dst, except those to skip. It returns their number.
 func copyFiles(ctx context.Context, root, dir, dst string, skip func(path string) bool) (files int, err error) {
 	if dir == Nothing {
 		return 0, nil
 	}
+
 	src := filepath.Join(root, dir)
 	paths, err := List(ctx, src)
 	if err != nil {
 		return 0, fmt.Errorf("list the files of %s: %w", dir, err)
 	}
 	paths = slices.DeleteFunc(paths, skip)
+
 	if err := os.MkdirAll(filepath.Join(dst, dir), 0o755); err != nil { // it may be empty
 		return 0, err
 	}
@@ -344,18 +414,25 @@ func copyFiles(ctx context.Context, root, dir, dst string, skip func(path string
 	return len(paths), nil
 }
 
-// WithModule replaces the module paths of all chapters, such as gostore/chapter1, by that of chapter n.
+// WithModule replaces the module paths of all chapters, such as gostore/chapter1,
+// by that of chapter n.
 func WithModule(content []byte, n string) []byte {
-	return regexp.MustCompile(`\bgostore/chapter[0-9]+\b`).ReplaceAll(content, []byte("gostore/chapter"+n))
+	module := regexp.MustCompile(`\bgostore/chapter[0-9]+\b`)
+	return module.ReplaceAll(content, []byte("gostore/chapter"+n))
 }
 
 // Check returns an error that lists the chapters in root if that chapter is not among them.
 func Check(root, chapter string) error {
 	chapters, err := Chapters(root)
-	if err == nil && !slices.Contains(chapters, chapter) {
-		err = fmt.Errorf("there is no chapter %q: there are %s", chapter, strings.Join(chapters, ", "))
+	if err != nil {
+		return err
 	}
-	return err
+
+	if !slices.Contains(chapters, chapter) {
+		known := strings.Join(chapters, ", ")
+		return fmt.Errorf("there is no chapter %q: there are %s", chapter, known)
+	}
+	return nil
 }
 
 func write(path string, content []byte) error {

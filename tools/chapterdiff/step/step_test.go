@@ -41,6 +41,7 @@ func twoChapters() map[string]string {
 func TestBetween(t *testing.T) {
 	s, err := Between(t.Context(), tree(t, twoChapters()), "v1", "v2")
 	require.NoError(t, err)
+
 	require.Equal(t, []File{
 		{New: "v2/dataservice/temp/temp.go", Lines: Lines{3, 0}},
 		{Old: "v1/objects/get.go", New: "v2/dataservice/objects/get.go"},
@@ -50,6 +51,7 @@ func TestBetween(t *testing.T) {
 		{Old: "v1/start.sh", New: "v2/start.sh", Lines: Lines{1, 0}},
 		{Old: "v1/old.go", Lines: Lines{0, 3}},
 	}, withoutDiff(s))
+
 	require.Equal(t, Lines{4, 4}, Total(s.Files(), Code))
 	require.Equal(t, Lines{2, 0}, Total(s.Files(), Test))
 	require.Equal(t, Lines{2, 0}, Total(s.Files(), Other))
@@ -69,6 +71,7 @@ func TestParts(t *testing.T) {
 	}
 	s, err := Between(t.Context(), tree(t, files), "v1", "v2")
 	require.NoError(t, err)
+
 	var got []string
 	for _, part := range s.Parts {
 		got = append(got, part.Name+": "+part.Title.En)
@@ -89,6 +92,7 @@ func TestParts(t *testing.T) {
 
 	_, err = s.Part("db")
 	require.EqualError(t, err, `v1 → v2 has no part "db": there are rs, index, rest, common`)
+
 	files[PartsFile] = "v1 v2 rs: The code\nIt is in English only.\nrs/\n"
 	_, err = Between(t.Context(), tree(t, files), "v1", "v2")
 	require.ErrorContains(t, err, "parts.txt: this is not a part")
@@ -106,10 +110,12 @@ func TestFirstUsedPackagesCount(t *testing.T) {
 		"common/names/names.go": "package names\n",
 	}), "v1", "v2")
 	require.NoError(t, err)
+
 	require.Equal(t, Lines{4, 0}, Total(s.Used(), Code), "hash and names; v1 needs metrics through service")
 }
 
-// TestFileCountsWhereItIsTaught checks that a file of common counts once, even if an earlier step uses its package.
+// TestFileCountsWhereItIsTaught checks that a file of common counts once,
+// even if an earlier step uses its package.
 func TestFileCountsWhereItIsTaught(t *testing.T) {
 	const main = "package main; import _ \"gostore/common/hash\"\n"
 	steps, err := All(t.Context(), tree(t, map[string]string{
@@ -118,6 +124,7 @@ func TestFileCountsWhereItIsTaught(t *testing.T) {
 		"common/hash/hash.go": "package hash\n\n", "common/hash/reader.go": "package hash\n\n\n\n",
 	}))
 	require.NoError(t, err)
+
 	var got [][2]int
 	for _, s := range steps {
 		got = append(got, [2]int{Total(s.Taught(), Code).Added, Total(s.Used(), Code).Added})
@@ -142,12 +149,14 @@ func TestMoved(t *testing.T) {
 func TestDiffIsOfNormalisedFilesUnderTheirOwnPaths(t *testing.T) {
 	s, err := Between(t.Context(), tree(t, twoChapters()), "v1", "v2")
 	require.NoError(t, err)
+
 	diff := ""
 	for _, f := range s.Files() {
 		require.True(t, strings.HasPrefix(f.Diff, "diff --git "), f.Diff)
 		require.Contains(t, f.Diff, f.Name())
 		diff += f.Diff
 	}
+
 	require.Contains(t, diff, "\n--- v1/main.go\n+++ v2/main.go\n@@ -1,3 +1,3 @@\n"+
 		" package main\n \n-func main() {}\n+func main() { println() }\n")
 	require.Contains(t, diff, "rename from v1/objects/get.go\nrename to v2/dataservice/objects/get.go\n")
@@ -161,10 +170,12 @@ func TestGitConfigurationIsIgnored(t *testing.T) {
 	root := tree(t, twoChapters())
 	plain, err := Between(t.Context(), root, "v1", "v2")
 	require.NoError(t, err)
+
 	config := filepath.Join(t.TempDir(), "config")
 	require.NoError(t, os.WriteFile(config,
 		[]byte("[color]\nui = always\n[diff]\nrenames = false\nexternal = false\ncontext = 0\n"), 0o644))
 	t.Setenv("GIT_CONFIG_GLOBAL", config)
+
 	configured, err := Between(t.Context(), root, "v1", "v2")
 	require.NoError(t, err)
 	require.Equal(t, plain, configured)
@@ -192,11 +203,13 @@ func TestRepositoryLeavesOutIgnoredAndDeletedFiles(t *testing.T) {
 	files["v2/big.log"] = "noise\n"
 	files["v2/committed-then-removed.go"] = "package main\n"
 	root := tree(t, files)
+
 	for _, args := range [][]string{{"init", "-q"}, {"add", "v1", "v2/committed-then-removed.go"}} {
 		_, err := Git(t.Context(), root, args...)
 		require.NoError(t, err)
 	}
 	require.NoError(t, os.Remove(filepath.Join(root, "v2/committed-then-removed.go")))
+
 	s, err := Between(t.Context(), root, "v1", "v2")
 	require.NoError(t, err)
 	outside, err := Between(t.Context(), tree(t, twoChapters()), "v1", "v2")
@@ -220,6 +233,7 @@ func TestAllSteps(t *testing.T) {
 	}
 	steps, err := All(t.Context(), tree(t, files))
 	require.NoError(t, err)
+
 	var names []string
 	for _, s := range steps {
 		names = append(names, s.From+" "+s.To)
@@ -231,8 +245,10 @@ func TestAllSteps(t *testing.T) {
 func TestErrors(t *testing.T) {
 	_, err := Between(t.Context(), tree(t, twoChapters()), "v1", "../v2")
 	require.EqualError(t, err, `there is no chapter "../v2": there are v1, v2`)
+
 	_, err = All(t.Context(), t.TempDir())
 	require.ErrorContains(t, err, "in the root of go-store")
+
 	t.Setenv("PATH", "")
 	_, err = Between(t.Context(), tree(t, twoChapters()), "v1", "v2")
 	require.ErrorIs(t, err, exec.ErrNotFound)
@@ -243,6 +259,7 @@ func TestNothingIsLeftBehind(t *testing.T) {
 	t.Setenv("TMPDIR", tmp)
 	_, err := Between(t.Context(), tree(t, twoChapters()), "v1", "v2")
 	require.NoError(t, err)
+
 	left, err := os.ReadDir(tmp)
 	require.NoError(t, err)
 	require.Empty(t, left)

@@ -7,27 +7,36 @@ import (
 	"slices"
 )
 
-// firstUsed returns the packages of common, such as common/hash, that chapter to needs and chapter from does not.
+// firstUsed returns the packages of common, such as common/hash,
+// that chapter to needs and chapter from does not.
 func firstUsed(root, from, to string) ([]string, error) {
 	before, err := needs(root, from)
 	if err != nil {
 		return nil, err
 	}
 	after, err := needs(root, to)
-	return slices.DeleteFunc(after, func(name string) bool { return slices.Contains(before, name) }), err
+	if err != nil {
+		return nil, err
+	}
+
+	neededBefore := func(name string) bool { return slices.Contains(before, name) }
+	return slices.DeleteFunc(after, neededBefore), nil
 }
 
-// needs returns the packages of common that a chapter imports, directly or through another package of common.
+// needs returns the packages of common that a chapter imports,
+// directly or through another package of common.
 func needs(root, chapter string) ([]string, error) {
 	if chapter == Nothing {
 		return nil, nil
 	}
+
 	dirs := []string{chapter}
 	for i := 0; i < len(dirs); i++ { // dirs grows
 		packages, err := importsCommon(filepath.Join(root, dirs[i]))
 		if err != nil {
 			return nil, err
 		}
+
 		for _, name := range packages {
 			if !slices.Contains(dirs, name) {
 				dirs = append(dirs, name)
@@ -43,11 +52,13 @@ func importsCommon(dir string) (packages []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	imported := regexp.MustCompile(`"gostore/(common/[\w/]+)"`)
 	for _, path := range paths {
-		if (File{New: path}).Kind() != Code {
+		if kindOf(path) != Code {
 			continue
 		}
+
 		content, err := os.ReadFile(filepath.Join(dir, path))
 		if err != nil {
 			return nil, err
