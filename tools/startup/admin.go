@@ -21,23 +21,42 @@ func writeScripts(o options, c *cluster.Cluster, servers stack.Servers) (note st
 	if !cluster.HasAdmin(o.chapter) {
 		return "", nil
 	}
+	if err := removeScripts(o); err != nil {
+		return "", err
+	}
 
-	admin, accident := filepath.Join(o.dir, adminScript), filepath.Join(o.dir, deleteScript)
-	err = errors.Join(removeScripts(o), writeScript(admin, c.AdminCommand()+` "$@"`))
-	note = locale.Say("Ask how the store is:\n  %s status", "查看存储的状态：\n  %s status", cluster.Quote(admin))
-	if stack.Stoppable(servers) { // otherwise the pattern might match the indices of others
-		err = errors.Join(err, writeScript(accident, c.DeleteMetadataCommand()+" | grep .")) // without empty lines
-		note = locale.Say(
+	if err := writeScript(filepath.Join(o.dir, adminScript), c.AdminCommand()+` "$@"`); err != nil {
+		return "", err
+	}
+
+	canDelete := stack.Stoppable(servers) // otherwise the pattern might match the indices of others
+	if canDelete {
+		command := c.DeleteMetadataCommand() + " | grep ." // without empty lines
+		if err := writeScript(filepath.Join(o.dir, deleteScript), command); err != nil {
+			return "", err
+		}
+	}
+	return scriptsNote(o, c, canDelete), nil
+}
+
+// scriptsNote tells the reader how to use the scripts.
+func scriptsNote(o options, c *cluster.Cluster, canDelete bool) string {
+	admin := cluster.Quote(filepath.Join(o.dir, adminScript))
+	deleteMetadata := cluster.Quote(filepath.Join(o.dir, deleteScript))
+
+	switch {
+	case c.StartedLost():
+		return locale.Say(
+			"The metadata is lost or outdated, so requests return 503. Recover it from the disks:\n  %s recover",
+			"元数据已丢失或过时，请求会返回 503。从磁盘恢复它：\n  %s recover", admin)
+	case canDelete:
+		return locale.Say(
 			"Ask how the store is, delete its metadata, and get it back:\n  %[1]s status\n  %s\n  %[1]s recover",
 			"查看存储的状态，删除元数据，再把它恢复：\n  %[1]s status\n  %s\n  %[1]s recover",
-			cluster.Quote(admin), cluster.Quote(accident))
+			admin, deleteMetadata)
+	default:
+		return locale.Say("Ask how the store is:\n  %s status", "查看存储的状态：\n  %s status", admin)
 	}
-	if c.StartedLost() {
-		note = locale.Say(
-			"The metadata is lost or outdated, so requests return 503. Recover it from the disks:\n  %s recover",
-			"元数据已丢失或过时，请求会返回 503。从磁盘恢复它：\n  %s recover", cluster.Quote(admin))
-	}
-	return note, err
 }
 
 // writeScript writes a script that only its owner can read, because it may contain passwords.
@@ -45,13 +64,16 @@ func writeScript(path, command string) error {
 	return os.WriteFile(path, []byte("#!/bin/sh\n"+command+"\n"), 0o700)
 }
 
-// removeScripts removes the scripts. Once the store has stopped, their ports may belong to another one.
+// removeScripts removes the scripts. Once the store has stopped,
+// their ports may belong to another one.
 func removeScripts(o options) error {
 	if !cluster.HasAdmin(o.chapter) {
 		return nil
 	}
+
 	for _, name := range []string{adminScript, deleteScript} {
-		if err := os.Remove(filepath.Join(o.dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		err := os.Remove(filepath.Join(o.dir, name))
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
 	}

@@ -35,9 +35,11 @@ func createBuckets(ctx context.Context, o options, c *cluster.Cluster) error {
 	return nil
 }
 
-// createBucket sends CreateBucket with the root key. That request leaves an existing bucket unchanged.
+// createBucket sends CreateBucket with the root key.
+// That request leaves an existing bucket unchanged.
 func createBucket(ctx context.Context, c *cluster.Cluster, name string) error {
-	// Only the service knows all rules for a name. But with a slash, the request would overwrite an object.
+	// Only the service knows all rules for a name.
+	// But with a slash, the request would overwrite an object.
 	if url.QueryEscape(name) != name {
 		return fmt.Errorf("%q is not the name of a bucket: use lower-case letters, digits, dots and hyphens", name)
 	}
@@ -47,7 +49,8 @@ func createBucket(ctx context.Context, c *cluster.Cluster, name string) error {
 		return err
 	}
 
-	request, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+c.API[0].S3+"/"+name, nil)
+	bucketURL := "http://" + c.API[0].S3 + "/" + name
+	request, err := http.NewRequestWithContext(ctx, http.MethodPut, bucketURL, nil)
 	if err != nil {
 		return err
 	}
@@ -67,7 +70,8 @@ func createBucket(ctx context.Context, c *cluster.Cluster, name string) error {
 	return fmt.Errorf("create %s: %s: %s", name, response.Status, refusal.Message)
 }
 
-// sign adds a Version 4 signature to a request that has neither a query nor a body. Lesson 10 explains the steps.
+// sign adds a Version 4 signature to a request that has neither a query nor a body.
+// Lesson 10 explains the steps.
 func sign(r *http.Request, account cluster.Account) {
 	const algorithm = "AWS4-HMAC-SHA256"
 	const signedHeaders = "host;x-amz-content-sha256;x-amz-date"
@@ -85,11 +89,12 @@ func sign(r *http.Request, account cluster.Account) {
 	for part := range strings.SplitSeq(scope, "/") {
 		key = hmacOf(key, part)
 	}
+	signature := hmacOf(key, toSign)
 
 	r.Header.Set("X-Amz-Date", timestamp)
 	r.Header.Set("X-Amz-Content-Sha256", bodyHash)
 	r.Header.Set("Authorization", fmt.Sprintf("%s Credential=%s/%s, SignedHeaders=%s, Signature=%x",
-		algorithm, account.Key, scope, signedHeaders, hmacOf(key, toSign)))
+		algorithm, account.Key, scope, signedHeaders, signature))
 }
 
 func hashOf(text string) string {

@@ -8,24 +8,31 @@ import (
 	"gostore/tools/cluster"
 )
 
-// debugPorts are addresses for /metrics. They are reserved, so another startup.sh does not use them.
+// debugPorts are addresses for /metrics.
+// They are reserved, so another startup.sh does not use them.
 type debugPorts struct {
 	addresses []string
 	reserved  *cluster.Ports
 }
 
 // reserveDebug reserves n addresses. It avoids the ports of the addresses in used.
-func reserveDebug(n int, used []string) (d debugPorts, err error) {
-	if d.reserved, err = cluster.ReservePorts(); err != nil {
+func reserveDebug(n int, used []string) (debugPorts, error) {
+	reserved, err := cluster.ReservePorts()
+	if err != nil {
 		return debugPorts{}, err
 	}
+
+	d := debugPorts{reserved: reserved}
 	for len(d.addresses) < n {
-		one, err := d.reserved.Take(1)
+		taken, err := reserved.Take(1)
 		if err != nil {
 			return debugPorts{}, errors.Join(err, d.release())
 		}
-		if !slices.ContainsFunc(used, func(address string) bool { return port(address) == port(one[0]) }) {
-			d.addresses = append(d.addresses, one[0])
+
+		address := taken[0]
+		hasSamePort := func(other string) bool { return port(other) == port(address) }
+		if !slices.ContainsFunc(used, hasSamePort) {
+			d.addresses = append(d.addresses, address)
 		}
 	}
 	return d, nil

@@ -6,7 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestDebugPorts reserves more ports than one block has. It must not return an address that is in use already.
+// TestDebugPorts reserves more ports than one block has.
+// It must not return an address that is in use already.
 func TestDebugPorts(t *testing.T) {
 	const n = 30
 	var used []string
@@ -17,6 +18,7 @@ func TestDebugPorts(t *testing.T) {
 		for _, address := range d.addresses {
 			require.NotContains(t, used, address)
 		}
+
 		if used == nil {
 			require.NoError(t, d.release()) // they are free again, but still in used
 		} else {

@@ -7,8 +7,9 @@ import (
 	"gostore/tools/cluster"
 )
 
-// setKeys takes the sealing key and the root key from the environment. Without them, the store gets random ones.
-func setKeys(cfg *cluster.Config) (err error) {
+// setKeys takes the sealing key and the root key from the environment.
+// Without them, the store gets random ones.
+func setKeys(cfg *cluster.Config) error {
 	if !cluster.HasS3(cfg.Chapter) {
 		return refuseS3Settings()
 	}
@@ -22,27 +23,49 @@ func setKeys(cfg *cluster.Config) (err error) {
 	if !cluster.HasAccounts(cfg.Chapter) {
 		return nil // its services refuse the settings of accounts
 	}
+	return setAccountsKey(cfg)
+}
+
+// setAccountsKey takes the sealing key from the environment, or else from the store's directory.
+func setAccountsKey(cfg *cluster.Config) error {
 	if os.Getenv("S3_ACCOUNTS") != "" {
 		return errors.New(`S3_ACCOUNTS is not supported: unset it, and see "Accounts" in docs/reference/12-recovery.md`)
 	}
 
 	cfg.AccountsKey = os.Getenv("ACCOUNTS_KEY")
-	if cfg.AccountsKey == "" {
-		cfg.AccountsKey, err = cluster.OwnAccountsKey(cfg.Dir)
+	if cfg.AccountsKey != "" {
+		return nil
 	}
-	return err
+
+	key, err := cluster.OwnAccountsKey(cfg.Dir)
+	if err != nil {
+		return err
+	}
+	cfg.AccountsKey = key
+	return nil
 }
 
-// refuseS3Settings returns an error if the environment asks for S3. A reader who has set a key would think that it
-// protects the store.
+// refuseS3Settings returns an error if the environment asks for S3.
+// A reader who has set a key would think that it protects the store.
 func refuseS3Settings() error {
-	if os.Getenv("S3_ROOT_KEY")+os.Getenv("S3_ROOT_SECRET")+os.Getenv("S3_BUCKETS") != "" {
+	if isAnySet("S3_ROOT_KEY", "S3_ROOT_SECRET", "S3_BUCKETS") {
 		return errors.New("S3 begins in chapter 10: for this one, unset S3_ROOT_KEY S3_ROOT_SECRET S3_BUCKETS")
 	}
 	return nil
 }
 
-// shownSecret returns the root secret for the first steps. One that the reader has chosen is not printed.
+// isAnySet reports whether one of these environment variables has a value.
+func isAnySet(names ...string) bool {
+	for _, name := range names {
+		if os.Getenv(name) != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// shownSecret returns the root secret for the first steps. If the reader has chosen the secret, it
+// returns the name of the variable instead.
 func shownSecret(root cluster.Account) string {
 	if os.Getenv("S3_ROOT_SECRET") != "" {
 		return `"$S3_ROOT_SECRET"`

@@ -17,8 +17,10 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
+	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	defer stop()
+
 	opts, err := parse(os.Args[1:])
 	if errors.Is(err, flag.ErrHelp) {
 		return
@@ -45,37 +47,68 @@ type options struct {
 
 func parse(args []string) (options, error) {
 	var o options
+	flags := newFlagSet(&o)
+	if err := flags.Parse(args); err != nil {
+		return options{}, err
+	}
+	if flags.NArg() > 0 || o.chapter == "" {
+		return options{}, fmt.Errorf("unexpected arguments: %q: see -h", flags.Args())
+	}
+
+	if !isGiven(flags, "n") {
+		for o.hasRoot(o.dataServices + 1) { // a store that has grown needs all its disks
+			o.dataServices++
+		}
+	}
+
+	least := cluster.MinData(o.chapter)
+	if o.dataServices < least || o.apiServices < 1 {
+		return options{}, fmt.Errorf("too few services: -n must be at least %d, and -a at least 1", least)
+	}
+
+	if err := o.makeAbsolute(); err != nil {
+		return options{}, err
+	}
+	return o, nil
+}
+
+// newFlagSet returns the flags of startup.sh. Parsing them fills o.
+func newFlagSet(o *options) *flag.FlagSet {
 	flags := flag.NewFlagSet("startup.sh", flag.ContinueOnError)
 	flags.StringVar(&o.chapter, "chapter", "", "directory of the chapter (set by startup.sh)")
 	flags.StringVar(&o.dir, "d", "",
 		"directory for objects, logs and programs, kept for the next start (default: a temporary one)")
-	flags.IntVar(&o.dataServices, "n", 6, "number of data services; by default more if the directory of -d has more")
+	flags.IntVar(&o.dataServices, "n", 6,
+		"number of data services; by default more if the directory of -d has more")
 	flags.IntVar(&o.apiServices, "a", 2, "number of API services")
-	flags.IntVar(&o.dataPort, "data-port", 12345, "port of the first data service; those of other services are skipped")
+
+	flags.IntVar(&o.dataPort, "data-port", 12345,
+		"port of the first data service; those of other services are skipped")
 	flags.IntVar(&o.apiPort, "api-port", 12351, "port of the first API service")
-	flags.IntVar(&o.maintenancePort, "maintenance-port", 12301, "port of the maintenance program, from chapter 8 on")
-	flags.IntVar(&o.s3Port, "s3-port", 9000, "port of the first API service for S3, from chapter 10 on")
-	flags.IntVar(&o.watchPort, "watch-port", 12300, "port of the page that shows the store, on loopback (0: no page)")
+	flags.IntVar(&o.maintenancePort, "maintenance-port", 12301,
+		"port of the maintenance program, from chapter 8 on")
+	flags.IntVar(&o.s3Port, "s3-port", 9000,
+		"port of the first API service for S3, from chapter 10 on")
+	flags.IntVar(&o.watchPort, "watch-port", 12300,
+		"port of the page that shows the store, on loopback (0: no page)")
+
 	flags.Usage = func() {
 		fmt.Fprintln(flags.Output(), "Usage of startup.sh:") //nolint:errcheck // nowhere to report it
 		flags.PrintDefaults()
 		fmt.Fprint(flags.Output(), moreHelp) //nolint:errcheck // nowhere to report it
 	}
-	if err := flags.Parse(args); err != nil {
-		return o, err
-	}
-	chosen := false
-	flags.Visit(func(f *flag.Flag) { chosen = chosen || f.Name == "n" })
-	for !chosen && o.hasRoot(o.dataServices+1) { // a store that has grown needs all its disks
-		o.dataServices++
-	}
-	if flags.NArg() > 0 || o.chapter == "" {
-		return o, fmt.Errorf("unexpected arguments: %q: see -h", flags.Args())
-	}
-	if least := cluster.MinData(o.chapter); o.dataServices < least || o.apiServices < 1 {
-		return o, fmt.Errorf("too few services: -n must be at least %d, and -a at least 1", least)
-	}
-	return o, o.makeAbsolute()
+	return flags
+}
+
+// isGiven reports whether the command line has the flag with this name.
+func isGiven(flags *flag.FlagSet, name string) bool {
+	given := false
+	flags.Visit(func(f *flag.Flag) {
+		if f.Name == name {
+			given = true
+		}
+	})
+	return given
 }
 
 // moreHelp ends the output of -h.
@@ -93,16 +126,21 @@ DIR/delete-metadata deletes its indices.
 
 // hasRoot reports whether the directory has the STORE_ROOT of data service n.
 func (o *options) hasRoot(n int) bool {
+	if o.dir == "" {
+		return false
+	}
 	_, err := os.Stat(filepath.Join(o.dir, strconv.Itoa(n), "objects"))
-	return o.dir != "" && err == nil
+	return err == nil
 }
 
 func (o *options) makeAbsolute() (err error) {
 	if o.dir != "" {
-		if o.dir, err = filepath.Abs(o.dir); err != nil {
+		o.dir, err = filepath.Abs(o.dir)
+		if err != nil {
 			return err
 		}
 	}
+
 	o.chapter, err = filepath.Abs(o.chapter)
 	return err
 }

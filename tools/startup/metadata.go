@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -14,28 +13,43 @@ import (
 	"gostore/tools/stack"
 )
 
-// checkMetadata returns an error if Elasticsearch has the wrong version, requires a password, has a full disk, or
-// cannot be used for another reason. API services would wait until somebody repairs it. Like them, the check creates an
-// index and a template, but under a name of its own.
+// checkMetadata returns an error if Elasticsearch has the wrong version, requires a password, has a
+// full disk, or cannot be used for another reason. API services would wait until somebody repairs
+// it. Like them, the check creates an index and a template, but under a name of its own.
 func checkMetadata(ctx context.Context, servers stack.Servers) error {
 	if servers == nil || servers.URLs().Elasticsearch == "" {
 		return nil
 	}
+	url := servers.URLs().Elasticsearch
+
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	url, name := servers.URLs().Elasticsearch, "gostore-"+strings.ToLower(rand.Text()[:8])
+
 	if err := checkVersion(ctx, url); err != nil {
 		return err
 	}
+
+	name := "gostore-" + strings.ToLower(rand.Text()[:8])
+	createErr := createIndexAndTemplate(ctx, url, name)
+	deleteErr := stack.DeleteIndices(url, name) // the index may exist even after an error
+	if createErr != nil {
+		return createErr
+	}
+	return deleteErr
+}
+
+func createIndexAndTemplate(ctx context.Context, url, name string) error {
 	created, err := ask(ctx, http.MethodPut, url+"/"+name, "")
-	if err == nil && !created.Started {
-		err = fmt.Errorf("Elasticsearch cannot allocate the new index %s: its disk may be full", name)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		template := fmt.Sprintf(`{"index_patterns": [%q], "priority": 1000}`, name)
-		_, err = ask(ctx, http.MethodPut, url+"/_index_template/"+name, template)
+	if !created.Started {
+		return fmt.Errorf("Elasticsearch cannot allocate the new index %s: its disk may be full", name)
 	}
-	return cmp.Or(err, stack.DeleteIndices(url, name))
+
+	template := fmt.Sprintf(`{"index_patterns": [%q], "priority": 1000}`, name)
+	_, err = ask(ctx, http.MethodPut, url+"/_index_template/"+name, template)
+	return err
 }
 
 // checkVersion returns an error unless the server has a major version that the chapters support.
@@ -61,24 +75,30 @@ type reply struct {
 	Error   struct{ Reason string }
 }
 
-// ask sends a request to Elasticsearch. url must be valid: then net/http keeps its password out of errors.
-func ask(ctx context.Context, method, url, body string) (r reply, err error) {
+// ask sends a request to Elasticsearch.
+// url must be valid: then net/http keeps its password out of errors.
+func ask(ctx context.Context, method, url, body string) (reply, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
-		return r, err
+		return reply{}, err
 	}
 	request.Header.Set("Content-Type", "application/json")
+
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
-		return r, fmt.Errorf("Elasticsearch cannot be reached: %w", err)
+		return reply{}, fmt.Errorf("Elasticsearch cannot be reached: %w", err)
 	}
 	defer response.Body.Close() // the rest is not needed
-	err = json.NewDecoder(response.Body).Decode(&r)
+
+	// The status is checked first, because a refusal need not be JSON.
+	var r reply
+	decodeErr := json.NewDecoder(response.Body).Decode(&r)
 	if response.StatusCode != http.StatusOK {
-		return r, fmt.Errorf("Elasticsearch refused %s %s: %s: %s", method, request.URL.Path, response.Status, r.Error.Reason)
+		return reply{}, fmt.Errorf("Elasticsearch refused %s %s: %s: %s",
+			method, request.URL.Path, response.Status, r.Error.Reason)
 	}
-	if err != nil {
-		return r, fmt.Errorf("read the response of Elasticsearch: %w", err)
+	if decodeErr != nil {
+		return reply{}, fmt.Errorf("read the response of Elasticsearch: %w", decodeErr)
 	}
 	return r, nil
 }

@@ -10,17 +10,29 @@ import (
 	"gostore/tools/locale"
 )
 
-// bypassProxy handles a proxy in the environment: unlike Go, curl and aws send even requests for localhost there. It
-// sets no_proxy for the commands that the page runs, and returns advice for the reader's own terminals, or "".
+// bypassProxy handles a proxy in the environment: unlike Go, curl and aws send even requests for
+// localhost there. It sets no_proxy for the commands that the page runs,
+// and returns advice for the reader's own terminals, or "".
 func bypassProxy() (advice string, err error) {
-	proxy := cmp.Or(os.Getenv("http_proxy"), os.Getenv("HTTP_PROXY"), os.Getenv("all_proxy"), os.Getenv("ALL_PROXY"))
-	except := cmp.Or(os.Getenv("no_proxy"), os.Getenv("NO_PROXY"))
-	hosts := strings.FieldsFunc(except, func(r rune) bool { return r == ',' || r == ' ' })
-	if proxy == "" || except == "*" || slices.Contains(hosts, "localhost") {
+	if !isAnySet("http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY") {
 		return "", nil
 	}
-	except = strings.Join(append(hosts, "localhost", "127.0.0.1"), ",")
-	return locale.Say("A proxy is set, and curl would send its requests there. In your other terminals, first run:\n  %s",
+
+	except := cmp.Or(os.Getenv("no_proxy"), os.Getenv("NO_PROXY"))
+	hosts := strings.FieldsFunc(except, func(r rune) bool { return r == ',' || r == ' ' })
+	if except == "*" || slices.Contains(hosts, "localhost") {
+		return "", nil
+	}
+
+	hosts = append(hosts, "localhost", "127.0.0.1")
+	except = strings.Join(hosts, ",")
+	if err := os.Setenv("no_proxy", except); err != nil {
+		return "", err
+	}
+
+	advice = locale.Say(
+		"A proxy is set, and curl would send its requests there. In your other terminals, first run:\n  %s",
 		"环境变量里设置了代理，curl 会把请求发给它。请先在其他终端里运行：\n  %s",
-		"export no_proxy="+cluster.Quote(except)), os.Setenv("no_proxy", except)
+		"export no_proxy="+cluster.Quote(except))
+	return advice, nil
 }

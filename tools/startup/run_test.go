@@ -17,10 +17,11 @@ import (
 	"gostore/tools/stack/embedded"
 )
 
-// TestElasticsearchThatWillNotDo starts a chapter with an Elasticsearch that it cannot use. API services would wait
-// until somebody repairs it, so startup.sh must fail at once and say what is wrong.
+// TestElasticsearchThatWillNotDo starts a chapter with an Elasticsearch that it cannot use. API
+// services would wait until somebody repairs it,
+// so startup.sh must fail at once and say what is wrong.
 func TestElasticsearchThatWillNotDo(t *testing.T) {
-	for name, test := range map[string]struct {
+	tests := map[string]struct {
 		fault gate.Fault
 		want  string
 	}{
@@ -35,7 +36,9 @@ func TestElasticsearchThatWillNotDo(t *testing.T) {
 			"flood-stage"},
 		"no response":           {refusing("/gostore-", gate.HangUp, "", ""), "Elasticsearch cannot be reached"},
 		"no space for an index": {version("7.17.28"), "its disk may be full"}, // no response has shards_acknowledged
-	} {
+	}
+
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			url, set := useServers(t)
 			t.Setenv("ES_SERVER", strings.Replace(url, "://", "://me:secret@", 1))
@@ -54,10 +57,11 @@ func TestSupportedVersions(t *testing.T) {
 	}
 }
 
-// TestIndexOfTheBook starts with the index that the book tells its readers to create. Its mapping is wrong for our
-// API services, so startup.sh must refuse it.
+// TestIndexOfTheBook starts with the index that the book tells its readers to create. Its mapping
+// is wrong for our API services, so startup.sh must refuse it.
 func TestIndexOfTheBook(t *testing.T) {
 	url, _ := useServers(t)
+
 	request, err := http.NewRequest(http.MethodPut, url+"/metadata",
 		strings.NewReader(`{"mappings":{"properties":{"name":{"type":"text","index":"true"}}}}`))
 	require.NoError(t, err)
@@ -66,11 +70,13 @@ func TestIndexOfTheBook(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, answer.Body.Close())
 	require.Equal(t, http.StatusOK, answer.StatusCode)
+
 	free, err := net.Listen("tcp", "localhost:0")
 	require.NoError(t, err)
 	require.NoError(t, free.Close())
 	want := "index metadata stores names as analysed text, not as keywords: set ES_INDEX to another name"
 	require.ErrorContains(t, startChapter3(t, free), want)
+
 	t.Setenv("ES_INDEX", "other")
 	requireRefused(t, "cannot listen on localhost:")
 }
@@ -85,16 +91,19 @@ func TestNineDataServices(t *testing.T) {
 		cfg.DataServices[5:])
 }
 
-// TestGrownStoreStartsWhole checks that a store that has grown gets all its data services at the next start.
+// TestGrownStoreStartsWhole checks that a store that has grown gets all its data services at the
+// next start.
 func TestGrownStoreStartsWhole(t *testing.T) {
 	dir := t.TempDir()
 	for _, root := range []string{"7", "8"} {
 		require.NoError(t, os.MkdirAll(filepath.Join(dir, root, "objects"), 0o755))
 	}
+
 	o, err := parse([]string{"-chapter", "../../v11", "-d", dir})
 	require.NoError(t, err)
 	require.Equal(t, 8, o.dataServices)
 	require.Equal(t, "localhost:12355", spare(o)[0])
+
 	o, err = parse([]string{"-chapter", "../../v11", "-d", dir, "-n", "6"})
 	require.NoError(t, err)
 	require.Equal(t, 6, o.dataServices)
@@ -105,6 +114,7 @@ func useServers(t *testing.T) (url string, set func(gate.Fault)) {
 	servers, err := embedded.Start(t.Context(), embedded.Options{Dir: t.TempDir()})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, servers.Close(context.Background())) })
+
 	url, set = gate.HTTP(t, servers.URLs().Elasticsearch)
 	t.Setenv("STACK", "given")
 	t.Setenv("RABBITMQ_SERVER", servers.URLs().RabbitMQ)
@@ -128,13 +138,14 @@ func refusing(prefix string, status int, kind, reason string) gate.Fault {
 	}
 }
 
-// requireRefused requires that chapter 3 fails to start with this error. The chapter's port is in use, so it cannot
-// start by mistake.
+// requireRefused requires that chapter 3 fails to start with this error.
+// The chapter's port is in use, so it cannot start by mistake.
 func requireRefused(t *testing.T, want string) {
 	t.Helper()
 	taken, err := net.Listen("tcp", "localhost:0")
 	require.NoError(t, err)
 	defer taken.Close() // nothing was accepted
+
 	begin := time.Now()
 	err = startChapter3(t, taken)
 	require.ErrorContains(t, err, want)
@@ -149,8 +160,13 @@ func startChapter3(t *testing.T, api net.Listener) error {
 	here, err := os.Getwd()
 	require.NoError(t, err)
 	defer func() { require.NoError(t, os.Chdir(here)) }()
+
 	chapter, err := filepath.Abs("../../v3")
 	require.NoError(t, err)
-	return run(t.Context(), options{chapter: chapter, dir: t.TempDir(), apiServices: 1,
-		apiPort: api.Addr().(*net.TCPAddr).Port})
+	return run(t.Context(), options{
+		chapter:     chapter,
+		dir:         t.TempDir(),
+		apiServices: 1,
+		apiPort:     api.Addr().(*net.TCPAddr).Port,
+	})
 }

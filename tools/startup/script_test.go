@@ -14,7 +14,8 @@ import (
 // runScript runs the script of chapter 1 with -h and more settings.
 func runScript(t *testing.T, env ...string) (string, error) {
 	cmd := exec.CommandContext(t.Context(), "../../v1/script/startup.sh", "-h")
-	cmd.Env = append(append(os.Environ(), "LC_ALL=C"), env...)
+	cmd.Env = append(os.Environ(), "LC_ALL=C")
+	cmd.Env = append(cmd.Env, env...)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -23,6 +24,7 @@ func TestOldGo(t *testing.T) {
 	dir := t.TempDir()
 	old := "#!/bin/sh\necho go version go1.19.8 linux/amd64\n"
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "go"), []byte(old), 0o755))
+
 	out, err := runScript(t, "PATH="+dir+":"+os.Getenv("PATH"))
 	require.Error(t, err)
 	require.Regexp(t, `Go 1\.26 or later.*https://go\.dev/dl/.*\n.*go1\.19\.8`, out)
@@ -48,6 +50,7 @@ func TestProxy(t *testing.T) {
 		}
 		t.Setenv(test.name, "http://proxy.example")
 		t.Setenv("NO_PROXY", test.except)
+
 		advice, err := bypassProxy()
 		require.NoError(t, err)
 		require.Equal(t, test.want, os.Getenv("no_proxy"), "%v", test)
