@@ -24,11 +24,7 @@ func (u *user) list() error {
 
 	var green, all int
 	for _, chapter := range chapters {
-		mine, err := openCopy(u.dirOf(chapter))
-		if errors.Is(err, fs.ErrNotExist) {
-			mine = &workCopy{chapter: chapter}
-			mine.course, err = readCourse(filepath.Join(u.root, labsDir, chapter+".yaml"))
-		}
+		mine, err := u.progressIn(chapter)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // a chapter without labs
 		}
@@ -46,18 +42,36 @@ func (u *user) list() error {
 	return nil
 }
 
+// progressIn returns the user's copy of a chapter.
+// If there is none yet, the result has only the chapter's labs.
+func (u *user) progressIn(chapter string) (*workCopy, error) {
+	mine, err := openCopy(u.dirOf(chapter))
+	if !errors.Is(err, fs.ErrNotExist) {
+		return mine, err
+	}
+
+	c, err := readCourse(u.courseFile(chapter))
+	if err != nil {
+		return nil, err
+	}
+	return &workCopy{chapter: chapter, course: c}, nil
+}
+
 func (u *user) listLabs(mine *workCopy) {
 	u.print(u.say("%s  %s (%d of %d)\n", "%s  %s（%d/%d）\n",
 		mine.chapter, mine.Title.In(u.language), mine.Green, len(mine.Labs)))
+
 	for i, l := range mine.Labs {
 		mark := " "
 		if i < mine.Green {
 			mark = "✓"
 		}
-		u.print(u.say("    %s %d %s, %d minutes\n", "    %s %d %s，%d 分钟\n", mark, i+1, l.Title.In(u.language), l.Minutes))
+		u.print(u.say("    %s %d %s, %d minutes\n", "    %s %d %s，%d 分钟\n",
+			mark, i+1, l.Title.In(u.language), l.Minutes))
 	}
 }
 
+// begin creates the user's copy of a chapter, and introduces its first lab.
 func (u *user) begin(ctx context.Context, chapter string) error {
 	if err := u.start(ctx, chapter); err != nil {
 		return err
@@ -78,25 +92,15 @@ func (u *user) begin(ctx context.Context, chapter string) error {
 	return mine.save()
 }
 
-// open returns the user's copy of a chapter. Without a chapter it returns the copy that was tested last.
+// open returns the user's copy of a chapter.
+// Without a chapter it returns the copy that was tested last.
 func (u *user) open(chapter string) (*workCopy, error) {
 	if chapter == "" {
-		files, err := filepath.Glob(filepath.Join(u.mine, "[^.]*", stateFile)) // not an unfinished copy
+		last, err := u.lastTested()
 		if err != nil {
 			return nil, err
 		}
-
-		var last time.Time
-		for _, file := range files {
-			info, err := os.Stat(file)
-			if err != nil {
-				return nil, err
-			}
-			if info.ModTime().After(last) {
-				last = info.ModTime()
-				chapter = filepath.Base(strings.TrimSuffix(file, stateFile))
-			}
-		}
+		chapter = last
 	}
 
 	mine, err := openCopy(u.dirOf(chapter))
@@ -107,7 +111,29 @@ func (u *user) open(chapter string) (*workCopy, error) {
 	return mine, err
 }
 
-// choose returns the index of the lab with this number. 0 stands for the first lab that is not green.
+// lastTested returns the chapter whose progress was saved last, or "" if the user has no copy.
+func (u *user) lastTested() (chapter string, err error) {
+	files, err := filepath.Glob(filepath.Join(u.mine, "[^.]*", stateFile)) // not an unfinished copy
+	if err != nil {
+		return "", err
+	}
+
+	var last time.Time
+	for _, file := range files {
+		info, err := os.Stat(file)
+		if err != nil {
+			return "", err
+		}
+		if info.ModTime().After(last) {
+			last = info.ModTime()
+			chapter = filepath.Base(strings.TrimSuffix(file, stateFile))
+		}
+	}
+	return chapter, nil
+}
+
+// choose returns the index of the lab with this number.
+// 0 stands for the first lab that is not green.
 func (c *workCopy) choose(number int) int {
 	if number > 0 {
 		return number - 1
@@ -120,6 +146,7 @@ func (u *user) listFunctions(mine *workCopy, lab int) {
 	l := mine.Labs[lab]
 	u.print(u.say("Lab %d, %s (%d minutes). Write:\n", "实验 %d，%s（%d 分钟）。请写：\n",
 		lab+1, l.Title.In(u.language), l.Minutes))
+
 	files, err := l.files(mine.dir)
 	if err != nil { // the user renamed a function
 		u.print("    ", err.Error(), "\n")
@@ -166,18 +193,8 @@ func (u *user) shown(path string) string { return strings.TrimPrefix(path, u.roo
 // read prints the declarations to read before a lab, and then its task.
 func (u *user) read(mine *workCopy, lab int) error {
 	for _, r := range mine.Labs[lab].Read {
-		file := u.pathOf(mine, r)
-		s, err := readSource(file)
-		if err != nil {
+		if err := u.printReading(mine, r); err != nil {
 			return err
-		}
-		u.print("=== ", u.shown(file), ": ", r.Why.In(u.language), "\n\n")
-		for _, name := range r.Names {
-			code := s.declaration(name)
-			if code == "" {
-				return fmt.Errorf("%s does not declare %s", u.shown(file), name)
-			}
-			u.print(code, "\n\n")
 		}
 	}
 
@@ -186,6 +203,25 @@ func (u *user) read(mine *workCopy, lab int) error {
 		return err
 	}
 	u.printTask(mine, lab)
+	return nil
+}
+
+// printReading prints the declarations to read in one file.
+func (u *user) printReading(mine *workCopy, r reading) error {
+	file := u.pathOf(mine, r)
+	s, err := readSource(file)
+	if err != nil {
+		return err
+	}
+
+	u.print("=== ", u.shown(file), ": ", r.Why.In(u.language), "\n\n")
+	for _, name := range r.Names {
+		code := s.declaration(name)
+		if code == "" {
+			return fmt.Errorf("%s does not declare %s", u.shown(file), name)
+		}
+		u.print(code, "\n\n")
+	}
 	return nil
 }
 
@@ -202,6 +238,7 @@ func (u *user) printContracts(mine *workCopy, lab int) error {
 			if err != nil {
 				return err
 			}
+
 			contract, _, _ := strings.Cut(s.declaration(name), " {\n")
 			u.print("\n", contract, "\n")
 		}
@@ -212,18 +249,21 @@ func (u *user) printContracts(mine *workCopy, lab int) error {
 // hint prints one more hint for a lab, after those that were shown before.
 func (u *user) hint(mine *workCopy, lab int) error {
 	hints := mine.Labs[lab].Hints
-	if mine.Hints == nil {
-		mine.Hints = map[int]int{}
-	}
-	mine.Hints[lab] = min(mine.Hints[lab]+1, len(hints))
+	count := min(mine.Hints[lab]+1, len(hints))
+
 	u.listFunctions(mine, lab)
-	for i, hint := range hints[:mine.Hints[lab]] {
+	for i, hint := range hints[:count] {
 		u.print(fmt.Sprintf("%d/%d  %s\n", i+1, len(hints), strings.TrimSpace(hint.In(u.language))))
 	}
-	if mine.Hints[lab] == len(hints) {
+	if count == len(hints) {
 		u.print(u.say("That was the last hint. `go run ./tools/learn diff` shows our code.\n",
 			"提示只有这些。`go run ./tools/learn diff` 可以显示我们的代码。\n"))
 	}
+
+	if mine.Hints == nil {
+		mine.Hints = map[int]int{}
+	}
+	mine.Hints[lab] = count
 	return mine.save()
 }
 
@@ -234,23 +274,40 @@ func (u *user) diff(ctx context.Context, mine *workCopy, lab int) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(temp)) }()
-	files, err := mine.Labs[lab].files(filepath.Join(mine.dir, solutions))
-	if err != nil {
+
+	if err := mine.writeBothSides(mine.Labs[lab], temp); err != nil {
 		return err
 	}
-	for file, names := range files {
-		for side, root := range map[string]string{"yours": mine.dir, "ours": filepath.Join(mine.dir, solutions)} {
-			if err := writeFunctions(filepath.Join(root, file), names, filepath.Join(temp, side, file)); err != nil {
-				return err
-			}
-		}
-	}
+
 	out, err := step.Diff(ctx, temp, "--no-prefix", "--function-context", "yours", "ours")
 	if out == "" {
 		out = u.say("Your code is the same as ours.\n", "你的代码和我们的一样。\n")
 	}
-	u.print(regexp.MustCompile(`(?m)^(diff|index) .*\n`).ReplaceAllString(out, ""))
+
+	headers := regexp.MustCompile(`(?m)^(diff|index) .*\n`)
+	u.print(headers.ReplaceAllString(out, ""))
 	return err
+}
+
+// writeBothSides writes the user's functions of a lab to dir/yours, and our solutions to dir/ours.
+func (c *workCopy) writeBothSides(l lab, dir string) error {
+	files, err := l.files(filepath.Join(c.dir, solutions))
+	if err != nil {
+		return err
+	}
+
+	for file, names := range files {
+		yours := filepath.Join(c.dir, file)
+		if err := writeFunctions(yours, names, filepath.Join(dir, "yours", file)); err != nil {
+			return err
+		}
+
+		ours := filepath.Join(c.dir, solutions, file)
+		if err := writeFunctions(ours, names, filepath.Join(dir, "ours", file)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // writeFunctions copies functions from one file to another.
@@ -259,11 +316,12 @@ func writeFunctions(from string, names []string, to string) error {
 	if err != nil {
 		return err
 	}
+
 	var code string
 	for _, name := range names {
 		code += s.code(name) + "\n\n"
 	}
-	return errors.Join(os.MkdirAll(filepath.Dir(to), 0o755), os.WriteFile(to, []byte(code), 0o644))
+	return writeFile(to, []byte(code), 0o644)
 }
 
 // solve writes our code for a lab, or for all labs that are not green.
@@ -272,6 +330,7 @@ func (u *user) solve(mine *workCopy, lab int, all bool) error {
 	if all {
 		labs = mine.Labs[mine.Green:]
 	}
+
 	for _, l := range labs {
 		if err := mine.solve(l); err != nil {
 			return err
@@ -281,29 +340,36 @@ func (u *user) solve(mine *workCopy, lab int, all bool) error {
 	return nil
 }
 
+// solve replaces the user's functions of a lab with ours.
 func (c *workCopy) solve(l lab) error {
 	files, err := l.files(filepath.Join(c.dir, solutions))
 	if err != nil {
 		return err
 	}
+
 	for file, names := range files {
-		original, err := os.ReadFile(filepath.Join(c.dir, solutions, file))
-		if err != nil {
-			return err
-		}
-		mine, err := os.ReadFile(filepath.Join(c.dir, file))
-		if err != nil {
-			return err
-		}
-		solved, err := restore(mine, original, names)
-		if err != nil {
-			return fmt.Errorf("%s:%w", file, err)
-		}
-		if err := os.WriteFile(filepath.Join(c.dir, file), solved, 0o644); err != nil {
+		if err := c.solveFile(file, names); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (c *workCopy) solveFile(file string, functions []string) error {
+	original, err := os.ReadFile(filepath.Join(c.dir, solutions, file))
+	if err != nil {
+		return err
+	}
+	mine, err := os.ReadFile(filepath.Join(c.dir, file))
+	if err != nil {
+		return err
+	}
+
+	solved, err := restore(mine, original, functions)
+	if err != nil {
+		return fmt.Errorf("%s:%w", file, err)
+	}
+	return os.WriteFile(filepath.Join(c.dir, file), solved, 0o644)
 }
 
 func sortedKeys[V any](m map[string]V) (keys []string) {

@@ -12,16 +12,19 @@ import (
 	"gostore/tools/ci"
 )
 
-// TestWrongCode checks what a reader is told about a wrong result, a panic, and code that does not compile.
+// TestWrongCode checks what a reader is told about a wrong result, a panic,
+// and code that does not compile.
 func TestWrongCode(t *testing.T) {
 	ci.Only(t)              // it runs the go command many times
 	t.Setenv("GOFLAGS", "") // as for a reader: with -trimpath a stack has no directories
+
 	var out bytes.Buffer
 	u := &user{root: smallRepository(t), language: "en", out: &out}
 	u.mine = filepath.Join(u.root, "mine")
 	require.NoError(t, u.begin(t.Context(), "v1"))
 	mine, err := u.open("v1")
 	require.NoError(t, err)
+
 	for _, test := range []struct{ code, sentence, place string }{
 		{"return 2", "it is not 1", "some_test.go:7"},
 		{`panic("three")`, "panic: three", "numbers.go:3"},
@@ -34,6 +37,7 @@ func TestWrongCode(t *testing.T) {
 	} {
 		code := "package numbers\n\nfunc One() int { " + test.code + " }\nfunc Two() int { return 2 }\n"
 		require.NoError(t, os.WriteFile(filepath.Join(mine.dir, "numbers/numbers.go"), []byte(code), 0o644))
+
 		require.ErrorIs(t, u.test(t.Context(), mine), errRed)
 		require.Equal(t, "    "+test.sentence+"\n    TestOne, mine/v1/numbers/"+test.place+"\n"+
 			"    Only this test: cd mine/v1 && go test ./numbers -run TestOne -v\n", mine.Output)
@@ -53,21 +57,25 @@ func One() int {
 func Two() int { return 2 }
 `
 
-// TestDataRace checks that code with the right result and a data race is red, and that the reader is told both lines.
-// Without the race detector it is green, and the reader is told what was not checked.
+// TestDataRace checks that code with the right result and a data race is red, and that the reader
+// is told both lines. Without the race detector it is green,
+// and the reader is told what was not checked.
 func TestDataRace(t *testing.T) {
 	ci.Only(t) // it runs the go command many times
 	t.Setenv("GOFLAGS", "-trimpath")
+
 	var out bytes.Buffer
 	u := &user{root: smallRepository(t), language: "en", out: &out}
 	u.mine = filepath.Join(u.root, "mine")
 	require.NoError(t, u.start(t.Context(), "v1"))
 	mine, err := u.open("v1")
 	require.NoError(t, err)
+
 	require.NoError(t, os.WriteFile(filepath.Join(mine.dir, "numbers/numbers.go"), []byte(racyNumbers), 0o644))
 	if !u.detectsRaces(t.Context(), mine) {
 		ci.Missing(t, "the race detector does not work here")
 	}
+
 	require.ErrorIs(t, u.test(t.Context(), mine), errRed)
 	require.Regexp(t, `^    data race: .* at mine/v1/numbers/numbers.go:[56] and at mine/v1/numbers/numbers.go:[56],.*\n`+
 		`    TestOne\n.* -run TestOne -v -race\n$`, mine.Output)
@@ -82,7 +90,8 @@ func TestDataRace(t *testing.T) {
 	require.Equal(t, 1, strings.Count(out.String(), "Data races are not checked"))
 }
 
-// logOfPanic is the shortened output of a test whose API service has panicked. The test itself only sees EOF.
+// logOfPanic is the shortened output of a test whose API service has panicked.
+// The test itself only sees EOF.
 const logOfPanic = `=== RUN   TestChapter
 === RUN   TestChapter/shared
     store.go:183: stack: embedded
@@ -110,6 +119,7 @@ func TestPanicOfAService(t *testing.T) {
 	l := lab{Test: map[string][]string{".": {"TestChapter/shared/WrongBody", "TestChapter/shared/SixShards"}}}
 	alone := "    Only this test: cd mine/v5 && go test . -run TestChapter/shared/SixShards -v\n"
 	u := &user{root: "/store", language: "en"}
+
 	require.Equal(t, "    panic: nil\n    TestChapter/shared/SixShards, mine/v5/rs/stripe.go:31\n"+
 		"            \tError:      \tEOF\n"+alone, u.explain(mine, l, logOfPanic))
 
@@ -120,7 +130,8 @@ func TestPanicOfAService(t *testing.T) {
 	require.Contains(t, u.explain(mine, l, trimmed), "SixShards, tests/suite/redundancy.go:18\n")
 }
 
-// TestPanicAfterFailure checks that a later panic hides the first failure only if it may be its cause.
+// TestPanicAfterFailure checks that a later panic hides the first failure only if it may be its
+// cause.
 func TestPanicAfterFailure(t *testing.T) {
 	u := &user{root: "/store", language: "en"}
 	mine := &workCopy{dir: "/store/mine/v5", chapter: "v5"}
@@ -137,11 +148,13 @@ func TestPanicAfterFailure(t *testing.T) {
 	require.Regexp(t, "^ +panic: nil\n +TestFirst", u.explain(mine, l, failure+service+crash+end))
 }
 
-// TestSentence checks what a reader is told first: the message of the check, or else what the test is about.
+// TestSentence checks what a reader is told first: the message of the check,
+// or else what the test is about.
 func TestSentence(t *testing.T) {
 	u := &user{root: rootOfRepository(t), language: "en"}
 	mine := &workCopy{dir: filepath.Join(u.root, "v5"), chapter: "v5"}
 	l := lab{Test: map[string][]string{".": {"TestChapter/shared/SixShards"}}}
+
 	const comment = "this test fails: sixShards checks that a PUT leaves one shard on each data service"
 	for said, want := range map[string]string{
 		"EOF\n        \tMessages:   \tshard 3 is missing":               "shard 3 is missing\n",

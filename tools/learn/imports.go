@@ -30,11 +30,12 @@ func standardImport(name string) string {
 // keepImports begins the last line of a file with unused imports.
 const keepImports = "\n// This line lets the file compile whether or not your code uses these imports.\nvar _ = []any{"
 
-// adjustImports makes the code compile. It adds the imports that the code needs. It keeps those of the original, so
-// the reader need not add them, and removes other unused ones. A file with an empty function also gets errors and fmt.
+// adjustImports makes the code compile. It adds the imports that the code needs. It keeps those of
+// the original, so the reader need not add them, and removes other unused ones.
+// A file with an empty function also gets errors and fmt.
 func adjustImports(text, original []byte) ([]byte, error) {
-	text = regexp.MustCompile(regexp.QuoteMeta(keepImports)+`.*\n`).ReplaceAll(text, nil)
-	s, err := parseSource(text)
+	oldKeepLine := regexp.MustCompile(regexp.QuoteMeta(keepImports) + `.*\n`)
+	s, err := parseSource(oldKeepLine.ReplaceAll(text, nil))
 	if err != nil {
 		return nil, err
 	}
@@ -42,87 +43,153 @@ func adjustImports(text, original []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	used, wanted := s.selections(), map[string]string{} // wanted has the imports by name
-	for name := range used {
+
+	wanted := s.wantedImports(solution)
+	newKeepLine := s.keepLine(wanted, solution)
+	s.setImports(wanted)
+
+	text = append(s.changed(), newKeepLine...)
+	return format.Source(text) // sorts the imports
+}
+
+// wantedImports returns the imports that the file should have, by package name. The value is "" for
+// a package that is neither in the solution nor in standard.
+func (s *source) wantedImports(solution *source) map[string]string {
+	wanted := map[string]string{}
+	for name := range s.selections() {
 		wanted[name] = standardImport(name)
 	}
-	if bytes.Contains(text, []byte(`panic("lab `)) {
-		wanted["errors"], wanted["fmt"] = `"errors"`, `"fmt"`
+
+	hasEmptyFunction := bytes.Contains(s.text, []byte(`panic("lab `))
+	if hasEmptyFunction {
+		wanted["errors"] = `"errors"`
+		wanted["fmt"] = `"fmt"`
 	}
+
 	for _, spec := range solution.file.Imports {
-		wanted[importName(spec)] = string(original[at(spec.Pos()):at(spec.End())])
+		wanted[importName(spec)] = solution.between(spec.Pos(), spec.End())
 	}
+	return wanted
+}
+
+// keepLine returns a last line for the file. It refers to the wanted imports that the code does not
+// use. If there are none, it returns "".
+func (s *source) keepLine(wanted map[string]string, solution *source) string {
+	used := s.selections()
 	var uses []string
 	for _, name := range sortedKeys(wanted) {
 		if used[name] == "" && name != "_" {
 			uses = append(uses, useOf(name, solution))
 		}
 	}
-	s.setImports(wanted)
-	text = s.changed()
-	if uses != nil {
-		text = append(text, keepImports+strings.Join(uses, ", ")+"}\n"...)
+
+	if len(uses) == 0 {
+		return ""
 	}
-	return format.Source(text) // sorts the imports
+	return keepImports + strings.Join(uses, ", ") + "}\n"
 }
 
-// selections returns the names that may be packages, each with something that the file selects from it, as in os.Open.
+// selections returns the names that may be packages,
+// each with something that the file selects from it, as in os.Open.
 func (s *source) selections() map[string]string {
 	found := map[string]string{}
-	ast.Inspect(s.file, func(n ast.Node) bool {
-		if selector, ok := n.(*ast.SelectorExpr); ok {
-			if x, ok := selector.X.(*ast.Ident); ok && slices.Contains(s.file.Unresolved, x) {
-				found[x.Name] = x.Name + "." + selector.Sel.Name
-			}
+	for node := range ast.Preorder(s.file) {
+		selector, ok := node.(*ast.SelectorExpr)
+		if !ok {
+			continue
 		}
-		return true
-	})
+
+		x, ok := selector.X.(*ast.Ident)
+		if ok && slices.Contains(s.file.Unresolved, x) {
+			found[x.Name] = x.Name + "." + selector.Sel.Name
+		}
+	}
 	return found
 }
 
-// useOf returns an expression that uses a package. new accepts both types and values, but nothing generic.
+// useOf returns an expression that uses a package.
+// new accepts both types and values, but nothing generic.
 func useOf(name string, solution *source) string {
 	known := map[string]string{
-		"atomic": "new(atomic.Bool)", "cmp": "cmp.Less[int]", "errors": "errors.New", "fmt": "fmt.Errorf",
-		"iter": "iter.Pull[int]", "maps": "maps.Clone[map[int]int]", "rand": "rand.Int", "slices": "slices.Sort[[]int]",
-		"sync": "new(sync.Mutex)",
+		"atomic": "new(atomic.Bool)",
+		"cmp":    "cmp.Less[int]",
+		"errors": "errors.New",
+		"fmt":    "fmt.Errorf",
+		"iter":   "iter.Pull[int]",
+		"maps":   "maps.Clone[map[int]int]",
+		"rand":   "rand.Int",
+		"slices": "slices.Sort[[]int]",
+		"sync":   "new(sync.Mutex)",
 	}
+
 	if use, ok := known[name]; ok {
 		return use
 	}
 	return "new(" + solution.selections()[name] + ")"
 }
 
-// setImports removes the imports whose names are not wanted, and adds those that are missing, unless they are "".
+// setImports removes the imports whose names are not wanted, and adds those that are missing,
+// unless they are "".
 func (s *source) setImports(wanted map[string]string) {
-	end, before := s.file.Name.End(), "\n\nimport "
-	for _, decl := range s.file.Decls {
-		group, ok := decl.(*ast.GenDecl)
-		if !ok || group.Tok != token.IMPORT {
-			break
-		}
-		if group.Lparen.IsValid() {
-			end, before = group.Lparen+1, "\n"
-		}
+	present := map[string]bool{}
+	for _, group := range s.importGroups() {
 		for _, spec := range group.Specs {
 			name := importName(spec.(*ast.ImportSpec))
-			_, keep := wanted[name]
-			switch {
-			case keep || name == "_":
-				wanted[name] = ""
-			case group.Lparen.IsValid():
-				lineStart := bytes.LastIndexByte(s.text[:at(spec.Pos())], '\n')
-				s.edits = append(s.edits, edit{max(lineStart, at(group.Lparen)+1), at(spec.End()), ""})
-			default:
-				s.replace(group.Pos(), group.End(), "")
+			_, isWanted := wanted[name]
+			if isWanted || name == "_" {
+				present[name] = true
+			} else {
+				s.removeImport(group, spec)
 			}
 		}
 	}
+
 	for _, name := range sortedKeys(wanted) {
-		if wanted[name] != "" {
-			s.edits = slices.Insert(s.edits, 0, edit{at(end), at(end), before + wanted[name]})
+		if !present[name] && wanted[name] != "" {
+			s.addImport(wanted[name])
 		}
 	}
+}
+
+// importGroups returns the import declarations of the file.
+func (s *source) importGroups() []*ast.GenDecl {
+	var groups []*ast.GenDecl
+	for _, decl := range s.file.Decls {
+		group, ok := decl.(*ast.GenDecl)
+		if !ok || group.Tok != token.IMPORT {
+			break // imports come first
+		}
+		groups = append(groups, group)
+	}
+	return groups
+}
+
+func (s *source) removeImport(group *ast.GenDecl, spec ast.Spec) {
+	if !group.Lparen.IsValid() {
+		s.replace(group.Pos(), group.End(), "")
+		return
+	}
+
+	// Remove the whole line, but not the parenthesis if it is on the same line.
+	lineStart := bytes.LastIndexByte(s.text[:at(spec.Pos())], '\n')
+	from := max(lineStart, at(group.Lparen)+1)
+	s.edits = append(s.edits, edit{from: from, to: at(spec.End())})
+}
+
+// addImport adds an import to the last group with parentheses, or else below the package clause.
+func (s *source) addImport(spec string) {
+	position := s.file.Name.End()
+	text := "\n\nimport " + spec
+	for _, group := range s.importGroups() {
+		if group.Lparen.IsValid() {
+			position = group.Lparen + 1
+			text = "\n" + spec
+		}
+	}
+
+	// The insertion must come before a removal that begins at the same position.
+	insertion := edit{from: at(position), to: at(position), text: text}
+	s.edits = slices.Insert(s.edits, 0, insertion)
 }
 
 // importName returns the name that a file uses for an import.
@@ -134,7 +201,8 @@ func importName(spec *ast.ImportSpec) string {
 	return packageName(imported)
 }
 
-// packageName assumes that a package has the name of the last element of its path, except for a version.
+// packageName assumes that a package has the name of the last element of its path,
+// except for a version.
 func packageName(imported string) string {
 	if regexp.MustCompile(`/v[0-9]+$`).MatchString(imported) {
 		imported = path.Dir(imported)

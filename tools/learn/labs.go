@@ -37,8 +37,8 @@ func moduleOf(chapter string) string {
 	return chapter
 }
 
-// course is the content of labs/vN.yaml: the labs of a chapter. Its paths are relative to the reader's copy. Only those
-// that begin with common/ are relative to go-store.
+// course is the content of labs/vN.yaml: the labs of a chapter. Its paths are relative to the
+// reader's copy. Only those that begin with common/ are relative to go-store.
 type course struct {
 	Title  locale.Text
 	Common string // a package of common that the chapter teaches; the copy has it in a directory of that name
@@ -46,10 +46,11 @@ type course struct {
 	Finish locale.Text // what to try when all labs are green; may be empty
 }
 
-// lab is a few functions that the reader writes until their tests pass. The tests do not need later labs.
+// lab is a few functions that the reader writes until their tests pass.
+// The tests do not need later labs.
 type lab struct {
 	Title   locale.Text
-	Minutes int                 // that it takes
+	Minutes int                 // how long it takes
 	Task    []locale.Text       // what to write, and then each rule that the tests check
 	Write   map[string][]string // functions by directory; a method is Type.Name
 	Read    []reading
@@ -71,17 +72,20 @@ type mistake struct {
 	Replace []string // pairs of old and new text; the old one occurs once in the functions of the lab
 }
 
-func readCourse(file string) (c course, err error) {
+func readCourse(file string) (course, error) {
 	content, err := os.ReadFile(file)
-	if err == nil {
-		decoder := yaml.NewDecoder(bytes.NewReader(content))
-		decoder.KnownFields(true) // a comma in {en: a, b} cuts the text off, and makes b a field
-		err = decoder.Decode(&c)
-	}
 	if err != nil {
-		err = fmt.Errorf("%s: %w", file, err)
+		return course{}, fmt.Errorf("%s: %w", file, err)
 	}
-	return c, err
+
+	decoder := yaml.NewDecoder(bytes.NewReader(content))
+	decoder.KnownFields(true) // a comma in {en: a, b} cuts the text off, and makes b a field
+
+	var c course
+	if err := decoder.Decode(&c); err != nil {
+		return course{}, fmt.Errorf("%s: %w", file, err)
+	}
+	return c, nil
 }
 
 // files returns the functions to write, by file. Files are relative to root.
@@ -109,29 +113,41 @@ func fileOf(root, dir, function string) (string, error) {
 	return "", fmt.Errorf("%s: there is no function %s", dir, function)
 }
 
-// testComment returns the comment of a test, or an empty string. dir is the directory in which it runs. A test
-// of the suite, such as TestChapter/shared/Head, is a function head in that directory or in the module tests.
+// testComment returns the comment of a test, or an empty string. dir is the directory in which it
+// runs. A test of the suite, such as TestChapter/shared/Head,
+// is a function head in that directory or in the module tests.
 func testComment(root, dir, test string) string {
 	dirs := []string{dir}
 	if strings.Contains(test, "/") {
-		for _, name := range []string{"suite", "fault", "encoding", "speed", "s3", "growth", "journal"} {
+		packages := []string{"suite", "fault", "encoding", "speed", "s3", "growth", "journal"}
+		for _, name := range packages {
 			dirs = append(dirs, filepath.Join(root, "tests", name))
 		}
 	}
+
 	for _, dir := range dirs {
-		for _, s := range sources(dir) {
-			for _, decl := range s.file.Decls {
-				if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil && strings.EqualFold(f.Name.Name, path.Base(test)) {
-					return strings.Join(strings.Fields(f.Doc.Text()), " ")
-				}
-			}
+		if f := findTest(dir, path.Base(test)); f != nil {
+			return strings.Join(strings.Fields(f.Doc.Text()), " ")
 		}
 	}
 	return ""
 }
 
-// testDirs returns the directories with the tests of a lab. The chapter's own directory comes last: its tests start a
-// whole store, so they take longer and say less about the cause.
+// findTest returns the function in dir that has this name in upper or lower case, or nil.
+func findTest(dir, name string) *ast.FuncDecl {
+	for _, s := range sources(dir) {
+		for _, decl := range s.file.Decls {
+			f, ok := decl.(*ast.FuncDecl)
+			if ok && f.Recv == nil && strings.EqualFold(f.Name.Name, name) {
+				return f
+			}
+		}
+	}
+	return nil
+}
+
+// testDirs returns the directories with the tests of a lab. The chapter's own directory comes last:
+// its tests start a whole store, so they take longer and say less about the cause.
 func (l lab) testDirs() []string {
 	dirs := sortedKeys(l.Test)
 	slices.Reverse(dirs)

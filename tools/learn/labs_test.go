@@ -17,19 +17,21 @@ import (
 	"gostore/tools/locale"
 )
 
-// TestWrongSolutions makes each mistake that a lab lists, and expects its tests to fail and to say why. If a wrong
-// solution passes, a test is missing.
+// TestWrongSolutions makes each mistake that a lab lists, and expects its tests to fail and to say
+// why. If a wrong solution passes, a test is missing.
 func TestWrongSolutions(t *testing.T) {
 	t.Setenv("GOFLAGS", "-trimpath") // so that the copies share compiled packages
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
 		ci.Only(t)
 		t.Parallel()
+
 		for _, l := range c.Labs {
 			t.Run(l.Title.En, func(t *testing.T) {
 				u, mine := startCopy(t, chapter)
 				for _, other := range mine.Labs {
 					require.NoError(t, mine.solve(other))
 				}
+
 				for _, m := range l.Wrong {
 					t.Run(m.Name, func(t *testing.T) { requireRejected(t, u, mine, l, m) })
 				}
@@ -41,9 +43,11 @@ func TestWrongSolutions(t *testing.T) {
 func requireRejected(t *testing.T, u *user, mine *workCopy, l lab, m mistake) {
 	defer func() { require.NoError(t, mine.solve(l)) }()
 	makeMistake(t, mine, l, m)
+
 	passed, out, err := u.runLab(t.Context(), mine, l)
 	require.NoError(t, err)
 	require.False(t, passed, "the tests accept this wrong solution")
+
 	explained := u.explain(mine, l, out)
 	sentence, _, _ := strings.Cut(explained, "\n")
 	t.Log(sentence)
@@ -56,12 +60,14 @@ func makeMistake(t *testing.T, mine *workCopy, l lab, m mistake) {
 	files, err := l.files(mine.dir)
 	require.NoError(t, err)
 	require.Zero(t, len(m.Replace)%2, "%s: replace has pairs", m.Name)
+
 	found := map[string]int{}
 	for file, names := range files {
 		right, err := os.ReadFile(filepath.Join(mine.dir, file))
 		require.NoError(t, err)
 		s, err := parseSource(right)
 		require.NoError(t, err)
+
 		for _, name := range names {
 			f := s.function(name)
 			code := strings.ReplaceAll(s.code(name), "\n\n", "\n") // a new blank line must not break a replacement
@@ -71,10 +77,12 @@ func makeMistake(t *testing.T, mine *workCopy, l lab, m mistake) {
 			}
 			s.replace(f.Pos(), f.End(), strings.NewReplacer(m.Replace...).Replace(code))
 		}
+
 		wrong, err := adjustImports(s.changed(), right)
 		require.NoError(t, err, m.Name)
 		require.NoError(t, os.WriteFile(filepath.Join(mine.dir, file), wrong, 0o644))
 	}
+
 	for old, n := range found {
 		assert.Equal(t, 1, n, "%s: %q must occur once in the functions of the lab", m.Name, old)
 	}
@@ -88,7 +96,8 @@ func origin(chapter string, c course, dir string) string {
 	return path.Join(moduleOf(chapter), dir)
 }
 
-// functionsOf returns the functions of a lab as lessons name them: the file from the root of go-store, and the name.
+// functionsOf returns the functions of a lab as lessons name them:
+// the file from the root of go-store, and the name.
 func functionsOf(t *testing.T, chapter string, c course, l lab) (functions [][2]string) {
 	for dir, names := range l.Write {
 		for _, name := range names {
@@ -110,12 +119,13 @@ func checkTestComments(t *testing.T, chapter string, c course, l lab) {
 	}
 }
 
-// TestLessonsKeepAnswers checks that a lesson shows at most two thirds of a function that a lab asks for. TestTwins
-// checks that the Chinese lessons show the same.
+// TestLessonsKeepAnswers checks that a lesson shows at most two thirds of a function that a lab
+// asks for. TestTwins checks that the Chinese lessons show the same.
 func TestLessonsKeepAnswers(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(repository, "docs/lessons/*.md"))
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
+
 	shown := map[[2]string]int{} // lines, by file and name
 	for _, file := range files {
 		lesson, err := os.ReadFile(file)
@@ -126,6 +136,7 @@ func TestLessonsKeepAnswers(t *testing.T) {
 		}
 	}
 	require.NotEmpty(t, shown)
+
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
 		for _, l := range c.Labs {
 			for _, function := range functionsOf(t, chapter, c, l) {
@@ -145,21 +156,24 @@ func statements(code string) int {
 	return len(regexp.MustCompile(`(?m)^\t+[^\t\n/}]`).FindAllString(code, -1))
 }
 
-// TestLabsAreComplete checks what can be checked without running a lab: it has all its texts, and its
-// wrong solutions still fit the code.
+// TestLabsAreComplete checks what can be checked without running a lab: it has all its texts,
+// and its wrong solutions still fit the code.
 func TestLabsAreComplete(t *testing.T) {
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
 		ci.Only(t)
 		u, mine := startCopy(t, chapter)
 		require.NoDirExists(t, filepath.Join(mine.dir, "tests"))
+
 		for i, l := range c.Labs {
 			t.Run(l.Title.En, func(t *testing.T) {
 				requireTexts(t, l)
 				checkTestComments(t, chapter, c, l)
+
 				var out bytes.Buffer
 				u.out = &out
 				require.NoError(t, u.read(mine, i))
 				assert.NotContains(t, out.String(), `panic("lab `, "a function to read is not written yet")
+
 				for _, m := range l.Wrong {
 					require.NoError(t, mine.solve(l))
 					makeMistake(t, mine, l, m)

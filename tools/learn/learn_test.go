@@ -16,8 +16,8 @@ import (
 	"gostore/tools/ci"
 )
 
-// repository is a symbolic link to the root. It is inside this module, so the go command runs the tests again after
-// a chapter has changed.
+// repository is a symbolic link to the root.
+// It is inside this module, so the go command runs the tests again after a chapter has changed.
 const repository = "testdata/repository"
 
 func rootOfRepository(t *testing.T) string {
@@ -34,10 +34,12 @@ func eachCourse(t *testing.T, test func(t *testing.T, chapter string, c course))
 	require.NoError(t, err)
 	for _, chapter := range chapters {
 		c, err := readCourse(filepath.Join(repository, labsDir, chapter+".yaml"))
-		if !errors.Is(err, fs.ErrNotExist) {
-			require.NoError(t, err)
-			t.Run(chapter, func(t *testing.T) { test(t, chapter, c) })
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
 		}
+		require.NoError(t, err)
+
+		t.Run(chapter, func(t *testing.T) { test(t, chapter, c) })
 	}
 }
 
@@ -50,14 +52,15 @@ func startCopy(t *testing.T, chapter string) (*user, *workCopy) {
 	return u, mine
 }
 
-// TestLabs solves the labs of each chapter one by one, as a reader does. The tests of each lab must fail before it is
-// solved, and pass afterwards, while the later ones are still empty. In the end all files must be the same as in the
-// chapter.
+// TestLabs solves the labs of each chapter one by one, as a reader does. The tests of each lab must
+// fail before it is solved, and pass afterwards, while the later ones are still empty. In the end
+// all files must be the same as in the chapter.
 func TestLabs(t *testing.T) {
 	t.Setenv("GOFLAGS", "-trimpath") // so that the copies share compiled packages
 	eachCourse(t, func(t *testing.T, chapter string, c course) {
 		ci.Only(t)
 		t.Parallel()
+
 		u, mine := startCopy(t, chapter)
 		for _, l := range mine.Labs {
 			requireRun(t, u, mine, l, false)
@@ -80,6 +83,7 @@ func requireSolved(t *testing.T, mine *workCopy) {
 	t.Helper()
 	files, err := step.List(t.Context(), filepath.Join(mine.dir, solutions))
 	require.NoError(t, err)
+
 	for _, file := range files {
 		want, err := os.ReadFile(filepath.Join(mine.dir, solutions, file))
 		require.NoError(t, err)
@@ -137,21 +141,24 @@ func TestEmptyAndRestore(t *testing.T) {
 	got, err = restore(got, []byte(solution), []string{"F"})
 	require.NoError(t, err)
 	require.Contains(t, string(got), "var _ = []any{fmt.Errorf, new(text.Sprint)}\n")
+
 	got, err = restore(got, []byte(solution), []string{"T.M"})
 	require.NoError(t, err)
 	require.Equal(t, solution, string(got))
+
 	_, err = empty([]byte(solution), map[string]string{"H": ""})
 	require.EqualError(t, err, "there is no function H")
 }
 
-// TestRestoreAfterEdits restores functions in a file whose imports the reader has changed. One of the functions is
-// gone.
+// TestRestoreAfterEdits restores functions in a file whose imports the reader has changed.
+// One of the functions is gone.
 func TestRestoreAfterEdits(t *testing.T) {
 	got, err := restore([]byte("package a\n\nimport \"time\"\n\nfunc F() error { time.Now(); return nil }\n"),
 		[]byte(solution), []string{"F", "g"})
 	require.NoError(t, err)
 	s, err := parseSource(got)
 	require.NoError(t, err, "%s", got)
+
 	var imports []string
 	for _, spec := range s.file.Imports {
 		imports = append(imports, importName(spec)+" "+spec.Path.Value)

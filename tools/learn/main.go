@@ -1,4 +1,4 @@
-// Command learn teaches a chapter in labs. In each one you write a few of its functions until their tests pass:
+// Command learn teaches a chapter in labs. In a lab you write functions until their tests pass:
 //
 //	go run ./tools/learn              lists the labs of all chapters and your progress
 //	go run ./tools/learn start v5     creates mine/v5: chapter 5 without these functions
@@ -8,13 +8,15 @@
 //	go run ./tools/learn diff         compares your code with ours
 //	go run ./tools/learn solve        writes our code for you; --all does it for all red labs
 //
-// A command uses the chapter that you tested last. `learn test v5` selects another one, and `learn diff v5 2` its
-// second lab. Texts are in the language of the locale; -lang en or -lang zh selects one.
+// A command uses the chapter that you tested last. `learn test v5` selects another one, and `learn
+// diff v5 2` its second lab. Texts are in the language of the locale; -lang en or -lang zh selects
+// one.
 //
 // test repeats the unit tests of a green lab with the race detector, if the machine has it.
 //
-// labs/vN.yaml lists the labs of a chapter. mine/vN is a copy of the chapter. It uses the modules common, tests and
-// tools of go-store. `learn start rs` does the same with tools/rs, for docs/reed-solomon.md.
+// labs/vN.yaml lists the labs of a chapter. mine/vN is a copy of the chapter. It uses the modules
+// common, tests and tools of go-store.
+// `learn start rs` does the same with tools/rs, for docs/reed-solomon.md.
 package main
 
 import (
@@ -64,10 +66,12 @@ var errUsage = errors.New("invalid arguments")
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
+
 	err := run(ctx, os.Args[1:])
 	if err == nil || ctx.Err() != nil {
 		return
 	}
+
 	if !errors.Is(err, errRed) {
 		fmt.Fprintln(os.Stderr, "error:", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
@@ -98,6 +102,11 @@ func (u *user) print(texts ...string) {
 // dirOf returns the directory of the user's copy of a chapter.
 func (u *user) dirOf(chapter string) string { return filepath.Join(u.mine, chapter) }
 
+// courseFile returns the path of the file that lists the labs of a chapter.
+func (u *user) courseFile(chapter string) string {
+	return filepath.Join(u.root, labsDir, chapter+".yaml")
+}
+
 // command is a parsed command line.
 type command struct {
 	name       string // such as test; empty to list all labs
@@ -115,50 +124,77 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
-	if u.root, err = findRoot(); err != nil {
+
+	u.root, err = findRoot()
+	if err != nil {
 		return err
 	}
 	u.mine = filepath.Join(u.root, "mine")
 	return u.do(ctx, c)
 }
 
+// parse reads a command line, and sets the user's language.
 func (u *user) parse(args []string) (c command, err error) {
 	flags := flag.NewFlagSet("learn", flag.ContinueOnError)
 	flags.Usage = func() { u.print(u.say(usage, usageZh)) }
 	flags.StringVar(&u.language, "lang", locale.Language(), "")
 	flags.BoolVar(&c.all, "all", false, "")
 	flags.BoolVar(&c.watch, "watch", false, "")
-	for { // flags may come after other arguments
+
+	// Parse stops at the first argument that is not a flag, but more flags may follow.
+	for {
 		if err := flags.Parse(args); err != nil {
 			return c, err
 		}
 		if flags.NArg() == 0 {
 			return c, nil
 		}
-		arg := strings.TrimSuffix(flags.Arg(0), "/")
+
+		c.addArgument(flags.Arg(0))
 		args = flags.Args()[1:]
-		if n, err := strconv.Atoi(arg); err == nil {
-			c.lab = n
-		} else if c.name == "" {
-			c.name = arg
-		} else {
-			c.chapter = arg
-		}
 	}
 }
 
-// findRoot returns the root of go-store. It works in every directory below the root, including those in mine/.
+// addArgument takes a number as the lab, the first word as the name,
+// and a later word as the chapter.
+func (c *command) addArgument(arg string) {
+	arg = strings.TrimSuffix(arg, "/") // a shell adds it when it completes a directory
+
+	number, err := strconv.Atoi(arg)
+	switch {
+	case err == nil:
+		c.lab = number
+	case c.name == "":
+		c.name = arg
+	default:
+		c.chapter = arg
+	}
+}
+
+// findRoot returns the root of go-store.
+// It works in every directory below the root, including those in mine/.
 func findRoot() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
 		return "", err
 	}
-	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, "v1", "go.mod")); err == nil && filepath.Base(dir) != "mine" {
+
+	for dir != filepath.Dir(dir) {
+		if isRoot(dir) {
 			return dir, nil
 		}
+		dir = filepath.Dir(dir)
 	}
 	return "", errors.New("run this in the directory of go-store")
+}
+
+// isRoot reports whether dir contains chapter 1 itself, and not the user's copy of it.
+func isRoot(dir string) bool {
+	if filepath.Base(dir) == "mine" {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(dir, "v1", "go.mod"))
+	return err == nil
 }
 
 func (u *user) do(ctx context.Context, c command) error {
@@ -171,14 +207,23 @@ func (u *user) do(ctx context.Context, c command) error {
 				"哪一章？例如 go run ./tools/learn start v1"))
 		}
 		return u.begin(ctx, c.chapter)
+	default:
+		return u.doInCopy(ctx, c)
 	}
+}
+
+// doInCopy runs a command that needs the user's copy of a chapter.
+func (u *user) doInCopy(ctx context.Context, c command) error {
 	mine, err := u.open(c.chapter)
 	if err != nil {
 		return err
 	}
+
 	if c.lab > len(mine.Labs) {
 		return errors.New(u.say("%s has %d labs", "%s 有 %d 个实验", mine.chapter, len(mine.Labs)))
 	}
+	lab := mine.choose(c.lab)
+
 	switch c.name {
 	case "test":
 		if c.watch {
@@ -186,14 +231,15 @@ func (u *user) do(ctx context.Context, c command) error {
 		}
 		return u.test(ctx, mine)
 	case "read":
-		return u.read(mine, mine.choose(c.lab))
+		return u.read(mine, lab)
 	case "hint":
-		return u.hint(mine, mine.choose(c.lab))
+		return u.hint(mine, lab)
 	case "diff":
-		return u.diff(ctx, mine, mine.choose(c.lab))
+		return u.diff(ctx, mine, lab)
 	case "solve":
-		return u.solve(mine, mine.choose(c.lab), c.all)
+		return u.solve(mine, lab, c.all)
+	default:
+		return errors.New(u.say("unknown command %q: use start, read, test, hint, diff or solve",
+			"未知命令 %q，可用的命令有 start、read、test、hint、diff 和 solve", c.name))
 	}
-	return errors.New(u.say("unknown command %q: use start, read, test, hint, diff or solve",
-		"未知命令 %q，可用的命令有 start、read、test、hint、diff 和 solve", c.name))
 }

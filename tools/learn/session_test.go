@@ -115,6 +115,7 @@ func TestSession(t *testing.T) {
 	u.mine = filepath.Join(u.root, "mine")
 	var got bytes.Buffer
 	u.out = &got
+
 	for _, args := range [][]string{
 		nil, {"start", "v1"}, {"test"}, {"read"}, {"hint"}, {"hint"}, {"solve"}, {"-lang", "zh", "test", "v1"},
 		{"diff", "2"}, {"solve", "--all"}, {"test"}, nil, {"diff", "3"}, {"start", "v1"},
@@ -124,12 +125,14 @@ func TestSession(t *testing.T) {
 			got.WriteString(" " + arg)
 		}
 		got.WriteString("\n")
+
 		c, err := u.parse(args)
 		require.NoError(t, err)
 		if err := u.do(t.Context(), c); err != nil {
 			got.WriteString("error: " + err.Error() + "\n")
 		}
 	}
+
 	text := bytes.ReplaceAll(got.Bytes(), []byte(u.root+"/"), nil)
 	require.Equal(t, session, string(text))
 }

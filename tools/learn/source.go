@@ -34,20 +34,24 @@ func parseSource(text []byte) (*source, error) {
 	return &source{text: text, file: file}, err
 }
 
+// readSource reads and parses a file. After a syntax error it returns both the error and what the
+// parser has understood.
 func readSource(file string) (*source, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
+
 	s, err := parseSource(text)
 	if err != nil {
-		err = fmt.Errorf("%s:%w", file, err)
+		return s, fmt.Errorf("%s:%w", file, err)
 	}
-	return s, err
+	return s, nil
 }
 
-// sources returns the Go files in a directory by path. It skips those that it cannot read. After a syntax error it
-// returns what the parser has understood, because the reader may be in the middle of a function.
+// sources returns the Go files in a directory by path. It skips those that it cannot read. After a
+// syntax error it returns what the parser has understood,
+// because the reader may be in the middle of a function.
 func sources(dir string) iter.Seq2[string, *source] {
 	return func(yield func(string, *source) bool) {
 		entries, _ := os.ReadDir(dir)
@@ -56,23 +60,35 @@ func sources(dir string) iter.Seq2[string, *source] {
 			if !strings.HasSuffix(file, ".go") {
 				continue
 			}
-			if s, _ := readSource(file); s != nil && !yield(file, s) {
+
+			s, _ := readSource(file)
+			if s == nil {
+				continue
+			}
+			if !yield(file, s) {
 				return
 			}
 		}
 	}
 }
 
-// at converts a position into an offset. This works because each file is parsed with its own FileSet.
+// at converts a position into an offset.
+// This works because each file is parsed with its own FileSet.
 func at(p token.Pos) int { return int(p) - 1 }
 
 func (s *source) replace(from, to token.Pos, text string) {
-	s.edits = append(s.edits, edit{at(from), at(to), text})
+	s.edits = append(s.edits, edit{from: at(from), to: at(to), text: text})
+}
+
+// between returns the original text between two positions.
+func (s *source) between(from, to token.Pos) string {
+	return string(s.text[at(from):at(to)])
 }
 
 // changed returns the text after all edits.
 func (s *source) changed() []byte {
 	slices.SortStableFunc(s.edits, func(a, b edit) int { return cmp.Compare(a.from, b.from) })
+
 	var out bytes.Buffer
 	done := 0
 	for _, e := range s.edits {
@@ -96,14 +112,14 @@ func (s *source) code(name string) string {
 	if f == nil {
 		return ""
 	}
-	return string(s.text[at(f.Pos()):at(f.End())])
+	return s.between(f.Pos(), f.End())
 }
 
-// declaration returns a function, type, variable or group of constants with its comment, or "" if there is none with
-// this name. The name "package" stands for the package comment.
+// declaration returns a function, type, variable or group of constants with its comment, or "" if
+// there is none with this name. The name "package" stands for the package comment.
 func (s *source) declaration(name string) string {
 	if name == "package" && s.file.Doc != nil {
-		return string(s.text[at(s.file.Doc.Pos()):at(s.file.Name.End())])
+		return s.between(s.file.Doc.Pos(), s.file.Name.End())
 	}
 	return gosource.Quote(s.text, s.file, name)
 }
@@ -114,12 +130,14 @@ func empty(text []byte, messages map[string]string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for name, message := range messages {
 		f := s.function(name)
 		if f == nil || f.Body == nil {
 			return nil, fmt.Errorf("there is no function %s", name)
 		}
-		s.replace(f.Body.Lbrace, f.Body.Rbrace, fmt.Sprintf("{\n\tpanic(%s)\n", strconv.Quote(message)))
+		body := fmt.Sprintf("{\n\tpanic(%s)\n", strconv.Quote(message))
+		s.replace(f.Body.Lbrace, f.Body.Rbrace, body)
 	}
 	return adjustImports(s.changed(), text)
 }
@@ -134,6 +152,7 @@ func restore(text, original []byte, names []string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, name := range names {
 		if f := s.function(name); f != nil {
 			s.replace(f.Pos(), f.End(), solution.code(name))
