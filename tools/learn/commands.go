@@ -280,13 +280,17 @@ func (u *user) diff(ctx context.Context, mine *workCopy, lab int) (err error) {
 	}
 
 	out, err := step.Diff(ctx, temp, "--no-prefix", "--function-context", "yours", "ours")
+	if err != nil {
+		return err
+	}
 	if out == "" {
-		out = u.say("Your code is the same as ours.\n", "你的代码和我们的一样。\n")
+		u.print(u.say("Your code is the same as ours.\n", "你的代码和我们的一样。\n"))
+		return nil
 	}
 
 	headers := regexp.MustCompile(`(?m)^(diff|index) .*\n`)
 	u.print(headers.ReplaceAllString(out, ""))
-	return err
+	return nil
 }
 
 // writeBothSides writes the user's functions of a lab to dir/yours, and our solutions to dir/ours.

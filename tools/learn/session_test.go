@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -146,6 +147,18 @@ func TestCopyWithoutTasks(t *testing.T) {
 
 	require.NoError(t, u.read(mine, 0))
 	require.Contains(t, out.String(), "Lab 1")
+}
+
+// TestDiffWithoutGit checks that a failed comparison does not say that the code is right.
+func TestDiffWithoutGit(t *testing.T) {
+	var out bytes.Buffer
+	u := &user{root: smallRepository(t), mine: t.TempDir(), language: "en", out: &out}
+	require.NoError(t, u.start(t.Context(), "v1"))
+
+	t.Setenv("PATH", "")
+	err := u.do(t.Context(), command{name: "diff"})
+	require.ErrorIs(t, err, exec.ErrNotFound)
+	require.Empty(t, out.String())
 }
 
 // TestReedSolomonSession checks that commands find the copy that is no chapter, and do not tell the
