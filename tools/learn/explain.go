@@ -326,6 +326,7 @@ func noisePattern() *regexp.Regexp {
 
 		// From the suite.
 		`^\s+(Promise of chapter|The last warnings|The logs are in) `,
+		`^\s+第 \d+ 章的承诺：`,
 	}
 	return regexp.MustCompile(strings.Join(patterns, "|"))
 }
