@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -115,6 +116,7 @@ func TestSession(t *testing.T) {
 	u.mine = filepath.Join(u.root, "mine")
 	var got bytes.Buffer
 	u.out = &got
+
 	for _, args := range [][]string{
 		nil, {"start", "v1"}, {"test"}, {"read"}, {"hint"}, {"hint"}, {"solve"}, {"-lang", "zh", "test", "v1"},
 		{"diff", "2"}, {"solve", "--all"}, {"test"}, nil, {"diff", "3"}, {"start", "v1"},
@@ -124,12 +126,14 @@ func TestSession(t *testing.T) {
 			got.WriteString(" " + arg)
 		}
 		got.WriteString("\n")
+
 		c, err := u.parse(args)
 		require.NoError(t, err)
 		if err := u.do(t.Context(), c); err != nil {
 			got.WriteString("error: " + err.Error() + "\n")
 		}
 	}
+
 	text := bytes.ReplaceAll(got.Bytes(), []byte(u.root+"/"), nil)
 	require.Equal(t, session, string(text))
 }
@@ -143,6 +147,18 @@ func TestCopyWithoutTasks(t *testing.T) {
 
 	require.NoError(t, u.read(mine, 0))
 	require.Contains(t, out.String(), "Lab 1")
+}
+
+// TestDiffWithoutGit checks that a failed comparison does not say that the code is right.
+func TestDiffWithoutGit(t *testing.T) {
+	var out bytes.Buffer
+	u := &user{root: smallRepository(t), mine: t.TempDir(), language: "en", out: &out}
+	require.NoError(t, u.start(t.Context(), "v1"))
+
+	t.Setenv("PATH", "")
+	err := u.do(t.Context(), command{name: "diff"})
+	require.ErrorIs(t, err, exec.ErrNotFound)
+	require.Empty(t, out.String())
 }
 
 // TestReedSolomonSession checks that commands find the copy that is no chapter, and do not tell the
