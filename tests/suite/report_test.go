@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/locale"
 )
 
 // TestSummary checks that a promise is "ok" only if all its tests have passed.
 func TestSummary(t *testing.T) {
-	t.Setenv("LC_ALL", "C")
+	t.Setenv(locale.Variable, "en")
 	r := newReport(5)
 	r.reasons["ThreeDataServicesDown"] = "no strace"
 	r.results = map[string]testResult{
@@ -45,8 +47,8 @@ func TestReadmeShowsPromises(t *testing.T) {
 		}
 	}
 
-	for language, file := range map[string]string{"en_US.UTF-8": "README.md", "zh_CN.UTF-8": "README.zh.md"} {
-		t.Setenv("LC_ALL", language)
+	for language, file := range map[string]string{"en": "README.md", "zh": "README.zh.md"} {
+		t.Setenv(locale.Variable, language)
 		want := r.summary(0, false)
 
 		readme, err := os.ReadFile("../../" + file)

@@ -252,6 +252,10 @@ func (p *Process) Freeze() error {
 		return err
 	}
 
+	if !HasOwnProc() {
+		return nil
+	}
+
 	deadline := time.Now().Add(freezeTimeout)
 	for p.runs() {
 		if time.Now().After(deadline) {
@@ -265,7 +269,7 @@ func (p *Process) Freeze() error {
 // runs reports whether any thread is neither stopped nor dead.
 func (p *Process) runs() bool {
 	pattern := fmt.Sprintf("/proc/%d/task/*/stat", p.PID())
-	threads, _ := filepath.Glob(pattern) // none without /proc
+	threads, _ := filepath.Glob(pattern) // the pattern is valid
 	return slices.ContainsFunc(threads, threadRuns)
 }
 
