@@ -59,6 +59,8 @@ func maintaining() capability { return capability{since: 8} } // orphans are rem
 // repairs follow a plan: they have an order and a rate, surplus copies go, and the report says what may still fail
 func planning() capability { return capability{since: 11} }
 
+func dropsLists() capability { return capability{since: 12} } // a tombstone lists its blobs only until they are gone
+
 func locatesOverHTTP() capability { return capability{since: 8} } // while the broker has an alarm
 
 func compressing() capability  { return capability{since: 7} }  // text takes less space

@@ -11,8 +11,8 @@ import (
 	"gostore/common/hash"
 )
 
-// tombstonesRemember removes a version and ends an upload. The tombstone and the record must explain both orphans, but
-// only until these are gone.
+// tombstonesRemember removes a version and ends an upload. The tombstone and the record must explain both orphans.
+// The record goes in the end, and from chapter 12 on so does the tombstone's list.
 func tombstonesRemember(t *testing.T, s *Store) {
 	s = s.Collected(t, "KEEP_VERSIONS=1", "ORPHAN_AGE=1h")
 	large := s.BeginUpload(t, newLargeBody())
@@ -36,7 +36,11 @@ func tombstonesRemember(t *testing.T, s *Store) {
 	for _, piece := range append(pieces, aborted.Body[:600]) {
 		s.RequireGone(t, piece)
 	}
-	s.AwaitDocuments(t, s.IndexURL(), "removedBlobs", 0)
+	if dropsLists().has(s.chapter) {
+		s.AwaitDocuments(t, s.IndexURL(), "removedBlobs", 0)
+	} else {
+		s.awaitRemovedBlobs(t, pieces...)
+	}
 	s.AwaitDocuments(t, s.IndexURL(), "removed", 1)
 	s.AwaitDocuments(t, s.IndexURL()+"-uploads", "upload", 8)
 	s.RestartMaintenance(t, "UPLOAD_AGE=1s")

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -89,29 +88,22 @@ func TestMaintenanceOfLostIndex(t *testing.T) {
 	require.JSONEq(t, "{}", s.send(t, http.MethodGet, "/@*", ""))
 }
 
-// TestDropLists checks that a tombstone explains the blobs of its version, until it is old and none of them is left.
-func TestDropLists(t *testing.T) {
+// TestTombstoneListsItsBlobs checks that a tombstone explains the pieces of its version, even if the
+// version is removed twice. A tombstone without a list must not look like a version without pieces.
+func TestTombstoneListsItsBlobs(t *testing.T) {
 	s, ctx := newServer(t), t.Context()
 	c, large := s.client(t), inPieces("large", "a", "b")
-	large.Upload = "u"
 	addVersion(t, c, large)
-	s.createVersions(t, "x", whole("x", "").Hash, 300)
-	versions := listVersions(t, c, "")
-	require.NoError(t, c.RemoveVersions(ctx, versions...))
-	require.NoError(t, c.RemoveVersions(ctx, versions[0]), "once more")
-	requireBlobs(t, c, versions[0], large.Blobs...) // for a GET that has just found the version
+	version := listVersions(t, c, "")[0]
 
-	later := time.Now().Add(time.Hour)
-	require.NoError(t, c.References().Refresh(ctx))
-	require.NoError(t, c.References().DropLists(ctx, time.Now().Add(-time.Hour), nil))
-	require.Equal(t, sizesOf("a", "b", ""), removed(t, c, "a", "b", "", "unknown"))
-	require.NoError(t, c.References().DropLists(ctx, later, []es.Blob{blobOf("b")}))
-	require.Equal(t, sizesOf("a", "b"), removed(t, c, "a", "b", ""))
-	require.NoError(t, c.References().DropLists(ctx, later, nil))
-	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/large_1", ""),
-		`"_source":{"version":1,"removed":true,"upload":"u"}`)
-	requireUnavailable(t, errorOf(c.Blobs(ctx, versions[0])), "removed meanwhile")
-	require.NoError(t, c.RemoveVersions(ctx, versions[0]), "without a list")
+	require.NoError(t, c.RemoveVersions(ctx, version))
+	require.NoError(t, c.RemoveVersions(ctx, version), "once more")
+	require.Equal(t, sizesOf("a", "b"), removed(t, c, "a", "b", "unknown"))
+	requireBlobs(t, c, version, large.Blobs...) // for a GET that has just found the version
+
+	s.send(t, http.MethodPut, "/@/_doc/large_1", `{"version":1,"removed":true}`)
+	requireUnavailable(t, errorOf(c.Blobs(ctx, version)), "removed meanwhile")
+	require.NoError(t, c.RemoveVersions(ctx, version), "without a list")
 }
 
 // TestExist checks that maintenance notices a removal by another process without a refresh.

@@ -30,8 +30,7 @@ func (c *Client) References() References {
 // Reference is what the documents say about a blob. Those include tombstones, the placeholders for
 // removed versions.
 type Reference struct {
-	Size      int64 // bytes
-	ByVersion bool  // a version or its tombstone refers to it, not just a record of an upload
+	Size int64 // bytes
 }
 
 // BlobSet holds blobs that documents refer to, by hash.
@@ -41,6 +40,13 @@ type BlobSet map[hash.Hash]Reference
 func (s BlobSet) Has(blobHash hash.Hash) bool {
 	_, ok := s[blobHash]
 	return ok
+}
+
+// add notes that a document lists a blob. A damaged size is 0, so the largest one counts.
+func (s BlobSet) add(blob Blob) {
+	reference := s[blob.Hash]
+	reference.Size = max(reference.Size, blob.Size)
+	s[blob.Hash] = reference
 }
 
 // Refresh makes all earlier writes visible to searches. It returns an error if an index is missing.
@@ -115,7 +121,7 @@ func (r References) findInFields(ctx context.Context, sorted []hash.Hash, fields
 	for _, field := range fields {
 		err := r.eachBlobInField(ctx, field, bounds, func(blob Blob) error {
 			if _, wanted := slices.BinarySearchFunc(sorted, blob.Hash, compareHashes); wanted {
-				r.addReference(found, blob, field.index)
+				found.add(blob)
 			}
 			return nil
 		})
@@ -124,16 +130,6 @@ func (r References) findInFields(ctx context.Context, sorted []hash.Hash, fields
 		}
 	}
 	return found, nil
-}
-
-// addReference notes in set that a document in an index refers to a blob.
-func (r References) addReference(set BlobSet, blob Blob, index string) {
-	reference := set[blob.Hash]
-	reference.Size = max(reference.Size, blob.Size)
-	if index == r.client.index {
-		reference.ByVersion = true
-	}
-	set[blob.Hash] = reference
 }
 
 func compareHashes(a, b hash.Hash) int {

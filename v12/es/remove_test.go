@@ -102,6 +102,24 @@ func TestMaintenanceOfLostIndex(t *testing.T) {
 	require.JSONEq(t, "{}", s.send(t, http.MethodGet, "/@*", ""))
 }
 
+// TestTombstoneListsItsBlobs checks that a tombstone explains the pieces of its version, even if the
+// version is removed twice. A tombstone without a list must not look like a version without pieces.
+func TestTombstoneListsItsBlobs(t *testing.T) {
+	s, ctx := newServer(t), t.Context()
+	c, large := s.client(t), inPieces("large", "a", "b")
+	addVersion(t, c, large)
+	version := listVersions(t, c, "")[0]
+
+	require.NoError(t, c.RemoveVersions(ctx, version))
+	require.NoError(t, c.RemoveVersions(ctx, version), "once more")
+	require.Equal(t, sizesOf("a", "b"), removed(t, c, "a", "b", "unknown"))
+	requireBlobs(t, c, version, large.Blobs...) // for a GET that has just found the version
+
+	s.send(t, http.MethodPut, "/@/_doc/large_1", `{"version":1,"removed":true}`)
+	requireUnavailable(t, errorOf(c.Blobs(ctx, version)), "removed meanwhile")
+	require.NoError(t, c.RemoveVersions(ctx, version), "without a list")
+}
+
 // TestDropLists checks that a tombstone explains the blobs of its version, until it is old and none of them is left.
 func TestDropLists(t *testing.T) {
 	s, ctx := newServer(t), t.Context()
@@ -111,8 +129,6 @@ func TestDropLists(t *testing.T) {
 	s.createVersions(t, "x", whole("x", "").Hash, 300)
 	versions := listVersions(t, c, "")
 	require.NoError(t, c.RemoveVersions(ctx, versions...))
-	require.NoError(t, c.RemoveVersions(ctx, versions[0]), "once more")
-	requireBlobs(t, c, versions[0], large.Blobs...) // for a GET that has just found the version
 
 	later := time.Now().Add(time.Hour)
 	require.NoError(t, c.References().Refresh(ctx))

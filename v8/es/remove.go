@@ -2,9 +2,7 @@ package es
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -24,7 +22,7 @@ type tombstone struct {
 	Upload  string `json:"upload,omitempty"` // so that a retried upload does not add its version again
 
 	// These fields tell the garbage collector that the version's blobs were given up on purpose.
-	// DropLists clears them later.
+	// They stay forever. Only chapter 12 reads the time, to drop the lists of old tombstones.
 	RemovedBlobs []Blob `json:"removedBlobs,omitempty"`
 	RemovedAt    int64  `json:"removedAt,omitempty"` // milliseconds since 1970
 }
@@ -85,66 +83,6 @@ func sendBulk(ctx context.Context, action string, bulk *elastic.BulkService) err
 		}
 	}
 	return nil
-}
-
-// DropLists drops the lists of blobs from the tombstones that were made before a time, except the
-// lists that have a blob in keep. keep may have up to 65,536 blobs.
-func (r References) DropLists(ctx context.Context, before time.Time, keep []Blob) error {
-	keepTerms := make([]any, len(keep))
-	for i, blob := range keep {
-		keepTerms[i] = blob
-	}
-	query := elastic.NewBoolQuery().
-		Filter(rangeQuery{Field: "removedAt", Below: before.UnixMilli()}).
-		MustNot(elastic.NewTermsQuery("removedBlobs", keepTerms...))
-
-	for {
-		search := r.client.es.Search(r.client.index).
-			Query(query).
-			SeqNoAndPrimaryTerm(true).
-			FetchSourceContext(withoutBlobLists()).
-			Size(pageSize)
-
-		found, err := r.client.runSearch(ctx, search)
-		if err != nil {
-			return err
-		}
-		if len(found.Hits.Hits) == 0 {
-			return nil
-		}
-
-		if err := r.rewriteWithoutLists(ctx, found.Hits.Hits); err != nil {
-			return err
-		}
-
-		// Without a refresh, the next search would find the same tombstones.
-		if err := r.client.refresh(ctx, r.client.index); err != nil {
-			return err
-		}
-	}
-}
-
-// rewriteWithoutLists writes back tombstones that a search has returned without their lists. It
-// skips those that have changed since, because a restore may have brought the version back.
-func (r References) rewriteWithoutLists(ctx context.Context, hits []*elastic.SearchHit) error {
-	bulk := r.client.es.Bulk().Index(r.client.index)
-	for _, hit := range hits {
-		var doc tombstone
-		if err := json.Unmarshal(hit.Source, &doc); err != nil || !doc.Removed {
-			return fmt.Errorf("document %q has removedAt, but is not a tombstone", hit.Id)
-		}
-		doc.RemovedAt = 0
-
-		request := elastic.NewBulkIndexRequest().Id(hit.Id).Doc(doc)
-		request.IfSeqNo(*hit.SeqNo).IfPrimaryTerm(*hit.PrimaryTerm)
-		bulk.Add(request)
-	}
-
-	err := sendBulk(ctx, "drop lists", bulk)
-	if errors.Is(err, ErrExists) { // a document has changed
-		return nil
-	}
-	return err
 }
 
 // AllExist reports whether all these versions of one name still exist. There must be at least one.

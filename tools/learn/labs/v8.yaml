@@ -131,21 +131,21 @@ labs:
         zh: pass 先调用 c.refresh，再调用 c.findOrphans，然后对结果里的每一批（batches）调用 c.removeBatch。
       - en: removeBatch calls inventory.ReadClocks, c.confirmOrphans and c.removeOrphans in this order, once each. It removes only confirmed orphans.
         zh: removeBatch 依次调用 inventory.ReadClocks、c.confirmOrphans 和 c.removeOrphans，各一次。只删除确认过的孤儿。
-      - en: If c.refresh, c.findOrphans, ReadClocks or c.confirmOrphans fails, the pass returns that error without errRemain. Remove nothing more, save nothing, and leave c.resume as it is.
-        zh: c.refresh、c.findOrphans、ReadClocks 或 c.confirmOrphans 失败时，pass 返回它的错误，不包装 errRemain。这时不再删除、不保存，也不修改 c.resume。
-      - en: Remove the expected and the unexpected orphans. If c.checkLimit returns an error, remove only the expected ones.
-        zh: 预期内和预期外的孤儿都要删除。如果 c.checkLimit 返回错误，就只删预期内的。
-      - en: For the next pass, put the field next of the search result into c.resume, and save its firstSeen with c.saveFirstSeen. Do both even if there is nothing to remove.
-        zh: 为下一轮做好准备：把查找结果的 next 存入 c.resume，用 c.saveFirstSeen 保存它的 firstSeen。即使没有可删的，这两件事也要做。
-      - en: An error of c.checkLimit, c.removeOrphans or c.saveFirstSeen stops no other step. At the end, return an error that wraps both it and errRemain.
-        zh: c.checkLimit、c.removeOrphans 或 c.saveFirstSeen 出错时，其余步骤照常执行。最后返回的错误要同时包装这个错误和 errRemain。
+      - en: If c.refresh, c.findOrphans, ReadClocks or c.confirmOrphans fails, the pass returns that error without errGarbageRemains. Remove nothing more, save nothing, and leave c.resumeAt as it is.
+        zh: c.refresh、c.findOrphans、ReadClocks 或 c.confirmOrphans 失败时，pass 返回它的错误，不包装 errGarbageRemains。这时不再删除、不保存，也不修改 c.resumeAt。
+      - en: Remove the expected and the unexpected orphans. If c.checkUnexpectedLimit returns an error, remove only the expected ones.
+        zh: 预期内和预期外的孤儿都要删除。如果 c.checkUnexpectedLimit 返回错误，就只删预期内的。
+      - en: For the next pass, put the field resumeAt of the search result into c.resumeAt, and save its firstSeen with c.saveFirstSeen. Do both even if there is nothing to remove.
+        zh: 为下一轮做好准备：把查找结果的 resumeAt 存入 c.resumeAt，用 c.saveFirstSeen 保存它的 firstSeen。即使没有可删的，这两件事也要做。
+      - en: An error of c.checkUnexpectedLimit, c.removeOrphans or c.saveFirstSeen stops no other step. At the end, return an error that wraps both it and errGarbageRemains.
+        zh: c.checkUnexpectedLimit、c.removeOrphans 或 c.saveFirstSeen 出错时，其余步骤照常执行。最后返回的错误要同时包装这个错误和 errGarbageRemains。
     write: {maintenance/gc: [Collector.pass, Collector.removeBatch]}
     read:
       - file: maintenance/gc/collector.go
         names: [Collector, mustStop]
         why: {en: what a pass works with, zh: 一轮回收要用到的东西}
       - file: maintenance/gc/orphans.go
-        names: [errRemain, Collector.refresh, candidates, Collector.findOrphans, Collector.confirmOrphans, Collector.removeOrphans]
+        names: [errGarbageRemains, Collector.refresh, candidates, Collector.findOrphans, Collector.confirmOrphans, Collector.removeOrphans]
         why: {en: the steps of a pass, zh: 一轮回收的各个步骤}
       - file: maintenance/gc/batches.go
         names: [candidates.batches]
@@ -154,13 +154,13 @@ labs:
         names: [Clocks, ReadClocks]
         why: {en: the time of each data service, zh: 各个数据服务的时间}
       - file: maintenance/gc/unexpected.go
-        names: [Collector.checkLimit, Collector.saveFirstSeen]
+        names: [Collector.checkUnexpectedLimit, Collector.saveFirstSeen]
         why: {en: orphans that nobody expected, zh: 预期之外的孤儿}
     hints:
       - en: The clocks come first for a reason. A version that c.confirmOrphans has missed was leased just before that time, or after it, so the data service refuses to remove its shards.
         zh: 为什么先问时间？c.confirmOrphans 漏掉的版本，一定是在那个时间前不久或者之后取得租约的，所以数据服务会拒绝删除它的分片。
-      - en: ReadClocks needs c.live and c.dataClient. Let removeBatch wrap the error of c.removeOrphans with errRemain. Then mustStop tells pass whether to go on.
-        zh: ReadClocks 需要 c.live 和 c.dataClient。让 removeBatch 用 errRemain 包装 c.removeOrphans 的错误，pass 就可以用 mustStop 判断要不要继续。
+      - en: ReadClocks needs c.liveDataServices and c.dataClient. Let removeBatch wrap the error of c.removeOrphans with errGarbageRemains. Then mustStop tells pass whether to go on.
+        zh: ReadClocks 需要 c.liveDataServices 和 c.dataClient。让 removeBatch 用 errGarbageRemains 包装 c.removeOrphans 的错误，pass 就可以用 mustStop 判断要不要继续。
       - en: Keep the last three errors in variables, and look at them at the end. fmt.Errorf accepts %w more than once.
         zh: 把后三个错误先存进变量，最后再判断。fmt.Errorf 里可以有多个 %w。
     test:
@@ -181,7 +181,7 @@ labs:
       - name: the clocks are read after the search
         replace:
           - "if err := c.removeOrphans("
-          - "clocks, _ = inventory.ReadClocks(ctx, c.live, c.dataClient); if err := c.removeOrphans("
+          - "clocks, _ = inventory.ReadClocks(ctx, c.liveDataServices, c.dataClient); if err := c.removeOrphans("
       - name: candidates are removed without confirmation
         replace: ["if err := c.removeOrphans(", "orphans = batch; if err := c.removeOrphans("]
       - name: a failed refresh is ignored

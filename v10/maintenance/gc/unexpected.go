@@ -22,13 +22,11 @@ const (
 	maxFirstSeen = 200_000
 	// keyLength is how many hex digits of a hash identify an orphan in that document.
 	keyLength = 16
-	// maxLeftovers limits the memory for leftovers.
-	maxLeftovers = 3 * maxFound
 )
 
-// checkLimit returns an error if there are too many unexpected orphans: so many that failed PUTs
-// are an unlikely reason.
-func (c *Collector) checkLimit(found candidates) error {
+// checkUnexpectedLimit returns an error if there are too many unexpected orphans: so many that
+// failed PUTs are an unlikely reason.
+func (c *Collector) checkUnexpectedLimit(found candidates) error {
 	orphans := found.numUnexpected
 	if orphans <= c.cfg.Force {
 		return nil
@@ -53,8 +51,8 @@ type firstSeen struct {
 }
 
 // record notes that this pass has seen an unexpected orphan. The orphan counts toward the limit of
-// checkLimit if it was first seen OrphanAge ago, or if s.Current is full. It is old enough to be
-// removed when UploadAge has passed too.
+// checkUnexpectedLimit if it was first seen OrphanAge ago, or if s.Current is full. It is old
+// enough to be removed when UploadAge has passed too.
 func (s *firstSeen) record(orphan hash.Hash, cfg Config) (countsTowardLimit, isOld bool) {
 	if s.now.IsZero() {
 		return false, false
@@ -105,45 +103,4 @@ func (c *Collector) saveFirstSeen(ctx context.Context, times *firstSeen) error {
 		return nil // another maintenance program has just saved its own
 	}
 	return err
-}
-
-// leftovers are the blobs that a pass has found on disk and in tombstones, but in no version. Their
-// tombstones must go on listing them, or they would become unexpected orphans.
-type leftovers struct {
-	blobs    []es.Blob
-	searched time.Time // when the pass began; zero if there may be more leftovers
-}
-
-// add adds the leftovers of a page. isComplete is false if a data service is down, and may have
-// more. In that case, or if there are too many, add empties l, which marks it as incomplete.
-func (l *leftovers) add(removed, referenced es.BlobSet, isComplete bool) {
-	for blobHash, reference := range removed {
-		if reference.ByVersion && !referenced[blobHash].ByVersion {
-			l.blobs = append(l.blobs, es.Blob{Hash: blobHash, Size: reference.Size})
-		}
-	}
-
-	if !isComplete || len(l.blobs) > maxLeftovers {
-		*l = leftovers{}
-	}
-}
-
-// areComplete reports whether the last pass has found all leftovers in the store.
-func (l *leftovers) areComplete() bool {
-	return !l.searched.IsZero()
-}
-
-// dropLists removes the list of blobs from each tombstone that lists no leftover. An error wraps
-// errRemain.
-func (c *Collector) dropLists(ctx context.Context) error {
-	if !c.leftovers.areComplete() {
-		return nil
-	}
-
-	// Recent tombstones keep their lists, because the last pass may still have seen their versions.
-	before := c.leftovers.searched.Add(-c.cfg.OrphanAge)
-	if err := c.references.DropLists(ctx, before, c.leftovers.blobs); err != nil {
-		return fmt.Errorf("%w: %w", errRemain, err)
-	}
-	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -57,8 +58,45 @@ func TestFailedUploadStopsNoOther(t *testing.T) {
 	c.uploads = uploads
 
 	err := c.RunOnce(t.Context())
-	require.ErrorIs(t, err, errRemain)
+	require.ErrorIs(t, err, errGarbageRemains)
 	require.ErrorContains(t, err, "cannot end", "the first error is not the one returned")
 	require.Equal(t, []string{"end a", "release b", "remove b"}, uploads.tried)
 	require.Equal(t, numbered("x", 2), h.versions)
+}
+
+// TestRecordsStayAfterAMissedDataService checks when the records of an old upload may go. Without
+// them, the pieces on a disk that comes back would be orphans that no deletion explains.
+func TestRecordsStayAfterAMissedDataService(t *testing.T) {
+	s := newStore(0)
+	s.records = []es.Record{{Upload: "old", Number: 1, Ended: true}}
+	c := s.collector()
+
+	c.state.NoteUp([]string{"a data service that goes down"}, time.Hour)
+	require.NoError(t, c.RunOnce(t.Context()))
+	require.Empty(t, s.removedRecords, "records are removed although the pass has missed a data service")
+
+	c.state.NoteUp(nil, 0) // it is no longer expected back
+	s.set(doubt{lists: true})
+	require.Error(t, c.RunOnce(t.Context()))
+	require.Empty(t, s.removedRecords, "records are removed although the pass has failed")
+
+	s.set(doubt{})
+	require.NoError(t, c.RunOnce(t.Context()))
+	require.Equal(t, s.records, s.removedRecords, "records stay although the pass has missed no data service")
+}
+
+// TestResumedPassRemembersAMissedDataService lets a data service come back between two passes. The
+// second one begins in the middle of the store, so it leaves some of the pieces on that disk.
+func TestResumedPassRemembersAMissedDataService(t *testing.T) {
+	s := newStore(0)
+	s.records = []es.Record{{Upload: "old", Number: 1, Ended: true}}
+	c := s.collector()
+
+	c.state.NoteUp([]string{"6"}, time.Hour)
+	require.NoError(t, c.pass(t.Context()))
+	c.resumeAt = "80" // as if that pass had found more than maxFound orphans
+
+	s.shards["6"] = nil
+	require.NoError(t, c.RunOnce(t.Context()))
+	require.Empty(t, s.removedRecords, "records are removed although an earlier pass has missed a data service")
 }

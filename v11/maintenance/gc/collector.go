@@ -46,39 +46,39 @@ type Parts struct {
 // Collector removes orphans and old versions, and releases the blobs of uploads. It is not safe for
 // concurrent use.
 type Collector struct {
-	cfg        Config
-	live       func() ([]string, error) // returns the addresses of the data services
-	dataClient dataClient
-	metadata   metadata
-	references references
-	uploads    uploadRecords
-	firstSeen  document
-	clock      *WallClock
-	counter    *rollback.Counter
-	state      *status.State
-	log        *slog.Logger
+	cfg              Config
+	liveDataServices func() ([]string, error) // returns their addresses
+	dataClient       dataClient
+	metadata         metadata
+	references       references
+	uploads          uploadRecords
+	firstSeen        document
+	clock            *WallClock
+	counter          *rollback.Counter
+	state            *status.State
+	log              *slog.Logger
 
 	sweep func(context.Context) error
 
-	resume    string    // hash in hex from which the next pass removes orphans; "" for all
-	leftovers leftovers // blobs of removed versions that the last pass has found on disk
+	resumeAt          string // hash in hex from which the next pass removes orphans; "" for all
+	missedDataService bool   // a data service that is expected back has not listed its shards
 }
 
 // New returns a Collector.
 func New(cfg Config, parts Parts, log *slog.Logger) *Collector {
 	return &Collector{
-		cfg:        cfg,
-		live:       parts.Live,
-		dataClient: parts.DataClient,
-		metadata:   parts.Metadata,
-		references: parts.References,
-		uploads:    parts.Uploads,
-		firstSeen:  parts.FirstSeen,
-		clock:      parts.Clock,
-		counter:    parts.Counter,
-		state:      parts.State,
-		sweep:      parts.Sweep,
-		log:        log,
+		cfg:              cfg,
+		liveDataServices: parts.Live,
+		dataClient:       parts.DataClient,
+		metadata:         parts.Metadata,
+		references:       parts.References,
+		uploads:          parts.Uploads,
+		firstSeen:        parts.FirstSeen,
+		clock:            parts.Clock,
+		counter:          parts.Counter,
+		state:            parts.State,
+		sweep:            parts.Sweep,
+		log:              log,
 	}
 }
 
@@ -129,6 +129,10 @@ func (c *Collector) RunOnce(ctx context.Context) error {
 // collect makes as many passes as the orphans need, and then cleans up the metadata. It goes on
 // after a pass that could not remove everything, and returns the last error.
 func (c *Collector) collect(ctx context.Context) error {
+	if c.resumeAt == "" { // otherwise the passes that have already run still count
+		c.missedDataService = false
+	}
+
 	var lastErr error
 	for {
 		err := c.pass(ctx)
@@ -139,7 +143,7 @@ func (c *Collector) collect(ctx context.Context) error {
 			lastErr = err
 		}
 
-		if c.resume == "" {
+		if c.resumeAt == "" {
 			break
 		}
 	}
@@ -154,7 +158,6 @@ func (c *Collector) collect(ctx context.Context) error {
 // could not remove everything, and returns the last error.
 func (c *Collector) cleanMetadata(ctx context.Context) error {
 	steps := []func(context.Context) error{
-		c.dropLists,
 		c.cleanUploads,
 		c.sweep, // before removeVersions, which must not count hidden versions
 		c.removeVersions,
@@ -179,9 +182,9 @@ func (c *Collector) cleanMetadata(ctx context.Context) error {
 }
 
 // mustStop reports whether a step has failed before its end, so that it is not safe to go on.
-// errRemain only means that the step has left some garbage behind.
+// errGarbageRemains only means that the step has left some garbage behind.
 func mustStop(err error) bool {
-	return err != nil && !errors.Is(err, errRemain)
+	return err != nil && !errors.Is(err, errGarbageRemains)
 }
 
 // dataClient is implemented by objectstream.Client.
@@ -205,7 +208,6 @@ type references interface {
 	Referenced(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	ReferencedNow(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	Removed(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
-	DropLists(ctx context.Context, before time.Time, keep []es.Blob) error
 }
 
 // uploadRecords is implemented by es.Uploads.

@@ -56,7 +56,7 @@ func TestDoubtRemovesNothing(t *testing.T) {
 				synctest.Wait()
 				require.Equal(t, rs.Shards*blobs, s.count(), "the pass does not remove exactly the orphan")
 				require.Empty(t, c.state.Get().Stopped, "the pass still fails although all is well again")
-				require.Zero(t, time.Since(c.state.Get().LastPass), "a pass in doubt is not repeated soon: is its error errRemain?")
+				require.Zero(t, time.Since(c.state.Get().LastPass), "a pass in doubt is not repeated soon: is its error errGarbageRemains?")
 			})
 		})
 	}
@@ -108,7 +108,7 @@ func TestCollectorKeepsUp(t *testing.T) {
 				s.add(1, expected)
 				s.set(test.doubt)
 				c := s.collector()
-				c.live = func() ([]string, error) {
+				c.liveDataServices = func() ([]string, error) {
 					if s.asked["refresh"] > 2 {
 						return nil, errors.New("a busy loop") // it would hang the test
 					}
@@ -116,12 +116,12 @@ func TestCollectorKeepsUp(t *testing.T) {
 				}
 				go c.Run(t.Context())
 				synctest.Wait()
-				require.Equal(t, test.left, s.count(), "the next pass does not continue at found.next")
+				require.Equal(t, test.left, s.count(), "the next pass does not continue at found.resumeAt")
 				require.Equal(t, test.removals, s.asked["remove"], "the passes do not try each orphan exactly once")
 				time.Sleep(orphanAge - time.Second)
 				synctest.Wait()
 				require.Equal(t, 1+test.removals/maxFound, s.asked["refresh"],
-					"the collector does not pause: is c.resume empty at the end?")
+					"the collector does not pause: is c.resumeAt empty at the end?")
 			})
 		})
 	}
@@ -134,7 +134,7 @@ func TestOneCannotRemove(t *testing.T) {
 	s.set(doubt{readOnly: "2"})
 	h := &history{store: s, versions: numbered("x", 1, 2)}
 	c := h.keeping(1)
-	require.ErrorIs(t, c.RunOnce(t.Context()), errRemain)
+	require.ErrorIs(t, c.RunOnce(t.Context()), errGarbageRemains)
 	require.Equal(t, 10, s.count())
 	require.Equal(t, numbered("x", 2), h.versions)
 	require.Contains(t, c.state.Get().Stopped, "read-only")
@@ -223,8 +223,8 @@ func TestClocksComeFirst(t *testing.T) {
 	require.False(t, s.foreign, "a step of the pass does not get ctx, so it cannot be canceled")
 }
 
-// TestDoubtEndsPass checks that a pass in doubt leaves no trace. With errRemain, the caller would go on to remove
-// versions and uploads.
+// TestDoubtEndsPass checks that a pass in doubt leaves no trace. With errGarbageRemains, the caller
+// would go on to remove versions and uploads.
 func TestDoubtEndsPass(t *testing.T) {
 	failure := errors.New("failure")
 	for step, d := range map[string]doubt{
@@ -236,8 +236,8 @@ func TestDoubtEndsPass(t *testing.T) {
 		c, ctx := spyOn(t, s)
 		require.NoError(t, c.pass(ctx), "the pass fails although nothing is wrong")
 		s.add(1, expected)
-		c.resume, s.steps = "00", nil
-		c.live = func() ([]string, error) { // the counter and the search still get an answer
+		c.resumeAt, s.steps = "00", nil
+		c.liveDataServices = func() ([]string, error) { // the counter and the search still get an answer
 			addresses, _ := s.live()
 			if !slices.Contains(s.steps, "search") {
 				return addresses, nil
@@ -247,10 +247,10 @@ func TestDoubtEndsPass(t *testing.T) {
 		s.set(doubt{refresh: d.refresh, removed: d.removed, referencedNow: d.referencedNow})
 		err := c.pass(ctx)
 		require.ErrorContains(t, err, "failure", "the pass does not return the error of %s", step)
-		require.NotErrorIs(t, err, errRemain, "the error of %s wraps errRemain, but the pass has not reached its end", step)
+		require.NotErrorIs(t, err, errGarbageRemains, "the error of %s wraps errGarbageRemains, but the pass has not reached its end", step)
 		require.NotContains(t, s.steps, "remove", "the pass removes orphans although %s has failed", step)
 		require.NotContains(t, s.steps, "save", "the pass calls c.saveFirstSeen although %s has failed", step)
-		require.Equal(t, "00", c.resume, "the pass changes c.resume although %s has failed", step)
+		require.Equal(t, "00", c.resumeAt, "the pass changes c.resumeAt although %s has failed", step)
 	}
 }
 
@@ -263,28 +263,28 @@ func TestPassReachesItsEnd(t *testing.T) {
 		want       string
 		left       int // shards
 	}{
-		"c.checkLimit":    {unexpected: 10, want: "MAINTENANCE_FORCE", left: 11 * rs.Shards},
-		"c.removeOrphans": {unexpected: 1, readOnly: "2", want: "read-only", left: rs.Shards + 2},
-		"c.saveFirstSeen": {unexpected: 1, unsaved: errors.New("cannot save"), want: "cannot save", left: rs.Shards},
+		"c.checkUnexpectedLimit": {unexpected: 10, want: "MAINTENANCE_FORCE", left: 11 * rs.Shards},
+		"c.removeOrphans":        {unexpected: 1, readOnly: "2", want: "read-only", left: rs.Shards + 2},
+		"c.saveFirstSeen":        {unexpected: 1, unsaved: errors.New("cannot save"), want: "cannot save", left: rs.Shards},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := &spy{store: newStore(0)}
 			s.add(test.unexpected, unexpected)
 			c, ctx := spyOn(t, s)
-			c.resume = "00"
+			c.resumeAt = "00"
 			require.NoError(t, c.pass(ctx), "the pass fails although nothing is wrong")
-			require.Empty(t, c.resume, "a pass that has nothing to remove does not put found.next into c.resume")
+			require.Empty(t, c.resumeAt, "a pass that has nothing to remove does not put found.resumeAt into c.resumeAt")
 			time.Sleep(orphanAge)
 			s.add(1, expected)
 			s.add(1, unexpected) // too young to go, so there is something to remember
 			s.set(doubt{readOnly: test.readOnly})
-			c.resume, s.steps, s.unsaved = "00", nil, test.unsaved
+			c.resumeAt, s.steps, s.unsaved = "00", nil, test.unsaved
 			err := c.pass(ctx)
 			require.ErrorContains(t, err, test.want, "the pass does not return the error of %s", step)
-			require.ErrorIs(t, err, errRemain, "the error of %s does not wrap errRemain", step)
+			require.ErrorIs(t, err, errGarbageRemains, "the error of %s does not wrap errGarbageRemains", step)
 			require.Equal(t, test.left, s.count(), "if %s fails, the pass does not remove exactly what it may", step)
 			require.Contains(t, s.steps, "save", "if %s fails, the pass does not call c.saveFirstSeen", step)
-			require.Empty(t, c.resume, "if %s fails, the pass does not put found.next into c.resume", step)
+			require.Empty(t, c.resumeAt, "if %s fails, the pass does not put found.resumeAt into c.resumeAt", step)
 		})
 	}
 }
@@ -298,8 +298,8 @@ func TestResumesAfterTooMany(t *testing.T) {
 		s.add(1, expected)
 		c := s.collector()
 		c.cfg.OrphanAge, c.cfg.UploadAge = 0, 0 // the orphans are old enough at once
-		require.ErrorIs(t, c.pass(t.Context()), errRemain, "the error for too many orphans does not wrap errRemain")
-		require.NotEmpty(t, c.resume, "if c.checkLimit fails, the pass does not put found.next into c.resume")
+		require.ErrorIs(t, c.pass(t.Context()), errGarbageRemains, "the error for too many orphans does not wrap errGarbageRemains")
+		require.NotEmpty(t, c.resumeAt, "if c.checkUnexpectedLimit fails, the pass does not put found.resumeAt into c.resumeAt")
 	})
 }
 
@@ -310,7 +310,7 @@ func TestCandidateIsStoredAgain(t *testing.T) {
 	s.add(2, expected)
 	storedAgain, _, err := rs.ParseName(s.shards["0"][0])
 	require.NoError(t, err)
-	addVersion := func() { s.referenced[storedAgain] = es.Reference{ByVersion: true} }
+	addVersion := func() { s.referenced[storedAgain] = es.Reference{} }
 	s.during = map[string]func(){"clocks": addVersion}
 
 	c, ctx := spyOn(t, s)

@@ -33,9 +33,7 @@ type store struct {
 	blobs               uint64 // added so far
 	referenced, removed es.BlobSet
 	records             []es.Record
-	kept                []es.Blob           // by the last DropLists
-	droppedBefore       time.Time           // likewise
-	refreshTakes        time.Duration       // after it has made the versions visible
+	removedRecords      []es.Record
 	shards              map[string][]string // sorted names by address
 	asked               map[string]int      // requests by kind
 	doubt               doubt
@@ -105,13 +103,13 @@ func (s *store) add(n int, k kind) {
 		}
 		switch k {
 		case ofVersion:
-			s.referenced[content] = es.Reference{ByVersion: true}
+			s.referenced[content] = es.Reference{}
 		case ofUpload:
 			s.referenced[content] = es.Reference{}
 			piece := es.Record{Upload: content.Hex(), Time: time.Now().UnixMilli(), Blob: es.Blob{Hash: content, Size: 1}}
 			s.records = append(s.records, piece)
 		case expected:
-			s.removed[content] = es.Reference{ByVersion: true}
+			s.removed[content] = es.Reference{}
 		case unexpected:
 		}
 	}
@@ -193,7 +191,6 @@ func (s *store) Remove(_ context.Context, address, name, clock, _ string) (int64
 }
 
 func (s *store) Refresh(context.Context) error {
-	time.Sleep(s.refreshTakes)
 	defer s.mu.Unlock()
 	return s.ask("refresh").refresh
 }
@@ -231,19 +228,16 @@ func pick(from es.BlobSet, hashes []hash.Hash) es.BlobSet {
 	return found
 }
 
-func (s *store) DropLists(_ context.Context, before time.Time, keep []es.Blob) error {
-	defer s.mu.Unlock()
-	s.ask("drop")
-	s.kept, s.droppedBefore = keep, before
-	return nil
-}
-
 func (s *store) EachRecord(_ context.Context, do func([]es.Record) error) error {
 	return do(s.records)
 }
 
-func (s *store) Release(context.Context, []es.Record) error       { return nil }
-func (s *store) RemoveRecords(context.Context, []es.Record) error { return nil }
+func (s *store) Release(context.Context, []es.Record) error { return nil }
+
+func (s *store) RemoveRecords(_ context.Context, records []es.Record) error {
+	s.removedRecords = append(s.removedRecords, records...)
+	return nil
+}
 
 // savedDocument is a document as JSON.
 type savedDocument []byte

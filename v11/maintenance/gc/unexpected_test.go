@@ -40,10 +40,10 @@ func TestTooManyUnexpected(t *testing.T) {
 				time.Sleep(orphanAge)
 				s.add(test.expected, expected)
 				if err := c.pass(t.Context()); test.stay {
-					require.ErrorIs(t, err, errRemain, "the error for too many orphans does not wrap errRemain")
+					require.ErrorIs(t, err, errGarbageRemains, "the error for too many orphans does not wrap errGarbageRemains")
 					require.ErrorContains(t, err, fmt.Sprintf("MAINTENANCE_FORCE=%d ", test.unexpected),
-						"the pass does not return the error of c.checkLimit")
-					require.ErrorIs(t, c.pass(t.Context()), errRemain, "the unexpected orphans are gone in the next pass")
+						"the pass does not return the error of c.checkUnexpectedLimit")
+					require.ErrorIs(t, c.pass(t.Context()), errGarbageRemains, "the unexpected orphans are gone in the next pass")
 					left += test.unexpected
 				} else {
 					require.NoError(t, err, "the pass fails although nothing is wrong")
@@ -72,7 +72,7 @@ func TestUnexpectedMustAge(t *testing.T) {
 		require.Equal(t, rs.Shards*200, s.count(), "an orphan that is old enough stays: does the pass call c.saveFirstSeen?")
 
 		time.Sleep(orphanAge)
-		require.ErrorContains(t, s.collector().pass(t.Context()), "200 of 200 blobs", "the error of c.checkLimit is lost")
+		require.ErrorContains(t, s.collector().pass(t.Context()), "200 of 200 blobs", "the error of c.checkUnexpectedLimit is lost")
 		require.Equal(t, rs.Shards*200, s.count(), "unexpected orphans are removed although they are too many")
 	})
 }
@@ -91,30 +91,5 @@ func TestUnexpectedStayForUploadAge(t *testing.T) {
 		}
 		require.NoError(t, c.pass(t.Context()))
 		require.Equal(t, rs.Shards*10, s.count())
-	})
-}
-
-// TestListsAreDropped checks that tombstones lose their lists only if the collector knows all orphans that are left.
-func TestListsAreDropped(t *testing.T) {
-	s := newStore(10)
-	s.add(3, expected)
-	c := s.collector()
-	require.NoError(t, c.RunOnce(t.Context()))
-	require.Len(t, s.kept, 3)
-	require.NoError(t, c.RunOnce(t.Context()))
-	require.Empty(t, s.kept)
-	c.state.NoteUp([]string{"a data service that goes down"}, time.Hour)
-	require.NoError(t, c.RunOnce(t.Context()))
-	require.Equal(t, 2, s.asked["drop"])
-}
-
-// TestSlowRefreshDropsNoNewList checks that a version which is removed during a pass keeps its list. The pass may still
-// see the version, so without the list its blobs would become orphans that no deletion explains.
-func TestSlowRefreshDropsNoNewList(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, began := newStore(10), time.Now()
-		s.refreshTakes = 2 * orphanAge
-		require.NoError(t, s.collector().RunOnce(t.Context()))
-		require.Equal(t, began.Add(-orphanAge), s.droppedBefore)
 	})
 }

@@ -15,7 +15,7 @@ import (
 // which nothing refers to. UPLOAD_AGE after the end, the records are removed.
 
 // cleanUploads ends expired uploads, and releases or removes the records of those that have ended.
-// If only some of that fails, it does the rest, and wraps the first error with errRemain.
+// If only some of that fails, it does the rest, and wraps the first error with errGarbageRemains.
 func (c *Collector) cleanUploads(ctx context.Context) error {
 	var walk uploadWalk
 	err := c.uploads.EachRecord(ctx, func(records []es.Record) error {
@@ -27,7 +27,7 @@ func (c *Collector) cleanUploads(ctx context.Context) error {
 	}
 
 	if walk.firstErr != nil {
-		return fmt.Errorf("%w: %w", errRemain, walk.firstErr)
+		return fmt.Errorf("%w: %w", errGarbageRemains, walk.firstErr)
 	}
 	return nil
 }
@@ -118,11 +118,11 @@ func (c *Collector) endIfExpired(ctx context.Context, last es.Record) (es.Record
 	return end, nil
 }
 
-// mayRemoveRecords reports whether the records of an upload that has ended may go. They stay if the
-// last pass has missed a data service, because they show that the pieces still on that disk were
-// given up on purpose.
+// mayRemoveRecords reports whether the records of an upload that has ended may go. They stay if a
+// pass has missed a data service, because they show that the pieces still on that disk were given
+// up on purpose.
 func (c *Collector) mayRemoveRecords(last es.Record) bool {
-	return c.hasExpired(last) && c.leftovers.areComplete()
+	return c.hasExpired(last) && !c.missedDataService
 }
 
 // hasExpired reports whether the last record of an upload is older than UPLOAD_AGE.

@@ -24,7 +24,7 @@ type removalQueue struct {
 	epoch     int64 // of the index that was searched; it rises with every recovery
 
 	batch   []inventory.Blob
-	lastErr error // of a batch that has left some orphans behind; wraps errRemain
+	lastErr error // of a batch that has left some orphans behind; wraps errGarbageRemains
 }
 
 // add adds orphans, and removes each batch that they fill. After an error the pass must stop.

@@ -50,17 +50,17 @@ type Parts struct {
 // Collector removes orphans and old versions, and releases the blobs of uploads. It is not safe for
 // concurrent use.
 type Collector struct {
-	cfg        Config
-	live       func() ([]string, error) // returns the addresses of the data services
-	dataClient dataClient
-	metadata   metadata
-	references references
-	uploads    uploadRecords
-	firstSeen  document
-	clock      *WallClock
-	counter    *rollback.Counter
-	state      *status.State
-	log        *slog.Logger
+	cfg              Config
+	liveDataServices func() ([]string, error) // returns their addresses
+	dataClient       dataClient
+	metadata         metadata
+	references       references
+	uploads          uploadRecords
+	firstSeen        document
+	clock            *WallClock
+	counter          *rollback.Counter
+	state            *status.State
+	log              *slog.Logger
 
 	sweep func(context.Context) error
 
@@ -69,24 +69,25 @@ type Collector struct {
 	batchOrphans int // the constants with these names, except in tests
 	maxSingles   int
 
-	leftovers leftovers // blobs of removed versions that the last pass has left on disk
+	missedDataService bool      // a data service that is expected back has not listed its shards
+	leftovers         leftovers // blobs of removed versions that the last pass has left on disk
 }
 
 // New returns a Collector.
 func New(cfg Config, parts Parts, log *slog.Logger) *Collector {
 	return &Collector{
-		cfg:        cfg,
-		live:       parts.Live,
-		dataClient: parts.DataClient,
-		metadata:   parts.Metadata,
-		references: parts.References,
-		uploads:    parts.Uploads,
-		firstSeen:  parts.FirstSeen,
-		clock:      parts.Clock,
-		counter:    parts.Counter,
-		state:      parts.State,
-		sweep:      parts.Sweep,
-		log:        log,
+		cfg:              cfg,
+		liveDataServices: parts.Live,
+		dataClient:       parts.DataClient,
+		metadata:         parts.Metadata,
+		references:       parts.References,
+		uploads:          parts.Uploads,
+		firstSeen:        parts.FirstSeen,
+		clock:            parts.Clock,
+		counter:          parts.Counter,
+		state:            parts.State,
+		sweep:            parts.Sweep,
+		log:              log,
 
 		syncJournal: parts.SyncJournal,
 
@@ -150,6 +151,8 @@ func (c *Collector) RunOnce(ctx context.Context) error {
 // collect removes the orphans, and then cleans up the metadata, even if some orphans remain. It
 // returns the last error.
 func (c *Collector) collect(ctx context.Context) error {
+	c.missedDataService = false
+
 	passErr := c.pass(ctx)
 	if mustStop(passErr) {
 		return passErr
@@ -190,9 +193,9 @@ func (c *Collector) cleanMetadata(ctx context.Context) error {
 }
 
 // mustStop reports whether a step has failed before its end, so that it is not safe to go on.
-// errRemain only means that the step has left some garbage behind.
+// errGarbageRemains only means that the step has left some garbage behind.
 func mustStop(err error) bool {
-	return err != nil && !errors.Is(err, errRemain)
+	return err != nil && !errors.Is(err, errGarbageRemains)
 }
 
 // dataClient is implemented by objectstream.Client.

@@ -22,7 +22,7 @@ const maxLeftovers = 2_000_000
 type leftovers struct {
 	prefixes []uint64
 	allFrom  uint64    // the lowest prefix that did not fit
-	searched time.Time // when the pass began; zero if there may be more leftovers
+	searched time.Time // when the pass began; zero if the clock is wrong
 }
 
 func newLeftovers(searched time.Time) leftovers {
@@ -45,21 +45,14 @@ func (l *leftovers) mayHave(blobHash hash.Hash) bool {
 	return found || prefix >= l.allFrom
 }
 
-// markIncomplete notes that a data service is down, and may have more leftovers.
-func (l *leftovers) markIncomplete() {
-	l.searched = time.Time{}
-}
-
-// areComplete reports whether the last pass has found all leftovers in the store.
-func (l *leftovers) areComplete() bool {
-	return !l.searched.IsZero()
-}
-
 // dropLists removes the list of blobs from each tombstone that lists no leftover. An error wraps
-// errRemain.
+// errGarbageRemains.
 func (c *Collector) dropLists(ctx context.Context) error {
-	if !c.leftovers.areComplete() {
-		return nil
+	if c.missedDataService {
+		return nil // it may have more leftovers
+	}
+	if c.leftovers.searched.IsZero() {
+		return nil // the clock is wrong, so no tombstone is old
 	}
 
 	slices.Sort(c.leftovers.prefixes)
@@ -67,7 +60,7 @@ func (c *Collector) dropLists(ctx context.Context) error {
 	// Recent tombstones keep their lists, because the last pass may still have seen their versions.
 	before := c.leftovers.searched.Add(-c.cfg.OrphanAge)
 	if err := c.references.DropLists(ctx, before, c.leftovers.mayHave); err != nil {
-		return fmt.Errorf("%w: %w", errRemain, err)
+		return fmt.Errorf("%w: %w", errGarbageRemains, err)
 	}
 	return nil
 }

@@ -50,8 +50,7 @@ func TestLeftoversKeepTheirLists(t *testing.T) {
 	}
 }
 
-// TestTooManyLeftovers checks that the limit on memory neither loses a leftover nor stops the
-// cleaning.
+// TestTooManyLeftovers checks that the limit on memory loses no leftover.
 func TestTooManyLeftovers(t *testing.T) {
 	l := newLeftovers(time.Now())
 	l.prefixes = make([]uint64, maxLeftovers)
@@ -60,7 +59,6 @@ func TestTooManyLeftovers(t *testing.T) {
 	}
 
 	require.Equal(t, maxLeftovers, len(l.prefixes))
-	require.True(t, l.areComplete())
 	require.False(t, l.mayHave(hash.Hash{1}))
 	require.True(t, l.mayHave(hash.Hash{2}))
 	require.True(t, l.mayHave(hash.Hash{4}))

@@ -37,11 +37,11 @@ import (
 // forget leases when they stop, so a start counts as a lease on every shard. All API services must
 // run chapter 8 or later, because earlier ones lease nothing.
 
-// errRemain means that a pass has reached its end, but has not removed everything.
-var errRemain = errors.New("some orphans remain")
+// errGarbageRemains means that a pass has reached its end, but has not removed everything.
+var errGarbageRemains = errors.New("some orphans remain")
 
-// pass removes orphans. If it cannot be sure what is an orphan, it stops and returns an error.
-// Other errors wrap errRemain.
+// pass finds orphans and removes them. If it cannot be sure what is an orphan, it stops and returns
+// an error. After any other error it goes on, and wraps that error with errGarbageRemains.
 func (c *Collector) pass(ctx context.Context) error {
 	if err := c.refresh(ctx); err != nil {
 		return err
@@ -53,9 +53,9 @@ func (c *Collector) pass(ctx context.Context) error {
 		return err
 	}
 
-	// The snapshot may miss deletions since the index was refreshed, so searched must be a time
-	// before that. The check of the clock is one, however long the refresh took.
-	c.leftovers = newLeftovers(c.clock.confirmed)
+	// The snapshot may miss deletions since the index was refreshed, so the leftovers need a time
+	// before that. The clock was checked before the refresh, however long that took.
+	c.leftovers = newLeftovers(c.clock.checkedAt)
 
 	queue := &removalQueue{collector: c, epoch: epoch}
 	found, err := c.findOrphans(ctx, queue)
@@ -63,9 +63,9 @@ func (c *Collector) pass(ctx context.Context) error {
 		return err
 	}
 
-	// From here on, only doubt stops the pass. Expected orphans must go, or the disks fill up.
-	// Unexpected ones never get old enough unless their times are saved.
-	limitErr := c.checkLimit(found)
+	// Too many unexpected orphans suggest that the index has lost versions, so they all stay. The
+	// expected ones must go anyway, or the disks fill up.
+	limitErr := c.checkUnexpectedLimit(found)
 	if limitErr == nil {
 		if err := c.queueUnexpected(ctx, found, queue); err != nil {
 			return err
@@ -75,23 +75,24 @@ func (c *Collector) pass(ctx context.Context) error {
 		return err
 	}
 
+	// Save even if a removal has failed. Otherwise unexpected orphans never get old enough to go.
 	saveErr := c.saveFirstSeen(ctx, found.firstSeen)
 
 	switch {
 	case limitErr != nil:
-		return fmt.Errorf("%w: %w", errRemain, limitErr)
+		return fmt.Errorf("%w: %w", errGarbageRemains, limitErr)
 	case queue.lastErr != nil:
 		return queue.lastErr
 	case saveErr != nil:
-		return fmt.Errorf("%w: %w", errRemain, saveErr)
+		return fmt.Errorf("%w: %w", errGarbageRemains, saveErr)
 	}
 	return nil
 }
 
 // removeBatch removes the blobs of a batch that are still orphans. If it cannot be sure which those
-// are, it returns an error and removes nothing. Other errors wrap errRemain.
+// are, it returns an error and removes nothing. Other errors wrap errGarbageRemains.
 func (c *Collector) removeBatch(ctx context.Context, batch []inventory.Blob, epoch int64) error {
-	clocks, err := inventory.ReadClocks(ctx, c.live, c.dataClient)
+	clocks, err := inventory.ReadClocks(ctx, c.liveDataServices, c.dataClient)
 	if err != nil {
 		return err
 	}
@@ -108,7 +109,7 @@ func (c *Collector) removeBatch(ctx context.Context, batch []inventory.Blob, epo
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %w", errRemain, err)
+		return fmt.Errorf("%w: %w", errGarbageRemains, err)
 	}
 	return nil
 }
@@ -154,7 +155,7 @@ func (c *Collector) findOrphans(ctx context.Context, queue *removalQueue) (candi
 
 	err = c.walk(ctx, func(page inventory.Page, unexpected []group) error {
 		if c.state.NumDown(page.Addresses) > 0 {
-			c.leftovers.markIncomplete()
+			c.missedDataService = true // its disk may have more orphans
 		}
 
 		found.numBlobs += countBlobs(page)
@@ -171,12 +172,12 @@ func (c *Collector) findOrphans(ctx context.Context, queue *removalQueue) (candi
 	return found, nil
 }
 
-// countBlobs counts the blobs of a page for checkLimit. If that included the segments of the
-// journal, a small store could lose all its versions and still be under the limit.
+// countBlobs counts the blobs of a page for checkUnexpectedLimit. If that included the segments of
+// the journal, a small store could lose all its versions and still be under the limit.
 func countBlobs(page inventory.Page) int64 {
 	var count int64
-	for _, held := range page.Blobs {
-		if !page.Referenced[held.Hash].IsSegment {
+	for _, blob := range page.Blobs {
+		if !page.Referenced[blob.Hash].IsSegment {
 			count++
 		}
 	}
@@ -186,16 +187,16 @@ func countBlobs(page inventory.Page) int64 {
 // queueExpected adds the orphans of a page to queue, if they were removed on purpose.
 func (c *Collector) queueExpected(ctx context.Context, page inventory.Page, queue *removalQueue) error {
 	var orphans []inventory.Blob
-	for _, held := range page.Blobs {
-		if !page.Removed.Has(held.Hash) {
+	for _, blob := range page.Blobs {
+		if !page.Removed.Has(blob.Hash) {
 			continue
 		}
 
-		reference, isReferenced := page.Referenced[held.Hash]
+		reference, isReferenced := page.Referenced[blob.Hash]
 		if !isReferenced {
-			orphans = append(orphans, held)
+			orphans = append(orphans, blob)
 		} else if !reference.ByVersion {
-			c.leftovers.add(held.Hash) // an upload may release it without listing it
+			c.leftovers.add(blob.Hash) // an upload may release it without listing it
 		}
 	}
 	return queue.add(ctx, orphans)

@@ -55,7 +55,7 @@ func TestDoubtRemovesNothing(t *testing.T) {
 				synctest.Wait()
 				require.Equal(t, rs.Shards*blobs, s.count(), "the pass does not remove exactly the orphan")
 				require.Empty(t, c.state.Get().Stopped, "the pass still fails although all is well again")
-				require.Zero(t, time.Since(c.state.Get().LastPass), "a pass in doubt is not repeated soon: is its error errRemain?")
+				require.Zero(t, time.Since(c.state.Get().LastPass), "a pass in doubt is not repeated soon: is its error errGarbageRemains?")
 			})
 		})
 	}
@@ -110,7 +110,7 @@ func TestCollectorKeepsUp(t *testing.T) {
 				s.set(test.doubt)
 				c := s.collector()
 				c.batchOrphans = 10
-				c.live = func() ([]string, error) {
+				c.liveDataServices = func() ([]string, error) {
 					if s.asked["refresh"] > 2 {
 						return nil, errors.New("a busy loop") // it would hang the test
 					}
@@ -135,7 +135,7 @@ func TestOneCannotRemove(t *testing.T) {
 	s.set(doubt{readOnly: "2"})
 	h := &history{store: s, versions: numbered("x", 1, 2)}
 	c := h.keeping(1)
-	require.ErrorIs(t, c.RunOnce(t.Context()), errRemain)
+	require.ErrorIs(t, c.RunOnce(t.Context()), errGarbageRemains)
 	require.Equal(t, 10, s.count())
 	require.Equal(t, numbered("x", 2), h.versions)
 	require.Contains(t, c.state.Get().Stopped, "read-only")
@@ -231,8 +231,8 @@ func TestClocksComeFirst(t *testing.T) {
 	require.False(t, s.foreign, "a step of the pass does not get ctx, so it cannot be canceled")
 }
 
-// TestDoubtEndsPass checks that a pass in doubt leaves no trace. With errRemain, the caller would go on to remove
-// versions and uploads.
+// TestDoubtEndsPass checks that a pass in doubt leaves no trace. With errGarbageRemains, the caller
+// would go on to remove versions and uploads.
 func TestDoubtEndsPass(t *testing.T) {
 	failure := errors.New("failure")
 	for step, d := range map[string]doubt{
@@ -246,7 +246,7 @@ func TestDoubtEndsPass(t *testing.T) {
 		require.NoError(t, c.pass(ctx), "the pass fails although nothing is wrong")
 		s.add(1, expected)
 		s.steps = nil
-		c.live = func() ([]string, error) { // the counter and the search still get an answer
+		c.liveDataServices = func() ([]string, error) { // the counter and the search still get an answer
 			addresses, _ := s.live()
 			if !slices.Contains(s.steps, "search") {
 				return addresses, nil
@@ -258,7 +258,7 @@ func TestDoubtEndsPass(t *testing.T) {
 		s.set(ofMetadata)
 		err := c.pass(ctx)
 		require.ErrorContains(t, err, "failure", "the pass does not return the error of %s", step)
-		require.NotErrorIs(t, err, errRemain, "the error of %s wraps errRemain, but the pass has not reached its end", step)
+		require.NotErrorIs(t, err, errGarbageRemains, "the error of %s wraps errGarbageRemains, but the pass has not reached its end", step)
 		require.NotContains(t, s.steps, "remove", "the pass removes orphans although %s has failed", step)
 		require.NotContains(t, s.steps, "save", "the pass calls c.saveFirstSeen although %s has failed", step)
 	}
@@ -273,9 +273,9 @@ func TestPassReachesItsEnd(t *testing.T) {
 		want       string
 		left       int // shards
 	}{
-		"c.checkLimit":    {unexpected: 10, want: "MAINTENANCE_FORCE", left: 11 * rs.Shards},
-		"c.removeOrphans": {unexpected: 1, readOnly: "2", want: "read-only", left: rs.Shards + 2},
-		"c.saveFirstSeen": {unexpected: 1, unsaved: errors.New("cannot save"), want: "cannot save", left: rs.Shards},
+		"c.checkUnexpectedLimit": {unexpected: 10, want: "MAINTENANCE_FORCE", left: 11 * rs.Shards},
+		"c.removeOrphans":        {unexpected: 1, readOnly: "2", want: "read-only", left: rs.Shards + 2},
+		"c.saveFirstSeen":        {unexpected: 1, unsaved: errors.New("cannot save"), want: "cannot save", left: rs.Shards},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := &spy{store: newStore(0)}
@@ -290,7 +290,7 @@ func TestPassReachesItsEnd(t *testing.T) {
 			s.unsaved = test.unsaved
 			err := c.pass(ctx)
 			require.ErrorContains(t, err, test.want, "the pass does not return the error of %s", step)
-			require.ErrorIs(t, err, errRemain, "the error of %s does not wrap errRemain", step)
+			require.ErrorIs(t, err, errGarbageRemains, "the error of %s does not wrap errGarbageRemains", step)
 			require.Equal(t, test.left, s.count(), "if %s fails, the pass does not remove exactly what it may", step)
 			require.Contains(t, s.steps, "save", "if %s fails, the pass does not call c.saveFirstSeen", step)
 		})
@@ -308,7 +308,7 @@ func TestResumesAfterTooMany(t *testing.T) {
 
 		time.Sleep(orphanAge)
 		s.add(1, expected)
-		require.ErrorIs(t, c.pass(t.Context()), errRemain, "the error for too many orphans does not wrap errRemain")
+		require.ErrorIs(t, c.pass(t.Context()), errGarbageRemains, "the error for too many orphans does not wrap errGarbageRemains")
 		require.Equal(t, 100, s.count())
 		s.requireWalks(t, 2)
 	})

@@ -35,6 +35,7 @@ type store struct {
 	afterSnapshot       func() // is called once
 	referenced, removed es.BlobSet
 	records             []es.Record
+	removedRecords      []es.Record
 	kept                []hash.Hash         // by the last DropLists
 	droppedBefore       time.Time           // likewise
 	refreshTakes        time.Duration       // after it has made the versions visible
@@ -280,8 +281,12 @@ func (s *store) EachRecord(_ context.Context, do func([]es.Record) error) error 
 	return do(s.records)
 }
 
-func (s *store) Release(context.Context, []es.Record) error       { return nil }
-func (s *store) RemoveRecords(context.Context, []es.Record) error { return nil }
+func (s *store) Release(context.Context, []es.Record) error { return nil }
+
+func (s *store) RemoveRecords(_ context.Context, records []es.Record) error {
+	s.removedRecords = append(s.removedRecords, records...)
+	return nil
+}
 
 // savedDocument is a document as JSON.
 type savedDocument []byte

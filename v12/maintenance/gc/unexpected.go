@@ -28,9 +28,9 @@ const (
 	maxSingles = maxFirstSeen - numGroups
 )
 
-// checkLimit returns an error if there are too many unexpected orphans: so many that failed PUTs
-// are an unlikely reason.
-func (c *Collector) checkLimit(found candidates) error {
+// checkUnexpectedLimit returns an error if there are too many unexpected orphans: so many that
+// failed PUTs are an unlikely reason.
+func (c *Collector) checkUnexpectedLimit(found candidates) error {
 	orphans := found.numUnexpected
 	if orphans <= c.cfg.Force {
 		return nil
@@ -88,7 +88,8 @@ type firstSeen struct {
 }
 
 // record notes that this pass has seen a group, and returns how many of its orphans count toward
-// the limit of checkLimit: those that were first seen OrphanAge ago, or all if they share an entry.
+// the limit of checkUnexpectedLimit: those that were first seen OrphanAge ago, or all if they share
+// an entry.
 func (s *firstSeen) record(orphans group, cfg Config) (count int64) {
 	if s.now.IsZero() {
 		return 0

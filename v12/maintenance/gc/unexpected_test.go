@@ -40,10 +40,10 @@ func TestTooManyUnexpected(t *testing.T) {
 				time.Sleep(orphanAge)
 				s.add(test.expected, expected)
 				if err := c.pass(t.Context()); test.stay {
-					require.ErrorIs(t, err, errRemain, "the error for too many orphans does not wrap errRemain")
+					require.ErrorIs(t, err, errGarbageRemains, "the error for too many orphans does not wrap errGarbageRemains")
 					require.ErrorContains(t, err, fmt.Sprintf("MAINTENANCE_FORCE=%d ", test.unexpected),
-						"the pass does not return the error of c.checkLimit")
-					require.ErrorIs(t, c.pass(t.Context()), errRemain, "the unexpected orphans are gone in the next pass")
+						"the pass does not return the error of c.checkUnexpectedLimit")
+					require.ErrorIs(t, c.pass(t.Context()), errGarbageRemains, "the unexpected orphans are gone in the next pass")
 					left += test.unexpected
 				} else {
 					require.NoError(t, err, "the pass fails although nothing is wrong")
@@ -72,7 +72,7 @@ func TestUnexpectedMustAge(t *testing.T) {
 		require.Equal(t, rs.Shards*200, s.count(), "an orphan that is old enough stays: does the pass call c.saveFirstSeen?")
 
 		time.Sleep(orphanAge)
-		require.ErrorContains(t, s.collector().pass(t.Context()), "200 of 200 blobs", "the error of c.checkLimit is lost")
+		require.ErrorContains(t, s.collector().pass(t.Context()), "200 of 200 blobs", "the error of c.checkUnexpectedLimit is lost")
 		require.Equal(t, rs.Shards*200, s.count(), "unexpected orphans are removed although they are too many")
 	})
 }

@@ -30,7 +30,7 @@ func (g group) key() string {
 // walk joins the lists of the data services with a snapshot of the references. It calls do with
 // each page, and with the groups that are complete by then. It stops at the first error.
 func (c *Collector) walk(ctx context.Context, do func(page inventory.Page, unexpected []group) error) error {
-	addresses, err := c.live()
+	addresses, err := c.liveDataServices()
 	if err != nil {
 		return err
 	}

@@ -27,22 +27,22 @@ type WallClock struct {
 	Live func() ([]string, error)                                     // returns the addresses of the data services
 	Date func(ctx context.Context, address string) (time.Time, error) // asks one of them for its time
 
-	confirmed time.Time // by the latest check; zero if that has failed
+	checkedAt time.Time // when the latest check began; zero if it has failed
 }
 
 // Now returns the time. It counts from the latest check with the monotonic clock, so a later jump
 // has no effect. After a failed check it returns the zero time, at which nothing is old.
 func (w *WallClock) Now() time.Time {
-	if w.confirmed.IsZero() {
+	if w.checkedAt.IsZero() {
 		return time.Time{}
 	}
-	return w.confirmed.Add(time.Since(w.confirmed))
+	return w.checkedAt.Add(time.Since(w.checkedAt))
 }
 
 // check returns an error unless most of the live data services agree with this machine's clock, and
 // at least minAgreeing do. The result decides whether Now tells the time.
 func (w *WallClock) check(ctx context.Context) error {
-	w.confirmed = time.Time{}
+	w.checkedAt = time.Time{}
 
 	addresses, err := w.Live()
 	if err != nil {
@@ -68,12 +68,12 @@ func (w *WallClock) check(ctx context.Context) error {
 			now.UTC().Format(time.RFC3339), agreeing, len(dates)-agreeing, maxSkew, needed)
 	}
 
-	w.confirmed = now
+	w.checkedAt = now
 	return nil
 }
 
-// checkClock checks the wall clock, and puts the result into the report. An error wraps errRemain,
-// because the rest of the pass can go on, unless ctx is done.
+// checkClock checks the wall clock, and puts the result into the report. An error wraps
+// errGarbageRemains, because the rest of the pass can go on, unless ctx is done.
 func (c *Collector) checkClock(ctx context.Context) error {
 	err := c.clock.check(ctx)
 	if ctx.Err() != nil { // a canceled check says nothing about the clock
@@ -82,7 +82,7 @@ func (c *Collector) checkClock(ctx context.Context) error {
 	if err != nil {
 		c.log.Warn("nothing expires by age", "error", err)
 		c.state.Update(func(r *status.Report) { r.ExpiryPaused = err.Error() })
-		return fmt.Errorf("%w: nothing expires by age: %w", errRemain, err)
+		return fmt.Errorf("%w: nothing expires by age: %w", errGarbageRemains, err)
 	}
 
 	c.state.Update(func(r *status.Report) { r.ExpiryPaused = "" })

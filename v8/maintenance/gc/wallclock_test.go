@@ -28,7 +28,7 @@ func clockAmong(offsets ...time.Duration) *WallClock {
 		addresses = append(addresses, strconv.Itoa(i))
 	}
 	return &WallClock{
-		confirmed: time.Now(),
+		checkedAt: time.Now(),
 		Live:      func() ([]string, error) { return addresses, nil },
 		Date: func(_ context.Context, address string) (time.Time, error) {
 			i, err := strconv.Atoi(address)
@@ -76,7 +76,7 @@ func TestWrongClockSeesNoOrphans(t *testing.T) {
 		s.add(1, expected)
 		c := s.collector()
 		c.clock = clockAmong(year, year, year)
-		require.ErrorIs(t, c.RunOnce(t.Context()), errRemain)
+		require.ErrorIs(t, c.RunOnce(t.Context()), errGarbageRemains)
 		require.Equal(t, 2*rs.Shards, s.count())
 		time.Sleep(orphanAge)
 		require.NoError(t, s.collector().RunOnce(t.Context()))

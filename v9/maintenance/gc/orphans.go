@@ -39,11 +39,11 @@ import (
 // does the rest.
 const maxFound = 20_000
 
-// errRemain means that a pass has reached its end, but has not removed everything.
-var errRemain = errors.New("some orphans remain")
+// errGarbageRemains means that a pass has reached its end, but has not removed everything.
+var errGarbageRemains = errors.New("some orphans remain")
 
-// pass removes orphans. If it cannot be sure what is an orphan, it stops and returns an error.
-// Other errors wrap errRemain.
+// pass finds orphans and removes them. If it cannot be sure what is an orphan, it stops and returns
+// an error. After any other error it goes on, and wraps that error with errGarbageRemains.
 func (c *Collector) pass(ctx context.Context) error {
 	if err := c.refresh(ctx); err != nil {
 		return err
@@ -54,9 +54,9 @@ func (c *Collector) pass(ctx context.Context) error {
 		return err
 	}
 
-	// From here on, only doubt stops the pass. Expected orphans must go, or the disks fill up.
-	// Unexpected ones never get old enough unless their times are saved.
-	limitErr := c.checkLimit(found)
+	// Too many unexpected orphans suggest that the index has lost versions, so they all stay. The
+	// expected ones must go anyway, or the disks fill up.
+	limitErr := c.checkUnexpectedLimit(found)
 	if limitErr != nil {
 		found.unexpected = nil
 	}
@@ -72,24 +72,26 @@ func (c *Collector) pass(ctx context.Context) error {
 		}
 	}
 
-	c.resume = found.next
+	c.resumeAt = found.resumeAt // "" unless there are more orphans than fit into one pass
+
+	// Save even if a removal has failed. Otherwise unexpected orphans never get old enough to go.
 	saveErr := c.saveFirstSeen(ctx, found.firstSeen)
 
 	switch {
 	case limitErr != nil:
-		return fmt.Errorf("%w: %w", errRemain, limitErr)
+		return fmt.Errorf("%w: %w", errGarbageRemains, limitErr)
 	case removeErr != nil:
 		return removeErr
 	case saveErr != nil:
-		return fmt.Errorf("%w: %w", errRemain, saveErr)
+		return fmt.Errorf("%w: %w", errGarbageRemains, saveErr)
 	}
 	return nil
 }
 
 // removeBatch removes the blobs of a batch that are still orphans. If it cannot be sure which those
-// are, it returns an error and removes nothing. Other errors wrap errRemain.
+// are, it returns an error and removes nothing. Other errors wrap errGarbageRemains.
 func (c *Collector) removeBatch(ctx context.Context, batch []inventory.Blob) error {
-	clocks, err := inventory.ReadClocks(ctx, c.live, c.dataClient)
+	clocks, err := inventory.ReadClocks(ctx, c.liveDataServices, c.dataClient)
 	if err != nil {
 		return err
 	}
@@ -100,7 +102,7 @@ func (c *Collector) removeBatch(ctx context.Context, batch []inventory.Blob) err
 	}
 
 	if err := c.removeOrphans(ctx, orphans, clocks); err != nil {
-		return fmt.Errorf("%w: %w", errRemain, err)
+		return fmt.Errorf("%w: %w", errGarbageRemains, err)
 	}
 	return nil
 }
@@ -141,7 +143,7 @@ func (c *Collector) refresh(ctx context.Context) error {
 type candidates struct {
 	expected   []inventory.Blob // their versions or uploads were removed on purpose
 	unexpected []inventory.Blob // no deletion explains them
-	next       string           // hash in hex of the first orphan that did not fit, or ""
+	resumeAt   string           // hash in hex of the first orphan that did not fit, or ""
 
 	numBlobs      int64
 	numUnexpected int64      // without the newest, which may belong to running PUTs
@@ -156,7 +158,7 @@ func (c candidates) numListed() int {
 // findOrphans finds the blobs on the data services that neither a version nor an upload refers to.
 // They are only candidates, because its searches may be stale.
 func (c *Collector) findOrphans(ctx context.Context) (candidates, error) {
-	addresses, err := c.live()
+	addresses, err := c.liveDataServices()
 	if err != nil {
 		return candidates{}, err
 	}
@@ -167,13 +169,12 @@ func (c *Collector) findOrphans(ctx context.Context) (candidates, error) {
 	}
 	found := candidates{firstSeen: firstSeen}
 
-	// The search may miss deletions since the index was refreshed, so searched must be a time before
-	// that. The check of the clock is one, however long the refresh took.
-	c.leftovers = leftovers{searched: c.clock.confirmed}
-
 	for page, err := range inventory.Blobs(ctx, c.dataClient, addresses, inventory.Start) {
 		if err != nil {
 			return candidates{}, err
+		}
+		if c.state.NumDown(page.Addresses) > 0 {
+			c.missedDataService = true // its disk may have more orphans
 		}
 
 		hashes := page.Hashes()
@@ -181,20 +182,18 @@ func (c *Collector) findOrphans(ctx context.Context) (candidates, error) {
 		if err != nil {
 			return candidates{}, err
 		}
-		removed, err := c.references.Removed(ctx, hashes)
+		givenUp, err := c.references.Removed(ctx, hashes) // listed by tombstones or ended uploads
 		if err != nil {
 			return candidates{}, err
 		}
 
-		for _, held := range page.Blobs {
+		for _, blob := range page.Blobs {
 			found.numBlobs++
-			if !referenced.Has(held.Hash) {
-				c.addOrphan(&found, held, removed.Has(held.Hash))
+			if !referenced.Has(blob.Hash) {
+				isExpected := givenUp.Has(blob.Hash)
+				c.addOrphan(&found, blob, isExpected)
 			}
 		}
-
-		isComplete := c.state.NumDown(page.Addresses) == 0
-		c.leftovers.add(removed, referenced, isComplete)
 	}
 
 	c.state.Update(func(r *status.Report) { r.Blobs = found.numBlobs })
@@ -215,12 +214,12 @@ func (c *Collector) addOrphan(found *candidates, orphan inventory.Blob, isExpect
 	}
 
 	hexHash := orphan.Hash.Hex()
-	if hexHash < c.resume {
+	if hexHash < c.resumeAt {
 		return // the previous pass has tried it
 	}
 	if found.numListed() == maxFound {
-		if found.next == "" {
-			found.next = hexHash
+		if found.resumeAt == "" {
+			found.resumeAt = hexHash
 		}
 		return
 	}
