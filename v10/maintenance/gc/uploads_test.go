@@ -84,19 +84,3 @@ func TestRecordsStayAfterAMissedDataService(t *testing.T) {
 	require.NoError(t, c.RunOnce(t.Context()))
 	require.Equal(t, s.records, s.removedRecords, "records stay although the pass has missed no data service")
 }
-
-// TestResumedPassRemembersAMissedDataService lets a data service come back between two passes. The
-// second one begins in the middle of the store, so it leaves some of the pieces on that disk.
-func TestResumedPassRemembersAMissedDataService(t *testing.T) {
-	s := newStore(0)
-	s.records = []es.Record{{Upload: "old", Number: 1, Ended: true}}
-	c := s.collector()
-
-	c.state.NoteUp([]string{"6"}, time.Hour)
-	require.NoError(t, c.pass(t.Context()))
-	c.resumeAt = "80" // as if that pass had found more than maxFound orphans
-
-	s.shards["6"] = nil
-	require.NoError(t, c.RunOnce(t.Context()))
-	require.Empty(t, s.removedRecords, "records are removed although an earlier pass has missed a data service")
-}

@@ -303,6 +303,22 @@ func TestResumesAfterTooMany(t *testing.T) {
 	})
 }
 
+// TestResumedPassRemembersAMissedDataService lets a data service come back between two passes. The
+// second one begins in the middle of the store, so it leaves some of the pieces on that disk.
+func TestResumedPassRemembersAMissedDataService(t *testing.T) {
+	s := newStore(0)
+	s.records = []es.Record{{Upload: "old", Number: 1, Ended: true}}
+	c := s.collector()
+
+	c.state.NoteUp([]string{"6"}, time.Hour)
+	require.NoError(t, c.pass(t.Context()))
+	c.resumeAt = "80" // as if that pass had found more than maxFound orphans
+
+	s.shards["6"] = nil
+	require.NoError(t, c.RunOnce(t.Context()))
+	require.Empty(t, s.removedRecords, "records are removed although an earlier pass has missed a data service")
+}
+
 // TestCandidateIsStoredAgain adds a version after the first search. Its lease may be over when the clocks are read, so
 // only the second search protects its blob.
 func TestCandidateIsStoredAgain(t *testing.T) {
