@@ -3,14 +3,18 @@ package erasure
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter7/apiservice/placement"
 	"gostore/chapter7/rs"
 	"gostore/common/metrics"
 )
@@ -73,6 +77,35 @@ func TestRepairReplacesNoDataService(t *testing.T) {
 		require.NoError(t, err, "the repair fails, although a shard can be written")
 		require.Empty(t, c.committed()[0], "another data service gets the shard of one that refuses")
 	}
+}
+
+// TestRepairWaitsForAllReplies checks that a repair is put off while a data service is silent. That
+// one may hold the shards that look missing, and a repair would store them a second time.
+func TestRepairWaitsForAllReplies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		repairer := NewRepairer(nil, nil, nil, nil, slog.New(slog.DiscardHandler))
+
+		locates := 0
+		repairer.locate = func(context.Context, string) (placement.Locations, bool, error) {
+			locates++
+			complete := locates > 1 // a data service misses the first request
+			return placement.Locations{"a", "b", "c", "d", "e"}, complete, nil
+		}
+
+		beganAfter := 0 // locates
+		repairer.findCandidates = func(int64, int) ([]string, error) {
+			beganAfter = locates
+			return nil, errors.New("no repair in this test")
+		}
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		repairer.queue.Add(ctx, greetingBlob())
+		repairer.Run(ctx)
+
+		require.NotZero(t, beganAfter, "the repair is not tried again after a data service was silent")
+		require.Equal(t, 2, beganAfter, "the repair begins, although not all data services have replied")
+	})
 }
 
 // TestRepairStreams checks that a repair reads the blob only while it writes it.
