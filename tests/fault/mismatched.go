@@ -95,7 +95,7 @@ func mismatchedShard(t *testing.T, s *suite.Store) {
 		root := s.OwnerOf(t, files[1]).Root
 		quarantined, err := os.ReadFile(filepath.Join(root, "quarantine", filepath.Base(files[1])))
 		require.NoError(t, err, "the forged shard is not in quarantine/")
-		require.Equal(t, forged, quarantined, "the file in quarantine/ is not the forged shard")
+		require.True(t, bytes.Equal(forged, quarantined), "the file in quarantine/ is not the forged shard")
 	}
 }
 

@@ -169,8 +169,8 @@ func requirePutSucceedsWithOneKilled(t *testing.T, s *suite.Store) {
 	}
 	suite.Eventually(t, suite.RepairTimeout, func() error {
 		files := s.ShardFiles(body)
-		if slices.Contains(files[:], "") {
-			return fmt.Errorf("a shard is missing: %q", files)
+		if shard := slices.Index(files[:], ""); shard >= 0 {
+			return fmt.Errorf("shard %d, which a PUT has lost, is still missing after its data service is back", shard)
 		}
 		return nil
 	})
@@ -252,7 +252,8 @@ func nonEmpty(files []string) []string {
 func checkUploads(now, before []string, n int) error {
 	added := slices.DeleteFunc(now, func(file string) bool { return slices.Contains(before, file) })
 	if len(added) != n {
-		return fmt.Errorf("%d uploads are under way instead of %d: %v", len(added), n, added)
+		return fmt.Errorf("the data services should have %d unfinished uploads, but temp/ has %s",
+			n, suite.DescribeFiles(added))
 	}
 	return nil
 }

@@ -31,10 +31,13 @@ type Answer struct {
 	Body   []byte
 }
 
-// Excerpt returns the beginning of the body, for the message of a failure. Of a body that is not
-// text, it returns only the size.
+// Excerpt returns the beginning of an error's text, for the message of a failure. Of any other
+// body, such as an object or a list, it returns only the size.
 func (a Answer) Excerpt() string {
-	if !utf8.Valid(a.Body) {
+	if len(a.Body) == 0 {
+		return ""
+	}
+	if a.Status < http.StatusBadRequest || !utf8.Valid(a.Body) {
 		return fmt.Sprintf("(%d bytes)", len(a.Body))
 	}
 	return fmt.Sprintf("%.400s", bytes.TrimSpace(a.Body))

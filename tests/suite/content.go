@@ -2,6 +2,7 @@ package suite
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -9,12 +10,16 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
 	"gostore/common/hash"
+	"gostore/tools/cluster"
+	"gostore/tools/gate"
 )
 
 // wrongBody sends a body that does not match its Digest header. Nothing must be stored.
@@ -120,7 +125,7 @@ func requireEqualContentMeets(t *testing.T, s *Store, n int) {
 		require.NoError(t, putting.Wait())
 
 		files := s.contentFiles(t, body)
-		require.Len(t, files, n, "concurrent PUTs of one body leave %d files instead of %d", len(files), n)
+		require.Equal(t, n, len(files), "concurrent PUTs of one body leave %d files instead of %d", len(files), n)
 	}
 }
 
@@ -241,7 +246,7 @@ func (s *Store) requireQuarantined(t *testing.T, what string, body []byte, damag
 
 // uploadInTwoPhases sends a data service uploads that are too short, too long, dropped or unknown.
 // None of them may be stored. A complete upload must become visible with its commit, and not
-// before.
+// before. An API service must drop an upload that it cannot complete.
 func uploadInTwoPhases(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	dataURL := s.Cluster.Data[0].URL()
@@ -267,7 +272,48 @@ func uploadInTwoPhases(t *testing.T, s *Store) {
 
 	s.RequireFiles(t, 1, body[:prefixLen])
 	got = s.Send(t, http.MethodGet, dataURL+"/objects/"+hash.Of(body).Hex(), nil)
-	require.Equal(t, body, got.Body, "the data service does not return the bytes that were uploaded")
+	require.True(t, bytes.Equal(body, got.Body), "the data service does not return the bytes that were uploaded")
+
+	s.requireRefusedUploadIsDropped(t)
+}
+
+// requireRefusedUploadIsDropped puts a proxy in front of each data service, which refuses every
+// PATCH. A data service drops an upload whose PATCH breaks off, but here only the API service knows
+// that the upload has failed.
+func (s *Store) requireRefusedUploadIsDropped(t *testing.T) {
+	var refused sync.Map // the paths of the uploads
+	var dropped atomic.Bool
+	refusePatch := func(r *http.Request, _ string) (int, string) {
+		if r.Method == http.MethodPatch {
+			refused.Store(r.URL.Path, true)
+			return http.StatusServiceUnavailable, "the test refuses this PATCH"
+		}
+
+		_, wasRefused := refused.Load(r.URL.Path)
+		if r.Method == http.MethodDelete && wasRefused {
+			dropped.Store(true)
+		}
+		return 0, ""
+	}
+
+	s = s.Another(t, func(cfg *cluster.Config) {
+		cfg.TLS = nil // the proxies speak plain HTTP
+		for _, address := range cfg.DataServices {
+			proxyURL, setFault := gate.HTTP(t, "http://"+address)
+			setFault(refusePatch)
+			cfg.Advertise = append(cfg.Advertise, strings.TrimPrefix(proxyURL, "http://"))
+		}
+	})
+
+	// Repeat the PUT, because on a busy machine the API service may give up on its DELETE.
+	Eventually(t, 3*recoveryTimeout, func() error {
+		got := s.Send(t, http.MethodPut, ObjectURL(s.API[0], NewName()), NewBody(1000))
+		RequireError(t, http.StatusServiceUnavailable, got, "a PUT whose upload is refused")
+		if !dropped.Load() {
+			return errors.New("the API service does not drop an upload whose PATCH was refused, so its file stays in temp/")
+		}
+		return nil
+	})
 }
 
 // beginTempUpload announces body to a data service, and returns the URL of the new upload.

@@ -57,7 +57,8 @@ func (s *Store) requireDamageLogged(t *testing.T, cause string, damage func(file
 	log, err := os.ReadFile(api.LogFile())
 	require.NoError(t, err)
 	line := `msg="damaged shard" name=` + filepath.Base(files[0]) + " address=" + dataHolder.Address
-	require.Equal(t, 1, strings.Count(string(log), line), "number of lines with %s", line)
+	count := strings.Count(string(log), line)
+	require.Equal(t, 1, count, "the API service logs a damaged shard %d times instead of once: %s", count, line)
 	require.NoError(t, hasLine(api, line, cause, "request_id="+id))
 
 	require.NoError(t, hasLine(parityHolder, "replacing a damaged shard",

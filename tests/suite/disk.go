@@ -124,12 +124,35 @@ func (s *Store) RequireFiles(t *testing.T, n int, prefix []byte) []string {
 			return err
 		}
 		if len(files) != n {
-			return fmt.Errorf("%d files on the disks have these bytes, instead of %d: %v", len(files), n, files)
+			return fmt.Errorf("the body of a PUT should be in %s, but is in %s", countFiles(n), DescribeFiles(files))
 		}
 		found = files
 		return nil
 	})
 	return found
+}
+
+// DescribeFiles returns the number of files and one of them, for the message of a failure.
+func DescribeFiles(files []string) string {
+	text := countFiles(len(files))
+	if len(files) > 0 {
+		text += ": " + files[0]
+	}
+	if len(files) > 1 {
+		text += ", …"
+	}
+	return text
+}
+
+// countFiles returns a number of files in words.
+func countFiles(n int) string {
+	switch n {
+	case 0:
+		return "no file"
+	case 1:
+		return "1 file"
+	}
+	return fmt.Sprintf("%d files", n)
 }
 
 // RequireNoTemp waits until no STORE_ROOT has a temporary file.
@@ -139,17 +162,22 @@ func (s *Store) RequireNoTemp(t *testing.T) {
 		return
 	}
 
-	parentOfRoots := filepath.Dir(s.storageProcesses()[0].Root)
 	Eventually(t, 5*time.Second, func() error {
-		left, err := filepath.Glob(filepath.Join(parentOfRoots, "*", "temp", "*"))
+		left, err := s.tempFiles()
 		if err != nil {
 			return err
 		}
 		if len(left) > 0 {
-			return fmt.Errorf("temporary files are left: %v", left)
+			return fmt.Errorf("temp/ should be empty, but has %s", DescribeFiles(left))
 		}
 		return nil
 	})
+}
+
+// tempFiles lists the temporary files of all STORE_ROOTs.
+func (s *Store) tempFiles() ([]string, error) {
+	parentOfRoots := filepath.Dir(s.storageProcesses()[0].Root)
+	return filepath.Glob(filepath.Join(parentOfRoots, "*", "temp", "*"))
 }
 
 // storageProcesses returns the processes that have a STORE_ROOT.

@@ -57,14 +57,15 @@ func documentsThatLie(t *testing.T, s *Store) {
 
 		for _, method := range []string{http.MethodGet, http.MethodHead} {
 			got := s.Send(t, method, ObjectURL(s.API[0], badName), nil)
-			request := fmt.Sprintf("a %s of the impossible version %+v", method, document)
+			request := fmt.Sprintf("a %s of an impossible version (%d bytes with the hash %q)",
+				method, document.size, document.hash)
 			RequireStatus(t, http.StatusInternalServerError, got, request)
 			require.Empty(t, got.Header.Get("Digest"), "%s gets a Digest header", request)
 		}
 		Eventually(t, 10*time.Second, func() error {
 			s.Get(t, badName) // again, because other tests push the line out of the log's tail
 			if !strings.Contains(s.Cluster.API[0].LogTail(), badName+"_1") {
-				return errors.New("the log does not have the document's id")
+				return errors.New("a GET of an impossible version does not log the ID of its document")
 			}
 			return nil
 		})
@@ -106,7 +107,7 @@ func highestVersion(t *testing.T, s *Store) {
 		s.addDocument(t, name, number, int64(len(body)), hash.Of(body).String())
 	}
 	// Listing the versions also makes the document visible to searches.
-	require.Len(t, s.versionsOf(t, name), len(numbers), "the version with the highest number is not listed")
+	s.requireNumVersions(t, name, len(numbers), "the test has added a version with the highest number")
 	s.RequireObject(t, name, body)
 
 	url := ObjectURL(s.API[0], name)
@@ -121,7 +122,7 @@ func highestVersion(t *testing.T, s *Store) {
 		RequireError(t, http.StatusInternalServerError, got, "a", method, "after the highest version")
 		require.Contains(t, string(got.Body), name+"_9223372036854775807", "the error does not name the document")
 	}
-	require.Len(t, s.versionsOf(t, name), len(numbers), "a version was added after the highest one")
+	s.requireNumVersions(t, name, len(numbers), "refused writes beyond the highest number")
 }
 
 // addDocument adds a version of an object directly to Elasticsearch.

@@ -1,18 +1,95 @@
 package suite
 
 import (
+	"bytes"
+	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/hash"
 	"gostore/tools/cluster"
 )
 
 // diskHasFailed is what a server says about a disk whose fsync returns EIO.
 const diskHasFailed = "fsync has failed: input/output error"
+
+// failedCommit removes the temporary file of a running PUT, or those of two shards. All bytes
+// arrive, and only the commit fails. The PUT must fail too, and leave no object.
+func failedCommit(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
+	numLost := 1
+	lost := "its file"
+	if redundancy().has(s.chapter) {
+		numLost = 2
+		lost = "two of its six shards"
+	}
+
+	name := NewName()
+	body := NewBody(4 << 20)
+	half := len(body) / 2
+	put := s.BeginPut(t, s.API[0], name, body, half)
+	for _, file := range s.awaitTempFiles(t, body, numLost) {
+		require.NoError(t, os.RemoveAll(file)) // no error if the upload has timed out meanwhile
+	}
+
+	put.Write(t, body[half:])
+	got, err := put.Answer(time.Minute)
+	require.NoError(t, err, "a PUT gets no response after the commit of %s has failed", lost)
+	require.GreaterOrEqual(t, got.Status, http.StatusInternalServerError,
+		"a PUT gets %d instead of 5xx, although the commit of %s has failed", got.Status, lost)
+	RequireError(t, http.StatusNotFound, s.Get(t, name), "the GET of an object whose commit has failed")
+}
+
+// awaitTempFiles waits until a running PUT of body has n temporary files, and returns n of them.
+func (s *Store) awaitTempFiles(t *testing.T, body []byte, n int) []string {
+	t.Helper()
+	mark := body[:headerSize]
+	if redundancy().has(s.chapter) {
+		blobHash := hash.Of(body)
+		mark = blobHash[:] // it is in the header of each shard
+	}
+
+	var found []string
+	Eventually(t, time.Minute, func() error {
+		files, err := s.tempFiles()
+		if err != nil {
+			return err
+		}
+
+		found = nil
+		for _, file := range files {
+			if bytes.Contains(headOf(file), mark) {
+				found = append(found, file)
+			}
+		}
+		if len(found) < n {
+			return fmt.Errorf("a running PUT has %d files in temp/ instead of at least %d", len(found), n)
+		}
+		return nil
+	})
+	return found[:n]
+}
+
+// headOf returns the first headerSize bytes of a temporary file, or nil if it is shorter or gone.
+func headOf(path string) []byte {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer file.Close() // opened for reading
+
+	head := make([]byte, headerSize)
+	if _, err := io.ReadFull(file, head); err != nil {
+		return nil
+	}
+	return head
+}
 
 // failingFsync makes every fsync fail on two of nine disks, or on the only one. They must report that, take no new
 // files and still serve reads. PUTs must succeed on the other disks. The two must recover without a restart.
@@ -110,5 +187,6 @@ func requireFile(t *testing.T, path string, want []byte) {
 	t.Helper()
 	now, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.Equal(t, want, now, "the file %s has the wrong bytes", path)
+	require.True(t, bytes.Equal(want, now), "the file %s has %d bytes, different from the %d that it should have",
+		path, len(now), len(want))
 }

@@ -44,7 +44,7 @@ func (s *Store) requireShardsRefused(t *testing.T) {
 	got = s.deliver(t, service, delivery{route: "temp"}, fileName, content)
 	requireClientError(t, got, "the upload of a later chapter's shard")
 
-	require.Empty(t, s.contentFiles(t, body), "a data service has stored a later chapter's shard")
+	require.Zero(t, len(s.contentFiles(t, body)), "a data service has stored a later chapter's shard")
 }
 
 // requireOtherFormatsRefused sends the data service that holds shard 0 of an object files that are

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -34,6 +35,12 @@ type Version struct {
 	Meta    map[string]string `json:"meta"`
 }
 
+// describe returns a version in words, for the message of a failure.
+func (v Version) describe() string {
+	return fmt.Sprintf("version %d of %s has %d bytes, the hash '%s', %d pieces and %d keys of user metadata",
+		v.Version, v.Name, v.Size, v.Hash, v.Pieces, len(v.Meta))
+}
+
 // Versions lists the versions of an object, oldest first.
 func (s *Store) Versions(ctx context.Context, api, name string) ([]Version, error) {
 	got, err := s.Do(ctx, http.MethodGet, api+"/versions/"+names.Segment(name), nil)
@@ -41,7 +48,7 @@ func (s *Store) Versions(ctx context.Context, api, name string) ([]Version, erro
 		return nil, err
 	}
 	if got.Status != http.StatusOK {
-		return nil, fmt.Errorf("versions of %s: %d %s", name, got.Status, got.Body)
+		return nil, fmt.Errorf("listing the versions of %s gets %d instead of 200: %s", name, got.Status, got.Excerpt())
 	}
 
 	var list []Version
@@ -64,6 +71,14 @@ func (s *Store) versionsOf(t *testing.T, name string) []Version {
 	list, err := s.Versions(t.Context(), s.API[0], name)
 	require.NoError(t, err)
 	return list
+}
+
+// requireNumVersions checks that an object has n versions. after says what the test has done, for
+// the message of a failure.
+func (s *Store) requireNumVersions(t *testing.T, name string, n int, after string) {
+	t.Helper()
+	count := len(s.versionsOf(t, name))
+	require.Equal(t, n, count, "after %s, the object has %d versions instead of %d", after, count, n)
 }
 
 func (s *Store) delete(t *testing.T, name string) {
@@ -89,7 +104,10 @@ func versions(t *testing.T, s *Store) {
 		{Name: name, Version: 2, Size: 20, Hash: hash.Of(second).String()},
 		{Name: name, Version: 3},
 	}
-	require.Equal(t, want, s.versionsOf(t, name), "two PUTs and a DELETE are not listed as versions 1, 2 and 3")
+	s.requireNumVersions(t, name, len(want), "two PUTs and a DELETE")
+	for i, version := range s.versionsOf(t, name) {
+		require.Equal(t, want[i].describe(), version.describe(), "two PUTs and a DELETE are not listed as they were sent")
+	}
 
 	s.Put(t, name, first)
 	wantHeaders := map[string]string{
@@ -179,7 +197,7 @@ func badQueries(t *testing.T, s *Store) {
 		}
 	}
 
-	require.Len(t, s.versionsOf(t, name), 1, "a refused request has added a version")
+	s.requireNumVersions(t, name, 1, "one PUT and some refused requests")
 	s.RequireObject(t, name, body)
 }
 
@@ -196,7 +214,7 @@ func deleteObject(t *testing.T, s *Store) {
 
 	s.Put(t, name, body)
 	s.RequireObject(t, name, body)
-	require.Len(t, s.versionsOf(t, name), 3, "two PUTs and one successful DELETE do not leave three versions")
+	s.requireNumVersions(t, name, 3, "two PUTs and one successful DELETE")
 
 	got := s.Send(t, http.MethodDelete, s.API[0]+"/objects/..", nil)
 	RequireError(t, http.StatusBadRequest, got, "the DELETE of an invalid name")
@@ -229,9 +247,8 @@ func concurrentVersions(t *testing.T, s *Store) {
 	}
 	require.NoError(t, writing.Wait())
 
-	list := s.versionsOf(t, name)
-	require.Len(t, list, writers*puts, "%d concurrent PUTs leave %d versions", writers*puts, len(list))
-	for i, version := range list {
+	s.requireNumVersions(t, name, writers*puts, "concurrent PUTs")
+	for i, version := range s.versionsOf(t, name) {
 		require.EqualValues(t, i+1, version.Version, "the versions are not numbered 1, 2, 3 and so on")
 	}
 }
@@ -261,7 +278,7 @@ func (s *Store) putAndRead(ctx context.Context, name string, writer, puts int) e
 			return err
 		}
 		if !bytes.Equal(got.Body, body) {
-			return fmt.Errorf("version %s does not have the body of the PUT that got this number: %d %s",
+			return fmt.Errorf("version %s does not have the body of the PUT that got this number; its GET gets %d: %s",
 				number, got.Status, got.Excerpt())
 		}
 
@@ -303,7 +320,7 @@ func namesAreNoPatterns(t *testing.T, s *Store) {
 
 	for _, name := range similarNames {
 		s.RequireObject(t, name, []byte(name))
-		require.Len(t, s.versionsOf(t, name), 1, "the versions of %q are confused with those of a similar name", name)
+		s.requireNumVersions(t, name, 1, fmt.Sprintf("one PUT of %q and PUTs of similar names", name))
 	}
 }
 
@@ -329,9 +346,14 @@ func digestIsNeeded(t *testing.T, s *Store) {
 	for _, header := range headers {
 		name := NewName()
 		got := s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), header, body)
-		RequireError(t, http.StatusBadRequest, got, fmt.Sprintf("a PUT without a valid SHA-256 (%v)", header))
+		RequireError(t, http.StatusBadRequest, got, "a PUT without a valid SHA-256", describeDigests(header))
 		s.requireNothingStored(t, name, body[:prefixLen])
 	}
+}
+
+// describeDigests returns the digests in a header, for the message of a failure.
+func describeDigests(header http.Header) string {
+	return fmt.Sprintf("(Digest: %q, Repr-Digest: %q)", header.Get("Digest"), header.Get("Repr-Digest"))
 }
 
 // digestInEitherForm sends the SHA-256 as Digest or as Repr-Digest. The store must accept both.
@@ -348,7 +370,7 @@ func digestInEitherForm(t *testing.T, s *Store) {
 	for _, header := range headers {
 		name := NewName()
 		got := s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), header, body)
-		RequireStatus(t, http.StatusOK, got, fmt.Sprintf("a PUT with a valid SHA-256 (%v)", header))
+		RequireStatus(t, http.StatusOK, got, "a PUT with a valid SHA-256", describeDigests(header))
 		s.RequireObject(t, name, body)
 	}
 }
@@ -389,16 +411,18 @@ func ownMetadataIsKept(t *testing.T, s *Store) {
 	for _, method := range []string{http.MethodGet, http.MethodHead} {
 		first := s.Send(t, method, url+"?version=1", nil)
 		for key, value := range want {
-			require.Equal(t, value, first.Header.Get("X-Object-Meta-"+key), "%s does not return user metadata", method)
+			require.Equal(t, value, first.Header.Get("X-Object-Meta-"+key),
+				"%s does not return the X-Object-Meta-%s that was put", method, key)
 		}
 
 		second := s.Send(t, method, url, nil)
 		require.Empty(t, second.Header.Get("X-Object-Meta-Color"), "%s returns an older version's metadata", method)
 	}
 
+	s.requireNumVersions(t, name, 2, "two PUTs")
 	list := s.versionsOf(t, name)
-	require.Equal(t, want, list[0].Meta, "a version is not listed with the user metadata that was put")
-	require.Empty(t, list[1].Meta, "a version is listed with an older version's metadata")
+	require.True(t, maps.Equal(want, list[0].Meta), "a version is not listed with the user metadata that was put")
+	require.Zero(t, len(list[1].Meta), "a version is listed with an older version's metadata")
 }
 
 // ownMetadataTooLarge checks that 2 KiB of user metadata are accepted. More, or invalid UTF-8, must
@@ -474,7 +498,7 @@ func elasticsearchRestart(t *testing.T, s *Store) {
 
 	require.NoError(t, s.Servers.StartElasticsearch(t.Context()))
 	s.RequireWorks(t, name, body)
-	require.Len(t, s.versionsOf(t, name), 1, "the restart of Elasticsearch has changed an object's versions")
+	s.requireNumVersions(t, name, 1, "one PUT and a restart of Elasticsearch")
 }
 
 // awaitPutsLeaveNoFile waits until a small and a large PUT are refused before they store anything.
@@ -486,7 +510,7 @@ func (s *Store) awaitPutsLeaveNoFile(t *testing.T) {
 			require.Error(t, s.TryPut(t.Context(), s.API[0], NewName(), body))
 
 			if files := s.contentFiles(t, body); len(files) > 0 {
-				return fmt.Errorf("a refused PUT has left files: %v", files)
+				return fmt.Errorf("a refused PUT has left %s", DescribeFiles(files))
 			}
 			return nil
 		})

@@ -3,6 +3,7 @@ package suite
 import (
 	"net/http"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -10,7 +11,7 @@ import (
 )
 
 // goodNames stores objects under names that are special in paths, shells or file systems. Each must
-// be an ordinary object, whose file stays in objects/.
+// be an object of its own, whose file stays in objects/.
 func goodNames(t *testing.T, s *Store) {
 	unique := NewName()
 	if s.Cluster != nil && namedFiles().has(s.chapter) {
@@ -21,15 +22,20 @@ func goodNames(t *testing.T, s *Store) {
 	}
 
 	suffixes := []string{
-		"%2e%2e", "../../etc/passwd", "/", "//", "a/b/c", "./x", "...", ".hidden",
+		"%2e%2e", "../../etc/passwd", "/", "//", "a/b/c", "a_b_c", "./x", "...", ".hidden",
 		" ", "+", "a+b c", "?", "#", "%", "%25", `\`, `C:\x`, `"quoted"`,
 		"对象存储", "é", "e\u0301", "\n", "\x7f", "~", "*", ":", "😀", "objects", "temp", "con",
 	}
+
+	// Store all before the first GET, so that it shows if two names share an object.
+	for _, suffix := range suffixes {
+		s.Put(t, unique+suffix, []byte(unique+suffix))
+	}
 	for _, suffix := range suffixes {
 		name := unique + suffix
-		body := NewBody(100)
-		s.Put(t, name, body)
-		s.RequireObject(t, name, body)
+		got := s.Get(t, name)
+		RequireStatus(t, http.StatusOK, got, "the GET of the stored object", strconv.Quote(name))
+		require.True(t, string(got.Body) == name, "the GET of %q returns the body of %.60q instead of its own", name, got.Body)
 	}
 
 	for _, name := range []string{"a+" + unique, "a " + unique, "A " + unique, "a%20" + unique} {

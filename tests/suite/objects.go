@@ -24,8 +24,7 @@ func putThenGet(t *testing.T, s *Store) {
 		s.Put(t, name, body)
 
 		got := s.Get(t, name)
-		require.Equal(t, http.StatusOK, got.Status,
-			"the GET of a stored object returns %d: %.100q", got.Status, got.Body)
+		RequireStatus(t, http.StatusOK, got, "the GET of a stored object")
 		require.Equal(t, strconv.Itoa(size), got.Header.Get("Content-Length"),
 			"Content-Length is not the size of the object")
 		require.True(t, bytes.Equal(body, got.Body),
@@ -114,7 +113,7 @@ func (s *Store) tryGetOneOf(ctx context.Context, api, name string, bodies [][]by
 		return err
 	}
 	if got.Status != http.StatusOK {
-		return fmt.Errorf("GET %s: %d %s", name, got.Status, got.Body)
+		return fmt.Errorf("GET %s gets %d instead of 200: %s", name, got.Status, got.Excerpt())
 	}
 
 	for _, body := range bodies {

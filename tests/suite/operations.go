@@ -212,7 +212,7 @@ func hasLine(p *cluster.Process, parts ...string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s has logged no line with %q", p.Name, parts)
+	return fmt.Errorf("%s has logged no line with %s", p.Name, strings.Join(parts, " and "))
 }
 
 func containsAll(line string, parts []string) bool {
@@ -285,25 +285,9 @@ func badRequestID(t *testing.T, s *Store) {
 // client's request.
 func requestIDInMessages(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	env := s.Cluster.API[0].Env
-	server := settingOf(env, "RABBITMQ_SERVER")
-	prefix := settingOf(env, "RABBITMQ_PREFIX")
-	listener, err := rabbitmq.New(server, prefix, nil, metrics.New(), slog.New(slog.DiscardHandler))
-	require.NoError(t, err)
-
 	var seenIDs sync.Map
-	listener.Subscribe("dataServers", func(ctx context.Context, _ rabbitmq.Message) {
+	s.subscribe(t, "dataServers", func(ctx context.Context, _ rabbitmq.Message) {
 		seenIDs.Store(requestid.Of(ctx), true)
-	})
-
-	ctx, stop := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	running.Go(func() { listener.Run(ctx) })
-	defer running.Wait()
-	defer stop()
-	Eventually(t, countsTimeout, func() error {
-		_, err := listener.ListeningSince() // fails until the listener is connected
-		return err
 	})
 
 	id := NewName()
@@ -321,6 +305,27 @@ func requestIDInMessages(t *testing.T, s *Store) {
 			return errors.New("no locate message has the ID of the client's request")
 		}
 		return nil
+	})
+}
+
+// subscribe passes the messages of one of the store's exchanges to handle, until the end of the
+// test. It returns when it listens.
+func (s *Store) subscribe(t *testing.T, exchange string, handle func(context.Context, rabbitmq.Message)) {
+	t.Helper()
+	env := s.Cluster.API[0].Env
+	server := settingOf(env, "RABBITMQ_SERVER")
+	prefix := settingOf(env, "RABBITMQ_PREFIX")
+	listener, err := rabbitmq.New(server, prefix, nil, metrics.New(), slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	listener.Subscribe(exchange, handle)
+
+	var running sync.WaitGroup
+	running.Go(func() { listener.Run(t.Context()) })
+	t.Cleanup(running.Wait) // the context ends before this runs
+
+	Eventually(t, countsTimeout, func() error {
+		_, err := listener.ListeningSince() // fails until the listener is connected
+		return err
 	})
 }
 

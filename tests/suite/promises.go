@@ -24,7 +24,7 @@ func promises() map[int][]promise {
 				"KillInMidPut",
 			}},
 			{"An acknowledged object survives a restart and a power cut.", []string{
-				"Restart", "StopFinishesRequests", "FsyncBeforeAnswer",
+				"Restart", "StopFinishesRequests", "FsyncBeforeAnswer", "FailedCommit",
 			}},
 			{"A bad request gets a clear error, and changes nothing.", []string{
 				"BodyOfBadChunks", "WrongMethods", "NoDeleteYet", "WrongPaths", "PartialPut", "RefusedPutKeepsFile",
@@ -38,7 +38,7 @@ func promises() map[int][]promise {
 				"Locate", "LocateUnknown", "EitherAPIService", "FileComesBack",
 			}},
 			{"An API service passes a body on to a data service, which stores it as a file.", []string{
-				"FileOnDisk", "PutOfUnknownLength",
+				"FileOnDisk", "PutOfUnknownLength", "FailedCommit",
 			}},
 			{"An overwrite goes to the data service that has the object, if that one replies.", []string{
 				"OverwriteGoesToHolder",
@@ -57,7 +57,7 @@ func promises() map[int][]promise {
 				"WrongCertificates", "FilesOfOtherChapters",
 			}},
 			{"A request keeps its ID from service to service.", []string{
-				"RequestIDInMessages",
+				"RequestIDInMessages", "RequestIDInLogs",
 			}},
 		},
 		3: {
@@ -72,7 +72,7 @@ func promises() map[int][]promise {
 				"PutLosesRace", "DeleteLosesRace",
 			}},
 			{"A PUT stores the bytes first, and the version last.", []string{
-				"BodyCutShort", "ElasticsearchRestart",
+				"BodyCutShort", "FailedCommit", "ElasticsearchRestart",
 			}},
 			{"Content is stored under the SHA-256 that the client sends.", []string{
 				"EqualBodyGoesToHolder", "DigestIsNeeded", "DigestInEitherForm",
@@ -87,7 +87,7 @@ func promises() map[int][]promise {
 		},
 		4: {
 			{"Nothing is stored before it is verified.", []string{
-				"WrongBody", "UploadInTwoPhases", "APIServiceKilledInMidPut",
+				"WrongBody", "UploadInTwoPhases", "FailedCommit", "APIServiceKilledInMidPut",
 			}},
 			{"Equal content is stored once.", []string{
 				"EqualContentIsStoredOnce", "EqualContentMeets", "EqualContentAtOnce",
@@ -110,7 +110,7 @@ func promises() map[int][]promise {
 				"TwoDataServicesDown", "ThreeDataServicesDown",
 			}},
 			{"A PUT may lose one shard on the way, which is repaired later.", []string{
-				"DataServicesKilledInMidPut",
+				"DataServicesKilledInMidPut", "FailedCommit",
 			}},
 			{"A GET survives damaged shards, and repairs them.", []string{
 				"TwoShardsMissing", "DamagedShards", "SpreadAgain", "DamageIsLogged", "HangingShards", "MismatchedShard",

@@ -1,21 +1,28 @@
 package suite
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"net/http"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/rabbitmq"
 	"gostore/tools/cluster"
 	"gostore/tools/stack"
 )
 
 // recoveryTimeout is how long the store may take to notice a fault, or to recover after its end.
 const recoveryTimeout = 5 * time.Second
+
+// heartbeatInterval is the time from one heartbeat of a data service to the next.
+const heartbeatInterval = time.Second
 
 // dataServiceKilled kills (-9) a data service. Objects on the others must stay readable, new ones
 // must go to the others after recoveryTimeout, and its own must be readable again after its return.
@@ -100,7 +107,7 @@ func (s *Store) checkDataServiceLoss(t *testing.T, takeDown func(p *cluster.Proc
 		wantStatus = http.StatusNotFound // only the data service knew of the object
 	}
 	for name := range onVictim {
-		RequireError(t, wantStatus, s.Get(t, name), "the GET of an object whose data service is down")
+		RequireError(t, wantStatus, s.Get(t, name), "the GET of an object whose data service should count as dead by now")
 	}
 
 	require.NoError(t, victim.Resume())
@@ -202,7 +209,8 @@ func rollCallIsMissed(t *testing.T, s *Store) {
 }
 
 // brokerRestart stops the broker for a while. Requests that need it must fail meanwhile. Soon after
-// the broker is back, they must succeed without a restart of any service.
+// the broker is back, they must succeed without a restart of any service, and the heartbeats must
+// go on.
 func brokerRestart(t *testing.T, s *Store) {
 	name := NewName()
 	body := NewBody(1000)
@@ -223,8 +231,32 @@ func brokerRestart(t *testing.T, s *Store) {
 		Eventually(t, recoveryTimeout, func() error { return s.CheckUnavailable(t, name) })
 	}
 
+	// The outage lasts until every data service has missed a heartbeat.
+	time.Sleep(heartbeatInterval)
+
 	require.NoError(t, s.Servers.StartBroker(t.Context()))
 	s.RequireWorks(t, name, body)
+	s.requireHeartbeats(t)
+}
+
+// requireHeartbeats waits for a heartbeat of every data service. Requests do not show whether these
+// go on after an outage, because an API service remembers the data services for a while.
+func (s *Store) requireHeartbeats(t *testing.T) {
+	t.Helper()
+	var heard sync.Map
+	s.subscribe(t, "apiServers", func(_ context.Context, heartbeat rabbitmq.Message) {
+		address, _, _ := strings.Cut(string(heartbeat.Body), " ")
+		heard.Store(address, true)
+	})
+
+	Eventually(t, 6*recoveryTimeout, func() error {
+		for _, p := range s.Cluster.Data {
+			if _, found := heard.Load(p.Address); !found {
+				return fmt.Errorf("%s sends no heartbeats after the broker is back", p.Name)
+			}
+		}
+		return nil
+	})
 }
 
 // brokerConnectionsDropped cuts every connection to the broker, which keeps running. The store must

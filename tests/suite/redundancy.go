@@ -31,7 +31,7 @@ func sixShards(t *testing.T, s *Store) {
 		require.Equal(t, owner.Address, locations[fmt.Sprint(shard)],
 			"shard %d is not located on the data service that has its file", shard)
 	}
-	require.Len(t, owners, Shards, "the six shards are on only %d data services", len(owners))
+	require.Equal(t, Shards, len(owners), "the six shards are on only %d data services", len(owners))
 
 	const maxOverhead = 1000 // bytes of headers and checksums
 	require.InDelta(t, 1.5*size, totalSize, maxOverhead, "the shards do not take 1.5 times the size of the object")
@@ -53,7 +53,6 @@ func (s *Store) requireStoredOnce(t *testing.T) {
 		s.Put(t, NewName(), body)
 		after := s.ShardFiles(body)
 		if after != before {
-			t.Logf("equal content is in %v and then in %v", before, after)
 			copied++
 		}
 	}

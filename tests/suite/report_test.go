@@ -13,6 +13,7 @@ func TestSummary(t *testing.T) {
 	r := newReport(5)
 	r.results = map[string]testResult{
 		"DataServicesKilledInMidPut": passed,
+		"FailedCommit":               passed,
 		"TwoDataServicesDown":        passed,
 		"ThreeDataServicesDown":      skipped,
 		"SixShards":                  passed,
@@ -22,7 +23,7 @@ func TestSummary(t *testing.T) {
 	}
 
 	text := r.summary(99, true)
-	require.Regexp(t, `ok +1/1 +A PUT may lose`, text)
+	require.Regexp(t, `ok +2/2 +A PUT may lose`, text)
 	require.Regexp(t, `- +1/2 +Any two .*\n +skipped: ThreeDataServicesDown\n`, text)
 	require.Regexp(t, `- +1/\d +Six shards`, text)
 	require.Regexp(t, `FAIL +0/\d +A GET .*\n +failed: DamagedShards\n`, text)

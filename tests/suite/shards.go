@@ -227,7 +227,7 @@ func (s *Store) checkNeededAreLocated(ctx context.Context, body []byte, isNeeded
 
 	for shard := range Shards {
 		if locations[fmt.Sprint(shard)] == "" && isNeeded(shard) {
-			return fmt.Errorf("shard %d is not located: %v", shard, locations)
+			return fmt.Errorf("a PUT got 200, but no data service reports its shard %d", shard)
 		}
 	}
 	return nil
@@ -266,7 +266,7 @@ func (s *Store) Located(ctx context.Context, body []byte) (map[string]string, er
 		return nil, nil
 	}
 	if got.Status != http.StatusOK {
-		return nil, fmt.Errorf("locate: %d %s", got.Status, got.Body)
+		return nil, fmt.Errorf("locating shards gets %d instead of 200: %s", got.Status, got.Excerpt())
 	}
 
 	var locations map[string]string
@@ -287,7 +287,7 @@ func (s *Store) RequireLocated(t *testing.T, body []byte, n int) map[string]stri
 			return err
 		}
 		if len(locations) != n {
-			return fmt.Errorf("%d shards are located instead of %d: %v", len(locations), n, locations)
+			return fmt.Errorf("%d shards are located instead of %d", len(locations), n)
 		}
 		found = locations
 		return nil

@@ -114,7 +114,7 @@ func allDataServicesAreUsed(t *testing.T, s *Store) {
 			break
 		}
 	}
-	require.Len(t, used, len(s.Cluster.Data), "200 new objects go to only %d of the data services", len(used))
+	require.Equal(t, len(s.Cluster.Data), len(used), "200 new objects go to only %d of the data services", len(used))
 }
 
 // equalBodyGoesToHolder stores one body under several names. Each PUT must go to the data service
@@ -128,7 +128,8 @@ func equalBodyGoesToHolder(t *testing.T, s *Store) {
 
 	files, err := s.filesWithPrefix(body[:prefixLen])
 	require.NoError(t, err)
-	require.Len(t, files, 1, "a PUT does not go to the data service that has the blob already")
+	require.Equal(t, 1, len(files),
+		"8 PUTs of one body leave %d files: each must go to the data service that has the blob already", len(files))
 
 	require.NoError(t, os.WriteFile(files[0], NewBody(len(body)), 0o644))
 	s.Put(t, NewName(), body)

@@ -239,7 +239,7 @@ func (s *Store) allFiles(t *testing.T) (files []string) {
 }
 
 // wrongCertificates starts data services with bad certificates. They must print one line with the
-// reason, and exit with 1.
+// reason, and exit with 1. One with a good certificate must refuse a client that has none.
 func wrongCertificates(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	ca := newCA(t, "ca")
@@ -274,4 +274,9 @@ func wrongCertificates(t *testing.T, s *Store) {
 	require.NoError(t, err)
 	hasWarned := strings.Contains(string(log), "this data service trusts everyone who can reach it")
 	require.Equal(t, s.TLS == nil, hasWarned, "a data service must warn if it runs without TLS, and only then")
+
+	secure := s.Another(t, func(cfg *cluster.Config) { cfg.TLS = good })
+	stranger := secure.as(t, &tls.Config{RootCAs: secure.TLS.RootCAs})
+	_, err = stranger.Do(t.Context(), http.MethodGet, secure.Cluster.Data[0].URL()+"/healthz", nil)
+	require.Error(t, err, "a data service with TLS answers a client that has no certificate")
 }

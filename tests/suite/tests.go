@@ -363,6 +363,7 @@ func faultTests() []Test {
 		{"FsyncBeforeAnswer", durability(), fsyncBeforeAnswer, Exclusive},
 		{"FsyncOfRepair", redundancy(), fsyncOfRepair, Exclusive},
 		{"FsyncBeforeOffset", resuming(), fsyncBeforeOffset, Exclusive},
+		{"FailedCommit", durability(), failedCommit, Shared},
 		{"FailingFsync", durability(), failingFsync, Exclusive},
 		{"FailingFsyncOfDirectory", verifying(), failingFsyncOfDirectory, Exclusive},
 		{"KillInMidPut", durability(), killInMidPut, Exclusive},

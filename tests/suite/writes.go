@@ -24,7 +24,7 @@ func putIfVersion(t *testing.T, s *Store) {
 
 	etag := `"` + hash.Of(body).String() + `"`
 	s.requireOnePutWins(t, 16, name, http.Header{"If-Match": {etag}})
-	require.Len(t, s.versionsOf(t, name), 2, "a refused PUT has added a version")
+	s.requireNumVersions(t, name, 2, "two successful PUTs and some refused ones")
 }
 
 // putIfAbsent lets 16 clients create the same object: first a new one, then one that was deleted.
@@ -35,7 +35,7 @@ func putIfAbsent(t *testing.T, s *Store) {
 		s.requireOnePutWins(t, 16, name, http.Header{"If-None-Match": {"*"}})
 		s.deleteConcurrently(t, 16, name)
 	}
-	require.Len(t, s.versionsOf(t, name), 6, "three successful PUTs and DELETEs do not leave six versions")
+	s.requireNumVersions(t, name, 6, "three successful PUTs and three successful DELETEs")
 }
 
 // requireOnePutWins sends n concurrent PUTs with the same condition and different bodies. One must
@@ -45,10 +45,13 @@ func (s *Store) requireOnePutWins(t *testing.T, n int, name string, condition ht
 	bodies := newBodies(n)
 	byStatus := s.putConcurrently(t, n, name, condition, bodies)
 
+	for status := range byStatus {
+		isExpected := status == http.StatusOK || status == http.StatusPreconditionFailed
+		require.True(t, isExpected, "one of %d concurrent conditional PUTs gets %d instead of 200 or 412", n, status)
+	}
+
 	winners := byStatus[http.StatusOK]
-	losers := byStatus[http.StatusPreconditionFailed]
-	require.Len(t, winners, 1, "%d of %d conditional PUTs succeed instead of one: %v", len(winners), n, byStatus)
-	require.Len(t, losers, n-1, "not all conditional PUTs that lose get 412: %v", byStatus)
+	require.Equal(t, 1, len(winners), "%d of %d concurrent conditional PUTs succeed instead of one", len(winners), n)
 	s.RequireObject(t, name, bodies[winners[0]])
 }
 
@@ -70,12 +73,15 @@ func (s *Store) deleteConcurrently(t *testing.T, n int, name string) {
 	}
 	require.NoError(t, deleting.Wait())
 
-	countByStatus := map[int]int{}
+	winners := 0
 	for _, status := range statuses {
-		countByStatus[status]++
+		if status == http.StatusNoContent {
+			winners++
+			continue
+		}
+		require.Equal(t, http.StatusNotFound, status, "one of %d concurrent DELETEs gets %d instead of 204 or 404", n, status)
 	}
-	want := map[int]int{http.StatusNoContent: 1, http.StatusNotFound: n - 1}
-	require.Equal(t, want, countByStatus, "of concurrent DELETEs, one must get 204 and all others 404")
+	require.Equal(t, 1, winners, "%d of %d concurrent DELETEs succeed instead of one", winners, n)
 }
 
 // conditionalWrites checks the conditions of RFC 9110, section 13.1, on an object that exists, on
