@@ -43,7 +43,7 @@ func promises() map[int][]promise {
 			{
 				en:    "An acknowledged object survives a restart and a power cut.",
 				zh:    "已确认的对象，重启或断电都不会丢。",
-				tests: []string{"Restart", "StopFinishesRequests", "FsyncBeforeAnswer"},
+				tests: []string{"Restart", "StopFinishesRequests", "FsyncBeforeAnswer", "FailedCommit"},
 			},
 			{
 				en: "A bad request gets a clear error, and changes nothing.",
@@ -67,7 +67,7 @@ func promises() map[int][]promise {
 			{
 				en:    "An API service passes a body on to a data service, which stores it as a file.",
 				zh:    "接口服务把请求体转发给数据服务，由它存成文件。",
-				tests: []string{"FileOnDisk", "PutOfUnknownLength"},
+				tests: []string{"FileOnDisk", "PutOfUnknownLength", "FailedCommit"},
 			},
 			{
 				en:    "An overwrite goes to the data service that has the object, if that one replies.",
@@ -100,7 +100,7 @@ func promises() map[int][]promise {
 			{
 				en:    "A request keeps its ID from service to service.",
 				zh:    "请求经过各个服务时，ID 保持不变。",
-				tests: []string{"RequestIDInMessages"},
+				tests: []string{"RequestIDInMessages", "RequestIDInLogs"},
 			},
 		},
 		3: {
@@ -125,7 +125,7 @@ func promises() map[int][]promise {
 			{
 				en:    "A PUT stores the bytes first, and the version last.",
 				zh:    "PUT 先存内容，最后才添加版本。",
-				tests: []string{"BodyCutShort", "ElasticsearchRestart"},
+				tests: []string{"BodyCutShort", "FailedCommit", "ElasticsearchRestart"},
 			},
 			{
 				en:    "Content is stored under the SHA-256 that the client sends.",
@@ -150,9 +150,9 @@ func promises() map[int][]promise {
 		},
 		4: {
 			{
-				en:    "Nothing is stored before it is verified.",
-				zh:    "内容先校验，后存储。",
-				tests: []string{"WrongBody", "UploadInTwoPhases", "APIServiceKilledInMidPut"},
+				en:    "Nothing is stored before it is verified, or acknowledged before it is stored.",
+				zh:    "内容先校验再存储，存好了才确认。",
+				tests: []string{"WrongBody", "UploadInTwoPhases", "FailedCommit", "APIServiceKilledInMidPut"},
 			},
 			{
 				en:    "Equal content is stored once.",
@@ -187,9 +187,9 @@ func promises() map[int][]promise {
 				tests: []string{"TwoDataServicesDown", "ThreeDataServicesDown"},
 			},
 			{
-				en:    "A PUT may lose one shard on the way, which is repaired later.",
-				zh:    "PUT 途中可以丢一个分片，之后会补上。",
-				tests: []string{"DataServicesKilledInMidPut"},
+				en:    "A PUT may lose one shard, which is repaired later, but not two.",
+				zh:    "PUT 途中可以丢一个分片，之后会补上，丢两个就不行了。",
+				tests: []string{"DataServicesKilledInMidPut", "FailedCommit"},
 			},
 			{
 				en: "A GET survives damaged shards, and repairs them.",

@@ -17,6 +17,7 @@ func TestSummary(t *testing.T) {
 	r.reasons["ThreeDataServicesDown"] = "no strace"
 	r.results = map[string]testResult{
 		"DataServicesKilledInMidPut": passed,
+		"FailedCommit":               passed,
 		"TwoDataServicesDown":        passed,
 		"ThreeDataServicesDown":      skipped,
 		"SixShards":                  passed,
@@ -26,7 +27,7 @@ func TestSummary(t *testing.T) {
 	}
 
 	text := r.summary(99, true)
-	require.Regexp(t, `ok +1/1 +A PUT may lose`, text)
+	require.Regexp(t, `ok +2/2 +A PUT may lose`, text)
 	require.Regexp(t, `- +1/2 +Any two .*\n +not checked: ThreeDataServicesDown \(no strace\)\n`, text)
 	require.Regexp(t, `- +1/\d +Six shards`, text)
 	require.Regexp(t, `FAIL +0/\d +A GET .*\n +failed: DamagedShards\n`, text)
