@@ -1,6 +1,8 @@
 package encoding
 
 import (
+	"bytes"
+	"fmt"
 	"net/http"
 	"os"
 	"slices"
@@ -33,19 +35,26 @@ func otherEncoding(t *testing.T, s *suite.Store) {
 	}
 
 	o := mixed(1, 4)
-	s.RequireRepaired(t, o.name, o.body, o.ours)
+	require.NoError(t, s.AwaitRepair(t.Context(), o.name, o.body, o.ours),
+		"a GET must read the four compressed shards, and a repair must replace the two uncompressed ones")
 
 	o = mixed(0, 2, 3, 5)
-	s.RequireRepaired(t, o.name, o.body, o.raw)
+	require.NoError(t, s.AwaitRepair(t.Context(), o.name, o.body, o.raw),
+		"a GET must read the four uncompressed shards, and a repair must keep their encoding")
 
 	o = mixed(2, 3, 4, 5)
 	require.NoError(t, os.Remove(o.files[0]))
 	require.NoError(t, os.Remove(o.files[1]))
 	s.Put(t, suite.NewName(), o.body)
-	s.RequireShards(t, o.body, o.raw)
+	suite.Eventually(t, suite.RepairTimeout, func() error {
+		if err := s.CheckShards(t.Context(), o.body, o.raw); err != nil {
+			return fmt.Errorf("a PUT of a body that is stored uncompressed must keep that encoding: %w", err)
+		}
+		return nil
+	})
 
 	o = mixed(3, 4, 5)
-	suite.RequireError(t, http.StatusServiceUnavailable, s.Get(t, o.name))
+	suite.RequireError(t, http.StatusServiceUnavailable, s.Get(t, o.name), "a GET with three shards of each encoding")
 	s.Put(t, suite.NewName(), o.body)
 	s.RequireRepaired(t, o.name, o.body, o.ours)
 }
@@ -62,10 +71,15 @@ func bomb(t *testing.T, s *suite.Store) {
 	bombs := handmade(t, s, body, func([]byte) ([]byte, uint32) { return frame, uint32(len(frame)) })
 	Write(t, files, bombs, 0, 1, 2, 3, 4, 5)
 	for range 3 {
-		suite.RequireError(t, http.StatusServiceUnavailable, s.Get(t, name))
+		const request = "the GET of a stripe that expands to 256 MiB"
+		got, err := s.Do(t.Context(), http.MethodGet, suite.ObjectURL(s.API[0], name), nil)
+		require.NoError(t, err, "%s should get 503, but its response breaks off after %d bytes", request, len(got.Body))
+		suite.RequireError(t, http.StatusServiceUnavailable, got, request)
 	}
 	for _, p := range s.Cluster.All() {
-		require.LessOrEqual(t, suite.PeakMemory(t, p), 64<<10, p.Name)
+		peakKiB := suite.PeakMemory(t, p)
+		require.LessOrEqual(t, peakKiB, 64<<10,
+			"%s has used %d MiB instead of at most 64: a stripe must not expand beyond its size", p.Name, peakKiB>>10)
 	}
 	Write(t, files, ours, 0, 1, 2, 3)
 	if s.Chapter() >= 9 {
@@ -102,11 +116,11 @@ func rangeOfMismatchedBlock(t *testing.T, s *suite.Store) {
 	header := http.Header{"Range": {"bytes=0-9"}}
 	got, err := s.DoWith(t.Context(), http.MethodGet, suite.ObjectURL(s.API[0], name), header, nil)
 	require.NoError(t, err)
-	suite.RequireError(t, http.StatusServiceUnavailable, got)
+	suite.RequireError(t, http.StatusServiceUnavailable, got, "a range of a stripe with a forged block")
 	s.RequireShards(t, body, blobs)
 	got, err = s.DoWith(t.Context(), http.MethodGet, suite.ObjectURL(s.API[0], name), header, nil)
 	require.NoError(t, err)
-	require.Equal(t, body[:10], got.Body)
+	require.True(t, bytes.Equal(body[:10], got.Body), "after the repair, a range does not get the bytes that were put")
 }
 
 // framesOfTheClient puts objects that are zstd frames themselves. They must come back unchanged.

@@ -133,16 +133,13 @@ func leasedContentStays(t *testing.T, s *suite.Store) {
 
 	old := suite.NewName()
 	body := suite.NewBody(1000)
-	for _, version := range [][]byte{body, suite.NewBody(10)} {
-		suite.Eventually(t, suite.MaintenanceTimeout, func() error { // on a busy machine, the lease may end first
-			return s.TryPut(t.Context(), s.API[0], old, version)
-		})
-	}
+	s.PutInTime(t, old, body)
+	s.PutInTime(t, old, suite.NewBody(10))
 	pause(t.Context(), orphanAge/2) // without a new lease, the shards would go this much too early
 
 	name := suite.NewName()
 	began := suite.LeaseWithoutVersion(t, set, name, func() {
-		require.Error(t, s.TryPut(t.Context(), s.API[0], name, body))
+		require.Error(t, s.TryPut(t.Context(), s.API[0], name, body), "a PUT gets 200, although it has added no version")
 	})
 	s.RequireKeptUntil(t, began.Add(orphanAge), body)
 }

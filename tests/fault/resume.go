@@ -97,9 +97,9 @@ func apiServiceKilledInMidPatch(t *testing.T, s *suite.Store) {
 		s.Cluster.API[0].Kill()
 		end()
 		offset := s.Offset(t, s.API[1], u)
-		require.GreaterOrEqual(t, offset, before, "a reported offset stays")
-		require.Greater(t, offset, sent-suite.MaxPiece)
-		require.LessOrEqual(t, offset, sent)
+		require.GreaterOrEqual(t, offset, before, "the offset has decreased after an API service was killed")
+		require.Greater(t, offset, sent-suite.MaxPiece, "more than a piece was lost when an API service was killed")
+		require.LessOrEqual(t, offset, sent, "the offset is beyond the bytes that were sent")
 		require.NoError(t, s.Cluster.API[0].Resume())
 		require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
 	}

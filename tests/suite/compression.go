@@ -40,12 +40,13 @@ func NewText(n int) []byte {
 func textTakesAQuarter(t *testing.T, s *Store) {
 	size := Size(2<<20, 10<<20)
 	for _, c := range []struct {
+		kind string
 		body []byte
 		most int // maximum size of all six shard files together
 	}{
-		{NewText(size), size * 4 / 10},
-		{NewBody(size), size * 3 / 2 * 101 / 100},
-		{bytes.Repeat([]byte("a"), size), size / 100},
+		{"text", NewText(size), size * 4 / 10},
+		{"random data", NewBody(size), size * 3 / 2 * 101 / 100},
+		{"one repeated letter", bytes.Repeat([]byte("a"), size), size / 100},
 	} {
 		_, files, _ := s.PutShards(t, c.body)
 		var sum int64
@@ -54,7 +55,8 @@ func textTakesAQuarter(t *testing.T, s *Store) {
 			require.NoError(t, err)
 			sum += info.Size()
 		}
-		require.LessOrEqual(t, sum, int64(c.most))
+		require.LessOrEqual(t, sum, int64(c.most), "%d bytes of %s take %d bytes on the disks, instead of at most %d",
+			size, c.kind, sum, c.most)
 	}
 }
 
@@ -67,14 +69,17 @@ func compressionIsInvisible(t *testing.T, s *Store) {
 		for _, encoding := range []string{"", "identity", "gzip, zstd", "zstd;q=1.0", "*"} {
 			for _, method := range []string{http.MethodGet, http.MethodHead} {
 				got, content := s.sendWithAcceptEncoding(t, method, name, encoding)
-				require.Equal(t, http.StatusOK, got.StatusCode)
-				require.EqualValues(t, len(body), got.ContentLength)
-				require.Empty(t, got.Header.Get("Content-Encoding"))
-				require.Equal(t, `"`+hash.Of(body).String()+`"`, got.Header.Get("ETag"))
-				require.True(t, method == http.MethodHead || bytes.Equal(body, content), encoding)
+				request := fmt.Sprintf("a %s with Accept-Encoding %q", method, encoding)
+				require.Equal(t, http.StatusOK, got.StatusCode, "%s gets %d instead of 200", request, got.StatusCode)
+				require.EqualValues(t, len(body), got.ContentLength, "%s does not get the original size", request)
+				require.Empty(t, got.Header.Get("Content-Encoding"), "%s gets a Content-Encoding", request)
+				require.Equal(t, `"`+hash.Of(body).String()+`"`, got.Header.Get("ETag"),
+					"%s does not get the ETag of the original bytes", request)
+				require.True(t, method == http.MethodHead || bytes.Equal(body, content),
+					"%s does not get the original bytes", request)
 			}
 		}
-		require.EqualValues(t, len(body), s.versionsOf(t, name)[0].Size)
+		require.EqualValues(t, len(body), s.versionsOf(t, name)[0].Size, "the version does not have the original size")
 	}
 }
 
@@ -90,9 +95,11 @@ func lastStripeOfAByte(t *testing.T, s *Store) {
 			}
 			for _, part := range [][2]int{{0, size}, {size - 1, size}, {size - 2, size}, {size - 2, size - 1},
 				{size - Stripe - 2, size}} {
-				got := s.getRange(t, name, http.Header{"Range": {fmt.Sprintf("bytes=%d-%d", part[0], part[1]-1)}})
-				require.Equal(t, http.StatusPartialContent, got.Status)
-				require.True(t, bytes.Equal(body[part[0]:part[1]], got.Body), "%v", part)
+				asked := fmt.Sprintf("bytes=%d-%d", part[0], part[1]-1)
+				got := s.getRange(t, name, http.Header{"Range": {asked}})
+				RequireStatus(t, http.StatusPartialContent, got, "Range:", asked)
+				require.True(t, bytes.Equal(body[part[0]:part[1]], got.Body),
+					"Range: %s of an object of %d bytes gets other bytes than were put", asked, size)
 			}
 		}
 	}

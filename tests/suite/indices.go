@@ -156,10 +156,10 @@ func storeOfChapter7(t *testing.T, s *Store) {
 	ctx, cancel := context.WithTimeout(t.Context(), stopTimeout)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "sh", "-c", "exec env "+old.Cluster.API[0].Command()).CombinedOutput()
-	require.EqualError(t, err, "exit status 1", "%s", out)
-	require.Contains(t, string(out), "belongs to chapter 8 or later")
+	require.EqualError(t, err, "exit status 1", "chapter 7 keeps running on an index that chapter 8 has opened")
+	require.Contains(t, string(out), "belongs to chapter 8 or later", "chapter 7 does not say why it refuses to start")
 
-	s.RequireObject(t, name, bodies[2])
+	require.NoError(t, s.TryGet(t.Context(), s.API[0], name, bodies[2]), "an object of chapter 7 cannot be read")
 	require.NotEmpty(t, s.contentFiles(t, bodies[2]), "the shards have not moved into partitions")
 	s.Put(t, name, NewBody(10))
 	s.requireVersions(t, name, 1, 4)
@@ -288,7 +288,7 @@ func (s *Store) AwaitDocuments(t *testing.T, index, field string, n int) (docume
 			}
 		}
 		if len(documents) != n {
-			return fmt.Errorf("want %d documents with %s, have %v", n, field, documents)
+			return fmt.Errorf("%d documents in Elasticsearch have the field %s, instead of %d", len(documents), field, n)
 		}
 		return nil
 	})

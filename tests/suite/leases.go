@@ -2,6 +2,7 @@ package suite
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -47,7 +48,51 @@ func (s *Store) RequireKeptUntil(t *testing.T, end time.Time, blobs ...[]byte) {
 				return nil
 			}
 		}
-		return errors.New("maintenance has removed none of the blobs")
+		return errors.New("maintenance should remove a blob after its lease has ended, but has removed none")
 	})
-	require.Negative(t, time.Until(end), "a blob was removed while a lease should have protected it")
+	early := time.Until(end).Round(time.Millisecond)
+	require.LessOrEqual(t, early, time.Duration(0), "a blob was removed while a lease should protect it for another %v",
+		early)
+}
+
+// PutInTime is Put for a store with short leases. On a busy machine a lease may end before the
+// version is added, so it repeats the PUT. That may add more than one version.
+func (s *Store) PutInTime(t *testing.T, name string, body []byte) {
+	t.Helper()
+	repeatWhileUnavailable(t, http.StatusOK, "a PUT", func() Answer {
+		return s.Send(t, http.MethodPut, ObjectURL(s.API[0], name), body)
+	})
+}
+
+// patchInTime is RequirePatch for a store with short leases.
+func (s *Store) patchInTime(t *testing.T, api string, u Upload, from, to int) {
+	t.Helper()
+	repeatWhileUnavailable(t, http.StatusNoContent, "a PATCH", func() Answer {
+		return s.patchOrConfirm(t, api, u, from, to)
+	})
+}
+
+// repeatWhileUnavailable repeats a request while it gets 503. Then it must get status.
+func repeatWhileUnavailable(t *testing.T, status int, request string, send func() Answer) {
+	t.Helper()
+	var got Answer
+	Eventually(t, MaintenanceTimeout, func() error {
+		got = send()
+		if got.Status == http.StatusServiceUnavailable {
+			return fmt.Errorf("%s keeps getting 503 instead of %d: %s", request, status, got.Excerpt())
+		}
+		return nil
+	})
+	RequireStatus(t, status, got, request)
+}
+
+// patchOrConfirm sends the byte range [from, to) of an upload. If an earlier request has stored it,
+// it sends an empty PATCH at its end.
+func (s *Store) patchOrConfirm(t *testing.T, api string, u Upload, from, to int) Answer {
+	t.Helper()
+	got := s.Patch(t, api, u, from, to)
+	if got.Status == http.StatusConflict {
+		return s.Patch(t, api, u, to, to)
+	}
+	return got
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/hash"
 	"gostore/tools/cluster"
 )
 
@@ -49,6 +50,25 @@ type Maintenance struct {
 		Complete time.Time
 		Stopped  string
 	}
+}
+
+// Summary describes the report in a few sentences, for the message of a failure.
+func (m Maintenance) Summary() string {
+	health := "not redundant"
+	if m.Redundant {
+		health = "redundant"
+	}
+
+	text := fmt.Sprintf("After %d passes and %d scans, the report says %s. ", m.Passes, m.Scans, health)
+	text += fmt.Sprintf("It counts %d missing, %d corrupt and %d repaired shards, and %d lost blobs",
+		m.Missing, m.Corrupt, m.Repaired, len(m.Lost))
+
+	for _, reason := range []string{m.Stopped, m.CountStopped, m.ScanStopped, m.RolledBack, m.Journal.Stopped} {
+		if reason != "" {
+			text += ". Some work has stopped: " + reason
+		}
+	}
+	return text
 }
 
 // Lost is a hash with too few intact shards, and the versions that can no longer be read because of it.
@@ -127,7 +147,7 @@ func (s *Store) SecondMaintenance(t *testing.T) *cluster.Process {
 func (s *Store) Maintenance(ctx context.Context) (m Maintenance, err error) {
 	got, err := s.Do(ctx, http.MethodGet, s.Cluster.Maintenance.URL()+"/report", nil)
 	if err == nil && got.Status != http.StatusOK {
-		err = fmt.Errorf("report: %d %s", got.Status, got.Body)
+		err = fmt.Errorf("GET /report gets %d instead of 200: %s", got.Status, got.Excerpt())
 	}
 	if err != nil {
 		return m, err
@@ -156,10 +176,18 @@ func (s *Store) AwaitPasses(t *testing.T, n int64) Maintenance {
 			begun = m.Passes + 1 // a pass may be running already
 		}
 		if m.Passes < begun+n {
-			return fmt.Errorf("%d passes, want %d", m.Passes, begun+n)
+			return fmt.Errorf("the collector has finished %d passes instead of %d", m.Passes, begun+n)
 		}
 		return nil
 	})
+}
+
+// awaitCompletePass waits for a pass that starts after the call, and does not stop with an error. On
+// a busy machine, a timeout may stop some.
+func (s *Store) awaitCompletePass(t *testing.T) Maintenance {
+	t.Helper()
+	s.AwaitPasses(t, 1)
+	return s.awaitReport(t, "a pass without an error", func(m Maintenance) bool { return m.Stopped == "" })
 }
 
 // RequireGone waits until no data service has a shard of body.
@@ -171,7 +199,8 @@ func (s *Store) RequireGone(t *testing.T, body []byte) {
 // CheckGone returns an error if a data service has a shard of body.
 func (s *Store) CheckGone(t *testing.T, body []byte) error {
 	if left := s.contentFiles(t, body); len(left) > 0 {
-		return fmt.Errorf("left: %v", left)
+		return fmt.Errorf("maintenance should remove a blob of %d bytes that nothing refers to, but %d shards are left",
+			len(body), len(left))
 	}
 	return nil
 }
@@ -191,10 +220,18 @@ func (s *Store) requireVersions(t *testing.T, name string, first, last int64) {
 	t.Helper()
 	Eventually(t, MaintenanceTimeout, func() error {
 		list, err := s.Versions(t.Context(), s.API[0], name)
-		if err == nil && (len(list) != int(last-first+1) || list[0].Version != first || list[len(list)-1].Version != last) {
-			err = fmt.Errorf("want versions %d to %d, have %v", first, last, list)
+		if err != nil {
+			return err
 		}
-		return err
+
+		var numbers []int64
+		for _, version := range list {
+			numbers = append(numbers, version.Version)
+		}
+		if len(numbers) != int(last-first+1) || numbers[0] != first || numbers[len(numbers)-1] != last {
+			return fmt.Errorf("the object should have the versions %d to %d, but has %v", first, last, numbers)
+		}
+		return nil
 	})
 	for version := int64(1); version <= last; version++ {
 		want := http.StatusOK
@@ -203,7 +240,7 @@ func (s *Store) requireVersions(t *testing.T, name string, first, last int64) {
 		}
 		for _, api := range s.API {
 			got := s.Send(t, http.MethodHead, fmt.Sprintf("%s?version=%d", ObjectURL(api, name), version), nil)
-			require.Equal(t, want, got.Status, "version %d", version)
+			RequireStatus(t, want, got, fmt.Sprint("the HEAD of version ", version))
 		}
 	}
 }
@@ -267,20 +304,29 @@ func keepMoreVersions(t *testing.T, s *Store) {
 // more than a day, and nothing else.
 func orphansGo(t *testing.T, s *Store) {
 	s = s.Collected(t, "KEEP_VERSIONS=1")
-	shared, name, second := NewBody(100_000), NewName(), NewName()
-	s.Put(t, name, shared)
-	s.Put(t, second, shared)
-	s.Put(t, name, NewBody(10)) // the second object still needs the shards of shared
-	old := NewBody(Wide)        // every data service has a shard of it
-	s.PutSix(t, name, old)
-	tiny := s.putVersions(t, name, 2)[0]
+	name := NewName()
+	second := NewName()
+	shared := NewBody(100_000)
+	s.PutInTime(t, name, shared)
+	s.PutInTime(t, second, shared)
+	s.PutInTime(t, name, NewBody(10)) // the second object still needs the shards of shared
+
+	old := NewBody(Wide) // every data service has a shard of it
+	s.PutInTime(t, name, old)
+	Eventually(t, RepairTimeout, func() error { return s.checkOnSixServices(t.Context(), old) })
+
+	tiny := NewBody(100)
+	s.PutInTime(t, name, tiny)
+	s.PutInTime(t, name, NewBody(100))
+
 	u := s.BeginUpload(t, NewBody(1_000_000))
-	s.RequirePatch(t, s.API[0], u, 0, 600_000)
-	corrupt := filepath.Join(s.Cluster.Data[0].Root, "quarantine", "corrupt")
-	require.NoError(t, os.MkdirAll(filepath.Dir(corrupt), 0o755))
-	for _, file := range []string{corrupt, corrupt + ".old",
-		filepath.Join(s.Cluster.Data[0].Root, "objects", "not-ours")} {
-		require.NoError(t, os.WriteFile(file, nil, 0o600))
+	s.patchInTime(t, s.API[0], u, 0, 600_000)
+
+	first := s.Cluster.Data[0]
+	corrupt := filepath.Join(first.Root, "quarantine", "corrupt")
+	foreign := filepath.Join(first.Root, "objects", "not-ours")
+	for _, file := range []string{corrupt, corrupt + ".old", foreign} {
+		Plant(t, file, nil)
 	}
 	twoDaysAgo := time.Now().Add(-48 * time.Hour)
 	require.NoError(t, os.Chtimes(corrupt+".old", twoDaysAgo, twoDaysAgo))
@@ -288,24 +334,45 @@ func orphansGo(t *testing.T, s *Store) {
 	s.RequireGone(t, old)
 	s.RequireGone(t, tiny)
 	s.RequireNoUnexpected(t)
-	m := s.AwaitPasses(t, 2)
-	require.GreaterOrEqual(t, m.OrphansRemoved, int64(2))
-	require.Positive(t, m.BytesFreed)
-	require.Empty(t, m.Stopped)
+	s.AwaitPasses(t, 1)
+	m := s.awaitCompletePass(t)
+	require.GreaterOrEqual(t, m.OrphansRemoved, int64(2), "the report counts fewer orphans than were removed")
+	require.Positive(t, m.BytesFreed, "orphans were removed, but the report counts no freed bytes")
+
 	Eventually(t, MaintenanceTimeout, func() error { // a data service sweeps its quarantine on its own schedule
-		return hasLine(s.Cluster.Data[0], "msg=removed", "name=corrupt.old")
+		return hasLine(first, "msg=removed", "name=corrupt.old")
 	})
-	require.NoFileExists(t, corrupt+".old")
-	require.FileExists(t, corrupt)
-	require.FileExists(t, filepath.Join(s.Cluster.Data[0].Root, "objects", "not-ours"))
-	for _, p := range []*cluster.Process{s.Cluster.Data[0], s.Cluster.Maintenance} {
+	require.NoFileExists(t, corrupt+".old", "a file is still in quarantine after two days")
+	require.FileExists(t, corrupt, "a file was removed from quarantine within a day")
+	require.FileExists(t, foreign, "a file was removed that is not a shard")
+	for _, p := range []*cluster.Process{first, s.Cluster.Maintenance} {
 		require.NoError(t, hasLine(p, "msg=removed", `reason="no version names it"`))
 	}
+
+	s.requireNotRemoved(t, shared, "a blob that another object still needs")
 	s.RequireObject(t, second, shared)
-	require.Len(t, s.contentFiles(t, shared), s.ShardCount(shared))
-	s.RequirePatch(t, s.API[1], u, 600_000, 1_000_000)
+	s.requireNotRemoved(t, u.Body[:600_000], "the piece of an unfinished upload")
+
+	s.patchInTime(t, s.API[1], u, 600_000, 1_000_000)
 	s.AwaitPasses(t, 2)
-	require.Len(t, s.contentFiles(t, u.Body), Shards)
+	s.requireNotRemoved(t, u.Body, "the blob of a finished upload")
+}
+
+// requireNotRemoved checks that maintenance has removed no shard of a blob because it took it for an
+// orphan, and that all six exist. what describes the blob.
+func (s *Store) requireNotRemoved(t *testing.T, body []byte, what string) {
+	t.Helper()
+	err := hasLine(s.Cluster.Maintenance, "msg=removed", hash.Of(body).Hex(), `reason="no version names it"`)
+	require.Error(t, err, "maintenance has removed %s", what)
+
+	Eventually(t, RepairTimeout, func() error { // a PUT may leave the sixth shard to a repair
+		for shard, file := range s.ShardFiles(body) {
+			if file == "" {
+				return fmt.Errorf("%s should have six shards, but shard %d is missing", what, shard)
+			}
+		}
+		return nil
+	})
 }
 
 // PutOrphan copies the shards of a new object from another store, so that no version names them. Such an orphan

@@ -23,8 +23,12 @@ func (s *Store) RequireNoUnexpected(t *testing.T) {
 			Source struct{ First map[string]int64 } `json:"_source"`
 		}
 		got := s.Send(t, http.MethodGet, s.IndexURL()+"-maintenance/_doc/unexpected", nil)
-		if err := json.Unmarshal(got.Body, &saved); err != nil || len(saved.Source.First) > 0 {
-			return fmt.Errorf("unexpected orphans: %s", got.Body)
+		if err := json.Unmarshal(got.Body, &saved); err != nil {
+			return err
+		}
+		if n := len(saved.Source.First); n > 0 {
+			return fmt.Errorf("the collector takes %d blobs for unexpected orphans, instead of none: "+
+				"it has missed a version, a tombstone or the record of an upload", n)
 		}
 		return nil
 	})
@@ -101,10 +105,7 @@ func orphansAgeBetweenRuns(t *testing.T, s *Store) {
 	require.Len(t, s.contentFiles(t, orphan), Shards, "it is too young")
 	Eventually(t, MaintenanceTimeout, func() error { // a run may miss the heartbeat of a data service
 		once("1ms")
-		if left := s.contentFiles(t, orphan); len(left) > 0 {
-			return fmt.Errorf("left: %v", left)
-		}
-		return nil
+		return s.CheckGone(t, orphan)
 	})
 }
 

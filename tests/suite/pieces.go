@@ -22,8 +22,9 @@ import (
 // uploadTooLarge checks that an upload is refused as soon as it cannot fit into MaxPieces.
 func uploadTooLarge(t *testing.T, s *Store) {
 	requireRefused := func(got Answer) {
-		RequireError(t, http.StatusRequestEntityTooLarge, got)
-		require.Contains(t, string(got.Body), "at most 32768 pieces")
+		t.Helper()
+		RequireError(t, http.StatusRequestEntityTooLarge, got, "an upload that needs too many pieces")
+		require.Contains(t, string(got.Body), "at most 32768 pieces", "the error does not name the limit")
 	}
 	for _, size := range []int64{MaxPieces*MaxPiece + 1, 1<<63 - 1} {
 		header := tus("Upload-Length", strconv.FormatInt(size, 10))

@@ -3,8 +3,11 @@ package suite
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -42,21 +45,41 @@ func ranges(t *testing.T, s *Store) {
 			got := s.getRange(t, name, http.Header{"Range": {c.asked}})
 			if c.status == http.StatusRequestedRangeNotSatisfiable {
 				RequireError(t, c.status, got, "Range:", c.asked)
-				require.Equal(t, "bytes */1000000", got.Header.Get("Content-Range"))
+				requireResponseHeader(t, got, "Content-Range", "bytes */1000000")
 				return
 			}
 			require.Equal(t, c.status, got.Status, "Range: %s gets %d instead of %d", c.asked, got.Status, c.status)
 			require.True(t, bytes.Equal(body[c.from:c.to], got.Body),
 				"Range: %s does not get the bytes from %d to %d", c.asked, c.from, c.to-1)
-			require.Equal(t, fmt.Sprint(c.to-c.from), got.Header.Get("Content-Length"))
-			require.Equal(t, "bytes", got.Header.Get("Accept-Ranges"))
+			requireResponseHeader(t, got, "Content-Length", fmt.Sprint(c.to-c.from))
+			requireResponseHeader(t, got, "Accept-Ranges", "bytes")
 			want := ""
 			if c.status == http.StatusPartialContent {
 				want = fmt.Sprintf("bytes %d-%d/1000000", c.from, c.to-1)
 			}
-			require.Equal(t, want, got.Header.Get("Content-Range"))
+			requireResponseHeader(t, got, "Content-Range", want)
 		})
 	}
+}
+
+// requireResponseHeader checks a header of a response. An empty want means that it must be absent.
+func requireResponseHeader(t *testing.T, got Answer, name, want string) {
+	t.Helper()
+	value := got.Header.Get(name)
+	require.True(t, value == want, "the header %s of the response is %q instead of %q", name, value, want)
+}
+
+// describeRequest adds headers to the words for a request: "a GET with If-Match: * and Range: bytes=0-9".
+func describeRequest(request string, header http.Header) string {
+	var lines []string
+	for _, name := range slices.Sorted(maps.Keys(header)) {
+		lines = append(lines, name+": "+header.Get(name))
+	}
+
+	if len(lines) == 0 {
+		return request
+	}
+	return request + " with " + strings.Join(lines, " and ")
 }
 
 func (s *Store) getRange(t *testing.T, name string, header http.Header) Answer {
@@ -78,11 +101,11 @@ func rangeOfNothing(t *testing.T, s *Store) {
 	for _, asked := range []string{"bytes=0-", "bytes=-0", "bytes=0-0"} {
 		got := s.getRange(t, name, http.Header{"Range": {asked}})
 		RequireError(t, http.StatusRequestedRangeNotSatisfiable, got, "the range", asked, "of an empty object")
-		require.Equal(t, "bytes */0", got.Header.Get("Content-Range"))
+		requireResponseHeader(t, got, "Content-Range", "bytes */0")
 	}
 	got := s.getRange(t, name, http.Header{"Range": {"bytes=-5"}}) // the last 5 bytes, or all if there are fewer
 	require.Equal(t, http.StatusOK, got.Status, "the last bytes of an empty object are not the whole object")
-	require.Empty(t, got.Body)
+	require.Zero(t, len(got.Body), "the last bytes of an empty object are not empty")
 }
 
 // conditions sends conditional requests (RFC 9110, section 13). Clients use them for caching and to resume downloads.
@@ -111,16 +134,22 @@ func conditions(t *testing.T, s *Store) {
 		{http.Header{"If-Match": {`"another"`}, "If-None-Match": {etag}}, 412, -1},
 	} {
 		got := s.getRange(t, name, c.header)
-		require.Equal(t, c.status, got.Status, "a GET with %v gets %d instead of %d", c.header, got.Status, c.status)
+		request := describeRequest("a GET", c.header)
 		if c.size < 0 {
-			RequireError(t, c.status, got)
+			RequireError(t, c.status, got, request)
 			continue
 		}
-		require.Len(t, got.Body, c.size, "a GET with %v gets %d bytes instead of %d", c.header, len(got.Body), c.size)
-		require.Equal(t, etag, got.Header.Get("ETag"), c.header)
+		require.Equal(t, c.status, got.Status, "%s gets %d instead of %d", request, got.Status, c.status)
+		require.Equal(t, c.size, len(got.Body), "%s gets %d bytes instead of %d", request, len(got.Body), c.size)
+		requireResponseHeader(t, got, "ETag", etag)
+
+		headStatus := c.status
+		if c.status == http.StatusPartialContent { // HEAD ignores Range
+			headStatus = http.StatusOK
+		}
 		head := s.sendWith(t, http.MethodHead, name, c.header)
-		require.Equal(t, map[bool]int{true: 304, false: 200}[c.status == 304], head.Status, c.header)
-		require.Empty(t, head.Header.Get("Content-Range"), "HEAD ignores Range")
+		RequireStatus(t, headStatus, head, describeRequest("a HEAD", c.header))
+		requireResponseHeader(t, head, "Content-Range", "")
 	}
 }
 

@@ -45,7 +45,7 @@ func (ways Ways) threeDisksReplaced(t *testing.T, s *Store) {
 	if journaling().has(s.chapter) { // its segments must have survived too
 		s.rebuildIndex(t)
 	}
-	require.NoError(t, s.GetAll(t, stored))
+	require.NoError(t, s.GetAll(t, stored), "objects are lost, although the report allowed each change of a disk")
 }
 
 // oneOfSevenNeverReturns loses one of seven data services for good, and then replaces three disks. After DEAD_AGE the
@@ -455,8 +455,9 @@ func (s *Store) ReplaceDisk(t *testing.T, p *cluster.Process) {
 func (s *Store) RequireRedundant(t *testing.T) Maintenance {
 	t.Helper()
 	m := s.awaitReport(t, "redundancy", func(m Maintenance) bool { return m.Redundant })
-	require.NoError(t, s.checkApart(t), "%+v", m)
-	require.Zero(t, m.OnFive+m.OnFour+m.OnFewer+m.RepairSeconds, "%+v", m)
+	require.NoError(t, s.checkApart(t), "the report says redundant, but the disks do not agree")
+	require.Zero(t, m.OnFive+m.OnFour+m.OnFewer, "the report says redundant, but counts blobs that lack shards")
+	require.Zero(t, m.RepairSeconds, "the report says redundant, but estimates a time for repairs")
 	return m
 }
 
@@ -481,7 +482,7 @@ func (s *Store) awaitReport(t *testing.T, what string, shows func(m Maintenance)
 	t.Helper()
 	return s.AwaitMaintenance(t, func(m Maintenance) error {
 		if !shows(m) {
-			return fmt.Errorf("waiting for %s: %+v", what, m)
+			return fmt.Errorf("maintenance should report %s, but does not. %s", what, m.Summary())
 		}
 		return nil
 	})
@@ -493,8 +494,11 @@ func (s *Store) RequireGauges(t *testing.T, lines ...string) {
 	Eventually(t, MaintenanceTimeout, func() error {
 		page := string(s.Send(t, http.MethodGet, s.Cluster.Maintenance.URL()+"/metrics", nil).Body)
 		for _, line := range lines {
-			if !strings.Contains(page, "\ngostore_maintenance_"+line+"\n") {
-				return fmt.Errorf("no %s in:\n%s", line, page)
+			name, want, _ := strings.Cut("gostore_maintenance_"+line, " ")
+			_, rest, _ := strings.Cut(page, "\n"+name+" ")
+			got, _, _ := strings.Cut(rest, "\n")
+			if got != want {
+				return fmt.Errorf("the metric %s is %q instead of %q", name, got, want)
 			}
 		}
 		return nil
@@ -530,7 +534,8 @@ func (s *Store) checkApart(t *testing.T) error {
 			}
 		}
 		if n := s.shardCount(size); len(numbers) < n || len(disks) < n {
-			return fmt.Errorf("%d shards on %d disks: %v", len(numbers), len(disks), files)
+			return fmt.Errorf("blob %.8s has %d shards on %d disks, instead of %d on %d",
+				blobOf(files[0]), len(numbers), len(disks), n, n)
 		}
 	}
 	return nil

@@ -27,13 +27,10 @@ func scanRepairs(t *testing.T, s *Store) {
 	require.NoError(t, os.Remove(files[4]))
 	s.restartOnlyMaintenance(t)
 	s.RequireShards(t, body, contents)
-	m := s.AwaitMaintenance(t, func(m Maintenance) error {
-		if m.Corrupt < 1 || m.Missing < 1 || m.Repaired < 2 {
-			return fmt.Errorf("not counted: %+v", m)
-		}
-		return nil
+	m := s.awaitReport(t, "a corrupt shard, a missing one and their repair", func(m Maintenance) bool {
+		return m.Corrupt >= 1 && m.Missing >= 1 && m.Repaired >= 2
 	})
-	require.Empty(t, m.Lost)
+	require.Zero(t, len(m.Lost), "the report lists a blob as lost, although it was repaired")
 
 	empty := s.OwnerOf(t, files[0])
 	require.NoError(t, empty.Stop())
@@ -45,7 +42,10 @@ func scanRepairs(t *testing.T, s *Store) {
 	require.NoError(t, frozen.Freeze())
 	before := s.contentFiles(t, body)
 	s.AwaitScans(t, 2)
-	require.ElementsMatch(t, before, s.contentFiles(t, body))
+	after := s.contentFiles(t, body)
+	require.True(t, slices.Equal(before, after),
+		"the %d shard files of a blob should stay as they are while a data service is frozen, but have changed to %d",
+		len(before), len(after))
 	require.NoError(t, frozen.Resume())
 
 	s.Cluster.Maintenance.Kill()
@@ -63,7 +63,7 @@ func (s *Store) AwaitScans(t *testing.T, n int64) Maintenance {
 			begun = m.Scans + 1
 		}
 		if m.Scans < begun+n {
-			return fmt.Errorf("%d scans, want %d", m.Scans, begun+n)
+			return fmt.Errorf("maintenance has finished %d scans instead of %d", m.Scans, begun+n)
 		}
 		return nil
 	})

@@ -128,7 +128,7 @@ func storeOfChapter11(t *testing.T, s *Store) {
 	name, deleted, u := NewName(), NewName(), old.BeginUpload(t, newLargeBody())
 	old.RequirePatch(t, old.API[0], u, 0, len(u.Body))
 	bodies := old.putVersions(t, name, 3)
-	require.Equal(t, http.StatusNoContent, old.removeVersion(t, name, 1, nil))
+	old.requireRemoval(t, http.StatusNoContent, name, 1, nil)
 	old.Put(t, deleted, NewBody(10))
 	old.delete(t, deleted)
 	for _, p := range old.Cluster.All() {

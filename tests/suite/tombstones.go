@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,11 +27,13 @@ func tombstonesRemember(t *testing.T, s *Store) {
 	aborted := s.BeginUpload(t, NewBody(1000))
 	s.RequirePatch(t, s.API[0], aborted, 0, 600)
 	for _, u := range []Upload{large, aborted} {
-		require.Equal(t, http.StatusNoContent, s.SendWith(t, http.MethodDelete, s.API[1]+u.ID, tus(), nil).Status)
+		got := s.SendWith(t, http.MethodDelete, s.API[1]+u.ID, tus(), nil)
+		RequireStatus(t, http.StatusNoContent, got, "the DELETE of an upload")
 	}
 	s.AwaitDocuments(t, s.IndexURL()+"-uploads", "blob", 0)
 	record := s.AwaitDocuments(t, s.IndexURL()+"-uploads", "removedBlob", 1)[0]
-	require.Equal(t, entries(aborted.Body[:600])[0], record["removedBlob"])
+	require.Equal(t, entries(aborted.Body[:600])[0], record["removedBlob"],
+		"the record of an aborted upload does not list its piece as removed")
 	s.awaitRemovedBlobs(t, pieces...)
 
 	s.restartWith(t, s.Cluster.Data, "ORPHAN_AGE=100ms")
@@ -41,7 +45,7 @@ func tombstonesRemember(t *testing.T, s *Store) {
 	s.AwaitDocuments(t, s.IndexURL()+"-uploads", "upload", 8)
 	s.RestartMaintenance(t, "UPLOAD_AGE=1s")
 	s.AwaitDocuments(t, s.IndexURL()+"-uploads", "upload", 0)
-	require.Empty(t, s.AwaitPasses(t, 1).Stopped)
+	s.awaitCompletePass(t)
 }
 
 // entries returns blobs as a document lists them.
@@ -55,8 +59,14 @@ func entries(blobs ...[]byte) (list []any) {
 // awaitRemovedBlobs waits for the only tombstone with a list, which must be searchable and have these blobs.
 func (s *Store) awaitRemovedBlobs(t *testing.T, blobs ...[]byte) {
 	t.Helper()
-	require.Contains(t, string(s.Send(t, http.MethodGet, s.IndexURL(), nil).Body), `"removedBlobs":{"type":"keyword"}`)
-	require.Equal(t, entries(blobs...), s.AwaitDocuments(t, s.IndexURL(), "removedBlobs", 1)[0]["removedBlobs"])
+	mapping := string(s.Send(t, http.MethodGet, s.IndexURL(), nil).Body)
+	isSearchable := strings.Contains(mapping, `"removedBlobs":{"type":"keyword"}`)
+	require.True(t, isSearchable, "no search can find the blobs of a tombstone: removedBlobs is no keyword of the index")
+
+	tombstone := s.AwaitDocuments(t, s.IndexURL(), "removedBlobs", 1)[0]
+	listed, _ := tombstone["removedBlobs"].([]any) // anything else counts as empty
+	require.True(t, slices.Equal(entries(blobs...), listed),
+		"a tombstone should list the %d blobs of its version, but lists %d, or other ones", len(blobs), len(listed))
 }
 
 // uploadOfRemovedVersion repeats the last request of an upload after maintenance has removed its version. If that added
@@ -75,36 +85,40 @@ func uploadOfRemovedVersion(t *testing.T, s *Store) {
 	s.requireVersions(t, u.Name, 2, 2)
 }
 
-// removeVersion sends a DELETE for one version through the second API service, and returns the status.
-func (s *Store) removeVersion(t *testing.T, name string, version int, condition http.Header) int {
+// requireRemoval sends a DELETE for one version through the second API service. It must get status.
+func (s *Store) requireRemoval(t *testing.T, status int, name string, version int, condition http.Header) {
 	t.Helper()
 	url := fmt.Sprint(ObjectURL(s.API[1], name), "?version=", version)
-	return s.SendWith(t, http.MethodDelete, url, condition, nil).Status
+	got := s.SendWith(t, http.MethodDelete, url, condition, nil)
+	RequireStatus(t, status, got, describeRequest(fmt.Sprint("the DELETE of version ", version), condition))
 }
 
 // deleteVersion removes a delete marker, an old version, the newest and the last one. No number is used again.
 func deleteVersion(t *testing.T, s *Store) {
 	name, bodies := NewName(), [][]byte{NewBody(10), NewBody(10), NewBody(10)}
-	require.Equal(t, http.StatusNotFound, s.removeVersion(t, name, 1, nil))
+	s.requireRemoval(t, http.StatusNotFound, name, 1, nil)
 	for _, body := range bodies {
 		s.Put(t, name, body)
 	}
 	s.delete(t, name)
 	for _, step := range []struct{ remove, newest int }{{4, 3}, {2, 3}, {3, 1}} {
-		require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, step.remove, nil))
-		require.Equal(t, http.StatusNotFound, s.removeVersion(t, name, step.remove, nil))
+		s.requireRemoval(t, http.StatusNoContent, name, step.remove, nil)
+		s.requireRemoval(t, http.StatusNotFound, name, step.remove, nil)
 		for _, api := range s.API {
-			require.NoError(t, s.TryGet(t.Context(), api, name, bodies[step.newest-1]), "%+v", step)
+			err := s.TryGet(t.Context(), api, name, bodies[step.newest-1])
+			require.NoError(t, err, "after version %d is removed, a GET must return version %d", step.remove, step.newest)
 		}
 	}
-	require.Equal(t, http.StatusNotFound, s.removeVersion(t, name, 5, nil))
-	require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, 1, nil))
-	RequireError(t, http.StatusNotFound, s.Get(t, name))
-	RequireError(t, http.StatusNotFound, s.Send(t, http.MethodDelete, ObjectURL(s.API[0], name), nil))
+	s.requireRemoval(t, http.StatusNotFound, name, 5, nil)
+	s.requireRemoval(t, http.StatusNoContent, name, 1, nil)
+	RequireError(t, http.StatusNotFound, s.Get(t, name), "the GET of an object without versions")
+	got := s.Send(t, http.MethodDelete, ObjectURL(s.API[0], name), nil)
+	RequireError(t, http.StatusNotFound, got, "the DELETE of an object without versions")
+
 	s.Put(t, name, bodies[0])
 	left := s.versionsOf(t, name)
-	require.Len(t, left, 1)
-	require.EqualValues(t, 5, left[0].Version)
+	require.Equal(t, 1, len(left), "%d versions are listed, although all but one were removed", len(left))
+	require.EqualValues(t, 5, left[0].Version, "a PUT after four removed versions does not get the number 5")
 }
 
 // deleteVersionIf checks that a condition applies to the version in the request, not to the newest one.
@@ -117,9 +131,9 @@ func deleteVersionIf(t *testing.T, s *Store) {
 	}
 	conditions := []http.Header{{"If-Match": etags[1:]}, {"If-None-Match": etags[:1]}, {"If-None-Match": {"*"}}}
 	for _, unmet := range conditions {
-		require.Equal(t, http.StatusPreconditionFailed, s.removeVersion(t, name, 1, unmet), "%v", unmet)
+		s.requireRemoval(t, http.StatusPreconditionFailed, name, 1, unmet)
 	}
-	require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, 1, http.Header{"If-Match": etags[:1]}))
+	s.requireRemoval(t, http.StatusNoContent, name, 1, http.Header{"If-Match": etags[:1]})
 }
 
 // writesAfterTombstone removes the newest version before each write. A condition must see the version before the
@@ -130,16 +144,16 @@ func writesAfterTombstone(t *testing.T, s *Store) {
 	first := http.Header{"If-Match": {s.Get(t, u.Name).Header.Get("Etag")}}
 	s.Put(t, u.Name, NewBody(10))
 	for i, method := range []string{http.MethodPut, http.MethodDelete} {
-		require.Equal(t, http.StatusNoContent, s.removeVersion(t, u.Name, 2+i, nil))
+		s.requireRemoval(t, http.StatusNoContent, u.Name, 2+i, nil)
 		s.requireWrite(t, method, u.Name, http.Header{"If-None-Match": {"*"}}, false)
 		s.requireWrite(t, method, u.Name, first, true)
 	}
-	require.Equal(t, http.StatusNoContent, s.removeVersion(t, u.Name, 4, nil))
+	s.requireRemoval(t, http.StatusNoContent, u.Name, 4, nil)
 	s.RequirePatch(t, s.API[0], u, 0, len(u.Body))
 	s.RequireObject(t, u.Name, u.Body)
-	require.Equal(t, http.StatusNoContent, s.removeVersion(t, u.Name, 5, nil))
-	require.Equal(t, len(u.Body), s.Offset(t, s.API[0], u))
-	require.Len(t, s.versionsOf(t, u.Name), 1, "the upload has added its version again")
+	s.requireRemoval(t, http.StatusNoContent, u.Name, 5, nil)
+	s.requireOffset(t, s.API[0], u, len(u.Body), "after its version was removed")
+	require.Equal(t, 1, len(s.versionsOf(t, u.Name)), "the upload has added its version again")
 }
 
 // deleteLostVersion gives up a version whose pieces have no shard left. Its tombstone must list them.
@@ -153,7 +167,7 @@ func deleteLostVersion(t *testing.T, s *Store) {
 		}
 	}
 	RequireError(t, http.StatusServiceUnavailable, s.Get(t, u.Name))
-	require.Equal(t, http.StatusNoContent, s.removeVersion(t, u.Name, 1, nil))
+	s.requireRemoval(t, http.StatusNoContent, u.Name, 1, nil)
 	RequireError(t, http.StatusNotFound, s.Get(t, u.Name))
 	s.awaitRemovedBlobs(t, u.Body[:MaxPiece], u.Body[MaxPiece:])
 }

@@ -110,20 +110,20 @@ func (s *Store) hurry(t *testing.T) {
 // redundant, so it must not say that until another disk has the shard, even if no scan finds the file again.
 func damageIsRemembered(t *testing.T, s *Store) {
 	s = s.paused(t)
-	readOnly, body := s.Cluster.Data[0], NewBody(Wide)
-	_, files, _ := s.PutShards(t, body)
-	flip(t, s.fileOn(t, readOnly, files), 100)
+	_, files, _ := s.PutShards(t, NewBody(Wide))
+	flip(t, files[0], 100)
+	readOnly := s.OwnerOf(t, files[0])
 	RestartReadOnly(t, readOnly)
 
 	s.restartOnlyMaintenance(t, "ORPHAN_AGE=200ms", "SCAN_INTERVAL=200ms")
 	m := s.awaitReport(t, "the corrupt file", func(m Maintenance) bool { return m.Corrupt > 0 })
-	require.False(t, m.Redundant, "a scan has found a corrupt file")
-	require.False(t, s.awaitCounts(t, 2).Redundant, "a count has forgotten the corrupt file")
+	require.False(t, m.Redundant, "the report says redundant, although a scan has found a corrupt file")
+	require.False(t, s.awaitCounts(t, 2).Redundant, "the report says redundant: a count has forgotten the corrupt file")
 
 	s.restartOnlyMaintenance(t, "SCAN_INTERVAL=1h")
 	m = s.awaitCounts(t, 2)
-	require.False(t, m.Redundant, "a restart has forgotten the corrupt file")
-	require.EqualValues(t, 1, m.Corrupt)
+	require.False(t, m.Redundant, "the report says redundant: a restart has forgotten the corrupt file")
+	require.EqualValues(t, 1, m.Corrupt, "the report counts one corrupt file %d times", m.Corrupt)
 	s.RequireGauges(t, "redundant 0")
 
 	readOnly.Kill()
@@ -132,7 +132,8 @@ func damageIsRemembered(t *testing.T, s *Store) {
 	t.Cleanup(seventh.Kill) // before its port is released
 	s.restartOnlyMaintenance(t, "DEAD_AGE=1ms")
 	s.awaitReport(t, "redundancy", func(m Maintenance) bool { return m.Redundant })
-	require.Len(t, s.hashesIn(t, seventh), 1)
+	rebuilt := len(s.hashesIn(t, seventh))
+	require.Equal(t, 1, rebuilt, "the report says redundant, but the new disk has %d shards instead of one", rebuilt)
 }
 
 // corruptOnReadOnlyDisk corrupts shards on a disk that can neither replace nor quarantine them. They must not count,
@@ -335,7 +336,7 @@ func lostObjectIsGivenUp(t *testing.T, s *Store) {
 	require.ElementsMatch(t, files[3:], s.contentFiles(t, body))
 	RequireError(t, http.StatusServiceUnavailable, s.Get(t, name))
 
-	require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, 2, nil))
+	s.requireRemoval(t, http.StatusNoContent, name, 2, nil)
 	s.RequireGone(t, body)
 	m = s.RequireRedundant(t)
 	require.Empty(t, m.Lost)
@@ -356,7 +357,7 @@ func rollbackRemovesNothing(t *testing.T, s *Store) {
 	for _, body := range bodies {
 		s.PutSix(t, name, body)
 	}
-	require.Equal(t, http.StatusNoContent, s.removeVersion(t, name, 1, nil)) // an orphan that a deletion explains
+	s.requireRemoval(t, http.StatusNoContent, name, 1, nil) // an orphan that a deletion explains
 	forgotten, restoreCounter := s.rollBack(t)
 	for range 3 { // now there are more versions than ever
 		s.PutShards(t, NewBody(Wide))

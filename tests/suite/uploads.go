@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -49,9 +50,9 @@ func (s *Store) BeginUpload(t *testing.T, body []byte, more ...string) Upload {
 	}
 	got, err := s.DoWith(t.Context(), http.MethodPost, ObjectURL(s.API[0], name), header, nil)
 	require.NoError(t, err)
-	require.Equal(t, http.StatusCreated, got.Status, "%s", got.Body)
-	require.Equal(t, "1.0.0", got.Header.Get("Tus-Resumable"))
-	require.Regexp(t, "^/uploads/[0-9a-f]{64}$", got.Header.Get("Location"))
+	RequireStatus(t, http.StatusCreated, got, "the POST that starts an upload")
+	requireResponseHeader(t, got, "Tus-Resumable", "1.0.0")
+	require.Regexp(t, "^/uploads/[0-9a-f]{64}$", got.Header.Get("Location"), "Location is not the path of an upload")
 	return Upload{got.Header.Get("Location"), name, body}
 }
 
@@ -61,6 +62,13 @@ func (s *Store) Offset(t *testing.T, api string, u Upload) int {
 	offset, err := u.offsetIn(t, s.head(t, api, u))
 	require.NoError(t, err)
 	return offset
+}
+
+// requireOffset checks the offset of an upload. when ends the message of a failure.
+func (s *Store) requireOffset(t *testing.T, api string, u Upload, want int, when string) {
+	t.Helper()
+	offset := s.Offset(t, api, u)
+	require.Equal(t, want, offset, "the upload has the offset %d instead of %d %s", offset, want, when)
 }
 
 // head sends a HEAD request for an upload. It repeats the request while the upload is locked (423), as clients do.
@@ -80,7 +88,7 @@ func (s *Store) eventuallyFree(t *testing.T, send func() Answer) {
 	t.Helper()
 	Eventually(t, 2*recoveryTimeout, func() error {
 		if got := send(); got.Status == http.StatusLocked {
-			return fmt.Errorf("status 423: %s", got.Body)
+			return fmt.Errorf("the upload stays locked (423): %s", got.Excerpt())
 		}
 		return nil
 	})
@@ -99,12 +107,13 @@ func (s *Store) TryOffset(t *testing.T, api string, u Upload) (int, error) {
 func (u Upload) offsetIn(t *testing.T, got Answer) (int, error) {
 	t.Helper()
 	if got.Status != http.StatusOK {
-		require.Equal(t, http.StatusLocked, got.Status, "what tus clients take for: try again")
-		return 0, fmt.Errorf("status %d", got.Status)
+		require.Equal(t, http.StatusLocked, got.Status,
+			"the HEAD of an upload gets %d instead of 200, or 423, after which tus clients try again", got.Status)
+		return 0, errors.New("the upload is locked (423)")
 	}
-	require.Equal(t, "no-store", got.Header.Get("Cache-Control"))
-	require.Equal(t, strconv.Itoa(len(u.Body)), got.Header.Get("Upload-Length"))
-	require.NotEmpty(t, got.Header.Get("Upload-Expires"))
+	requireResponseHeader(t, got, "Cache-Control", "no-store")
+	requireResponseHeader(t, got, "Upload-Length", strconv.Itoa(len(u.Body)))
+	require.NotEmpty(t, got.Header.Get("Upload-Expires"), "the HEAD of an upload does not say when it expires")
 	return strconv.Atoi(got.Header.Get("Upload-Offset"))
 }
 
@@ -138,8 +147,8 @@ func (s *Store) RequireUploaded(t *testing.T, u Upload) {
 	require.NoError(t, err, "all bytes of an upload were sent, but the object cannot be read: %v", err)
 
 	versions := s.versionsOf(t, u.Name)
-	require.Len(t, versions, 1, "one upload has added %d versions", len(versions))
-	require.Equal(t, len(u.Body), s.Offset(t, s.API[0], u), "the last answer may be asked for again")
+	require.Equal(t, 1, len(versions), "one upload has added %d versions", len(versions))
+	s.requireOffset(t, s.API[0], u, len(u.Body), "after it is complete")
 }
 
 // BreakOff announces the rest of the upload in a PATCH, but sends only the byte range [from, to) of it.
@@ -162,7 +171,7 @@ func (s *Store) AwaitOffset(t *testing.T, api string, u Upload, least int) {
 		Eventually(t, 2*recoveryTimeout, func() error {
 			at, err := s.TryOffset(t, api, u)
 			if err != nil || at <= reached {
-				return cmp.Or(err, fmt.Errorf("offset %d, want %d", at, least))
+				return cmp.Or(err, fmt.Errorf("the offset of the upload stays at %d, but should reach %d", at, least))
 			}
 			reached = at
 			return nil
@@ -230,8 +239,9 @@ func piecesAreRecorded(t *testing.T, s *Store) {
 		}
 		require.NoError(t, json.Unmarshal(got.Body, &record))
 
-		want := piece{Offset: from, Before: number - 1, Count: number}
-		require.Equal(t, want, record.Piece, "record %d has %+v instead of %+v", number, record.Piece, want)
+		require.Equal(t, from, record.Piece.Offset, "the Offset in record %d is not where its piece begins", number)
+		require.Equal(t, number-1, record.Piece.Before, "Before in record %d is not the previous piece's record", number)
+		require.Equal(t, number, record.Piece.Count, "the Count in record %d is not the number of pieces", number)
 		from = to
 	}
 }
@@ -274,8 +284,8 @@ func uploadInOneRequest(t *testing.T, s *Store) {
 			"application/offset+octet-stream")
 		got, err := s.DoWith(t.Context(), http.MethodPost, ObjectURL(s.API[0], name), header, body[:sent])
 		require.NoError(t, err)
-		require.Equal(t, http.StatusCreated, got.Status, "%s", got.Body)
-		require.Equal(t, strconv.Itoa(sent), got.Header.Get("Upload-Offset"))
+		RequireStatus(t, http.StatusCreated, got, "a POST with bytes of the upload")
+		requireResponseHeader(t, got, "Upload-Offset", strconv.Itoa(sent))
 	}
 	s.RequireObject(t, name, body)
 }
@@ -285,11 +295,11 @@ func uploadWithMetadata(t *testing.T, s *Store) {
 	metadata := "filename " + encode("世界.txt") + ", filetype " + encode("text/plain; charset=utf-8") + ",empty"
 	u := s.BeginUpload(t, s.NewBody(10), "Upload-Metadata", metadata)
 	head := s.head(t, s.API[1], u)
-	require.Equal(t, metadata, head.Header.Get("Upload-Metadata"))
+	requireResponseHeader(t, head, "Upload-Metadata", metadata)
 	s.RequirePatch(t, s.API[0], u, 0, 10)
 	got := s.Get(t, u.Name)
-	require.Equal(t, "世界.txt", got.Header.Get("X-Object-Meta-Filename"))
-	require.Equal(t, "text/plain; charset=utf-8", got.Header.Get("Content-Type"))
+	requireResponseHeader(t, got, "X-Object-Meta-Filename", "世界.txt")
+	requireResponseHeader(t, got, "Content-Type", "text/plain; charset=utf-8")
 }
 
 // badUploadRequests sends invalid requests. Each must be refused and change nothing.
@@ -336,18 +346,19 @@ func badUploadRequests(t *testing.T, s *Store) {
 	} {
 		got, err := s.DoWith(t.Context(), c.method, s.API[0]+c.path, c.header, s.NewBody(c.size))
 		require.NoError(t, err)
-		RequireError(t, c.status, got)
+		request := describeRequest(fmt.Sprintf("a %s of %d bytes to %s", c.method, c.size, c.path), c.header)
+		RequireError(t, c.status, got, request)
 		if c.status == http.StatusConflict {
-			require.Equal(t, "50000", got.Header.Get("Upload-Offset"))
+			requireResponseHeader(t, got, "Upload-Offset", "50000")
 		}
 		if c.status == http.StatusPreconditionFailed {
-			require.Equal(t, "1.0.0", got.Header.Get("Tus-Version"))
+			requireResponseHeader(t, got, "Tus-Version", "1.0.0")
 		}
-		require.Equal(t, 50_000, s.Offset(t, s.API[1], u))
+		s.requireOffset(t, s.API[1], u, 50_000, "after "+request)
 	}
 	head, err := s.DoWith(t.Context(), http.MethodHead, s.API[0]+unknown, tus(), nil)
 	require.NoError(t, err)
-	require.Equal(t, http.StatusNotFound, head.Status)
+	RequireStatus(t, http.StatusNotFound, head, "the HEAD of an unknown upload")
 	s.RequirePatch(t, s.API[0], u, 50_000, 100_000)
 	s.RequireUploaded(t, u)
 }
@@ -356,10 +367,10 @@ func uploadOptions(t *testing.T, s *Store) {
 	for _, path := range []string{"/objects/x", "/uploads/x", "/uploads"} {
 		got, err := s.DoWith(t.Context(), http.MethodOptions, s.API[0]+path, http.Header{}, nil)
 		require.NoError(t, err)
-		require.Equal(t, http.StatusNoContent, got.Status)
-		require.Equal(t, "1.0.0", got.Header.Get("Tus-Version"))
-		require.Equal(t, "creation,creation-with-upload,expiration,termination", got.Header.Get("Tus-Extension"))
-		require.Equal(t, strconv.Itoa(MaxPieces*MaxPiece), got.Header.Get("Tus-Max-Size"))
+		RequireStatus(t, http.StatusNoContent, got, "OPTIONS", path)
+		requireResponseHeader(t, got, "Tus-Version", "1.0.0")
+		requireResponseHeader(t, got, "Tus-Extension", "creation,creation-with-upload,expiration,termination")
+		requireResponseHeader(t, got, "Tus-Max-Size", strconv.Itoa(MaxPieces*MaxPiece))
 	}
 }
 
@@ -369,7 +380,7 @@ func uploadWithoutAnswer(t *testing.T, s *Store) {
 	for _, size := range []int{1000, 2_000_000} {
 		u := s.BeginUpload(t, s.NewBody(size), "X-Forwarded-Host", "evil.example", "X-Forwarded-Proto", "gopher")
 		s.BreakOff(t, s.API[0], u, 0, size)
-		require.Equal(t, size, s.Offset(t, s.API[1], u))
+		s.requireOffset(t, s.API[1], u, size, "after a client has left without the last response")
 		s.RequirePatch(t, s.API[1], u, size, size) // the client repeats its last request
 		s.RequireUploaded(t, u)
 	}
@@ -397,14 +408,14 @@ func uploadOfWrongContent(t *testing.T, s *Store) {
 	u.Body[650_000] ^= 1
 	got := s.Patch(t, s.API[0], u, 600_000, 700_000)
 	RequireError(t, http.StatusBadRequest, got, "the last PATCH of an upload with the wrong hash")
-	require.Equal(t, http.StatusNotFound, s.Get(t, u.Name).Status)
+	RequireStatus(t, http.StatusNotFound, s.Get(t, u.Name), "the GET after an upload with the wrong hash")
 	s.requireGone(t, u)
 }
 
 func (s *Store) requireGone(t *testing.T, u Upload) {
 	t.Helper()
 	head := s.head(t, s.API[1], u)
-	require.Equal(t, http.StatusNotFound, head.Status)
+	RequireStatus(t, http.StatusNotFound, head, "the HEAD of an upload that has ended")
 }
 
 // uploadTerminated deletes an unfinished upload. HEAD and PATCH must then return 404.
@@ -413,9 +424,9 @@ func uploadTerminated(t *testing.T, s *Store) {
 	s.RequirePatch(t, s.API[0], u, 0, 600_000)
 	got, err := s.DoWith(t.Context(), http.MethodDelete, s.API[1]+u.ID, tus(), nil)
 	require.NoError(t, err)
-	require.Equal(t, http.StatusNoContent, got.Status, "%s", got.Body)
+	RequireStatus(t, http.StatusNoContent, got, "the DELETE of an upload")
 	s.requireGone(t, u)
-	require.Equal(t, http.StatusNotFound, s.Patch(t, s.API[0], u, 600_000, 700_000).Status)
+	RequireStatus(t, http.StatusNotFound, s.Patch(t, s.API[0], u, 600_000, 700_000), "a PATCH of a deleted upload")
 }
 
 // uploadOfStoredContent uploads an object that is already stored. The store must still ask for the body, but keep its
@@ -424,10 +435,10 @@ func uploadOfStoredContent(t *testing.T, s *Store) {
 	body := s.NewBody(100_000)
 	_, files, contents := s.PutShards(t, body)
 	u := s.BeginUpload(t, body)
-	require.Zero(t, s.Offset(t, s.API[0], u))
+	s.requireOffset(t, s.API[0], u, 0, "before any byte of a stored body was sent")
 	s.RequirePatch(t, s.API[0], u, 0, len(body))
 	s.RequireUploaded(t, u)
-	require.Equal(t, files, s.ShardFiles(body))
+	require.True(t, files == s.ShardFiles(body), "an upload has stored the shards of a stored object again")
 	require.NoError(t, s.checkShardFiles(body, contents), "an upload has changed the shards of a stored object")
 }
 
@@ -447,10 +458,11 @@ func twoPatchesAtOnce(t *testing.T, s *Store) {
 		}
 		require.NoError(t, sending.Wait())
 		winner := slices.IndexFunc(answers, func(got Answer) bool { return got.Status == http.StatusNoContent })
-		require.GreaterOrEqual(t, winner, 0)
+		require.GreaterOrEqual(t, winner, 0, "one of two PATCH requests at the same offset must win, but they get %d and %d",
+			answers[0].Status, answers[1].Status)
 		loser := answers[1-winner]
 		RequireError(t, http.StatusConflict, loser, "the second of two PATCH requests at the same offset")
-		require.NotEmpty(t, loser.Header.Get("Upload-Offset"))
+		require.NotEmpty(t, loser.Header.Get("Upload-Offset"), "the 409 does not say where to continue")
 		s.RequireUploaded(t, uploads[winner])
 	}
 }
@@ -466,8 +478,9 @@ func oldConnectionLoses(t *testing.T, s *Store) {
 	s.AwaitOffset(t, s.API[1], u, MaxPiece)
 
 	s.RequirePatch(t, s.API[1], u, MaxPiece, MaxPiece+1000)
-	require.Contains(t, []int{http.StatusConflict, http.StatusRequestTimeout, 0}, old.finish().Status,
-		"the old connection was allowed to append after a new one had continued the upload")
+	status := old.finish().Status // 0 if the server has closed the connection
+	hasLost := slices.Contains([]int{http.StatusConflict, http.StatusRequestTimeout, 0}, status)
+	require.True(t, hasLost, "the old connection was allowed to append after a new one had continued the upload")
 
 	s.RequirePatch(t, s.API[0], u, MaxPiece+1000, len(u.Body))
 	s.RequireUploaded(t, u)
@@ -482,7 +495,7 @@ func uploadWithoutDigest(t *testing.T, s *Store) {
 			s.RequirePatch(t, s.API[1], u, size/2, size)
 		}
 		s.RequireUploaded(t, u)
-		require.Equal(t, digest(u.Body), s.Get(t, u.Name).Header.Get("Digest"))
+		requireResponseHeader(t, s.Get(t, u.Name), "Digest", digest(u.Body))
 	}
 }
 
@@ -546,9 +559,9 @@ func methodOverride(t *testing.T, s *Store) {
 		header.Set("X-HTTP-Method-Override", method)
 		return s.SendWith(t, http.MethodPost, s.API[0]+u.ID, header, body)
 	}
-	require.Equal(t, http.StatusNoContent, send("PATCH", PatchHeader(0), u.Body[:600]).Status)
-	require.Equal(t, "600", send("HEAD", tus(), nil).Header.Get("Upload-Offset"))
-	require.Equal(t, http.StatusNoContent, send("DELETE", tus(), nil).Status)
+	RequireStatus(t, http.StatusNoContent, send("PATCH", PatchHeader(0), u.Body[:600]), "a POST that stands for PATCH")
+	requireResponseHeader(t, send("HEAD", tus(), nil), "Upload-Offset", "600")
+	RequireStatus(t, http.StatusNoContent, send("DELETE", tus(), nil), "a POST that stands for DELETE")
 	s.requireGone(t, u)
 }
 
