@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -95,4 +97,83 @@ func (s *Store) patchOrConfirm(t *testing.T, api string, u Upload, from, to int)
 		return s.Patch(t, api, u, to, to)
 	}
 	return got
+}
+
+// writesNeedLeases makes every lease end as it begins. Then no write may add a version or a record,
+// because maintenance could have removed its blob. Storing a shard protects it too, so a write that
+// takes no lease works as long as it is quick.
+func writesNeedLeases(t *testing.T, s *Store) {
+	s, set := s.Interfere(t)
+	stored := NewBody(1000)
+	s.Put(t, NewName(), stored)
+	_, files, _ := s.PutShards(t, NewBody(1000))
+
+	begun := s.BeginUpload(t, NewBody(2000))
+	complete := s.BeginUpload(t, NewBody(1000))
+	LeaseWithoutVersion(t, set, complete.Name, func() { s.patchOrConfirm(t, s.API[0], complete, 0, 1000) })
+	set(nil)
+
+	s.restartWith(t, s.Cluster.Data, "ORPHAN_AGE=1ns")
+	s.requireLeaseCounts(t, files[0])
+
+	// Later chapters lease a small body in the request that stores it, and a large one afterwards.
+	s.requirePutTooLate(t, "a PUT of a small body", NewBody(1000))
+	s.requirePutTooLate(t, "a PUT of a large body", newLargeBody())
+	s.requirePutTooLate(t, "a PUT of a body that is already stored", stored)
+
+	requireTooLate(t, "a PATCH that adds a piece", func() Answer { return s.Patch(t, s.API[0], begun, 0, 1000) })
+	require.Zero(t, s.Offset(t, s.API[0], begun), "a PATCH has moved the offset after its lease had ended")
+
+	requireTooLate(t, "a PATCH that adds the version", func() Answer { return s.Patch(t, s.API[0], complete, 1000, 1000) })
+	RequireStatus(t, http.StatusNotFound, s.Get(t, complete.Name), "the GET after an upload whose lease had ended")
+}
+
+// requireLeaseCounts plays a collector that decides to remove a shard just before a write leases
+// it. The data service must refuse, and accept a later decision, because its leases end immediately.
+func (s *Store) requireLeaseCounts(t *testing.T, file string) {
+	t.Helper()
+	base := s.OwnerOf(t, file).URL() + "/maintenance/"
+	shard := filepath.Base(file)
+	ourStore := http.Header{"Gostore-Store": {s.Cluster.StoreID()}}
+
+	decide := func() string {
+		clock := s.Send(t, http.MethodGet, base+"clock", nil)
+		RequireStatus(t, http.StatusOK, clock, "reading the clock of a data service")
+		return base + shard + "?decided=" + url.QueryEscape(string(clock.Body))
+	}
+
+	removal := decide()
+	leased := s.Send(t, http.MethodPost, base, []byte(shard))
+	require.Equal(t, shard, leased.Excerpt(), "a data service does not lease a shard that it has")
+
+	got := s.SendWith(t, http.MethodDelete, removal, ourStore, nil)
+	RequireStatus(t, http.StatusConflict, got, "the removal of a shard that was leased after the collector's decision")
+
+	got = s.SendWith(t, http.MethodDelete, decide(), ourStore, nil)
+	RequireStatus(t, http.StatusOK, got, "the removal of a shard whose lease has ended")
+}
+
+// requirePutTooLate checks that a PUT is refused because its lease has ended, and adds no version.
+func (s *Store) requirePutTooLate(t *testing.T, request string, body []byte) {
+	t.Helper()
+	name := NewName()
+	requireTooLate(t, request, func() Answer { return s.Send(t, http.MethodPut, ObjectURL(s.API[0], name), body) })
+	RequireStatus(t, http.StatusNotFound, s.Get(t, name), "the GET after", request, "whose lease had ended")
+}
+
+// requireTooLate checks that a write is refused because its lease has ended. It repeats the write
+// after any other 503, which a data service that has just started may cause.
+func requireTooLate(t *testing.T, request string, send func() Answer) {
+	t.Helper()
+	Eventually(t, MaintenanceTimeout, func() error {
+		got := send()
+		require.Equal(t, http.StatusServiceUnavailable, got.Status,
+			"%s gets %d instead of 503, although every lease ends immediately: it takes no lease, or ignores its end",
+			request, got.Status)
+
+		if !strings.Contains(got.Excerpt(), "in time") {
+			return fmt.Errorf("%s should be refused because its lease has ended, but gets: %s", request, got.Excerpt())
+		}
+		return nil
+	})
 }

@@ -168,7 +168,7 @@ func promises() map[int][]promise {
 				"OrphansGo",
 			}},
 			{"A blob with a lease is not removed.", []string{
-				"LeasedContentStays",
+				"LeasedContentStays", "WritesNeedLeases",
 				// Also TestUseAfterDecision, TestLeaseEnds and TestClocksComeFirst.
 			}},
 			{"A removed version leaves a tombstone, which explains its orphans.", []string{

@@ -313,6 +313,7 @@ func maintenanceTests() []Test {
 		{"UnexpectedOrphansStay", maintaining(), unexpectedOrphansStay, Exclusive},
 		{"OrphansAgeBetweenRuns", maintaining(), orphansAgeBetweenRuns, Exclusive},
 		{"OrphansGo", maintaining(), orphansGo, Exclusive},
+		{"WritesNeedLeases", maintaining(), writesNeedLeases, Exclusive},
 		{"ScanRepairs", maintaining(), scanRepairs, Exclusive},
 		{"ScanReportsLost", maintaining(), scanReportsLost, Exclusive},
 		{"ScanRate", maintaining(), scanRate, Exclusive},
