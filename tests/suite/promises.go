@@ -289,10 +289,10 @@ func promises() map[int][]promise {
 				tests: []string{"OrphansGo"},
 			},
 			{
-				en: "A blob with a lease is not removed.",
-				zh: "有租约的内容不会被删除。",
+				en: "A write leases its blob, and a blob with a lease is not removed.",
+				zh: "写入时先申请租约，有租约的内容不会被删除。",
 				tests: []string{
-					"LeasedContentStays",
+					"LeasedContentStays", "WritesNeedLeases",
 					// Also TestUseAfterDecision, TestLeaseEnds and TestClocksComeFirst.
 				},
 			},
