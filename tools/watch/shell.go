@@ -87,7 +87,8 @@ func (p *Page) command(hash, number string) (command, string, error) {
 }
 
 // typeIn types a command into the shell and returns when it has ended. Meanwhile, show receives the output.
-func (p *Page) typeIn(ctx context.Context, c command, language string, show func(lines string)) (done result, err error) {
+func (p *Page) typeIn(ctx context.Context, c command, language string,
+	show func(lines string)) (done result, err error) {
 	s := &p.shell
 	if s.terminal == nil {
 		s.names = console.Names{}
