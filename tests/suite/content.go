@@ -246,7 +246,7 @@ func (s *Store) requireQuarantined(t *testing.T, what string, body []byte, damag
 
 // uploadInTwoPhases sends a data service uploads that are too short, too long, dropped or unknown.
 // None of them may be stored. A complete upload must become visible with its commit, and not
-// before. An API service must drop an upload that it cannot complete.
+// before.
 func uploadInTwoPhases(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	dataURL := s.Cluster.Data[0].URL()
@@ -273,14 +273,12 @@ func uploadInTwoPhases(t *testing.T, s *Store) {
 	s.RequireFiles(t, 1, body[:prefixLen])
 	got = s.Send(t, http.MethodGet, dataURL+"/objects/"+hash.Of(body).Hex(), nil)
 	require.True(t, bytes.Equal(body, got.Body), "the data service does not return the bytes that were uploaded")
-
-	s.requireRefusedUploadIsDropped(t)
 }
 
-// requireRefusedUploadIsDropped puts a proxy in front of each data service, which refuses every
-// PATCH. A data service drops an upload whose PATCH breaks off, but here only the API service knows
-// that the upload has failed.
-func (s *Store) requireRefusedUploadIsDropped(t *testing.T) {
+// refusedUploadIsDropped checks that an API service drops an upload that it cannot complete. A data
+// service does that by itself if a PATCH breaks off. So a proxy in front of each refuses every
+// PATCH, and only the API service knows that the upload has failed.
+func refusedUploadIsDropped(t *testing.T, s *Store) {
 	var refused sync.Map // the paths of the uploads
 	var dropped atomic.Bool
 	refusePatch := func(r *http.Request, _ string) (int, string) {

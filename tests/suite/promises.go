@@ -150,9 +150,11 @@ func promises() map[int][]promise {
 		},
 		4: {
 			{
-				en:    "Nothing is stored before it is verified, or acknowledged before it is stored.",
-				zh:    "内容先校验再存储，存好了才确认。",
-				tests: []string{"WrongBody", "UploadInTwoPhases", "FailedCommit", "APIServiceKilledInMidPut"},
+				en: "Nothing is stored before it is verified, or acknowledged before it is stored.",
+				zh: "内容先校验再存储，存好了才确认。",
+				tests: []string{
+					"WrongBody", "UploadInTwoPhases", "RefusedUploadIsDropped", "FailedCommit", "APIServiceKilledInMidPut",
+				},
 			},
 			{
 				en:    "Equal content is stored once.",

@@ -223,6 +223,7 @@ func contentTests() []Test {
 		{"PutRepairsCorruptFile", storedOnce(), putRepairsCorruptFile, Shared},
 		{"CorruptFile", quarantine(), corruptFile, Shared},
 		{"UploadInTwoPhases", twoPhases(), uploadInTwoPhases, Shared},
+		{"RefusedUploadIsDropped", twoPhases(), refusedUploadIsDropped, Shared},
 	}
 }
 
