@@ -199,7 +199,7 @@ func doubtRemovesNothing(t *testing.T, s *suite.Store) {
 	bodies := map[string][]byte{}
 	for range 30 {
 		name, body := suite.NewName(), suite.NewBody(suite.Wide)
-		s.Put(t, name, body)
+		s.PutInTime(t, name, body)
 		bodies[name] = body
 	}
 	s.AwaitPasses(t, 1)
