@@ -166,9 +166,9 @@ func conflictIfInUse(err error) error {
 }
 
 // SweepQuarantine removes files that were quarantined more than a day ago, now and after each
-// interval, until ctx is done.
+// interval, but at most once a second, until ctx is done.
 func SweepQuarantine(ctx context.Context, store *store.Store, interval time.Duration, log *slog.Logger) {
-	ticker := time.NewTicker(interval)
+	ticker := time.NewTicker(max(interval, time.Second))
 	defer ticker.Stop()
 
 	for ctx.Err() == nil {
