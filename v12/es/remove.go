@@ -15,7 +15,7 @@ import (
 const maxBulkBytes = 1 << 20
 
 // tombstone replaces a removed version under the same ID. So no number is used twice, and Latest
-// finds no gap. A tombstone has no name and no blobs, so searches skip it.
+// finds no gap. It lacks the fields "name" and "blobs", so searches for versions skip it.
 type tombstone struct {
 	Version int64  `json:"version"`
 	Removed bool   `json:"removed"`

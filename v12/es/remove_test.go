@@ -113,6 +113,7 @@ func TestTombstoneListsItsBlobs(t *testing.T) {
 	require.NoError(t, c.RemoveVersions(ctx, version))
 	require.NoError(t, c.RemoveVersions(ctx, version), "once more")
 	require.Equal(t, sizesOf("a", "b"), removed(t, c, "a", "b", "unknown"))
+	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/large_1", ""), `"removedPieces":2`)
 	requireBlobs(t, c, version, large.Blobs...) // for a GET that has just found the version
 
 	s.send(t, http.MethodPut, "/@/_doc/large_1", `{"version":1,"removed":true}`)

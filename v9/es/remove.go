@@ -15,7 +15,7 @@ import (
 const maxBulkBytes = 1 << 20
 
 // tombstone replaces a removed version under the same ID. So no number is used twice, and Latest
-// finds no gap. A tombstone has no name and no blobs, so searches skip it.
+// finds no gap. It lacks the fields "name" and "blobs", so searches for versions skip it.
 type tombstone struct {
 	Version int64  `json:"version"`
 	Removed bool   `json:"removed"`
@@ -25,6 +25,9 @@ type tombstone struct {
 	// They stay forever. Only chapter 12 reads the time, to drop the lists of old tombstones.
 	RemovedBlobs []Blob `json:"removedBlobs,omitempty"`
 	RemovedAt    int64  `json:"removedAt,omitempty"` // milliseconds since 1970
+
+	// RemovedPieces is the length of RemovedBlobs. Chapter 12 needs it before it reads the list.
+	RemovedPieces int `json:"removedPieces,omitempty"`
 }
 
 // newTombstone returns the tombstone for a version that consists of these blobs.
@@ -38,6 +41,7 @@ func newTombstone(version Metadata, blobs []Blob) tombstone {
 	if len(blobs) > 0 {
 		doc.RemovedBlobs = blobs
 		doc.RemovedAt = time.Now().UnixMilli()
+		doc.RemovedPieces = len(blobs)
 	}
 	return doc
 }
