@@ -234,7 +234,7 @@ func ownEnvironment(env []string) []string {
 	env = slices.DeleteFunc(env, func(setting string) bool {
 		name, _, _ := strings.Cut(setting, "=")
 		return slices.Contains([]string{"STACK", "RABBITMQ_SERVER", "ES_SERVER", "GOWORK", "TLS_CERT", "TLS_KEY",
-			"TLS_CA"}, name) || strings.HasPrefix(name, "AWS_")
+			"TLS_CA", "GOSTORE_LANG"}, name) || strings.HasPrefix(name, "AWS_")
 	})
 	return append(env, "GOFLAGS=-ldflags=-w "+os.Getenv("GOFLAGS"), "no_proxy=localhost,127.0.0.1,"+os.Getenv("no_proxy"))
 }

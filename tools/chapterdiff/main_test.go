@@ -43,6 +43,7 @@ v1 → v2              +2 −3          1        +2 −1        +3 −0  2 of 5
 `
 
 func TestOutput(t *testing.T) {
+	t.Setenv("GOSTORE_LANG", "")
 	t.Setenv("LC_ALL", "C")
 	root := chapters(t)
 
@@ -85,6 +86,7 @@ new.go
 // TestLaterGroupsAreOnlyNamed checks that a reader gets the lesson's code, and learns how to get
 // the rest.
 func TestLaterGroupsAreOnlyNamed(t *testing.T) {
+	t.Setenv("GOSTORE_LANG", "")
 	t.Setenv("LC_ALL", "C")
 	root := chapters(t)
 	require.NoError(t, os.WriteFile(filepath.Join(root, step.PartsFile), []byte(twoGroups), 0o644))
@@ -124,6 +126,7 @@ func TestTestsNeedAFlag(t *testing.T) {
 }
 
 func TestChinese(t *testing.T) {
+	t.Setenv("GOSTORE_LANG", "")
 	t.Setenv("LC_ALL", "zh_CN.UTF-8")
 
 	out, err := run(t.Context(), chapters(t), []string{"-stat", "v1", "v2"})

@@ -180,6 +180,7 @@ func TestReedSolomonSession(t *testing.T) {
 
 // smallRepository creates a repository with one chapter that has no dependencies.
 func smallRepository(t *testing.T) string {
+	t.Setenv("GOSTORE_LANG", "")
 	t.Setenv("LC_ALL", "C")
 	root := t.TempDir()
 	for name, content := range map[string]string{

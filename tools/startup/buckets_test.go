@@ -84,7 +84,7 @@ func newScript(t *testing.T, chapter string) script {
 // start returns what the script prints until the store runs, or until the script exits.
 func (s script) start(setting string) (out string, stop func() error) {
 	cmd := exec.Command(s.path, s.args...)
-	cmd.Env = append(os.Environ(), "LC_ALL=C", "STACK=embedded",
+	cmd.Env = append(os.Environ(), "GOSTORE_LANG=", "LC_ALL=C", "STACK=embedded",
 		"S3_ROOT_KEY="+s.root.Key, "S3_ROOT_SECRET="+s.root.Secret, setting)
 	pipe, err := cmd.StdoutPipe()
 	require.NoError(s.t, err)

@@ -14,7 +14,7 @@ import (
 // runScript runs the script of chapter 1 with -h and more settings.
 func runScript(t *testing.T, env ...string) (string, error) {
 	cmd := exec.CommandContext(t.Context(), "../../v1/script/startup.sh", "-h")
-	cmd.Env = append(os.Environ(), "LC_ALL=C")
+	cmd.Env = append(os.Environ(), "GOSTORE_LANG=", "LC_ALL=C")
 	cmd.Env = append(cmd.Env, env...)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
