@@ -183,10 +183,14 @@ func (s *Store) AwaitPasses(t *testing.T, n int64) Maintenance {
 }
 
 // awaitCompletePass waits for a pass that starts after the call, and does not stop with an error. On
-// a busy machine, a timeout may stop some.
+// a busy machine, a timeout may stop some. With -all, none may stop.
 func (s *Store) awaitCompletePass(t *testing.T) Maintenance {
 	t.Helper()
-	s.AwaitPasses(t, 1)
+	next := s.AwaitPasses(t, 1)
+	if isFlagSet("all") {
+		require.Empty(t, next.Stopped, "a pass has stopped with an error")
+	}
+
 	return s.awaitReport(t, "a pass without an error", func(m Maintenance) bool { return m.Stopped == "" })
 }
 
