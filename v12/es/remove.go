@@ -27,8 +27,7 @@ type tombstone struct {
 	RemovedBlobs []Blob `json:"removedBlobs,omitempty"`
 	RemovedAt    int64  `json:"removedAt,omitempty"` // milliseconds since 1970
 
-	// RemovedPieces is the length of RemovedBlobs. The journal, the log of the index's changes,
-	// needs the length before it reads the list.
+	// RemovedPieces is the length of RemovedBlobs. Chapter 12 needs it before it reads the list.
 	RemovedPieces int `json:"removedPieces,omitempty"`
 }
 
