@@ -56,7 +56,7 @@ func diskMoves(t *testing.T, s *Store) {
 	s = s.Another(t, func(*cluster.Config) {})
 	held, p := s.putOnAll(t), s.Cluster.Data[0]
 	p.Kill()
-	changeAddress(t, p)
+	ChangeAddress(t, p)
 	require.NoError(t, p.Start())
 	require.NoError(t, p.AwaitHealthy(t.Context()))
 	Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, held) })
@@ -66,10 +66,11 @@ func diskMoves(t *testing.T, s *Store) {
 func copyRoot(t *testing.T, from, to *cluster.Process) {
 	t.Helper()
 	require.NoError(t, errors.Join(to.Stop(), os.RemoveAll(to.Root), os.CopyFS(to.Root, os.DirFS(from.Root))))
-	changeAddress(t, to)
+	ChangeAddress(t, to)
 }
 
-func changeAddress(t *testing.T, p *cluster.Process) {
+// ChangeAddress makes a stopped service listen on another port when it starts again.
+func ChangeAddress(t *testing.T, p *cluster.Process) {
 	t.Helper()
 	p.Address = takePorts(t, 1)[0]
 	t.Cleanup(p.Kill)                                  // before its port is released

@@ -190,13 +190,18 @@ func (r *Repairer) noteResponding(cluster *clusterState) {
 
 	// If half of the known addresses are silent although all the store's members respond, the disks
 	// have new addresses. Forget the old addresses immediately, or the journal would wait for them.
+	// NoteDisks does that too, but the report of an earlier release has no IDs.
+	deadAge := r.cfg.DeadAge
 	if r.parts.State.NumDown(up) >= len(up) && cluster.allMembersRespond() {
-		const noWait = 0
-		r.parts.State.NoteUp(up, noWait)
-		return
+		deadAge = 0
 	}
+	r.parts.State.NoteUp(up, deadAge)
 
-	r.parts.State.NoteUp(up, r.cfg.DeadAge)
+	ids := map[string]string{}
+	for _, address := range up {
+		ids[address] = cluster.members[address].ID
+	}
+	r.parts.State.NoteDisks(ids)
 }
 
 // doJobs does the jobs of the queues, several at a time, until it is time for a new count or the

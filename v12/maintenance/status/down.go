@@ -17,6 +17,35 @@ func (s *State) NoteUp(addresses []string, deadAge time.Duration) {
 	})
 }
 
+// NoteDisks records the IDs of the disks that are up, by address. If one of them had another address
+// before, nothing is down there, so NoteDisks forgets that address.
+func (s *State) NoteDisks(up map[string]string) {
+	isUp := map[string]bool{}
+	for _, id := range up {
+		isUp[id] = true
+	}
+
+	s.Update(func(r *Report) {
+		downSince := map[string]*time.Time{}
+		ids := map[string]string{}
+		for address, since := range r.DownSince {
+			id, responds := up[address]
+			if !responds {
+				id = r.DiskIDs[address]
+			}
+
+			hasMoved := !responds && id != "" && isUp[id]
+			if !hasMoved {
+				downSince[address] = since
+				ids[address] = id
+			}
+		}
+
+		r.DownSince = downSince
+		r.DiskIDs = ids
+	})
+}
+
 // NumDown returns how many data services are not among up, but may still come back.
 func (s *State) NumDown(up []string) int {
 	down := 0

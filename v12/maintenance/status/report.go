@@ -30,6 +30,7 @@ type Report struct {
 
 	Health
 	DownSince  map[string]*time.Time `json:"downSince"`  // by the address of a data service; nil while it is up
+	DiskIDs    map[string]string     `json:"diskIDs"`    // of the disk that was last heard at each of these addresses
 	RolledBack string                `json:"rolledBack"` // why nothing is removed, or ""
 
 	Restarts map[string][]time.Time `json:"restarts"` // the latest of each data service, oldest first
