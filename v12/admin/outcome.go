@@ -30,12 +30,23 @@ func (r *recovery) describeEnd(found *journal.Recovery) []string {
 		return []string{end + ": any later changes to the deleted documents are lost"}
 	case !found.Needed:
 		return nil
+	case found.Comparison != nil:
+		return []string{end + ": later changes are lost with either choice, unless the index has them"}
 	case r.acceptRollback:
 		return []string{end + ": all changes that the outdated index lacks are lost"}
 	case found.Complete.IsZero():
 		return []string{end + ": changes of any age may be lost"}
 	}
 	return []string{end + ": any later changes are lost, and so are unfinished tus uploads"}
+}
+
+// describePublic warns of what a recovery that has not run yet will do to public buckets.
+func (r *recovery) describePublic(found *journal.Recovery) []string {
+	isPending := found.Comparison != nil || r.dryRun && found.Needed
+	if !isPending || r.keepPublic {
+		return nil
+	}
+	return []string{"public buckets will come back private, unless you add --keep-public"}
 }
 
 // describeAccounts warns if the accounts go back to an earlier state. It cannot name any: their
@@ -64,8 +75,7 @@ func describeLosses(result *journal.Recovery) []string {
 			"unless this is a rehearsal, stop maintenance on the old servers, and recover again")
 	}
 	if result.Gaps > 0 {
-		lines = append(lines,
-			fmt.Sprintf("versions that the journal lacks, although it has later ones: %d", result.Gaps))
+		lines = append(lines, fmt.Sprintf("versions that are lost, although later ones exist: %d", result.Gaps))
 	}
 
 	for _, loss := range result.Losses {
@@ -143,7 +153,8 @@ func describeIndex(result *journal.Recovery) []string {
 	}
 
 	if result.OldIndex != "" {
-		lines = append(lines, "the old index is kept as "+result.OldIndex+": delete it when you no longer need it")
+		lines = append(lines, "the old index is kept as "+result.OldIndex+
+			": it may have the only copy of later changes, so delete it only after the owners have checked their data")
 	}
 	if result.Changes > 0 {
 		lines = append(lines, fmt.Sprintf("changes replayed: %d, gaps filled: %d", result.Changes, result.Gaps))

@@ -37,7 +37,7 @@ func (a *admin) recoverCommand() *cobra.Command {
 	cmd := newCommand("recover", "Rebuild a lost or outdated index from the journal", noArgs, r.run)
 
 	flags := cmd.Flags()
-	flags.BoolVar(&r.dryRun, "dry-run", false, "only say what there is")
+	flags.BoolVar(&r.dryRun, "dry-run", false, "only say what there is, and what each choice would undo")
 	flags.BoolVar(&r.acceptLoss, "accept-loss", false, "go on if the journal is incomplete, or older than the index")
 	flags.BoolVar(&r.acceptRollback, "accept-rollback", false, "keep the outdated index, and discard the journal")
 	flags.BoolVar(&r.keepPublic, "keep-public", false, "do not make public buckets private")
@@ -131,8 +131,6 @@ func (r *recovery) printSummary(found *journal.Recovery) {
 
 // recoverIndex does what the flags ask for, and prints the outcome.
 func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) error {
-	warnings := r.describeEnd(found)
-
 	var lines []string
 	var err error
 	switch {
@@ -144,26 +142,40 @@ func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) er
 		lines = append(lines, "the index is neither lost nor outdated: there is nothing to recover")
 		lines = append(lines, "if documents were deleted directly in Elasticsearch, add --undelete")
 	case r.dryRun:
-		if !r.keepPublic {
-			warnings = append(warnings, "public buckets will come back private, unless you add --keep-public")
+		found.Compare(ctx)
+		if found.Comparison == nil {
+			lines = append(lines, "the index is lost or outdated: run this without --dry-run")
 		}
-		lines = append(lines, "the index is lost or outdated: run this without --dry-run")
 	case r.acceptRollback:
 		err = found.AcceptRollback(ctx)
 	default:
 		err = found.Run(ctx)
+		if errors.Is(err, journal.ErrMayBeNewer) || errors.Is(err, journal.ErrIncomplete) {
+			found.Compare(ctx)
+		}
 	}
 
 	// Print the outcome after a failure too: the operator needs to know which segments are
 	// unreadable.
-	warnings = slices.Concat(warnings, describeAccounts(found), describeLosses(found), describeBuckets(found))
-	lines = slices.Concat(warnings, lines, describeIndex(found))
+	warnings := slices.Concat(
+		r.describeEnd(found),
+		r.describePublic(found),
+		describeAccounts(found),
+		describeLosses(found),
+		describeBuckets(found),
+	)
+	lines = slices.Concat(warnings, lines, describeChoices(found), describeIndex(found))
 	printErr := r.print(outcome{Recovery: found, Warnings: warnings}, lines...)
 
-	if errors.Is(err, journal.ErrIncomplete) {
-		return fmt.Errorf("%w: start the missing data services and try again, or add --accept-loss", err)
-	}
-	if err != nil {
+	switch {
+	case ctx.Err() != nil && found.Comparison != nil:
+		return ctx.Err() // the comparison was interrupted
+	case errors.Is(err, journal.ErrIncomplete):
+		return fmt.Errorf("%w: start the missing data services and try again; "+
+			"--accept-loss gives up what the journal lacks", err)
+	case errors.Is(err, journal.ErrMayBeNewer):
+		return fmt.Errorf("%w: nothing was changed; read what each choice would undo, and then add its flag", err)
+	case err != nil:
 		return err
 	}
 	return printErr

@@ -39,6 +39,9 @@ func (b Bucket) Exists() bool { return !b.Created.IsZero() }
 // Is reports whether b exists and is the same bucket as other, even if its settings have changed.
 func (b Bucket) Is(other Bucket) bool { return b.Exists() && b.ID == other.ID }
 
+// DocumentID is the ID of the document with the settings of all buckets.
+const DocumentID = "buckets"
+
 // MaxAge is how long an API service caches the buckets. Other API services see a change within this
 // time.
 const MaxAge = time.Second
@@ -137,7 +140,7 @@ func (s *Store) loadIfChanged(ctx context.Context, cached snapshot) (snapshot, e
 	}
 
 	var content allBuckets
-	document := s.Metadata.Document("buckets")
+	document := s.Metadata.Document(DocumentID)
 	if err := document.Load(ctx, &content); err != nil {
 		return snapshot{}, err
 	}
@@ -185,9 +188,12 @@ func (s *Store) invalidateCache() {
 // Tag is a tag of a bucket or an object.
 type Tag struct{ Key, Value string }
 
+// TagsPrefix is how the ID of a TagDocument begins.
+const TagsPrefix = "tags:"
+
 // TagDocument returns the document for the tags that a version gets after its PUT.
 func (s *Store) TagDocument(version es.Metadata) *es.Document {
 	nameHash := hash.Of([]byte(version.Name))
-	id := fmt.Sprintf("tags:%s:%d", nameHash.Hex(), version.Version)
+	id := fmt.Sprintf("%s%s:%d", TagsPrefix, nameHash.Hex(), version.Version)
 	return s.Metadata.Document(id)
 }

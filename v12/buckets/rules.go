@@ -113,8 +113,12 @@ func (s *Store) LifecycleOf(name string, bucket Bucket) *es.Document {
 	return s.Metadata.Document(lifecycleID(name, bucket))
 }
 
+// LifecyclePrefix is how the ID of that document begins. The bucket's name follows, a colon, and
+// its ID.
+const LifecyclePrefix = "lifecycle:"
+
 func lifecycleID(name string, bucket Bucket) string {
-	return "lifecycle:" + name + ":" + bucket.ID
+	return LifecyclePrefix + name + ":" + bucket.ID
 }
 
 // WithLifecycle returns the sorted names of those buckets in all that have a Lifecycle, which may

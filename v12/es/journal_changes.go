@@ -209,8 +209,8 @@ func (ix Indices) State(ctx context.Context) (State, error) {
 	for shard := range info.Settings.Index.Shards {
 		primary, ok := findPrimary(stats.Indices[realName].Shards[shard])
 		if !ok {
-			return State{}, fmt.Errorf("%w: if a shard of %s is lost for good, delete that index and recover",
-				errPartial, realName)
+			return State{}, fmt.Errorf("%w: shard %d of %s is not available: start all nodes of Elasticsearch, "+
+				`or see "A shard of the index is lost" in docs/operations.md`, errPartial, shard, realName)
 		}
 
 		state.Histories = append(state.Histories, primary.Commit.UserData.History)

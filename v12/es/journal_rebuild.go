@@ -17,25 +17,18 @@ import (
 // indices of other recoveries, which makes those recoveries fail if they are still running. old is
 // the real name of the index that the services use now, or "".
 func (ix Indices) CreateStaging(ctx context.Context, meta IndexMeta, shards int, old string) (*Client, error) {
-	prefix := ix.Name() + "-recovered"
-	pattern := prefix + "-*"
-	name := prefix + "-" + strings.ToLower(rand.Text()[:8])
+	name := withRandomSuffix(ix.stagingPrefix())
 	action := "create the index " + name
 
-	// The templates keep a write from creating the store's index, or a deleted staging index.
+	// The template keeps a write from creating the store's index.
 	if err := ix.client.putTemplate(ctx, ix.Name(), ix.Name()); err != nil {
 		return nil, convertError(action, err)
 	}
-	if err := ix.client.putTemplate(ctx, prefix, pattern); err != nil {
+	if err := ix.createUnpublished(ctx, name, meta, shards); err != nil {
 		return nil, convertError(action, err)
 	}
 
-	meta.Staging = true
-	if err := ix.client.createIndex(ctx, name, versionFields, meta, shards); err != nil {
-		return nil, convertError(action, err)
-	}
-
-	recovered, err := ix.client.describeIndices(ctx, pattern)
+	recovered, err := ix.client.describeIndices(ctx, ix.stagingPrefix()+"-*")
 	if err != nil {
 		return nil, convertError(action, err)
 	}
@@ -46,6 +39,26 @@ func (ix Indices) CreateStaging(ctx context.Context, meta IndexMeta, shards int,
 		return nil, convertError(action, err)
 	}
 	return ix.WithIndex(name), nil
+}
+
+func (ix Indices) stagingPrefix() string {
+	return ix.Name() + "-recovered"
+}
+
+func withRandomSuffix(prefix string) string {
+	return prefix + "-" + strings.ToLower(rand.Text()[:8])
+}
+
+// createUnpublished creates an index that is marked as staging. Its name must begin with
+// stagingPrefix.
+func (ix Indices) createUnpublished(ctx context.Context, name string, meta IndexMeta, shards int) error {
+	// If another recovery deletes the index, the template keeps a write from creating it again.
+	if err := ix.client.putTemplate(ctx, ix.stagingPrefix(), ix.stagingPrefix()+"-*"); err != nil {
+		return err
+	}
+
+	meta.Staging = true
+	return ix.client.createIndex(ctx, name, versionFields, meta, shards)
 }
 
 // checkNonePublished returns an error if the services use one of these indices, other than old.
@@ -242,26 +255,38 @@ func (ix Indices) copyIndex(ctx context.Context, state State) (*Client, error) {
 	if err := ix.client.createIndex(ctx, name, versionFields, state.IndexMeta, shards); err != nil {
 		return nil, err
 	}
-	if err := ix.client.RefreshVersions(ctx); err != nil {
-		return nil, err
-	}
 
 	copyClient := ix.WithIndex(name)
-	for shard := range shards {
-		if err := copyShard(ctx, state, shard, copyClient); err != nil {
-			return nil, err
-		}
+	err := state.EachPage(ctx, func(_ int, page []Change) error {
+		return copyClient.Indices().Apply(ctx, page)
+	})
+	if err != nil {
+		return nil, err
 	}
 	return copyClient, nil
 }
 
-// copyShard copies all documents in one shard of an index to another index.
-func copyShard(ctx context.Context, from State, shard int, to *Client) error {
+// EachPage calls do with all documents of the index, shard by shard. No page is empty. It stops at
+// the first error and returns it.
+func (s State) EachPage(ctx context.Context, do func(shard int, page []Change) error) error {
+	if err := s.client.RefreshVersions(ctx); err != nil {
+		return err
+	}
+
+	for shard := range s.Histories {
+		if err := s.eachPageOfShard(ctx, shard, do); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s State) eachPageOfShard(ctx context.Context, shard int, do func(shard int, page []Change) error) error {
 	const noLimit = 1 << 62
 
 	after := int64(-1) // the first write has the number 0
 	for {
-		page, last, err := from.Changes(ctx, shard, after, noLimit)
+		page, last, err := s.Changes(ctx, shard, after, noLimit)
 		if err != nil {
 			return err
 		}
@@ -269,7 +294,7 @@ func copyShard(ctx context.Context, from State, shard int, to *Client) error {
 			return nil
 		}
 
-		if err := to.Indices().Apply(ctx, page); err != nil {
+		if err := do(shard, page); err != nil {
 			return err
 		}
 		after = last

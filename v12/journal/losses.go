@@ -34,16 +34,28 @@ func (r *Recovery) noteLoss(version es.Metadata, why string) {
 // leaveOut notes the loss of a version of the old index, unless an earlier recovery has added it
 // again under another number.
 func (r *Recovery) leaveOut(ctx context.Context, staging *es.Client, version es.Metadata) error {
+	isSafe, err := hasCopy(ctx, staging, version)
+	if err != nil {
+		return err
+	}
+
+	if !isSafe {
+		r.noteLoss(version, "left out, because the store has gone on without it; only the old index has it")
+	}
+	return nil
+}
+
+// hasCopy reports whether an index has a version of another index, under any number.
+func hasCopy(ctx context.Context, index *es.Client, version es.Metadata) (bool, error) {
 	isSame := func(other es.Metadata) bool {
 		return other.Added == version.Added && other.Hash == version.Hash
 	}
 
-	_, _, err := staging.NewestFunc(ctx, version.Name, isSame) // only its existence matters
+	_, _, err := index.NewestFunc(ctx, version.Name, isSame) // only its existence matters
 	if errors.Is(err, es.ErrNotFound) || errors.Is(err, es.ErrDamaged) {
-		r.noteLoss(version, "left out, because the store has gone on without it; only the old index has it")
-		return nil
+		return false, nil
 	}
-	return err
+	return err == nil, err
 }
 
 // checkEnd looks for signs that the journal does not end where the recovery has found its end. It
@@ -63,8 +75,14 @@ func (r *Recovery) checkEnd(ctx context.Context, staging *es.Client) error {
 		return err
 	}
 
+	// A disk may have another address by now than in the map.
+	pointersByID := map[string]Head{}
+	for address, head := range pointers {
+		pointersByID[r.disks.dataServices.Last(address).ID] = head
+	}
+
 	r.MovedOn = r.isBehind(pointers, counters)
-	r.Silent = silentMembers(placement.NewMap(saved.Changes).Members(), pointers)
+	r.Silent = silentMembers(placement.NewMap(saved.Changes).Members(), pointersByID)
 	return nil
 }
 
@@ -80,12 +98,12 @@ func (r *Recovery) isBehind(pointers map[string]Head, counters map[string]int64)
 	return hasNewSegment || es.ConfirmedCounter(counters) > r.counter.Value
 }
 
-// silentMembers returns the addresses of the members from which no pointer has come. It returns
-// none if they are fewer than the quorum, because another one then has the newest pointer.
-func silentMembers(members []placement.Change, pointers map[string]Head) []string {
+// silentMembers returns the last known addresses of the members from which no pointer has come. It
+// returns none if they are fewer than the quorum, because another one then has the newest pointer.
+func silentMembers(members []placement.Change, pointersByID map[string]Head) []string {
 	var silent []string
 	for _, member := range members {
-		if pointers[member.Address].Number == 0 {
+		if pointersByID[member.ID].Number == 0 {
 			silent = append(silent, member.Address)
 		}
 	}

@@ -177,8 +177,7 @@ func (r *Recovery) mergeBucket(merged map[string]buckets.Bucket, name string, ol
 		}
 		merged[name] = journaled
 
-	case !journaled.Exists() && old.Created.After(r.newest.Time):
-		// The bucket was created after the last segment.
+	case r.isNewBucket(journaled, old):
 		merged[name] = old
 		r.Buckets = append(r.Buckets, name)
 		return true
@@ -196,6 +195,12 @@ func (r *Recovery) mergeBucket(merged map[string]buckets.Bucket, name string, ol
 		r.LeftOutBuckets = append(r.LeftOutBuckets, name)
 	}
 	return false
+}
+
+// isNewBucket reports whether a bucket of the old index was created after the last segment.
+// journaled is what the journal has under its name.
+func (r *Recovery) isNewBucket(journaled, old buckets.Bucket) bool {
+	return !journaled.Exists() && old.Created.After(r.newest.Time)
 }
 
 // hasAddedVersionsTo reports whether a version of the old index was added again in a bucket.

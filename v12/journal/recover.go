@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,6 +28,9 @@ const maxPendingWrites = 1000
 
 // ErrIncomplete means that a recovery would lose more than the last seconds.
 var ErrIncomplete = errors.New("the journal is incomplete")
+
+// ErrMayBeNewer means that the old index may have changes that a recovery would undo.
+var ErrMayBeNewer = errors.New("the index was restored or has lost writes, but may be newer than the journal")
 
 var errNoJournal = errors.New("no segment of a journal can be read: are the data services running?")
 
@@ -72,6 +76,8 @@ type Recovery struct {
 
 	UndeletedAccounts bool `json:"undeletedAccounts"` // Undelete has brought back their document
 
+	Comparison *Comparison `json:"comparison"` // nil unless Compare has found an old index
+
 	disks    *Disks
 	metadata *es.Client
 	options  Options
@@ -80,21 +86,24 @@ type Recovery struct {
 	newMeta  es.IndexMeta // the store and the epoch of the new index
 	counter  es.Counter   // of the new index
 
-	readSegment readFunc // set by Run
+	readSegment readFunc // set by Run and Compare
 
 	hasNewestCounter bool     // the counter in the old index shows no rollback
 	mixedBuckets     []string // they have got versions of another bucket with their name
 }
 
 // Run fills a new index, and gives it the store's name last. So it can be killed and run again.
-// Unless AcceptLoss is set, it stops with ErrIncomplete before that last step if something is
-// missing.
+// Unless AcceptLoss is set, it stops before that last step with ErrIncomplete if something is
+// missing, or with ErrMayBeNewer.
 func (r *Recovery) Run(ctx context.Context) error {
 	if err := r.checkReplaceable(ctx); err != nil {
 		return err
 	}
 
 	r.readSegment = r.newest.readAhead(ctx, r.disks.readSegment)
+	if err := r.checkReadable(ctx); err != nil {
+		return err
+	}
 
 	// CreateStaging comes first, because it stops another recovery that is still reading the old
 	// index.
@@ -173,11 +182,31 @@ func (r *Recovery) replay(ctx context.Context, staging *es.Client) ([]es.Blob, e
 // checkComplete returns ErrIncomplete if the replay has missed something, unless the operator
 // accepts that.
 func (r *Recovery) checkComplete() error {
-	isIncomplete := len(r.Unreadable) > 0 || r.Complete.IsZero()
-	if isIncomplete && !r.options.AcceptLoss {
+	if r.isIncomplete() && !r.options.AcceptLoss {
 		return ErrIncomplete
 	}
 	return nil
+}
+
+// isIncomplete reports whether the journal is known to lack more than its last changes.
+func (r *Recovery) isIncomplete() bool {
+	return len(r.Unreadable) > 0 || r.Complete.IsZero()
+}
+
+// checkReadable returns ErrIncomplete early if there is an old index. The operator may prefer that
+// index to an incomplete journal, so it must not be retired before all segments were read once.
+func (r *Recovery) checkReadable(ctx context.Context) error {
+	if r.options.AcceptLoss || !r.hasOldIndex() {
+		return nil
+	}
+
+	for i, blob := range r.newest.all() {
+		r.options.Progress("checking segment %d of %d", i+1, r.Segments)
+		if _, err := r.readSegment(ctx, blob); err != nil {
+			return fmt.Errorf("%w (%w)", ErrIncomplete, err)
+		}
+	}
+	return r.checkComplete()
 }
 
 // fillGaps adds tombstones, placeholders that keep a number in use, for lost versions that have a
@@ -186,13 +215,6 @@ func (r *Recovery) checkComplete() error {
 // incomplete.
 func (r *Recovery) fillGaps(ctx context.Context, staging *es.Client, replayed []es.Blob) error {
 	toCheck := r.mayHaveGaps(replayed)
-
-	// No object can have more versions than the index has had writes.
-	maxWrites := int64(r.Changes) + maxPendingWrites
-	for _, cursor := range r.newest.Cursors {
-		maxWrites += cursor + 1
-	}
-
 	for i, blob := range toCheck {
 		r.options.Progress("looking for gaps in segment %d of %d", i+1, len(toCheck))
 		s, err := r.readSegment(ctx, blob)
@@ -200,7 +222,7 @@ func (r *Recovery) fillGaps(ctx context.Context, staging *es.Client, replayed []
 			return err
 		}
 
-		filled, err := staging.Indices().FillGaps(ctx, s.changes, maxWrites)
+		filled, err := staging.Indices().FillGaps(ctx, s.changes, r.maxVersion())
 		r.Gaps += filled
 		if err != nil {
 			return err
@@ -208,6 +230,16 @@ func (r *Recovery) fillGaps(ctx context.Context, staging *es.Client, replayed []
 	}
 
 	return staging.RefreshVersions(ctx)
+}
+
+// maxVersion returns a limit for the number of any version. No object can have more versions than
+// the index has had writes.
+func (r *Recovery) maxVersion() int64 {
+	writes := int64(r.Changes) + maxPendingWrites
+	for _, last := range slices.Concat(r.newest.Cursors, r.old.Highest) {
+		writes += last + 1
+	}
+	return writes
 }
 
 // mayHaveGaps returns those of the replayed segments that fillGaps must check.
@@ -225,20 +257,48 @@ func (r *Recovery) checkReplaceable(ctx context.Context) error {
 		return errNoJournal
 	}
 
-	if r.hasNewestCounter && !r.options.AcceptLoss {
-		// The index was moved to another Elasticsearch, or has lost only a shard's last writes.
-		return errors.New("the index has been restored, but may be newer than the journal: " +
-			"keep it with --accept-rollback, or let the journal win with --accept-loss")
+	if r.mayBeNewer() && !r.options.AcceptLoss {
+		return ErrMayBeNewer
 	}
 
 	if r.oldIsOfOtherStore() {
 		// The old index may be replaced only if it is empty, so fail at its first version.
 		oldClient := r.metadata.Indices().WithIndex(r.old.Name)
 		return oldClient.Each(ctx, "", func(es.Metadata) error {
-			return fmt.Errorf("index %s has versions of another store: check ES_SERVER, or delete that index", r.old.Name)
+			return fmt.Errorf("index %s has versions of another store: "+
+				"check ES_SERVER and ES_INDEX, or recover into an empty Elasticsearch", r.old.Name)
 		})
 	}
 	return nil
+}
+
+// mayBeNewer reports whether the old index may have changes from after the journal's end. It may
+// have been moved to another Elasticsearch, or have lost only a part of its writes.
+func (r *Recovery) mayBeNewer() bool {
+	if r.hasNewestCounter {
+		return true
+	}
+	if !r.hasOldIndex() || !r.hasLostShard() {
+		return false
+	}
+
+	// The lost shard has held the counter.
+	for shard, cursor := range r.newest.Cursors {
+		if r.keepsHistory(shard) && r.old.Highest[shard] > cursor {
+			return true
+		}
+	}
+	return false
+}
+
+// NeedsConsent reports whether Run needs AcceptLoss, as far as that is known by now.
+func (r *Recovery) NeedsConsent() bool {
+	return r.mayBeNewer() || r.isIncomplete()
+}
+
+// hasOldIndex reports whether there is an old index, and it belongs to this store.
+func (r *Recovery) hasOldIndex() bool {
+	return r.old.Name != "" && r.old.Store == r.newMeta.Store
 }
 
 // oldIsOfOtherStore reports whether the old index belongs to another store. For example, a service
@@ -334,7 +394,7 @@ func (r *Recovery) loadOldIndex(ctx context.Context) (es.Counter, error) {
 // AcceptRollback declares the outdated index valid. Its new epoch makes the journal begin again
 // with a checkpoint, a copy of all documents.
 func (r *Recovery) AcceptRollback(ctx context.Context) error {
-	if r.old.Name == "" || r.old.Store != r.newMeta.Store {
+	if !r.hasOldIndex() {
 		return errors.New("Elasticsearch has no index of this store, so there is no rollback to accept")
 	}
 	if err := r.metadata.Indices().EnsureAuxiliary(ctx); err != nil {
@@ -343,6 +403,9 @@ func (r *Recovery) AcceptRollback(ctx context.Context) error {
 
 	oldClient := r.metadata.Indices().WithIndex(r.old.Name)
 	if err := oldClient.Indices().UnblockWrites(ctx); err != nil {
+		return err
+	}
+	if err := r.fillGapsOfOldIndex(ctx, oldClient); err != nil {
 		return err
 	}
 	if err := r.secureBuckets(ctx, oldClient); err != nil {
@@ -355,6 +418,21 @@ func (r *Recovery) AcceptRollback(ctx context.Context) error {
 	r.Index = r.old.Name
 	r.newMeta.Accepted = true
 	return oldClient.Indices().SetMeta(ctx, r.newMeta)
+}
+
+// fillGapsOfOldIndex is like fillGaps, for an index that stays. One shard may have gone back further
+// than another. A PUT would then take a free number below the newest version, and stay hidden.
+func (r *Recovery) fillGapsOfOldIndex(ctx context.Context, oldClient *es.Client) error {
+	if len(r.old.Histories) == 1 {
+		return nil
+	}
+
+	return r.old.EachPage(ctx, func(_ int, page []es.Change) error {
+		r.options.Progress("looking for gaps, at %q", page[0].ID)
+		filled, err := oldClient.Indices().FillGaps(ctx, page, r.maxVersion())
+		r.Gaps += filled
+		return err
+	})
 }
 
 // setCounter gives an index the counter that the disks had when the recovery began. So API services

@@ -130,7 +130,10 @@ func TestMayHaveGaps(t *testing.T) {
 // TestEndOfJournal checks when a recovery from segment 7 warns that it may have missed the end.
 func TestEndOfJournal(t *testing.T) {
 	r := Recovery{counter: es.Counter{Value: 20, Recovered: &es.Recovered{Segment: 7}}}
-	members := []placement.Change{{Address: "4"}, {Address: "3"}, {Address: "2"}, {Address: "1"}, {Address: "0"}}
+	var members []placement.Change
+	for _, id := range []string{"4", "3", "2", "1", "0"} {
+		members = append(members, placement.Change{ID: id, Address: "host" + id})
+	}
 
 	for name, tt := range map[string]struct {
 		pointers map[string]Head
@@ -139,7 +142,7 @@ func TestEndOfJournal(t *testing.T) {
 		silent   []string
 	}{
 		"two are down":     {pointersTo(7, 7, 7), map[string]int64{"0": 20, "1": 20}, false, nil},
-		"a third is empty": {pointersTo(7, 7, 0), nil, false, []string{"2", "3", "4"}},
+		"a third is empty": {pointersTo(7, 7, 0), nil, false, []string{"host2", "host3", "host4"}},
 		"one is ahead":     {pointersTo(8, 7, 7), map[string]int64{"0": 21, "1": 20}, false, nil},
 		"a new segment":    {pointersTo(8, 8, 7), nil, true, nil},
 		"a higher counter": {pointersTo(7, 7, 7), map[string]int64{"0": 21, "1": 21}, true, nil},

@@ -145,8 +145,7 @@ func (u *undeletion) restoreVersion(ctx context.Context, change es.Change, versi
 // deleted or replaced a bucket that looked empty. It adds a missing bucket to u.MissingBuckets.
 func (u *undeletion) checkBucket(ctx context.Context, version es.Metadata) (string, error) {
 	name, _, hasSlash := strings.Cut(version.Name, "/")
-	isUpload := name+"/" == buckets.UploadsPrefix || name+"/" == buckets.PartsPrefix
-	if !hasSlash || isUpload {
+	if !hasSlash || isOfUpload(version) {
 		return "", nil
 	}
 
@@ -225,7 +224,7 @@ func (u *undeletion) restoreSettings(ctx context.Context, change es.Change) erro
 	if change.ID == accounts.DocumentID {
 		u.UndeletedAccounts = true // before the write, which may succeed despite an error
 	}
-	if change.ID == "buckets" {
+	if change.ID == buckets.DocumentID {
 		return u.restoreBuckets(ctx, change)
 	}
 	return u.create(ctx, change)
