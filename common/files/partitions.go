@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -34,6 +35,8 @@ var ErrPartitioned = errors.New("STORE_ROOT has partitions: it belongs to chapte
 type partition struct {
 	mu      sync.Mutex
 	durable bool // objects/ was synced while the directory existed
+
+	skipped atomic.Bool // only in chapter 12: see unreadable.go
 }
 
 // partitionOf returns the number of the partition of a name, and whether the name has one.
@@ -205,6 +208,11 @@ func (d *Dir) makePartition(name string) error {
 func (d *Dir) Partitions() ([]string, error) {
 	var partitions []string
 	for _, name := range d.possiblePartitions() {
+		number, _ := partitionOf(name) // each of these names has one
+		if d.partitions[number].skipped.Load() {
+			continue
+		}
+
 		info, err := os.Stat(filepath.Join(d.objects, name))
 		if errors.Is(err, os.ErrNotExist) {
 			continue

@@ -76,6 +76,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		return err
 	}
 
+	store.RenameUnreadable(cfg.root, log)
 	dir, ownership, err := owner.Open(ctx, cfg.root, cfg.storeID)
 	if err != nil {
 		return err
@@ -131,6 +132,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	})
 	workers.Go(func(ctx context.Context) { disk.Watch(ctx, log) })
 	workers.Go(func(ctx context.Context) { disk.FollowPartitions(ctx, fileStore.Refresh) }) // fills the index
+	workers.Go(fileStore.WatchPartitions)
 	workers.Go(func(ctx context.Context) { uploads.Sweep(ctx, log) })
 	workers.Go(func(ctx context.Context) { maintenance.SweepQuarantine(ctx, fileStore, cfg.orphanAge, log) })
 	workers.Go(func(ctx context.Context) { expiry.Announce(ctx, broker, cfg.advertised, cfg.certs) })

@@ -4,11 +4,13 @@ package locate
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"net/http"
 	"time"
 
 	"gostore/chapter12/rs"
+	"gostore/common/files"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -67,6 +69,9 @@ func answerFor(address, hexHash string, holder Holder) ([]byte, error) {
 	shards := []int{} // nil would be null in JSON
 	for shard := range rs.Shards {
 		found, err := holder.Has(rs.Name(blobHash, shard))
+		if errors.Is(err, files.ErrUnreadable) {
+			break // this may last for days, and without an answer each request would time out
+		}
 		if err != nil {
 			return nil, err
 		}

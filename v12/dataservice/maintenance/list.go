@@ -24,8 +24,16 @@ const (
 func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 	out := newListWriter(w, r)
 
-	after := r.URL.Query().Get("after")
-	if err := h.store.List(after, out.showProgress, out.writeName); err != nil {
+	query := r.URL.Query()
+	after := query.Get("after")
+
+	var err error
+	if query.Has("unreadable") {
+		err = h.store.ListReadable(after, out.showProgress, out.writeName, out.writeUnreadable)
+	} else { // up to version 1.1.0, maintenance would take a skipped partition for an empty one
+		err = h.store.List(after, out.showProgress, out.writeName)
+	}
+	if err != nil {
 		return err
 	}
 	return out.lines.Flush()
@@ -55,6 +63,11 @@ func (l *listWriter) writeName(name string) error {
 		return err
 	}
 	return l.showProgress()
+}
+
+// writeUnreadable writes the line that stands for all names of a partition that cannot be read.
+func (l *listWriter) writeUnreadable(partition string) error {
+	return l.writeName("unreadable " + partition)
 }
 
 // showProgress sends the buffered names and an empty line, at most once in progressInterval.

@@ -5,6 +5,7 @@
 //	GET    /maintenance/clock                            returns the time
 //	GET    /maintenance/?after=TEXT                      lists all shards after TEXT, sorted, one name per line
 //	GET    /maintenance/?after=TEXT&progress             the same, with empty lines while the disk is being read
+//	GET    /maintenance/?after=TEXT&unreadable           the same, with a line for each unreadable partition
 //	GET    /maintenance/NAME?rate=R                      verifies a shard, reading R bytes per second
 //	GET    /maintenance/NAME?removable                   returns an error if a DELETE would be refused now
 //	PUT    /maintenance/NAME                             stores a shard that moves here
@@ -13,7 +14,8 @@
 //
 // The header Bytes is the number of bytes read or removed. The header Encoding identifies how a
 // shard's blob was compressed, and is missing if the shard is corrupt. The header Leased says for
-// how long the listed shards are leased.
+// how long the listed shards are leased. The header Unreadable, which comes with the time, has the
+// partitions that are known to be unreadable.
 package maintenance
 
 import (
@@ -63,6 +65,7 @@ func Handler(store *store.Store, address string, log *slog.Logger) http.Handler 
 func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 	switch {
 	case r.URL.Path == "/maintenance/clock":
+		w.Header().Set("Unreadable", strings.Join(h.store.Unreadable(), " "))
 		_, err := io.WriteString(w, h.store.Clock())
 		return err
 	case r.URL.Path == "/maintenance/":

@@ -23,6 +23,10 @@ var ErrOtherEncoding = errors.New("the store has an intact shard of another enco
 // If the store already has the same bytes, Put writes nothing. If it has a corrupt file, Put
 // replaces that file, and keeps it in quarantine/ for the operator.
 func (s *Store) Put(name string, content []byte) (time.Duration, error) {
+	if err := s.RefuseIfUnreadable(name); err != nil {
+		return 0, err
+	}
+
 	encoding, err := verifyShard(bytes.NewReader(content), int64(len(content)), name)
 	if err != nil {
 		return 0, wrongShardError(name, err)
@@ -116,6 +120,10 @@ func (s *Store) writeFile(name string, content []byte, hasOldFile bool) error {
 // file, because the existing file may be newer. The error is a 400 if body is not the intact shard
 // called name.
 func (s *Store) PutIfAbsent(name string, body io.Reader, size int64) error {
+	if err := s.RefuseIfUnreadable(name); err != nil {
+		return err
+	}
+
 	temp, err := s.Create(size)
 	if err != nil {
 		return err

@@ -40,6 +40,10 @@ type Store struct {
 	// logs the first failure to read one. mu guards it too.
 	unread map[string]*sync.Once
 
+	// unreadable says why partitions cannot be listed: see unreadable.go. mu guards it too.
+	unreadable map[string]error
+	objectsErr error // why Open could not list objects/ itself, or nil
+
 	uses *uses
 
 	seed      maphash.Seed
@@ -61,14 +65,16 @@ func Open(dir *files.Dir, age time.Duration, stats *metrics.Set) (*Store, error)
 		unread: map[string]*sync.Once{},
 		uses:   newUses(age),
 		seed:   maphash.MakeSeed(),
+
+		unreadable: map[string]error{},
 	}
 	stats.ObjectsKnown(s.numFiles)
 
-	if err := dir.UsePartitions(s.newVersionCheck(), isShard); err != nil {
+	if err := s.usePartitions(); err != nil {
 		return nil, err
 	}
 
-	partitions, err := dir.Partitions()
+	partitions, err := dir.AllPartitions()
 	if err != nil {
 		return nil, err
 	}
@@ -82,10 +88,11 @@ func Open(dir *files.Dir, age time.Duration, stats *metrics.Set) (*Store, error)
 	return s, nil
 }
 
-// Has reports whether the store has this file.
+// Has reports whether the store has this file. The error wraps files.ErrUnreadable if its partition
+// is unreadable, and a lookup fails too.
 func (s *Store) Has(name string) (bool, error) {
 	if err := s.indexIfUnread(name); err != nil {
-		return false, err
+		return false, errors.Join(err, s.whyUnreadable(name))
 	}
 	if !s.isIndexed(name) {
 		return false, nil
@@ -149,6 +156,10 @@ func (s *Store) Commit(temp *files.Temp, name string) (isNew bool, err error) {
 
 // commitLocked is Commit for a caller that holds the lock of the name.
 func (s *Store) commitLocked(temp *files.Temp, name string) (isNew bool, err error) {
+	if err := s.RefuseIfUnreadable(name); err != nil {
+		return false, errors.Join(err, temp.Drop())
+	}
+
 	s.uses.record(name) // protects the shard from removal for a while
 
 	newFile, size, err := temp.Written()

@@ -13,10 +13,10 @@ import "time"
 // partition is unread, it also fills the index. After an error the partition stays unread.
 func (s *Store) readPartition(partition string, do func(name string) error) error {
 	if !s.isUnread(partition) {
-		return s.dir.NamesIn(partition, do)
+		return s.namesIn(partition, do)
 	}
 
-	err := s.dir.NamesIn(partition, func(name string) error {
+	err := s.namesIn(partition, func(name string) error {
 		if err := s.indexListed(name); err != nil {
 			return err
 		}
@@ -96,6 +96,7 @@ func (s *Store) warnUnreadable(partition string, err error) {
 		return // it has been read
 	}
 	warning.Do(func() {
-		s.Log.Warn("cannot read a partition: check the kernel's log", "partition", partition, "error", err)
+		s.Log.Warn("cannot read a partition: check its permissions and the kernel's log",
+			"partition", partition, "error", err)
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/google/uuid"
 
 	"gostore/chapter12/rs"
+	"gostore/common/files"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
@@ -181,6 +182,9 @@ func (s *Store) Remove(name, clock string) (size int64, err error) {
 	unlock := s.lock(name)
 	defer unlock()
 
+	if err := s.RefuseIfUnreadable(name); err != nil {
+		return 0, err
+	}
 	if err := s.uses.checkUnused(name, clock); err != nil {
 		return 0, err
 	}
@@ -211,7 +215,16 @@ func (s *Store) SweepQuarantine(before time.Time) ([]string, error) {
 // While it reads a partition, it calls progress whenever the disk has returned something. An error
 // from progress ends the list too.
 func (s *Store) List(after string, progress func() error, do func(name string) error) error {
-	partitions, err := s.dir.Partitions()
+	fail := func(partition string) error {
+		return fmt.Errorf("list objects/%s: %w", partition, files.ErrUnreadable)
+	}
+	return s.ListReadable(after, progress, do, fail)
+}
+
+// ListReadable is like List, but in the place of an unreadable partition's names it calls skip. It
+// goes on unless skip returns an error.
+func (s *Store) ListReadable(after string, progress func() error, do, skip func(string) error) error {
+	partitions, err := s.dir.AllPartitions()
 	if err != nil {
 		return err
 	}
@@ -223,6 +236,9 @@ func (s *Store) List(after string, progress func() error, do func(name string) e
 		}
 
 		names, err := s.sortedShards(partition, after, progress)
+		if errors.Is(err, files.ErrUnreadable) {
+			err = skip(partition)
+		}
 		if err != nil {
 			return err
 		}
@@ -245,6 +261,10 @@ func (s *Store) List(after string, progress func() error, do func(name string) e
 
 // sortedShards returns the shard names in a partition that are greater than after.
 func (s *Store) sortedShards(partition, after string, progress func() error) ([]string, error) {
+	if err := s.whyUnreadable(partition); err != nil {
+		return nil, err // another attempt may take longer than the reader of a list waits
+	}
+
 	var names []string
 	err := s.readPartition(partition, func(name string) error {
 		if name > after && isShard(name) {
@@ -273,6 +293,10 @@ func truncate(text string, n int) string {
 // Scrub verifies a shard, reading rate bytes per second, and returns its encoding: a hash that is
 // equal for shards that can be decoded together. bytesRead is valid even after an error.
 func (s *Store) Scrub(ctx context.Context, name string, rate int64) (bytesRead int64, encoding hash.Hash, err error) {
+	if err := s.RefuseIfUnreadable(name); err != nil {
+		return 0, hash.Hash{}, err // the shard may be intact
+	}
+
 	// Wait for a commit in progress, which may still be undone. The slow read needs no lock.
 	unlock := s.lock(name)
 	file, size, err := s.dir.Open(name)

@@ -298,7 +298,7 @@ func TestList(t *testing.T) {
 	for i := range names {
 		plant(t, pathOf(root, names[i*7%50]), "") // not in order
 	}
-	for _, other := range []string{"not-ours", "ff", "00/00-not-ours", "00/" + names[49], "other/" + names[0]} {
+	for _, other := range []string{"not-ours", "fff", "00/00-not-ours", "00/" + names[49], "other/" + names[0]} {
 		plant(t, filepath.Join(root, "objects", other), "")
 	}
 	requireList(t, s, names, "")

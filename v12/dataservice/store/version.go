@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gostore/chapter12/rs"
+	"gostore/common/files"
 )
 
 // versionSearchTime is how long a start looks for a shard with an intact header. Normally the first
@@ -30,11 +31,11 @@ func (s *Store) checkVersionIn(partitions []string, limit time.Duration) error {
 	}
 
 	for _, partition := range partitions {
-		err := s.dir.NamesIn(partition, checkFile)
+		err := s.namesIn(partition, checkFile)
 		if errors.Is(err, fs.SkipAll) {
 			return nil
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, files.ErrUnreadable) {
 			return err
 		}
 

@@ -57,6 +57,11 @@ func NewUploads(store *store.Store) *Uploads {
 // begin starts an upload with an empty file.
 // With usesReserve, the file may take the space that other uploads must leave free on the disk.
 func (us *Uploads) begin(name string, size int64, usesReserve bool) (id string, err error) {
+	// Until the upload has begun, its sender can still choose another data service.
+	if err := us.store.RefuseIfUnreadable(name); err != nil {
+		return "", err
+	}
+
 	create := us.store.Create
 	if usesReserve && !us.store.Retired {
 		create = us.store.CreateInReserve
