@@ -43,11 +43,22 @@ func (c *Client) Date(ctx context.Context, address string) (time.Time, error) {
 	return http.ParseTime(header.Get("Date"))
 }
 
+// Unreadable returns the partitions that a data service knows it cannot list, sorted. Up to version
+// 1.1.0 there are none, because such a data service does not tell.
+func (c *Client) Unreadable(ctx context.Context, address string) ([]string, error) {
+	_, header, err := c.requestText(ctx, http.MethodGet, address, "maintenance/clock", peer.StallTimeout)
+	if err != nil {
+		return nil, err
+	}
+	return strings.Fields(header.Get("Unreadable")), nil
+}
+
 // List returns the names of a data service's shards that sort after the given text, one per line,
-// sorted. Empty lines between them only show that a slow disk makes progress. If the list is
-// incomplete, reading it ends with an error. The caller must close it.
+// sorted. Empty lines between them only show that a slow disk makes progress. The line
+// "unreadable ab" stands for the unknown names in that partition. If the list is incomplete in any
+// other way, reading it ends with an error. The caller must close it.
 func (c *Client) List(ctx context.Context, address, after string) (io.ReadCloser, error) {
-	return c.Stream(ctx, address, "maintenance/?after="+after+"&progress", listTimeout)
+	return c.Stream(ctx, address, "maintenance/?after="+after+"&progress&unreadable", listTimeout)
 }
 
 // Shards returns the numbers of the shards that a data service holds of a blob.

@@ -69,7 +69,7 @@ type Collector struct {
 	batchOrphans int // the constants with these names, except in tests
 	maxSingles   int
 
-	missedDataService bool      // a data service that is expected back has not listed its shards
+	missedDataService bool      // a data service that is expected back has not listed all its shards
 	leftovers         leftovers // blobs of removed versions that the last pass has left on disk
 }
 

@@ -50,6 +50,20 @@ func TestLeftoversKeepTheirLists(t *testing.T) {
 	}
 }
 
+// TestUnreadablePartitionKeepsLists checks that a directory that cannot be listed is not taken for
+// an empty one. If it came back, its shards would be orphans that no deletion explains.
+func TestUnreadablePartitionKeepsLists(t *testing.T) {
+	s := newStore(0)
+	s.add(1, expected)
+	s.shards["2"] = []string{"unreadable 00"}
+	c := s.collector()
+
+	require.NoError(t, c.RunOnce(t.Context()))
+	require.Empty(t, s.shards["0"], "the orphan stays on the other disks")
+	require.Zero(t, s.droppedBefore, "tombstones lose their lists")
+	require.False(t, c.mayRemoveRecords(es.Record{Ended: true}))
+}
+
 // TestTooManyLeftovers checks that the limit on memory loses no leftover.
 func TestTooManyLeftovers(t *testing.T) {
 	l := newLeftovers(time.Now())

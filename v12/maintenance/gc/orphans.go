@@ -154,7 +154,7 @@ func (c *Collector) findOrphans(ctx context.Context, queue *removalQueue) (candi
 	found := candidates{firstSeen: firstSeen}
 
 	err = c.walk(ctx, func(page inventory.Page, unexpected []group) error {
-		if c.state.NumDown(page.Addresses) > 0 {
+		if c.state.NumDown(page.Addresses) > 0 || page.Unreadable.Any() {
 			c.missedDataService = true // its disk may have more orphans
 		}
 

@@ -10,6 +10,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/task"
@@ -34,6 +35,9 @@ type Page struct {
 	To        string
 	Blobs     []Blob   // sorted by hash
 	Addresses []string // of the data services whose lists are complete so far
+
+	// Unreadable is what these lists have left out. It may have partitions of other pages too.
+	Unreadable Unreadable
 
 	// Only Join and Walk set these.
 	Referenced es.BlobSet // all in the page's range, even those without a shard
@@ -100,7 +104,7 @@ func (p Page) Has(blobHash hash.Hash) bool {
 
 // takePage reads the next PageSize blobs from the lists, or all that sort before to.
 func takePage(lists []*shardList, from, to string) Page {
-	page := Page{From: from, To: to}
+	page := Page{From: from, To: to, Unreadable: Unreadable{}}
 	for {
 		lowest := withLowestHash(lists)
 		if lowest == nil || lowest.hash.Hex() >= to {
@@ -118,6 +122,7 @@ func takePage(lists []*shardList, from, to string) Page {
 	for _, list := range lists {
 		if !list.isBroken() {
 			page.Addresses = append(page.Addresses, list.address)
+			page.Unreadable[list.address] = slices.Clone(list.unreadable)
 		}
 	}
 	return page
@@ -156,6 +161,8 @@ type shardList struct {
 	names   *bufio.Scanner
 	reopen  func(after string) (io.ReadCloser, error)
 
+	unreadable []string // the partitions that the list has skipped on its way to the current shard
+
 	// The current shard.
 	hash  hash.Hash
 	shard int
@@ -193,11 +200,19 @@ func closeLists(lists []*shardList) {
 // advance reads the next shard, or sets l.err.
 func (l *shardList) advance() {
 	for l.names.Scan() {
-		if len(l.names.Bytes()) == 0 {
+		line := l.names.Text()
+		if line == "" {
 			continue // the data service is still reading its disk
 		}
+		if strings.HasPrefix(line, unreadablePrefix) {
+			l.err = l.noteUnreadable(line)
+			if l.err != nil {
+				return
+			}
+			continue
+		}
 
-		l.hash, l.shard, l.err = rs.ParseName(l.names.Text())
+		l.hash, l.shard, l.err = rs.ParseName(line)
 		return
 	}
 

@@ -29,6 +29,7 @@ type Blob struct {
 	rs.Layout
 	Files       []File
 	Refused     []*Service          // these have just refused a shard of the blob, and count as full
+	Unlisted    []*Service          // these cannot read the blob's directory: they take no shard, and may hide some
 	Undecodable bool                // decoding has failed, and has found no corrupt file that was not known before
 	Homes       [rs.Shards]*Service // where each shard belongs; nil for a shard without a home
 }
@@ -51,7 +52,7 @@ const (
 	Copy    Action = "copy"    // copy Read[i] to Files[i]
 	Remove  Action = "remove"  // verify Read, and remove Files only if all of Read are intact
 	Wait    Action = "wait"    // no step helps now
-	Lost    Action = "lost"    // the blob is unreadable, although no data service is down
+	Lost    Action = "lost"    // the blob is unreadable, although no data service is down or may hide a shard
 )
 
 // Reason says what is wrong with a blob. Address is "" unless one data service is the cause.
@@ -66,6 +67,7 @@ const (
 	HasSurplus     = "a surplus file has to be removed"
 	IsLost         = "too few shards are intact"
 	IsDown         = "a data service is down"
+	IsUnlisted     = "a directory cannot be read"
 	TooFewServices = "too few data services have space"
 	CannotDelete   = "a data service cannot delete a surplus file now"
 

@@ -170,13 +170,16 @@ func (p *planner) explainShortage(target []File, targetLimit limit) []Reason {
 		}
 		return nil
 	}
-	if len(p.down) == 0 {
+	if len(p.down) == 0 && len(p.Unlisted) == 0 {
 		return []Reason{{Why: TooFewServices}}
 	}
 
 	var reasons []Reason
 	for _, service := range p.down {
 		reasons = append(reasons, Reason{Why: IsDown, Address: service.Address})
+	}
+	for _, service := range p.Unlisted {
+		reasons = append(reasons, Reason{Why: IsUnlisted, Address: service.Address})
 	}
 	return reasons
 }
@@ -211,6 +214,8 @@ func (p *planner) explainAwayFromHome(target []File) []Reason {
 			reasons = append(reasons, Reason{Why: IsDown, Address: home.Address})
 		case slices.Contains(target, atHome):
 			// The shard is at home, and stays there.
+		case slices.Contains(p.Unlisted, home):
+			reasons = append(reasons, Reason{Why: IsUnlisted, Address: home.Address})
 		case home.Retiring:
 			reasons = append(reasons, Reason{Why: HomeRetiring, Address: home.Address})
 		case !p.accepts(home) && !slices.Contains(p.Files, atHome):

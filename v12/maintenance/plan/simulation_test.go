@@ -97,7 +97,10 @@ func randomWorld(seed int) *world {
 func (w *world) fault() {
 	w.Undecodable = false
 	s := w.services[w.random.IntN(len(w.services))]
-	switch kind := w.random.IntN(12); {
+	switch kind := w.random.IntN(13); {
+	case kind == 12: // the blob's directory becomes unreadable
+		w.Files = slices.DeleteFunc(w.Files, func(f File) bool { return f.On == s })
+		w.Unlisted = append(w.Unlisted, s)
 	case kind == 11:
 		s.Retiring = true
 	case kind == 10: // the map changes
@@ -132,6 +135,7 @@ func (w *world) kill(s *Service) {
 	}
 	w.services = slices.DeleteFunc(w.services, func(t *Service) bool { return t == s })
 	w.Files = slices.DeleteFunc(w.Files, func(f File) bool { return f.On == s })
+	w.Unlisted = slices.DeleteFunc(w.Unlisted, func(t *Service) bool { return t == s })
 	if shard := slices.Index(w.Homes[:], s); shard >= 0 {
 		w.Homes[shard] = nil
 		if next := w.services[w.random.IntN(len(w.services))]; !slices.Contains(w.Homes[:], next) {
@@ -216,8 +220,8 @@ func (w *world) checkRest(last Step) error {
 	saysDown := slices.ContainsFunc(last.Reasons, func(r Reason) bool { return r.Why == IsDown })
 	hasIdle, now := slices.ContainsFunc(w.services, isIdle), w.knownSafety()
 	switch {
-	case (last.Action == Lost) != (isCalm && !w.isReadable()):
-		return errors.New("a blob is lost if, and only if, it is unreadable while no data service is down")
+	case (last.Action == Lost) != (isCalm && !w.isReadable() && len(w.Unlisted) == 0):
+		return errors.New("a blob is lost if, and only if, it is unreadable while no data service is down or may hide a shard")
 	case !isCalm && !w.isReadable() && !saysDown:
 		return errors.New("an unreadable blob does not say that a data service is down")
 	case w.isReadable() && hasSpace && count(w.Files, seemsIntact)+w.numDown() < w.StoredShards():
@@ -283,6 +287,8 @@ func (w *world) isTrue(r Reason) bool {
 	switch r.Why {
 	case HomeFull:
 		return !w.takes(s) && slices.Contains(w.Homes[:], s)
+	case IsUnlisted:
+		return slices.Contains(w.Unlisted, s)
 	case HomeRetiring, StillNeeded:
 		return s.Retiring
 	case SaferAway:

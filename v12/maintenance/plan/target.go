@@ -308,12 +308,12 @@ func newPlanner(b Blob, services []*Service) *planner {
 
 // isLost reports whether the blob cannot be decoded, and no data service can bring a shard back.
 func (p *planner) isLost() bool {
-	return !p.canRebuild && len(p.down) == 0
+	return !p.canRebuild && len(p.down) == 0 && len(p.Unlisted) == 0
 }
 
 // accepts reports whether a data service can store a shard of the blob now.
 func (p *planner) accepts(service *Service) bool {
-	if service.Down || service.Retiring {
+	if service.Down || service.Retiring || slices.Contains(p.Unlisted, service) {
 		return false
 	}
 	return service.Free >= p.MaxShardSize() && !slices.Contains(p.Refused, service)

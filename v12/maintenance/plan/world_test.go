@@ -136,7 +136,8 @@ func isListed(f File) bool           { return !f.On.Down }
 func isDown(s *Service) bool         { return s.Down }
 
 func (w *world) takes(s *Service) bool {
-	return !s.Down && !s.Retiring && s.Free == plenty && !slices.Contains(w.Refused, s)
+	refuses := slices.Contains(w.Refused, s) || slices.Contains(w.Unlisted, s)
+	return !s.Down && !s.Retiring && s.Free == plenty && !refuses
 }
 
 // has reports whether a shard has a file that counts.

@@ -25,6 +25,7 @@ type clusterState struct {
 	damaged    status.Damaged
 	numCorrupt int64            // files found before the pass began
 	usedBytes  map[string]int64 // by address
+	unreadable inventory.Unreadable
 
 	memberMap *placement.Map              // the store's members, and where each shard belongs
 	members   map[string]placement.Change // by address; from the heartbeat, or else from the map
@@ -57,6 +58,7 @@ func (o *observer) observe(ctx context.Context) (*clusterState, error) {
 		expected:   report.Expected(o.deadAge),
 		damaged:    report.Damaged,
 		numCorrupt: report.Corrupt,
+		unreadable: inventory.Unreadable{},
 	}
 
 	clocks, err := inventory.ReadClocks(ctx, o.dataServices.Live, o.dataClient)
@@ -77,6 +79,8 @@ func (o *observer) observe(ctx context.Context) (*clusterState, error) {
 		return o.dataClient.Used(ctx, address)
 	})
 
+	cluster.unreadable.Add(inventory.ReadUnreadable(ctx, o.dataClient, up))
+
 	for _, address := range cluster.upOrExpected() {
 		cluster.addService(&plan.Service{
 			Address:   address,
@@ -94,6 +98,9 @@ func (o *observer) observe(ctx context.Context) (*clusterState, error) {
 // respond as down.
 func (o *observer) locate(ctx context.Context, cluster *clusterState, blobHash hash.Hash) inventory.Blob {
 	shardsAt := task.FanOut(cluster.responding(), func(address string) ([]int, error) {
+		if cluster.unreadable.Hides(address, blobHash) {
+			return nil, nil // its shards would not count, and its failure must not mark it as down
+		}
 		return o.dataClient.Shards(ctx, address, blobHash)
 	})
 	responding := slices.Sorted(maps.Keys(shardsAt))
@@ -109,7 +116,8 @@ func (o *observer) locate(ctx context.Context, cluster *clusterState, blobHash h
 }
 
 // changesSince reports whether anything has changed since cluster was observed. failures counts the
-// data services that have stopped or restarted, and the files that were found corrupt.
+// data services that have stopped, restarted or lost a partition, and the files that were found
+// corrupt.
 func (o *observer) changesSince(ctx context.Context, cluster *clusterState) (failures int, changed bool) {
 	// The error is ignored, because it leaves clocks empty: no data service is known to be up.
 	clocks, _ := inventory.ReadClocks(ctx, o.dataServices.Live, o.dataClient)
@@ -117,6 +125,10 @@ func (o *observer) changesSince(ctx context.Context, cluster *clusterState) (fai
 	newlyCorrupt := max(o.state.Get().Corrupt-cluster.numCorrupt, 0)
 	failures = cluster.clocks.NumStopped(clocks) + int(newlyCorrupt)
 	if failures > 0 {
+		return failures, true
+	}
+
+	if failures, changed := o.partitionChanges(ctx, cluster); changed {
 		return failures, true
 	}
 
@@ -149,11 +161,12 @@ func (c *clusterState) newJob(held inventory.Blob, size int64) *job {
 	job.Layout = rs.NewLayout(size)
 	job.Files = make([]plan.File, 0, len(held.Shards))
 	job.Homes = c.homes(job)
+	job.Unlisted = c.unlisted(held.Hash)
 
 	corruptFiles := c.damaged[held.Hash.Hex()]
 	for _, file := range held.Shards {
 		holder := c.byAddress[file.Address]
-		if holder.Down {
+		if holder.Down || slices.Contains(job.Unlisted, holder) {
 			continue
 		}
 		if job.IsPadding(file.Number) {

@@ -14,7 +14,7 @@ import (
 const gapPause = time.Minute
 
 // closeGap scans again where shards were left unread. It does nothing while a data service is away
-// that may come back.
+// that may come back, or while a partition in the gap is unreadable.
 func (s *Scrubber) closeGap(ctx context.Context) error {
 	for s.state.Get().ScanGap.IsOpen() && time.Since(s.gapFailed) >= gapPause {
 		cluster, err := s.observer.observe(ctx)
@@ -25,7 +25,12 @@ func (s *Scrubber) closeGap(ctx context.Context) error {
 			return nil
 		}
 
-		from := s.state.Get().ScanGap.From
+		gap := s.state.Get().ScanGap
+		if cluster.awaitsPartitionIn(gap.From, gap.To) {
+			return nil
+		}
+
+		from := gap.From
 		if _, err := s.scanPage(ctx, from); err != nil {
 			return err
 		}

@@ -87,6 +87,7 @@ func (b *healthBuilder) addBlob(job *job, step plan.Step, versions []es.Metadata
 
 	b.addSafety(job)
 	b.addFiles(job)
+	b.addUnlisted(job)
 	b.addBalance(job)
 	b.addIfAtRisk(job, versions)
 	b.addProblems(job, step, versions)
@@ -109,7 +110,7 @@ func (b *healthBuilder) isLost(job *job) bool {
 	if job.action == plan.Rebuild || job.action == plan.Wait {
 		return false
 	}
-	return b.cluster.allRespond()
+	return b.cluster.allRespond() && len(job.Unlisted) == 0
 }
 
 // describeBlob returns a blob as the report lists it.

@@ -155,6 +155,7 @@ func (b *healthBuilder) describeMembers() {
 		entry.Weight = member.Weight
 		entry.Usable = usable[member.ID]
 		entry.Used = b.cluster.usedBytes[address]
+		entry.Unreadable = b.cluster.unreadable[address]
 
 		switch {
 		case dataService == nil || isDown:
@@ -162,7 +163,7 @@ func (b *healthBuilder) describeMembers() {
 			entry.State = "down"
 			entry.CanStop = true
 			entry.CanRemove = b.health.Redundant
-		case dataService.Retiring && entry.Shards == 0:
+		case dataService.Retiring && entry.Shards == 0 && len(entry.Unreadable) == 0:
 			entry.State = "empty"
 		case dataService.Retiring:
 			entry.State = "retiring"
@@ -199,7 +200,7 @@ func (b *healthBuilder) obstacles() []string {
 		if entry.State == "down" {
 			obstacles = append(obstacles, address+" is down")
 		}
-		if entry.State == "retiring" && entry.Shards == entry.Orphans {
+		if entry.State == "retiring" && entry.Orphans > 0 && entry.Shards == entry.Orphans {
 			obstacles = append(obstacles, address+" has only orphans left, and waits for the collector")
 		}
 	}

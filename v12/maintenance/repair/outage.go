@@ -26,6 +26,8 @@ type Outage struct {
 	Staying  []string // addresses of the others that respond
 	Down     []string // addresses of all that do not respond
 
+	Unreadable inventory.Unreadable // the partitions that take no shards; Count may add some
+
 	name          string
 	cluster       *clusterState
 	numResponding int // at the start
@@ -43,6 +45,7 @@ func (r *Repairer) NewOutage(ctx context.Context, name string) (*Outage, error) 
 	}
 
 	o := &Outage{
+		Unreadable:    cluster.unreadable,
 		name:          name,
 		cluster:       cluster,
 		numResponding: len(cluster.responding()),
@@ -91,6 +94,7 @@ func (o *Outage) Count(ctx context.Context, progress func(reached hash.Hash)) er
 		if len(page.Addresses) != o.numResponding {
 			return errChanged
 		}
+		o.cluster.unreadable.Add(page.Unreadable)
 
 		if err := o.checkPage(ctx, page); err != nil {
 			return err
@@ -183,6 +187,8 @@ func (o *Outage) advice(safety plan.Safety) string {
 		return "start the data services that are down"
 	case isReadable(safety):
 		return `"gostore-admin status" shows whether repairs and moves are under way, or blocked`
+	case o.cluster.unreadable.Any():
+		return `their shards may be in a directory that cannot be read: "gostore-admin status" names it`
 	default:
 		return `"gostore-admin at-risk" lists them. If no disk can come back, store the same bytes again, ` +
 			"or remove those versions"

@@ -65,6 +65,7 @@ type queryClient interface {
 	List(ctx context.Context, address, after string) (io.ReadCloser, error)
 	Shards(ctx context.Context, address string, blobHash hash.Hash) ([]int, error)
 	Used(ctx context.Context, address string) (int64, error)
+	Unreadable(ctx context.Context, address string) ([]string, error)
 }
 
 // fileClient has the requests with which the executor works on single shard files.

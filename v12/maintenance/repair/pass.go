@@ -99,6 +99,7 @@ func (r *Repairer) countPages(ctx context.Context, builder *healthBuilder) error
 			return err
 		}
 
+		builder.cluster.unreadable.Add(page.Unreadable)
 		builder.cluster.markDownExcept(page.Addresses)
 		if len(builder.cluster.responding()) < len(addresses) {
 			return nil
@@ -178,7 +179,10 @@ func (r *Repairer) countBlob(ctx context.Context, builder *healthBuilder, job *j
 	}
 
 	builder.addBlob(job, step, versions)
-	if job.isLost {
+
+	// The journal does not wait for a directory that may never come back.
+	isHidden := len(job.Unlisted) > 0 && !isReadable(job.safety) && cluster.allRespond()
+	if job.isLost || isHidden {
 		r.parts.Journal.NoteLost(job.hash) // it may hold a part of the metadata's journal
 	}
 	return nil

@@ -161,7 +161,7 @@ func (r *Repairer) findJobs(ctx context.Context, cluster *clusterState, scope es
 				yield(nil, err)
 				return
 			}
-			if len(page.Addresses) < len(addresses) {
+			if len(page.Addresses) < len(addresses) || !cluster.unreadable.Includes(page.Unreadable) {
 				yield(nil, errListing) // or we would rebuild all its shards
 				return
 			}

@@ -127,6 +127,7 @@ func (s *Scrubber) scanPage(ctx context.Context, from string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	cluster.unreadable.Add(page.Unreadable)
 
 	// The search includes the index of segments, the blobs that hold the metadata's journal. That
 	// index may not exist yet.
@@ -143,7 +144,8 @@ func (s *Scrubber) scanPage(ctx context.Context, from string) (string, error) {
 	err = s.scrubBlobs(ctx, cluster, page, referenced)
 
 	// Even an interrupted page can leave a gap, because the scan continues at its cursor.
-	hasReadAll := cluster.isEveryone(page.Addresses) && s.state.Get().Unchecked == uncheckedBefore
+	hasListedAll := cluster.isEveryone(page.Addresses) && !cluster.awaitsPartitionIn(page.From, page.To)
+	hasReadAll := hasListedAll && s.state.Get().Unchecked == uncheckedBefore
 	if err == nil || !hasReadAll {
 		s.state.Update(func(r *status.Report) { r.ScanGap = r.ScanGap.After(page.From, page.To, hasReadAll) })
 	}

@@ -59,6 +59,7 @@ type fakeStore struct {
 	mu          sync.Mutex
 	files       map[status.File]string
 	faults      map[string]error // by request, such as "scrub 2"
+	unreadable  sync.Map         // the addresses that cannot list the blob's partition
 	requests    []string
 	openReaders int
 }
@@ -183,12 +184,23 @@ func (s *fakeStore) List(ctx context.Context, address, _ string) (io.ReadCloser,
 		return nil, err
 	}
 
+	if _, isUnreadable := s.unreadable.Load(address); isUnreadable {
+		return io.NopCloser(strings.NewReader("unreadable 01\n")), nil
+	}
+
 	var names bytes.Buffer
 	shards, _ := s.Shards(ctx, address, s.hash)
 	for _, shard := range shards {
 		names.WriteString(rs.Name(s.hash, shard) + "\n")
 	}
 	return io.NopCloser(&names), nil
+}
+
+func (s *fakeStore) Unreadable(_ context.Context, address string) ([]string, error) {
+	if _, isUnreadable := s.unreadable.Load(address); isUnreadable {
+		return []string{"01"}, nil
+	}
+	return nil, nil
 }
 
 func (s *fakeStore) Scrub(_ context.Context, address, name string, _, _ int64) (int64, string, error) {

@@ -118,6 +118,8 @@ type DataService struct {
 	metrics.StopSafety
 
 	Heard time.Time `json:"heard,omitzero"` // its last heartbeat
+
+	Unreadable []string `json:"unreadable,omitempty"` // the partitions that it cannot list, such as "ab"
 }
 
 // Problem counts the blobs that are not as they should be, for one reason.

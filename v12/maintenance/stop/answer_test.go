@@ -35,6 +35,8 @@ type disk struct {
 
 	process string // "" if it does not respond
 	shards  []int
+
+	unreadable []string // partitions
 }
 
 // store has three machines with two disks each, and one blob. The embedded values only complete
@@ -93,6 +95,10 @@ func (s *store) Map() *placement.Map                             { return s.memb
 func (s *store) Refresh(context.Context) error                   { return nil }
 func (s *store) MayRemove(context.Context, string, string) error { return nil }
 func (s *store) Used(context.Context, string) (int64, error)     { return 0, nil }
+
+func (s *store) Unreadable(_ context.Context, address string) ([]string, error) {
+	return s.disks[address].unreadable, nil
+}
 
 func (s *store) Last(address string) heartbeat.Beat {
 	beat := s.disks[address].Beat
@@ -173,6 +179,9 @@ func TestAnswerIsNo(t *testing.T) {
 		{before, func(s *store) { s.disk(5).Weight = 0 }, "and finds 3"},
 		{before, func(s *store) { s.orderErr = errors.New("no broker") }, "no broker"},
 		{before, func(s *store) { s.disk(5).shards = nil }, "cannot be read without host0"},
+		{before, func(s *store) { s.disk(5).unreadable = []string{"01"} }, "192.0.2.2:7005 cannot read a directory"},
+		{before, func(s *store) { s.disk(5).unreadable = []string{"80"} }, "cannot be read without host0"},
+		{during, func(s *store) { s.disk(5).unreadable = []string{"80"} }, "during the count"},
 		{during, func(s *store) { s.report.API.Suspects = 1 }, "damage"},
 		{during, func(s *store) { s.disk(5).Free = 0 }, "and finds 3"},
 		{during, func(s *store) { s.disk(5).process = "second" }, "during the count"},

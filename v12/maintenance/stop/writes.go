@@ -26,6 +26,7 @@ func (c *Checker) checkWrites(name string, outage *repair.Outage) error {
 	for size := int64(verdict.WriteSize); size >= rs.MinBlock; size /= 2 {
 		for sample := range c.samples {
 			blobHash := hash.Of(fmt.Append(nil, size, sample))
+			blobHash[0] = byte(sample) // one in each partition
 			if err := c.checkWrite(rs.NewBlob(size, blobHash), name, outage); err != nil {
 				return err
 			}
@@ -57,6 +58,16 @@ func (c *Checker) checkWrite(blob rs.Blob, name string, outage *repair.Outage) e
 	order = order.Without(func(address string) bool {
 		return !outage.Stops(address) && !slices.Contains(outage.Staying, address)
 	})
+
+	refuses := func(address string) bool { return outage.Unreadable.Hides(address, blob.Hash()) }
+	if i := slices.IndexFunc(outage.Staying, refuses); i >= 0 {
+		accepting := slices.DeleteFunc(slices.Clone(outage.Staying), refuses)
+		if err := c.checkSpace(accepting); err != nil {
+			return fmt.Errorf("without %s, %w, because %s cannot read a directory", name, err, outage.Staying[i])
+		}
+	}
+
+	order = order.Without(refuses)
 	if len(order.Addresses) == 0 {
 		return errors.New("no data service has space any more")
 	}
@@ -84,7 +95,8 @@ func (c *Checker) expectsDegradedWrites(outage *repair.Outage) bool {
 
 	for sample := range c.samples {
 		blobHash := hash.Of(fmt.Append(nil, sample))
-		if c.wouldBeDegraded(rs.NewBlob(verdict.WriteSize, blobHash)) {
+		blobHash[0] = byte(sample) // one in each partition
+		if c.wouldBeDegraded(rs.NewBlob(verdict.WriteSize, blobHash), outage) {
 			return true
 		}
 	}
@@ -92,12 +104,14 @@ func (c *Checker) expectsDegradedWrites(outage *repair.Outage) bool {
 }
 
 // wouldBeDegraded reports whether a PUT would crowd a blob's shards on a disk or in a domain.
-func (c *Checker) wouldBeDegraded(blob rs.Blob) bool {
+func (c *Checker) wouldBeDegraded(blob rs.Blob, outage *repair.Outage) bool {
 	const needed = 0 // as in checkWrite
 	order, err := c.dataServices.Order(blob, needed)
 	if err != nil {
 		return false // in doubt, the answer is no
 	}
+
+	order = order.Without(func(address string) bool { return outage.Unreadable.Hides(address, blob.Hash()) })
 	if len(order.Addresses) < blob.StoredShards() {
 		return true
 	}

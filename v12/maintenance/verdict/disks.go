@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"gostore/chapter12/apiservice/erasure"
@@ -44,6 +45,10 @@ func checkDisks(r status.Report) status.Check {
 		if service.State == "up" && shardsThatFit(service.Free) == 0 {
 			c.fail("%s is full or read-only", address)
 		}
+		if service.State != "down" && len(service.Unreadable) > 0 {
+			c.fail(`%s cannot read %s, but is not dead: see "A directory cannot be read" in the manual`,
+				address, describePartitions(service.Unreadable))
+		}
 		if keepsCrashing(r.Restarts[address], r.Time) {
 			c.fail("%s keeps restarting: see its log", address)
 		}
@@ -53,6 +58,18 @@ func checkDisks(r status.Report) status.Check {
 		c.Detail = fmt.Sprintf("%d of %d data services are up", numUp, len(r.DataServices))
 	}
 	return c.Check
+}
+
+// describePartitions names the directories of the first few partitions.
+func describePartitions(partitions []string) string {
+	const maxNamed = 8
+
+	named := partitions[:min(len(partitions), maxNamed)]
+	text := "objects/" + strings.Join(named, ", objects/")
+	if len(partitions) > maxNamed {
+		text += fmt.Sprintf(" and %d more", len(partitions)-maxNamed)
+	}
+	return text
 }
 
 // keepsCrashing reports whether a data service with these restarts, oldest first, is likely to crash
