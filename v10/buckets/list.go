@@ -5,8 +5,11 @@ import (
 	"errors"
 	"iter"
 	"math"
+	"sort"
 	"strings"
 	"sync"
+	"unicode/utf16"
+	"unicode/utf8"
 
 	"gostore/chapter10/es"
 )
@@ -30,8 +33,10 @@ const beforeNewest = math.MaxInt64
 // error ends the list.
 func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Position) iter.Seq2[es.Metadata, error] {
 	return func(yield func(es.Metadata, error) bool) {
-		// JSON replaces invalid UTF-8. Do the same, or Elasticsearch would disagree about the order.
-		after.Name = strings.ToValidUTF8(after.Name, "\uFFFD")
+		// JSON would replace invalid UTF-8, and so move the position past some names.
+		if !utf8.ValidString(after.Name) {
+			*after = es.Position{Name: firstNameAfter(after.Name), Version: beforeNewest}
+		}
 		if after.Name < prefix {
 			*after = es.Position{Name: prefix, Version: beforeNewest}
 		}
@@ -63,6 +68,24 @@ func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Positi
 			}
 		}
 	}
+}
+
+// firstNameAfter returns the first name whose bytes sort after a text that is not UTF-8.
+func firstNameAfter(text string) string {
+	const invalid = "\xff"
+	start, _, _ := strings.Cut(strings.ToValidUTF8(text, invalid), invalid) // the valid beginning
+
+	nameWith := func(c int) string {
+		if utf16.IsSurrogate(rune(c)) { // UTF-8 cannot encode it
+			return start + "\uE000"
+		}
+		return start + string(rune(c))
+	}
+	next := sort.Search(utf8.MaxRune+1, func(c int) bool { return nameWith(c) > text })
+	if next > utf8.MaxRune {
+		return es.Following(start)
+	}
+	return nameWith(next)
 }
 
 // History determines which versions of a name are visible. Those that S3 adds while versioning is

@@ -56,14 +56,14 @@ func (r *request) parseListing(limitName string) (listing, error) {
 }
 
 // encodeKey encodes a key for the response.
-func (l listing) encodeKey(key string) string {
+func (l listing) encodeKey(key string) listedKey {
 	if !l.encoded {
-		return key
+		return listedKey(key)
 	}
 
 	escaped := url.QueryEscape(key)
 	escaped = strings.ReplaceAll(escaped, "%2F", "/")
-	return strings.ReplaceAll(escaped, "+", "%20")
+	return listedKey(strings.ReplaceAll(escaped, "+", "%20"))
 }
 
 // folderOf returns the start of a key, up to and including the first delimiter after the prefix. It
@@ -165,7 +165,7 @@ func (s *Service) listPage(
 }
 
 type listedObject struct {
-	Key          string
+	Key          listedKey
 	LastModified string
 	ETag         string
 	Size         int64
@@ -177,25 +177,25 @@ type listedObject struct {
 }
 
 type listedFolder struct {
-	Prefix string
+	Prefix listedKey
 }
 
 type listObjectsResult struct {
 	XMLName        xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListBucketResult"`
 	Name           string
-	Prefix         string
-	Delimiter      string `xml:",omitempty"`
-	EncodingType   string `xml:",omitempty"`
+	Prefix         listedKey
+	Delimiter      listedKey `xml:",omitempty"`
+	EncodingType   string    `xml:",omitempty"`
 	MaxKeys        int
 	IsTruncated    bool
 	Contents       []listedObject
 	CommonPrefixes []listedFolder
 
-	Marker     *string // only in ListObjects
-	NextMarker string  `xml:",omitempty"`
+	Marker     *listedKey // only in ListObjects
+	NextMarker listedKey  `xml:",omitempty"`
 
-	KeyCount              *int   // only in ListObjectsV2
-	StartAfter            string `xml:",omitempty"`
+	KeyCount              *int      // only in ListObjectsV2
+	StartAfter            listedKey `xml:",omitempty"`
 	ContinuationToken     *string
 	NextContinuationToken string `xml:",omitempty"`
 }

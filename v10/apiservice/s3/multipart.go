@@ -39,7 +39,7 @@ func (r *request) uploadName(id string) string {
 type createUploadResult struct {
 	XMLName  xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ InitiateMultipartUploadResult"`
 	Bucket   string
-	Key      string
+	Key      echoedKey
 	UploadId string
 }
 
@@ -85,7 +85,7 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
-	return sendXML(w, createUploadResult{Bucket: r.bucket, Key: r.key, UploadId: id})
+	return sendXML(w, createUploadResult{Bucket: r.bucket, Key: echoedKey(r.key), UploadId: id})
 }
 
 // newUploadID returns a unique ID. It begins with the time, so IDs sort by creation. It ends with a
@@ -267,7 +267,7 @@ func (s *Service) abortUpload(w http.ResponseWriter, r *request) error {
 type listPartsResult struct {
 	XMLName              xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListPartsResult"`
 	Bucket               string
-	Key                  string
+	Key                  echoedKey
 	UploadId             string
 	Initiator            *owner
 	Owner                *owner
@@ -314,7 +314,7 @@ func (s *Service) listParts(w http.ResponseWriter, r *request) error {
 
 	result := listPartsResult{
 		Bucket:            r.bucket,
-		Key:               r.key,
+		Key:               echoedKey(r.key),
 		UploadId:          r.uploadID(),
 		Initiator:         r.bucketOwner(),
 		Owner:             r.bucketOwner(),
@@ -350,13 +350,13 @@ func (s *Service) listParts(w http.ResponseWriter, r *request) error {
 type listUploadsResult struct {
 	XMLName            xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListMultipartUploadsResult"`
 	Bucket             string
-	KeyMarker          string
+	KeyMarker          listedKey
 	UploadIdMarker     string
-	Prefix             string
-	NextKeyMarker      string `xml:",omitempty"`
-	NextUploadIdMarker string `xml:",omitempty"`
-	Delimiter          string `xml:",omitempty"`
-	EncodingType       string `xml:",omitempty"`
+	Prefix             listedKey
+	NextKeyMarker      listedKey `xml:",omitempty"`
+	NextUploadIdMarker string    `xml:",omitempty"`
+	Delimiter          listedKey `xml:",omitempty"`
+	EncodingType       string    `xml:",omitempty"`
 	MaxUploads         int
 	IsTruncated        bool
 	Uploads            []listedUpload `xml:"Upload"`
@@ -364,7 +364,7 @@ type listUploadsResult struct {
 }
 
 type listedUpload struct {
-	Key               string
+	Key               listedKey
 	UploadId          string
 	StorageClass      string
 	Initiated         string

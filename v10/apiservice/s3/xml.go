@@ -17,6 +17,9 @@ func decodeXML(content []byte, target xmlBody) error {
 	if err := checkXML(content); err != nil {
 		return err
 	}
+	if err := checkKeysInXML(content); err != nil {
+		return err
+	}
 	if err := xml.Unmarshal(content, target); err != nil {
 		return errMalformedXML(err)
 	}
@@ -113,5 +116,8 @@ func nextChild(decoder *xml.Decoder) (string, error) {
 }
 
 func errMalformedXML(err error) error {
+	if strings.Contains(err.Error(), "illegal character code") {
+		return refuse("MalformedXML", "%.200v: delete a key with such a character by a DELETE of its own", err)
+	}
 	return refuse("MalformedXML", "this is not the XML that is expected: %.200v", err)
 }

@@ -213,7 +213,7 @@ type listBucketsResult struct {
 	Owner             owner
 	Buckets           []listedBucket `xml:"Buckets>Bucket"`
 	ContinuationToken string         `xml:",omitempty"`
-	Prefix            string         `xml:",omitempty"`
+	Prefix            echoedKey      `xml:",omitempty"`
 }
 
 type listedBucket struct {
@@ -251,7 +251,7 @@ func (s *Service) listBuckets(w http.ResponseWriter, r *request) error {
 
 	result := listBucketsResult{
 		Owner:  owner{ID: s.Root.Key, DisplayName: s.Root.Key},
-		Prefix: prefix,
+		Prefix: echoedKey(prefix),
 	}
 	if len(names) > limit {
 		names = names[:limit]

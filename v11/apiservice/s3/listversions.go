@@ -14,13 +14,13 @@ import (
 type listVersionsResult struct {
 	XMLName             xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListVersionsResult"`
 	Name                string
-	Prefix              string
-	KeyMarker           string
+	Prefix              listedKey
+	KeyMarker           listedKey
 	VersionIdMarker     string
-	NextKeyMarker       string `xml:",omitempty"`
-	NextVersionIdMarker string `xml:",omitempty"`
-	Delimiter           string `xml:",omitempty"`
-	EncodingType        string `xml:",omitempty"`
+	NextKeyMarker       listedKey `xml:",omitempty"`
+	NextVersionIdMarker string    `xml:",omitempty"`
+	Delimiter           listedKey `xml:",omitempty"`
+	EncodingType        string    `xml:",omitempty"`
 	MaxKeys             int
 	IsTruncated         bool
 	Versions            []any // listedVersion and listedDeleteMarker, mixed
@@ -36,7 +36,7 @@ type listedVersion struct {
 
 type listedDeleteMarker struct {
 	XMLName      xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ DeleteMarker"`
-	Key          string
+	Key          listedKey
 	VersionId    string
 	IsLatest     bool
 	LastModified string

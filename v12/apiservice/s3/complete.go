@@ -30,7 +30,7 @@ type completeUploadResult struct {
 	XMLName  xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ CompleteMultipartUploadResult"`
 	Location string
 	Bucket   string
-	Key      string
+	Key      echoedKey
 	ETag     string
 	checksum
 }
@@ -59,7 +59,7 @@ func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
 	return sendXML(w, completeUploadResult{
 		Location: r.objectURL(),
 		Bucket:   r.bucket,
-		Key:      r.key,
+		Key:      echoedKey(r.key),
 		ETag:     etag(version),
 		checksum: checksumOf(version),
 	})

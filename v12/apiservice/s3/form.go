@@ -37,7 +37,7 @@ type postObjectResult struct {
 	XMLName  xml.Name `xml:"PostResponse"`
 	Location string
 	Bucket   string
-	Key      string
+	Key      echoedKey
 	ETag     string
 }
 
@@ -60,7 +60,8 @@ func (s *Service) postObject(w http.ResponseWriter, r *request) error {
 	case "201":
 		w.Header().Set("Content-Type", "application/xml")
 		w.WriteHeader(http.StatusCreated)
-		return sendXML(w, postObjectResult{Location: r.objectURL(), Bucket: r.bucket, Key: r.key, ETag: objectETag})
+		result := postObjectResult{Location: r.objectURL(), Bucket: r.bucket, Key: echoedKey(r.key), ETag: objectETag}
+		return sendXML(w, result)
 	default:
 		w.WriteHeader(http.StatusNoContent)
 		return nil

@@ -74,10 +74,10 @@ func (r *request) parseMetadata() (es.Metadata, error) {
 		return es.Metadata{}, err
 	}
 	dropChunkedEncoding(headers)
-	headers["Last-Modified"] = buckets.LastModifiedNow()
+	headers["Last-Modified"] = buckets.LastModifiedNow() // replaced when the version is added
 
 	if tags := r.Header.Get(taggingHeader); tags != "" {
-		if _, err := parseTags(tags); err != nil {
+		if err := checkTaggingHeader(tags); err != nil {
 			return es.Metadata{}, err
 		}
 		headers[taggingHeader] = tags

@@ -295,6 +295,22 @@ func parseTags(encoded string) ([]buckets.Tag, error) {
 	return tags, nil
 }
 
+// checkTaggingHeader is like parseTags, but also refuses tags that a response in XML would change.
+// parseTags must accept them, because older releases have stored them.
+func checkTaggingHeader(encoded string) error {
+	tags, err := parseTags(encoded)
+	if err != nil {
+		return err
+	}
+
+	for _, tag := range tags {
+		if !isXMLText(tag.Key + tag.Value) {
+			return refuse("InvalidTag", "the tag %.200q has a character that XML does not allow", tag.Key)
+		}
+	}
+	return nil
+}
+
 // formatTags encodes tags like a query: a=1&b=2.
 func formatTags(tags []buckets.Tag) string {
 	query := url.Values{}
