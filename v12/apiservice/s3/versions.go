@@ -196,9 +196,16 @@ func (s *Service) deleteUnversioned(r *request, marker es.Metadata) error {
 		return nil
 	}
 
-	number, err := s.Leases.Add(r.Context(), marker, r.writeCondition().And(exists))
+	condition := r.writeCondition()
+	number, err := s.Leases.Add(r.Context(), marker, condition.And(exists))
 	if errors.Is(err, errNothingToDelete) {
-		return s.finishDeletion(r.Context(), newest)
+		if err := s.finishDeletion(r.Context(), newest); err != nil {
+			return err
+		}
+		if condition == nil {
+			return nil
+		}
+		return condition(newest) // of several DELETEs with the same If-Match, only one succeeds
 	}
 	if err != nil {
 		return err
