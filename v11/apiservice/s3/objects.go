@@ -72,7 +72,7 @@ func (r *request) parseMetadata() (es.Metadata, error) {
 		return es.Metadata{}, err
 	}
 	dropChunkedEncoding(headers)
-	headers["Last-Modified"] = buckets.LastModifiedNow()
+	headers["Last-Modified"] = buckets.LastModifiedNow() // replaced when the version is added
 
 	meta, err := parseUserMeta(r.Header)
 	if err != nil {

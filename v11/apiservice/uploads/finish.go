@@ -87,7 +87,7 @@ func (u *upload) addVersion(ctx context.Context, version es.Metadata) error {
 		}
 
 		version.Version = lastNumber + 1
-		version.Added = time.Now().UnixMilli()
+		version.Date(newest, time.Now())
 		if err := version.CheckNumber(); err != nil {
 			return err
 		}
@@ -116,6 +116,7 @@ func (u *upload) recordAndCreate(ctx context.Context, version es.Metadata) error
 		}
 	}
 
+	u.last.Object = &version // an earlier attempt may have recorded another time
 	return u.esClient.Create(ctx, version)
 }
 

@@ -27,7 +27,7 @@ func (c Condition) And(other Condition) Condition {
 }
 
 // Add adds a version that has no blob, or whose blob is already protected from removal.
-// It returns the version's number.
+// It returns the version's number, and puts its time into version.Headers: see es.Metadata.Date.
 //
 // With a condition, it checks the newest version and then creates the version with the next number.
 // If another request takes that number first, it starts again.
@@ -41,18 +41,18 @@ func (c *Client) Add(ctx context.Context, version es.Metadata, precondition Cond
 	}
 	defer unlock()
 
-	version.Added = time.Now().UnixMilli()
 	if precondition == nil {
-		return c.esClient.Add(ctx, version)
+		return c.esClient.AddDated(ctx, version)
 	}
 
 	for {
-		lastNumber, err := c.CheckCondition(ctx, version.Name, precondition)
+		newest, lastNumber, err := c.checkNewest(ctx, version.Name, precondition)
 		if err != nil {
 			return 0, err
 		}
 
 		version.Version = lastNumber + 1
+		version.Date(newest, time.Now())
 		err = c.esClient.Create(ctx, version)
 		if errors.Is(err, es.ErrExists) {
 			continue
@@ -71,14 +71,20 @@ func (c *Client) CheckCondition(ctx context.Context, name string, precondition C
 		return 0, nil
 	}
 
+	_, lastNumber, err := c.checkNewest(ctx, name, precondition)
+	return lastNumber, err
+}
+
+// checkNewest is like CheckCondition, but needs a condition and also returns the newest version.
+func (c *Client) checkNewest(ctx context.Context, name string, precondition Condition) (es.Metadata, int64, error) {
 	// lastNumber is also valid with ErrNotFound: removed versions keep their numbers.
 	newest, lastNumber, err := c.esClient.Newest(ctx, name)
 	if err != nil && !errors.Is(err, es.ErrNotFound) {
-		return 0, err
+		return es.Metadata{}, 0, err
 	}
 
 	if err := precondition(newest); err != nil {
-		return 0, err
+		return es.Metadata{}, 0, err
 	}
-	return lastNumber, nil
+	return newest, lastNumber, nil
 }
