@@ -186,7 +186,7 @@ func verifyObjectChecksum(requestHeader http.Header, versionHeaders map[string]s
 	for algorithm := range algorithms {
 		want := withoutPartCount(requestHeader.Get(checksumPrefix + algorithm))
 		got := withoutPartCount(versionHeaders[checksumPrefix+algorithm])
-		if want == "" || got == "" {
+		if want == "" || got == "" { // see verifyUnannounced
 			continue
 		}
 		if want != got {
@@ -284,8 +284,8 @@ func concatChecksums(algorithm string, parts []es.Metadata) ([]byte, error) {
 	return sums, nil
 }
 
-// maxRehashedSize limits the bytes that a copy reads to compute a checksum that its client has not
-// asked for. The copy of a larger object keeps the source's composite checksum.
+// maxRehashedSize limits the bytes that a request reads to compute a checksum that its client has
+// not asked for. The copy of a larger object keeps the source's composite checksum.
 const maxRehashedSize = 256 << 20
 
 // setCopyChecksum gives a copy the checksum of the whole object, as S3 does. headers come with the
@@ -326,17 +326,23 @@ func (s *Service) setCopyChecksum(
 
 // computeChecksum reads the content of a version, and returns its checksum in base64.
 func (s *Service) computeChecksum(ctx context.Context, algorithm string, version es.Metadata) (string, error) {
-	content, err := s.Objects.OpenRange(ctx, version, 0, version.Size)
-	if err != nil {
-		return "", err
-	}
-	defer content.Close() // never fails
-
 	hasher := newHash(algorithm)
-	if _, err := io.Copy(hasher, content); err != nil {
+	if err := s.copyContent(ctx, hasher, version); err != nil {
 		return "", err
 	}
 	return base64Sum(hasher), nil
+}
+
+// copyContent writes the content of a version to w.
+func (s *Service) copyContent(ctx context.Context, w io.Writer, version es.Metadata) error {
+	content, err := s.Objects.OpenRange(ctx, version, 0, version.Size)
+	if err != nil {
+		return err
+	}
+	defer content.Close() // never fails
+
+	_, err = io.Copy(w, content)
+	return err
 }
 
 // polynomials of the CRCs, in reversed notation.

@@ -106,6 +106,9 @@ func (s *Service) firstResultOr(r *request, requested []requestedPart, requestEr
 	if etag(first) != etagOfParts(requested) {
 		return es.Metadata{}, requestErr
 	}
+	if err := verifyObjectChecksum(r.Header, first.Headers); err != nil {
+		return es.Metadata{}, err
+	}
 	if err := s.Metadata.Confirm(r.Context(), first.Name, first); err != nil {
 		return es.Metadata{}, err
 	}
@@ -134,6 +137,9 @@ func (s *Service) assemble(r *request, upload es.Metadata, requested []requested
 		return es.Metadata{}, err
 	}
 	if err := verifyObjectChecksum(r.Header, version.Headers); err != nil {
+		return es.Metadata{}, err
+	}
+	if err := s.verifyUnannounced(r, version, parts); err != nil {
 		return es.Metadata{}, err
 	}
 	wantSize := r.Header.Get("X-Amz-Mp-Object-Size")
