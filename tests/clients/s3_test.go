@@ -35,7 +35,7 @@ type s3User struct {
 // TestS3 runs S3 clients over http and https, because nearly all of them encode bodies differently over each.
 func TestS3(t *testing.T) {
 	ci.Only(t)
-	for _, script := range []string{"testdata/s3.py", "testdata/operations.py", "testdata/parquet.py"} {
+	for _, script := range []string{"testdata/s3.py", "testdata/operations.py", "testdata/parquet.py", "testdata/thief.py"} {
 		require.FileExists(t, script) // so that the go command's test cache depends on it
 	}
 	programs := ci.S3Clients(t)
@@ -44,7 +44,7 @@ func TestS3(t *testing.T) {
 		t.Run(scheme, func(t *testing.T) {
 			for name, test := range map[string]func(*testing.T, *s3User){
 				"aws-cli": awsCLI, "boto3": boto3, "rclone": rclone, "restic": restic, "pyarrow": pyarrow, "Faults": faults,
-				"EveryOperation": everyOperation,
+				"EveryOperation": everyOperation, "PointInTime": pointInTime,
 			} {
 				t.Run(name, func(t *testing.T) { test(t, running.newS3User(t, scheme, programs)) })
 			}
@@ -199,6 +199,21 @@ func rclone(t *testing.T, u *s3User) {
 	require.Error(t, err, "%s", out)
 	require.NotContains(t, u.run(t, "aws", "s3api", "get-bucket-acl", "--bucket", strings.TrimPrefix(remote, "store:")), "AllUsers")
 	u.run(t, "rclone", "purge", remote)
+}
+
+// pointInTime restores a bucket with rclone, after a thief has overwritten its files. He has also added a key that XML
+// forbids, where a page ends, and completed an upload that he had begun before the backup.
+func pointInTime(t *testing.T, u *s3User) {
+	bucket, files, back := newBucket(), filepath.Join(u.home, "files"), filepath.Join(u.home, "back")
+	require.NoError(t, os.Mkdir(files, 0o755))
+	names := []string{"xa", "xb", "xc", "xd", "xe"}
+	for _, name := range names {
+		require.NoError(t, os.WriteFile(filepath.Join(files, name), []byte("good "+name), 0o644))
+	}
+
+	backupTime := u.run(t, "python", append([]string{"testdata/thief.py", bucket}, names...)...)
+	u.run(t, "rclone", "copy", "--s3-version-at", backupTime, "--s3-list-chunk", "1", "store:"+bucket, back)
+	requireSameFiles(t, files, back)
 }
 
 func restic(t *testing.T, u *s3User) {

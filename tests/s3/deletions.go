@@ -26,6 +26,7 @@ import (
 func deletionTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3GetsDuringDeletions", Run: s3GetsDuringDeletions},
+		{Name: "S3OneDeleteWins", Run: s3OneDeleteWins},
 		{Name: "S3NativeDeleteOfNull", Run: s3NativeDeleteOfNull},
 		{Name: "S3KilledInMidDeletion", Run: s3KilledInMidDeletion, Needs: suite.Exclusive},
 		{Name: "S3NullStaysReplaced", Run: s3NullStaysReplaced, Needs: suite.Exclusive},
@@ -355,4 +356,42 @@ func s3KeepVersions(t *testing.T, s *suite.Store) {
 	s.AwaitDocuments(t, s.IndexURL(), "name", 5)
 	s.AwaitPasses(t, 1)
 	require.Equal(t, []string{"2", "3", "4", "5", "7"}, NumbersOf(ListVersions(t, b.Clients[1], b.Name)))
+}
+
+// s3OneDeleteWins sends the same conditional DELETE six times concurrently. If two succeeded, two clients would believe
+// that they have released a lock, or taken a job.
+func s3OneDeleteWins(t *testing.T, s *suite.Store) {
+	suspended := NewVersionedBucket(t, s)
+	for _, client := range suspended.Clients {
+		require.NoError(t, client.SuspendVersioning(t.Context(), suspended.Name))
+	}
+
+	for _, b := range []*Bucket{NewBucket(t, s), NewVersionedBucket(t, s), suspended} {
+		users := []User{b.Owner(t, 0), b.Owner(t, 1)}
+		race := func(method, path, body string, header ...string) []string {
+			outcomes := make([]string, 6)
+			var racing sync.WaitGroup
+			for i := range outcomes {
+				racing.Go(func() {
+					got, err := users[i%2].Do(t.Context(), method, path, body, header...)
+					assert.NoError(t, err)
+					outcomes[i] = outcome(got)
+				})
+			}
+			racing.Wait()
+			slices.Sort(outcomes)
+			return outcomes
+		}
+
+		etag := users[0].Want(t, "200", "PUT /key", "body").Header.Get("ETag")
+		want := append([]string{"204"}, slices.Repeat([]string{"404 NoSuchKey"}, 5)...)
+		require.Equal(t, want, race(http.MethodDelete, "/key", "", "If-Match", etag))
+
+		users[0].Want(t, "200", "PUT /key", "body")
+		want = append([]string{"200"}, slices.Repeat([]string{"200 NoSuchKey"}, 5)...)
+		require.Equal(t, want, race(http.MethodPost, "?delete", "<Delete><Object><Key>key</Key><ETag>"+etag+"</ETag></Object></Delete>"))
+
+		users[0].Want(t, "404 NoSuchKey", "DELETE /never", "", "If-Match", "*")
+		users[0].Want(t, "204", "DELETE /key", "")
+	}
 }

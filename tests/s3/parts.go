@@ -33,6 +33,7 @@ import (
 func partTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3PartChecksums", Run: s3PartChecksums},
+		{Name: "S3UnannouncedChecksum", Run: s3UnannouncedChecksum},
 		{Name: "S3CompleteAgain", Run: s3CompleteAgain, Needs: suite.Exclusive},
 		{Name: "S3ManyParts", Run: s3ManyParts, Needs: suite.Exclusive},
 		{Name: "S3TooManyPieces", Run: s3TooManyPieces, Needs: suite.Exclusive},

@@ -54,6 +54,7 @@ func s3TagsAreUTF8(t *testing.T, s *suite.Store) {
 		u.Want(t, "400 MalformedXML", "PUT /source?tagging",
 			"<Tagging><TagSet><Tag><Key>a</Key><Value>"+text+"</Value></Tag></TagSet></Tagging>")
 	}
+	u.Want(t, "400 InvalidTag", "PUT /key", "body", "X-Amz-Tagging", "a=%EF%BF%BF") // XML cannot have U+FFFF
 	u.Want(t, "404 NoSuchKey", "GET /key", "")
 }
 
