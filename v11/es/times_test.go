@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestDate checks that a version is never older than its predecessor, unless that has an absurd time.
+// TestDate checks that a version is not older than its predecessor, unless that has an absurd time.
 func TestDate(t *testing.T) {
 	now := time.Date(2026, 1, 1, 12, 0, 0, 250_000_000, time.UTC)
 	for lead, wantLead := range map[time.Duration]time.Duration{
