@@ -30,7 +30,7 @@ type completeUploadResult struct {
 	XMLName  xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ CompleteMultipartUploadResult"`
 	Location string
 	Bucket   string
-	Key      string
+	Key      echoedKey
 	ETag     string
 	checksum
 }
@@ -59,7 +59,7 @@ func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
 	return sendXML(w, completeUploadResult{
 		Location: r.objectURL(),
 		Bucket:   r.bucket,
-		Key:      r.key,
+		Key:      echoedKey(r.key),
 		ETag:     etag(version),
 		checksum: checksumOf(version),
 	})
@@ -106,6 +106,9 @@ func (s *Service) firstResultOr(r *request, requested []requestedPart, requestEr
 	if etag(first) != etagOfParts(requested) {
 		return es.Metadata{}, requestErr
 	}
+	if err := verifyObjectChecksum(r.Header, first.Headers); err != nil {
+		return es.Metadata{}, err
+	}
 	if err := s.Metadata.Confirm(r.Context(), first.Name, first); err != nil {
 		return es.Metadata{}, err
 	}
@@ -134,6 +137,9 @@ func (s *Service) assemble(r *request, upload es.Metadata, requested []requested
 		return es.Metadata{}, err
 	}
 	if err := verifyObjectChecksum(r.Header, version.Headers); err != nil {
+		return es.Metadata{}, err
+	}
+	if err := s.verifyUnannounced(r, version, parts); err != nil {
 		return es.Metadata{}, err
 	}
 	wantSize := r.Header.Get("X-Amz-Mp-Object-Size")
