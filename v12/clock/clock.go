@@ -1,0 +1,130 @@
+// Package clock notices a wrong wall clock, in two ways. A Comparison finds a clock that differs
+// from those of the data services. Steady finds one that has jumped ahead, even if they all run on
+// this machine and have jumped with it.
+package clock
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"gostore/chapter12/maintenance/task"
+)
+
+const (
+	// Tolerance is how much two clocks may differ and still agree.
+	Tolerance = 15 * time.Minute
+	// minMajority is how many data services must agree at least. Two may share this machine, and
+	// its clock.
+	minMajority = 3
+	// maxDelay is how long a response may take. This process may have been frozen meanwhile, and an
+	// old response must not look like a clock that is behind.
+	maxDelay = time.Minute
+)
+
+// Offset is how far a clock is ahead of another one. It is negative if the clock is behind.
+type Offset time.Duration
+
+// IsTolerable reports whether the two clocks agree.
+func (o Offset) IsTolerable() bool {
+	return time.Duration(o).Abs() <= Tolerance
+}
+
+// String returns a text such as "16m0s ahead of" or "40.0 days behind".
+func (o Offset) String() string {
+	const day = 24 * time.Hour
+
+	size := time.Duration(o).Abs()
+	amount := size.Round(time.Second).String()
+	if size >= 2*day {
+		amount = fmt.Sprintf("%.1f days", float64(size)/float64(day))
+	}
+
+	if o < 0 {
+		return amount + " behind"
+	}
+	return amount + " ahead of"
+}
+
+// DateFunc asks the data service at address for its time.
+type DateFunc func(ctx context.Context, address string) (time.Time, error)
+
+// Comparison says how the clocks of the data services differ from ours.
+type Comparison struct {
+	Began   time.Time
+	Offsets map[string]Offset // from our clock, by address; only of those that have responded
+	Voters  int               // how many data services there are, including the silent ones
+}
+
+// Compare asks the data services at addresses for their time.
+func Compare(ctx context.Context, addresses []string, date DateFunc) Comparison {
+	began := time.Now()
+
+	offsets := task.FanOut(addresses, func(address string) (Offset, error) {
+		theirs, err := date(ctx, address)
+		if err != nil {
+			return 0, err
+		}
+
+		// Use the wall clock, so that a jump of ours discards the response too.
+		delay := time.Now().Sub(began.Round(0))
+		if delay.Abs() > maxDelay {
+			return 0, fmt.Errorf("the response has taken %v", delay)
+		}
+		return Offset(theirs.Sub(began)), nil
+	})
+
+	return Comparison{Began: began, Offsets: offsets, Voters: len(addresses)}
+}
+
+// Majority returns how many data services must agree to decide what time it is.
+func (c Comparison) Majority() int {
+	return max(c.Voters/2+1, minMajority)
+}
+
+// NumAgreeing returns how many data services agree with our clock.
+func (c Comparison) NumAgreeing() int {
+	agreeing := 0
+	for _, offset := range c.Offsets {
+		if offset.IsTolerable() {
+			agreeing++
+		}
+	}
+	return agreeing
+}
+
+// IsConfirmed reports whether most data services agree with our clock.
+func (c Comparison) IsConfirmed() bool {
+	return c.NumAgreeing() >= c.Majority()
+}
+
+// Median returns the offset in the middle, or 0 if there is none. If most data services agree with
+// each other, it is the offset of one of them.
+func (c Comparison) Median() Offset {
+	sorted := slices.Sorted(maps.Values(c.Offsets))
+	if len(sorted) == 0 {
+		return 0
+	}
+	return sorted[len(sorted)/2]
+}
+
+// OwnOffset returns how far our clock is ahead of most data services, if they agree with each other
+// and contradict it. Otherwise it returns 0: our clock is right, or there is no majority to say so.
+func (c Comparison) OwnOffset() Offset {
+	contradicting := slices.Sorted(maps.Values(c.Offsets))
+	contradicting = slices.DeleteFunc(contradicting, Offset.IsTolerable)
+
+	size := c.Majority()
+	for first := 0; first+size <= len(contradicting); first++ {
+		group := contradicting[first : first+size]
+
+		isOnOneSide := (group[0] < 0) == (group[size-1] < 0) // otherwise the spread may overflow
+		spread := group[size-1] - group[0]
+		if isOnOneSide && spread.IsTolerable() {
+			return -c.Median()
+		}
+	}
+	return 0
+}

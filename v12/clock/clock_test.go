@@ -1,0 +1,104 @@
+package clock
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/apiservice/placement"
+)
+
+// The tests of jumps need another wall clock. They are in tests/admin/clocks.go.
+
+const (
+	day = 24 * time.Hour
+	// silent is the offset of a data service that does not respond, and down that of a member without heartbeats.
+	silent = time.Duration(-1)
+	down   = time.Duration(-2)
+)
+
+// store has the offsets of its data services' clocks from ours.
+type store struct {
+	offsets []time.Duration
+}
+
+func (s *store) Live() ([]string, error) {
+	var addresses []string
+	for i, offset := range s.offsets {
+		if offset != down {
+			addresses = append(addresses, strconv.Itoa(i))
+		}
+	}
+	return addresses, nil
+}
+
+func (s *store) Map() *placement.Map {
+	var changes []placement.Change
+	for i := range s.offsets {
+		changes = append(changes, placement.Change{ID: strconv.Itoa(i), Weight: 1})
+	}
+	return placement.NewMap(changes)
+}
+
+func (s *store) date(_ context.Context, address string) (time.Time, error) {
+	i, err := strconv.Atoi(address)
+	if s.offsets[i] == silent {
+		err = errors.New("no response")
+	}
+	return time.Now().Add(s.offsets[i]), err
+}
+
+func (s *store) watcher() *Watcher {
+	return NewWatcher(s, s.date, slog.New(slog.DiscardHandler))
+}
+
+// TestOnlyAMajorityContradicts checks that neither silence nor data services that disagree can stop writes.
+func TestOnlyAMajorityContradicts(t *testing.T) {
+	for name, test := range map[string]struct {
+		offsets []time.Duration
+		want    time.Duration
+	}{
+		"within the tolerance":     {[]time.Duration{Tolerance, Tolerance, Tolerance, Tolerance}, 0},
+		"ours is behind":           {[]time.Duration{0, 0, day, day, day, day}, -day},
+		"ours is ahead":            {[]time.Duration{silent, down, -day, -day, -day, -day}, day},
+		"a tie":                    {[]time.Duration{0, 0, 0, day, day, day}, 0},
+		"they disagree":            {[]time.Duration{day, day, 2 * day, 2 * day, -day, -day}, 0},
+		"half are silent":          {[]time.Duration{silent, silent, silent, day, day, day}, 0},
+		"half are down":            {[]time.Duration{down, down, down, day, day, day}, 0},
+		"two may share a machine":  {[]time.Duration{day, day}, 0},
+		"there is no data service": {nil, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := (&store{test.offsets}).watcher()
+			require.Equal(t, Offset(test.want), w.OwnOffset(), name)
+			require.Equal(t, test.want != 0, w.Check() != nil, name)
+		})
+	}
+}
+
+// TestOldResponseIsNoClock freezes the process while the responses arrive.
+func TestOldResponseIsNoClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		late := func(context.Context, string) (time.Time, error) {
+			time.Sleep(time.Hour)
+			return time.Now(), nil
+		}
+		require.Empty(t, Compare(t.Context(), []string{"a", "b", "c"}, late).Offsets)
+	})
+}
+
+// TestNewDataServicesAreAsked checks that no write slips through between the first heartbeats and the next comparison.
+func TestNewDataServicesAreAsked(t *testing.T) {
+	s := &store{[]time.Duration{down, down, down, down}}
+	w := s.watcher()
+	require.NoError(t, w.Check())
+
+	s.offsets = []time.Duration{40 * day, 40 * day, 40 * day, 40 * day}
+	require.ErrorContains(t, w.Check(), "the clock of this API service is 40.0 days behind most data services")
+}
