@@ -21,6 +21,7 @@ import (
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/apiservice/vitals"
+	"gostore/chapter12/clock"
 	"gostore/chapter12/es"
 	"gostore/chapter12/expiry"
 	"gostore/chapter12/journal"
@@ -121,6 +122,8 @@ type program struct {
 	prober       *servers.Prober
 	restarts     *inventory.Restarts
 	certificates *expiry.Monitor
+	clocks       *clock.Watcher
+	wrongClocks  *clock.Monitor
 	startup      *startup.Gate
 	clients      *service.Group // goroutines that the workers rely on
 }
@@ -194,8 +197,11 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Log:      log,
 	}
 
-	clock := &gc.WallClock{Live: dataServices.Live, Date: dataClient.Date}
-	sweeper := lifecycle.NewSweeper(metadata, clock.Now, cfg.gc.UploadAge, cfg.day, log)
+	clocks := clock.NewWatcher(dataServices, dataClient.Date, log)
+	wallClock := &gc.WallClock{Live: dataServices.Live, Date: dataClient.Date, Steady: clocks.Steady}
+	sweeper := lifecycle.NewSweeper(metadata, wallClock.Now, cfg.gc.UploadAge, cfg.day, log)
+	sweeper.Stamp = wallClock.Stamp
+
 	collector := gc.New(cfg.gc, gc.Parts{
 		Live:       dataServices.Live,
 		DataClient: dataClient,
@@ -203,7 +209,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		References: metadata.References(),
 		Uploads:    metadata.Uploads(),
 		FirstSeen:  metadata.MaintenanceDocument("unexpected"),
-		Clock:      clock,
+		Clock:      wallClock,
 		Counter:    counter,
 		State:      state,
 		Sweep:      sweeper.Sweep,
@@ -227,6 +233,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}, log)
 
 	certificates := expiry.NewMonitor(broker)
+	wrongClocks := clock.NewMonitor(broker)
 
 	log.Info("starting", "version", service.Version())
 
@@ -250,6 +257,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		prober:       &servers.Prober{Metadata: metadata, Broker: broker, Address: cfg.advertised},
 		restarts:     inventory.NewRestarts(dataServices.Live, dataClient),
 		certificates: certificates,
+		clocks:       clocks,
+		wrongClocks:  wrongClocks,
 		startup:      startup.NewGate(log),
 		clients:      clients,
 	}
@@ -258,6 +267,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 
 	clients.Go(func(ctx context.Context) { expiry.Announce(ctx, broker, cfg.advertised, cfg.certs) })
+	clients.Go(clocks.Run)
+	clients.Go(func(ctx context.Context) { clocks.Announce(ctx, broker, "maintenance "+cfg.advertised) })
 	return p.serve(ctx, cfg, stats, log)
 }
 
@@ -304,6 +315,7 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	if err := p.start(ctx); err != nil {
 		return // told to stop
 	}
+	p.clocks.Refresh(ctx) // for the first report
 
 	workers := service.NewGroup(ctx)
 	defer workers.Stop()
@@ -379,6 +391,7 @@ func (p *program) start(ctx context.Context) error {
 
 	p.clients.Go(p.state.Run)
 	p.clients.Go(p.commands.Run)
+	p.clocks.Steady.Accept() // a handover accepts a jump of the clock, as a restart does
 	p.collector.CheckDownSince(ctx)
 	return nil
 }

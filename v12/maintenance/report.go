@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -21,6 +22,15 @@ func (p *program) report(ctx context.Context) status.Report {
 	report.Warnings = p.certificates.Warnings()
 	if inIndex := p.metadata.LastRemoval(); inIndex.After(report.LastRemoval) {
 		report.LastRemoval = inIndex
+	}
+
+	report.Clocks = p.clocks.Latest()
+	report.WrongClocks = p.wrongClocks.Wrong()
+	if jump := p.clocks.Steady.Jump(); jump != 0 {
+		report.Warnings = append(report.Warnings, fmt.Sprintf(
+			"the clock of maintenance %s has jumped, and is %v the time that decides what expires: "+
+				"correct the clock now, because a restart or a handover accepts it, and removes what is old by then",
+			p.cfg.advertised, jump))
 	}
 
 	report.Time = time.Now()

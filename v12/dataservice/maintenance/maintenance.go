@@ -28,6 +28,7 @@ import (
 	"strings"
 	"time"
 
+	"gostore/chapter12/clock"
 	"gostore/chapter12/dataservice/objects"
 	"gostore/chapter12/dataservice/store"
 	"gostore/chapter12/dataservice/writeback"
@@ -175,8 +176,11 @@ func SweepQuarantine(ctx context.Context, store *store.Store, interval time.Dura
 	ticker := time.NewTicker(max(interval, time.Second))
 	defer ticker.Stop()
 
+	steady := clock.NewSteady()
 	for ctx.Err() == nil {
-		removed, err := store.SweepQuarantine(time.Now().Add(-quarantineAge))
+		steady.AcceptIfEarlier(time.Now())
+
+		removed, err := store.SweepQuarantine(steady.Now().Add(-quarantineAge))
 		for _, name := range removed { // there may be some despite an error
 			log.Info("removed", "name", name, "reason", "it was quarantined more than a day ago")
 		}

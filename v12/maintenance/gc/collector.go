@@ -143,7 +143,7 @@ func (c *Collector) RunOnce(ctx context.Context) error {
 	c.state.Update(func(r *status.Report) {
 		r.Passes++
 		r.Stopped = ""
-		r.LastPass = c.clock.Now()
+		r.LastPass = time.Now()
 	})
 	return nil
 }

@@ -55,7 +55,7 @@ func (c *Collector) pass(ctx context.Context) error {
 
 	// The reference table may miss deletions since the refresh, so the leftovers need a time
 	// before that. The clock was checked before the refresh, however long that took.
-	c.leftovers = newLeftovers(c.clock.checkedAt)
+	c.leftovers = newLeftovers(c.clock.steadyAt)
 
 	queue := &removalQueue{collector: c, epoch: epoch}
 	found, err := c.findOrphans(ctx, queue)

@@ -112,7 +112,7 @@ func (s *firstSeen) record(orphans group, cfg Config) (count int64) {
 // carryOver adds an entry, with its time from the previous pass if it has one.
 func (s *firstSeen) carryOver(key string) {
 	first := s.previous[key]
-	if first > s.now.UnixMilli() {
+	if first > time.Now().UnixMilli() {
 		first = 0 // a wrong clock has saved it
 	}
 	s.Current[key] = first
@@ -168,7 +168,7 @@ func (c *Collector) saveFirstSeen(ctx context.Context, times *firstSeen) error {
 	}
 
 	// A new orphan may have appeared hours after the pass began, so its age counts from the end.
-	end := c.clock.Now().UnixMilli()
+	end := c.clock.Stamp().UnixMilli()
 	for key, first := range times.Current {
 		if first == 0 {
 			times.Current[key] = end

@@ -105,7 +105,7 @@ func (c *Collector) endIfExpired(ctx context.Context, last es.Record) (es.Record
 	end := es.Record{
 		Upload: last.Upload,
 		Number: last.Number + 1,
-		Time:   c.clock.Now().UnixMilli(),
+		Time:   c.clock.Stamp().UnixMilli(),
 		Ended:  true,
 	}
 	err := c.uploads.AddRecord(ctx, end)

@@ -5,70 +5,77 @@ import (
 	"fmt"
 	"time"
 
+	"gostore/chapter12/clock"
 	"gostore/chapter12/maintenance/status"
-	"gostore/chapter12/maintenance/task"
 )
 
 // Other processes note when an upload was used or a version was added, so only a wall clock can
 // tell the age. If ours were a year ahead, everything would expire. So each pass first compares our
-// clock with those of the data services.
-
-const (
-	// maxSkew is how much two clocks may differ and still agree.
-	maxSkew = 15 * time.Minute
-	// minAgreeing is how many data services must agree at least. Two may share this machine, and
-	// its clock.
-	minAgreeing = 3
-)
+// clock with those of the data services. They may share our machine, and jump with our clock. So
+// ages also leave out a jump ahead: see clock.Steady.
 
 // WallClock tells the time only if most data services confirm it. It is not safe for concurrent
 // use.
 type WallClock struct {
-	Live func() ([]string, error)                                     // returns the addresses of the data services
-	Date func(ctx context.Context, address string) (time.Time, error) // asks one of them for its time
+	Live   func() ([]string, error) // returns the addresses of the data services
+	Date   clock.DateFunc
+	Steady *clock.Steady
 
 	checkedAt time.Time // when the latest check began; zero if it has failed
+	steadyAt  time.Time // the same moment, according to Steady
 }
 
-// Now returns the time. It counts from the latest check with the monotonic clock, so a later jump
-// has no effect. After a failed check it returns the zero time, at which nothing is old.
+// Now returns the time that decides whether something is old. It counts from the latest check with
+// the monotonic clock, so a later jump ahead has no effect. After a failed check it returns the
+// zero time, at which nothing is old.
 func (w *WallClock) Now() time.Time {
 	if w.checkedAt.IsZero() {
 		return time.Time{}
 	}
-	return w.checkedAt.Add(time.Since(w.checkedAt))
+
+	counted := w.steadyAt.Add(time.Since(w.checkedAt))
+	if now := time.Now(); now.Before(counted) {
+		return now // the clock has gone back, and new versions may have that time
+	}
+	return counted
 }
 
-// check returns an error unless most of the live data services agree with this machine's clock, and
-// at least minAgreeing do. The result decides whether Now tells the time.
+// Stamp returns the time to store. That is the wall clock's, unless it has gone back since the
+// latest check: with too early a time, things would expire too soon.
+func (w *WallClock) Stamp() time.Time {
+	now := time.Now()
+	if w.checkedAt.IsZero() {
+		return now
+	}
+
+	counted := w.checkedAt.Round(0).Add(now.Sub(w.checkedAt))
+	if now.Before(counted) {
+		return counted
+	}
+	return now
+}
+
+// check returns an error unless most of the live data services agree with this machine's clock. The
+// result decides whether Now tells the time.
 func (w *WallClock) check(ctx context.Context) error {
 	w.checkedAt = time.Time{}
+	w.steadyAt = time.Time{}
 
 	addresses, err := w.Live()
 	if err != nil {
 		return fmt.Errorf("cannot check the clock: %w", err)
 	}
 
-	now := time.Now()
-	dates := task.FanOut(addresses, func(address string) (time.Time, error) {
-		return w.Date(ctx, address)
-	})
-
-	agreeing := 0
-	for _, date := range dates {
-		if date.Sub(now).Abs() <= maxSkew {
-			agreeing++
-		}
-	}
-
-	majority := len(addresses)/2 + 1
-	needed := max(majority, minAgreeing)
-	if agreeing < needed {
+	comparison := clock.Compare(ctx, addresses, w.Date)
+	if !comparison.IsConfirmed() {
+		agreeing := comparison.NumAgreeing()
+		differing := len(comparison.Offsets) - agreeing
 		return fmt.Errorf("the clock says %s: %d data services agree and %d differ by more than %v, but %d must agree",
-			now.UTC().Format(time.RFC3339), agreeing, len(dates)-agreeing, maxSkew, needed)
+			comparison.Began.UTC().Format(time.RFC3339), agreeing, differing, clock.Tolerance, comparison.Majority())
 	}
 
-	w.checkedAt = now
+	w.checkedAt = comparison.Began
+	w.steadyAt = w.Steady.At(comparison.Began)
 	return nil
 }
 

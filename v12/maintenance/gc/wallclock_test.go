@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter12/clock"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/rs"
 )
@@ -29,6 +30,8 @@ func clockAmong(offsets ...time.Duration) *WallClock {
 	}
 	return &WallClock{
 		checkedAt: time.Now(),
+		steadyAt:  time.Now().Round(0),
+		Steady:    clock.NewSteady(),
 		Live:      func() ([]string, error) { return addresses, nil },
 		Date: func(_ context.Context, address string) (time.Time, error) {
 			i, err := strconv.Atoi(address)
@@ -42,6 +45,7 @@ func clockAmong(offsets ...time.Duration) *WallClock {
 
 // TestMostMustAgree checks that one wrong machine can neither confirm a clock nor stop expiry.
 func TestMostMustAgree(t *testing.T) {
+	const maxSkew = clock.Tolerance
 	const over = maxSkew + time.Second
 	for name, test := range map[string]struct {
 		offsets []time.Duration

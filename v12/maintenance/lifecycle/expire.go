@@ -200,10 +200,11 @@ func (sw *Sweeper) expire(ctx context.Context, bucket buckets.Bucket, version es
 		return false, nil
 	}
 
+	added := sw.Stamp()
 	marker := buckets.NewMarker(version.Name, bucket)
 	marker.Version = lastNumber + 1
-	marker.Added = sw.now().UnixMilli()
-	marker.Headers["Last-Modified"] = sw.now().UTC().Format(http.TimeFormat)
+	marker.Added = added.UnixMilli()
+	marker.Headers["Last-Modified"] = added.UTC().Format(http.TimeFormat)
 
 	err = sw.store.Metadata.Create(ctx, marker)
 	if errors.Is(err, es.ErrExists) {

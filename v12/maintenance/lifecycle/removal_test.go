@@ -221,7 +221,7 @@ func TestObjectChangesDuringPass(t *testing.T) {
 func TestPutIsFasterThanExpiry(t *testing.T) {
 	sw := newTestSweeper(t)
 	versions := sw.add("cat", "native:9")
-	sw.now = sync.OnceValue(func() time.Time {
+	sw.Stamp = sync.OnceValue(func() time.Time {
 		sw.add("cat", "null")
 		return today()
 	})

@@ -15,6 +15,10 @@ import (
 
 // Sweeper does the maintenance that only S3 needs.
 type Sweeper struct {
+	// Stamp returns the time for a new delete marker. It starts as the function that decides what
+	// is old. Replace it if that may lag behind the wall clock.
+	Stamp func() time.Time
+
 	store     *buckets.Store
 	now       func() time.Time
 	uploadAge time.Duration
@@ -27,6 +31,7 @@ type Sweeper struct {
 // only rules without days apply.
 func NewSweeper(metadata *es.Client, now func() time.Time, uploadAge, day time.Duration, log *slog.Logger) *Sweeper {
 	return &Sweeper{
+		Stamp:     now,
 		store:     &buckets.Store{Metadata: metadata},
 		now:       now,
 		uploadAge: uploadAge,

@@ -156,6 +156,9 @@ func (r *Repairer) awaitNextPass(ctx context.Context, wait time.Duration, scansB
 		if passErr == nil && time.Now().After(earliest) && r.isDoubted(r.parts.State.Get().Counted) {
 			return
 		}
+		if passErr == nil && r.isCountOverdue() { // the clock has jumped, or the machine has slept
+			return
+		}
 		if r.mayResume(ctx, passErr) {
 			return
 		}

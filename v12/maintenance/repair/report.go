@@ -66,6 +66,14 @@ func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, clust
 	}
 }
 
+// isCountOverdue reports whether there is a count, and it is too old to rely on.
+func (r *Repairer) isCountOverdue() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	return r.countedCluster != nil && isOverdue(r.parts.State.Get().Counted, r.maxCountAge)
+}
+
 // isOverdue reports whether a count is too old to rely on. It asks both clocks: the monotonic one
 // stands still while the machine is suspended, and the wall clock can be set back.
 func isOverdue(counted time.Time, maxAge time.Duration) bool {

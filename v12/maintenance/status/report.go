@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gostore/chapter12/apiservice/vitals"
+	"gostore/chapter12/clock"
 	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/plan"
 	"gostore/chapter12/maintenance/servers"
@@ -27,6 +28,9 @@ type Report struct {
 
 	Elasticsearch servers.Facts `json:"-"`
 	RabbitMQ      servers.Facts `json:"-"`
+
+	Clocks      clock.Comparison        `json:"-"` // of the data services, with ours
+	WrongClocks map[string]clock.Offset `json:"-"` // of API services and maintenance programs
 
 	Health
 	DownSince  map[string]*time.Time `json:"downSince"`  // by the address of a data service; nil while it is up

@@ -69,6 +69,11 @@ func (s *State) Load(ctx context.Context) error {
 	saved.LastPass = notAfterNow(saved.LastPass)
 	saved.ScanBegan = notAfterNow(saved.ScanBegan)
 	saved.ScanEnded = notAfterNow(saved.ScanEnded)
+	for _, since := range saved.DownSince {
+		if since != nil {
+			*since = notAfterNow(*since)
+		}
+	}
 
 	s.Update(func(r *Report) {
 		saved.Health = r.Health
@@ -91,12 +96,16 @@ func (s *State) Load(ctx context.Context) error {
 	return nil
 }
 
+// notAfterNow returns a saved time, or the present if that is earlier. The result has a reading of
+// the monotonic clock, so that a later jump of the wall clock does not make it old.
 func notAfterNow(t time.Time) time.Time {
-	now := time.Now()
-	if t.After(now) {
-		return now
+	if t.IsZero() {
+		return t
 	}
-	return t
+
+	now := time.Now()
+	age := max(now.Sub(t), 0)
+	return now.Add(-age)
 }
 
 // Run saves the report whenever it has changed, until ctx is done, and then once more.

@@ -22,6 +22,7 @@ const (
 	RabbitMQ      = "rabbitmq"
 	APIServices   = "api"
 	Writes        = "writes"
+	Clocks        = "clocks"
 )
 
 // Judge returns all checks, as of r.Time. The store is healthy if each is OK. For an empty report,
@@ -37,6 +38,7 @@ func Judge(r status.Report) []status.Check {
 		checkServer(r, RabbitMQ, r.RabbitMQ),
 		checkAPIServices(r),
 		checkWrites(r),
+		checkClocks(r),
 	}
 }
 
