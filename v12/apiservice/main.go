@@ -25,6 +25,7 @@ import (
 	"gostore/chapter12/apiservice/versions"
 	"gostore/chapter12/apiservice/vitals"
 	"gostore/chapter12/buckets"
+	"gostore/chapter12/clock"
 	"gostore/chapter12/es"
 	"gostore/chapter12/expiry"
 	"gostore/common/budget"
@@ -159,6 +160,12 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	locator := locate.NewLocator(broker, dataServices, dataClient.Client, stats.Locates(), log)
 	indexGate := gate.New(esClient, dataServices)
 
+	// The clocks have a client of their own. A data service whose disk hangs still tells the time,
+	// and that must not close its circuit in dataClient.
+	clockClient := objectstream.NewClient(cfg.certs.Peers)
+	clockClient.Store = esClient.StoreID
+	clocks := clock.NewWatcher(dataServices, clockClient.Date, log)
+
 	vault := accounts.NewVault(esClient, cfg.accounts)
 	directory := accounts.NewDirectory(cfg.accounts, loadUnlessOutdated(vault, indexGate))
 	stats.AccountsInvalid(directory.Err)
@@ -170,7 +177,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Admit: indexGate.Admit,
 	}
 
-	problem := firstError(indexGate.Problem, directory.Err, initialBuckets.Ready)
+	problem := firstError(indexGate.Problem, directory.Err, initialBuckets.Ready, clocks.Problem)
 	address := cfg.address.OrHostName().String()
 	reporter := vitals.NewReporter(broker, address, problem, stats)
 
@@ -182,10 +189,12 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	repairer.OnFailure = reporter.AddSuspect
 
 	leaseClient := leases.New(locator, dataServices.Live, dataClient, esClient)
+	leaseClient.CheckClock = clocks.Check
 	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer, reporter)
 	objectService := objects.New(blobs, esClient, leaseClient)
 	uploadService := uploads.New(blobs, esClient, leaseClient, uploads.Config{
 		MaxIdle:  cfg.uploadAge,
+		Now:      clocks.Steady.Now,
 		SpoolDir: cfg.spoolDir,
 
 		MemoryLimit: memoryLimit,
@@ -198,6 +207,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	defer clients.Stop()
 	clients.Go(broker.Run)
 	clients.Go(dataClient.Probe)
+	clients.Go(clockClient.Probe)
 	clients.Go(dataServices.Run)
 
 	// The workers outlive ctx too. They stop before the clients, because they need them.
@@ -216,6 +226,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		dataServices.Ready,
 		func() error { return directory.Ready(ctx) },
 		initialBuckets.Ready,
+		clocks.Check,
 	}
 
 	routes := httpd.Routes{
@@ -229,7 +240,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	// Behind the guard, such a request is signed, or the operator trusts all clients of this API.
 	isGuarded := func(r *http.Request) bool { return !accounts.IsPublic(r) }
 	nativeAPI := reporter.Watch(indexGate.Handler(routes), isGuarded)
-	nativeAPI = directory.Guard(nativeAPI)
+	nativeAPI = directory.Guard(nativeAPI, clocks.OwnOffset)
 	nativeAPI = memory.Handler(nativeAPI)
 	if len(cfg.origins) > 0 { // otherwise a preflight gets the 204 of tus, as in 1.0
 		nativeAPI = httpd.CORS(cfg.origins, nativeAPI)
@@ -245,6 +256,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Admit:    indexGate.Admit,
 
 		HealthChecks: healthChecks,
+		ClockOffset:  clocks.OwnOffset,
 	}
 
 	isSigned := func(r *http.Request) bool { return budget.HasOwner(r.Context()) }
@@ -257,6 +269,9 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	if err := directory.CheckKeys(ctx); err != nil {
 		return err
 	}
+
+	workers.Go(clocks.Run)
+	workers.Go(func(ctx context.Context) { clocks.Announce(ctx, broker, "API service "+address) })
 
 	listener, err := cfg.address.Listen(cfg.certs.Public)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gostore/chapter12/apiservice/signature"
+	"gostore/chapter12/clock"
 	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
@@ -19,14 +20,16 @@ import (
 // GET and HEAD read them. Only /healthz and OPTIONS need none. An upload has it in its token.
 //
 // With NATIVE_API=open, or if there are no accounts at all, no request needs a signature.
-func (d *Directory) Guard(next http.Handler) http.Handler {
+//
+// clockOffset returns how far our clock is ahead. Unless that is 0, Guard refuses writes.
+func (d *Directory) Guard(next http.Handler, clockOffset func() clock.Offset) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if IsPublic(r) || d.cfg.OpenNative {
+		if IsPublic(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
 
-		admitted, err := d.admit(w, r)
+		admitted, err := d.admit(w, r, clockOffset())
 		if err != nil {
 			sendError(w, r, forTusClient(r, err))
 			return
@@ -52,13 +55,21 @@ func IsPublic(r *http.Request) bool {
 
 // admit checks the signature and the permission of a request. It returns the request with its
 // account, and with a body that keeps checking. The request's memory then counts for that account.
-func (d *Directory) admit(w http.ResponseWriter, r *http.Request) (*http.Request, error) {
+func (d *Directory) admit(w http.ResponseWriter, r *http.Request, offset clock.Offset) (*http.Request, error) {
+	// This comes before the signature, which a wrong clock would blame on the client.
+	if offset != 0 && !isRead(r) {
+		return nil, clock.Refusal(offset)
+	}
+	if d.cfg.OpenNative {
+		return r, nil
+	}
+
 	// Ready fails if the store has accounts: a service that lacks the settings must not open it.
 	if !d.cfg.HasAccounts() {
 		return r, d.Ready(r.Context())
 	}
 
-	account, signed, err := d.authenticateNative(r)
+	account, signed, err := d.authenticateNative(r, offset)
 	if err != nil {
 		return nil, err
 	}
@@ -88,12 +99,12 @@ func (d *Directory) admit(w http.ResponseWriter, r *http.Request) (*http.Request
 
 // authenticateNative returns the account of a request to the native API. The error is a 403, or a
 // 503 while the accounts cannot be read.
-func (d *Directory) authenticateNative(r *http.Request) (Account, signature.Signature, error) {
+func (d *Directory) authenticateNative(r *http.Request, offset clock.Offset) (Account, signature.Signature, error) {
 	if isForUpload(r) {
 		return d.authenticateToken(r)
 	}
 
-	account, signed, err := d.authenticateHeader(r)
+	account, signed, err := d.authenticateHeader(r, offset)
 	if err != nil && !httpd.IsUnavailable(err) {
 		err = httpd.Errorf(http.StatusForbidden,
 			"%v. Try: curl --aws-sigv4 aws:amz:us-east-1:s3 --user KEY:SECRET "+
@@ -107,7 +118,7 @@ func (d *Directory) authenticateNative(r *http.Request) (Account, signature.Sign
 // It accepts no presigned URLs. An application may presign S3 URLs for keys that its users choose.
 // The URL for the key objects/NAME would then also be valid here, where it reaches any object in
 // the store.
-func (d *Directory) authenticateHeader(r *http.Request) (Account, signature.Signature, error) {
+func (d *Directory) authenticateHeader(r *http.Request, offset clock.Offset) (Account, signature.Signature, error) {
 	if r.Header.Get("Authorization") == "" || r.URL.Query().Has("X-Amz-Signature") {
 		return Account{}, signature.Signature{}, errors.New("the request needs a signature in its headers")
 	}
@@ -121,7 +132,7 @@ func (d *Directory) authenticateHeader(r *http.Request) (Account, signature.Sign
 	}
 
 	return d.Authenticate(func(secrets signature.Secrets) (signature.Signature, error) {
-		return signature.Verify(r, secrets, time.Now())
+		return signature.VerifyWithOffset(r, secrets, time.Now(), time.Duration(offset))
 	})
 }
 
@@ -162,13 +173,17 @@ func unsupportedPayloadError() error {
 		"X-Amz-Content-Sha256 must be UNSIGNED-PAYLOAD, or the hash of a body with a Content-Length")
 }
 
+// isRead reports whether a request to the native API changes nothing.
+func isRead(r *http.Request) bool {
+	if isForUpload(r) {
+		return false // even a HEAD can add the version
+	}
+	return r.Method == http.MethodGet || r.Method == http.MethodHead
+}
+
 // authorize returns a 403 unless the account may send this request to the native API.
 func authorize(account Account, r *http.Request) error {
-	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if isForUpload(r) {
-		isRead = false // even a HEAD can add the version
-	}
-	if isRead && account.MayRead(All) {
+	if isRead(r) && account.MayRead(All) {
 		return nil
 	}
 	if !account.MayWrite(All) {

@@ -99,7 +99,7 @@ func nativeRequest(line, key, secret string) *http.Request {
 func throughGuard(d *Directory, r *http.Request) *http.Request {
 	var admitted *http.Request
 	next := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { admitted = r })
-	d.Guard(next).ServeHTTP(httptest.NewRecorder(), r)
+	d.Guard(next, rightClock).ServeHTTP(httptest.NewRecorder(), r)
 	return admitted
 }
 

@@ -12,13 +12,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/apiservice/signature"
+	"gostore/chapter12/clock"
 )
+
+func rightClock() clock.Offset { return 0 }
 
 // statusForToken returns what Guard responds to an unsigned request for an upload.
 func statusForToken(d *Directory, method, token string) int {
 	accept := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") })
 	response := httptest.NewRecorder()
-	d.Guard(accept).ServeHTTP(response, httptest.NewRequest(method, uploadsPath+token, nil))
+	d.Guard(accept, rightClock).ServeHTTP(response, httptest.NewRequest(method, uploadsPath+token, nil))
 	return response.Code
 }
 

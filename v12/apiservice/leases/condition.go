@@ -32,6 +32,10 @@ func (c Condition) And(other Condition) Condition {
 // With a condition, it checks the newest version and then creates the version with the next number.
 // If another request takes that number first, it starts again.
 func (c *Client) Add(ctx context.Context, version es.Metadata, precondition Condition) (int64, error) {
+	if err := c.CheckClock(); err != nil {
+		return 0, err
+	}
+
 	ctx, cancel := es.WithAddTimeout(ctx)
 	defer cancel()
 

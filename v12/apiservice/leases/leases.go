@@ -41,6 +41,10 @@ const (
 type Client struct {
 	Writers Writers
 
+	// CheckClock returns an error while new versions and records would get a wrong time. A request
+	// may have begun hours before the clock went wrong. By default, every time is right.
+	CheckClock func() error
+
 	locate     func(ctx context.Context, blob rs.Blob) (locations placement.Locations, complete bool, err error)
 	live       func() (addresses []string, incomplete error)
 	dataClient *objectstream.Client
@@ -51,6 +55,8 @@ type Client struct {
 func New(locator *locate.Locator, live func() ([]string, error), dataClient *objectstream.Client,
 	esClient *es.Client) *Client {
 	return &Client{
+		CheckClock: func() error { return nil },
+
 		locate:     locator.Locate,
 		live:       live,
 		dataClient: dataClient,
@@ -105,6 +111,10 @@ func (c *Client) AddLeased(ctx context.Context, version es.Metadata, until time.
 // piece (a blob with some of the object's bytes), AddRecord leases the piece first, unless it is
 // leased until the given time. From then on the record protects the piece, until its upload ends.
 func (c *Client) AddRecord(ctx context.Context, record es.Record, until time.Time) error {
+	if err := c.CheckClock(); err != nil {
+		return err
+	}
+
 	add := func(ctx context.Context) error {
 		return c.esClient.Uploads().AddRecord(ctx, record)
 	}

@@ -59,7 +59,9 @@ func newClient(t *testing.T, replies string) *Client {
 	}
 	locate := func(context.Context, rs.Blob) (placement.Locations, bool, error) { return located, true, nil }
 	live := func() ([]string, error) { return slices.Collect(maps.Values(addresses)), nil }
-	return &Client{locate: locate, live: live, dataClient: objectstream.NewClient(nil)}
+	c := New(nil, live, objectstream.NewClient(nil), nil)
+	c.locate = locate
+	return c
 }
 
 func newMetadata(t *testing.T) *es.Client {
@@ -205,7 +207,7 @@ func TestConditionIsCheckedAgain(t *testing.T) {
 // TestFailedAddIsReported cancels a request between the check and the write. After that the check fails too, which must
 // not look like an object without versions.
 func TestFailedAddIsReported(t *testing.T) {
-	c := &Client{esClient: newMetadata(t)}
+	c := New(nil, nil, nil, newMetadata(t))
 	ctx, cancel := context.WithCancel(t.Context())
 	allows := func(es.Metadata) error { cancel(); return nil }
 	_, err := c.Add(ctx, es.Metadata{Name: "name"}, allows)

@@ -38,7 +38,7 @@ func TestWriters(t *testing.T) {
 // TestAddGivesUpInTheQueue checks that a version is not acknowledged if its writer never leaves the queue.
 func TestAddGivesUpInTheQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c Client
+		c := New(nil, nil, nil, nil)
 		unlock, err := c.Writers.Lock(t.Context(), "name")
 		require.NoError(t, err)
 		defer unlock()

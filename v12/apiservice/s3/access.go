@@ -39,9 +39,9 @@ func (r *request) verifySignature(secrets signature.Secrets) (signature.Signatur
 		return signature.VerifyForm(r.form.fields, secrets, r.began)
 	}
 	if signature.IsV2(r.query) {
-		return signature.VerifyV2(r.Request, r.bucket, r.key, secrets, r.began)
+		return signature.VerifyV2(r.Request, r.bucket, r.key, secrets, r.began.Add(-r.clockOffset))
 	}
-	return signature.Verify(r.Request, secrets, r.began)
+	return signature.VerifyWithOffset(r.Request, secrets, r.began, r.clockOffset)
 }
 
 // authorize checks whether the account may do the operation in this bucket. First it brings

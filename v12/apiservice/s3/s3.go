@@ -22,6 +22,7 @@ import (
 	"gostore/chapter12/apiservice/signature"
 	"gostore/chapter12/apiservice/uploads"
 	"gostore/chapter12/buckets"
+	"gostore/chapter12/clock"
 	"gostore/chapter12/es"
 	"gostore/common/budget"
 	"gostore/common/httpd"
@@ -41,6 +42,9 @@ type Service struct {
 
 	// Admit returns an error while the metadata must not be used.
 	Admit func(context.Context) error
+
+	// ClockOffset returns how far this machine's clock is ahead, or 0 unless it is wrong.
+	ClockOffset func() clock.Offset
 
 	buckets    buckets.Store
 	operations map[string]operation // by route, such as "GET /bucket?tagging"
@@ -120,7 +124,8 @@ func (s *Service) supportedOperations() map[string]operation {
 // request is an HTTP request, and what we have found out about it.
 type request struct {
 	*http.Request
-	began time.Time
+	began       time.Time
+	clockOffset time.Duration // of began; 0 unless our clock is wrong
 
 	query     url.Values // without the parameters that we ignore
 	bucket    string
@@ -210,6 +215,13 @@ func (s *Service) parseAndAuthenticate(w http.ResponseWriter, r *request) error 
 	if err := s.parseURL(r); err != nil {
 		return err
 	}
+
+	// This comes before the signature, which a wrong clock would blame on the client.
+	offset := s.ClockOffset()
+	if offset != 0 && !r.isRead() {
+		return clock.Refusal(offset)
+	}
+	r.clockOffset = time.Duration(offset)
 
 	if r.isForm() { // its signature is in the body
 		if err := r.readForm(w); err != nil {

@@ -20,6 +20,7 @@ import (
 	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/buckets"
+	"gostore/chapter12/clock"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
@@ -62,6 +63,8 @@ func newTestStoreAt(t *testing.T, indexURL string) *testStore {
 		Metadata: metadata,
 		Leases:   leases.New(nil, live, objectstream.NewClient(nil), metadata),
 		Admit:    func(context.Context) error { return nil },
+
+		ClockOffset: func() clock.Offset { return 0 },
 	}
 	service.Handler()
 	return &testStore{Service: service, t: t}

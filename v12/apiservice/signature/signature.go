@@ -85,6 +85,26 @@ func Verify(r *http.Request, secrets Secrets, now time.Time) (Signature, error) 
 	return verifyHeader(r, secrets, now)
 }
 
+// VerifyWithOffset is like Verify, on a server whose clock is ahead of the store's time by offset.
+// The store's time decides, but a client that agrees with the server may sign its headers too.
+func VerifyWithOffset(r *http.Request, secrets Secrets, now time.Time, offset time.Duration) (Signature, error) {
+	signature, err := Verify(r, secrets, now.Add(-offset))
+	if offset == 0 || !isSkewed(err) {
+		return signature, err
+	}
+
+	signature, ownErr := Verify(r, secrets, now)
+	if isSkewed(ownErr) {
+		return Signature{}, err // it has the store's time
+	}
+	return signature, ownErr
+}
+
+func isSkewed(err error) bool {
+	refusal, ok := errors.AsType[*Error](err)
+	return ok && refusal.Code == "RequestTimeTooSkewed"
+}
+
 // verifyHeader checks the signature in the Authorization header, which must be recent.
 func verifyHeader(r *http.Request, secrets Secrets, now time.Time) (Signature, error) {
 	auth, err := parseAuthorization(r.Header.Get("Authorization"))

@@ -43,6 +43,7 @@ type Service struct {
 	esClient *es.Client
 	cutter   *cutter
 	maxIdle  time.Duration
+	now      func() time.Time
 
 	leaseClient *leases.Client
 
@@ -51,8 +52,9 @@ type Service struct {
 
 // Config has the settings of a Service.
 type Config struct {
-	MaxIdle  time.Duration // an upload expires if it stores nothing for this long
-	SpoolDir string        // pieces without a buffer wait in this directory
+	MaxIdle  time.Duration    // an upload expires if it stores nothing for this long
+	Now      func() time.Time // decides how long an upload has been idle
+	SpoolDir string           // pieces without a buffer wait in this directory
 
 	MemoryLimit int64 // of the process, in bytes
 }
@@ -64,6 +66,7 @@ func New(blobs *objects.Blobs, esClient *es.Client, leaseClient *leases.Client, 
 		esClient: esClient,
 		cutter:   newCutter(cfg.SpoolDir, buffersFor(cfg.MemoryLimit)),
 		maxIdle:  cfg.MaxIdle,
+		now:      cfg.Now,
 
 		leaseClient: leaseClient,
 	}

@@ -63,7 +63,7 @@ func (s *Service) find(ctx context.Context, id string) (*upload, error) {
 		return nil, err
 	}
 
-	idle := time.Since(time.UnixMilli(last.Time))
+	idle := s.now().Sub(time.UnixMilli(last.Time))
 	if last.Ended || idle > s.maxIdle {
 		return nil, notFoundError()
 	}
