@@ -171,7 +171,7 @@ func s3UploadsExpire(t *testing.T, s *suite.Store) {
 // days must still apply, and the others must apply as soon as the clock is right.
 func s3WrongClock(t *testing.T, s *suite.Store) {
 	s, setClocks := s.WithClocks(t, "LIFECYCLE_DAY=1ms")
-	setClocks(6, -suite.Year)
+	require.NoError(t, s.Cluster.Maintenance.Stop())
 	b := NewVersionedBucket(t, s)
 	u := b.Owner(t, 0)
 	for _, key := range []string{"expired", "days", "number"} {
@@ -183,8 +183,9 @@ func s3WrongClock(t *testing.T, s *suite.Store) {
 		Rule("days", "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>"),
 		Rule("number", "<NoncurrentVersionExpiration><NewerNoncurrentVersions>1</NewerNoncurrentVersions></NoncurrentVersionExpiration>"),
 		Rule("short", "<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload>")))
+	setClocks(6, -suite.Year) // only now, because the API services refuse writes then
 	s.Cluster.Maintenance.Env = append(s.Cluster.Maintenance.Env, "UPLOAD_AGE=1ms")
-	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
+	s.RestartBesideWrongClocks(t, "ORPHAN_AGE=300ms")
 	awaitVersions(t, b, "expired 1", "expired 2", "expired 3", "days 1", "days 2", "days 3", "number 2", "number 3")
 	u.Want(t, "200", "GET "+plain, "")
 	u.Want(t, "200", "GET "+short, "")

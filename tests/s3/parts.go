@@ -120,7 +120,7 @@ func s3AbandonedUpload(t *testing.T, s *suite.Store) {
 	u.Want(t, "200", "GET "+upload, "")
 
 	setClocks(6, -suite.Year)
-	s.RestartMaintenance(t, "UPLOAD_AGE=1ms")
+	s.RestartBesideWrongClocks(t, "UPLOAD_AGE=1ms")
 	s.AwaitPasses(t, 2)
 	u.Want(t, "200", "GET "+upload, "")
 

@@ -48,6 +48,14 @@ func (s *Store) WithClocks(t *testing.T, settings ...string) (_ *Store, set func
 	}
 }
 
+// RestartBesideWrongClocks is like RestartMaintenance, but does not wait for the API services. In chapter 12, they are
+// not healthy while the data services contradict their clocks.
+func (s *Store) RestartBesideWrongClocks(t *testing.T, setting string) {
+	t.Helper()
+	s.restartOnlyMaintenance(t, setting)
+	require.NoError(t, s.Cluster.Maintenance.AwaitHealthy(t.Context()))
+}
+
 // wrongClock checks that no upload expires while the clock of maintenance differs from those of most data services,
 // and that it says so. Old versions must still go, and one data service with a wrong clock must not stop anything.
 func wrongClock(t *testing.T, s *Store) {
@@ -66,13 +74,19 @@ func wrongClock(t *testing.T, s *Store) {
 	s.requireVersions(t, name, 2, 2)
 
 	setClocks(4, -Year)
-	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
+	s.RestartBesideWrongClocks(t, "ORPHAN_AGE=300ms")
 	m := s.AwaitPasses(t, 1)
 	require.Contains(t, m.ExpiryPaused, "differ by more than 15m")
 	require.Contains(t, m.Stopped, "nothing expires by age")
-	require.Equal(t, 1000, s.Offset(t, s.API[0], u))
 
+	// In chapter 12, the API services lock the upload while their clocks seem wrong too.
+	require.NoError(t, program.Stop())
 	setClocks(1, -Year)
+	for _, api := range s.API {
+		require.Equal(t, 1000, s.Offset(t, api, u))
+	}
+
+	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
 	require.Empty(t, s.AwaitPasses(t, 1).ExpiryPaused)
 	s.requireGone(t, u)
 }
