@@ -1,7 +1,8 @@
-// Package upgrade runs the programs of release 1.0 and those of chapter 12 in one store.
+// Package upgrade runs the programs of an earlier release and those of chapter 12 in one store.
 // ".ci/full upgrade" does that on the real servers. On the embedded ones:
 //
-//	STACK=embedded UPGRADE_FROM=$(cat .ci/upgrade-from) go test ./tests/upgrade -v -timeout 30m
+//	STACK=embedded UPGRADE_FROM=$(cat .ci/upgrade-from) BACK_TO=$(cat .ci/back-to) \
+//		go test ./tests/upgrade -v -timeout 30m
 package upgrade
 
 import (
