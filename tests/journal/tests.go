@@ -45,6 +45,10 @@ func Tests() []suite.Test {
 		{Name: "AbsorbingSegmentIsLost", Run: absorbingSegmentIsLost, Needs: suite.Exclusive},
 		{Name: "ClientsCannotTouchSegments", Run: clientsCannotTouchSegments, Needs: suite.Exclusive},
 		{Name: "JournalLooksAfterItself", Run: journalLooksAfterItself, Needs: suite.Exclusive},
+		{Name: "LaterFormatIsRefused", Run: laterFormatIsRefused, Needs: suite.Exclusive},
+		{Name: "LaterFormatStopsPass", Run: laterFormatStopsPass, Needs: suite.Exclusive},
+		{Name: "LaterJournalIsRefused", Run: laterJournalIsRefused, Needs: suite.Exclusive},
+		{Name: "RecoveryKeepsMeta", Run: recoveryKeepsMeta, Needs: suite.Exclusive},
 		{Name: "JournalUsesReserve", Run: journalUsesReserve, Needs: suite.Exclusive},
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strings"
 	"time"
@@ -199,20 +200,23 @@ func (t *target) forgetQueries(ctx context.Context) error {
 func (t *target) raiseEpoch(ctx context.Context) error {
 	var indices map[string]struct {
 		Mappings struct {
-			Meta struct {
-				Store string
-				Epoch int64
-			} `json:"_meta"`
+			Meta map[string]any `json:"_meta"`
 		}
 	}
 	if err := t.askIndex(ctx, http.MethodGet, "", nil, &indices); err != nil {
 		return err
 	}
 
-	var body []byte
+	meta := map[string]any{}
 	for _, index := range indices { // there is one
-		meta := index.Mappings.Meta
-		body = fmt.Appendf(nil, `{"_meta":{"store":%q,"epoch":%d}}`, meta.Store, meta.Epoch+1)
+		maps.Copy(meta, index.Mappings.Meta)
+	}
+	epoch, _ := meta["epoch"].(float64) // 0 before the first recovery
+	meta["epoch"] = int64(epoch) + 1
+
+	body, err := json.Marshal(map[string]any{"_meta": meta})
+	if err != nil {
+		return err
 	}
 	return t.askIndex(ctx, http.MethodPut, "/_mapping", body, new(any))
 }

@@ -71,6 +71,7 @@ func readSettings(env *service.Env) settings {
 	cfg.metadata.URL = env.Required("ES_SERVER", "Elasticsearch nodes (URL or host:port), separated by commas")
 	cfg.metadata.Index = env.OrElse("ES_INDEX", "metadata", "index with the metadata")
 	cfg.metadata.TLS = cfg.certs.Servers
+	cfg.metadata.FormatAge = 2 * time.Second // the gate checks every second, so a write need not
 
 	cfg.spoolDir = env.OrElse("SPOOL_DIR", "/var/tmp", "directory on a disk, for pieces of uploads that are arriving")
 	cfg.spoolSize = env.Number("SPOOL_SIZE", 4<<30, 4*objects.MaxPiece, "bytes that may be used in SPOOL_DIR")
@@ -295,10 +296,11 @@ func firstError(checks ...func() error) func() error {
 }
 
 // loadUnlessOutdated returns a function like vault.Load that refuses an outdated index, whose
-// accounts may include revoked ones.
+// accounts may include revoked ones. It also refuses one of a later release, whose accounts might
+// look damaged.
 func loadUnlessOutdated(vault *accounts.Vault, indexGate *gate.Gate) func(context.Context) ([]accounts.Account, error) {
 	return func(ctx context.Context) ([]accounts.Account, error) {
-		if err := indexGate.Admit(ctx); errors.Is(err, es.ErrOutdated) {
+		if err := indexGate.Admit(ctx); errors.Is(err, es.ErrOutdated) || errors.Is(err, es.ErrTooNew) {
 			return nil, err
 		}
 		return vault.Load(ctx)

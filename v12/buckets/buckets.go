@@ -58,14 +58,10 @@ type Store struct {
 	changedAt time.Time // when this service last changed the document
 }
 
-// allBuckets is the content of the document.
-type allBuckets struct {
-	Buckets map[string]Bucket `json:"buckets"`
-}
-
 // snapshot is one state of the document. Requests share it, so it is never modified.
 type snapshot struct {
 	buckets  map[string]Bucket
+	content  allBuckets
 	document *es.Document // nil before the first read
 }
 
@@ -141,7 +137,12 @@ func (s *Store) loadIfChanged(ctx context.Context, cached snapshot) (snapshot, e
 	if err := document.Load(ctx, &content); err != nil {
 		return snapshot{}, err
 	}
-	return snapshot{buckets: content.Buckets, document: document}, nil
+
+	all, err := content.decode()
+	if err != nil {
+		return snapshot{}, err
+	}
+	return snapshot{buckets: all, content: content, document: document}, nil
 }
 
 // Change calls edit with all buckets and stores the result. If another API service has changed them
@@ -165,7 +166,18 @@ func (s *Store) Change(ctx context.Context, edit func(map[string]Bucket) error) 
 			return err
 		}
 
-		err = document.Save(ctx, allBuckets{Buckets: all})
+		content, err := current.with(all)
+		if err != nil {
+			return err
+		}
+
+		// An API service's last check may be older than the read. This one proves that edit has
+		// understood the buckets, and Save fails if they have changed since.
+		if err := s.Metadata.CheckFormat(ctx); err != nil {
+			return err
+		}
+
+		err = document.Save(ctx, content)
 		if errors.Is(err, es.ErrConflict) {
 			continue
 		}

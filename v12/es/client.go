@@ -54,6 +54,13 @@ type Config struct {
 
 	TableBytes   int64 // memory for one ReferenceTable; 256 MiB if 0
 	LongListings bool  // listings go through the whole store, so wait a minute for a page
+
+	// FormatAge is how long a check of the index's format counts. If it is 0, each write costs one
+	// more request.
+	FormatAge time.Duration
+	// AcceptsTooNew makes New succeed on an index of a higher format. Ready and all writes still
+	// fail.
+	AcceptsTooNew bool
 }
 
 // Client stores metadata. It is safe for concurrent use. Its methods return ErrUnreachable if
@@ -70,6 +77,9 @@ type Client struct {
 	listings   *elastic.Client // one of these two: see Config.LongListings
 
 	maxTableBlobs int
+
+	formatAge    time.Duration
+	formatSeenAt atomic.Pointer[time.Time] // when the index last had our format, or nil
 
 	storeID       atomic.Value // the identity of the store: a string, once it is known
 	indexID       atomic.Value // a string that changes if another index takes the place of ours
@@ -116,8 +126,11 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		return nil, err
 	}
 
+	regular := &transport{next: cluster, counts: stats.Elasticsearch()}
+	slow := &transport{next: cluster.WithoutTimeout(), counts: stats.Elasticsearch()}
+
 	httpClient := &http.Client{
-		Transport: &transport{next: cluster, counts: stats.Elasticsearch()},
+		Transport: regular,
 		Timeout:   4 * timeout, // includes waiting for a connection, and reading the body
 	}
 	elasticClient, err := newElasticClient(httpClient)
@@ -127,7 +140,7 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 	}
 
 	slowClient, err := newElasticClient(&http.Client{
-		Transport: &transport{next: cluster.WithoutTimeout(), counts: stats.Elasticsearch()},
+		Transport: slow,
 		Timeout:   max(timeout, slowResponseTimeout),
 	})
 	if err != nil {
@@ -145,12 +158,16 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		listings:   elasticClient,
 
 		maxTableBlobs: int(cmp.Or(cfg.TableBytes, defaultTableBytes) / bytesPerBlob),
+		formatAge:     cfg.FormatAge,
 
 		listReadPermits:  make(chan struct{}, maxListReads),
 		listWritePermits: make(chan struct{}, maxListWrites),
 
 		highestNumbers: highestNumbers,
 	}
+	regular.admit = c.admitRequest
+	slow.admit = c.admitRequest
+
 	if cfg.LongListings {
 		c.listings = slowClient
 	}
@@ -162,6 +179,9 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 	// Ready creates the index of a new store, or checks the existing one. If it fails for a reason
 	// that may pass, its error has a RetryAfter, and a later request tries again.
 	err = c.Ready(context.Background())
+	if cfg.AcceptsTooNew && errors.Is(err, ErrTooNew) {
+		return c, nil
+	}
 	if httpErr, ok := errors.AsType[*httpd.Error](err); ok && httpErr.RetryAfter == 0 {
 		c.Close()
 		return nil, httpErr
@@ -223,10 +243,18 @@ func newBaseTransport(tlsConfig *tls.Config, timeout time.Duration) *http.Transp
 type transport struct {
 	next   http.RoundTripper
 	counts metrics.Elasticsearch
+	admit  func(*http.Request) error // a request that it refuses is not sent
 }
 
 // RoundTrip implements http.RoundTripper.
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if err := t.admit(r); err != nil {
+		if r.Body != nil {
+			_ = r.Body.Close() // a RoundTripper must close it; it is in memory
+		}
+		return nil, err
+	}
+
 	r = r.Clone(r.Context()) // a RoundTripper must not change the caller's request
 
 	// Elasticsearch shows this header in its list of tasks and in its slow logs.

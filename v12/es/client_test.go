@@ -181,7 +181,7 @@ func TestRequestsAreMarkedAndCounted(t *testing.T) {
 	require.ErrorContains(t, err, "busy with x1", "Elasticsearch does not get the request ID")
 
 	setFault(func(*http.Request, string) (int, string) { return http.StatusCreated, "{}" })
-	require.NoError(t, client.Create(t.Context(), es.Metadata{Name: "x", Version: 1}))
+	require.NoError(t, client.CheckFormat(t.Context()))
 
 	recorder := httptest.NewRecorder()
 	stats.ServeHTTP(recorder, nil)

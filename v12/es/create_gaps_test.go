@@ -2,10 +2,12 @@ package es_test
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -20,7 +22,7 @@ func TestCreateAfterDiscarded(t *testing.T) {
 	direct := newServer(t)
 	reader := direct.client(t)
 	s, setFault := direct.behindProxy(t)
-	writer := s.client(t)
+	writer := clientWithLog(t, es.Config{URL: s.url, Index: s.index, FormatAge: time.Hour}, io.Discard)
 
 	for _, discarded := range []int64{0, 1, 5} {
 		for _, firstResponse := range []int{passOn, gate.Lost} {

@@ -72,6 +72,8 @@ func convertError(action string, err error) error {
 		return ErrNotFound
 	case elastic.IsConflict(err):
 		return ErrExists
+	case errors.Is(err, ErrTooNew):
+		return ErrTooNew
 	case errors.Is(err, errAddTimeout):
 		return errAddTimeout
 	case isRefusal:

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/olivere/elastic/v7"
 )
@@ -142,10 +143,16 @@ func (c *Client) addMissingFields(ctx context.Context, name, fields string, info
 }
 
 // describeIndices returns the index with this name or, if the name is an alias, the indices behind
-// it. The keys are their real names.
+// it. The keys are their real names. It returns ErrTooNew if one of them has a higher format.
 func (c *Client) describeIndices(ctx context.Context, name string) (map[string]indexInfo, error) {
+	sentAt := time.Now()
+
 	var indices map[string]indexInfo
-	if err := c.requestJSON(ctx, http.MethodGet, "/"+name, &indices); err != nil {
+	err := c.requestJSON(ctx, http.MethodGet, "/"+name, &indices)
+	if name == c.index {
+		c.noteFormat(sentAt, err)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return indices, nil

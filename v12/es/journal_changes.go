@@ -8,6 +8,8 @@ import (
 	"net/http"
 
 	"github.com/olivere/elastic/v7"
+
+	"gostore/chapter12/unknown"
 )
 
 // Elasticsearch divides an index into shards. Each shard numbers its writes, and a document carries
@@ -179,6 +181,8 @@ type IndexMeta struct {
 	Outdated bool   `json:"outdated,omitempty"` // a recovery has taken it out of service
 	Accepted bool   `json:"accepted,omitempty"` // the operator has chosen to keep an outdated index
 	Staging  bool   `json:"draft,omitempty"`    // a recovery is filling it
+
+	others unknown.Fields // "format", if the index has it, and the fields of later releases
 }
 
 // State returns the state of the index, even if the index is outdated. The error wraps ErrLost if

@@ -44,7 +44,8 @@ func (ix Indices) WithIndex(index string) *Client {
 	return other
 }
 
-// SetMeta replaces what the store has noted in the mapping of the index.
+// SetMeta replaces what the store has noted in the mapping of the index. Derive meta from the
+// index's State, so that the fields which this release does not know stay.
 func (ix Indices) SetMeta(ctx context.Context, meta IndexMeta) error {
 	mapping := map[string]any{"_meta": meta}
 	_, err := ix.client.es.PutMapping().Index(ix.Name()).BodyJson(mapping).Do(ctx)

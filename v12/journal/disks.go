@@ -125,8 +125,9 @@ func (d *Disks) readFromShards(ctx context.Context, ref es.Blob) (segment, error
 }
 
 // readNewest returns the newest readable segment that any pointer leads to, or the zero value. It
-// also returns the error text for each segment that it had to skip.
-func (d *Disks) readNewest(ctx context.Context, pointers map[string]Head) (segment, []string) {
+// also returns the error text for each segment that it had to skip. It never skips one of a later
+// release: that is its only error.
+func (d *Disks) readNewest(ctx context.Context, pointers map[string]Head) (segment, []string, error) {
 	var unreadable []string
 	tried := map[es.Blob]bool{}
 
@@ -139,13 +140,13 @@ func (d *Disks) readNewest(ctx context.Context, pointers map[string]Head) (segme
 			tried[blob] = true
 
 			s, err := d.readSegment(ctx, blob)
-			if err == nil {
-				return s, unreadable
+			if err == nil || errors.Is(err, es.ErrTooNew) {
+				return s, unreadable, err
 			}
 			unreadable = append(unreadable, err.Error())
 		}
 	}
-	return segment{}, unreadable
+	return segment{}, unreadable, nil
 }
 
 // newestFirst is the sort order of pointers: it is negative if a is newer than b.
@@ -178,13 +179,17 @@ func (d *Disks) hasSpace() bool {
 }
 
 // readPointers returns the pointers of the data services that respond, by address. It returns an
-// error if fewer than the quorum respond.
+// error if fewer than the quorum respond, or if the journal has a higher format.
 func (d *Disks) readPointers(ctx context.Context) (map[string]Head, error) {
-	return fanOut(d, "read the pointer", func(address string) (Head, error) {
+	pointers, err := fanOut(d, "read the pointer", func(address string) (Head, error) {
 		var head Head
 		err := d.dataClient.Pointer(ctx, address, &head)
 		return head, err
 	})
+	if err != nil {
+		return nil, err
+	}
+	return pointers, checkPointerFormats(pointers)
 }
 
 // CheckReachable returns an error if this program reaches too few data services to write the

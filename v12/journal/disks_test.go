@@ -72,7 +72,8 @@ func TestReadNewest(t *testing.T) {
 		"two pointers overlap":  {[]int64{7, 6}, []int64{7, 6}, 5, 2},
 		"all are lost":          {[]int64{1, 1, 0}, []int64{1, 0}, 0, 1},
 	} {
-		newest, unreadable := disksWithout(tt.lost...).readNewest(t.Context(), pointersTo(tt.pointers...))
+		newest, unreadable, err := disksWithout(tt.lost...).readNewest(t.Context(), pointersTo(tt.pointers...))
+		require.NoError(t, err)
 		require.Equal(t, tt.want, newest.Number, name)
 		require.Len(t, unreadable, tt.skipped, name)
 	}

@@ -12,7 +12,6 @@ package journal
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -20,18 +19,16 @@ import (
 	"gostore/chapter12/es"
 )
 
-const (
-	// format is the version of the segments' format. docs/format.md describes it.
-	format = 1
-	// minBytesAfter is how many bytes may always follow a checkpoint. Otherwise a tiny store would
-	// write nothing but checkpoints.
-	minBytesAfter = 64 << 10
-)
+// minBytesAfter is how many bytes may always follow a checkpoint. Otherwise a tiny store would
+// write nothing but checkpoints.
+const minBytesAfter = 64 << 10
 
 // Head describes the journal as of one segment. It is all that a writer needs to continue.
 // Elasticsearch divides an index into shards, and each shard gives its writes a rising number,
 // _seq_no.
 type Head struct {
+	Format int `json:"format,omitempty"` // of the index and the segment; pointers of 1.1.0 lack it
+
 	Number   int64     `json:"number"`
 	Blob     es.Blob   `json:"blob,omitzero"`     // of this segment
 	Previous es.Blob   `json:"previous,omitzero"` // the segment before, in case this one is lost
@@ -148,8 +145,7 @@ func sum(sizes []int64) int64 {
 
 // segment is stored as lines of JSON: the exported fields, and then one line for each change.
 type segment struct {
-	Format int    `json:"format"`
-	Salt   string `json:"salt"` // random, so that no client can upload the same bytes, or guess their hash
+	Salt string `json:"salt"` // random, so that no client can upload the same bytes, or guess their hash
 	Head
 	Earlier []es.Blob `json:"earlier"` // the checkpoint and all segments since, oldest first
 
@@ -206,14 +202,15 @@ func (s *segment) encode() ([]byte, error) {
 
 // decode is the reverse of encode.
 func decode(content []byte) (segment, error) {
+	if err := checkSegmentFormat(content); err != nil {
+		return segment{}, err
+	}
+
 	decoder := json.NewDecoder(bytes.NewReader(content))
 
 	var s segment
 	if err := decoder.Decode(&s); err != nil {
 		return segment{}, err
-	}
-	if s.Format != format {
-		return segment{}, fmt.Errorf("the segment has format %d, want %d", s.Format, format)
 	}
 
 	for {

@@ -446,4 +446,5 @@ func TestNamesForgeNothing(t *testing.T) {
 	require.NotEqual(t, decoded.Salt, new(segment).next(time.Time{}).Salt)
 	_, err = decode([]byte(`{"format":2}`))
 	require.ErrorContains(t, err, "format 2")
+	require.ErrorIs(t, err, es.ErrTooNew)
 }

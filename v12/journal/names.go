@@ -193,7 +193,10 @@ func (w *Writer) newestNamed(ctx context.Context) (segment, error) {
 // read. After readAttempts such calls, and if enough data services respond, it marks that segment
 // as lost instead, so that the journal gets a new checkpoint.
 func (w *Writer) readOrGiveUp(ctx context.Context, pointers map[string]Head, highest Head) (segment, error) {
-	s, unreadable := w.Disks.readNewest(ctx, pointers)
+	s, unreadable, err := w.Disks.readNewest(ctx, pointers)
+	if err != nil {
+		return segment{}, err
+	}
 
 	if s.Number < highest.Number {
 		// Do not give up too early: the data services with its shards may return.

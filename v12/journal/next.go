@@ -34,12 +34,13 @@ type source interface {
 // segment also moves the cursors of s.
 func (s *segment) next(now time.Time) segment {
 	head := s.Head
+	head.Format = es.Format
 	head.Number++
 	head.Previous = s.Blob
 	head.Blob = es.Blob{}
 	head.Time = now
 
-	return segment{Format: format, Salt: rand.Text(), Head: head, Earlier: s.all()}
+	return segment{Salt: rand.Text(), Head: head, Earlier: s.all()}
 }
 
 // readChanges adds the documents after the cursors to s. isAll is false if s is full before the

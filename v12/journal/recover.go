@@ -152,7 +152,7 @@ func (r *Recovery) replay(ctx context.Context, staging *es.Client) ([]es.Blob, e
 	for i, blob := range r.newest.all() {
 		s, err := r.readSegment(ctx, blob)
 		if err != nil {
-			if ctx.Err() != nil {
+			if ctx.Err() != nil || errors.Is(err, es.ErrTooNew) {
 				return nil, err
 			}
 			r.Unreadable = append(r.Unreadable, err.Error())
@@ -260,7 +260,13 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string, 
 	}
 
 	droppedErr := disks.dropUnconfirmed(ctx, pointers)
-	newest, unreadable := disks.readNewest(ctx, pointers)
+	if errors.Is(droppedErr, es.ErrTooNew) {
+		return nil, droppedErr
+	}
+	newest, unreadable, err := disks.readNewest(ctx, pointers)
+	if err != nil {
+		return nil, err
+	}
 	if droppedErr != nil {
 		// The pointer may be right, and the other data services that have it may be down.
 		unreadable = append(unreadable, droppedErr.Error())
@@ -307,7 +313,7 @@ func (r *Recovery) examineOldIndex(head Head, diskCounters map[string]int64, ind
 	// The index records only the part of the store's ID after the last slash.
 	lastSlash := strings.LastIndex(r.Store, "/")
 	storeID := r.Store[lastSlash+1:]
-	r.newMeta = es.IndexMeta{Store: storeID, Epoch: epoch}
+	r.newMeta = r.old.AfterRecovery(storeID, epoch)
 
 	isBehind := indexCounter.Value < onDisks || head.hasMovedOn(indexCounter)
 	r.hasNewestCounter = !isLost && r.old.Store == storeID && !isBehind

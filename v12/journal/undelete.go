@@ -53,6 +53,9 @@ func (u *undeletion) restoreAll(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		if errors.Is(err, es.ErrTooNew) {
+			return err
+		}
 		if err != nil {
 			u.Unreadable = append(u.Unreadable, err.Error())
 		}

@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"time"
@@ -45,6 +46,10 @@ import (
 // onceTimeout is how long -once waits for the rest of the store. Without a limit, cron would pile
 // up waiting processes.
 const onceTimeout = 15 * time.Second
+
+// errSteppedDown means that the active program has stopped its work, and leaves the lease to
+// others.
+var errSteppedDown = errors.New("this program may no longer work")
 
 func main() {
 	once := flag.Bool("once", false, "make one pass, scan the store if that is due, and exit")
@@ -126,14 +131,17 @@ type program struct {
 }
 
 // runAgainIfReplaced starts from scratch whenever another program has become the active one. So this
-// one stands by, and keeps nothing that would be outdated when it takes over again.
+// one stands by, and keeps nothing that would be outdated when it takes over again. It does the
+// same when the index gets the format of a later release, and then waits without the lease.
 func runAgainIfReplaced(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
 	for {
 		err := run(ctx, cfg, stats, log)
-		if !errors.Is(err, standby.ErrReplaced) {
+		if !errors.Is(err, standby.ErrReplaced) && !errors.Is(err, errSteppedDown) {
 			return err
 		}
+
 		log.Info("starting again as a standby", "reason", err)
+		cfg.elasticsearch.AcceptsTooNew = true // stay up, so that the health check says why
 	}
 }
 
@@ -262,7 +270,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 }
 
 // serve answers HTTP requests, and works once this program is active. It returns when ctx is done,
-// or with standby.ErrReplaced.
+// or with standby.ErrReplaced or errSteppedDown.
 func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
 	listener, err := cfg.address.Listen(cfg.certs.Optional)
 	if err != nil {
@@ -286,6 +294,7 @@ func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, l
 		}
 
 		background.Go(func(ctx context.Context) { p.work(ctx, cfg, stats) })
+		background.Go(func(ctx context.Context) { p.stopIfTooNew(ctx, stop) })
 		err := lease.Hold(ctx)
 		stop(err)
 	})
@@ -293,8 +302,13 @@ func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, l
 	if err := httpd.Serve(ctx, listener, p.handler(ctx, lease, stats), stats, log); err != nil {
 		return err
 	}
-	if err := context.Cause(ctx); errors.Is(err, standby.ErrReplaced) {
-		return err
+
+	cause := context.Cause(ctx)
+	switch {
+	case errors.Is(cause, standby.ErrReplaced):
+		return cause
+	case errors.Is(cause, es.ErrTooNew):
+		return fmt.Errorf("%w: %w", errSteppedDown, cause)
 	}
 	return nil
 }
@@ -325,7 +339,8 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	p.startup.Finish()
 	<-ctx.Done()
 
-	isReplaced := errors.Is(context.Cause(ctx), standby.ErrReplaced)
+	cause := context.Cause(ctx)
+	isReplaced := errors.Is(cause, standby.ErrReplaced) || errors.Is(cause, es.ErrTooNew)
 	if !isReplaced { // otherwise the active program continues the journal
 		p.journal.Finish(ctx)
 	}
@@ -366,7 +381,15 @@ func (p *program) runOnce(ctx context.Context) error {
 	_, _ = p.journal.Sync(ctx)
 	defer p.journal.Finish(ctx) // the steps may take hours
 
-	return p.commands.RunSteps(ctx, p.collector.RunOnce, p.scrubber.RunOnce, p.repairer.RunOnce)
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	p.clients.Go(func(context.Context) { p.stopIfTooNew(ctx, stop) })
+
+	err := p.commands.RunSteps(ctx, p.collector.RunOnce, p.scrubber.RunOnce, p.repairer.RunOnce)
+	if cause := context.Cause(ctx); errors.Is(cause, es.ErrTooNew) {
+		return cause // err only says that the steps were canceled
+	}
+	return err
 }
 
 // start waits for the rest of the store, and prepares what the workers need. It fails only if ctx

@@ -78,6 +78,7 @@ func TestAdmit(t *testing.T) {
 		"broker goes down":   {[]facts{healthy, {listErr: errDown}}, nil},
 
 		"index is lost":          {[]facts{healthy, {indexErr: es.ErrLost}}, es.ErrLost},
+		"index is too new":       {[]facts{healthy, {indexErr: es.ErrTooNew}}, es.ErrTooNew},
 		"disks of another store": {[]facts{healthy, {storeErr: es.ErrLost}}, es.ErrLost},
 		"replaced, unconfirmed":  {[]facts{healthy, {storeID: "new", listErr: errDown}}, errDown},
 		"replaced, confirmed":    {[]facts{healthy, {storeID: "new"}}, nil},

@@ -24,6 +24,7 @@ const maxSteps = 6
 type executor struct {
 	dataClient  fileClient
 	shardClient shardClient
+	metadata    metadata
 	openBlob    func(context.Context, rs.Blob, placement.Locations) stripeReader
 	state       *status.State
 	repaired    *metrics.Counter
@@ -45,6 +46,7 @@ func newExecutor(cfg Config, parts Parts, log *slog.Logger) *executor {
 	return &executor{
 		dataClient:     parts.DataClient,
 		shardClient:    parts.ShardClient,
+		metadata:       parts.Metadata,
 		openBlob:       openBlob,
 		state:          parts.State,
 		repaired:       parts.Repaired,

@@ -35,6 +35,12 @@ func (e *executor) removeSurplus(ctx context.Context, job *job, step plan.Step) 
 		return nil
 	}
 
+	// A later release may have raised the format of the index since the count, and may want these
+	// copies.
+	if err := e.metadata.Ready(ctx); err != nil {
+		return err
+	}
+
 	var errs []error
 	for _, file := range surplus {
 		err := e.removeFile(ctx, job, file, staying)

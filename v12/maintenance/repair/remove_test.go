@@ -38,6 +38,7 @@ func TestFailureKeepsSurplusCopy(t *testing.T) {
 		{request: "checkRollback", fault: errFault},
 		{request: "mayRemove 6", fault: inUse},
 		{request: "scrub 4", fault: errFault, want: errFault},
+		{request: "ready", fault: errFault, want: errFault},
 		{request: "clock 6", fault: errFault, want: errFault},
 		{request: "lease 2", fault: errFault, want: errFault},
 		{request: "remove 6", fault: errFault, want: errFault},

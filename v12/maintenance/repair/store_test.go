@@ -395,5 +395,5 @@ func (s *fakeStore) Copy(ctx context.Context, address, name string, file io.Read
 }
 
 func (s *fakeStore) Used(context.Context, string) (int64, error) { return fileSize, nil }
-func (s *fakeStore) Ready(context.Context) error                 { return nil }
+func (s *fakeStore) Ready(context.Context) error                 { return s.request("ready") }
 func (s *fakeStore) OpenSegments(context.Context) error          { return nil }
