@@ -142,17 +142,14 @@ func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) er
 		lines = append(lines, "the index is neither lost nor outdated: there is nothing to recover")
 		lines = append(lines, "if documents were deleted directly in Elasticsearch, add --undelete")
 	case r.dryRun:
-		found.Compare(ctx)
-		if found.Comparison == nil {
+		err = found.Compare(ctx)
+		if err == nil && found.Comparison == nil {
 			lines = append(lines, "the index is lost or outdated: run this without --dry-run")
 		}
 	case r.acceptRollback:
 		err = found.AcceptRollback(ctx)
 	default:
-		err = found.Run(ctx)
-		if errors.Is(err, journal.ErrMayBeNewer) || errors.Is(err, journal.ErrIncomplete) {
-			found.Compare(ctx)
-		}
+		err = runOrCompare(ctx, found)
 	}
 
 	// Print the outcome after a failure too: the operator needs to know which segments are
@@ -168,8 +165,6 @@ func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) er
 	printErr := r.print(outcome{Recovery: found, Warnings: warnings}, lines...)
 
 	switch {
-	case ctx.Err() != nil && found.Comparison != nil:
-		return ctx.Err() // the comparison was interrupted
 	case errors.Is(err, journal.ErrIncomplete):
 		return fmt.Errorf("%w: start the missing data services and try again; "+
 			"--accept-loss gives up what the journal lacks", err)
@@ -179,4 +174,17 @@ func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) er
 		return err
 	}
 	return printErr
+}
+
+// runOrCompare recovers the index. If that needs the operator's consent, it compares the choices.
+func runOrCompare(ctx context.Context, found *journal.Recovery) error {
+	runErr := found.Run(ctx)
+	if !errors.Is(runErr, journal.ErrMayBeNewer) && !errors.Is(runErr, journal.ErrIncomplete) {
+		return runErr
+	}
+
+	if err := found.Compare(ctx); err != nil {
+		return err
+	}
+	return runErr
 }

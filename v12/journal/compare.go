@@ -81,18 +81,22 @@ type comparer struct {
 }
 
 // Compare sets r.Comparison, if there is an old index of this store. It neither changes nor blocks
-// that index. An error becomes one of the doubts: the operator still has to choose.
-func (r *Recovery) Compare(ctx context.Context) {
+// that index. Most errors become one of the doubts, because the operator still has to choose.
+func (r *Recovery) Compare(ctx context.Context) error {
 	if !r.hasOldIndex() {
-		return
+		return nil
 	}
 
 	c := &comparer{Recovery: r, index: r.metadata.Indices().WithIndex(r.old.Name)}
 	err := c.run(ctx)
+	if isFatal(ctx, err) {
+		return err
+	}
 
 	c.result.Doubts = c.doubts(err)
 	c.result.Recommended = c.result.harmlessChoice()
 	r.Comparison = &c.result
+	return nil
 }
 
 // harmlessChoice returns a choice that is known to undo nothing, or "". If both are, it prefers the

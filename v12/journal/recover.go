@@ -161,7 +161,7 @@ func (r *Recovery) replay(ctx context.Context, staging *es.Client) ([]es.Blob, e
 	for i, blob := range r.newest.all() {
 		s, err := r.readSegment(ctx, blob)
 		if err != nil {
-			if ctx.Err() != nil || errors.Is(err, es.ErrTooNew) {
+			if isFatal(ctx, err) {
 				return nil, err
 			}
 			r.Unreadable = append(r.Unreadable, err.Error())
@@ -177,6 +177,11 @@ func (r *Recovery) replay(ctx context.Context, staging *es.Client) ([]es.Blob, e
 		r.options.Progress("replaying segment %d of %d", i+1, r.Segments)
 	}
 	return replayed, nil
+}
+
+// isFatal reports whether the command must stop after err, whatever the operator accepts.
+func isFatal(ctx context.Context, err error) bool {
+	return err != nil && (ctx.Err() != nil || errors.Is(err, es.ErrTooNew))
 }
 
 // checkComplete returns ErrIncomplete if the replay has missed something, unless the operator
@@ -202,7 +207,11 @@ func (r *Recovery) checkReadable(ctx context.Context) error {
 
 	for i, blob := range r.newest.all() {
 		r.options.Progress("checking segment %d of %d", i+1, r.Segments)
-		if _, err := r.readSegment(ctx, blob); err != nil {
+		_, err := r.readSegment(ctx, blob)
+		if isFatal(ctx, err) {
+			return err
+		}
+		if err != nil {
 			return fmt.Errorf("%w (%w)", ErrIncomplete, err)
 		}
 	}
