@@ -3,6 +3,7 @@ package s3
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os/exec"
@@ -245,9 +246,29 @@ func accountsKeyChanges(t *testing.T, s *suite.Store) {
 	suite.AwaitLine(t, s.Cluster.API[0].LogFile(), "level=ERROR .*"+wrongKey)
 	root.Want(t, "200", "GET ", "")
 
-	_, err = tryAccount(t, s, "reset", "ACCOUNTS_KEY="+newKey)
+	out, err := tryAccount(t, s, "reset", "ACCOUNTS_KEY="+newKey)
 	require.NoError(t, err)
 	u.AwaitOutcome(t, "403 InvalidAccessKeyId")
+
+	// The old key turns up again.
+	words := strings.Fields(out)
+	undoReset(t, s, words[len(words)-1])
+	_, err = tryAccount(t, s, "reseal", "ACCOUNTS_KEY="+newKey+","+oldKey)
+	require.NoError(t, err)
+	u.AwaitOutcome(t, "200")
+}
+
+// undoReset puts back the copy of the accounts that a reset has kept, as the manual does.
+func undoReset(t *testing.T, s *suite.Store, copyID string) {
+	var kept struct {
+		Source json.RawMessage `json:"_source"`
+	}
+	got := s.Send(t, http.MethodGet, s.IndexURL()+"/_doc/"+copyID, nil)
+	require.NoError(t, json.Unmarshal(got.Body, &kept))
+
+	header := http.Header{"Content-Type": {"application/json"}}
+	got = s.SendWith(t, http.MethodPut, s.IndexURL()+accountsPath, header, kept.Source)
+	require.Equal(t, http.StatusOK, got.Status, "%s", got.Body)
 }
 
 // accountsGoStale keeps the API services from reading the accounts. Any key may have been revoked meanwhile.

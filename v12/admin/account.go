@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -26,7 +27,7 @@ func (a *admin) accountCommand() *cobra.Command {
 		newCommand("revoke KEY", "Remove the older secret", oneArg, a.runAccount),
 		newCommand("remove KEY", "Remove an account", oneArg, a.runAccount),
 		newCommand("reseal", "Seal the accounts with the first key in ACCOUNTS_KEY", noArgs, a.runAccount),
-		newCommand("reset", "Discard all accounts, if ACCOUNTS_KEY cannot open them", noArgs, a.runAccount),
+		newCommand("reset", "Start without accounts, if ACCOUNTS_KEY cannot open them", noArgs, a.runAccount),
 	)
 	return account
 }
@@ -56,6 +57,9 @@ func (a *admin) runAccount(cmd *cobra.Command, args []string) error {
 		}
 		return a.printAccounts(list)
 	}
+	if cmd.Name() == "reset" {
+		return a.resetAccounts(cmd.Context(), vault)
+	}
 
 	newSecret, err := changeAccounts(cmd, vault, args)
 	if err != nil {
@@ -64,7 +68,18 @@ func (a *admin) runAccount(cmd *cobra.Command, args []string) error {
 	return a.printChange(args, newSecret)
 }
 
-// changeAccounts runs a subcommand, and returns the secret that it has created, if any.
+// resetAccounts runs the subcommand reset, and says where the old accounts are.
+func (a *admin) resetAccounts(ctx context.Context, vault *accounts.Vault) error {
+	copyID, err := vault.Reset(ctx)
+	if err != nil {
+		return err
+	}
+
+	result := map[string]string{"copy": copyID}
+	return a.print(result, "the old accounts are kept, still sealed, as the document "+copyID)
+}
+
+// changeAccounts runs any other subcommand, and returns the secret that it has created, if any.
 func changeAccounts(cmd *cobra.Command, vault *accounts.Vault, args []string) (string, error) {
 	ctx := cmd.Context()
 
@@ -77,8 +92,6 @@ func changeAccounts(cmd *cobra.Command, vault *accounts.Vault, args []string) (s
 		return "", vault.Revoke(ctx, args[0])
 	case "remove":
 		return "", vault.Remove(ctx, args[0])
-	case "reset":
-		return "", vault.Reset(ctx)
 	default:
 		return "", vault.Reseal(ctx)
 	}

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"encoding/json"
 	"log/slog"
 	"strings"
 	"testing"
@@ -70,6 +71,48 @@ func TestLifeOfAccount(t *testing.T) {
 	require.Error(t, err)
 	require.Error(t, vault.Revoke(ctx, "bob"))
 	require.Error(t, vault.Remove(ctx, "alice"))
-	require.Error(t, vault.Reset(ctx))
+	_, err = vault.Reset(ctx)
+	require.Error(t, err)
 	requireStored(bob)
+}
+
+// TestResetKeepsCopies resets twice, each time with a wrong key. The first copy must still open.
+func TestResetKeepsCopies(t *testing.T) {
+	ctx := t.Context()
+	vault := newTestVault(t)
+	bob := Account{Key: "bob", Secret: "of bob"}
+	_, err := vault.Set(ctx, bob)
+	require.NoError(t, err)
+
+	resetWith := func(digits string) string {
+		key, err := parseKey(strings.Repeat(digits, keySize))
+		require.NoError(t, err)
+		copyID, err := NewVault(vault.metadata, Config{Keys: Keys{key}}).Reset(ctx)
+		require.NoError(t, err)
+		return copyID
+	}
+	first := resetWith("5f")
+	resetWith("60")
+
+	var source json.RawMessage
+	require.NoError(t, vault.metadata.Document(first).Load(ctx, &source))
+	kept, err := vault.keys.open(source)
+	require.NoError(t, err)
+	require.Equal(t, []Account{bob}, kept)
+}
+
+// TestResetSparesLaterFormat checks that a program which is merely too old leaves the accounts alone.
+func TestResetSparesLaterFormat(t *testing.T) {
+	ctx := t.Context()
+	vault := newTestVault(t)
+	doc := vault.metadata.Document(DocumentID)
+	later := document{Sealed: vault.keys[0].Seal(nil, nil, []byte(`[{"key":"bob","until":1}]`), nil)}
+	require.NoError(t, doc.Overwrite(ctx, later))
+
+	_, err := vault.Reset(ctx)
+	require.ErrorContains(t, err, "upgrade this machine")
+
+	var stored document
+	require.NoError(t, doc.Load(ctx, &stored))
+	require.Equal(t, later, stored)
 }

@@ -16,6 +16,9 @@ import (
 // ErrUnreadable means that the document exists, but is damaged or needs another key.
 var ErrUnreadable = errors.New("the accounts cannot be opened")
 
+// errLaterFormat means that a key has opened the document, but a later release has written it.
+var errLaterFormat = fmt.Errorf("%w: their format is not known: upgrade this machine", ErrUnreadable)
+
 // keySize is the size of a key in bytes, for AES-256.
 const keySize = 32
 
@@ -82,7 +85,7 @@ func decodeAccounts(plain []byte) ([]Account, error) {
 
 	var accounts []Account
 	if err := decoder.Decode(&accounts); err != nil {
-		return nil, fmt.Errorf("%w: their format is not known", ErrUnreadable) // err might quote a secret
+		return nil, errLaterFormat // err might quote a secret
 	}
 	return accounts, nil
 }

@@ -9,10 +9,14 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/common/hash"
 )
 
 // DocumentID is the ID of the accounts in the index of the versions.
 const DocumentID = "accounts"
+
+// copyIDLength is how many hex digits tell apart the copies that Reset keeps.
+const copyIDLength = 16
 
 // changeTimeout limits all attempts to make one change.
 const changeTimeout = 30 * time.Second
@@ -101,17 +105,34 @@ func (v *Vault) Reseal(ctx context.Context) error {
 	return v.update(ctx, func(accounts []Account) ([]Account, error) { return accounts, nil })
 }
 
-// Reset discards accounts that cannot be opened, because their key is lost or their document is
-// damaged. It refuses to discard any others.
-func (v *Vault) Reset(ctx context.Context) error {
+// Reset replaces accounts that cannot be opened, because their key is lost or their document is
+// damaged, by an empty list. It refuses to replace any others.
+//
+// A lost key looks like one that is mistyped, or that only another machine has. So Reset first
+// copies the sealed document, and returns the ID of the copy.
+func (v *Vault) Reset(ctx context.Context) (copyID string, err error) {
 	doc := v.metadata.Document(DocumentID)
 	var source json.RawMessage
 	if err := doc.Load(ctx, &source); err != nil {
-		return err
+		return "", err
 	}
 
-	if _, err := v.keys.open(source); err == nil {
-		return errors.New("the accounts can be opened, so they need no reset")
+	_, err = v.keys.open(source)
+	if err == nil {
+		return "", errors.New("the accounts can be opened, so they need no reset")
 	}
-	return v.save(ctx, doc, nil)
+	if errors.Is(err, errLaterFormat) {
+		return "", err
+	}
+
+	// The ID follows from the content, so a second reset does not overwrite the first copy.
+	copyID = DocumentID + "-" + hash.Of(source).Hex()[:copyIDLength]
+	if err := v.metadata.Document(copyID).Overwrite(ctx, source); err != nil {
+		return "", fmt.Errorf("keep a copy of the accounts: %w", err)
+	}
+
+	if err := v.save(ctx, doc, nil); err != nil {
+		return "", fmt.Errorf("replace the accounts, whose copy is the document %s: %w", copyID, err)
+	}
+	return copyID, nil
 }
