@@ -22,6 +22,7 @@ func Tests() []suite.Test {
 		{Name: "StopCountsAfterQuestion", Run: stopCountsAfterQuestion, Needs: suite.Exclusive},
 		{Name: "StopWaitsForSlowCount", Run: stopWaitsForSlowCount, Needs: suite.Exclusive},
 		{Name: "AdminListsLeastSafe", Run: adminListsLeastSafe, Needs: suite.Exclusive},
+		{Name: "LostObjectReturns", Run: lostObjectReturns, Needs: suite.Exclusive},
 		{Name: "StatusSeesAPIServices", Run: statusSeesAPIServices, Needs: suite.Exclusive},
 		{Name: "StatusSeesServerErrors", Run: statusSeesServerErrors, Needs: suite.Exclusive},
 		{Name: "StatusSeesFailedWrites", Run: statusSeesFailedWrites, Needs: suite.Exclusive},

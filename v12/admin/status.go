@@ -115,6 +115,12 @@ type object struct {
 	Risk    string `json:"risk"`
 }
 
+// lostNote explains the risk "lost". A disk that was replaced, or has been down for DEAD_AGE, is no
+// longer a member. So the report calls a blob lost although that disk may have its shards.
+const lostNote = `
+"lost" means that the last count found too few intact shards. A disk that has left the store may have more.
+Before you remove a version or erase a disk, read "When objects are lost" in docs/operations.md.`
+
 // examineRisks answers "admin at-risk". It refuses unless all objects are safe, and returns the
 // least safe ones, for JSON and as a table.
 func examineRisks(r *report) (any, []string) {
@@ -132,7 +138,12 @@ func examineRisks(r *report) (any, []string) {
 		return objects, nil
 	}
 
-	lines := []string{"\nRISK\tVERSION\tOBJECT (the least safe; there may be more)"}
+	var lines []string
+	if len(r.Lost) > 0 {
+		lines = append(lines, lostNote)
+	}
+
+	lines = append(lines, "\nRISK\tVERSION\tOBJECT (the least safe; there may be more)")
 	for _, o := range objects {
 		lines = append(lines, fmt.Sprintf("%s\t%d\t%q", o.Risk, o.Version, o.Name))
 	}

@@ -184,8 +184,8 @@ func (o *Outage) advice(safety plan.Safety) string {
 	case isReadable(safety):
 		return `"gostore-admin status" shows whether repairs and moves are under way, or blocked`
 	default:
-		return `"gostore-admin at-risk" lists them. If no disk can come back, store the same bytes again, ` +
-			"or remove those versions"
+		return `"gostore-admin at-risk" lists them as lost. Bring back their disks, or store the same bytes again: ` +
+			`see "When objects are lost" in docs/operations.md`
 	}
 }
 

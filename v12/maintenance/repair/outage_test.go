@@ -63,7 +63,7 @@ func TestOutageCountsAgain(t *testing.T) {
 		// No wait ends this no, so it must say what does.
 		delete(s.faults, "clock 0")
 		s.deleteFile(at(0, 0))
-		require.ErrorContains(t, s.countWithout(t, "1", func() {}), "remove those versions")
+		require.ErrorContains(t, s.countWithout(t, "1", func() {}), "When objects are lost")
 	})
 }
 
