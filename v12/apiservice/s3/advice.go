@@ -30,7 +30,7 @@ var waysOut = []struct{ names, advice string }{
 	{"notification inventory", "list the bucket to find its new objects"},
 	{"restore select torrent", "read the object with a plain GET"},
 	{"annotation", "use tags or metadata"},
-	{"renameObject X-Amz-Rename-Source*", "copy the object, which moves no data, and then delete it"},
+	{"renameObject X-Amz-Rename-Source*", "copy the object, which moves no data, and then delete the old key"},
 	{"append X-Amz-Write-Offset-Bytes", "write the whole object again, or reuse it with UploadPartCopy"},
 	{"X-Amz-If-Match-Size X-Amz-If-Match-Last-Modified-Time Size LastModifiedTime", "compare the ETag instead"},
 	{"If-*", "put the condition on a request that reads, writes or deletes one object, and use If-Match"},
@@ -39,8 +39,12 @@ var waysOut = []struct{ names, advice string }{
 
 	// In lifecycle rules.
 	{"intelligent-tiering Transition NoncurrentVersionTransition", "leave it out, because there is one storage class"},
-	{"And Tag ObjectSizeGreaterThan ObjectSizeLessThan", "a lifecycle rule can filter by one Prefix only"},
-	{"Date", "use Days"},
+	{
+		"And Tag ObjectSizeGreaterThan ObjectSizeLessThan",
+		"a lifecycle rule can filter by one Prefix only, and then applies to all keys with it: " +
+			"give the objects that may expire a prefix of their own",
+	},
+	{"Date", "use Days, but they count from each object's own time, so older objects may expire immediately"},
 	{"ExpiredObjectAllVersions DelMarkerExpiration", "use NoncurrentVersionExpiration and ExpiredObjectDeleteMarker"},
 }
 

@@ -38,8 +38,8 @@ func TestRefusedRulesNameWayOut(t *testing.T) {
 	for rule, want := range map[string]string{
 		"<Transition><Days>1</Days></Transition>":          "one storage class",
 		"<Filter><And><Prefix>a</Prefix></And></Filter>":   "one Prefix",
-		"<Filter><Tag><Key>a</Key></Tag></Filter>":         "one Prefix",
-		"<Expiration><Date>2030-01-01</Date></Expiration>": "use Days",
+		"<Filter><Tag><Key>a</Key></Tag></Filter>":         "applies to all keys",
+		"<Expiration><Date>2030-01-01</Date></Expiration>": "older objects may expire",
 	} {
 		var body lifecycleBody
 		err := decodeXML([]byte("<L><Rule>"+rule+"</Rule></L>"), &body)
