@@ -145,7 +145,8 @@ func (w *Watched) Watch(ctx context.Context, log *slog.Logger) {
 			err := w.dir.Failure()
 			hasFailed := err != nil
 			if hasFailed && !hadFailed {
-				log.Error("the disk has failed: check the kernel's log, and replace the disk", "error", err)
+				log.Error("the disk has failed: check the kernel's log. It may still serve reads, "+
+					`so see "When fsync fails" in docs/operations.md before you replace it`, "error", err)
 			}
 			if hadFailed && !hasFailed {
 				log.Info("the disk works again")

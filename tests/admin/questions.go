@@ -87,6 +87,37 @@ func adminListsLeastSafe(t *testing.T, s *suite.Store) {
 	await(t, s, no(`\nlost +1 +"0"\n(survives no failure +1 +"[1-5]"\n){5}(survives one failure.*\n){15}$`), "at-risk")
 }
 
+// lostObjectReturns replaces three working disks, so admin calls an object lost. It must not advise removing the
+// object, because the manual's way brings it back: an old disk starts at a new address.
+func lostObjectReturns(t *testing.T, s *suite.Store) {
+	s.NeedProcesses(t)
+	s = s.Maintained(t)
+	body := suite.NewBody(suite.Wide)
+	s.PutSix(t, "photo", body)
+
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+	replaced := s.Cluster.Data[:3]
+	for _, p := range replaced {
+		require.NoError(t, p.Stop())
+		require.NoError(t, os.Rename(p.Root, p.Root+"-old"))
+	}
+	require.NoError(t, s.Cluster.Resume(t.Context()))
+
+	await(t, s, no(`(?s)"When objects are lost".*\nlost +1 +"photo"`), "at-risk")
+	await(t, s, no("Bring back their disks"), "ok-to-stop", replaced[0].Address)
+
+	ports, err := cluster.ReservePorts()
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, ports.Release()) })
+	addresses, err := ports.Take(1)
+	require.NoError(t, err)
+	_, err = s.Cluster.AddData(addresses[0], "STORE_ROOT="+replaced[0].Root+"-old")
+	require.NoError(t, err)
+
+	await(t, s, yes("no object"), "at-risk")
+	s.RequireObject(t, "photo", body)
+}
+
 // adminNamesRecover deletes the index. admin must say what to do, also while maintenance waits for the index.
 func adminNamesRecover(t *testing.T, s *suite.Store) {
 	s = s.Maintained(t)
@@ -95,7 +126,7 @@ func adminNamesRecover(t *testing.T, s *suite.Store) {
 	s.DeleteIndex(t)
 	ask := func() {
 		for _, args := range [][]string{{"status"}, {"at-risk"}, {"usage"}, {"ok-to-stop", s.Cluster.Data[0].Address}} {
-			run(t, s, no(`(?m)^(  - |error: ).*run "gostore-admin recover"`), args...)
+			run(t, s, no(`(?m)^(  - |error: ).*run "gostore-admin recover", but check ES_SERVER`), args...)
 		}
 	}
 	ask()

@@ -34,7 +34,10 @@ var (
 	ErrOutdated = httpd.Unavailable("the metadata has gone back in time: " + recoveryAdvice)
 )
 
-const recoveryAdvice = `run "gostore-admin recover", see "The metadata is lost" in docs/operations.md`
+// A program whose settings name the wrong index gets these errors too. A recovery there could take
+// the store away from the right one.
+const recoveryAdvice = `run "gostore-admin recover", but check ES_SERVER and ES_INDEX first: ` +
+	`see "The metadata is lost" in docs/operations.md`
 
 // errAddTimeout means that the deadline of WithAddTimeout has passed.
 var errAddTimeout = httpd.Unavailable("the version could not be added in time: try again")

@@ -209,8 +209,9 @@ func (ix Indices) State(ctx context.Context) (State, error) {
 	for shard := range info.Settings.Index.Shards {
 		primary, ok := findPrimary(stats.Indices[realName].Shards[shard])
 		if !ok {
-			return State{}, fmt.Errorf("%w: if a shard of %s is lost for good, delete that index and recover",
-				errPartial, realName)
+			// Usually a node is only restarting.
+			return State{}, fmt.Errorf("%w: shard %d of %s is not available: start all Elasticsearch nodes. "+
+				`If it stays so, see "A shard of the index is lost" in docs/operations.md`, errPartial, shard, realName)
 		}
 
 		state.Histories = append(state.Histories, primary.Commit.UserData.History)

@@ -68,6 +68,23 @@ func stateAfterWrites(t *testing.T, ids []string, source string, fault gate.Faul
 	return state
 }
 
+// TestUnavailableShard hides the primary, as the restart of a node does. The index may have writes
+// that the journal lacks, so the error must not tell the operator to delete it.
+func TestUnavailableShard(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if strings.HasSuffix(r.URL.Path, "/_stats/docs") {
+			return http.StatusOK, `{"indices":{}}`
+		}
+		return passOn, ""
+	})
+
+	_, err := client.Indices().State(t.Context())
+	require.ErrorContains(t, err, "start all Elasticsearch nodes")
+	require.NotContains(t, err.Error(), "delete")
+}
+
 // changedIDs reads all pages of changes up to a _seq_no.
 func changedIDs(t *testing.T, state es.State, upTo int64) []string {
 	var ids []string

@@ -99,8 +99,10 @@ func readSettings(env *service.Env, once bool) settings {
 	cfg.scrub.Interval = env.Duration("SCAN_INTERVAL", 30*24*time.Hour, "time between the starts of two scans")
 	cfg.scrub.Rate = env.Number("SCAN_RATE", 8<<20, 1, "bytes to scan per second and data service")
 
-	if value := env.Optional("ACCEPT_ROLLBACK", "refused: use gostore-admin recover --accept-rollback"); value != "" {
-		env.Invalidf("ACCEPT_ROLLBACK=%.40q is not supported: use gostore-admin recover --accept-rollback", value)
+	if value := env.Optional("ACCEPT_ROLLBACK", "refused: gostore-admin confirms a restore"); value != "" {
+		// The setting is usually left over from an earlier restore, so do not suggest another rollback.
+		env.Invalidf("ACCEPT_ROLLBACK=%.40q is not supported: unset it. "+
+			`To confirm a restore, see "Go back to a snapshot" in docs/operations.md`, value)
 	}
 
 	return cfg

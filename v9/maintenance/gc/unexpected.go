@@ -36,7 +36,8 @@ func (c *Collector) checkUnexpectedLimit(found candidates) error {
 	overHalf := orphans >= 10 && orphans*2 > found.numBlobs
 	if overATenth || overHalf {
 		return fmt.Errorf("%d of %d blobs are orphans that no deletion explains: "+
-			"restore the metadata, or set MAINTENANCE_FORCE=%d if that is right", orphans, found.numBlobs, orphans)
+			"restore the metadata, or set MAINTENANCE_FORCE=%d to delete them for good",
+			orphans, found.numBlobs, orphans)
 	}
 	return nil
 }

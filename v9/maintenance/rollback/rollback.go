@@ -133,7 +133,7 @@ func (c *Counter) readAndCheck(ctx context.Context) (counter int64, responding [
 
 	if saved.Counter < c.highest && c.Accepted != c.highest {
 		err := fmt.Errorf("the metadata has gone back in time, from counter %d to %d, so nothing is removed: "+
-			"if that is right, restart maintenance with ACCEPT_ROLLBACK=%[1]d", c.highest, saved.Counter)
+			"to give up all later versions, restart maintenance with ACCEPT_ROLLBACK=%[1]d", c.highest, saved.Counter)
 		c.reportRollback(err.Error())
 		return 0, nil, err
 	}
