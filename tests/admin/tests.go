@@ -25,6 +25,7 @@ func Tests() []suite.Test {
 		{Name: "UnreadableDiskRetires", Run: unreadableDiskRetires, Needs: suite.Exclusive},
 		{Name: "UnreadableIsNotLost", Run: unreadableIsNotLost, Needs: suite.Exclusive},
 		{Name: "AdminListsLeastSafe", Run: adminListsLeastSafe, Needs: suite.Exclusive},
+		{Name: "LostObjectReturns", Run: lostObjectReturns, Needs: suite.Exclusive},
 		{Name: "StatusSeesAPIServices", Run: statusSeesAPIServices, Needs: suite.Exclusive},
 		{Name: "StatusSeesServerErrors", Run: statusSeesServerErrors, Needs: suite.Exclusive},
 		{Name: "StatusSeesFailedWrites", Run: statusSeesFailedWrites, Needs: suite.Exclusive},
