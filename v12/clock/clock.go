@@ -69,7 +69,7 @@ func Compare(ctx context.Context, addresses []string, date DateFunc) Comparison 
 		}
 
 		// Use the wall clock, so that a jump of ours discards the response too.
-		delay := time.Now().Sub(began.Round(0))
+		delay := time.Since(began.Round(0))
 		if delay.Abs() > maxDelay {
 			return 0, fmt.Errorf("the response has taken %v", delay)
 		}
