@@ -37,11 +37,11 @@ func TestLostShard(t *testing.T) {
 
 		out, err := s.Cluster.Admin(t.Context(), "recover").CombinedOutput()
 		require.Error(t, err)
-		require.Regexp(t, `--accept-loss\):\n  it undoes nothing\n`, string(out))
+		require.Regexp(t, `--accept-loss.*\):\n  it undoes nothing\n`, string(out))
 		require.Regexp(t, `--accept-rollback\):\n(  .*\n)*  it loses versions: \d+, such as "object-`, string(out))
-		require.Regexp(t, `recommended.*: gostore-admin recover --accept-loss\n`, string(out))
+		require.Regexp(t, `recommended.*: gostore-admin recover --accept-loss --only-if-complete\n`, string(out))
 
-		out, err = s.Cluster.Admin(t.Context(), "recover", "--accept-loss").CombinedOutput()
+		out, err = s.Cluster.Admin(t.Context(), "recover", "--accept-loss", "--only-if-complete").CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		requireObjects()
 

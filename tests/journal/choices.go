@@ -137,14 +137,15 @@ func choiceAfterLostWrites(t *testing.T, s *suite.Store) {
 		{"versions", 1, []string{e.bucket.Name + "/removed"}, true},
 		{"deletions", 1, []string{e.bucket.Name + "/deleted"}, true},
 	}, got.IndexStays)
-	require.Contains(t, e.printRecover("--dry-run"), "on purpose: gostore-admin recover --accept-loss\n")
+	require.Contains(t, e.printRecover("--dry-run"), "on purpose: gostore-admin recover --accept-loss --only-if-complete\n")
+	require.Contains(t, e.printRecover("--dry-run", "--keep-public"), "--only-if-complete --keep-public\n")
 
 	e.elastic("PUT /@/_doc/accounts", `{"sealed":"bGF0ZXI="}`)
 	got = e.compare("--dry-run")
 	require.Equal(t, []undone{{"accounts", 1, nil, true}}, got.JournalWins)
 	require.Empty(t, got.Recommended)
 
-	e.recover("--accept-loss")
+	e.recover("--accept-loss", "--only-if-complete")
 	e.bucket.RequireBody(t, "removed", "body")
 	e.owner.Want(t, "404 NoSuchKey", "GET /deleted", "")
 }
@@ -165,6 +166,9 @@ func choiceWithLostSegment(t *testing.T, s *suite.Store) {
 	require.NotEmpty(t, got.Doubts)
 	require.Empty(t, got.Recommended)
 	require.Contains(t, j.printRecover("--dry-run"), "no recommendation")
+
+	_, err := j.tryRecover("--accept-loss", "--only-if-complete")
+	require.ErrorContains(t, err, "the journal is incomplete")
 }
 
 // rollbackFillsGaps keeps a split index that has version 2 of an object, but has lost version 1. A

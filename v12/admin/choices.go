@@ -8,26 +8,25 @@ import (
 	"gostore/chapter12/journal"
 )
 
+const seeManual = `see "Choose between the journal and the index" in docs/operations.md`
+
 // describeChoices says what each of the operator's two choices would undo, and which one to take.
-func describeChoices(found *journal.Recovery) []string {
+func (r *recovery) describeChoices(found *journal.Recovery) []string {
 	comparison := found.Comparison
 	if comparison == nil {
 		return nil
 	}
 
-	// --accept-loss would also accept a segment that cannot be read by then, so name it only if the
-	// command needs it.
-	journalWins := "gostore-admin recover"
-	if found.NeedsConsent() {
-		journalWins += " --accept-loss"
-	}
-	indexStays := "gostore-admin recover --accept-rollback"
+	journalWins := r.commandWith(flagsForJournal(found)...)
+	indexStays := r.commandWith("--accept-rollback")
 
-	lines := []string{"if the journal wins (" + journalWins + "):"}
-	lines = append(lines, describeUndone(comparison.JournalWins, comparison.Doubts)...)
-	if comparison.AddedAgain > 0 {
-		lines = append(lines, fmt.Sprintf("  it keeps the versions that only the index has, perhaps with new IDs: %d",
-			comparison.AddedAgain))
+	var lines []string
+	if found.Segment == 0 {
+		lines = append(lines, "the journal cannot win, because none of its segments can be read")
+	} else {
+		lines = append(lines, "if the journal wins ("+journalWins+"):")
+		lines = append(lines, describeUndone(comparison.JournalWins, comparison.Doubts)...)
+		lines = append(lines, describeAddedAgain(comparison.AddedAgain)...)
 	}
 
 	lines = append(lines, "if the index stays ("+indexStays+"):")
@@ -40,10 +39,41 @@ func describeChoices(found *journal.Recovery) []string {
 		return append(lines, "recommended: "+indexStays)
 	case len(comparison.Doubts) > 0:
 		return append(lines, "no recommendation, because not everything could be compared: "+
-			strings.Join(comparison.Doubts, "; "))
+			strings.Join(comparison.Doubts, "; "), seeManual)
 	}
-	return append(lines, "no recommendation, because either choice may undo something: "+
-		`see "Choose between the journal and the index" in docs/operations.md`)
+	return append(lines, "no recommendation, because either choice may undo something", seeManual)
+}
+
+// flagsForJournal returns the flags that let the journal win, and accept no more than was compared.
+// A segment may become unreadable before the operator runs the command.
+func flagsForJournal(found *journal.Recovery) []string {
+	switch {
+	case found.IsIncomplete():
+		return []string{"--accept-loss"}
+	case found.MayBeNewer():
+		return []string{"--accept-loss", "--only-if-complete"}
+	}
+	return nil
+}
+
+// commandWith returns the command line with these flags, and with those of this run that apply to
+// either choice.
+func (r *recovery) commandWith(flags ...string) string {
+	words := append([]string{"gostore-admin", "recover"}, flags...)
+	if r.keepPublic {
+		words = append(words, "--keep-public")
+	}
+	if r.namesStore {
+		words = append(words, "--store", r.store)
+	}
+	return strings.Join(words, " ")
+}
+
+func describeAddedAgain(count int) []string {
+	if count == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("  it keeps the versions that only the index has, perhaps with new IDs: %d", count)}
 }
 
 // describeUndone returns a line for each kind of change that a choice would undo.

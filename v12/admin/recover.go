@@ -25,8 +25,10 @@ import (
 type recovery struct {
 	*admin
 	store          string
+	namesStore     bool // the flag --store is set
 	dryRun         bool
 	acceptLoss     bool
+	onlyIfComplete bool
 	acceptRollback bool
 	keepPublic     bool
 	undelete       bool
@@ -39,6 +41,7 @@ func (a *admin) recoverCommand() *cobra.Command {
 	flags := cmd.Flags()
 	flags.BoolVar(&r.dryRun, "dry-run", false, "only say what there is, and what each choice would undo")
 	flags.BoolVar(&r.acceptLoss, "accept-loss", false, "go on if the journal is incomplete, or older than the index")
+	flags.BoolVar(&r.onlyIfComplete, "only-if-complete", false, "do not let --accept-loss accept an incomplete journal")
 	flags.BoolVar(&r.acceptRollback, "accept-rollback", false, "keep the outdated index, and discard the journal")
 	flags.BoolVar(&r.keepPublic, "keep-public", false, "do not make public buckets private")
 	flags.BoolVar(&r.undelete, "undelete", false, "bring back documents that were deleted directly in Elasticsearch")
@@ -52,6 +55,8 @@ func (a *admin) recoverCommand() *cobra.Command {
 
 // run connects to the data services, finds the journal on them, and recovers the index if needed.
 func (r *recovery) run(cmd *cobra.Command, _ []string) error {
+	r.namesStore = r.store != ""
+
 	brokerURL := r.env.Required("RABBITMQ_SERVER", "URL of the broker")
 	brokerPrefix := r.env.Optional("RABBITMQ_PREFIX", "prefix of exchange names")
 	metadata, err := r.openMetadata()
@@ -85,7 +90,13 @@ func (r *recovery) run(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	options := journal.Options{AcceptLoss: r.acceptLoss, KeepPublic: r.keepPublic, Progress: r.progress, Log: r.log}
+	options := journal.Options{
+		AcceptLoss:  r.acceptLoss && !r.onlyIfComplete,
+		AcceptOlder: r.acceptLoss,
+		KeepPublic:  r.keepPublic,
+		Progress:    r.progress,
+		Log:         r.log,
+	}
 	found, err := journal.Find(ctx, disks, metadata, r.store, options)
 	if err != nil {
 		return err
@@ -161,7 +172,7 @@ func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) er
 		describeLosses(found),
 		describeBuckets(found),
 	)
-	lines = slices.Concat(warnings, lines, describeChoices(found), describeIndex(found))
+	lines = slices.Concat(warnings, lines, r.describeChoices(found), describeIndex(found))
 	printErr := r.print(outcome{Recovery: found, Warnings: warnings}, lines...)
 
 	switch {
@@ -169,7 +180,7 @@ func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) er
 		return fmt.Errorf("%w: start the missing data services and try again; "+
 			"--accept-loss gives up what the journal lacks", err)
 	case errors.Is(err, journal.ErrMayBeNewer):
-		return fmt.Errorf("%w: nothing was changed; read what each choice would undo, and then add its flag", err)
+		return fmt.Errorf("%w: nothing was changed; read what each choice would undo, and then run its command", err)
 	case err != nil:
 		return err
 	}

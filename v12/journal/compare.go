@@ -76,8 +76,9 @@ type comparer struct {
 
 	indexBuckets   map[string]buckets.Bucket
 	journalBuckets map[string]buckets.Bucket
-	counterSeqNo   int64 // of the counter in the old index
-	damaged        int   // documents
+	counterSeqNo   int64    // of the counter in the old index
+	damaged        int      // documents
+	mixed          []string // the buckets that noteMixedBucket has noted
 }
 
 // Compare sets r.Comparison, if there is an old index of this store. It neither changes nor blocks
@@ -144,7 +145,7 @@ func (c *comparer) doubts(err error) []string {
 	if err != nil {
 		doubts = append(doubts, fmt.Sprintf("the comparison has failed: %v", err))
 	}
-	if c.isIncomplete() {
+	if c.IsIncomplete() {
 		doubts = append(doubts, ErrIncomplete.Error())
 	}
 	if len(c.Silent) > 0 || c.MovedOn {
@@ -276,6 +277,7 @@ func (c *comparer) compareVersions(ctx context.Context, both pair) error {
 func (c *comparer) predictMerge(ctx context.Context, version es.Metadata) error {
 	if !c.wasLeftBehind(version) {
 		c.result.AddedAgain++
+		c.noteMixedBucket(version)
 		return nil
 	}
 

@@ -74,6 +74,21 @@ func hasSameSettings(a, b buckets.Bucket) bool {
 	return reflect.DeepEqual(a, b)
 }
 
+// noteMixedBucket notes the bucket of a version that is added again, if the journal has deleted that
+// bucket. The merge brings it back, or puts the version into another bucket with its name.
+func (c *comparer) noteMixedBucket(version es.Metadata) {
+	name, _, hasSlash := strings.Cut(version.Name, "/")
+	old := c.indexBuckets[name]
+	if !hasSlash || !old.Exists() || c.journalBuckets[name].Is(old) || c.keepsBucket(name) {
+		return
+	}
+
+	if !slices.Contains(c.mixed, name) {
+		c.mixed = append(c.mixed, name)
+		c.result.JournalWins = addUndone(c.result.JournalWins, Buckets, true, name)
+	}
+}
+
 // keepsBucket reports whether the merge would copy a bucket of the old index, with its rules.
 func (c *comparer) keepsBucket(name string) bool {
 	return c.isNewBucket(c.journalBuckets[name], c.indexBuckets[name])
@@ -182,7 +197,8 @@ func (c *comparer) newerWrite(shard int, seqNo int64) Side {
 
 	// Maintenance does not raise the counter of an index that has gone back. So a write before the
 	// counter's is one that the journal has seen. Numbers of different shards cannot be compared.
-	if len(c.old.Histories) == 1 && seqNo < c.counterSeqNo {
+	wasJournaled := len(c.old.Histories) == 1 && seqNo < c.counterSeqNo
+	if wasJournaled && !c.IsIncomplete() { // otherwise that write may be in a lost segment
 		return JournalSide
 	}
 	return ""

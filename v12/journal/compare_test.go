@@ -79,6 +79,18 @@ func TestCompareLeftBehind(t *testing.T) {
 	require.Zero(t, c.result.AddedAgain)
 }
 
+// A client has written to a bucket of the snapshot, which the journal has deleted.
+func TestCompareMixedBucket(t *testing.T) {
+	c := newComparer(t, documentOf("buckets", "{}"), slices.Concat(
+		documentOf("buckets", `{"buckets":{"b":{"ID":"1","Created":"1970-01-01T00:00:00Z"}}}`),
+		documentOf("b/x_1", `{"name":"b/x","version":1,"hash":"h","added":110}`),
+		documentOf("b/y_1", `{"name":"b/y","version":1,"hash":"h","added":110}`),
+	))
+
+	require.NoError(t, c.compareIndices(t.Context()))
+	require.Contains(t, c.result.JournalWins, Undone{Kind: Buckets, Count: 1, Names: []string{"b"}, Certain: true})
+}
+
 // TestCompareCountsAll has more than a page of documents, and must keep only some names.
 func TestCompareCountsAll(t *testing.T) {
 	const count = 1100
@@ -134,11 +146,15 @@ func TestNewerWrite(t *testing.T) {
 		"early in a lost shard":     {[]string{"a", "b"}, []string{"x", "b"}, true, 7, ""},
 		"from before a split":       {[]string{"a", "b"}, []string{"x"}, true, 11, ""},
 	} {
-		c := comparer{Recovery: &Recovery{hasNewestCounter: tt.hasNewestCounter}, counterSeqNo: 8}
+		c := comparer{Recovery: &Recovery{Complete: time.Now(), hasNewestCounter: tt.hasNewestCounter}}
+		c.counterSeqNo = 8
 		c.newest.Histories = tt.journaled
 		c.newest.Cursors = slices.Repeat([]int64{10}, len(tt.journaled))
 		c.old.Histories = tt.indexed
 		require.Equal(t, tt.want, c.newerWrite(0, tt.seqNo), name)
+
+		c.Unreadable = []string{"a segment that may have the write"}
+		require.NotEqual(t, JournalSide, c.newerWrite(0, tt.seqNo), name)
 
 		c.newest.Epoch = counterStep
 		require.Empty(t, c.newerWrite(0, tt.seqNo), "%s, from before a recovery", name)
@@ -150,10 +166,10 @@ func TestLostCounterMayHideNewerShards(t *testing.T) {
 	r := Recovery{old: es.State{Name: "metadata", Histories: []string{"a", "x"}, Highest: []int64{10, 20}}}
 	r.newest.Histories = []string{"a", "b"}
 	r.newest.Cursors = []int64{10, 10}
-	require.False(t, r.mayBeNewer())
+	require.False(t, r.MayBeNewer())
 
 	r.old.Highest[0]++
-	require.True(t, r.mayBeNewer())
+	require.True(t, r.MayBeNewer())
 }
 
 // newComparer returns a comparer of two indices with these documents.

@@ -107,9 +107,11 @@ func (r *Recovery) wasLeftBehind(version es.Metadata) bool {
 	return r.old.Epoch < r.newest.Epoch && r.predatesLastSegment(version)
 }
 
-// keepsNumber reports whether the journal has skipped a version's number because a segment is lost.
-func (r *Recovery) keepsNumber(version, journaled es.Metadata) bool {
-	return journaled.Added == es.Gap && r.predatesLastSegment(version)
+// keepsNumber reports whether the journal has skipped a version's number, because a segment is lost
+// or the last one has only a later version. latest is the journal's last version of the object.
+func (r *Recovery) keepsNumber(version, journaled, latest es.Metadata) bool {
+	isEarlier := r.predatesLastSegment(version) || version.Added <= latest.Added
+	return journaled.Added == es.Gap && isEarlier
 }
 
 // addAgain copies a version and its tags to the new index, usually under the next free number.
@@ -122,7 +124,15 @@ func (r *Recovery) addAgain(ctx context.Context, from, to *buckets.Store, origin
 	added := original
 	added.Blobs = pieces
 
-	if r.keepsNumber(original, journaled) {
+	var latest es.Metadata
+	if journaled.Added == es.Gap {
+		latest, err = to.Metadata.Latest(ctx, original.Name)
+		if err != nil && !errors.Is(err, es.ErrNotFound) && !errors.Is(err, es.ErrDamaged) {
+			return err
+		}
+	}
+
+	if r.keepsNumber(original, journaled, latest) {
 		err = to.Metadata.Indices().Overwrite(ctx, added)
 	} else {
 		added.Version, err = to.Metadata.Add(ctx, added)

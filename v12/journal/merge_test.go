@@ -11,7 +11,7 @@ import (
 )
 
 // TestVersionOfOldIndex checks that a version which the journal lacks hides no newer one. The last
-// segment is from the time 100, in epoch 5.
+// segment is from the time 100, in epoch 5. It has a version of the object from the time 102.
 func TestVersionOfOldIndex(t *testing.T) {
 	for name, tt := range map[string]struct {
 		epoch, added, journaled   int64
@@ -19,7 +19,8 @@ func TestVersionOfOldIndex(t *testing.T) {
 	}{
 		"its number is taken":          {5, 100, 90, false, false},
 		"its segment is lost":          {5, 100, es.Gap, false, true},
-		"it has reused a lost number":  {5, 101, es.Gap, false, false},
+		"the last round has missed it": {5, 101, es.Gap, false, true},
+		"it has reused a lost number":  {5, 103, es.Gap, false, false},
 		"from before a recovery":       {4, 100, 0, true, false},
 		"written to an older snapshot": {4, 101, 0, false, false},
 		"written after a recovery":     {6, 100, 0, false, false},
@@ -30,7 +31,9 @@ func TestVersionOfOldIndex(t *testing.T) {
 
 		version := es.Metadata{Added: tt.added}
 		require.Equal(t, tt.isLeftBehind, r.wasLeftBehind(version), name)
-		require.Equal(t, tt.keepsNumber, r.keepsNumber(version, es.Metadata{Added: tt.journaled}), name)
+
+		keepsNumber := r.keepsNumber(version, es.Metadata{Added: tt.journaled}, es.Metadata{Added: 102})
+		require.Equal(t, tt.keepsNumber, keepsNumber, name)
 	}
 }
 

@@ -36,8 +36,9 @@ var errNoJournal = errors.New("no segment of a journal can be read: are the data
 
 // Options are the operator's choices for a recovery, and where it reports while it runs.
 type Options struct {
-	AcceptLoss bool // go on although the journal is incomplete, or may be older than the index
-	KeepPublic bool // do not make public buckets private
+	AcceptLoss  bool // go on although the journal is incomplete
+	AcceptOlder bool // go on although the journal may be older than the index
+	KeepPublic  bool // do not make public buckets private
 
 	Progress func(format string, args ...any)
 	Log      *slog.Logger
@@ -93,7 +94,7 @@ type Recovery struct {
 }
 
 // Run fills a new index, and gives it the store's name last. So it can be killed and run again.
-// Unless AcceptLoss is set, it stops before that last step with ErrIncomplete if something is
+// Unless the options accept that, it stops before that last step with ErrIncomplete if something is
 // missing, or with ErrMayBeNewer.
 func (r *Recovery) Run(ctx context.Context) error {
 	if err := r.checkReplaceable(ctx); err != nil {
@@ -187,14 +188,14 @@ func isFatal(ctx context.Context, err error) bool {
 // checkComplete returns ErrIncomplete if the replay has missed something, unless the operator
 // accepts that.
 func (r *Recovery) checkComplete() error {
-	if r.isIncomplete() && !r.options.AcceptLoss {
+	if r.IsIncomplete() && !r.options.AcceptLoss {
 		return ErrIncomplete
 	}
 	return nil
 }
 
-// isIncomplete reports whether the journal is known to lack more than its last changes.
-func (r *Recovery) isIncomplete() bool {
+// IsIncomplete reports whether the journal is known to lack more than its last changes.
+func (r *Recovery) IsIncomplete() bool {
 	return len(r.Unreadable) > 0 || r.Complete.IsZero()
 }
 
@@ -266,7 +267,7 @@ func (r *Recovery) checkReplaceable(ctx context.Context) error {
 		return errNoJournal
 	}
 
-	if r.mayBeNewer() && !r.options.AcceptLoss {
+	if r.MayBeNewer() && !r.options.AcceptOlder {
 		return ErrMayBeNewer
 	}
 
@@ -281,9 +282,9 @@ func (r *Recovery) checkReplaceable(ctx context.Context) error {
 	return nil
 }
 
-// mayBeNewer reports whether the old index may have changes from after the journal's end. It may
+// MayBeNewer reports whether the old index may have changes from after the journal's end. It may
 // have been moved to another Elasticsearch, or have lost only a part of its writes.
-func (r *Recovery) mayBeNewer() bool {
+func (r *Recovery) MayBeNewer() bool {
 	if r.hasNewestCounter {
 		return true
 	}
@@ -298,11 +299,6 @@ func (r *Recovery) mayBeNewer() bool {
 		}
 	}
 	return false
-}
-
-// NeedsConsent reports whether Run needs AcceptLoss, as far as that is known by now.
-func (r *Recovery) NeedsConsent() bool {
-	return r.mayBeNewer() || r.isIncomplete()
 }
 
 // hasOldIndex reports whether there is an old index, and it belongs to this store.

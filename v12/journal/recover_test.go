@@ -72,7 +72,7 @@ func TestLossNeedsConsent(t *testing.T) {
 	} {
 		for acceptLoss, want := range map[bool]bool{false: tt.without, true: tt.with} {
 			r := Recovery{newest: segment{Head: headOf(7)}, Complete: time.Now()}
-			r.options.AcceptLoss = acceptLoss
+			r.options = Options{AcceptLoss: acceptLoss, AcceptOlder: acceptLoss}
 			tt.change(&r)
 
 			goesOn := r.checkReplaceable(t.Context()) == nil && r.checkComplete() == nil
@@ -102,7 +102,7 @@ func TestForeignIndex(t *testing.T) {
 // TestForeignIndexMustBeEmpty checks that a wrong ES_SERVER does not destroy another store.
 func TestForeignIndexMustBeEmpty(t *testing.T) {
 	r := Recovery{metadata: newWriter(t).Metadata, newest: segment{Head: headOf(7)}}
-	r.options.AcceptLoss = true
+	r.options.AcceptOlder = true
 	_, err := r.loadOldIndex(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, r.checkReplaceable(t.Context()))
