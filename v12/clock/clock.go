@@ -128,3 +128,13 @@ func (c Comparison) OwnOffset() Offset {
 	}
 	return 0
 }
+
+// shows reports whether some data service still finds our clock wrong by about ownOffset.
+func (c Comparison) shows(ownOffset Offset) bool {
+	for _, offset := range c.Offsets {
+		if !offset.IsTolerable() && (offset + ownOffset).IsTolerable() {
+			return true
+		}
+	}
+	return false
+}

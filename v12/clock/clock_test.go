@@ -82,6 +82,30 @@ func TestOnlyAMajorityContradicts(t *testing.T) {
 	}
 }
 
+// TestRestartEndsNoRefusal has a wrong clock that two of six data services share. Then the majority
+// against it is lost. Only a correction, or the silence of all who contradict it, may end the refusal.
+func TestRestartEndsNoRefusal(t *testing.T) {
+	for name, test := range map[string]struct {
+		offsets []time.Duration
+		refuses bool
+	}{
+		"one restarts":           {[]time.Duration{0, 0, down, day, day, day}, true},
+		"a machine is silent":    {[]time.Duration{0, 0, silent, silent, day, day}, true},
+		"ours was corrected":     {[]time.Duration{0, 0, down, down, down, 0}, false},
+		"theirs were corrected":  {[]time.Duration{0, 0, 0, 0, day, day}, false},
+		"nobody contradicts now": {[]time.Duration{0, 0, down, down, down, down}, false},
+	} {
+		s := &store{[]time.Duration{0, 0, day, day, day, day}}
+		w := s.watcher()
+		require.Error(t, w.Check(), name)
+
+		s.offsets = test.offsets
+		w.Refresh(t.Context())
+		require.Equal(t, test.refuses, w.Check() != nil, name)
+		require.Equal(t, test.refuses, w.Problem() != nil, name)
+	}
+}
+
 // TestOldResponseIsNoClock freezes the process while the responses arrive.
 func TestOldResponseIsNoClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -43,7 +43,7 @@ type requester interface {
 // Announce tells maintenance whenever the clock of this program is wrong, until ctx is done.
 func (w *Watcher) Announce(ctx context.Context, broker requester, program string) {
 	for ctx.Err() == nil {
-		offset := w.Latest().OwnOffset()
+		offset := w.knownOffset()
 
 		round, cancel := context.WithTimeout(ctx, noticeInterval)
 		if offset != 0 {

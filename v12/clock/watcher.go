@@ -114,7 +114,16 @@ func (w *Watcher) Check() error {
 
 // Problem is like Check, but never waits. So it may notice a jump a few seconds later.
 func (w *Watcher) Problem() error {
-	return Refusal(w.Latest().OwnOffset())
+	return Refusal(w.knownOffset())
+}
+
+// knownOffset is like OwnOffset, but never waits.
+func (w *Watcher) knownOffset() Offset {
+	latest := w.latest.Load()
+	if latest == nil {
+		return 0
+	}
+	return latest.ownOffset
 }
 
 // Refusal returns the 503 of an API service whose clock has this offset, or nil if that is 0.
@@ -148,7 +157,14 @@ func (w *Watcher) compare(ctx context.Context) {
 	current := &result{Comparison: comparison, ownOffset: comparison.OwnOffset(), numAsked: len(addresses)}
 	current.isDecided = comparison.IsConfirmed() || current.ownOffset != 0
 
-	previous := w.latest.Swap(current)
+	// Silence starts no refusal, and must not end one either. Otherwise a restart of one data service
+	// would let versions with a wrong time in.
+	previous := w.latest.Load()
+	if !current.isDecided && previous != nil && comparison.shows(previous.ownOffset) {
+		current.ownOffset = previous.ownOffset
+	}
+
+	w.latest.Store(current)
 	w.logChange(previous, current)
 }
 
