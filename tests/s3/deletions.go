@@ -394,4 +394,10 @@ func s3OneDeleteWins(t *testing.T, s *suite.Store) {
 		users[0].Want(t, "404 NoSuchKey", "DELETE /never", "", "If-Match", "*")
 		users[0].Want(t, "204", "DELETE /key", "")
 	}
+
+	// A client may repeat its DELETE, and the invisible marker is no change of the object.
+	u := NewBucket(t, s).Owner(t, 0)
+	u.Want(t, "200", "PUT /key", "body")
+	u.Want(t, "204", "DELETE /key", "")
+	u.Want(t, "204", "DELETE /key", "", "If-Unmodified-Since", "Sat, 01 Jan 2000 00:00:00 GMT")
 }

@@ -205,7 +205,9 @@ func (s *Service) deleteUnversioned(r *request, marker es.Metadata) error {
 		if condition == nil {
 			return nil
 		}
-		return condition(newest) // of several DELETEs with the same If-Match, only one succeeds
+
+		var missing es.Metadata
+		return condition(missing) // of several DELETEs with the same If-Match, only one succeeds
 	}
 	if err != nil {
 		return err
