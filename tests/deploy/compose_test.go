@@ -179,8 +179,8 @@ func lostMetadata(t *testing.T, p *project) {
 	p.awaitJournal(t)
 
 	p.run(t, "down")
-	_, err := docker("volume", "rm", p.name+"_metadata")
-	require.NoError(t, err)
+	newVolume := `volumes: {metadata: {name: "${COMPOSE_PROJECT_NAME}_metadata-2"}}`
+	require.NoError(t, os.WriteFile(p.override, []byte(newVolume), 0o600))
 	p.run(t, "up", "-d")
 	eventually(t, func(t *assert.CollectT) {
 		_, err := p.try("exec", "api", "gostore-apiservice", "-health")

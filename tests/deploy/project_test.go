@@ -23,6 +23,7 @@ type project struct {
 	name     string
 	envFile  string // instead of deploy/.env
 	settings string // the text of envFile
+	override string // instead of deploy/compose.override.yaml
 	disk     string // an empty directory
 
 	s3Address     string
@@ -44,11 +45,13 @@ func newProject(t *testing.T) *project {
 	p := &project{
 		name:          "gostore-" + strings.ToLower(rand.Text()[:8]),
 		envFile:       filepath.Join(t.TempDir(), ".env"),
+		override:      filepath.Join(t.TempDir(), "compose.override.yaml"),
 		disk:          t.TempDir(),
 		s3Address:     addresses[0],
 		nativeAddress: addresses[1],
 		stored:        map[string][]byte{},
 	}
+	require.NoError(t, os.WriteFile(p.override, []byte("services: {}"), 0o600))
 	unsetSettings(t)
 	p.set(t, "S3_PUBLISH", p.s3Address)
 	p.set(t, "NATIVE_PUBLISH", p.nativeAddress)
@@ -64,7 +67,8 @@ func newProject(t *testing.T) *project {
 			t.Log(p.run(t, "logs", "--tail", "20"))
 		}
 		p.run(t, "down", "--volumes", "--timeout", "0")
-		_, _ = docker("image", "rm", p.name+"-programs") // there is none if the build has failed
+		_, _ = docker("volume", "rm", p.name+"_metadata") // lostMetadata replaces it
+		_, _ = docker("image", "rm", p.name+"-programs")  // there is none if the build has failed
 	})
 	return p
 }
@@ -122,7 +126,9 @@ func (p *project) run(t require.TestingT, args ...string) string {
 }
 
 func (p *project) try(args ...string) (string, error) {
-	compose := []string{"compose", "-p", p.name, "-f", "../../deploy/compose.yaml", "--env-file", p.envFile}
+	compose := []string{
+		"compose", "-p", p.name, "-f", "../../deploy/compose.yaml", "-f", p.override, "--env-file", p.envFile,
+	}
 	return docker(append(compose, args...)...)
 }
 
