@@ -32,6 +32,17 @@ const beforeNewest = math.MaxInt64
 // on gets the next name, because nothing says whether clients see the older versions. Any other
 // error ends the list.
 func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Position) iter.Seq2[es.Metadata, error] {
+	readAll := func(ctx context.Context, after es.Position) ([]es.Listed, *es.Position, error) {
+		return s.Metadata.Page(ctx, prefix, after, PageSize)
+	}
+	return walk(ctx, prefix, after, readAll)
+}
+
+// pageReader returns the versions after a position, and where to go on, as es.Client.Page does.
+type pageReader func(ctx context.Context, after es.Position) ([]es.Listed, *es.Position, error)
+
+// walk returns the versions of all pages, in the way that AllVersions describes.
+func walk(ctx context.Context, prefix string, after *es.Position, readPage pageReader) iter.Seq2[es.Metadata, error] {
 	return func(yield func(es.Metadata, error) bool) {
 		// JSON would replace invalid UTF-8, and so move the position past some names.
 		if !utf8.ValidString(after.Name) {
@@ -41,21 +52,18 @@ func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Positi
 			*after = es.Position{Name: prefix, Version: beforeNewest}
 		}
 
-		limit := PageSize
 		for {
-			page, pageEnd, err := s.Metadata.Page(ctx, prefix, *after, limit)
+			page, pageEnd, err := readPage(ctx, *after)
 			if err != nil {
 				yield(es.Metadata{}, err)
 				return
 			}
 
-			used := 0
 			for _, version := range page {
 				if version.Name < after.Name {
 					continue // the caller has skipped it
 				}
 
-				used++
 				if !yield(version.Metadata, version.Err) {
 					return
 				}
@@ -70,7 +78,6 @@ func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Positi
 			if pageEnd.Name >= after.Name { // otherwise the caller has skipped even further
 				*after = *pageEnd
 			}
-			limit = nextLimit(limit, len(page), used)
 		}
 	}
 }
@@ -91,22 +98,6 @@ func firstNameAfter(text string) string {
 		return es.Following(start)
 	}
 	return nameWith(next)
-}
-
-// nextLimit returns the size of the next page, after the caller has used some of the versions that
-// were read. A listing of large folders uses only the first of each page, so it gets small pages.
-// They grow again, because the next folders may be small enough to share a page.
-func nextLimit(limit, read, used int) int {
-	const smallPage = 2
-
-	switch {
-	case used > 1:
-		return PageSize
-	case read == PageSize:
-		return smallPage
-	default:
-		return min(2*limit, PageSize)
-	}
 }
 
 // History determines which versions of a name are visible. Those that S3 adds while versioning is
@@ -152,6 +143,13 @@ func (e Entry) Key(bucket string) string { return strings.TrimPrefix(e.Name, buc
 
 // Versions is like AllVersions, but returns only the versions that clients see.
 func (s *Store) Versions(ctx context.Context, prefix string, after *es.Position) iter.Seq2[Entry, error] {
+	return s.visible(ctx, s.AllVersions(ctx, prefix, after), after)
+}
+
+// visible returns those of the versions that clients see. The versions begin after *after.
+func (s *Store) visible(
+	ctx context.Context, versions iter.Seq2[es.Metadata, error], after *es.Position,
+) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		history, err := s.historyUpTo(ctx, *after)
 		if err != nil {
@@ -159,7 +157,7 @@ func (s *Store) Versions(ctx context.Context, prefix string, after *es.Position)
 			return
 		}
 
-		for version, err := range s.AllVersions(ctx, prefix, after) {
+		for version, err := range versions {
 			if err := s.catchUp(ctx, &history, version); err != nil {
 				yield(Entry{}, err)
 				return

@@ -101,17 +101,9 @@ func (c *Client) rangeEnd(ctx context.Context, prefix, from string) (end string,
 func (c *Client) searchRange(
 	ctx context.Context, nameRange elastic.Query, after Position, limit int,
 ) ([]*elastic.SearchHit, error) {
-	newSearch := func(query elastic.Query) *elastic.SearchService {
-		return c.listings.Search(c.index).
-			Query(query).
-			Sort("name", ascending).
-			Sort("version", descending).
-			SearchAfter(after.Name, after.Version).
-			Size(limit)
-	}
-
 	withoutSummary := elastic.NewBoolQuery().Filter(nameRange).MustNot(elastic.NewExistsQuery("summary"))
-	small, err := c.runSearch(ctx, newSearch(withoutSummary).FetchSourceContext(withoutBlobLists()))
+	search := c.newRangeSearch(withoutSummary, after, limit).FetchSourceContext(withoutBlobLists())
+	small, err := c.runSearch(ctx, search)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +112,8 @@ func (c *Client) searchRange(
 		sources[hit.Id] = hit.Source
 	}
 
-	all, err := c.runSearch(ctx, newSearch(nameRange).FetchSource(false).DocvalueField("summary"))
+	search = c.newRangeSearch(nameRange, after, limit).FetchSource(false).DocvalueField("summary")
+	all, err := c.runSearch(ctx, search)
 	if err != nil {
 		return nil, err
 	}
@@ -128,6 +121,16 @@ func (c *Client) searchRange(
 		hit.Source = sources[hit.Id]
 	}
 	return all.Hits.Hits, nil
+}
+
+// newRangeSearch returns a search for up to limit versions that follow a position, in order.
+func (c *Client) newRangeSearch(query elastic.Query, after Position, limit int) *elastic.SearchService {
+	return c.listings.Search(c.index).
+		Query(query).
+		Sort("name", ascending).
+		Sort("version", descending).
+		SearchAfter(after.Name, after.Version).
+		Size(limit)
 }
 
 // positionOf returns the position of a hit from a search that sorts by name and version.

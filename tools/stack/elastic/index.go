@@ -20,6 +20,7 @@ type index struct {
 	due     time.Time        // time of the next refresh; zero if none is due
 
 	all       sortedList[int32]             // by key
+	hashes    map[int32][]string            // by write
 	summaries map[int32]string              // by write
 	entries   map[string]*sortedList[entry] // by field
 	removals  []removal
@@ -83,6 +84,9 @@ func (x *index) add(r record, at int64, size int) {
 // addValues lets searches find a write.
 func (x *index) addValues(d indexed, seq int32) {
 	x.all.add(seq)
+	if len(d.hashes) > 0 {
+		x.hashes[seq] = d.hashes
+	}
 	if len(d.summary) > 0 {
 		x.summaries[seq] = d.summary[0]
 	}

@@ -76,6 +76,7 @@ type indexed struct {
 	summary   []string            // at most one value, like removedAt
 	removedAt []string
 	size      int64
+	hashes    []string // sorted, without duplicates
 }
 
 // read returns the values of an accepted document. It ignores fields that are not mapped yet.
@@ -89,7 +90,8 @@ func (m *mapping) read(source []byte) indexed {
 		return list
 	}
 	d := indexed{key{missing, math.MaxInt64}, map[string][]string{}, values("summary", "binary"),
-		values("removedAt", "long"), 0}
+		values("removedAt", "long"), 0, nil}
+	d.hashes = slices.Compact(slices.Sorted(slices.Values(values("hash", "keyword"))))
 	name, version := m.keyFields()
 	if names := values(name, "keyword"); len(names) > 0 {
 		d.name = names[0]

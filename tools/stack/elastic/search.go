@@ -49,7 +49,7 @@ func (r *searchRequest) prepare() error {
 		return unknown("how to sort this by [%s]", r.by)
 	case r.Aggregations != nil && (!r.Aggregations.isOver(r.field) || r.Size != 0 || r.Total):
 		return unknown("an aggregation like this")
-	case r.DocValues != nil && fmt.Sprint(r.DocValues) != "[summary]":
+	case r.DocValues != nil && !slices.Contains([]string{"[summary]", "[hash summary]"}, fmt.Sprint(r.DocValues)):
 		return unknown("the doc values of %v", r.DocValues)
 	case r.Stored != "" && r.Stored != "_none_":
 		return unknown("the stored field %s", r.Stored)
@@ -128,6 +128,19 @@ type hit struct {
 	write
 	seq     int32
 	summary string
+	hashes  []string
+}
+
+// docValues returns those of the fields that a hit has.
+func (h hit) docValues(fields []string) object {
+	values := object{}
+	if slices.Contains(fields, "hash") && h.hashes != nil {
+		values["hash"] = h.hashes
+	}
+	if slices.Contains(fields, "summary") && h.summary != "" {
+		values["summary"] = []string{h.summary}
+	}
+	return values
 }
 
 // search finds documents as of the last refresh.
@@ -153,15 +166,13 @@ func (s *Server) search(c *call) (any, error) {
 		if r.SeqNo {
 			shown["_seq_no"], shown["_primary_term"] = h.seq, primaryTerm
 		}
-		if r.DocValues != nil && h.summary != "" {
-			shown["fields"] = object{"summary": []string{h.summary}}
-		}
-		if err := s.store.show(shown, &h.write, r.Source); err != nil {
-			return nil, err
+		if values := h.docValues(r.DocValues); len(values) > 0 {
+			shown["fields"] = values
 		}
 		if r.Stored == "_none_" {
 			delete(shown, "_id")
-			delete(shown, "_source")
+		} else if err := s.store.show(shown, &h.write, r.Source); err != nil {
+			return nil, err
 		}
 		list = append(list, shown)
 	}
@@ -206,7 +217,7 @@ func (s *store) search(name string, r *searchRequest) (result, error) {
 			continue
 		}
 		if found.total++; found.total <= r.Size {
-			found.hits = append(found.hits, hit{x.writes[seq], seq, summary})
+			found.hits = append(found.hits, hit{x.writes[seq], seq, summary, x.hashes[seq]})
 		} else if !r.Total {
 			break
 		}

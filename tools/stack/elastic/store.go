@@ -67,7 +67,8 @@ func (s *store) apply(c change) {
 			delete(s.indices, name)
 		case x == nil:
 			s.indices[name] = &index{name: name, definition: *d, log: s.log, last: map[string]int32{},
-				entries: map[string]*sortedList[entry]{}, summaries: map[int32]string{}}
+				entries: map[string]*sortedList[entry]{}, summaries: map[int32]string{},
+				hashes: map[int32][]string{}}
 			if c.Source != "" {
 				s.indices[name].copyWrites(s.indices[c.Source])
 			}

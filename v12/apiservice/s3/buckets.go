@@ -147,7 +147,8 @@ func (s *Service) checkBucketEmpty(r *request) error {
 	}
 
 	// The loop runs at most once. The zero Position is the start of the list.
-	for _, err := range s.buckets.Versions(r.Context(), r.bucket+"/", &es.Position{}) {
+	first := buckets.Selection{Prefix: r.bucket + "/", Count: 1}
+	for _, err := range s.buckets.Select(r.Context(), first, &es.Position{}) {
 		if err != nil {
 			return err
 		}

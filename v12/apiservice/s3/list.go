@@ -80,6 +80,29 @@ func (l listing) folderOf(key string) string {
 	return l.prefix + before + l.delimiter
 }
 
+// folderOfName is like folderOf, but takes the name under which a key is stored.
+func (l listing) folderOfName(name string) string {
+	// In a list of multipart uploads, each name ends with the upload's ID. Cut it off, so that a
+	// delimiter in the ID makes no folder.
+	key, _, _ := strings.Cut(strings.TrimPrefix(name, l.bucket+"/"), buckets.IDSeparator)
+	return l.folderOf(key)
+}
+
+// selection returns which versions a page of the listing needs.
+func (l listing) selection() buckets.Selection {
+	return buckets.Selection{
+		Prefix:      l.bucket + "/" + l.prefix,
+		Count:       l.limit + 1, // one more shows whether this is the last page
+		OnlyCurrent: l.onlyCurrent,
+		FolderOf: func(name string) string {
+			if folder := l.folderOfName(name); folder != "" {
+				return l.bucket + "/" + folder
+			}
+			return ""
+		},
+	}
+}
+
 // afterKey returns the position after all versions of a key.
 func (l listing) afterKey(key string) es.Position {
 	// Versions are sorted from the highest number down, so 0 comes after all of them.
@@ -138,7 +161,7 @@ func (s *Service) listPage(
 		return nil, false, nil
 	}
 
-	for entry, err := range s.buckets.Versions(ctx, listing.bucket+"/"+listing.prefix, &position) {
+	for entry, err := range s.buckets.Select(ctx, listing.selection(), &position) {
 		if err != nil {
 			return nil, false, err
 		}
@@ -156,10 +179,7 @@ func (s *Service) listPage(
 			return items, true, nil
 		}
 
-		// In a list of multipart uploads, each name ends with the upload's ID. Cut it off, so that
-		// a delimiter in the ID makes no folder.
-		key, _, _ := strings.Cut(entry.Key(listing.bucket), buckets.IDSeparator)
-		folder := listing.folderOf(key)
+		folder := listing.folderOfName(entry.Name)
 		items = append(items, listItem{Entry: entry, folder: folder})
 
 		if folder != "" {
