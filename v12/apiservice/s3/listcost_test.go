@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/buckets"
@@ -15,36 +16,116 @@ import (
 	"gostore/tools/gate"
 )
 
-// TestListingReadsLittleOfWhatItSkips lists a key with many versions, and large folders. Only the
-// first of them may cost a whole page.
+// bulkLoad gives each name versions of these kinds, the oldest first.
+func bulkLoad(t *testing.T, indexURL, history string, names ...string) {
+	var bulk strings.Builder
+	for _, name := range names {
+		for i, kind := range strings.Fields(history) {
+			version := versionOfKind(kind)
+			version.Name = name
+			version.Version = int64(i + 1)
+			document, err := json.Marshal(version)
+			require.NoError(t, err)
+
+			fmt.Fprintf(&bulk, `{"create":{"_id":"%s_%d"}}`+"\n%s\n", name, version.Version, document)
+		}
+	}
+	sendBulk(t, indexURL, bulk.String())
+}
+
+func sendBulk(t *testing.T, indexURL, lines string) {
+	response, err := http.Post(indexURL+"/metadata/_bulk", "application/json", strings.NewReader(lines))
+	require.NoError(t, err)
+	require.NoError(t, response.Body.Close())
+	require.Equal(t, http.StatusOK, response.StatusCode)
+}
+
+// namesInFolders returns the names of a bucket's keys.
+func namesInFolders(bucket string, folders, keysEach int) []string {
+	var names []string
+	for i := range folders * keysEach {
+		names = append(names, fmt.Sprintf("%s/%03d/%04d", bucket, i/keysEach, i%keysEach))
+	}
+	return names
+}
+
+// listCost counts what a client asks Elasticsearch for.
+type listCost struct{ searches, outlines, documents atomic.Int64 }
+
+func (c *listCost) count(r *http.Request, body string) (int, string) {
+	var request struct {
+		Size   int64
+		Docs   []any
+		Stored string `json:"stored_fields"`
+	}
+	_ = json.Unmarshal([]byte(body), &request) // other requests cost nothing
+
+	if strings.HasSuffix(r.URL.Path, "/_search") {
+		c.searches.Add(1)
+	}
+	if request.Stored == "_none_" {
+		c.outlines.Add(request.Size)
+	} else {
+		c.documents.Add(request.Size + int64(len(request.Docs)))
+	}
+	return 0, ""
+}
+
+// TestListingFetchesWhatItReturns checks that a page costs one document for each item, and one that
+// shows whether there are more.
+func TestListingFetchesWhatItReturns(t *testing.T) {
+	indexURL := startIndex(t)
+	proxyURL, setFault := gate.HTTP(t, indexURL)
+	store := newTestStoreAt(t, proxyURL)
+
+	bulkLoad(t, indexURL, "null", namesInFolders("photos", 30, 100)...)
+	bulkLoad(t, indexURL, "numbered marker", namesInFolders("backups", 10, 150)...)
+	bulkLoad(t, indexURL, "null hiding", namesInFolders("unswept", 10, 150)...)
+	bulkLoad(t, indexURL, "numbered", "backups/005/live", "backups/x", "backups/y", "unswept/x")
+
+	for _, test := range []struct {
+		listing          listing
+		items, documents int
+	}{
+		{listing{bucket: "photos", limit: maxKeys, onlyCurrent: true}, 1000, 1001},
+		{listing{bucket: "photos", limit: 1, onlyCurrent: true}, 1, 2},
+		{listing{bucket: "photos", delimiter: "/", limit: maxKeys, onlyCurrent: true}, 30, 30},
+		{listing{bucket: "photos", delimiter: "/", limit: maxKeys}, 30, 30},
+		{listing{bucket: "backups", limit: maxKeys, onlyCurrent: true}, 3, 3},
+		{listing{bucket: "backups", limit: 1, onlyCurrent: true}, 1, 2},
+		{listing{bucket: "backups", delimiter: "/", limit: maxKeys, onlyCurrent: true}, 3, 3},
+		{listing{bucket: "backups", delimiter: "/", limit: maxKeys}, 12, 12},
+		{listing{bucket: "backups", limit: 1}, 1, 2},
+		{listing{bucket: "unswept", delimiter: "/", limit: maxKeys, onlyCurrent: true}, 1, 1},
+	} {
+		var cost listCost
+		setFault(cost.count)
+
+		items, _, err := store.listPage(t.Context(), test.listing, es.Position{})
+		require.NoError(t, err)
+		assert.Equal(t, test.items, len(items), "%+v", test.listing)
+		assert.EqualValues(t, test.documents, cost.documents.Load(), "%+v", test.listing)
+		assert.LessOrEqual(t, cost.searches.Load(), int64(4), "%+v", test.listing)
+	}
+}
+
+// TestListingReadsLittleOfWhatItSkips lists a key with many versions, and large folders. Together
+// they may cost one page of the largest size, after the first page.
 func TestListingReadsLittleOfWhatItSkips(t *testing.T) {
 	indexURL := startIndex(t)
 	proxyURL, setFault := gate.HTTP(t, indexURL)
 	store := newTestStoreAt(t, proxyURL)
 
-	var bulk strings.Builder
-	for _, key := range []string{"a", "b/x", "c/x"} {
-		for number := 1; number <= buckets.PageSize+10; number++ {
-			fmt.Fprintf(&bulk, `{"create":{"_id":"photos/%s_%d"}}`+"\n", key, number)
-			fmt.Fprintf(&bulk, `{"name":"photos/%s","version":%d,"hash":"any"}`+"\n", key, number)
-		}
-	}
-	response, err := http.Post(indexURL+"/metadata/_bulk", "application/json", strings.NewReader(bulk.String()))
-	require.NoError(t, err)
-	require.NoError(t, response.Body.Close())
+	manyVersions := strings.Repeat("numbered ", 4*buckets.PageSize+10)
+	bulkLoad(t, indexURL, manyVersions, "photos/a", "photos/b/x", "photos/c/x", "photos/d/x")
 
-	var requested atomic.Int64
-	setFault(func(_ *http.Request, body string) (int, string) {
-		var search struct{ Size int64 }
-		if json.Unmarshal([]byte(body), &search) == nil && strings.Contains(body, "docvalue_fields") {
-			requested.Add(search.Size)
-		}
-		return 0, ""
-	})
+	var cost listCost
+	setFault(cost.count)
 
 	query := listing{bucket: "photos", delimiter: "/", limit: maxKeys, onlyCurrent: true}
 	items, _, err := store.listPage(t.Context(), query, es.Position{})
 	require.NoError(t, err)
-	require.Len(t, items, 3)
-	require.Less(t, requested.Load(), int64(2*buckets.PageSize))
+	require.Len(t, items, 4)
+	require.EqualValues(t, 4, cost.documents.Load())
+	require.Less(t, cost.outlines.Load(), int64(maxKeys+5*buckets.PageSize))
 }
