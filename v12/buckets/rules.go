@@ -81,17 +81,39 @@ func (r Rule) Kept() int {
 
 // Covers reports whether the rule is enabled and applies to a key.
 func (r Rule) Covers(key string) bool {
-	if r.Status != "Enabled" {
-		return false
-	}
+	return r.Status == "Enabled" && strings.HasPrefix(key, r.keyPrefix())
+}
 
+// keyPrefix returns the rule's prefix, whichever form it has.
+func (r Rule) keyPrefix() string {
 	if r.Filter != nil {
-		return strings.HasPrefix(key, r.Filter.Prefix)
+		return r.Filter.Prefix
 	}
 	if r.Prefix != nil {
-		return strings.HasPrefix(key, *r.Prefix)
+		return *r.Prefix
 	}
-	return true
+	return ""
+}
+
+// Prefixes returns the sorted prefixes of the keys whose versions the rules may remove. None of them
+// begins with another.
+func (rules Rules) Prefixes() []string {
+	var all []string
+	for _, rule := range rules {
+		removesVersions := rule.Expiration != nil || rule.Old != nil
+		if removesVersions && rule.Status == "Enabled" {
+			all = append(all, rule.keyPrefix())
+		}
+	}
+	slices.Sort(all)
+
+	var outermost []string
+	for _, prefix := range all {
+		if len(outermost) == 0 || !strings.HasPrefix(prefix, outermost[len(outermost)-1]) {
+			outermost = append(outermost, prefix)
+		}
+	}
+	return outermost
 }
 
 // ForUpload returns the rule that ends a multipart upload of a key soonest, or nil.

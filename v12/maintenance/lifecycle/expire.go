@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"iter"
 	"net/http"
 	"reflect"
 	"strings"
@@ -12,8 +13,8 @@ import (
 	"gostore/chapter12/es"
 )
 
-// applyToBucket applies the rules to all versions in a bucket, and saves the time in document. That
-// may take hours, so it stops if a client changes the rules or deletes the bucket.
+// applyToBucket applies the rules to the versions that they cover, and saves the time in document.
+// That may take hours, so it stops if a client changes the rules or deletes the bucket.
 func (sw *Sweeper) applyToBucket(
 	ctx context.Context, name string, bucket buckets.Bucket, lifecycle buckets.Lifecycle, document *es.Document,
 ) error {
@@ -24,7 +25,7 @@ func (sw *Sweeper) applyToBucket(
 
 	var lastReload time.Time
 	var newer []es.Metadata // the versions of an object are listed newest first
-	for entry, err := range sw.store.Versions(ctx, name+"/", &es.Position{}) {
+	for entry, err := range sw.coveredVersions(ctx, name, lifecycle.Rules) {
 		if errors.Is(err, es.ErrDamaged) {
 			continue
 		}
@@ -62,6 +63,21 @@ func (sw *Sweeper) applyToBucket(
 		return nil // a client has changed the rules, and the next pass applies them
 	}
 	return err
+}
+
+// coveredVersions returns the versions in a bucket that the rules may remove, sorted by name.
+func (sw *Sweeper) coveredVersions(
+	ctx context.Context, bucketName string, rules buckets.Rules,
+) iter.Seq2[buckets.Entry, error] {
+	return func(yield func(buckets.Entry, error) bool) {
+		for _, prefix := range rules.Prefixes() {
+			for entry, err := range sw.store.Versions(ctx, bucketName+"/"+prefix, &es.Position{}) {
+				if !yield(entry, err) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // loadBucket returns a bucket and its rules as they are now.
