@@ -38,6 +38,14 @@ func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Positi
 	return walk(ctx, prefix, after, readAll)
 }
 
+// AllVersionsOf is like AllVersions for up to es.MaxNames whole names.
+func (s *Store) AllVersionsOf(ctx context.Context, names []string) iter.Seq2[es.Metadata, error] {
+	readNames := func(ctx context.Context, after es.Position) ([]es.Listed, *es.Position, error) {
+		return s.Metadata.PageOf(ctx, names, after, PageSize)
+	}
+	return walk(ctx, "", &es.Position{}, readNames)
+}
+
 // pageReader returns the versions after a position, and where to go on, as es.Client.Page does.
 type pageReader func(ctx context.Context, after es.Position) ([]es.Listed, *es.Position, error)
 

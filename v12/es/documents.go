@@ -151,10 +151,27 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 		return err
 	}
 
+	var query elastic.Query // nil for all objects
+	if name != "" {
+		query = elastic.NewTermQuery("name", name)
+	}
+	return c.eachMatching(ctx, query, name, do)
+}
+
+// EachOf is like Each for up to MaxNames objects, but it may miss changes after the last
+// RefreshVersions.
+func (c *Client) EachOf(ctx context.Context, names []string, do func(Metadata) error) error {
+	const anyName = ""
+	return c.eachMatching(ctx, elastic.NewTermsQueryFromStrings("name", names...), anyName, do)
+}
+
+// eachMatching does the work of Each for the versions that a query selects. Unless name is "", only
+// a damaged document with an ID of that name makes the list incomplete.
+func (c *Client) eachMatching(ctx context.Context, query elastic.Query, name string, do func(Metadata) error) error {
 	var damageErr error
 	var after *Position // where the previous page ended
 	for {
-		hits, next, err := c.searchVersions(ctx, name, after)
+		hits, next, err := c.searchVersions(ctx, query, after)
 		if err != nil {
 			return err
 		}
@@ -181,10 +198,10 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 	}
 }
 
-// searchVersions returns a page of the versions of an object, or of all objects if name is "". The
+// searchVersions returns a page of the versions that a query selects, or of all if it is nil. The
 // page may be short or empty. after is nil for the first page, and next is nil for the last.
 func (c *Client) searchVersions(
-	ctx context.Context, name string, after *Position,
+	ctx context.Context, query elastic.Query, after *Position,
 ) (hits []*elastic.SearchHit, next *Position, err error) {
 	search := c.listings.Search(c.index).
 		Sort("name", ascending).
@@ -198,14 +215,12 @@ func (c *Client) searchVersions(
 		search.SearchAfter(after.Name, after.Version)
 	}
 
-	if name != "" {
-		search.Query(elastic.NewTermQuery("name", name))
-	} else {
+	if query == nil {
 		end, next = c.rangeEnd(ctx, "", from)
-		search.Query(namesBetween(from, end)) // skips tombstones, which have no name
+		query = namesBetween(from, end) // skips tombstones, which have no name
 	}
 
-	found, err := c.runSearch(ctx, search)
+	found, err := c.runSearch(ctx, search.Query(query))
 	if err != nil {
 		return nil, nil, err
 	}

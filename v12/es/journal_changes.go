@@ -107,11 +107,9 @@ func (p *changePage) nextLimit() int {
 func (s State) searchChanges(
 	ctx context.Context, shard int, after, upTo int64, limit int,
 ) ([]*elastic.SearchHit, error) {
-	// Ask the primary copy of the shard, because a replica may be behind.
-	onlyPrimary := fmt.Sprintf("_shards:%d|_only_nodes:%s", shard, s.primaryNodes[shard])
 	search := s.client.es.Search(s.client.index).
 		Query(rangeQuery{Field: "_seq_no", Above: after, AtMost: upTo}).
-		Preference(onlyPrimary).
+		Preference(s.onlyPrimary(shard)).
 		Sort("_seq_no", ascending).
 		SeqNoAndPrimaryTerm(true).
 		FetchSourceContext(withoutBlobLists().Exclude("writer")).
@@ -122,6 +120,12 @@ func (s State) searchChanges(
 		return nil, err
 	}
 	return found.Hits.Hits, nil
+}
+
+// onlyPrimary returns the preference that sends a search to the primary copy of one shard. A replica
+// may be behind.
+func (s State) onlyPrimary(shard int) string {
+	return fmt.Sprintf("_shards:%d|_only_nodes:%s", shard, s.primaryNodes[shard])
 }
 
 // fillPage adds hits to a page until it is full.

@@ -32,10 +32,34 @@ type Listed struct {
 //
 // Page may miss changes after the last RefreshVersions.
 func (c *Client) Page(ctx context.Context, prefix string, after Position, limit int) ([]Listed, *Position, error) {
+	end, afterEnd := c.rangeEnd(ctx, prefix, after.Name)
+
+	page, next, err := c.pageMatching(ctx, namesBetween(after.Name, end), after, limit)
+	if err != nil {
+		return nil, nil, err
+	}
+	if next == nil {
+		next = afterEnd
+	}
+	return page, next, nil
+}
+
+// MaxNames is how many names PageOf and EachOf accept. Each page visits all their versions.
+const MaxNames = 250
+
+// PageOf is like Page, but reads the versions of these names.
+func (c *Client) PageOf(ctx context.Context, names []string, after Position, limit int) ([]Listed, *Position, error) {
+	return c.pageMatching(ctx, elastic.NewTermsQueryFromStrings("name", names...), after, limit)
+}
+
+// pageMatching is like Page for the versions that a query selects.
+func (c *Client) pageMatching(
+	ctx context.Context, query elastic.Query, after Position, limit int,
+) ([]Listed, *Position, error) {
 	const maxAttempts = 5
 
 	for attempt := 1; ; attempt++ {
-		page, next, err := c.readPage(ctx, prefix, after, limit)
+		page, next, err := c.readPage(ctx, query, after, limit)
 		if !errors.Is(err, ErrRemoved) || attempt == maxAttempts {
 			return page, next, err
 		}
@@ -47,14 +71,17 @@ func (c *Client) Page(ctx context.Context, prefix string, after Position, limit 
 	}
 }
 
-// readPage is one attempt of Page. It returns ErrRemoved if a version that it has found is gone.
-func (c *Client) readPage(ctx context.Context, prefix string, after Position, limit int) ([]Listed, *Position, error) {
-	end, next := c.rangeEnd(ctx, prefix, after.Name)
-
-	hits, err := c.searchRange(ctx, namesBetween(after.Name, end), after, limit)
+// readPage is one attempt of pageMatching. It returns ErrRemoved if a version that it has found is
+// gone.
+func (c *Client) readPage(
+	ctx context.Context, query elastic.Query, after Position, limit int,
+) ([]Listed, *Position, error) {
+	hits, err := c.searchRange(ctx, query, after, limit)
 	if err != nil {
 		return nil, nil, err
 	}
+
+	var next *Position
 	if len(hits) == limit {
 		last := positionOf(hits[limit-1])
 		next = &last

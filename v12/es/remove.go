@@ -29,6 +29,9 @@ type tombstone struct {
 
 	// RemovedPieces is the length of RemovedBlobs. Chapter 12 needs it before it reads the list.
 	RemovedPieces int `json:"removedPieces,omitempty"`
+
+	// RemovedName is the name of the object, if the ID has only a short form of it.
+	RemovedName string `json:"removedName,omitempty"`
 }
 
 // newTombstone returns the tombstone for a version that consists of these blobs.
@@ -40,6 +43,9 @@ func newTombstone(version Metadata, blobs []Blob) tombstone {
 		Added:   version.Added,
 	}
 
+	if shortenName(version.Name) != version.Name {
+		doc.RemovedName = version.Name
+	}
 	if len(blobs) > 0 {
 		doc.RemovedBlobs = blobs
 		doc.RemovedAt = time.Now().UnixMilli()

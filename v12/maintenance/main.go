@@ -26,6 +26,7 @@ import (
 	"gostore/chapter12/es"
 	"gostore/chapter12/expiry"
 	"gostore/chapter12/journal"
+	"gostore/chapter12/maintenance/changes"
 	"gostore/chapter12/maintenance/control"
 	"gostore/chapter12/maintenance/gc"
 	"gostore/chapter12/maintenance/inventory"
@@ -214,17 +215,20 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 	collector := gc.New(cfg.gc, gc.Parts{
 		Live:       dataServices.Live,
+		Free:       dataServices.Free,
 		DataClient: dataClient,
 		Metadata:   metadata,
 		References: metadata.References(),
 		Uploads:    metadata.Uploads(),
 		FirstSeen:  metadata.MaintenanceDocument("unexpected"),
+		LastWalk:   metadata.MaintenanceDocument("walk"),
 		Clock:      wallClock,
 		Counter:    counter,
 		State:      state,
 		Sweep:      sweeper.Sweep,
 
-		SyncJournal: journalWriter.Sync,
+		FollowChanges: changes.NewFollower(metadata, "keep", cfg.gc.KeepVersions, log).Run,
+		SyncJournal:   journalWriter.Sync,
 	}, log)
 
 	repairer := repair.New(cfg.repair, repair.Parts{

@@ -49,6 +49,7 @@ type conditions struct {
 	above, upTo int64    // the range of _seq_no
 	exists      string   // a field that hits must have
 	lacks       string   // a field that hits must not have
+	names       []string // sorted; if set, they take the place of the range of names
 	also        []string // entries that make a document a hit even outside the range
 	except      []string // entries of removedBlobs that hits must not have
 }
@@ -67,6 +68,10 @@ func (c *conditions) add(q query) (form string) {
 	}
 	for field, values := range q.Terms {
 		form, c.except = form+"terms "+field+";", values
+		if field == "name" {
+			c.field = field
+			c.names = slices.Compact(slices.Sorted(slices.Values(values)))
+		}
 	}
 	for field, b := range q.Range {
 		if !c.addRange(field, b) {
@@ -117,6 +122,8 @@ func (c *conditions) parse(q query) error {
 	switch form := c.add(q); form {
 	case "terms _seq_no;": // see withNumbers
 	case "range upload;":
+	case "terms name;", "bool terms name;not exists summary;":
+	case "bool range _seq_no;exists removedBlobs;", "bool range _seq_no;exists removedBlob;":
 	case "exists name;":
 		c.field, c.to = "name", missing
 	case "exists upload;":

@@ -262,9 +262,21 @@ func (x *index) candidates(c conditions) []int32 {
 		return x.removedBefore(c)
 	}
 	found := x.all.visible(x, func(seq int32) int32 { return seq }, x.byKey)
+	if c.names != nil {
+		return x.withNames(found, c.names)
+	}
 	if c.field == "name" || c.field == "upload" {
 		found = found[x.firstFrom(found, c.from):]
 		found = found[:x.firstFrom(found, c.to)]
+	}
+	return found
+}
+
+// withNames returns those of the sorted writes that have one of the sorted names.
+func (x *index) withNames(sorted []int32, names []string) []int32 {
+	var found []int32
+	for _, name := range names {
+		found = append(found, sorted[x.firstFrom(sorted, name):x.firstFrom(sorted, name+"\x00")]...)
 	}
 	return found
 }

@@ -95,9 +95,19 @@ func isOpen(bound json.RawMessage) bool { return bound == nil || string(bound) =
 
 // inSequence yields the visible writes of a shard in a range of sequence numbers.
 func (x *index) inSequence(r *searchRequest) iter.Seq[int32] {
+	hasField := map[int32]bool{}
+	if r.exists != "" {
+		for _, e := range x.entriesFrom(r.exists, "") {
+			hasField[e.seq] = true
+		}
+	}
+
 	return func(yield func(int32) bool) {
 		for before := max(r.above, -1); before < min(r.upTo, int64(x.visible-1)); before++ {
 			seq := int32(before + 1)
+			if r.exists != "" && !hasField[seq] {
+				continue
+			}
 			if w := &x.writes[seq]; x.sees(seq) && !w.deletes && x.holds(r.shard, w.id) && !yield(seq) {
 				return
 			}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/changes"
 	"gostore/chapter12/maintenance/rollback"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/maintenance/task"
@@ -29,18 +30,23 @@ type Config struct {
 
 // Parts are the other parts of the program that a Collector uses.
 type Parts struct {
-	Live       func() ([]string, error) // returns the addresses of the data services
+	Live       func() ([]string, error)   // returns the addresses of the data services
+	Free       func(address string) int64 // returns the free bytes of one
 	DataClient dataClient
 	Metadata   metadata
 	References references
 	Uploads    uploadRecords
 	FirstSeen  document // stores when each unexpected orphan was first seen
+	LastWalk   document // stores whether the next walk can be skipped
 	Clock      *WallClock
 	Counter    *rollback.Counter // notices if the metadata goes back to an older state
 	State      *status.State
 
 	// Sweep applies lifecycle rules, and removes the versions that S3 clients cannot see.
 	Sweep func(context.Context) error
+
+	// FollowChanges runs the job of KeepVersions for the objects that have changed.
+	FollowChanges func(context.Context, changes.Job) error
 
 	// SyncJournal returns when the journal, the log from which the metadata can be recovered, has
 	// all changes so far. epoch rises with every recovery.
@@ -52,17 +58,20 @@ type Parts struct {
 type Collector struct {
 	cfg              Config
 	liveDataServices func() ([]string, error) // returns their addresses
+	freeBytes        func(address string) int64
 	dataClient       dataClient
 	metadata         metadata
 	references       references
 	uploads          uploadRecords
 	firstSeen        document
+	lastWalk         document
 	clock            *WallClock
 	counter          *rollback.Counter
 	state            *status.State
 	log              *slog.Logger
 
-	sweep func(context.Context) error
+	sweep         func(context.Context) error
+	followChanges func(context.Context, changes.Job) error
 
 	syncJournal func(context.Context) (epoch int64, err error)
 
@@ -70,6 +79,7 @@ type Collector struct {
 	maxSingles   int
 
 	missedDataService bool      // a data service that is expected back has not listed all its shards
+	sawUnexpected     bool      // the last walk has found orphans that no deletion explains
 	leftovers         leftovers // blobs of removed versions that the last pass has left on disk
 }
 
@@ -78,15 +88,18 @@ func New(cfg Config, parts Parts, log *slog.Logger) *Collector {
 	return &Collector{
 		cfg:              cfg,
 		liveDataServices: parts.Live,
+		freeBytes:        parts.Free,
 		dataClient:       parts.DataClient,
 		metadata:         parts.Metadata,
 		references:       parts.References,
 		uploads:          parts.Uploads,
 		firstSeen:        parts.FirstSeen,
+		lastWalk:         parts.LastWalk,
 		clock:            parts.Clock,
 		counter:          parts.Counter,
 		state:            parts.State,
 		sweep:            parts.Sweep,
+		followChanges:    parts.FollowChanges,
 		log:              log,
 
 		syncJournal: parts.SyncJournal,
@@ -203,6 +216,7 @@ type dataClient interface {
 	Clock(ctx context.Context, address string) (string, error)
 	List(ctx context.Context, address, after string) (io.ReadCloser, error)
 	Remove(ctx context.Context, address, name, clock, reason string) (freed int64, err error)
+	Used(ctx context.Context, address string) (int64, error)
 }
 
 // metadata is implemented by es.Client.
@@ -210,6 +224,7 @@ type metadata interface {
 	AllExist(ctx context.Context, versions []es.Metadata) (bool, error)
 	Confirm(ctx context.Context, name string, version es.Metadata) error
 	Each(ctx context.Context, name string, do func(es.Metadata) error) error
+	EachOf(ctx context.Context, names []string, do func(es.Metadata) error) error
 	RemoveVersions(ctx context.Context, versions ...es.Metadata) error
 }
 
@@ -220,6 +235,7 @@ type references interface {
 	Referenced(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	ReferencedNow(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
 	Removed(ctx context.Context, sorted []hash.Hash) (es.BlobSet, error)
+	RemovedSince(ctx context.Context, since es.Cursors) (removed bool, now es.Cursors, err error)
 	DropLists(ctx context.Context, before time.Time, keep func(hash.Hash) bool) error
 }
 

@@ -57,6 +57,11 @@ func (c *Collector) pass(ctx context.Context) error {
 	// before that. The clock was checked before the refresh, however long that took.
 	c.leftovers = newLeftovers(c.clock.steadyAt)
 
+	return c.walkIfNeeded(ctx, epoch)
+}
+
+// walkAndRemove goes through the whole store, and removes its orphans. Its errors are those of pass.
+func (c *Collector) walkAndRemove(ctx context.Context, epoch int64) error {
 	queue := &removalQueue{collector: c, epoch: epoch}
 	found, err := c.findOrphans(ctx, queue)
 	if err != nil {
@@ -160,6 +165,7 @@ func (c *Collector) findOrphans(ctx context.Context, queue *removalQueue) (candi
 
 		found.numBlobs += countBlobs(page)
 		for _, orphans := range unexpected {
+			c.sawUnexpected = true
 			c.addUnexpected(&found, orphans)
 		}
 		return c.queueExpected(ctx, page, queue)

@@ -9,12 +9,14 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/changes"
 	"gostore/chapter12/maintenance/rollback"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/rs"
@@ -22,7 +24,10 @@ import (
 	"gostore/common/httpd"
 )
 
-const orphanAge = time.Minute
+const (
+	orphanAge = time.Minute
+	usedBytes = 850 << 20 // of each disk
+)
 
 // store is a store in memory: six data services, and metadata that may fail.
 type store struct {
@@ -43,6 +48,8 @@ type store struct {
 	asked               map[string]int      // requests by kind
 	doubt               doubt
 	firstSeen           savedDocument
+	lastWalk            savedDocument
+	freeBytes           int64         // of each disk; without any, every pass walks
 	counter             savedDocument // in the index
 	highest             int64         // counter of the data services
 }
@@ -70,7 +77,7 @@ func newStore(versions int) *store {
 	s := &store{
 		referenced: es.BlobSet{}, removed: es.BlobSet{}, asked: map[string]int{},
 		shards:    map[string][]string{"0": nil, "1": nil, "2": nil, "3": nil, "4": nil, "5": nil},
-		firstSeen: savedDocument("{}"), counter: savedDocument("{}"),
+		firstSeen: savedDocument("{}"), lastWalk: savedDocument("{}"), counter: savedDocument("{}"),
 		step: 1, tableBlobs: 1_000_000,
 	}
 	s.add(versions, ofVersion)
@@ -90,17 +97,20 @@ func (s *store) collector() *Collector {
 
 	return New(Config{OrphanAge: orphanAge, UploadAge: orphanAge}, Parts{
 		Live:       s.live,
+		Free:       func(string) int64 { return s.freeBytes },
 		DataClient: s,
 		Metadata:   s,
 		References: s,
 		Uploads:    s,
 		FirstSeen:  &s.firstSeen,
+		LastWalk:   &s.lastWalk,
 		Clock:      clockAmong(0, 0, 0),
 		Counter:    rollback.NewCounter(counterDocument{&s.counter}, s.live, s, state, log),
 		State:      state,
 		Sweep:      func(context.Context) error { return nil },
 
-		SyncJournal: func(context.Context) (int64, error) { return 0, nil },
+		FollowChanges: func(ctx context.Context, job changes.Job) error { return job(ctx, nil) },
+		SyncJournal:   func(context.Context) (int64, error) { return 0, nil },
 	}, log)
 }
 
@@ -174,6 +184,10 @@ func (s *store) List(_ context.Context, address, after string) (io.ReadCloser, e
 	}
 	first, _ := slices.BinarySearch(s.shards[address], after)
 	return io.NopCloser(strings.NewReader(strings.Join(s.shards[address][first:], "\n"))), nil
+}
+
+func (s *store) Used(context.Context, string) (int64, error) {
+	return usedBytes, nil
 }
 
 func (s *store) Counter(context.Context, string) (int64, error) {
@@ -252,6 +266,15 @@ func (s *store) Removed(_ context.Context, hashes []hash.Hash) (es.BlobSet, erro
 	defer s.mu.Unlock()
 	d := s.ask("removed")
 	return pick(s.removed, hashes), d.removed
+}
+
+// RemovedSince uses the number of removed blobs as its cursor.
+func (s *store) RemovedSince(_ context.Context, since es.Cursors) (bool, es.Cursors, error) {
+	defer s.mu.Unlock()
+	s.ask("removed since")
+
+	now := es.Cursors{"index": {Checkpoints: []int64{int64(len(s.removed))}}}
+	return !reflect.DeepEqual(since, now), now, nil
 }
 
 func pick(from es.BlobSet, hashes []hash.Hash) es.BlobSet {

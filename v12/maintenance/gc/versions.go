@@ -19,12 +19,15 @@ func (c *Collector) removeVersions(ctx context.Context) error {
 	if c.cfg.KeepVersions == 0 {
 		return nil
 	}
+	return c.followChanges(ctx, c.removeVersionsOf)
+}
 
+// removeVersionsOf does the work of removeVersions for some names, or for all if names is nil.
+func (c *Collector) removeVersionsOf(ctx context.Context, names []string) error {
 	// The versions arrive name by name, oldest first.
 	var kept []es.Metadata // the newest versions of the current name so far
 	var old []es.Metadata  // its other versions, until they are removed
-	const allNames = ""
-	err := c.metadata.Each(ctx, allNames, func(version es.Metadata) error {
+	err := c.eachVersion(ctx, names, func(version es.Metadata) error {
 		isNewName := len(kept) > 0 && kept[0].Name != version.Name
 		if isNewName || len(old) == batchSize {
 			if err := c.removeOld(ctx, old, kept); err != nil {
@@ -57,8 +60,17 @@ func (c *Collector) removeVersions(ctx context.Context) error {
 	return c.removeOld(ctx, old, kept)
 }
 
+// eachVersion calls do for the versions of some names, or of all if names is nil.
+func (c *Collector) eachVersion(ctx context.Context, names []string, do func(es.Metadata) error) error {
+	if names == nil {
+		const allNames = ""
+		return c.metadata.Each(ctx, allNames, do)
+	}
+	return c.metadata.EachOf(ctx, names, do)
+}
+
 // removeOld removes the old versions of a name. If a client has deleted one of kept since the
-// search, it leaves the old versions to the next pass.
+// search, it leaves the old versions to the next pass, which sees that deletion as a change.
 func (c *Collector) removeOld(ctx context.Context, old, kept []es.Metadata) error {
 	if len(old) == 0 {
 		return nil

@@ -383,11 +383,12 @@ func TestFailedRemovalIsReported(t *testing.T) {
 }
 
 // TestMoreHiddenVersionsThanOneBatch lets a batch end within a deleted object. The version that
-// hides it must stay until the next pass, or the object would reappear between the two batches.
+// hides it must wait for the last batch, or the object would reappear between the two.
 func TestMoreHiddenVersionsThanOneBatch(t *testing.T) {
 	const numReplaced = buckets.PageSize + 1
 	indexURL := startIndex(t)
-	sw := newTestSweeperAt(t, indexURL)
+	proxyURL, setFault := gate.HTTP(t, indexURL)
+	sw := newTestSweeperAt(t, proxyURL)
 
 	var bulk bytes.Buffer // one request is much faster than one for each version
 	for number := 1; number <= numReplaced; number++ {
@@ -401,13 +402,19 @@ func TestMoreHiddenVersionsThanOneBatch(t *testing.T) {
 	hiding := sw.add("cat", "hiding")[0]
 	sw.add("dog", "null null")
 
+	isHiddenAtLastBatch := false
+	setFault(func(r *http.Request, body string) (int, string) {
+		if strings.HasSuffix(r.URL.Path, "/_bulk") && strings.Contains(body, `"cat_1"`) {
+			_, err := sw.store.Metadata.Version(t.Context(), "cat", hiding.Version)
+			isHiddenAtLastBatch = err == nil
+		}
+		return 0, ""
+	})
+
 	require.NoError(t, sw.removeHidden(t.Context()))
+	assert.True(t, isHiddenAtLastBatch, "the first batch uncovers the versions of the second")
 	assert.Equal(t, "- null", sw.historyOf("dog"))
 
-	hasOlder, err := sw.hasOlder(t.Context(), hiding)
-	require.NoError(t, err)
-	assert.False(t, hasOlder)
-
-	_, err = sw.store.Metadata.Version(t.Context(), "cat", numReplaced+1)
-	assert.NoError(t, err, "the first batch uncovers the versions of the second")
+	_, _, err = sw.store.Metadata.Newest(t.Context(), "cat")
+	assert.ErrorIs(t, err, es.ErrNotFound, "one sweep leaves work for the next")
 }

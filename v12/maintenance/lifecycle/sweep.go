@@ -5,34 +5,41 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"iter"
 	"log/slog"
 	"slices"
 	"time"
 
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/changes"
 )
 
-// Sweeper does the maintenance that only S3 needs.
+// Sweeper does the maintenance that only S3 needs. It is not safe for concurrent use.
 type Sweeper struct {
 	// Stamp returns the time for a new delete marker. It starts as the function that decides what
 	// is old. Replace it if that may lag behind the wall clock.
 	Stamp func() time.Time
 
 	store     *buckets.Store
+	changes   *changes.Follower
 	now       func() time.Time
 	uploadAge time.Duration
 	day       time.Duration
 	log       *slog.Logger
+
+	numRemoved int // by the current removeHidden
 }
 
 // NewSweeper returns a Sweeper that ends uploads after they have not been used for uploadAge. day
 // is the length of a day in lifecycle rules. While now returns the zero time, nothing is old, and
 // only rules without days apply.
 func NewSweeper(metadata *es.Client, now func() time.Time, uploadAge, day time.Duration, log *slog.Logger) *Sweeper {
+	const noSetting = 0
 	return &Sweeper{
 		Stamp:     now,
 		store:     &buckets.Store{Metadata: metadata},
+		changes:   changes.NewFollower(metadata, "sweep", noSetting, log),
 		now:       now,
 		uploadAge: uploadAge,
 		day:       day,
@@ -180,16 +187,40 @@ func (sw *Sweeper) lastModified(
 
 // removeHidden removes the versions that were written without versioning (S3 gives them the ID
 // "null") and have been replaced. It also removes the versions that hide a deleted object, so that
-// listings need not skip its name forever.
+// listings need not skip its name forever. Only a write can make a version removable, so it looks
+// at the names that have changed.
 func (sw *Sweeper) removeHidden(ctx context.Context) error {
-	if err := sw.store.RefreshListings(ctx); err != nil {
+	var isFull bool
+	sw.numRemoved = 0
+
+	err := sw.changes.Run(ctx, func(ctx context.Context, names []string) error {
+		if names != nil {
+			return sw.removeHiddenAmong(ctx, sw.store.AllVersionsOf(ctx, names))
+		}
+
+		isFull = true
+		if err := sw.store.RefreshListings(ctx); err != nil {
+			return err
+		}
+		return sw.removeHiddenAmong(ctx, sw.store.AllVersions(ctx, "", &es.Position{}))
+	})
+	if err != nil {
 		return err
 	}
 
+	if isFull || sw.numRemoved > 0 {
+		sw.log.Info("swept", "full", isFull, "removed", sw.numRemoved)
+	}
+	return nil
+}
+
+// removeHiddenAmong does the work of removeHidden for all versions of some names. They must be
+// sorted by name, the newest version first.
+func (sw *Sweeper) removeHiddenAmong(ctx context.Context, versions iter.Seq2[es.Metadata, error]) error {
 	var history buckets.History
 	var newestNull es.Metadata // of the current name
 	var found batch
-	for version, err := range sw.store.AllVersions(ctx, "", &es.Position{}) {
+	for version, err := range versions {
 		if errors.Is(err, es.ErrDamaged) {
 			continue
 		}
@@ -198,10 +229,11 @@ func (sw *Sweeper) removeHidden(ctx context.Context) error {
 		}
 
 		if len(found.replaced)+len(found.hiding) == buckets.PageSize {
+			waiting := found.takeHiding(version.Name)
 			if err := sw.removeBatch(ctx, found); err != nil {
 				return err
 			}
-			found = batch{}
+			found = batch{hiding: waiting}
 		}
 
 		if history.IsReplaced(version) {
@@ -228,6 +260,19 @@ type batch struct {
 	hiding     []es.Metadata
 }
 
+// takeHiding takes the last version that hides an object out of the batch, if it has this name. That
+// version must wait for the batch with the object's older versions.
+func (b *batch) takeHiding(name string) []es.Metadata {
+	last := len(b.hiding) - 1
+	if last < 0 || b.hiding[last].Name != name {
+		return nil
+	}
+
+	waiting := b.hiding[last]
+	b.hiding = b.hiding[:last]
+	return []es.Metadata{waiting}
+}
+
 // removeBatch removes the replaced versions. Each version in hiding marks its object as deleted, so
 // it is removed only if no older version is left that would reappear.
 func (sw *Sweeper) removeBatch(ctx context.Context, found batch) error {
@@ -243,6 +288,7 @@ func (sw *Sweeper) removeBatch(ctx context.Context, found batch) error {
 	if err := sw.store.Metadata.RemoveVersions(ctx, found.replaced...); err != nil {
 		return err
 	}
+	sw.numRemoved += len(found.replaced)
 
 	var useless []es.Metadata
 	for _, version := range found.hiding {
@@ -255,7 +301,11 @@ func (sw *Sweeper) removeBatch(ctx context.Context, found batch) error {
 		}
 	}
 
-	return sw.store.Metadata.RemoveVersions(ctx, useless...)
+	if err := sw.store.Metadata.RemoveVersions(ctx, useless...); err != nil {
+		return err
+	}
+	sw.numRemoved += len(useless)
+	return nil
 }
 
 // hasOlder reports whether an older version of the same object is left. It reads the versions by

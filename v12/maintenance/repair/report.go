@@ -130,6 +130,12 @@ func (r *Repairer) publish(builder *healthBuilder) {
 		}
 		report.Health = builder.health
 
+		for _, dataService := range builder.health.DataServices {
+			if dataService.Orphans > 0 {
+				report.OrphansCounted = builder.health.Counted // the collector must not skip its walk
+			}
+		}
+
 		// Forget the corrupt files that the count has not found, unless they may be on a data
 		// service that is down.
 		if builder.cluster.allRespond() {

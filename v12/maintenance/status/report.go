@@ -49,6 +49,9 @@ type Report struct {
 	OrphansRemoved  int64     `json:"orphansRemoved"`
 	BytesFreed      int64     `json:"bytesFreed"`
 
+	// OrphansCounted is the start of the last count that has found shards which nothing refers to.
+	OrphansCounted time.Time `json:"orphansCounted,omitzero"`
+
 	Scans       int64     `json:"scans"`
 	ScanBegan   time.Time `json:"scanBegan"`
 	ScanEnded   time.Time `json:"scanEnded"`   // of the previous scan while one is in progress

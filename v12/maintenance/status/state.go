@@ -67,6 +67,7 @@ func (s *State) Load(ctx context.Context) error {
 
 	// A wrong clock may have saved a time in the future. The next scan must not wait for it.
 	saved.LastPass = notAfterNow(saved.LastPass)
+	saved.OrphansCounted = notAfterNow(saved.OrphansCounted)
 	saved.ScanBegan = notAfterNow(saved.ScanBegan)
 	saved.ScanEnded = notAfterNow(saved.ScanEnded)
 	for _, since := range saved.DownSince {
