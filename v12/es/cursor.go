@@ -36,10 +36,11 @@ func (s State) WritesSince(cursor Cursor) (writes int64, ok bool) {
 	}
 
 	for shard, highest := range s.Highest {
-		if cursor.Checkpoints[shard] > highest {
+		checkpoint := cursor.Checkpoints[shard]
+		if checkpoint < -1 || checkpoint > highest { // -1 is before the first write
 			return 0, false
 		}
-		writes += highest - cursor.Checkpoints[shard]
+		writes += highest - checkpoint
 	}
 	return writes, true
 }
