@@ -33,6 +33,7 @@ func deletionTests() []suite.Test {
 		{Name: "S3DeletedNamesGo", Run: s3DeletedNamesGo, Needs: suite.Exclusive},
 		{Name: "S3ManyTombstones", Run: s3ManyTombstones, Needs: suite.Exclusive},
 		{Name: "S3KeepVersions", Run: s3KeepVersions, Needs: suite.Exclusive},
+		{Name: "S3ListingBesideWriters", Run: s3ListingBesideWriters, Needs: suite.Exclusive},
 		{Name: "S3Linearizable", Run: s3Linearizable, Needs: suite.Exclusive},
 	}
 }
@@ -343,6 +344,47 @@ func s3Linearizable(t *testing.T, s *suite.Store) {
 		w.Clients, w.Names, w.Requests = 40, 10, 500
 	}
 	s.RequireLinearizable(t, w)
+}
+
+// s3ListingBesideWriters lists keys that clients keep overwriting, while maintenance removes the replaced versions. Each
+// listing must have each key and folder exactly once.
+func s3ListingBesideWriters(t *testing.T, s *suite.Store) {
+	s = s.Collected(t, "ORPHAN_AGE=1m")
+	s.RestartMaintenance(t, "ORPHAN_AGE=50ms") // the pause between two passes
+	b := NewBucket(t, s)
+	keys := []string{"a", "b/1", "c", "d/1", "d/2", "e"}
+	for _, key := range keys {
+		put(t, b.Clients[0], b.Name, key, []byte("body"))
+	}
+
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	var running atomic.Int64
+	for _, key := range keys {
+		running.Add(1)
+		writers.Go(func() {
+			defer running.Add(-1)
+			for range 40 {
+				_, err := b.Clients[0].Client.PutObject(t.Context(), b.Name, key, strings.NewReader("body"), 4, minio.PutObjectOptions{})
+				assert.NoError(t, err)
+			}
+		})
+	}
+
+	list := func(options minio.ListObjectsOptions) (listed []string) {
+		for object := range b.Clients[1].Client.ListObjects(t.Context(), b.Name, options) {
+			assert.NoError(t, object.Err)
+			listed = append(listed, object.Key)
+		}
+		return listed
+	}
+	for isLast := false; !isLast; {
+		isLast = running.Load() == 0
+		for _, limit := range []int{1, 1000} {
+			require.Equal(t, keys, list(minio.ListObjectsOptions{MaxKeys: limit, Recursive: true}))
+			require.ElementsMatch(t, []string{"a", "b/", "c", "d/", "e"}, list(minio.ListObjectsOptions{MaxKeys: limit}))
+		}
+	}
 }
 
 // s3KeepVersions deletes two of eight versions. KEEP_VERSIONS=5 must leave five versions, not five numbers.

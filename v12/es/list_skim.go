@@ -83,22 +83,30 @@ func (c *Client) Fetch(ctx context.Context, outlines []Outline) ([]Listed, error
 
 // getSources reads the documents of the outlines that have no summary, and returns them by ID.
 func (c *Client) getSources(ctx context.Context, outlines []Outline) (map[string]json.RawMessage, error) {
-	var items []*elastic.MultiGetItem
+	var ids []string
 	for _, outline := range outlines {
 		if len(outline.summary) == 0 {
-			id := versionID(outline.Name, outline.Version)
-			items = append(items, elastic.NewMultiGetItem().Index(c.index).Id(id).FetchSource(withoutBlobLists()))
+			ids = append(ids, versionID(outline.Name, outline.Version))
 		}
 	}
+	if len(ids) == 0 {
+		return nil, nil
+	}
 
-	docs, err := multiGetWith(ctx, c.listings, items)
+	// A search unpacks neighboring documents together, which makes it faster than multiGet.
+	search := c.listings.Search(c.index).
+		Query(elastic.NewIdsQuery().Ids(ids...)).
+		FetchSourceContext(withoutBlobLists()).
+		Size(len(ids))
+
+	found, err := c.runSearch(ctx, search)
 	if err != nil {
 		return nil, err
 	}
 
 	sources := map[string]json.RawMessage{}
-	for _, doc := range docs {
-		sources[doc.Id] = doc.Source
+	for _, hit := range found.Hits.Hits {
+		sources[hit.Id] = hit.Source
 	}
 	return sources, nil
 }

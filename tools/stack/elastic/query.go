@@ -11,6 +11,7 @@ type query struct {
 	MatchAll *struct{} `json:"match_all"`
 	Exists   *struct{ Field string }
 	Term     *struct{ Name string }
+	IDs      *struct{ Values []string }
 	Terms    map[string][]string
 	Range    map[string]between
 	Bool     *struct {
@@ -65,6 +66,9 @@ func (c *conditions) add(q query) (form string) {
 	if q.Term != nil {
 		form, c.field, c.from, c.to = form+"term name;", "name", q.Term.Name, q.Term.Name+"\x00"
 	}
+	if q.IDs != nil {
+		form += "ids;"
+	}
 	for field, values := range q.Terms {
 		form, c.except = form+"terms "+field+";", values
 	}
@@ -116,6 +120,7 @@ func (c *conditions) addRange(field string, b between) bool {
 func (c *conditions) parse(q query) error {
 	switch form := c.add(q); form {
 	case "terms _seq_no;": // see withNumbers
+	case "ids;": // see withIDs
 	case "range upload;":
 	case "exists name;":
 		c.field, c.to = "name", missing

@@ -233,7 +233,33 @@ func (x *index) matches(r *searchRequest) iter.Seq[int32] {
 	if numbers, ok := r.Query.Terms["_seq_no"]; ok {
 		return x.inOrder(x.withNumbers(numbers), r)
 	}
+	if r.Query.IDs != nil {
+		return x.inOrder(x.withIDs(r.Query.IDs.Values), r)
+	}
 	return x.inOrder(x.candidates(r.conditions), r)
+}
+
+// withIDs returns the visible writes of the documents with these IDs, sorted by key.
+func (x *index) withIDs(ids []string) (found []int32) {
+	for _, id := range ids {
+		seq, exists := x.last[id]
+		if !exists {
+			continue
+		}
+
+		// Searches may still see an earlier write.
+		for seq >= 0 && (int(seq) >= x.visible || x.writes[seq].id != id) {
+			seq--
+		}
+		if seq >= 0 && !x.writes[seq].deletes {
+			found = append(found, seq)
+		}
+	}
+
+	slices.Sort(found)
+	found = slices.Compact(found)
+	slices.SortFunc(found, x.byKey)
+	return found
 }
 
 // supports reports whether an index has the fields that a search uses.
