@@ -15,7 +15,7 @@
 //   - [Indices] works on whole indices, for the journal and for a recovery.
 //
 // Files with the same prefix belong together. blobs_* find the references to blobs, journal_* serve
-// the journal and a recovery, and list_* keep the searches of a listing short.
+// the journal and a recovery, and list_* keep the searches of a listing cheap.
 package es
 
 import (

@@ -97,6 +97,19 @@ func TestSkimmingChangesNoListing(t *testing.T) {
 	}
 }
 
+// TestReplacedVersionHidesNoFolder begins a page at a replaced version. The next key of its folder
+// must still make the folder appear.
+func TestReplacedVersionHidesNoFolder(t *testing.T) {
+	indexURL := startIndex(t)
+	store := newTestStoreAt(t, indexURL)
+	bulkLoad(t, indexURL, "null null", "b/a/1", "b/a/2")
+
+	l := listing{bucket: "b", delimiter: "/", limit: maxKeys}
+	items, _, err := store.listPage(t.Context(), l, es.Position{Name: "b/a/1", Version: 2})
+	require.NoError(t, err)
+	require.Equal(t, []listedFolder{{Prefix: "a/"}}, l.foldersIn(items))
+}
+
 // TestListingBesideSweep overwrites keys and removes their old versions before every request to
 // Elasticsearch, and so also between skimming and fetching. A backup would lose a key that is left out.
 func TestListingBesideSweep(t *testing.T) {
