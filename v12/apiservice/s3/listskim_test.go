@@ -130,6 +130,10 @@ func TestListingBesideSweep(t *testing.T) {
 
 		version := versionOfKind("null")
 		version.Name = names[random.IntN(len(names))]
+		if random.IntN(4) > 0 {
+			version.Pieces = 0 // without a summary, so that its document must be fetched
+		}
+
 		number, err := writer.Metadata.Add(r.Context(), version)
 		assert.NoError(t, err)
 
