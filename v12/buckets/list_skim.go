@@ -104,9 +104,9 @@ func (s *skimmer) isHiddenInFolder(version es.Listed) bool {
 	return HidesObject(version.Metadata) && s.selection.folderOf(version.Name) != ""
 }
 
-// nextSkimSize returns the size of the next page. A listing of large folders looks only at the first
-// outline of each page, so it gets small pages. They grow again, because the next folders may be
-// small enough to share a page.
+// nextSkimSize returns the size of the next page. A listing of large folders looks only at the
+// first outline of each page, so it gets small pages. They grow again, because the next folders may
+// be small enough to share a page.
 func (s *skimmer) nextSkimSize(skimmed int, chosen choice) int {
 	switch {
 	case chosen.examined > 1 && len(chosen.outlines) == skimmed: // nothing was skipped
