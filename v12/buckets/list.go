@@ -38,7 +38,7 @@ func (s *Store) AllVersions(ctx context.Context, prefix string, after *es.Positi
 	return walk(ctx, prefix, after, readAll)
 }
 
-// AllVersionsOf is like AllVersions for up to es.MaxNames whole names.
+// AllVersionsOf is like AllVersions for up to es.MaxNames whole names, which must be sorted.
 func (s *Store) AllVersionsOf(ctx context.Context, names []string) iter.Seq2[es.Metadata, error] {
 	readNames := func(ctx context.Context, after es.Position) ([]es.Listed, *es.Position, error) {
 		return s.Metadata.PageOf(ctx, names, after, PageSize)

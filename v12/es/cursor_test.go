@@ -1,12 +1,15 @@
 package es_test
 
 import (
+	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/common/hash"
 )
@@ -123,4 +126,47 @@ func TestRemovedSince(t *testing.T) {
 
 	require.NoError(t, client.Uploads().Release(ctx, []es.Record{record}))
 	require.True(t, hasRemoved(), "a piece")
+}
+
+// TestNamesWithManyVersions checks that the pages of one name do not search the other names too.
+// Elasticsearch would visit all their versions each time.
+func TestNamesWithManyVersions(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+
+	names := []string{"a", "b", "c", "d", "missing"}
+	counts := map[string]int{"a": 1600, "b": 1, "c": 500, "d": 700}
+	for name, count := range counts {
+		s.createVersions(t, name, "", count)
+	}
+	s.createVersions(t, "ab", "", 1)
+	require.NoError(t, client.RefreshVersions(t.Context()))
+
+	var searchesOfAll atomic.Int64
+	setFault(func(_ *http.Request, body string) (int, string) {
+		if strings.Contains(body, `["a","b"`) {
+			searchesOfAll.Add(1)
+		}
+		return passOn, ""
+	})
+
+	ascending := map[string]int{}
+	err := client.EachOf(t.Context(), names, func(version es.Metadata) error {
+		ascending[version.Name]++
+		require.EqualValues(t, ascending[version.Name], version.Version)
+		return nil
+	})
+	require.NoError(t, err)
+	require.Equal(t, counts, ascending)
+
+	descending := map[string]int{}
+	store := &buckets.Store{Metadata: client}
+	for version, err := range store.AllVersionsOf(t.Context(), names) {
+		require.NoError(t, err)
+		require.EqualValues(t, counts[version.Name]-descending[version.Name], version.Version)
+		descending[version.Name]++
+	}
+	require.Equal(t, counts, descending)
+
+	require.EqualValues(t, 3, searchesOfAll.Load(), "only the first pages: one search, and two")
 }

@@ -151,27 +151,30 @@ func (c *Client) Each(ctx context.Context, name string, do func(Metadata) error)
 		return err
 	}
 
-	var query elastic.Query // nil for all objects
-	if name != "" {
-		query = elastic.NewTermQuery("name", name)
+	spanFrom := func(from string) span {
+		if name == "" {
+			return c.spanOfPrefix(ctx, "", from) // skips tombstones, which have no name
+		}
+		return span{query: elastic.NewTermQuery("name", name)}
 	}
-	return c.eachMatching(ctx, query, name, do)
+	return c.eachIn(ctx, spanFrom, name, do)
 }
 
-// EachOf is like Each for up to MaxNames objects, but it may miss changes after the last
+// EachOf is like Each for up to MaxNames sorted names, but it may miss changes after the last
 // RefreshVersions.
 func (c *Client) EachOf(ctx context.Context, names []string, do func(Metadata) error) error {
 	const anyName = ""
-	return c.eachMatching(ctx, elastic.NewTermsQueryFromStrings("name", names...), anyName, do)
+	spanFrom := func(from string) span { return spanOfNames(names, from) }
+	return c.eachIn(ctx, spanFrom, anyName, do)
 }
 
-// eachMatching does the work of Each for the versions that a query selects. Unless name is "", only
-// a damaged document with an ID of that name makes the list incomplete.
-func (c *Client) eachMatching(ctx context.Context, query elastic.Query, name string, do func(Metadata) error) error {
+// eachIn does the work of Each. spanFrom says what to search from a name onwards. Unless name is "",
+// only a damaged document with an ID of that name makes the list incomplete.
+func (c *Client) eachIn(ctx context.Context, spanFrom func(string) span, name string, do func(Metadata) error) error {
 	var damageErr error
 	var after *Position // where the previous page ended
 	for {
-		hits, next, err := c.searchVersions(ctx, query, after)
+		hits, next, err := c.searchVersions(ctx, spanFrom, after)
 		if err != nil {
 			return err
 		}
@@ -198,10 +201,10 @@ func (c *Client) eachMatching(ctx context.Context, query elastic.Query, name str
 	}
 }
 
-// searchVersions returns a page of the versions that a query selects, or of all if it is nil. The
-// page may be short or empty. after is nil for the first page, and next is nil for the last.
+// searchVersions returns a page for eachIn. The page may be short or empty. after is nil for the
+// first page, and next is nil for the last.
 func (c *Client) searchVersions(
-	ctx context.Context, query elastic.Query, after *Position,
+	ctx context.Context, spanFrom func(string) span, after *Position,
 ) (hits []*elastic.SearchHit, next *Position, err error) {
 	search := c.listings.Search(c.index).
 		Sort("name", ascending).
@@ -209,23 +212,20 @@ func (c *Client) searchVersions(
 		FetchSourceContext(withoutBlobLists()).
 		Size(pageSize)
 
-	var from, end string
+	var from string
 	if after != nil {
 		from = after.Name
 		search.SearchAfter(after.Name, after.Version)
 	}
 
-	if query == nil {
-		end, next = c.rangeEnd(ctx, "", from)
-		query = namesBetween(from, end) // skips tombstones, which have no name
-	}
-
-	found, err := c.runSearch(ctx, search.Query(query))
+	names := spanFrom(from)
+	found, err := c.runSearch(ctx, search.Query(names.query))
 	if err != nil {
 		return nil, nil, err
 	}
 
 	hits = found.Hits.Hits
+	next = names.next
 	if len(hits) == pageSize {
 		last := positionOf(hits[pageSize-1])
 		next = &last

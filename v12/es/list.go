@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -32,34 +33,59 @@ type Listed struct {
 //
 // Page may miss changes after the last RefreshVersions.
 func (c *Client) Page(ctx context.Context, prefix string, after Position, limit int) ([]Listed, *Position, error) {
-	end, afterEnd := c.rangeEnd(ctx, prefix, after.Name)
-
-	page, next, err := c.pageMatching(ctx, namesBetween(after.Name, end), after, limit)
-	if err != nil {
-		return nil, nil, err
-	}
-	if next == nil {
-		next = afterEnd
-	}
-	return page, next, nil
+	return c.pageIn(ctx, c.spanOfPrefix(ctx, prefix, after.Name), after, limit)
 }
 
-// MaxNames is how many names PageOf and EachOf accept. Each page visits all their versions.
+// MaxNames is how many names PageOf and EachOf accept.
 const MaxNames = 250
 
-// PageOf is like Page, but reads the versions of these names.
+// PageOf is like Page, but reads the versions of some sorted names.
 func (c *Client) PageOf(ctx context.Context, names []string, after Position, limit int) ([]Listed, *Position, error) {
-	return c.pageMatching(ctx, elastic.NewTermsQueryFromStrings("name", names...), after, limit)
+	return c.pageIn(ctx, spanOfNames(names, after.Name), after, limit)
 }
 
-// pageMatching is like Page for the versions that a query selects.
-func (c *Client) pageMatching(
-	ctx context.Context, query elastic.Query, after Position, limit int,
-) ([]Listed, *Position, error) {
+// span is the part of a list that one search covers.
+type span struct {
+	query elastic.Query
+	next  *Position // where the list goes on after it; nil at the end
+}
+
+// spanOfPrefix returns a short range of the names with a prefix, from a name onwards.
+func (c *Client) spanOfPrefix(ctx context.Context, prefix, from string) span {
+	bound := c.nextBound(ctx, from)
+	if bound != "" && strings.HasPrefix(bound, prefix) {
+		next := &Position{Name: bound, Version: math.MaxInt64}
+		return span{query: namesBetween(from, bound), next: next}
+	}
+
+	if prefix == "" {
+		return span{query: namesBetween(from, "")}
+	}
+	return span{query: namesBetween(from, Following(prefix))}
+}
+
+// spanOfNames returns the sorted names from a name onwards. If a page has ended within one of them,
+// it returns that name alone. It may have many more pages, and each would visit all other names.
+func spanOfNames(names []string, from string) span {
+	first, isWithinName := slices.BinarySearch(names, from)
+	rest := names[first:]
+
+	if isWithinName && len(rest) > 1 {
+		next := &Position{Name: from + "\x00", Version: math.MaxInt64}
+		return span{query: elastic.NewTermQuery("name", from), next: next}
+	}
+	if len(rest) == 0 { // the caller has skipped the last name
+		rest = names
+	}
+	return span{query: elastic.NewTermsQueryFromStrings("name", rest...)}
+}
+
+// pageIn is like Page for the versions in a span.
+func (c *Client) pageIn(ctx context.Context, s span, after Position, limit int) ([]Listed, *Position, error) {
 	const maxAttempts = 5
 
 	for attempt := 1; ; attempt++ {
-		page, next, err := c.readPage(ctx, query, after, limit)
+		page, next, err := c.readPage(ctx, s, after, limit)
 		if !errors.Is(err, ErrRemoved) || attempt == maxAttempts {
 			return page, next, err
 		}
@@ -71,17 +97,14 @@ func (c *Client) pageMatching(
 	}
 }
 
-// readPage is one attempt of pageMatching. It returns ErrRemoved if a version that it has found is
-// gone.
-func (c *Client) readPage(
-	ctx context.Context, query elastic.Query, after Position, limit int,
-) ([]Listed, *Position, error) {
-	hits, err := c.searchRange(ctx, query, after, limit)
+// readPage is one attempt of pageIn. It returns ErrRemoved if a version that it has found is gone.
+func (c *Client) readPage(ctx context.Context, s span, after Position, limit int) ([]Listed, *Position, error) {
+	hits, err := c.searchRange(ctx, s.query, after, limit)
 	if err != nil {
 		return nil, nil, err
 	}
 
-	var next *Position
+	next := s.next
 	if len(hits) == limit {
 		last := positionOf(hits[limit-1])
 		next = &last
@@ -100,20 +123,6 @@ func (c *Client) readPage(
 		page = append(page, Listed{Metadata: version, Err: err})
 	}
 	return page, next, nil
-}
-
-// rangeEnd returns where a search from a name onwards ends, and the position at which the list goes
-// on from there. That is nil if the search reaches the end of the prefix.
-func (c *Client) rangeEnd(ctx context.Context, prefix, from string) (end string, next *Position) {
-	bound := c.nextBound(ctx, from)
-	if bound != "" && strings.HasPrefix(bound, prefix) {
-		return bound, &Position{Name: bound, Version: math.MaxInt64}
-	}
-
-	if prefix == "" {
-		return "", nil
-	}
-	return Following(prefix), nil
 }
 
 // searchRange returns up to limit versions in a range of names that follow a position, in order.

@@ -32,9 +32,9 @@ func (o Outline) hasHash(hash string) bool {
 // Skim is like Page, but returns only outlines. It reads nothing but doc values, which is several
 // times faster.
 func (c *Client) Skim(ctx context.Context, prefix string, after Position, limit int) ([]Outline, *Position, error) {
-	end, next := c.rangeEnd(ctx, prefix, after.Name)
+	names := c.spanOfPrefix(ctx, prefix, after.Name)
 
-	search := c.newRangeSearch(namesBetween(after.Name, end), after, limit).
+	search := c.newRangeSearch(names.query, after, limit).
 		StoredField("_none_"). // even the ID would need the document
 		DocvalueFields("hash", "summary")
 
@@ -52,9 +52,9 @@ func (c *Client) Skim(ctx context.Context, prefix string, after Position, limit 
 
 	if len(outlines) == limit {
 		last := outlines[limit-1].Position
-		next = &last
+		return outlines, &last, nil
 	}
-	return outlines, next, nil
+	return outlines, names.next, nil
 }
 
 // Fetch returns the version for each outline, or ErrMismatch.

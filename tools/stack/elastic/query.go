@@ -127,7 +127,7 @@ func (c *conditions) parse(q query) error {
 	case "terms _seq_no;": // see withNumbers
 	case "ids;": // see withIDs
 	case "range upload;":
-	case "terms name;", "bool terms name;not exists summary;":
+	case "terms name;", "bool terms name;not exists summary;", "bool term name;not exists summary;":
 	case "bool range _seq_no;exists removedBlobs;", "bool range _seq_no;exists removedBlob;":
 	case "exists name;":
 		c.field, c.to = "name", missing
