@@ -88,7 +88,9 @@ func (c *Collector) isWalkDue(ctx context.Context, last lastWalk) bool {
 	if time.Since(last.Ended).Abs() >= maxRest { // the clock may have gone back
 		return true
 	}
-	if c.state.Get().OrphansCounted.After(last.Ended) {
+
+	counted := c.state.Get().OrphansCounted.Round(0) // only the wall clock can be compared with Ended
+	if counted.After(last.Ended) && !counted.After(time.Now()) {
 		return true
 	}
 	return c.mayBeShortOfSpace(ctx)
