@@ -15,10 +15,15 @@ import (
 )
 
 // AllWays returns the native ways to store an object, an S3 PUT, a multipart upload, and a copy of each of those two.
+// From chapter 12 on, it adds a PUT that overwrites an object.
 func AllWays(t *testing.T, s *suite.Store) []suite.Way {
 	first, second := newS3Writer(t, s, 0), newS3Writer(t, s, 1)
-	return append(suite.NativeWays(t, s),
+	ways := append(suite.NativeWays(t, s),
 		first.put, second.multipart, second.copyOf(second.put), first.copyOf(first.multipart))
+	if s.Chapter() >= 12 {
+		ways = append(ways, second.overwrite)
+	}
+	return ways
 }
 
 type s3Writer struct {
@@ -44,6 +49,17 @@ func (w s3Writer) put(ctx context.Context, body []byte) (string, error) {
 	_, err := w.client.PutObject(ctx, w.bucket, key, bytes.NewReader(body), int64(len(body)), "", "",
 		minio.PutObjectOptions{})
 	return w.bucket + "/" + key, err
+}
+
+// overwrite puts the same body twice. The bucket has no versioning, so the sweep must remove the first version.
+func (w s3Writer) overwrite(ctx context.Context, body []byte) (string, error) {
+	name, err := w.put(ctx, body)
+	if err != nil {
+		return "", err
+	}
+	_, err = w.client.PutObject(ctx, w.bucket, path.Base(name), bytes.NewReader(body), int64(len(body)), "", "",
+		minio.PutObjectOptions{})
+	return name, err
 }
 
 // multipart abandons the upload at the first error.

@@ -15,6 +15,7 @@ import (
 
 	"gostore/tools/ci"
 	"gostore/tools/cluster"
+	"gostore/tools/gate"
 )
 
 // diskSize is the size of a small disk, in MiB.
@@ -35,6 +36,21 @@ func (s *Store) OnDisksOf(t *testing.T, mib int) *Store {
 			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)), mib)
 		}
 	})
+}
+
+// InterfereOnSmallDisks is like Interfere, with the disks of OnSmallDisks.
+func (s *Store) InterfereOnSmallDisks(t *testing.T, settings ...string) (another *Store, set func(gate.Fault)) {
+	t.Helper()
+	s.NeedProcesses(t)
+	address, set := gate.HTTP(t, s.Servers.URLs().Elasticsearch)
+	another = s.Another(t, func(cfg *cluster.Config) {
+		cfg.Servers = gated{s.Servers, address}
+		cfg.Env = settings
+		for i := range cfg.DataServices {
+			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)), diskSize)
+		}
+	})
+	return another, set
 }
 
 // OnNineSmallDisks is like OnSmallDisks, with three data services in each of three failure domains. The first three are

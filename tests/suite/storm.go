@@ -26,6 +26,9 @@ import (
 const (
 	stormTime    = 5 * time.Minute
 	stormClients = 10
+
+	// stormUnchanged is more than twice the writes between two sweeps, so they follow the changes.
+	stormUnchanged = 30_000
 )
 
 // storm lets clients store objects in every way, and delete most of them. Meanwhile processes are killed and frozen,
@@ -44,7 +47,13 @@ func (ways Ways) storm(t *testing.T, s *Store) {
 		}
 	})
 	s.RestartMaintenance(t, "ORPHAN_AGE=2s") // the pause between two passes
+	if journaling().has(s.chapter) {
+		s.AddUnchangedNames(t, stormUnchanged)
+		s.AwaitJournal(t)
+		s.ForceFullSweep(t) // or they would count as changes
+	}
 	w := ways.newWeather(t, s)
+	halftime := time.Now().Add(stormTime / 2)
 	w.rage(t)
 	t.Logf("objects kept in each way: %v; %d failed writes; %d flipped bits", w.keptBy, w.failed, len(w.flipped))
 	require.NotContains(t, w.keptBy, 0)
@@ -59,6 +68,9 @@ func (ways Ways) storm(t *testing.T, s *Store) {
 		got := s.Get(t, name)
 		require.Equal(t, http.StatusOK, got.Status, name)
 		require.Equal(t, want, hash.Of(got.Body), name)
+	}
+	if journaling().has(s.chapter) {
+		s.RequireNothingMissed(t, halftime) // at least the second half was swept by changes
 	}
 	s.requireNoOrphans(t)
 }
