@@ -10,6 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/changes"
@@ -278,11 +280,8 @@ func (b *batch) takeHiding(name string) []es.Metadata {
 func (sw *Sweeper) removeBatch(ctx context.Context, found batch) error {
 	// A successor may come from a PUT that has failed. If Elasticsearch discarded it after the
 	// removal, the object would be lost.
-	sameName := func(a, b es.Metadata) bool { return a.Name == b.Name }
-	for _, successor := range slices.CompactFunc(found.successors, sameName) {
-		if err := sw.store.Metadata.Confirm(ctx, successor.Name, successor); err != nil {
-			return err
-		}
+	if err := sw.confirmAll(ctx, found.successors); err != nil {
+		return err
 	}
 
 	if err := sw.store.Metadata.RemoveVersions(ctx, found.replaced...); err != nil {
@@ -306,6 +305,21 @@ func (sw *Sweeper) removeBatch(ctx context.Context, found batch) error {
 	}
 	sw.numRemoved += len(useless)
 	return nil
+}
+
+// confirmAll returns nil if some versions, which are sorted by name, are durable. It confirms several
+// at a time, because each waits for Elasticsearch's disk.
+func (sw *Sweeper) confirmAll(ctx context.Context, versions []es.Metadata) error {
+	const maxConcurrent = 4
+
+	confirms, ctx := errgroup.WithContext(ctx)
+	confirms.SetLimit(maxConcurrent)
+
+	sameName := func(a, b es.Metadata) bool { return a.Name == b.Name }
+	for _, version := range slices.CompactFunc(versions, sameName) {
+		confirms.Go(func() error { return sw.store.Metadata.Confirm(ctx, version.Name, version) })
+	}
+	return confirms.Wait()
 }
 
 // hasOlder reports whether an older version of the same object is left. It reads the versions by
