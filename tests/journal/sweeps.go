@@ -224,6 +224,7 @@ func (w *swept) split() {
 	w.replaceIndex(func() {
 		w.elastic("PUT /@/_block/write", "")
 		w.elastic("POST /@/_split/@-split-4", `{"settings":{"index.number_of_shards":4,"index.blocks.write":null}}`)
-		w.elastic("POST /_aliases", `{"actions":[{"remove_index":{"index":"@"}},{"add":{"index":"@-split-4","alias":"@"}}]}`)
+		w.elastic("POST /_aliases",
+			`{"actions":[{"remove_index":{"index":"@"}},{"add":{"index":"@-split-4","alias":"@"}}]}`)
 	})
 }

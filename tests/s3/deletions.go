@@ -346,8 +346,8 @@ func s3Linearizable(t *testing.T, s *suite.Store) {
 	s.RequireLinearizable(t, w)
 }
 
-// s3ListingBesideWriters lists keys that clients keep overwriting, while maintenance removes the replaced versions. Each
-// listing must have each key and folder exactly once.
+// s3ListingBesideWriters lists keys that clients keep overwriting, while maintenance removes the
+// replaced versions. Each listing must have each key and folder exactly once.
 func s3ListingBesideWriters(t *testing.T, s *suite.Store) {
 	s = s.Collected(t, "ORPHAN_AGE=1m")
 	s.RestartMaintenance(t, "ORPHAN_AGE=50ms") // the pause between two passes
@@ -365,7 +365,8 @@ func s3ListingBesideWriters(t *testing.T, s *suite.Store) {
 		writers.Go(func() {
 			defer running.Add(-1)
 			for range 40 {
-				_, err := b.Clients[0].Client.PutObject(t.Context(), b.Name, key, strings.NewReader("body"), 4, minio.PutObjectOptions{})
+				_, err := b.Clients[0].Client.PutObject(t.Context(), b.Name, key,
+					strings.NewReader("body"), 4, minio.PutObjectOptions{})
 				assert.NoError(t, err)
 			}
 		})
@@ -382,7 +383,8 @@ func s3ListingBesideWriters(t *testing.T, s *suite.Store) {
 		isLast = running.Load() == 0
 		for _, limit := range []int{1, 1000} {
 			require.Equal(t, keys, list(minio.ListObjectsOptions{MaxKeys: limit, Recursive: true}))
-			require.ElementsMatch(t, []string{"a", "b/", "c", "d/", "e"}, list(minio.ListObjectsOptions{MaxKeys: limit}))
+			listed := list(minio.ListObjectsOptions{MaxKeys: limit})
+			require.ElementsMatch(t, []string{"a", "b/", "c", "d/", "e"}, listed)
 		}
 	}
 }

@@ -167,7 +167,8 @@ func s3IdleStoreRests(t *testing.T, s *suite.Store) {
 	t.Run("once", func(t *testing.T) {
 		w.requireRest(t, func() {
 			require.NoError(t, w.Cluster.Maintenance.Stop())
-			out, err := exec.CommandContext(t.Context(), "sh", "-c", w.Cluster.Maintenance.Command()+" -once").CombinedOutput()
+			once := w.Cluster.Maintenance.Command() + " -once"
+			out, err := exec.CommandContext(t.Context(), "sh", "-c", once).CombinedOutput()
 			require.NoError(t, err, "%s", out)
 			require.NoError(t, w.Cluster.Resume(t.Context()))
 		})

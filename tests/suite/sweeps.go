@@ -104,7 +104,9 @@ func (s *Store) awaitSwept(t *testing.T) (versions []string) {
 
 		began := time.Now()
 		s.AwaitPasses(t, 1)
-		s.awaitReport(t, "a complete pass", func(m Maintenance) bool { return m.Stopped == "" && m.LastPass.After(began) })
+		s.awaitReport(t, "a complete pass", func(m Maintenance) bool {
+			return m.Stopped == "" && m.LastPass.After(began)
+		})
 
 		if now := s.StoredVersions(t); !slices.Equal(versions, now) {
 			return fmt.Errorf("a pass has changed the number of versions from %d to %d", len(versions), len(now))
@@ -120,7 +122,8 @@ func (s *Store) StoredVersions(t *testing.T) (versions []string) {
 	t.Helper()
 	RequireStatus(t, http.StatusOK, s.Send(t, http.MethodPost, s.IndexURL()+"/_refresh", nil))
 
-	const query = `{"query":{"range":{"name":{"gte":""}}},"sort":[{"name":{"order":"asc"}},{"version":{"order":"asc"}}],` +
+	const query = `{"query":{"range":{"name":{"gte":""}}},` +
+		`"sort":[{"name":{"order":"asc"}},{"version":{"order":"asc"}}],` +
 		`"_source":false,"track_total_hits":false,"size":1000%s}`
 	header := http.Header{"Content-Type": {"application/json"}}
 	after := ""

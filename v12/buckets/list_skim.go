@@ -73,7 +73,7 @@ func (s *skimmer) readPage(ctx context.Context, after es.Position) ([]es.Listed,
 
 	page, err := s.metadata.Fetch(ctx, chosen.outlines)
 	if errors.Is(err, es.ErrMismatch) || slices.ContainsFunc(page, s.isHiddenInFolder) {
-		s.skimSize = PageSize // the next page may be in vain too
+		s.skimSize = PageSize // the next skim may be wasted too
 		return s.metadata.Page(ctx, s.selection.Prefix, after, PageSize)
 	}
 	if err != nil {
