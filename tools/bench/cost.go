@@ -70,11 +70,20 @@ func (r *costRun) run(ctx context.Context) error {
 	if err := r.prepare(ctx); err != nil {
 		return err
 	}
-	if r.shape == shapeSmall {
+
+	switch r.shape {
+	case shapeResting:
+		return r.runResting(ctx)
+	case shapeSmall:
 		r.besideWriter(ctx, r.listSmallStore)
+	case shapeSkipped:
+		if err := r.loadSkipped(ctx); err != nil {
+			return err
+		}
+	case shapePieces, shapeDeleted:
 	}
 
-	if len(r.options.scale) > 1 {
+	if len(r.options.scale) > 1 || r.shape == shapeSkipped {
 		if err := r.warmUp(ctx); err != nil {
 			return err
 		}
@@ -179,6 +188,10 @@ func (r *costRun) measureAll(ctx context.Context) (cells []string, err error) {
 	failed := r.besideWriter(ctx, func(ctx context.Context) {
 		r.sampleIdle(ctx, func() {})
 		r.listBuckets(ctx)
+		if r.shape == shapeSkipped {
+			r.listSkipped(ctx)
+			return
+		}
 		if r.options.commands {
 			r.record(r.runCommand(ctx, "usage"))
 		}
@@ -189,10 +202,7 @@ func (r *costRun) measureAll(ctx context.Context) (cells []string, err error) {
 	if failed > writes/10 {
 		err = errors.Join(err, fmt.Errorf("%d of %d writes have failed at %d", failed, writes, r.size))
 	}
-
-	journal := number(float64(passes.journalBytes) / mib)
-	peak := number(float64(passes.peakBytes) / mib)
-	return []string{journal, peak, strconv.Itoa(writes), strconv.Itoa(failed)}, err
+	return passes.cells(writes, failed), err
 }
 
 // besideWriter calls measure while a client writes and deletes at a fixed rate, which empties the
@@ -255,7 +265,11 @@ func (r *costRun) sampleIdle(ctx context.Context, poll func()) {
 // newFinding returns the cost of a pass between two readings of the meter.
 func (r *costRun) newFinding(name string, from, to reading) finding {
 	total := to.minus(from)
-	return finding{name: name, size: r.size, blobs: r.size, total: total, background: r.idle.during(total.wall)}
+	f := finding{name: name, size: r.size, total: total, background: r.idle.during(total.wall)}
+	if r.shape != shapeResting { // there, most costs do not depend on the blobs
+		f.blobs = r.size
+	}
+	return f
 }
 
 // record keeps a finding, and shows it immediately, because the table may be an hour away.

@@ -44,7 +44,7 @@ func (r *costRun) listSmallStore(ctx context.Context) {
 // listBuckets measures listings of the small bucket, and at three places in the large one.
 func (r *costRun) listBuckets(ctx context.Context) {
 	r.record(r.list(ctx, "small bucket", smallPage()))
-	if r.shape != shapeSmall {
+	if r.shape == shapePieces || r.shape == shapeDeleted {
 		return // the large bucket has too few keys to fill pages
 	}
 

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -29,6 +30,8 @@ type passRun struct {
 	last       maintenanceReport
 	sweepBegan atomic.Pointer[reading]
 
+	keepsProgress bool // the release remembers its last pass, and skips what has not changed
+
 	journalBytes int64  // after the checkpoint, before compression
 	peakBytes    uint64 // resident memory of maintenance
 }
@@ -45,6 +48,11 @@ func (p *passRun) run(ctx context.Context) error {
 	if err := p.raiseEpoch(ctx); err != nil {
 		return err
 	}
+	p.keepsProgress, err = p.forgetProgress(ctx)
+	if err != nil {
+		return err
+	}
+
 	p.simulation.blocksJournal.Store(true)
 	if err := p.maintenance.Start(); err != nil {
 		return err
@@ -58,6 +66,13 @@ func (p *passRun) run(ctx context.Context) error {
 	err = p.measureInTurn(ctx)
 	p.peakBytes = used.restart()
 	return errors.Join(err, p.maintenance.Stop())
+}
+
+// cells returns the last cells of a row of figures.
+func (p *passRun) cells(writes, failed int) []string {
+	journal := number(float64(p.journalBytes) / mib)
+	peak := number(float64(p.peakBytes) / mib)
+	return []string{journal, peak, strconv.Itoa(writes), strconv.Itoa(failed)}
 }
 
 // watchSweep starts a proxy for the search server, which reads the meter when the sweep begins.
@@ -82,8 +97,8 @@ func (p *passRun) watchSweep() (*httptest.Server, error) {
 func (p *passRun) measureInTurn(ctx context.Context) error {
 	p.count(ctx)
 
-	if err := p.runCommand(ctx, "pause", "--for", "24h").err; err != nil {
-		return fmt.Errorf("pause maintenance: %w", err)
+	if err := p.pause(ctx); err != nil {
+		return err
 	}
 	p.simulation.blocksJournal.Store(false)
 	if !p.checkpoint(ctx) {
@@ -97,7 +112,18 @@ func (p *passRun) measureInTurn(ctx context.Context) error {
 	if p.options.commands {
 		p.record(p.runCommand(ctx, "ok-to-stop", p.simulation.proxies[0].Listener.Addr().String()))
 	}
-	return p.collect(ctx)
+	if p.shape == shapeResting {
+		return p.collectAtRest(ctx)
+	}
+	return p.collect(ctx, "")
+}
+
+// pause stops the collector. It begins a new pass when the pause ends.
+func (p *passRun) pause(ctx context.Context) error {
+	if err := p.runCommand(ctx, "pause", "--for", "24h").err; err != nil {
+		return fmt.Errorf("pause maintenance: %w", err)
+	}
+	return nil
 }
 
 // follow polls the report until isDone returns true for it, or until the time limit.
@@ -182,7 +208,8 @@ func (p *passRun) checkpoint(ctx context.Context) bool {
 }
 
 // collect ends the pause, and measures the collector and the sweep. Each has its own time limit.
-func (p *passRun) collect(ctx context.Context) error {
+// The names of the findings begin with label.
+func (p *passRun) collect(ctx context.Context, label string) error {
 	first := p.last
 	hasEnded := func(r maintenanceReport) bool { return r.Passes > first.Passes }
 	p.sweepBegan.Store(nil)
@@ -201,14 +228,17 @@ func (p *passRun) collect(ctx context.Context) error {
 		if err == nil {
 			err = fmt.Errorf("stopped: %s", p.last.Stopped)
 		}
-		f := p.newFinding("collector", before, p.meter.read())
+		f := p.newFinding(label+"collector", before, p.meter.read())
 		f.note = p.noteCount(first.Counted)
 		p.recordWalk(f, err)
 		return fmt.Errorf("no sweep at %d: the collector has not got that far", p.size)
 	}
 
-	collector := p.newFinding("collector", before, *between)
+	collector := p.newFinding(label+"collector", before, *between)
 	collector.note = p.noteCount(first.Counted)
+	if p.simulatedBlobs() > 0 && p.simulation.listed.Load() == 0 {
+		collector.note = "no walk"
+	}
 	p.record(collector)
 
 	counted := p.last.Counted
@@ -219,7 +249,7 @@ func (p *passRun) collect(ctx context.Context) error {
 		err = p.checkCollected()
 	}
 
-	sweep := p.newFinding("sweep", *between, p.meter.read())
+	sweep := p.newFinding(label+"sweep", *between, p.meter.read())
 	sweep.note = p.noteCount(counted)
 	sweep.err = err
 	p.record(sweep)

@@ -24,6 +24,13 @@ const (
 	shapeSmall   shape = "small"   // each key has its own blob
 	shapePieces  shape = "pieces"  // each key has piecesPerObject blobs
 	shapeDeleted shape = "deleted" // each key has left two tombstones, and no blob
+	shapeSkipped shape = "skipped" // like small, with buckets whose listings skip most keys; no passes
+	shapeResting shape = "resting" // like small, without a writer; no listings
+)
+
+const (
+	createLine = `{"create":{"_id":"%s_%d"}}` + "\n"
+	nullID     = `,"X-Amz-Version-Id":"null"` // a header of each version that is written without versioning
 )
 
 const (
@@ -35,10 +42,10 @@ const (
 
 func parseShape(text string) (shape, error) {
 	switch s := shape(text); s {
-	case shapeSmall, shapePieces, shapeDeleted:
+	case shapeSmall, shapePieces, shapeDeleted, shapeSkipped, shapeResting:
 		return s, nil
 	}
-	return "", fmt.Errorf("%q is not small, pieces or deleted", text)
+	return "", fmt.Errorf("%q is not small, pieces, deleted, skipped or resting", text)
 }
 
 // folderOf returns the folder of the i-th key. New folders lie between the old ones.
@@ -49,42 +56,48 @@ func folderOf(i int) string {
 // writeDocuments writes the lines of a bulk request for the i-th blob, or the i-th deleted key. The
 // documents have the fields that S3 requests leave in a bucket without versioning.
 func (s shape) writeDocuments(w io.Writer, i int) {
-	const create = `{"create":{"_id":"%s_%d"}}` + "\n"
 	name := largeBucket + "/" + folderOf(i) + keyOf(i)
 
 	switch {
-	case s == shapeSmall:
-		printTo(w, create, name, 1)
-		printTo(w, `{%s,"blobs":["%s:%d"],"writer":"%.26s"}`+"\n",
-			versionFields(name, i, sixShards), content(i).Hex(), sixShards, content(-i).String())
-
 	case s == shapeDeleted:
 		for version := 1; version <= 2; version++ {
-			printTo(w, create, name, version)
+			printTo(w, createLine, name, version)
 			printTo(w, `{"version":%d,"removed":true,"added":%d}`+"\n", version, firstAdded+int64(i*version))
 		}
+
+	case s != shapePieces:
+		writeSmall(w, name, i, nullID)
 
 	case i%piecesPerObject == 0: // the other pieces have no document of their own
 		var blobs []string
 		for piece := range piecesPerObject {
 			blobs = append(blobs, fmt.Sprintf(`"%s:%d"`, content(i+piece).Hex(), pieceSize))
 		}
-		fields := fmt.Sprintf(`%s,"pieces":%d`, versionFields(name, i, piecesPerObject*pieceSize), piecesPerObject)
+		fields := versionFields(name, i, piecesPerObject*pieceSize, nullID)
+		fields += fmt.Sprintf(`,"pieces":%d`, piecesPerObject)
 		summary := base64.StdEncoding.EncodeToString([]byte("{" + fields + "}"))
 
-		printTo(w, create, name, 1)
+		printTo(w, createLine, name, 1)
 		printTo(w, `{%s,"blobs":[%s],"summary":%q}`+"\n", fields, strings.Join(blobs, ","), summary)
 	}
 }
 
-// versionFields returns the fields that all versions have, as JSON without the braces.
-func versionFields(name string, i int, size int64) string {
+// writeSmall writes the lines of a bulk request for the first version of a name, with the i-th blob.
+func writeSmall(w io.Writer, name string, i int, idHeader string) {
+	printTo(w, createLine, name, 1)
+	printTo(w, `{%s,"blobs":["%s:%d"],"writer":"%.26s"}`+"\n",
+		versionFields(name, i, sixShards, idHeader), content(i).Hex(), sixShards, content(-i).String())
+}
+
+// versionFields returns the fields that all versions have, as JSON without the braces. idHeader is
+// nullID, or empty in a bucket with versioning.
+func versionFields(name string, i int, size int64, idHeader string) string {
 	const format = `"name":"%s","version":1,"size":%d,"hash":"%s","headers":{"Content-Type":"binary/octet-stream",` +
-		`"Etag":"\"%.32s\"","Last-Modified":"%s","X-Amz-Version-Id":"null"},"added":%d`
+		`"Etag":"\"%.32s\"","Last-Modified":"%s"%s},"added":%d`
 
 	added := firstAdded + int64(i)
 	modified := time.UnixMilli(added).UTC().Format(http.TimeFormat)
-	return fmt.Sprintf(format, name, size, content(i).String(), content(-i).Hex(), modified, added)
+	return fmt.Sprintf(format, name, size, content(i).String(), content(-i).Hex(), modified, idHeader, added)
 }
 
 // addDocuments adds what write produces for each number in a range, thousands in a request.
@@ -193,6 +206,42 @@ func (t *target) forgetQueries(ctx context.Context) error {
 		return nil
 	}
 	return t.askIndex(ctx, http.MethodPost, "/_cache/clear?query=true", nil, new(any))
+}
+
+// countVersions returns how many keys of a bucket have a version with this number.
+func (t *target) countVersions(ctx context.Context, bucket string, version int) (int, error) {
+	const format = `{"size":0,"track_total_hits":true,"query":{"bool":{"filter":[` +
+		`{"prefix":{"name":"%s/"}},{"term":{"version":%d}}]}}}`
+
+	var response struct {
+		Hits struct{ Total struct{ Value int } }
+	}
+	err := t.askIndex(ctx, http.MethodPost, "/_search", fmt.Appendf(nil, format, bucket, version), &response)
+	return response.Hits.Total.Value, err
+}
+
+// forgetProgress deletes the documents that let maintenance skip work, so that its next pass reads
+// everything. It reports whether there were any: release 1.1 has none.
+func (t *target) forgetProgress(ctx context.Context) (found bool, err error) {
+	const lines = `{"delete":{"_id":"sweep"}}` + "\n" + `{"delete":{"_id":"walk"}}` + "\n"
+
+	var response struct {
+		Errors bool
+		Items  []struct{ Delete struct{ Status int } }
+	}
+	if err := t.askIndex(ctx, http.MethodPost, "-maintenance/_bulk", []byte(lines), &response); err != nil {
+		return false, err
+	}
+	if response.Errors {
+		return false, fmt.Errorf("delete the documents sweep and walk: %+v", response.Items)
+	}
+
+	for _, item := range response.Items {
+		if item.Delete.Status == http.StatusOK {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // raiseEpoch makes the index look recovered. The journal then begins a checkpoint immediately, and

@@ -141,8 +141,8 @@ func parse(args []string) (o options, err error) {
 	flags.IntVar(&o.recover, "recover", 0, "journal and recover this `number` of documents instead")
 	flags.Func("scale", "measure the CPU time of listings and passes instead, for a `list` of numbers of blobs",
 		listOf(&o.scale, parseCount))
-	o.shapes = []shape{shapeSmall, shapePieces}
-	flags.Func("shapes", "for -scale: `list` of small, pieces, deleted (default small,pieces)",
+	o.shapes = []shape{shapeSmall, shapePieces, shapeSkipped, shapeResting}
+	flags.Func("shapes", "for -scale: `list` of small, pieces, deleted, skipped, resting (default all but deleted)",
 		listOf(&o.shapes, parseShape))
 	flags.DurationVar(&o.limit, "limit", 30*time.Minute, "for -scale: `time` for a pass, or a quarter of a checkpoint")
 	flags.BoolVar(&o.commands, "commands", false, "for -scale: also measure the commands usage and ok-to-stop")
