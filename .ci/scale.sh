@@ -1,5 +1,6 @@
 # The step scale of .ci/full. SEARCH_SERVERS and BROKER select other releases, and SEARCH_HEAP another heap: see
-# servers.sh. BENCH_FLAGS selects other sizes, or another measurement of tools/bench.
+# servers.sh. BENCH_FLAGS selects other sizes, or another measurement of tools/bench. BENCH_CHAPTER is the directory
+# of chapter 12 in another checkout.
 # shellcheck shell=bash
 
 source .ci/newer.sh # for start_server and the ports
@@ -32,5 +33,5 @@ measure_on() (
 	start_server "$2" "$SEARCH_PORT" 'indices into cluster_state' || exit
 
 	# shellcheck disable=SC2086 # one argument for each word
-	"$on_disk/bench" -dir "$on_disk" ${BENCH_FLAGS:--scale 200000,2000000} v12
+	"$on_disk/bench" -dir "$on_disk" ${BENCH_FLAGS:--scale 200000,2000000} "${BENCH_CHAPTER:-v12}"
 )
