@@ -17,6 +17,9 @@ import (
 	"gostore/tools/stack"
 )
 
+// dataOrphanAge is how long the data services protect a new shard during -scale.
+const dataOrphanAge = time.Minute
+
 // startChapter starts a chapter with its own RabbitMQ and Elasticsearch. name is the directory of the chapter. As in a
 // shell, settings for its services may come first. With "s3:" before the directory, the client uses S3.
 func startChapter(ctx context.Context, name, dir string, o options) (t *target, err error) {
@@ -60,7 +63,7 @@ func startChapter(ctx context.Context, name, dir string, o options) (t *target, 
 
 		// Let the collector remove what is deleted during the run. Maintenance keeps the default,
 		// which is also the time between its passes.
-		cfg.DataEnv = slices.Repeat([][]string{{"ORPHAN_AGE=1m"}}, dataServices)
+		cfg.DataEnv = slices.Repeat([][]string{{"ORPHAN_AGE=" + dataOrphanAge.String()}}, dataServices)
 	}
 	if overS3 {
 		if cfg.S3, err = ports.Take(len(cfg.APIServices)); err != nil {

@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
+
+	"github.com/minio/minio-go/v7"
 
 	"gostore/common/hash"
 )
@@ -29,6 +30,11 @@ func (r *costRun) runResting(ctx context.Context) error {
 
 // collectAtRest measures the passes of shapeResting. It begins during a pause.
 func (p *passRun) collectAtRest(ctx context.Context) error {
+	// The checkpoint has released segments. The collector does not rest until it may remove them.
+	if err := sleep(ctx, dataOrphanAge); err != nil {
+		return err
+	}
+
 	// A release that keeps no progress reads everything in the following passes too.
 	if p.keepsProgress {
 		if err := p.collect(ctx, ""); err != nil {
@@ -65,14 +71,19 @@ func (p *passRun) background(ctx context.Context) {
 	p.record(finding{name: "background", size: p.size, total: p.meter.read().minus(before), err: err})
 }
 
-// overwrite replaces loaded objects all over the large bucket, through S3.
+// overwrittenKey returns the n-th key to overwrite. These keys are spread over the large bucket.
+func (p *passRun) overwrittenKey(n int) string {
+	i := n * (p.size / overwrites)
+	return folderOf(i) + keyOf(i)
+}
+
+// overwrite replaces loaded objects through S3. Each gets its key as its content.
 func (p *passRun) overwrite(ctx context.Context) error {
 	large := &s3Client{core: p.s3.core, bucket: largeBucket}
 
 	m := drive(ctx, fillers, overwrites, func(ctx context.Context, n int, _ []byte) (int64, error) {
-		i := n * (p.size / overwrites)
-		text := fmt.Appendf(nil, "overwritten %d", i)
-		return 1, large.put(ctx, folderOf(i)+keyOf(i), body{bytes: text, digest: hash.Of(text)})
+		key := p.overwrittenKey(n)
+		return 1, large.put(ctx, key, body{bytes: []byte(key), digest: hash.Of([]byte(key))})
 	})
 	p.written += overwrites
 	return errors.Join(m.firstErr, ctx.Err())
@@ -81,17 +92,22 @@ func (p *passRun) overwrite(ctx context.Context) error {
 // checkSwept returns an error unless each key has only its newest version. A full sweep would then
 // find nothing to remove.
 func (p *passRun) checkSwept(ctx context.Context) error {
-	if err := p.askIndex(ctx, http.MethodPost, "/_refresh", nil, new(any)); err != nil {
+	versions, err := p.countVersions(ctx, largeBucket)
+	if err != nil {
 		return err
 	}
+	if versions != p.size {
+		return fmt.Errorf("after the sweep, %d keys have %d versions", p.size, versions)
+	}
 
-	for version, want := range map[int]int{1: p.size - overwrites, 2: overwrites} {
-		got, err := p.countVersions(ctx, largeBucket, version)
+	for n := range overwrites {
+		key := p.overwrittenKey(n)
+		object, err := p.s3.core.StatObject(ctx, largeBucket, key, minio.StatObjectOptions{})
 		if err != nil {
-			return err
+			return fmt.Errorf("after the sweep, %s: %w", key, err)
 		}
-		if got != want {
-			return fmt.Errorf("after the sweep, %d keys have a version %d instead of %d", got, version, want)
+		if object.Size != int64(len(key)) {
+			return fmt.Errorf("after the sweep, %s has its old content", key)
 		}
 	}
 	return nil

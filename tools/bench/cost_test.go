@@ -26,7 +26,13 @@ func TestScale(t *testing.T) {
 		require.Contains(t, printed.String(), "| "+name+", ms/page")
 	}
 	for _, name := range []string{"usage", "count", "checkpoint", "ok-to-stop", "collector", "sweep"} {
-		require.Equal(t, 2, strings.Count(printed.String(), "| "+name+", µs/blob"), "%s, for each shape", name)
+		require.Equal(t, 2, strings.Count(printed.String(), "| "+name+", µs/blob"), "%s, for small and pieces", name)
+	}
+	for _, name := range []string{"small folders", "large folders", "keys after deleted", "one key after deleted"} {
+		require.Contains(t, printed.String(), "| "+name+", ms/page")
+	}
+	for _, name := range []string{"sweep", "idle collector", "idle sweep", "background", "after overwrites: sweep"} {
+		require.Contains(t, printed.String(), "| "+name+", s")
 	}
 	requireEmpty(t, o.dir)
 }

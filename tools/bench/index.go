@@ -208,15 +208,18 @@ func (t *target) forgetQueries(ctx context.Context) error {
 	return t.askIndex(ctx, http.MethodPost, "/_cache/clear?query=true", nil, new(any))
 }
 
-// countVersions returns how many keys of a bucket have a version with this number.
-func (t *target) countVersions(ctx context.Context, bucket string, version int) (int, error) {
-	const format = `{"size":0,"track_total_hits":true,"query":{"bool":{"filter":[` +
-		`{"prefix":{"name":"%s/"}},{"term":{"version":%d}}]}}}`
+// countVersions returns how many versions a bucket has now, without tombstones.
+func (t *target) countVersions(ctx context.Context, bucket string) (int, error) {
+	if err := t.askIndex(ctx, http.MethodPost, "/_refresh", nil, new(any)); err != nil {
+		return 0, err
+	}
 
+	// "0" follows "/" in ASCII.
+	const format = `{"size":0,"track_total_hits":true,"query":{"range":{"name":{"gte":"%[1]s/","lt":"%[1]s0"}}}}`
 	var response struct {
 		Hits struct{ Total struct{ Value int } }
 	}
-	err := t.askIndex(ctx, http.MethodPost, "/_search", fmt.Appendf(nil, format, bucket, version), &response)
+	err := t.askIndex(ctx, http.MethodPost, "/_search", fmt.Appendf(nil, format, bucket), &response)
 	return response.Hits.Total.Value, err
 }
 
