@@ -75,8 +75,8 @@ func (x *index) removedBefore(c conditions) (found []int32) {
 	return found
 }
 
-// aggregations has one composite aggregation with one source, and may count the documents with one entry. The
-// names are fixed.
+// aggregations has one composite aggregation with one source, and may count the documents with one entry. Or
+// it has the sum of the sizes. The names are fixed.
 type aggregations struct {
 	Blobs struct {
 		Composite struct {
@@ -90,10 +90,16 @@ type aggregations struct {
 	Markers *struct {
 		Filter struct{ Terms map[string][]string }
 	}
+	Bytes *struct {
+		Sum struct{ Field string }
+	}
 }
 
-// isOver reports whether the aggregation is supported, and counts the entries of a field.
+// isOver reports whether the aggregation is supported for a query of a field.
 func (a *aggregations) isOver(field string) bool {
+	if a.Bytes != nil {
+		return field == "name" && a.Bytes.Sum.Field == "size"
+	}
 	if a.Markers != nil && len(a.Markers.Filter.Terms[field]) != 1 {
 		return false
 	}

@@ -30,12 +30,13 @@ type searchRequest struct {
 	desc       bool
 	mixed      bool // names ascend, and the versions of each name descend
 	after      key
-	shard      int // or allShards
+	shard      int    // or allShards
+	filter     filter // nil unless isFiltered
 }
 
 // prepare checks the request and sets the fields that are not in its body.
-func (r *searchRequest) prepare() error {
-	if err := r.parse(r.Query); err != nil {
+func (r *searchRequest) prepare(c *call) error {
+	if err := r.prepareQuery(c); err != nil {
 		return err
 	}
 	for _, item := range r.Sort {
@@ -60,6 +61,13 @@ func (r *searchRequest) prepare() error {
 			maxWindow, r.Size)
 	}
 	return r.prepareAfter()
+}
+
+func (r *searchRequest) prepareQuery(c *call) error {
+	if isFiltered(c) {
+		return r.prepareFiltered()
+	}
+	return r.parse(r.Query)
 }
 
 // canSort reports whether the sort is supported for the query.
@@ -150,7 +158,7 @@ func (s *Server) search(c *call) (any, error) {
 	}
 
 	r := &searchRequest{Size: 10, Total: true, SeqNo: c.query.Has("seq_no_primary_term")}
-	if err := errors.Join(decode(c.body, r), r.prepare(), r.prefer(c.query.Get("preference"))); err != nil {
+	if err := errors.Join(decode(c.body, r), r.prepare(c), r.prefer(c.query.Get("preference"))); err != nil {
 		return nil, err
 	}
 	found, err := s.store.search(c.PathValue("index"), r)
@@ -207,6 +215,10 @@ func (s *store) search(name string, r *searchRequest) (result, error) {
 	if r.shard == allShards {
 		found.shards = x.shards()
 	}
+	if r.Aggregations != nil && r.Aggregations.Bytes != nil {
+		found.aggregations = x.sumSizes(r)
+		return found, nil
+	}
 	if r.Aggregations != nil {
 		found.aggregations = x.aggregate(r)
 		return found, nil
@@ -227,6 +239,9 @@ func (s *store) search(name string, r *searchRequest) (result, error) {
 
 // matches yields the writes that meet the conditions of a search, except lacks, in its order.
 func (x *index) matches(r *searchRequest) iter.Seq[int32] {
+	if r.filter != nil {
+		return x.inOrder(x.filtered(r), r)
+	}
 	if r.field == "_seq_no" {
 		return x.inSequence(r)
 	}

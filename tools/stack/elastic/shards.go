@@ -76,7 +76,8 @@ func (r *searchRequest) prefer(preference string) (err error) {
 		return illegalArgument("no Preference for [%s]: the real server also refuses a custom text after _shards:N|, "+
 			"use _local or _only_nodes:ID", replica)
 	}
-	if r.shard, err = strconv.Atoi(number); err != nil || r.shard < 0 || r.field != "_seq_no" {
+	knowsShards := r.field == "_seq_no" || r.filter != nil
+	if r.shard, err = strconv.Atoi(number); err != nil || r.shard < 0 || !knowsShards {
 		return unknown("the preference %s for this search", preference)
 	}
 	return nil
