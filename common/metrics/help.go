@@ -55,5 +55,7 @@ func helpTexts() map[string]string {
 
 		"maintenance_journal_age_seconds": "Time since the journal was last complete.",
 		"maintenance_check":               "A check of gostore-admin status: 1 if ok, 0 if failed, -1 if unknown.",
+		"maintenance_quota_limit_bytes":   "The quota of a bucket.",
+		"maintenance_quota_used_bytes":    "Objects, old versions and open uploads in a bucket with a quota.",
 	}
 }

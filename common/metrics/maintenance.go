@@ -25,6 +25,7 @@ type Maintenance struct {
 
 	Journaled *time.Time       // up to when the journal is complete; nil before chapter 12
 	Checks    map[string]int64 // by name: 1 ok, 0 failed, -1 unknown; from chapter 12 on
+	Quotas    map[string]Quota // by bucket; from chapter 12 on
 
 	// Counted is the end of the last count. While it is zero, the fields below are not exported.
 	Counted time.Time
@@ -42,6 +43,20 @@ type Maintenance struct {
 type StopSafety struct {
 	CanStop   bool `json:"canStop"`   // for now: every blob stays readable
 	CanRemove bool `json:"canRemove"` // for good: no blob is less safe without it
+}
+
+// Quota is the limit of a bucket, and its use at the last count, in bytes.
+type Quota struct {
+	Limit int64 `json:"limit"`
+	Used  int64 `json:"used"`
+}
+
+// Percent returns how much of the limit is used, rounded down. A limit of 0 is always used up.
+func (q Quota) Percent() int64 {
+	if q.Limit <= 0 {
+		return 100
+	}
+	return int64(100 * float64(q.Used) / float64(q.Limit))
 }
 
 // Maintenance exports the interval between passes, and the state, which it reads once for each
@@ -85,6 +100,10 @@ func (m Maintenance) gauges(interval time.Duration) *metrics.Set {
 	}
 	for name, result := range m.Checks {
 		set("check"+label("check", name), result)
+	}
+	for bucket, quota := range m.Quotas {
+		set("quota_limit_bytes"+label("bucket", bucket), quota.Limit)
+		set("quota_used_bytes"+label("bucket", bucket), quota.Used)
 	}
 
 	if m.Counted.IsZero() {

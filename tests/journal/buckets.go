@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -21,6 +22,29 @@ func manyBucketsAreRecovered(t *testing.T, s *suite.Store) {
 	j.recover()
 	listed := u.In("").Want(t, "200", "GET ", "")
 	require.Equal(t, 10_000, strings.Count(string(listed.Body), "<Bucket>"))
+}
+
+// quotaSurvivesRecovery loses all indices, also the one with the last count. A full bucket must still
+// refuse writes, and maintenance must count it again.
+func quotaSurvivesRecovery(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	b := s3.NewBucket(t, j.Store)
+	b.Owner(t, 0).Want(t, "200", "PUT /key", "body")
+	s3.SetQuota(t, j.Store, b.Name, 4)
+	j.sync()
+
+	j.loseMetadata()
+	j.recover()
+	require.Equal(t, map[string]s3.Quota{b.Name: {Limit: 4, Used: 4}}, s3.Quotas(t, j.Store))
+
+	suite.AwaitHealthy(t, j.Cluster.API...)
+	b.Owner(t, 0).Want(t, "403 QuotaExceeded", "PUT /other", "x")
+	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+		if j.MaintenanceDocument(t, "quota-count")["bytes"] == nil {
+			return errors.New("maintenance has not counted the bucket again")
+		}
+		return nil
+	})
 }
 
 // initialBucketsAwaitRecovery starts API services on an empty Elasticsearch. They must create

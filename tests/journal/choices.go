@@ -63,12 +63,14 @@ func (e everyKind) change() []undone {
 	e.owner.Want(e.t, "204", "DELETE ?lifecycle", "")
 	e.owner.Want(e.t, "204", "PUT ?tagging", s3.OneTag)
 	s3.RunAccount(e.t, e.Store, "remove", e.account.Key)
+	s3.SetQuota(e.t, e.Store, e.bucket.Name, 1<<30)
 
 	return []undone{
 		{"deletions", 1, []string{e.bucket.Name + "/removed"}, true},
 		{"rules", 1, []string{e.bucket.Name}, true},
 		{"buckets", 1, []string{e.bucket.Name}, true},
 		{"accounts", 1, nil, true},
+		{"quotas", 1, []string{e.bucket.Name}, true},
 	}
 }
 
@@ -78,6 +80,7 @@ func (e everyKind) requireChanged() {
 	e.owner.Want(e.t, "404 NoSuchKey", "GET /removed", "")
 	e.owner.Want(e.t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
 	e.account.AwaitOutcome(e.t, unknownKey)
+	require.EqualValues(e.t, 1<<30, s3.Quotas(e.t, e.Store)[e.bucket.Name].Limit)
 }
 
 // choiceOfNewerIndex moves an index that has changes from after the journal's end. recover must

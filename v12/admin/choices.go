@@ -111,6 +111,7 @@ func describeKind(undone journal.Undone) string {
 		journal.Accounts:  "changes of accounts, such as revocations",
 		journal.Buckets:   "the creation, settings or deletion of buckets",
 		journal.Rules:     "changes of the lifecycle rules of buckets",
+		journal.Quotas:    "changes of the quotas of buckets",
 	}
 	if undone.Certain {
 		return "it undoes " + changes[undone.Kind]

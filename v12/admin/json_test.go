@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/maintenance/status"
+	"gostore/common/metrics"
 )
 
 // TestJSONFields fails if --json loses a field, or changes its type: scripts rely on both in all
@@ -25,6 +26,7 @@ func TestJSONFields(t *testing.T) {
 		describeJSON("status .details", reflect.TypeFor[status.Report]()),
 		describeJSON("at-risk .details", reflect.TypeFor[[]object]()),
 		describeJSON("usage ", reflect.TypeFor[storeUsage]()),
+		describeJSON("quota ", reflect.TypeFor[map[string]metrics.Quota]()),
 		describeJSON("recover ", reflect.TypeFor[outcome]()),
 	)
 	assert.ElementsMatch(t, promised, fields)

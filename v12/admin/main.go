@@ -1,5 +1,5 @@
 // Command admin shows the state of a store, controls its maintenance, edits its accounts and
-// recovers its metadata.
+// quotas, and recovers its metadata.
 package main
 
 import (
@@ -120,6 +120,7 @@ func (a *admin) root() *cobra.Command {
 	root.AddCommand(a.stopCommand())
 	root.AddCommand(a.controlCommands()...)
 	root.AddCommand(a.usageCommand())
+	root.AddCommand(a.quotaCommand())
 	root.AddCommand(a.accountCommand())
 	root.AddCommand(a.recoverCommand())
 

@@ -28,6 +28,7 @@ import (
 	"gostore/chapter12/clock"
 	"gostore/chapter12/es"
 	"gostore/chapter12/expiry"
+	"gostore/chapter12/quota"
 	"gostore/common/budget"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
@@ -192,11 +193,13 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	leaseClient := leases.New(locator, dataServices.Live, dataClient, esClient)
 	leaseClient.CheckClock = clocks.Check
 	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer, reporter)
-	objectService := objects.New(blobs, esClient, leaseClient)
+	quotas := quota.NewLedger(esClient)
+	objectService := objects.New(blobs, esClient, leaseClient, quotas)
 	uploadService := uploads.New(blobs, esClient, leaseClient, uploads.Config{
 		MaxIdle:  cfg.uploadAge,
 		Now:      clocks.Steady.Now,
 		SpoolDir: cfg.spoolDir,
+		Quotas:   quotas,
 
 		MemoryLimit: memoryLimit,
 	})
@@ -218,6 +221,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers.Go(repairer.Run)
 	workers.Go(func(ctx context.Context) { directory.Watch(ctx, log) })
 	workers.Go(indexGate.Watch)
+	workers.Go(func(ctx context.Context) { quotas.Watch(ctx, log) })
 	workers.Go(initialBuckets.Create)
 	workers.Go(func(ctx context.Context) { expiry.Announce(ctx, broker, address, cfg.certs) })
 
@@ -252,6 +256,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Uploads:  uploadService,
 		Metadata: esClient,
 		Leases:   leaseClient,
+		Quotas:   quotas,
 		Accounts: directory,
 		Domains:  cfg.s3Domains,
 		Admit:    indexGate.Admit,

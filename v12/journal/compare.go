@@ -65,6 +65,7 @@ const (
 	Accounts  Kind = "accounts"
 	Buckets   Kind = "buckets" // their creation, settings and deletion
 	Rules     Kind = "rules"   // lifecycle rules
+	Quotas    Kind = "quotas"
 )
 
 // comparer is the state of one call of Compare.

@@ -11,10 +11,11 @@ import (
 	"gostore/chapter12/apiservice/accounts"
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/quota"
 )
 
-// Unlike versions, the documents with accounts, buckets, rules and tags are overwritten. If the two
-// sides differ, only the numbers of the writes can tell which is newer. If they cannot, either
+// Unlike versions, the documents with accounts, buckets, rules, quotas and tags are overwritten. If
+// the two sides differ, only the numbers of the writes can tell which is newer. If they cannot, either
 // choice may undo a change.
 
 // loadSettings reads what compareSettings needs for many documents.
@@ -46,6 +47,8 @@ func (c *comparer) compareSettings(ctx context.Context, both pair) error {
 		return c.compareRules(ctx, both)
 	case both.id == accounts.DocumentID:
 		return c.compareContent(ctx, both, Accounts)
+	case both.id == quota.DocumentID:
+		return c.compareQuotas(ctx, both)
 	case strings.HasPrefix(both.id, buckets.TagsPrefix):
 		return c.compareContent(ctx, both, Tags)
 	}
@@ -109,6 +112,28 @@ func (c *comparer) compareRules(ctx context.Context, both pair) error {
 		return nil
 	}
 	return c.noteChanges(ctx, both, Rules, name)
+}
+
+// compareQuotas compares the quota of each bucket.
+func (c *comparer) compareQuotas(ctx context.Context, both pair) error {
+	var journaled, indexed quota.Document
+	if err := both.decode(&journaled, &indexed); err != nil {
+		return err
+	}
+
+	all := quota.Limits{}
+	maps.Copy(all, journaled.Limits)
+	maps.Copy(all, indexed.Limits)
+
+	var names []string
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		inJournal, isInJournal := journaled.Limits[name]
+		inIndex, isInIndex := indexed.Limits[name]
+		if isInJournal != isInIndex || inJournal != inIndex {
+			names = append(names, name)
+		}
+	}
+	return c.noteChanges(ctx, both, Quotas, names...)
 }
 
 // compareContent compares a document that does not show whose it is: the accounts are sealed, and

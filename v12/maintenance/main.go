@@ -38,6 +38,7 @@ import (
 	"gostore/chapter12/maintenance/startup"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/maintenance/stop"
+	"gostore/chapter12/maintenance/usage"
 	"gostore/common/budget"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
@@ -129,6 +130,7 @@ type program struct {
 	scrubber     *repair.Scrubber
 	prober       *servers.Prober
 	restarts     *inventory.Restarts
+	quotas       *usage.Worker
 	certificates *expiry.Monitor
 	clocks       *clock.Watcher
 	wrongClocks  *clock.Monitor
@@ -270,6 +272,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		scrubber:     repair.NewScrubber(cfg.scrub, repairer),
 		prober:       &servers.Prober{Metadata: metadata, Broker: broker, Address: cfg.advertised},
 		restarts:     inventory.NewRestarts(dataServices.Live, dataClient),
+		quotas:       usage.NewWorker(metadata, cfg.gc.OrphanAge, log),
 		certificates: certificates,
 		clocks:       clocks,
 		wrongClocks:  wrongClocks,
@@ -348,6 +351,7 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	workers.Go(p.restarts.Run)
 	workers.Go(p.counter.Run)
 	workers.Go(p.journal.Run)
+	workers.Go(p.quotas.Run)
 
 	stats.Maintenance(cfg.gc.OrphanAge, func() metrics.Maintenance {
 		return p.report(ctx).Metrics()
@@ -385,8 +389,8 @@ func (p *program) handler(ctx context.Context, lease *standby.Lease, stats *metr
 	})
 }
 
-// runOnce collects garbage, scans the store if that is due, and repairs it. These jobs do not
-// depend on each other, so each runs even if an earlier one has failed.
+// runOnce collects garbage, counts the buckets with a quota, scans the store if that is due, and
+// repairs it. These jobs do not depend on each other, so each runs even if an earlier one has failed.
 func (p *program) runOnce(ctx context.Context) error {
 	starting, cancel := context.WithTimeout(ctx, onceTimeout)
 	defer cancel()
@@ -403,7 +407,7 @@ func (p *program) runOnce(ctx context.Context) error {
 	defer stop(nil)
 	p.clients.Go(func(context.Context) { p.stopIfTooNew(ctx, stop) })
 
-	err := p.commands.RunSteps(ctx, p.collector.RunOnce, p.scrubber.RunOnce, p.repairer.RunOnce)
+	err := p.commands.RunSteps(ctx, p.collector.RunOnce, p.quotas.RunOnce, p.scrubber.RunOnce, p.repairer.RunOnce)
 	if cause := context.Cause(ctx); errors.Is(cause, es.ErrTooNew) {
 		return cause // err only says that the steps were canceled
 	}

@@ -33,6 +33,9 @@ func (p *program) report(ctx context.Context) status.Report {
 			p.cfg.advertised, jump))
 	}
 
+	report.Quotas = p.quotas.Latest()
+	report.Warnings = append(report.Warnings, p.quotas.Warnings()...)
+
 	report.Time = time.Now()
 	report.Checks = verdict.Judge(report)
 	return report

@@ -15,6 +15,7 @@ import (
 	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/buffers"
 	"gostore/chapter12/es"
+	"gostore/chapter12/quota"
 	"gostore/common/httpd"
 )
 
@@ -23,16 +24,18 @@ type Service struct {
 	*Blobs
 	esClient    *es.Client
 	leaseClient *leases.Client
+	quotas      *quota.Ledger
 	pool        *buffers.Pool // for small objects
 }
 
 // New returns a service that stores the bytes of objects in blobs, and their versions in
 // Elasticsearch.
-func New(blobs *Blobs, esClient *es.Client, leaseClient *leases.Client) *Service {
+func New(blobs *Blobs, esClient *es.Client, leaseClient *leases.Client, quotas *quota.Ledger) *Service {
 	return &Service{
 		Blobs:       blobs,
 		esClient:    esClient,
 		leaseClient: leaseClient,
+		quotas:      quotas,
 		pool:        buffers.New(erasure.MaxSmall),
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/es"
+	"gostore/chapter12/quota"
 	"gostore/chapter12/rs"
 	"gostore/common/budget"
 	"gostore/common/hash"
@@ -34,6 +35,12 @@ func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
+	claim, err := h.quotas.Claim(r.Context(), quota.Write{Name: version.Name, Size: version.Size, Versioned: true})
+	if err != nil {
+		return err
+	}
+	defer claim.Release()
+
 	releaseMemory, err := budget.Take(r.Context(), PutCost(version.Size))
 	if err != nil {
 		return err
@@ -44,6 +51,7 @@ func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	claim.Complete(version.Size)
 
 	w.Header().Set("X-Object-Version", strconv.FormatInt(number, 10))
 	return nil

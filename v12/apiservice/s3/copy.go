@@ -36,6 +36,13 @@ func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
 	if err := s.copyTags(sourceRequest, source, version.Headers); err != nil {
 		return err
 	}
+
+	claim, err := s.claimQuota(r, source.Size)
+	if err != nil {
+		return err
+	}
+	defer claim.Release()
+
 	if err := s.setCopyChecksum(r.Context(), algorithm, source, version.Headers); err != nil {
 		return err
 	}
@@ -44,6 +51,8 @@ func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
+	claim.Complete(version.Size)
+
 	if err := s.confirmBucket(r, version); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"gostore/chapter12/apiservice/signature"
 	"gostore/chapter12/es"
+	"gostore/chapter12/quota"
 	"gostore/common/budget"
 	"gostore/common/httpd"
 	"gostore/common/requestid"
@@ -96,6 +97,10 @@ func toS3Error(err error) (converted *Error, status int) {
 	}
 	if errors.Is(err, budget.ErrExhausted) {
 		return &Error{Code: "SlowDown", Message: err.Error()}, http.StatusServiceUnavailable
+	}
+	if errors.Is(err, quota.ErrExceeded) {
+		code := quota.ErrExceeded.Error()
+		return &Error{Code: code, Message: strings.TrimPrefix(err.Error(), code+": ")}, http.StatusForbidden
 	}
 	if errors.Is(err, es.ErrNotFound) {
 		return &Error{Code: "NoSuchKey", Message: "there is no such object"}, http.StatusNotFound

@@ -200,7 +200,7 @@ func (s *Service) copyPart(w http.ResponseWriter, r *request, part es.Metadata) 
 		return err
 	}
 
-	part, err = s.storeBody(r, part, body, nil) // nil: a part has no precondition
+	part, err = s.storeWithinQuota(r, part, body, nil) // nil: a part has no precondition
 	if err != nil {
 		return err
 	}

@@ -139,12 +139,12 @@ func (s *Service) storeRequestBody(
 	}
 	defer release()
 
-	return s.storeBody(r, version, body, condition)
+	return s.storeWithinQuota(r, version, body, condition)
 }
 
-// storeBody is like storeRequestBody, for a body from any source.
+// storeBody is like storeRequestBody, for a body from any source. The caller has checked the quota.
 func (s *Service) storeBody(
-	r *request, version es.Metadata, body *verifyingBody, condition leases.Condition,
+	ctx context.Context, r *request, version es.Metadata, body *verifyingBody, condition leases.Condition,
 ) (es.Metadata, error) {
 	defer body.summing.Wait()
 
@@ -161,9 +161,9 @@ func (s *Service) storeBody(
 	}
 
 	if body.SHA256 != nil {
-		return s.storeWithKnownHash(r.Context(), version, body, condition)
+		return s.storeWithKnownHash(ctx, version, body, condition)
 	}
-	return s.storeWithUnknownHash(r.Context(), version, body, condition)
+	return s.storeWithUnknownHash(ctx, version, body, condition)
 }
 
 // storeWithKnownHash stores a body whose SHA-256 the client has announced.

@@ -24,6 +24,7 @@ import (
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/clock"
 	"gostore/chapter12/es"
+	"gostore/chapter12/quota"
 	"gostore/common/budget"
 	"gostore/common/httpd"
 )
@@ -34,6 +35,7 @@ type Service struct {
 	Uploads  *uploads.Service
 	Metadata *es.Client
 	Leases   *leases.Client
+	Quotas   *quota.Ledger
 	Accounts *accounts.Directory
 	Domains  []string // from ParseDomains; BUCKET.DOMAIN is the host name of a bucket
 

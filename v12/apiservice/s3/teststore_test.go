@@ -22,6 +22,7 @@ import (
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/clock"
 	"gostore/chapter12/es"
+	"gostore/chapter12/quota"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/metrics"
@@ -62,6 +63,7 @@ func newTestStoreAt(t *testing.T, indexURL string) *testStore {
 	service := &Service{
 		Metadata: metadata,
 		Leases:   leases.New(nil, live, objectstream.NewClient(nil), metadata),
+		Quotas:   quota.NewLedger(metadata),
 		Admit:    func(context.Context) error { return nil },
 
 		ClockOffset: func() clock.Offset { return 0 },

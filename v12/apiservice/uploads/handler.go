@@ -26,6 +26,7 @@ import (
 	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/es"
+	"gostore/chapter12/quota"
 	"gostore/common/httpd"
 )
 
@@ -46,6 +47,7 @@ type Service struct {
 	now      func() time.Time
 
 	leaseClient *leases.Client
+	quotas      *quota.Ledger
 
 	runningPatches sync.Map // by upload ID: a channel that is closed when the PATCH ends
 }
@@ -55,6 +57,7 @@ type Config struct {
 	MaxIdle  time.Duration    // an upload expires if it stores nothing for this long
 	Now      func() time.Time // decides how long an upload has been idle
 	SpoolDir string           // pieces without a buffer wait in this directory
+	Quotas   *quota.Ledger
 
 	MemoryLimit int64 // of the process, in bytes
 }
@@ -69,6 +72,7 @@ func New(blobs *objects.Blobs, esClient *es.Client, leaseClient *leases.Client, 
 		now:      cfg.Now,
 
 		leaseClient: leaseClient,
+		quotas:      cfg.Quotas,
 	}
 }
 
@@ -96,6 +100,9 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if err := s.checkQuota(r.Context(), *first.Object); err != nil {
+		return err
+	}
 
 	token := accounts.SignToken(r.Context(), newToken())
 	upload, err := s.begin(r.Context(), token, first)
@@ -109,7 +116,7 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 
 	if r.Header.Get("Content-Type") == contentType {
 		body := httpd.NewBody(w, r)
-		if err := upload.appendWithinBudget(r.Context(), body, r.ContentLength); err != nil {
+		if err := upload.appendWithinQuota(r.Context(), body, r.ContentLength); err != nil {
 			return err
 		}
 	} else if upload.size() == 0 { // no PATCH will follow
@@ -212,7 +219,7 @@ func (s *Service) patch(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	body := httpd.NewBody(w, r)
-	if err := upload.appendWithinBudget(r.Context(), body, r.ContentLength); err != nil {
+	if err := upload.appendWithinQuota(r.Context(), body, r.ContentLength); err != nil {
 		return err
 	}
 

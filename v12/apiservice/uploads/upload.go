@@ -16,6 +16,7 @@ import (
 	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/es"
+	"gostore/chapter12/quota"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/httpd"
@@ -132,7 +133,12 @@ func (u *upload) append(ctx context.Context, body io.Reader, length int64) error
 	}
 
 	err := u.cut(io.LimitReader(body, missing), func(piece []byte) error {
-		return u.addPiece(ctx, piece)
+		if err := u.addPiece(ctx, piece); err != nil {
+			return err
+		}
+
+		quota.ClaimOf(ctx).Add(int64(len(piece)))
+		return nil
 	})
 	if err != nil {
 		return err

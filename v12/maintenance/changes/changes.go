@@ -53,7 +53,7 @@ func NewFollower(metadata *es.Client, id string, setting int64, log *slog.Logger
 // Run calls job for the names that have changed, perhaps several times, or once for all names. It
 // stops at the first error. The next run then gets the same names again.
 func (f *Follower) Run(ctx context.Context, job Job) error {
-	last, err := f.load(ctx)
+	last, err := load(ctx, f.document)
 	if err != nil {
 		return err
 	}
@@ -89,10 +89,17 @@ func (f *Follower) Run(ctx context.Context, job Job) error {
 	return nil
 }
 
+// Cursor returns a moment before the last complete run of the job with this ID, or the zero value if
+// there was none.
+func Cursor(ctx context.Context, metadata *es.Client, id string) (es.Cursor, error) {
+	last, err := load(ctx, metadata.MaintenanceDocument(id))
+	return last.Cursor, err
+}
+
 // load returns the saved progress, or the zero value if it is missing or damaged.
-func (f *Follower) load(ctx context.Context) (progress, error) {
+func load(ctx context.Context, document *es.Document) (progress, error) {
 	var source json.RawMessage
-	if err := f.document.Load(ctx, &source); err != nil {
+	if err := document.Load(ctx, &source); err != nil {
 		return progress{}, err
 	}
 

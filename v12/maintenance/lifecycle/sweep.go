@@ -17,6 +17,9 @@ import (
 	"gostore/chapter12/maintenance/changes"
 )
 
+// progressID is the ID of the document that says how far the sweep has got.
+const progressID = "sweep"
+
 // Sweeper does the maintenance that only S3 needs. It is not safe for concurrent use.
 type Sweeper struct {
 	// Stamp returns the time for a new delete marker. It starts as the function that decides what
@@ -41,7 +44,7 @@ func NewSweeper(metadata *es.Client, now func() time.Time, uploadAge, day time.D
 	return &Sweeper{
 		Stamp:     now,
 		store:     &buckets.Store{Metadata: metadata},
-		changes:   changes.NewFollower(metadata, "sweep", noSetting, log),
+		changes:   changes.NewFollower(metadata, progressID, noSetting, log),
 		now:       now,
 		uploadAge: uploadAge,
 		day:       day,
@@ -214,6 +217,12 @@ func (sw *Sweeper) removeHidden(ctx context.Context) error {
 		sw.log.Info("swept", "full", isFull, "removed", sw.numRemoved)
 	}
 	return nil
+}
+
+// SweptUpTo returns a moment such that all versions that were replaced before it are removed. It
+// returns the zero value before the first sweep.
+func SweptUpTo(ctx context.Context, metadata *es.Client) (es.Cursor, error) {
+	return changes.Cursor(ctx, metadata, progressID)
 }
 
 // removeHiddenAmong does the work of removeHidden for all versions of some names. They must be

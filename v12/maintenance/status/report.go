@@ -77,6 +77,8 @@ type Report struct {
 	Journal journal.Status `json:"journal"`
 	API     vitals.Summary `json:"api"`
 
+	Quotas map[string]metrics.Quota `json:"quotas,omitempty"` // by bucket
+
 	StoreID string   `json:"storeID"` // for STORE_ID
 	Waiting []string `json:"waiting"` // addresses of empty disks that need STORE_ID to join
 }
@@ -228,5 +230,6 @@ func (r Report) Metrics() metrics.Maintenance {
 		Domains:       r.Domains,
 		DomainMayFail: domainMayFail,
 		Journaled:     &r.Journal.Complete,
+		Quotas:        r.Quotas,
 	}
 }

@@ -1,0 +1,173 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"gostore/chapter12/buckets"
+	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/maintenance/usage"
+	"gostore/chapter12/quota"
+	"gostore/common/metrics"
+)
+
+// quotaDelay is how long the API services need to see a change of the quotas.
+const quotaDelay = 2 * quota.PollInterval
+
+// quotaCommand returns the command quota, with its subcommands.
+func (a *admin) quotaCommand() *cobra.Command {
+	set := newCommand("set BUCKET SIZE", "Limit the bytes in a bucket", twoArgs, a.onIndex(a.setQuota))
+	set.Args = cobra.MatchAll(set.Args, checkSize)
+	set.Example = "  gostore-admin quota set backup 500GiB"
+
+	remove := newCommand("remove BUCKET", "End the quota of a bucket", oneArg, a.onIndex(a.removeQuota))
+
+	list := newCommand("quota [COMMAND]", "List or edit the quotas of buckets", noArgs, a.onIndex(a.listQuotas))
+	list.AddCommand(set, remove)
+	return list
+}
+
+// onIndex returns an action that calls run with the store's index, unless that is outdated. A recovery
+// would discard a change to such an index.
+func (a *admin) onIndex(run func(context.Context, *es.Client, []string) error) action {
+	return func(cmd *cobra.Command, args []string) error {
+		metadata, err := a.openMetadata()
+		if err != nil {
+			return err
+		}
+		defer metadata.Close()
+
+		if err := checkIndex(cmd.Context(), metadata); err != nil {
+			return err
+		}
+		return run(cmd.Context(), metadata, args)
+	}
+}
+
+// listQuotas counts the buckets that have a quota, and prints their limits and use.
+func (a *admin) listQuotas(ctx context.Context, metadata *es.Client, _ []string) error {
+	limits, count, err := countQuotas(ctx, metadata)
+	if err != nil {
+		return err
+	}
+	return a.printQuotas(limits, count)
+}
+
+func countQuotas(ctx context.Context, metadata *es.Client) (quota.Limits, quota.Count, error) {
+	limits, err := quota.LoadLimits(ctx, metadata)
+	if err != nil {
+		return nil, quota.Count{}, err
+	}
+
+	count, err := usage.NewCounter(metadata).Count(ctx, limits)
+	return limits, count, err
+}
+
+func (a *admin) printQuotas(limits quota.Limits, count quota.Count) error {
+	byBucket := map[string]metrics.Quota{}
+	lines := []string{"BUCKET\tQUOTA\tUSED\tUSE"}
+
+	for _, bucket := range slices.Sorted(maps.Keys(limits)) {
+		use := metrics.Quota{Limit: limits[bucket], Used: count.Bytes[bucket]}
+		byBucket[bucket] = use
+
+		limit := humanize.IBytes(uint64(use.Limit))
+		used := humanize.IBytes(uint64(use.Used))
+		lines = append(lines, fmt.Sprintf("%s\t%s\t%s\t%d %%", bucket, limit, used, use.Percent()))
+	}
+	return a.print(byBucket, lines...)
+}
+
+// setQuota sets the quota of a bucket, and returns when it holds.
+func (a *admin) setQuota(ctx context.Context, metadata *es.Client, args []string) error {
+	bucket := args[0]
+	limit, _ := parseSize(args[1]) // checkSize has accepted it
+
+	if err := a.checkBucket(ctx, metadata, bucket); err != nil {
+		return err
+	}
+
+	err := quota.ChangeLimits(ctx, metadata, func(limits quota.Limits) error {
+		limits[bucket] = limit
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	// Without a count, the API services would take the bucket for empty until maintenance has one.
+	_, count, err := countQuotas(ctx, metadata)
+	if err != nil {
+		return fmt.Errorf("the quota is set, but the bucket could not be counted: %w", err)
+	}
+	if err := count.Publish(ctx, metadata); err != nil {
+		return fmt.Errorf("the quota is set, but its count could not be saved: %w", err)
+	}
+
+	task.Sleep(ctx, quotaDelay)
+	return a.printQuotas(quota.Limits{bucket: limit}, count)
+}
+
+// checkBucket returns an error if no bucket can have this name. It prints a note if none has it yet,
+// because the name may be mistyped.
+func (a *admin) checkBucket(ctx context.Context, metadata *es.Client, name string) error {
+	store := &buckets.Store{Metadata: metadata}
+	bucket, err := store.Current(ctx, name)
+	if err != nil {
+		return err
+	}
+	if bucket.Exists() {
+		return nil
+	}
+
+	if err := buckets.CheckName(name); err != nil {
+		return err
+	}
+	_, _ = fmt.Fprintf(a.stderr, "note: there is no bucket %s yet; the quota belongs to the name\n", name)
+	return nil
+}
+
+// removeQuota ends the quota of a bucket, and returns when it no longer holds.
+func (a *admin) removeQuota(ctx context.Context, metadata *es.Client, args []string) error {
+	bucket := args[0]
+
+	err := quota.ChangeLimits(ctx, metadata, func(limits quota.Limits) error {
+		if _, ok := limits[bucket]; !ok {
+			return fmt.Errorf("bucket %.80q has no quota", bucket)
+		}
+
+		delete(limits, bucket)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	task.Sleep(ctx, quotaDelay)
+	return a.print(map[string]string{"removed": bucket}, "bucket "+bucket+" no longer has a quota")
+}
+
+// checkSize returns an error unless the second argument is a size.
+func checkSize(_ *cobra.Command, args []string) error {
+	_, err := parseSize(args[1])
+	return err
+}
+
+// parseSize returns the bytes in a text such as "500GiB" or "1.5TB".
+func parseSize(text string) (int64, error) {
+	size, err := humanize.ParseBytes(text)
+
+	hasComma := strings.Contains(text, ",") // ParseBytes would read 1,5 as 15
+	if err != nil || hasComma || size > math.MaxInt64 {
+		return 0, fmt.Errorf("%.40q is not a size such as 500GiB or 1.5TB", text)
+	}
+	return int64(size), nil
+}

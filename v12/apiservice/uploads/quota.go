@@ -1,0 +1,38 @@
+package uploads
+
+import (
+	"context"
+	"io"
+
+	"gostore/chapter12/es"
+	"gostore/chapter12/quota"
+)
+
+// checkQuota refuses an upload whose object does not fit now, before the client sends any of it. It
+// reserves nothing, because the client may never continue.
+func (s *Service) checkQuota(ctx context.Context, version es.Metadata) error {
+	claim, err := s.quotas.Claim(ctx, quota.Write{Name: version.Name, Size: version.Size, Versioned: true})
+	if err != nil {
+		return err
+	}
+
+	claim.Release()
+	return nil
+}
+
+// appendWithinQuota is like appendWithinBudget, but first claims room for the body in the bucket's
+// quota. A body of unknown length needs room for all missing bytes.
+func (u *upload) appendWithinQuota(ctx context.Context, body io.Reader, length int64) error {
+	size := u.size() - u.offset()
+	if length >= 0 {
+		size = min(size, length)
+	}
+
+	claim, err := u.quotas.Claim(ctx, quota.Write{Name: u.first.Object.Name, Size: size, Versioned: true})
+	if err != nil {
+		return err
+	}
+	defer claim.Release()
+
+	return u.appendWithinBudget(quota.WithClaim(ctx, claim), body, length)
+}

@@ -1,0 +1,103 @@
+package usage
+
+import (
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/buckets"
+	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/lifecycle"
+	"gostore/chapter12/quota"
+	"gostore/common/hash"
+	"gostore/common/metrics"
+	"gostore/tools/stack/elastic"
+)
+
+func newMetadata(t *testing.T) *es.Client {
+	server, err := elastic.Listen("127.0.0.1:0", t.TempDir())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, server.Close()) })
+
+	metadata, err := es.New(es.Config{URL: server.URL(), Index: "metadata"}, metrics.New(), slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	t.Cleanup(metadata.Close)
+	return metadata
+}
+
+// TestCountEqualsListing writes, deletes and sweeps at random. After each step, the count must equal
+// the sizes that a listing of all versions shows.
+func TestCountEqualsListing(t *testing.T) {
+	ctx := t.Context()
+	store := &buckets.Store{Metadata: newMetadata(t)}
+	sweeper := lifecycle.NewSweeper(store.Metadata, time.Now, time.Hour, time.Hour, slog.New(slog.DiscardHandler))
+	counter := NewCounter(store.Metadata)
+	random := rand.New(rand.NewPCG(1, 2))
+
+	names := []string{"one", "one.two", "three"}
+	limits := quota.Limits{"one": 1, "one.two": 1}
+
+	for step := range 150 {
+		name := fmt.Sprint(names[random.IntN(len(names))], "/", random.IntN(3))
+		if random.IntN(10) == 0 {
+			require.NoError(t, sweeper.Sweep(ctx))
+		}
+		changeAtRandom(t, store, name, random)
+
+		count, err := counter.Count(ctx, limits)
+		require.NoError(t, err)
+		for bucket := range limits {
+			require.Equal(t, listedBytes(t, store, bucket), count.Bytes[bucket], "step %d, bucket %s", step, bucket)
+		}
+	}
+}
+
+// changeAtRandom writes or deletes an object, with or without versioning, or removes its newest version.
+func changeAtRandom(t *testing.T, store *buckets.Store, name string, random *rand.Rand) {
+	version := es.Metadata{Name: name, Size: 1 + random.Int64N(1000), Hash: hash.Of([]byte(name)).String()}
+
+	switch random.IntN(6) {
+	case 0, 1:
+		version.Headers = map[string]string{buckets.VersionHeader: buckets.NullID}
+	case 2:
+		version = buckets.NewMarker(name, buckets.Bucket{})
+	case 3:
+		version = buckets.NewMarker(name, buckets.Bucket{Versioning: "Suspended"})
+	case 4:
+		if newest, err := store.Newest(t.Context(), name); err == nil {
+			require.NoError(t, store.Remove(t.Context(), newest))
+			return
+		}
+	}
+
+	_, err := store.Metadata.Add(t.Context(), version)
+	require.NoError(t, err)
+}
+
+func listedBytes(t *testing.T, store *buckets.Store, bucket string) int64 {
+	require.NoError(t, store.RefreshListings(t.Context()))
+
+	var total int64
+	for version, err := range store.Versions(t.Context(), bucket+"/", &es.Position{}) {
+		require.NoError(t, err)
+		total += version.Size
+	}
+	return total
+}
+
+// TestWarnings checks that the operator learns of an old count, but only if there is a quota.
+func TestWarnings(t *testing.T) {
+	w := NewWorker(newMetadata(t), time.Hour, slog.New(slog.DiscardHandler))
+	w.count = quota.Count{Began: time.Now().Add(-time.Hour), Bytes: map[string]int64{"a": 84, "b": 85}}
+	require.Empty(t, w.Warnings())
+
+	w.limits = quota.Limits{"a": 100, "b": 100}
+	warnings := w.Warnings()
+	require.Len(t, warnings, 2)
+	require.Contains(t, warnings[0], "bucket b uses 85 B of its quota of 100 B (85 %)")
+	require.Contains(t, warnings[1], "have not been counted for 1h0m")
+}

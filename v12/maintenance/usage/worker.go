@@ -1,0 +1,163 @@
+package usage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/quota"
+	"gostore/common/metrics"
+)
+
+const (
+	// maxPause is the pause between two counts, unless passes follow each other faster.
+	maxPause = 10 * time.Second
+	// warnPercent is the share of its quota from which a bucket gets a warning.
+	warnPercent = 85
+)
+
+// Worker counts the buckets with a quota again and again, and publishes the counts. Its Latest and
+// Warnings may be called while it runs.
+type Worker struct {
+	metadata *es.Client
+	counter  *Counter
+	pause    time.Duration
+	log      *slog.Logger
+
+	mu      sync.Mutex
+	limits  quota.Limits
+	count   quota.Count // the last that was published, or an empty one
+	lastErr error
+}
+
+// NewWorker returns a Worker. passInterval is that of the collector.
+func NewWorker(metadata *es.Client, passInterval time.Duration, log *slog.Logger) *Worker {
+	return &Worker{
+		metadata: metadata,
+		counter:  NewCounter(metadata),
+		pause:    min(maxPause, passInterval),
+		log:      log,
+		count:    quota.Count{Began: time.Now()}, // the first count gets its minute too
+	}
+}
+
+// Run counts until ctx is done.
+func (w *Worker) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		err := w.RunOnce(ctx)
+
+		w.mu.Lock()
+		isNewFailure := err != nil && w.lastErr == nil
+		w.lastErr = err
+		w.mu.Unlock()
+
+		if isNewFailure && ctx.Err() == nil {
+			w.log.Warn("cannot count the buckets with a quota, so the last count holds", "error", err)
+		}
+		task.Sleep(ctx, w.pause)
+	}
+}
+
+// RunOnce counts the buckets with a quota, if there are any.
+func (w *Worker) RunOnce(ctx context.Context) error {
+	limits, err := quota.LoadLimits(ctx, w.metadata)
+	if err != nil {
+		return err
+	}
+
+	w.mu.Lock()
+	w.limits = limits
+	w.mu.Unlock()
+
+	if len(limits) == 0 {
+		w.remember(quota.Count{Began: time.Now()})
+		return nil
+	}
+
+	count, err := w.counter.Count(ctx, limits)
+	if err != nil {
+		return err
+	}
+	if err := count.Publish(ctx, w.metadata); err != nil {
+		return err
+	}
+
+	w.remember(count)
+	return nil
+}
+
+func (w *Worker) remember(count quota.Count) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.count = count
+}
+
+// Latest returns the limit and the use of each bucket that was counted.
+func (w *Worker) Latest() map[string]metrics.Quota {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	quotas := map[string]metrics.Quota{}
+	for bucket, limit := range w.limits {
+		if used, ok := w.count.Bytes[bucket]; ok {
+			quotas[bucket] = metrics.Quota{Limit: limit, Used: used}
+		}
+	}
+	return quotas
+}
+
+// Warnings returns a line for each bucket that is close to its quota, and one if there is no recent
+// count.
+func (w *Worker) Warnings() []string {
+	var warnings []string
+
+	quotas := w.Latest()
+	for _, bucket := range slices.Sorted(maps.Keys(quotas)) {
+		use := quotas[bucket]
+		if use.Percent() < warnPercent {
+			continue
+		}
+
+		warnings = append(warnings, fmt.Sprintf(
+			`bucket %s uses %s of its quota of %s (%d %%): see "A bucket reaches its quota" in docs/operations.md`,
+			bucket, humanize.IBytes(uint64(use.Used)), humanize.IBytes(uint64(use.Limit)), use.Percent()))
+	}
+
+	if problem := w.describeProblem(); problem != "" {
+		warnings = append(warnings, problem)
+	}
+	return warnings
+}
+
+// describeProblem says why the quotas rest on an old count, or returns "".
+func (w *Worker) describeProblem() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if errors.Is(w.lastErr, es.ErrDamaged) {
+		return fmt.Sprintf(`the quotas may not hold: %v: see "A bucket reaches its quota" in docs/operations.md`,
+			w.lastErr)
+	}
+
+	age := time.Since(w.count.Began)
+	if len(w.limits) == 0 || age <= quota.MaxCountAge {
+		return ""
+	}
+
+	reason := "counting takes that long"
+	if w.lastErr != nil {
+		reason = w.lastErr.Error()
+	}
+	return fmt.Sprintf("the buckets with a quota have not been counted for %v, so the last count holds: %s",
+		age.Truncate(time.Second), reason)
+}

@@ -1,0 +1,151 @@
+package quota
+
+import (
+	"log/slog"
+	"math"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/es"
+	"gostore/common/httpd"
+	"gostore/common/metrics"
+	"gostore/tools/stack/elastic"
+)
+
+// newCounted returns a ledger for the bucket "b" with a limit of 100 bytes, which has just been counted.
+func newCounted(counted int64) *Ledger {
+	l := &Ledger{}
+	l.recount(counted, time.Now())
+	return l
+}
+
+func (l *Ledger) recount(counted int64, began time.Time) {
+	l.apply(Limits{"b": 100}, Count{Bytes: map[string]int64{"b": counted}}, began)
+}
+
+// put completes a write to the bucket "b" if it is admitted, and returns its HTTP status.
+func (l *Ledger) put(t *testing.T, size int64) int {
+	claim, err := l.Claim(t.Context(), Write{Name: "b/key", Size: size})
+	if err != nil {
+		return httpd.AsError(err).Status
+	}
+	defer claim.Release()
+
+	claim.Complete(size)
+	return http.StatusOK
+}
+
+// TestCountReplacesEarlierWrites fails if a write counts twice, or not at all, when a count arrives.
+func TestCountReplacesEarlierWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newCounted(10)
+		require.Equal(t, http.StatusOK, l.put(t, 20))
+
+		time.Sleep(time.Second)
+		began := time.Now()
+		time.Sleep(time.Second)
+		require.Equal(t, http.StatusOK, l.put(t, 30))
+		l.recount(10+20, began)
+
+		require.Equal(t, http.StatusForbidden, l.put(t, math.MaxInt64))
+		require.Equal(t, http.StatusForbidden, l.put(t, 41))
+		require.Equal(t, http.StatusOK, l.put(t, 40))
+		require.Equal(t, http.StatusOK, l.put(t, 0))
+	})
+}
+
+// TestSlowWriteKeepsItsClaim lets counts pass while a write is running. They include only its pieces.
+func TestSlowWriteKeepsItsClaim(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newCounted(0)
+		claim, err := l.Claim(t.Context(), Write{Name: "b/slow", Size: 80})
+		require.NoError(t, err)
+		claim.Add(50)
+
+		time.Sleep(time.Hour)
+		l.recount(50, time.Now())
+		require.Equal(t, http.StatusForbidden, l.put(t, 21))
+		require.Equal(t, http.StatusOK, l.put(t, 20))
+
+		claim.Complete(70) // a form announces more than its file has
+		claim.Release()
+		require.Equal(t, http.StatusForbidden, l.put(t, 11))
+		require.Equal(t, http.StatusOK, l.put(t, 10))
+	})
+}
+
+// TestOutdatedCount checks that only the count itself can justify a 403 once it is old.
+func TestOutdatedCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newCounted(50)
+		time.Sleep(2 * MaxCountAge)
+
+		require.Equal(t, http.StatusOK, l.put(t, 40))
+		require.Equal(t, http.StatusServiceUnavailable, l.put(t, 50))
+		require.Equal(t, http.StatusForbidden, l.put(t, 51))
+	})
+}
+
+// TestWrongClockOfMaintenance fails if a wrong clock makes an API service forget writes that no count
+// includes, or keep those that all include.
+func TestWrongClockOfMaintenance(t *testing.T) {
+	const took = 3 * time.Second
+
+	now := time.Now()
+	last := poll{began: now.Add(-PollInterval)}
+	began := now.Add(-PollInterval / 2).Add(-took)
+
+	for _, offset := range []time.Duration{0, -time.Hour, time.Hour} {
+		count := Count{Began: began.Add(offset).Round(0), Took: took}
+		require.WithinDuration(t, began, count.beganByOurClock(last, now), min(offset.Abs(), PollInterval))
+	}
+}
+
+// TestRecentWritesAreBounded writes for a long time without a count.
+func TestRecentWritesAreBounded(t *testing.T) {
+	var writes recentWrites
+	start := time.Now()
+	for i := range 2 * maxBatches {
+		writes.add(1, start.Add(time.Duration(i)*time.Second))
+	}
+	require.Len(t, writes.batches, maxBatches)
+
+	writes.forgetBefore(start.Add(100 * time.Second))
+	require.EqualValues(t, 2*maxBatches-100, writes.total)
+}
+
+func newMetadata(t *testing.T) *es.Client {
+	server, err := elastic.Listen("127.0.0.1:0", t.TempDir())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, server.Close()) })
+
+	metadata, err := es.New(es.Config{URL: server.URL(), Index: "metadata"}, metrics.New(), slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	t.Cleanup(metadata.Close)
+	return metadata
+}
+
+// TestFirstWriteLoadsLimits fails if a restart of an API service lets a write past a quota. It also
+// checks that a change keeps the fields of a later release, and that a damaged document stops no write.
+func TestFirstWriteLoadsLimits(t *testing.T) {
+	metadata := newMetadata(t)
+	document := metadata.Document(DocumentID)
+	require.NoError(t, document.Overwrite(t.Context(), map[string]any{"later": "field"}))
+
+	require.NoError(t, ChangeLimits(t.Context(), metadata, func(limits Limits) error {
+		limits["b"] = 100
+		return nil
+	}))
+	require.Equal(t, http.StatusForbidden, NewLedger(metadata).put(t, 101))
+
+	var content map[string]any
+	require.NoError(t, document.Load(t.Context(), &content))
+	require.Equal(t, map[string]any{"later": "field", "limits": map[string]any{"b": 100.0}}, content)
+
+	require.NoError(t, document.Overwrite(t.Context(), map[string]any{"limits": "damaged"}))
+	require.Equal(t, http.StatusOK, NewLedger(metadata).put(t, 101))
+}

@@ -1,0 +1,123 @@
+package quota
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"gostore/chapter12/es"
+)
+
+// PollInterval is the pause before an API service reads the limits and the count again.
+const PollInterval = time.Second
+
+// Watch keeps the limits and the count up to date, until ctx is done. While it cannot read them, the
+// last ones hold.
+func (l *Ledger) Watch(ctx context.Context, log *slog.Logger) {
+	var last poll
+	var lastErr error
+	for ctx.Err() == nil {
+		next, err := l.update(ctx, last)
+		if err == nil {
+			last = next
+		}
+		if errors.Is(err, es.ErrDamaged) && !errors.Is(lastErr, es.ErrDamaged) {
+			log.Error("cannot read the quotas, so the last known ones hold", "error", err)
+		}
+		lastErr = err
+
+		select {
+		case <-ctx.Done():
+		case <-time.After(PollInterval):
+		}
+	}
+}
+
+// loadOnce reads the limits if a write arrives before Watch has them.
+func (l *Ledger) loadOnce(ctx context.Context) error {
+	if l.knowsLimits() {
+		return nil
+	}
+
+	_, err := l.update(ctx, poll{})
+	if l.knowsLimits() {
+		return nil // a missing count stops no write
+	}
+	return err
+}
+
+func (l *Ledger) knowsLimits() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	return l.accounts != nil
+}
+
+// poll is one successful reading of the limits and the count.
+type poll struct {
+	began time.Time
+	count Count
+}
+
+// update reads the limits, and the count if there are any. last is the poll before this one, or the
+// zero value.
+func (l *Ledger) update(ctx context.Context, last poll) (poll, error) {
+	next := poll{began: time.Now()}
+
+	limits, err := LoadLimits(ctx, l.metadata)
+	if errors.Is(err, es.ErrDamaged) && !l.knowsLimits() {
+		l.apply(Limits{}, Count{}, time.Time{}) // one damaged document must not stop all backups
+	}
+	if err != nil {
+		return poll{}, err
+	}
+
+	if len(limits) > 0 {
+		next.count, err = LoadCount(ctx, l.metadata)
+	}
+
+	// A new limit holds even if the count cannot be read.
+	l.apply(limits, next.count, next.count.beganByOurClock(last, time.Now()))
+	return next, err
+}
+
+// beganByOurClock returns when a count that has just been read began. The clock of maintenance may
+// differ from ours by minutes. But the count has ended by now, and was not there at the last poll.
+// So a wrong clock shifts the result by no more than the time between two polls.
+//
+// It returns the zero time if the count is not new.
+func (c Count) beganByOurClock(last poll, now time.Time) time.Time {
+	if c.Began.Equal(last.count.Began) {
+		return time.Time{}
+	}
+
+	sinceEnd := now.Sub(c.Began.Add(c.Took))
+	sinceEnd = max(sinceEnd, 0)
+	sinceEnd = min(sinceEnd, now.Sub(last.began))
+	return now.Add(-sinceEnd).Add(-c.Took)
+}
+
+// apply takes over the limits, and a count unless began is zero.
+func (l *Ledger) apply(limits Limits, count Count, began time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	accounts := map[string]*account{}
+	for bucket, limit := range limits {
+		current := l.accounts[bucket]
+		if current == nil {
+			current = &account{}
+		}
+		current.limit = limit
+		accounts[bucket] = current
+
+		counted, isCounted := count.Bytes[bucket]
+		if isCounted && began.After(current.countBegan) {
+			current.counted = counted
+			current.countBegan = began
+			current.written.forgetBefore(began)
+		}
+	}
+	l.accounts = accounts
+}
