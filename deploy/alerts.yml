@@ -76,6 +76,11 @@ groups:
         for: 20m # so that a reboot does not fire it
         annotations:
           summary: "the check {{ $labels.check }} is not ok: run gostore-admin status"
+      - alert: GostoreQuotaIsFilling # from chapter 12 on
+        expr: gostore_maintenance_quota_used_bytes >= 0.85 * gostore_maintenance_quota_limit_bytes
+        for: 5m
+        annotations:
+          summary: "bucket {{ $labels.bucket }} uses at least 85 % of its quota: run gostore-admin quota"
       - alert: GostoreAccountsAreInvalid # from chapter 12 on
         expr: gostore_accounts_invalid > 0
         for: 1m

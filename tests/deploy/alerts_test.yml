@@ -132,6 +132,21 @@ tests:
         exp_alerts:
           - exp_annotations: {summary: "maintenance has completed no pass for three intervals, or is not running"}
 
+  - name: a bucket is an alert from 85 % of its quota, until the quota is raised
+    interval: 1m
+    input_series:
+      - {series: 'gostore_maintenance_quota_used_bytes{bucket="backup"}', values: 86x12}
+      - {series: 'gostore_maintenance_quota_limit_bytes{bucket="backup"}', values: 100x8 200x3}
+      - {series: 'gostore_maintenance_quota_used_bytes{bucket="photos"}', values: 84x12}
+      - {series: 'gostore_maintenance_quota_limit_bytes{bucket="photos"}', values: 100x12}
+    alert_rule_test:
+      - alertname: GostoreQuotaIsFilling
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {bucket: backup}
+            exp_annotations: {summary: "bucket backup uses at least 85 % of its quota: run gostore-admin quota"}
+      - {alertname: GostoreQuotaIsFilling, eval_time: 11m}
+
   - name: accounts that cannot be read are an alert until they can
     interval: 1m
     input_series:
