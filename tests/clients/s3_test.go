@@ -44,7 +44,7 @@ func TestS3(t *testing.T) {
 		t.Run(scheme, func(t *testing.T) {
 			for name, test := range map[string]func(*testing.T, *s3User){
 				"aws-cli": awsCLI, "boto3": boto3, "rclone": rclone, "restic": restic, "pyarrow": pyarrow, "Faults": faults,
-				"EveryOperation": everyOperation, "PointInTime": pointInTime,
+				"ResticAtQuota": resticAtQuota, "EveryOperation": everyOperation, "PointInTime": pointInTime,
 			} {
 				t.Run(name, func(t *testing.T) { test(t, running.newS3User(t, scheme, programs)) })
 			}
@@ -228,6 +228,34 @@ func restic(t *testing.T, u *s3User) {
 	run("check", "--read-data")
 	run("restore", "latest", "--target", back)
 	requireSameFiles(t, files, filepath.Join(back, files))
+}
+
+// resticAtQuota follows the manual's advice for a repository in a full bucket.
+func resticAtQuota(t *testing.T, u *s3User) {
+	files, bucket, back := u.newFiles(t, 0), newBucket(), filepath.Join(u.home, "back")
+	run := func(args ...string) { t.Helper(); u.run(t, "restic", u.restic(bucket, args...)...) }
+	setQuota := func(size string) {
+		out, err := u.Admin(t.Context(), "quota", "set", bucket, size).CombinedOutput()
+		require.NoError(t, err, "%s", out)
+	}
+
+	run("init")
+	run("backup", files)
+	require.NoError(t, os.RemoveAll(filepath.Join(files, "many", "19")))
+	run("backup", files)
+
+	setQuota("1MB")
+	out, err := u.command("rclone", "copy", "--retries", "1", files, "store:"+bucket+"/more").CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "QuotaExceeded")
+
+	run("--no-lock", "restore", "latest", "--target", back)
+	requireSameFiles(t, files, filepath.Join(back, files))
+
+	setQuota("100MB")
+	run("forget", "--keep-last", "1", "--prune", "--dry-run")
+	run("forget", "--keep-last", "1", "--prune")
+	run("check", "--read-data")
 }
 
 // faults kills two data services and restarts an API service during a backup and a copy. Both must succeed.

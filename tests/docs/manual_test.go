@@ -54,6 +54,7 @@ func TestManual(t *testing.T) {
 	m.task(t, "Change the sealing key", 0, 1, 2, 3)
 	m.loseSealingKey(t)
 	m.task(t, "Renew a certificate", 0)
+	m.task(t, "Quotas", 0)
 
 	m.recover(t)
 	m.undelete(t)
