@@ -267,7 +267,8 @@ func quotaBelongsToName(t *testing.T, s *suite.Store) {
 	got := u.Want(t, exceeded, "PUT /key", strings.Repeat("x", 21))
 	require.NotContains(t, Field(got, "Message"), "versioning")
 
-	u.Want(t, "200", "PUT /key", strings.Repeat("x", 17))
+	// The fields of the form do not fit, but the largest file that it allows does.
+	u.post(t, "204", u.newForm(`, ["content-length-range", 0, 17]`).encode(strings.Repeat("x", 17)))
 	label := `{bucket="` + b.Name + `"}`
 	s.RequireGauges(t, "quota_limit_bytes"+label+" 20", "quota_used_bytes"+label+" 17")
 	suite.Eventually(t, suite.MaintenanceTimeout, func() error {

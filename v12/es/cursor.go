@@ -45,6 +45,15 @@ func (s State) WritesSince(cursor Cursor) (writes int64, ok bool) {
 	return writes, true
 }
 
+// checkpointIn returns the _seq_no of a shard in a cursor. If the cursor means nothing here, it
+// returns the number before the first write.
+func (s State) checkpointIn(cursor Cursor, shard int) int64 {
+	if _, ok := s.WritesSince(cursor); !ok {
+		return -1
+	}
+	return cursor.Checkpoints[shard]
+}
+
 // EachChanged calls do with the names of the objects that have had a version added, removed or
 // written again between a cursor and s. WritesSince must accept the cursor. Each call gets sorted
 // names, at least one. A name may occur in several calls.

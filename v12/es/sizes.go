@@ -63,16 +63,9 @@ func (c *Client) SumSizes(ctx context.Context, names NameRange, except []string)
 // There may be too many names for one call. So it also returns the beginning of the range for which
 // the list is complete.
 func (s State) Rewritten(ctx context.Context, names NameRange, since Cursor) ([]string, NameRange, error) {
-	_, isKnown := s.WritesSince(since)
-
 	var all []string
 	for shard := range s.Highest {
-		after := int64(-1) // before the first write
-		if isKnown {
-			after = since.Checkpoints[shard]
-		}
-
-		hits, err := s.searchRewritten(ctx, names, shard, after)
+		hits, err := s.searchRewritten(ctx, names, shard, s.checkpointIn(since, shard))
 		if err != nil {
 			return nil, NameRange{}, err
 		}

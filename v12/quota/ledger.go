@@ -94,6 +94,11 @@ func (a *account) admit(bucket string, write Write) error {
 	if write.Versioned {
 		advice = "with versioning, a plain DELETE frees nothing: remove versions or abort uploads"
 	}
+	if write.Size <= a.limit-(used-a.claimed) {
+		advice = fmt.Sprintf("%s of that are still arriving: try again when those writes have ended",
+			describe(a.claimed))
+	}
+
 	err := fmt.Errorf("%w: bucket %s uses %s of its quota of %s, so %s do not fit: %s, or have the quota raised",
 		ErrExceeded, bucket, describe(used), describe(a.limit), describe(write.Size), advice)
 	return httpd.WithCause(httpd.Errorf(http.StatusForbidden, "%v", err), err)

@@ -103,6 +103,16 @@ func LoadCount(ctx context.Context, metadata *es.Client) (Count, error) {
 	return count, nil
 }
 
+// Covers reports whether c has all buckets that have a limit.
+func (c Count) Covers(limits Limits) bool {
+	for bucket := range limits {
+		if _, ok := c.Bytes[bucket]; !ok {
+			return false
+		}
+	}
+	return true
+}
+
 // Publish gives a count to the API services. Call it as soon as the count has ended.
 func (c Count) Publish(ctx context.Context, metadata *es.Client) error {
 	return metadata.MaintenanceDocument(countID).Overwrite(ctx, c)

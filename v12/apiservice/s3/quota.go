@@ -19,7 +19,12 @@ func (s *Service) claimQuota(r *request, size int64) (*quota.Claim, error) {
 func (s *Service) storeWithinQuota(
 	r *request, version es.Metadata, body *verifyingBody, condition leases.Condition,
 ) (es.Metadata, error) {
-	claim, err := s.claimQuota(r, body.Size)
+	size := body.Size
+	if r.form != nil { // a stranger may announce any length, and must not reserve more than was signed
+		size = min(size, r.form.policy.maxSize)
+	}
+
+	claim, err := s.claimQuota(r, size)
 	if err != nil {
 		return es.Metadata{}, err
 	}

@@ -13,17 +13,47 @@ import (
 
 // addMultipart adds the parts of open multipart uploads to the bytes of some buckets.
 func (c *Counter) addMultipart(ctx context.Context, bytes map[string]int64) error {
-	bucketByID, err := c.openUploads(ctx, slices.Collect(maps.Keys(bytes)))
+	all, err := c.store.All(ctx)
 	if err != nil {
 		return err
 	}
-	if len(bucketByID) == 0 {
+
+	uploadPrefixes := map[string]string{}
+	for name := range bytes {
+		if bucket := all[name]; bucket.Exists() {
+			uploadPrefixes[buckets.UploadsOf(name, bucket)+"/"] = name
+		}
+	}
+
+	partPrefixes := map[string]string{}
+	err = c.eachUnder(ctx, buckets.UploadsPrefix, uploadPrefixes, func(bucket string, upload es.Metadata) {
+		_, _, id := buckets.SplitUploadName(upload.Name)
+		partPrefixes[buckets.PartsPrefix+id+"/"] = bucket
+	})
+	if err != nil {
+		return err
+	}
+
+	return c.eachUnder(ctx, buckets.PartsPrefix, partPrefixes, func(bucket string, part es.Metadata) {
+		bytes[bucket] += max(part.Size, 0)
+	})
+}
+
+// eachUnder calls do for each visible version under one of several prefixes, with the bucket of that
+// prefix. All prefixes begin with common, and none with another one.
+//
+// It makes one listing, and skips what lies between the prefixes. So it needs neither a request for
+// each prefix, nor all versions under common.
+func (c *Counter) eachUnder(
+	ctx context.Context, common string, bucketByPrefix map[string]string, do func(string, es.Metadata),
+) error {
+	rest := slices.Sorted(maps.Keys(bucketByPrefix))
+	if len(rest) == 0 {
 		return nil
 	}
-	ids := slices.Sorted(maps.Keys(bucketByID))
 
-	var after es.Position
-	for part, err := range c.store.Versions(ctx, buckets.PartsPrefix, &after) {
+	after := es.Position{Name: rest[0]}
+	for version, err := range c.store.Versions(ctx, common, &after) {
 		if errors.Is(err, es.ErrDamaged) {
 			continue
 		}
@@ -31,62 +61,26 @@ func (c *Counter) addMultipart(ctx context.Context, bytes map[string]int64) erro
 			return err
 		}
 
-		id := buckets.UploadIDOfPart(part.Name)
-		next, isOpen := slices.BinarySearch(ids, id)
-		if isOpen {
-			bytes[bucketByID[id]] += max(part.Size, 0)
-			continue
+		for version.Name >= es.Following(rest[0]) {
+			rest = rest[1:]
+			if len(rest) == 0 {
+				return nil
+			}
 		}
 
-		// Most parts belong to completed uploads, and wait for the sweep.
-		if next == len(ids) {
-			break
+		if strings.HasPrefix(version.Name, rest[0]) {
+			do(bucketByPrefix[rest[0]], version.Metadata)
+		} else {
+			after = es.Position{Name: rest[0]}
 		}
-		after = es.Position{Name: buckets.PartsPrefix + ids[next]}
 	}
 	return nil
-}
-
-// openUploads returns the bucket of each open multipart upload in some buckets, by the upload's ID.
-func (c *Counter) openUploads(ctx context.Context, names []string) (map[string]string, error) {
-	all, err := c.store.All(ctx)
-	if err != nil {
-		return nil, err
-	}
-
-	bucketByPrefix := map[string]string{}
-	for _, name := range names {
-		if bucket := all[name]; bucket.Exists() {
-			bucketByPrefix[buckets.UploadsOf(name, bucket)] = name
-		}
-	}
-
-	bucketByID := map[string]string{}
-	for upload, err := range c.store.Versions(ctx, buckets.UploadsPrefix, &es.Position{}) {
-		if errors.Is(err, es.ErrDamaged) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-
-		prefix, _, id := buckets.SplitUploadName(upload.Name)
-		if name, ok := bucketByPrefix[prefix]; ok {
-			bucketByID[id] = name
-		}
-	}
-	return bucketByID, nil
 }
 
 // addResumable adds the open tus uploads, and the PUTs that are being stored in pieces, to the bytes
 // of some buckets.
 func (c *Counter) addResumable(ctx context.Context, bytes map[string]int64) error {
-	uploads := c.store.Metadata.Uploads()
-	if err := uploads.Refresh(ctx); err != nil {
-		return err
-	}
-
-	return uploads.EachOpen(ctx, func(name string, stored int64) {
+	return c.resumable.Each(ctx, func(name string, stored int64) {
 		bucket, _, isInBucket := strings.Cut(name, "/")
 		_, hasQuota := bytes[bucket]
 		if isInBucket && hasQuota {

@@ -23,7 +23,8 @@ const maxReuse = time.Hour
 
 // Counter counts buckets. It is not safe for concurrent use.
 type Counter struct {
-	store *buckets.Store
+	store     *buckets.Store
+	resumable *es.OpenUploads
 
 	// What the last count has found in the versions, and when.
 	versionBytes map[string]int64 // by bucket
@@ -33,7 +34,7 @@ type Counter struct {
 
 // NewCounter returns a Counter that has counted nothing yet.
 func NewCounter(metadata *es.Client) *Counter {
-	return &Counter{store: &buckets.Store{Metadata: metadata}}
+	return &Counter{store: &buckets.Store{Metadata: metadata}, resumable: metadata.Uploads().Open()}
 }
 
 // Count counts the buckets that have a limit.

@@ -89,6 +89,33 @@ func listedBytes(t *testing.T, store *buckets.Store, bucket string) int64 {
 	return total
 }
 
+// TestCountFollowsUploads checks that one Counter notices each step of a resumable upload, although it
+// reads every record only once.
+func TestCountFollowsUploads(t *testing.T) {
+	metadata := newMetadata(t)
+	counter := NewCounter(metadata)
+
+	add := func(record es.Record, want int64) {
+		t.Helper()
+		require.NoError(t, metadata.Uploads().BeginUpload(t.Context(), record))
+
+		for _, c := range []*Counter{counter, counter, NewCounter(metadata)} {
+			count, err := c.Count(t.Context(), quota.Limits{"one": 1})
+			require.NoError(t, err)
+			require.Equal(t, want, count.Bytes["one"])
+		}
+	}
+	piece := es.Blob{Hash: hash.Of([]byte("piece")), Size: 5}
+
+	add(es.Record{Upload: "a", Object: &es.Metadata{Name: "one/a"}}, 0)
+	add(es.Record{Upload: "b", Object: &es.Metadata{Name: "one/b"}}, 0)
+	add(es.Record{Upload: "a", Number: 1, Blob: piece, Piece: &es.Piece{}}, 5)
+	add(es.Record{Upload: "b", Number: 1, Blob: piece, Piece: &es.Piece{}}, 10)
+	add(es.Record{Upload: "a", Number: 2, Blob: piece, Piece: &es.Piece{Offset: 5}}, 15)
+	add(es.Record{Upload: "a", Number: 3, Object: &es.Metadata{Name: "one/a"}}, 5)
+	add(es.Record{Upload: "b", Number: 2, Ended: true}, 0)
+}
+
 // TestWarnings checks that the operator learns of an old count, but only if there is a quota.
 func TestWarnings(t *testing.T) {
 	w := NewWorker(newMetadata(t), time.Hour, slog.New(slog.DiscardHandler))

@@ -87,6 +87,16 @@ func (w *Worker) RunOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	// "gostore-admin quota set" publishes a count of its bucket, which ours must not replace.
+	current, err := quota.LoadLimits(ctx, w.metadata)
+	if err != nil {
+		return err
+	}
+	if !count.Covers(current) {
+		return w.RunOnce(ctx)
+	}
+
 	if err := count.Publish(ctx, w.metadata); err != nil {
 		return err
 	}
