@@ -17,6 +17,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/olivere/elastic/v7"
 
+	"gostore/chapter12/doubt"
 	"gostore/chapter12/es/nodes"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
@@ -91,6 +92,9 @@ type Client struct {
 	highestNumbers *lru.Cache[string, int64] // version numbers by object name; may be out of date
 	indexCheckedAt atomic.Pointer[time.Time] // when RecentlyReady last checked the index
 	lastRemoval    atomic.Int64              // see LastRemoval; milliseconds since 1970
+
+	versionsDoubt doubt.Doubt // see CheckWritable
+	recordsDoubt  doubt.Doubt // the same for the index of the uploads
 
 	sample sample // keeps the searches of listings short
 }

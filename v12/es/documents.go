@@ -27,7 +27,9 @@ func (c *Client) Create(ctx context.Context, metadata Metadata) error {
 
 	id := metadata.id()
 	if err := c.createWithRetry(ctx, newDocument(metadata)); err != nil {
-		return convertError("create "+id, err)
+		err = convertError("create "+id, err)
+		noteFailure(ctx, &c.versionsDoubt, err)
+		return err
 	}
 
 	c.highestNumbers.Add(metadata.Name, metadata.Version)

@@ -25,6 +25,7 @@ type indexInfo struct {
 		Index struct {
 			UUID   string
 			Shards int `json:"number_of_shards,string"`
+			Blocks map[string]any
 		}
 	}
 	Mappings struct {
@@ -58,7 +59,11 @@ func (c *Client) Ready(ctx context.Context) error {
 
 	info, err := c.openIndex(ctx, c.index, versionFields)
 	if err != nil {
+		noteFailure(ctx, &c.versionsDoubt, err)
 		return err
+	}
+	if info.hasBlock() {
+		c.versionsDoubt.Raise()
 	}
 
 	if c.role == createsIndex && c.storeID.Load() == nil { // the service is starting

@@ -71,7 +71,9 @@ func (u Uploads) AddRecord(ctx context.Context, record Record) error {
 	id := recordID(record.Upload, record.Number)
 
 	_, err := u.client.es.Index().Index(index).Id(id).OpType("create").BodyJson(record).Do(ctx)
-	return convertError("create "+id, err)
+	err = convertError("create "+id, err)
+	noteFailure(ctx, &u.client.recordsDoubt, err)
+	return err
 }
 
 func recordID(uploadID string, number int64) string {

@@ -1,0 +1,104 @@
+package es
+
+import (
+	"context"
+	"errors"
+	"math"
+
+	"gostore/chapter12/doubt"
+)
+
+// An upload stores its shards first, and its document afterwards. If Elasticsearch refuses the
+// document, the shards stay as orphans. So a client doubts an index after a failed request, or if
+// the index has a block. While it does, an upload begins with a probe: a write that must conflict.
+// It passes the same checks as a real write, but changes nothing.
+
+// CheckWritable returns an error if a version of the named object cannot be added now. It sends no
+// request unless the index is in doubt.
+func (c *Client) CheckWritable(ctx context.Context, name string) error {
+	if !c.versionsDoubt.IsRaised() {
+		return nil
+	}
+
+	err := c.probeNextVersion(ctx, name)
+	noteProbe(ctx, &c.versionsDoubt, err)
+	return err
+}
+
+// probeNextVersion takes the steps of Add, but ends with a probe. It uses the ID of the next
+// version, because only one shard (a part) of the index may be unavailable.
+func (c *Client) probeNextVersion(ctx context.Context, name string) error {
+	// Even a probe would create a missing index: see addFirst.
+	if err := c.RecentlyReady(ctx); err != nil {
+		return err
+	}
+
+	latest, err := c.Latest(ctx, name)
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		return err
+	}
+
+	return c.probeWrite(ctx, c.index, versionID(name, latest.Version+1))
+}
+
+// CheckWritable returns an error if records cannot be added now. It sends no request unless their
+// index is in doubt.
+func (u Uploads) CheckWritable(ctx context.Context) error {
+	if !u.client.recordsDoubt.IsRaised() {
+		return nil
+	}
+
+	err := u.probeRecord(ctx)
+	noteProbe(ctx, &u.client.recordsDoubt, err)
+	return err
+}
+
+func (u Uploads) probeRecord(ctx context.Context) error {
+	if err := u.openIndex(ctx); err != nil { // even a probe would create a missing index
+		return err
+	}
+	return u.client.probeWrite(ctx, u.client.uploadsIndex(), "probe")
+}
+
+// probeWrite returns nil if Elasticsearch would accept a write of this document. It asks to replace
+// the document only if that has a primary term which no index ever reaches.
+func (c *Client) probeWrite(ctx context.Context, index, id string) error {
+	request := c.es.Index().Index(index).Id(id).BodyString("{}")
+	request.IfSeqNo(0).IfPrimaryTerm(math.MaxInt64)
+
+	_, err := request.Do(ctx)
+	err = convertError("create "+id, err)
+	if errors.Is(err, ErrExists) {
+		return nil
+	}
+	return err
+}
+
+// noteProbe records the result of a probe.
+func noteProbe(ctx context.Context, d *doubt.Doubt, err error) {
+	if err == nil {
+		d.Settle()
+		return
+	}
+	noteFailure(ctx, d, err)
+}
+
+// noteFailure raises a doubt, unless err is nil, is a normal answer, or the caller has given up.
+func noteFailure(ctx context.Context, d *doubt.Doubt, err error) {
+	isAnswer := err == nil || errors.Is(err, ErrExists) || errors.Is(err, ErrNotFound)
+	isCanceled := errors.Is(ctx.Err(), context.Canceled)
+	if !isAnswer && !isCanceled {
+		d.Raise()
+	}
+}
+
+// hasBlock reports whether a setting restricts the index. Elasticsearch adds one when its disk is
+// nearly full.
+func (info indexInfo) hasBlock() bool {
+	for _, value := range info.Settings.Index.Blocks {
+		if value == "true" {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,41 @@
+package es_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/es"
+	"gostore/tools/stack"
+)
+
+// TestCheckWritable checks that a block is noticed before any write has failed, that the refusal
+// ends with the block, and that the probe writes nothing.
+func TestCheckWritable(t *testing.T) {
+	for _, block := range []string{"write", "read_only", "read_only_allow_delete"} {
+		t.Run(block, func(t *testing.T) {
+			s := newServer(t)
+			isEmbedded := strings.Contains(s.send(t, http.MethodGet, "/_nodes/_local", ""), stack.EmbeddedFlavor)
+			if isEmbedded && block != "write" {
+				t.Skip("the embedded Elasticsearch has only one kind of block")
+			}
+			client := s.client(t)
+			addVersion(t, client, es.Metadata{Name: "old"})
+
+			s.send(t, http.MethodPut, "/@/_settings", `{"index.blocks.`+block+`":true}`)
+			require.NoError(t, client.Ready(t.Context()))
+			require.ErrorContains(t, client.CheckWritable(t.Context(), "old"), "blocked")
+			require.ErrorContains(t, client.CheckWritable(t.Context(), "new"), "blocked")
+
+			s.send(t, http.MethodPut, "/@/_settings", `{"index.blocks.`+block+`":null}`)
+			require.NoError(t, client.CheckWritable(t.Context(), "old"))
+			require.NoError(t, client.CheckWritable(t.Context(), "new"))
+
+			require.Len(t, listVersions(t, client, ""), 1)
+			require.EqualValues(t, 2, addVersion(t, client, es.Metadata{Name: "old"}))
+			require.EqualValues(t, 1, addVersion(t, client, es.Metadata{Name: "new"}))
+		})
+	}
+}
