@@ -102,7 +102,7 @@ func (c *Client) AddLeased(ctx context.Context, version es.Metadata, until time.
 		return err
 	}
 	if err := c.withLease(ctx, blobs, writeQuorum, until, add); err != nil {
-		return 0, err
+		return 0, WithOrphan(err, blobHash)
 	}
 	return number, nil
 }

@@ -6,14 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"time"
 
 	"gostore/chapter12/apiservice/erasure"
+	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/locate"
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/apiservice/vitals"
+	"gostore/chapter12/doubt"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/httpd"
@@ -27,6 +28,8 @@ type Blobs struct {
 	shardClient  *erasure.Client
 	repairer     *erasure.Repairer
 	reporter     *vitals.Reporter
+
+	quorumDoubt doubt.Doubt // raised when the data services refuse a blob
 }
 
 // NewBlobs returns the blobs on the data services known to dataServices.
@@ -44,7 +47,8 @@ func NewBlobs(locator *locate.Locator, dataServices *members.Members, shardClien
 // Put stores content of at most MaxPiece bytes as a blob. blobHash must be its hash.
 //
 // Normally each shard takes one request, which also leases it until the returned time. If that
-// fails, Put streams the shards instead. Then the time is zero, and the caller needs a lease.
+// fails or is likely to, Put streams the shards instead. Then the time is zero, and the caller needs
+// a lease.
 func (b *Blobs) Put(ctx context.Context, blobHash hash.Hash, content []byte) (leasedUntil time.Time, err error) {
 	blob := rs.NewBlob(int64(len(content)), blobHash)
 	order, err := b.placementOrder(blob)
@@ -52,6 +56,28 @@ func (b *Blobs) Put(ctx context.Context, blobHash hash.Hash, content []byte) (le
 		return time.Time{}, err
 	}
 
+	if !b.expectsQuorum(blob, order) {
+		return time.Time{}, b.stream(ctx, blob, content, placement.Locations{})
+	}
+	return b.putWhole(ctx, blob, content, order)
+}
+
+// PutAnyway is like Put, but sends the shards even if they are likely to be refused. A data service
+// that has its shard already needs no space for it.
+func (b *Blobs) PutAnyway(ctx context.Context, blobHash hash.Hash, content []byte) error {
+	blob := rs.NewBlob(int64(len(content)), blobHash)
+	order, err := b.placementOrder(blob)
+	if err != nil {
+		return err
+	}
+
+	_, err = b.putWhole(ctx, blob, content, order)
+	return err
+}
+
+// putWhole sends each shard in one request, and streams the blob if that fails.
+func (b *Blobs) putWhole(ctx context.Context, blob rs.Blob, content []byte, order placement.Order) (
+	leasedUntil time.Time, err error) {
 	stored, leasedUntil, err := b.shardClient.WriteWhole(ctx, blob, content, planTargets(blob, order), order)
 	if err == nil {
 		b.reportWrite(ctx, blob, stored, order)
@@ -59,41 +85,50 @@ func (b *Blobs) Put(ctx context.Context, blobHash hash.Hash, content []byte) (le
 	}
 	b.reportFailedWrite(ctx, err)
 
+	if err := b.stream(ctx, blob, content, stored); err != nil {
+		return time.Time{}, leases.WithOrphan(err, blob.Hash())
+	}
+	return time.Time{}, nil
+}
+
+// stream stores content with storeBlob. justStored has the shards that a first attempt has stored.
+func (b *Blobs) stream(ctx context.Context, blob rs.Blob, content []byte, justStored placement.Locations) error {
 	// The stream keeps the encoding that it finds. Our new shards must not hide that of older ones.
 	var locations placement.Locations
-	if stored.NumShards() > 0 {
-		locations, err = b.locator.LocateExcept(ctx, blob, stored)
+	var err error
+	if justStored.NumShards() > 0 {
+		locations, err = b.locator.LocateExcept(ctx, blob, justStored)
 	} else {
 		locations, err = b.locator.LocateForWrite(ctx, blob)
 	}
 	if err != nil {
-		return time.Time{}, err
+		return err
 	}
-	return time.Time{}, b.storeBlob(ctx, blob, bytes.NewReader(content), locations)
+
+	stripes := b.shardClient.EncodeStripes(ctx, blob, bytes.NewReader(content), locations)
+	return b.storeBlob(ctx, blob, stripes)
 }
 
-// storeBlob splits the body into shards and writes them to the data services. Equal content is
-// stored once: each shard goes to its home, a data service that is computed from the blob's hash.
-// The home keeps its old file if it has an intact one.
+// storeBlob writes the shards of a blob to the data services. Equal content is stored once: each
+// shard goes to its home, a data service that is computed from the blob's hash. The home keeps its
+// old file if it has an intact one.
 //
-// It reads the whole body even if the blob is already stored, because the body returns an error if
-// its hash is wrong. Otherwise a client could send the hash of somebody else's blob and then read
-// it.
-func (b *Blobs) storeBlob(ctx context.Context, blob rs.Blob, body io.Reader, locations placement.Locations) error {
+// It reads all stripes even if the blob is already stored, because a body returns an error if its
+// hash is wrong. Otherwise a client could send the hash of somebody else's blob and then read it.
+func (b *Blobs) storeBlob(ctx context.Context, blob rs.Blob, stripes erasure.Stripes) error {
 	order, err := b.placementOrder(blob)
 	if err != nil {
 		return err
 	}
 	targets := planTargets(blob, order)
 
-	// Stripes that are already stored at locations keep their encoding (how they are compressed),
-	// so that the old and the new shards can be decoded together.
-	stripes := b.shardClient.EncodeStripes(ctx, blob, body, locations)
-
 	// The ignored result says how many shards are new.
 	stored, _, err := b.shardClient.Write(ctx, blob, stripes, targets, order, erasure.WriteQuorum(blob.Layout))
 	if err != nil {
 		b.reportFailedWrite(ctx, err)
+		if stored.NumShards() > 0 {
+			return leases.WithOrphan(err, blob.Hash())
+		}
 		return err
 	}
 
@@ -124,33 +159,6 @@ func (b *Blobs) placementOrder(blob rs.Blob) (placement.Order, error) {
 func planTargets(blob rs.Blob, order placement.Order) placement.Locations {
 	var nowhere placement.Locations
 	return nowhere.PlanWrite(blob.Layout, order)
-}
-
-// CheckSpace returns an error if the disks have no space for an object of size bytes.
-func (b *Blobs) CheckSpace(size int64) error {
-	live, err := b.dataServices.Live()
-	if err != nil {
-		return err
-	}
-	if len(live) < rs.DataShards { // not a 507, after which a client would give up
-		return httpd.Unavailable("%d data services are alive, need %d: try again", len(live), rs.DataShards)
-	}
-
-	// A large object is stored as many blobs, spread over all n data services. So each data service
-	// stores about 6/n times the size of a shard.
-	shardSize := rs.NewLayout(size).MaxShardSize()
-	numServices := int64(max(len(live), rs.Shards))
-	bytesPerService := shardSize / numServices * rs.Shards
-
-	const needed = 0 // so that Choose never falls back to data services without space
-	candidates, err := b.dataServices.Choose(bytesPerService, needed)
-	if err != nil {
-		return err
-	}
-	if len(candidates) < rs.DataShards {
-		return httpd.Errorf(http.StatusInsufficientStorage, "the disks have no space for %d bytes", size)
-	}
-	return nil
 }
 
 // Open returns a reader for the byte range [from, to) of a blob. The caller must close it.

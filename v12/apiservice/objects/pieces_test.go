@@ -22,7 +22,6 @@ import (
 	"gostore/chapter12/apiservice/locate"
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/apiservice/objectstream"
-	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/apiservice/vitals"
 	databeat "gostore/chapter12/dataservice/heartbeat"
 	datalocate "gostore/chapter12/dataservice/locate"
@@ -195,5 +194,5 @@ func TestNothingIsStoredWithoutBroker(t *testing.T) {
 	c := NewBlobs(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil, nil)
 	_, err = c.Put(t.Context(), hash.Of(nil), nil)
 	require.Error(t, err)
-	require.Error(t, c.storeBlob(t.Context(), rs.Blob{}, nil, placement.Locations{}))
+	require.Error(t, c.storeBlob(t.Context(), rs.Blob{}, nil))
 }

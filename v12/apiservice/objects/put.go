@@ -74,6 +74,10 @@ func (h *Service) Put(ctx context.Context, version es.Metadata, blobHash hash.Ha
 // must have checked that blobHash is the hash of body.
 func (h *Service) PutBytes(ctx context.Context, version es.Metadata, blobHash hash.Hash, body []byte,
 	precondition leases.Condition) (int64, error) {
+	if err := h.leaseClient.CheckVersion(ctx, version.Name); err != nil {
+		return 0, err
+	}
+
 	leasedUntil, err := h.Blobs.Put(ctx, blobHash, body)
 	if err != nil {
 		return 0, err
@@ -91,8 +95,17 @@ func (h *Service) putRegular(ctx context.Context, version es.Metadata, blobHash 
 		return 0, err
 	}
 
+	checkVersion := func() error { return h.leaseClient.CheckVersion(ctx, version.Name) }
+	if err := checkVersion(); err != nil {
+		return 0, err
+	}
+
+	// Stripes that are already stored at locations keep their encoding (how they are compressed),
+	// so that the old and the new shards can be decoded together.
 	body := hash.NewReader(unverified, blobHash, version.Size)
-	if err := h.storeBlob(ctx, blob, body, locations); err != nil {
+	stripes := h.shardClient.EncodeStripes(ctx, blob, body, locations)
+
+	if err := h.storeBlob(ctx, blob, checkAtEnd(stripes, checkVersion)); err != nil {
 		if body.Err() != nil {
 			return 0, body.Err() // the client's fault, not the data services'
 		}

@@ -116,7 +116,7 @@ func (s *Service) appendChecksumPiece(
 	}
 
 	blobHash := hash.Of(sums)
-	if _, err := s.Objects.Blobs.Put(ctx, blobHash, sums); err != nil { // the caller leases all pieces
+	if err := s.Objects.PutAnyway(ctx, blobHash, sums); err != nil { // the caller leases all pieces
 		return nil, err
 	}
 	return append(pieces, es.Blob{Hash: blobHash, Size: int64(len(sums))}), nil

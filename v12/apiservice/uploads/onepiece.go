@@ -17,14 +17,17 @@ import (
 func (s *Service) storeOnePiece(ctx context.Context, version es.Metadata, body io.Reader,
 	precondition leases.Condition, receive receiveFunc) (es.Metadata, error) {
 	// Refuse before the client sends the body, and so that an outage leaves no orphans.
-	if err := s.blobs.CheckSpace(version.Size); err != nil {
+	if err := s.blobs.CheckSpace(ctx, version.Size); err != nil {
 		return es.Metadata{}, err
 	}
 	if err := s.esClient.RecentlyReady(ctx); err != nil {
 		return es.Metadata{}, err
 	}
+	if err := s.leaseClient.CheckVersion(ctx, version.Name); err != nil {
+		return es.Metadata{}, err
+	}
 
-	blob, leasedUntil, err := s.receiveBlob(ctx, body, version.Hash, receive)
+	blob, leasedUntil, err := s.receiveBlob(ctx, body, version, receive)
 	if err != nil {
 		return es.Metadata{}, err
 	}
@@ -46,8 +49,8 @@ func (s *Service) StoreInBuffer(ctx context.Context, version es.Metadata, body i
 }
 
 // receiveBlob stores a body of one piece as a blob. It stores nothing if the body breaks off, or
-// lacks the announced hash.
-func (s *Service) receiveBlob(ctx context.Context, body io.Reader, announcedHash string,
+// lacks the announced hash, or if the version is known to fail.
+func (s *Service) receiveBlob(ctx context.Context, body io.Reader, version es.Metadata,
 	receive receiveFunc) (es.Blob, time.Time, error) {
 	sum := sha256.New()
 	piece, release, err := receive(io.TeeReader(body, sum))
@@ -56,7 +59,10 @@ func (s *Service) receiveBlob(ctx context.Context, body io.Reader, announcedHash
 		return es.Blob{}, time.Time{}, err
 	}
 
-	if err := checkAnnounced(sum, announcedHash); err != nil {
+	if err := checkAnnounced(sum, version.Hash); err != nil {
+		return es.Blob{}, time.Time{}, err
+	}
+	if err := s.leaseClient.CheckVersion(ctx, version.Name); err != nil { // the body may have taken long
 		return es.Blob{}, time.Time{}, err
 	}
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter12/es"
 	"gostore/common/hash"
 )
 
@@ -13,7 +14,7 @@ import (
 // announced another SHA-256. Otherwise a body that was damaged on the way would become an object.
 func TestOnePieceWithWrongHash(t *testing.T) {
 	s := hopeless(t, 0).Service
-	announced := hash.Of([]byte("sent")).String()
+	announced := es.Metadata{Hash: hash.Of([]byte("sent")).String()}
 
 	_, _, err := s.receiveBlob(t.Context(), strings.NewReader("bent"), announced, s.cutter.receive)
 	require.ErrorIs(t, err, hash.ErrMismatch, "a body with the wrong SHA-256 is passed on to the data services")

@@ -34,13 +34,16 @@ type upload struct {
 }
 
 // begin starts an upload with a new token. It refuses an object that needs too many pieces, or more
-// space than the disks have.
+// space than the disks have, or that cannot get a version now.
 func (s *Service) begin(ctx context.Context, token string, first es.Record) (*upload, error) {
 	const usedPieces = 0
 	if err := checkPieceLimit(usedPieces, first.Object.Size); err != nil {
 		return nil, err
 	}
-	if err := s.blobs.CheckSpace(first.Object.Size); err != nil {
+	if err := s.blobs.CheckSpace(ctx, first.Object.Size); err != nil {
+		return nil, err
+	}
+	if err := s.leaseClient.CheckVersion(ctx, first.Object.Name); err != nil {
 		return nil, err
 	}
 
@@ -174,6 +177,9 @@ func (u *upload) addPiece(ctx context.Context, piece []byte) error {
 	if err := checkPieceLimit(next.Count, missing); err != nil {
 		return err
 	}
+	if err := u.leaseClient.CheckPiece(ctx, u.first.Object.Name); err != nil {
+		return err
+	}
 
 	leasedUntil, err := u.blobs.Put(ctx, blobHash, piece)
 	if err != nil {
@@ -183,9 +189,12 @@ func (u *upload) addPiece(ctx context.Context, piece []byte) error {
 	blob := es.Blob{Hash: blobHash, Size: size}
 	err = u.addLeasedRecord(ctx, es.Record{Blob: blob, Piece: &next}, leasedUntil)
 	if errors.Is(err, es.ErrExists) {
-		return u.conflictError(ctx)
+		err = u.conflictError(ctx)
 	}
-	return err
+	if err != nil {
+		return leases.WithOrphan(err, blobHash)
+	}
+	return nil
 }
 
 // hashPiece adds the next piece to u.sum, and returns the piece's own hash. For the first piece

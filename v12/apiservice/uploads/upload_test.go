@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/apiservice/heartbeat"
+	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/locate"
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/apiservice/objects"
@@ -32,6 +33,7 @@ func hopeless(t *testing.T, size int64) *upload {
 	s.blobs = objects.NewBlobs(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil, nil)
 	s.esClient, err = es.New(es.Config{URL: "127.0.0.1:1", Index: "none"}, stats, log) // refuses connections
 	require.NoError(t, err)
+	s.leaseClient = leases.New(nil, monitor.Live, nil, s.esClient)
 	first := es.Record{Object: &es.Metadata{Size: size}}
 	return &upload{Service: s, first: first, last: first, sum: sha256.New()}
 }
