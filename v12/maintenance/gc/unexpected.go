@@ -40,8 +40,11 @@ func (c *Collector) checkUnexpectedLimit(found candidates) error {
 	overHalf := orphans >= 10 && orphans*2 > found.numBlobs
 	if overATenth || overHalf {
 		return fmt.Errorf("%d of %d blobs are orphans that no deletion explains: "+
-			`if objects are missing, see "Documents were deleted by hand" in docs/operations.md; `+
-			"if none is, set MAINTENANCE_FORCE=%d to delete the orphans for good", orphans, found.numBlobs, orphans)
+			"either uploads have failed, or objects have lost their metadata; "+
+			`the logs of the API services name what failed uploads have left ("orphan="), `+
+			`so compare them as in "Many unexpected orphans" in docs/operations.md; `+
+			"if no object is missing, set MAINTENANCE_FORCE=%d to delete the orphans for good",
+			orphans, found.numBlobs, orphans)
 	}
 	return nil
 }
