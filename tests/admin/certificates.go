@@ -35,7 +35,7 @@ func statusWarnsOfCertificates(t *testing.T, s *suite.Store) {
 
 	metric := fmt.Sprintf(`certificate_expiry_timestamp_seconds{setting="TLS_CERT"} %d`, now.AddDate(0, 0, 29).Unix())
 	for _, p := range s.Cluster.All() {
-		await(t, s, yes(`^healthy\nwarning: .*"CN=old" in TLS_CERT.*`+p.Address+`.*\n\n`), "status")
+		await(t, s, yes(`^healthy\nwarning: .*"CN=old" in TLS_CERT.*`+p.Address+`.*\n`+spaceWarnings+`\n`), "status")
 
 		got := s.Send(t, http.MethodGet, "http://"+p.Debug+"/metrics", nil)
 		require.Contains(t, string(got.Body), metric, p.Name)

@@ -40,7 +40,7 @@ func clockJumpsAhead(t *testing.T, s *suite.Store) {
 	const warning = "(?s)^healthy\nwarning: the clock of maintenance [^ ]+ has jumped, and is "
 	machine.Set(t, 10*time.Minute)
 	s.AwaitPasses(t, 1)
-	await(t, s, yes("^healthy\n\nCHECK"), "status")
+	await(t, s, yes("^healthy\n"+spaceWarnings+"\nCHECK"), "status")
 	machine.Set(t, 20*time.Minute)
 	await(t, s, yes(warning+"20m0s ahead"), "status")
 
@@ -62,7 +62,7 @@ func clockJumpsAhead(t *testing.T, s *suite.Store) {
 
 	// The clock is corrected, so that our signatures are valid again.
 	machine.Set(t, 0)
-	await(t, s, yes("^healthy\n\nCHECK"), "status")
+	await(t, s, yes("^healthy\n"+spaceWarnings+"\nCHECK"), "status")
 	bucket.RequireBody(t, "long", "new")
 	user.Want(t, "200", "GET /long?versionId="+s3.IDOf(old), "")
 	user.Want(t, "200", "GET "+multipart, "")
@@ -75,7 +75,7 @@ func clockJumpsAhead(t *testing.T, s *suite.Store) {
 	machine.Set(t, fortyDays)
 	s.Cluster.Maintenance.Kill()
 	awaitStatusCode(t, s, http.StatusNotFound, suite.ObjectURL(s.API[0], bucket.Name+"/long"))
-	await(t, s, yes("(?s)^healthy\n\nCHECK.*active +"+standby.Address), "status")
+	await(t, s, yes("(?s)^healthy\n"+spaceWarnings+"\nCHECK.*active +"+standby.Address), "status")
 }
 
 // clockJumpKeepsQuarantine checks that a jump does not end the day that a file spends in quarantine.

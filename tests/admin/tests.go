@@ -42,6 +42,7 @@ func Tests() []suite.Test {
 		{Name: "StatusSeesOverdueScan", Run: statusSeesOverdueScan, Needs: suite.Exclusive},
 		{Name: "StatusSeesCrashes", Run: statusSeesCrashes, Needs: suite.Exclusive},
 		{Name: "StatusWarnsOfCertificates", Run: statusWarnsOfCertificates, Needs: suite.Exclusive},
+		{Name: "StatusWarnsOfSpace", Run: statusWarnsOfSpace, Needs: suite.Exclusive},
 		{Name: "ClockJumpsAhead", Run: clockJumpsAhead, Needs: suite.Exclusive},
 		{Name: "ClockJumpKeepsQuarantine", Run: clockJumpKeepsQuarantine, Needs: suite.Exclusive},
 		{Name: "OneMachineHasWrongClock", Run: oneMachineHasWrongClock, Needs: suite.Exclusive},

@@ -57,5 +57,9 @@ func Tests() []suite.Test {
 		{Name: "LaterJournalIsRefused", Run: laterJournalIsRefused, Needs: suite.Exclusive},
 		{Name: "RecoveryKeepsMeta", Run: recoveryKeepsMeta, Needs: suite.Exclusive},
 		{Name: "JournalUsesReserve", Run: journalUsesReserve, Needs: suite.Exclusive},
+		{Name: "ClientsLeaveReserve", Run: clientsLeaveReserve, Needs: suite.Exclusive},
+		{Name: "RepairsUseHalfOfReserve", Run: repairsUseHalfOfReserve, Needs: suite.Exclusive},
+		{Name: "CheckpointsUseHalfOfReserve", Run: checkpointsUseHalfOfReserve, Needs: suite.Exclusive},
+		{Name: "FirstCheckpointWaitsForSpace", Run: firstCheckpointWaitsForSpace, Needs: suite.Exclusive},
 	})
 }

@@ -47,7 +47,9 @@ func eitherMaintenance(t *testing.T, programs releases) {
 
 	t.Log("the old maintenance stops, and the new one takes over")
 	require.NoError(t, old.maintenance.Stop())
-	s.awaitReport("a warning", func(r report) bool { return r.active == upgraded && len(r.Warnings) > 0 })
+	s.awaitReport("a warning", func(r report) bool {
+		return r.active == upgraded && strings.Contains(strings.Join(r.Warnings, "\n"), "certificate")
+	})
 	s.requireMaintenance(programs.old)
 	s.requireFailuresReported(upgraded)
 

@@ -186,7 +186,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	if err != nil {
 		return err
 	}
-	repairer := erasure.NewRepairer(shardClient, locator, dataServices, stats.Repaired(), log)
+	repairClient := shardClient.WithReserve(objectstream.HalfReserve)
+	repairer := erasure.NewRepairer(repairClient, locator, dataServices, stats.Repaired(), log)
 	repairer.OnFailure = reporter.AddSuspect
 
 	leaseClient := leases.New(locator, dataServices.Live, dataClient, esClient)

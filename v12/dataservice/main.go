@@ -36,6 +36,7 @@ type settings struct {
 	advertised string
 	certs      service.TLS
 	root       string
+	reserve    int64
 
 	brokerURL    string
 	brokerPrefix string
@@ -53,6 +54,7 @@ func readSettings(env *service.Env) settings {
 	cfg.advertised = env.Advertised(cfg.address)
 	cfg.certs = env.TLS()
 	cfg.root = env.Directory("STORE_ROOT", "directory for the objects")
+	cfg.reserve = env.Number("DISK_RESERVE", 0, 0, "bytes that clients must leave free on the disk")
 
 	cfg.brokerURL = env.Required("RABBITMQ_SERVER", "URL of the broker, such as amqp://user:password@host:5672")
 	cfg.brokerPrefix = env.Optional("RABBITMQ_PREFIX", "prefix of exchange names, so that stores can share a broker")
@@ -83,16 +85,21 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 	defer dir.Close() // ignore the error: the kernel releases the lock when the process exits
 
-	disk := files.NewWatched(dir)
-	stats.DiskFree(disk.Free)
-
 	fileStore, err := store.Open(dir, cfg.orphanAge, stats)
 	if err != nil {
 		return err
 	}
 	fileStore.Log = log.With("address", cfg.advertised)
 	fileStore.Retired = cfg.weight == 0
+	fileStore.Reserve = cfg.reserve
 	uploads := temp.NewUploads(fileStore)
+
+	disk := files.NewWatched(dir)
+	freeForClients := func() (int64, error) {
+		free, err := disk.Free()
+		return fileStore.Available(free, store.NoReserve), err
+	}
+	stats.DiskFree(freeForClients)
 
 	// The guard refuses requests of other stores, and detects a running copy of this disk.
 	diskGuard := guard.New(broker, cfg.advertised, cfg.root, dir, log).With(ownership)
@@ -104,7 +111,11 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	// Heartbeats carry the counter, so that each API service can tell whether its index is current.
 	storeID, _ := ownership.Store(ctx) // the broker's client gets the same error, and reports it
 	counterHandler, counter := maintenance.Counter(cfg.root, dir, storeID)
-	describe := func() string { return fmt.Sprintf("%s %d", identity, counter()) }
+	describe := func() string {
+		free, _ := disk.Free() // after an error, no heartbeat is sent
+		freeForRepairs := fileStore.Available(free, store.HalfReserve)
+		return fmt.Sprintf("%s %d %d", identity, counter(), freeForRepairs)
+	}
 
 	rollCalls := heartbeat.RollCalls(broker)
 	locate.Answer(broker, cfg.advertised, fileStore, log)
@@ -128,7 +139,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	defer workers.Stop()
 	workers.Go(func(ctx context.Context) {
 		diskGuard.Await(ctx) // waits until the guard has found no copy
-		heartbeat.Announce(ctx, broker, cfg.advertised, describe, disk.Free, rollCalls)
+		heartbeat.Announce(ctx, broker, cfg.advertised, describe, freeForClients, rollCalls)
 	})
 	workers.Go(func(ctx context.Context) { disk.Watch(ctx, log) })
 	workers.Go(func(ctx context.Context) { disk.FollowPartitions(ctx, fileStore.Refresh) }) // fills the index

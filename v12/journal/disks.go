@@ -47,9 +47,7 @@ type Disks struct {
 func NewDisks(
 	broker *rabbitmq.Client, dataServices *members.Members, peerClient *peer.Client, log *slog.Logger,
 ) (*Disks, error) {
-	// The journal may use the reserved space: full disks cannot be cleaned up until the journal has
-	// recorded the deletions.
-	dataClient := &objectstream.Client{Client: peerClient, UsesReserve: true}
+	dataClient := &objectstream.Client{Client: peerClient}
 	shardClient, err := erasure.NewClient(dataClient, log)
 	if err != nil {
 		return nil, err
@@ -70,7 +68,11 @@ func NewDisks(
 // depend on them. So if a data service fails halfway, it tries again without that one.
 //
 // hasShards reports whether at least one shard was stored, also after an error.
-func (d *Disks) storeSegment(ctx context.Context, ref es.Blob, content []byte) (hasShards bool, err error) {
+func (d *Disks) storeSegment(
+	ctx context.Context, ref es.Blob, content []byte, reserve objectstream.Reserve,
+) (hasShards bool, err error) {
+	shardClient := d.shardClient.WithReserve(reserve)
+
 	blob := rs.NewBlob(ref.Size, ref.Hash)
 	order, err := d.dataServices.Order(blob, rs.Shards)
 	if err != nil {
@@ -83,10 +85,10 @@ func (d *Disks) storeSegment(ctx context.Context, ref es.Blob, content []byte) (
 
 	for stored.NumShards() < allShards {
 		targets := stored.PlanWrite(blob.Layout, order)
-		encoded := d.shardClient.EncodeStripes(ctx, blob, bytes.NewReader(content), stored)
+		encoded := shardClient.EncodeStripes(ctx, blob, bytes.NewReader(content), stored)
 
 		// The second result, the number of new shards, is not needed.
-		stored, _, err = d.shardClient.Write(ctx, blob, encoded, targets, order, needed)
+		stored, _, err = shardClient.Write(ctx, blob, encoded, targets, order, needed)
 		if stored.NumShards() > 0 {
 			hasShards = true
 		}
@@ -166,16 +168,6 @@ func highestPointer(pointers map[string]Head) Head {
 		}
 	}
 	return highest
-}
-
-// hasSpace reports whether a full segment fits on the disks without using their reserved space.
-func (d *Disks) hasSpace() bool {
-	const shardSize = maxBytes / rs.DataShards
-
-	// With a higher number, Choose might return data services without space too.
-	const needed = 0
-	candidates, _ := d.dataServices.Choose(shardSize, needed) // after an error there are none
-	return len(candidates) >= rs.DataShards
 }
 
 // readPointers returns the pointers of the data services that respond, by address. It returns an

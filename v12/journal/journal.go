@@ -152,8 +152,9 @@ type segment struct {
 	// Absorbed are the predecessors whose changes this segment repeats. They are not in Earlier.
 	Absorbed []es.Blob `json:"absorbed,omitempty"`
 
-	changes []es.Change
-	bytes   int // of the changes that were read from the index
+	changes   []es.Change
+	bytes     int  // of the changes that were read from the index
+	hasCopies bool // some of them belong to a checkpoint
 }
 
 // all returns a new slice with the segments that a recovery needs, including s.

@@ -50,7 +50,7 @@ func (w *Writer) addSegment(ctx context.Context, s *segment) error {
 	}
 
 	s.Blob = es.Blob{Hash: hash.Of(content), Size: int64(len(content))}
-	hasShards, err := w.Disks.storeSegment(ctx, s.Blob, content)
+	hasShards, err := w.Disks.storeSegment(ctx, s.Blob, content, s.reserve())
 	if err != nil {
 		if hasShards {
 			w.abandon(ctx, s.Blob)

@@ -37,19 +37,20 @@ func TestReplaces(t *testing.T) {
 func TestCheckpointDropsSegments(t *testing.T) {
 	for name, tt := range map[string]struct {
 		checkpoint   int // 0: the journal has none
-		hasSpace     bool
+		mayCopy      bool
 		old, changed int // pages of documents, of which four fill a segment
 
 		earlier        []es.Blob
 		wantCheckpoint int
 		isComplete     bool
 	}{
-		"it ends":                  {1, true, 1, 1, blobsOf(3), 2, true},
-		"old documents are left":   {1, true, 3, 0, blobsOf(1, 2, 3), 1, true},
-		"changes are left":         {1, true, 1, 4, blobsOf(1, 2, 3), 1, false},
-		"it waits for space":       {1, false, 1, 1, blobsOf(1, 2, 3), 1, true},
-		"the first needs no space": {0, false, 1, 0, blobsOf(3), 2, true},
-		"the first has not ended":  {0, true, 3, 0, blobsOf(1, 2, 3), 0, false},
+		"it ends":                   {1, true, 1, 1, blobsOf(3), 2, true},
+		"old documents are left":    {1, true, 3, 0, blobsOf(1, 2, 3), 1, true},
+		"changes are left":          {1, true, 1, 4, blobsOf(1, 2, 3), 1, false},
+		"it waits for space":        {1, false, 1, 1, blobsOf(1, 2, 3), 1, true},
+		"the first ends":            {0, true, 1, 0, blobsOf(3), 2, true},
+		"the first waits for space": {0, false, 1, 1, blobsOf(1, 2, 3), 0, false},
+		"the first has not ended":   {0, true, 3, 0, blobsOf(1, 2, 3), 0, false},
 	} {
 		synctest.Test(t, func(t *testing.T) { // so that copyTime never passes
 			x := &index{padding: make([]byte, maxBytes/8)}
@@ -62,7 +63,7 @@ func TestCheckpointDropsSegments(t *testing.T) {
 			s.Head = Head{Time: time.Now(), Checkpoint: tt.checkpoint, Cursors: []int64{lastOld}}
 			s.Copy = &Copy{First: 2, Cursors: []int64{-1}, Ends: []int64{lastOld}}
 
-			hasChanges, err := s.fill(t.Context(), x, x.settled(), tt.hasSpace)
+			hasChanges, err := s.fill(t.Context(), x, x.settled(), tt.mayCopy)
 			require.NoError(t, err, name)
 			require.True(t, hasChanges, name)
 			require.Equal(t, tt.earlier, s.Earlier, name)

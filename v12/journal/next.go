@@ -97,11 +97,14 @@ func (s *segment) copyOld(ctx context.Context, from source, deadline time.Time) 
 }
 
 // fill adds the changed documents to s, and the next part of a checkpoint if one is due. It reports
-// whether s is worth storing. While the disks have no space, a new checkpoint waits, unless the
-// journal has none.
+// whether s is worth storing. Without mayCopy, the checkpoint waits.
 //
 // All writes up to settled[shard] must be done, and the index must have been refreshed since.
-func (s *segment) fill(ctx context.Context, from source, settled []int64, hasSpace bool) (bool, error) {
+func (s *segment) fill(ctx context.Context, from source, settled []int64, mayCopy bool) (bool, error) {
+	// The start of the first checkpoint is stored even if it must wait. Otherwise every round after a
+	// recovery would set the cursors again, and skip the changes.
+	beginsFirst := s.Checkpoint == 0 && s.Copy == nil
+
 	if s.needsCheckpoint(s.Earlier) {
 		s.Copy = &Copy{
 			First:   len(s.Earlier),
@@ -111,7 +114,8 @@ func (s *segment) fill(ctx context.Context, from source, settled []int64, hasSpa
 	}
 
 	// Copy first: a document that the copy misses has just changed, and must be among the changes.
-	isCopying := s.Copy != nil && (hasSpace || s.Checkpoint == 0)
+	isCopying := s.Copy != nil && mayCopy
+	s.hasCopies = isCopying
 	hasAllOld := false
 	if isCopying {
 		var err error
@@ -136,7 +140,7 @@ func (s *segment) fill(ctx context.Context, from source, settled []int64, hasSpa
 		s.Complete = s.Time
 	}
 
-	hasChanges := isCopying || slices.ContainsFunc(s.changes, needsSegment)
+	hasChanges := beginsFirst || isCopying || slices.ContainsFunc(s.changes, needsSegment)
 	return hasChanges, nil
 }
 

@@ -39,9 +39,10 @@ type Writer struct {
 	// Adopt raises the counter of a recovered index so far that every other index is outdated.
 	Adopt func(context.Context) error
 
-	writing     sync.Mutex // held during a round
-	unnamed     es.Blob    // a segment that was stored, but that no document refers to
-	failedReads int        // rounds that could not read the newest segment
+	writing       sync.Mutex // held during a round
+	unnamed       es.Blob    // a segment that was stored, but that no document refers to
+	failedReads   int        // rounds that could not read the newest segment
+	hasCheckpoint bool       // as far as the last round knows
 
 	mu       sync.Mutex
 	status   Status
@@ -51,8 +52,8 @@ type Writer struct {
 
 // round adds a segment if something has changed, or if the pointers disagree about the newest one
 // (isForked). It then releases the segments that are no longer needed. If the index has gone back
-// in time, round returns es.ErrOutdated.
-func (w *Writer) round(ctx context.Context) error {
+// in time, round returns es.ErrOutdated. With onlyChanges, it does not work on a checkpoint.
+func (w *Writer) round(ctx context.Context, onlyChanges bool) error {
 	began := time.Now()
 
 	newest, isForked, err := w.findNewest(ctx)
@@ -71,10 +72,11 @@ func (w *Writer) round(ctx context.Context) error {
 
 	next := newest.next(began)
 	w.applyLosses(&next)
-	hasChanges, err := w.readIndex(ctx, &next, index)
+	hasChanges, err := w.readIndex(ctx, &next, index, onlyChanges)
 	if err != nil {
 		return err
 	}
+	w.hasCheckpoint = next.Checkpoint > 0
 
 	if !hasChanges && !isForked {
 		// The newest segment is still up to date.
@@ -100,7 +102,7 @@ func (w *Writer) round(ctx context.Context) error {
 
 // readIndex fills a segment, and then checks that the documents came from an index that is up to
 // date. It reports whether the segment is worth storing.
-func (w *Writer) readIndex(ctx context.Context, s *segment, index es.State) (bool, error) {
+func (w *Writer) readIndex(ctx context.Context, s *segment, index es.State, onlyChanges bool) (bool, error) {
 	if index.Accepted && index.Epoch > s.Epoch {
 		// The operator has chosen to keep an index that went back in time, and has given up what
 		// the segments so far contain.
@@ -113,7 +115,10 @@ func (w *Writer) readIndex(ctx context.Context, s *segment, index es.State) (boo
 	if err := w.Metadata.RefreshVersions(ctx); err != nil {
 		return false, err
 	}
-	hasChanges, err := s.fill(ctx, index, index.GlobalCheckpoints, w.Disks.hasSpace())
+
+	// The first checkpoint is tried in any case, because the journal is incomplete without it.
+	mayCopy := !onlyChanges && (s.Checkpoint == 0 || w.Disks.hasSpaceForCheckpoint())
+	hasChanges, err := s.fill(ctx, index, index.GlobalCheckpoints, mayCopy)
 	if err != nil {
 		return false, err
 	}
@@ -232,7 +237,7 @@ func (w *Writer) runRound(ctx context.Context) Status {
 	stopWatching := context.AfterFunc(ctx, cancelLater)
 	defer stopWatching()
 
-	err := w.round(roundCtx)
+	err := w.roundWithinReserve(roundCtx)
 	return w.recordResult(err)
 }
 

@@ -34,6 +34,7 @@ import (
 	"gostore/chapter12/maintenance/repair"
 	"gostore/chapter12/maintenance/rollback"
 	"gostore/chapter12/maintenance/servers"
+	"gostore/chapter12/maintenance/space"
 	"gostore/chapter12/maintenance/standby"
 	"gostore/chapter12/maintenance/startup"
 	"gostore/chapter12/maintenance/status"
@@ -128,6 +129,7 @@ type program struct {
 	repairer     *repair.Repairer
 	scrubber     *repair.Scrubber
 	prober       *servers.Prober
+	space        *space.Watcher
 	restarts     *inventory.Restarts
 	certificates *expiry.Monitor
 	clocks       *clock.Watcher
@@ -234,7 +236,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	repairer := repair.New(cfg.repair, repair.Parts{
 		DataServices: dataServices,
 		DataClient:   dataClient,
-		ShardClient:  shardClient,
+		ShardClient:  shardClient.WithReserve(objectstream.HalfReserve),
 		APIServices:  vitals.NewMonitor(broker),
 		References:   metadata.References(),
 		Metadata:     metadata,
@@ -269,6 +271,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		repairer:     repairer,
 		scrubber:     repair.NewScrubber(cfg.scrub, repairer),
 		prober:       &servers.Prober{Metadata: metadata, Broker: broker, Address: cfg.advertised},
+		space:        &space.Watcher{DataServices: dataServices, Used: dataClient.Used, IndexDisks: metadata.Disks},
 		restarts:     inventory.NewRestarts(dataServices.Live, dataClient),
 		certificates: certificates,
 		clocks:       clocks,
@@ -345,6 +348,7 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	workers.Go(p.commands.Pausable(p.collector.Run))
 	workers.Go(p.commands.Pausable(p.scrubber.Run))
 	workers.Go(p.prober.Run)
+	workers.Go(p.space.Run)
 	workers.Go(p.restarts.Run)
 	workers.Go(p.counter.Run)
 	workers.Go(p.journal.Run)

@@ -32,6 +32,7 @@ func (p *program) report(ctx context.Context) status.Report {
 				"correct the clock now, because a restart or a handover accepts it, and removes what is old by then",
 			p.cfg.advertised, jump))
 	}
+	report.Warnings = append(report.Warnings, p.space.Warnings()...)
 
 	report.Time = time.Now()
 	report.Checks = verdict.Judge(report)

@@ -171,6 +171,15 @@ func describesCluster(t *testing.T, e *elasticsearch) {
 	require.Contains(t, state, `"last_committed_config":["`)
 	require.Regexp(t, `"@a-1":{"shards":{"0":\[[^]]*"state":"STARTED"`, state)
 	require.Regexp(t, `"@a-1":{"8":{[^}]*"levels":\["write"]`, state)
+
+	_, disks := e.send(t, `GET /_nodes/stats/fs?timeout=2s&filter_path=nodes.*.name,nodes.*.roles,nodes.*.fs.data`)
+	require.Contains(t, disks, `"roles":["data"`)
+	for _, field := range []string{"total", "free", "available"} {
+		require.Regexp(t, `"data":\[{[^}]*"`+field+`_in_bytes":[1-9]`, disks)
+	}
+
+	_, settings := e.send(t, `GET /_cluster/settings?include_defaults=true&flat_settings=true&filter_path=*.cluster*disk*`)
+	require.Regexp(t, `"cluster.routing.allocation.disk.threshold_enabled":"(true|false)"`, settings)
 }
 
 func refreshComesByItself(t *testing.T, e *elasticsearch) {

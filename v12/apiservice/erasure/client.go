@@ -43,6 +43,17 @@ func NewClient(dataClient *objectstream.Client, log *slog.Logger) (*Client, erro
 	return client, nil
 }
 
+// WithReserve returns a client whose Write may use the reserve of the disks.
+func (c *Client) WithReserve(reserve objectstream.Reserve) *Client {
+	return &Client{
+		dataClient:    c.dataClient.WithReserve(reserve),
+		coder:         c.coder,
+		damageLog:     c.damageLog,
+		filePool:      c.filePool,
+		largeFilePool: c.largeFilePool,
+	}
+}
+
 // newStripe returns a stripe for a blob. It reuses a recycled one if possible.
 func (c *Client) newStripe(blob rs.Blob) *rs.Stripe {
 	stripe, ok := c.stripePool.Get().(*rs.Stripe)

@@ -54,7 +54,7 @@ func NewRepairer(client *Client, locator *locate.Locator, dataServices *members.
 		repaired:       repaired,
 		log:            log,
 		locate:         locator.Locate,
-		findCandidates: dataServices.Order,
+		findCandidates: dataServices.OrderForRepair,
 	}
 }
 

@@ -61,10 +61,11 @@ type Beat struct {
 	placement.Change // what the cluster map should say about the data service
 
 	Heard  time.Time
-	Free   int64 // bytes
+	Free   int64 // bytes that clients may still use
 	IsOurs bool  // the disk is bound to this store, or STORE_ID names it
 
-	counter int64 // see es.Counter
+	counter        int64 // see es.Counter
+	freeForRepairs int64 // bytes
 }
 
 // IsRetiring reports whether the operator has set the weight, the data service's share of all
@@ -123,7 +124,8 @@ func (m *Monitor) hear(body []byte, isOurs bool) {
 		Free:   free,
 		IsOurs: isOurs,
 
-		counter: parseCounter(string(body)),
+		counter:        parseCounter(string(body)),
+		freeForRepairs: parseFreeForRepairs(string(body), free),
 	}
 }
 
@@ -280,7 +282,7 @@ func (m *Monitor) Ready() error {
 	return err
 }
 
-// Free returns how many bytes a data service has free, according to its last heartbeat.
+// Free returns how many bytes clients may still use on a data service, according to its last heartbeat.
 func (m *Monitor) Free(address string) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -293,6 +295,11 @@ func (m *Monitor) Free(address string) int64 {
 // the content itself.
 // A retiring data service counts as having no space.
 func (m *Monitor) Choose(size int64, needed int) ([]string, error) {
+	return m.chooseBy(size, needed, func(last Beat) int64 { return last.Free })
+}
+
+// chooseBy is Choose with the space that free finds in a heartbeat.
+func (m *Monitor) chooseBy(size int64, needed int, free func(Beat) int64) ([]string, error) {
 	live, err := m.Live()
 	if err != nil {
 		return nil, err
@@ -308,7 +315,7 @@ func (m *Monitor) Choose(size int64, needed int) ([]string, error) {
 	candidates := make([]string, 0, len(live))
 	for _, address := range live {
 		last := m.last[address]
-		if last.Free >= minFree && !last.IsRetiring() {
+		if free(last) >= minFree && !last.IsRetiring() {
 			candidates = append(candidates, address)
 		}
 	}

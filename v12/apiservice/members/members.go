@@ -92,7 +92,20 @@ func (m *Members) Order(blob rs.Blob, needed int) (placement.Order, error) {
 	if err != nil {
 		return placement.Order{}, err
 	}
+	return m.orderOf(blob, addresses), nil
+}
 
+// OrderForRepair is like Order, but counts the half of a disk's reserve that repairs may use.
+func (m *Members) OrderForRepair(blob rs.Blob, needed int) (placement.Order, error) {
+	addresses, err := m.ChooseForRepair(blob.MaxShardSize(), needed)
+	if err != nil {
+		return placement.Order{}, err
+	}
+	return m.orderOf(blob, addresses), nil
+}
+
+// orderOf puts data services into the order in which to try them for a blob.
+func (m *Members) orderOf(blob rs.Blob, addresses []string) placement.Order {
 	candidates := make([]placement.Change, len(addresses))
 	for i, address := range addresses {
 		// The heartbeat may name a new failure domain, such as a rack. Use the one in the map, as
@@ -103,7 +116,7 @@ func (m *Members) Order(blob rs.Blob, needed int) (placement.Order, error) {
 	}
 
 	blobHash := hash.Hash(blob.Hash())
-	return placement.NewOrder(blobHash, m.Homes(blob), candidates), nil
+	return placement.NewOrder(blobHash, m.Homes(blob), candidates)
 }
 
 // CheckMap returns an error while the map is empty.

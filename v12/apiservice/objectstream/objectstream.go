@@ -18,7 +18,7 @@ import (
 // the errors of its methods as they are.
 type Client struct {
 	*peer.Client
-	UsesReserve bool // its uploads may use the space that data services keep free
+	reserve Reserve // what its uploads may use
 }
 
 // NewClient returns a client with its own connection pool. If tlsConfig is nil, it uses plain HTTP.

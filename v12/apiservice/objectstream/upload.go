@@ -35,8 +35,8 @@ func (c *Client) Begin(ctx context.Context, address, name string, size int64) (*
 		return nil, err
 	}
 	request.Header.Set("Size", strconv.FormatInt(size, 10))
-	if c.UsesReserve {
-		request.Header.Set("Reserve", "use")
+	if c.reserve != "" {
+		request.Header.Set("Reserve", string(c.reserve))
 	}
 
 	response, err := c.Do(request, peer.StallTimeout)

@@ -12,7 +12,8 @@ import (
 )
 
 // exchange is the RabbitMQ exchange that reaches all API services. Each message is an address, the
-// number of free bytes, an Identity and the disk's counter.
+// bytes that clients may still use, an Identity, the disk's counter, and the bytes that repairs may
+// still use.
 const exchange = "apiServers"
 
 // rollCall is the exchange on which an API service that has just connected asks for heartbeats.

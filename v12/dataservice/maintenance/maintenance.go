@@ -157,8 +157,8 @@ func (h *handler) receive(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	body := writeback.Reader(httpd.NewBody(w, r))
-	return h.store.PutIfAbsent(name, body, r.ContentLength)
+	body := h.store.WithinReserve(httpd.NewBody(w, r), store.HalfReserve)
+	return h.store.PutIfAbsent(name, writeback.Reader(body), r.ContentLength)
 }
 
 func notFound() error {

@@ -11,7 +11,7 @@ import (
 
 // PutLarge is like Put, but streams a shard of size bytes to the disk, and verifies it there.
 func (s *Store) PutLarge(name string, body io.Reader, size int64) (time.Duration, error) {
-	temp, err := s.Create(size)
+	temp, err := s.Create(size, NoReserve)
 	if err != nil {
 		return 0, err
 	}

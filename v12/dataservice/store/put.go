@@ -102,7 +102,7 @@ func (s *Store) writeFile(name string, content []byte, hasOldFile bool) error {
 		}
 	}
 
-	temp, err := s.Create(int64(len(content)))
+	temp, err := s.Create(int64(len(content)), NoReserve)
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (s *Store) PutIfAbsent(name string, body io.Reader, size int64) error {
 		return err
 	}
 
-	temp, err := s.Create(size)
+	temp, err := s.Create(size, HalfReserve)
 	if err != nil {
 		return err
 	}

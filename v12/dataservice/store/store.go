@@ -11,7 +11,6 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
-	"net/http"
 	"os"
 	"sync"
 	"time"
@@ -29,6 +28,9 @@ type Store struct {
 
 	// Retired makes the store refuse new files, like a full disk. Set it before the first request.
 	Retired bool
+
+	// Reserve is how many bytes clients must leave free: see Claim. Set it before the first request.
+	Reserve int64
 
 	dir    *files.Dir
 	counts metrics.Shards
@@ -123,21 +125,6 @@ func (s *Store) Open(name string) (*os.File, int64, error) {
 
 	s.counts.Read.Inc()
 	return file, size, nil
-}
-
-// Create starts a file that is invisible until Commit. It returns syscall.ENOSPC if the disk has no
-// space for size bytes.
-func (s *Store) Create(size int64) (*files.Temp, error) {
-	if s.Retired {
-		return nil, httpd.Errorf(http.StatusInsufficientStorage, "this data service is being retired: its WEIGHT is 0")
-	}
-	return s.dir.Create(size)
-}
-
-// CreateInReserve is like Create, but may use the space that Create leaves free on the disk. Shards
-// of the journal, the log from which lost metadata is rebuilt, need that space.
-func (s *Store) CreateInReserve(size int64) (*files.Temp, error) {
-	return s.dir.CreateInReserve(size)
 }
 
 // Commit durably stores temp as name and reports whether it is new. The caller must not use temp

@@ -45,7 +45,7 @@ func plant(t *testing.T, path, content string) {
 
 // tempWith returns a temporary file with this content.
 func tempWith(t *testing.T, s *Store, content string) *files.Temp {
-	temp, err := s.Create(-1) // the size is unknown
+	temp, err := s.Create(-1, NoReserve) // the size is unknown
 	require.NoError(t, err)
 
 	_, err = temp.Append(strings.NewReader(content))

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"gostore/chapter12/dataservice/store"
 	"gostore/chapter12/dataservice/writeback"
 	"gostore/chapter12/rs"
 	"gostore/common/httpd"
@@ -38,14 +39,25 @@ func (us *Uploads) post(w http.ResponseWriter, r *http.Request) error {
 		return httpd.Errorf(http.StatusBadRequest, "header Size: %.40q is not a number of bytes", sizeHeader)
 	}
 
-	usesReserve := r.Header.Get("Reserve") == "use"
-	id, err := us.begin(name, int64(size), usesReserve)
+	id, err := us.begin(name, int64(size), claimOf(r))
 	if err != nil {
 		return err
 	}
 
 	_, err = fmt.Fprintln(w, id)
 	return err
+}
+
+// claimOf returns how much of the disk's reserve an upload asks for.
+func claimOf(r *http.Request) store.Claim {
+	switch r.Header.Get("Reserve") {
+	case "use":
+		return store.WholeReserve
+	case "half":
+		return store.HalfReserve
+	default:
+		return store.NoReserve
+	}
 }
 
 // patch appends the body to an upload. If the body breaks off or is too long, patch drops the
@@ -56,7 +68,7 @@ func (us *Uploads) patch(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	body := httpd.NewBodyWithin(w, r, lifetime)
+	body := us.store.WithinReserve(httpd.NewBodyWithin(w, r, lifetime), upload.claim)
 	n, err := upload.file.Append(writeback.Reader(body))
 	if err != nil {
 		return errors.Join(err, upload.file.Drop())

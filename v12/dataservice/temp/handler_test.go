@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter12/dataservice/store"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/httpd"
@@ -38,7 +39,7 @@ func beginUpload(t *testing.T, size int64) testUpload {
 	uploads := newTestUploads(t, root)
 
 	name, _ := testShard()
-	id, err := uploads.begin(name, size, false)
+	id, err := uploads.begin(name, size, store.NoReserve)
 	require.NoError(t, err)
 	return testUpload{uploads: uploads, root: root, name: name, id: id}
 }

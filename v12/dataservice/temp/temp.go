@@ -45,6 +45,7 @@ type upload struct {
 	name     string
 	size     int64 // maximum number of bytes, as announced
 	written  int64 // bytes received
+	claim    store.Claim
 	file     *files.Temp
 	lastUsed time.Time
 }
@@ -55,25 +56,19 @@ func NewUploads(store *store.Store) *Uploads {
 }
 
 // begin starts an upload with an empty file.
-// With usesReserve, the file may take the space that other uploads must leave free on the disk.
-func (us *Uploads) begin(name string, size int64, usesReserve bool) (id string, err error) {
+func (us *Uploads) begin(name string, size int64, claim store.Claim) (id string, err error) {
 	// Until the upload has begun, its sender can still choose another data service.
 	if err := us.store.RefuseIfUnreadable(name); err != nil {
 		return "", err
 	}
 
-	create := us.store.Create
-	if usesReserve && !us.store.Retired {
-		create = us.store.CreateInReserve
-	}
-
-	file, err := create(size)
+	file, err := us.store.Create(size, claim)
 	if err != nil {
 		return "", err
 	}
 
 	id = uuid.NewString()
-	us.release(id, &upload{name: name, size: size, file: file})
+	us.release(id, &upload{name: name, size: size, claim: claim, file: file})
 	return id, nil
 }
 

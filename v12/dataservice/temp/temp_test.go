@@ -41,7 +41,7 @@ func (d *deadlineRecorder) SetReadDeadline(deadline time.Time) error {
 // service blocks the upload forever.
 func TestPatchWaitsLong(t *testing.T) {
 	uploads := newTestUploads(t, t.TempDir())
-	id, err := uploads.begin("name", 5, false)
+	id, err := uploads.begin("name", 5, store.NoReserve)
 	require.NoError(t, err)
 
 	w := &deadlineRecorder{ResponseWriter: httptest.NewRecorder()}

@@ -36,7 +36,7 @@ func (c *Collector) confirmJournaled(
 func (c *Collector) awaitJournal(ctx context.Context) (int64, error) {
 	epoch, err := c.syncJournal(ctx)
 	if peer.IsFull(err) {
-		return epoch, nil // even the disks' reserve is full, and only the collector can change that
+		return epoch, nil // the journal has used up its reserve, and only the collector can change that
 	}
 	if err != nil {
 		return 0, fmt.Errorf("nothing is removed while the journal is behind: %w", err)

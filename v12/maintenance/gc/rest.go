@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/space"
 	"gostore/chapter12/maintenance/task"
 )
 
@@ -14,12 +15,8 @@ import (
 // would find nothing, unless a blob has been given up since. So the collector skips it. Skipping
 // removes nothing, so a mistake here can only leave an orphan for a day.
 
-const (
-	// maxRest is the longest time between two walks.
-	maxRest = 24 * time.Hour
-	// minFreePercent is the free space below which a disk is short of space.
-	minFreePercent = 15
-)
+// maxRest is the longest time between two walks.
+const maxRest = 24 * time.Hour
 
 // lastWalk is what the collector stores about its last walk.
 type lastWalk struct {
@@ -108,8 +105,8 @@ func (c *Collector) mayBeShortOfSpace(ctx context.Context) bool {
 	})
 	for _, address := range addresses {
 		used, hasResponded := usedBytes[address]
-		free := c.freeBytes(address)
-		if !hasResponded || free < (free+used)/100*minFreePercent {
+		disk := space.Disk{Used: used, Free: c.freeBytes(address)}
+		if !hasResponded || disk.IsShort() {
 			return true
 		}
 	}

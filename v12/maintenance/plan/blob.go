@@ -11,7 +11,7 @@ import (
 type Service struct {
 	Address   string
 	Down      bool
-	Free      int64  // bytes; 0 if it is full or read-only
+	Free      int64  // bytes that repairs and moves may use; 0 if it is full or read-only
 	CanDelete bool   // false if it is read-only or has just started, or if removals are stopped
 	Retiring  bool   // it gets no shards, and should lose those that it has
 	Domain    string // failure domain: what may fail with it, such as its rack; "" is a domain of its own

@@ -84,7 +84,7 @@ func (o *observer) observe(ctx context.Context) (*clusterState, error) {
 	for _, address := range cluster.upOrExpected() {
 		cluster.addService(&plan.Service{
 			Address:   address,
-			Free:      o.dataServices.Free(address),
+			Free:      o.dataServices.FreeForRepairs(address),
 			CanDelete: canDelete[address] && report.RolledBack == "",
 		})
 	}

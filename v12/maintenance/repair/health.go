@@ -50,7 +50,6 @@ func newHealthBuilder(cluster *clusterState, began time.Time, maxQueued int) *he
 	for _, dataService := range cluster.services {
 		health.DataServices[dataService.Address] = status.DataService{
 			State:      "up",
-			Free:       dataService.Free,
 			StopSafety: metrics.StopSafety{CanStop: true, CanRemove: true},
 		}
 	}

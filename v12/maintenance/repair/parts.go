@@ -37,7 +37,7 @@ type Parts struct {
 // dataServices is implemented by members.Members.
 type dataServices interface {
 	Live() ([]string, error)
-	Free(address string) int64
+	FreeForRepairs(address string) int64
 	Last(address string) heartbeat.Beat
 	Waiting() []string
 	Map() *placement.Map

@@ -162,7 +162,7 @@ func (s *fakeStore) Live() ([]string, error) {
 	return []string{"0", "1", "2", "3", "4", "5", "6"}, err
 }
 
-func (s *fakeStore) Free(string) int64 { return 1 << 30 }
+func (s *fakeStore) FreeForRepairs(string) int64 { return 1 << 30 }
 
 func (s *fakeStore) Clock(_ context.Context, address string) (string, error) {
 	err := s.request("clock " + address)
@@ -362,7 +362,7 @@ func (s *fakeStore) Last(address string) heartbeat.Beat {
 
 	for _, member := range s.memberMap.Members() {
 		if member.Address == address {
-			return heartbeat.Beat{Change: member, Heard: time.Now(), Free: s.Free(address)}
+			return heartbeat.Beat{Change: member, Heard: time.Now(), Free: s.FreeForRepairs(address)}
 		}
 	}
 	return heartbeat.Beat{}

@@ -121,7 +121,7 @@ type DataService struct {
 	Usable  int    `json:"usable"` // percent of the weight
 	Shards  int64  `json:"shards"`
 	Orphans int64  `json:"orphans"` // of these shards
-	Free    int64  `json:"free"`    // bytes
+	Free    int64  `json:"free"`    // bytes that clients may still use
 	Used    int64  `json:"used"`    // bytes, of the whole file system
 	metrics.StopSafety
 

@@ -90,7 +90,7 @@ func newStore() *store {
 func (s *store) disk(n int) *disk { return s.disks[addressOf(n)] }
 
 func (s *store) Live() ([]string, error)                         { return slices.Sorted(maps.Keys(s.disks)), nil }
-func (s *store) Free(address string) int64                       { return s.disks[address].Free }
+func (s *store) FreeForRepairs(address string) int64             { return s.disks[address].Free }
 func (s *store) Map() *placement.Map                             { return s.memberMap }
 func (s *store) Refresh(context.Context) error                   { return nil }
 func (s *store) MayRemove(context.Context, string, string) error { return nil }
