@@ -41,6 +41,8 @@ x-disk: &disk
   <<: *broker
   STORE_ROOT: /disk/store
   STORE_ROOT_MUST_EXIST: "1" # it is missing if the disk is not mounted
+  # Clients must leave 8 GiB, and repairs 4 GiB. That is above the watermarks of OpenSearch, so deleting still works.
+  DISK_RESERVE: ${DISK_RESERVE:-8589934592}
 
 x-accounts: &accounts
   <<: *servers
@@ -133,9 +135,9 @@ services:
     environment:
       discovery.type: single-node
       # By default it creates no index on a disk that is 90 % full, however large the disk is.
-      cluster.routing.allocation.disk.watermark.low: 3gb
-      cluster.routing.allocation.disk.watermark.high: 2gb
-      cluster.routing.allocation.disk.watermark.flood_stage: 1gb
+      cluster.routing.allocation.disk.watermark.low: ${WATERMARK_LOW:-3gb}
+      cluster.routing.allocation.disk.watermark.high: ${WATERMARK_HIGH:-2gb}
+      cluster.routing.allocation.disk.watermark.flood_stage: ${WATERMARK_FLOOD:-1gb}
       DISABLE_INSTALL_DEMO_CONFIG: "true"
       DISABLE_SECURITY_PLUGIN: "true"
       OPENSEARCH_JAVA_OPTS: ${OPENSEARCH_JAVA_OPTS:--Xms1g -Xmx1g}

@@ -13,6 +13,8 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -38,6 +40,8 @@ func TestCompose(t *testing.T) {
 		{"OnlySignedRequests", onlySignedRequests},
 		{"PrivateNetwork", privateNetwork},
 		{"OtherContainer", otherContainer},
+		{"Reserve", reserveIsAboveWatermarks},
+		{"FloodStage", floodStage},
 		{"OwnDisk", ownDisk},
 		{"TwoDisksDown", twoDisksDown},
 		{"Crash", crash},
@@ -118,6 +122,50 @@ func otherContainer(t *testing.T, p *project) {
 	out, err := docker("run", "--rm", "--network", p.name+"_default", "--entrypoint=bash", imageWithBash, "-c", script)
 	require.NoError(t, err)
 	require.Contains(t, out, "AccessDenied")
+}
+
+// reserveIsAboveWatermarks checks that neither clients nor repairs can fill the disk until OpenSearch stops.
+func reserveIsAboveWatermarks(t *testing.T, p *project) {
+	numberIn := func(service, pattern string) int64 {
+		env := inspect(t, p.run(t, "ps", "-q", service), "{{.Config.Env}}")
+		match := regexp.MustCompile(pattern).FindStringSubmatch(env)
+		require.NotNil(t, match, "%s lacks %s", service, pattern)
+
+		number, err := strconv.ParseInt(match[1], 10, 64)
+		require.NoError(t, err)
+		return number
+	}
+
+	low := numberIn("opensearch", `watermark\.low=(\d+)gb`) << 30
+	for i := 1; i <= 6; i++ {
+		require.Greater(t, numberIn("data-"+strconv.Itoa(i), `DISK_RESERVE=(\d+)`)/2, low)
+	}
+}
+
+// floodStage raises the watermarks until the disk counts as full, and follows the page.
+func floodStage(t *testing.T, p *project) {
+	restartWith := func(low, high, flood string) {
+		t.Setenv("WATERMARK_LOW", low)
+		t.Setenv("WATERMARK_HIGH", high)
+		t.Setenv("WATERMARK_FLOOD", flood)
+		p.run(t, "up", "-d", "opensearch")
+	}
+	remove := func() error { return p.s3.RemoveObject(t.Context(), "backup", "cat", minio.RemoveObjectOptions{}) }
+
+	restartWith("3pb", "2pb", "1pb")
+	eventually(t, func(t *assert.CollectT) {
+		_, err := p.try("run", "--rm", "admin", "status")
+		require.ErrorContains(t, err, "flood-stage")
+		require.ErrorContains(t, err, "warning: Elasticsearch nodes have used")
+	})
+	require.Error(t, remove())
+
+	restartWith("200mb", "150mb", "100mb")
+	eventually(t, func(t *assert.CollectT) { require.NoError(t, remove()) })
+
+	restartWith("", "", "")
+	p.awaitJournal(t)
+	p.run(t, "up", "--wait")
 }
 
 // ownDisk replaces a volume by a directory of the host, which is an empty mount point at first.

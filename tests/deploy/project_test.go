@@ -46,7 +46,7 @@ func newProject(t *testing.T) *project {
 		name:          "gostore-" + strings.ToLower(rand.Text()[:8]),
 		envFile:       filepath.Join(t.TempDir(), ".env"),
 		override:      filepath.Join(t.TempDir(), "compose.override.yaml"),
-		disk:          t.TempDir(),
+		disk:          newDisk(t),
 		s3Address:     addresses[0],
 		nativeAddress: addresses[1],
 		stored:        map[string][]byte{},
@@ -73,6 +73,16 @@ func newProject(t *testing.T) *project {
 	return p
 }
 
+// newDisk returns an empty directory. TMPDIR may be in memory, and smaller than the reserve.
+func newDisk(t *testing.T) string {
+	dir, err := os.MkdirTemp("/var/tmp", "gostore-disk-")
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
+
+	require.NoError(t, os.Chmod(dir, 0o755)) // for the containers' user
+	return dir
+}
+
 func requireCompose(t *testing.T) {
 	if os.Getenv("STACK") != "docker" {
 		t.Skip("it runs the real servers in containers: only with STACK=docker")
@@ -95,7 +105,7 @@ func unsetSettings(t *testing.T) {
 		prefix, _, _ := strings.Cut(name, "_")
 
 		switch prefix {
-		case "S3", "NATIVE", "DISK", "ACCOUNTS", "ALLOWED":
+		case "S3", "NATIVE", "DISK", "ACCOUNTS", "ALLOWED", "WATERMARK":
 			t.Setenv(name, "") // restores it after the test
 			require.NoError(t, os.Unsetenv(name))
 		}
