@@ -27,7 +27,7 @@ const (
 )
 
 // TestManual types the manual's commands on a machine with the real systemd, and reads all objects after each task.
-// TestSplit and TestRestore have the tasks that need the real Elasticsearch.
+// TestSplit, TestRestore and TestFullDisk have the tasks that need the real Elasticsearch.
 func TestManual(t *testing.T) {
 	ci.Only(t)
 	skipOnDocker(t)

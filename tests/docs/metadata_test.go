@@ -218,6 +218,13 @@ func onRealServers(t *testing.T, chapters []string, test func(t *testing.T, s *s
 }
 
 func startStore(t *testing.T, chapter string, servers stack.Servers) *store {
+	return startStoreWith(t, chapter, servers, func(*cluster.Config, *cluster.Ports) {})
+}
+
+// startStoreWith is like startStore, but lets change modify the configuration and take more ports.
+func startStoreWith(
+	t *testing.T, chapter string, servers stack.Servers, change func(*cluster.Config, *cluster.Ports),
+) *store {
 	ports, err := cluster.ReservePorts()
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, ports.Release()) })
@@ -230,6 +237,7 @@ func startStore(t *testing.T, chapter string, servers stack.Servers) *store {
 	if cluster.HasMaintenance(dir) {
 		cfg.Maintenance = addresses[8]
 	}
+	change(&cfg, ports)
 	c, err := cluster.Start(t.Context(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() {
