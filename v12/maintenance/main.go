@@ -34,6 +34,7 @@ import (
 	"gostore/chapter12/maintenance/repair"
 	"gostore/chapter12/maintenance/rollback"
 	"gostore/chapter12/maintenance/servers"
+	"gostore/chapter12/maintenance/space"
 	"gostore/chapter12/maintenance/standby"
 	"gostore/chapter12/maintenance/startup"
 	"gostore/chapter12/maintenance/status"
@@ -129,6 +130,7 @@ type program struct {
 	repairer     *repair.Repairer
 	scrubber     *repair.Scrubber
 	prober       *servers.Prober
+	space        *space.Watcher
 	restarts     *inventory.Restarts
 	quotas       *usage.Worker
 	certificates *expiry.Monitor
@@ -236,7 +238,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	repairer := repair.New(cfg.repair, repair.Parts{
 		DataServices: dataServices,
 		DataClient:   dataClient,
-		ShardClient:  shardClient,
+		ShardClient:  shardClient.WithReserve(objectstream.HalfReserve),
 		APIServices:  vitals.NewMonitor(broker),
 		References:   metadata.References(),
 		Metadata:     metadata,
@@ -271,6 +273,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		repairer:     repairer,
 		scrubber:     repair.NewScrubber(cfg.scrub, repairer),
 		prober:       &servers.Prober{Metadata: metadata, Broker: broker, Address: cfg.advertised},
+		space:        &space.Watcher{DataServices: dataServices, Used: dataClient.Used, IndexDisks: metadata.Disks},
 		restarts:     inventory.NewRestarts(dataServices.Live, dataClient),
 		quotas:       usage.NewWorker(metadata, cfg.gc.OrphanAge, log),
 		certificates: certificates,
@@ -348,6 +351,7 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	workers.Go(p.commands.Pausable(p.collector.Run))
 	workers.Go(p.commands.Pausable(p.scrubber.Run))
 	workers.Go(p.prober.Run)
+	workers.Go(p.space.Run)
 	workers.Go(p.restarts.Run)
 	workers.Go(p.counter.Run)
 	workers.Go(p.journal.Run)
