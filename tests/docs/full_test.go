@@ -34,8 +34,8 @@ const (
 // fullTimeout allows for Elasticsearch, which looks at its disk every 30 s.
 const fullTimeout = 3 * time.Minute
 
-// TestFullDisk keeps the shards and the real Elasticsearch on one small file system, which rclone fills. With a reserve,
-// the store must recover by itself after a deletion. Without one, the manual must get it out of the flood stage.
+// TestFullDisk keeps the shards and the real Elasticsearch on one small file system, which rclone fills. With a
+// reserve, the store must recover by itself after a deletion. Without one, the manual must end the flood stage.
 func TestFullDisk(t *testing.T) {
 	if stack.Way(os.Getenv("STACK")) != stack.Docker {
 		t.Skip("it needs an Elasticsearch of its own, with watermarks: only with STACK=docker")
@@ -147,7 +147,8 @@ func (s *sharedDisk) setWatermarks(t *testing.T) {
 		"3gb", fmt.Sprint(lowWatermark, "b"),
 		"2gb", fmt.Sprint((lowWatermark+floodStage)/2, "b"),
 		"1gb", fmt.Sprint(floodStage, "b"),
-		`"persistent":{`, `"persistent":{"cluster.routing.allocation.disk.threshold_enabled":true,`, // our image has false
+		// Our image turns the watermarks off.
+		`"persistent":{`, `"persistent":{"cluster.routing.allocation.disk.threshold_enabled":true,`,
 	).Replace(step.Command)
 	s.run(t, []console.Step{step})
 }

@@ -178,7 +178,8 @@ func describesCluster(t *testing.T, e *elasticsearch) {
 		require.Regexp(t, `"data":\[{[^}]*"`+field+`_in_bytes":[1-9]`, disks)
 	}
 
-	_, settings := e.send(t, `GET /_cluster/settings?include_defaults=true&flat_settings=true&filter_path=*.cluster*disk*`)
+	_, settings := e.send(t, `GET /_cluster/settings?include_defaults=true&flat_settings=true`+
+		`&filter_path=*.cluster*disk*`)
 	require.Regexp(t, `"cluster.routing.allocation.disk.threshold_enabled":"(true|false)"`, settings)
 }
 
