@@ -24,7 +24,7 @@ func TestEmptyBodyNeedsReauthorization(t *testing.T) {
 	require.NoError(t, err)
 
 	// The service has no Objects, so an attempt to store the body panics.
-	store := func() { _, err = service.storeBody(r, version, body, nil) }
+	store := func() { _, err = service.storeBody(t.Context(), r, version, body, nil) }
 	require.NotPanics(t, store, "the body is stored although the request is not authorized")
 	require.ErrorIs(t, err, es.ErrUnreachable)
 }
