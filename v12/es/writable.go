@@ -33,6 +33,14 @@ func (c *Client) probeNextVersion(ctx context.Context, name string) error {
 		return err
 	}
 
+	// The first version of a name needs no other shard, but Latest reads several IDs.
+	if !c.highestNumbers.Contains(name) {
+		_, err := c.VersionOrTombstone(ctx, name, 1)
+		if errors.Is(err, ErrNotFound) {
+			return c.probeWrite(ctx, c.index, versionID(name, 1))
+		}
+	}
+
 	latest, err := c.Latest(ctx, name)
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return err

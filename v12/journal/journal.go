@@ -155,6 +155,7 @@ type segment struct {
 	changes   []es.Change
 	bytes     int  // of the changes that were read from the index
 	hasCopies bool // some of them belong to a checkpoint
+	hasAllNew bool // no changes are left for the next segment
 }
 
 // all returns a new slice with the segments that a recovery needs, including s.

@@ -129,6 +129,7 @@ func (s *segment) fill(ctx context.Context, from source, settled []int64, mayCop
 	if err != nil {
 		return false, err
 	}
+	s.hasAllNew = hasAllNew
 
 	if hasAllNew && hasAllOld {
 		// The checkpoint ends with s, and replaces the segments before its first one.

@@ -25,8 +25,8 @@ func (s *segment) reserve() objectstream.Reserve {
 }
 
 // roundWithinReserve runs a round. If the disks refuse its segment, it tries again with the changes
-// alone. It still returns the refusal if the journal has no checkpoint, so that the collector does
-// not wait for one.
+// alone. Once it has all of them, it still returns the refusal if the journal has no checkpoint, so
+// that the collector does not wait for one.
 func (w *Writer) roundWithinReserve(ctx context.Context) error {
 	const onlyChanges = true
 
@@ -38,7 +38,7 @@ func (w *Writer) roundWithinReserve(ctx context.Context) error {
 	if err := w.round(ctx, onlyChanges); err != nil {
 		return err
 	}
-	if !w.hasCheckpoint {
+	if w.lacksOnlyCheckpoint {
 		return fmt.Errorf("a checkpoint needs space: %w", firstErr)
 	}
 	return nil

@@ -39,10 +39,11 @@ type Writer struct {
 	// Adopt raises the counter of a recovered index so far that every other index is outdated.
 	Adopt func(context.Context) error
 
-	writing       sync.Mutex // held during a round
-	unnamed       es.Blob    // a segment that was stored, but that no document refers to
-	failedReads   int        // rounds that could not read the newest segment
-	hasCheckpoint bool       // as far as the last round knows
+	writing     sync.Mutex // held during a round
+	unnamed     es.Blob    // a segment that was stored, but that no document refers to
+	failedReads int        // rounds that could not read the newest segment
+
+	lacksOnlyCheckpoint bool // the last round has read all changes, but the journal has no checkpoint
 
 	mu       sync.Mutex
 	status   Status
@@ -76,7 +77,7 @@ func (w *Writer) round(ctx context.Context, onlyChanges bool) error {
 	if err != nil {
 		return err
 	}
-	w.hasCheckpoint = next.Checkpoint > 0
+	w.lacksOnlyCheckpoint = next.hasAllNew && next.Checkpoint == 0
 
 	if !hasChanges && !isForked {
 		// The newest segment is still up to date.
