@@ -111,6 +111,7 @@ func fullState(name string) Maintenance {
 	return Maintenance{
 		RolledBack:    true,
 		Checks:        map[string]int64{"scan": 1}, // exported even before the first count
+		Quotas:        map[string]Quota{"photos": {Limit: 2, Used: 1}},
 		Journaled:     new(time.Time),
 		Counted:       time.Now(),
 		MayFail:       -1,
