@@ -129,7 +129,6 @@ func (s *segment) fill(ctx context.Context, from source, settled []int64, mayCop
 	if err != nil {
 		return false, err
 	}
-	s.hasAllNew = hasAllNew
 
 	if hasAllNew && hasAllOld {
 		// The checkpoint ends with s, and replaces the segments before its first one.
@@ -141,6 +140,7 @@ func (s *segment) fill(ctx context.Context, from source, settled []int64, mayCop
 		s.Complete = s.Time
 	}
 
+	s.hasAllNew = hasAllNew
 	hasChanges := beginsFirst || isCopying || slices.ContainsFunc(s.changes, needsSegment)
 	return hasChanges, nil
 }
