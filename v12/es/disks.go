@@ -1,7 +1,6 @@
 package es
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -15,7 +14,7 @@ const (
 	disksPath = "/_nodes/stats/fs?timeout=2s&filter_path=nodes.*.name,nodes.*.roles,nodes.*.fs.data"
 
 	// The defaults include the settings in elasticsearch.yml.
-	diskSettingsPath = "/_cluster/settings?include_defaults=true&flat_settings=true&filter_path=*.cluster*disk*"
+	watermarksPath = "/_cluster/settings?include_defaults=true&flat_settings=true&filter_path=*.cluster*disk*"
 
 	thresholdSetting  = "cluster.routing.allocation.disk.threshold_enabled"
 	floodStageSetting = "cluster.routing.allocation.disk.watermark.flood_stage"
@@ -29,13 +28,18 @@ type Disk struct {
 	Free int64  // bytes until the flood stage, at which Elasticsearch refuses writes
 }
 
-// Disks returns the disks of the data nodes that respond, sorted by node.
-func (c *Client) Disks(ctx context.Context) ([]Disk, error) {
-	var settings diskSettings
-	if err := c.cluster.Get(ctx, diskSettingsPath, &settings); err != nil {
-		return nil, convertError("read the watermarks", err)
+// Watermarks returns the settings that say when a disk is full. Call it rarely: Elasticsearch works
+// out the defaults of all its settings for that.
+func (c *Client) Watermarks(ctx context.Context) (Watermarks, error) {
+	var watermarks Watermarks
+	if err := c.cluster.Get(ctx, watermarksPath, &watermarks); err != nil {
+		return Watermarks{}, convertError("read the watermarks", err)
 	}
+	return watermarks, nil
+}
 
+// Disks returns the disks of the data nodes that respond, sorted by node.
+func (c *Client) Disks(ctx context.Context, watermarks Watermarks) ([]Disk, error) {
 	var stats struct{ Nodes map[string]nodeStats }
 	if err := c.cluster.Get(ctx, disksPath, &stats); err != nil {
 		return nil, convertError("measure the disks", err)
@@ -48,7 +52,7 @@ func (c *Client) Disks(ctx context.Context) ([]Disk, error) {
 		}
 
 		for _, fs := range node.FS.Data {
-			kept, err := settings.keptFree(fs.Total)
+			kept, err := watermarks.keptFree(fs.Total)
 			if err != nil {
 				return nil, err
 			}
@@ -79,40 +83,47 @@ func isDataRole(role string) bool {
 	return strings.HasPrefix(role, "data") && role != "data_frozen"
 }
 
-// diskSettings is the response to diskSettingsPath.
-type diskSettings struct {
+// Watermarks are the cluster's settings for its disks. The first layer that has a setting wins.
+type Watermarks struct {
 	Transient, Persistent, Defaults map[string]any
 }
 
 // changed returns a setting that was made through the API, or "".
-func (s diskSettings) changed(name string) string {
-	transient, _ := s.Transient[name].(string)
-	persistent, _ := s.Persistent[name].(string)
-	return cmp.Or(transient, persistent)
+func (w Watermarks) changed(name string) string {
+	if value, ok := w.Transient[name].(string); ok {
+		return value
+	}
+
+	value, _ := w.Persistent[name].(string)
+	return value
 }
 
 // get returns the setting that is in effect, or "".
-func (s diskSettings) get(name string) string {
-	fallback, _ := s.Defaults[name].(string)
-	return cmp.Or(s.changed(name), fallback)
+func (w Watermarks) get(name string) string {
+	if value := w.changed(name); value != "" {
+		return value
+	}
+
+	value, _ := w.Defaults[name].(string)
+	return value
 }
 
 // keptFree returns how many bytes are still free at the flood stage, on a disk of total bytes.
-func (s diskSettings) keptFree(total int64) (int64, error) {
-	if s.get(thresholdSetting) == "false" {
+func (w Watermarks) keptFree(total int64) (int64, error) {
+	if w.get(thresholdSetting) == "false" {
 		return 0, nil
 	}
 
-	watermark := s.get(floodStageSetting)
+	watermark := w.get(floodStageSetting)
 	usedShare, isShare := parseShare(watermark)
 	if !isShare {
 		return parseBytes(watermark)
 	}
 	kept := int64(math.Round(float64(total) * (1 - usedShare)))
 
-	headroom := s.get(headroomSetting)
-	if s.changed(floodStageSetting) != "" {
-		headroom = s.changed(headroomSetting) // its default applies only to the default watermark
+	headroom := w.get(headroomSetting)
+	if w.changed(floodStageSetting) != "" {
+		headroom = w.changed(headroomSetting) // its default applies only to the default watermark
 	}
 	if headroom == "" || headroom == "-1" {
 		return kept, nil

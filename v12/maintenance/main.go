@@ -273,7 +273,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		repairer:     repairer,
 		scrubber:     repair.NewScrubber(cfg.scrub, repairer),
 		prober:       &servers.Prober{Metadata: metadata, Broker: broker, Address: cfg.advertised},
-		space:        &space.Watcher{DataServices: dataServices, Used: dataClient.Used, IndexDisks: metadata.Disks},
+		space:        &space.Watcher{DataServices: dataServices, Used: dataClient.Used, Metadata: metadata},
 		restarts:     inventory.NewRestarts(dataServices.Live, dataClient),
 		quotas:       usage.NewWorker(metadata, cfg.gc.OrphanAge, log),
 		certificates: certificates,

@@ -17,14 +17,20 @@ import (
 const (
 	interval = 5 * time.Second
 	timeout  = 6 * time.Second
+
+	watermarksAge = time.Minute // they rarely change, and reading them is expensive
 )
 
 // Watcher measures the disks regularly. A count of the shards does that too, but may be an hour
-// old. Set all exported fields. It is safe for concurrent use.
+// old. Set all exported fields. Warnings may be called while Run runs.
 type Watcher struct {
 	DataServices dataServices
 	Used         func(ctx context.Context, address string) (int64, error) // asks a data service
-	IndexDisks   func(ctx context.Context) ([]es.Disk, error)
+	Metadata     *es.Client
+
+	// Only Run uses these two.
+	watermarks     es.Watermarks
+	watermarksRead time.Time
 
 	mu       sync.Mutex
 	warnings []string
@@ -90,7 +96,7 @@ func (w *Watcher) checkElasticsearch(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	indexDisks, err := w.IndexDisks(ctx)
+	indexDisks, err := w.measureElasticsearch(ctx)
 	if err != nil {
 		return []string{fmt.Sprintf("the usable space of Elasticsearch is unknown: %v", err)}
 	}
@@ -103,6 +109,24 @@ func (w *Watcher) checkElasticsearch(ctx context.Context) []string {
 		}
 	}
 	return warnOf("Elasticsearch nodes", short, "When Elasticsearch is full")
+}
+
+// measureElasticsearch returns the disks of Elasticsearch.
+func (w *Watcher) measureElasticsearch(ctx context.Context) ([]es.Disk, error) {
+	if time.Since(w.watermarksRead) > watermarksAge {
+		watermarks, err := w.Metadata.Watermarks(ctx)
+		if err != nil {
+			return nil, err
+		}
+		w.watermarks = watermarks
+		w.watermarksRead = time.Now()
+	}
+
+	disks, err := w.Metadata.Disks(ctx, w.watermarks)
+	if err != nil {
+		w.watermarksRead = time.Time{} // Elasticsearch may come back with other settings
+	}
+	return disks, err
 }
 
 // warnOf returns one warning for all disks of a kind that are short of space, or none.
