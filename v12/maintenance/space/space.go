@@ -1,7 +1,8 @@
 // Package space warns before the disks of the data services or of Elasticsearch are full.
 package space
 
-// ShortPercent is the share of its usable space from which a disk is short of space.
+// ShortPercent is the share of its usable space from which a disk is short of space. The same
+// goes for a bucket and its quota.
 const ShortPercent = 85
 
 // Disk is the usable space of a disk, in bytes. It leaves out what the store's clients cannot fill:

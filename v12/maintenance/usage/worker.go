@@ -13,17 +13,14 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/space"
 	"gostore/chapter12/maintenance/task"
 	"gostore/chapter12/quota"
 	"gostore/common/metrics"
 )
 
-const (
-	// maxPause is the pause between two counts, unless passes follow each other faster.
-	maxPause = 10 * time.Second
-	// warnPercent is the share of its quota from which a bucket gets a warning.
-	warnPercent = 85
-)
+// maxPause is the pause between two counts, unless passes follow each other faster.
+const maxPause = 10 * time.Second
 
 // Worker counts the buckets with a quota again and again, and publishes the counts. Its Latest and
 // Warnings may be called while it runs.
@@ -69,40 +66,48 @@ func (w *Worker) Run(ctx context.Context) {
 
 // RunOnce counts the buckets with a quota, if there are any.
 func (w *Worker) RunOnce(ctx context.Context) error {
-	limits, err := quota.LoadLimits(ctx, w.metadata)
-	if err != nil {
-		return err
-	}
+	var count quota.Count
 
-	w.mu.Lock()
-	w.limits = limits
-	w.mu.Unlock()
+	// "gostore-admin quota set" publishes a count of its bucket, which ours must not replace. So count
+	// again if a bucket has got a quota meanwhile.
+	for {
+		limits, err := w.loadLimits(ctx)
+		if err != nil {
+			return err
+		}
+		if len(limits) == 0 {
+			w.remember(quota.Count{Began: time.Now()})
+			return nil
+		}
+		if count.Covers(limits) {
+			break
+		}
 
-	if len(limits) == 0 {
-		w.remember(quota.Count{Began: time.Now()})
-		return nil
-	}
-
-	count, err := w.counter.Count(ctx, limits)
-	if err != nil {
-		return err
-	}
-
-	// "gostore-admin quota set" publishes a count of its bucket, which ours must not replace.
-	current, err := quota.LoadLimits(ctx, w.metadata)
-	if err != nil {
-		return err
-	}
-	if !count.Covers(current) {
-		return w.RunOnce(ctx)
+		count, err = w.counter.Count(ctx, limits)
+		if err != nil {
+			return err
+		}
 	}
 
 	if err := count.Publish(ctx, w.metadata); err != nil {
 		return err
 	}
-
 	w.remember(count)
 	return nil
+}
+
+// loadLimits returns the quotas, and keeps them for the report.
+func (w *Worker) loadLimits(ctx context.Context) (quota.Limits, error) {
+	limits, err := quota.LoadLimits(ctx, w.metadata)
+	if err != nil {
+		return nil, err
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.limits = limits
+	return limits, nil
 }
 
 func (w *Worker) remember(count quota.Count) {
@@ -134,7 +139,7 @@ func (w *Worker) Warnings() []string {
 	quotas := w.Latest()
 	for _, bucket := range slices.Sorted(maps.Keys(quotas)) {
 		use := quotas[bucket]
-		if use.Percent() < warnPercent {
+		if use.Percent() < space.ShortPercent {
 			continue
 		}
 
