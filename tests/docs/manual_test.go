@@ -54,6 +54,7 @@ func TestManual(t *testing.T) {
 	m.task(t, "Change the sealing key", 0, 1, 2, 3)
 	m.loseSealingKey(t)
 	m.task(t, "Renew a certificate", 0)
+	m.damageQuotas(t)
 	m.task(t, "Quotas", 0)
 
 	m.recover(t)
@@ -121,6 +122,14 @@ func (m *machine) rotate(t *testing.T) {
 func (m *machine) loseSealingKey(t *testing.T) {
 	m.sh(t, `sed -i "s/^ACCOUNTS_KEY=.*/ACCOUNTS_KEY=$(openssl rand -hex 32)/" /etc/gostore/store.env`)
 	m.task(t, "The sealing key is lost", 0)
+}
+
+// damageQuotas writes a list of quotas that cannot be read, and follows the manual.
+func (m *machine) damageQuotas(t *testing.T) {
+	m.sh(t, `. /etc/gostore/store.env
+		curl -fsS -o /dev/null -X PUT "$ES_SERVER/metadata/_doc/quotas" --json '{"limits":7}'
+		until gostore-admin status | grep -q 'document "quotas" is damaged'; do sleep 0.5; done`)
+	m.task(t, "A bucket reaches its quota", 0)
 }
 
 // recover waits for the journal, deletes all indices, and follows the manual.
