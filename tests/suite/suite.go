@@ -115,6 +115,12 @@ func (b *build) runAllButAlone(t *testing.T, list []Test) {
 		shared()
 		exclusive(fewLanes)
 		withOwnServers()
+	case b.onReal && journaling().has(b.chapter):
+		// A pass of the collector is a long chain of requests to Elasticsearch. Beside the shared
+		// tests, each of them would wait for the processors.
+		shared()
+		exclusive(fewLanes)
+		withOwnServers()
 	case b.onReal:
 		// A real Elasticsearch creates one index at a time, and stalls if many stores start at
 		// once. While another one boots, it takes all processors, and delays the broker of the
@@ -191,15 +197,8 @@ func (b *build) runShared(t *testing.T, tests []Test) {
 	store := b.open(t)
 	t.Cleanup(func() { store.RequireNoTemp(t) })
 
-	// On the real servers these tests wait for the processors. With all lanes, a pass of chapter
-	// 12's collector in another store can take half a minute.
-	lanes := sharedLanes
-	if b.onReal && journaling().has(b.chapter) {
-		lanes = fewLanes
-	}
-
 	pending := queue(tests)
-	runLanes(lanes, func() {
+	runLanes(sharedLanes, func() {
 		for test := range pending {
 			t.Run(test.Name, func(t *testing.T) {
 				b.report.begin(t, test.Name)
