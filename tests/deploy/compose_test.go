@@ -165,7 +165,12 @@ func floodStage(t *testing.T, p *project) {
 
 	restartWith("", "", "")
 	p.awaitJournal(t)
-	p.run(t, "up", "--wait")
+
+	// A container stays unhealthy until its next check, and --wait does not wait for that.
+	eventually(t, func(t *assert.CollectT) {
+		_, err := p.try("up", "--wait")
+		require.NoError(t, err)
+	})
 }
 
 // ownDisk replaces a volume by a directory of the host, which is an empty mount point at first.
