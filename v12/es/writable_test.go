@@ -2,6 +2,7 @@ package es_test
 
 import (
 	"net/http"
+	"path"
 	"strings"
 	"testing"
 
@@ -38,4 +39,25 @@ func TestCheckWritable(t *testing.T) {
 			require.EqualValues(t, 1, addVersion(t, client, es.Metadata{Name: "new"}))
 		})
 	}
+}
+
+// TestProbeOfNewName acts as if the shard with one name were unavailable. A new name in another
+// shard can still be written then, so it must not be refused.
+func TestProbeOfNewName(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+	addVersion(t, client, es.Metadata{Name: "old"})
+
+	setFault(func(r *http.Request, _ string) (int, string) {
+		switch path.Base(r.URL.Path) {
+		case "_bulk", "_mget", "_search", "old_1", "old_2":
+			return http.StatusServiceUnavailable, "{}"
+		}
+		return 0, ""
+	})
+	require.Error(t, client.Create(t.Context(), es.Metadata{Name: "old", Version: 2}))
+
+	require.Error(t, client.CheckWritable(t.Context(), "old"))
+	require.NoError(t, client.CheckWritable(t.Context(), "new"))
+	require.EqualValues(t, 1, addVersion(t, client, es.Metadata{Name: "new"}))
 }
