@@ -104,7 +104,7 @@ type role int
 
 const (
 	createsIndex role = iota // it creates the index if the store is new, and checks it
-	checksIndex              // it only checks the index
+	checksIndex              // it only checks the index of the versions
 	trustsIndex              // it does neither
 )
 

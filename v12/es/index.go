@@ -95,7 +95,7 @@ func (c *Client) openIndex(ctx context.Context, name, fields string) (indexInfo,
 	_, openedBefore := c.openedIndices.Load(name)
 
 	indices, err := c.describeIndices(ctx, name)
-	if elastic.IsNotFound(err) && !openedBefore && c.role == createsIndex {
+	if elastic.IsNotFound(err) && !openedBefore && c.mayCreate(name) {
 		if err := c.createIndexIfNew(ctx, name, fields); err != nil {
 			return indexInfo{}, convertError("create the index "+name, err)
 		}
@@ -123,6 +123,16 @@ func (c *Client) openIndex(ctx context.Context, name, fields string) (indexInfo,
 		c.openedIndices.Store(name, true)
 	}
 	return info, nil
+}
+
+// mayCreate reports whether this client creates an index that has never existed. The operator's
+// command never creates a store. But it may need a document of maintenance before that has ever run,
+// and must not take the missing index for a lost one.
+func (c *Client) mayCreate(name string) bool {
+	if c.role == checksIndex {
+		return name == c.maintenanceIndex()
+	}
+	return c.role == createsIndex
 }
 
 // addMissingFields makes those fields searchable that the index of an earlier chapter lacks.

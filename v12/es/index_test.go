@@ -239,3 +239,24 @@ func TestAdminInNewStore(t *testing.T) {
 	require.NoError(t, admin.Ready(t.Context()))
 	require.Empty(t, log.String())
 }
+
+// TestAdminBeforeMaintenance uses a document of maintenance before that has ever run, as "quota set"
+// and "pause" may. That is no reason for a recovery. A missing store or a lost index is.
+func TestAdminBeforeMaintenance(t *testing.T) {
+	s := newServer(t)
+	write := func() error {
+		var log strings.Builder
+		admin := clientWithLog(t, es.Config{URL: s.url, Index: s.index, Admin: true}, &log)
+		return admin.MaintenanceDocument("pause").Overwrite(t.Context(), struct{}{})
+	}
+
+	require.ErrorIs(t, write(), es.ErrLost)
+	s.requireMissing(t, "/@-maintenance")
+
+	s.client(t)
+	require.NoError(t, write())
+
+	s.send(t, http.MethodDelete, "/@-maintenance", "")
+	require.ErrorIs(t, write(), es.ErrLost)
+	s.requireMissing(t, "/@-maintenance")
+}
