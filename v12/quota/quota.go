@@ -30,6 +30,9 @@ const (
 	MaxCountAge = time.Minute
 )
 
+// ErrDamaged means that the document with the limits cannot be decoded.
+var ErrDamaged = errors.New(`document "` + DocumentID + `" is damaged`)
+
 // Limits has the quotas in bytes, by the name of the bucket. The bucket need not exist.
 type Limits map[string]int64
 
@@ -45,7 +48,7 @@ type Document struct {
 	Limits Limits `json:"limits"`
 }
 
-// LoadLimits returns the quotas. The error wraps es.ErrDamaged if their document cannot be decoded.
+// LoadLimits returns the quotas. The error may wrap ErrDamaged.
 func LoadLimits(ctx context.Context, metadata *es.Client) (Limits, error) {
 	content, _, err := load(ctx, metadata.Document(DocumentID))
 	return content.Limits, err
@@ -84,7 +87,7 @@ func load(ctx context.Context, document *es.Document) (Document, unknown.Fields,
 
 	var content Document
 	if err := json.Unmarshal(source, &content); err != nil {
-		return Document{}, "", fmt.Errorf("document %q is %w: %w", DocumentID, es.ErrDamaged, err)
+		return Document{}, "", fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if content.Limits == nil {
 		content.Limits = Limits{}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"time"
-
-	"gostore/chapter12/es"
 )
 
 // PollInterval is the pause before an API service reads the limits and the count again.
@@ -22,7 +20,7 @@ func (l *Ledger) Watch(ctx context.Context, log *slog.Logger) {
 		if err == nil {
 			last = next
 		}
-		if errors.Is(err, es.ErrDamaged) && !errors.Is(lastErr, es.ErrDamaged) {
+		if errors.Is(err, ErrDamaged) && !errors.Is(lastErr, ErrDamaged) {
 			log.Error("cannot read the quotas, so the last known ones hold", "error", err)
 		}
 		lastErr = err
@@ -66,7 +64,7 @@ func (l *Ledger) update(ctx context.Context, last poll) (poll, error) {
 	next := poll{began: time.Now()}
 
 	limits, err := LoadLimits(ctx, l.metadata)
-	if errors.Is(err, es.ErrDamaged) && !l.knowsLimits() {
+	if errors.Is(err, ErrDamaged) && !l.knowsLimits() {
 		l.apply(Limits{}, Count{}, time.Time{}) // one damaged document must not stop all backups
 	}
 	if err != nil {

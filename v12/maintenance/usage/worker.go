@@ -159,7 +159,7 @@ func (w *Worker) describeProblem() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	if errors.Is(w.lastErr, es.ErrDamaged) {
+	if errors.Is(w.lastErr, quota.ErrDamaged) {
 		return fmt.Sprintf(`the quotas may not hold: %v: see "A bucket reaches its quota" in docs/operations.md`,
 			w.lastErr)
 	}
