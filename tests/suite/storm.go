@@ -27,8 +27,9 @@ const (
 	stormTime    = 5 * time.Minute
 	stormClients = 10
 
-	// stormUnchanged is more than twice the writes between two sweeps, so they follow the changes.
-	stormUnchanged = 30_000
+	// stormUnchanged is more than twice the writes between two sweeps, so they follow the changes. On a
+	// slow machine, every sweep of the storm may be cut short. Then that is all its writes, some 20,000.
+	stormUnchanged = 100_000
 )
 
 // storm lets clients store objects in every way, and delete most of them. Meanwhile processes are killed and frozen,
