@@ -111,6 +111,8 @@ func describeKind(undone journal.Undone) string {
 		journal.Accounts:  "changes of accounts, such as revocations",
 		journal.Buckets:   "the creation, settings or deletion of buckets",
 		journal.Rules:     "changes of the lifecycle rules of buckets",
+		journal.Locks:     "changes of the locks of versions",
+		journal.Releases:  "the end or the shortening of locks",
 		journal.Quotas:    "changes of the quotas of buckets",
 	}
 	if undone.Certain {

@@ -122,6 +122,7 @@ func (a *admin) root() *cobra.Command {
 	root.AddCommand(a.usageCommand())
 	root.AddCommand(a.quotaCommand())
 	root.AddCommand(a.accountCommand())
+	root.AddCommand(a.enableCommand())
 	root.AddCommand(a.recoverCommand())
 
 	// For an unknown shell or topic, cobra would print the help and succeed.

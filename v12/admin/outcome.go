@@ -151,6 +151,7 @@ func describeIndex(result *journal.Recovery) []string {
 	for _, name := range result.Buckets {
 		lines = append(lines, "kept bucket "+name)
 	}
+	lines = append(lines, describeLocks(result)...)
 
 	if result.OldIndex != "" {
 		lines = append(lines, "the old index is kept as "+result.OldIndex+
@@ -160,4 +161,28 @@ func describeIndex(result *journal.Recovery) []string {
 		lines = append(lines, fmt.Sprintf("changes replayed: %d, gaps filled: %d", result.Changes, result.Gaps))
 	}
 	return append(lines, "the store now uses index "+result.Index)
+}
+
+// describeLocks returns lines about the locks that a recovery has taken from the old index.
+func describeLocks(result *journal.Recovery) []string {
+	var lines []string
+	for _, name := range result.LockedBuckets {
+		lines = append(lines, "kept the object lock of bucket "+name)
+	}
+
+	for _, kept := range result.Locks {
+		var parts []string
+		if kept.Mode != "" {
+			parts = append(parts, kept.Mode+" until "+kept.Until)
+		}
+		if kept.LegalHold != "" {
+			parts = append(parts, "legal hold "+kept.LegalHold)
+		}
+		lines = append(lines, fmt.Sprintf("kept the stricter lock of %q, version %d: %s",
+			kept.Name, kept.Version, strings.Join(parts, ", ")))
+	}
+	if result.MoreLocks > 0 {
+		lines = append(lines, fmt.Sprintf("standard error lists %d more locks", result.MoreLocks))
+	}
+	return lines
 }

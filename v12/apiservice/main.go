@@ -60,6 +60,8 @@ type settings struct {
 	s3Domains []string
 	s3Buckets []string
 	accounts  accounts.Config
+
+	maxComplianceDays int64
 }
 
 func readSettings(env *service.Env) settings {
@@ -90,6 +92,9 @@ func readSettings(env *service.Env) settings {
 		env.Invalidf("S3_ADDRESS needs accounts: set ACCOUNTS_KEY, or S3_ROOT_KEY and S3_ROOT_SECRET")
 	}
 	cfg.s3Buckets = readBuckets(env, cfg.s3Address, cfg.accounts.Root)
+
+	const tenYears = 3653 // days
+	cfg.maxComplianceDays = env.Number("MAX_COMPLIANCE_DAYS", tenYears, 1, "how far ahead a COMPLIANCE lock may reach")
 
 	return cfg
 }
@@ -191,11 +196,15 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	repairer := erasure.NewRepairer(repairClient, locator, dataServices, stats.Repaired(), log)
 	repairer.OnFailure = reporter.AddSuspect
 
+	defaults := buckets.Defaults{Store: &buckets.Store{Metadata: esClient}, Now: clocks.AtMost}
 	leaseClient := leases.New(locator, dataServices.Live, dataClient, esClient)
 	leaseClient.CheckClock = clocks.Check
+	leaseClient.ApplyDefault = defaults.Apply
+
 	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer, reporter)
 	quotas := quota.NewLedger(esClient)
 	objectService := objects.New(blobs, esClient, leaseClient, quotas)
+	objectService.TimeReached = clocks.AtLeast
 	uploadService := uploads.New(blobs, esClient, leaseClient, uploads.Config{
 		MaxIdle:  cfg.uploadAge,
 		Now:      clocks.Steady.Now,
@@ -258,12 +267,16 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Metadata: esClient,
 		Leases:   leaseClient,
 		Quotas:   quotas,
+		Defaults: defaults,
 		Accounts: directory,
 		Domains:  cfg.s3Domains,
 		Admit:    indexGate.Admit,
 
 		HealthChecks: healthChecks,
 		ClockOffset:  clocks.OwnOffset,
+		TimeReached:  clocks.AtLeast,
+
+		MaxComplianceDays: cfg.maxComplianceDays,
 	}
 
 	isSigned := func(r *http.Request) bool { return budget.HasOwner(r.Context()) }

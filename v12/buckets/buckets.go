@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 	"gostore/common/hash"
 )
 
@@ -23,6 +24,10 @@ type Bucket struct {
 	Public     bool   // readable without an account
 	Policy     string `json:",omitempty"` // in JSON; makes parts of the bucket public
 	Tags       []Tag
+
+	// ObjectLock lets clients lock versions. It cannot be disabled, and keeps versioning enabled.
+	ObjectLock       bool         `json:",omitempty"`
+	DefaultRetention lock.Default `json:",omitzero"`
 
 	// Retagged is when the tags of an object in the bucket were first changed. While it is zero, a
 	// GET need not look for changed tags.
@@ -87,15 +92,20 @@ func (s *Store) Current(ctx context.Context, name string) (Bucket, error) {
 // Cached returns the settings of a bucket, which may be up to MaxAge old. A bucket that is not in
 // the cache is always looked up, so a new one is found at once.
 func (s *Store) Cached(ctx context.Context, name string) (Bucket, error) {
-	s.mu.Lock()
-	bucket := s.cache.buckets[name]
-	isFresh := time.Since(s.cachedAt) < MaxAge && s.cachedAt.After(s.changedAt)
-	s.mu.Unlock()
-
+	bucket, isFresh := s.lookUp(name)
 	if isFresh && bucket.Exists() {
 		return bucket, nil
 	}
 	return s.Current(ctx, name)
+}
+
+// lookUp returns a bucket from the cache, and whether the cache may still be used.
+func (s *Store) lookUp(name string) (bucket Bucket, isFresh bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	isFresh = time.Since(s.cachedAt) < MaxAge && s.cachedAt.After(s.changedAt)
+	return s.cache.buckets[name], isFresh
 }
 
 // read brings the cache up to date, and returns it.

@@ -48,7 +48,7 @@ func TestChangeChecksFormat(t *testing.T) {
 	require.NoError(t, err)
 	defer metadata.Close()
 
-	raise, err := http.NewRequest(http.MethodPut, cfg.URL+"/metadata/_mapping", strings.NewReader(`{"_meta":{"format":2}}`))
+	raise, err := http.NewRequest(http.MethodPut, cfg.URL+"/metadata/_mapping", strings.NewReader(`{"_meta":{"format":3}}`))
 	require.NoError(t, err)
 	raise.Header.Set("Content-Type", "application/json")
 	response, err := http.DefaultClient.Do(raise)

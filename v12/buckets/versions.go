@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 	"gostore/common/hash"
 )
 
-// Versions never change, but they can be removed. To hide or replace an object, the store adds a
-// version:
+// Only the lock of a version changes, but a version can be removed. To hide or replace an object, the
+// store adds a version:
 //
 //   - A version without content is a delete marker if it has MarkerHeader or no headers. Clients
 //     see it in lists of versions. Any other version without content "hides" the object: it
@@ -139,8 +140,8 @@ func IsNative(version es.Metadata) bool {
 	return version.Headers["Last-Modified"] == "" && !IsNull(version)
 }
 
-// Remove removes a version permanently.
-func (s *Store) Remove(ctx context.Context, version es.Metadata) error {
+// Remove removes a version permanently. The error is a 403 if its lock forbids the actor that.
+func (s *Store) Remove(ctx context.Context, version es.Metadata, actor lock.Actor) error {
 	// First remove the versions "null" that it has replaced, or one of them would reappear. One
 	// request for all would not do, because Elasticsearch may carry out only a part of it.
 	if IsNull(version) {
@@ -149,10 +150,15 @@ func (s *Store) Remove(ctx context.Context, version es.Metadata) error {
 		}
 	}
 
-	return s.Metadata.RemoveVersions(ctx, version)
+	refusals, err := s.Metadata.RemoveAs(ctx, actor, version)
+	if err != nil {
+		return err
+	}
+	return refusals.Of(version)
 }
 
-// RemoveOlder removes the older versions of the same name for which match returns true.
+// RemoveOlder removes the older versions of the same name for which match returns true, unless they
+// have a hold or a retention.
 func (s *Store) RemoveOlder(ctx context.Context, version es.Metadata, match func(es.Metadata) bool) error {
 	older := s.Metadata.Before(ctx, version.Name, version.Version)
 	return s.RemoveEach(ctx, older, match)

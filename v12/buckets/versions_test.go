@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 	"gostore/common/hash"
 	"gostore/tools/gate"
 )
@@ -209,7 +210,7 @@ func TestRemove(t *testing.T) {
 		name := test.history + "/cat"
 		versions := addHistory(t, store, name, test.history)
 
-		require.NoError(t, store.Remove(t.Context(), versions[test.number-1]))
+		require.NoError(t, store.Remove(t.Context(), versions[test.number-1], lock.Actor{}))
 		assert.Equal(t, test.want, listed(t, store, name, es.Position{}), name)
 	}
 }
@@ -226,7 +227,7 @@ func TestFailedRemoval(t *testing.T) {
 		return 0, ""
 	})
 
-	require.Error(t, store.Remove(t.Context(), versions[1]))
+	require.Error(t, store.Remove(t.Context(), versions[1], lock.Actor{}))
 	assert.Equal(t, "2*", listed(t, store, "cat", es.Position{}))
 }
 

@@ -78,8 +78,13 @@ func (w *Watcher) Latest() Comparison {
 // OwnOffset returns how far our clock is ahead, or 0 unless it is known to be wrong. That costs
 // a reading of the clock. Only if the latest comparison is outdated, it waits for a new one.
 func (w *Watcher) OwnOffset() Offset {
+	return w.current().ownOffset
+}
+
+// current returns the latest result, or a new one if that is outdated.
+func (w *Watcher) current() *result {
 	if latest := w.latest.Load(); w.isCurrent(latest) {
-		return latest.ownOffset
+		return latest
 	}
 
 	w.comparing.Lock()
@@ -88,7 +93,7 @@ func (w *Watcher) OwnOffset() Offset {
 	if !w.isCurrent(w.latest.Load()) { // another caller may have been faster
 		w.compare(context.Background()) // all callers share the result, so none may cancel it
 	}
-	return w.latest.Load().ownOffset
+	return w.latest.Load()
 }
 
 // isCurrent reports whether a result, which may be nil, still says what we can know.

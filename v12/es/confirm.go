@@ -32,7 +32,7 @@ func (c *Client) Confirm(ctx context.Context, name string, version Metadata) err
 		if stored.Removed { // perhaps since the caller has read it
 			return stored.Upload == version.Upload && stored.Added == version.Added
 		}
-		return reflect.DeepEqual(stored, version)
+		return stored.Is(version)
 	})
 }
 

@@ -51,9 +51,13 @@ func (c *Client) createIndexIfNew(ctx context.Context, name, fields string) erro
 		return nil
 	}
 
-	storeID := rand.Text()
+	meta := IndexMeta{Store: rand.Text()}
+	if name == c.index {
+		meta.Format = Format // a new store has no machines of earlier releases
+	}
+
 	const numShards = 1
-	return c.createIndex(ctx, name, fields, IndexMeta{Store: storeID}, numShards)
+	return c.createIndex(ctx, name, fields, meta, numShards)
 }
 
 // createIndex creates an index in which these fields are searchable, unless it exists.

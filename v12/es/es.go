@@ -4,8 +4,8 @@
 // Documents are created and never changed, so if two writers want the same version, one of them
 // fails and takes the next. Version 3 is only created after version 2, so there are no gaps.
 //
-// There is one exception: RemoveVersions replaces a version with a tombstone, which keeps its
-// number in use.
+// There are two exceptions. RemoveVersions replaces a version with a tombstone, which keeps its
+// number in use. And ChangeLock changes the lock in a version's headers, which forbids its removal.
 //
 // The methods are grouped by what they are for:
 //

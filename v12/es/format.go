@@ -12,12 +12,18 @@ import (
 	"gostore/chapter12/unknown"
 )
 
-// A later release raises the format of the index before it stores something that this release would
-// harm, such as a lock on a version. It may do that at any time. So a client checks the format
+// A release raises the format of the index before it stores something that earlier ones would harm,
+// such as a lock on a version. A later release may do that at any time. So a client checks the format
 // before each write, and thus after the reads that have led to that write.
 
-// Format is the format of the index and the journal that this release knows.
-const Format = 1
+// The formats of the index and the journal.
+const (
+	FirstFormat = 1
+	LockFormat  = 2 // versions and buckets may have locks
+
+	// Format is the highest that this release knows, and that of a new store.
+	Format = LockFormat
+)
 
 // ErrTooNew means that the index or the journal has a higher format. It carries an HTTP status.
 var ErrTooNew = unusableIndex("the store has the format of a later release: upgrade this machine")
@@ -29,6 +35,38 @@ func (c *Client) CheckFormat(ctx context.Context) error {
 		return nil
 	}
 	return convertError("show the index "+c.index, err)
+}
+
+// CurrentFormat returns the format that the index has now.
+func (c *Client) CurrentFormat(ctx context.Context) (int, error) {
+	indices, err := c.describeIndices(ctx, c.index)
+	if err != nil {
+		return 0, convertError("show the index "+c.index, err)
+	}
+
+	realName, err := onlyIndex(c.index, indices)
+	if err != nil {
+		return 0, err
+	}
+	return max(indices[realName].Mappings.Meta.Format, FirstFormat), nil
+}
+
+// RaiseFormat gives the index a format, unless it has that or a higher one.
+func (ix Indices) RaiseFormat(ctx context.Context, format int) error {
+	state, err := ix.State(ctx)
+	if err != nil {
+		return err
+	}
+	if state.Outdated {
+		return ErrOutdated
+	}
+	if state.Format >= format {
+		return nil
+	}
+
+	// Use the real name, so that an index which has replaced this one keeps its own label.
+	state.Format = format
+	return state.client.Indices().SetMeta(ctx, state.IndexMeta)
 }
 
 // admitRequest returns an error if a request is a write, and the format may be too high for it. The
@@ -105,12 +143,16 @@ func (m IndexMeta) MarshalJSON() ([]byte, error) {
 	return m.others.Marshal(plainMeta(m))
 }
 
-// AfterRecovery returns what the index notes after a recovery. It keeps the format and the unknown
-// fields of m, unless m belongs to another store.
-func (m IndexMeta) AfterRecovery(store string, epoch int64) IndexMeta {
+// AfterRecovery returns what the index notes after a recovery. It keeps the unknown fields of m, and
+// its format if that is higher than the journal's, unless m belongs to another store.
+func (m IndexMeta) AfterRecovery(store string, epoch int64, journalFormat int) IndexMeta {
 	recovered := IndexMeta{Store: store, Epoch: epoch}
 	if m.Store == store {
+		recovered.Format = m.Format
 		recovered.others = m.others
+	}
+	if journalFormat > FirstFormat {
+		recovered.Format = max(recovered.Format, journalFormat)
 	}
 	return recovered
 }

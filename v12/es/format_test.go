@@ -22,8 +22,8 @@ func TestLaterFormat(t *testing.T) {
 	client := s.client(t)
 
 	for _, meta := range []string{
-		`{"store":"s","format":2}`,
-		`{"store":"s","format":2,"outdated":true}`,
+		`{"store":"s","format":3}`,
+		`{"store":"s","format":3,"outdated":true}`,
 		`{"epoch":"of another type","format":1000}`,
 		`{"store":"s","format":"2"}`,
 		`{"store":"s","format":1.5}`,
@@ -52,7 +52,7 @@ func TestNoWriteAfterLaterFormat(t *testing.T) {
 	staging, err := indices.CreateStaging(ctx, es.IndexMeta{Store: "s"}, 1, "")
 	require.NoError(t, err)
 
-	s.setMeta(t, `{"store":"s","format":2}`)
+	s.setMeta(t, `{"store":"s","format":3}`)
 	before := s.send(t, http.MethodGet, "/@*", "")
 	stored := s.send(t, http.MethodGet, "/@/_doc/x_1", "")
 
@@ -82,7 +82,7 @@ func TestFormatAge(t *testing.T) {
 	client := clientWithLog(t, es.Config{URL: s.url, Index: s.index, FormatAge: time.Hour}, io.Discard)
 	document := client.Document("any")
 
-	s.setMeta(t, `{"store":"s","format":2}`)
+	s.setMeta(t, `{"store":"s","format":3}`)
 	require.NoError(t, document.Overwrite(t.Context(), struct{}{}), "the write has cost another request")
 
 	require.ErrorIs(t, client.Ready(t.Context()), es.ErrTooNew)

@@ -181,12 +181,13 @@ type State struct {
 // IndexMeta is what the store notes in the mapping of an index.
 type IndexMeta struct {
 	Store    string `json:"store"`              // the identity of the store
+	Format   int    `json:"format,omitempty"`   // 0 stands for FirstFormat
 	Epoch    int64  `json:"epoch,omitempty"`    // rises with every recovery of the index
 	Outdated bool   `json:"outdated,omitempty"` // a recovery has taken it out of service
 	Accepted bool   `json:"accepted,omitempty"` // the operator has chosen to keep an outdated index
 	Staging  bool   `json:"draft,omitempty"`    // a recovery is filling it
 
-	others unknown.Fields // "format", if the index has it, and the fields of later releases
+	others unknown.Fields // the fields of later releases
 }
 
 // State returns the state of the index, even if the index is outdated. The error wraps ErrLost if

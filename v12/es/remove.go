@@ -8,6 +8,7 @@ import (
 
 	"github.com/olivere/elastic/v7"
 
+	"gostore/chapter12/lock"
 	"gostore/common/httpd"
 )
 
@@ -54,14 +55,54 @@ func newTombstone(version Metadata, blobs []Blob) tombstone {
 	return doc
 }
 
-// RemoveVersions replaces versions with tombstones, permanently and in any order. After an error,
-// some of them may have been removed.
+// RemoveVersions is like RemoveAs for a caller that has no clock. It skips the versions with a hold
+// or a retention.
 func (c *Client) RemoveVersions(ctx context.Context, versions ...Metadata) error {
+	_, err := c.RemoveAs(ctx, lock.Actor{}, versions...)
+	return err
+}
+
+// Refusals says why some versions were not removed.
+type Refusals map[string]error
+
+// Of returns why a version was not removed, or nil. The error is a 403 if the version is locked.
+func (r Refusals) Of(version Metadata) error { return r[version.id()] }
+
+// RemoveAs replaces versions with tombstones, permanently and in any order. It skips those whose
+// current lock forbids the actor that. After an error, some versions may have been removed.
+func (c *Client) RemoveAs(ctx context.Context, actor lock.Actor, versions ...Metadata) (Refusals, error) {
 	release := c.limitListWrites(versions...)
 	defer release()
 
+	refusals := Refusals{}
+	err := repeatSwap(func() error {
+		clear(refusals)
+		return c.swapTombstones(ctx, actor, versions, refusals)
+	})
+	return refusals, err
+}
+
+// swapTombstones is one attempt of RemoveAs. It adds the versions that it skips to refusals.
+func (c *Client) swapTombstones(ctx context.Context, actor lock.Actor, versions []Metadata, refusals Refusals) error {
+	current, err := c.readLocks(ctx, versions)
+	if err != nil {
+		return err
+	}
+
 	bulk := c.es.Bulk().Index(c.index)
 	for _, version := range versions {
+		id := version.id()
+		request := elastic.NewBulkIndexRequest().Id(id)
+
+		if version.CanBeLocked() {
+			found := current[id]
+			if err := checkRemoval(found, version, actor); err != nil {
+				refusals[id] = err
+				continue
+			}
+			request.IfSeqNo(*found.SeqNo).IfPrimaryTerm(*found.PrimaryTerm)
+		}
+
 		// Stop only if Elasticsearch fails. A version without a valid list is removed anyway.
 		blobs, err := c.Blobs(ctx, version)
 		if httpd.IsUnavailable(err) && !errors.Is(err, ErrRemoved) {
@@ -69,7 +110,7 @@ func (c *Client) RemoveVersions(ctx context.Context, versions ...Metadata) error
 		}
 
 		doc := newTombstone(version, blobs)
-		bulk.Add(elastic.NewBulkIndexRequest().Id(version.id()).Doc(doc))
+		bulk.Add(request.Doc(doc))
 
 		if bulk.EstimatedSizeInBytes() > maxBulkBytes {
 			if err := c.sendRemovals(ctx, "remove versions", bulk); err != nil {

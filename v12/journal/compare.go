@@ -66,6 +66,8 @@ const (
 	Buckets   Kind = "buckets" // their creation, settings and deletion
 	Rules     Kind = "rules"   // lifecycle rules
 	Quotas    Kind = "quotas"
+	Locks     Kind = "locks"    // any change of the lock of a version
+	Releases  Kind = "releases" // those that end or shorten it
 )
 
 // comparer is the state of one call of Compare.
@@ -244,8 +246,8 @@ func (c *comparer) compareDocuments(ctx context.Context, both pair) error {
 	return err
 }
 
-// compareVersions compares two versions with the same name and number. A version never changes, and
-// its tombstone comes after it, so there is no doubt which is newer.
+// compareVersions compares two versions with the same name and number. A tombstone comes after its
+// version, so only for two locks can there be a doubt which is newer.
 func (c *comparer) compareVersions(ctx context.Context, both pair) error {
 	journaled, err := versionIn(both.id, both.journaled)
 	if err != nil {
@@ -254,6 +256,10 @@ func (c *comparer) compareVersions(ctx context.Context, both pair) error {
 	indexed, err := versionIn(both.id, both.indexed)
 	if err != nil {
 		return err
+	}
+
+	if isLive(journaled) && journaled.Is(indexed) {
+		return c.compareLocks(ctx, both, journaled, indexed)
 	}
 
 	if isLive(journaled) {

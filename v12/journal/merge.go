@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -31,7 +30,7 @@ type Readded struct {
 // not missing. end is the time of the last segment.
 func isMissing(version, journaled es.Metadata, end time.Time) bool {
 	if !journaled.Removed {
-		return !reflect.DeepEqual(version, journaled)
+		return !version.Is(journaled)
 	}
 
 	if journaled.Added == 0 {
@@ -77,7 +76,8 @@ func (r *Recovery) mergeVersions(ctx context.Context, from, to *buckets.Store) e
 	return r.mergeBatch(ctx, from, to, batch)
 }
 
-// mergeBatch adds those versions of a batch that the new index lacks.
+// mergeBatch adds those versions of a batch that the new index lacks, and merges the locks of the
+// others.
 func (r *Recovery) mergeBatch(ctx context.Context, from, to *buckets.Store, batch []es.Metadata) error {
 	journaled, err := to.Metadata.Indices().SameNumbers(ctx, batch)
 	if err != nil {
@@ -85,13 +85,14 @@ func (r *Recovery) mergeBatch(ctx context.Context, from, to *buckets.Store, batc
 	}
 
 	for i, version := range batch {
-		if !isMissing(version, journaled[i], r.newest.Time) {
-			continue
-		}
-
-		if r.wasLeftBehind(version) {
+		switch {
+		case version.Is(journaled[i]):
+			err = r.mergeLock(ctx, to.Metadata, journaled[i], version)
+		case !isMissing(version, journaled[i], r.newest.Time):
+			continue // the journal has removed it
+		case r.wasLeftBehind(version):
 			err = r.leaveOut(ctx, to.Metadata, version)
-		} else {
+		default:
 			err = r.addAgain(ctx, from, to, version, journaled[i])
 		}
 		if err != nil {
@@ -185,7 +186,7 @@ func (r *Recovery) mergeBucket(merged map[string]buckets.Bucket, name string, ol
 		if journaled.Retagged.IsZero() {
 			journaled.Retagged = old.Retagged // or a GET would not count the tags that were added again
 		}
-		merged[name] = journaled
+		merged[name] = r.keepObjectLock(name, journaled, old)
 
 	case r.isNewBucket(journaled, old):
 		merged[name] = old

@@ -34,7 +34,7 @@ type source interface {
 // segment also moves the cursors of s.
 func (s *segment) next(now time.Time) segment {
 	head := s.Head
-	head.Format = es.Format
+	head.Format = max(head.Format, es.FirstFormat) // see followFormat
 	head.Number++
 	head.Previous = s.Blob
 	head.Blob = es.Blob{}

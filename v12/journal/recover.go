@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"gostore/chapter12/clock"
 	"gostore/chapter12/es"
 )
 
@@ -75,6 +76,10 @@ type Recovery struct {
 	Public   []Access `json:"public"`   // buckets that stay public
 	Expiring []string `json:"expiring"` // buckets with lifecycle rules
 
+	Locks         []KeptLock `json:"locks"`
+	MoreLocks     int        `json:"moreLocks"`     // how many are only in the log
+	LockedBuckets []string   `json:"lockedBuckets"` // only the old index had their object lock
+
 	UndeletedAccounts bool `json:"undeletedAccounts"` // Undelete has brought back their document
 
 	Comparison *Comparison `json:"comparison"` // nil unless Compare has found an old index
@@ -83,11 +88,13 @@ type Recovery struct {
 	metadata *es.Client
 	options  Options
 	newest   segment
+	format   int          // of the journal
 	old      es.State     // of the index that has the store's name; the zero value if there is none
-	newMeta  es.IndexMeta // the store and the epoch of the new index
+	newMeta  es.IndexMeta // the store, the epoch and the format of the new index
 	counter  es.Counter   // of the new index
 
-	readSegment readFunc // set by Run and Compare
+	readSegment readFunc          // set by Run and Compare
+	clocks      *clock.Comparison // nil until two locks differ
 
 	hasNewestCounter bool     // the counter in the old index shows no rollback
 	mixedBuckets     []string // they have got versions of another bucket with their name
@@ -324,6 +331,7 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string, 
 		return nil, err
 	}
 
+	format := highestFormat(pointers) // even one that is dropped now may be right
 	droppedErr := disks.dropUnconfirmed(ctx, pointers)
 	if errors.Is(droppedErr, es.ErrTooNew) {
 		return nil, droppedErr
@@ -349,6 +357,7 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string, 
 		metadata:     metadata,
 		options:      options,
 		newest:       newest,
+		format:       max(format, newest.Format),
 	}
 
 	indexCounter, err := r.loadOldIndex(ctx)
@@ -378,7 +387,7 @@ func (r *Recovery) examineOldIndex(head Head, diskCounters map[string]int64, ind
 	// The index records only the part of the store's ID after the last slash.
 	lastSlash := strings.LastIndex(r.Store, "/")
 	storeID := r.Store[lastSlash+1:]
-	r.newMeta = r.old.AfterRecovery(storeID, epoch)
+	r.newMeta = r.old.AfterRecovery(storeID, epoch, r.format)
 
 	isBehind := indexCounter.Value < onDisks || head.hasMovedOn(indexCounter)
 	r.hasNewestCounter = !isLost && r.old.Store == storeID && !isBehind

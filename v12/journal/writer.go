@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -124,6 +125,10 @@ func (w *Writer) readIndex(ctx context.Context, s *segment, index es.State, only
 		return false, err
 	}
 
+	if s.followFormat(index) {
+		hasChanges = true
+	}
+
 	if err := w.checkIndex(ctx, index, hasChanges); err != nil {
 		return false, err
 	}
@@ -141,6 +146,9 @@ func (w *Writer) checkIndex(ctx context.Context, before es.State, hasChanges boo
 	now, err := w.Metadata.Indices().State(ctx)
 	if err != nil {
 		return err
+	}
+	if now.Format != before.Format { // the segment may have locks already, so begin again
+		return fmt.Errorf("the format has changed while the journal read the index: %w", es.ErrConflict)
 	}
 	if now.IndexMeta != before.IndexMeta || !slices.Equal(now.Histories, before.Histories) {
 		return errors.New("the index was replaced while the journal read it")
@@ -263,6 +271,7 @@ func (w *Writer) recordResult(err error) Status {
 type Status struct {
 	Complete      time.Time `json:"complete"` // it has all changes before this time; may be zero
 	Segment       int64     `json:"segment"`  // number of the newest
+	Format        int       `json:"format"`   // of the newest
 	Segments      int       `json:"segments"`
 	Bytes         int64     `json:"bytes"` // of all segments, before compression
 	Checkpointing bool      `json:"checkpointing"`
@@ -299,6 +308,7 @@ func (w *Writer) updateStatus(s segment) {
 	w.status = Status{
 		Complete:      s.Complete,
 		Segment:       s.Number,
+		Format:        s.Format,
 		Segments:      len(s.all()),
 		Bytes:         totalSize(s.all()),
 		Checkpointing: s.Copy != nil,

@@ -216,6 +216,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	wallClock := &gc.WallClock{Live: dataServices.Live, Date: dataClient.Date, Steady: clocks.Steady}
 	sweeper := lifecycle.NewSweeper(metadata, wallClock.Now, cfg.gc.UploadAge, cfg.day, log)
 	sweeper.Stamp = wallClock.Stamp
+	sweeper.TimeReached = clocks.AtLeast
 
 	collector := gc.New(cfg.gc, gc.Parts{
 		Live:       dataServices.Live,
@@ -233,6 +234,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 		FollowChanges: changes.NewFollower(metadata, "keep", cfg.gc.KeepVersions, log).Run,
 		SyncJournal:   journalWriter.Sync,
+		TimeReached:   clocks.AtLeast,
 	}, log)
 
 	repairer := repair.New(cfg.repair, repair.Parts{

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/maintenance/verdict"
 )
@@ -37,6 +38,7 @@ func (p *program) report(ctx context.Context) status.Report {
 	report.Quotas = p.quotas.Latest()
 	report.Warnings = append(report.Warnings, p.quotas.Warnings()...)
 
+	report.KnownFormat = es.Format
 	report.Time = time.Now()
 	report.Checks = verdict.Judge(report)
 	return report

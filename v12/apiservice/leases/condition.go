@@ -27,7 +27,8 @@ func (c Condition) And(other Condition) Condition {
 }
 
 // Add adds a version that has no blob, or whose blob is already protected from removal.
-// It returns the version's number, and puts its time into version.Headers: see es.Metadata.Date.
+// It returns the version's number. It puts its time and its default retention into version.Headers:
+// see es.Metadata.Date.
 //
 // With a condition, it checks the newest version and then creates the version with the next number.
 // If another request takes that number first, it starts again.
@@ -44,6 +45,10 @@ func (c *Client) Add(ctx context.Context, version es.Metadata, precondition Cond
 		return 0, err
 	}
 	defer unlock()
+
+	if err := c.ApplyDefault(ctx, &version); err != nil {
+		return 0, err
+	}
 
 	if precondition == nil {
 		return c.esClient.AddDated(ctx, version)

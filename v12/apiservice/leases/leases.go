@@ -45,6 +45,10 @@ type Client struct {
 	// may have begun hours before the clock went wrong. By default, every time is right.
 	CheckClock func() error
 
+	// ApplyDefault gives a version that is about to be created the default retention of its bucket.
+	// By default, no bucket has one.
+	ApplyDefault func(context.Context, *es.Metadata) error
+
 	locate     func(ctx context.Context, blob rs.Blob) (locations placement.Locations, complete bool, err error)
 	live       func() (addresses []string, incomplete error)
 	dataClient *objectstream.Client
@@ -55,7 +59,8 @@ type Client struct {
 func New(locator *locate.Locator, live func() ([]string, error), dataClient *objectstream.Client,
 	esClient *es.Client) *Client {
 	return &Client{
-		CheckClock: func() error { return nil },
+		CheckClock:   func() error { return nil },
+		ApplyDefault: func(context.Context, *es.Metadata) error { return nil },
 
 		locate:     locator.Locate,
 		live:       live,

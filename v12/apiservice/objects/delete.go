@@ -5,6 +5,7 @@ import (
 
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 	"gostore/common/names"
 )
 
@@ -57,7 +58,8 @@ func (h *Service) deleteVersion(w http.ResponseWriter, r *http.Request, name str
 	// Remove also removes the older versions that S3 clients see as overwritten by this version.
 	// Otherwise they would reappear.
 	bucketStore := &buckets.Store{Metadata: h.esClient}
-	if err := bucketStore.Remove(r.Context(), version); err != nil {
+	actor := lock.Actor{Now: h.TimeReached()} // only S3 can bypass a lock
+	if err := bucketStore.Remove(r.Context(), version, actor); err != nil {
 		return err
 	}
 

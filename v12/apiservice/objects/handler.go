@@ -4,12 +4,13 @@
 //	PUT      /objects/NAME               stores the body as the newest version of NAME
 //	GET/HEAD /objects/NAME[?version=N]   returns the newest version, or version N
 //	DELETE   /objects/NAME               adds a version that marks the object as deleted
-//	DELETE   /objects/NAME?version=N     removes version N permanently
+//	DELETE   /objects/NAME?version=N     removes version N permanently, unless it is locked
 package objects
 
 import (
 	"maps"
 	"net/http"
+	"time"
 
 	"gostore/chapter12/apiservice/erasure"
 	"gostore/chapter12/apiservice/leases"
@@ -22,6 +23,10 @@ import (
 // Service stores and serves objects. It is safe for concurrent use.
 type Service struct {
 	*Blobs
+
+	// TimeReached returns the time by which retentions end: see lock.Actor. By default none ends.
+	TimeReached func() time.Time
+
 	esClient    *es.Client
 	leaseClient *leases.Client
 	quotas      *quota.Ledger
@@ -33,6 +38,7 @@ type Service struct {
 func New(blobs *Blobs, esClient *es.Client, leaseClient *leases.Client, quotas *quota.Ledger) *Service {
 	return &Service{
 		Blobs:       blobs,
+		TimeReached: func() time.Time { return time.Time{} },
 		esClient:    esClient,
 		leaseClient: leaseClient,
 		quotas:      quotas,

@@ -6,6 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"gostore/chapter12/lock"
 	"gostore/common/httpd"
 )
 
@@ -43,6 +44,18 @@ func ContentHeaders(header http.Header) (map[string]string, error) {
 		stored[name] = value
 	}
 	return stored, nil
+}
+
+// refuseLock returns a 400 if a write asks for a lock. If we ignored that, the client would rely on a
+// protection that its object does not have.
+func refuseLock(header http.Header) error {
+	for name := range header {
+		if strings.HasPrefix(name, lock.HeaderPrefix) {
+			return httpd.Errorf(http.StatusBadRequest,
+				"header %.80s: use S3 to set a lock, or give the bucket a default retention", name)
+		}
+	}
+	return nil
 }
 
 // checkContentHeader returns a 400 if the value of a header is too long to store, or is not text.

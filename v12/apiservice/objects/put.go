@@ -174,6 +174,9 @@ func ParseMetadata(r *http.Request) (es.Metadata, error) {
 	if err := httpd.NoPartialPut(r); err != nil {
 		return es.Metadata{}, err
 	}
+	if err := refuseLock(r.Header); err != nil {
+		return es.Metadata{}, err
+	}
 	if r.ContentLength < 0 {
 		return es.Metadata{}, errNoLength
 	}

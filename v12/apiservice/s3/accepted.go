@@ -43,7 +43,8 @@ func acceptedInputs() map[string]inputs {
 		directives = "X-Amz-Metadata-Directive X-Amz-Tagging-Directive X-Amz-Object-Annotation-Directive " +
 			"X-Amz-Annotation-Directive X-Amz-Tagging-Count "
 
-		newObject = acl + conditions + directives + "X-Amz-Meta-* X-Amz-Tagging X-Amz-Storage-Class X-Amz-Object-Lock-* "
+		locks     = "X-Amz-Object-Lock-Mode X-Amz-Object-Lock-Retain-Until-Date X-Amz-Object-Lock-Legal-Hold "
+		newObject = acl + conditions + directives + locks + "X-Amz-Meta-* X-Amz-Tagging X-Amz-Storage-Class "
 
 		source = "X-Amz-Copy-Source X-Amz-Copy-Source-If-Match X-Amz-Copy-Source-If-None-Match " +
 			"X-Amz-Copy-Source-If-Modified-Since X-Amz-Copy-Source-If-Unmodified-Since X-Amz-Source-Expected-Bucket-Owner "
@@ -55,9 +56,8 @@ func acceptedInputs() map[string]inputs {
 		download   = "versionId partNumber response-*"
 		attributes = "X-Amz-Object-Attributes X-Amz-Max-Parts X-Amz-Part-Number-Marker"
 
-		// These two headers change nothing in a store without archives and locks.
+		// This header changes nothing in a store without archives.
 		archives = "X-Amz-Optional-Object-Attributes"
-		locks    = "X-Amz-Bypass-Governance-Retention"
 	)
 
 	return map[string]inputs{
@@ -73,7 +73,7 @@ func acceptedInputs() map[string]inputs {
 
 		"ListObjects":        {parameters: listing + "max-keys marker " + listingV2, headers: archives},
 		"ListObjectVersions": {parameters: listing + "max-keys key-marker version-id-marker", headers: archives},
-		"DeleteObjects":      {headers: locks},
+		"DeleteObjects":      {headers: bypassHeader},
 
 		"PutObject":           {headers: newObject},
 		"PostObject":          {headers: newObject},
@@ -81,12 +81,16 @@ func acceptedInputs() map[string]inputs {
 		"GetObject":           {parameters: download, headers: conditions},
 		"HeadObject":          {parameters: download, headers: conditions},
 		"GetObjectAttributes": {parameters: "versionId", headers: attributes},
-		"DeleteObject":        {parameters: "versionId", headers: conditions + locks},
+		"DeleteObject":        {parameters: "versionId", headers: conditions + bypassHeader},
 		"GetObjectAcl":        {parameters: "versionId"},
 		"PutObjectAcl":        {parameters: "versionId", headers: acl},
 		"GetObjectTagging":    {parameters: "versionId"},
 		"PutObjectTagging":    {parameters: "versionId"},
 		"DeleteObjectTagging": {parameters: "versionId"},
+		"GetObjectRetention":  {parameters: "versionId"},
+		"PutObjectRetention":  {parameters: "versionId", headers: bypassHeader},
+		"GetObjectLegalHold":  {parameters: "versionId"},
+		"PutObjectLegalHold":  {parameters: "versionId"},
 
 		"ListMultipartUploads":  {parameters: listing + "max-uploads key-marker upload-id-marker"},
 		"CreateMultipartUpload": {headers: newObject},

@@ -29,7 +29,7 @@ func newServiceWithoutMetadata(t *testing.T) *Service {
 	require.NoError(t, err)
 	t.Cleanup(esClient.Close)
 
-	return &Service{Metadata: esClient, buckets: buckets.Store{Metadata: esClient}}
+	return &Service{Metadata: esClient, buckets: &buckets.Store{Metadata: esClient}}
 }
 
 // TestFailedReauthorizationKeepsSettings checks that a request still knows its bucket after a

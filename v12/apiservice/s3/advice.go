@@ -6,7 +6,7 @@ import "fmt"
 const (
 	useAccounts   = "give an account access to the bucket with gostore-admin account set"
 	usePolicy     = "publish objects with a bucket policy that allows s3:GetObject to everybody"
-	useVersioning = "to protect objects, enable versioning, and use an account without the right admin"
+	useObjectLock = "to protect objects, enable versioning, and then object lock with PutObjectLockConfiguration"
 )
 
 // waysOut says what a user can do instead of using a feature that the store lacks. names is a list
@@ -18,7 +18,9 @@ var waysOut = []struct{ names, advice string }{
 		"encryption X-Amz-Server-Side-Encryption* X-Amz-Copy-Source-Server-Side-Encryption*",
 		"turn off server-side encryption in the client; encrypt the data there, or the store's disks",
 	},
-	{"object-lock legal-hold retention X-Amz-Mfa", useVersioning},
+	{"X-Amz-Mfa", useObjectLock},
+	{"object-lock", "object lock cannot be disabled, but a configuration without a Rule ends the default retention"},
+	{"legal-hold retention", "use GET to read the lock of one version, and PUT to change it"},
 	{"cors", "list the origins in the store's setting ALLOWED_ORIGINS, which applies to all buckets"},
 	{"website X-Amz-Website-Redirect-Location", usePolicy + ", and leave index pages and redirects to a proxy"},
 	{"publicAccessBlock policyStatus", "a bucket is private unless its ACL or its policy publishes it, so check those"},

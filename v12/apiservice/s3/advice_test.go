@@ -16,7 +16,7 @@ func TestRefusalsNameWayOut(t *testing.T) {
 	for line, want := range map[string]string{
 		"PUT /b?cors":             "ALLOWED_ORIGINS",
 		"PUT /b?website":          "bucket policy",
-		"PUT /b/k?retention":      "enable versioning",
+		"DELETE /b?object-lock":   "cannot be disabled",
 		"PUT /b/k?renameObject":   "copy the object",
 		"DELETE /b/k?versionid=1": "spelling",
 		"POST /b":                 "multipart/form-data",

@@ -10,6 +10,7 @@ import (
 
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 	"gostore/common/httpd"
 )
 
@@ -25,8 +26,14 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 	if err := checkBucketName(r.bucket); err != nil {
 		return err
 	}
-	if strings.EqualFold(r.Header.Get("X-Amz-Bucket-Object-Lock-Enabled"), "true") {
-		return refuse("NotImplemented", "objects cannot be locked: %s", useVersioning)
+	withLock, err := r.wantsObjectLock()
+	if err != nil {
+		return err
+	}
+	if withLock {
+		if err := s.requireLockFormat(r); err != nil {
+			return err
+		}
 	}
 
 	var wanted createBucketBody
@@ -43,16 +50,16 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 	w.Header().Set("X-Amz-Bucket-Arn", arnPrefix+r.bucket)
 	if r.settings.Exists() {
 		// The request that created it may have failed. Only a write shows that the bucket will stay.
-		err := s.changeBucket(r, func(*buckets.Bucket) {})
+		err := s.editBucket(r, func(bucket *buckets.Bucket) error { return r.checkExisting(*bucket, withLock) })
 		if !hasCode(err, "NoSuchBucket") {
 			return err
 		}
 	}
-	return s.addBucket(r, wanted.Tags)
+	return s.addBucket(r, wanted.Tags, withLock)
 }
 
 // addBucket stores a new bucket with the request's ACL, unless another request was faster.
-func (s *Service) addBucket(r *request, tags []buckets.Tag) error {
+func (s *Service) addBucket(r *request, tags []buckets.Tag, withLock bool) error {
 	acl, err := parseACL(r.Header, r.account.Key)
 	if err != nil {
 		return err
@@ -62,10 +69,15 @@ func (s *Service) addBucket(r *request, tags []buckets.Tag) error {
 			return err
 		}
 	}
+	if withLock {
+		if err := r.requireAdmin("enable object lock"); err != nil {
+			return err
+		}
+	}
 
 	return s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
-		if all[r.bucket].Exists() {
-			return nil
+		if existing := all[r.bucket]; existing.Exists() {
+			return r.checkExisting(existing, withLock)
 		}
 
 		bucket := buckets.Bucket{
@@ -75,6 +87,10 @@ func (s *Service) addBucket(r *request, tags []buckets.Tag) error {
 			Public:  acl == aclPublicRead,
 			Tags:    tags,
 		}
+		if withLock {
+			bucket.ObjectLock = true
+			bucket.Versioning = "Enabled"
+		}
 		return setBucket(all, r.bucket, bucket)
 	})
 }
@@ -82,13 +98,23 @@ func (s *Service) addBucket(r *request, tags []buckets.Tag) error {
 // changeBucket changes the settings of the request's bucket. After a conflict with another request,
 // it calls change again.
 func (s *Service) changeBucket(r *request, change func(*buckets.Bucket)) error {
+	return s.editBucket(r, func(bucket *buckets.Bucket) error {
+		change(bucket)
+		return nil
+	})
+}
+
+// editBucket is like changeBucket, but edit may refuse the change.
+func (s *Service) editBucket(r *request, edit func(*buckets.Bucket) error) error {
 	return s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
 		bucket := all[r.bucket]
 		if !bucket.Is(r.settings) { // it was deleted, and perhaps created again
 			return refuse("NoSuchBucket", "there is no bucket %s", r.bucket)
 		}
 
-		change(&bucket)
+		if err := edit(&bucket); err != nil {
+			return err
+		}
 		return setBucket(all, r.bucket, bucket)
 	})
 }
@@ -119,6 +145,9 @@ func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
 	}
 	if err := s.removeMarkedBucket(r, mark); err != nil {
 		return err
+	}
+	if r.settings.ObjectLock {
+		awaitCaches()
 	}
 
 	w.WriteHeader(http.StatusNoContent)
@@ -178,6 +207,12 @@ func (r *request) errBucketNotEmpty() error {
 // cancels a deletion that has begun. If the bucket is gone, it removes the version and returns an
 // error. A version left behind would be unreachable, or appear in the next bucket of that name.
 func (s *Service) confirmBucket(r *request, added es.Metadata) error {
+	ownLock := added.Lock()
+	return s.confirmBucketAs(r, added, lock.Actor{Undoes: &ownLock})
+}
+
+// confirmBucketAs is like confirmBucket, and says who removes the version.
+func (s *Service) confirmBucketAs(r *request, added es.Metadata, actor lock.Actor) error {
 	current, err := s.buckets.Current(r.Context(), r.bucket)
 	if err != nil { // the version exists, so one lost response should not fail the request
 		current, err = s.buckets.Current(r.Context(), r.bucket)
@@ -187,7 +222,7 @@ func (s *Service) confirmBucket(r *request, added es.Metadata) error {
 	}
 
 	if !current.Is(r.settings) {
-		return s.undoAdd(r, added, current)
+		return s.undoAdd(r, added, actor, current)
 	}
 	if current.Deleting == "" {
 		return nil
@@ -195,15 +230,15 @@ func (s *Service) confirmBucket(r *request, added es.Metadata) error {
 
 	err = s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Deleting = "" })
 	if hasCode(err, "NoSuchBucket") { // the deletion was faster
-		return s.undoAdd(r, added, buckets.Bucket{})
+		return s.undoAdd(r, added, actor, buckets.Bucket{})
 	}
 	return err
 }
 
-// undoAdd removes a version that was added to a deleted bucket. It always returns an error for the
-// client. successor is the bucket that has the name now, if any.
-func (s *Service) undoAdd(r *request, added es.Metadata, successor buckets.Bucket) error {
-	if err := s.Metadata.RemoveVersions(r.Context(), added); err != nil {
+// undoAdd removes a version that was added to a deleted bucket, unless another request has locked it.
+// It always returns an error for the client. successor is the bucket that has the name now, if any.
+func (s *Service) undoAdd(r *request, added es.Metadata, actor lock.Actor, successor buckets.Bucket) error {
+	if _, err := s.Metadata.RemoveAs(r.Context(), actor, added); err != nil {
 		return err
 	}
 	return r.errBucketDeleted(successor)

@@ -16,6 +16,7 @@ import (
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 	"gostore/common/hash"
 )
 
@@ -46,11 +47,15 @@ func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
 	if err := s.readXML(w, r, &body); err != nil {
 		return err
 	}
-	if err := checkLockAndStorageClass(r.Header); err != nil {
+	if err := checkStorageClass(r.Header); err != nil {
+		return err
+	}
+	repeatedLock, err := s.parseLockHeaders(r)
+	if err != nil {
 		return err
 	}
 
-	version, err := s.completeOnce(r, body.Parts)
+	version, err := s.completeOnce(r, body.Parts, repeatedLock)
 	if err != nil {
 		return err
 	}
@@ -68,14 +73,18 @@ func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
 // completeOnce adds the version of an upload, and ends the upload. A client that gets no response
 // in time repeats the request, perhaps while the first one is still running. The repeated request
 // returns the version that the first one added, as long as that version exists.
-func (s *Service) completeOnce(r *request, requested []requestedPart) (es.Metadata, error) {
+func (s *Service) completeOnce(r *request, requested []requestedPart, repeatedLock lock.Lock) (es.Metadata, error) {
 	upload, err := s.findUpload(r)
 	if err != nil {
 		return s.firstResultOr(r, requested, err)
 	}
+	if err := checkRepeatedLock(repeatedLock, upload); err != nil {
+		return es.Metadata{}, err
+	}
 
 	version, err := s.assemble(r, upload, requested)
-	if err != nil {
+	isOwn := err == nil
+	if !isOwn {
 		// The first request may have crashed before it ended the upload, so go on with its result.
 		version, err = s.firstResultOr(r, requested, err)
 		if err != nil {
@@ -83,9 +92,15 @@ func (s *Service) completeOnce(r *request, requested []requestedPart) (es.Metada
 		}
 	}
 
-	if err := s.confirmBucket(r, version); err != nil {
+	if isOwn {
+		err = s.confirmBucket(r, version)
+	} else {
+		err = s.confirmBucketAs(r, version, lock.Actor{}) // the first request may have promised its lock
+	}
+	if err != nil {
 		return es.Metadata{}, err
 	}
+
 	if err := s.buckets.EndUpload(r.Context(), upload.Name); err != nil {
 		return es.Metadata{}, err
 	}

@@ -29,7 +29,7 @@ func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
-	version, err := r.parseCopyMetadata(sourceRequest, source)
+	version, err := s.parseCopyMetadata(r, sourceRequest, source)
 	if err != nil {
 		return err
 	}
@@ -185,9 +185,9 @@ func checkSourceConditions(header http.Header, source es.Metadata) error {
 }
 
 // parseCopyMetadata returns the version that a copy adds. The metadata is that of the source,
-// unless the request replaces it.
-func (r *request) parseCopyMetadata(sourceRequest *request, source es.Metadata) (es.Metadata, error) {
-	version, err := r.parseMetadata()
+// unless the request replaces it. The lock of the source is never copied.
+func (s *Service) parseCopyMetadata(r, sourceRequest *request, source es.Metadata) (es.Metadata, error) {
+	version, err := s.parseMetadata(r)
 	if err != nil {
 		return es.Metadata{}, err
 	}

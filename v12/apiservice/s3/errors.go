@@ -49,6 +49,7 @@ var statusByCode = map[string]int{
 	"InsufficientStorage":        http.StatusInsufficientStorage,
 	"InternalError":              http.StatusInternalServerError,
 	"InvalidAccessKeyId":         http.StatusForbidden,
+	"InvalidBucketState":         http.StatusConflict,
 	"InvalidPartNumber":          http.StatusRequestedRangeNotSatisfiable,
 	"InvalidRange":               http.StatusRequestedRangeNotSatisfiable,
 	"MethodNotAllowed":           http.StatusMethodNotAllowed,
@@ -66,6 +67,7 @@ var statusByCode = map[string]int{
 //nolint:gochecknoglobals // never changes
 var codeByStatus = map[int]string{
 	http.StatusBadRequest:                   "InvalidRequest",
+	http.StatusForbidden:                    "AccessDenied",
 	http.StatusRequestTimeout:               "RequestTimeout",
 	http.StatusNotFound:                     "NoSuchKey",
 	http.StatusConflict:                     "ConditionalRequestConflict",

@@ -46,7 +46,7 @@ type createUploadResult struct {
 // createUpload begins a multipart upload. It stores the headers of the future object in a hidden
 // object without content.
 func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
-	upload, err := r.parseMetadata()
+	upload, err := s.parseMetadata(r)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ import (
 
 // putObject stores the body of the request as a new version of the object.
 func (s *Service) putObject(w http.ResponseWriter, r *request) error {
-	version, err := r.parseMetadata()
+	version, err := s.parseMetadata(r)
 	if err != nil {
 		return err
 	}
@@ -64,8 +64,12 @@ func (r *request) writeCondition() leases.Condition {
 }
 
 // parseMetadata returns the version that a request adds, without its size, hash and number.
-func (r *request) parseMetadata() (es.Metadata, error) {
-	if err := checkLockAndStorageClass(r.Header); err != nil {
+func (s *Service) parseMetadata(r *request) (es.Metadata, error) {
+	if err := checkStorageClass(r.Header); err != nil {
+		return es.Metadata{}, err
+	}
+	ownLock, err := s.lockOfNewVersion(r)
+	if err != nil {
 		return es.Metadata{}, err
 	}
 
@@ -74,6 +78,7 @@ func (r *request) parseMetadata() (es.Metadata, error) {
 		return es.Metadata{}, err
 	}
 	dropChunkedEncoding(headers)
+	maps.Copy(headers, ownLock.Headers())
 	headers["Last-Modified"] = buckets.LastModifiedNow() // replaced when the version is added
 
 	if tags := r.Header.Get(taggingHeader); tags != "" {
@@ -95,16 +100,10 @@ func (r *request) parseMetadata() (es.Metadata, error) {
 var validStorageClass = regexp.MustCompile(
 	`^(STANDARD(_IA)?|REDUCED_REDUNDANCY|ONEZONE_IA|INTELLIGENT_TIERING|GLACIER(_IR)?|DEEP_ARCHIVE|)$`)
 
-// checkLockAndStorageClass refuses headers that ask for more than the store does. If it ignored
-// them, the client would rely on a protection that its object does not have.
-func checkLockAndStorageClass(header http.Header) error {
-	for name := range header {
-		switch {
-		case strings.HasPrefix(name, "X-Amz-Object-Lock-") && header.Get(name) != "OFF":
-			return refuse("InvalidRequest", "the bucket has no object lock for %.80s: %s", name, useVersioning)
-		case name == "X-Amz-Storage-Class" && !validStorageClass.MatchString(header.Get(name)):
-			return refuse("InvalidStorageClass", "there is no storage class %.80q: use STANDARD", header.Get(name))
-		}
+func checkStorageClass(header http.Header) error {
+	class := header.Get("X-Amz-Storage-Class")
+	if !validStorageClass.MatchString(class) {
+		return refuse("InvalidStorageClass", "there is no storage class %.80q: use STANDARD", class)
 	}
 	return nil
 }
@@ -343,6 +342,7 @@ func (r *request) setGetHeaders(w http.ResponseWriter, version es.Metadata) {
 	header.Set("Last-Modified", buckets.Modified(version).Format(http.TimeFormat))
 	header.Set("ETag", etag(version))
 	r.setVersionHeader(w, version)
+	r.setLockHeaders(w, version)
 }
 
 // overrideHeaders sets the response headers that the URL asks for. Only a signed URL may do so.

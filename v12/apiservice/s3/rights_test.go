@@ -143,9 +143,15 @@ func TestRightsOfOperations(t *testing.T) {
 		{"GET /photos?acl", "GetBucketAcl", readers, readers},
 		{"PUT /photos?acl", "PutBucketAcl", writers, writers},
 
+		{"GET /photos?object-lock", "GetObjectLockConfiguration", readers, readers},
+		{"PUT /photos?object-lock", "PutObjectLockConfiguration", admins, admins},
+		{"GET /photos/cat?retention", "GetObjectRetention", readers, readers},
+		{"PUT /photos/cat?retention", "PutObjectRetention", writers, writers},
+		{"GET /photos/cat?legal-hold", "GetObjectLegalHold", readers, readers},
+		{"PUT /photos/cat?legal-hold", "PutObjectLegalHold", writers, writers},
+
 		{"GET /photos?cors", "GetBucketSetting", readers, readers},
 		{"GET /photos?encryption", "GetBucketSetting", readers, readers},
-		{"GET /photos?object-lock", "GetBucketSetting", readers, readers},
 		{"GET /photos?publicAccessBlock", "GetBucketSetting", readers, readers},
 		{"GET /photos?replication", "GetBucketSetting", readers, readers},
 		{"GET /photos?website", "GetBucketSetting", readers, readers},

@@ -36,6 +36,7 @@ type Service struct {
 	Metadata *es.Client
 	Leases   *leases.Client
 	Quotas   *quota.Ledger
+	Defaults buckets.Defaults // those that Leases applies
 	Accounts *accounts.Directory
 	Domains  []string // from ParseDomains; BUCKET.DOMAIN is the host name of a bucket
 
@@ -48,7 +49,13 @@ type Service struct {
 	// ClockOffset returns how far this machine's clock is ahead, or 0 unless it is wrong.
 	ClockOffset func() clock.Offset
 
-	buckets    buckets.Store
+	// TimeReached returns the time by which retentions end: see lock.Actor.
+	TimeReached func() time.Time
+
+	// MaxComplianceDays limits how far ahead a client may set COMPLIANCE.
+	MaxComplianceDays int64
+
+	buckets    *buckets.Store
 	operations map[string]operation // by route, such as "GET /bucket?tagging"
 	accepted   map[string]inputs    // by the name of the operation
 }
@@ -67,7 +74,7 @@ const (
 	read       access = iota // reads a bucket
 	public                   // like read, but needs no account if the bucket's ACL or policy allows it
 	write                    // changes a bucket
-	admin                    // may publish a bucket or destroy its old versions
+	admin                    // may publish a bucket, destroy its old versions, or lock them for years
 	anyAccount               // needs an account, but no bucket
 )
 
@@ -97,6 +104,13 @@ func (s *Service) supportedOperations() map[string]operation {
 		"PUT /bucket?acl":          {"PutBucketAcl", write, s.putACL},
 		"GET /bucket/key?acl":      {"GetObjectAcl", read, s.getACL},
 		"PUT /bucket/key?acl":      {"PutObjectAcl", write, s.putACL},
+
+		"GET /bucket?object-lock":    {"GetObjectLockConfiguration", read, s.getLockConfig},
+		"PUT /bucket?object-lock":    {"PutObjectLockConfiguration", admin, s.putLockConfig},
+		"GET /bucket/key?retention":  {"GetObjectRetention", read, s.getRetention},
+		"PUT /bucket/key?retention":  {"PutObjectRetention", write, s.putRetention},
+		"GET /bucket/key?legal-hold": {"GetObjectLegalHold", read, s.getHold},
+		"PUT /bucket/key?legal-hold": {"PutObjectLegalHold", write, s.putHold},
 
 		"GET /bucket":          {"ListObjects", public, s.listObjects},
 		"GET /bucket?versions": {"ListObjectVersions", read, s.listVersions},
@@ -157,7 +171,7 @@ func (r *request) objectURL() string {
 
 // Handler returns a handler for all paths of a server.
 func (s *Service) Handler() http.Handler {
-	s.buckets.Metadata = s.Metadata
+	s.buckets = s.Defaults.Store // one cache, so that a request and its version see the same bucket
 
 	s.operations = s.supportedOperations()
 	maps.Copy(s.operations, missingSettingOperations())

@@ -199,7 +199,7 @@ func TestChangesOfBucket(t *testing.T) {
 		{"reader", "PUT /BUCKET", denied, "missing"},
 		{"writer", "PUT /BUCKET | X-Amz-Acl: public-read", denied, "missing"},
 		{"writer", "PUT /BUCKET | X-Amz-Grant-Read: uri=" + allUsersURI, denied, "missing"},
-		{"writer", "PUT /BUCKET | X-Amz-Bucket-Object-Lock-Enabled: true", "NotImplemented", "missing"},
+		{"writer", "PUT /BUCKET | X-Amz-Bucket-Object-Lock-Enabled: true", denied, "missing"},
 		{"writer", "PUT /BUCKET%2Fcat", "InvalidBucketName", "missing"},
 		{"admin", "PUT /BUCKET | X-Amz-Acl: public-read", allowed, "public"},
 		{"writer", "DELETE /BUCKET", allowed, "missing"},

@@ -30,7 +30,7 @@ func (s *Service) putVersioning(w http.ResponseWriter, r *request) error {
 	}
 
 	if wanted.MfaDelete != "" && wanted.MfaDelete != "Disabled" {
-		return refuse("NotImplemented", "MfaDelete is not supported: %s", useVersioning)
+		return refuse("NotImplemented", "MfaDelete is not supported: %s", useObjectLock)
 	}
 	if wanted.Status != "Enabled" && wanted.Status != "Suspended" {
 		return refuse("MalformedXML", "the status must be Enabled or Suspended")
@@ -41,7 +41,14 @@ func (s *Service) putVersioning(w http.ResponseWriter, r *request) error {
 		}
 	}
 
-	return s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Versioning = wanted.Status })
+	return s.editBucket(r, func(bucket *buckets.Bucket) error {
+		if bucket.ObjectLock && wanted.Status == "Suspended" {
+			return refuse("InvalidBucketState", "versioning cannot be suspended, because the bucket has object lock")
+		}
+
+		bucket.Versioning = wanted.Status
+		return nil
+	})
 }
 
 // The access control lists (ACLs) that the store supports.
@@ -187,7 +194,6 @@ func missingSettingOperations() map[string]operation {
 	codeBySetting := map[string]string{
 		"cors":              "NoSuchCORSConfiguration",
 		"encryption":        "ServerSideEncryptionConfigurationNotFoundError",
-		"object-lock":       "ObjectLockConfigurationNotFoundError",
 		"publicAccessBlock": "NoSuchPublicAccessBlockConfiguration",
 		"replication":       "ReplicationConfigurationNotFoundError",
 		"website":           "NoSuchWebsiteConfiguration",

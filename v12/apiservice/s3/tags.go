@@ -84,7 +84,7 @@ func (s *Service) changeTags(w http.ResponseWriter, r *request, tags string) err
 }
 
 // tagDocument stores tags that are set after the PUT. The tags of the PUT itself are in the headers
-// of its version, which never changes.
+// of its version, and never change.
 type tagDocument struct {
 	Tags string `json:"tags"`
 

@@ -60,13 +60,22 @@ func newTestStoreAt(t *testing.T, indexURL string) *testStore {
 		return slices.Repeat([]string{holder.Listener.Addr().String()}, rs.DataShards), nil
 	}
 
+	now := func() (time.Time, error) { return time.Now(), nil }
+	defaults := buckets.Defaults{Store: &buckets.Store{Metadata: metadata}, Now: now}
+	leaseClient := leases.New(nil, live, objectstream.NewClient(nil), metadata)
+	leaseClient.ApplyDefault = defaults.Apply
+
 	service := &Service{
 		Metadata: metadata,
-		Leases:   leases.New(nil, live, objectstream.NewClient(nil), metadata),
+		Leases:   leaseClient,
+		Defaults: defaults,
 		Quotas:   quota.NewLedger(metadata),
 		Admit:    func(context.Context) error { return nil },
 
 		ClockOffset: func() clock.Offset { return 0 },
+		TimeReached: time.Now,
+
+		MaxComplianceDays: 3653,
 	}
 	service.Handler()
 	return &testStore{Service: service, t: t}

@@ -5,6 +5,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"net/http"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -13,6 +14,7 @@ import (
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/common/httpd"
 )
 
 // findVersion returns the version with the request's versionId, or else the newest one. It is an
@@ -232,8 +234,8 @@ func (s *Service) finishDeletion(ctx context.Context, marker es.Metadata) error 
 	return s.buckets.RemoveOlder(ctx, marker, buckets.IsNative)
 }
 
-// deleteVersion removes a version permanently. It is no error if the version does not exist,
-// unless another one has its number.
+// deleteVersion removes a version permanently, unless it is locked. It is no error if the version
+// does not exist, unless another one has its number.
 func (s *Service) deleteVersion(r *request, id string) (deletion, error) {
 	isLikePlainDelete := r.settings.Versioning == "" && id == buckets.NullID
 	if !isLikePlainDelete {
@@ -264,7 +266,7 @@ func (s *Service) deleteVersion(r *request, id string) (deletion, error) {
 		deleted.DeleteMarker = true
 		deleted.DeleteMarkerVersionId = id
 	}
-	if err := s.buckets.Remove(r.Context(), version); err != nil {
+	if err := s.buckets.Remove(r.Context(), version, s.actor(r)); err != nil {
 		return deletion{}, err
 	}
 	return deleted, nil
@@ -340,12 +342,19 @@ type deleteObjectsBody struct {
 
 // deleteObjects deletes the objects that the body lists, and sends a result for each.
 func (s *Service) deleteObjects(w http.ResponseWriter, r *request) error {
+	if r.asksForBypass() {
+		if err := r.refusePresigned("bypass the locks of several versions"); err != nil {
+			return err
+		}
+	}
+
 	var body deleteObjectsBody
 	if err := s.readXML(w, r, &body); err != nil {
 		return err
 	}
 
 	count := len(body.Objects)
+	httpd.AddLogField(w, "keys", strconv.Itoa(count)) // shows an operator how much was deleted
 	if count == 0 || count > maxDeletions {
 		return refuse("MalformedXML", "there are %d objects to delete: it must be 1 to %d", count, maxDeletions)
 	}

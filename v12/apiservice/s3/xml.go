@@ -28,7 +28,7 @@ func decodeXML(content []byte, target xmlBody) error {
 
 const (
 	// parentElements may contain any element, as the root does. Their structs collect unknown ones.
-	parentElements = "Object TagSet " +
+	parentElements = "Object TagSet DefaultRetention " +
 		"Rule Filter Expiration NoncurrentVersionExpiration AbortIncompleteMultipartUpload"
 
 	// repeatedElements may occur more than once in their parent.

@@ -36,6 +36,10 @@ func VerifyV2(r *http.Request, bucket, key string, secrets Secrets, now time.Tim
 		return Signature{}, refuse("AccessDenied",
 			"Signature Version 2 is only for objects: set the client to Version 4")
 	}
+	if query.Has("retention") || query.Has("legal-hold") { // the holder of any link could append them
+		return Signature{}, refuse("AccessDenied",
+			"Signature Version 2 does not cover ?retention and ?legal-hold: set the client to Version 4")
+	}
 
 	accessKey := query.Get("AWSAccessKeyId")
 	secret, known := secrets(accessKey)

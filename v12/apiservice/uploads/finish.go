@@ -66,6 +66,10 @@ func (u *upload) addVersion(ctx context.Context, version es.Metadata) error {
 	}
 	defer unlock()
 
+	if err := u.leaseClient.ApplyDefault(ctx, &version); err != nil {
+		return err
+	}
+
 	for {
 		current, err := u.find(ctx, u.id()) // another request may be finishing the upload too
 		if err != nil {
@@ -149,7 +153,9 @@ func (u *upload) hasAdded(ctx context.Context) (bool, error) {
 // that the client has announced.
 func (u *upload) prepareVersion() (es.Metadata, error) {
 	if u.last.Object != nil { // an earlier request has prepared and recorded it
-		return *u.last.Object, nil
+		version := *u.last.Object
+		version.Headers = u.first.Object.Headers // without the default retention of that time
+		return version, nil
 	}
 
 	version := *u.first.Object

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter12/es"
 	"gostore/common/hash"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -84,6 +85,7 @@ func (r *Reporter) beat(ctx context.Context) {
 func (r *Reporter) nextHeartbeat() heartbeat {
 	beat := heartbeat{Process: r.process}
 	beat.Address = r.address
+	beat.KnownFormat = es.Format
 	beat.DegradedWrites = r.degradedWrites.Get()
 	beat.FailedReads = r.failedReads.Get()
 	if err := r.check(); err != nil {

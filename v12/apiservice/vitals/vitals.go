@@ -40,6 +40,7 @@ type heartbeat struct {
 // State is what an API service says about itself. The counters begin at 0 when it starts.
 type State struct {
 	Address        string `json:"address"`
+	KnownFormat    int    `json:"knownFormat"`    // the highest of the index; 0 before release 1.2
 	Problem        string `json:"problem"`        // why it cannot serve clients, or ""
 	WriteFailed    bool   `json:"writeFailed"`    // the disks have just refused its latest write
 	FailingWith    int    `json:"failingWith"`    // the 5xx that its clients keep getting, or 0

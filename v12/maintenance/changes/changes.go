@@ -18,8 +18,9 @@ import (
 
 const (
 	// maxAge is how often a job gets all names anyway. That finds what no write announces, such as
-	// a damaged document that was deleted by hand.
-	maxAge = 7 * 24 * time.Hour
+	// the end of a retention, or a damaged document that was deleted by hand. It is a week, less half
+	// a day for the run to begin and end.
+	maxAge = 7*24*time.Hour - 12*time.Hour
 	// fewWrites is a number of writes that is cheap to follow in any store.
 	fewWrites = 1000
 )

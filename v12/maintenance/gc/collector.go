@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 	"gostore/chapter12/maintenance/changes"
 	"gostore/chapter12/maintenance/rollback"
 	"gostore/chapter12/maintenance/status"
@@ -51,6 +52,9 @@ type Parts struct {
 	// SyncJournal returns when the journal, the log from which the metadata can be recovered, has
 	// all changes so far. epoch rises with every recovery.
 	SyncJournal func(context.Context) (epoch int64, err error)
+
+	// TimeReached returns the time by which retentions end: see lock.Actor.
+	TimeReached func() time.Time
 }
 
 // Collector removes orphans and old versions, and releases the blobs of uploads. It is not safe for
@@ -74,12 +78,14 @@ type Collector struct {
 	followChanges func(context.Context, changes.Job) error
 
 	syncJournal func(context.Context) (epoch int64, err error)
+	timeReached func() time.Time
 
 	batchOrphans int // the constants with these names, except in tests
 	maxSingles   int
 
 	missedDataService bool      // a data service that is expected back has not listed all its shards
 	sawUnexpected     bool      // the last walk has found orphans that no deletion explains
+	missedTime        bool      // removeOld has kept a version only because the time was uncertain
 	leftovers         leftovers // blobs of removed versions that the last pass has left on disk
 }
 
@@ -103,6 +109,7 @@ func New(cfg Config, parts Parts, log *slog.Logger) *Collector {
 		log:              log,
 
 		syncJournal: parts.SyncJournal,
+		timeReached: parts.TimeReached,
 
 		batchOrphans: batchOrphans,
 		maxSingles:   maxSingles,
@@ -225,7 +232,7 @@ type metadata interface {
 	Confirm(ctx context.Context, name string, version es.Metadata) error
 	Each(ctx context.Context, name string, do func(es.Metadata) error) error
 	EachOf(ctx context.Context, names []string, do func(es.Metadata) error) error
-	RemoveVersions(ctx context.Context, versions ...es.Metadata) error
+	RemoveAs(ctx context.Context, actor lock.Actor, versions ...es.Metadata) (es.Refusals, error)
 }
 
 // references is implemented by es.References.

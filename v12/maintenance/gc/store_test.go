@@ -111,6 +111,7 @@ func (s *store) collector() *Collector {
 
 		FollowChanges: func(ctx context.Context, job changes.Job) error { return job(ctx, nil) },
 		SyncJournal:   func(context.Context) (int64, error) { return 0, nil },
+		TimeReached:   time.Now,
 	}, log)
 }
 

@@ -3,18 +3,21 @@ package gc
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"time"
 
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 	"gostore/chapter12/maintenance/status"
 )
 
 // batchSize is the number of versions that one request removes.
 const batchSize = 1000
 
-// removeVersions removes all but the newest KeepVersions versions of each name. The next pass
-// removes their blobs, if nothing else needs them.
+// removeVersions removes all but the newest KeepVersions versions of each name, unless they are
+// locked. The next pass removes their blobs, if nothing else needs them.
 func (c *Collector) removeVersions(ctx context.Context) error {
 	if c.cfg.KeepVersions == 0 {
 		return nil
@@ -24,6 +27,8 @@ func (c *Collector) removeVersions(ctx context.Context) error {
 
 // removeVersionsOf does the work of removeVersions for some names, or for all if names is nil.
 func (c *Collector) removeVersionsOf(ctx context.Context, names []string) error {
+	c.missedTime = false
+
 	// The versions arrive name by name, oldest first.
 	var kept []es.Metadata // the newest versions of the current name so far
 	var old []es.Metadata  // its other versions, until they are removed
@@ -57,7 +62,15 @@ func (c *Collector) removeVersionsOf(ctx context.Context, names []string) error 
 		return err
 	}
 
-	return c.removeOld(ctx, old, kept)
+	if err := c.removeOld(ctx, old, kept); err != nil {
+		return err
+	}
+
+	// Only a run over all names finds a retention that has ended, and the next one is a week away.
+	if names == nil && c.missedTime {
+		return fmt.Errorf("%w: no retention ends while too few data services confirm the time", errGarbageRemains)
+	}
+	return nil
 }
 
 // eachVersion calls do for the versions of some names, or of all if names is nil.
@@ -72,6 +85,8 @@ func (c *Collector) eachVersion(ctx context.Context, names []string, do func(es.
 // removeOld removes the old versions of a name. If a client has deleted one of kept since the
 // search, it leaves the old versions to the next pass, which sees that deletion as a change.
 func (c *Collector) removeOld(ctx context.Context, old, kept []es.Metadata) error {
+	actor := lock.Actor{Now: c.timeReached()}
+	old = c.withoutLocked(old, actor.Now)
 	if len(old) == 0 {
 		return nil
 	}
@@ -90,13 +105,29 @@ func (c *Collector) removeOld(ctx context.Context, old, kept []es.Metadata) erro
 		return nil
 	}
 
-	if err := c.metadata.RemoveVersions(ctx, old...); err != nil {
+	refusals, err := c.metadata.RemoveAs(ctx, actor, old...)
+	if err != nil {
 		return err
 	}
+	removed := slices.DeleteFunc(old, func(version es.Metadata) bool { return refusals.Of(version) != nil })
 
-	for _, version := range old {
+	for _, version := range removed {
 		c.log.Info("version removed", "name", version.Name, "version", version.Version, "keep", c.cfg.KeepVersions)
 	}
-	c.state.Update(func(r *status.Report) { r.VersionsRemoved += int64(len(old)) })
+	c.state.Update(func(r *status.Report) { r.VersionsRemoved += int64(len(removed)) })
 	return nil
+}
+
+// withoutLocked returns the versions that seem to be free at a time. Trying the others would not only
+// be wasted. Confirm is a write, so the next pass would take their name for changed, and so on forever.
+func (c *Collector) withoutLocked(versions []es.Metadata, now time.Time) []es.Metadata {
+	var free []es.Metadata
+	for _, version := range versions {
+		if !version.Lock().IsActive(now) {
+			free = append(free, version)
+		} else if now.IsZero() && !version.Lock().IsHeld() {
+			c.missedTime = true
+		}
+	}
+	return free
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 )
 
 // history is a store with a list of versions.
@@ -41,7 +42,7 @@ func (h *history) keeping(n int64) *Collector {
 
 func (h *history) Each(ctx context.Context, _ string, do func(es.Metadata) error) error {
 	found := slices.Clone(h.versions)
-	err := h.RemoveVersions(ctx, h.deleted...)
+	_, err := h.RemoveAs(ctx, lock.Actor{}, h.deleted...)
 	for i := 0; i < len(found) && err == nil; i++ {
 		err = do(found[i])
 	}
@@ -56,10 +57,10 @@ func (h *history) Confirm(context.Context, string, es.Metadata) error {
 	return h.confirmErr
 }
 
-func (h *history) RemoveVersions(_ context.Context, versions ...es.Metadata) error {
+func (h *history) RemoveAs(_ context.Context, _ lock.Actor, versions ...es.Metadata) (es.Refusals, error) {
 	h.largest = max(h.largest, len(versions))
 	h.versions = slices.DeleteFunc(h.versions, func(m es.Metadata) bool { return has(versions, m) })
-	return nil
+	return nil, nil
 }
 
 // TestKeepCountsVersions has gaps where clients have deleted versions. A gap must not count as a version.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 	"gostore/tools/gate"
 )
 
@@ -61,7 +62,7 @@ func (sw testSweeper) removeOldest(name string) {
 	require.NoError(sw.t, err)
 
 	if len(versions) > 0 {
-		require.NoError(sw.t, sw.store.Remove(sw.t.Context(), versions[0]))
+		require.NoError(sw.t, sw.store.Remove(sw.t.Context(), versions[0], lock.Actor{}))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 )
 
 // applyToBucket applies the rules to the versions that they cover, and saves the time in document.
@@ -240,9 +241,14 @@ func (sw *Sweeper) expire(ctx context.Context, bucket buckets.Bucket, version es
 	return true, nil
 }
 
-// removeOld removes an old version, unless a client has just deleted a newer one, perhaps to bring
-// this one back. It reports whether it has removed the version.
+// removeOld removes an old version, unless it is locked, or a client has just deleted a newer one,
+// perhaps to bring this one back. It reports whether it has removed the version.
 func (sw *Sweeper) removeOld(ctx context.Context, version es.Metadata, newer []es.Metadata) (bool, error) {
+	actor := lock.Actor{Now: sw.TimeReached()}
+	if version.Lock().IsActive(actor.Now) {
+		return false, nil // or each locked version would cost a write every day
+	}
+
 	// The newest version may come from a PUT that has failed, and Elasticsearch may yet discard it.
 	if err := sw.store.Metadata.Confirm(ctx, version.Name, newer[0]); err != nil {
 		return false, err
@@ -256,7 +262,11 @@ func (sw *Sweeper) removeOld(ctx context.Context, version es.Metadata, newer []e
 		return false, nil
 	}
 
-	if err := sw.store.Remove(ctx, version); err != nil {
+	err = sw.store.Remove(ctx, version, actor)
+	if errors.Is(err, lock.ErrLocked) || errors.Is(err, es.ErrRemoved) {
+		return false, nil // it has changed since the listing
+	}
+	if err != nil {
 		return false, err
 	}
 	return true, nil

@@ -16,6 +16,7 @@ import (
 
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 	"gostore/common/metrics"
 	"gostore/tools/gate"
 	"gostore/tools/stack/elastic"
@@ -206,7 +207,7 @@ func TestObjectChangesDuringPass(t *testing.T) {
 
 		versions = append(versions, sw.add(test.name, test.added)...)
 		if test.removed > 0 {
-			require.NoError(t, sw.store.Remove(t.Context(), versions[test.removed-1]))
+			require.NoError(t, sw.store.Remove(t.Context(), versions[test.removed-1], lock.Actor{}))
 		}
 
 		bucket := buckets.Bucket{Versioning: "Enabled"}
@@ -236,7 +237,7 @@ func TestPutIsFasterThanExpiry(t *testing.T) {
 func TestRemovalIsFasterThanExpiry(t *testing.T) {
 	sw := newTestSweeper(t)
 	version := sw.add("cat", "v:9")[0]
-	require.NoError(t, sw.store.Remove(t.Context(), version))
+	require.NoError(t, sw.store.Remove(t.Context(), version, lock.Actor{}))
 
 	expired, err := sw.expire(t.Context(), buckets.Bucket{}, version)
 	require.NoError(t, err)

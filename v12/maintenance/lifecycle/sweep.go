@@ -26,6 +26,9 @@ type Sweeper struct {
 	// is old. Replace it if that may lag behind the wall clock.
 	Stamp func() time.Time
 
+	// TimeReached returns the time by which retentions end: see lock.Actor. It starts like Stamp.
+	TimeReached func() time.Time
+
 	store     *buckets.Store
 	changes   *changes.Follower
 	now       func() time.Time
@@ -42,7 +45,9 @@ type Sweeper struct {
 func NewSweeper(metadata *es.Client, now func() time.Time, uploadAge, day time.Duration, log *slog.Logger) *Sweeper {
 	const noSetting = 0
 	return &Sweeper{
-		Stamp:     now,
+		Stamp:       now,
+		TimeReached: now,
+
 		store:     &buckets.Store{Metadata: metadata},
 		changes:   changes.NewFollower(metadata, progressID, noSetting, log),
 		now:       now,

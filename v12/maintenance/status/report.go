@@ -79,6 +79,8 @@ type Report struct {
 
 	Quotas map[string]metrics.Quota `json:"quotas,omitempty"` // by bucket
 
+	KnownFormat int `json:"knownFormat"` // the highest of the index that maintenance knows; 0 before release 1.2
+
 	StoreID string   `json:"storeID"` // for STORE_ID
 	Waiting []string `json:"waiting"` // addresses of empty disks that need STORE_ID to join
 }

@@ -11,6 +11,7 @@ import (
 
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 	"gostore/chapter12/maintenance/lifecycle"
 	"gostore/chapter12/quota"
 	"gostore/common/hash"
@@ -69,7 +70,7 @@ func changeAtRandom(t *testing.T, store *buckets.Store, name string, random *ran
 		version = buckets.NewMarker(name, buckets.Bucket{Versioning: "Suspended"})
 	case 4:
 		if newest, err := store.Newest(t.Context(), name); err == nil {
-			require.NoError(t, store.Remove(t.Context(), newest))
+			require.NoError(t, store.Remove(t.Context(), newest, lock.Actor{}))
 			return
 		}
 	}

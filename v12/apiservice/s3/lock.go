@@ -1,0 +1,311 @@
+package s3
+
+import (
+	"encoding/xml"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"gostore/chapter12/apiservice/signature"
+	"gostore/chapter12/buckets"
+	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
+)
+
+// The lock of a version. Package lock has the rules, and lockconfig.go the settings of a bucket.
+
+const bypassHeader = "X-Amz-Bypass-Governance-Retention"
+
+type retentionBody struct {
+	Mode            string
+	RetainUntilDate string
+	unknownXML
+}
+
+// putRetention sets, extends, shortens or ends the retention of a version.
+func (s *Service) putRetention(w http.ResponseWriter, r *request) error {
+	var body retentionBody
+	if err := s.readLockXML(w, r, &body); err != nil {
+		return err
+	}
+
+	wanted, err := parseRetention(body.Mode, body.RetainUntilDate, "MalformedXML")
+	if err != nil {
+		return err
+	}
+
+	return s.changeLock(w, r, func(current lock.Lock) (lock.Lock, error) {
+		if current.Retention == wanted {
+			return current, nil // a retry succeeds, even if the limit has been lowered
+		}
+		if err := s.checkDate(wanted); err != nil {
+			return lock.Lock{}, err
+		}
+		if err := current.Retention.CheckChange(wanted, s.actor(r)); err != nil {
+			return lock.Lock{}, err
+		}
+
+		current.Retention = wanted
+		return current, nil
+	})
+}
+
+type holdBody struct {
+	Status string
+	unknownXML
+}
+
+// putHold sets or ends the legal hold of a version.
+func (s *Service) putHold(w http.ResponseWriter, r *request) error {
+	var body holdBody
+	if err := s.readLockXML(w, r, &body); err != nil {
+		return err
+	}
+	if body.Status != lock.On && body.Status != lock.Off {
+		return refuse("MalformedXML", "the status must be ON or OFF")
+	}
+
+	return s.changeLock(w, r, func(current lock.Lock) (lock.Lock, error) {
+		if current.IsHeld() && body.Status == lock.Off {
+			if err := r.requireAdmin("end a legal hold"); err != nil {
+				return lock.Lock{}, err
+			}
+		}
+
+		current.Hold = body.Status
+		return current, nil
+	})
+}
+
+// changeLock changes the lock of the version that the request names. After a conflict with another
+// request, it calls change again.
+func (s *Service) changeLock(w http.ResponseWriter, r *request, change func(lock.Lock) (lock.Lock, error)) error {
+	version, err := s.findLockedVersion(w, r)
+	if err != nil {
+		return err
+	}
+	if !version.CanBeLocked() {
+		return refuse("InvalidRequest", "the version null was stored without versioning, and cannot be locked: "+
+			"copy it to its own key, with the source KEY?versionId=null, and lock the copy")
+	}
+
+	return s.Metadata.ChangeLock(r.Context(), version, change)
+}
+
+// actor returns what the rules need to know about a request that removes a version, or changes its
+// retention.
+func (s *Service) actor(r *request) lock.Actor {
+	return lock.Actor{
+		Now:    s.TimeReached(),
+		Bypass: r.asksForBypass() && r.account.MayAdminister(r.bucket),
+	}
+}
+
+func (r *request) asksForBypass() bool {
+	return strings.EqualFold(r.Header.Get(bypassHeader), "true")
+}
+
+type retentionResult struct {
+	XMLName         xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ Retention"`
+	Mode            string
+	RetainUntilDate string
+}
+
+func (s *Service) getRetention(w http.ResponseWriter, r *request) error {
+	current, err := s.readLock(w, r)
+	if err != nil {
+		return err
+	}
+	if current.Retention.IsZero() {
+		return refuse("NoSuchObjectLockConfiguration", "the version has no retention")
+	}
+
+	return sendXML(w, retentionResult{Mode: current.Retention.Mode, RetainUntilDate: current.Retention.Until})
+}
+
+type holdResult struct {
+	XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ LegalHold"`
+	Status  string
+}
+
+func (s *Service) getHold(w http.ResponseWriter, r *request) error {
+	current, err := s.readLock(w, r)
+	if err != nil {
+		return err
+	}
+	if current.Hold == "" {
+		return refuse("NoSuchObjectLockConfiguration", "the version has never had a legal hold")
+	}
+
+	return sendXML(w, holdResult{Status: current.Hold})
+}
+
+// readLock returns the lock of the version that the request names.
+func (s *Service) readLock(w http.ResponseWriter, r *request) (lock.Lock, error) {
+	if err := s.requireObjectLock(r); err != nil {
+		return lock.Lock{}, err
+	}
+
+	version, err := s.findLockedVersion(w, r)
+	if err != nil {
+		return lock.Lock{}, err
+	}
+	return version.Lock(), nil
+}
+
+// findLockedVersion is like findVersion, and puts the version's ID into the response. For the
+// operations on locks, a delete marker is always a 405.
+func (s *Service) findLockedVersion(w http.ResponseWriter, r *request) (es.Metadata, error) {
+	if r.query.Has("versionId") && r.query.Get("versionId") == "" {
+		return es.Metadata{}, refuse("InvalidArgument", "the versionId is empty")
+	}
+
+	version, err := s.findVersion(r)
+	if s3Err, ok := errors.AsType[*Error](err); ok && s3Err.Header.Get(buckets.MarkerHeader) != "" {
+		s3Err.Code = "MethodNotAllowed"
+		s3Err.Message = "a delete marker has no lock: name an older version by its ID"
+	}
+	if err != nil {
+		return es.Metadata{}, err
+	}
+
+	r.setVersionHeader(w, version)
+	return version, nil
+}
+
+// setLockHeaders tells the client the lock of a version, unless it reads without the right to.
+func (r *request) setLockHeaders(w http.ResponseWriter, version es.Metadata) {
+	if !r.account.MayRead(r.bucket) {
+		return
+	}
+	for name, value := range version.Lock().Headers() {
+		w.Header().Set(name, value)
+	}
+}
+
+// readLockXML is like readXML, for a request that changes the lock of a version.
+func (s *Service) readLockXML(w http.ResponseWriter, r *request, target xmlBody) error {
+	if err := r.refusePresigned("change a lock"); err != nil {
+		return err
+	}
+	if err := s.requireObjectLock(r); err != nil {
+		return err
+	}
+	return s.readXML(w, r, target)
+}
+
+// refusePresigned refuses a presigned URL for a request whose body decides about locks. The signature
+// of a URL does not cover the body. So the holder of a link that sets a hold could also end it.
+func (r *request) refusePresigned(action string) error {
+	if r.query.Has("X-Amz-Signature") || signature.IsV2(r.query) {
+		return refuse("AccessDenied", "a presigned URL cannot %s, because its body is not signed: "+
+			"put the signature into the headers", action)
+	}
+	return nil
+}
+
+// lockOfNewVersion returns the lock that the headers of a write ask for. If it has no retention, the
+// version gets the bucket's default when it is added.
+func (s *Service) lockOfNewVersion(r *request) (lock.Lock, error) {
+	wanted, err := s.parseLockHeaders(r)
+	if err != nil {
+		return lock.Lock{}, err
+	}
+	if err := s.checkDate(wanted.Retention); err != nil {
+		return lock.Lock{}, err
+	}
+	return wanted, nil
+}
+
+// parseLockHeaders returns the lock in the headers of a request.
+func (s *Service) parseLockHeaders(r *request) (lock.Lock, error) {
+	mode := r.Header.Get(lock.ModeHeader)
+	until := r.Header.Get(lock.UntilHeader)
+	hold := r.Header.Get(lock.HoldHeader)
+
+	if hold == lock.Off && !r.settings.ObjectLock {
+		hold = "" // some clients send it to every bucket
+	}
+	if mode == "" && until == "" && hold == "" {
+		return lock.Lock{}, nil
+	}
+
+	if err := s.requireObjectLock(r); err != nil {
+		return lock.Lock{}, err
+	}
+	if hold != "" && hold != lock.On && hold != lock.Off {
+		return lock.Lock{}, refuse("InvalidArgument", "%s must be ON or OFF", lock.HoldHeader)
+	}
+
+	retention, err := parseRetention(mode, until, "InvalidArgument")
+	if err != nil {
+		return lock.Lock{}, err
+	}
+	return lock.Lock{Retention: retention, Hold: hold}, nil
+}
+
+// checkRepeatedLock returns an error if the completion of an upload asks for another lock than its
+// start. minio-go repeats those headers. If we ignored others, the client would rely on them.
+func checkRepeatedLock(repeated lock.Lock, upload es.Metadata) error {
+	original := upload.Lock()
+	hasOtherRetention := !repeated.Retention.IsZero() && repeated.Retention != original.Retention
+	hasOtherHold := repeated.Hold != "" && repeated.IsHeld() != original.IsHeld()
+
+	if hasOtherRetention || hasOtherHold {
+		return refuse("InvalidRequest", "an upload gets its lock from CreateMultipartUpload, not when it is completed")
+	}
+	return nil
+}
+
+// maxYear is the last year that a date in RFC 3339 can have.
+const maxYear = 9999
+
+// parseRetention returns the retention with a mode and a date, or the zero value if both are empty.
+// code is that of the error for anything else.
+func parseRetention(mode, date, code string) (lock.Retention, error) {
+	if mode == "" && date == "" {
+		return lock.Retention{}, nil
+	}
+	if mode == "" || date == "" {
+		return lock.Retention{}, refuse(code, "a retention needs both a mode and a date")
+	}
+	if !lock.IsMode(mode) {
+		return lock.Retention{}, refuse(code, "the mode must be GOVERNANCE or COMPLIANCE, not %.40q", mode)
+	}
+
+	until, err := time.Parse(time.RFC3339Nano, date)
+	year := until.UTC().Year() // a time zone may move it out of range
+	if err != nil || year < 1 || year > maxYear {
+		return lock.Retention{}, refuse(code, "%.60q is not a date such as 2030-12-24T12:00:00Z", date)
+	}
+	return lock.NewRetention(mode, until), nil
+}
+
+// checkDate returns an error if a new retention has ended already, or reaches too far.
+func (s *Service) checkDate(retention lock.Retention) error {
+	end, ok := retention.End()
+	if !ok {
+		return nil // it is no retention
+	}
+
+	now := time.Now()
+	if !end.After(now) {
+		return refuse("InvalidArgument", "the retention must end in the future, not at %s", retention.Until)
+	}
+	return s.checkReach(retention.Mode, now, end, "InvalidArgument")
+}
+
+// checkReach returns an error with a code if COMPLIANCE would reach further than the store allows.
+// Nobody can free the space of such a version, so a thief could fill the disks for a century.
+func (s *Service) checkReach(mode string, now, end time.Time, code string) error {
+	const secondsPerDay = 24 * 60 * 60
+
+	seconds := end.Unix() - now.Unix() // a Duration would overflow after 292 years
+	startedDays := (seconds + secondsPerDay - 1) / secondsPerDay
+	if mode == lock.Compliance && startedDays > s.MaxComplianceDays {
+		return refuse(code, "COMPLIANCE may reach at most %d days ahead: "+
+			"choose less, or have the store's setting MAX_COMPLIANCE_DAYS raised", s.MaxComplianceDays)
+	}
+	return nil
+}

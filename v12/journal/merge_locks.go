@@ -1,0 +1,116 @@
+package journal
+
+import (
+	"context"
+	"time"
+
+	"gostore/chapter12/buckets"
+	"gostore/chapter12/clock"
+	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
+)
+
+// The journal and the old index may have the same version with different locks, and either may be
+// newer. An owner can end a hold or GOVERNANCE again, but cannot bring back a removed version. So the
+// stricter lock stays.
+
+// KeptLock is a version whose lock was stricter in the old index than in the journal.
+type KeptLock struct {
+	Name    string `json:"name"`
+	Version int64  `json:"version"`
+
+	// The lock that it has now. Each may be "".
+	Mode      string `json:"mode"`
+	Until     string `json:"until"`
+	LegalHold string `json:"legalHold"`
+}
+
+// mergeLock gives a version of the new index the stricter of its lock and that of indexed, the same
+// version in the old index.
+func (r *Recovery) mergeLock(ctx context.Context, staging *es.Client, journaled, indexed es.Metadata) error {
+	stricter := r.stricterLock(ctx, journaled, indexed)
+	if stricter == journaled.Lock() {
+		return nil
+	}
+
+	err := staging.ChangeLock(ctx, journaled, func(lock.Lock) (lock.Lock, error) { return stricter, nil })
+	if err != nil {
+		return err
+	}
+
+	r.noteLock(KeptLock{
+		Name:      journaled.Name,
+		Version:   journaled.Version,
+		Mode:      stricter.Retention.Mode,
+		Until:     stricter.Retention.Until,
+		LegalHold: stricter.Hold,
+	})
+	return nil
+}
+
+// stricterLock returns the lock that the merge gives to a version which both sides have.
+func (r *Recovery) stricterLock(ctx context.Context, journaled, indexed es.Metadata) lock.Lock {
+	if journaled.Lock() == indexed.Lock() || !journaled.CanBeLocked() {
+		return journaled.Lock()
+	}
+
+	// The time decides whether COMPLIANCE still binds, so our own clock is not enough.
+	if r.clocks == nil {
+		addresses, _ := r.disks.live() // too few cannot confirm the time
+		comparison := clock.Compare(ctx, addresses, r.disks.dataClient.Date)
+		r.clocks = &comparison
+	}
+	return lock.Stricter(journaled.Lock(), indexed.Lock(), r.clocks.AtLeast(time.Now()))
+}
+
+// noteLock tells the operator about a lock. Like losses, further ones go to the log.
+func (r *Recovery) noteLock(kept KeptLock) {
+	if len(r.Locks) < maxLosses {
+		r.Locks = append(r.Locks, kept)
+		return
+	}
+
+	r.MoreLocks++
+	r.options.Log.Warn("kept the stricter lock", "name", kept.Name, "version", kept.Version,
+		"mode", kept.Mode, "until", kept.Until, "legalHold", kept.LegalHold)
+}
+
+// keepObjectLock returns a bucket of the journal, with object lock if the same bucket has it in the
+// old index. It cannot be disabled, so that side is newer.
+func (r *Recovery) keepObjectLock(name string, journaled, old buckets.Bucket) buckets.Bucket {
+	if journaled.ObjectLock || !old.ObjectLock {
+		return journaled
+	}
+
+	journaled.ObjectLock = true
+	journaled.DefaultRetention = old.DefaultRetention
+	journaled.Versioning = old.Versioning
+	r.LockedBuckets = append(r.LockedBuckets, name)
+	return journaled
+}
+
+// compareLocks notes what each choice would undo of the lock of a version that both sides have.
+func (c *comparer) compareLocks(ctx context.Context, both pair, journaled, indexed es.Metadata) error {
+	if journaled.Lock() == indexed.Lock() {
+		return nil
+	}
+
+	newer, err := c.newerDocument(ctx, both)
+	if err != nil {
+		return err
+	}
+	certain := newer != ""
+
+	if newer != IndexSide {
+		c.result.IndexStays = addUndone(c.result.IndexStays, Locks, certain, journaled.Name)
+	}
+
+	// The merge keeps the stricter lock, so it can undo only the end or the shortening of one.
+	merged := c.stricterLock(ctx, journaled, indexed)
+	keepsJournaled := newer == JournalSide && merged == journaled.Lock()
+	keepsIndexed := newer == IndexSide && merged == indexed.Lock()
+	if !keepsJournaled && !keepsIndexed {
+		c.result.JournalWins = addUndone(c.result.JournalWins, Releases, certain, journaled.Name)
+	}
+	return nil
+}

@@ -1,0 +1,122 @@
+package lock
+
+import "time"
+
+// The modes of a retention. An account with the right admin can bypass GOVERNANCE. Nobody can
+// weaken COMPLIANCE.
+const (
+	Governance = "GOVERNANCE"
+	Compliance = "COMPLIANCE"
+)
+
+// IsMode reports whether text is one of the two modes.
+func IsMode(text string) bool {
+	return text == Governance || text == Compliance
+}
+
+// Retention protects a version until a date. The zero value is no retention.
+type Retention struct {
+	Mode  string
+	Until string // RFC 3339. It is text, because a count of nanoseconds would end in 2262.
+}
+
+// NewRetention returns the retention that ends at a time, which must be before the year 10000.
+func NewRetention(mode string, until time.Time) Retention {
+	return Retention{Mode: mode, Until: until.UTC().Format(time.RFC3339Nano)}
+}
+
+// IsZero reports whether r is no retention.
+func (r Retention) IsZero() bool { return r == Retention{} }
+
+// End returns the time from which the retention no longer protects. ok is false if r is zero or
+// unreadable.
+func (r Retention) End() (end time.Time, ok bool) {
+	end, err := time.Parse(time.RFC3339Nano, r.Until)
+	if err != nil || !IsMode(r.Mode) {
+		return time.Time{}, false
+	}
+	return end, true
+}
+
+// CheckChange returns a 403 unless the actor may replace r with next, which may be zero.
+func (r Retention) CheckChange(next Retention, actor Actor) error {
+	if !r.isActive(actor.Now) || next.extends(r) {
+		return nil
+	}
+
+	if _, isReadable := r.End(); !isReadable {
+		return refuse("by a damaged retention, with the mode %.40q and the date %.40q", r.Mode, r.Until)
+	}
+	if r.Mode == Governance && actor.Bypass {
+		return nil
+	}
+
+	now := "the store's time is " + actor.Now.UTC().Format(time.RFC3339)
+	if actor.Now.IsZero() {
+		now = "too few data services confirm the time"
+	}
+	if r.Mode == Governance {
+		return refuse("with GOVERNANCE until %s, and %s: to override that, "+
+			"use S3 with the header X-Amz-Bypass-Governance-Retention, and the right admin", r.Until, now)
+	}
+	return refuse("with COMPLIANCE until %s, and %s: nobody can override that", r.Until, now)
+}
+
+// isActive reports whether the retention still protects at a time, which is zero if it is uncertain.
+func (r Retention) isActive(now time.Time) bool {
+	if r.IsZero() {
+		return false
+	}
+
+	end, isReadable := r.End()
+	if !isReadable || now.IsZero() {
+		return true
+	}
+	return now.Before(end)
+}
+
+// extends reports whether r has the mode of other, and the same date or a later one.
+func (r Retention) extends(other Retention) bool {
+	end, isReadable := r.End()
+	otherEnd, otherIsReadable := other.End()
+	if !isReadable || !otherIsReadable {
+		return false
+	}
+	return r.Mode == other.Mode && !end.Before(otherEnd)
+}
+
+// isStricter reports whether r is harder to end than other. It does not combine the two: the mode of
+// one with the date of the other could be a lock of a century that nobody has asked for.
+func (r Retention) isStricter(other Retention, now time.Time) bool {
+	if r.IsZero() || other.IsZero() {
+		return !r.IsZero()
+	}
+
+	end, isReadable := r.End()
+	otherEnd, otherIsReadable := other.End()
+	if !isReadable || !otherIsReadable {
+		return otherIsReadable // an unreadable one never ends
+	}
+
+	binds := r.Mode == Compliance && r.isActive(now)
+	otherBinds := other.Mode == Compliance && other.isActive(now)
+	if binds != otherBinds {
+		return binds
+	}
+	return end.After(otherEnd)
+}
+
+// Default is the retention that a bucket gives to new versions. It has either days or years. The
+// zero value is no default.
+type Default struct {
+	Mode  string `json:",omitempty"`
+	Days  int    `json:",omitempty"`
+	Years int    `json:",omitempty"`
+}
+
+// From returns the retention of a version that is added at a time. It rounds up to whole seconds,
+// which every client can send back unchanged.
+func (d Default) From(added time.Time) Retention {
+	nextSecond := added.UTC().Truncate(time.Second).Add(time.Second)
+	return NewRetention(d.Mode, nextSecond.AddDate(d.Years, 0, d.Days))
+}
