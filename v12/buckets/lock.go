@@ -7,6 +7,7 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/common/httpd"
 )
 
 // Defaults gives new versions the default retention of their buckets, whichever API adds them. It is
@@ -25,21 +26,19 @@ type Defaults struct {
 func (d Defaults) Apply(ctx context.Context, version *es.Metadata) error {
 	own := version.Lock()
 	name, _, isInBucket := strings.Cut(version.Name, "/")
-	if !isInBucket || !version.CanBeLocked() || !own.Retention.IsZero() {
+	if !isInBucket || version.Hash == "" || !own.Retention.IsZero() {
 		return nil
 	}
 
-	// Unlike Cached, this trusts the cache about a missing bucket. A new one has no default yet.
-	bucket, isFresh := d.Store.lookUp(name)
-	if !isFresh {
-		var err error
-		bucket, err = d.Store.Current(ctx, name)
-		if err != nil {
-			return err
-		}
+	bucket, err := d.findBucket(ctx, name)
+	if err != nil {
+		return err
 	}
 	if bucket.DefaultRetention == (lock.Default{}) {
 		return nil
+	}
+	if !version.CanBeLocked() { // it has got the ID "null" before the bucket had versioning
+		return httpd.Unavailable("bucket %s has got object lock during the request: try again", name)
 	}
 
 	now, err := d.Now()
@@ -50,4 +49,13 @@ func (d Defaults) Apply(ctx context.Context, version *es.Metadata) error {
 	own.Retention = bucket.DefaultRetention.From(now)
 	version.SetLock(own)
 	return nil
+}
+
+// findBucket is like Store.Cached, but trusts the cache about a missing bucket too: a new one has no
+// default yet. So a name outside the buckets does not cost a request each time.
+func (d Defaults) findBucket(ctx context.Context, name string) (Bucket, error) {
+	if bucket, isFresh := d.Store.lookUp(name); isFresh {
+		return bucket, nil
+	}
+	return d.Store.Current(ctx, name)
 }

@@ -30,7 +30,23 @@ func (w *Watcher) AtLeast() time.Time {
 // majority says that ours is right. It waits like OwnOffset.
 func (w *Watcher) AtMost() (time.Time, error) {
 	comparison := w.current().Comparison
-	return comparison.AtMost(time.Now())
+	now := time.Now()
+
+	bound, err := comparison.AtMost(now)
+	if err != nil {
+		return time.Time{}, err
+	}
+
+	// In one round, only the data services that share our wrong clock may have responded.
+	answered := w.answered.Load()
+	if answered == nil {
+		return bound, nil
+	}
+	earlierBound, err := answered.AtMost(now)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return later(bound, earlierBound), nil
 }
 
 // AtLeast returns the time that our clock and most data services have reached, or the zero time if

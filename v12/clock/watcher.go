@@ -36,6 +36,7 @@ type Watcher struct {
 
 	comparing sync.Mutex // one comparison at a time
 	latest    atomic.Pointer[result]
+	answered  atomic.Pointer[Comparison] // the latest one in which most data services have responded
 }
 
 // result is a comparison with its OwnOffset, so that requests need not compute that.
@@ -155,6 +156,9 @@ func (w *Watcher) compare(ctx context.Context) {
 	members := w.dataServices.Map().Members()
 	comparison.Voters = max(comparison.Voters, len(members))
 
+	if len(comparison.Offsets) >= comparison.Majority() {
+		w.answered.Store(&comparison)
+	}
 	if comparison.IsConfirmed() {
 		w.Steady.AcceptIfEarlier(comparison.Began)
 	}

@@ -19,8 +19,8 @@ import (
 // Otherwise it begins again. Both a removal and a change of the lock are swaps on the version's own
 // document. A check followed by a plain write would remove a version that was locked in between.
 
-// errContended means that a swap has lost to other writers for too long.
-var errContended = httpd.Unavailable("other requests keep changing the version: try again")
+// ErrContended means that a swap has lost to other writers for too long.
+var ErrContended = httpd.Unavailable("other requests keep changing the version: try again")
 
 // CanBeLocked reports whether a version may have a lock, now or later. A version without content may
 // not. Nor may one with the S3 ID "null", because the next such version replaces it without a removal.
@@ -147,7 +147,7 @@ func repeatSwap(swap func() error) error {
 			return err // success, or a real error
 		}
 		if time.Since(began) > addTimeout {
-			return errContended
+			return ErrContended
 		}
 
 		time.Sleep(rand.N(pause)) // at random, so that the losers do not meet again

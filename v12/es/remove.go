@@ -75,11 +75,23 @@ func (c *Client) RemoveAs(ctx context.Context, actor lock.Actor, versions ...Met
 	defer release()
 
 	refusals := Refusals{}
-	err := repeatSwap(func() error {
-		clear(refusals)
-		return c.swapTombstones(ctx, actor, versions, refusals)
-	})
-	return refusals, err
+	err := c.swapTombstones(ctx, actor, versions, refusals)
+	if !errors.Is(err, ErrExists) {
+		return refusals, err // success, or a real error
+	}
+
+	// Another request has written one of the versions. Go on one by one, so that a client which keeps
+	// doing that cannot hold up the others.
+	clear(refusals)
+	for _, version := range versions {
+		err := repeatSwap(func() error { return c.swapTombstones(ctx, actor, []Metadata{version}, refusals) })
+		if errors.Is(err, ErrContended) {
+			refusals[version.id()] = err
+		} else if err != nil {
+			return refusals, err
+		}
+	}
+	return refusals, nil
 }
 
 // swapTombstones is one attempt of RemoveAs. It adds the versions that it skips to refusals.

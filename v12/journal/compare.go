@@ -275,6 +275,7 @@ func (c *comparer) compareVersions(ctx context.Context, both pair) error {
 			return c.predictMerge(ctx, indexed)
 		} else if journaled.Removed {
 			c.result.IndexStays = addReturn(c.result.IndexStays, indexed)
+			return c.compareRemovedLock(ctx, both, indexed)
 		}
 	}
 	return nil

@@ -196,7 +196,9 @@ func (r *Recovery) mergeBucket(merged map[string]buckets.Bucket, name string, ol
 	case r.hasAddedVersionsTo(name):
 		// The journal has deleted the bucket, and may have another one with its name. The new
 		// versions need a bucket, but we cannot know who may read them, so it becomes private.
-		if !journaled.Exists() {
+		if journaled.Exists() {
+			merged[name] = r.keepObjectLock(name, journaled, old)
+		} else {
 			merged[name] = old
 		}
 		r.mixedBuckets = append(r.mixedBuckets, name)

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"gostore/chapter12/buckets"
@@ -28,12 +29,15 @@ type KeptLock struct {
 // mergeLock gives a version of the new index the stricter of its lock and that of indexed, the same
 // version in the old index.
 func (r *Recovery) mergeLock(ctx context.Context, staging *es.Client, journaled, indexed es.Metadata) error {
-	stricter := r.stricterLock(ctx, journaled, indexed)
+	stricter, err := r.stricterLock(ctx, journaled, indexed)
+	if err != nil {
+		return err
+	}
 	if stricter == journaled.Lock() {
 		return nil
 	}
 
-	err := staging.ChangeLock(ctx, journaled, func(lock.Lock) (lock.Lock, error) { return stricter, nil })
+	err = staging.ChangeLock(ctx, journaled, func(lock.Lock) (lock.Lock, error) { return stricter, nil })
 	if err != nil {
 		return err
 	}
@@ -49,18 +53,30 @@ func (r *Recovery) mergeLock(ctx context.Context, staging *es.Client, journaled,
 }
 
 // stricterLock returns the lock that the merge gives to a version which both sides have.
-func (r *Recovery) stricterLock(ctx context.Context, journaled, indexed es.Metadata) lock.Lock {
-	if journaled.Lock() == indexed.Lock() || !journaled.CanBeLocked() {
-		return journaled.Lock()
+func (r *Recovery) stricterLock(ctx context.Context, journaled, indexed es.Metadata) (lock.Lock, error) {
+	a := journaled.Lock()
+	b := indexed.Lock()
+	if !journaled.CanBeLocked() {
+		return a, nil
 	}
 
-	// The time decides whether COMPLIANCE still binds, so our own clock is not enough.
+	hasBothModes := !a.Retention.IsZero() && !b.Retention.IsZero() && a.Retention.Mode != b.Retention.Mode
+	if !hasBothModes {
+		return lock.Stricter(a, b, time.Time{}), nil // the time does not matter
+	}
+
+	// COMPLIANCE wins only while it binds. With a wrong time, either choice could end a lock.
 	if r.clocks == nil {
 		addresses, _ := r.disks.live() // too few cannot confirm the time
 		comparison := clock.Compare(ctx, addresses, r.disks.dataClient.Date)
 		r.clocks = &comparison
 	}
-	return lock.Stricter(journaled.Lock(), indexed.Lock(), r.clocks.AtLeast(time.Now()))
+	now := r.clocks.AtLeast(time.Now())
+	if now.IsZero() {
+		return lock.Lock{}, fmt.Errorf("version %d of %q has two locks, and too few data services confirm the time "+
+			"to choose one: correct the clock of this machine, and try again", journaled.Version, journaled.Name)
+	}
+	return lock.Stricter(a, b, now), nil
 }
 
 // noteLock tells the operator about a lock. Like losses, further ones go to the log.
@@ -75,8 +91,8 @@ func (r *Recovery) noteLock(kept KeptLock) {
 		"mode", kept.Mode, "until", kept.Until, "legalHold", kept.LegalHold)
 }
 
-// keepObjectLock returns a bucket of the journal, with object lock if the same bucket has it in the
-// old index. It cannot be disabled, so that side is newer.
+// keepObjectLock returns a bucket of the journal, with object lock if the old index has that under
+// its name. Otherwise new backups would get no lock, and nobody could extend the old ones.
 func (r *Recovery) keepObjectLock(name string, journaled, old buckets.Bucket) buckets.Bucket {
 	if journaled.ObjectLock || !old.ObjectLock {
 		return journaled
@@ -106,11 +122,32 @@ func (c *comparer) compareLocks(ctx context.Context, both pair, journaled, index
 	}
 
 	// The merge keeps the stricter lock, so it can undo only the end or the shortening of one.
-	merged := c.stricterLock(ctx, journaled, indexed)
+	merged, err := c.stricterLock(ctx, journaled, indexed)
+	if err != nil {
+		return err
+	}
+
 	keepsJournaled := newer == JournalSide && merged == journaled.Lock()
 	keepsIndexed := newer == IndexSide && merged == indexed.Lock()
 	if !keepsJournaled && !keepsIndexed {
 		c.result.JournalWins = addUndone(c.result.JournalWins, Releases, certain, journaled.Name)
+	}
+	return nil
+}
+
+// compareRemovedLock notes the lock of a version that the journal has removed, if the old index may
+// have got that lock later. The merge leaves the version removed, because its blobs may be gone.
+func (c *comparer) compareRemovedLock(ctx context.Context, both pair, indexed es.Metadata) error {
+	if !indexed.Lock().IsActive(c.newest.Time) {
+		return nil
+	}
+
+	newer, err := c.newerDocument(ctx, both)
+	if err != nil {
+		return err
+	}
+	if newer != JournalSide {
+		c.result.JournalWins = addUndone(c.result.JournalWins, Locks, false, indexed.Name)
 	}
 	return nil
 }

@@ -94,7 +94,7 @@ type Recovery struct {
 	counter  es.Counter   // of the new index
 
 	readSegment readFunc          // set by Run and Compare
-	clocks      *clock.Comparison // nil until two locks differ
+	clocks      *clock.Comparison // nil until the time has to decide between two locks
 
 	hasNewestCounter bool     // the counter in the old index shows no rollback
 	mixedBuckets     []string // they have got versions of another bucket with their name

@@ -76,7 +76,11 @@ func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
 func (s *Service) completeOnce(r *request, requested []requestedPart, repeatedLock lock.Lock) (es.Metadata, error) {
 	upload, err := s.findUpload(r)
 	if err != nil {
-		return s.firstResultOr(r, requested, err)
+		first, err := s.firstResultOr(r, requested, err)
+		if err != nil {
+			return es.Metadata{}, err
+		}
+		return first, checkRepeatedLock(repeatedLock, first)
 	}
 	if err := checkRepeatedLock(repeatedLock, upload); err != nil {
 		return es.Metadata{}, err

@@ -245,14 +245,11 @@ func (s *Service) parseLockHeaders(r *request) (lock.Lock, error) {
 	return lock.Lock{Retention: retention, Hold: hold}, nil
 }
 
-// checkRepeatedLock returns an error if the completion of an upload asks for another lock than its
-// start. minio-go repeats those headers. If we ignored others, the client would rely on them.
-func checkRepeatedLock(repeated lock.Lock, upload es.Metadata) error {
-	original := upload.Lock()
-	hasOtherRetention := !repeated.Retention.IsZero() && repeated.Retention != original.Retention
-	hasOtherHold := repeated.Hold != "" && repeated.IsHeld() != original.IsHeld()
-
-	if hasOtherRetention || hasOtherHold {
+// checkRepeatedLock returns an error if the completion of an upload asks for a stricter lock than the
+// upload or its version has. minio-go only repeats the headers of the start. If we ignored others, the
+// client would rely on them.
+func checkRepeatedLock(repeated lock.Lock, version es.Metadata) error {
+	if lock.Stricter(version.Lock(), repeated, time.Now()) != version.Lock() {
 		return refuse("InvalidRequest", "an upload gets its lock from CreateMultipartUpload, not when it is completed")
 	}
 	return nil

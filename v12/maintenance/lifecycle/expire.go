@@ -263,7 +263,7 @@ func (sw *Sweeper) removeOld(ctx context.Context, version es.Metadata, newer []e
 	}
 
 	err = sw.store.Remove(ctx, version, actor)
-	if errors.Is(err, lock.ErrLocked) || errors.Is(err, es.ErrRemoved) {
+	if errors.Is(err, lock.ErrLocked) || errors.Is(err, es.ErrRemoved) || errors.Is(err, es.ErrContended) {
 		return false, nil // it has changed since the listing
 	}
 	if err != nil {
