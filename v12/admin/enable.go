@@ -62,8 +62,14 @@ func (a *admin) enableObjectLock(ctx context.Context, metadata *es.Client, _ []s
 		return fmt.Errorf("the index has the new format, but run this command again before you use a lock: %w", err)
 	}
 
-	result := map[string]any{"format": es.LockFormat, "warnings": []string{enableWarning}}
+	result := enabled{Format: es.LockFormat, Warnings: []string{enableWarning}}
 	return a.print(result, "buckets can now have object lock")
+}
+
+// enabled is the JSON of the command enable.
+type enabled struct {
+	Format   int      `json:"format"`
+	Warnings []string `json:"warnings"`
 }
 
 // awaitReport fetches the report of maintenance until check accepts it. After limit, it returns the
@@ -90,10 +96,11 @@ func (a *admin) awaitReport(ctx context.Context, limit time.Duration, check func
 
 // checkUpgraded returns an error unless maintenance and all API services that it hears know locks.
 func checkUpgraded(r *report) error {
-	var older []string
-	if r.KnownFormat < es.LockFormat {
-		older = append(older, "maintenance "+r.address)
+	if r.KnownFormat < es.LockFormat { // its report lacks the formats of the API services
+		return fmt.Errorf("maintenance %s is of an earlier release, so upgrade it first", r.address)
 	}
+
+	var older []string
 	for _, service := range r.API.Services {
 		if service.KnownFormat < es.LockFormat {
 			older = append(older, "API service "+service.Address)

@@ -27,6 +27,7 @@ func TestJSONFields(t *testing.T) {
 		describeJSON("at-risk .details", reflect.TypeFor[[]object]()),
 		describeJSON("usage ", reflect.TypeFor[storeUsage]()),
 		describeJSON("quota ", reflect.TypeFor[map[string]metrics.Quota]()),
+		describeJSON("enable ", reflect.TypeFor[enabled]()),
 		describeJSON("recover ", reflect.TypeFor[outcome]()),
 	)
 	assert.ElementsMatch(t, promised, fields)
