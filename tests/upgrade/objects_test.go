@@ -57,13 +57,11 @@ type object struct {
 	way  way
 	size int
 	seed [32]byte
-
-	beforeLastPart func() // called in the middle of an upload in parts
 }
 
 func newObject(w way, size int) object {
 	key := fmt.Sprintf("%s-%d-%x", w.name, size, rand.Uint64())
-	return object{key: key, way: w, size: size, seed: [32]byte(suite.NewBody(32)), beforeLastPart: func() {}}
+	return object{key: key, way: w, size: size, seed: [32]byte(suite.NewBody(32))}
 }
 
 // body returns random bytes, which make the largest shards. Only the end can be compressed.
@@ -76,9 +74,8 @@ func (o object) body() []byte {
 func (o object) restURL(m *machine) string { return suite.ObjectURL(m.api.URL(), bucket+"/"+o.key) }
 func (o object) s3URL(m *machine) string   { return bucketURL(m) + "/" + o.key }
 
-func bucketURL(m *machine) string {
-	return strings.Replace(m.api.URL(), m.api.Address, m.api.S3, 1) + "/" + bucket
-}
+func bucketURL(m *machine) string { return s3URL(m) + "/" + bucket }
+func s3URL(m *machine) string     { return strings.Replace(m.api.URL(), m.api.Address, m.api.S3, 1) }
 
 // writeEveryKind writes each size in each way, and then the same bytes on the opposite route.
 // That must add no file.
@@ -160,10 +157,6 @@ func (s *store) uploadTus(r route, o object) error {
 	}
 
 	for i, p := range r.split(body) {
-		if p.isLast {
-			o.beforeLastPart()
-		}
-
 		url := p.through.api.URL() + begun.Header.Get("Location")
 		if _, err := s.send(http.MethodPatch, url, suite.PatchHeader(i*pieceSize), p.body); err != nil {
 			return err
@@ -186,10 +179,6 @@ func (s *store) uploadParts(r route, o object) error {
 
 	list := "<CompleteMultipartUpload>"
 	for i, p := range r.split(o.body()) {
-		if p.isLast {
-			o.beforeLastPart()
-		}
-
 		url := fmt.Sprintf("%s?uploadId=%s&partNumber=%d", o.s3URL(p.through), upload.ID, i+1)
 		got, err := s.send(http.MethodPut, url, o.way.s3Header(p.body), p.body)
 		if err != nil {
@@ -213,7 +202,6 @@ func (s *store) uploadParts(r route, o object) error {
 type part struct {
 	through *machine
 	body    []byte
-	isLast  bool
 }
 
 // split cuts a body into parts. Only the last one goes through r.last.
@@ -223,7 +211,6 @@ func (r route) split(body []byte) []part {
 		parts = append(parts, part{through: r.first, body: piece})
 	}
 	parts[len(parts)-1].through = r.last
-	parts[len(parts)-1].isLast = true
 	return parts
 }
 

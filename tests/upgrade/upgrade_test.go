@@ -1,7 +1,7 @@
 // Package upgrade runs the programs of an earlier release and those of chapter 12 in one store.
 // ".ci/full upgrade" does that on the real servers. On the embedded ones:
 //
-//	STACK=embedded UPGRADE_FROM=$(cat .ci/upgrade-from) BACK_TO=$(cat .ci/back-to) \
+//	STACK=embedded UPGRADE_FROM=$(cat .ci/upgrade-from) PREVIOUS_RELEASE=$(cat .ci/previous-release) \
 //		go test ./tests/upgrade -v -timeout 30m
 package upgrade
 
@@ -28,8 +28,46 @@ type releases struct {
 	current string
 }
 
+// TestUpgrade fails if a store of release 1.0 cannot be upgraded while it is in use.
 func TestUpgrade(t *testing.T) {
-	commit := os.Getenv("UPGRADE_FROM")
+	programs := build(t, "UPGRADE_FROM")
+
+	t.Run("MachineByMachine", func(t *testing.T) {
+		s := startStore(t, programs, nil)
+		backup := s.upgradeAll()
+
+		s.lock(s.machines[0], backup)
+		s.loseMetadata()
+		s.recoverMetadata(programs.current)
+		s.requireLocked(backup)
+		s.requireObjects(s.machines[0])
+	})
+	t.Run("EitherMaintenance", func(t *testing.T) { eitherMaintenance(t, programs) })
+}
+
+// TestUpgradeOfPrevious does that for release 1.1.1. Unlike 1.0, it knows the format number. So it
+// must work until the operator enables object lock, and be refused afterwards.
+func TestUpgradeOfPrevious(t *testing.T) {
+	programs := build(t, "PREVIOUS_RELEASE")
+	s := startStore(t, programs, nil)
+	backup := s.upgradeAll()
+
+	s.lock(s.machines[0], backup)
+	s.requireLocked(backup)
+	s.requireOldRefused(s.machines[1])
+
+	s.loseMetadata()
+	s.requireOldRecoveryRefused()
+	s.recoverMetadata(programs.current)
+
+	s.requireLocked(backup)
+	s.requireOldRefused(s.machines[1])
+	s.requireObjects(s.machines[0])
+}
+
+// build builds this release, and the one whose commit is in an environment variable.
+func build(t *testing.T, variable string) releases {
+	commit := os.Getenv(variable)
 	if commit == "" {
 		t.Skip("it needs the repository's history: .ci/full upgrade")
 	}
@@ -37,9 +75,7 @@ func TestUpgrade(t *testing.T) {
 	programs := releases{old: t.TempDir(), current: t.TempDir()}
 	require.NoError(t, cluster.Build(t.Context(), extract(t, commit), programs.old))
 	require.NoError(t, cluster.Build(t.Context(), chapter(t), programs.current))
-
-	t.Run("MachineByMachine", func(t *testing.T) { machineByMachine(t, programs) })
-	t.Run("EitherMaintenance", func(t *testing.T) { eitherMaintenance(t, programs) })
+	return programs
 }
 
 func chapter(t *testing.T) string {
@@ -61,28 +97,52 @@ func extract(t *testing.T, commit string) string {
 	return filepath.Join(dir, "v12")
 }
 
-// machineByMachine upgrades a store that clients are using. Maintenance is active on host1, which
-// comes second, so that each release gets to look after the data services of the other.
-func machineByMachine(t *testing.T, programs releases) {
-	s := startStore(t, programs, nil)
+// upgradeAll upgrades a store that clients are using. Maintenance is active on host1, which comes
+// second, so that each release gets to look after the data services of the other. It returns a
+// version that the old release has stored.
+func (s *store) upgradeAll() version {
 	host1 := s.machines[0]
 	host2 := s.machines[1]
 	host3 := s.machines[2]
 	s.requireWritesGoHome(route{host1, host2})
+	backup := s.addBackup(host1)
 
 	s.upgrade(host2)
 	s.requireWritesGoHome(route{host2, host3}, route{host3, host2})
 
 	s.upgrade(host1)
+	s.handOverTo(host1)
 	s.requireWritesGoHome(route{host1, host3}, route{host3, host1})
 	s.requireObjects(host3)
+	s.requireEnableRefused(host3.api, host1)
+
+	s.handOverTo(host3)
+	s.awaitJournal()
+	s.requireEnableRefused(host3.maintenance, host1)
 
 	s.upgrade(host3)
 	s.requireWritesGoHome(route{host3, host1})
 	s.requireObjects(host3)
 
-	s.recoverMetadata()
-	s.requireObjects(host1)
+	// Only the operator's command may raise the format. So the old release can still read the journal.
+	s.requireLockRefused(host3, backup)
+	s.loseMetadata()
+	s.recoverMetadata(s.programs.old)
+	return backup
+}
+
+// handOverTo makes the maintenance program of a machine the active one.
+func (s *store) handOverTo(m *machine) {
+	var others []*cluster.Process
+	for _, other := range s.machines {
+		if other != m {
+			require.NoError(s.t, other.maintenance.Stop())
+			others = append(others, other.maintenance)
+		}
+	}
+
+	s.awaitReport("the handover", func(r report) bool { return r.active == m })
+	s.start(others...)
 }
 
 // upgrade follows "Upgrade" in docs/operations.md, while clients use all machines. The package is
@@ -130,13 +190,21 @@ func (s *store) requireWritesGoHome(routes ...route) {
 	s.t.Logf("%d shards of %d objects were written to their homes", len(written), len(objects))
 }
 
-// recoverMetadata deletes the indices, and rebuilds them from the journal of both releases.
-func (s *store) recoverMetadata() {
+// awaitJournal waits until the journal has all changes so far.
+func (s *store) awaitJournal() {
 	now := time.Now()
 	s.awaitReport("the journal", func(r report) bool { return r.Journal.Complete.After(now) })
-	require.NoError(s.t, stack.DeleteIndices(s.Servers.URLs().Elasticsearch, s.Cluster.Index()))
+}
 
-	_, err := s.admin(s.programs.current, "recover")
+// loseMetadata deletes the indices, once the journal has everything.
+func (s *store) loseMetadata() {
+	s.awaitJournal()
+	require.NoError(s.t, stack.DeleteIndices(s.Servers.URLs().Elasticsearch, s.Cluster.Index()))
+}
+
+// recoverMetadata rebuilds the indices from the journal, with the admin among programs.
+func (s *store) recoverMetadata(programs string) {
+	_, err := s.admin(programs, "recover")
 	require.NoError(s.t, err)
 	s.awaitAdmin(s.programs.current, "status")
 }
