@@ -57,6 +57,7 @@ func takeOver(t *testing.T, parent *suite.Store, saved string) {
 
 	require.NoError(t, s.Cluster.Resume(t.Context()))
 	s.continueWriting()
+	s.requireLocksAndQuota(exchanges)
 }
 
 // recover rebuilds the metadata from the journal, and waits until the store uses it.

@@ -39,6 +39,8 @@ func buckets() []string { return []string{"plain", "versioned", "suspended"} }
 func (s store) fill() {
 	s.addAccounts()
 	s.addBuckets()
+	s.addLockBuckets()
+	s.addLocks()
 	s.addLayouts()
 
 	// A recovery begins a checkpoint, which gets the documents so far. The others go into segments.
@@ -46,7 +48,7 @@ func (s store) fill() {
 	s.deleteMetadata()
 	s.recover()
 
-	for _, add := range []func(){s.addNative, s.addObjects, s.addMultipart, s.addVersions} {
+	for _, add := range []func(){s.addNative, s.addObjects, s.addMultipart, s.addVersions, s.changeLocks} {
 		s.AwaitJournal(s.t)
 		add()
 	}

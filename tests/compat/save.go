@@ -21,7 +21,7 @@ func sampleStore(t *testing.T, parent *suite.Store) {
 	disks := t.TempDir()
 	saved := t.TempDir()
 
-	s := start(t, parent, disks)
+	s := start(t, parent, disks, longCompliance)
 	s.awaitHealthy()
 	s.fill()
 	s.requireDocumentFields()
@@ -46,6 +46,8 @@ func (s store) record() []exchange {
 	for _, bucket := range buckets() {
 		requests = append(requests, s.readsOf(bucket)...)
 	}
+	requests = append(requests, s.readsOf("locked")...)
+	requests = append(requests, s.lockRequests()...)
 
 	var exchanges []exchange
 	for _, r := range requests {

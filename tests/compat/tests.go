@@ -2,13 +2,13 @@
 // is a small store that a release wrote:
 //
 //	disks.zip       the six STORE_ROOTs, with the journal, but without Elasticsearch
-//	responses.json  requests that read everything, and how that release responded
+//	responses.json  requests that read everything or are refused, and how that release responded
 //	settings.json   the settings and flags of its services, with their defaults
 //
 // Never change these files: if a test fails, the code has broken a promise. If a release stores
 // something new, add that to fill.go, and save a store of that release beside the others:
 //
-//	SAVE_STORE=1.1 go test ./v12 -run TestChapter/SampleStore
+//	SAVE_STORE=1.3 go test ./v12 -run TestChapter/SampleStore
 package compat
 
 import (
@@ -49,7 +49,7 @@ type store struct {
 }
 
 // start runs a store on the disks in dir until the end of the test. Elasticsearch has no metadata.
-func start(t *testing.T, s *suite.Store, dir string) store {
+func start(t *testing.T, s *suite.Store, dir string, settings ...string) store {
 	t.Cleanup(store{s, t}.deleteMetadata)
 
 	started := s.Another(t, func(cfg *cluster.Config) {
@@ -61,6 +61,7 @@ func start(t *testing.T, s *suite.Store, dir string) store {
 			"WEIGHT=100",         // by default, it depends on the machine's disk
 			"UPLOAD_AGE=400000h", // so that the open upload does not expire
 		)
+		cfg.Env = append(cfg.Env, settings...)
 		for _, domain := range []string{"a", "a", "b", "b", "c", "c"} {
 			cfg.DataEnv = append(cfg.DataEnv, []string{"FAILURE_DOMAIN=" + domain})
 		}
