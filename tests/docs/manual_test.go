@@ -41,6 +41,7 @@ func TestManual(t *testing.T) {
 	m.task(t, "Follow one request", 0)
 	m.task(t, "Reboot a machine", 0, 1)
 	m.task(t, "Upgrade", 0)
+	m.task(t, "Enable object lock", 0)
 	m.reinstall(t)
 
 	m.task(t, "Replace a disk", 0)
@@ -279,7 +280,7 @@ func (m *machine) run(t *testing.T, step console.Step) {
 	command, err := m.names.Fill(step.Command)
 	require.NoError(t, err)
 	// The page shows only one line of these.
-	isCut := strings.HasPrefix(command, "gostore-admin recover")
+	isCut := strings.HasPrefix(command, "gostore-admin recover") || strings.HasPrefix(command, "gostore-admin enable")
 	if command == "gostore-admin status" || strings.HasPrefix(command, "gostore-admin ok-to-stop ") {
 		// The answer is no while maintenance counts, so ask again, as an operator would.
 		command = fmt.Sprintf("until %s >answer 2>/dev/null; do sleep 0.5; done; cat answer", command)
