@@ -54,7 +54,8 @@ func (s store) addLocks() {
 
 // changeLocks rewrites versions that the journal has already. One of them is not the newest.
 func (s store) changeLocks() {
-	const later = "<Retention><Mode>COMPLIANCE</Mode><RetainUntilDate>2500-01-01T00:00:00Z</RetainUntilDate></Retention>"
+	const later = "<Retention><Mode>COMPLIANCE</Mode>" +
+		"<RetainUntilDate>2500-01-01T00:00:00Z</RetainUntilDate></Retention>"
 
 	older := s.versionPath("/locked/extended")
 	s.must("PUT /locked/extended", []byte("newer"))
