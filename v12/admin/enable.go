@@ -96,18 +96,7 @@ func (a *admin) awaitReport(ctx context.Context, limit time.Duration, check func
 
 // checkUpgraded returns an error unless maintenance and all API services that it hears know locks.
 func checkUpgraded(r *report) error {
-	if r.KnownFormat < es.LockFormat { // its report lacks the formats of the API services
-		return fmt.Errorf("maintenance %s is of an earlier release, so upgrade it first", r.address)
-	}
-
-	var older []string
-	for _, service := range r.API.Services {
-		if service.KnownFormat < es.LockFormat {
-			older = append(older, "API service "+service.Address)
-		}
-	}
-
-	if len(older) > 0 {
+	if older := olderPrograms(r); len(older) > 0 {
 		return fmt.Errorf("these programs are of an earlier release, so upgrade them first: %s",
 			strings.Join(older, ", "))
 	}
@@ -118,6 +107,21 @@ func checkUpgraded(r *report) error {
 		return errors.New(r.RolledBack)
 	}
 	return nil
+}
+
+// olderPrograms returns the programs that are known to be of a release without locks.
+func olderPrograms(r *report) []string {
+	if r.KnownFormat < es.LockFormat { // its report lacks the formats of the API services
+		return []string{"maintenance " + r.address}
+	}
+
+	var older []string
+	for _, service := range r.API.Services {
+		if service.KnownFormat < es.LockFormat {
+			older = append(older, "API service "+service.Address)
+		}
+	}
+	return older
 }
 
 // checkJournaled returns an error unless the newest segment of the journal has the format for locks.
