@@ -54,3 +54,13 @@ func TestV2HiddenParameters(t *testing.T) {
 func TestV2SecondContentType(t *testing.T) {
 	require.Equal(t, "SignatureDoesNotMatch", codeOfV2("uploads", "uploads", "image/png", "text/html"))
 }
+
+// TestV2RefusesLocks appends parameters that Version 2 does not sign. If that is accepted, the holder of
+// an upload link can end a legal hold.
+func TestV2RefusesLocks(t *testing.T) {
+	require.Empty(t, codeOfV2("versionId=1", "versionId=1", "image/png"))
+
+	for _, appended := range []string{"retention", "legal-hold", "legal-hold=x", "legal%2Dhold"} {
+		require.Equal(t, "AccessDenied", codeOfV2("versionId=1", "versionId=1&"+appended, "image/png"), appended)
+	}
+}
