@@ -86,9 +86,12 @@ func (s *Service) completeOnce(r *request, requested []requestedPart, repeatedLo
 		return es.Metadata{}, err
 	}
 
+	bucket := r.settings
 	version, err := s.assemble(r, upload, requested)
 	isOwn := err == nil
 	if !isOwn {
+		r.settings = bucket // assemble may have failed because another bucket has the name now
+
 		// The first request may have crashed before it ended the upload, so go on with its result.
 		version, err = s.firstResultOr(r, requested, err)
 		if err != nil {
