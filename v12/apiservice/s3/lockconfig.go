@@ -47,6 +47,9 @@ func (s *Service) putLockConfig(w http.ResponseWriter, r *request) error {
 	if err := s.requireLockFormat(r); err != nil {
 		return err
 	}
+	if r.ContentLength == 0 {
+		return refuse("MissingRequestBodyError", "the request needs an ObjectLockConfiguration as its body")
+	}
 
 	var body lockConfigBody
 	if err := s.readXML(w, r, &body); err != nil {
