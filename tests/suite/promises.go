@@ -465,6 +465,14 @@ func promises() map[int][]promise {
 				tests: []string{"S3CurrentTags", "S3Rules"},
 			},
 			{
+				en: "No key can remove a version that is locked with COMPLIANCE.",
+				zh: "用 COMPLIANCE 锁定的版本，任何密钥都删不掉。",
+				tests: []string{
+					"S3LockedVersionStays",
+					// Also TestCheckRemoval and TestHoldInMidRemoval.
+				},
+			},
+			{
 				en:    "Every program can print its version.",
 				zh:    "每个程序都能打印自己的版本号。",
 				tests: []string{"ProgramsPrintVersion"},
