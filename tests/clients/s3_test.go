@@ -35,8 +35,8 @@ type s3User struct {
 // TestS3 runs S3 clients over http and https, because nearly all of them encode bodies differently over each.
 func TestS3(t *testing.T) {
 	ci.Only(t)
-	for _, script := range []string{"testdata/s3.py", "testdata/operations.py", "testdata/parquet.py", "testdata/thief.py"} {
-		require.FileExists(t, script) // so that the go command's test cache depends on it
+	for _, script := range []string{"s3.py", "operations.py", "parquet.py", "thief.py", "locks.py"} {
+		require.FileExists(t, "testdata/"+script) // so that the go command's test cache depends on it
 	}
 	programs := ci.S3Clients(t)
 	running := start(t, newest(t))
@@ -45,6 +45,7 @@ func TestS3(t *testing.T) {
 			for name, test := range map[string]func(*testing.T, *s3User){
 				"aws-cli": awsCLI, "boto3": boto3, "rclone": rclone, "restic": restic, "pyarrow": pyarrow, "Faults": faults,
 				"ResticAtQuota": resticAtQuota, "EveryOperation": everyOperation, "PointInTime": pointInTime,
+				"Locks": locks,
 			} {
 				t.Run(name, func(t *testing.T) { test(t, running.newS3User(t, scheme, programs)) })
 			}
@@ -180,6 +181,8 @@ func (u *s3User) client(t *testing.T) *http.Client {
 }
 
 func boto3(t *testing.T, u *s3User) { u.run(t, "python", "testdata/s3.py", newBucket()) }
+
+func locks(t *testing.T, u *s3User) { u.run(t, "python", "testdata/locks.py", newBucket()) }
 
 func everyOperation(t *testing.T, u *s3User) {
 	u.run(t, "python", "testdata/operations.py", newBucket())

@@ -17,11 +17,11 @@ SUPPORTED = """
     DeleteBucketLifecycle ListObjects ListObjectsV2 ListObjectVersions PutObject CopyObject GetObject HeadObject
     GetObjectAttributes DeleteObject DeleteObjects GetObjectTagging PutObjectTagging DeleteObjectTagging
     ListMultipartUploads CreateMultipartUpload UploadPart UploadPartCopy ListParts CompleteMultipartUpload
-    AbortMultipartUpload GetBucketPolicy PutBucketPolicy DeleteBucketPolicy
+    AbortMultipartUpload GetBucketPolicy PutBucketPolicy DeleteBucketPolicy GetObjectLockConfiguration
+    PutObjectLockConfiguration GetObjectRetention PutObjectRetention GetObjectLegalHold PutObjectLegalHold
 """.split()
 ABSENT = """
-    GetBucketCors GetBucketEncryption GetObjectLockConfiguration GetPublicAccessBlock GetBucketReplication
-    GetBucketWebsite
+    GetBucketCors GetBucketEncryption GetPublicAccessBlock GetBucketReplication GetBucketWebsite
 """.split()
 
 s3 = boto3.client("s3", config=Config(inject_host_prefix=False, retries={"total_max_attempts": 1}))
