@@ -33,7 +33,8 @@ func (u User) setDefault(t *testing.T, want, mode string, days int) {
 
 	rule := ""
 	if mode != "" {
-		rule = fmt.Sprintf("<Rule><DefaultRetention><Mode>%s</Mode><Days>%d</Days></DefaultRetention></Rule>", mode, days)
+		const format = "<Rule><DefaultRetention><Mode>%s</Mode><Days>%d</Days></DefaultRetention></Rule>"
+		rule = fmt.Sprintf(format, mode, days)
 	}
 	u.Want(t, want, "PUT ?object-lock",
 		"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>"+rule+"</ObjectLockConfiguration>")
@@ -237,9 +238,10 @@ func s3DefaultInFailedWrites(t *testing.T, s *suite.Store) {
 }
 
 // bucketOfCreation returns the bucket if a request to Elasticsearch creates the first version of in/key.
-func bucketOfCreation(r *http.Request) (bucket string, ok bool) {
+func bucketOfCreation(r *http.Request, body string) (bucket string, ok bool) {
 	before, ok := strings.CutSuffix(r.URL.Path, "/in/key_1")
-	if !ok || r.Method != http.MethodPut {
+	isVersion := strings.Contains(body, `"blobs"`) // before that, a write only tests whether the index accepts writes
+	if !ok || !isVersion {
 		return "", false
 	}
 	return path.Base(before), true
@@ -253,8 +255,8 @@ func requireDefaultOfLastAttempt(t *testing.T, s *suite.Store, set func(gate.Fau
 	u.setDefault(t, "200", governance, 1)
 	upload := b.openTus(t, "in/key", 100, 50)
 
-	set(func(r *http.Request, _ string) (int, string) {
-		if _, ok := bucketOfCreation(r); ok {
+	set(func(r *http.Request, body string) (int, string) {
+		if _, ok := bucketOfCreation(r, body); ok {
 			return gate.HangUp, ""
 		}
 		return 0, ""
@@ -272,8 +274,8 @@ func requireDefaultOfLastAttempt(t *testing.T, s *suite.Store, set func(gate.Fau
 // write must remove that version despite its lock. Otherwise the next owner of the name could never delete it.
 func requireNothingInDeletedBuckets(t *testing.T, s *suite.Store, set func(gate.Fault)) {
 	root := NewBucket(t, s).Owner(t, 1)
-	set(func(r *http.Request, _ string) (int, string) {
-		if bucket, ok := bucketOfCreation(r); ok {
+	set(func(r *http.Request, body string) (int, string) {
+		if bucket, ok := bucketOfCreation(r, body); ok {
 			_, err := root.In(bucket).Do(t.Context(), http.MethodDelete, "", "")
 			assert.NoError(t, err)
 		}

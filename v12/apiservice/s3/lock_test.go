@@ -88,7 +88,8 @@ func TestWhoRemovesLockedVersions(t *testing.T) {
 		}
 
 		bucket := store.newLockedBucket(test.lock)
-		assert.Equal(t, test.want, store.send(test.who, "DELETE /"+bucket+"/cat?versionId="+id+test.header), "%+v", test)
+		got := store.send(test.who, "DELETE /"+bucket+"/cat?versionId="+id+test.header)
+		assert.Equal(t, test.want, got, "%+v", test)
 		assert.Equal(t, left, store.historyOf(bucket+"/cat"), "%+v", test)
 
 		bucket = store.newLockedBucket(test.lock)
