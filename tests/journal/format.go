@@ -22,6 +22,12 @@ import (
 
 const upgradeAdvice = "upgrade this machine"
 
+// Formats, as fields for addToMeta.
+const (
+	ownFormat   = `{"format":2}`
+	laterFormat = `{"format":3}`
+)
+
 // laterFormatIsRefused raises the format of a running store. Every program must refuse it, also
 // after a split and a restore, and write nothing, not even the lease. All must work again when the
 // format is back.
@@ -31,7 +37,7 @@ func laterFormatIsRefused(t *testing.T, s *suite.Store) {
 	active := j.Cluster.Maintenance
 	standby := j.StartStandby(t)
 
-	j.addToMeta(`{"format":2}`)
+	j.addToMeta(laterFormat)
 	suite.AwaitLine(t, active.LogFile(), "msg=waiting for=\"the store has the format")
 	for _, url := range []string{j.API[0], j.API[1], active.URL(), standby.URL()} {
 		j.awaitTooNew(url + "/healthz")
@@ -47,18 +53,18 @@ func laterFormatIsRefused(t *testing.T, s *suite.Store) {
 	for _, command := range []string{
 		"status", "at-risk", "ok-to-stop any", "usage", "pause", "resume", "scan",
 		"account", "account set alice photos", "account rotate alice", "account revoke alice", "account remove alice",
-		"account reseal", "account reset",
+		"account reseal", "account reset", "enable object-lock",
 	} {
 		j.requireAdminRefuses(command)
 	}
 	j.requireRecoverRefuses()
 	require.Equal(t, writes, j.countWrites())
 
-	j.addToMeta(`{"format":1}`)
+	j.addToMeta(ownFormat)
 	j.RequireWorks(t, "name", body)
 	suite.AwaitHealthy(t, active, standby)
 
-	j.addToMeta(`{"format":2}`)
+	j.addToMeta(laterFormat)
 	restore := j.snapshot()
 	restore()
 	j.requireRecoverRefuses()
@@ -85,14 +91,14 @@ func laterFormatStopsPass(t *testing.T, s *suite.Store) {
 	await, release := s3.Hold(t, set, confirmsNewest)
 	j.restart(j.Cluster.Maintenance, "KEEP_VERSIONS=1", "ORPHAN_AGE=1s")
 	await()
-	j.addToMeta(`{"format":2}`)
+	j.addToMeta(laterFormat)
 	release()
 
 	suite.AwaitLine(t, j.Cluster.Maintenance.LogFile(), "starting again as a standby")
 	require.Contains(t, j.elastic("GET /@/_doc/name_1", ""), hash.Of(body).Hex())
 	require.NotContains(t, j.elastic("GET /@/_doc/name_1", ""), "removed")
 
-	j.addToMeta(`{"format":1}`)
+	j.addToMeta(ownFormat)
 	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
 		if version := j.elastic("GET /@/_doc/name_1", ""); !strings.Contains(version, `"removed":true`) {
 			return fmt.Errorf("the collector has not resumed: %s", version)
@@ -107,7 +113,7 @@ func laterJournalIsRefused(t *testing.T, s *suite.Store) {
 	j, _ := withObject(t, s.Maintained(t))
 	require.NoError(t, j.Cluster.Maintenance.Stop())
 
-	segment := []byte(`{"format":2,"number":"of another type"}` + "\n")
+	segment := []byte(`{"format":3,"number":"of another type"}` + "\n")
 	j.Put(t, "segment", segment) // stores it as a blob
 	readable := fmt.Sprintf("%s:%d", hash.Of(segment).Hex(), len(segment))
 	lost := hash.Of(nil).Hex() + ":100"
@@ -119,10 +125,10 @@ func laterJournalIsRefused(t *testing.T, s *suite.Store) {
 		blob   string
 		format int // in the pointer
 	}{
-		{1, lost, 2},
+		{1, lost, 3},
 		{1, readable, 0},
 		{6, readable, 0},
-		{6, readable, 2},
+		{6, readable, 3},
 	} {
 		head := map[string]any{"format": later.format, "number": last.Number + 1, "blob": later.blob, "previous": last.Blob}
 		for _, disk := range j.Cluster.Data[:later.disks] {
@@ -134,13 +140,13 @@ func laterJournalIsRefused(t *testing.T, s *suite.Store) {
 	}
 }
 
-// recoveryKeepsMeta gives the index a format, and a field of a later release. Each index that a
-// recovery labels must keep both.
+// recoveryKeepsMeta gives the index a field of a later release. Each index that a recovery labels
+// must keep that, and the format.
 func recoveryKeepsMeta(t *testing.T, s *suite.Store) {
 	j, _ := withObject(t, s.Maintained(t))
 	require.NoError(t, j.Cluster.Maintenance.Stop())
-	j.addToMeta(`{"format":1,"later":{"a":"b"}}`)
-	want := map[string]any{"format": 1.0, "later": map[string]any{"a": "b"}}
+	j.addToMeta(`{"later":{"a":"b"}}`)
+	want := map[string]any{"format": 2.0, "later": map[string]any{"a": "b"}}
 
 	restore := j.snapshot()
 	restore()
