@@ -34,6 +34,7 @@ func TestBadInput(t *testing.T) {
 		"pause --for 0s": "from 1s to 24h", "pause --for 25h": "from 1s to 24h",
 		"status": "ES_SERVER", "usage": "ES_SERVER", "usage --json": `{"error":"`,
 		"account": "ACCOUNTS_KEY", "account remvoe a": "usage:",
+		"enable": "usage: gostore-admin enable object-lock", "enable object-lock": "ES_SERVER",
 	} {
 		out, err := execute(strings.Fields(args)...)
 		require.Error(t, err, args)
@@ -54,6 +55,11 @@ func TestExitCodes(t *testing.T) {
 		"completion bsah":    2,
 		"help bogus":         2,
 		"help account bogus": 2,
+
+		"enable":                 2,
+		"enable locks":           2,
+		"enable object-lock now": 2,
+		"enable object-lock":     1,
 
 		"recover --accept-loss --accept-rollback": 2,
 	} {
