@@ -325,6 +325,7 @@ func twoRecoveries(t *testing.T, s *suite.Store) {
 }
 
 type pointer struct {
+	Format int
 	Number int
 	Blob   string
 	Copy   any

@@ -29,6 +29,7 @@ type journaled struct {
 type journalReport struct {
 	Complete          time.Time
 	Segment, Segments int
+	Format            int
 	Checkpointing     bool
 	Stopped           string
 }
@@ -107,6 +108,7 @@ type recovered struct {
 	Private, Public                     []access
 	Versions                            []readded
 	Losses                              []loss
+	Locks                               []keptLock
 }
 
 type access struct{ Bucket string }
