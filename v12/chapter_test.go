@@ -17,6 +17,6 @@ import (
 func TestMain(m *testing.M) { suite.Main(m) }
 
 func TestChapter(t *testing.T) {
-	suite.Run(t, 12, suite.RepairTests(s3.AllWays), fault.Tests(), encoding.Tests(), speed.Tests(), s3.Tests(),
-		growth.Tests(), journal.Tests(), admin.Tests(), compat.Tests())
+	suite.Run(t, 12, suite.RepairTests(s3.AllWays, s3.NewLockRaces), fault.Tests(), encoding.Tests(), speed.Tests(),
+		s3.Tests(), growth.Tests(), journal.Tests(), admin.Tests(), compat.Tests())
 }

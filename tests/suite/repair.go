@@ -22,14 +22,16 @@ import (
 	"gostore/tools/gate"
 )
 
-// RepairTests lists the tests of maintenance that need objects of every kind.
-func RepairTests(ways Ways) []Test {
+// RepairTests lists the tests of maintenance that need objects of every kind. guests join the storm.
+func RepairTests(ways Ways, guests ...NewGuest) []Test {
+	storm := func(t *testing.T, s *Store) { ways.storm(t, s, guests) }
+
 	return []Test{
 		{"ThreeDisksReplaced", maintaining(), ways.threeDisksReplaced, Exclusive},
 		{"OneOfSevenNeverReturns", maintaining(), ways.oneOfSevenNeverReturns, Exclusive},
 		{"LostPieces", maintaining(), ways.lostPieces, Exclusive},
 		{"IndexOfUploadsIsLost", maintaining(), ways.indexOfUploadsIsLost, Exclusive},
-		{"Storm", maintaining(), ways.storm, Alone},
+		{"Storm", maintaining(), storm, Alone},
 		{"StormWithStops", journaling(), ways.stormWithStops, Alone},
 	}
 }

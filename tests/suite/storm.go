@@ -36,7 +36,7 @@ const (
 // disks fill up, bits flip, and the broker and Elasticsearch restart. Afterwards maintenance alone must restore every
 // shard, and remove every orphan. It needs MAINTENANCE_FORCE, because so many PUTs fail that their orphans may be more
 // than a tenth of this small store.
-func (ways Ways) storm(t *testing.T, s *Store) {
+func (ways Ways) storm(t *testing.T, s *Store, guests []NewGuest) {
 	if !IsLong() {
 		t.Skip("takes six minutes: run it with -long")
 	}
@@ -54,6 +54,9 @@ func (ways Ways) storm(t *testing.T, s *Store) {
 		s.ForceFullSweep(t) // or they would count as changes
 	}
 	w := ways.newWeather(t, s)
+	for _, newGuest := range guests {
+		w.guests = append(w.guests, newGuest(t, s))
+	}
 	halftime := time.Now().Add(stormTime / 2)
 	w.rage(t)
 	t.Logf("objects kept in each way: %v; %d failed writes; %d flipped bits", w.keptBy, w.failed, len(w.flipped))
@@ -70,16 +73,31 @@ func (ways Ways) storm(t *testing.T, s *Store) {
 		require.Equal(t, http.StatusOK, got.Status, name)
 		require.Equal(t, want, hash.Of(got.Body), name)
 	}
+	for _, guest := range w.guests {
+		guest.Leave(t)
+	}
 	if journaling().has(s.chapter) {
 		s.RequireNothingMissed(t, halftime) // at least the second half was swept by changes
 	}
 	s.requireNoOrphans(t)
 }
 
+// Guest is a further kind of client in a storm, with checks of its own.
+type Guest interface {
+	// Run uses the store until ctx is done. A failed request is not an error, but a broken promise is.
+	Run(ctx context.Context) error
+	// Leave checks the store after the storm. It leaves nothing that a DELETE or a pass would not remove.
+	Leave(t *testing.T)
+}
+
+// NewGuest prepares a Guest, before the first fault.
+type NewGuest func(t *testing.T, s *Store) Guest
+
 // weather is the state of a storm.
 type weather struct {
 	*Store
 	ways    []Way
+	guests  []Guest
 	maxSize int                // of most objects
 	flipped map[string]flipped // by hash in hex
 
@@ -107,15 +125,22 @@ func (ways Ways) newWeather(t *testing.T, s *Store) *weather {
 	return w
 }
 
-// startClients lets n clients use the store. stop waits for them, and may be called again.
+// startClients lets n clients and the guests use the store. stop waits for them, and may be called again.
 func (w *weather) startClients(t *testing.T, n int) (stop func()) {
 	clients := service.NewGroup(t.Context())
 	for range n {
 		clients.Go(func(ctx context.Context) {
-			for ; ctx.Err() == nil; pauseUpTo(ctx, 400*time.Millisecond) {
+			for ; ctx.Err() == nil; PauseUpTo(ctx, 400*time.Millisecond) {
 				if err := w.use(ctx); err != nil {
 					t.Error(err)
 				}
+			}
+		})
+	}
+	for _, guest := range w.guests {
+		clients.Go(func(ctx context.Context) {
+			if err := guest.Run(ctx); err != nil {
+				t.Error(err)
 			}
 		})
 	}
@@ -134,17 +159,17 @@ func (w *weather) rage(t *testing.T) {
 		all := shuffled(w.Cluster.All())
 		t.Logf("%s: kill %s, freeze %s", time.Now().Format(time.TimeOnly), all[0].Name, all[1].Name)
 		all[0].Kill()
-		pauseUpTo(ctx, time.Second)
+		PauseUpTo(ctx, time.Second)
 		end := w.thirdFault(t, round)
-		pauseUpTo(ctx, time.Second)
+		PauseUpTo(ctx, time.Second)
 		require.NoError(t, all[1].Freeze())
-		pauseUpTo(ctx, 8*time.Second) // sometimes longer than ORPHAN_AGE
+		PauseUpTo(ctx, 8*time.Second) // sometimes longer than ORPHAN_AGE
 		end()
 		for _, p := range all[1:] {
 			require.NoError(t, p.Thaw(), "it has crashed")
 		}
 		require.NoError(t, w.Cluster.Resume(t.Context()))
-		pauseUpTo(ctx, 5*time.Second)
+		PauseUpTo(ctx, 5*time.Second)
 	}
 }
 
@@ -272,8 +297,8 @@ func (s *Store) requireNoOrphans(t *testing.T) {
 	})
 }
 
-// pauseUpTo waits for a random time between two faults or requests.
-func pauseUpTo(ctx context.Context, d time.Duration) {
+// PauseUpTo waits for a random time between two faults or requests.
+func PauseUpTo(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(rand.N(d)):

@@ -53,7 +53,7 @@ func (ways Ways) stormWithStops(t *testing.T, s *Store) {
 		for !o.tryHost(t, rand.IntN(numHosts)) {
 			require.True(t, time.Now().Before(deadline), "no yes, although all faults have ended")
 		}
-		pauseUpTo(t.Context(), 5*time.Second)
+		PauseUpTo(t.Context(), 5*time.Second)
 
 		end := faults[round%len(faults)](t)
 		for _, host := range rand.Perm(numHosts) {
@@ -85,7 +85,7 @@ func (o *operator) disksOf(host int) []*cluster.Process {
 // tryHost asks about a host after a random time, and returns the answer. After a yes it reads the objects without that
 // host. Faults neither begin nor end meanwhile.
 func (o *operator) tryHost(t *testing.T, host int) bool {
-	pauseUpTo(t.Context(), 2*time.Second)
+	PauseUpTo(t.Context(), 2*time.Second)
 
 	o.mu.Lock()
 	acknowledged := maps.Clone(o.kept)
