@@ -120,7 +120,9 @@ func (b *lockedBucket) try(status int, request, body string, header ...string) e
 
 func (b *lockedBucket) awaitRemoved(path string) {
 	b.t.Helper()
-	suite.Eventually(b.t, suite.MaintenanceTimeout, func() error { return b.try(http.StatusNotFound, "HEAD "+path, "") })
+	suite.Eventually(b.t, suite.MaintenanceTimeout, func() error {
+		return b.try(http.StatusNotFound, "HEAD "+path, "")
+	})
 }
 
 // ageFullRun makes the last run of KEEP_VERSIONS over all names seem old.
