@@ -29,7 +29,7 @@ func TestEnableNeedsUpgrade(t *testing.T) {
 	for fields, want := range map[string]string{
 		allNew:           "first: maintenance m:1$",
 		current + oneOld: "first: API service b:1$",
-		oneOld:           "first: maintenance m:1, API service b:1$",
+		oneOld:           "first: maintenance m:1$",
 
 		current + `"api":{"complete":false}`:           "check RabbitMQ",
 		current + allNew + `,"rolledBack":"gone back"`: "gone back",
