@@ -12,6 +12,7 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/common/httpd"
 	"gostore/tools/gate"
 )
 
@@ -51,7 +52,7 @@ func TestWhoGetsTheDefault(t *testing.T) {
 		{"locked/cat", "numbered", lock.Lock{Hold: lock.Off}, lock.Lock{Retention: oneDay, Hold: lock.Off}},
 		{"locked/cat", "numbered", lock.Lock{Retention: weaker}, lock.Lock{Retention: weaker}},
 
-		{name: "locked/cat", kind: "null"},
+		{name: "plain/cat", kind: "null"},
 		{name: "locked/cat", kind: "marker"},
 		{name: "locked/cat", kind: "native-marker"},
 		{name: "locked", kind: "native"},
@@ -66,6 +67,16 @@ func TestWhoGetsTheDefault(t *testing.T) {
 		require.NoError(t, defaults.Apply(t.Context(), &version))
 		assert.Equal(t, test.want, version.Lock(), "%+v", test)
 	}
+}
+
+// TestNullVersionEscapesNoDefault has a write that got the ID "null" before its bucket had object lock.
+// Nobody could ever lock that version, so the client must write it again.
+func TestNullVersionEscapesNoDefault(t *testing.T) {
+	version := kinds()["null"]
+	version.Name = "locked/cat"
+
+	err := newDefaults(t, startIndex(t)).Apply(t.Context(), &version)
+	require.True(t, httpd.IsUnavailable(err), err)
 }
 
 // TestDefaultOfAnotherService changes a default through another API service. An older cache than MaxAge must

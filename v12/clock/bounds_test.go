@@ -57,6 +57,25 @@ func TestBounds(t *testing.T) {
 	}
 }
 
+// TestSilenceShortensNoDefault has a slow clock that two data services share. If only those respond in
+// one round, a new version must not get a retention that counts from that clock.
+func TestSilenceShortensNoDefault(t *testing.T) {
+	for lag, want := range map[time.Duration]time.Duration{tenMinutes: tenMinutes, year: unknown} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &store{[]time.Duration{0, 0, lag, lag, lag, lag}}
+			w := s.watcher()
+			w.Refresh(t.Context())
+
+			s.offsets = []time.Duration{0, 0, silent, silent, silent, silent}
+			w.Refresh(t.Context())
+
+			atMost, err := w.AtMost()
+			require.Equal(t, want == unknown, err != nil, lag)
+			requireBound(t, want, atMost, lag.String())
+		})
+	}
+}
+
 func requireBound(t *testing.T, want time.Duration, got time.Time, name string) {
 	t.Helper()
 	switch want {

@@ -81,20 +81,25 @@ func TestMergeKeepsStricterLock(t *testing.T) {
 	}
 }
 
-// TestMergeWithUncertainTime checks that our clock alone does not let GOVERNANCE replace COMPLIANCE.
+// TestMergeWithUncertainTime checks that our clock alone does not choose between the two modes. Either
+// choice could end a lock.
 func TestMergeWithUncertainTime(t *testing.T) {
 	seemsEnded := retained(lock.Compliance, 2000, "")
 	c := newComparer(t, twoVersions("x", seemsEnded), twoVersions("x", retained(lock.Governance, 2900, "")))
 	c.clocks = &clock.Comparison{}
 
-	require.NoError(t, c.merge(t.Context(), c.index, c.scratch))
+	require.ErrorContains(t, c.merge(t.Context(), c.index, c.scratch), "correct the clock")
 	require.Empty(t, c.Locks)
 }
 
 // TestMergeOfRemovedLock checks that an old lock does not bring back a version. Its shards may be gone.
+// But the comparison must not call that harmless, because the lock may be newer than the removal.
 func TestMergeOfRemovedLock(t *testing.T) {
 	tombstone := documentOf("x_1", `{"version":1,"added":80,"removed":true}`)
 	c := newComparer(t, tombstone, twoVersions("x", lock.Lock{Hold: lock.On})[:1])
+
+	require.NoError(t, c.compareIndices(t.Context()))
+	require.Equal(t, "locks?", kindsOf(c.result.JournalWins))
 
 	require.NoError(t, c.merge(t.Context(), c.index, c.scratch))
 	require.Empty(t, c.Versions)
@@ -137,6 +142,18 @@ func TestBucketKeepsLock(t *testing.T) {
 		require.Equal(t, tt.want, merged["b"], name)
 		require.Equal(t, tt.isListed, len(r.LockedBuckets) > 0, name)
 	}
+}
+
+// TestRecreatedBucketKeepsLock has a bucket that was deleted after the journal's end, and created again
+// with object lock. Its locked versions go into the journal's bucket, which must protect later ones too.
+func TestRecreatedBucketKeepsLock(t *testing.T) {
+	r := Recovery{newest: segment{Head: headOf(7)}, Versions: []Readded{{Name: "b/x"}}}
+	merged := map[string]buckets.Bucket{"b": {ID: "first", Created: time.UnixMilli(100)}}
+	second := buckets.Bucket{ID: "second", Created: time.UnixMilli(200), Versioning: "Enabled", ObjectLock: true}
+
+	r.mergeBucket(merged, "b", second)
+	require.True(t, merged["b"].ObjectLock)
+	require.Equal(t, "Enabled", merged["b"].Versioning)
 }
 
 // TestCompareLocks checks what each choice undoes of a lock. If that is wrong, the command may
