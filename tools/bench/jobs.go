@@ -85,13 +85,34 @@ func (j *jobRunner) runWorkload(ctx context.Context, w workload, round int) erro
 		}
 	}
 
+	if w.isVersioned() {
+		if err := j.onEachTarget(ctx, (*s3Client).makeVersionedBucket); err != nil {
+			return err
+		}
+	}
+
 	for _, d := range w.directions {
 		t.direction = d
 		if err := j.takeTurns(ctx, t); err != nil {
 			return err
 		}
 	}
+
+	if w.isVersioned() { // this fails if the purge has left a version
+		if err := j.onEachTarget(ctx, (*s3Client).removeVersionedBucket); err != nil {
+			return err
+		}
+	}
 	return os.RemoveAll(j.dir)
+}
+
+func (j *jobRunner) onEachTarget(ctx context.Context, do func(*s3Client, context.Context) error) error {
+	for _, t := range j.targets {
+		if err := do(t.client.(*s3Client), ctx); err != nil {
+			return fmt.Errorf("%s: %w", t.name, err)
+		}
+	}
+	return nil
 }
 
 // takeTurns runs a job on each target. In each round, another target goes first.
@@ -146,7 +167,14 @@ type turn struct {
 
 func (t turn) job() string { return t.workload.job(t.direction) }
 
-// folder returns the prefix of the keys in the target's bucket.
+func (t turn) bucket() string {
+	if t.workload.isVersioned() {
+		return t.client().versionedBucket()
+	}
+	return t.client().bucket
+}
+
+// folder returns the prefix of the keys in the bucket.
 func (t turn) folder() string { return fmt.Sprintf("%s-%d", t.workload.name, t.round) }
 
 func (t turn) downloads() string { return filepath.Join(t.dir, "downloads") }

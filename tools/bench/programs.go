@@ -72,7 +72,7 @@ func (t turn) command(ctx context.Context, url string) (*exec.Cmd, error) {
 }
 
 func (t turn) args(url string) []string {
-	remote := t.client().bucket + "/" + t.folder()
+	remote := t.bucket() + "/" + t.folder()
 
 	switch t.workload.program {
 	case restic:
@@ -98,6 +98,8 @@ func (t turn) rcloneArgs(remote string) []string {
 		return []string{"copy", ".", remote}
 	case download:
 		return []string{"copy", remote, t.downloads()}
+	case purge:
+		return []string{"purge", remote}
 	default:
 		return []string{"sync", "--verbose", ".", remote} // for checkOutput
 	}

@@ -75,6 +75,26 @@ func (c *s3Client) page(after string) error {
 	return err
 }
 
+// versionedBucket returns the name of a second bucket, which exists only while a job needs it.
+func (c *s3Client) versionedBucket() string { return c.bucket + "-versions" }
+
+func (c *s3Client) makeVersionedBucket(ctx context.Context) error {
+	if err := c.core.MakeBucket(ctx, c.versionedBucket(), minio.MakeBucketOptions{}); err != nil {
+		return fmt.Errorf("make a bucket for versions: %w", err)
+	}
+	if err := c.core.EnableVersioning(ctx, c.versionedBucket()); err != nil {
+		return fmt.Errorf("enable versioning: %w", err)
+	}
+	return nil
+}
+
+func (c *s3Client) removeVersionedBucket(ctx context.Context) error {
+	if err := c.core.RemoveBucket(ctx, c.versionedBucket()); err != nil {
+		return fmt.Errorf("remove the bucket for versions: %w", err)
+	}
+	return nil
+}
+
 func (c *s3Client) close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 	defer cancel()

@@ -23,7 +23,8 @@ type direction string
 const (
 	upload   direction = "up"
 	download direction = "down"
-	resync   direction = "sync" // finds that nothing has changed
+	resync   direction = "sync"  // finds that nothing has changed
+	purge    direction = "purge" // deletes each version by its ID
 )
 
 // workload is a set of files, and the program that moves them. It has a job for each direction.
@@ -44,6 +45,7 @@ func workloads(volume int64) []workload {
 
 	return []workload{
 		{"small", rclone, smallFiles, smallFileSize, []direction{upload, download, resync}},
+		{"versions", rclone, smallFiles, smallFileSize, []direction{upload, download, purge}},
 		{"photos", rclone, photos, photoSize, upAndDown},
 		{"large", rclone, 1, volume, upAndDown},
 		{"restic", restic, photos, photoSize, upAndDown},
@@ -52,6 +54,9 @@ func workloads(volume int64) []workload {
 }
 
 func (w workload) job(d direction) string { return w.name + "-" + string(d) }
+
+// isVersioned reports whether the workload needs a bucket with versioning.
+func (w workload) isVersioned() bool { return slices.Contains(w.directions, purge) }
 
 func allJobs() (names []string) {
 	for _, w := range workloads(0) {
