@@ -82,7 +82,7 @@ func (h *Service) Put(ctx context.Context, version es.Metadata, blobHash hash.Ha
 // must have checked that blobHash is the hash of body.
 func (h *Service) PutBytes(ctx context.Context, version es.Metadata, blobHash hash.Hash, body []byte,
 	precondition leases.Condition) (int64, error) {
-	if err := h.leaseClient.CheckVersion(ctx, version.Name); err != nil {
+	if err := h.leaseClient.CheckVersion(ctx, version); err != nil {
 		return 0, err
 	}
 
@@ -103,7 +103,7 @@ func (h *Service) putRegular(ctx context.Context, version es.Metadata, blobHash 
 		return 0, err
 	}
 
-	checkVersion := func() error { return h.leaseClient.CheckVersion(ctx, version.Name) }
+	checkVersion := func() error { return h.leaseClient.CheckVersion(ctx, version) }
 	if err := checkVersion(); err != nil {
 		return 0, err
 	}

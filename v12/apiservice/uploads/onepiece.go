@@ -23,7 +23,7 @@ func (s *Service) storeOnePiece(ctx context.Context, version es.Metadata, body i
 	if err := s.esClient.RecentlyReady(ctx); err != nil {
 		return es.Metadata{}, err
 	}
-	if err := s.leaseClient.CheckVersion(ctx, version.Name); err != nil {
+	if err := s.leaseClient.CheckVersion(ctx, version); err != nil {
 		return es.Metadata{}, err
 	}
 
@@ -62,7 +62,7 @@ func (s *Service) receiveBlob(ctx context.Context, body io.Reader, version es.Me
 	if err := checkAnnounced(sum, version.Hash); err != nil {
 		return es.Blob{}, time.Time{}, err
 	}
-	if err := s.leaseClient.CheckVersion(ctx, version.Name); err != nil { // the body may have taken long
+	if err := s.leaseClient.CheckVersion(ctx, version); err != nil { // the body may have taken long
 		return es.Blob{}, time.Time{}, err
 	}
 

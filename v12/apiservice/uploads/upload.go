@@ -44,7 +44,7 @@ func (s *Service) begin(ctx context.Context, token string, first es.Record) (*up
 	if err := s.blobs.CheckSpace(ctx, first.Object.Size); err != nil {
 		return nil, err
 	}
-	if err := s.leaseClient.CheckVersion(ctx, first.Object.Name); err != nil {
+	if err := s.leaseClient.CheckVersion(ctx, *first.Object); err != nil {
 		return nil, err
 	}
 
@@ -183,7 +183,7 @@ func (u *upload) addPiece(ctx context.Context, piece []byte) error {
 	if err := checkPieceLimit(next.Count, missing); err != nil {
 		return err
 	}
-	if err := u.leaseClient.CheckPiece(ctx, u.first.Object.Name); err != nil {
+	if err := u.leaseClient.CheckPiece(ctx, *u.first.Object); err != nil {
 		return err
 	}
 
