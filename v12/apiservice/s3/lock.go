@@ -34,12 +34,15 @@ func (s *Service) putRetention(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
+	if err := checkFuture(wanted); err != nil {
+		return err
+	}
 
 	return s.changeLock(w, r, func(current lock.Lock) (lock.Lock, error) {
 		if current.Retention == wanted {
 			return current, nil // a retry succeeds, even if the limit has been lowered
 		}
-		if err := s.checkDate(wanted); err != nil {
+		if err := s.checkLimit(wanted); err != nil {
 			return lock.Lock{}, err
 		}
 		if err := current.Retention.CheckChange(wanted, s.actor(r)); err != nil {
@@ -113,15 +116,16 @@ type retentionResult struct {
 }
 
 func (s *Service) getRetention(w http.ResponseWriter, r *request) error {
-	current, err := s.readLock(w, r)
+	version, err := s.findLockedVersion(w, r)
 	if err != nil {
 		return err
 	}
-	if current.Retention.IsZero() {
+
+	retention := version.Lock().Retention
+	if retention.IsZero() {
 		return refuse("NoSuchObjectLockConfiguration", "the version has no retention")
 	}
-
-	return sendXML(w, retentionResult{Mode: current.Retention.Mode, RetainUntilDate: current.Retention.Until})
+	return sendXML(w, retentionResult{Mode: retention.Mode, RetainUntilDate: retention.Until})
 }
 
 type holdResult struct {
@@ -130,32 +134,20 @@ type holdResult struct {
 }
 
 func (s *Service) getHold(w http.ResponseWriter, r *request) error {
-	current, err := s.readLock(w, r)
+	version, err := s.findLockedVersion(w, r)
 	if err != nil {
 		return err
 	}
-	if current.Hold == "" {
+
+	hold := version.Lock().Hold
+	if hold == "" {
 		return refuse("NoSuchObjectLockConfiguration", "the version has never had a legal hold")
 	}
-
-	return sendXML(w, holdResult{Status: current.Hold})
-}
-
-// readLock returns the lock of the version that the request names.
-func (s *Service) readLock(w http.ResponseWriter, r *request) (lock.Lock, error) {
-	if err := s.requireObjectLock(r); err != nil {
-		return lock.Lock{}, err
-	}
-
-	version, err := s.findLockedVersion(w, r)
-	if err != nil {
-		return lock.Lock{}, err
-	}
-	return version.Lock(), nil
+	return sendXML(w, holdResult{Status: hold})
 }
 
 // findLockedVersion is like findVersion, and puts the version's ID into the response. For the
-// operations on locks, a delete marker is always a 405.
+// operations on locks, a delete marker is always a 405, and the bucket must have object lock.
 func (s *Service) findLockedVersion(w http.ResponseWriter, r *request) (es.Metadata, error) {
 	if r.query.Has("versionId") && r.query.Get("versionId") == "" {
 		return es.Metadata{}, refuse("InvalidArgument", "the versionId is empty")
@@ -167,6 +159,10 @@ func (s *Service) findLockedVersion(w http.ResponseWriter, r *request) (es.Metad
 		s3Err.Message = "a delete marker has no lock: name an older version by its ID"
 	}
 	if err != nil {
+		return es.Metadata{}, err
+	}
+
+	if err := s.requireObjectLock(r); err != nil {
 		return es.Metadata{}, err
 	}
 
@@ -189,9 +185,6 @@ func (s *Service) readLockXML(w http.ResponseWriter, r *request, target xmlBody)
 	if err := r.refusePresigned("change a lock"); err != nil {
 		return err
 	}
-	if err := s.requireObjectLock(r); err != nil {
-		return err
-	}
 	return s.readXML(w, r, target)
 }
 
@@ -212,7 +205,11 @@ func (s *Service) lockOfNewVersion(r *request) (lock.Lock, error) {
 	if err != nil {
 		return lock.Lock{}, err
 	}
-	if err := s.checkDate(wanted.Retention); err != nil {
+
+	if err := checkFuture(wanted.Retention); err != nil {
+		return lock.Lock{}, err
+	}
+	if err := s.checkLimit(wanted.Retention); err != nil {
 		return lock.Lock{}, err
 	}
 	return wanted, nil
@@ -279,18 +276,22 @@ func parseRetention(mode, date, code string) (lock.Retention, error) {
 	return lock.NewRetention(mode, until), nil
 }
 
-// checkDate returns an error if a new retention has ended already, or reaches too far.
-func (s *Service) checkDate(retention lock.Retention) error {
-	end, ok := retention.End()
-	if !ok {
-		return nil // it is no retention
-	}
-
-	now := time.Now()
-	if !end.After(now) {
+// checkFuture returns an error if a new retention has ended already.
+func checkFuture(retention lock.Retention) error {
+	end, isRetention := retention.End()
+	if isRetention && !end.After(time.Now()) {
 		return refuse("InvalidArgument", "the retention must end in the future, not at %s", retention.Until)
 	}
-	return s.checkReach(retention.Mode, now, end, "InvalidArgument")
+	return nil
+}
+
+// checkLimit is like checkReach, for the new retention of a version.
+func (s *Service) checkLimit(retention lock.Retention) error {
+	end, isRetention := retention.End()
+	if !isRetention {
+		return nil
+	}
+	return s.checkReach(retention.Mode, time.Now(), end, "InvalidArgument")
 }
 
 // checkReach returns an error with a code if COMPLIANCE would reach further than the store allows.
