@@ -267,6 +267,7 @@ func (c *comparer) compareVersions(ctx context.Context, both pair) error {
 			c.result.IndexStays = addLoss(c.result.IndexStays, journaled)
 		} else if indexed.Removed {
 			c.result.JournalWins = addReturn(c.result.JournalWins, journaled)
+			return c.compareRemovedLock(ctx, both, journaled, IndexSide)
 		}
 	}
 
@@ -275,7 +276,7 @@ func (c *comparer) compareVersions(ctx context.Context, both pair) error {
 			return c.predictMerge(ctx, indexed)
 		} else if journaled.Removed {
 			c.result.IndexStays = addReturn(c.result.IndexStays, indexed)
-			return c.compareRemovedLock(ctx, both, indexed)
+			return c.compareRemovedLock(ctx, both, indexed, JournalSide)
 		}
 	}
 	return nil

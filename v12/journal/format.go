@@ -16,7 +16,7 @@ import (
 // must not simply get ours: until the operator raises the format, earlier releases share the journal.
 func (h *Head) followFormat(index es.State) (hasChanged bool) {
 	previous := h.Format
-	h.Format = max(index.Format, es.FirstFormat)
+	h.Format = max(previous, index.Format, es.FirstFormat)
 	return h.Format != previous
 }
 

@@ -22,6 +22,7 @@ func TestSegmentsFollowFormat(t *testing.T) {
 		{1, 1, false},
 		{2, 2, true},
 		{2, 2, false},
+		{1, 2, false}, // or a recovery would let earlier releases in again
 	} {
 		last = last.next(time.Now())
 		hasChanged := last.followFormat(es.State{IndexMeta: es.IndexMeta{Format: step.index}})

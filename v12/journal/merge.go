@@ -89,7 +89,7 @@ func (r *Recovery) mergeBatch(ctx context.Context, from, to *buckets.Store, batc
 		case version.Is(journaled[i]):
 			err = r.mergeLock(ctx, to.Metadata, journaled[i], version)
 		case !isMissing(version, journaled[i], r.newest.Time):
-			continue // the journal has removed it
+			r.noteRemovedLock(version)
 		case r.wasLeftBehind(version):
 			err = r.leaveOut(ctx, to.Metadata, version)
 		default:

@@ -52,6 +52,14 @@ func (r *Recovery) mergeLock(ctx context.Context, staging *es.Client, journaled,
 	return nil
 }
 
+// noteRemovedLock tells the operator if the old index has a lock on a version that the journal has
+// removed. The version stays removed, because its blobs may be gone.
+func (r *Recovery) noteRemovedLock(indexed es.Metadata) {
+	if indexed.Lock().IsActive(r.newest.Time) {
+		r.noteLoss(indexed, "left out, because the journal has removed it, although the old index has it with a lock")
+	}
+}
+
 // stricterLock returns the lock that the merge gives to a version which both sides have.
 func (r *Recovery) stricterLock(ctx context.Context, journaled, indexed es.Metadata) (lock.Lock, error) {
 	a := journaled.Lock()
@@ -135,10 +143,10 @@ func (c *comparer) compareLocks(ctx context.Context, both pair, journaled, index
 	return nil
 }
 
-// compareRemovedLock notes the lock of a version that the journal has removed, if the old index may
-// have got that lock later. The merge leaves the version removed, because its blobs may be gone.
-func (c *comparer) compareRemovedLock(ctx context.Context, both pair, indexed es.Metadata) error {
-	if !indexed.Lock().IsActive(c.newest.Time) {
+// compareRemovedLock notes the lock of a version that one side has removed, if the other side may have
+// got that lock without the remover seeing it. Choosing the remover leaves the version removed.
+func (c *comparer) compareRemovedLock(ctx context.Context, both pair, version es.Metadata, remover Side) error {
+	if !version.Lock().IsActive(c.newest.Time) {
 		return nil
 	}
 
@@ -146,8 +154,14 @@ func (c *comparer) compareRemovedLock(ctx context.Context, both pair, indexed es
 	if err != nil {
 		return err
 	}
-	if newer != JournalSide {
-		c.result.JournalWins = addUndone(c.result.JournalWins, Locks, false, indexed.Name)
+	if newer == remover {
+		return nil
+	}
+
+	if remover == JournalSide {
+		c.result.JournalWins = addUndone(c.result.JournalWins, Locks, false, version.Name)
+	} else {
+		c.result.IndexStays = addUndone(c.result.IndexStays, Locks, false, version.Name)
 	}
 	return nil
 }

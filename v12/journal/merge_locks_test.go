@@ -104,6 +104,22 @@ func TestMergeOfRemovedLock(t *testing.T) {
 	require.NoError(t, c.merge(t.Context(), c.index, c.scratch))
 	require.Empty(t, c.Versions)
 	require.Empty(t, c.Locks)
+	require.Len(t, c.Losses, 1)
+}
+
+// TestLockRemovedInIndex has an index that has gone back to before a hold, so that a client could remove
+// the version. Keeping that index must not be recommended, unless it is known to be newer.
+func TestLockRemovedInIndex(t *testing.T) {
+	held := twoVersions("x", lock.Lock{Hold: lock.On})[:1]
+	tombstone := documentOf("x_1", `{"version":1,"added":80,"removed":true}`)
+
+	for newer, want := range map[Side]Side{"": "", IndexSide: IndexSide} {
+		c := newComparer(t, held, tombstone)
+		makeNewer(t, c, newer)
+
+		require.NoError(t, c.compareIndices(t.Context()))
+		require.Equal(t, want, c.result.harmlessChoice())
+	}
 }
 
 // TestManyKeptLocks checks that the list has a limit.
