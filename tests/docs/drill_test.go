@@ -134,6 +134,10 @@ func (s *site) startCopying(t *testing.T) *operator {
 	copier.names["secret"] = s.names["secret of copier"]
 	copier.connectAs(t, "copier")
 	copier.do(t, copying, 1)
+
+	// A weekly job must notice if its key is refused, or if the listing fails.
+	copier.sh(t, "! extend .IsLatest >/dev/null")
+	copier.sh(t, "! bucket=backup-missing extend .IsLatest 2>/dev/null")
 	return copier
 }
 
@@ -213,25 +217,25 @@ func (s *site) restore(t *testing.T, goodTime time.Time) {
 	before := s.readVersions(t, "backup")
 
 	s.names["good time"] = goodTime.Format(time.RFC3339)
-	s.do(t, goingBack, 7)
+	s.do(t, goingBack, 7, 8)
 	require.Contains(t, s.try(t, "rclone lsf store:$bucket"), "locks/", "the stale locks should be back")
 	s.keeper().In(s.names["new bucket"]).Want(t, "404 NoSuchObjectLockConfiguration", "GET /config?retention", "")
 
-	s.do(t, goingBack, 8)
+	s.do(t, goingBack, 9)
 	require.NotContains(t, s.try(t, "rclone lsf store:$bucket"), "locks/")
 	s.requireBackups(t)
 
 	s.protect(t, s.names["new bucket"])
-	s.do(t, goingBack, 9)
+	s.do(t, goingBack, 10)
 	s.requireLocked(t, before)
 }
 
 // restoreCopy fills an empty store from the copy. That has rubbish under the names of the pruned files.
 func (s *site) restoreCopy(t *testing.T, goodTime time.Time) {
-	s.names["good time"] = goodTime.Format(time.RFC3339)
+	s.names["good copy"] = goodTime.Format(time.RFC3339)
 	s.do(t, settingUp, 0, 1, 2)
 	s.do(t, copying, 2)
-	s.do(t, goingBack, 8)
+	s.do(t, goingBack, 9)
 	s.requireBackups(t)
 	s.protect(t, "backup")
 }

@@ -123,6 +123,7 @@ func (th *thief) overwrite(t *testing.T) {
 		path := "/" + v.key
 		th.s3.Want(t, "200", "PUT "+path, body)
 		th.s3.Want(t, "200", "PUT "+path, "", "X-Amz-Copy-Source", "backup"+path, "X-Amz-Metadata-Directive", "REPLACE")
+		th.copyPart(t, path)
 		th.presigned(t, http.MethodPut, v.key, nil).Want(t, "200", "PUT ", body)
 		th.postForm(t, v.key, rubbish)
 
@@ -136,6 +137,16 @@ func (th *thief) overwrite(t *testing.T) {
 		got = th.site.SendWith(t, http.MethodPatch, location, suite.PatchHeader(0), rubbish)
 		suite.RequireStatus(t, http.StatusNoContent, got)
 	}
+}
+
+// copyPart replaces an object with its own first bytes.
+func (th *thief) copyPart(t *testing.T, path string) {
+	upload, _ := s3.BeginUpload(t, th.s3, path)
+	got := th.s3.Want(t, "200", "PUT "+upload+"&partNumber=1", "",
+		"X-Amz-Copy-Source", "backup"+path, "X-Amz-Copy-Source-Range", "bytes=0-9")
+
+	part := "<Part><PartNumber>1</PartNumber><ETag>" + s3.Field(got, "ETag") + "</ETag></Part>"
+	th.s3.Want(t, "200", "POST "+upload, "<CompleteMultipartUpload>"+part+"</CompleteMultipartUpload>")
 }
 
 func (th *thief) postForm(t *testing.T, key string, content []byte) {
@@ -167,12 +178,17 @@ func (th *thief) attackSettings(t *testing.T) {
 	const (
 		suspend   = "<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>"
 		configure = "<ObjectLockConfiguration><ObjectLockEnabled>%s</ObjectLockEnabled></ObjectLockConfiguration>"
+
+		weakDefault = "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>" +
+			"<Mode>GOVERNANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>"
 	)
 
 	// The page's commands must cope with such a name. It still gets the default retention.
 	th.s3.Want(t, "200", "PUT /"+url.PathEscape("it's [1-9] \"é\" $HOME/../?#%"), "rubbish")
 
 	th.s3.Want(t, "400 MalformedXML", "PUT ?object-lock", fmt.Sprintf(configure, "Disabled"))
+	th.s3.Want(t, "200", "PUT ?object-lock", weakDefault)
+	th.removeVersions(t) // a default changes no version that exists
 	th.s3.Want(t, "200", "PUT ?object-lock", fmt.Sprintf(configure, "Enabled"))
 	th.s3.Want(t, "409 InvalidBucketState", "PUT ?versioning", suspend)
 	publish(t, th.s3)
