@@ -229,7 +229,7 @@ func s3LockOfNullVersion(t *testing.T, s *suite.Store) {
 
 	locked := forDays(compliance, 1)
 	got := u.Want(t, "400 InvalidRequest", "PUT /key?retention", locked.xml())
-	require.Contains(t, Field(got, "Message"), "copy it to its own key, with the source KEY?versionId=null")
+	require.Contains(t, Field(got, "Message"), "copy it to its own key, with the source BUCKET/KEY?versionId=null")
 
 	id := IDOf(u.Want(t, "200", "PUT /key", "", "X-Amz-Copy-Source", b.Name+"/key?versionId=null"))
 	u.Want(t, "200", "PUT /key?retention", locked.xml())

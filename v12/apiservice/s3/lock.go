@@ -18,6 +18,7 @@ import (
 const bypassHeader = "X-Amz-Bypass-Governance-Retention"
 
 type retentionBody struct {
+	XMLName         xml.Name
 	Mode            string
 	RetainUntilDate string
 	unknownXML
@@ -28,6 +29,12 @@ func (s *Service) putRetention(w http.ResponseWriter, r *request) error {
 	var body retentionBody
 	if err := s.readLockXML(w, r, &body); err != nil {
 		return err
+	}
+
+	// An empty Retention ends the retention, so no other empty document may pass for one. Some
+	// clients name the root after the type in S3's model.
+	if root := body.XMLName.Local; root != "Retention" && root != "ObjectLockRetention" {
+		return refuse("MalformedXML", "the root element must be Retention, not %.80s", root)
 	}
 
 	wanted, err := parseRetention(body.Mode, body.RetainUntilDate, "MalformedXML")
@@ -90,7 +97,7 @@ func (s *Service) changeLock(w http.ResponseWriter, r *request, change func(lock
 	}
 	if !version.CanBeLocked() {
 		return refuse("InvalidRequest", "the version null was stored without versioning, and cannot be locked: "+
-			"copy it to its own key, with the source KEY?versionId=null, and lock the copy")
+			"copy it to its own key, with the source BUCKET/KEY?versionId=null, and lock the copy")
 	}
 
 	return s.Metadata.ChangeLock(r.Context(), version, change)

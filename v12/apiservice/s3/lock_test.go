@@ -212,6 +212,7 @@ func TestRefusedLockRequests(t *testing.T) {
 		{"PUT /cat?legal-hold", malformed},
 		{"PUT /cat?legal-hold | <LegalHold><Status>on</Status></LegalHold>", malformed},
 		{"PUT /cat?retention", malformed},
+		{"PUT /cat?retention | <LegalHold/>", malformed},
 		{"PUT /cat?retention" + retentionXML(lock.Retention{Mode: "governance", Until: valid.Until}), malformed},
 		{"PUT /cat?retention" + retentionXML(lock.Retention{Until: valid.Until}), malformed},
 		{"PUT /cat?retention" + until(""), malformed},
