@@ -103,14 +103,19 @@ func (c *Client) Version(ctx context.Context, name string, number int64) (Metada
 // VersionOrTombstone returns one version of an object, or ErrNotFound. For a removed version it
 // returns the tombstone, the placeholder that keeps the number in use.
 func (c *Client) VersionOrTombstone(ctx context.Context, name string, number int64) (Metadata, error) {
-	id := versionID(name, number)
+	found, err := c.getDocument(ctx, versionID(name, number))
+	if err != nil {
+		return Metadata{}, err
+	}
+	return decodeVersion(found.Id, found.Source)
+}
+
+// getDocument returns the document of a version without its lists, or ErrNotFound.
+func (c *Client) getDocument(ctx context.Context, id string) (*elastic.GetResult, error) {
 	request := c.es.Get().Index(c.index).Id(id).FetchSourceContext(withoutBlobLists())
 
 	found, err := retryRead(ctx, request.Do)
-	if err != nil {
-		return Metadata{}, convertError("get "+id, err)
-	}
-	return decodeVersion(found.Id, found.Source)
+	return found, convertError("get "+id, err)
 }
 
 // searchHighestNumber returns the highest version number that is visible to searches, or 0. If the

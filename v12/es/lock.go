@@ -154,12 +154,36 @@ func repeatSwap(swap func() error) error {
 	}
 }
 
-// readLocks returns the current documents of those versions that can be locked, by ID, and without
-// their lists. It sends no request if there are none.
+// VersionForSwap is like Version, for a caller that may remove the version next. RemoveAs then takes
+// this read as the first step of its swap, which saves a request.
+func (c *Client) VersionForSwap(ctx context.Context, name string, number int64) (Metadata, error) {
+	found, err := c.getDocument(ctx, versionID(name, number))
+	if err != nil {
+		return Metadata{}, err
+	}
+
+	version, err := decodeVersion(found.Id, found.Source)
+	if err != nil {
+		return Metadata{}, err
+	}
+	if version.Removed {
+		return Metadata{}, ErrNotFound
+	}
+
+	version.read = found
+	return version, nil
+}
+
+// readLocks returns the documents of those versions that can be locked, by ID, and without their
+// lists. It sends no request if there are none, or if VersionForSwap has read them.
 func (c *Client) readLocks(ctx context.Context, versions []Metadata) (map[string]*elastic.GetResult, error) {
+	byID := map[string]*elastic.GetResult{}
+
 	var items []*elastic.MultiGetItem
 	for _, version := range versions {
-		if version.CanBeLocked() {
+		if version.read != nil {
+			byID[version.id()] = version.read
+		} else if version.CanBeLocked() {
 			item := elastic.NewMultiGetItem().Index(c.index).Id(version.id()).FetchSource(withoutBlobLists())
 			items = append(items, item)
 		}
@@ -170,7 +194,6 @@ func (c *Client) readLocks(ctx context.Context, versions []Metadata) (map[string
 		return nil, err
 	}
 
-	byID := map[string]*elastic.GetResult{}
 	for _, doc := range docs {
 		byID[doc.Id] = doc
 	}

@@ -75,6 +75,30 @@ func TestHoldInMidRemoval(t *testing.T) {
 	require.Equal(t, sizesOf("b", "c"), removed(t, holder, "a", "b", "c"))
 }
 
+// TestHoldAfterVersionForSwap sets a hold between the read of a DELETE and its removal, which relies on that
+// read. If it fails, an acknowledged hold is lost, or any write in between makes a DELETE fail.
+func TestHoldAfterVersionForSwap(t *testing.T) {
+	client := newServer(t).client(t)
+	readForSwap := func(name string) es.Metadata {
+		require.NoError(t, client.Create(t.Context(), whole(name, "a")))
+		version, err := client.VersionForSwap(t.Context(), name, 1)
+		require.NoError(t, err)
+		return version
+	}
+
+	held := readForSwap("held")
+	rewritten := readForSwap("rewritten")
+	require.NoError(t, client.ChangeLock(t.Context(), held, setHold))
+	require.NoError(t, client.ChangeLock(t.Context(), rewritten, clearLock))
+
+	refusals, err := client.RemoveAs(t.Context(), lock.Actor{}, held, rewritten)
+	require.NoError(t, err)
+
+	require.ErrorIs(t, refusals.Of(held), lock.ErrLocked)
+	require.True(t, readAgain(t, client, held).Lock().IsHeld())
+	require.ErrorIs(t, errorOf(client.VersionForSwap(t.Context(), "rewritten", 1)), es.ErrNotFound)
+}
+
 // TestRemovalInMidHold removes a version after ChangeLock has read it. If it fails, a version comes back
 // whose blobs may be gone.
 func TestRemovalInMidHold(t *testing.T) {
@@ -211,16 +235,12 @@ func TestConfirmIgnoresLock(t *testing.T) {
 }
 
 // TestRemovalReadsOnlyWhatCanBeLocked counts requests. If it fails, buckets without versioning pay for
-// locks that they cannot have, or a batch pays for each of its versions.
+// locks that they cannot have, a batch pays for each of its versions, or a DELETE reads twice.
 func TestRemovalReadsOnlyWhatCanBeLocked(t *testing.T) {
 	s, setFault := newServer(t).behindProxy(t)
 	client := s.client(t)
 
 	countRequests := func(versions ...es.Metadata) int64 {
-		for _, version := range versions {
-			require.NoError(t, client.Create(t.Context(), version))
-		}
-
 		var count atomic.Int64
 		setFault(func(r *http.Request, _ string) (int, string) {
 			isFormatCheck := r.Method == http.MethodGet && !strings.Contains(r.URL.Path, "/_mget") &&
@@ -237,8 +257,16 @@ func TestRemovalReadsOnlyWhatCanBeLocked(t *testing.T) {
 	null := whole("null", "a")
 	null.Headers = map[string]string{"X-Amz-Version-Id": "null"}
 	marker := es.Metadata{Name: "marker", Version: 1}
+	batch := []es.Metadata{whole("x", "a"), whole("y", "b"), whole("z", "c")}
+	for _, version := range append(batch, null, marker, whole("read", "d")) {
+		require.NoError(t, client.Create(t.Context(), version))
+	}
+	read, err := client.VersionForSwap(t.Context(), "read", 1)
+	require.NoError(t, err)
+
 	require.EqualValues(t, 1, countRequests(null, marker))
-	require.EqualValues(t, 2, countRequests(whole("x", "a"), whole("y", "b"), whole("z", "c")))
+	require.EqualValues(t, 2, countRequests(batch...))
+	require.EqualValues(t, 1, countRequests(read))
 	require.Empty(t, listVersions(t, client, ""))
 
 	require.ErrorContains(t, client.ChangeLock(t.Context(), null, setHold), "cannot have a lock")

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/olivere/elastic/v7"
+
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -38,6 +40,8 @@ type Metadata struct {
 	// Removed means that this is a tombstone, the placeholder for a removed version: only Version,
 	// Upload and Added are set.
 	Removed bool `json:"removed,omitempty"`
+
+	read *elastic.GetResult // the document that VersionForSwap has read, or nil
 }
 
 // id returns the ID of the version's document.

@@ -84,6 +84,8 @@ func (c *Client) RemoveAs(ctx context.Context, actor lock.Actor, versions ...Met
 	// doing that cannot hold up the others.
 	clear(refusals)
 	for _, version := range versions {
+		version.read = nil // it may be what has changed
+
 		err := repeatSwap(func() error { return c.swapTombstones(ctx, actor, []Metadata{version}, refusals) })
 		if errors.Is(err, ErrContended) {
 			refusals[version.id()] = err

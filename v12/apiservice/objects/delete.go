@@ -47,7 +47,7 @@ func (h *Service) delete(w http.ResponseWriter, r *http.Request) error {
 // deleteVersion removes a version permanently, if that version meets the request's condition. It
 // needs no data service, so it also works for a lost object.
 func (h *Service) deleteVersion(w http.ResponseWriter, r *http.Request, name string, number int64) error {
-	version, err := h.esClient.Version(r.Context(), name, number)
+	version, err := h.esClient.VersionForSwap(r.Context(), name, number)
 	if err != nil {
 		return err
 	}

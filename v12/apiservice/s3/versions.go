@@ -92,7 +92,7 @@ func (s *Service) numberedVersion(ctx context.Context, name, id string) (es.Meta
 		return es.Metadata{}, es.ErrNotFound
 	}
 
-	version, err := s.Metadata.Version(ctx, name, number)
+	version, err := s.Metadata.VersionForSwap(ctx, name, number) // the request may be a DELETE
 	if err != nil {
 		return es.Metadata{}, err
 	}
