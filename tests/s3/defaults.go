@@ -273,11 +273,11 @@ func requireDefaultOfLastAttempt(t *testing.T, s *suite.Store, set func(gate.Fau
 // requireNothingInDeletedBuckets deletes a bucket just before a write creates its version, in every way. The
 // write must remove that version despite its lock. Otherwise the next owner of the name could never delete it.
 func requireNothingInDeletedBuckets(t *testing.T, s *suite.Store, set func(gate.Fault)) {
-	root := NewBucket(t, s).Owner(t, 1)
+	var deletions sync.Map // a func() for each bucket
 	set(func(r *http.Request, body string) (int, string) {
-		if bucket, ok := bucketOfCreation(r, body); ok {
-			_, err := root.In(bucket).Do(t.Context(), http.MethodDelete, "", "")
-			assert.NoError(t, err)
+		bucket, _ := bucketOfCreation(r, body)
+		if deleteBucket, ok := deletions.Load(bucket); ok {
+			deleteBucket.(func())()
 		}
 		return 0, ""
 	})
@@ -286,15 +286,24 @@ func requireNothingInDeletedBuckets(t *testing.T, s *suite.Store, set func(gate.
 	var running sync.WaitGroup
 	for way, write := range s3Writes() {
 		running.Go(func() {
-			t.Run(way, func(t *testing.T) { requireUndone(t, s, write) })
+			t.Run(way, func(t *testing.T) { requireUndone(t, s, write, &deletions) })
 		})
 	}
 	running.Wait()
 }
 
-func requireUndone(t *testing.T, s *suite.Store, write slowWrite) {
+func requireUndone(t *testing.T, s *suite.Store, write slowWrite, deletions *sync.Map) {
 	b := newLockingBucket(t, s)
 	b.Owner(t, 0).setDefault(t, "200", compliance, 1)
+
+	// If the deletion is slow, the API service repeats its write. Each attempt waits for the same deletion.
+	other := b.Owner(t, 1)
+	deleteBucket := sync.OnceFunc(func() {
+		_, err := other.Do(t.Context(), http.MethodDelete, "", "")
+		assert.NoError(t, err)
+	})
+	deletions.Store(b.Name, deleteBucket)
+	defer deleteBucket() // so that it does not outlive the test
 
 	got := write(t, b, "in/key")()
 	if got.Status == http.StatusServiceUnavailable {
