@@ -53,7 +53,7 @@ func (r *jobResult) row(at int, t *target) []string {
 	files := fmt.Sprintf("%d × %s", r.Files, sizeText(r.Size))
 
 	throughput := "–"
-	if r.direction == upload || r.direction == download {
+	if r.direction != resync && r.direction != purge {
 		throughput = number(float64(r.Files*r.Size) / 1e6 / typical.Seconds)
 	}
 
