@@ -79,6 +79,7 @@ func TestLatestIsCanceled(t *testing.T) {
 	setFault(func(r *http.Request, _ string) (int, string) {
 		if strings.Contains(r.URL.Path, "/x_") {
 			cancel()
+			<-r.Context().Done() // or the response might arrive before Latest notices
 			return passOn, ""
 		}
 
@@ -90,7 +91,7 @@ func TestLatestIsCanceled(t *testing.T) {
 	})
 
 	_, err := client.Latest(ctx, "x")
-	require.Error(t, err, "Latest does not pass its ctx to the reads by ID")
+	require.ErrorIs(t, err, context.Canceled, "Latest does not pass its ctx to the reads by ID")
 
 	otherRequests.Store(0)
 	_, err = client.Latest(ctx, "x")
