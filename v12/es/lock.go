@@ -156,6 +156,9 @@ func repeatSwap(swap func() error) error {
 
 // VersionForSwap is like Version, for a caller that may remove the version next. RemoveAs then takes
 // this read as the first step of its swap, which saves a request.
+//
+// Even a delete marker is swapped then. If the write that added it was never acknowledged, a replica
+// may take over without it, and give its number to a locked version.
 func (c *Client) VersionForSwap(ctx context.Context, name string, number int64) (Metadata, error) {
 	found, err := c.getDocument(ctx, versionID(name, number))
 	if err != nil {
@@ -170,11 +173,16 @@ func (c *Client) VersionForSwap(ctx context.Context, name string, number int64) 
 		return Metadata{}, ErrNotFound
 	}
 
+	version.isForSwap = true
 	version.read = found
 	return version, nil
 }
 
-// readLocks returns the documents of those versions that can be locked, by ID, and without their
+func (m Metadata) needsSwap() bool {
+	return m.CanBeLocked() || m.isForSwap
+}
+
+// readLocks returns the documents of those versions that need a swap, by ID, and without their
 // lists. It sends no request if there are none, or if VersionForSwap has read them.
 func (c *Client) readLocks(ctx context.Context, versions []Metadata) (map[string]*elastic.GetResult, error) {
 	byID := map[string]*elastic.GetResult{}
@@ -183,7 +191,7 @@ func (c *Client) readLocks(ctx context.Context, versions []Metadata) (map[string
 	for _, version := range versions {
 		if version.read != nil {
 			byID[version.id()] = version.read
-		} else if version.CanBeLocked() {
+		} else if version.needsSwap() {
 			item := elastic.NewMultiGetItem().Index(c.index).Id(version.id()).FetchSource(withoutBlobLists())
 			items = append(items, item)
 		}

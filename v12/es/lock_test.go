@@ -99,6 +99,24 @@ func TestHoldAfterVersionForSwap(t *testing.T) {
 	require.ErrorIs(t, errorOf(client.VersionForSwap(t.Context(), "rewritten", 1)), es.ErrNotFound)
 }
 
+// TestMarkerLosesItsNumber gives a marker's number to a locked version after a DELETE has read the marker,
+// as when a replica takes over without it. If it fails, the DELETE removes the locked version.
+func TestMarkerLosesItsNumber(t *testing.T) {
+	client := newServer(t).client(t)
+	require.NoError(t, client.Create(t.Context(), es.Metadata{Name: "x", Version: 1}))
+	marker, err := client.VersionForSwap(t.Context(), "x", 1)
+	require.NoError(t, err)
+
+	held := whole("x", "a")
+	held.SetLock(lock.Lock{Hold: lock.On})
+	require.NoError(t, client.Document("x_1").Overwrite(t.Context(), held))
+
+	refusals, err := client.RemoveAs(t.Context(), lock.Actor{}, marker)
+	require.NoError(t, err)
+	require.ErrorIs(t, refusals.Of(marker), es.ErrRemoved)
+	require.Equal(t, held, readAgain(t, client, held))
+}
+
 // TestRemovalInMidHold removes a version after ChangeLock has read it. If it fails, a version comes back
 // whose blobs may be gone.
 func TestRemovalInMidHold(t *testing.T) {

@@ -41,7 +41,9 @@ type Metadata struct {
 	// Upload and Added are set.
 	Removed bool `json:"removed,omitempty"`
 
-	read *elastic.GetResult // the document that VersionForSwap has read, or nil
+	// Set only by VersionForSwap.
+	isForSwap bool
+	read      *elastic.GetResult // the version's document; nil once a swap has lost against it
 }
 
 // id returns the ID of the version's document.

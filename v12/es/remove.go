@@ -108,7 +108,7 @@ func (c *Client) swapTombstones(ctx context.Context, actor lock.Actor, versions 
 		id := version.id()
 		request := elastic.NewBulkIndexRequest().Id(id)
 
-		if version.CanBeLocked() {
+		if version.needsSwap() {
 			found := current[id]
 			if err := checkRemoval(found, version, actor); err != nil {
 				refusals[id] = err

@@ -262,7 +262,12 @@ func (sw *Sweeper) removeOld(ctx context.Context, version es.Metadata, newer []e
 		return false, nil
 	}
 
-	err = sw.store.Remove(ctx, version, actor)
+	return sw.remove(ctx, version, actor)
+}
+
+// remove removes a version unless it is locked or has changed, and reports whether it has done so.
+func (sw *Sweeper) remove(ctx context.Context, version es.Metadata, actor lock.Actor) (bool, error) {
+	err := sw.store.Remove(ctx, version, actor)
 	if errors.Is(err, lock.ErrLocked) || errors.Is(err, es.ErrRemoved) || errors.Is(err, es.ErrContended) {
 		return false, nil // it has changed since the listing
 	}
@@ -283,8 +288,17 @@ func (sw *Sweeper) removeMarker(ctx context.Context, marker es.Metadata) (bool, 
 		return false, nil
 	}
 
-	if err := sw.store.Metadata.RemoveVersions(ctx, marker); err != nil {
+	// The marker may come from a DELETE that has failed, and a locked version may yet take its number.
+	current, err := sw.store.Metadata.VersionForSwap(ctx, marker.Name, marker.Version)
+	if errors.Is(err, es.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
 		return false, err
 	}
-	return true, nil
+	if !current.Is(marker) {
+		return false, nil
+	}
+
+	return sw.remove(ctx, current, lock.Actor{})
 }

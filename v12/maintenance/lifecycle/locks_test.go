@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
 	"gostore/tools/gate"
@@ -134,4 +135,20 @@ func TestHoldIsFasterThanRule(t *testing.T) {
 	assert.Equal(t, "- v", sw.historyOf("b/dog"))
 	assert.NotContains(t, log.String(), "b/cat")
 	assert.Contains(t, log.String(), "b/dog")
+}
+
+// TestMarkerHasLostItsNumber removes a listed marker whose number a locked version has now, as after a
+// replica has taken over without the marker. If it fails, a rule removes a locked version.
+func TestMarkerHasLostItsNumber(t *testing.T) {
+	sw := newTestSweeper(t)
+	version := sw.add("cat", "v")[0]
+	sw.setLock(version, lock.Lock{Hold: lock.On})
+
+	marker := buckets.NewMarker("cat", buckets.Bucket{Versioning: "Enabled"})
+	marker.Version = version.Version
+
+	removed, err := sw.removeMarker(t.Context(), marker)
+	require.NoError(t, err)
+	assert.False(t, removed)
+	assert.Equal(t, "v", sw.historyOf("cat"))
 }
