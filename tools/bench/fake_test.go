@@ -47,6 +47,8 @@ func (f *fakeS3) answer(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
 	case r.Method == http.MethodPut:
 		f.objects[path] = body
+	case r.Method == http.MethodHead: // only for the bucket with versions, which no test makes here
+		w.WriteHeader(http.StatusNotFound)
 	case r.Method == http.MethodGet && !object:
 		f.list(w, path)
 	case r.Method == http.MethodGet:

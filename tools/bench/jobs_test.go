@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/minio/minio-go/v7"
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/ci"
@@ -110,4 +111,32 @@ func TestJobRow(t *testing.T) {
 
 	want := []string{"photos-up", "10 × 3MiB", "v12", "2.00", "15.7", "0.75", "0.50–4.00", "6.00", "–", "1.00"}
 	require.Equal(t, want, row)
+}
+
+// TestVersionsOfFailedJobAreRemoved closes a client whose job has not come to its purge. If it fails, a run
+// leaves a bucket in the user's own store.
+func TestVersionsOfFailedJobAreRemoved(t *testing.T) {
+	ci.Only(t)
+	t.Setenv("STACK", "embedded")
+	const spec = "s3:../../v12"
+	o := optionsFor(t, spec)
+	store, err := openTarget(t.Context(), spec, o.dir, o)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, store.close()) })
+
+	client := *store.client.(*s3Client)
+	client.bucket = "failed"
+	require.NoError(t, client.core.MakeBucket(t.Context(), client.bucket, minio.MakeBucketOptions{}))
+	require.NoError(t, client.makeVersionedBucket(t.Context()))
+	for range 2 {
+		empty := bytes.NewReader(nil)
+		_, err := client.core.Client.PutObject(t.Context(), client.versionedBucket(), "key", empty, 0,
+			minio.PutObjectOptions{})
+		require.NoError(t, err)
+	}
+
+	require.NoError(t, client.close())
+	exists, err := client.core.BucketExists(t.Context(), client.versionedBucket())
+	require.NoError(t, err)
+	require.False(t, exists)
 }

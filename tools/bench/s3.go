@@ -98,10 +98,23 @@ func (c *s3Client) removeVersionedBucket(ctx context.Context) error {
 func (c *s3Client) close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 	defer cancel()
-	objects := c.core.Client.ListObjects(ctx, c.bucket, minio.ListObjectsOptions{Recursive: true})
+
+	objectsErr := c.purge(ctx, c.bucket, minio.ListObjectsOptions{Recursive: true})
+
+	hasVersions, versionsErr := c.core.BucketExists(ctx, c.versionedBucket()) // if a job has failed
+	if hasVersions {
+		versionsErr = c.purge(ctx, c.versionedBucket(), minio.ListObjectsOptions{Recursive: true, WithVersions: true})
+	}
+	return errors.Join(objectsErr, versionsErr)
+}
+
+// purge removes what a listing of a bucket shows, and then the bucket.
+func (c *s3Client) purge(ctx context.Context, bucket string, listing minio.ListObjectsOptions) error {
+	objects := c.core.Client.ListObjects(ctx, bucket, listing)
+
 	var errs []error
-	for failed := range c.core.RemoveObjects(ctx, c.bucket, objects, minio.RemoveObjectsOptions{}) {
+	for failed := range c.core.RemoveObjects(ctx, bucket, objects, minio.RemoveObjectsOptions{}) {
 		errs = append(errs, failed.Err)
 	}
-	return errors.Join(append(errs, c.core.RemoveBucket(ctx, c.bucket))...)
+	return errors.Join(append(errs, c.core.RemoveBucket(ctx, bucket))...)
 }
