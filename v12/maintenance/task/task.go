@@ -10,6 +10,10 @@ import (
 
 // Sleep returns after d, or when ctx is done.
 func Sleep(ctx context.Context, d time.Duration) {
+	if d <= 0 {
+		return // in tests, timers that are already due can crash the race detector: go.dev/issue/78156
+	}
+
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):
