@@ -226,12 +226,17 @@ func idOfPart(name string) string {
 	return start + strings.Repeat("~", names.MaxBytes+1-len(start)-len(sum)) + sum + "_1"
 }
 
-// countRequests counts the requests to Elasticsearch that are made for a client, and so carry its request ID. The
-// services also poll Elasticsearch, and a slow machine would see more of those requests.
+// isForClient reports whether a request to Elasticsearch is made for a client, and so carries its request ID. The
+// services and the journal also poll Elasticsearch, and a slow machine would see more of those requests.
+func isForClient(r *http.Request) bool {
+	return r.Header.Get("X-Opaque-Id") != "" && !suite.IsOfJournal(r)
+}
+
+// countRequests counts the requests to Elasticsearch that are made for a client.
 func countRequests(set func(gate.Fault)) *atomic.Int64 {
 	var requests atomic.Int64
 	set(func(r *http.Request, _ string) (int, string) {
-		if r.Header.Get("X-Opaque-Id") != "" {
+		if isForClient(r) {
 			requests.Add(1)
 		}
 		return 0, ""

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -98,18 +99,34 @@ func finalDataLogs(t *testing.T, s *suite.Store) string {
 // Elasticsearch as a small PUT.
 func s3OnePieceNeedsNoRecords(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
-	requests := countRequests(set)
 	owner := NewBucket(t, s).Owner(t, 0)
 	photo := string(suite.NewBody(photoSize))
 
-	// Once a second, a request also checks the index or the buckets. Then try another key.
+	var reads, writes atomic.Int64
+	set(func(r *http.Request, _ string) (int, string) {
+		switch {
+		case !isForClient(r):
+		case r.Method == http.MethodGet:
+			reads.Add(1)
+		default:
+			writes.Add(1)
+		}
+		return 0, ""
+	})
+
+	// Once a second, a request also checks the index and the buckets. If that falls into a fast PUT, try another key.
 	suite.Eventually(t, time.Minute, func() error {
+		began := time.Now()
 		owner.Want(t, "200", "PUT /other", "body") // does the checks that are due
 
-		requests.Store(0)
+		reads.Store(0)
+		writes.Store(0)
 		owner.Want(t, "200", "PUT /"+suite.NewName(), photo)
-		if got := requests.Load(); got != 2 {
-			return fmt.Errorf("a photo takes %d requests instead of 2", got)
+		require.EqualValues(t, 1, writes.Load(), "only the version is written")
+
+		checks := 2 * int64(time.Since(began)/time.Second)
+		if got := reads.Load(); got < 1 || got > 1+checks {
+			return fmt.Errorf("a photo takes %d reads instead of 1, and up to %d checks", got, checks)
 		}
 		return nil
 	})
