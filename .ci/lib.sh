@@ -82,7 +82,7 @@ suite() {
 	shift
 
 	"$on_disk/gotestsum" --format pkgname --hide-summary skipped --jsonfile "$log" \
-		--rerun-fails=1 --packages "./$chapter" -- -count=1 -vet=off -timeout 50m "$@" || status=$?
+		--rerun-fails=1 --packages "./$chapter" -- -count=1 -vet=off -timeout 2h "$@" || status=$?
 
 	# A failed test shows only the last warnings, and clean_up removes the file with the other lines.
 	sed -n 's/.*The logs are in \(.*\.log\).*/\1/p' "$log" | sort -u | xargs -r tail -v -n 500

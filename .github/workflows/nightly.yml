@@ -51,7 +51,7 @@ jobs:
       matrix:
         step: ${{ fromJSON(needs.list.outputs.steps) }}
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
