@@ -50,17 +50,25 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 	defer dir.Close() // ignore the error: the kernel releases the lock when the process exits
 
-	disk := files.NewWatched(dir)
-	stats.DiskFree(disk.Free)
-
-	// Probe the disk in the background, so that /healthz notices if it fails.
-	workers := service.NewGroup(ctx)
-	defer workers.Stop()
-	workers.Go(func(ctx context.Context) { disk.Watch(ctx, log) })
+	disk, stopProbe := startProbe(ctx, dir, stats, log)
+	defer stopProbe()
 
 	routes := httpd.Routes{
 		"objects": httpd.Admit(maxBodies, objects.Handler(dir), log),
 		"healthz": httpd.Health(disk.Ready),
 	}
 	return httpd.Serve(ctx, listener, routes, stats, log)
+}
+
+// startProbe probes the disk in the background, so that /healthz notices if it fails. It also adds
+// the free space to the metrics. The caller must call stop.
+func startProbe(ctx context.Context, dir *files.Dir, stats *metrics.Set,
+	log *slog.Logger) (disk *files.Watched, stop func()) {
+	disk = files.NewWatched(dir)
+	stats.DiskFree(disk.Free)
+
+	workers := service.NewGroup(ctx)
+	workers.Go(func(ctx context.Context) { disk.Watch(ctx, log) })
+
+	return disk, workers.Stop
 }
