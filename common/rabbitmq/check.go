@@ -45,12 +45,12 @@ func (s *session) checkBroker() error {
 	}
 
 	// A broker reports an alarm only to clients that send, so send a message that no queue gets.
-	if err := s.control.Publish(defaultExchange, unusedKey, mandatory, immediate, amqp.Publishing{}); err != nil {
+	if err := publish(s.control, defaultExchange, unusedKey, amqp.Publishing{}); err != nil {
 		return err
 	}
 
 	// Binding again restores a lost binding, and fails if its queue or exchange is missing.
-	return s.bind()
+	return s.bindAll()
 }
 
 // withDeadline runs call, which waits for the broker, and gives up after callTimeout. After an

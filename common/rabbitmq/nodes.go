@@ -78,7 +78,7 @@ func (c *Client) dialNode(ctx context.Context, n node) (*session, error) {
 
 	var failures []error
 	for _, ip := range ips {
-		session, err := dial(ctx, c, n, net.JoinHostPort(ip, n.port))
+		session, err := openSession(ctx, c, n, net.JoinHostPort(ip, n.port))
 		if err == nil {
 			return session, nil
 		}

@@ -1,5 +1,6 @@
 // Package rabbitmq sends and receives the messages of go-store: broadcasts to all subscribers of an
-// exchange, and requests that every subscriber may answer.
+// exchange, and requests that every subscriber may answer. Begin with amqp.go, which has the calls
+// to the broker. request.go matches replies with their requests.
 //
 // It is the only package that imports github.com/streadway/amqp, which is no longer developed. Its
 // successor, github.com/rabbitmq/amqp091-go, has the same API, so a move would change only the
@@ -13,7 +14,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,9 +25,6 @@ import (
 	"gostore/common/metrics"
 	"gostore/common/requestid"
 )
-
-// replyBuffer is how many replies to one request can wait to be read.
-const replyBuffer = 64
 
 // ErrUnreachable means that there is no connection to a broker, or that the broker accepts no
 // messages. Returned errors wrap it, and can be sent to clients.
@@ -118,56 +115,11 @@ func (c *Client) Subscribe(exchange string, handle func(context.Context, Message
 // Broadcast sends body to all subscribers of exchange.
 func (c *Client) Broadcast(ctx context.Context, exchange string, body []byte) error {
 	message := amqp.Publishing{Body: body}
-	return c.publish(ctx, publication{exchange: c.prefix + exchange, message: message})
+	return c.send(ctx, publication{exchange: c.prefix + exchange, message: message})
 }
 
-// Request broadcasts body on exchange and returns a channel for the replies, which is never closed.
-// Replies arrive until ctx is done, and the caller must cancel ctx when it stops reading them. None
-// is dropped, however many there are: while the channel is full, the replies to all other requests
-// wait too.
-func (c *Client) Request(ctx context.Context, exchange string, body []byte) (<-chan Message, error) {
-	session, err := c.currentSession()
-	if err != nil {
-		return nil, err
-	}
-
-	id := c.nextCorrelationID()
-	replies := make(chan Message, replyBuffer)
-	c.waiting.Store(id, func(reply Message) {
-		select {
-		case replies <- reply:
-		case <-ctx.Done():
-		}
-	})
-	context.AfterFunc(ctx, func() { c.waiting.Delete(id) })
-
-	message := amqp.Publishing{Body: body, ReplyTo: session.replyTo, CorrelationId: id}
-	if err := c.publish(ctx, publication{exchange: c.prefix + exchange, message: message}); err != nil {
-		return nil, err
-	}
-	return replies, nil
-}
-
-// nextCorrelationID returns an ID that no other request of this client has.
-func (c *Client) nextCorrelationID() string {
-	const base = 36 // digits and letters
-
-	number := c.lastID.Add(1)
-	return strconv.FormatUint(number, base)
-}
-
-// Reply replies to a request. It does nothing if the message is not a request.
-func (c *Client) Reply(ctx context.Context, request Message, body []byte) error {
-	if request.replyTo == "" {
-		return nil
-	}
-
-	message := amqp.Publishing{Body: body, CorrelationId: request.correlationID}
-	return c.publish(ctx, publication{exchange: defaultExchange, key: request.replyTo, message: message})
-}
-
-// publish adds the identity of our store and the request ID to a message, and sends it.
-func (c *Client) publish(ctx context.Context, outgoing publication) error {
+// send adds the identity of our store and the request ID to a message, and hands it to the session.
+func (c *Client) send(ctx context.Context, outgoing publication) error {
 	session, err := c.currentSession()
 	if err != nil {
 		return err
@@ -183,18 +135,7 @@ func (c *Client) publish(ctx context.Context, outgoing publication) error {
 		outgoing.message.Headers = amqp.Table{requestid.Header: id}
 	}
 
-	return session.publish(ctx, outgoing)
-}
-
-// deliverReply passes a reply to the request that waits for it.
-func (c *Client) deliverReply(_ context.Context, reply Message) {
-	entry, ok := c.waiting.Load(reply.correlationID)
-	if !ok {
-		return // the request has ended
-	}
-
-	receive := entry.(func(Message))
-	receive(reply)
+	return session.enqueue(ctx, outgoing)
 }
 
 // currentSession returns the connection to the broker, or ErrUnreachable while there is none.

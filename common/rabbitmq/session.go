@@ -19,15 +19,6 @@ const (
 	heartbeat      = 2 * time.Second // a broker that is silent for three of them counts as dead
 	publishTimeout = 5 * time.Second
 	closeTimeout   = time.Second // for the broker's response to a close
-
-	// defaultExchange always exists. It delivers a message to the queue that its key names.
-	defaultExchange = ""
-
-	// These AMQP options are the same in all our calls.
-	durable   = false // nothing survives a restart of the broker
-	noWait    = false // wait for the broker's response
-	mandatory = false // the broker drops a message that no queue gets
-	immediate = false // a message may wait in its queue
 )
 
 // session is one connection to the broker, with everything declared on it.
@@ -66,8 +57,8 @@ type publication struct {
 	message  amqp.Publishing
 }
 
-// dial connects to a node at one of its addresses, and sets up the subscriptions of client.
-func dial(ctx context.Context, client *Client, n node, address string) (*session, error) {
+// openSession connects to a node at one of its addresses, and sets up the subscriptions of client.
+func openSession(ctx context.Context, client *Client, n node, address string) (*session, error) {
 	dialer := net.Dialer{Timeout: dialTimeout}
 	socket, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -108,17 +99,12 @@ func dial(ctx context.Context, client *Client, n node, address string) (*session
 	return s, nil
 }
 
-// handshake logs in to the broker at the other end of socket.
+// handshake calls dial, and gives up after dialTimeout.
 func handshake(socket net.Conn, url string, secure *tls.Config) (*amqp.Connection, error) {
 	// The library would extend a deadline of the socket with every frame that it receives.
 	forceClose := time.AfterFunc(dialTimeout, func() { _ = socket.Close() })
 
-	conn, err := amqp.DialConfig(url, amqp.Config{
-		Heartbeat:       heartbeat,
-		Locale:          "en_US",
-		TLSClientConfig: secure.Clone(), // the library modifies it
-		Dial:            func(_, _ string) (net.Conn, error) { return socket, nil },
-	})
+	conn, err := dial(socket, url, secure)
 
 	inTime := forceClose.Stop()
 	if !inTime {
@@ -145,39 +131,39 @@ func (s *session) declare(client *Client) error {
 	}
 
 	for _, subscription := range client.subscriptions {
-		queue, err := s.consume(client.onlyOwnStore(subscription.handle))
+		queue, err := s.startConsumer(client.onlyOwnStore(subscription.handle))
 		if err != nil {
 			return err
 		}
-		if err := s.declareExchange(subscription.exchange); err != nil {
+		if err := s.ensureExchange(subscription.exchange); err != nil {
 			return err
 		}
 		s.declared[subscription.exchange] = true
 		s.bindings = append(s.bindings, binding{queue: queue, exchange: subscription.exchange})
 	}
 
-	replyQueue, err := s.consume(client.onlyOwnStore(client.deliverReply))
+	replyQueue, err := s.startConsumer(client.onlyOwnStore(client.deliverReply))
 	if err != nil {
 		return err
 	}
 	s.replyTo = replyQueue
 
-	return s.bind()
+	return s.bindAll()
 }
 
-// bind binds the queues to their exchanges. Existing bindings do not change.
-func (s *session) bind() error {
+// bindAll binds the queues to their exchanges. Existing bindings do not change.
+func (s *session) bindAll() error {
 	for _, b := range s.bindings {
-		if err := s.control.QueueBind(b.queue, "", b.exchange, noWait, nil); err != nil {
+		if err := bind(s.control, b.queue, b.exchange); err != nil {
 			return fmt.Errorf("bind to %s: %w", b.exchange, err)
 		}
 	}
 	return nil
 }
 
-// declareExchange creates an exchange that disappears when the broker restarts. If the exchange
-// exists, durable or not, it stays as it is.
-func (s *session) declareExchange(exchange string) error {
+// ensureExchange declares an exchange, unless it exists. An existing one stays as it is, durable or
+// not.
+func (s *session) ensureExchange(exchange string) error {
 	const (
 		autoDelete = false
 		internal   = false
@@ -196,25 +182,18 @@ func (s *session) declareExchange(exchange string) error {
 		return nil // it exists
 	}
 
-	return s.channel.ExchangeDeclare(exchange, amqp.ExchangeFanout, durable, autoDelete, internal, noWait, nil)
+	return declareExchange(s.channel, exchange)
 }
 
-// consume declares a queue that is deleted with this connection, and returns the name that the
-// broker has chosen for it. A new goroutine calls handle with each message in the queue.
-func (s *session) consume(handle func(context.Context, Message)) (string, error) {
-	const (
-		autoDelete = true
-		exclusive  = true
-		autoAck    = true
-		noLocal    = false
-	)
-
-	queue, err := s.channel.QueueDeclare("", durable, autoDelete, exclusive, noWait, nil)
+// startConsumer declares a queue, and returns its name. A new goroutine calls handle with each
+// message in the queue.
+func (s *session) startConsumer(handle func(context.Context, Message)) (string, error) {
+	queue, err := declareQueue(s.channel)
 	if err != nil {
 		return "", err
 	}
 
-	deliveries, err := s.channel.Consume(queue.Name, "", autoAck, exclusive, noLocal, noWait, nil)
+	deliveries, err := consume(s.channel, queue.Name)
 	if err != nil {
 		return "", err
 	}
@@ -299,19 +278,19 @@ func (s *session) sendLoop() error {
 // there may be no subscriber yet.
 func (s *session) sendOne(outgoing publication) error {
 	if !s.declared[outgoing.exchange] {
-		declare := func() error { return s.declareExchange(outgoing.exchange) }
+		declare := func() error { return s.ensureExchange(outgoing.exchange) }
 		if err := s.withDeadline(declare); err != nil {
 			return err
 		}
 		s.declared[outgoing.exchange] = true
 	}
 
-	return s.channel.Publish(outgoing.exchange, outgoing.key, mandatory, immediate, outgoing.message)
+	return publish(s.channel, outgoing.exchange, outgoing.key, outgoing.message)
 }
 
-// publish hands a message to sendLoop. If it returns nil, the message is about to be sent, but may
+// enqueue hands a message to sendLoop. If it returns nil, the message is about to be sent, but may
 // still be lost.
-func (s *session) publish(ctx context.Context, outgoing publication) error {
+func (s *session) enqueue(ctx context.Context, outgoing publication) error {
 	// A reply goes out even during an alarm: the broker has accepted the request, so we may be
 	// about to learn that the alarm is over.
 	isReply := outgoing.exchange == defaultExchange
