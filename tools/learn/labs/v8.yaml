@@ -127,42 +127,40 @@ labs:
     task:
       - en: Write Collector.pass, which runs one pass of garbage collection, and its helper Collector.removeBatch. Every step gets ctx, so that the pass can be canceled.
         zh: 实现 Collector.pass 和它的辅助函数 Collector.removeBatch，执行一轮垃圾回收。每一步都要传入 ctx，这样回收才能取消。
-      - en: pass calls c.refresh, then c.findOrphans, and then c.removeBatch for each of the result's batches.
-        zh: pass 先调用 c.refresh，再调用 c.findOrphans，然后对结果里的每一批（batches）调用 c.removeBatch。
+      - en: pass calls c.refresh, then c.findOrphans, and then c.removeBatch for each batch that c.batches makes of the result.
+        zh: pass 先调用 c.refresh，再调用 c.findOrphans，然后用 c.batches 把结果分批，对每一批调用 c.removeBatch。
       - en: removeBatch calls inventory.ReadClocks, c.confirmOrphans and c.removeOrphans in this order, once each. It removes only confirmed orphans.
         zh: removeBatch 依次调用 inventory.ReadClocks、c.confirmOrphans 和 c.removeOrphans，各一次。只删除确认过的孤儿。
-      - en: If c.refresh, c.findOrphans, ReadClocks or c.confirmOrphans fails, the pass returns that error without errGarbageRemains. Remove nothing more, save nothing, and leave c.resumeAt as it is.
-        zh: c.refresh、c.findOrphans、ReadClocks 或 c.confirmOrphans 失败时，pass 返回它的错误，不包装 errGarbageRemains。这时不再删除、不保存，也不修改 c.resumeAt。
-      - en: Remove the expected and the unexpected orphans. If c.checkUnexpectedLimit returns an error, remove only the expected ones.
-        zh: 预期内和预期外的孤儿都要删除。如果 c.checkUnexpectedLimit 返回错误，就只删预期内的。
-      - en: For the next pass, put the field resumeAt of the search result into c.resumeAt, and save its firstSeen with c.saveFirstSeen. Do both even if there is nothing to remove.
-        zh: 为下一轮做好准备：把查找结果的 resumeAt 存入 c.resumeAt，用 c.saveFirstSeen 保存它的 firstSeen。即使没有可删的，这两件事也要做。
-      - en: An error of c.checkUnexpectedLimit, c.removeOrphans or c.saveFirstSeen stops no other step. At the end, return an error that wraps both it and errGarbageRemains.
-        zh: c.checkUnexpectedLimit、c.removeOrphans 或 c.saveFirstSeen 出错时，其余步骤照常执行。最后返回的错误要同时包装这个错误和 errGarbageRemains。
+      - en: If c.refresh, c.findOrphans, ReadClocks or c.confirmOrphans fails, the pass returns that error without errGarbageRemains. Remove nothing more, and do not call c.finishPass.
+        zh: c.refresh、c.findOrphans、ReadClocks 或 c.confirmOrphans 失败时，pass 返回它的错误，不包装 errGarbageRemains。这时不再删除，也不调用 c.finishPass。
+      - en: If c.removeOrphans fails, wrap both its error and errGarbageRemains, and go on with the next batch.
+        zh: c.removeOrphans 失败时，把它的错误和 errGarbageRemains 一起包装起来，然后继续处理下一批。
+      - en: At the end, pass the last such error to c.finishPass, and return its result. Call it even if there was nothing to remove.
+        zh: 最后把最近一次这样的错误传给 c.finishPass，并返回它的结果。即使没有可删的，也要调用它。
     write: {maintenance/gc: [Collector.pass, Collector.removeBatch]}
     read:
       - file: maintenance/gc/collector.go
-        names: [Collector, mustStop]
+        names: [errGarbageRemains, Collector, Collector.refresh, mustStop]
         why: {en: what a pass works with, zh: 一轮回收要用到的东西}
       - file: maintenance/gc/orphans.go
-        names: [errGarbageRemains, Collector.refresh, candidates, Collector.findOrphans, Collector.confirmOrphans, Collector.removeOrphans]
+        names: [Collector.findOrphans, Collector.confirmOrphans, Collector.removeOrphans]
         why: {en: the steps of a pass, zh: 一轮回收的各个步骤}
       - file: maintenance/gc/batches.go
-        names: [candidates.batches]
+        names: [Collector.batches]
         why: {en: which orphans are removed in one batch, zh: 哪些孤儿归为一批}
       - file: maintenance/inventory/clocks.go
         names: [Clocks, ReadClocks]
         why: {en: the time of each data service, zh: 各个数据服务的时间}
-      - file: maintenance/gc/unexpected.go
-        names: [Collector.checkUnexpectedLimit, Collector.saveFirstSeen]
-        why: {en: orphans that nobody expected, zh: 预期之外的孤儿}
+      - file: maintenance/gc/candidates.go
+        names: [Collector.finishPass]
+        why: {en: the end of a pass, zh: 一轮回收的收尾}
     hints:
       - en: The clocks come first for a reason. A version that c.confirmOrphans has missed was leased just before that time, or after it, so the data service refuses to remove its shards.
         zh: 为什么先问时间？c.confirmOrphans 漏掉的版本，一定是在那个时间前不久或者之后取得租约的，所以数据服务会拒绝删除它的分片。
       - en: ReadClocks needs c.liveDataServices and c.dataClient. Let removeBatch wrap the error of c.removeOrphans with errGarbageRemains. Then mustStop tells pass whether to go on.
         zh: ReadClocks 需要 c.liveDataServices 和 c.dataClient。让 removeBatch 用 errGarbageRemains 包装 c.removeOrphans 的错误，pass 就可以用 mustStop 判断要不要继续。
-      - en: Keep the last three errors in variables, and look at them at the end. fmt.Errorf accepts %w more than once.
-        zh: 把后三个错误先存进变量，最后再判断。fmt.Errorf 里可以有多个 %w。
+      - en: Keep the last error of a batch in a variable, so that a later success does not overwrite it. fmt.Errorf accepts %w more than once.
+        zh: 用一个变量记下最近一次出错的那一批的错误，别让后面成功的批次把它覆盖掉。fmt.Errorf 里可以有多个 %w。
     test:
       maintenance/gc:
         - TestClocksComeFirst
@@ -186,12 +184,14 @@ labs:
         replace: ["if err := c.removeOrphans(", "orphans = batch; if err := c.removeOrphans("]
       - name: a failed refresh is ignored
         replace: ["err := c.refresh(ctx); err != nil", "err := c.refresh(ctx); false"]
-      - name: too many orphans are only reported
-        replace: ["found.unexpected = nil", ""]
+      - name: a failed removal ends the pass
+        replace: ["if mustStop(err) {", "if err != nil {"]
       - name: the refresh does not notice a rollback
         replace: ["c.refresh(ctx)", "c.references.Refresh(ctx)"]
-      - name: the error of saveFirstSeen is dropped
-        replace: ["case saveErr != nil:", "case false:"]
+      - name: a failed removal is not reported
+        replace: ["removeErr = err", "_ = err"]
+      - name: the pass is not finished
+        replace: ["return c.finishPass(ctx, found, removeErr)", "return removeErr"]
 
   - title: {en: read slowly, zh: 慢慢地读}
     minutes: 10

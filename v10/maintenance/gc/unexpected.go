@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"gostore/chapter10/es"
+	"gostore/chapter10/maintenance/inventory"
 	"gostore/common/hash"
 )
 
@@ -40,6 +42,32 @@ func (c *Collector) checkUnexpectedLimit(found candidates) error {
 			orphans, found.numBlobs, orphans)
 	}
 	return nil
+}
+
+// addUnexpected notes that this pass has seen an unexpected orphan, and adds it to found if it is
+// old enough.
+func (c *Collector) addUnexpected(found *candidates, orphan inventory.Blob) {
+	countsTowardLimit, isOld := found.firstSeen.record(orphan.Hash, c.cfg)
+	if countsTowardLimit {
+		found.numUnexpected++
+	}
+	if !isOld {
+		return
+	}
+
+	if c.admit(found, orphan) {
+		found.unexpected = append(found.unexpected, orphan)
+	}
+}
+
+// removable returns a new slice with the candidates that this pass may remove.
+func (c *Collector) removable(found candidates) []inventory.Blob {
+	// Too many unexpected orphans suggest that the index has lost versions, so they all stay. The
+	// expected ones must go anyway, or the disks fill up.
+	if err := c.checkUnexpectedLimit(found); err != nil {
+		return slices.Clone(found.expected)
+	}
+	return slices.Concat(found.expected, found.unexpected)
 }
 
 // firstSeen says when each unexpected orphan was first seen, in milliseconds since 1970, by the

@@ -116,7 +116,7 @@ func TestCollectorKeepsUp(t *testing.T) {
 				}
 				go c.Run(t.Context())
 				synctest.Wait()
-				require.Equal(t, test.left, s.count(), "the next pass does not continue at found.resumeAt")
+				require.Equal(t, test.left, s.count(), "the next pass does not resume: is c.finishPass called?")
 				require.Equal(t, test.removals, s.asked["remove"], "the passes do not try each orphan exactly once")
 				time.Sleep(orphanAge - time.Second)
 				synctest.Wait()
@@ -249,7 +249,7 @@ func TestDoubtEndsPass(t *testing.T) {
 		require.ErrorContains(t, err, "failure", "the pass does not return the error of %s", step)
 		require.NotErrorIs(t, err, errGarbageRemains, "the error of %s wraps errGarbageRemains, but the pass has not reached its end", step)
 		require.NotContains(t, s.steps, "remove", "the pass removes orphans although %s has failed", step)
-		require.NotContains(t, s.steps, "save", "the pass calls c.saveFirstSeen although %s has failed", step)
+		require.NotContains(t, s.steps, "save", "the pass calls c.finishPass although %s has failed", step)
 		require.Equal(t, "00", c.resumeAt, "the pass changes c.resumeAt although %s has failed", step)
 	}
 }
@@ -273,7 +273,7 @@ func TestPassReachesItsEnd(t *testing.T) {
 			c, ctx := spyOn(t, s)
 			c.resumeAt = "00"
 			require.NoError(t, c.pass(ctx), "the pass fails although nothing is wrong")
-			require.Empty(t, c.resumeAt, "a pass that has nothing to remove does not put found.resumeAt into c.resumeAt")
+			require.Empty(t, c.resumeAt, "a pass that has nothing to remove does not call c.finishPass")
 			time.Sleep(orphanAge)
 			s.add(1, expected)
 			s.add(1, unexpected) // too young to go, so there is something to remember
@@ -283,8 +283,8 @@ func TestPassReachesItsEnd(t *testing.T) {
 			require.ErrorContains(t, err, test.want, "the pass does not return the error of %s", step)
 			require.ErrorIs(t, err, errGarbageRemains, "the error of %s does not wrap errGarbageRemains", step)
 			require.Equal(t, test.left, s.count(), "if %s fails, the pass does not remove exactly what it may", step)
-			require.Contains(t, s.steps, "save", "if %s fails, the pass does not call c.saveFirstSeen", step)
-			require.Empty(t, c.resumeAt, "if %s fails, the pass does not put found.resumeAt into c.resumeAt", step)
+			require.Contains(t, s.steps, "save", "if %s fails, the pass does not call c.finishPass", step)
+			require.Empty(t, c.resumeAt, "if %s fails, the pass does not note where the next one resumes", step)
 		})
 	}
 }
@@ -299,7 +299,7 @@ func TestResumesAfterTooMany(t *testing.T) {
 		c := s.collector()
 		c.cfg.OrphanAge, c.cfg.UploadAge = 0, 0 // the orphans are old enough at once
 		require.ErrorIs(t, c.pass(t.Context()), errGarbageRemains, "the error for too many orphans does not wrap errGarbageRemains")
-		require.NotEmpty(t, c.resumeAt, "if c.checkUnexpectedLimit fails, the pass does not put found.resumeAt into c.resumeAt")
+		require.NotEmpty(t, c.resumeAt, "if c.checkUnexpectedLimit fails, the pass does not note where the next one resumes")
 	})
 }
 
@@ -353,7 +353,8 @@ func TestBatches(t *testing.T) {
 	}
 
 	for numBlobs, want := range map[int64]int{1000: 1, 4 * batchBlobs: 4, 1000 * batchBlobs: numPartitions} {
-		batches := candidates{expected: orphans[100:], unexpected: orphans[:100], numBlobs: numBlobs}.batches()
+		found := candidates{expected: orphans[100:], unexpected: orphans[:100], numBlobs: numBlobs}
+		batches := newStore(0).collector().batches(found)
 		require.Len(t, batches, want)
 		require.Equal(t, orphans, slices.Concat(batches...), "the batches must have each orphan once, sorted")
 	}

@@ -69,7 +69,7 @@ func TestUnexpectedMustAge(t *testing.T) {
 
 		time.Sleep(time.Millisecond)
 		require.NoError(t, s.collector().pass(t.Context()), "the pass fails although nothing is wrong")
-		require.Equal(t, rs.Shards*200, s.count(), "an orphan that is old enough stays: does the pass call c.saveFirstSeen?")
+		require.Equal(t, rs.Shards*200, s.count(), "an orphan that is old enough stays: does the pass call c.finishPass?")
 
 		time.Sleep(orphanAge)
 		require.ErrorContains(t, s.collector().pass(t.Context()), "200 of 200 blobs", "the error of c.checkUnexpectedLimit is lost")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gostore/chapter12/apiservice/objectstream"
+	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/inventory"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/rs"
@@ -15,30 +16,12 @@ import (
 	"gostore/common/peer"
 )
 
-// An orphan is a blob that no version refers to. Until a PUT adds its version, its blob looks like
-// an orphan too. If maintenance removed it, the client would get 200 for an object that cannot be
-// read. Two rules prevent that:
+// An orphan is a blob that no version refers to. A pass removes the orphans in four steps:
 //
-//   - A PUT leases its blob before it adds the version, and data services note the time of the
-//     lease. A lease is valid for half of ORPHAN_AGE: the PUT sends the version to Elasticsearch
-//     within that time, or never.
-//   - Before the collector removes orphans, it asks each data service for its time, and then
-//     searches for their versions again. Each removal request contains that time. The data service
-//     refuses the request if the shard was stored or leased less than ORPHAN_AGE before that time.
-//
-// So the last lease on a removed shard was made at least ORPHAN_AGE before that search. If a PUT had
-// added a version, it would have sent it in the first half of that time, and Elasticsearch would
-// have stored it in the second half. The search proves that it has seen all earlier writes, so it
-// would have found the version. A PUT that leases a blob after its removal finds too few shards,
-// and returns 503.
-//
-// Correctness does not depend on anything else. A data service compares only times from its own
-// clock. A collector may be frozen for a day, and several may run concurrently. Data services
-// forget leases when they stop, so a start counts as a lease on every shard. All API services must
-// run chapter 8 or later, because earlier ones lease nothing.
-
-// errGarbageRemains means that a pass has reached its end, but has not removed everything.
-var errGarbageRemains = errors.New("some orphans remain")
+//  1. It lists the blobs on all data services.
+//  2. It drops those that are referenced. The others are candidates.
+//  3. It searches again, because a candidate may have got a version meanwhile.
+//  4. It asks the data services to remove the rest. They refuse if a PUT has a lease.
 
 // pass finds orphans and removes them. If it cannot be sure what is an orphan, it stops and returns
 // an error. After any other error it goes on, and wraps that error with errGarbageRemains.
@@ -68,31 +51,61 @@ func (c *Collector) walkAndRemove(ctx context.Context, epoch int64) error {
 		return err
 	}
 
-	// Too many unexpected orphans suggest that the index has lost versions, so they all stay. The
-	// expected ones must go anyway, or the disks fill up.
-	limitErr := c.checkUnexpectedLimit(found)
-	if limitErr == nil {
-		if err := c.queueUnexpected(ctx, found, queue); err != nil {
-			return err
-		}
+	if err := c.queueUnexpected(ctx, found, queue); err != nil {
+		return err
 	}
 	if err := queue.flush(ctx); err != nil {
 		return err
 	}
 
-	// Save even if a removal has failed. Otherwise unexpected orphans never get old enough to go.
-	saveErr := c.saveFirstSeen(ctx, found.firstSeen)
-
-	switch {
-	case limitErr != nil:
-		return fmt.Errorf("%w: %w", errGarbageRemains, limitErr)
-	case queue.lastErr != nil:
-		return queue.lastErr
-	case saveErr != nil:
-		return fmt.Errorf("%w: %w", errGarbageRemains, saveErr)
-	}
-	return nil
+	return c.finishPass(ctx, found, queue.lastErr)
 }
+
+// findOrphans finds the blobs on the data services that neither a version nor an upload refers to.
+// They are only candidates: the reference table may be stale. It adds the expected ones to queue.
+func (c *Collector) findOrphans(ctx context.Context, queue *removalQueue) (candidates, error) {
+	found, err := c.newCandidates(ctx)
+	if err != nil {
+		return candidates{}, err
+	}
+
+	err = c.walk(ctx, func(page inventory.Page, unexpected []group) error {
+		c.countPage(&found, page)
+
+		for _, orphans := range unexpected {
+			c.sawUnexpected = true
+			c.addUnexpected(&found, orphans)
+		}
+		return c.queueExpected(ctx, page, queue)
+	})
+	if err != nil {
+		return candidates{}, err
+	}
+
+	c.state.Update(func(r *status.Report) { r.Blobs = found.numBlobs })
+	return found, nil
+}
+
+// Until a PUT adds its version, its blob looks like an orphan too. If maintenance removed it, the
+// client would get 200 for an object that cannot be read. Two rules prevent that:
+//
+//   - A PUT leases its blob before it adds the version, and data services note the time of the
+//     lease. A lease is valid for half of ORPHAN_AGE: the PUT sends the version to Elasticsearch
+//     within that time, or never.
+//   - Before the collector removes orphans, it asks each data service for its time, and then
+//     searches for their versions again. Each removal request contains that time. The data service
+//     refuses the request if the shard was stored or leased less than ORPHAN_AGE before that time.
+//
+// So the last lease on a removed shard was made at least ORPHAN_AGE before that search. If a PUT had
+// added a version, it would have sent it in the first half of that time, and Elasticsearch would
+// have stored it in the second half. The search proves that it has seen all earlier writes, so it
+// would have found the version. A PUT that leases a blob after its removal finds too few shards,
+// and returns 503.
+//
+// Correctness does not depend on anything else. A data service compares only times from its own
+// clock. A collector may be frozen for a day, and several may run concurrently. Data services
+// forget leases when they stop, so a start counts as a lease on every shard. All API services must
+// run chapter 8 or later, because earlier ones lease nothing.
 
 // removeBatch removes the blobs of a batch that are still orphans. If it cannot be sure which those
 // are, it returns an error and removes nothing. Other errors wrap errGarbageRemains.
@@ -127,85 +140,6 @@ func (c *Collector) confirmOrphans(ctx context.Context, batch []inventory.Blob) 
 		return nil, err
 	}
 	return without(batch, referenced), nil
-}
-
-// refresh makes all versions visible to a search. It then raises the counter that reveals a
-// restored index, and returns an error if the metadata has gone back in time.
-func (c *Collector) refresh(ctx context.Context) error {
-	if err := c.references.Refresh(ctx); err != nil {
-		return err
-	}
-	return c.counter.Raise(ctx)
-}
-
-// candidates is what a pass knows about the unexpected orphans, which no deletion explains. It can
-// decide about them only when it has counted the whole store.
-type candidates struct {
-	numBlobs      int64
-	numUnexpected int64 // without the newest, which may belong to running PUTs
-	firstSeen     *firstSeen
-
-	old    []inventory.Blob // old enough to be removed; at most one batch
-	isFull bool             // there are more old ones
-}
-
-// findOrphans finds the blobs on the data services that neither a version nor an upload refers to.
-// They are only candidates: the reference table may be stale. It adds the expected ones to queue.
-func (c *Collector) findOrphans(ctx context.Context, queue *removalQueue) (candidates, error) {
-	firstSeen, err := c.loadFirstSeen(ctx)
-	if err != nil {
-		return candidates{}, err
-	}
-	found := candidates{firstSeen: firstSeen}
-
-	err = c.walk(ctx, func(page inventory.Page, unexpected []group) error {
-		if c.state.NumDown(page.Addresses) > 0 || page.Unreadable.Any() {
-			c.missedDataService = true // its disk may have more orphans
-		}
-
-		found.numBlobs += countBlobs(page)
-		for _, orphans := range unexpected {
-			c.sawUnexpected = true
-			c.addUnexpected(&found, orphans)
-		}
-		return c.queueExpected(ctx, page, queue)
-	})
-	if err != nil {
-		return candidates{}, err
-	}
-
-	c.state.Update(func(r *status.Report) { r.Blobs = found.numBlobs })
-	return found, nil
-}
-
-// countBlobs counts the blobs of a page for checkUnexpectedLimit. If that included the segments of
-// the journal, a small store could lose all its versions and still be under the limit.
-func countBlobs(page inventory.Page) int64 {
-	var count int64
-	for _, blob := range page.Blobs {
-		if !page.Referenced[blob.Hash].IsSegment {
-			count++
-		}
-	}
-	return count
-}
-
-// queueExpected adds the orphans of a page to queue, if they were removed on purpose.
-func (c *Collector) queueExpected(ctx context.Context, page inventory.Page, queue *removalQueue) error {
-	var orphans []inventory.Blob
-	for _, blob := range page.Blobs {
-		if !page.Removed.Has(blob.Hash) {
-			continue
-		}
-
-		reference, isReferenced := page.Referenced[blob.Hash]
-		if !isReferenced {
-			orphans = append(orphans, blob)
-		} else if !reference.ByVersion {
-			c.leftovers.add(blob.Hash) // an upload may release it without listing it
-		}
-	}
-	return queue.add(ctx, orphans)
 }
 
 // removeOrphans removes the sorted orphans that no PUT has leased, and returns those that are gone,
@@ -288,4 +222,23 @@ func (c *Collector) removeShards(ctx context.Context, orphan inventory.Blob, clo
 		freed += size
 	}
 	return freed, lastErr
+}
+
+// without returns the blobs that are not in set.
+func without(blobs []inventory.Blob, set es.BlobSet) []inventory.Blob {
+	var others []inventory.Blob
+	for _, blob := range blobs {
+		if !set.Has(blob.Hash) {
+			others = append(others, blob)
+		}
+	}
+	return others
+}
+
+func hashesOf(blobs []inventory.Blob) []hash.Hash {
+	hashes := make([]hash.Hash, len(blobs))
+	for i, blob := range blobs {
+		hashes[i] = blob.Hash
+	}
+	return hashes
 }

@@ -260,7 +260,7 @@ func TestDoubtEndsPass(t *testing.T) {
 		require.ErrorContains(t, err, "failure", "the pass does not return the error of %s", step)
 		require.NotErrorIs(t, err, errGarbageRemains, "the error of %s wraps errGarbageRemains, but the pass has not reached its end", step)
 		require.NotContains(t, s.steps, "remove", "the pass removes orphans although %s has failed", step)
-		require.NotContains(t, s.steps, "save", "the pass calls c.saveFirstSeen although %s has failed", step)
+		require.NotContains(t, s.steps, "save", "the pass calls c.finishPass although %s has failed", step)
 	}
 }
 
@@ -292,7 +292,7 @@ func TestPassReachesItsEnd(t *testing.T) {
 			require.ErrorContains(t, err, test.want, "the pass does not return the error of %s", step)
 			require.ErrorIs(t, err, errGarbageRemains, "the error of %s does not wrap errGarbageRemains", step)
 			require.Equal(t, test.left, s.count(), "if %s fails, the pass does not remove exactly what it may", step)
-			require.Contains(t, s.steps, "save", "if %s fails, the pass does not call c.saveFirstSeen", step)
+			require.Contains(t, s.steps, "save", "if %s fails, the pass does not call c.finishPass", step)
 		})
 	}
 }

@@ -65,6 +65,12 @@ func (c *Collector) addUnexpected(found *candidates, orphans group) {
 // into found, it walks the store once more. That walk takes only orphans that the first one has
 // counted.
 func (c *Collector) queueUnexpected(ctx context.Context, found candidates, queue *removalQueue) error {
+	// Too many unexpected orphans suggest that the index has lost versions, so they all stay. The
+	// expected ones must go anyway, or the disks fill up.
+	if limitErr := c.checkUnexpectedLimit(found); limitErr != nil {
+		return nil // finishPass reports it
+	}
+
 	if !found.isFull {
 		return queue.add(ctx, found.old)
 	}

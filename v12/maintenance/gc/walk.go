@@ -86,25 +86,6 @@ func (c *Collector) findUnexpected(ctx context.Context, page inventory.Page) ([]
 	return without(orphans, deletedSince), nil
 }
 
-// without returns the blobs that are not in set.
-func without(blobs []inventory.Blob, set es.BlobSet) []inventory.Blob {
-	var others []inventory.Blob
-	for _, blob := range blobs {
-		if !set.Has(blob.Hash) {
-			others = append(others, blob)
-		}
-	}
-	return others
-}
-
-func hashesOf(blobs []inventory.Blob) []hash.Hash {
-	hashes := make([]hash.Hash, len(blobs))
-	for i, blob := range blobs {
-		hashes[i] = blob.Hash
-	}
-	return hashes
-}
-
 // splitByPrefix cuts sorted blobs into runs whose hashes begin with the same length bytes.
 func splitByPrefix(blobs []inventory.Blob, length int) [][]inventory.Blob {
 	var runs [][]inventory.Blob

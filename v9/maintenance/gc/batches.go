@@ -17,26 +17,27 @@ const (
 // numPartitions is the number of partitions. The first byte of a hash is its partition.
 const numPartitions = 256
 
-// batches returns the expected and the unexpected orphans in batches, sorted by hash. In a small
-// store a batch may span all partitions, and in a very large one only one.
-func (c candidates) batches() [][]inventory.Blob {
-	orphans := slices.Concat(c.expected, c.unexpected)
+// batches returns the candidates that may be removed in batches, sorted by hash. In a small store a
+// batch may span all partitions, and in a very large one only one.
+func (c *Collector) batches(found candidates) [][]inventory.Blob {
+	orphans := c.removable(found)
 	slices.SortFunc(orphans, func(a, b inventory.Blob) int {
 		return bytes.Compare(a.Hash[:], b.Hash[:])
 	})
 
 	var batches [][]inventory.Blob
 	for len(orphans) > 0 {
-		size := c.firstBatchSize(orphans)
+		size := firstBatchSize(orphans, found.numBlobs)
 		batches = append(batches, orphans[:size])
 		orphans = orphans[size:]
 	}
 	return batches
 }
 
-// firstBatchSize returns how many of the sorted orphans fit into the first batch.
-func (c candidates) firstBatchSize(orphans []inventory.Blob) int {
-	blobsPerPartition := c.numBlobs / numPartitions
+// firstBatchSize returns how many of the sorted orphans fit into the first batch, in a store
+// with numBlobs blobs.
+func firstBatchSize(orphans []inventory.Blob, numBlobs int64) int {
+	blobsPerPartition := numBlobs / numPartitions
 
 	for i, orphan := range orphans {
 		partitionsApart := int64(orphan.Hash[0] - orphans[0].Hash[0])

@@ -19,6 +19,9 @@ import (
 // retryPause is the pause after a pass that stopped with an error.
 const retryPause = 10 * time.Second
 
+// errGarbageRemains means that a pass has reached its end, but has not removed everything.
+var errGarbageRemains = errors.New("some orphans remain")
+
 // Config has the settings of a Collector.
 type Config struct {
 	OrphanAge    time.Duration // how long data services protect a used shard; also the time between passes
@@ -146,6 +149,15 @@ func (c *Collector) collect(ctx context.Context) error {
 		return err
 	}
 	return lastErr
+}
+
+// refresh makes all versions visible to a search. It then raises the counter that reveals a
+// restored index, and returns an error if the metadata has gone back in time.
+func (c *Collector) refresh(ctx context.Context) error {
+	if err := c.references.Refresh(ctx); err != nil {
+		return err
+	}
+	return c.counter.Raise(ctx)
 }
 
 // cleanMetadata removes from Elasticsearch what is no longer needed. It goes on after a step that
