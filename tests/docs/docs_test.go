@@ -238,16 +238,17 @@ func compare(t *testing.T, p *Page, s *Section, other *Page, theirs *Section) {
 	}
 }
 
-// code returns a block's lines without the comments that are translated: those in commands and in excerpts.
+// code returns a block's lines without the comments that are translated: those in commands, trees and excerpts.
 // The promises of a chapter are translated as a whole, and tests/suite checks them.
 func code(b Block) []string {
 	if len(b.Lines) > 0 && regexp.MustCompile(`promises:$|章的承诺：$`).MatchString(b.Lines[0]) {
 		return nil
 	}
 
+	isTree := len(b.Lines) > 0 && strings.HasPrefix(b.Lines[0], "├")
 	lines := slices.Clone(b.Lines)
 	for i := range lines {
-		if b.Language == "sh" {
+		if b.Language == "sh" || isTree {
 			lines[i] = regexp.MustCompile(` *# .*`).ReplaceAllString(lines[i], "")
 		} else if _, _, excerpt := b.Source(); excerpt {
 			lines[i] = gosource.Code(lines[i])

@@ -39,8 +39,8 @@ func TestSummary(t *testing.T) {
 	require.Contains(t, newReport(5).summary(0, true), "see above", "a store that does not start fails no test")
 }
 
-// TestReadmeShowsPromises checks the output that the READMEs quote.
-func TestReadmeShowsPromises(t *testing.T) {
+// TestGuideShowsPromises checks the output that the guide quotes.
+func TestGuideShowsPromises(t *testing.T) {
 	r := newReport(5)
 	for _, p := range promises()[5] {
 		for _, test := range p.tests {
@@ -48,12 +48,12 @@ func TestReadmeShowsPromises(t *testing.T) {
 		}
 	}
 
-	for language, file := range map[string]string{"en": "README.md", "zh": "README.zh.md"} {
+	for language, file := range map[string]string{"en": "docs/README.md", "zh": "docs/zh/README.md"} {
 		t.Setenv(locale.Variable, language)
 		want := r.summary(0, false)
 
-		readme, err := os.ReadFile("../../" + file)
+		guide, err := os.ReadFile("../../" + file)
 		require.NoError(t, err)
-		require.True(t, strings.Contains(string(readme), want), "%s should show:%s", file, want)
+		require.True(t, strings.Contains(string(guide), want), "%s should show:%s", file, want)
 	}
 }
