@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs gofmt, actionlint, and golangci-lint with .golangci.yml, which includes go vet.
+# Runs gofmt, actionlint, and golangci-lint with .golangci.yml, which includes go vet. Checks go.work.sum too.
 # Exits with 1 after printing the findings.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -12,6 +12,14 @@ if [ ! -x "$dir/golangci-lint" ]; then
 	echo "lint: installing golangci-lint $version"
 	GOBIN=$dir GOWORK=off go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$version" \
 		|| { echo "error: golangci-lint $version cannot be installed" >&2; exit 1; }
+fi
+
+# Editors and many go commands add missing checksums, which would leave a reader's clone modified.
+sums_before=$(cat go.work.sum)
+go mod download
+if [ "$(cat go.work.sum)" != "$sums_before" ]; then
+	echo "go mod download has added lines to go.work.sum: commit them" >&2
+	failed+=(go.work.sum)
 fi
 
 unformatted=$(gofmt -l .)
