@@ -316,17 +316,21 @@ func firstS3Steps(c *cluster.Cluster) string {
 		"{key}", root.Key,
 		"{secret}", shownSecret(root),
 	)
-	return values.Replace(s3Steps)
+	commands := values.Replace(s3Steps)
+
+	about := locale.Say("The same objects over S3, with an account that has all permissions:",
+		"通过 S3 访问同样的对象，这个账户拥有全部权限：")
+	note := locale.Say("The native API asks for no key, because this script sets NATIVE_API=open.",
+		"原生接口不需要密钥，因为这个脚本设置了 NATIVE_API=open。")
+	return "\n" + about + commands + note + "\n"
 }
 
 // s3Steps shows how to use the store with S3 clients.
 const s3Steps = `
-The same objects over S3, with an account that has all permissions:
   export AWS_ACCESS_KEY_ID={key} AWS_SECRET_ACCESS_KEY={secret} AWS_ENDPOINT_URL=http://{s3} AWS_REGION=us-east-1
   aws s3 mb s3://photos && aws s3 cp FILE s3://photos/
   rclone lsd ":s3,provider=Other,env_auth,endpoint='http://{s3}':"
   RESTIC_PASSWORD=secret restic -r s3:http://{s3}/backup init
-The native API asks for no key, because this script sets NATIVE_API=open.
 `
 
 // withAddresses replaces {api1} and {api2} with the addresses of API services. If there is only
