@@ -439,7 +439,7 @@ func s3OneDeleteWins(t *testing.T, s *suite.Store) {
 		users[0].Want(t, "204", "DELETE /key", "")
 	}
 
-	// A client may repeat its DELETE, and the invisible marker is no change of the object.
+	// A client may repeat its DELETE, and the invisible marker is not a change of the object.
 	u := NewBucket(t, s).Owner(t, 0)
 	u.Want(t, "200", "PUT /key", "body")
 	u.Want(t, "204", "DELETE /key", "")

@@ -334,7 +334,7 @@ func s3LockThroughForms(t *testing.T, s *suite.Store) {
 	require.Equal(t, signed, u.retentionOf(t, "/in/file"))
 }
 
-// s3LockIsNotPublic reads a locked object of a public bucket. A legal hold is no business of strangers.
+// s3LockIsNotPublic reads a locked object of a public bucket. Strangers must not see a legal hold.
 func s3LockIsNotPublic(t *testing.T, s *suite.Store) {
 	u := newLockingBucket(t, s).Owner(t, 0)
 	u.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")

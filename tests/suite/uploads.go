@@ -669,5 +669,5 @@ func otherOrigins(t *testing.T, s *Store) {
 	open.restartWith(t, open.Cluster.API[:1], "ALLOWED_ORIGINS=*")
 	require.Equal(t, page, ask(open, http.MethodGet, "/objects/missing", page).Get("Access-Control-Allow-Origin"))
 	fromNoPage := open.SendWith(t, http.MethodGet, open.API[0]+"/objects/missing", http.Header{}, nil)
-	require.NotContains(t, fromNoPage.Header, "Access-Control-Allow-Origin", "an empty one is no origin")
+	require.NotContains(t, fromNoPage.Header, "Access-Control-Allow-Origin", "an empty one is not an origin")
 }

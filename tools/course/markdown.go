@@ -140,7 +140,7 @@ func (d *document) prepareFor(p *page) {
 func (d *document) html(node ast.Node) (template.HTML, error) {
 	var out strings.Builder
 	err := d.goldmark().Renderer().Render(&out, d.markdown, node)
-	return template.HTML(strings.ReplaceAll(out.String(), "<th></th>", "<td></td>")), err // an empty cell is no header
+	return template.HTML(strings.ReplaceAll(out.String(), "<th></th>", "<td></td>")), err // an empty cell is not a header
 }
 
 // prepare changes a node before goldmark renders it.

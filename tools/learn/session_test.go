@@ -161,8 +161,8 @@ func TestDiffWithoutGit(t *testing.T) {
 	require.Empty(t, out.String())
 }
 
-// TestReedSolomonSession checks that commands find the copy that is no chapter, and do not tell the
-// reader to start a store in it.
+// TestReedSolomonSession checks that commands find the copy that is not a chapter, and do not tell
+// the reader to start a store in it.
 func TestReedSolomonSession(t *testing.T) {
 	ci.Only(t)
 	u, _ := startCopy(t, reedSolomon)

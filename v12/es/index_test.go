@@ -241,7 +241,7 @@ func TestAdminInNewStore(t *testing.T) {
 }
 
 // TestAdminBeforeMaintenance uses a document of maintenance before that has ever run, as "quota set"
-// and "pause" may. That is no reason for a recovery. A missing store or a lost index is.
+// and "pause" may. That is not a reason for a recovery. A missing store or a lost index is.
 func TestAdminBeforeMaintenance(t *testing.T) {
 	s := newServer(t)
 	write := func() error {

@@ -66,8 +66,8 @@ func TestEachRecordNarrows(t *testing.T) {
 	require.Less(t, visited, pages*len(ids)/2)
 }
 
-// TestEachRecordWithAnyID has uploads of more than a page, with IDs that are no hashes. If the walk
-// missed the last record of one, the collector would misjudge whether it has ended.
+// TestEachRecordWithAnyID has uploads of more than a page, with IDs that are not hashes. If the
+// walk missed the last record of one, the collector would misjudge whether it has ended.
 func TestEachRecordWithAnyID(t *testing.T) {
 	walkUploads(t, []string{"", "a", "ab", "b", "é", "\U0010FFFF"}, 510)
 }

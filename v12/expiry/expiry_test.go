@@ -56,7 +56,7 @@ func TestWarning(t *testing.T) {
 	})
 }
 
-// TestOtherMessages checks that heartbeats and malformed messages are no warnings.
+// TestOtherMessages checks that heartbeats and malformed messages are not warnings.
 func TestOtherMessages(t *testing.T) {
 	monitor := NewMonitor(&fakeBroker{})
 	for _, message := range []rabbitmq.Message{

@@ -37,8 +37,8 @@ func (c *comparer) loadSettings(ctx context.Context) error {
 	return err
 }
 
-// compareSettings compares a document that is no version. It skips those that the store writes for
-// itself, such as the counter and the map.
+// compareSettings compares a document that is not a version. It skips those that the store writes
+// for itself, such as the counter and the map.
 func (c *comparer) compareSettings(ctx context.Context, both pair) error {
 	switch {
 	case both.id == buckets.DocumentID:

@@ -214,8 +214,8 @@ func (u *undeletion) checkShards(ctx context.Context, version es.Metadata) error
 	return nil
 }
 
-// restoreSettings brings back a document that is no version: tags, lifecycle rules, the accounts, the
-// quotas, or the buckets.
+// restoreSettings brings back a document that is not a version: tags, lifecycle rules, the
+// accounts, the quotas, or the buckets.
 func (u *undeletion) restoreSettings(ctx context.Context, change es.Change) error {
 	if _, exists := u.existing[change.ID]; exists {
 		return nil

@@ -20,7 +20,7 @@ import (
 )
 
 // Lock is the lock of a version, as it is stored. So it may be unreadable, which counts as locked.
-// The zero value is no lock.
+// The zero value means no lock.
 type Lock struct {
 	Retention Retention
 	Hold      string // On, Off, or "" if it was never set

@@ -14,7 +14,7 @@ func IsMode(text string) bool {
 	return text == Governance || text == Compliance
 }
 
-// Retention protects a version until a date. The zero value is no retention.
+// Retention protects a version until a date. The zero value means no retention.
 type Retention struct {
 	Mode  string
 	Until string // RFC 3339. It is text, because a count of nanoseconds would end in 2262.
@@ -25,7 +25,7 @@ func NewRetention(mode string, until time.Time) Retention {
 	return Retention{Mode: mode, Until: until.UTC().Format(time.RFC3339Nano)}
 }
 
-// IsZero reports whether r is no retention.
+// IsZero reports whether r means no retention.
 func (r Retention) IsZero() bool { return r == Retention{} }
 
 // End returns the time from which the retention no longer protects. ok is false if r is zero or
@@ -107,7 +107,7 @@ func (r Retention) isStricter(other Retention, now time.Time) bool {
 }
 
 // Default is the retention that a bucket gives to new versions. It has either days or years. The
-// zero value is no default.
+// zero value means no default.
 type Default struct {
 	Mode  string `json:",omitempty"`
 	Days  int    `json:",omitempty"`

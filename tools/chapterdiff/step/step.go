@@ -161,7 +161,7 @@ func Total(files []File, kind Kind) (sum Lines) {
 const Nothing = "v0"
 
 // Between measures the step between two chapters, which are directories of root; from may be
-// [Nothing]. It runs git. If root is no repository, no file is ignored.
+// [Nothing]. It runs git. If root is not a repository, no file is ignored.
 func Between(ctx context.Context, root, from, to string) (s *Step, err error) {
 	if from != Nothing {
 		if err := Check(root, from); err != nil {

@@ -241,7 +241,7 @@ labs:
         replace: ["r.untriedSources(missing)", "r.untriedSources(rs.Shards)"]
       - name: a canceled read has too few shards
         replace: ["r.ctx.Err() != nil", "false"]
-      - name: a wrong hash is no damage
+      - name: a wrong hash is not damage
         replace: ["r.damaged.Store(true)", ""]
       - name: the last stripe is ready before the hash is checked
         replace: ["r.nextStripe++", "r.nextStripe++; r.unread = r.stripe.Data()"]

@@ -109,7 +109,7 @@ labs:
         replace: ["used && sinceUse <= u.age", "used && sinceUse >= 0 && sinceUse <= u.age"]
       - name: a clock of another run is accepted
         replace: ["runID != u.runID", "runID == \"\""]
-      - name: the start is no use
+      - name: the start does not count as a use
         replace: ["decided <= u.age", "decided < 0"]
       - name: the start protects only until the removal
         replace: ["decided <= u.age", "time.Since(u.start) <= u.age"]

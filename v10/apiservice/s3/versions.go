@@ -211,7 +211,7 @@ func (s *Service) finishDeletion(ctx context.Context, marker es.Metadata) error 
 	return s.buckets.RemoveOlder(ctx, marker, buckets.IsNative)
 }
 
-// deleteVersion removes a version permanently. It is no error if the version does not exist.
+// deleteVersion removes a version permanently. It is not an error if the version does not exist.
 func (s *Service) deleteVersion(r *request, id string) (deletion, error) {
 	deleted := deletion{Key: r.key, VersionId: id}
 	version, err := s.versionToDelete(r.Context(), r.objectName(), id)

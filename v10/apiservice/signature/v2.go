@@ -72,7 +72,7 @@ func signV2(secret, text string) string {
 
 // amzHeaderLines returns a line name:value for each header x-amz-*, including those that the client
 // has moved to the query. The lines are sorted by name. A colon in a name or a line feed in a value
-// would make them ambiguous, so the caller of VerifyV2 must refuse parameters that are no headers.
+// would make them ambiguous, so the caller of VerifyV2 must refuse parameters that are not headers.
 func amzHeaderLines(header http.Header, query url.Values) []string {
 	var lines []string
 	for _, fields := range []map[string][]string{header, query} {

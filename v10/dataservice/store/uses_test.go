@@ -394,7 +394,7 @@ func TestListAdopts(t *testing.T) {
 		require.True(t, s.isIndexed(name), "List does not call s.indexIfPresent before do, so readers do not find a listed shard")
 		return nil
 	}), "List fails although the disk is fine")
-	require.False(t, s.isIndexed(other), "List indexes a file that is no shard")
+	require.False(t, s.isIndexed(other), "List indexes a file that is not a shard")
 }
 
 // TestScrub verifies a missing, an intact and a corrupt shard, no faster than the rate allows.

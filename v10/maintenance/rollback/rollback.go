@@ -26,8 +26,8 @@ import (
 // Counter compares the counter in the index with its copies on the data services. It is safe for
 // concurrent use.
 type Counter struct {
-	// Accepted is ACCEPT_ROLLBACK: going back from exactly this number is no error. Set it before
-	// the first use.
+	// Accepted is ACCEPT_ROLLBACK: going back from exactly this number is not an error. Set it
+	// before the first use.
 	Accepted int64
 
 	live       func() ([]string, error) // addresses of the data services

@@ -16,8 +16,8 @@ import (
 const maxLost = 100
 
 // Count repairs every blob that has a missing or corrupt shard, one at a time. Then it reports
-// whether the store is redundant, and which blobs are lost. A failed repair is no error: the next
-// count tries again.
+// whether the store is redundant, and which blobs are lost. A failed repair is not an error: the
+// next count tries again.
 func (s *Scanner) Count(ctx context.Context) error {
 	health := status.Health{Redundant: true, Counted: time.Now(), Lost: []status.Blob{}}
 	before := s.observe(ctx)

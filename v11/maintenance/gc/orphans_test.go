@@ -77,7 +77,7 @@ func TestOrphansOfManyPages(t *testing.T) {
 	require.ErrorContains(t, c.pass(t.Context()), "the second search", "the error of a search is not returned")
 	require.Equal(t, rs.Shards*(blobs+100), s.count(), "orphans are removed although a search has failed")
 	s.set(doubt{inUse: true})
-	require.NoError(t, c.pass(t.Context()), "it is no error if data services protect an orphan")
+	require.NoError(t, c.pass(t.Context()), "it is not an error if data services protect an orphan")
 	require.Equal(t, rs.Shards*(blobs+100), s.count(), "orphans are gone although data services protect them")
 	s.set(doubt{})
 	require.NoError(t, c.pass(t.Context()), "the pass fails although nothing is wrong")

@@ -111,8 +111,8 @@ func (d *Directory) Ready(ctx context.Context) error {
 	return d.Err()
 }
 
-// CheckKeys reads the accounts, and returns an error if ACCOUNTS_KEY cannot open them. It is no error
-// if Elasticsearch is down: Watch tries again.
+// CheckKeys reads the accounts, and returns an error if ACCOUNTS_KEY cannot open them. It is not an
+// error if Elasticsearch is down: Watch tries again.
 func (d *Directory) CheckKeys(ctx context.Context) error {
 	d.reload(ctx)
 

@@ -99,7 +99,7 @@ func TestReadLoadsOneStripe(t *testing.T) {
 	c.requireContent(t, reader, "without shard 0")
 	require.True(t, stripe == reader.stripe, "the reader makes new stripes instead of reusing r.stripe")
 	require.True(t, reader.sources[1].slow, "a new stripe makes the reader forget which shards are slow")
-	require.False(t, reader.Damaged(), "r.damaged is set for a shard without a location, which is no damage")
+	require.False(t, reader.Damaged(), "r.damaged is set for a shard without a location, which is not damage")
 }
 
 // TestSlowShardGetsASecondChance has four shards, one of which does not answer its first request.

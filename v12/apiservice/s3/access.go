@@ -10,8 +10,8 @@ import (
 )
 
 // authenticate verifies the signature, and sets r.account and r.signature. A request without a
-// signature is no error: it just has no account. In a signed request, the fields of a form or the
-// query parameters x-amz-* then become headers.
+// signature is not an error: it just has no account. In a signed request, the fields of a form or
+// the query parameters x-amz-* then become headers.
 func (s *Service) authenticate(r *request) error {
 	var err error
 	r.account, r.signature, err = s.Accounts.Authenticate(r.verifySignature)

@@ -234,8 +234,8 @@ func (s *Service) finishDeletion(ctx context.Context, marker es.Metadata) error 
 	return s.buckets.RemoveOlder(ctx, marker, buckets.IsNative)
 }
 
-// deleteVersion removes a version permanently, unless it is locked. It is no error if the version
-// does not exist, unless another one has its number.
+// deleteVersion removes a version permanently, unless it is locked. It is not an error if the
+// version does not exist, unless another one has its number.
 func (s *Service) deleteVersion(r *request, id string) (deletion, error) {
 	isLikePlainDelete := r.settings.Versioning == "" && id == buckets.NullID
 	if !isLikePlainDelete {

@@ -34,7 +34,7 @@ func (s *Store) PutLarge(name string, body io.Reader, size int64) (time.Duration
 }
 
 // checkEncoding returns ErrOtherEncoding if the file called name is intact and has another
-// encoding. A missing or corrupt file is no error.
+// encoding. A missing or corrupt file is not an error.
 func (s *Store) checkEncoding(name string, encoding hash.Hash) error {
 	oldEncoding, err := s.storedEncoding(name)
 	if httpd.IsUnavailable(err) { // the old file cannot be read now, but it may be intact

@@ -169,7 +169,7 @@ func (c *Collector) removeOrphans(
 		for i, err := range errs {
 			if err == nil {
 				gone[round[i].Hash] = true
-			} else if !objectstream.IsInUse(err) { // it is no error if a PUT needs the blob
+			} else if !objectstream.IsInUse(err) { // it is not an error if a PUT needs the blob
 				lastErr = fmt.Errorf("remove %s: %w", round[i].Hash.Hex(), err)
 			}
 		}

@@ -82,7 +82,7 @@ func TestStopOfLastCopy(t *testing.T) {
 	require.Len(t, answer.Refusals, 1)
 }
 
-// TestStopWithoutFacts checks that a failed probe is no reason for a yes.
+// TestStopWithoutFacts checks that a failed probe is not a reason for a yes.
 func TestStopWithoutFacts(t *testing.T) {
 	var answer Answer
 	answer.add("Elasticsearch", Facts{Err: errors.New("timeout")}, layout{})

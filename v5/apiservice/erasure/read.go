@@ -39,8 +39,8 @@ var (
 // the data and two have parity, from which missing data can be computed.
 type Reader struct {
 	// Search locates the shards again. The reader calls it if a stripe has too few intact blocks: a
-	// data service may have been too slow to reply the first time. Search returns an error when it
-	// is no use to search again. May be nil.
+	// data service may have been too slow to reply the first time. Search returns an error when
+	// another search would not help. May be nil.
 	Search func(ctx context.Context) (placement.Locations, error)
 
 	ctx    context.Context
@@ -275,8 +275,8 @@ func (r *Reader) readBlock(src *source) error {
 }
 
 // startDownload requests the blocks of a shard, starting at the next stripe. Before stripe 0 it
-// also reads the header. A wrong header or size marks the blob as damaged, but is no error, because
-// the blocks may still be intact.
+// also reads the header. A wrong header or size marks the blob as damaged, but is not an error,
+// because the blocks may still be intact.
 func (r *Reader) startDownload(src *source) error {
 	src.closeDownload()
 

@@ -78,8 +78,8 @@ func verifyHeader(file io.ReaderAt, name string) (blob rs.Blob, shard int, err e
 	return blob, shard, nil
 }
 
-// readBackError returns the 503 for a new file that the disk cannot read. That is no fault of the
-// sender, and says nothing about an old file of that name.
+// readBackError returns the 503 for a new file that the disk cannot read. That is not the fault of
+// the sender, and says nothing about an old file of that name.
 func readBackError(name string, err error) error {
 	return httpd.Unavailable("read back the new file for %.80q: %v", name, err)
 }

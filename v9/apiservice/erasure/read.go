@@ -42,7 +42,7 @@ var (
 type Reader struct {
 	// Search locates the shards again. The reader calls it if a stripe has too few intact blocks: a
 	// data service may have been too slow to reply the first time, or have another copy of a shard
-	// that has failed. Search returns an error when it is no use to search again. May be nil.
+	// that has failed. Search returns an error when another search would not help. May be nil.
 	Search func(ctx context.Context, failed placement.Locations) (placement.Locations, error)
 
 	ctx    context.Context
@@ -370,8 +370,8 @@ func (r *Reader) readBlock(src *source) error {
 }
 
 // startDownload requests the blocks of a shard, starting at the next stripe. Before stripe 0 it
-// also reads the header. A wrong header or size marks the blob as damaged, but is no error, because
-// the blocks may still be intact.
+// also reads the header. A wrong header or size marks the blob as damaged, but is not an error,
+// because the blocks may still be intact.
 func (r *Reader) startDownload(src *source) error {
 	src.closeDownload()
 
