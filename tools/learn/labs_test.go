@@ -191,6 +191,12 @@ func requireTexts(t *testing.T, l lab) {
 	assert.NotEmpty(t, l.Read)
 	assert.GreaterOrEqual(t, len(l.Wrong), 2, "wrong solutions")
 
+	numFunctions := 0
+	for _, names := range l.Write {
+		numFunctions += len(names)
+	}
+	assert.LessOrEqual(t, numFunctions, 4, "docs/README.md says that a lab has one to four functions")
+
 	texts := slices.Concat([]locale.Text{l.Title}, l.Task, l.Hints)
 	for _, r := range l.Read {
 		texts = append(texts, r.Why)
