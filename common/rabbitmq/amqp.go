@@ -24,7 +24,7 @@ const (
 // dial logs in to the broker at the other end of socket. secure is used for amqps://.
 func dial(socket net.Conn, url string, secure *tls.Config) (*amqp.Connection, error) {
 	return amqp.DialConfig(url, amqp.Config{
-		Heartbeat:       heartbeat,
+		Heartbeat:       heartbeat, // AMQP's own keep-alive, not that of a data service
 		Locale:          "en_US",
 		TLSClientConfig: secure.Clone(), // the library modifies it
 		Dial:            func(_, _ string) (net.Conn, error) { return socket, nil },

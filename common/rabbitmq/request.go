@@ -7,6 +7,10 @@ import (
 	"github.com/streadway/amqp"
 )
 
+// A request is a broadcast with two more fields: the queue for the replies, and an ID. A reply goes
+// to that queue, with the same ID. Each client consumes one such queue, and deliverReply finds the
+// caller that waits for the ID.
+
 // replyBuffer is how many replies to one request can wait to be read.
 const replyBuffer = 64
 

@@ -16,12 +16,14 @@ import (
 	"gostore/common/peer"
 )
 
-// An orphan is a blob that no version refers to. A pass removes the orphans in four steps:
+// An orphan is a blob that no version or upload refers to. A pass removes orphans in four steps:
 //
 //  1. It lists the blobs on all data services.
-//  2. It drops those that are referenced. The others are candidates.
-//  3. It searches again, because a candidate may have got a version meanwhile.
-//  4. It asks the data services to remove the rest. They refuse if a PUT has a lease.
+//  2. It skips those that are referenced. The others are candidates.
+//  3. It reads the clocks of the data services, and then searches again, because a candidate may
+//     have a version by now.
+//  4. It asks the data services to remove the rest. They keep a blob that has a lease, which means
+//     that a PUT may be about to add its version.
 
 // pass finds orphans and removes them. If it cannot be sure what is an orphan, it stops and returns
 // an error. After any other error it goes on, and wraps that error with errGarbageRemains.
