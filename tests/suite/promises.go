@@ -217,12 +217,14 @@ func promises() map[int][]promise {
 			{
 				en:    "A client can read the rest of an object.",
 				zh:    "客户端可以只读对象剩下的部分。",
-				tests: []string{"Ranges", "RangeOfNothing", "Conditions"},
+				tests: []string{"Ranges", "RangesAroundStripes", "RangesOfPieces", "RangeOfNothing", "Conditions"},
 			},
 			{
-				en:    "An upload continues where it broke off, through any API service.",
-				zh:    "上传可以从断点继续，换一个接口服务也行。",
-				tests: []string{"UploadInPieces", "UploadBreaksOff", "APIServiceKilledInMidPatch"},
+				en: "An upload continues where it broke off, through any API service.",
+				zh: "上传可以从断点继续，换一个接口服务也行。",
+				tests: []string{
+					"UploadInPieces", "UploadBreaksOff", "SpooledUploadBreaksOff", "APIServiceKilledInMidPatch",
+				},
 			},
 			{
 				en:    "Of two writers to one upload, only one wins.",
@@ -230,21 +232,23 @@ func promises() map[int][]promise {
 				tests: []string{"TwoPatchesAtOnce", "OldConnectionLoses"},
 			},
 			{
-				en:    "Once reported, an offset is durable and never decreases.",
-				zh:    "偏移量一旦返回，就已经落盘，而且不会变小。",
-				tests: []string{"FsyncBeforeOffset", "OffsetNeedsShards"},
+				en: "Once reported, an offset is durable and never decreases.",
+				zh: "偏移量一旦返回，就已经落盘，而且不会变小。",
+				tests: []string{
+					"FsyncBeforeOffset", "OffsetNeedsShards", "OffsetNeedsItsRecord", "UnacknowledgedUpload",
+				},
 			},
 			{
 				en:    "Each piece has a record, and short pieces are merged.",
 				zh:    "每一段都有一条记录，太短的段会合并。",
-				tests: []string{"PiecesAreRecorded", "ShortPiecesAreMerged"},
+				tests: []string{"PiecesAreRecorded", "MergesAreRecorded", "ShortPiecesAreMerged"},
 			},
 			{
 				en: "A complete upload becomes exactly one version, unless its hash is wrong.",
 				zh: "只要散列值正确，完成的上传就恰好生成一个版本。",
 				tests: []string{
 					"UploadOfNothing", "UploadInOneRequest", "UploadWithMetadata", "UploadWithoutAnswer",
-					"UploadOfWrongContent", "UploadOfStoredContent", "UploadWithoutDigest",
+					"UploadOfWrongContent", "UploadOfStoredContent", "UploadWithoutDigest", "UploadLosesItsNumber",
 				},
 			},
 			{
@@ -252,7 +256,7 @@ func promises() map[int][]promise {
 				zh: "上传遵循 tus 协议，错误的请求会得到明确的报错。",
 				tests: []string{
 					"UploadOptions", "UploadTerminated", "MethodOverride", "BadUploadRequests", "UploadWithMore",
-					"UploadTooLarge", "UploadOfTheFuture",
+					"UploadTooLarge", "UploadOfTheFuture", "UploadOfThePast",
 				},
 			},
 		},

@@ -156,11 +156,18 @@ func conditions(t *testing.T, s *Store) {
 // rangesAroundStripes requests ranges of an old version that start or end at the borders of blocks and stripes, with
 // all shards and with two missing. Each must return exactly its bytes.
 func rangesAroundStripes(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
 	body := s.NewBody(3*Stripe + 777)
 	name, files, _ := s.PutShards(t, body)
 	s.Put(t, name, s.NewBody(10))
-	borders := []int{0, 1, 131_071, 131_072, 131_073, 524_287, 524_288, 524_289, 2 * Stripe, 3*Stripe - 1, 3 * Stripe,
-		3*Stripe + 1, len(body) - 1, len(body)}
+
+	borders := []int{
+		1, Stripe - 1, Stripe + 1, 2 * Stripe, 3*Stripe + 1, len(body), // a run without flags has only these
+		0, 131_071, 131_072, 131_073, Stripe, 3*Stripe - 1, 3 * Stripe, len(body) - 1,
+	}
+	borders = borders[:Size(6, len(borders))]
+	slices.Sort(borders)
+
 	for i, from := range borders {
 		for _, to := range borders[i+1:] {
 			for _, lost := range []int{0, 2} {
@@ -169,10 +176,60 @@ func rangesAroundStripes(t *testing.T, s *Store) {
 				}
 				header := http.Header{"Range": {fmt.Sprintf("bytes=%d-%d", from, to-1)}}
 				got, err := s.DoWith(t.Context(), http.MethodGet, ObjectURL(s.API[0], name)+"?version=1", header, nil)
-				require.NoError(t, err)
-				require.Equal(t, http.StatusPartialContent, got.Status, "%s", got.Header)
-				require.True(t, bytes.Equal(body[from:to], got.Body), "%d to %d without %d shards", from, to, lost)
+				request := describeRequest(fmt.Sprintf("with %d shards missing, a GET", lost), header)
+				require.NoError(t, err, "%s breaks off after %d bytes", request, len(got.Body))
+				RequireStatus(t, http.StatusPartialContent, got, request)
+				require.True(t, bytes.Equal(body[from:to], got.Body), "%s gets other bytes than were put", request)
 			}
 		}
 	}
+}
+
+// rangesOfPieces requests ranges that begin and end in each piece of an object. If it fails, a
+// client that resumes the download of a large upload gets wrong bytes, or none.
+func rangesOfPieces(t *testing.T, s *Store) {
+	// None of these is merged: it is full, follows a full one, or has at most half the size of the
+	// one before it.
+	sizes := []int{2*Stripe + 5000, Stripe + 1000, 1000, MaxPiece, Stripe + 777}
+	borders := []int{0}
+	for i, size := range sizes {
+		borders = append(borders, borders[i]+size)
+	}
+
+	u := s.BeginUpload(t, s.NewBody(borders[len(sizes)]))
+	for i := range sizes {
+		s.RequirePatch(t, s.API[0], u, borders[i], borders[i+1])
+	}
+	pieces := s.piecesOf(t, u)
+	require.Equal(t, len(sizes), pieces, "the object has %d pieces instead of %d", pieces, len(sizes))
+
+	for i, size := range sizes {
+		start, end := borders[i], borders[i+1]
+		lastStripe := start + (size-1)/Stripe*Stripe
+
+		s.requireRange(t, u, start, start+1)
+		s.requireRange(t, u, end-1, end)
+		s.requireRange(t, u, lastStripe+10, lastStripe+20)
+		s.requireRange(t, u, max(lastStripe-10, 0), lastStripe+10)
+
+		if end < len(u.Body) {
+			s.requireRange(t, u, end-10, end+1)
+		}
+	}
+
+	// These contain whole pieces.
+	s.requireRange(t, u, 1, borders[3])
+	s.requireRange(t, u, borders[1]+1, len(u.Body))
+}
+
+// requireRange checks the byte range [from, to) of a complete upload.
+func (s *Store) requireRange(t *testing.T, u Upload, from, to int) {
+	t.Helper()
+	asked := fmt.Sprintf("bytes=%d-%d", from, to-1)
+
+	got, err := s.DoWith(t.Context(), http.MethodGet, ObjectURL(s.API[0], u.Name), http.Header{"Range": {asked}}, nil)
+	require.NoError(t, err, "Range: %s of an object in pieces breaks off after %d bytes", asked, len(got.Body))
+	RequireStatus(t, http.StatusPartialContent, got, "Range:", asked, "of an object in pieces")
+	require.True(t, bytes.Equal(u.Body[from:to], got.Body),
+		"Range: %s of an object in pieces gets other bytes than were uploaded", asked)
 }

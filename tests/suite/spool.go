@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -125,6 +126,25 @@ func (s *Store) RequireStoredOnce(t *testing.T, uploaded int64) {
 	t.Logf("the disks hold %.3f bytes for each byte", ratio)
 	require.Less(t, ratio, 1.51, "some bytes were stored more than once")
 	require.Greater(t, ratio, 1.25, "a write needs five of six shards")
+}
+
+// spooledUploadBreaksOff interrupts more PATCH requests than there are buffers. If it fails, a busy
+// API service drops the bytes that have arrived in a file.
+func spooledUploadBreaksOff(t *testing.T, s *Store) {
+	const size = 2000
+	slow := s.beginPatches(t, receivingBuffers+1, size)
+
+	for _, p := range slices.Backward(slow) { // the first ones hold the buffers
+		_ = p.conn.Close() // the request may have timed out already
+
+		s.AwaitOffset(t, s.API[1], p.upload, size/2)
+	}
+
+	for _, p := range slow {
+		offset := s.Offset(t, s.API[1], p.upload)
+		s.RequirePatch(t, s.API[1], p.upload, offset, size)
+		s.RequireUploaded(t, p.upload)
+	}
 }
 
 // stopInMidPatch stops an API service with SIGTERM while PATCH requests are too slow to finish.

@@ -221,29 +221,61 @@ func (s *Store) uploadInThirds(t *testing.T, size int) Upload {
 func piecesAreRecorded(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	u := s.BeginUpload(t, s.NewBody(2000))
-	token := path.Base(u.ID)
-	id := hash.Of([]byte(token)).Hex()
 
-	type piece struct{ Offset, Before, Count int }
 	from := 0
 	for i, to := range []int{900, 1200, 1300} {
 		s.RequirePatch(t, s.API[0], u, from, to)
-
-		number := i + 1
-		url := fmt.Sprintf("%s-uploads/_doc/%s_%d", s.IndexURL(), id, number)
-		got := s.Send(t, http.MethodGet, url, nil)
-		RequireStatus(t, http.StatusOK, got, "reading the record of a piece")
-
-		var record struct {
-			Piece piece `json:"_source"`
-		}
-		require.NoError(t, json.Unmarshal(got.Body, &record))
-
-		require.Equal(t, from, record.Piece.Offset, "the Offset in record %d is not where its piece begins", number)
-		require.Equal(t, number-1, record.Piece.Before, "Before in record %d is not the previous piece's record", number)
-		require.Equal(t, number, record.Piece.Count, "the Count in record %d is not the number of pieces", number)
+		s.requireRecord(t, u, i+1, pieceRecord{Offset: from, Before: i, Count: i + 1})
 		from = to
 	}
+}
+
+// mergesAreRecorded sends pieces that must be merged before the upload is complete. Otherwise short
+// requests would use up the pieces that an object may have.
+func mergesAreRecorded(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
+	u := s.BeginUpload(t, s.NewBody(2210))
+
+	from := 0
+	for i, step := range []struct {
+		size int
+		want pieceRecord
+	}{
+		{1300, pieceRecord{Offset: 0, Before: 0, Count: 1}},
+		{300, pieceRecord{Offset: 1300, Before: 1, Count: 2}},
+		{200, pieceRecord{Offset: 1300, Before: 1, Count: 2}}, // absorbs one piece
+		{400, pieceRecord{Offset: 0, Before: 0, Count: 1}},    // absorbs two
+		{10, pieceRecord{Offset: 0, Before: 0, Count: 1}},     // the last one absorbs all that fit
+	} {
+		s.RequirePatch(t, s.API[0], u, from, from+step.size)
+		s.requireRecord(t, u, i+1, step.want)
+		from += step.size
+	}
+	s.RequireUploaded(t, u)
+}
+
+// pieceRecord is what the record of a piece says about its position in the object.
+type pieceRecord struct{ Offset, Before, Count int }
+
+// requireRecord checks the record with this number in Elasticsearch.
+func (s *Store) requireRecord(t *testing.T, u Upload, number int, want pieceRecord) {
+	t.Helper()
+	token := path.Base(u.ID)
+	id := hash.Of([]byte(token)).Hex()
+
+	url := fmt.Sprintf("%s-uploads/_doc/%s_%d", s.IndexURL(), id, number)
+	got := s.Send(t, http.MethodGet, url, nil)
+	RequireStatus(t, http.StatusOK, got, "reading the record of a piece")
+
+	var record struct {
+		Piece pieceRecord `json:"_source"`
+	}
+	require.NoError(t, json.Unmarshal(got.Body, &record))
+
+	piece := record.Piece
+	require.Equal(t, want.Offset, piece.Offset, "the Offset in record %d is not where its piece begins", number)
+	require.Equal(t, want.Before, piece.Before, "Before in record %d is not the previous piece's record", number)
+	require.Equal(t, want.Count, piece.Count, "the Count in record %d is not the number of pieces", number)
 }
 
 // uploadInTinyPieces sends requests of 1,000 bytes, and then of 1 byte. The upload must complete.
@@ -384,6 +416,25 @@ func uploadWithoutAnswer(t *testing.T, s *Store) {
 		s.RequirePatch(t, s.API[1], u, size, size) // the client repeats its last request
 		s.RequireUploaded(t, u)
 	}
+}
+
+// uploadLosesItsNumber lets a PUT take the version number that an upload has recorded for itself.
+// The upload must add the next version. If it took the PUT's for its own, its bytes would be lost.
+func uploadLosesItsNumber(t *testing.T, s *Store) {
+	s, set := s.Interfere(t)
+	u := s.BeginUpload(t, s.NewBody(1000))
+	LeaseWithoutVersion(t, set, u.Name, func() { s.patchOrConfirm(t, s.API[0], u, 0, 1000) })
+	set(nil)
+
+	s.Put(t, u.Name, NewBody(10))
+	s.requireOffset(t, s.API[1], u, 1000, "after all its bytes were sent")
+	err := s.TryGet(t.Context(), s.API[0], u.Name, u.Body)
+	require.NoError(t, err, "an upload is reported as complete, but has not added its version after that of a PUT")
+
+	s.Put(t, u.Name, NewBody(10))
+	s.RequirePatch(t, s.API[0], u, 1000, 1000) // the client repeats its last request
+	versions := len(s.versionsOf(t, u.Name))
+	require.Equal(t, 3, versions, "an upload and two PUTs have added %d versions", versions)
 }
 
 // uploadWithMore sends more bytes than announced, without a Content-Length. The request must get 400, but the object
@@ -616,6 +667,16 @@ func uploadOfTheFuture(t *testing.T, s *Store) {
 	u.Body = s.NewBody(1000)
 	s.RequirePatch(t, s.API[0], u, 0, 1000)
 	s.RequireUploaded(t, u)
+}
+
+// uploadOfThePast continues an upload that has been idle for two days. It must have expired, as
+// Upload-Expires has told the client.
+func uploadOfThePast(t *testing.T, s *Store) {
+	u := s.forgeUpload(t, 1000, time.Now().Add(-48*time.Hour))
+	u.Body = s.NewBody(1000)
+
+	RequireError(t, http.StatusNotFound, s.Patch(t, s.API[0], u, 0, 1000), "a PATCH of an upload that has expired")
+	s.requireGone(t, u)
 }
 
 // uploadsOverRestarts kills all data services, and an API service. A reported offset must stay valid.
