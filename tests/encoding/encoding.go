@@ -88,6 +88,62 @@ func bomb(t *testing.T, s *suite.Store) {
 	s.RequireRepaired(t, name, body, ours)
 }
 
+// wrongFrames stores frames that do not decode to their stripe, in blocks with valid checksums. The
+// hash of the object cannot verify a range, so a client would get whatever the decoder has left.
+func wrongFrames(t *testing.T, s *suite.Store) {
+	s.NeedProcesses(t)
+	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderCRC(false), zstd.WithWindowSize(suite.Stripe))
+	require.NoError(t, err)
+	compress := func(stripe []byte) []byte { return encoder.EncodeAll(stripe, nil) }
+
+	for kind, encode := range map[string]func(stripe []byte) []byte{
+		"is a byte too short":  func(stripe []byte) []byte { return compress(stripe[1:]) },
+		"is a byte too long":   func(stripe []byte) []byte { return compress(slices.Concat([]byte{0}, stripe)) },
+		"has garbage after it": func(stripe []byte) []byte { return append(compress(stripe), "garbage"...) },
+		"has no header":        func(stripe []byte) []byte { return stripe[:1000] },
+	} {
+		body := newSparseBody()
+		requireRangesFail(t, s, body, withFrames(t, s, body, encode), kind)
+	}
+
+	// Only the checksums in the table reveal a frame with as many bytes as the right one.
+	body := newSparseBody()
+	right := withFrames(t, s, body, compress)
+	wrong := withFrames(t, s, body, func(stripe []byte) []byte {
+		frame := compress(stripe)
+		frame[bytes.Index(frame, stripe[:10])] ^= 1 // a frame has random bytes as they are
+		return frame
+	})
+	for shard, file := range wrong {
+		tableStart := len(file) - tableSize(s, body)
+		copy(file[tableStart:], right[shard][tableStart:])
+	}
+	requireRangesFail(t, s, body, wrong, "has other bytes")
+}
+
+// newSparseBody returns two stripes and a short one. Each has some random bytes, and then zeros.
+func newSparseBody() []byte {
+	body := make([]byte, 2*suite.Stripe+100_000)
+	for stripe := range slices.Chunk(body, suite.Stripe) {
+		copy(stripe, suite.NewBody(1000))
+	}
+	return body
+}
+
+// requireRangesFail stores body with these shard files. A range of its second or its last stripe
+// must get 503. kind says what is wrong with the frames.
+func requireRangesFail(t *testing.T, s *suite.Store, body []byte, shards [suite.Shards][]byte, kind string) {
+	t.Helper()
+	name, files, _ := s.PutShards(t, body)
+	Write(t, files, shards, 0, 1, 2, 3, 4, 5)
+
+	for _, from := range []int{suite.Stripe, 2 * suite.Stripe} {
+		header := http.Header{"Range": {fmt.Sprintf("bytes=%d-%d", from, from+9)}}
+		got := s.SendWith(t, http.MethodGet, suite.ObjectURL(s.API[0], name), header, nil)
+		suite.RequireError(t, http.StatusServiceUnavailable, got, "a range of a stripe whose frame", kind)
+	}
+}
+
 // tablesCorrupt corrupts a byte in the tables of two shards at a time. A GET must return the object, and a repair must
 // restore both shards exactly.
 func tablesCorrupt(t *testing.T, s *suite.Store) {

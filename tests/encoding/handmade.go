@@ -20,6 +20,25 @@ func Uncompressed(t *testing.T, s *suite.Store, object []byte) [suite.Shards][]b
 	return handmade(t, s, object, func(stripe []byte) ([]byte, uint32) { return stripe, 1<<31 | uint32(len(stripe)) })
 }
 
+// withFrames returns shard files of an object in which every stripe is stored as a compressed one.
+func withFrames(t *testing.T, s *suite.Store, object []byte, compress func([]byte) []byte) [suite.Shards][]byte {
+	return handmade(t, s, object, func(stripe []byte) ([]byte, uint32) {
+		frame := compress(stripe)
+		return frame, uint32(len(frame))
+	})
+}
+
+// tableSize returns how many bytes the table and its checksum take at the end of a shard file.
+func tableSize(s *suite.Store, object []byte) int {
+	entrySize := 8
+	if s.Chapter() >= 9 {
+		entrySize = 12
+	}
+
+	stripes := (len(object) + suite.Stripe - 1) / suite.Stripe
+	return stripes*entrySize + crc32.Size
+}
+
 // handmade returns the shard files of an object in the format that package rs documents. The caller encodes the
 // stripes. The highest bit of a length means that the stripe is not compressed.
 func handmade(t *testing.T, s *suite.Store, object []byte,

@@ -9,6 +9,7 @@ func Tests() []suite.Test {
 	return append(suite.Since(7, []suite.Test{
 		{Name: "OtherEncoding", Run: otherEncoding},
 		{Name: "Bomb", Run: bomb},
+		{Name: "WrongFrames", Run: wrongFrames},
 		{Name: "TablesCorrupt", Run: tablesCorrupt},
 		{Name: "RangeOfMismatchedBlock", Run: rangeOfMismatchedBlock},
 		{Name: "FramesOfTheClient", Run: framesOfTheClient},

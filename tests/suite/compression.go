@@ -36,7 +36,8 @@ func NewText(n int) []byte {
 }
 
 // textTakesAQuarter checks that the six shards of text take at most 40% of its size, and those of a repeated letter 1%.
-// Random bytes may take 1% more than without compression.
+// Random bytes may take 1% more than without compression. A short text must shrink too, and so must
+// text that follows random bytes.
 func textTakesAQuarter(t *testing.T, s *Store) {
 	size := Size(2<<20, 10<<20)
 	for _, c := range []struct {
@@ -47,6 +48,8 @@ func textTakesAQuarter(t *testing.T, s *Store) {
 		{"text", NewText(size), size * 4 / 10},
 		{"random data", NewBody(size), size * 3 / 2 * 101 / 100},
 		{"one repeated letter", bytes.Repeat([]byte("a"), size), size / 100},
+		{"a short text", NewText(60_000), 30_000},
+		{"a random stripe and one of text", append(NewBody(Stripe), NewText(Stripe)...), 2 * Stripe},
 	} {
 		_, files, _ := s.PutShards(t, c.body)
 		var sum int64
@@ -56,7 +59,7 @@ func textTakesAQuarter(t *testing.T, s *Store) {
 			sum += info.Size()
 		}
 		require.LessOrEqual(t, sum, int64(c.most), "%d bytes of %s take %d bytes on the disks, instead of at most %d",
-			size, c.kind, sum, c.most)
+			len(c.body), c.kind, sum, c.most)
 	}
 }
 

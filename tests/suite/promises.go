@@ -273,7 +273,7 @@ func promises() map[int][]promise {
 				en: "Ranges still work.",
 				zh: "范围读取照常可用。",
 				tests: []string{
-					"Ranges",
+					"Ranges", "RangesAroundStripes", "RangesOfPieces",
 					// Also TestRangeReadsOnlyItsStripes.
 				},
 			},
@@ -285,7 +285,7 @@ func promises() map[int][]promise {
 			{
 				en:    "A stripe that decompresses to something else never reaches the client.",
 				zh:    "解压结果不对的条带不会发给客户端。",
-				tests: []string{"Bomb", "RangeOfMismatchedBlock"},
+				tests: []string{"Bomb", "WrongFrames", "RangeOfMismatchedBlock"},
 			},
 		},
 		8: {
