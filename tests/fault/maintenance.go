@@ -28,6 +28,8 @@ func maintenanceTests() []suite.Test {
 		{Name: "PutStallsOverAPass", Run: putStallsOverAPass, Needs: suite.Exclusive},
 		{Name: "FrozenBeforeItsVersion", Run: frozenBeforeItsVersion, Needs: suite.Alone},
 		{Name: "LeasedContentStays", Run: leasedContentStays, Needs: suite.Exclusive},
+		{Name: "LeaseDuringSecondSearch", Run: leaseDuringSecondSearch, Needs: suite.Exclusive},
+		{Name: "NewVersionOfOrphan", Run: newVersionOfOrphan, Needs: suite.Exclusive},
 		{Name: "UploadAwaitsItsVersion", Run: uploadAwaitsItsVersion, Needs: suite.Exclusive},
 		{Name: "UploadNeverAddsItsVersion", Run: uploadNeverAddsItsVersion, Needs: suite.Exclusive},
 		{Name: "DoubtRemovesNothing", Run: doubtRemovesNothing, Needs: suite.Exclusive},

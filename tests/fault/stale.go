@@ -68,8 +68,8 @@ func (c *staleCopy) requireStays(t *testing.T, setFault func(gate.Fault), body [
 	s := c.server.store
 	require.NoError(t, s.Cluster.Maintenance.Stop())
 	orphan := suite.NewBody(suite.Wide)
-	putAndRemove(t, s, orphan)
-	putAndRemove(t, s, body)
+	s.PutAndRemove(t, orphan)
+	s.PutAndRemove(t, body)
 
 	require.NoError(t, c.copyShard(c.staleShard))
 	storeAgain()
@@ -89,15 +89,6 @@ func (c *staleCopy) requireStays(t *testing.T, setFault func(gate.Fault), body [
 	setFault(nil)
 	s.RequireGone(t, orphan)
 	s.AwaitPasses(t, 1)
-}
-
-// putAndRemove stores body, and removes its version for good.
-func putAndRemove(t *testing.T, s *suite.Store, body []byte) {
-	name := suite.NewName()
-	s.Put(t, name, body)
-
-	got := s.Send(t, http.MethodDelete, suite.ObjectURL(s.API[0], name)+"?version=1", nil)
-	require.Less(t, got.Status, http.StatusMultipleChoices, "%s", got.Body)
 }
 
 // awaitLeasesEnd waits until the leases that were taken so far have ended on every data service.

@@ -148,6 +148,7 @@ func storeOfChapter7(t *testing.T, s *Store) {
 	bodies := old.putVersions(t, name, 3)
 	u := old.BeginUpload(t, NewBody(1000))
 	old.RequirePatch(t, old.API[0], u, 0, 600)
+	large := old.uploadAndEnd(t, newLargeBody())
 	for _, p := range old.Cluster.All() {
 		require.NoError(t, p.Stop())
 	}
@@ -160,14 +161,20 @@ func storeOfChapter7(t *testing.T, s *Store) {
 	require.Contains(t, string(out), "belongs to chapter 8 or later", "chapter 7 does not say why it refuses to start")
 
 	require.NoError(t, s.TryGet(t.Context(), s.API[0], name, bodies[2]), "an object of chapter 7 cannot be read")
-	require.NotEmpty(t, s.contentFiles(t, bodies[2]), "the shards have not moved into partitions")
+	err = s.TryGet(t.Context(), s.API[0], large.Name, large.Body)
+	require.NoError(t, err, "an object of chapter 7 that has pieces cannot be read")
+	for _, body := range bodies {
+		require.NotEmpty(t, s.contentFiles(t, body), "the shards have not moved into partitions")
+	}
+
 	s.Put(t, name, NewBody(10))
 	s.requireVersions(t, name, 1, 4)
 	s.RequirePatch(t, s.API[1], u, 600, 1000)
 	s.RequireUploaded(t, u)
-	s.RestartMaintenance(t, "KEEP_VERSIONS=3")
+	s.restartOnlyMaintenance(t, "KEEP_VERSIONS=3", "ORPHAN_AGE=300ms") // the pause between two passes
 	s.requireVersions(t, name, 2, 4)
 	s.awaitRemovedBlobs(t, bodies[0])
+	s.RequireNoUnexpected(t)
 }
 
 // storeOfChapter5 starts chapter 6 on the files and the index of chapter 5, whose versions list no blobs.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -104,6 +105,8 @@ func (s *Store) patchOrConfirm(t *testing.T, api string, u Upload, from, to int)
 // takes no lease works as long as it is quick.
 func writesNeedLeases(t *testing.T, s *Store) {
 	s, set := s.Interfere(t)
+	s.requireEveryPieceIsLeased(t)
+
 	stored := NewBody(1000)
 	s.Put(t, NewName(), stored)
 	_, files, _ := s.PutShards(t, NewBody(1000))
@@ -113,7 +116,11 @@ func writesNeedLeases(t *testing.T, s *Store) {
 	LeaseWithoutVersion(t, set, complete.Name, func() { s.patchOrConfirm(t, s.API[0], complete, 0, 1000) })
 	set(nil)
 
+	s.requireLeaseSurvivesRestart(t, files[0])
+
+	outdated := s.decideRemoval(t, files[0])
 	s.restartWith(t, s.Cluster.Data, "ORPHAN_AGE=1ns")
+	RequireStatus(t, http.StatusConflict, outdated(), "a removal that was decided before the data service restarted")
 	s.requireLeaseCounts(t, files[0])
 
 	// Later chapters lease a small body in the request that stores it, and a large one afterwards.
@@ -128,29 +135,72 @@ func writesNeedLeases(t *testing.T, s *Store) {
 	RequireStatus(t, http.StatusNotFound, s.Get(t, complete.Name), "the GET after an upload whose lease had ended")
 }
 
+// requireEveryPieceIsLeased removes the second of three pieces from the disks. The upload must
+// notice that when it leases them, and add no version.
+func (s *Store) requireEveryPieceIsLeased(t *testing.T) {
+	t.Helper()
+	u := s.BeginUpload(t, newLargeBody())
+	s.RequirePatch(t, s.API[0], u, 0, 700)
+	s.RequirePatch(t, s.API[0], u, 700, 1000)
+	for _, file := range s.contentFiles(t, u.Body[700:1000]) {
+		require.NoError(t, os.Remove(file))
+	}
+
+	got := s.Patch(t, s.API[0], u, 1000, len(u.Body)) // a full piece, so it absorbs no other
+	RequireError(t, http.StatusServiceUnavailable, got, "the last PATCH of an upload without its second piece")
+	RequireStatus(t, http.StatusNotFound, s.Get(t, u.Name), "the GET after an upload whose lease has failed")
+}
+
+// requireLeaseSurvivesRestart leases a shard, and restarts its data service. That forgets the
+// lease, but must still refuse to remove the shard. ORPHAN_AGE must be the default, an hour.
+func (s *Store) requireLeaseSurvivesRestart(t *testing.T, file string) {
+	t.Helper()
+	granted, err := time.ParseDuration(s.leaseShard(t, file).Header.Get("Leased"))
+	require.NoError(t, err)
+	require.LessOrEqual(t, granted, time.Hour/2, "a lease lasts %v, which is more than half of ORPHAN_AGE", granted)
+
+	owner := s.OwnerOf(t, file)
+	require.NoError(t, owner.Stop())
+	require.NoError(t, owner.Start())
+	AwaitHealthy(t, owner)
+
+	remove := s.decideRemoval(t, file)
+	RequireStatus(t, http.StatusConflict, remove(), "the removal of a shard that was leased before a restart")
+}
+
 // requireLeaseCounts plays a collector that decides to remove a shard just before a write leases
 // it. The data service must refuse, and accept a later decision, because its leases end immediately.
 func (s *Store) requireLeaseCounts(t *testing.T, file string) {
 	t.Helper()
-	base := s.OwnerOf(t, file).URL() + "/maintenance/"
-	shard := filepath.Base(file)
-	ourStore := http.Header{"Gostore-Store": {s.Cluster.StoreID()}}
-
-	decide := func() string {
-		clock := s.Send(t, http.MethodGet, base+"clock", nil)
-		RequireStatus(t, http.StatusOK, clock, "reading the clock of a data service")
-		return base + shard + "?decided=" + url.QueryEscape(string(clock.Body))
-	}
-
-	removal := decide()
-	leased := s.Send(t, http.MethodPost, base, []byte(shard))
-	require.Equal(t, shard, string(leased.Body), "a data service does not lease a shard that it has")
-
-	got := s.SendWith(t, http.MethodDelete, removal, ourStore, nil)
+	remove := s.decideRemoval(t, file)
+	s.leaseShard(t, file)
+	got := remove()
 	RequireStatus(t, http.StatusConflict, got, "the removal of a shard that was leased after the collector's decision")
 
-	got = s.SendWith(t, http.MethodDelete, decide(), ourStore, nil)
-	RequireStatus(t, http.StatusOK, got, "the removal of a shard whose lease has ended")
+	remove = s.decideRemoval(t, file)
+	RequireStatus(t, http.StatusOK, remove(), "the removal of a shard whose lease has ended")
+}
+
+// leaseShard leases a shard as a write does, and returns the response of its data service.
+func (s *Store) leaseShard(t *testing.T, file string) Answer {
+	t.Helper()
+	shard := filepath.Base(file)
+	leased := s.Send(t, http.MethodPost, s.OwnerOf(t, file).URL()+"/maintenance/", []byte(shard))
+	require.Equal(t, shard, string(leased.Body), "a data service does not lease a shard that it has")
+	return leased
+}
+
+// decideRemoval reads the clock of a shard's data service, as the collector does. remove asks for
+// the removal with that reading.
+func (s *Store) decideRemoval(t *testing.T, file string) (remove func() Answer) {
+	t.Helper()
+	base := s.OwnerOf(t, file).URL() + "/maintenance/"
+	clock := s.Send(t, http.MethodGet, base+"clock", nil)
+	RequireStatus(t, http.StatusOK, clock, "reading the clock of a data service")
+
+	removal := base + filepath.Base(file) + "?decided=" + url.QueryEscape(string(clock.Body))
+	ourStore := http.Header{"Gostore-Store": {s.Cluster.StoreID()}}
+	return func() Answer { return s.SendWith(t, http.MethodDelete, removal, ourStore, nil) }
 }
 
 // requirePutTooLate checks that a PUT is refused because its lease has ended, and adds no version.

@@ -34,6 +34,76 @@ func (s *Store) RequireNoUnexpected(t *testing.T) {
 	})
 }
 
+// referencedBlobsStay removes a version that has two pieces. Both must go. If the collector takes
+// any other blob for an orphan, an old version or an upload loses its bytes.
+func referencedBlobsStay(t *testing.T, s *Store) {
+	s = s.Maintained(t)
+	needed := s.storeIndirectBlobs(t)
+
+	removed := s.uploadAndEnd(t, newLargeBody())
+	s.requireRemoval(t, http.StatusNoContent, removed.Name, 1, nil)
+	for _, blob := range needed { // a tombstone lists each, so the collector would not wait for UPLOAD_AGE
+		s.PutAndRemove(t, blob)
+	}
+
+	s.AwaitJournal(t) // the lease of a segment would be too short
+	s.Hurry(t)
+	s.RequireGone(t, removed.Body[:MaxPiece])
+	s.RequireGone(t, removed.Body[MaxPiece:])
+
+	s.AwaitPasses(t, 1)
+	for what, blob := range needed {
+		s.requireNotRemoved(t, blob, what)
+	}
+}
+
+// storeIndirectBlobs stores blobs that are needed, although none is the whole content of a newest
+// version. It returns them by their description.
+func (s *Store) storeIndirectBlobs(t *testing.T) map[string][]byte {
+	t.Helper()
+	overwritten, old := NewName(), NewBody(Wide)
+	s.Put(t, overwritten, old)
+	s.Put(t, overwritten, NewBody(10))
+
+	deleted, hidden := NewName(), NewBody(Wide)
+	s.Put(t, deleted, hidden)
+	s.delete(t, deleted)
+
+	large := s.uploadAndEnd(t, append(newLargeBody(), NewBody(Wide)...))
+
+	unfinished := s.BeginUpload(t, NewBody(5*Wide))
+	s.RequirePatch(t, s.API[0], unfinished, 0, 3*Wide)
+	s.RequirePatch(t, s.API[0], unfinished, 3*Wide, 4*Wide)
+
+	return map[string][]byte{
+		"the blob of an old version":               old,
+		"the blob behind a delete marker":          hidden,
+		"the second piece of an object":            large.Body[MaxPiece:],
+		"the first piece of an unfinished upload":  unfinished.Body[:3*Wide],
+		"the second piece of an unfinished upload": unfinished.Body[3*Wide : 4*Wide],
+	}
+}
+
+// uploadAndEnd uploads an object, and ends the upload. After the collector's next pass, only the
+// version refers to the pieces.
+func (s *Store) uploadAndEnd(t *testing.T, body []byte) Upload {
+	t.Helper()
+	u := s.BeginUpload(t, body)
+	s.RequirePatch(t, s.API[0], u, 0, len(body))
+
+	got := s.SendWith(t, http.MethodDelete, s.API[0]+u.ID, tus(), nil)
+	RequireStatus(t, http.StatusNoContent, got, "the DELETE of an upload")
+	return u
+}
+
+// PutAndRemove stores body, and removes its version for good.
+func (s *Store) PutAndRemove(t *testing.T, body []byte) {
+	t.Helper()
+	name := NewName()
+	s.Put(t, name, body)
+	s.requireRemoval(t, http.StatusNoContent, name, 1, nil)
+}
+
 // halfIsDeleted deletes half of the objects, and adds an orphan as a failed PUT does. Maintenance must remove all that
 // without MAINTENANCE_FORCE.
 func halfIsDeleted(t *testing.T, s *Store) {
@@ -60,7 +130,14 @@ func halfIsDeleted(t *testing.T, s *Store) {
 func unexpectedOrphansStay(t *testing.T, s *Store) {
 	other, s := s, s.Collected(t, "KEEP_VERSIONS=1", "UPLOAD_AGE=1ms")
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // it would remove them one by one
-	s.PutShards(t, NewBody(Wide))                    // every data service joins the store, or it removes nothing
+
+	// Every data service must join the store, or it removes nothing.
+	stored := NewBody(Wide)
+	Eventually(t, RepairTimeout, func() error {
+		s.PutInTime(t, NewName(), stored)
+		return s.checkOnSixServices(t.Context(), stored)
+	})
+
 	var orphans [][]byte
 	for range 10 {
 		orphans = append(orphans, s.PutOrphan(t, other))
@@ -68,14 +145,18 @@ func unexpectedOrphansStay(t *testing.T, s *Store) {
 	require.NoError(t, s.Cluster.Maintenance.Start())
 	s.AwaitMaintenance(t, func(m Maintenance) error {
 		if !strings.Contains(m.Stopped, "MAINTENANCE_FORCE=10 ") {
-			return fmt.Errorf("stopped: %q", m.Stopped)
+			return fmt.Errorf("maintenance should report ten orphans that no tombstone explains, but says %q", m.Stopped)
 		}
 		return nil
 	})
-	s.RequireGone(t, s.putVersions(t, NewName(), 2)[0])
+
+	name, old := NewName(), NewBody(100)
+	s.PutInTime(t, name, old)
+	s.PutInTime(t, name, NewBody(100))
+	s.RequireGone(t, old)
 	s.AwaitPasses(t, 1)
 	for _, body := range orphans {
-		require.Len(t, s.contentFiles(t, body), Shards)
+		require.Len(t, s.contentFiles(t, body), Shards, "an orphan was removed, although too many are unexpected")
 	}
 	s.RestartMaintenance(t, "MAINTENANCE_FORCE=10")
 	for _, body := range orphans {

@@ -292,13 +292,13 @@ func promises() map[int][]promise {
 			{
 				en:    "A blob is removed once no version refers to it, and not before.",
 				zh:    "没有版本引用的内容会被删除，还有引用的不会。",
-				tests: []string{"OrphansGo"},
+				tests: []string{"OrphansGo", "ReferencedBlobsStay", "NewVersionOfOrphan"},
 			},
 			{
 				en: "A write leases its blob, and a blob with a lease is not removed.",
 				zh: "写入时先申请租约，有租约的内容不会被删除。",
 				tests: []string{
-					"LeasedContentStays", "WritesNeedLeases",
+					"LeasedContentStays", "WritesNeedLeases", "LeaseDuringSecondSearch",
 					// Also TestUseAfterDecision, TestLeaseEnds and TestClocksComeFirst.
 				},
 			},
@@ -306,19 +306,20 @@ func promises() map[int][]promise {
 				en: "A removed version leaves a tombstone, which explains its orphans.",
 				zh: "删除的版本会留下墓碑，说明它的孤儿从何而来。",
 				tests: []string{
-					"TombstonesRemember", "DeleteVersion", "DeleteVersionIf", "WritesAfterTombstone",
+					"TombstonesRemember", "UnexpectedOrphansStay", "DeleteVersion", "DeleteVersionIf",
+					"WritesAfterTombstone",
 					// Also TestTooManyUnexpected and TestDoubtRemovesNothing.
 				},
 			},
 			{
 				en:    "Damage is found and repaired before a reader runs into it.",
 				zh:    "不等客户端读到，损坏就会被发现并修复。",
-				tests: []string{"ThreeDisksReplaced", "ScanRepairs"},
+				tests: []string{"ThreeDisksReplaced", "ScanRepairs", "ScanRepairsEachDamage"},
 			},
 			{
 				en:    "Damage that is not repaired keeps the report from saying redundant.",
 				zh:    "只要还有损坏没修好，报告就不会显示 redundant。",
-				tests: []string{"DamageIsRemembered"},
+				tests: []string{"DamageIsRemembered", "RefusalIsReported", "LossNeedsNoScan"},
 			},
 			{
 				en:    "A store of chapter 7 keeps working.",

@@ -54,6 +54,58 @@ func scanRepairs(t *testing.T, s *Store) {
 	Eventually(t, MaintenanceTimeout, func() error { return s.checkShardFiles(body, contents) })
 }
 
+// scanRepairsEachDamage damages one shard of each blob, so that the repair of one kind of damage
+// cannot hide that maintenance overlooks another. No client reads.
+func scanRepairsEachDamage(t *testing.T, s *Store) {
+	s = s.paused(t)
+
+	type damaged struct {
+		what     string
+		body     []byte
+		contents [Shards][]byte
+	}
+	var all []damaged
+
+	for _, c := range []struct {
+		what   string
+		shard  int
+		damage func(file string, size int) error
+	}{
+		{"a missing data shard", 1, func(file string, _ int) error { return os.Remove(file) }},
+		{"a missing parity shard", 5, func(file string, _ int) error { return os.Remove(file) }},
+		{"a corrupt data shard", 0, func(file string, _ int) error { return Flip(file, 1000) }},
+		{"a corrupt parity shard", 5, func(file string, _ int) error { return Flip(file, 1000) }},
+		{"a corrupt header", 2, func(file string, _ int) error { return Flip(file, 15) }},
+		{"a corrupt last stripe", 3, func(file string, size int) error { return Flip(file, size-100) }},
+		{"a corrupt table", 4, func(file string, size int) error { return Flip(file, size-1) }},
+		{"a truncated shard", 1, func(file string, size int) error { return os.Truncate(file, int64(size-1)) }},
+		{"a shard that has grown", 4, func(file string, size int) error { return os.Truncate(file, int64(size+1)) }},
+		{"an empty shard", 2, func(file string, _ int) error { return os.Truncate(file, 0) }},
+	} {
+		body := s.NewBody(Stripe + Wide)
+		_, files, contents := s.PutShards(t, body)
+		require.NoError(t, c.damage(files[c.shard], len(contents[c.shard])))
+		all = append(all, damaged{c.what, body, contents})
+	}
+
+	for what, body := range s.storeIndirectBlobs(t) {
+		name, files, contents := s.PutShards(t, body) // waits for all six shards
+		s.requireRemoval(t, http.StatusNoContent, name, 1, nil)
+		flip(t, files[0], len(contents[0])/2)
+		all = append(all, damaged{"a corrupt shard of " + what, body, contents})
+	}
+
+	s.restartOnlyMaintenance(t, "SCAN_INTERVAL=1s", "SCAN_RATE=100000000")
+	for _, blob := range all {
+		Eventually(t, MaintenanceTimeout, func() error {
+			if err := s.checkShardFiles(blob.body, blob.contents); err != nil {
+				return fmt.Errorf("maintenance overlooks %s: %w", blob.what, err)
+			}
+			return nil
+		})
+	}
+}
+
 // AwaitScans waits for n scans that start after the call.
 func (s *Store) AwaitScans(t *testing.T, n int64) Maintenance {
 	t.Helper()

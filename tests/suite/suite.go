@@ -171,7 +171,7 @@ func waitingTests() []string {
 		"OrphansGo", "LeasedContentStays", "ScanRepairs", "TinyObjectsTwoDown", "DataServiceKilled", "TwoDataServicesDown",
 		"CorruptShardsMove", "OnlyWhatMustMoves", "DeadAge", "ThreeDisksReplaced", "OneOfSevenNeverReturns",
 		"JournalBeatsSnapshot", "MetadataAndTwoDisksLost", "OnceGivesUp", "S3BodyPauses", "S3SlowReaders",
-		"S3FormPauses", "S3SlowLinkReaders",
+		"S3FormPauses", "S3SlowLinkReaders", "UnexpectedOrphansStay",
 	}
 }
 

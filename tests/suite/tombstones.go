@@ -14,8 +14,10 @@ import (
 )
 
 // tombstonesRemember removes a version and ends an upload. The tombstone and the record must explain both orphans.
-// The record goes in the end, and from chapter 12 on so does the tombstone's list.
+// The record goes in the end, and from chapter 12 on so does the tombstone's list. An orphan that
+// nothing explains must stay, because the index may have lost its version.
 func tombstonesRemember(t *testing.T, s *Store) {
+	other := s
 	s = s.Collected(t, "KEEP_VERSIONS=1", "ORPHAN_AGE=1h")
 	large := s.BeginUpload(t, newLargeBody())
 	s.RequirePatch(t, s.API[0], large, 0, len(large.Body))
@@ -36,10 +38,14 @@ func tombstonesRemember(t *testing.T, s *Store) {
 		"the record of an aborted upload does not list its piece as removed")
 	s.awaitRemovedBlobs(t, pieces...)
 
+	unexplained := s.PutOrphan(t, other)
 	s.restartWith(t, s.Cluster.Data, "ORPHAN_AGE=100ms")
 	for _, piece := range append(pieces, aborted.Body[:600]) {
 		s.RequireGone(t, piece)
 	}
+	s.AwaitPasses(t, 2)
+	s.requireNotRemoved(t, unexplained, "a new orphan that no tombstone explains")
+
 	if dropsLists().has(s.chapter) {
 		s.AwaitDocuments(t, s.IndexURL(), "removedBlobs", 0)
 	} else {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -99,11 +100,15 @@ func (s *Store) paused(t *testing.T) *Store {
 	return s
 }
 
-// hurry restarts the data services and maintenance, so that passes are frequent and no file is protected. A PUT may
-// fail from then on, because its lease is too short.
-func (s *Store) hurry(t *testing.T) {
+// HurriedOrphanAge is the ORPHAN_AGE of a store after Hurry.
+const HurriedOrphanAge = 200 * time.Millisecond
+
+// Hurry restarts the data services and maintenance, so that passes are frequent and no file is
+// protected. A PUT may fail from then on, because its lease is too short.
+func (s *Store) Hurry(t *testing.T) {
 	t.Helper()
-	s.restartWith(t, append([]*cluster.Process{s.Cluster.Maintenance}, s.Cluster.Data...), "ORPHAN_AGE=200ms")
+	processes := append([]*cluster.Process{s.Cluster.Maintenance}, s.Cluster.Data...)
+	s.restartWith(t, processes, "ORPHAN_AGE="+HurriedOrphanAge.String())
 }
 
 // damageIsRemembered corrupts a shard on a disk that cannot replace it. People replace disks when the report says
@@ -180,6 +185,7 @@ func corruptOnReadOnlyDisk(t *testing.T, s *Store) {
 
 // refusalIsReported takes a shard from one of six data services, which then refuses to store it again. The report must
 // not promise redundancy until it works again. With a plan, it must also name that data service.
+// In the end another data service goes down, which the report must show immediately.
 func refusalIsReported(t *testing.T, s *Store) {
 	var set func(gate.Fault)
 	var address string
@@ -203,10 +209,16 @@ func refusalIsReported(t *testing.T, s *Store) {
 		require.False(t, m.Redundant)
 		s.RequireProblem(t, m.Problems, "has failed", address, name)
 	}
-	require.False(t, s.awaitCounts(t, 2).Redundant)
+	require.False(t, s.awaitCounts(t, 2).Redundant, "the report says redundant, although a shard is still missing")
 	set(nil)
 	s.RequireRedundant(t)
 	require.NoError(t, s.checkShardFiles(body, contents))
+
+	s.Cluster.Data[1].Kill()
+	m, err := s.Maintenance(t.Context())
+	require.NoError(t, err)
+	require.False(t, m.Redundant, "the report says redundant, although a data service has gone down since the count")
+	require.False(t, s.awaitCounts(t, 1).Redundant, "a count says redundant, although a data service is down")
 }
 
 // fileOn returns the first of the files that a data service has.
@@ -265,7 +277,7 @@ func lossNeedsNoScan(t *testing.T, s *Store) {
 // requireOneLoss checks what the report and the metrics say about a store that has lost one object.
 func (s *Store) requireOneLoss(t *testing.T, m Maintenance, name string) {
 	t.Helper()
-	require.False(t, m.Redundant)
+	require.False(t, m.Redundant, "the report says redundant, although a blob is lost")
 	s.RequireGauges(t, "redundant 0", "lost_contents 1")
 
 	if planning().has(s.chapter) {
@@ -286,7 +298,7 @@ func repairFindsIntactCopy(t *testing.T, s *Store) {
 	require.NoError(t, os.Remove(files[4]))
 	require.NoError(t, os.Remove(files[5]))
 
-	s.hurry(t)
+	s.Hurry(t)
 	s.RequireRedundant(t)
 	s.RequireNeverLost(t)
 	Eventually(t, recoveryTimeout, func() error { return s.TryGet(t.Context(), s.API[0], name, body) })
@@ -305,7 +317,7 @@ func corruptCopiesAreNoLoss(t *testing.T, s *Store) {
 			flip(t, s.PlantShard(t, s.OwnerOf(t, files[(shard+distance)%Shards]), body, shard, content), 100)
 		}
 	}
-	s.hurry(t)
+	s.Hurry(t)
 	m := s.awaitReport(t, "all repairs", func(m Maintenance) bool { return m.Redundant && len(m.Problems) == 0 })
 	require.Equal(t, 2, m.MayFail)
 	s.RequireNeverLost(t)
@@ -328,7 +340,7 @@ func lostObjectIsGivenUp(t *testing.T, s *Store) {
 	for _, file := range files[:3] {
 		require.NoError(t, os.Remove(file))
 	}
-	s.hurry(t)
+	s.Hurry(t)
 	m := s.awaitLost(t, map[string][]string{hash.Of(body).Hex(): {name}})
 	require.Equal(t, []Version{{Name: name, Version: 2}}, m.Lost[0].Versions)
 	s.requireOneLoss(t, m, name)
@@ -401,7 +413,7 @@ func (s *Store) acceptBySetting(t *testing.T, name string) {
 		require.NotEmpty(t, setting, m.RolledBack)
 		return setting
 	}
-	s.hurry(t)
+	s.Hurry(t)
 	accept := requireAllStays()
 	s.restartOnlyMaintenance(t, accept+"0") // a wrong number
 	require.Equal(t, accept, requireAllStays())
@@ -412,7 +424,7 @@ func (s *Store) acceptBySetting(t *testing.T, name string) {
 func (s *Store) acceptByCommand(t *testing.T, name string, versions int) {
 	t.Helper()
 	before := s.shardsOnDisk(t)
-	for _, p := range s.Cluster.Data { // not hurry, because the API services will not become healthy
+	for _, p := range s.Cluster.Data { // not Hurry, because the API services will not become healthy
 		p.Env = append(p.Env, "ORPHAN_AGE=200ms")
 		require.NoError(t, errors.Join(p.Stop(), p.Start(), p.AwaitHealthy(t.Context())))
 	}
