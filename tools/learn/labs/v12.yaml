@@ -136,8 +136,8 @@ labs:
     task:
       - en: Write isMissing. It reports whether a version of the old index is missing from the journal, so that a recovery must add it. journaled is what the journal has under the same number, or the zero value. end is the time of the last segment.
         zh: 实现 isMissing：判断旧索引里的 version 在元数据日志里是否缺失，缺失的要在恢复时补上。journaled 是日志里版本号相同的记录，没有则为零值。end 是最后一个日志段的时间。
-      - en: If journaled is not a tombstone (Removed is false), version is missing unless all fields of the two are equal, including the maps.
-        zh: 如果 journaled 不是墓碑（Removed 为 false），两者只要有一个字段不同（包括 map 的内容），version 就算缺失。
+      - en: If journaled is not a tombstone (Removed is false), version is missing unless the two are the same version. They may differ in their locks, but in nothing else.
+        zh: 如果 journaled 不是墓碑（Removed 为 false），只要两者不是同一个版本，version 就算缺失。同一个版本只有锁可以不同。
       - en: If it is a tombstone whose Added is not 0, version is missing only if its Added differs. Otherwise it is the version that was removed, and must not come back.
         zh: 如果是墓碑，而且 Added 不为 0，那么两者的 Added 不同才算缺失。相同就说明 version 正是被删掉的版本，不能让它复活。
       - en: In a tombstone of chapter 11, Added is 0. Then version is missing only if it was added after end, not at or before it.
@@ -147,9 +147,12 @@ labs:
       - file: es/metadata.go
         names: [Metadata]
         why: {en: "a version, and what its tombstone keeps", zh: 版本，以及墓碑保留了什么}
+      - file: es/lock.go
+        names: [Metadata.Is]
+        why: {en: when two documents are the same version, zh: 两个文档怎样才算同一个版本}
     hints:
-      - en: The same number does not mean the same version, and neither does the same hash. Compare everything, with reflect.DeepEqual.
-        zh: 版本号相同不等于同一个版本，散列值相同也不等于。用 reflect.DeepEqual 比较全部字段。
+      - en: The same number does not mean the same version, and neither does the same hash. Metadata.Is compares all that matters.
+        zh: 版本号相同不等于同一个版本，散列值相同也不等于。该比较的字段，Metadata.Is 都会比较。
       - en: Added is in milliseconds since 1970, so compare it with end.UnixMilli().
         zh: Added 是从 1970 年算起的毫秒数，所以要和 end.UnixMilli() 比较。
     test: {journal: [TestIsMissing, TestIsMissingComparesEverything]}
@@ -159,6 +162,6 @@ labs:
       - name: a tombstone always wins
         replace: ["return version.Added != journaled.Added", "return false"]
       - name: only the hash and the time are compared
-        replace: ["!reflect.DeepEqual(version, journaled)", "version.Name != journaled.Name || version.Hash != journaled.Hash || version.Added != journaled.Added"]
+        replace: ["!version.Is(journaled)", "version.Name != journaled.Name || version.Hash != journaled.Hash || version.Added != journaled.Added"]
       - name: a version from the time of the last segment comes back
         replace: ["version.Added > end", "version.Added >= end"]
