@@ -12,14 +12,19 @@ import (
 	"gostore/tools/ci"
 )
 
-// TestParts checks that each path in chapterdiff's list of parts names a file that the step changes.
+// TestParts checks that each path in chapterdiff's list of parts names a file that the step changes,
+// and that no two parts of a step have the same name.
 func TestParts(t *testing.T) {
 	ci.Only(t)
 	watch(t, append(chapters(t), "common", path.Dir(step.PartsFile))...)
 	steps, err := step.All(t.Context(), repository)
 	require.NoError(t, err)
 	for _, s := range steps {
+		seen := map[string]bool{}
 		for _, part := range s.Parts {
+			assert.False(t, seen[part.Name], "%s → %s has two parts with the name %s", s.From, s.To, part.Name)
+			seen[part.Name] = true
+
 			if part.Name == step.Used {
 				continue // it is not in the list
 			}
