@@ -119,14 +119,7 @@ func noShardsWhileDisksAreFull(t *testing.T, s *suite.Store) {
 // noShardsWhileDisksRefuse lets three of six data services refuse shards although their heartbeats
 // show space, as a quota of the file system would.
 func noShardsWhileDisksRefuse(t *testing.T, s *suite.Store) {
-	var refusing atomic.Bool
-	s = s.Another(t, func(cfg *cluster.Config) {
-		cfg.TLS = nil // the proxies must see the requests
-		cfg.Advertise = append(cfg.Advertise, cfg.DataServices...)
-		for i, address := range cfg.DataServices[:3] {
-			cfg.Advertise[i] = startRefusingProxy(t, address, &refusing)
-		}
-	})
+	s, refusing := withRefusingDisks(t, s)
 	r := newRetrier(t, s)
 
 	refusing.Store(true)
@@ -134,6 +127,20 @@ func noShardsWhileDisksRefuse(t *testing.T, s *suite.Store) {
 
 	refusing.Store(false)
 	r.requireAccepted(t)
+}
+
+// withRefusingDisks starts another store, in which three data services refuse new shards while
+// refusing is true.
+func withRefusingDisks(t *testing.T, s *suite.Store) (another *suite.Store, refusing *atomic.Bool) {
+	refusing = &atomic.Bool{}
+	another = s.Another(t, func(cfg *cluster.Config) {
+		cfg.TLS = nil // the proxies must see the requests
+		cfg.Advertise = append(cfg.Advertise, cfg.DataServices...)
+		for i, address := range cfg.DataServices[:3] {
+			cfg.Advertise[i] = startRefusingProxy(t, address, refusing)
+		}
+	})
+	return another, refusing
 }
 
 // startRefusingProxy returns the address of a proxy that refuses new shards while refusing is true.

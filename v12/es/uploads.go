@@ -2,8 +2,12 @@ package es
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"time"
+
+	"gostore/common/hash"
 )
 
 // Uploads stores the records of resumable uploads, in an index of their own. It is safe for
@@ -35,6 +39,9 @@ type Record struct {
 	Object   *Metadata `json:"object,omitempty"`
 	Metadata string    `json:"metadata,omitempty"` // record 0: as sent by the client
 	Ended    bool      `json:"ended,omitempty"`    // no more records can follow
+
+	// NotAdded, in the last record, says that a version in an earlier record was never created.
+	NotAdded bool `json:"notAdded,omitempty"`
 }
 
 // Piece says where in the object a piece belongs.
@@ -63,6 +70,18 @@ func (u Uploads) BeginUpload(ctx context.Context, record Record) error {
 	}
 
 	return u.AddRecord(ctx, record)
+}
+
+// GiveUp notes that a write has stored a blob, but has created no document for it. The note is an
+// upload that has ended and released its only piece, so every collector understands it.
+func (u Uploads) GiveUp(ctx context.Context, blob Blob) error {
+	note := Record{
+		Upload:      hash.Of([]byte(rand.Text())).Hex(), // EachRecord is fast for such IDs
+		Time:        time.Now().UnixMilli(),
+		RemovedBlob: blob,
+		Ended:       true,
+	}
+	return u.BeginUpload(ctx, note)
 }
 
 // AddRecord creates a record, or returns ErrExists if its number is taken.

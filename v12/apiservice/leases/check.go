@@ -2,11 +2,9 @@ package leases
 
 import (
 	"context"
-	"fmt"
 	"maps"
 
 	"gostore/chapter12/es"
-	"gostore/common/hash"
 )
 
 // CheckVersion returns an error if it is known that a version cannot be added now. The version needs
@@ -30,10 +28,4 @@ func (c *Client) CheckPiece(ctx context.Context, version es.Metadata) error {
 		return err
 	}
 	return c.esClient.Uploads().CheckWritable(ctx)
-}
-
-// WithOrphan adds to the error of an upload that it may have left shards of a blob behind. Only the
-// log shows that. The manual searches the log for it, to tell failed uploads from lost metadata.
-func WithOrphan(err error, blobHash hash.Hash) error {
-	return fmt.Errorf("%w (orphan=%s)", err, blobHash.Hex())
 }

@@ -32,9 +32,11 @@ func (c Condition) And(other Condition) Condition {
 //
 // With a condition, it checks the newest version and then creates the version with the next number.
 // If another request takes that number first, it starts again.
+//
+// After an error the version may exist anyway, unless IsNotAdded says otherwise.
 func (c *Client) Add(ctx context.Context, version es.Metadata, precondition Condition) (int64, error) {
 	if err := c.CheckClock(); err != nil {
-		return 0, err
+		return 0, NotAdded(err)
 	}
 
 	ctx, cancel := es.WithAddTimeout(ctx)
@@ -42,12 +44,12 @@ func (c *Client) Add(ctx context.Context, version es.Metadata, precondition Cond
 
 	unlock, err := c.Writers.Lock(ctx, version.Name)
 	if err != nil {
-		return 0, err
+		return 0, NotAdded(err)
 	}
 	defer unlock()
 
 	if err := c.ApplyDefault(ctx, &version); err != nil {
-		return 0, err
+		return 0, NotAdded(err)
 	}
 
 	if precondition == nil {
@@ -57,7 +59,7 @@ func (c *Client) Add(ctx context.Context, version es.Metadata, precondition Cond
 	for {
 		newest, lastNumber, err := c.checkNewest(ctx, version.Name, precondition)
 		if err != nil {
-			return 0, err
+			return 0, NotAdded(err)
 		}
 
 		version.Version = lastNumber + 1

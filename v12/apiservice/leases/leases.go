@@ -107,7 +107,7 @@ func (c *Client) AddLeased(ctx context.Context, version es.Metadata, until time.
 		return err
 	}
 	if err := c.withLease(ctx, blobs, writeQuorum, until, add); err != nil {
-		return 0, WithOrphan(err, blobHash)
+		return 0, c.NoteOrphan(ctx, WithOrphan(err, blobs[0]))
 	}
 	return number, nil
 }
@@ -117,7 +117,7 @@ func (c *Client) AddLeased(ctx context.Context, version es.Metadata, until time.
 // leased until the given time. From then on the record protects the piece, until its upload ends.
 func (c *Client) AddRecord(ctx context.Context, record es.Record, until time.Time) error {
 	if err := c.CheckClock(); err != nil {
-		return err
+		return NotAdded(err)
 	}
 
 	add := func(ctx context.Context) error {
@@ -142,7 +142,8 @@ func (c *Client) AddCopy(ctx context.Context, version es.Metadata, precondition 
 	// A copy of any size needs as many live data services as a PUT.
 	live, _ := c.live() // the error only says that the list may be incomplete
 	if len(live) < rs.DataShards {
-		return 0, httpd.Unavailable("%d data services are alive, need %d: try again", len(live), rs.DataShards)
+		err := httpd.Unavailable("%d data services are alive, need %d: try again", len(live), rs.DataShards)
+		return 0, NotAdded(err)
 	}
 
 	var number int64
@@ -168,7 +169,7 @@ func (c *Client) withLease(ctx context.Context, blobs []es.Blob, hasQuorum quoru
 	if es.IsPast(until) { // no lease yet, or a slow data service has used it up
 		until, err = c.lease(ctx, blobs, hasQuorum)
 		if err != nil {
-			return err
+			return NotAdded(err)
 		}
 	}
 

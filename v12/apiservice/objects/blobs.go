@@ -15,6 +15,7 @@ import (
 	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/apiservice/vitals"
 	"gostore/chapter12/doubt"
+	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/httpd"
@@ -48,7 +49,7 @@ func NewBlobs(locator *locate.Locator, dataServices *members.Members, shardClien
 //
 // Normally each shard takes one request, which also leases it until the returned time. If that
 // fails or is likely to, Put streams the shards instead. Then the time is zero, and the caller needs
-// a lease.
+// a lease. Pass an error to leases.Client.NoteOrphan, because some shards may be stored.
 func (b *Blobs) Put(ctx context.Context, blobHash hash.Hash, content []byte) (leasedUntil time.Time, err error) {
 	blob := rs.NewBlob(int64(len(content)), blobHash)
 	order, err := b.placementOrder(blob)
@@ -86,7 +87,7 @@ func (b *Blobs) putWhole(ctx context.Context, blob rs.Blob, content []byte, orde
 	b.reportFailedWrite(ctx, err)
 
 	if err := b.stream(ctx, blob, content, stored); err != nil {
-		return time.Time{}, leases.WithOrphan(err, blob.Hash())
+		return time.Time{}, withOrphan(err, blob)
 	}
 	return time.Time{}, nil
 }
@@ -127,13 +128,19 @@ func (b *Blobs) storeBlob(ctx context.Context, blob rs.Blob, stripes erasure.Str
 	if err != nil {
 		b.reportFailedWrite(ctx, err)
 		if stored.NumShards() > 0 {
-			return leases.WithOrphan(err, blob.Hash())
+			return withOrphan(err, blob)
 		}
 		return err
 	}
 
 	b.reportWrite(ctx, blob, stored, order)
 	return nil
+}
+
+// withOrphan marks an error after which some shards may be stored, but no document names their blob.
+func withOrphan(err error, blob rs.Blob) error {
+	orphan := es.Blob{Hash: blob.Hash(), Size: blob.Size()}
+	return leases.WithOrphan(leases.NotAdded(err), orphan)
 }
 
 // placementOrder returns the data services that may store a blob, in the order to try them. The

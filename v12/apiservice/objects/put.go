@@ -88,7 +88,7 @@ func (h *Service) PutBytes(ctx context.Context, version es.Metadata, blobHash ha
 
 	leasedUntil, err := h.Blobs.Put(ctx, blobHash, body)
 	if err != nil {
-		return 0, err
+		return 0, h.leaseClient.NoteOrphan(ctx, err)
 	}
 	return h.leaseClient.AddLeased(ctx, version, leasedUntil, precondition)
 }
@@ -117,7 +117,7 @@ func (h *Service) putRegular(ctx context.Context, version es.Metadata, blobHash 
 		if body.Err() != nil {
 			return 0, body.Err() // the client's fault, not the data services'
 		}
-		return 0, err
+		return 0, h.leaseClient.NoteOrphan(ctx, err)
 	}
 
 	return h.leaseClient.AddVersion(ctx, version, precondition)

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
@@ -172,17 +173,23 @@ func (s *Service) assemble(r *request, upload es.Metadata, requested []requested
 	if err := s.setPieces(ctx, &version, parts); err != nil {
 		return es.Metadata{}, err
 	}
+
+	version.Version, err = s.addAssembled(r, version)
+	if err != nil {
+		return es.Metadata{}, s.noteChecksumPiece(ctx, version, err)
+	}
+	return version, nil
+}
+
+// addAssembled adds the version of a multipart upload, and returns its number.
+func (s *Service) addAssembled(r *request, version es.Metadata) (int64, error) {
 	if err := s.prepareToAdd(r, version.Headers); err != nil {
-		return es.Metadata{}, err
+		return 0, leases.NotAdded(err)
 	}
 
 	notCompleted := func(es.Metadata) error { return s.checkNotCompleted(r) }
 	condition := r.writeCondition().And(notCompleted)
-	version.Version, err = s.Leases.AddCopy(ctx, version, condition)
-	if err != nil {
-		return es.Metadata{}, err
-	}
-	return version, nil
+	return s.Leases.AddCopy(r.Context(), version, condition)
 }
 
 // newMultipartVersion returns a version with the headers of an upload and the sizes of its parts.

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/es"
 	"gostore/common/hash"
@@ -117,9 +118,20 @@ func (s *Service) appendChecksumPiece(
 
 	blobHash := hash.Of(sums)
 	if err := s.Objects.PutAnyway(ctx, blobHash, sums); err != nil { // the caller leases all pieces
-		return nil, err
+		return nil, s.Leases.NoteOrphan(ctx, err)
 	}
 	return append(pieces, es.Blob{Hash: blobHash, Size: int64(len(sums))}), nil
+}
+
+// noteChecksumPiece is for the error of a completion that has failed after appendChecksumPiece. The
+// parts still name all other pieces.
+func (s *Service) noteChecksumPiece(ctx context.Context, version es.Metadata, err error) error {
+	if version.Headers[partChecksumsHeader] == "" {
+		return err
+	}
+
+	piece := version.Blobs[len(version.Blobs)-1]
+	return s.Leases.NoteOrphan(ctx, leases.WithOrphan(err, piece))
 }
 
 // readPartChecksums returns the checksums of the count parts that follow the first skip parts. They

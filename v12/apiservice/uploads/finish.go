@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/es"
 	"gostore/common/hash"
 )
@@ -97,7 +98,7 @@ func (u *upload) addVersion(ctx context.Context, version es.Metadata) error {
 		}
 		if u.precondition != nil {
 			if err := u.precondition(newest); err != nil {
-				return err
+				return leases.NotAdded(err)
 			}
 		}
 

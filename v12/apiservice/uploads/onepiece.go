@@ -68,7 +68,10 @@ func (s *Service) receiveBlob(ctx context.Context, body io.Reader, version es.Me
 
 	blob := es.Blob{Hash: hash.Hash(sum.Sum(nil)), Size: int64(len(piece))}
 	leasedUntil, err := s.blobs.Put(ctx, blob.Hash, piece)
-	return blob, leasedUntil, err
+	if err != nil {
+		return es.Blob{}, time.Time{}, s.leaseClient.NoteOrphan(ctx, err)
+	}
+	return blob, leasedUntil, nil
 }
 
 // checkAnnounced returns an error if the client has announced a hash, and sum has another.

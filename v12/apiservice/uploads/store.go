@@ -28,19 +28,25 @@ func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader
 	if err != nil {
 		return es.Metadata{}, err
 	}
-	defer upload.end(ctx)
 	upload.precondition = precondition
 
-	if err := upload.append(ctx, body, version.Size); err != nil {
+	added, err := upload.storeAll(ctx, body)
+	upload.end(ctx, err)
+	return added, err
+}
+
+// storeAll stores the whole body of a new upload, and returns the version that it adds.
+func (u *upload) storeAll(ctx context.Context, body io.Reader) (es.Metadata, error) {
+	if err := u.append(ctx, body, u.size()); err != nil {
 		return es.Metadata{}, err
 	}
-	if upload.offset() < version.Size { // otherwise append has added the version
-		if err := upload.finishShort(ctx, body); err != nil {
+	if u.offset() < u.size() { // otherwise append has added the version
+		if err := u.finishShort(ctx, body); err != nil {
 			return es.Metadata{}, err
 		}
 	}
 
-	added := *upload.last.Object // the last step of the upload has recorded the version
+	added := *u.last.Object // the last step of the upload has recorded the version
 	return added, nil
 }
 
@@ -56,9 +62,12 @@ func (u *upload) finishShort(ctx context.Context, body io.Reader) error {
 	return u.finish(ctx)
 }
 
-// end marks an upload as ended. Otherwise the maintenance program would keep the uploaded blobs
-// until the upload expires, even if the upload failed or its version is deleted earlier.
-func (u *upload) end(ctx context.Context) {
+// end marks an upload as ended, after it has succeeded or failed with uploadErr. Otherwise the
+// maintenance program would keep the uploaded blobs until the upload expires, even if the upload
+// failed or its version is deleted earlier.
+func (u *upload) end(ctx context.Context, uploadErr error) {
+	record := es.Record{Ended: true, NotAdded: leases.IsNotAdded(uploadErr)}
+
 	// If this fails, the upload expires later.
-	_ = u.addRecord(context.WithoutCancel(ctx), es.Record{Ended: true})
+	_ = u.addRecord(context.WithoutCancel(ctx), record)
 }

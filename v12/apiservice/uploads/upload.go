@@ -189,16 +189,16 @@ func (u *upload) addPiece(ctx context.Context, piece []byte) error {
 
 	leasedUntil, err := u.blobs.Put(ctx, blobHash, piece)
 	if err != nil {
-		return err
+		return u.leaseClient.NoteOrphan(ctx, err)
 	}
 
 	blob := es.Blob{Hash: blobHash, Size: size}
 	err = u.addLeasedRecord(ctx, es.Record{Blob: blob, Piece: &next}, leasedUntil)
 	if errors.Is(err, es.ErrExists) {
-		err = u.conflictError(ctx)
+		err = leases.NotAdded(u.conflictError(ctx))
 	}
 	if err != nil {
-		return leases.WithOrphan(err, blobHash)
+		return u.leaseClient.NoteOrphan(ctx, leases.WithOrphan(err, blob))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"slices"
 	"time"
 
 	"gostore/chapter12/es"
@@ -199,6 +200,8 @@ func (c *Collector) refresh(ctx context.Context) error {
 // cleanMetadata removes from Elasticsearch what is no longer needed. It goes on after a step that
 // could not remove everything, and returns the last error.
 func (c *Collector) cleanMetadata(ctx context.Context) error {
+	slices.Sort(c.leftovers.prefixes) // for mayHave
+
 	steps := []func(context.Context) error{
 		c.dropLists,
 		c.cleanUploads,

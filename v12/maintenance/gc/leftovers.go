@@ -15,7 +15,7 @@ import (
 const maxLeftovers = 2_000_000
 
 // leftovers are the blobs that a pass has left on disk, although no version needs them. Their
-// tombstones must go on listing them, or they would become unexpected orphans.
+// tombstones and records must go on listing them, or they would become unexpected orphans.
 //
 // A blob that is mistaken for a leftover only keeps a list for longer. So the first eight bytes of
 // a hash are enough. And when there is no more room, all higher hashes count as leftovers.
@@ -54,8 +54,6 @@ func (c *Collector) dropLists(ctx context.Context) error {
 	if c.leftovers.searched.IsZero() {
 		return nil // the clock is wrong, so no tombstone is old
 	}
-
-	slices.Sort(c.leftovers.prefixes)
 
 	// Recent tombstones keep their lists, because the last pass may still have seen their versions.
 	before := c.leftovers.searched.Add(-c.cfg.OrphanAge)

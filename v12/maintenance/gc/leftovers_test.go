@@ -26,7 +26,7 @@ func TestBusyStoreDropsLists(t *testing.T) {
 
 	require.NoError(t, c.cleanMetadata(t.Context()))
 	require.Len(t, s.kept, 10)
-	require.True(t, c.mayRemoveRecords(es.Record{Ended: true}))
+	require.True(t, c.mayRemoveRecord(es.Record{}, es.Record{Ended: true}))
 }
 
 // TestLeftoversKeepTheirLists checks each reason for which the blob of a removed version stays on
@@ -61,7 +61,25 @@ func TestUnreadablePartitionKeepsLists(t *testing.T) {
 	require.NoError(t, c.RunOnce(t.Context()))
 	require.Empty(t, s.shards["0"], "the orphan stays on the other disks")
 	require.Zero(t, s.droppedBefore, "tombstones lose their lists")
-	require.False(t, c.mayRemoveRecords(es.Record{Ended: true}))
+	require.False(t, c.mayRemoveRecord(es.Record{}, es.Record{Ended: true}))
+}
+
+// TestNoteOutlivesItsBlob has an old note that a blob was given up, as after a store was off for a
+// day. Data services protect all shards when they start. Without the note, the blob would become an
+// unexpected orphan.
+func TestNoteOutlivesItsBlob(t *testing.T) {
+	s := newStore(0)
+	s.add(1, expected)
+	s.records = []es.Record{{Upload: "note", Ended: true, RemovedBlob: es.Blob{Hash: hash.Hash{7: 1}, Size: 1}}}
+	c := s.collector()
+
+	s.set(doubt{inUse: true})
+	require.NoError(t, c.RunOnce(t.Context()))
+	require.Empty(t, s.removedRecords)
+
+	s.set(doubt{})
+	require.NoError(t, c.RunOnce(t.Context()))
+	require.Equal(t, s.records, s.removedRecords)
 }
 
 // TestTooManyLeftovers checks that the limit on memory loses no leftover.

@@ -77,12 +77,12 @@ func (c *Collector) cleanRecords(ctx context.Context, walk *uploadWalk, records 
 				walk.nextInVersion = record.Before
 			}
 			toRelease = append(toRelease, record)
-		} else if c.mayRemoveRecords(walk.last) {
+		} else if c.mayRemoveRecord(record, walk.last) {
 			toRemove = append(toRemove, record)
 		}
 
-		if record.Object != nil { // the version's last piece is in the record before this one
-			walk.nextInVersion = record.Number - 1
+		if record.Object != nil && !walk.last.NotAdded {
+			walk.nextInVersion = record.Number - 1 // it has the version's last piece
 		}
 	}
 
@@ -118,11 +118,19 @@ func (c *Collector) endIfExpired(ctx context.Context, last es.Record) (es.Record
 	return end, nil
 }
 
-// mayRemoveRecords reports whether the records of an upload that has ended may go. They stay if a
-// pass has missed a data service, because they show that the pieces still on that disk were given
-// up on purpose.
-func (c *Collector) mayRemoveRecords(last es.Record) bool {
-	return c.hasExpired(last) && !c.missedDataService
+// mayRemoveRecord reports whether a record may go, once its upload has ended with last. It stays
+// while a disk may still have its piece, because it shows that the piece was given up on purpose.
+func (c *Collector) mayRemoveRecord(record, last es.Record) bool {
+	if !c.hasExpired(last) || c.missedDataService {
+		return false
+	}
+	if record.RemovedBlob == (es.Blob{}) {
+		return true
+	}
+
+	// A note of an API service may be newer than the search for leftovers.
+	wasSearched := time.UnixMilli(record.Time).Before(c.leftovers.searched)
+	return wasSearched && !c.leftovers.mayHave(record.RemovedBlob.Hash)
 }
 
 // hasExpired reports whether the last record of an upload is older than UPLOAD_AGE.
