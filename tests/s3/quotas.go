@@ -22,6 +22,7 @@ func quotaTests() []suite.Test {
 	return []suite.Test{
 		{Name: "QuotaRefusesEveryWrite", Run: quotaRefusesEveryWrite, Needs: suite.Exclusive},
 		{Name: "QuotaAddsEveryWrite", Run: quotaAddsEveryWrite, Needs: suite.Exclusive},
+		{Name: "IdleStrangersTakeNoQuota", Run: idleStrangersTakeNoQuota, Needs: suite.Exclusive},
 		{Name: "QuotaCountsAsUsage", Run: quotaCountsAsUsage, Needs: suite.Exclusive},
 		{Name: "QuotaBelongsToName", Run: quotaBelongsToName, Needs: suite.Exclusive},
 		{Name: "QuotaWithoutCount", Run: quotaWithoutCount, Needs: suite.Exclusive},
@@ -192,7 +193,7 @@ func quotaAddsEveryWrite(t *testing.T, s *suite.Store) {
 	b.openTus(t, "resumable", 9, 2)
 	requireAdded(2)
 
-	finish := u.begin(t, "PUT /failed", "body", "Content-MD5", "AAAAAAAAAAAAAAAAAAAAAA==")
+	finish := u.begin(t, "PUT /failed", "body", "Content-MD5", "AAAAAAAAAAAAAAAAAAAAAA==", "Content-Length", "4")
 	requireAdded(4)
 	require.Equal(t, "400 BadDigest", outcome(finish()))
 	requireAdded(-4)

@@ -36,6 +36,10 @@ type Write struct {
 	Name      string // of the object, which begins with its bucket
 	Size      int64  // bytes, at most
 	Versioned bool   // an ordinary DELETE would keep the bytes, as an old version
+
+	// Unsigned means that a stranger may have chosen Size, and may never send that much. The write
+	// must fit too, but gets its room only as its bytes pass through Claim.Reader.
+	Unsigned bool
 }
 
 // Claim reserves room for a write. The caller must release the claim when the write has ended. The
@@ -56,12 +60,16 @@ func (l *Ledger) Claim(ctx context.Context, write Write) (*Claim, error) {
 	if account == nil {
 		return &Claim{}, nil
 	}
-	if err := account.admit(bucket, write); err != nil {
+	if err := account.admit(write); err != nil {
 		return nil, err
 	}
 
-	account.claimed += write.Size
-	return &Claim{mu: &l.mu, account: account, left: write.Size}, nil
+	claim := &Claim{mu: &l.mu, account: account, write: write}
+	if !write.Unsigned {
+		claim.left = write.Size
+		account.claimed += write.Size
+	}
+	return claim, nil
 }
 
 // account is what an API service knows about a bucket with a quota. All sizes are in bytes.
@@ -76,7 +84,9 @@ type account struct {
 }
 
 // admit returns an error unless a write fits.
-func (a *account) admit(bucket string, write Write) error {
+func (a *account) admit(write Write) error {
+	bucket, _, _ := strings.Cut(write.Name, "/")
+
 	used := a.counted + a.written.total + a.claimed
 	if write.Size <= a.limit-used {
 		return nil
@@ -114,6 +124,7 @@ func describe(size int64) string {
 type Claim struct {
 	mu      *sync.Mutex // of the Ledger
 	account *account
+	write   Write
 	left    int64 // bytes that may still be stored
 	stored  int64 // bytes
 }

@@ -35,7 +35,8 @@ func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	claim, err := h.quotas.Claim(r.Context(), quota.Write{Name: version.Name, Size: version.Size, Versioned: true})
+	write := quota.Write{Name: version.Name, Size: version.Size, Versioned: true, Unsigned: true}
+	claim, err := h.quotas.Claim(r.Context(), write)
 	if err != nil {
 		return err
 	}
@@ -47,7 +48,8 @@ func (h *Service) put(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer releaseMemory()
 
-	number, err := h.Put(r.Context(), version, blobHash, httpd.NewBody(w, r), precondition)
+	body := claim.Reader(httpd.NewBody(w, r))
+	number, err := h.Put(r.Context(), version, blobHash, body, precondition)
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
-	claim, err := s.claimQuota(r, source.Size)
+	claim, err := s.Quotas.Claim(r.Context(), r.quotaWrite(source.Size))
 	if err != nil {
 		return err
 	}

@@ -9,26 +9,27 @@ import (
 	"gostore/chapter12/quota"
 )
 
-// claimQuota reserves room for size bytes in the request's bucket. The caller must release the claim.
-func (s *Service) claimQuota(r *request, size int64) (*quota.Claim, error) {
-	write := quota.Write{Name: r.objectName(), Size: size, Versioned: r.settings.Versioning != ""}
-	return s.Quotas.Claim(r.Context(), write)
+// quotaWrite describes a write of size bytes to the request's object.
+func (r *request) quotaWrite(size int64) quota.Write {
+	return quota.Write{Name: r.objectName(), Size: size, Versioned: r.settings.Versioning != ""}
 }
 
 // storeWithinQuota is like storeBody, but reads nothing unless the body fits into the bucket's quota.
 func (s *Service) storeWithinQuota(
 	r *request, version es.Metadata, body *verifyingBody, condition leases.Condition,
 ) (es.Metadata, error) {
-	size := body.Size
-	if r.form != nil { // a stranger may announce any length, and must not reserve more than was signed
-		size = min(size, r.form.policy.maxSize)
+	write := r.quotaWrite(body.Size)
+	write.Unsigned = !r.signature.HasLength
+	if r.form != nil { // its length includes the fields
+		write.Size = min(write.Size, r.form.policy.maxSize)
 	}
 
-	claim, err := s.claimQuota(r, size)
+	claim, err := s.Quotas.Claim(r.Context(), write)
 	if err != nil {
 		return es.Metadata{}, err
 	}
 	defer claim.Release()
+	body.Reader = claim.Reader(body.Reader)
 
 	// A count includes the pieces of a PUT one by one, but a part only when it is whole.
 	ctx := r.Context()

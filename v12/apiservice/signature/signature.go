@@ -54,6 +54,10 @@ type Secrets func(accessKey string) (secret string, known bool)
 type Signature struct {
 	AccessKey string
 
+	// HasLength is true if the signature is in the headers, and covers the length or the hash of the
+	// body. A presigned URL does not count, because a stranger can use it many times at once.
+	HasLength bool
+
 	value string // in hexadecimal; if the body has signed chunks, the first one covers it
 	time  string
 	scope string // date/region/s3/aws4_request
@@ -123,7 +127,14 @@ func verifyHeader(r *http.Request, secrets Secrets, now time.Time) (Signature, e
 			auth.time, now.UTC().Format(timeFormat))
 	}
 
-	return auth.verify(r, r.URL.Query(), payloadHash(r), secrets)
+	signature, err := auth.verify(r, r.URL.Query(), payloadHash(r), secrets)
+	if err != nil {
+		return Signature{}, err
+	}
+
+	// A body in chunks has its length in an x-amz- header, and those are always signed.
+	signature.HasLength = payloadHash(r) != unsigned || slices.Contains(auth.headers, "content-length")
+	return signature, nil
 }
 
 // verifyURL checks the signature and the lifetime of a presigned URL. It may change query.

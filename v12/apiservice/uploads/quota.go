@@ -20,19 +20,20 @@ func (s *Service) checkQuota(ctx context.Context, version es.Metadata) error {
 	return nil
 }
 
-// appendWithinQuota is like appendWithinBudget, but first claims room for the body in the bucket's
-// quota. A body of unknown length needs room for all missing bytes.
+// appendWithinQuota is like appendWithinBudget, but the body must fit into the bucket's quota. A
+// body of unknown length needs room for all missing bytes.
 func (u *upload) appendWithinQuota(ctx context.Context, body io.Reader, length int64) error {
 	size := u.size() - u.offset()
 	if length >= 0 {
 		size = min(size, length)
 	}
 
-	claim, err := u.quotas.Claim(ctx, quota.Write{Name: u.first.Object.Name, Size: size, Versioned: true})
+	write := quota.Write{Name: u.first.Object.Name, Size: size, Versioned: true, Unsigned: true}
+	claim, err := u.quotas.Claim(ctx, write)
 	if err != nil {
 		return err
 	}
 	defer claim.Release()
 
-	return u.appendWithinBudget(quota.WithClaim(ctx, claim), body, length)
+	return u.appendWithinBudget(quota.WithClaim(ctx, claim), claim.Reader(body), length)
 }

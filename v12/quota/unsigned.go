@@ -1,0 +1,54 @@
+package quota
+
+import "io"
+
+// Reader returns the same bytes as body, and reserves room for those that the claim does not cover
+// yet. If other writes have taken the room for the rest of the body, Read returns an error like that
+// of Ledger.Claim. So of two writes that do not fit together, one ends while the other still fits.
+func (c *Claim) Reader(body io.Reader) io.Reader {
+	if !c.write.Unsigned {
+		return body
+	}
+	return &claimingReader{body: body, claim: c}
+}
+
+type claimingReader struct {
+	body  io.Reader
+	claim *Claim
+	err   error // a refusal is final, because it drops bytes of the body
+}
+
+func (r *claimingReader) Read(p []byte) (int, error) {
+	if r.err != nil {
+		return 0, r.err
+	}
+
+	n, readErr := r.body.Read(p)
+
+	r.err = r.claim.grow(int64(n))
+	if r.err != nil {
+		return 0, r.err
+	}
+	return n, readErr
+}
+
+// grow reserves up to size more bytes, if all that the write has not reserved yet still fits.
+func (c *Claim) grow(size int64) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	rest := c.write
+	rest.Size -= c.stored + c.left
+
+	size = min(size, rest.Size)
+	if size == 0 {
+		return nil
+	}
+	if err := c.account.admit(rest); err != nil {
+		return err
+	}
+
+	c.left += size
+	c.account.claimed += size
+	return nil
+}
