@@ -71,7 +71,7 @@ func (s *Store) awaitRemovedBlobs(t *testing.T, blobs ...[]byte) {
 	t.Helper()
 	mapping := string(s.Send(t, http.MethodGet, s.IndexURL(), nil).Body)
 	isSearchable := strings.Contains(mapping, `"removedBlobs":{"type":"keyword"}`)
-	require.True(t, isSearchable, "no search can find the blobs of a tombstone: removedBlobs is not a keyword of the index")
+	require.True(t, isSearchable, "no search can find the blobs of a tombstone: removedBlobs is not a keyword")
 
 	tombstone := s.AwaitDocuments(t, s.IndexURL(), "removedBlobs", 1)[0]
 	listed, _ := tombstone["removedBlobs"].([]any) // anything else counts as empty
