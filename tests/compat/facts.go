@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -62,7 +63,16 @@ func responseFacts(t *testing.T, got suite.Answer) facts {
 	}
 
 	found["status"] = strconv.Itoa(got.Status)
+	found.trimDecimals("X-Amz-Object-Lock-Retain-Until-Date")
+	found.trimDecimals(".RetainUntilDate")
 	return found
+}
+
+// trimDecimals writes a date without trailing zeros, as 1.2 did. Only the time must stay the same.
+func (f facts) trimDecimals(name string) {
+	if date, err := time.Parse(time.RFC3339, f[name]); err == nil {
+		f[name] = date.Format(time.RFC3339Nano)
+	}
 }
 
 // objectFacts returns the hash of the body, and the headers that are the same in every response.

@@ -47,7 +47,7 @@ func (u User) requireDefault(t *testing.T, version, mode string, days int, began
 	got := u.retentionOf(t, version)
 	require.Equal(t, mode, got.mode, version)
 
-	until, err := time.Parse(time.RFC3339, got.until)
+	until, err := time.Parse(dateFormat, got.until)
 	require.NoError(t, err, version)
 
 	// It counts from a time that no clock has passed, so it may be a little longer.

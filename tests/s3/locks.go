@@ -23,6 +23,7 @@ func lockTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3LockedVersionStays", Run: s3LockedVersionStays},
 		{Name: "S3LockIsExtended", Run: s3LockIsExtended},
+		{Name: "S3LockDates", Run: s3LockDates},
 		{Name: "S3LockEnds", Run: s3LockEnds},
 		{Name: "S3LockOfNullVersion", Run: s3LockOfNullVersion},
 		{Name: "S3LockThroughLinks", Run: s3LockThroughLinks},
@@ -44,6 +45,8 @@ const (
 
 	endHold      = "<LegalHold><Status>OFF</Status></LegalHold>"
 	accessDenied = "403 AccessDenied"
+
+	dateFormat = "2006-01-02T15:04:05.000Z" // the only one that minio-java reads in a header
 )
 
 // retention is the mode and the date of a lock, as S3 writes them. The zero value is none.
@@ -51,7 +54,7 @@ type retention struct{ mode, until string }
 
 // forDays returns a retention that ends in some days.
 func forDays(mode string, days int) retention {
-	return retention{mode, time.Now().UTC().AddDate(0, 0, days).Format(time.RFC3339)}
+	return retention{mode, time.Now().UTC().AddDate(0, 0, days).Format(dateFormat)}
 }
 
 // headers returns the names and values that ask for the retention, after more.
@@ -170,6 +173,27 @@ func s3LockIsExtended(t *testing.T, s *suite.Store) {
 	}
 
 	require.Equal(t, listing, string(u.Want(t, "200", "GET ?versions", "").Body))
+}
+
+// s3LockDates reads dates with any number of decimals, and sends them back. If a response has more or
+// fewer than three, some SDKs cannot even stat the object.
+func s3LockDates(t *testing.T, s *suite.Store) {
+	b := newLockingBucket(t, s)
+	u := b.Owner(t, 0)
+	second := time.Now().UTC().AddDate(0, 0, 1).Format("2006-01-02T15:04:05")
+
+	for sent, want := range map[string]string{"Z": ".000Z", ".120Z": ".120Z", ".123456789Z": ".124Z"} {
+		u.Want(t, "200", "PUT /key", "body", retention{compliance, second + sent}.headers()...)
+
+		read := u.retentionOf(t, "/key")
+		require.Equal(t, second+want, read.until)
+		require.Equal(t, read.until, u.Want(t, "200", "GET /key", "").Header.Get(untilHeader))
+		require.Equal(t, read.until, Field(u.Want(t, "200", "GET /key?retention", ""), "RetainUntilDate"))
+		require.Equal(t, read.until, b.nativeUser(t).Want(t, "200", "GET key", "").Header.Get(untilHeader))
+
+		u.Want(t, "200", "PUT /key?retention", read.xml())
+		require.Equal(t, read, u.retentionOf(t, "/key"))
+	}
 }
 
 // s3LockEnds tries to remove versions until their date has come, through both APIs. If that never works, the

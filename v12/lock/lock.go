@@ -112,6 +112,12 @@ func (l Lock) Headers() map[string]string {
 	return headers
 }
 
+// ShownHeaders is like Headers, for a response: see Retention.Shown.
+func (l Lock) ShownHeaders() map[string]string {
+	l.Retention = l.Retention.Shown()
+	return l.Headers()
+}
+
 // ErrLocked is wrapped by every refusal of this package.
 var ErrLocked = errors.New("the version is locked")
 

@@ -38,6 +38,27 @@ func (r Retention) End() (end time.Time, ok bool) {
 	return end, true
 }
 
+// MaxYear is the last year that a date in RFC 3339 can have.
+const MaxYear = 9999
+
+// Shown returns the retention for a response. Its date has exactly three decimals, because some
+// SDKs parse nothing else. It is rounded up, so a lock that a client makes from it is not shorter.
+// A zero or unreadable retention stays as it is.
+func (r Retention) Shown() Retention {
+	end, isReadable := r.End()
+	if !isReadable {
+		return r
+	}
+
+	rounded := end.UTC().Add(time.Millisecond - time.Nanosecond) // Format cuts off the rest
+	if rounded.Year() > MaxYear {
+		rounded = end.UTC() // the latest date of .NET is in the last millisecond of that year
+	}
+
+	r.Until = rounded.Format("2006-01-02T15:04:05.000Z")
+	return r
+}
+
 // CheckChange returns a 403 unless the actor may replace r with next, which may be zero.
 func (r Retention) CheckChange(next Retention, actor Actor) error {
 	if !r.isActive(actor.Now) || next.extends(r) {

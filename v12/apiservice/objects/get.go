@@ -155,6 +155,9 @@ func setHeaders(w http.ResponseWriter, version es.Metadata, blobHash hash.Hash) 
 	for name, value := range version.Headers {
 		header.Set(name, value)
 	}
+	for name, value := range version.Lock().ShownHeaders() { // replaces the date as it is stored
+		header.Set(name, value)
+	}
 	for key, value := range version.Meta {
 		header.Set(MetaPrefix+key, value)
 	}

@@ -46,8 +46,8 @@ func (s *Service) putRetention(w http.ResponseWriter, r *request) error {
 	}
 
 	return s.changeLock(w, r, func(current lock.Lock) (lock.Lock, error) {
-		if current.Retention == wanted {
-			return current, nil // a retry succeeds, even if the limit has been lowered
+		if current.Retention.Shown() == wanted.Shown() {
+			return current, nil // a retry, or a date that was read: it succeeds even beyond the limit
 		}
 		if err := s.checkLimit(wanted); err != nil {
 			return lock.Lock{}, err
@@ -128,7 +128,7 @@ func (s *Service) getRetention(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
-	retention := version.Lock().Retention
+	retention := version.Lock().Retention.Shown()
 	if retention.IsZero() {
 		return refuse("NoSuchObjectLockConfiguration", "the version has no retention")
 	}
@@ -182,7 +182,7 @@ func (r *request) setLockHeaders(w http.ResponseWriter, version es.Metadata) {
 	if !r.account.MayRead(r.bucket) {
 		return
 	}
-	for name, value := range version.Lock().Headers() {
+	for name, value := range version.Lock().ShownHeaders() {
 		w.Header().Set(name, value)
 	}
 }
@@ -259,9 +259,6 @@ func checkRepeatedLock(repeated lock.Lock, version es.Metadata) error {
 	return nil
 }
 
-// maxYear is the last year that a date in RFC 3339 can have.
-const maxYear = 9999
-
 // parseRetention returns the retention with a mode and a date, or the zero value if both are empty.
 // code is that of the error for anything else.
 func parseRetention(mode, date, code string) (lock.Retention, error) {
@@ -277,7 +274,7 @@ func parseRetention(mode, date, code string) (lock.Retention, error) {
 
 	until, err := time.Parse(time.RFC3339Nano, date)
 	year := until.UTC().Year() // a time zone may move it out of range
-	if err != nil || year < 1 || year > maxYear {
+	if err != nil || year < 1 || year > lock.MaxYear {
 		return lock.Retention{}, refuse(code, "%.60q is not a date such as 2030-12-24T12:00:00Z", date)
 	}
 	return lock.NewRetention(mode, until), nil

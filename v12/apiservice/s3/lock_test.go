@@ -269,10 +269,14 @@ func TestDatesOfClients(t *testing.T) {
 	store := newTestStore(t)
 
 	for sent, want := range map[string]string{
-		"2100-01-01T00:00:00.000Z":     "2100-01-01T00:00:00Z",
-		"2100-01-01T00:00:00.1234567Z": "2100-01-01T00:00:00.1234567Z",
-		"2107-01-01T02:00:00+02:00":    "2107-01-01T00:00:00Z",
-		"9999-12-31T23:59:59Z":         "9999-12-31T23:59:59Z",
+		"2100-01-01T00:00:00.000Z":       "2100-01-01T00:00:00.000Z",
+		"2100-01-01T00:00:00.120Z":       "2100-01-01T00:00:00.120Z",
+		"2100-01-01T00:00:00.1234567Z":   "2100-01-01T00:00:00.124Z",
+		"2100-01-01T00:00:00.000000001Z": "2100-01-01T00:00:00.001Z",
+		"2100-12-31T23:59:59.9991Z":      "2101-01-01T00:00:00.000Z",
+		"2107-01-01T02:00:00+02:00":      "2107-01-01T00:00:00.000Z",
+		"9999-12-31T23:59:59Z":           "9999-12-31T23:59:59.000Z",
+		"9999-12-31T23:59:59.9999999Z":   "9999-12-31T23:59:59.999Z",
 	} {
 		cat := "/" + store.newLockedBucket(lock.Lock{}) + "/cat"
 		body := retentionXML(lock.Retention{Mode: lock.Governance, Until: sent})
@@ -283,6 +287,31 @@ func TestDatesOfClients(t *testing.T) {
 
 		require.Equal(t, allowed, store.send("reader", "GET "+cat+" | If-None-Match: \"tag\""))
 		assert.Equal(t, want, store.response.Header().Get(lock.UntilHeader))
+	}
+}
+
+// TestDateIsSentBack sends the date of a response for a lock that is stored more precisely, and
+// lies beyond the limit. That must neither fail nor shorten the lock.
+func TestDateIsSentBack(t *testing.T) {
+	store := newTestStore(t)
+
+	for stored, earlier := range map[string]string{
+		"2100-01-01T00:00:00.12Z":        "2100-01-01T00:00:00.119Z",
+		"2100-01-01T00:00:00.123456789Z": "2100-01-01T00:00:00.123Z",
+		"9999-12-31T23:59:59.9999999Z":   "9999-12-31T23:59:59.998Z",
+	} {
+		retention := lock.Retention{Mode: lock.Compliance, Until: stored}
+		cat := store.newLockedBucket(lock.Lock{Retention: retention}) + "/cat"
+		put := func(until string) string {
+			body := retentionXML(lock.Retention{Mode: lock.Compliance, Until: until})
+			return store.send("writer", "PUT /"+cat+"?retention"+body)
+		}
+
+		require.Equal(t, allowed, store.send("reader", "HEAD /"+cat))
+		assert.Equal(t, allowed, put(store.response.Header().Get(lock.UntilHeader)), stored)
+		assert.Equal(t, allowed, put(stored))
+		assert.NotEqual(t, allowed, put(earlier), stored)
+		assert.Equal(t, retention, store.newest(cat).Lock().Retention)
 	}
 }
 
