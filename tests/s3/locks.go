@@ -30,6 +30,7 @@ func lockTests() []suite.Test {
 		{Name: "S3LockThroughForms", Run: s3LockThroughForms},
 		{Name: "S3LockIsNotPublic", Run: s3LockIsNotPublic},
 		{Name: "S3DeletionsAreCounted", Run: s3DeletionsAreCounted},
+		{Name: "S3RefusalsAreLogged", Run: s3RefusalsAreLogged},
 		{Name: "S3ComplianceIsLimited", Run: s3ComplianceIsLimited, Needs: suite.Exclusive},
 	}
 }
@@ -376,7 +377,29 @@ func s3DeletionsAreCounted(t *testing.T, s *suite.Store) {
 	objects := strings.Repeat("<Object><Key>key</Key></Object>", 3)
 	b.Owner(t, 0).Want(t, "200", "POST ?delete", "<Delete>"+objects+"</Delete>")
 
-	suite.AwaitLine(t, s.Cluster.API[0].LogFile(), b.Name+`.* keys=3\b`)
+	suite.AwaitLine(t, s.Cluster.API[0].LogFile(), b.Name+`.* keys=3 request_id=`)
+}
+
+// s3RefusalsAreLogged sends requests that get a 200, but do not have their effect. A client may ignore the
+// details, so the log must have them, in a line of limited length.
+func s3RefusalsAreLogged(t *testing.T, s *suite.Store) {
+	b := newLockingBucket(t, s)
+	u := b.Owner(t, 0)
+	log := s.Cluster.API[0].LogFile()
+	locked := versionXML(IDOf(u.Want(t, "200", "PUT /key", "body", forDays(compliance, 1).headers()...)))
+	free := versionXML(IDOf(u.Want(t, "200", "PUT /key", "body")))
+	keyless := strings.Repeat("<Object><Key/></Object>", 997)
+
+	u.Want(t, "200 AccessDenied", "POST ?delete", "<Delete><Quiet>true</Quiet>"+locked+locked+free+keyless+"</Delete>")
+	suite.AwaitLine(t, log, b.Name+`.* status=200 .* keys=1000 refused=999 `+
+		`reasons="2 AccessDenied: the version is locked with COMPLIANCE [^;]*; 997 InvalidArgument: the key is empty" `)
+
+	longID := strings.Repeat("a", 10_000)
+	u.Want(t, "200 NoSuchVersion", "POST ?delete", "<Delete>"+versionXML("1-"+longID)+"</Delete>")
+	suite.AwaitLine(t, log, b.Name+`.* keys=1 refused=1 reasons="1 NoSuchVersion: .{1,400}" request_id=`)
+
+	u.Want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
+	suite.AwaitLine(t, log, `method=PUT path=/`+b.Name+` status=200 .* existed=true `)
 }
 
 // s3ComplianceIsLimited lowers MAX_COMPLIANCE_DAYS. New locks must keep to it, but no lock may get shorter,

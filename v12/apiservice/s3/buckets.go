@@ -52,6 +52,7 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 		// The request that created it may have failed. Only a write shows that the bucket will stay.
 		err := s.editBucket(r, func(bucket *buckets.Bucket) error { return r.checkExisting(*bucket, withLock) })
 		if !hasCode(err, "NoSuchBucket") {
+			httpd.AddLogField(w, "existed", "true") // so the request's ACL and tags had no effect
 			return err
 		}
 	}

@@ -4,7 +4,10 @@ import (
 	"context"
 	"encoding/xml"
 	"errors"
+	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -332,6 +335,8 @@ type failedDeletion struct {
 	VersionId string
 	Code      string
 	Message   string
+
+	cause error // for the log; the message may hide it
 }
 
 type deleteObjectsBody struct {
@@ -365,10 +370,35 @@ func (s *Service) deleteObjects(w http.ResponseWriter, r *request) error {
 	}
 
 	result := s.deleteConcurrently(r, body.Objects)
+	logRefusals(w, result.Errors)
 	if body.Quiet {
 		result.Deleted = nil
 	}
 	return sendXML(w, result)
+}
+
+// logRefusals adds the failed deletions to the log line, because its status is 200, and some
+// clients ignore them. For each error code it has their number and the first cause, so the line
+// stays short.
+func logRefusals(w http.ResponseWriter, failures []failedDeletion) {
+	if len(failures) == 0 {
+		return
+	}
+
+	byCode := map[string][]error{}
+	for _, failure := range failures {
+		byCode[failure.Code] = append(byCode[failure.Code], failure.cause)
+	}
+
+	var reasons []string
+	for _, code := range slices.Sorted(maps.Keys(byCode)) {
+		causes := byCode[code]
+		first := strings.TrimPrefix(causes[0].Error(), code+": ")
+		reasons = append(reasons, fmt.Sprintf("%d %s: %.300s", len(causes), code, first))
+	}
+
+	httpd.AddLogField(w, "refused", strconv.Itoa(len(failures)))
+	httpd.AddLogField(w, "reasons", strings.Join(reasons, "; "))
 }
 
 // deleteConcurrently tries to delete every listed object, even if some of them fail.
@@ -399,6 +429,7 @@ func (s *Service) deleteConcurrently(r *request, listed []objectToDelete) delete
 			VersionId: object.VersionId,
 			Code:      s3Err.Code,
 			Message:   s3Err.Message,
+			cause:     errs[i],
 		})
 	}
 	return result
