@@ -18,6 +18,7 @@ import (
 func refusalTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3UnknownInputs", Run: s3UnknownInputs},
+		{Name: "S3ForeignOperations", Run: s3ForeignOperations},
 		{Name: "S3Labels", Run: s3Labels},
 		{Name: "S3ChecksumOfXML", Run: s3ChecksumOfXML},
 		{Name: "S3BucketInHost", Run: s3BucketInHost, Needs: suite.Exclusive},
@@ -69,6 +70,33 @@ func s3UnknownInputs(t *testing.T, s *suite.Store) {
 	require.Empty(t, Field(u.Want(t, "200", "GET ?versioning", ""), "Status"))
 	require.Equal(t, "body", string(u.Want(t, "200", "GET /key?v=2&utm_source=mail", "").Body))
 	u.Want(t, "200", "HEAD /key?v=2", "")
+}
+
+// s3ForeignOperations asks for operations of other stores, whose parameters have values like labels.
+// If a listener for events gets a 200, it asks again at once, and for ever.
+func s3ForeignOperations(t *testing.T, s *suite.Store) {
+	const events = "events=s3%3AObjectCreated%3A%2A"
+
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT /key", "body")
+	root := u
+	root.URL = strings.TrimSuffix(u.URL, b.Name)
+
+	for _, query := range []string{
+		events + "&suffix=.jpg",
+		events + "&events=s3%3AObjectRemoved%3A%2A&ping=10&prefix=a&suffix=b",
+		events + "&list-type=2",
+		events + "&versions",
+		"replication-metrics=2",
+		"Action=ListTopics&Version=2010-03-31",
+	} {
+		u.Want(t, "501 NotImplemented", "GET ?"+query, "")
+		root.Want(t, "501 NotImplemented", "GET ?"+query, "")
+	}
+	u.Want(t, "501 NotImplemented", "GET /key?lambdaArn=redact", "")
+
+	u.Want(t, "200", "GET /key?events=click", "") // in a link, it is a label
 }
 
 // s3Labels adds parameters that mean nothing to S3, as Apache libcloud does.

@@ -103,8 +103,25 @@ var selectors = []string{
 	"versions", "website",
 }
 
+// MinIO and Ceph select some of their own operations by a parameter with a value, which a read
+// would ignore. A client that listens for events would get a listing, and ask again at once.
+const (
+	foreignBucketSelectors = "events replication-metrics Action" // also without a bucket
+	foreignObjectSelectors = "lambdaArn"
+)
+
 // selector returns the query parameter that selects the operation, or "".
 func (r *request) selector() string {
+	foreign := foreignBucketSelectors
+	if r.key != "" {
+		foreign = foreignObjectSelectors
+	}
+	for name := range strings.FieldsSeq(foreign) {
+		if r.query.Has(name) {
+			return name
+		}
+	}
+
 	for _, name := range selectors {
 		if r.query.Has(name) {
 			return name

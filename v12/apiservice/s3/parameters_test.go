@@ -34,6 +34,7 @@ func TestIgnoredParameters(t *testing.T) {
 		"GET /b?prefix=a&prefix=a":           "prefix=a&prefix=a",
 		"HEAD /b?prefix=a":                   "",
 		"GET /b/k?12345&versionId=1":         "versionId=1",
+		"GET /b/k?events=1&Action=view":      "",
 		"GET /b/k?response-expires=0":        "response-expires=0",
 		"HEAD /b/k?partNumber=1&versionId=1": "partNumber=1&versionId=1",
 		"GET /b/k?acl&versionId=1":           "acl=&versionId=1",
