@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +25,7 @@ func lockTests() []suite.Test {
 		{Name: "S3LockedVersionStays", Run: s3LockedVersionStays},
 		{Name: "S3LockIsExtended", Run: s3LockIsExtended},
 		{Name: "S3LockDates", Run: s3LockDates},
+		{Name: "S3WrongRoots", Run: s3WrongRoots},
 		{Name: "S3LockEnds", Run: s3LockEnds},
 		{Name: "S3LockOfNullVersion", Run: s3LockOfNullVersion},
 		{Name: "S3LockThroughLinks", Run: s3LockThroughLinks},
@@ -195,6 +197,39 @@ func s3LockDates(t *testing.T, s *suite.Store) {
 		u.Want(t, "200", "PUT /key?retention", read.xml())
 		require.Equal(t, read, u.retentionOf(t, "/key"))
 	}
+}
+
+// s3WrongRoots sends every kind of XML body with the right content in another root. Such a document may be
+// meant for another operation.
+func s3WrongRoots(t *testing.T, s *suite.Store) {
+	const tags = "<TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet>"
+
+	u := newLockingBucket(t, s).Owner(t, 0)
+	id := IDOf(u.Want(t, "200", "PUT /key", "body"))
+	upload, completion := BeginUpload(t, u, "/key", "part")
+	part := regexp.MustCompile("<Part>.*</Part>").FindString(completion)
+
+	for request, content := range map[string]string{
+		"PUT ":                "<LocationConstraint>eu</LocationConstraint>",
+		"PUT ?versioning":     "<Status>Enabled</Status>",
+		"PUT ?tagging":        tags,
+		"PUT ?lifecycle":      "<Rule><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule>",
+		"PUT ?object-lock":    "<ObjectLockEnabled>Enabled</ObjectLockEnabled>",
+		"PUT /key?tagging":    tags,
+		"PUT /key?retention":  "",
+		"PUT /key?legal-hold": "<Status>ON</Status>",
+		"POST ?delete":        "<Object><Key>key</Key></Object>",
+		"POST " + upload:      part,
+	} {
+		got := u.Want(t, "400 MalformedXML", request, "<Other>"+content+"</Other>")
+		require.Contains(t, Field(got, "Message"), "the root element must be", request)
+	}
+
+	tagged := u.newForm(`, ["starts-with", "$tagging", ""]`).with("tagging", "<Other>"+tags+"</Other>")
+	u.post(t, "400 MalformedXML", tagged.encode("body"))
+	require.Equal(t, id, IDOf(u.Want(t, "200", "HEAD /key", "")))
+
+	u.Want(t, "200", "POST "+upload, strings.ReplaceAll(completion, "Complete", "Completed")) // as some SDKs do
 }
 
 // s3LockEnds tries to remove versions until their date has come, through both APIs. If that never works, the

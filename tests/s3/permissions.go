@@ -91,7 +91,7 @@ func s3SettingsChangeInMidPut(t *testing.T, s *suite.Store) {
 	u := b.Owner(t, 0)
 	u.Want(t, "200", "PUT /key", "kept")
 	small, large := u.begin(t, "PUT /key", "small"), u.begin(t, "PUT /key", strings.Repeat("x", 2<<20))
-	u.Want(t, "200", "PUT ?versioning", "<V><Status>Enabled</Status></V>")
+	u.Want(t, "200", "PUT ?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
 	require.Equal(t, "2", NumberOf(IDOf(small())))
 	require.Equal(t, "3", NumberOf(IDOf(large())))
 	require.Equal(t, "kept", string(u.Want(t, "200", "GET /key?versionId=null", "").Body))

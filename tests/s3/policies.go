@@ -128,9 +128,14 @@ func s3OtherPolicies(t *testing.T, s *suite.Store) {
 }
 
 const (
-	enable = "<V><Status>Enabled</Status></V>"
-	expiry = "<L><Rule><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule></L>"
+	enable = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+	expiry = "<LifecycleConfiguration><Rule><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule>" +
+		"</LifecycleConfiguration>"
 )
+
+func versioningXML(content string) string {
+	return "<VersioningConfiguration>" + content + "</VersioningConfiguration>"
+}
 
 // s3BackupKey steals a key that may write, and has even created the bucket. It must destroy and publish nothing.
 func s3BackupKey(t *testing.T, s *suite.Store) {
@@ -147,7 +152,8 @@ func s3BackupKey(t *testing.T, s *suite.Store) {
 	second := thief.Want(t, "200", "PUT /key", "second").Header.Get("X-Amz-Version-Id")
 	thief.Want(t, "204", "DELETE /key", "")
 	for request, body := range map[string]string{
-		"PUT ?versioning": "<V><Status>Suspended</Status></V>", "PUT ?lifecycle": expiry, "DELETE ?lifecycle": "",
+		"PUT ?versioning": versioningXML("<Status>Suspended</Status>"),
+		"PUT ?lifecycle":  expiry, "DELETE ?lifecycle": "",
 		"PUT ?policy": policyOf(b.allow("GetObject", "/*", "")), "DELETE ?policy": "",
 		"DELETE /key?versionId=null": "", "DELETE /key?versionId=" + second: "", "DELETE ": "",
 	} {

@@ -39,6 +39,12 @@ func refusalTests() []suite.Test {
 
 const deleteKey = "<Delete><Object><Key>key</Key></Object></Delete>"
 
+// completionXML returns the body that completes an upload of one part.
+func completionXML(etag string) string {
+	part := "<Part><PartNumber>1</PartNumber><ETag>" + etag + "</ETag></Part>"
+	return "<CompleteMultipartUpload>" + part + "</CompleteMultipartUpload>"
+}
+
 // s3UnknownInputs sends requests that differ from a PUT or DELETE only by what the store does not know.
 func s3UnknownInputs(t *testing.T, s *suite.Store) {
 	b := NewBucket(t, s)
@@ -59,8 +65,8 @@ func s3UnknownInputs(t *testing.T, s *suite.Store) {
 		{"POST ?delete", deleteKey, "If-Match", "*"}, {"DELETE /key?tagging", "", "If-Match", `"0"`},
 		{"POST ?delete", "<Delete><Object><Key>key</Key><Size>7</Size></Object></Delete>"},
 		{"PUT /key?tagging", "<Tagging><TagSet><tag/></TagSet></Tagging>"},
-		{"PUT ?versioning", "<V><Status>Enabled</Status><MfaDelete>Enabled</MfaDelete></V>"},
-		{"PUT ?versioning", "<V><Status>Enabled</Status><ExcludeFolders>true</ExcludeFolders></V>"},
+		{"PUT ?versioning", versioningXML("<Status>Enabled</Status><MfaDelete>Enabled</MfaDelete>")},
+		{"PUT ?versioning", versioningXML("<Status>Enabled</Status><ExcludeFolders>true</ExcludeFolders>")},
 	} {
 		u.Want(t, "501 NotImplemented", request[0], request[1], request[2:]...)
 	}
@@ -258,7 +264,7 @@ func s3ConditionOfUpload(t *testing.T, s *suite.Store) {
 	for i := range completions {
 		upload := "/key?uploadId=" + Field(u.Want(t, "200", "POST /key?uploads", "", "If-None-Match", "*"), "UploadId")
 		etag := u.Want(t, "200", "PUT "+upload+"&partNumber=1", fmt.Sprint(i)).Header.Get("ETag")
-		list := "<C><Part><PartNumber>1</PartNumber><ETag>" + etag + "</ETag></Part></C>"
+		list := completionXML(etag)
 		completions[i] = [2]string{"POST " + upload, list}
 	}
 	u.Want(t, "200", completions[0][0], completions[0][1])
@@ -282,7 +288,7 @@ func s3RepeatedConditions(t *testing.T, s *suite.Store) {
 		u.Want(t, "200", "PUT "+upload+"&partNumber=2", "", name, value, "X-Amz-Copy-Source", b.Name+"/key")
 		u.Want(t, "200", "GET "+upload, "", name, value)
 
-		list := "<C><Part><PartNumber>1</PartNumber><ETag>" + etag + "</ETag></Part></C>"
+		list := completionXML(etag)
 		u.Want(t, "412 PreconditionFailed", "POST "+upload, list, name, value)
 		u.Want(t, "204", "DELETE "+upload, "", name, value)
 	}
@@ -317,7 +323,7 @@ func s3MarkerIsDeleted(t *testing.T, s *suite.Store) {
 	b := NewVersionedBucket(t, s)
 	u := b.Owner(t, 0)
 	for _, status := range []string{"Enabled", "Enabled", "Enabled", "Suspended", "Enabled"} {
-		u.Want(t, "200", "PUT ?versioning", "<V><Status>"+status+"</Status></V>")
+		u.Want(t, "200", "PUT ?versioning", versioningXML("<Status>"+status+"</Status>"))
 		u.Want(t, "200", "PUT /key", status)
 	}
 	var listed []string

@@ -42,7 +42,7 @@ func TestRefusedRulesNameWayOut(t *testing.T) {
 		"<Expiration><Date>2030-01-01</Date></Expiration>": "older objects may expire",
 	} {
 		var body lifecycleBody
-		err := decodeXML([]byte("<L><Rule>"+rule+"</Rule></L>"), &body)
+		err := decodeXML([]byte("<LifecycleConfiguration><Rule>"+rule+"</Rule></LifecycleConfiguration>"), &body)
 		if err == nil {
 			err = checkAndNameRules(body.Rules)
 		}

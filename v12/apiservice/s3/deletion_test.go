@@ -193,7 +193,8 @@ func (s *testStore) beginUpload(who, text string) string {
 	return result.UploadId
 }
 
-const completionBody = " | <C><Part><PartNumber>1</PartNumber><ETag>tag</ETag></Part></C>"
+const completionBody = " | <CompleteMultipartUpload>" +
+	"<Part><PartNumber>1</PartNumber><ETag>tag</ETag></Part></CompleteMultipartUpload>"
 
 // TestWhatIsReplaced checks when a new version gets the ID "null", which destroys the previous one.
 // The versioning changes during the request, and a deletion of the bucket begins.
@@ -342,7 +343,7 @@ func TestTagsLeaveObjectAlone(t *testing.T) {
 		numTags int
 	}{
 		{"DELETE " + target, 0},
-		{"PUT " + target + " | <T><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></T>", 1},
+		{"PUT " + target + " | <Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>", 1},
 	} {
 		require.Equal(t, allowed, store.send("writer", step.request), step.request)
 		require.Equal(t, "null", store.historyOf(object), step.request)

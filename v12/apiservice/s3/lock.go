@@ -18,7 +18,6 @@ import (
 const bypassHeader = "X-Amz-Bypass-Governance-Retention"
 
 type retentionBody struct {
-	XMLName         xml.Name
 	Mode            string
 	RetainUntilDate string
 	unknownXML
@@ -29,12 +28,6 @@ func (s *Service) putRetention(w http.ResponseWriter, r *request) error {
 	var body retentionBody
 	if err := s.readLockXML(w, r, &body); err != nil {
 		return err
-	}
-
-	// An empty Retention ends the retention, so no other empty document may pass for one. Some
-	// clients name the root after the type in S3's model.
-	if root := body.XMLName.Local; root != "Retention" && root != "ObjectLockRetention" {
-		return refuse("MalformedXML", "the root element must be Retention, not %.80s", root)
 	}
 
 	wanted, err := parseRetention(body.Mode, body.RetainUntilDate, "MalformedXML")

@@ -16,10 +16,12 @@ import (
 
 // Requests in which BUCKET stands for the name of a bucket.
 const (
-	enableVersioning  = "PUT /BUCKET?versioning | <V><Status>Enabled</Status></V>"
-	suspendVersioning = "PUT /BUCKET?versioning | <V><Status>Suspended</Status></V>"
-	expireAfterADay   = "PUT /BUCKET?lifecycle | " +
-		"<L><Rule><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule></L>"
+	enableVersioning = "PUT /BUCKET?versioning | " +
+		"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+	suspendVersioning = "PUT /BUCKET?versioning | " +
+		"<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>"
+	expireAfterADay = "PUT /BUCKET?lifecycle | <LifecycleConfiguration>" +
+		"<Rule><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>"
 )
 
 func inBucket(name, text string) string { return strings.ReplaceAll(text, "BUCKET", name) }
@@ -192,7 +194,7 @@ func (s *testStore) describeBucket(name string) string {
 func TestChangesOfBucket(t *testing.T) {
 	store := newTestStore(t)
 	withMFA := func(status string) string {
-		return strings.Replace(enableVersioning, "<V>", "<V><MfaDelete>"+status+"</MfaDelete>", 1)
+		return strings.Replace(enableVersioning, "<Status>", "<MfaDelete>"+status+"</MfaDelete><Status>", 1)
 	}
 
 	for _, step := range []struct{ who, request, want, after string }{

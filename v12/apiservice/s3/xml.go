@@ -10,11 +10,40 @@ import (
 // xmlBody is a pointer to a struct that embeds unknownXML.
 type xmlBody interface {
 	refuseUnknown() error
+
+	// roots returns the names that the root element may have, separated by spaces. The first is the
+	// one that S3 documents.
+	roots() string
+}
+
+func (versioningBody) roots() string    { return "VersioningConfiguration" }
+func (tagBody) roots() string           { return "Tagging" }
+func (deleteObjectsBody) roots() string { return "Delete" }
+func (lockConfigBody) roots() string    { return "ObjectLockConfiguration" }
+
+// Early releases of version 3 of AWS's SDK for JavaScript name these roots after the types in S3's
+// model.
+func (retentionBody) roots() string { return "Retention ObjectLockRetention" }
+func (holdBody) roots() string      { return "LegalHold ObjectLockLegalHold" }
+func (lifecycleBody) roots() string { return "LifecycleConfiguration BucketLifecycleConfiguration" }
+
+// Amazon's first libraries for Python, Java and .NET send CreateBucketConstraint, and so do their
+// copies.
+func (createBucketBody) roots() string { return "CreateBucketConfiguration CreateBucketConstraint" }
+
+func (completeUploadBody) roots() string {
+	return "CompleteMultipartUpload " +
+		"CompletedMultipartUpload " + // that SDK for JavaScript, and Rusoto
+		"MultipartUpload " + // AWS's SDK for PHP 2, and aws_client for Dart
+		"CompleteMultipartUploadResult" // minio-dotnet
 }
 
 // decodeXML decodes a client's document into target.
 func decodeXML(content []byte, target xmlBody) error {
 	if err := checkXML(content); err != nil {
+		return err
+	}
+	if err := checkRoot(content, target.roots()); err != nil {
 		return err
 	}
 	if err := checkKeysInXML(content); err != nil {
@@ -54,6 +83,21 @@ func checkXML(content []byte) error {
 
 	decoder := xml.NewDecoder(bytes.NewReader(content))
 	return checkChildren(decoder, "", 0)
+}
+
+// checkRoot refuses a document that is meant for another operation. xml.Unmarshal accepts any root,
+// so an empty LegalHold would end a retention, for example.
+func checkRoot(content []byte, roots string) error {
+	root, err := nextChild(xml.NewDecoder(bytes.NewReader(content)))
+	if err != nil {
+		return errMalformedXML(err)
+	}
+
+	if !listHas(roots, root) {
+		documented, _, _ := strings.Cut(roots, " ")
+		return refuse("MalformedXML", "the root element must be %s, not %.80s", documented, root)
+	}
+	return nil
 }
 
 // checkChildren reads to the end of the element parent. The document has depth 0, and its root 1.

@@ -20,6 +20,11 @@ import (
 // client wrote. Otherwise the store may delete other objects than the client meant.
 func FuzzXML(f *testing.F) {
 	const rule = "<ID>a</ID><Status>Enabled</Status><Expiration><Days>1</Days></Expiration>"
+	roots := []string{
+		"VersioningConfiguration", "CreateBucketConfiguration", "Tagging", "Delete", "CompleteMultipartUpload",
+		"LifecycleConfiguration",
+	}
+
 	for _, seed := range []string{
 		"<Status>Enabled</Status><MfaDelete>Disabled</MfaDelete>",
 		"<LocationConstraint>eu</LocationConstraint><Tags><Tag><Key>a</Key><Value>b</Value></Tag></Tags>",
@@ -40,7 +45,10 @@ func FuzzXML(f *testing.F) {
 
 		"<" + strings.Repeat("a", 5000) + ">", // its error quotes the name
 	} {
-		f.Add([]byte(`<Body xmlns="` + namespace + `">` + seed + "</Body>"))
+		for _, root := range roots {
+			document := `<Body xmlns="` + namespace + `">` + seed + "</Body>"
+			f.Add([]byte(strings.ReplaceAll(document, "Body", root)))
+		}
 	}
 
 	f.Fuzz(func(t *testing.T, content []byte) {
@@ -216,7 +224,8 @@ func textAt(content []byte, path string) string {
 // the budget. The fuzzer makes no inputs of this size.
 func TestXMLOfTinyElements(t *testing.T) {
 	for _, element := range []string{"<a/>", "<a>", "<Rule/>", "<Rule>"} {
-		content := []byte("<Body>" + strings.Repeat(element, maxXMLSize/len(element)) + "</Body>")
+		elements := strings.Repeat(element, maxXMLSize/len(element))
+		content := []byte("<LifecycleConfiguration>" + elements + "</LifecycleConfiguration>")
 
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -238,18 +247,36 @@ func TestXMLOfMisspelledTags(t *testing.T) {
 		"<Tag><Key>a</Key><value>b</value></Tag>",
 		"<tag><Key>a</Key><Value>b</Value></tag>",
 	} {
-		content := []byte("<Body><Tags>" + tag + "</Tags></Body>")
+		content := []byte("<CreateBucketConfiguration><Tags>" + tag + "</Tags></CreateBucketConfiguration>")
 		require.ErrorContains(t, decodeXML(content, &createBucketBody{}), "is not supported", tag)
 	}
 }
 
 func TestXMLOfParts(t *testing.T) {
 	decodePart := func(extra string) error {
-		content := "<Body><Part><PartNumber>1</PartNumber><ETag>ab</ETag>" + extra + "</Part></Body>"
+		part := "<Part><PartNumber>1</PartNumber><ETag>ab</ETag>" + extra + "</Part>"
+		content := "<CompleteMultipartUpload>" + part + "</CompleteMultipartUpload>"
 		return decodeXML([]byte(content), &completeUploadBody{})
 	}
 
 	require.NoError(t, decodePart("<ChecksumCRC32>AAAAAA==</ChecksumCRC32>"))
 	require.NoError(t, decodePart("<Size>5</Size><LastModified>2026-01-01T00:00:00Z</LastModified>"))
 	require.ErrorContains(t, decodePart("<checksumCRC32>AAAAAA==</checksumCRC32>"), "is not supported")
+}
+
+// TestRootsOfClients checks the roots that real clients send instead of the documented ones.
+func TestRootsOfClients(t *testing.T) {
+	for root, body := range map[string]xmlBody{
+		"ObjectLockRetention":           &retentionBody{},
+		"ObjectLockLegalHold":           &holdBody{},
+		"BucketLifecycleConfiguration":  &lifecycleBody{},
+		"CreateBucketConstraint":        &createBucketBody{},
+		"CompletedMultipartUpload":      &completeUploadBody{},
+		"MultipartUpload":               &completeUploadBody{},
+		"CompleteMultipartUploadResult": &completeUploadBody{},
+	} {
+		require.NoError(t, decodeXML([]byte(`<?xml version="1.0"?><`+root+"/>"), body), root)
+		require.NoError(t, decodeXML([]byte("<s3:"+root+` xmlns:s3="`+namespace+`"/>`), body), root)
+		require.ErrorContains(t, decodeXML([]byte("<"+root+"/>"), &tagBody{}), "must be Tagging, not "+root)
+	}
 }
