@@ -34,6 +34,43 @@ func withFieldLimit(next http.Handler) http.Handler {
 	})
 }
 
+// ErrTrailer is the error of a body that has a trailer, or announces one. Handlers read only the
+// header, so the client would rely on a field that had no effect.
+var ErrTrailer = Errorf(http.StatusBadRequest, "HTTP trailers are not supported: send every header before the body")
+
+// withoutTrailers makes the body of a request fail with ErrTrailer. It needs the request of
+// net/http itself, because a copy does not get the trailers that were not announced.
+func withoutTrailers(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength >= 0 { // only a chunked body can have any
+			next.ServeHTTP(w, r)
+			return
+		}
+
+		checked := r.WithContext(r.Context()) // a copy, because net/http looks at its own body
+		checked.Body = &chunkedBody{ReadCloser: r.Body, original: r}
+		next.ServeHTTP(w, checked)
+	})
+}
+
+// chunkedBody is a body that fails as soon as its request is known to have a trailer.
+type chunkedBody struct {
+	io.ReadCloser
+	original *http.Request
+}
+
+func (b *chunkedBody) Read(p []byte) (int, error) {
+	if len(b.original.Trailer) > 0 { // it is announced
+		return 0, ErrTrailer
+	}
+
+	n, err := b.ReadCloser.Read(p)
+	if len(b.original.Trailer) > 0 {
+		return 0, ErrTrailer
+	}
+	return n, err
+}
+
 func countFields(r *http.Request) int {
 	count := 1 // Host, which is not in r.Header
 	count += len(r.Trailer)

@@ -51,6 +51,7 @@ func Serve(ctx context.Context, listener net.Listener, handler http.Handler, sta
 	handler = withRequestID(handler)
 	handler = withContext(uploadsCtx, othersCtx, handler)
 	handler = withCount(&running, handler)
+	handler = withoutTrailers(handler)
 	handler = withFieldLimit(handler) // first, so that huge requests do not queue for the log
 
 	log.Info("listening", "address", listener.Addr().String())

@@ -19,7 +19,7 @@ func Tests() []suite.Test {
 		viewerTests(), refusalTests(), faultTests(), bucketTests(), keyTests(), timeTests())
 	rest := slices.Concat(accountTests(), permissionTests(), policyTests(), formTests(), tagTests(),
 		attributeTests(), lifecycleTests(), operatorTests(), pieceTests(), restTests(), hopelessTests(), quotaTests(),
-		lockTests(), defaultTests(), givenUpTests())
+		lockTests(), defaultTests(), trailerTests(), givenUpTests())
 
 	return slices.Concat(suite.Since(10, withRootKey), suite.Between(10, 11, leftOutTests()), suite.Since(12, rest))
 }

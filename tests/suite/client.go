@@ -288,9 +288,14 @@ func closeWrite(t *testing.T, conn net.Conn) {
 // returns the response.
 func (s *Store) rawRequest(t *testing.T, request string) Answer {
 	t.Helper()
-	conn := s.dial(t, s.API[0])
-	_, err := conn.Write([]byte(request))
-	require.NoError(t, err)
+	return s.SendRaw(t, s.API[0], request)
+}
+
+// SendRaw is like rawRequest, for the server of a URL.
+func (s *Store) SendRaw(t *testing.T, url, request string) Answer {
+	t.Helper()
+	conn := s.dial(t, url)
+	_, _ = conn.Write([]byte(request)) // fails if the server has refused a large body, but it still responds
 
 	got, err := readAnswer(conn, 10*time.Second)
 	require.NoError(t, err, "the server sends no complete response")

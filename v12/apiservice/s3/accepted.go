@@ -249,6 +249,10 @@ func checkWellFormed(r *request) error {
 	case r.Method == http.MethodDelete && hasEmptyVersionID:
 		return refuse("InvalidArgument", "the versionId is empty")
 	}
+
+	if err := checkAnnouncedTrailer(r.Header); err != nil {
+		return err
+	}
 	return httpd.NoPartialPut(r.Request)
 }
 

@@ -80,7 +80,7 @@ func (r *request) newVerifyingBody(source io.Reader, versionHeaders map[string]s
 		Payload:        payload,
 		sizeIsLimit:    r.form != nil,
 		wantMD5:        wantMD5,
-		trailerName:    r.Header.Get("X-Amz-Trailer"),
+		trailerName:    r.Header.Get(trailerHeader),
 		versionHeaders: versionHeaders,
 	}
 	if err := body.start(r.Header); err != nil {
@@ -163,9 +163,11 @@ func (b *verifyingBody) verify(atEOF bool) error {
 			return err
 		}
 	}
-	if !b.isTrailerAsAnnounced() {
-		return refuse("MalformedTrailerError", "X-Amz-Trailer announces %.80q, but there are %d trailers",
-			b.trailerName, len(b.Trailer))
+	if err := checkTrailers(b.Payload, b.trailerName); err != nil {
+		return err
+	}
+	if b.trailerName != "" && b.Trailer.Get(b.trailerName) == "" {
+		return refuse("MalformedTrailerError", "%s announces %.80q, but it is missing", trailerHeader, b.trailerName)
 	}
 
 	b.summing.Wait()
@@ -207,13 +209,6 @@ func (b *verifyingBody) expectEOF() error {
 			return err
 		}
 	}
-}
-
-func (b *verifyingBody) isTrailerAsAnnounced() bool {
-	if b.trailerName == "" {
-		return len(b.Trailer) == 0
-	}
-	return b.Trailer.Get(b.trailerName) != ""
 }
 
 // compareChecksum compares got with what the client has sent in the header or trailer of this name.
@@ -267,6 +262,9 @@ func (r *request) readSmallBody(w http.ResponseWriter, limit int) ([]byte, error
 		return nil, httpd.Errorf(http.StatusBadRequest, "the body is longer than %d bytes", limit)
 	}
 
+	if err := checkTrailers(payload, r.Header.Get(trailerHeader)); err != nil {
+		return nil, err
+	}
 	if err := r.verifySmallBody(payload, content); err != nil {
 		return nil, err
 	}

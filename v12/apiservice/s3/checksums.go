@@ -83,7 +83,7 @@ func parseChecksum(header http.Header) (algorithm, value string, err error) {
 	}
 	inHeader := algorithm != ""
 
-	trailerName := strings.ToLower(header.Get("X-Amz-Trailer"))
+	trailerName := strings.ToLower(header.Get(trailerHeader))
 	trailerAlgorithm, inTrailer := strings.CutPrefix(trailerName, strings.ToLower(checksumPrefix))
 	if inHeader && inTrailer {
 		return "", "", refuse("InvalidRequest", "there is a checksum in the header and one in the trailer: send one")

@@ -15,6 +15,10 @@ import (
 // copyObject adds a version that lists the same blobs (stored contents) as the source. It copies no
 // data, but may read it to compute a checksum.
 func (s *Service) copyObject(w http.ResponseWriter, r *request) error {
+	if err := s.skipBody(w, r); err != nil {
+		return err
+	}
+
 	algorithm, _, err := parseChecksumChoice(r.Header) // a copy ignores the chosen checksum type
 	if err != nil {
 		return err

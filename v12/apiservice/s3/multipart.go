@@ -46,6 +46,10 @@ type createUploadResult struct {
 // createUpload begins a multipart upload. It stores the headers of the future object in a hidden
 // object without content.
 func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
+	if err := s.skipBody(w, r); err != nil {
+		return err
+	}
+
 	upload, err := s.parseMetadata(r)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package signature
 
 import (
 	"bufio"
+	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -172,7 +173,24 @@ func (c *chunkReader) nextChunk() error {
 	if err := c.readTrailers(); err != nil {
 		return err
 	}
+	if err := c.readEnd(); err != nil {
+		return err
+	}
 	return io.EOF
+}
+
+// readEnd reads what follows the trailers. Clients may send another empty line. Anything else would
+// be ignored, and so would an error at the very end of the body.
+func (c *chunkReader) readEnd() error {
+	rest, err := io.ReadAll(io.LimitReader(c.body, maxLine))
+	if err != nil {
+		return err
+	}
+
+	if len(rest) == maxLine || len(bytes.TrimSpace(rest)) > 0 {
+		return refuse("MalformedTrailerError", "the body goes on after the empty line that ends its trailers")
+	}
+	return nil
 }
 
 // readChunkHeader reads the line with the size and the signature of a chunk.

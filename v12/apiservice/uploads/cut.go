@@ -61,7 +61,7 @@ func (c *cutter) cut(body io.Reader, store storeFunc) error {
 func (c *cutter) cutPiece(body io.Reader, store storeFunc) error {
 	piece, release, readErr := c.receive(body)
 	defer release()
-	if len(piece) == 0 {
+	if !isWorthStoring(len(piece), readErr) {
 		return readErr
 	}
 
@@ -110,7 +110,7 @@ func (c *cutter) throughMemory(source io.Reader, permits chan struct{}) (piece [
 // fillAndStore reads into buffer, and stores what has arrived, even if the source fails.
 func fillAndStore(buffer []byte, source io.Reader, store storeFunc) error {
 	size, readErr := fill(buffer, source)
-	if size == 0 {
+	if !isWorthStoring(size, readErr) {
 		return readErr
 	}
 

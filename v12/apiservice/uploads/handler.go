@@ -17,6 +17,7 @@ package uploads
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"strconv"
 	"sync"
@@ -104,6 +105,14 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
+	body := httpd.NewBody(w, r)
+	hasContent := r.Header.Get("Content-Type") == contentType
+	if !hasContent && r.ContentLength < 0 { // it may still have a trailer
+		if _, err := io.Copy(io.Discard, body); err != nil {
+			return err
+		}
+	}
+
 	token := accounts.SignToken(r.Context(), newToken())
 	upload, err := s.begin(r.Context(), token, first)
 	if err != nil {
@@ -114,8 +123,7 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 	// server.
 	w.Header().Set("Location", "/uploads/"+token)
 
-	if r.Header.Get("Content-Type") == contentType {
-		body := httpd.NewBody(w, r)
+	if hasContent {
 		if err := upload.appendWithinQuota(r.Context(), body, r.ContentLength); err != nil {
 			return err
 		}

@@ -135,7 +135,14 @@ func (u *upload) append(ctx context.Context, body io.Reader, length int64) error
 			"the body has %d bytes, but only %d are missing: nothing was stored", length, missing)
 	}
 
-	err := u.cut(io.LimitReader(body, missing), func(piece []byte) error {
+	wanted := &missingBytes{body: body, left: missing}
+	if missing == 0 { // there are no last bytes
+		if err := wanted.readEnd(); err != nil {
+			return err
+		}
+	}
+
+	err := u.cut(wanted, func(piece []byte) error {
 		if err := u.addPiece(ctx, piece); err != nil {
 			return err
 		}
@@ -154,9 +161,7 @@ func (u *upload) append(ctx context.Context, body io.Reader, length int64) error
 		return err
 	}
 
-	// A body of unknown length may be too long. Only reading one more byte can tell.
-	extra, _ := io.CopyN(io.Discard, body, 1) // an error, normally io.EOF, means no extra byte
-	if extra > 0 {
+	if wanted.isTooLong {
 		return httpd.Errorf(http.StatusBadRequest,
 			"the body has more than the %d bytes that were missing: the rest was ignored", missing)
 	}
