@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
@@ -79,6 +80,17 @@ func s3Writes() map[string]slowWrite {
 	}
 }
 
+// nativeWrites returns every way in which the native API adds a version with content.
+func nativeWrites() map[string]slowWrite {
+	return map[string]slowWrite{
+		"native-small":       slowNativePut(100),
+		"native-large":       slowNativePut(2 << 20),
+		"native-conditional": slowNativePut(100, "If-None-Match", "*"),
+		"tus":                slowTus,
+		"empty-tus":          emptyTus,
+	}
+}
+
 func emptyPut(t *testing.T, b *Bucket, key string) func() suite.Answer {
 	return b.Owner(t, 0).later(t, "PUT /"+key, "")
 }
@@ -138,11 +150,12 @@ func slowMultipart(t *testing.T, b *Bucket, key string) func() suite.Answer {
 	return u.later(t, "POST "+upload, parts)
 }
 
-func slowNativePut(size int) slowWrite {
+func slowNativePut(size int, header ...string) slowWrite {
 	return func(t *testing.T, b *Bucket, key string) func() suite.Answer {
 		body := suite.NewBody(size)
 		escaped := strings.ReplaceAll(key, "/", "%2F")
-		return b.nativeUser(t).begin(t, "PUT "+escaped, string(body), "Digest", "SHA-256="+hash.Of(body).String())
+		digest := []string{"Digest", "SHA-256=" + hash.Of(body).String()}
+		return b.nativeUser(t).begin(t, "PUT "+escaped, string(body), append(digest, header...)...)
 	}
 }
 
@@ -163,10 +176,7 @@ func s3DefaultLocksEveryWrite(t *testing.T, s *suite.Store) {
 	u.setDefault(t, "200", governance, 1) // no write may keep the default of its start
 
 	writes := s3Writes()
-	writes["native-small"] = slowNativePut(100)
-	writes["native-large"] = slowNativePut(2 << 20)
-	writes["tus"] = slowTus
-	writes["empty-tus"] = emptyTus
+	maps.Copy(writes, nativeWrites())
 
 	// A few at a time, because the store ends a request whose body does not come.
 	days := 1
@@ -234,7 +244,8 @@ func s3DefaultInFailedWrites(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 
 	requireDefaultOfLastAttempt(t, s, set)
-	requireNothingInDeletedBuckets(t, s, set)
+	requireNoLockInDeletedBuckets(t, s, set)
+	requireNativeWritesKeepBucket(t, s, set)
 }
 
 // bucketOfCreation returns the bucket if a request to Elasticsearch creates the first version of in/key.
@@ -270,9 +281,9 @@ func requireDefaultOfLastAttempt(t *testing.T, s *suite.Store, set func(gate.Fau
 	u.requireDefault(t, "/in/key", compliance, 2, began)
 }
 
-// requireNothingInDeletedBuckets deletes a bucket just before a write creates its version, in every way. The
-// write must remove that version despite its lock. Otherwise the next owner of the name could never delete it.
-func requireNothingInDeletedBuckets(t *testing.T, s *suite.Store, set func(gate.Fault)) {
+// requireNoLockInDeletedBuckets deletes a bucket just before a write creates its version, in every way. The
+// write must remove that version, or its lock. Otherwise the next owner of the name could never delete it.
+func requireNoLockInDeletedBuckets(t *testing.T, s *suite.Store, set func(gate.Fault)) {
 	var deletions sync.Map // a func() for each bucket
 	set(func(r *http.Request, body string) (int, string) {
 		bucket, _ := bucketOfCreation(r, body)
@@ -289,21 +300,32 @@ func requireNothingInDeletedBuckets(t *testing.T, s *suite.Store, set func(gate.
 			t.Run(way, func(t *testing.T) { requireUndone(t, s, write, &deletions) })
 		})
 	}
+	for way, write := range nativeWrites() {
+		running.Go(func() {
+			t.Run(way, func(t *testing.T) { requireUnlocked(t, s, write, &deletions) })
+		})
+	}
 	running.Wait()
 }
 
-func requireUndone(t *testing.T, s *suite.Store, write slowWrite, deletions *sync.Map) {
+// newDoomedBucket returns a bucket with a default. It is deleted just before in/key gets a version.
+func newDoomedBucket(t *testing.T, s *suite.Store, deletions *sync.Map) *Bucket {
 	b := newLockingBucket(t, s)
 	b.Owner(t, 0).setDefault(t, "200", compliance, 1)
 
 	// If the deletion is slow, the API service repeats its write. Each attempt waits for the same deletion.
 	other := b.Owner(t, 1)
 	deleteBucket := sync.OnceFunc(func() {
-		_, err := other.Do(t.Context(), http.MethodDelete, "", "")
+		_, err := other.Do(context.WithoutCancel(t.Context()), http.MethodDelete, "", "")
 		assert.NoError(t, err)
 	})
 	deletions.Store(b.Name, deleteBucket)
-	defer deleteBucket() // so that it does not outlive the test
+	t.Cleanup(deleteBucket) // so that it does not outlive the test
+	return b
+}
+
+func requireUndone(t *testing.T, s *suite.Store, write slowWrite, deletions *sync.Map) {
+	b := newDoomedBucket(t, s, deletions)
 
 	got := write(t, b, "in/key")()
 	if got.Status == http.StatusServiceUnavailable {
@@ -313,4 +335,50 @@ func requireUndone(t *testing.T, s *suite.Store, write slowWrite, deletions *syn
 
 	require.Equal(t, "404 NoSuchBucket", outcome(got))
 	suite.RequireError(t, http.StatusNotFound, s.Get(t, b.Name+"/in/key"))
+}
+
+// requireUnlocked checks that a native write counts as one that came after the deletion of its bucket.
+func requireUnlocked(t *testing.T, s *suite.Store, write slowWrite, deletions *sync.Map) {
+	b := newDoomedBucket(t, s, deletions)
+
+	got := write(t, b, "in/key")()
+	if got.Status == http.StatusServiceUnavailable {
+		t.Logf("the deletion has delayed the write for too long: %s", got.Body)
+		return
+	}
+
+	require.Less(t, got.Status, http.StatusMultipleChoices, "%s", got.Body)
+	b.Owner(t, 1).Want(t, "404", "HEAD ", "")
+	b.nativeUser(t).Want(t, "204", "DELETE in%2Fkey?version=1", "")
+}
+
+// requireNativeWritesKeepBucket adds a version after DeleteBucket has found its bucket empty. That must
+// cancel the deletion, even without a default, because a client can lock the version at once.
+func requireNativeWritesKeepBucket(t *testing.T, s *suite.Store, set func(gate.Fault)) {
+	for _, way := range []string{"native-small", "tus"} {
+		b := newLockingBucket(t, s)
+		other := b.Owner(t, 1)
+		other.Want(t, "200", "HEAD ", "")
+		b.Owner(t, 0).Want(t, "200", "HEAD ", "") // so that both have the bucket in their caches
+
+		isRemoval := func(r *http.Request, body string) bool {
+			return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/buckets") && !strings.Contains(body, b.Name)
+		}
+		await, release := Hold(t, set, isRemoval)
+
+		deletion := make(chan string, 1)
+		go func() {
+			got, _ := other.Do(t.Context(), http.MethodDelete, "", "") // an error shows in the outcome
+			deletion <- outcome(got)
+		}()
+		await()
+
+		got := nativeWrites()[way](t, b, "in/key")()
+		require.Less(t, got.Status, http.StatusMultipleChoices, "%s: %s", way, got.Body)
+		release()
+
+		// After a 503, the deletion was held for too long.
+		require.Contains(t, []string{"409 BucketNotEmpty", "503 ServiceUnavailable"}, <-deletion, way)
+		other.Want(t, "200", "HEAD /in/key", "")
+	}
 }

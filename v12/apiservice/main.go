@@ -200,6 +200,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	leaseClient := leases.New(locator, dataServices.Live, dataClient, esClient)
 	leaseClient.CheckClock = clocks.Check
 	leaseClient.ApplyDefault = defaults.Apply
+	leaseClient.ConfirmBucket = defaults.Confirm
 
 	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer, reporter)
 	quotas := quota.NewLedger(esClient)

@@ -199,6 +199,40 @@ func (s *Store) Change(ctx context.Context, edit func(map[string]Bucket) error) 
 	}
 }
 
+// Keep cancels a deletion of a bucket that has begun, and returns the bucket that has its name then.
+// If that is not the same bucket, the deletion was faster. Call it after adding a version: the
+// deletion marks the bucket and then lists it, so one of the two sees the other.
+func (s *Store) Keep(ctx context.Context, name string, bucket Bucket) (Bucket, error) {
+	current, err := s.Current(ctx, name)
+	if err != nil { // the version exists, so one lost response should not fail the request
+		current, err = s.Current(ctx, name)
+	}
+	if err != nil {
+		return Bucket{}, err
+	}
+	if !current.Is(bucket) || current.Deleting == "" {
+		return current, nil
+	}
+
+	err = s.Change(ctx, func(all map[string]Bucket) error {
+		current = all[name]
+		if !current.Is(bucket) {
+			return errDeleted
+		}
+
+		current.Deleting = ""
+		all[name] = current
+		return nil
+	})
+	if err != nil && !errors.Is(err, errDeleted) {
+		return Bucket{}, err
+	}
+	return current, nil
+}
+
+// errDeleted ends a change whose bucket is gone, so that it writes nothing.
+var errDeleted = errors.New("the bucket has been deleted")
+
 // invalidateCache marks the cache as outdated, and also the reads that are still running.
 func (s *Store) invalidateCache() {
 	s.mu.Lock()

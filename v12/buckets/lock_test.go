@@ -1,6 +1,7 @@
 package buckets
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
@@ -64,7 +65,8 @@ func TestWhoGetsTheDefault(t *testing.T) {
 		version.Name = test.name
 		version.SetLock(test.own)
 
-		require.NoError(t, defaults.Apply(t.Context(), &version))
+		_, err := defaults.Apply(t.Context(), &version)
+		require.NoError(t, err)
 		assert.Equal(t, test.want, version.Lock(), "%+v", test)
 	}
 }
@@ -75,7 +77,7 @@ func TestNullVersionEscapesNoDefault(t *testing.T) {
 	version := kinds()["null"]
 	version.Name = "locked/cat"
 
-	err := newDefaults(t, startIndex(t)).Apply(t.Context(), &version)
+	_, err := newDefaults(t, startIndex(t)).Apply(t.Context(), &version)
 	require.True(t, httpd.IsUnavailable(err), err)
 }
 
@@ -84,13 +86,15 @@ func TestNullVersionEscapesNoDefault(t *testing.T) {
 func TestDefaultOfAnotherService(t *testing.T) {
 	indexURL := startIndex(t)
 	defaults := newDefaults(t, indexURL)
-	require.NoError(t, defaults.Apply(t.Context(), &es.Metadata{Name: "locked/cat", Hash: "any"}))
+	_, err := defaults.Apply(t.Context(), &es.Metadata{Name: "locked/cat", Hash: "any"})
+	require.NoError(t, err)
 
 	setDefault(t, newStore(t, indexURL), lock.Default{Mode: lock.Governance, Years: 1})
 	defaults.Store.cachedAt = time.Now().Add(-MaxAge)
 
 	version := es.Metadata{Name: "locked/cat", Hash: "any"}
-	require.NoError(t, defaults.Apply(t.Context(), &version))
+	_, err = defaults.Apply(t.Context(), &version)
+	require.NoError(t, err)
 	require.Equal(t, lock.Retention{Mode: lock.Governance, Until: "2031-06-15T12:00:01Z"}, version.Lock().Retention)
 }
 
@@ -99,7 +103,10 @@ func TestDefaultOfAnotherService(t *testing.T) {
 func TestUnknownDefaultFails(t *testing.T) {
 	indexURL, setFault := gate.HTTP(t, startIndex(t))
 	defaults := newDefaults(t, indexURL)
-	apply := func(name string) error { return defaults.Apply(t.Context(), &es.Metadata{Name: name, Hash: "any"}) }
+	apply := func(name string) error {
+		_, err := defaults.Apply(t.Context(), &es.Metadata{Name: name, Hash: "any"})
+		return err
+	}
 
 	errClock := errors.New("the clocks disagree")
 	defaults.Now = func() (time.Time, error) { return time.Time{}, errClock }
@@ -114,4 +121,55 @@ func TestUnknownDefaultFails(t *testing.T) {
 	})
 	defaults.Store.cachedAt = time.Now().Add(-MaxAge)
 	require.Error(t, apply("plain/cat"))
+}
+
+// TestConfirmTakesBackOnlyTheDefault replaces a bucket while native writes add versions to it. If a
+// default stays, the next owner of the name cannot delete that version. If another lock ends, its
+// client was told a lie.
+func TestConfirmTakesBackOnlyTheDefault(t *testing.T) {
+	defaults := newDefaults(t, startIndex(t))
+	metadata := defaults.Store.Metadata
+
+	var bucket Bucket
+	add := func(kind string) es.Metadata {
+		version := kinds()[kind]
+		version.Name = "locked/cat"
+
+		var err error
+		bucket, err = defaults.Apply(t.Context(), &version)
+		require.NoError(t, err)
+		version.Version, err = metadata.Add(t.Context(), version)
+		require.NoError(t, err)
+		return version
+	}
+	confirmedLock := func(version es.Metadata) lock.Lock {
+		hungUp, cancel := context.WithCancel(t.Context())
+		cancel()
+		require.NoError(t, defaults.Confirm(hungUp, bucket, version))
+
+		stored, err := metadata.Version(t.Context(), version.Name, version.Version)
+		require.NoError(t, err)
+		return stored.Lock()
+	}
+
+	native := add("native")
+	held := add("native")
+	ofS3 := add("numbered")
+	require.Equal(t, native.Lock(), confirmedLock(native), "the bucket still exists")
+
+	hold := lock.Lock{Retention: held.Lock().Retention, Hold: lock.On}
+	err := metadata.ChangeLock(t.Context(), held, func(lock.Lock) (lock.Lock, error) { return hold, nil })
+	require.NoError(t, err)
+
+	err = defaults.Store.Change(t.Context(), func(all map[string]Bucket) error {
+		successor := all["locked"]
+		successor.ID = "successor"
+		all["locked"] = successor
+		return nil
+	})
+	require.NoError(t, err)
+
+	assert.Zero(t, confirmedLock(native))
+	assert.Equal(t, hold, confirmedLock(held))
+	assert.Equal(t, ofS3.Lock(), confirmedLock(ofS3))
 }

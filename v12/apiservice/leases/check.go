@@ -19,7 +19,8 @@ func (c *Client) CheckVersion(ctx context.Context, version es.Metadata) error {
 
 	// Use a copy, because the real retention counts from when the version is added.
 	trial := es.Metadata{Name: version.Name, Hash: "any", Headers: maps.Clone(version.Headers)}
-	return c.ApplyDefault(ctx, &trial)
+	_, err := c.ApplyDefault(ctx, &trial)
+	return err
 }
 
 // CheckPiece is like CheckVersion for an upload that also needs records.

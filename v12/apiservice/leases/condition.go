@@ -48,10 +48,24 @@ func (c *Client) Add(ctx context.Context, version es.Metadata, precondition Cond
 	}
 	defer unlock()
 
-	if err := c.ApplyDefault(ctx, &version); err != nil {
+	bucket, err := c.ApplyDefault(ctx, &version)
+	if err != nil {
 		return 0, NotAdded(err)
 	}
 
+	version.Version, err = c.create(ctx, version, precondition)
+	if err != nil {
+		return 0, err
+	}
+
+	if err := c.ConfirmBucket(ctx, bucket, version); err != nil {
+		return 0, err
+	}
+	return version.Version, nil
+}
+
+// create gives a version its time and its number, and creates it if the condition allows that.
+func (c *Client) create(ctx context.Context, version es.Metadata, precondition Condition) (int64, error) {
 	if precondition == nil {
 		return c.esClient.AddDated(ctx, version)
 	}

@@ -21,6 +21,7 @@ import (
 	"gostore/chapter12/apiservice/locate"
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
@@ -46,8 +47,12 @@ type Client struct {
 	CheckClock func() error
 
 	// ApplyDefault gives a version that is about to be created the default retention of its bucket.
-	// By default, no bucket has one.
-	ApplyDefault func(context.Context, *es.Metadata) error
+	// It returns that bucket. By default, there is none.
+	ApplyDefault func(context.Context, *es.Metadata) (buckets.Bucket, error)
+
+	// ConfirmBucket gets the result of ApplyDefault, and the version once it exists. So after its error
+	// the version has been added.
+	ConfirmBucket func(context.Context, buckets.Bucket, es.Metadata) error
 
 	locate     func(ctx context.Context, blob rs.Blob) (locations placement.Locations, complete bool, err error)
 	live       func() (addresses []string, incomplete error)
@@ -59,8 +64,9 @@ type Client struct {
 func New(locator *locate.Locator, live func() ([]string, error), dataClient *objectstream.Client,
 	esClient *es.Client) *Client {
 	return &Client{
-		CheckClock:   func() error { return nil },
-		ApplyDefault: func(context.Context, *es.Metadata) error { return nil },
+		CheckClock:    func() error { return nil },
+		ApplyDefault:  func(context.Context, *es.Metadata) (buckets.Bucket, error) { return buckets.Bucket{}, nil },
+		ConfirmBucket: func(context.Context, buckets.Bucket, es.Metadata) error { return nil },
 
 		locate:     locator.Locate,
 		live:       live,

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/xml"
 	"net/http"
@@ -214,35 +215,21 @@ func (s *Service) confirmBucket(r *request, added es.Metadata) error {
 
 // confirmBucketAs is like confirmBucket, and says who removes the version.
 func (s *Service) confirmBucketAs(r *request, added es.Metadata, actor lock.Actor) error {
-	current, err := s.buckets.Current(r.Context(), r.bucket)
-	if err != nil { // the version exists, so one lost response should not fail the request
-		current, err = s.buckets.Current(r.Context(), r.bucket)
-	}
+	ctx := context.WithoutCancel(r.Context()) // the version exists, even if its client has left
+
+	current, err := s.buckets.Keep(ctx, r.bucket, r.settings)
 	if err != nil {
 		return err
 	}
-
-	if !current.Is(r.settings) {
-		return s.undoAdd(r, added, actor, current)
-	}
-	if current.Deleting == "" {
+	if current.Is(r.settings) {
 		return nil
 	}
 
-	err = s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Deleting = "" })
-	if hasCode(err, "NoSuchBucket") { // the deletion was faster
-		return s.undoAdd(r, added, actor, buckets.Bucket{})
-	}
-	return err
-}
-
-// undoAdd removes a version that was added to a deleted bucket, unless another request has locked it.
-// It always returns an error for the client. successor is the bucket that has the name now, if any.
-func (s *Service) undoAdd(r *request, added es.Metadata, actor lock.Actor, successor buckets.Bucket) error {
-	if _, err := s.Metadata.RemoveAs(r.Context(), actor, added); err != nil {
+	// This skips the version if another request has locked it.
+	if _, err := s.Metadata.RemoveAs(ctx, actor, added); err != nil {
 		return err
 	}
-	return r.errBucketDeleted(successor)
+	return r.errBucketDeleted(current)
 }
 
 // errBucketDeleted returns the error for a request whose bucket is gone. successor is the bucket

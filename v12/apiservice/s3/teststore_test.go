@@ -64,6 +64,7 @@ func newTestStoreAt(t *testing.T, indexURL string) *testStore {
 	defaults := buckets.Defaults{Store: &buckets.Store{Metadata: metadata}, Now: now}
 	leaseClient := leases.New(nil, live, objectstream.NewClient(nil), metadata)
 	leaseClient.ApplyDefault = defaults.Apply
+	leaseClient.ConfirmBucket = defaults.Confirm
 
 	service := &Service{
 		Metadata: metadata,

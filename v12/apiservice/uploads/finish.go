@@ -67,7 +67,8 @@ func (u *upload) addVersion(ctx context.Context, version es.Metadata) error {
 	}
 	defer unlock()
 
-	if err := u.leaseClient.ApplyDefault(ctx, &version); err != nil {
+	bucket, err := u.leaseClient.ApplyDefault(ctx, &version)
+	if err != nil {
 		return err
 	}
 
@@ -106,7 +107,10 @@ func (u *upload) addVersion(ctx context.Context, version es.Metadata) error {
 		if errors.Is(err, es.ErrExists) {
 			continue
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return u.leaseClient.ConfirmBucket(ctx, bucket, version)
 	}
 }
 
