@@ -3,6 +3,7 @@ package elastic
 import (
 	"bytes"
 	"maps"
+	"math"
 	"slices"
 	"time"
 )
@@ -141,6 +142,8 @@ func (m matcher) collect(c clause) ([]int32, error) {
 		return m.anyOf(c.Bool.Should)
 	case c.Bool.Should == nil && c.Bool.Filter != nil && c.Bool.MustNot != nil:
 		return m.butNot(*c.Bool.Filter, *c.Bool.MustNot)
+	case c.Bool.Should == nil && c.Bool.MustNot.asksFor("version"):
+		return m.withoutVersion(), nil
 	}
 	return nil, unknown("this query in a search by _doc")
 }
@@ -164,6 +167,21 @@ func (m matcher) withSize(atLeast int64) []int32 {
 	var found []int32
 	for seq, w := range m.index.writes {
 		if w.objectSize >= atLeast {
+			found = append(found, int32(seq))
+		}
+	}
+	return found
+}
+
+// asksFor reports whether c is the clause that a field exists. c may be nil.
+func (c *clause) asksFor(field string) bool {
+	return c != nil && c.Exists != nil && c.Exists.Field == field
+}
+
+func (m matcher) withoutVersion() []int32 {
+	var found []int32
+	for seq, w := range m.index.writes {
+		if !w.deletes && w.key.version == math.MaxInt64 {
 			found = append(found, int32(seq))
 		}
 	}
