@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
@@ -45,6 +46,62 @@ func quotaSurvivesRecovery(t *testing.T, s *suite.Store) {
 		}
 		return nil
 	})
+}
+
+// rulesEndWithBucket deletes a bucket with rules, and creates it again. If its rules stay in the index or
+// come back from the journal, every checkpoint carries them for ever. Its quota must stay.
+func rulesEndWithBucket(t *testing.T, s *suite.Store) {
+	j := journaled{s.Maintained(t), t}
+	b := s3.NewBucket(t, j.Store)
+	u := b.Owner(t, 0)
+	kept := s3.NewBucket(t, j.Store).Owner(t, 0)
+	kept.Want(t, "200", "PUT ?lifecycle", s3.Configuration(s3.Rule("kept/", s3.AfterADay)))
+	u.Want(t, "200", "PUT ?lifecycle", s3.Configuration(s3.Rule("ended/", s3.AfterADay)))
+	s3.SetQuota(t, j.Store, b.Name, 4)
+	j.sync()
+
+	ended := j.rulesID(b.Name)
+	require.Contains(t, j.document(ended), "ended/")
+	u.Want(t, "204", "DELETE ", "")
+	u.Want(t, "200", "PUT ", "")
+	require.NotContains(t, j.document(ended), "ended/")
+
+	// This is what a crash leaves, or an earlier release.
+	leftover := "lifecycle:" + b.Name + ":earlier"
+	j.elastic("PUT /@/_doc/"+leftover, `{"Rules":[{"ID":"leftover/"}]}`)
+	j.sync()
+
+	j.loseMetadata()
+	j.recover()
+	require.NotContains(t, j.document(ended), "ended/")
+
+	j.RestartMaintenance(t, "ORPHAN_AGE=300ms") // so that a pass begins now
+	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+		if strings.Contains(j.document(leftover), "leftover/") {
+			return errors.New("the sweep has not ended the rules of a deleted bucket")
+		}
+		return nil
+	})
+
+	u.Want(t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
+	kept.Want(t, "200", "GET ?lifecycle", "")
+	require.EqualValues(t, 4, s3.Quotas(t, j.Store)[b.Name].Limit)
+}
+
+// document returns the response to a GET of a document.
+func (j journaled) document(id string) string {
+	return j.elastic("GET /@/_doc/"+id, "")
+}
+
+// rulesID returns the ID of the document with the rules of a bucket.
+func (j journaled) rulesID(bucket string) string {
+	var got struct {
+		Source struct {
+			Buckets map[string]struct{ ID string }
+		} `json:"_source"`
+	}
+	require.NoError(j.t, json.Unmarshal([]byte(j.document("buckets")), &got))
+	return "lifecycle:" + bucket + ":" + got.Source.Buckets[bucket].ID
 }
 
 // initialBucketsAwaitRecovery starts API services on an empty Elasticsearch. They must create

@@ -16,6 +16,7 @@ import (
 func lifecycleTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3Rules", Run: s3Rules},
+		{Name: "S3DocumentsAreBounded", Run: s3DocumentsAreBounded},
 		{Name: "S3ObjectsExpire", Run: s3ObjectsExpire, Needs: suite.Exclusive},
 		{Name: "S3VersionsExpire", Run: s3VersionsExpire, Needs: suite.Exclusive},
 		{Name: "S3UploadsExpire", Run: s3UploadsExpire, Needs: suite.Exclusive},
@@ -57,7 +58,7 @@ func s3Rules(t *testing.T, s *suite.Store) {
 			Rule("a", "<NoncurrentVersionTransition><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionTransition>"),
 		},
 		"400 MalformedXML":    {"", changed("<Prefix>logs/</Prefix>", "logs/"), changed("Enabled", "enabled"), changed("<Filter>", "<Prefix>a</Prefix><Filter>")},
-		"400 InvalidRequest":  {Rule("a", ""), Rule("a", "<NoncurrentVersionExpiration/>")},
+		"400 InvalidRequest":  {Rule("a", ""), Rule("a", "<NoncurrentVersionExpiration/>"), changed("logs/</Prefix>", strings.Repeat("a", 1025)+"</Prefix>")},
 		"400 InvalidArgument": {changed(">1<", ">0<"), changed(">1<", ">-1<"), valid + valid},
 	} {
 		for _, invalid := range rules {

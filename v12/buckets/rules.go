@@ -2,6 +2,7 @@ package buckets
 
 import (
 	"context"
+	"encoding/json"
 	"encoding/xml"
 	"slices"
 	"strings"
@@ -81,11 +82,11 @@ func (r Rule) Kept() int {
 
 // Covers reports whether the rule is enabled and applies to a key.
 func (r Rule) Covers(key string) bool {
-	return r.Status == "Enabled" && strings.HasPrefix(key, r.keyPrefix())
+	return r.Status == "Enabled" && strings.HasPrefix(key, r.KeyPrefix())
 }
 
-// keyPrefix returns the rule's prefix, whichever form it has.
-func (r Rule) keyPrefix() string {
+// KeyPrefix returns the rule's prefix, whichever form it has.
+func (r Rule) KeyPrefix() string {
 	if r.Filter != nil {
 		return r.Filter.Prefix
 	}
@@ -102,7 +103,7 @@ func (rules Rules) Prefixes() []string {
 	for _, rule := range rules {
 		removesVersions := rule.Expiration != nil || rule.Old != nil
 		if removesVersions && rule.Status == "Enabled" {
-			all = append(all, rule.keyPrefix())
+			all = append(all, rule.KeyPrefix())
 		}
 	}
 	slices.Sort(all)
@@ -163,4 +164,51 @@ func (s *Store) WithLifecycle(ctx context.Context, all map[string]Bucket) ([]str
 	}
 	slices.Sort(names)
 	return names, nil
+}
+
+// EndRules empties the Lifecycle of a deleted bucket, if it has rules. The document stays, because the
+// journal would miss its deletion, and a recovery would bring the rules back.
+func EndRules(ctx context.Context, document *es.Document) error {
+	var stored struct{ Rules *json.RawMessage }
+	if err := document.Load(ctx, &stored); err != nil {
+		return err
+	}
+	if stored.Rules == nil {
+		return nil
+	}
+
+	return document.Overwrite(ctx, Lifecycle{})
+}
+
+// EndLeftoverRules ends the rules that deleted buckets have left behind: in an earlier release, in a
+// crash, or in the last moments before a recovery. It reads the IDs of all documents but versions.
+func (s *Store) EndLeftoverRules(ctx context.Context) error {
+	// List the rules before the buckets. A bucket is older than its rules, so if it is missing from the
+	// second list, it has been deleted.
+	ids, err := s.Metadata.DocumentIDs(ctx, LifecyclePrefix)
+	if err != nil {
+		return err
+	}
+	current, err := s.read(ctx)
+	if err != nil {
+		return err
+	}
+	if current.content.Buckets == nil {
+		return nil // if somebody has deleted their document, the buckets may come back
+	}
+
+	isInUse := map[string]bool{}
+	for name, bucket := range current.buckets {
+		isInUse[lifecycleID(name, bucket)] = true
+	}
+
+	for _, id := range ids {
+		if isInUse[id] {
+			continue
+		}
+		if err := EndRules(ctx, s.Metadata.Document(id)); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -2,11 +2,14 @@ package buckets
 
 import (
 	"encoding/xml"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/es"
 )
 
 func parseRule(t *testing.T, status, content string) Rule {
@@ -86,4 +89,42 @@ func TestRulesEndWithBucket(t *testing.T) {
 	names, err := store.WithLifecycle(t.Context(), map[string]Bucket{"photos": first, "films": second, "logs": first})
 	require.NoError(t, err)
 	assert.Equal(t, []string{"photos"}, names)
+}
+
+// TestLeftoverRules checks whose rules the sweep ends. Those of an existing bucket must stay, however large
+// they are. So must all rules while the document of the buckets is missing, because it may come back.
+func TestLeftoverRules(t *testing.T) {
+	store := newStore(t, startIndex(t))
+	prefix := strings.Repeat("<", 1<<20)
+	rules := Rules{{ID: "large", Prefix: &prefix}}
+
+	documents := map[string]*es.Document{
+		"existing": store.LifecycleOf("photos", Bucket{ID: "second"}),
+		"replaced": store.LifecycleOf("photos", Bucket{ID: "first"}),
+		"deleted":  store.LifecycleOf("films", Bucket{ID: "first"}),
+	}
+	for _, document := range documents {
+		require.NoError(t, document.Overwrite(t.Context(), Lifecycle{Rules: rules}))
+	}
+	require.NoError(t, store.RefreshListings(t.Context()))
+
+	sweep := func() (kept []string) {
+		require.NoError(t, store.EndLeftoverRules(t.Context()))
+		for name, document := range documents {
+			var lifecycle Lifecycle
+			require.NoError(t, document.Load(t.Context(), &lifecycle))
+			if len(lifecycle.Rules) > 0 {
+				kept = append(kept, name)
+			}
+		}
+		return kept
+	}
+	require.Len(t, sweep(), len(documents))
+
+	err := store.Change(t.Context(), func(all map[string]Bucket) error {
+		all["photos"] = Bucket{ID: "second", Created: time.Now()}
+		return nil
+	})
+	require.NoError(t, err)
+	require.Equal(t, []string{"existing"}, sweep())
 }

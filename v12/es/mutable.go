@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strings"
 
 	"github.com/olivere/elastic/v7"
 )
@@ -171,4 +172,27 @@ func (c *Client) ExistingDocuments(ctx context.Context, ids []string) (map[strin
 		exists[doc.Id] = true
 	}
 	return exists, nil
+}
+
+// DocumentIDs returns the IDs with a prefix of those documents in the index of the versions that are
+// neither versions nor tombstones. It may miss changes after the last RefreshVersions.
+func (c *Client) DocumentIDs(ctx context.Context, prefix string) ([]string, error) {
+	// Elasticsearch cannot search for the prefix of an ID.
+	others := scroll{
+		index:  c.index,
+		query:  elastic.NewBoolQuery().MustNot(elastic.NewExistsQuery("version")),
+		fields: []string{"version"}, // so the hits have no content
+		size:   pageSize,
+	}
+
+	var ids []string
+	err := c.eachPage(ctx, others, func(page scrollPage) error {
+		for _, hit := range page.Hits.Hits {
+			if strings.HasPrefix(hit.ID, prefix) && !strings.Contains(hit.ID, "_") { // not a damaged version
+				ids = append(ids, hit.ID)
+			}
+		}
+		return nil
+	})
+	return ids, err
 }

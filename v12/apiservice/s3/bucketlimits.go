@@ -1,9 +1,8 @@
 package s3
 
 import (
-	"encoding/json"
-
 	"gostore/chapter12/buckets"
+	"gostore/chapter12/es"
 )
 
 // Each API service has all buckets in memory, and each change writes them all. Policies and tags
@@ -43,12 +42,10 @@ func totalExtrasSize(all map[string]buckets.Bucket) int {
 func extrasSize(bucket buckets.Bucket) int {
 	size := 0
 	if bucket.Policy != "" {
-		encoded, _ := json.Marshal(bucket.Policy) // never fails
-		size += len(encoded)
+		size += es.StoredSize(bucket.Policy)
 	}
 	if len(bucket.Tags) > 0 {
-		encoded, _ := json.Marshal(bucket.Tags) // never fails
-		size += len(encoded)
+		size += es.StoredSize(bucket.Tags)
 	}
 	return size
 }

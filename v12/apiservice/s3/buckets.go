@@ -148,6 +148,12 @@ func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
 	if err := s.removeMarkedBucket(r, mark); err != nil {
 		return err
 	}
+
+	// The bucket is gone, so the client could not try again. After an error, the sweep ends the rules.
+	if err := buckets.EndRules(r.Context(), s.buckets.LifecycleOf(r.bucket, r.settings)); err != nil {
+		httpd.AddLogField(w, "rulesError", err.Error())
+	}
+
 	if r.settings.ObjectLock {
 		awaitCaches()
 	}

@@ -8,11 +8,16 @@ import (
 	"strconv"
 
 	"gostore/chapter12/buckets"
+	"gostore/chapter12/es"
 )
 
 const (
 	maxRules      = 1000
 	maxRuleIDSize = 255 // bytes
+
+	// maxRulesSize is in bytes of JSON. maxRules with the longest IDs and prefixes fit, unless many of
+	// their characters need escaping.
+	maxRulesSize = 2 << 20
 
 	// minimumHeader says how large an object must be to move to another storage class. We never
 	// move objects, but Terraform waits until a GET returns the value that it has sent.
@@ -53,6 +58,9 @@ func (s *Service) putLifecycle(w http.ResponseWriter, r *request) error {
 	if err := checkAndNameRules(body.Rules); err != nil {
 		return err
 	}
+	if err := es.CheckSize("the rules", body.Rules, maxRulesSize); err != nil {
+		return err
+	}
 
 	minimum := cmp.Or(r.Header.Get(minimumHeader), defaultMinimum)
 	if minimum != defaultMinimum && minimum != "varies_by_storage_class" {
@@ -60,8 +68,29 @@ func (s *Service) putLifecycle(w http.ResponseWriter, r *request) error {
 	}
 	w.Header().Set(minimumHeader, minimum)
 
+	return s.storeLifecycle(r, buckets.Lifecycle{Rules: body.Rules, Minimum: minimum})
+}
+
+// storeLifecycle stores rules, and ends them again if their bucket is gone. deleteBucket also writes
+// first and looks then, so one of the two ends them.
+func (s *Service) storeLifecycle(r *request, lifecycle buckets.Lifecycle) error {
 	document := s.buckets.LifecycleOf(r.bucket, r.settings)
-	return document.Overwrite(r.Context(), buckets.Lifecycle{Rules: body.Rules, Minimum: minimum})
+	if err := document.Overwrite(r.Context(), lifecycle); err != nil {
+		return err
+	}
+
+	current, err := s.buckets.Current(r.Context(), r.bucket)
+	if err != nil {
+		return err
+	}
+	if current.Is(r.settings) {
+		return nil
+	}
+
+	if err := buckets.EndRules(r.Context(), document); err != nil {
+		return err
+	}
+	return r.errBucketDeleted(current)
 }
 
 func (s *Service) deleteLifecycle(w http.ResponseWriter, r *request) error {
@@ -124,6 +153,10 @@ func checkRule(rule buckets.Rule) error {
 	if hasNumberBelowOne || tooLarge {
 		return refuse("InvalidArgument", "rule %.80q: days must be positive, versions 1 to %d, and the ID at most %d bytes",
 			rule.ID, buckets.MaxKept, maxRuleIDSize)
+	}
+
+	if len(rule.KeyPrefix()) > maxKeySize {
+		return refuse("InvalidRequest", "rule %.80q: a prefix has at most %d bytes, like a key", rule.ID, maxKeySize)
 	}
 	return nil
 }

@@ -1,10 +1,14 @@
 package s3
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/chapter12/buckets"
 )
 
 // TestAcceptedRules checks that a rule is refused if maintenance would delete more than it says.
@@ -62,4 +66,24 @@ func TestAcceptedRules(t *testing.T) {
 		}
 		assert.Equal(t, test.want, outcomeOf(err), test.rule)
 	}
+}
+
+// TestRulesRaceDeletion deletes a bucket before its rules are stored, while the cache still has it. The
+// deletion has found no rules, so the request must end them itself.
+func TestRulesRaceDeletion(t *testing.T) {
+	store := newTestStore(t)
+	bucket := store.newBucket("photos", buckets.Bucket{}, "")
+	r := routedRequest(t, "PUT /"+bucket+"?lifecycle")
+	r.settings = store.settingsOf(bucket)
+	require.Equal(t, allowed, store.send("writer", "DELETE /"+bucket))
+
+	document := store.buckets.LifecycleOf(bucket, r.settings)
+	var source json.RawMessage
+	require.NoError(t, document.Load(t.Context(), &source))
+	require.Nil(t, source, "a bucket without rules leaves a document")
+
+	err := store.storeLifecycle(r, buckets.Lifecycle{Rules: buckets.Rules{{ID: "late"}}})
+	require.Equal(t, "NoSuchBucket", outcomeOf(err))
+	require.NoError(t, document.Load(t.Context(), &source))
+	require.NotContains(t, string(source), "late")
 }

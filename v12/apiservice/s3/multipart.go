@@ -77,6 +77,9 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 			upload.Headers[name] = strings.Join(values, ",")
 		}
 	}
+	if err := es.CheckSize("the key, headers and conditions", upload, es.MaxDescription); err != nil {
+		return err
+	}
 
 	id, err := s.newUploadID(r)
 	if err != nil {

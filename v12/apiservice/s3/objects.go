@@ -93,7 +93,11 @@ func (s *Service) parseMetadata(r *request) (es.Metadata, error) {
 		return es.Metadata{}, err
 	}
 
-	return es.Metadata{Name: r.objectName(), Headers: headers, Meta: meta}, nil
+	version := es.Metadata{Name: r.objectName(), Headers: headers, Meta: meta}
+	if err := es.CheckSize("the key, headers and tags", version, es.MaxDescription); err != nil {
+		return es.Metadata{}, err
+	}
+	return version, nil
 }
 
 // validStorageClass matches the classes of S3. The store treats all of them like STANDARD.

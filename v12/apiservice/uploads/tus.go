@@ -127,7 +127,11 @@ func parseCreation(r *http.Request) (es.Record, error) {
 		}
 	}
 
-	return es.Record{Object: &version, Metadata: uploadMetadata}, nil
+	first := es.Record{Object: &version, Metadata: uploadMetadata}
+	if err := es.CheckSize("the name, headers and Upload-Metadata", first, es.MaxDescription); err != nil {
+		return es.Record{}, err
+	}
+	return first, nil
 }
 
 // parseByteCount returns the number of bytes in the header with this name, or a 400.

@@ -198,7 +198,7 @@ func (sw *Sweeper) lastModified(
 // removeHidden removes the versions that were written without versioning (S3 gives them the ID
 // "null") and have been replaced. It also removes the versions that hide a deleted object, so that
 // listings need not skip its name forever. Only a write can make a version removable, so it looks
-// at the names that have changed.
+// at the names that have changed. A run over all names also ends the rules of deleted buckets.
 func (sw *Sweeper) removeHidden(ctx context.Context) error {
 	var isFull bool
 	sw.numRemoved = 0
@@ -212,7 +212,15 @@ func (sw *Sweeper) removeHidden(ctx context.Context) error {
 		if err := sw.store.RefreshListings(ctx); err != nil {
 			return err
 		}
-		return sw.removeHiddenAmong(ctx, sw.store.AllVersions(ctx, "", &es.Position{}))
+		if err := sw.removeHiddenAmong(ctx, sw.store.AllVersions(ctx, "", &es.Position{})); err != nil {
+			return err
+		}
+
+		// An error here must not make every pass read all names.
+		if err := sw.store.EndLeftoverRules(ctx); err != nil {
+			sw.log.Warn("cannot end the rules of deleted buckets: the next full sweep will try again", "error", err)
+		}
+		return nil
 	})
 	if err != nil {
 		return err
