@@ -281,8 +281,9 @@ func requireDefaultOfLastAttempt(t *testing.T, s *suite.Store, set func(gate.Fau
 	u.requireDefault(t, "/in/key", compliance, 2, began)
 }
 
-// requireNoLockInDeletedBuckets deletes a bucket just before a write creates its version, in every way. The
-// write must remove that version, or its lock. Otherwise the next owner of the name could never delete it.
+// requireNoLockInDeletedBuckets deletes a bucket just before a write creates its version, in every
+// way. The write must remove that version, or its lock. Otherwise the next owner of the name could
+// never delete it.
 func requireNoLockInDeletedBuckets(t *testing.T, s *suite.Store, set func(gate.Fault)) {
 	var deletions sync.Map // a func() for each bucket
 	set(func(r *http.Request, body string) (int, string) {
@@ -337,7 +338,8 @@ func requireUndone(t *testing.T, s *suite.Store, write slowWrite, deletions *syn
 	suite.RequireError(t, http.StatusNotFound, s.Get(t, b.Name+"/in/key"))
 }
 
-// requireUnlocked checks that a native write counts as one that came after the deletion of its bucket.
+// requireUnlocked checks that a native write counts as one that came after the deletion of its
+// bucket.
 func requireUnlocked(t *testing.T, s *suite.Store, write slowWrite, deletions *sync.Map) {
 	b := newDoomedBucket(t, s, deletions)
 
@@ -352,8 +354,8 @@ func requireUnlocked(t *testing.T, s *suite.Store, write slowWrite, deletions *s
 	b.nativeUser(t).Want(t, "204", "DELETE in%2Fkey?version=1", "")
 }
 
-// requireNativeWritesKeepBucket adds a version after DeleteBucket has found its bucket empty. That must
-// cancel the deletion, even without a default, because a client can lock the version at once.
+// requireNativeWritesKeepBucket adds a version after DeleteBucket has found its bucket empty. That
+// must cancel the deletion, even without a default, because a client can lock the version at once.
 func requireNativeWritesKeepBucket(t *testing.T, s *suite.Store, set func(gate.Fault)) {
 	for _, way := range []string{"native-small", "tus"} {
 		b := newLockingBucket(t, s)
@@ -362,7 +364,8 @@ func requireNativeWritesKeepBucket(t *testing.T, s *suite.Store, set func(gate.F
 		b.Owner(t, 0).Want(t, "200", "HEAD ", "") // so that both have the bucket in their caches
 
 		isRemoval := func(r *http.Request, body string) bool {
-			return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/buckets") && !strings.Contains(body, b.Name)
+			isChange := r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/buckets")
+			return isChange && !strings.Contains(body, b.Name)
 		}
 		await, release := Hold(t, set, isRemoval)
 

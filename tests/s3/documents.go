@@ -9,8 +9,8 @@ import (
 	"gostore/tests/suite"
 )
 
-// s3DocumentsAreBounded sends requests that grow sixfold in JSON, and the largest ordinary ones. Without
-// a bound on what is stored, one client floods the index and the journal.
+// s3DocumentsAreBounded sends requests that grow sixfold in JSON, and the largest ordinary ones.
+// Without a bound on what is stored, one client floods the index and the journal.
 func s3DocumentsAreBounded(t *testing.T, s *suite.Store) {
 	b := NewBucket(t, s)
 	u := b.Owner(t, 0)

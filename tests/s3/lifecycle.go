@@ -47,6 +47,7 @@ func s3Rules(t *testing.T, s *suite.Store) {
 	u, valid := b.Owner(t, 0), Rule("logs/", AfterADay)
 	u.Want(t, "200", "PUT ?lifecycle", Configuration(valid))
 	changed := func(old, replacement string) string { return strings.Replace(valid, old, replacement, 1) }
+	longPrefix := changed("logs/</Prefix>", strings.Repeat("a", 1025)+"</Prefix>")
 	for want, rules := range map[string][]string{
 		"501 NotImplemented": {
 			changed("</Prefix>", "</Prefix><Tag><Key>a</Key><Value>b</Value></Tag>"),
@@ -58,7 +59,7 @@ func s3Rules(t *testing.T, s *suite.Store) {
 			Rule("a", "<NoncurrentVersionTransition><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionTransition>"),
 		},
 		"400 MalformedXML":    {"", changed("<Prefix>logs/</Prefix>", "logs/"), changed("Enabled", "enabled"), changed("<Filter>", "<Prefix>a</Prefix><Filter>")},
-		"400 InvalidRequest":  {Rule("a", ""), Rule("a", "<NoncurrentVersionExpiration/>"), changed("logs/</Prefix>", strings.Repeat("a", 1025)+"</Prefix>")},
+		"400 InvalidRequest":  {Rule("a", ""), Rule("a", "<NoncurrentVersionExpiration/>"), longPrefix},
 		"400 InvalidArgument": {changed(">1<", ">0<"), changed(">1<", ">-1<"), valid + valid},
 	} {
 		for _, invalid := range rules {

@@ -199,9 +199,9 @@ func (s *Store) Change(ctx context.Context, edit func(map[string]Bucket) error) 
 	}
 }
 
-// Keep cancels a deletion of a bucket that has begun, and returns the bucket that has its name then.
-// If that is not the same bucket, the deletion was faster. Call it after adding a version: the
-// deletion marks the bucket and then lists it, so one of the two sees the other.
+// Keep cancels a deletion of a bucket that has begun, and returns the bucket that has its name
+// then. If that is not the same bucket, the deletion was faster. Call it after adding a version:
+// the deletion marks the bucket and then lists it, so one of the two sees the other.
 func (s *Store) Keep(ctx context.Context, name string, bucket Bucket) (Bucket, error) {
 	current, err := s.Current(ctx, name)
 	if err != nil { // the version exists, so one lost response should not fail the request

@@ -56,9 +56,9 @@ func (d Defaults) Apply(ctx context.Context, version *es.Metadata) (Bucket, erro
 // Confirm keeps a bucket with object lock from being deleted, after the native API has added a
 // version to it. bucket is the result of Apply. S3 confirms its own writes, in all buckets.
 //
-// If the deletion was faster, Confirm takes the default back. The native API needs no bucket, so the
-// write then counts as one that came just after the deletion. To remove the version would be wrong:
-// another request may already have reported its upload as complete.
+// If the deletion was faster, Confirm takes the default back. The native API needs no bucket, so
+// the write then counts as one that came just after the deletion. To remove the version would be
+// wrong: another request may already have reported its upload as complete.
 func (d Defaults) Confirm(ctx context.Context, bucket Bucket, added es.Metadata) error {
 	if !bucket.ObjectLock || !IsNative(added) {
 		return nil

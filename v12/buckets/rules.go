@@ -166,8 +166,8 @@ func (s *Store) WithLifecycle(ctx context.Context, all map[string]Bucket) ([]str
 	return names, nil
 }
 
-// EndRules empties the Lifecycle of a deleted bucket, if it has rules. The document stays, because the
-// journal would miss its deletion, and a recovery would bring the rules back.
+// EndRules empties the Lifecycle of a deleted bucket, if it has rules. The document stays, because
+// the journal would miss its deletion, and a recovery would bring the rules back.
 func EndRules(ctx context.Context, document *es.Document) error {
 	var stored struct{ Rules *json.RawMessage }
 	if err := document.Load(ctx, &stored); err != nil {
@@ -180,11 +180,12 @@ func EndRules(ctx context.Context, document *es.Document) error {
 	return document.Overwrite(ctx, Lifecycle{})
 }
 
-// EndLeftoverRules ends the rules that deleted buckets have left behind: in an earlier release, in a
-// crash, or in the last moments before a recovery. It reads the IDs of all documents but versions.
+// EndLeftoverRules ends the rules that deleted buckets have left behind: in an earlier release, in
+// a crash, or in the last moments before a recovery. It reads the IDs of all documents but
+// versions.
 func (s *Store) EndLeftoverRules(ctx context.Context) error {
-	// List the rules before the buckets. A bucket is older than its rules, so if it is missing from the
-	// second list, it has been deleted.
+	// List the rules before the buckets. A bucket is older than its rules, so if it is missing from
+	// the second list, it has been deleted.
 	ids, err := s.Metadata.DocumentIDs(ctx, LifecyclePrefix)
 	if err != nil {
 		return err

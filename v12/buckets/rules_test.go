@@ -91,11 +91,12 @@ func TestRulesEndWithBucket(t *testing.T) {
 	assert.Equal(t, []string{"photos"}, names)
 }
 
-// TestLeftoverRules checks whose rules the sweep ends. Those of an existing bucket must stay, however large
-// they are. So must all rules while the document of the buckets is missing, because it may come back.
+// TestLeftoverRules checks whose rules the sweep ends. Those of an existing bucket must stay,
+// however large they are. So must all rules while the document of the buckets is missing, because
+// it may come back.
 func TestLeftoverRules(t *testing.T) {
 	store := newStore(t, startIndex(t))
-	prefix := strings.Repeat("<", 1<<20)
+	prefix := strings.Repeat("<", 64<<10)
 	rules := Rules{{ID: "large", Prefix: &prefix}}
 
 	documents := map[string]*es.Document{

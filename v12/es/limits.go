@@ -11,8 +11,8 @@ import (
 // bound. Counting the bytes of the request is not enough: in JSON, a < takes six. Only requests are
 // checked. What is stored already can still be read, copied and recovered.
 
-// MaxDescription limits what a client says about an object or an upload: its name, headers, tags and
-// user metadata. The longest key and the 8 KiB of headers that S3 accepts always fit.
+// MaxDescription limits what a client says about an object or an upload: its name, headers, tags
+// and user metadata. The longest key and the 8 KiB of headers that S3 accepts always fit.
 const MaxDescription = 64 << 10
 
 // CheckSize returns a 400 if value takes more than limit bytes in a document. what names the value,

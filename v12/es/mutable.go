@@ -174,8 +174,8 @@ func (c *Client) ExistingDocuments(ctx context.Context, ids []string) (map[strin
 	return exists, nil
 }
 
-// DocumentIDs returns the IDs with a prefix of those documents in the index of the versions that are
-// neither versions nor tombstones. It may miss changes after the last RefreshVersions.
+// DocumentIDs returns the IDs with a prefix of those documents in the index of the versions that
+// are neither versions nor tombstones. It may miss changes after the last RefreshVersions.
 func (c *Client) DocumentIDs(ctx context.Context, prefix string) ([]string, error) {
 	// Elasticsearch cannot search for the prefix of an ID.
 	others := scroll{

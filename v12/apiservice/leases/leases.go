@@ -50,8 +50,8 @@ type Client struct {
 	// It returns that bucket. By default, there is none.
 	ApplyDefault func(context.Context, *es.Metadata) (buckets.Bucket, error)
 
-	// ConfirmBucket gets the result of ApplyDefault, and the version once it exists. So after its error
-	// the version has been added.
+	// ConfirmBucket gets the result of ApplyDefault, and the version once it exists. So after its
+	// error the version has been added.
 	ConfirmBucket func(context.Context, buckets.Bucket, es.Metadata) error
 
 	locate     func(ctx context.Context, blob rs.Blob) (locations placement.Locations, complete bool, err error)

@@ -149,7 +149,8 @@ func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
-	// The bucket is gone, so the client could not try again. After an error, the sweep ends the rules.
+	// The bucket is gone, so the client could not try again. After an error, the sweep ends the
+	// rules.
 	if err := buckets.EndRules(r.Context(), s.buckets.LifecycleOf(r.bucket, r.settings)); err != nil {
 		httpd.AddLogField(w, "rulesError", err.Error())
 	}

@@ -15,8 +15,8 @@ const (
 	maxRules      = 1000
 	maxRuleIDSize = 255 // bytes
 
-	// maxRulesSize is in bytes of JSON. maxRules with the longest IDs and prefixes fit, unless many of
-	// their characters need escaping.
+	// maxRulesSize is in bytes of JSON. maxRules with the longest IDs and prefixes fit, unless many
+	// of their characters need escaping.
 	maxRulesSize = 2 << 20
 
 	// minimumHeader says how large an object must be to move to another storage class. We never
@@ -71,8 +71,8 @@ func (s *Service) putLifecycle(w http.ResponseWriter, r *request) error {
 	return s.storeLifecycle(r, buckets.Lifecycle{Rules: body.Rules, Minimum: minimum})
 }
 
-// storeLifecycle stores rules, and ends them again if their bucket is gone. deleteBucket also writes
-// first and looks then, so one of the two ends them.
+// storeLifecycle stores rules, and ends them again if their bucket is gone. deleteBucket also
+// writes first and looks then, so one of the two ends them.
 func (s *Service) storeLifecycle(r *request, lifecycle buckets.Lifecycle) error {
 	document := s.buckets.LifecycleOf(r.bucket, r.settings)
 	if err := document.Overwrite(r.Context(), lifecycle); err != nil {

@@ -68,8 +68,8 @@ func TestAcceptedRules(t *testing.T) {
 	}
 }
 
-// TestRulesRaceDeletion deletes a bucket before its rules are stored, while the cache still has it. The
-// deletion has found no rules, so the request must end them itself.
+// TestRulesRaceDeletion deletes a bucket before its rules are stored, while the cache still has it.
+// The deletion has found no rules, so the request must end them itself.
 func TestRulesRaceDeletion(t *testing.T) {
 	store := newTestStore(t)
 	bucket := store.newBucket("photos", buckets.Bucket{}, "")
