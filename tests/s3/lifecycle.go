@@ -22,6 +22,7 @@ func lifecycleTests() []suite.Test {
 		{Name: "S3UploadsExpire", Run: s3UploadsExpire, Needs: suite.Exclusive},
 		{Name: "S3WrongClock", Run: s3WrongClock, Needs: suite.Exclusive},
 		{Name: "S3OverwrittenStays", Run: s3OverwrittenStays, Needs: suite.Exclusive},
+		{Name: "S3RulesOnSplitIndex", Run: s3RulesOnSplitIndex, Needs: suite.Exclusive},
 	}
 }
 

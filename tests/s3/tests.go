@@ -16,7 +16,7 @@ import (
 // Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
 	withRootKey := slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
-		viewerTests(), refusalTests(), faultTests(), bucketTests(), keyTests(), timeTests())
+		viewerTests(), refusalTests(), faultTests(), bucketTests(), keyTests(), timeTests(), splitTests())
 	rest := slices.Concat(accountTests(), permissionTests(), policyTests(), formTests(), tagTests(),
 		attributeTests(), lifecycleTests(), operatorTests(), pieceTests(), restTests(), hopelessTests(), quotaTests(),
 		lockTests(), defaultTests(), trailerTests(), givenUpTests())

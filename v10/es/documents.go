@@ -109,6 +109,8 @@ func (c *Client) VersionOrTombstone(ctx context.Context, name string, number int
 	if err != nil {
 		return Metadata{}, convertError("get "+id, err)
 	}
+
+	c.noteReadFrom(found.Index)
 	return decodeVersion(found.Id, found.Source)
 }
 

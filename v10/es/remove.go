@@ -47,8 +47,15 @@ func newTombstone(version Metadata, blobs []Blob) tombstone {
 }
 
 // RemoveVersions replaces versions with tombstones, permanently and in any order. After an error,
-// some of them may have been removed.
+// some of them may have been removed. Searches see the tombstones only after all earlier writes.
 func (c *Client) RemoveVersions(ctx context.Context, versions ...Metadata) error {
+	if len(versions) == 0 {
+		return nil
+	}
+	if err := c.refreshIfSplit(ctx); err != nil {
+		return err
+	}
+
 	release := c.limitListWrites(versions...)
 	defer release()
 

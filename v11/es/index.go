@@ -19,9 +19,12 @@ const versionFields = `{
 
 // indexInfo is the part of Elasticsearch's description of an index that this package needs.
 type indexInfo struct {
+	realName string // not an alias
+
 	Settings struct {
 		Index struct {
-			UUID string
+			UUID   string
+			Shards int `json:"number_of_shards,string"`
 		}
 	}
 	Mappings struct {
@@ -48,6 +51,7 @@ func (c *Client) Ready(ctx context.Context) error {
 	}
 
 	c.indexID.Store(info.Settings.Index.UUID)
+	c.noteShards(info)
 
 	storeID := fmt.Sprintf("%.200s/%s", c.index, info.Mappings.Meta.Store)
 	c.storeID.Store(storeID)
@@ -87,6 +91,7 @@ func (c *Client) openIndex(ctx context.Context, name, fields string) (indexInfo,
 	}
 
 	info := indices[realName]
+	info.realName = realName
 	if err := c.checkMapping(name, info); err != nil {
 		return indexInfo{}, err
 	}

@@ -86,6 +86,8 @@ type Client struct {
 	indexID       atomic.Value // a string that changes if another index takes the place of ours
 	openedIndices sync.Map     // its keys are the names of the indices that this client has used
 
+	unsplitIndex atomic.Pointer[string] // the real name of the index; nil unless it has one shard
+
 	listReadPermits  chan struct{} // a semaphore for reading lists of pieces
 	listWritePermits chan struct{} // a semaphore for writing long lists of pieces
 

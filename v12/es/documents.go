@@ -115,7 +115,12 @@ func (c *Client) getDocument(ctx context.Context, id string) (*elastic.GetResult
 	request := c.es.Get().Index(c.index).Id(id).FetchSourceContext(withoutBlobLists())
 
 	found, err := retryRead(ctx, request.Do)
-	return found, convertError("get "+id, err)
+	if err != nil {
+		return nil, convertError("get "+id, err)
+	}
+
+	c.noteReadFrom(found.Index)
+	return found, nil
 }
 
 // searchHighestNumber returns the highest version number that is visible to searches, or 0. If the

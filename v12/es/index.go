@@ -20,6 +20,8 @@ const versionFields = `{
 
 // indexInfo is the part of Elasticsearch's description of an index that this package needs.
 type indexInfo struct {
+	realName string // not an alias
+
 	Aliases  map[string]any
 	Settings struct {
 		Index struct {
@@ -72,6 +74,7 @@ func (c *Client) Ready(ctx context.Context) error {
 
 	// An index from a copy of the disk has the same UUID, but accepting it raises the epoch.
 	c.indexID.Store(fmt.Sprintf("%s/%d", info.Settings.Index.UUID, info.Mappings.Meta.Epoch))
+	c.noteShards(info)
 
 	storeID := fmt.Sprintf("%.200s/%s", c.index, info.Mappings.Meta.Store)
 	c.storeID.Store(storeID)
@@ -111,6 +114,7 @@ func (c *Client) openIndex(ctx context.Context, name, fields string) (indexInfo,
 	}
 
 	info := indices[realName]
+	info.realName = realName
 	if err := c.checkMapping(name, info); err != nil {
 		return indexInfo{}, err
 	}

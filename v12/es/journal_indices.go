@@ -62,7 +62,9 @@ func (ix Indices) AddTombstone(ctx context.Context, id string, blobs []Blob) err
 // Segments returns a client of the index whose versions refer to the segments, the blobs in which
 // the journal is stored. Call OpenSegments before using it.
 func (ix Indices) Segments() *Client {
-	return ix.WithIndex(ix.client.segmentsIndex())
+	segments := ix.WithIndex(ix.client.segmentsIndex())
+	segments.unsplitIndex.Store(&segments.index) // OpenSegments gives it one shard
+	return segments
 }
 
 func (c *Client) segmentsIndex() string {

@@ -140,6 +140,8 @@ func (c *Client) getVersions(ctx context.Context, name string, numbers ...int64)
 
 	var versions []Metadata
 	for _, doc := range docs {
+		c.noteReadFrom(doc.Index)
+
 		version, err := decodeVersion(doc.Id, doc.Source)
 		if err != nil {
 			return nil, err

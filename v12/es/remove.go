@@ -70,7 +70,15 @@ func (r Refusals) Of(version Metadata) error { return r[version.id()] }
 
 // RemoveAs replaces versions with tombstones, permanently and in any order. It skips those whose
 // current lock forbids the actor that. After an error, some versions may have been removed.
+// Searches see the tombstones only after all earlier writes.
 func (c *Client) RemoveAs(ctx context.Context, actor lock.Actor, versions ...Metadata) (Refusals, error) {
+	if len(versions) == 0 {
+		return Refusals{}, nil
+	}
+	if err := c.refreshIfSplit(ctx); err != nil {
+		return nil, err
+	}
+
 	release := c.limitListWrites(versions...)
 	defer release()
 

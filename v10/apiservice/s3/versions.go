@@ -332,6 +332,8 @@ func (s *Service) deleteObjects(w http.ResponseWriter, r *request) error {
 
 // deleteConcurrently tries to delete every listed object, even if some of them fail.
 func (s *Service) deleteConcurrently(r *request, listed []objectToDelete) deleteObjectsResult {
+	r.Request = r.WithContext(s.Metadata.WithOneRefresh(r.Context()))
+
 	deletions := make([]deletion, len(listed))
 	errs := make([]error, len(listed))
 
