@@ -26,25 +26,18 @@ const (
 	backups = "docs/backups.md"
 
 	settingUp = "Set up a bucket for backups"
+	checking  = "Check the backups every week"
+	failing   = "When the check fails"
 	goingBack = "Objects were deleted or overwritten"
 	copying   = "Keep a copy elsewhere"
 )
 
 const day = 24 * time.Hour
 
-// TestDrill runs every command of docs/backups.md, on the day that the page is for. If it fails, a stolen key can
-// destroy a locked backup, or the manual does not bring it back.
+// TestDrill runs the commands of docs/backups.md, on the day that the page is for. If it fails, a stolen key can
+// destroy a locked backup, or the manual does not bring it back. TestPatientThief has those of the weekly check.
 func TestDrill(t *testing.T) {
-	if way := stack.Way(os.Getenv("STACK")); way != stack.Docker && way != stack.Given {
-		t.Skip("the drill is for the real servers: only with STACK=docker or given")
-	}
-	watch(t, "v12", "common")
-
-	servers, err := stack.Acquire(t.Context(), stack.Request{Ways: stack.ForTests(), Log: func(l string) { t.Log(l) }})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, servers.Close(context.Background())) })
-
-	d := &drill{files: t.TempDir(), copyDisk: suite.NewDisk(t, 64), typed: map[int]bool{}}
+	d, servers := newDrill(t)
 	first := d.newSite(t, servers)
 
 	t.Log("two backups, and a copy")
@@ -78,8 +71,32 @@ func TestDrill(t *testing.T) {
 	}
 	d.newSite(t, servers).restoreCopy(t, goodTime)
 
-	for _, block := range page(t, backups).Blocks("shellsession") {
-		require.True(t, d.typed[block.Line], "no test runs the commands at %s:%d", backups, block.Line)
+	d.requireTyped(t, func(heading string) bool { return !isAboutChecks(heading) })
+}
+
+// newDrill returns a drill and its servers.
+func newDrill(t *testing.T) (*drill, stack.Servers) {
+	if way := stack.Way(os.Getenv("STACK")); way != stack.Docker && way != stack.Given {
+		t.Skip("the drill is for the real servers: only with STACK=docker or given")
+	}
+	watch(t, "v12", "common")
+
+	servers, err := stack.Acquire(t.Context(), stack.Request{Ways: stack.ForTests(), Log: func(l string) { t.Log(l) }})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, servers.Close(context.Background())) })
+
+	return &drill{files: t.TempDir(), copyDisk: suite.NewDisk(t, 64), typed: map[int]bool{}}, servers
+}
+
+// requireTyped checks that all commands in some sections of the page have run.
+func (d *drill) requireTyped(t *testing.T, isWanted func(heading string) bool) {
+	for _, section := range page(t, backups).Sections {
+		if !isWanted(section.Heading) {
+			continue
+		}
+		for _, block := range section.Blocks {
+			require.True(t, d.typed[block.Line], "no test runs the commands at %s:%d", backups, block.Line)
+		}
 	}
 }
 
@@ -223,7 +240,7 @@ func (s *site) restore(t *testing.T, goodTime time.Time) {
 
 	s.do(t, goingBack, 9)
 	require.NotContains(t, s.try(t, "rclone lsf store:$bucket"), "locks/")
-	s.requireBackups(t)
+	s.requireBackups(t, "monday", "tuesday")
 
 	s.protect(t, s.names["new bucket"])
 	s.do(t, goingBack, 10)
@@ -236,7 +253,7 @@ func (s *site) restoreCopy(t *testing.T, goodTime time.Time) {
 	s.do(t, settingUp, 0, 1, 2)
 	s.do(t, copying, 2)
 	s.do(t, goingBack, 9)
-	s.requireBackups(t)
+	s.requireBackups(t, "monday", "tuesday")
 	s.protect(t, "backup")
 }
 
@@ -253,9 +270,9 @@ func (s *site) protect(t *testing.T, bucket string) {
 	require.True(t, until.After(began.Add(30*day)), "the restored bucket is locked until %v", until)
 }
 
-// requireBackups restores both snapshots from RESTIC_REPOSITORY, and compares them with the files.
-func (s *site) requireBackups(t *testing.T) {
-	for _, name := range []string{"monday", "tuesday"} {
+// requireBackups restores snapshots from RESTIC_REPOSITORY, and compares them with the files.
+func (s *site) requireBackups(t *testing.T, names ...string) {
+	for _, name := range names {
 		original := filepath.Join(s.files, name)
 		target := t.TempDir()
 

@@ -21,7 +21,7 @@ import (
 	"gostore/tools/stack"
 )
 
-// drill has what outlives the stores of TestDrill.
+// drill has what outlives the stores of a test.
 type drill struct {
 	files    string       // a directory for each backup
 	copyDisk string       // stands for /mnt/copy

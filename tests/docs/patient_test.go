@@ -1,0 +1,200 @@
+package docs
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/tests/s3"
+	"gostore/tests/suite"
+	"gostore/tools/cluster"
+)
+
+func isAboutChecks(heading string) bool { return heading == checking || heading == failing }
+
+// TestPatientThief runs the weekly check of docs/backups.md. If it fails, the backup program's key can destroy a
+// backup unnoticed, or the manual lets the lifecycle rule finish the job.
+func TestPatientThief(t *testing.T) {
+	d, servers := newDrill(t)
+	s := d.newSite(t, servers)
+
+	t.Log("a backup whose locks have run out, a copy, and a check")
+	s.do(t, settingUp, 0, 1, 2)
+	s.setUpOnly(t, "quota set", "put-bucket-lifecycle", "account set") // no test can wait for COMPLIANCE to end
+	job := s.startWeeklyJob(t)
+	copier := s.startCopying(t)
+	thief := patientThief{s.account("restic", s.names["secret of restic"])}
+
+	t.Log("the check notices each file")
+	for _, key := range job.oneFileOfEachKind(t) {
+		job.requireNoticed(t, key, thief.remove(t, key))
+		job.requireNoticed(t, key, thief.overwrite(t, key))
+	}
+	job.sh(t, "! bucket=backup-missing intact 2>/dev/null") // a listing that fails is not an empty one
+	job.do(t, checking, 0)
+
+	t.Log("the thief hides two packs, and the next backup and the copy succeed")
+	awaitQuietSecond(t)
+	packs := job.largestPacks(t)
+	thief.remove(t, packs[0])
+	thief.overwrite(t, packs[1])
+
+	snapshot := job.backUp(t, "tuesday")
+	s.names["later time"] = awaitQuietSecond(t).Format(time.RFC3339)
+	copier.do(t, copying, 1)
+	s.sh(t, "restic -q -r /mnt/copy/backup check --read-data")
+	thief.remove(t, snapshot)
+	job.requireCheckFails(t)
+
+	t.Log("the first steps, and then the deadline passes")
+	job.do(t, failing, 0)
+	job.requireDeadline(t)
+	s.do(t, goingBack, 0, 3, 4, 5)
+	s.passDeadline(t)
+
+	t.Log("the way back")
+	s.names["good time"] = job.names["good time"]
+	s.do(t, goingBack, 7, 8)
+	s.do(t, failing, 1)
+	s.do(t, goingBack, 9)
+	s.requireBackups(t, "monday", "tuesday")
+
+	d.requireTyped(t, isAboutChecks)
+}
+
+// setUpOnly types some of the commands that protect a bucket: those that contain one of the texts.
+func (s *site) setUpOnly(t *testing.T, texts ...string) {
+	for _, step := range sessionOf(t, backups, settingUp)[3] {
+		isInCommand := func(text string) bool { return strings.Contains(step.Command, text) }
+		if slices.ContainsFunc(texts, isInCommand) {
+			s.enter(t, step)
+		}
+	}
+}
+
+// weeklyJob is the shell of the machine that has restic's password.
+type weeklyJob struct {
+	*operator
+	shared []byte // a file of every backup
+}
+
+// startWeeklyJob leaves one backup, and a second password. The check must accept a snapshot that the owner forgets,
+// and one that restic has sent twice, as it does if a response is lost.
+func (s *site) startWeeklyJob(t *testing.T) *weeklyJob {
+	job := &weeklyJob{operator: s.openShell(t), shared: suite.NewBody(1 << 20)}
+	job.names["secret"] = s.names["secret of restic"]
+	job.connectAs(t, "restic")
+	job.sh(t, "export RESTIC_REPOSITORY=s3:$endpoint/$bucket; restic -q init >/dev/null")
+	job.sh(t, "echo spare >spare.txt; restic -q key add --new-password-file spare.txt >/dev/null")
+
+	snapshot := "/" + job.backUp(t, "monday")
+	stored := s.keeper().Want(t, "200", "GET "+snapshot, "")
+	s.keeper().Want(t, "200", "PUT "+snapshot, string(stored.Body))
+
+	job.sh(t, "restic -q backup --time '2020-01-01 00:00:00' "+cluster.Quote(filepath.Join(s.files, "monday")))
+	job.do(t, checking, 1, 0)
+	job.sh(t, "test $(wc -l <forgotten.txt) = 1")
+	return job
+}
+
+// backUp stores a new directory, and returns the key of its snapshot.
+func (j *weeklyJob) backUp(t *testing.T, name string) string {
+	dir := filepath.Join(j.site.files, name)
+	require.NoError(t, os.Mkdir(dir, 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "shared"), j.shared, 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "own"), suite.NewBody(100_000), 0o644))
+
+	j.sh(t, "restic -q backup --tag "+name+" "+cluster.Quote(dir))
+	id := j.try(t, "restic snapshots --json --tag "+name+" | jq -r '.[0].id'")
+	return "snapshots/" + strings.TrimSpace(id)
+}
+
+// largestPacks returns the keys of the packs. The first has the content of the files, and the second the directories.
+func (j *weeklyJob) largestPacks(t *testing.T) []string {
+	keys := j.try(t, "api list-objects-v2 --prefix data/ | jq -r '.Contents | sort_by(-.Size)[].Key'")
+	return strings.Fields(keys)
+}
+
+// oneFileOfEachKind returns the largest pack, and all other files: the index, the snapshot, both keys, and config.
+func (j *weeklyJob) oneFileOfEachKind(t *testing.T) []string {
+	others := strings.Fields(j.try(t, "rclone lsf -R --files-only --exclude '/data/**' store:$bucket"))
+	require.GreaterOrEqual(t, len(others), 5, others)
+	return slices.Concat(j.largestPacks(t)[:1], others)
+}
+
+// requireNoticed checks that a version of the thief fails the check. Then it removes that version.
+func (j *weeklyJob) requireNoticed(t *testing.T, key, versionID string) {
+	t.Log(key)
+	j.requireCheckFails(t)
+	j.site.keeper().Want(t, "204", "DELETE /"+key+"?versionId="+versionID, "")
+}
+
+// requireCheckFails runs the check, which must fail and note no success.
+func (j *weeklyJob) requireCheckFails(t *testing.T) {
+	before := j.try(t, "cat checked.txt")
+
+	steps := sessionOf(t, backups, checking)[0]
+	printed := j.try(t, steps[len(steps)-1].Command)
+	require.False(t, j.terminal.Succeeded(), "the check has passed: %s", printed)
+	require.Equal(t, before, j.try(t, "cat checked.txt"))
+}
+
+// requireDeadline checks that the page promises no more days than its lifecycle rule gives.
+func (j *weeklyJob) requireDeadline(t *testing.T) {
+	checked, err := time.Parse(time.RFC3339, j.names["good time"])
+	require.NoError(t, err)
+	deadline, err := time.Parse(time.RFC3339, j.names["deadline"])
+	require.NoError(t, err)
+
+	rule := j.site.keeper().Want(t, "200", "GET ?lifecycle", "")
+	require.Equal(t, s3.Field(rule, "NoncurrentDays"), fmt.Sprint(deadline.Sub(checked).Hours()/24))
+}
+
+// passDeadline ends the pause, and lets the page's rule remove what it can. It waits until that has happened in another
+// bucket, for which nobody has taken the first steps.
+func (s *site) passDeadline(t *testing.T) {
+	s.sh(t, "bucket=backup-ignored")
+	s.do(t, settingUp, 2)
+	s.setUpOnly(t, "put-bucket-lifecycle")
+	s.sh(t, "bucket=backup")
+
+	ignored := s.keeper().In("backup-ignored")
+	ignored.Want(t, "200", "PUT /pack", "content")
+	ignored.Want(t, "204", "DELETE /pack", "")
+
+	s.do(t, goingBack, 10)
+	s.restart(t, s.Cluster.Maintenance, "LIFECYCLE_DAY=10ms")
+	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+		versions, _ := s.listVersions(t, "backup-ignored")
+		if len(versions) > 0 {
+			return fmt.Errorf("the rule has left %d versions", len(versions))
+		}
+		return nil
+	})
+	require.Empty(t, s.AwaitPasses(t, 2).Stopped)
+}
+
+// patientThief has only the key of the backup program. Its methods return the ID of the version that they add.
+type patientThief struct{ s3.User }
+
+func (th patientThief) remove(t *testing.T, key string) string {
+	return th.Want(t, "204", "DELETE /"+key, "").Header.Get("X-Amz-Version-Id")
+}
+
+// overwrite stores rubbish with the same size, and with the same time for rclone.
+func (th patientThief) overwrite(t *testing.T, key string) string {
+	got := th.Want(t, "200", "GET /"+key, "")
+	modified, err := http.ParseTime(got.Header.Get("Last-Modified"))
+	require.NoError(t, err)
+
+	rubbish := string(suite.NewBody(len(got.Body)))
+	got = th.Want(t, "200", "PUT /"+key, rubbish, "X-Amz-Meta-Mtime", fmt.Sprint(modified.Unix()))
+	return got.Header.Get("X-Amz-Version-Id")
+}
