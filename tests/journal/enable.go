@@ -31,6 +31,7 @@ func enableRaisesFormat(t *testing.T, s *suite.Store) {
 
 	stopHeartbeats := j.sendOldHeartbeats("old:8888")
 	j.requireEnableRefuses("upgrade them first: API service old:8888")
+	j.RequireGauges(t, `check{check="format"} 1`) // or no upgrade could wait for a healthy store
 	stopHeartbeats()
 
 	require.NoError(t, j.Cluster.Maintenance.Stop())

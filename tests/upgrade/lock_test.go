@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -118,4 +119,52 @@ func (s *store) requireOldRefused(m *machine) {
 func (s *store) requireOldRecoveryRefused() {
 	_, err := s.admin(s.programs.old, "recover")
 	require.ErrorContains(s.t, err, tooNew)
+}
+
+// oldBesideLocks starts programs that ignore the format, in a store with locks. status must name
+// each, and the manual's advice must repair the bucket.
+func oldBesideLocks(t *testing.T, programs releases) {
+	s := startStore(t, programs, nil)
+	upgraded := s.machines[0]
+	missed := s.machines[1]
+	for _, m := range s.machines {
+		s.restartAs(programs.current, m.api, m.maintenance)
+	}
+	backup := s.addBackup(upgraded)
+	s.lock(upgraded, backup)
+
+	s.restartAs(programs.old, missed.api)
+	s.awaitNamed("API service " + missed.api.Address)
+	s.put(s3URL(missed)+"/another", "")
+	s.restartAs(programs.current, missed.api)
+
+	got, _ := s.send(http.MethodGet, backupsURL(missed)+"?object-lock", nil, nil)
+	suite.RequireStatus(t, http.StatusNotFound, got)
+	s.put(backupsURL(missed)+"?object-lock", lockConfig)
+	s.requireLocked(backup)
+	s.awaitAdmin(programs.current, "status")
+
+	s.restartAs(programs.old, missed.maintenance)
+	s.handOverTo(missed)
+	s.awaitNamed("maintenance " + missed.maintenance.Address)
+}
+
+// restartAs restarts processes with the programs of a release.
+func (s *store) restartAs(programs string, processes ...*cluster.Process) {
+	for _, p := range processes {
+		require.NoError(s.t, p.Stop())
+		p.UsePrograms(programs)
+	}
+	s.start(processes...)
+}
+
+// awaitNamed waits until status fails because of an older program.
+func (s *store) awaitNamed(program string) {
+	suite.Eventually(s.t, timeout, func() error {
+		out, err := s.admin(s.programs.current, "status")
+		if err == nil || !strings.Contains(out, program+" is of a release before 1.2") {
+			return fmt.Errorf("status should name %s: %s", program, out)
+		}
+		return nil
+	})
 }

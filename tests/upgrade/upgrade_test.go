@@ -43,6 +43,7 @@ func TestUpgrade(t *testing.T) {
 		s.requireObjects(s.machines[0])
 	})
 	t.Run("EitherMaintenance", func(t *testing.T) { eitherMaintenance(t, programs) })
+	t.Run("OldBesideLocks", func(t *testing.T) { oldBesideLocks(t, programs) })
 }
 
 // TestUpgradeOfPrevious does that for release 1.1.1. Unlike 1.0, it knows the format number. So it

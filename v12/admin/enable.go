@@ -11,6 +11,7 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/maintenance/verdict"
 )
 
 const (
@@ -96,7 +97,7 @@ func (a *admin) awaitReport(ctx context.Context, limit time.Duration, check func
 
 // checkUpgraded returns an error unless maintenance and all API services that it hears know locks.
 func checkUpgraded(r *report) error {
-	if older := olderPrograms(r); len(older) > 0 {
+	if older := verdict.OlderPrograms(r.Report); len(older) > 0 {
 		return fmt.Errorf("these programs are of an earlier release, so upgrade them first: %s",
 			strings.Join(older, ", "))
 	}
@@ -107,21 +108,6 @@ func checkUpgraded(r *report) error {
 		return errors.New(r.RolledBack)
 	}
 	return nil
-}
-
-// olderPrograms returns the programs that are known to be of a release without locks.
-func olderPrograms(r *report) []string {
-	if r.KnownFormat < es.LockFormat { // its report lacks the formats of the API services
-		return []string{"maintenance " + r.address}
-	}
-
-	var older []string
-	for _, service := range r.API.Services {
-		if service.KnownFormat < es.LockFormat {
-			older = append(older, "API service "+service.Address)
-		}
-	}
-	return older
 }
 
 // checkJournaled returns an error unless the newest segment of the journal has the format for locks.

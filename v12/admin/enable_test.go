@@ -7,11 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/journal"
+	"gostore/chapter12/maintenance/status"
 )
 
 // reportFrom returns the report of the maintenance program "m:1" with these JSON fields.
 func reportFrom(t *testing.T, fields string) *report {
-	r := &report{address: "m:1"}
+	r := &report{Report: status.Report{Address: "m:1"}}
 	require.NoError(t, json.Unmarshal([]byte("{"+fields+"}"), &r.Report))
 	return r
 }

@@ -32,7 +32,6 @@ const (
 type report struct {
 	status.Report
 
-	address string          // of the program that has sent it
 	raw     json.RawMessage // the whole report, or nil
 	reasons []string        // why the answer is no
 }
@@ -93,29 +92,46 @@ func (a *admin) gatherReport(ctx context.Context) *report {
 
 	// While the index is missing, maintenance has no report. Elasticsearch can tell us why.
 	if os.Getenv("ES_SERVER") != "" {
-		if err := a.checkMetadata(ctx); err != nil {
+		format, err := a.checkMetadata(ctx)
+		if err != nil {
 			r.refuse(err.Error())
 		}
+		r.IndexFormat = format
 	}
 
 	if err := a.fetchReport(ctx, r); err != nil {
 		r.raw = nil
 		r.Report = status.Report{Checks: verdict.AllUnknown("no report from maintenance: " + err.Error())}
 	}
+
+	r.addFormatCheck()
 	return r
 }
 
-// checkMetadata returns an error if the store's index cannot be used.
-func (a *admin) checkMetadata(ctx context.Context) error {
+// addFormatCheck makes the check of the format if maintenance is too old to have it. That program
+// may itself ignore locks, and would still report a healthy store.
+func (r *report) addFormatCheck() {
+	isFormat := func(check status.Check) bool { return check.Name == verdict.Format }
+	if r.IndexFormat != 0 && !slices.ContainsFunc(r.Checks, isFormat) {
+		r.Checks = append(r.Checks, verdict.CheckFormat(r.Report))
+	}
+}
+
+// checkMetadata returns the format of the store's index, or an error if that index cannot be used.
+func (a *admin) checkMetadata(ctx context.Context) (format int, err error) {
 	metadata, err := a.openMetadata()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer metadata.Close()
 
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	return checkIndex(ctx, metadata)
+
+	if err := checkIndex(ctx, metadata); err != nil {
+		return 0, err
+	}
+	return metadata.CurrentFormat(ctx)
 }
 
 // checkIndex returns an error if the index is lost, is out of service, or was restored from a
@@ -167,7 +183,7 @@ func (a *admin) fetchReport(ctx context.Context, r *report) error {
 	if err != nil {
 		return err
 	}
-	r.address = address
+	r.Address = address
 
 	body, err := a.askMaintenance(ctx, http.MethodGet, address, "/report")
 	if err != nil {

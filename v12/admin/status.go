@@ -91,7 +91,7 @@ func (r *report) describeDataServices() []string {
 
 // describeWork returns lines about maintenance: its address, a pause, and the repairs.
 func (r *report) describeWork() []string {
-	lines := []string{"\nactive\t" + r.address + " (maintenance)"}
+	lines := []string{"\nactive\t" + r.Address + " (maintenance)"}
 
 	if r.PauseSeconds > 0 {
 		lines = append(lines, fmt.Sprintf("paused\tfor another %v", seconds(r.PauseSeconds)))

@@ -15,7 +15,11 @@ import (
 // report gathers the facts about the store, and adds the verdicts on them. It takes at most about a
 // second, whatever hangs: slow questions are asked in the background.
 func (p *program) report(ctx context.Context) status.Report {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+
 	report := p.repairer.Report(ctx)
+	report.Address = p.cfg.advertised
 	report.ScanInterval = p.cfg.scrub.Interval
 	report.PassInterval = p.cfg.gc.OrphanAge
 	report.Elasticsearch, report.RabbitMQ = p.prober.Latest()
@@ -39,6 +43,10 @@ func (p *program) report(ctx context.Context) status.Report {
 	report.Warnings = append(report.Warnings, p.quotas.Warnings()...)
 
 	report.KnownFormat = es.Format
+	if len(verdict.OlderPrograms(report)) > 0 {
+		report.IndexFormat, _ = p.metadata.CurrentFormat(ctx) // after an error, the check is unknown
+	}
+
 	report.Time = time.Now()
 	report.Checks = verdict.Judge(report)
 	return report

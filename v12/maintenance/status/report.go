@@ -23,6 +23,9 @@ type Report struct {
 
 	Warnings []string `json:"warnings"` // what needs attention soon, but fails no check
 
+	Address     string `json:"-"` // of the program that has made this report
+	IndexFormat int    `json:"-"` // 0 if it is not known; only the verdict on older programs needs it
+
 	ScanInterval time.Duration `json:"-"` // SCAN_INTERVAL
 	PassInterval time.Duration `json:"-"` // of the collector
 

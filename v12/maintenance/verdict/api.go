@@ -11,6 +11,8 @@ import (
 // blob is at fault, the check of the redundancy fails for as long as it is damaged.
 const failedReadAge = 10 * time.Second
 
+const notAllHeard = "the API services are not known: maintenance may have missed their heartbeats"
+
 // checkAPIServices requires an API service, and that all that run serve their clients.
 func checkAPIServices(r status.Report) status.Check {
 	c := newCheck(APIServices, r.Time)
@@ -49,7 +51,7 @@ func checkAPIServices(r status.Report) status.Check {
 // requireAPIService fails unless some API service is ready for clients.
 func (c *check) requireAPIService(r status.Report) {
 	if !r.API.Complete {
-		c.unknown("the API services are not known: maintenance may have missed their heartbeats")
+		c.unknown(notAllHeard)
 		return
 	}
 

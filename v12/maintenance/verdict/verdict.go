@@ -23,6 +23,7 @@ const (
 	APIServices   = "api"
 	Writes        = "writes"
 	Clocks        = "clocks"
+	Format        = "format"
 )
 
 // Judge returns all checks, as of r.Time. The store is healthy if each is OK. For an empty report,
@@ -39,6 +40,7 @@ func Judge(r status.Report) []status.Check {
 		checkAPIServices(r),
 		checkWrites(r),
 		checkClocks(r),
+		CheckFormat(r),
 	}
 }
 
