@@ -60,7 +60,7 @@ func (l *Ledger) Claim(ctx context.Context, write Write) (*Claim, error) {
 	if account == nil {
 		return &Claim{}, nil
 	}
-	if err := account.admit(write); err != nil {
+	if err := account.admit(write, account.used()); err != nil {
 		return nil, err
 	}
 
@@ -78,19 +78,23 @@ type account struct {
 
 	counted    int64
 	countBegan time.Time // by our clock; zero if there is no count
+	countRead  time.Time // the count cannot include what was written later
 
 	written recentWrites // by this API service, since the count began
 	claimed int64        // by writes that are still running
 }
 
-// admit returns an error unless a write fits.
-func (a *account) admit(write Write) error {
-	bucket, _, _ := strings.Cut(write.Name, "/")
+// used returns the bytes that are taken. Those that were written during the count may count twice.
+func (a *account) used() int64 {
+	return a.counted + a.written.total + a.claimed
+}
 
-	used := a.counted + a.written.total + a.claimed
+// admit returns an error unless a write fits beside the used bytes.
+func (a *account) admit(write Write, used int64) error {
 	if write.Size <= a.limit-used {
 		return nil
 	}
+	bucket, _, _ := strings.Cut(write.Name, "/")
 
 	// The ledger knows no deletions, so without counts it can only grow.
 	isOutdated := time.Since(a.countBegan) > MaxCountAge
@@ -125,8 +129,9 @@ type Claim struct {
 	mu      *sync.Mutex // of the Ledger
 	account *account
 	write   Write
-	left    int64 // bytes that may still be stored
-	stored  int64 // bytes
+	left    int64        // bytes that may still be stored
+	stored  int64        // bytes
+	pieces  recentWrites // when they were stored
 }
 
 // Complete notes that the write has succeeded with this size, including its pieces.
@@ -147,7 +152,10 @@ func (c *Claim) Add(size int64) {
 	c.left -= size
 	c.stored += size
 	c.account.claimed -= size
-	c.account.written.add(size, time.Now())
+
+	now := time.Now()
+	c.account.written.add(size, now)
+	c.pieces.add(size, now)
 }
 
 // Release gives back the room that the write has not used.

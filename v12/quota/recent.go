@@ -50,3 +50,15 @@ func (w *recentWrites) forgetBefore(t time.Time) {
 		w.batches = w.batches[1:]
 	}
 }
+
+// bytesBefore returns the size of the batches that had begun before a time.
+func (w *recentWrites) bytesBefore(t time.Time) int64 {
+	var bytes int64
+	for _, batch := range w.batches {
+		if !batch.first.Before(t) {
+			break
+		}
+		bytes += batch.bytes
+	}
+	return bytes
+}

@@ -44,7 +44,12 @@ func (c *Claim) grow(size int64) error {
 	if size == 0 {
 		return nil
 	}
-	if err := c.account.admit(rest); err != nil {
+
+	// The pieces that were stored during the count may be in it, and in the ledger too. A write that
+	// just fits must not fail halfway because of its own.
+	c.pieces.forgetBefore(c.account.countBegan)
+	used := c.account.used() - c.pieces.bytesBefore(c.account.countRead)
+	if err := c.account.admit(rest, used); err != nil {
 		return err
 	}
 

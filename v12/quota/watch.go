@@ -114,6 +114,7 @@ func (l *Ledger) apply(limits Limits, count Count, began time.Time) {
 		if isCounted && began.After(current.countBegan) {
 			current.counted = counted
 			current.countBegan = began
+			current.countRead = time.Now()
 			current.written.forgetBefore(began)
 		}
 	}
