@@ -49,7 +49,7 @@ func quotaSurvivesRecovery(t *testing.T, s *suite.Store) {
 }
 
 // rulesEndWithBucket deletes a bucket with rules, and creates it again. If its rules stay in the
-// index or come back from the journal, every checkpoint carries them for ever. Its quota must stay.
+// index or come back from the journal, every checkpoint carries them forever. Its quota must stay.
 func rulesEndWithBucket(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
 	b := s3.NewBucket(t, j.Store)

@@ -79,7 +79,7 @@ func s3UnknownInputs(t *testing.T, s *suite.Store) {
 }
 
 // s3ForeignOperations asks for operations of other stores, whose parameters have values like labels.
-// If a listener for events gets a 200, it asks again at once, and for ever.
+// If a listener for events gets a 200, it asks again at once, and forever.
 func s3ForeignOperations(t *testing.T, s *suite.Store) {
 	const events = "events=s3%3AObjectCreated%3A%2A"
 
