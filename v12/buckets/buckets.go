@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter12/chansync"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
 	"gostore/common/hash"
@@ -56,7 +57,7 @@ const MaxAge = time.Second
 type Store struct {
 	Metadata *es.Client
 
-	changing  sync.Mutex // one change at a time, because concurrent ones would fail and retry
+	changing  chansync.Mutex // one change at a time, because concurrent ones would fail and retry
 	reads     sharedCall[snapshot]
 	refreshes sharedCall[struct{}]
 

@@ -11,6 +11,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"gostore/chapter12/chansync"
 	"gostore/chapter12/es"
 )
 
@@ -232,7 +233,7 @@ type sharedCall[T any] struct {
 	mu   sync.Mutex
 	next func() (T, error) // the call that has not begun yet, or nil
 
-	running sync.Mutex // held during a call
+	running chansync.Mutex // held during a call
 }
 
 // do returns the result of f, or of the f of a concurrent request. Either way that call begins
@@ -241,7 +242,7 @@ func (s *sharedCall[T]) do(f func() (T, error)) (T, error) {
 	s.mu.Lock()
 	if s.next == nil {
 		// OnceValues runs the function once, and returns its result to all callers.
-		s.next = sync.OnceValues(func() (T, error) { return s.runNext(f) })
+		s.next = chansync.OnceValues(func() (T, error) { return s.runNext(f) })
 	}
 	call := s.next
 	s.mu.Unlock()

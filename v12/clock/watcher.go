@@ -3,11 +3,11 @@ package clock
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/chansync"
 	"gostore/chapter12/maintenance/task"
 	"gostore/common/httpd"
 )
@@ -34,7 +34,7 @@ type Watcher struct {
 	date         DateFunc
 	log          *slog.Logger
 
-	comparing sync.Mutex // one comparison at a time
+	comparing chansync.Mutex // one comparison at a time
 	latest    atomic.Pointer[result]
 	answered  atomic.Pointer[Comparison] // the latest one in which most data services have responded
 }

@@ -7,9 +7,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"gostore/chapter12/chansync"
 
 	"github.com/olivere/elastic/v7"
 )
@@ -37,9 +38,9 @@ const (
 type sample struct {
 	names atomic.Pointer[[]string] // sorted, without duplicates; nil until the first sample
 
-	mu        sync.Mutex // held during an update
-	stride    int64      // it has one of this many writes
-	writes    int64      // how many writes the index had when the sample was taken
+	mu        chansync.Mutex // held during an update
+	stride    int64          // it has one of this many writes
+	writes    int64          // how many writes the index had when the sample was taken
 	checkedAt time.Time
 }
 

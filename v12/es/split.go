@@ -2,7 +2,8 @@ package es
 
 import (
 	"context"
-	"sync"
+
+	"gostore/chapter12/chansync"
 )
 
 // An operator can split the index into several shards, which refresh at different moments. A search
@@ -28,7 +29,7 @@ type refreshKey struct{}
 // WithOneRefresh returns a context in which all removals share one refresh. Their tombstones become
 // visible after the writes that came before this call, but not necessarily after later ones.
 func (c *Client) WithOneRefresh(ctx context.Context) context.Context {
-	refreshOnce := sync.OnceValue(func() error { return c.RefreshVersions(ctx) })
+	refreshOnce := chansync.OnceValue(func() error { return c.RefreshVersions(ctx) })
 	return context.WithValue(ctx, refreshKey{}, refreshOnce)
 }
 

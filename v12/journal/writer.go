@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter12/chansync"
 	"gostore/chapter12/es"
 	"gostore/common/hash"
 	"gostore/common/requestid"
@@ -40,9 +41,9 @@ type Writer struct {
 	// Adopt raises the counter of a recovered index so far that every other index is outdated.
 	Adopt func(context.Context) error
 
-	writing     sync.Mutex // held during a round
-	unnamed     es.Blob    // a segment that was stored, but that no document refers to
-	failedReads int        // rounds that could not read the newest segment
+	writing     chansync.Mutex // held during a round
+	unnamed     es.Blob        // a segment that was stored, but that no document refers to
+	failedReads int            // rounds that could not read the newest segment
 
 	lacksOnlyCheckpoint bool // the last round has read all changes, but the journal has no checkpoint
 

@@ -9,12 +9,12 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"gostore/chapter12/apiservice/heartbeat"
 	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/chansync"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
@@ -42,7 +42,7 @@ type Members struct {
 	log     *slog.Logger
 	current atomic.Pointer[placement.Map]
 
-	mu            sync.Mutex // held by Sync
+	mu            chansync.Mutex // held by Sync
 	document      *es.Document
 	downSince     map[string]time.Time // by ID
 	loggedWaiting []string             // addresses of the waiting disks, so that they are logged once

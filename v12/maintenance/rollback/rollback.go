@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter12/chansync"
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/maintenance/task"
@@ -30,7 +31,7 @@ type Counter struct {
 	state      *status.State
 	log        *slog.Logger
 
-	mu       sync.Mutex
+	mu       chansync.Mutex
 	document document
 }
 

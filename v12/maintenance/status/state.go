@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter12/chansync"
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/task"
 )
@@ -18,7 +19,7 @@ const saveInterval = 2 * time.Second
 type State struct {
 	log *slog.Logger
 
-	saving   sync.Mutex // one Save at a time
+	saving   chansync.Mutex // one Save at a time
 	document document
 
 	mu      sync.Mutex
