@@ -70,7 +70,7 @@ func (c *plainConn) ReadFrom(file io.Reader) (int64, error) {
 
 // CloseWrite lets net/http end a response while the client is still sending.
 func (c *plainConn) CloseWrite() error {
-	if tcp, ok := c.socket.Conn.(*net.TCPConn); ok {
+	if tcp, ok := c.socket.Conn.(interface{ CloseWrite() error }); ok {
 		return tcp.CloseWrite()
 	}
 	return nil

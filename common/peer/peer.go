@@ -51,6 +51,8 @@ type Client struct {
 	// Store returns the identity of the store that sends the requests. Set it before the first
 	// request.
 	Store func(ctx context.Context) (string, error)
+	// Dial opens connections. Set it before the first request, or leave it nil for the real network.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 	httpClient *http.Client
 	scheme     string // http, or https
@@ -59,9 +61,13 @@ type Client struct {
 
 // New returns a client with its own connection pool. If secure is nil, it uses plain HTTP.
 func New(secure *tls.Config) *Client {
-	dialer := &net.Dialer{Timeout: dialTimeout, Control: limitReceiveBuffer}
+	c := &Client{
+		scheme:  httpd.Scheme(secure),
+		breaker: breaker{circuits: map[string]*circuit{}},
+	}
+
 	transport := &http.Transport{
-		DialContext:         dialer.DialContext,
+		DialContext:         c.dial,
 		TLSClientConfig:     secure,
 		TLSHandshakeTimeout: 2 * StallTimeout, // so that a hung handshake counts as a stall
 		IdleConnTimeout:     idleTimeout,
@@ -72,12 +78,19 @@ func New(secure *tls.Config) *Client {
 		// it.
 		ExpectContinueTimeout: 2 * StallTimeout,
 	}
+	c.httpClient = &http.Client{Transport: transport, CheckRedirect: followNoRedirect}
+	return c
+}
 
-	return &Client{
-		httpClient: &http.Client{Transport: transport, CheckRedirect: followNoRedirect},
-		scheme:     httpd.Scheme(secure),
-		breaker:    breaker{circuits: map[string]*circuit{}},
+func (c *Client) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+
+	if c.Dial != nil {
+		return c.Dial(ctx, network, address)
 	}
+	dialer := net.Dialer{Control: limitReceiveBuffer}
+	return dialer.DialContext(ctx, network, address)
 }
 
 // limitReceiveBuffer applies receiveBufferSize to a socket that is about to connect.

@@ -24,6 +24,7 @@ import (
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/requestid"
+	"gostore/common/service"
 )
 
 // ErrUnreachable means that there is no connection to a broker, or that the broker accepts no
@@ -53,6 +54,8 @@ type Client struct {
 	// Overhear also gets every message, even those of other stores. Set it before Run, or leave it
 	// nil.
 	Overhear func(Message)
+	// Network leads to the broker. Set it before Run, or leave it empty for the real network.
+	Network service.Network
 
 	nodes         []node // in the order of preference
 	prefix        string // of the names of exchanges

@@ -59,8 +59,10 @@ type publication struct {
 
 // openSession connects to a node at one of its addresses, and sets up the subscriptions of client.
 func openSession(ctx context.Context, client *Client, n node, address string) (*session, error) {
-	dialer := net.Dialer{Timeout: dialTimeout}
-	socket, err := dialer.DialContext(ctx, "tcp", address)
+	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+
+	socket, err := client.Network.DialTCP(dialCtx, address)
 	if err != nil {
 		return nil, err
 	}

@@ -16,12 +16,13 @@ type Address struct {
 	setting string // the name of its variable
 	host    string
 	port    string
+	network Network
 }
 
 // Listen opens the port for httpd.Serve, with TLS unless secure is nil. The caller closes the
 // listener.
 func (a Address) Listen(secure *tls.Config) (net.Listener, error) {
-	listener, err := net.Listen("tcp", a.String())
+	listener, err := a.network.ListenTCP(a.String())
 	if err != nil {
 		return nil, fmt.Errorf("%s=%s: %w", a.setting, a, err)
 	}
@@ -81,7 +82,7 @@ func (e *Env) parseAddress(name, text string) Address {
 		e.Invalidf("%s=%.80q is not HOST:PORT, such as localhost:8888", name, text)
 		return Address{}
 	}
-	return Address{setting: name, host: host, port: port}
+	return Address{setting: name, host: host, port: port, network: e.Network}
 }
 
 func isPort(text string) bool {

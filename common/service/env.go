@@ -14,6 +14,10 @@ import (
 // return no errors: Err reports all of them together. Their parameter usage is the text that -help
 // prints.
 type Env struct {
+	// Network is where the addresses from this Env listen. Set it before they are read, or leave it
+	// empty for the real network.
+	Network Network
+
 	lookup    func(name string) string
 	settings  []setting // all that were read
 	addresses []Address // those of them that the service listens on

@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,7 +19,7 @@ const (
 
 // checkHealth asks the service with the same environment whether it is ready. Containers use it as
 // their health check, because they have no shell.
-func checkHealth(env *Env) error {
+func checkHealth(ctx context.Context, env *Env) error {
 	listen := env.Address("LISTEN_ADDRESS", "")
 	address := env.advertised(listen)
 	secure := env.TLS().Peers
@@ -27,8 +28,15 @@ func checkHealth(env *Env) error {
 	}
 	address.host = cmp.Or(address.host, "localhost")
 
-	client := http.Client{Timeout: healthTimeout, Transport: &http.Transport{TLSClientConfig: secure}}
-	response, err := client.Get(httpd.Scheme(secure) + "://" + address.String() + "/healthz")
+	url := httpd.Scheme(secure) + "://" + address.String() + "/healthz"
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+
+	transport := &http.Transport{DialContext: env.Network.Dial, TLSClientConfig: secure}
+	client := http.Client{Timeout: healthTimeout, Transport: transport}
+	response, err := client.Do(request)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -28,33 +27,46 @@ type RunFunc[Settings any] func(ctx context.Context, cfg Settings, stats *metric
 // flag. For any other argument it exits with 2. readSettings must change nothing, because -help
 // calls it too, to list the settings.
 func Main[Settings any](readSettings func(*Env) Settings, run RunFunc[Settings]) {
-	help := flag.Bool("help", false, "print this text")
-	version := flag.Bool("version", false, "print the version")
-	health := flag.Bool("health", false, "ask the running service whether it is ready, and exit with 0 or 1")
-
-	err := parseArguments()
-	switch {
-	case errors.Is(err, flag.ErrHelp): // -h
-		printHelp(readSettings)
-	case err != nil:
-		Exit(2, fmt.Errorf("%w: see %s -help", err, programName()))
-	case *help:
-		printHelp(readSettings)
-	case *version:
-		fmt.Println(programName(), "version", Version())
-	case *health:
-		if err := checkHealth(NewEnv(os.Getenv)); err != nil {
-			Exit(1, err)
-		}
-	default:
-		if err := runService(readSettings, run); err != nil {
-			Exit(1, err)
-		}
-	}
+	os.Exit(Run(UntilSignal(), OS(), flag.CommandLine, readSettings, run))
 }
 
-func runService[Settings any](readSettings func(*Env) Settings, run RunFunc[Settings]) error {
-	env := NewEnv(os.Getenv)
+// Run is like Main, but uses sys instead of this process, and returns the exit code. The service
+// stops when ctx is done. flags has the program's own flags, or is nil if there are none.
+func Run[Settings any](ctx context.Context, sys System, flags *flag.FlagSet, readSettings func(*Env) Settings,
+	run RunFunc[Settings]) int {
+	if flags == nil {
+		flags = new(flag.FlagSet)
+	}
+	help := flags.Bool("help", false, "print this text")
+	version := flags.Bool("version", false, "print the version")
+	health := flags.Bool("health", false, "ask the running service whether it is ready, and exit with 0 or 1")
+
+	err := parseArguments(sys, flags)
+	if err != nil && !errors.Is(err, flag.ErrHelp) {
+		sys.PrintError(fmt.Errorf("%w: see %s -help", err, sys.programName()))
+		return 2
+	}
+
+	switch {
+	case *help || errors.Is(err, flag.ErrHelp): // -h
+		err = printHelp(sys, flags, readSettings)
+	case *version:
+		_, err = fmt.Fprintln(sys.Stdout, sys.programName(), "version", Version())
+	case *health:
+		err = checkHealth(ctx, sys.NewEnv())
+	default:
+		err = runService(ctx, sys, readSettings, run)
+	}
+	if err != nil {
+		sys.PrintError(err)
+		return 1
+	}
+	return 0
+}
+
+func runService[Settings any](ctx context.Context, sys System, readSettings func(*Env) Settings,
+	run RunFunc[Settings]) error {
+	env := sys.NewEnv()
 	cfg := readSettings(env)
 	debug := env.debugAddress()
 	if err := env.Err(); err != nil {
@@ -64,9 +76,8 @@ func runService[Settings any](readSettings func(*Env) Settings, run RunFunc[Sett
 		return err
 	}
 
-	ctx := UntilSignal()
 	stats := metrics.New()
-	log := slog.New(requestid.Logged(slog.NewTextHandler(os.Stderr, nil)))
+	log := slog.New(requestid.Logged(slog.NewTextHandler(sys.Stderr, nil)))
 
 	for _, expiry := range env.expiries {
 		stats.CertificateExpiry(expiry.Setting, expiry.Time)
@@ -95,43 +106,43 @@ func UntilSignal() context.Context {
 
 // Exit prints err in one line to standard error, and ends the process with code.
 func Exit(code int, err error) {
-	fmt.Fprintln(os.Stderr, "error:", strings.ReplaceAll(err.Error(), "\n", "; "))
+	OS().PrintError(err)
 	os.Exit(code)
 }
 
 // parseArguments is like flag.Parse, but returns its error instead of printing it, and accepts only
 // flags.
-func parseArguments() error {
-	flag.CommandLine.Init(programName(), flag.ContinueOnError)
-	flag.CommandLine.SetOutput(io.Discard)
-	if err := flag.CommandLine.Parse(os.Args[1:]); err != nil {
+func parseArguments(sys System, flags *flag.FlagSet) error {
+	flags.Init(sys.programName(), flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	if err := flags.Parse(sys.Args[1:]); err != nil {
 		return err
 	}
 
-	if flag.NArg() > 0 {
-		return fmt.Errorf("unknown argument %q", flag.Arg(0))
+	if flags.NArg() > 0 {
+		return fmt.Errorf("unknown argument %q", flags.Arg(0))
 	}
 	return nil
 }
 
-func printHelp[Settings any](readSettings func(*Env) Settings) {
+func printHelp[Settings any](sys System, flags *flag.FlagSet, readSettings func(*Env) Settings) error {
 	// An Env remembers what it was asked for. In an empty one, no setting names a file to read.
 	env := NewEnv(func(string) string { return "" })
 	readSettings(env)
 	env.debugAddress()
 
-	fmt.Printf("Usage: [SETTING=VALUE ...] %s [FLAG]\n", programName())
+	var text strings.Builder
+	fmt.Fprintf(&text, "Usage: [SETTING=VALUE ...] %s [FLAG]\n", sys.programName())
 
-	fmt.Println("\nSettings, from the environment:")
+	fmt.Fprintln(&text, "\nSettings, from the environment:")
 	for _, s := range env.settings {
-		fmt.Printf("  %s (%s)\n    \t%s\n", s.name, s.ifUnset, s.usage)
+		fmt.Fprintf(&text, "  %s (%s)\n    \t%s\n", s.name, s.ifUnset, s.usage)
 	}
 
-	fmt.Println("\nFlags:")
-	flag.CommandLine.SetOutput(os.Stdout)
-	flag.PrintDefaults()
-}
+	fmt.Fprintln(&text, "\nFlags:")
+	flags.SetOutput(&text)
+	flags.PrintDefaults()
 
-func programName() string {
-	return filepath.Base(os.Args[0])
+	_, err := io.WriteString(sys.Stdout, text.String())
+	return err
 }
