@@ -22,9 +22,11 @@ import (
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/requestid"
+	"gostore/common/service"
 )
 
 const (
+	dialTimeout     = 2 * time.Second
 	responseTimeout = 5 * time.Second  // until the header of a response arrives
 	addTimeout      = 20 * time.Second // for all attempts to add one version
 
@@ -52,6 +54,8 @@ type Config struct {
 	TLS   *tls.Config // for https; nil trusts the system's CAs
 	Index string      // an index, or an alias of one index
 	Admin bool        // for the operator's command: never create a store, and wait longer
+
+	Network service.Network // leads to the nodes; empty for the real network
 
 	TableBytes   int64 // memory for one ReferenceTable; 256 MiB if 0
 	LongListings bool  // listings go through the whole store, so wait a minute for a page
@@ -127,7 +131,7 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		return nil, err
 	}
 
-	cluster, err := nodes.New(cfg.URL, newBaseTransport(cfg.TLS, timeout), log)
+	cluster, err := nodes.New(cfg.URL, newBaseTransport(cfg, timeout), log)
 	if err != nil {
 		return nil, err
 	}
@@ -231,11 +235,16 @@ func retryIfMarkedDead(
 }
 
 // newBaseTransport returns a transport that waits up to timeout for the header of a response.
-func newBaseTransport(tlsConfig *tls.Config, timeout time.Duration) *http.Transport {
-	dialer := &net.Dialer{Timeout: 2 * time.Second}
+func newBaseTransport(cfg Config, timeout time.Duration) *http.Transport {
+	dial := func(ctx context.Context, _, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+		defer cancel()
+		return cfg.Network.DialTCP(ctx, address)
+	}
+
 	return &http.Transport{
-		DialContext:           dialer.DialContext,
-		TLSClientConfig:       tlsConfig,
+		DialContext:           dial,
+		TLSClientConfig:       cfg.TLS,
 		TLSHandshakeTimeout:   timeout,
 		ResponseHeaderTimeout: timeout,
 		IdleConnTimeout:       10 * time.Second,

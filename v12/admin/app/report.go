@@ -1,4 +1,4 @@
-package main
+package app
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -91,7 +90,7 @@ func (a *admin) gatherReport(ctx context.Context) *report {
 	r := &report{reasons: []string{}}
 
 	// While the index is missing, maintenance has no report. Elasticsearch can tell us why.
-	if os.Getenv("ES_SERVER") != "" {
+	if a.knowsMetadata() {
 		format, err := a.checkMetadata(ctx)
 		if err != nil {
 			r.refuse(err.Error())
@@ -211,7 +210,8 @@ func (a *admin) askMaintenance(ctx context.Context, method, address, path string
 		return nil, fmt.Errorf("%q is not HOST:PORT", address)
 	}
 
-	httpClient := &http.Client{Transport: &http.Transport{TLSClientConfig: a.certs.Peers}}
+	transport := &http.Transport{DialContext: a.env.Network.Dial, TLSClientConfig: a.certs.Peers}
+	httpClient := &http.Client{Transport: transport}
 	response, err := httpClient.Do(request)
 	if err != nil {
 		return nil, fmt.Errorf("%w; if the active program is down, start it or wait for a standby", err)

@@ -1,4 +1,4 @@
-package main
+package app
 
 import (
 	"context"
@@ -70,9 +70,12 @@ func (r *recovery) run(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
+	broker.Network = r.env.Network
+
 	monitor := heartbeat.NewMonitor(broker)
 	dataServices := members.New(monitor, nil, nil, quiet) // loads no saved members, and invites none
 	peerClient := peer.New(r.certs.Peers)
+	peerClient.Dial = r.env.Network.Dial
 	peerClient.Store = func(context.Context) (string, error) { return r.store, nil }
 
 	ctx := cmd.Context()

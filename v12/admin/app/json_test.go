@@ -1,4 +1,4 @@
-package main
+package app
 
 import (
 	"os"
@@ -18,7 +18,7 @@ import (
 // TestJSONFields fails if --json loses a field, or changes its type: scripts rely on both in all
 // releases 1.x. Add new fields to the list, but never change a line.
 func TestJSONFields(t *testing.T) {
-	list, err := os.ReadFile("../../tests/compat/testdata/admin-fields.txt")
+	list, err := os.ReadFile("../../../tests/compat/testdata/admin-fields.txt")
 	require.NoError(t, err)
 	promised := strings.Split(strings.TrimSpace(string(list)), "\n")
 

@@ -1,29 +1,30 @@
-package main
+package app
 
 import (
-	"os"
-	"os/exec"
+	"context"
+	"fmt"
 	"strings"
 	"testing"
+
+	"gostore/common/service"
 
 	"github.com/stretchr/testify/require"
 )
 
-// TestMain turns this test program into admin if TEST_ADMIN is set, because only a process has an exit code.
-func TestMain(m *testing.M) {
-	if os.Getenv("TEST_ADMIN") != "" {
-		main()
-		return
-	}
-	m.Run()
-}
-
 // execute runs admin without any settings, and returns all that it prints.
 func execute(args ...string) (string, error) {
-	cmd := exec.Command(os.Args[0], args...)
-	cmd.Env = []string{"TEST_ADMIN=1", "GORACE=atexit_sleep_ms=0"}
-	out, err := cmd.CombinedOutput()
-	return string(out), err
+	var out strings.Builder
+	code := Run(context.Background(), service.System{
+		Args:   append([]string{"admin"}, args...),
+		Getenv: func(string) string { return "" },
+		Stdin:  strings.NewReader(""),
+		Stdout: &out,
+		Stderr: &out,
+	})
+	if code != 0 {
+		return out.String(), fmt.Errorf("exit status %d", code)
+	}
+	return out.String(), nil
 }
 
 // TestBadInput checks that a script cannot take a mistake for a success.
@@ -64,10 +65,7 @@ func TestExitCodes(t *testing.T) {
 		"recover --accept-loss --accept-rollback": 2,
 	} {
 		out, err := execute(strings.Fields(args)...)
-
-		var exit *exec.ExitError
-		require.ErrorAs(t, err, &exit, args)
-		require.Equal(t, want, exit.ExitCode(), "admin %s: %s", args, out)
+		require.EqualError(t, err, fmt.Sprint("exit status ", want), "admin %s: %s", args, out)
 	}
 
 	for _, arg := range []string{"help", "help account set", "-help", "--help", "-version", "--version"} {

@@ -1,4 +1,4 @@
-package main
+package app
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
@@ -51,7 +50,7 @@ func describeAnswer(answer stop.Answer) []string {
 // answerStop says whether name may be stopped. After any error, the answer is no.
 func (a *admin) answerStop(ctx context.Context, name string) stop.Answer {
 	// While the index is missing, maintenance may not answer. Elasticsearch can tell us why.
-	if os.Getenv("ES_SERVER") != "" {
+	if a.knowsMetadata() {
 		if _, err := a.checkMetadata(ctx); err != nil {
 			return stop.Answer{Reasons: []string{err.Error()}}
 		}

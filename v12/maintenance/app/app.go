@@ -1,0 +1,489 @@
+// Package app wires the packages of the maintenance program together.
+package app
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"gostore/chapter12/apiservice/erasure"
+	"gostore/chapter12/apiservice/heartbeat"
+	"gostore/chapter12/apiservice/members"
+	"gostore/chapter12/apiservice/objectstream"
+	"gostore/chapter12/apiservice/vitals"
+	"gostore/chapter12/clock"
+	"gostore/chapter12/es"
+	"gostore/chapter12/expiry"
+	"gostore/chapter12/journal"
+	"gostore/chapter12/maintenance/changes"
+	"gostore/chapter12/maintenance/control"
+	"gostore/chapter12/maintenance/gc"
+	"gostore/chapter12/maintenance/inventory"
+	"gostore/chapter12/maintenance/lifecycle"
+	"gostore/chapter12/maintenance/repair"
+	"gostore/chapter12/maintenance/rollback"
+	"gostore/chapter12/maintenance/servers"
+	"gostore/chapter12/maintenance/space"
+	"gostore/chapter12/maintenance/standby"
+	"gostore/chapter12/maintenance/startup"
+	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/maintenance/stop"
+	"gostore/chapter12/maintenance/usage"
+	"gostore/common/budget"
+	"gostore/common/httpd"
+	"gostore/common/metrics"
+	"gostore/common/rabbitmq"
+	"gostore/common/service"
+)
+
+// onceTimeout is how long -once waits for the rest of the store. Without a limit, cron would pile
+// up waiting processes.
+const onceTimeout = 15 * time.Second
+
+// errSteppedDown means that the active program has stopped its work, and leaves the lease to
+// others.
+var errSteppedDown = errors.New("this program may no longer work")
+
+// Run runs the maintenance program until ctx is done, and returns its exit code.
+func Run(ctx context.Context, sys service.System) int {
+	flags := new(flag.FlagSet)
+	once := flags.Bool("once", false, "make one pass, scan the store if that is due, and exit")
+
+	read := func(env *service.Env) settings { return readSettings(env, *once) }
+	return service.Run(ctx, sys, flags, read, runAgainIfReplaced)
+}
+
+type settings struct {
+	once       bool
+	address    service.Address
+	advertised string
+	certs      service.TLS
+	network    service.Network
+
+	brokerURL    string
+	brokerPrefix string
+
+	elasticsearch es.Config
+	memoryLimit   string
+
+	gc     gc.Config
+	repair repair.Config
+	scrub  repair.ScrubConfig
+	day    time.Duration
+}
+
+func readSettings(env *service.Env, once bool) settings {
+	cfg := settings{once: once}
+	if !once {
+		cfg.address = env.Address("LISTEN_ADDRESS", "host:port to listen on; -once needs none")
+		cfg.advertised = env.Advertised(cfg.address.OrHostName())
+	}
+	cfg.certs = env.TLS()
+	cfg.network = env.Network
+
+	cfg.brokerURL = env.Required("RABBITMQ_SERVER", "URL of the broker, such as amqp://user:password@host:5672")
+	cfg.brokerPrefix = env.Optional("RABBITMQ_PREFIX", "prefix of exchange names, so that stores can share a broker")
+
+	cfg.elasticsearch.URL = env.Required("ES_SERVER", "Elasticsearch nodes (URL or host:port), separated by commas")
+	cfg.elasticsearch.Index = env.OrElse("ES_INDEX", "metadata", "index with the metadata")
+	cfg.elasticsearch.TLS = cfg.certs.Servers
+	cfg.elasticsearch.Network = cfg.network
+	cfg.memoryLimit = env.Optional("GOMEMLIMIT", "memory to use; 1GiB, or half of the machine or container if less")
+
+	cfg.gc.OrphanAge = env.Duration("ORPHAN_AGE", time.Hour, "how long a stored or leased shard is safe from removal")
+	cfg.gc.UploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
+	cfg.gc.KeepVersions = env.Number("KEEP_VERSIONS", 0, 1, "how many versions a name keeps; all if not set")
+	cfg.gc.Force = env.Number("MAINTENANCE_FORCE", 0, 1, "how many unexpected orphans a pass may remove in any case")
+	cfg.day = env.Duration("LIFECYCLE_DAY", 24*time.Hour, "length of a day in lifecycle rules; for tests")
+
+	cfg.repair.MaxInterval = cfg.gc.OrphanAge
+	cfg.repair.DeadAge = env.Duration("DEAD_AGE", 15*time.Minute, "how long to wait for a data service that is down")
+	cfg.repair.RepairRate = env.Number("REPAIR_RATE", 32<<20, 128<<10, "bytes to repair per second and data service")
+	cfg.repair.MoveRate = env.Number("MOVE_RATE", 32<<20, 128<<10, "bytes to move per second and data service")
+
+	cfg.scrub.Interval = env.Duration("SCAN_INTERVAL", 30*24*time.Hour, "time between the starts of two scans")
+	cfg.scrub.Rate = env.Number("SCAN_RATE", 8<<20, 1, "bytes to scan per second and data service")
+
+	if value := env.Optional("ACCEPT_ROLLBACK", "refused: gostore-admin confirms a restore"); value != "" {
+		// The setting is usually left over from an earlier restore, so do not suggest another rollback.
+		env.Invalidf("ACCEPT_ROLLBACK=%.40q is not supported: unset it. "+
+			`To confirm a restore, see "Go back to a snapshot" in docs/operations.md`, value)
+	}
+
+	return cfg
+}
+
+// program has the parts of maintenance that need to be started.
+type program struct {
+	cfg          settings
+	metadata     *es.Client
+	dataServices *members.Members
+	state        *status.State
+	counter      *rollback.Counter // notices if the metadata goes back to an older state
+	commands     *control.Commands
+	journal      *journal.Writer
+	collector    *gc.Collector
+	repairer     *repair.Repairer
+	scrubber     *repair.Scrubber
+	prober       *servers.Prober
+	space        *space.Watcher
+	restarts     *inventory.Restarts
+	quotas       *usage.Worker
+	certificates *expiry.Monitor
+	clocks       *clock.Watcher
+	wrongClocks  *clock.Monitor
+	startup      *startup.Gate
+	clients      *service.Group // goroutines that the workers rely on
+}
+
+// runAgainIfReplaced starts from scratch whenever another program has become the active one. So this
+// one stands by, and keeps nothing that would be outdated when it takes over again. It does the
+// same when the index gets the format of a later release, and then waits without the lease.
+func runAgainIfReplaced(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
+	for {
+		err := run(ctx, cfg, stats, log)
+		if !errors.Is(err, standby.ErrReplaced) && !errors.Is(err, errSteppedDown) {
+			return err
+		}
+
+		log.Info("starting again as a standby", "reason", err)
+		cfg.elasticsearch.AcceptsTooNew = true // stay up, so that the health check says why
+	}
+}
+
+// tableBytes limits the memory of this process, and returns the share of one reference table.
+// A count or its repairs, the moves, the collector and "ok-to-stop" may each hold one.
+// The fifth share is for the scan's small table, and for everything else.
+func tableBytes(memoryLimit string, log *slog.Logger) int64 {
+	limit, err := budget.ApplyLimit(memoryLimit)
+	if err != nil { // not fatal, because version 1.0 accepts any limit
+		log.Warn("reference tables get their default size", "reason", err)
+		return 0
+	}
+	return limit / 5
+}
+
+func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
+	broker, err := rabbitmq.New(cfg.brokerURL, cfg.brokerPrefix, cfg.certs.Servers, stats, log)
+	if err != nil {
+		return err
+	}
+	broker.Network = cfg.network
+
+	cfg.elasticsearch.TableBytes = tableBytes(cfg.memoryLimit, log)
+	cfg.elasticsearch.LongListings = true
+	metadata, err := es.New(cfg.elasticsearch, stats, log)
+	if err != nil {
+		return err
+	}
+	defer metadata.Close()
+
+	dataClient := objectstream.NewClient(cfg.certs.Peers)
+	dataClient.Dial = cfg.network.Dial
+
+	// Messages and requests carry the store's ID, which keeps other stores out.
+	broker.Store = metadata.StoreID
+	dataClient.Store = metadata.StoreID
+
+	dataServices := members.New(heartbeat.NewMonitor(broker), metadata.Document("map"), dataClient.Invite, log)
+	dataServices.DeadAge = cfg.repair.DeadAge
+
+	shardClient, err := erasure.NewClient(dataClient, log)
+	if err != nil {
+		return err
+	}
+
+	state := status.NewState(metadata.MaintenanceDocument("report"), log)
+	counter := rollback.NewCounter(metadata.Counter(), dataServices.Live, dataClient, state, log)
+	commands := control.New(metadata.MaintenanceDocument("pause"), metadata.MaintenanceDocument("scan"), log)
+
+	disks, err := journal.NewDisks(broker, dataServices, dataClient.Client, log)
+	if err != nil {
+		return err
+	}
+	journalWriter := &journal.Writer{
+		Disks:    disks,
+		Metadata: metadata,
+		Check:    counter.Check,
+		Raise:    counter.Raise,
+		Adopt:    counter.Adopt,
+		Log:      log,
+	}
+
+	clocks := clock.NewWatcher(dataServices, dataClient.Date, log)
+	wallClock := &gc.WallClock{Live: dataServices.Live, Date: dataClient.Date, Steady: clocks.Steady}
+	sweeper := lifecycle.NewSweeper(metadata, wallClock.Now, cfg.gc.UploadAge, cfg.day, log)
+	sweeper.Stamp = wallClock.Stamp
+	sweeper.TimeReached = clocks.AtLeast
+
+	collector := gc.New(cfg.gc, gc.Parts{
+		Live:       dataServices.Live,
+		Free:       dataServices.Free,
+		DataClient: dataClient,
+		Metadata:   metadata,
+		References: metadata.References(),
+		Uploads:    metadata.Uploads(),
+		FirstSeen:  metadata.MaintenanceDocument("unexpected"),
+		LastWalk:   metadata.MaintenanceDocument("walk"),
+		Clock:      wallClock,
+		Counter:    counter,
+		State:      state,
+		Sweep:      sweeper.Sweep,
+
+		FollowChanges: changes.NewFollower(metadata, "keep", cfg.gc.KeepVersions, log).Run,
+		SyncJournal:   journalWriter.Sync,
+		TimeReached:   clocks.AtLeast,
+	}, log)
+
+	repairer := repair.New(cfg.repair, repair.Parts{
+		DataServices: dataServices,
+		DataClient:   dataClient,
+		ShardClient:  shardClient.WithReserve(objectstream.HalfReserve),
+		APIServices:  vitals.NewMonitor(broker),
+		References:   metadata.References(),
+		Metadata:     metadata,
+		Indices:      metadata.Indices(),
+		Commands:     commands,
+		Journal:      journalWriter,
+		Counter:      counter,
+		State:        state,
+		Repaired:     stats.Repaired(),
+	}, log)
+
+	certificates := expiry.NewMonitor(broker)
+	wrongClocks := clock.NewMonitor(broker)
+
+	log.Info("starting", "version", service.Version())
+
+	// The clients stop last, because the workers need them to finish.
+	clients := service.NewGroup(context.WithoutCancel(ctx))
+	defer clients.Stop()
+	clients.Go(broker.Run)
+	clients.Go(dataClient.Probe)
+
+	p := &program{
+		cfg:          cfg,
+		metadata:     metadata,
+		dataServices: dataServices,
+		state:        state,
+		counter:      counter,
+		commands:     commands,
+		journal:      journalWriter,
+		collector:    collector,
+		repairer:     repairer,
+		scrubber:     repair.NewScrubber(cfg.scrub, repairer),
+		prober:       &servers.Prober{Metadata: metadata, Broker: broker, Address: cfg.advertised},
+		space:        &space.Watcher{DataServices: dataServices, Used: dataClient.Used, Metadata: metadata},
+		restarts:     inventory.NewRestarts(dataServices.Live, dataClient),
+		quotas:       usage.NewWorker(metadata, cfg.gc.OrphanAge, log),
+		certificates: certificates,
+		clocks:       clocks,
+		wrongClocks:  wrongClocks,
+		startup:      startup.NewGate(log),
+		clients:      clients,
+	}
+	if cfg.once {
+		return p.runOnce(ctx)
+	}
+
+	clients.Go(func(ctx context.Context) { expiry.Announce(ctx, broker, cfg.advertised, cfg.certs) })
+	clients.Go(clocks.Run)
+	clients.Go(func(ctx context.Context) { clocks.Announce(ctx, broker, "maintenance "+cfg.advertised) })
+	return p.serve(ctx, cfg, stats, log)
+}
+
+// serve answers HTTP requests, and works once this program is active. It returns when ctx is done,
+// or with standby.ErrReplaced or errSteppedDown.
+func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
+	listener, err := cfg.address.Listen(cfg.certs.Optional)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+
+	document := p.metadata.MaintenanceDocument(standby.DocumentID)
+	checks := standby.Checks{Servers: p.checkServers, DataServices: p.journal.Disks.CheckReachable}
+	lease := standby.NewLease(document, cfg.advertised, checks, log)
+
+	// Start in the background, so that the server can say what maintenance is waiting for.
+	background := service.NewGroup(ctx)
+	defer background.Stop()
+	background.Go(func(ctx context.Context) {
+		if err := p.startup.Await(ctx, lease.Take); err != nil {
+			return // told to stop
+		}
+
+		background.Go(func(ctx context.Context) { p.work(ctx, cfg, stats) })
+		background.Go(func(ctx context.Context) { p.stopIfTooNew(ctx, stop) })
+		err := lease.Hold(ctx)
+		stop(err)
+	})
+
+	if err := httpd.Serve(ctx, listener, p.handler(ctx, lease, stats), stats, log); err != nil {
+		return err
+	}
+
+	cause := context.Cause(ctx)
+	switch {
+	case errors.Is(cause, standby.ErrReplaced):
+		return cause
+	case errors.Is(cause, es.ErrTooNew):
+		return fmt.Errorf("%w: %w", errSteppedDown, cause)
+	}
+	return nil
+}
+
+// work runs all workers and exports their metrics, until ctx is done.
+func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
+	if err := p.start(ctx); err != nil {
+		return // told to stop
+	}
+	p.clocks.Refresh(ctx) // for the first report
+
+	workers := service.NewGroup(ctx)
+	defer workers.Stop()
+	workers.Go(p.repairer.Run)
+	workers.Go(p.repairer.VerifySuspects)
+	workers.Go(p.commands.Pausable(p.repairer.VerifyLost))
+	workers.Go(p.commands.Pausable(p.collector.Run))
+	workers.Go(p.commands.Pausable(p.scrubber.Run))
+	workers.Go(p.prober.Run)
+	workers.Go(p.space.Run)
+	workers.Go(p.restarts.Run)
+	workers.Go(p.counter.Run)
+	workers.Go(p.journal.Run)
+	workers.Go(p.quotas.Run)
+
+	stats.Maintenance(cfg.gc.OrphanAge, func() metrics.Maintenance {
+		return p.report(ctx).Metrics()
+	})
+	defer stats.DropMaintenance()
+
+	p.startup.Finish()
+	<-ctx.Done()
+
+	cause := context.Cause(ctx)
+	isReplaced := errors.Is(cause, standby.ErrReplaced) || errors.Is(cause, es.ErrTooNew)
+	if !isReplaced { // otherwise the active program continues the journal
+		p.journal.Finish(ctx)
+	}
+}
+
+// handler returns the HTTP API. It refuses requests until the workers run. A standby refuses only
+// those for the report and for ok-to-stop.
+func (p *program) handler(ctx context.Context, lease *standby.Lease, stats *metrics.Set) http.Handler {
+	report := httpd.Methods{http.MethodGet: p.serveReport}
+	checker := stop.New(p.repairer, p.dataServices, p.prober, p.report)
+	okToStop := httpd.Methods{http.MethodPost: checker.Serve}
+	routes := httpd.Routes{
+		"ok-to-stop": httpd.Checked(okToStop, p.startup.Admit),
+		"report":     httpd.Checked(httpd.Routine(report, http.MethodGet), p.startup.Admit),
+		"metrics":    stats,
+		"healthz":    httpd.Health(func() error { return p.checkHealth(ctx) }),
+	}
+
+	return httpd.Checked(routes, func(r *http.Request) error {
+		if lease.IsStandby() {
+			return nil
+		}
+		return p.startup.Admit(r)
+	})
+}
+
+// runOnce collects garbage, counts the buckets with a quota, scans the store if that is due, and
+// repairs it. These jobs do not depend on each other, so each runs even if an earlier one has failed.
+func (p *program) runOnce(ctx context.Context) error {
+	starting, cancel := context.WithTimeout(ctx, onceTimeout)
+	defer cancel()
+	if err := p.start(starting); err != nil {
+		return err
+	}
+
+	// The journal is written even during a pause. An error can be ignored here: the collector syncs
+	// the journal again, and reports errors.
+	_, _ = p.journal.Sync(ctx)
+	defer p.journal.Finish(ctx) // the steps may take hours
+
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	p.clients.Go(func(context.Context) { p.stopIfTooNew(ctx, stop) })
+
+	err := p.commands.RunSteps(ctx, p.collector.RunOnce, p.quotas.RunOnce, p.scrubber.RunOnce, p.repairer.RunOnce)
+	if cause := context.Cause(ctx); errors.Is(cause, es.ErrTooNew) {
+		return cause // err only says that the steps were canceled
+	}
+	return err
+}
+
+// start waits for the rest of the store, and prepares what the workers need. It fails only if ctx
+// is done first.
+func (p *program) start(ctx context.Context) error {
+	p.clients.Go(p.dataServices.Run) // it edits the map, which a standby must not do
+	if err := p.startup.Await(ctx, p.loadState); err != nil {
+		return err
+	}
+
+	p.clients.Go(p.state.Run)
+	p.clients.Go(p.commands.Run)
+	p.clocks.Steady.Accept() // a handover accepts a jump of the clock, as a restart does
+	p.collector.CheckDownSince(ctx)
+	return nil
+}
+
+// loadState reads what the last run has saved. It fails while the store is not ready.
+func (p *program) loadState(ctx context.Context) error {
+	if err := p.checkReady(ctx); err != nil {
+		return err
+	}
+	if err := p.dataServices.CheckMap(); err != nil {
+		return err
+	}
+	if err := p.commands.Poll(ctx); err != nil {
+		return err
+	}
+	return p.state.Load(ctx)
+}
+
+// checkHealth answers /healthz. Maintenance starts on an outdated index, so that its report can say
+// what is wrong, but it is not healthy there.
+func (p *program) checkHealth(ctx context.Context) error {
+	if err := p.checkReady(ctx); err != nil {
+		return err
+	}
+
+	onDisks := p.dataServices.Counters() // first, because the counter may be rising
+	counter, err := p.metadata.Counter().Load(ctx)
+	if err != nil {
+		return err
+	}
+	return counter.Check(onDisks)
+}
+
+// checkReady returns an error unless the metadata and the data services can be used.
+func (p *program) checkReady(ctx context.Context) error {
+	if err := p.checkServers(ctx); err != nil {
+		return err
+	}
+	return p.dataServices.Ready()
+}
+
+// checkServers returns an error unless the metadata and the broker can be used. That is enough to
+// become active: the disks of a new store may be waiting for maintenance to invite them.
+func (p *program) checkServers(ctx context.Context) error {
+	if err := p.metadata.Ready(ctx); err != nil {
+		return err
+	}
+	if err := p.dataServices.CheckStore(ctx); err != nil {
+		return err
+	}
+
+	_, err := p.dataServices.Heard()
+	return err
+}
