@@ -106,12 +106,7 @@ func lostObjectReturns(t *testing.T, s *suite.Store) {
 	await(t, s, no(`(?s)"When objects are lost".*\nlost +1 +"photo"`), "at-risk")
 	await(t, s, no("Bring back their disks"), "ok-to-stop", replaced[0].Address)
 
-	ports, err := cluster.ReservePorts()
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, ports.Release()) })
-	addresses, err := ports.Take(1)
-	require.NoError(t, err)
-	_, err = s.Cluster.AddData(addresses[0], "STORE_ROOT="+replaced[0].Root+"-old")
+	_, err := s.Cluster.AddData(s.NewAddress(t), "STORE_ROOT="+replaced[0].Root+"-old")
 	require.NoError(t, err)
 
 	await(t, s, yes("no object"), "at-risk")

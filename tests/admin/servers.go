@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"sync/atomic"
@@ -22,8 +21,8 @@ import (
 // must not allow the stop of a second machine.
 func adminSeesDeadNodes(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
-	elasticsearch, lastOfElasticsearch := asThreeNodes(t, s.Servers.URLs().Elasticsearch)
-	rabbitMQ, lastOfRabbitMQ := asThreeNodes(t, s.Servers.URLs().RabbitMQ)
+	elasticsearch, lastOfElasticsearch := asThreeNodes(t, s, s.Servers.URLs().Elasticsearch)
+	rabbitMQ, lastOfRabbitMQ := asThreeNodes(t, s, s.Servers.URLs().RabbitMQ)
 	s = withServers(t, s, "ES_SERVER="+elasticsearch, "RABBITMQ_SERVER="+rabbitMQ)
 
 	for server, node := range map[string]*gate.Gate{"Elasticsearch": lastOfElasticsearch, "RabbitMQ": lastOfRabbitMQ} {
@@ -57,13 +56,13 @@ func withServers(t *testing.T, s *suite.Store, settings ...string) *suite.Store 
 }
 
 // asThreeNodes puts three gates in front of a server. It returns the list of their URLs, and the last gate.
-func asThreeNodes(t *testing.T, server string) (list string, last *gate.Gate) {
+func asThreeNodes(t *testing.T, s *suite.Store, server string) (list string, last *gate.Gate) {
 	target, err := url.Parse(server)
 	require.NoError(t, err)
 
 	var urls []string
 	for range 3 {
-		last = gate.New(t, target.Host)
+		last = s.Gates.New(t, target.Host)
 		node := *target
 		node.Host = last.Address
 		urls = append(urls, node.String())
@@ -111,9 +110,9 @@ func playCluster(t *testing.T, s *suite.Store, view *atomic.Pointer[clusterView]
 
 	target, err := url.Parse(s.Servers.URLs().Elasticsearch)
 	require.NoError(t, err)
-	next := gate.NewProxy(target)
+	next := s.Gates.NewProxy(target)
 
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := s.Gates.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v := view.Load()
 		switch {
 		case strings.HasPrefix(r.URL.Path, "/_cluster/state/nodes"):
@@ -124,7 +123,6 @@ func playCluster(t *testing.T, s *suite.Store, view *atomic.Pointer[clusterView]
 			next.ServeHTTP(w, r)
 		}
 	}))
-	t.Cleanup(server.Close)
 	return server.URL
 }
 

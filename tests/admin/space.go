@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"sync/atomic"
 	"testing"
@@ -12,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tests/suite"
-	"gostore/tools/gate"
 )
 
 // spaceWarnings matches the lines that status prints if the machine of the tests is short of space.
@@ -53,9 +51,9 @@ func playIndexDisk(t *testing.T, s *suite.Store, used *atomic.Int64) string {
 
 	target, err := url.Parse(s.Servers.URLs().Elasticsearch)
 	require.NoError(t, err)
-	next := gate.NewProxy(target)
+	next := s.Gates.NewProxy(target)
 
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := s.Gates.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/_cluster/settings":
 			_, _ = io.WriteString(w, settings) // the client may have left
@@ -67,6 +65,5 @@ func playIndexDisk(t *testing.T, s *suite.Store, used *atomic.Int64) string {
 			_, _ = fmt.Fprintf(w, stats, 1000-used.Load())
 		}
 	}))
-	t.Cleanup(server.Close)
 	return server.URL
 }

@@ -2,17 +2,18 @@ package admin
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gostore/tests/suite"
@@ -87,7 +88,7 @@ func stopWaitsForSlowCount(t *testing.T, s *suite.Store) {
 	first := askUntil(t, s, name, "counting the shards")
 	run(t, s, no("neither"), "ok-to-stop", "nothing")
 	second := askUntil(t, s, name, "an earlier question")
-	require.NoError(t, first.cmd.Process.Signal(os.Interrupt))
+	first.cmd.Terminate()
 	first.requireNo(t, "no answer")
 	second.awaitLine(t, "counting the shards")
 
@@ -110,7 +111,7 @@ func withSlowLists(t *testing.T, s *suite.Store) (other *suite.Store, hold func(
 	var setFault func(gate.Fault)
 	other = s.Another(t, func(cfg *cluster.Config) {
 		var proxy string
-		proxy, setFault = gate.HTTP(t, "http://"+cfg.DataServices[0])
+		proxy, setFault = s.Gates.HTTP(t, "http://"+cfg.DataServices[0])
 		cfg.TLS = nil // the proxy must see the requests
 		cfg.Advertise = slices.Clone(cfg.DataServices)
 		cfg.Advertise[0] = strings.TrimPrefix(proxy, "http://")
@@ -146,43 +147,56 @@ func awaitProgress(t *testing.T, s *suite.Store, name string, n int) {
 
 // openQuestion is an "admin ok-to-stop" that is still running.
 type openQuestion struct {
-	cmd    *exec.Cmd
-	stdout strings.Builder
-	stderr *bufio.Reader
+	cmd      *cluster.Cmd
+	stdout   strings.Builder
+	progress string // the file with its standard error
+	seen     int    // how many bytes of that awaitLine has passed
 }
 
 // askUntil starts a question, and returns when it has shown this progress.
 func askUntil(t *testing.T, s *suite.Store, name, progress string) *openQuestion {
 	t.Helper()
-	q := &openQuestion{cmd: s.Cluster.Admin(t.Context(), "ok-to-stop", name)}
-	q.cmd.Stdout = &q.stdout
-	stderr, err := q.cmd.StderrPipe()
+	stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
 	require.NoError(t, err)
-	q.stderr = bufio.NewReader(stderr)
 
+	q := &openQuestion{cmd: s.Cluster.Admin(t.Context(), "ok-to-stop", name), progress: stderr.Name()}
+	q.cmd.Stdout = &q.stdout
+	q.cmd.Stderr = stderr
 	require.NoError(t, q.cmd.Start())
+	t.Cleanup(func() {
+		q.cmd.Kill()
+		assert.NoError(t, stderr.Close())
+	})
+
 	q.awaitLine(t, progress)
 	return q
 }
 
+// awaitLine waits until the question shows this progress, after the progress of the last call.
 func (q *openQuestion) awaitLine(t *testing.T, progress string) {
 	t.Helper()
 	for {
-		line, err := q.stderr.ReadString('\n')
-		if err != nil {
-			exit := q.cmd.Wait()
-			t.Fatalf("admin has ended (%v) without showing %q: %s", exit, progress, &q.stdout)
+		hasEnded := false
+		select {
+		case <-q.cmd.Exited():
+			hasEnded = true
+		case <-time.After(10 * time.Millisecond):
 		}
-		if strings.Contains(line, progress) {
+
+		shown, err := os.ReadFile(q.progress)
+		require.NoError(t, err)
+		if i := bytes.Index(shown[q.seen:], []byte(progress)); i >= 0 {
+			q.seen += i + len(progress)
 			return
+		}
+		if hasEnded {
+			t.Fatalf("admin has ended (%v) without showing %q: %s", q.cmd.Wait(), progress, &q.stdout)
 		}
 	}
 }
 
 func (q *openQuestion) requireNo(t *testing.T, reason string) {
 	t.Helper()
-	_, err := io.Copy(io.Discard, q.stderr)
-	require.NoError(t, err)
 	require.EqualError(t, q.cmd.Wait(), "exit status 1")
 	require.Contains(t, q.stdout.String(), reason)
 }

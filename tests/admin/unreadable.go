@@ -90,7 +90,7 @@ func unreadableDiskRetires(t *testing.T, s *suite.Store) {
 	await(t, s, no("(?s)not fully redundant.*"+bad.Address+" +retiring"), "status")
 	require.False(t, canRemove(t, s, bad))
 
-	_, err := s.Cluster.AddData(newAddress(t), "FAILURE_DOMAIN=rack0")
+	_, err := s.Cluster.AddData(s.NewAddress(t), "FAILURE_DOMAIN=rack0")
 	require.NoError(t, err)
 	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
 		if !canRemove(t, s, bad) {
@@ -227,14 +227,4 @@ func canRemove(t *testing.T, s *suite.Store, p *cluster.Process) bool {
 	}
 	require.NoError(t, json.Unmarshal(out, &status))
 	return status.Details.DataServices[p.Address].CanRemove
-}
-
-func newAddress(t *testing.T) string {
-	ports, err := cluster.ReservePorts()
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, ports.Release()) })
-
-	addresses, err := ports.Take(1)
-	require.NoError(t, err)
-	return addresses[0]
 }

@@ -11,7 +11,6 @@ import (
 
 	"gostore/tests/suite"
 	"gostore/tools/ci"
-	"gostore/tools/gate"
 )
 
 // statusSeesAPIServices stops one API service, which may leave for good, and cuts the other off from Elasticsearch.
@@ -25,7 +24,7 @@ func statusSeesAPIServices(t *testing.T, s *suite.Store) {
 	api.Kill()
 	await(t, s, no("no API service"), "status")
 
-	address, setFault := gate.HTTP(t, s.Servers.URLs().Elasticsearch)
+	address, setFault := s.Gates.HTTP(t, s.Servers.URLs().Elasticsearch)
 	api.Env = append(api.Env, "ES_SERVER="+address)
 	require.NoError(t, api.Start())
 	await(t, s, yes("running: 1,"), "status")

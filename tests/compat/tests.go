@@ -14,11 +14,8 @@ package compat
 import (
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"gostore/tests/suite"
 	"gostore/tools/cluster"
-	"gostore/tools/stack"
 )
 
 // testdata is relative to the chapter, in whose directory the tests run.
@@ -70,5 +67,5 @@ func start(t *testing.T, s *suite.Store, dir string, settings ...string) store {
 }
 
 func (s store) deleteMetadata() {
-	require.NoError(s.t, stack.DeleteIndices(s.Servers.URLs().Elasticsearch, index))
+	s.DeleteIndices(s.t, index)
 }

@@ -8,12 +8,12 @@ import "gostore/tests/suite"
 func Tests() []suite.Test {
 	return append(suite.Since(7, []suite.Test{
 		{Name: "OtherEncoding", Run: otherEncoding},
-		{Name: "Bomb", Run: bomb},
+		{Name: "Bomb", Run: bomb, Needs: suite.OwnStore},
 		{Name: "WrongFrames", Run: wrongFrames},
 		{Name: "TablesCorrupt", Run: tablesCorrupt},
 		{Name: "RangeOfMismatchedBlock", Run: rangeOfMismatchedBlock},
 		{Name: "FramesOfTheClient", Run: framesOfTheClient},
 	}), suite.Since(8, []suite.Test{
-		{Name: "ScanMakesOneEncoding", Run: scanMakesOneEncoding},
+		{Name: "ScanMakesOneEncoding", Run: scanMakesOneEncoding, Needs: suite.OwnStore},
 	})...)
 }

@@ -19,23 +19,22 @@ import (
 	"gostore/common/hash"
 	"gostore/tests/suite"
 	"gostore/tools/gate"
-	"gostore/tools/stack"
 )
 
 // maintenanceTests lists the tests for what chapter 8 adds.
 func maintenanceTests() []suite.Test {
 	return []suite.Test{
-		{Name: "PutStallsOverAPass", Run: putStallsOverAPass, Needs: suite.Exclusive},
-		{Name: "FrozenBeforeItsVersion", Run: frozenBeforeItsVersion, Needs: suite.Alone},
-		{Name: "LeasedContentStays", Run: leasedContentStays, Needs: suite.Exclusive},
-		{Name: "LeaseDuringSecondSearch", Run: leaseDuringSecondSearch, Needs: suite.Exclusive},
-		{Name: "NewVersionOfOrphan", Run: newVersionOfOrphan, Needs: suite.Exclusive},
-		{Name: "UploadAwaitsItsVersion", Run: uploadAwaitsItsVersion, Needs: suite.Exclusive},
-		{Name: "UploadNeverAddsItsVersion", Run: uploadNeverAddsItsVersion, Needs: suite.Exclusive},
-		{Name: "DoubtRemovesNothing", Run: doubtRemovesNothing, Needs: suite.Exclusive},
-		{Name: "StaleSearchesRemoveNothing", Run: staleSearchesRemoveNothing, Needs: suite.Exclusive},
-		{Name: "OrphansGoInTheEnd", Run: orphansGoInTheEnd, Needs: suite.Exclusive},
-		{Name: "CollectorUnderLoad", Run: collectorUnderLoad, Needs: suite.Exclusive},
+		{Name: "PutStallsOverAPass", Run: putStallsOverAPass, Needs: suite.OwnStore},
+		{Name: "FrozenBeforeItsVersion", Run: frozenBeforeItsVersion, Needs: suite.Alone | suite.OwnStore},
+		{Name: "LeasedContentStays", Run: leasedContentStays, Needs: suite.OwnStore},
+		{Name: "LeaseDuringSecondSearch", Run: leaseDuringSecondSearch, Needs: suite.OwnStore},
+		{Name: "NewVersionOfOrphan", Run: newVersionOfOrphan, Needs: suite.OwnStore},
+		{Name: "UploadAwaitsItsVersion", Run: uploadAwaitsItsVersion, Needs: suite.OwnStore},
+		{Name: "UploadNeverAddsItsVersion", Run: uploadNeverAddsItsVersion, Needs: suite.OwnStore},
+		{Name: "DoubtRemovesNothing", Run: doubtRemovesNothing, Needs: suite.OwnStore},
+		{Name: "StaleSearchesRemoveNothing", Run: staleSearchesRemoveNothing, Needs: suite.OwnStore},
+		{Name: "OrphansGoInTheEnd", Run: orphansGoInTheEnd, Needs: suite.OwnStore},
+		{Name: "CollectorUnderLoad", Run: collectorUnderLoad, Needs: suite.OwnStore},
 	}
 }
 
@@ -235,7 +234,7 @@ func doubtRemovesNothing(t *testing.T, s *suite.Store) {
 	s.AwaitMaintenance(t, stoppedBy("gone back in time"))
 	require.Equal(t, suite.Shards*len(bodies), countShards(t, s))
 	defer func() {
-		require.NoError(t, stack.DeleteIndices(s.Servers.URLs().Elasticsearch, "other-"+s.Cluster.Index()))
+		s.DeleteIndices(t, "other-"+s.Cluster.Index())
 	}()
 	program := s.Cluster.Maintenance // of another store, which has no data services
 	require.NoError(t, program.Stop())

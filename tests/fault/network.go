@@ -22,7 +22,7 @@ func behindGates(t *testing.T, s *suite.Store) (*suite.Store, []*gate.Gate) {
 	var gates []*gate.Gate
 	gated := s.Another(t, func(cfg *cluster.Config) {
 		for _, address := range cfg.DataServices {
-			g := gate.New(t, address)
+			g := s.Gates.New(t, address)
 			gates = append(gates, g)
 			cfg.Advertise = append(cfg.Advertise, g.Address)
 		}

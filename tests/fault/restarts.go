@@ -13,7 +13,6 @@ import (
 
 	"gostore/tests/suite"
 	"gostore/tools/cluster"
-	"gostore/tools/gate"
 )
 
 // rollingRestart restarts every service, one after the other, while clients put and get through a load balancer that
@@ -22,7 +21,7 @@ import (
 func rollingRestart(t *testing.T, s *suite.Store) {
 	s = s.Another(t, func(*cluster.Config) {})
 	s.AwaitSix(t)
-	balancer := gate.New(t, s.Cluster.API[0].Address, s.Cluster.API[1].Address)
+	balancer := s.Gates.New(t, s.Cluster.API[0].Address, s.Cluster.API[1].Address)
 	s.HTTP.Transport.(*http.Transport).DisableKeepAlives = true // so clients reach a restarted API service at once
 	api := "http://" + balancer.Address
 	normal := useWhile(t, s, api, func() { time.Sleep(time.Second) })

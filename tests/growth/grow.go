@@ -20,7 +20,6 @@ import (
 
 	"gostore/tests/suite"
 	"gostore/tools/cluster"
-	"gostore/tools/gate"
 )
 
 // moveTimeout is how long all moves of a test may take on a busy machine.
@@ -63,19 +62,9 @@ func awaitHome(t *testing.T, s *suite.Store, n int) report {
 	return await(t, s, "all shards at home", func(r report) bool { return r.AtHome && len(r.DataServices) == n })
 }
 
-func newAddress(t *testing.T) string {
-	t.Helper()
-	ports, err := cluster.ReservePorts()
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, ports.Release()) })
-	addresses, err := ports.Take(1)
-	require.NoError(t, err)
-	return addresses[0]
-}
-
 func add(t *testing.T, s *suite.Store, env ...string) *cluster.Process {
 	t.Helper()
-	p, err := s.Cluster.AddData(newAddress(t), env...)
+	p, err := s.Cluster.AddData(s.NewAddress(t), env...)
 	require.NoError(t, err)
 	t.Cleanup(p.Kill) // before its port is released
 	require.NoError(t, p.AwaitHealthy(t.Context()))
@@ -282,7 +271,7 @@ func shrink(t *testing.T, s *suite.Store, l *load, meanwhile func()) {
 // hideMap restarts an API service behind a proxy. It keeps its current map until show is called.
 func hideMap(t *testing.T, s *suite.Store, api *cluster.Process) (show func()) {
 	t.Helper()
-	proxy, set := gate.HTTP(t, s.Servers.URLs().Elasticsearch)
+	proxy, set := s.Gates.HTTP(t, s.Servers.URLs().Elasticsearch)
 	restartWith(t, api, "ES_SERVER="+proxy)
 	t.Cleanup(api.Kill) // before the proxy stops
 	set(func(r *http.Request, _ string) (int, string) {

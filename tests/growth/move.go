@@ -147,7 +147,7 @@ func diskKeepsItsSlots(t *testing.T, s *suite.Store) {
 	awaitHome(t, s, 7)
 	before, p := holders(t, s), s.Cluster.Data[0]
 	p.Kill()
-	p.Address = newAddress(t)
+	p.Address = s.NewAddress(t)
 	t.Cleanup(p.Kill)
 	restartWith(t, p, "LISTEN_ADDRESS="+p.Address)
 	await(t, s, "the new address", func(r report) bool { return r.AtHome && r.DataServices[p.Address].Shards > 0 })
@@ -281,7 +281,7 @@ func badGrowthSettings(t *testing.T, s *suite.Store) {
 		"WEIGHT=-1": "WEIGHT=\"-1\" is not a whole number", "WEIGHT=4TB": "is not a whole number",
 		"FAILURE_DOMAIN=rack 1": "FAILURE_DOMAIN=\"rack 1\" is not a name",
 	} {
-		p := s.Cluster.Data[0].Second(newAddress(t))
+		p := s.Cluster.Data[0].Second(s.NewAddress(t))
 		p.Env = append(p.Env, "STORE_ROOT="+t.TempDir(), setting)
 		require.NoError(t, p.Start())
 		require.ErrorContains(t, p.AwaitHealthy(t.Context()), want)

@@ -34,7 +34,7 @@ func disksHaveNewAddresses(t *testing.T, s *suite.Store) {
 func (j journaled) moveDisks(disks []*cluster.Process) {
 	for _, p := range disks {
 		require.NoError(j.t, p.Stop())
-		suite.ChangeAddress(j.t, p)
+		j.ChangeAddress(j.t, p)
 		require.NoError(j.t, p.Start())
 	}
 	suite.AwaitHealthy(j.t, disks...)

@@ -19,7 +19,6 @@ import (
 	"gostore/tests/s3"
 	"gostore/tests/suite"
 	"gostore/tools/cluster"
-	"gostore/tools/gate"
 )
 
 // enableRaisesFormat takes an upgraded store to format 2. Before the command, earlier releases must
@@ -65,7 +64,7 @@ func enableRaisesFormat(t *testing.T, s *suite.Store) {
 // startUpgraded starts a store whose index has no format, as if an earlier release had created it.
 func startUpgraded(t *testing.T, s *suite.Store) *suite.Store {
 	s.NeedProcesses(t)
-	address, set := gate.HTTP(t, s.Servers.URLs().Elasticsearch)
+	address, set := s.Gates.HTTP(t, s.Servers.URLs().Elasticsearch)
 
 	set(func(r *http.Request, body string) (int, string) {
 		if strings.Contains(body, `"mappings"`) {
@@ -103,6 +102,7 @@ func (j journaled) sendOldHeartbeats(address string) (stop func()) {
 	prefix := strings.TrimSuffix(j.Cluster.Index(), "metadata")
 	broker, err := rabbitmq.New(j.Servers.URLs().RabbitMQ, prefix, nil, metrics.New(), slog.New(slog.DiscardHandler))
 	require.NoError(j.t, err)
+	broker.Network = j.Network
 	broker.Store = func(context.Context) (string, error) { return j.Cluster.StoreID(), nil }
 
 	sender := service.NewGroup(j.t.Context())

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -264,8 +263,7 @@ func (j journaled) requireStartRefused(program *cluster.Process, flags string) {
 	ctx, cancel := context.WithTimeout(j.t.Context(), suite.MaintenanceTimeout)
 	defer cancel()
 
-	cmd := exec.CommandContext(ctx, "sh", "-c", "exec env "+program.Command()+" "+flags)
-	out, err := cmd.CombinedOutput()
-	require.Equal(j.t, 1, cmd.ProcessState.ExitCode(), "%v: %s", err, out)
+	out, err := program.Cmd(ctx, strings.Fields(flags)...).CombinedOutput()
+	require.Equal(j.t, 1, cluster.ExitCode(err), "%v: %s", err, out)
 	j.requireTooNew(string(out))
 }

@@ -294,7 +294,7 @@ func recoveryIsKilled(t *testing.T, s *suite.Store) {
 		cmd := s.Cluster.Admin(t.Context(), "recover")
 		require.NoError(t, cmd.Start())
 		await()
-		require.NoError(t, cmd.Process.Kill())
+		cmd.Kill()
 		require.Error(t, cmd.Wait())
 		j.awaitRefusal(b)
 	}

@@ -17,7 +17,6 @@ import (
 
 	"gostore/tests/s3"
 	"gostore/tests/suite"
-	"gostore/tools/stack"
 )
 
 // journaled is a store whose metadata a test destroys.
@@ -67,7 +66,7 @@ func (j journaled) elastic(request, body string) string {
 }
 
 func (j journaled) loseMetadata() {
-	require.NoError(j.t, stack.DeleteIndices(j.Servers.URLs().Elasticsearch, j.Cluster.Index()))
+	j.DeleteIndices(j.t, j.Cluster.Index())
 }
 
 // snapshot copies the index. restore puts the copy in its place, with a new history, like a real restore.

@@ -125,7 +125,7 @@ func returnToOldServer(t *testing.T, s *suite.Store) {
 	require.Less(t, j.Send(t, http.MethodDelete, suite.ObjectURL(j.API[0], "name"), nil).Status, 300)
 	want = append(want, loss{"name", 2})
 
-	spare := startSpare(t)
+	spare := startSpare(t, s)
 	j.recoverInto(spare)
 	j.restart(j.Cluster.Maintenance, spare)
 	j.sync()
@@ -153,7 +153,7 @@ func storeMovesOnDuringRecovery(t *testing.T, s *suite.Store) {
 	j, _ := withObject(t, s)
 	require.NoError(t, j.Cluster.Maintenance.Stop())
 	j.loseMetadata()
-	spare := startSpare(t)
+	spare := startSpare(t, s)
 	j.recoverInto(spare)
 
 	// The request that creates an index is repeated after a timeout, so it can wait longest.

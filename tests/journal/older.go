@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"testing"
@@ -60,9 +59,8 @@ func (j journaled) serveOlderReport(missing ...string) string {
 		delete(report, field)
 	}
 
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := j.Gates.NewServer(j.t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(report) // the client reports an error
 	}))
-	j.t.Cleanup(server.Close)
 	return server.Listener.Addr().String()
 }

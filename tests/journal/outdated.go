@@ -29,7 +29,7 @@ func rehearsalChangesNothing(t *testing.T, s *suite.Store) {
 	maintenance := j.Cluster.Maintenance
 	require.NoError(t, maintenance.Stop())
 
-	spare := startSpare(t)
+	spare := startSpare(t, s)
 	before := j.countersAndPointers()
 	j.recoverInto(spare)
 	require.Equal(t, before, j.countersAndPointers(), "the rehearsal has written to the disks")
@@ -56,7 +56,7 @@ func journalHasMovedOn(t *testing.T, s *suite.Store) {
 		return 0, ""
 	})
 
-	spare := startSpare(t)
+	spare := startSpare(t, s)
 	j.recoverInto(spare)
 	newer := suite.NewBody(10)
 	j.Put(t, "name", newer)
@@ -78,7 +78,7 @@ func oldServerIsRefused(t *testing.T, s *suite.Store) {
 	require.NoError(t, j.Cluster.Maintenance.Stop())
 	set(failCounter) // prolongs the second between the return of the old server and the next check
 
-	spare := startSpare(t)
+	spare := startSpare(t, s)
 	j.recoverInto(spare)
 	j.restart(j.Cluster.API[1], spare)
 	j.restart(j.Cluster.Maintenance, spare)
@@ -208,8 +208,11 @@ func failCounter(r *http.Request, _ string) (int, string) {
 }
 
 // startSpare starts an empty Elasticsearch, and returns the setting that selects it.
-func startSpare(t *testing.T) string {
-	server, err := elastic.Listen("127.0.0.1:0", t.TempDir())
+func startSpare(t *testing.T, s *suite.Store) string {
+	listener, err := s.Network.ListenTCP("127.0.0.1:0")
+	require.NoError(t, err)
+
+	server, err := elastic.Serve(listener, t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, server.Close()) })
 	return "ES_SERVER=" + server.URL()

@@ -20,25 +20,16 @@ func sweepFollowsChanges(t *testing.T, s *suite.Store) {
 	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
 	s.AddUnchangedNames(t, 3000)
 
-	w := &swept{lastFull: s.ForceFullSweep(t), bucket: s3.NewBucket(t, s)}
-	for _, step := range []struct {
-		name string
-		run  func()
-	}{
-		{"tombstone", w.followTombstone},
-		{"long keys", w.followLongKeys},
-		{"KEEP_VERSIONS", w.keepFewer},
-		{"restart", w.restart},
-		{"week", w.skipWeek},
-		{"split", w.split},
-		{"recovery", w.loseIndex},
-	} {
-		passed := t.Run(step.name, func(t *testing.T) {
-			w.journaled = journaled{s, t}
-			step.run()
-		})
-		require.True(t, passed, "the later steps depend on this one")
-	}
+	w := &swept{journaled: journaled{s, t}, lastFull: s.ForceFullSweep(t), bucket: s3.NewBucket(t, s)}
+
+	// Each step depends on those before it.
+	w.followTombstone()
+	w.followLongKeys()
+	w.keepFewer()
+	w.restart()
+	w.skipWeek()
+	w.split()
+	w.loseIndex()
 }
 
 // swept is the store of sweepFollowsChanges.

@@ -28,14 +28,14 @@ func accessTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3UploadEndsWithBucket", Run: s3UploadEndsWithBucket},
 		{Name: "S3BucketDeletedInMidPut", Run: s3BucketDeletedInMidPut},
-		{Name: "S3PutIsConfirmed", Run: s3PutIsConfirmed, Needs: suite.Exclusive},
-		{Name: "S3PutInMidBucketDeletion", Run: s3PutInMidBucketDeletion, Needs: suite.Exclusive},
+		{Name: "S3PutIsConfirmed", Run: s3PutIsConfirmed, Needs: suite.OwnStore},
+		{Name: "S3PutInMidBucketDeletion", Run: s3PutInMidBucketDeletion, Needs: suite.OwnStore},
 		{Name: "S3SettingsChangeInMidPut", Run: s3SettingsChangeInMidPut},
-		{Name: "LogsShowNoSecrets", Run: logsShowNoSecrets, Needs: suite.Exclusive},
-		{Name: "NativeAPINeedsAccount", Run: nativeAPINeedsAccount, Needs: suite.Exclusive},
+		{Name: "LogsShowNoSecrets", Run: logsShowNoSecrets, Needs: suite.OwnStore},
+		{Name: "NativeAPINeedsAccount", Run: nativeAPINeedsAccount, Needs: suite.OwnStore},
 		{Name: "S3BucketReplacedInMidBody", Run: s3BucketReplacedInMidBody},
 		{Name: "S3WrongSignature", Run: s3WrongSignature},
-		{Name: "S3OtherOrigins", Run: s3OtherOrigins, Needs: suite.Exclusive},
+		{Name: "S3OtherOrigins", Run: s3OtherOrigins, Needs: suite.OwnStore},
 	}
 }
 

@@ -29,10 +29,10 @@ func accountTests() []suite.Test {
 		{Name: "AccountsChangeAtOnce", Run: accountsChangeAtOnce},
 		{Name: "AccountWriteFails", Run: accountWriteFails, Needs: suite.Exclusive},
 		{Name: "S3BucketPatterns", Run: s3BucketPatterns},
-		{Name: "AccountsKeyChanges", Run: accountsKeyChanges, Needs: suite.Exclusive},
-		{Name: "AccountsGoStale", Run: accountsGoStale, Needs: suite.Exclusive},
-		{Name: "AccountsCloseTheStore", Run: accountsCloseTheStore, Needs: suite.Exclusive},
-		{Name: "S3StoreOfChapter11", Run: s3StoreOfChapter11, Needs: suite.Exclusive},
+		{Name: "AccountsKeyChanges", Run: accountsKeyChanges, Needs: suite.OwnStore},
+		{Name: "AccountsGoStale", Run: accountsGoStale, Needs: suite.OwnStore},
+		{Name: "AccountsCloseTheStore", Run: accountsCloseTheStore, Needs: suite.OwnStore},
+		{Name: "S3StoreOfChapter11", Run: s3StoreOfChapter11, Needs: suite.OwnStore},
 	}
 }
 
@@ -121,7 +121,7 @@ func accountsChangeAtOnce(t *testing.T, s *suite.Store) {
 		_, err := tryAccount(t, s, "remove "+removed)
 		assert.NoError(t, err)
 	})
-	proxy, setFault := gate.HTTP(t, s.Servers.URLs().Elasticsearch)
+	proxy, setFault := s.Gates.HTTP(t, s.Servers.URLs().Elasticsearch)
 	setFault(func(r *http.Request, _ string) (int, string) {
 		if isAccountsWrite(r) {
 			remove()
@@ -139,7 +139,7 @@ func accountsChangeAtOnce(t *testing.T, s *suite.Store) {
 // accountWriteFails checks that a new secret is printed if it is durable, and only then.
 func accountWriteFails(t *testing.T, s *suite.Store) {
 	u := addAccount(t, NewBucket(t, s).Owner(t, 0), cluster.Account{})
-	proxy, setFault := gate.HTTP(t, s.Servers.URLs().Elasticsearch)
+	proxy, setFault := s.Gates.HTTP(t, s.Servers.URLs().Elasticsearch)
 
 	for _, fault := range []int{gate.Lost, gate.Twice} {
 		var hasFailed atomic.Bool

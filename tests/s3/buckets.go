@@ -19,14 +19,14 @@ import (
 func bucketTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3BucketLikeAddress", Run: s3BucketLikeAddress},
-		{Name: "S3ManyBuckets", Run: s3ManyBuckets, Needs: suite.Exclusive},
+		{Name: "S3ManyBuckets", Run: s3ManyBuckets, Needs: suite.OwnStore},
 	}
 }
 
 func operatorTests() []suite.Test {
 	return []suite.Test{
-		{Name: "InitialBuckets", Run: initialBuckets, Needs: suite.Exclusive},
-		{Name: "UsageCountsUploads", Run: usageCountsUploads, Needs: suite.Exclusive},
+		{Name: "InitialBuckets", Run: initialBuckets, Needs: suite.OwnStore},
+		{Name: "UsageCountsUploads", Run: usageCountsUploads, Needs: suite.OwnStore},
 	}
 }
 

@@ -24,7 +24,7 @@ func defaultTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3DefaultLocksEveryWrite", Run: s3DefaultLocksEveryWrite},
 		{Name: "S3DefaultIsNotDisplaced", Run: s3DefaultIsNotDisplaced},
-		{Name: "S3DefaultInFailedWrites", Run: s3DefaultInFailedWrites, Needs: suite.Exclusive},
+		{Name: "S3DefaultInFailedWrites", Run: s3DefaultInFailedWrites, Needs: suite.OwnStore},
 	}
 }
 

@@ -3,7 +3,6 @@ package s3
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -28,13 +27,13 @@ func deletionTests() []suite.Test {
 		{Name: "S3GetsDuringDeletions", Run: s3GetsDuringDeletions},
 		{Name: "S3OneDeleteWins", Run: s3OneDeleteWins},
 		{Name: "S3NativeDeleteOfNull", Run: s3NativeDeleteOfNull},
-		{Name: "S3KilledInMidDeletion", Run: s3KilledInMidDeletion, Needs: suite.Exclusive},
-		{Name: "S3NullStaysReplaced", Run: s3NullStaysReplaced, Needs: suite.Exclusive},
-		{Name: "S3DeletedNamesGo", Run: s3DeletedNamesGo, Needs: suite.Exclusive},
-		{Name: "S3ManyTombstones", Run: s3ManyTombstones, Needs: suite.Exclusive},
-		{Name: "S3KeepVersions", Run: s3KeepVersions, Needs: suite.Exclusive},
-		{Name: "S3ListingBesideWriters", Run: s3ListingBesideWriters, Needs: suite.Exclusive},
-		{Name: "S3Linearizable", Run: s3Linearizable, Needs: suite.Exclusive},
+		{Name: "S3KilledInMidDeletion", Run: s3KilledInMidDeletion, Needs: suite.OwnStore},
+		{Name: "S3NullStaysReplaced", Run: s3NullStaysReplaced, Needs: suite.OwnStore},
+		{Name: "S3DeletedNamesGo", Run: s3DeletedNamesGo, Needs: suite.OwnStore},
+		{Name: "S3ManyTombstones", Run: s3ManyTombstones, Needs: suite.OwnStore},
+		{Name: "S3KeepVersions", Run: s3KeepVersions, Needs: suite.OwnStore},
+		{Name: "S3ListingBesideWriters", Run: s3ListingBesideWriters, Needs: suite.OwnStore},
+		{Name: "S3Linearizable", Run: s3Linearizable, Needs: suite.OwnStore},
 	}
 }
 
@@ -215,13 +214,13 @@ func (i interruption) fault(t *testing.T, s *suite.Store) gate.Fault {
 }
 
 // restart kills a service if it is still running, and starts it again.
-func restart(t *testing.T, p *cluster.Process) {
+func restart(t *testing.T, s *suite.Store, p *cluster.Process) {
 	t.Helper()
 	p.Kill()
 	require.NoError(t, p.Start())
 	require.NoError(t, p.AwaitHealthy(t.Context()))
 	suite.Eventually(t, time.Minute, func() error { // the health check uses the other port
-		conn, err := net.Dial("tcp", p.S3)
+		conn, err := s.Network.DialTCP(t.Context(), p.S3)
 		if err != nil {
 			return err
 		}
@@ -238,7 +237,7 @@ func s3KilledInMidDeletion(t *testing.T, s *suite.Store) {
 	b.RequireBody(t, "key", "3")
 	set(interruption{request: 1, written: []int{3}, killed: true}.fault(t, s))
 	require.Error(t, b.delete(t.Context(), "key", 3))
-	restart(t, s.Cluster.API[0])
+	restart(t, s, s.Cluster.API[0])
 	b.RequireBody(t, "key", "2")
 	require.Equal(t, []string{"1", "2"}, NumbersOf(ListVersions(t, b.Clients[1], b.Name)))
 	require.NoError(t, b.delete(t.Context(), "key", 3), "the client tries again")
@@ -267,7 +266,7 @@ func s3NullStaysReplaced(t *testing.T, s *suite.Store) {
 		require.Error(t, b.delete(t.Context(), test.key, null), test.key)
 		set(nil)
 		if test.killed {
-			restart(t, s.Cluster.API[0])
+			restart(t, s, s.Cluster.API[0])
 		}
 		b.RequireBody(t, test.key, test.want)
 		require.NoError(t, b.delete(t.Context(), test.key, null), "the client tries again")
@@ -324,7 +323,7 @@ func s3ManyTombstones(t *testing.T, s *suite.Store) {
 	b.RequireBody(t, "key", "")
 	require.Empty(t, pages(t, b.Clients[0], b.Name, "", "", 10))
 
-	restart(t, s.Cluster.API[0]) // now neither its cache nor a search knows a number
+	restart(t, s, s.Cluster.API[0]) // now neither its cache nor a search knows a number
 	require.Equal(t, "10002", NumberOf(put(t, b.Clients[0], b.Name, "key", []byte("new")).VersionID))
 	b.RequireBody(t, "key", "new")
 	t.Logf("%d requests to Elasticsearch", requests.Load())

@@ -21,10 +21,10 @@ import (
 // noted as given up.
 func givenUpTests() []suite.Test {
 	return []suite.Test{
-		{Name: "LostRacesLeaveNoGarbage", Run: lostRacesLeaveNoGarbage, Needs: suite.Exclusive},
-		{Name: "LostNumberLeavesNoGarbage", Run: lostNumberLeavesNoGarbage, Needs: suite.Exclusive},
-		{Name: "TooFewShardsAreGivenUp", Run: tooFewShardsAreGivenUp, Needs: suite.Exclusive},
-		{Name: "UncertainPutIsNotGivenUp", Run: uncertainPutIsNotGivenUp, Needs: suite.Exclusive},
+		{Name: "LostRacesLeaveNoGarbage", Run: lostRacesLeaveNoGarbage, Needs: suite.OwnStore},
+		{Name: "LostNumberLeavesNoGarbage", Run: lostNumberLeavesNoGarbage, Needs: suite.OwnStore},
+		{Name: "TooFewShardsAreGivenUp", Run: tooFewShardsAreGivenUp, Needs: suite.OwnStore},
+		{Name: "UncertainPutIsNotGivenUp", Run: uncertainPutIsNotGivenUp, Needs: suite.OwnStore},
 	}
 }
 

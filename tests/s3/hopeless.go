@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"sync/atomic"
@@ -17,18 +16,17 @@ import (
 	"gostore/common/hash"
 	"gostore/tests/suite"
 	"gostore/tools/cluster"
-	"gostore/tools/gate"
 )
 
 func hopelessTests() []suite.Test {
 	return []suite.Test{
-		{Name: "NoShardsWhileIndexIsBlocked", Run: noShardsWhileIndexIsBlocked, Needs: suite.Exclusive},
-		{Name: "NoShardsWhileIndexFails", Run: noShardsWhileIndexFails, Needs: suite.Exclusive},
-		{Name: "NoShardsWhileRecordsAreBlocked", Run: noShardsWhileRecordsAreBlocked, Needs: suite.Exclusive},
-		{Name: "NoShardsAfterBlockInMidBody", Run: noShardsAfterBlockInMidBody, Needs: suite.Exclusive},
-		{Name: "NoShardsWhileDisksAreFull", Run: noShardsWhileDisksAreFull, Needs: suite.Exclusive},
-		{Name: "NoShardsWhileDisksRefuse", Run: noShardsWhileDisksRefuse, Needs: suite.Exclusive},
-		{Name: "NoShardsWhileClockIsWrong", Run: noShardsWhileClockIsWrong, Needs: suite.Exclusive},
+		{Name: "NoShardsWhileIndexIsBlocked", Run: noShardsWhileIndexIsBlocked, Needs: suite.OwnStore},
+		{Name: "NoShardsWhileIndexFails", Run: noShardsWhileIndexFails, Needs: suite.OwnStore},
+		{Name: "NoShardsWhileRecordsAreBlocked", Run: noShardsWhileRecordsAreBlocked, Needs: suite.OwnStore},
+		{Name: "NoShardsAfterBlockInMidBody", Run: noShardsAfterBlockInMidBody, Needs: suite.OwnStore},
+		{Name: "NoShardsWhileDisksAreFull", Run: noShardsWhileDisksAreFull, Needs: suite.OwnStore},
+		{Name: "NoShardsWhileDisksRefuse", Run: noShardsWhileDisksRefuse, Needs: suite.OwnStore},
+		{Name: "NoShardsWhileClockIsWrong", Run: noShardsWhileClockIsWrong, Needs: suite.OwnStore},
 	}
 }
 
@@ -137,16 +135,16 @@ func withRefusingDisks(t *testing.T, s *suite.Store) (another *suite.Store, refu
 		cfg.TLS = nil // the proxies must see the requests
 		cfg.Advertise = append(cfg.Advertise, cfg.DataServices...)
 		for i, address := range cfg.DataServices[:3] {
-			cfg.Advertise[i] = startRefusingProxy(t, address, refusing)
+			cfg.Advertise[i] = startRefusingProxy(t, s, address, refusing)
 		}
 	})
 	return another, refusing
 }
 
 // startRefusingProxy returns the address of a proxy that refuses new shards while refusing is true.
-func startRefusingProxy(t *testing.T, dataService string, refusing *atomic.Bool) string {
-	proxy := gate.NewProxy(&url.URL{Scheme: "http", Host: dataService})
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+func startRefusingProxy(t *testing.T, s *suite.Store, dataService string, refusing *atomic.Bool) string {
+	proxy := s.Gates.NewProxy(&url.URL{Scheme: "http", Host: dataService})
+	server := s.Gates.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		isWhole := r.Method == http.MethodPut && strings.HasPrefix(r.URL.Path, "/objects/")
 		isStream := r.Method == http.MethodPost && strings.HasPrefix(r.URL.Path, "/temp/")
 		if refusing.Load() && (isWhole || isStream) {
@@ -156,7 +154,6 @@ func startRefusingProxy(t *testing.T, dataService string, refusing *atomic.Bool)
 		}
 		proxy.ServeHTTP(w, r)
 	}))
-	t.Cleanup(server.Close)
 	return server.Listener.Addr().String()
 }
 

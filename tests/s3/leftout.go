@@ -14,7 +14,7 @@ import (
 func leftOutTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3LeftOutRequests", Run: s3LeftOutRequests},
-		{Name: "S3LeftOutSettings", Run: s3LeftOutSettings, Needs: suite.Exclusive},
+		{Name: "S3LeftOutSettings", Run: s3LeftOutSettings, Needs: suite.OwnStore},
 		{Name: "S3NeedsRootKey", Run: s3NeedsRootKey, Needs: suite.Exclusive},
 		{Name: "S3NoTags", Run: s3NoTags},
 	}

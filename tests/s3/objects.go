@@ -37,10 +37,10 @@ func objectTests() []suite.Test {
 		{Name: "S3EmptyPutContinues", Run: s3EmptyPutContinues},
 		{Name: "S3EmptyMultipart", Run: s3EmptyMultipart},
 		{Name: "S3ConditionalWrites", Run: s3ConditionalWrites},
-		{Name: "S3Maintenance", Run: s3Maintenance, Needs: suite.Exclusive},
-		{Name: "S3NamesOfClientsStay", Run: s3NamesOfClientsStay, Needs: suite.Exclusive},
+		{Name: "S3Maintenance", Run: s3Maintenance, Needs: suite.OwnStore},
+		{Name: "S3NamesOfClientsStay", Run: s3NamesOfClientsStay, Needs: suite.OwnStore},
 		{Name: "S3PartsAreUnreachable", Run: s3PartsAreUnreachable},
-		{Name: "ScanRepairsPieces", Run: scanRepairsPieces, Needs: suite.Exclusive},
+		{Name: "ScanRepairsPieces", Run: scanRepairsPieces, Needs: suite.OwnStore},
 	}
 }
 
@@ -51,7 +51,7 @@ func NewClient(t *testing.T, s *suite.Store, api int) (client *minio.Core, bucke
 	require.NoError(t, err)
 	client, err = minio.NewCore(s.Cluster.API[api].S3, &minio.Options{
 		Creds: credentials.NewStaticV4(account.Key, account.Secret, ""), Secure: s.TLS != nil,
-		Transport: &http.Transport{TLSClientConfig: s.TLS}, Region: "us-east-1",
+		Transport: &http.Transport{DialContext: s.Network.Dial, TLSClientConfig: s.TLS}, Region: "us-east-1",
 	})
 	require.NoError(t, err)
 	bucket = strings.ToLower(suite.NewName()[:10]) + "-bucket"

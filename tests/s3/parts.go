@@ -34,15 +34,15 @@ func partTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3PartChecksums", Run: s3PartChecksums},
 		{Name: "S3UnannouncedChecksum", Run: s3UnannouncedChecksum},
-		{Name: "S3CompleteAgain", Run: s3CompleteAgain, Needs: suite.Exclusive},
-		{Name: "S3ManyParts", Run: s3ManyParts, Needs: suite.Exclusive},
+		{Name: "S3CompleteAgain", Run: s3CompleteAgain, Needs: suite.OwnStore},
+		{Name: "S3ManyParts", Run: s3ManyParts, Needs: suite.OwnStore},
 		{Name: "S3TooManyPieces", Run: s3TooManyPieces, Needs: suite.Exclusive},
-		{Name: "S3ListingOfLongLists", Run: s3ListingOfLongLists, Needs: suite.Exclusive},
-		{Name: "S3CopyWithTwoDown", Run: s3CopyWithTwoDown, Needs: suite.Exclusive},
-		{Name: "S3CopyOutlivesOriginal", Run: s3CopyOutlivesOriginal, Needs: suite.Exclusive},
-		{Name: "S3CopyWaits", Run: s3CopyWaits, Needs: suite.Exclusive},
-		{Name: "S3CopyWithoutClient", Run: s3CopyWithoutClient, Needs: suite.Exclusive},
-		{Name: "S3AbandonedUpload", Run: s3AbandonedUpload, Needs: suite.Exclusive},
+		{Name: "S3ListingOfLongLists", Run: s3ListingOfLongLists, Needs: suite.OwnStore},
+		{Name: "S3CopyWithTwoDown", Run: s3CopyWithTwoDown, Needs: suite.OwnStore},
+		{Name: "S3CopyOutlivesOriginal", Run: s3CopyOutlivesOriginal, Needs: suite.OwnStore},
+		{Name: "S3CopyWaits", Run: s3CopyWaits, Needs: suite.OwnStore},
+		{Name: "S3CopyWithoutClient", Run: s3CopyWithoutClient, Needs: suite.OwnStore},
+		{Name: "S3AbandonedUpload", Run: s3AbandonedUpload, Needs: suite.OwnStore},
 	}
 }
 

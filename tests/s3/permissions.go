@@ -21,11 +21,11 @@ func permissionTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3NextOwner", Run: s3NextOwner},
 		{Name: "S3AccountRemovedInMidBody", Run: s3AccountRemovedInMidBody},
-		{Name: "UploadEndsWithAccount", Run: uploadEndsWithAccount, Needs: suite.Exclusive},
-		{Name: "LogsShowNoAccountSecrets", Run: logsShowNoAccountSecrets, Needs: suite.Exclusive},
-		{Name: "NativeAPIChecksRights", Run: nativeAPIChecksRights, Needs: suite.Exclusive},
+		{Name: "UploadEndsWithAccount", Run: uploadEndsWithAccount, Needs: suite.OwnStore},
+		{Name: "LogsShowNoAccountSecrets", Run: logsShowNoAccountSecrets, Needs: suite.OwnStore},
+		{Name: "NativeAPIChecksRights", Run: nativeAPIChecksRights, Needs: suite.OwnStore},
 		{Name: "S3OthersCreateBucketAgain", Run: s3OthersCreateBucketAgain},
-		{Name: "S3SpoolIsShared", Run: s3SpoolIsShared, Needs: suite.Exclusive},
+		{Name: "S3SpoolIsShared", Run: s3SpoolIsShared, Needs: suite.OwnStore},
 		{Name: "PreflightNamesSetting", Run: preflightNamesSetting},
 	}
 }

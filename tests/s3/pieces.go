@@ -25,11 +25,11 @@ const photoSize = 3 << 20
 
 func pieceTests() []suite.Test {
 	return []suite.Test{
-		{Name: "S3RequestsPerPiece", Run: s3RequestsPerPiece, Needs: suite.Exclusive},
-		{Name: "S3OnePieceNeedsNoRecords", Run: s3OnePieceNeedsNoRecords, Needs: suite.Exclusive},
-		{Name: "S3PieceWithoutBuffer", Run: s3PieceWithoutBuffer, Needs: suite.Exclusive},
-		{Name: "S3PieceKeepsEncoding", Run: s3PieceKeepsEncoding, Needs: suite.Exclusive},
-		{Name: "S3RefusedPiece", Run: s3RefusedPiece, Needs: suite.Exclusive},
+		{Name: "S3RequestsPerPiece", Run: s3RequestsPerPiece, Needs: suite.OwnStore},
+		{Name: "S3OnePieceNeedsNoRecords", Run: s3OnePieceNeedsNoRecords, Needs: suite.OwnStore},
+		{Name: "S3PieceWithoutBuffer", Run: s3PieceWithoutBuffer, Needs: suite.OwnStore},
+		{Name: "S3PieceKeepsEncoding", Run: s3PieceKeepsEncoding, Needs: suite.OwnStore},
+		{Name: "S3RefusedPiece", Run: s3RefusedPiece, Needs: suite.OwnStore},
 	}
 }
 

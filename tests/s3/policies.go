@@ -21,15 +21,15 @@ func policyTests() []suite.Test {
 		{Name: "S3OtherPolicies", Run: s3OtherPolicies},
 		{Name: "S3BackupKey", Run: s3BackupKey},
 		{Name: "S3TwoSecrets", Run: s3TwoSecrets},
-		{Name: "S3PublicBucket", Run: s3PublicBucket, Needs: suite.Exclusive},
+		{Name: "S3PublicBucket", Run: s3PublicBucket, Needs: suite.OwnStore},
 		{Name: "S3PublicObjectACLs", Run: s3PublicObjectACLs},
 		{Name: "S3PublishedInMidPut", Run: s3PublishedInMidPut},
-		{Name: "S3PublicHosts", Run: s3PublicHosts, Needs: suite.Exclusive},
+		{Name: "S3PublicHosts", Run: s3PublicHosts, Needs: suite.OwnStore},
 		{Name: "S3NoPolicyOrRules", Run: s3NoPolicyOrRules},
 		{Name: "S3PolicyIsUTF8", Run: s3PolicyIsUTF8},
-		{Name: "S3SlowReaders", Run: s3SlowReaders, Needs: suite.Exclusive},
-		{Name: "S3IdleBodies", Run: s3IdleBodies, Needs: suite.Exclusive},
-		{Name: "S3Viewers", Run: s3Viewers, Needs: suite.Alone},
+		{Name: "S3SlowReaders", Run: s3SlowReaders, Needs: suite.OwnStore},
+		{Name: "S3IdleBodies", Run: s3IdleBodies, Needs: suite.OwnStore},
+		{Name: "S3Viewers", Run: s3Viewers, Needs: suite.Alone | suite.OwnStore},
 	}
 }
 
@@ -38,10 +38,10 @@ func faultTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3BodyPauses", Run: s3BodyPauses, Needs: suite.Exclusive},
 		{Name: "S3BehindProxy", Run: s3BehindProxy},
-		{Name: "S3LostResponse", Run: s3LostResponse, Needs: suite.Exclusive},
-		{Name: "S3RepeatedWrite", Run: s3RepeatedWrite, Needs: suite.Exclusive},
-		{Name: "S3Unacknowledged", Run: s3Unacknowledged, Needs: suite.Exclusive},
-		{Name: "S3DamagedListing", Run: s3DamagedListing, Needs: suite.Exclusive},
+		{Name: "S3LostResponse", Run: s3LostResponse, Needs: suite.OwnStore},
+		{Name: "S3RepeatedWrite", Run: s3RepeatedWrite, Needs: suite.OwnStore},
+		{Name: "S3Unacknowledged", Run: s3Unacknowledged, Needs: suite.OwnStore},
+		{Name: "S3DamagedListing", Run: s3DamagedListing, Needs: suite.OwnStore},
 	}
 }
 

@@ -20,13 +20,13 @@ import (
 
 func quotaTests() []suite.Test {
 	return []suite.Test{
-		{Name: "QuotaRefusesEveryWrite", Run: quotaRefusesEveryWrite, Needs: suite.Exclusive},
-		{Name: "QuotaAddsEveryWrite", Run: quotaAddsEveryWrite, Needs: suite.Exclusive},
-		{Name: "IdleStrangersTakeNoQuota", Run: idleStrangersTakeNoQuota, Needs: suite.Exclusive},
-		{Name: "QuotaCountsAsUsage", Run: quotaCountsAsUsage, Needs: suite.Exclusive},
-		{Name: "QuotaBelongsToName", Run: quotaBelongsToName, Needs: suite.Exclusive},
-		{Name: "QuotaWithoutCount", Run: quotaWithoutCount, Needs: suite.Exclusive},
-		{Name: "QuotaStopsFastClients", Run: quotaStopsFastClients, Needs: suite.Exclusive},
+		{Name: "QuotaRefusesEveryWrite", Run: quotaRefusesEveryWrite, Needs: suite.OwnStore},
+		{Name: "QuotaAddsEveryWrite", Run: quotaAddsEveryWrite, Needs: suite.OwnStore},
+		{Name: "IdleStrangersTakeNoQuota", Run: idleStrangersTakeNoQuota, Needs: suite.OwnStore},
+		{Name: "QuotaCountsAsUsage", Run: quotaCountsAsUsage, Needs: suite.OwnStore},
+		{Name: "QuotaBelongsToName", Run: quotaBelongsToName, Needs: suite.OwnStore},
+		{Name: "QuotaWithoutCount", Run: quotaWithoutCount, Needs: suite.OwnStore},
+		{Name: "QuotaStopsFastClients", Run: quotaStopsFastClients, Needs: suite.OwnStore},
 	}
 }
 

@@ -19,8 +19,8 @@ import (
 
 func restTests() []suite.Test {
 	return []suite.Test{
-		{Name: "S3IdleStoreRests", Run: s3IdleStoreRests, Needs: suite.Exclusive},
-		{Name: "S3GarbageEndsRest", Run: s3GarbageEndsRest, Needs: suite.Exclusive},
+		{Name: "S3IdleStoreRests", Run: s3IdleStoreRests, Needs: suite.OwnStore},
+		{Name: "S3GarbageEndsRest", Run: s3GarbageEndsRest, Needs: suite.OwnStore},
 	}
 }
 

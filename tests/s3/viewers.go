@@ -21,9 +21,9 @@ import (
 
 func viewerTests() []suite.Test {
 	return []suite.Test{
-		{Name: "S3SlowPutsFit", Run: s3SlowPutsFit, Needs: suite.Exclusive},
-		{Name: "S3SpoolIsLimited", Run: s3SpoolIsLimited, Needs: suite.Exclusive},
-		{Name: "S3SlowLinkReaders", Run: s3SlowLinkReaders, Needs: suite.Exclusive},
+		{Name: "S3SlowPutsFit", Run: s3SlowPutsFit, Needs: suite.OwnStore},
+		{Name: "S3SpoolIsLimited", Run: s3SpoolIsLimited, Needs: suite.OwnStore},
+		{Name: "S3SlowLinkReaders", Run: s3SlowLinkReaders, Needs: suite.OwnStore},
 	}
 }
 

@@ -8,15 +8,15 @@ import "gostore/tests/suite"
 // Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
 	return suite.Since(9, []suite.Test{
-		{Name: "SmallObjectTakesOneRequestAShard", Run: smallObjectTakesOneRequestAShard},
+		{Name: "SmallObjectTakesOneRequestAShard", Run: smallObjectTakesOneRequestAShard, Needs: suite.OwnStore},
 		{Name: "SmallObjectOfOtherEncoding", Run: smallObjectOfOtherEncoding},
 		{Name: "SmallObjectForged", Run: smallObjectForged},
-		{Name: "SmallObjectsElsewhere", Run: smallObjectsElsewhere, Needs: suite.Exclusive},
-		{Name: "TinyObjectsTwoDown", Run: tinyObjectsTwoDown, Needs: suite.Exclusive},
-		{Name: "TinyObjectsTwoCorrupt", Run: tinyObjectsTwoCorrupt, Needs: suite.Exclusive},
-		{Name: "TinyObjectsThreeDown", Run: tinyObjectsThreeDown, Needs: suite.Exclusive},
-		{Name: "TinyObjectLosesCopies", Run: tinyObjectLosesCopies, Needs: suite.Exclusive},
-		{Name: "WrongSizeRemovesNothing", Run: wrongSizeRemovesNothing, Needs: suite.Exclusive},
+		{Name: "SmallObjectsElsewhere", Run: smallObjectsElsewhere, Needs: suite.OwnStore},
+		{Name: "TinyObjectsTwoDown", Run: tinyObjectsTwoDown, Needs: suite.OwnStore},
+		{Name: "TinyObjectsTwoCorrupt", Run: tinyObjectsTwoCorrupt, Needs: suite.OwnStore},
+		{Name: "TinyObjectsThreeDown", Run: tinyObjectsThreeDown, Needs: suite.OwnStore},
+		{Name: "TinyObjectLosesCopies", Run: tinyObjectLosesCopies, Needs: suite.OwnStore},
+		{Name: "WrongSizeRemovesNothing", Run: wrongSizeRemovesNothing, Needs: suite.OwnStore},
 		{Name: "FilesGoThroughTheKernel", Run: filesGoThroughTheKernel, Needs: suite.Exclusive},
 	})
 }

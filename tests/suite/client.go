@@ -251,7 +251,7 @@ func (s *Store) dial(t *testing.T, api string) net.Conn {
 	if s.TLS != nil {
 		conn, err = tls.Dial("tcp", apiURL.Host, s.TLS)
 	} else {
-		conn, err = net.Dial("tcp", apiURL.Host)
+		conn, err = s.Network.DialTCP(t.Context(), apiURL.Host)
 	}
 	require.NoError(t, err)
 

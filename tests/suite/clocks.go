@@ -2,7 +2,6 @@ package suite
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os/exec"
 	"sync/atomic"
@@ -12,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/cluster"
-	"gostore/tools/gate"
 )
 
 // Year is how wrong a clock is in tests.
@@ -27,14 +25,13 @@ func (s *Store) WithClocks(t *testing.T, settings ...string) (_ *Store, set func
 	s = s.Another(t, func(cfg *cluster.Config) {
 		cfg.TLS, cfg.Env = nil, append(cfg.Env, settings...) // the proxies must see the responses
 		for i, address := range cfg.DataServices {
-			proxy := gate.NewProxy(&url.URL{Scheme: "http", Host: address})
+			proxy := s.Gates.NewProxy(&url.URL{Scheme: "http", Host: address})
 			proxy.ModifyResponse = func(r *http.Response) error {
 				date, err := http.ParseTime(r.Header.Get("Date"))
 				r.Header.Set("Date", date.Add(time.Duration(offsets[i].Load())).Format(http.TimeFormat))
 				return err
 			}
-			server := httptest.NewServer(proxy)
-			t.Cleanup(server.Close)
+			server := s.Gates.NewServer(t, proxy)
 			cfg.Advertise = append(cfg.Advertise, server.Listener.Addr().String())
 		}
 	})

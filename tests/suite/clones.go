@@ -19,7 +19,7 @@ func copyOfDiskExits(t *testing.T, s *Store) {
 	s.AwaitJournal(t)
 	s.RequireNoTemp(t)
 	original, clone := s.Cluster.Data[0], s.Cluster.Data[1]
-	copyRoot(t, original, clone)
+	s.copyRoot(t, original, clone)
 	before, err := StoredFiles(clone.Root)
 	require.NoError(t, err)
 	require.NoError(t, errors.Join(s.Cluster.API[0].Stop(), clone.Start(), s.Cluster.API[0].Start()))
@@ -44,7 +44,7 @@ func copyOfDiskExits(t *testing.T, s *Store) {
 func clonesStartTogether(t *testing.T, s *Store) {
 	data := s.Another(t, func(*cluster.Config) {}).Cluster.Data
 	require.NoError(t, data[0].Stop())
-	copyRoot(t, data[0], data[1])
+	s.copyRoot(t, data[0], data[1])
 	s.Inject(t, s.Servers.StopBroker(t.Context()))
 	require.NoError(t, errors.Join(data[0].Start(), data[1].Start(), s.Servers.StartBroker(t.Context())))
 	require.ErrorContains(t, errors.Join(data[0].AwaitHealthy(t.Context()), data[1].AwaitHealthy(t.Context())),
@@ -56,23 +56,23 @@ func diskMoves(t *testing.T, s *Store) {
 	s = s.Another(t, func(*cluster.Config) {})
 	held, p := s.putOnAll(t), s.Cluster.Data[0]
 	p.Kill()
-	ChangeAddress(t, p)
+	s.ChangeAddress(t, p)
 	require.NoError(t, p.Start())
 	require.NoError(t, p.AwaitHealthy(t.Context()))
 	Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, held) })
 }
 
 // copyRoot stops the data service to, and gives it a new address and a copy of the root of from.
-func copyRoot(t *testing.T, from, to *cluster.Process) {
+func (s *Store) copyRoot(t *testing.T, from, to *cluster.Process) {
 	t.Helper()
 	require.NoError(t, errors.Join(to.Stop(), os.RemoveAll(to.Root), os.CopyFS(to.Root, os.DirFS(from.Root))))
-	ChangeAddress(t, to)
+	s.ChangeAddress(t, to)
 }
 
 // ChangeAddress makes a stopped service listen on another port when it starts again.
-func ChangeAddress(t *testing.T, p *cluster.Process) {
+func (s *Store) ChangeAddress(t *testing.T, p *cluster.Process) {
 	t.Helper()
-	p.Address = takePorts(t, 1)[0]
+	p.Address = s.NewAddress(t)
 	t.Cleanup(p.Kill)                                  // before its port is released
 	p.Env = append(p.Env, "LISTEN_ADDRESS="+p.Address) // the last value of a variable counts
 }

@@ -19,7 +19,6 @@ import (
 
 	"gostore/common/hash"
 	"gostore/tools/cluster"
-	"gostore/tools/gate"
 )
 
 // wrongBody sends a body that does not match its Digest header. Nothing must be stored.
@@ -297,7 +296,7 @@ func refusedUploadIsDropped(t *testing.T, s *Store) {
 	s = s.Another(t, func(cfg *cluster.Config) {
 		cfg.TLS = nil // the proxies speak plain HTTP
 		for _, address := range cfg.DataServices {
-			proxyURL, setFault := gate.HTTP(t, "http://"+address)
+			proxyURL, setFault := s.Gates.HTTP(t, "http://"+address)
 			setFault(refusePatch)
 			cfg.Advertise = append(cfg.Advertise, strings.TrimPrefix(proxyURL, "http://"))
 		}

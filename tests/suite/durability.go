@@ -98,7 +98,7 @@ func killInMidPut(t *testing.T, s *Store) {
 
 // storeRootInUse starts a second server on a STORE_ROOT that is in use. It must refuse to start.
 func storeRootInUse(t *testing.T, s *Store) {
-	out := requireExit(t, 1, secondCommand(t, s.storageProcesses()[0]))
+	out := requireExit(t, 1, s.secondCommand(t, s.storageProcesses()[0]))
 	require.Contains(t, out, "in use by another process")
 	require.Equal(t, 1, strings.Count(out, "\n"), out)
 }

@@ -35,7 +35,7 @@ func CheckSelection(all []Test) (mistakes []string) {
 				mistakes = append(mistakes, "there is no Chinese for: "+p.en)
 			}
 			for _, name := range p.tests {
-				if test, exists := known[name]; !exists || !test.chapters.has(chapter) || test.Needs == Alone {
+				if test, exists := known[name]; !exists || !test.chapters.has(chapter) || test.Needs.has(Alone) {
 					mistakes = append(mistakes, fmt.Sprintf("chapter %d has no test %s, or it depends on timing", chapter, name))
 				}
 			}

@@ -96,7 +96,7 @@ func headOf(path string) []byte {
 func failingFsync(t *testing.T, s *Store) {
 	s = s.Another(t, func(cfg *cluster.Config) {
 		if len(cfg.DataServices) > 0 {
-			more := takePorts(t, 6)
+			more := s.NewAddresses(t, 6)
 			cfg.DataServices = append(more[:3:3], cfg.DataServices...)
 			cfg.DebugAddresses = append(more[3:], cfg.DebugAddresses...)
 		}

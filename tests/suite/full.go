@@ -42,7 +42,7 @@ func (s *Store) OnDisksOf(t *testing.T, mib int) *Store {
 func (s *Store) InterfereOnSmallDisks(t *testing.T, settings ...string) (another *Store, set func(gate.Fault)) {
 	t.Helper()
 	s.NeedProcesses(t)
-	address, set := gate.HTTP(t, s.Servers.URLs().Elasticsearch)
+	address, set := s.Gates.HTTP(t, s.Servers.URLs().Elasticsearch)
 	another = s.Another(t, func(cfg *cluster.Config) {
 		cfg.Servers = gated{s.Servers, address}
 		cfg.Env = settings
@@ -58,7 +58,7 @@ func (s *Store) InterfereOnSmallDisks(t *testing.T, settings ...string) (another
 func (s *Store) OnNineSmallDisks(t *testing.T, settings ...string) *Store {
 	t.Helper()
 	return s.Another(t, func(cfg *cluster.Config) {
-		cfg.DataServices = takePorts(t, 9)
+		cfg.DataServices = s.NewAddresses(t, 9)
 		cfg.Env = append(cfg.Env, settings...)
 		for i := range cfg.DataServices {
 			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)), diskSize)

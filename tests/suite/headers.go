@@ -113,7 +113,7 @@ func (s *Store) sendWithAcceptEncoding(t *testing.T, method, name, encoding stri
 		request.Header.Set("Accept-Encoding", encoding)
 	}
 
-	transport := &http.Transport{TLSClientConfig: s.TLS}
+	transport := &http.Transport{DialContext: s.Network.Dial, TLSClientConfig: s.TLS}
 	defer transport.CloseIdleConnections()
 	response, err := transport.RoundTrip(request)
 	require.NoError(t, err)

@@ -123,7 +123,7 @@ func (s *Store) HoldEstimates(t *testing.T) (resume func() time.Time) {
 // StartStandby starts another maintenance program with these settings, and waits until it is healthy.
 func (s *Store) StartStandby(t *testing.T, settings ...string) *cluster.Process {
 	t.Helper()
-	second := s.Cluster.Maintenance.Second(takePorts(t, 1)[0])
+	second := s.Cluster.Maintenance.Second(s.NewAddress(t))
 	second.Env = append(second.Env, settings...)
 
 	require.NoError(t, second.Start())

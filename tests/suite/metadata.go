@@ -523,7 +523,7 @@ func elasticsearchSilent(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	u, err := url.Parse(s.Servers.URLs().Elasticsearch)
 	require.NoError(t, err)
-	g := gate.New(t, u.Host)
+	g := s.Gates.New(t, u.Host)
 	s = s.Another(t, func(cfg *cluster.Config) { cfg.Servers = gated{s.Servers, "http://" + g.Address} })
 	name, body := NewName(), NewBody(1000)
 	s.Put(t, name, body)
@@ -552,7 +552,7 @@ func (g gated) URLs() stack.URLs {
 func (s *Store) Interfere(t *testing.T, settings ...string) (another *Store, set func(gate.Fault)) {
 	t.Helper()
 	s.NeedProcesses(t)
-	address, set := gate.HTTP(t, s.Servers.URLs().Elasticsearch)
+	address, set := s.Gates.HTTP(t, s.Servers.URLs().Elasticsearch)
 	another = s.Another(t, func(cfg *cluster.Config) { cfg.Servers, cfg.Env = gated{s.Servers, address}, settings })
 	return another, set
 }

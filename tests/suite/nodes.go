@@ -3,7 +3,6 @@ package suite
 import (
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"path"
 	"sync/atomic"
@@ -12,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/cluster"
-	"gostore/tools/gate"
 )
 
 // nodeIsCutOff gives the store two Elasticsearch nodes, and cuts off one after the other. The store
@@ -53,9 +51,8 @@ func (s *Store) startNode(t *testing.T) *proxyNode {
 	target, err := url.Parse(s.Servers.URLs().Elasticsearch)
 	require.NoError(t, err)
 
-	node := &proxyNode{next: gate.NewProxy(target)}
-	server := httptest.NewServer(node)
-	t.Cleanup(server.Close)
+	node := &proxyNode{next: s.Gates.NewProxy(target)}
+	server := s.Gates.NewServer(t, node)
 	node.url = server.URL
 	return node
 }

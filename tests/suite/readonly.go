@@ -31,7 +31,7 @@ func storeRootMustExist(t *testing.T, s *Store) {
 	line := start(strings.Replace(p.Command(), "STORE_ROOT="+p.Root, "STORE_ROOT="+missing, 1))
 	require.Contains(t, line, "STORE_ROOT="+missing+" is not an existing directory")
 	require.NoDirExists(t, missing)
-	require.Contains(t, start(secondCommand(t, p)), "in use by another process")
+	require.Contains(t, start(s.secondCommand(t, p)), "in use by another process")
 }
 
 // readOnlyDisk restarts a server on a disk that has become read-only. It must serve its objects and report the
@@ -60,7 +60,7 @@ func readOnlyDisk(t *testing.T, s *Store) {
 			s.Put(t, NewName(), NewBody(5000))
 		}
 	}
-	require.Contains(t, requireExit(t, 1, secondCommand(t, p)), "in use by another process")
+	require.Contains(t, requireExit(t, 1, s.secondCommand(t, p)), "in use by another process")
 
 	require.NoError(t, p.Stop())
 	writableAgain()

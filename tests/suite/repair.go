@@ -27,12 +27,12 @@ func RepairTests(ways Ways, guests ...NewGuest) []Test {
 	storm := func(t *testing.T, s *Store) { ways.storm(t, s, guests) }
 
 	return []Test{
-		{"ThreeDisksReplaced", maintaining(), ways.threeDisksReplaced, Exclusive},
-		{"OneOfSevenNeverReturns", maintaining(), ways.oneOfSevenNeverReturns, Exclusive},
-		{"LostPieces", maintaining(), ways.lostPieces, Exclusive},
-		{"IndexOfUploadsIsLost", maintaining(), ways.indexOfUploadsIsLost, Exclusive},
-		{"Storm", maintaining(), storm, Alone},
-		{"StormWithStops", journaling(), ways.stormWithStops, Alone},
+		{"ThreeDisksReplaced", maintaining(), ways.threeDisksReplaced, OwnStore},
+		{"OneOfSevenNeverReturns", maintaining(), ways.oneOfSevenNeverReturns, OwnStore},
+		{"LostPieces", maintaining(), ways.lostPieces, OwnStore},
+		{"IndexOfUploadsIsLost", maintaining(), ways.indexOfUploadsIsLost, OwnStore},
+		{"Storm", maintaining(), storm, Alone | OwnStore},
+		{"StormWithStops", journaling(), ways.stormWithStops, Alone | OwnStore},
 	}
 }
 
@@ -53,7 +53,7 @@ func (ways Ways) threeDisksReplaced(t *testing.T, s *Store) {
 // oneOfSevenNeverReturns loses one of seven data services for good, and then replaces three disks. After DEAD_AGE the
 // others must get the shards of the lost one.
 func (ways Ways) oneOfSevenNeverReturns(t *testing.T, s *Store) {
-	s = s.Another(t, func(cfg *cluster.Config) { addDataService(t, cfg, "DEAD_AGE=1s") })
+	s = s.Another(t, func(cfg *cluster.Config) { s.addDataService(t, cfg, "DEAD_AGE=1s") })
 	stored := ways.storeMany(t, s)
 	s.Cluster.Data[6].Kill()
 	require.NoError(t, os.RemoveAll(s.Cluster.Data[6].Root))
@@ -96,7 +96,7 @@ func repairMeetsCorruptShard(t *testing.T, s *Store) {
 // of maintenance neither ends nor extends that time. If the data service returns later, the surplus copies must go
 // without a scan.
 func deadAge(t *testing.T, s *Store) {
-	s = s.Another(t, func(cfg *cluster.Config) { addDataService(t, cfg, "ORPHAN_AGE=6s") })
+	s = s.Another(t, func(cfg *cluster.Config) { s.addDataService(t, cfg, "ORPHAN_AGE=6s") })
 	s.RestartMaintenance(t, "ORPHAN_AGE=300ms") // the pause between two passes
 	s.awaitFirstPasses(t)
 	body := NewBody(1000)
@@ -178,7 +178,7 @@ func fewestFirst(t *testing.T, s *Store) {
 // lists nothing must count as missing.
 func redundantDuringPuts(t *testing.T, s *Store) {
 	var set func(gate.Fault)
-	s = s.Another(t, func(cfg *cluster.Config) { set = gateFirstDataService(t, cfg) })
+	s = s.Another(t, func(cfg *cluster.Config) { set = s.gateFirstDataService(t, cfg) })
 	s.awaitFirstPasses(t)
 	s.RestartMaintenance(t, "ORPHAN_AGE=100ms") // the pause between two passes
 	s.RequireRedundant(t)
@@ -213,8 +213,8 @@ func redundantDuringPuts(t *testing.T, s *Store) {
 func repairAvoidsRefusal(t *testing.T, s *Store) {
 	var set func(gate.Fault)
 	s = s.Another(t, func(cfg *cluster.Config) {
-		addDataService(t, cfg)
-		set = gateFirstDataService(t, cfg)
+		s.addDataService(t, cfg)
+		set = s.gateFirstDataService(t, cfg)
 	})
 	s.awaitFirstPasses(t)
 	s.putSmall(t, 10)
@@ -233,8 +233,8 @@ func refuseShards(r *http.Request, _ string) (int, string) {
 }
 
 // gateFirstDataService puts a proxy in front of the first data service.
-func gateFirstDataService(t *testing.T, cfg *cluster.Config) (set func(gate.Fault)) {
-	address, set := gate.HTTP(t, "http://"+cfg.DataServices[0])
+func (s *Store) gateFirstDataService(t *testing.T, cfg *cluster.Config) (set func(gate.Fault)) {
+	address, set := s.Gates.HTTP(t, "http://"+cfg.DataServices[0])
 	cfg.TLS, cfg.Advertise = nil, slices.Clone(cfg.DataServices) // the proxy must see the requests
 	cfg.Advertise[0] = strings.TrimPrefix(address, "http://")
 	return set
@@ -257,7 +257,7 @@ func allDisksAreEmpty(t *testing.T, s *Store) {
 // but must notice when it is no longer needed.
 func lostContentIsLeftAlone(t *testing.T, s *Store) {
 	var set func(gate.Fault)
-	s = s.Another(t, func(cfg *cluster.Config) { set = gateFirstDataService(t, cfg) })
+	s = s.Another(t, func(cfg *cluster.Config) { set = s.gateFirstDataService(t, cfg) })
 	s.awaitFirstPasses(t)
 	require.NoError(t, s.Cluster.Maintenance.Stop())
 	name, files, _ := s.PutShards(t, NewBody(Stripe+1000))
@@ -424,8 +424,8 @@ func (s *Store) putSmall(t *testing.T, n int) map[string][]byte {
 }
 
 // addDataService adds a seventh data service and settings to a store.
-func addDataService(t *testing.T, cfg *cluster.Config, settings ...string) {
-	cfg.DataServices = slices.Concat(cfg.DataServices, takePorts(t, 1))
+func (s *Store) addDataService(t *testing.T, cfg *cluster.Config, settings ...string) {
+	cfg.DataServices = slices.Concat(cfg.DataServices, s.NewAddresses(t, 1))
 	cfg.DebugAddresses, cfg.Env = nil, append(cfg.Env, settings...)
 }
 

@@ -15,7 +15,6 @@ import (
 
 	"gostore/tools/cluster"
 	"gostore/tools/gate"
-	"gostore/tools/stack"
 )
 
 // From chapter 12 on, maintenance may store a segment of the journal at any moment. The helpers in this file tell
@@ -115,7 +114,7 @@ func (s *Store) runRecover(t *testing.T, flags ...string) {
 func (s *Store) rebuildIndex(t *testing.T) {
 	t.Helper()
 	s.AwaitJournal(t)
-	require.NoError(t, stack.DeleteIndices(s.Servers.URLs().Elasticsearch, s.Cluster.Index()))
+	s.DeleteIndices(t, s.Cluster.Index())
 	s.runRecover(t)
 }
 

@@ -14,10 +14,11 @@ func (test Test) isSelected(chapter int) bool {
 	if test.Needs != Shared && (testing.Short() || isExternal()) {
 		return false // it needs a store to itself
 	}
-	if wantsWholeSuite() {
-		return true
-	}
+	return wantsWholeSuite() || test.runsByDefault(chapter)
+}
 
+// runsByDefault reports whether a chapter runs this test without flags.
+func (test Test) runsByDefault(chapter int) bool {
 	_, madeIn := promiseOf(test.Name, chapter)
 	return madeIn == chapter || slices.Contains(coreTests(), test.Name)
 }

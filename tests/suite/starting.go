@@ -18,7 +18,7 @@ import (
 func arguments(t *testing.T, s *Store) {
 	for _, p := range s.oneOfEachProgram(t) {
 		root := filepath.Join(t.TempDir(), "new")
-		command := secondCommand(t, p, "STORE_ROOT="+root)
+		command := s.secondCommand(t, p, "STORE_ROOT="+root)
 
 		help := requireExit(t, 0, command+" --help")
 		require.Contains(t, help, "LISTEN_ADDRESS (required)", "-help does not list the settings")
@@ -50,7 +50,7 @@ func portTaken(t *testing.T, s *Store) {
 		for _, name := range names {
 			root := filepath.Join(t.TempDir(), "new")
 			setting := name + "=" + taken.Addr().String()
-			command := secondCommand(t, p, setting, "STORE_ROOT="+root, "RABBITMQ_SERVER=amqp://127.0.0.1:1")
+			command := s.secondCommand(t, p, setting, "STORE_ROOT="+root, "RABBITMQ_SERVER=amqp://127.0.0.1:1")
 
 			output := requireExit(t, 1, command)
 			require.Regexp(t, "^error: "+setting+": .*address already in use\n$", output,
@@ -83,7 +83,7 @@ func uselessSettings(t *testing.T, s *Store) {
 		{twoAPIs(), "S3_DOMAIN=a.example;b.example", "not a domain"},
 	} {
 		if test.needs.has(s.chapter) {
-			command := secondCommand(t, s.Cluster.API[0], test.setting)
+			command := s.secondCommand(t, s.Cluster.API[0], test.setting)
 			require.Contains(t, requireExit(t, 1, command), test.want, test.setting)
 		}
 	}
@@ -92,8 +92,8 @@ func uselessSettings(t *testing.T, s *Store) {
 // oneAddressForTwoAPIs checks that S3 cannot silently replace the native API.
 func oneAddressForTwoAPIs(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	address := takePorts(t, 1)[0]
-	command := secondCommand(t, s.Cluster.API[0], "LISTEN_ADDRESS="+address, "S3_ADDRESS="+address)
+	address := s.NewAddress(t)
+	command := s.secondCommand(t, s.Cluster.API[0], "LISTEN_ADDRESS="+address, "S3_ADDRESS="+address)
 
 	require.Regexp(t, "^error: LISTEN_ADDRESS=.* and S3_ADDRESS=.* different ports\n$", requireExit(t, 1, command))
 }
@@ -101,7 +101,7 @@ func oneAddressForTwoAPIs(t *testing.T, s *Store) {
 // onceGivesUp checks that maintenance -once does not wait forever for a broker that is down.
 func onceGivesUp(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
-	command := secondCommand(t, s.Cluster.Maintenance, "RABBITMQ_SERVER=amqp://127.0.0.1:1")
+	command := s.secondCommand(t, s.Cluster.Maintenance, "RABBITMQ_SERVER=amqp://127.0.0.1:1")
 
 	require.Regexp(t, "error: cannot start: .*broker", requireExit(t, 1, command+" -once"))
 }
@@ -129,8 +129,8 @@ func (s *Store) oneOfEachProgram(t *testing.T) []*cluster.Process {
 
 // secondCommand returns a shell command that starts another process like p, on a free port and without S3. The
 // settings, NAME=VALUE, override all others.
-func secondCommand(t *testing.T, p *cluster.Process, settings ...string) string {
-	second := p.Second(takePorts(t, 1)[0])
+func (s *Store) secondCommand(t *testing.T, p *cluster.Process, settings ...string) string {
+	second := p.Second(s.NewAddress(t))
 	second.Env = slices.Concat(second.Env, []string{"S3_ADDRESS="}, settings)
 	return second.Command()
 }

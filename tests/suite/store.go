@@ -13,7 +13,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/service"
 	"gostore/tools/cluster"
+	"gostore/tools/gate"
 	"gostore/tools/stack"
 )
 
@@ -26,8 +28,9 @@ const (
 
 // build is a chapter under test and its programs.
 type build struct {
-	chapter  int    // its number
-	programs string // directory of its programs; empty with -api
+	chapter  int           // its number
+	programs string        // directory of its programs; empty with -api
+	mains    cluster.Mains // its programs as functions; nil before chapter 12
 
 	onReal        bool                          // its servers are a real RabbitMQ and Elasticsearch
 	acquireShared func() (stack.Servers, error) // acquires the servers that all concurrent test binaries share, once
@@ -71,16 +74,24 @@ func buildChapter(t *testing.T, number int) *build {
 // Chapter returns the number of the chapter under test.
 func (b *build) Chapter() int { return b.chapter }
 
-// Store is a running store under test.
+// Store is a running store under test. A test that needs OwnStore gets one without API and Cluster,
+// which can only start others.
 type Store struct {
 	*build
 	API  []string // base URLs, at least one
 	HTTP *http.Client
 	TLS  *tls.Config // used by HTTP; nil without TLS
 
+	// A test must use these for its own connections and proxies, because it may be simulated.
+	Network service.Network
+	Gates   gate.Factory
+
 	// The fields below are nil with -api.
 	Cluster *cluster.Cluster
 	Servers stack.Servers // nil for a chapter that needs none
+
+	simulation *cluster.Simulation // nil for processes
+	isGiven    bool                // the suite has started it, not a test
 }
 
 // Attach returns the store of a cluster that the caller has started, and will stop.
@@ -95,30 +106,40 @@ func Attach(chapter int, c *cluster.Cluster) *Store {
 // open starts a store, or connects to the one that -api names.
 func (b *build) open(t *testing.T) *Store {
 	if !isExternal() {
-		return b.start(t, b.sharedServers)
+		return b.withoutStore(t, b.sharedServers).startGiven(t)
 	}
-	s := &Store{build: b, HTTP: newHTTP(t, nil)}
+	s := &Store{build: b, isGiven: true}
+	s.HTTP = s.newHTTP(t)
 	for _, address := range externalAddresses() {
 		s.API = append(s.API, "http://"+address)
 	}
 	return s
 }
 
-// start runs a store until the end of the test. A chapter with API and data services uses the
-// servers from acquire.
-func (b *build) start(t testing.TB, acquire func(t testing.TB) stack.Servers) *Store {
-	if cluster.Single(workingDir(t)) {
-		return b.startOn(t, nil, func(*cluster.Config) {})
+// withoutStore returns what a test gets that needs OwnStore. A chapter with API and data services
+// uses the servers from acquire.
+func (b *build) withoutStore(t testing.TB, acquire func(t testing.TB) stack.Servers) *Store {
+	s := &Store{build: b}
+	s.HTTP = s.newHTTP(t)
+	if !cluster.Single(workingDir(t)) {
+		s.Servers = acquire(t)
 	}
-	return b.startOn(t, acquire(t), func(*cluster.Config) {})
+	return s
 }
 
-// Another runs a second store on the same servers until the end of the test. change may modify its
-// configuration. With -api the test is skipped.
+// startGiven runs a store for the tests that start none, until the end of t.
+func (s *Store) startGiven(t testing.TB) *Store {
+	given := s.start(t, func(*cluster.Config) {})
+	given.isGiven = true
+	return given
+}
+
+// Another runs a store on the same servers until the end of the test. change may modify its
+// configuration. The test must be listed with OwnStore.
 func (s *Store) Another(t *testing.T, change func(cfg *cluster.Config)) *Store {
 	t.Helper()
-	s.NeedProcesses(t)
-	return s.startOn(t, s.Servers, change)
+	require.False(t, s.isGiven, "a test that starts a store must need OwnStore, or the one that it gets runs for nothing")
+	return s.start(t, change)
 }
 
 // Quiet runs another store, in which nothing happens in the background: it has no objects of
@@ -132,34 +153,38 @@ func (s *Store) Quiet(t *testing.T) *Store {
 	return quiet
 }
 
-// startOn runs a store on these servers until the end of the test. change may modify its
+// start runs a store on the servers of s until the end of the test. change may modify its
 // configuration.
-func (b *build) startOn(t testing.TB, servers stack.Servers, change func(cfg *cluster.Config)) *Store {
+func (s *Store) start(t testing.TB, change func(cfg *cluster.Config)) *Store {
 	cfg := cluster.Config{
-		Chapter:  workingDir(t),
-		Dir:      t.TempDir(),
-		Programs: b.programs,
-		Servers:  servers,
+		Chapter:    workingDir(t),
+		Dir:        t.TempDir(),
+		Servers:    s.Servers,
+		Simulation: s.simulation,
 	}
-	assignAddresses(t, &cfg)
-	if isFlagSet("tls") && encryption().has(b.chapter) {
+	if s.simulation == nil {
+		cfg.Programs = s.programs
+	}
+
+	s.assignAddresses(t, &cfg)
+	if isFlagSet("tls") && encryption().has(s.chapter) {
 		ca := newCA(t, "ca")
 		cfg.TLS = issue(t, ca, "service", asIs)
 	}
 	change(&cfg)
 
-	s := &Store{build: b, Servers: servers}
+	started := &Store{build: s.build, Network: s.Network, Gates: s.Gates, Servers: s.Servers, simulation: s.simulation}
 	if cfg.TLS != nil {
-		s.TLS = configOf(t, cfg.TLS)
+		started.TLS = configOf(t, cfg.TLS)
 	}
-	s.HTTP = newHTTP(t, s.TLS)
-	s.run(t, cfg)
-	return s
+	started.HTTP = started.newHTTP(t)
+	started.run(t, cfg)
+	return started
 }
 
 // assignAddresses gives each process of the chapter free ports: one for requests, one for
 // debugging, and one for S3 if it serves that.
-func assignAddresses(t testing.TB, cfg *cluster.Config) {
+func (s *Store) assignAddresses(t testing.TB, cfg *cluster.Config) {
 	numData := dataServices
 	numProcesses := dataServices + apiServices
 	if cfg.Servers == nil { // chapter 1 is a single program
@@ -169,7 +194,7 @@ func assignAddresses(t testing.TB, cfg *cluster.Config) {
 
 	const maintenancePorts = 2
 	const s3Ports = apiServices
-	free := takePorts(t, 2*numProcesses+maintenancePorts+s3Ports)
+	free := s.NewAddresses(t, 2*numProcesses+maintenancePorts+s3Ports)
 
 	cfg.DataServices = free[:numData]
 	cfg.APIServices = free[numData:numProcesses]
@@ -192,8 +217,10 @@ func assignAddresses(t testing.TB, cfg *cluster.Config) {
 // run starts the store's processes. At the end of the test it stops them, and shows their logs if
 // anything has failed.
 func (s *Store) run(t testing.TB, cfg cluster.Config) {
-	s.starting <- struct{}{} // waits while too many other stores start
-	defer func() { <-s.starting }()
+	if s.simulation == nil {
+		s.starting <- struct{}{} // waits while too many other stores start
+		defer func() { <-s.starting }()
+	}
 
 	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
@@ -242,7 +269,7 @@ func (s *Store) restoreServers(t *testing.T) {
 
 // NeedProcesses skips the test with -api.
 func (s *Store) NeedProcesses(t *testing.T) {
-	if s.Cluster == nil {
+	if isExternal() {
 		s.Skip(t, "needs the store's processes and files; only its address is known")
 	}
 }
@@ -253,7 +280,30 @@ func workingDir(t testing.TB) string {
 	return dir
 }
 
-// takePorts returns n addresses with free ports, which stay reserved until the end of the test.
+// NewAddress returns a host:port that is free, and stays reserved until the end of the test.
+func (s *Store) NewAddress(t testing.TB) string { return s.NewAddresses(t, 1)[0] }
+
+// NewAddresses is like NewAddress, for n addresses.
+func (s *Store) NewAddresses(t testing.TB, n int) []string {
+	if s.simulation == nil {
+		return takePorts(t, n)
+	}
+
+	addresses := make([]string, n)
+	for i := range addresses {
+		addresses[i] = s.simulation.Network.NewAddress()
+	}
+	return addresses
+}
+
+// DeleteIndices deletes all indices whose names begin with name, and their templates.
+func (s *Store) DeleteIndices(t *testing.T, name string) {
+	t.Helper()
+	client := stack.Client{Network: s.Network}
+	require.NoError(t, client.DeleteIndices(s.Servers.URLs().Elasticsearch, name))
+}
+
+// takePorts reserves n free ports of this machine until the end of the test.
 func takePorts(t testing.TB, n int) []string {
 	ports, err := cluster.ReservePorts()
 	require.NoError(t, err)
@@ -312,12 +362,13 @@ func acquire(t testing.TB, want stack.Request) (stack.Servers, error) {
 
 // newHTTP returns a client that keeps up to 1,000 idle connections to each server until the end of
 // the test.
-func newHTTP(t testing.TB, secure *tls.Config) *http.Client {
+func (s *Store) newHTTP(t testing.TB) *http.Client {
 	transport := &http.Transport{
+		DialContext:         s.Network.Dial,
 		MaxIdleConnsPerHost: 1000,
 		IdleConnTimeout:     5 * time.Second, // before the server closes an unused connection
 		DisableCompression:  true,
-		TLSClientConfig:     secure,
+		TLSClientConfig:     s.TLS,
 	}
 	t.Cleanup(transport.CloseIdleConnections)
 	return &http.Client{Transport: transport, Timeout: 2 * time.Minute}

@@ -41,7 +41,7 @@ func (ways Ways) storm(t *testing.T, s *Store, guests []NewGuest) {
 		t.Skip("takes six minutes: run it with -long")
 	}
 	s = s.Another(t, func(cfg *cluster.Config) {
-		addDataService(t, cfg, "ORPHAN_AGE=6s", "UPLOAD_AGE=15s", "DEAD_AGE=3s", "KEEP_VERSIONS=1",
+		s.addDataService(t, cfg, "ORPHAN_AGE=6s", "UPLOAD_AGE=15s", "DEAD_AGE=3s", "KEEP_VERSIONS=1",
 			"SCAN_INTERVAL=20s", "SCAN_RATE=1000000000", "MAINTENANCE_FORCE=1000000")
 		for i := range cfg.DataServices {
 			mountTmpfs(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)), diskSize)

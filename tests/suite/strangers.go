@@ -133,7 +133,8 @@ func (s *Store) overTLS(t *testing.T, ca *certs.CA) *Store {
 // as returns the same store with a client that uses this TLS configuration.
 func (s *Store) as(t *testing.T, secure *tls.Config) *Store {
 	other := *s
-	other.TLS, other.HTTP = secure, newHTTP(t, secure)
+	other.TLS = secure
+	other.HTTP = other.newHTTP(t)
 	return &other
 }
 

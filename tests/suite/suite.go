@@ -19,6 +19,11 @@
 //
 //	go test ./v2 -all -timeout 1h
 //
+// In chapter 12, the tests that mostly wait run in simulated time (simulation.go). With the real
+// servers, with -tls and with this flag they use processes too:
+//
+//	go test ./v12 -all -processes -timeout 1h
+//
 // To add a test, write a function with the parameters (*testing.T, *Store) and list it in tests.go.
 package suite
 
@@ -48,12 +53,13 @@ const (
 // list of results.
 var summary string //nolint:gochecknoglobals // package testing passes nothing from a test to TestMain
 
-// Main is the TestMain of a chapter. It adds the flags -all, -api, -long and -tls. After the tests
-// it prints the chapter's promises with their results.
+// Main is the TestMain of a chapter. It adds the flags -all, -api, -long, -processes and -tls.
+// After the tests it prints the chapter's promises with their results.
 func Main(m *testing.M) {
 	flag.Bool("all", false, "run the whole suite, not only the core tests and the chapter's own; add -timeout 1h")
 	flag.String("api", "", "test the running server at `HOST:PORT[,HOST:PORT]` instead of a cluster started by the tests")
 	flag.Bool("long", false, "run the long form of tests that have one")
+	flag.Bool("processes", false, "run every test with processes, and none in simulated time")
 	flag.Bool("tls", false, "run the services with certificates, and the tests over TLS")
 
 	exitCode := m.Run()
@@ -73,8 +79,12 @@ func isFlagSet(name string) bool {
 // those in more, as far as the flags select them. Tests are grouped by isolation. The groups
 // share no store and run concurrently; the tests that depend on timing follow, one at a time. In
 // the long form all tests run one at a time, because they load the whole machine.
-func Run(t *testing.T, number int, more ...[]Test) {
+func Run(t *testing.T, number int, more ...[]Test) { RunWith(t, number, nil, more...) }
+
+// RunWith is like Run, for a chapter whose programs can be called. Its Simulated tests run first.
+func RunWith(t *testing.T, number int, mains cluster.Mains, more ...[]Test) {
 	b := buildChapter(t, number)
+	b.mains = mains
 
 	all := slices.Concat(more...)
 	all = append(all, tests()...)
@@ -85,8 +95,12 @@ func Run(t *testing.T, number int, more ...[]Test) {
 		summary += b.rereads.summary()
 	})
 
-	b.runAllButAlone(t, selected)
-	if alone := withIsolation(selected, Alone); len(alone) > 0 {
+	simulated, withProcesses := split(selected, b.isSimulated)
+	b.runSimulated(t, simulated)
+
+	alone, others := split(withProcesses, needing(Alone))
+	b.runAllButAlone(t, others)
+	if len(alone) > 0 {
 		t.Run("alone", func(t *testing.T) { b.runOnStores(t, 1, alone, ownServers) })
 	}
 
@@ -96,17 +110,19 @@ func Run(t *testing.T, number int, more ...[]Test) {
 	}
 }
 
-// runAllButAlone runs the Shared, Exclusive and OwnServers tests in list, as many at a time as the
-// machine can bear.
+// runAllButAlone runs the tests in list, as many at a time as the machine can bear.
 func (b *build) runAllButAlone(t *testing.T, list []Test) {
+	ownServersTests, list := split(list, needing(OwnServers))
+	exclusiveTests, sharedTests := split(list, needing(Exclusive|OwnStore))
+
 	shared := func() {
-		t.Run("shared", func(t *testing.T) { b.runShared(t, withIsolation(list, Shared)) })
+		t.Run("shared", func(t *testing.T) { b.runShared(t, sharedTests) })
 	}
 	exclusive := func(lanes int) {
-		b.runOnStores(t, lanes, withIsolation(list, Exclusive), b.sharedServers)
+		b.runOnStores(t, lanes, exclusiveTests, b.sharedServers)
 	}
 	withOwnServers := func() {
-		b.runOnStores(t, ownServersLanes, withIsolation(list, OwnServers), ownServers)
+		b.runOnStores(t, ownServersLanes, ownServersTests, ownServers)
 	}
 
 	switch {
@@ -159,8 +175,21 @@ func forChapter(number int, list []Test) []Test {
 	return slices.DeleteFunc(list, func(test Test) bool { return !test.chapters.has(number) })
 }
 
-func withIsolation(list []Test, needs Isolation) []Test {
-	return slices.DeleteFunc(slices.Clone(list), func(test Test) bool { return test.Needs != needs })
+// split returns the tests in list that match, and the others.
+func split(list []Test, matches func(Test) bool) (matching, others []Test) {
+	for _, test := range list {
+		if matches(test) {
+			matching = append(matching, test)
+		} else {
+			others = append(others, test)
+		}
+	}
+	return matching, others
+}
+
+// needing returns a function that reports whether a test has any of these needs.
+func needing(needs Needs) func(Test) bool {
+	return func(test Test) bool { return test.Needs.has(needs) }
 }
 
 // waitingTests returns the tests that wait ten seconds or more for a timeout of the store.
@@ -176,13 +205,18 @@ func waitingTests() []string {
 }
 
 // queue returns a closed channel with the tests in the order in which they start. Those that wait
-// come first, so that the others run meanwhile.
+// come first, so that the others run meanwhile. The tests that get a running store come in a row, so
+// that a lane starts its store only once.
 func queue(list []Test) <-chan Test {
 	// Sort by descending index. A test that does not wait has the index -1.
 	waiting := waitingTests()
 	slices.SortStableFunc(list, func(a, b Test) int {
 		return slices.Index(waiting, b.Name) - slices.Index(waiting, a.Name)
 	})
+
+	own, given := split(list, needing(OwnStore))
+	ownWaiting, ownQuick := split(own, func(test Test) bool { return slices.Contains(waiting, test.Name) })
+	list = slices.Concat(ownWaiting, given, ownQuick)
 
 	tests := make(chan Test, len(list))
 	for _, test := range list {
@@ -226,26 +260,41 @@ func (b *build) runOnStores(t *testing.T, n int, tests []Test, servers func(t te
 	runLanes(stores, func() { b.runOneByOne(t, pending, servers) })
 }
 
-// runOneByOne runs tests one after the other on one store. The first test that -run selects
-// starts the store. It stops after the last one, because even an idle store slows other tests down.
+// runOneByOne runs tests one after the other, on one pair of servers. Those that need a running
+// store get the same one. It runs only from the first of them to the last, because even an idle
+// store slows other tests down.
 func (b *build) runOneByOne(parent *testing.T, tests <-chan Test, servers func(t testing.TB) stack.Servers) {
-	owner := &outliving{parent: parent}
-	defer owner.cleanUp()
+	serversOwner := &outliving{parent: parent}
+	defer serversOwner.cleanUp()
+	storeOwner := &outliving{parent: parent}
+	defer storeOwner.cleanUp()
 
-	var store *Store
+	var empty, running *Store
 	for test := range tests {
 		parent.Run(test.Name, func(t *testing.T) {
-			if store == nil {
-				owner.T = t
-				store = b.start(owner, servers)
+			if empty == nil {
+				serversOwner.T = t
+				empty = b.withoutStore(serversOwner, servers)
 			}
 
 			b.report.begin(t, test.Name)
-			store.showLogsIfFailed(t)
-			if test.Needs == OwnServers {
-				defer store.restoreServers(t)
+			if test.Needs.has(OwnServers) {
+				defer empty.restoreServers(t)
 			}
-			test.Run(t, store.withProcesses(t))
+
+			if test.Needs.has(OwnStore) {
+				storeOwner.cleanUp()
+				running = nil
+				test.Run(t, empty)
+				return
+			}
+
+			if running == nil {
+				storeOwner.T = t
+				running = empty.startGiven(storeOwner)
+			}
+			running.showLogsIfFailed(t)
+			test.Run(t, running.withProcesses(t))
 		})
 	}
 }
@@ -272,6 +321,7 @@ func (o *outliving) cleanUp() {
 	for _, cleanup := range slices.Backward(o.cleanups) {
 		cleanup()
 	}
+	o.cleanups = nil
 }
 
 // isExternal reports whether the tests run against a server that they did not start (-api).

@@ -78,7 +78,7 @@ type Test struct {
 	Name     string
 	chapters capability
 	Run      func(t *testing.T, s *Store)
-	Needs    Isolation
+	Needs    Needs
 }
 
 // Since returns the tests of another package as those of a chapter and all later ones.
@@ -92,21 +92,30 @@ func Between(first, last int, tests []Test) []Test {
 	return tests
 }
 
-// Isolation says what else may use the store during a test.
-type Isolation int
+// Needs says what a test gets, and what else may run meanwhile. Values are combined with |.
+type Needs int
 
-// Isolation levels.
+// Shared means that the test gets a running store, which other tests use concurrently.
+const Shared Needs = 0
+
 const (
-	// Shared: other tests use the same store concurrently.
-	Shared Isolation = iota
-	// Exclusive: no other test uses the store, for example because the test stops processes or fills the disk.
-	Exclusive
+	// Exclusive: the test gets a running store that no other test uses meanwhile, for example because it stops
+	// processes or fills the disk.
+	Exclusive Needs = 1 << iota
 	// OwnServers: like Exclusive, and no other test uses RabbitMQ and Elasticsearch. The test stops or floods them,
 	// changes their settings, or counts their connections.
 	OwnServers
 	// Alone: like OwnServers, and no other test runs at the same time, because the result depends on timing.
 	Alone
+
+	// OwnStore: the test gets only the servers. It starts the stores that it needs, with Store.Another.
+	OwnStore
+	// Simulated: in chapter 12 the test runs in simulated time, with a store and servers of its own. See simulation.go.
+	Simulated
 )
+
+// has reports whether n includes any of these needs.
+func (n Needs) has(needs Needs) bool { return n&needs != 0 }
 
 // tests lists all tests of the suite. The linter reports an unlisted test as unused.
 func tests() []Test {
@@ -158,12 +167,12 @@ func spreadTests() []Test {
 		{"AllDataServicesAreUsed", wholeObjects(), allDataServicesAreUsed, Shared},
 		{"OverwriteGoesToHolder", oneFileOfName(), overwriteGoesToHolder, Shared},
 		{"EqualBodyGoesToHolder", capability{since: 3, until: 3}, equalBodyGoesToHolder, Shared},
-		{"TwoStoresOnOneBroker", versioning(), twoStoresOnOneBroker, Exclusive},
-		{"CopyOfDiskExits", spreading(), copyOfDiskExits, Exclusive},
-		{"ClonesStartTogether", spreading(), clonesStartTogether, OwnServers},
-		{"DiskMoves", spreading(), diskMoves, Exclusive},
-		{"StrangersAreRefused", encryption(), strangersAreRefused, Shared},
-		{"WrongCertificates", encryption(), wrongCertificates, Shared},
+		{"TwoStoresOnOneBroker", versioning(), twoStoresOnOneBroker, OwnStore},
+		{"CopyOfDiskExits", spreading(), copyOfDiskExits, OwnStore},
+		{"ClonesStartTogether", spreading(), clonesStartTogether, OwnServers | OwnStore},
+		{"DiskMoves", spreading(), diskMoves, OwnStore},
+		{"StrangersAreRefused", encryption(), strangersAreRefused, OwnStore},
+		{"WrongCertificates", encryption(), wrongCertificates, OwnStore},
 	}
 }
 
@@ -187,25 +196,25 @@ func versionTests() []Test {
 		{"DocumentsThatLie", versioning(), documentsThatLie, Shared},
 		{"HighestVersion", versioning(), highestVersion, Shared},
 		{"ConcurrentVersions", versioning(), concurrentVersions, Shared},
-		{"WriterGivesUp", versioning(), writerGivesUp, Shared},
-		{"WritersQueue", queueing(), writersQueue, Exclusive},
+		{"WriterGivesUp", versioning(), writerGivesUp, OwnStore},
+		{"WritersQueue", queueing(), writersQueue, OwnStore},
 		{"PutIfVersion", versioning(), putIfVersion, Shared},
 		{"PutIfAbsent", versioning(), putIfAbsent, Shared},
 		{"ConditionalWrites", versioning(), conditionalWrites, Shared},
 		{"ConditionBeforeBody", versioning(), conditionBeforeBody, Shared},
 		{"ConditionAfterBody", versioning(), conditionAfterBody, Shared},
-		{"PutLosesRace", versioning(), putLosesRace, Shared},
-		{"DeleteLosesRace", versioning(), deleteLosesRace, Shared},
+		{"PutLosesRace", versioning(), putLosesRace, OwnStore},
+		{"DeleteLosesRace", versioning(), deleteLosesRace, OwnStore},
 		{"NamesAreNoPatterns", versioning(), namesAreNoPatterns, Shared},
-		{"LostIndex", versioning(), lostIndex, Exclusive},
+		{"LostIndex", versioning(), lostIndex, OwnStore},
 		{"ElasticsearchRestart", versioning(), elasticsearchRestart, OwnServers},
-		{"ElasticsearchSilent", versioning(), elasticsearchSilent, Shared},
-		{"NodeIsCutOff", journaling(), nodeIsCutOff, Exclusive},
+		{"ElasticsearchSilent", versioning(), elasticsearchSilent, OwnStore},
+		{"NodeIsCutOff", journaling(), nodeIsCutOff, OwnStore},
 		{"LinearizableVersions", versioning(), linearizableVersions, Shared},
-		{"HalfAList", versioning(), halfAList, Exclusive},
-		{"RefusedSearch", versioning(), refusedSearch, Exclusive},
-		{"SlowLists", versioning(), slowLists, Exclusive},
-		{"ManyVersions", versioning(), manyVersions, OwnServers},
+		{"HalfAList", versioning(), halfAList, OwnStore},
+		{"RefusedSearch", versioning(), refusedSearch, OwnStore},
+		{"SlowLists", versioning(), slowLists, OwnStore},
+		{"ManyVersions", versioning(), manyVersions, OwnServers | OwnStore},
 	}
 }
 
@@ -213,7 +222,7 @@ func contentTests() []Test {
 	return []Test{
 		{"WrongBody", verifying(), wrongBody, Shared},
 		{"FilesOfOtherChapters", spreading(), filesOfOtherChapters, Shared},
-		{"ShardOfAnotherSize", redundancy(), shardOfAnotherSize, Exclusive},
+		{"ShardOfAnotherSize", redundancy(), shardOfAnotherSize, OwnStore},
 		{"WrongBodyOfStoredContent", verifying(), wrongBodyOfStoredContent, Shared},
 		{"StoredContentMustBeSentAgain", verifying(), storedContentMustBeSentAgain, Shared},
 		{"EqualContentIsStoredOnce", storedOnce(), equalContentIsStoredOnce, Shared},
@@ -223,7 +232,7 @@ func contentTests() []Test {
 		{"PutRepairsCorruptFile", storedOnce(), putRepairsCorruptFile, Shared},
 		{"CorruptFile", quarantine(), corruptFile, Shared},
 		{"UploadInTwoPhases", twoPhases(), uploadInTwoPhases, Shared},
-		{"RefusedUploadIsDropped", twoPhases(), refusedUploadIsDropped, Shared},
+		{"RefusedUploadIsDropped", twoPhases(), refusedUploadIsDropped, OwnStore},
 	}
 }
 
@@ -235,8 +244,8 @@ func redundancyTests() []Test {
 		{"SizesAroundStripes", redundancy(), sizesAroundStripes, Shared},
 		{"PutRepairs", redundancy(), putRepairs, Shared},
 		{"PutRepairsCorruptShards", redundancy(), putRepairsCorruptShards, Shared},
-		{"SpreadAgain", redundancy(), spreadAgain, Exclusive},
-		{"SpreadUnread", remembering(), spreadUnread, Exclusive},
+		{"SpreadAgain", redundancy(), spreadAgain, OwnStore},
+		{"SpreadUnread", remembering(), spreadUnread, OwnStore},
 	}
 }
 
@@ -263,7 +272,7 @@ func resumeTests() []Test {
 		{"BadUploadRequests", resuming(), badUploadRequests, Shared},
 		{"UploadOptions", resuming(), uploadOptions, Shared},
 		{"UploadWithoutAnswer", resuming(), uploadWithoutAnswer, Shared},
-		{"UploadLosesItsNumber", resuming(), uploadLosesItsNumber, Exclusive},
+		{"UploadLosesItsNumber", resuming(), uploadLosesItsNumber, OwnStore},
 		{"UploadWithMore", resuming(), uploadWithMore, Shared},
 		{"UploadOfWrongContent", resuming(), uploadOfWrongContent, Shared},
 		{"UploadTerminated", resuming(), uploadTerminated, Shared},
@@ -277,17 +286,17 @@ func resumeTests() []Test {
 		{"UploadTooLarge", resuming(), uploadTooLarge, Shared},
 		{"UploadOfTheFuture", resuming(), uploadOfTheFuture, Shared},
 		{"UploadOfThePast", resuming(), uploadOfThePast, Shared},
-		{"DisksFillUpDuringUpload", resuming(), disksFillUpDuringUpload, Exclusive},
-		{"SlowUploads", resuming(), slowUploads, Exclusive},
-		{"SpoolIsFull", resuming(), spoolIsFull, Exclusive},
-		{"StopInMidPatch", resuming(), stopInMidPatch, Alone},
-		{"LongestList", resuming(), longestList, Exclusive},
+		{"DisksFillUpDuringUpload", resuming(), disksFillUpDuringUpload, OwnStore},
+		{"SlowUploads", resuming(), slowUploads, OwnStore},
+		{"SpoolIsFull", resuming(), spoolIsFull, OwnStore},
+		{"StopInMidPatch", resuming(), stopInMidPatch, Alone | OwnStore},
+		{"LongestList", resuming(), longestList, OwnStore},
 		{"StoreOfChapter5", capability{since: 6, until: 6}, storeOfChapter5, Exclusive},
-		{"OtherOrigins", resuming(), otherOrigins, Exclusive},
-		{"UploadsExpire", resuming(), uploadsExpire, Exclusive},
-		{"UploadTokenStaysSecret", resuming(), uploadTokenStaysSecret, Exclusive},
-		{"IndexForUploads", resuming(), indexForUploads, Exclusive},
-		{"UploadAfterRestore", resuming(), uploadAfterRestore, Exclusive},
+		{"OtherOrigins", resuming(), otherOrigins, OwnStore},
+		{"UploadsExpire", resuming(), uploadsExpire, OwnStore},
+		{"UploadTokenStaysSecret", resuming(), uploadTokenStaysSecret, OwnStore},
+		{"IndexForUploads", resuming(), indexForUploads, OwnStore},
+		{"UploadAfterRestore", resuming(), uploadAfterRestore, OwnStore},
 		{"UploadsOverRestarts", resuming(), uploadsOverRestarts, Exclusive},
 	}
 }
@@ -295,64 +304,64 @@ func resumeTests() []Test {
 func maintenanceTests() []Test {
 	return []Test{
 		{"MaintenanceByDefault", maintaining(), maintenanceByDefault, Exclusive},
-		{"MaintenanceOnce", maintaining(), maintenanceOnce, Exclusive},
-		{"IndicesAreExplicit", maintaining(), indicesAreExplicit, OwnServers},
-		{"FullDisksAreFreed", maintaining(), fullDisksAreFreed, Exclusive},
-		{"ClockWasAhead", maintaining(), clockWasAhead, Exclusive},
-		{"WrongClock", maintaining(), wrongClock, Exclusive},
-		{"UploadsAreFreed", maintaining(), uploadsAreFreed, Exclusive},
+		{"MaintenanceOnce", maintaining(), maintenanceOnce, OwnStore},
+		{"IndicesAreExplicit", maintaining(), indicesAreExplicit, OwnServers | OwnStore},
+		{"FullDisksAreFreed", maintaining(), fullDisksAreFreed, OwnStore},
+		{"ClockWasAhead", maintaining(), clockWasAhead, OwnStore},
+		{"WrongClock", maintaining(), wrongClock, OwnStore},
+		{"UploadsAreFreed", maintaining(), uploadsAreFreed, OwnStore},
 		{"BadMaintenanceSettings", maintaining(), badMaintenanceSettings, Exclusive},
-		{"KeepVersions", maintaining(), keepVersions, Exclusive},
-		{"KeepMoreVersions", maintaining(), keepMoreVersions, Exclusive},
-		{"VersionsWhileTheyGo", maintaining(), versionsWhileTheyGo, Exclusive},
-		{"TombstonesRemember", maintaining(), tombstonesRemember, Exclusive},
+		{"KeepVersions", maintaining(), keepVersions, OwnStore},
+		{"KeepMoreVersions", maintaining(), keepMoreVersions, OwnStore},
+		{"VersionsWhileTheyGo", maintaining(), versionsWhileTheyGo, OwnStore},
+		{"TombstonesRemember", maintaining(), tombstonesRemember, OwnStore},
 		{"DeleteVersion", maintaining(), deleteVersion, Shared},
 		{"DeleteVersionIf", maintaining(), deleteVersionIf, Shared},
 		{"WritesAfterTombstone", maintaining(), writesAfterTombstone, Shared},
-		{"DeleteLostVersion", maintaining(), deleteLostVersion, Exclusive},
-		{"DownloadOfRemovedVersion", maintaining(), downloadOfRemovedVersion, Exclusive},
-		{"UploadOfRemovedVersion", maintaining(), uploadOfRemovedVersion, Exclusive},
-		{"StoreOfChapter7", takingOver(), storeOfChapter7, Shared},
+		{"DeleteLostVersion", maintaining(), deleteLostVersion, OwnStore},
+		{"DownloadOfRemovedVersion", maintaining(), downloadOfRemovedVersion, OwnStore},
+		{"UploadOfRemovedVersion", maintaining(), uploadOfRemovedVersion, OwnStore},
+		{"StoreOfChapter7", takingOver(), storeOfChapter7, OwnStore},
 		{"UnreadPartitionServes", capability{since: 12}, unreadPartitionServes, Exclusive},
 		{"IdleStoreIsSilent", capability{since: 12}, idleStoreIsSilent, Exclusive},
 		{"StoreOfChapter11", capability{since: 12, until: 12}, storeOfChapter11, Exclusive},
-		{"EqualUploadsGoTogether", maintaining(), equalUploadsGoTogether, Exclusive},
-		{"HalfIsDeleted", maintaining(), halfIsDeleted, Exclusive},
-		{"UnexpectedOrphansStay", maintaining(), unexpectedOrphansStay, Exclusive},
-		{"OrphansAgeBetweenRuns", maintaining(), orphansAgeBetweenRuns, Exclusive},
-		{"OrphansGo", maintaining(), orphansGo, Exclusive},
-		{"ReferencedBlobsStay", maintaining(), referencedBlobsStay, Exclusive},
-		{"WritesNeedLeases", maintaining(), writesNeedLeases, Exclusive},
-		{"ScanRepairs", maintaining(), scanRepairs, Exclusive},
-		{"ScanRepairsEachDamage", maintaining(), scanRepairsEachDamage, Exclusive},
-		{"ScanReportsLost", maintaining(), scanReportsLost, Exclusive},
-		{"ScanRate", maintaining(), scanRate, Exclusive},
-		{"SurplusGoes", planning(), surplusGoes, Exclusive},
-		{"AllDisksAreEmpty", maintaining(), allDisksAreEmpty, Exclusive},
-		{"LostContentIsLeftAlone", planning(), lostContentIsLeftAlone, Exclusive},
-		{"RepairAvoidsRefusal", planning(), repairAvoidsRefusal, Exclusive},
-		{"StoredWhileTwoWereDown", maintaining(), storedWhileTwoWereDown, Exclusive},
-		{"RepairMeetsCorruptShard", maintaining(), repairMeetsCorruptShard, Exclusive},
-		{"DeadAge", planning(), deadAge, Exclusive},
-		{"FewestFirst", planning(), fewestFirst, Exclusive},
-		{"RedundantDuringPuts", maintaining(), redundantDuringPuts, Exclusive},
-		{"DamageIsRemembered", maintaining(), damageIsRemembered, Exclusive},
-		{"CorruptOnReadOnlyDisk", planning(), corruptOnReadOnlyDisk, Exclusive},
-		{"RefusalIsReported", maintaining(), refusalIsReported, Exclusive},
-		{"CorruptionEndsPromises", maintaining(), corruptionEndsPromises, Exclusive},
-		{"CorruptionIsALoss", maintaining(), corruptionIsALoss, Exclusive},
-		{"RepairFindsIntactCopy", maintaining(), repairFindsIntactCopy, Exclusive},
-		{"LossNeedsNoScan", maintaining(), lossNeedsNoScan, Exclusive},
-		{"CorruptCopiesAreNoLoss", planning(), corruptCopiesAreNoLoss, Exclusive},
-		{"LostObjectIsGivenUp", maintaining(), lostObjectIsGivenUp, Exclusive},
-		{"RollbackRemovesNothing", maintaining(), rollbackRemovesNothing, Exclusive},
+		{"EqualUploadsGoTogether", maintaining(), equalUploadsGoTogether, OwnStore},
+		{"HalfIsDeleted", maintaining(), halfIsDeleted, OwnStore},
+		{"UnexpectedOrphansStay", maintaining(), unexpectedOrphansStay, OwnStore},
+		{"OrphansAgeBetweenRuns", maintaining(), orphansAgeBetweenRuns, OwnStore},
+		{"OrphansGo", maintaining(), orphansGo, OwnStore},
+		{"ReferencedBlobsStay", maintaining(), referencedBlobsStay, OwnStore},
+		{"WritesNeedLeases", maintaining(), writesNeedLeases, OwnStore},
+		{"ScanRepairs", maintaining(), scanRepairs, OwnStore},
+		{"ScanRepairsEachDamage", maintaining(), scanRepairsEachDamage, OwnStore},
+		{"ScanReportsLost", maintaining(), scanReportsLost, OwnStore},
+		{"ScanRate", maintaining(), scanRate, OwnStore},
+		{"SurplusGoes", planning(), surplusGoes, OwnStore},
+		{"AllDisksAreEmpty", maintaining(), allDisksAreEmpty, OwnStore},
+		{"LostContentIsLeftAlone", planning(), lostContentIsLeftAlone, OwnStore},
+		{"RepairAvoidsRefusal", planning(), repairAvoidsRefusal, OwnStore},
+		{"StoredWhileTwoWereDown", maintaining(), storedWhileTwoWereDown, OwnStore},
+		{"RepairMeetsCorruptShard", maintaining(), repairMeetsCorruptShard, OwnStore},
+		{"DeadAge", planning(), deadAge, OwnStore},
+		{"FewestFirst", planning(), fewestFirst, OwnStore},
+		{"RedundantDuringPuts", maintaining(), redundantDuringPuts, OwnStore},
+		{"DamageIsRemembered", maintaining(), damageIsRemembered, OwnStore},
+		{"CorruptOnReadOnlyDisk", planning(), corruptOnReadOnlyDisk, OwnStore},
+		{"RefusalIsReported", maintaining(), refusalIsReported, OwnStore},
+		{"CorruptionEndsPromises", maintaining(), corruptionEndsPromises, OwnStore},
+		{"CorruptionIsALoss", maintaining(), corruptionIsALoss, OwnStore},
+		{"RepairFindsIntactCopy", maintaining(), repairFindsIntactCopy, OwnStore},
+		{"LossNeedsNoScan", maintaining(), lossNeedsNoScan, OwnStore},
+		{"CorruptCopiesAreNoLoss", planning(), corruptCopiesAreNoLoss, OwnStore},
+		{"LostObjectIsGivenUp", maintaining(), lostObjectIsGivenUp, OwnStore},
+		{"RollbackRemovesNothing", maintaining(), rollbackRemovesNothing, OwnStore},
 	}
 }
 
 func operationTests() []Test {
 	return []Test{
 		{"MetricsOfPutAndGet", objects(), metricsOfPutAndGet, Exclusive},
-		{"MetricsOfShards", verifying(), metricsOfShards, Exclusive},
+		{"MetricsOfShards", verifying(), metricsOfShards, OwnStore},
 		{"MetricsOfCorruption", verifying(), metricsOfCorruption, Exclusive},
 		{"MetricsOfMissingAnswers", locating(), metricsOfMissingAnswers, Exclusive},
 		{"MetricsOfDisks", objects(), metricsOfDisks, Shared},
@@ -368,16 +377,16 @@ func faultTests() []Test {
 		{"Restart", durability(), restart, Exclusive},
 		{"StopFinishesRequests", durability(), stopFinishesRequests, Exclusive},
 		{"ManyClients", objects(), manyClients, Exclusive},
-		{"SlowCrowd", budgeting(), slowCrowd, Alone},
-		{"Burst", budgeting(), burst, Alone},
-		{"BurstOfLargePuts", budgeting(), burstOfLargePuts, Alone},
-		{"FsyncBeforeAnswer", durability(), fsyncBeforeAnswer, Exclusive},
-		{"FsyncOfRepair", redundancy(), fsyncOfRepair, Exclusive},
-		{"FsyncBeforeOffset", resuming(), fsyncBeforeOffset, Exclusive},
+		{"SlowCrowd", budgeting(), slowCrowd, Alone | OwnStore},
+		{"Burst", budgeting(), burst, Alone | OwnStore},
+		{"BurstOfLargePuts", budgeting(), burstOfLargePuts, Alone | OwnStore},
+		{"FsyncBeforeAnswer", durability(), fsyncBeforeAnswer, OwnStore},
+		{"FsyncOfRepair", redundancy(), fsyncOfRepair, OwnStore},
+		{"FsyncBeforeOffset", resuming(), fsyncBeforeOffset, OwnStore},
 		{"FailedCommit", durability(), failedCommit, Shared},
-		{"FailingFsync", durability(), failingFsync, Exclusive},
-		{"FailingFsyncOfDirectory", verifying(), failingFsyncOfDirectory, Exclusive},
-		{"KillInMidPut", durability(), killInMidPut, Exclusive},
+		{"FailingFsync", durability(), failingFsync, OwnStore},
+		{"FailingFsyncOfDirectory", verifying(), failingFsyncOfDirectory, OwnStore},
+		{"KillInMidPut", durability(), killInMidPut, OwnStore},
 		{"Arguments", starting(), arguments, Shared},
 		{"PortTaken", starting(), portTaken, Shared},
 		{"RunMainFile", spreading(), runMainFile, Shared},
@@ -385,12 +394,12 @@ func faultTests() []Test {
 		{"UselessSettings", starting(), uselessSettings, Exclusive},
 		{"OneAddressForTwoAPIs", twoAPIs(), oneAddressForTwoAPIs, Shared},
 		{"StoreRootInUse", durability(), storeRootInUse, Exclusive},
-		{"FullDisks", fullness(), fullDisks, Exclusive},
-		{"NoFreeInodes", fullness(), noFreeInodes, Exclusive},
-		{"HungDisks", recovery(), hungDisks, Alone},
+		{"FullDisks", fullness(), fullDisks, OwnStore},
+		{"NoFreeInodes", fullness(), noFreeInodes, OwnStore},
+		{"HungDisks", recovery(), hungDisks, Alone | OwnStore},
 		{"StoreRootMustExist", durability(), storeRootMustExist, Exclusive},
 		{"ReadOnlyDisk", durability(), readOnlyDisk, Exclusive},
-		{"ObjectsNotWritable", fullness(), objectsNotWritable, Exclusive},
+		{"ObjectsNotWritable", fullness(), objectsNotWritable, OwnStore},
 		{"FileComesBack", wholeObjects(), fileComesBack, Shared},
 		{"StoreRootGone", spreading(), storeRootGone, Exclusive},
 		{"DataServiceKilled", wholeObjects(), dataServiceKilled, Exclusive},

@@ -132,7 +132,7 @@ func damageIsRemembered(t *testing.T, s *Store) {
 	s.RequireGauges(t, "redundant 0")
 
 	readOnly.Kill()
-	seventh, err := s.Cluster.AddData(takePorts(t, 1)[0])
+	seventh, err := s.Cluster.AddData(s.NewAddress(t))
 	require.NoError(t, err)
 	t.Cleanup(seventh.Kill) // before its port is released
 	s.restartOnlyMaintenance(t, "DEAD_AGE=1ms")
@@ -172,7 +172,7 @@ func corruptOnReadOnlyDisk(t *testing.T, s *Store) {
 	s.restartOnlyMaintenance(t, "SCAN_INTERVAL=1h") // no scan finds the files again
 	requireTruth()
 
-	seventh, err := s.Cluster.AddData(takePorts(t, 1)[0])
+	seventh, err := s.Cluster.AddData(s.NewAddress(t))
 	require.NoError(t, err)
 	t.Cleanup(seventh.Kill) // before its port is released
 	require.Equal(t, 2, s.awaitReport(t, "redundancy", func(m Maintenance) bool { return m.Redundant }).MayFail)
@@ -190,7 +190,7 @@ func refusalIsReported(t *testing.T, s *Store) {
 	var set func(gate.Fault)
 	var address string
 	s = s.Another(t, func(cfg *cluster.Config) {
-		set = gateFirstDataService(t, cfg)
+		set = s.gateFirstDataService(t, cfg)
 		address = cfg.Advertise[0]
 	})
 	s.awaitFirstPasses(t)

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
-	"os/exec"
 	"strings"
 	"sync"
 )
@@ -14,12 +12,8 @@ import (
 func HasAdmin(chapter string) bool { return has(chapter, "admin") }
 
 // Admin returns the operator's command with the settings of this store. The caller runs it.
-func (c *Cluster) Admin(ctx context.Context, args ...string) *exec.Cmd {
-	p := c.adminProcess()
-	cmd := exec.CommandContext(ctx, p.program, args...)
-	cmd.Env = append(os.Environ(), p.Env...)
-	cmd.SysProcAttr = c.leash.attr()
-	return cmd
+func (c *Cluster) Admin(ctx context.Context, args ...string) *Cmd {
+	return c.adminProcess().Cmd(ctx, args...)
 }
 
 // AdminCommand returns the shell command that Admin runs, without arguments. It contains secrets.

@@ -1,5 +1,7 @@
 // Package cluster runs a chapter's programs as separate processes, each with its own port and
 // STORE_ROOT. Tests, and the page that startup.sh serves, stop, kill and freeze them.
+//
+// In a [Simulation] the same programs are function calls, and a test uses them in the same way.
 package cluster
 
 import (
@@ -10,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +21,7 @@ import (
 	"sync"
 	"time"
 
+	"gostore/common/service"
 	"gostore/tools/certs"
 	"gostore/tools/programs"
 	"gostore/tools/stack"
@@ -65,6 +69,10 @@ type Config struct {
 	Env      []string   // more settings, NAME=VALUE; they override those of the cluster
 	DataEnv  [][]string // still more for the first data services, in their order
 
+	// Simulation runs the programs, in place of processes. Programs must then be empty, and all
+	// addresses belong to its network.
+	Simulation *Simulation
+
 	// DebugInfo makes Start build programs in which a debugger can set breakpoints.
 	DebugInfo bool
 	// TLS holds the certificates of the services and of the health checks; nil for plain HTTP.
@@ -82,9 +90,11 @@ type Cluster struct {
 	cfg     Config
 	prefix  string      // of the cluster's exchanges and index
 	secure  *tls.Config // for clients of the services; nil for plain HTTP
-	leash   *leash
-	lost    bool       // see StartedLost
-	growing sync.Mutex // guards Data
+	runner  runner
+	leash   *leash          // nil in a simulation
+	network service.Network // for clients of the services
+	lost    bool            // see StartedLost
+	growing sync.Mutex      // guards Data
 }
 
 // Single reports whether a chapter is one program, without API and data services.
@@ -112,26 +122,25 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	if cfg.Maintenance != "" {
 		addresses = append(addresses, cfg.Maintenance)
 	}
-	if err := checkFree(addresses); err != nil {
-		return nil, err
+
+	prefix := "gostore-" + strings.ToLower(rand.Text()[:8]) + "-"
+	c := &Cluster{cfg: cfg, prefix: prefix}
+	if cfg.Simulation != nil {
+		c.runner = cfg.Simulation
+		c.network = cfg.Simulation.Outside.Network()
 	}
 
-	if cfg.Programs == "" {
-		cfg.Programs = filepath.Join(cfg.Dir, "bin")
-		if err := buildPrograms(ctx, cfg); err != nil {
+	if err := c.checkFree(addresses); err != nil {
+		return nil, err
+	}
+	if cfg.Simulation == nil {
+		if err := c.prepareProcesses(ctx); err != nil {
 			return nil, err
 		}
 	}
 
-	leash, err := newLeash()
-	if err != nil {
-		return nil, err
-	}
-	prefix := "gostore-" + strings.ToLower(rand.Text()[:8]) + "-"
-	c := &Cluster{cfg: cfg, prefix: prefix, leash: leash}
-
 	if err := c.plan(); err != nil {
-		return nil, errors.Join(err, leash.kill())
+		return nil, errors.Join(err, c.killLeftovers())
 	}
 	if err := c.startAll(ctx); err != nil {
 		return nil, errors.Join(err, c.Stop())
@@ -139,13 +148,39 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	return c, nil
 }
 
+// prepareProcesses builds the programs if necessary, and creates the group for their processes.
+func (c *Cluster) prepareProcesses(ctx context.Context) error {
+	if c.cfg.Programs == "" {
+		c.cfg.Programs = filepath.Join(c.cfg.Dir, "bin")
+		if err := buildPrograms(ctx, c.cfg); err != nil {
+			return err
+		}
+	}
+
+	leash, err := newLeash()
+	if err != nil {
+		return err
+	}
+	c.leash = leash
+	c.runner = leash
+	return nil
+}
+
+// killLeftovers kills all processes that the cluster has ever started.
+func (c *Cluster) killLeftovers() error {
+	if c.leash == nil {
+		return nil
+	}
+	return c.leash.kill()
+}
+
 // checkFree returns an error if an address is in use, or occurs twice in the list.
-func checkFree(addresses []string) error {
+func (c *Cluster) checkFree(addresses []string) error {
 	for i, address := range addresses {
 		if slices.Contains(addresses[:i], address) { // one service would answer the health checks of both
 			return fmt.Errorf("two services would listen on %s: choose other ports", address)
 		}
-		if err := tryListen(address); err != nil {
+		if err := tryListen(c.network, address); err != nil {
 			return fmt.Errorf("cannot listen on %s: is another program running there? (%w)", address, err)
 		}
 	}
@@ -188,7 +223,9 @@ func (c *Cluster) plan() error {
 	}
 
 	if Single(c.cfg.Chapter) {
-		c.planSingle()
+		if err := c.planSingle(); err != nil {
+			return err
+		}
 	} else {
 		c.planServices()
 	}
@@ -200,10 +237,17 @@ func (c *Cluster) plan() error {
 	return c.planS3()
 }
 
-func (c *Cluster) planSingle() {
-	p := c.process("server", "chapter*", c.cfg.APIServices[0])
+func (c *Cluster) planSingle() error {
+	// The program's name contains the number of the chapter.
+	found, err := fs.Glob(os.DirFS(c.cfg.Programs), "chapter*")
+	if err != nil || len(found) != 1 {
+		return fmt.Errorf("want one program chapterN in %s, have %d", c.cfg.Programs, len(found))
+	}
+
+	p := c.process("server", found[0], c.cfg.APIServices[0])
 	p.setRoot(filepath.Join(c.cfg.Dir, "1"))
 	c.API = []*Process{p}
+	return nil
 }
 
 func (c *Cluster) planServices() {
@@ -240,7 +284,7 @@ func (c *Cluster) AddData(address string, env ...string) (*Process, error) {
 	c.growing.Lock()
 	defer c.growing.Unlock()
 
-	if err := checkFree([]string{address}); err != nil {
+	if err := c.checkFree([]string{address}); err != nil {
 		return nil, err
 	}
 
@@ -294,7 +338,8 @@ func (c *Cluster) process(name, program, address string) *Process {
 		program: filepath.Join(c.cfg.Programs, program),
 		health:  "/healthz",
 		logFile: filepath.Join(c.cfg.Dir, "log", name+".log"),
-		leash:   c.leash,
+		runner:  c.runner,
+		network: c.network,
 		secure:  c.secure,
 	}
 }
@@ -368,7 +413,7 @@ func (c *Cluster) Stop() error {
 	apiErr := stopAll(c.API)
 	maintenanceErr := stopAll(maintenance)
 	dataErr := stopAll(c.Data)
-	killErr := c.leash.kill()
+	killErr := c.killLeftovers()
 	cleanErr := c.cleanServers()
 	return errors.Join(apiErr, maintenanceErr, dataErr, killErr, cleanErr)
 }
@@ -379,14 +424,15 @@ func (c *Cluster) cleanServers() error {
 		return nil
 	}
 	urls := c.cfg.Servers.URLs()
+	client := stack.Client{Network: c.network}
 
-	exchangesErr := stack.DeleteExchanges(urls.RabbitMQ, c.exchanges()...)
+	exchangesErr := client.DeleteExchanges(urls.RabbitMQ, c.exchanges()...)
 
 	ownsIndex := urls.Elasticsearch != "" && c.cfg.Index == ""
 	if !ownsIndex {
 		return exchangesErr
 	}
-	indicesErr := stack.DeleteIndices(urls.Elasticsearch, c.Index())
+	indicesErr := client.DeleteIndices(urls.Elasticsearch, c.Index())
 	return errors.Join(exchangesErr, indicesErr)
 }
 

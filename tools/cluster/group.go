@@ -37,7 +37,7 @@ func (g *Group) Add(program Program) *Process {
 		args:    program.Args,
 		health:  program.Health,
 		logFile: program.LogFile,
-		leash:   g.leash,
+		runner:  g.leash,
 	}
 
 	g.processes = append(g.processes, p)

@@ -3,10 +3,11 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"gostore/common/service"
 )
 
 // Ports are reserved in blocks. They are below the range that kernels use for outgoing connections,
@@ -79,7 +80,7 @@ func (p *Ports) Take(n int) (taken []string, err error) {
 
 		address := fmt.Sprintf("127.0.0.1:%d", p.next)
 		p.next++
-		if err := tryListen(address); err != nil {
+		if err := tryListen(service.Network{}, address); err != nil {
 			continue // a program without a reservation uses it
 		}
 		taken = append(taken, address)
@@ -89,11 +90,11 @@ func (p *Ports) Take(n int) (taken []string, err error) {
 
 // tryListen returns an error if the address is in use. It holds ForkLock, because a process forked
 // in the meantime would inherit the listener and keep the port in use until its exec.
-func tryListen(address string) error {
+func tryListen(network service.Network, address string) error {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 
-	listener, err := net.Listen("tcp", address)
+	listener, err := network.ListenTCP(address)
 	if err != nil {
 		return err
 	}

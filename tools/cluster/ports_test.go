@@ -33,7 +33,7 @@ func TestPortsAreFreeWhileProcessesStart(t *testing.T) {
 	}
 
 	for range 1000 {
-		err = checkFree(addresses)
+		err = new(Cluster).checkFree(addresses)
 		if err != nil {
 			break
 		}

@@ -7,32 +7,29 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"gostore/common/httpd"
+	"gostore/common/service"
+	"gostore/tools/memnet"
 )
 
 // stopTimeout is longer than a service needs to finish its requests.
 const stopTimeout = 15 * time.Second
 
-// freezeTimeout is longer than the kernel needs to stop all threads.
-const freezeTimeout = 10 * time.Second
-
 // logTail is the maximum number of bytes that LogTail returns.
 // A panic is logged as one line of 4 KiB, and several requests may cause it.
 const logTail = 16 << 10
 
-// Process is one service. It can be stopped and started again any number of times.
+// Process is one service: a process of the operating system, or a call in a Simulation. It can be
+// stopped and started again any number of times.
 type Process struct {
 	Name    string
 	Address string   // host:port
@@ -41,18 +38,18 @@ type Process struct {
 	Debug   string   // host:port of /metrics and /debug/pprof; empty if not served
 	Env     []string // settings, NAME=VALUE, without Debug
 
-	program string // a glob pattern before the first start
+	program string
 	args    []string
 	health  string // path that returns 200 when the service is ready
 	logFile string
-	leash   *leash
-	secure  *tls.Config // for clients of the service; nil for plain HTTP
+	runner  runner
+	network service.Network // for clients of the service
+	secure  *tls.Config     // for clients of the service; nil for plain HTTP
 
 	secretFiles map[string]string // by the name of a setting: the file that may have its value
 
-	mu     sync.Mutex
-	cmd    *exec.Cmd     // of the latest run; nil before the first
-	exited chan struct{} // closed when that run has ended
+	mu  sync.Mutex
+	cmd *Cmd // the latest run; nil before the first
 }
 
 func (p *Process) setRoot(dir string) {
@@ -70,7 +67,8 @@ func (p *Process) Second(address string) *Process {
 		program: p.program,
 		health:  p.health,
 		logFile: p.logFile + ".second",
-		leash:   p.leash,
+		runner:  p.runner,
+		network: p.network,
 		secure:  p.secure,
 	}
 }
@@ -85,79 +83,53 @@ func (p *Process) URL() string { return httpd.Scheme(p.secure) + "://" + p.Addre
 
 // Start starts the process. It does not wait until the service is healthy.
 func (p *Process) Start() error {
-	program, err := onlyMatch(p.program)
-	if err != nil {
-		return err
-	}
-
 	log, err := os.OpenFile(p.logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
-	defer log.Close() // the process has a copy
 
-	p.program = program
-	cmd := exec.Command(program, p.args...)
-	cmd.Env = p.environment()
+	cmd := p.Cmd(context.Background(), p.args...)
+	if p.Debug != "" {
+		cmd.Env = append(cmd.Env, "DEBUG_ADDRESS="+p.Debug)
+	}
 	cmd.Stdout = log
 	cmd.Stderr = log
-	cmd.SysProcAttr = p.leash.attr()
+	cmd.closeAtExit = log
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("start %s: %w", p.Name, err)
+		return errors.Join(fmt.Errorf("start %s: %w", p.Name, err), log.Close())
 	}
-
-	exited := make(chan struct{})
-	go func() {
-		defer close(exited)
-		_ = cmd.Wait() // the result is in cmd.ProcessState
-	}()
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.cmd = cmd
-	p.exited = exited
 	return nil
 }
 
-// environment returns our own environment with the settings of the process added.
-func (p *Process) environment() []string {
-	env := append(os.Environ(), p.Env...)
-	if p.Debug != "" {
-		env = append(env, "DEBUG_ADDRESS="+p.Debug)
-	}
-	if RaceEnabled { // by default, the race detector delays every exit by a second
-		env = append(env, "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"))
-	}
-	return env
+// Cmd returns another run of the program, with the same settings but without Debug. The caller runs
+// it. It is killed when ctx is done.
+func (p *Process) Cmd(ctx context.Context, args ...string) *Cmd {
+	return &Cmd{Path: p.program, Args: args, Env: slices.Clone(p.Env), ctx: ctx, runner: p.runner}
 }
 
-// onlyMatch returns the single file that matches. If a chapter is one program, its name contains
-// the chapter's number, so the caller passes a pattern. The directory is taken literally.
-func onlyMatch(pattern string) (string, error) {
-	dir := filepath.Dir(pattern)
-	found, err := fs.Glob(os.DirFS(dir), filepath.Base(pattern))
-	if err != nil || len(found) != 1 {
-		return "", fmt.Errorf("want one program at %s, have %d", pattern, len(found))
-	}
-	return filepath.Join(dir, found[0]), nil
-}
+// PID returns the process id of the latest run, which must not be simulated.
+func (p *Process) PID() int { return p.latest().run.(osProcess).cmd.Process.Pid }
 
-// PID returns the process id of the latest run.
-func (p *Process) PID() int {
-	cmd, _ := p.latest()
-	return cmd.Process.Pid
-}
+// Host returns the end of the network that the latest run has, which must be simulated.
+func (p *Process) Host() *memnet.Host { return p.latest().run.(*call).host }
 
-// Exited returns a channel that is closed when the latest run has ended.
+// Exited returns a channel that is closed when the latest run has ended, or nil before the first.
 func (p *Process) Exited() <-chan struct{} {
-	_, exited := p.latest()
-	return exited
+	cmd := p.latest()
+	if cmd == nil {
+		return nil
+	}
+	return cmd.exited
 }
 
-func (p *Process) latest() (*exec.Cmd, <-chan struct{}) {
+func (p *Process) latest() *Cmd {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.cmd, p.exited
+	return p.cmd
 }
 
 // AwaitHealthy waits until the service reports that it is ready. It fails immediately if the
@@ -184,7 +156,7 @@ func (p *Process) healthy(ctx context.Context) error {
 	}
 	request.Close = true // an idle connection would change what tests count
 
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: p.secure}}
+	client := &http.Client{Transport: &http.Transport{DialContext: p.network.Dial, TLSClientConfig: p.secure}}
 	response, err := client.Do(request)
 	if err != nil {
 		return err
@@ -205,22 +177,21 @@ func (p *Process) healthy(ctx context.Context) error {
 // an error. An exit status other than 0 is also an error.
 // If the process is not running, Stop does nothing.
 func (p *Process) Stop() error {
-	cmd, exited := p.latest()
-	if cmd == nil || hasEnded(exited) {
+	cmd := p.latest()
+	if cmd == nil || hasEnded(cmd.exited) {
 		return nil
 	}
 
-	_ = cmd.Process.Signal(syscall.SIGCONT) // a frozen process would not handle SIGTERM
-	_ = cmd.Process.Signal(syscall.SIGTERM) // it may just have exited
+	cmd.Terminate()
 	select {
-	case <-exited:
+	case <-cmd.exited:
 	case <-time.After(stopTimeout):
-		p.Kill()
+		cmd.Kill()
 		return fmt.Errorf("%s did not stop within %v: killed", p.Name, stopTimeout)
 	}
 
-	if !cmd.ProcessState.Success() {
-		return fmt.Errorf("%s: %s", p.Name, cmd.ProcessState)
+	if err := cmd.Wait(); err != nil {
+		return fmt.Errorf("%s: %w", p.Name, err)
 	}
 	return nil
 }
@@ -236,73 +207,34 @@ func hasEnded(exited <-chan struct{}) bool {
 
 // Kill sends SIGKILL and waits until the process has ended.
 func (p *Process) Kill() {
-	cmd, exited := p.latest()
-	if cmd == nil {
-		return
+	if cmd := p.latest(); cmd != nil {
+		cmd.Kill()
 	}
-
-	_ = cmd.Process.Kill() // it may have ended already
-	<-exited
 }
 
-// Freeze sends SIGSTOP: the process's ports accept connections, but nothing responds. On systems
-// with /proc it waits until all threads have stopped, which takes a while on a busy machine.
+// Freeze sends SIGSTOP: the process's ports accept connections, but nothing responds.
 func (p *Process) Freeze() error {
-	if err := p.signal(syscall.SIGSTOP); err != nil {
-		return err
-	}
-
-	if !HasOwnProc() {
-		return nil
-	}
-
-	deadline := time.Now().Add(freezeTimeout)
-	for p.runs() {
-		if time.Now().After(deadline) {
-			return fmt.Errorf("%s still runs %s after SIGSTOP", p.Name, freezeTimeout)
-		}
-		time.Sleep(time.Millisecond)
+	if err := p.latest().run.freeze(); err != nil {
+		return fmt.Errorf("freeze %s: %w", p.Name, err)
 	}
 	return nil
-}
-
-// runs reports whether any thread is neither stopped nor dead.
-func (p *Process) runs() bool {
-	pattern := fmt.Sprintf("/proc/%d/task/*/stat", p.PID())
-	threads, _ := filepath.Glob(pattern) // the pattern is valid
-	return slices.ContainsFunc(threads, threadRuns)
-}
-
-// threadRuns reports whether a thread is neither stopped nor dead.
-func threadRuns(statFile string) bool {
-	stat, err := os.ReadFile(statFile)
-	if err != nil {
-		return false // the thread has ended
-	}
-
-	// The file begins with "ID (NAME) STATE". T means stopped; Z and X mean dead.
-	_, state, _ := bytes.Cut(stat, []byte(") "))
-	return len(state) > 0 && !bytes.ContainsAny(state[:1], "TZX")
 }
 
 // Thaw sends SIGCONT.
-func (p *Process) Thaw() error { return p.signal(syscall.SIGCONT) }
+func (p *Process) Thaw() error {
+	if err := p.latest().run.thaw(); err != nil {
+		return fmt.Errorf("thaw %s: %w", p.Name, err)
+	}
+	return nil
+}
 
 // Resume starts the process, or thaws it after Freeze. If it is running, Resume does nothing.
 func (p *Process) Resume() error {
-	cmd, exited := p.latest()
-	if cmd == nil || hasEnded(exited) {
+	cmd := p.latest()
+	if cmd == nil || hasEnded(cmd.exited) {
 		return p.Start()
 	}
 	return p.Thaw()
-}
-
-func (p *Process) signal(s os.Signal) error {
-	cmd, _ := p.latest()
-	if err := cmd.Process.Signal(s); err != nil {
-		return fmt.Errorf("signal %s to %s: %w", s, p.Name, err)
-	}
-	return nil
 }
 
 // Command returns the shell command that starts the process. It leaves out Debug to stay short.

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -119,7 +118,7 @@ func shellURL(name, url string) string {
 }
 
 // AccountCommand returns "admin account" with the settings of this store. The caller runs it.
-func (c *Cluster) AccountCommand(ctx context.Context, args ...string) *exec.Cmd {
+func (c *Cluster) AccountCommand(ctx context.Context, args ...string) *Cmd {
 	return c.Admin(ctx, append([]string{"account"}, args...)...)
 }
 

@@ -3,12 +3,15 @@
 package gate
 
 import (
+	"context"
 	"crypto/tls"
 	"io"
 	"net"
 	"sync"
 	"testing"
 	"time"
+
+	"gostore/common/service"
 
 	"github.com/stretchr/testify/require"
 )
@@ -24,6 +27,7 @@ const noLimit = -1
 type Gate struct {
 	Address string // where it listens, host:port
 
+	network service.Network
 	servers []string
 	done    chan struct{} // closed at the end of the test
 
@@ -36,26 +40,36 @@ type Gate struct {
 	opened  int           // connections
 }
 
+// Factory starts gates and proxies on a network. The functions of this package use the real one.
+type Factory struct {
+	Network service.Network
+}
+
+// New calls [Factory.New] on the real network.
+func New(t *testing.T, servers ...string) *Gate { return Factory{}.New(t, servers...) }
+
 // New starts a gate to a server at host:port, or like a load balancer to several: it connects each
 // client to the first that accepts. It listens until the end of the test.
-func New(t *testing.T, servers ...string) *Gate {
-	return open(t, listen(t), servers)
+func (f Factory) New(t *testing.T, servers ...string) *Gate {
+	return f.open(t, f.listen(t), servers)
 }
 
 // NewTLS starts a gate in front of servers, for clients that speak TLS. It forwards plain bytes.
 func NewTLS(t *testing.T, secure *tls.Config, servers ...string) *Gate {
-	return open(t, tls.NewListener(listen(t), secure), servers)
+	var f Factory
+	return f.open(t, tls.NewListener(f.listen(t), secure), servers)
 }
 
-func listen(t *testing.T) net.Listener {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+func (f Factory) listen(t testing.TB) net.Listener {
+	listener, err := f.Network.ListenTCP("127.0.0.1:0")
 	require.NoError(t, err)
 	return listener
 }
 
-func open(t *testing.T, listener net.Listener, servers []string) *Gate {
+func (f Factory) open(t *testing.T, listener net.Listener, servers []string) *Gate {
 	g := &Gate{
 		Address: listener.Addr().String(),
+		network: f.Network,
 		servers: servers,
 		done:    make(chan struct{}),
 		left:    noLimit,
@@ -151,7 +165,7 @@ func (g *Gate) pass(client net.Conn) {
 // dial connects to the first server that accepts, and returns nil if none does.
 func (g *Gate) dial() net.Conn {
 	for _, server := range g.servers {
-		if conn, err := net.Dial("tcp", server); err == nil {
+		if conn, err := g.network.DialTCP(context.Background(), server); err == nil {
 			return conn
 		}
 	}

@@ -28,26 +28,44 @@ const (
 
 const delay = 300 * time.Millisecond
 
+// idleTimeout makes a proxy close an unused connection before its server does.
+const idleTimeout = 5 * time.Second
+
+// HTTP calls [Factory.HTTP] on the real network.
+func HTTP(t testing.TB, server string) (address string, set func(Fault)) {
+	return Factory{}.HTTP(t, server)
+}
+
 // HTTP starts a proxy in front of a server. The proxy runs until the end of the test. set changes
 // the fault; nil means none. The fault may be called concurrently. It does not see the checks that
 // chapter 12 sends to Elasticsearch nodes in the background.
-func HTTP(t testing.TB, server string) (address string, set func(Fault)) {
+func (f Factory) HTTP(t testing.TB, server string) (address string, set func(Fault)) {
 	target, err := url.Parse(server)
 	require.NoError(t, err)
 
-	p := &httpProxy{next: NewProxy(target)}
-	proxy := httptest.NewServer(p)
-	t.Cleanup(func() {
-		proxy.CloseClientConnections()
-		proxy.Close()
-	})
-	return proxy.URL, p.set
+	p := &httpProxy{next: f.NewProxy(target)}
+	return f.NewServer(t, p).URL, p.set
 }
+
+// NewServer is like httptest.NewServer. The server runs until the end of the test.
+func (f Factory) NewServer(t testing.TB, handler http.Handler) *httptest.Server {
+	server := &httptest.Server{Listener: f.listen(t), Config: &http.Server{Handler: handler}}
+	server.Start()
+
+	t.Cleanup(func() {
+		server.CloseClientConnections()
+		server.Close()
+	})
+	return server
+}
+
+// NewProxy calls [Factory.NewProxy] on the real network.
+func NewProxy(target *url.URL) *httputil.ReverseProxy { return Factory{}.NewProxy(target) }
 
 // NewProxy returns a reverse proxy that reads a request's whole body before it forwards it.
 // net/http closes that body when the response begins.
 // A plain proxy may not have seen its end by then, and would break off the response.
-func NewProxy(target *url.URL) *httputil.ReverseProxy {
+func (f Factory) NewProxy(target *url.URL) *httputil.ReverseProxy {
 	rewrite := func(r *httputil.ProxyRequest) {
 		r.SetURL(target)
 		r.Out.Host = r.In.Host // it may be signed
@@ -55,7 +73,9 @@ func NewProxy(target *url.URL) *httputil.ReverseProxy {
 			bufferBody(r.Out)
 		}
 	}
-	return &httputil.ReverseProxy{Rewrite: rewrite}
+
+	transport := &http.Transport{DialContext: f.Network.Dial, IdleConnTimeout: idleTimeout}
+	return &httputil.ReverseProxy{Rewrite: rewrite, Transport: transport}
 }
 
 // bufferBody replaces the body of r with a copy in memory, and returns its bytes.

@@ -50,18 +50,23 @@ type Broker struct {
 
 // Listen starts a broker on a TCP address (host:port; port 0 for any free port). The caller must Close it.
 func Listen(addr string) (*Broker, error) {
-	return listen(addr, timeouts{handshake: 10 * time.Second, write: 20 * time.Second, closing: 5 * time.Second})
-}
-
-func listen(addr string, t timeouts) (*Broker, error) {
 	listener, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)
 	}
+	return Serve(listener), nil
+}
+
+// Serve starts a broker on a listener. The caller must Close the broker, which closes the listener.
+func Serve(listener net.Listener) *Broker {
+	return newBroker(listener, timeouts{handshake: 10 * time.Second, write: 20 * time.Second, closing: 5 * time.Second})
+}
+
+func newBroker(listener net.Listener, t timeouts) *Broker {
 	b := &Broker{listener: listener, timeouts: t, methods: methods(),
 		connections: map[*connection]bool{}, exchanges: map[string]*exchange{}, queues: map[string]*queue{}}
 	b.running.Go(b.accept)
-	return b, nil
+	return b
 }
 
 // Addr returns the address that the broker listens on, host:port.

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"net"
 	"strconv"
 	"testing"
 	"time"
@@ -20,8 +21,9 @@ const soon = 10 * time.Second
 func start(t testing.TB) *Broker { return startWith(t, time.Minute) }
 
 func startWith(t testing.TB, timeout time.Duration) *Broker {
-	b, err := listen("127.0.0.1:0", timeouts{handshake: timeout, write: timeout, closing: timeout})
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
+	b := newBroker(listener, timeouts{handshake: timeout, write: timeout, closing: timeout})
 	t.Cleanup(func() { require.NoError(t, b.Close()) })
 	return b
 }

@@ -1,6 +1,7 @@
 package elastic
 
 import (
+	"net"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -56,7 +57,9 @@ func TestAnswersAreOnDisk(t *testing.T) {
 			clear(disk[strings.LastIndex(string(disk), `"torn"`):])
 		}
 		f := &volatile{seen: disk}
-		server, err := listen("127.0.0.1:0", f)
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		server, err := newServer(listener, f)
 		require.NoError(t, err)
 		answer, body := httptest.NewRecorder(), strings.NewReader(strings.ReplaceAll(words[3], `\n`, "\n"))
 		server.http.Handler.ServeHTTP(answer, httptest.NewRequest(words[1], words[2], body))

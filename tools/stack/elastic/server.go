@@ -39,22 +39,27 @@ type Server struct {
 // Listen starts a server on a TCP address (host:port; port 0 for any free port) with its data in dir. It creates dir if
 // necessary. Only one server can use dir at a time. The caller must Close the server.
 func Listen(addr, dir string) (*Server, error) {
-	file, err := openFile(dir)
+	listener, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("elastic: %w", err)
 	}
-	return listen(addr, file)
+	return Serve(listener, dir)
 }
 
-// listen starts a server that keeps its log in f. If that fails, listen closes f, otherwise Close does.
-func listen(addr string, f file) (*Server, error) {
-	var listener net.Listener
-	store, err := openStore(f)
-	if err == nil {
-		listener, err = net.Listen("tcp", addr)
-	}
+// Serve is like Listen, on a listener. If it fails, it closes the listener, otherwise Close does.
+func Serve(listener net.Listener, dir string) (*Server, error) {
+	file, err := openFile(dir)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("elastic: %w", err), f.Close())
+		return nil, errors.Join(fmt.Errorf("elastic: %w", err), listener.Close())
+	}
+	return newServer(listener, file)
+}
+
+// newServer starts a server that keeps its log in f. If that fails, it closes the listener and f, otherwise Close does.
+func newServer(listener net.Listener, f file) (*Server, error) {
+	store, err := openStore(f)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("elastic: %w", err), listener.Close(), f.Close())
 	}
 	s := &Server{listener: listener, store: store, scrolls: scrolls{byID: map[string]*cursor{}}}
 

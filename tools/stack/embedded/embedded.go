@@ -4,9 +4,11 @@ package embedded
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"sync"
 
+	"gostore/common/service"
 	"gostore/tools/stack"
 	"gostore/tools/stack/broker"
 	"gostore/tools/stack/elastic"
@@ -16,9 +18,11 @@ import (
 type Options struct {
 	Dir                  string // for Elasticsearch's data, which the next Start finds
 	WithoutElasticsearch bool
+	Network              service.Network // empty for the real one
 }
 
 type servers struct {
+	network  service.Network
 	urls     stack.URLs
 	versions string
 	address  string // of the broker; it survives restarts
@@ -32,21 +36,29 @@ type servers struct {
 
 // Start starts the servers on free loopback ports.
 func Start(ctx context.Context, opts Options) (stack.Servers, error) {
-	b, err := broker.Listen("127.0.0.1:0")
-	if err != nil {
+	const freePort = "127.0.0.1:0"
+	s := &servers{network: opts.Network, address: freePort, listens: freePort}
+
+	if err := s.StartBroker(ctx); err != nil {
 		return nil, err
 	}
-	s := &servers{urls: stack.URLs{RabbitMQ: b.URL()}, address: b.Addr(), broker: b}
+	s.address = s.broker.Addr()
+	s.urls.RabbitMQ = s.broker.URL()
+
 	if !opts.WithoutElasticsearch {
 		s.data = filepath.Join(opts.Dir, "elasticsearch")
-		if s.elastic, err = elastic.Listen("127.0.0.1:0", s.data); err != nil {
-			return nil, errors.Join(err, b.Close())
+		if err := s.StartElasticsearch(ctx); err != nil {
+			return nil, errors.Join(err, s.Close(ctx))
 		}
-		s.listens, s.urls.Elasticsearch = s.elastic.Addr(), s.elastic.URL()
+		s.listens = s.elastic.Addr()
+		s.urls.Elasticsearch = s.elastic.URL()
 	}
-	if s.versions, err = stack.AskVersions(ctx, s.urls); err != nil {
+
+	versions, err := stack.Client{Network: s.network}.AskVersions(ctx, s.urls)
+	if err != nil {
 		return nil, errors.Join(err, s.Close(ctx))
 	}
+	s.versions = versions
 	return s, nil
 }
 
@@ -64,17 +76,19 @@ func (s *servers) StopBroker(context.Context) error {
 	return stopped.Close()
 }
 
-func (s *servers) StartBroker(context.Context) (err error) {
+func (s *servers) StartBroker(context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.broker != nil {
 		return nil
 	}
-	b, err := broker.Listen(s.address)
-	if err == nil {
-		s.broker = b
+
+	listener, err := s.network.ListenTCP(s.address)
+	if err != nil {
+		return fmt.Errorf("broker: %w", err)
 	}
-	return err
+	s.broker = broker.Serve(listener)
+	return nil
 }
 
 func (s *servers) StopElasticsearch(context.Context) error {
@@ -105,10 +119,12 @@ func (s *servers) StartElasticsearch(context.Context) error {
 	if s.elastic != nil {
 		return nil
 	}
-	server, err := elastic.Listen(s.listens, s.data)
-	if err == nil {
-		s.elastic = server
+
+	listener, err := s.network.ListenTCP(s.listens)
+	if err != nil {
+		return fmt.Errorf("elastic: %w", err)
 	}
+	s.elastic, err = elastic.Serve(listener, s.data)
 	return err
 }
 
