@@ -228,10 +228,15 @@ func (s *Step) copyTo(ctx context.Context, root, dir string) error {
 
 // compare fills s from the copies of the chapters and of common in dir.
 func (s *Step) compare(ctx context.Context, dir string, parts []Part, isUsed func(File) bool) error {
+	moved, err := s.takeMovedWiring(ctx, dir)
+	if err != nil {
+		return err
+	}
 	files, err := changes(ctx, dir, s.From, s.To)
 	if err != nil {
 		return err
 	}
+	files = append(files, moved...)
 
 	s.Unchanged = s.Before
 	for _, f := range files {
@@ -253,7 +258,7 @@ func (s *Step) compare(ctx context.Context, dir string, parts []Part, isUsed fun
 	return nil
 }
 
-// changes compares two directories in dir.
+// changes compares two directories or files in dir.
 func changes(ctx context.Context, dir, from, to string) ([]File, error) {
 	diff, err := Diff(ctx, dir, "--no-prefix", from, to)
 	if err != nil {
