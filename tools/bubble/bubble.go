@@ -30,7 +30,7 @@ const (
 // Time stands still while any goroutine runs, or waits for a sync.Mutex, a real socket or a process.
 func Run(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
-	if err := run(t, patience, test); err != nil {
+	if err := start(t, test).watch(patience); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -39,15 +39,16 @@ func Run(t *testing.T, test func(t *testing.T)) {
 type bubble struct {
 	id    atomic.Value // a string that the stacks of its goroutines contain
 	ticks atomic.Int64
+	ended chan any // gets the value of a panic, or nil
 }
 
-func run(t *testing.T, patience time.Duration, test func(t *testing.T)) error {
-	b := &bubble{}
+// start calls test in a new bubble. It does not wait for its end.
+func start(t *testing.T, test func(t *testing.T)) *bubble {
+	b := &bubble{ended: make(chan any, 1)}
 	now := time.Now()
 
-	ended := make(chan any, 1) // gets the value of a panic, or nil
 	go func() {
-		defer func() { ended <- recover() }() // synctest.Test panics if goroutines are left
+		defer func() { b.ended <- recover() }() // synctest.Test panics if goroutines are left
 
 		synctest.Test(t, func(t *testing.T) {
 			b.id.Store(ownID())
@@ -58,8 +59,7 @@ func run(t *testing.T, patience time.Duration, test func(t *testing.T)) error {
 			test(t)
 		})
 	}()
-
-	return b.watch(ended, patience)
+	return b
 }
 
 // startTicking counts the steps of simulated time until the end of the test.
@@ -81,13 +81,13 @@ func (b *bubble) startTicking(t *testing.T) {
 }
 
 // watch waits for the end of the bubble. It returns an error if that has panicked or stands still.
-func (b *bubble) watch(ended <-chan any, patience time.Duration) error {
+func (b *bubble) watch(patience time.Duration) error {
 	lastTicks := b.ticks.Load()
 	lastProgress := time.Now()
 
 	for time.Since(lastProgress) < patience {
 		select {
-		case reason := <-ended:
+		case reason := <-b.ended:
 			if reason != nil {
 				return fmt.Errorf("%v\n\n%s", reason, b.stacks())
 			}

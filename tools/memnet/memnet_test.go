@@ -1,0 +1,170 @@
+package memnet_test
+
+import (
+	"io"
+	"net"
+	"os"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gostore/tools/memnet"
+)
+
+// pair is two hosts with a connection between them.
+type pair struct {
+	clientHost, serverHost *memnet.Host
+	address                string
+	listener               net.Listener
+	client, server         net.Conn
+}
+
+func inBubble(t *testing.T, test func(t *testing.T, p pair)) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		p := pair{clientHost: network.NewHost(), serverHost: network.NewHost(), address: network.NewAddress()}
+		defer p.clientHost.Close()
+		defer p.serverHost.Close()
+
+		var err error
+		p.listener, err = p.serverHost.Listen("tcp", p.address)
+		require.NoError(t, err)
+		p.client, err = p.clientHost.Dial(t.Context(), "tcp", p.address)
+		require.NoError(t, err)
+		p.server, err = p.listener.Accept()
+		require.NoError(t, err)
+
+		test(t, p)
+	})
+}
+
+func send(t *testing.T, conn net.Conn, text string) {
+	t.Helper()
+	_, err := io.WriteString(conn, text)
+	require.NoError(t, err)
+}
+
+// receive reads until the end, or for an hour.
+func receive(t *testing.T, conn net.Conn) (string, error) {
+	require.NoError(t, conn.SetReadDeadline(time.Now().Add(time.Hour)))
+	text, err := io.ReadAll(conn)
+	return string(text), err
+}
+
+func requireReceived(t *testing.T, conn net.Conn, want string, wantErr error) {
+	t.Helper()
+	text, err := receive(t, conn)
+	require.ErrorIs(t, err, wantErr)
+	require.Equal(t, want, text)
+}
+
+func TestHalfClose(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		send(t, p.client, "question")
+		require.NoError(t, p.client.(interface{ CloseWrite() error }).CloseWrite())
+		requireReceived(t, p.server, "question", nil)
+
+		send(t, p.server, "answer")
+		require.NoError(t, p.server.Close())
+		requireReceived(t, p.client, "answer", nil)
+	})
+}
+
+func TestWriterWaitsForReader(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		large := make([]byte, 10<<20)
+		require.NoError(t, p.client.SetWriteDeadline(time.Now().Add(time.Minute)))
+		written, err := p.client.Write(large)
+		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+		require.Less(t, written, 1<<20)
+
+		go func() {
+			assert.NoError(t, p.client.SetWriteDeadline(time.Time{}))
+			_, err := p.client.Write(large[written:])
+			assert.NoError(t, err)
+			assert.NoError(t, p.client.Close())
+		}()
+		requireReceived(t, p.server, string(large), nil)
+	})
+}
+
+func TestFreezeHoldsBothDirections(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		p.serverHost.Freeze()
+		send(t, p.client, "question")
+		requireReceived(t, p.server, "", os.ErrDeadlineExceeded)
+
+		send(t, p.server, "answer")
+		require.NoError(t, p.server.Close())
+		requireReceived(t, p.client, "", os.ErrDeadlineExceeded)
+
+		_, err := p.clientHost.Dial(t.Context(), "tcp", p.address)
+		require.NoError(t, err)
+
+		time.AfterFunc(time.Minute, p.serverHost.Thaw)
+		requireReceived(t, p.client, "answer", nil)
+		_, err = p.listener.Accept()
+		require.NoError(t, err)
+	})
+}
+
+func TestDelayKeepsOrder(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		start := time.Now()
+		p.serverHost.Delay(time.Minute)
+		send(t, p.client, "first ")
+		p.serverHost.Delay(0)
+		send(t, p.client, "second")
+		require.NoError(t, p.client.Close())
+
+		requireReceived(t, p.server, "first second", nil)
+		require.GreaterOrEqual(t, time.Since(start), time.Minute)
+	})
+}
+
+func TestDropLosesBytes(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		send(t, p.client, "question")
+		p.clientHost.Drop()
+		requireReceived(t, p.server, "", syscall.ECONNRESET)
+		requireReceived(t, p.client, "", syscall.ECONNRESET)
+
+		_, err := p.clientHost.Dial(t.Context(), "tcp", p.address)
+		require.NoError(t, err)
+	})
+}
+
+func TestClosedHostIsGone(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		_, err := p.clientHost.Listen("tcp", p.address)
+		require.ErrorIs(t, err, syscall.EADDRINUSE)
+
+		send(t, p.server, "last words")
+		p.serverHost.Close()
+		requireReceived(t, p.client, "last words", nil)
+
+		_, err = io.WriteString(p.client, "question")
+		require.ErrorIs(t, err, syscall.EPIPE)
+		_, err = p.clientHost.Dial(t.Context(), "tcp", p.address)
+		require.ErrorIs(t, err, syscall.ECONNREFUSED)
+
+		_, err = p.clientHost.Listen("tcp", p.address)
+		require.NoError(t, err)
+		_, err = p.serverHost.Dial(t.Context(), "tcp", p.address)
+		require.ErrorIs(t, err, syscall.ENETDOWN)
+	})
+}
+
+// TestFrozenHostHasSentNothing checks a kill after a freeze. A stopped process would not have written.
+func TestFrozenHostHasSentNothing(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		p.serverHost.Freeze()
+		send(t, p.server, "answer")
+		p.serverHost.Close()
+		requireReceived(t, p.client, "", syscall.ECONNRESET)
+	})
+}
