@@ -90,7 +90,6 @@ func adminListsLeastSafe(t *testing.T, s *suite.Store) {
 // lostObjectReturns replaces three working disks, so admin calls an object lost. It must not advise removing the
 // object, because the manual's way brings it back: an old disk starts at a new address.
 func lostObjectReturns(t *testing.T, s *suite.Store) {
-	s.NeedProcesses(t)
 	s = s.Maintained(t)
 	body := suite.NewBody(suite.Wide)
 	s.PutSix(t, "photo", body)

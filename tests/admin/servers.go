@@ -20,7 +20,6 @@ import (
 // adminSeesDeadNodes lists three nodes of each server, and kills one that no service uses. From that moment on, admin
 // must not allow the stop of a second machine.
 func adminSeesDeadNodes(t *testing.T, s *suite.Store) {
-	s.NeedProcesses(t)
 	elasticsearch, lastOfElasticsearch := asThreeNodes(t, s, s.Servers.URLs().Elasticsearch)
 	rabbitMQ, lastOfRabbitMQ := asThreeNodes(t, s, s.Servers.URLs().RabbitMQ)
 	s = withServers(t, s, "ES_SERVER="+elasticsearch, "RABBITMQ_SERVER="+rabbitMQ)
@@ -72,7 +71,6 @@ func asThreeNodes(t *testing.T, s *suite.Store, server string) (list string, las
 
 // adminSeesUnlistedNodes lists one node of a cluster of three. Only the cluster's own state shows what it is missing.
 func adminSeesUnlistedNodes(t *testing.T, s *suite.Store) {
-	s.NeedProcesses(t)
 	const (
 		two   = `{"A":{"name":"a"},"B":{"name":"b"}}`
 		three = `{"A":{"name":"a"},"B":{"name":"b"},"C":{"name":"c"}}`

@@ -19,7 +19,6 @@ const spaceWarnings = `(warning: [^\n]* usable space[^\n]*\n)*`
 // statusWarnsOfSpace fills a data disk and the disk of Elasticsearch. Status must warn from 85 % of what clients can
 // fill, without a new count, and still say healthy.
 func statusWarnsOfSpace(t *testing.T, s *suite.Store) {
-	s.NeedProcesses(t)
 	var indexUsed atomic.Int64
 	s = s.WithReserve(t, "ES_SERVER="+playIndexDisk(t, s, &indexUsed))
 	await(t, s, yes(`^healthy\n\n`), "status")

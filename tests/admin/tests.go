@@ -21,7 +21,7 @@ func Tests() []suite.Test {
 		{Name: "AdminSeesFullDisks", Run: adminSeesFullDisks, Needs: suite.OwnStore},
 		{Name: "StopSeesCrowdedDomain", Run: stopSeesCrowdedDomain, Needs: suite.OwnStore},
 		{Name: "StopCountsAfterQuestion", Run: stopCountsAfterQuestion, Needs: suite.OwnStore | suite.Simulated},
-		{Name: "StopWaitsForSlowCount", Run: stopWaitsForSlowCount, Needs: suite.OwnStore},
+		{Name: "StopWaitsForSlowCount", Run: stopWaitsForSlowCount, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "UnreadableDirectoryAtStart", Run: unreadableDirectoryAtStart, Needs: suite.OwnStore},
 		{Name: "UnreadableDiskRetires", Run: unreadableDiskRetires, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "UnreadableIsNotLost", Run: unreadableIsNotLost, Needs: suite.OwnStore | suite.Simulated},
@@ -52,7 +52,7 @@ func Tests() []suite.Test {
 		{Name: "AdminPauses", Run: adminPauses, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "AdminPausesTwoPrograms", Run: adminPausesTwoPrograms, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "StandbyTakesOver", Run: standbyTakesOver, Needs: suite.OwnStore | suite.Simulated},
-		{Name: "CutOffHolderHandsOver", Run: cutOffHolderHandsOver, Needs: suite.OwnStore},
+		{Name: "CutOffHolderHandsOver", Run: cutOffHolderHandsOver, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "HolderKeepsRenewing", Run: holderKeepsRenewing, Needs: suite.OwnStore},
 	})
 }

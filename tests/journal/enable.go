@@ -63,7 +63,6 @@ func enableRaisesFormat(t *testing.T, s *suite.Store) {
 
 // startUpgraded starts a store whose index has no format, as if an earlier release had created it.
 func startUpgraded(t *testing.T, s *suite.Store) *suite.Store {
-	s.NeedProcesses(t)
 	address, set := s.Gates.HTTP(t, s.Servers.URLs().Elasticsearch)
 
 	set(func(r *http.Request, body string) (int, string) {
