@@ -13,7 +13,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"gostore/chapter12/chansync"
@@ -172,7 +171,7 @@ func (c *Counter) reportRollback(message string) {
 // result as long as the blobs are in the same partition: their hashes have the same first byte. It
 // is safe for concurrent use.
 func (c *Counter) PerPartition() func(context.Context, hash.Hash) error {
-	var mu sync.Mutex
+	var mu chansync.Mutex
 	var lastErr error
 	lastPartition := -1
 
