@@ -24,7 +24,7 @@ func slowCrowd(t *testing.T, s *Store) {
 		s.Put(t, name, []byte("body"))
 		s.RequireObject(t, name, []byte("body"))
 
-		now := countsOf(t, s.Cluster.API[:1])
+		now := s.countsOf(t, s.Cluster.API[:1])
 		require.Zero(t, now["gostore_http_waiting"])
 		t.Logf("taken: %.0f KiB, resident: %d KiB", now["gostore_budget_used_bytes"]/1024, memoryOf(t, api, "VmRSS:"))
 	}

@@ -3,7 +3,6 @@ package suite
 import (
 	"net/http"
 	"net/url"
-	"os/exec"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -65,7 +64,7 @@ func wrongClock(t *testing.T, s *Store) {
 	program.Env = append(program.Env, "UPLOAD_AGE=1ms")
 
 	setClocks(4, Year)
-	out, err := exec.CommandContext(t.Context(), "sh", "-c", program.Command()+" -once").CombinedOutput()
+	out, err := program.Cmd(t.Context(), "-once").CombinedOutput()
 	require.Error(t, err, "%s", out)
 	require.Contains(t, string(out), `level=WARN msg="nothing expires by age"`)
 	s.requireVersions(t, name, 2, 2)

@@ -25,7 +25,7 @@ func outOfDescriptors(t *testing.T, s *Store) {
 	content, err := os.ReadFile(file)
 	require.NoError(t, err)
 	const corrupt = "gostore_shards_corrupt_total"
-	before := countsOf(t, []*cluster.Process{holder})[corrupt]
+	before := s.countsOf(t, []*cluster.Process{holder})[corrupt]
 
 	size := http.Header{"Size": {strconv.Itoa(len(content))}}
 	begun := s.SendWith(t, http.MethodPost, holder.URL()+"/temp/"+filepath.Base(file), size, nil)
@@ -46,7 +46,7 @@ func outOfDescriptors(t *testing.T, s *Store) {
 
 	require.FileExists(t, file)
 	require.NoFileExists(t, filepath.Join(holder.Root, "quarantine", filepath.Base(file)))
-	require.Equal(t, before, countsOf(t, []*cluster.Process{holder})[corrupt])
+	require.Equal(t, before, s.countsOf(t, []*cluster.Process{holder})[corrupt])
 	require.Error(t, hasLine(holder, "corrupt", filepath.Base(file)), "no corruption is reported")
 	for _, got := range unknown {
 		RequireError(t, http.StatusServiceUnavailable, got)

@@ -115,7 +115,7 @@ func failingFsync(t *testing.T, s *Store) {
 	for _, p := range failing {
 		Eventually(t, countsTimeout, func() error { return s.checkUnhealthy(t, p, diskHasFailed) })
 		Eventually(t, countsTimeout, func() error { return hasLine(p, "the disk has failed") })
-		awaitSpace(t, p, false)
+		s.awaitSpace(t, p, false)
 		RequireError(t, http.StatusServiceUnavailable, s.writeTo(t, p, NewBody(10)))
 	}
 	require.NoError(t, s.GetAll(t, held))
@@ -128,7 +128,7 @@ func failingFsync(t *testing.T, s *Store) {
 		repair()
 	}
 	for _, p := range failing {
-		awaitSpace(t, p, true)
+		s.awaitSpace(t, p, true)
 		require.NoError(t, p.AwaitHealthy(t.Context()))
 		require.Equal(t, http.StatusOK, s.writeTo(t, p, NewBody(10)).Status)
 	}

@@ -30,11 +30,11 @@ const writeQuorum = DataShards + 1
 // reveal a missing fsync, because the kernel still writes its cache to disk. Only a power cut would
 // lose the object.
 func fsyncBeforeAnswer(t *testing.T, s *Store) {
+	s = s.Quiet(t)
 	if s.TLS != nil {
 		s.Skip(t, "strace cannot read an answer over TLS")
 	}
 
-	s = s.Quiet(t)
 	traces := s.traceStorage(t)
 	s.Put(t, NewName(), NewBody(100<<10))
 
@@ -50,10 +50,11 @@ func fsyncBeforeAnswer(t *testing.T, s *Store) {
 // fsyncOfRepair removes a shard and checks that the repair calls fsync, so that the new shard
 // survives a power cut.
 func fsyncOfRepair(t *testing.T, s *Store) {
+	s = s.Quiet(t)
 	if s.TLS != nil {
 		s.Skip(t, "strace cannot read an answer over TLS")
 	}
-	s = s.Quiet(t)
+
 	body := NewBody(100 << 10)
 	name, files, contents := s.PutShards(t, body)
 	traces := s.traceStorage(t)
@@ -64,10 +65,11 @@ func fsyncOfRepair(t *testing.T, s *Store) {
 
 // fsyncBeforeOffset checks that the bytes up to a reported upload offset survive a power cut.
 func fsyncBeforeOffset(t *testing.T, s *Store) {
+	s = s.Quiet(t)
 	if s.TLS != nil {
 		s.Skip(t, "strace cannot read an answer over TLS")
 	}
-	s = s.Quiet(t)
+
 	u := s.BeginUpload(t, NewBody(100<<10))
 	traces := s.traceStorage(t)
 	s.RequirePatch(t, s.API[0], u, 0, 60<<10)

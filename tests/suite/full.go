@@ -41,7 +41,6 @@ func (s *Store) OnDisksOf(t *testing.T, mib int) *Store {
 // InterfereOnSmallDisks is like Interfere, with the disks of OnSmallDisks.
 func (s *Store) InterfereOnSmallDisks(t *testing.T, settings ...string) (another *Store, set func(gate.Fault)) {
 	t.Helper()
-	s.NeedProcesses(t)
 	address, set := s.Gates.HTTP(t, s.Servers.URLs().Elasticsearch)
 	another = s.Another(t, func(cfg *cluster.Config) {
 		cfg.Servers = gated{s.Servers, address}
@@ -161,19 +160,19 @@ func noFreeInodes(t *testing.T, s *Store) {
 		err = os.WriteFile(filepath.Join(ballast, NewName()), nil, 0o600)
 	}
 	require.ErrorIs(t, err, syscall.ENOSPC)
-	awaitSpace(t, p, false)
+	s.awaitSpace(t, p, false)
 	for range 10 {
 		s.Put(t, NewName(), NewBody(1000))
 	}
 	require.NoError(t, os.RemoveAll(ballast))
-	awaitSpace(t, p, true)
+	s.awaitSpace(t, p, true)
 }
 
 // awaitSpace waits until a data service reports that it has space, or that it has none.
-func awaitSpace(t *testing.T, p *cluster.Process, want bool) {
+func (s *Store) awaitSpace(t *testing.T, p *cluster.Process, want bool) {
 	t.Helper()
 	Eventually(t, countsTimeout, func() error {
-		if free := countsOf(t, []*cluster.Process{p})["gostore_disk_free_bytes"]; (free > 0) != want {
+		if free := s.countsOf(t, []*cluster.Process{p})["gostore_disk_free_bytes"]; (free > 0) != want {
 			return fmt.Errorf("%s reports %.0f free bytes", p.Name, free)
 		}
 		return nil

@@ -53,7 +53,7 @@ func (s *Store) monitorOneRound(t *testing.T, programs []*cluster.Process) {
 		if p.Debug == "" { // the standby
 			s.Send(t, http.MethodGet, p.URL()+"/metrics", nil)
 		} else {
-			debugPage(t, p, "/metrics")
+			s.debugPage(t, p, "/metrics")
 		}
 	}
 

@@ -10,7 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -111,10 +111,10 @@ func indexForUploads(t *testing.T, s *Store) {
 	})
 	require.NoError(t, s.Cluster.Resume(t.Context()))
 	require.NoError(t, hasLine(api, "cannot create the index for uploads"))
-	var first sync.Once
+	var hasHung atomic.Bool
 	set(func(r *http.Request, _ string) (int, string) {
-		if creates(r) {
-			first.Do(func() { <-r.Context().Done() })
+		if creates(r) && !hasHung.Swap(true) {
+			<-r.Context().Done()
 		}
 		return 0, ""
 	})

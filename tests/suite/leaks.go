@@ -125,7 +125,7 @@ func (s *Store) count(t *testing.T) map[string]int {
 	t.Helper()
 	counts := map[string]int{}
 	for _, p := range s.Cluster.All() {
-		counts[p.Name+" goroutines"] = goroutines(t, p)
+		counts[p.Name+" goroutines"] = s.goroutines(t, p)
 		counts[p.Name+" files"] = openFiles(t, p)
 	}
 	if s.Servers == nil {
@@ -149,9 +149,9 @@ func noMoreThan(before, now map[string]int) error {
 }
 
 // goroutines returns how many goroutines a process has.
-func goroutines(t *testing.T, p *cluster.Process) (n int) {
+func (s *Store) goroutines(t *testing.T, p *cluster.Process) (n int) {
 	t.Helper()
-	text := debugPage(t, p, "/debug/pprof/goroutine?debug=1")
+	text := s.debugPage(t, p, "/debug/pprof/goroutine?debug=1")
 	_, err := fmt.Sscanf(strings.TrimSpace(text), "goroutine profile: total %d", &n)
 	require.NoError(t, err)
 	return n

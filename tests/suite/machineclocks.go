@@ -79,8 +79,6 @@ func (c *MachineClock) Set(t *testing.T, offset time.Duration) {
 // minute or two to compile them.
 func (s *Store) WithMachineClocks(t *testing.T, change func(cfg *cluster.Config)) *Store {
 	t.Helper()
-	s.NeedProcesses(t)
-
 	dir := t.TempDir()
 	chapter := workingDir(t)
 	name := filepath.Base(chapter) + "-clocks"

@@ -412,7 +412,6 @@ func badMaintenanceSettings(t *testing.T, s *Store) {
 // maintenanceByDefault runs maintenance with its default settings. It must keep all versions and start a pass every
 // hour.
 func maintenanceByDefault(t *testing.T, s *Store) {
-	s.NeedProcesses(t)
 	name := NewName()
 	s.putVersions(t, name, 5)
 	m := s.AwaitMaintenance(t, func(m Maintenance) error {
@@ -439,8 +438,9 @@ func maintenanceOnce(t *testing.T, s *Store) {
 	s.putVersions(t, name, 5)
 	s.AwaitMaintenance(t, scansAre(1))
 	require.NoError(t, s.Cluster.Maintenance.Stop())
-	once := "KEEP_VERSIONS=2 SCAN_INTERVAL=1ms " + s.Cluster.Maintenance.Command() + " -once"
-	out, err := exec.CommandContext(t.Context(), "sh", "-c", once).CombinedOutput()
+	once := s.Cluster.Maintenance.Cmd(t.Context(), "-once")
+	once.Env = append(once.Env, "KEEP_VERSIONS=2", "SCAN_INTERVAL=1ms")
+	out, err := once.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), `msg="version removed" name=`+name+" version=3 keep=2")
 	s.requireVersions(t, name, 4, 5)

@@ -520,7 +520,6 @@ func (s *Store) awaitPutsLeaveNoFile(t *testing.T) {
 // elasticsearchSilent uses an Elasticsearch that accepts requests and never responds. Clients must
 // get 503 within half a minute, and the store must work again when it responds.
 func elasticsearchSilent(t *testing.T, s *Store) {
-	s.NeedProcesses(t)
 	u, err := url.Parse(s.Servers.URLs().Elasticsearch)
 	require.NoError(t, err)
 	g := s.Gates.New(t, u.Host)
@@ -551,7 +550,6 @@ func (g gated) URLs() stack.URLs {
 // Elasticsearch.
 func (s *Store) Interfere(t *testing.T, settings ...string) (another *Store, set func(gate.Fault)) {
 	t.Helper()
-	s.NeedProcesses(t)
 	address, set := s.Gates.HTTP(t, s.Servers.URLs().Elasticsearch)
 	another = s.Another(t, func(cfg *cluster.Config) { cfg.Servers, cfg.Env = gated{s.Servers, address}, settings })
 	return another, set

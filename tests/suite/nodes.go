@@ -16,7 +16,6 @@ import (
 // nodeIsCutOff gives the store two Elasticsearch nodes, and cuts off one after the other. The store
 // must use the second, and then return 503 instead of the 404 of an old copy.
 func nodeIsCutOff(t *testing.T, s *Store) {
-	s.NeedProcesses(t)
 	first := s.startNode(t)
 	second := s.startNode(t)
 	s = s.Another(t, func(cfg *cluster.Config) {

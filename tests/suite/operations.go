@@ -30,11 +30,11 @@ const countsTimeout = 10 * time.Second
 type counts map[string]float64
 
 // countsOf reads the metrics of services from their debug addresses, and adds them up.
-func countsOf(t *testing.T, services []*cluster.Process) counts {
+func (s *Store) countsOf(t *testing.T, services []*cluster.Process) counts {
 	t.Helper()
 	sum := counts{}
 	for _, p := range services {
-		page := debugPage(t, p, "/metrics")
+		page := s.debugPage(t, p, "/metrics")
 		parsed, err := samples.Parse(strings.NewReader(page))
 		require.NoError(t, err)
 
@@ -46,13 +46,13 @@ func countsOf(t *testing.T, services []*cluster.Process) counts {
 }
 
 // debugPage reads a page from a debug address, on a connection of its own.
-func debugPage(t *testing.T, p *cluster.Process, path string) string {
+func (s *Store) debugPage(t *testing.T, p *cluster.Process, path string) string {
 	t.Helper()
 	request, err := http.NewRequest(http.MethodGet, "http://"+p.Debug+path, nil)
 	require.NoError(t, err)
 	request.Close = true
 
-	response, err := http.DefaultClient.Do(request)
+	response, err := s.HTTP.Do(request)
 	require.NoError(t, err)
 	got, err := readResponse(response)
 	require.NoError(t, err)
@@ -62,10 +62,10 @@ func debugPage(t *testing.T, p *cluster.Process, path string) string {
 }
 
 // requireMore waits until each metric in more has grown by exactly that amount since before.
-func requireMore(t *testing.T, services []*cluster.Process, before, more counts) {
+func (s *Store) requireMore(t *testing.T, services []*cluster.Process, before, more counts) {
 	t.Helper()
 	Eventually(t, countsTimeout, func() error {
-		now := countsOf(t, services)
+		now := s.countsOf(t, services)
 		for name, n := range more {
 			if now[name]-before[name] != n {
 				return fmt.Errorf("%s: %v, and %v before; want %v more", name, now[name], before[name], n)
@@ -79,7 +79,7 @@ func requireMore(t *testing.T, services []*cluster.Process, before, more counts)
 func metricsOfPutAndGet(t *testing.T, s *Store) {
 	name, body := NewName(), NewBody(1<<20+1) // from chapter 9 on, smaller objects are not located
 	api := s.Cluster.API[:1]
-	before := countsOf(t, api)
+	before := s.countsOf(t, api)
 	s.Put(t, name, body)
 	s.RequireObject(t, name, body)
 	RequireError(t, http.StatusNotFound, s.Get(t, NewName()))
@@ -95,8 +95,8 @@ func metricsOfPutAndGet(t *testing.T, s *Store) {
 	if versioning().has(s.chapter) {
 		more["gostore_elasticsearch_errors_total"] = 0
 	}
-	requireMore(t, api, before, more)
-	now := countsOf(t, api)
+	s.requireMore(t, api, before, more)
+	now := s.countsOf(t, api)
 	sent := `gostore_http_sent_bytes_total{handler="objects"}`
 	require.InDelta(t, len(body), now[sent]-before[sent], 200, "the object, and a line")
 	if locating().has(s.chapter) {
@@ -120,17 +120,17 @@ func metricsOfShards(t *testing.T, s *Store) {
 
 func (s *Store) requireCounted(t *testing.T, name string, body []byte) {
 	t.Helper()
-	before := countsOf(t, s.Cluster.Data)
+	before := s.countsOf(t, s.Cluster.Data)
 	s.Put(t, name, body)
 	files := 1.0
 	if redundancy().has(s.chapter) {
 		files = Shards // although the PUT returns after five
 	}
-	requireMore(t, s.Cluster.Data, before,
+	s.requireMore(t, s.Cluster.Data, before,
 		counts{"gostore_shards_written_total": files, "gostore_objects_known": files, "gostore_shards_read_total": 0})
 	require.Len(t, s.contentFiles(t, body), int(files))
 	s.RequireObject(t, name, body)
-	now := countsOf(t, s.Cluster.Data)
+	now := s.countsOf(t, s.Cluster.Data)
 	needed := 1.0
 	if redundancy().has(s.chapter) {
 		needed = DataShards
@@ -142,11 +142,11 @@ func (s *Store) requireCounted(t *testing.T, name string, body []byte) {
 // metricsOfMissingAnswers freezes a data service. API services still ask it until they miss its
 // heartbeat, and must count the missing replies.
 func metricsOfMissingAnswers(t *testing.T, s *Store) {
-	before := countsOf(t, s.Cluster.API[:1])
+	before := s.countsOf(t, s.Cluster.API[:1])
 	require.NoError(t, s.Cluster.Data[0].Freeze())
 	RequireError(t, http.StatusServiceUnavailable, s.Send(t, http.MethodGet, s.locateURL(NewName(), NewBody(10)), nil))
 	Eventually(t, countsTimeout, func() error {
-		now := countsOf(t, s.Cluster.API[:1])
+		now := s.countsOf(t, s.Cluster.API[:1])
 		for _, name := range []string{"gostore_locate_answers_missing_total", "gostore_locate_seconds_count"} {
 			if now[name] <= before[name] { // it may have grown by more than one, because repairs locate shards too
 				return fmt.Errorf("%s: %v, as before", name, now[name])
@@ -161,7 +161,7 @@ func metricsOfMissingAnswers(t *testing.T, s *Store) {
 func metricsOfDisks(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 	for _, p := range s.storageProcesses() {
-		values := countsOf(t, []*cluster.Process{p})
+		values := s.countsOf(t, []*cluster.Process{p})
 		require.Positive(t, values["gostore_disk_free_bytes"], "%s does not report its free disk space", p.Name)
 	}
 
@@ -181,7 +181,7 @@ func metricsOfCorruption(t *testing.T, s *Store) {
 	}
 	put(t, name, body)
 	files := s.contentFiles(t, body)
-	data, api := countsOf(t, s.Cluster.Data), countsOf(t, s.Cluster.API)
+	data, api := s.countsOf(t, s.Cluster.Data), s.countsOf(t, s.Cluster.API)
 	for _, file := range files {
 		if !redundancy().has(s.chapter) || strings.HasSuffix(file, ".0") {
 			flip(t, file, 1000)
@@ -190,14 +190,15 @@ func metricsOfCorruption(t *testing.T, s *Store) {
 	Eventually(t, RepairTimeout, func() error { // a GET may not need the corrupt shard
 		// chapter 4 aborts the response, so this may fail
 		_, _ = s.DoWith(t.Context(), http.MethodGet, ObjectURL(s.API[0], name), http.Header{"X-Request-Id": {id}}, nil)
-		if countsOf(t, s.Cluster.Data)["gostore_shards_corrupt_total"] == data["gostore_shards_corrupt_total"] {
+		if s.countsOf(t, s.Cluster.Data)["gostore_shards_corrupt_total"] == data["gostore_shards_corrupt_total"] {
 			return errors.New("no corrupt shard is counted")
 		}
 		return nil
 	})
 	if redundancy().has(s.chapter) {
 		Eventually(t, RepairTimeout, func() error { return hasLine(s.Cluster.API[0], "msg=repaired", "request_id="+id) })
-		require.Greater(t, countsOf(t, s.Cluster.API)["gostore_shards_repaired_total"], api["gostore_shards_repaired_total"])
+		now := s.countsOf(t, s.Cluster.API)
+		require.Greater(t, now["gostore_shards_repaired_total"], api["gostore_shards_repaired_total"])
 	}
 }
 
@@ -317,6 +318,7 @@ func (s *Store) subscribe(t *testing.T, exchange string, handle func(context.Con
 	prefix := settingOf(env, "RABBITMQ_PREFIX")
 	listener, err := rabbitmq.New(server, prefix, nil, metrics.New(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
+	listener.Network = s.Network
 	listener.Subscribe(exchange, handle)
 
 	var running sync.WaitGroup

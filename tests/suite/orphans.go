@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -107,7 +106,8 @@ func (s *Store) PutAndRemove(t *testing.T, body []byte) {
 // halfIsDeleted deletes half of the objects, and adds an orphan as a failed PUT does. Maintenance must remove all that
 // without MAINTENANCE_FORCE.
 func halfIsDeleted(t *testing.T, s *Store) {
-	other, s := s, s.Collected(t, "KEEP_VERSIONS=1", "UPLOAD_AGE=1ms")
+	other := s.Quiet(t)
+	s = s.Collected(t, "KEEP_VERSIONS=1", "UPLOAD_AGE=1ms")
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // so that one pass sees all deletions
 	s.PutShards(t, NewBody(Wide))                    // every data service joins the store, or it removes nothing
 	kept, gone := map[string][]byte{}, [][]byte{s.PutOrphan(t, other)}
@@ -128,7 +128,8 @@ func halfIsDeleted(t *testing.T, s *Store) {
 // unexpectedOrphansStay has so many orphans without a tombstone that the metadata may be incomplete. They must stay
 // until the operator agrees. Meanwhile maintenance must still free the space of old versions.
 func unexpectedOrphansStay(t *testing.T, s *Store) {
-	other, s := s, s.Collected(t, "KEEP_VERSIONS=1", "UPLOAD_AGE=1ms")
+	other := s.Quiet(t)
+	s = s.Collected(t, "KEEP_VERSIONS=1", "UPLOAD_AGE=1ms")
 	require.NoError(t, s.Cluster.Maintenance.Stop()) // it would remove them one by one
 
 	// Every data service must join the store, or it removes nothing.
@@ -167,7 +168,8 @@ func unexpectedOrphansStay(t *testing.T, s *Store) {
 // orphansAgeBetweenRuns runs the program like a cron job. It must remove an unexpected orphan only if an earlier run
 // has seen it, at least UPLOAD_AGE before.
 func orphansAgeBetweenRuns(t *testing.T, s *Store) {
-	other, s := s, s.Maintained(t)
+	other := s.Quiet(t)
+	s = s.Maintained(t)
 	// A data service removes nothing before it has joined the store, or while it protects new shards.
 	s.PutShards(t, NewBody(Wide))
 	s.AwaitJournal(t) // the lease of a segment would be too short
@@ -176,7 +178,7 @@ func orphansAgeBetweenRuns(t *testing.T, s *Store) {
 	require.NoError(t, program.Stop())
 	once := func(age string) {
 		program.Env = append(program.Env, "UPLOAD_AGE="+age, "ORPHAN_AGE=1ms")
-		out, err := exec.CommandContext(t.Context(), "sh", "-c", program.Command()+" -once").CombinedOutput()
+		out, err := program.Cmd(t.Context(), "-once").CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
 	orphan := s.PutOrphan(t, other)

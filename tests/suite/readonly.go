@@ -83,10 +83,10 @@ func objectsNotWritable(t *testing.T, s *Store) {
 	held, dir := s.putOnAll(t), filepath.Join(p.Root, "objects")
 	require.NoError(t, exec.Command(forbid[0], forbid[1], dir).Run())
 	Eventually(t, countsTimeout, func() error { return s.checkUnhealthy(t, p, "cannot write to STORE_ROOT/objects") })
-	awaitSpace(t, p, false)
+	s.awaitSpace(t, p, false)
 	require.NoError(t, s.GetAll(t, held))
 	require.NoError(t, exec.Command(allow[0], allow[1], dir).Run())
-	awaitSpace(t, p, true)
+	s.awaitSpace(t, p, true)
 	require.NoError(t, p.AwaitHealthy(t.Context()))
 }
 

@@ -56,7 +56,7 @@ func slowShard(t *testing.T, s *Store) {
 		flip(t, files[0], at)
 		flip(t, files[1], at)
 		late := s.OwnerOf(t, files[2])
-		missing := func() float64 { return countsOf(t, s.Cluster.API[:1])["gostore_locate_answers_missing_total"] }
+		missing := func() float64 { return s.countsOf(t, s.Cluster.API[:1])["gostore_locate_answers_missing_total"] }
 		before := missing()
 		require.NoError(t, late.Freeze())
 		got := make(chan error, 1)

@@ -27,10 +27,10 @@ func RepairTests(ways Ways, guests ...NewGuest) []Test {
 	storm := func(t *testing.T, s *Store) { ways.storm(t, s, guests) }
 
 	return []Test{
-		{"ThreeDisksReplaced", maintaining(), ways.threeDisksReplaced, OwnStore},
-		{"OneOfSevenNeverReturns", maintaining(), ways.oneOfSevenNeverReturns, OwnStore},
-		{"LostPieces", maintaining(), ways.lostPieces, OwnStore},
-		{"IndexOfUploadsIsLost", maintaining(), ways.indexOfUploadsIsLost, OwnStore},
+		{"ThreeDisksReplaced", maintaining(), ways.threeDisksReplaced, OwnStore | Simulated},
+		{"OneOfSevenNeverReturns", maintaining(), ways.oneOfSevenNeverReturns, OwnStore | Simulated},
+		{"LostPieces", maintaining(), ways.lostPieces, OwnStore | Simulated},
+		{"IndexOfUploadsIsLost", maintaining(), ways.indexOfUploadsIsLost, OwnStore | Simulated},
 		{"Storm", maintaining(), storm, Alone | OwnStore},
 		{"StormWithStops", journaling(), ways.stormWithStops, Alone | OwnStore},
 	}

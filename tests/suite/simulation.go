@@ -79,3 +79,6 @@ func (b *build) newSimulation(t *testing.T) *Store {
 	s.HTTP = s.newHTTP(t)
 	return s
 }
+
+// IsSimulated reports whether the test runs in simulated time, where it may be stricter about time and retries.
+func (s *Store) IsSimulated() bool { return s.simulation != nil }

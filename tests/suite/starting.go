@@ -62,8 +62,6 @@ func portTaken(t *testing.T, s *Store) {
 
 // uselessSettings checks that an API service refuses settings that cannot do what they say.
 func uselessSettings(t *testing.T, s *Store) {
-	s.NeedProcesses(t)
-
 	for _, test := range []struct {
 		needs   capability
 		setting string

@@ -16,10 +16,12 @@ import (
 // twoStoresOnOneBroker runs two stores with different values of ES_INDEX on the same exchanges. Neither may store
 // or remove anything on the data services of the other.
 func twoStoresOnOneBroker(t *testing.T, s *Store) {
-	first := s.Another(t, func(*cluster.Config) {})
+	var first *Store
 	if maintaining().has(s.chapter) {
 		// Until they are bound, the second store's empty disks look like our own. Then they seem to be down.
 		first = s.Collected(t, "UPLOAD_AGE=1ms", "DEAD_AGE=2s")
+	} else {
+		first = s.Another(t, func(*cluster.Config) {})
 	}
 	held := first.putOnAll(t)
 	second := s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, prefixOf(first)) })
@@ -38,7 +40,7 @@ func twoStoresOnOneBroker(t *testing.T, s *Store) {
 	first.AwaitJournal(t)
 	require.Equal(t, files, stored())
 	if maintaining().has(s.chapter) {
-		first.RequireGone(t, first.PutOrphan(t, s)) // files removed by mistake would be gone by now
+		first.RequireGone(t, first.PutOrphan(t, second)) // files removed by mistake would be gone by now
 	}
 	require.NoError(t, first.GetAll(t, held))
 	require.NoError(t, second.GetAll(t, theirs))

@@ -99,7 +99,6 @@ func strangersAreRefused(t *testing.T, s *Store) {
 // overTLS runs a store that uses TLS for all connections, including those to RabbitMQ and
 // Elasticsearch. At the end of the test no log may contain a password.
 func (s *Store) overTLS(t *testing.T, ca *certs.CA) *Store {
-	s.NeedProcesses(t)
 	service, server := issue(t, ca, "service", asIs), configOf(t, issue(t, ca, "server", ofServers))
 	var settings, passwords []string
 	through := func(name, address, scheme string) {
@@ -242,7 +241,8 @@ func (s *Store) allFiles(t *testing.T) (files []string) {
 // wrongCertificates starts data services with bad certificates. They must print one line with the
 // reason, and exit with 1. One with a good certificate must refuse a client that has none.
 func wrongCertificates(t *testing.T, s *Store) {
-	s.NeedProcesses(t)
+	s = s.Quiet(t)
+
 	ca := newCA(t, "ca")
 	otherCA := newCA(t, "other")
 	good := issue(t, ca, "service", asIs)

@@ -17,7 +17,7 @@ import (
 // The record goes in the end, and from chapter 12 on so does the tombstone's list. An orphan that
 // nothing explains must stay, because the index may have lost its version.
 func tombstonesRemember(t *testing.T, s *Store) {
-	other := s
+	other := s.Quiet(t)
 	s = s.Collected(t, "KEEP_VERSIONS=1", "ORPHAN_AGE=1h")
 	large := s.BeginUpload(t, newLargeBody())
 	s.RequirePatch(t, s.API[0], large, 0, len(large.Body))

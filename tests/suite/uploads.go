@@ -702,6 +702,7 @@ func uploadsOverRestarts(t *testing.T, s *Store) {
 // what tus needs and read all response headers, even those of errors. Otherwise it may not.
 func otherOrigins(t *testing.T, s *Store) {
 	const page = "https://app.example"
+	closed := s.Quiet(t)
 	open := s.Another(t, func(cfg *cluster.Config) {
 		cfg.Env = append(cfg.Env,
 			"ALLOWED_ORIGINS=https://x.example, "+page+"/")
@@ -723,7 +724,7 @@ func otherOrigins(t *testing.T, s *Store) {
 	require.Contains(t, missing.Get("Access-Control-Expose-Headers"), "X-Request-Id")
 	require.Equal(t, "Origin", missing.Get("Vary"))
 	for _, refused := range []http.Header{ask(open, http.MethodOptions, "/objects/x", "https://evil.example"),
-		ask(s, http.MethodOptions, "/objects/x", page)} {
+		ask(closed, http.MethodOptions, "/objects/x", page)} {
 		require.Empty(t, refused.Get("Access-Control-Allow-Origin"))
 	}
 
