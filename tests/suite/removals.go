@@ -154,6 +154,11 @@ func (w Workload) record(ctx context.Context, api int, r Request, start time.Tim
 	op := porcupine.Operation{Input: r, Output: result{}, Call: time.Since(start).Nanoseconds()}
 	got, err := w.Send(ctx, api, r)
 	op.Return = time.Since(start).Nanoseconds()
+
+	// In simulated time, a request begins at the very moment when the one before it ends. Porcupine
+	// would take the two for concurrent, and accept a GET that misses the client's own PUT.
+	op.Call++
+
 	switch {
 	case err != nil, got.Status == http.StatusNotFound:
 	case got.Status == http.StatusMethodNotAllowed && r.Version > 0: // S3's response for a delete marker
