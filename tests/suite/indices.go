@@ -64,6 +64,9 @@ func lostIndex(t *testing.T, s *Store) {
 
 	// There may be more files now: maintenance repairs the blob if its data services take long to restart.
 	require.Subset(t, s.contentFiles(t, body), files, "files of the blob were removed")
+	if s.IsSimulated() {
+		require.Equal(t, files, s.contentFiles(t, body), "files were added, although the restart was quick")
+	}
 }
 
 // requireLost waits until the API services listen, and checks that they refuse requests because the index is lost.

@@ -183,11 +183,11 @@ func (s *Store) AwaitPasses(t *testing.T, n int64) Maintenance {
 }
 
 // awaitCompletePass waits for a pass that starts after the call, and does not stop with an error. On
-// a busy machine, a timeout may stop some. With -all, none may stop.
+// a busy machine, a timeout may stop some. With -all or in simulated time, none may stop.
 func (s *Store) awaitCompletePass(t *testing.T) Maintenance {
 	t.Helper()
 	next := s.AwaitPasses(t, 1)
-	if isFlagSet("all") {
+	if isFlagSet("all") || s.IsSimulated() {
 		require.Empty(t, next.Stopped, "a pass has stopped with an error")
 	}
 

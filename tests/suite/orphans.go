@@ -186,6 +186,12 @@ func orphansAgeBetweenRuns(t *testing.T, s *Store) {
 	require.Len(t, s.contentFiles(t, orphan), Shards, "no earlier run has seen it")
 	once("1h")
 	require.Len(t, s.contentFiles(t, orphan), Shards, "it is too young")
+	if s.IsSimulated() {
+		once("1ms")
+		require.NoError(t, s.CheckGone(t, orphan))
+		return
+	}
+
 	Eventually(t, MaintenanceTimeout, func() error { // a run may miss the heartbeat of a data service
 		once("1ms")
 		return s.CheckGone(t, orphan)

@@ -191,6 +191,9 @@ func scanRate(t *testing.T, s *Store) {
 	require.LessOrEqual(t, last.Bytes-before.Bytes, int64(total)+sizeOfFiles(t, s.SegmentFiles(t, s.Cluster.Data...)))
 	require.Less(t, perSecond, rate*1.1)
 	require.Greater(t, perSecond, rate*0.3, "0.98 on a machine that has nothing else to do")
+	if s.IsSimulated() {
+		require.Greater(t, perSecond, rate*0.8, "the scan is much slower than SCAN_RATE allows")
+	}
 
 	s.RestartMaintenance(t, "SCAN_INTERVAL=10s") // the old interval includes the PUTs, which take long on a busy machine
 	slices.Sort(hashes)

@@ -297,7 +297,7 @@ func resumeTests() []Test {
 		{"UploadTokenStaysSecret", resuming(), uploadTokenStaysSecret, OwnStore | Simulated},
 		{"IndexForUploads", resuming(), indexForUploads, OwnStore | Simulated},
 		{"UploadAfterRestore", resuming(), uploadAfterRestore, OwnStore | Simulated},
-		{"UploadsOverRestarts", resuming(), uploadsOverRestarts, Exclusive},
+		{"UploadsOverRestarts", resuming(), uploadsOverRestarts, Exclusive}, // needs what a real kill leaves on disk
 	}
 }
 
@@ -375,7 +375,7 @@ func operationTests() []Test {
 func faultTests() []Test {
 	return []Test{
 		{"Restart", durability(), restart, Exclusive},
-		{"StopFinishesRequests", durability(), stopFinishesRequests, Exclusive},
+		{"StopFinishesRequests", durability(), stopFinishesRequests, Exclusive}, // needs a real SIGTERM
 		{"ManyClients", objects(), manyClients, Exclusive},
 		{"SlowCrowd", budgeting(), slowCrowd, Alone | OwnStore},
 		{"Burst", budgeting(), burst, Alone | OwnStore},
