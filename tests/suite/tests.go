@@ -322,7 +322,7 @@ func maintenanceTests() []Test {
 		{"DownloadOfRemovedVersion", maintaining(), downloadOfRemovedVersion, OwnStore | Simulated},
 		{"UploadOfRemovedVersion", maintaining(), uploadOfRemovedVersion, OwnStore | Simulated},
 		{"StoreOfChapter7", takingOver(), storeOfChapter7, OwnStore},
-		{"UnreadPartitionServes", capability{since: 12}, unreadPartitionServes, Exclusive},
+		{"UnreadPartitionServes", capability{since: 12}, unreadPartitionServes, OwnStore},
 		{"IdleStoreIsSilent", capability{since: 12}, idleStoreIsSilent, OwnStore | Simulated},
 		{"StoreOfChapter11", capability{since: 12, until: 12}, storeOfChapter11, OwnStore},
 		{"EqualUploadsGoTogether", maintaining(), equalUploadsGoTogether, OwnStore | Simulated},
@@ -376,7 +376,7 @@ func faultTests() []Test {
 	return []Test{
 		{"Restart", durability(), restart, Exclusive},
 		{"StopFinishesRequests", durability(), stopFinishesRequests, Exclusive}, // needs a real SIGTERM
-		{"ManyClients", objects(), manyClients, Exclusive},
+		{"ManyClients", objects(), manyClients, OwnStore},
 		{"SlowCrowd", budgeting(), slowCrowd, Alone | OwnStore},
 		{"Burst", budgeting(), burst, Alone | OwnStore},
 		{"BurstOfLargePuts", budgeting(), burstOfLargePuts, Alone | OwnStore},
