@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,7 +26,8 @@ func storesOfReleases(t *testing.T, s *suite.Store) {
 
 	for _, archive := range archives {
 		saved := filepath.Dir(archive)
-		t.Run(filepath.Base(saved), func(t *testing.T) { takeOver(t, s, saved) })
+		t.Log("the store of release", filepath.Base(saved))
+		takeOver(t, s, saved)
 	}
 }
 
@@ -58,6 +60,12 @@ func takeOver(t *testing.T, parent *suite.Store, saved string) {
 	require.NoError(t, s.Cluster.Resume(t.Context()))
 	s.continueWriting()
 	s.requireLocksAndQuota(exchanges)
+
+	// The next store has the same index.
+	for _, p := range slices.Backward(s.Cluster.All()) { // the data services last
+		require.NoError(t, p.Stop())
+	}
+	s.deleteMetadata()
 }
 
 // recover rebuilds the metadata from the journal, and waits until the store uses it.

@@ -6,7 +6,6 @@ import (
 	"encoding/xml"
 	"fmt"
 	"net/http"
-	"os/exec"
 	"regexp"
 	"strconv"
 	"strings"
@@ -153,7 +152,7 @@ func (s store) settings() facts {
 		"dataservice": s.Cluster.Data[0],
 		"maintenance": s.Cluster.Maintenance,
 	} {
-		help, err := exec.CommandContext(s.t.Context(), "sh", "-c", process.Command()+" -help").Output()
+		help, err := process.Cmd(s.t.Context(), "-help").Output()
 		require.NoError(s.t, err)
 
 		for _, match := range settingOrFlag.FindAllStringSubmatch(string(help), -1) {

@@ -34,6 +34,8 @@ func sampleStore(t *testing.T, parent *suite.Store) {
 	s.zipDisks(filepath.Join(saved, "disks.zip"))
 
 	if release := os.Getenv("SAVE_STORE"); release != "" {
+		require.False(t, s.IsSimulated(), "add -processes: a simulated store has times in the future")
+
 		dir := filepath.Join(testdata, release)
 		require.NoError(t, os.Mkdir(dir, 0o755), "the store of a release is never replaced")
 		require.NoError(t, os.CopyFS(dir, os.DirFS(saved)))

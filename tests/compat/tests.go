@@ -8,7 +8,7 @@
 // Never change these files: if a test fails, the code has broken a promise. If a release stores
 // something new, add that to fill.go, and save a store of that release beside the others:
 //
-//	SAVE_STORE=1.3 go test ./v12 -run TestChapter/SampleStore
+//	SAVE_STORE=1.3 go test ./v12 -run TestChapter/SampleStore -processes
 package compat
 
 import (
@@ -33,9 +33,11 @@ const (
 
 // Tests lists the tests. They need their own servers, because the disks dictate the index's name.
 func Tests() []suite.Test {
+	const needs = suite.OwnServers | suite.OwnStore | suite.Simulated
+
 	return suite.Since(12, []suite.Test{
-		{Name: "StoresOfReleases", Run: storesOfReleases, Needs: suite.OwnServers},
-		{Name: "SampleStore", Run: sampleStore, Needs: suite.OwnServers},
+		{Name: "StoresOfReleases", Run: storesOfReleases, Needs: needs},
+		{Name: "SampleStore", Run: sampleStore, Needs: needs},
 	})
 }
 
