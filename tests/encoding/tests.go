@@ -14,6 +14,6 @@ func Tests() []suite.Test {
 		{Name: "RangeOfMismatchedBlock", Run: rangeOfMismatchedBlock},
 		{Name: "FramesOfTheClient", Run: framesOfTheClient},
 	}), suite.Since(8, []suite.Test{
-		{Name: "ScanMakesOneEncoding", Run: scanMakesOneEncoding, Needs: suite.OwnStore},
+		{Name: "ScanMakesOneEncoding", Run: scanMakesOneEncoding, Needs: suite.OwnStore | suite.Simulated},
 	})...)
 }

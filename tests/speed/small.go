@@ -39,6 +39,8 @@ func listen(t *testing.T, s *suite.Store) *questions {
 	}
 	broker, err := rabbitmq.New(s.Servers.URLs().RabbitMQ, prefix, nil, metrics.New(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
+	broker.Network = s.Network
+
 	q := &questions{asked: map[string]int{}}
 	broker.Subscribe("dataServers", func(_ context.Context, m rabbitmq.Message) {
 		q.mu.Lock()
@@ -95,7 +97,7 @@ func smallObjectTakesOneRequestAShard(t *testing.T, s *suite.Store) {
 	asked := listen(t, s)
 	for size, gets := range map[int]int{1: 1, 4 << 10: 1, 4<<10 + 1: 2, 10_000: 3, 20_000: 4, suite.Stripe + 1: 4,
 		1 << 20: 4} {
-		suite.Eventually(t, suite.RepairTimeout, func() error { // if a data service is slow, other requests are necessary
+		retryIfSlow(t, s, func() error {
 			name, body, puts := suite.NewName(), suite.NewBody(max(size, 8)), gets+2
 			for _, step := range []struct {
 				do   func()
@@ -114,7 +116,7 @@ func smallObjectTakesOneRequestAShard(t *testing.T, s *suite.Store) {
 			return asked.check(body, 0)
 		})
 	}
-	suite.Eventually(t, suite.RepairTimeout, func() error {
+	retryIfSlow(t, s, func() error {
 		name, body := suite.NewName(), suite.NewBody(1<<20+1)
 		s.Put(t, name, body)
 		s.RequireObject(t, name, body)
@@ -129,6 +131,17 @@ func smallObjectTakesOneRequestAShard(t *testing.T, s *suite.Store) {
 		})
 		return nil
 	})
+}
+
+// retryIfSlow repeats count until it succeeds, because a slow data service causes more requests. In
+// simulated time none is slow, so the first attempt must succeed.
+func retryIfSlow(t *testing.T, s *suite.Store, count func() error) {
+	t.Helper()
+	if s.IsSimulated() {
+		require.NoError(t, count())
+		return
+	}
+	suite.Eventually(t, suite.RepairTimeout, count)
 }
 
 func equal(want, have map[string]int) error {

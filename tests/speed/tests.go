@@ -7,16 +7,18 @@ import "gostore/tests/suite"
 
 // Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
+	const simulated = suite.OwnStore | suite.Simulated
+
 	return suite.Since(9, []suite.Test{
-		{Name: "SmallObjectTakesOneRequestAShard", Run: smallObjectTakesOneRequestAShard, Needs: suite.OwnStore},
+		{Name: "SmallObjectTakesOneRequestAShard", Run: smallObjectTakesOneRequestAShard, Needs: simulated},
 		{Name: "SmallObjectOfOtherEncoding", Run: smallObjectOfOtherEncoding},
 		{Name: "SmallObjectForged", Run: smallObjectForged},
-		{Name: "SmallObjectsElsewhere", Run: smallObjectsElsewhere, Needs: suite.OwnStore},
-		{Name: "TinyObjectsTwoDown", Run: tinyObjectsTwoDown, Needs: suite.OwnStore},
-		{Name: "TinyObjectsTwoCorrupt", Run: tinyObjectsTwoCorrupt, Needs: suite.OwnStore},
-		{Name: "TinyObjectsThreeDown", Run: tinyObjectsThreeDown, Needs: suite.OwnStore},
-		{Name: "TinyObjectLosesCopies", Run: tinyObjectLosesCopies, Needs: suite.OwnStore},
-		{Name: "WrongSizeRemovesNothing", Run: wrongSizeRemovesNothing, Needs: suite.OwnStore},
+		{Name: "SmallObjectsElsewhere", Run: smallObjectsElsewhere, Needs: simulated},
+		{Name: "TinyObjectsTwoDown", Run: tinyObjectsTwoDown, Needs: simulated},
+		{Name: "TinyObjectsTwoCorrupt", Run: tinyObjectsTwoCorrupt, Needs: simulated},
+		{Name: "TinyObjectsThreeDown", Run: tinyObjectsThreeDown, Needs: simulated},
+		{Name: "TinyObjectLosesCopies", Run: tinyObjectLosesCopies, Needs: simulated},
+		{Name: "WrongSizeRemovesNothing", Run: wrongSizeRemovesNothing, Needs: simulated},
 		{Name: "FilesGoThroughTheKernel", Run: filesGoThroughTheKernel, Needs: suite.Exclusive},
 	})
 }
