@@ -28,14 +28,14 @@ func accessTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3UploadEndsWithBucket", Run: s3UploadEndsWithBucket},
 		{Name: "S3BucketDeletedInMidPut", Run: s3BucketDeletedInMidPut},
-		{Name: "S3PutIsConfirmed", Run: s3PutIsConfirmed, Needs: suite.OwnStore},
-		{Name: "S3PutInMidBucketDeletion", Run: s3PutInMidBucketDeletion, Needs: suite.OwnStore},
+		{Name: "S3PutIsConfirmed", Run: s3PutIsConfirmed, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3PutInMidBucketDeletion", Run: s3PutInMidBucketDeletion, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3SettingsChangeInMidPut", Run: s3SettingsChangeInMidPut},
-		{Name: "LogsShowNoSecrets", Run: logsShowNoSecrets, Needs: suite.OwnStore},
+		{Name: "LogsShowNoSecrets", Run: logsShowNoSecrets, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "NativeAPINeedsAccount", Run: nativeAPINeedsAccount, Needs: suite.OwnStore},
 		{Name: "S3BucketReplacedInMidBody", Run: s3BucketReplacedInMidBody},
 		{Name: "S3WrongSignature", Run: s3WrongSignature},
-		{Name: "S3OtherOrigins", Run: s3OtherOrigins, Needs: suite.OwnStore},
+		{Name: "S3OtherOrigins", Run: s3OtherOrigins, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 
@@ -148,6 +148,15 @@ func Hold(t *testing.T, set func(gate.Fault), match func(r *http.Request, body s
 			require.FailNow(t, "the request to Elasticsearch has not arrived")
 		}
 	}, release
+}
+
+// afterHold returns the outcomes that a request may have after Hold has delayed it. With processes, a
+// busy machine may hold it for longer than the API service waits.
+func afterHold(s *suite.Store, want string) []string {
+	if s.IsSimulated() {
+		return []string{want}
+	}
+	return []string{want, "503 ServiceUnavailable"}
 }
 
 const allBuckets = "*"
@@ -329,7 +338,7 @@ func s3PutIsConfirmed(t *testing.T, s *suite.Store) {
 	putting.Go(func() {
 		got, err := u.Do(t.Context(), http.MethodPut, "/key", "body")
 		assert.NoError(t, err)
-		assert.Contains(t, []string{"404 NoSuchBucket", "503 ServiceUnavailable"}, outcome(got), // 503: held too long
+		assert.Contains(t, afterHold(s, "404 NoSuchBucket"), outcome(got),
 			"a PUT whose bucket is deleted meanwhile does not get the error of confirmBucket")
 	})
 	await()
@@ -350,7 +359,7 @@ func s3PutInMidBucketDeletion(t *testing.T, s *suite.Store) {
 	deleting.Go(func() {
 		got, err := first.Do(t.Context(), http.MethodDelete, "", "")
 		assert.NoError(t, err)
-		assert.Contains(t, []string{"409 BucketNotEmpty", "503 ServiceUnavailable"}, outcome(got)) // 503: held too long
+		assert.Contains(t, afterHold(s, "409 BucketNotEmpty"), outcome(got))
 	})
 	await()
 	second.Want(t, "200", "PUT /key", "kept")

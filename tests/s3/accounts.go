@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -27,11 +26,11 @@ func accountTests() []suite.Test {
 	return []suite.Test{
 		{Name: "AccountCommands", Run: accountCommands},
 		{Name: "AccountsChangeAtOnce", Run: accountsChangeAtOnce},
-		{Name: "AccountWriteFails", Run: accountWriteFails, Needs: suite.Exclusive},
+		{Name: "AccountWriteFails", Run: accountWriteFails, Needs: suite.Exclusive | suite.Simulated},
 		{Name: "S3BucketPatterns", Run: s3BucketPatterns},
-		{Name: "AccountsKeyChanges", Run: accountsKeyChanges, Needs: suite.OwnStore},
-		{Name: "AccountsGoStale", Run: accountsGoStale, Needs: suite.OwnStore},
-		{Name: "AccountsCloseTheStore", Run: accountsCloseTheStore, Needs: suite.OwnStore},
+		{Name: "AccountsKeyChanges", Run: accountsKeyChanges, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "AccountsGoStale", Run: accountsGoStale, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "AccountsCloseTheStore", Run: accountsCloseTheStore, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3StoreOfChapter11", Run: s3StoreOfChapter11, Needs: suite.OwnStore},
 	}
 }
@@ -213,7 +212,7 @@ func failedStart(t *testing.T, p *cluster.Process, settings ...string) string {
 	defer cancel()
 
 	p.Env = append(p.Env, settings...)
-	out, err := exec.CommandContext(ctx, "sh", "-c", "exec env "+p.Command()).CombinedOutput()
+	out, err := p.Cmd(ctx).CombinedOutput()
 	require.Error(t, err)
 	require.NoError(t, ctx.Err(), "the service has not exited")
 	return string(out)

@@ -19,14 +19,14 @@ import (
 func bucketTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3BucketLikeAddress", Run: s3BucketLikeAddress},
-		{Name: "S3ManyBuckets", Run: s3ManyBuckets, Needs: suite.OwnStore},
+		{Name: "S3ManyBuckets", Run: s3ManyBuckets, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 
 func operatorTests() []suite.Test {
 	return []suite.Test{
-		{Name: "InitialBuckets", Run: initialBuckets, Needs: suite.OwnStore},
-		{Name: "UsageCountsUploads", Run: usageCountsUploads, Needs: suite.OwnStore},
+		{Name: "InitialBuckets", Run: initialBuckets, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "UsageCountsUploads", Run: usageCountsUploads, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 

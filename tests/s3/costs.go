@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"gostore/common/hash"
 	"gostore/tests/suite"
 )
@@ -16,8 +18,11 @@ func s3MetadataRequests(t *testing.T, s *suite.Store) {
 	s, set := s.Interfere(t)
 	requests := countRequests(set)
 
-	t.Run("unversioned", func(t *testing.T) { requireCosts(t, NewBucket(t, s), requests) })
-	t.Run("versioned", func(t *testing.T) { requireCosts(t, NewVersionedBucket(t, s), requests) })
+	t.Log("without versioning")
+	requireCosts(t, NewBucket(t, s), requests)
+
+	t.Log("with versioning")
+	requireCosts(t, NewVersionedBucket(t, s), requests)
 }
 
 func requireCosts(t *testing.T, b *Bucket, requests *atomic.Int64) {
@@ -40,8 +45,7 @@ func requireCosts(t *testing.T, b *Bucket, requests *atomic.Int64) {
 	}
 
 	for _, cost := range costs {
-		// Once a second, a request also checks the index or the buckets. Then try another key.
-		suite.Eventually(t, time.Minute, func() error {
+		betweenChecks(t, b.store, func() error {
 			key := "/" + suite.NewName()
 			for range cost.versions {
 				writer.Want(t, "200", "PUT "+key, "body")
@@ -64,4 +68,18 @@ func requireCosts(t *testing.T, b *Bucket, requests *atomic.Int64) {
 			return nil
 		})
 	}
+}
+
+// betweenChecks calls count, which must begin with a PUT and then count the requests for a new key.
+// Once a second, a request also checks the index and the buckets. With processes that may happen at
+// any time, so count is repeated until it succeeds. In simulated time it has only one attempt.
+func betweenChecks(t *testing.T, s *suite.Store, count func() error) {
+	t.Helper()
+	if !s.IsSimulated() {
+		suite.Eventually(t, time.Minute, count)
+		return
+	}
+
+	time.Sleep(2 * time.Second) // so that the first PUT does all checks
+	require.NoError(t, count())
 }

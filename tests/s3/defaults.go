@@ -24,7 +24,7 @@ func defaultTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3DefaultLocksEveryWrite", Run: s3DefaultLocksEveryWrite},
 		{Name: "S3DefaultIsNotDisplaced", Run: s3DefaultIsNotDisplaced},
-		{Name: "S3DefaultInFailedWrites", Run: s3DefaultInFailedWrites, Needs: suite.OwnStore},
+		{Name: "S3DefaultInFailedWrites", Run: s3DefaultInFailedWrites, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 
@@ -294,17 +294,23 @@ func requireNoLockInDeletedBuckets(t *testing.T, s *suite.Store, set func(gate.F
 		return 0, ""
 	})
 
-	// Each way waits twice for the caches, so they run together.
-	var running sync.WaitGroup
+	tests := map[string]func(t *testing.T){}
 	for way, write := range s3Writes() {
-		running.Go(func() {
-			t.Run(way, func(t *testing.T) { requireUndone(t, s, write, &deletions) })
-		})
+		tests[way] = func(t *testing.T) { requireUndone(t, s, write, &deletions) }
 	}
 	for way, write := range nativeWrites() {
-		running.Go(func() {
-			t.Run(way, func(t *testing.T) { requireUnlocked(t, s, write, &deletions) })
-		})
+		tests[way] = func(t *testing.T) { requireUnlocked(t, s, write, &deletions) }
+	}
+
+	// Each way waits twice for the caches, so with processes they run together.
+	var running sync.WaitGroup
+	for way, test := range tests {
+		if s.IsSimulated() {
+			t.Log(way) // a simulation has no subtests
+			test(t)
+		} else {
+			running.Go(func() { t.Run(way, test) })
+		}
 	}
 	running.Wait()
 }
@@ -329,7 +335,7 @@ func requireUndone(t *testing.T, s *suite.Store, write slowWrite, deletions *syn
 	b := newDoomedBucket(t, s, deletions)
 
 	got := write(t, b, "in/key")()
-	if got.Status == http.StatusServiceUnavailable {
+	if got.Status == http.StatusServiceUnavailable && !s.IsSimulated() {
 		t.Logf("the deletion has delayed the write for too long: %s", got.Body)
 		return
 	}
@@ -344,7 +350,7 @@ func requireUnlocked(t *testing.T, s *suite.Store, write slowWrite, deletions *s
 	b := newDoomedBucket(t, s, deletions)
 
 	got := write(t, b, "in/key")()
-	if got.Status == http.StatusServiceUnavailable {
+	if got.Status == http.StatusServiceUnavailable && !s.IsSimulated() {
 		t.Logf("the deletion has delayed the write for too long: %s", got.Body)
 		return
 	}
@@ -380,8 +386,7 @@ func requireNativeWritesKeepBucket(t *testing.T, s *suite.Store, set func(gate.F
 		require.Less(t, got.Status, http.StatusMultipleChoices, "%s: %s", way, got.Body)
 		release()
 
-		// After a 503, the deletion was held for too long.
-		require.Contains(t, []string{"409 BucketNotEmpty", "503 ServiceUnavailable"}, <-deletion, way)
+		require.Contains(t, afterHold(s, "409 BucketNotEmpty"), <-deletion, way)
 		other.Want(t, "200", "HEAD /in/key", "")
 	}
 }

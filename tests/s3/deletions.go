@@ -27,11 +27,13 @@ func deletionTests() []suite.Test {
 		{Name: "S3GetsDuringDeletions", Run: s3GetsDuringDeletions},
 		{Name: "S3OneDeleteWins", Run: s3OneDeleteWins},
 		{Name: "S3NativeDeleteOfNull", Run: s3NativeDeleteOfNull},
-		{Name: "S3KilledInMidDeletion", Run: s3KilledInMidDeletion, Needs: suite.OwnStore},
-		{Name: "S3NullStaysReplaced", Run: s3NullStaysReplaced, Needs: suite.OwnStore},
-		{Name: "S3DeletedNamesGo", Run: s3DeletedNamesGo, Needs: suite.OwnStore},
-		{Name: "S3ManyTombstones", Run: s3ManyTombstones, Needs: suite.OwnStore},
-		{Name: "S3KeepVersions", Run: s3KeepVersions, Needs: suite.OwnStore},
+		{Name: "S3KilledInMidDeletion", Run: s3KilledInMidDeletion, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3NullStaysReplaced", Run: s3NullStaysReplaced, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3DeletedNamesGo", Run: s3DeletedNamesGo, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3ManyTombstones", Run: s3ManyTombstones, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3KeepVersions", Run: s3KeepVersions, Needs: suite.OwnStore | suite.Simulated},
+
+		// These keep their processes: their clients never wait, and equal delays would hide races.
 		{Name: "S3ListingBesideWriters", Run: s3ListingBesideWriters, Needs: suite.OwnStore},
 		{Name: "S3Linearizable", Run: s3Linearizable, Needs: suite.OwnStore},
 	}
@@ -314,7 +316,7 @@ func s3ManyTombstones(t *testing.T, s *suite.Store) {
 		fmt.Fprintf(&tombstones, `{"create":{"_id":"%s/key_%d"}}`+"\n"+`{"version":%[2]d,"removed":true}`+"\n", b.Name, version)
 	}
 	require.NoError(t, s.Bulk(t.Context(), tombstones.String()))
-	requests := countRequests(set)
+	requests := countLoad(s, set)
 
 	b.RequireBody(t, "key", "1")
 	require.Equal(t, []string{"key"}, pages(t, b.Clients[0], b.Name, "", "", 10))

@@ -28,7 +28,7 @@ func formTests() []suite.Test {
 		{Name: "S3FormMisused", Run: s3FormMisused},
 		{Name: "S3FormMalformed", Run: s3FormMalformed},
 		{Name: "S3FormIsUTF8", Run: s3FormIsUTF8},
-		{Name: "S3FormPauses", Run: s3FormPauses, Needs: suite.Exclusive},
+		{Name: "S3FormPauses", Run: s3FormPauses, Needs: suite.Exclusive | suite.Simulated},
 	}
 }
 

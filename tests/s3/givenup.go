@@ -21,10 +21,10 @@ import (
 // noted as given up.
 func givenUpTests() []suite.Test {
 	return []suite.Test{
-		{Name: "LostRacesLeaveNoGarbage", Run: lostRacesLeaveNoGarbage, Needs: suite.OwnStore},
-		{Name: "LostNumberLeavesNoGarbage", Run: lostNumberLeavesNoGarbage, Needs: suite.OwnStore},
-		{Name: "TooFewShardsAreGivenUp", Run: tooFewShardsAreGivenUp, Needs: suite.OwnStore},
-		{Name: "UncertainPutIsNotGivenUp", Run: uncertainPutIsNotGivenUp, Needs: suite.OwnStore},
+		{Name: "LostRacesLeaveNoGarbage", Run: lostRacesLeaveNoGarbage, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "LostNumberLeavesNoGarbage", Run: lostNumberLeavesNoGarbage, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "TooFewShardsAreGivenUp", Run: tooFewShardsAreGivenUp, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "UncertainPutIsNotGivenUp", Run: uncertainPutIsNotGivenUp, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 

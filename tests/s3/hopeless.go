@@ -19,13 +19,15 @@ import (
 )
 
 func hopelessTests() []suite.Test {
+	const simulated = suite.OwnStore | suite.Simulated
+
 	return []suite.Test{
-		{Name: "NoShardsWhileIndexIsBlocked", Run: noShardsWhileIndexIsBlocked, Needs: suite.OwnStore},
-		{Name: "NoShardsWhileIndexFails", Run: noShardsWhileIndexFails, Needs: suite.OwnStore},
-		{Name: "NoShardsWhileRecordsAreBlocked", Run: noShardsWhileRecordsAreBlocked, Needs: suite.OwnStore},
-		{Name: "NoShardsAfterBlockInMidBody", Run: noShardsAfterBlockInMidBody, Needs: suite.OwnStore},
+		{Name: "NoShardsWhileIndexIsBlocked", Run: noShardsWhileIndexIsBlocked, Needs: simulated},
+		{Name: "NoShardsWhileIndexFails", Run: noShardsWhileIndexFails, Needs: simulated},
+		{Name: "NoShardsWhileRecordsAreBlocked", Run: noShardsWhileRecordsAreBlocked, Needs: simulated},
+		{Name: "NoShardsAfterBlockInMidBody", Run: noShardsAfterBlockInMidBody, Needs: simulated},
 		{Name: "NoShardsWhileDisksAreFull", Run: noShardsWhileDisksAreFull, Needs: suite.OwnStore},
-		{Name: "NoShardsWhileDisksRefuse", Run: noShardsWhileDisksRefuse, Needs: suite.OwnStore},
+		{Name: "NoShardsWhileDisksRefuse", Run: noShardsWhileDisksRefuse, Needs: simulated},
 		{Name: "NoShardsWhileClockIsWrong", Run: noShardsWhileClockIsWrong, Needs: suite.OwnStore},
 	}
 }

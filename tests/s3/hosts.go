@@ -48,12 +48,13 @@ func requireAnyHost(t *testing.T, u User, path string) {
 
 // s3PublicHosts checks that host names mean the same in requests without a signature.
 func s3PublicHosts(t *testing.T, s *suite.Store) {
-	nobody := User{Store: s}
-	requireContainerHosts(t, nobody, publishObject(t, s))
+	plain := s.Another(t, func(*cluster.Config) {})
+	nobody := User{Store: plain}
+	requireContainerHosts(t, nobody, publishObject(t, plain))
 	require.Equal(t, "404 NoSuchBucket", outcome(nobody.askHost(t, http.MethodGet, "photos.localhost", "/_health")))
 
-	s = s.Another(t, withAnyHost)
-	requireAnyHost(t, User{Store: s}, publishObject(t, s))
+	anyHost := s.Another(t, withAnyHost)
+	requireAnyHost(t, User{Store: anyHost}, publishObject(t, anyHost))
 }
 
 // s3Health asks like a load balancer: without a signature, and under any name. The check must hide no bucket or key,

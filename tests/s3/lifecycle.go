@@ -17,12 +17,12 @@ func lifecycleTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3Rules", Run: s3Rules},
 		{Name: "S3DocumentsAreBounded", Run: s3DocumentsAreBounded},
-		{Name: "S3ObjectsExpire", Run: s3ObjectsExpire, Needs: suite.OwnStore},
-		{Name: "S3VersionsExpire", Run: s3VersionsExpire, Needs: suite.OwnStore},
-		{Name: "S3UploadsExpire", Run: s3UploadsExpire, Needs: suite.OwnStore},
+		{Name: "S3ObjectsExpire", Run: s3ObjectsExpire, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3VersionsExpire", Run: s3VersionsExpire, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3UploadsExpire", Run: s3UploadsExpire, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3WrongClock", Run: s3WrongClock, Needs: suite.OwnStore},
-		{Name: "S3OverwrittenStays", Run: s3OverwrittenStays, Needs: suite.OwnStore},
-		{Name: "S3RulesOnSplitIndex", Run: s3RulesOnSplitIndex, Needs: suite.OwnStore},
+		{Name: "S3OverwrittenStays", Run: s3OverwrittenStays, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3RulesOnSplitIndex", Run: s3RulesOnSplitIndex, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 

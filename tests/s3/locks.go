@@ -33,7 +33,7 @@ func lockTests() []suite.Test {
 		{Name: "S3LockIsNotPublic", Run: s3LockIsNotPublic},
 		{Name: "S3DeletionsAreCounted", Run: s3DeletionsAreCounted},
 		{Name: "S3RefusalsAreLogged", Run: s3RefusalsAreLogged},
-		{Name: "S3ComplianceIsLimited", Run: s3ComplianceIsLimited, Needs: suite.OwnStore},
+		{Name: "S3ComplianceIsLimited", Run: s3ComplianceIsLimited, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 

@@ -37,10 +37,10 @@ func objectTests() []suite.Test {
 		{Name: "S3EmptyPutContinues", Run: s3EmptyPutContinues},
 		{Name: "S3EmptyMultipart", Run: s3EmptyMultipart},
 		{Name: "S3ConditionalWrites", Run: s3ConditionalWrites},
-		{Name: "S3Maintenance", Run: s3Maintenance, Needs: suite.OwnStore},
-		{Name: "S3NamesOfClientsStay", Run: s3NamesOfClientsStay, Needs: suite.OwnStore},
+		{Name: "S3Maintenance", Run: s3Maintenance, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3NamesOfClientsStay", Run: s3NamesOfClientsStay, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3PartsAreUnreachable", Run: s3PartsAreUnreachable},
-		{Name: "ScanRepairsPieces", Run: scanRepairsPieces, Needs: suite.OwnStore},
+		{Name: "ScanRepairsPieces", Run: scanRepairsPieces, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 
@@ -71,6 +71,8 @@ func requireS3Object(t *testing.T, client *minio.Core, bucket, key string, want 
 	t.Helper()
 	object, err := client.Client.GetObject(t.Context(), bucket, key, minio.GetObjectOptions{})
 	require.NoError(t, err)
+	defer object.Close() // only read
+
 	got, err := io.ReadAll(object)
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(want, got))

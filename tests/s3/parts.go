@@ -34,14 +34,14 @@ func partTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3PartChecksums", Run: s3PartChecksums},
 		{Name: "S3UnannouncedChecksum", Run: s3UnannouncedChecksum},
-		{Name: "S3CompleteAgain", Run: s3CompleteAgain, Needs: suite.OwnStore},
-		{Name: "S3ManyParts", Run: s3ManyParts, Needs: suite.OwnStore},
-		{Name: "S3TooManyPieces", Run: s3TooManyPieces, Needs: suite.Exclusive},
+		{Name: "S3CompleteAgain", Run: s3CompleteAgain, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3ManyParts", Run: s3ManyParts, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3TooManyPieces", Run: s3TooManyPieces, Needs: suite.Exclusive | suite.Simulated},
 		{Name: "S3ListingOfLongLists", Run: s3ListingOfLongLists, Needs: suite.OwnStore},
-		{Name: "S3CopyWithTwoDown", Run: s3CopyWithTwoDown, Needs: suite.OwnStore},
-		{Name: "S3CopyOutlivesOriginal", Run: s3CopyOutlivesOriginal, Needs: suite.OwnStore},
-		{Name: "S3CopyWaits", Run: s3CopyWaits, Needs: suite.OwnStore},
-		{Name: "S3CopyWithoutClient", Run: s3CopyWithoutClient, Needs: suite.OwnStore},
+		{Name: "S3CopyWithTwoDown", Run: s3CopyWithTwoDown, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3CopyOutlivesOriginal", Run: s3CopyOutlivesOriginal, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3CopyWaits", Run: s3CopyWaits, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3CopyWithoutClient", Run: s3CopyWithoutClient, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3AbandonedUpload", Run: s3AbandonedUpload, Needs: suite.OwnStore},
 	}
 }
@@ -169,7 +169,7 @@ func s3ManyParts(t *testing.T, s *suite.Store) {
 	u, parts := NewBucket(t, s).Owner(t, 0), []string{string(suite.NewText(5 << 20)), string(suite.NewText(9 << 20))}
 	upload, _ := BeginUpload(t, u, "/key", parts...)
 	complete := repeatParts(t, s, strings.TrimPrefix(upload, "/key?uploadId="), count)
-	requests := countRequests(set)
+	requests := countLoad(s, set)
 	leases, began := countLeases(t, s), time.Now()
 	u.Want(t, "200", "POST "+upload, complete)
 	t.Logf("%d parts: %v, %d requests to Elasticsearch", count, time.Since(began), requests.Load())
@@ -184,7 +184,7 @@ func s3ManyParts(t *testing.T, s *suite.Store) {
 	requests.Store(0)
 	began = time.Now()
 	u.Want(t, "200", "PUT /copy", "", "X-Amz-Copy-Source", u.URL[strings.LastIndex(u.URL, "/"):]+"/key")
-	t.Logf("a copy: %v", time.Since(began))
+	t.Logf("a copy: %v, %d requests", time.Since(began), requests.Load())
 	require.Less(t, requests.Load(), int64(15))
 	require.Equal(t, both[len(both)-10:], string(u.Want(t, "206", "GET /copy", "", "Range", "bytes=-10").Body))
 }
@@ -239,6 +239,21 @@ func countRequests(set func(gate.Fault)) *atomic.Int64 {
 		if isForClient(r) {
 			requests.Add(1)
 		}
+		return 0, ""
+	})
+	return &requests
+}
+
+// countLoad is like countRequests, for a test with an upper limit. In simulated time the number of polls
+// is small on any machine, so it counts all requests, even those that have lost their request ID.
+func countLoad(s *suite.Store, set func(gate.Fault)) *atomic.Int64 {
+	if !s.IsSimulated() {
+		return countRequests(set)
+	}
+
+	var requests atomic.Int64
+	set(func(*http.Request, string) (int, string) {
+		requests.Add(1)
 		return 0, ""
 	})
 	return &requests

@@ -21,11 +21,11 @@ func permissionTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3NextOwner", Run: s3NextOwner},
 		{Name: "S3AccountRemovedInMidBody", Run: s3AccountRemovedInMidBody},
-		{Name: "UploadEndsWithAccount", Run: uploadEndsWithAccount, Needs: suite.OwnStore},
-		{Name: "LogsShowNoAccountSecrets", Run: logsShowNoAccountSecrets, Needs: suite.OwnStore},
-		{Name: "NativeAPIChecksRights", Run: nativeAPIChecksRights, Needs: suite.OwnStore},
+		{Name: "UploadEndsWithAccount", Run: uploadEndsWithAccount, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "LogsShowNoAccountSecrets", Run: logsShowNoAccountSecrets, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "NativeAPIChecksRights", Run: nativeAPIChecksRights, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3OthersCreateBucketAgain", Run: s3OthersCreateBucketAgain},
-		{Name: "S3SpoolIsShared", Run: s3SpoolIsShared, Needs: suite.OwnStore},
+		{Name: "S3SpoolIsShared", Run: s3SpoolIsShared, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "PreflightNamesSetting", Run: preflightNamesSetting},
 	}
 }

@@ -25,11 +25,11 @@ const photoSize = 3 << 20
 
 func pieceTests() []suite.Test {
 	return []suite.Test{
-		{Name: "S3RequestsPerPiece", Run: s3RequestsPerPiece, Needs: suite.OwnStore},
-		{Name: "S3OnePieceNeedsNoRecords", Run: s3OnePieceNeedsNoRecords, Needs: suite.OwnStore},
+		{Name: "S3RequestsPerPiece", Run: s3RequestsPerPiece, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3OnePieceNeedsNoRecords", Run: s3OnePieceNeedsNoRecords, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3PieceWithoutBuffer", Run: s3PieceWithoutBuffer, Needs: suite.OwnStore},
-		{Name: "S3PieceKeepsEncoding", Run: s3PieceKeepsEncoding, Needs: suite.OwnStore},
-		{Name: "S3RefusedPiece", Run: s3RefusedPiece, Needs: suite.OwnStore},
+		{Name: "S3PieceKeepsEncoding", Run: s3PieceKeepsEncoding, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3RefusedPiece", Run: s3RefusedPiece, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 
@@ -114,8 +114,7 @@ func s3OnePieceNeedsNoRecords(t *testing.T, s *suite.Store) {
 		return 0, ""
 	})
 
-	// Once a second, a request also checks the index and the buckets. If that falls into a fast PUT, try another key.
-	suite.Eventually(t, time.Minute, func() error {
+	betweenChecks(t, s, func() error {
 		began := time.Now()
 		owner.Want(t, "200", "PUT /other", "body") // does the checks that are due
 
@@ -124,7 +123,10 @@ func s3OnePieceNeedsNoRecords(t *testing.T, s *suite.Store) {
 		owner.Want(t, "200", "PUT /"+suite.NewName(), photo)
 		require.EqualValues(t, 1, writes.Load(), "only the version is written")
 
-		checks := 2 * int64(time.Since(began)/time.Second)
+		var checks int64
+		if !s.IsSimulated() { // on a slow machine, checks fall into every attempt
+			checks = 2 * int64(time.Since(began)/time.Second)
+		}
 		if got := reads.Load(); got < 1 || got > 1+checks {
 			return fmt.Errorf("a photo takes %d reads instead of 1, and up to %d checks", got, checks)
 		}

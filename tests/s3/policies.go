@@ -21,10 +21,10 @@ func policyTests() []suite.Test {
 		{Name: "S3OtherPolicies", Run: s3OtherPolicies},
 		{Name: "S3BackupKey", Run: s3BackupKey},
 		{Name: "S3TwoSecrets", Run: s3TwoSecrets},
-		{Name: "S3PublicBucket", Run: s3PublicBucket, Needs: suite.OwnStore},
+		{Name: "S3PublicBucket", Run: s3PublicBucket, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3PublicObjectACLs", Run: s3PublicObjectACLs},
 		{Name: "S3PublishedInMidPut", Run: s3PublishedInMidPut},
-		{Name: "S3PublicHosts", Run: s3PublicHosts, Needs: suite.OwnStore},
+		{Name: "S3PublicHosts", Run: s3PublicHosts, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3NoPolicyOrRules", Run: s3NoPolicyOrRules},
 		{Name: "S3PolicyIsUTF8", Run: s3PolicyIsUTF8},
 		{Name: "S3SlowReaders", Run: s3SlowReaders, Needs: suite.OwnStore},
@@ -36,12 +36,12 @@ func policyTests() []suite.Test {
 // faultTests disturb the way from the client to Elasticsearch.
 func faultTests() []suite.Test {
 	return []suite.Test{
-		{Name: "S3BodyPauses", Run: s3BodyPauses, Needs: suite.Exclusive},
+		{Name: "S3BodyPauses", Run: s3BodyPauses, Needs: suite.Exclusive | suite.Simulated},
 		{Name: "S3BehindProxy", Run: s3BehindProxy},
-		{Name: "S3LostResponse", Run: s3LostResponse, Needs: suite.OwnStore},
-		{Name: "S3RepeatedWrite", Run: s3RepeatedWrite, Needs: suite.OwnStore},
-		{Name: "S3Unacknowledged", Run: s3Unacknowledged, Needs: suite.OwnStore},
-		{Name: "S3DamagedListing", Run: s3DamagedListing, Needs: suite.OwnStore},
+		{Name: "S3LostResponse", Run: s3LostResponse, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3RepeatedWrite", Run: s3RepeatedWrite, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3Unacknowledged", Run: s3Unacknowledged, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3DamagedListing", Run: s3DamagedListing, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 

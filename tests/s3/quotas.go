@@ -20,13 +20,13 @@ import (
 
 func quotaTests() []suite.Test {
 	return []suite.Test{
-		{Name: "QuotaRefusesEveryWrite", Run: quotaRefusesEveryWrite, Needs: suite.OwnStore},
-		{Name: "QuotaAddsEveryWrite", Run: quotaAddsEveryWrite, Needs: suite.OwnStore},
-		{Name: "IdleStrangersTakeNoQuota", Run: idleStrangersTakeNoQuota, Needs: suite.OwnStore},
-		{Name: "QuotaCountsAsUsage", Run: quotaCountsAsUsage, Needs: suite.OwnStore},
-		{Name: "QuotaBelongsToName", Run: quotaBelongsToName, Needs: suite.OwnStore},
-		{Name: "QuotaWithoutCount", Run: quotaWithoutCount, Needs: suite.OwnStore},
-		{Name: "QuotaStopsFastClients", Run: quotaStopsFastClients, Needs: suite.OwnStore},
+		{Name: "QuotaRefusesEveryWrite", Run: quotaRefusesEveryWrite, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "QuotaAddsEveryWrite", Run: quotaAddsEveryWrite, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "IdleStrangersTakeNoQuota", Run: idleStrangersTakeNoQuota, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "QuotaCountsAsUsage", Run: quotaCountsAsUsage, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "QuotaBelongsToName", Run: quotaBelongsToName, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "QuotaWithoutCount", Run: quotaWithoutCount, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "QuotaStopsFastClients", Run: quotaStopsFastClients, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 

@@ -25,9 +25,9 @@ func requestTests() []suite.Test {
 		{Name: "S3CreateBucketAgain", Run: s3CreateBucketAgain},
 		{Name: "S3Unconfigured", Run: s3Unconfigured},
 		{Name: "S3OddListings", Run: s3OddListings},
-		{Name: "S3DeletesNativeObjects", Run: s3DeletesNativeObjects, Needs: suite.OwnStore},
-		{Name: "S3MetadataRequests", Run: s3MetadataRequests, Needs: suite.OwnStore},
-		{Name: "S3ManyFolders", Run: s3ManyFolders, Needs: suite.OwnStore},
+		{Name: "S3DeletesNativeObjects", Run: s3DeletesNativeObjects, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3MetadataRequests", Run: s3MetadataRequests, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3ManyFolders", Run: s3ManyFolders, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -17,6 +16,7 @@ import (
 	"gostore/tools/gate"
 )
 
+// restTests keep their processes, because they mount disks.
 func restTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3IdleStoreRests", Run: s3IdleStoreRests, Needs: suite.OwnStore},
@@ -167,8 +167,7 @@ func s3IdleStoreRests(t *testing.T, s *suite.Store) {
 	t.Run("once", func(t *testing.T) {
 		w.requireRest(t, func() {
 			require.NoError(t, w.Cluster.Maintenance.Stop())
-			once := w.Cluster.Maintenance.Command() + " -once"
-			out, err := exec.CommandContext(t.Context(), "sh", "-c", once).CombinedOutput()
+			out, err := w.Cluster.Maintenance.Cmd(t.Context(), "-once").CombinedOutput()
 			require.NoError(t, err, "%s", out)
 			require.NoError(t, w.Cluster.Resume(t.Context()))
 		})

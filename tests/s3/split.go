@@ -17,8 +17,8 @@ import (
 
 func splitTests() []suite.Test {
 	return []suite.Test{
-		{Name: "S3RemovalsOnSplitIndex", Run: s3RemovalsOnSplitIndex, Needs: suite.OwnStore},
-		{Name: "S3SweepOnSplitIndex", Run: s3SweepOnSplitIndex, Needs: suite.OwnStore},
+		{Name: "S3RemovalsOnSplitIndex", Run: s3RemovalsOnSplitIndex, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3SweepOnSplitIndex", Run: s3SweepOnSplitIndex, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 func timeTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3DatedWhenAdded", Run: s3DatedWhenAdded},
-		{Name: "S3DatedAfterLostRace", Run: s3DatedAfterLostRace, Needs: suite.OwnStore},
+		{Name: "S3DatedAfterLostRace", Run: s3DatedAfterLostRace, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3DatedAfterPredecessor", Run: s3DatedAfterPredecessor},
 	}
 }

@@ -22,7 +22,7 @@ import (
 func viewerTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3SlowPutsFit", Run: s3SlowPutsFit, Needs: suite.OwnStore},
-		{Name: "S3SpoolIsLimited", Run: s3SpoolIsLimited, Needs: suite.OwnStore},
+		{Name: "S3SpoolIsLimited", Run: s3SpoolIsLimited, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3SlowLinkReaders", Run: s3SlowLinkReaders, Needs: suite.OwnStore},
 	}
 }
