@@ -54,6 +54,7 @@ type Monitor struct {
 	last map[string]Beat // by address
 
 	owners map[string]owner // by address, for all stores
+	joined joinedStore
 }
 
 // Beat is the last heartbeat of a data service.
@@ -93,6 +94,7 @@ func NewMonitor(broker *rabbitmq.Client) *Monitor {
 	broker.Overhear = m.recordOwner
 	broker.Subscribe(exchange, func(_ context.Context, message rabbitmq.Message) {
 		isOurs := message.Store != "" // messages that name another store do not get here
+		m.noteStore(message.Store)
 		m.hear(message.Body, isOurs)
 	})
 	return m
@@ -254,6 +256,9 @@ func (m *Monitor) Heard() ([]string, error) {
 	}
 	if time.Since(listeningSince) < m.timeToHearAll() {
 		return addresses, httpd.Unavailable("just connected to the message broker, the data services are not known yet")
+	}
+	if m.awaitsIgnored() {
+		return addresses, httpd.Unavailable("the store was just recovered, the data services are not known yet")
 	}
 	return addresses, nil
 }

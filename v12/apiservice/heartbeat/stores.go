@@ -83,3 +83,43 @@ func (m *Monitor) recordOwner(message rabbitmq.Message) {
 
 	m.owners[address] = owner{store: message.Store, heard: time.Now()}
 }
+
+// joinedStore is the store whose heartbeats the monitor accepts. A recovery changes it.
+type joinedStore struct {
+	store   string
+	since   time.Time
+	ignored []string // the addresses of its data services whose heartbeats were ignored before that
+}
+
+// noteStore notices if an accepted heartbeat is the first one of its store. Call it before hear, so
+// that Heard never takes this data service for the only one.
+func (m *Monitor) noteStore(store string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if store == "" || store == m.joined.store {
+		return
+	}
+
+	m.joined = joinedStore{store: store, since: time.Now()}
+	for address, owner := range m.owners {
+		if owner.store == store {
+			m.joined.ignored = append(m.joined.ignored, address)
+		}
+	}
+}
+
+// awaitsIgnored reports whether the next heartbeat of an ignored data service is still due. Until
+// then that service would look dead, and maintenance would rebuild its shards. The caller must hold mu.
+func (m *Monitor) awaitsIgnored() bool {
+	if time.Since(m.joined.since) >= roundTime {
+		return false
+	}
+
+	for _, address := range m.joined.ignored {
+		if _, isHeard := m.last[address]; !isHeard {
+			return true
+		}
+	}
+	return false
+}
