@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -42,6 +43,7 @@ func takeOver(t *testing.T, parent *suite.Store, saved string) {
 	require.True(t, s.Cluster.StartedLost())
 	assert.Equal(t, settings, s.settings().limitedTo(settings))
 
+	s.staggerHeartbeats()
 	s.recover()
 	s.requireSameHomes()
 	s.replay(exchanges)
@@ -66,6 +68,20 @@ func takeOver(t *testing.T, parent *suite.Store, saved string) {
 		require.NoError(t, p.Stop())
 	}
 	s.deleteMetadata()
+}
+
+// staggerHeartbeats lets one simulated data service send its heartbeats at other times than the rest,
+// as processes do. After the recovery, maintenance must not act before it has heard them all.
+func (s store) staggerHeartbeats() {
+	if !s.IsSimulated() {
+		return
+	}
+
+	p := s.Cluster.Data[4]
+	require.NoError(s.t, p.Stop())
+	time.Sleep(500 * time.Millisecond)
+	require.NoError(s.t, p.Start())
+	time.Sleep(2 * time.Second)
 }
 
 // recover rebuilds the metadata from the journal, and waits until the store uses it.
