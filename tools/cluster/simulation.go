@@ -8,10 +8,15 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"time"
 
 	"gostore/common/service"
 	"gostore/tools/memnet"
 )
+
+// startTime is how long it takes to start a simulated program. Without it, all programs would send
+// their heartbeats at the same instant, which hides what happens between two of them.
+const startTime = 30 * time.Millisecond
 
 // Mains are a chapter's programs as functions, by their names: apiservice, dataservice and so on.
 // Each runs until ctx is done, and returns its exit code.
@@ -53,6 +58,8 @@ func (s *Simulation) start(cmd *Cmd) (run, error) {
 	if !exists {
 		return nil, fmt.Errorf("%s cannot be simulated", cmd.Path)
 	}
+
+	time.Sleep(startTime)
 
 	ctx, cancel := context.WithCancel(context.Background())
 	c := &call{host: s.Network.NewHost(), cancel: cancel}
