@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"gostore/chapter12/chansync"
 	"gostore/chapter12/maintenance/plan"
 	"gostore/chapter12/maintenance/task"
 	"gostore/chapter12/rs"
@@ -28,8 +29,8 @@ type pacer struct {
 	throttle *throttle
 	files    []plan.File
 
-	mu        sync.Mutex // net/http may still read a paced body after the response has arrived
-	workBegan time.Time  // the end of the last pause
+	mu        chansync.Mutex // net/http may still read a paced body after the response has arrived
+	workBegan time.Time      // the end of the last pause
 }
 
 // newPacer returns a pacer for work on files that begins now.
