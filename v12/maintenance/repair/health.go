@@ -29,11 +29,11 @@ type healthBuilder struct {
 	health  status.Health
 	backlog backlog
 
-	problems      map[plan.Reason]*status.Problem  // the elements of health.Problems
-	stuck         []plan.Reason                    // the problems that no step is about to solve
-	load          map[plan.Action]map[string]int64 // bytes that the next steps read or write, by address
-	numUnreadable int                              // blobs
-	unseenDamage  status.Damaged                   // the blobs whose corrupt files the pass has not found so far
+	problems      map[plan.Reason]*status.Problem // the elements of health.Problems
+	stuck         []plan.Reason                   // the problems that no step is about to solve
+	work          workload
+	numUnreadable int            // blobs
+	unseenDamage  status.Damaged // the blobs whose corrupt files the pass has not found so far
 }
 
 // newHealthBuilder starts with the health of an empty store. Each blob can only make it worse.
@@ -59,7 +59,7 @@ func newHealthBuilder(cluster *clusterState, began time.Time, maxQueued int) *he
 		health:       health,
 		backlog:      backlog{maxQueued: maxQueued},
 		problems:     map[plan.Reason]*status.Problem{},
-		load:         map[plan.Action]map[string]int64{},
+		work:         newWorkload(),
 		unseenDamage: maps.Clone(cluster.damaged),
 	}
 }
@@ -92,11 +92,11 @@ func (b *healthBuilder) addBlob(job *job, step plan.Step, versions []es.Metadata
 	b.addProblems(job, step, versions)
 
 	if len(step.Files) > 0 {
-		b.addLoad(job, step)
+		b.work.add(job, step)
 		b.backlog.add(job)
 	} else if isReadable(job.safety) && job.safety.Services < rs.ParityShards {
 		// Its rebuild has to wait, but will read these files.
-		b.addLoad(job, plan.Step{Action: plan.Rebuild, Read: job.Files})
+		b.work.add(job, plan.Step{Action: plan.Rebuild, Read: job.Files})
 	}
 }
 
@@ -235,17 +235,6 @@ func (b *healthBuilder) isAmongLeastSafe(safety plan.Safety) bool {
 	return safety.Services < safestListed.MayFail
 }
 
-// addLoad counts the bytes that each data service will read or write for a step.
-func (b *healthBuilder) addLoad(job *job, step plan.Step) {
-	if b.load[step.Action] == nil {
-		b.load[step.Action] = map[string]int64{}
-	}
-
-	for _, file := range job.filesUsedBy(step) {
-		b.load[step.Action][file.On.Address] += max(job.MaxShardSize(), minCost)
-	}
-}
-
 // needsRecheck reports whether a blob would alarm the operator: it is less safe than all before it,
 // or one of the first that cannot be read.
 func (b *healthBuilder) needsRecheck(job *job) bool {
@@ -282,7 +271,7 @@ func (b *healthBuilder) needsNames(job *job, step plan.Step) bool {
 // finish completes the health after the last blob.
 func (b *healthBuilder) finish(cfg Config) {
 	b.health.Redundant = b.health.MayFail == rs.ParityShards
-	b.health.RepairSeconds = b.secondsFor(plan.Rebuild, cfg.RepairRate)
+	b.health.RepairSeconds = b.work.repairSeconds(cfg)
 
 	b.health.HasDomains = plan.HasDomains(b.cluster.services)
 	if b.health.HasDomains && !b.health.DomainMayFail {
@@ -290,15 +279,5 @@ func (b *healthBuilder) finish(cfg Config) {
 	}
 
 	b.describeMembers()
-	b.finishBalance(cfg.MoveRate)
-}
-
-// secondsFor returns how long the busiest data service needs for all steps with this action.
-func (b *healthBuilder) secondsFor(action plan.Action, bytesPerSecond int64) int64 {
-	var longest int64
-	for _, size := range b.load[action] {
-		seconds := (size-1)/bytesPerSecond + 1 // rounded up
-		longest = max(longest, seconds)
-	}
-	return longest
+	b.finishBalance(cfg)
 }

@@ -178,16 +178,16 @@ func (b *healthBuilder) describeMembers() {
 	}
 }
 
-// finishBalance says whether all shards are at home, what blocks the moves, and how long they take
-// at moveRate bytes per second. Call describeMembers first.
-func (b *healthBuilder) finishBalance(moveRate int64) {
+// finishBalance says whether all shards are at home, what blocks the moves, and how long they take.
+// Call describeMembers first.
+func (b *healthBuilder) finishBalance(cfg Config) {
 	obstacles := b.obstacles()
 	b.health.Blocked = strings.Join(obstacles, "; ")
 
 	nothingLeft := b.health.Moving == 0 && len(obstacles) == 0
 	b.health.AtHome = b.health.Redundant && nothingLeft
 
-	b.health.MoveSeconds = b.secondsFor(plan.Copy, moveRate) + b.secondsFor(plan.Remove, moveRate)
+	b.health.MoveSeconds = b.work.moveSeconds(cfg)
 }
 
 // obstacles returns what keeps shards from moving to their homes, in words for the operator.

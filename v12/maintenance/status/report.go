@@ -95,7 +95,7 @@ type Health struct {
 	OnFive        int64     `json:"onFive"`    // blobs on five data services
 	OnFour        int64     `json:"onFour"`
 	OnFewer       int64     `json:"onFewer"`
-	RepairSeconds int64     `json:"repairSeconds"` // for all rebuilds at REPAIR_RATE, without any wait
+	RepairSeconds int64     `json:"repairSeconds"` // for these blobs at REPAIR_RATE, without any wait
 	Counted       time.Time `json:"counted"`       // zero until this process has counted
 	CountStopped  string    `json:"countStopped"`  // why a later pass has stopped, or ""
 	Stale         bool      `json:"stale"`         // the count is no longer valid
@@ -114,7 +114,7 @@ type Balance struct {
 	DomainMayFail bool                          `json:"domainMayFail"` // any one, and all blobs stay readable
 	AtHome        bool                          `json:"atHome"`        // redundant, and every shard is only at home
 	Moving        int64                         `json:"moving"`        // blobs that are not yet as they should be
-	MoveSeconds   int64                         `json:"moveSeconds"`   // for the next step of each, at MOVE_RATE
+	MoveSeconds   int64                         `json:"moveSeconds"`   // for the next step of each, except repairs
 	Blocked       string                        `json:"blocked"`       // why some cannot move, or ""
 	Domains       map[string]metrics.StopSafety `json:"domains"`       // those that have a name
 	HasDomains    bool                          `json:"-"`             // enough of them to survive the loss of one
