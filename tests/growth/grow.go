@@ -124,6 +124,14 @@ func requireInRacks(t *testing.T, s *suite.Store, objects map[string][]byte) {
 	}
 }
 
+// lock is a mutex that may be held across a request. Waiting for a sync.Mutex would stop simulated time.
+type lock chan struct{}
+
+func newLock() lock { return make(lock, 1) }
+
+func (l lock) Lock()   { l <- struct{}{} }
+func (l lock) Unlock() { <-l }
+
 // load puts and gets objects of all sizes through both API services. No request may fail.
 type load struct {
 	store *suite.Store
@@ -131,8 +139,8 @@ type load struct {
 
 	// A test holds killing[i] while it kills API service i, and streaming while it kills a whole rack: a PUT that is
 	// streaming cannot replace two data services that die in the middle, and returns 503 as in chapter 5.
-	killing   [2]sync.RWMutex
-	streaming sync.RWMutex
+	killing   [2]lock
+	streaming [2]lock
 
 	mu         sync.Mutex
 	objects    map[string][]byte
@@ -141,7 +149,12 @@ type load struct {
 }
 
 func startLoad(t *testing.T, s *suite.Store, objects int) *load {
-	l := &load{store: s, objects: map[string][]byte{}}
+	l := &load{
+		store:     s,
+		killing:   [2]lock{newLock(), newLock()},
+		streaming: [2]lock{newLock(), newLock()},
+		objects:   map[string][]byte{},
+	}
 	for i := range objects {
 		require.NoError(t, l.put(i%2, suite.Wide))
 	}
@@ -160,12 +173,12 @@ func startLoad(t *testing.T, s *suite.Store, objects int) *load {
 }
 
 func (l *load) step(api int) error {
-	l.killing[api].RLock()
-	defer l.killing[api].RUnlock()
+	l.killing[api].Lock()
+	defer l.killing[api].Unlock()
 	switch n := rand.IntN(60); n {
 	case 0:
-		l.streaming.RLock()
-		defer l.streaming.RUnlock()
+		l.streaming[api].Lock()
+		defer l.streaming[api].Unlock()
 		return l.put(api, 1<<20+1)
 	case 1, 2, 3:
 		return l.put(api, []int{100, 10_000, 100_000}[n-1])
@@ -257,11 +270,13 @@ func shrink(t *testing.T, s *suite.Store, l *load, meanwhile func()) {
 	awaitHome(t, s, 7)
 	requireInRacks(t, s, before)
 
-	l.streaming.Lock()
+	l.streaming[0].Lock()
+	l.streaming[1].Lock()
 	for _, i := range []int{2, 5, 8} {
 		s.Cluster.Data[i].Kill()
 	}
-	l.streaming.Unlock()
+	l.streaming[0].Unlock()
+	l.streaming[1].Unlock()
 	l.goOn(t, 10)
 	l.stop()
 	require.NoError(t, s.GetAll(t, l.objects))
