@@ -24,17 +24,17 @@ import (
 // maintenanceTests lists the tests for what chapter 8 adds.
 func maintenanceTests() []suite.Test {
 	return []suite.Test{
-		{Name: "PutStallsOverAPass", Run: putStallsOverAPass, Needs: suite.OwnStore},
-		{Name: "FrozenBeforeItsVersion", Run: frozenBeforeItsVersion, Needs: suite.Alone | suite.OwnStore},
-		{Name: "LeasedContentStays", Run: leasedContentStays, Needs: suite.OwnStore},
-		{Name: "LeaseDuringSecondSearch", Run: leaseDuringSecondSearch, Needs: suite.OwnStore},
-		{Name: "NewVersionOfOrphan", Run: newVersionOfOrphan, Needs: suite.OwnStore},
-		{Name: "UploadAwaitsItsVersion", Run: uploadAwaitsItsVersion, Needs: suite.OwnStore},
-		{Name: "UploadNeverAddsItsVersion", Run: uploadNeverAddsItsVersion, Needs: suite.OwnStore},
-		{Name: "DoubtRemovesNothing", Run: doubtRemovesNothing, Needs: suite.OwnStore},
-		{Name: "StaleSearchesRemoveNothing", Run: staleSearchesRemoveNothing, Needs: suite.OwnStore},
-		{Name: "OrphansGoInTheEnd", Run: orphansGoInTheEnd, Needs: suite.OwnStore},
-		{Name: "CollectorUnderLoad", Run: collectorUnderLoad, Needs: suite.OwnStore},
+		{Name: "PutStallsOverAPass", Run: putStallsOverAPass, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "FrozenBeforeItsVersion", Run: frozenBeforeItsVersion, Needs: suite.Alone | suite.OwnStore | suite.Simulated},
+		{Name: "LeasedContentStays", Run: leasedContentStays, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "LeaseDuringSecondSearch", Run: leaseDuringSecondSearch, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "NewVersionOfOrphan", Run: newVersionOfOrphan, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "UploadAwaitsItsVersion", Run: uploadAwaitsItsVersion, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "UploadNeverAddsItsVersion", Run: uploadNeverAddsItsVersion, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "DoubtRemovesNothing", Run: doubtRemovesNothing, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "StaleSearchesRemoveNothing", Run: staleSearchesRemoveNothing, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "OrphansGoInTheEnd", Run: orphansGoInTheEnd, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "CollectorUnderLoad", Run: collectorUnderLoad, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 
@@ -120,7 +120,11 @@ func frozenBeforeItsVersion(t *testing.T, s *suite.Store) {
 		suite.RequireError(t, http.StatusNotFound, s.Send(t, http.MethodGet, suite.ObjectURL(url, name), nil))
 	}
 
-	if frozenFor >= 4*time.Second {
+	const tooLate = 4 * time.Second
+	if s.IsSimulated() {
+		require.Less(t, frozenFor, tooLate, "so late, a timeout alone could stop the PUT")
+	}
+	if frozenFor >= tooLate {
 		t.Skipf("no version has appeared, but after %v a timeout alone could have stopped the PUT", frozenFor)
 	}
 }
@@ -194,7 +198,7 @@ func uploadNeverAddsItsVersion(t *testing.T, s *suite.Store) {
 // doubtRemovesNothing adds orphans while Elasticsearch gives incomplete or wrong responses. Maintenance must remove
 // nothing and log the reason. Afterwards it must remove the orphans.
 func doubtRemovesNothing(t *testing.T, s *suite.Store) {
-	other := s
+	other := s.Quiet(t) // makes the shards of the orphans
 	s, set := s.Interfere(t, "ORPHAN_AGE=6s", "KEEP_VERSIONS=1", "UPLOAD_AGE=1ms")
 	s.RestartMaintenance(t, "ORPHAN_AGE=300ms") // the pause between two passes
 	bodies := map[string][]byte{}
@@ -316,7 +320,7 @@ func countShards(t *testing.T, s *suite.Store) int {
 // orphansGoInTheEnd kills a data service and the collector while orphans are removed. After their return, no orphan may
 // be left.
 func orphansGoInTheEnd(t *testing.T, s *suite.Store) {
-	other := s
+	other := s.Quiet(t)                                          // makes the shards of the orphans
 	s = s.Collected(t, "MAINTENANCE_FORCE=40", "UPLOAD_AGE=1ms") // no tombstone explains these orphans
 	s.Put(t, suite.NewName(), suite.NewBody(suite.Wide))
 	var orphans [][]byte
@@ -366,6 +370,9 @@ func collectorUnderLoad(t *testing.T, s *suite.Store) {
 			fruitless++
 		}
 		require.Less(t, fruitless, 5, "rounds without an acknowledged request")
+		if s.IsSimulated() {
+			require.Zero(t, fruitless, "rounds without an acknowledged request")
+		}
 	}
 	t.Logf("%d requests were acknowledged", acknowledgedTo(clients))
 	s.AwaitMaintenance(t, func(m suite.Maintenance) error {

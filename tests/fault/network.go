@@ -34,6 +34,8 @@ func behindGates(t *testing.T, s *suite.Store) (*suite.Store, []*gate.Gate) {
 // be writable if one connection fails, or two are slow. Heartbeats are not disturbed.
 func network(t *testing.T, s *suite.Store) {
 	s, gates := behindGates(t, s)
+	defer openAll(gates) // after a failure too, so that the store can stop
+
 	for _, fault := range []struct {
 		name  string
 		inPut int // number of data services disturbed during a PUT
@@ -50,23 +52,31 @@ func network(t *testing.T, s *suite.Store) {
 		if fault.long && !suite.IsLong() {
 			continue
 		}
-		on := func(t *testing.T, n int) {
+
+		disturb := func(n int) {
 			for _, g := range gates[1 : 1+n] {
 				fault.begin(g)
-				t.Cleanup(g.Open)
 			}
 		}
-		t.Run(fault.name+"Put", func(t *testing.T) {
-			name, body := suite.NewName(), suite.NewBody(size)
-			on(t, fault.inPut)
-			s.Put(t, name, body)
-			s.RequireObject(t, name, body)
-		})
-		t.Run(fault.name+"Get", func(t *testing.T) {
-			name, body := suite.NewName(), suite.NewBody(size)
-			s.PutSix(t, name, body)
-			on(t, 2)
-			s.RequireObject(t, name, body)
-		})
+
+		t.Log(fault.name, "during a PUT")
+		name, body := suite.NewName(), suite.NewBody(size)
+		disturb(fault.inPut)
+		s.Put(t, name, body)
+		s.RequireObject(t, name, body)
+		openAll(gates)
+
+		t.Log(fault.name, "during a GET")
+		name, body = suite.NewName(), suite.NewBody(size)
+		s.PutSix(t, name, body)
+		disturb(2)
+		s.RequireObject(t, name, body)
+		openAll(gates)
+	}
+}
+
+func openAll(gates []*gate.Gate) {
+	for _, g := range gates {
+		g.Open()
 	}
 }

@@ -23,12 +23,12 @@ import (
 // resumeTests lists the tests for what chapter 6 adds.
 func resumeTests() []suite.Test {
 	return []suite.Test{
-		{Name: "RangeNeedsItsStripes", Run: rangeNeedsItsStripes, Needs: suite.Alone | suite.OwnStore},
+		{Name: "RangeNeedsItsStripes", Run: rangeNeedsItsStripes, Needs: suite.Alone | suite.OwnStore | suite.Simulated},
 		{Name: "APIServiceKilledInMidPatch", Run: apiServiceKilledInMidPatch, Needs: suite.Exclusive},
-		{Name: "DataServicesGoneInMidUpload", Run: dataServicesGoneInMidUpload, Needs: suite.Exclusive},
-		{Name: "OffsetNeedsShards", Run: offsetNeedsShards, Needs: suite.Exclusive},
-		{Name: "OffsetNeedsItsRecord", Run: offsetNeedsItsRecord, Needs: suite.OwnStore},
-		{Name: "UnacknowledgedUpload", Run: unacknowledgedUpload, Needs: suite.OwnStore},
+		{Name: "DataServicesGoneInMidUpload", Run: dataServicesGoneInMidUpload, Needs: suite.Exclusive | suite.Simulated},
+		{Name: "OffsetNeedsShards", Run: offsetNeedsShards, Needs: suite.Exclusive | suite.Simulated},
+		{Name: "OffsetNeedsItsRecord", Run: offsetNeedsItsRecord, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "UnacknowledgedUpload", Run: unacknowledgedUpload, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "FrozenAPIServiceWakesUp", Run: frozenAPIServiceWakesUp, Needs: suite.Exclusive},
 		{Name: "OneVersionWhoeverFreezes", Run: oneVersionWhoeverFreezes, Needs: suite.Exclusive},
 		{Name: "LargeUpload", Run: largeUpload, Needs: suite.OwnStore},

@@ -26,9 +26,7 @@ func silentDataServices(t *testing.T, s *suite.Store) {
 	for what, took := range s.TimeRequests(t, stored) {
 		suite.RequireAsFast(t, what, took, normal[what])
 	}
-	for _, g := range gates {
-		g.Open()
-	}
+	openAll(gates)
 	s.AwaitSix(t)
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -26,29 +25,28 @@ func staleSearchesRemoveNothing(t *testing.T, s *suite.Store) {
 	server := elasticsearch{t: t, store: s}
 	index := s.Cluster.Index()
 
-	t.Run("upload", func(t *testing.T) {
-		upload := s.BeginUpload(t, suite.NewBody(2000))
-		stale := server.newStaleCopy(index+"-uploads", 0, 1)
-		stale.requireStays(t, setFault, upload.Body[:1000], func() {
-			s.RequirePatch(t, s.API[0], upload, 0, 1000)
-		})
-
-		s.RequirePatch(t, s.API[0], upload, 1000, 2000)
-		s.RequireUploaded(t, upload)
+	t.Log("the index of the uploads is stale")
+	upload := s.BeginUpload(t, suite.NewBody(2000))
+	records := server.newStaleCopy(index+"-uploads", 0, 1)
+	records.requireStays(t, setFault, upload.Body[:1000], func() {
+		s.RequirePatch(t, s.API[0], upload, 0, 1000)
 	})
+	s.RequirePatch(t, s.API[0], upload, 1000, 2000)
+	s.RequireUploaded(t, upload)
 
-	versionStays := func(t *testing.T, shard, shards int) {
+	requireVersionStays := func(shard, shards int) {
+		t.Logf("shard %d of %d of the versions is stale", shard, shards)
 		name := server.nameInShard(index, shard)
 		body := suite.NewBody(suite.Wide)
-		stale := server.newStaleCopy(index, shard, shards)
-		stale.requireStays(t, setFault, body, func() { s.Put(t, name, body) })
+		versions := server.newStaleCopy(index, shard, shards)
+		versions.requireStays(t, setFault, body, func() { s.Put(t, name, body) })
 		s.RequireObject(t, name, body)
 	}
-	t.Run("version", func(t *testing.T) { versionStays(t, 0, 1) })
+	requireVersionStays(0, 1)
 
 	server.splitInTwo(index)
-	t.Run("first of two shards", func(t *testing.T) { versionStays(t, 0, 2) })
-	t.Run("second of two shards", func(t *testing.T) { versionStays(t, 1, 2) })
+	requireVersionStays(0, 2)
+	requireVersionStays(1, 2)
 }
 
 // staleCopy is a copy of an index in which one shard can fall behind.
@@ -59,7 +57,7 @@ type staleCopy struct {
 	staleShard int
 	shards     int
 
-	copying sync.Mutex
+	copying chan struct{} // full during a copy; waiting for a mutex would stop simulated time
 }
 
 // requireStays makes body an orphan, lets the shard fall behind, and calls storeAgain. It checks
@@ -141,8 +139,8 @@ func (c *staleCopy) answer(r *http.Request, query string) (int, string) {
 
 // copyShard copies the documents of one shard of the original.
 func (c *staleCopy) copyShard(shard int) error {
-	c.copying.Lock()
-	defer c.copying.Unlock()
+	c.copying <- struct{}{}
+	defer func() { <-c.copying }()
 
 	if _, err := c.server.send(http.MethodPost, c.original+"/_refresh", ""); err != nil {
 		return err
@@ -214,7 +212,14 @@ func (e elasticsearch) newStaleCopy(index string, staleShard, shards int) *stale
 
 	name := fmt.Sprintf("%s-copy-%d-of-%d", index, staleShard, shards)
 	e.mustSend(http.MethodPut, name, fmt.Sprintf(definition, shards))
-	return &staleCopy{server: e, original: index, name: name, staleShard: staleShard, shards: shards}
+	return &staleCopy{
+		server:     e,
+		original:   index,
+		name:       name,
+		staleShard: staleShard,
+		shards:     shards,
+		copying:    make(chan struct{}, 1),
+	}
 }
 
 // splitInTwo replaces an index with an alias of one that has two shards.

@@ -35,16 +35,18 @@ func shardTests() []suite.Test {
 		{Name: "EveryByteOfEveryTwoShards", Run: everyByteOfEveryTwoShards},
 		{Name: "DamagedShards", Run: damagedShards},
 		{Name: "CorruptionInDifferentStripes", Run: corruptionInDifferentStripes},
-		{Name: "Network", Run: network, Needs: suite.OwnStore},
+		{Name: "Network", Run: network, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "HangingShards", Run: hangingShards},
-		{Name: "SilentDataServices", Run: silentDataServices, Needs: suite.Alone | suite.OwnStore},
-		{Name: "ThreeShardsReturn", Run: threeShardsReturn, Needs: suite.Exclusive},
-		{Name: "TwoDataServicesDown", Run: twoDataServicesDown, Needs: suite.Exclusive},
-		{Name: "ThreeDataServicesDown", Run: threeDataServicesDown, Needs: suite.Exclusive},
-		{Name: "DataServicesKilledInMidPut", Run: dataServicesKilledInMidPut, Needs: suite.OwnStore},
-		{Name: "DataServicesDownInMidGet", Run: dataServicesDownInMidGet, Needs: suite.Exclusive},
+		{Name: "SilentDataServices", Run: silentDataServices, Needs: suite.Alone | suite.OwnStore | suite.Simulated},
+		{Name: "ThreeShardsReturn", Run: threeShardsReturn, Needs: suite.Exclusive | suite.Simulated},
+		{Name: "TwoDataServicesDown", Run: twoDataServicesDown, Needs: suite.Exclusive | suite.Simulated},
+		{Name: "ThreeDataServicesDown", Run: threeDataServicesDown, Needs: suite.Exclusive | suite.Simulated},
+		{Name: "DataServicesKilledInMidPut", Run: dataServicesKilledInMidPut, Needs: suite.OwnStore}, // leaves files
+		{Name: "DataServicesDownInMidGet", Run: dataServicesDownInMidGet, Needs: suite.Exclusive | suite.Simulated},
 		{Name: "LargeObject", Run: largeObject, Needs: suite.OwnStore},
 		{Name: "RepairAvoidsFullDisk", Run: repairAvoidsFullDisk, Needs: suite.OwnStore},
+
+		// The clients of these two never pause, so a simulated second costs more than a real one.
 		{Name: "RollingRestart", Run: rollingRestart, Needs: suite.Alone | suite.OwnStore},
 		{Name: "MixedLoad", Run: mixedLoad, Needs: suite.Alone | suite.OwnStore},
 	}
