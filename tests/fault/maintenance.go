@@ -79,9 +79,7 @@ func frozenBeforeItsVersion(t *testing.T, s *suite.Store) {
 	api := s.Cluster.API[0]
 	name, body := suite.NewName(), suite.NewBody(1000)
 	// The name has been used before, so the PUT must read the newest version before it can add the next.
-	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
-		return s.TryPut(t.Context(), api.URL(), name, suite.NewBody(10))
-	})
+	s.PutInTime(t, name, suite.NewBody(10))
 	require.Equal(t, http.StatusNoContent, s.Send(t, http.MethodDelete, suite.ObjectURL(api.URL(), name), nil).Status)
 	const requestID = "frozen"
 	frozen := make(chan struct{})

@@ -261,9 +261,7 @@ func surplusGoesWithoutHomes(t *testing.T, s *suite.Store) {
 	})
 	const objects = 10
 	for range objects {
-		suite.Eventually(t, suite.RepairTimeout, func() error {
-			return s.TryPut(t.Context(), s.API[0], suite.NewName(), suite.NewBody(suite.Wide))
-		})
+		s.PutInTime(t, suite.NewName(), suite.NewBody(suite.Wide))
 	}
 	add(t, s)
 	await(t, s, "no surplus", func(r report) bool {

@@ -59,9 +59,15 @@ func (s *Store) RequireKeptUntil(t *testing.T, end time.Time, blobs ...[]byte) {
 }
 
 // PutInTime is Put for a store with short leases. On a busy machine a lease may end before the
-// version is added, so it repeats the PUT. That may add more than one version.
+// version is added, so it repeats the PUT. That may add more than one version. In simulated time the
+// first PUT must succeed.
 func (s *Store) PutInTime(t *testing.T, name string, body []byte) {
 	t.Helper()
+	if s.IsSimulated() {
+		s.Put(t, name, body)
+		return
+	}
+
 	repeatWhileUnavailable(t, http.StatusOK, "a PUT", func() Answer {
 		return s.Send(t, http.MethodPut, ObjectURL(s.API[0], name), body)
 	})
