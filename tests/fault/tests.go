@@ -41,10 +41,12 @@ func shardTests() []suite.Test {
 		{Name: "ThreeShardsReturn", Run: threeShardsReturn, Needs: suite.Exclusive | suite.Simulated},
 		{Name: "TwoDataServicesDown", Run: twoDataServicesDown, Needs: suite.Exclusive | suite.Simulated},
 		{Name: "ThreeDataServicesDown", Run: threeDataServicesDown, Needs: suite.Exclusive | suite.Simulated},
-		{Name: "DataServicesKilledInMidPut", Run: dataServicesKilledInMidPut, Needs: suite.OwnStore}, // leaves files
 		{Name: "DataServicesDownInMidGet", Run: dataServicesDownInMidGet, Needs: suite.Exclusive | suite.Simulated},
 		{Name: "LargeObject", Run: largeObject, Needs: suite.OwnStore},
 		{Name: "RepairAvoidsFullDisk", Run: repairAvoidsFullDisk, Needs: suite.OwnStore},
+
+		// Only a real kill leaves temporary files behind.
+		{Name: "DataServicesKilledInMidPut", Run: dataServicesKilledInMidPut, Needs: suite.OwnStore},
 
 		// The clients of these two never pause, so a simulated second costs more than a real one.
 		{Name: "RollingRestart", Run: rollingRestart, Needs: suite.Alone | suite.OwnStore},
