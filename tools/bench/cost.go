@@ -298,9 +298,7 @@ func (r *costRun) runCommand(ctx context.Context, args ...string) finding {
 	output, err := cmd.CombinedOutput()
 	f := r.newFinding(args[0], before, r.meter.read())
 
-	if state := cmd.ProcessState; state != nil {
-		f.total.services += (state.UserTime() + state.SystemTime()).Seconds()
-	}
+	f.total.services += cmd.CPUTime().Seconds()
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}

@@ -95,7 +95,7 @@ func (s *scale) measureRecovery(ctx context.Context) error {
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	used := watchMemory([]process{{"admin", func() int { return cmd.Process.Pid }}})
+	used := watchMemory([]process{{"admin", cmd.PID}})
 	go used.run(ctx)
 	if err := cmd.Wait(); err != nil {
 		return fmt.Errorf("admin recover: %w: %s", err, &progress)

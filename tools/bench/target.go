@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os/exec"
 	"strings"
 	"time"
 
@@ -44,7 +43,7 @@ type target struct {
 
 	simulation *simulation // only for -scale
 
-	admin func(ctx context.Context, args ...string) *exec.Cmd // nil without a journal
+	admin func(ctx context.Context, args ...string) *cluster.Cmd // nil without a journal
 }
 
 // openTarget starts a store or connects to a running one. name is the directory of a chapter, "minio", "seaweedfs", or

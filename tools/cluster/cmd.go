@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"time"
 )
 
 // Cmd is one run of a program. It is like an exec.Cmd, but in a Simulation it starts no process.
@@ -107,6 +108,19 @@ func (c *Cmd) Terminate() { c.run.terminate() }
 func (c *Cmd) Kill() {
 	c.run.kill()
 	<-c.exited
+}
+
+// PID returns the process id. The run must not be simulated.
+func (c *Cmd) PID() int { return c.run.(osProcess).cmd.Process.Pid }
+
+// CPUTime returns the processor time that the process has used. Call it after Wait. It returns 0 if
+// no process has run.
+func (c *Cmd) CPUTime() time.Duration {
+	p, isProcess := c.run.(osProcess)
+	if !isProcess {
+		return 0
+	}
+	return p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()
 }
 
 // Exited returns a channel that is closed when the program has ended.

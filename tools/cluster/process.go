@@ -112,7 +112,7 @@ func (p *Process) Cmd(ctx context.Context, args ...string) *Cmd {
 }
 
 // PID returns the process id of the latest run, which must not be simulated.
-func (p *Process) PID() int { return p.latest().run.(osProcess).cmd.Process.Pid }
+func (p *Process) PID() int { return p.latest().PID() }
 
 // Host returns the end of the network that the latest run has, which must be simulated.
 func (p *Process) Host() *memnet.Host { return p.latest().run.(*call).host }
