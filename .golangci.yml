@@ -58,14 +58,17 @@ linters:
               desc: a chapter imports it in _test.go files only
         # What maintenance and the S3 API both need is in package buckets, which must not lead back to the API.
         maintenance:
-          files: ["${base-path}/v1[012]/**.go", "!${base-path}/v1[012]/apiservice/*.go"]
+          files:
+            - "${base-path}/v1[012]/**.go"
+            - "!${base-path}/v1[01]/apiservice/*.go"
+            - "!${base-path}/v12/apiservice/app/*.go"
           deny:
             - pkg: gostore/chapter10/apiservice/s3
               desc: only the API service's package main imports it; use package buckets
             - pkg: gostore/chapter11/apiservice/s3
               desc: only the API service's package main imports it; use package buckets
             - pkg: gostore/chapter12/apiservice/s3
-              desc: only the API service's package main imports it; use package buckets
+              desc: only the API service's package app imports it; use package buckets
         # A chapter stands alone: it has its own copy of what it took from the one before.
         chapter1:
           list-mode: lax
