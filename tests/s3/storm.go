@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"sync"
 	"testing"
@@ -30,11 +29,12 @@ const (
 	maxHeadStart = 10 * time.Millisecond
 )
 
-// lockRaces is a guest of the storm. Its clients set, extend and release locks, while others try to remove the
+// LockRaces is a guest of the storm. Its clients set, extend and release locks, while others try to remove the
 // versions. No acknowledged lock may be broken.
-type lockRaces struct {
+type LockRaces struct {
 	bucket *Bucket
 	owners []User // one for each API service
+	losses *suite.Losses
 
 	mu       sync.Mutex
 	waiting  []*racedVersion // they are locked, and no client uses them now
@@ -43,7 +43,12 @@ type lockRaces struct {
 
 // NewLockRaces returns the guest of the storm that uses object lock.
 func NewLockRaces(t *testing.T, s *suite.Store) suite.Guest {
-	l := &lockRaces{bucket: NewVersionedBucket(t, s), outcomes: map[string]int{}}
+	return NewLockRacesWithLosses(t, s, &suite.Losses{})
+}
+
+// NewLockRacesWithLosses is like NewLockRaces, for a store whose index is lost now and then.
+func NewLockRacesWithLosses(t *testing.T, s *suite.Store, losses *suite.Losses) *LockRaces {
+	l := &LockRaces{bucket: NewVersionedBucket(t, s), losses: losses, outcomes: map[string]int{}}
 	l.owners = []User{l.bucket.Owner(t, 0), l.bucket.Owner(t, 1)}
 
 	l.owners[0].Want(t, "200", "PUT ?object-lock",
@@ -52,12 +57,14 @@ func NewLockRaces(t *testing.T, s *suite.Store) suite.Guest {
 }
 
 // Run implements suite.Guest.
-func (l *lockRaces) Run(ctx context.Context) error {
+func (l *LockRaces) Run(ctx context.Context) error {
+	random := suite.NewRandom(rand.Uint64())
+
 	var racers errgroup.Group
 	for range lockRacers {
 		racers.Go(func() error {
 			for ; ctx.Err() == nil; suite.PauseUpTo(ctx, time.Second) {
-				if err := cmp.Or(l.raceNewVersion(ctx), l.revisit(ctx)); err != nil {
+				if err := l.Act(ctx, random); err != nil {
 					return err
 				}
 			}
@@ -67,6 +74,12 @@ func (l *lockRaces) Run(ctx context.Context) error {
 	return racers.Wait()
 }
 
+// Act runs one race, and attacks the version of an earlier one. It returns an error if a lock is broken. random must
+// be safe for concurrent use.
+func (l *LockRaces) Act(ctx context.Context, random *rand.Rand) error {
+	return cmp.Or(l.raceNewVersion(ctx, random), l.revisit(ctx, random))
+}
+
 // lockRace is the story of one version.
 type lockRace struct {
 	first    raceLock // from its PUT; may be zero
@@ -74,7 +87,7 @@ type lockRace struct {
 	releases bool     // the first is released during the race, which must not harm the second
 }
 
-func randomLockRace() lockRace {
+func randomLockRace(random *rand.Rand) lockRace {
 	var none raceLock
 	now := time.Now().Truncate(time.Second)
 	hold := raceLock{mode: raceHold}
@@ -88,13 +101,14 @@ func randomLockRace() lockRace {
 		{governance, longer, false}, {ending, compliance, false}, {ending, hold, false},
 		{hold, governance, true}, {hold, compliance, true}, {governance, hold, true},
 	}
-	return all[rand.IntN(len(all))]
+	return all[random.IntN(len(all))]
 }
 
 // raceNewVersion adds a version. Then it sets a lock while other requests attack the version.
-func (l *lockRaces) raceNewVersion(ctx context.Context) error {
-	race := randomLockRace()
-	v := &racedVersion{races: l, key: suite.NewName()}
+func (l *LockRaces) raceNewVersion(ctx context.Context, random *rand.Rand) error {
+	began := time.Now()
+	race := randomLockRace(random)
+	v := &racedVersion{races: l, random: random, key: suite.NewName()}
 	if !v.put(ctx, race.first) {
 		return nil
 	}
@@ -113,9 +127,10 @@ func (l *lockRaces) raceNewVersion(ctx context.Context) error {
 	for range 2 {
 		requests = append(requests, func() { v.attack(ctx, bypass) })
 	}
-	runAtOnce(ctx, requests)
+	runAtOnce(random, requests)
 
 	v.look(ctx)
+	v.raced = suite.PeriodSince(began)
 	if err := v.brokenPromise(); err != nil {
 		return err
 	}
@@ -125,11 +140,12 @@ func (l *lockRaces) raceNewVersion(ctx context.Context) error {
 }
 
 // runAtOnce sends some requests at about the same time, and waits for all.
-func runAtOnce(ctx context.Context, requests []func()) {
+func runAtOnce(random *rand.Rand, requests []func()) {
 	var running sync.WaitGroup
 	for _, request := range requests {
+		delay := time.Duration(random.Int64N(int64(maxHeadStart)))
 		running.Go(func() {
-			suite.PauseUpTo(ctx, maxHeadStart)
+			time.Sleep(delay)
 			request()
 		})
 	}
@@ -137,11 +153,12 @@ func runAtOnce(ctx context.Context, requests []func()) {
 }
 
 // revisit attacks the version of an earlier race again. It may then release and remove it.
-func (l *lockRaces) revisit(ctx context.Context) error {
-	v := l.takeAny()
+func (l *LockRaces) revisit(ctx context.Context, random *rand.Rand) error {
+	v := l.takeAny(random)
 	if v == nil {
 		return nil
 	}
+	v.random = random
 
 	isGoverned := slices.ContainsFunc(v.promises, func(p raceLock) bool { return p.mode == "GOVERNANCE" })
 	v.attack(ctx, !isGoverned)
@@ -158,14 +175,14 @@ func (l *lockRaces) revisit(ctx context.Context) error {
 	return nil
 }
 
-func (l *lockRaces) numWaiting() int {
+func (l *LockRaces) numWaiting() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.waiting)
 }
 
 // keep lets a version wait for the next attack, if it exists and has a lock.
-func (l *lockRaces) keep(v *racedVersion) {
+func (l *LockRaces) keep(v *racedVersion) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
@@ -175,21 +192,21 @@ func (l *lockRaces) keep(v *racedVersion) {
 }
 
 // takeAny returns a random one of the waiting versions, or nil.
-func (l *lockRaces) takeAny() *racedVersion {
+func (l *LockRaces) takeAny(random *rand.Rand) *racedVersion {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	if len(l.waiting) == 0 {
 		return nil
 	}
-	i := rand.IntN(len(l.waiting))
+	i := random.IntN(len(l.waiting))
 	v := l.waiting[i]
 	l.waiting = slices.Delete(l.waiting, i, i+1)
 	return v
 }
 
 // count notes the outcome of a request.
-func (l *lockRaces) count(request, result string) {
+func (l *LockRaces) count(request, result string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.outcomes[request+": "+result]++
@@ -197,7 +214,15 @@ func (l *lockRaces) count(request, result string) {
 
 // Leave implements suite.Guest. It checks the locks that are left, after maintenance has had its chance to remove
 // their versions. Then it empties the bucket.
-func (l *lockRaces) Leave(t *testing.T) {
+func (l *LockRaces) Leave(t *testing.T) {
+	l.bucket.store.AwaitPasses(t, 1)
+	l.RequireUnbroken(t)
+
+	suite.Eventually(t, suite.MaintenanceTimeout, func() error { return l.discardAll(t.Context()) })
+}
+
+// RequireUnbroken checks the locks that are left, and that the races have had every outcome. No client may be running.
+func (l *LockRaces) RequireUnbroken(t *testing.T) {
 	t.Logf("%d versions are still locked; requests in races: %v", len(l.waiting), l.outcomes)
 	require.NotEmpty(t, l.waiting)
 	for _, outcome := range []string{
@@ -207,7 +232,6 @@ func (l *lockRaces) Leave(t *testing.T) {
 		require.Contains(t, l.outcomes, outcome, "the storm has not tested that")
 	}
 
-	l.bucket.store.AwaitPasses(t, 1)
 	for _, v := range l.waiting {
 		suite.Eventually(t, suite.MaintenanceTimeout, func() error {
 			if !v.look(t.Context()) {
@@ -217,13 +241,12 @@ func (l *lockRaces) Leave(t *testing.T) {
 		})
 		require.NoError(t, v.brokenPromise())
 	}
-
-	suite.Eventually(t, suite.MaintenanceTimeout, func() error { return l.discardAll(t.Context()) })
 }
 
 // discardAll releases and removes all versions in the bucket. It returns nil only if there were none.
-func (l *lockRaces) discardAll(ctx context.Context) error {
+func (l *LockRaces) discardAll(ctx context.Context) error {
 	var left error
+	random := suite.NewRandom(rand.Uint64())
 	all := minio.ListObjectsOptions{WithVersions: true, Recursive: true}
 
 	for listed := range l.bucket.Clients[0].Client.ListObjects(ctx, l.bucket.Name, all) {
@@ -231,29 +254,8 @@ func (l *lockRaces) discardAll(ctx context.Context) error {
 			return listed.Err
 		}
 
-		v := &racedVersion{races: l, key: listed.Key, id: listed.VersionID}
+		v := &racedVersion{races: l, random: random, key: listed.Key, id: listed.VersionID}
 		left = fmt.Errorf("the bucket has had %s, whose DELETE gets %d", v.path(), v.discard(ctx))
 	}
 	return left
-}
-
-// send sends a request to any API service. The status is 0 if there is no complete response.
-func (l *lockRaces) send(ctx context.Context, method, path, body string, header ...string) suite.Answer {
-	got, err := l.owners[rand.IntN(len(l.owners))].Do(ctx, method, path, body, header...)
-	if err != nil {
-		return suite.Answer{}
-	}
-	return got
-}
-
-// sendNative is like send, for a DELETE in the native API.
-func (l *lockRaces) sendNative(ctx context.Context, key, query string) suite.Answer {
-	s := l.bucket.store
-	url := suite.ObjectURL(s.API[rand.IntN(len(s.API))], l.bucket.Name+"/"+key)
-
-	got, err := s.Do(ctx, http.MethodDelete, url+query, nil)
-	if err != nil {
-		return suite.Answer{}
-	}
-	return got
 }

@@ -40,9 +40,11 @@ func (l raceLock) isIn(header http.Header) bool {
 
 // racedVersion is a version in a storm, and what clients know about it. Its content is its key.
 type racedVersion struct {
-	races *lockRaces
-	key   string
-	id    string
+	races  *LockRaces
+	random *rand.Rand // of the client that uses the version now
+	key    string
+	id     string
+	raced  suite.Period // from its PUT to the end of its race
 
 	mu       sync.Mutex
 	promises []raceLock // acknowledged, and no client has tried to release them
@@ -62,7 +64,7 @@ func (v *racedVersion) put(ctx context.Context, first raceLock) bool {
 		header = []string{"X-Amz-Object-Lock-Mode", first.mode, "X-Amz-Object-Lock-Retain-Until-Date", first.date()}
 	}
 
-	got := v.races.send(ctx, http.MethodPut, "/"+v.key, v.key, header...)
+	got := v.send(ctx, http.MethodPut, "/"+v.key, v.key, header...)
 	if got.Status != http.StatusOK {
 		return false
 	}
@@ -104,17 +106,17 @@ func (v *racedVersion) release(ctx context.Context, old raceLock) {
 // discard removes the version with all that the root account may do, and returns the status of the DELETE.
 func (v *racedVersion) discard(ctx context.Context) int {
 	v.putHold(ctx, "OFF") // if this fails, the DELETE fails too
-	return v.races.send(ctx, http.MethodDelete, v.path(), "", raceBypass(true)...).Status
+	return v.send(ctx, http.MethodDelete, v.path(), "", raceBypass(true)...).Status
 }
 
 func (v *racedVersion) putHold(ctx context.Context, status string) suite.Answer {
 	body := "<LegalHold><Status>" + status + "</Status></LegalHold>"
-	return v.races.send(ctx, http.MethodPut, v.path()+"&legal-hold", body)
+	return v.send(ctx, http.MethodPut, v.path()+"&legal-hold", body)
 }
 
 func (v *racedVersion) putRetention(ctx context.Context, fields string, bypass bool) suite.Answer {
 	body := "<Retention>" + fields + "</Retention>"
-	return v.races.send(ctx, http.MethodPut, v.path()+"&retention", body, raceBypass(bypass)...)
+	return v.send(ctx, http.MethodPut, v.path()+"&retention", body, raceBypass(bypass)...)
 }
 
 func raceBypass(bypass bool) []string {
@@ -123,24 +125,24 @@ func raceBypass(bypass bool) []string {
 
 // attack tries one of the ways to get rid of the version.
 func (v *racedVersion) attack(ctx context.Context, bypass bool) {
-	switch rand.IntN(5) {
+	switch v.random.IntN(5) {
 	case 0:
-		v.noteRemoval("S3 DELETE", v.races.send(ctx, http.MethodDelete, v.path(), "", raceBypass(bypass)...).Status)
+		v.noteRemoval("S3 DELETE", v.send(ctx, http.MethodDelete, v.path(), "", raceBypass(bypass)...).Status)
 	case 1:
 		v.noteRemoval("DeleteObjects", v.deleteInBatch(ctx, bypass))
 	case 2:
-		v.noteRemoval("native DELETE", v.races.sendNative(ctx, v.key, "?version="+NumberOf(v.id)).Status)
+		v.noteRemoval("native DELETE", v.sendNative(ctx, "?version="+NumberOf(v.id)).Status)
 	case 3:
 		v.note("clear", v.putRetention(ctx, "", bypass).Status)
 	case 4: // now KEEP_VERSIONS wants to remove it
-		v.note("overwrite", v.races.send(ctx, http.MethodPut, "/"+v.key, "").Status)
+		v.note("overwrite", v.send(ctx, http.MethodPut, "/"+v.key, "").Status)
 	}
 }
 
 // deleteInBatch sends a DeleteObjects. It returns the status that a DELETE with the same result would have, or 0.
 func (v *racedVersion) deleteInBatch(ctx context.Context, bypass bool) int {
 	body := fmt.Sprintf("<Delete><Object><Key>%s</Key><VersionId>%s</VersionId></Object></Delete>", v.key, v.id)
-	got := v.races.send(ctx, http.MethodPost, "?delete", body, raceBypass(bypass)...)
+	got := v.send(ctx, http.MethodPost, "?delete", body, raceBypass(bypass)...)
 
 	switch {
 	case got.Status != http.StatusOK:
@@ -156,7 +158,7 @@ func (v *racedVersion) deleteInBatch(ctx context.Context, bypass bool) int {
 // look reads the version, and compares it with the promises. It reports whether it has got an answer. No other
 // request for the version may be waiting for its response.
 func (v *racedVersion) look(ctx context.Context) bool {
-	got := v.races.send(ctx, http.MethodGet, v.path(), "")
+	got := v.send(ctx, http.MethodGet, v.path(), "")
 	v.noteRemoval("GET", got.Status)
 	if got.Status != http.StatusOK {
 		return got.Status == http.StatusNotFound
@@ -197,6 +199,10 @@ func (v *racedVersion) noteRemoval(request string, status int) {
 // brokenPromise returns an error if the responses so far show that a lock was broken. A removal that was
 // acknowledged before the lock counts too: then the lock should have been refused.
 func (v *racedVersion) brokenPromise() error {
+	if v.races.losses.MayInclude(v.raced) {
+		return nil // a recovery may have lost the version, its lock or its removal
+	}
+
 	for _, promise := range v.promises {
 		if !v.goneAt.IsZero() && promise.protectsAt(v.goneAt) {
 			return fmt.Errorf("%s is gone despite the lock %v: %q", v.path(), promise, v.history)
@@ -206,4 +212,31 @@ func (v *racedVersion) brokenPromise() error {
 		return fmt.Errorf("%s: %q: %q", v.path(), v.faults, v.history)
 	}
 	return nil
+}
+
+// send sends a request to any API service. The status is 0 if there is no complete response, or if the
+// response may come from a lost index.
+func (v *racedVersion) send(ctx context.Context, method, path, body string, header ...string) suite.Answer {
+	owners := v.races.owners
+	began := time.Now()
+
+	got, err := owners[v.random.IntN(len(owners))].Do(ctx, method, path, body, header...)
+	if err != nil || v.races.losses.MayInclude(suite.PeriodSince(began)) {
+		return suite.Answer{}
+	}
+	return got
+}
+
+// sendNative is like send, for a DELETE in the native API.
+func (v *racedVersion) sendNative(ctx context.Context, query string) suite.Answer {
+	bucket := v.races.bucket
+	s := bucket.store
+	url := suite.ObjectURL(s.API[v.random.IntN(len(s.API))], bucket.Name+"/"+v.key)
+
+	began := time.Now()
+	got, err := s.Do(ctx, http.MethodDelete, url+query, nil)
+	if err != nil || v.races.losses.MayInclude(suite.PeriodSince(began)) {
+		return suite.Answer{}
+	}
+	return got
 }

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"sync"
 	"testing"
 	"time"
 
@@ -59,8 +58,9 @@ func (ways Ways) storm(t *testing.T, s *Store, guests []NewGuest) {
 	}
 	halftime := time.Now().Add(stormTime / 2)
 	w.rage(t)
-	t.Logf("objects kept in each way: %v; %d failed writes; %d flipped bits", w.keptBy, w.failed, len(w.flipped))
-	require.NotContains(t, w.keptBy, 0)
+	keptBy, failed := w.writers.Counts()
+	t.Logf("objects kept in each way: %v; %d failed writes; %d flipped bits", keptBy, failed, len(w.flipped))
+	require.NotContains(t, keptBy, 0)
 
 	s.stopAPIServices(t) // only maintenance repairs
 	require.NoError(t, s.Cluster.Resume(t.Context()))
@@ -68,7 +68,7 @@ func (ways Ways) storm(t *testing.T, s *Store, guests []NewGuest) {
 		return errors.Join(s.checkApart(t), s.checkNoSurplus(t), w.checkFlipped(t))
 	})
 	t.Logf("%+v", s.awaitReport(t, "calm", func(m Maintenance) bool { return m.Redundant && m.Stopped == "" }))
-	for name, want := range w.kept {
+	for name, want := range w.writers.kept() {
 		got := s.Get(t, name)
 		require.Equal(t, http.StatusOK, got.Status, name)
 		require.Equal(t, want, hash.Of(got.Body), name)
@@ -96,15 +96,9 @@ type NewGuest func(t *testing.T, s *Store) Guest
 // weather is the state of a storm.
 type weather struct {
 	*Store
-	ways    []Way
+	writers *Writers
 	guests  []Guest
-	maxSize int                // of most objects
 	flipped map[string]flipped // by hash in hex
-
-	mu     sync.Mutex
-	kept   map[string]hash.Hash // the acknowledged objects that no client deletes
-	keptBy []int                // their number for each way
-	failed int
 }
 
 // flipped is a shard file and its bytes after the damage.
@@ -114,24 +108,17 @@ type flipped struct {
 }
 
 func (ways Ways) newWeather(t *testing.T, s *Store) *weather {
-	w := &weather{
-		Store:   s,
-		ways:    ways(t, s),
-		maxSize: 3100,
-		flipped: map[string]flipped{},
-		kept:    map[string]hash.Hash{},
-	}
-	w.keptBy = make([]int, len(w.ways))
-	return w
+	return &weather{Store: s, writers: NewWriters(s, ways(t, s), &Losses{}), flipped: map[string]flipped{}}
 }
 
 // startClients lets n clients and the guests use the store. stop waits for them, and may be called again.
 func (w *weather) startClients(t *testing.T, n int) (stop func()) {
+	random := NewRandom(rand.Uint64())
 	clients := service.NewGroup(t.Context())
 	for range n {
 		clients.Go(func(ctx context.Context) {
 			for ; ctx.Err() == nil; PauseUpTo(ctx, 400*time.Millisecond) {
-				if err := w.use(ctx); err != nil {
+				if err := w.writers.Act(ctx, random); err != nil {
 					t.Error(err)
 				}
 			}
@@ -211,33 +198,6 @@ func fillAll(t *testing.T, disks []*cluster.Process) (end func()) {
 			free()
 		}
 	}
-}
-
-// use stores an object, and either keeps it, or reads and deletes it. A failed request is not an error.
-func (w *weather) use(ctx context.Context) error {
-	body, way, keep := NewBody(100+rand.IntN(w.maxSize-100)), rand.IntN(len(w.ways)), rand.IntN(5) == 0
-	if rand.IntN(40) == 0 {
-		body = newLargeBody()
-	}
-	name, err := w.ways[way](ctx, body)
-	w.mu.Lock()
-	if err != nil {
-		w.failed++
-	} else if keep {
-		w.kept[name] = hash.Of(body)
-		w.keptBy[way]++
-	}
-	w.mu.Unlock()
-	if err != nil || keep {
-		return nil
-	}
-	url := ObjectURL(w.API[rand.IntN(len(w.API))], name)
-	if got, err := w.Do(ctx, http.MethodGet, url, nil); err == nil && got.Status < 500 && !bytes.Equal(got.Body, body) {
-		return fmt.Errorf("GET %s: %d with %d bytes, not the %d that were put",
-			name, got.Status, len(got.Body), len(body))
-	}
-	_, _ = w.Do(ctx, http.MethodDelete, url, nil) // if this fails, requireNoOrphans deletes the object
-	return nil
 }
 
 // flipBits damages one in twenty blobs, but none twice, because a PUT promises only five shards.

@@ -39,7 +39,7 @@ func (ways Ways) stormWithStops(t *testing.T, s *Store) {
 	s = s.OnNineSmallDisks(t, "ORPHAN_AGE=15s", "UPLOAD_AGE=30s", "DEAD_AGE=8s", "KEEP_VERSIONS=1",
 		"MAINTENANCE_FORCE=1000000")
 	o := &operator{weather: ways.newWeather(t, s)}
-	o.maxSize = 2 * Wide // most objects have six shards
+	o.writers.maxSize = 2 * Wide // most objects have six shards
 
 	stopClients := o.startClients(t, 3) // more would fill the disks
 	defer stopClients()
@@ -65,8 +65,9 @@ func (ways Ways) stormWithStops(t *testing.T, s *Store) {
 	}
 
 	stopClients()
-	t.Logf("%d yeses, %d noes; objects kept in each way: %v; %d failed writes", o.yeses, o.noes, o.keptBy, o.failed)
-	require.NotContains(t, o.keptBy, 0)
+	keptBy, failed := o.writers.Counts()
+	t.Logf("%d yeses, %d noes; objects kept in each way: %v; %d failed writes", o.yeses, o.noes, keptBy, failed)
+	require.NotContains(t, keptBy, 0)
 }
 
 func hostName(host int) string { return fmt.Sprint("host", host) }
@@ -87,10 +88,7 @@ func (o *operator) disksOf(host int) []*cluster.Process {
 func (o *operator) tryHost(t *testing.T, host int) bool {
 	PauseUpTo(t.Context(), 2*time.Second)
 
-	o.mu.Lock()
-	acknowledged := maps.Clone(o.kept)
-	o.mu.Unlock()
-
+	acknowledged := o.writers.kept()
 	if !o.ask(t, host) {
 		o.noes++
 		return false
