@@ -12,6 +12,7 @@ import (
 	"gostore/tests/encoding"
 	"gostore/tests/fault"
 	"gostore/tests/growth"
+	"gostore/tests/hours"
 	"gostore/tests/journal"
 	"gostore/tests/s3"
 	"gostore/tests/speed"
@@ -30,5 +31,5 @@ func TestChapter(t *testing.T) {
 	}
 
 	suite.RunWith(t, 12, mains, suite.RepairTests(s3.AllWays, s3.NewLockRaces), fault.Tests(), encoding.Tests(),
-		speed.Tests(), s3.Tests(), growth.Tests(), journal.Tests(), admin.Tests(), compat.Tests())
+		speed.Tests(), s3.Tests(), growth.Tests(), journal.Tests(), admin.Tests(), compat.Tests(), hours.Tests())
 }

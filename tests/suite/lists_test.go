@@ -11,6 +11,7 @@ import (
 	"gostore/tests/encoding"
 	"gostore/tests/fault"
 	"gostore/tests/growth"
+	"gostore/tests/hours"
 	"gostore/tests/journal"
 	"gostore/tests/s3"
 	"gostore/tests/speed"
@@ -19,7 +20,7 @@ import (
 
 func TestSelection(t *testing.T) {
 	all := slices.Concat(suite.OwnTests(), suite.RepairTests(nil), fault.Tests(), encoding.Tests(), speed.Tests(),
-		s3.Tests(), growth.Tests(), journal.Tests(), admin.Tests(), compat.Tests())
+		s3.Tests(), growth.Tests(), journal.Tests(), admin.Tests(), compat.Tests(), hours.Tests())
 
 	require.Empty(t, suite.CheckSelection(all))
 }

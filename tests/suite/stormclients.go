@@ -34,6 +34,7 @@ type Writers struct {
 type Written struct {
 	Name   string
 	Hash   hash.Hash
+	Way    int // its position in the list
 	Stored Period
 	IsKept bool // no client deletes it
 }
@@ -59,7 +60,7 @@ func (w *Writers) Act(ctx context.Context, random *rand.Rand) error {
 		return nil
 	}
 
-	w.note(way, Written{Name: name, Hash: hash.Of(body), Stored: PeriodSince(began), IsKept: isKept})
+	w.note(Written{Name: name, Hash: hash.Of(body), Way: way, Stored: PeriodSince(began), IsKept: isKept})
 	if isKept {
 		return nil
 	}
@@ -76,13 +77,13 @@ func (w *Writers) Act(ctx context.Context, random *rand.Rand) error {
 	return nil
 }
 
-func (w *Writers) note(way int, object Written) {
+func (w *Writers) note(object Written) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	w.written = append(w.written, object)
 	if object.IsKept {
-		w.keptBy[way]++
+		w.keptBy[object.Way]++
 	}
 }
 

@@ -53,13 +53,14 @@ const (
 // list of results.
 var summary string //nolint:gochecknoglobals // package testing passes nothing from a test to TestMain
 
-// Main is the TestMain of a chapter. It adds the flags -all, -api, -long, -processes and -tls.
+// Main is the TestMain of a chapter. It adds the flags -all, -api, -long, -processes, -seed and -tls.
 // After the tests it prints the chapter's promises with their results.
 func Main(m *testing.M) {
 	flag.Bool("all", false, "run the whole suite, not only the core tests and the chapter's own; add -timeout 1h")
 	flag.String("api", "", "test the running server at `HOST:PORT[,HOST:PORT]` instead of a cluster started by the tests")
 	flag.Bool("long", false, "run the long form of tests that have one")
 	flag.Bool("processes", false, "run every test with processes, and none in simulated time")
+	flag.Uint64("seed", 0, "let this `NUMBER` choose the requests and faults of the test Hours")
 	flag.Bool("tls", false, "run the services with certificates, and the tests over TLS")
 
 	exitCode := m.Run()
@@ -69,6 +70,9 @@ func Main(m *testing.M) {
 
 // IsLong reports whether tests run in their long form.
 func IsLong() bool { return isFlagSet("long") }
+
+// Seed returns the value of -seed, or 0.
+func Seed() uint64 { return flag.Lookup("seed").Value.(flag.Getter).Get().(uint64) }
 
 func isFlagSet(name string) bool {
 	set := flag.Lookup(name)
@@ -201,6 +205,7 @@ func waitingTests() []string {
 		"CorruptShardsMove", "OnlyWhatMustMoves", "DeadAge", "ThreeDisksReplaced", "OneOfSevenNeverReturns",
 		"JournalBeatsSnapshot", "MetadataAndTwoDisksLost", "OnceGivesUp", "S3BodyPauses", "S3SlowReaders",
 		"S3FormPauses", "S3SlowLinkReaders", "UnexpectedOrphansStay",
+		"Hours", // the last one starts first
 	}
 }
 

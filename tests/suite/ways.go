@@ -15,6 +15,9 @@ type Way func(ctx context.Context, body []byte) (name string, err error)
 // Ways returns all the ways in which a chapter stores objects.
 type Ways func(t *testing.T, s *Store) []Way
 
+// UploadWay is the position of the resumable upload in every list of ways.
+const UploadWay = 1
+
 // NativeWays returns a PUT through the first API service, and an upload through both.
 func NativeWays(_ *testing.T, s *Store) []Way {
 	put := func(ctx context.Context, body []byte) (string, error) {
