@@ -121,7 +121,7 @@ labs:
         - TestChapter/shared/BodyCutShort
         - TestChapter/shared/ConditionBeforeBody
         - TestChapter/shared/ConditionAfterBody
-        - TestChapter/shared/PutLosesRace
+        - TestChapter/PutLosesRace
         - TestChapter/shared/ConcurrentVersions
         - TestChapter/shared/EqualBodyGoesToHolder
       apiservice/objects: [TestPutStopsAtAnError]
@@ -184,7 +184,7 @@ labs:
         - TestChapter/shared/OldVersions
         - TestChapter/shared/BadQueries
         - TestChapter/shared/ConditionalWrites
-        - TestChapter/shared/DeleteLosesRace
+        - TestChapter/DeleteLosesRace
       apiservice/objects: [TestDeleteWithoutMetadata]
     wrong:
       - name: a deleted object can be deleted again
