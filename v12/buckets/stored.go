@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"gostore/chapter12/unknown"
+	"gostore/chapter12/jsonfields"
 )
 
 // allBuckets is the content of the document. Each bucket stays in JSON, because it may have fields
@@ -52,7 +52,7 @@ func (s snapshot) encode(name string, bucket Bucket) (json.RawMessage, error) {
 		return stored, nil
 	}
 
-	others, err := unknown.Find(stored, before)
+	others, err := jsonfields.FindUnknown(stored, before)
 	if err != nil {
 		return nil, err
 	}

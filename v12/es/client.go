@@ -17,8 +17,8 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/olivere/elastic/v7"
 
-	"gostore/chapter12/doubt"
 	"gostore/chapter12/es/nodes"
+	"gostore/chapter12/failedwrite"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/requestid"
@@ -99,8 +99,8 @@ type Client struct {
 	indexCheckedAt atomic.Pointer[time.Time] // when RecentlyReady last checked the index
 	lastRemoval    atomic.Int64              // see LastRemoval; milliseconds since 1970
 
-	versionsDoubt doubt.Doubt // see CheckWritable
-	recordsDoubt  doubt.Doubt // the same for the index of the uploads
+	versionsFailed failedwrite.Flag // see CheckWritable
+	recordsFailed  failedwrite.Flag // the same for the index of the uploads
 
 	sample sample // keeps the searches of listings short
 }

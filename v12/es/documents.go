@@ -28,7 +28,7 @@ func (c *Client) Create(ctx context.Context, metadata Metadata) error {
 	id := metadata.id()
 	if err := c.createWithRetry(ctx, newDocument(metadata)); err != nil {
 		err = convertError("create "+id, err)
-		noteFailure(ctx, &c.versionsDoubt, err)
+		noteFailure(ctx, &c.versionsFailed, err)
 		return err
 	}
 

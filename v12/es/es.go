@@ -57,7 +57,7 @@ func (c *Client) Add(ctx context.Context, metadata Metadata) (int64, error) {
 func (c *Client) Latest(ctx context.Context, name string) (Metadata, error) {
 	newest, isLatest, err := c.startingVersion(ctx, name)
 	if err != nil {
-		noteFailure(ctx, &c.versionsDoubt, err)
+		noteFailure(ctx, &c.versionsFailed, err)
 		return Metadata{}, err
 	}
 
@@ -71,7 +71,7 @@ func (c *Client) Latest(ctx context.Context, name string) (Metadata, error) {
 		case errors.Is(err, ErrNotFound):
 			step /= 2
 		default:
-			noteFailure(ctx, &c.versionsDoubt, err)
+			noteFailure(ctx, &c.versionsFailed, err)
 			return Metadata{}, err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/olivere/elastic/v7"
 
-	"gostore/chapter12/unknown"
+	"gostore/chapter12/jsonfields"
 )
 
 // A release raises the format of the index before it stores something that earlier ones would harm,
@@ -128,7 +128,7 @@ func (m *IndexMeta) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &known); err != nil {
 		return err
 	}
-	others, err := unknown.Find(data, known)
+	others, err := jsonfields.FindUnknown(data, known)
 	if err != nil {
 		return err
 	}

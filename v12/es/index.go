@@ -61,11 +61,11 @@ func (c *Client) Ready(ctx context.Context) error {
 
 	info, err := c.openIndex(ctx, c.index, versionFields)
 	if err != nil {
-		noteFailure(ctx, &c.versionsDoubt, err)
+		noteFailure(ctx, &c.versionsFailed, err)
 		return err
 	}
 	if info.hasBlock() {
-		c.versionsDoubt.Raise()
+		c.versionsFailed.Raise()
 	}
 
 	if c.role == createsIndex && c.storeID.Load() == nil { // the service is starting

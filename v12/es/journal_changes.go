@@ -9,7 +9,7 @@ import (
 
 	"github.com/olivere/elastic/v7"
 
-	"gostore/chapter12/unknown"
+	"gostore/chapter12/jsonfields"
 )
 
 // Elasticsearch divides an index into shards. Each shard numbers its writes, and a document carries
@@ -187,7 +187,7 @@ type IndexMeta struct {
 	Accepted bool   `json:"accepted,omitempty"` // the operator has chosen to keep an outdated index
 	Staging  bool   `json:"draft,omitempty"`    // a recovery is filling it
 
-	others unknown.Fields // the fields of later releases
+	others jsonfields.Unknown // the fields of later releases
 }
 
 // State returns the state of the index, even if the index is outdated. The error wraps ErrLost if

@@ -91,7 +91,7 @@ func (u Uploads) AddRecord(ctx context.Context, record Record) error {
 
 	_, err := u.client.es.Index().Index(index).Id(id).OpType("create").BodyJson(record).Do(ctx)
 	err = convertError("create "+id, err)
-	noteFailure(ctx, &u.client.recordsDoubt, err)
+	noteFailure(ctx, &u.client.recordsFailed, err)
 	return err
 }
 

@@ -5,23 +5,23 @@ import (
 	"errors"
 	"math"
 
-	"gostore/chapter12/doubt"
+	"gostore/chapter12/failedwrite"
 )
 
 // An upload stores its shards first, and its document afterwards. If Elasticsearch refuses the
-// document, the shards stay as orphans. So a client doubts an index after a failed request, or if
-// the index has a block. While it does, an upload begins with a probe: a write that must conflict.
-// It passes the same checks as a real write, but changes nothing.
+// document, the shards stay as orphans. So a client flags an index after a failed request, or if
+// the index has a block. While it is flagged, an upload begins with a probe: a write that must
+// conflict. It passes the same checks as a real write, but changes nothing.
 
 // CheckWritable returns an error if a version of the named object cannot be added now. It sends no
-// request unless the index is in doubt.
+// request unless the index is flagged.
 func (c *Client) CheckWritable(ctx context.Context, name string) error {
-	if !c.versionsDoubt.IsRaised() {
+	if !c.versionsFailed.IsRaised() {
 		return nil
 	}
 
 	err := c.probeNextVersion(ctx, name)
-	noteProbe(ctx, &c.versionsDoubt, err)
+	noteProbe(ctx, &c.versionsFailed, err)
 	return err
 }
 
@@ -50,14 +50,14 @@ func (c *Client) probeNextVersion(ctx context.Context, name string) error {
 }
 
 // CheckWritable returns an error if records cannot be added now. It sends no request unless their
-// index is in doubt.
+// index is flagged.
 func (u Uploads) CheckWritable(ctx context.Context) error {
-	if !u.client.recordsDoubt.IsRaised() {
+	if !u.client.recordsFailed.IsRaised() {
 		return nil
 	}
 
 	err := u.probeRecord(ctx)
-	noteProbe(ctx, &u.client.recordsDoubt, err)
+	noteProbe(ctx, &u.client.recordsFailed, err)
 	return err
 }
 
@@ -83,20 +83,20 @@ func (c *Client) probeWrite(ctx context.Context, index, id string) error {
 }
 
 // noteProbe records the result of a probe.
-func noteProbe(ctx context.Context, d *doubt.Doubt, err error) {
+func noteProbe(ctx context.Context, flag *failedwrite.Flag, err error) {
 	if err == nil {
-		d.Settle()
+		flag.Settle()
 		return
 	}
-	noteFailure(ctx, d, err)
+	noteFailure(ctx, flag, err)
 }
 
-// noteFailure raises a doubt, unless err is nil, is a normal answer, or the caller has given up.
-func noteFailure(ctx context.Context, d *doubt.Doubt, err error) {
+// noteFailure raises a flag, unless err is nil, is a normal answer, or the caller has given up.
+func noteFailure(ctx context.Context, flag *failedwrite.Flag, err error) {
 	isAnswer := err == nil || errors.Is(err, ErrExists) || errors.Is(err, ErrNotFound)
 	isCanceled := errors.Is(ctx.Err(), context.Canceled)
 	if !isAnswer && !isCanceled {
-		d.Raise()
+		flag.Raise()
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/unknown"
+	"gostore/chapter12/jsonfields"
 )
 
 const (
@@ -79,7 +79,7 @@ func ChangeLimits(ctx context.Context, metadata *es.Client, edit func(Limits) er
 }
 
 // load returns the content of the document with the limits, and the fields of later releases.
-func load(ctx context.Context, document *es.Document) (Document, unknown.Fields, error) {
+func load(ctx context.Context, document *es.Document) (Document, jsonfields.Unknown, error) {
 	source := json.RawMessage("{}")
 	if err := document.Load(ctx, &source); err != nil {
 		return Document{}, "", err
@@ -93,7 +93,7 @@ func load(ctx context.Context, document *es.Document) (Document, unknown.Fields,
 		content.Limits = Limits{}
 	}
 
-	others, err := unknown.Find(source, content)
+	others, err := jsonfields.FindUnknown(source, content)
 	return content, others, err
 }
 

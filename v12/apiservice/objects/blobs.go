@@ -14,8 +14,8 @@ import (
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/apiservice/vitals"
-	"gostore/chapter12/doubt"
 	"gostore/chapter12/es"
+	"gostore/chapter12/failedwrite"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/httpd"
@@ -30,7 +30,7 @@ type Blobs struct {
 	repairer     *erasure.Repairer
 	reporter     *vitals.Reporter
 
-	quorumDoubt doubt.Doubt // raised when the data services refuse a blob
+	quorumFailed failedwrite.Flag // raised when the data services refuse a blob
 }
 
 // NewBlobs returns the blobs on the data services known to dataServices.

@@ -13,12 +13,12 @@ import (
 // A refused upload should leave no shards, because its client will try again and again. There are
 // two ways to store a blob. WriteWhole is faster, but each data service keeps its shard even if the
 // others refuse theirs. A stream first asks all of them, and commits only with a quorum. So a blob
-// is streamed whenever the quorum is in doubt. That is its own probe: it succeeds as soon as it can.
+// is streamed after the quorum was missed. That is its own probe: it succeeds as soon as it can.
 
 // expectsQuorum reports whether there is no sign that the data services will refuse a blob: no
 // write has failed lately, and the heartbeats show space for each shard.
 func (b *Blobs) expectsQuorum(blob rs.Blob, order placement.Order) bool {
-	if b.quorumDoubt.IsRaised() {
+	if b.quorumFailed.IsRaised() {
 		return false
 	}
 

@@ -14,7 +14,7 @@ import (
 // client's request.
 func (b *Blobs) reportWrite(ctx context.Context, blob rs.Blob, stored placement.Locations, order placement.Order) {
 	b.reporter.NoteWrite(true)
-	b.quorumDoubt.Settle()
+	b.quorumFailed.Settle()
 
 	isSpread := stored.NumNodes() == blob.StoredShards()
 	dependsOnOneDomain := order.ExceedsDomainLimit(stored) && b.dataServices.Map().HasDomains()
@@ -35,7 +35,7 @@ func (b *Blobs) reportFailedWrite(ctx context.Context, err error) {
 
 	if isRefused && ctx.Err() == nil {
 		b.reporter.NoteWrite(false)
-		b.quorumDoubt.Raise()
+		b.quorumFailed.Raise()
 	}
 }
 

@@ -1,6 +1,6 @@
-// Package unknown keeps the fields of a JSON object that a later release has added. Decoding into a
+// Package jsonfields keeps the fields of a JSON object that a later release has added. Decoding into a
 // struct and encoding that again would erase them.
-package unknown
+package jsonfields
 
 import (
 	"encoding/json"
@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// Fields is a JSON object, or "" if there are no unknown fields. It is a string, so that a struct
+// Unknown is a JSON object, or "" if there are no unknown fields. It is a string, so that a struct
 // which contains it can be compared.
-type Fields string
+type Unknown string
 
-// Find returns the fields of the object stored that are missing in known, the struct into which it
+// FindUnknown returns the fields of the object stored that are missing in known, the struct into which it
 // was decoded.
-func Find(stored []byte, known any) (Fields, error) {
+func FindUnknown(stored []byte, known any) (Unknown, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(stored, &fields); err != nil {
 		return "", err
@@ -34,17 +34,17 @@ func Find(stored []byte, known any) (Fields, error) {
 	}
 
 	encoded, err := json.Marshal(fields)
-	return Fields(encoded), err
+	return Unknown(encoded), err
 }
 
-// Marshal encodes the struct known, and adds f to its fields.
-func (f Fields) Marshal(known any) ([]byte, error) {
-	if f == "" {
+// Marshal encodes the struct known, and adds u to its fields.
+func (u Unknown) Marshal(known any) ([]byte, error) {
+	if u == "" {
 		return json.Marshal(known)
 	}
 
 	var fields map[string]json.RawMessage
-	if err := json.Unmarshal([]byte(f), &fields); err != nil {
+	if err := json.Unmarshal([]byte(u), &fields); err != nil {
 		return nil, err
 	}
 	knownFields, err := fieldsOf(known)
