@@ -1,5 +1,7 @@
 package rabbitmq
 
+import "github.com/streadway/amqp"
+
 // Greet makes the client broadcast an empty message on exchange whenever it connects. Its
 // subscriptions are in place by then. A client greets only one exchange. Call Greet before Run.
 func (c *Client) Greet(exchange string) { c.greetExchange = c.prefix + exchange }
@@ -14,5 +16,6 @@ func (s *session) greet(exchange string) error {
 		return nil
 	}
 
-	return s.sendOne(publication{exchange: exchange})
+	message := amqp.Publishing{Headers: amqp.Table{senderHeader: s.replyTo}}
+	return s.sendOne(publication{exchange: exchange, message: message})
 }

@@ -31,10 +31,17 @@ import (
 // messages. Returned errors wrap it, and can be sent to clients.
 var ErrUnreachable = httpd.Unavailable("the message broker cannot be reached")
 
+// senderHeader is the AMQP header with the name of the sender's queue for replies.
+const senderHeader = "X-Sender"
+
 // Message is a received message.
 type Message struct {
-	Body          []byte
-	Store         string // of the sender, or ""
+	Body  []byte
+	Store string // of the sender, or ""
+	// Sender identifies the sender's connection, so it changes whenever the sender restarts or
+	// reconnects. It is "" in the messages of releases up to 1.2.
+	Sender string
+
 	replyTo       string // the queue for replies; "" unless the message is a request
 	correlationID string // the same in a request and its replies
 }
@@ -121,7 +128,7 @@ func (c *Client) Broadcast(ctx context.Context, exchange string, body []byte) er
 	return c.send(ctx, publication{exchange: c.prefix + exchange, message: message})
 }
 
-// send adds the identity of our store and the request ID to a message, and hands it to the session.
+// send adds our store, the sender and the request ID to a message, and hands it to the session.
 func (c *Client) send(ctx context.Context, outgoing publication) error {
 	session, err := c.currentSession()
 	if err != nil {
@@ -134,8 +141,9 @@ func (c *Client) send(ctx context.Context, outgoing publication) error {
 	}
 	outgoing.message.AppId = store
 
+	outgoing.message.Headers = amqp.Table{senderHeader: session.replyTo}
 	if id := requestid.Of(ctx); id != "" {
-		outgoing.message.Headers = amqp.Table{requestid.Header: id}
+		outgoing.message.Headers[requestid.Header] = id
 	}
 
 	return session.enqueue(ctx, outgoing)

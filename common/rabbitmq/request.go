@@ -41,6 +41,11 @@ func (c *Client) Request(ctx context.Context, exchange string, body []byte) (<-c
 	return replies, nil
 }
 
+// Notify is like Request, but a subscriber need not reply.
+func (c *Client) Notify(ctx context.Context, exchange string, body []byte) (<-chan Message, error) {
+	return c.Request(ctx, exchange, body)
+}
+
 // Reply replies to a request. It does nothing if the message is not a request.
 func (c *Client) Reply(ctx context.Context, request Message, body []byte) error {
 	if request.replyTo == "" {

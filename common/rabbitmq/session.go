@@ -208,9 +208,11 @@ func (s *session) startConsumer(handle func(context.Context, Message)) (string, 
 // the subscription. Then it signals that the subscription has ended.
 func (s *session) receiveLoop(deliveries <-chan amqp.Delivery, handle func(context.Context, Message)) {
 	for delivery := range deliveries {
+		sender, _ := delivery.Headers[senderHeader].(string)
 		message := Message{
 			Body:          delivery.Body,
 			Store:         delivery.AppId,
+			Sender:        sender,
 			replyTo:       delivery.ReplyTo,
 			correlationID: delivery.CorrelationId,
 		}
