@@ -71,7 +71,7 @@ func (n *node) direct(r *http.Request) *http.Request {
 	return directed
 }
 
-// checkSoon makes the next check begin without a pause.
+// checkSoon starts a check, unless one is running.
 func (n *node) checkSoon() {
 	select {
 	case n.wake <- struct{}{}:

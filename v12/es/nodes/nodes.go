@@ -1,7 +1,7 @@
 // Package nodes sends each request to an Elasticsearch node that belongs to the majority of its
 // cluster. A node that is cut off from the others keeps answering reads from its old copy, and
-// nothing in its responses shows that. So every node is checked once a second, and is used only for
-// a short time after it has passed.
+// nothing in its responses shows that. So a node is used only for a short time after it has passed
+// a check. While there are requests, every node is checked once a second.
 package nodes
 
 import (
@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter12/fresh"
 	"gostore/common/service"
 )
 
@@ -35,9 +36,11 @@ type Transport struct {
 	checks   *http.Transport // has its own connections, so that a check never waits behind requests
 	watchers *service.Group
 	log      *slog.Logger
+	checked  fresh.Signal // after each check of any node
 
-	mu      sync.Mutex
-	checked chan struct{} // closed and replaced after each check
+	mu          sync.Mutex
+	lastRequest time.Time
+	resumed     time.Time // when the first request after a silence came
 }
 
 // RoundTrip implements http.RoundTripper. It tries another node only if it could not connect,
@@ -95,9 +98,10 @@ func (t *Transport) send(r *http.Request, base *http.Transport) (*http.Response,
 func (t *Transport) await(ctx context.Context) (*node, error) {
 	began := time.Now()
 	timeout := time.After(checkTimeout)
+	t.checkOld(ctx)
 
 	for {
-		checked := t.nextCheck()
+		checked := t.checked.Next()
 		outdated := t.notCheckedSince(began)
 
 		n, err := t.choose()

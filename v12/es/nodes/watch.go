@@ -6,10 +6,11 @@ import (
 	"net/http"
 	"time"
 
+	"gostore/chapter12/fresh"
 	"gostore/common/service"
 )
 
-// New starts to check the nodes in list: URLs or host:port, separated by commas. It
+// New returns a transport for the nodes in list: URLs or host:port, separated by commas. It
 // returns an error only if the list is invalid. Errors and log lines never contain a password. The
 // caller must call Close.
 func New(list string, base *http.Transport, log *slog.Logger) (*Transport, error) {
@@ -28,14 +29,11 @@ func New(list string, base *http.Transport, log *slog.Logger) (*Transport, error
 		checks:   base.Clone(),
 		watchers: service.NewGroup(context.Background()),
 		log:      log,
-		checked:  make(chan struct{}),
 	}
 
-	began := time.Now()
 	for _, n := range nodes {
 		t.watchers.Go(func(ctx context.Context) { t.watch(ctx, n) })
 	}
-	t.awaitFirstChecks(began)
 	return t, nil
 }
 
@@ -47,41 +45,75 @@ func (t *Transport) Close() {
 	t.requests.CloseIdleConnections()
 }
 
-// awaitFirstChecks gives all nodes a moment to respond. Otherwise the first request would go to the
-// fastest one, and might create an index before a second cluster in the list is noticed.
-func (t *Transport) awaitFirstChecks(began time.Time) {
-	timeout := time.After(checkInterval)
-	for {
-		checked := t.nextCheck()
-		if len(t.notCheckedSince(began)) == 0 {
-			return
-		}
+// checkOld starts a check of each node whose last one is older than checkInterval.
+//
+// After a silence, it also gives those nodes a moment to respond. Otherwise the request would go to
+// the fastest one, and might create an index before a second cluster in the list is noticed.
+func (t *Transport) checkOld(ctx context.Context) {
+	resumed := t.noteRequest()
+	for _, n := range t.notCheckedSince(time.Now().Add(-checkInterval)) {
+		n.checkSoon()
+	}
 
-		select {
-		case <-checked:
-		case <-timeout:
+	deadline := resumed.Add(checkInterval)
+	for time.Now().Before(deadline) && ctx.Err() == nil {
+		checked := t.checked.Next()
+		if !t.trustsCheckBefore(resumed.Add(-checkInterval)) {
 			return
 		}
+		fresh.Wait(ctx, checked, time.Until(deadline))
 	}
 }
 
-// watch checks a node regularly and on demand, until ctx is done.
-func (t *Transport) watch(ctx context.Context, n *node) {
-	ticks := time.Tick(checkInterval)
-	for {
-		latest := t.check(ctx, n)
-		if ctx.Err() != nil {
-			return
-		}
-		previous := t.record(n, latest)
-		t.logChange(n, previous, latest)
+// noteRequest returns when the first request after the last silence came, which may be now.
+func (t *Transport) noteRequest() (resumed time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 
+	now := time.Now()
+	if now.Sub(t.lastRequest) > checkInterval/2 {
+		t.resumed = now
+	}
+	t.lastRequest = now
+	return t.resumed
+}
+
+// trustsCheckBefore reports whether some node that is not known to fail has had no check since a
+// time. No request waits for a node that has failed: it may be down for days.
+func (t *Transport) trustsCheckBefore(since time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	for _, n := range t.nodes {
+		if n.last.err == nil && n.last.began.Before(since) {
+			return true
+		}
+	}
+	return false
+}
+
+// watch checks a node whenever a request asks for that, until ctx is done.
+func (t *Transport) watch(ctx context.Context, n *node) {
+	for {
 		select {
-		case <-ticks:
 		case <-n.wake:
 		case <-ctx.Done():
 			return
 		}
+
+		latest := t.check(ctx, n)
+		if ctx.Err() != nil {
+			return
+		}
+
+		// Requests that have asked meanwhile share this check. If it is too old for one, that asks again.
+		select {
+		case <-n.wake:
+		default:
+		}
+
+		previous := t.record(n, latest)
+		t.logChange(n, previous, latest)
 	}
 }
 
@@ -93,8 +125,7 @@ func (t *Transport) record(n *node, latest result) (previous result) {
 	previous = n.last
 	n.last = latest
 
-	close(t.checked)
-	t.checked = make(chan struct{})
+	t.checked.Notify()
 	return previous
 }
 
@@ -119,13 +150,6 @@ func (t *Transport) distrust(n *node) {
 	if n.last.err == nil {
 		n.last = result{}
 	}
-}
-
-// nextCheck returns a channel that is closed when the next check of any node has ended.
-func (t *Transport) nextCheck() <-chan struct{} {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.checked
 }
 
 // notCheckedSince returns the nodes whose last finished check began before a time.
